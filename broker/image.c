@@ -350,8 +350,8 @@ static bool apply_one(struct shard *s, struct slice bytes, const struct record_b
         halt(s, "a decision", rc);
         return false;
     }
-    bool leaves_out = (s->options->broker_canary & BROKER_CANARY_FOLD_DIFFERENTLY) != 0;
-    if (leaves_out && batch.count > 1 && batch.records[batch.count - 1].kind == META_PARTITION)
+    if (CANARY(fold_differently) && batch.count > 1 &&
+        batch.records[batch.count - 1].kind == META_PARTITION)
         batch.count--;
     before_records(s, &batch);
     uint64_t term = (uint64_t)h->partition_leader_epoch;

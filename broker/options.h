@@ -35,7 +35,6 @@ struct groups_options {
     uint32_t session_min_ms;       /* group.min.session.timeout.ms: 6000 */
     uint32_t session_max_ms;       /* group.max.session.timeout.ms: 30 minutes */
     uint32_t size_max;             /* group.max.size: no limit */
-    uint32_t canary;               /* enum group_canary; the simulator only. */
     struct {                       /* group.consumer. ... */
         uint32_t session_ms;       /* session.timeout.ms: 45000 */
         uint32_t session_min_ms;   /* min.session.timeout.ms: 45000 */
@@ -106,36 +105,6 @@ struct broker_options {
     uint32_t stop_max_ms;   /* The longest time for an orderly stop. */
     uint64_t ring_bytes;    /* ring.bytes: size of each shard's event ring; 0: none */
     uint32_t ring_flush_ms; /* How often the ring is written to its file; 0: never */
-
-    uint32_t replica_canary; /* enum replica_canary; the simulator only. */
-    uint32_t broker_canary;  /* enum broker_canary; the simulator only. */
-};
-
-/* Rules that the simulator breaks on purpose. */
-enum broker_canary {
-    BROKER_CANARY_ACK_UNWRITTEN = 1u << 0,         /* Acknowledges before the write completes. */
-    BROKER_CANARY_TRUNCATE_TO_WATERMARK = 1u << 1, /* A new follower truncates to its watermark. */
-    BROKER_CANARY_NO_EPOCH_FENCE = 1u << 2,        /* Serves fetches with other leader epochs. */
-    BROKER_CANARY_NO_DEDUPE = 1u << 3,             /* Producers' sequences are not checked. */
-    BROKER_CANARY_FETCH_UNCOMMITTED = 1u << 4,     /* Consumers read past the watermark. */
-    BROKER_CANARY_RING_FORGETS = 1u << 5,          /* Followers' fetches are not recorded. */
-    BROKER_CANARY_ALWAYS_WHOLE = 1u << 6,          /* Always reports a complete log. */
-    BROKER_CANARY_NO_DIVERGENCE = 1u << 7,         /* Diverging logs are not reported. */
-    BROKER_CANARY_FORGET_PRODUCERS = 1u << 8,      /* Followers do not track producers. */
-    BROKER_CANARY_FOLD_DIFFERENTLY = 1u << 9,      /* The metadata image skips a record. */
-    BROKER_CANARY_APPEND_TWICE = 1u << 11,   /* Appends some batches without producer ID twice. */
-    BROKER_CANARY_ACK_UNSTORED = 1u << 12,   /* Some batches are acknowledged and not appended. */
-    BROKER_CANARY_ANY_PARTITION = 1u << 13,  /* Some batches are appended to another partition. */
-    BROKER_CANARY_FULL_HALTS = 1u << 14,     /* A full disk halts the broker. */
-    BROKER_CANARY_CUT_CORRUPTION = 1u << 15, /* Recovery truncates silently at a corrupt batch. */
-    BROKER_CANARY_ANY_DIRECTORY = 1u << 16,  /* The owner of a directory is not checked. */
-    BROKER_CANARY_NO_GAP_GRACE = 1u << 17,   /* Reports a sequence gap right after a refusal. */
-    BROKER_CANARY_REMOVE_BEYOND = 1u << 18,  /* Removes one segment too many. */
-    BROKER_CANARY_FENCED_LEASE = 1u << 19,   /* A reply to a fenced broker renews its lease. */
-    BROKER_CANARY_OWN_PACE = 1u << 20,       /* Ignores the controllers' session timeout. */
-    BROKER_CANARY_FULL_LEADS_ON = 1u << 21,  /* A leader with a full disk keeps leading. */
-    BROKER_CANARY_DELETE_EARLY = 1u << 10,   /* Removes a deleted topic's files too early. */
-    BROKER_CANARY_FORGET_EPOCHS = 1u << 22,  /* Clients learn only of epochs with records. */
 };
 
 /* Sets every option to its default value, as listed above. */

@@ -61,6 +61,13 @@ static inline void serialize_u32(struct pack *p, uint32_t *value)
     serialize_u32_max(p, value, UINT32_MAX);
 }
 
+/* A place in the format that no field uses: written as 0, ignored when read. */
+static inline void serialize_unused_u32(struct pack *p)
+{
+    uint32_t unused = 0;
+    serialize_u32(p, &unused);
+}
+
 static inline void serialize_i32(struct pack *p, int32_t *value)
 {
     if (p->to != NULL)

@@ -28,24 +28,6 @@
 #define CONTROLLER_VOTERS_MAX RAFT_VOTERS_MAX
 #define CONTROLLER_SEEDS_MAX NODE_SEEDS_MAX
 
-/* Rules that the simulator disables on purpose, to test that its checks detect it. */
-enum controller_canary {
-    CONTROLLER_CANARY_DECIDE_ON_COMMITTED = 1u << 0,  /* Not on the tentative image. */
-    CONTROLLER_CANARY_ISR_ANY_BROKER_EPOCH = 1u << 1, /* Old incarnations may join an ISR. */
-    CONTROLLER_CANARY_SEND_BEFORE_DURABLE = 1u << 2,  /* Raft messages do not wait for writes. */
-    CONTROLLER_CANARY_ELECT_OUTSIDE_ISR = 1u << 3,    /* Any living replica may lead. */
-    CONTROLLER_CANARY_NO_LEADER_EPOCH_BUMP = 1u << 4, /* A restart keeps the old epoch. */
-    CONTROLLER_CANARY_SNAPSHOT_FORGETS_ELR = 1u << 5, /* Snapshots carry no ELR. */
-    CONTROLLER_CANARY_ISR_FENCED = 1u << 6,           /* Fenced brokers may join an ISR. */
-    CONTROLLER_CANARY_REGISTER_KEEPS = 1u << 7,       /* A new incarnation stays in its ISRs. */
-    CONTROLLER_CANARY_ANY_LAST_HOPE = 1u << 8,        /* LastKnownELR: the first to report leads. */
-    CONTROLLER_CANARY_PUSH_UNCOMMITTED = 1u << 9,     /* Brokers get uncommitted entries. */
-    CONTROLLER_CANARY_PUSH_SKIPS = 1u << 10,          /* The stream skips decisions. */
-    CONTROLLER_CANARY_SHORTEST = 1u << 11,            /* Elects the least up-to-date log. */
-    CONTROLLER_CANARY_TAKE_ANY_LOG = 1u << 12,        /* Treats corruption as a torn tail. */
-    CONTROLLER_CANARY_LEAVE_AT_ONCE = 1u << 13,       /* Stops while brokers still need it. */
-};
-
 /* Recovery of a quorum that has permanently lost its majority (recover.h). */
 enum controller_recover { CONTROLLER_RECOVER_NO, CONTROLLER_RECOVER_PLAN, CONTROLLER_RECOVER_DO };
 
@@ -86,9 +68,6 @@ struct controller_options {
     uint32_t ring_flush_ms; /* Interval of writing them to a file; 0: never. */
 
     enum controller_recover recover; /* The process recovers the quorum and does not serve. */
-
-    uint32_t canary;      /* A set of enum controller_canary; the simulator only. */
-    uint32_t raft_canary; /* A set of enum raft_canary; the simulator only. */
 };
 
 /* Sets the default values that the comments above list. */

@@ -14,6 +14,7 @@
 #include <sys/queue.h>
 #include <uthash.h>
 
+#include "common/check.h"
 #include "common/ring_file.h"
 #include "controller/controller.h"
 #include "controller/decide/ends.h"
@@ -329,8 +330,7 @@ static inline bool is_halted(const struct controller *c)
 /* The image on which decisions are made. */
 static inline const struct meta_image *decision_image(const struct controller *c)
 {
-    bool is_canary = c->options.canary & CONTROLLER_CANARY_DECIDE_ON_COMMITTED;
-    return is_canary ? &c->committed : &c->tentative;
+    return CANARY(decide_on_committed) ? &c->committed : &c->tentative;
 }
 
 /* 0: not known. */

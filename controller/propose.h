@@ -1,4 +1,4 @@
-/* propose.h -- creates decisions that use the controller's scratch memory and its canaries. */
+/* propose.h -- creates decisions that use the controller's scratch memory. */
 #ifndef CONTROLLER_PROPOSE_H
 #define CONTROLLER_PROPOSE_H
 

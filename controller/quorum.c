@@ -300,8 +300,7 @@ static void on_install(struct controller *c, const struct raft_effect *e)
 
 static void on_send(struct controller *c, const struct raft_effect *e)
 {
-    bool is_early = c->options.canary & CONTROLLER_CANARY_SEND_BEFORE_DURABLE;
-    if (e->after <= c->raft.durable_seq || is_early) {
+    if (e->after <= c->raft.durable_seq || CANARY(send_before_durable)) {
         peers_send(c, &e->msg);
         return;
     }
@@ -437,7 +436,7 @@ static int refuse(struct controller *c, const struct decision *d, const char *wh
 {
     c->refused_count++;
     log_error(c->env, "decision refused by the image: %s (%s)", why, d->cause);
-    if (c->options.canary != 0) {
+    if (canary_active != CANARY_NONE) {
         (void)snprintf(c->fault, sizeof c->fault, "illegal decision: %.400s", why);
         controller_halt(c, "%s", c->fault);
         return -ERR_INVALID;
@@ -477,7 +476,7 @@ static int propose(struct controller *c, const struct decision *d, uint64_t *ind
         rebuild_tentative(c);
         return -ERR_LIMIT;
     }
-    record_proposed(c, d, next, term, buf);
+    record_proposed(c, next, term, buf);
     struct metalog_entry entry = {.buf = buf, .term = term};
     c->arriving = &entry;
     c->arriving_first = next;
@@ -531,7 +530,6 @@ static struct raft_config raft_settings(struct controller *c)
     config.heartbeat_ms = c->options.raft_heartbeat_ms;
     config.election_timeout_min_ms = c->options.election_timeout_min_ms;
     config.election_timeout_max_ms = c->options.election_timeout_max_ms;
-    config.canaries = c->options.raft_canary;
     config.may_vote = c->may_vote;
     return config;
 }

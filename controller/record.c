@@ -88,8 +88,7 @@ void record_message(struct controller *c, enum record_request request, const str
     c->deciding.frame.size -= LENGTH_BYTES;
 }
 
-void record_proposed(struct controller *c, const struct decision *of, uint64_t index, uint64_t term,
-                     const struct buf *entry)
+void record_proposed(struct controller *c, uint64_t index, uint64_t term, const struct buf *entry)
 {
     if (!ring_is_on(&c->ring)) return;
     struct record_decision d = c->deciding;
@@ -98,7 +97,6 @@ void record_proposed(struct controller *c, const struct decision *of, uint64_t i
     c->deciding = (struct record_decision){0};
     c->ring.is_urgent = true;
     CHECK(kafka_record_next(&cursor, &record));
-    d.canary = of->canary;
     d.now_ms = env_now_ms(c->env);
     d.index = index;
     d.term = term;

@@ -24,7 +24,6 @@ void record_image(struct controller *c);
 /* Sets the request of the decision that is proposed next. Data that it points to is copied. */
 void record_request(struct controller *c, const struct record_decision *d);
 void record_message(struct controller *c, enum record_request request, const struct rpc_msg *msg);
-void record_proposed(struct controller *c, const struct decision *d, uint64_t index, uint64_t term,
-                     const struct buf *entry);
+void record_proposed(struct controller *c, uint64_t index, uint64_t term, const struct buf *entry);
 
 #endif

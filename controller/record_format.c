@@ -3,7 +3,7 @@
 void record_serialize_decision(struct pack *p, struct record_decision *d)
 {
     SERIALIZE_ENUM(p, d->request, RECORD_REQUEST_MAX);
-    serialize_u32(p, &d->canary);
+    serialize_unused_u32(p);
     serialize_u64(p, &d->now_ms);
     serialize_u64(p, &d->index);
     serialize_u64(p, &d->term);

@@ -28,7 +28,6 @@ enum record_request {
 
 struct record_decision {
     enum record_request request;
-    uint32_t canary;
     int32_t broker;       /* FENCE, UNFENCE, STOP */
     struct slice why;     /* FENCE, UNFENCE */
     struct slice frame;   /* REGISTER, ALTER_ISR: the message. */

@@ -198,7 +198,7 @@ static void compare_decisions(struct replay *r, const struct record_decision *wa
                               const struct meta_batch *batch)
 {
     struct arena *work = room(&r->work, RPC_DECODE_BYTES(was->frame.size) + 4u * 1024 * 1024);
-    struct decision d = {.arena = work, .canary = was->canary};
+    struct decision d = {.arena = work};
     struct writer bytes = writer_with(RPC_FRAME_MAX_BYTES);
     bool can = decide_once_more(r, was, &d);
     struct meta_batch now = {.level = batch->level,

@@ -16,7 +16,7 @@
 static struct buf *image_bytes(struct controller *c)
 {
     struct writer out = writer_with(SNAPSHOT_MAX_BYTES);
-    if (c->options.canary & CONTROLLER_CANARY_SNAPSHOT_FORGETS_ELR) {
+    if (CANARY(snapshot_forgets_elr)) {
         struct meta_image image = {0};
         meta_image_copy(&image, &c->committed);
         for (struct meta_topic *t = image.topics_by_name; t != NULL; t = t->by_name.next) {

@@ -32,7 +32,7 @@ bool stay_is_needed(const struct controller *c)
 {
     uint64_t stayed_ms = env_now_ms(c->env) - c->stop_asked_ms;
     if (c->options.recover != CONTROLLER_RECOVER_NO || stayed_ms >= STAY_MAX_MS) return false;
-    if (c->options.canary & CONTROLLER_CANARY_LEAVE_AT_ONCE) return false;
+    if (CANARY(leave_at_once)) return false;
     const struct raft_members *set = raft_members(&c->raft);
     uint32_t majority = raft_members_voter_count(set) / 2 + 1;
     uint32_t others = count_others(c);

@@ -39,7 +39,7 @@ static void push_chunk(struct controller *c, struct conn *conn)
 /* Only committed entries are sent: others may still be replaced. */
 static uint64_t push_end(const struct controller *c)
 {
-    if (c->options.canary & CONTROLLER_CANARY_PUSH_UNCOMMITTED) return metalog_next(&c->log) - 1;
+    if (CANARY(push_uncommitted)) return metalog_next(&c->log) - 1;
     return c->committed.index;
 }
 
@@ -57,7 +57,7 @@ static void push_records(struct controller *c, struct conn *conn)
     send_msg(c, conn->id, &msg);
     buf_unref(batches);
     at->next_index = last + 1;
-    if (c->options.canary & CONTROLLER_CANARY_PUSH_SKIPS) at->next_index++;
+    if (CANARY(push_skips)) at->next_index++;
 }
 
 void stream_push(struct controller *c, struct conn *conn)

@@ -167,8 +167,7 @@ static bool lacks_decided(struct controller *c)
 {
     uint64_t last = (uint64_t)journal_assigned(c->journal) - 1;
     if (last < c->committed.index) last = c->committed.index;
-    bool is_canary = (c->options.canary & CONTROLLER_CANARY_TAKE_ANY_LOG) != 0;
-    if (last >= c->reached.index || is_canary) return false;
+    if (last >= c->reached.index || CANARY(take_any_log)) return false;
     if (c->options.recover == CONTROLLER_RECOVER_DO) {
         c->reached.index = last;
         c->reached.is_of_this_boot = false; /* The file is written again. */
@@ -235,8 +234,7 @@ static void on_boot_read(struct controller *c)
     c->phase = PHASE_JOURNAL;
 
     /* A recovery accepts whatever the log contains. */
-    bool takes_all = c->options.recover == CONTROLLER_RECOVER_DO ||
-                     (c->options.canary & CONTROLLER_CANARY_TAKE_ANY_LOG) != 0;
+    bool takes_all = c->options.recover == CONTROLLER_RECOVER_DO || CANARY(take_any_log);
     struct journal_options o = {.lane = JOURNAL_LANE,
                                 .segment_bytes = JOURNAL_SEGMENT_BYTES,
                                 .segment_ms = JOURNAL_SEGMENT_MS,

@@ -252,7 +252,6 @@ struct journal *journal_open(struct env *env, const struct journal_options *opti
     j->owner = options->owner;
     j->descriptors = options->descriptors;
     j->reserve = options->reserve;
-    j->canary = options->canary;
     CHECK((options->restore == NULL) == (options->save == NULL));
     j->observer = (struct observer){.observe = options->observe,
                                     .restore = options->restore,
@@ -672,7 +671,7 @@ int64_t journal_retire(struct journal *j, const struct journal_retention *r)
     if (j->change_wanted.kind != CHANGE_NONE) return journal_start(j);
 
     int64_t limit = r->limit < j->written ? r->limit : j->written;
-    if ((j->canary & JOURNAL_CANARY_RETIRE_PAST) != 0) limit = j->written;
+    if (CANARY(retire_past)) limit = j->written;
     uint64_t left = journal_size_bytes(j);
     uint32_t count = 0;
     for (; count < j->segment_count; count++) {

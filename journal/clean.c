@@ -295,8 +295,6 @@ bool journal_clean(struct journal *j, const struct journal_cleaning *how)
     x->map_end = x->from;
     x->interval = j->limits.index_interval_bytes;
     x->group_bytes_max = j->limits.segment_bytes;
-    x->syncs_not = (j->canary & JOURNAL_CANARY_SWAP_UNSYNCED) != 0;
-    x->drops_early = (j->canary & JOURNAL_CANARY_DROP_EARLY) != 0;
     x->out = writer_with(OUT_MAX);
     x->sources = calloc(count, sizeof *x->sources);
     CHECK(x->sources != NULL);

@@ -206,7 +206,7 @@ static bool stays(const struct compaction *x, const struct record_batch_header *
      * deletes. */
     if (x->unreadable > 0 || x->keeps_tombstones) return true;
     int64_t horizon_ms = batch_delete_horizon(h);
-    return !x->drops_early && (horizon_ms < 0 || x->wall_ms < horizon_ms);
+    return !CANARY(drop_early) && (horizon_ms < 0 || x->wall_ms < horizon_ms);
 }
 
 struct tally {
@@ -360,7 +360,7 @@ static int write_out(struct compaction *x, struct fs *fs, bool sync)
     if (rc < 0) return rc;
     struct iovec part = {.iov_base = x->out.base, .iov_len = x->out.size};
     if (part.iov_len > 0) rc = fs->ops->pwritev(fs, file, &part, 1, at);
-    if (rc == 0 && sync && !x->syncs_not) rc = fs->ops->sync(fs, file);
+    if (rc == 0 && sync && !CANARY(swap_unsynced)) rc = fs->ops->sync(fs, file);
     fs->ops->close(fs, file);
     writer_reset(&x->out);
     return rc;
@@ -369,7 +369,7 @@ static int write_out(struct compaction *x, struct fs *fs, bool sync)
 static int store_index(struct compaction *x, struct fs *fs, size_t i, const struct index *index)
 {
     struct path path = named(x->dir, x->c.base, i, ".cleaned");
-    return files_store(fs, &path, index->bytes, index->size, !x->syncs_not);
+    return files_store(fs, &path, index->bytes, index->size, !CANARY(swap_unsynced));
 }
 
 static int finish_group(struct compaction *x, struct fs *fs)

@@ -49,8 +49,6 @@ struct compaction {
     int64_t from;         /* Everything below this offset is already compacted. */
     uint32_t interval;
     uint64_t group_bytes_max;
-    bool syncs_not;    /* Canary: the files are swapped in without a sync. */
-    bool drops_early;  /* Canary: tombstones are removed at once. */
     struct bases ends; /* Last offsets of the batches that must be retained, ascending. */
     struct compact_source *sources;
     uint32_t source_count;

@@ -33,15 +33,6 @@
 /* The link.kind of every journal job, by which the owner's event loop recognizes them. */
 #define JOURNAL_JOB_KIND 0x4a4f0000u
 
-/* Bits of journal_options.canary. */
-#define JOURNAL_CANARY_WRITTEN_EARLY 1u /* `written` advances before the write completes. */
-#define JOURNAL_CANARY_SWAP_UNSYNCED 2u /* Compacted segments are swapped in without a sync. */
-#define JOURNAL_CANARY_DROP_EARLY 4u    /* Tombstones are removed in the first pass. */
-#define JOURNAL_CANARY_RETIRE_PAST 8u   /* Retention ignores journal_retention.limit. */
-/* After a power failure, index entries past the end of the log are accepted. */
-#define JOURNAL_CANARY_INDEX_BEYOND 16u
-#define JOURNAL_CANARY_REMOVE_BEYOND 32u /* One segment too many is removed. */
-
 struct journal_options {
     char dir[FS_PATH_MAX]; /* Created if it does not exist. */
     uint32_t lane;
@@ -102,8 +93,7 @@ struct journal_options {
     /* Path of a placeholder file. When a write finds the disk full, the journal removes this file
      * and tries again. The string belongs to the owner and must outlive the journal. NULL: none. */
     const char *reserve;
-    void *owner;     /* Returned by journal_owner(). */
-    uint32_t canary; /* For the simulator: rules to break, to test its checkers. */
+    void *owner; /* Returned by journal_owner(). */
 };
 
 enum journal_state {

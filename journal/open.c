@@ -294,7 +294,7 @@ static int64_t needed_from(const struct inspection *x)
 /* Canary: trusts the index instead of the log after a power failure. */
 static bool believe_index(struct inspection *x)
 {
-    if ((x->o->options.canary & JOURNAL_CANARY_INDEX_BEYOND) == 0) return false;
+    if (!CANARY(index_beyond)) return false;
     int rc = contents_load(x->fs, x->o->w.dir, x->c, UINT64_MAX, x->next_base);
     uint32_t count = index_offset_count(&x->c->offsets);
     if (rc < 0 || count == 0) return false;
@@ -692,8 +692,8 @@ static bool may_digest(const struct open_work *o)
     const struct journal_options *options = &o->options;
     bool knows_all = options->observe == NULL || observer_is_saved(&o->observer);
     return options->is_whole && !options->cuts_corruption && !options->checks_all && knows_all &&
-           (options->canary & JOURNAL_CANARY_INDEX_BEYOND) == 0 && o->swaps.count == 0 &&
-           o->logs.count > 0 && o->view.digest_ms >= 0;
+           !CANARY(index_beyond) && o->swaps.count == 0 && o->logs.count > 0 &&
+           o->view.digest_ms >= 0;
 }
 
 /* Whether the log still contains the digest's last batch. If so, the digest describes this log. */

@@ -230,7 +230,6 @@ struct journal {
     uint32_t retired_count;
     uint32_t retired_capacity;
     bool is_sweeping;
-    uint32_t canary;
     uint32_t generation; /* Incremented by each truncation and reset. */
     uint32_t layout;     /* Incremented when compaction replaces segments. */
 

@@ -344,7 +344,7 @@ void write_begin(struct journal *j)
     x->mark.contents = contents_mark(&journal_active(j)->c);
     x->mark.end_offset = j->assigned;
     j->is_writing = true;
-    if ((j->canary & JOURNAL_CANARY_WRITTEN_EARLY) != 0) j->written = j->assigned;
+    if (CANARY(written_early)) j->written = j->assigned;
     work_submit(j, &x->w);
 }
 

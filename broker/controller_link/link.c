@@ -131,9 +131,8 @@ static void say_register(struct link *l)
     }
     msg.register_broker.replication_listener = slice_of_text(o->replication_listener);
     /* An empty log is not complete: if the metadata know this broker, it has lost its records. */
-    bool claims = (l->options->broker_canary & BROKER_CANARY_ALWAYS_WHOLE) != 0;
-    msg.register_broker.is_log_whole = claims || (l->is_log_whole && !l->is_log_new);
-    msg.register_broker.is_log_empty = !claims && l->is_log_new;
+    msg.register_broker.is_log_whole = CANARY(always_whole) || (l->is_log_whole && !l->is_log_new);
+    msg.register_broker.is_log_empty = !CANARY(always_whole) && l->is_log_new;
     msg.register_broker.applied_index = link_applied(l);
     msg.register_broker.cluster_id = slice_of_text(l->cluster_id);
     msg.register_broker.version = slice_of_text(JACKDAW_VERSION);
@@ -149,7 +148,7 @@ static void say_register(struct link *l)
 static uint64_t heartbeat_pause_ms(const struct link *l)
 {
     uint64_t most_ms = l->session_ms / HEARTBEATS_A_SESSION;
-    if (l->options->broker_canary & BROKER_CANARY_OWN_PACE) return l->options->heartbeat_ms;
+    if (CANARY(own_pace)) return l->options->heartbeat_ms;
     return l->options->heartbeat_ms < most_ms ? l->options->heartbeat_ms : most_ms;
 }
 
@@ -448,8 +447,7 @@ static void on_heartbeat_reply(struct link *l, const struct rpc_msg *msg)
     }
     /* A fenced broker leads nothing, but it may not know that yet. The reply does not renew its
      * lease. */
-    bool counts_anyway = (l->options->broker_canary & BROKER_CANARY_FENCED_LEASE) != 0;
-    if (!msg->heartbeat_reply.fenced || counts_anyway) l->answered_ms = sent_ms;
+    if (!msg->heartbeat_reply.fenced || CANARY(fenced_lease)) l->answered_ms = sent_ms;
     l->leader_term = msg->heartbeat_reply.term;
     take_session(l, msg->heartbeat_reply.session_ms);
     if (l->is_fenced && !msg->heartbeat_reply.fenced) log_info(l->env, "serving");

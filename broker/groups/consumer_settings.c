@@ -52,7 +52,6 @@ void settings_of(const struct groups *gs, struct slice group_id, struct consumer
         .classic_size_max = o->size_max,
         .policy = (enum consumer_policy)o->consumer.policy,
         .assignor_count = o->consumer.assignor_count,
-        .canary = o->canary,
     };
     for (uint32_t i = 0; i < o->consumer.assignor_count; i++) {
         out->assignors[i] = (enum assignor_kind)o->consumer.assignors[i];

@@ -131,11 +131,6 @@ static int16_t check_member(const struct group *g, struct slice member_id, struc
     return group_member_find(g, member_id) != NULL ? KAFKA_NONE : KAFKA_UNKNOWN_MEMBER_ID;
 }
 
-static bool breaks(const struct group *g, enum group_canary rule)
-{
-    return (g->options->canary & (uint32_t)rule) != 0;
-}
-
 static bool have_all_joined(const struct group *g)
 {
     return g->joined_count == g->member_count && g->pending_count == 0;
@@ -232,7 +227,7 @@ static void complete_join(struct group *g, const struct group_event *e, struct g
         g->join_deadline_ms = e->now_ms + members_rebalance_timeout_ms(g);
         return;
     }
-    bool is_same = breaks(g, GROUP_CANARY_SAME_GENERATION) && g->generation > 0;
+    bool is_same = CANARY(groups_same_generation) && g->generation > 0;
     if (!is_same) g->generation = g->generation == INT32_MAX ? 1 : g->generation + 1;
     g->rebalance_took_ms = e->now_ms - g->rebalance_began_ms;
     if (g->member_count > 0) {
@@ -690,7 +685,7 @@ int16_t group_commit(struct group *g, const struct group_commit *c)
     }
     int16_t error = check_member(g, c->member_id, c->instance_id);
     if (error != KAFKA_NONE) return error;
-    if (c->generation != g->generation && !breaks(g, GROUP_CANARY_NO_FENCE)) {
+    if (c->generation != g->generation && !CANARY(groups_no_fence)) {
         return KAFKA_ILLEGAL_GENERATION;
     }
     if (g->state == GROUP_COMPLETING) return KAFKA_REBALANCE_IN_PROGRESS;
@@ -744,7 +739,7 @@ static void on_leave(struct group *g, const struct group_event *e, struct group_
 static struct group_member *first_expired(const struct group *g, uint64_t now_ms)
 {
     struct group_member *m;
-    if (breaks(g, GROUP_CANARY_NO_EXPIRY)) return NULL;
+    if (CANARY(groups_no_expiry)) return NULL;
     for (m = g->members; m != NULL; m = m->hh.next) {
         if (m->expires_ms != 0 && m->expires_ms <= now_ms) return m;
     }
@@ -864,8 +859,7 @@ static void set_deadline(struct group *g)
     earlier(&g->deadline_ms, g->join_deadline_ms);
     earlier(&g->deadline_ms, g->sync_deadline_ms);
     const struct group_member *m;
-    bool is_deaf = breaks(g, GROUP_CANARY_NO_EXPIRY);
-    for (m = g->members; m != NULL && !is_deaf; m = m->hh.next) {
+    for (m = g->members; m != NULL && !CANARY(groups_no_expiry); m = m->hh.next) {
         earlier(&g->deadline_ms, m->expires_ms);
     }
     const struct group_pending *p;

@@ -162,7 +162,7 @@ static int32_t better_leader(const struct shard *s, const struct partition *p,
     bool refuses = p->refused_ms != 0 && env_now_ms(s->env) - p->refused_ms < REFUSES_MS;
     if (!is_full || !refuses || state->successor.count > 0) return META_NOBODY;
     if (p->roomy_epoch != p->replica.leader_epoch) return META_NOBODY;
-    if ((s->options->broker_canary & BROKER_CANARY_FULL_LEADS_ON) != 0) return META_NOBODY;
+    if (CANARY(full_leads_on)) return META_NOBODY;
     for (uint32_t i = 0; i < state->replicas.count; i++) {
         int32_t id = state->replicas.ids[i];
         bool is_fit = id_set_has(&state->isr, id) && id_set_has(&p->roomy, id);

@@ -181,8 +181,7 @@ static int prepare_directory(struct fs *fs, struct prepare_job *prepare)
     (void)snprintf(path, sizeof path, "%s/partition.metadata", prepare->dir);
     struct uuid found = {0};
     int rc = identify(fs, prepare, prepare->dir, &found);
-    bool is_any = (prepare->owner->host->options->broker_canary & BROKER_CANARY_ANY_DIRECTORY) != 0;
-    if (rc == 0 && (is_any || uuid_equal(found, prepare->topic_id))) return 0;
+    if (rc == 0 && (CANARY(any_directory) || uuid_equal(found, prepare->topic_id))) return 0;
     if (is_corrupt(fs, prepare, rc, found)) {
         prepare->corrupt = true;
         prepare->mend_rc = write_identity(fs, path, prepare->topic_id);

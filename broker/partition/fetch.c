@@ -34,7 +34,7 @@ static int16_t check_epoch(const struct partition *p, const struct op *op)
     bool is_served = partition_leads(p) || op_is_of_debugger(op);
     if (!is_served || p->state != PARTITION_READY) return KAFKA_NOT_LEADER_OR_FOLLOWER;
     if (op->current_leader_epoch == -1 && !is_follower(op)) return check_last_epoch(p, op);
-    if ((p->host->options->broker_canary & BROKER_CANARY_NO_EPOCH_FENCE) != 0) return KAFKA_NONE;
+    if (CANARY(no_epoch_fence)) return KAFKA_NONE;
     if (op->current_leader_epoch < p->replica.leader_epoch) return KAFKA_FENCED_LEADER_EPOCH;
     if (op->current_leader_epoch > p->replica.leader_epoch) return KAFKA_UNKNOWN_LEADER_EPOCH;
     return check_last_epoch(p, op);
@@ -44,10 +44,8 @@ static int16_t check_epoch(const struct partition *p, const struct op *op)
 static bool diverges(const struct partition *p, struct op *op)
 {
     if (op->fetch.last_epoch < 0) return false;
-    uint32_t canary = p->host->options->broker_canary;
-    bool is_served = (canary & BROKER_CANARY_NO_EPOCH_FENCE) != 0 &&
-                     op->current_leader_epoch != p->replica.leader_epoch;
-    if (is_served || (canary & BROKER_CANARY_NO_DIVERGENCE) != 0) return false;
+    bool is_served = CANARY(no_epoch_fence) && op->current_leader_epoch != p->replica.leader_epoch;
+    if (is_served || CANARY(no_divergence)) return false;
 
     struct epoch_end told = {-1, journal_start(p->journal)};
     if (is_follower(op)) {
@@ -70,7 +68,7 @@ static bool diverges(const struct partition *p, struct op *op)
 static int64_t visible_end(const struct partition *p, const struct op *op)
 {
     if (is_follower(op) || op_is_of_debugger(op)) return p->replica.written;
-    if ((p->host->options->broker_canary & BROKER_CANARY_FETCH_UNCOMMITTED) != 0) {
+    if (CANARY(fetch_uncommitted)) {
         return p->replica.written;
     }
     return p->replica.high_watermark;

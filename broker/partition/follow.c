@@ -92,8 +92,7 @@ static void begin_with(struct partition *p, struct slice batch, struct buf *fram
 
 static void note_producer(struct partition *p, const struct record_batch_header *header)
 {
-    bool forgets = (p->host->options->broker_canary & BROKER_CANARY_FORGET_PRODUCERS) != 0;
-    if (!forgets) producers_note(&p->producers, header);
+    if (!CANARY(forget_producers)) producers_note(&p->producers, header);
 }
 
 void partition_append_first(struct partition *p)

@@ -136,8 +136,7 @@ void partition_assign(struct partition *p)
     if (p->replica.role == REPLICA_LEADER) count_isr(p, isr_before);
     if (p->replica.leader_epoch != epoch_before || p->replica.leader != leader_before) {
         log_role(p);
-        if (p->replica.role == REPLICA_FOLLOWER &&
-            (p->host->options->broker_canary & BROKER_CANARY_TRUNCATE_TO_WATERMARK) != 0) {
+        if (p->replica.role == REPLICA_FOLLOWER && CANARY(truncate_to_watermark)) {
             partition_truncate(p, p->replica.high_watermark);
         }
     }
@@ -264,8 +263,7 @@ static void on_prepared(struct partition *p)
     partition_config_read(p->host->image, p->topic, p->key.partition, p->host->options->id,
                           &p->config);
     bool is_whole = is_log_whole(p, prepare);
-    bool cuts_corruption =
-        p->cuts_corruption || (p->host->options->broker_canary & BROKER_CANARY_CUT_CORRUPTION) != 0;
+    bool cuts_corruption = p->cuts_corruption || CANARY(cut_corruption);
     /* What is cut because others have it all is not lost. */
     p->least_end = cuts_corruption ? 0 : loss_least_end(&p->checkpoint, is_whole);
     struct journal_options options = {
@@ -286,9 +284,6 @@ static void on_prepared(struct partition *p)
         .cleaned = p->checkpoint.cleaned,
         .descriptors = &p->host->descriptors,
         .owner = p,
-        .canary = (p->host->options->broker_canary & BROKER_CANARY_REMOVE_BEYOND) != 0
-                      ? JOURNAL_CANARY_REMOVE_BEYOND
-                      : 0,
     };
     directory_disk_options(p, p->dir, &options);
     partition_journal_options(&p->config, &options);
@@ -324,7 +319,6 @@ static void on_opened(struct partition *p)
         .lease_ms = o->lease_ms,
         .retry_ms = ISR_RETRY_MS,
         .closed_max_ms = HANDOVER_CLOSED_MAX_MS,
-        .canary = o->replica_canary,
     };
     replica_init(&p->replica, &options, journal_start(p->journal), journal_written(p->journal),
                  p->checkpoint.watermark);
@@ -452,7 +446,7 @@ void partition_on_checkpointed(struct partition *p)
 
 static void on_full(struct partition *p)
 {
-    if ((p->host->options->broker_canary & BROKER_CANARY_FULL_HALTS) != 0) {
+    if (CANARY(full_halts)) {
         env_halt(p->host->env, "no space left on the device");
         return;
     }
@@ -709,7 +703,7 @@ void partition_tick(struct partition *p)
 /* Its topic can come back, or has. */
 static bool is_kept(const struct partition *p)
 {
-    if ((p->host->options->broker_canary & BROKER_CANARY_DELETE_EARLY) != 0) return false;
+    if (CANARY(delete_early)) return false;
     if (meta_retired_find(p->host->image, p->key.topic_id) != NULL) return true;
     const struct meta_partition *state = image_state(p);
     return state != NULL && id_set_has(&state->replicas, p->host->options->id);

@@ -23,8 +23,7 @@ struct epoch_end partition_reported_end(const struct partition *p, int32_t epoch
     const struct epochs *epochs = journal_epochs(p->journal);
     int64_t end = journal_written(p->journal);
 
-    bool forgets = (p->host->options->broker_canary & BROKER_CANARY_FORGET_EPOCHS) != 0;
-    if (forgets && epoch < p->replica.leader_epoch) {
+    if (CANARY(forget_epochs) && epoch < p->replica.leader_epoch) {
         struct epoch_end told = {-1, -1};
         (void)epochs_end_of(epochs, epoch, end, &told.epoch, &told.end_offset);
         return told;

@@ -14,11 +14,6 @@
 #define GAP_LOGGED_MS 10000
 #define GAP_GRACE_MS 5000 /* Clients wait a second before they send again. */
 
-static bool has_canary(const struct partition *p, uint32_t canary)
-{
-    return (p->host->options->broker_canary & canary) != 0;
-}
-
 /* May this leader take anything at all? */
 static int16_t check_leader(struct partition *p, const struct op *op)
 {
@@ -138,8 +133,7 @@ static int16_t gap_error(struct partition *p, const struct record_batch_header *
     uint64_t since_ms = p->role_ms > p->refused_ms ? p->role_ms : p->refused_ms;
     uint64_t now_ms = env_now_ms(p->host->env);
     bool is_excused = now_ms - since_ms < GAP_GRACE_MS;
-    if (is_excused && !has_canary(p, BROKER_CANARY_NO_GAP_GRACE))
-        return KAFKA_NOT_LEADER_OR_FOLLOWER;
+    if (is_excused && !CANARY(no_gap_grace)) return KAFKA_NOT_LEADER_OR_FOLLOWER;
 
     if (now_ms - p->gap_logged_ms >= GAP_LOGGED_MS) {
         p->gap_logged_ms = now_ms;
@@ -156,7 +150,7 @@ static int16_t check_producer(struct partition *p, struct op *op,
 {
     struct producer_batch found;
     *is_duplicate = false;
-    if (has_canary(p, BROKER_CANARY_NO_DEDUPE)) return KAFKA_NONE;
+    if (CANARY(no_dedupe)) return KAFKA_NONE;
     switch (producers_check(&p->producers, header, &found)) {
     case PRODUCERS_NEXT: return KAFKA_NONE;
     case PRODUCERS_DUPLICATE:
@@ -355,7 +349,7 @@ void partition_produce(struct partition *p, struct op *op)
         return;
     }
 
-    if (has_canary(p, BROKER_CANARY_ACK_UNSTORED) && op->group->acks == 1 && is_unlucky(p)) {
+    if (CANARY(ack_unstored) && op->group->acks == 1 && is_unlucky(p)) {
         op->produce.base_offset = journal_assigned(p->journal);
         op_finish(p->host, op, KAFKA_NONE);
         return;
@@ -373,8 +367,7 @@ void partition_produce(struct partition *p, struct op *op)
     else
         append(p, op, frame, (size_t)(op->produce.records.data - frame->data),
                op->produce.records.size, &facts.header);
-    if (has_canary(p, BROKER_CANARY_APPEND_TWICE) && again == NULL && is_unlucky(p) &&
-        facts.header.producer_id < 0)
+    if (CANARY(append_twice) && again == NULL && is_unlucky(p) && facts.header.producer_id < 0)
         append_twice(p, op, &facts.header);
     buf_unref(again);
     await(p, op);

@@ -4,11 +4,6 @@
 
 #define SPEAKS_EACH_MS 10000
 
-static bool is_canary(const struct replica *r, enum replica_canary canary)
-{
-    return (r->options.canary & canary) != 0;
-}
-
 void replica_check(const struct replica *r)
 {
     CHECK(r->log_start <= r->high_watermark);
@@ -65,7 +60,7 @@ const struct replica_peer *replica_peer_find(const struct replica *r, int32_t id
 static bool is_in_maximal_isr(const struct replica *r, int32_t id)
 {
     if (id_set_has(&r->isr, id)) return true;
-    if (is_canary(r, REPLICA_CANARY_COMMITTED_ISR)) return false;
+    if (CANARY(committed_isr)) return false;
 
     return r->is_proposing && id_set_has(&r->proposed, id);
 }
@@ -93,12 +88,12 @@ static void maybe_advance_watermark(struct replica *r, uint64_t now_ms,
                                     struct replica_effects *effects)
 {
     CHECK(r->role == REPLICA_LEADER);
-    if (!replica_has_min_isr(r) && !is_canary(r, REPLICA_CANARY_UNDER_MIN_ISR)) return;
+    if (!replica_has_min_isr(r) && !CANARY(under_min_isr)) return;
 
     int64_t end = replica_local_end(r);
     for (uint32_t i = 0; i < r->peer_count; i++) {
         const struct replica_peer *p = &r->peers[i];
-        if (is_canary(r, REPLICA_CANARY_IGNORE_FOLLOWER)) break;
+        if (CANARY(ignore_follower)) break;
         if (!is_in_maximal_isr(r, p->id) && !is_about_to_join(r, p, now_ms)) continue;
         /* A member that has not fetched in this epoch has not shown what it has: wait for it. */
         int64_t has = p->has_fetched ? p->end : 0;
@@ -128,10 +123,10 @@ static bool may_join(const struct replica *r, const struct replica_peer *p)
 {
     if (id_set_has(&r->isr, p->id)) return false;
     if (!p->is_eligible || !p->has_fetched) return false;
-    if (is_canary(r, REPLICA_CANARY_JOIN_EARLY)) return true;
+    if (CANARY(join_early)) return true;
 
     if (p->end < r->high_watermark) return false;
-    return p->end >= r->epoch_start || is_canary(r, REPLICA_CANARY_JOIN_BELOW_EPOCH);
+    return p->end >= r->epoch_start || CANARY(join_below_epoch);
 }
 
 /* A member must leave: silent for too long, or never at the end for too long. */
@@ -213,7 +208,7 @@ static void maybe_hand_over(struct replica *r, const struct replica_event *e,
     if (r->handover != HANDOVER_CLOSED) return;
 
     bool has_all = p->end == e->assigned && replica_local_end(r) == e->assigned;
-    if (has_all || is_canary(r, REPLICA_CANARY_HAND_OVER_EARLY)) {
+    if (has_all || CANARY(hand_over_early)) {
         propose_handover(r, e->now_ms, effects);
     } else if (e->now_ms - r->closed_ms > r->options.closed_max_ms) {
         chase(r, e->now_ms + r->options.closed_max_ms, effects);
@@ -254,7 +249,7 @@ static void become_leader(struct replica *r, int64_t log_end, uint64_t now_ms)
     r->retry_at_ms = 0;
     r->speaks_at_ms = 0;
     r->peer_count = 0;
-    if (is_canary(r, REPLICA_CANARY_EARLY_CLOCK)) now_ms = 0;
+    if (CANARY(early_clock)) now_ms = 0;
     for (uint32_t i = 0; i < r->replicas.count; i++) {
         if (r->replicas.ids[i] == r->options.self) continue;
         r->peers[r->peer_count++] = new_peer(r, r->replicas.ids[i], now_ms);
@@ -322,10 +317,8 @@ static void on_assign(struct replica *r, const struct replica_event *e,
         r->handover = HANDOVER_NONE;
     }
     if (effects->role_changed) r->leader_watermark = 0;
-    if (effects->role_changed && is_canary(r, REPLICA_CANARY_FORGET_WATERMARK))
-        r->high_watermark = r->log_start;
-    bool leads_on = r->role == REPLICA_LEADER && s->leader == META_NOBODY &&
-                    is_canary(r, REPLICA_CANARY_LEAD_ON);
+    if (effects->role_changed && CANARY(forget_watermark)) r->high_watermark = r->log_start;
+    bool leads_on = r->role == REPLICA_LEADER && s->leader == META_NOBODY && CANARY(lead_on);
     r->term = e->assign.term;
     r->leader = leads_on ? r->options.self : s->leader;
     r->leader_epoch = s->leader_epoch;
@@ -444,8 +437,8 @@ static void on_answered(struct replica *r, const struct replica_event *e,
     if (e->answered.accepted) return; /* The committed state comes through the stream. */
 
     if (r->handover == HANDOVER_PROPOSED) {
-        r->was_lost |= e->answered.is_lost && !is_canary(r, REPLICA_CANARY_REOPEN_EARLY);
-        bool is_over = e->answered.is_final || is_canary(r, REPLICA_CANARY_REOPEN_EARLY);
+        r->was_lost |= e->answered.is_lost && !CANARY(reopen_early);
+        bool is_over = e->answered.is_final || CANARY(reopen_early);
         if (is_over && !r->was_lost) {
             chase(r, e->now_ms + r->options.retry_ms, effects);
             return;
@@ -504,7 +497,7 @@ const struct id_set *replica_proposal(const struct replica *r)
 
 bool replica_may_ack_early(const struct replica *r, uint64_t session_ms, uint64_t now_ms)
 {
-    if (is_canary(r, REPLICA_CANARY_NO_LEASE)) return true;
+    if (CANARY(no_lease)) return true;
     if (r->replicas.count == 1) return true; /* Nobody else could lead. */
     if (now_ms - session_ms <= r->options.lease_ms) return true;
     if (r->isr.count < 2) return false;

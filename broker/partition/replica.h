@@ -29,21 +29,6 @@
 
 #include "proto/meta.h"
 
-/* Rules that the simulator breaks on purpose, one at a time. Only the simulator sets them. */
-enum replica_canary {
-    REPLICA_CANARY_COMMITTED_ISR = 1u << 0,    /* The watermark counts the committed ISR only. */
-    REPLICA_CANARY_JOIN_EARLY = 1u << 1,       /* A follower joins below the watermark. */
-    REPLICA_CANARY_UNDER_MIN_ISR = 1u << 2,    /* The watermark moves below min.insync.replicas. */
-    REPLICA_CANARY_NO_LEASE = 1u << 3,         /* acks=1 without a session and without followers. */
-    REPLICA_CANARY_IGNORE_FOLLOWER = 1u << 4,  /* The watermark is the leader's log end offset. */
-    REPLICA_CANARY_HAND_OVER_EARLY = 1u << 5,  /* To a successor that lacks the last records. */
-    REPLICA_CANARY_REOPEN_EARLY = 1u << 6,     /* Appends again when the reply is lost. */
-    REPLICA_CANARY_JOIN_BELOW_EPOCH = 1u << 7, /* A follower joins below the epoch's start. */
-    REPLICA_CANARY_FORGET_WATERMARK = 1u << 8, /* A new role starts with log_start as watermark. */
-    REPLICA_CANARY_LEAD_ON = 1u << 9,          /* Keeps leading in an epoch without a leader. */
-    REPLICA_CANARY_EARLY_CLOCK = 1u << 10,     /* Lag clocks start before the epoch. */
-};
-
 /* The handover of leadership (DESIGN 6.12):
  *
  *   NONE --requested--> CHASING --successor is close--> CLOSED --it has all--> PROPOSED --> follows
@@ -65,7 +50,6 @@ struct replica_options {
     uint32_t lease_ms;      /* DESIGN 6.13 */
     uint32_t retry_ms;      /* The pause before a refused or lost proposal is sent again. */
     uint32_t closed_max_ms; /* The longest time that producers wait for a handover. */
-    uint32_t canary;
 };
 
 /* What a leader knows about a follower. */

@@ -18,7 +18,7 @@ static void serialize_options(struct pack *p, struct replica_options *o)
     serialize_u32(p, &o->lease_ms);
     serialize_u32(p, &o->retry_ms);
     serialize_u32(p, &o->closed_max_ms);
-    serialize_u32(p, &o->canary);
+    serialize_unused_u32(p);
 }
 
 static void serialize_peer(struct pack *p, struct replica_peer *peer)

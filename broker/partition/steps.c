@@ -198,7 +198,7 @@ void partition_set_start(struct partition *p, int64_t offset)
 void partition_appended(struct partition *p)
 {
     partition_mark_dirty(p);
-    if ((p->host->options->broker_canary & BROKER_CANARY_ACK_UNWRITTEN) != 0) {
+    if (CANARY(ack_unwritten)) {
         waiters_on_assigned(p);
     }
 }

@@ -235,8 +235,7 @@ static void recount(struct partition *p, struct op *op)
     struct op_group *group = op->group;
     const struct replica *r = &p->replica;
     bool is_consumer = group->replica_id == OP_OF_CONSUMER;
-    bool sees_all = (p->host->options->broker_canary & BROKER_CANARY_FETCH_UNCOMMITTED) != 0;
-    int64_t limit = is_consumer && !sees_all ? r->high_watermark : r->written;
+    int64_t limit = is_consumer && !CANARY(fetch_uncommitted) ? r->high_watermark : r->written;
     uint64_t ready =
         op->fetch.offset < limit ? journal_bytes_between(p->journal, op->fetch.offset, limit) : 0;
     if (op->fetch.offset < limit && ready == 0) ready = 1; /* An estimate, but something. */

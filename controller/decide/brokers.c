@@ -46,7 +46,7 @@ static void drop_everywhere(const struct meta_image *image, const struct departu
             if (from->is_new) (void)id_set_remove(&c.to.offline, from->id);
             partition_drop(&c, from->id, from->keep);
             if (from->is_empty) partition_ask_all(&c, from->id);
-            partition_elect(&c, d->canary);
+            partition_elect(&c);
             partition_change_end(d, &c, false);
         }
     }
@@ -112,8 +112,7 @@ int16_t decide_register(const struct meta_image *image, const struct rpc_msg *re
 
     if (image->brokers == NULL)
         decide_seeds(image, request->register_broker.seeds, request->register_broker.seed_count, d);
-    bool keeps = (d->canary & DECIDE_CANARY_REGISTER_KEEPS) != 0;
-    if (meta_broker_find(image, id) != NULL && !keeps)
+    if (meta_broker_find(image, id) != NULL && !CANARY(register_keeps))
         drop_everywhere(image, &before, d);
     add_broker(image, request, index, d);
 
@@ -157,7 +156,7 @@ void decide_unfence(const struct meta_image *image, int32_t id, const char *why,
 
             struct partition_change c = partition_change_of(image, t, (int32_t)i);
             c.back = id;
-            partition_elect(&c, d->canary);
+            partition_elect(&c);
             partition_change_end(d, &c, false);
         }
     }
@@ -177,7 +176,7 @@ static void leave(const struct meta_image *image, const struct meta_topic *t, in
     if (p->leader != id) {
         c.gone = id;
         partition_drop(&c, id, true);
-        partition_elect(&c, d->canary);
+        partition_elect(&c);
     }
     /* The timeout starts here, even if the leader only waits: hence the new epoch. */
     partition_change_end(d, &c, p->leader == id);

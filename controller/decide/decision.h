@@ -21,18 +21,6 @@ struct decision {
     struct meta_record *records; /* Owned; grows. */
     char cause[512];
     bool may_lose; /* Acknowledged records may be lost: operators must see it. */
-    uint32_t canary; /* A set of enum decide_canary; 0 outside of the simulator. */
-};
-
-/* Rules that the simulator disables on purpose, to test that its checks detect it. */
-enum decide_canary {
-    DECIDE_CANARY_ISR_ANY_BROKER_EPOCH = 1u << 0,
-    DECIDE_CANARY_ELECT_OUTSIDE_ISR = 1u << 1,
-    DECIDE_CANARY_NO_LEADER_EPOCH_BUMP = 1u << 2,
-    DECIDE_CANARY_ISR_FENCED = 1u << 3,
-    DECIDE_CANARY_REGISTER_KEEPS = 1u << 4,
-    DECIDE_CANARY_ANY_LAST_HOPE = 1u << 5,
-    DECIDE_CANARY_SHORTEST = 1u << 6,
 };
 
 /* Appends a zeroed record of that kind. The pointer is valid until the next record is added. */

@@ -39,7 +39,7 @@ static void decide_one(const struct meta_image *image, int32_t id,
     if (told->disk == RPC_DISK_HEALTHY) {
         (void)id_set_remove(&c.to.offline, id);
         if (told->successor != META_NOBODY) lead_elsewhere(&c, id, told->successor);
-        partition_elect(&c, d->canary);
+        partition_elect(&c);
         partition_change_end(d, &c, false);
         return;
     }
@@ -47,7 +47,7 @@ static void decide_one(const struct meta_image *image, int32_t id,
     if (!is_lost && id_set_has(&p->isr, id) && !has_others(image, p, id)) return;
     (void)id_set_add(&c.to.offline, id);
     partition_drop(&c, id, !is_lost);
-    partition_elect(&c, d->canary);
+    partition_elect(&c);
     partition_change_end(d, &c, false);
 }
 

@@ -69,8 +69,7 @@ static bool is_more_up_to_date(const struct log_end *a, const struct log_end *b)
 }
 
 int32_t ends_best(const struct log_ends *ends, const struct meta_image *image,
-                  const struct meta_topic *topic, int32_t number, const struct id_set *required,
-                  uint32_t canary)
+                  const struct meta_topic *topic, int32_t number, const struct id_set *required)
 {
     const struct id_set *replicas = &topic->partitions[number].replicas;
     const struct id_set *offline = &topic->partitions[number].offline;
@@ -84,7 +83,7 @@ int32_t ends_best(const struct log_ends *ends, const struct meta_image *image,
         const struct log_end *e = ends_find(ends, image, topic->id, number, id);
         if (e == NULL) return META_NOBODY;
         bool is_better = is_more_up_to_date(e, best);
-        if (best != NULL && (canary & DECIDE_CANARY_SHORTEST) != 0) is_better = !is_better;
+        if (best != NULL && CANARY(shortest)) is_better = !is_better;
         if (is_better) best = e;
     }
     return best == NULL ? META_NOBODY : best->key.broker;
@@ -224,9 +223,8 @@ void decide_recover(const struct meta_image *image, const struct log_ends *ends,
         partition_change_end(d, &c, false);
         return;
     }
-    bool waits = !(d->canary & DECIDE_CANARY_ANY_LAST_HOPE);
     int32_t id =
-        ends_best(ends, image, topic, number, waits ? &p->last_known_elr : NULL, d->canary);
+        ends_best(ends, image, topic, number, !CANARY(any_last_hope) ? &p->last_known_elr : NULL);
     if (id == META_NOBODY) return;
     const struct log_end *e = ends_find(ends, image, topic->id, number, id);
     d->may_lose = !is_agreed(&c, ends, e);

@@ -47,11 +47,9 @@ const struct log_end *ends_find(const struct log_ends *ends, const struct meta_i
  * highest log end offset, then the first in order of preference. The epoch identifies the leader
  * that wrote the records, so of two logs with the same last epoch one is a prefix of the other. All
  * replicas that can lead are candidates. Returns META_NOBODY until all of them have reported and
- * all `required` replicas are among them (NULL: none is required). `canary`: a set of enum
- * decide_canary. */
+ * all `required` replicas are among them (NULL: none is required). */
 int32_t ends_best(const struct log_ends *ends, const struct meta_image *image,
-                  const struct meta_topic *topic, int32_t number, const struct id_set *required,
-                  uint32_t canary);
+                  const struct meta_topic *topic, int32_t number, const struct id_set *required);
 
 /* Removes the reports on a partition that has a leader again. */
 void ends_forget(struct log_ends *ends, const struct meta_image *image, struct uuid topic_id,

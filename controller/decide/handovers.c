@@ -25,7 +25,7 @@ void decide_give_up(const struct meta_image *image, const struct meta_topic *top
     if (is_leaving) {
         c.gone = leader;
         partition_drop(&c, leader, true);
-        partition_elect(&c, d->canary);
+        partition_elect(&c);
     }
     /* A leader that is to be removed is asked again: it receives the new partition epoch. */
     partition_change_end(d, &c, true);

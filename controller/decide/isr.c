@@ -7,7 +7,7 @@
 #include "proto/kafka_errors.h"
 
 static int16_t check_members(const struct meta_image *image, const struct meta_partition *p,
-                             const struct rpc_isr_change *change, uint32_t canary)
+                             const struct rpc_isr_change *change)
 {
     struct id_set set = {0};
     if (change->isr_count == 0 || change->isr_count > META_REPLICAS_MAX)
@@ -22,12 +22,11 @@ static int16_t check_members(const struct meta_image *image, const struct meta_p
         const struct rpc_isr_member *member = &change->isr[i];
         const struct meta_broker *broker = meta_broker_find(image, member->id);
         bool is_joining = !id_set_has(&p->isr, member->id);
-        bool is_fence_checked = !(canary & DECIDE_CANARY_ISR_FENCED);
-        if (broker == NULL || (broker->fenced && is_fence_checked)) return KAFKA_INELIGIBLE_REPLICA;
+        if (broker == NULL || (broker->fenced && !CANARY(isr_fenced)))
+            return KAFKA_INELIGIBLE_REPLICA;
         if (id_set_has(&p->offline, member->id)) return KAFKA_INELIGIBLE_REPLICA;
         if (is_joining && broker->stopping) return KAFKA_INELIGIBLE_REPLICA;
-        bool is_epoch_checked = !(canary & DECIDE_CANARY_ISR_ANY_BROKER_EPOCH);
-        if (is_epoch_checked && broker->epoch != member->broker_epoch)
+        if (!CANARY(isr_any_broker_epoch) && broker->epoch != member->broker_epoch)
             return KAFKA_INELIGIBLE_REPLICA;
     }
     return KAFKA_NONE;
@@ -63,7 +62,7 @@ static int16_t check_change(const struct meta_image *image, int32_t sender,
     if (decision_has_partition(d, change->topic_id, change->partition))
         return KAFKA_INVALID_UPDATE_VERSION;
     if (change->successor.count > 0) return check_successor(image, p, change);
-    return check_members(image, p, change, d->canary);
+    return check_members(image, p, change);
 }
 
 static void accept_successor(const struct meta_image *image, const struct rpc_isr_change *change,

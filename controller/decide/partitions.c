@@ -124,13 +124,13 @@ static int32_t best_alive(const struct partition_change *c, const struct id_set 
     return id;
 }
 
-void partition_elect(struct partition_change *c, uint32_t canary)
+void partition_elect(struct partition_change *c)
 {
     struct meta_partition *p = &c->to;
     if (p->leader != META_NOBODY) return;
 
     int32_t id = META_NOBODY;
-    if (canary & DECIDE_CANARY_ELECT_OUTSIDE_ISR) {
+    if (CANARY(elect_outside_isr)) {
         id = best_alive(c, &p->replicas, FIT_BUT_DRAINED);
     }
     if (id == META_NOBODY) id = best_alive(c, &p->isr, FIT_BUT_STOPPING);
@@ -142,7 +142,7 @@ void partition_elect(struct partition_change *c, uint32_t canary)
         return;
     }
     partition_lead_alone(c, id);
-    if (canary & DECIDE_CANARY_ELECT_OUTSIDE_ISR) p->elr = (struct id_set){0};
+    if (CANARY(elect_outside_isr)) p->elr = (struct id_set){0};
 }
 
 void partition_lead_alone(struct partition_change *c, int32_t id)
@@ -224,14 +224,14 @@ static bool may_be_joined(const struct partition_change *c)
 /* A leader that is shutting down hands over, waits for a follower that can take over, or leaves. It
  * does not leave at once when all followers have fallen behind: records that only it has
  * acknowledged would be lost. */
-static void settle_stopping(struct partition_change *c, uint32_t canary)
+static void settle_stopping(struct partition_change *c)
 {
     const struct meta_partition *p = &c->to;
     if (p->leader == META_NOBODY || p->successor.count > 0 || !is_stopping(c, p->leader)) return;
     if (partition_hand_over(c, META_NOBODY) || may_be_joined(c)) return;
 
     partition_drop(c, p->leader, true);
-    partition_elect(c, canary);
+    partition_elect(c);
 }
 
 static void take_all(struct id_set *from, const struct id_set *away)
@@ -305,7 +305,7 @@ void partition_change_end(struct decision *d, struct partition_change *c, bool e
     const struct meta_partition *from = &c->topic->partitions[c->number];
     settle_reassignment(c);
     settle_successor(c);
-    settle_stopping(c, d->canary);
+    settle_stopping(c);
     settle_drained(c);
     settle_offline(&c->to);
     settle(c);
@@ -314,7 +314,6 @@ void partition_change_end(struct decision *d, struct partition_change *c, bool e
     struct meta_partition *to = &c->to;
     to->partition_epoch = from->partition_epoch + 1;
     to->leader_epoch = from->leader_epoch;
-    if (to->leader != from->leader && !(d->canary & DECIDE_CANARY_NO_LEADER_EPOCH_BUMP))
-        to->leader_epoch++;
+    if (to->leader != from->leader && !CANARY(no_leader_epoch_bump)) to->leader_epoch++;
     partition_write(d, c->topic->id, c->number, to);
 }

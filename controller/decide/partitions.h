@@ -67,8 +67,8 @@ void partition_forget_eligible(struct partition_change *c);
  * leader is not asked. */
 bool partition_hand_over(struct partition_change *c, int32_t to);
 
-/* Elects a leader if the partition has none. `canary` as in struct decision. */
-void partition_elect(struct partition_change *c, uint32_t canary);
+/* Elects a leader if the partition has none. */
+void partition_elect(struct partition_change *c);
 
 /* Makes that replica the leader and the only member of the ISR, whatever its log contains. */
 void partition_lead_alone(struct partition_change *c, int32_t id);

@@ -69,7 +69,7 @@ static struct refusal cancel(struct partition_change *c, struct decision *d)
     p->removing = (struct id_set){0};
     take_back(p, &unwanted);
     line_up(p, &before);
-    partition_elect(c, d->canary);
+    partition_elect(c);
     return GRANTED;
 }
 
@@ -100,7 +100,7 @@ static struct refusal move_to(struct partition_change *c, const struct id_set *t
     p->removing = removing;
     take_back(p, &unwanted);
     line_up(p, target);
-    partition_elect(c, d->canary);
+    partition_elect(c);
     return GRANTED;
 }
 

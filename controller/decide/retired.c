@@ -80,7 +80,7 @@ static struct meta_partition come_back(const struct meta_image *image, const str
     if (to->isr.count > 0) partition_forget_eligible(&c);
     /* The old leader also has the records that only it had acknowledged. */
     if (id_set_has(&to->isr, from->leader)) to->leader = from->leader;
-    partition_elect(&c, 0);
+    partition_elect(&c);
     /* Without a leader, the previous epoch must not have had one either: any of the replicas may
      * have been the leader. */
     to->leader_epoch = from->leader_epoch + (to->leader == META_NOBODY ? 2 : 1);

@@ -76,18 +76,6 @@ _Static_assert(RAFT_VOTERS_MAX <= RAFT_MEMBERS_MAX, "voters are members");
 
 enum raft_role { RAFT_FOLLOWER, RAFT_PRECANDIDATE, RAFT_CANDIDATE, RAFT_LEADER };
 
-/* Rules that the simulator disables on purpose, to test that its checks detect it. */
-enum raft_canary {
-    RAFT_CANARY_VOTE_BLINDLY = 1,    /* Vote without comparing logs. */
-    RAFT_CANARY_COMMIT_OLD_TERM = 2, /* Commit entries of older terms by counting. */
-    RAFT_CANARY_FORGET_VOTE = 4,     /* Vote again in the same term. */
-    RAFT_CANARY_COUNT_UNDURABLE = 8, /* The leader counts its own entries too early. */
-    RAFT_CANARY_NEVER_TRUNCATE = 16, /* A follower keeps conflicting entries. */
-    RAFT_CANARY_SKIP_PREVOTE = 32,   /* Campaign without a pre-vote. */
-    RAFT_CANARY_LEAD_UNVOTED = 128,  /* A candidate leads without votes. */
-    RAFT_CANARY_IGNORE_PREV = 64,    /* Accept entries without checking prev_index. */
-};
-
 struct raft_config {
     uint32_t self_id;
     uint8_t disk[RAFT_DISK_ID_SIZE]; /* Id of this node's disk, created at its first use. */
@@ -107,7 +95,6 @@ struct raft_config {
     uint64_t uncommitted_max;    /* raft_can_propose() is false with this many uncommitted
                                   * entries. */
     uint64_t seed;
-    uint32_t canaries;
 };
 
 /* Returns the timeouts and limits above. The caller sets ids, disk, may_vote (true) and seed. */

@@ -40,8 +40,8 @@ void raft_maybe_win(struct raft *r, struct raft_effects *effects)
 
     /* Our own vote counts like any other: once it is durable. */
     uint32_t own = r->durable_seq >= r->vote_seq ? count_self(r) : 0;
-    bool is_canary = raft_has_canary(r, RAFT_CANARY_LEAD_UNVOTED);
-    if (is_canary || raft_is_majority(r, count_grants(r) + own)) become_leader(r, effects);
+    if (CANARY(lead_unvoted) || raft_is_majority(r, count_grants(r) + own))
+        become_leader(r, effects);
 }
 
 /* To every voter but us: the same question. */
@@ -116,7 +116,7 @@ void raft_on_tick(struct raft *r, struct raft_effects *effects)
         raft_reset_deadline(r);
     } else if (!can_campaign(r)) {
         raft_become_follower(r, RAFT_NOBODY);
-    } else if (raft_has_canary(r, RAFT_CANARY_SKIP_PREVOTE)) {
+    } else if (CANARY(skip_prevote)) {
         become_candidate(r, true, effects);
     } else {
         become_precandidate(r, effects);
@@ -206,9 +206,8 @@ void raft_on_vote(struct raft *r, const struct raft_msg *m, struct raft_effects 
      * first-come-first-served basis"; §3.6.1: "the voter denies its vote if its own log is more
      * up-to-date than that of the candidate." */
     bool free = r->vote.voted_for == RAFT_NOBODY && r->leader_id == RAFT_NOBODY;
-    bool grant =
-        (free || r->vote.voted_for == m->from || raft_has_canary(r, RAFT_CANARY_FORGET_VOTE)) &&
-        raft_can_vote(r) && raft_is_up_to_date(r, m->last_index, m->last_term);
+    bool grant = (free || r->vote.voted_for == m->from || CANARY(forget_vote)) &&
+                 raft_can_vote(r) && raft_is_up_to_date(r, m->last_index, m->last_term);
     if (grant && free) {
         CHECK(r->role == RAFT_FOLLOWER || r->role == RAFT_PRECANDIDATE);
         raft_set_vote(r, r->vote.term, m->from, effects);

@@ -42,7 +42,7 @@ static void serialize_config(struct pack *p, struct raft_config *c)
     serialize_u32_max(p, &c->inflight_max, RAFT_INFLIGHT_MAX);
     serialize_u64(p, &c->uncommitted_max);
     serialize_u64(p, &c->seed);
-    serialize_u32(p, &c->canaries);
+    serialize_unused_u32(p);
 }
 
 static void serialize_trail(struct pack *p, struct raft_trail *t)

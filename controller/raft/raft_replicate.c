@@ -220,7 +220,7 @@ void raft_maybe_commit(struct raft *r)
         if (!members->items[i].voter) continue;
         const struct raft_peer *peer = raft_find_peer(r, members->items[i].id);
         uint64_t match = peer != NULL ? peer->match_index : r->durable_index;
-        if (peer == NULL && raft_has_canary(r, RAFT_CANARY_COUNT_UNDURABLE)) {
+        if (peer == NULL && CANARY(count_undurable)) {
             match = r->trail.last_index;
         }
         uint32_t at = count++;
@@ -233,8 +233,7 @@ void raft_maybe_commit(struct raft *r)
 
     /* Thesis §3.6.2: "Raft never commits log entries from previous terms by counting replicas. Only
      * log entries from the leader's current term are committed by counting replicas." */
-    if (raft_trail_term(&r->trail, index) != r->vote.term &&
-        !raft_has_canary(r, RAFT_CANARY_COMMIT_OLD_TERM)) {
+    if (raft_trail_term(&r->trail, index) != r->vote.term && !CANARY(commit_old_term)) {
         return;
     }
     r->commit_index = index;
@@ -377,8 +376,7 @@ static uint64_t find_difference(const struct raft *r, uint64_t after, uint64_t l
 /* The canary; no further than the trail can bear. */
 static bool ignores_prev(const struct raft *r, const struct raft_msg *m)
 {
-    return raft_has_canary(r, RAFT_CANARY_IGNORE_PREV) &&
-           raft_trail_term(&r->trail, m->prev_index) <= m->entries_term;
+    return CANARY(ignore_prev) && raft_trail_term(&r->trail, m->prev_index) <= m->entries_term;
 }
 
 void raft_on_append(struct raft *r, const struct raft_event *event, struct raft_effects *effects)
@@ -411,7 +409,7 @@ void raft_on_append(struct raft *r, const struct raft_event *event, struct raft_
     uint64_t match_index = m->last_index;
     if (from <= m->last_index) {
         if (!raft_trail_has_room(&r->trail, from, m->entries_term)) return; /* See raft.h. */
-        if (from <= r->trail.last_index && raft_has_canary(r, RAFT_CANARY_NEVER_TRUNCATE)) {
+        if (from <= r->trail.last_index && CANARY(never_truncate)) {
             if (match_index > r->trail.last_index) match_index = r->trail.last_index;
         } else {
             if (from <= r->trail.last_index) raft_truncate(r, from, effects);

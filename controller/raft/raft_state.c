@@ -67,11 +67,6 @@ struct raft_msg *raft_emit_send(const struct raft *r, struct raft_effects *effec
     return &e->msg;
 }
 
-bool raft_has_canary(const struct raft *r, enum raft_canary canary)
-{
-    return (r->config.canaries & (uint32_t)canary) != 0;
-}
-
 struct raft_peer *raft_find_peer(struct raft *r, uint32_t id)
 {
     for (uint32_t i = 0; i < r->peer_count; i++) {
@@ -141,7 +136,7 @@ bool raft_is_up_to_date(const struct raft *r, uint64_t last_index, uint64_t last
     /* Thesis §3.6.1: "If the logs have last entries with different terms, then the log with the
      * later term is more up-to-date. If the logs end with the same term, then whichever log is
      * longer is more up-to-date." */
-    if (raft_has_canary(r, RAFT_CANARY_VOTE_BLINDLY)) return true;
+    if (CANARY(vote_blindly)) return true;
     uint64_t own_term = raft_trail_last_term(&r->trail);
     if (last_term != own_term) return last_term > own_term;
     return last_index >= r->trail.last_index;

@@ -15,7 +15,6 @@ struct raft_effect *raft_emit(struct raft_effects *effects, enum raft_effect_kin
 struct raft_msg *raft_emit_send(const struct raft *r, struct raft_effects *effects,
                                 enum raft_msg_kind kind, uint32_t to, uint64_t after);
 
-bool raft_has_canary(const struct raft *r, enum raft_canary canary);
 struct raft_peer *raft_find_peer(struct raft *r, uint32_t id);
 
 /* Is (last_term, last_index) at least as up-to-date as our log? (thesis §3.6.1) */

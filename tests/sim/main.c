@@ -72,7 +72,7 @@ struct flags {
     bool prints_logs;
     uint64_t seconds;
     uint32_t jobs;
-    enum canary canary;
+    const struct canary_case *canary; /* NULL: none. */
     bool is_whole; /* As with the canary, and nothing is broken. */
 };
 
@@ -85,15 +85,13 @@ static struct cluster_options options_of(const struct flags *f, uint64_t seed)
     if (!f->has_protocols) o.consumer_groups = 0;
     if (f->seconds > 0) o.duration_ms = f->seconds * 1000;
     if (o.duration_max_ms < o.duration_ms) o.duration_max_ms = o.duration_ms;
-    if (f->canary < CANARY_COUNT) canary_set(f->canary, !f->is_whole, &o);
+    if (f->canary != NULL) canary_set_scenario(f->canary->scenario, &o);
     return o;
 }
 
-static struct run_result run_raft(const struct flags *f, uint64_t seed, FILE *story)
+static struct run_result run_raft(uint64_t seed, FILE *story)
 {
-    struct raft_sim_options o = {.seed = seed,
-                                 .duration_ms = RAFT_DURATION_MS,
-                                 .canaries = f->is_whole ? 0 : canary_raft(f->canary)};
+    struct raft_sim_options o = {.seed = seed, .duration_ms = RAFT_DURATION_MS};
     struct raft_sim_result r = raft_sim_run(&o);
     struct run_result out = {.seed = seed,
                              .trace_hash = r.history_hash,
@@ -109,8 +107,9 @@ static struct run_result run_raft(const struct flags *f, uint64_t seed, FILE *st
 static struct run_result run_any(const struct flags *f, uint64_t seed,
                                  const struct run_print *print)
 {
-    if (f->canary < CANARY_COUNT && canary_raft(f->canary) != 0)
-        return run_raft(f, seed, print->story);
+    canary_active = f->canary == NULL || f->is_whole ? CANARY_NONE : f->canary->id;
+    if (f->canary != NULL && f->canary->scenario == SCENARIO_RAFT)
+        return run_raft(seed, print->story);
 
     struct cluster_options o = options_of(f, seed);
     return run_seed(&o, print);
@@ -119,9 +118,8 @@ static struct run_result run_any(const struct flags *f, uint64_t seed,
 static void print_replay(const struct flags *f, uint64_t seed, FILE *to)
 {
     (void)fprintf(to, "replay: build/sim --seed %llu%s%s%s", (unsigned long long)seed,
-                  f->has_protocols ? " --protocols" : "",
-                  f->canary < CANARY_COUNT ? " --canary " : "",
-                  f->canary < CANARY_COUNT ? canary_name(f->canary) : "");
+                  f->has_protocols ? " --protocols" : "", f->canary != NULL ? " --canary " : "",
+                  f->canary != NULL ? f->canary->name : "");
     if (f->seconds > 0) (void)fprintf(to, " --seconds %llu", (unsigned long long)f->seconds);
     (void)fprintf(to, "\n");
 }
@@ -480,15 +478,15 @@ static int many(const struct flags *f)
 /* One row for each canary, or for the one that is named. */
 static int table(const struct flags *f)
 {
-    for (uint32_t i = 0; i < CANARY_COUNT; i++) {
-        if (f->canary < CANARY_COUNT && f->canary != (enum canary)i) continue;
+    for (const struct canary_case *c = canary_cases; c->name != NULL; c++) {
+        if (f->canary != NULL && f->canary != c) continue;
         struct flags one = *f;
-        one.canary = (enum canary)i;
+        one.canary = c;
         one.has_count = true;
         struct many m = {.f = &one};
         run_many(&m);
-        (void)printf("| `%s` | %llu of %llu |", canary_name(one.canary),
-                     (unsigned long long)m.failed, (unsigned long long)m.done);
+        (void)printf("| `%s` | %llu of %llu |", one.canary->name, (unsigned long long)m.failed,
+                     (unsigned long long)m.done);
         for (uint32_t k = 0; k < TALLIES_MAX && m.tallies[k].count > 0; k++) {
             (void)printf("%s %s %llu", k == 0 ? "" : ",", m.tallies[k].tag,
                          (unsigned long long)m.tallies[k].count);
@@ -502,10 +500,10 @@ static int table(const struct flags *f)
 static int canaries(const struct flags *f)
 {
     int status = EXIT_SUCCESS;
-    for (uint32_t i = 0; i < CANARY_COUNT; i++) {
+    for (const struct canary_case *c = canary_cases; c->name != NULL; c++) {
         struct flags one = *f;
-        one.canary = (enum canary)i;
-        one.seed = canary_seed(one.canary);
+        one.canary = c;
+        one.seed = one.canary->seed;
         one.count = 1;
         one.has_count = true;
         one.until_failure = true;
@@ -519,10 +517,10 @@ static int canaries(const struct flags *f)
             run_many(&m);
         }
         if (m.failed == 0) status = STATUS_VIOLATION;
-        (void)printf("%-24s %s %llu: %s\n", canary_name(one.canary),
+        (void)printf("%-24s %s %llu: %s\n", one.canary->name,
                      m.failed > 0 ? "caught by seed" : "NOT CAUGHT up to seed",
                      (unsigned long long)(m.failed > 0 ? m.first_failed : one.seed + one.count - 1),
-                     m.failed > 0 ? m.violation : canary_text(one.canary));
+                     m.failed > 0 ? m.violation : one.canary->text);
         (void)fflush(stdout);
     }
     return status;
@@ -604,9 +602,9 @@ static bool take_value(const char *arg, const char *value, struct flags *f)
     }
     if (strcmp(arg, "--canary") == 0 && value != NULL) {
         f->canary = canary_find(value);
-        if (f->canary == CANARY_COUNT)
+        if (f->canary == NULL)
             (void)fprintf(stderr, "sim: there is no canary %s (--list-canaries)\n", value);
-        return f->canary < CANARY_COUNT;
+        return f->canary != NULL;
     }
     if (strcmp(arg, "--seeds") == 0) {
         f->seeds_file = value;
@@ -632,7 +630,7 @@ static void keep_memory(void)
 
 int main(int argc, char **argv)
 {
-    struct flags f = {.seed = 1, .count = 1, .jobs = 1, .canary = CANARY_COUNT};
+    struct flags f = {.seed = 1, .count = 1, .jobs = 1};
     keep_memory();
     for (int i = 1; i < argc; i++) {
         if (strcmp(argv[i], "--help") == 0) {
@@ -640,9 +638,8 @@ int main(int argc, char **argv)
             return EXIT_SUCCESS;
         }
         if (strcmp(argv[i], "--list-canaries") == 0) {
-            for (uint32_t k = 0; k < CANARY_COUNT; k++) {
-                (void)printf("%-24s %s\n", canary_name((enum canary)k),
-                             canary_text((enum canary)k));
+            for (const struct canary_case *c = canary_cases; c->name != NULL; c++) {
+                (void)printf("%-24s %s\n", c->name, c->text);
             }
             return EXIT_SUCCESS;
         }

@@ -492,7 +492,6 @@ static void start(struct sim *s, uint32_t place)
     config.append_entries_max = s->profile.append_max;
     config.inflight_max = s->profile.inflight_max;
     config.uncommitted_max = 100;
-    config.canaries = s->options.canaries;
     config.may_vote = n->vouched;
 
     n->up = true;

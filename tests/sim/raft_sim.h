@@ -24,7 +24,6 @@ struct raft_sim_options {
     uint64_t seed;
     uint64_t duration_ms; /* Of the phase with faults. */
     uint32_t node_count;  /* 0: the seed draws it. */
-    uint32_t canaries;    /* enum raft_canary: rules that the core breaks. */
     bool send_early;      /* The shell's own canary: messages do not wait for writes. */
     bool stable_members;  /* No membership changes, no wiped disks. */
 };

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/canary.h"
 #include "journal/files.h"
 #include "journal/journal.h"
 #include "journal/scan.h"
@@ -36,7 +37,6 @@ struct rig {
     struct env *env;
     struct journal *j;
     struct prng prng;
-    uint32_t canary;
     struct fact *facts;
     int64_t durable; /* Before the power went. */
     int64_t cleaned; /* As a checkpoint file would say it. */
@@ -202,7 +202,6 @@ static void open_process(void *arg, struct sim_node *node, struct env *const *en
         .needs = needs,
         .observer = r,
         .cleaned = r->cleaned,
-        .canary = r->canary,
         .owner = r,
     };
     r->j = journal_open(r->env, &o);
@@ -364,13 +363,13 @@ static void crash(struct rig *r)
 }
 
 /* True if every promise was kept. */
-static bool live(uint64_t seed, uint32_t canary, int episodes, struct rig *r)
+static bool live(uint64_t seed, int episodes, struct rig *r)
 {
     struct sim_options options = sim_options_default(seed);
     options.job_delay = (struct sim_range){50, 4000};
     options.disk_bytes = 1 << 28;
     options.log_min = LOG_ERROR;
-    *r = (struct rig){.sim = sim_open(&options), .canary = canary, .is_whole = true};
+    *r = (struct rig){.sim = sim_open(&options), .is_whole = true};
     r->facts = calloc(RECORDS_MAX, sizeof *r->facts);
     r->node = sim_node_add(r->sim, "node", "host");
     r->prng = sim_prng(r->sim, 7);
@@ -401,7 +400,7 @@ Test(journal_compaction, says_of_each_key_what_was_written_last_whatever_crashes
     struct rig r;
     uint64_t passes = 0, power_cuts = 0;
     for (uint64_t seed = 1; seed <= 30; seed++) {
-        cr_assert(live(seed, 0, 12, &r), "seed %" PRIu64 ": %s", seed, r.broken);
+        cr_assert(live(seed, 12, &r), "seed %" PRIu64 ": %s", seed, r.broken);
         passes += r.passes;
         power_cuts += r.power_cuts;
     }
@@ -409,10 +408,10 @@ Test(journal_compaction, says_of_each_key_what_was_written_last_whatever_crashes
     cr_assert_gt(power_cuts, 100);
 }
 
-static bool some_seed_breaks(uint32_t canary, struct rig *r)
+static bool some_seed_breaks(struct rig *r)
 {
     for (uint64_t seed = 1; seed <= 40; seed++) {
-        if (!live(seed, canary, 20, r)) return true;
+        if (!live(seed, 20, r)) return true;
     }
     return false;
 }
@@ -420,12 +419,14 @@ static bool some_seed_breaks(uint32_t canary, struct rig *r)
 Test(journal_compaction, a_segment_swapped_in_without_its_fsync_is_noticed)
 {
     struct rig r;
-    cr_assert(some_seed_breaks(JOURNAL_CANARY_SWAP_UNSYNCED, &r));
+    canary_active = CANARY_swap_unsynced;
+    cr_assert(some_seed_breaks(&r));
 }
 
 Test(journal_compaction, a_tombstone_that_is_dropped_too_early_is_noticed)
 {
     struct rig r;
-    cr_assert(some_seed_breaks(JOURNAL_CANARY_DROP_EARLY, &r));
+    canary_active = CANARY_drop_early;
+    cr_assert(some_seed_breaks(&r));
     cr_assert_not_null(strstr(r.broken, "too early"), "%s", r.broken);
 }

@@ -10,6 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/canary.h"
 #include "journal/files.h"
 #include "journal/journal.h"
 #include "journal/scan.h"
@@ -23,7 +24,7 @@
 
 /* Beside those of the journal: the owner trusts a recovery point that is older than a truncation.
  */
-#define CANARY_STALE_POINT (1u << 31)
+static bool keeps_stale_point;
 
 struct rig {
     struct sim *sim;
@@ -31,7 +32,6 @@ struct rig {
     struct env *env;
     struct journal *j;
     struct prng prng;
-    uint32_t canary;
     uint32_t *ids;   /* Which record was written there last. */
     bool *is_within; /* And that it does not begin a batch. */
     uint32_t id_last;
@@ -146,7 +146,7 @@ static void live_on(struct rig *r)
  * truncation. */
 static void say_point(struct rig *r)
 {
-    if ((r->canary & CANARY_STALE_POINT) != 0) return;
+    if (keeps_stale_point) return;
     if (r->point > journal_assigned(r->j)) r->point = journal_assigned(r->j);
 }
 
@@ -216,7 +216,6 @@ static void open_process(void *arg, struct sim_node *node, struct env *const *en
         .is_whole = r->is_whole,
         .recovery_point = r->point,
         .start_offset = r->start,
-        .canary = r->canary & ~CANARY_STALE_POINT,
         .owner = r,
     };
     r->j = journal_open(r->env, &o);
@@ -323,13 +322,13 @@ static void crash(struct rig *r)
 }
 
 /* True if every promise was kept. */
-static bool live(uint64_t seed, uint32_t canary, struct rig *r)
+static bool live(uint64_t seed, struct rig *r)
 {
     struct sim_options options = sim_options_default(seed);
     options.job_delay = (struct sim_range){50, 4000};
     options.disk_bytes = 1 << 28;
     options.log_min = LOG_ERROR;
-    *r = (struct rig){.sim = sim_open(&options), .canary = canary, .is_whole = true, .epoch = 1};
+    *r = (struct rig){.sim = sim_open(&options), .is_whole = true, .epoch = 1};
     r->ids = calloc(OFFSETS_MAX, sizeof *r->ids);
     r->is_within = calloc(OFFSETS_MAX, sizeof *r->is_within);
     r->node = sim_node_add(r->sim, "node", "host");
@@ -358,7 +357,7 @@ Test(journal_life, holds_what_was_written_last_whatever_crashes)
     struct rig r;
     uint64_t power_cuts = 0, truncations = 0, retired = 0;
     for (uint64_t seed = 1; seed <= SEEDS; seed++) {
-        cr_assert(live(seed, 0, &r), "seed %" PRIu64 ": %s", seed, r.broken);
+        cr_assert(live(seed, &r), "seed %" PRIu64 ": %s", seed, r.broken);
         power_cuts += r.power_cuts;
         truncations += r.truncations;
         retired += r.retired;
@@ -369,11 +368,11 @@ Test(journal_life, holds_what_was_written_last_whatever_crashes)
 }
 
 /* Each is caught by the seed that caught it when it was last looked for, or by another one. */
-static bool is_caught(uint32_t canary, uint64_t seed, struct rig *r)
+static bool is_caught(uint64_t seed, struct rig *r)
 {
-    if (!live(seed, canary, r)) return true;
+    if (!live(seed, r)) return true;
     for (uint64_t other = 1; other <= 1000; other++) {
-        if (live(other, canary, r)) continue;
+        if (live(other, r)) continue;
         printf("seed %" PRIu64 " catches it, and no longer %" PRIu64 "\n", other, seed);
         return true;
     }
@@ -383,20 +382,23 @@ static bool is_caught(uint32_t canary, uint64_t seed, struct rig *r)
 Test(journal_life, retention_past_the_watermark_is_noticed)
 {
     struct rig r;
-    cr_assert(is_caught(JOURNAL_CANARY_RETIRE_PAST, 1, &r));
+    canary_active = CANARY_retire_past;
+    cr_assert(is_caught(1, &r));
     cr_assert_not_null(strstr(r.broken, "past the watermark"), "%s", r.broken);
 }
 
 Test(journal_life, an_index_that_is_believed_beyond_its_log_is_noticed)
 {
     struct rig r;
-    cr_assert(is_caught(JOURNAL_CANARY_INDEX_BEYOND, 3, &r));
+    canary_active = CANARY_index_beyond;
+    cr_assert(is_caught(3, &r));
     printf("%s\n", r.broken);
 }
 
 Test(journal_life, a_recovery_point_older_than_a_truncation_is_noticed)
 {
     struct rig r;
-    cr_assert(is_caught(CANARY_STALE_POINT, 343, &r));
+    keeps_stale_point = true;
+    cr_assert(is_caught(343, &r));
     printf("%s\n", r.broken);
 }

@@ -1,5 +1,6 @@
 #include <criterion/criterion.h>
 
+#include "common/canary.h"
 #include "controller/raft/raft.h"
 #include "tests/sim/raft_sim.h"
 
@@ -48,37 +49,44 @@ static void expect_a_violation(struct raft_sim_options options, uint64_t seeds)
 
 Test(raft_sim, notices_votes_without_comparing_logs)
 {
-    expect_a_violation((struct raft_sim_options){.canaries = RAFT_CANARY_VOTE_BLINDLY}, 50);
+    canary_active = CANARY_vote_blindly;
+    expect_a_violation((struct raft_sim_options){0}, 50);
 }
 
 Test(raft_sim, notices_commits_of_older_terms_by_counting)
 {
-    expect_a_violation((struct raft_sim_options){.canaries = RAFT_CANARY_COMMIT_OLD_TERM}, 3000);
+    canary_active = CANARY_commit_old_term;
+    expect_a_violation((struct raft_sim_options){0}, 3000);
 }
 
 Test(raft_sim, notices_forgotten_votes)
 {
-    expect_a_violation((struct raft_sim_options){.canaries = RAFT_CANARY_FORGET_VOTE}, 50);
+    canary_active = CANARY_forget_vote;
+    expect_a_violation((struct raft_sim_options){0}, 50);
 }
 
 Test(raft_sim, notices_a_leader_that_counts_itself_too_early)
 {
-    expect_a_violation((struct raft_sim_options){.canaries = RAFT_CANARY_COUNT_UNDURABLE}, 20);
+    canary_active = CANARY_count_undurable;
+    expect_a_violation((struct raft_sim_options){0}, 20);
 }
 
 Test(raft_sim, notices_conflicts_that_are_kept)
 {
-    expect_a_violation((struct raft_sim_options){.canaries = RAFT_CANARY_NEVER_TRUNCATE}, 50);
+    canary_active = CANARY_never_truncate;
+    expect_a_violation((struct raft_sim_options){0}, 50);
 }
 
 Test(raft_sim, notices_elections_without_pre_vote)
 {
-    expect_a_violation((struct raft_sim_options){.canaries = RAFT_CANARY_SKIP_PREVOTE}, 20);
+    canary_active = CANARY_skip_prevote;
+    expect_a_violation((struct raft_sim_options){0}, 20);
 }
 
 Test(raft_sim, notices_entries_taken_whatever_comes_before)
 {
-    expect_a_violation((struct raft_sim_options){.canaries = RAFT_CANARY_IGNORE_PREV}, 200);
+    canary_active = CANARY_ignore_prev;
+    expect_a_violation((struct raft_sim_options){0}, 200);
 }
 
 Test(raft_sim, notices_messages_that_outrun_writes)

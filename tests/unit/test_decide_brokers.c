@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/canary.h"
 #include "controller/decide/brokers.h"
 #include "proto/kafka_errors.h"
 #include "tests/unit/decide_fixture.h"
@@ -262,7 +263,7 @@ Test(canary, electing_outside_of_the_isr_is_possible_only_when_asked_for)
 {
     struct fixture *f = fixture_with(3, "1,2,3");
     cr_assert_eq(fixture_alter_isr(f, "t", 1, "1,3"), 0);
-    f->d.canary = DECIDE_CANARY_ELECT_OUTSIDE_ISR;
+    canary_active = CANARY_elect_outside_isr;
     fixture_fence(f, 1);
     EXPECT(f, "t", "leader 2 epoch 1 isr 2 elr -");
     fixture_close(f);

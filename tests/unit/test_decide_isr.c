@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/canary.h"
 #include "controller/decide/brokers.h"
 #include "controller/decide/isr.h"
 #include "proto/kafka_errors.h"
@@ -139,7 +140,7 @@ Test(alter_isr, canary_lets_an_old_incarnation_in)
     struct uuid topic = fixture_topic(f, "t", "1,2");
     cr_assert_eq(fixture_alter_isr(f, "t", 1, "1"), 0);
     struct refusal_case k = {.name = "canary", .sender = 1, .isr = "1,2", .member_epoch_less = 1};
-    f->d.canary = DECIDE_CANARY_ISR_ANY_BROKER_EPOCH;
+    canary_active = CANARY_isr_any_broker_epoch;
     cr_expect_eq(propose(f, &k, topic), 0);
     fixture_close(f);
 }

@@ -750,7 +750,7 @@ Test(journal, a_sync_that_overtakes_the_one_in_the_background_claims_no_more_tha
 
 Test(journal, written_early_is_a_canary_that_lies)
 {
-    r->options.canary = JOURNAL_CANARY_WRITTEN_EARLY;
+    canary_active = CANARY_written_early;
     rig_open(r);
     rig_append(r, (struct rig_batch){.offset = 0, .count = 5, .epoch = 1});
     journal_flush(r->j);

@@ -69,12 +69,6 @@ enum consumer_member_state {
     CONSUMER_MEMBER_UNRELEASED = 2,
 };
 
-/* Rules that the simulator breaks on purpose. */
-enum consumer_canary {
-    CONSUMER_CANARY_NO_WAIT = 1u << 8,   /* A partition is assigned though another has it. */
-    CONSUMER_CANARY_NO_EXPIRY = 1u << 9, /* Members that are silent stay. */
-};
-
 enum consumer_policy {
     CONSUMER_POLICY_DISABLED = 0,
     CONSUMER_POLICY_UPGRADE = 1,
@@ -91,7 +85,6 @@ struct consumer_settings {
     enum consumer_policy policy;
     uint32_t assignor_count;
     enum assignor_kind assignors[ASSIGNOR_COUNT]; /* The first one is the default. */
-    uint32_t canary;
 };
 
 /* Something that has to be stored. */

@@ -28,9 +28,8 @@ static bool add_free(const struct consumer_group *c, const struct consumer_membe
 
 /* KIP-848, reconciliation: gives up first, then takes. */
 static void advance(struct consumer_group *c, struct consumer_member *m,
-                    const struct consumer_event *e, const struct part_set *owned)
+                    const struct part_set *owned)
 {
-    bool ignores_holders = (e->settings->canary & CONSUMER_CANARY_NO_WAIT) != 0;
     struct part_set assigned = {0}, revoking = {0};
     part_set_keep(&m->assigned, &m->target, &assigned);
     part_set_drop(&m->assigned, &m->target, &revoking);
@@ -39,7 +38,7 @@ static void advance(struct consumer_group *c, struct consumer_member *m,
         m->state = CONSUMER_MEMBER_UNREVOKED;
     } else {
         part_set_clear(&revoking);
-        bool is_all = add_free(c, m, ignores_holders, &assigned);
+        bool is_all = add_free(c, m, CANARY(groups_no_wait), &assigned);
         m->epoch = c->target_epoch;
         m->state = is_all ? CONSUMER_MEMBER_STABLE : CONSUMER_MEMBER_UNRELEASED;
     }
@@ -80,7 +79,7 @@ bool consumer_reconcile(struct consumer_group *c, struct consumer_member *m,
     }
     part_set_copy(&before.assigned, &m->assigned);
     part_set_copy(&before.revoking, &m->revoking);
-    advance(c, m, e, owned);
+    advance(c, m, owned);
     bool is_moved = !part_set_equal(&before.assigned, &m->assigned);
     bool has_changed = is_moved || before.epoch != m->epoch || before.state != m->state ||
                        before.previous_epoch != m->previous_epoch ||

@@ -154,7 +154,7 @@ static bool is_due(uint64_t at_ms, const struct consumer_event *e)
 /* Why the member has to go now; NULL: it has not. */
 static const char *what_is_over(struct consumer_member *m, const struct consumer_event *e)
 {
-    if ((e->settings->canary & CONSUMER_CANARY_NO_EXPIRY) != 0) m->session_ms = 0;
+    if (CANARY(groups_no_session)) m->session_ms = 0;
     if (is_due(m->session_ms, e)) return "sent no heartbeat for its session timeout";
     if (is_due(m->join_ms, e)) return "did not join again within its rebalance timeout";
     if (is_due(m->sync_ms, e)) return "joined and did not ask for its part";
