@@ -1,11 +1,16 @@
 #include "proto/pb.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "common/check.h"
 
+#define SCRATCH_BLOCK_BYTES ((size_t)16 * 1024)
+
+/* ---- Generated structs and bytes ---- */
+
 struct sink {
-    ProtobufCBuffer base; /* Must be first: protobuf-c hands it back. */
+    ProtobufCBuffer base; /* Must be first: protobuf-c passes its address. */
     struct writer *out;
 };
 
@@ -15,118 +20,290 @@ static void sink_append(ProtobufCBuffer *base, size_t size, const uint8_t *bytes
     write_bytes(sink->out, bytes, size);
 }
 
-void pb_pack(const ProtobufCMessage *message, struct writer *out)
+void pb_serialize(const ProtobufCMessage *message, struct writer *out)
 {
     struct sink sink = {.base.append = sink_append, .out = out};
     (void)protobuf_c_message_pack_to_buffer(message, &sink.base);
 }
 
-struct room {
+struct pool {
     struct arena *arena;
     bool full;
 };
 
-static void *room_take(void *data, size_t size)
+static void *pool_take(void *data, size_t size)
 {
-    struct room *room = data;
-    void *at = arena_take(room->arena, size, 1);
-    if (at == NULL) room->full = true;
+    struct pool *pool = data;
+    void *at = arena_take(pool->arena, size, 1);
+    if (at == NULL) pool->full = true;
     return at;
 }
 
-/* What is in an arena dies with it. */
-static void room_free(void *data, void *at)
+/* The arena is freed as a whole. */
+static void pool_free(void *data, void *at)
 {
     (void)data;
     (void)at;
 }
 
-int pb_unpack(const ProtobufCMessageDescriptor *type, struct slice in, struct arena *arena,
-              ProtobufCMessage **out)
+int pb_parse(const ProtobufCMessageDescriptor *type, struct slice in, struct arena *arena,
+             ProtobufCMessage **out)
 {
-    struct room room = {.arena = arena};
-    ProtobufCAllocator allocator = {.alloc = room_take, .free = room_free, .allocator_data = &room};
+    struct pool pool = {.arena = arena};
+    ProtobufCAllocator allocator = {.alloc = pool_take, .free = pool_free, .allocator_data = &pool};
 
     *out = protobuf_c_message_unpack(type, &allocator, in.size, in.data);
-    if (room.full) return -ERR_LIMIT;
+    if (pool.full) return -ERR_LIMIT;
     return *out == NULL ? -ERR_MALFORMED : 0;
 }
 
-Pb__Listener **pb_listeners(struct pb_listeners *room, const struct meta_listener *listeners,
-                            uint32_t count)
+const ProtobufCMessageDescriptor *pb_field_type(const ProtobufCMessageDescriptor *parent,
+                                                unsigned number)
 {
-    CHECK(count <= META_LISTENERS_MAX);
-
-    for (uint32_t i = 0; i < count; i++) {
-        Pb__Listener *row = &room->rows[i];
-        pb__listener__init(row);
-        row->name = pb_bytes(listeners[i].name);
-        row->host = pb_bytes(listeners[i].host);
-        row->port = listeners[i].port;
-        row->protocol = pb_bytes(listeners[i].protocol);
-        room->at[i] = row;
-    }
-    return room->at;
+    return protobuf_c_message_descriptor_get_field(parent, number)->descriptor;
 }
 
-struct slice pb_take_text(int *rc, ProtobufCBinaryData bytes, size_t size_max)
-{
-    /* Protobuf does not tell empty from absent, we do: this text is there. */
-    if (bytes.len == 0) return slice_of_text("");
+/* ---- Scratch memory ---- */
 
-    if (bytes.len > size_max) {
-        pb_fail(rc, -ERR_LIMIT);
-        return slice_of_text("");
-    }
-    if (memchr(bytes.data, 0, bytes.len) != NULL) pb_fail(rc, -ERR_MALFORMED);
-    return slice_of(bytes.data, bytes.len);
+void pb_scratch_init(struct pb_scratch *scratch)
+{
+    scratch->arena = (struct arena){.base = scratch->first, .size = sizeof scratch->first};
+    scratch->blocks = NULL;
 }
 
-struct uuid pb_take_id(int *rc, ProtobufCBinaryData bytes)
+void *pb_scratch_take(struct pb_scratch *scratch, size_t count, size_t size)
 {
-    struct uuid id = {0};
-    if (bytes.len != sizeof id.bytes) {
-        pb_fail(rc, -ERR_MALFORMED);
-        return id;
-    }
-    memcpy(id.bytes, bytes.data, sizeof id.bytes);
-    return id;
+    void *memory = arena_take(&scratch->arena, count, size);
+    if (memory != NULL) return memory;
+
+    size_t block_size = count * size + SCRATCH_BLOCK_BYTES;
+    void **block = malloc(block_size);
+    CHECK(block != NULL); /* Proportional to the message, which is in memory already. */
+    *block = scratch->blocks;
+    scratch->blocks = block;
+    scratch->arena =
+        (struct arena){.base = (uint8_t *)block, .size = block_size, .used = sizeof *block};
+    return arena_take(&scratch->arena, count, size);
 }
 
-int32_t pb_take_number(int *rc, int64_t value, int32_t min, int32_t max)
+void pb_scratch_close(struct pb_scratch *scratch)
 {
-    if (value < min || value > max) {
-        pb_fail(rc, -ERR_MALFORMED);
-        return min;
+    while (scratch->blocks != NULL) {
+        void **block = scratch->blocks;
+        scratch->blocks = *block;
+        free(block);
     }
-    return (int32_t)value;
 }
 
-struct id_set pb_take_set(int *rc, size_t count, const int32_t *ids)
+/* ---- Members ---- */
+
+/* Drops const, because the generated structs have no const pointers. */
+static void *member(const void *base, size_t at)
 {
-    struct id_set set = {0};
-    if (count > META_REPLICAS_MAX) {
-        pb_fail(rc, -ERR_LIMIT);
-        return set;
+    return (uint8_t *)(uintptr_t)base + at;
+}
+
+/* Pointers of any type are copied as bytes, for strict aliasing. */
+static void *load_pointer(const void *from)
+{
+    void *pointer;
+    memcpy(&pointer, from, sizeof pointer);
+    return pointer;
+}
+
+static void store_pointer(void *to, const void *pointer)
+{
+    memcpy(to, &pointer, sizeof pointer);
+}
+
+static int64_t load_integer(enum pb_integer type, const void *from)
+{
+    switch (type) {
+    case PB_INT_BOOL: return *(const bool *)from;
+    case PB_INT_I8: return *(const int8_t *)from;
+    case PB_INT_I16: return *(const int16_t *)from;
+    case PB_INT_U16: return *(const uint16_t *)from;
+    case PB_INT_I32: return *(const int32_t *)from;
+    case PB_INT_U32: return *(const uint32_t *)from;
+    }
+    UNREACHABLE();
+}
+
+static void store_integer(enum pb_integer type, void *to, int64_t value)
+{
+    switch (type) {
+    case PB_INT_BOOL: *(bool *)to = value != 0; return;
+    case PB_INT_I8: *(int8_t *)to = (int8_t)value; return;
+    case PB_INT_I16:
+    case PB_INT_U16: *(uint16_t *)to = (uint16_t)value; return;
+    case PB_INT_I32:
+    case PB_INT_U32: *(uint32_t *)to = (uint32_t)value; return;
+    }
+    UNREACHABLE();
+}
+
+/* ---- Encoding ---- */
+
+static const ProtobufCFieldDescriptor *describe(const ProtobufCMessage *message,
+                                                const struct pb_field *f)
+{
+    return protobuf_c_message_descriptor_get_field_by_name(message->descriptor, f->name);
+}
+
+static void encode_value(const struct pb_field *f, void *from, ProtobufCMessage *message, void *to,
+                         struct pb_scratch *scratch)
+{
+    switch (f->kind) {
+    case PB_KIND_NUMBER: memcpy(to, from, f->native.size); return;
+    case PB_KIND_RANGE:
+        store_integer(f->generated.integer, to, load_integer(f->native.integer, from));
+        return;
+    case PB_KIND_UUID:
+        *(ProtobufCBinaryData *)to = (ProtobufCBinaryData){sizeof(struct uuid), from};
+        return;
+    case PB_KIND_TEXT: {
+        struct slice text = slice_or_empty(*(struct slice *)from);
+        if (f->truncates && text.size > (size_t)f->max) text.size = (size_t)f->max;
+        *(ProtobufCBinaryData *)to = (ProtobufCBinaryData){text.size, member(text.data, 0)};
+        return;
+    }
+    case PB_KIND_ID_SET: {
+        const struct id_set *set = from;
+        *(size_t *)member(message, f->generated.count_at) = set->count;
+        store_pointer(to, set->ids);
+        return;
+    }
+    case PB_KIND_STRUCT:
+        store_pointer(to,
+                      pb_encode(f->item_fields(), describe(message, f)->descriptor, from, scratch));
+        return;
+    case PB_KIND_CUSTOM: f->encode(from, message, scratch); return;
+    case PB_KIND_END: break;
+    }
+    UNREACHABLE();
+}
+
+static void encode_field(const struct pb_field *f, const void *native, ProtobufCMessage *message,
+                         struct pb_scratch *scratch)
+{
+    void *from = member(native, f->native.at);
+    void *to = member(message, f->generated.at);
+    size_t count = 1;
+
+    if (f->shape == PB_SHAPE_OPTIONAL) {
+        if (((struct slice *)from)->data == NULL) return;
+        *(uint32_t *)member(message, f->generated.count_at) = describe(message, f)->id;
+    } else if (f->shape != PB_SHAPE_SINGLE) {
+        count = f->count_max;
+        if (f->shape != PB_SHAPE_FIXED) count = *(uint32_t *)member(native, f->native.count_at);
+        CHECK(count <= f->count_max);
+        if (f->shape == PB_SHAPE_LIST) from = load_pointer(from);
+
+        *(size_t *)member(message, f->generated.count_at) = count;
+        store_pointer(to, pb_scratch_take(scratch, count, f->generated.size));
+        to = load_pointer(to);
     }
     for (size_t i = 0; i < count; i++) {
-        if (ids[i] < 0 || !id_set_add(&set, ids[i])) pb_fail(rc, -ERR_MALFORMED);
+        encode_value(f, member(from, i * f->native.size), message,
+                     member(to, i * f->generated.size), scratch);
     }
-    return set;
 }
 
-uint32_t pb_take_listeners(int *rc, size_t count, Pb__Listener *const *from,
-                           struct meta_listener *to)
+void *pb_encode(const struct pb_field *fields, const ProtobufCMessageDescriptor *type,
+                const void *native, struct pb_scratch *scratch)
 {
-    if (count > META_LISTENERS_MAX) {
-        pb_fail(rc, -ERR_LIMIT);
+    ProtobufCMessage *message = pb_scratch_take(scratch, 1, type->sizeof_message);
+    protobuf_c_message_init(type, message);
+    for (const struct pb_field *f = fields; f->kind != PB_KIND_END; f++)
+        encode_field(f, native, message, scratch);
+    return message;
+}
+
+/* ---- Decoding ---- */
+
+int pb_decode_ids(const int32_t *ids, size_t count, struct id_set *out)
+{
+    if (count > META_REPLICAS_MAX) return -ERR_LIMIT;
+    for (size_t i = 0; i < count; i++) {
+        if (ids[i] < 0 || !id_set_add(out, ids[i])) return -ERR_MALFORMED;
+    }
+    return 0;
+}
+
+static int decode_text(const ProtobufCBinaryData *bytes, size_t size_max, struct slice *out)
+{
+    if (bytes->len > size_max) return -ERR_LIMIT;
+
+    /* protobuf-c returns NULL for an empty text. In a slice, NULL means absent. */
+    *out = slice_or_empty(slice_of(bytes->data, bytes->len));
+    return memchr(out->data, 0, out->size) == NULL ? 0 : -ERR_MALFORMED;
+}
+
+static int decode_value(const struct pb_field *f, const void *message, const void *from,
+                        struct arena *arena, void *to)
+{
+    switch (f->kind) {
+    case PB_KIND_NUMBER: memcpy(to, from, f->native.size); return 0;
+    case PB_KIND_RANGE: {
+        int64_t value = load_integer(f->generated.integer, from);
+        if (value < f->min || value > f->max) return -ERR_MALFORMED;
+        store_integer(f->native.integer, to, value);
         return 0;
     }
-    for (size_t i = 0; i < count; i++) {
-        to[i].name = pb_take_text(rc, from[i]->name, META_TEXT_MAX);
-        to[i].host = pb_take_text(rc, from[i]->host, META_HOST_MAX);
-        to[i].port = (uint16_t)pb_take_number(rc, from[i]->port, 0, UINT16_MAX);
-        to[i].protocol = pb_take_text(rc, from[i]->protocol, META_WORD_MAX);
+    case PB_KIND_UUID: {
+        const ProtobufCBinaryData *bytes = from;
+        if (bytes->len != sizeof(struct uuid)) return -ERR_MALFORMED;
+        memcpy(to, bytes->data, bytes->len);
+        return 0;
     }
-    return (uint32_t)count;
+    case PB_KIND_TEXT: return decode_text(from, (size_t)f->max, to);
+    case PB_KIND_ID_SET: {
+        size_t count = *(size_t *)member(message, f->generated.count_at);
+        return pb_decode_ids(load_pointer(from), count, to);
+    }
+    case PB_KIND_STRUCT: return pb_decode(f->item_fields(), load_pointer(from), arena, to);
+    case PB_KIND_CUSTOM: return f->decode(message, to);
+    case PB_KIND_END: break;
+    }
+    UNREACHABLE();
+}
+
+static int decode_field(const struct pb_field *f, const void *message, struct arena *arena,
+                        void *native)
+{
+    const void *from = member(message, f->generated.at);
+    void *to = member(native, f->native.at);
+    size_t count = 1;
+
+    if (f->shape == PB_SHAPE_OPTIONAL) {
+        if (*(uint32_t *)member(message, f->generated.count_at) == 0) return 0;
+    } else if (f->shape != PB_SHAPE_SINGLE) {
+        count = *(size_t *)member(message, f->generated.count_at);
+        if (f->shape == PB_SHAPE_FIXED && count != f->count_max) return -ERR_MALFORMED;
+        if (count > f->count_max) return -ERR_LIMIT;
+        from = load_pointer(from);
+
+        if (f->shape != PB_SHAPE_FIXED)
+            *(uint32_t *)member(native, f->native.count_at) = (uint32_t)count;
+        if (f->shape == PB_SHAPE_LIST) {
+            store_pointer(to, arena_take(arena, count, f->native.size));
+            to = load_pointer(to);
+            if (to == NULL) return -ERR_LIMIT;
+        }
+    }
+    int rc = 0;
+    for (size_t i = 0; i < count && rc == 0; i++) {
+        rc = decode_value(f, message, member(from, i * f->generated.size), arena,
+                          member(to, i * f->native.size));
+    }
+    return rc;
+}
+
+int pb_decode(const struct pb_field *fields, const void *generated, struct arena *arena,
+              void *native)
+{
+    int rc = 0;
+    for (const struct pb_field *f = fields; f->kind != PB_KIND_END && rc == 0; f++)
+        rc = decode_field(f, generated, arena, native);
+    return rc;
 }
