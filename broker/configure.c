@@ -10,7 +10,7 @@
 
 #define QUEUED_MIN_BYTES (1024 * 1024)
 
-_Static_assert(BROKER_SEEDS_MAX <= RPC_SEEDS_MAX, "all of them are sent");
+_Static_assert(NODE_SEEDS_MAX <= RPC_SEEDS_MAX, "all of them are sent");
 _Static_assert(sizeof(((struct broker_listener *)0)->name) == NODE_NAME_SIZE, "names");
 
 static void fill_groups(const struct server_config *c, struct groups_options *g)
@@ -146,15 +146,10 @@ static int fill_numbers(struct server_config *c, struct broker_options *o)
         o->queued_request_max_bytes =
             queued < QUEUED_MIN_BYTES ? QUEUED_MIN_BYTES : (uint64_t)queued;
     o->fetch_sessions_max = config_u32_of(c, "max.incremental.fetch.session.cache.slots");
-    o->connection_max = config_u32_of(c, "max.connections");
-    o->connection_max_per_address = config_u32_of(c, "max.connections.per.ip");
     o->auto_create_topics = config_flag(c, "auto.create.topics.enable");
     fill_groups(c, &o->groups);
-    int rc = fill_consumers(c, &o->groups);
-    if (rc != 0) return rc;
     CHECK(o->shard_count <= RPC_SHARDS_MAX);
-    if (node_ring(c, &o->ring_bytes, &o->ring_flush_ms) != 0) return -ERR_INVALID;
-    return config_need_above(c, "broker.session.timeout.ms", "broker.heartbeat.interval.ms");
+    return fill_consumers(c, &o->groups);
 }
 
 /* Those of the controllers are not ours: the file may serve both programs. */
@@ -281,22 +276,31 @@ static int fill_directories(struct server_config *c, struct broker_options *o)
     return o->log_dir_count > 0 ? 0 : config_refuse(c, "%s names no folder", key);
 }
 
+static void copy_node_options(const struct node_options *node, struct broker_options *o)
+{
+    memcpy(o->http_host, node->http_host, sizeof o->http_host);
+    o->http_port = node->http_port;
+    o->connection_max = node->connection_max;
+    o->connection_max_per_address = node->connection_max_per_address;
+    o->ring_bytes = node->ring_bytes;
+    o->ring_flush_ms = node->ring_flush_ms;
+    o->seed_count = node->seed_count;
+    memcpy(o->seeds, node->seeds, sizeof o->seeds);
+}
+
 int broker_configure(struct server_config *c, struct broker_options *o)
 {
     broker_options_default(o);
     o->config = c;
-    bool is_combined;
-    int rc = node_role(c, "broker", &is_combined);
-    if (rc == 0) rc = node_id(c, &o->id);
-    if (rc == 0) node_defaults(c, is_combined);
+    struct node_options node;
+    int rc = node_configure(c, "broker", &o->id, &node);
+    if (rc == 0) copy_node_options(&node, o);
     if (rc == 0) rc = fill_numbers(c, o);
     if (rc == 0) rc = fill_listeners(c, o);
     if (rc == 0) rc = node_voters(c, o->voters, BROKER_VOTERS_MAX, &o->voter_count);
     if (rc == 0) rc = advertise(c, o);
     if (rc == 0) rc = choose_replication_listener(c, o);
     if (rc == 0) rc = fill_directories(c, o);
-    if (rc == 0) rc = node_http(c, o->http_host, &o->http_port);
-    if (rc == 0) rc = node_seeds(c, o->seeds, &o->seed_count);
     const char *rack = config_text(c, "broker.rack");
     if (rc != 0 || rack == NULL) return rc;
     int size = snprintf(o->rack, sizeof o->rack, "%s", rack);

@@ -11,7 +11,7 @@
  * not one of its logs. */
 #define COMBINED_DIRECTORY "/controller"
 
-static int fill_numbers(struct server_config *c, struct controller_options *o)
+static void fill_numbers(const struct server_config *c, struct controller_options *o)
 {
     o->election_timeout_min_ms = config_u32_of(c, "controller.quorum.election.timeout.ms");
     o->election_timeout_max_ms = 2 * o->election_timeout_min_ms;
@@ -19,8 +19,6 @@ static int fill_numbers(struct server_config *c, struct controller_options *o)
     o->broker_session_timeout_ms = config_u32_of(c, "broker.session.timeout.ms");
     o->broker_heartbeat_interval_ms = config_u32_of(c, "broker.heartbeat.interval.ms");
     o->hang_ms = config_u32_of(c, "broker.hang.timeout.ms");
-    o->connection_max = config_u32_of(c, "max.connections");
-    o->connection_max_per_address = config_u32_of(c, "max.connections.per.ip");
     o->snapshot_bytes = config_u32_of(c, "metadata.log.max.record.bytes.between.snapshots");
     bool is_balanced = config_flag(c, "auto.leader.rebalance.enable");
     o->balance_interval_ms =
@@ -32,8 +30,6 @@ static int fill_numbers(struct server_config *c, struct controller_options *o)
         .heartbeat_min_ms = config_u32_of(c, "group.consumer.min.heartbeat.interval.ms"),
         .heartbeat_max_ms = config_u32_of(c, "group.consumer.max.heartbeat.interval.ms"),
     };
-    if (node_ring(c, &o->ring_bytes, &o->ring_flush_ms) != 0) return -ERR_INVALID;
-    return config_need_above(c, "broker.session.timeout.ms", "broker.heartbeat.interval.ms");
 }
 
 /* Bootstrap addresses have no ids. A single address must be that of this controller. Several are
@@ -106,7 +102,7 @@ static int fill_voters(struct server_config *c, struct controller_options *o)
                          o->listen_host, own->host, o->listen_port);
 }
 
-static int fill_directory(struct server_config *c, struct controller_options *o, bool is_combined)
+static int fill_directory(struct server_config *c, struct controller_options *o)
 {
     bool is_own = config_is_set(c, "metadata.log.dir");
     const char *key = is_own ? "metadata.log.dir" : node_directories_key(c);
@@ -114,24 +110,34 @@ static int fill_directory(struct server_config *c, struct controller_options *o,
     if (strcspn(directory, ",") == 0) return config_refuse(c, "%s names no folder", key);
     /* As in Kafka, the first of several directories has the metadata. */
     int size = snprintf(o->log_dir, sizeof o->log_dir, "%.*s%s", (int)strcspn(directory, ","),
-                        directory, is_combined && !is_own ? COMBINED_DIRECTORY : "");
+                        directory, node_is_combined(c) && !is_own ? COMBINED_DIRECTORY : "");
     if (size < (int)sizeof o->log_dir) return 0;
     return config_refuse(c, "log.dirs is longer than %zu bytes", sizeof o->log_dir - 1);
+}
+
+static void copy_node_options(const struct node_options *node, struct controller_options *o)
+{
+    memcpy(o->http_host, node->http_host, sizeof o->http_host);
+    o->http_port = node->http_port;
+    o->connection_max = node->connection_max;
+    o->connection_max_per_address = node->connection_max_per_address;
+    o->ring_bytes = node->ring_bytes;
+    o->ring_flush_ms = node->ring_flush_ms;
+    o->seed_count = node->seed_count;
+    memcpy(o->seeds, node->seeds, sizeof o->seeds);
 }
 
 int controller_configure(struct server_config *c, struct controller_options *o)
 {
     controller_options_default(o);
-    bool is_combined;
+    struct node_options node;
     int32_t id = 0;
-    int rc = node_role(c, "controller", &is_combined);
-    if (rc == 0) rc = node_id(c, &id);
-    if (rc == 0) node_defaults(c, is_combined);
+    int rc = node_configure(c, "controller", &id, &node);
+    if (rc != 0) return rc;
+
+    copy_node_options(&node, o);
     o->node_id = voter_of_node(id);
-    if (rc == 0) rc = fill_numbers(c, o);
-    if (rc == 0) rc = fill_voters(c, o);
-    if (rc == 0) rc = node_http(c, o->http_host, &o->http_port);
-    if (rc == 0) rc = fill_directory(c, o, is_combined);
-    if (rc == 0) rc = node_seeds(c, o->seeds, &o->seed_count);
-    return rc;
+    fill_numbers(c, o);
+    rc = fill_voters(c, o);
+    return rc == 0 ? fill_directory(c, o) : rc;
 }

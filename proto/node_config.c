@@ -12,6 +12,7 @@
 #include "proto/voter_ids.h"
 
 #define USAGE_STATUS 2
+#define RING_FLUSH_MS 200
 
 /* Kafka compares listeners and protocols without regard to letter case. */
 static bool is_same_word(struct slice word, const char *wanted)
@@ -31,36 +32,37 @@ static bool has_word(const char *words, const char *wanted)
 
 /* ---- Who. ---- */
 
-int node_role(struct server_config *c, const char *role, bool *is_combined)
+static bool has_role(const struct server_config *c, const char *role)
 {
-    const char *roles = config_text(c, "process.roles");
-    *is_combined = false;
-    if (roles == NULL || roles[0] == '\0') return 0;
+    return config_is_set(c, "process.roles") && has_word(config_text(c, "process.roles"), role);
+}
 
-    const char *rest = roles;
+bool node_is_combined(const struct server_config *c)
+{
+    return has_role(c, "broker") && has_role(c, "controller");
+}
+
+static int check_role(struct server_config *c, const char *role)
+{
+    if (!config_is_set(c, "process.roles")) return 0;
+
+    const char *roles = config_text(c, "process.roles"), *rest = roles;
     struct slice word;
-    bool is_ours = false;
     while (config_next_word(&rest, &word)) {
         bool is_broker = slice_equal(word, slice_of_text("broker"));
         if (!is_broker && !slice_equal(word, slice_of_text("controller")))
             return config_refuse(c, "process.roles=%.100s: there are broker and controller", roles);
-        if (slice_equal(word, slice_of_text(role)))
-            is_ours = true;
-        else
-            *is_combined = true;
     }
-    if (is_ours) return 0;
+    if (has_role(c, role)) return 0;
     bool is_broker = strcmp(role, "broker") == 0;
     return config_refuse(c, "process.roles=%.100s is for jackdaw-%s, and this is jackdaw-%s", roles,
                          is_broker ? "controller" : "broker", role);
 }
 
-int node_id(struct server_config *c, int32_t *out)
+static int read_id(struct server_config *c, int32_t *out)
 {
     const char *key = config_is_set(c, "node.id") ? "node.id" : "broker.id";
-    if (!config_is_set(c, key))
-        return config_refuse(c, "node.id is not set: each node needs its own");
-    int64_t id = config_number_of(c, key);
+    int64_t id = config_is_set(c, key) ? config_number_of(c, key) : -1;
     if (id < 0) return config_refuse(c, "node.id is not set: each node needs its own");
     bool has_both = config_is_set(c, "broker.id") && config_number_of(c, "broker.id") >= 0;
     if (has_both && config_number_of(c, "broker.id") != id)
@@ -79,14 +81,13 @@ static uint32_t count_words(const char *words)
 }
 
 /* Its own id, where the only voter has one. */
-static bool is_only_voter(const struct server_config *c)
+static bool is_only_voter(const struct server_config *c, int32_t id)
 {
     bool has_ids = config_is_set(c, "controller.quorum.voters");
     const char *voters = config_text(c, has_ids ? "controller.quorum.voters"
                                                 : "controller.quorum.bootstrap.servers");
     if (count_words(voters) != 1) return false;
-    const char *id = config_text(c, config_is_set(c, "node.id") ? "node.id" : "broker.id");
-    return !has_ids || (id != NULL && atoll(voters + strspn(voters, ", \t")) == atoll(id));
+    return !has_ids || atoll(voters + strspn(voters, ", \t")) == id;
 }
 
 /* A session is five signs of life, as it is by default. */
@@ -102,12 +103,12 @@ static void default_session(struct server_config *c)
     CHECK(rc == 0);
 }
 
-void node_defaults(struct server_config *c, bool is_combined)
+/* A combined node that is the only controller creates topics with one replica. */
+static void default_replication(struct server_config *c, int32_t id)
 {
     static const char *const keys[] = {"default.replication.factor", "min.insync.replicas",
                                        "offsets.topic.replication.factor"};
-    default_session(c);
-    if (!is_combined || !is_only_voter(c)) return;
+    if (!node_is_combined(c) || !is_only_voter(c, id)) return;
     for (size_t i = 0; i < sizeof keys / sizeof keys[0]; i++) {
         if (config_is_set(c, keys[i])) continue;
         int rc = config_set(c, keys[i], "1");
@@ -116,17 +117,6 @@ void node_defaults(struct server_config *c, bool is_combined)
 }
 
 /* ---- Where. ---- */
-
-#define RING_FLUSH_MS 200
-
-int node_ring(struct server_config *c, uint64_t *bytes, uint32_t *flush_ms)
-{
-    *bytes = (uint64_t)config_number_of(c, "ring.bytes");
-    *flush_ms = RING_FLUSH_MS;
-    if (*bytes == 0 || *bytes >= RING_MIN_BYTES) return 0;
-    return config_refuse(c, "ring.bytes=%llu is too small to hold anything: %u at least, or 0",
-                         (unsigned long long)*bytes, RING_MIN_BYTES);
-}
 
 bool node_host_is_loopback(const char *host)
 {
@@ -277,7 +267,7 @@ int node_listeners(struct server_config *c, struct node_listener out[NODE_LISTEN
                          rest[0] == '\0' ? "nothing" : rest);
 }
 
-int node_http(struct server_config *c, char host[ENV_HOST_MAX], uint16_t *port)
+static int read_http(struct server_config *c, char host[ENV_HOST_MAX], uint16_t *port)
 {
     const char *rest = config_text(c, "http.listeners");
     char scheme[16] = "";
@@ -374,29 +364,46 @@ static int check_seeds(struct server_config *c)
     return rc == 0 ? 0 : config_refuse(c, "log.cleaner.%s", why);
 }
 
-static int add_seed(struct server_config *c, char out[NODE_SEEDS_MAX][NODE_SEED_SIZE],
-                    uint32_t *count, const char *name, const char *value)
+static int add_seed(struct server_config *c, struct node_options *o, const char *name,
+                    const char *value)
 {
-    CHECK(*count < NODE_SEEDS_MAX);
-    int size = snprintf(out[*count], NODE_SEED_SIZE, "%s=%s", name, value);
-    if (size >= NODE_SEED_SIZE) return config_refuse(c, "%s is too long", name);
-    ++*count;
-    return 0;
+    CHECK(o->seed_count < NODE_SEEDS_MAX);
+    int size = snprintf(o->seeds[o->seed_count++], NODE_SEED_SIZE, "%s=%s", name, value);
+    return size < NODE_SEED_SIZE ? 0 : config_refuse(c, "%s is too long", name);
 }
 
-int node_seeds(struct server_config *c, char out[NODE_SEEDS_MAX][NODE_SEED_SIZE], uint32_t *count)
+static int read_seeds(struct server_config *c, struct node_options *o)
 {
     static const char flush[] = "log.flush.interval.ms",
                       older[] = "log.flush.scheduler.interval.ms";
     int rc = 0;
-    *count = 0;
     for (uint32_t i = 0; rc == 0 && i < c->count; i++) {
         const struct server_value *v = &c->values[i];
-        if (v->key->verdict == CONFIG_SEED) rc = add_seed(c, out, count, v->key->name, v->text);
+        if (v->key->verdict == CONFIG_SEED) rc = add_seed(c, o, v->key->name, v->text);
     }
     if (rc == 0 && config_is_set(c, older) && !config_is_set(c, flush))
-        rc = add_seed(c, out, count, flush, config_text(c, older));
+        rc = add_seed(c, o, flush, config_text(c, older));
     return rc == 0 ? check_seeds(c) : rc;
+}
+
+int node_configure(struct server_config *c, const char *role, int32_t *id, struct node_options *o)
+{
+    if (check_role(c, role) != 0 || read_id(c, id) != 0) return -ERR_INVALID;
+
+    default_session(c);
+    default_replication(c, *id);
+    *o = (struct node_options){
+        .connection_max = config_u32_of(c, "max.connections"),
+        .connection_max_per_address = config_u32_of(c, "max.connections.per.ip"),
+        .ring_bytes = config_u32_of(c, "ring.bytes"),
+        .ring_flush_ms = RING_FLUSH_MS,
+    };
+    if (o->ring_bytes != 0 && o->ring_bytes < RING_MIN_BYTES)
+        return config_refuse(c, "ring.bytes=%llu is too small to hold anything: %u at least, or 0",
+                             (unsigned long long)o->ring_bytes, RING_MIN_BYTES);
+    int rc = config_need_above(c, "broker.session.timeout.ms", "broker.heartbeat.interval.ms");
+    if (rc == 0) rc = read_http(c, o->http_host, &o->http_port);
+    return rc == 0 ? read_seeds(c, o) : rc;
 }
 
 /* ---- Programs. ---- */
@@ -410,9 +417,7 @@ int node_refused(const struct node_program *program, const struct server_config 
 /* In this order, with a comma between them. */
 static void print_roles(const struct server_config *c)
 {
-    const char *roles = config_text(c, "process.roles");
-    bool is_broker = roles != NULL && has_word(roles, "broker");
-    bool is_controller = roles != NULL && has_word(roles, "controller");
+    bool is_broker = has_role(c, "broker"), is_controller = has_role(c, "controller");
     (void)printf("%s%s%s\n", is_broker ? "broker" : "", is_broker && is_controller ? "," : "",
                  is_controller ? "controller" : "");
 }

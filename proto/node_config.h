@@ -3,7 +3,7 @@
  * programs.
  *
  * broker/configure.c, controller/configure.c and the main programs call it at startup, on the main
- * thread.
+ * thread. The caller owns the configuration and the results.
  *
  * A function that returns an int returns 0, or -ERR_INVALID with one line in c->error that names
  * the key and the solution. */
@@ -32,15 +32,25 @@ struct node_listener {
     bool is_controllers; /* controller.listener.names has it. */
 };
 
-/* Checks that process.roles has the role of this program ("broker"). *is_combined: it has the other
- * role, too, so both programs use the file. */
-MUST_USE int node_role(struct server_config *c, const char *role, bool *is_combined);
+/* The options that both programs read from the same keys. */
+struct node_options {
+    char http_host[ENV_HOST_MAX];        /* http.listeners */
+    uint16_t http_port;                  /* 0: none. */
+    uint32_t connection_max;             /* max.connections; not in the simulator. */
+    uint32_t connection_max_per_address; /* max.connections.per.ip */
+    uint64_t ring_bytes;                 /* ring.bytes: the size of each event ring; 0: none. */
+    uint32_t ring_flush_ms;              /* How often a ring is written to its file; 0: never. */
+    uint32_t seed_count; /* "key=value": the default values of a new cluster (DESIGN 11). */
+    char seeds[NODE_SEEDS_MAX][NODE_SEED_SIZE];
+};
 
-/* Sets default values that depend on other keys. A node that is the only controller and also a
- * broker creates topics with one replica, because there are no other brokers. */
-void node_defaults(struct server_config *c, bool is_combined);
+/* Validates and reads the keys that both programs use. `role` is "broker" or "controller". Call it
+ * before any other key is read: it also sets the default values that depend on other keys. */
+MUST_USE int node_configure(struct server_config *c, const char *role, int32_t *id,
+                            struct node_options *o);
 
-MUST_USE int node_id(struct server_config *c, int32_t *out);
+/* Returns whether process.roles has both roles, so that both programs use the file. */
+bool node_is_combined(const struct server_config *c);
 
 /* Reads the listeners. Names are converted to upper case, as in Kafka. Names and addresses must be
  * unique, and the protocol must be PLAINTEXT. */
@@ -58,19 +68,9 @@ void node_name_normal(char *listener);
 /* Is the listener in controller.listener.names? */
 bool node_is_of_controllers(const struct server_config *c, const char *listener);
 
-/* http.listeners; port 0: none. */
-MUST_USE int node_http(struct server_config *c, char host[ENV_HOST_MAX], uint16_t *port);
-
 /* Returns "log.dirs", or "log.dir" if log.dirs is not set. An empty log.dirs is set, and has no
  * directory. */
 const char *node_directories_key(const struct server_config *c);
-
-/* The cluster's initial default values from this file, as "key=value". */
-MUST_USE int node_seeds(struct server_config *c, char out[NODE_SEEDS_MAX][NODE_SEED_SIZE],
-                        uint32_t *count);
-
-/* Reads ring.bytes, and the interval at which the ring is written to its file. */
-MUST_USE int node_ring(struct server_config *c, uint64_t *bytes, uint32_t *flush_ms);
 
 bool node_host_is_loopback(const char *host);
 bool node_host_is_any(const char *host); /* "", 0.0.0.0 or ::. */

@@ -1,6 +1,7 @@
 #include "proto/server_keys.h"
 
 #include <ctype.h>
+#include <stdbool.h>
 #include <string.h>
 
 static const struct server_key KEYS[] = {

@@ -6,7 +6,6 @@
 #ifndef PROTO_SERVER_KEYS_H
 #define PROTO_SERVER_KEYS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum config_verdict {

@@ -2,7 +2,7 @@
 #include "proto/topic_configs.h"
 
 #include <stdio.h>
-#include <stdlib.h>
+#include <string.h>
 
 #include "common/check.h"
 #include "common/text.h"

@@ -111,10 +111,6 @@ MUST_USE int group_config_check(const struct group_limits *limits, const struct 
 #define CONFIG_MAX_LAG "max.compaction.lag.ms"
 MUST_USE int config_check_lags(int64_t min_ms, int64_t max_ms, char why[CONFIG_WHY_SIZE]);
 
-/* Validates a value of a group's key, which config_check() has accepted, against the limits. */
-MUST_USE int group_config_check(const struct group_limits *limits, const struct config_key *key,
-                                struct slice value, char why[CONFIG_WHY_SIZE]);
-
 struct config_value {
     const char *text; /* Points into the image, the table or `scratch`: do not copy the struct. */
     enum config_source source;
