@@ -26,8 +26,8 @@ sim = executable('sim', sim_sources, include_directories: root,
   link_with: [sim_world, raft_sim, raft, broker, replica, journal, controller, controller_replay, meta, proto,
     common])
 
-# Seeds that gate, seeds of the commit that are only told, rules broken on purpose, the same run twice.
-# Sanitizers make it ten times slower and find other things: a few seeds are enough there (more: scripts/soak --sanitizers).
+# Required seeds, seeds derived from the commit (reported only), determinism, and canaries.
+# Sanitizer builds are ten times slower, so they run few seeds (more: scripts/soak --sanitizers).
 # Many seeds: scripts/soak --simulator.
 is_slow = get_option('b_sanitize') != 'none'
 sim_seeds = files('tests/sim/seeds.txt')

@@ -43,7 +43,7 @@ static bool is_one_of(struct slice word, const char *const *names, uint32_t coun
     return false;
 }
 
-/* By their names, or by those of Apache's classes. */
+/* Accepts the short names and Apache's class names. */
 static int fill_assignors(struct server_config *c, struct groups_options *g)
 {
     static const char key[] = "group.consumer.assignors";
@@ -56,11 +56,12 @@ static int fill_assignors(struct server_config *c, struct groups_options *g)
     while (config_next_word(&rest, &word)) {
         uint32_t which;
         if (!is_one_of(word, names, sizeof names / sizeof names[0], &which)) {
-            return config_refuse(c, "%s: there is no assignor %.*s; there are uniform and range",
-                                 key, SLICE_TEXT(word));
+            return config_refuse(
+                c, "%s: unknown assignor %.*s; the valid values are uniform and range", key,
+                SLICE_TEXT(word));
         }
-        bool is_there = g->consumer.assignor_count > 0 && g->consumer.assignors[0] == which % 2;
-        if (is_there || g->consumer.assignor_count == GROUP_ASSIGNORS_MAX) continue;
+        bool is_duplicate = g->consumer.assignor_count > 0 && g->consumer.assignors[0] == which % 2;
+        if (is_duplicate || g->consumer.assignor_count == GROUP_ASSIGNORS_MAX) continue;
         g->consumer.assignors[g->consumer.assignor_count++] = which % 2;
     }
     if (g->consumer.assignor_count > 0) return 0;
@@ -77,8 +78,8 @@ static int fill_protocols(struct server_config *c, struct groups_options *g)
         g->consumer.policy++;
     if (g->consumer.policy == 4) {
         return config_refuse(c,
-                             "group.consumer.migration.policy=%s: it is bidirectional, upgrade, "
-                             "downgrade or disabled",
+                             "group.consumer.migration.policy=%s: the valid values are "
+                             "bidirectional, upgrade, downgrade and disabled",
                              policy);
     }
     const char *rest = config_text(c, "group.coordinator.rebalance.protocols");
@@ -87,8 +88,7 @@ static int fill_protocols(struct server_config *c, struct groups_options *g)
     g->consumer.is_off = true;
     while (config_next_word(&rest, &word)) {
         if (!is_one_of(word, protocols, 4, &which)) {
-            return config_refuse(c,
-                                 "group.coordinator.rebalance.protocols: there is no protocol %.*s",
+            return config_refuse(c, "group.coordinator.rebalance.protocols: unknown protocol %.*s",
                                  SLICE_TEXT(word));
         }
         if (which == 1) g->consumer.is_off = false;
@@ -99,14 +99,14 @@ static int fill_protocols(struct server_config *c, struct groups_options *g)
 #define CONSUMER_TIMES(name) \
     "group.consumer." name, "group.consumer.min." name, "group.consumer.max." name
 
-/* As Kafka: each value is within its bounds, and members beat more often than they expire. */
+/* As in Kafka: each value is within its limits, and the session is longer than a heartbeat. */
 static int check_consumer_times(struct server_config *c)
 {
-    int rc = config_need_within(c, CONSUMER_TIMES("session.timeout.ms"));
-    if (rc == 0) rc = config_need_within(c, CONSUMER_TIMES("heartbeat.interval.ms"));
+    int rc = config_check_within(c, CONSUMER_TIMES("session.timeout.ms"));
+    if (rc == 0) rc = config_check_within(c, CONSUMER_TIMES("heartbeat.interval.ms"));
     if (rc != 0) return rc;
-    return config_need_above(c, "group.consumer.session.timeout.ms",
-                             "group.consumer.heartbeat.interval.ms");
+    return config_check_above(c, "group.consumer.session.timeout.ms",
+                              "group.consumer.heartbeat.interval.ms");
 }
 
 static int fill_consumers(struct server_config *c, struct groups_options *g)
@@ -152,7 +152,7 @@ static int fill_numbers(struct server_config *c, struct broker_options *o)
     return fill_consumers(c, &o->groups);
 }
 
-/* Those of the controllers are not ours: the file may serve both programs. */
+/* Skips controller listeners, because both programs may share the file. */
 static int fill_listeners(struct server_config *c, struct broker_options *o)
 {
     struct node_listener all[NODE_LISTENERS_MAX];
@@ -161,15 +161,17 @@ static int fill_listeners(struct server_config *c, struct broker_options *o)
     for (uint32_t i = 0; rc == 0 && i < count; i++) {
         if (all[i].is_controllers) continue;
         if (o->listener_count == META_LISTENERS_MAX)
-            return config_refuse(c, "listeners: a broker has %d at most", META_LISTENERS_MAX);
+            return config_refuse(c, "listeners: a broker can have at most %d listeners",
+                                 META_LISTENERS_MAX);
         struct broker_listener *l = &o->listeners[o->listener_count++];
         memcpy(l->name, all[i].name, sizeof l->name);
         memcpy(l->host, all[i].host, sizeof l->host);
         l->port = all[i].port;
     }
     if (rc == 0 && o->listener_count == 0)
-        return config_refuse(c, "listeners has none but the controllers': add one for clients, "
-                                "PLAINTEXT://host:port");
+        return config_refuse(
+            c,
+            "listeners has only controller listeners; add one for clients: PLAINTEXT://host:port");
     return rc;
 }
 
@@ -189,26 +191,25 @@ static int take_advertised(struct server_config *c, struct broker_options *o)
     int rc = 0;
     while (rest != NULL && (rc = config_next_address(&rest, "://", name, sizeof name, host,
                                                      sizeof host, &port)) == 1) {
-        node_name_normal(name);
+        node_normalize_listener(name);
         struct broker_listener *l = find_listener(o, name);
-        if (l == NULL && node_is_of_controllers(c, name)) continue;
-        if (l == NULL) return config_refuse(c, "advertised.listeners: listeners has no %s", name);
+        if (l == NULL && node_is_controller_listener(c, name)) continue;
+        if (l == NULL)
+            return config_refuse(c, "advertised.listeners: %s is not defined in listeners", name);
         if (host[0] != '\0' && node_host_is_any(host))
             return config_refuse(c,
-                                 "advertised.listeners: nobody can connect to %s: name this "
-                                 "host, %s://host:%u",
+                                 "advertised.listeners: clients cannot connect to %s; use the name "
+                                 "of this host: %s://host:%u",
                                  host, name, port);
         memcpy(l->advertised_host, host, sizeof host);
         l->advertised_port = port;
     }
     if (rc == 0) return 0;
-    return config_refuse(c,
-                         "advertised.listeners: NAME://host:port,... is expected, and not "
-                         "%.200s",
+    return config_refuse(c, "advertised.listeners: NAME://host:port,... is expected, got %.200s",
                          rest);
 }
 
-/* A host that others can use as it is may be told to them as it is. */
+/* By default, a listener advertises its own host, unless that is a wildcard or loopback address. */
 static int advertise(struct server_config *c, struct broker_options *o)
 {
     int rc = take_advertised(c, o);
@@ -223,8 +224,8 @@ static int advertise(struct server_config *c, struct broker_options *o)
     return 0;
 }
 
-/* Clients are told the address by which they came, if nothing is advertised. Brokers and
- * controllers on other machines need to know it before. */
+/* Without an advertised host, clients get the address to which they connected. That is not enough
+ * for the inter-broker listener if other nodes run on other hosts. */
 static int choose_replication_listener(struct server_config *c, struct broker_options *o)
 {
     char name[NODE_NAME_SIZE];
@@ -232,10 +233,11 @@ static int choose_replication_listener(struct server_config *c, struct broker_op
                    config_is_set(c, "inter.broker.listener.name")
                        ? config_text(c, "inter.broker.listener.name")
                        : o->listeners[0].name);
-    node_name_normal(name);
+    node_normalize_listener(name);
     const struct broker_listener *l = find_listener(o, name);
     if (l == NULL)
-        return config_refuse(c, "inter.broker.listener.name: listeners has no %.60s", name);
+        return config_refuse(c, "inter.broker.listener.name: %.60s is not defined in listeners",
+                             name);
     (void)snprintf(o->replication_listener, sizeof o->replication_listener, "%s", name);
     if (l->advertised_host[0] != '\0') return 0;
 
@@ -243,10 +245,10 @@ static int choose_replication_listener(struct server_config *c, struct broker_op
         if (node_host_is_loopback(o->voters[i].host)) continue;
         return config_refuse(
             c,
-            "advertised.listeners: other machines, as %.100s, cannot know where listener %s is, "
-            "which is bound to %s: say advertised.listeners=%s://this-host:%u",
-            o->voters[i].host, name,
-            node_host_is_any(l->host) ? "every address of this one" : l->host, name, l->port);
+            "advertised.listeners: other hosts, such as %.100s, need an address for listener %s, "
+            "which is bound to %s; set advertised.listeners=%s://this-host:%u",
+            o->voters[i].host, name, node_host_is_any(l->host) ? "all interfaces" : l->host, name,
+            l->port);
     }
     return 0;
 }
@@ -257,13 +259,13 @@ static int fill_directories(struct server_config *c, struct broker_options *o)
     const char *rest = config_text(c, key);
     struct slice directory;
     while (config_next_word(&rest, &directory)) {
-        /* As "/a" and "/a/" are the same. */
+        /* "/a" and "/a/" are the same directory. */
         while (directory.size > 1 && directory.data[directory.size - 1] == '/') directory.size--;
         if (directory.size >= sizeof o->log_dirs[0])
-            return config_refuse(c, "%s: a folder is longer than %zu bytes", key,
+            return config_refuse(c, "%s: a directory path is longer than %zu bytes", key,
                                  sizeof o->log_dirs[0] - 1);
         if (o->log_dir_count == BROKER_DIRS_MAX)
-            return config_refuse(c, "%s names more than %d folders", key, BROKER_DIRS_MAX);
+            return config_refuse(c, "%s names more than %d directories", key, BROKER_DIRS_MAX);
         char *to = o->log_dirs[o->log_dir_count];
         memcpy(to, directory.data, directory.size);
         to[directory.size] = '\0';
@@ -273,28 +275,14 @@ static int fill_directories(struct server_config *c, struct broker_options *o)
         }
         o->log_dir_count++;
     }
-    return o->log_dir_count > 0 ? 0 : config_refuse(c, "%s names no folder", key);
-}
-
-static void copy_node_options(const struct node_options *node, struct broker_options *o)
-{
-    memcpy(o->http_host, node->http_host, sizeof o->http_host);
-    o->http_port = node->http_port;
-    o->connection_max = node->connection_max;
-    o->connection_max_per_address = node->connection_max_per_address;
-    o->ring_bytes = node->ring_bytes;
-    o->ring_flush_ms = node->ring_flush_ms;
-    o->seed_count = node->seed_count;
-    memcpy(o->seeds, node->seeds, sizeof o->seeds);
+    return o->log_dir_count > 0 ? 0 : config_refuse(c, "%s names no directory", key);
 }
 
 int broker_configure(struct server_config *c, struct broker_options *o)
 {
     broker_options_default(o);
     o->config = c;
-    struct node_options node;
-    int rc = node_configure(c, "broker", &o->id, &node);
-    if (rc == 0) copy_node_options(&node, o);
+    int rc = node_configure(c, "broker", &o->id, &o->node);
     if (rc == 0) rc = fill_numbers(c, o);
     if (rc == 0) rc = fill_listeners(c, o);
     if (rc == 0) rc = node_voters(c, o->voters, BROKER_VOTERS_MAX, &o->voter_count);

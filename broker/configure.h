@@ -1,6 +1,7 @@
 /* configure.h -- converts configuration properties into the options of a broker.
  *
- * main.c calls it when the broker starts. It reads no files and uses no network.
+ * main.c calls it at startup, on the main thread. It does no I/O. The caller owns both arguments;
+ * the options keep a pointer to the configuration.
  */
 #ifndef BROKER_CONFIGURE_H
 #define BROKER_CONFIGURE_H

@@ -11,7 +11,7 @@
 #include "common/check.h"
 #include "proto/kafka_batch.h"
 
-#define STRANGERS_TEXT 900 /* Of a line of the log. */
+#define NAMES_SIZE 900 /* Per log line. */
 
 static void halt(struct shard *s, const char *what, int rc)
 {
@@ -25,38 +25,36 @@ static void halt(struct shard *s, const char *what, int rc)
     env_halt(s->env, why);
 }
 
-/* Raft never takes back what was committed; an operator may (controller/recover.h). Then what this
- * broker knows may never have been, and to compare it with what is would be wrong: topics that the
- * metadata have lost would look as if somebody had deleted them. */
+/* Detects a forced recovery of the quorum (controller/quorum_recovery.h), which can drop committed
+ * records. The new image must not be compared with the old one: lost topics would look deleted. */
 static bool is_recovered(const struct shard *s, const struct meta_image *image)
 {
     if (image->index < s->image.index) return image->term > s->image.term;
     int64_t ids = image->next_producer_id - s->image.next_producer_id;
-    return s->is_current && ids >= META_PRODUCER_IDS_LEAP / 2;
+    return s->is_current && ids >= META_PRODUCER_IDS_GAP / 2;
 }
 
 static void halt_recovered(struct shard *s, const struct meta_image *image)
 {
-    char why[256];
+    char why[512];
     (void)snprintf(why, sizeof why,
-                   "the controllers' quorum was recovered, and decisions that this broker knows, "
-                   "up to %llu of term %llu, may be lost (theirs: %llu of term %llu): start it "
-                   "again, and it takes the metadata as they are now",
+                   "the controllers' quorum was recovered: metadata up to index %llu (term %llu) "
+                   "may be lost; the controllers are at index %llu (term %llu). Restart this "
+                   "broker to load the current metadata",
                    (unsigned long long)s->image.index, (unsigned long long)s->image.term,
                    (unsigned long long)image->index, (unsigned long long)image->term);
     s->is_halted = true;
     env_halt(s->env, why);
 }
 
-/* The same without anybody's word for it: decisions that do not go on from those that are known. */
-static bool halt_foreign(struct shard *s, const struct record_batch_header *h, const char *what)
+/* Halts on records that do not continue the known metadata log, without a forced recovery. */
+static bool halt_diverged(struct shard *s, const struct record_batch_header *h, const char *what)
 {
     char why[512];
     (void)snprintf(why, sizeof why,
-                   "the controllers' decisions do not go on from what this broker knows, up to "
-                   "%llu of term %llu: %lld of term %d %.200s. Was a controller's disk put back "
-                   "from a copy? Start this broker again, and it takes the metadata as they are "
-                   "now",
+                   "the controllers' metadata log diverges from this broker's, which ends at index "
+                   "%llu (term %llu): entry %lld (term %d) %.200s. Was a controller's disk "
+                   "restored from a backup? Restart this broker to load the current metadata",
                    (unsigned long long)s->image.index, (unsigned long long)s->image.term,
                    (long long)h->base_offset, h->partition_leader_epoch, what);
     s->is_halted = true;
@@ -67,18 +65,18 @@ static bool halt_foreign(struct shard *s, const struct record_batch_header *h, c
 bool image_is_directory_taken(const struct shard *s, const char *topic, int32_t number,
                               const struct partition *by)
 {
-    if (s->host.leaving_count == 0) return false;
+    if (s->host.deleting_count == 0) return false;
 
-    /* In the order in which they came: one that is to be deleted as well waits for those before. */
+    /* In creation order: a partition that is also being deleted waits for the earlier ones. */
     const struct partition *p;
     for (p = s->partitions; p != NULL && p != by; p = p->hh.next) {
-        if (!p->delete_is_due || p->state == PARTITION_FAILED) continue;
+        if (!p->deletion.is_requested || p->state == PARTITION_FAILED) continue;
         if (p->key.partition == number && strcmp(p->topic, topic) == 0) return true;
     }
     return false;
 }
 
-/* Of those that have room, if any has. */
+/* Prefers the directories that are not full. */
 static uint32_t fewest_replicas(const struct shard *s)
 {
     uint32_t best = DIR_NONE;
@@ -86,16 +84,16 @@ static uint32_t fewest_replicas(const struct shard *s)
     for (uint32_t i = 0; i < s->options->log_dir_count; i++) {
         const struct host_dir *d = &s->host.dirs[i];
         uint64_t replicas = count_get(&s->host.log_dirs->dirs[i].replicas);
-        if (d->is_short) replicas += UINT32_MAX;
-        if (d->is_dead || replicas >= fewest) continue;
+        if (d->is_full) replicas += UINT32_MAX;
+        if (d->is_offline || replicas >= fewest) continue;
         fewest = replicas;
         best = i;
     }
     return best;
 }
 
-/* Of two directories of that name the one that is this topic's; DIR_NONE: an operator has to say.
- */
+/* Returns which of two same-name directories belongs to the topic. DIR_NONE: an operator must
+ * choose. */
 static uint32_t choose_duplicate(const struct dir_entry *entry, struct uuid topic_id,
                                  const char **why)
 {
@@ -107,16 +105,17 @@ static uint32_t choose_duplicate(const struct dir_entry *entry, struct uuid topi
     return DIR_NONE;
 }
 
-/* Where a replica lies, or is to lie: where it was when the broker began; else, as in Kafka, where
- * an operator wants it, or where the fewest are. DIR_NONE: it may be on a disk that is dead. */
+/* Returns the log directory in which the replica was found at the start. For a new replica, as in
+ * Kafka, returns the requested directory or the one with the fewest replicas. DIR_NONE: the replica
+ * may be in an offline directory. */
 static uint32_t choose_dir(struct shard *s, const struct meta_topic *t, int32_t number,
                            const char **why)
 {
     struct log_dirs *dirs = s->host.log_dirs;
     struct dir_entry *entry = log_dirs_find(dirs, t->name, number);
-    *why = "it may lie on a disk that is out of service";
+    *why = "the replica may be in an offline log directory";
     uint32_t deleted = deleted_replicas_find(s, t->id, t->name, number);
-    if (deleted != DIR_NONE && s->host.dirs[deleted].is_dead) return DIR_NONE;
+    if (deleted != DIR_NONE && s->host.dirs[deleted].is_offline) return DIR_NONE;
     if (deleted != DIR_NONE) {
         (void)count_add(&dirs->dirs[deleted].replicas, 1);
         return deleted;
@@ -127,11 +126,11 @@ static uint32_t choose_dir(struct shard *s, const struct meta_topic *t, int32_t 
     }
     for (uint32_t i = 0; i < dirs->count; i++) {
         bool is_old = s->is_becoming_current || s->is_restoring;
-        if (is_old && s->host.dirs[i].is_dead) return DIR_NONE;
+        if (is_old && s->host.dirs[i].is_offline) return DIR_NONE;
     }
     uint32_t dir = preferences_take(s, t->id, number);
-    if (dir == DIR_NONE || s->host.dirs[dir].is_dead) dir = fewest_replicas(s);
-    *why = "no disk is left";
+    if (dir == DIR_NONE || s->host.dirs[dir].is_offline) dir = fewest_replicas(s);
+    *why = "all log directories are offline";
     if (dir != DIR_NONE) (void)count_add(&dirs->dirs[dir].replicas, 1);
     return dir;
 }
@@ -151,14 +150,14 @@ static struct partition *open_partition(struct shard *s, const struct meta_topic
     return p;
 }
 
-static void let_go(struct shard *s, struct partition *p)
+static void delete_replica(struct shard *s, struct partition *p)
 {
-    if (!p->delete_is_due && meta_retired_find(&s->image, p->key.topic_id) != NULL)
+    if (!p->deletion.is_requested && meta_deleted_find(&s->image, p->key.topic_id) != NULL)
         checkpoint_keep(s, p);
     partition_delete(p);
 }
 
-/* The metadata say something of a partition: is a replica of it to be here? */
+/* Opens, updates or deletes the local replica to match the metadata. */
 static void sync_partition(struct shard *s, const struct meta_topic *topic, int32_t number)
 {
     if (shard_of_partition(s->options, topic->name, number) != s->number) return;
@@ -171,11 +170,11 @@ static void sync_partition(struct shard *s, const struct meta_topic *topic, int3
     } else if (is_here) {
         partition_assign(p);
     } else if (p != NULL) {
-        let_go(s, p);
+        delete_replica(s, p);
     }
 }
 
-void image_on_left(struct shard *s, struct uuid topic_id, int32_t number)
+void image_on_replica_closed(struct shard *s, struct uuid topic_id, int32_t number)
 {
     const struct meta_topic *topic = meta_topic_by_id(&s->image, topic_id);
     if (topic != NULL && s->is_current) sync_partition(s, topic, number);
@@ -188,41 +187,40 @@ static void sync_topic(struct shard *s, const struct meta_topic *topic)
 
 static void sync_all(struct shard *s)
 {
-    /* What is gone first: another one of its name may be there. */
+    /* Deletions come first: a new topic may have the same name. */
     struct partition *p, *after;
     HASH_ITER(hh, s->partitions, p, after)
     {
-        if (meta_topic_by_id(&s->image, p->key.topic_id) == NULL) let_go(s, p);
+        if (meta_topic_by_id(&s->image, p->key.topic_id) == NULL) delete_replica(s, p);
     }
     struct meta_topic *topic, *next;
     HASH_ITER(by_id, s->image.topics_by_id, topic, next) sync_topic(s, topic);
 }
 
-/* Its topic was deleted while this broker was down, and can come back: deleted_replicas.h sees to
- * it. */
-static bool is_retired(const struct shard *s, const char *topic)
+/* Returns whether a deleted topic of this name can be restored (deleted_replicas.h). */
+static bool is_restorable(const struct shard *s, const char *topic)
 {
-    const struct meta_retired *x;
-    for (x = s->image.retired; x != NULL; x = x->hh.next) {
+    const struct meta_deleted *x;
+    for (x = s->image.deleted; x != NULL; x = x->hh.next) {
         if (strcmp(x->topic->name, topic) == 0) return true;
     }
     return false;
 }
 
-static void name_some(const struct shard *s, uint32_t dir, const char *names)
+static void log_names(const struct shard *s, uint32_t dir, const char *names)
 {
     if (names[0] == '\0') return;
     log_warn(s->env,
-             "log.dirs %s: no replicas of this broker's, and left alone (if nobody misses them, "
-             "remove the folders to free their space):%s",
+             "log directory %s: ignoring directories that are not replicas of this broker (remove "
+             "them to free space if they are not needed):%s",
              s->host.log_dirs->dirs[dir].path, names);
 }
 
-/* DESIGN 6.15: what nobody knows is named, and left alone. Its topic is gone for good, or the
- * replica was moved away, while this broker was down: many in a line, there may be thousands. */
-static void name_strangers(const struct shard *s)
+/* DESIGN 6.15: unknown directories are logged, not removed. Their topic was deleted, or the replica
+ * was reassigned, while this broker was down. There may be thousands, so one line lists many. */
+static void log_unknown_directories(const struct shard *s)
 {
-    char names[STRANGERS_TEXT] = "";
+    char names[NAMES_SIZE] = "";
     uint32_t named_dir = 0;
     const struct dir_entry *e;
     for (e = s->host.log_dirs->entries; e != NULL; e = e->hh.next) {
@@ -230,24 +228,25 @@ static void name_strangers(const struct shard *s)
         int32_t number;
         if (!dir_name_parse(e->name, topic, &number)) continue;
         if (shard_of_partition(s->options, topic, number) != s->number) continue;
-        if (e->is_taken) continue; /* By us: only its owner writes that. */
-        if (is_retired(s, topic) || deleted_replicas_have_missed(s, topic)) continue;
+        if (e->is_taken) continue; /* Only the owning shard writes this flag. */
+        if (is_restorable(s, topic) || deleted_replicas_have_missed(s, topic)) continue;
         uint32_t dir = e->dir == DIR_NONE ? e->future : e->dir;
         const char *name = e->dir == DIR_NONE ? e->future_name : e->name;
         size_t used = strlen(names);
         if (dir != named_dir || used + 1 + strlen(name) >= sizeof names) {
-            name_some(s, named_dir, names);
+            log_names(s, named_dir, names);
             used = 0;
         }
         named_dir = dir;
         (void)snprintf(names + used, sizeof names - used, " %s", name);
     }
-    name_some(s, named_dir, names);
+    log_names(s, named_dir, names);
 }
 
-/* After a start the metadata come from their beginning, with topics that were deleted since. Acting
- * on those would take the directories of their namesakes away: partitions follow the image from the
- * decision on by which this broker was registered. True: this was the moment, and all is done. */
+/* After a start, the metadata are replayed from the beginning, including topics that were deleted
+ * since. Acting on those would remove the directories of same-name topics. Partitions therefore
+ * follow the image only from this broker's registration on. Returns true if the image has just
+ * reached it; all partitions are then up to date. */
 static bool become_current(struct shard *s)
 {
     if (s->is_current || s->image.index < s->registered_index) return false;
@@ -258,7 +257,7 @@ static bool become_current(struct shard *s)
     deleted_replicas_sweep(s);
     sync_all(s);
     s->is_becoming_current = false;
-    name_strangers(s);
+    log_unknown_directories(s);
     return true;
 }
 
@@ -270,22 +269,22 @@ static void note_self(struct shard *s)
     s->has_served |= !self->fenced;
 }
 
-static void let_go_of(struct shard *s, struct uuid topic_id)
+static void delete_topic_replicas(struct shard *s, struct uuid topic_id)
 {
     struct partition *p, *next;
     HASH_ITER(hh, s->partitions, p, next)
     {
-        if (uuid_equal(p->key.topic_id, topic_id)) let_go(s, p);
+        if (uuid_equal(p->key.topic_id, topic_id)) delete_replica(s, p);
     }
 }
 
-/* Before a batch is applied: after it nobody knows what was there. */
+/* Handles final deletions before the batch removes their topics from the image. */
 static void before_records(struct shard *s, const struct meta_batch *batch)
 {
     for (uint32_t i = 0; i < batch->count; i++) {
         if (batch->records[i].kind != META_TOPIC_DELETED) continue;
         struct uuid id = batch->records[i].topic_deleted.id;
-        const struct meta_retired *x = meta_retired_find(&s->image, id);
+        const struct meta_deleted *x = meta_deleted_find(&s->image, id);
         const struct meta_topic *t = x != NULL ? x->topic : meta_topic_by_id(&s->image, id);
         if (t != NULL && !s->is_current)
             deleted_replicas_miss(s, id, t->name, t->partition_count);
@@ -294,7 +293,7 @@ static void before_records(struct shard *s, const struct meta_batch *batch)
     }
 }
 
-/* After a batch has been applied: what of it concerns the partitions here. */
+/* Updates the local partitions after the record's batch has been applied. */
 static void on_record(struct shard *s, const struct meta_record *record)
 {
     const struct meta_topic *topic = NULL;
@@ -305,7 +304,7 @@ static void on_record(struct shard *s, const struct meta_record *record)
         return;
     case META_CONFIG:
         if (record->config.type == 4) {
-            sync_all(s); /* A default of the cluster: it may concern every topic. */
+            sync_all(s); /* A cluster default may affect every topic. */
             return;
         }
         topic = meta_topic_by_name(&s->image, record->config.name);
@@ -313,9 +312,9 @@ static void on_record(struct shard *s, const struct meta_record *record)
         return;
     case META_TOPIC_DELETED:
         groups_on_topic_deleted(&s->groups, record->topic_deleted.id);
-        let_go_of(s, record->topic_deleted.id);
+        delete_topic_replicas(s, record->topic_deleted.id);
         return;
-    case META_TOPIC_RETIRED: let_go_of(s, record->topic_retired.id); return;
+    case META_TOPIC_SOFT_DELETED: delete_topic_replicas(s, record->topic_soft_deleted.id); return;
     case META_TOPIC_RESTORED:
         topic = meta_topic_by_id(&s->image, record->topic_restored.id);
         s->is_restoring = true;
@@ -342,12 +341,12 @@ static bool apply_one(struct shard *s, struct slice bytes, const struct record_b
     struct meta_batch batch;
     s->scratch.used = 0;
     if (!kafka_record_next(&cursor, &record)) {
-        halt(s, "a decision", -ERR_CORRUPT);
+        halt(s, "an entry", -ERR_CORRUPT);
         return false;
     }
     int rc = meta_batch_decode(record.value, &s->scratch, &batch);
     if (rc != 0) {
-        halt(s, "a decision", rc);
+        halt(s, "an entry", rc);
         return false;
     }
     if (CANARY(fold_differently) && batch.count > 1 &&
@@ -355,10 +354,10 @@ static bool apply_one(struct shard *s, struct slice bytes, const struct record_b
         batch.count--;
     before_records(s, &batch);
     uint64_t term = (uint64_t)h->partition_leader_epoch;
-    const char *why = "is of an earlier term";
+    const char *why = "has an earlier term";
     if (term < s->image.term ||
-        meta_try(&s->image, (uint64_t)h->base_offset, term, &batch, &why) != 0)
-        return halt_foreign(s, h, why);
+        meta_apply(&s->image, (uint64_t)h->base_offset, term, &batch, &why) != 0)
+        return halt_diverged(s, h, why);
     if (become_current(s) || !s->is_current) return true;
     for (uint32_t i = 0; i < batch.count; i++) on_record(s, &batch.records[i]);
     return true;
@@ -373,7 +372,7 @@ static void note_term(struct shard *s, uint64_t before)
 }
 
 /* The link finds controllers that joined after this broker was configured. */
-static void name_voters(const struct shard *s, struct post_voters *out)
+static void copy_voters(const struct shard *s, struct post_voters *out)
 {
     if (s->number != 1) return;
     for (uint32_t i = 0; i < s->image.voter_count; i++) {
@@ -394,7 +393,7 @@ void image_on_records(struct shard *s, struct post_records *post)
     while (kafka_batch_next(&rest, &bytes, &h)) {
         bool is_known = (uint64_t)h.base_offset <= s->image.index;
         if (is_known && (uint64_t)h.partition_leader_epoch > s->image.term) {
-            (void)halt_foreign(s, &h, "is of a later term");
+            (void)halt_diverged(s, &h, "has a later term");
             return;
         }
         if (is_known) continue;
@@ -403,7 +402,7 @@ void image_on_records(struct shard *s, struct post_records *post)
     }
     note_term(s, term);
     note_self(s);
-    name_voters(s, &post->voters);
+    copy_voters(s, &post->voters);
     s->image_changes++;
 }
 
@@ -415,10 +414,10 @@ void image_on_snapshot(struct shard *s, struct post_snapshot *post)
         halt(s, "a snapshot", rc);
         return;
     }
-    bool is_over = is_recovered(s, &image);
-    if (is_over) halt_recovered(s, &image);
-    /* Older than what we have: a leader that is behind for a moment. */
-    if (is_over || image.index < s->image.index) {
+    bool was_recovered = is_recovered(s, &image);
+    if (was_recovered) halt_recovered(s, &image);
+    /* An older snapshot comes from a controller that is briefly behind. */
+    if (was_recovered || image.index < s->image.index) {
         meta_image_close(&image);
         return;
     }
@@ -431,6 +430,6 @@ void image_on_snapshot(struct shard *s, struct post_snapshot *post)
     }
     note_term(s, term);
     note_self(s);
-    name_voters(s, &post->voters);
+    copy_voters(s, &post->voters);
     s->image_changes++;
 }

@@ -13,7 +13,7 @@ void image_on_snapshot(struct shard *s, struct post_snapshot *post);
 
 /* A replica has closed its directory. Opens a new one if the metadata assign the partition to this
  * broker again. */
-void image_on_left(struct shard *s, struct uuid topic_id, int32_t number);
+void image_on_replica_closed(struct shard *s, struct uuid topic_id, int32_t number);
 
 /* Returns whether an older partition of that name still uses the directory. A topic that is deleted
  * and created again has another ID but the same directory. `by` is the partition that wants to use

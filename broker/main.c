@@ -1,4 +1,4 @@
-/* jackdaw-broker: the data plane of one node, over the real world. */
+/* jackdaw-broker: reads the configuration, and runs the controller link and the shards. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -10,8 +10,8 @@
 #include "common/world.h"
 #include "proto/node_config.h"
 
-#define OWN_DESCRIPTORS 512u   /* For connections to others, and files that come and go. */
-#define LEAST_DESCRIPTORS 240u /* The broker begins with a third of them, and a cluster grows. */
+#define RESERVED_DESCRIPTORS 512u /* For outgoing connections and temporary files. */
+#define MIN_DESCRIPTORS 240u      /* Startup needs a third; the rest allows for growth. */
 #define SHARD_DESCRIPTORS 16u
 
 static const struct node_program PROGRAM = {
@@ -19,7 +19,7 @@ static const struct node_program PROGRAM = {
     .usage = "usage: jackdaw-broker [--config FILE] [--set KEY=VALUE]... [--shards N]\n"
              "\n"
              "  --config FILE      a properties file with Kafka's keys (server.properties)\n"
-             "  --set KEY=VALUE    a key, over what the file and the environment say\n"
+             "  --set KEY=VALUE    set a key; overrides the file and the environment\n"
              "  --shards N         threads that own partitions (num.shards)\n"
              "  --roles            print process.roles as it is configured and exit\n"
              "  --help-config      print the reference page of all keys and exit\n"
@@ -30,14 +30,14 @@ static const struct node_program PROGRAM = {
 
 static void warn(const struct server_config *c, const struct broker_options *o)
 {
-    node_say_no_effect(&PROGRAM, c);
+    node_log_ignored_keys(&PROGRAM, c);
     for (uint32_t i = 0; i < o->listener_count; i++) {
         char what[NODE_NAME_SIZE + 16];
         (void)snprintf(what, sizeof what, "listener %s", o->listeners[i].name);
         node_warn_open(&PROGRAM, what, o->listeners[i].host, "can read and write everything");
     }
-    if (o->http_port != 0)
-        node_warn_open(&PROGRAM, "http.listeners", o->http_host, "sees this node's state");
+    if (o->node.http_port != 0)
+        node_warn_open(&PROGRAM, "http.listeners", o->node.http_host, "sees this node's state");
 }
 
 static int run(const struct broker_options *o)
@@ -53,8 +53,8 @@ static int run(const struct broker_options *o)
                                 .private_count = o->log_dir_count,
                                 .log_prefix = prefix,
                                 .log_min = LOG_INFO,
-                                .connection_max = o->connection_max,
-                                .connection_max_per_address = o->connection_max_per_address});
+                                .connection_max = o->node.connection_max,
+                                .connection_max_per_address = o->node.connection_max_per_address});
     env_turn_fn *turns[RPC_SHARDS_MAX + 1];
     void *actors[RPC_SHARDS_MAX + 1];
     turns[0] = link_turn;
@@ -70,25 +70,25 @@ static int run(const struct broker_options *o)
     return rc == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
 }
 
-/* Half is for logs, which slow down rather than take more; clients get what the broker's own
- * connections leave, and who is refused comes again. False: too few to begin with. */
+/* Divides the file descriptor limit. Logs get half, and slow down rather than exceed it. Clients
+ * get the rest, less a reserve; a refused client retries. Returns false if the limit is too low. */
 static bool share_descriptors(struct broker_options *o)
 {
     uint32_t all = world_descriptors_max();
-    uint32_t least = LEAST_DESCRIPTORS + o->shard_count * SHARD_DESCRIPTORS;
+    uint32_t least = MIN_DESCRIPTORS + o->shard_count * SHARD_DESCRIPTORS;
     if (all < least) {
-        (void)fprintf(stderr,
-                      "%s: this process may have %u files open (ulimit -n, LimitNOFILE), and needs "
-                      "%u at least\n",
-                      PROGRAM.name, all, least);
+        (void)fprintf(
+            stderr,
+            "%s: the open file limit is %u (ulimit -n, LimitNOFILE); at least %u is required\n",
+            PROGRAM.name, all, least);
         return false;
     }
-    uint32_t own = all / 4 < OWN_DESCRIPTORS ? all / 4 : OWN_DESCRIPTORS;
+    uint32_t reserved = all / 4 < RESERVED_DESCRIPTORS ? all / 4 : RESERVED_DESCRIPTORS;
     o->open_files_limit = all / 2;
     uint32_t kept = o->open_files_limit - o->open_files_limit / 4;
     if (o->open_files_max > kept) o->open_files_max = kept;
-    uint32_t rest = all - o->open_files_limit - own;
-    if (o->connection_max > rest) o->connection_max = rest;
+    uint32_t rest = all - o->open_files_limit - reserved;
+    if (o->node.connection_max > rest) o->node.connection_max = rest;
     return true;
 }
 

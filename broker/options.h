@@ -1,5 +1,5 @@
 /* options.h -- the configuration with which a broker starts. main.c or the simulator fills it
- * in. */
+ * in and owns it. All actors read it; it does not change while they run. */
 #ifndef BROKER_OPTIONS_H
 #define BROKER_OPTIONS_H
 
@@ -11,7 +11,6 @@
 #include "proto/node_config.h"
 
 #define BROKER_VOTERS_MAX META_VOTERS_MAX
-#define BROKER_SEEDS_MAX NODE_SEEDS_MAX
 #define GROUP_ASSIGNORS_MAX 2 /* All that exist. */
 #define BROKER_DIRS_MAX 10    /* Each has I/O threads of its own. */
 
@@ -63,15 +62,12 @@ struct broker_options {
     char replication_listener[64]; /* inter.broker.listener.name */
     uint32_t voter_count;
     struct node_voter voters[BROKER_VOTERS_MAX];
-    char http_host[ENV_HOST_MAX];
-    uint16_t http_port; /* 0: none. */
+    struct node_options node;
     uint32_t log_dir_count;
     char log_dirs[BROKER_DIRS_MAX][FS_PATH_MAX / 2];
     uint32_t open_files_max;   /* log.open.files.max: of segments, of all shards; 16384 */
     uint32_t open_files_limit; /* The limit above it, from the file limit of the process. */
     uint64_t reserve_bytes;    /* log.reserve.bytes: 64 MiB, or a twentieth of a small disk */
-    uint32_t seed_count;       /* "key=value", the cluster's defaults at its birth (DESIGN 11). */
-    char seeds[BROKER_SEEDS_MAX][NODE_SEED_SIZE];
 
     uint32_t heartbeat_ms;          /* broker.heartbeat.interval.ms: 300 */
     uint32_t session_ms;            /* broker.session.timeout.ms: 1500 */
@@ -97,14 +93,10 @@ struct broker_options {
     uint32_t requests_in_flight_max;           /* Per connection. */
     uint64_t queued_request_max_bytes;   /* queued.max.request.bytes: 256 MiB, of all shards */
     uint32_t fetch_sessions_max;         /* max.incremental.fetch.session.cache.slots: 1000 */
-    uint32_t connection_max;             /* max.connections; not in the simulator */
-    uint32_t connection_max_per_address; /* max.connections.per.ip */
     uint32_t fetch_session_parts_max;    /* In the sessions of a shard: 1,000,000 */
     bool auto_create_topics;             /* auto.create.topics.enable: true */
     struct groups_options groups;
-    uint32_t stop_max_ms;   /* The longest time for an orderly stop. */
-    uint64_t ring_bytes;    /* ring.bytes: size of each shard's event ring; 0: none */
-    uint32_t ring_flush_ms; /* How often the ring is written to its file; 0: never */
+    uint32_t stop_max_ms; /* The longest time for an orderly stop. */
 };
 
 /* Sets every option to its default value, as listed above. */

@@ -26,14 +26,14 @@ enum post_kind {
     POST_STOP,          /* link -> every shard: sync and close everything. Back: done, and all posts
                          * that the shard sent have returned. */
     POST_END,           /* link -> every shard, when all have stopped: no more posts will come. */
-    POST_ADMIN,         /* shard -> link: a client's admin request. Back: the answer. */
+    POST_ADMIN,         /* shard -> link: a client's admin request. Back: the response. */
     POST_ISR,           /* shard -> link: ISR proposals. Back: answered or lost. */
     POST_PRODUCER_IDS,  /* shard -> link: a block of producer IDs. Back: the block, or an error. */
-    POST_ENDS,          /* shard -> link: log ends of partitions without leader. Back: at once. */
+    POST_ENDS,          /* shard -> link: log end offsets, if there is no leader. Back: at once. */
     POST_REPLICA_DISKS, /* shard -> link: the disk states of replicas. Back: at once. */
     POST_DEAD_DIR,      /* shard -> link, link -> every shard: a log directory has failed. */
     POST_OPS,           /* shard -> shard: ops on partitions that the other one owns (op.h). */
-    POST_GROUP_ASK,     /* shard -> shard: requests for its groups (groups/types.h). */
+    POST_GROUP_REQUEST, /* shard -> shard: requests for its groups (groups/types.h). */
     POST_CANCEL,        /* shard -> shard: finish a parked fetch that was sent as POST_OPS. */
     POST_LOAN,    /* owner -> shard, inside POST_OPS: a range of a file. Back: sent (loans.h). */
     POST_REVOKE,  /* owner -> shard: return a loan now. */
@@ -77,7 +77,7 @@ struct post_session {
 };
 
 /* The metrics of a shard, for /status and /metrics. */
-struct shard_numbers {
+struct shard_metrics {
     uint64_t partitions;
     uint64_t leaders;
     uint64_t under_replicated;
@@ -86,7 +86,7 @@ struct shard_numbers {
     uint64_t connections;
     uint64_t requests;
     uint64_t requests_refused;           /* Malformed, unknown or unsupported. */
-    uint64_t connections_closed_hostile; /* TLS, HTTP, too large. */
+    uint64_t connections_closed_invalid; /* TLS, HTTP, too large. */
     uint64_t records_in;
     uint64_t bytes_in;
     uint64_t bytes_out;
@@ -107,7 +107,7 @@ struct post_probe {
     struct post post;
     uint32_t shard;
     uint64_t sent_ms;
-    struct shard_numbers numbers; /* Filled in by the shard. */
+    struct shard_metrics numbers; /* Filled in by the shard. */
 };
 
 struct post_stop {
@@ -139,7 +139,7 @@ struct post_admin {
     uint64_t timeout_ms; /* From now. */
     /* Filled in by the link. */
     int16_t error;      /* Not 0: there is no reply (COORDINATOR/NOT_CONTROLLER/TIMED_OUT). */
-    struct buf *answer; /* Freed by the shard. */
+    struct buf *response; /* Freed by the shard. */
 };
 
 #define POST_ISR_MAX 64

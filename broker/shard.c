@@ -8,11 +8,11 @@
 #include "broker/api/handlers.h"
 #include "broker/groups/coordinator.h"
 #include "broker/image.h"
-#include "broker/log_dirs/disks.h"
 #include "broker/log_dirs/preferences.h"
 #include "broker/maintenance/checkpoint.h"
 #include "broker/maintenance/cleaner.h"
 #include "broker/maintenance/deleted_replicas.h"
+#include "broker/maintenance/disks.h"
 #include "broker/maintenance/log_ends.h"
 #include "broker/maintenance/scrubber.h"
 #include "broker/net/request.h"
@@ -20,19 +20,19 @@
 #include "broker/partition/loans.h"
 #include "broker/partition/partition.h"
 #include "broker/partition/produce.h"
+#include "broker/partition/proposal.h"
 #include "broker/partition/steps.h"
 #include "broker/replication/fetcher.h"
 #include "broker/replication/throttles.h"
 #include "common/check.h"
 
 #define SCRATCH_BYTES (16u * 1024 * 1024) /* Touched only as far as it is used. */
-#define ANSWER_MAX_BYTES (128u * 1024 * 1024)
+#define RESPONSE_MAX_BYTES (128u * 1024 * 1024)
 #define TICK_MS 100
-#define PARTITIONS_PER_MS 10u /* Looked at to be counted. */
+#define PARTITIONS_PER_MS 10u /* Limits the cost of count_partitions(). */
 #define PROGRESS_MS 2000
 #define FILES_SHORT_LOGGED_MS (10u * 60 * 1000)
-/* Of many partitions a share is looked at each time, so that ten thousand that idle cost nothing.
- */
+/* Each tick visits only a share of the partitions, so that 10,000 idle ones cost little. */
 #define TICK_SHARE 10
 #define TICK_AT_LEAST 500
 
@@ -65,14 +65,14 @@ struct shard *shard_open(struct env *env, const struct broker_options *options)
     s->prng = prng_from_seed(seed);
     s->scratch = (struct arena){.base = malloc(SCRATCH_BYTES), .size = SCRATCH_BYTES};
     CHECK(s->scratch.base != NULL);
-    s->out = writer_with(ANSWER_MAX_BYTES);
+    s->out = writer_with(RESPONSE_MAX_BYTES);
     struct ring_label label = {.owner = RING_SHARD,
                                .node_id = (uint32_t)options->id,
                                .actor = env->actor,
                                .program = JACKDAW_VERSION,
                                .run = (uint64_t)env_wall_ms(env)};
-    ring_open(&s->host.ring, &label, options->ring_bytes);
-    ring_file_open(&s->ring_file, options->log_dirs[0], env->actor, options->ring_flush_ms,
+    ring_open(&s->host.ring, &label, options->node.ring_bytes);
+    ring_file_open(&s->ring_file, options->log_dirs[0], env->actor, options->node.ring_flush_ms,
                    RING_JOB_KIND, dir_lane(options, 0, s->number));
     return s;
 }
@@ -113,14 +113,14 @@ static void on_session(struct shard *s, struct post_session *post)
     if (post->answered_ms > s->host.session_ms) s->host.session_ms = post->answered_ms;
     s->is_fenced = post->fenced;
     s->has_served |= !post->fenced;
-    s->metadata_ready = true; /* Held answers are looked at again. */
+    s->metadata_ready = true; /* Held requests are checked again. */
     env_give_back(s->env, &post->post);
 }
 
-static void count_partition(const struct partition *p, struct shard_numbers *n)
+static void count_partition(const struct partition *p, struct shard_metrics *n)
 {
     n->partitions++;
-    n->corrupt += p->is_corrupt;
+    n->corrupt += p->corruption.is_detected;
     if (p->journal != NULL) n->scrubbed_bytes += journal_scrubbed_bytes(p->journal);
     n->offline += p->state == PARTITION_FAILED;
     if (!partition_leads(p)) return;
@@ -129,15 +129,15 @@ static void count_partition(const struct partition *p, struct shard_numbers *n)
     n->under_min_isr += !replica_has_min_isr(&p->replica);
 }
 
-/* The more there are, the less often: a probe comes several times a second, and to look at 10,000
- * partitions each time was a third of what an idle broker did. */
+/* Counts less often when there are many partitions. Probes arrive several times per second;
+ * counting 10,000 partitions for each would take a third of an idle broker's CPU time. */
 static void count_partitions(struct shard *s)
 {
     uint64_t now_ms = env_now_ms(s->env);
     if (now_ms < s->count_due_ms) return;
 
     s->count_due_ms = now_ms + HASH_COUNT(s->partitions) / PARTITIONS_PER_MS;
-    struct shard_numbers *n = &s->numbers;
+    struct shard_metrics *n = &s->numbers;
     n->partitions = n->leaders = n->under_replicated = n->under_min_isr = n->offline = 0;
     n->corrupt = n->scrubbed_bytes = 0;
     const struct partition *p;
@@ -146,16 +146,16 @@ static void count_partitions(struct shard *s)
 
 static void on_probe(struct shard *s, struct post_probe *post)
 {
-    struct shard_numbers *n = &s->numbers;
+    struct shard_metrics *n = &s->numbers;
     count_partitions(s);
     n->connections = s->conn_count;
     n->memory_frames_bytes = s->frame_bytes + s->kept_bytes;
-    n->records_in = s->host.records_in;
-    n->bytes_in = s->host.bytes_in;
-    n->duplicate_batches = s->host.duplicates;
+    n->records_in = s->host.produce.records;
+    n->bytes_in = s->host.produce.bytes;
+    n->duplicate_batches = s->host.produce.duplicates;
     n->isr_shrinks = s->host.isr_shrinks;
-    n->corruption_found = s->host.corruption_found;
-    n->corruption_gone = s->host.corruption_gone;
+    n->corruption_found = s->host.corruption.found;
+    n->corruption_gone = s->host.corruption.repaired;
     n->isr_expands = s->host.isr_expands;
     n->disk_oldest_job_ms = disks_probe(s);
     post->numbers = *n;
@@ -190,7 +190,7 @@ static void on_stop(struct shard *s, struct post *post)
     HASH_ITER(hh, s->partitions, p, next) partition_stop(p);
 }
 
-/* Every shard has stopped: none asks us for anything any more. */
+/* All shards have stopped, so no more posts arrive. */
 static void on_end(struct shard *s, struct post *post)
 {
     CHECK(s->posts_out == 0);
@@ -214,14 +214,14 @@ static void on_isr_back(struct shard *s, struct post_isr *post)
 
 static void on_admin_back(struct shard *s, struct post_admin *post)
 {
-    if (post->create != 0) metadata_on_created(s, post->create, post->answer);
+    if (post->create != 0) metadata_on_created(s, post->create, post->response);
     forward_on_back(s, post);
 }
 
 static void on_post_back(struct shard *s, struct post *post)
 {
     if (post->link.kind == POST_LOAN) {
-        loan_on_back(&s->host, post); /* It was not posted: it went inside another one. */
+        loan_on_back(&s->host, post); /* Not in posts_out: it was sent inside a group. */
         return;
     }
     if (post->link.kind == POST_REVOKE) {
@@ -237,7 +237,9 @@ static void on_post_back(struct shard *s, struct post *post)
         producer_ids_on_back(s, (struct post_producer_ids *)(void *)post);
         return;
     case POST_OPS: router_on_post_back(s, (struct op_group *)(void *)post); return;
-    case POST_GROUP_ASK: groups_on_ask_back(s, (struct group_ask *)(void *)post); return;
+    case POST_GROUP_REQUEST:
+        groups_on_request_back(s, (struct group_request *)(void *)post);
+        return;
     case POST_CANCEL: request_on_cancel_back(s, post); return;
     case POST_ENDS:
     case POST_REPLICA_DISKS:
@@ -260,12 +262,12 @@ static void on_post(struct shard *s, struct post *post)
     case POST_RECORDS:
     case POST_SNAPSHOT: enqueue(&s->incoming, post); return;
     case POST_OPS: router_start_group(s, (struct op_group *)(void *)post); return;
-    case POST_GROUP_ASK: groups_start(&s->groups, (struct group_ask *)(void *)post); return;
+    case POST_GROUP_REQUEST: groups_start(&s->groups, (struct group_request *)(void *)post); return;
     case POST_CANCEL: router_on_cancel(s, post); return;
     case POST_REVOKE: loan_on_revoke(s->env, post); return;
     case POST_SUSPECT: fetcher_on_suspect(s, (struct post_suspect *)(void *)post); return;
     case POST_END: on_end(s, post); return;
-    case POST_DEAD_DIR: disks_on_dead(s, (struct post_dead_dir *)(void *)post); return;
+    case POST_DEAD_DIR: disks_on_offline(s, (struct post_dead_dir *)(void *)post); return;
     default: UNREACHABLE();
     }
 }
@@ -304,7 +306,7 @@ static void on_event(struct shard *s, const struct env_event *e)
     case ENV_POSTED: on_post(s, e->post); return;
     case ENV_DRAINED: conn_on_drained(s, e->conn); return;
     case ENV_HTTP:
-    case ENV_STOP: return; /* The link stops a broker; it tells us (POST_STOP). */
+    case ENV_STOP: return; /* The link handles it and sends POST_STOP. */
     }
     UNREACHABLE();
 }
@@ -313,7 +315,7 @@ static void on_event(struct shard *s, const struct env_event *e)
 
 static bool apply_incoming(struct shard *s)
 {
-    /* What is stopped is not opened again. */
+    /* A stopping shard opens no partitions. */
     if (!s->checkpoints_loaded || s->host.is_stopping) return false;
 
     bool any = false;
@@ -341,40 +343,40 @@ static void free_partition(struct shard *s, struct partition *p, bool world_is_g
     partition_close(p, world_is_gone);
 }
 
-/* It is gone: one of its name that has waited may have the directory. */
+/* Frees a partition that is GONE. A waiting partition of the same name gets its directory. */
 static void remove_partition(struct shard *s, struct partition *p)
 {
-    bool has_left = p->delete_is_due;
-    bool has_put_away = p->puts_away;
+    bool was_deleted = p->deletion.is_requested;
+    bool keeps_files = p->deletion.keeps_files;
     struct partition_key key = p->key;
     char topic[META_NAME_MAX + 1];
     memcpy(topic, p->topic, sizeof topic);
-    if (has_put_away) checkpoint_keep_stopped(s, p);
+    if (keeps_files) checkpoint_keep_stopped(s, p);
     free_partition(s, p, false);
-    /* Meanwhile it was decided that nobody will want it again. */
-    if (has_put_away && deleted_replicas_is_final(s, key.topic_id))
+    /* The deletion may have become final meanwhile. */
+    if (keeps_files && deleted_replicas_is_final(s, key.topic_id))
         deleted_replicas_remove(s, key.topic_id, topic, key.partition, 1);
     struct partition *next;
-    for (next = s->partitions; has_left && next != NULL; next = next->hh.next) {
+    for (next = s->partitions; was_deleted && next != NULL; next = next->hh.next) {
         if (!next->waits_for_directory) continue;
         if (image_is_directory_taken(s, next->topic, next->key.partition, next)) continue;
-        partition_enter(next);
+        partition_prepare(next);
     }
-    if (has_left && !s->host.is_stopping) image_on_left(s, key.topic_id, key.partition);
+    if (was_deleted && !s->host.is_stopping)
+        image_on_replica_closed(s, key.topic_id, key.partition);
 }
 
-static void handle_moved(struct shard *s)
+static void handle_changed(struct shard *s)
 {
     struct partition *p;
-    while ((p = TAILQ_FIRST(&s->host.moved)) != NULL) {
-        TAILQ_REMOVE(&s->host.moved, p, moved_link);
-        p->moved = false;
-        fetcher_on_moved(s, p);
+    while ((p = TAILQ_FIRST(&s->host.changed)) != NULL) {
+        partition_unmark_changed(p);
+        fetcher_on_changed(s, p);
         groups_on_moved(&s->groups, p);
         partition_resume(p);
         /* In an orderly stop the last checkpoint still needs them, unless they were deleted. */
         bool is_done = p->state == PARTITION_GONE && partition_is_idle(p);
-        if (is_done && (p->delete_is_due || !s->host.is_stopping)) remove_partition(s, p);
+        if (is_done && (p->deletion.is_requested || !s->host.is_stopping)) remove_partition(s, p);
     }
 }
 
@@ -383,8 +385,7 @@ static void send_proposals(struct shard *s)
     struct post_isr *post = NULL;
     struct partition *p;
     while ((p = TAILQ_FIRST(&s->host.proposals)) != NULL) {
-        TAILQ_REMOVE(&s->host.proposals, p, proposal_link);
-        p->wants_isr = false;
+        proposal_dequeue(p);
         if (!partition_leads(p) || !p->replica.is_proposing) continue;
         if (post == NULL) {
             post = calloc(1, sizeof *post);
@@ -392,7 +393,7 @@ static void send_proposals(struct shard *s)
             post->post.link.kind = POST_ISR;
         }
         post->proposals[post->count] = p->replica.proposal;
-        partition_fill_proposal(p, &post->changes[post->count++]);
+        proposal_fill(p, &post->changes[post->count++]);
         if (post->count == POST_ISR_MAX) {
             shard_post(s, BROKER_LINK_ACTOR, &post->post);
             post = NULL;
@@ -405,13 +406,12 @@ static void flush_dirty(struct shard *s)
 {
     struct partition *p;
     while ((p = TAILQ_FIRST(&s->host.dirty)) != NULL) {
-        TAILQ_REMOVE(&s->host.dirty, p, dirty_link);
-        p->is_dirty = false;
+        partition_unmark_dirty(p);
         partition_flush(p);
     }
 }
 
-/* What the link sent is in effect when every partition that it made is open. */
+/* Metadata are in effect when all partitions that they have created are open. */
 static void give_back_applied(struct shard *s)
 {
     if (s->host.opening_count > 0) return;
@@ -420,8 +420,8 @@ static void give_back_applied(struct shard *s)
     while ((post = dequeue(&s->applied)) != NULL) env_give_back(s->env, post);
 }
 
-/* What has waited longest to be looked at. */
-static void look_at_some(struct shard *s)
+/* Ticks the next share of the partitions, round-robin. */
+static void tick_partitions(struct shard *s)
 {
     uint32_t count = s->partition_count / TICK_SHARE;
     if (count < TICK_AT_LEAST) count = TICK_AT_LEAST;
@@ -433,8 +433,8 @@ static void look_at_some(struct shard *s)
     }
 }
 
-/* Recovery that takes long says how far it is. */
-static void say_progress(struct shard *s)
+/* Logs the progress of a long recovery. */
+static void log_progress(struct shard *s)
 {
     uint64_t now_ms = env_now_ms(s->env);
     if (s->host.opening_count == 0) {
@@ -449,18 +449,19 @@ static void say_progress(struct shard *s)
              s->partition_count);
 }
 
-/* Whoever looks for the reason of refused records finds it here (DESIGN 6.13). */
-static void report_silence(struct shard *s)
+/* Explains in the log why produce requests may be refused (DESIGN 6.13). */
+static void log_lost_contact(struct shard *s)
 {
     if (s->number != 1 || s->host.session_ms == 0) return;
     uint64_t silent_ms = env_clock_ms(s->env) - s->host.session_ms;
-    bool is_unheard = silent_ms > 2ull * s->options->session_ms;
-    if (is_unheard && !s->is_unheard)
+    bool has_lost_contact = silent_ms > 2ull * s->options->session_ms;
+    if (has_lost_contact && !s->has_lost_contact)
         log_warn(s->env,
-                 "no controller has answered for %llu ms: until one does, a partition of which an "
-                 "in-sync replica is silent, too, takes no records: that one may lead by now",
+                 "no controller has responded for %llu ms: until one does, partitions with an "
+                 "unreachable in-sync replica refuse records, because that replica may have become "
+                 "the leader",
                  (unsigned long long)silent_ms);
-    s->is_unheard = is_unheard;
+    s->has_lost_contact = has_lost_contact;
 }
 
 static void maybe_expire_producers(struct shard *s)
@@ -478,11 +479,11 @@ static void tick(struct shard *s)
 {
     uint64_t now_ms = env_now_ms(s->env);
     if (s->next_tick_ms > now_ms) return;
-    say_progress(s);
-    report_silence(s);
+    log_progress(s);
+    log_lost_contact(s);
 
     s->next_tick_ms = now_ms + TICK_MS;
-    look_at_some(s);
+    tick_partitions(s);
     maybe_expire_producers(s);
     if (s->next_retention_ms > now_ms) return;
 
@@ -492,11 +493,12 @@ static void tick(struct shard *s)
     if (first_ms > interval_ms) first_ms = interval_ms;
     s->next_retention_ms = now_ms + (is_first ? first_ms : interval_ms);
     if (is_first) return;
-    for (struct partition *p = s->partitions; p != NULL; p = p->hh.next) partition_retain(p);
+    for (struct partition *p = s->partitions; p != NULL; p = p->hh.next)
+        partition_apply_retention(p);
 }
 
-/* Stopped: nothing of ours is away, and nobody has anything of ours. Others may still ask; they are
- * answered that nothing is here, until the link says that all have stopped (POST_END). */
+/* The shard has stopped when all its posts, jobs and loans have returned. It still responds to
+ * other shards, with errors, until the link reports that all have stopped (POST_END). */
 static void maybe_finish_stop(struct shard *s)
 {
     if (s->stop_post == NULL || !checkpoint_is_idle(s)) return;
@@ -515,14 +517,14 @@ static void maybe_finish_stop(struct shard *s)
     env_give_back(s->env, post);
 }
 
-/* True if there were any: connections may have room for another request now. */
-static bool send_group_answers(struct shard *s)
+/* Returns true if any were sent: connections may then accept another request. */
+static bool send_group_responses(struct shard *s)
 {
-    struct group_ask *ask;
+    struct group_request *ask;
     bool any = false;
     while ((ask = groups_next_answered(&s->groups)) != NULL) {
         if (ask->post.home == s->number) {
-            groups_on_ask_back(s, ask);
+            groups_on_request_back(s, ask);
         } else {
             env_give_back(s->env, &ask->post);
         }
@@ -538,7 +540,7 @@ static uint64_t earlier(uint64_t a, uint64_t b)
 
 static uint64_t next_deadline(struct shard *s, uint64_t fetchers_ms)
 {
-    if (!TAILQ_EMPTY(&s->ready)) return env_now_ms(s->env); /* What held them up has ended since. */
+    if (!TAILQ_EMPTY(&s->ready)) return env_now_ms(s->env); /* A connection has a backlog. */
 
     uint64_t next_ms = fetchers_ms;
     const struct op_group *first = deadlines_first(&s->deadlines);
@@ -551,7 +553,7 @@ static uint64_t next_deadline(struct shard *s, uint64_t fetchers_ms)
     return earlier(next_ms, checkpoint_turn(s));
 }
 
-static void report_few_files(struct shard *s)
+static void log_file_limit(struct shard *s)
 {
     uint64_t short_count = s->host.descriptors.short_count;
     uint64_t now_ms = env_now_ms(s->env);
@@ -560,8 +562,8 @@ static void report_few_files(struct shard *s)
     s->files_short_count = short_count;
     s->files_logged_due_ms = now_ms + FILES_SHORT_LOGGED_MS;
     log_warn(s->env,
-             "the limit of open files is too low for %u partitions, which wait for each other: "
-             "raise it (ulimit -n, LimitNOFILE)",
+             "the limit of open files is too low for %u partitions, so their I/O is delayed: raise "
+             "it (ulimit -n, LimitNOFILE)",
              s->partition_count);
 }
 
@@ -581,23 +583,23 @@ uint64_t shard_turn(void *shard, const struct env_event *events, uint32_t count)
     uint64_t groups_ms;
     do {
         do {
-            handle_moved(s);
+            handle_changed(s);
         } while (router_turn(s) || conns_turn(s, handler_of));
         groups_ms = groups_turn(&s->groups);
-    } while (send_group_answers(s));
+    } while (send_group_responses(s));
     metadata_turn(s, image_changed);
-    uint64_t ends_ms = earlier(ends_turn(s, image_changed), disks_turn(s, image_changed));
-    if (!TAILQ_EMPTY(&s->host.moved)) handle_moved(s);
+    uint64_t reports_ms = earlier(log_ends_turn(s, image_changed), disks_turn(s, image_changed));
+    if (!TAILQ_EMPTY(&s->host.changed)) handle_changed(s);
     uint64_t fetchers_ms = fetchers_turn(s);
     flush_dirty(s);
     descriptors_turn(&s->host.descriptors);
-    report_few_files(s);
+    log_file_limit(s);
     send_proposals(s);
     give_back_applied(s);
     if (!s->host.is_stopping) ring_file_turn(&s->ring_file, s->env, &s->host.ring);
     maybe_finish_stop(s);
     s->is_halted = s->is_halted || s->host.halted != 0;
-    return earlier(next_deadline(s, earlier(fetchers_ms, ends_ms)), groups_ms);
+    return earlier(next_deadline(s, earlier(fetchers_ms, reports_ms)), groups_ms);
 }
 
 static void close_queue(struct post_queue *queue)

@@ -13,7 +13,7 @@ void shard_post(struct shard *s, uint32_t to, struct post *post)
     env_post(s->env, to, post);
 }
 
-bool shard_is_out_of_touch(const struct shard *s)
+bool shard_has_stale_metadata(const struct shard *s)
 {
     return !s->is_current && env_now_ms(s->env) - s->opened_ms > SHARD_BEHIND_MS;
 }

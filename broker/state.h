@@ -2,9 +2,9 @@
  *
  * The functions are in the subdirectories. Each one uses only those before it:
  *
- *   partition/ < groups/ < state < log_dirs/, maintenance/, replication/ < net/ < api/ < shard
+ *   log_dirs/ < partition/ < groups/ < state < maintenance/, replication/ < net/ < api/ < shard
  *
- * The exception is log_dirs/dirs.h, which is below partition/.
+ * The exception is log_dirs/preferences.h, which uses this file.
  */
 #ifndef BROKER_STATE_H
 #define BROKER_STATE_H
@@ -46,7 +46,7 @@ enum conn_pause {
     CONN_PAUSE_START = 8,     /* The shard has just started: see shard_is_starting(). */
 };
 
-#define CONN_ANSWERS_KEPT 4 /* More than the fetches that a follower has in flight. */
+#define CONN_RESPONSES_KEPT 4 /* More than the fetches that a follower has in flight. */
 
 /* A client's or a follower's connection. */
 struct conn {
@@ -56,14 +56,14 @@ struct conn {
     int32_t replica_id;            /* The ID of an authenticated broker; -1: a client. */
     int64_t replica_epoch;
     uint32_t pauses; /* enum conn_pause; 0: not paused. */
-    bool is_heart;   /* Its last request was a heartbeat. */
+    bool last_was_heartbeat; /* Its last request was a heartbeat. */
     bool is_ready;   /* In shard->ready: its backlog can be processed. */
     struct frame_list backlog;
     TAILQ_ENTRY(conn) ready_link;
     TAILQ_ENTRY(conn) starved_link; /* In shard->starved, with CONN_PAUSE_MEMORY. */
-    /* When response n was sent: at index n % CONN_ANSWERS_KEPT, counted from 1. */
-    uint64_t answers_ms[CONN_ANSWERS_KEPT];
-    int32_t answer_count;
+    /* When response n was sent: at index n % CONN_RESPONSES_KEPT, counted from 1. */
+    uint64_t responses_ms[CONN_RESPONSES_KEPT];
+    int32_t response_count;
     uint32_t in_flight;
     struct request_list requests; /* In the order of arrival. */
     UT_hash_handle hh;
@@ -76,9 +76,8 @@ struct request {
     struct kafka_version version;
     int32_t correlation;
     struct buf *frame;
-    uint64_t came_ms;
     bool is_done;
-    bool has_no_answer; /* acks=0 */
+    bool has_no_response; /* acks=0 */
     bool close_after;   /* After an error with acks=0: there is no response. */
     bool is_over;       /* Freed when all its groups have returned. */
     uint32_t groups_pending;
@@ -149,10 +148,10 @@ struct held_post {
 };
 
 /* Limits the log lines about invalid client requests. Further ones are only counted. */
-struct complaints {
+struct log_limit {
     uint64_t since_ms;
-    uint32_t said;
-    uint32_t held_back;
+    uint32_t logged;
+    uint32_t suppressed;
 };
 
 struct shard {
@@ -181,7 +180,7 @@ struct shard {
     int64_t broker_epoch; /* -1: not registered yet. */
     bool is_fenced;
     bool has_served;            /* It has been unfenced since the start. */
-    bool is_unheard;            /* No controller replies, and that was logged. */
+    bool has_lost_contact;      /* No controller replies, and that was logged. */
     bool has_session;           /* After the first POST_SESSION: the log directories are ours. */
     uint64_t registered_index;  /* The metadata index of this broker's registration. */
     bool is_current;            /* The image has reached that index: partitions follow it. */
@@ -233,14 +232,14 @@ struct shard {
     uint64_t next_checkpoint_ms;
     uint64_t disks_due_ms;          /* For disks.h. */
     struct preference *preferences; /* uthash, by key (preferences.h). */
-    uint64_t ends_due_ms;           /* For log_ends.h. */
-    uint64_t ends_all_due_ms;       /* When all log end offsets are reported again. */
+    uint64_t log_ends_due_ms;       /* For log_ends.h. */
+    uint64_t log_ends_all_due_ms;   /* When all log end offsets are reported again. */
 
     struct arena scratch; /* Reset before each request. */
     struct writer out;    /* Responses are encoded here. */
-    struct shard_numbers numbers;
+    struct shard_metrics numbers;
     uint64_t count_due_ms; /* For metrics that need a loop over all partitions. */
-    struct complaints complaints;
+    struct log_limit log_limit;
     struct disk_probe disk_probes[BROKER_DIRS_MAX][DIR_LANES];
     struct ring_file ring_file; /* Of host.ring. */
     bool is_halted;
@@ -260,7 +259,7 @@ bool shard_is_starting(const struct shard *s);
 
 /* Returns whether the metadata are still not current after that time. Clients should use another
  * broker. */
-bool shard_is_out_of_touch(const struct shard *s);
+bool shard_has_stale_metadata(const struct shard *s);
 
 struct partition *shard_partition(const struct shard *s, struct uuid topic_id, int32_t number);
 

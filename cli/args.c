@@ -26,17 +26,16 @@ static void print_help(const struct usage *u)
                  row->value_name ? row->value_name : "");
         printf("  %-34s %s\n", left, row->help);
     }
-    printf("  %-34s %s\n\nexample:\n  %s\n\nexit status: %s\n", "-h, --help", "this text",
+    printf("  %-34s %s\n\nexample:\n  %s\n\nexit status: %s\n", "-h, --help", "show this help",
            u->example,
-           u->statuses ? u->statuses
-                       : "0 done, 1 failed (the reason is on standard error), 2 misused");
+           u->statuses ? u->statuses : "0 success, 1 failure (see standard error), 2 usage error");
 }
 
-static enum args_result wrong(const struct usage *u, const char *what, const char *name,
-                              const char *way_out)
+static enum args_result reject(const struct usage *u, const char *what, const char *name,
+                               const char *hint)
 {
-    misuse("%s: %s %s%s (jackdaw %s --help)", u->verb, what, name, way_out, u->verb);
-    return ARGS_WRONG;
+    usage_error("%s: %s %s%s (jackdaw %s --help)", u->verb, what, name, hint, u->verb);
+    return ARGS_INVALID;
 }
 
 static enum args_result unknown(const struct usage *u, const char *name)
@@ -47,11 +46,11 @@ static enum args_result unknown(const struct usage *u, const char *name)
     names[u->row_count] = "help";
 
     const char *near = nearest_name(name, names, u->row_count + 1);
-    if (near == NULL) return wrong(u, "no such option:", name, "");
+    if (near == NULL) return reject(u, "no such option:", name, "");
 
-    char way_out[96];
-    snprintf(way_out, sizeof way_out, "; did you mean --%s?", near);
-    return wrong(u, "no such option:", name, way_out);
+    char hint[96];
+    snprintf(hint, sizeof hint, "; did you mean --%s?", near);
+    return reject(u, "no such option:", name, hint);
 }
 
 static enum args_result store(const struct usage *u, const struct option_row *row,
@@ -66,10 +65,10 @@ static enum args_result store(const struct usage *u, const struct option_row *ro
     }
     if (number_of(value, row->min, row->max, row->to)) return ARGS_RUN;
 
-    char way_out[96];
-    snprintf(way_out, sizeof way_out, " must be a number from %lld to %lld", (long long)row->min,
+    char hint[96];
+    snprintf(hint, sizeof hint, " must be a number from %lld to %lld", (long long)row->min,
              (long long)row->max);
-    return wrong(u, "option", row->name, way_out);
+    return reject(u, "option", row->name, hint);
 }
 
 static const struct option_row *find_row(const struct usage *u, const char *arg, size_t size)
@@ -102,11 +101,11 @@ static enum args_result parse_option(struct parser *p, char *arg)
     char *value = equals ? equals + 1 : NULL;
     if (!is_long && arg[2] != 0) value = arg + 2; /* -sKILL */
     if (row->kind == OPTION_FLAG) {
-        if (value != NULL) return wrong(p->usage, "takes no value:", arg, "");
+        if (value != NULL) return reject(p->usage, "option takes no value:", arg, "");
         return store(p->usage, row, "");
     }
     if (value == NULL) {
-        if (p->next >= p->argc) return wrong(p->usage, "a value is missing after", arg, "");
+        if (p->next >= p->argc) return reject(p->usage, "a value is missing after", arg, "");
         value = p->argv[p->next++];
     }
     return store(p->usage, row, value);
@@ -128,9 +127,9 @@ enum args_result args_parse(const struct usage *u, int argc, char **argv, struct
             if (result != ARGS_RUN) return result;
         }
     }
-    if (operands->count < u->operand_min) return wrong(u, "missing:", u->operands, "");
+    if (operands->count < u->operand_min) return reject(u, "missing argument:", u->operands, "");
     if (operands->count > u->operand_max) {
-        return wrong(u, "too much:", operands->at[u->operand_max], "");
+        return reject(u, "unexpected argument:", operands->at[u->operand_max], "");
     }
     return ARGS_RUN;
 }
@@ -150,20 +149,20 @@ int args_status(enum args_result result)
     return result == ARGS_HELP ? EXIT_OK : EXIT_USAGE;
 }
 
-#define DEEDS_MAX 16
+#define SUBCOMMANDS_MAX 16
 
-const void *deed_of(const char *verb, const char *name, const void *deeds, size_t size,
-                    size_t count)
+const void *subcommand_find(const char *verb, const char *name, const void *subcommands,
+                            size_t size, size_t count)
 {
-    CHECK(count <= DEEDS_MAX);
-    const char *names[DEEDS_MAX];
+    CHECK(count <= SUBCOMMANDS_MAX);
+    const char *names[SUBCOMMANDS_MAX];
     for (size_t i = 0; i < count; i++) {
-        const void *row = (const char *)deeds + i * size;
+        const void *row = (const char *)subcommands + i * size;
         memcpy(&names[i], row, sizeof names[i]);
         if (strcmp(name, names[i]) == 0) return row;
     }
     const char *near = nearest_name(name, names, count);
-    (void)misuse("%s: no such thing to do: %s%s%s (jackdaw %s --help)", verb, name,
-                 near ? "; did you mean " : "", near ? near : "", verb);
+    (void)usage_error("%s: no such subcommand: %s%s%s (jackdaw %s --help)", verb, name,
+                      near ? "; did you mean " : "", near ? near : "", verb);
     return NULL;
 }

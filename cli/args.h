@@ -45,8 +45,8 @@ struct usage {
 
 enum args_result {
     ARGS_RUN,
-    ARGS_HELP,  /* Help was requested and has been printed. */
-    ARGS_WRONG, /* The arguments are wrong; an error has been printed. */
+    ARGS_HELP,    /* Help was requested and has been printed. */
+    ARGS_INVALID, /* The arguments are wrong; an error has been printed. */
 };
 
 /* argv[0] is the verb itself. */
@@ -59,12 +59,12 @@ enum args_result args_parse_alone(const struct usage *usage, int argc, char **ar
 /* Finds a subcommand of a verb by name. Each row of the table begins with its name. NULL: there is
  * no such subcommand. An error that names the most similar one has been printed; the exit status is
  * EXIT_USAGE. */
-const void *deed_of(const char *verb, const char *name, const void *deeds, size_t size,
-                    size_t count);
-#define DEED_OF(verb, name, table) \
-    deed_of((verb), (name), (table), sizeof(table)[0], sizeof(table) / sizeof(table)[0])
+const void *subcommand_find(const char *verb, const char *name, const void *subcommands,
+                            size_t size, size_t count);
+#define SUBCOMMAND_OF(verb, name, table) \
+    subcommand_find((verb), (name), (table), sizeof(table)[0], sizeof(table) / sizeof(table)[0])
 
-/* The exit status after ARGS_HELP or ARGS_WRONG. */
+/* The exit status after ARGS_HELP or ARGS_INVALID. */
 int args_status(enum args_result result);
 
 #define OPT_FLAG(name, letter, to, help)                      \

@@ -1,4 +1,4 @@
-/* `jackdaw brokers`: lists brokers, and takes one out of service, for a time or for good. */
+/* `jackdaw brokers`: lists, drains and removes brokers. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -12,12 +12,11 @@
 #include "cli/verbs.h"
 #include "cli/where.h"
 #include "proto/kafka_apis.h"
-#include "proto/kafka_errors.h"
 #include "proto/msg/incremental_alter_configs.h"
 #include "proto/msg/unregister_broker.h"
 
 #define POLL_US 50000
-#define LEFT_OVER_LOGGED_MAX 20u
+#define UNPLACED_PRINTED_MAX 20u
 #define SIZES_TIMEOUT_MS 2000
 #define EXIT_STILL_UP 3
 #define RESOURCE_BROKER 4
@@ -40,7 +39,7 @@ struct call {
     json_int_t id; /* The broker that the command names; -1: none. */
 };
 
-static int look(struct call *c)
+static int refresh(struct call *c)
 {
     view_close(&c->v);
     json_decref(c->brokers);
@@ -50,38 +49,31 @@ static int look(struct call *c)
     return rc;
 }
 
-static const char *state_of(const json_t *b)
-{
-    if (flag_in(b, "fenced")) return "fenced";
-    if (flag_in(b, "stopping")) return "stopping";
-    return flag_in(b, "drained") ? "drained" : "serving";
-}
-
 static int list(struct call *c)
 {
     if (c->o->json) {
         json_print(c->brokers);
         return EXIT_OK;
     }
-    bool fancy = isatty(STDOUT_FILENO) == 1;
+    bool is_terminal = isatty(STDOUT_FILENO) == 1;
     size_t i = 0;
     const json_t *b = NULL;
-    puts(
-        "ID     EPOCH   ADDRESS                RACK        STATE     LEADERS  REPLICAS  ISR-SHORT");
+    puts("ID     EPOCH   ADDRESS                RACK        STATE     LEADERS  REPLICAS  "
+         "UNDER-REPLICATED");
     json_array_foreach(c->brokers, i, b)
     {
         char address[288];
-        const char *rack = text_in(b, "rack"), *state = state_of(b);
-        bool is_here = *text_in(b, "host") != 0; /* Otherwise it has no such listener. */
+        const char *rack = text_in(b, "rack"), *state = broker_state_name(b);
+        bool has_address = *text_in(b, "host") != 0; /* Otherwise it has no such listener. */
         snprintf(address, sizeof address, "%.200s:%lld", text_in(b, "host"), number_in(b, "port"));
-        if (!is_here) snprintf(address, sizeof address, "-");
-        const char *colour = !fancy                          ? ""
+        if (!has_address) snprintf(address, sizeof address, "-");
+        const char *colour = !is_terminal                    ? ""
                              : flag_in(b, "fenced")          ? "\033[31m"
                              : strcmp(state, "serving") != 0 ? "\033[33m"
                                                              : "";
         printf("%s%-6lld %-7lld %-22s %-11s %-9s %-8lld %-9lld %lld%s\n", colour,
                number_in(b, "id"), number_in(b, "epoch"), address, *rack != 0 ? rack : "-", state,
-               number_in(b, "leaders"), number_in(b, "replicas"), number_in(b, "isr_short"),
+               number_in(b, "leaders"), number_in(b, "replicas"), number_in(b, "under_replicated"),
                *colour != 0 ? "\033[0m" : "");
     }
     return EXIT_OK;
@@ -89,7 +81,7 @@ static int list(struct call *c)
 
 /* ---- Draining. ---- */
 
-/* value NULL: the default value again. `why` (malloc'd) is set if the cluster refuses. Returns 0 or
+/* A NULL value restores the default. `why` (malloc'd) is set if the cluster refuses. Returns 0 or
  * -ERR_X. */
 static int set_drained(struct call *c, const char *value, char **why)
 {
@@ -110,7 +102,7 @@ static int set_drained(struct call *c, const char *value, char **why)
     free(name);
     if (rc == 0 && response.responses.count < 1) rc = -ERR_MALFORMED;
     if (rc != 0) {
-        *why = format_text("no broker answers: %s", wire_why(rc));
+        *why = format_text("no broker answers: %s", wire_error_text(rc));
         return rc;
     }
     const struct altered_resource *r = response.responses.items;
@@ -127,15 +119,16 @@ static int must_set_drained(struct call *c, const char *value)
     return status;
 }
 
-static int wait_until_it_leads_nothing(struct call *c)
+static int wait_until_drained(struct call *c)
 {
     uint64_t end_ms = clock_ms() + (uint64_t)c->o->timeout_s * 1000;
     long long leaders = -1;
     while (true) {
-        if (look(c) == 0) leaders = number_in(broker_row(c->brokers, c->id), "leaders");
+        if (refresh(c) == 0) leaders = number_in(node_row(c->brokers, c->id), "leaders");
         if (leaders == 0) break;
         if (clock_ms() >= end_ms) {
-            return fail("broker %lld is drained, and still leads %lld partitions: nobody else can",
+            return fail("broker %lld is drained but still leads %lld partitions: no other replica "
+                        "can take over",
                         (long long)c->id, leaders);
         }
         pause_us(POLL_US);
@@ -146,9 +139,9 @@ static int wait_until_it_leads_nothing(struct call *c)
 static int drain(struct call *c)
 {
     int status = must_set_drained(c, "true");
-    if (status == EXIT_OK) status = wait_until_it_leads_nothing(c);
+    if (status == EXIT_OK) status = wait_until_drained(c);
     if (status != EXIT_OK) return status;
-    printf("broker %lld leads nothing any more, until `jackdaw brokers undrain %lld`\n",
+    printf("broker %lld is drained: it leads no partitions until `jackdaw brokers undrain %lld`\n",
            (long long)c->id, (long long)c->id);
     return EXIT_OK;
 }
@@ -156,7 +149,8 @@ static int drain(struct call *c)
 static int undrain(struct call *c)
 {
     if (must_set_drained(c, NULL) != EXIT_OK) return EXIT_FAILED;
-    printf("broker %lld may lead again; `jackdaw topics elect` brings its leaders back now\n",
+    printf("broker %lld can lead again; run `jackdaw topics elect` to restore its preferred "
+           "leaders now\n",
            (long long)c->id);
     return EXIT_OK;
 }
@@ -164,38 +158,39 @@ static int undrain(struct call *c)
 /* ---- Removing. ---- */
 
 /* User topics first. */
-static void say_left_over(const struct call *c, const json_t *left_over)
+static void print_unplaced(const struct call *c, const json_t *unplaced)
 {
-    size_t i = 0, said = 0;
+    size_t i = 0, count = 0;
     const json_t *row = NULL;
     for (int internal = 0; internal < 2; internal++) {
-        json_array_foreach(left_over, i, row)
+        json_array_foreach(unplaced, i, row)
         {
             if ((strncmp(text_in(row, "topic"), "__", 2) == 0) != internal) continue;
-            if (said++ >= LEFT_OVER_LOGGED_MAX) continue;
-            fail("%s-%lld has %zu replicas, and no other broker that serves could take that of "
-                 "broker %lld",
-                 text_in(row, "topic"), number_in(row, "partition"),
-                 json_array_size(json_object_get(row, "replicas")), (long long)c->id);
+            if (count++ >= UNPLACED_PRINTED_MAX) continue;
+            fail(
+                "%s-%lld has %zu replicas, and no other broker is available to replace broker %lld",
+                text_in(row, "topic"), number_in(row, "partition"),
+                json_array_size(json_object_get(row, "replicas")), (long long)c->id);
         }
     }
-    if (said > LEFT_OVER_LOGGED_MAX) fail("... and %zu more", said - LEFT_OVER_LOGGED_MAX);
+    if (count > UNPLACED_PRINTED_MAX) fail("... and %zu more", count - UNPLACED_PRINTED_MAX);
 }
 
-static int refuse_removal(const struct call *c, const json_t *left_over)
+static int refuse_removal(const struct call *c, const json_t *unplaced)
 {
-    say_left_over(c, left_over);
-    return fail("broker %lld cannot be removed: first add a broker, start or undrain one that "
-                "`jackdaw brokers` shows as fenced or drained, or give these topics fewer replicas",
-                (long long)c->id);
+    print_unplaced(c, unplaced);
+    return fail(
+        "broker %lld cannot be removed: first add a broker, start or undrain one that `jackdaw "
+        "brokers` shows as fenced or drained, or reduce the replication factor of these topics",
+        (long long)c->id);
 }
 
 static json_t *make_plan(struct call *c)
 {
-    json_t *left_over = json_array(), *sizes = view_sizes(c->brokers, SIZES_TIMEOUT_MS);
-    json_t *plan = plan_removal(&c->v, c->brokers, sizes, c->id, left_over);
-    if (plan == NULL) refuse_removal(c, left_over);
-    json_decref(left_over);
+    json_t *unplaced = json_array(), *sizes = view_sizes(c->brokers, SIZES_TIMEOUT_MS);
+    json_t *plan = plan_removal(&c->v, c->brokers, sizes, c->id, unplaced);
+    if (plan == NULL) refuse_removal(c, unplaced);
+    json_decref(unplaced);
     json_decref(sizes);
     return plan;
 }
@@ -205,14 +200,14 @@ static int move_everything(struct call *c)
 {
     while (true) {
         /* Other brokers may be leaving, too, and accept no replicas. */
-        if (look(c) != 0) return fail("no broker answers any more");
+        if (refresh(c) != 0) return fail("no broker answers any more");
         json_t *plan = make_plan(c);
         if (plan == NULL) return EXIT_FAILED;
         bool is_done = json_array_size(plan) == 0;
         int status = EXIT_OK;
         if (!is_done) {
             print_plan(plan);
-            status = moves_ask(&c->w, plan, (uint32_t)c->o->timeout_s * 1000);
+            status = moves_submit(&c->w, plan, (uint32_t)c->o->timeout_s * 1000);
             if (status == EXIT_OK) status = moves_wait(&c->w, plan, c->o->timeout_s);
         }
         json_decref(plan);
@@ -220,16 +215,16 @@ static int move_everything(struct call *c)
     }
 }
 
-static int wait_until_it_is_down(struct call *c)
+static int wait_until_down(struct call *c)
 {
     uint64_t end_ms = clock_ms() + (uint64_t)c->o->timeout_s * 1000;
     if (is_down(c->brokers, c->id)) return EXIT_OK;
-    printf("broker %lld holds nothing any more: stop it now%s\n", (long long)c->id,
-           c->o->wait ? "" : ", and say this again");
+    printf("broker %lld has no replicas left: stop it now%s\n", (long long)c->id,
+           c->o->wait ? "" : ", then run this command again");
     fflush(stdout);
     while (c->o->wait && clock_ms() < end_ms) {
         pause_us(POLL_US);
-        if (look(c) == 0 && is_down(c->brokers, c->id)) return EXIT_OK;
+        if (refresh(c) == 0 && is_down(c->brokers, c->id)) return EXIT_OK;
     }
     return EXIT_STILL_UP;
 }
@@ -239,7 +234,7 @@ static int unregister(struct call *c)
     struct unregister_broker_request request = {.broker_id = (int32_t)c->id};
     struct unregister_broker_response response;
     int rc = wire_call(&c->w, KAFKA_API_UNREGISTER_BROKER, 0, &request, &response);
-    if (rc != 0) return fail("no broker answers: %s", wire_why(rc));
+    if (rc != 0) return fail("no broker answers: %s", wire_error_text(rc));
     if (response.error_code != 0) {
         return fail("%.*s", (int)response.error_message.size,
                     (const char *)response.error_message.data);
@@ -250,15 +245,15 @@ static int unregister(struct call *c)
 
 /* Drains the broker, so that it gets no new replicas. If the cluster refuses, no other broker has
  * its data: the replicas are copied first, and then the broker is drained again. */
-static int vacate(struct call *c)
+static int evacuate(struct call *c)
 {
     char *why = NULL;
     if (!is_down(c->brokers, c->id)) (void)set_drained(c, "true", &why);
     free(why);
     int status = move_everything(c);
-    bool is_closed =
-        flag_in(broker_row(c->brokers, c->id), "drained") || is_down(c->brokers, c->id);
-    if (status != EXIT_OK || is_closed) return status;
+    bool is_excluded =
+        flag_in(node_row(c->brokers, c->id), "drained") || is_down(c->brokers, c->id);
+    if (status != EXIT_OK || is_excluded) return status;
 
     status = must_set_drained(c, "true");
     return status == EXIT_OK ? move_everything(c) : status;
@@ -272,47 +267,47 @@ static int remove_broker(struct call *c)
     json_decref(plan);
     if (c->o->plan) return EXIT_OK;
 
-    int status = vacate(c);
-    if (status == EXIT_OK) status = wait_until_it_is_down(c);
+    int status = evacuate(c);
+    if (status == EXIT_OK) status = wait_until_down(c);
     if (status == EXIT_OK) return unregister(c);
-    if (status == EXIT_FAILED && flag_in(broker_row(c->brokers, c->id), "drained"))
+    if (status == EXIT_FAILED && flag_in(node_row(c->brokers, c->id), "drained"))
         fail("broker %lld stays drained (jackdaw brokers undrain)", (long long)c->id);
     return status;
 }
 
 /* ---- The verb. ---- */
 
-struct part {
+struct subcommand {
     const char *name;
     int (*run)(struct call *c);
-    bool is_about_one;
+    bool takes_id;
 };
 
-static const struct part PARTS[] = {
+static const struct subcommand subcommands[] = {
     {"list", list, false},
     {"drain", drain, true},
     {"undrain", undrain, true},
     {"remove", remove_broker, true},
 };
 
-static int run(struct call *c, const struct part *part)
+static int run(struct call *c, const struct subcommand *subcommand)
 {
-    char *bootstrap = reach_bootstrap(&c->o->where, c->o->timeout_s, REACH_STANDING);
+    char *bootstrap = reach_bootstrap(&c->o->where, c->o->timeout_s, REACH_RUNNING);
     if (bootstrap == NULL) return EXIT_FAILED;
 
     wire_init(&c->w, bootstrap, (uint32_t)c->o->timeout_s * 1000);
     int status = EXIT_FAILED;
-    int rc = look(c);
+    int rc = refresh(c);
     if (rc != 0) {
-        status = fail("no broker at %s answers: %s", bootstrap, wire_why(rc));
+        status = fail("no broker at %s answers: %s", bootstrap, wire_error_text(rc));
     } else if (json_array_size(c->brokers) == 0) {
-        status = fail("the broker at %s has not heard from a controller since it started, and "
-                      "knows of no brokers: do the controllers run?",
+        status = fail("the broker at %s has no cluster metadata: it has not reached a controller "
+                      "since it started; check that the controllers are running",
                       bootstrap);
-    } else if (part->is_about_one && broker_row(c->brokers, c->id) == NULL) {
+    } else if (subcommand->takes_id && node_row(c->brokers, c->id) == NULL) {
         status = fail("no broker %lld is registered (jackdaw brokers list)", (long long)c->id);
     } else {
-        status = part->run(c);
+        status = subcommand->run(c);
     }
     view_close(&c->v);
     json_decref(c->brokers);
@@ -324,19 +319,19 @@ static int run(struct call *c, const struct part *part)
 static int dispatch(const struct brokers_options *o, const struct strings *operands)
 {
     const char *name = operands->count > 0 ? operands->at[0] : "list";
-    const struct part *part = DEED_OF("brokers", name, PARTS);
-    if (part == NULL) return EXIT_USAGE;
+    const struct subcommand *subcommand = SUBCOMMAND_OF("brokers", name, subcommands);
+    if (subcommand == NULL) return EXIT_USAGE;
     struct call c = {.o = o, .id = -1};
     int64_t id = -1;
-    if (part->is_about_one &&
+    if (subcommand->takes_id &&
         (operands->count < 2 || !number_of(operands->at[1], 0, INT32_MAX, &id))) {
-        return misuse("brokers %s: which broker? Its id", name);
+        return usage_error("brokers %s: expected a broker ID", name);
     }
-    if (operands->count > (part->is_about_one ? 2u : 1u)) {
-        return misuse("brokers %s: one at a time", name);
+    if (operands->count > (subcommand->takes_id ? 2u : 1u)) {
+        return usage_error("brokers %s: too many arguments", name);
     }
     c.id = id;
-    return run(&c, part);
+    return run(&c, subcommand);
 }
 
 int verb_brokers(int argc, char **argv)
@@ -345,10 +340,10 @@ int verb_brokers(int argc, char **argv)
     const struct option_row rows[] = {
         ROW_BOOTSTRAP(&o.where),
         ROW_WHERE_DIR(&o.where),
-        OPT_FLAG("plan", 0, &o.plan, "remove: only say where its replicas would go"),
+        OPT_FLAG("plan", 0, &o.plan, "remove: only print the reassignment plan"),
         OPT_FLAG("wait", 0, &o.wait, "remove: wait until the broker has been stopped"),
         OPT_NUMBER("timeout", 0, &o.timeout_s, "SECONDS", 1, 1000000,
-                   "for each step that waits (default: 600)"),
+                   "timeout of each step (default: 600)"),
         OPT_FLAG("json", 0, &o.json, "list: print JSON"),
     };
     const struct usage usage = {
@@ -356,18 +351,18 @@ int verb_brokers(int argc, char **argv)
         .operands = "[list | drain ID | undrain ID | remove ID]",
         .operand_max = 2,
         .summary =
-            "Shows brokers, and takes one out of service without losing a record.\n\n"
-            "  list         id, epoch, address, rack, state, and what they hold (what a bare\n"
-            "               `jackdaw brokers` does)\n"
-            "  drain ID     others lead in its place, until `undrain ID`; it stays in sync. "
-            "Refused\n"
-            "               where nobody else is in sync, or min.insync.replicas would break\n"
-            "  remove ID    its replicas go to other brokers, spread by rack and load; when it is\n"
-            "               stopped then, it leaves the cluster for good",
+            "Lists, drains and removes brokers without losing records.\n\n"
+            "  list        show ID, epoch, address, rack, state and partition counts (default)\n"
+            "  drain ID    move leadership to other brokers; the replicas stay in sync.\n"
+            "              Fails if a partition has no other in-sync replica, or would\n"
+            "              violate min.insync.replicas\n"
+            "  undrain ID  let the broker lead partitions again\n"
+            "  remove ID   reassign its replicas to other brokers, balanced by rack and load,\n"
+            "              and unregister the broker once it is stopped",
         ROWS(rows),
         .example = "jackdaw brokers remove 4 --plan && jackdaw brokers remove 4",
-        .statuses = "0 done, 1 refused, or not done in time, 2 misused, 3 remove: it holds nothing "
-                    "any more; stop it and say it again",
+        .statuses = "0 success, 1 rejected or timed out, 2 usage error,\n"
+                    "  3 (remove) the broker is empty: stop it and run the command again",
     };
     struct strings operands = {0};
     enum args_result result = args_parse(&usage, argc, argv, &operands);

@@ -1,18 +1,14 @@
 #include "cli/client.h"
 
-#include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
-#include "common/check.h"
-
-#define ASK_MS 1000
+#define METADATA_TIMEOUT_MS 1000
 
 static bool set(rd_kafka_conf_t *conf, const char *name, const char *value)
 {
     char why[256];
     if (rd_kafka_conf_set(conf, name, value, why, sizeof why) == RD_KAFKA_CONF_OK) return true;
-    misuse("librdkafka: %s", why);
+    usage_error("librdkafka: %s", why);
     return false;
 }
 
@@ -28,7 +24,7 @@ static void on_error(rd_kafka_t *rk, int error, const char *reason, void *opaque
         fail("%s: %s", rd_kafka_err2name(code), why);
     } else if (code == RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN && !has_logged) {
         has_logged = true;
-        fail("no broker can be reached; trying on (%s)", reason);
+        fail("no broker can be reached; retrying (%s)", reason);
     }
 }
 
@@ -46,7 +42,7 @@ rd_kafka_conf_t *client_conf(const char *bootstrap, const char *const *settings,
         if (split_pair(text, '=', &key, &value)) {
             good = set(conf, key, value);
         } else {
-            misuse("-X wants key=value, not %s", text);
+            usage_error("-X expects key=value, not %s", text);
             good = false;
         }
         free(text);
@@ -84,13 +80,13 @@ const struct rd_kafka_metadata *client_metadata(rd_kafka_t *rk, const char *topi
     rd_kafka_resp_err_t err = rd_kafka_metadata(rk, topic == NULL, handle, &md, (int)timeout_ms);
     if (handle != NULL) rd_kafka_topic_destroy(handle);
     if (err == RD_KAFKA_RESP_ERR_NO_ERROR) return md;
-    fail("no metadata: %s", rd_kafka_err2str(err));
+    fail("cannot fetch metadata: %s", rd_kafka_err2str(err));
     return NULL;
 }
 
 void client_report_leaderless(rd_kafka_t *rk, const char *topic)
 {
-    const struct rd_kafka_metadata *md = client_metadata(rk, topic, ASK_MS);
+    const struct rd_kafka_metadata *md = client_metadata(rk, topic, METADATA_TIMEOUT_MS);
     if (md == NULL) return;
     int count = 0, first = 0;
     const struct rd_kafka_metadata_topic *t = md->topic_cnt == 1 ? &md->topics[0] : NULL;

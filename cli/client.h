@@ -27,7 +27,7 @@ const struct rd_kafka_metadata *client_metadata(rd_kafka_t *rk, const char *topi
                                                 uint32_t timeout_ms);
 
 /* Prints on standard error which partition of the topic has no leader, and the command that shows
- * why. Prints nothing if all partitions have leaders. Waits one second at most for the answer. */
+ * why. Prints nothing if all partitions have leaders. Waits one second at most for a response. */
 void client_report_leaderless(rd_kafka_t *rk, const char *topic);
 
 #endif

@@ -9,25 +9,32 @@
 #include "cli/http_get.h"
 #include "cli/json.h"
 #include "cli/verbs.h"
+#include "cli/view.h"
 #include "cli/where.h"
 
 #define HTTP_TIMEOUT_MS 1000
 #define HEALTH_POLL_US 20000
 
 /* A node and its /status; NULL if it did not answer. */
-struct answer {
+struct response {
     const struct http_node *node;
     json_t *status;
-    const char *why; /* Why it did not answer. */
+    const char *why; /* Why it did not answer, as --json prints it. */
 };
 
-static json_int_t number_in(const json_t *o, const char *key)
+static const char *error_of(const struct response *a)
+{
+    return strcmp(a->why, "silent") == 0 ? "timed out" : a->why;
+}
+
+/* -1: the key is missing. */
+static long long status_number(const json_t *o, const char *key)
 {
     const json_t *value = json_object_get(o, key);
     return json_is_integer(value) ? json_integer_value(value) : -1;
 }
 
-static const char *text_in(const json_t *o, const char *key)
+static const char *status_text(const json_t *o, const char *key)
 {
     const char *text = json_string_value(json_object_get(o, key));
     return text != NULL ? text : "-";
@@ -38,11 +45,11 @@ static bool is_controller(const json_t *status)
     return json_object_get(status, "role") != NULL;
 }
 
-static struct answer ask(const struct http_node *n)
+static struct response fetch_status(const struct http_node *n)
 {
     char *body = NULL;
     json_error_t error;
-    struct answer a = {.node = n};
+    struct response a = {.node = n};
     int rc = http_get(n->address, "/status", HTTP_TIMEOUT_MS, &body);
     if (rc == 200) a.status = json_loads(body, 0, &error);
     if (a.status == NULL) {
@@ -53,16 +60,17 @@ static struct answer ask(const struct http_node *n)
 }
 
 /* Returns the status of the leader with the highest term; else of any controller. */
-static const json_t *find_leader(const struct answer *answers, size_t count, bool *leads)
+static const json_t *find_leader(const struct response *responses, size_t count, bool *leads)
 {
     const json_t *best = NULL;
     *leads = false;
     for (size_t i = 0; i < count; i++) {
-        const json_t *s = answers[i].status;
+        const json_t *s = responses[i].status;
         if (s == NULL || !is_controller(s)) continue;
-        bool is_leader = strcmp(text_in(s, "role"), "leader") == 0;
-        bool better = best == NULL || (is_leader && !*leads) ||
-                      (is_leader == *leads && number_in(s, "term") > number_in(best, "term"));
+        bool is_leader = strcmp(status_text(s, "role"), "leader") == 0;
+        bool better =
+            best == NULL || (is_leader && !*leads) ||
+            (is_leader == *leads && status_number(s, "term") > status_number(best, "term"));
         if (!better) continue;
         best = s;
         *leads = is_leader;
@@ -70,68 +78,50 @@ static const json_t *find_leader(const struct answer *answers, size_t count, boo
     return best;
 }
 
-static const json_t *with_id(const json_t *list, json_int_t id)
-{
-    size_t i = 0;
-    const json_t *item = NULL;
-    json_array_foreach(list, i, item)
-    {
-        if (number_in(item, "id") == id) return item;
-    }
-    return NULL;
-}
-
 /* Controllers that do not answer are listed, too, by their names. */
-static void print_controllers(const struct answer *answers, size_t count, const json_t *leader,
+static void print_controllers(const struct response *responses, size_t count, const json_t *leader,
                               bool leads)
 {
-    puts("CONTROLLER      ID     ROLE         LEADER  TERM   COMMIT    APPLIED   BEHIND");
+    puts("CONTROLLER      ID     ROLE         LEADER  TERM   COMMIT    APPLIED   LAG");
     const json_t *voters = json_object_get(leader, "voters");
     for (size_t i = 0; i < count; i++) {
-        const json_t *s = answers[i].status;
-        if (s == NULL && strncmp(answers[i].node->name, "broker-", 7) != 0) {
-            printf("%-15s -      %s\n", answers[i].node->name, answers[i].why);
+        const json_t *s = responses[i].status;
+        if (s == NULL && strncmp(responses[i].node->name, "broker-", 7) != 0) {
+            printf("%-15s -      %s\n", responses[i].node->name, error_of(&responses[i]));
         }
         if (s == NULL || !is_controller(s)) continue;
-        char behind[24] = "-";
-        const json_t *voter = with_id(voters, number_in(s, "node_id"));
+        char lag[24] = "-";
+        const json_t *voter = node_row(voters, status_number(s, "node_id"));
         if (leads && voter != NULL) {
-            snprintf(
-                behind, sizeof behind, "%lld",
-                (long long)(number_in(leader, "last_index") - number_in(voter, "match_index")));
+            snprintf(lag, sizeof lag, "%lld",
+                     (long long)(status_number(leader, "last_index") -
+                                 status_number(voter, "match_index")));
         }
-        printf("%-15s %-6lld %-12s %-7lld %-6lld %-9lld %-9lld %s\n", answers[i].node->name,
-               (long long)number_in(s, "node_id"), text_in(s, "role"),
-               (long long)number_in(s, "leader_id"), (long long)number_in(s, "term"),
-               (long long)number_in(s, "commit_index"), (long long)number_in(s, "applied_index"),
-               behind);
+        printf("%-15s %-6lld %-12s %-7lld %-6lld %-9lld %-9lld %s\n", responses[i].node->name,
+               status_number(s, "node_id"), status_text(s, "role"), status_number(s, "leader_id"),
+               status_number(s, "term"), status_number(s, "commit_index"),
+               status_number(s, "applied_index"), lag);
     }
 }
 
-static const char *state_of(const json_t *b)
-{
-    if (json_is_true(json_object_get(b, "fenced"))) return "fenced";
-    if (json_is_true(json_object_get(b, "stopping"))) return "stopping";
-    return json_is_true(json_object_get(b, "drained")) ? "drained" : "serving";
-}
-
-static void print_broker(const json_t *b, bool fancy)
+static void print_broker(const json_t *b, bool is_terminal)
 {
     char address[288];
-    bool fenced = json_is_true(json_object_get(b, "fenced"));
-    bool is_short = number_in(b, "isr_short") > 0;
-    const char *colour = !fancy ? "" : (fenced ? "\033[31m" : (is_short ? "\033[33m" : ""));
+    bool fenced = flag_in(b, "fenced");
+    bool is_under_replicated = status_number(b, "isr_short") > 0;
+    const char *colour =
+        !is_terminal ? "" : (fenced ? "\033[31m" : (is_under_replicated ? "\033[33m" : ""));
     /* No advertised address: the whole cluster is on one machine. */
-    const char *host = text_in(b, "host");
-    long long port = (long long)number_in(b, "port");
+    const char *host = status_text(b, "host");
+    long long port = status_number(b, "port");
     if (port > 0)
         snprintf(address, sizeof address, "%.200s:%lld", *host != 0 ? host : "localhost", port);
     else
         snprintf(address, sizeof address, "%.200s", host); /* Only the broker itself reports it. */
-    printf("%s%-6lld %-22s %-7lld %-8s %-8lld %-10lld %lld%s\n", colour,
-           (long long)number_in(b, "id"), address, (long long)number_in(b, "epoch"), state_of(b),
-           (long long)number_in(b, "leaders"), (long long)number_in(b, "isr_short"),
-           (long long)number_in(b, "applied_index"), *colour ? "\033[0m" : "");
+    printf("%s%-6lld %-22s %-7lld %-8s %-8lld %-17lld %lld%s\n", colour, status_number(b, "id"),
+           address, status_number(b, "epoch"), broker_state_name(b), status_number(b, "leaders"),
+           status_number(b, "isr_short"), status_number(b, "applied_index"),
+           *colour ? "\033[0m" : "");
 }
 
 /* Sorts the list by id. The caller owns it. */
@@ -141,8 +131,8 @@ static json_t *sorted_by_id(json_t *list)
     while (json_array_size(list) > 0) {
         size_t least = 0;
         for (size_t i = 1; i < json_array_size(list); i++) {
-            bool is_less = number_in(json_array_get(list, i), "id") <
-                           number_in(json_array_get(list, least), "id");
+            bool is_less = status_number(json_array_get(list, i), "id") <
+                           status_number(json_array_get(list, least), "id");
             if (is_less) least = i;
         }
         json_array_append(sorted, json_array_get(list, least));
@@ -153,21 +143,21 @@ static json_t *sorted_by_id(json_t *list)
 }
 
 /* Returns the brokers as the controllers report them, or else as they report themselves. */
-static json_t *broker_list(const struct answer *answers, size_t count, const json_t *leader)
+static json_t *broker_list(const struct response *responses, size_t count, const json_t *leader)
 {
     const json_t *known = json_object_get(leader, "brokers");
     if (json_is_array(known)) return sorted_by_id(json_deep_copy(known));
 
     json_t *list = json_array();
     for (size_t i = 0; i < count; i++) {
-        const json_t *s = answers[i].status;
+        const json_t *s = responses[i].status;
         if (s == NULL || is_controller(s)) continue;
         char host[288];
-        snprintf(host, sizeof host, "%s", answers[i].node->name);
+        snprintf(host, sizeof host, "%s", responses[i].node->name);
         json_t *row = json_deep_copy(s);
-        json_object_set_new(row, "id", json_integer(number_in(s, "node_id")));
+        json_object_set_new(row, "id", json_integer(status_number(s, "node_id")));
         json_object_set_new(row, "host", json_string(host));
-        json_object_set_new(row, "isr_short", json_integer(number_in(s, "under_replicated")));
+        json_object_set_new(row, "isr_short", json_integer(status_number(s, "under_replicated")));
         json_array_append_new(list, row);
     }
     return sorted_by_id(list);
@@ -176,80 +166,111 @@ static json_t *broker_list(const struct answer *answers, size_t count, const jso
 /* From the controllers' metadata, which counts each partition once. */
 static json_int_t count_leaderless(const json_t *brokers, const json_t *leader)
 {
-    json_int_t left = number_in(leader, "partitions");
+    json_int_t left = status_number(leader, "partitions");
     size_t i = 0;
     const json_t *b = NULL;
     if (!json_is_array(json_object_get(leader, "brokers"))) return 0;
-    json_array_foreach(brokers, i, b) left -= number_in(b, "leaders");
+    json_array_foreach(brokers, i, b) left -= status_number(b, "leaders");
     return left > 0 ? left : 0;
+}
+
+/* Prints what needs attention, and the next step. */
+static void print_warnings(const struct response *responses, size_t count, const json_t *brokers)
+{
+    long long under_replicated = 0;
+    size_t i = 0;
+    const json_t *b = NULL;
+    for (i = 0; i < count; i++) {
+        const struct http_node *n = responses[i].node;
+        if (responses[i].status == NULL)
+            printf("no status from %s (HTTP %s): %s\n", n->name, n->address,
+                   error_of(&responses[i]));
+    }
+    json_array_foreach(brokers, i, b)
+    {
+        under_replicated += number_in(b, "isr_short");
+        if (!flag_in(b, "fenced")) continue;
+        printf("broker %lld is fenced: check that it is running and can reach the controllers\n",
+               number_in(b, "id"));
+    }
+    if (under_replicated > 0)
+        printf("%lld partitions are under-replicated: see `jackdaw topics describe` and `jackdaw "
+               "disks`\n",
+               under_replicated);
 }
 
 static void print_brokers(json_t *brokers, const json_t *leader)
 {
-    bool fancy = isatty(STDOUT_FILENO) == 1;
+    bool is_terminal = isatty(STDOUT_FILENO) == 1;
     size_t i = 0;
     const json_t *b = NULL;
-    puts("\nBROKER ADDRESS                EPOCH   STATE    LEADERS  ISR-SHORT  APPLIED");
-    json_array_foreach(brokers, i, b) print_broker(b, fancy);
+    puts("\nBROKER ADDRESS                EPOCH   STATE    LEADERS  UNDER-REPLICATED  APPLIED");
+    json_array_foreach(brokers, i, b) print_broker(b, is_terminal);
     if (leader == NULL) return;
     long long leaderless = (long long)count_leaderless(brokers, leader);
-    printf("\n%lld topics, %lld partitions\n", (long long)number_in(leader, "topics"),
-           (long long)number_in(leader, "partitions"));
+    printf("\n%lld topics, %lld partitions\n", status_number(leader, "topics"),
+           status_number(leader, "partitions"));
     if (leaderless > 0)
-        printf("%lld of them have no leader, and take and give no records: `jackdaw topics "
-               "describe` shows\nwhich, `jackdaw partitions recover TOPIC` what they wait for\n",
+        printf("%lld partitions have no leader and cannot be read or written: `jackdaw topics "
+               "describe`\n"
+               "lists them, and `jackdaw partitions recover TOPIC` shows the state of their "
+               "replicas\n",
                leaderless);
 }
 
-static void print_all_json(const struct answer *answers, size_t count, const json_t *leader,
+static void print_all_json(const struct response *responses, size_t count, const json_t *leader,
                            bool leads, json_t *brokers)
 {
-    json_t *controllers = json_array(), *silent = json_array();
+    json_t *controllers = json_array(), *failed = json_array();
     for (size_t i = 0; i < count; i++) {
-        json_t *s = answers[i].status;
+        json_t *s = responses[i].status;
         if (s == NULL) {
             json_array_append_new(
-                silent, json_pack("{s:s, s:s, s:s}", "name", answers[i].node->name, "http",
-                                  answers[i].node->address, "why", answers[i].why));
+                failed, json_pack("{s:s, s:s, s:s}", "name", responses[i].node->name, "http",
+                                  responses[i].node->address, "why", responses[i].why));
         } else if (is_controller(s)) {
             json_array_append(controllers, s);
         }
     }
-    json_t *all =
-        json_pack("{s:o, s:I, s:I, s:I, s:I, s:o, s:O, s:o}", "leader",
-                  leads ? json_integer(number_in(leader, "node_id")) : json_null(), "term",
-                  number_in(leader, "term"), "topics", number_in(leader, "topics"), "partitions",
-                  number_in(leader, "partitions"), "leaderless", count_leaderless(brokers, leader),
-                  "controllers", controllers, "brokers", brokers, "silent", silent);
+    json_t *all = json_pack(
+        "{s:o, s:I, s:I, s:I, s:I, s:o, s:O, s:o}", "leader",
+        leads ? json_integer(status_number(leader, "node_id")) : json_null(), "term",
+        status_number(leader, "term"), "topics", status_number(leader, "topics"), "partitions",
+        status_number(leader, "partitions"), "leaderless", count_leaderless(brokers, leader),
+        "controllers", controllers, "brokers", brokers, "silent", failed);
     json_print(all);
     json_decref(all);
 }
 
 static int show(const struct http_node *nodes, size_t count, bool json)
 {
-    struct answer *answers = get_memory(count * sizeof *answers);
+    struct response *responses = get_memory(count * sizeof *responses);
     bool leads = false;
-    for (size_t i = 0; i < count; i++) answers[i] = ask(&nodes[i]);
+    for (size_t i = 0; i < count; i++) responses[i] = fetch_status(&nodes[i]);
 
-    const json_t *leader = find_leader(answers, count, &leads);
-    json_t *brokers = broker_list(answers, count, leader);
+    const json_t *leader = find_leader(responses, count, &leads);
+    json_t *brokers = broker_list(responses, count, leader);
     if (json) {
-        print_all_json(answers, count, leader, leads, brokers);
+        print_all_json(responses, count, leader, leads, brokers);
     } else {
-        print_controllers(answers, count, leader, leads);
+        print_controllers(responses, count, leader, leads);
         print_brokers(brokers, leader);
+        print_warnings(responses, count, brokers);
     }
     json_decref(brokers);
-    for (size_t i = 0; i < count; i++) json_decref(answers[i].status);
-    free(answers);
+    for (size_t i = 0; i < count; i++) json_decref(responses[i].status);
+    free(responses);
     if (leads) return EXIT_OK;
-    return fail("no controller that answers leads; metadata cannot change now");
+    return fail("no active controller found: metadata cannot change, partitions cannot fail over, "
+                "and broker states may be stale; check that a majority of the controllers is "
+                "running and reachable");
 }
+
 #define ROW_HTTP(to)                         \
     OPT_TEXT("http", 0, to, "HOST:PORT,...", \
-             "the nodes' http.listeners (else those of the local cluster, else $JACKDAW_HTTP)")
+             "the nodes' http.listeners (default: the local cluster, then $JACKDAW_HTTP)")
 #define ROW_DIR(to) \
-    OPT_TEXT("dir", 0, to, "DIR", "a local cluster's folder (default: jackdaw-data)")
+    OPT_TEXT("dir", 0, to, "DIR", "directory of a local cluster (default: jackdaw-data)")
 
 int verb_cluster(int argc, char **argv)
 {
@@ -262,12 +283,16 @@ int verb_cluster(int argc, char **argv)
     };
     const struct usage usage = {
         .verb = "cluster",
-        .summary = "Shows controllers (role, leader, term, commit index, entries behind) and "
-                   "brokers (epoch,\n"
-                   "fenced or serving, partitions led, partitions whose ISR is short of replicas).",
+        .summary = "Shows the state of the controllers and brokers.\n\n"
+                   "  COMMIT, APPLIED   last committed and last applied index of the metadata log\n"
+                   "  LAG               entries by which a controller is behind the leader\n"
+                   "  STATE             serving, drained, stopping, or fenced (down, starting, or\n"
+                   "                    unable to reach the controllers)\n"
+                   "  LEADERS           partitions that the broker leads\n"
+                   "  UNDER-REPLICATED  those of them with replicas that are not in sync",
         ROWS(rows),
         .example = "jackdaw cluster --http host-1:9641,host-2:9641,host-3:9641",
-        .statuses = "0 a controller leads, 1 none that answers does, 2 misused",
+        .statuses = "0 a controller is active, 1 no active controller found, 2 usage error",
     };
     enum args_result result = args_parse_alone(&usage, argc, argv);
     if (result != ARGS_RUN) return args_status(result);
@@ -279,15 +304,15 @@ int verb_cluster(int argc, char **argv)
     return status;
 }
 
-/* Prints one line per node. False: the node does not serve. */
-static bool ask_health(const struct http_node *n, bool quiet)
+/* Prints one line per node. False: the node is unhealthy. */
+static bool check_health(const struct http_node *n, bool quiet)
 {
     char *body = NULL;
     int rc = http_get(n->address, "/health", HTTP_TIMEOUT_MS, &body);
     if (body != NULL) body[strcspn(body, "\r\n")] = 0;
     if (!quiet) {
-        const char *why = rc == -ERR_AGAIN ? "silent" : (rc < 0 ? "unreachable" : body);
-        printf("%-15s %s%s%s\n", n->name, rc == 200 ? "serves" : "does not serve",
+        const char *why = rc == -ERR_AGAIN ? "timed out" : (rc < 0 ? "unreachable" : body);
+        printf("%-15s %s%s%s\n", n->name, rc == 200 ? "healthy" : "unhealthy",
                rc == 200 ? "" : ": ", rc == 200 ? "" : why);
     }
     free(body);
@@ -298,10 +323,10 @@ static int health(const struct http_node *nodes, size_t count, uint64_t wait_ms)
 {
     uint64_t end = clock_ms() + wait_ms;
     for (size_t i = 0; i < count; i++) {
-        while (clock_ms() < end && !ask_health(&nodes[i], true)) pause_us(HEALTH_POLL_US);
+        while (clock_ms() < end && !check_health(&nodes[i], true)) pause_us(HEALTH_POLL_US);
     }
     bool good = count > 0;
-    for (size_t i = 0; i < count; i++) good &= ask_health(&nodes[i], false);
+    for (size_t i = 0; i < count; i++) good &= check_health(&nodes[i], false);
     return good ? EXIT_OK : EXIT_FAILED;
 }
 
@@ -313,16 +338,16 @@ int verb_health(int argc, char **argv)
         ROW_HTTP(&http),
         ROW_DIR(&dir),
         OPT_NUMBER("wait", 0, &wait_s, "SECONDS", 0, 86400,
-                   "until all serve, for so long (default: 0)"),
+                   "wait this long for all nodes to become healthy (default: 0)"),
     };
     const struct usage usage = {
         .verb = "health",
-        .summary = "Asks nodes whether they serve: a broker that is registered and not fenced, a "
-                   "controller\n"
-                   "that knows a leader. For health checks of containers and for scripts.",
+        .summary =
+            "Checks the health of nodes, for scripts and container health checks. A healthy\n"
+            "broker is registered and not fenced. A healthy controller knows the quorum leader.",
         ROWS(rows),
         .example = "jackdaw health --http 127.0.0.1:9641 --wait 10",
-        .statuses = "0 all serve, 1 one does not, 2 misused",
+        .statuses = "0 all nodes are healthy, 1 a node is unhealthy, 2 usage error",
     };
     enum args_result result = args_parse_alone(&usage, argc, argv);
     if (result != ARGS_RUN) return args_status(result);

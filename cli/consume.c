@@ -17,10 +17,10 @@
 #define POLL_MS 100
 #define METADATA_TIMEOUT_MS 10000
 #define FLUSH_MS 100
-#define SILENCE_MS 3000 /* After this time without an answer, print the reason. */
-#define BAD_PAUSE_MS 200
-#define BAD_OFTEN_MS 2000 /* Retry often until then, and later at this interval. */
-#define BAD_MAX_MS 15000
+#define SILENCE_MS 3000 /* After this time without a response, print the reason. */
+#define BACKOFF_MS 200
+#define BACKOFF_MAX_MS 2000 /* Retry often until then, and later at this interval. */
+#define RETRY_TIMEOUT_MS 15000
 
 enum column {
     COLUMN_TOPIC,
@@ -55,14 +55,14 @@ struct consume_options {
 struct consumer {
     const struct consume_options *o;
     rd_kafka_t *rk;
-    rd_kafka_t *asker; /* A second client: its requests do not wait behind fetches. */
+    rd_kafka_t *offsets_client; /* A second client: its requests do not wait behind fetches. */
     rd_kafka_topic_partition_list_t *assigned;
     bool *at_end;  /* By index in `assigned`. */
     int64_t *next; /* The position of each partition; -1: nothing was read. */
     int end_count;
     uint64_t got;
-    uint64_t bad_since_ms; /* The time of a damaged batch, if no record came since; 0: none. */
-    uint32_t bad_pause_ms; /* The wait before the next retry. */
+    uint64_t corrupt_since_ms; /* When a corrupt batch arrived; 0 after a valid record. */
+    uint32_t backoff_ms;       /* The wait before the next retry. */
 };
 
 static volatile sig_atomic_t interrupted;
@@ -98,7 +98,8 @@ static int parse_columns(struct consume_options *o)
         const char *name = names.at[i];
         while (column < COLUMN_COUNT && strcasecmp(column_names[column], name) != 0) column++;
         if (column == COLUMN_COUNT || o->column_count == COLUMN_COUNT) {
-            status = misuse("consume: --print takes topic, partition, offset, timestamp, headers, "
+            status =
+                usage_error("consume: --print takes topic, partition, offset, timestamp, headers, "
                             "key, value, not %s",
                             names.at[i]);
         } else {
@@ -221,8 +222,7 @@ static int assign(struct consumer *c, int64_t offset)
     const struct rd_kafka_metadata_topic *t = md->topic_cnt == 1 ? &md->topics[0] : NULL;
     c->assigned = rd_kafka_topic_partition_list_new(16);
     if (t == NULL || t->err == RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART) {
-        status = fail("there is no topic %s; `jackdaw topics list` shows those there are",
-                      c->o->topic);
+        status = fail("topic %s does not exist; see `jackdaw topics list`", c->o->topic);
     } else if (t->err != RD_KAFKA_RESP_ERR_NO_ERROR) {
         status = fail("%s: %s", c->o->topic, rd_kafka_err2str(t->err));
     }
@@ -233,7 +233,8 @@ static int assign(struct consumer *c, int64_t offset)
     }
     size_t wanted = distinct(&c->o->partitions);
     if (status == EXIT_OK && (size_t)c->assigned->cnt < (wanted > 0 ? wanted : 1)) {
-        status = fail("%s has %d partitions, from 0 on", c->o->topic, t->partition_cnt);
+        status = fail("no such partition: %s has %d partitions, numbered from 0", c->o->topic,
+                      t->partition_cnt);
     }
     if (status == EXIT_OK) {
         rd_kafka_resp_err_t err = rd_kafka_assign(c->rk, c->assigned);
@@ -254,10 +255,10 @@ static bool is_end(const struct consumer *c, const rd_kafka_message_t *m, int *s
     uint64_t until_ms = clock_ms() + METADATA_TIMEOUT_MS;
     int64_t first, end = 0;
     rd_kafka_resp_err_t err;
-    while ((err = rd_kafka_query_watermark_offsets(c->asker, c->o->topic, m->partition, &first,
-                                                   &end, METADATA_TIMEOUT_MS)) != 0) {
+    while ((err = rd_kafka_query_watermark_offsets(c->offsets_client, c->o->topic, m->partition,
+                                                   &first, &end, METADATA_TIMEOUT_MS)) != 0) {
         if (interrupted || clock_ms() >= until_ms) {
-            *status = fail("%s-%d: where it ends is not known: %s", c->o->topic, m->partition,
+            *status = fail("%s-%d: cannot get the end offset: %s", c->o->topic, m->partition,
                            rd_kafka_err2str(err));
             return true;
         }
@@ -276,7 +277,7 @@ static void on_end(struct consumer *c, int32_t partition)
 }
 
 /* librdkafka retries temporary errors. */
-static bool is_passing(rd_kafka_resp_err_t err)
+static bool is_transient(rd_kafka_resp_err_t err)
 {
     return err == RD_KAFKA_RESP_ERR__TRANSPORT || err == RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN ||
            err == RD_KAFKA_RESP_ERR__RESOLVE || err == RD_KAFKA_RESP_ERR__TIMED_OUT ||
@@ -337,22 +338,22 @@ static bool read_again(struct consumer *c)
     return err == RD_KAFKA_RESP_ERR_NO_ERROR;
 }
 
-/* Fetches a damaged batch again: the leader then verifies it, and a replica with a valid copy
+/* Fetches a corrupt batch again: the leader then verifies it, and a replica with a valid copy
  * becomes leader. librdkafka continues behind the damage and interprets the bytes there as offsets,
  * so its positions are unusable. */
-static bool ask_again(struct consumer *c, const rd_kafka_message_t *m)
+static bool retry_corrupt_batch(struct consumer *c, const rd_kafka_message_t *m)
 {
     uint64_t now_ms = clock_ms();
-    if (c->bad_since_ms == 0 && m->err != RD_KAFKA_RESP_ERR__BAD_MSG) return false;
-    if (c->bad_since_ms == 0) {
-        c->bad_since_ms = now_ms;
-        c->bad_pause_ms = BAD_PAUSE_MS;
-        fprintf(stderr, "jackdaw: %s-%d: %s; it is asked for again\n", c->o->topic, m->partition,
+    if (c->corrupt_since_ms == 0 && m->err != RD_KAFKA_RESP_ERR__BAD_MSG) return false;
+    if (c->corrupt_since_ms == 0) {
+        c->corrupt_since_ms = now_ms;
+        c->backoff_ms = BACKOFF_MS;
+        fprintf(stderr, "jackdaw: %s-%d: %s; retrying\n", c->o->topic, m->partition,
                 rd_kafka_message_errstr(m));
     }
-    if (now_ms - c->bad_since_ms > BAD_MAX_MS) return false;
-    pause_us(c->bad_pause_ms * 1000);
-    if (now_ms - c->bad_since_ms > BAD_OFTEN_MS) c->bad_pause_ms = BAD_OFTEN_MS;
+    if (now_ms - c->corrupt_since_ms > RETRY_TIMEOUT_MS) return false;
+    pause_us(c->backoff_ms * 1000);
+    if (now_ms - c->corrupt_since_ms > BACKOFF_MAX_MS) c->backoff_ms = BACKOFF_MAX_MS;
     return read_again(c);
 }
 
@@ -367,11 +368,11 @@ static bool on_message(struct consumer *c, const rd_kafka_message_t *m, int *sta
         return *status == EXIT_OK && c->end_count < c->assigned->cnt;
     }
     if (m->err != RD_KAFKA_RESP_ERR_NO_ERROR) {
-        if (is_passing(m->err) || ask_again(c, m)) return true;
-        if (c->bad_since_ms != 0) {
-            *status = fail("%s-%d: no replica has given the damaged batch whole for %d s; see "
-                           "`jackdaw log repair --help`",
-                           o->topic, m->partition, BAD_MAX_MS / 1000);
+        if (is_transient(m->err) || retry_corrupt_batch(c, m)) return true;
+        if (c->corrupt_since_ms != 0) {
+            *status = fail("%s-%d: no replica returned a valid copy of the corrupt batch within %d "
+                           "s; see `jackdaw log repair --help`",
+                           o->topic, m->partition, RETRY_TIMEOUT_MS / 1000);
             return false;
         }
         *status = fail("%s-%d: %s: %s", o->topic, m->partition, rd_kafka_err2name(m->err),
@@ -381,21 +382,22 @@ static bool on_message(struct consumer *c, const rd_kafka_message_t *m, int *sta
     print_record(o, m);
     c->next[m->partition] = m->offset + 1;
     c->got++;
-    c->bad_since_ms = 0;
+    c->corrupt_since_ms = 0;
     return o->count == 0 || c->got < (uint64_t)o->count;
 }
 
-static int read_on(struct consumer *c)
+static int poll_loop(struct consumer *c)
 {
     int status = EXIT_OK;
-    uint64_t heard_ms = clock_ms(), flushed_ms = heard_ms, silent_ms = heard_ms;
-    bool more = true, has_asked = false;
+    uint64_t last_record_ms = clock_ms(), flushed_ms = last_record_ms,
+             last_event_ms = last_record_ms;
+    bool more = true, has_reported = false;
     while (more && !interrupted) {
         rd_kafka_message_t *m = rd_kafka_consumer_poll(c->rk, POLL_MS);
         uint64_t now = clock_ms();
         if (m != NULL) {
-            heard_ms = m->err == RD_KAFKA_RESP_ERR_NO_ERROR ? now : heard_ms;
-            silent_ms = now;
+            last_record_ms = m->err == RD_KAFKA_RESP_ERR_NO_ERROR ? now : last_record_ms;
+            last_event_ms = now;
             more = on_message(c, m, &status);
             rd_kafka_message_destroy(m);
         }
@@ -403,11 +405,12 @@ static int read_on(struct consumer *c)
             flushed_ms = now;
             if (fflush(stdout) != 0) return status; /* after_output() reports the error. */
         }
-        if (more && !has_asked && now - silent_ms > SILENCE_MS) {
-            has_asked = true;
+        if (more && !has_reported && now - last_event_ms > SILENCE_MS) {
+            has_reported = true;
             client_report_leaderless(c->rk, c->o->topic);
         }
-        bool is_late = c->o->timeout_s > 0 && now - heard_ms > (uint64_t)c->o->timeout_s * 1000;
+        bool is_late =
+            c->o->timeout_s > 0 && now - last_record_ms > (uint64_t)c->o->timeout_s * 1000;
         if (more && is_late) {
             return fail("no record for %lld s; %llu read", (long long)c->o->timeout_s,
                         (unsigned long long)c->got);
@@ -422,14 +425,14 @@ static int consume(const struct consume_options *o, int64_t offset)
 {
     struct consumer c = {.o = o, .rk = new_handle(o, RD_KAFKA_CONSUMER)};
     if (c.rk == NULL) return EXIT_FAILED;
-    if (o->exit_at_end) c.asker = new_handle(o, RD_KAFKA_PRODUCER);
-    if (o->exit_at_end && c.asker == NULL) return EXIT_FAILED;
+    if (o->exit_at_end) c.offsets_client = new_handle(o, RD_KAFKA_PRODUCER);
+    if (o->exit_at_end && c.offsets_client == NULL) return EXIT_FAILED;
 
     signal(SIGINT, on_signal);
     signal(SIGTERM, on_signal);
     rd_kafka_poll_set_consumer(c.rk);
     int status = assign(&c, offset);
-    if (status == EXIT_OK) status = read_on(&c);
+    if (status == EXIT_OK) status = poll_loop(&c);
     rd_kafka_consumer_close(c.rk);
     _exit(after_output(status));
 }
@@ -445,7 +448,7 @@ static int split_partitions(struct consume_options *o)
         int64_t number = 0;
         char text[16]; /* "03" is 3. */
         if (!number_of(all.at[i], 0, INT32_MAX, &number))
-            status = misuse("consume: --partition wants numbers, not %s", all.at[i]);
+            status = usage_error("consume: --partition expects numbers, not %s", all.at[i]);
         (void)snprintf(text, sizeof text, "%d", (int32_t)number);
         strings_add(&o->partitions, text);
     }
@@ -458,7 +461,8 @@ static int run(struct consume_options *o, const char *topic)
     int64_t offset = 0;
     o->topic = topic;
     if (!parse_offset(o->offset, &offset)) {
-        return misuse("consume: --offset is beginning, end, a number, or -N for the last N");
+        return usage_error(
+            "consume: --offset must be beginning, end, a number, or -N for the last N");
     }
     int status = split_partitions(o);
     if (status == EXIT_OK) status = parse_columns(o);
@@ -471,33 +475,32 @@ int verb_consume(int argc, char **argv)
     const struct option_row rows[] = {
         ROW_BOOTSTRAP(&o.where),
         ROW_WHERE_DIR(&o.where),
-        OPT_LIST("partition", 'p', &o.partitions, "N,...", "only these (default: all)"),
+        OPT_LIST("partition", 'p', &o.partitions, "N,...", "partitions to read (default: all)"),
         OPT_TEXT("offset", 'o', &o.offset, "OFFSET",
                  "beginning, end, a number, or -N for the last N (default: beginning)"),
-        OPT_NUMBER("count", 'n', &o.count, "N", 1, INT64_MAX, "end after so many records"),
-        OPT_FLAG("exit-at-end", 'e', &o.exit_at_end, "end where every partition ends now"),
+        OPT_NUMBER("count", 'n', &o.count, "N", 1, INT64_MAX, "exit after N records"),
+        OPT_FLAG("exit-at-end", 'e', &o.exit_at_end, "exit at the current end of all partitions"),
         OPT_NUMBER("timeout", 0, &o.timeout_s, "SECONDS", 1, 86400,
-                   "fail when no record comes for so long"),
+                   "fail if no record arrives within this time"),
         OPT_TEXT("print", 0, &o.print, "COLUMN,...",
                  "topic, partition, offset, timestamp, headers, key, value (default: value)"),
         OPT_FLAG("read-committed", 0, &o.committed,
-                 "leave out what transactions have not committed"),
-        OPT_FLAG("json", 0, &o.json, "a JSON object per record; bytes that are no text in base64"),
+                 "skip records of open and aborted transactions"),
+        OPT_FLAG("json", 0, &o.json, "print one JSON object per record; binary data in base64"),
         OPT_LIST("property", 'X', &o.extra, "KEY=VALUE",
-                 "a property of librdkafka; may be repeated"),
+                 "set a librdkafka property; may be repeated"),
     };
     const struct usage usage = {
         .verb = "consume",
         .operands = "TOPIC",
         .operand_min = 1,
         .operand_max = 1,
-        .summary =
-            "Prints the records of a topic, a line each, columns parted by tabs, as they come; "
-            "without\n"
-            "--count and --exit-at-end until interrupted. No group is joined, no offset committed.",
+        .summary = "Prints the records of a topic, one per line, with tab-separated columns. Runs\n"
+                   "until interrupted, unless --count or --exit-at-end is given. Does not join a\n"
+                   "consumer group or commit offsets.",
         ROWS(rows),
         .example = "jackdaw consume events --exit-at-end --print partition,offset,key,value",
-        .statuses = "0 read what was asked for, 1 failed, 2 misused",
+        .statuses = "0 success, 1 failed, 2 usage error",
     };
     struct strings operands = {0};
     enum args_result result = args_parse(&usage, argc, argv, &operands);

@@ -7,14 +7,15 @@
 
 #define FIND_VERSION 2
 #define DESCRIBE_VERSION 1
-#define AGAIN_US 50000
+#define RETRY_BACKOFF_US 50000
 
-bool group_may_ask_again(int16_t error, uint64_t end_ms)
+bool group_may_retry(int16_t error, uint64_t end_ms)
 {
-    bool is_passing = error == KAFKA_NOT_COORDINATOR || error == KAFKA_COORDINATOR_NOT_AVAILABLE ||
-                      error == KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
-    if (!is_passing || clock_ms() >= end_ms) return false;
-    pause_us(AGAIN_US);
+    bool is_retriable = error == KAFKA_NOT_COORDINATOR ||
+                        error == KAFKA_COORDINATOR_NOT_AVAILABLE ||
+                        error == KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
+    if (!is_retriable || clock_ms() >= end_ms) return false;
+    pause_us(RETRY_BACKOFF_US);
     return true;
 }
 
@@ -30,10 +31,10 @@ char *group_coordinator(const char *bootstrap, uint32_t timeout_ms, const char *
     int rc;
     do {
         rc = wire_call(&wire, KAFKA_API_FIND_COORDINATOR, FIND_VERSION, &q, &a);
-    } while (rc == 0 && group_may_ask_again(a.error_code, end_ms));
+    } while (rc == 0 && group_may_retry(a.error_code, end_ms));
     char *address = NULL;
     if (rc != 0) {
-        fail("no broker at %s answers: %s", bootstrap, wire_why(rc));
+        fail("no broker at %s answers: %s", bootstrap, wire_error_text(rc));
     } else if (a.error_code != KAFKA_NONE) {
         fail("%s has no coordinator at the moment: %s", group, kafka_error_text(a.error_code));
     } else {
@@ -43,8 +44,8 @@ char *group_coordinator(const char *bootstrap, uint32_t timeout_ms, const char *
     return address;
 }
 
-bool group_consumer_ask(struct wire *w, const char *coordinator, uint32_t timeout_ms,
-                        const char *group, struct consumer_group_describe_group *out)
+bool group_consumer_describe(struct wire *w, const char *coordinator, uint32_t timeout_ms,
+                             const char *group, struct consumer_group_describe_group *out)
 {
     struct consumer_group_describe_request q;
     struct consumer_group_describe_response a;
@@ -56,7 +57,7 @@ bool group_consumer_ask(struct wire *w, const char *coordinator, uint32_t timeou
     int rc = wire_call(w, KAFKA_API_CONSUMER_GROUP_DESCRIBE, DESCRIBE_VERSION, &q, &a);
     if (rc == 0 && a.groups.count != 1) rc = -ERR_MALFORMED;
     if (rc != 0) {
-        fail("%s does not answer: %s", coordinator, wire_why(rc));
+        fail("%s does not answer: %s", coordinator, wire_error_text(rc));
         return false;
     }
     *out = *(const struct consumer_group_describe_group *)a.groups.items;

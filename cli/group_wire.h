@@ -12,7 +12,7 @@
 
 /* Returns whether the error is temporary: the coordinator is being found or is loading. Waits a
  * short time before it returns true. Returns false after end_ms. */
-bool group_may_ask_again(int16_t error, uint64_t end_ms);
+bool group_may_retry(int16_t error, uint64_t end_ms);
 
 /* Returns "host:port" of the group's coordinator; the caller frees it. NULL: it was not found. */
 char *group_coordinator(const char *bootstrap, uint32_t timeout_ms, const char *group);
@@ -20,7 +20,7 @@ char *group_coordinator(const char *bootstrap, uint32_t timeout_ms, const char *
 /* Describes a group of the consumer protocol, including the reason of its last rebalance. *out
  * points into memory of the wire, which the caller closes in any case. False: the request failed,
  * or there is no such group. */
-bool group_consumer_ask(struct wire *w, const char *coordinator, uint32_t timeout_ms,
-                        const char *group, struct consumer_group_describe_group *out);
+bool group_consumer_describe(struct wire *w, const char *coordinator, uint32_t timeout_ms,
+                             const char *group, struct consumer_group_describe_group *out);
 
 #endif

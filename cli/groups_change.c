@@ -1,10 +1,11 @@
+/* `jackdaw groups reset` and `jackdaw groups delete`. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "cli/clock.h"
-#include "cli/groups_ask.h"
+#include "cli/groups_client.h"
 #include "cli/reset_plan.h"
 #include "cli/times.h"
 
@@ -40,7 +41,7 @@ static bool add_operand(struct groups_client *c, const char *operand, struct res
         good = number_of(numbers.at[i], 0, INT32_MAX, &number);
         if (good) reset_plan_set(plan, text, (int32_t)number, -1);
     }
-    if (!good) misuse("groups reset: TOPIC or TOPIC:0,1,2 is expected, not %s", operand);
+    if (!good) usage_error("groups reset: expected TOPIC or TOPIC:0,1,2, not %s", operand);
     strings_close(&numbers);
     free(text);
     return good;
@@ -49,23 +50,23 @@ static bool add_operand(struct groups_client *c, const char *operand, struct res
 static bool add_file(const char *path, const char *group, struct reset_plan *plan)
 {
     struct lines text = {0};
-    bool good = lines_read_file(&text, path) && reset_plan_take(plan, &text, path, group);
+    bool good = lines_read_file(&text, path) && reset_plan_parse(plan, &text, path, group);
     lines_close(&text);
     return good;
 }
 
 /* Adds the partitions with committed offsets, without deleted topics. */
-static void add_committed(struct groups_client *c, const rd_kafka_topic_partition_list_t *now,
+static void add_committed(struct groups_client *c, const rd_kafka_topic_partition_list_t *committed,
                           struct reset_plan *plan)
 {
-    for (int i = 0; i < now->cnt; i++) {
-        const rd_kafka_topic_partition_t *p = &now->elems[i];
+    for (int i = 0; i < committed->cnt; i++) {
+        const rd_kafka_topic_partition_t *p = &committed->elems[i];
         int32_t count = groups_partitions_of(c, p->topic);
         if (count < 0 || p->partition < count)
             reset_plan_set(plan, p->topic, p->partition, -1);
         else
-            fprintf(stderr, "jackdaw: %s-%d is passed over: there is no such partition any more\n",
-                    p->topic, p->partition);
+            fprintf(stderr, "jackdaw: skipping %s-%d: the partition no longer exists\n", p->topic,
+                    p->partition);
     }
 }
 
@@ -81,8 +82,8 @@ static bool all_exist(struct groups_client *c, const struct reset_plan *plan)
         if (count == 0)
             fail("%s: no such topic", r->topic);
         else
-            fail("%s-%d: no such partition; %s has %d, from 0 on", r->topic, r->partition, r->topic,
-                 count);
+            fail("%s-%d: no such partition; %s has %d, numbered from 0", r->topic, r->partition,
+                 r->topic, count);
     }
     return good;
 }
@@ -94,12 +95,12 @@ static bool look_up(struct groups_client *c, int64_t ms, rd_kafka_topic_partitio
     for (int i = 0; i < plan->cnt; i++) plan->elems[i].offset = ms;
     rd_kafka_resp_err_t err = rd_kafka_offsets_for_times(c->rk, plan, c->timeout_ms);
     if (err == RD_KAFKA_RESP_ERR_NO_ERROR) return true;
-    fail("looking up a time: %s", rd_kafka_err2str(err));
+    fail("cannot look up offsets by time: %s", rd_kafka_err2str(err));
     return false;
 }
 
 /* Returns the time of --to-time or --by-duration. False: neither is given, or it is invalid. */
-static bool wanted_time(const struct groups_options *o, int64_t *ms)
+static bool requested_time(const struct groups_options *o, int64_t *ms)
 {
     if (o->to_time != NULL) return time_of(o->to_time, ms);
     if (o->by_duration == NULL || !duration_of(o->by_duration, ms)) return false;
@@ -108,54 +109,56 @@ static bool wanted_time(const struct groups_options *o, int64_t *ms)
     return true;
 }
 
-static int64_t within(int64_t offset, int64_t start, int64_t end)
+static int64_t clamp(int64_t offset, int64_t start, int64_t end)
 {
     return offset < start ? start : offset > end ? end : offset;
 }
 
 /* Sets each partition's new offset, within its log. */
 static bool set_offsets(struct groups_client *c, const struct groups_options *o,
-                        const rd_kafka_topic_partition_list_t *now,
+                        const rd_kafka_topic_partition_list_t *committed,
                         rd_kafka_topic_partition_list_t *plan)
 {
     int64_t ms = 0;
-    bool by_time = wanted_time(o, &ms);
+    bool by_time = requested_time(o, &ms);
     if (by_time && !look_up(c, ms, plan)) return false;
     for (int i = 0; i < plan->cnt; i++) {
         rd_kafka_topic_partition_t *p = &plan->elems[i];
-        const rd_kafka_topic_partition_t *is =
-            rd_kafka_topic_partition_list_find(now, p->topic, p->partition);
+        const rd_kafka_topic_partition_t *current =
+            rd_kafka_topic_partition_list_find(committed, p->topic, p->partition);
         int64_t start = 0, end = 0;
-        if (!groups_ends(c, p->topic, p->partition, &start, &end)) return false;
-        int64_t from = is != NULL && is->offset >= 0 ? is->offset : start;
+        if (!groups_log_offsets(c, p->topic, p->partition, &start, &end)) return false;
+        int64_t from = current != NULL && current->offset >= 0 ? current->offset : start;
         if (o->to_earliest) p->offset = start;
         if (o->to_latest || (by_time && p->offset == RD_KAFKA_OFFSET_END)) p->offset = end;
-        if (o->to_current) p->offset = is != NULL && is->offset >= 0 ? is->offset : end;
+        if (o->to_current)
+            p->offset = current != NULL && current->offset >= 0 ? current->offset : end;
         if (o->has_offset) p->offset = o->offset;
         if (o->has_shift) {
             bool is_over = __builtin_add_overflow(from, o->shift, &p->offset);
             if (is_over) p->offset = o->shift > 0 ? end : start;
         }
-        p->offset = within(p->offset, start, end);
+        p->offset = clamp(p->offset, start, end);
     }
     return true;
 }
 
-static void print_plan(const struct groups_options *o, const rd_kafka_topic_partition_list_t *now,
+static void print_plan(const struct groups_options *o,
+                       const rd_kafka_topic_partition_list_t *committed,
                        const rd_kafka_topic_partition_list_t *plan)
 {
-    printf("%-30s %9s %12s %12s\n", "TOPIC", "PARTITION", "FROM", "TO");
+    printf("%-30s %9s %14s %12s\n", "TOPIC", "PARTITION", "CURRENT-OFFSET", "NEW-OFFSET");
     for (int i = 0; i < plan->cnt; i++) {
         const rd_kafka_topic_partition_t *p = &plan->elems[i];
-        const rd_kafka_topic_partition_t *is =
-            rd_kafka_topic_partition_list_find(now, p->topic, p->partition);
+        const rd_kafka_topic_partition_t *current =
+            rd_kafka_topic_partition_list_find(committed, p->topic, p->partition);
         char from[24] = "-";
-        if (is != NULL && is->offset >= 0) {
-            (void)snprintf(from, sizeof from, "%" PRId64, is->offset);
+        if (current != NULL && current->offset >= 0) {
+            (void)snprintf(from, sizeof from, "%" PRId64, current->offset);
         }
-        printf("%-30s %9d %12s %12" PRId64 "\n", p->topic, p->partition, from, p->offset);
+        printf("%-30s %9d %14s %12" PRId64 "\n", p->topic, p->partition, from, p->offset);
     }
-    if (!o->execute) puts("Nothing is changed yet: add --execute to do it.");
+    if (!o->execute) puts("Dry run: add --execute to apply the new offsets.");
 }
 
 /* Returns the first error of a response. */
@@ -170,7 +173,7 @@ static rd_kafka_resp_err_t first_error(const rd_kafka_group_result_t *result)
     return RD_KAFKA_RESP_ERR_NO_ERROR;
 }
 
-static int say_changed(const char *group, const rd_kafka_group_result_t *result)
+static int print_errors(const char *group, const rd_kafka_group_result_t *result)
 {
     const rd_kafka_error_t *error = rd_kafka_group_result_error(result);
     if (error != NULL) return fail("%s: %s", group, rd_kafka_error_string(error));
@@ -182,15 +185,15 @@ static int say_changed(const char *group, const rd_kafka_group_result_t *result)
         status = fail("%s: %s-%d: %s%s", group, parts->elems[i].topic, parts->elems[i].partition,
                       rd_kafka_err2str(err),
                       err == RD_KAFKA_RESP_ERR_UNKNOWN_MEMBER_ID
-                          ? " (somebody is in the group: its members must stop first)"
+                          ? " (the group is active: its members must stop first)"
                           : "");
     }
     return status;
 }
 
 /* False: the request may be retried. */
-static bool carry_out_once(struct groups_client *c, const char *group,
-                           const rd_kafka_topic_partition_list_t *plan, int *status)
+static bool execute_once(struct groups_client *c, const char *group,
+                         const rd_kafka_topic_partition_list_t *plan, int *status)
 {
     rd_kafka_AdminOptions_t *options = groups_admin(c, RD_KAFKA_ADMIN_OP_ALTERCONSUMERGROUPOFFSETS);
     rd_kafka_AlterConsumerGroupOffsets_t *request =
@@ -207,63 +210,63 @@ static bool carry_out_once(struct groups_client *c, const char *group,
             rd_kafka_event_AlterConsumerGroupOffsets_result(event), &count);
         err = count == 1 ? first_error(results[0]) : RD_KAFKA_RESP_ERR__BAD_MSG;
     }
-    bool is_over = !groups_again(c, err);
+    bool is_over = !groups_may_retry(c, err);
     if (is_over) {
-        *status = count == 1 ? say_changed(group, results[0]) : groups_say(c, group, err);
+        *status = count == 1 ? print_errors(group, results[0]) : groups_fail(c, group, err);
     }
     if (event != NULL) rd_kafka_event_destroy(event);
     return is_over;
 }
 
-static int carry_out(struct groups_client *c, const char *group,
-                     const rd_kafka_topic_partition_list_t *plan)
+static int execute(struct groups_client *c, const char *group,
+                   const rd_kafka_topic_partition_list_t *plan)
 {
     int status = EXIT_FAILED;
-    while (!carry_out_once(c, group, plan, &status)) {
+    while (!execute_once(c, group, plan, &status)) {
     }
     return status;
 }
 
 /* Offsets can only be changed while the group has no members. False: it has members, which have
  * been printed. */
-static bool is_free(struct groups_client *c, const char *group)
+static bool is_inactive(struct groups_client *c, const char *group)
 {
     const rd_kafka_ConsumerGroupListing_t **groups = NULL;
     size_t count = 0;
-    bool is_free = true;
-    rd_kafka_event_t *event = groups_ask_list(c, &groups, &count);
+    bool is_inactive = true;
+    rd_kafka_event_t *event = groups_fetch_list(c, &groups, &count);
     if (event == NULL) return false;
     for (size_t i = 0; i < count; i++) {
         rd_kafka_consumer_group_state_t state = rd_kafka_ConsumerGroupListing_state(groups[i]);
         if (strcmp(rd_kafka_ConsumerGroupListing_group_id(groups[i]), group) != 0) continue;
-        is_free = state == RD_KAFKA_CONSUMER_GROUP_STATE_EMPTY ||
-                  state == RD_KAFKA_CONSUMER_GROUP_STATE_DEAD;
-        if (!is_free)
+        is_inactive = state == RD_KAFKA_CONSUMER_GROUP_STATE_EMPTY ||
+                      state == RD_KAFKA_CONSUMER_GROUP_STATE_DEAD;
+        if (!is_inactive)
             fail("%s is %s: its members must stop before its offsets can be reset", group,
                  groups_state_of(groups[i]));
     }
     rd_kafka_event_destroy(event);
-    return is_free;
+    return is_inactive;
 }
 
 /* Selects the partitions: those of a file, of the operands, or all with committed offsets. */
 static bool make_plan(struct groups_client *c, const struct groups_options *o, char **names,
-                      size_t count, const rd_kafka_topic_partition_list_t *now,
+                      size_t count, const rd_kafka_topic_partition_list_t *committed,
                       struct reset_plan *plan)
 {
     bool good = o->from_file == NULL || add_file(o->from_file, names[0], plan);
     for (size_t i = 1; good && i < count; i++) good = add_operand(c, names[i], plan);
-    if (good && o->from_file == NULL && count == 1) add_committed(c, now, plan);
+    if (good && o->from_file == NULL && count == 1) add_committed(c, committed, plan);
     size_t rows = HASH_COUNT(plan->rows);
     if (good && rows > PARTITIONS_MAX) {
-        fail("%zu partitions are more than the %d that can be reset at once", rows, PARTITIONS_MAX);
+        fail("%zu partitions exceed the maximum of %d per reset", rows, PARTITIONS_MAX);
         good = false;
     } else if (good && rows == 0) {
         good = false;
         if (o->from_file != NULL)
-            fail("%s: no line of it is about %s", o->from_file, names[0]);
+            fail("%s: no offsets for group %s", o->from_file, names[0]);
         else
-            fail("%s: nothing to reset: it has committed no offsets; name a topic", names[0]);
+            fail("%s: nothing to reset: it has committed no offsets; specify a topic", names[0]);
     }
     return good && all_exist(c, plan);
 }
@@ -271,20 +274,20 @@ static bool make_plan(struct groups_client *c, const struct groups_options *o, c
 static int reset(struct groups_client *c, const struct groups_options *o, char **names,
                  size_t count)
 {
-    rd_kafka_topic_partition_list_t *now = groups_committed(c, names[0]);
-    if (now == NULL) return EXIT_FAILED;
+    rd_kafka_topic_partition_list_t *committed = groups_committed(c, names[0]);
+    if (committed == NULL) return EXIT_FAILED;
     struct reset_plan wanted = {0};
     rd_kafka_topic_partition_list_t *plan = rd_kafka_topic_partition_list_new(16);
-    int status = make_plan(c, o, names, count, now, &wanted) ? EXIT_OK : EXIT_FAILED;
+    int status = make_plan(c, o, names, count, committed, &wanted) ? EXIT_OK : EXIT_FAILED;
     for (const struct reset_row *r = wanted.rows; r != NULL; r = r->hh.next)
         rd_kafka_topic_partition_list_add(plan, r->topic, r->partition)->offset = r->offset;
-    if (status == EXIT_OK && !set_offsets(c, o, now, plan)) status = EXIT_FAILED;
-    if (status == EXIT_OK) print_plan(o, now, plan);
-    if (status == EXIT_OK && !is_free(c, names[0])) status = EXIT_FAILED;
-    if (status == EXIT_OK && o->execute) status = carry_out(c, names[0], plan);
+    if (status == EXIT_OK && !set_offsets(c, o, committed, plan)) status = EXIT_FAILED;
+    if (status == EXIT_OK) print_plan(o, committed, plan);
+    if (status == EXIT_OK && !is_inactive(c, names[0])) status = EXIT_FAILED;
+    if (status == EXIT_OK && o->execute) status = execute(c, names[0], plan);
     reset_plan_close(&wanted);
     rd_kafka_topic_partition_list_destroy(plan);
-    rd_kafka_topic_partition_list_destroy(now);
+    rd_kafka_topic_partition_list_destroy(committed);
     return status;
 }
 
@@ -292,14 +295,17 @@ static int check_times(const struct groups_options *o)
 {
     int64_t ms;
     if (o->to_time != NULL && !time_of(o->to_time, &ms))
-        return misuse("groups reset: --to-time wants 2026-11-25T21:00:00Z or milliseconds, not %s",
-                      o->to_time);
+        return usage_error(
+            "groups reset: --to-time expects 2026-11-25T21:00:00Z or milliseconds, not %s",
+            o->to_time);
     if (o->to_time != NULL && time_looks_like_seconds(o->to_time))
-        return misuse("groups reset: --to-time %s looks like seconds; it wants milliseconds: %s000",
-                      o->to_time, o->to_time);
+        return usage_error(
+            "groups reset: --to-time %s looks like seconds; expected milliseconds: %s000",
+            o->to_time, o->to_time);
     if (o->by_duration != NULL && !duration_of(o->by_duration, &ms))
-        return misuse("groups reset: --by-duration wants a duration as P1DT2H30M, not %s",
-                      o->by_duration);
+        return usage_error(
+            "groups reset: --by-duration expects a duration such as P1DT2H30M, not %s",
+            o->by_duration);
     return EXIT_OK;
 }
 
@@ -308,13 +314,14 @@ int groups_reset(const struct groups_options *o, const char *bootstrap, char **n
     int forms = o->to_earliest + o->to_latest + o->to_current + o->has_offset + o->has_shift +
                 (o->to_time != NULL) + (o->by_duration != NULL) + (o->from_file != NULL);
     if (forms != 1) {
-        return misuse("groups reset: one of --to-earliest, --to-latest, --to-current, --to-offset, "
-                      "--shift-by, --to-time, --by-duration and --from-file says where to");
+        return usage_error(
+            "groups reset: specify exactly one of --to-earliest, --to-latest, --to-current, "
+            "--to-offset, --shift-by, --to-time, --by-duration and --from-file");
     }
     int status = check_times(o);
     if (status != EXIT_OK) return status;
     if (o->from_file != NULL && count > 1) {
-        return misuse("groups reset: the file says which topics");
+        return usage_error("groups reset: --from-file cannot be used with topic arguments");
     }
     struct groups_client c;
     if (!groups_open(&c, o, bootstrap)) return EXIT_FAILED;
@@ -325,7 +332,7 @@ int groups_reset(const struct groups_options *o, const char *bootstrap, char **n
 
 /* ---- delete ---- */
 
-static rd_kafka_resp_err_t ask_deletion(struct groups_client *c, const char *name)
+static rd_kafka_resp_err_t request_deletion(struct groups_client *c, const char *name)
 {
     rd_kafka_DeleteGroup_t *group = rd_kafka_DeleteGroup_new(name);
     rd_kafka_AdminOptions_t *options = groups_admin(c, RD_KAFKA_ADMIN_OP_DELETEGROUPS);
@@ -349,9 +356,9 @@ static int delete_one(struct groups_client *c, const char *name)
 {
     rd_kafka_resp_err_t err;
     do {
-        err = ask_deletion(c, name);
-    } while (groups_again(c, err));
-    if (err != RD_KAFKA_RESP_ERR_NO_ERROR) return groups_say(c, name, err);
+        err = request_deletion(c, name);
+    } while (groups_may_retry(c, err));
+    if (err != RD_KAFKA_RESP_ERR_NO_ERROR) return groups_fail(c, name, err);
     printf("%s deleted\n", name);
     return EXIT_OK;
 }

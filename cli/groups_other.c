@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
-const struct rd_kafka_group_list *groups_others_ask(struct groups_client *c, const char *name)
+const struct rd_kafka_group_list *groups_others_fetch(struct groups_client *c, const char *name)
 {
     const struct rd_kafka_group_list *list = NULL;
     rd_kafka_resp_err_t err = rd_kafka_list_groups(c->rk, name, &list, c->timeout_ms);
@@ -13,7 +13,7 @@ const struct rd_kafka_group_list *groups_others_ask(struct groups_client *c, con
         fail("not all brokers have answered");
         return list;
     }
-    (void)groups_say(c, NULL, err);
+    (void)groups_fail(c, NULL, err);
     return NULL;
 }
 
@@ -26,7 +26,7 @@ bool groups_is_other(const struct rd_kafka_group_info *group)
 
 int groups_others_list(struct groups_client *c, const struct groups_options *o, json_t *all)
 {
-    const struct rd_kafka_group_list *list = groups_others_ask(c, NULL);
+    const struct rd_kafka_group_list *list = groups_others_fetch(c, NULL);
     if (list == NULL) return EXIT_FAILED;
     for (int i = 0; i < list->group_cnt; i++) {
         const struct rd_kafka_group_info *g = &list->groups[i];
@@ -52,17 +52,17 @@ static void print_one(const struct rd_kafka_group_info *g,
 {
     printf("%s: %s, of type %s", g->group, g->state, g->protocol_type);
     if (g->protocol[0] != '\0') printf(", %s", g->protocol);
-    printf(", coordinated by broker %d, %d members\n", g->broker.id, g->member_cnt);
+    printf(", coordinator %d, %d members\n", g->broker.id, g->member_cnt);
     for (int i = 0; i < g->member_cnt; i++) {
         const struct rd_kafka_group_member_info *m = &g->members[i];
         printf("  %s  client %s at %s, metadata of %d bytes, assignment of %d bytes\n",
                m->member_id, m->client_id, m->client_host, m->member_metadata_size,
                m->member_assignment_size);
     }
-    if (committed->cnt > 0) printf("%-30s %9s %12s\n", "TOPIC", "PARTITION", "OFFSET");
+    if (committed->cnt > 0) printf("%-30s %9s %14s\n", "TOPIC", "PARTITION", "CURRENT-OFFSET");
     for (int i = 0; i < committed->cnt; i++) {
         const rd_kafka_topic_partition_t *p = &committed->elems[i];
-        printf("%-30s %9d %12" PRId64 "\n", p->topic, p->partition, p->offset);
+        printf("%-30s %9d %14" PRId64 "\n", p->topic, p->partition, p->offset);
     }
 }
 
@@ -98,14 +98,14 @@ static json_t *json_of_one(const struct rd_kafka_group_info *g,
 }
 
 int groups_others_describe(struct groups_client *c, const struct groups_options *o,
-                           const char *name, const char *default_value, json_t *all)
+                           const char *name, const char *not_found_text, json_t *all)
 {
-    const struct rd_kafka_group_list *list = groups_others_ask(c, name);
+    const struct rd_kafka_group_list *list = groups_others_fetch(c, name);
     if (list == NULL) return EXIT_FAILED;
-    bool is_there = list->group_cnt == 1 && strcmp(list->groups[0].state, "Dead") != 0;
-    rd_kafka_topic_partition_list_t *committed = is_there ? groups_committed(c, name) : NULL;
+    bool exists = list->group_cnt == 1 && strcmp(list->groups[0].state, "Dead") != 0;
+    rd_kafka_topic_partition_list_t *committed = exists ? groups_committed(c, name) : NULL;
     int status = EXIT_FAILED;
-    if (!is_there) fail("%s: %s", name, default_value);
+    if (!exists) fail("%s: %s", name, not_found_text);
     if (committed != NULL && o->json) {
         (void)json_array_append_new(all, json_of_one(&list->groups[0], committed));
     } else if (committed != NULL) {

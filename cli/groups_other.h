@@ -4,12 +4,12 @@
 #ifndef CLI_GROUPS_OTHER_H
 #define CLI_GROUPS_OTHER_H
 
-#include "cli/groups_ask.h"
+#include "cli/groups_client.h"
 #include "cli/json.h"
 
 /* Requests all groups, or the group `name`; the caller destroys the list. NULL: the request failed,
  * and an error has been printed. */
-const struct rd_kafka_group_list *groups_others_ask(struct groups_client *c, const char *name);
+const struct rd_kafka_group_list *groups_others_fetch(struct groups_client *c, const char *name);
 
 bool groups_is_other(const struct rd_kafka_group_info *group);
 
@@ -17,8 +17,8 @@ bool groups_is_other(const struct rd_kafka_group_info *group);
 int groups_others_list(struct groups_client *c, const struct groups_options *o, json_t *all);
 
 /* Describes a group of any type, including consumer groups whose assignments librdkafka cannot
- * parse. If there is no such group, prints the message `default_value`. */
+ * parse. If there is no such group, prints the message `not_found_text`. */
 int groups_others_describe(struct groups_client *c, const struct groups_options *o,
-                           const char *name, const char *default_value, json_t *all);
+                           const char *name, const char *not_found_text, json_t *all);
 
 #endif

@@ -1,3 +1,4 @@
+/* `jackdaw groups list` and `jackdaw groups describe`. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -5,7 +6,7 @@
 
 #include "cli/clock.h"
 #include "cli/group_wire.h"
-#include "cli/groups_ask.h"
+#include "cli/groups_client.h"
 #include "cli/groups_other.h"
 #include "cli/json.h"
 
@@ -13,12 +14,14 @@
 
 int groups_list(const struct groups_options *o, const char *bootstrap, char **names, size_t count)
 {
-    if (count > 0) return misuse("groups list: it lists all (%s?); see describe", names[0]);
+    if (count > 0)
+        return usage_error("groups list: unexpected argument: %s; use `jackdaw groups describe`",
+                           names[0]);
     struct groups_client c;
     const rd_kafka_ConsumerGroupListing_t **groups = NULL;
     size_t group_count = 0;
     if (!groups_open(&c, o, bootstrap)) return EXIT_FAILED;
-    rd_kafka_event_t *event = groups_ask_list(&c, &groups, &group_count);
+    rd_kafka_event_t *event = groups_fetch_list(&c, &groups, &group_count);
     json_t *all = json_array();
     for (size_t i = 0; i < group_count; i++) {
         const char *id = rd_kafka_ConsumerGroupListing_group_id(groups[i]);
@@ -42,7 +45,7 @@ int groups_list(const struct groups_options *o, const char *bootstrap, char **na
 /* ---- describe ---- */
 
 /* A partition with a committed offset or an assigned member. */
-struct share {
+struct row {
     const char *topic;
     int32_t partition;
     int64_t offset;    /* -1: no committed offset. */
@@ -51,30 +54,30 @@ struct share {
     const char *owner; /* A member's id; NULL: none. */
 };
 
-struct shares {
-    struct share *at;
+struct rows {
+    struct row *at;
     size_t count;
 };
 
-static struct share *find_share(struct shares *s, const char *topic, int32_t partition)
+static struct row *find_row(struct rows *s, const char *topic, int32_t partition)
 {
     for (size_t i = 0; i < s->count; i++) {
         if (s->at[i].partition == partition && strcmp(s->at[i].topic, topic) == 0) return &s->at[i];
     }
     s->at = grow_memory(s->at, (s->count + 1) * sizeof *s->at);
-    s->at[s->count] = (struct share){
-        .topic = topic, .partition = partition, .offset = -1, .end = -1, .lag_s = -1};
+    s->at[s->count] =
+        (struct row){.topic = topic, .partition = partition, .offset = -1, .end = -1, .lag_s = -1};
     return &s->at[s->count++];
 }
 
-static int compare_shares(const void *a, const void *b)
+static int compare_rows(const void *a, const void *b)
 {
-    const struct share *x = a, *y = b;
+    const struct row *x = a, *y = b;
     int order = strcmp(x->topic, y->topic);
     return order != 0 ? order : (x->partition > y->partition) - (x->partition < y->partition);
 }
 
-static void add_members(struct shares *s, const rd_kafka_ConsumerGroupDescription_t *group)
+static void add_members(struct rows *s, const rd_kafka_ConsumerGroupDescription_t *group)
 {
     for (size_t i = 0; i < rd_kafka_ConsumerGroupDescription_member_count(group); i++) {
         const rd_kafka_MemberDescription_t *m = rd_kafka_ConsumerGroupDescription_member(group, i);
@@ -82,45 +85,45 @@ static void add_members(struct shares *s, const rd_kafka_ConsumerGroupDescriptio
         const rd_kafka_topic_partition_list_t *parts =
             assignment != NULL ? rd_kafka_MemberAssignment_partitions(assignment) : NULL;
         for (int n = 0; parts != NULL && n < parts->cnt; n++) {
-            find_share(s, parts->elems[n].topic, parts->elems[n].partition)->owner =
+            find_row(s, parts->elems[n].topic, parts->elems[n].partition)->owner =
                 rd_kafka_MemberDescription_consumer_id(m);
         }
     }
 }
 
-static void add_committed(struct shares *s, const rd_kafka_topic_partition_list_t *committed)
+static void add_committed(struct rows *s, const rd_kafka_topic_partition_list_t *committed)
 {
     for (int i = 0; i < committed->cnt; i++) {
         const rd_kafka_topic_partition_t *p = &committed->elems[i];
-        find_share(s, p->topic, p->partition)->offset = p->offset;
+        find_row(s, p->topic, p->partition)->offset = p->offset;
     }
 }
 
 /* The lag in seconds is the age of the oldest unread record. */
-static void measure(struct groups_client *c, struct shares *s)
+static void measure_lag(struct groups_client *c, struct rows *s)
 {
     rd_kafka_topic_partition_list_t *waiting =
         rd_kafka_topic_partition_list_new(s->count > 0 ? (int)s->count : 1);
     for (size_t i = 0; i < s->count; i++) {
-        struct share *share = &s->at[i];
+        struct row *row = &s->at[i];
         int64_t start = 0, end = -1;
-        if (!groups_ends(c, share->topic, share->partition, &start, &end)) continue;
-        share->end = end;
-        if (share->offset < 0 || share->offset >= end) continue;
-        rd_kafka_topic_partition_list_add(waiting, share->topic, share->partition)->offset =
-            share->offset > start ? share->offset : start;
+        if (!groups_log_offsets(c, row->topic, row->partition, &start, &end)) continue;
+        row->end = end;
+        if (row->offset < 0 || row->offset >= end) continue;
+        rd_kafka_topic_partition_list_add(waiting, row->topic, row->partition)->offset =
+            row->offset > start ? row->offset : start;
     }
-    groups_times(c, waiting);
+    groups_timestamps(c, waiting);
     for (int i = 0; i < waiting->cnt; i++) {
         const rd_kafka_topic_partition_t *p = &waiting->elems[i];
         if (p->opaque == NULL) continue;
         int64_t age_ms = clock_wall_ms() - (int64_t)(intptr_t)p->opaque;
-        find_share(s, p->topic, p->partition)->lag_s = age_ms > 0 ? (double)age_ms / 1000 : 0;
+        find_row(s, p->topic, p->partition)->lag_s = age_ms > 0 ? (double)age_ms / 1000 : 0;
     }
     rd_kafka_topic_partition_list_destroy(waiting);
 }
 
-static void print_share(const struct share *s)
+static void print_row(const struct row *s)
 {
     char offset[24] = "-", end[24] = "-", lag[24] = "-", seconds[24] = "-";
     if (s->offset >= 0) (void)snprintf(offset, sizeof offset, "%" PRId64, s->offset);
@@ -130,11 +133,11 @@ static void print_share(const struct share *s)
         (void)snprintf(seconds, sizeof seconds, "%s", s->offset >= s->end ? "0" : "?");
     }
     if (s->lag_s >= 0) (void)snprintf(seconds, sizeof seconds, "%.1f", s->lag_s);
-    printf("%-30s %9d %12s %12s %10s %9s  %s\n", s->topic, s->partition, offset, end, lag, seconds,
+    printf("%-30s %9d %14s %14s %10s %11s  %s\n", s->topic, s->partition, offset, end, lag, seconds,
            s->owner != NULL ? s->owner : "-");
 }
 
-static json_t *json_of_share(const struct share *s)
+static json_t *json_of_row(const struct row *s)
 {
     json_t *one = json_pack("{s:s, s:i}", "topic", s->topic, "partition", s->partition);
     json_t *offset = s->offset >= 0 ? json_integer(s->offset) : json_null();
@@ -167,29 +170,28 @@ static void print_members(const rd_kafka_ConsumerGroupDescription_t *group)
     }
 }
 
-static void print_shares(const struct shares *s)
+static void print_rows(const struct rows *s)
 {
     if (s->count == 0) return;
-    printf("%-30s %9s %12s %12s %10s %9s  %s\n", "TOPIC", "PARTITION", "OFFSET", "END", "LAG",
-           "LAG_S", "MEMBER");
-    for (size_t i = 0; i < s->count; i++) print_share(&s->at[i]);
+    printf("%-30s %9s %14s %14s %10s %11s  %s\n", "TOPIC", "PARTITION", "CURRENT-OFFSET",
+           "LOG-END-OFFSET", "LAG", "LAG-SECONDS", "MEMBER-ID");
+    for (size_t i = 0; i < s->count; i++) print_row(&s->at[i]);
 }
 
-static void print_group(const rd_kafka_ConsumerGroupDescription_t *group, const struct shares *s)
+static void print_group(const rd_kafka_ConsumerGroupDescription_t *group, const struct rows *s)
 {
     const rd_kafka_Node_t *node = rd_kafka_ConsumerGroupDescription_coordinator(group);
     const char *assignor = rd_kafka_ConsumerGroupDescription_partition_assignor(group);
     printf("%s: %s", rd_kafka_ConsumerGroupDescription_group_id(group),
            rd_kafka_consumer_group_state_name(rd_kafka_ConsumerGroupDescription_state(group)));
     if (assignor != NULL && assignor[0] != '\0') printf(", %s", assignor);
-    if (node != NULL) printf(", coordinated by broker %d", rd_kafka_Node_id(node));
+    if (node != NULL) printf(", coordinator %d", rd_kafka_Node_id(node));
     printf(", %zu members\n", rd_kafka_ConsumerGroupDescription_member_count(group));
     print_members(group);
-    print_shares(s);
+    print_rows(s);
 }
 
-static json_t *json_of_group(const rd_kafka_ConsumerGroupDescription_t *group,
-                             const struct shares *s)
+static json_t *json_of_group(const rd_kafka_ConsumerGroupDescription_t *group, const struct rows *s)
 {
     json_t *members = json_array(), *partitions = json_array();
     for (size_t i = 0; i < rd_kafka_ConsumerGroupDescription_member_count(group); i++) {
@@ -202,7 +204,7 @@ static json_t *json_of_group(const rd_kafka_ConsumerGroupDescription_t *group,
         (void)json_array_append_new(members, one);
     }
     for (size_t i = 0; i < s->count; i++) {
-        (void)json_array_append_new(partitions, json_of_share(&s->at[i]));
+        (void)json_array_append_new(partitions, json_of_row(&s->at[i]));
     }
     const rd_kafka_Node_t *node = rd_kafka_ConsumerGroupDescription_coordinator(group);
     json_t *all = json_object();
@@ -220,9 +222,9 @@ static json_t *json_of_group(const rd_kafka_ConsumerGroupDescription_t *group,
 /* ---- describe, of the consumer protocol ---- */
 
 static void print_consumers(const struct consumer_group_describe_group *g, const char *id,
-                            const char *coordinator, const struct shares *s)
+                            const char *coordinator, const struct rows *s)
 {
-    printf("%s: %.*s, %.*s, epoch %d, consumer protocol, coordinated at %s, %d members\n", id,
+    printf("%s: %.*s, %.*s, epoch %d, consumer protocol, coordinator %s, %d members\n", id,
            SLICE_TEXT(g->group_state), SLICE_TEXT(g->assignor_name), g->group_epoch, coordinator,
            g->members.count);
     const struct consumer_group_describe_member *m = g->members.items;
@@ -238,7 +240,7 @@ static void print_consumers(const struct consumer_group_describe_group *g, const
                m[i].instance_id.data != NULL ? ", instance " : "", SLICE_TEXT(m[i].instance_id),
                m[i].member_epoch, m[i].member_type == 0 ? ", classic protocol" : "", parts);
     }
-    print_shares(s);
+    print_rows(s);
 }
 
 static void set_text(json_t *to, const char *key, struct slice text)
@@ -251,7 +253,7 @@ static void set_text(json_t *to, const char *key, struct slice text)
 }
 
 static json_t *json_of_consumers(const struct consumer_group_describe_group *g, const char *id,
-                                 const char *coordinator, const struct shares *s)
+                                 const char *coordinator, const struct rows *s)
 {
     json_t *members = json_array(), *partitions = json_array();
     const struct consumer_group_describe_member *m = g->members.items;
@@ -265,7 +267,7 @@ static json_t *json_of_consumers(const struct consumer_group_describe_group *g, 
         (void)json_array_append_new(members, one);
     }
     for (size_t i = 0; i < s->count; i++) {
-        (void)json_array_append_new(partitions, json_of_share(&s->at[i]));
+        (void)json_array_append_new(partitions, json_of_row(&s->at[i]));
     }
     json_t *all = json_object();
     json_set_text(all, "group", id);
@@ -286,7 +288,7 @@ static const char *keep_text(struct strings *kept, struct slice text)
     return kept->at[kept->count - 1];
 }
 
-static void add_consumers(struct shares *s, struct strings *kept,
+static void add_consumers(struct rows *s, struct strings *kept,
                           const struct consumer_group_describe_group *g)
 {
     const struct consumer_group_describe_member *m = g->members.items;
@@ -298,7 +300,7 @@ static void add_consumers(struct shares *s, struct strings *kept,
             const char *topic = keep_text(kept, topics[t].topic_name);
             const int32_t *numbers = topics[t].partitions.items;
             for (int32_t n = 0; n < topics[t].partitions.count; n++) {
-                find_share(s, topic, numbers[n])->owner = id;
+                find_row(s, topic, numbers[n])->owner = id;
             }
         }
     }
@@ -306,15 +308,15 @@ static void add_consumers(struct shares *s, struct strings *kept,
 
 static void report_consumers(struct groups_client *c, const struct groups_options *o,
                              const char *id, const char *coordinator,
-                             const struct consumer_group_describe_group *g, struct shares *shares,
+                             const struct consumer_group_describe_group *g, struct rows *rows,
                              json_t *all)
 {
-    measure(c, shares);
-    if (shares->count > 1) qsort(shares->at, shares->count, sizeof *shares->at, compare_shares);
+    measure_lag(c, rows);
+    if (rows->count > 1) qsort(rows->at, rows->count, sizeof *rows->at, compare_rows);
     if (o->json) {
-        (void)json_array_append_new(all, json_of_consumers(g, id, coordinator, shares));
+        (void)json_array_append_new(all, json_of_consumers(g, id, coordinator, rows));
     } else {
-        print_consumers(g, id, coordinator, shares);
+        print_consumers(g, id, coordinator, rows);
     }
 }
 
@@ -323,22 +325,22 @@ static int describe_consumers(struct groups_client *c, const struct groups_optio
 {
     struct consumer_group_describe_group g;
     struct wire wire = {0};
-    struct shares shares = {0};
+    struct rows rows = {0};
     struct strings kept = {0};
     rd_kafka_topic_partition_list_t *committed = NULL;
     char *coordinator = group_coordinator(c->bootstrap, (uint32_t)c->timeout_ms, id);
     int status = EXIT_FAILED;
     if (coordinator == NULL) return status;
-    if (!group_consumer_ask(&wire, coordinator, (uint32_t)c->timeout_ms, id, &g)) goto out;
+    if (!group_consumer_describe(&wire, coordinator, (uint32_t)c->timeout_ms, id, &g)) goto out;
     committed = groups_committed(c, id);
     if (committed == NULL) goto out;
-    add_committed(&shares, committed);
-    add_consumers(&shares, &kept, &g);
-    report_consumers(c, o, id, coordinator, &g, &shares, all);
+    add_committed(&rows, committed);
+    add_consumers(&rows, &kept, &g);
+    report_consumers(c, o, id, coordinator, &g, &rows, all);
     status = EXIT_OK;
 out:
     if (committed != NULL) rd_kafka_topic_partition_list_destroy(committed);
-    free(shares.at);
+    free(rows.at);
     strings_close(&kept);
     wire_close(&wire);
     free(coordinator);
@@ -358,17 +360,17 @@ static int describe_one(struct groups_client *c, const struct groups_options *o,
     }
     rd_kafka_topic_partition_list_t *committed = groups_committed(c, id);
     if (committed == NULL) return EXIT_FAILED;
-    struct shares shares = {0};
-    add_committed(&shares, committed);
-    add_members(&shares, group);
-    measure(c, &shares);
-    if (shares.count > 1) qsort(shares.at, shares.count, sizeof *shares.at, compare_shares);
+    struct rows rows = {0};
+    add_committed(&rows, committed);
+    add_members(&rows, group);
+    measure_lag(c, &rows);
+    if (rows.count > 1) qsort(rows.at, rows.count, sizeof *rows.at, compare_rows);
     if (o->json) {
-        (void)json_array_append_new(all, json_of_group(group, &shares));
+        (void)json_array_append_new(all, json_of_group(group, &rows));
     } else {
-        print_group(group, &shares);
+        print_group(group, &rows);
     }
-    free(shares.at);
+    free(rows.at);
     rd_kafka_topic_partition_list_destroy(committed);
     return EXIT_OK;
 }
@@ -381,7 +383,8 @@ static const rd_kafka_ConsumerGroupDescription_t **described(rd_kafka_event_t *e
 
 /* NULL: the request failed, and an error has been printed. Waits for coordinators that are not
  * ready yet. */
-static rd_kafka_event_t *ask_descriptions(struct groups_client *c, const char **names, size_t count)
+static rd_kafka_event_t *fetch_descriptions(struct groups_client *c, const char **names,
+                                            size_t count)
 {
     for (;;) {
         rd_kafka_AdminOptions_t *options =
@@ -390,16 +393,16 @@ static rd_kafka_event_t *ask_descriptions(struct groups_client *c, const char **
         rd_kafka_AdminOptions_destroy(options);
         rd_kafka_resp_err_t err;
         rd_kafka_event_t *event = groups_try(c, &err);
-        size_t told = 0;
+        size_t result_count = 0;
         const rd_kafka_ConsumerGroupDescription_t **groups =
-            event != NULL ? described(event, &told) : NULL;
-        bool is_again = event == NULL && groups_again(c, err);
-        for (size_t i = 0; i < told && !is_again; i++) {
+            event != NULL ? described(event, &result_count) : NULL;
+        bool retry = event == NULL && groups_may_retry(c, err);
+        for (size_t i = 0; i < result_count && !retry; i++) {
             const rd_kafka_error_t *error = rd_kafka_ConsumerGroupDescription_error(groups[i]);
-            is_again = groups_again(c, rd_kafka_error_code(error));
+            retry = groups_may_retry(c, rd_kafka_error_code(error));
         }
-        if (!is_again) {
-            if (event == NULL) (void)groups_say(c, NULL, err);
+        if (!retry) {
+            if (event == NULL) (void)groups_fail(c, NULL, err);
             return event;
         }
         if (event != NULL) rd_kafka_event_destroy(event);
@@ -409,7 +412,7 @@ static rd_kafka_event_t *ask_descriptions(struct groups_client *c, const char **
 static int describe(struct groups_client *c, const struct groups_options *o, const char **names,
                     size_t count)
 {
-    rd_kafka_event_t *event = ask_descriptions(c, names, count);
+    rd_kafka_event_t *event = fetch_descriptions(c, names, count);
     if (event == NULL) return EXIT_FAILED;
     const rd_kafka_ConsumerGroupDescription_t **groups = described(event, &count);
     int status = EXIT_OK;
@@ -444,8 +447,8 @@ static int describe_all(struct groups_client *c, const struct groups_options *o)
 {
     const rd_kafka_ConsumerGroupListing_t **groups = NULL;
     size_t count = 0;
-    rd_kafka_event_t *listed = groups_ask_list(c, &groups, &count);
-    const struct rd_kafka_group_list *others = listed != NULL ? groups_others_ask(c, NULL) : NULL;
+    rd_kafka_event_t *listed = groups_fetch_list(c, &groups, &count);
+    const struct rd_kafka_group_list *others = listed != NULL ? groups_others_fetch(c, NULL) : NULL;
     int status = EXIT_FAILED;
     if (others != NULL) {
         const char **names = all_names(groups, count, others, &count);

@@ -39,7 +39,7 @@ static bool split_address(const char *address, char *host, size_t host_size, con
     return true;
 }
 
-void tcp_be_patient(int fd, uint32_t timeout_ms)
+void tcp_set_timeout(int fd, uint32_t timeout_ms)
 {
     struct timeval limit = {.tv_sec = timeout_ms / 1000, .tv_usec = (timeout_ms % 1000) * 1000};
     setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &limit, sizeof limit);
@@ -69,7 +69,7 @@ static int connect_one(const struct addrinfo *to, uint32_t timeout_ms)
     }
     int on = 1;
     (void)fcntl(fd, F_SETFL, fcntl(fd, F_GETFL) & ~O_NONBLOCK);
-    tcp_be_patient(fd, timeout_ms);
+    tcp_set_timeout(fd, timeout_ms);
     setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
     return fd;
 }
@@ -103,22 +103,22 @@ static bool is_complete(const char *text, size_t size)
 }
 
 /* Reads until the response is complete or the peer closes the connection. */
-static int read_all(int fd, char **out, size_t *out_size)
+static int read_all(int fd, char **out)
 {
-    size_t size = 0, room = 0;
+    size_t size = 0, capacity = 0;
     char *text = NULL;
     for (;;) {
-        if (size + 1 >= room) {
-            room = room == 0 ? 16384 : room * 2;
-            text = grow_memory(text, room);
+        if (size + 1 >= capacity) {
+            capacity = capacity == 0 ? 16384 : capacity * 2;
+            text = grow_memory(text, capacity);
         }
-        ssize_t got = recv(fd, text + size, room - size - 1, 0);
+        ssize_t got = recv(fd, text + size, capacity - size - 1, 0);
         if (got < 0 && errno == EINTR) continue;
         if (got == 0) break;
         if (got < 0 || size > BODY_SIZE_MAX) {
-            bool late = got < 0 && (errno == EAGAIN || errno == EWOULDBLOCK);
+            bool timed_out = got < 0 && (errno == EAGAIN || errno == EWOULDBLOCK);
             free(text);
-            return late ? -ERR_AGAIN : -ERR_ABSENT;
+            return timed_out ? -ERR_AGAIN : -ERR_ABSENT;
         }
         size += (size_t)got;
         text[size] = 0;
@@ -126,15 +126,13 @@ static int read_all(int fd, char **out, size_t *out_size)
     }
     text[size] = 0;
     *out = text;
-    *out_size = size;
     return 0;
 }
 
-static int read_answer(int fd, char **body)
+static int read_response(int fd, char **body)
 {
     char *text = NULL;
-    size_t size = 0;
-    int rc = read_all(fd, &text, &size);
+    int rc = read_all(fd, &text);
     if (rc != 0) return rc;
 
     int status = 0;
@@ -161,7 +159,7 @@ int http_get(const char *address, const char *path, uint32_t timeout_ms, char **
     int rc = -ERR_ABSENT;
     if (size > 0 && (size_t)size < sizeof request &&
         send(fd, request, (size_t)size, MSG_NOSIGNAL) == size) {
-        rc = read_answer(fd, body);
+        rc = read_response(fd, body);
     }
     close(fd);
     return rc;

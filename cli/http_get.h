@@ -18,6 +18,6 @@ MUST_USE int http_get(const char *address, const char *path, uint32_t timeout_ms
 MUST_USE int tcp_dial(const char *address, uint32_t timeout_ms);
 
 /* Changes the timeout of reads and writes. */
-void tcp_be_patient(int fd, uint32_t timeout_ms);
+void tcp_set_timeout(int fd, uint32_t timeout_ms);
 
 #endif

@@ -14,7 +14,7 @@
 #include "cli/import/copy.h"
 #include "cli/import/image.h"
 #include "cli/import/report.h"
-#include "cli/local_shape.h"
+#include "cli/local_layout.h"
 #include "cli/verbs.h"
 
 #define IMAGE_MAX_BYTES ((size_t)1 << 30)
@@ -23,12 +23,12 @@
 
 struct import {
     struct import_options options;
-    struct shape shape;
+    struct layout layout;
     char to[LOCAL_PATH_SIZE];
-    bool does;
-    bool is_dry;
+    bool yes;
+    bool is_dry_run;
     bool json;
-    const char *doing;
+    const char *phase;
     uint64_t total;
     uint64_t done;
     uint64_t reported_ms;
@@ -45,7 +45,7 @@ static void progress(void *arg, const char *what, uint64_t bytes)
     x->reported_ms = clock_ms();
     report_bytes(x->done, done);
     report_bytes(x->total, total);
-    fprintf(stderr, "%s: %s%s%s, at %s\n", x->doing, done, x->total > 0 ? " of " : "",
+    fprintf(stderr, "%s: %s%s%s, at %s\n", x->phase, done, x->total > 0 ? " of " : "",
             x->total > 0 ? total : "", what);
 }
 
@@ -58,21 +58,21 @@ static int find_target(struct import *x, const char *to)
     else if (getcwd(here, sizeof here) != NULL)
         path_of(x->to, "%s/%s", here, to);
     else
-        return fail("the present folder: %s", strerror(errno));
+        return fail("cannot get the current directory: %s", strerror(errno));
     char resolved[PATH_MAX];
     if (realpath(x->to, resolved) != NULL) path_of(x->to, "%s", resolved);
     x->options.to = x->to;
 
     DIR *d = opendir(x->to);
-    x->shape.made_dir = d == NULL;
+    x->layout.made_dir = d == NULL;
     if (d == NULL) return errno == ENOENT ? EXIT_OK : fail("%s: %s", x->to, strerror(errno));
     bool is_empty = true;
     for (const struct dirent *e = readdir(d); e != NULL && is_empty; e = readdir(d))
         is_empty = strcmp(e->d_name, ".") == 0 || strcmp(e->d_name, "..") == 0;
     closedir(d);
     if (is_empty) return EXIT_OK;
-    return fail("%s is not empty: an import goes into a new folder (what an import that was ended "
-                "has left there is of no use: remove it)",
+    return fail("%s is not empty; the target must be a new or empty directory. If an interrupted "
+                "import left these files, remove them",
                 x->to);
 }
 
@@ -80,14 +80,14 @@ static int find_target(struct import *x, const char *to)
 
 /* `jackdaw up` can start the cluster if the ids of the brokers are consecutive and leave enough
  * ports. */
-static bool fits_shape(struct import *x, const struct plan *p)
+static bool fits_layout(struct import *x, const struct plan *p)
 {
     uint32_t count;
     int32_t *ids = plan_brokers(p, &count);
     bool fits = count > 0 && ids[count - 1] <= LOCAL_NODES_MAX &&
                 ids[count - 1] - ids[0] == (int32_t)count - 1;
-    x->shape.brokers = count;
-    x->shape.first_id = fits ? ids[0] : 0;
+    x->layout.brokers = count;
+    x->layout.first_id = fits ? ids[0] : 0;
     free(ids);
     return fits;
 }
@@ -110,31 +110,32 @@ static int set_log_dirs(const struct plan *p, const struct node *n)
 }
 
 /* The last step: afterwards the cluster can be started. */
-static int make_cluster(struct import *x, const struct plan *p)
+static int create_cluster(struct import *x, const struct plan *p)
 {
-    if (!fits_shape(x, p)) {
+    if (!fits_layout(x, p)) {
         if (!x->json)
-            printf(
-                "done. The brokers' ids do not follow each other, so `jackdaw up` cannot start "
-                "them: give each\nbroker its folder under %s as log.dirs, and controllers 101 to "
-                "%" PRId64 " theirs\n",
-                x->to, 100 + x->options.controllers);
-        for (size_t i = 0; i < x->shape.sets.count && !x->json; i++)
-            printf("in each server.properties: %s\n", x->shape.sets.at[i]);
+            printf("Import complete. `jackdaw up` cannot start this cluster: broker ids are not "
+                   "consecutive.\n"
+                   "Set log.dirs to the node's directory under %s\n"
+                   "for each broker and for controllers 101 to %" PRId64 ".\n",
+                   x->to, 100 + x->options.controllers);
+        for (size_t i = 0; i < x->layout.sets.count && !x->json; i++)
+            printf("Add to each server.properties: %s\n", x->layout.sets.at[i]);
         return EXIT_OK;
     }
     struct cluster c = {0};
-    int rc = cluster_create(&c, x->to, &x->shape);
+    int rc = cluster_create(&c, x->to, &x->layout);
     for (size_t i = 0; rc == 0 && i < c.node_count; i++) rc = set_log_dirs(p, &c.nodes[i]);
     cluster_close(&c);
-    if (rc != 0) return fail("the nodes' server.properties in %s: %s", x->to, err_text(rc));
-    if (!x->json) printf("done. Start it with: jackdaw up --dir %s\n", x->to);
+    if (rc != 0)
+        return fail("cannot write the server.properties files in %s: %s", x->to, err_text(rc));
+    if (!x->json) printf("Import complete. Start the cluster with: jackdaw up --dir %s\n", x->to);
     return EXIT_OK;
 }
 
 /* ---- Disk space ---- */
 
-/* Returns the parent of the new directory. */
+/* Returns the path or its nearest existing ancestor. */
 static void parent_of(const char *path, char out[FS_PATH_MAX])
 {
     struct stat st;
@@ -157,7 +158,7 @@ static bool may_share(const struct plan *p, const char *directory)
     return false;
 }
 
-static void check_room(struct plan *p)
+static void check_free_space(struct plan *p)
 {
     char directory[FS_PATH_MAX], need[32], free_text[32];
     struct fs_space space;
@@ -167,31 +168,31 @@ static void check_room(struct plan *p)
     report_bytes(p->bytes, need);
     report_bytes(space.free_bytes, free_text);
     if (may_share(p, directory))
-        plan_say(&p->notes,
-                 "%s has %s free, and %s are to be copied: it needs a file system whose "
-                 "copies share blocks",
+        plan_add(&p->notes,
+                 "%s has %s free, but the import copies %s; it fits only if the file system "
+                 "supports reflinks",
                  directory, free_text, need);
     else
-        plan_say(&p->refused,
-                 "%s has %s free, and %s are to be copied: make room, or say --to "
-                 "another disk",
+        plan_add(&p->errors,
+                 "%s has %s free, but the import copies %s; free some space, or choose another "
+                 "disk with --to",
                  directory, free_text, need);
 }
 
-static int carry_out(struct import *x, struct plan *p)
+static int execute_plan(struct import *x, struct plan *p)
 {
     char why[SOURCE_WHY_SIZE] = "";
     struct writer image = writer_with(IMAGE_MAX_BYTES);
     int rc = import_image(p, &image, why);
-    x->doing = "copying";
+    x->phase = "copying";
     x->total = p->bytes;
     x->done = 0;
     if (rc == 0) rc = copy_brokers(p, why);
     if (rc == 0) rc = copy_controllers(p, writer_slice(&image), why);
     writer_close(&image);
-    if (rc == 0) return make_cluster(x, p);
-    return fail("%s\nnothing of Kafka's was changed; what is in %s is not whole: remove it before "
-                "you try again",
+    if (rc == 0) return create_cluster(x, p);
+    return fail("%s\n"
+                "Kafka's data is unchanged. %s is incomplete; remove it before you retry",
                 why, x->to);
 }
 
@@ -199,27 +200,27 @@ static int run(struct import *x)
 {
     struct plan p = {.progress = progress, .progress_arg = x};
     char size[32];
-    x->doing = "reading";
+    x->phase = "reading";
     plan_make(&p, &x->options);
-    if (p.refused.count == 0) check_room(&p);
-    bool may = p.refused.count == 0;
-    bool does = x->does && may;
-    for (size_t i = 0; i < p.node_sets.count; i++) strings_add(&x->shape.sets, p.node_sets.at[i]);
+    if (p.errors.count == 0) check_free_space(&p);
+    bool is_possible = p.errors.count == 0;
+    bool executes = x->yes && is_possible;
+    for (size_t i = 0; i < p.node_sets.count; i++) strings_add(&x->layout.sets, p.node_sets.at[i]);
     if (!x->json) {
         report_text(&p);
         report_bytes(p.bytes, size);
-        if (may) printf("to copy: %s\n", size);
+        if (is_possible) printf("Data to copy: %s\n", size);
         fflush(stdout);
     }
-    int status = may ? EXIT_OK : EXIT_FAILED;
-    if (does) status = carry_out(x, &p);
-    if (x->json) report_json(&p, does && status == EXIT_OK);
-    if (!may) {
-        fail("%s%s", p.refused.at[0],
-             p.refused.count > 1 ? " (and more: see above). Nothing was done"
-                                 : ". Nothing was done");
-    } else if (!does && !x->json) {
-        puts("nothing was done: this was only the plan. --yes does it");
+    int status = is_possible ? EXIT_OK : EXIT_FAILED;
+    if (executes) status = execute_plan(x, &p);
+    if (x->json) report_json(&p, executes && status == EXIT_OK);
+    if (!is_possible) {
+        fail("%s%s", p.errors.at[0],
+             p.errors.count > 1 ? " (more errors above). Nothing was imported"
+                                : ". Nothing was imported");
+    } else if (!executes && !x->json) {
+        puts("Dry run: nothing was imported. Run again with --yes to import.");
     }
     plan_close(&p);
     return status;
@@ -227,22 +228,25 @@ static int run(struct import *x)
 
 int verb_import(int argc, char **argv)
 {
-    struct import x = {.options.controllers = 3, .shape.port = PORT_DEFAULT};
+    struct import x = {.options.controllers = 3, .layout.port = PORT_DEFAULT};
     const char *to = LOCAL_DIR_DEFAULT;
     const struct option_row rows[] = {
-        OPT_TEXT("to", 0, &to, "DIR", "the new cluster's folder (default: " LOCAL_DIR_DEFAULT ")"),
-        OPT_FLAG("yes", 'y', &x.does, "do it; without this the plan is shown and nothing is done"),
-        OPT_FLAG("dry-run", 'n', &x.is_dry, "show the plan, as without --yes"),
-        OPT_LIST("without", 0, &x.options.without, "TOPIC", "leave that topic out"),
+        OPT_TEXT("to", 0, &to, "DIR",
+                 "directory of the new cluster (default: " LOCAL_DIR_DEFAULT ")"),
+        OPT_FLAG("yes", 'y', &x.yes, "run the import (default: only print the plan)"),
+        OPT_FLAG("dry-run", 'n', &x.is_dry_run, "only print the plan, as without --yes"),
+        OPT_LIST("without", 0, &x.options.without, "TOPIC", "skip this topic"),
         OPT_LIST("lost", 0, &x.options.lost, "ID",
-                 "go on without (some of) the log.dirs of that broker: they are gone for good"),
+                 "accept that some or all log.dirs of this broker are permanently lost"),
         OPT_LIST("properties", 0, &x.options.properties, "FILE",
-                 "a Kafka broker's server.properties: its defaults for topics come along; without "
-                 "it nothing is let go by age"),
-        OPT_NUMBER("controllers", 0, &x.options.controllers, "N", 1, 9, "how many (default 3)"),
-        OPT_NUMBER("port", 0, &x.shape.port, "PORT", 1, 65000,
-                   "of the first broker, for `jackdaw up` (default 9092)"),
-        OPT_LIST("set", 0, &x.shape.sets, "KEY=VALUE", "a key for every node, for `jackdaw up`"),
+                 "import topic defaults from this Kafka broker's server.properties; without it, "
+                 "the default retention is unlimited"),
+        OPT_NUMBER("controllers", 0, &x.options.controllers, "N", 1, 9,
+                   "number of controllers (default: 3)"),
+        OPT_NUMBER("port", 0, &x.layout.port, "PORT", 1, 65000,
+                   "port of the first broker, for `jackdaw up` (default: 9092)"),
+        OPT_LIST("set", 0, &x.layout.sets, "KEY=VALUE",
+                 "set a configuration key on every node, for `jackdaw up`"),
         OPT_FLAG("json", 0, &x.json, "print JSON"),
     };
     const struct usage usage = {
@@ -251,35 +255,33 @@ int verb_import(int argc, char **argv)
         .operand_min = 1,
         .operand_max = SIZE_MAX,
         .summary =
-            "Makes a cluster of what Apache Kafka (3.3 to 4.4, KRaft) has stored: the log.dirs of "
-            "all\n"
-            "brokers, and of a controller (or all) for the metadata. Cluster id, topics with "
-            "their\n"
-            "ids, partitions, replicas, leader epochs, settings, records, the state of idempotent\n"
-            "producers and the offsets of groups are the same. Stop all nodes of Kafka first: "
-            "their\n"
-            "folders are read and never changed, the new cluster's is a copy.",
+            "Creates a cluster from the data of Apache Kafka (3.3 to 4.4, KRaft). Specify the\n"
+            "log.dirs of all brokers and of at least one controller. The import preserves the\n"
+            "cluster id, topics and their ids, partitions, replicas, leader epochs,\n"
+            "configurations, records, idempotent producer state and consumer group offsets.\n"
+            "Stop all Kafka nodes first. Their directories are copied and never modified.",
         ROWS(rows),
-        .example = "jackdaw import /var/kafka/*/data --to jackdaw-data        # what it would do\n"
-                   "  jackdaw import /var/kafka/*/data --properties server.properties --yes && "
-                   "jackdaw up",
-        .statuses = "0 it is done, or could be; 1 something stands in the way; 2 misused",
+        .example =
+            "jackdaw import /var/kafka/*/data --to jackdaw-data        # dry run\n"
+            "  jackdaw import /var/kafka/*/data --properties server.properties --yes && jackdaw up",
+        .statuses = "0 imported, or the dry run found no errors, 1 failed, 2 usage error",
     };
-    x.options.sets = &x.shape.sets;
+    x.options.sets = &x.layout.sets;
     enum args_result result = args_parse(&usage, argc, argv, &x.options.dirs);
     int status = EXIT_OK;
     if (result != ARGS_RUN) {
         status = args_status(result);
     } else {
-        x.shape.controllers = x.options.controllers;
-        status =
-            x.does && x.is_dry ? misuse("import: either --yes or --dry-run") : find_target(&x, to);
+        x.layout.controllers = x.options.controllers;
+        status = x.yes && x.is_dry_run
+                     ? usage_error("import: --yes and --dry-run are mutually exclusive")
+                     : find_target(&x, to);
         if (status == EXIT_OK) status = run(&x);
     }
     strings_close(&x.options.dirs);
     strings_close(&x.options.without);
     strings_close(&x.options.lost);
     strings_close(&x.options.properties);
-    strings_close(&x.shape.sets);
+    strings_close(&x.layout.sets);
     return status;
 }

@@ -62,8 +62,8 @@ static size_t character_size(const char *at, size_t left)
 json_t *json_readable(const char *text, size_t size)
 {
     static const char unknown[] = "\xEF\xBF\xBD";
-    json_t *whole = json_stringn(text, size);
-    if (whole != NULL) return whole;
+    json_t *string = json_stringn(text, size);
+    if (string != NULL) return string;
 
     char *out = get_memory(size * strlen(unknown) + 1);
     size_t used = 0;
@@ -75,7 +75,7 @@ json_t *json_readable(const char *text, size_t size)
         used += count;
         at += taken > 0 ? taken : 1;
     }
-    whole = json_stringn(out, used);
+    string = json_stringn(out, used);
     free(out);
-    return whole;
+    return string;
 }

@@ -14,7 +14,7 @@
 
 static const char utf8_mark[] = {'\xEF', '\xBB', '\xBF'};
 
-char *lines_room(struct lines *l, size_t size)
+char *lines_reserve(struct lines *l, size_t size)
 {
     if (l->from > 0) {
         memmove(l->at, l->at + l->from, l->size - l->from);
@@ -22,16 +22,16 @@ char *lines_room(struct lines *l, size_t size)
         l->seen -= l->from;
         l->from = 0;
     }
-    if (l->room - l->size <= size) {
-        l->room = l->room * 2 + size + 1;
-        l->at = grow_memory(l->at, l->room);
+    if (l->capacity - l->size <= size) {
+        l->capacity = l->capacity * 2 + size + 1;
+        l->at = grow_memory(l->at, l->capacity);
     }
     return l->at + l->size;
 }
 
 void lines_add(struct lines *l, size_t size)
 {
-    CHECK(size < l->room - l->size);
+    CHECK(size < l->capacity - l->size);
     l->size += size;
 }
 
@@ -44,14 +44,14 @@ static bool is_utf16(const char *at)
 }
 
 /* Checks the start of the text. False: more bytes are needed. */
-static bool begin(struct lines *l, bool is_all)
+static bool begin(struct lines *l, bool is_eof)
 {
     size_t marked = l->size < sizeof utf8_mark ? l->size : sizeof utf8_mark;
     bool may_be_utf8 = marked > 0 && memcmp(l->at, utf8_mark, marked) == 0;
     bool may_be_utf16 = l->size > 0 && (l->at[0] == '\xFF' || l->at[0] == '\xFE');
-    if (!is_all && l->size == 0) return false;
-    if (!is_all && may_be_utf8 && marked < sizeof utf8_mark) return false;
-    if (!is_all && may_be_utf16 && l->size < HEAD_SIZE) return false;
+    if (!is_eof && l->size == 0) return false;
+    if (!is_eof && may_be_utf8 && marked < sizeof utf8_mark) return false;
+    if (!is_eof && may_be_utf16 && l->size < HEAD_SIZE) return false;
 
     l->has_begun = true;
     if (may_be_utf8 && marked == sizeof utf8_mark) l->from = l->seen = marked;
@@ -69,23 +69,23 @@ static size_t find_end(struct lines *l)
     return SIZE_MAX;
 }
 
-bool lines_next(struct lines *l, bool is_all, char **line, size_t *size)
+bool lines_next(struct lines *l, bool is_eof, char **line, size_t *size)
 {
-    if (!l->has_begun && !begin(l, is_all)) return false;
+    if (!l->has_begun && !begin(l, is_eof)) return false;
     if (l->is_utf16) return false;
     if (l->is_after_cr && l->from < l->size) {
         l->is_after_cr = false;
         if (l->at[l->from] == '\n') l->seen = ++l->from;
     }
     size_t end = find_end(l);
-    if (end == SIZE_MAX && (!is_all || l->from == l->size)) return false;
+    if (end == SIZE_MAX && (!is_eof || l->from == l->size)) return false;
 
     bool is_last = end == SIZE_MAX;
     if (is_last) end = l->size;
     *line = l->at + l->from;
     *size = end - l->from;
     l->is_after_cr = !is_last && l->at[end] == '\r';
-    l->at[end] = '\0'; /* There is always room for one more byte. */
+    l->at[end] = '\0'; /* The buffer always has one spare byte. */
     l->from = l->seen = is_last ? end : end + 1;
     return true;
 }
@@ -95,7 +95,7 @@ bool lines_read_file(struct lines *l, const char *path)
     int fd = strcmp(path, "-") == 0 ? STDIN_FILENO : open(path, O_RDONLY | O_CLOEXEC);
     ssize_t got = fd < 0 ? -1 : 1;
     while (got > 0) {
-        char *to = lines_room(l, READ_SIZE);
+        char *to = lines_reserve(l, READ_SIZE);
         got = read(fd, to, READ_SIZE);
         if (got > 0) lines_add(l, (size_t)got);
         if (got < 0 && errno == EINTR) got = 1;

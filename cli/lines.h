@@ -1,4 +1,5 @@
-/* lines.h -- splits text into lines.
+/* lines.h -- splits text into lines. `produce` and `groups reset` use it on the main thread. The
+ * struct owns the returned lines.
  *
  * A line ends with LF, CR LF or CR, as in Java's readers. A byte-order mark at the start of the
  * text is skipped. The input may arrive in pieces of any size. Zeroed memory is an empty text. */
@@ -10,7 +11,7 @@
 
 struct lines {
     char *at;
-    size_t size, room;
+    size_t size, capacity;
     size_t from;    /* The start of the next line. */
     size_t seen;    /* No line ends before this position. */
     bool has_begun; /* The byte-order mark has been checked. */
@@ -18,20 +19,20 @@ struct lines {
     bool is_utf16; /* The text is UTF-16, which is not supported: no lines are returned. */
 };
 
-/* lines_room() returns memory for `size` more bytes; lines_add() adds the bytes that were written
- * there. Both invalidate the lines that lines_next() returned. */
-char *lines_room(struct lines *l, size_t size);
+/* lines_reserve() returns memory for `size` more bytes; lines_add() adds the bytes that were
+ * written there. Both invalidate the lines that lines_next() returned. */
+char *lines_reserve(struct lines *l, size_t size);
 void lines_add(struct lines *l, size_t size);
 
-/* Returns the next line, without its line end and zero-terminated. `is_all`: the input is complete,
+/* Returns the next line, without its line end and zero-terminated. `is_eof`: the input is complete,
  * and the last line may have no line end. False: there is no complete line. */
-bool lines_next(struct lines *l, bool is_all, char **line, size_t *size);
+bool lines_next(struct lines *l, bool is_eof, char **line, size_t *size);
 
 /* Reads a whole file; "-" is standard input. False: it failed, and an error has been printed. */
 bool lines_read_file(struct lines *l, const char *path);
 
 /* The error message for a text with `is_utf16`. */
-#define LINES_UTF16 "it is UTF-16; save it as UTF-8 (iconv -f UTF-16 -t UTF-8 does it)"
+#define LINES_UTF16 "UTF-16 is not supported; convert it to UTF-8 (iconv -f UTF-16 -t UTF-8)"
 
 void lines_close(struct lines *l);
 

@@ -3,7 +3,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/close_range.h>
-#include <poll.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -118,7 +117,7 @@ static enum process_state state_of(const struct identity *id)
     return letter == 'T' || letter == 't' ? PROCESS_STOPPED : PROCESS_UP;
 }
 
-struct process process_look(const struct node *n)
+struct process process_inspect(const struct node *n)
 {
     struct identity id = {0};
     if (!read_pid_file(n, &id)) return (struct process){0};
@@ -148,19 +147,19 @@ bool process_program(const char *kind, char out[LOCAL_PATH_SIZE])
 
 static bool write_pid_file(const struct node *n, const char *program)
 {
-    char path[LOCAL_PATH_SIZE], fresh[LOCAL_PATH_SIZE], boot_id[40], letter = 0;
+    char path[LOCAL_PATH_SIZE], temp[LOCAL_PATH_SIZE], boot_id[40], letter = 0;
     unsigned long long start_time = 0;
     int thread_count = 0;
     read_boot_id(boot_id);
     if (!read_stat(getpid(), &letter, &thread_count, &start_time)) return false;
 
     path_of(path, "%s/pid", n->home);
-    path_of(fresh, "%s/pid.new", n->home);
-    int fd = open(fresh, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0644);
+    path_of(temp, "%s/pid.new", n->home);
+    int fd = open(temp, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0644);
     if (fd < 0) return false;
     bool written = dprintf(fd, "%d %llu %s %s\n", (int)getpid(), start_time, boot_id, program) > 0;
     close(fd);
-    return written && rename(fresh, path) == 0;
+    return written && rename(temp, path) == 0;
 }
 
 /* Runs in the child. It writes the pid file before it executes the program, so that every daemon
@@ -192,11 +191,11 @@ int process_launch(const struct node *n, pid_t *pid)
     char program[LOCAL_PATH_SIZE];
     int ends[2], error = 0;
     if (!process_program(n->is_broker ? "broker" : "controller", program)) {
-        return fail("jackdaw-%s is neither beside this program nor in ../libexec/jackdaw; is it "
-                    "built? (ninja -C build)",
+        return fail("jackdaw-%s not found beside this program or in ../libexec/jackdaw; build it "
+                    "with `ninja -C build`",
                     n->is_broker ? "broker" : "controller");
     }
-    if (pipe2(ends, O_CLOEXEC) != 0) return fail("no pipe: %s", strerror(errno));
+    if (pipe2(ends, O_CLOEXEC) != 0) return fail("cannot create a pipe: %s", strerror(errno));
 
     *pid = fork();
     if (*pid == 0) {
@@ -209,7 +208,7 @@ int process_launch(const struct node *n, pid_t *pid)
     /* A successful exec closes the pipe without data. */
     ssize_t got = *pid < 0 ? -1 : read(ends[0], &error, sizeof error);
     close(ends[0]);
-    if (*pid < 0) return fail("%s: no new process: %s", n->name, strerror(errno));
+    if (*pid < 0) return fail("%s: cannot fork: %s", n->name, strerror(errno));
     if (got > 0) return fail("%s could not be started: %s", n->name, strerror(error));
     return EXIT_OK;
 }
@@ -233,10 +232,10 @@ int process_signal(const struct node *n, int signal_number)
     return rc;
 }
 
-bool process_wait_gone(const struct node *n, uint32_t timeout_ms)
+bool process_wait_exit(const struct node *n, uint32_t timeout_ms)
 {
     uint64_t end = clock_ms() + timeout_ms;
-    while (process_look(n).state != PROCESS_DOWN) {
+    while (process_inspect(n).state != PROCESS_DOWN) {
         if (clock_ms() >= end) return false;
         pause_us(1000);
     }
@@ -250,7 +249,7 @@ int cluster_lock(const char *dir)
     while (flock(fd, LOCK_EX) != 0) {
         if (errno == EINTR) continue;
         close(fd);
-        return -fail("%s: no lock: %s", dir, strerror(errno));
+        return -fail("%s cannot be locked: %s", dir, strerror(errno));
     }
     return fd;
 }

@@ -1,4 +1,5 @@
-/* local_process.h -- starts, inspects and signals the processes of local nodes.
+/* local_process.h -- starts, inspects and signals the processes of local nodes. The local cluster
+ * verbs and `quorum recover` call it on the main thread.
  *
  * A pid alone does not identify a process, because the kernel reuses pids. DIR/NAME/pid therefore
  * contains the pid, the start time of the process, the boot id of the host and the path of the
@@ -9,7 +10,7 @@
 
 #include <sys/types.h>
 
-#include "cli/local_shape.h"
+#include "cli/local_layout.h"
 
 enum process_state {
     PROCESS_DOWN,
@@ -22,7 +23,7 @@ struct process {
     pid_t pid; /* 0 when down. */
 };
 
-struct process process_look(const struct node *n);
+struct process process_inspect(const struct node *n);
 
 const char *process_state_text(enum process_state state);
 
@@ -39,7 +40,7 @@ MUST_USE int process_launch(const struct node *n, pid_t *pid);
 MUST_USE int process_signal(const struct node *n, int signal_number);
 
 /* Waits until the node is down. False: timeout. */
-bool process_wait_gone(const struct node *n, uint32_t timeout_ms);
+bool process_wait_exit(const struct node *n, uint32_t timeout_ms);
 
 /* Takes the lock that allows one command at a time to start processes in the directory. Returns a
  * descriptor, which the caller closes, or prints an error and returns a negated exit status. */

@@ -13,7 +13,6 @@
 #include "cli/clock.h"
 #include "cli/http_get.h"
 #include "cli/local_process.h"
-#include "common/check.h"
 
 #define LOG_TAIL_SIZE 4096
 #define LOG_TAIL_LINES 12
@@ -21,12 +20,12 @@
 #define ELECTION_MS 2000 /* The time for an election after controllers start. */
 #define POLL_US 2000
 
-struct waiting {
+struct starting_node {
     const struct node *node;
     pid_t child; /* 0: it was already running. */
     off_t log_from;
     bool is_ready;
-    char answer[160]; /* The last response of /health. */
+    char response[160]; /* The last response of /health. */
 };
 
 static bool is_free(uint16_t port)
@@ -43,11 +42,11 @@ static bool is_free(uint16_t port)
     return free_port;
 }
 
-int ports_need_free(const struct cluster *c, const struct node *const *nodes, size_t count)
+int ports_require_free(const struct cluster *c, const struct node *const *nodes, size_t count)
 {
     for (size_t i = 0; i < count; i++) {
         uint16_t ports[3];
-        if (process_look(nodes[i]).state != PROCESS_DOWN) continue;
+        if (process_inspect(nodes[i]).state != PROCESS_DOWN) continue;
         size_t port_count = node_ports(c, nodes[i], ports);
         for (size_t j = 0; j < port_count; j++) {
             if (is_free(ports[j])) continue;
@@ -55,8 +54,7 @@ int ports_need_free(const struct cluster *c, const struct node *const *nodes, si
             return fail("port %u, which %s needs, is in use by another program (another cluster?); "
                         "%s",
                         ports[j], nodes[i]->name,
-                        is_made ? "end that one first: this cluster keeps the ports that it was "
-                                  "made with"
+                        is_made ? "stop that program first: an existing cluster keeps its ports"
                                 : "choose other ports with `up --port`");
         }
     }
@@ -72,7 +70,7 @@ static off_t log_size(const struct node *n)
 }
 
 /* Prints the last lines that the node has logged since this start. */
-static void print_log_tail(const struct waiting *w)
+static void print_log_tail(const struct starting_node *w)
 {
     char path[LOCAL_PATH_SIZE], text[LOG_TAIL_SIZE + 1];
     path_of(path, "%s/log", w->node->home);
@@ -102,25 +100,25 @@ static void print_log_tail(const struct waiting *w)
 
 /* The process was already running when this command began, and has exited since: starts it
  * again. */
-static bool starts_over(struct waiting *w)
+static bool maybe_restart(struct starting_node *w)
 {
-    if (w->child != 0 || process_look(w->node).state != PROCESS_DOWN) return false;
+    if (w->child != 0 || process_inspect(w->node).state != PROCESS_DOWN) return false;
     return process_launch(w->node, &w->child) == EXIT_OK;
 }
 
 /* Returns whether the node's process has exited, and prints how. */
-static bool has_died(struct waiting *w)
+static bool has_died(struct starting_node *w)
 {
     int status = 0;
-    if (starts_over(w)) return false;
+    if (maybe_restart(w)) return false;
     if (w->child != 0 && waitpid(w->child, &status, WNOHANG) == w->child) {
         if (WIFSIGNALED(status)) {
             fail("%s was killed by signal %d (%s)", w->node->name, WTERMSIG(status),
                  strsignal(WTERMSIG(status)));
         } else {
-            fail("%s ended with exit status %d", w->node->name, WEXITSTATUS(status));
+            fail("%s exited with status %d", w->node->name, WEXITSTATUS(status));
         }
-    } else if (process_look(w->node).state == PROCESS_DOWN) {
+    } else if (process_inspect(w->node).state == PROCESS_DOWN) {
         fail("%s is down", w->node->name);
     } else {
         return false;
@@ -131,7 +129,7 @@ static bool has_died(struct waiting *w)
 
 /* A broker is ready when it is registered and not fenced. A controller is ready when it answers: a
  * leader may need other controllers that are not started yet. */
-static void ask_health(struct waiting *w)
+static void check_health(struct starting_node *w)
 {
     char *body = NULL;
     if (w->node->http_address[0] == 0) {
@@ -142,7 +140,7 @@ static void ask_health(struct waiting *w)
     w->is_ready = status == 200 || (!w->node->is_broker && status > 0);
     if (body != NULL) {
         body[strcspn(body, "\n")] = 0;
-        snprintf(w->answer, sizeof w->answer, "%.*s", (int)sizeof w->answer - 1, body);
+        snprintf(w->response, sizeof w->response, "%.*s", (int)sizeof w->response - 1, body);
     }
     free(body);
 }
@@ -152,48 +150,50 @@ static void ask_health(struct waiting *w)
 static bool have_quorum(const struct cluster *c, int64_t *up)
 {
     *up = 0;
-    for (size_t i = (size_t)c->shape.brokers; i < c->node_count; i++) {
-        *up += process_look(&c->nodes[i]).state == PROCESS_UP;
+    for (size_t i = (size_t)c->layout.brokers; i < c->node_count; i++) {
+        *up += process_inspect(&c->nodes[i]).state == PROCESS_UP;
     }
-    bool any_leads = *up * 2 > c->shape.controllers;
-    for (size_t i = (size_t)c->shape.brokers; i < c->node_count && !any_leads; i++) {
+    bool any_leads = *up * 2 > c->layout.controllers;
+    for (size_t i = (size_t)c->layout.brokers; i < c->node_count && !any_leads; i++) {
         const struct node *n = &c->nodes[i];
-        bool may_ask = n->http_address[0] != 0 && process_look(n).state == PROCESS_UP;
-        any_leads = may_ask && http_get(n->http_address, "/health", HEALTH_TIMEOUT_MS, NULL) == 200;
+        bool is_reachable = n->http_address[0] != 0 && process_inspect(n).state == PROCESS_UP;
+        any_leads =
+            is_reachable && http_get(n->http_address, "/health", HEALTH_TIMEOUT_MS, NULL) == 200;
     }
     return any_leads;
 }
 
 /* Prints why a running node is not ready. */
-static int say_late(const struct cluster *c, const struct waiting *w, uint32_t timeout_ms)
+static int report_not_ready(const struct cluster *c, const struct starting_node *w,
+                            uint32_t timeout_ms)
 {
     int64_t up = 0;
     if (!have_quorum(c, &up)) {
-        return fail("%s runs, but cannot serve before more controllers do: %lld of %lld are up",
-                    w->node->name, (long long)up, (long long)c->shape.controllers);
+        return fail("%s is running but not ready: no quorum, %lld of %lld controllers are up",
+                    w->node->name, (long long)up, (long long)c->layout.controllers);
     }
-    fail("%s runs, but has not served within %u s%s%s", w->node->name, timeout_ms / 1000,
-         w->answer[0] ? ": " : "", w->answer);
+    fail("%s is running but not ready after %u s%s%s", w->node->name, timeout_ms / 1000,
+         w->response[0] ? ": " : "", w->response);
     print_log_tail(w);
     return EXIT_FAILED;
 }
 
-static int wait_ready(const struct cluster *c, struct waiting *all, size_t count,
+static int wait_ready(const struct cluster *c, struct starting_node *all, size_t count,
                       uint32_t timeout_ms)
 {
     uint64_t began = clock_ms(), end = began + timeout_ms;
     int64_t ignored = 0;
     for (;;) {
-        struct waiting *late = NULL;
+        struct starting_node *late = NULL;
         for (size_t i = 0; i < count; i++) {
             if (has_died(&all[i])) return EXIT_FAILED;
-            if (!all[i].is_ready) ask_health(&all[i]);
+            if (!all[i].is_ready) check_health(&all[i]);
             if (!all[i].is_ready) late = &all[i];
         }
         if (late == NULL) return EXIT_OK;
-        bool hopeless = late->node->is_broker && clock_ms() >= began + ELECTION_MS &&
-                        !have_quorum(c, &ignored);
-        if (clock_ms() >= end || hopeless) return say_late(c, late, timeout_ms);
+        bool has_no_quorum =
+            late->node->is_broker && clock_ms() >= began + ELECTION_MS && !have_quorum(c, &ignored);
+        if (clock_ms() >= end || has_no_quorum) return report_not_ready(c, late, timeout_ms);
         pause_us(POLL_US);
     }
 }
@@ -201,12 +201,12 @@ static int wait_ready(const struct cluster *c, struct waiting *all, size_t count
 int nodes_start(const struct cluster *c, const struct node *const *nodes, size_t count,
                 uint32_t timeout_ms, int lock_fd)
 {
-    struct waiting *all = get_memory(count * sizeof *all);
+    struct starting_node *all = get_memory(count * sizeof *all);
     int status = EXIT_OK;
     /* Controllers follow the brokers in the list, but start first. */
     for (size_t i = count; i-- > 0 && status == EXIT_OK;) {
-        struct process p = process_look(nodes[i]);
-        all[i] = (struct waiting){.node = nodes[i], .log_from = log_size(nodes[i])};
+        struct process p = process_inspect(nodes[i]);
+        all[i] = (struct starting_node){.node = nodes[i], .log_from = log_size(nodes[i])};
         if (p.state == PROCESS_DOWN) status = process_launch(nodes[i], &all[i].child);
         if (p.state == PROCESS_STOPPED) (void)!process_signal(nodes[i], SIGCONT);
     }

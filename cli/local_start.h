@@ -1,13 +1,14 @@
-/* local_start.h -- starts local nodes and waits until they are ready. Used by `up` and `start`. */
+/* local_start.h -- starts local nodes and waits until they are ready. `up` and `start` call it on
+ * the main thread. */
 #ifndef CLI_LOCAL_START_H
 #define CLI_LOCAL_START_H
 
-#include "cli/local_shape.h"
+#include "cli/local_layout.h"
 
-/* Checks that the ports of those nodes that are down are free, and prints each port that another
- * process listens on. Returns an exit status. */
-MUST_USE int ports_need_free(const struct cluster *c, const struct node *const *nodes,
-                             size_t count);
+/* Checks that the ports of those nodes that are down are free, and prints the first port that is in
+ * use. Returns an exit status. */
+MUST_USE int ports_require_free(const struct cluster *c, const struct node *const *nodes,
+                                size_t count);
 
 /* Starts the nodes that are down, continues those that are stopped (SIGSTOP), and waits until all
  * are ready. If a process exits or the timeout expires, prints an error with the end of the node's

@@ -27,13 +27,13 @@ int nodes_stop(const struct node *const *nodes, size_t count, uint32_t timeout_m
     }
     for (size_t i = 0; i < count; i++) {
         uint64_t now = clock_ms();
-        if (process_wait_gone(nodes[i], now < end ? (uint32_t)(end - now) : 0)) continue;
+        if (process_wait_exit(nodes[i], now < end ? (uint32_t)(end - now) : 0)) continue;
 
         status =
             fail("%s did not stop within %u s and was killed", nodes[i]->name, timeout_ms / 1000);
         int rc = process_signal(nodes[i], SIGKILL);
-        if (rc == 0 && !process_wait_gone(nodes[i], KILLED_WAIT_MS)) {
-            fail("%s does not die: its disk hangs?", nodes[i]->name);
+        if (rc == 0 && !process_wait_exit(nodes[i], KILLED_WAIT_MS)) {
+            fail("%s did not exit after SIGKILL; it may be blocked on disk I/O", nodes[i]->name);
         }
     }
     return status;
@@ -104,10 +104,10 @@ static bool is_directory_of_node(const char *name)
 /* The number of remaining files. A global, since nftw() passes no argument. */
 static uint32_t left_count;
 
-static void leave(const char *path)
+static void report_kept(const char *path)
 {
     if (left_count++ < LEFT_LOGGED_MAX)
-        fprintf(stderr, "jackdaw: %s stays: it is not the cluster's\n", path);
+        fprintf(stderr, "jackdaw: not removing %s: it does not belong to the cluster\n", path);
 }
 
 static int remove_entry(const char *path, const struct stat *st, int kind, struct FTW *where)
@@ -118,7 +118,7 @@ static int remove_entry(const char *path, const struct stat *st, int kind, struc
     bool is_ours = where->level == 0 || (is_directory && is_directory_of_node(name)) ||
                    (kind == FTW_F && is_file_of_node(name));
     if (!is_ours) {
-        leave(path);
+        report_kept(path);
         return 0;
     }
     int rc = is_directory ? rmdir(path) : unlink(path);
@@ -146,7 +146,7 @@ static int wipe_dir(const struct node *n, const char *dir)
     size_t home = strlen(n->home);
     bool is_inside = dir[0] != '/' || (strncmp(dir, n->home, home) == 0 && dir[home] == '/');
     if (!is_inside || strstr(dir, "..") != NULL) {
-        fprintf(stderr, "jackdaw: %s stays: it lies outside of %s\n", dir, n->home);
+        fprintf(stderr, "jackdaw: not removing %s: it is outside %s\n", dir, n->home);
         return EXIT_OK;
     }
     path_of(path, "%s%s%s", dir[0] == '/' ? "" : n->home, dir[0] == '/' ? "" : "/", dir);
@@ -170,8 +170,7 @@ static int wipe_node(const struct node *n)
         if (unlink(path) != 0 && errno != ENOENT) return fail("%s: %s", path, strerror(errno));
     }
     if (rmdir(n->home) != 0 && errno != ENOENT) {
-        fprintf(stderr, "jackdaw: %s stays: there is something in it that is not the cluster's\n",
-                n->home);
+        fprintf(stderr, "jackdaw: not removing %s: it contains other files\n", n->home);
     }
     return EXIT_OK;
 }
@@ -186,9 +185,8 @@ int cluster_wipe(const struct cluster *c)
     char path[LOCAL_PATH_SIZE];
     path_of(path, "%s/cluster.properties", c->dir);
     if (unlink(path) != 0 && errno != ENOENT) return fail("%s: %s", path, strerror(errno));
-    if (c->shape.made_dir && rmdir(c->dir) != 0 && errno != ENOENT) {
-        fprintf(stderr, "jackdaw: %s stays: there is something in it that is not the cluster's\n",
-                c->dir);
+    if (c->layout.made_dir && rmdir(c->dir) != 0 && errno != ENOENT) {
+        fprintf(stderr, "jackdaw: not removing %s: it contains other files\n", c->dir);
     }
     return EXIT_OK;
 }

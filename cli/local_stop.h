@@ -1,8 +1,9 @@
-/* local_stop.h -- stops local nodes, and removes the files that `up` created. */
+/* local_stop.h -- stops local nodes, and removes the files that `up` created. local_verbs.c calls
+ * it on the main thread. */
 #ifndef CLI_LOCAL_STOP_H
 #define CLI_LOCAL_STOP_H
 
-#include "cli/local_shape.h"
+#include "cli/local_layout.h"
 
 /* Asks all nodes to stop and waits. Nodes that do not stop before the timeout are killed, with a
  * message. Returns EXIT_FAILED if a node was killed or could not be. */

@@ -1,4 +1,3 @@
-#include <ctype.h>
 #include <dirent.h>
 #include <errno.h>
 #include <signal.h>
@@ -10,8 +9,8 @@
 #include "cli/args.h"
 #include "cli/clock.h"
 #include "cli/json.h"
+#include "cli/local_layout.h"
 #include "cli/local_process.h"
-#include "cli/local_shape.h"
 #include "cli/local_start.h"
 #include "cli/local_stop.h"
 #include "cli/verbs.h"
@@ -20,23 +19,23 @@
 
 #define START_TIMEOUT_S 60
 #define STOP_TIMEOUT_S 60
-#define GONE_TIMEOUT_MS 10000
-#define TAKE_BACK_TIMEOUT_MS 20000
+#define EXIT_TIMEOUT_MS 10000
+#define ROLLBACK_TIMEOUT_MS 20000
 #define HTTP_PORT_SPAN 500 /* The distance from --port to the last port of a cluster. */
 #define ROW_DIR(to) \
-    OPT_TEXT("dir", 0, to, "DIR", "the cluster's folder (default: " LOCAL_DIR_DEFAULT ")")
+    OPT_TEXT("dir", 0, to, "DIR", "cluster directory (default: " LOCAL_DIR_DEFAULT ")")
 #define ROW_TIMEOUT(to, what) OPT_NUMBER("timeout", 0, to, "SECONDS", 0, 3600, what)
 #define ROW_JSON(to) OPT_FLAG("json", 0, to, "print JSON")
 
 struct up_options {
     const char *dir;
-    struct shape shape;
+    struct layout layout;
     int64_t timeout_s;
     bool brokers_given, controllers_given, port_given, first_id_given;
 };
 
 /* 0: absent or empty. 1: a cluster. 2: something else; an error has been printed. */
-static int look_at_dir(const char *dir, struct cluster *c)
+static int inspect_dir(const char *dir, struct cluster *c)
 {
     int rc = cluster_open(c, dir);
     if (rc == 0) return 1;
@@ -56,7 +55,7 @@ static int look_at_dir(const char *dir, struct cluster *c)
     }
     closedir(d);
     if (is_empty) return 0;
-    fail("%s is not empty, and no cluster of `jackdaw up`; choose another --dir", dir);
+    fail("%s is not empty and was not created by `jackdaw up`; choose another --dir", dir);
     return 2;
 }
 
@@ -70,29 +69,30 @@ static bool same_sets(const struct strings *a, const struct strings *b)
 }
 
 /* Checks that explicit options match the existing cluster. */
-static int check_same_shape(const struct up_options *o, const struct cluster *c)
+static int check_same_layout(const struct up_options *o, const struct cluster *c)
 {
-    const struct shape *is = &c->shape, *asked = &o->shape;
+    const struct layout *is = &c->layout, *requested = &o->layout;
     const struct {
         const char *name;
         bool given;
-        int64_t is, asked;
+        int64_t is, requested;
     } rows[] = {
-        {"--brokers", o->brokers_given, is->brokers, asked->brokers},
-        {"--controllers", o->controllers_given, is->controllers, asked->controllers},
-        {"--port", o->port_given, is->port, asked->port},
-        {"--first-id", o->first_id_given, is->first_id, asked->first_id},
+        {"--brokers", o->brokers_given, is->brokers, requested->brokers},
+        {"--controllers", o->controllers_given, is->controllers, requested->controllers},
+        {"--port", o->port_given, is->port, requested->port},
+        {"--first-id", o->first_id_given, is->first_id, requested->first_id},
     };
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
-        if (!rows[i].given || rows[i].is == rows[i].asked) continue;
-        return fail("the cluster in %s was made with %s %lld, not %lld; leave the option out, use "
-                    "another --dir, or remove it with all its records: `jackdaw down --wipe`",
-                    o->dir, rows[i].name, (long long)rows[i].is, (long long)rows[i].asked);
+        if (!rows[i].given || rows[i].is == rows[i].requested) continue;
+        return fail(
+            "the cluster in %s was created with %s %lld, not %lld; omit the option, use another "
+            "--dir, or delete the cluster and all its records with `jackdaw down --wipe`",
+            o->dir, rows[i].name, (long long)rows[i].is, (long long)rows[i].requested);
     }
-    if (asked->sets.count > 0 && !same_sets(&asked->sets, &is->sets)) {
-        return fail("the cluster in %s was made with other keys (--set); edit its "
-                    "*/server.properties, use another --dir, or remove it with all its records: "
-                    "`jackdaw down --wipe`",
+    if (requested->sets.count > 0 && !same_sets(&requested->sets, &is->sets)) {
+        return fail("the cluster in %s was created with different --set options; edit its "
+                    "*/server.properties, use another --dir, or delete the cluster and all its "
+                    "records with `jackdaw down --wipe`",
                     o->dir);
     }
     return EXIT_OK;
@@ -106,10 +106,10 @@ static int check_set(const char *set)
     int status = EXIT_OK;
     memset(c, 0, sizeof *c);
     if (!split_pair(text, '=', &key, &value) || strchr(text, '\n') != NULL)
-        status = misuse("up: --set wants key=value, not %s", set);
+        status = usage_error("up: --set expects key=value, not %s", set);
     else if (config_set(c, trim(key), trim(value)) != 0)
-        status = misuse("up: --set %s: %s", set, c->error);
-    else if (c->stranger_count > 0)
+        status = usage_error("up: --set %s: %s", set, c->error);
+    else if (c->unknown_count > 0)
         fprintf(stderr, "jackdaw: --set %s has no effect: there is no such key\n", set);
     config_close(c);
     free(text);
@@ -117,11 +117,11 @@ static int check_set(const char *set)
     return status;
 }
 
-static int check_shape(const struct shape *s)
+static int check_layout(const struct layout *s)
 {
-    if (s->port + HTTP_PORT_SPAN > 65535) return misuse("up: --port may be at most 65035");
+    if (s->port + HTTP_PORT_SPAN > 65535) return usage_error("up: --port may be at most 65035");
     if (s->first_id + s->brokers > 100) {
-        return misuse("up: broker ids must stay below 100 (controllers have 101 and up)");
+        return usage_error("up: broker ids must stay below 100 (controllers have 101 and up)");
     }
     for (size_t i = 0; i < s->sets.count; i++) {
         int status = check_set(s->sets.at[i]);
@@ -141,24 +141,24 @@ static const struct node **all_nodes(const struct cluster *c)
  * refusal leaves no files. Leaves the directory locked. */
 static int open_or_create(struct up_options *o, struct cluster *c, int *lock_fd, bool *is_new)
 {
-    int kind = look_at_dir(o->dir, c);
+    int kind = inspect_dir(o->dir, c);
     if (kind == 2) return EXIT_FAILED;
     if (kind == 1) {
-        int status = check_same_shape(o, c);
+        int status = check_same_layout(o, c);
         if (status == EXIT_OK && (*lock_fd = cluster_lock(c->dir)) < 0) status = -*lock_fd;
         return status;
     }
-    o->shape.made_dir = access(o->dir, F_OK) != 0;
-    cluster_plan(c, o->dir, &o->shape);
+    o->layout.made_dir = access(o->dir, F_OK) != 0;
+    cluster_plan(c, o->dir, &o->layout);
     const struct node **nodes = all_nodes(c);
-    int status = ports_need_free(c, nodes, c->node_count);
+    int status = ports_require_free(c, nodes, c->node_count);
     free(nodes);
     cluster_close(c);
     if (status != EXIT_OK) return status;
 
     *is_new = true;
-    if (cluster_create(c, o->dir, &o->shape) != 0) {
-        return fail("the cluster cannot be made in %s: %s", o->dir, strerror(errno));
+    if (cluster_create(c, o->dir, &o->layout) != 0) {
+        return fail("cannot create the cluster in %s: %s", o->dir, strerror(errno));
     }
     *lock_fd = cluster_lock(c->dir);
     return *lock_fd < 0 ? -*lock_fd : EXIT_OK;
@@ -169,37 +169,40 @@ static int open_or_create(struct up_options *o, struct cluster *c, int *lock_fd,
 static int stop_all(const struct cluster *c, uint32_t timeout_ms)
 {
     const struct node **nodes = all_nodes(c);
-    size_t broker_count = (size_t)c->shape.brokers;
+    size_t broker_count = (size_t)c->layout.brokers;
     (void)!nodes_stop(nodes, broker_count, timeout_ms);
     (void)!nodes_stop(nodes + broker_count, c->node_count - broker_count, timeout_ms);
     free(nodes);
     for (size_t i = 0; i < c->node_count; i++) {
-        if (process_look(&c->nodes[i]).state == PROCESS_DOWN) continue;
-        return fail("%s still runs", c->nodes[i].name);
+        if (process_inspect(&c->nodes[i]).state == PROCESS_DOWN) continue;
+        return fail("%s is still running", c->nodes[i].name);
     }
     return EXIT_OK;
 }
 
 /* The first `up` of a cluster has failed: removes what it created, unless all nodes run. */
-static void take_back(const struct cluster *c, const char *dir)
+static void roll_back(const struct cluster *c, const char *dir)
 {
     bool runs = c->node_count > 0;
     for (size_t i = 0; i < c->node_count; i++)
-        runs &= process_look(&c->nodes[i]).state == PROCESS_UP;
+        runs &= process_inspect(&c->nodes[i]).state == PROCESS_UP;
     if (runs) {
         fprintf(stderr,
-                "jackdaw: its nodes run on: `jackdaw up --dir %s` waits for them again, "
-                "`jackdaw down --dir %s --wipe` takes all of it back\n",
+                "jackdaw: the nodes are still running; wait for them with `jackdaw up --dir %s`, "
+                "or delete the cluster with `jackdaw down --dir %s --wipe`\n",
                 dir, dir);
         return;
     }
     int lock_fd = c->node_count > 0 ? cluster_lock(c->dir) : -1;
     if (lock_fd < 0) return;
-    int status = stop_all(c, TAKE_BACK_TIMEOUT_MS);
+    int status = stop_all(c, ROLLBACK_TIMEOUT_MS);
     if (status == EXIT_OK) status = cluster_wipe(c);
     close(lock_fd);
     if (status == EXIT_OK)
-        fprintf(stderr, "jackdaw: nothing of it is left in %s: mend that, and `up` again\n", dir);
+        fprintf(
+            stderr,
+            "jackdaw: removed the new cluster in %s; fix the error and run `jackdaw up` again\n",
+            dir);
 }
 
 static int up(struct up_options *o)
@@ -212,9 +215,9 @@ static int up(struct up_options *o)
     if (status == EXIT_OK) {
         const struct node **nodes = all_nodes(&c);
         /* Creates what an interrupted `up` has not. */
-        bool whole = cluster_repair(&c) == 0;
-        status = whole ? ports_need_free(&c, nodes, c.node_count)
-                       : fail("%s: %s", c.dir, strerror(errno));
+        bool is_complete = cluster_repair(&c) == 0;
+        status = is_complete ? ports_require_free(&c, nodes, c.node_count)
+                             : fail("%s: %s", c.dir, strerror(errno));
         if (status == EXIT_OK) {
             status = nodes_start(&c, nodes, c.node_count, (uint32_t)o->timeout_s * 1000, lock_fd);
         } else {
@@ -227,7 +230,7 @@ static int up(struct up_options *o)
         printf("bootstrap %s (start took %.3f s)\n", bootstrap, (double)(clock_ms() - began) / 1e3);
         free(bootstrap);
     } else if (is_new) {
-        take_back(&c, o->dir);
+        roll_back(&c, o->dir);
     }
     cluster_close(&c);
     return status;
@@ -237,33 +240,32 @@ int verb_up(int argc, char **argv)
 {
     struct up_options o = {
         .dir = LOCAL_DIR_DEFAULT,
-        .shape = {.brokers = 3, .controllers = 3, .port = 9092, .first_id = 1},
+        .layout = {.brokers = 3, .controllers = 3, .port = 9092, .first_id = 1},
         .timeout_s = START_TIMEOUT_S,
     };
-    struct shape *s = &o.shape;
+    struct layout *s = &o.layout;
     int64_t shards = 1;
     bool shards_given = false;
     const struct option_row rows[] = {
         ROW_DIR(&o.dir),
         OPT_GIVEN("brokers", &s->brokers, "N", 1, LOCAL_NODES_MAX, &o.brokers_given,
-                  "how many brokers (default: 3)"),
+                  "number of brokers (default: 3)"),
         OPT_GIVEN("controllers", &s->controllers, "N", 1, LOCAL_NODES_MAX, &o.controllers_given,
-                  "how many controllers (default: 3)"),
+                  "number of controllers (default: 3)"),
         OPT_GIVEN("port", &s->port, "PORT", 1, 65535, &o.port_given,
-                  "of the first broker (default: 9092)"),
+                  "port of the first broker (default: 9092)"),
         OPT_GIVEN("first-id", &s->first_id, "ID", 0, 99, &o.first_id_given,
                   "node id of the first broker (default: 1)"),
         OPT_GIVEN("shards", &shards, "N", 1, RPC_SHARDS_MAX, &shards_given,
-                  "threads of each broker that own partitions: --set num.shards=N (default: 1)"),
-        OPT_LIST("set", 0, &s->sets, "KEY=VALUE", "give every node a key of Kafka's name"),
-        ROW_TIMEOUT(&o.timeout_s, "give up when a broker does not serve (default: 60)"),
+                  "partition threads per broker; same as --set num.shards=N (default: 1)"),
+        OPT_LIST("set", 0, &s->sets, "KEY=VALUE", "set a Kafka configuration key on every node"),
+        ROW_TIMEOUT(&o.timeout_s, "time to wait for the brokers to be ready (default: 60)"),
     };
     const struct usage usage = {
         .verb = "up",
         .summary =
-            "Makes a local cluster if DIR is absent or empty, starts what does not run, and "
-            "returns\n"
-            "when every broker serves. A cluster that is there keeps the shape it was made with.",
+            "Creates a local cluster if DIR is missing or empty, starts the nodes that are down,\n"
+            "and waits until all brokers are ready. An existing cluster keeps its layout.",
         ROWS(rows),
         .example = "jackdaw up --brokers 3 --set log.retention.hours=1",
     };
@@ -274,24 +276,24 @@ int verb_up(int argc, char **argv)
         strings_add(&s->sets, set);
         free(set);
     }
-    int status = result == ARGS_RUN ? check_shape(s) : args_status(result);
+    int status = result == ARGS_RUN ? check_layout(s) : args_status(result);
     if (result == ARGS_RUN && status == EXIT_OK) status = up(&o);
     strings_close(&operands);
     strings_close(&s->sets);
     return status;
 }
 
-static void print_node(const struct node *n, bool fancy)
+static void print_node(const struct node *n, bool is_terminal)
 {
     static const char *const colours[] = {"\033[31m", "\033[32m", "\033[33m"};
-    struct process p = process_look(n);
-    printf("%-14s %s%-8s%s %-7d %s\n", n->name, fancy ? colours[p.state] : "",
-           process_state_text(p.state), fancy ? "\033[0m" : "", (int)p.pid, n->address);
+    struct process p = process_inspect(n);
+    printf("%-14s %s%-8s%s %-7d %s\n", n->name, is_terminal ? colours[p.state] : "",
+           process_state_text(p.state), is_terminal ? "\033[0m" : "", (int)p.pid, n->address);
 }
 
 static json_t *node_json(const struct node *n)
 {
-    struct process p = process_look(n);
+    struct process p = process_inspect(n);
     return json_pack("{s:s, s:i, s:s, s:i, s:s, s:s}", "name", n->name, "node_id", n->id, "state",
                      process_state_text(p.state), "pid", (int)p.pid, "address", n->address, "http",
                      n->http_address);
@@ -304,9 +306,9 @@ int verb_ps(int argc, char **argv)
     const struct option_row rows[] = {ROW_DIR(&dir), ROW_JSON(&json)};
     const struct usage usage = {
         .verb = "ps",
-        .summary = "Lists the nodes of a local cluster, one per line: name, state (up, down, "
-                   "stopped), pid (0\n"
-                   "when down), address. A header and colour only on a terminal.",
+        .summary =
+            "Lists the nodes of a local cluster, one per line: name, state (up, down, stopped),\n"
+            "pid (0 when down), address. Prints a header and colours only on a terminal.",
         ROWS(rows),
         .example = "jackdaw ps",
     };
@@ -314,13 +316,13 @@ int verb_ps(int argc, char **argv)
     if (result != ARGS_RUN) return args_status(result);
 
     struct cluster c = {0};
-    int status = cluster_need(&c, dir);
-    bool fancy = isatty(STDOUT_FILENO);
+    int status = cluster_require(&c, dir);
+    bool is_terminal = isatty(STDOUT_FILENO);
     json_t *list = json_array();
-    if (status == EXIT_OK && fancy && !json) puts("NAME           STATE    PID     ADDRESS");
+    if (status == EXIT_OK && is_terminal && !json) puts("NAME           STATE    PID     ADDRESS");
     for (size_t i = 0; i < c.node_count; i++) {
         if (json) json_array_append_new(list, node_json(&c.nodes[i]));
-        if (!json) print_node(&c.nodes[i], fancy);
+        if (!json) print_node(&c.nodes[i], is_terminal);
     }
     if (status == EXIT_OK && json) json_print(list);
     json_decref(list);
@@ -334,7 +336,7 @@ int verb_bootstrap(int argc, char **argv)
     const struct option_row rows[] = {ROW_DIR(&dir)};
     const struct usage usage = {
         .verb = "bootstrap",
-        .summary = "Prints the addresses of a local cluster's brokers, as clients want them.",
+        .summary = "Prints the broker addresses of a local cluster, for bootstrap.servers.",
         ROWS(rows),
         .example = "kcat -b $(jackdaw bootstrap) -L",
     };
@@ -342,7 +344,7 @@ int verb_bootstrap(int argc, char **argv)
     if (result != ARGS_RUN) return args_status(result);
 
     struct cluster c = {0};
-    int status = cluster_need(&c, dir);
+    int status = cluster_require(&c, dir);
     if (status == EXIT_OK) {
         char *text = cluster_bootstrap(&c);
         puts(text);
@@ -375,8 +377,9 @@ static int with_node(const struct usage *usage, int argc, char **argv, const cha
     enum args_result result = args_parse(usage, argc, argv, &operands);
     struct cluster c = {0};
     const struct node *n = NULL;
-    int status = result == ARGS_RUN ? cluster_need(&c, *dir) : args_status(result);
-    if (result == ARGS_RUN && status == EXIT_OK) status = cluster_need_node(&c, operands.at[0], &n);
+    int status = result == ARGS_RUN ? cluster_require(&c, *dir) : args_status(result);
+    if (result == ARGS_RUN && status == EXIT_OK)
+        status = cluster_require_node(&c, operands.at[0], &n);
     if (n != NULL) status = fn(&c, n, value);
     cluster_close(&c);
     strings_close(&operands);
@@ -388,14 +391,14 @@ static int kill_node(const struct cluster *c, const struct node *n, const void *
     (void)c;
     const char *name = *(const char *const *)value;
     int signal_number = signal_of(name);
-    if (signal_number == 0) return misuse("kill: no such signal: %s", name);
+    if (signal_number == 0) return usage_error("kill: no such signal: %s", name);
     int rc = process_signal(n, signal_number);
     if (rc == -ERR_DENIED) return fail("%s belongs to another user", n->name);
     if (rc != 0) return fail("%s is down", n->name);
 
     /* So that a following `start` finds the node down. */
-    if (signal_number == SIGKILL && !process_wait_gone(n, GONE_TIMEOUT_MS)) {
-        return fail("%s does not die: its disk hangs?", n->name);
+    if (signal_number == SIGKILL && !process_wait_exit(n, EXIT_TIMEOUT_MS)) {
+        return fail("%s did not exit after SIGKILL; it may be blocked on disk I/O", n->name);
     }
     return EXIT_OK;
 }
@@ -413,7 +416,7 @@ int verb_kill(int argc, char **argv)
         .operands = "NAME",
         .operand_min = 1,
         .operand_max = 1,
-        .summary = "Sends a node a signal. After KILL, returns when its process is gone.",
+        .summary = "Sends a signal to a node. With KILL, waits until the process has exited.",
         ROWS(rows),
         .example = "jackdaw kill broker-2 -s STOP",
     };
@@ -423,9 +426,9 @@ int verb_kill(int argc, char **argv)
 static int stop_node(const struct cluster *c, const struct node *n, const void *value)
 {
     (void)c;
-    if (process_look(n).state != PROCESS_DOWN)
+    if (process_inspect(n).state != PROCESS_DOWN)
         return nodes_stop(&n, 1, (uint32_t) * (const int64_t *)value * 1000);
-    printf("%s is down already\n", n->name);
+    printf("%s is already down\n", n->name);
     return EXIT_OK;
 }
 
@@ -435,19 +438,18 @@ int verb_stop(int argc, char **argv)
     int64_t timeout_s = STOP_TIMEOUT_S;
     const struct option_row rows[] = {
         ROW_DIR(&dir),
-        ROW_TIMEOUT(&timeout_s, "then kill it (default: 60)"),
+        ROW_TIMEOUT(&timeout_s, "time to wait before killing the node (default: 60)"),
     };
     const struct usage usage = {
         .verb = "stop",
         .operands = "NAME",
         .operand_min = 1,
         .operand_max = 1,
-        .summary = "Shuts a node down in order (a broker hands its leaderships over), and returns "
-                   "when it is\n"
-                   "gone. Stopping a node that is down is fine.",
+        .summary = "Shuts down a node cleanly and waits until it has exited. A broker transfers\n"
+                   "leadership first. Succeeds if the node is already down.",
         ROWS(rows),
         .example = "jackdaw stop broker-2",
-        .statuses = "0 it is down, 1 it had to be killed or could not be stopped, 2 misused",
+        .statuses = "0 the node is down, 1 it was killed or could not be stopped, 2 usage error",
     };
     return with_node(&usage, argc, argv, &dir, stop_node, &timeout_s);
 }
@@ -457,13 +459,13 @@ static int start_node(const struct cluster *c, const struct node *n, const void 
     int lock_fd = cluster_lock(c->dir);
     if (lock_fd < 0) return -lock_fd;
 
-    struct process p = process_look(n);
+    struct process p = process_inspect(n);
     if (p.state == PROCESS_UP) {
         close(lock_fd);
-        printf("%s is running already (pid %d)\n", n->name, (int)p.pid);
+        printf("%s is already running (pid %d)\n", n->name, (int)p.pid);
         return EXIT_OK;
     }
-    int status = ports_need_free(c, &n, 1);
+    int status = ports_require_free(c, &n, 1);
     if (status != EXIT_OK) {
         close(lock_fd);
         return status;
@@ -477,16 +479,15 @@ int verb_start(int argc, char **argv)
     int64_t timeout_s = START_TIMEOUT_S;
     const struct option_row rows[] = {
         ROW_DIR(&dir),
-        ROW_TIMEOUT(&timeout_s, "give up when it does not serve (default: 60)"),
+        ROW_TIMEOUT(&timeout_s, "time to wait for the node to be ready (default: 60)"),
     };
     const struct usage usage = {
         .verb = "start",
         .operands = "NAME",
         .operand_min = 1,
         .operand_max = 1,
-        .summary = "Starts a node again (or continues one that was stopped by a signal), and "
-                   "returns when it\n"
-                   "serves. Starting a node that runs is fine.",
+        .summary = "Starts a node, or resumes one that a signal stopped, and waits until it is\n"
+                   "ready. Succeeds if the node is already running.",
         ROWS(rows),
         .example = "jackdaw start broker-2",
     };
@@ -500,16 +501,15 @@ int verb_down(int argc, char **argv)
     int64_t timeout_s = 20;
     const struct option_row rows[] = {
         ROW_DIR(&dir),
-        OPT_FLAG("wipe", 0, &wipe, "remove what `up` made, and nothing else"),
-        ROW_TIMEOUT(&timeout_s, "then kill what still runs (default: 20)"),
+        OPT_FLAG("wipe", 0, &wipe, "also delete the cluster and its data; other files are kept"),
+        ROW_TIMEOUT(&timeout_s, "time to wait before killing the nodes (default: 20)"),
     };
     const struct usage usage = {
         .verb = "down",
-        .summary =
-            "Stops every node of a local cluster. Where there is none, there is nothing to do.",
+        .summary = "Stops all nodes of a local cluster. Succeeds if there is no cluster.",
         ROWS(rows),
         .example = "jackdaw down --wipe",
-        .statuses = "0 everything is down (and wiped), 1 something could not be, 2 misused",
+        .statuses = "0 all nodes are down (and wiped), 1 failed, 2 usage error",
     };
     enum args_result result = args_parse_alone(&usage, argc, argv);
     if (result != ARGS_RUN) return args_status(result);

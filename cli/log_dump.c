@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "cli/clock.h"
-#include "cli/log_used.h"
+#include "cli/log_range.h"
 #include "cli/text.h"
 #include "common/crc32c.h"
 #include "common/fs_real.h"
@@ -15,10 +15,9 @@
 #include "journal/kept.h"
 #include "journal/scan.h"
 
-#define GROWTH_LOOKS 20
+#define GROWTH_CHECKS 20
 #define GROWTH_US 5000
 #define FILE_BYTES_MAX ((size_t)2 * 1024 * 1024 * 1024)
-#define SNAPSHOT_HEAD 10
 #define SNAPSHOT_ENTRY 46
 #define SHOWN_BYTES_MAX 200
 
@@ -27,12 +26,12 @@ struct log_span {
     int64_t end; /* The end offset; -1: unknown. */
 };
 
-static void wrong(struct log_dump *d, const char *path, const char *format, ...)
+static void print_error(struct log_dump *d, const char *path, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 
-static void wrong(struct log_dump *d, const char *path, const char *format, ...)
+static void print_error(struct log_dump *d, const char *path, const char *format, ...)
 {
-    d->wrong++;
+    d->error_count++;
     va_list args;
     va_start(args, format);
     printf("WRONG %s: ", path);
@@ -89,13 +88,13 @@ static void dump_records(struct log_dump *d, const char *path, const struct scan
         putchar('\n');
     }
     if (!record_cursor_ok(&cursor)) {
-        wrong(d, path, "byte %" PRIu64 ", offset %" PRId64 ": a record does not parse", s->batch_at,
-              s->header.base_offset);
+        print_error(d, path, "byte %" PRIu64 ", offset %" PRId64 ": a record does not parse",
+                    s->batch_at, s->header.base_offset);
     }
 }
 
 /* Returns whether compaction has removed batches or records here. */
-static bool is_thinned(const struct record_batch_header *h, int64_t offset)
+static bool shows_compaction(const struct record_batch_header *h, int64_t offset)
 {
     return h->base_offset > offset ||
            (h->record_count > 0 && h->record_count <= h->last_offset_delta);
@@ -125,7 +124,7 @@ static void end_scan(struct scan *s)
 static bool has_grown(struct scan *s)
 {
     uint64_t size = 0;
-    for (int i = 0; i < GROWTH_LOOKS; i++) {
+    for (int i = 0; i < GROWTH_CHECKS; i++) {
         if (s->source.fs->ops->size(s->source.fs, s->source.file, &size) != 0) return false;
         if (size > s->end) {
             s->end = size;
@@ -149,38 +148,39 @@ static int64_t dump_log(struct log_dump *d, const char *path, int64_t base)
     struct scan s;
     int rc = begin_scan(&s, path, base);
     if (rc != 0) {
-        wrong(d, path, "%s", err_text(rc));
+        print_error(d, path, "%s", err_text(rc));
         return -1;
     }
-    s.is_whole = true;
+    s.reads_records = true;
     uint64_t batches = 0, records = 0, before_at = 0;
     int64_t end = base, before = base;
-    struct epoch_watch watch = {.known = &d->epochs, .was_even = true};
+    struct epoch_watch watch = {.known = &d->epochs, .last_matched = true};
     while ((rc = next_batch(&s)) == 1) {
         if (epoch_watch_next(&watch, s.header.partition_leader_epoch, s.offset_min - 1))
-            wrong(d, path,
-                  "byte %" PRIu64 ", offset %" PRId64
-                  ": its leader epoch is not that of its place (" CHECKPOINT_NAME ")",
-                  before_at, before);
+            print_error(d, path,
+                        "byte %" PRIu64 ", offset %" PRId64
+                        ": the leader epoch does not match the checkpoint (" CHECKPOINT_NAME ")",
+                        before_at, before);
         before_at = s.batch_at;
         before = s.header.base_offset;
-        d->is_compacted = d->is_compacted || is_thinned(&s.header, end);
+        d->is_compacted = d->is_compacted || shows_compaction(&s.header, end);
         end = s.offset_min;
         batches++;
         records += (uint64_t)s.header.record_count;
         if (d->prints_batches) dump_batch(&s);
         if (kafka_batch_check_crc(s.batch) != BATCH_OK) {
-            wrong(d, path, "byte %" PRIu64 ", offset %" PRId64 ": the checksum does not match",
-                  s.batch_at, s.header.base_offset);
+            print_error(d, path,
+                        "byte %" PRIu64 ", offset %" PRId64 ": the checksum does not match",
+                        s.batch_at, s.header.base_offset);
             continue;
         }
         dump_records(d, path, &s);
     }
     if (rc == -ERR_CORRUPT) {
-        wrong(d, path, "byte %" PRIu64 " of %" PRIu64 ", after offset %" PRId64 ": %s", s.at, s.end,
-              s.offset_min - 1, batch_fault_text(s.fault));
+        print_error(d, path, "byte %" PRIu64 " of %" PRIu64 ", after offset %" PRId64 ": %s", s.at,
+                    s.end, s.offset_min - 1, batch_fault_text(s.fault));
     } else if (rc < 0) {
-        wrong(d, path, "byte %" PRIu64 ": %s", s.at, err_text(rc));
+        print_error(d, path, "byte %" PRIu64 ": %s", s.at, err_text(rc));
     }
     printf("%s: %" PRIu64 " batches, %" PRIu64 " records, offsets %" PRId64 " to %" PRId64
            ", %" PRIu64 " bytes\n",
@@ -198,7 +198,7 @@ static void note_log(struct log_dump *d, int64_t base, int64_t end)
 
 /* A segment ends where the next one begins, except for a gap that is too large for one segment.
  * Only Apache Kafka's compaction leaves gaps there; Jackdaw's does not. */
-static void check_joints(struct log_dump *d, const char *directory)
+static void check_boundaries(struct log_dump *d, const char *directory)
 {
     for (size_t i = 0; i + 1 < d->log_count; i++) {
         const struct log_span *s = &d->logs[i], *next = s + 1;
@@ -206,17 +206,17 @@ static void check_joints(struct log_dump *d, const char *directory)
         struct path path = files_segment(directory, s->base, ".log");
         if (d->is_compacted && s->end < next->base) {
             printf("%s: ends at offset %" PRId64 ", and the next segment begins at %" PRId64
-                   ": so Apache's compaction leaves it, or one is missing\n",
+                   ": either Apache Kafka's compaction left this gap or a segment is missing\n",
                    path.text, s->end, next->base);
         } else {
-            wrong(d, path.text,
-                  "ends at offset %" PRId64 " but the next segment begins at %" PRId64, s->end,
-                  next->base);
+            print_error(d, path.text,
+                        "ends at offset %" PRId64 " but the next segment begins at %" PRId64,
+                        s->end, next->base);
         }
     }
 }
 
-/* ---- The rest ---- */
+/* ---- Other files ---- */
 
 /* Reads the header of the batch at a position in the segment's log. */
 static bool batch_at(const char *log, uint64_t at, struct record_batch_header *h)
@@ -241,7 +241,8 @@ static void dump_index(struct log_dump *d, const char *path, int64_t base, struc
     struct index x = {0};
     char *log = log_of(path, ".index");
     if (!index_load_offsets(&x, bytes.data, bytes.size, UINT64_MAX, INT64_MAX)) {
-        wrong(d, path, "entries do not rise, or the size is no multiple of %d", INDEX_OFFSET_SIZE);
+        print_error(d, path, "entries are out of order, or the size is not a multiple of %d",
+                    INDEX_OFFSET_SIZE);
     }
     for (uint32_t i = 0; i < index_offset_count(&x); i++) {
         struct offset_entry entry = index_offset_at(&x, i);
@@ -250,8 +251,8 @@ static void dump_index(struct log_dump *d, const char *path, int64_t base, struc
             printf("offset: %" PRId64 " position: %u\n", base + entry.offset, entry.at);
         }
         if (!batch_at(log, entry.at, &h) || batch_last_offset(&h) != base + entry.offset) {
-            wrong(d, path, "entry %u: no batch that ends with offset %" PRId64 " lies at byte %u",
-                  i, base + entry.offset, entry.at);
+            print_error(d, path, "entry %u: no batch with last offset %" PRId64 " at byte %u", i,
+                        base + entry.offset, entry.at);
         }
     }
     printf("%s: %u entries\n", path, index_offset_count(&x));
@@ -269,7 +270,7 @@ static void check_times(struct log_dump *d, const char *path, int64_t base, cons
     int rc = begin_scan(&s, log, base);
     free(log);
     if (rc != 0) {
-        wrong(d, path, "its log cannot be read: %s", err_text(rc));
+        print_error(d, path, "the log segment cannot be read: %s", err_text(rc));
         return;
     }
     rc = scan_next(&s);
@@ -279,11 +280,12 @@ static void check_times(struct log_dump *d, const char *path, int64_t base, cons
         while (rc == 1 && batch_last_offset(&s.header) < offset) rc = scan_next(&s);
         if (rc < 0) break;
         if (rc == 0 || s.header.base_offset > offset) {
-            wrong(d, path, "entry %u: no batch has offset %" PRId64, i, offset);
+            print_error(d, path, "entry %u: no batch has offset %" PRId64, i, offset);
         } else if (s.header.max_timestamp != entry.timestamp_ms) {
-            wrong(d, path,
-                  "entry %u: time %" PRId64 ", but the batch with offset %" PRId64 " has %" PRId64,
-                  i, entry.timestamp_ms, offset, s.header.max_timestamp);
+            print_error(d, path,
+                        "entry %u: time %" PRId64 ", but the batch with offset %" PRId64
+                        " has %" PRId64,
+                        i, entry.timestamp_ms, offset, s.header.max_timestamp);
         }
     }
     end_scan(&s);
@@ -293,7 +295,8 @@ static void dump_times(struct log_dump *d, const char *path, int64_t base, struc
 {
     struct index x = {0};
     if (!index_load_times(&x, bytes.data, bytes.size, INT64_MAX)) {
-        wrong(d, path, "entries do not rise, or the size is no multiple of %d", INDEX_TIME_SIZE);
+        print_error(d, path, "entries are out of order, or the size is not a multiple of %d",
+                    INDEX_TIME_SIZE);
     }
     for (uint32_t i = 0; d->prints_batches && i < index_time_count(&x); i++) {
         struct time_entry entry = index_time_at(&x, i);
@@ -318,10 +321,11 @@ static void dump_snapshot(struct log_dump *d, const char *path, struct slice byt
     bool has_all = reader_ok(&in) && version == 1 && count >= 0 &&
                    (size == entries || size == entries + firsts);
     if (!has_all) {
-        wrong(d, path, "%zu bytes that are no snapshot of version 1", bytes.size);
+        print_error(d, path, "not a version 1 producer snapshot (%zu bytes)", bytes.size);
         return;
     }
-    if (crc != crc32c(covered.data, covered.size)) wrong(d, path, "the checksum does not match");
+    if (crc != crc32c(covered.data, covered.size))
+        print_error(d, path, "the checksum does not match");
     for (int32_t i = 0; i < count; i++) {
         int64_t id = read_i64(&in);
         int16_t epoch = read_i16(&in);
@@ -344,7 +348,7 @@ static void dump_epochs(struct log_dump *d, const char *path, const char *direct
 {
     struct epochs e = {0};
     int rc = files_load_epochs(fs_real(), directory, &e);
-    if (rc != 0) wrong(d, path, "%s", err_text(rc));
+    if (rc != 0) print_error(d, path, "%s", err_text(rc));
     for (uint32_t i = 0; d->prints_batches && i < e.count; i++) {
         printf("epoch: %d startOffset: %" PRId64 "\n", e.items[i].epoch, e.items[i].start_offset);
     }
@@ -383,7 +387,7 @@ static bool dump_file(struct log_dump *d, const char *directory, const char *nam
         known = i < 3;
         int rc = known ? fs_read_file(fs_real(), path, FILE_BYTES_MAX, &bytes, &size) : 0;
         if (rc != 0) {
-            wrong(d, path, "%s", err_text(rc));
+            print_error(d, path, "%s", err_text(rc));
         } else if (known) {
             struct slice content = slice_of(bytes, size);
             if (i == 0) dump_index(d, path, base, content);
@@ -409,7 +413,7 @@ bool log_dump_path(struct log_dump *d, const char *path)
     bool ok = true;
     d->is_compacted = false;
     d->log_end = 0;
-    int64_t used_end = log_used_end(path); /* Read first, because a broker may be appending. */
+    int64_t known_end = log_known_end(path); /* Read first, because a broker may be appending. */
     int64_t start = log_known_start(path);
     if (files_load_epochs(fs, path, &d->epochs) != 0) epochs_close(&d->epochs);
     if (fs->ops->list(fs, path, add_name, &names) == 0) {
@@ -418,20 +422,21 @@ bool log_dump_path(struct log_dump *d, const char *path)
             const char *extension = NULL;
             (void)dump_file(d, path, names.at[i]);
             if (files_parse(names.at[i], &base, &extension) == -ERR_INVALID)
-                wrong(d, path, "%s is no segment's file: the partition is not opened beside it",
-                      names.at[i]);
+                print_error(d, path,
+                            "invalid segment file name %s prevents the partition from opening",
+                            names.at[i]);
         }
-        check_joints(d, path);
+        check_boundaries(d, path);
         if (d->log_count > 0 && d->logs[0].end != d->logs[0].base && d->logs[0].base > start)
-            wrong(d, path,
-                  "the first segment begins at offset %" PRId64 ", and the log starts at %" PRId64
-                  ": the segments before it are gone",
-                  d->logs[0].base, start);
-        if (d->log_end < used_end)
-            wrong(d, path,
-                  "the log ends at offset %" PRId64 ", and records up to offset %" PRId64
-                  " were there: the segments that held them are gone",
-                  d->log_end, used_end - 1);
+            print_error(d, path,
+                        "the first segment begins at offset %" PRId64
+                        ", but the log start offset is %" PRId64 ": earlier segments are missing",
+                        d->logs[0].base, start);
+        if (d->log_end < known_end)
+            print_error(d, path,
+                        "the log ends at offset %" PRId64
+                        ", but it had records up to offset %" PRId64 ": later segments are missing",
+                        d->log_end, known_end - 1);
         ok = d->files > 0;
     } else {
         const char *slash = strrchr(path, '/');

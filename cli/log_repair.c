@@ -10,17 +10,17 @@
 #include <unistd.h>
 
 #include "cli/clock.h"
-#include "cli/local_shape.h"
-#include "cli/log_used.h"
+#include "cli/local_layout.h"
+#include "cli/log_range.h"
 #include "common/check.h"
 #include "common/fs_real.h"
 #include "journal/files.h"
-#include "journal/scan.h"
 #include "journal/salvage.h"
+#include "journal/scan.h"
 #include "proto/kafka_rebatch.h"
 
 #define SMALL_MAX_BYTES 4096
-#define FRESH_EXTENSION ".log.tmp" /* The journal deletes it after a crash. */
+#define TEMP_EXTENSION ".log.tmp" /* The journal deletes it after a crash. */
 #define CORRUPT_FILES_MAX 1000
 #define HOLE_MAX_BYTES ((size_t)1024 * 1024) /* One header for each epoch in the gap. */
 
@@ -32,7 +32,7 @@ struct repair {
     long long node_id;
     struct bases logs;
     bool is_compacting;
-    char *strange; /* A file with a segment's extension but an invalid name; NULL: none. */
+    char *invalid_name; /* A file with a segment's extension but an invalid name; NULL: none. */
     struct epochs epochs;
     int64_t used_end;
     bool yes;
@@ -56,12 +56,12 @@ static char *command_of(const struct repair *r, const char *verb)
     struct cluster c = {0};
     char here[PATH_MAX], *above = format_text("%s/../..", r->log_dir), *text = NULL;
     if (cluster_open(&c, above) == 0) {
-        const char *usual = realpath(LOCAL_DIR_DEFAULT, here);
-        bool is_usual = usual != NULL && strcmp(usual, c.dir) == 0;
+        const char *default_dir = realpath(LOCAL_DIR_DEFAULT, here);
+        bool is_default = default_dir != NULL && strcmp(default_dir, c.dir) == 0;
         for (size_t i = 0; i < c.node_count && text == NULL; i++) {
             if (!c.nodes[i].is_broker || c.nodes[i].id != r->node_id) continue;
             text = format_text("jackdaw %s %s%s%s", verb, c.nodes[i].name,
-                               is_usual ? "" : " --dir ", is_usual ? "" : c.dir);
+                               is_default ? "" : " --dir ", is_default ? "" : c.dir);
         }
         cluster_close(&c);
     }
@@ -88,8 +88,8 @@ static int take_lock(const struct repair *r)
     if (rc == 0) return EXIT_OK;
     if (rc != -ERR_BUSY) return fail("%s cannot be locked: %s", r->log_dir, err_text(rc));
     char *command = command_of(r, "stop");
-    int status = fail("broker %lld runs and uses %s; nothing was changed. First: %s", r->node_id,
-                      r->log_dir, command);
+    int status = fail("broker %lld is running and uses %s; nothing was changed. Stop it first: %s",
+                      r->node_id, r->log_dir, command);
     free(command);
     return status;
 }
@@ -108,8 +108,8 @@ static int identify(struct repair *r, const char *directory)
     *slash = '\0';
     r->log_dir = copy_text(resolved);
     if (is_partition && read_node_id(r)) return take_lock(r);
-    return fail("%s is no partition's folder of a broker: it is called as in "
-                "jackdaw-data/broker-1/data/orders-0",
+    return fail("%s is not a partition directory of a broker (example: "
+                "jackdaw-data/broker-1/data/orders-0)",
                 directory);
 }
 
@@ -121,8 +121,8 @@ static void visit_file(void *arg, const struct fs_entry *entry)
     int64_t base = 0;
     const char *extension = NULL;
     if (entry->is_dir) return;
-    if (files_parse(entry->name, &base, &extension) == -ERR_INVALID && r->strange == NULL)
-        r->strange = copy_text(entry->name);
+    if (files_parse(entry->name, &base, &extension) == -ERR_INVALID && r->invalid_name == NULL)
+        r->invalid_name = copy_text(entry->name);
     if (files_parse_as(entry->name, ".log", &base)) bases_add(&r->logs, base);
     if (files_parse_as(entry->name, ".log.swap", &base)) r->is_compacting = true;
 }
@@ -132,28 +132,28 @@ static int leave_to_broker(const struct repair *r, const char *why)
 {
     char *command = command_of(r, "start");
     int status =
-        fail("%s: %s when it starts; nothing was changed. First: %s", r->dir, why, command);
+        fail("%s: %s at startup; nothing was changed. Start it first: %s", r->dir, why, command);
     free(command);
     return status;
 }
 
-static int look_around(struct repair *r)
+static int load_directory(struct repair *r)
 {
     int rc = r->fs->ops->list(r->fs, r->dir, visit_file, r);
     if (rc != 0) return fail("%s cannot be listed: %s", r->dir, err_text(rc));
-    if (r->strange != NULL)
-        return fail("%s/%s is no segment's file, and the broker does not open the partition beside "
-                    "it: move it away",
-                    r->dir, r->strange);
+    if (r->invalid_name != NULL)
+        return fail("%s/%s: invalid segment file name; the broker cannot open the partition until "
+                    "you move the file elsewhere",
+                    r->dir, r->invalid_name);
     if (r->is_compacting)
-        return leave_to_broker(r, "a compaction was interrupted, and the broker finishes it");
+        return leave_to_broker(r, "a compaction was interrupted, and the broker completes it");
     bases_sort(&r->logs);
     rc = files_load_epochs(r->fs, r->dir, &r->epochs);
     if (rc == -ERR_IO) return fail("%s/%s: %s", r->dir, CHECKPOINT_NAME, err_text(rc));
     MAYBE(r->epochs.count == 0); /* Then the epochs come from the surrounding batches. */
-    r->used_end = log_used_end(r->dir);
+    r->used_end = log_known_end(r->dir);
     if (r->logs.count > 0 || r->used_end == 0) return EXIT_OK;
-    return leave_to_broker(r, "all of its segments are gone, and the broker begins one");
+    return leave_to_broker(r, "all segments are missing, and the broker creates a new one");
 }
 
 /* ---- Errors ---- */
@@ -165,12 +165,12 @@ static void print_gap(const struct salvage_gap *g)
     if (count == 0) puts("no record is known to be lost");
     if (count == 1) printf("lost: offset %" PRId64 "\n", g->offset);
     if (count > 1)
-        printf("lost: offsets %" PRId64 " to %" PRId64 ", %" PRId64 " records at the most\n",
-               g->offset, g->offset_end - 1, count);
+        printf("lost: offsets %" PRId64 " to %" PRId64 ", at most %" PRId64 " records\n", g->offset,
+               g->offset_end - 1, count);
 }
 
 /* Finds and prints the gaps of the segment. Returns 0 or -ERR_X. */
-static int look(struct repair *r, struct sift *s, struct damage *d)
+static int find_gaps(struct repair *r, struct salvage *s, struct damage *d)
 {
     struct salvage_gap gap;
     int rc = salvage_open(s);
@@ -183,7 +183,7 @@ static int look(struct repair *r, struct sift *s, struct damage *d)
         rc = 0;
     }
     if (rc == 0 && d->count > 0)
-        printf("  stays: %" PRIu64 " records in %" PRIu64 " batches\n", s->records, s->batches);
+        printf("  kept: %" PRIu64 " records in %" PRIu64 " batches\n", s->records, s->batches);
     salvage_close(s);
     return rc;
 }
@@ -206,7 +206,7 @@ static void write_hole(const struct repair *r, const struct salvage_gap *g, stru
 }
 
 /* The user of this command may not be the broker's user. */
-static int take_owner(const struct file *from, const struct file *to)
+static int copy_owner(const struct file *from, const struct file *to)
 {
     struct stat is;
     if (fstat(from->fd, &is) != 0) return -ERR_IO;
@@ -214,12 +214,12 @@ static int take_owner(const struct file *from, const struct file *to)
     return fchmod(to->fd, is.st_mode & 07777) == 0 ? 0 : -ERR_DENIED;
 }
 
-static int write_fresh(const struct repair *r, const struct damage *d, const struct path *path)
+static int write_repaired(const struct repair *r, const struct damage *d, const struct path *path)
 {
     struct file *to = NULL;
     uint64_t size = 0, at = 0;
     int rc = r->fs->ops->open(r->fs, path->text, FS_READ | FS_WRITE | FS_CREATE | FS_TRUNC, &to);
-    if (rc == 0) rc = take_owner(d->file, to);
+    if (rc == 0) rc = copy_owner(d->file, to);
     for (size_t i = 0; rc == 0 && i < d->count; i++) {
         const struct salvage_gap *g = &d->gaps[i];
         struct writer hole = writer_with(HOLE_MAX_BYTES);
@@ -239,7 +239,7 @@ static int write_fresh(const struct repair *r, const struct damage *d, const str
 
 /* Creates a hard link to the original segment, which remains when the first name is replaced. After
  * a crash the link may exist already. */
-static int keep(const struct path *log, struct path *kept)
+static int save_original(const struct path *log, struct path *kept)
 {
     struct stat is, was;
     if (stat(log->text, &is) != 0) return -ERR_IO;
@@ -259,20 +259,20 @@ static int keep(const struct path *log, struct path *kept)
 
 /* The broker rebuilds the indexes when it opens the log. Old ones would point into the middle of
  * batches, so they are deleted first, durably. */
-static int mend(struct repair *r, const struct damage *d)
+static int replace_segment(struct repair *r, const struct damage *d)
 {
     struct path log = files_segment(r->dir, d->base, ".log");
-    struct path fresh = files_segment(r->dir, d->base, FRESH_EXTENSION), kept;
-    int rc = write_fresh(r, d, &fresh);
-    if (rc == 0) rc = keep(&log, &kept);
+    struct path temp = files_segment(r->dir, d->base, TEMP_EXTENSION), kept;
+    int rc = write_repaired(r, d, &temp);
+    if (rc == 0) rc = save_original(&log, &kept);
     if (rc == 0) rc = files_remove_indexes(r->fs, r->dir, d->base);
     if (rc == 0) rc = r->fs->ops->sync_dir(r->fs, r->dir);
-    if (rc == 0) rc = r->fs->ops->rename(r->fs, fresh.text, log.text);
+    if (rc == 0) rc = r->fs->ops->rename(r->fs, temp.text, log.text);
     if (rc == 0) rc = r->fs->ops->sync_dir(r->fs, r->dir);
     if (rc == 0) {
-        printf("  done; as it was: %s\n", kept.text);
+        printf("  done; original saved as %s\n", kept.text);
     } else {
-        (void)r->fs->ops->unlink(r->fs, fresh.text);
+        (void)r->fs->ops->unlink(r->fs, temp.text);
     }
     return rc;
 }
@@ -280,17 +280,17 @@ static int mend(struct repair *r, const struct damage *d)
 /* ---- Missing segments at the start ---- */
 
 /* Creates a segment that did not exist. */
-static int put_first(struct repair *r, const struct damage *d)
+static int create_first_segment(struct repair *r, const struct damage *d)
 {
     struct path log = files_segment(r->dir, d->base, ".log");
-    struct path fresh = files_segment(r->dir, d->base, FRESH_EXTENSION);
-    int rc = write_fresh(r, d, &fresh);
-    if (rc == 0) rc = r->fs->ops->rename(r->fs, fresh.text, log.text);
+    struct path temp = files_segment(r->dir, d->base, TEMP_EXTENSION);
+    int rc = write_repaired(r, d, &temp);
+    if (rc == 0) rc = r->fs->ops->rename(r->fs, temp.text, log.text);
     if (rc == 0) rc = r->fs->ops->sync_dir(r->fs, r->dir);
     if (rc == 0) {
         puts("  done");
     } else {
-        (void)r->fs->ops->unlink(r->fs, fresh.text);
+        (void)r->fs->ops->unlink(r->fs, temp.text);
     }
     return rc;
 }
@@ -302,10 +302,10 @@ static int repair_beginning(struct repair *r)
     if (r->logs.count == 0 || r->logs.items[0] <= start) return EXIT_OK;
 
     struct salvage_gap gap = {.offset = start,
-                           .offset_end = r->logs.items[0],
-                           .epoch = -1,
-                           .time_ms = clock_wall_ms(),
-                           .why = "the segments that began the log are gone"};
+                              .offset_end = r->logs.items[0],
+                              .epoch = -1,
+                              .time_ms = clock_wall_ms(),
+                              .why = "the first segments of the log are missing"};
     struct damage d = {.base = start, .gaps = &gap, .count = 1};
     struct path path = files_segment(r->dir, r->logs.items[0], ".log");
     uint64_t size = 0;
@@ -318,7 +318,7 @@ static int repair_beginning(struct repair *r)
         r->damaged++;
         /* A gap that is too large for one segment remains. */
         if (gap.offset_end - start > INT32_MAX) gap.offset_end = start;
-        if (r->yes) rc = put_first(r, &d);
+        if (r->yes) rc = create_first_segment(r, &d);
     }
     if (d.file != NULL) r->fs->ops->close(r->fs, d.file);
     return rc == 0 ? EXIT_OK : fail("%s: %s", path.text, err_text(rc));
@@ -341,7 +341,7 @@ static int put_epoch(struct repair *r, struct file *file, uint64_t at, int32_t e
 
 static int repair_epochs(struct repair *r, int64_t base, struct file *file, uint64_t size)
 {
-    struct epoch_watch watch = {.known = &r->epochs, .was_even = true};
+    struct epoch_watch watch = {.known = &r->epochs, .last_matched = true};
     struct scan s =
         scan_of((struct scan_source){.fs = r->fs, .file = file}, base, 0, size, base);
     struct record_batch_header before = {0};
@@ -350,8 +350,9 @@ static int repair_epochs(struct repair *r, int64_t base, struct file *file, uint
     while ((rc = scan_next(&s)) == 1) {
         if (epoch_watch_next(&watch, s.header.partition_leader_epoch, s.offset_min - 1)) {
             int32_t right = epochs_of(&r->epochs, batch_last_offset(&before));
-            printf("%s/%020" PRId64 ".log:\n  byte %" PRIu64 ", offset %" PRId64
-                   ": its leader epoch is %d, and should be %d; no record is lost\n",
+            printf("%s/%020" PRId64 ".log:\n"
+                   "  byte %" PRIu64 ", offset %" PRId64
+                   ": leader epoch is %d, expected %d; no record is lost\n",
                    r->name, base, before_at, before.base_offset, before.partition_leader_epoch,
                    right);
             r->damaged++;
@@ -369,25 +370,25 @@ static int repair_epochs(struct repair *r, int64_t base, struct file *file, uint
 
 /* ---- The whole log ---- */
 
-static int repair_segment(struct repair *r, uint32_t i, struct sift *s)
+static int repair_segment(struct repair *r, uint32_t i, struct salvage *s)
 {
     struct damage d = {.base = r->logs.items[i]};
     struct path path = files_segment(r->dir, d.base, ".log");
     int rc = r->fs->ops->open(r->fs, path.text, r->yes ? FS_READ | FS_WRITE : FS_READ, &d.file);
     if (rc == 0) {
-        *s = (struct sift){.fs = r->fs,
-                           .file = d.file,
-                           .base = d.base,
-                           .next_base =
-                               i + 1 < r->logs.count ? r->logs.items[i + 1] : SALVAGE_NO_NEXT,
-                           .used_end = r->used_end,
-                           .epoch = s->epoch,
-                           .time_ms = clock_wall_ms()};
-        rc = look(r, s, &d);
+        *s = (struct salvage){.fs = r->fs,
+                              .file = d.file,
+                              .base = d.base,
+                              .next_base =
+                                  i + 1 < r->logs.count ? r->logs.items[i + 1] : SALVAGE_NO_NEXT,
+                              .used_end = r->used_end,
+                              .epoch = s->epoch,
+                              .time_ms = clock_wall_ms()};
+        rc = find_gaps(r, s, &d);
     }
     if (rc == 0 && d.count > 0) {
         r->damaged++;
-        if (r->yes) rc = mend(r, &d);
+        if (r->yes) rc = replace_segment(r, &d);
     } else if (rc == 0) {
         rc = repair_epochs(r, d.base, d.file, d.size);
     }
@@ -396,24 +397,24 @@ static int repair_segment(struct repair *r, uint32_t i, struct sift *s)
     return rc == 0 ? EXIT_OK : fail("%s: %s", path.text, err_text(rc));
 }
 
-static int say_end(const struct repair *r)
+static int print_result(const struct repair *r)
 {
     if (r->damaged == 0) {
-        printf("%s: nothing is wrong: nothing to do\n", r->name);
+        printf("%s: no errors found; nothing to do\n", r->name);
         return EXIT_OK;
     }
     if (!r->yes) {
-        printf("Nothing was changed. If another replica of %s is in sync, repair nothing: this one "
-               "heals from it by itself.\n"
-               "Else say it again with --yes: all that stays keeps its offsets, and damaged files "
-               "are kept as *%s.\n",
+        printf("Nothing was changed. If another replica of %s is in sync, do not repair this one: "
+               "the broker restores it automatically.\n"
+               "Otherwise, run again with --yes. Remaining records keep their offsets, and corrupt "
+               "files are saved as *%s.\n",
                r->name, CORRUPT_EXTENSION);
         return EXIT_FAILED;
     }
     char *command = command_of(r, "start");
-    printf("%s can be led again: %s\n"
-           "If nobody leads it then, because other replicas are damaged, too: jackdaw partitions "
-           "recover\n",
+    printf("%s is repaired. Start the broker: %s\n"
+           "If the partition still has no leader because other replicas are corrupt, run: jackdaw "
+           "partitions recover\n",
            r->name, command);
     free(command);
     return EXIT_OK;
@@ -423,15 +424,15 @@ int log_repair(const char *directory, bool yes)
 {
     struct repair r = {.fs = fs_real(), .yes = yes};
     int status = identify(&r, directory);
-    if (status == EXIT_OK) status = look_around(&r);
+    if (status == EXIT_OK) status = load_directory(&r);
     if (status == EXIT_OK) status = repair_beginning(&r);
-    struct sift s = {.epoch = -1};
+    struct salvage s = {.epoch = -1};
     for (uint32_t i = 0; status == EXIT_OK && i < r.logs.count; i++)
         status = repair_segment(&r, i, &s);
-    if (status == EXIT_OK) status = say_end(&r);
+    if (status == EXIT_OK) status = print_result(&r);
     epochs_close(&r.epochs);
     bases_close(&r.logs);
-    free(r.strange);
+    free(r.invalid_name);
     free(r.dir);
     free(r.log_dir);
     free(r.name);

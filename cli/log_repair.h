@@ -1,5 +1,6 @@
 /* log_repair.h -- `jackdaw log repair`: removes corrupt batches from a partition's log, so that the
- * partition can have a leader and the remaining records can be read.
+ * partition can have a leader and the remaining records can be read. log.c calls it on the main
+ * thread.
  *
  * It is for a partition without another in-sync replica. If there is one, the broker fetches the
  * corrupt batches from it (broker/partition/corruption.h). The broker of the directory must be

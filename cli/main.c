@@ -30,7 +30,8 @@ static void print_help(void)
          "  jackdaw up && jackdaw topics create greetings && echo hello | jackdaw produce "
          "greetings\n"
          "  jackdaw consume greetings --exit-at-end\n\n"
-         "`jackdaw VERB --help` says more. Exit status: 0 done, 1 failed, 2 misused.");
+         "Run `jackdaw VERB --help` for details.\n"
+         "Exit status: 0 success, 1 failure, 2 usage error.");
 }
 
 static int unknown(const char *name)
@@ -38,8 +39,8 @@ static int unknown(const char *name)
     const char *names[VERB_COUNT];
     for (size_t i = 0; i < VERB_COUNT; i++) names[i] = verbs[i].name;
     const char *near = nearest_name(name, names, VERB_COUNT);
-    if (near == NULL) return misuse("no such verb: %s (jackdaw --help lists all)", name);
-    return misuse("no such verb: %s; did you mean `jackdaw %s`?", name, near);
+    if (near == NULL) return usage_error("no such verb: %s (jackdaw --help lists all)", name);
+    return usage_error("no such verb: %s; did you mean `jackdaw %s`?", name, near);
 }
 
 int main(int argc, char **argv)

@@ -1,22 +1,22 @@
 rdkafka = dependency('rdkafka')
 jansson = dependency('jansson')
 
-# What the tools of tests/ share with the command line.
+# Shared by the command line and the tools in tests/.
 cli = static_library('cli', files(
-  'args.c', 'client.c', 'clock.c', 'http_get.c', 'json.c', 'lines.c', 'local_process.c', 'local_shape.c',
+  'args.c', 'client.c', 'clock.c', 'http_get.c', 'json.c', 'lines.c', 'local_process.c', 'local_layout.c',
   'local_start.c', 'local_stop.c', 'moves.c', 'plan.c', 'reach.c', 'reset_plan.c', 'text.c', 'times.c', 'view.c', 'where.c', 'wire.c',
 ), include_directories: root, link_with: [config, meta, proto, common], dependencies: [rdkafka, jansson])
 
-# What Apache Kafka's folders say, for the import and its tests.
-kafka_import = static_library('kafka_import', files('import/fold.c', 'import/metadata.c'), include_directories: root,
+# Reads Apache Kafka's metadata log, for the import and its tests.
+kafka_import = static_library('kafka_import', files('import/kafka_state.c', 'import/metadata.c'), include_directories: root,
   link_with: [journal, meta, proto, common])
 
 executable('jackdaw', files(
-  'brokers.c', 'cluster.c', 'consume.c', 'group_wire.c', 'groups.c', 'groups_ask.c', 'groups_change.c',
+  'brokers.c', 'cluster.c', 'consume.c', 'group_wire.c', 'groups.c', 'groups_client.c', 'groups_change.c',
   'groups_other.c',
   'groups_show.c', 'import.c', 'import/copy.c', 'import/image.c', 'import/plan.c', 'import/plan_defaults.c', 'import/plan_settings.c',
-  'import/plan_topics.c', 'import/replica.c', 'import/report.c', 'import/source.c', 'local_verbs.c', 'log.c', 'log_dump.c', 'log_repair.c', 'log_used.c', 'main.c', 'partitions.c', 'produce.c',
-  'quorum.c', 'quorum_recover.c', 'recover.c', 'replay.c', 'topics.c', 'topics_change.c', 'topics_retired.c',
+  'import/plan_topics.c', 'import/replica.c', 'import/report.c', 'import/source.c', 'local_verbs.c', 'log.c', 'log_dump.c', 'log_repair.c', 'log_range.c', 'main.c', 'partitions.c', 'produce.c',
+  'quorum.c', 'quorum_recover.c', 'recover.c', 'replay.c', 'topics.c', 'topics_change.c', 'topics_deleted.c',
   'topics_show.c', 'why.c',
   'disks.c',
 ), include_directories: root, link_with: [cli, kafka_import, controller_replay, decide, raft, replica, journal, config, meta, proto, world, common], dependencies: [rdkafka, jansson],

@@ -2,7 +2,6 @@
 
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 #include <unistd.h>
 
 #include "cli/clock.h"
@@ -10,7 +9,7 @@
 #include "proto/kafka_errors.h"
 #include "proto/msg/alter_partition_reassignments.h"
 
-#define ASKED_MAX 500 /* The partitions per request. */
+#define BATCH_MAX 500 /* The partitions per request. */
 #define POLL_US 100000
 #define SIZES_EACH_MS 1000
 #define SIZES_TIMEOUT_MS 2000
@@ -44,14 +43,14 @@ void print_plan(const json_t *plan)
 
 /* ---- Requests. ---- */
 
-struct asking {
+struct request_batch {
     struct alter_reassignments_request request;
-    struct alter_reassignments_request_topic topics[ASKED_MAX];
-    struct alter_reassignments_request_partition partitions[ASKED_MAX];
+    struct alter_reassignments_request_topic topics[BATCH_MAX];
+    struct alter_reassignments_request_partition partitions[BATCH_MAX];
 };
 
 /* One topic entry per partition: the response then has the order of the plan. */
-static void add_row(struct asking *a, const json_t *row)
+static void add_row(struct request_batch *a, const json_t *row)
 {
     int32_t n = a->request.topics.count++;
     struct alter_reassignments_request_partition *p = &a->partitions[n];
@@ -67,7 +66,7 @@ static void add_row(struct asking *a, const json_t *row)
         .name = slice_of_text(text_in(row, "topic")), .partitions = {.items = p, .count = 1}};
 }
 
-static int say_answers(const struct alter_reassignments_response *r)
+static int print_errors(const struct alter_reassignments_response *r)
 {
     if (r->error_code != 0 && r->error_message.data != NULL)
         return fail("%.*s", (int)r->error_message.size, (const char *)r->error_message.data);
@@ -89,20 +88,21 @@ static int say_answers(const struct alter_reassignments_response *r)
     return status;
 }
 
-int moves_ask(struct wire *w, const json_t *plan, uint32_t timeout_ms)
+int moves_submit(struct wire *w, const json_t *plan, uint32_t timeout_ms)
 {
     int status = EXIT_OK;
-    struct asking *a = get_memory(sizeof *a);
-    for (size_t at = 0; at < json_array_size(plan) && status == EXIT_OK; at += ASKED_MAX) {
+    struct request_batch *a = get_memory(sizeof *a);
+    for (size_t at = 0; at < json_array_size(plan) && status == EXIT_OK; at += BATCH_MAX) {
         struct alter_reassignments_response response;
         kafka_defaults(&schema_alter_reassignments_request, &a->request);
         a->request.timeout_ms = (int32_t)timeout_ms;
         a->request.topics.items = a->topics;
-        for (size_t i = at; i < json_array_size(plan) && i < at + ASKED_MAX; i++) {
+        for (size_t i = at; i < json_array_size(plan) && i < at + BATCH_MAX; i++) {
             add_row(a, json_array_get(plan, i));
         }
         int rc = wire_call(w, KAFKA_API_ALTER_PARTITION_REASSIGNMENTS, 1, &a->request, &response);
-        status = rc == 0 ? say_answers(&response) : fail("no broker answers: %s", wire_why(rc));
+        status =
+            rc == 0 ? print_errors(&response) : fail("no broker answers: %s", wire_error_text(rc));
         for (int32_t i = 0; i < a->request.topics.count; i++) free(a->partitions[i].replicas.items);
     }
     free(a);
@@ -113,20 +113,20 @@ int moves_ask(struct wire *w, const json_t *plan, uint32_t timeout_ms)
 
 int move_percent(const json_t *partition, const json_t *sizes)
 {
-    json_int_t whole = size_of(sizes, number_in(partition, "leader"), partition), there = 0;
+    json_int_t total = size_of(sizes, number_in(partition, "leader"), partition), copied = 0;
     const json_t *adding = json_object_get(partition, "adding"), *id = NULL;
     size_t i = 0;
     json_array_foreach(adding, i, id)
     {
         json_int_t size = size_of(sizes, json_integer_value(id), partition);
-        there += size < whole ? size : whole;
+        copied += size < total ? size : total;
     }
     if (json_array_size(adding) == 0) return 100;
-    if (whole <= 0) return -1;
-    return (int)(there * 100 / (whole * (json_int_t)json_array_size(adding)));
+    if (total <= 0) return -1;
+    return (int)(copied * 100 / (total * (json_int_t)json_array_size(adding)));
 }
 
-static bool has_arrived(const json_t *partition, const json_t *row)
+static bool is_complete(const json_t *partition, const json_t *row)
 {
     return !is_moving(partition) &&
            json_equal(json_object_get(partition, "replicas"), json_object_get(row, "to"));
@@ -134,12 +134,11 @@ static bool has_arrived(const json_t *partition, const json_t *row)
 
 struct progress {
     size_t moving;
-    size_t arrived;
+    size_t complete;
     int percent; /* Of the whole plan. */
 };
 
-static struct progress look_at_progress(const struct view *v, const json_t *plan,
-                                        const json_t *sizes)
+static struct progress progress_of(const struct view *v, const json_t *plan, const json_t *sizes)
 {
     struct progress now = {0};
     size_t i = 0;
@@ -148,10 +147,10 @@ static struct progress look_at_progress(const struct view *v, const json_t *plan
     json_array_foreach(plan, i, row)
     {
         const json_t *p = view_partition(v, text_in(row, "topic"), number_in(row, "partition"));
-        bool is_on_its_way = p != NULL && is_moving(p);
-        now.moving += is_on_its_way;
-        now.arrived += p != NULL && has_arrived(p, row);
-        int part = is_on_its_way ? move_percent(p, sizes) : 100;
+        bool in_progress = p != NULL && is_moving(p);
+        now.moving += in_progress;
+        now.complete += p != NULL && is_complete(p, row);
+        int part = in_progress ? move_percent(p, sizes) : 100;
         sum += part > 0 ? part : 0;
     }
     now.percent = i > 0 ? sum / (int)i : 100;
@@ -161,23 +160,23 @@ static struct progress look_at_progress(const struct view *v, const json_t *plan
 static void show_progress(struct progress now, size_t all, bool is_terminal, size_t *shown)
 {
     if (is_terminal) {
-        printf("\r%zu of %zu partitions moved, %d %%   ", now.arrived, all, now.percent);
+        printf("\r%zu of %zu partitions moved, %d %%   ", now.complete, all, now.percent);
         if (now.moving == 0) putchar('\n');
-    } else if (now.arrived != *shown) {
-        printf("%zu of %zu partitions moved\n", now.arrived, all);
+    } else if (now.complete != *shown) {
+        printf("%zu of %zu partitions moved\n", now.complete, all);
     }
-    *shown = now.arrived;
+    *shown = now.complete;
     fflush(stdout);
 }
 
 /* Returns what blocks the reassignment. The caller owns it. NULL: nothing. */
-static char *obstacle_of(const json_t *partition, const json_t *brokers)
+static char *blocker_of(const json_t *partition, const json_t *brokers)
 {
     const char *topic = text_in(partition, "topic");
     long long number = number_in(partition, "partition");
     if (number_in(partition, "leader") < 0) {
-        return format_text("%s-%lld has no leader: it moves when a broker that has its records is "
-                           "back (jackdaw partitions recover shows which)",
+        return format_text("%s-%lld has no leader: the reassignment resumes when a broker with its "
+                           "records returns (see `jackdaw partitions recover`)",
                            topic, number);
     }
     size_t i = 0;
@@ -185,27 +184,28 @@ static char *obstacle_of(const json_t *partition, const json_t *brokers)
     json_array_foreach(json_object_get(partition, "adding"), i, id)
     {
         if (!is_down(brokers, json_integer_value(id))) continue;
-        return format_text("%s-%lld moves to broker %lld, which is down: start that, or name "
-                           "another (jackdaw partitions move %s:%lld --to ...)",
+        return format_text("%s-%lld is moving to broker %lld, which is down: start it, or choose "
+                           "another broker (jackdaw partitions move %s:%lld --to ...)",
                            topic, number, (long long)json_integer_value(id), topic, number);
     }
     return NULL;
 }
 
-static int say_late(const struct view *v, const json_t *brokers, const json_t *plan, size_t moving)
+static int report_timeout(const struct view *v, const json_t *brokers, const json_t *plan,
+                          size_t moving)
 {
     size_t stuck = 0, i = 0;
     const json_t *row = NULL;
     json_array_foreach(plan, i, row)
     {
         const json_t *p = view_partition(v, text_in(row, "topic"), number_in(row, "partition"));
-        char *obstacle = p == NULL || !is_moving(p) ? NULL : obstacle_of(p, brokers);
-        if (obstacle != NULL && stuck++ == 0) fail("%s", obstacle);
-        free(obstacle);
+        char *blocker = p == NULL || !is_moving(p) ? NULL : blocker_of(p, brokers);
+        if (blocker != NULL && stuck++ == 0) fail("%s", blocker);
+        free(blocker);
     }
     if (stuck > 1) fail("... and %zu more", stuck - 1);
-    return fail("%zu partitions are still on their way%s (jackdaw partitions moves)", moving,
-                stuck < moving ? "; they go on by themselves" : "");
+    return fail("timed out: %zu reassignments are still in progress%s (jackdaw partitions moves)",
+                moving, stuck < moving ? "; they continue in the background" : "");
 }
 
 int moves_wait(struct wire *w, const json_t *plan, int64_t timeout_s)
@@ -226,15 +226,15 @@ int moves_wait(struct wire *w, const json_t *plan, int64_t timeout_s)
             sizes_ms = clock_ms() + SIZES_EACH_MS;
         }
         if (rc == 0) {
-            struct progress now = look_at_progress(&v, plan, sizes);
+            struct progress now = progress_of(&v, plan, sizes);
             moving = now.moving;
             show_progress(now, all, is_terminal, &shown);
         }
-        bool is_late = moving > 0 && clock_ms() >= end_ms;
-        if (is_late) status = say_late(&v, brokers, plan, moving);
+        bool timed_out = moving > 0 && clock_ms() >= end_ms;
+        if (timed_out) status = report_timeout(&v, brokers, plan, moving);
         json_decref(brokers);
         view_close(&v);
-        if (is_late) break;
+        if (timed_out) break;
         if (moving > 0) pause_us(POLL_US);
     }
     json_decref(sizes);
@@ -245,7 +245,7 @@ int moves_check(struct wire *w, const json_t *plan)
 {
     struct view v = {0};
     int rc = view_open(&v, w, NULL, 0), status = EXIT_OK;
-    if (rc != 0) return fail("no broker answers: %s", wire_why(rc));
+    if (rc != 0) return fail("no broker answers: %s", wire_error_text(rc));
     size_t i = 0;
     const json_t *row = NULL;
     json_array_foreach(plan, i, row)
@@ -256,9 +256,9 @@ int moves_check(struct wire *w, const json_t *plan)
         const json_t *p = view_partition(&v, topic, number);
         if (p == NULL) {
             status = fail("%s-%lld has not moved: it was deleted meanwhile", topic, number);
-        } else if (!has_arrived(p, row)) {
-            status = fail("%s-%lld has not moved to %s: that was called off, or another move asked "
-                          "for; its replicas are %s",
+        } else if (!is_complete(p, row)) {
+            status = fail("%s-%lld has not moved to %s: the reassignment was cancelled or "
+                          "replaced; its replicas are %s",
                           topic, number, ids_text(row, "to", to), ids_text(p, "replicas", has));
         }
     }

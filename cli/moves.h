@@ -7,11 +7,12 @@
 
 #include "cli/view.h"
 
+/* Returns a plan row for a partition of a view. Takes ownership of `to`. */
 json_t *move_row(const json_t *partition, json_t *to);
 
 /* Submits the plan to the cluster. Returns an exit status. An error is printed for each partition
  * that is refused. */
-int moves_ask(struct wire *w, const json_t *plan, uint32_t timeout_ms);
+int moves_submit(struct wire *w, const json_t *plan, uint32_t timeout_ms);
 
 /* Waits until no partition of the plan is being reassigned. Shows progress on a terminal, and
  * otherwise prints a line for each partition that is done. Returns EXIT_FAILED after the

@@ -32,7 +32,7 @@ static const json_t *find_partition(const struct view *v, const char *text)
     const json_t *row = NULL;
     int64_t partition = 0;
     if (!split_pair(name, ':', &topic, &number) || !number_of(number, 0, INT32_MAX, &partition)) {
-        fail("%s is not a partition: write TOPIC:NUMBER", text);
+        fail("%s is not a partition: expected TOPIC:NUMBER", text);
     } else {
         row = view_partition(v, topic, partition);
         if (row == NULL) fail("there is no partition %s-%lld", topic, (long long)partition);
@@ -66,9 +66,9 @@ static json_t *parse_ids(const char *text)
 }
 
 /* Submits the plan, waits if requested, and prints the result. Takes ownership of the plan. */
-static int carry_out(const struct partitions_options *o, struct wire *w, json_t *plan)
+static int execute(const struct partitions_options *o, struct wire *w, json_t *plan)
 {
-    int status = moves_ask(w, plan, (uint32_t)o->timeout_s * 1000);
+    int status = moves_submit(w, plan, (uint32_t)o->timeout_s * 1000);
     if (status == EXIT_OK) print_plan(plan);
     if (status == EXIT_OK && o->wait) status = moves_wait(w, plan, o->timeout_s);
     if (status == EXIT_OK && o->wait) status = moves_check(w, plan);
@@ -83,8 +83,8 @@ static bool keeps_enough(const struct partitions_options *o, const json_t *row, 
                  json_array_size(json_object_get(row, "removing"));
     size_t then = json_array_size(to);
     if (o->fewer || then >= now) return true;
-    fail("%s-%lld has %zu replicas and would have %zu: --to names all that it shall have, and "
-         "--fewer says that so few are meant",
+    fail("%s-%lld has %zu replicas and would have %zu: list all replicas in --to, or add --fewer "
+         "to reduce the replication factor",
          text_in(row, "topic"), number_in(row, "partition"), now, then);
     return false;
 }
@@ -94,10 +94,10 @@ static int move(const struct partitions_options *o, struct wire *w, const struct
 {
     json_t *to = o->to == NULL ? NULL : parse_ids(o->to), *plan = json_array();
     int status = EXIT_OK;
-    if (count == 0) status = misuse("partitions move: which partition? TOPIC:NUMBER");
+    if (count == 0) status = usage_error("partitions move: expected TOPIC:NUMBER");
     if (status == EXIT_OK && to == NULL) {
-        status =
-            misuse("partitions move: to which brokers? --to 1,2,3, the preferred leader first");
+        status = usage_error("partitions move: expected --to with broker IDs such as 1,2,3, the "
+                             "preferred leader first");
     }
     for (size_t i = 0; i < count && status == EXIT_OK; i++) {
         const json_t *row = find_partition(v, names[i]);
@@ -105,7 +105,7 @@ static int move(const struct partitions_options *o, struct wire *w, const struct
         if (row != NULL) json_array_append_new(plan, move_row(row, json_deep_copy(to)));
     }
     json_decref(to);
-    if (status == EXIT_OK) return carry_out(o, w, plan);
+    if (status == EXIT_OK) return execute(o, w, plan);
     json_decref(plan);
     return status;
 }
@@ -118,7 +118,7 @@ static int cancel(const struct partitions_options *o, struct wire *w, const stru
     size_t i = 0;
     int status = EXIT_OK;
     if (count == 0 && !o->all) {
-        status = misuse("partitions cancel: which partition? TOPIC:NUMBER, or --all");
+        status = usage_error("partitions cancel: expected TOPIC:NUMBER, or --all");
     }
     json_array_foreach(v->partitions, i, row)
     {
@@ -129,13 +129,14 @@ static int cancel(const struct partitions_options *o, struct wire *w, const stru
         if (row == NULL) status = EXIT_FAILED;
         if (row != NULL) json_array_append_new(plan, move_row(row, json_null()));
     }
-    if (status == EXIT_OK) status = moves_ask(w, plan, (uint32_t)o->timeout_s * 1000);
+    if (status == EXIT_OK) status = moves_submit(w, plan, (uint32_t)o->timeout_s * 1000);
     json_array_foreach(plan, i, row)
     {
         if (status != EXIT_OK) break;
-        printf("%s-%lld stays where it is\n", text_in(row, "topic"), number_in(row, "partition"));
+        printf("%s-%lld: reassignment cancelled\n", text_in(row, "topic"),
+               number_in(row, "partition"));
     }
-    if (status == EXIT_OK && i == 0) puts("no partition moves");
+    if (status == EXIT_OK && i == 0) puts("no reassignments in progress");
     json_decref(plan);
     return status;
 }
@@ -173,17 +174,17 @@ static int moves(const struct partitions_options *o, struct wire *w, const struc
         if (!o->json) print_move(row, percent);
     }
     if (o->json) json_print(list);
-    if (!o->json && json_array_size(list) == 0) puts("no partition moves");
+    if (!o->json && json_array_size(list) == 0) puts("no reassignments in progress");
     json_decref(sizes);
     json_decref(brokers);
     json_decref(list);
-    return rc == 0 ? EXIT_OK : fail("no broker answers: %s", wire_why(rc));
+    return rc == 0 ? EXIT_OK : fail("no broker answers: %s", wire_error_text(rc));
 }
 
 static int show_or_recover(const struct partitions_options *o, struct wire *w, const struct view *v,
                            char **names, size_t count)
 {
-    if (count == 0) return misuse("partitions recover: which one? TOPIC or TOPIC:NUMBER");
+    if (count == 0) return usage_error("partitions recover: expected TOPIC or TOPIC:NUMBER");
     struct recover_options recover_options = {.yes = o->yes,
                                               .plan = o->plan,
                                               .json = o->json,
@@ -193,7 +194,7 @@ static int show_or_recover(const struct partitions_options *o, struct wire *w, c
 
 static int run(const struct partitions_options *o, const char *verb, char **names, size_t count)
 {
-    char *bootstrap = reach_bootstrap(&o->where, o->timeout_s, REACH_STANDING);
+    char *bootstrap = reach_bootstrap(&o->where, o->timeout_s, REACH_RUNNING);
     if (bootstrap == NULL) return EXIT_FAILED;
 
     struct wire w;
@@ -202,7 +203,7 @@ static int run(const struct partitions_options *o, const char *verb, char **name
     wire_init(&w, bootstrap, (uint32_t)o->timeout_s * 1000);
     int rc = view_open(&v, &w, NULL, 0);
     if (rc != 0) {
-        status = fail("no broker at %s answers: %s", bootstrap, wire_why(rc));
+        status = fail("no broker at %s answers: %s", bootstrap, wire_error_text(rc));
     } else if (strcmp(verb, "move") == 0) {
         status = move(o, &w, &v, names, count);
     } else if (strcmp(verb, "cancel") == 0) {
@@ -224,16 +225,15 @@ int verb_partitions(int argc, char **argv)
     const struct option_row rows[] = {
         ROW_BOOTSTRAP(&o.where),
         ROW_WHERE_DIR(&o.where),
-        OPT_TEXT("to", 0, &o.to, "1,2,3",
-                 "move: the replicas it shall have, the preferred leader first"),
-        OPT_FLAG("fewer", 0, &o.fewer, "move: it shall have fewer replicas than now"),
-        OPT_FLAG("wait", 0, &o.wait, "move: return when it is done, and show how far it is"),
-        OPT_FLAG("all", 0, &o.all, "cancel: every move that is under way"),
+        OPT_TEXT("to", 0, &o.to, "1,2,3", "move: the new replicas, the preferred leader first"),
+        OPT_FLAG("fewer", 0, &o.fewer, "move: allow a lower replication factor"),
+        OPT_FLAG("wait", 0, &o.wait, "move: wait for completion and show progress"),
+        OPT_FLAG("all", 0, &o.all, "cancel: all reassignments in progress"),
         OPT_NUMBER("timeout", 0, &o.timeout_s, "SECONDS", 1, 1000000,
-                   "for answers and for --wait (default: 600)"),
-        OPT_FLAG("yes", 0, &o.yes, "recover: do it"),
+                   "timeout of requests and of --wait (default: 600)"),
+        OPT_FLAG("yes", 0, &o.yes, "recover: run the election (default: dry run)"),
         OPT_TEXT("plan", 0, &o.plan, "PLAN",
-                 "recover: only if nothing has changed since it was shown"),
+                 "recover: fail if the state has changed since this plan was shown"),
         OPT_FLAG("json", 0, &o.json, "moves, recover: print JSON"),
     };
     const struct usage usage = {
@@ -241,30 +241,27 @@ int verb_partitions(int argc, char **argv)
         .operands = "[move|moves|cancel|recover] [TOPIC:NUMBER...]",
         .operand_max = SIZE_MAX,
         .summary =
-            "Moves partitions to other brokers. The new replicas copy what there is; when "
-            "all of them are in\n"
-            "sync the old ones go, and a leader among those hands over without losing a "
-            "record.\n\n"
-            "  moves                     what is under way, and how far (what a bare "
-            "`jackdaw partitions` does)\n"
+            "Reassigns partitions to other brokers. The old replicas are removed when all new\n"
+            "ones are in sync. Leadership moves without losing records.\n\n"
+            "  moves                      list reassignments and their progress (default)\n"
             "  move TOPIC:NUMBER... --to 1,2,3\n"
-            "  cancel TOPIC:NUMBER...    back to the replicas that it had\n"
-            "  recover TOPIC[:NUMBER]... what the living replicas have of partitions that\n"
-            "                            nobody leads, and what is at risk; with --yes the one\n"
-            "                            that reaches furthest leads (an unclean election)",
+            "                             start a reassignment\n"
+            "  cancel TOPIC:NUMBER...     cancel it and keep the original replicas\n"
+            "  recover TOPIC[:NUMBER]...  show the replicas of leaderless partitions and the\n"
+            "                             offsets at risk; with --yes, elect the replica with\n"
+            "                             the most up-to-date log (an unclean election)",
         ROWS(rows),
         .example = "jackdaw partitions move orders:3 --to 4,2,3 --wait",
-        .statuses = "0 done (moves: nothing went wrong), 1 refused, called off, or not done in "
-                    "time, 2 misused",
+        .statuses = "0 success, 1 rejected, cancelled or timed out, 2 usage error",
     };
     struct strings operands = {0};
     enum args_result result = args_parse(&usage, argc, argv, &operands);
     int status = result == ARGS_RUN ? EXIT_OK : args_status(result);
     if (result == ARGS_RUN) {
         const char *verb = operands.count > 0 ? operands.at[0] : "moves";
-        static const char *const deeds[] = {"move", "moves", "cancel", "recover"};
+        static const char *const subcommands[] = {"move", "moves", "cancel", "recover"};
         size_t count = operands.count > 0 ? operands.count - 1 : 0;
-        status = DEED_OF("partitions", verb, deeds) != NULL
+        status = SUBCOMMAND_OF("partitions", verb, subcommands) != NULL
                      ? run(&o, verb, count > 0 ? operands.at + 1 : NULL, count)
                      : EXIT_USAGE;
     }

@@ -6,7 +6,7 @@
 #include "common/check.h"
 
 /* A broker that can receive replicas. */
-struct taker {
+struct candidate {
     json_int_t id;
     const char *rack;
     json_int_t bytes;
@@ -14,8 +14,8 @@ struct taker {
     json_int_t leads;
 };
 
-struct takers {
-    struct taker *at;
+struct candidates {
+    struct candidate *at;
     size_t count;
 };
 
@@ -28,10 +28,10 @@ static json_int_t bytes_of(const json_t *sizes, json_int_t id, const struct view
     return sum;
 }
 
-static struct takers takers_open(const struct view *v, const json_t *brokers, const json_t *sizes,
-                                 json_int_t leaving)
+static struct candidates candidates_open(const struct view *v, const json_t *brokers,
+                                         const json_t *sizes, json_int_t leaving)
 {
-    struct takers t = {.at = get_memory((json_array_size(brokers) + 1) * sizeof *t.at)};
+    struct candidates t = {.at = get_memory((json_array_size(brokers) + 1) * sizeof *t.at)};
     size_t i = 0;
     const json_t *b = NULL;
     json_array_foreach(brokers, i, b)
@@ -39,30 +39,31 @@ static struct takers takers_open(const struct view *v, const json_t *brokers, co
         bool serves = !flag_in(b, "fenced") && !flag_in(b, "stopping") && !flag_in(b, "drained");
         json_int_t id = number_in(b, "id");
         if (!serves || id == leaving) continue;
-        t.at[t.count++] = (struct taker){.id = id,
-                                         .rack = text_in(b, "rack"),
-                                         .bytes = bytes_of(sizes, id, v),
-                                         .replicas = number_in(b, "replicas"),
-                                         .leads = number_in(b, "leaders")};
+        t.at[t.count++] = (struct candidate){.id = id,
+                                             .rack = text_in(b, "rack"),
+                                             .bytes = bytes_of(sizes, id, v),
+                                             .replicas = number_in(b, "replicas"),
+                                             .leads = number_in(b, "leaders")};
     }
     return t;
 }
 
 /* Counts the replicas on the broker's rack. A broker without a rack has one of its own. */
-static size_t count_on_rack(const json_t *replicas, const json_t *brokers, const struct taker *t)
+static size_t count_on_rack(const json_t *replicas, const json_t *brokers,
+                            const struct candidate *t)
 {
     size_t count = 0, i = 0;
     const json_t *id = NULL;
     json_array_foreach(replicas, i, id)
     {
-        const json_t *row = broker_row(brokers, json_integer_value(id));
+        const json_t *row = node_row(brokers, json_integer_value(id));
         const char *rack = row == NULL ? "" : text_in(row, "rack");
         count += *rack != 0 && strcmp(rack, t->rack) == 0;
     }
     return count;
 }
 
-static bool is_better(const struct taker *a, size_t a_on_rack, const struct taker *b,
+static bool is_better(const struct candidate *a, size_t a_on_rack, const struct candidate *b,
                       size_t b_on_rack, bool leads)
 {
     if (a_on_rack != b_on_rack) return a_on_rack < b_on_rack;
@@ -72,10 +73,10 @@ static bool is_better(const struct taker *a, size_t a_on_rack, const struct take
     return a->id < b->id;
 }
 
-static struct taker *choose(const struct takers *t, const json_t *brokers, const json_t *others,
-                            bool leads)
+static struct candidate *choose(const struct candidates *t, const json_t *brokers,
+                                const json_t *others, bool leads)
 {
-    struct taker *best = NULL;
+    struct candidate *best = NULL;
     size_t best_on_rack = 0;
     for (size_t i = 0; i < t->count; i++) {
         if (ids_have(others, t->at[i].id)) continue;
@@ -101,7 +102,7 @@ static json_t *target_of(const json_t *partition)
 }
 
 /* Replaces `leaving` by the best broker. False: there is none. */
-static bool replace(struct takers *t, const json_t *brokers, const json_t *sizes,
+static bool replace(struct candidates *t, const json_t *brokers, const json_t *sizes,
                     const json_t *partition, json_int_t leaving, json_t *target)
 {
     json_t *others = json_array(), *id = NULL;
@@ -113,20 +114,20 @@ static bool replace(struct takers *t, const json_t *brokers, const json_t *sizes
         else
             json_array_append(others, id);
     }
-    struct taker *taker = choose(t, brokers, others, place == 0);
+    struct candidate *candidate = choose(t, brokers, others, place == 0);
     json_decref(others);
-    if (taker == NULL) return false;
+    if (candidate == NULL) return false;
 
-    json_array_set_new(target, place, json_integer(taker->id));
-    taker->bytes += size_of(sizes, number_in(partition, "leader"), partition);
-    taker->replicas++;
-    taker->leads += place == 0;
+    json_array_set_new(target, place, json_integer(candidate->id));
+    candidate->bytes += size_of(sizes, number_in(partition, "leader"), partition);
+    candidate->replicas++;
+    candidate->leads += place == 0;
     return true;
 }
 
 /* Replicas that are moving to a broker that is now down go to another one, or wait for it. Without
  * a leader there is nothing to copy. */
-static void replace_dead(struct takers *t, const json_t *brokers, const json_t *sizes,
+static void replace_down(struct candidates *t, const json_t *brokers, const json_t *sizes,
                          const json_t *partition, json_t *target)
 {
     size_t i = 0;
@@ -140,27 +141,27 @@ static void replace_dead(struct takers *t, const json_t *brokers, const json_t *
 }
 
 json_t *plan_removal(const struct view *v, const json_t *brokers, const json_t *sizes,
-                     json_int_t broker, json_t *left_over)
+                     json_int_t broker, json_t *unplaced)
 {
-    CHECK(json_array_size(left_over) == 0);
+    CHECK(json_array_size(unplaced) == 0);
 
-    struct takers t = takers_open(v, brokers, sizes, broker);
+    struct candidates t = candidates_open(v, brokers, sizes, broker);
     json_t *plan = json_array(), *row = NULL;
     size_t i = 0;
     json_array_foreach(v->partitions, i, row)
     {
         if (!ids_have(json_object_get(row, "replicas"), broker)) continue;
         json_t *target = target_of(row);
-        replace_dead(&t, brokers, sizes, row, target);
+        replace_down(&t, brokers, sizes, row, target);
         if (!ids_have(target, broker) || replace(&t, brokers, sizes, row, broker, target)) {
             json_array_append_new(plan, move_row(row, target));
         } else {
-            json_array_append(left_over, row);
+            json_array_append(unplaced, row);
             json_decref(target);
         }
     }
     free(t.at);
-    if (json_array_size(left_over) == 0) return plan;
+    if (json_array_size(unplaced) == 0) return plan;
     json_decref(plan);
     return NULL;
 }

@@ -11,8 +11,8 @@
  * replicas that are already being moved off the broker: they keep their target, unless that broker
  * is down.
  *
- * NULL: some partitions would have fewer replicas than now; their rows are in `left_over`. */
+ * NULL: some partitions would have fewer replicas than now; their rows are in `unplaced`. */
 json_t *plan_removal(const struct view *v, const json_t *brokers, const json_t *sizes,
-                     json_int_t broker, json_t *left_over);
+                     json_int_t broker, json_t *unplaced);
 
 #endif

@@ -49,7 +49,7 @@ struct producer {
     uint64_t sent, acknowledged, failed;
     bool timed_out; /* At least one record timed out. */
     uint64_t began_ms, shown_ms;
-    bool fancy;
+    bool is_terminal;
     struct lines lines; /* Input that is not sent yet. */
 };
 
@@ -67,13 +67,13 @@ static struct partition_count *count_of(struct producer *p, int32_t partition)
     return &p->partitions[index];
 }
 
-static void say_failed(struct producer *p, rd_kafka_resp_err_t err)
+static void report_failure(struct producer *p, rd_kafka_resp_err_t err)
 {
     p->failed++;
     p->timed_out |= err == RD_KAFKA_RESP_ERR__MSG_TIMED_OUT;
     if (p->failed > ERRORS_LOGGED_MAX) return;
     fail("a record was not acknowledged: %s: %s%s", rd_kafka_err2name(err), rd_kafka_err2str(err),
-         p->failed == ERRORS_LOGGED_MAX ? " (further ones are only counted)" : "");
+         p->failed == ERRORS_LOGGED_MAX ? " (further errors are only counted)" : "");
 }
 
 static void on_delivery(rd_kafka_t *rk, const rd_kafka_message_t *m, void *opaque)
@@ -81,7 +81,7 @@ static void on_delivery(rd_kafka_t *rk, const rd_kafka_message_t *m, void *opaqu
     (void)rk;
     struct producer *p = opaque;
     if (m->err != RD_KAFKA_RESP_ERR_NO_ERROR) {
-        say_failed(p, m->err);
+        report_failure(p, m->err);
         return;
     }
     struct partition_count *count = count_of(p, m->partition);
@@ -93,7 +93,7 @@ static void on_delivery(rd_kafka_t *rk, const rd_kafka_message_t *m, void *opaqu
 static void show_progress(struct producer *p, bool last)
 {
     uint64_t now = clock_ms();
-    if (!p->fancy || (!last && now - p->shown_ms < PROGRESS_MS)) return;
+    if (!p->is_terminal || (!last && now - p->shown_ms < PROGRESS_MS)) return;
 
     p->shown_ms = now;
     double seconds = (double)(now - p->began_ms) / 1e3;
@@ -103,7 +103,7 @@ static void show_progress(struct producer *p, bool last)
             last ? "\n" : "");
 }
 
-static void serve(struct producer *p, int timeout_ms)
+static void poll_client(struct producer *p, int timeout_ms)
 {
     rd_kafka_poll(p->rk, timeout_ms);
     show_progress(p, false);
@@ -157,36 +157,36 @@ static void send_record(struct producer *p, char *line, size_t size)
             rd_kafka_headers_destroy(headers);
         }
         if (err == RD_KAFKA_RESP_ERR__QUEUE_FULL) {
-            serve(p, IDLE_POLL_MS);
+            poll_client(p, IDLE_POLL_MS);
             continue;
         }
         p->sent++;
-        if (err != RD_KAFKA_RESP_ERR_NO_ERROR) say_failed(p, err);
+        if (err != RD_KAFKA_RESP_ERR_NO_ERROR) report_failure(p, err);
         return;
     }
 }
 
-/* Sends the complete lines of the input. `is_all`: the last one may have no line end. */
-static void send_lines(struct producer *p, bool is_all)
+/* Sends the complete lines of the input. `is_eof`: the last one may have no line end. */
+static void send_lines(struct producer *p, bool is_eof)
 {
     char *line = NULL;
     size_t size = 0;
-    while (lines_next(&p->lines, is_all, &line, &size)) send_record(p, line, size);
+    while (lines_next(&p->lines, is_eof, &line, &size)) send_record(p, line, size);
 }
 
 /* Reads the input to its end. Input may be typed, so acknowledgements are handled meanwhile. */
-static int pump(struct producer *p, int fd)
+static int send_input(struct producer *p, int fd)
 {
     for (;;) {
         struct pollfd in = {.fd = fd, .events = POLLIN};
         int ready = poll(&in, 1, IDLE_POLL_MS);
-        serve(p, 0);
+        poll_client(p, 0);
         if (ready == 0 || (ready < 0 && errno == EINTR)) continue;
 
-        char *to = lines_room(&p->lines, READ_SIZE);
+        char *to = lines_reserve(&p->lines, READ_SIZE);
         ssize_t got = read(fd, to, READ_SIZE);
         if (got < 0 && errno == EINTR) continue;
-        if (got < 0) return fail("reading: %s", strerror(errno));
+        if (got < 0) return fail("the input cannot be read: %s", strerror(errno));
         lines_add(&p->lines, (size_t)got);
         send_lines(p, got == 0);
         if (p->lines.is_utf16) return fail("the input cannot be read: " LINES_UTF16);
@@ -224,7 +224,7 @@ static void print_summary(const struct producer *p)
         if (c->last_offset >= 0) {
             printf(", last offset %lld\n", (long long)c->last_offset);
         } else {
-            puts(" sent; nobody acknowledged them (acks=0)");
+            puts(" sent, not acknowledged (acks=0)");
         }
     }
 }
@@ -264,11 +264,11 @@ static int produce(const struct produce_options *o)
     int fd = is_file ? open(o->file, O_RDONLY | O_CLOEXEC) : STDIN_FILENO;
     if (fd < 0) return fail("%s: %s", o->file, strerror(errno));
 
-    struct producer p = {.o = o, .began_ms = clock_ms(), .fancy = isatty(STDERR_FILENO) == 1};
+    struct producer p = {.o = o, .began_ms = clock_ms(), .is_terminal = isatty(STDERR_FILENO) == 1};
     p.rk = new_producer(o, &p);
-    int status = p.rk == NULL ? EXIT_FAILED : pump(&p, fd);
+    int status = p.rk == NULL ? EXIT_FAILED : send_input(&p, fd);
     if (p.rk != NULL) {
-        while (rd_kafka_outq_len(p.rk) > 0) serve(&p, IDLE_POLL_MS);
+        while (rd_kafka_outq_len(p.rk) > 0) poll_client(&p, IDLE_POLL_MS);
         show_progress(&p, true);
         print_summary(&p);
         if (p.timed_out) client_report_leaderless(p.rk, o->topic);
@@ -294,26 +294,27 @@ static int check_options(const struct produce_options *o)
     static const char *const acks[] = {"0", "1", "all", "-1"};
     bool known = false;
     for (size_t i = 0; i < 4; i++) known = known || strcmp(o->acks, acks[i]) == 0;
-    if (!known) return misuse("produce: --acks is 0, 1 or all, not %s", o->acks);
+    if (!known) return usage_error("produce: --acks must be 0, 1 or all, not %s", o->acks);
     if (!is_codec(o->compression))
-        return misuse("produce: --compression is none, gzip, snappy, lz4 or zstd, not %s",
-                      o->compression);
+        return usage_error("produce: --compression must be none, gzip, snappy, lz4 or zstd, not %s",
+                           o->compression);
     if (o->idempotent && o->acks[0] != 'a' && o->acks[0] != '-') {
-        return misuse("produce: --idempotent needs --acks all");
+        return usage_error("produce: --idempotent needs --acks all");
     }
     if (o->key_separator != NULL && *o->key_separator == 0) {
-        return misuse("produce: --key-separator is empty");
+        return usage_error("produce: --key-separator is empty");
     }
     for (size_t i = 0; i < o->headers.count; i++) {
         const char *equals = strchr(o->headers.at[i], '=');
         if (equals == NULL || equals == o->headers.at[i]) {
-            return misuse("produce: --headers wants name=value,..., not %s", o->headers.at[i]);
+            return usage_error("produce: --headers expects name=value,..., not %s",
+                               o->headers.at[i]);
         }
     }
     return EXIT_OK;
 }
 
-/* Splits the --header options ("a=1,b=2"), which may be repeated. */
+/* Splits the --headers options ("a=1,b=2"), which may be repeated. */
 static void split_headers(struct produce_options *o)
 {
     struct strings all = {0};
@@ -329,40 +330,37 @@ int verb_produce(int argc, char **argv)
     const struct option_row rows[] = {
         ROW_BOOTSTRAP(&o.where),
         ROW_WHERE_DIR(&o.where),
-        OPT_TEXT("file", 'f', &o.file, "FILE", "instead of standard input"),
+        OPT_TEXT("file", 'f', &o.file, "FILE", "read this file instead of standard input"),
         OPT_TEXT("key-separator", 'K', &o.key_separator, "TEXT",
-                 "what stands before it in a line is the key; without it, the key is null"),
-        OPT_TEXT("null", 0, &o.null_text, "TEXT",
-                 "a value that is exactly this becomes null: a tombstone"),
-        OPT_LIST("headers", 'H', &o.headers, "NAME=VALUE,...", "of every record; may be repeated"),
-        OPT_TEXT("acks", 'a', &o.acks, "0|1|all",
-                 "who must have a record before it counts (default: all)"),
-        OPT_FLAG("idempotent", 0, &o.idempotent, "no record twice, none out of order"),
+                 "separator between key and value; without it, the key is null"),
+        OPT_TEXT("null", 0, &o.null_text, "TEXT", "send this value as null (a tombstone)"),
+        OPT_LIST("headers", 'H', &o.headers, "NAME=VALUE,...", "record headers; may be repeated"),
+        OPT_TEXT("acks", 'a', &o.acks, "0|1|all", "required acknowledgements (default: all)"),
+        OPT_FLAG("idempotent", 0, &o.idempotent, "prevent duplicates and reordering"),
         OPT_NUMBER("partition", 'p', &o.partition, "N", 0, INT32_MAX,
-                   "(default: by the key, as Java's client does; without one, spread)"),
+                   "target partition (default: key hash as in Java; random for null keys)"),
         OPT_TEXT("compression", 'z', &o.compression, "CODEC",
                  "none, gzip, snappy, lz4, zstd (default: none)"),
         OPT_NUMBER("timeout", 0, &o.timeout_s, "SECONDS", 1, 86400,
-                   "until a record counts as failed (default: 300)"),
+                   "delivery timeout of a record (default: 300)"),
         OPT_FLAG("json", 0, &o.json, "print the summary as JSON"),
         OPT_LIST("property", 'X', &o.extra, "KEY=VALUE",
-                 "a property of librdkafka; may be repeated"),
+                 "set a librdkafka property; may be repeated"),
     };
     const struct usage usage = {
         .verb = "produce",
         .operands = "TOPIC",
         .operand_min = 1,
         .operand_max = 1,
-        .summary = "Sends each line of the input as a record, and prints where the last one of "
-                   "each partition\n"
-                   "stands. A line ends in LF, CR LF or CR, which are no part of the record. "
-                   "\n"
+        .summary = "Sends each input line as a record, and prints the last offset per partition.\n"
+                   "The line ending (LF, CR LF or CR) is not part of the record.\n"
                    "Progress is shown when standard error is a terminal.",
         ROWS(rows),
         .example = "seq 1000 | jackdaw produce numbers --acks all\n"
                    "  echo 'user-7:signed up' | jackdaw produce events --key-separator : --headers "
                    "source=web",
-        .statuses = "0 every record was acknowledged (acks=0: sent), 1 some were not, 2 misused",
+        .statuses =
+            "0 every record was acknowledged (acks=0: sent), 1 some were not, 2 usage error",
     };
     struct strings operands = {0};
     enum args_result result = args_parse(&usage, argc, argv, &operands);

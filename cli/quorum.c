@@ -37,13 +37,14 @@ struct quorum_options {
 static int call(const struct quorum_options *o, int16_t key, int16_t version, const void *request,
                 void *response, int (*then)(const void *response, const struct quorum_options *o))
 {
-    char *bootstrap = reach_bootstrap(&o->where, o->timeout_s, REACH_STANDING);
+    char *bootstrap = reach_bootstrap(&o->where, o->timeout_s, REACH_RUNNING);
     if (bootstrap == NULL) return EXIT_FAILED;
     struct wire wire;
     wire_init(&wire, bootstrap, (uint32_t)o->timeout_s * 1000);
     int rc = wire_call(&wire, key, version, request, response);
-    int status = rc == 0 ? then(response, o)
-                         : fail("quorum: no broker at %s answers: %s", bootstrap, wire_why(rc));
+    int status = rc == 0
+                     ? then(response, o)
+                     : fail("quorum: no broker at %s answers: %s", bootstrap, wire_error_text(rc));
     wire_close(&wire);
     free(bootstrap);
     return status;
@@ -51,11 +52,11 @@ static int call(const struct quorum_options *o, int16_t key, int16_t version, co
 
 static int refused(int16_t error, struct slice text)
 {
-    const char *way_out = error == KAFKA_NOT_CONTROLLER
-                              ? " If most are gone for good: `jackdaw quorum recover --help`"
-                              : "";
-    if (text.size > 0)
-        return fail("quorum: %.*s%s", (int)text.size, (const char *)text.data, way_out);
+    const char *hint =
+        error == KAFKA_NOT_CONTROLLER
+            ? " If the majority is permanently lost, see `jackdaw quorum recover --help`"
+            : "";
+    if (text.size > 0) return fail("quorum: %.*s%s", (int)text.size, (const char *)text.data, hint);
     return fail("quorum: %s", kafka_error_text(error));
 }
 
@@ -75,13 +76,13 @@ static void address_of(const struct describe_quorum_response *r, int32_t id, cha
 
 /* Milliseconds since the last fetch that the leader received from it; -1: never. 0 for the leader
  * itself. */
-static int64_t silence_of(const struct describe_quorum_response_partition *p,
-                          const struct describe_quorum_response_replica *c)
+static int64_t fetch_age_ms(const struct describe_quorum_response_partition *p,
+                            const struct describe_quorum_response_replica *c)
 {
     const struct describe_quorum_response_replica *voters = p->current_voters.items;
     for (int32_t i = 0; i < p->current_voters.count && c->last_fetch_timestamp >= 0; i++) {
-        int64_t silence_ms = voters[i].last_fetch_timestamp - c->last_fetch_timestamp;
-        if (voters[i].replica_id == p->leader_id) return silence_ms > 0 ? silence_ms : 0;
+        int64_t age_ms = voters[i].last_fetch_timestamp - c->last_fetch_timestamp;
+        if (voters[i].replica_id == p->leader_id) return age_ms > 0 ? age_ms : 0;
     }
     return -1;
 }
@@ -96,19 +97,17 @@ static void show_one(const struct describe_quorum_response *r,
     const char *role = c->replica_id == p->leader_id ? "leader" : is_voter ? "voter" : "learner";
     long long lag = (long long)(p->high_watermark - c->log_end_offset);
     if (lag < 0) lag = 0;
-    int64_t silence_ms = silence_of(p, c);
+    int64_t age_ms = fetch_age_ms(p, c);
     if (list == NULL) {
-        char silent[32] = "-";
-        if (silence_ms >= 0)
-            (void)snprintf(silent, sizeof silent, "%.1f", (double)silence_ms / 1000);
-        printf("%-6d %-8s %-22s %-24s %6lld %9s\n", c->replica_id, role, address, disk, lag,
-               silent);
+        char age[32] = "-";
+        if (age_ms >= 0) (void)snprintf(age, sizeof age, "%.1f", (double)age_ms / 1000);
+        printf("%-6d %-8s %-22s %-24s %6lld %18s\n", c->replica_id, role, address, disk, lag, age);
         return;
     }
-    (void)json_array_append_new(list, json_pack("{s:i s:s s:s s:s s:I s:I}", "id", c->replica_id,
-                                                "role", role, "address", address, "directory_id",
-                                                disk, "lag", (json_int_t)lag, "silent_ms",
-                                                (json_int_t)silence_ms));
+    (void)json_array_append_new(list,
+                                json_pack("{s:i s:s s:s s:s s:I s:I}", "id", c->replica_id, "role",
+                                          role, "address", address, "directory_id", disk, "lag",
+                                          (json_int_t)lag, "silent_ms", (json_int_t)age_ms));
 }
 
 static bool is_controller(const struct describe_quorum_response *r, int32_t id)
@@ -130,7 +129,7 @@ metadata_partition(const struct describe_quorum_response *r)
         return NULL;
     }
     if (r->topics.count != 1 || topic->partitions.count != 1) {
-        (void)fail("quorum: the answer holds no metadata partition");
+        (void)fail("quorum: the response has no metadata partition");
         return NULL;
     }
     const struct describe_quorum_response_partition *p = topic->partitions.items;
@@ -139,15 +138,15 @@ metadata_partition(const struct describe_quorum_response *r)
     return NULL;
 }
 
-static int show_answer(const void *response, const struct quorum_options *o)
+static int show_response(const void *response, const struct quorum_options *o)
 {
     const struct describe_quorum_response *r = response;
     const struct describe_quorum_response_partition *p = metadata_partition(r);
     if (p == NULL) return EXIT_FAILED;
     json_t *list = o->json ? json_array() : NULL;
     if (list == NULL)
-        printf("%-6s %-8s %-22s %-24s %6s %9s\n", "ID", "ROLE", "ADDRESS", "DIRECTORY", "LAG",
-               "SILENT_S");
+        printf("%-6s %-8s %-22s %-24s %6s %18s\n", "ID", "ROLE", "ADDRESS", "DIRECTORY-ID", "LAG",
+               "LAST-FETCH-SECONDS");
     const struct describe_quorum_response_replica *voters = p->current_voters.items;
     for (int32_t i = 0; i < p->current_voters.count; i++) show_one(r, p, &voters[i], true, list);
     const struct describe_quorum_response_replica *others = p->observers.items;
@@ -175,7 +174,7 @@ static int describe(const struct quorum_options *o,
 /* ---- Joining and leaving. ---- */
 
 /* "104@host:port", or "[::1]:port" after the @. */
-static bool take_member(const char *text, int32_t *id, char *host, size_t size, uint16_t *port)
+static bool parse_voter(const char *text, int32_t *id, char *host, size_t size, uint16_t *port)
 {
     const char *at = strchr(text, '@');
     const char *colon = strrchr(text, ':');
@@ -195,13 +194,13 @@ static bool take_member(const char *text, int32_t *id, char *host, size_t size, 
 }
 
 /* Reads the directory id from the option, or from the given directory of controller `id`. */
-static bool take_directory(const struct quorum_options *o, int32_t id, struct uuid *out)
+static bool read_directory_id(const struct quorum_options *o, int32_t id, struct uuid *out)
 {
     char path[4096], line[512];
     int64_t owner = id;
     if (o->directory != NULL) {
         if (uuid_from_text(o->directory, out) && !uuid_is_zero(*out)) return true;
-        (void)misuse("quorum: %s is no directory id", o->directory);
+        (void)usage_error("quorum: %s is not a valid directory ID", o->directory);
         return false;
     }
     (void)snprintf(path, sizeof path, "%s/meta.properties", o->from);
@@ -214,50 +213,49 @@ static bool take_directory(const struct quorum_options *o, int32_t id, struct uu
     }
     if (f != NULL) (void)fclose(f);
     if (found && owner != id) {
-        (void)fail("quorum: %s is the folder of node %lld, and not of %d", o->from,
+        (void)fail("quorum: directory %s belongs to node %lld, not to node %d", o->from,
                    (long long)owner, id);
         return false;
     }
-    if (!found)
-        (void)fail("quorum: %s holds no directory.id: has that controller started once?", path);
+    if (!found) (void)fail("quorum: no directory.id in %s; start that controller first", path);
     return found;
 }
 
 static int added(const void *response, const struct quorum_options *o)
 {
     const struct add_raft_voter_response *r = response;
-    struct slice late = slice_of_text(kafka_error_text(KAFKA_REQUEST_TIMED_OUT));
-    if (r->error_code == KAFKA_REQUEST_TIMED_OUT && slice_equal(r->error_message, late)) {
-        return fail("quorum: controller %d has not got the log in time: does it run, and at that "
-                    "address? It stays as a learner, and votes when it has; "
-                    "`jackdaw quorum remove %d` takes it back",
+    struct slice timed_out = slice_of_text(kafka_error_text(KAFKA_REQUEST_TIMED_OUT));
+    if (r->error_code == KAFKA_REQUEST_TIMED_OUT && slice_equal(r->error_message, timed_out)) {
+        return fail("quorum: controller %d did not catch up in time; check that it is running at "
+                    "that address. It remains a learner and becomes a voter when it catches up; to "
+                    "cancel, run `jackdaw quorum remove %d`",
                     o->joining, o->joining);
     }
     if (r->error_code != 0) return refused(r->error_code, r->error_message);
-    puts("it votes from now on");
+    puts("voter added");
     return EXIT_OK;
 }
 
-static int add(const struct quorum_options *o, const char *name)
+static int add_voter(const struct quorum_options *o, const char *name)
 {
     char host[256];
     struct add_raft_voter_request request;
     struct add_raft_voter_response response;
     struct add_raft_voter_request_listener listener = {.name = slice_of_text("CONTROLLER")};
     kafka_defaults(&schema_add_raft_voter_request, &request);
-    if (!take_member(name, &request.voter_id, host, sizeof host, &listener.port))
-        return misuse("quorum add: expected ID@HOST:PORT and not %s", name);
+    if (!parse_voter(name, &request.voter_id, host, sizeof host, &listener.port))
+        return usage_error("quorum add: expected ID@HOST:PORT, not %s", name);
     if ((o->directory == NULL) == (o->from == NULL))
-        return misuse(
-            "quorum add: say which disk: --directory-id ID, or --from FOLDER (its log.dirs)");
-    if (!take_directory(o, request.voter_id, &request.voter_directory_id)) return EXIT_FAILED;
+        return usage_error(
+            "quorum add: specify either --directory-id ID or --from DIR (its log.dirs)");
+    if (!read_directory_id(o, request.voter_id, &request.voter_directory_id)) return EXIT_FAILED;
 
     listener.host = slice_of_text(host);
     request.listeners = (struct array){&listener, 1};
     request.timeout_ms = (int32_t)o->timeout_s * 1000;
-    struct quorum_options mine = *o;
-    mine.joining = request.voter_id;
-    return call(&mine, KAFKA_API_ADD_RAFT_VOTER, 1, &request, &response, added);
+    struct quorum_options copy = *o;
+    copy.joining = request.voter_id;
+    return call(&copy, KAFKA_API_ADD_RAFT_VOTER, 1, &request, &response, added);
 }
 
 static int removed(const void *response, const struct quorum_options *o)
@@ -265,20 +263,20 @@ static int removed(const void *response, const struct quorum_options *o)
     const struct remove_raft_voter_response *r = response;
     (void)o;
     if (r->error_code != 0) return refused(r->error_code, r->error_message);
-    puts("it is no voter any more: stop it, and take it out of controller.quorum.voters of others");
+    puts("voter removed: stop it, and remove it from controller.quorum.voters on other nodes");
     return EXIT_OK;
 }
 
-static int leave(const struct quorum_options *o, const char *name)
+static int remove_voter(const struct quorum_options *o, const char *name)
 {
     int64_t id;
     struct remove_raft_voter_request request;
     struct remove_raft_voter_response response;
     kafka_defaults(&schema_remove_raft_voter_request, &request);
     if (!text_to_i64(slice_of_text(name), &id) || id < 1 || id > INT32_MAX)
-        return misuse("quorum remove: expected the node id of a controller and not %s", name);
+        return usage_error("quorum remove: expected the node id of a controller, not %s", name);
     request.voter_id = (int32_t)id;
-    if (o->directory != NULL && !take_directory(o, (int32_t)id, &request.voter_directory_id))
+    if (o->directory != NULL && !read_directory_id(o, (int32_t)id, &request.voter_directory_id))
         return EXIT_FAILED;
     return call(o, KAFKA_API_REMOVE_RAFT_VOTER, 0, &request, &response, removed);
 }
@@ -298,7 +296,7 @@ static int transferred(const void *response, const struct quorum_options *o)
     (void)o;
     if (r->error_code != 0) return refused(r->error_code, (struct slice){0});
     if (r->replica_election_results.count != 1 || topic->partition_result.count != 1)
-        return fail("quorum: the answer says nothing of the controllers");
+        return fail("quorum: the response has no election result");
     const struct elect_leaders_response_partition *p = topic->partition_result.items;
     return p->error_code == 0 ? EXIT_OK : refused(p->error_code, p->error_message);
 }
@@ -312,39 +310,40 @@ static int transfer(const struct quorum_options *o)
     struct elect_leaders_request request = {.topic_partitions = {&topic, 1},
                                             .timeout_ms = (int32_t)o->timeout_s * 1000};
     struct elect_leaders_response response;
-    struct quorum_options mine = *o;
-    mine.leader = &before;
-    int status = describe(&mine, note_leader);
+    struct quorum_options copy = *o;
+    copy.leader = &before;
+    int status = describe(&copy, note_leader);
     if (status == EXIT_OK)
         status = call(o, KAFKA_API_ELECT_LEADERS, 2, &request, &response, transferred);
     uint64_t end_ms = clock_ms() + (uint64_t)o->timeout_s * 1000;
-    mine.leader = &now;
+    copy.leader = &now;
     while (status == EXIT_OK) {
-        status = describe(&mine, note_leader);
+        status = describe(&copy, note_leader);
         if (status != EXIT_OK || now != before) break;
         if (clock_ms() >= end_ms)
             return fail("quorum: controller %d still leads after %lld s", now,
                         (long long)o->timeout_s);
         pause_us(POLL_US);
     }
-    if (status == EXIT_OK) printf("controller %d leads now, and %d no longer\n", now, before);
+    if (status == EXIT_OK) printf("controller %d is now the leader (was %d)\n", now, before);
     return status;
 }
 
 static int dispatch(const struct quorum_options *o, const struct strings *operands)
 {
     const char *what = operands->count > 0 ? operands->at[0] : "show";
-    if (strcmp(what, "show") == 0) return describe(o, show_answer);
+    if (strcmp(what, "show") == 0) return describe(o, show_response);
     if (strcmp(what, "transfer") == 0 && operands->count == 1) return transfer(o);
-    static const char *const deeds[] = {"show", "add", "remove", "transfer", "recover"};
-    if (DEED_OF("quorum", what, deeds) == NULL) return EXIT_USAGE;
+    static const char *const subcommands[] = {"show", "add", "remove", "transfer", "recover"};
+    if (SUBCOMMAND_OF("quorum", what, subcommands) == NULL) return EXIT_USAGE;
     bool is_recovery = strcmp(what, "recover") == 0;
     if (is_recovery && operands->count != 2)
-        return misuse("quorum recover: which controller's properties file?");
+        return usage_error("quorum recover: expected the properties file of a controller");
     if (is_recovery) return quorum_recover(operands->at[1], o->yes);
-    if (what[0] == 't') return misuse("quorum transfer: to whoever has most of the log; no ID");
-    if (operands->count != 2) return misuse("quorum %s: which controller?", what);
-    return what[0] == 'a' ? add(o, operands->at[1]) : leave(o, operands->at[1]);
+    if (what[0] == 't')
+        return usage_error("quorum transfer: takes no ID; the most up-to-date voter is chosen");
+    if (operands->count != 2) return usage_error("quorum %s: expected a controller", what);
+    return what[0] == 'a' ? add_voter(o, operands->at[1]) : remove_voter(o, operands->at[1]);
 }
 
 int verb_quorum(int argc, char **argv)
@@ -354,30 +353,27 @@ int verb_quorum(int argc, char **argv)
         ROW_BOOTSTRAP(&o.where),
         ROW_WHERE_DIR(&o.where),
         OPT_TEXT("directory-id", 0, &o.directory, "ID",
-                 "add, remove: of its disk, as meta.properties in its log.dirs says"),
-        OPT_TEXT("from", 0, &o.from, "FOLDER", "add: read the directory id from this folder"),
+                 "add, remove: directory.id from meta.properties in its log.dirs"),
+        OPT_TEXT("from", 0, &o.from, "DIR", "add: read the directory ID from this log directory"),
         OPT_NUMBER("timeout", 0, &o.timeout_s, "SECONDS", 1, 3600,
-                   "add: until it has the log (default: 30)"),
+                   "timeout of requests; add: time to catch up (default: 30)"),
         OPT_FLAG("json", 0, &o.json, "show: print JSON"),
-        OPT_FLAG("yes", 0, &o.yes, "recover: do it"),
+        OPT_FLAG("yes", 0, &o.yes, "recover: apply the change (default: dry run)"),
     };
     const struct usage usage = {
         .verb = "quorum",
         .operands = "[show|add ID@HOST:PORT|remove ID|transfer|recover FILE]",
         .operand_max = 2,
         .summary =
-            "The controllers that vote; one joins or leaves while the cluster runs.\n\n"
-            "  show                who leads, votes and learns (what a bare `jackdaw quorum` "
-            "does)\n"
-            "  add ID@HOST:PORT    a controller that runs already, with the others in its\n"
-            "                      controller.quorum.voters; returns when it votes\n"
-            "  remove ID           it votes no more\n"
-            "  transfer            whoever leads hands over to another voter, and stays\n"
-            "  recover FILE        when the majority is gone for good: shows what the controller "
-            "with\n"
-            "                      this properties file, which is down, would go on from; with "
-            "--yes it\n"
-            "                      votes alone from then on. Refused while others answer",
+            "Shows and changes the controller quorum while the cluster runs.\n\n"
+            "  show              list the leader, voters and learners (default)\n"
+            "  add ID@HOST:PORT  add a running controller and wait until it is a voter; its\n"
+            "                    controller.quorum.voters must list the other controllers\n"
+            "  remove ID         remove a voter\n"
+            "  transfer          move leadership to another voter; the leader remains a voter\n"
+            "  recover FILE      after the permanent loss of the majority: show the metadata of\n"
+            "                    the stopped controller with this properties file; with --yes,\n"
+            "                    make it the only voter. Fails if other controllers respond",
         ROWS(rows),
         .example = "jackdaw quorum add 104@127.0.0.1:9199 --from /var/lib/jackdaw/controller-104\n"
                    "  jackdaw quorum remove 101\n"

@@ -8,14 +8,14 @@
 #include "cli/where.h"
 
 /* What to do while no broker answers. */
-enum patience {
+enum reach_mode {
     REACH_STARTING, /* The cluster may be starting: wait for it. */
-    REACH_STANDING, /* Fail at once if every broker refuses the connection. */
+    REACH_RUNNING,  /* Fail at once if every broker refuses the connection. */
 };
 
 /* Returns the brokers' addresses (where.h) as soon as one broker answers; the caller frees them.
  * After three seconds it prints what it waits for. After `timeout_s` (30 seconds at most) it prints
  * an error and returns NULL. */
-char *reach_bootstrap(const struct where *where, int64_t timeout_s, enum patience patience);
+char *reach_bootstrap(const struct where *where, int64_t timeout_s, enum reach_mode mode);
 
 #endif

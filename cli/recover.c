@@ -5,14 +5,13 @@
 #include <string.h>
 
 #include "common/crc32c.h"
-#include "common/text.h"
 #include "proto/kafka_apis.h"
 #include "proto/kafka_errors.h"
 #include "proto/msg/describe_log_dirs.h"
 #include "proto/msg/describe_quorum.h"
 #include "proto/msg/elect_leaders.h"
 
-#define ENDS_TIMEOUT_MS 2000
+#define BROKER_TIMEOUT_MS 2000
 #define PLAN_SIZE 16
 
 /* ---- Selected partitions. ---- */
@@ -46,7 +45,7 @@ static json_t *find_leaderless(const struct view *v, char **names, size_t count)
                        number_in(row, "leader"));
         }
         if (known > 0) continue;
-        fail("there is no topic or partition %s (write TOPIC or TOPIC:NUMBER)", names[n]);
+        fail("there is no topic or partition %s (expected TOPIC or TOPIC:NUMBER)", names[n]);
         json_decref(found);
         return NULL;
     }
@@ -55,8 +54,8 @@ static json_t *find_leaderless(const struct view *v, char **names, size_t count)
 
 /* ---- State of the available replicas. ---- */
 
-static void note_ends(json_t *found, json_int_t broker,
-                      const struct describe_log_dirs_response_topic *t)
+static void add_log_offsets(json_t *found, json_int_t broker,
+                            const struct describe_log_dirs_response_topic *t)
 {
     const struct describe_log_dirs_response_partition *p = t->partitions.items;
     for (int32_t k = 0; k < t->partitions.count; k++) {
@@ -66,8 +65,8 @@ static void note_ends(json_t *found, json_int_t broker,
         {
             if (number_in(row, "partition") != p[k].partition_index) continue;
             if (!slice_equal(t->name, slice_of_text(text_in(row, "topic")))) continue;
-            json_t *living = json_object_get(row, "living");
-            json_array_append_new(living, json_pack("{s:I, s:i, s:I, s:I, s:I}", "broker", broker,
+            json_t *online = json_object_get(row, "living");
+            json_array_append_new(online, json_pack("{s:I, s:i, s:I, s:I, s:I}", "broker", broker,
                                                     "epoch", (int)p[k].last_epoch, "start",
                                                     (json_int_t)p[k].log_start, "end",
                                                     (json_int_t)p[k].log_end, "high_watermark",
@@ -76,29 +75,23 @@ static void note_ends(json_t *found, json_int_t broker,
     }
 }
 
-static void ask_broker(json_t *found, const json_t *broker)
+static void fetch_log_offsets(json_t *found, const json_t *broker)
 {
-    char address[300];
-    snprintf(address, sizeof address, "%.255s:%lld", text_in(broker, "host"),
-             number_in(broker, "port"));
     struct wire w;
-    struct describe_log_dirs_request request;
     struct describe_log_dirs_response response;
-    kafka_defaults(&schema_describe_log_dirs_request, &request);
-    request.topics.count = -1;
-    wire_init(&w, address, ENDS_TIMEOUT_MS);
-    if (wire_call(&w, KAFKA_API_DESCRIBE_LOG_DIRS, 4, &request, &response) == 0) {
+    broker_wire_init(&w, broker, BROKER_TIMEOUT_MS);
+    if (view_log_dirs(&w, &response) == 0) {
         const struct describe_log_dirs_response_result *dirs = response.results.items;
         for (int32_t i = 0; i < response.results.count; i++) {
             const struct describe_log_dirs_response_topic *topics = dirs[i].topics.items;
             for (int32_t j = 0; j < dirs[i].topics.count; j++)
-                note_ends(found, number_in(broker, "id"), &topics[j]);
+                add_log_offsets(found, number_in(broker, "id"), &topics[j]);
         }
     }
     wire_close(&w);
 }
 
-static const json_t *living_of(const json_t *row, json_int_t broker)
+static const json_t *online_replica(const json_t *row, json_int_t broker)
 {
     const json_t *one = NULL;
     size_t i = 0;
@@ -111,14 +104,14 @@ static const json_t *living_of(const json_t *row, json_int_t broker)
 
 /* Returns the replica with the most up-to-date log. Of two logs with the same last epoch, one is a
  * prefix of the other; otherwise the higher epoch wins. Of equal logs the first in order of
- * preference wins. Controllers use the same rule (controller/decide/ends.h). */
+ * preference wins. Controllers use the same rule (controller/decide/leader_recovery.h). */
 static const json_t *best_of(const json_t *row)
 {
     const json_t *best = NULL, *id = NULL;
     size_t i = 0;
     json_array_foreach(json_object_get(row, "replicas"), i, id)
     {
-        const json_t *one = living_of(row, json_integer_value(id));
+        const json_t *one = online_replica(row, json_integer_value(id));
         bool is_offline = ids_have(json_object_get(row, "offline"), json_integer_value(id));
         if (one == NULL || is_offline) continue;
         long long epoch = number_in(one, "epoch"), end = number_in(one, "end");
@@ -129,7 +122,7 @@ static const json_t *best_of(const json_t *row)
     return best;
 }
 
-/* Returns the offset from which the replica may have records that the best one lacks; its log end
+/* Returns the offset from which the replica may have records missing from the best one; its log end
  * offset: none. */
 static json_int_t risk_from(const json_t *one, const json_t *best)
 {
@@ -139,21 +132,22 @@ static json_int_t risk_from(const json_t *one, const json_t *best)
     return from < end ? from : end;
 }
 
-/* Returns the brokers that run, but have taken their replica out of service. */
-static json_t *out_of_service(const json_t *row, const json_t *brokers)
+/* Returns the brokers that are running, but whose replica is offline. */
+static json_t *offline_replicas(const json_t *row, const json_t *brokers)
 {
     json_t *ids = json_array(), *id = NULL;
     size_t i = 0;
     json_array_foreach(json_object_get(row, "offline"), i, id)
     {
-        const json_t *broker = broker_row(brokers, json_integer_value(id));
-        bool lives = broker != NULL && !flag_in(broker, "fenced");
-        if (lives && living_of(row, json_integer_value(id)) == NULL) json_array_append(ids, id);
+        const json_t *broker = node_row(brokers, json_integer_value(id));
+        bool is_running = broker != NULL && !flag_in(broker, "fenced");
+        if (is_running && online_replica(row, json_integer_value(id)) == NULL)
+            json_array_append(ids, id);
     }
     return ids;
 }
 
-static void look_at_replicas(json_t *found, const json_t *brokers)
+static void inspect_replicas(json_t *found, const json_t *brokers)
 {
     size_t i = 0;
     json_t *row = NULL;
@@ -161,14 +155,14 @@ static void look_at_replicas(json_t *found, const json_t *brokers)
     json_array_foreach(found, i, row) json_object_set_new(row, "living", json_array());
     json_array_foreach(brokers, i, broker)
     {
-        if (!flag_in(broker, "fenced")) ask_broker(found, broker);
+        if (!flag_in(broker, "fenced")) fetch_log_offsets(found, broker);
     }
     json_array_foreach(found, i, row)
     {
         const json_t *best = best_of(row);
         size_t j = 0;
         json_t *one = NULL;
-        json_object_set_new(row, "out_of_service", out_of_service(row, brokers));
+        json_object_set_new(row, "out_of_service", offline_replicas(row, brokers));
         json_object_set_new(row, "would_lead",
                             best == NULL ? json_null() : json_integer(number_in(best, "broker")));
         json_array_foreach(json_object_get(row, "living"), j, one)
@@ -181,7 +175,7 @@ static void look_at_replicas(json_t *found, const json_t *brokers)
 /* ---- The plan. ---- */
 
 /* Computes an id of the state that the plan is based on. It changes with that state. */
-static void name_plan(const json_t *found, char out[PLAN_SIZE])
+static void plan_id_of(const json_t *found, char out[PLAN_SIZE])
 {
     char *text = json_dumps(found, JSON_COMPACT | JSON_SORT_KEYS);
     snprintf(out, PLAN_SIZE, "%08x", text == NULL ? 0 : crc32c(text, strlen(text)));
@@ -190,21 +184,21 @@ static void name_plan(const json_t *found, char out[PLAN_SIZE])
 
 static void print_replica(const json_t *row, json_int_t id, const json_t *best)
 {
-    const json_t *one = living_of(row, id);
+    const json_t *one = online_replica(row, id);
     if (one == NULL) {
-        bool is_out = ids_have(json_object_get(row, "out_of_service"), id);
-        printf("  %-7lld %-10s -      -          -          what it alone has%s\n", (long long)id,
-               is_out ? "failed" : "no answer",
-               best == NULL ? "" : ", from the end of the others on at the latest");
+        bool is_offline = ids_have(json_object_get(row, "out_of_service"), id);
+        printf("  %-7lld %-10s -      -          -          records that no other replica has%s\n",
+               (long long)id, is_offline ? "offline" : "unknown",
+               best == NULL ? "" : ", at least those after their log end offsets");
         return;
     }
-    char risk[96] = "nothing";
+    char risk[96] = "none";
     long long from = number_in(one, "at_risk_from"), end = number_in(one, "end");
     bool is_empty = one == best && end == 0;
-    if (one == best) snprintf(risk, sizeof risk, "nothing: it would lead");
-    if (is_empty) snprintf(risk, sizeof risk, "all that there was: it is empty, and would lead");
-    if (from < end) snprintf(risk, sizeof risk, "%lld to %lld at the most", from, end - 1);
-    printf("  %-7lld living     %-6lld %-10lld %-10lld %s\n", (long long)id,
+    if (one == best) snprintf(risk, sizeof risk, "none: would be elected");
+    if (is_empty) snprintf(risk, sizeof risk, "all: it is empty and would be elected");
+    if (from < end) snprintf(risk, sizeof risk, "%lld to %lld at most", from, end - 1);
+    printf("  %-7lld online     %-6lld %-10lld %-10lld %s\n", (long long)id,
            number_in(one, "epoch"), number_in(one, "start"), end, risk);
 }
 
@@ -213,10 +207,10 @@ static void print_plan_of(const json_t *row)
     char elr[IDS_SIZE], known[IDS_SIZE], out[IDS_SIZE];
     const json_t *best = best_of(row), *id = NULL;
     size_t i = 0;
-    printf("%s-%lld: nobody leads since leader epoch %lld; eligible: %s, last known: %s\n",
+    printf("%s-%lld: no leader since leader epoch %lld; eligible: %s, last known: %s\n",
            text_in(row, "topic"), number_in(row, "partition"), number_in(row, "leader_epoch"),
            ids_text(row, "elr", elr), ids_text(row, "last_known_elr", known));
-    puts("  BROKER  STATE      EPOCH  LOG START  LOG END    OFFSETS AT RISK");
+    puts("  BROKER  STATE      EPOCH  LOG-START  LOG-END    OFFSETS-AT-RISK");
     json_array_foreach(json_object_get(row, "replicas"), i, id)
         print_replica(row, json_integer_value(id), best);
     if (best != NULL) return;
@@ -226,19 +220,16 @@ static void print_plan_of(const json_t *row)
     }
     const char *topic = text_in(row, "topic");
     long long number = number_in(row, "partition");
-    printf("  out of service on %s: the broker's log says why (\"%s-%lld: out of service\"). Stop "
-           "that broker,\n"
-           "    for a bad batch, or a segment that is gone: `jackdaw log repair FOLDER` (the one "
-           "called %s-%lld)\n"
-           "    for two of log.dirs that hold records of it: move the folder that is not wanted "
-           "out of log.dirs\n"
-           "  and start it again\n",
+    printf("  offline on broker %s: search its log for \"%s-%lld: \" to find the cause.\n"
+           "  Stop that broker, fix the cause, and start it again:\n"
+           "    corrupt batch or missing segment: run `jackdaw log repair DIR` on %s-%lld\n"
+           "    duplicate replicas: move the unwanted directory out of log.dirs\n",
            ids_text(row, "out_of_service", out), topic, number, topic, number);
 }
 
 /* ---- Election. ---- */
 
-static int say_results(const struct elect_leaders_response *r)
+static int print_results(const struct elect_leaders_response *r)
 {
     int status = EXIT_OK;
     const struct elect_leaders_response_topic *topics = r->replica_election_results.items;
@@ -249,8 +240,8 @@ static int say_results(const struct elect_leaders_response *r)
             const char *name = (const char *)topics[i].topic.data;
             int size = (int)topics[i].topic.size;
             if (p[j].error_code == 0) {
-                printf("%.*s-%d is led again; what others have beyond it is kept beside their "
-                       "logs when they follow\n",
+                printf("%.*s-%d has a leader again; followers save the records that they truncate "
+                       "beside their logs\n",
                        size, name, p[j].partition_id);
                 continue;
             }
@@ -283,22 +274,22 @@ static int elect(const struct recover_options *o, struct wire *w, const json_t *
     int rc = wire_call(w, KAFKA_API_ELECT_LEADERS, 2, &request, &response);
     int status = EXIT_OK;
     if (rc != 0)
-        status = fail("no broker answers: %s", wire_why(rc));
+        status = fail("no broker answers: %s", wire_error_text(rc));
     else if (response.error_code != 0)
         status = fail("%s", kafka_error_name(response.error_code));
     else
-        status = say_results(&response);
+        status = print_results(&response);
     free(numbers);
     free(topics);
     return status;
 }
 
-static int carry_out(const struct recover_options *o, struct wire *w, const json_t *found)
+static int execute(const struct recover_options *o, struct wire *w, const json_t *found)
 {
     char plan[PLAN_SIZE];
-    name_plan(found, plan);
+    plan_id_of(found, plan);
     if (o->plan != NULL && strcmp(o->plan, plan) != 0) {
-        return fail("plan %s is out of date: this is plan %s; look at it, and say that", o->plan,
+        return fail("plan %s is out of date: review the current plan, then use --plan %s", o->plan,
                     plan);
     }
     if (o->yes) return elect(o, w, found);
@@ -307,8 +298,8 @@ static int carry_out(const struct recover_options *o, struct wire *w, const json
     const json_t *row = NULL;
     json_array_foreach(found, i, row) is_any = is_any || best_of(row) != NULL;
     if (is_any && !o->json) {
-        printf("plan %s: say it again with --yes --plan %s, and the replica that reaches furthest "
-               "leads\n",
+        printf("plan %s: run again with --yes --plan %s to elect the replica with the most "
+               "up-to-date log\n",
                plan, plan);
     }
     return EXIT_OK;
@@ -318,7 +309,7 @@ static int carry_out(const struct recover_options *o, struct wire *w, const json
  * no election is possible. */
 static bool has_controller(struct wire *w)
 {
-    struct describe_quorum_request request; /* Without topics: only an answer matters. */
+    struct describe_quorum_request request; /* Without topics: only a response matters. */
     struct describe_quorum_response response;
     kafka_defaults(&schema_describe_quorum_request, &request);
     int rc = wire_call(w, KAFKA_API_DESCRIBE_QUORUM, 2, &request, &response);
@@ -329,7 +320,7 @@ static bool has_controller(struct wire *w)
 static void print_json(const json_t *found)
 {
     char plan[PLAN_SIZE];
-    name_plan(found, plan);
+    plan_id_of(found, plan);
     json_t *rows = json_deep_copy(found), *row = NULL;
     size_t i = 0;
     json_array_foreach(rows, i, row) json_object_set_new(row, "plan", json_string(plan));
@@ -341,20 +332,20 @@ int recover(const struct recover_options *o, struct wire *w, const struct view *
             size_t count)
 {
     if (!has_controller(w))
-        return fail("no controller leads: a majority of them comes first (`jackdaw quorum`); until "
-                    "then nobody can be elected, and what the brokers know may be old");
+        return fail("no active controller: leaders cannot be elected, and broker metadata may be "
+                    "stale; restore a majority of the controllers first (`jackdaw quorum`)");
     json_t *found = find_leaderless(v, names, count), *brokers = NULL;
     if (found == NULL) return EXIT_FAILED;
 
     int status = EXIT_OK;
     int rc = view_brokers(v, w, &brokers);
     if (rc != 0) {
-        status = fail("no broker answers: %s", wire_why(rc));
+        status = fail("no broker answers: %s", wire_error_text(rc));
     } else if (json_array_size(found) == 0) {
-        if (!o->json) puts("every partition is led: there is nothing to recover");
+        if (!o->json) puts("every partition has a leader: there is nothing to recover");
         status = o->plan == NULL ? EXIT_OK : fail("plan %s is out of date", o->plan);
     } else {
-        look_at_replicas(found, brokers);
+        inspect_replicas(found, brokers);
         size_t i = 0;
         const json_t *row = NULL;
         json_array_foreach(found, i, row)
@@ -362,7 +353,7 @@ int recover(const struct recover_options *o, struct wire *w, const struct view *
             if (!o->json) print_plan_of(row);
         }
         if (o->json) print_json(found);
-        status = carry_out(o, w, found);
+        status = execute(o, w, found);
     }
     json_decref(brokers);
     json_decref(found);

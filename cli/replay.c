@@ -9,7 +9,7 @@
 
 #include "broker/partition/replica_replay.h"
 #include "cli/args.h"
-#include "cli/local_shape.h"
+#include "cli/local_layout.h"
 #include "cli/text.h"
 #include "cli/verbs.h"
 #include "common/fs_real.h"
@@ -29,8 +29,8 @@ static struct ring_replay replay;
 static void on_abort(int number)
 {
     (void)number;
-    (void)printf("the core stops in this step, with the CHECK that is named above: %s\n"
-                 "If the node died of it, this is why.\n",
+    (void)printf("the CHECK above failed in this step: %s\n"
+                 "If the node crashed, this is the cause.\n",
                  replay.at);
     (void)fflush(stdout);
     _exit(EXIT_FAILED);
@@ -67,17 +67,17 @@ static int add(struct files *files, const char *name, const char *cluster_dir)
     }
     struct cluster c;
     const struct node *node;
-    int status = cluster_need(&c, cluster_dir);
+    int status = cluster_require(&c, cluster_dir);
     if (status != EXIT_OK) return status;
-    status = cluster_need_node(&c, name, &node);
+    status = cluster_require_node(&c, name, &node);
     if (status == EXIT_OK) {
         char directory[LOCAL_PATH_SIZE];
         size_t before = files->count;
         path_of(directory, "%s/data", node->home);
         add_directory(files, directory);
         if (files->count == before)
-            status = fail("%s: there is no events-*.ring in %s: has it started, and is ring.bytes "
-                          "not 0?",
+            status = fail("%s: no events-*.ring in %s; check that the node has started and that "
+                          "ring.bytes is not 0",
                           name, directory);
     }
     cluster_close(&c);
@@ -102,18 +102,19 @@ static void print_result(const struct ring_label *label, const struct ring_repla
     unsigned long long ms = r->now_ms - r->from_ms;
     (void)snprintf(span, sizeof span, "over %llu.%03llu s", ms / 1000, ms % 1000);
     if (label->owner == RING_CONTROLLER) {
-        (void)printf("controller %u: %llu steps of Raft and %llu decisions %s", label->node_id,
+        (void)printf("controller %u: %llu Raft steps and %llu decisions %s", label->node_id,
                      (unsigned long long)r->steps, (unsigned long long)r->decisions, span);
     } else {
-        (void)printf("broker %u, shard %u: %llu steps of its replicas %s", label->node_id,
-                     label->actor, (unsigned long long)r->steps, span);
+        (void)printf("broker %u, shard %u: %llu replica steps %s", label->node_id, label->actor,
+                     (unsigned long long)r->steps, span);
     }
     (void)printf(", %llu states compared", (unsigned long long)r->checkpoints);
-    if (r->shown > 0) (void)printf("; %llu decisions shown only", (unsigned long long)r->shown);
+    if (r->shown > 0)
+        (void)printf("; %llu decisions shown but not replayed", (unsigned long long)r->shown);
     if (r->differences == 0)
-        (void)printf(": decided as they were then\n");
+        (void)printf(": replay matches the recording\n");
     else
-        (void)printf(": NOT decided as then: %s\n", r->first_difference);
+        (void)printf(": replay DIFFERS from the recording: %s\n", r->first_difference);
     if (r->differences > 0 && strcmp(label->program, JACKDAW_VERSION) != 0)
         (void)printf("(the node ran version %s, this is %s)\n", label->program, JACKDAW_VERSION);
 }
@@ -136,7 +137,7 @@ static int replay_bytes(const char *path, struct slice bytes, bool is_quiet, int
         free(text);
     }
     if (rc != 0) return fail("%s: %s (step %llu)", path, why, (unsigned long long)replay.steps);
-    if (replay.steps + replay.decisions == 0) return fail("%s: it holds no event", path);
+    if (replay.steps + replay.decisions == 0) return fail("%s: the file contains no events", path);
     print_result(&reader.label, &replay);
     return replay.differences == 0 ? EXIT_OK : EXIT_FAILED;
 }
@@ -147,7 +148,7 @@ static int replay_file(const char *path, bool is_quiet, int64_t last)
     size_t size = 0;
     struct stat st;
     if (stat(path, &st) == 0 && S_ISDIR(st.st_mode))
-        return fail("%s is a folder: name a node, or one of the files events-*.ring", path);
+        return fail("%s is a directory; specify a node or an events-*.ring file", path);
     int rc = fs_read_file(fs_real(), path, RING_MAX_BYTES, &bytes, &size);
     if (rc != 0) return fail("%s: %s", path, err_text(rc));
     int status = replay_bytes(path, slice_of(bytes, size), is_quiet, last);
@@ -162,8 +163,8 @@ int verb_replay(int argc, char **argv)
     bool is_quiet = false;
     int64_t last = 0;
     struct option_row rows[] = {
-        OPT_TEXT("dir", 'd', &dir, "DIR", "the local cluster's folder, for names of nodes"),
-        OPT_FLAG("quiet", 'q', &is_quiet, "say only whether all was decided as it was then"),
+        OPT_TEXT("dir", 'd', &dir, "DIR", "local cluster directory, used to find NODE"),
+        OPT_FLAG("quiet", 'q', &is_quiet, "print only whether the replay matches the recording"),
         OPT_NUMBER("last", 'n', &last, "N", 1, INT32_MAX, "print the last N steps only"),
     };
     struct usage usage = {
@@ -172,15 +173,15 @@ int verb_replay(int argc, char **argv)
         .operand_min = 1,
         .operand_max = SIZE_MAX,
         .summary =
-            "Carries out the last events of a controller or broker anew, step by step, with the\n"
-            "same code, and says whether it decides as the node did. FILE is an events-N.ring of\n"
-            "the node's log folder: it is written all the time, and survives kill -9. NODE is one\n"
-            "of the local cluster. Changes nothing. The file holds names, addresses and secrets\n"
-            "of brokers, and no records.",
+            "Replays the last events of a controller or broker with the same code, step by\n"
+            "step, and compares the results with the recording. Read-only.\n"
+            "FILE is an events-N.ring in the node's log directory; it is written continuously\n"
+            "and survives kill -9. NODE is a node of the local cluster. The file contains\n"
+            "broker names, addresses and secrets, but no records.",
         ROWS(rows),
         .example = "jackdaw replay --last 20 controller-1\n"
                    "  jackdaw replay /var/lib/jackdaw/events-1.ring",
-        .statuses = "0 decided as then, 1 not, or a file cannot be read, 2 misused",
+        .statuses = "0 the replay matches, 1 it differs or a file cannot be read, 2 usage error",
     };
     enum args_result result = args_parse(&usage, argc, argv, &operands);
     int status = result == ARGS_RUN ? EXIT_OK : args_status(result);

@@ -11,7 +11,7 @@
 
 enum column { COLUMN_GROUP, COLUMN_TOPIC, COLUMN_PARTITION, COLUMN_OFFSET, COLUMN_COUNT };
 
-struct reading {
+struct csv_parser {
     const char *name;
     uint32_t number; /* The line number, from 1. */
     const char *group;
@@ -40,7 +40,7 @@ static char separator_of(const char *line)
 
 /* Removes the first field from the line. Apache Kafka's tools quote long fields, too; a quote
  * inside a field is doubled. NULL: a quote is not closed. *line is NULL after the last field. */
-static char *take_field(char **line, char separator)
+static char *parse_field(char **line, char separator)
 {
     char *field = *line + strspn(*line, " "), *at = field, *to = field;
     bool is_quoted = *at == '"', is_bare = !is_quoted;
@@ -65,7 +65,7 @@ static int split(char *line, char *fields[FIELDS_MAX])
     char separator = separator_of(line);
     int count = 0;
     while (line != NULL && count < FIELDS_MAX) {
-        char *field = take_field(&line, separator);
+        char *field = parse_field(&line, separator);
         if (field == NULL) return -1;
         fields[count++] = field;
     }
@@ -87,7 +87,7 @@ static bool is_name(const char *text, const char *name)
 }
 
 /* Returns whether the line is a header, and stores its column positions. */
-static bool take_header(struct reading *r, char *const *fields, int count)
+static bool parse_header(struct csv_parser *r, char *const *fields, int count)
 {
     static const struct {
         const char *name;
@@ -113,15 +113,15 @@ static bool take_header(struct reading *r, char *const *fields, int count)
 
 /* ---- A row ---- */
 
-static bool say_form(const struct reading *r)
+static bool syntax_error(const struct csv_parser *r)
 {
-    misuse("%s:%u: TOPIC,PARTITION,OFFSET or GROUP,TOPIC,PARTITION,OFFSET is expected", r->name,
-           r->number);
+    usage_error("%s:%u: TOPIC,PARTITION,OFFSET or GROUP,TOPIC,PARTITION,OFFSET is expected",
+                r->name, r->number);
     return false;
 }
 
 /* Sets out[column] to its field; NULL: missing. False: the line is invalid. */
-static bool place_fields(struct reading *r, char **fields, int count, char *out[COLUMN_COUNT])
+static bool place_fields(struct csv_parser *r, char **fields, int count, char *out[COLUMN_COUNT])
 {
     if (r->has_header) {
         for (int i = 0; i < COLUMN_COUNT; i++) {
@@ -140,17 +140,18 @@ static bool place_fields(struct reading *r, char **fields, int count, char *out[
     return true;
 }
 
-static bool take_row(struct reset_plan *p, struct reading *r, char **fields, int count)
+static bool parse_row(struct reset_plan *p, struct csv_parser *r, char **fields, int count)
 {
     char *at[COLUMN_COUNT] = {0};
     int64_t partition = 0, offset = 0;
-    if (!place_fields(r, fields, count, at) || at[COLUMN_TOPIC][0] == '\0') return say_form(r);
+    if (!place_fields(r, fields, count, at) || at[COLUMN_TOPIC][0] == '\0') return syntax_error(r);
     if (!number_of(at[COLUMN_PARTITION], 0, INT32_MAX, &partition)) {
-        misuse("%s:%u: \"%s\" is no partition's number", r->name, r->number, at[COLUMN_PARTITION]);
+        usage_error("%s:%u: \"%s\" is not a valid partition number", r->name, r->number,
+                    at[COLUMN_PARTITION]);
         return false;
     }
     if (!number_of(at[COLUMN_OFFSET], INT64_MIN, INT64_MAX, &offset)) {
-        misuse("%s:%u: \"%s\" is no offset", r->name, r->number, at[COLUMN_OFFSET]);
+        usage_error("%s:%u: \"%s\" is not a valid offset", r->name, r->number, at[COLUMN_OFFSET]);
         return false;
     }
     r->has_rows = true;
@@ -160,29 +161,29 @@ static bool take_row(struct reset_plan *p, struct reading *r, char **fields, int
     return true;
 }
 
-static bool take_line(struct reset_plan *p, struct reading *r, char *line)
+static bool parse_line(struct reset_plan *p, struct csv_parser *r, char *line)
 {
     char *fields[FIELDS_MAX];
     line = trim(line);
     if (line[0] == '#' || strncasecmp(line, "sep=", 4) == 0) return true;
     int count = split(line, fields);
-    if (count < 0) return say_form(r);
+    if (count < 0) return syntax_error(r);
     if (count == 0) return true;
-    if (!r->has_rows && !r->has_header && take_header(r, fields, count)) return true;
-    return take_row(p, r, fields, count);
+    if (!r->has_rows && !r->has_header && parse_header(r, fields, count)) return true;
+    return parse_row(p, r, fields, count);
 }
 
-bool reset_plan_take(struct reset_plan *p, struct lines *text, const char *name, const char *group)
+bool reset_plan_parse(struct reset_plan *p, struct lines *text, const char *name, const char *group)
 {
-    struct reading r = {.name = name, .group = group};
+    struct csv_parser r = {.name = name, .group = group};
     char *line = NULL;
     size_t size = 0;
     while (lines_next(text, true, &line, &size)) {
         r.number++;
-        if (strlen(line) != size) return say_form(&r);
-        if (!take_line(p, &r, line)) return false;
+        if (strlen(line) != size) return syntax_error(&r);
+        if (!parse_line(p, &r, line)) return false;
     }
-    if (text->is_utf16) misuse("%s: " LINES_UTF16, name);
+    if (text->is_utf16) usage_error("%s: " LINES_UTF16, name);
     return !text->is_utf16;
 }
 

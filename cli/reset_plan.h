@@ -1,5 +1,6 @@
 /* reset_plan.h -- reads the offsets for a consumer group's reset from a CSV file. The file comes
- * from kafka-consumer-groups --export or from a spreadsheet.
+ * from kafka-consumer-groups --export or from a spreadsheet. `groups reset` calls it on the main
+ * thread and owns the plan.
  *
  * A line is TOPIC,PARTITION,OFFSET or GROUP,TOPIC,PARTITION,OFFSET. The first line may name the
  * columns, which then have that order. If a partition occurs more than once, the last line
@@ -27,7 +28,8 @@ struct reset_plan {
 
 /* Reads the lines for `group`. `name` is the name of the text in messages. False: a line is
  * invalid, and an error has been printed. */
-bool reset_plan_take(struct reset_plan *p, struct lines *text, const char *name, const char *group);
+bool reset_plan_parse(struct reset_plan *p, struct lines *text, const char *name,
+                      const char *group);
 
 /* Adds a partition, or changes its offset. */
 void reset_plan_set(struct reset_plan *p, const char *topic, int32_t partition, int64_t offset);

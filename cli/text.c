@@ -163,7 +163,7 @@ const char *nearest_name(const char *text, const char *const *names, size_t coun
     return best_distance <= 1 + strlen(text) / 3 ? best : NULL;
 }
 
-static void say(const char *format, va_list args)
+static void print_error(const char *format, va_list args)
 {
     fputs("jackdaw: ", stderr);
     vfprintf(stderr, format, args);
@@ -174,16 +174,16 @@ int fail(const char *format, ...)
 {
     va_list args;
     va_start(args, format);
-    say(format, args);
+    print_error(format, args);
     va_end(args);
     return EXIT_FAILED;
 }
 
-int misuse(const char *format, ...)
+int usage_error(const char *format, ...)
 {
     va_list args;
     va_start(args, format);
-    say(format, args);
+    print_error(format, args);
     va_end(args);
     return EXIT_USAGE;
 }

@@ -46,9 +46,9 @@ bool split_pair(char *text, char separator, char **key, char **value);
 /* Returns the name that is most similar to `text`. NULL: none is similar. */
 const char *nearest_name(const char *text, const char *const *names, size_t count);
 
-/* Print "jackdaw: ..." on standard error. fail() returns EXIT_FAILED, misuse() EXIT_USAGE. */
+/* Print "jackdaw: ..." on standard error. fail() returns EXIT_FAILED, usage_error() EXIT_USAGE. */
 int fail(const char *format, ...) __attribute__((format(printf, 1, 2)));
-int misuse(const char *format, ...) __attribute__((format(printf, 1, 2)));
+int usage_error(const char *format, ...) __attribute__((format(printf, 1, 2)));
 
 /* Returns the exit status of the process: `status`, or EXIT_FAILED with a message if standard
  * output could not be written. */

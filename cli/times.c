@@ -1,6 +1,5 @@
 #include "cli/times.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
@@ -13,7 +12,7 @@
 #define DAY_MS (24 * HOUR_MS)
 
 /* Exactly `count` digits. */
-static bool take_digits(const char **at, int count, int64_t *out)
+static bool parse_digits(const char **at, int count, int64_t *out)
 {
     int64_t value = 0;
     for (int i = 0; i < count; i++, (*at)++) {
@@ -24,7 +23,7 @@ static bool take_digits(const char **at, int count, int64_t *out)
     return true;
 }
 
-static bool take_char(const char **at, const char *any_of)
+static bool parse_char(const char **at, const char *any_of)
 {
     if (**at == '\0' || strchr(any_of, **at) == NULL) return false;
     (*at)++;
@@ -32,50 +31,50 @@ static bool take_char(const char **at, const char *any_of)
 }
 
 /* ".5", ",500" or ".500123": to the millisecond. */
-static bool take_fraction(const char **at, int64_t *ms)
+static bool parse_fraction(const char **at, int64_t *ms)
 {
     int64_t unit = 100;
     *ms = 0;
-    if (!take_char(at, ".,")) return true;
+    if (!parse_char(at, ".,")) return true;
     if (**at < '0' || **at > '9') return false;
     for (; **at >= '0' && **at <= '9'; (*at)++, unit /= 10) *ms += (**at - '0') * unit;
     return true;
 }
 
 /* Nothing, "Z", "+01", "+0100" or "+01:00". */
-static bool take_zone(const char **at, int64_t *ms)
+static bool parse_zone(const char **at, int64_t *ms)
 {
     int64_t hours = 0, minutes = 0;
     *ms = 0;
-    if (**at == '\0' || take_char(at, "Zz")) return true;
+    if (**at == '\0' || parse_char(at, "Zz")) return true;
     bool is_west = **at == '-';
-    if (!take_char(at, "+-") || !take_digits(at, 2, &hours)) return false;
+    if (!parse_char(at, "+-") || !parse_digits(at, 2, &hours)) return false;
     if (**at != '\0') {
-        (void)take_char(at, ":");
-        if (!take_digits(at, 2, &minutes)) return false;
+        (void)parse_char(at, ":");
+        if (!parse_digits(at, 2, &minutes)) return false;
     }
     *ms = hours * HOUR_MS + minutes * MINUTE_MS;
     if (is_west) *ms = -*ms;
     return hours <= 23 && minutes <= 59;
 }
 
-static bool take_clock(const char **at, int64_t *ms)
+static bool parse_clock(const char **at, int64_t *ms)
 {
     int64_t hours, minutes, seconds = 0, fraction = 0, zone;
-    if (!take_digits(at, 2, &hours) || !take_char(at, ":") || !take_digits(at, 2, &minutes))
+    if (!parse_digits(at, 2, &hours) || !parse_char(at, ":") || !parse_digits(at, 2, &minutes))
         return false;
-    if (take_char(at, ":") && (!take_digits(at, 2, &seconds) || !take_fraction(at, &fraction)))
+    if (parse_char(at, ":") && (!parse_digits(at, 2, &seconds) || !parse_fraction(at, &fraction)))
         return false;
-    if (hours > 23 || minutes > 59 || seconds > 59 || !take_zone(at, &zone)) return false;
+    if (hours > 23 || minutes > 59 || seconds > 59 || !parse_zone(at, &zone)) return false;
     *ms = hours * HOUR_MS + minutes * MINUTE_MS + seconds * SECOND_MS + fraction - zone;
     return true;
 }
 
-static bool take_day(const char **at, int64_t *ms)
+static bool parse_day(const char **at, int64_t *ms)
 {
     int64_t year, month, day;
-    bool good = take_digits(at, 4, &year) && take_char(at, "-") && take_digits(at, 2, &month) &&
-                take_char(at, "-") && take_digits(at, 2, &day);
+    bool good = parse_digits(at, 4, &year) && parse_char(at, "-") && parse_digits(at, 2, &month) &&
+                parse_char(at, "-") && parse_digits(at, 2, &day);
     if (!good || month < 1 || month > 12 || day < 1) return false;
     struct tm t = {
         .tm_year = (int)year - 1900, .tm_mon = (int)month - 1, .tm_mday = (int)day, .tm_hour = 0};
@@ -92,8 +91,8 @@ bool time_of(const char *text, int64_t *ms)
         free(copy);
         return true;
     }
-    bool good = take_day(&at, &day);
-    if (good && *at != '\0') good = take_char(&at, "Tt ") && take_clock(&at, &clock);
+    bool good = parse_day(&at, &day);
+    if (good && *at != '\0') good = parse_char(&at, "Tt ") && parse_clock(&at, &clock);
     good = good && *at == '\0';
     free(copy);
     *ms = day + clock;
@@ -107,12 +106,12 @@ bool time_looks_like_seconds(const char *text)
 }
 
 /* Parses a number and its unit. The units must be in order. */
-static bool take_part(const char **at, const char *units, const int64_t *sizes, int *next,
-                      int64_t *ms)
+static bool parse_part(const char **at, const char *units, const int64_t *sizes, int *next,
+                       int64_t *ms)
 {
     int64_t number = 0, fraction = 0, part;
     bool is_minus = **at == '-';
-    (void)take_char(at, "+-");
+    (void)parse_char(at, "+-");
     if (**at < '0' || **at > '9') return false;
     for (; **at >= '0' && **at <= '9'; (*at)++) {
         if (__builtin_mul_overflow(number, 10, &number) ||
@@ -120,7 +119,7 @@ static bool take_part(const char **at, const char *units, const int64_t *sizes, 
             return false;
     }
     bool has_fraction = **at == '.' || **at == ',';
-    if (!take_fraction(at, &fraction) || **at == '\0') return false;
+    if (!parse_fraction(at, &fraction) || **at == '\0') return false;
     const char upper = (char)(**at & ~0x20);
     const char *unit = strchr(units + *next, upper);
     if (unit == NULL || (has_fraction && upper != 'S')) return false;
@@ -139,17 +138,17 @@ bool duration_of(const char *text, int64_t *ms)
     const char *at = trim(copy);
     int next = 0, count = 0;
     bool is_minus = *at == '-';
-    (void)take_char(&at, "+-");
-    bool good = take_char(&at, "Pp");
+    (void)parse_char(&at, "+-");
+    bool good = parse_char(&at, "Pp");
     *ms = 0;
     if (good && *at != 'T' && *at != 't') {
-        good = take_part(&at, "D", days, &next, ms);
+        good = parse_part(&at, "D", days, &next, ms);
         count++;
     }
-    if (good && take_char(&at, "Tt")) {
+    if (good && parse_char(&at, "Tt")) {
         next = 0;
         do {
-            good = take_part(&at, "HMS", clock, &next, ms);
+            good = parse_part(&at, "HMS", clock, &next, ms);
             count++;
         } while (good && *at != '\0');
     }

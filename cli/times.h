@@ -1,4 +1,5 @@
-/* times.h -- parses timestamps and durations in the formats of Apache Kafka's tools. */
+/* times.h -- parses timestamps and durations in the formats of Apache Kafka's tools. `groups reset`
+ * uses it. It has no state. */
 #ifndef CLI_TIMES_H
 #define CLI_TIMES_H
 

@@ -37,7 +37,7 @@ int topics_delete(const struct topics_options *o, const char *bootstrap, char **
 int topics_undelete(const struct topics_options *o, const char *bootstrap, char **names,
                     size_t count);
 int topics_purge(const struct topics_options *o, const char *bootstrap, char **names, size_t count);
-int topics_list_retired(const struct topics_options *o, const char *bootstrap);
+int topics_list_deleted(const struct topics_options *o, const char *bootstrap);
 int topics_list(const struct topics_options *o, const char *bootstrap, char **names, size_t count);
 int topics_describe(const struct topics_options *o, const char *bootstrap, char **names,
                     size_t count);

@@ -1,6 +1,6 @@
+/* `jackdaw topics create`, `delete`, `partitions` and `list`, which use librdkafka. */
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
 #include "cli/client.h"
 #include "cli/json.h"
@@ -8,7 +8,7 @@
 #include "common/check.h"
 
 #define ASSIGNED_MAX 64
-#define ANSWER_EXTRA_MS 5000
+#define RESPONSE_EXTRA_MS 5000
 
 /* A client, the options of an admin request, and the queue of its response. */
 struct admin {
@@ -33,7 +33,7 @@ static bool admin_open(struct admin *a, const struct topics_options *o, const ch
     /* The second timeout is the cluster's, the first is that of the response. */
     bool good =
         rd_kafka_AdminOptions_set_request_timeout(
-            a->options, client_admin_ms(timeout_ms + ANSWER_EXTRA_MS), why, sizeof why) == 0 &&
+            a->options, client_admin_ms(timeout_ms + RESPONSE_EXTRA_MS), why, sizeof why) == 0 &&
         rd_kafka_AdminOptions_set_operation_timeout(a->options, client_admin_ms(timeout_ms), why,
                                                     sizeof why) == 0;
     if (good && o->validate_only && op != RD_KAFKA_ADMIN_OP_DELETETOPICS) {
@@ -52,8 +52,8 @@ static void admin_close(struct admin *a)
     *a = (struct admin){0};
 }
 
-static int say_results(const struct topics_options *o, const rd_kafka_topic_result_t **results,
-                       size_t count, const char *done)
+static int print_results(const struct topics_options *o, const rd_kafka_topic_result_t **results,
+                         size_t count, const char *done)
 {
     int status = EXIT_OK;
     for (size_t i = 0; i < count; i++) {
@@ -61,9 +61,9 @@ static int say_results(const struct topics_options *o, const rd_kafka_topic_resu
         const char *text = rd_kafka_topic_result_error_string(results[i]);
         rd_kafka_resp_err_t err = rd_kafka_topic_result_error(results[i]);
         if (err == RD_KAFKA_RESP_ERR_NO_ERROR) {
-            printf("%s %s\n", name, o->validate_only ? "could be done" : done);
+            printf("%s %s\n", name, done);
         } else if (err == RD_KAFKA_RESP_ERR_TOPIC_ALREADY_EXISTS && o->if_not_exists) {
-            printf("%s is there already\n", name);
+            printf("%s already exists\n", name);
         } else {
             status = fail("%s: %s: %s", name, rd_kafka_err2name(err),
                           text != NULL ? text : rd_kafka_err2str(err));
@@ -91,14 +91,14 @@ static const rd_kafka_topic_result_t **results_of(rd_kafka_event_t *event, size_
 /* Waits for the response and prints the result for each topic. */
 static int admin_finish(struct admin *a, const struct topics_options *o, const char *done)
 {
-    a->event = rd_kafka_queue_poll(a->queue, (int)o->timeout_s * 1000 + 2 * ANSWER_EXTRA_MS);
-    if (a->event == NULL) return fail("no answer");
+    a->event = rd_kafka_queue_poll(a->queue, (int)o->timeout_s * 1000 + 2 * RESPONSE_EXTRA_MS);
+    if (a->event == NULL) return fail("request timed out");
     if (rd_kafka_event_error(a->event) != RD_KAFKA_RESP_ERR_NO_ERROR)
         return fail("%s", rd_kafka_event_error_string(a->event));
 
     size_t count = 0;
     const rd_kafka_topic_result_t **results = results_of(a->event, &count);
-    return say_results(o, results, count, done);
+    return print_results(o, results, count, done);
 }
 
 /* "1:2:3,2:3:1": the brokers of partition 0, of partition 1, and so on. */
@@ -137,7 +137,7 @@ static bool set_configs(rd_kafka_NewTopic_t *topic, const struct strings *config
         good = split_pair(text, '=', &key, &value) &&
                rd_kafka_NewTopic_set_config(topic, trim(key), trim(value)) ==
                    RD_KAFKA_RESP_ERR_NO_ERROR;
-        if (!good) misuse("topics create: --config wants key=value, not %s", configs->at[i]);
+        if (!good) usage_error("topics create: --config expects key=value, not %s", configs->at[i]);
         free(text);
     }
     return good;
@@ -152,8 +152,8 @@ static rd_kafka_NewTopic_t *new_topic(const struct topics_options *o, const char
     int partitions = o->assignment != NULL ? (int)assigned.count : (int)o->partitions;
     strings_close(&assigned);
     if (o->assignment != NULL && (o->partitions >= 0 || o->replication_factor >= 0)) {
-        misuse("topics create: --assignment says how many partitions and replicas there are; leave "
-               "--partitions and --replication-factor out");
+        usage_error(
+            "topics create: --assignment cannot be used with --partitions or --replication-factor");
         return NULL;
     }
     rd_kafka_NewTopic_t *topic =
@@ -163,7 +163,7 @@ static rd_kafka_NewTopic_t *new_topic(const struct topics_options *o, const char
         return NULL;
     }
     bool good = o->assignment == NULL || set_assignment(topic, o->assignment);
-    if (!good) misuse("topics create: --assignment wants broker ids as in 1:2:3,2:3:1");
+    if (!good) usage_error("topics create: --assignment expects broker ids as in 1:2:3,2:3:1");
     if (good && set_configs(topic, &o->configs)) return topic;
     rd_kafka_NewTopic_destroy(topic);
     return NULL;
@@ -186,7 +186,7 @@ int topics_create(const struct topics_options *o, const char *bootstrap, char **
         status = EXIT_FAILED;
         if (admin_open(&a, o, bootstrap, RD_KAFKA_ADMIN_OP_CREATETOPICS)) {
             rd_kafka_CreateTopics(a.rk, topics, count, a.options, a.queue);
-            status = admin_finish(&a, o, "created");
+            status = admin_finish(&a, o, o->validate_only ? "validated" : "created");
         }
         admin_close(&a);
     }
@@ -213,7 +213,7 @@ int topics_delete(const struct topics_options *o, const char *bootstrap, char **
 
 int topics_grow(const struct topics_options *o, const char *bootstrap, char **names, size_t count)
 {
-    if (o->partitions < 1) return misuse("topics partitions: how many? --partitions N");
+    if (o->partitions < 1) return usage_error("topics partitions: --partitions N is required");
 
     char why[256];
     rd_kafka_NewPartitions_t **topics = get_memory(count * sizeof *topics);
@@ -225,7 +225,7 @@ int topics_grow(const struct topics_options *o, const char *bootstrap, char **na
     }
     if (admin_open(&a, o, bootstrap, RD_KAFKA_ADMIN_OP_CREATEPARTITIONS)) {
         rd_kafka_CreatePartitions(a.rk, topics, count, a.options, a.queue);
-        status = admin_finish(&a, o, "has more partitions");
+        status = admin_finish(&a, o, o->validate_only ? "validated" : "has more partitions");
     }
     admin_close(&a);
     rd_kafka_NewPartitions_destroy_array(topics, count);
@@ -236,9 +236,9 @@ int topics_grow(const struct topics_options *o, const char *bootstrap, char **na
 int topics_list(const struct topics_options *o, const char *bootstrap, char **names, size_t count)
 {
     (void)names;
-    if (count > 0) return misuse("topics list takes no names; `topics describe` does");
+    if (count > 0) return usage_error("topics list takes no names; `topics describe` does");
 
-    if (o->deleted) return topics_list_retired(o, bootstrap);
+    if (o->deleted) return topics_list_deleted(o, bootstrap);
     static const char *const settings[] = {NULL};
     rd_kafka_conf_t *conf = client_conf(bootstrap, settings, &o->extra);
     rd_kafka_t *rk = conf ? client_new(RD_KAFKA_PRODUCER, conf) : NULL;

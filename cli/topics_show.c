@@ -1,4 +1,4 @@
-/* Shows topics: leaders, epochs, replicas. */
+/* `jackdaw topics describe` and `jackdaw topics elect`. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -16,13 +16,13 @@
 #define WATCH_TIMEOUT_MS 1000
 
 /* On a terminal: red without a leader, yellow with a reduced ISR. */
-static const char *colour_of(const json_t *row, bool fancy)
+static const char *colour_of(const json_t *row, bool is_terminal)
 {
-    if (!fancy) return "";
+    if (!is_terminal) return "";
     if (number_in(row, "leader") < 0) return "\033[31m";
-    bool is_short = json_array_size(json_object_get(row, "isr")) <
-                    json_array_size(json_object_get(row, "replicas"));
-    return is_short ? "\033[33m" : "";
+    bool is_under_replicated = json_array_size(json_object_get(row, "isr")) <
+                               json_array_size(json_object_get(row, "replicas"));
+    return is_under_replicated ? "\033[33m" : "";
 }
 
 /* Returns the running changes of a partition: "+4 -1 >4", or "". */
@@ -42,12 +42,12 @@ static const char *move_text(const json_t *row, char out[IDS_SIZE])
     return out;
 }
 
-static bool is_on_its_way(const json_t *row)
+static bool is_changing(const json_t *row)
 {
     return is_moving(row) || json_array_size(json_object_get(row, "successor")) > 0;
 }
 
-static void print_rows(const struct view *v, bool fancy)
+static void print_rows(const struct view *v, bool is_terminal)
 {
     char replicas[IDS_SIZE], isr[IDS_SIZE], elr[IDS_SIZE], moves[IDS_SIZE];
     int width = 5;
@@ -58,22 +58,22 @@ static void print_rows(const struct view *v, bool fancy)
     {
         int size = (int)strlen(text_in(row, "topic"));
         if (size > width) width = size;
-        any_moves |= is_on_its_way(row);
+        any_moves |= is_changing(row);
     }
     printf("%-*s  PARTITION  LEADER  EPOCH  %-12s  %-12s  %s\n", width, "TOPIC", "REPLICAS", "ISR",
            any_moves ? "ELR     MOVES" : "ELR");
     json_array_foreach(v->partitions, i, row)
     {
-        const char *colour = colour_of(row, fancy);
+        const char *colour = colour_of(row, is_terminal);
         printf("%s%-*s  %-9lld  %-6lld  %-5lld  %-12s  %-12s  %-*s%s%s\n", colour, width,
                text_in(row, "topic"), number_in(row, "partition"), number_in(row, "leader"),
                number_in(row, "leader_epoch"), ids_text(row, "replicas", replicas),
-               ids_text(row, "isr", isr), is_on_its_way(row) ? 8 : 0, ids_text(row, "elr", elr),
+               ids_text(row, "isr", isr), is_changing(row) ? 8 : 0, ids_text(row, "elr", elr),
                move_text(row, moves), *colour ? "\033[0m" : "");
     }
 }
 
-static int say_topic_errors(const struct view *v)
+static int print_topic_errors(const struct view *v)
 {
     int status = EXIT_OK;
     size_t i = 0;
@@ -84,34 +84,25 @@ static int say_topic_errors(const struct view *v)
         if (*error == 0) continue;
         bool is_unknown = strcmp(error, kafka_error_name(KAFKA_UNKNOWN_TOPIC_OR_PARTITION)) == 0;
         status = fail("%s: %s%s", text_in(row, "topic"), error,
-                      is_unknown ? " (jackdaw topics list shows those that there are)" : "");
+                      is_unknown ? " (jackdaw topics list shows the existing topics)" : "");
     }
     return status;
 }
 
 static const json_t *find_row(const struct view *v, const json_t *like)
 {
-    size_t i = 0;
-    const json_t *row = NULL;
-    json_array_foreach(v->partitions, i, row)
-    {
-        if (number_in(row, "partition") == number_in(like, "partition") &&
-            strcmp(text_in(row, "topic"), text_in(like, "topic")) == 0) {
-            return row;
-        }
-    }
-    return NULL;
+    return view_partition(v, text_in(like, "topic"), number_in(like, "partition"));
 }
 
 /* Prints a line for each partition that has changed. */
-static void print_changes(const struct view *was, const struct view *is, uint64_t elapsed_ms)
+static void print_changes(const struct view *before, const struct view *after, uint64_t elapsed_ms)
 {
     char replicas[IDS_SIZE], isr[IDS_SIZE], elr[IDS_SIZE], moves[IDS_SIZE], from[32];
     size_t i = 0;
     const json_t *row = NULL;
-    json_array_foreach(is->partitions, i, row)
+    json_array_foreach(after->partitions, i, row)
     {
-        const json_t *old = find_row(was, row);
+        const json_t *old = find_row(before, row);
         if (old != NULL && json_equal(old, row)) continue;
 
         from[0] = 0;
@@ -122,13 +113,13 @@ static void print_changes(const struct view *was, const struct view *is, uint64_
                (double)elapsed_ms / 1e3, text_in(row, "topic"), number_in(row, "partition"), from,
                number_in(row, "leader"), number_in(row, "leader_epoch"),
                ids_text(row, "replicas", replicas), ids_text(row, "isr", isr),
-               ids_text(row, "elr", elr), is_on_its_way(row) ? "  moves " : "",
+               ids_text(row, "elr", elr), is_changing(row) ? "  moves " : "",
                move_text(row, moves));
     }
-    json_array_foreach(was->partitions, i, row)
+    json_array_foreach(before->partitions, i, row)
     {
-        if (find_row(is, row) != NULL) continue;
-        printf("+%.3f s  %s-%lld  is gone\n", (double)elapsed_ms / 1e3, text_in(row, "topic"),
+        if (find_row(after, row) != NULL) continue;
+        printf("+%.3f s  %s-%lld  deleted\n", (double)elapsed_ms / 1e3, text_in(row, "topic"),
                number_in(row, "partition"));
     }
     fflush(stdout);
@@ -137,17 +128,17 @@ static void print_changes(const struct view *was, const struct view *is, uint64_
 static int watch(const struct topics_options *o, struct wire *w, char **names, size_t count)
 {
     struct view seen = {.topics = json_array(), .partitions = json_array()};
-    bool fancy = isatty(STDOUT_FILENO), was_silent = false;
+    bool is_terminal = isatty(STDOUT_FILENO), has_failed = false;
     uint64_t began = clock_ms();
     while (o->for_s == 0 || clock_ms() - began < (uint64_t)o->for_s * 1000) {
         struct view now = {0};
         int rc = view_open(&now, w, names, count);
-        if (rc != 0 && !was_silent) fail("no broker answers: %s; trying on", wire_why(rc));
-        was_silent = rc != 0;
+        if (rc != 0 && !has_failed) fail("no broker answers: %s; retrying", wire_error_text(rc));
+        has_failed = rc != 0;
         if (rc == 0) {
             bool changed = !json_equal(now.partitions, seen.partitions);
-            if (changed && fancy) {
-                printf("\033[H\033[J%s, %.1f s  (ctrl-c ends)\n\n",
+            if (changed && is_terminal) {
+                printf("\033[H\033[J%s, %.1f s  (Ctrl-C to quit)\n\n",
                        count > 0 ? names[0] : "all topics", (double)(clock_ms() - began) / 1e3);
                 print_rows(&now, true);
                 fflush(stdout);
@@ -161,7 +152,7 @@ static int watch(const struct topics_options *o, struct wire *w, char **names, s
         pause_us(WATCH_POLL_US);
     }
     int status =
-        count > 0 && json_array_size(seen.partitions) == 0 ? say_topic_errors(&seen) : EXIT_OK;
+        count > 0 && json_array_size(seen.partitions) == 0 ? print_topic_errors(&seen) : EXIT_OK;
     view_close(&seen);
     return status;
 }
@@ -178,9 +169,9 @@ int topics_describe(const struct topics_options *o, const char *bootstrap, char 
     } else {
         int rc = view_open(&v, &w, names, count);
         if (rc != 0) {
-            status = fail("no broker at %s answers: %s", bootstrap, wire_why(rc));
+            status = fail("no broker at %s answers: %s", bootstrap, wire_error_text(rc));
         } else {
-            status = say_topic_errors(&v);
+            status = print_topic_errors(&v);
             if (o->json) json_print(v.partitions);
             if (!o->json && json_array_size(v.partitions) > 0) {
                 print_rows(&v, isatty(STDOUT_FILENO));
@@ -192,7 +183,7 @@ int topics_describe(const struct topics_options *o, const char *bootstrap, char 
     return status;
 }
 
-static int say_elections(const struct elect_leaders_response *r)
+static int print_elections(const struct elect_leaders_response *r)
 {
     int status = EXIT_OK;
     const struct elect_leaders_response_topic *topics = r->replica_election_results.items;
@@ -204,7 +195,7 @@ static int say_elections(const struct elect_leaders_response *r)
             if (p[j].error_code == 0) {
                 printf("%.*s-%d elected\n", size, name, p[j].partition_id);
             } else if (p[j].error_code == KAFKA_ELECTION_NOT_NEEDED) {
-                printf("%.*s-%d has the leader it should have\n", size, name, p[j].partition_id);
+                printf("%.*s-%d: election not needed\n", size, name, p[j].partition_id);
             } else {
                 struct slice why = p[j].error_message;
                 if (why.size == 0) why = slice_of_text(kafka_error_text(p[j].error_code));
@@ -251,12 +242,12 @@ static void free_elections(struct elect_leaders_request *request)
 int topics_elect(const struct topics_options *o, const char *bootstrap, char **names, size_t count)
 {
     if (o->partition >= 0 && count == 0)
-        return misuse("topics elect: --partition needs a topic that it is of");
+        return usage_error("topics elect: --partition requires a topic");
     struct wire w;
     struct view v = {0};
     wire_init(&w, bootstrap, (uint32_t)o->timeout_s * 1000);
     int rc = view_open(&v, &w, names, count);
-    int status = rc == 0 ? say_topic_errors(&v) : EXIT_FAILED;
+    int status = rc == 0 ? print_topic_errors(&v) : EXIT_FAILED;
     if (status == EXIT_OK) {
         struct elect_leaders_request request;
         struct elect_leaders_response response;
@@ -267,13 +258,13 @@ int topics_elect(const struct topics_options *o, const char *bootstrap, char **n
         rc = wire_call(&w, KAFKA_API_ELECT_LEADERS, 2, &request, &response);
         free_elections(&request);
         if (rc == 0 && response.error_code != 0) {
-            status = fail("nobody was elected: %s (%s)", kafka_error_text(response.error_code),
+            status = fail("leader election failed: %s (%s)", kafka_error_text(response.error_code),
                           kafka_error_name(response.error_code));
         } else if (rc == 0) {
-            status = say_elections(&response);
+            status = print_elections(&response);
         }
     }
-    if (rc != 0) status = fail("no broker at %s answers: %s", bootstrap, wire_why(rc));
+    if (rc != 0) status = fail("no broker at %s answers: %s", bootstrap, wire_error_text(rc));
     view_close(&v);
     wire_close(&w);
     return status;

@@ -165,11 +165,11 @@ const json_t *view_partition(const struct view *v, const char *topic, json_int_t
     return NULL;
 }
 
-const json_t *broker_row(const json_t *brokers, json_int_t id)
+const json_t *node_row(const json_t *nodes, json_int_t id)
 {
     size_t i = 0;
     const json_t *row = NULL;
-    json_array_foreach(brokers, i, row)
+    json_array_foreach(nodes, i, row)
     {
         if (number_in(row, "id") == id) return row;
     }
@@ -178,7 +178,7 @@ const json_t *broker_row(const json_t *brokers, json_int_t id)
 
 bool is_down(const json_t *brokers, json_int_t id)
 {
-    const json_t *row = broker_row(brokers, id);
+    const json_t *row = node_row(brokers, id);
     return row == NULL || flag_in(row, "fenced");
 }
 
@@ -190,9 +190,9 @@ static int compare_brokers(const void *a, const void *b)
     return (x->broker_id > y->broker_id) - (x->broker_id < y->broker_id);
 }
 
-static void count_partitions(const struct view *v, json_t *broker)
+void view_count_partitions(const struct view *v, json_t *broker)
 {
-    json_int_t id = number_in(broker, "id"), leaders = 0, replicas = 0, isr_short = 0;
+    json_int_t id = number_in(broker, "id"), leaders = 0, replicas = 0, under_replicated = 0;
     size_t i = 0;
     const json_t *row = NULL;
     json_array_foreach(v->partitions, i, row)
@@ -201,11 +201,13 @@ static void count_partitions(const struct view *v, json_t *broker)
         const json_t *all = json_object_get(row, "replicas");
         leaders += leads;
         replicas += ids_have(all, id);
-        isr_short += leads && json_array_size(json_object_get(row, "isr")) < json_array_size(all);
+        under_replicated +=
+            leads && json_array_size(json_object_get(row, "isr")) < json_array_size(all);
     }
     json_object_set_new(broker, "leaders", json_integer(leaders));
     json_object_set_new(broker, "replicas", json_integer(replicas));
-    json_object_set_new(broker, "isr_short", json_integer(isr_short));
+    json_object_set_new(broker, "isr_short", json_integer(under_replicated));
+    json_object_set_new(broker, "under_replicated", json_integer(under_replicated));
 }
 
 int view_brokers(const struct view *v, struct wire *w, json_t **out)
@@ -229,13 +231,68 @@ int view_brokers(const struct view *v, struct wire *w, json_t **out)
                                 "epoch", (json_int_t)b->epoch, "host", json_text(b->host), "port",
                                 (int)b->port, "rack", json_text(b->rack), "fenced", b->is_fenced,
                                 "stopping", b->stopping, "drained", b->drained);
-        count_partitions(v, row);
+        view_count_partitions(v, row);
         json_array_append_new(*out, row);
     }
     return 0;
 }
 
-/* ---- Sizes. ---- */
+const char *broker_state_name(const json_t *b)
+{
+    if (flag_in(b, "fenced")) return "fenced";
+    if (flag_in(b, "stopping")) return "stopping";
+    return flag_in(b, "drained") ? "drained" : "serving";
+}
+
+void broker_wire_init(struct wire *w, const json_t *broker, uint32_t timeout_ms)
+{
+    char *address = format_text("%s:%lld", text_in(broker, "host"), number_in(broker, "port"));
+    wire_init(w, address, timeout_ms);
+    free(address);
+}
+
+/* ---- Log directories and replica sizes. ---- */
+
+int view_log_dirs(struct wire *w, struct describe_log_dirs_response *out)
+{
+    struct describe_log_dirs_request request;
+    kafka_defaults(&schema_describe_log_dirs_request, &request);
+    request.topics.count = -1;
+    return wire_call(w, KAFKA_API_DESCRIBE_LOG_DIRS, 4, &request, out);
+}
+
+json_t *log_dir_row(json_int_t broker, const struct describe_log_dirs_response_result *d)
+{
+    json_int_t replicas = 0, bytes = 0;
+    json_t *moving = json_array();
+    const struct describe_log_dirs_response_topic *topics = d->topics.items;
+    for (int32_t i = 0; i < d->topics.count; i++) {
+        const struct describe_log_dirs_response_partition *p = topics[i].partitions.items;
+        for (int32_t j = 0; j < topics[i].partitions.count; j++) {
+            bytes += p[j].partition_size;
+            replicas += !p[j].is_future_key;
+            if (!p[j].is_future_key) continue;
+            json_array_append_new(moving, json_pack("{s:s%, s:i, s:I, s:I, s:b, s:b}", "topic",
+                                                    topics[i].name.data, topics[i].name.size,
+                                                    "partition", p[j].partition_index, "bytes",
+                                                    (json_int_t)p[j].partition_size, "lag",
+                                                    (json_int_t)p[j].offset_lag, "waits_for_room",
+                                                    (int)p[j].waits_for_space, "waits_for_space",
+                                                    (int)p[j].waits_for_space));
+        }
+    }
+    const char *state = d->is_full ? "full" : "well", *health = d->is_full ? "full" : "healthy";
+    if (d->error_code != KAFKA_NONE) {
+        state = kafka_error_name(d->error_code);
+        health = "offline";
+    }
+    json_t *directory = json_readable((const char *)d->log_dir.data, d->log_dir.size);
+    return json_pack("{s:I, s:O, s:s, s:I, s:I, s:I, s:I, s:o, s:o, s:s}", "broker", broker,
+                     "folder", directory, "state", state, "replicas", replicas, "bytes", bytes,
+                     "total_bytes", (json_int_t)d->total_bytes, "usable_bytes",
+                     (json_int_t)d->usable_bytes, "moving_here", moving, "directory", directory,
+                     "health", health);
+}
 
 static char *partition_name(struct slice topic, long long partition)
 {
@@ -244,11 +301,8 @@ static char *partition_name(struct slice topic, long long partition)
 
 static json_t *sizes_of_broker(struct wire *w)
 {
-    struct describe_log_dirs_request request;
     struct describe_log_dirs_response response;
-    kafka_defaults(&schema_describe_log_dirs_request, &request);
-    request.topics.count = -1;
-    if (wire_call(w, KAFKA_API_DESCRIBE_LOG_DIRS, 4, &request, &response) != 0) return NULL;
+    if (view_log_dirs(w, &response) != 0) return NULL;
 
     json_t *sizes = json_object();
     const struct describe_log_dirs_response_result *dirs = response.results.items;
@@ -276,13 +330,11 @@ json_t *view_sizes(const json_t *brokers, uint32_t timeout_ms)
     {
         if (flag_in(broker, "fenced")) continue;
         char *id = format_text("%lld", number_in(broker, "id"));
-        char *address = format_text("%s:%lld", text_in(broker, "host"), number_in(broker, "port"));
         struct wire w;
-        wire_init(&w, address, timeout_ms);
+        broker_wire_init(&w, broker, timeout_ms);
         json_t *sizes = sizes_of_broker(&w);
         if (sizes != NULL) json_object_set_new(all, id, sizes);
         wire_close(&w);
-        free(address);
         free(id);
     }
     return all;

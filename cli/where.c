@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "cli/local_shape.h"
+#include "cli/local_layout.h"
 
 char *where_bootstrap(const struct where *w)
 {
@@ -47,7 +47,8 @@ struct http_node *where_http(const char *list, const char *dir, size_t *count)
     if (is_default) dir = LOCAL_DIR_DEFAULT;
     if (cluster_open(&c, dir) != 0) {
         if (is_default && named != NULL && *named != 0) return nodes_of_list(named, count);
-        fail("no cluster in %s; name its nodes: --http host:port,... (their http.listeners)", dir);
+        fail("no cluster in %s; specify the nodes with --http host:port,... (their http.listeners)",
+             dir);
         return NULL;
     }
     struct http_node *nodes = get_memory(c.node_count * sizeof *nodes);

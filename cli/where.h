@@ -12,10 +12,10 @@ struct where {
 
 #define ROW_BOOTSTRAP(w)                                                \
     OPT_TEXT("bootstrap-server", 'b', &(w)->bootstrap, "HOST:PORT,...", \
-             "where brokers are (else --dir, $JACKDAW_BOOTSTRAP, 127.0.0.1:9092)")
+             "broker addresses (default: --dir, $JACKDAW_BOOTSTRAP, 127.0.0.1:9092)")
 #define ROW_WHERE_DIR(w)                 \
     OPT_TEXT("dir", 0, &(w)->dir, "DIR", \
-             "a local cluster's folder (default: jackdaw-data, if it is there)")
+             "directory of a local cluster (default: jackdaw-data, if it exists)")
 
 /* Returns the brokers' addresses: from --bootstrap-server, else from the local cluster in --dir or
  * ./jackdaw-data, else from JACKDAW_BOOTSTRAP, else 127.0.0.1:9092. The caller frees them. NULL:

@@ -12,7 +12,7 @@
 
 #define ARENA_SIZE (32u << 20)
 #define FRAME_SIZE_MAX (64u << 20)
-#define GREETING_MS 500u
+#define HANDSHAKE_MS 500u
 
 void wire_init(struct wire *w, const char *bootstrap, uint32_t timeout_ms)
 {
@@ -22,7 +22,7 @@ void wire_init(struct wire *w, const char *bootstrap, uint32_t timeout_ms)
     w->arena.size = ARENA_SIZE;
 }
 
-static void hang_up(struct wire *w)
+static void disconnect(struct wire *w)
 {
     if (w->fd != 0) close(w->fd - 1);
     w->fd = 0;
@@ -30,19 +30,19 @@ static void hang_up(struct wire *w)
 
 void wire_close(struct wire *w)
 {
-    hang_up(w);
+    disconnect(w);
     strings_close(&w->servers);
     free(w->arena.base);
-    free(w->answer);
+    free(w->response);
     *w = (struct wire){0};
 }
 
-const char *wire_why(int rc)
+const char *wire_error_text(int rc)
 {
-    if (rc == -ERR_ABSENT) return "they cannot be reached, or hang up";
-    if (rc == -ERR_AGAIN) return "they are silent";
+    if (rc == -ERR_ABSENT) return "connection failed or was closed";
+    if (rc == -ERR_AGAIN) return "request timed out";
     if (rc == -ERR_DENIED)
-        return "one hangs up, as a broker does that has not heard from a controller yet";
+        return "connection closed by the broker, which may not have reached a controller yet";
     return err_text(rc);
 }
 
@@ -69,7 +69,7 @@ static int send_all(int fd, struct slice bytes)
     return 0;
 }
 
-/* Sends a request to the connected broker and receives the response into w->answer. */
+/* Sends a request to the connected broker and receives the response into w->response. */
 static int exchange(struct wire *w, struct slice request, struct slice *frame)
 {
     uint8_t length_bytes[4];
@@ -82,14 +82,14 @@ static int exchange(struct wire *w, struct slice request, struct slice *frame)
     uint32_t length = read_u32(&r);
     if (length > FRAME_SIZE_MAX) return -ERR_MALFORMED;
 
-    w->answer = grow_memory(w->answer, length);
-    *frame = slice_of(w->answer, length);
-    return receive(fd, w->answer, length);
+    w->response = grow_memory(w->response, length);
+    *frame = slice_of(w->response, length);
+    return receive(fd, w->response, length);
 }
 
 /* The kernel accepts connections for a broker that hangs. Brokers that do not answer ApiVersions in
  * time are skipped. */
-static int greet(struct wire *w)
+static int handshake(struct wire *w)
 {
     const struct kafka_api *api = kafka_api_find(KAFKA_API_API_VERSIONS);
     struct api_versions_request request = {0};
@@ -103,39 +103,39 @@ static int greet(struct wire *w)
     return rc;
 }
 
-static int dial(struct wire *w, uint32_t patience_ms)
+static int dial(struct wire *w, uint32_t connect_ms)
 {
     const char *server = w->servers.at[w->next];
     w->next = (w->next + 1) % w->servers.count;
-    int fd = tcp_dial(server, patience_ms);
+    int fd = tcp_dial(server, connect_ms);
     if (fd < 0) return fd;
     w->fd = fd + 1;
-    int rc = greet(w);
-    if (rc == 0) tcp_be_patient(fd, w->timeout_ms);
+    int rc = handshake(w);
+    if (rc == 0) tcp_set_timeout(fd, w->timeout_ms);
     return rc;
 }
 
 /* Tries the brokers in turn until one answers. *was_sent: a broker may have executed the request.
  * -ERR_AGAIN: a broker did not answer. -ERR_DENIED: a broker accepted the connection and closed
  * it. */
-static int try_all(struct wire *w, struct slice request, uint32_t patience_ms, bool *was_sent,
+static int try_all(struct wire *w, struct slice request, uint32_t connect_ms, bool *was_sent,
                    struct slice *frame)
 {
-    bool was_silent = false, was_hung_up = false;
+    bool timed_out = false, was_closed = false;
     int rc = -ERR_ABSENT;
     for (size_t i = 0; i <= w->servers.count; i++) {
         bool is_new = w->fd == 0; /* An existing connection may end with its broker. */
-        rc = w->fd != 0 ? 0 : dial(w, patience_ms);
+        rc = w->fd != 0 ? 0 : dial(w, connect_ms);
         bool is_sent = rc == 0;
         *was_sent = *was_sent || is_sent;
         if (is_sent) rc = exchange(w, request, frame);
         if (rc == 0) return 0;
-        was_hung_up = was_hung_up || (is_new && w->fd != 0 && rc == -ERR_ABSENT);
-        was_silent = was_silent || rc == -ERR_AGAIN;
-        hang_up(w);
+        was_closed = was_closed || (is_new && w->fd != 0 && rc == -ERR_ABSENT);
+        timed_out = timed_out || rc == -ERR_AGAIN;
+        disconnect(w);
     }
-    if (was_silent) return -ERR_AGAIN;
-    return was_hung_up ? -ERR_DENIED : rc;
+    if (timed_out) return -ERR_AGAIN;
+    return was_closed ? -ERR_DENIED : rc;
 }
 
 static int decode(struct wire *w, const struct kafka_api *api, int16_t version, struct slice frame,
@@ -164,12 +164,12 @@ int wire_call(struct wire *w, int16_t api_key, int16_t version, const void *requ
     if (rc == 0 && w->servers.count == 0) rc = -ERR_ABSENT;
 
     bool was_sent = false;
-    uint32_t patience_ms = w->timeout_ms < GREETING_MS ? w->timeout_ms : GREETING_MS;
-    if (rc == 0) rc = try_all(w, writer_slice(&out), patience_ms, &was_sent, &frame);
-    if (rc == -ERR_AGAIN && !was_sent && patience_ms < w->timeout_ms)
+    uint32_t connect_ms = w->timeout_ms < HANDSHAKE_MS ? w->timeout_ms : HANDSHAKE_MS;
+    if (rc == 0) rc = try_all(w, writer_slice(&out), connect_ms, &was_sent, &frame);
+    if (rc == -ERR_AGAIN && !was_sent && connect_ms < w->timeout_ms)
         rc = try_all(w, writer_slice(&out), w->timeout_ms, &was_sent, &frame);
     writer_close(&out);
     if (rc == 0) rc = decode(w, api, version, frame, response);
-    if (rc != 0) hang_up(w);
+    if (rc != 0) disconnect(w);
     return rc;
 }

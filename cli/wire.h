@@ -19,20 +19,20 @@ struct wire {
     int32_t correlation_id;
     uint32_t timeout_ms; /* For each step: connecting, sending, receiving. */
     struct arena arena;
-    uint8_t *answer;
+    uint8_t *response;
 };
 
 void wire_init(struct wire *w, const char *bootstrap, uint32_t timeout_ms);
 
 /* Sends the request and decodes the response, which is valid until the next call. Returns 0,
- * -ERR_ABSENT (no broker is reachable), -ERR_AGAIN (timeout), -ERR_MALFORMED, -ERR_LIMIT or
- * -ERR_UNSUPPORTED. Tries each broker once. Waits for a broker that hangs only if no other
- * answers. */
+ * -ERR_ABSENT (no broker is reachable), -ERR_AGAIN (timeout), -ERR_DENIED (a broker closed the
+ * connection), -ERR_MALFORMED, -ERR_LIMIT or -ERR_UNSUPPORTED. Tries each broker once. Waits for a
+ * broker that hangs only if no other answers. */
 MUST_USE int wire_call(struct wire *w, int16_t api_key, int16_t version, const void *request,
                        void *response);
 
 /* Returns the description of an error, to follow "no broker at X answers: ". */
-const char *wire_why(int rc);
+const char *wire_error_text(int rc);
 
 void wire_close(struct wire *w);
 

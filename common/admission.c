@@ -50,9 +50,9 @@ void admission_leave(struct admission *a, const uint8_t ip[16])
 
     a->count--;
     if (--(*link)->count == 0) {
-        struct admission_peer *gone = *link;
-        *link = gone->next;
-        free(gone);
+        struct admission_peer *peer = *link;
+        *link = peer->next;
+        free(peer);
     }
 }
 
@@ -60,9 +60,9 @@ void admission_close(struct admission *a)
 {
     for (uint32_t i = 0; i < ADMISSION_BUCKETS; i++) {
         while (a->buckets[i] != NULL) {
-            struct admission_peer *gone = a->buckets[i];
-            a->buckets[i] = gone->next;
-            free(gone);
+            struct admission_peer *peer = a->buckets[i];
+            a->buckets[i] = peer->next;
+            free(peer);
         }
     }
     a->count = 0;

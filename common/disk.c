@@ -4,7 +4,6 @@
 #include <poll.h>
 #include <pthread.h>
 #include <sched.h>
-#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -29,7 +28,7 @@ struct held {
 struct io_thread {
     struct disk *disk;
     pthread_t id;
-    int bell;
+    int wake_fd;
     bool is_running;
     bool is_private; /* The thread has its own table of file descriptors. */
     struct mailbox *boxes; /* One per actor. */
@@ -45,7 +44,7 @@ struct disk {
     uint32_t thread_count;
     uint32_t background_count;
     uint32_t actor_count;
-    const int *bells;
+    const int *wake_fds;
 };
 
 static struct job *job_of(struct message *m)
@@ -67,7 +66,7 @@ static uint64_t run_job(struct io_thread *t, uint32_t actor, struct message *m)
     struct job *job = job_of(m);
     job->run(fs_real(), job);
     lane_put(&t->boxes[actor].back, m);
-    loop_ring(t->disk->bells[actor], LOOP_RING_WORK);
+    loop_wake(t->disk->wake_fds[actor], LOOP_WAKE_WORK);
     return now_ns() - began_ns;
 }
 
@@ -79,7 +78,7 @@ static uint32_t *held_lane(struct io_thread *t, uint32_t lane)
 /* Returns whether the job must be held. Jobs of one lane run in the order of submission. */
 static bool must_wait(struct io_thread *t, uint32_t actor, const struct job *job)
 {
-    if (job->is_patient) return true;
+    if (job->is_low_priority) return true;
     if (*held_lane(t, job->lane) == 0) return false;
     for (struct message *m = t->held[actor].first; m != NULL; m = m->next) {
         if (job_of(m)->lane == job->lane) return true;
@@ -151,7 +150,7 @@ static bool flush_back(struct io_thread *t)
         struct lane *lane = &t->boxes[actor].back;
         if (lane->waiting_first == NULL) continue;
         if (!lane_flush(lane)) waiting = true;
-        loop_ring(t->disk->bells[actor], LOOP_RING_WORK);
+        loop_wake(t->disk->wake_fds[actor], LOOP_WAKE_WORK);
     }
     return waiting;
 }
@@ -168,8 +167,8 @@ static void take_own_descriptors(const struct io_thread *t)
     int kept[ENV_ACTORS_MAX + 1];
     uint32_t count = t->disk->actor_count;
     CHECK(count <= ENV_ACTORS_MAX);
-    memcpy(kept, t->disk->bells, count * sizeof *kept);
-    kept[count++] = t->bell;
+    memcpy(kept, t->disk->wake_fds, count * sizeof *kept);
+    kept[count++] = t->wake_fd;
     qsort(kept, count, sizeof *kept, by_number);
 #ifdef __SANITIZE_THREAD__
     return; /* ThreadSanitizer treats equal numbers as one descriptor. */
@@ -193,17 +192,17 @@ static void *thread_main(void *arg)
         while (run_some(t)) MAYBE(stop);
         if (stop) return NULL;
         bool waiting = flush_back(t);
-        struct pollfd p = {.fd = t->bell, .events = POLLIN};
+        struct pollfd p = {.fd = t->wake_fd, .events = POLLIN};
         int rc = poll(&p, 1, waiting ? RETRY_MS : -1);
         CHECK(rc >= 0 || errno == EINTR);
         uint64_t what = 0;
-        ssize_t n = read(t->bell, &what, sizeof what);
-        if (n == sizeof what && what >= LOOP_RING_STOP) stop = true;
+        ssize_t n = read(t->wake_fd, &what, sizeof what);
+        if (n == sizeof what && what >= LOOP_WAKE_STOP) stop = true;
     }
 }
 
 struct disk *disk_open(uint32_t thread_count, uint32_t background_count, uint32_t private_count,
-                       uint32_t actor_count, const int *bells)
+                       uint32_t actor_count, const int *wake_fds)
 {
     CHECK(thread_count > 0 && background_count > 0);
     CHECK(private_count < background_count);
@@ -216,15 +215,15 @@ struct disk *disk_open(uint32_t thread_count, uint32_t background_count, uint32_
     d->thread_count = thread_count + background_count + 1;
     d->background_count = background_count;
     d->actor_count = actor_count;
-    d->bells = bells;
+    d->wake_fds = wake_fds;
     d->threads = calloc(d->thread_count, sizeof *d->threads);
     CHECK(d->threads != NULL);
     for (uint32_t i = 0; i < d->thread_count; i++) {
         struct io_thread *t = &d->threads[i];
         t->disk = d;
         t->is_private = i + 1 + private_count >= d->thread_count && i + 1 < d->thread_count;
-        t->bell = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
-        CHECK(t->bell >= 0);
+        t->wake_fd = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
+        CHECK(t->wake_fd >= 0);
         t->boxes = aligned_alloc(64, actor_count * sizeof *t->boxes);
         CHECK(t->boxes != NULL);
         memset(t->boxes, 0, actor_count * sizeof *t->boxes);
@@ -254,7 +253,7 @@ void disk_start(struct disk *d)
 void disk_stop(struct disk *d)
 {
     for (uint32_t i = 0; i < d->thread_count; i++) {
-        if (d->threads[i].is_running) loop_ring(d->threads[i].bell, LOOP_RING_STOP);
+        if (d->threads[i].is_running) loop_wake(d->threads[i].wake_fd, LOOP_WAKE_STOP);
     }
     for (uint32_t i = 0; i < d->thread_count; i++) {
         if (!d->threads[i].is_running) continue;
@@ -268,7 +267,7 @@ void disk_close(struct disk *d)
     if (d == NULL) return;
     disk_stop(d);
     for (uint32_t i = 0; i < d->thread_count; i++) {
-        (void)close(d->threads[i].bell);
+        (void)close(d->threads[i].wake_fd);
         free(d->threads[i].boxes);
         free(d->threads[i].held);
     }
@@ -284,7 +283,7 @@ uint32_t disk_thread_of(const struct disk *d, uint32_t lane)
     return lane % background;
 }
 
-uint32_t disk_odd_thread(const struct disk *d)
+uint32_t disk_misc_thread(const struct disk *d)
 {
     return d->thread_count - 1;
 }
@@ -298,11 +297,11 @@ void disk_put(struct disk *d, uint32_t actor, uint32_t thread, struct job *job)
     lane_put(&d->threads[thread].boxes[actor].there, &job->link);
 }
 
-void disk_ring(struct disk *d, uint32_t thread)
+void disk_wake(struct disk *d, uint32_t thread)
 {
     CHECK(thread < d->thread_count);
 
-    loop_ring(d->threads[thread].bell, LOOP_RING_WORK);
+    loop_wake(d->threads[thread].wake_fd, LOOP_WAKE_WORK);
 }
 
 uint64_t disk_flush(struct disk *d, uint32_t actor)

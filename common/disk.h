@@ -6,17 +6,18 @@
  * Each thread runs the jobs of one actor in FIFO order. A lane (job.lane) always maps to the same
  * thread, so its jobs run in order.
  *
- * Patient jobs (job.is_patient) are delayed while there are other jobs, together with all later
- * jobs of their lanes. So when hundreds of partitions open or close, a write waits for at most one
- * of them.
+ * Low-priority jobs (job.is_low_priority) are delayed while there are other jobs, together with all
+ * later jobs of their lanes. So when hundreds of partitions open or close, a write waits for at
+ * most one of them.
  *
  * ENV_LANE_BACKGROUND and the lanes just below it have threads of their own. The last
  * `private_count` of these threads also have private file descriptors. The reason: a thread that
  * waits for the disk cannot be killed, and would keep the connections of a killed process open.
  * Jobs on these threads open and close the files that they need.
  *
- * One more thread, for odd jobs, runs what may take seconds and needs no disk (DNS lookups), and
- * what nobody waits for (closing files). So a slow name server does not delay a write.
+ * One more thread, for miscellaneous jobs, runs what may take seconds and needs no disk (DNS
+ * lookups), and what nobody waits for (closing files). So a slow name server does not delay a
+ * write.
  */
 #ifndef COMMON_DISK_H
 #define COMMON_DISK_H
@@ -29,10 +30,10 @@
 
 struct disk;
 
-/* Creates the threads, stopped. A completed job signals the eventfd bells[actor] of its actor. The
- * array must outlive the disk. */
+/* Creates the threads, stopped. A completed job signals the eventfd wake_fds[actor] of its actor.
+ * The array must outlive the disk. */
 struct disk *disk_open(uint32_t thread_count, uint32_t background_count, uint32_t private_count,
-                       uint32_t actor_count, const int *bells);
+                       uint32_t actor_count, const int *wake_fds);
 
 /* Starts the threads. Jobs that were submitted earlier run then. */
 void disk_start(struct disk *d);
@@ -41,17 +42,17 @@ void disk_start(struct disk *d);
 void disk_stop(struct disk *d);
 void disk_close(struct disk *d);
 
-/* Return the thread of a lane, and the thread for odd jobs. */
+/* Return the thread of a lane, and the thread for miscellaneous jobs. */
 uint32_t disk_thread_of(const struct disk *d, uint32_t lane);
-uint32_t disk_odd_thread(const struct disk *d);
+uint32_t disk_misc_thread(const struct disk *d);
 
-/* disk_put() submits a job, on the actor's thread. disk_ring() must follow, once for any number of
+/* disk_put() submits a job, on the actor's thread. disk_wake() must follow, once for any number of
  * jobs, to wake the I/O thread. */
 void disk_put(struct disk *d, uint32_t actor, uint32_t thread, struct job *job);
-void disk_ring(struct disk *d, uint32_t thread);
+void disk_wake(struct disk *d, uint32_t thread);
 
 /* Moves jobs that did not fit into the full lanes earlier. Bit i of the result: thread i must be
- * woken with disk_ring(). */
+ * woken with disk_wake(). */
 uint64_t disk_flush(struct disk *d, uint32_t actor);
 
 /* Returns a completed job of the actor, or NULL. */

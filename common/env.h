@@ -51,7 +51,8 @@ struct job {
     /* Runs on an I/O thread. May access only the job and the data that the job refers to. */
     void (*run)(struct fs *fs, struct job *job);
     uint32_t lane;   /* Jobs of the same lane run in FIFO order. */
-    bool is_patient; /* Jobs of other lanes run first. For callers that submit many jobs at once. */
+    bool is_low_priority; /* Jobs of other lanes run first. For callers that submit many jobs at
+                             once. */
     int rc;          /* Set by run(): 0 or -ERR_X. */
 };
 
@@ -82,7 +83,7 @@ enum env_reason {
     ENV_REASON_EOF,     /* The peer closed the connection. */
     ENV_REASON_RESET,   /* The connection was reset: the peer's process died, or a network error. */
     ENV_REASON_REFUSED, /* env_dial(): no process listens at that address. */
-    ENV_REASON_SILENT,  /* env_dial(): no answer before the timeout. */
+    ENV_REASON_TIMEOUT, /* env_dial(): no response before the timeout. */
     ENV_REASON_NAME,    /* env_dial(): unknown host name. */
     ENV_REASON_TOO_LARGE, /* The length of a frame is negative or above the connection's limit. */
     ENV_REASON_HTTP,      /* The first bytes are an HTTP request. */
@@ -128,8 +129,8 @@ struct env_endpoint {
     bool is_http;             /* Listener: serves HTTP; only ENV_HTTP events follow. */
     /* Listener: a connection is paused after its first frame, so that env_frame_max() can set the
      * limit for the following ones. */
-    bool first_alone;
-    uint32_t dial_timeout_ms; /* env_dial(): ENV_REASON_SILENT follows after this time; 0: 1000. */
+    bool pause_after_first;
+    uint32_t dial_timeout_ms; /* env_dial(): ENV_REASON_TIMEOUT follows after this time; 0: 1000. */
 };
 
 enum log_level { LOG_DEBUG, LOG_INFO, LOG_WARN, LOG_ERROR };
@@ -145,7 +146,7 @@ struct env_ops {
     void (*send)(struct env *env, uint64_t conn, const struct env_piece *pieces, uint32_t count);
     uint64_t (*queued_bytes)(struct env *env, uint64_t conn);
     void (*pause)(struct env *env, uint64_t conn, bool pause);
-    void (*patient)(struct env *env, uint64_t conn, bool patient); /* May be NULL: ignored. */
+    void (*low_priority)(struct env *env, uint64_t conn, bool on); /* May be NULL: ignored. */
     void (*frame_max)(struct env *env, uint64_t conn, uint32_t frame_max_bytes);
     void (*local_address)(struct env *env, uint64_t conn, char *host, size_t size);
     void (*close)(struct env *env, uint64_t conn, bool flush_first);
@@ -163,8 +164,8 @@ struct env_ops {
     void (*stop)(struct env *env);
     void (*counters)(struct env *env, struct env_counters *out); /* May be NULL: no counters. */
     /* May be NULL, if the memory outlives the node. */
-    void (*rescue)(struct env *env, const char *path, const void *base, size_t size);
-    void (*forget)(struct env *env, const char *path); /* May be NULL. */
+    void (*dump_on_crash)(struct env *env, const char *path, const void *base, size_t size);
+    void (*unlink_now)(struct env *env, const char *path); /* May be NULL. */
 };
 
 struct env {
@@ -236,9 +237,9 @@ static inline void env_pause(struct env *env, uint64_t conn, bool pause)
 
 /* Marks a connection whose data is not urgent. If there are many such connections, their data may
  * be read some milliseconds later, together. */
-static inline void env_patient(struct env *env, uint64_t conn, bool patient)
+static inline void env_set_low_priority(struct env *env, uint64_t conn, bool low_priority)
 {
-    if (env->ops->patient != NULL) env->ops->patient(env, conn, patient);
+    if (env->ops->low_priority != NULL) env->ops->low_priority(env, conn, low_priority);
 }
 
 static inline void env_frame_max(struct env *env, uint64_t conn, uint32_t frame_max_bytes)
@@ -258,8 +259,8 @@ static inline void env_close(struct env *env, uint64_t conn, bool flush_first)
     env->ops->close(env, conn, flush_first);
 }
 
-static inline void env_http_answer(struct env *env, uint64_t http_id, int status,
-                                   const char *content_type, struct slice body)
+static inline void env_http_respond(struct env *env, uint64_t http_id, int status,
+                                    const char *content_type, struct slice body)
 {
     env->ops->http_answer(env, http_id, status, content_type, body);
 }
@@ -350,16 +351,17 @@ static inline void env_counters(struct env *env, struct env_counters *out)
 
 /* Removes a file immediately, and blocks: for a node that is about to halt and cannot wait for a
  * job. */
-static inline void env_forget(struct env *env, const char *path)
+static inline void env_unlink_now(struct env *env, const char *path)
 {
-    if (env->ops->forget != NULL) env->ops->forget(env, path);
+    if (env->ops->unlink_now != NULL) env->ops->unlink_now(env, path);
 }
 
 /* Registers a block of memory, which is written to the file `path` if this process crashes or
  * halts. `base` NULL ends that; this must be called before the memory is freed. */
-static inline void env_rescue(struct env *env, const char *path, const void *base, size_t size)
+static inline void env_dump_on_crash(struct env *env, const char *path, const void *base,
+                                     size_t size)
 {
-    if (env->ops->rescue != NULL) env->ops->rescue(env, path, base, size);
+    if (env->ops->dump_on_crash != NULL) env->ops->dump_on_crash(env, path, base, size);
 }
 
 /* Writes one log line, without a line feed. Levels below env->log_min are skipped. */

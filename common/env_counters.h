@@ -11,7 +11,6 @@ struct env_counters {
     uint64_t turns;
     uint64_t accepted; /* Accepted connections. */
     uint64_t rejected; /* Connections closed immediately because of a limit. */
-    uint64_t dialed;   /* Outgoing connections started. */
     uint64_t open;     /* Current connections, including those being opened. */
     /* By enum env_reason; ENV_REASON_NONE: closed by this node. */
     uint64_t closed[ENV_COUNTED_REASONS];

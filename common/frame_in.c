@@ -81,10 +81,10 @@ enum frame_in_result frame_in_next(struct frame_in *f, struct slice *bytes, stru
     CHECK(f->partial->capacity == f->frame_size);
     *frame = f->partial;
     f->partial = NULL;
-    return FRAME_IN_WHOLE;
+    return FRAME_IN_COMPLETE;
 }
 
-uint8_t *frame_in_room(struct frame_in *f, size_t *size, bool *is_rest)
+uint8_t *frame_in_buffer(struct frame_in *f, size_t *size, bool *is_rest)
 {
     if (f->partial == NULL) return NULL;
     CHECK(f->partial->size < f->frame_size); /* A complete frame would have been returned. */

@@ -6,7 +6,7 @@
  * announced length does not matter, so a client cannot reserve memory by sending large lengths. A
  * complete frame has exactly its size.
  *
- *    frame_in_room() -> read into it -> frame_in_filled()   reads large frames without a copy
+ *    frame_in_buffer() -> read into it -> frame_in_filled()   reads large frames without a copy
  *    frame_in_next() until FRAME_IN_MORE                    splits everything else from a read
  *                                                           buffer
  */
@@ -23,7 +23,7 @@
 
 enum frame_in_result {
     FRAME_IN_MORE,      /* All bytes are consumed; more are needed. */
-    FRAME_IN_WHOLE,     /* A frame is complete. */
+    FRAME_IN_COMPLETE,  /* A frame is complete. */
     FRAME_IN_TOO_LARGE, /* Negative or above the limit. This result and the following ones */
     FRAME_IN_HTTP,      /* are final: the stream cannot be split any further. */
     FRAME_IN_TLS,
@@ -47,9 +47,9 @@ enum frame_in_result frame_in_next(struct frame_in *f, struct slice *bytes, stru
 /* Returns the memory into which the next bytes of the incomplete frame can be read; NULL if there
  * is none. *is_rest: it extends to the end of the frame, so a read can put the following bytes into
  * another buffer. */
-uint8_t *frame_in_room(struct frame_in *f, size_t *size, bool *is_rest);
+uint8_t *frame_in_buffer(struct frame_in *f, size_t *size, bool *is_rest);
 
-/* Reports that `size` bytes were read into the memory of frame_in_room(). */
+/* Reports that `size` bytes were read into the memory of frame_in_buffer(). */
 void frame_in_filled(struct frame_in *f, size_t size);
 
 /* Memory used by the incomplete frame. */

@@ -41,19 +41,19 @@ int fs_read_file(struct fs *fs, const char *path, size_t size_max, uint8_t **out
     if (rc != 0) return rc;
 
     uint8_t *bytes = NULL;
-    uint64_t there = 0;
+    uint64_t file_size = 0;
     size_t got = 0;
-    rc = fs->ops->size(fs, file, &there);
+    rc = fs->ops->size(fs, file, &file_size);
     if (rc != 0) goto out;
-    if (there > size_max) {
+    if (file_size > size_max) {
         rc = -ERR_LIMIT;
         goto out;
     }
-    bytes = malloc((size_t)there + 1);
+    bytes = malloc((size_t)file_size + 1);
     CHECK(bytes != NULL);
-    rc = fs->ops->pread(fs, file, bytes, (size_t)there, 0, &got);
+    rc = fs->ops->pread(fs, file, bytes, (size_t)file_size, 0, &got);
     if (rc != 0) goto out;
-    CHECK(got <= there);
+    CHECK(got <= file_size);
     bytes[got] = 0;
     *out = bytes;
     *size = got;
@@ -102,18 +102,18 @@ int fs_replace_file_as(struct fs *fs, const char *path, const void *bytes, size_
 
 int fs_make_directories(struct fs *fs, const char *path)
 {
-    char above[FS_PATH_MAX];
-    int rc = path_directory(above, path);
+    char parent[FS_PATH_MAX];
+    int rc = path_directory(parent, path);
     if (rc != 0) return rc;
     rc = fs->ops->mkdir(fs, path);
-    if (rc == -ERR_ABSENT && strlen(above) < strlen(path)) {
-        rc = fs_make_directories(fs, above);
+    if (rc == -ERR_ABSENT && strlen(parent) < strlen(path)) {
+        rc = fs_make_directories(fs, parent);
         if (rc == 0) rc = fs->ops->mkdir(fs, path);
     }
     if (rc != 0) return rc;
     /* The parent is synced even if the directory existed: its creator may have crashed before the
      * sync. If this user cannot write to the parent, its owner must sync it. */
-    rc = fs->ops->sync_dir(fs, above);
+    rc = fs->ops->sync_dir(fs, parent);
     return rc == -ERR_IO ? rc : 0;
 }
 
@@ -135,13 +135,13 @@ static void collect(void *arg, const struct fs_entry *entry)
     *list = e;
 }
 
-static bool is_spared(const struct tree_entry *e, const char *ending)
+static bool is_excluded(const struct tree_entry *e, const char *ending)
 {
     size_t size = strlen(e->name), end = ending == NULL ? 0 : strlen(ending);
     return ending != NULL && !e->is_dir && size >= end && strcmp(e->name + size - end, ending) == 0;
 }
 
-static int remove_level(struct fs *fs, const char *path, const char *spared, uint32_t levels_left)
+static int remove_level(struct fs *fs, const char *path, const char *excluded, uint32_t levels_left)
 {
     bool is_empty = true;
     /* The entries are collected first: removing entries during a listing is undefined. */
@@ -152,10 +152,10 @@ static int remove_level(struct fs *fs, const char *path, const char *spared, uin
         list = e->next;
         char inner[FS_PATH_MAX];
         if (rc == 0) rc = path_join(inner, path, e->name);
-        if (is_spared(e, spared)) {
+        if (is_excluded(e, excluded)) {
             is_empty = false;
         } else if (rc == 0 && e->is_dir) {
-            rc = levels_left == 0 ? -ERR_LIMIT : remove_level(fs, inner, spared, levels_left - 1);
+            rc = levels_left == 0 ? -ERR_LIMIT : remove_level(fs, inner, excluded, levels_left - 1);
         } else if (rc == 0) {
             rc = fs->ops->unlink(fs, inner);
         }

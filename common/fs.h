@@ -47,7 +47,7 @@ enum fs_mode {
 struct fs_space {
     uint64_t total_bytes;
     uint64_t free_bytes; /* Also 0 if no more files can be created. */
-    bool lacks_inodes;
+    bool is_out_of_inodes;
 };
 
 /* A directory entry. `name` is valid until `visit` returns. */

@@ -35,8 +35,8 @@ struct http_in {
 
 /* Sends a response. For HEAD it has the same headers as for GET but no body, which libevent would
  * send. */
-static void answer(struct evhttp_request *request, int status, const char *content_type,
-                   struct slice body)
+static void respond(struct evhttp_request *request, int status, const char *content_type,
+                    struct slice body)
 {
     struct evbuffer *bytes = evbuffer_new();
     CHECK(bytes != NULL);
@@ -61,14 +61,14 @@ static void on_request(struct evhttp_request *request, void *arg)
     uint32_t slot = 0;
     while (slot < WAITING_MAX && h->waiting[slot] != NULL) slot++;
     if (slot == WAITING_MAX) {
-        answer(request, 503, "text/plain", slice_of_text("too many requests are waiting\n"));
+        respond(request, 503, "text/plain", slice_of_text("too many requests are waiting\n"));
         return;
     }
     const struct evhttp_uri *uri = evhttp_request_get_evhttp_uri(request);
     const char *path = uri == NULL ? NULL : evhttp_uri_get_path(uri);
     if (path == NULL || path[0] == '\0') path = "/";
     if (strlen(path) >= ENV_ADDRESS_MAX) {
-        answer(request, 404, "text/plain", slice_of_text("no such page\n"));
+        respond(request, 404, "text/plain", slice_of_text("no such page\n"));
         return;
     }
     h->waiting[slot] = request;
@@ -136,8 +136,8 @@ void http_in_listen(struct http_in *h, int fd, uint32_t tag)
     h->servers = server;
 }
 
-void http_in_answer(struct http_in *h, uint64_t http_id, int status, const char *content_type,
-                    struct slice body)
+void http_in_respond(struct http_in *h, uint64_t http_id, int status, const char *content_type,
+                     struct slice body)
 {
     uint32_t slot = (uint32_t)http_id - 1;
     if (slot >= WAITING_MAX || h->waiting[slot] == NULL) return;
@@ -145,7 +145,7 @@ void http_in_answer(struct http_in *h, uint64_t http_id, int status, const char 
 
     struct evhttp_request *request = h->waiting[slot];
     h->waiting[slot] = NULL;
-    answer(request, status, content_type, body);
+    respond(request, status, content_type, body);
 }
 
 void http_in_close(struct http_in *h)

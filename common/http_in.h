@@ -2,7 +2,7 @@
  *
  * Each actor owns one and uses it on its own thread. It accepts GET and HEAD without a body, with
  * small headers and short timeouts. A request waits here until the actor's shell answers it. If the
- * client disconnects meanwhile, the answer is dropped.
+ * client disconnects meanwhile, the response is dropped.
  */
 #ifndef COMMON_HTTP_IN_H
 #define COMMON_HTTP_IN_H
@@ -21,7 +21,7 @@ void http_in_close(struct http_in *h); /* NULL is allowed. */
 void http_in_listen(struct http_in *h, int fd, uint32_t tag);
 
 /* Answers a request. Ignored if the client has disconnected. */
-void http_in_answer(struct http_in *h, uint64_t http_id, int status, const char *content_type,
-                    struct slice body);
+void http_in_respond(struct http_in *h, uint64_t http_id, int status, const char *content_type,
+                     struct slice body);
 
 #endif

@@ -65,7 +65,7 @@ static void forget_in(struct inbox_list *list, uint64_t conn)
     list->count = kept;
 }
 
-void inbox_forget(struct inbox *in, uint64_t conn)
+void inbox_remove_conn(struct inbox *in, uint64_t conn)
 {
     CHECK(conn != 0);
 

@@ -31,7 +31,7 @@ struct env_event *inbox_add(struct inbox *in, enum env_event_kind kind);
 const struct env_event *inbox_take(struct inbox *in, uint32_t *count);
 
 /* Removes the pending events of a connection that the shell has closed. */
-void inbox_forget(struct inbox *in, uint64_t conn);
+void inbox_remove_conn(struct inbox *in, uint64_t conn);
 
 bool inbox_is_empty(const struct inbox *in);
 

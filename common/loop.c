@@ -14,7 +14,7 @@
 #include "common/env.h"
 #include "common/textlog.h"
 
-#define LOOK_MAX 128
+#define POLL_MAX 128
 #define BUSY_MS 100 /* Polling continues this long after a poll that found several events. */
 
 struct watch {
@@ -23,32 +23,32 @@ struct watch {
     watch_fn *fn;
     void *arg;
     bool is_on;
-    bool is_patient; /* Polled by loop->patience, not by libevent. */
+    bool is_low_priority; /* Polled by loop->poll_group, not by libevent. */
 };
 
-/* The patient watches use their own epoll. Either its gate is open, and the first ready watch wakes
- * the thread, or all are polled at look_ms. (The gate is an epoll, too: if the watches' epoll were
- * added to libevent's each time, the kernel would scan all of them.) */
-struct patience {
+/* The low-priority watches use their own epoll. Either its gate is open, and the first ready watch
+ * wakes the thread, or all are polled at poll_ms. (The gate is an epoll, too: if the watches' epoll
+ * were added to libevent's each time, the kernel would scan all of them.) */
+struct poll_group {
     int epoll;
     int gate;
     struct watch *watch; /* Of the gate. */
-    uint64_t look_ms;    /* ENV_NEVER while the gate is open. */
+    uint64_t poll_ms;    /* ENV_NEVER while the gate is open. */
     uint64_t busy_ms;    /* The time of the last poll that found several ready watches. */
-    uint64_t looked_ms;  /* The time of the last poll. */
-    struct epoll_event ready[LOOK_MAX];
+    uint64_t polled_ms;  /* The time of the last poll. */
+    struct epoll_event ready[POLL_MAX];
     int ready_count; /* Of the current poll. */
 };
 
 struct loop {
     struct event_base *base;
-    int bell;
+    int wake_fd;
     int timer;
     uint64_t armed_ms; /* When the timer fires; ENV_NEVER: not set. */
-    bool is_stop_asked;
-    struct watch *bell_watch;
+    bool is_stop_requested;
+    struct watch *wake_watch;
     struct watch *timer_watch;
-    struct patience patience;
+    struct poll_group poll_group;
 };
 
 uint64_t loop_clock_ms(void)
@@ -65,11 +65,11 @@ int64_t loop_wall_ms(void)
     return (int64_t)t.tv_sec * 1000 + (int64_t)t.tv_nsec / 1000000;
 }
 
-void loop_ring(int bell, uint64_t what)
+void loop_wake(int wake_fd, uint64_t what)
 {
     ssize_t rc;
     do {
-        rc = write(bell, &what, sizeof what);
+        rc = write(wake_fd, &what, sizeof what);
     } while (rc < 0 && errno == EINTR);
     /* EAGAIN: the eventfd's counter is at its maximum, so it is signalled. */
     CHECK(rc == sizeof what || errno == EAGAIN);
@@ -98,9 +98,9 @@ struct watch *watch_open(struct loop *loop, int fd, enum watch_kind kind, watch_
     return w;
 }
 
-static void set_patiently(struct watch *w, bool on)
+static void set_in_poll_group(struct watch *w, bool on)
 {
-    struct patience *p = &w->loop->patience;
+    struct poll_group *p = &w->loop->poll_group;
     struct epoll_event event = {.events = EPOLLIN, .data.ptr = w};
     int fd = event_get_fd(&w->event);
     CHECK(epoll_ctl(p->epoll, on ? EPOLL_CTL_ADD : EPOLL_CTL_DEL, fd, &event) == 0);
@@ -113,19 +113,19 @@ void watch_set(struct watch *w, bool on)
 {
     if (w->is_on == on) return;
     w->is_on = on;
-    if (w->is_patient) {
-        set_patiently(w, on);
+    if (w->is_low_priority) {
+        set_in_poll_group(w, on);
     } else {
         CHECK((on ? event_add(&w->event, NULL) : event_del(&w->event)) == 0);
     }
 }
 
-void watch_set_patient(struct watch *w, bool patient)
+void watch_set_low_priority(struct watch *w, bool low_priority)
 {
-    if (w->is_patient == patient) return;
+    if (w->is_low_priority == low_priority) return;
     bool was_on = w->is_on;
     watch_set(w, false);
-    w->is_patient = patient;
+    w->is_low_priority = low_priority;
     watch_set(w, was_on);
 }
 
@@ -137,13 +137,13 @@ void watch_close(struct watch *w)
     free(w);
 }
 
-static void on_bell(void *arg)
+static void on_wake(void *arg)
 {
     struct loop *loop = arg;
     uint64_t what = 0;
-    ssize_t rc = read(loop->bell, &what, sizeof what);
+    ssize_t rc = read(loop->wake_fd, &what, sizeof what);
     MAYBE(rc < 0); /* EAGAIN: it was already reset. */
-    if (rc == sizeof what && what >= LOOP_RING_STOP) loop->is_stop_asked = true;
+    if (rc == sizeof what && what >= LOOP_WAKE_STOP) loop->is_stop_requested = true;
 }
 
 static void on_timer(void *arg)
@@ -155,16 +155,16 @@ static void on_timer(void *arg)
     loop->armed_ms = ENV_NEVER;
 }
 
-static void set_gate(struct patience *p, int how, bool open)
+static void set_gate(struct poll_group *p, int how, bool open)
 {
     struct epoll_event event = {.events = open ? EPOLLIN : 0};
     CHECK(epoll_ctl(p->gate, how, p->epoll, &event) == 0);
 }
 
-static void look(struct loop *loop)
+static void poll_watches(struct loop *loop)
 {
-    struct patience *p = &loop->patience;
-    int count = epoll_wait(p->epoll, p->ready, LOOK_MAX, 0);
+    struct poll_group *p = &loop->poll_group;
+    int count = epoll_wait(p->epoll, p->ready, POLL_MAX, 0);
     CHECK(count >= 0 || errno == EINTR);
     p->ready_count = count > 0 ? count : 0;
     for (int i = 0; i < p->ready_count; i++) {
@@ -174,17 +174,17 @@ static void look(struct loop *loop)
     p->ready_count = 0;
 
     uint64_t now_ms = loop_clock_ms();
-    bool was_open = p->look_ms == ENV_NEVER;
-    if (count > 1 || (was_open && now_ms - p->looked_ms < LOOP_PATIENCE_MS)) p->busy_ms = now_ms;
+    bool was_open = p->poll_ms == ENV_NEVER;
+    if (count > 1 || (was_open && now_ms - p->polled_ms < LOOP_BATCH_MS)) p->busy_ms = now_ms;
     bool is_busy = now_ms - p->busy_ms < BUSY_MS;
-    p->looked_ms = now_ms;
-    p->look_ms = is_busy ? now_ms + (count < LOOK_MAX ? LOOP_PATIENCE_MS : 0) : ENV_NEVER;
+    p->polled_ms = now_ms;
+    p->poll_ms = is_busy ? now_ms + (count < POLL_MAX ? LOOP_BATCH_MS : 0) : ENV_NEVER;
     if (is_busy == was_open) set_gate(p, EPOLL_CTL_MOD, !is_busy);
 }
 
-static void on_patient(void *arg)
+static void on_gate(void *arg)
 {
-    look(arg);
+    poll_watches(arg);
 }
 
 static void arm(struct loop *loop, uint64_t until_ms)
@@ -217,22 +217,22 @@ struct loop *loop_open(void)
     loop->base = event_base_new_with_config(config);
     event_config_free(config);
     CHECK(loop->base != NULL);
-    loop->bell = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
-    CHECK(loop->bell >= 0);
+    loop->wake_fd = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
+    CHECK(loop->wake_fd >= 0);
     loop->timer = timerfd_create(CLOCK_BOOTTIME, TFD_NONBLOCK | TFD_CLOEXEC);
     CHECK(loop->timer >= 0);
     loop->armed_ms = ENV_NEVER;
-    loop->bell_watch = watch_open(loop, loop->bell, WATCH_READ, on_bell, loop);
+    loop->wake_watch = watch_open(loop, loop->wake_fd, WATCH_READ, on_wake, loop);
     loop->timer_watch = watch_open(loop, loop->timer, WATCH_READ, on_timer, loop);
-    watch_set(loop->bell_watch, true);
+    watch_set(loop->wake_watch, true);
     watch_set(loop->timer_watch, true);
-    struct patience *p = &loop->patience;
+    struct poll_group *p = &loop->poll_group;
     p->epoll = epoll_create1(EPOLL_CLOEXEC);
     p->gate = epoll_create1(EPOLL_CLOEXEC);
     CHECK(p->epoll >= 0 && p->gate >= 0);
-    p->look_ms = ENV_NEVER;
+    p->poll_ms = ENV_NEVER;
     set_gate(p, EPOLL_CTL_ADD, true);
-    p->watch = watch_open(loop, p->gate, WATCH_READ, on_patient, loop);
+    p->watch = watch_open(loop, p->gate, WATCH_READ, on_gate, loop);
     watch_set(p->watch, true);
     return loop;
 }
@@ -240,37 +240,37 @@ struct loop *loop_open(void)
 void loop_close(struct loop *loop)
 {
     if (loop == NULL) return;
-    watch_close(loop->bell_watch);
+    watch_close(loop->wake_watch);
     watch_close(loop->timer_watch);
-    watch_close(loop->patience.watch);
+    watch_close(loop->poll_group.watch);
     event_base_free(loop->base);
-    (void)close(loop->bell);
+    (void)close(loop->wake_fd);
     (void)close(loop->timer);
-    (void)close(loop->patience.gate);
-    (void)close(loop->patience.epoll);
+    (void)close(loop->poll_group.gate);
+    (void)close(loop->poll_group.epoll);
     free(loop);
 }
 
 void loop_wait(struct loop *loop, uint64_t until_ms)
 {
-    uint64_t look_ms = loop->patience.look_ms;
-    if (until_ms > look_ms) until_ms = look_ms;
+    uint64_t poll_ms = loop->poll_group.poll_ms;
+    if (until_ms > poll_ms) until_ms = poll_ms;
     if (until_ms != 0 && until_ms < loop->armed_ms) arm(loop, until_ms);
     int rc = event_base_loop(loop->base, EVLOOP_ONCE | (until_ms == 0 ? EVLOOP_NONBLOCK : 0));
     CHECK(rc == 0);
-    if (look_ms != ENV_NEVER && look_ms <= loop_clock_ms()) look(loop);
+    if (poll_ms != ENV_NEVER && poll_ms <= loop_clock_ms()) poll_watches(loop);
 }
 
 bool loop_take_stop(struct loop *loop)
 {
-    bool asked = loop->is_stop_asked;
-    loop->is_stop_asked = false;
-    return asked;
+    bool requested = loop->is_stop_requested;
+    loop->is_stop_requested = false;
+    return requested;
 }
 
-int loop_bell(const struct loop *loop)
+int loop_wake_fd(const struct loop *loop)
 {
-    return loop->bell;
+    return loop->wake_fd;
 }
 
 struct event_base *loop_base(struct loop *loop)

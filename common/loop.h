@@ -1,15 +1,15 @@
 /* loop.h -- an event loop, based on libevent: waits for descriptors, a deadline and a wake-up call.
  *
- * Each actor owns one and uses it on its own thread. Other threads may call only loop_ring() and
+ * Each actor owns one and uses it on its own thread. Other threads may call only loop_wake() and
  * the clock functions. A loop knows nothing of connections.
  *
- * The *bell* is an eventfd. Other threads signal it after they have put a message into a mailbox.
+ * Other threads wake a loop through its eventfd after they have put a message into a mailbox.
  * The deadline is a timerfd on the clock of env_now_ms(), so it never expires early. It is set
  * again only for an earlier deadline, so postponing one costs nothing.
  *
  * The wake-up of the thread is the largest part of the cost of a small request. So watches that are
- * marked patient share wake-ups when many of them are busy. The first one that is ready is handled
- * immediately. If others follow within LOOP_PATIENCE_MS, all of them are checked together at
+ * marked low-priority share wake-ups when many of them are busy. The first one that is ready is
+ * handled immediately. If others follow within LOOP_BATCH_MS, all of them are checked together at
  * intervals, as long as some are ready each time.
  */
 #ifndef COMMON_LOOP_H
@@ -22,10 +22,10 @@ struct event_base;
 struct loop;
 struct watch;
 
-#define LOOP_RING_WORK 1ull         /* Check the mailboxes. */
-#define LOOP_RING_STOP (1ull << 32) /* Shutdown is requested. */
+#define LOOP_WAKE_WORK 1ull         /* Check the mailboxes. */
+#define LOOP_WAKE_STOP (1ull << 32) /* Shutdown is requested. */
 
-#define LOOP_PATIENCE_MS 20 /* Maximum additional delay of a patient watch. */
+#define LOOP_BATCH_MS 20 /* Maximum additional delay of a low-priority watch. */
 
 enum watch_kind { WATCH_READ, WATCH_WRITE };
 typedef void watch_fn(void *arg);
@@ -33,18 +33,18 @@ typedef void watch_fn(void *arg);
 struct loop *loop_open(void);
 void loop_close(struct loop *loop);
 
-/* Waits until a watched descriptor is ready, the bell rings, or `until_ms` is reached, and calls
+/* Waits until a watched descriptor is ready, the loop is woken, or `until_ms` is reached, and calls
  * the functions of the ready watches. With 0, it does not wait. It may return early. */
 void loop_wait(struct loop *loop, uint64_t until_ms);
 
-/* Returns true once after LOOP_RING_STOP. */
+/* Returns true once after LOOP_WAKE_STOP. */
 bool loop_take_stop(struct loop *loop);
 
-int loop_bell(const struct loop *loop);
+int loop_wake_fd(const struct loop *loop);
 struct event_base *loop_base(struct loop *loop);
 
-/* Signals a bell: the descriptor of loop_bell(), or another eventfd. */
-void loop_ring(int bell, uint64_t what);
+/* Wakes a thread through the descriptor of loop_wake_fd(), or another eventfd. */
+void loop_wake(int wake_fd, uint64_t what);
 
 /* Creates a watch, initially off. While it is on, loop_wait() calls `fn` whenever the descriptor is
  * ready. `fn` may close the watch. */
@@ -53,7 +53,7 @@ void watch_set(struct watch *w, bool on);
 void watch_close(struct watch *w); /* NULL is allowed. */
 
 /* For WATCH_READ only. May be called from the watch's own function. */
-void watch_set_patient(struct watch *w, bool patient);
+void watch_set_low_priority(struct watch *w, bool low_priority);
 
 uint64_t loop_clock_ms(void);
 int64_t loop_wall_ms(void);

@@ -1,18 +1,18 @@
-# Checksums of record batches at memory speed; the door is crc32c.c.
+# Checksums of record batches at memory speed; the wrapper is crc32c.c.
 isal = dependency('libisal')
 
 common = static_library('common', files(
   'arena.c', 'buf.c', 'bytes.c', 'canary.c', 'check.c', 'crc32c.c', 'env.c', 'err.c', 'mailbox.c', 'prng.c', 'text.c',
-  'frame_in.c', 'fs.c', 'ring.c', 'ring_file.c', 'words.c',
+  'frame_in.c', 'fs.c', 'ring.c', 'ring_file.c', 'strbuf.c',
 ), include_directories: root, dependencies: isal)
 
-# The real world behind env.h and fs.h. The simulator has its own and links none of this.
+# The real implementation of env.h and fs.h. The simulator has its own and links none of this.
 world = static_library('world', files(
-  'admission.c', 'disk.c', 'fs_real.c', 'http_in.c', 'inbox.c', 'loop.c', 'rescue.c', 'shard.c', 'sock.c',
+  'admission.c', 'disk.c', 'fs_real.c', 'http_in.c', 'inbox.c', 'loop.c', 'crash_dump.c', 'shard.c', 'sock.c',
   'sock_in.c', 'sock_open.c', 'sock_out.c', 'textlog.c', 'world.c',
 ), include_directories: root,
   dependencies: [dependency('libevent_core'), dependency('libevent_extra'), threads])
 
-# Regular expressions. The library is C++, and so is the one file that is its door.
+# Regular expressions. The library is C++, and so is its wrapper.
 pattern = static_library('pattern', files('pattern.cc'), include_directories: root,
   dependencies: dependency('re2'))

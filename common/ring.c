@@ -11,7 +11,7 @@
 /* The header: magic, version, bank size, owner, id, actor, program, zeros, checksum. */
 #define SUM_AT (RING_HEADER_BYTES - 4)
 
-_Static_assert(sizeof MAGIC - 1 == MAGIC_SIZE, "the magic fills its place");
+_Static_assert(sizeof MAGIC - 1 == MAGIC_SIZE, "the magic has its declared size");
 _Static_assert(LABEL_AT + 20 + RING_PROGRAM_SIZE <= SUM_AT, "the label fits");
 
 static void put_u32(uint8_t *to, uint32_t value)
@@ -81,7 +81,7 @@ size_t ring_entry_max(const struct ring *r)
     return r->bank_size / 4;
 }
 
-bool ring_has_room(const struct ring *r, size_t size)
+bool ring_has_space(const struct ring *r, size_t size)
 {
     return r->generation > 0 && r->used + RING_ENTRY_BYTES + size <= r->bank_size;
 }
@@ -91,7 +91,7 @@ static uint32_t bank_sum(const uint8_t *bank)
     return crc32c(bank, 12);
 }
 
-void ring_turn_over(struct ring *r)
+void ring_switch_bank(struct ring *r)
 {
     CHECK(ring_is_on(r));
 
@@ -115,7 +115,7 @@ static uint32_t entry_sum(const uint8_t *bank, const uint8_t *entry, uint32_t si
 void ring_add(struct ring *r, struct slice entry)
 {
     CHECK(entry.size > 0);
-    CHECK(ring_has_room(r, entry.size));
+    CHECK(ring_has_space(r, entry.size));
 
     uint8_t *bank = r->base + ring_bank_at(r, r->generation);
     uint8_t *to = bank + r->used;
@@ -125,7 +125,7 @@ void ring_add(struct ring *r, struct slice entry)
     r->used += RING_ENTRY_BYTES + entry.size;
 }
 
-struct pack ring_begin(struct ring *r, uint8_t kind)
+struct serializer ring_begin(struct ring *r, uint8_t kind)
 {
     writer_reset(&r->entry);
     write_u8(&r->entry, kind);
@@ -135,7 +135,7 @@ struct pack ring_begin(struct ring *r, uint8_t kind)
 bool ring_put(struct ring *r)
 {
     if (!writer_ok(&r->entry) || r->entry.size == 0) return false;
-    if (!ring_has_room(r, r->entry.size)) return false;
+    if (!ring_has_space(r, r->entry.size)) return false;
 
     ring_add(r, writer_slice(&r->entry));
     return true;
@@ -143,7 +143,7 @@ bool ring_put(struct ring *r)
 
 void ring_put_clock(struct ring *r, uint64_t now_ms, int64_t wall_ms)
 {
-    struct pack p = ring_begin(r, RING_CLOCK);
+    struct serializer p = ring_begin(r, RING_CLOCK);
     serialize_u64(&p, &now_ms);
     serialize_i64(&p, &wall_ms);
     CHECK(ring_put(r));
@@ -156,38 +156,37 @@ struct slice ring_bytes(const struct ring *r)
 
 /* ---- Reading. ---- */
 
-static bool read_bank(struct ring_reader *r, const uint8_t *bank, size_t size, uint32_t place,
+static bool read_bank(struct ring_reader *r, const uint8_t *bank, size_t size, uint32_t index,
                       uint64_t *generation)
 {
     *generation = get_u64(bank);
-    bool is_one =
-        *generation > 0 && (*generation & 1) == place && get_u32(bank + 12) == bank_sum(bank);
-    if (!is_one) *generation = 0;
-    r->banks[place] = is_one ? slice_of(bank, size) : (struct slice){0};
-    r->generations[place] = *generation;
-    return is_one;
+    bool is_valid =
+        *generation > 0 && (*generation & 1) == index && get_u32(bank + 12) == bank_sum(bank);
+    if (!is_valid) *generation = 0;
+    r->banks[index] = is_valid ? slice_of(bank, size) : (struct slice){0};
+    return is_valid;
 }
 
 int ring_reader_open(struct ring_reader *r, struct slice file, const char **why)
 {
     *r = (struct ring_reader){0};
     static const uint8_t nothing[MAGIC_SIZE];
-    *why = "it is empty: the node ended as it began";
+    *why = "the event ring is empty: the node stopped during startup";
     if (file.size >= MAGIC_SIZE && memcmp(file.data, nothing, MAGIC_SIZE) == 0)
         return -ERR_MALFORMED;
-    *why = "it is no ring of a node's events";
+    *why = "not an event ring file";
     if (file.size < MAGIC_SIZE + 4 || memcmp(file.data, MAGIC, MAGIC_SIZE) != 0)
         return -ERR_MALFORMED;
-    *why = "a program of another version wrote it; use that one's jackdaw";
+    *why = "written by another version; replay it with that version of jackdaw";
     if (get_u32(file.data + LABEL_AT) != RING_VERSION) return -ERR_UNSUPPORTED;
-    *why = "it is cut off within its head";
+    *why = "the file header is truncated";
     if (file.size < RING_HEADER_BYTES) return -ERR_CORRUPT;
-    *why = "its head does not fit its checksum";
+    *why = "checksum mismatch in the file header";
     if (get_u32(file.data + SUM_AT) != crc32c(file.data, SUM_AT)) return -ERR_CORRUPT;
 
     uint32_t bank_size = get_u32(file.data + LABEL_AT + 4);
     uint32_t owner = get_u32(file.data + LABEL_AT + 8);
-    *why = "its head makes no sense";
+    *why = "the file header is invalid";
     if (bank_size <= RING_BANK_BYTES || bank_size > RING_MAX_BYTES / 2) return -ERR_CORRUPT;
     if (owner != RING_CONTROLLER && owner != RING_SHARD) return -ERR_CORRUPT;
     r->label = (struct ring_label){.owner = (enum ring_owner)owner,
@@ -209,8 +208,6 @@ int ring_reader_open(struct ring_reader *r, struct slice file, const char **why)
         struct slice first = r->banks[0];
         r->banks[0] = r->banks[1];
         r->banks[1] = first;
-        r->generations[0] = generations[1];
-        r->generations[1] = generations[0];
     }
     *why = NULL;
     return 0;

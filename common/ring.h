@@ -67,22 +67,22 @@ static inline bool ring_is_on(const struct ring *r)
 void ring_open(struct ring *r, const struct ring_label *label, size_t bytes);
 void ring_close(struct ring *r);
 
-/* Whether the current bank has room for an entry of `size` bytes. If not, the owner calls
- * ring_turn_over() and writes the checkpoints. After that there is room for entries of up to
+/* Whether the current bank has space for an entry of `size` bytes. If not, the owner calls
+ * ring_switch_bank() and writes the checkpoints. After that there is space for entries of up to
  * ring_entry_max() bytes. */
-bool ring_has_room(const struct ring *r, size_t size);
+bool ring_has_space(const struct ring *r, size_t size);
 size_t ring_entry_max(const struct ring *r);
-void ring_turn_over(struct ring *r);
+void ring_switch_bank(struct ring *r);
 
-/* Appends an entry. There must be room. */
+/* Appends an entry. There must be space. */
 void ring_add(struct ring *r, struct slice entry);
 
 /* ring_begin() starts an entry of the given kind. ring_put() appends it; it returns false if there
- * is no room. */
-struct pack ring_begin(struct ring *r, uint8_t kind);
+ * is no space. */
+struct serializer ring_begin(struct ring *r, uint8_t kind);
 bool ring_put(struct ring *r);
 
-/* Appends the current time, as the first checkpoint of each bank. There must be room. */
+/* Appends the current time, as the first checkpoint of each bank. There must be space. */
 void ring_put_clock(struct ring *r, uint64_t now_ms, int64_t wall_ms);
 
 /* Returns the whole ring, in the format of the file. */
@@ -96,7 +96,6 @@ size_t ring_bank_at(const struct ring *r, uint64_t generation);
 struct ring_reader {
     struct ring_label label;
     struct slice banks[2]; /* The older one first. Absent if it is empty or corrupt. */
-    uint64_t generations[2];
     uint32_t bank; /* The bank that is being read. */
     size_t at;
     size_t ended; /* Where the previous bank ended. */

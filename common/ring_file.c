@@ -6,7 +6,7 @@
 #include "common/check.h"
 
 /* The wait after a failed write. */
-#define AGAIN_MS 10000
+#define RETRY_MS 10000
 #define SPARE_PART 20 /* One part in so many of the disk must be free before a file is created. */
 #define PAGE_BYTES 4096u
 
@@ -22,7 +22,7 @@ void ring_file_open(struct ring_file *f, const char *directory, uint32_t actor, 
 
 void ring_file_close(struct ring_file *f, struct env *env)
 {
-    if (f->is_known) env_rescue(env, f->path, NULL, 0);
+    if (f->is_registered) env_dump_on_crash(env, f->path, NULL, 0);
     free(f->bytes);
     *f = (struct ring_file){0};
 }
@@ -31,7 +31,7 @@ void ring_file_close(struct ring_file *f, struct env *env)
 
 /* Renames the file of the previous run. The file of the run before that is overwritten, because its
  * space is already allocated. */
-static void change_names(struct fs *fs, const struct ring_file *f)
+static void rotate_files(struct fs *fs, const struct ring_file *f)
 {
     char spare[FS_PATH_MAX + 8];
     (void)snprintf(spare, sizeof spare, "%s.tmp", f->before);
@@ -48,7 +48,7 @@ static int write_at(struct fs *fs, struct file *file, const void *bytes, size_t 
 
 /* Allocates the whole file at once, and only if the disk has enough free space. The old contents
  * become invalid. */
-static int make_room(struct fs *fs, const struct ring_file *f, struct file *file)
+static int allocate_file(struct fs *fs, const struct ring_file *f, struct file *file)
 {
     static const uint8_t zeros[65536];
     struct fs_space space;
@@ -77,11 +77,11 @@ static void run_write(struct fs *fs, struct job *job)
     struct ring_file *f = (struct ring_file *)(void *)job;
     struct file *file = NULL;
     const uint8_t *from = f->bytes;
-    if (!f->is_renamed) change_names(fs, f);
+    if (!f->is_renamed) rotate_files(fs, f);
     f->is_renamed = true;
     job->rc = fs->ops->open(fs, f->path, FS_WRITE | FS_CREATE, &file);
-    if (job->rc == 0 && !f->is_begun) job->rc = make_room(fs, f, file);
-    f->is_begun = job->rc == 0;
+    if (job->rc == 0 && !f->is_allocated) job->rc = allocate_file(fs, f, file);
+    f->is_allocated = job->rc == 0;
     for (uint32_t i = 0; job->rc == 0 && i < f->range_count; i++) {
         job->rc = write_at(fs, file, from, f->ranges[i].size, f->ranges[i].at);
         from += f->ranges[i].size;
@@ -140,7 +140,7 @@ static void copy_ranges(struct ring_file *f, const struct ring *r)
 
 void ring_file_turn(struct ring_file *f, struct env *env, struct ring *ring)
 {
-    if (f->flush_ms == 0 || !ring_is_on(ring) || f->is_out) return;
+    if (f->flush_ms == 0 || !ring_is_on(ring) || f->is_writing) return;
     if (f->generation == ring->generation && f->used == ring->used) return;
     bool is_urgent = ring->is_urgent && !f->is_failing;
     if (env_now_ms(env) < f->due_ms && !is_urgent) return;
@@ -151,7 +151,7 @@ void ring_file_turn(struct ring_file *f, struct env *env, struct ring *ring)
     copy_ranges(f, ring);
     f->generation = ring->generation;
     f->used = ring->used;
-    f->is_out = true;
+    f->is_writing = true;
     ring->is_urgent = false;
     f->due_ms = env_now_ms(env) + f->flush_ms;
     f->job.run = run_write;
@@ -160,19 +160,19 @@ void ring_file_turn(struct ring_file *f, struct env *env, struct ring *ring)
 
 void ring_file_on_job(struct ring_file *f, struct env *env, const struct ring *ring)
 {
-    CHECK(f->is_out);
+    CHECK(f->is_writing);
 
-    f->is_out = false;
-    if (f->job.rc == 0 && !f->is_known) {
-        env_rescue(env, f->path, ring->base, ring->size);
-        f->is_known = true;
+    f->is_writing = false;
+    if (f->job.rc == 0 && !f->is_registered) {
+        env_dump_on_crash(env, f->path, ring->base, ring->size);
+        f->is_registered = true;
     }
     if (f->job.rc != 0) {
         if (!f->is_failing)
-            log_warn(env, "the last events cannot be kept in %s: %s", f->path, err_text(f->job.rc));
+            log_warn(env, "cannot write event ring file %s: %s", f->path, err_text(f->job.rc));
         f->generation = 0; /* Writes the whole ring next time. */
         f->used = 0;
-        f->due_ms = env_now_ms(env) + AGAIN_MS;
+        f->due_ms = env_now_ms(env) + RETRY_MS;
     }
     f->is_failing = f->job.rc != 0;
 }
@@ -183,5 +183,5 @@ bool ring_file_finish(struct ring_file *f, struct env *env, struct ring *ring)
         f->due_ms = 0;
         ring_file_turn(f, env, ring);
     }
-    return !f->is_out;
+    return !f->is_writing;
 }

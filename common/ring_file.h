@@ -3,7 +3,7 @@
  * The actor that owns the ring calls it in its turns; the writes are jobs on an I/O thread. New
  * entries are written every flush_ms in one job, or immediately if they are urgent. A turn without
  * new entries costs nothing. So after a kill, only the last moments are missing. After a crash or a
- * halt, nothing is missing, because the env writes the rest (env_rescue).
+ * halt, nothing is missing, because the env writes the rest (env_dump_on_crash).
  *
  * The previous run's file is kept under another name. The file is never synced. If the disk fails
  * or is full, only this file is affected.
@@ -29,12 +29,12 @@ struct ring_file {
     char path[FS_PATH_MAX];
     char before[FS_PATH_MAX]; /* The new name of the previous run's file. */
     bool is_renamed;          /* The previous run's file has its new name. */
-    bool is_begun;            /* The file has its full size and no content of another run. */
+    bool is_allocated;        /* The file has its full size and no content of another run. */
     uint64_t size;            /* Size of the file. */
     uint64_t banks[2];        /* Positions of the banks. */
     uint32_t flush_ms;        /* 0: never write. */
-    bool is_out;              /* The job is running. */
-    bool is_known;            /* Registered with env_rescue(). */
+    bool is_writing;          /* The job is running. */
+    bool is_registered;       /* Registered with env_dump_on_crash(). */
     bool is_failing;
     uint64_t due_ms;
     uint64_t generation; /* The ring's generation at the last write, ... */

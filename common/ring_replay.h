@@ -58,7 +58,7 @@ static inline void ring_replay_time(struct ring_replay *r, uint64_t now_ms)
 /* Reads an entry of kind RING_CLOCK, without its kind. */
 static inline bool ring_replay_clock(struct ring_replay *r, struct reader *in)
 {
-    struct pack p = serialize_from(in);
+    struct serializer p = serialize_from(in);
     serialize_u64(&p, &r->clock_ms);
     serialize_i64(&p, &r->wall_ms);
     ring_replay_time(r, r->clock_ms);

@@ -1,6 +1,6 @@
 /* serialize.h -- serializes structs with one function for both directions.
  *
- * A `struct pack` either writes fields to a writer or reads them from a reader, so the two
+ * A `struct serializer` either writes fields to a writer or reads them from a reader, so the two
  * directions cannot differ. It is for data that only this program reads (ring.h): integers are
  * varints, and fields have no names. Pure: no I/O, any thread.
  *
@@ -12,22 +12,22 @@
 
 #include "common/bytes.h"
 
-struct pack {
+struct serializer {
     struct writer *to;   /* Set either this ... */
     struct reader *from; /* ... or this. */
 };
 
-static inline struct pack serialize_to(struct writer *to)
+static inline struct serializer serialize_to(struct writer *to)
 {
-    return (struct pack){.to = to};
+    return (struct serializer){.to = to};
 }
 
-static inline struct pack serialize_from(struct reader *from)
+static inline struct serializer serialize_from(struct reader *from)
 {
-    return (struct pack){.from = from};
+    return (struct serializer){.from = from};
 }
 
-static inline void serialize_u64(struct pack *p, uint64_t *value)
+static inline void serialize_u64(struct serializer *p, uint64_t *value)
 {
     if (p->to != NULL)
         write_uvarlong(p->to, *value);
@@ -35,7 +35,7 @@ static inline void serialize_u64(struct pack *p, uint64_t *value)
         *value = read_uvarlong(p->from);
 }
 
-static inline void serialize_i64(struct pack *p, int64_t *value)
+static inline void serialize_i64(struct serializer *p, int64_t *value)
 {
     if (p->to != NULL)
         write_varlong(p->to, *value);
@@ -44,7 +44,7 @@ static inline void serialize_i64(struct pack *p, int64_t *value)
 }
 
 /* Values above `max` are an error. */
-static inline void serialize_u32_max(struct pack *p, uint32_t *value, uint32_t max)
+static inline void serialize_u32_max(struct serializer *p, uint32_t *value, uint32_t max)
 {
     if (p->to != NULL) {
         write_uvarint(p->to, *value);
@@ -56,19 +56,19 @@ static inline void serialize_u32_max(struct pack *p, uint32_t *value, uint32_t m
     *value = 0;
 }
 
-static inline void serialize_u32(struct pack *p, uint32_t *value)
+static inline void serialize_u32(struct serializer *p, uint32_t *value)
 {
     serialize_u32_max(p, value, UINT32_MAX);
 }
 
 /* A place in the format that no field uses: written as 0, ignored when read. */
-static inline void serialize_unused_u32(struct pack *p)
+static inline void serialize_unused_u32(struct serializer *p)
 {
     uint32_t unused = 0;
     serialize_u32(p, &unused);
 }
 
-static inline void serialize_i32(struct pack *p, int32_t *value)
+static inline void serialize_i32(struct serializer *p, int32_t *value)
 {
     if (p->to != NULL)
         write_varint(p->to, *value);
@@ -76,14 +76,14 @@ static inline void serialize_i32(struct pack *p, int32_t *value)
         *value = read_varint(p->from);
 }
 
-static inline void serialize_bool(struct pack *p, bool *value)
+static inline void serialize_bool(struct serializer *p, bool *value)
 {
     uint32_t raw = *value ? 1 : 0;
     serialize_u32_max(p, &raw, 1);
     *value = raw == 1;
 }
 
-static inline void serialize_raw(struct pack *p, void *bytes, size_t size)
+static inline void serialize_raw(struct serializer *p, void *bytes, size_t size)
 {
     if (p->to != NULL) {
         write_bytes(p->to, bytes, size);
@@ -93,7 +93,7 @@ static inline void serialize_raw(struct pack *p, void *bytes, size_t size)
 }
 
 /* When reading, the slice points into the reader's memory. An absent slice becomes an empty one. */
-static inline void serialize_slice(struct pack *p, struct slice *s)
+static inline void serialize_slice(struct serializer *p, struct slice *s)
 {
     if (p->to != NULL) {
         write_uvarint(p->to, (uint32_t)s->size);

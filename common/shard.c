@@ -68,7 +68,7 @@ static struct listening *find_listening(const struct shared *shared, const struc
 }
 
 static int share_listener(struct shared *shared, uint32_t actor, const struct env_endpoint *at,
-                          int *fd, const struct listening **place)
+                          int *fd, const struct listening **listening)
 {
     struct listening *l = find_listening(shared, at);
     if (l != NULL && (l->actors & 1ull << actor) != 0) return -ERR_BUSY;
@@ -87,23 +87,23 @@ static int share_listener(struct shared *shared, uint32_t actor, const struct en
     *fd = fcntl(l->fd, F_DUPFD_CLOEXEC, 0);
     if (*fd < 0) return -ERR_LIMIT;
     l->actors |= 1ull << actor;
-    *place = l;
+    *listening = l;
     return 0;
 }
 
 int shared_listener(struct shared *shared, uint32_t actor, const struct env_endpoint *at, int *fd,
-                    const struct listening **place)
+                    const struct listening **listening)
 {
     CHECK(pthread_mutex_lock(&shared->lock) == 0);
-    int rc = share_listener(shared, actor, at, fd, place);
+    int rc = share_listener(shared, actor, at, fd, listening);
     CHECK(pthread_mutex_unlock(&shared->lock) == 0);
     return rc;
 }
 
-static uint32_t least_busy(const struct shared *shared, const struct listening *place)
+static uint32_t least_busy(const struct shared *shared, const struct listening *listening)
 {
     uint32_t least = ENV_ACTORS_MAX;
-    for (uint64_t rest = place->actors; rest != 0; rest &= rest - 1) {
+    for (uint64_t rest = listening->actors; rest != 0; rest &= rest - 1) {
         uint32_t actor = (uint32_t)__builtin_ctzll(rest);
         if (least == ENV_ACTORS_MAX || shared->connections[actor] < shared->connections[least]) {
             least = actor;
@@ -113,12 +113,12 @@ static uint32_t least_busy(const struct shared *shared, const struct listening *
     return least;
 }
 
-int shared_enter(struct shared *shared, const struct listening *place, const uint8_t ip[16])
+int shared_enter(struct shared *shared, const struct listening *listening, const uint8_t ip[16])
 {
     CHECK(pthread_mutex_lock(&shared->lock) == 0);
     int rc = admission_enter(&shared->admission, ip);
     if (rc == 0) {
-        rc = (int)least_busy(shared, place);
+        rc = (int)least_busy(shared, listening);
         shared->connections[rc]++;
     }
     CHECK(pthread_mutex_unlock(&shared->lock) == 0);
@@ -154,7 +154,7 @@ void shard_close_file(struct shard *s, struct file *file)
     CHECK(c != NULL);
     c->job.run = run_close;
     c->file = file;
-    s->socks.hooks.submit_odd(s->socks.hooks.arg, &c->job);
+    s->socks.hooks.submit_misc(s->socks.hooks.arg, &c->job);
 }
 
 static void take_jobs(struct shard *s)
@@ -178,7 +178,7 @@ void shard_hand_over(struct shard *s, uint32_t actor, struct handed *handed)
     handed->post.home = s->env.actor;
     TAILQ_INSERT_TAIL(&s->handed, handed, link);
     lane_put(&shard_box(s->world, s->env.actor, actor)->there, &handed->post.link);
-    s->ring_actors |= 1ull << actor;
+    s->wake_actors |= 1ull << actor;
 }
 
 static void on_handed(struct shard *s, struct handed *handed)
@@ -192,7 +192,7 @@ static void on_handed(struct shard *s, struct handed *handed)
     sock_take(&s->socks, handed);
     handed->is_taken = true;
     lane_put(&shard_box(s->world, home, s->env.actor)->back, &handed->post.link);
-    s->ring_actors |= 1ull << home;
+    s->wake_actors |= 1ull << home;
 }
 
 void shard_drop_handed(struct shard *s)
@@ -220,7 +220,7 @@ static void take_posts(struct shard *s, struct lane *lane)
     s->is_more = true;
 }
 
-static void take_mail(struct shard *s)
+static void drain_mailboxes(struct shard *s)
 {
     const struct world *w = s->world;
     uint32_t me = s->env.actor;
@@ -255,7 +255,7 @@ void shard_finish_jobs(struct world *w)
 }
 
 /* Sends messages that wait for the lane. True if there were any. *waiting: some still wait. */
-static bool move_along(struct lane *lane, bool *waiting)
+static bool flush_lane(struct lane *lane, bool *waiting)
 {
     if (lane->waiting_first == NULL) return false;
     if (!lane_flush(lane)) *waiting = true;
@@ -263,32 +263,32 @@ static bool move_along(struct lane *lane, bool *waiting)
 }
 
 /* Sends messages that did not fit into their lanes. True if an actor's lane is still full. */
-static bool flush_mail(struct shard *s)
+static bool flush_mailboxes(struct shard *s)
 {
     const struct world *w = s->world;
     uint32_t me = s->env.actor;
     bool waiting = false;
-    s->ring_io_threads |= disk_flush(w->disk, me);
+    s->wake_io_threads |= disk_flush(w->disk, me);
     for (uint32_t other = 0; other < w->actor_count; other++) {
         if (other == me) continue;
-        bool moved = move_along(&shard_box(w, me, other)->there, &waiting);
-        moved = move_along(&shard_box(w, other, me)->back, &waiting) || moved;
-        if (moved) s->ring_actors |= 1ull << other;
+        bool moved = flush_lane(&shard_box(w, me, other)->there, &waiting);
+        moved = flush_lane(&shard_box(w, other, me)->back, &waiting) || moved;
+        if (moved) s->wake_actors |= 1ull << other;
     }
     return waiting;
 }
 
-static void ring_bells(struct shard *s)
+static void wake_threads(struct shard *s)
 {
-    while (s->ring_actors != 0) {
-        int actor = __builtin_ctzll(s->ring_actors);
-        s->ring_actors &= s->ring_actors - 1;
-        loop_ring(s->world->bells[actor], LOOP_RING_WORK);
+    while (s->wake_actors != 0) {
+        int actor = __builtin_ctzll(s->wake_actors);
+        s->wake_actors &= s->wake_actors - 1;
+        loop_wake(s->world->wake_fds[actor], LOOP_WAKE_WORK);
     }
-    while (s->ring_io_threads != 0) {
-        int thread = __builtin_ctzll(s->ring_io_threads);
-        s->ring_io_threads &= s->ring_io_threads - 1;
-        disk_ring(s->world->disk, (uint32_t)thread);
+    while (s->wake_io_threads != 0) {
+        int thread = __builtin_ctzll(s->wake_io_threads);
+        s->wake_io_threads &= s->wake_io_threads - 1;
+        disk_wake(s->world->disk, (uint32_t)thread);
     }
 }
 
@@ -299,8 +299,8 @@ static uint64_t earlier(uint64_t a, uint64_t b)
 
 static void wait_for_events(struct shard *s)
 {
-    bool is_stuck = flush_mail(s);
-    ring_bells(s);
+    bool is_stuck = flush_mailboxes(s);
+    wake_threads(s);
     uint64_t now_ms = s->env.now_ms;
     uint64_t until_ms = earlier(s->deadline_ms, sock_on_time(&s->socks, now_ms));
     /* The reader of a full lane does not signal when it has read it, so this actor retries. (I/O
@@ -318,7 +318,7 @@ static void take_turn(struct shard *s)
         s->is_stop_reported = true;
         inbox_add(&s->inbox, ENV_STOP);
     }
-    take_mail(s);
+    drain_mailboxes(s);
     (void)sock_on_time(&s->socks, s->env.now_ms);
     if (inbox_is_empty(&s->inbox) && s->env.now_ms < s->deadline_ms) return;
 
@@ -331,7 +331,7 @@ static void take_turn(struct shard *s)
 }
 
 /* Sends the last messages of the shell before the thread ends. */
-static void say_goodbye(struct shard *s)
+static void flush_before_exit(struct shard *s)
 {
     uint64_t until_ms = loop_clock_ms() + FLUSH_MS;
     while (!sock_out_is_idle(&s->socks) && s->env.now_ms < until_ms) {
@@ -347,8 +347,8 @@ static void say_goodbye(struct shard *s)
         loop_wait(s->loop, until_ms);
         s->env.now_ms = loop_clock_ms();
     }
-    (void)flush_mail(s);
-    ring_bells(s);
+    (void)flush_mailboxes(s);
+    wake_threads(s);
 }
 
 static void *shard_main(void *arg)
@@ -358,7 +358,7 @@ static void *shard_main(void *arg)
      * connections that were opened before may be established already. */
     s->deadline_ms = 0;
     while (!s->is_stopped) take_turn(s);
-    say_goodbye(s);
+    flush_before_exit(s);
     return NULL;
 }
 
@@ -376,7 +376,7 @@ static void on_signal(void *arg)
     ssize_t n = read(signals->fd, &info, sizeof info);
     if (n != sizeof info) return;
     for (uint32_t i = 0; i < signals->world->actor_count; i++) {
-        loop_ring(signals->world->bells[i], LOOP_RING_STOP);
+        loop_wake(signals->world->wake_fds[i], LOOP_WAKE_STOP);
     }
 }
 

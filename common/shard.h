@@ -2,7 +2,7 @@
  *
  * Private to the real implementation of env.h (world.h).
  *
- *    a turn:  wait -> drain mailboxes -> deadlines -> the shell's turn() -> send -> ring bells
+ *    a turn:  wait -> drain mailboxes -> deadlines -> the shell's turn() -> send -> wake threads
  *
  * Each actor's data is used only on its own thread. One lock protects what they share: the
  * listening sockets and the number of connections. It is taken once per connection, never per
@@ -26,8 +26,8 @@ struct shard {
     /* Accepted connections that are being passed to other actors, or returned. */
     struct handed_list handed;
     uint64_t deadline_ms;     /* The result of the shell's last turn. */
-    uint64_t ring_actors;     /* Actors to wake at the end of the turn (a bit mask). */
-    uint64_t ring_io_threads; /* The same for I/O threads. */
+    uint64_t wake_actors;     /* Actors to wake at the end of the turn (a bit mask). */
+    uint64_t wake_io_threads; /* The same for I/O threads. */
     bool is_more;             /* The mailboxes were not drained completely. */
     bool is_stop_reported;
     bool is_stopped;
@@ -43,7 +43,7 @@ struct world {
     char log_prefix[64];
     uint32_t actor_count;
     struct shard *shards;
-    int *bells;
+    int *wake_fds;
     struct mailbox *boxes; /* boxes[home * actor_count + owner] */
     struct disk *disk;
     struct shared *shared;
@@ -66,11 +66,11 @@ void shared_close(struct shared *shared);
 /* Returns a descriptor of the socket that listens at `at`. The first actor that asks binds it. An
  * actor can get it only once. Returns 0 or -ERR_X. */
 MUST_USE int shared_listener(struct shared *shared, uint32_t actor, const struct env_endpoint *at,
-                             int *fd, const struct listening **place);
+                             int *fd, const struct listening **listening);
 
 /* Counts a connection that was accepted on that socket. Returns the actor that gets it, which is
  * the listening actor with the fewest connections; or -ERR_LIMIT. */
-MUST_USE int shared_enter(struct shared *shared, const struct listening *place,
+MUST_USE int shared_enter(struct shared *shared, const struct listening *listening,
                           const uint8_t ip[16]);
 void shared_leave(struct shared *shared, uint32_t actor, const uint8_t ip[16]);
 

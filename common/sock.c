@@ -23,7 +23,7 @@ enum env_reason sock_reason_of(int error)
     case EHOSTUNREACH:
     case EHOSTDOWN:
     case ENETUNREACH:
-    case ENETDOWN: return ENV_REASON_SILENT;
+    case ENETDOWN: return ENV_REASON_TIMEOUT;
     case EMFILE:
     case ENFILE:
     case ENOMEM:
@@ -92,7 +92,7 @@ void socks_init(struct socks *s, struct env *env, struct loop *loop, struct inbo
 static void free_slot(struct socks *s, uint32_t index)
 {
     s->slots[index].conn = NULL;
-    if (s->slots[index].generation == UINT32_MAX) return; /* Retired. */
+    if (s->slots[index].generation == UINT32_MAX) return; /* Never used again. */
     s->slots[index].next_free = s->slot_free;
     s->slot_free = index + 1;
 }

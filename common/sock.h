@@ -5,12 +5,12 @@
  * sock_hooks. sock_in reads, sock_out writes, and sock_open listens and connects; all three are
  * based on this file.
  *
- *    (dial a name) RESOLVING -> DIALING -> OPEN -> CLOSING (env_close with flush_first) -> gone
+ *    (dial a name) RESOLVING -> DIALING -> OPEN -> CLOSING (env_close with flush_first) -> freed
  *    (dial an address) ---------^           ^
  *    (accept) ------------------------------
  *
  * A connection id is generation << 32 | slot. The generation of a slot increases with each use, and
- * the slot is retired before it would wrap. So ids are never reused, and no id is 0. An idle
+ * the slot is disabled before it would wrap. So ids are never reused, and no id is 0. An idle
  * connection has no buffers, only this struct and a watch.
  */
 #ifndef COMMON_SOCK_H
@@ -41,7 +41,7 @@ struct listening;
  * with the actor that is awake most of the time. */
 struct handed {
     struct post post;
-    const struct listening *place;
+    const struct listening *listening;
     int fd;
     bool is_taken; /* The other actor has taken the descriptor. */
     TAILQ_ENTRY(handed) link;
@@ -54,12 +54,12 @@ struct sock_hooks {
     void *arg;
     /* Returns a descriptor of the process's socket that listens at `at`: 0 or -ERR_X. */
     int (*listener)(void *arg, const struct env_endpoint *at, int *fd,
-                    const struct listening **place);
+                    const struct listening **listening);
     /* Returns the actor that gets a connection accepted on that socket, or -ERR_LIMIT. */
-    int (*enter)(void *arg, const struct listening *place, const uint8_t ip[16]);
+    int (*enter)(void *arg, const struct listening *listening, const uint8_t ip[16]);
     void (*leave)(void *arg, const uint8_t ip[16]); /* For a connection of this actor. */
     void (*hand_over)(void *arg, uint32_t actor, struct handed *handed);
-    void (*submit_odd)(void *arg, struct job *job);
+    void (*submit_misc)(void *arg, struct job *job);
 };
 
 enum conn_state { CONN_RESOLVING, CONN_DIALING, CONN_OPEN, CONN_CLOSING };
@@ -77,7 +77,7 @@ struct conn {
     uint32_t tag;
     enum conn_state state;
     bool is_paused;
-    bool first_alone;        /* Nothing after the first frame may be read yet. */
+    bool pause_after_first;  /* Nothing after the first frame may be read yet. */
     bool is_admitted;        /* Counted in the limits of accepted connections. */
     bool is_dirty;           /* In socks->dirty. */
     bool is_above_low_water; /* ENV_DRAINED must be reported later. */

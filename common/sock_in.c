@@ -21,19 +21,19 @@ static bool account(struct conn *c)
 }
 
 /* Creates events from the bytes read. False if the connection is closed. */
-static bool cut(struct conn *c, struct slice bytes)
+static bool split_frames(struct conn *c, struct slice bytes)
 {
     struct socks *s = c->socks;
     enum frame_in_result result;
     struct buf *frame = NULL;
-    while ((result = frame_in_next(&c->in, &bytes, &frame)) == FRAME_IN_WHOLE) {
+    while ((result = frame_in_next(&c->in, &bytes, &frame)) == FRAME_IN_COMPLETE) {
         struct env_event *event = inbox_add(s->inbox, ENV_FRAME);
         event->conn = c->id;
         event->tag = c->tag;
         event->buf = frame;
         s->counters->frames_in++;
-        if (c->first_alone) sock_in_pause(c, true);
-        c->first_alone = false;
+        if (c->pause_after_first) sock_in_pause(c, true);
+        c->pause_after_first = false;
     }
     if (result == FRAME_IN_MORE) {
         if (account(c)) return true;
@@ -63,15 +63,15 @@ static size_t read_once(struct conn *c, bool *is_all)
     struct socks *s = c->socks;
     struct iovec iov[2];
     int count = 0;
-    size_t room = 0;
+    size_t space = 0;
     bool is_rest = true;
-    uint8_t *at = frame_in_room(&c->in, &room, &is_rest);
-    if (at != NULL) iov[count++] = (struct iovec){.iov_base = at, .iov_len = room};
+    uint8_t *at = frame_in_buffer(&c->in, &space, &is_rest);
+    if (at != NULL) iov[count++] = (struct iovec){.iov_base = at, .iov_len = space};
     /* The scratch buffer only follows the rest of a frame: bytes of this frame are not copied. */
     size_t more = is_rest ? SOCK_SCRATCH_BYTES : 0;
-    if (c->first_alone) more = at == NULL ? sizeof c->in.head - c->in.head_size : 0;
+    if (c->pause_after_first) more = at == NULL ? sizeof c->in.head - c->in.head_size : 0;
     if (more > 0) iov[count++] = (struct iovec){s->scratch, more};
-    size_t wanted = room + more;
+    size_t wanted = space + more;
 
     ssize_t n;
     do {
@@ -87,11 +87,11 @@ static size_t read_once(struct conn *c, bool *is_all)
 
     size_t got = (size_t)n;
     s->counters->bytes_in += got;
-    size_t direct = got < room ? got : room;
+    size_t direct = got < space ? got : space;
     if (at != NULL) frame_in_filled(&c->in, direct);
     /* A short read means that the socket is empty. Another call would only confirm it. */
     *is_all = got < wanted;
-    return cut(c, slice_of(s->scratch, got - direct)) ? got : 0;
+    return split_frames(c, slice_of(s->scratch, got - direct)) ? got : 0;
 }
 
 static void on_readable(void *arg)

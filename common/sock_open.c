@@ -27,11 +27,11 @@ struct sock_listener {
     struct sock_listener *next;
     struct socks *socks;
     struct watch *watch;
-    const struct listening *place;
+    const struct listening *listening;
     int fd;
     uint32_t tag;
     uint32_t frame_max;
-    bool first_alone;
+    bool pause_after_first;
     uint64_t resume_ms; /* When accepting resumes after descriptors ran out; else ENV_NEVER. */
 };
 
@@ -153,7 +153,7 @@ static void begin(struct sock_listener *l, int fd, const struct sockaddr_storage
     event->conn = c->id;
     event->tag = c->tag;
     sock_address_text(peer, true, event->address, sizeof event->address);
-    c->first_alone = l->first_alone;
+    c->pause_after_first = l->pause_after_first;
     sock_in_start(c, l->frame_max);
 }
 
@@ -162,17 +162,17 @@ static void admit(struct sock_listener *l, int fd, const struct sockaddr_storage
     struct socks *s = l->socks;
     uint8_t ip[16];
     sock_ip_of(peer, ip);
-    int actor = s->hooks.enter(s->hooks.arg, l->place, ip);
+    int actor = s->hooks.enter(s->hooks.arg, l->listening, ip);
     if (actor < 0) {
         s->counters->rejected++;
-        warn_limit(s, "the limit of connections is reached");
+        warn_limit(s, "the connection limit is reached");
         (void)close(fd);
     } else if ((uint32_t)actor == s->env->actor) {
         begin(l, fd, peer);
     } else {
         struct handed *handed = calloc(1, sizeof *handed);
         CHECK(handed != NULL);
-        handed->place = l->place;
+        handed->listening = l->listening;
         handed->fd = fd;
         handed->peer = *peer;
         s->hooks.hand_over(s->hooks.arg, (uint32_t)actor, handed);
@@ -182,7 +182,7 @@ static void admit(struct sock_listener *l, int fd, const struct sockaddr_storage
 void sock_take(struct socks *s, const struct handed *handed)
 {
     struct sock_listener *l = s->listeners;
-    while (l != NULL && l->place != handed->place) l = l->next;
+    while (l != NULL && l->listening != handed->listening) l = l->next;
     CHECK(l != NULL); /* Listeners stay open until the process stops. */
     begin(l, handed->fd, &handed->peer);
 }
@@ -214,8 +214,8 @@ static void on_acceptable(void *arg)
 int sock_listen(struct socks *s, const struct env_endpoint *at)
 {
     int fd = -1;
-    const struct listening *place = NULL;
-    int rc = s->hooks.listener(s->hooks.arg, at, &fd, &place);
+    const struct listening *listening = NULL;
+    int rc = s->hooks.listener(s->hooks.arg, at, &fd, &listening);
     if (rc != 0) return rc;
     CHECK(fd >= 0);
 
@@ -223,10 +223,10 @@ int sock_listen(struct socks *s, const struct env_endpoint *at)
     CHECK(l != NULL);
     l->socks = s;
     l->fd = fd;
-    l->place = place;
+    l->listening = listening;
     l->tag = at->tag;
     l->frame_max = at->frame_max_bytes > 0 ? at->frame_max_bytes : FRAME_MAX_BYTES;
-    l->first_alone = at->first_alone;
+    l->pause_after_first = at->pause_after_first;
     l->resume_ms = ENV_NEVER;
     l->watch = watch_open(s->loop, fd, WATCH_READ, on_acceptable, l);
     watch_set(l->watch, true);
@@ -365,7 +365,6 @@ uint64_t sock_dial(struct socks *s, const struct env_endpoint *to)
     struct conn *c = conn_new(s, -1, CONN_RESOLVING, to->tag);
     uint64_t id = c->id;
     uint32_t timeout_ms = to->dial_timeout_ms > 0 ? to->dial_timeout_ms : DIAL_TIMEOUT_MS;
-    s->counters->dialed++;
     conn_set_deadline(c, loop_clock_ms() + timeout_ms);
     c->in.frame_max = to->frame_max_bytes > 0 ? to->frame_max_bytes : FRAME_MAX_BYTES;
     c->dial = calloc(1, sizeof *c->dial);
@@ -380,7 +379,7 @@ uint64_t sock_dial(struct socks *s, const struct env_endpoint *to)
     lookup->conn = id;
     lookup->port = to->port;
     (void)snprintf(lookup->host, sizeof lookup->host, "%s", to->host);
-    s->hooks.submit_odd(s->hooks.arg, &lookup->job);
+    s->hooks.submit_misc(s->hooks.arg, &lookup->job);
     return id;
 }
 
@@ -392,7 +391,7 @@ static void on_deadline(struct conn *c)
         conn_drop(c); /* The peer has not read the queued data in time. */
     } else {
         CHECK(c->state == CONN_RESOLVING || c->state == CONN_DIALING);
-        conn_fail(c, ENV_REASON_SILENT);
+        conn_fail(c, ENV_REASON_TIMEOUT);
     }
 }
 

@@ -12,7 +12,7 @@
 #define IOV_MAX_PER_SEND 128
 #define OUT_KEPT 16 /* An idle connection keeps memory for this many pieces. */
 
-static void give_up(struct env *env, const struct env_piece *piece)
+static void release_piece(struct env *env, const struct env_piece *piece)
 {
     buf_unref(piece->buf);
     env_file_unref(env, piece->file);
@@ -42,7 +42,7 @@ void sock_out_add(struct socks *s, uint64_t conn, const struct env_piece *pieces
         CHECK(IMPLIES(piece->buf != NULL, piece->at <= piece->buf->size));
         CHECK(IMPLIES(piece->buf != NULL, piece->size <= piece->buf->size - piece->at));
         if (c == NULL || c->is_broken || piece->size == 0) {
-            give_up(s->env, piece);
+            release_piece(s->env, piece);
         } else {
             append(c, piece);
         }
@@ -68,7 +68,7 @@ static void consume(struct conn *c, uint64_t size)
             return;
         }
         size -= piece->size;
-        give_up(s->env, piece);
+        release_piece(s->env, piece);
         c->out_first++;
         c->out_count--;
     }
@@ -116,7 +116,7 @@ static void wait_writable(struct conn *c, watch_fn *fn)
 
 /* Handles a failed write. Data that the peer has sent before is still read, and then the connection
  * ends with an event. A paused connection would not be read, so it ends here. */
-static void break_off(struct conn *c, enum env_reason reason)
+static void on_send_error(struct conn *c, enum env_reason reason)
 {
     conn_clear_out(c);
     if (c->state != CONN_OPEN || c->is_paused || reason == ENV_REASON_LOCAL) {
@@ -168,14 +168,14 @@ static void flush(struct conn *c)
         if (n < 0 && errno == EINTR) continue;
         if (n < 0 && errno == EAGAIN) break;
         if (n < 0 && (errno == EPIPE || errno == ECONNRESET || !is_file)) {
-            break_off(c, sock_reason_of(errno));
+            on_send_error(c, sock_reason_of(errno));
             return;
         }
         if (n <= 0) {
             /* The file is too short or cannot be read, so the announced bytes cannot be sent. */
             log_error(s->env, "sending from a file failed: %s",
-                      n == 0 ? "it is shorter than it was" : strerror(errno));
-            break_off(c, ENV_REASON_LOCAL);
+                      n == 0 ? "unexpected end of file" : strerror(errno));
+            on_send_error(c, ENV_REASON_LOCAL);
             return;
         }
         consume(c, (uint64_t)n);
@@ -210,7 +210,7 @@ void sock_out_close(struct conn *c, bool flush_first)
     struct socks *s = c->socks;
     CHECK(c->state != CONN_CLOSING);
 
-    inbox_forget(s->inbox, c->id);
+    inbox_remove_conn(s->inbox, c->id);
     s->counters->closed[ENV_REASON_NONE]++;
     if (!flush_first || c->state != CONN_OPEN || c->is_broken) {
         conn_drop(c);

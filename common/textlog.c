@@ -7,7 +7,6 @@
 #include <pthread.h>
 #include <stdatomic.h>
 #include <stdio.h>
-#include <string.h>
 #include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
@@ -17,8 +16,7 @@
 #define LINE_MAX_BYTES 2048
 #define LOST_MAX_BYTES 96
 #define FATAL_WAIT_MS 200
-_Static_assert(LINE_MAX_BYTES + LOST_MAX_BYTES <= PIPE_BUF,
-               "what is written at once arrives whole");
+_Static_assert(LINE_MAX_BYTES + LOST_MAX_BYTES <= PIPE_BUF, "a line is written atomically");
 
 static pthread_once_t once = PTHREAD_ONCE_INIT;
 static int log_fd;
@@ -35,7 +33,7 @@ static void open_log(void)
     if (fd >= 0) log_fd = fd;
 }
 
-static bool write_whole(const char *text, size_t size, int wait_ms)
+static bool write_atomic(const char *text, size_t size, int wait_ms)
 {
     CHECK(pthread_once(&once, open_log) == 0);
     struct pollfd p = {.fd = log_fd, .events = POLLOUT};
@@ -67,7 +65,7 @@ static void put_line(const char *line, size_t size, int wait_ms)
         out[at++] = c < 0x20 || c == 0x7f ? '?' : line[i];
     }
     out[at++] = '\n';
-    if (!write_whole(out, at, wait_ms)) atomic_fetch_add(&lost_count, lost + 1);
+    if (!write_atomic(out, at, wait_ms)) atomic_fetch_add(&lost_count, lost + 1);
 }
 
 static size_t bounded(int printed)

@@ -12,8 +12,8 @@
 #include <unistd.h>
 
 #include "common/check.h"
+#include "common/crash_dump.h"
 #include "common/loop.h"
-#include "common/rescue.h"
 #include "common/shard.h"
 #include "common/sock_in.h"
 #include "common/sock_open.h"
@@ -60,8 +60,8 @@ static int real_listen(struct env *env, const struct env_endpoint *at)
     struct shard *s = shard_of(env);
     if (!at->is_http) return sock_listen(&s->socks, at);
     int fd = -1;
-    const struct listening *place;
-    int rc = shared_listener(s->world->shared, env->actor, at, &fd, &place);
+    const struct listening *listening;
+    int rc = shared_listener(s->world->shared, env->actor, at, &fd, &listening);
     if (rc != 0) return rc;
     if (s->http == NULL) s->http = http_in_open(s->loop, &s->inbox, &s->counters);
     http_in_listen(s->http, fd, at->tag);
@@ -91,10 +91,10 @@ static void real_pause(struct env *env, uint64_t conn, bool pause)
     if (c != NULL) sock_in_pause(c, pause);
 }
 
-static void real_patient(struct env *env, uint64_t conn, bool patient)
+static void real_set_low_priority(struct env *env, uint64_t conn, bool low_priority)
 {
     struct conn *c = sock_find(&shard_of(env)->socks, conn);
-    if (c != NULL && c->readable != NULL) watch_set_patient(c->readable, patient);
+    if (c != NULL && c->readable != NULL) watch_set_low_priority(c->readable, low_priority);
 }
 
 static void real_frame_max(struct env *env, uint64_t conn, uint32_t frame_max_bytes)
@@ -122,17 +122,17 @@ static void real_close(struct env *env, uint64_t conn, bool flush_first)
     if (c != NULL) sock_out_close(c, flush_first);
 }
 
-static void real_http_answer(struct env *env, uint64_t http_id, int status,
-                             const char *content_type, struct slice body)
+static void real_http_respond(struct env *env, uint64_t http_id, int status,
+                              const char *content_type, struct slice body)
 {
     struct shard *s = shard_of(env);
-    if (s->http != NULL) http_in_answer(s->http, http_id, status, content_type, body);
+    if (s->http != NULL) http_in_respond(s->http, http_id, status, content_type, body);
 }
 
 static void submit_to(struct shard *s, uint32_t thread, struct job *job)
 {
     disk_put(s->world->disk, s->env.actor, thread, job);
-    s->ring_io_threads |= 1ull << thread;
+    s->wake_io_threads |= 1ull << thread;
 }
 
 static void real_submit(struct env *env, struct job *job)
@@ -143,7 +143,7 @@ static void real_submit(struct env *env, struct job *job)
 
 /* A read returned nothing. Linux 5.9 and 5.10 also return nothing for data that is not in the page
  * cache. */
-static int why_nothing(const struct file *file, uint64_t at)
+static int empty_read_error(const struct file *file, uint64_t at)
 {
     struct stat st;
     bool is_end = fstat(file->fd, &st) != 0 || at >= (uint64_t)st.st_size;
@@ -165,7 +165,7 @@ static int real_read_now(struct env *env, struct file *file, void *to, size_t si
             continue;
         }
         if (n < 0) return -ERR_IO;
-        if (n == 0) return why_nothing(file, at);
+        if (n == 0) return empty_read_error(file, at);
         iov.iov_base = (uint8_t *)iov.iov_base + n;
         iov.iov_len -= (size_t)n;
         at += (uint64_t)n;
@@ -194,7 +194,7 @@ static void send_post(struct shard *s, uint32_t to, struct lane *lane, struct po
         return;
     }
     lane_put(lane, &post->link);
-    s->ring_actors |= 1ull << to;
+    s->wake_actors |= 1ull << to;
 }
 
 static void real_post(struct env *env, uint32_t to, struct post *post)
@@ -226,7 +226,7 @@ static void real_halt(struct env *env, const char *why)
 {
     (void)env;
     textlog_fatal(why);
-    rescue_write();
+    crash_dump_write();
     _exit(WORLD_HALT_STATUS);
 }
 
@@ -240,16 +240,16 @@ static void real_counters(struct env *env, struct env_counters *out)
     *out = shard_of(env)->counters;
 }
 
-static void real_forget(struct env *env, const char *path)
+static void real_unlink_now(struct env *env, const char *path)
 {
     (void)env;
     (void)unlink(path);
 }
 
-static void real_rescue(struct env *env, const char *path, const void *base, size_t size)
+static void real_dump_on_crash(struct env *env, const char *path, const void *base, size_t size)
 {
     (void)env;
-    rescue_add(path, base, size);
+    crash_dump_register(path, base, size);
 }
 
 static const struct env_ops real_ops = {
@@ -261,11 +261,11 @@ static const struct env_ops real_ops = {
     .send = real_send,
     .queued_bytes = real_queued_bytes,
     .pause = real_pause,
-    .patient = real_patient,
+    .low_priority = real_set_low_priority,
     .frame_max = real_frame_max,
     .local_address = real_local_address,
     .close = real_close,
-    .http_answer = real_http_answer,
+    .http_answer = real_http_respond,
     .submit = real_submit,
     .read_now = real_read_now,
     .file_unref = real_file_unref,
@@ -276,23 +276,23 @@ static const struct env_ops real_ops = {
     .halt = real_halt,
     .stop = real_stop,
     .counters = real_counters,
-    .rescue = real_rescue,
-    .forget = real_forget,
+    .dump_on_crash = real_dump_on_crash,
+    .unlink_now = real_unlink_now,
 };
 
 /* ---- Callbacks of the connections ---- */
 
 static int hook_listener(void *arg, const struct env_endpoint *at, int *fd,
-                         const struct listening **place)
+                         const struct listening **listening)
 {
     struct shard *s = arg;
-    return shared_listener(s->world->shared, s->env.actor, at, fd, place);
+    return shared_listener(s->world->shared, s->env.actor, at, fd, listening);
 }
 
-static int hook_enter(void *arg, const struct listening *place, const uint8_t ip[16])
+static int hook_enter(void *arg, const struct listening *listening, const uint8_t ip[16])
 {
     struct shard *s = arg;
-    return shared_enter(s->world->shared, place, ip);
+    return shared_enter(s->world->shared, listening, ip);
 }
 
 static void hook_leave(void *arg, const uint8_t ip[16])
@@ -306,10 +306,10 @@ static void hook_hand_over(void *arg, uint32_t actor, struct handed *handed)
     shard_hand_over(arg, actor, handed);
 }
 
-static void hook_submit_odd(void *arg, struct job *job)
+static void hook_submit_misc(void *arg, struct job *job)
 {
     struct shard *s = arg;
-    submit_to(s, disk_odd_thread(s->world->disk), job);
+    submit_to(s, disk_misc_thread(s->world->disk), job);
 }
 
 /* ---- The process. ---- */
@@ -355,13 +355,13 @@ static void open_shard(struct world *w, uint32_t actor, const struct world_optio
     s->world = w;
     TAILQ_INIT(&s->handed);
     s->loop = loop_open();
-    w->bells[actor] = loop_bell(s->loop);
+    w->wake_fds[actor] = loop_wake_fd(s->loop);
     const struct sock_hooks hooks = {.arg = s,
                                      .listener = hook_listener,
                                      .enter = hook_enter,
                                      .leave = hook_leave,
                                      .hand_over = hook_hand_over,
-                                     .submit_odd = hook_submit_odd};
+                                     .submit_misc = hook_submit_misc};
     socks_init(&s->socks, &s->env, s->loop, &s->inbox, &s->counters, &hooks);
     s->socks.in_held_max =
         options->inbound_bytes_max > 0 ? options->inbound_bytes_max : INBOUND_BYTES_MAX;
@@ -384,15 +384,15 @@ struct world *world_open(const struct world_options *options)
     w->shared = shared_open(options->connection_max, options->connection_max_per_address, seed);
     size_t box_count = (size_t)w->actor_count * w->actor_count;
     w->boxes = aligned_alloc(64, box_count * sizeof *w->boxes);
-    w->bells = calloc(w->actor_count, sizeof *w->bells);
+    w->wake_fds = calloc(w->actor_count, sizeof *w->wake_fds);
     w->shards = calloc(w->actor_count, sizeof *w->shards);
-    CHECK(w->boxes != NULL && w->bells != NULL && w->shards != NULL);
+    CHECK(w->boxes != NULL && w->wake_fds != NULL && w->shards != NULL);
     memset(w->boxes, 0, box_count * sizeof *w->boxes);
     for (uint32_t i = 0; i < w->actor_count; i++) open_shard(w, i, options);
     uint32_t io_thread_count = options->io_thread_count == 0 ? 2 : options->io_thread_count;
     uint32_t background_count = options->background_count == 0 ? 1 : options->background_count;
-    w->disk = disk_open(io_thread_count, background_count, options->private_count,
-                        w->actor_count, w->bells);
+    w->disk = disk_open(io_thread_count, background_count, options->private_count, w->actor_count,
+                        w->wake_fds);
     return w;
 }
 
@@ -424,7 +424,7 @@ void world_close(struct world *world)
     for (uint32_t i = 0; i < world->actor_count; i++) loop_close(world->shards[i].loop);
     disk_close(world->disk);
     shared_close(world->shared);
-    free(world->bells);
+    free(world->wake_fds);
     free(world->boxes);
     free(world->shards);
     free(world);

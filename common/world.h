@@ -22,7 +22,7 @@ struct world;
 
 struct world_options {
     uint32_t actor_count;      /* 0 means 1; at most ENV_ACTORS_MAX. */
-    uint32_t io_thread_count;  /* 0 means 2. There is one more for odd jobs (disk.h). */
+    uint32_t io_thread_count;  /* 0 means 2. There is one more for miscellaneous jobs (disk.h). */
     uint32_t background_count; /* Threads for the background lanes; 0 means 1. */
     /* How many of them, the last ones, have private file descriptors (disk.h). */
     uint32_t private_count;

@@ -5,13 +5,12 @@
 #include "common/check.h"
 #include "controller/conns.h"
 #include "controller/decide/configs.h"
+#include "controller/decide/deleted_topics.h"
+#include "controller/decide/elect_leaders_api.h"
 #include "controller/decide/features.h"
-#include "controller/decide/leaders.h"
 #include "controller/decide/reassign.h"
-#include "controller/decide/retired.h"
 #include "controller/decide/topics.h"
 #include "controller/members.h"
-#include "controller/propose.h"
 #include "controller/quorum.h"
 #include "controller/voters.h"
 #include "controller/waiters.h"
@@ -38,7 +37,7 @@ struct call {
     int16_t version;
     int32_t timeout_ms; /* The client's; 0: it has none. */
     uint32_t learner;   /* The reply waits until this node is a voter; 0: none. */
-    uint32_t heir;      /* The active controller after the reply; RAFT_NOBODY: no change. */
+    uint32_t successor; /* The active controller after the reply; RAFT_NOBODY: no change. */
 };
 
 /* ---- One function per API: 0 or -ERR_X. ---- */
@@ -47,7 +46,7 @@ static int create_topics(struct call *call)
 {
     const struct create_topics_request *request = call->request;
     uint32_t count = request->topics.count < 0 ? 0 : (uint32_t)request->topics.count;
-    struct uuid *ids = decision_take(&call->d, count, sizeof *ids);
+    struct uuid *ids = decision_alloc(&call->d, count, sizeof *ids);
     if (ids == NULL) return -ERR_LIMIT;
     for (uint32_t i = 0; i < count; i++) {
         env_random(call->c->env, ids[i].bytes, sizeof ids[i].bytes);
@@ -69,11 +68,11 @@ static int delete_topics(struct call *call)
                                 &call->d, call->response);
 }
 
-static int retired_topics(struct call *call)
+static int deleted_topics(struct call *call)
 {
-    const struct retired_topics_request *request = call->request;
+    const struct restore_topics_request *request = call->request;
     call->timeout_ms = request->timeout_ms;
-    return decide_retired_topics(decision_image(call->c), request, env_wall_ms(call->c->env),
+    return decide_deleted_topics(decision_image(call->c), request, env_wall_ms(call->c->env),
                                  &call->d, call->response);
 }
 
@@ -88,12 +87,12 @@ static int create_partitions(struct call *call)
 static int find_context(struct call *call, struct config_context *out)
 {
     const struct controller_options *o = &call->c->options;
-    uint32_t count = call->seed_count + o->seed_count;
-    struct slice *seeds = decision_take(&call->d, count, sizeof *seeds);
+    uint32_t count = call->seed_count + o->node.seed_count;
+    struct slice *seeds = decision_alloc(&call->d, count, sizeof *seeds);
     if (seeds == NULL) return -ERR_LIMIT;
     for (uint32_t i = 0; i < call->seed_count; i++) seeds[i] = call->seeds[i];
-    for (uint32_t i = 0; i < o->seed_count; i++)
-        seeds[call->seed_count + i] = slice_of_text(o->seeds[i]);
+    for (uint32_t i = 0; i < o->node.seed_count; i++)
+        seeds[call->seed_count + i] = slice_of_text(o->node.seeds[i]);
     *out = (struct config_context){.limits = &o->groups, .seeds = seeds, .seed_count = count};
     return 0;
 }
@@ -119,12 +118,12 @@ static int alter_configs(struct call *call)
 /* The partition is the controllers' own log: the active controller resigns. */
 static void elect_controller(struct call *call, struct elect_leaders_response_partition *result)
 {
-    call->heir = quorum_heir(call->c);
+    call->successor = quorum_successor(call->c);
     result->error_code = KAFKA_NONE;
     result->error_message = (struct slice){0};
-    if (call->heir != RAFT_NOBODY) return;
+    if (call->successor != RAFT_NOBODY) return;
     result->error_code = KAFKA_PREFERRED_LEADER_NOT_AVAILABLE;
-    result->error_message = slice_of_text("no other controller that votes answers");
+    result->error_message = slice_of_text("no other voter is reachable");
 }
 
 static int elect_leaders(struct call *call)
@@ -167,7 +166,7 @@ static int update_features(struct call *call)
 static int16_t check_cluster(struct call *call, struct slice id, struct slice *why)
 {
     bool is_ours = id.data == NULL || slice_equal(id, slice_of_text(call->c->cluster_id));
-    if (!is_ours) *why = decision_say(&call->d, "this is cluster %s", call->c->cluster_id);
+    if (!is_ours) *why = decision_text(&call->d, "this is cluster %s", call->c->cluster_id);
     return is_ours ? KAFKA_NONE : KAFKA_INCONSISTENT_CLUSTER_ID;
 }
 
@@ -242,9 +241,9 @@ static int describe_replicas(struct call *call, struct describe_quorum_response_
     struct controller *c = call->c;
     const struct raft_members *set = raft_members(&c->raft);
     struct describe_quorum_response_replica *voters =
-        decision_take(&call->d, set->count, sizeof *voters);
+        decision_alloc(&call->d, set->count, sizeof *voters);
     struct describe_quorum_response_replica *observers =
-        decision_take(&call->d, HASH_COUNT(c->committed.brokers) + set->count, sizeof *observers);
+        decision_alloc(&call->d, HASH_COUNT(c->committed.brokers) + set->count, sizeof *observers);
     if (voters == NULL || observers == NULL) return -ERR_LIMIT;
 
     int32_t voter_count = 0;
@@ -274,9 +273,9 @@ static int describe_nodes(struct call *call, struct describe_quorum_response *re
     struct controller *c = call->c;
     const struct raft_members *set = raft_members(&c->raft);
     struct describe_quorum_response_node *nodes =
-        decision_take(&call->d, set->count, sizeof *nodes);
+        decision_alloc(&call->d, set->count, sizeof *nodes);
     struct describe_quorum_response_listener *listeners =
-        decision_take(&call->d, set->count, sizeof *listeners);
+        decision_alloc(&call->d, set->count, sizeof *listeners);
     if (nodes == NULL || listeners == NULL) return -ERR_LIMIT;
 
     int32_t count = 0;
@@ -301,23 +300,23 @@ static int describe_quorum(struct call *call)
     const struct describe_quorum_request_topic *topics = request->topics.items;
     int32_t count = request->topics.count < 0 ? 0 : request->topics.count;
     struct describe_quorum_response_topic *results =
-        decision_take(&call->d, (uint32_t)count, sizeof *results);
+        decision_alloc(&call->d, (uint32_t)count, sizeof *results);
     if (results == NULL) return -ERR_LIMIT;
     *response = (struct describe_quorum_response){.topics = {.items = results, .count = count}};
 
     for (int32_t i = 0; i < count; i++) {
-        const struct describe_quorum_request_partition *asked = topics[i].partitions.items;
-        int32_t asked_count = topics[i].partitions.count < 0 ? 0 : topics[i].partitions.count;
+        const struct describe_quorum_request_partition *requested = topics[i].partitions.items;
+        int32_t requested_count = topics[i].partitions.count < 0 ? 0 : topics[i].partitions.count;
         struct describe_quorum_response_partition *partitions =
-            decision_take(&call->d, (uint32_t)asked_count, sizeof *partitions);
+            decision_alloc(&call->d, (uint32_t)requested_count, sizeof *partitions);
         if (partitions == NULL) return -ERR_LIMIT;
         results[i].topic_name = topics[i].topic_name;
-        results[i].partitions = (struct array){.items = partitions, .count = asked_count};
+        results[i].partitions = (struct array){.items = partitions, .count = requested_count};
         bool is_ours = slice_equal(topics[i].topic_name, slice_of_text(METADATA_TOPIC));
-        for (int32_t j = 0; j < asked_count; j++) {
-            partitions[j].partition_index = asked[j].partition_index;
+        for (int32_t j = 0; j < requested_count; j++) {
+            partitions[j].partition_index = requested[j].partition_index;
             int rc = 0;
-            if (is_ours && asked[j].partition_index == 0)
+            if (is_ours && requested[j].partition_index == 0)
                 rc = describe_replicas(call, &partitions[j]);
             else
                 partitions[j].error_code = KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
@@ -335,7 +334,7 @@ static const struct {
 } HANDLERS[] = {
     {KAFKA_API_CREATE_TOPICS, create_topics},
     {KAFKA_API_DELETE_TOPICS, delete_topics},
-    {KAFKA_API_RETIRED_TOPICS, retired_topics},
+    {KAFKA_API_RESTORE_TOPICS, deleted_topics},
     {KAFKA_API_CREATE_PARTITIONS, create_partitions},
     {KAFKA_API_INCREMENTAL_ALTER_CONFIGS, incremental_alter_configs},
     {KAFKA_API_ALTER_CONFIGS, alter_configs},
@@ -367,8 +366,8 @@ static int16_t decide(struct call *call, const struct rpc_msg *msg, struct write
     if (msg->admin.body.size > ADMIN_BODY_MAX_BYTES) return KAFKA_INVALID_REQUEST;
 
     struct kafka_version version = kafka_api_version(api, msg->admin.api_version);
-    void *request = decision_take(&call->d, 1, api->request->size);
-    call->response = decision_take(&call->d, 1, api->response->size);
+    void *request = decision_alloc(&call->d, 1, api->request->size);
+    call->response = decision_alloc(&call->d, 1, api->response->size);
     CHECK(request != NULL && call->response != NULL);
     call->request = request;
     call->version = msg->admin.api_version;
@@ -378,12 +377,12 @@ static int16_t decide(struct call *call, const struct rpc_msg *msg, struct write
     int rc = kafka_decode(api->request, version, msg->admin.body, call->d.arena, request);
     if (rc == 0) rc = handler(call);
     if (rc != 0) {
-        log_warn(call->c->env, "a request %s is refused: %s", api->name, err_text(rc));
+        log_warn(call->c->env, "%s request refused: %s", api->name, err_text(rc));
         return KAFKA_INVALID_REQUEST;
     }
     rc = kafka_encode(api->response, version, call->response, body);
     if (rc == 0 && writer_ok(body)) return KAFKA_NONE;
-    log_error(call->c->env, "the answer to %s version %d cannot be encoded: %s", api->name,
+    log_error(call->c->env, "cannot encode the response to %s version %d: %s", api->name,
               version.number, err_text(rc));
     return KAFKA_UNKNOWN_SERVER_ERROR;
 }
@@ -419,10 +418,10 @@ void admin_on_request(struct controller *c, struct conn *conn, const struct rpc_
     else if (index != 0 && msg->admin.api_key == KAFKA_API_ELECT_LEADERS)
         wait_for_handovers(c, conn, index, wait_ms(&call), &reply);
     else if (index != 0)
-        wait_for_everybody(c, conn, index, wait_ms(&call), &reply);
+        wait_for_all_brokers(c, conn, index, wait_ms(&call), &reply);
     else
         send_msg(c, conn->id, &reply);
-    if (call.heir != RAFT_NOBODY) quorum_hand_over(c, call.heir);
+    if (call.successor != RAFT_NOBODY) quorum_hand_over(c, call.successor);
     decision_close(&call.d);
     writer_close(&body);
 }

@@ -5,7 +5,7 @@
 #ifndef CONTROLLER_ADMIN_H
 #define CONTROLLER_ADMIN_H
 
-#include "controller/inside.h"
+#include "controller/internal.h"
 
 /* Makes the decision, and sends the reply when all brokers have applied it (waiters.h). */
 void admin_on_request(struct controller *c, struct conn *conn, const struct rpc_msg *msg);

@@ -38,14 +38,15 @@ static int take_bootstrap(struct server_config *c, struct controller_options *o)
 {
     const char *servers = config_text(c, "controller.quorum.bootstrap.servers");
     if (o->voter_count > 1)
-        return config_refuse(c,
-                             "controller.quorum.bootstrap.servers=%.200s: several controllers "
-                             "need their ids too: say controller.quorum.voters=id@host:port,...",
-                             servers);
+        return config_refuse(
+            c,
+            "controller.quorum.bootstrap.servers=%.200s: a quorum of several controllers needs "
+            "their ids; set controller.quorum.voters=id@host:port,...",
+            servers);
     if (config_is_set(c, "listeners") && o->listen_port != o->voters[0].port)
         return config_refuse(c,
                              "controller.quorum.bootstrap.servers=%.200s is not this controller, "
-                             "which listens on port %u: say controller.quorum.voters="
+                             "which listens on port %u; set controller.quorum.voters="
                              "id@host:port,...",
                              servers, o->listen_port);
     o->voters[0].id = o->node_id;
@@ -65,7 +66,8 @@ static int take_listener(struct server_config *c, struct controller_options *o)
         o->listen_port = all[i].port;
         return 0;
     }
-    return config_refuse(c, "listeners has none of the name in controller.listener.names, %.60s",
+    return config_refuse(c,
+                         "listeners has no listener that matches controller.listener.names=%.60s",
                          config_text(c, "controller.listener.names"));
 }
 
@@ -85,8 +87,8 @@ static int fill_voters(struct server_config *c, struct controller_options *o)
     /* This controller waits until it is added to a running quorum (jackdaw quorum add). */
     if (own == NULL && o->listen_port == 0)
         return config_refuse(c,
-                             "controller.quorum.voters does not name this node, node.id=%u: name "
-                             "it, or, to join a quorum that runs, say listeners=CONTROLLER://"
+                             "controller.quorum.voters does not name this node, node.id=%u; add "
+                             "it, or, to join a running quorum, set listeners=CONTROLLER://"
                              "host:port",
                              node_of_voter(o->node_id));
     if (own == NULL) return 0;
@@ -97,8 +99,8 @@ static int fill_voters(struct server_config *c, struct controller_options *o)
     if (is_local || node_host_is_any(o->listen_host) || !node_host_is_loopback(o->listen_host))
         return 0;
     return config_refuse(c,
-                         "listeners: %.100s is only for this machine, and controller.quorum."
-                         "voters names others: say CONTROLLER://%.100s:%u",
+                         "listeners: %.100s is a loopback address, but controller.quorum.voters "
+                         "names other hosts; use CONTROLLER://%.100s:%u",
                          o->listen_host, own->host, o->listen_port);
 }
 
@@ -107,7 +109,7 @@ static int fill_directory(struct server_config *c, struct controller_options *o)
     bool is_own = config_is_set(c, "metadata.log.dir");
     const char *key = is_own ? "metadata.log.dir" : node_directories_key(c);
     const char *directory = config_text(c, key);
-    if (strcspn(directory, ",") == 0) return config_refuse(c, "%s names no folder", key);
+    if (strcspn(directory, ",") == 0) return config_refuse(c, "%s names no directory", key);
     /* As in Kafka, the first of several directories has the metadata. */
     int size = snprintf(o->log_dir, sizeof o->log_dir, "%.*s%s", (int)strcspn(directory, ","),
                         directory, node_is_combined(c) && !is_own ? COMBINED_DIRECTORY : "");
@@ -115,27 +117,13 @@ static int fill_directory(struct server_config *c, struct controller_options *o)
     return config_refuse(c, "log.dirs is longer than %zu bytes", sizeof o->log_dir - 1);
 }
 
-static void copy_node_options(const struct node_options *node, struct controller_options *o)
-{
-    memcpy(o->http_host, node->http_host, sizeof o->http_host);
-    o->http_port = node->http_port;
-    o->connection_max = node->connection_max;
-    o->connection_max_per_address = node->connection_max_per_address;
-    o->ring_bytes = node->ring_bytes;
-    o->ring_flush_ms = node->ring_flush_ms;
-    o->seed_count = node->seed_count;
-    memcpy(o->seeds, node->seeds, sizeof o->seeds);
-}
-
 int controller_configure(struct server_config *c, struct controller_options *o)
 {
     controller_options_default(o);
-    struct node_options node;
     int32_t id = 0;
-    int rc = node_configure(c, "controller", &id, &node);
+    int rc = node_configure(c, "controller", &id, &o->node);
     if (rc != 0) return rc;
 
-    copy_node_options(&node, o);
     o->node_id = voter_of_node(id);
     fill_numbers(c, o);
     rc = fill_voters(c, o);

@@ -1,6 +1,6 @@
 /* configure.h -- converts the properties of a server into a controller's options.
  *
- *   Used by:  main.c and its tests. It reads no file and uses no network.
+ * main.c calls it at startup, on the main thread. It does no I/O. The caller owns both arguments.
  */
 #ifndef CONTROLLER_CONFIGURE_H
 #define CONTROLLER_CONFIGURE_H

@@ -36,7 +36,7 @@ struct conn *conn_of(struct controller *c, enum conn_kind kind, uint32_t node_id
     return NULL;
 }
 
-void conn_forget(struct controller *c, struct conn *conn)
+void conn_free(struct controller *c, struct conn *conn)
 {
     HASH_DEL(c->conns, conn);
     buf_unref(conn->registration);
@@ -47,12 +47,12 @@ void conn_forget(struct controller *c, struct conn *conn)
 void conn_close(struct controller *c, struct conn *conn, bool flush_first)
 {
     env_close(c->env, conn->id, flush_first);
-    conn_forget(c, conn);
+    conn_free(c, conn);
 }
 
 void conns_close(struct controller *c)
 {
-    while (c->conns != NULL) conn_forget(c, c->conns);
+    while (c->conns != NULL) conn_free(c, c->conns);
 }
 
 void send_frame(struct controller *c, uint64_t conn, struct buf *frame)
@@ -65,7 +65,7 @@ void send_msg(struct controller *c, uint64_t conn, const struct rpc_msg *msg)
 {
     struct buf *frame = rpc_encode(msg);
     if (frame == NULL) {
-        log_error(c->env, "a message %s is too large for a frame", rpc_kind_name(msg->kind));
+        log_error(c->env, "%s message exceeds the maximum frame size", rpc_kind_name(msg->kind));
         return;
     }
     send_frame(c, conn, frame);
@@ -90,18 +90,18 @@ void send_not_leader(struct controller *c, struct conn *conn)
 
 /* Is the refusal new? A refused node reconnects every second, and the same refusal is not logged
  * each time. */
-static bool is_news(struct controller *c, int16_t error, uint32_t id)
+static bool should_log_refusal(struct controller *c, int16_t error, uint32_t id)
 {
     uint64_t now_ms = env_now_ms(c->env);
-    struct complaint *place = &c->complaints[0];
-    for (uint32_t i = 0; i < COMPLAINTS_MAX; i++) {
-        struct complaint *x = &c->complaints[i];
+    struct logged_refusal *place = &c->logged_refusals[0];
+    for (uint32_t i = 0; i < LOGGED_REFUSALS_MAX; i++) {
+        struct logged_refusal *x = &c->logged_refusals[i];
         bool is_same = x->error == error && x->id == id;
-        if (is_same && now_ms - x->logged_ms < COMPLAIN_MS) return false;
+        if (is_same && now_ms - x->logged_ms < LOG_REPEAT_MS) return false;
         if (is_same || x->logged_ms < place->logged_ms) place = x;
         if (is_same) break;
     }
-    *place = (struct complaint){.error = error, .id = id, .logged_ms = now_ms};
+    *place = (struct logged_refusal){.error = error, .id = id, .logged_ms = now_ms};
     return true;
 }
 
@@ -113,7 +113,7 @@ void send_refused(struct controller *c, struct conn *conn, int16_t error, const 
     (void)vsnprintf(text, sizeof text, format, args);
     va_end(args);
 
-    if (is_news(c, error, conn->claimed_id))
+    if (should_log_refusal(c, error, conn->claimed_id))
         log_warn(c->env, "refused %s: %s", conn->address, text);
     struct rpc_msg msg = {.kind = RPC_REFUSED};
     msg.refused.error = error;

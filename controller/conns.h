@@ -1,12 +1,12 @@
 /* conns.h -- the table of connections, and functions that send messages on them.
  *
- * The controller owns each struct conn until conn_forget(). The id is assigned by the environment
+ * The controller owns each struct conn until conn_free(). The id is assigned by the environment
  * and is never reused.
  */
 #ifndef CONTROLLER_CONNS_H
 #define CONTROLLER_CONNS_H
 
-#include "controller/inside.h"
+#include "controller/internal.h"
 
 struct conn *conn_add(struct controller *c, uint64_t id, enum conn_kind kind, const char *address);
 struct conn *conn_find(struct controller *c, uint64_t id);
@@ -15,7 +15,7 @@ struct conn *conn_find(struct controller *c, uint64_t id);
 struct conn *conn_of(struct controller *c, enum conn_kind kind, uint32_t node_id);
 
 /* Frees the struct without closing the connection. */
-void conn_forget(struct controller *c, struct conn *conn);
+void conn_free(struct controller *c, struct conn *conn);
 
 /* Closes the connection and frees the struct. */
 void conn_close(struct controller *c, struct conn *conn, bool flush_first);

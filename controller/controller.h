@@ -26,9 +26,8 @@
 #include "proto/topic_configs.h"
 
 #define CONTROLLER_VOTERS_MAX RAFT_VOTERS_MAX
-#define CONTROLLER_SEEDS_MAX NODE_SEEDS_MAX
 
-/* Recovery of a quorum that has permanently lost its majority (recover.h). */
+/* Recovery of a quorum that has permanently lost its majority (quorum_recovery.h). */
 enum controller_recover { CONTROLLER_RECOVER_NO, CONTROLLER_RECOVER_PLAN, CONTROLLER_RECOVER_DO };
 
 struct controller_options {
@@ -37,8 +36,7 @@ struct controller_options {
     struct node_voter voters[CONTROLLER_VOTERS_MAX]; /* controller.quorum.voters */
     char listen_host[ENV_HOST_MAX];
     uint16_t listen_port;
-    char http_host[ENV_HOST_MAX];
-    uint16_t http_port; /* 0: none. */
+    struct node_options node;
     char log_dir[FS_PATH_MAX / 2];
 
     uint32_t raft_heartbeat_ms;            /* 50 */
@@ -55,17 +53,10 @@ struct controller_options {
     uint32_t balance_percentage;  /* leader.imbalance.per.broker.percentage: 10 */
     struct group_limits groups;   /* Limits of groups: group.consumer.min... and max... */
     uint32_t stop_max_ms;         /* Timeout of an orderly shutdown: 2000 */
-    uint32_t connection_max;      /* max.connections; real environment only. */
-    uint32_t connection_max_per_address; /* max.connections.per.ip */
     uint64_t snapshot_bytes;   /* Size of the log that triggers the next snapshot: 8 MiB */
     uint64_t snapshot_entries; /* The same, as a number of entries: 20000 */
     uint32_t allocate_bytes;   /* Preallocated in the log's file: 1 MiB (journal/allocate.h) */
     uint64_t reserve_bytes;    /* Reserved for a full disk (reserve.h): 16 MiB; 0: nothing. */
-    uint32_t seed_count;       /* "key=value": the default values of a new cluster (DESIGN 11). */
-    char seeds[CONTROLLER_SEEDS_MAX][NODE_SEED_SIZE];
-
-    uint64_t ring_bytes;    /* ring.bytes: memory for the last events; 0: none are kept. */
-    uint32_t ring_flush_ms; /* Interval of writing them to a file; 0: never. */
 
     enum controller_recover recover; /* The process recovers the quorum and does not serve. */
 };
@@ -103,7 +94,7 @@ const struct raft *controller_raft(const struct controller *c);            /* NU
  * memory. */
 struct slice controller_entry(const struct controller *c, uint64_t index);
 
-/* The ring of the last events (replay.h). It is disabled without options.ring_bytes. */
+/* The ring of the last events (replay.h). It is disabled without options.node.ring_bytes. */
 const struct ring *controller_ring(const struct controller *c);
 
 /* The reason why this node's state is invalid: the image refused a committed decision. Only a

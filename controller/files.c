@@ -81,18 +81,19 @@ static int read_properties(struct fs *fs, struct boot *b)
     const char *may_vote = find_line(file, "may.vote");
     b->may_vote = may_vote != NULL && strncmp(may_vote, "true", 4) == 0;
     if (line_number(file, "version", &version) && version > 1) {
-        (void)snprintf(b->why, sizeof b->why,
-                       "log.dirs %.300s: meta.properties has version %" PRIu64
-                       ", and this program knows 0 and 1: is it older than the one that wrote it?",
-                       b->dir, version);
+        (void)snprintf(
+            b->why, sizeof b->why,
+            "log.dirs %.300s: meta.properties has version %" PRIu64
+            ", but only versions 0 and 1 are supported; a newer release may have written it",
+            b->dir, version);
         rc = -ERR_UNSUPPORTED;
     } else if (!line_number(file, "node.id", &node_id) || disk == NULL ||
                !uuid_from_text(disk, &b->disk)) {
-        rc = fail(b, -ERR_CORRUPT, "meta.properties lacks node.id or directory.id");
+        rc = fail(b, -ERR_CORRUPT, "node.id or directory.id is missing from meta.properties");
     } else if (node_id != node_of_voter(b->node_id)) {
         (void)snprintf(b->why, sizeof b->why,
                        "log.dirs %.300s belongs to node %" PRIu64
-                       ", and this is node %u: give each node a folder of its own",
+                       ", but this is node %u; give each node its own directory",
                        b->dir, node_id, node_of_voter(b->node_id));
         rc = -ERR_INVALID;
     } else if (cluster != NULL) {
@@ -117,7 +118,7 @@ static int read_vote(struct fs *fs, struct boot *b)
     uint64_t voted = 0;
     if (!line_number((const char *)bytes, "term", &b->vote.term) ||
         !line_number((const char *)bytes, "voted.id", &voted) || voted > UINT32_MAX)
-        rc = fail(b, -ERR_CORRUPT, "quorum-state does not parse");
+        rc = fail(b, -ERR_CORRUPT, "cannot parse quorum-state");
     b->vote.voted_for = (uint32_t)voted;
     free(bytes);
     return rc;
@@ -131,7 +132,7 @@ static int read_reached(struct fs *fs, struct boot *b)
     size_t size;
     (void)snprintf(path, sizeof path, "%s/log-reached", b->dir);
     int rc = fs->ops->boot_mark(fs, b->dir, b->reached.boot, sizeof b->reached.boot);
-    if (rc != 0) return fail(b, rc, "cannot tell on which boot this is");
+    if (rc != 0) return fail(b, rc, "cannot determine the boot id of the host");
     rc = fs_read_file(fs, path, SMALL_FILE_MAX_BYTES, &bytes, &size);
     if (rc == -ERR_ABSENT) return 0;
     if (rc != 0) return fail(b, rc, "cannot read log-reached");
@@ -139,7 +140,7 @@ static int read_reached(struct fs *fs, struct boot *b)
     const char *boot = find_line((const char *)bytes, "boot");
     size_t known = strlen(b->reached.boot);
     if (boot == NULL || !line_number((const char *)bytes, "index", &b->reached.index))
-        rc = fail(b, -ERR_CORRUPT, "log-reached does not parse");
+        rc = fail(b, -ERR_CORRUPT, "cannot parse log-reached");
     else
         b->reached.is_of_this_boot =
             strcspn(boot, "\r\n") == known && memcmp(boot, b->reached.boot, known) == 0;
@@ -170,7 +171,7 @@ static int read_snapshot(struct fs *fs, struct boot *b)
 {
     struct snapshots found = {0};
     int rc = fs->ops->list(fs, b->dir, visit_entry, &found);
-    if (rc != 0) return fail(b, rc, "cannot list the folder");
+    if (rc != 0) return fail(b, rc, "cannot list the directory");
     if (found.count == 0) return 0;
 
     char path[FS_PATH_MAX];
@@ -188,10 +189,10 @@ static void run_boot(struct fs *fs, struct job *job)
 {
     struct boot *b = (struct boot *)job;
     int rc = fs_make_directories(fs, b->dir);
-    if (rc != 0) rc = fail(b, rc, "cannot make the folder");
+    if (rc != 0) rc = fail(b, rc, "cannot create the directory");
     if (rc == 0) {
         rc = fs->ops->lock(fs, b->dir);
-        if (rc != 0) rc = fail(b, rc, "cannot lock the folder (is this node running already?)");
+        if (rc != 0) rc = fail(b, rc, "cannot lock the directory (is this node already running?)");
     }
     if (rc == 0) rc = read_properties(fs, b);
     if (rc == 0) rc = read_vote(fs, b);
@@ -283,7 +284,7 @@ void files_write_properties(struct controller *c)
 {
     char text[512];
     properties_text(text, sizeof text, c->options.node_id, c->disk, c->cluster_id,
-                    c->may_vote || c->is_noting);
+                    c->may_vote || c->is_storing_may_vote);
     struct file_job *f =
         new_job(c, JOB_PROPERTIES, FILES_LANE, "meta.properties", buf_of(slice_of_text(text)));
     env_submit(c->env, &f->job);

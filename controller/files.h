@@ -15,7 +15,7 @@
 #ifndef CONTROLLER_FILES_H
 #define CONTROLLER_FILES_H
 
-#include "controller/inside.h"
+#include "controller/internal.h"
 
 #define FILES_LANE 1 /* The journal has its own lane. */
 #define JOURNAL_LANE 2

@@ -7,7 +7,7 @@
 #define CONTROLLER_HANDOVERS_H
 
 #include "controller/decide/decision.h"
-#include "controller/inside.h"
+#include "controller/internal.h"
 
 /* Called when this controller becomes and stops being the active one. Handovers that are in
  * progress get a new timeout. */
@@ -15,13 +15,13 @@ void handovers_begin(struct controller *c);
 void handovers_end(struct controller *c);
 
 /* Starts the timeouts of the handovers that the decision at `index` requests. */
-void handovers_note(struct controller *c, const struct decision *d, uint64_t index);
+void handovers_track(struct controller *c, const struct decision *d, uint64_t index);
 
 /* Is a handover that the decision at `index` requested still in progress? */
 bool handovers_are_pending(const struct controller *c, uint64_t index);
 
 /* The next partition whose handover has timed out and is still in progress. NULL: there is none. */
-const struct meta_topic *handovers_next_late(struct controller *c, int32_t *number);
+const struct meta_topic *handovers_next_expired(struct controller *c, int32_t *number);
 void handovers_drop_first(struct controller *c);
 
 uint64_t handovers_deadline_ms(const struct controller *c);

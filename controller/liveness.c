@@ -8,7 +8,7 @@
 
 /* If the controller itself paused for this long (stopped, or without CPU time), it does not fence
  * others for silence. */
-#define AWAY_MS 250
+#define OWN_PAUSE_MS 250
 
 /* A listener whose connections keep breaking is dialled at growing intervals. */
 #define PROBES_AT_ONCE 3
@@ -46,7 +46,7 @@ void liveness_begin(struct liveness *l, uint64_t session_timeout_ms, uint64_t ha
     CHECK(l->count == 0);
     l->session_timeout_ms = session_timeout_ms;
     l->hang_ms = hang_ms;
-    l->looked_ms = now_ms;
+    l->checked_ms = now_ms;
     for (const struct meta_broker *b = image->brokers; b != NULL; b = b->hh.next) {
         struct liveness_broker *broker = place(l, b->id, now_ms);
         broker->ready_index = image->index;
@@ -142,7 +142,7 @@ void liveness_on_dial(struct liveness *l, int32_t id, enum liveness_dial outcome
     }
 }
 
-/* ---- Looking. ---- */
+/* ---- Checks. ---- */
 
 static bool looks_hung(const struct liveness *l, const struct liveness_broker *b)
 {
@@ -166,14 +166,15 @@ static bool may_fence_hung(const struct liveness *l, const struct meta_image *im
     return hung == 1 || hung * 3 <= serving;
 }
 
-static bool look_at_serving(const struct liveness *l, struct liveness_broker *b,
-                            const struct meta_image *image, uint64_t now_ms,
-                            struct liveness_verdict *out)
+static bool check_unfenced(const struct liveness *l, struct liveness_broker *b,
+                           const struct meta_image *image, uint64_t now_ms,
+                           struct liveness_verdict *out)
 {
     uint64_t silence_ms = now_ms > b->heard_ms ? now_ms - b->heard_ms : 0;
     out->action = LIVENESS_FENCE;
     if (b->is_refused && !b->has_session) {
-        (void)snprintf(out->why, sizeof out->why, "its session ended and its listener refuses");
+        (void)snprintf(out->why, sizeof out->why,
+                       "its session ended and its listener refuses connections");
         return true;
     }
     if (silence_ms >= l->session_timeout_ms) {
@@ -183,7 +184,7 @@ static bool look_at_serving(const struct liveness *l, struct liveness_broker *b,
     }
     if (looks_hung(l, b) && may_fence_hung(l, image)) {
         (void)snprintf(out->why, sizeof out->why,
-                       "it hangs: a shard or its disk has stood still for %llu ms",
+                       "a shard or its disk has made no progress for %llu ms",
                        (unsigned long long)b->quiet_ms);
         return true;
     }
@@ -196,8 +197,8 @@ static bool look_at_serving(const struct liveness *l, struct liveness_broker *b,
     return false;
 }
 
-static bool look_at_fenced(const struct liveness *l, const struct liveness_broker *b,
-                           uint64_t now_ms, struct liveness_verdict *out)
+static bool check_fenced(const struct liveness *l, const struct liveness_broker *b, uint64_t now_ms,
+                         struct liveness_verdict *out)
 {
     if (!b->has_session || !b->is_fresh || b->wants_stop) return false;
     if (now_ms >= b->heard_ms + l->session_timeout_ms) return false;
@@ -209,16 +210,16 @@ static bool look_at_fenced(const struct liveness *l, const struct liveness_broke
     return true;
 }
 
-bool liveness_look(struct liveness *l, const struct meta_image *image, uint64_t now_ms,
-                   uint32_t *from, struct liveness_verdict *out)
+bool liveness_next_action(struct liveness *l, const struct meta_image *image, uint64_t now_ms,
+                          uint32_t *from, struct liveness_verdict *out)
 {
-    if (now_ms > l->looked_ms + AWAY_MS) {
+    if (now_ms > l->checked_ms + OWN_PAUSE_MS) {
         for (uint32_t i = 0; i < l->count; i++) {
-            if (l->brokers[i].heard_ms <= l->looked_ms)
-                l->brokers[i].heard_ms += now_ms - l->looked_ms;
+            if (l->brokers[i].heard_ms <= l->checked_ms)
+                l->brokers[i].heard_ms += now_ms - l->checked_ms;
         }
     }
-    l->looked_ms = now_ms;
+    l->checked_ms = now_ms;
 
     while (*from < l->count) {
         struct liveness_broker *b = &l->brokers[(*from)++];
@@ -226,9 +227,9 @@ bool liveness_look(struct liveness *l, const struct meta_image *image, uint64_t 
         if (broker == NULL) continue;
 
         *out = (struct liveness_verdict){.id = b->id};
-        bool is_something = broker->fenced ? look_at_fenced(l, b, now_ms, out)
-                                           : look_at_serving(l, b, image, now_ms, out);
-        if (is_something) return true;
+        bool has_action = broker->fenced ? check_fenced(l, b, now_ms, out)
+                                         : check_unfenced(l, b, image, now_ms, out);
+        if (has_action) return true;
     }
     return false;
 }
@@ -236,7 +237,7 @@ bool liveness_look(struct liveness *l, const struct meta_image *image, uint64_t 
 uint64_t liveness_deadline_ms(const struct liveness *l, const struct meta_image *image)
 {
     /* Early enough that it does not look like a pause of this controller. */
-    uint64_t deadline = l->looked_ms + AWAY_MS / 2;
+    uint64_t deadline = l->checked_ms + OWN_PAUSE_MS / 2;
     for (uint32_t i = 0; i < l->count; i++) {
         const struct liveness_broker *b = &l->brokers[i];
         const struct meta_broker *broker = meta_broker_find(image, b->id);

@@ -1,6 +1,6 @@
 /* liveness.h -- decides which brokers are alive. Pure.
  *
- *   Used by:  the active controller only (watch.c, sessions.c); reset with each new leadership.
+ *   Used by:  the active controller only (periodic.c, sessions.c); reset with each new leadership.
  *   Knows:    sessions, heartbeats and dials. decide/brokers.h defines what fencing does.
  *
  * Rules (DESIGN 7). When a session ends, the controller dials the broker's listener. If the dial is
@@ -47,7 +47,7 @@ struct liveness_broker {
 struct liveness {
     uint64_t session_timeout_ms;
     uint64_t hang_ms;
-    uint64_t looked_ms;
+    uint64_t checked_ms;
     uint32_t count;
     uint32_t capacity;
     struct liveness_broker *brokers; /* By id. */
@@ -86,10 +86,10 @@ void liveness_on_dial(struct liveness *l, int32_t id, enum liveness_dial outcome
 /* Returns the next action, if there is one. A dial counts as done once it has been returned; the
  * other actions count as done when the image contains them. `from` is the position to continue at:
  * 0 at first. */
-bool liveness_look(struct liveness *l, const struct meta_image *image, uint64_t now_ms,
-                   uint32_t *from, struct liveness_verdict *out);
+bool liveness_next_action(struct liveness *l, const struct meta_image *image, uint64_t now_ms,
+                          uint32_t *from, struct liveness_verdict *out);
 
-/* When to call liveness_look() again if no event arrives. */
+/* When to call liveness_next_action() again if no event arrives. */
 uint64_t liveness_deadline_ms(const struct liveness *l, const struct meta_image *image);
 
 #endif

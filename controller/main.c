@@ -12,27 +12,26 @@
 
 static const struct node_program PROGRAM = {
     .name = "jackdaw-controller",
-    .usage =
-        "usage: jackdaw-controller [--config FILE] [--set KEY=VALUE]...\n"
-        "\n"
-        "  --config FILE      a properties file with Kafka's keys (server.properties)\n"
-        "  --set KEY=VALUE    a key, over what the file and the environment say\n"
-        "  --roles            print process.roles as it is configured and exit\n"
-        "  --help-config      print the reference page of all keys and exit\n"
-        "  --version          print the version and exit\n"
-        "  --recover-quorum   the majority of the quorum is gone for good: do not serve, say what "
-        "this node's disk would go on from\n"
-        "  --yes              with --recover-quorum: make this node the only voter, and exit\n"
-        "\n"
-        "  jackdaw-controller --config controller.properties --set node.id=101\n",
+    .usage = "usage: jackdaw-controller [--config FILE] [--set KEY=VALUE]...\n"
+             "\n"
+             "  --config FILE      a properties file with Kafka's keys (server.properties)\n"
+             "  --set KEY=VALUE    set a key, overriding the file and the environment\n"
+             "  --roles            print process.roles as it is configured and exit\n"
+             "  --help-config      print the reference page of all keys and exit\n"
+             "  --version          print the version and exit\n"
+             "  --recover-quorum   after permanent loss of the majority: print the plan for a\n"
+             "                     recovery from this node's disk and exit\n"
+             "  --yes              with --recover-quorum: make this node the only voter, and exit\n"
+             "\n"
+             "  jackdaw-controller --config controller.properties --set node.id=101\n",
 };
 
 static void warn(const struct server_config *c, const struct controller_options *o)
 {
-    node_say_no_effect(&PROGRAM, c);
+    node_log_ignored_keys(&PROGRAM, c);
     node_warn_open(&PROGRAM, "the listener", o->listen_host, "can change the cluster");
-    if (o->http_port != 0)
-        node_warn_open(&PROGRAM, "http.listeners", o->http_host, "sees this node's state");
+    if (o->node.http_port != 0)
+        node_warn_open(&PROGRAM, "http.listeners", o->node.http_host, "sees this node's state");
 }
 
 static int run(const struct controller_options *o)
@@ -43,8 +42,8 @@ static int run(const struct controller_options *o)
         &(struct world_options){.actor_count = 1,
                                 .log_prefix = prefix,
                                 .log_min = LOG_INFO,
-                                .connection_max = o->connection_max,
-                                .connection_max_per_address = o->connection_max_per_address});
+                                .connection_max = o->node.connection_max,
+                                .connection_max_per_address = o->node.connection_max_per_address});
     struct controller *c = controller_open(world_env(world, 0), o);
     env_turn_fn *turns[] = {controller_turn};
     void *actors[] = {c};
@@ -58,16 +57,16 @@ static int run(const struct controller_options *o)
 /* Removes a flag from the arguments, at any position. */
 static bool take_flag(int *argc, char **argv, const char *name)
 {
-    bool is_there = false;
+    bool is_present = false;
     int kept = 1;
     for (int i = 1; i < *argc; i++) {
-        bool is_it = strcmp(argv[i], name) == 0;
-        is_there |= is_it;
-        if (!is_it) argv[kept++] = argv[i];
+        bool matches = strcmp(argv[i], name) == 0;
+        is_present |= matches;
+        if (!matches) argv[kept++] = argv[i];
     }
     *argc = kept;
     argv[kept] = NULL;
-    return is_there;
+    return is_present;
 }
 
 /* Is log.dirs the directory of a controller? A mistyped one must not be created. */
@@ -76,7 +75,8 @@ static bool has_directory(const struct controller_options *o)
     char path[FS_PATH_MAX];
     (void)snprintf(path, sizeof path, "%s/meta.properties", o->log_dir);
     if (access(path, R_OK) == 0) return true;
-    (void)fprintf(stderr, "%s: log.dirs %s is no controller's: it has no meta.properties\n",
+    (void)fprintf(stderr,
+                  "%s: log.dirs %s is not a controller directory: meta.properties is missing\n",
                   PROGRAM.name, o->log_dir);
     return false;
 }
@@ -87,12 +87,12 @@ int main(int argc, char **argv)
     static struct controller_options options;
     int status;
     bool is_recovery = take_flag(&argc, argv, "--recover-quorum");
-    bool is_meant = is_recovery && take_flag(&argc, argv, "--yes");
+    bool is_confirmed = is_recovery && take_flag(&argc, argv, "--yes");
     if (!node_begin(&PROGRAM, argc, argv, environ, &config, &status)) return status;
     if (controller_configure(&config, &options) != 0) return node_refused(&PROGRAM, &config);
 
     if (is_recovery) {
-        options.recover = is_meant ? CONTROLLER_RECOVER_DO : CONTROLLER_RECOVER_PLAN;
+        options.recover = is_confirmed ? CONTROLLER_RECOVER_DO : CONTROLLER_RECOVER_PLAN;
         status = has_directory(&options) ? run(&options) : EXIT_FAILURE;
         config_close(&config);
         return status;

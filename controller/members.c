@@ -29,7 +29,7 @@ const struct node_voter *members_address(const struct controller *c, uint32_t id
     return NULL;
 }
 
-void members_note_address(struct controller *c, uint32_t id, struct slice host, uint16_t port)
+void members_set_address(struct controller *c, uint32_t id, struct slice host, uint16_t port)
 {
     if (host.size == 0 || host.size >= ENV_HOST_MAX) return;
     struct node_voter *at = NULL;
@@ -82,7 +82,7 @@ struct raft_membership members_of_image(struct controller *c, const struct meta_
     for (uint32_t i = 0; i < image->voter_count; i++) {
         const struct meta_image_voter *v = &image->voters[i];
         put(&set.members, v->id, v->disk, v->is_learner);
-        members_note_address(c, v->id, slice_of_text(v->host), v->port);
+        members_set_address(c, v->id, slice_of_text(v->host), v->port);
     }
     return set;
 }
@@ -102,7 +102,7 @@ static bool find_set(struct controller *c, const struct metalog_entry *e, struct
         found = true;
         for (uint32_t k = 0; k < r->voters.count; k++) {
             const struct meta_voter *v = &r->voters.voters[k];
-            members_note_address(c, v->id, v->host, v->port);
+            members_set_address(c, v->id, v->host, v->port);
         }
     }
     return found;
@@ -125,10 +125,10 @@ uint32_t members_of_entries(struct controller *c, const struct metalog_entry *en
 void members_on_hello(struct controller *c, uint32_t id, bool knows_a_cluster)
 {
     if (knows_a_cluster) {
-        c->is_born = true;
+        c->cluster_exists = true;
         return;
     }
     for (uint32_t i = 0; i < c->options.voter_count; i++) {
-        if (c->options.voters[i].id == id) c->unborn_mask |= 1u << i;
+        if (c->options.voters[i].id == id) c->no_cluster_mask |= 1u << i;
     }
 }

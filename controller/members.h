@@ -2,11 +2,12 @@
  *
  * The metadata log owns the set of members, as (id, disk, address). The configuration only supplies
  * the initial set (DESIGN 5).
- */
+ *
+ * The other files of the shell call it on the controller's thread. */
 #ifndef CONTROLLER_MEMBERS_H
 #define CONTROLLER_MEMBERS_H
 
-#include "controller/inside.h"
+#include "controller/internal.h"
 
 /* Decodes an entry of the metadata log into scratch memory. Returns 0 or the error of
  * meta_batch_decode(). */
@@ -30,7 +31,7 @@ struct raft_members members_of_record(const struct meta_record *record);
 
 /* The address of a member's listener; NULL: unknown. */
 const struct node_voter *members_address(const struct controller *c, uint32_t id);
-void members_note_address(struct controller *c, uint32_t id, struct slice host, uint16_t port);
+void members_set_address(struct controller *c, uint32_t id, struct slice host, uint16_t port);
 
 /* Handles the hello of a voter, which states whether it knows of an existing cluster. */
 void members_on_hello(struct controller *c, uint32_t id, bool knows_a_cluster);

@@ -30,9 +30,9 @@ static const struct raft_membership *last_set(const struct controller *c)
 /* Returns the nodes to connect to. These are the members of the set in force and, until it is
  * committed, of the previous one: a leader that was removed waits for the replies of the others
  * (thesis §4.2.2). The current leader is included too. A node that reads the log again (a wiped
- * disk) passes through sets without this leader, and could not get past them otherwise. Guests are
- * included until our log reaches the sets that name them. */
-static struct raft_members who(const struct controller *c, uint64_t *key)
+ * disk) passes through sets without this leader, and could not get past them otherwise. New members
+ * are included until our log reaches the sets that name them. */
+static struct raft_members wanted_peers(const struct controller *c, uint64_t *key)
 {
     const struct raft *r = &c->raft;
     const struct raft_membership *last = last_set(c);
@@ -41,9 +41,10 @@ static struct raft_members who(const struct controller *c, uint64_t *key)
     *key = (uint64_t)r->leader_id << 32 ^ (last->index * 2 + is_committed);
     if (r->leader_id != RAFT_NOBODY && raft_members_find(&set, r->leader_id) == NULL)
         (void)raft_members_put(&set, &(struct raft_member){.id = r->leader_id});
-    for (uint32_t i = 0; i < c->guest_count; i++) {
-        uint32_t id = c->guests[i].id;
-        if (c->guests[i].set_index <= last->index || raft_members_find(&set, id) != NULL) continue;
+    for (uint32_t i = 0; i < c->new_member_count; i++) {
+        uint32_t id = c->new_members[i].id;
+        if (c->new_members[i].set_index <= last->index || raft_members_find(&set, id) != NULL)
+            continue;
         (void)raft_members_put(&set, &(struct raft_member){.id = id});
     }
     if (is_committed || r->membership_count < 2) return set;
@@ -61,7 +62,7 @@ static struct raft_members who(const struct controller *c, uint64_t *key)
 static void sync_with_members(struct controller *c)
 {
     uint64_t key;
-    struct raft_members set = who(c, &key);
+    struct raft_members set = wanted_peers(c, &key);
     if (c->peers_key == key) return;
     c->peers_key = key;
 
@@ -132,30 +133,30 @@ uint64_t peers_deadline_ms(const struct controller *c)
 /* Accepts a controller that is not in the newest set of this node, but reports a newer set: this
  * node may have been down when the other one was added (thesis §4.1). False: it does not report a
  * newer set, and is refused. */
-static bool receive_guest(struct controller *c, const struct rpc_msg *msg)
+static bool accept_new_member(struct controller *c, const struct rpc_msg *msg)
 {
     if (msg->hello.set_index <= last_set(c)->index || msg->hello.host.size == 0) return false;
 
-    struct guest guest = {.id = msg->hello.node_id, .set_index = msg->hello.set_index};
+    struct new_member new_member = {.id = msg->hello.node_id, .set_index = msg->hello.set_index};
     uint32_t at = 0;
-    while (at < c->guest_count && c->guests[at].id != guest.id) at++;
-    /* Guests that are in our log by now can be replaced. */
-    for (uint32_t i = 0; i < c->guest_count && at == RAFT_MEMBERS_MAX; i++)
-        if (c->guests[i].set_index <= last_set(c)->index) at = i;
+    while (at < c->new_member_count && c->new_members[at].id != new_member.id) at++;
+    /* New members that are in our log by now can be replaced. */
+    for (uint32_t i = 0; i < c->new_member_count && at == RAFT_MEMBERS_MAX; i++)
+        if (c->new_members[i].set_index <= last_set(c)->index) at = i;
     if (at == RAFT_MEMBERS_MAX) return false;
-    if (at == c->guest_count) c->guest_count++;
-    c->guests[at] = guest;
-    members_note_address(c, guest.id, msg->hello.host, msg->hello.port);
+    if (at == c->new_member_count) c->new_member_count++;
+    c->new_members[at] = new_member;
+    members_set_address(c, new_member.id, msg->hello.host, msg->hello.port);
     c->peers_key = UINT64_MAX;
     sync_with_members(c);
     log_info(c->env,
-             "controller %u came to the quorum while this one was away (it is in the set of "
-             "decision %llu)",
-             node_of_voter(guest.id), (unsigned long long)guest.set_index);
-    return peers_find(c, guest.id) != NULL;
+             "controller %u joined the quorum while this controller was offline (it is a member as "
+             "of decision %llu)",
+             node_of_voter(new_member.id), (unsigned long long)new_member.set_index);
+    return peers_find(c, new_member.id) != NULL;
 }
 
-static void say_hello(struct controller *c, uint64_t conn)
+static void send_hello(struct controller *c, uint64_t conn)
 {
     struct rpc_msg hello = {.kind = RPC_HELLO};
     hello.hello.role = RPC_ROLE_VOTER;
@@ -181,8 +182,8 @@ uint32_t peers_on_connected(struct controller *c, struct conn *conn)
 
     p->is_connected = true;
     p->pause_ms = PAUSE_MIN_MS;
-    members_note_address(c, p->id, slice_of_text(p->at.host), p->at.port);
-    say_hello(c, conn->id);
+    members_set_address(c, p->id, slice_of_text(p->at.host), p->at.port);
+    send_hello(c, conn->id);
     return p->id;
 }
 
@@ -201,8 +202,8 @@ static void try_other_address(struct controller *c, struct peer *p)
     bool was_logged = p->at.port == logged->port && strcmp(p->at.host, logged->host) == 0;
     if (was_logged && !p->has_reported_other)
         log_warn(c->env,
-                 "voter %u does not answer at %s:%u, where the metadata log has it; "
-                 "controller.quorum.voters has it at %s:%u: trying both",
+                 "voter %u is unreachable at %s:%u, its address in the metadata log; "
+                 "controller.quorum.voters specifies %s:%u; trying both",
                  node_of_voter(p->id), logged->host, logged->port, other->host, other->port);
     p->has_reported_other = true;
     p->at = was_logged ? *other : *logged;
@@ -216,22 +217,22 @@ uint32_t peers_on_closed(struct controller *c, struct conn *conn, enum env_reaso
 
     bool was_connected = p->is_connected;
     if (reason == ENV_REASON_NAME && p->pause_ms == PAUSE_MIN_MS)
-        log_warn(c->env, "voter %u: the host name %s is not known", node_of_voter(p->id),
-                 p->at.host);
+        log_warn(c->env, "voter %u: cannot resolve host name %s", node_of_voter(p->id), p->at.host);
     if (!was_connected) try_other_address(c, p);
     p->conn = 0;
     p->is_connected = false;
     uint64_t dial_ms = env_now_ms(c->env) + p->pause_ms;
     if (dial_ms > p->dial_ms) p->dial_ms = dial_ms;
     p->pause_ms = p->pause_ms * 2 > PAUSE_MAX_MS ? PAUSE_MAX_MS : p->pause_ms * 2;
-    conn_forget(c, conn);
+    conn_free(c, conn);
     return was_connected ? p->id : 0;
 }
 
 /* Closes earlier connections of a voter, because their disk id is out of date. There may be
  * several: a host that lost power does not close its connections. False: another controller uses
  * the same id. */
-static bool leave_the_place(struct controller *c, struct conn *conn, const struct rpc_msg *msg)
+static bool close_old_connections(struct controller *c, struct conn *conn,
+                                  const struct rpc_msg *msg)
 {
     uint32_t id = msg->hello.node_id;
     struct conn *old;
@@ -240,7 +241,7 @@ static bool leave_the_place(struct controller *c, struct conn *conn, const struc
         bool is_another = !uuid_equal(old->incarnation, msg->hello.disk);
         if (is_another && silent_ms < c->options.election_timeout_max_ms) {
             send_refused(c, conn, KAFKA_INVALID_REGISTRATION,
-                         "node id %u is in use: by the controller at %s and by the one at %s",
+                         "node id %u is in use both by the controller at %s and by the one at %s",
                          node_of_voter(id), old->address, conn->address);
             return false;
         }
@@ -255,15 +256,16 @@ bool peers_on_hello(struct controller *c, struct conn *conn, const struct rpc_ms
     struct slice cluster = msg->hello.cluster_id;
     if (cluster.size > 0 && c->cluster_id[0] != 0 &&
         !slice_equal(cluster, slice_of_text(c->cluster_id))) {
-        send_refused(c, conn, KAFKA_INCONSISTENT_CLUSTER_ID,
-                     "controller %u at %s is of cluster %.*s, and controller %u of cluster %s",
-                     node_of_voter(id), conn->address, (int)cluster.size,
-                     (const char *)cluster.data, node_of_voter(c->options.node_id), c->cluster_id);
+        send_refused(
+            c, conn, KAFKA_INCONSISTENT_CLUSTER_ID,
+            "controller %u at %s belongs to cluster %.*s, but controller %u belongs to cluster %s",
+            node_of_voter(id), conn->address, (int)cluster.size, (const char *)cluster.data,
+            node_of_voter(c->options.node_id), c->cluster_id);
         return false;
     }
     if (id == c->options.node_id) {
         send_refused(c, conn, KAFKA_INVALID_REGISTRATION,
-                     "node id %u is in use: by the controller at %s:%u and by the one at %s",
+                     "node id %u is in use both by the controller at %s:%u and by the one at %s",
                      node_of_voter(id), c->options.listen_host, c->options.listen_port,
                      conn->address);
         return false;
@@ -272,21 +274,20 @@ bool peers_on_hello(struct controller *c, struct conn *conn, const struct rpc_ms
     bool is_member = raft_members_find(raft_members(&c->raft), c->options.node_id) != NULL;
     uint64_t term = msg->hello.term; /* 0: an older version that does not send it. */
     if (is_member && peers_find(c, id) == NULL && cluster.size > 0 && term > 0 &&
-        c->raft.vote.term >= term + RECOVER_TERMS) {
+        c->raft.vote.term >= term + RECOVERY_TERM_GAP) {
         send_refused(c, conn, KAFKA_STALE_CONTROLLER_EPOCH,
                      "the quorum was recovered without controller %u, and is in term %llu",
                      node_of_voter(id), (unsigned long long)c->raft.vote.term);
         return false;
     }
-    if (is_member && peers_find(c, id) == NULL && !receive_guest(c, msg)) {
-        send_refused(
-            c, conn, KAFKA_INCONSISTENT_VOTER_SET,
-            "controller %u at %s is not in the quorum that controller %u knows; to add it: "
-            "jackdaw quorum add, or kafka-metadata-quorum add-controller",
-            node_of_voter(id), conn->address, node_of_voter(c->options.node_id));
+    if (is_member && peers_find(c, id) == NULL && !accept_new_member(c, msg)) {
+        send_refused(c, conn, KAFKA_INCONSISTENT_VOTER_SET,
+                     "controller %u at %s is not a member of the quorum according to controller "
+                     "%u; to add it: jackdaw quorum add, or kafka-metadata-quorum add-controller",
+                     node_of_voter(id), conn->address, node_of_voter(c->options.node_id));
         return false;
     }
-    if (!leave_the_place(c, conn, msg)) return false;
+    if (!close_old_connections(c, conn, msg)) return false;
     members_on_hello(c, id, cluster.size > 0);
     struct peer *p = peers_find(c, id);
     if (p != NULL) p->may_vote = false; /* It may have another disk. */
@@ -312,7 +313,7 @@ void peers_on_cluster(struct controller *c)
 
 /* Have more than half of the voters recently reported another cluster id? Then this directory is
  * the wrong one. A single voter may itself have the wrong directory. */
-static bool is_outvoted(struct controller *c)
+static bool is_majority_foreign(struct controller *c)
 {
     const struct raft_members *set = raft_members(&c->raft);
     uint64_t now_ms = env_now_ms(c->env);
@@ -340,27 +341,28 @@ void peers_on_refused(struct controller *c, struct conn *conn, const struct rpc_
                    (const char *)msg->refused.text.data);
     p->dial_ms = now_ms + PAUSE_REFUSED_MS;
     p->foreign_ms = msg->refused.error == KAFKA_INCONSISTENT_CLUSTER_ID ? now_ms : 0;
-    if (p->foreign_ms != 0 && is_outvoted(c)) {
-        controller_halt(c,
-                        "log.dirs %.150s is of cluster %s, but most controllers of the quorum are "
-                        "of another (%.150s). If this one came to them by mistake, give it an "
-                        "empty folder, then `jackdaw quorum add`. If theirs were emptied, this "
-                        "folder may be the only one with your topics: keep it, stop the others, "
-                        "empty theirs again, and `jackdaw quorum recover` here",
-                        c->options.log_dir, c->cluster_id, text);
+    if (p->foreign_ms != 0 && is_majority_foreign(c)) {
+        controller_halt(
+            c,
+            "log.dirs %.150s belongs to cluster %s, but most controllers of the quorum belong to "
+            "another cluster (%.150s). If this is the wrong directory, start with an empty one, "
+            "then run `jackdaw quorum add`. If their directories were emptied, this one may hold "
+            "the only copy of your topics' metadata: keep it, stop the other controllers, empty "
+            "their directories again, and run `jackdaw quorum recover` here",
+            c->options.log_dir, c->cluster_id, text);
         return;
     }
     /* Together with others from before the recovery it could form a majority of the old quorum, and
      * elect a second leader. */
     if (msg->refused.error == KAFKA_STALE_CONTROLLER_EPOCH) {
         controller_halt(c,
-                        "log.dirs %.150s is from before a recovery (controller %u: %.150s): give "
-                        "this controller an empty folder, start it, then `jackdaw quorum add`",
+                        "log.dirs %.150s predates a quorum recovery (controller %u: %.150s); start "
+                        "this controller with an empty directory, then run `jackdaw quorum add`",
                         c->options.log_dir, node_of_voter(p->id), text);
         return;
     }
-    if (msg->refused.error != p->refused_error || now_ms - p->refused_logged_ms >= COMPLAIN_MS) {
-        log_error(c->env, "controller %u refuses this one: %s", node_of_voter(p->id), text);
+    if (msg->refused.error != p->refused_error || now_ms - p->refused_logged_ms >= LOG_REPEAT_MS) {
+        log_error(c->env, "controller %u refused this controller: %s", node_of_voter(p->id), text);
         p->refused_logged_ms = now_ms;
     }
     p->refused_error = msg->refused.error;
@@ -370,7 +372,7 @@ void peers_on_refused(struct controller *c, struct conn *conn, const struct rpc_
 
 /* A frame has eight numbers and a message has ten. Two pairs share a number, because no kind of
  * message uses both. */
-static void pack(const struct raft_msg *m, uint64_t numbers[RPC_RAFT_NUMBERS])
+static void encode_numbers(const struct raft_msg *m, uint64_t numbers[RPC_RAFT_NUMBERS])
 {
     bool is_reply = m->kind == RAFT_MSG_APPEND_REPLY;
     bool is_heartbeat = m->kind == RAFT_MSG_HEARTBEAT;
@@ -384,7 +386,7 @@ static void pack(const struct raft_msg *m, uint64_t numbers[RPC_RAFT_NUMBERS])
     numbers[7] = m->hint_term;
 }
 
-static void unpack(const uint64_t numbers[RPC_RAFT_NUMBERS], struct raft_msg *m)
+static void decode_numbers(const uint64_t numbers[RPC_RAFT_NUMBERS], struct raft_msg *m)
 {
     *(m->kind == RAFT_MSG_APPEND_REPLY ? &m->match_index : &m->last_index) = numbers[0];
     *(m->kind == RAFT_MSG_HEARTBEAT ? &m->commit_term : &m->last_term) = numbers[1];
@@ -406,7 +408,7 @@ static void send_one(struct controller *c, uint64_t conn, const struct raft_msg 
     msg.raft.term = m->term;
     msg.raft.flags = (m->granted ? FLAG_GRANTED : 0) | (m->transfer ? FLAG_TRANSFER : 0) |
                      (c->may_vote ? FLAG_MAY_VOTE : 0);
-    pack(m, msg.raft.numbers);
+    encode_numbers(m, msg.raft.numbers);
     if (m->kind == RAFT_MSG_APPEND && m->last_index > m->prev_index) {
         entries = metalog_join(&c->log, m->prev_index + 1, m->last_index);
         msg.raft.entries = buf_slice(entries);
@@ -435,16 +437,17 @@ void peers_send(struct controller *c, const struct raft_msg *m)
     struct raft_msg rest = *m;
     while (rest.kind == RAFT_MSG_APPEND && rest.last_index > rest.prev_index) {
         if (!has_entries(c, &rest)) return;
-        uint64_t cut = metalog_cut(&c->log, rest.prev_index + 1, rest.last_index, APPEND_MAX_BYTES);
-        if (cut == rest.last_index) break;
+        uint64_t split_index =
+            metalog_last_within(&c->log, rest.prev_index + 1, rest.last_index, APPEND_MAX_BYTES);
+        if (split_index == rest.last_index) break;
         struct raft_msg first = rest;
-        rest = raft_append_split(&first, cut);
+        rest = raft_append_split(&first, split_index);
         send_one(c, p->conn, &first);
     }
     send_one(c, p->conn, &rest);
 }
 
-bool peers_take(struct controller *c, const struct rpc_msg *from, struct raft_msg *out)
+bool peers_decode(struct controller *c, const struct rpc_msg *from, struct raft_msg *out)
 {
     CHECK(from->kind == RPC_RAFT);
     if (from->raft.kind >= RAFT_MSG_KIND_COUNT) return false;
@@ -455,8 +458,8 @@ bool peers_take(struct controller *c, const struct rpc_msg *from, struct raft_ms
                              .term = from->raft.term,
                              .granted = (from->raft.flags & FLAG_GRANTED) != 0,
                              .transfer = (from->raft.flags & FLAG_TRANSFER) != 0};
-    unpack(from->raft.numbers, out);
+    decode_numbers(from->raft.numbers, out);
     struct peer *p = peers_find(c, from->raft.from);
     if (p != NULL) p->may_vote = (from->raft.flags & FLAG_MAY_VOTE) != 0;
-    return out->to == c->options.node_id && raft_msg_is_sane(out);
+    return out->to == c->options.node_id && raft_msg_is_valid(out);
 }

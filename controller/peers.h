@@ -3,11 +3,12 @@
  * Each voter dials all others and sends its messages on the connection that it dialled. So two
  * voters share two connections, one per direction. A broken connection shows at once that the
  * process at its other end is gone.
- */
+ *
+ * turn.c and quorum.c call it on the controller's thread. */
 #ifndef CONTROLLER_PEERS_H
 #define CONTROLLER_PEERS_H
 
-#include "controller/inside.h"
+#include "controller/internal.h"
 
 void peers_open(struct controller *c);
 struct peer *peers_find(struct controller *c, uint32_t id);
@@ -36,6 +37,6 @@ void peers_on_refused(struct controller *c, struct conn *conn, const struct rpc_
 void peers_send(struct controller *c, const struct raft_msg *m);
 
 /* Decodes the Raft message of a frame. False: it is invalid, or not addressed to this node. */
-bool peers_take(struct controller *c, const struct rpc_msg *from, struct raft_msg *out);
+bool peers_decode(struct controller *c, const struct rpc_msg *from, struct raft_msg *out);
 
 #endif

@@ -8,7 +8,7 @@
 #include "controller/handovers.h"
 #include "controller/members.h"
 #include "controller/peers.h"
-#include "controller/record.h"
+#include "controller/recorder.h"
 #include "proto/voter_ids.h"
 
 #define ENTRY_MAX_BYTES (RPC_FRAME_MAX_BYTES - 256u * 1024)
@@ -27,8 +27,8 @@ static struct buf *encode_entry(const struct meta_batch *batch, uint64_t index, 
         spec.partition_leader_epoch = (int32_t)term;
         kafka_batch_build(&spec, &out);
     }
-    bool is_whole = writer_ok(&value) && writer_ok(&out);
-    struct buf *buf = is_whole ? buf_of(writer_slice(&out)) : NULL;
+    bool is_complete = writer_ok(&value) && writer_ok(&out);
+    struct buf *buf = is_complete ? buf_of(writer_slice(&out)) : NULL;
     writer_close(&value);
     writer_close(&out);
     return buf;
@@ -65,10 +65,10 @@ static bool apply_entry(struct controller *c, struct meta_image *image)
                         rc == -ERR_UNSUPPORTED ? " (written by a newer program: upgrade)" : "");
         return false;
     }
-    rc = meta_try(image, index, e->term, &batch, &why);
+    rc = meta_apply(image, index, e->term, &batch, &why);
     if (rc == 0) return true;
     /* Entries were checked before they were proposed; only a canary can cause this. */
-    (void)snprintf(c->fault, sizeof c->fault, "entry %llu is illegal: %s",
+    (void)snprintf(c->fault, sizeof c->fault, "metadata log entry %llu is invalid: %s",
                    (unsigned long long)index, why);
     controller_halt(c, "%s", c->fault);
     return false;
@@ -92,22 +92,22 @@ static void rebuild_tentative(struct controller *c)
     while (c->tentative.index + 1 < metalog_next(&c->log)) {
         if (!apply_entry(c, &c->tentative)) return;
     }
-    record_image(c);
+    recorder_add_image(c);
 }
 
-void quorum_look_ahead(struct controller *c)
+void quorum_apply_uncommitted(struct controller *c)
 {
     CHECK(!c->is_leading);
     rebuild_tentative(c);
 }
 
-static void settle_role(struct controller *c)
+static void update_role(struct controller *c)
 {
     bool leads = c->raft.role == RAFT_LEADER;
     if (c->is_leading && !leads) {
         meta_image_close(&c->tentative);
         c->is_leading = false;
-        record_image(c);
+        recorder_add_image(c);
     } else if (!c->is_leading && leads) {
         c->is_leading = true;
         c->led_since_index = metalog_next(&c->log) - 1;
@@ -156,7 +156,7 @@ static void start_write(struct controller *c, struct write *w)
     case WRITE_INSTALL:
         if (w->keep_tail) {
             journal_set_start(c->journal, (int64_t)w->last + 1);
-            journal_forget_below(c->journal, (int64_t)w->last + 1);
+            journal_remove_below(c->journal, (int64_t)w->last + 1);
             w->is_done = true;
         } else {
             journal_reset(c->journal, (int64_t)w->last + 1);
@@ -226,18 +226,18 @@ void quorum_on_vote_written(struct controller *c)
     finish_head(c, WRITE_VOTE, WRITE_VOTE);
 }
 
-void quorum_on_journal(struct controller *c, unsigned news)
+void quorum_on_journal(struct controller *c, unsigned events)
 {
-    if (news & JOURNAL_NEWS_FAILED) {
-        controller_halt(c, "the metadata log: %s", journal_why(c->journal));
+    if (events & JOURNAL_EVENT_FAILED) {
+        controller_halt(c, "the metadata log: %s", journal_error(c->journal));
         return;
     }
-    if (news & JOURNAL_NEWS_FULL) {
+    if (events & JOURNAL_EVENT_FULL) {
         controller_halt(c, "no space left for the metadata log in %s", c->options.log_dir);
         return;
     }
-    if (news & JOURNAL_NEWS_TRUNCATED) finish_head(c, WRITE_TRUNCATE, WRITE_INSTALL);
-    if (news & JOURNAL_NEWS_WRITTEN) finish_writes(c);
+    if (events & JOURNAL_EVENT_TRUNCATED) finish_head(c, WRITE_TRUNCATE, WRITE_INSTALL);
+    if (events & JOURNAL_EVENT_WRITTEN) finish_writes(c);
 }
 
 void quorum_flush(struct controller *c)
@@ -329,17 +329,18 @@ static void release_held(struct controller *c)
 
 static void on_role(struct controller *c, const struct raft_effect *e)
 {
-    c->role_changed = true;
     if (e->role == RAFT_LEADER)
         log_info(c->env, "term %llu: this controller leads", (unsigned long long)e->term);
     else if (e->peer != RAFT_NOBODY)
         log_info(c->env, "term %llu: controller %u leads", (unsigned long long)e->term,
                  node_of_voter(e->peer));
     else if (e->role == RAFT_PRECANDIDATE && c->led_since_ms > c->raft.leader_heard_ms)
-        log_info(c->env, "term %llu: it leads no more, nor does another: asking for an election",
+        log_info(c->env,
+                 "term %llu: this controller lost leadership and no leader is known; starting an "
+                 "election",
                  (unsigned long long)e->term);
     else if (e->role == RAFT_PRECANDIDATE && c->raft.leader_heard_ms > 0)
-        log_info(c->env, "term %llu: no leader was heard of for %llu ms: asking for an election",
+        log_info(c->env, "term %llu: no message from a leader for %llu ms; starting an election",
                  (unsigned long long)e->term,
                  (unsigned long long)(c->raft.now_ms - c->raft.leader_heard_ms));
     else
@@ -347,7 +348,7 @@ static void on_role(struct controller *c, const struct raft_effect *e)
                   raft_role_text(e->role));
 }
 
-static void carry_out(struct controller *c, const struct raft_effect *e)
+static void execute_effect(struct controller *c, const struct raft_effect *e)
 {
     switch (e->kind) {
     case RAFT_PERSIST_VOTE: add_write(c, WRITE_VOTE, e->seq)->vote = e->vote; return;
@@ -374,19 +375,19 @@ void quorum_step(struct controller *c, struct raft_event *event)
     c->is_stepping = true;
     c->effects.count = 0;
     event->now_ms = env_now_ms(c->env);
-    record_before_step(c);
+    recorder_prepare_step(c);
     raft_step(&c->raft, event, &c->effects);
-    record_step(c, event);
-    for (uint32_t i = 0; i < c->effects.count; i++) carry_out(c, &c->effects.items[i]);
+    recorder_add_step(c, event);
+    for (uint32_t i = 0; i < c->effects.count; i++) execute_effect(c, &c->effects.items[i]);
     c->is_stepping = false;
 
     if (!STAILQ_EMPTY(&c->held)) release_held(c);
-    settle_role(c);
+    update_role(c);
 }
 
 /* ---- Incoming messages. ---- */
 
-static void forget_arriving(struct controller *c)
+static void free_arriving(struct controller *c)
 {
     for (uint32_t i = 0; i < c->arriving_count; i++) buf_unref(c->arriving[i].buf);
     free(c->arriving);
@@ -395,7 +396,7 @@ static void forget_arriving(struct controller *c)
 }
 
 /* Splits the entries of an append. False: they do not match the message. */
-static bool take_entries(struct controller *c, const struct raft_msg *m, struct slice bytes)
+static bool parse_entries(struct controller *c, const struct raft_msg *m, struct slice bytes)
 {
     uint64_t count = m->last_index - m->prev_index;
     if (count > bytes.size / BATCH_HEADER_SIZE) return false;
@@ -419,25 +420,32 @@ static bool take_entries(struct controller *c, const struct raft_msg *m, struct 
 bool quorum_on_frame(struct controller *c, const struct rpc_msg *msg)
 {
     struct raft_event event = {.kind = RAFT_RECV};
-    if (!peers_take(c, msg, &event.msg)) return false;
+    if (!peers_decode(c, msg, &event.msg)) return false;
 
     bool has_entries =
         event.msg.kind == RAFT_MSG_APPEND && event.msg.last_index > event.msg.prev_index;
-    bool is_valid = !has_entries || take_entries(c, &event.msg, msg->raft.entries);
+    bool is_valid = !has_entries || parse_entries(c, &event.msg, msg->raft.entries);
     if (is_valid && has_entries)
         event.membership_count = members_of_entries(c, c->arriving, c->arriving_count,
                                                     c->arriving_first, event.memberships);
     if (is_valid) quorum_step(c, &event);
-    forget_arriving(c);
+    free_arriving(c);
     return is_valid;
+}
+
+/* ---- Proposals. ---- */
+
+struct decision decision_begin(struct controller *c, size_t arena_bytes)
+{
+    return (struct decision){.arena = scratch(c, SCRATCH_WORK, arena_bytes)};
 }
 
 static int refuse(struct controller *c, const struct decision *d, const char *why)
 {
     c->refused_count++;
-    log_error(c->env, "decision refused by the image: %s (%s)", why, d->cause);
+    log_error(c->env, "decision failed metadata validation: %s (%s)", why, d->cause);
     if (canary_active != CANARY_NONE) {
-        (void)snprintf(c->fault, sizeof c->fault, "illegal decision: %.400s", why);
+        (void)snprintf(c->fault, sizeof c->fault, "invalid decision: %.400s", why);
         controller_halt(c, "%s", c->fault);
         return -ERR_INVALID;
     }
@@ -468,7 +476,7 @@ static int propose(struct controller *c, const struct decision *d, uint64_t *ind
                                .cause = slice_of_text(d->cause),
                                .count = d->count,
                                .records = d->records};
-    if (meta_try(&c->tentative, next, term, &batch, &why) != 0) return refuse(c, d, why);
+    if (meta_apply(&c->tentative, next, term, &batch, &why) != 0) return refuse(c, d, why);
 
     struct buf *buf = encode_entry(&batch, next, term);
     if (buf == NULL) {
@@ -476,7 +484,7 @@ static int propose(struct controller *c, const struct decision *d, uint64_t *ind
         rebuild_tentative(c);
         return -ERR_LIMIT;
     }
-    record_proposed(c, next, term, buf);
+    recorder_add_decision(c, next, term, buf);
     struct metalog_entry entry = {.buf = buf, .term = term};
     c->arriving = &entry;
     c->arriving_first = next;
@@ -491,8 +499,8 @@ static int propose(struct controller *c, const struct decision *d, uint64_t *ind
 
     CHECK(raft_last_index(&c->raft) == next);
     c->decision_count++;
-    handovers_note(c, d, next);
-    env_log(c->env, d->may_lose ? LOG_WARN : LOG_INFO, "decision %llu: %s (%u change%s)",
+    handovers_track(c, d, next);
+    env_log(c->env, d->may_lose_data ? LOG_WARN : LOG_INFO, "decision %llu: %s (%u change%s)",
             (unsigned long long)next, d->cause, d->count, d->count == 1 ? "" : "s");
     *index = next;
     return 0;
@@ -503,7 +511,7 @@ int quorum_propose(struct controller *c, const struct decision *d, uint64_t *ind
     CHECK(d->count > 0);
 
     int rc = propose(c, d, index);
-    record_request(c, &(struct record_decision){0}); /* It belongs to this decision only. */
+    recorder_set_request(c, &(struct record_decision){0}); /* It belongs to this decision only. */
     return rc;
 }
 
@@ -549,8 +557,9 @@ static void find_memberships(struct controller *c, struct raft_restart *restart)
 bool quorum_start(struct controller *c, const struct raft_vote *vote,
                   const struct raft_membership *forced)
 {
-    static const char *const misfit = "the vote in quorum-state, the snapshot and the metadata log "
-                                      "in %s do not fit together: a file is missing or was edited";
+    static const char *const inconsistent =
+        "the vote in quorum-state, the snapshot and the metadata log in %s are inconsistent: a "
+        "file is missing or was edited";
     struct raft_run runs[RAFT_RUNS_MAX];
     struct raft_restart restart = {.vote = *vote,
                                    .start_index = c->committed.index,
@@ -571,24 +580,24 @@ bool quorum_start(struct controller *c, const struct raft_vote *vote,
         uint64_t term = metalog_at(&c->log, i)->term;
         if (restart.run_count > 0 && runs[restart.run_count - 1].term == term) continue;
         if (restart.run_count == RAFT_RUNS_MAX) {
-            controller_halt(c, misfit, c->options.log_dir);
+            controller_halt(c, inconsistent, c->options.log_dir);
             return false;
         }
         runs[restart.run_count++] = (struct raft_run){.first_index = i, .term = term};
     }
-    if (!raft_restart_is_sane(&restart)) {
-        controller_halt(c, misfit, c->options.log_dir);
+    if (!raft_restart_is_valid(&restart)) {
+        controller_halt(c, inconsistent, c->options.log_dir);
         return false;
     }
     struct raft_config config = raft_settings(c);
     raft_init(&c->raft, &config, &restart, env_now_ms(c->env));
-    record_begin(c);
+    recorder_begin(c);
     c->commit_target = c->committed.index;
     c->snapshot_index = c->committed.index;
     return true;
 }
 
-uint32_t quorum_heir(const struct controller *c)
+uint32_t quorum_successor(const struct controller *c)
 {
     const struct raft_peer *best = NULL;
     for (uint32_t i = 0; i < c->peer_count; i++) {
@@ -603,10 +612,10 @@ uint32_t quorum_heir(const struct controller *c)
     return best == NULL ? RAFT_NOBODY : best->id;
 }
 
-void quorum_hand_over(struct controller *c, uint32_t heir)
+void quorum_hand_over(struct controller *c, uint32_t successor)
 {
-    log_info(c->env, "hands leadership to controller %u", node_of_voter(heir));
-    struct raft_event event = {.kind = RAFT_TRANSFER, .peer = heir};
+    log_info(c->env, "transferring leadership to controller %u", node_of_voter(successor));
+    struct raft_event event = {.kind = RAFT_TRANSFER, .peer = successor};
     quorum_step(c, &event);
 }
 

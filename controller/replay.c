@@ -7,12 +7,12 @@
 #include "controller/decide/brokers.h"
 #include "controller/decide/handovers.h"
 #include "controller/decide/isr.h"
-#include "controller/raft/raft_record.h"
-#include "controller/record_format.h"
+#include "controller/raft/raft_serialize.h"
+#include "controller/recorder_format.h"
 #include "proto/rpc.h"
 #include "proto/voter_ids.h"
 
-#define WORDS_SIZE 1024
+#define TEXT_SIZE 1024
 
 struct replay {
     struct ring_replay *out;
@@ -26,7 +26,7 @@ struct replay {
     struct arena work;    /* and its result. */
 };
 
-static struct arena *room(struct arena *arena, size_t size)
+static struct arena *reset_arena(struct arena *arena, size_t size)
 {
     if (arena->size < size) {
         free(arena->base);
@@ -43,12 +43,11 @@ static struct arena *room(struct arena *arena, size_t size)
 static void compare_states(struct replay *r, struct slice then)
 {
     struct writer now = writer_with(1024 * 1024);
-    struct pack p = serialize_to(&now);
+    struct serializer p = serialize_to(&now);
     raft_serialize_state(&p, &r->raft);
     if (!slice_equal(writer_slice(&now), then)) {
         ring_replay_differs(r->out,
-                            "the state of the Raft core at a checkpoint is not the one that "
-                            "its events lead to");
+                            "the replayed state of the Raft core differs from the checkpoint");
     }
     writer_close(&now);
 }
@@ -58,16 +57,16 @@ static bool on_raft_state(struct replay *r, struct reader *in)
     struct slice bytes = slice_of(in->at, reader_left(in));
     if (r->has_raft) compare_states(r, bytes);
     r->out->checkpoints += r->has_raft;
-    struct pack p = serialize_from(in);
+    struct serializer p = serialize_from(in);
     memset(&r->raft, 0, sizeof r->raft);
     raft_serialize_state(&p, &r->raft);
     r->has_raft = reader_ok(in) && reader_left(in) == 0;
     if (!r->has_raft) return false;
 
-    char words[WORDS_SIZE];
+    char words[TEXT_SIZE];
     struct raft_effects none = {0};
     struct raft_outcome o = raft_outcome_of(&r->raft, &none);
-    raft_say_outcome(&o, words, sizeof words);
+    raft_format_outcome(&o, words, sizeof words);
     ring_replay_line(r->out, "= ", "controller %u: %s", node_of_voter(r->raft.config.self_id),
                      words);
     return true;
@@ -86,8 +85,8 @@ static bool on_image(struct replay *r, struct reader *in)
     if (bytes.size == 0) {
         forget_image(r);
         ring_replay_line(r->out, "= ",
-                         "the image is too large for this ring (ring.bytes): what is "
-                         "decided is shown, and not decided anew");
+                         "the metadata image is too large for this event ring (ring.bytes); "
+                         "decisions are shown but not replayed");
         return true;
     }
     if (meta_snapshot_read(bytes, &next) != 0) return false;
@@ -96,8 +95,9 @@ static bool on_image(struct replay *r, struct reader *in)
      * image. */
     bool is_reached = r->has_image && r->image.index == next.index && r->image.term == next.term;
     if (is_reached && meta_image_hash(&r->image) != meta_image_hash(&next)) {
-        ring_replay_differs(r->out, "the image at %" PRIu64 " is not the fold of its decisions",
-                            next.index);
+        ring_replay_differs(
+            r->out, "the image at %" PRIu64 " differs from the result of applying the decisions",
+            next.index);
     }
     r->out->checkpoints += is_reached;
     forget_image(r);
@@ -112,29 +112,29 @@ static bool on_image(struct replay *r, struct reader *in)
 
 static bool on_raft_step(struct replay *r, struct reader *in)
 {
-    struct pack p = serialize_from(in);
+    struct serializer p = serialize_from(in);
     struct raft_event event = {.kind = RAFT_TICK};
     struct raft_outcome then = {0};
     raft_serialize_event(&p, &event);
     raft_serialize_outcome(&p, &then);
     if (!reader_ok(in) || reader_left(in) > 0) return false;
-    if (event.kind == RAFT_RECV && !raft_msg_is_sane(&event.msg)) return false;
+    if (event.kind == RAFT_RECV && !raft_msg_is_valid(&event.msg)) return false;
     if (!r->has_raft) return false;
 
-    char what[WORDS_SIZE], does[WORDS_SIZE], is[WORDS_SIZE], was[WORDS_SIZE];
+    char what[TEXT_SIZE], does[TEXT_SIZE], is[TEXT_SIZE], was[TEXT_SIZE];
     ring_replay_time(r->out, event.now_ms);
-    raft_say_event(&event, what, sizeof what);
+    raft_format_event(&event, what, sizeof what);
     ring_replay_at(r->out, "raft", what);
     r->out->steps++;
     r->effects.count = 0;
     raft_step(&r->raft, &event, &r->effects);
     struct raft_outcome now = raft_outcome_of(&r->raft, &r->effects);
-    raft_say_effects(&r->effects, does, sizeof does);
+    raft_format_effects(&r->effects, does, sizeof does);
     ring_replay_line(r->out, "  ", "raft: %s -> %s", what, does);
     if (raft_outcome_equal(&now, &then)) return true;
 
-    raft_say_outcome(&now, is, sizeof is);
-    raft_say_outcome(&then, was, sizeof was);
+    raft_format_outcome(&now, is, sizeof is);
+    raft_format_outcome(&then, was, sizeof was);
     ring_replay_differs(r->out, "raft: %s -> %s. Then: %s. Now: %s", what, does, was, is);
     r->has_raft = false; /* Later steps cannot be compared after a difference. */
     return true;
@@ -146,13 +146,13 @@ static bool decide_message(struct replay *r, const struct record_decision *was, 
 {
     struct rpc_msg msg;
     struct slice why;
-    struct arena *frame = room(&r->frame, RPC_DECODE_BYTES(was->frame.size));
+    struct arena *frame = reset_arena(&r->frame, RPC_DECODE_BYTES(was->frame.size));
     bool ok = rpc_decode(was->frame, frame, &msg) == 0;
     if (ok && was->request == RECORD_REGISTER && msg.kind == RPC_REGISTER) {
         (void)decide_register(&r->image, &msg, was->index, d, &why);
     } else if (ok && was->request == RECORD_ALTER_ISR && msg.kind == RPC_ALTER_ISR) {
         struct rpc_isr_result *results =
-            decision_take(d, msg.alter_isr.count, sizeof(struct rpc_isr_result));
+            decision_alloc(d, msg.alter_isr.count, sizeof(struct rpc_isr_result));
         ok = results != NULL;
         if (ok) decide_alter_isr(&r->image, &msg, d, results);
     } else {
@@ -161,8 +161,7 @@ static bool decide_message(struct replay *r, const struct record_decision *was, 
     return ok;
 }
 
-static bool decide_once_more(struct replay *r, const struct record_decision *was,
-                             struct decision *d)
+static bool decide_again(struct replay *r, const struct record_decision *was, struct decision *d)
 {
     char why[512];
     const struct meta_topic *topic = meta_topic_by_id(&r->image, was->topic_id);
@@ -178,11 +177,11 @@ static bool decide_once_more(struct replay *r, const struct record_decision *was
     case RECORD_STOP:
         if (knows_broker) decide_stop(&r->image, was->broker, d);
         return knows_broker;
-    case RECORD_GIVE_UP: {
+    case RECORD_HANDOVER_TIMEOUT: {
         bool has = topic != NULL && was->partition >= 0 &&
                    (uint32_t)was->partition < topic->partition_count &&
                    topic->partitions[was->partition].successor.count > 0;
-        if (has) decide_give_up(&r->image, topic, was->partition, d);
+        if (has) decide_handover_timeout(&r->image, topic, was->partition, d);
         return has;
     }
     case RECORD_BALANCE: decide_balance(&r->image, was->percentage, d); return true;
@@ -193,17 +192,19 @@ static bool decide_once_more(struct replay *r, const struct record_decision *was
     return false;
 }
 
-/* Makes the decision again and compares the result. The image does not change. */
+/* Makes the decision again and compares the records. The cause is not compared, because its wording
+ * may differ between releases. The image does not change. */
 static void compare_decisions(struct replay *r, const struct record_decision *was,
                               const struct meta_batch *batch)
 {
-    struct arena *work = room(&r->work, RPC_DECODE_BYTES(was->frame.size) + 4u * 1024 * 1024);
+    struct arena *work =
+        reset_arena(&r->work, RPC_DECODE_BYTES(was->frame.size) + 4u * 1024 * 1024);
     struct decision d = {.arena = work};
     struct writer bytes = writer_with(RPC_FRAME_MAX_BYTES);
-    bool can = decide_once_more(r, was, &d);
+    bool can = decide_again(r, was, &d);
     struct meta_batch now = {.level = batch->level,
                              .wall_ms = batch->wall_ms,
-                             .cause = slice_of_text(d.cause),
+                             .cause = batch->cause,
                              .count = d.count,
                              .records = d.records};
     if (can && d.count > 0) meta_batch_encode(&now, &bytes);
@@ -211,7 +212,7 @@ static void compare_decisions(struct replay *r, const struct record_decision *wa
         ring_replay_differs(r->out,
                             "decision %" PRIu64 ". Then: %.*s (%u records). Now: %s (%u records)",
                             was->index, SLICE_TEXT(batch->cause), batch->count,
-                            can ? d.cause : "the request does not fit the image", d.count);
+                            can ? d.cause : "the request does not apply to the image", d.count);
     }
     r->out->decisions++;
     writer_close(&bytes);
@@ -220,13 +221,13 @@ static void compare_decisions(struct replay *r, const struct record_decision *wa
 
 static bool on_decision(struct replay *r, struct reader *in)
 {
-    struct pack p = serialize_from(in);
+    struct serializer p = serialize_from(in);
     struct record_decision d = {.request = RECORD_OTHER};
     struct meta_batch batch;
     const char *why = NULL;
     record_serialize_decision(&p, &d);
     if (!reader_ok(in) || reader_left(in) > 0) return false;
-    struct arena *decoded = room(&r->decoded, META_DECODE_BYTES(d.batch.size));
+    struct arena *decoded = reset_arena(&r->decoded, META_DECODE_BYTES(d.batch.size));
     if (meta_batch_decode(d.batch, decoded, &batch) != 0) return false;
 
     ring_replay_time(r->out, d.now_ms);
@@ -239,10 +240,11 @@ static bool on_decision(struct replay *r, struct reader *in)
         r->out->shown++;
     /* The image at the start of a bank may already include this decision. */
     if (!r->has_image || r->image.index >= d.index) return true;
-    if (r->image.index + 1 == d.index && meta_try(&r->image, d.index, d.term, &batch, &why) == 0)
+    if (r->image.index + 1 == d.index && meta_apply(&r->image, d.index, d.term, &batch, &why) == 0)
         return true;
-    ring_replay_differs(r->out, "decision %" PRIu64 " does not fit the image at %" PRIu64 ": %s",
-                        d.index, r->image.index, why == NULL ? "one is missing" : why);
+    ring_replay_differs(
+        r->out, "decision %" PRIu64 " cannot be applied to the image at %" PRIu64 ": %s", d.index,
+        r->image.index, why == NULL ? "an earlier decision is missing" : why);
     forget_image(r);
     return true;
 }
@@ -276,7 +278,7 @@ int controller_replay(struct ring_reader *ring, struct ring_replay *out, const c
         }
         ok = on_entry(r, entry);
     }
-    *why = ok ? NULL : "an entry of it makes no sense to this program";
+    *why = ok ? NULL : "the event ring contains an invalid or unsupported entry";
     forget_image(r);
     free(r->decoded.base);
     free(r->frame.base);

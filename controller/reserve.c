@@ -6,18 +6,19 @@
 #include "common/check.h"
 #include "controller/files.h"
 
-#define LOOK_MS 10000
-#define FIRST_LOOK_MS 1000
+#define CHECK_INTERVAL_MS 10000
+#define FIRST_CHECK_MS 1000
 #define BLOCK_BYTES 65536u
 #define BLOCKS_MAX 1024u /* In one write: IOV_MAX. */
-#define ROOM_FACTOR 8    /* The file is created if it takes at most an eighth of the free space. */
+#define FREE_SPACE_FACTOR \
+    8 /* The file is created if it takes at most an eighth of the free space. */
 #define DISK_PART 50
 
-struct look {
+struct check {
     struct file_job file; /* First. */
     uint64_t bytes;
     struct fs_space space;
-    bool is_there;
+    bool exists;
 };
 
 /* ---- The job. ---- */
@@ -61,17 +62,17 @@ static bool make(struct fs *fs, const char *path, uint64_t bytes)
     return rc == 0;
 }
 
-static void run_look(struct fs *fs, struct job *job)
+static void run_check(struct fs *fs, struct job *job)
 {
-    struct look *look = (struct look *)job;
-    job->rc = fs->ops->space(fs, look->file.dir, &look->space);
+    struct check *check = (struct check *)job;
+    job->rc = fs->ops->space(fs, check->file.dir, &check->space);
     if (job->rc != 0) return;
-    if (look->bytes > look->space.total_bytes / DISK_PART)
-        look->bytes = look->space.total_bytes / DISK_PART;
-    look->bytes -= look->bytes % BLOCK_BYTES;
-    look->is_there = size_of(fs, look->file.path) >= look->bytes;
-    if (!look->is_there && look->space.free_bytes >= ROOM_FACTOR * look->bytes)
-        look->is_there = make(fs, look->file.path, look->bytes);
+    if (check->bytes > check->space.total_bytes / DISK_PART)
+        check->bytes = check->space.total_bytes / DISK_PART;
+    check->bytes -= check->bytes % BLOCK_BYTES;
+    check->exists = size_of(fs, check->file.path) >= check->bytes;
+    if (!check->exists && check->space.free_bytes >= FREE_SPACE_FACTOR * check->bytes)
+        check->exists = make(fs, check->file.path, check->bytes);
 }
 
 /* ---- On the controller's thread. ---- */
@@ -81,51 +82,51 @@ void reserve_open(struct controller *c)
     CHECK(c->options.reserve_bytes <= (uint64_t)BLOCKS_MAX * BLOCK_BYTES);
     (void)snprintf(c->reserve.path, sizeof c->reserve.path, "%s/reserve", c->options.log_dir);
     /* Not during the start of the cluster, which takes less time than this. */
-    c->reserve.due_ms = env_now_ms(c->env) + FIRST_LOOK_MS;
+    c->reserve.due_ms = env_now_ms(c->env) + FIRST_CHECK_MS;
 }
 
 uint64_t reserve_deadline_ms(const struct controller *c)
 {
-    bool is_off = c->options.reserve_bytes == 0 || c->reserve.is_being_looked_at ||
-                  c->phase != PHASE_UP;
+    bool is_off =
+        c->options.reserve_bytes == 0 || c->reserve.is_being_checked || c->phase != PHASE_UP;
     return is_off ? ENV_NEVER : c->reserve.due_ms;
 }
 
-void reserve_look(struct controller *c)
+void reserve_run(struct controller *c)
 {
     struct reserve *r = &c->reserve;
     if (env_now_ms(c->env) < reserve_deadline_ms(c)) return;
-    struct look *look = calloc(1, sizeof *look);
-    CHECK(look != NULL);
-    look->file.job =
-        (struct job){.link.kind = JOB_RESERVE, .run = run_look, .lane = SNAPSHOT_LANE};
-    (void)snprintf(look->file.path, sizeof look->file.path, "%s", r->path);
-    (void)snprintf(look->file.dir, sizeof look->file.dir, "%s", c->options.log_dir);
-    look->bytes = c->options.reserve_bytes;
-    LIST_INSERT_HEAD(&c->jobs, &look->file, link);
-    r->is_being_looked_at = true;
-    env_submit(c->env, &look->file.job);
+    struct check *check = calloc(1, sizeof *check);
+    CHECK(check != NULL);
+    check->file.job =
+        (struct job){.link.kind = JOB_RESERVE, .run = run_check, .lane = SNAPSHOT_LANE};
+    (void)snprintf(check->file.path, sizeof check->file.path, "%s", r->path);
+    (void)snprintf(check->file.dir, sizeof check->file.dir, "%s", c->options.log_dir);
+    check->bytes = c->options.reserve_bytes;
+    LIST_INSERT_HEAD(&c->jobs, &check->file, link);
+    r->is_being_checked = true;
+    env_submit(c->env, &check->file.job);
 }
 
 void reserve_on_job(struct controller *c, struct job *job)
 {
     struct reserve *r = &c->reserve;
-    struct look *look = (struct look *)job;
-    bool was_short = r->is_short;
-    r->is_being_looked_at = false;
-    r->due_ms = env_now_ms(c->env) + LOOK_MS;
+    struct check *check = (struct check *)job;
+    bool was_disk_full = r->is_disk_full;
+    r->is_being_checked = false;
+    r->due_ms = env_now_ms(c->env) + CHECK_INTERVAL_MS;
     /* If the free space cannot be determined, the next write to the disk reports the problem. */
-    uint64_t wanted = was_short ? 2 * look->bytes : look->bytes;
-    if (job->rc == 0) r->is_short = !look->is_there || look->space.free_bytes < wanted;
-    if (r->is_short && !was_short)
+    uint64_t wanted = was_disk_full ? 2 * check->bytes : check->bytes;
+    if (job->rc == 0) r->is_disk_full = !check->exists || check->space.free_bytes < wanted;
+    if (r->is_disk_full && !was_disk_full)
         log_error(c->env,
-                  "log.dirs %s: the disk is full (%llu bytes are left, and %llu kept for "
-                  "decisions): make room before this controller has to end, for instance with "
-                  "`jackdaw topics delete` and `jackdaw topics purge`",
-                  c->options.log_dir, (unsigned long long)look->space.free_bytes,
-                  (unsigned long long)(look->is_there ? look->bytes : 0));
-    if (was_short && !r->is_short)
-        log_info(c->env, "log.dirs %s: there is space again, %llu bytes", c->options.log_dir,
-                 (unsigned long long)look->space.free_bytes);
-    file_job_free(&look->file);
+                  "log.dirs %s: the disk is full (%llu bytes free, %llu reserved for metadata); "
+                  "free space before this controller has to stop, for example with `jackdaw topics "
+                  "delete` and `jackdaw topics purge`",
+                  c->options.log_dir, (unsigned long long)check->space.free_bytes,
+                  (unsigned long long)(check->exists ? check->bytes : 0));
+    if (was_disk_full && !r->is_disk_full)
+        log_info(c->env, "log.dirs %s: the disk is no longer full (%llu bytes free)",
+                 c->options.log_dir, (unsigned long long)check->space.free_bytes);
+    file_job_free(&check->file);
 }

@@ -5,17 +5,18 @@
  * no space, it removes the file and tries again (journal_options.reserve, file_job.reserve). So
  * topics can still be deleted, which frees space. When there is enough space, the file is created
  * again.
- */
+ *
+ * turn.c calls it on the controller's thread. */
 #ifndef CONTROLLER_RESERVE_H
 #define CONTROLLER_RESERVE_H
 
-#include "controller/inside.h"
+#include "controller/internal.h"
 
 void reserve_open(struct controller *c);
 
 /* Periodically submits a job that checks the file and creates it if there is space. Called once per
  * turn. */
-void reserve_look(struct controller *c);
+void reserve_run(struct controller *c);
 uint64_t reserve_deadline_ms(const struct controller *c);
 
 /* Handles a completed JOB_RESERVE. Logs when no space is left. */

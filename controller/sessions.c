@@ -7,10 +7,9 @@
 #include "controller/decide/disks.h"
 #include "controller/decide/isr.h"
 #include "controller/decide/seeds.h"
-#include "controller/leaderless.h"
-#include "controller/propose.h"
+#include "controller/leader_recovery.h"
 #include "controller/quorum.h"
-#include "controller/record.h"
+#include "controller/recorder.h"
 #include "controller/waiters.h"
 #include "proto/kafka_errors.h"
 #include "proto/voter_ids.h"
@@ -19,7 +18,7 @@
 #define PRODUCER_IDS_BLOCK 1000
 
 /* The valid session of the broker; NULL: there is none. */
-static struct conn *holder_of(struct controller *c, uint32_t id)
+static struct conn *session_of(struct controller *c, uint32_t id)
 {
     for (struct conn *s = c->conns; s != NULL; s = s->hh.next) {
         if (s->kind == CONN_SESSION && s->node_id == id && s->epoch != 0) return s;
@@ -30,7 +29,7 @@ static struct conn *holder_of(struct controller *c, uint32_t id)
 /* Makes this session the valid one of its broker. */
 static void bind(struct controller *c, struct conn *conn, int64_t epoch)
 {
-    struct conn *old = holder_of(c, conn->node_id);
+    struct conn *old = session_of(c, conn->node_id);
     if (old != NULL && old != conn) conn_close(c, old, false);
     struct conn *probe = conn_of(c, CONN_PROBE, conn->node_id);
     if (probe != NULL) conn_close(c, probe, false);
@@ -44,10 +43,11 @@ void sessions_on_hello(struct controller *c, struct conn *conn, const struct rpc
     struct slice cluster = msg->hello.cluster_id;
     if (cluster.size > 0 && c->cluster_id[0] != 0 &&
         !slice_equal(cluster, slice_of_text(c->cluster_id))) {
-        send_refused(c, conn, KAFKA_INCONSISTENT_CLUSTER_ID,
-                     "broker %u at %s is of cluster %.*s, and controller %u of cluster %s",
-                     msg->hello.node_id, conn->address, (int)cluster.size,
-                     (const char *)cluster.data, node_of_voter(c->options.node_id), c->cluster_id);
+        send_refused(
+            c, conn, KAFKA_INCONSISTENT_CLUSTER_ID,
+            "broker %u at %s belongs to cluster %.*s, but controller %u belongs to cluster %s",
+            msg->hello.node_id, conn->address, (int)cluster.size, (const char *)cluster.data,
+            node_of_voter(c->options.node_id), c->cluster_id);
         return;
     }
     if (msg->hello.node_id > INT32_MAX || uuid_is_zero(msg->hello.incarnation)) {
@@ -66,14 +66,14 @@ void sessions_on_hello(struct controller *c, struct conn *conn, const struct rpc
 
 /* ---- Registration. ---- */
 
-enum claim { ID_FREE, ID_TAKEN, ID_UNCLEAR };
+enum id_state { ID_FREE, ID_TAKEN, ID_UNCLEAR };
 
 static const struct meta_image_listener *address_of(const struct meta_broker *b)
 {
     return meta_listener_find(b, b->replication_listener);
 }
 
-/* Does the new process listen on the address of the old one? Then the old process is gone. */
+/* Does the new process listen on the address of the old one? Then the old process has exited. */
 static bool is_same_address(const struct meta_broker *b, const struct rpc_msg *msg)
 {
     const struct meta_image_listener *old = address_of(b);
@@ -90,13 +90,14 @@ static bool is_same_address(const struct meta_broker *b, const struct rpc_msg *m
  * session timeout after the registration, the holder keeps the id. Until then it may be a dead
  * process whose last data is still in transit (its host lost power and is back), or one whose own
  * registration was waiting when it died. */
-static enum claim check_id(struct controller *c, const struct conn *conn, const struct rpc_msg *msg)
+static enum id_state check_id(struct controller *c, const struct conn *conn,
+                              const struct rpc_msg *msg)
 {
     const struct meta_broker *b = meta_broker_find(&c->tentative, msg->register_broker.id);
     if (b == NULL || uuid_equal(b->incarnation, msg->register_broker.incarnation)) return ID_FREE;
 
     const struct liveness_broker *seen = liveness_find(&c->liveness, b->id);
-    const struct conn *holder = holder_of(c, conn->node_id);
+    const struct conn *holder = session_of(c, conn->node_id);
     uint64_t now_ms = env_now_ms(c->env);
     if (holder == NULL || holder == conn) {
         return b->fenced || is_same_address(b, msg) ? ID_FREE : ID_UNCLEAR;
@@ -115,7 +116,8 @@ static void warn_of_seeds(struct controller *c, const struct rpc_msg *msg)
         struct config_value ours;
         if (seed_differs(&c->tentative, msg->register_broker.seeds[i], &key, &value, &ours))
             log_warn(c->env,
-                     "broker %d's file says %.*s=%.*s, the cluster has %s; change it by command",
+                     "broker %d has %.*s=%.*s in its properties file, but the cluster default is "
+                     "%s; to change the default, use kafka-configs",
                      msg->register_broker.id, SLICE_TEXT(key), SLICE_TEXT(value), ours.text);
     }
 }
@@ -144,8 +146,8 @@ static void refuse_taken(struct controller *c, struct conn *conn, const struct r
     const struct meta_broker *b = meta_broker_find(&c->tentative, (int32_t)conn->node_id);
     const struct meta_image_listener *at = address_of(b);
     send_refused(c, conn, KAFKA_DUPLICATE_BROKER_REGISTRATION,
-                 "broker id %d is in use: by the broker at %s:%u, and by this one, which comes "
-                 "from %s and listens on port %u; give one of them another node.id",
+                 "broker id %d is in use both by the broker at %s:%u and by this one, which "
+                 "connects from %s and listens on port %u; give one of them another node.id",
                  b->id, at == NULL || at->host[0] == 0 ? "127.0.0.1" : at->host,
                  at == NULL ? 0 : at->port, conn->address, claimed_port(msg));
 }
@@ -170,13 +172,12 @@ static bool try_register(struct controller *c, struct conn *conn, const struct r
         return true;
     }
     warn_of_seeds(c, msg);
-    record_message(c, RECORD_REGISTER, msg);
+    recorder_set_message(c, RECORD_REGISTER, msg);
     int rc = quorum_propose(c, &d, &index);
     decision_close(&d);
     if (rc == -ERR_AGAIN) return false;
     if (rc != 0) {
-        send_refused(c, conn, KAFKA_INVALID_REGISTRATION, "the registration is not legal: %s",
-                     err_text(rc));
+        send_refused(c, conn, KAFKA_INVALID_REGISTRATION, "invalid registration: %s", err_text(rc));
         return true;
     }
     bind(c, conn, (int64_t)index);
@@ -188,11 +189,11 @@ static bool try_register(struct controller *c, struct conn *conn, const struct r
 static void on_register(struct controller *c, struct conn *conn, const struct rpc_msg *msg,
                         struct buf *frame)
 {
-    bool is_its_own = msg->register_broker.id == (int32_t)conn->node_id &&
-                      uuid_equal(msg->register_broker.incarnation, conn->incarnation);
-    if (!is_its_own) {
+    bool matches_session = msg->register_broker.id == (int32_t)conn->node_id &&
+                           uuid_equal(msg->register_broker.incarnation, conn->incarnation);
+    if (!matches_session) {
         send_refused(c, conn, KAFKA_INVALID_REGISTRATION,
-                     "the hello of broker %u and its registration differ", conn->node_id);
+                     "the registration of broker %u does not match its handshake", conn->node_id);
         return;
     }
     uint64_t id = conn->id;
@@ -242,7 +243,7 @@ void sessions_retry(struct controller *c)
 
 /* ---- Heartbeats. ---- */
 
-static uint64_t standstill_ms(const struct rpc_msg *msg)
+static uint64_t longest_stall_ms(const struct rpc_msg *msg)
 {
     uint64_t quiet = msg->heartbeat.disk_quiet_ms;
     for (uint32_t i = 0; i < msg->heartbeat.shard_count; i++) {
@@ -256,20 +257,20 @@ static void begin_stop(struct controller *c, int32_t id)
     struct decision d = decision_begin(c, 0);
     uint64_t index;
     decide_stop(decision_image(c), id, &d);
-    record_request(c, &(struct record_decision){.request = RECORD_STOP, .broker = id});
+    recorder_set_request(c, &(struct record_decision){.request = RECORD_STOP, .broker = id});
     /* If it cannot be proposed now, the next heartbeat requests it again. */
     (void)!quorum_propose(c, &d, &index);
     decision_close(&d);
 }
 
 /* Returns the broker if the session has its current epoch and incarnation; else NULL. */
-static const struct meta_broker *speaks_for(struct controller *c, const struct conn *conn,
-                                            int32_t id, int64_t epoch)
+static const struct meta_broker *session_broker(struct controller *c, const struct conn *conn,
+                                                int32_t id, int64_t epoch)
 {
     const struct meta_broker *b = meta_broker_find(&c->tentative, id);
-    bool is_its_own = b != NULL && id == (int32_t)conn->node_id && b->epoch == epoch &&
-                      uuid_equal(b->incarnation, conn->incarnation);
-    return is_its_own ? b : NULL;
+    bool matches_session = b != NULL && id == (int32_t)conn->node_id && b->epoch == epoch &&
+                           uuid_equal(b->incarnation, conn->incarnation);
+    return matches_session ? b : NULL;
 }
 
 static void on_heartbeat(struct controller *c, struct conn *conn, const struct rpc_msg *msg)
@@ -281,10 +282,10 @@ static void on_heartbeat(struct controller *c, struct conn *conn, const struct r
     reply.heartbeat_reply.session_ms = c->options.broker_session_timeout_ms;
 
     int32_t id = msg->heartbeat.id;
-    const struct meta_broker *b = speaks_for(c, conn, id, msg->heartbeat.epoch);
+    const struct meta_broker *b = session_broker(c, conn, id, msg->heartbeat.epoch);
     if (b != NULL) {
         if (conn->epoch != b->epoch) bind(c, conn, b->epoch);
-        liveness_on_heartbeat(&c->liveness, id, msg->heartbeat.applied_index, standstill_ms(msg),
+        liveness_on_heartbeat(&c->liveness, id, msg->heartbeat.applied_index, longest_stall_ms(msg),
                               msg->heartbeat.wants_stop, env_now_ms(c->env));
         if (msg->heartbeat.wants_stop && !b->stopping) begin_stop(c, id);
 
@@ -301,9 +302,9 @@ static void on_heartbeat(struct controller *c, struct conn *conn, const struct r
     /* A reply allows the broker to continue as a leader. While this controller is not sure that it
      * is still the active one, it sends no replies, and brokers rely on the last one. They assign
      * each reply to the oldest unanswered heartbeat, so the missing replies are sent later. */
-    conn->beats_unanswered++;
-    if (c->peer_count > 0 && env_now_ms(c->env) < c->doubts_until_ms) return;
-    for (; conn->beats_unanswered > 0; conn->beats_unanswered--) send_msg(c, conn->id, &reply);
+    conn->pending_heartbeats++;
+    if (c->peer_count > 0 && env_now_ms(c->env) < c->unconfirmed_until_ms) return;
+    for (; conn->pending_heartbeats > 0; conn->pending_heartbeats--) send_msg(c, conn->id, &reply);
 }
 
 /* ---- Proposals. ---- */
@@ -312,7 +313,7 @@ static void on_alter_isr(struct controller *c, struct conn *conn, const struct r
 {
     struct decision d =
         decision_begin(c, msg->alter_isr.count * sizeof(struct rpc_isr_result) + 4096);
-    struct rpc_isr_result *results = decision_take(&d, msg->alter_isr.count, sizeof *results);
+    struct rpc_isr_result *results = decision_alloc(&d, msg->alter_isr.count, sizeof *results);
     CHECK(results != NULL);
     struct rpc_msg reply = {.kind = RPC_ALTER_ISR_REPLY};
     reply.alter_isr_reply.correlation = msg->alter_isr.correlation;
@@ -322,7 +323,7 @@ static void on_alter_isr(struct controller *c, struct conn *conn, const struct r
 
     uint64_t index = 0;
     decide_alter_isr(decision_image(c), msg, &d, results);
-    if (d.count > 0) record_message(c, RECORD_ALTER_ISR, msg);
+    if (d.count > 0) recorder_set_message(c, RECORD_ALTER_ISR, msg);
     int rc = d.count == 0 ? 0 : quorum_propose(c, &d, &index);
     for (uint32_t i = 0; i < msg->alter_isr.count; i++) {
         if (results[i].error != KAFKA_NONE) continue;
@@ -340,13 +341,13 @@ static void on_alter_isr(struct controller *c, struct conn *conn, const struct r
 
 static void on_log_ends(struct controller *c, const struct conn *conn, const struct rpc_msg *msg)
 {
-    if (speaks_for(c, conn, msg->log_ends.id, msg->log_ends.epoch) != NULL)
-        leaderless_on_ends(c, msg);
+    if (session_broker(c, conn, msg->log_ends.id, msg->log_ends.epoch) != NULL)
+        leader_recovery_on_report(c, msg);
 }
 
 static void on_disks(struct controller *c, const struct conn *conn, const struct rpc_msg *msg)
 {
-    if (speaks_for(c, conn, msg->disks.id, msg->disks.epoch) == NULL) return;
+    if (session_broker(c, conn, msg->disks.id, msg->disks.epoch) == NULL) return;
 
     struct decision d = decision_begin(c, 0);
     uint64_t index;
@@ -360,14 +361,14 @@ static void on_producer_ids(struct controller *c, struct conn *conn, const struc
 {
     struct rpc_msg reply = {.kind = RPC_PRODUCER_IDS_REPLY};
     reply.producer_ids_reply.correlation = msg->producer_ids.correlation;
-    if (speaks_for(c, conn, msg->producer_ids.id, msg->producer_ids.epoch) == NULL) {
+    if (session_broker(c, conn, msg->producer_ids.id, msg->producer_ids.epoch) == NULL) {
         reply.producer_ids_reply.error = KAFKA_STALE_BROKER_EPOCH;
         send_msg(c, conn->id, &reply);
         return;
     }
     struct decision d = decision_begin(c, 0);
     int64_t first = decision_image(c)->next_producer_id;
-    decision_cause(&d, "broker %d gets producer ids from %lld on", msg->producer_ids.id,
+    decision_cause(&d, "broker %d allocated producer ids starting at %lld", msg->producer_ids.id,
                    (long long)first);
     decision_add(&d, META_PRODUCER_IDS)->producer_ids.next = first + PRODUCER_IDS_BLOCK;
 
@@ -400,8 +401,8 @@ void sessions_on_frame(struct controller *c, struct conn *conn, const struct rpc
     case RPC_LOG_ENDS: on_log_ends(c, conn, msg); return;
     case RPC_DISKS: on_disks(c, conn, msg); return;
     default:
-        log_warn(c->env, "broker %u sends %s on a session, which makes no sense there",
-                 conn->node_id, rpc_kind_name(msg->kind));
+        log_warn(c->env, "broker %u sent an unexpected %s message on its session", conn->node_id,
+                 rpc_kind_name(msg->kind));
         sessions_on_closed(c, conn);
         conn_close(c, conn, false);
     }

@@ -3,11 +3,12 @@
  * Only the active controller serves them. A session is valid for a broker once its registration is
  * proposed, or once it has sent a heartbeat with the broker epoch and the incarnation that are in
  * the image: a broker keeps its epoch when another controller becomes active.
- */
+ *
+ * turn.c calls it on the controller's thread. */
 #ifndef CONTROLLER_SESSIONS_H
 #define CONTROLLER_SESSIONS_H
 
-#include "controller/inside.h"
+#include "controller/internal.h"
 
 /* Handles the hello of a broker, on a session or on a stream. `conn` may be freed afterwards. */
 void sessions_on_hello(struct controller *c, struct conn *conn, const struct rpc_msg *msg);

@@ -1,6 +1,6 @@
 #include "controller/snapshot.h"
 
-#include <stdlib.h>
+#include <string.h>
 
 #include "common/check.h"
 #include "controller/conns.h"
@@ -67,7 +67,7 @@ static void compact(struct controller *c)
     if (first <= c->log.first_index) return;
     metalog_drop(&c->log, first - 1);
     journal_set_start(c->journal, (int64_t)first);
-    journal_forget_below(c->journal, (int64_t)first);
+    journal_remove_below(c->journal, (int64_t)first);
     struct raft_event event = {.kind = RAFT_SNAPSHOT_TAKEN};
     event.index = first - 1;
     quorum_step(c, &event);
@@ -148,7 +148,7 @@ static void drop_pull(struct controller *c)
     c->pull = (struct pull){0};
 }
 
-static void ask(struct controller *c)
+static void request_chunk(struct controller *c)
 {
     const struct peer *p = peers_find(c, c->pull.peer);
     if (p == NULL || !p->is_connected) return;
@@ -166,7 +166,7 @@ static void ask(struct controller *c)
  * after a power failure. */
 static void store_pulled(struct controller *c)
 {
-    c->pull.is_whole = true;
+    c->pull.is_complete = true;
     if (quorum_is_vote_pending(c)) return;
     struct buf *bytes = c->pull.bytes;
     c->pull.bytes = NULL;
@@ -187,7 +187,7 @@ void snapshot_pull(struct controller *c)
     uint32_t from = c->wanted_from;
     c->wanted_from = 0;
     if (c->pull.is_stored) return;
-    if (c->pull.is_whole) {
+    if (c->pull.is_complete) {
         store_pulled(c);
         return;
     }
@@ -196,13 +196,13 @@ void snapshot_pull(struct controller *c)
 
     log_info(c->env, "fetching a snapshot of the metadata from controller %u", node_of_voter(from));
     c->pull.peer = from;
-    ask(c);
+    request_chunk(c);
 }
 
 void snapshot_on_chunk(struct controller *c, const struct conn *conn, const struct rpc_msg *msg)
 {
     struct pull *p = &c->pull;
-    if (p->peer != conn->node_id || p->is_whole) return;
+    if (p->peer != conn->node_id || p->is_complete) return;
     uint64_t total = msg->snapshot_chunk.total;
     struct slice bytes = msg->snapshot_chunk.bytes;
     if (total == 0 || total > SNAPSHOT_MAX_BYTES || bytes.size > total) return;
@@ -224,7 +224,7 @@ void snapshot_on_chunk(struct controller *c, const struct conn *conn, const stru
     if (p->bytes->size == total)
         store_pulled(c);
     else
-        ask(c);
+        request_chunk(c);
 }
 
 void snapshot_on_pulled(struct controller *c)
@@ -232,7 +232,7 @@ void snapshot_on_pulled(struct controller *c)
     uint64_t before = c->snapshot_index;
     quorum_offer_snapshot(c);
     if (c->snapshot_index > before)
-        log_info(c->env, "took over the snapshot of the metadata at %llu",
+        log_info(c->env, "installed the snapshot of the metadata at %llu",
                  (unsigned long long)c->snapshot_index);
 }
 

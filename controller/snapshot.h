@@ -4,11 +4,12 @@
  * RPC_SNAPSHOT_CHUNK without data (`total` is 0, `at` is the requested position) on the connection
  * that it dialled. The reply with one chunk arrives on the same connection. The streams of brokers
  * use the same bytes.
- */
+ *
+ * turn.c and stream.c call it on the controller's thread. */
 #ifndef CONTROLLER_SNAPSHOT_H
 #define CONTROLLER_SNAPSHOT_H
 
-#include "controller/inside.h"
+#include "controller/internal.h"
 
 /* Writes a snapshot if the log has grown enough, and drops entries that a durable one covers.
  * Called once per turn. */

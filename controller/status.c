@@ -6,7 +6,7 @@
 #include <stdlib.h>
 
 #include "common/check.h"
-#include "controller/decide/partitions.h"
+#include "proto/topic_configs.h"
 #include "proto/voter_ids.h"
 
 #define METRICS_MAX_BYTES (1024u * 1024)
@@ -111,7 +111,7 @@ static json_t *brokers_json(const struct controller *c)
     return brokers;
 }
 
-static void answer_status(struct controller *c, uint64_t http_id)
+static void serve_status(struct controller *c, uint64_t http_id)
 {
     json_t *o = json_object();
     (void)json_object_set_new(o, "node_id", number(node_of_voter(c->options.node_id)));
@@ -131,7 +131,7 @@ static void answer_status(struct controller *c, uint64_t http_id)
     char *text = json_dumps(o, JSON_COMPACT | JSON_PRESERVE_ORDER);
     json_decref(o);
     CHECK(text != NULL);
-    env_http_answer(c->env, http_id, 200, "application/json", slice_of_text(text));
+    env_http_respond(c->env, http_id, 200, "application/json", slice_of_text(text));
     free(text);
 }
 
@@ -184,7 +184,7 @@ static uint32_t count_fenced(const struct meta_image *image)
     return count;
 }
 
-static void answer_metrics(struct controller *c, uint64_t http_id)
+static void serve_metrics(struct controller *c, uint64_t http_id)
 {
     struct partition_counts n = count_partitions(&c->committed);
     struct env_counters world;
@@ -192,33 +192,35 @@ static void answer_metrics(struct controller *c, uint64_t http_id)
     /* clang-format off */
     const struct gauge gauges[] = {
         {"leader", "gauge", "1 if this controller leads the quorum", c->is_leading},
-        {"term", "counter", "Raft's term", c->raft.vote.term},
+        {"term", "counter", "current Raft term", c->raft.vote.term},
         {"commit_index", "counter", "the last committed decision", c->commit_target},
         {"last_index", "counter", "the last entry of the log", raft_last_index(&c->raft)},
         {"applied_index", "counter", "the last decision in the image", c->committed.index},
         {"snapshot_index", "counter", "the last decision in a snapshot", c->snapshot_index},
-        {"log_bytes", "gauge", "of the metadata log in memory", c->log.bytes},
+        {"log_bytes", "gauge", "size of the metadata log in memory", c->log.bytes},
         {"brokers", "gauge", "registered brokers", HASH_COUNT(c->committed.brokers)},
-        {"brokers_fenced", "gauge", "of them, fenced", count_fenced(&c->committed)},
+        {"brokers_fenced", "gauge", "fenced brokers", count_fenced(&c->committed)},
         {"topics", "gauge", "topics", c->committed.topic_count},
         {"partitions", "gauge", "partitions", c->committed.partition_count},
-        {"partitions_offline", "gauge", "of them, without a leader", n.offline},
-        {"partitions_isr_short", "gauge", "of them, with fewer in sync than replicas", n.isr_short},
-        {"disk_full", "gauge", "1 if the disk is full", c->reserve.is_short},
+        {"partitions_offline", "gauge", "partitions without a leader", n.offline},
+        {"partitions_isr_short", "gauge", "under-replicated partitions", n.isr_short},
+        {"disk_full", "gauge", "1 if the disk is full", c->reserve.is_disk_full},
         {"connections", "gauge", "open connections", HASH_COUNT(c->conns)},
-        {"decisions", "counter", "decisions made here", c->decision_count},
-        {"decisions_refused", "counter", "that the image refused: a defect", c->refused_count},
-        {"connections_accepted", "counter", "connections taken in", world.accepted},
+        {"decisions", "counter", "decisions made by this controller", c->decision_count},
+        {"decisions_refused", "counter", "invalid decisions (a bug)", c->refused_count},
+        {"connections_accepted", "counter", "accepted connections", world.accepted},
         {"connections_rejected", "counter", "connections beyond a limit", world.rejected},
-        {"connections_too_large", "counter", "closed: a frame was too long",
+        {"connections_too_large", "counter", "connections closed for an oversized frame",
          world.closed[ENV_REASON_TOO_LARGE]},
-        {"connections_http", "counter", "closed: they spoke HTTP", world.closed[ENV_REASON_HTTP]},
-        {"connections_tls", "counter", "closed: they spoke TLS", world.closed[ENV_REASON_TLS]},
-        {"frames_malformed", "counter", "frames that did not parse", c->malformed_count},
+        {"connections_http", "counter", "connections closed for sending HTTP",
+         world.closed[ENV_REASON_HTTP]},
+        {"connections_tls", "counter", "connections closed for sending TLS",
+         world.closed[ENV_REASON_TLS]},
+        {"frames_malformed", "counter", "malformed frames received", c->malformed_count},
         {"http_connections", "counter", "connections to http.listeners", world.http_connections},
-        {"http_requests", "counter", "of them, HTTP that parsed", world.http_requests},
-        {"received_bytes", "counter", "from connections", world.bytes_in},
-        {"sent_bytes", "counter", "to connections", world.bytes_out},
+        {"http_requests", "counter", "valid HTTP requests", world.http_requests},
+        {"received_bytes", "counter", "bytes received", world.bytes_in},
+        {"sent_bytes", "counter", "bytes sent", world.bytes_out},
     };
     /* clang-format on */
     struct writer out = writer_with(METRICS_MAX_BYTES);
@@ -230,22 +232,22 @@ static void answer_metrics(struct controller *c, uint64_t http_id)
         write_text(&out, "jackdaw_controller_%s%s %llu\n", g->name, suffix,
                    (unsigned long long)g->value);
     }
-    env_http_answer(c->env, http_id, 200, "text/plain; version=0.0.4", writer_slice(&out));
+    env_http_respond(c->env, http_id, 200, "text/plain; version=0.0.4", writer_slice(&out));
     writer_close(&out);
 }
 
-void status_answer(struct controller *c, const struct env_event *event)
+void status_on_request(struct controller *c, const struct env_event *event)
 {
     if (strcmp(event->address, "/health") == 0) {
         const char *text = is_healthy(c) ? "ok\n" : "no leader is known\n";
-        env_http_answer(c->env, event->http_id, is_healthy(c) ? 200 : 503, "text/plain",
-                        slice_of_text(text));
+        env_http_respond(c->env, event->http_id, is_healthy(c) ? 200 : 503, "text/plain",
+                         slice_of_text(text));
     } else if (strcmp(event->address, "/status") == 0) {
-        answer_status(c, event->http_id);
+        serve_status(c, event->http_id);
     } else if (strcmp(event->address, "/metrics") == 0) {
-        answer_metrics(c, event->http_id);
+        serve_metrics(c, event->http_id);
     } else {
-        env_http_answer(c->env, event->http_id, 404, "text/plain",
-                        slice_of_text("/health, /metrics or /status\n"));
+        env_http_respond(c->env, event->http_id, 404, "text/plain",
+                         slice_of_text("/health, /metrics or /status\n"));
     }
 }

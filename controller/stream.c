@@ -10,7 +10,7 @@ static void begin_snapshot(struct controller *c, struct conn *conn)
     CHECK(at->snapshot == NULL);
     at->snapshot = snapshot_share(c, &at->snapshot_index, &at->snapshot_term);
     at->snapshot_at = 0;
-    log_info(c->env, "broker %u gets a snapshot of the metadata at %llu", conn->node_id,
+    log_info(c->env, "sending broker %u a snapshot of the metadata at %llu", conn->node_id,
              (unsigned long long)at->snapshot_index);
 }
 
@@ -46,7 +46,7 @@ static uint64_t push_end(const struct controller *c)
 static void push_records(struct controller *c, struct conn *conn)
 {
     struct cursor *at = &conn->cursor;
-    uint64_t last = metalog_cut(&c->log, at->next_index, push_end(c), RPC_CHUNK_MAX_BYTES);
+    uint64_t last = metalog_last_within(&c->log, at->next_index, push_end(c), RPC_CHUNK_MAX_BYTES);
     struct buf *batches = metalog_join(&c->log, at->next_index, last);
 
     struct rpc_msg msg = {.kind = RPC_RECORDS};
@@ -86,7 +86,7 @@ void stream_on_follow(struct controller *c, struct conn *conn, const struct rpc_
 {
     uint64_t index = msg->follow.applied_index;
     uint64_t term = msg->follow.applied_term;
-    const struct raft_trail *trail = &c->raft.trail;
+    const struct raft_term_map *terms = &c->raft.terms;
     struct cursor *at = &conn->cursor;
 
     conn->epoch = msg->follow.epoch;
@@ -97,7 +97,7 @@ void stream_on_follow(struct controller *c, struct conn *conn, const struct rpc_
      * to another cluster, or our log no longer has them. In both cases the broker starts again from
      * a snapshot. */
     bool is_ours =
-        index == 0 || (raft_trail_has(trail, index) && raft_trail_term(trail, index) == term);
+        index == 0 || (raft_term_map_has(terms, index) && raft_term_map_term(terms, index) == term);
     if (!is_ours) begin_snapshot(c, conn);
     stream_push(c, conn);
 }

@@ -2,11 +2,12 @@
  *
  * Only as much is queued for a broker as its connection accepts. Above a limit the cursor waits,
  * and continues when the connection has drained.
- */
+ *
+ * turn.c calls it on the controller's thread. */
 #ifndef CONTROLLER_STREAM_H
 #define CONTROLLER_STREAM_H
 
-#include "controller/inside.h"
+#include "controller/internal.h"
 
 /* Handles a broker's request to follow the log from its applied index: places the cursor and sends
  * entries. */

@@ -8,20 +8,19 @@
 #include "controller/conns.h"
 #include "controller/files.h"
 #include "controller/handovers.h"
-#include "controller/inside.h"
+#include "controller/internal.h"
 #include "controller/peers.h"
+#include "controller/periodic.h"
 #include "controller/quorum.h"
-#include "controller/record.h"
-#include "controller/recover.h"
+#include "controller/quorum_recovery.h"
 #include "controller/reserve.h"
 #include "controller/sessions.h"
+#include "controller/shutdown.h"
 #include "controller/snapshot.h"
 #include "controller/status.h"
-#include "controller/stay.h"
 #include "controller/stream.h"
 #include "controller/voters.h"
 #include "controller/waiters.h"
-#include "controller/watch.h"
 #include "proto/voter_ids.h"
 
 #define JOURNAL_SEGMENT_BYTES (16u * 1024 * 1024)
@@ -70,8 +69,9 @@ struct controller *controller_open(struct env *env, const struct controller_opti
                                .node_id = options->node_id,
                                .program = JACKDAW_VERSION,
                                .run = (uint64_t)env_wall_ms(env)};
-    ring_open(&c->ring, &label, options->ring_bytes);
-    ring_file_open(&c->ring_file, options->log_dir, 0, options->ring_flush_ms, JOB_RING, RING_LANE);
+    ring_open(&c->ring, &label, options->node.ring_bytes);
+    ring_file_open(&c->ring_file, options->log_dir, 0, options->node.ring_flush_ms, JOB_RING,
+                   RING_LANE);
     c->boot = boot_new(c);
     env_submit(env, &c->boot->job);
     return c;
@@ -85,11 +85,11 @@ static void close_journal(struct controller *c)
     journal_stop(c->journal);
 }
 
-/* Recovers the quorum (recover.h). The node does not listen. It makes the decisions of the recovery
- * at most, and stops. */
-static void go_on_alone(struct controller *c, struct raft_vote vote)
+/* Recovers the quorum (quorum_recovery.h). The node does not listen. It makes the decisions of the
+ * recovery at most, and stops. */
+static void start_quorum_recovery(struct controller *c, struct raft_vote vote)
 {
-    if (!recover_plan(c, vote.term)) return;
+    if (!quorum_recovery_plan(c, vote.term)) return;
     if (c->options.recover == CONTROLLER_RECOVER_PLAN) {
         close_journal(c);
         return;
@@ -98,36 +98,37 @@ static void go_on_alone(struct controller *c, struct raft_vote vote)
     c->may_vote = true;
     files_write_properties(c);
     /* Higher than any term that the other controllers may still reach. */
-    vote = (struct raft_vote){.term = vote.term + RECOVER_TERMS};
-    struct raft_membership alone = recover_membership(c);
+    vote = (struct raft_vote){.term = vote.term + RECOVERY_TERM_GAP};
+    struct raft_membership alone = quorum_recovery_membership(c);
     if (!quorum_start(c, &vote, &alone)) return;
     c->phase = PHASE_UP;
     peers_open(c);
 }
 
-static void go_up(struct controller *c)
+static void start_serving(struct controller *c)
 {
     struct raft_vote vote = c->boot->vote;
     boot_free(c->boot);
     c->boot = NULL;
     if (c->options.recover != CONTROLLER_RECOVER_NO) {
-        go_on_alone(c, vote);
+        start_quorum_recovery(c, vote);
         return;
     }
     if (!quorum_start(c, &vote, NULL)) return;
 
     struct env_endpoint at = {.port = c->options.listen_port,
                               .tag = TAG_LISTENER,
-                              .frame_max_bytes = STRANGER_FRAME_MAX_BYTES,
-                              .first_alone = true};
+                              .frame_max_bytes = HELLO_FRAME_MAX_BYTES,
+                              .pause_after_first = true};
     (void)snprintf(at.host, sizeof at.host, "%s", c->options.listen_host);
     int rc = env_listen(c->env, &at);
     if (rc != 0) {
         controller_halt(c, "cannot listen on %s:%u: %s", at.host, at.port, err_text(rc));
         return;
     }
-    struct env_endpoint http = {.port = c->options.http_port, .tag = TAG_HTTP, .is_http = true};
-    (void)snprintf(http.host, sizeof http.host, "%s", c->options.http_host);
+    struct env_endpoint http = {
+        .port = c->options.node.http_port, .tag = TAG_HTTP, .is_http = true};
+    (void)snprintf(http.host, sizeof http.host, "%s", c->options.node.http_host);
     rc = http.port == 0 ? 0 : env_listen(c->env, &http);
     if (rc != 0) {
         controller_halt(c, "cannot listen for HTTP on %s:%u: %s", http.host, http.port,
@@ -143,27 +144,27 @@ static void go_up(struct controller *c)
 }
 
 /* Starts to serve when the recovered log is durable. */
-static void maybe_go_up(struct controller *c)
+static void maybe_start_serving(struct controller *c)
 {
     if (c->boot->is_resetting) return;
-    if (journal_durable(c->journal) >= journal_written(c->journal)) go_up(c);
+    if (journal_durable(c->journal) >= journal_written(c->journal)) start_serving(c);
 }
 
 /* Halts the node because entries are missing. If a controller voted without entries that it had
  * acknowledged, entries that the others still have could be lost. */
 static void refuse_log(struct controller *c, const char *why)
 {
-    const char *way_out = "the other controllers have it all: empty log.dirs, and start this one "
-                          "again; if none of them is whole: `jackdaw quorum recover`";
+    const char *hint = "the other controllers have the complete log: empty log.dirs and restart "
+                       "this controller; if none has a complete log, run `jackdaw quorum recover`";
     if (c->options.voter_count <= 1)
-        way_out = "controller.quorum.voters names no other controller that has it: keep log.dirs; "
-                  "`jackdaw quorum recover` goes on from what lies before that";
+        hint = "controller.quorum.voters lists no other controller with a copy: keep log.dirs; "
+               "`jackdaw quorum recover` continues from the entries before the damage";
     if (c->options.recover != CONTROLLER_RECOVER_NO)
-        way_out = "with --yes it goes on from what lies before that";
-    controller_halt(c, "the metadata log: %s (%s)", why, way_out);
+        hint = "with --yes, recovery continues from the entries before the damage";
+    controller_halt(c, "the metadata log: %s (%s)", why, hint);
 }
 
-static bool lacks_decided(struct controller *c)
+static bool halt_if_entries_missing(struct controller *c)
 {
     uint64_t last = (uint64_t)journal_assigned(c->journal) - 1;
     if (last < c->committed.index) last = c->committed.index;
@@ -174,11 +175,11 @@ static bool lacks_decided(struct controller *c)
         return false;
     }
     char why[FS_PATH_MAX + 128];
-    (void)snprintf(why, sizeof why,
-                   "%s/" JOURNAL_DIRECTORY " ends at decision %llu, and %llu was there: files are "
-                   "missing or were cut",
-                   c->options.log_dir, (unsigned long long)last,
-                   (unsigned long long)c->reached.index);
+    (void)snprintf(
+        why, sizeof why,
+        "%s/" JOURNAL_DIRECTORY
+        " ends at decision %llu, but previously reached %llu: files are missing or truncated",
+        c->options.log_dir, (unsigned long long)last, (unsigned long long)c->reached.index);
     refuse_log(c, why);
     return true;
 }
@@ -188,18 +189,18 @@ static void on_journal_opened(struct controller *c)
     struct boot *b = c->boot;
     uint64_t snapshot = c->committed.index;
     if (journal_state_of(c->journal) != JOURNAL_OPEN) {
-        refuse_log(c, journal_why(c->journal));
+        refuse_log(c, journal_error(c->journal));
         return;
     }
-    if (lacks_decided(c)) return;
+    if (halt_if_entries_missing(c)) return;
     c->log = b->log;
     b->log = (struct metalog){0};
     c->phase = PHASE_SYNC;
 
     /* A log that ends before the snapshot, or has a different entry at its index, is older than the
      * snapshot (raft.h, 9). */
-    bool is_useless = b->is_other_log || journal_assigned(c->journal) <= (int64_t)snapshot;
-    if (is_useless) {
+    bool is_obsolete = b->is_other_log || journal_assigned(c->journal) <= (int64_t)snapshot;
+    if (is_obsolete) {
         metalog_reset(&c->log, snapshot + 1);
         journal_reset(c->journal, (int64_t)snapshot + 1);
         b->is_resetting = true;
@@ -208,12 +209,12 @@ static void on_journal_opened(struct controller *c)
     if (b->gap_at == 0 && journal_start(c->journal) > (int64_t)snapshot + 1)
         b->gap_at = snapshot + 1;
     if (b->gap_at != 0) {
-        controller_halt(c, "the metadata log in %s lacks entry %llu", c->options.log_dir,
+        controller_halt(c, "the metadata log in %s is missing entry %llu", c->options.log_dir,
                         (unsigned long long)b->gap_at);
         return;
     }
     if (journal_durable(c->journal) < journal_written(c->journal)) journal_sync(c->journal);
-    maybe_go_up(c);
+    maybe_start_serving(c);
 }
 
 static void on_boot_read(struct controller *c)
@@ -242,7 +243,7 @@ static void on_boot_read(struct controller *c)
                                 .segment_index_bytes = 1024 * 1024,
                                 .sync_writes = true,
                                 .allocate_bytes = c->options.allocate_bytes,
-                                .is_whole = c->reached.is_of_this_boot && !takes_all,
+                                .is_complete = c->reached.is_of_this_boot && !takes_all,
                                 .checks_all = true,
                                 .recovery_point = takes_all ? -1 : (int64_t)c->reached.index + 1,
                                 .first_offset = (int64_t)c->committed.index + 1,
@@ -272,21 +273,21 @@ static void maybe_stop(struct controller *c)
 
 static void on_journal_job(struct controller *c, struct job *job)
 {
-    unsigned news = journal_on_job(c->journal, job);
+    unsigned events = journal_on_job(c->journal, job);
     if (is_halted(c)) return;
 
     switch (c->phase) {
     case PHASE_JOURNAL:
-        if (news & (JOURNAL_NEWS_OPENED | JOURNAL_NEWS_FAILED)) on_journal_opened(c);
+        if (events & (JOURNAL_EVENT_OPENED | JOURNAL_EVENT_FAILED)) on_journal_opened(c);
         return;
     case PHASE_SYNC:
-        if (news & JOURNAL_NEWS_FAILED)
-            controller_halt(c, "the metadata log: %s", journal_why(c->journal));
-        if (news & JOURNAL_NEWS_TRUNCATED) c->boot->is_resetting = false;
-        if (!is_halted(c)) maybe_go_up(c);
+        if (events & JOURNAL_EVENT_FAILED)
+            controller_halt(c, "the metadata log: %s", journal_error(c->journal));
+        if (events & JOURNAL_EVENT_TRUNCATED) c->boot->is_resetting = false;
+        if (!is_halted(c)) maybe_start_serving(c);
         return;
     case PHASE_UP:
-    case PHASE_STOPPING: quorum_on_journal(c, news); return;
+    case PHASE_STOPPING: quorum_on_journal(c, events); return;
     case PHASE_CLOSING: maybe_stop(c); return;
     case PHASE_DIRECTORY:
     case PHASE_STOPPED:
@@ -308,7 +309,7 @@ static void on_file_written(struct controller *c, struct file_job *f)
     } else if (is_up && kind == JOB_SNAPSHOT_PULLED) {
         snapshot_on_pulled(c);
     } else if (is_up && kind == JOB_PROPERTIES) {
-        voters_on_noted(c);
+        voters_on_may_vote_stored(c);
     } else if (kind == JOB_REACHED) {
         c->reached.is_being_written = false;
         c->reached.is_of_this_boot = f->job.rc == 0;
@@ -341,7 +342,7 @@ static void on_hello(struct controller *c, struct conn *conn, const struct rpc_m
 {
     uint64_t id = conn->id;
     if (msg->kind != RPC_HELLO) {
-        log_warn(c->env, "%s begins with %s instead of a hello", conn->address,
+        log_warn(c->env, "%s sent %s instead of a handshake", conn->address,
                  rpc_kind_name(msg->kind));
         conn_close(c, conn, false);
         return;
@@ -375,8 +376,7 @@ static void on_voter_frame(struct controller *c, struct conn *conn, const struct
     else if (msg->kind == RPC_SNAPSHOT_CHUNK)
         snapshot_on_request(c, conn, msg);
     if (is_valid || is_halted(c)) return;
-    log_warn(c->env, "controller %u sends a message that does not parse",
-             node_of_voter(conn->node_id));
+    log_warn(c->env, "controller %u sent a malformed message", node_of_voter(conn->node_id));
     conn_close(c, conn, false);
 }
 
@@ -384,7 +384,7 @@ static void on_message(struct controller *c, struct conn *conn, const struct rpc
                        struct buf *frame)
 {
     switch (conn->kind) {
-    case CONN_STRANGER: on_hello(c, conn, msg); return;
+    case CONN_UNIDENTIFIED: on_hello(c, conn, msg); return;
     case CONN_VOTER_IN: on_voter_frame(c, conn, msg); return;
     case CONN_VOTER_OUT:
         if (msg->kind == RPC_SNAPSHOT_CHUNK) snapshot_on_chunk(c, conn, msg);
@@ -407,7 +407,7 @@ static void on_frame(struct controller *c, struct conn *conn, struct buf *frame)
     if (rc == 0) return;
 
     c->malformed_count++;
-    log_warn(c->env, "a frame of %s is refused: %s", conn->address, err_text(rc));
+    log_warn(c->env, "invalid frame from %s: %s", conn->address, err_text(rc));
     env_close(c->env, conn->id, false);
     on_closed(c, conn, ENV_REASON_RESET);
 }
@@ -417,18 +417,18 @@ static void on_closed(struct controller *c, struct conn *conn, enum env_reason r
     uint32_t lost = 0;
     switch (conn->kind) {
     case CONN_VOTER_OUT: lost = peers_on_closed(c, conn, reason); break;
-    case CONN_PROBE: watch_on_closed(c, conn, reason); break;
+    case CONN_PROBE: periodic_on_probe_closed(c, conn, reason); break;
     case CONN_SESSION:
         sessions_on_closed(c, conn);
-        conn_forget(c, conn);
+        conn_free(c, conn);
         break;
-    case CONN_STRANGER:
+    case CONN_UNIDENTIFIED:
         if (reason == ENV_REASON_TOO_LARGE || reason == ENV_REASON_HTTP || reason == ENV_REASON_TLS)
-            log_warn(c->env, "%s does not speak the controllers' protocol", conn->address);
-        conn_forget(c, conn);
+            log_warn(c->env, "%s does not use the controller protocol", conn->address);
+        conn_free(c, conn);
         break;
     case CONN_VOTER_IN:
-    case CONN_STREAM: conn_forget(c, conn); break;
+    case CONN_STREAM: conn_free(c, conn); break;
     }
     if (lost == 0) return;
     struct raft_event event = {.kind = RAFT_PEER_DISCONNECTED, .peer = lost};
@@ -437,7 +437,7 @@ static void on_closed(struct controller *c, struct conn *conn, enum env_reason r
 
 static void on_connected(struct controller *c, struct conn *conn)
 {
-    if (conn->kind == CONN_PROBE) watch_on_connected(c, conn);
+    if (conn->kind == CONN_PROBE) periodic_on_probe_connected(c, conn);
     if (conn->kind != CONN_VOTER_OUT) return;
     struct raft_event event = {.kind = RAFT_PEER_CONNECTED, .peer = peers_on_connected(c, conn)};
     quorum_step(c, &event);
@@ -447,7 +447,7 @@ static void on_connected(struct controller *c, struct conn *conn)
 
 /* Is the log being truncated or replaced? Then the durable entries may not be those of the current
  * log. */
-static bool is_being_cut(const struct controller *c)
+static bool is_being_truncated(const struct controller *c)
 {
     const struct write *w;
     STAILQ_FOREACH(w, &c->writes, link)
@@ -459,19 +459,19 @@ static bool is_being_cut(const struct controller *c)
 
 /* The index up to which the log is committed and durable, if log-reached has an older state; else
  * 0. */
-static uint64_t reached_news(const struct controller *c)
+static uint64_t reached_index_to_write(const struct controller *c)
 {
-    if (is_being_cut(c)) return 0;
+    if (is_being_truncated(c)) return 0;
     const struct reached *r = &c->reached;
     uint64_t index = (uint64_t)journal_durable(c->journal) - 1;
     if (c->committed.index < index) index = c->committed.index;
     return index > r->index || (index > 0 && !r->is_of_this_boot) ? index : 0;
 }
 
-static void note_reached(struct controller *c, bool is_last)
+static void maybe_write_reached(struct controller *c, bool is_last)
 {
     struct reached *r = &c->reached;
-    uint64_t index = reached_news(c), now_ms = env_now_ms(c->env);
+    uint64_t index = reached_index_to_write(c), now_ms = env_now_ms(c->env);
     if (index == 0 || r->is_being_written || (now_ms < r->due_ms && !is_last)) return;
     if (index > r->index) r->index = index;
     r->is_being_written = true;
@@ -483,31 +483,31 @@ static void note_reached(struct controller *c, bool is_last)
 
 static void on_stop(struct controller *c)
 {
-    if (c->is_stop_asked) return;
-    c->is_stop_asked = true;
-    c->stop_asked_ms = env_now_ms(c->env);
+    if (c->is_stop_requested) return;
+    c->is_stop_requested = true;
+    c->stop_requested_ms = env_now_ms(c->env);
 }
 
-static void maybe_go(struct controller *c)
+static void maybe_begin_shutdown(struct controller *c)
 {
-    if (c->phase != PHASE_UP || !c->is_stop_asked || stay_is_needed(c)) return;
+    if (c->phase != PHASE_UP || !c->is_stop_requested || shutdown_must_wait(c)) return;
     c->stop_deadline_ms = env_now_ms(c->env) + c->options.stop_max_ms;
     c->phase = PHASE_STOPPING;
     if (!c->is_leading) return;
 
-    uint32_t heir = quorum_heir(c);
-    if (heir != RAFT_NOBODY) quorum_hand_over(c, heir);
+    uint32_t successor = quorum_successor(c);
+    if (successor != RAFT_NOBODY) quorum_hand_over(c, successor);
 }
 
 static void maybe_close(struct controller *c)
 {
     if (c->phase != PHASE_STOPPING) return;
-    bool may_wait = c->is_leading && quorum_heir(c) != RAFT_NOBODY;
+    bool may_wait = c->is_leading && quorum_successor(c) != RAFT_NOBODY;
     if (may_wait && env_now_ms(c->env) < c->stop_deadline_ms) return;
 
     waiters_fail(c);
     sessions_end(c);
-    note_reached(c, true);
+    maybe_write_reached(c, true);
     close_journal(c);
 }
 
@@ -522,8 +522,8 @@ static void on_event(struct controller *c, const struct env_event *e)
         return;
     }
     if (e->kind == ENV_STOP) on_stop(c);
-    if (e->kind == ENV_HTTP && !is_halted(c)) status_answer(c, e);
-    if (is_up && e->kind == ENV_ACCEPTED) (void)conn_add(c, e->conn, CONN_STRANGER, e->address);
+    if (e->kind == ENV_HTTP && !is_halted(c)) status_on_request(c, e);
+    if (is_up && e->kind == ENV_ACCEPTED) (void)conn_add(c, e->conn, CONN_UNIDENTIFIED, e->address);
     bool is_of_conn = e->kind == ENV_CONNECTED || e->kind == ENV_FRAME || e->kind == ENV_CLOSED ||
                       e->kind == ENV_DRAINED;
     if (is_up && is_of_conn) conn = conn_find(c, e->conn);
@@ -542,7 +542,8 @@ static void adopt_cluster(struct controller *c)
     if (c->committed.cluster_id[0] == 0 || strcmp(c->cluster_id, c->committed.cluster_id) == 0)
         return;
     if (c->cluster_id[0] != 0) {
-        controller_halt(c, "log.dirs %s belongs to cluster %s, but the metadata is of cluster %s",
+        controller_halt(c,
+                        "log.dirs %s belongs to cluster %s, but the metadata belongs to cluster %s",
                         c->options.log_dir, c->cluster_id, c->committed.cluster_id);
         return;
     }
@@ -562,9 +563,8 @@ static void apply_committed(struct controller *c)
 }
 
 /* Starts or ends the tasks of the active controller when leadership was won, lost, or won again. */
-static void settle_leadership(struct controller *c)
+static void update_leadership(struct controller *c)
 {
-    c->role_changed = false;
     uint64_t term = c->is_leading ? c->raft.vote.term : 0;
     if (term == c->shell_term) return;
 
@@ -575,10 +575,10 @@ static void settle_leadership(struct controller *c)
         if (is_halted(c)) return;
         waiters_fail(c);
         sessions_end(c);
-        watch_end(c);
+        periodic_end(c);
         c->retry_ms = 0;
     }
-    if (term != 0) watch_begin(c);
+    if (term != 0) periodic_begin(c);
     c->shell_term = term;
 }
 
@@ -604,27 +604,27 @@ static void work(struct controller *c)
         struct raft_event event = {.kind = RAFT_TICK};
         quorum_step(c, &event);
     }
-    voters_settle(c);
-    settle_leadership(c);
+    voters_maybe_enable_voting(c);
+    update_leadership(c);
     if (c->options.recover == CONTROLLER_RECOVER_DO) {
-        if (recover_look(c)) on_stop(c);
+        if (quorum_recovery_run(c)) on_stop(c);
     } else if (c->is_leading && c->phase == PHASE_UP) {
         sessions_retry(c);
-        watch_look(c);
-        voters_look(c);
+        periodic_run(c);
+        voters_reconcile(c);
     }
-    maybe_go(c);
+    maybe_begin_shutdown(c);
     quorum_flush(c);
     if (is_halted(c)) return;
     apply_committed(c);
     if (is_halted(c)) return;
-    settle_leadership(c);
-    if (c->is_leading) waiters_settle(c);
+    update_leadership(c);
+    if (c->is_leading) waiters_complete(c);
     snapshot_pull(c);
     snapshot_take(c);
     quorum_flush(c);
-    note_reached(c, false);
-    reserve_look(c);
+    maybe_write_reached(c, false);
+    reserve_run(c);
     maybe_close(c);
 }
 
@@ -638,14 +638,15 @@ static uint64_t next_deadline(const struct controller *c)
     if (c->phase != PHASE_UP && c->phase != PHASE_STOPPING) return ENV_NEVER;
     uint64_t deadline = sooner(raft_deadline_ms(&c->raft), peers_deadline_ms(c));
     if (c->phase == PHASE_STOPPING) deadline = sooner(deadline, c->stop_deadline_ms);
-    if (c->phase == PHASE_UP && c->is_stop_asked) deadline = sooner(deadline, stay_deadline_ms(c));
-    if (reached_news(c) > 0 && !c->reached.is_being_written)
+    if (c->phase == PHASE_UP && c->is_stop_requested)
+        deadline = sooner(deadline, shutdown_deadline_ms(c));
+    if (reached_index_to_write(c) > 0 && !c->reached.is_being_written)
         deadline = sooner(deadline, c->reached.due_ms);
     deadline = sooner(deadline, reserve_deadline_ms(c));
     if (!c->is_leading) return deadline;
     deadline = sooner(deadline, waiters_deadline_ms(c));
     if (c->phase == PHASE_STOPPING) return deadline; /* The remaining tasks have ended. */
-    deadline = sooner(deadline, watch_deadline_ms(c));
+    deadline = sooner(deadline, periodic_deadline_ms(c));
     deadline = sooner(deadline, voters_deadline_ms(c));
     if (c->retry_ms != 0) deadline = sooner(deadline, c->retry_ms);
     return deadline;
@@ -654,21 +655,21 @@ static uint64_t next_deadline(const struct controller *c)
 /* Detects a pause of this process. A leader has a turn at least with every heartbeat that it sends.
  * After a pause, the data in its sockets may be from before the election of another leader. After
  * one election timeout it is still the leader only if a majority has answered since. */
-static void note_standstill(struct controller *c)
+static void detect_pause(struct controller *c)
 {
     uint64_t now_ms = env_now_ms(c->env);
     const struct raft_config *raft = &c->raft.config;
-    if (c->is_leading && now_ms >= c->turned_ms + raft->election_timeout_min_ms)
-        c->doubts_until_ms = now_ms + raft->election_timeout_max_ms;
-    c->turned_ms = now_ms;
+    if (c->is_leading && now_ms >= c->last_turn_ms + raft->election_timeout_min_ms)
+        c->unconfirmed_until_ms = now_ms + raft->election_timeout_max_ms;
+    c->last_turn_ms = now_ms;
 }
 
 uint64_t controller_turn(void *controller, const struct env_event *events, uint32_t count)
 {
     struct controller *c = controller;
-    note_standstill(c);
+    detect_pause(c);
     for (uint32_t i = 0; i < count; i++) {
-        settle_leadership(c);
+        update_leadership(c);
         on_event(c, &events[i]);
     }
     if (c->phase == PHASE_UP || c->phase == PHASE_STOPPING) work(c);
@@ -682,7 +683,7 @@ void controller_close(struct controller *c, bool world_is_gone)
     if (c == NULL) return;
     waiters_close(c);
     handovers_end(c);
-    ends_close(&c->ends);
+    log_ends_close(&c->ends);
     conns_close(c);
     snapshot_close(c);
     quorum_close(c);

@@ -8,78 +8,77 @@
 #include "controller/files.h"
 #include "controller/members.h"
 #include "controller/peers.h"
-#include "controller/propose.h"
 #include "controller/quorum.h"
 #include "proto/kafka_errors.h"
 #include "proto/voter_ids.h"
 
-#define LOOK_MS 100
-#define PATIENCE_MS 3000 /* Time until a controller logs that it waits. */
-#define HEARD_MS 1000    /* A learner is promoted only if it answered within this time. */
+#define CHECK_INTERVAL_MS 100
+#define WAIT_WARNING_MS 3000 /* Time until a controller logs that it waits. */
+#define HEARD_MS 1000        /* A learner is promoted only if it answered within this time. */
 
 /* ---- May this node vote? ---- */
 
-static bool is_birth(const struct controller *c)
+static bool is_new_cluster(const struct controller *c)
 {
-    if (c->is_born || c->cluster_id[0] != 0 || metalog_next(&c->log) > 1) return false;
+    if (c->cluster_exists || c->cluster_id[0] != 0 || metalog_next(&c->log) > 1) return false;
     if (c->committed.index > 0) return false;
 
     bool is_seed = false;
     for (uint32_t i = 0; i < c->options.voter_count; i++) {
         bool is_self = c->options.voters[i].id == c->options.node_id;
         is_seed = is_seed || is_self;
-        if (!is_self && (c->unborn_mask & 1u << i) == 0) return false;
+        if (!is_self && (c->no_cluster_mask & 1u << i) == 0) return false;
     }
     return is_seed;
 }
 
-/* Logs once, after PATIENCE_MS, what a node with a new directory waits for. */
-static void say_why_it_waits(struct controller *c)
+/* Logs once, after WAIT_WARNING_MS, what a node with a new directory waits for. */
+static void log_wait_reason(struct controller *c)
 {
     uint64_t now_ms = env_now_ms(c->env);
-    if (c->wait_reported_ms == 0) c->wait_reported_ms = now_ms + PATIENCE_MS;
+    if (c->wait_reported_ms == 0) c->wait_reported_ms = now_ms + WAIT_WARNING_MS;
     if (now_ms < c->wait_reported_ms || metalog_next(&c->log) > 1) return;
     c->wait_reported_ms = ENV_NEVER;
-    if (c->is_born) {
-        log_warn(c->env,
-                 "this folder is new, and there is a cluster: this controller waits for its leader "
-                 "to take it in. If most controllers have lost their folders, `jackdaw quorum "
-                 "recover` makes one that has not lead alone; if this one is not in the quorum, "
-                 "`jackdaw quorum add` adds it");
+    if (c->cluster_exists) {
+        log_warn(c->env, "the log directory is new, but a cluster exists; waiting for the active "
+                         "controller to add this controller. If most controllers have lost their "
+                         "directories, run `jackdaw quorum recover` on one that has not. If this "
+                         "controller is not in the quorum, run `jackdaw quorum add`");
         return;
     }
     char missing[CONTROLLER_VOTERS_MAX * 12 + 1] = "";
     size_t size = 0;
     for (uint32_t i = 0; i < c->options.voter_count; i++) {
         uint32_t id = c->options.voters[i].id;
-        if (id == c->options.node_id || (c->unborn_mask & 1u << i) != 0) continue;
+        if (id == c->options.node_id || (c->no_cluster_mask & 1u << i) != 0) continue;
         size += (size_t)snprintf(missing + size, sizeof missing - size, " %u", id);
     }
     log_warn(c->env,
-             "this folder is new, and a new cluster begins when all of controller.quorum.voters "
-             "say that they know of none; not heard of yet:%s",
+             "the log directory is new; a cluster is created when all of controller.quorum.voters "
+             "report that none exists; waiting for:%s",
              missing);
 }
 
-void voters_settle(struct controller *c)
+void voters_maybe_enable_voting(struct controller *c)
 {
-    if (c->may_vote || c->is_noting || is_halted(c)) return;
+    if (c->may_vote || c->is_storing_may_vote || is_halted(c)) return;
     bool is_disk_registered = raft_is_disk_registered(&c->raft);
-    if (!is_disk_registered && !is_birth(c)) {
-        say_why_it_waits(c);
+    if (!is_disk_registered && !is_new_cluster(c)) {
+        log_wait_reason(c);
         return;
     }
 
-    c->is_noting = true;
+    c->is_storing_may_vote = true;
     files_write_properties(c);
     if (is_disk_registered)
-        log_info(c->env, "the metadata log names this node's disk: it may vote");
+        log_info(c->env,
+                 "the metadata log contains this controller's directory id; voting is enabled");
 }
 
-void voters_on_noted(struct controller *c)
+void voters_on_may_vote_stored(struct controller *c)
 {
-    if (!c->is_noting) return;
-    c->is_noting = false;
+    if (!c->is_storing_may_vote) return;
+    c->is_storing_may_vote = false;
     c->may_vote = true;
     struct raft_event event = {.kind = RAFT_DISK_REGISTERED};
     quorum_step(c, &event);
@@ -116,7 +115,7 @@ static struct uuid disk_of(struct controller *c, uint32_t id)
 }
 
 /* Adds disk ids that were unknown. This does not change the voters. */
-static bool name_disks(struct controller *c, struct raft_members *set, struct decision *d)
+static bool add_disk_ids(struct controller *c, struct raft_members *set, struct decision *d)
 {
     bool any = false;
     for (uint32_t i = 0; i < set->count; i++) {
@@ -126,7 +125,7 @@ static bool name_disks(struct controller *c, struct raft_members *set, struct de
         memcpy(m->disk, disk.bytes, sizeof m->disk);
         any = true;
     }
-    if (any) decision_cause(d, "controllers are known by their disks");
+    if (any) decision_cause(d, "controller directory ids registered");
     return any;
 }
 
@@ -148,7 +147,8 @@ static bool replace_wiped(struct controller *c, struct raft_members *set, struct
         if (m->voter && raft_members_voter_count(set) == 1) continue;
         memcpy(m->disk, disk.bytes, sizeof m->disk);
         m->voter = false;
-        decision_cause(d, "controller %u has another disk: it learns before it votes again",
+        decision_cause(d,
+                       "controller %u has a new directory id: it is a learner until it catches up",
                        node_of_voter(m->id));
         return true;
     }
@@ -157,7 +157,7 @@ static bool replace_wiped(struct controller *c, struct raft_members *set, struct
 
 /* Does the learner have the log, and may it vote? A voter that has not yet recorded that it may
  * vote could not vote after a power failure, although the majority counts on it. */
-static bool has_the_log(struct controller *c, uint32_t id)
+static bool is_caught_up(struct controller *c, uint32_t id)
 {
     const struct peer *shell = peers_find(c, id);
     if (shell == NULL || !shell->may_vote) return false;
@@ -171,16 +171,16 @@ static bool promote_learner(struct controller *c, struct raft_members *set, stru
 {
     for (uint32_t i = 0; i < set->count; i++) {
         struct raft_member *m = &set->items[i];
-        if (m->voter || !raft_disk_is_known(m->disk) || !has_the_log(c, m->id)) continue;
+        if (m->voter || !raft_disk_is_known(m->disk) || !is_caught_up(c, m->id)) continue;
         if (raft_members_voter_count(set) == RAFT_VOTERS_MAX) return false;
         m->voter = true;
-        decision_cause(d, "controller %u has the log: it votes from now on", node_of_voter(m->id));
+        decision_cause(d, "controller %u has caught up: promoted to voter", node_of_voter(m->id));
         return true;
     }
     return false;
 }
 
-void voters_look(struct controller *c)
+void voters_reconcile(struct controller *c)
 {
     uint64_t now_ms = env_now_ms(c->env);
     if (now_ms < c->voters_due_ms || c->tentative.cluster_id[0] == 0) return;
@@ -188,13 +188,13 @@ void voters_look(struct controller *c)
      * controller that stops just after the cluster was created can vote at its return only if the
      * log names its disk. */
     if (!raft_can_change_members(&c->raft)) return;
-    c->voters_due_ms = now_ms + LOOK_MS;
+    c->voters_due_ms = now_ms + CHECK_INTERVAL_MS;
 
     struct raft_members set = *raft_members(&c->raft);
     struct decision d = decision_begin(c, 0);
     uint64_t index;
     bool is_new =
-        name_disks(c, &set, &d) || replace_wiped(c, &set, &d) || promote_learner(c, &set, &d);
+        add_disk_ids(c, &set, &d) || replace_wiped(c, &set, &d) || promote_learner(c, &set, &d);
     if (is_new) {
         write_set(c, &set, &d);
         /* If it cannot be proposed now, a later turn tries again. */
@@ -219,17 +219,18 @@ uint64_t voters_deadline_ms(const struct controller *c)
 
 /* The reason for a refusal. It names the address, because a node that was added with a wrong
  * address stays a learner. */
-static struct slice why_in_already(const struct controller *c, uint32_t id, struct decision *d)
+static struct slice duplicate_member_text(const struct controller *c, uint32_t id,
+                                          struct decision *d)
 {
     for (uint32_t i = 0; i < c->committed.voter_count; i++) {
         const struct meta_image_voter *v = &c->committed.voters[i];
         if (v->id != id || !v->is_learner) continue;
-        return decision_say(d,
-                            "controller %u is in the quorum already, and learns; it is looked for "
-                            "at %s:%u: if it is not there, remove it, and add it again",
-                            node_of_voter(id), v->host, v->port);
+        return decision_text(d,
+                             "controller %u is already in the quorum as a learner at %s:%u; if "
+                             "that address is wrong, remove the controller and add it again",
+                             node_of_voter(id), v->host, v->port);
     }
-    return decision_say(d, "controller %u is in the quorum already", node_of_voter(id));
+    return decision_text(d, "controller %u is already in the quorum", node_of_voter(id));
 }
 
 int16_t voters_add(struct controller *c, const struct node_voter *at, struct uuid disk,
@@ -241,17 +242,17 @@ int16_t voters_add(struct controller *c, const struct node_voter *at, struct uui
         return KAFKA_INVALID_REQUEST;
     }
     if (raft_members_find(&set, at->id) != NULL) {
-        *why = why_in_already(c, at->id, d);
+        *why = duplicate_member_text(c, at->id, d);
         return KAFKA_DUPLICATE_VOTER;
     }
     for (uint32_t i = 0; i < set.count; i++) {
         if (memcmp(set.items[i].disk, disk.bytes, sizeof disk.bytes) != 0) continue;
-        *why = decision_say(d, "that directory id is the one of controller %u",
-                            node_of_voter(set.items[i].id));
+        *why = decision_text(d, "the directory id belongs to controller %u",
+                             node_of_voter(set.items[i].id));
         return KAFKA_DUPLICATE_VOTER;
     }
     if (!raft_can_change_members(&c->raft)) {
-        *why = slice_of_text("another change of the quorum is under way: try again");
+        *why = slice_of_text("another quorum change is in progress; try again");
         return KAFKA_REQUEST_TIMED_OUT;
     }
     struct raft_member member = {.id = at->id};
@@ -259,16 +260,16 @@ int16_t voters_add(struct controller *c, const struct node_voter *at, struct uui
     bool is_full =
         raft_members_voter_count(&set) == RAFT_VOTERS_MAX || set.count == META_VOTERS_MAX;
     if (is_full || !raft_members_put(&set, &member)) {
-        *why = decision_say(d, "the quorum has %u members: no more fit", set.count);
+        *why = decision_text(d, "the quorum has reached its maximum size (%u members)", set.count);
         return KAFKA_INVALID_REQUEST;
     }
-    decision_cause(d, "controller %u at %s:%u joins, and learns first", node_of_voter(at->id),
-                   at->host, at->port);
+    decision_cause(d, "controller %u at %s:%u added as a learner", node_of_voter(at->id), at->host,
+                   at->port);
     write_set(c, &set, d);
     struct meta_record *r = &d->records[d->count - 1];
     for (uint32_t i = 0; i < r->voters.count; i++) {
         if (r->voters.voters[i].id != at->id) continue;
-        r->voters.voters[i].host = decision_say(d, "%s", at->host);
+        r->voters.voters[i].host = decision_text(d, "%s", at->host);
         r->voters.voters[i].port = at->port;
     }
     return KAFKA_NONE;
@@ -276,7 +277,7 @@ int16_t voters_add(struct controller *c, const struct node_voter *at, struct uui
 
 /* Does the set have a live quorum? Closed connections are excluded, because a process that has just
  * died is still within its timeout. */
-static bool would_go_on(const struct controller *c, const struct raft_members *set)
+static bool would_have_quorum(const struct controller *c, const struct raft_members *set)
 {
     struct raft_members reachable = *set;
     for (uint32_t i = 0; i < c->peer_count; i++) {
@@ -293,12 +294,12 @@ int16_t voters_remove(struct controller *c, uint32_t id, struct uuid disk, struc
     bool is_other = member != NULL && !uuid_is_zero(disk) && raft_disk_is_known(member->disk) &&
                     memcmp(member->disk, disk.bytes, sizeof member->disk) != 0;
     if (member == NULL || is_other) {
-        *why = decision_say(d, "no controller %u%s is in the quorum", node_of_voter(id),
-                            is_other ? " with that directory id" : "");
+        *why = decision_text(d, "no controller %u%s is in the quorum", node_of_voter(id),
+                             is_other ? " with that directory id" : "");
         return KAFKA_VOTER_NOT_FOUND;
     }
     if (!raft_can_change_members(&c->raft)) {
-        *why = slice_of_text("another change of the quorum is under way: try again");
+        *why = slice_of_text("another quorum change is in progress; try again");
         return KAFKA_REQUEST_TIMED_OUT;
     }
     if (member->voter && raft_members_voter_count(&set) == 1) {
@@ -307,11 +308,11 @@ int16_t voters_remove(struct controller *c, uint32_t id, struct uuid disk, struc
     }
     bool is_voter = member->voter;
     raft_members_remove(&set, id);
-    if (is_voter && !would_go_on(c, &set)) {
-        *why = decision_say(d,
-                            "without controller %u fewer than a majority of the %u voters that are "
-                            "left answer: start those that are down, or remove them first",
-                            node_of_voter(id), raft_members_voter_count(&set));
+    if (is_voter && !would_have_quorum(c, &set)) {
+        *why = decision_text(d,
+                             "without controller %u, no majority of the remaining %u voters is "
+                             "reachable; start the voters that are down, or remove them first",
+                             node_of_voter(id), raft_members_voter_count(&set));
         return KAFKA_INVALID_REQUEST;
     }
     decision_cause(d, "controller %u leaves the quorum", node_of_voter(id));
@@ -319,14 +320,14 @@ int16_t voters_remove(struct controller *c, uint32_t id, struct uuid disk, struc
     return KAFKA_NONE;
 }
 
-void voters_write_alone(struct controller *c, struct decision *d)
+void voters_write_sole_voter(struct controller *c, struct decision *d)
 {
-    decision_cause(d, "an operator recovered the quorum: controller %u votes alone",
+    decision_cause(d, "quorum recovered: controller %u is the only voter",
                    node_of_voter(c->options.node_id));
     write_set(c, raft_members(&c->raft), d);
 }
 
-bool voters_is_learning(const struct controller *c, uint32_t id)
+bool voters_is_learner(const struct controller *c, uint32_t id)
 {
     for (uint32_t i = 0; i < c->committed.voter_count; i++) {
         if (c->committed.voters[i].id == id) return c->committed.voters[i].is_learner;

@@ -13,7 +13,7 @@ static struct waiter *add(struct controller *c, const struct conn *conn, uint64_
 {
     struct buf *frame = rpc_encode(msg);
     if (frame == NULL) {
-        log_error(c->env, "an answer %s is too large for a frame", rpc_kind_name(msg->kind));
+        log_error(c->env, "%s response exceeds the maximum frame size", rpc_kind_name(msg->kind));
         return NULL;
     }
     struct waiter *w = calloc(1, sizeof *w);
@@ -38,8 +38,8 @@ void wait_for_commit(struct controller *c, const struct conn *conn, uint64_t ind
     (void)add(c, conn, index, msg);
 }
 
-void wait_for_everybody(struct controller *c, const struct conn *conn, uint64_t index,
-                        uint64_t wait_ms, const struct rpc_msg *msg)
+void wait_for_all_brokers(struct controller *c, const struct conn *conn, uint64_t index,
+                          uint64_t wait_ms, const struct rpc_msg *msg)
 {
     struct waiter *w = add(c, conn, index, msg);
     if (w == NULL) return;
@@ -75,7 +75,7 @@ static void drop(struct controller *c, struct waiter *w)
     free(w);
 }
 
-static void answer(struct controller *c, struct waiter *w)
+static void respond(struct controller *c, struct waiter *w)
 {
     if (conn_find(c, w->conn) != NULL) send_frame(c, w->conn, buf_ref(w->frame));
     drop(c, w);
@@ -96,7 +96,7 @@ static uint64_t applied_by_all(const struct controller *c, int32_t *laggard)
     return least;
 }
 
-static void answer_late(struct controller *c, struct waiter *w)
+static void respond_timed_out(struct controller *c, struct waiter *w)
 {
     struct rpc_msg msg = {.kind = RPC_ADMIN_REPLY};
     msg.admin_reply.correlation = w->correlation;
@@ -107,9 +107,9 @@ static void answer_late(struct controller *c, struct waiter *w)
 
 /* Is the additional condition (a learner, handovers) met? After handovers, the reply also waits
  * until all brokers have applied their results. */
-static bool is_come_about(struct controller *c, struct waiter *w)
+static bool is_condition_met(struct controller *c, struct waiter *w)
 {
-    if (w->learner != 0) return !voters_is_learning(c, w->learner);
+    if (w->learner != 0) return !voters_is_learner(c, w->learner);
     if (!w->handed_over) return true;
     if (handovers_are_pending(c, w->index)) return false;
 
@@ -118,7 +118,7 @@ static bool is_come_about(struct controller *c, struct waiter *w)
     return true;
 }
 
-void waiters_settle(struct controller *c)
+void waiters_complete(struct controller *c)
 {
     int32_t laggard = META_NOBODY;
     uint64_t everywhere = applied_by_all(c, &laggard);
@@ -128,16 +128,16 @@ void waiters_settle(struct controller *c)
     for (w = TAILQ_FIRST(&c->waiters); w != NULL; w = next) {
         next = TAILQ_NEXT(w, link);
         if (w->index > c->committed.index) return;
-        if (!is_come_about(c, w)) {
-            if (now_ms >= w->deadline_ms) answer_late(c, w);
+        if (!is_condition_met(c, w)) {
+            if (now_ms >= w->deadline_ms) respond_timed_out(c, w);
             continue;
         }
         bool is_late = w->everywhere && w->index > everywhere;
         if (is_late && now_ms < w->deadline_ms) continue;
         if (is_late)
-            log_warn(c->env, "decision %llu is done, but broker %d has not applied it yet",
+            log_warn(c->env, "decision %llu is committed, but broker %d has not applied it yet",
                      (unsigned long long)w->index, laggard);
-        answer(c, w);
+        respond(c, w);
     }
 }
 
@@ -157,10 +157,10 @@ void waiters_fail(struct controller *c)
     struct waiter *w;
     while ((w = TAILQ_FIRST(&c->waiters)) != NULL) {
         struct rpc_msg msg = {.kind = w->kind};
-        bool can_say = conn_find(c, w->conn) != NULL;
+        bool can_respond = conn_find(c, w->conn) != NULL;
         bool is_done = w->index <= c->committed.index && !w->handed_over && w->learner == 0;
         if (is_done) {
-            answer(c, w);
+            respond(c, w);
             continue;
         }
         if (w->kind == RPC_ADMIN_REPLY) {
@@ -170,9 +170,9 @@ void waiters_fail(struct controller *c)
             msg.producer_ids_reply.correlation = w->correlation;
             msg.producer_ids_reply.error = KAFKA_NOT_CONTROLLER;
         } else {
-            can_say = false; /* The closed session reports it. */
+            can_respond = false; /* The closed session reports it. */
         }
-        if (can_say) send_msg(c, w->conn, &msg);
+        if (can_respond) send_msg(c, w->conn, &msg);
         drop(c, w);
     }
 }

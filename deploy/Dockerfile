@@ -1,7 +1,7 @@
-# One image for brokers, controllers and the command line; process.roles says what a container is.
+# One image for brokers, controllers and the command line; process.roles selects the role.
 #   docker build -f deploy/Dockerfile -t jackdaw .
 # The base is Debian 13 or 12 (--build-arg BASE=debian:12). Packages come from its own apt sources.
-# Behind a proxy: --build-arg http_proxy=...; with a mirror of your own: a base image that has it.
+# Behind a proxy: --build-arg http_proxy=...; for a private mirror, use a base image configured for it.
 ARG BASE=debian:13
 FROM ${BASE} AS build
 COPY scripts/install-deps /src/scripts/install-deps
@@ -11,7 +11,7 @@ RUN meson setup /build /src -Dtests=false \
  && ninja -C /build \
  && DESTDIR=/out meson install -C /build --no-rebuild --strip --tags runtime
 
-# Caches, documentation and translations stay behind: the image is a copy of what is left here.
+# Caches, documentation and translations are removed; the final image is a copy of this stage.
 FROM ${BASE} AS root
 COPY scripts/install-deps /tmp/install-deps
 RUN /tmp/install-deps --runtime \
@@ -28,7 +28,7 @@ COPY --from=root / /
 ENV PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
 USER jackdaw
 WORKDIR /var/lib/jackdaw
-# A named volume that is mounted here gets the owner of this folder.
+# A named volume that is mounted here gets the owner of this directory.
 VOLUME /var/lib/jackdaw/data
 EXPOSE 9092 9640
 STOPSIGNAL SIGTERM

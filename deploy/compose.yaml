@@ -4,7 +4,7 @@
 #   kcat -b 127.0.0.1:9092,127.0.0.1:9093,127.0.0.1:9094 -L        a client on the host: EXTERNAL
 #   a client in the network "jackdaw": broker-1:29092,...          INTERNAL
 #
-# Other ports on the host: JACKDAW_PORT_1, _2 and _3. Another network's name: JACKDAW_NETWORK.
+# JACKDAW_PORT_1, _2 and _3 set the host ports. JACKDAW_NETWORK sets the network name.
 
 x-node: &node
   image: jackdaw:local

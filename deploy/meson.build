@@ -1,4 +1,4 @@
-# `meson install` puts the units, the user and the samples where systemd and people look for them.
+# Installs the systemd units, the system user, the sample properties and the manual.
 prefix = get_option('prefix')
 docdir = prefix / get_option('datadir') / 'doc' / 'jackdaw'
 foreach daemon : ['broker', 'controller']
@@ -10,5 +10,8 @@ foreach daemon : ['broker', 'controller']
 endforeach
 install_data('systemd/jackdaw.sysusers.conf', rename: 'jackdaw.conf',
   install_dir: prefix / 'lib' / 'sysusers.d')
-install_data('README.md', 'CONFIG.md', 'examples/broker.properties', 'examples/controller.properties',
-  install_dir: docdir)
+install_data('../README.md', '../DESIGN.md', 'examples/broker.properties',
+  'examples/controller.properties', install_dir: docdir)
+install_subdir('../docs', install_dir: docdir)
+# Earlier versions installed the reference under this name.
+install_data('../docs/configuration-reference.md', rename: 'CONFIG.md', install_dir: docdir)

@@ -1,7 +1,7 @@
-"""story.py -- what both examples share: a topic of numbered records, a worker that dies in the middle of a batch, another that
-goes on under its name, and what became of each record.
+"""story.py -- the harness of both examples. It produces numbered records, kills a worker in the middle of a batch, starts a
+replacement, and counts lost and duplicated records.
 
-The world outside is a file: a line for each record that was processed. It outlives the worker, as a database would."""
+Workers append a line to a file for each processed record. The file survives the crash, as a database would."""
 
 import collections
 import os
@@ -16,12 +16,12 @@ from confluent_kafka.admin import AdminClient, NewTopic
 
 RECORDS = 1000
 PARTITIONS = 3
-BATCH = 50  # Records between two commits: so many can be lost, or doubled, by one crash.
-DIES_AT = 520  # The first worker dies when it has processed so many: in the middle of a batch.
+BATCH = 50  # Records per commit: the most that one crash can lose or duplicate.
+DIES_AT = 520  # The first worker is killed after this many records, in the middle of a batch.
 
 
 def batches(consumer):
-    """Lists of BATCH records, and of what is left at the end of all partitions."""
+    """Yields lists of BATCH records until all partitions end. The last list may be shorter."""
     ended, records = set(), []
     while len(ended) < PARTITIONS:
         for message in consumer.consume(BATCH - len(records), timeout=0.2):
@@ -53,24 +53,24 @@ def produce(bootstrap, topic):
 
 
 def worker(work, bootstrap, topic, file, dies_at):
-    """One process. With dies_at it ends as by kill -9: nothing is committed, nobody is told."""
+    """Runs one worker. After dies_at records it kills itself, without committing or leaving the group."""
     consumer = Consumer(
         {
             "bootstrap.servers": bootstrap,
             "group.id": topic,
-            "group.instance.id": "worker-1",  # It comes back under its name: nobody waits until its session ends.
+            "group.instance.id": "worker-1",  # Static membership: the replacement does not wait for the session timeout.
             "auto.offset.reset": "earliest",
-            "enable.auto.commit": False,  # We say when.
+            "enable.auto.commit": False,  # The example commits explicitly.
             "enable.partition.eof": True,
         }
     )
     consumer.subscribe([topic])
     count = 0
-    with open(file, "a", buffering=1) as world:
+    with open(file, "a", buffering=1) as output:
 
         def process(record):
             nonlocal count
-            world.write(record.value().decode() + "\n")
+            output.write(record.value().decode() + "\n")
             count += 1
             if count == dies_at:
                 os.kill(os.getpid(), 9)
@@ -79,24 +79,24 @@ def worker(work, bootstrap, topic, file, dies_at):
     consumer.close()
 
 
-def start(*words):
-    return subprocess.run([sys.executable, sys.argv[0], *words], check=False).returncode
+def start(*args):
+    return subprocess.run([sys.executable, sys.argv[0], *args], check=False).returncode
 
 
-def judge(promise, lines, loses, doubles):
+def verify(guarantee, lines, loses, duplicates):
     times = collections.Counter(map(int, lines))
     lost = [n for n in range(RECORDS) if times[n] == 0]
     doubled = [n for n in range(RECORDS) if times[n] > 1]
-    print(f"{promise}: {RECORDS} records, the worker died after {DIES_AT}, another went on")
+    print(f"{guarantee}: {RECORDS} records, the worker died after {DIES_AT}, another took over")
     print(f"  lost:    {len(lost)} {lost if lost else ''}")
     print(f"  doubled: {len(doubled)} {doubled if doubled else ''}")
-    kept = (0 < len(lost) < BATCH if loses else not lost) and (0 < len(doubled) <= BATCH if doubles else not doubled)
+    kept = (0 < len(lost) < BATCH if loses else not lost) and (0 < len(doubled) <= BATCH if duplicates else not doubled)
     print(f"  as promised: {'yes' if kept else 'NO'}")
     return 0 if kept else 1
 
 
-def run(promise, work, loses, doubles):
-    """BOOTSTRAP: the whole story. BOOTSTRAP TOPIC FILE DIES_AT: one worker of it."""
+def run(guarantee, work, loses, duplicates):
+    """With the argument BOOTSTRAP, runs the example. With BOOTSTRAP TOPIC FILE DIES_AT, runs one worker."""
     if len(sys.argv) == 5:
         worker(work, sys.argv[1], sys.argv[2], sys.argv[3], int(sys.argv[4]))
         return
@@ -104,9 +104,9 @@ def run(promise, work, loses, doubles):
         raise SystemExit(f"usage: {sys.argv[0]} BOOTSTRAP")
     topic = f"example-{uuid.uuid4().hex[:8]}"
     produce(sys.argv[1], topic)
-    with tempfile.TemporaryDirectory() as folder:
-        file = str(pathlib.Path(folder) / "world")
+    with tempfile.TemporaryDirectory() as directory:
+        file = str(pathlib.Path(directory) / "output")
         if start(sys.argv[1], topic, file, str(DIES_AT)) == 0 or start(sys.argv[1], topic, file, "0") != 0:
-            raise SystemExit("the workers did not end as they should")
+            raise SystemExit("the workers exited with an unexpected status")
         lines = pathlib.Path(file).read_text().split()
-    raise SystemExit(judge(promise, lines, loses, doubles))
+    raise SystemExit(verify(guarantee, lines, loses, duplicates))

@@ -6,7 +6,7 @@
  * a busy disk.
  *
  * Only the active segment has zeros after its last batch. A closed segment, and the log of a
- * stopped journal, is as long as its content. After a crash, the next start cuts the zeros off.
+ * stopped journal, is as long as its content. After a crash, the next start truncates the zeros.
  */
 #ifndef JOURNAL_ALLOCATE_H
 #define JOURNAL_ALLOCATE_H

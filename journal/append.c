@@ -1,3 +1,4 @@
+/* The entry points of journal.h: appends, results of jobs, and the order in which jobs start. */
 #include "journal/journal.h"
 
 #include <stdarg.h>
@@ -56,7 +57,7 @@ static void work_free(struct journal *j, struct work *w)
     j->work_count--;
     lanes_leave(j, w);
     descriptors_leave(j->descriptors, w);
-    w->kind->dispose(j, w);
+    if (w->kind->dispose != NULL) w->kind->dispose(j, w);
     free(w);
 }
 
@@ -82,7 +83,12 @@ unsigned journal_fail(struct journal *j, const char *format, ...)
     j->why = strdup(text);
     CHECK(j->why != NULL);
     j->state = JOURNAL_FAILED;
-    return JOURNAL_NEWS_FAILED;
+    return JOURNAL_EVENT_FAILED;
+}
+
+unsigned journal_fail_work(struct journal *j, const struct work *w)
+{
+    return journal_fail(j, "%s (%s)", w->why, err_text(w->job.rc));
 }
 
 /* ---- Segments ---- */
@@ -191,7 +197,7 @@ void journal_trim_files(struct journal *j)
     MAYBE(open_count > CLOSED_FILES_MAX + 1); /* The next call takes another. */
 }
 
-void journal_settle(struct journal *j)
+void journal_mark_written(struct journal *j)
 {
     CHECK(j->pending.count == 0);
     CHECK(!j->is_writing);
@@ -206,11 +212,12 @@ void journal_settle(struct journal *j)
 static void draw_jitter(struct journal *j)
 {
     j->limits.segment_ms = j->segment_ms;
-    int64_t most = j->segment_jitter_ms < j->segment_ms ? j->segment_jitter_ms : j->segment_ms;
-    if (most <= 0) return;
+    int64_t max_jitter_ms =
+        j->segment_jitter_ms < j->segment_ms ? j->segment_jitter_ms : j->segment_ms;
+    if (max_jitter_ms <= 0) return;
     uint64_t random = 0;
     env_random(j->env, &random, sizeof random);
-    j->limits.segment_ms -= (int64_t)(random % (uint64_t)most);
+    j->limits.segment_ms -= (int64_t)(random % (uint64_t)max_jitter_ms);
 }
 
 static void take_limits(struct journal *j, const struct journal_options *o)
@@ -285,7 +292,7 @@ void journal_close(struct journal *j, bool world_is_gone)
     free(j->spare.items);
     free(j->segments);
     free(j->lookups);
-    free(j->retired);
+    free(j->deleted);
     if (j->cleaning != NULL) compact_close(j->cleaning);
     free(j->cleaning);
     free(j->clean_report);
@@ -366,12 +373,12 @@ unsigned journal_on_job(struct journal *j, struct job *job)
     CHECK(j->work_count > 0);
 
     bool had_failed = j->state == JOURNAL_FAILED;
-    unsigned news = 0;
-    if (!had_failed || w->kind->outlives_failure) news = w->kind->finish(j, w);
+    unsigned events = 0;
+    if (!had_failed || w->kind->outlives_failure) events = w->kind->finish(j, w);
     work_free(j, w);
-    if (!had_failed && j->state == JOURNAL_FAILED) news |= JOURNAL_NEWS_FAILED;
+    if (!had_failed && j->state == JOURNAL_FAILED) events |= JOURNAL_EVENT_FAILED;
     advance(j);
-    return news;
+    return events;
 }
 
 /* ---- State ---- */
@@ -386,7 +393,7 @@ int journal_fail_rc(const struct journal *j)
     return j->fail_rc;
 }
 
-const char *journal_why(const struct journal *j)
+const char *journal_error(const struct journal *j)
 {
     return j->why == NULL ? "" : j->why;
 }
@@ -483,7 +490,7 @@ void journal_roll(struct journal *j)
     advance(j);
 }
 
-void journal_leave_active(struct journal *j)
+void journal_roll_if_expired(struct journal *j)
 {
     bool is_open = j->state == JOURNAL_OPEN && j->changing.kind == CHANGE_NONE &&
                    j->change_wanted.kind == CHANGE_NONE;
@@ -504,8 +511,8 @@ void journal_append(struct journal *j, struct buf *buf, uint32_t at, uint32_t si
 
     if (contents_must_roll(&journal_active(j)->c, &j->limits, header, size)) {
         /* A follower of a compacted log may have to skip offsets. */
-        bool leaps = batch_last_offset(header) - j->assigned > INT32_MAX;
-        roll(j, leaps ? header->base_offset : j->assigned);
+        bool skips_offsets = batch_last_offset(header) - j->assigned > INT32_MAX;
+        roll(j, skips_offsets ? header->base_offset : j->assigned);
     }
     struct segment *active = journal_active(j);
     add_pending(j,
@@ -561,7 +568,7 @@ static int64_t batch_boundary(const struct journal *j, int64_t offset)
     return base < offset ? base : offset;
 }
 
-static int64_t truncate_at(struct journal *j, int64_t offset, bool keeps_not)
+static int64_t truncate_at(struct journal *j, int64_t offset, bool discards)
 {
     CHECK(j->state == JOURNAL_OPEN);
     CHECK(offset >= 0);
@@ -577,10 +584,10 @@ static int64_t truncate_at(struct journal *j, int64_t offset, bool keeps_not)
     if (offset < j->start) offset = j->start;
     bool is_further = j->change_wanted.kind == CHANGE_TRUNCATE;
     int32_t epoch = is_further ? j->change_wanted.last_epoch : epochs_last(&j->epochs);
-    keeps_not = keeps_not && (!is_further || j->change_wanted.keeps_not);
+    discards = discards && (!is_further || j->change_wanted.discards);
     j->change_wanted = (struct change){
-        .kind = CHANGE_TRUNCATE, .offset = offset, .last_epoch = epoch, .keeps_not = keeps_not};
-    epochs_cut_tail(&j->epochs, offset);
+        .kind = CHANGE_TRUNCATE, .offset = offset, .last_epoch = epoch, .discards = discards};
+    epochs_truncate_end(&j->epochs, offset);
     j->epochs_dirty = true;
     advance(j);
     return offset;
@@ -591,12 +598,12 @@ int64_t journal_truncate(struct journal *j, int64_t offset)
     return truncate_at(j, offset, false);
 }
 
-int64_t journal_cut(struct journal *j, int64_t offset)
+int64_t journal_truncate_discarding(struct journal *j, int64_t offset)
 {
     return truncate_at(j, offset, true);
 }
 
-void journal_set_aside(struct journal *j, int64_t offset, int64_t keep_from)
+void journal_reset_keeping(struct journal *j, int64_t offset, int64_t keep_from)
 {
     CHECK(j->state == JOURNAL_OPEN);
     CHECK(offset >= 0);
@@ -614,7 +621,7 @@ void journal_set_aside(struct journal *j, int64_t offset, int64_t keep_from)
 
 void journal_reset(struct journal *j, int64_t offset)
 {
-    journal_set_aside(j, offset, INT64_MAX);
+    journal_reset_keeping(j, offset, INT64_MAX);
 }
 
 void journal_set_start(struct journal *j, int64_t offset)
@@ -626,19 +633,19 @@ void journal_set_start(struct journal *j, int64_t offset)
     CHECK(j->change_wanted.kind != CHANGE_RESET);
 
     j->start = offset;
-    epochs_cut_head(&j->epochs, offset);
+    epochs_truncate_start(&j->epochs, offset);
     j->epochs_dirty = true;
-    journal_corruption_leaves(j);
+    journal_expire_corruption(j);
     advance(j);
 }
 
-void journal_forget_below(struct journal *j, int64_t offset)
+void journal_remove_below(struct journal *j, int64_t offset)
 {
     if (j->state != JOURNAL_OPEN) return;
     if (offset > journal_start(j)) offset = journal_start(j);
-    if (offset <= j->forgotten) return;
+    if (offset <= j->remove_below) return;
 
-    j->forgotten = offset;
+    j->remove_below = offset;
     j->remove_wanted = true;
     advance(j);
 }
@@ -646,7 +653,7 @@ void journal_forget_below(struct journal *j, int64_t offset)
 void journal_set_options(struct journal *j, const struct journal_options *options)
 {
     take_limits(j, options);
-    sweep_hasten(j);
+    purge_reschedule(j);
     bool begins = options->sync_writes && !j->sync_writes;
     j->sync_writes = options->sync_writes;
     /* Earlier writes were not synced. Sync them now. */
@@ -665,23 +672,23 @@ static bool is_too_old(const struct segment *s, const struct journal_retention *
     return r->wall_ms > newest_ms && r->wall_ms - newest_ms > r->retention_ms;
 }
 
-int64_t journal_retire(struct journal *j, const struct journal_retention *r)
+int64_t journal_apply_retention(struct journal *j, const struct journal_retention *r)
 {
     if (j->state != JOURNAL_OPEN || j->changing.kind != CHANGE_NONE) return journal_start(j);
     if (j->change_wanted.kind != CHANGE_NONE) return journal_start(j);
 
     int64_t limit = r->limit < j->written ? r->limit : j->written;
     if (CANARY(retire_past)) limit = j->written;
-    uint64_t left = journal_size_bytes(j);
+    uint64_t remaining_bytes = journal_size_bytes(j);
     uint32_t count = 0;
     for (; count < j->segment_count; count++) {
         const struct segment *s = j->segments[count];
         int64_t end = count + 1 < j->segment_count ? j->segments[count + 1]->c.base : j->assigned;
         if (end > limit || s->c.size == 0) break;
-        bool is_too_much = left - s->c.size >= r->retention_bytes;
-        bool goes = end <= j->start || is_too_old(s, r) || is_too_much;
-        if (!goes) break;
-        left -= s->c.size;
+        bool exceeds_size = remaining_bytes - s->c.size >= r->retention_bytes;
+        bool is_removable = end <= j->start || is_too_old(s, r) || exceeds_size;
+        if (!is_removable) break;
+        remaining_bytes -= s->c.size;
     }
     if (count == 0) return j->start;
     if (count == j->segment_count) journal_roll(j);
@@ -689,10 +696,10 @@ int64_t journal_retire(struct journal *j, const struct journal_retention *r)
     return start > j->start ? start : j->start;
 }
 
-void journal_sweep(struct journal *j)
+void journal_purge_deleted(struct journal *j)
 {
-    if (j->retired_count == 0 || j->is_sweeping || j->state != JOURNAL_OPEN) return;
-    if (j->retired[0].due_ms <= env_now_ms(j->env)) sweep_begin(j);
+    if (j->deleted_count == 0 || j->is_purging || j->state != JOURNAL_OPEN) return;
+    if (j->deleted[0].due_ms <= env_now_ms(j->env)) purge_begin(j);
 }
 
 void journal_stop(struct journal *j)
@@ -709,7 +716,7 @@ void journal_set_observer(struct journal *j, void *observer)
     j->observer.self = observer;
 }
 
-void journal_rehome(struct journal *j, const char *dir, void *observer)
+void journal_set_directory(struct journal *j, const char *dir, void *observer)
 {
     CHECK(j->work_count == 0);
     journal_set_observer(j, observer);
@@ -718,17 +725,17 @@ void journal_rehome(struct journal *j, const char *dir, void *observer)
     CHECK(j->dir != NULL);
 }
 
-void journal_abandon(struct journal *j, const char *why)
+void journal_set_failed(struct journal *j, const char *why)
 {
     if (j->state == JOURNAL_STOPPED) return;
     (void)journal_fail(j, "%s", why);
     j->delete_wanted = j->stop_wanted = false;
 }
 
-void journal_delete(struct journal *j, bool spares_kept)
+void journal_delete(struct journal *j, bool retains_kept)
 {
     CHECK(j->state != JOURNAL_STOPPED);
-    j->spares_kept = spares_kept;
+    j->retains_kept = retains_kept;
     j->delete_wanted = true;
     if (j->state == JOURNAL_OPEN) j->state = JOURNAL_STOPPING;
     for (uint32_t i = 0; i < j->pending.count; i++) buf_unref(j->pending.items[i].buf);
@@ -750,7 +757,7 @@ static void check_segments(const struct journal *j)
     CHECK(journal_active(j)->is_indexed);
     CHECK(journal_active(j)->c.end_offset == j->assigned || journal_active(j)->c.size == 0);
     CHECK(j->segments[0]->c.base <= j->start);
-    CHECK(j->forgotten <= j->start);
+    CHECK(j->remove_below <= j->start);
 }
 
 void journal_check(const struct journal *j)

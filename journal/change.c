@@ -1,3 +1,4 @@
+/* The jobs that truncate or reset a log, remove segments, and stop or delete a journal. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -14,10 +15,10 @@
 struct change_work {
     struct work w;
     struct change change;
-    int64_t *gone; /* Segments to remove, newest first, so that a crash leaves no gap. */
-    uint32_t gone_count;
-    uint32_t aside_count; /* For a reset: how many of the newest of them are kept. */
-    struct kept_log aside;
+    int64_t *removed; /* Segments to remove, newest first, so that a crash leaves no gap. */
+    uint32_t removed_count;
+    uint32_t keep_count; /* For a reset: how many of the newest of them are kept. */
+    struct kept_log kept_log;
     struct contents c; /* The new active segment. */
     bool is_indexed;   /* The indexes of `c` are in memory. */
     uint64_t size;     /* Size of its file before the change. */
@@ -33,7 +34,7 @@ struct change_work {
     uint64_t kept_bytes; /* Size of the tail that was kept. */
     int kept_rc;
     /* A reset could not create its first segment on a full disk; nothing else is wrong. */
-    bool lacks_room;
+    bool is_disk_full;
 };
 
 /* On a full disk the checkpoint is removed instead, so that the truncation can continue. The next
@@ -50,37 +51,37 @@ static int store_epochs(struct work *w, struct fs *fs, const struct epochs *epoc
 
 /* Keeps the segments of a log that may be the last copy. An error ends the change, since nothing
  * may be removed that is not kept. The directory is synced later, after the other removals. */
-static int set_aside(struct change_work *x, struct fs *fs)
+static int keep_segments(struct change_work *x, struct fs *fs)
 {
-    for (uint32_t i = 0; i < x->aside_count; i++) {
-        int rc = kept_rename(fs, x->w.dir, x->gone[i], x->change.last_epoch, &x->aside);
+    for (uint32_t i = 0; i < x->keep_count; i++) {
+        int rc = kept_rename(fs, x->w.dir, x->removed[i], x->change.last_epoch, &x->kept_log);
         if (rc < 0) return work_fail(&x->w, rc, "cannot keep a segment of %s", x->w.dir);
     }
     return 0;
 }
 
-static int remove_gone(struct change_work *x, struct fs *fs)
+static int remove_segments(struct change_work *x, struct fs *fs)
 {
-    for (uint32_t i = 0; i < x->gone_count; i++) {
-        int rc = files_remove_segment(fs, x->w.dir, x->gone[i]);
+    for (uint32_t i = 0; i < x->removed_count; i++) {
+        int rc = files_remove_segment(fs, x->w.dir, x->removed[i]);
         if (rc < 0) return work_fail(&x->w, rc, "cannot remove a segment of %s", x->w.dir);
     }
-    if (x->gone_count == 0 && !x->sync) return 0;
+    if (x->removed_count == 0 && !x->sync) return 0;
     /* A removed segment must not reappear after a power failure, after batches that are written
      * later. */
     int rc = files_sync_names(fs, x->w.dir, x->sync_parent);
-    return rc < 0 ? work_fail(&x->w, rc, "cannot sync the folder %s", x->w.dir) : 0;
+    return rc < 0 ? work_fail(&x->w, rc, "cannot sync directory %s", x->w.dir) : 0;
 }
 
 /* Sets x->c to the part of the segment that remains. */
-static int find_cut(struct change_work *x, struct fs *fs)
+static int find_new_end(struct change_work *x, struct fs *fs)
 {
     int64_t base = x->c.base;
     int rc = -ERR_CORRUPT;
     uint64_t from = 0;
     if (!x->is_indexed) {
         x->is_indexed = contents_load(fs, x->w.dir, &x->c, x->size, x->c.end_offset) == 0 &&
-                        contents_hold(fs, x->file, &x->c, x->size, x->change.offset - 1, &from);
+                        contents_verify(fs, x->file, &x->c, x->size, x->change.offset - 1, &from);
     }
     if (x->is_indexed) {
         (void)contents_rewind(&x->c, x->change.offset);
@@ -93,12 +94,12 @@ static int find_cut(struct change_work *x, struct fs *fs)
     return contents_scan(fs, x->file, &x->c, x->size, x->change.offset, x->interval);
 }
 
-static int cut_snapshots(struct change_work *x, struct fs *fs)
+static int truncate_snapshots(struct change_work *x, struct fs *fs)
 {
     int64_t end = x->change.kind == CHANGE_RESET ? -1 : x->c.end_offset;
     uint32_t count = 0;
     if (!observer_is_saved(&x->observer)) return 0;
-    int rc = snapshots_cut(fs, x->w.dir, end, &count);
+    int rc = snapshots_truncate(fs, x->w.dir, end, &count);
     /* A removed snapshot must not reappear after a power failure: the log will have other batches
      * there. */
     if (rc == 0 && count > 0) rc = files_sync_names(fs, x->w.dir, false);
@@ -114,18 +115,18 @@ static int observe_again(struct change_work *x, struct fs *fs)
     return rc < 0 ? work_fail(&x->w, rc, "cannot read %s again", x->w.dir) : 0;
 }
 
-/* Opens the new active segment and finds the position of the cut. */
-static int open_cut(struct change_work *x, struct fs *fs)
+/* Opens the new active segment and finds the truncation position. */
+static int open_new_active(struct change_work *x, struct fs *fs)
 {
     struct path path = files_segment(x->w.dir, x->c.base, ".log");
     int rc = 0;
     if (x->file == NULL) {
         rc = fs->ops->open(fs, path.text, FS_READ | FS_WRITE | FS_CREATE, &x->file);
-        x->lacks_room = rc == -ERR_FULL && x->change.kind == CHANGE_RESET;
+        x->is_disk_full = rc == -ERR_FULL && x->change.kind == CHANGE_RESET;
         if (rc < 0) return work_fail(&x->w, rc, "cannot open %s", path.text);
     }
     if (x->change.kind == CHANGE_TRUNCATE) {
-        rc = find_cut(x, fs);
+        rc = find_new_end(x, fs);
         if (rc < 0) return work_fail(&x->w, rc, "cannot read %s", path.text);
     }
     return 0;
@@ -139,15 +140,15 @@ static void keep_tail(struct change_work *x, struct fs *fs)
                              .file = x->file,
                              .at = x->c.size,
                              .size = x->size,
-                             .gone = x->gone,
-                             .gone_count = x->gone_count};
+                             .removed = x->removed,
+                             .removed_count = x->removed_count};
     x->kept_rc = kept_write(fs, x->w.dir, &tail, &x->kept_bytes);
 }
 
-static int cut(struct change_work *x, struct fs *fs)
+static int truncate_files(struct change_work *x, struct fs *fs)
 {
     struct path path = files_segment(x->w.dir, x->c.base, ".log");
-    int rc = cut_snapshots(x, fs);
+    int rc = truncate_snapshots(x, fs);
     if (rc < 0) return rc;
     /* Index entries past the end of the log would be trusted again once the log has grown past
      * them. */
@@ -166,18 +167,18 @@ static void change_run(struct fs *fs, struct job *job)
     int rc = files_remove_digest(fs, x->w.dir);
     if (rc < 0) (void)work_fail(&x->w, rc, "cannot remove %s/%s", x->w.dir, DIGEST_NAME);
     if (rc == 0 && x->change.kind == CHANGE_TRUNCATE) {
-        rc = open_cut(x, fs);
-        if (rc == 0 && !x->change.keeps_not) keep_tail(x, fs);
+        rc = open_new_active(x, fs);
+        if (rc == 0 && !x->change.discards) keep_tail(x, fs);
     }
     /* The checkpoint is written before the log is truncated, so that it never names an epoch that
      * the log does not contain. */
     if (rc == 0) rc = store_epochs(&x->w, fs, &x->epochs);
-    if (rc == 0) rc = set_aside(x, fs);
-    if (rc == 0) rc = remove_gone(x, fs);
+    if (rc == 0) rc = keep_segments(x, fs);
+    if (rc == 0) rc = remove_segments(x, fs);
     /* After the removals, because the first segment of a reset log may have the name of a removed
      * one. */
-    if (rc == 0 && x->change.kind == CHANGE_RESET) rc = open_cut(x, fs);
-    if (rc == 0) rc = cut(x, fs);
+    if (rc == 0 && x->change.kind == CHANGE_RESET) rc = open_new_active(x, fs);
+    if (rc == 0) rc = truncate_files(x, fs);
     if (rc == 0) rc = observe_again(x, fs);
     job->rc = rc;
 }
@@ -230,22 +231,16 @@ static unsigned keep_finish(struct journal *j, struct work *w)
 {
     const struct keep_work *x = (struct keep_work *)w;
     if (w->job.rc < 0) {
-        log_error(j->env, "%s: cannot sync what was cut off at %lld: %s", j->dir,
+        log_error(j->env, "%s: cannot sync the saved batches truncated at offset %lld: %s", j->dir,
                   (long long)x->offset, err_text(w->job.rc));
     }
     return 0;
 }
 
-static void keep_dispose(struct journal *j, struct work *w)
-{
-    (void)j, (void)w;
-}
-
 /* Syncs the kept tail in the background, so that the follower, and its leader, need not wait. */
 static void sync_kept(struct journal *j, const struct change_work *change)
 {
-    static const struct work_kind kind = {
-        .name = "keep", .finish = keep_finish, .dispose = keep_dispose};
+    static const struct work_kind kind = {.finish = keep_finish};
     struct keep_work *x = work_new(j, &kind, sizeof *x, keep_run);
     x->w.job.lane = j->write_out_lane;
     x->offset = change->c.end_offset;
@@ -256,19 +251,21 @@ static void sync_kept(struct journal *j, const struct change_work *change)
 static void report_kept(struct journal *j, const struct change_work *x)
 {
     if (x->kept_rc < 0) {
-        log_error(j->env, "%s: what is cut off at %lld cannot be kept: %s", j->dir,
+        log_error(j->env, "%s: cannot save the batches truncated at offset %lld: %s", j->dir,
                   (long long)x->c.end_offset, err_text(x->kept_rc));
     } else if (x->kept_bytes > 0) {
-        log_info(j->env, "%s: what is cut off is kept in %020lld-%d" KEPT_EXTENSION " (%llu bytes)",
+        log_info(j->env,
+                 "%s: truncated batches are kept in %020lld-%d" KEPT_EXTENSION " (%llu bytes)",
                  j->dir, (long long)x->c.end_offset, x->change.last_epoch,
                  (unsigned long long)x->kept_bytes);
         sync_kept(j, x);
     }
-    if (x->aside.files > 0) {
+    if (x->kept_log.files > 0) {
         log_warn(j->env,
-                 "%s: the log that was here is kept until somebody removes it, from %s on "
+                 "%s: the previous log is kept until removed manually, starting with %s "
                  "(files: %u, bytes: %llu)",
-                 j->dir, x->aside.last, x->aside.files, (unsigned long long)x->aside.bytes);
+                 j->dir, x->kept_log.last, x->kept_log.files,
+                 (unsigned long long)x->kept_log.bytes);
     }
 }
 
@@ -278,13 +275,13 @@ static unsigned change_finish(struct journal *j, struct work *w)
     j->allocated = (struct allocated){0}; /* The change has removed the zeros. */
     report_kept(j, x);                    /* Reported even after an error: the files exist. */
     if (w->job.rc < 0) {
-        if (x->lacks_room || w->job.rc == -ERR_CORRUPT) j->fail_rc = w->job.rc;
-        return journal_fail(j, "%s (%s)", w->why, err_text(w->job.rc));
+        if (x->is_disk_full || w->job.rc == -ERR_CORRUPT) j->fail_rc = w->job.rc;
+        return journal_fail_work(j, w);
     }
     adopt(j, x);
     struct contents *c = &journal_active(j)->c;
     if (x->change.kind == CHANGE_RESET) j->start = x->change.offset;
-    if (j->forgotten > j->start) j->forgotten = j->start;
+    if (j->remove_below > j->start) j->remove_below = j->start;
     /* If the log start offset was inside a removed batch, the log is now empty and starts there. */
     if (c->end_offset < j->start) c->end_offset = j->start;
     int64_t end = c->end_offset;
@@ -292,22 +289,22 @@ static unsigned change_finish(struct journal *j, struct work *w)
     if (x->change.kind == CHANGE_RESET) j->durable = end;
     if (j->cleaned > end || x->change.kind == CHANGE_RESET) j->cleaned = end;
     if (j->corruption != NULL && (j->corruption->offset >= end || x->change.kind == CHANGE_RESET)) {
-        journal_forget_corruption(j);
+        journal_clear_corruption(j);
     }
     journal_scrub_restart(j);
     if (j->durable > end) j->durable = end;
     if (x->change.kind == CHANGE_RESET) tail_close(&j->tail);
-    tail_cut(&j->tail, end);
+    tail_truncate_end(&j->tail, end);
     /* More may have been removed than requested, if the offset was inside a batch whose boundaries
      * were only on disk. */
-    epochs_cut_tail(&j->epochs, end);
+    epochs_truncate_end(&j->epochs, end);
     if (j->epochs.count != x->epochs.count) j->epochs_dirty = true;
     lookups_clear(j);
     j->synced_beyond = 0;
     j->generation++;
     j->changing = (struct change){0};
-    journal_settle(j);
-    return JOURNAL_NEWS_TRUNCATED | JOURNAL_NEWS_WRITTEN | JOURNAL_NEWS_READ;
+    journal_mark_written(j);
+    return JOURNAL_EVENT_TRUNCATED | JOURNAL_EVENT_WRITTEN | JOURNAL_EVENT_READ;
 }
 
 static void change_dispose(struct journal *j, struct work *w)
@@ -316,7 +313,7 @@ static void change_dispose(struct journal *j, struct work *w)
     env_file_unref(j->env, x->file);
     contents_close(&x->c);
     epochs_close(&x->epochs);
-    free(x->gone);
+    free(x->removed);
     free(x->kept);
 }
 
@@ -352,8 +349,7 @@ static uint32_t count_beyond(const struct journal *j, int64_t offset)
 
 void change_begin(struct journal *j)
 {
-    static const struct work_kind kind = {
-        .name = "change", .finish = change_finish, .dispose = change_dispose};
+    static const struct work_kind kind = {.finish = change_finish, .dispose = change_dispose};
     CHECK(j->changing.kind == CHANGE_NONE);
     CHECK(j->pending.count == 0 && !j->is_writing);
 
@@ -372,12 +368,12 @@ void change_begin(struct journal *j)
         keep = lend_last(j, x);
     } else {
         x->c = contents_of(x->change.offset);
-        x->aside_count = count_beyond(j, x->change.keep_from);
+        x->keep_count = count_beyond(j, x->change.keep_from);
     }
-    x->gone = calloc(j->segment_count + 1, sizeof *x->gone);
-    CHECK(x->gone != NULL);
+    x->removed = calloc(j->segment_count + 1, sizeof *x->removed);
+    CHECK(x->removed != NULL);
     for (uint32_t i = j->segment_count; i > keep; i--) {
-        x->gone[x->gone_count++] = j->segments[i - 1]->c.base;
+        x->removed[x->removed_count++] = j->segments[i - 1]->c.base;
     }
     x->kept = calloc(keep + 1, sizeof *x->kept);
     CHECK(x->kept != NULL);
@@ -394,33 +390,33 @@ void change_begin(struct journal *j)
 
 struct remove_work {
     struct work w;
-    int64_t *gone; /* Oldest first. */
-    uint32_t gone_count;
+    int64_t *removed; /* Oldest first. */
+    uint32_t removed_count;
 };
 
 static void remove_run(struct fs *fs, struct job *job)
 {
     struct remove_work *x = (struct remove_work *)job;
     int rc = 0;
-    for (uint32_t i = 0; rc == 0 && i < x->gone_count; i++) {
-        rc = files_retire_segment(fs, x->w.dir, x->gone[i], false);
+    for (uint32_t i = 0; rc == 0 && i < x->removed_count; i++) {
+        rc = files_mark_deleted(fs, x->w.dir, x->removed[i], false);
         if (rc < 0) (void)work_fail(&x->w, rc, "cannot rename a segment of %s", x->w.dir);
     }
     job->rc = rc;
 }
 
 /* When a file that is renamed now will be removed. */
-static uint64_t sweep_due_ms(const struct journal *j)
+static uint64_t purge_due_ms(const struct journal *j)
 {
     uint64_t due_ms = env_now_ms(j->env) + (uint64_t)j->delete_delay_ms;
     return due_ms < (uint64_t)j->delete_delay_ms ? UINT64_MAX : due_ms;
 }
 
-void sweep_hasten(struct journal *j)
+void purge_reschedule(struct journal *j)
 {
-    uint64_t due_ms = sweep_due_ms(j);
-    for (uint32_t i = 0; i < j->retired_count; i++) {
-        if (j->retired[i].due_ms > due_ms) j->retired[i].due_ms = due_ms;
+    uint64_t due_ms = purge_due_ms(j);
+    for (uint32_t i = 0; i < j->deleted_count; i++) {
+        if (j->deleted[i].due_ms > due_ms) j->deleted[i].due_ms = due_ms;
     }
 }
 
@@ -428,107 +424,106 @@ static unsigned remove_finish(struct journal *j, struct work *w)
 {
     const struct remove_work *x = (const struct remove_work *)w;
     j->is_removing = false;
-    if (w->job.rc < 0) return journal_fail(j, "%s (%s)", w->why, err_text(w->job.rc));
+    if (w->job.rc < 0) return journal_fail_work(j, w);
 
-    if (j->retired_count + x->gone_count > j->retired_capacity) {
-        j->retired_capacity = j->retired_count + x->gone_count;
-        j->retired = realloc(j->retired, j->retired_capacity * sizeof *j->retired);
-        CHECK(j->retired != NULL);
+    if (j->deleted_count + x->removed_count > j->deleted_capacity) {
+        j->deleted_capacity = j->deleted_count + x->removed_count;
+        j->deleted = realloc(j->deleted, j->deleted_capacity * sizeof *j->deleted);
+        CHECK(j->deleted != NULL);
     }
-    uint64_t due_ms = sweep_due_ms(j);
-    for (uint32_t i = 0; i < x->gone_count; i++) {
-        j->retired[j->retired_count++] = (struct retired){.base = x->gone[i], .due_ms = due_ms};
+    uint64_t due_ms = purge_due_ms(j);
+    for (uint32_t i = 0; i < x->removed_count; i++) {
+        j->deleted[j->deleted_count++] =
+            (struct deleted_segment){.base = x->removed[i], .due_ms = due_ms};
     }
-    journal_sweep(j);
+    journal_purge_deleted(j);
     return 0;
 }
 
 static void remove_dispose(struct journal *j, struct work *w)
 {
     (void)j;
-    free(((struct remove_work *)w)->gone);
+    free(((struct remove_work *)w)->removed);
 }
 
 void remove_begin(struct journal *j)
 {
-    static const struct work_kind kind = {
-        .name = "remove", .finish = remove_finish, .dispose = remove_dispose};
+    static const struct work_kind kind = {.finish = remove_finish, .dispose = remove_dispose};
     CHECK(!j->is_removing);
 
     j->remove_wanted = false;
     uint32_t count = 0;
     /* A write job uses the segments at and past the mark. The active segment always stays. */
-    while (count + 1 < j->segment_count && j->segments[count + 1]->c.base <= j->forgotten &&
+    while (count + 1 < j->segment_count && j->segments[count + 1]->c.base <= j->remove_below &&
            j->segments[count]->c.base < j->mark.contents.then.base) {
         count++;
     }
     if (count == 0) return;
     struct remove_work *x = work_new(j, &kind, sizeof *x, remove_run);
-    x->gone = calloc(count + 1, sizeof *x->gone);
-    CHECK(x->gone != NULL);
-    for (uint32_t i = 0; i < count; i++) x->gone[x->gone_count++] = j->segments[i]->c.base;
+    x->removed = calloc(count + 1, sizeof *x->removed);
+    CHECK(x->removed != NULL);
+    for (uint32_t i = 0; i < count; i++) x->removed[x->removed_count++] = j->segments[i]->c.base;
     journal_drop_segments(j, 0, count);
-    bool goes_on = CANARY(remove_beyond) && j->segment_count > 1 &&
-                   j->segments[0]->c.base < j->mark.contents.then.base;
-    if (goes_on) x->gone[x->gone_count++] = j->segments[0]->c.base;
+    bool removes_extra = CANARY(remove_beyond) && j->segment_count > 1 &&
+                         j->segments[0]->c.base < j->mark.contents.then.base;
+    if (removes_extra) x->removed[x->removed_count++] = j->segments[0]->c.base;
     lookups_clear(j);
     j->names_dirty = true;
     j->is_removing = true;
     work_submit(j, &x->w);
 }
 
-static void sweep_run(struct fs *fs, struct job *job)
+static void purge_run(struct fs *fs, struct job *job)
 {
     struct remove_work *x = (struct remove_work *)job;
     int rc = 0;
-    for (uint32_t i = 0; rc == 0 && i < x->gone_count; i++) {
-        rc = files_sweep_segment(fs, x->w.dir, x->gone[i]);
+    for (uint32_t i = 0; rc == 0 && i < x->removed_count; i++) {
+        rc = files_purge_segment(fs, x->w.dir, x->removed[i]);
         if (rc < 0) (void)work_fail(&x->w, rc, "cannot remove a segment of %s", x->w.dir);
     }
     job->rc = rc;
 }
 
-static unsigned sweep_finish(struct journal *j, struct work *w)
+static unsigned purge_finish(struct journal *j, struct work *w)
 {
-    j->is_sweeping = false;
+    j->is_purging = false;
     /* The renamed files are no longer part of the log. The next start tries again. */
     if (w->job.rc < 0) log_warn(j->env, "%s (%s)", w->why, err_text(w->job.rc));
     return 0;
 }
 
-static struct remove_work *sweep_new(struct journal *j)
+static struct remove_work *purge_new(struct journal *j)
 {
-    static const struct work_kind kind = {
-        .name = "sweep", .finish = sweep_finish, .dispose = remove_dispose};
-    struct remove_work *x = work_new(j, &kind, sizeof *x, sweep_run);
+    static const struct work_kind kind = {.finish = purge_finish, .dispose = remove_dispose};
+    struct remove_work *x = work_new(j, &kind, sizeof *x, purge_run);
     x->w.job.lane = j->background_lane; /* Removing a large file takes long. */
     return x;
 }
 
-void sweep_now(struct journal *j, int64_t *bases, uint32_t count)
+void purge_now(struct journal *j, int64_t *bases, uint32_t count)
 {
-    struct remove_work *x = sweep_new(j);
-    x->gone = bases;
-    x->gone_count = count;
-    j->is_sweeping = true;
+    struct remove_work *x = purge_new(j);
+    x->removed = bases;
+    x->removed_count = count;
+    j->is_purging = true;
     work_submit(j, &x->w);
 }
 
-void sweep_begin(struct journal *j)
+void purge_begin(struct journal *j)
 {
-    CHECK(!j->is_sweeping);
+    CHECK(!j->is_purging);
 
-    struct remove_work *x = sweep_new(j);
-    x->gone = calloc(j->retired_count, sizeof *x->gone);
-    CHECK(x->gone != NULL);
+    struct remove_work *x = purge_new(j);
+    x->removed = calloc(j->deleted_count, sizeof *x->removed);
+    CHECK(x->removed != NULL);
     uint64_t now_ms = env_now_ms(j->env);
-    while (x->gone_count < j->retired_count && j->retired[x->gone_count].due_ms <= now_ms) {
-        x->gone[x->gone_count] = j->retired[x->gone_count].base;
-        x->gone_count++;
+    while (x->removed_count < j->deleted_count && j->deleted[x->removed_count].due_ms <= now_ms) {
+        x->removed[x->removed_count] = j->deleted[x->removed_count].base;
+        x->removed_count++;
     }
-    j->retired_count -= x->gone_count;
-    memmove(j->retired, j->retired + x->gone_count, j->retired_count * sizeof *j->retired);
-    j->is_sweeping = true;
+    j->deleted_count -= x->removed_count;
+    memmove(j->deleted, j->deleted + x->removed_count, j->deleted_count * sizeof *j->deleted);
+    j->is_purging = true;
     work_submit(j, &x->w);
 }
 
@@ -541,7 +536,7 @@ struct stop_work {
     int64_t *dirty;
     uint32_t dirty_count;
     struct snapshot_bytes snapshot;
-    struct digest_note *digest;
+    struct digest_update *digest;
     bool has_epochs;
     struct epochs epochs;
     bool sync_names;
@@ -549,7 +544,7 @@ struct stop_work {
     struct allocated allocated;
 };
 
-static int cut_zeros(struct stop_work *x, struct fs *fs)
+static int truncate_zeros(struct stop_work *x, struct fs *fs)
 {
     if (x->allocated.end == 0) return 0;
     struct path path = files_segment(x->w.dir, x->allocated.base, ".log");
@@ -574,7 +569,7 @@ static int sync_segment(struct stop_work *x, struct fs *fs, int64_t base)
 
 /* Writes the indexes and the snapshot. On a full disk they are removed; the next recovery rebuilds
  * them. */
-static int store_spare(struct stop_work *x, struct fs *fs)
+static int store_derived(struct stop_work *x, struct fs *fs)
 {
     int64_t end = x->active.end_offset;
     int rc = files_store_indexes(fs, x->w.dir, &x->active, false);
@@ -588,15 +583,15 @@ static int store_spare(struct stop_work *x, struct fs *fs)
 static void stop_run(struct fs *fs, struct job *job)
 {
     struct stop_work *x = (struct stop_work *)job;
-    int rc = cut_zeros(x, fs);
-    if (rc == 0) rc = store_spare(x, fs);
+    int rc = truncate_zeros(x, fs);
+    if (rc == 0) rc = store_derived(x, fs);
     for (uint32_t i = 0; rc == 0 && i < x->dirty_count; i++) {
         rc = sync_segment(x, fs, x->dirty[i]);
     }
     if (rc == 0 && x->has_epochs) rc = store_epochs(&x->w, fs, &x->epochs);
     if (rc == 0 && x->sync_names) {
         rc = files_sync_names(fs, x->w.dir, x->sync_parent);
-        if (rc < 0) (void)work_fail(&x->w, rc, "cannot sync the folder %s", x->w.dir);
+        if (rc < 0) (void)work_fail(&x->w, rc, "cannot sync directory %s", x->w.dir);
     }
     if (rc == 0 && x->digest != NULL) {
         rc = digest_store(fs, x->w.dir, x->digest);
@@ -614,12 +609,12 @@ static void close_files(struct journal *j)
 
 static unsigned stop_finish(struct journal *j, struct work *w)
 {
-    if (w->job.rc < 0) return journal_fail(j, "%s (%s)", w->why, err_text(w->job.rc));
+    if (w->job.rc < 0) return journal_fail_work(j, w);
 
     close_files(j);
     j->durable = j->written;
     j->state = JOURNAL_STOPPED;
-    return JOURNAL_NEWS_STOPPED;
+    return JOURNAL_EVENT_STOPPED;
 }
 
 static void stop_dispose(struct journal *j, struct work *w)
@@ -628,17 +623,16 @@ static void stop_dispose(struct journal *j, struct work *w)
     struct stop_work *x = (struct stop_work *)w;
     epochs_close(&x->epochs);
     snapshots_free(&x->snapshot);
-    digest_note_free(x->digest);
+    digest_update_free(x->digest);
     free(x->dirty);
 }
 
 void stop_begin(struct journal *j)
 {
-    static const struct work_kind kind = {
-        .name = "stop", .finish = stop_finish, .dispose = stop_dispose};
+    static const struct work_kind kind = {.finish = stop_finish, .dispose = stop_dispose};
     struct stop_work *x = work_new(j, &kind, sizeof *x, stop_run);
-    x->w.job.is_patient = true;
-    x->digest = digest_note_of(j, true);
+    x->w.job.is_low_priority = true;
+    x->digest = digest_build(j, true);
     contents_seal(&journal_active(j)->c);
     x->active = journal_active(j)->c;
     x->allocated = j->allocated;
@@ -665,7 +659,7 @@ void stop_begin(struct journal *j)
 
 struct delete_work {
     struct work w;
-    bool spares_kept;
+    bool retains_kept;
     bool has_kept;
     char renamed[FS_PATH_MAX + SEGMENT_NAME_MAX];
 };
@@ -680,7 +674,7 @@ static void visit_kept(void *arg, const struct fs_entry *entry)
 static void delete_run(struct fs *fs, struct job *job)
 {
     struct delete_work *x = (struct delete_work *)job;
-    if (x->spares_kept) (void)fs->ops->list(fs, x->w.dir, visit_kept, &x->has_kept);
+    if (x->retains_kept) (void)fs->ops->list(fs, x->w.dir, visit_kept, &x->has_kept);
     if (x->has_kept) memcpy(strrchr(x->renamed, '-'), STRAY, sizeof STRAY);
     /* A single rename: after a crash there is either the partition or a directory to remove. */
     int rc = fs->ops->rename(fs, x->w.dir, x->renamed);
@@ -698,16 +692,10 @@ static unsigned delete_finish(struct journal *j, struct work *w)
     const struct delete_work *x = (const struct delete_work *)w;
     if (w->job.rc < 0) log_warn(j->env, "%s (%s)", w->why, err_text(w->job.rc));
     if (x->has_kept && w->job.rc == 0)
-        log_info(j->env, "what had been cut off from %s stays in %s until somebody removes it",
-                 j->dir, x->renamed);
+        log_info(j->env, "batches truncated from %s are kept in %s until removed manually", j->dir,
+                 x->renamed);
     j->state = JOURNAL_STOPPED;
-    return JOURNAL_NEWS_STOPPED;
-}
-
-static void delete_dispose(struct journal *j, struct work *w)
-{
-    (void)j;
-    (void)w;
+    return JOURNAL_EVENT_STOPPED;
 }
 
 /* The name has Kafka's form, topic-partition.UNIQUE-delete. Long topic names are truncated. */
@@ -729,13 +717,10 @@ static void name_deleted(struct journal *j, struct delete_work *x)
 
 void delete_begin(struct journal *j)
 {
-    static const struct work_kind kind = {.name = "delete",
-                                          .finish = delete_finish,
-                                          .dispose = delete_dispose,
-                                          .outlives_failure = true};
+    static const struct work_kind kind = {.finish = delete_finish, .outlives_failure = true};
     struct delete_work *x = work_new(j, &kind, sizeof *x, delete_run);
-    x->w.job.is_patient = true;
-    x->spares_kept = j->spares_kept;
+    x->w.job.is_low_priority = true;
+    x->retains_kept = j->retains_kept;
     name_deleted(j, x);
     close_files(j);
     j->is_ending = true;

@@ -1,3 +1,4 @@
+/* Drives a compaction pass (compact.h) from the journal's shard. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -5,7 +6,7 @@
 #include "common/check.h"
 #include "journal/state.h"
 
-#define PER_MYRIAD 10000u
+#define RATIO_SCALE 10000u
 #define OUT_MAX ((size_t)INT32_MAX + 1)
 
 enum clean_phase { CLEAN_MAP, CLEAN_COPY, CLEAN_SWAP, CLEAN_DROP };
@@ -52,7 +53,7 @@ static void report(struct journal *j, const char *how)
     char text[WORK_WHY_MAX + 256];
     int size = snprintf(text, sizeof text,
                         "%s; up to offset %" PRId64 ", %" PRIu64 " keys, %" PRIu64 " of %" PRIu64
-                        " records and %" PRIu64 " of %" PRIu64 " bytes stay",
+                        " records and %" PRIu64 " of %" PRIu64 " bytes retained",
                         how, x->map_end, x->map.count, x->records_after, x->records_before,
                         x->bytes_after, x->bytes_before);
     CHECK(size > 0);
@@ -61,7 +62,7 @@ static void report(struct journal *j, const char *how)
     CHECK(j->clean_report != NULL);
 }
 
-static void forget(struct journal *j)
+static void free_compaction(struct journal *j)
 {
     compact_close(j->cleaning);
     free(j->cleaning);
@@ -86,7 +87,7 @@ static bool is_same(const struct journal *j, const struct work *w)
 }
 
 /* Ends the pass. Groups that are already swapped in stay. */
-static unsigned give_up(struct journal *j, const char *why)
+static unsigned abort_pass(struct journal *j, const char *why)
 {
     report(j, why);
     bool leaves_files = j->cleaning->group_count > 0 && j->state == JOURNAL_OPEN;
@@ -94,18 +95,18 @@ static unsigned give_up(struct journal *j, const char *why)
         submit(j, CLEAN_DROP);
         return 0;
     }
-    forget(j);
-    return JOURNAL_NEWS_CLEANED;
+    free_compaction(j);
+    return JOURNAL_EVENT_CLEANED;
 }
 
 /* Records how much disk space there was. The incomplete .cleaned files will be removed, so their
  * size counts as free. */
-static void note_lack(struct journal *j)
+static void note_disk_full(struct journal *j)
 {
     const struct compaction *x = j->cleaning;
-    uint64_t room = x->free_bytes + x->c.size - x->out.size;
-    j->clean_lacked = true;
-    j->clean_room_bytes = room > x->floor_bytes ? room - x->floor_bytes : 0;
+    uint64_t free_bytes = x->free_bytes + x->c.size - x->out.size;
+    j->clean_was_full = true;
+    j->clean_free_bytes = free_bytes > x->floor_bytes ? free_bytes - x->floor_bytes : 0;
 }
 
 static unsigned on_failed(struct journal *j, struct clean_work *c)
@@ -114,15 +115,16 @@ static unsigned on_failed(struct journal *j, struct clean_work *c)
     int rc = c->w.job.rc;
     char why[WORK_WHY_MAX + 32];
     (void)snprintf(why, sizeof why, "%s (%s)", c->w.why, err_text(rc));
-    unsigned news = 0;
-    if (rc == -ERR_CORRUPT) news = journal_note_corruption(j, x->corruption, x->blocked_from, why);
-    if (rc == -ERR_ABSENT) news = journal_note_gone(j, c->base);
-    bool is_gone = rc == -ERR_ABSENT && j->corruption != NULL;
-    if (rc == -ERR_CORRUPT || rc == -ERR_LIMIT || is_gone) j->is_uncleanable = true;
-    if (rc == -ERR_FULL) note_lack(j);
+    unsigned events = 0;
+    if (rc == -ERR_CORRUPT)
+        events = journal_note_corruption(j, x->corruption, x->blocked_from, why);
+    if (rc == -ERR_ABSENT) events = journal_note_missing(j, c->base);
+    bool is_missing = rc == -ERR_ABSENT && j->corruption != NULL;
+    if (rc == -ERR_CORRUPT || rc == -ERR_LIMIT || is_missing) j->is_uncleanable = true;
+    if (rc == -ERR_FULL) note_disk_full(j);
     /* After a failed sync, the content on disk is unknown. */
     bool is_final = (c->phase == CLEAN_SWAP && !x->is_unswapped) || rc == -ERR_IO;
-    return news | (is_final ? journal_fail(j, "cannot compact %s", why) : give_up(j, why));
+    return events | (is_final ? journal_fail(j, "cannot compact %s", why) : abort_pass(j, why));
 }
 
 /* Replaces the group's segments by the compacted one. */
@@ -151,15 +153,15 @@ static void install(struct journal *j)
     s->log_dirty = false;
     s->index_dirty = false;
     journal_drop_segments(j, at + 1, x->group_count - 1);
-    tail_cut_head(&j->tail, s->c.end_offset);
+    tail_truncate_start(&j->tail, s->c.end_offset);
     lookups_clear(j);
     j->layout++;
     j->wants_digest = true;
-    sweep_now(j, bases, x->group_count);
+    purge_now(j, bases, x->group_count);
 }
 
 /* Starts the next group, or ends the pass. */
-static unsigned go_on(struct journal *j)
+static unsigned submit_next(struct journal *j)
 {
     struct compaction *x = j->cleaning;
     if (compact_next_group(x)) {
@@ -168,8 +170,8 @@ static unsigned go_on(struct journal *j)
     }
     if (x->map_end > j->cleaned) j->cleaned = x->map_end;
     report(j, "compacted");
-    forget(j);
-    return JOURNAL_NEWS_CLEANED;
+    free_compaction(j);
+    return JOURNAL_EVENT_CLEANED;
 }
 
 static unsigned clean_finish(struct journal *j, struct work *w)
@@ -179,40 +181,33 @@ static unsigned clean_finish(struct journal *j, struct work *w)
     CHECK(x == c->x);
     if (c->phase == CLEAN_SWAP) j->is_swapping = false;
     if (c->phase == CLEAN_DROP) {
-        forget(j);
-        return JOURNAL_NEWS_CLEANED;
+        free_compaction(j);
+        return JOURNAL_EVENT_CLEANED;
     }
     if (w->job.rc < 0 && c->phase == CLEAN_SWAP) return on_failed(j, c);
     if (c->phase == CLEAN_SWAP) {
         install(j);
         if (j->state != JOURNAL_OPEN || j->change_wanted.kind != CHANGE_NONE) {
             x->group_count = 0;
-            return give_up(j, "interrupted") | JOURNAL_NEWS_READ;
+            return abort_pass(j, "interrupted") | JOURNAL_EVENT_READ;
         }
-        return go_on(j) | JOURNAL_NEWS_READ;
+        return submit_next(j) | JOURNAL_EVENT_READ;
     }
-    if (!is_same(j, w)) return give_up(j, "interrupted");
+    if (!is_same(j, w)) return abort_pass(j, "interrupted");
     if (w->job.rc < 0) return on_failed(j, c);
     if (!c->done) {
         submit(j, c->phase);
         return 0;
     }
-    if (c->phase == CLEAN_MAP || !x->has_changed) return go_on(j);
+    if (c->phase == CLEAN_MAP || !x->has_changed) return submit_next(j);
     j->is_swapping = true;
     submit(j, CLEAN_SWAP);
     return 0;
 }
 
-static void clean_dispose(struct journal *j, struct work *w)
-{
-    (void)j;
-    (void)w;
-}
-
 static void submit(struct journal *j, enum clean_phase phase)
 {
-    static const struct work_kind kind = {
-        .name = "clean", .finish = clean_finish, .dispose = clean_dispose};
+    static const struct work_kind kind = {.finish = clean_finish};
     struct clean_work *c = work_new(j, &kind, sizeof *c, clean_run);
     c->phase = phase;
     c->x = j->cleaning;
@@ -238,10 +233,10 @@ static uint32_t count_cleanable(const struct journal *j, const struct journal_cl
     return count;
 }
 
-struct journal_dirt journal_dirt(struct journal *j, const struct journal_cleaning *how)
+struct journal_cleanable journal_cleanable(struct journal *j, const struct journal_cleaning *how)
 {
-    struct journal_dirt dirt = {0};
-    if (j->state != JOURNAL_OPEN || j->is_uncleanable) return dirt;
+    struct journal_cleanable cleanable = {0};
+    if (j->state != JOURNAL_OPEN || j->is_uncleanable) return cleanable;
 
     uint32_t count = count_cleanable(j, how);
     if (count + 1 < j->segment_count && j->segments[count + 1]->c.base > j->durable) {
@@ -250,25 +245,25 @@ struct journal_dirt journal_dirt(struct journal *j, const struct journal_cleanin
     for (uint32_t i = 0; i < count; i++) {
         const struct contents *c = &j->segments[i]->c;
         if (c->end_offset <= j->cleaned) {
-            dirt.clean_bytes += c->size;
+            cleanable.clean_bytes += c->size;
             continue;
         }
-        bool is_first = dirt.dirty_bytes == 0;
+        bool is_first = cleanable.dirty_bytes == 0;
         int64_t age_ms = how->wall_ms - c->first_timestamp;
-        if (is_first && c->first_timestamp >= 0) dirt.is_overdue = age_ms > how->max_lag_ms;
-        dirt.dirty_bytes += c->size;
+        if (is_first && c->first_timestamp >= 0) cleanable.is_overdue = age_ms > how->max_lag_ms;
+        cleanable.dirty_bytes += c->size;
     }
-    return dirt;
+    return cleanable;
 }
 
-uint32_t journal_dirt_need(const struct journal_dirt *dirt, uint32_t part_min)
+uint32_t journal_clean_priority(const struct journal_cleanable *cleanable, uint32_t part_min)
 {
-    if (dirt->dirty_bytes == 0) return 0;
-    if (dirt->is_overdue) return PER_MYRIAD + 1;
-    uint64_t total = dirt->clean_bytes + dirt->dirty_bytes;
-    bool is_small = total <= UINT64_MAX / PER_MYRIAD;
-    uint32_t part = (uint32_t)(is_small ? dirt->dirty_bytes * PER_MYRIAD / total
-                                        : dirt->dirty_bytes / (total / PER_MYRIAD));
+    if (cleanable->dirty_bytes == 0) return 0;
+    if (cleanable->is_overdue) return RATIO_SCALE + 1;
+    uint64_t total = cleanable->clean_bytes + cleanable->dirty_bytes;
+    bool is_small = total <= UINT64_MAX / RATIO_SCALE;
+    uint32_t part = (uint32_t)(is_small ? cleanable->dirty_bytes * RATIO_SCALE / total
+                                        : cleanable->dirty_bytes / (total / RATIO_SCALE));
     return part > part_min ? part : 0;
 }
 
@@ -313,7 +308,7 @@ bool journal_clean(struct journal *j, const struct journal_cleaning *how)
     env_random(j->env, secret, sizeof secret);
     keymap_open(&x->map, how->map_bytes, keys, secret);
     j->cleaning = x;
-    j->clean_lacked = false;
+    j->clean_was_full = false;
     submit(j, CLEAN_MAP);
     return true;
 }
@@ -328,10 +323,10 @@ int64_t journal_cleaned(const struct journal *j)
     return j->cleaned;
 }
 
-bool journal_clean_lacked(const struct journal *j, uint64_t *room_bytes)
+bool journal_clean_was_full(const struct journal *j, uint64_t *free_bytes)
 {
-    *room_bytes = j->clean_room_bytes;
-    return j->clean_lacked;
+    *free_bytes = j->clean_free_bytes;
+    return j->clean_was_full;
 }
 
 const char *journal_clean_report(const struct journal *j)

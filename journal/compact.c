@@ -15,7 +15,7 @@
 /* ---- Batches ---- */
 
 /* A scan of one source segment, which continues where the previous job stopped. */
-struct stretch {
+struct chunk {
     struct fs *fs;
     struct file *file;
     struct scan s;
@@ -23,17 +23,17 @@ struct stretch {
     int64_t before; /* Minimum base offset of the previous batch. */
 };
 
-static int stretch_open(struct stretch *t, struct compaction *x, struct fs *fs)
+static int chunk_open(struct chunk *t, struct compaction *x, struct fs *fs)
 {
     const struct compact_source *source = &x->sources[x->source];
     struct path path = files_segment(x->dir, source->base, ".log");
     if (x->at == 0) x->offset_min = source->base;
-    *t = (struct stretch){.fs = fs, .begin = x->at, .before = x->offset_min};
+    *t = (struct chunk){.fs = fs, .begin = x->at, .before = x->offset_min};
     int rc = fs->ops->open(fs, path.text, FS_READ, &t->file);
     if (rc < 0) return rc;
     struct scan_source from = {.fs = fs, .file = t->file};
     t->s = scan_of(from, source->base, x->at, source->size, x->offset_min);
-    t->s.is_whole = true;
+    t->s.reads_records = true;
     return 0;
 }
 
@@ -46,7 +46,7 @@ static int note_corruption(struct compaction *x, int64_t offset, int64_t blocked
 }
 
 /* Returns 1: a valid batch. 0: the end of the source. */
-static int stretch_next(struct stretch *t, struct compaction *x)
+static int chunk_next(struct chunk *t, struct compaction *x)
 {
     int64_t end = x->sources[x->source].end_offset;
     int rc = scan_next(&t->s);
@@ -64,12 +64,12 @@ static int stretch_next(struct stretch *t, struct compaction *x)
     return rc;
 }
 
-static bool stretch_is_long(const struct stretch *t)
+static bool chunk_is_complete(const struct chunk *t)
 {
     return t->s.at - t->begin >= CHUNK_BYTES;
 }
 
-static void stretch_close(struct stretch *t)
+static void chunk_close(struct chunk *t)
 {
     scan_close(&t->s);
     if (t->file != NULL) t->fs->ops->close(t->fs, t->file);
@@ -77,7 +77,7 @@ static void stretch_close(struct stretch *t)
 
 /* Whether compaction applies to the records of this batch. This includes transactional records:
  * producers cannot start transactions here, and an import takes only committed records. */
-static bool counts(const struct record_batch_header *h)
+static bool is_compactable(const struct record_batch_header *h)
 {
     return !batch_is_control(h) && h->record_count > 0;
 }
@@ -108,12 +108,12 @@ static bool open_records(struct compaction *x, const struct record_batch_header 
 
 /* ---- The map ---- */
 
-/* Returns false if the map has no room for this batch. */
+/* Returns false if the map has no space for this batch. */
 static bool add_to_map(struct compaction *x, const struct record_batch_header *h,
                        struct slice batch)
 {
     struct slice records;
-    if (!counts(h) || !open_records(x, h, batch, &records)) return true;
+    if (!is_compactable(h) || !open_records(x, h, batch, &records)) return true;
     uint64_t count = (uint64_t)h->record_count;
     if (keymap_left(&x->map) < count && x->map.count > 0) return false;
     if (keymap_left(&x->map) < count) {
@@ -131,35 +131,35 @@ static bool add_to_map(struct compaction *x, const struct record_batch_header *h
     return true;
 }
 
-static int map_source(struct compaction *x, struct fs *fs, bool *is_full, bool *is_long)
+static int map_source(struct compaction *x, struct fs *fs, bool *is_full, bool *must_yield)
 {
-    struct stretch t;
-    int rc = stretch_open(&t, x, fs);
-    while (rc >= 0 && !*is_full && !*is_long && (rc = stretch_next(&t, x)) == 1) {
+    struct chunk t;
+    int rc = chunk_open(&t, x, fs);
+    while (rc >= 0 && !*is_full && !*must_yield && (rc = chunk_next(&t, x)) == 1) {
         int64_t end = batch_last_offset(&t.s.header) + 1;
         if (end > x->from && !add_to_map(x, &t.s.header, t.s.batch)) {
             *is_full = true;
             break;
         }
         if (end > x->map_end) x->map_end = end;
-        *is_long = stretch_is_long(&t);
+        *must_yield = chunk_is_complete(&t);
     }
-    stretch_close(&t);
+    chunk_close(&t);
     return rc < 0 ? rc : 0;
 }
 
 int compact_map(struct compaction *x, struct fs *fs, bool *done)
 {
     bool is_full = false;
-    bool is_long = false;
+    bool must_yield = false;
     *done = false;
     while (x->source < x->source_count) {
         const struct compact_source *source = &x->sources[x->source];
         if (source->end_offset > x->from) {
-            int rc = map_source(x, fs, &is_full, &is_long);
+            int rc = map_source(x, fs, &is_full, &must_yield);
             if (rc < 0) return rc;
             if (is_full) break;
-            if (is_long) return 0;
+            if (must_yield) return 0;
             if (source->end_offset > x->map_end) x->map_end = source->end_offset;
         }
         x->source++;
@@ -197,8 +197,8 @@ bool compact_next_group(struct compaction *x)
     return true;
 }
 
-static bool stays(const struct compaction *x, const struct record_batch_header *h,
-                  const struct record *record)
+static bool is_retained(const struct compaction *x, const struct record_batch_header *h,
+                        const struct record *record)
 {
     if (record->key.data == NULL || keymap_get(&x->map, record->key) > record->offset) return false;
     if (record->value.data != NULL) return true;
@@ -209,23 +209,24 @@ static bool stays(const struct compaction *x, const struct record_batch_header *
     return !CANARY(drop_early) && (horizon_ms < 0 || x->wall_ms < horizon_ms);
 }
 
-struct tally {
-    int32_t staying;
-    int32_t tombstones; /* How many of `staying` are tombstones. */
+struct record_counts {
+    int32_t retained;
+    int32_t tombstones; /* How many of `retained` are tombstones. */
 };
 
-static struct tally count_staying(const struct compaction *x, const struct record_batch_header *h,
-                                  struct slice records)
+static struct record_counts count_retained(const struct compaction *x,
+                                           const struct record_batch_header *h,
+                                           struct slice records)
 {
-    struct tally tally = {0};
+    struct record_counts record_counts = {0};
     struct record_cursor cursor = kafka_records_of(records, h);
     struct record record;
     while (kafka_record_next(&cursor, &record)) {
-        if (!stays(x, h, &record)) continue;
-        tally.staying++;
-        tally.tombstones += record.value.data == NULL;
+        if (!is_retained(x, h, &record)) continue;
+        record_counts.retained++;
+        record_counts.tombstones += record.value.data == NULL;
     }
-    return tally;
+    return record_counts;
 }
 
 static int put(struct compaction *x, struct slice batch)
@@ -239,20 +240,20 @@ static int put(struct compaction *x, struct slice batch)
     return 0;
 }
 
-static int put_as_it_is(struct compaction *x, struct slice batch)
+static int put_unchanged(struct compaction *x, struct slice batch)
 {
     write_slice(&x->out, batch);
     return writer_ok(&x->out) ? put(x, batch) : -ERR_LIMIT;
 }
 
-static int put_rest(struct compaction *x, const struct record_batch_header *h, struct slice records,
-                    int64_t horizon_ms)
+static int put_retained(struct compaction *x, const struct record_batch_header *h,
+                        struct slice records, int64_t horizon_ms)
 {
     struct rebatch r = rebatch_begin(h, horizon_ms, DECOMPRESSED_MAX);
     struct record_cursor cursor = kafka_records_of(records, h);
     struct record record;
     while (kafka_record_next(&cursor, &record)) {
-        if (stays(x, h, &record)) rebatch_add(&r, &record);
+        if (is_retained(x, h, &record)) rebatch_add(&r, &record);
     }
     size_t before = x->out.size;
     int rc = -ERR_LIMIT;
@@ -264,34 +265,34 @@ static int put_rest(struct compaction *x, const struct record_batch_header *h, s
     return rc;
 }
 
-/* must_stay: the batch is retained, as a bare header if it has no records left. */
+/* must_retain: the batch is retained, as a bare header if it has no records left. */
 static int put_batch(struct compaction *x, const struct record_batch_header *h, struct slice batch,
-                     bool must_stay)
+                     bool must_retain)
 {
     struct slice records = {0};
     bool is_empty = h->record_count == 0 && !batch_is_control(h);
     x->records_before += (uint64_t)h->record_count;
     x->bytes_before += batch.size;
-    if (batch_last_offset(h) >= x->map_end) return put_as_it_is(x, batch);
-    if (!is_empty && !counts(h)) return put_as_it_is(x, batch);
+    if (batch_last_offset(h) >= x->map_end) return put_unchanged(x, batch);
+    if (!is_empty && !is_compactable(h)) return put_unchanged(x, batch);
     if (!is_empty && !open_records(x, h, batch, &records)) {
         x->unreadable++;
-        return put_as_it_is(x, batch);
+        return put_unchanged(x, batch);
     }
-    struct tally tally = {0};
-    if (!is_empty) tally = count_staying(x, h, records);
-    if (tally.staying == 0 && !must_stay) {
+    struct record_counts record_counts = {0};
+    if (!is_empty) record_counts = count_retained(x, h, records);
+    if (record_counts.retained == 0 && !must_retain) {
         x->has_changed = true;
         return 0;
     }
     /* KIP-534: the first pass that reads a tombstone sets its delete horizon. */
     int64_t horizon_ms = -1;
-    if (tally.tombstones > 0 && batch_delete_horizon(h) < 0) {
-        bool is_ever = x->delete_retention_ms > INT64_MAX - x->wall_ms;
-        horizon_ms = is_ever ? INT64_MAX : x->wall_ms + x->delete_retention_ms;
+    if (record_counts.tombstones > 0 && batch_delete_horizon(h) < 0) {
+        bool overflows = x->delete_retention_ms > INT64_MAX - x->wall_ms;
+        horizon_ms = overflows ? INT64_MAX : x->wall_ms + x->delete_retention_ms;
     }
-    if (tally.staying == h->record_count && horizon_ms < 0) return put_as_it_is(x, batch);
-    return put_rest(x, h, records, horizon_ms);
+    if (record_counts.retained == h->record_count && horizon_ms < 0) return put_unchanged(x, batch);
+    return put_retained(x, h, records, horizon_ms);
 }
 
 /* Whether the batch holds a producer's last sequence number. */
@@ -337,7 +338,7 @@ static struct path named(const char *dir, int64_t base, size_t i, const char *su
 
 /* Checks the free disk space, for the next part of the log and its indexes. Other users of the disk
  * need space, too. */
-static int ask_for_room(struct compaction *x, struct fs *fs)
+static int check_free_space(struct compaction *x, struct fs *fs)
 {
     if (x->floor_bytes == 0) return 0;
     struct fs_space space;
@@ -384,27 +385,27 @@ static int finish_group(struct compaction *x, struct fs *fs)
     return rc;
 }
 
-/* Copies one source of the group. *is_long: another job must continue. */
-static int copy_source(struct compaction *x, struct fs *fs, bool *is_long)
+/* Copies one source of the group. *must_yield: another job must continue. */
+static int copy_source(struct compaction *x, struct fs *fs, bool *must_yield)
 {
-    struct stretch t;
+    struct chunk t;
     bool is_last = x->source + 1 == x->group_first + x->group_count;
-    int rc = stretch_open(&t, x, fs);
-    while (rc >= 0 && !*is_long && (rc = stretch_next(&t, x)) == 1) {
+    int rc = chunk_open(&t, x, fs);
+    while (rc >= 0 && !*must_yield && (rc = chunk_next(&t, x)) == 1) {
         const struct record_batch_header *h = &t.s.header;
         bool ends_group = is_last && t.s.at == t.s.end;
         bool is_marker = begins_epoch(x, h);
-        bool must_stay = is_marker || ends_group || is_needed(x, batch_last_offset(h));
-        rc = put_batch(x, h, t.s.batch, must_stay);
+        bool must_retain = is_marker || ends_group || is_needed(x, batch_last_offset(h));
+        rc = put_batch(x, h, t.s.batch, must_retain);
         if (rc == 0 && x->out.size >= WRITE_BYTES) {
             /* Not checked for the rest at the end of a group: it is small, and the source segments
              * are about to be removed. */
-            rc = ask_for_room(x, fs);
+            rc = check_free_space(x, fs);
             if (rc == 0) rc = write_out(x, fs, false);
         }
-        *is_long = stretch_is_long(&t);
+        *must_yield = chunk_is_complete(&t);
     }
-    stretch_close(&t);
+    chunk_close(&t);
     return rc < 0 ? rc : 0;
 }
 
@@ -412,10 +413,10 @@ int compact_copy(struct compaction *x, struct fs *fs, bool *done)
 {
     *done = false;
     while (x->source < x->group_first + x->group_count) {
-        bool is_long = false;
-        int rc = copy_source(x, fs, &is_long);
+        bool must_yield = false;
+        int rc = copy_source(x, fs, &must_yield);
         if (rc < 0) return rc;
-        if (is_long) return 0;
+        if (must_yield) return 0;
         x->source++;
         x->at = 0;
     }
@@ -442,15 +443,15 @@ static int rename_all(struct fs *fs, const char *dir, int64_t base, const char *
         struct path a = named(dir, base, i - 1, from);
         struct path b = named(dir, base, i - 1, to);
         int rc = fs->ops->rename(fs, a.text, b.text);
-        bool may_lack = i > 1 && rc == -ERR_ABSENT; /* A missing index can be rebuilt. */
-        if (rc < 0 && !may_lack) return rc;
+        bool is_optional = i > 1 && rc == -ERR_ABSENT; /* A missing index can be rebuilt. */
+        if (rc < 0 && !is_optional) return rc;
     }
     int rc = fs->ops->sync_dir(fs, dir);
     return rc == -ERR_FULL ? -ERR_IO : rc;
 }
 
 /* Removes the renamed indexes after a failed rename. No segment has been replaced yet. */
-static int take_back(struct fs *fs, const char *dir, int64_t base)
+static int undo_swap(struct fs *fs, const char *dir, int64_t base)
 {
     for (size_t i = 1; i < EXTENSIONS; i++) {
         struct path path = named(dir, base, i, ".swap");
@@ -464,11 +465,11 @@ int compact_swap(struct compaction *x, struct fs *fs)
 {
     int64_t base = x->c.base;
     int rc = rename_all(fs, x->dir, base, ".cleaned", ".swap");
-    x->is_unswapped = rc == -ERR_FULL && take_back(fs, x->dir, base) == 0;
+    x->is_unswapped = rc == -ERR_FULL && undo_swap(fs, x->dir, base) == 0;
     if (rc < 0) return rc;
     for (uint32_t i = x->group_count; rc == 0 && i > 0; i--) {
         int64_t source = x->sources[x->group_first + i - 1].base;
-        rc = files_retire_segment(fs, x->dir, source, source == base);
+        rc = files_mark_deleted(fs, x->dir, source, source == base);
     }
     /* Otherwise a power failure could bring back an old segment beside the new one. */
     if (rc == 0) rc = fs->ops->sync_dir(fs, x->dir);
@@ -479,7 +480,7 @@ int compact_swap(struct compaction *x, struct fs *fs)
     /* The disk is full. Removing the old segments frees their names. */
     rc = 0;
     for (uint32_t i = 0; rc == 0 && i < x->group_count; i++) {
-        rc = files_sweep_segment(fs, x->dir, x->sources[x->group_first + i].base);
+        rc = files_purge_segment(fs, x->dir, x->sources[x->group_first + i].base);
     }
     return rc == 0 ? rename_all(fs, x->dir, base, ".swap", "") : rc;
 }
@@ -507,7 +508,7 @@ static int end_of_swap(struct fs *fs, const char *dir, int64_t base, int64_t *en
 /* Renames a corrupt .swap file to .swap.rotten, for manual inspection. Nothing is lost: its source
  * segments still exist, except for those below the log start offset, and the next pass compacts
  * them again. */
-static int set_swap_aside(struct fs *fs, const char *dir, int64_t base)
+static int rename_corrupt_swap(struct fs *fs, const char *dir, int64_t base)
 {
     struct path from = named(dir, base, 0, ".swap"), to = named(dir, base, 0, ".swap.rotten");
     int rc = fs->ops->rename(fs, from.text, to.text);
@@ -525,15 +526,15 @@ static int finish_one(struct fs *fs, const char *dir, int64_t base, struct bases
     int rc = end_of_swap(fs, dir, base, &end);
     /* The first source segment is removed last. If it exists, the corrupt .swap log is not needed;
      * an empty one never replaces it. */
-    bool is_bad = rc == -ERR_CORRUPT || (rc == 0 && end == base);
-    if (is_bad && bases_have(logs, base)) return set_swap_aside(fs, dir, base);
+    bool is_corrupt = rc == -ERR_CORRUPT || (rc == 0 && end == base);
+    if (is_corrupt && bases_have(logs, base)) return rename_corrupt_swap(fs, dir, base);
     struct bases left = {0};
     for (uint32_t i = 0; rc == 0 && i < logs->count; i++) {
         int64_t log = logs->items[i];
-        bool goes = log == base || (log > base && log < end);
-        if (goes) rc = files_retire_segment(fs, dir, log, log == base);
-        if (goes && rc == 0) rc = files_sweep_segment(fs, dir, log);
-        if (!goes) bases_add(&left, log);
+        bool is_replaced = log == base || (log > base && log < end);
+        if (is_replaced) rc = files_mark_deleted(fs, dir, log, log == base);
+        if (is_replaced && rc == 0) rc = files_purge_segment(fs, dir, log);
+        if (!is_replaced) bases_add(&left, log);
     }
     if (rc == 0) rc = fs->ops->sync_dir(fs, dir);
     if (rc == 0) rc = files_remove_digest(fs, dir);

@@ -76,8 +76,8 @@ uint64_t contents_rewind(struct contents *c, int64_t offset)
 {
     CHECK(offset >= c->base);
     int64_t relative = offset - c->base;
-    index_offset_cut(&c->offsets, relative);
-    index_time_cut(&c->times, relative);
+    index_offset_truncate(&c->offsets, relative);
+    index_time_truncate(&c->times, relative);
 
     /* A time entry covers the log up to the offset entry that was created with it. The entry from
      * sealing the segment may lie after the last offset entry: it is removed, and created again
@@ -85,7 +85,7 @@ uint64_t contents_rewind(struct contents *c, int64_t offset)
     uint32_t count = index_offset_count(&c->offsets);
     struct offset_entry last = {.offset = -1};
     if (count > 0) last = index_offset_at(&c->offsets, count - 1);
-    index_time_cut(&c->times, (int64_t)last.offset + 1);
+    index_time_truncate(&c->times, (int64_t)last.offset + 1);
 
     struct contents fresh = contents_of(c->base);
     fresh.offsets = c->offsets;
@@ -101,7 +101,7 @@ uint64_t contents_rewind(struct contents *c, int64_t offset)
          * first. */
         fresh.first_timestamp = c->first_timestamp;
         fresh.size = last.at;
-        index_offset_cut(&fresh.offsets, last.offset);
+        index_offset_truncate(&fresh.offsets, last.offset);
         uint32_t left = index_offset_count(&fresh.offsets);
         fresh.end_offset =
             left == 0 ? c->base : c->base + index_offset_at(&fresh.offsets, left - 1).offset + 1;
@@ -115,7 +115,7 @@ struct contents_mark contents_mark(const struct contents *c)
     return (struct contents_mark){.then = *c};
 }
 
-void contents_go_back(struct contents *c, const struct contents_mark *mark)
+void contents_restore(struct contents *c, const struct contents_mark *mark)
 {
     CHECK(mark->then.base == c->base);
     CHECK(mark->then.offsets.size <= c->offsets.size);

@@ -51,13 +51,13 @@ void contents_seal(struct contents *c);
  * scans the file from there and adds the batches up to the new end again. */
 uint64_t contents_rewind(struct contents *c, int64_t offset);
 
-/* A saved state of a segment's contents. contents_go_back() can restore it if only contents_add()
+/* A saved state of a segment's contents. contents_restore() can restore it if only contents_add()
  * and contents_seal() were called since. */
 struct contents_mark {
     struct contents then; /* Of its indexes, only the sizes are used. */
 };
 struct contents_mark contents_mark(const struct contents *c);
-void contents_go_back(struct contents *c, const struct contents_mark *mark);
+void contents_restore(struct contents *c, const struct contents_mark *mark);
 
 void contents_close(struct contents *c);
 

@@ -8,10 +8,10 @@
  * open files can exceed `max` by what one turn uses. A job that needs a closed file opens it again.
  *
  * Waiting: while `limit` files are open or being opened, jobs that open files wait here in FIFO
- * order. Each file that is synced and closed makes room. If nothing is being synced or opened, one
- * job proceeds although the limit is reached: all open files may be held by waiting jobs, or by
+ * order. Each file that is synced and closed frees a slot. If nothing is being synced or opened,
+ * one job proceeds although the limit is reached: all open files may be held by waiting jobs, or by
  * clients that do not read. Code that already holds files and wants more checks
- * descriptors_are_short() first, and does without.
+ * descriptors_at_limit() first, and does without.
  */
 #ifndef JOURNAL_DESCRIPTORS_H
 #define JOURNAL_DESCRIPTORS_H
@@ -26,9 +26,9 @@ TAILQ_HEAD(work_list, work);
 
 struct descriptors {
     uint32_t max;
-    uint32_t limit; /* Above `max`, so that closing files makes room. */
+    uint32_t limit; /* Above `max`, so that closing files frees a slot. */
     uint32_t count;
-    uint32_t coming;          /* Files that running jobs open. */
+    uint32_t opening;         /* Files that running jobs open. */
     uint64_t closed_count;    /* Files closed since the start. */
     uint64_t short_count;     /* How often a caller had to wait or do without. */
     struct segment_list used; /* Least recently used first. */

@@ -6,54 +6,56 @@
 #include "common/bytes.h"
 #include "common/check.h"
 #include "common/crc32c.h"
+#include "journal/files.h"
 
 #define SEGMENT_SIZE 48u
 #define EPOCH_SIZE 12u
 
-void digest_note_free(struct digest_note *note)
+void digest_update_free(struct digest_update *update)
 {
-    if (note == NULL) return;
-    free(note->offsets.bytes);
-    free(note->times.bytes);
-    free(note->bytes);
-    free(note);
+    if (update == NULL) return;
+    free(update->offsets.bytes);
+    free(update->times.bytes);
+    free(update->bytes);
+    free(update);
 }
 
 /* A digest that cannot be written is removed: no data is lost by that. An I/O error of the disk is
  * returned. */
-static int without(struct fs *fs, const char *dir, int rc)
+static int remove_on_error(struct fs *fs, const char *dir, int rc)
 {
     if (rc == 0 || rc == -ERR_IO) return rc;
     rc = files_remove_digest(fs, dir);
     return rc == -ERR_IO ? rc : 0;
 }
 
-int digest_store(struct fs *fs, const char *dir, struct digest_note *note)
+int digest_store(struct fs *fs, const char *dir, struct digest_update *update)
 {
     /* Written in place: a new file each time would cost more, and the checksum detects a partial
      * write. */
     struct path path = files_named(dir, DIGEST_NAME);
-    return without(fs, dir, files_overwrite(fs, &path, note->bytes, note->size));
+    return remove_on_error(fs, dir, files_overwrite(fs, &path, update->bytes, update->size));
 }
 
 /* .index is never ahead of .timeindex: a start without a digest takes the largest timestamp of the
  * skipped batches from .timeindex. */
-static int write_tails(struct fs *fs, const char *dir, const struct digest_note *note)
+static int write_tails(struct fs *fs, const char *dir, const struct digest_update *update)
 {
-    struct path offsets = files_segment(dir, note->base, ".index");
-    struct path times = files_segment(dir, note->base, ".timeindex");
-    int rc = note->offsets.from == 0 ? fs->ops->unlink(fs, offsets.text) : 0;
+    struct path offsets = files_segment(dir, update->base, ".index");
+    struct path times = files_segment(dir, update->base, ".timeindex");
+    int rc = update->offsets.from == 0 ? fs->ops->unlink(fs, offsets.text) : 0;
     if (rc < 0 && rc != -ERR_ABSENT) return rc;
-    rc = files_extend(fs, &times, note->times.bytes, note->times.from, note->times.size);
+    rc = files_extend(fs, &times, update->times.bytes, update->times.from, update->times.size);
     if (rc < 0) return rc;
-    return files_extend(fs, &offsets, note->offsets.bytes, note->offsets.from, note->offsets.size);
+    return files_extend(fs, &offsets, update->offsets.bytes, update->offsets.from,
+                        update->offsets.size);
 }
 
-int digest_note_write(struct fs *fs, const char *dir, struct digest_note *note)
+int digest_update_write(struct fs *fs, const char *dir, struct digest_update *update)
 {
-    int rc = write_tails(fs, dir, note);
-    note->is_written = rc == 0;
-    return rc == 0 ? digest_store(fs, dir, note) : without(fs, dir, rc);
+    int rc = write_tails(fs, dir, update);
+    update->is_written = rc == 0;
+    return rc == 0 ? digest_store(fs, dir, update) : remove_on_error(fs, dir, rc);
 }
 
 static bool read_segment(struct reader *in, struct contents *c)
@@ -75,9 +77,9 @@ static bool read_epochs(struct reader *in, struct epochs *e)
     for (uint32_t i = 0; i < count; i++) {
         int32_t epoch = read_i32(in);
         int64_t start = read_i64(in);
-        bool rises = epoch > epochs_last(e) && start >= 0 &&
-                     (e->count == 0 || start > e->items[e->count - 1].start_offset);
-        if (!rises) return false;
+        bool ascends = epoch > epochs_last(e) && start >= 0 &&
+                       (e->count == 0 || start > e->items[e->count - 1].start_offset);
+        if (!ascends) return false;
         epochs_note(e, epoch, start);
     }
     return true;
@@ -145,7 +147,7 @@ int digest_load(struct fs *fs, const char *dir, struct digest *out)
 
 #define SEEN_FIRST 8u
 
-void digest_see(struct digest_view *v, const struct fs_entry *entry)
+void digest_view_add(struct digest_view *v, const struct fs_entry *entry)
 {
     if (entry->is_dir) return;
     if (strcmp(entry->name, DIGEST_NAME) == 0) v->digest_ms = entry->changed_ms;
@@ -196,10 +198,10 @@ const struct contents *digest_find(const struct digest *d, const struct digest_v
                                    int64_t base, int64_t next_base, struct seen_segment *seen)
 {
     if (d->count == 0 || v->count == 0) return NULL;
-    struct contents asked = {.base = base};
+    struct contents requested = {.base = base};
     struct seen_segment file = {.base = base};
     const struct contents *c =
-        bsearch(&asked, d->segments, d->count, sizeof asked, compare_contents);
+        bsearch(&requested, d->segments, d->count, sizeof requested, compare_contents);
     const struct seen_segment *s =
         bsearch(&file, v->items, v->count, sizeof file, compare_seen);
     if (c == NULL || s == NULL || s->log_ms < 0 || s->offsets_ms < 0 || s->times_ms < 0) {

@@ -4,7 +4,7 @@
  * epochs, and the observer's state. Startup reads the digest and only those batches that were
  * written after it. Without a digest, startup reads more of the log; nothing is lost.
  *
- * remember.c builds the digest on the journal's shard. Jobs read and write the file, on an I/O
+ * digest_build.c builds the digest on the journal's shard. Jobs read and write the file, on an I/O
  * thread.
  *
  * When the digest is valid:
@@ -25,7 +25,6 @@
 #include "common/fs.h"
 #include "journal/contents.h"
 #include "journal/epochs.h"
-#include "journal/files.h"
 #include "proto/kafka_batch.h"
 
 /* The newest batch of a log, identified by its header. */
@@ -77,7 +76,7 @@ struct digest_view {
 };
 
 /* Adds the next entry of the directory listing, in listing order. */
-void digest_see(struct digest_view *v, const struct fs_entry *entry);
+void digest_view_add(struct digest_view *v, const struct fs_entry *entry);
 void digest_view_close(struct digest_view *v);
 
 /* Returns the digest's record of a segment, or NULL if the segment's files have changed since.
@@ -87,7 +86,7 @@ const struct contents *digest_find(const struct digest *d, const struct digest_v
 
 /* Input of the write job: the digest, and the missing entries of the active segment's index
  * files. */
-struct digest_note {
+struct digest_update {
     int64_t base;
     struct index_tail {
         uint8_t *bytes;
@@ -101,9 +100,9 @@ struct digest_note {
 
 /* Returns -ERR_IO if the disk has failed. After any other error there is no digest, and the result
  * is 0. */
-MUST_USE int digest_store(struct fs *fs, const char *dir, struct digest_note *note);
+MUST_USE int digest_store(struct fs *fs, const char *dir, struct digest_update *update);
 /* Like digest_store(), but first appends the missing entries to the index files. */
-MUST_USE int digest_note_write(struct fs *fs, const char *dir, struct digest_note *note);
-void digest_note_free(struct digest_note *note);
+MUST_USE int digest_update_write(struct fs *fs, const char *dir, struct digest_update *update);
+void digest_update_free(struct digest_update *update);
 
 #endif

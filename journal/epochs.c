@@ -34,12 +34,12 @@ int32_t epochs_of(const struct epochs *e, int64_t offset)
     return -1;
 }
 
-bool epochs_end_of(const struct epochs *e, int32_t asked, int64_t log_end, int32_t *epoch,
+bool epochs_end_of(const struct epochs *e, int32_t requested, int64_t log_end, int32_t *epoch,
                    int64_t *end_offset)
 {
     /* KIP-279: an epoch that is not known here is answered with the largest one below it. */
     for (uint32_t i = e->count; i > 0; i--) {
-        if (e->items[i - 1].epoch > asked) continue;
+        if (e->items[i - 1].epoch > requested) continue;
         *epoch = e->items[i - 1].epoch;
         *end_offset = i < e->count ? e->items[i].start_offset : log_end;
         return true;
@@ -47,11 +47,11 @@ bool epochs_end_of(const struct epochs *e, int32_t asked, int64_t log_end, int32
     return false;
 }
 
-struct epoch_end epochs_reported(const struct epochs *e, struct epoch_start current, int32_t asked,
-                                 int64_t log_end)
+struct epoch_end epochs_reported(const struct epochs *e, struct epoch_start current,
+                                 int32_t requested, int64_t log_end)
 {
-    if (asked < 0 || asked > current.epoch) return (struct epoch_end){-1, -1};
-    if (asked == current.epoch) return (struct epoch_end){asked, log_end};
+    if (requested < 0 || requested > current.epoch) return (struct epoch_end){-1, -1};
+    if (requested == current.epoch) return (struct epoch_end){requested, log_end};
 
     uint32_t count = e->count;
     int64_t next = current.start_offset;
@@ -61,18 +61,18 @@ struct epoch_end epochs_reported(const struct epochs *e, struct epoch_start curr
     while (count > 0 && e->items[count - 1].start_offset >= next) count--;
     for (; count > 0; count--) {
         const struct epoch_start *it = &e->items[count - 1];
-        if (it->epoch <= asked) return (struct epoch_end){it->epoch, next};
+        if (it->epoch <= requested) return (struct epoch_end){it->epoch, next};
         next = it->start_offset;
     }
-    return (struct epoch_end){asked, next};
+    return (struct epoch_end){requested, next};
 }
 
-void epochs_cut_tail(struct epochs *e, int64_t end_offset)
+void epochs_truncate_end(struct epochs *e, int64_t end_offset)
 {
     while (e->count > 0 && e->items[e->count - 1].start_offset >= end_offset) e->count--;
 }
 
-void epochs_cut_head(struct epochs *e, int64_t start_offset)
+void epochs_truncate_start(struct epochs *e, int64_t start_offset)
 {
     uint32_t below = 0;
     while (below < e->count && e->items[below].start_offset <= start_offset) below++;
@@ -86,10 +86,10 @@ void epochs_cut_head(struct epochs *e, int64_t start_offset)
 
 bool epoch_watch_next(struct epoch_watch *w, int32_t epoch, int64_t last_offset)
 {
-    int32_t right = epochs_of(w->known, last_offset);
-    bool is_even = right == epoch, is_found = w->is_odd && is_even;
-    w->is_odd = right >= 0 && !is_even && w->was_even;
-    w->was_even = is_even;
+    int32_t expected = epochs_of(w->known, last_offset);
+    bool matches = expected == epoch, is_found = w->is_mismatch && matches;
+    w->is_mismatch = expected >= 0 && !matches && w->last_matched;
+    w->last_matched = matches;
     return is_found;
 }
 

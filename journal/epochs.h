@@ -30,9 +30,9 @@ int32_t epochs_last(const struct epochs *e);
 /* Returns the epoch of the record at `offset`, or -1 if it is before the first entry. */
 int32_t epochs_of(const struct epochs *e, int64_t offset);
 
-/* KIP-279: finds the largest epoch <= `asked` and its end offset, which is the start of the next
- * epoch or `log_end`. Returns false if there is none. */
-bool epochs_end_of(const struct epochs *e, int32_t asked, int64_t log_end, int32_t *epoch,
+/* KIP-279: finds the largest epoch <= `requested` and its end offset, which is the start of the
+ * next epoch or `log_end`. Returns false if there is none. */
+bool epochs_end_of(const struct epochs *e, int32_t requested, int64_t log_end, int32_t *epoch,
                    int64_t *end_offset);
 
 /* An epoch and its end offset (one past its last record). */
@@ -41,33 +41,34 @@ struct epoch_end {
     int64_t end_offset;
 };
 
-/* The answer to a client that validates its position (OffsetForLeaderEpoch, KIP-320), by the rules
- * of Kafka's LeaderEpochFileCache. `current` is the leader's epoch and the log end offset when it
- * began. The current epoch counts even without records; an earlier epoch without records does not.
+/* The response to a client that validates its position (OffsetForLeaderEpoch, KIP-320), by the
+ * rules of Kafka's LeaderEpochFileCache. `current` is the leader's epoch and the log end offset
+ * when it began. The current epoch counts even without records; an earlier epoch without records
+ * does not.
  *
- *    asked                     answer
+ *    requested                 response
  *    the current epoch         the log end offset
  *    above the current epoch   -1, -1
- *    below all epochs          the asked epoch, and the start of the oldest one
- *    any other                 the largest epoch <= asked, and the start of the next one
+ *    below all epochs          the requested epoch, and the start of the oldest one
+ *    any other                 the largest epoch <= requested, and the start of the next one
  */
-struct epoch_end epochs_reported(const struct epochs *e, struct epoch_start current, int32_t asked,
-                                 int64_t log_end);
+struct epoch_end epochs_reported(const struct epochs *e, struct epoch_start current,
+                                 int32_t requested, int64_t log_end);
 
 /* Truncation: removes the entries that start at or past `end_offset`. */
-void epochs_cut_tail(struct epochs *e, int64_t end_offset);
+void epochs_truncate_end(struct epochs *e, int64_t end_offset);
 
 /* The log now starts at `start_offset`. Removes earlier entries, except for the epoch in force at
  * `start_offset`, which now starts there. */
-void epochs_cut_head(struct epochs *e, int64_t start_offset);
+void epochs_truncate_start(struct epochs *e, int64_t start_offset);
 
 /* Detects a corrupt leader epoch in a batch header, which the batch's checksum does not cover.
  * Takes the batches in offset order. A batch is corrupt if its epoch differs from the cached epoch
  * of its offset while both neighbours match. */
 struct epoch_watch {
     const struct epochs *known;
-    bool was_even; /* The last batch matches the cache. Initially true. */
-    bool is_odd;   /* The last batch does not match, but the one before it does. */
+    bool last_matched; /* The last batch matches the cache. Initially true. */
+    bool is_mismatch; /* The last batch does not match, but the one before it does. */
 };
 
 /* Takes the next batch. Returns true if the previous batch is corrupt. */

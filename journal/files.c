@@ -162,7 +162,7 @@ int files_store_indexes(struct fs *fs, const char *dir, const struct contents *c
     return files_store(fs, &path, c->times.bytes, c->times.size, sync);
 }
 
-static int remove_if_there(struct fs *fs, const struct path *path)
+static int remove_if_exists(struct fs *fs, const struct path *path)
 {
     int rc = fs->ops->unlink(fs, path->text);
     return rc == -ERR_ABSENT ? 0 : rc;
@@ -173,7 +173,7 @@ int files_remove_indexes(struct fs *fs, const char *dir, int64_t base)
     static const char *const extensions[] = {".index", ".timeindex", ".txnindex"};
     for (size_t i = 0; i < sizeof extensions / sizeof extensions[0]; i++) {
         struct path path = files_segment(dir, base, extensions[i]);
-        int rc = remove_if_there(fs, &path);
+        int rc = remove_if_exists(fs, &path);
         if (rc < 0) return rc;
     }
     return 0;
@@ -194,7 +194,7 @@ static const char *const segment_extensions[] = {".log", ".index", ".timeindex",
                                                  ".snapshot"}; /* .snapshot must be last. */
 #define EXTENSIONS (sizeof segment_extensions / sizeof segment_extensions[0])
 
-static struct path retired(const char *dir, int64_t base, const char *extension)
+static struct path deleted_path(const char *dir, int64_t base, const char *extension)
 {
     struct path path = files_segment(dir, base, extension);
     size_t size = strlen(path.text);
@@ -205,29 +205,29 @@ static struct path retired(const char *dir, int64_t base, const char *extension)
 
 /* A rename may need another directory block. On a full disk the file is deleted at once, which also
  * frees space. */
-static int retire(struct fs *fs, const struct path *from, const struct path *to)
+static int rename_or_unlink(struct fs *fs, const struct path *from, const struct path *to)
 {
     int rc = fs->ops->rename(fs, from->text, to->text);
     if (rc == -ERR_FULL) rc = fs->ops->unlink(fs, from->text);
     return rc == -ERR_ABSENT ? 0 : rc;
 }
 
-int files_retire_segment(struct fs *fs, const char *dir, int64_t base, bool keeps_snapshot)
+int files_mark_deleted(struct fs *fs, const char *dir, int64_t base, bool keeps_snapshot)
 {
     for (size_t i = 0; i < EXTENSIONS - (keeps_snapshot ? 1 : 0); i++) {
         struct path from = files_segment(dir, base, segment_extensions[i]);
-        struct path to = retired(dir, base, segment_extensions[i]);
-        int rc = retire(fs, &from, &to);
+        struct path to = deleted_path(dir, base, segment_extensions[i]);
+        int rc = rename_or_unlink(fs, &from, &to);
         if (rc < 0) return rc;
     }
     return 0;
 }
 
-int files_sweep_segment(struct fs *fs, const char *dir, int64_t base)
+int files_purge_segment(struct fs *fs, const char *dir, int64_t base)
 {
     for (size_t i = 0; i < EXTENSIONS; i++) {
-        struct path path = retired(dir, base, segment_extensions[i]);
-        int rc = remove_if_there(fs, &path);
+        struct path path = deleted_path(dir, base, segment_extensions[i]);
+        int rc = remove_if_exists(fs, &path);
         if (rc < 0) return rc;
     }
     return 0;
@@ -237,20 +237,20 @@ int files_remove_segment(struct fs *fs, const char *dir, int64_t base)
 {
     struct path path = files_segment(dir, base, ".log");
     struct path deleted = files_segment(dir, base, ".log.deleted");
-    int rc = retire(fs, &path, &deleted);
+    int rc = rename_or_unlink(fs, &path, &deleted);
     if (rc < 0) return rc;
     rc = files_remove_indexes(fs, dir, base);
     if (rc < 0) return rc;
     path = files_segment(dir, base, ".snapshot");
-    rc = remove_if_there(fs, &path);
+    rc = remove_if_exists(fs, &path);
     if (rc < 0) return rc;
-    return remove_if_there(fs, &deleted);
+    return remove_if_exists(fs, &deleted);
 }
 
 int files_remove_digest(struct fs *fs, const char *dir)
 {
     struct path path = files_named(dir, DIGEST_NAME);
-    return remove_if_there(fs, &path);
+    return remove_if_exists(fs, &path);
 }
 
 int files_store_epochs(struct fs *fs, const char *dir, const struct epochs *e)

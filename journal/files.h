@@ -70,11 +70,10 @@ MUST_USE int files_sync(struct fs *fs, const struct path *path);
  * Missing files are not an error. */
 MUST_USE int files_remove_segment(struct fs *fs, const char *dir, int64_t base);
 
-/* Removes a segment in two steps, as Kafka does: retire renames its files to *.deleted, the log
- * first; sweep removes them. */
-MUST_USE int files_retire_segment(struct fs *fs, const char *dir, int64_t base,
-                                  bool keeps_snapshot);
-MUST_USE int files_sweep_segment(struct fs *fs, const char *dir, int64_t base);
+/* Removes a segment in two steps, as Kafka does: the first renames its files to *.deleted,
+ * beginning with the log; the second removes them. */
+MUST_USE int files_mark_deleted(struct fs *fs, const char *dir, int64_t base, bool keeps_snapshot);
+MUST_USE int files_purge_segment(struct fs *fs, const char *dir, int64_t base);
 
 /* Must be called before anything that the digest describes is changed. A missing file is not an
  * error. */

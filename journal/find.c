@@ -1,4 +1,4 @@
-#include <inttypes.h>
+/* Looks up offsets by timestamp. */
 #include <stdlib.h>
 
 #include "common/check.h"
@@ -21,7 +21,7 @@ struct find_item {
     bool is_complete; /* NEWEST: the values above are final for this segment. */
     bool is_split;    /* NEWEST: search the records of the batch with the start offset. */
     bool is_opened;   /* By the job, which closes it. */
-    bool is_misled;   /* Its index files are missing or wrong. */
+    bool has_bad_index; /* Its index files are missing or wrong. */
 };
 
 struct find_work {
@@ -29,11 +29,10 @@ struct find_work {
     int64_t timestamp_ms;
     int64_t start;
     int64_t limit;
-    uint32_t interval;
     struct find_item *items;
     uint32_t item_count;
     struct journal_found found;
-    int64_t gone; /* The segment whose file is missing, after -ERR_ABSENT. */
+    int64_t missing_base; /* The segment whose file is missing, after -ERR_ABSENT. */
 };
 
 /* ---- Inside a batch ---- */
@@ -96,16 +95,14 @@ static int find_batch(struct find_work *x, struct fs *fs, const struct find_item
         }
         bool fits = s.header.max_timestamp >= timestamp_ms && s.header.record_count > 0;
         if (!fits || batch_last_offset(&s.header) < offset_min) {
-            s.is_whole = false;
+            s.reads_records = false;
             continue;
         }
-        if (!s.is_whole) {
-            s.is_whole = true;
-            s.at = s.batch_at;
-            s.offset_min = s.header.base_offset;
+        if (!s.reads_records) {
+            scan_reread(&s);
             continue;
         }
-        s.is_whole = false;
+        s.reads_records = false;
         if (!find_in_batch(x, &s.header, s.batch, timestamp_ms)) continue;
         x->found.leader_epoch = s.header.partition_leader_epoch;
         break;
@@ -127,9 +124,9 @@ static uint64_t floor_on_disk(struct find_work *x, struct fs *fs, struct find_it
         bool has_older = rc == 0 && index_time_floor(&c.times, timestamp_ms, &time);
         offset = has_older ? item->base + time.offset : item->base - 1;
     }
-    item->is_misled = rc < 0 || !contents_hold(fs, item->file, &c, item->end, offset, &from);
+    item->has_bad_index = rc < 0 || !contents_verify(fs, item->file, &c, item->end, offset, &from);
     contents_close(&c);
-    return item->is_misled ? 0 : from;
+    return item->has_bad_index ? 0 : from;
 }
 
 static int find_in_item(struct find_work *x, struct fs *fs, struct find_item *item,
@@ -184,17 +181,15 @@ static int measure(struct find_work *x, struct fs *fs, struct find_item *item)
     int rc;
     while ((rc = scan_next(&s)) == 1) {
         int64_t last = batch_last_offset(&s.header);
-        bool was_whole = s.is_whole;
-        s.is_whole = false;
+        bool has_records = s.reads_records;
+        s.reads_records = false;
         if (last >= x->limit) break;
         if (last < x->start || s.header.max_timestamp <= item->timestamp_ms) continue;
         if (s.header.record_count == 0) continue;
         int64_t newest = s.header.max_timestamp;
         if (item->is_split && s.header.base_offset < x->start) {
-            if (!was_whole) {
-                s.is_whole = true;
-                s.at = s.batch_at;
-                s.offset_min = s.header.base_offset;
+            if (!has_records) {
+                scan_reread(&s);
                 continue;
             }
             newest = newest_of_rest(x, &s.header, s.batch);
@@ -253,7 +248,7 @@ static void find_run(struct fs *fs, struct job *job)
             struct path path = files_segment(x->w.dir, item->base, ".log");
             rc = fs->ops->open(fs, path.text, FS_READ, &item->file);
             item->is_opened = rc == 0;
-            x->gone = item->base;
+            x->missing_base = item->base;
         }
         if (rc == 0 && x->timestamp_ms != NEWEST) {
             rc = find_in_item(x, fs, item, x->timestamp_ms, x->start);
@@ -288,11 +283,12 @@ static void add_found(struct journal *j, struct journal_found found)
 static unsigned find_finish(struct journal *j, struct work *w)
 {
     struct find_work *x = (struct find_work *)w;
-    unsigned news = JOURNAL_NEWS_FOUND;
+    unsigned events = JOURNAL_EVENT_FOUND;
     bool is_current = work_is_current(j, w);
-    if (is_current && x->found.rc == -ERR_ABSENT) news |= journal_note_gone(j, x->gone);
+    if (is_current && x->found.rc == -ERR_ABSENT)
+        events |= journal_note_missing(j, x->missing_base);
     for (uint32_t i = 0; is_current && i < x->item_count; i++) {
-        if (x->items[i].is_misled) reindex_begin(j, x->items[i].base);
+        if (x->items[i].has_bad_index) reindex_begin(j, x->items[i].base);
     }
     /* If the log was truncated or segments were removed meanwhile, the caller must search again. */
     if (!is_current || x->found.rc == -ERR_ABSENT) x->found.rc = -ERR_AGAIN;
@@ -302,7 +298,7 @@ static unsigned find_finish(struct journal *j, struct work *w)
         x->found.leader_epoch = -1;
     }
     add_found(j, x->found);
-    return news;
+    return events;
 }
 
 static void find_dispose(struct journal *j, struct work *w)
@@ -380,7 +376,7 @@ static void add_item(struct journal *j, struct find_work *x, struct find_item it
 void journal_find_time(struct journal *j, int64_t timestamp_ms, int64_t limit, uint64_t cookie)
 {
     static const struct work_kind kind = {
-        .name = "find", .finish = find_finish, .dispose = find_dispose, .outlives_failure = true};
+        .finish = find_finish, .dispose = find_dispose, .outlives_failure = true};
     CHECK(cookie != 0);
     CHECK(timestamp_ms >= 0 || timestamp_ms == NEWEST);
 
@@ -391,8 +387,8 @@ void journal_find_time(struct journal *j, int64_t timestamp_ms, int64_t limit, u
     x->found = (struct journal_found){.cookie = cookie, .offset = -1};
     x->items = calloc(j->segment_count + 1, sizeof *x->items);
     CHECK(x->items != NULL);
-    bool can_look = j->state == JOURNAL_OPEN && j->changing.kind == CHANGE_NONE;
-    for (uint32_t i = 0; can_look && i < j->segment_count; i++) {
+    bool can_search = j->state == JOURNAL_OPEN && j->changing.kind == CHANGE_NONE;
+    for (uint32_t i = 0; can_search && i < j->segment_count; i++) {
         const struct segment *s = j->segments[i];
         if (s->c.end_offset <= x->start || s->c.base >= x->limit) continue;
         struct find_item item = {.base = s->c.base,
@@ -400,13 +396,14 @@ void journal_find_time(struct journal *j, int64_t timestamp_ms, int64_t limit, u
                                  .end = journal_segment_written(j, s),
                                  .timestamp_ms = -1,
                                  .last_offset = -1};
-        bool may = timestamp_ms == NEWEST ? describe_newest(x, s, &item) : describe(x, s, &item);
-        if (!may) continue;
+        bool is_candidate =
+            timestamp_ms == NEWEST ? describe_newest(x, s, &item) : describe(x, s, &item);
+        if (!is_candidate) continue;
         if (s->file != NULL) item.file = file_ref(s->file);
         add_item(j, x, item);
     }
     /* During a truncation there is no result: the caller gets -ERR_AGAIN. */
-    if (!can_look) x->w.generation = j->generation - 1;
+    if (!can_search) x->w.generation = j->generation - 1;
     work_submit(j, &x->w);
 }
 

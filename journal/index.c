@@ -138,7 +138,7 @@ bool index_time_floor_offset(const struct index *x, int64_t offset, struct time_
     return n > 0;
 }
 
-void index_offset_cut(struct index *x, int64_t offset)
+void index_offset_truncate(struct index *x, int64_t offset)
 {
     if (offset <= 0) {
         x->size = 0;
@@ -147,7 +147,7 @@ void index_offset_cut(struct index *x, int64_t offset)
     x->size = count_within(x, index_offset_count(x), offset - 1, offset_up_to) * INDEX_OFFSET_SIZE;
 }
 
-void index_time_cut(struct index *x, int64_t offset)
+void index_time_truncate(struct index *x, int64_t offset)
 {
     x->size = count_within(x, index_time_count(x), offset, time_offset_below) * INDEX_TIME_SIZE;
 }

@@ -67,8 +67,8 @@ bool index_time_floor(const struct index *x, int64_t timestamp_ms, struct time_e
 bool index_time_floor_offset(const struct index *x, int64_t offset, struct time_entry *out);
 
 /* Removes the entries whose offset is >= `offset`. */
-void index_offset_cut(struct index *x, int64_t offset);
-void index_time_cut(struct index *x, int64_t offset);
+void index_offset_truncate(struct index *x, int64_t offset);
+void index_time_truncate(struct index *x, int64_t offset);
 
 /* Loads a copy of an index file's bytes. Returns false, and an empty index, if they cannot be the
  * index of a segment of `log_bytes` bytes whose relative offsets are below `offset_end`. */

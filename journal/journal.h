@@ -54,10 +54,10 @@ struct journal_options {
     bool sync_writes; /* Each write job includes a sync (metadata log; flush.messages=1). */
     bool create_only; /* The directory must be new or empty; there is no recovery. */
     /* Same boot and same device (DESIGN 6.10): the log is complete; only its end is validated. */
-    bool is_whole;
+    bool is_complete;
     /* Other replicas have all records: the log is truncated at the first corrupt batch. */
-    bool cuts_corruption;
-    /* Recovery validates the checksum of each batch that it reads, even if is_whole. */
+    bool truncates_corrupt;
+    /* Recovery validates the checksum of each batch that it reads, even if is_complete. */
     bool checks_all;
     /* Everything below this offset is known to be valid; -1: scan everything. */
     int64_t recovery_point;
@@ -76,7 +76,7 @@ struct journal_options {
      * stored in Kafka's .snapshot files: at the beginning of each segment and at an orderly
      * shutdown. observe_from is then ignored, and `batch` is empty except for control batches. The
      * journal also owns the observer from journal_truncate() or journal_reset() until
-     * JOURNAL_NEWS_TRUNCATED. After that, the observer matches the truncated log.
+     * JOURNAL_EVENT_TRUNCATED. After that, the observer matches the truncated log.
      *
      *    restore   Runs in a job. An empty `snapshot` is the initial state. Returns false if the
      *              snapshot is corrupt.
@@ -101,13 +101,13 @@ enum journal_state {
     JOURNAL_OPEN,
     JOURNAL_STOPPING,
     JOURNAL_STOPPED, /* Everything is synced and closed. Only journal_close() may follow. */
-    /* See journal_why(). Any write or sync error is final, except for a full disk. */
+    /* See journal_error(). Any write or sync error is final, except for a full disk. */
     JOURNAL_FAILED,
 };
 
 struct journal;
 
-/* Starts the recovery job and returns. Errors are reported with JOURNAL_NEWS_OPENED. */
+/* Starts the recovery job and returns. Errors are reported with JOURNAL_EVENT_OPENED. */
 struct journal *journal_open(struct env *env, const struct journal_options *options);
 
 /* Return the journal of a job of JOURNAL_JOB_KIND, and the owner of a journal. */
@@ -115,28 +115,28 @@ struct journal *journal_of_job(const struct job *job);
 void *journal_owner(const struct journal *j);
 
 /* The results of a finished job, as a bit set. */
-enum journal_news {
-    JOURNAL_NEWS_OPENED = 1,    /* Opened, or failed: see journal_state_of(). */
-    JOURNAL_NEWS_WRITTEN = 2,   /* `written` or `durable` has advanced. */
-    JOURNAL_NEWS_READ = 4,      /* A read that returned JOURNAL_READ_WAIT can be retried. */
-    JOURNAL_NEWS_TRUNCATED = 8, /* A truncation or reset is complete. */
+enum journal_event {
+    JOURNAL_EVENT_OPENED = 1,    /* Opened, or failed: see journal_state_of(). */
+    JOURNAL_EVENT_WRITTEN = 2,   /* `written` or `durable` has advanced. */
+    JOURNAL_EVENT_READ = 4,      /* A read that returned JOURNAL_READ_WAIT can be retried. */
+    JOURNAL_EVENT_TRUNCATED = 8, /* A truncation or reset is complete. */
     /* Disk full: the batches that were not written are dropped, and `assigned` is back at
      * `written`. */
-    JOURNAL_NEWS_FULL = 16,
-    JOURNAL_NEWS_FAILED = 32,
-    JOURNAL_NEWS_STOPPED = 64,
-    JOURNAL_NEWS_FOUND = 128, /* A timestamp lookup is complete (journal_found_time). */
+    JOURNAL_EVENT_FULL = 16,
+    JOURNAL_EVENT_FAILED = 32,
+    JOURNAL_EVENT_STOPPED = 64,
+    JOURNAL_EVENT_FOUND = 128, /* A timestamp lookup is complete (journal_found_time). */
     /* A compaction pass has ended, successfully or not (journal_cleaned). */
-    JOURNAL_NEWS_CLEANED = 256,
-    JOURNAL_NEWS_SCRUBBED = 512, /* A scrub job has ended. */
-    JOURNAL_NEWS_CORRUPT = 1024, /* A corrupt batch was found or repaired (journal_corruption). */
+    JOURNAL_EVENT_CLEANED = 256,
+    JOURNAL_EVENT_SCRUBBED = 512, /* A scrub job has ended. */
+    JOURNAL_EVENT_CORRUPT = 1024, /* A corrupt batch was found or repaired (journal_corruption). */
 };
 
-/* Processes a finished job and frees it. Returns a set of enum journal_news. */
+/* Processes a finished job and frees it. Returns a set of enum journal_event. */
 unsigned journal_on_job(struct journal *j, struct job *job);
 
 enum journal_state journal_state_of(const struct journal *j);
-const char *journal_why(const struct journal *j); /* One line with the file and offset. */
+const char *journal_error(const struct journal *j); /* One line with the file and offset. */
 /* The error of a failed recovery, reset or truncation. */
 int journal_fail_rc(const struct journal *j);
 
@@ -157,7 +157,7 @@ void journal_append(struct journal *j, struct buf *buf, uint32_t at, uint32_t si
 /* Starts writing the appended batches. Called once per turn. */
 void journal_flush(struct journal *j);
 
-/* Requests a sync of everything written. JOURNAL_NEWS_WRITTEN follows. */
+/* Requests a sync of everything written. JOURNAL_EVENT_WRITTEN follows. */
 void journal_sync(struct journal *j);
 
 /* ---- Reading. ---- */
@@ -173,9 +173,9 @@ struct journal_range {
 };
 
 enum journal_read {
-    JOURNAL_READ_OK,     /* The range may be empty: offset == limit. */
-    JOURNAL_READ_WAIT,   /* A job must read the disk; JOURNAL_NEWS_READ follows. */
-    JOURNAL_READ_BEYOND, /* offset < start or > written. */
+    JOURNAL_READ_OK,           /* The range may be empty: offset == limit. */
+    JOURNAL_READ_WAIT,         /* A job must read the disk; JOURNAL_EVENT_READ follows. */
+    JOURNAL_READ_OUT_OF_RANGE, /* offset < start or > written. */
     JOURNAL_READ_FAILED, /* The journal is not open, or corruption hides the batch's position. */
 };
 
@@ -188,7 +188,7 @@ enum journal_read journal_read(struct journal *j, int64_t offset, int64_t limit,
 
 /* Whether `from` and `to` are in different segments, so that one journal_read() cannot cover
  * both. */
-bool journal_parts(const struct journal *j, int64_t from, int64_t to);
+bool journal_spans_segments(const struct journal *j, int64_t from, int64_t to);
 
 /* Whether a read at `offset` must open a file first. */
 bool journal_must_open(const struct journal *j, int64_t offset);
@@ -197,7 +197,7 @@ bool journal_must_open(const struct journal *j, int64_t offset);
 uint64_t journal_bytes_between(const struct journal *j, int64_t from, int64_t to);
 
 /* Starts a lookup of the first record with a timestamp >= timestamp_ms. The result follows with
- * JOURNAL_NEWS_FOUND. Several lookups may run; `cookie` (not 0) identifies each. timestamp_ms -3
+ * JOURNAL_EVENT_FOUND. Several lookups may run; `cookie` (not 0) identifies each. timestamp_ms -3
  * finds the record with the largest timestamp (KIP-734). Only records below `limit` count. */
 struct journal_found {
     uint64_t cookie;
@@ -213,23 +213,23 @@ bool journal_found_time(struct journal *j, struct journal_found *out);
 /* ---- Truncation, retention ---- */
 
 /* Removes everything at and past `offset`. Reads see this at once; the files follow, and
- * JOURNAL_NEWS_TRUNCATED reports it. Appends are allowed only after that. If `offset` is inside a
+ * JOURNAL_EVENT_TRUNCATED reports it. Appends are allowed only after that. If `offset` is inside a
  * batch, the whole batch is removed. Returns the new end offset. (If that batch's boundaries are
- * only on disk, the end may be lower: see journal_assigned() after JOURNAL_NEWS_TRUNCATED.)
+ * only on disk, the end may be lower: see journal_assigned() after JOURNAL_EVENT_TRUNCATED.)
  *
  * The removed batches are kept in a file beside the log (kept.h).
  */
 int64_t journal_truncate(struct journal *j, int64_t offset);
 /* Like journal_truncate(), but does not keep the removed batches, because another replica has
  * them. */
-int64_t journal_cut(struct journal *j, int64_t offset);
+int64_t journal_truncate_discarding(struct journal *j, int64_t offset);
 
-/* Removes everything. The journal is then empty and starts at `offset`. JOURNAL_NEWS_TRUNCATED
+/* Removes everything. The journal is then empty and starts at `offset`. JOURNAL_EVENT_TRUNCATED
  * follows. */
 void journal_reset(struct journal *j, int64_t offset);
 /* Like journal_reset(), but keeps the segments with records past `keep_from` beside the log
  * (kept.h). */
-void journal_set_aside(struct journal *j, int64_t offset, int64_t keep_from);
+void journal_reset_keeping(struct journal *j, int64_t offset, int64_t keep_from);
 
 /* Advances the log start offset. It never moves back and is <= written. */
 void journal_set_start(struct journal *j, int64_t offset);
@@ -238,7 +238,7 @@ void journal_set_start(struct journal *j, int64_t offset);
  * that the next journal_open() gets a start_offset >= `offset`, even after a power failure. File
  * removals reach the disk in any order, so a power failure can bring back some of the segments,
  * with gaps between them. Only the start offset distinguishes such a gap from a lost segment. */
-void journal_forget_below(struct journal *j, int64_t offset);
+void journal_remove_below(struct journal *j, int64_t offset);
 
 /* Retention: which whole segments at the beginning may be removed. */
 struct journal_retention {
@@ -250,11 +250,11 @@ struct journal_retention {
 /* Returns the new log start offset, for journal_set_start(). If a segment's newest record has no
  * timestamp, or one in the future, the modification time of the segment's file counts. If all
  * segments may be removed, the active segment is rolled. */
-int64_t journal_retire(struct journal *j, const struct journal_retention *retention);
+int64_t journal_apply_retention(struct journal *j, const struct journal_retention *retention);
 
 /* Removes renamed files after file.delete.delay.ms. Called periodically; cheap if there are
  * none. */
-void journal_sweep(struct journal *j);
+void journal_purge_deleted(struct journal *j);
 
 /* ---- Compaction (compact.h): retains the newest record of each key. ---- */
 
@@ -271,23 +271,23 @@ struct journal_cleaning {
 };
 
 /* The amount of compacted and not yet compacted data. */
-struct journal_dirt {
+struct journal_cleanable {
     uint64_t clean_bytes;
     uint64_t dirty_bytes;
     bool is_overdue; /* Some data has waited longer than max_lag_ms. */
 };
-struct journal_dirt journal_dirt(struct journal *j, const struct journal_cleaning *how);
+struct journal_cleanable journal_cleanable(struct journal *j, const struct journal_cleaning *how);
 
 /* Returns the priority of a compaction: the dirty part of the log, in parts per 10,000, if above
  * part_min; more than 10,000 if overdue; else 0. */
-uint32_t journal_dirt_need(const struct journal_dirt *dirt, uint32_t part_min);
+uint32_t journal_clean_priority(const struct journal_cleanable *cleanable, uint32_t part_min);
 
 /* Returns the base offset of the active segment. Segments below it can be compacted when they are
  * durable; journal_sync_sealed() requests that. */
 int64_t journal_active_base(const struct journal *j);
 void journal_sync_sealed(struct journal *j);
 
-/* Starts one compaction pass in the background. JOURNAL_NEWS_CLEANED follows. Returns false if
+/* Starts one compaction pass in the background. JOURNAL_EVENT_CLEANED follows. Returns false if
  * there is nothing to do, or if compaction is not possible now. */
 bool journal_clean(struct journal *j, const struct journal_cleaning *how);
 bool journal_is_cleaning(const struct journal *j);
@@ -295,9 +295,9 @@ bool journal_is_cleaning(const struct journal *j);
 /* Everything below this offset is compacted. */
 int64_t journal_cleaned(const struct journal *j);
 
-/* Whether the last pass ended for lack of disk space. *room_bytes: the space that was available
+/* Whether the last pass ended for lack of disk space. *free_bytes: the space that was available
  * above floor_bytes. */
-bool journal_clean_lacked(const struct journal *j, uint64_t *room_bytes);
+bool journal_clean_was_full(const struct journal *j, uint64_t *free_bytes);
 
 /* Returns one line about the result of the last pass. */
 const char *journal_clean_report(const struct journal *j);
@@ -315,7 +315,7 @@ struct dirty_budget {
 #define JOURNAL_KEEP_CACHED UINT64_MAX
 
 /* Writes dirty pages to disk in the background, so that few are dirty at any time. Called after
- * JOURNAL_NEWS_WRITTEN. The pages then leave the page cache, except for the last keep_bytes of the
+ * JOURNAL_EVENT_WRITTEN. The pages then leave the page cache, except for the last keep_bytes of the
  * log: for followers, whose data nobody reads. JOURNAL_KEEP_CACHED keeps all pages. A write-out
  * does not make data durable, but an error counts as a failed sync. */
 void journal_write_out(struct journal *j, uint64_t keep_bytes);
@@ -323,13 +323,13 @@ uint64_t journal_dirty_bytes(const struct journal *j);
 
 /* ---- Scrubbing: reads written data again and validates its checksums. ---- */
 
-/* Reads the next max_bytes or slightly more, in the background. JOURNAL_NEWS_SCRUBBED follows.
+/* Reads the next max_bytes or slightly more, in the background. JOURNAL_EVENT_SCRUBBED follows.
  * Returns the number of bytes; 0 if this pass is complete, or if scrubbing is not possible now. A
  * pass covers the data that was there when it began. */
 uint64_t journal_scrub(struct journal *j, uint64_t max_bytes);
 bool journal_is_scrubbing(const struct journal *j);
 /* Validates a range from journal_read(), up to its first MiB, independently of the current pass. */
-void journal_look_at(struct journal *j, const struct journal_range *range);
+void journal_verify_range(struct journal *j, const struct journal_range *range);
 void journal_scrub_restart(struct journal *j);
 uint64_t journal_scrubbed_bytes(const struct journal *j);
 
@@ -339,56 +339,56 @@ uint64_t journal_scrubbed_bytes(const struct journal *j);
  * its segment cannot be read. Other segments are not affected. */
 struct journal_corruption {
     int64_t offset;
-    bool is_misfit; /* journal_mend() cannot repair it; only a truncation helps. */
+    bool is_unrepairable; /* journal_repair() cannot repair it; only a truncation helps. */
     char why[512];  /* One line with the file, position and offset. */
 };
 const struct journal_corruption *journal_corruption(const struct journal *j);
 
 /* Overwrites the corrupt batch of journal_corruption() with a valid copy from another replica:
  * `batch`, which is in `buf` (takes a reference). Everything else stays, so records that only this
- * replica has are not lost. JOURNAL_NEWS_CORRUPT follows: the batch is repaired, another corrupt
- * one was found, or is_misfit is set. Returns false if the batch cannot be repaired this way. */
-bool journal_mend(struct journal *j, struct buf *buf, struct slice batch,
-                  const struct record_batch_header *header);
+ * replica has are not lost. JOURNAL_EVENT_CORRUPT follows: the batch is repaired, another corrupt
+ * one was found, or is_unrepairable is set. Returns false if this cannot repair the batch. */
+bool journal_repair(struct journal *j, struct buf *buf, struct slice batch,
+                    const struct record_batch_header *header);
 
 /* Recovery truncated the log at a corrupt batch although valid batches followed. So this was not,
  * or not only, a torn write after a power failure. */
-bool journal_had_more(const struct journal *j);
+bool journal_dropped_valid(const struct journal *j);
 
 /* Rolls the active segment, unless it is empty. */
 void journal_roll(struct journal *j);
 
 /* Rolls the active segment if all of it is below the log start offset, so that it can be removed
  * like the segments before it. */
-void journal_leave_active(struct journal *j);
+void journal_roll_if_expired(struct journal *j);
 
 /* A limit on open files, for journal_options.descriptors. descriptors_turn() closes files above
  * `max` and continues jobs that wait at `limit`. Called once per turn; cheap below the limit. */
 void descriptors_init(struct descriptors *d, uint32_t max, uint32_t limit);
 void descriptors_turn(struct descriptors *d);
 /* Whether a job that opens a file now must wait until another file is closed. */
-bool descriptors_are_short(struct descriptors *d);
+bool descriptors_at_limit(struct descriptors *d);
 
 /* Applies new values of segment_* and index_interval_bytes (to future segments), delete_delay_ms
  * and sync_writes. Ignores the other options. */
 void journal_set_options(struct journal *j, const struct journal_options *options);
 
 /* Syncs the log, writes the active segment's indexes and the epoch checkpoint, and closes the
- * files. JOURNAL_NEWS_STOPPED follows. */
+ * files. JOURNAL_EVENT_STOPPED follows. */
 void journal_stop(struct journal *j);
 
 /* Renames the directory to Kafka's form, `dir`.UNIQUE-delete, and removes it in the background. The
- * journal is then STOPPED. spares_kept: batches that were kept after truncations (kept.h) may be
+ * journal is then STOPPED. retains_kept: batches that were kept after truncations (kept.h) may be
  * the last copy. They stay, in a directory whose name ends with "-stray". */
-void journal_delete(struct journal *j, bool spares_kept);
+void journal_delete(struct journal *j, bool retains_kept);
 
-/* The owner has moved the directory, or the observer. journal_rehome() requires that no job runs;
- * journal_set_observer() requires that no job uses the observer. */
-void journal_rehome(struct journal *j, const char *dir, void *observer);
+/* The owner has moved the directory, or the observer. journal_set_directory() requires that no job
+ * runs; journal_set_observer() requires that no job uses the observer. */
+void journal_set_directory(struct journal *j, const char *dir, void *observer);
 void journal_set_observer(struct journal *j, void *observer);
 
 /* The disk has failed: sets the journal to FAILED. The results of running jobs are ignored. */
-void journal_abandon(struct journal *j, const char *why);
+void journal_set_failed(struct journal *j, const char *why);
 
 /* Frees the journal. It must be STOPPED or FAILED, with no job running. With `world_is_gone` (a
  * simulated crash), jobs may be running; they never finish. */

@@ -2,7 +2,6 @@
 
 #include <inttypes.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "common/check.h"
@@ -28,7 +27,7 @@ static int copy_segment(struct fs *fs, const char *dir, int64_t base, struct fil
     return rc;
 }
 
-struct census {
+struct kept_files {
     uint32_t count;
     char first[SEGMENT_NAME_MAX];
 };
@@ -41,15 +40,15 @@ static bool ends_with(const char *name, const char *extension)
 
 static void visit_entry(void *arg, const struct fs_entry *entry)
 {
-    struct census *c = arg;
+    struct kept_files *c = arg;
     if (strlen(entry->name) >= sizeof c->first || !ends_with(entry->name, KEPT_EXTENSION)) return;
     if (ends_with(entry->name, KEPT_LOG_EXTENSION)) return;
     if (c->count++ == 0) (void)snprintf(c->first, sizeof c->first, "%s", entry->name);
 }
 
-static int make_room(struct fs *fs, const char *dir)
+static int enforce_file_limit(struct fs *fs, const char *dir)
 {
-    struct census c = {0};
+    struct kept_files c = {0};
     int rc = fs->ops->list(fs, dir, visit_entry, &c);
     if (rc != 0 || c.count < KEPT_FILES_MAX) return rc;
     struct path path = files_named(dir, c.first);
@@ -60,18 +59,18 @@ int kept_write(struct fs *fs, const char *dir, const struct kept_tail *tail, uin
 {
     CHECK(tail->at <= tail->size);
     *bytes = 0;
-    if (tail->at == tail->size && tail->gone_count == 0) return 0;
+    if (tail->at == tail->size && tail->removed_count == 0) return 0;
 
     struct path path = kept_path(dir, tail->offset, tail->epoch);
     struct file *to = NULL;
-    int rc = make_room(fs, dir);
+    int rc = enforce_file_limit(fs, dir);
     if (rc == 0) rc = fs->ops->open(fs, path.text, FS_READ | FS_WRITE | FS_CREATE, &to);
     if (rc != 0) return rc;
 
     rc = fs->ops->truncate(fs, to, 0);
     if (rc == 0) rc = files_append(fs, tail->file, tail->at, tail->size, to, bytes);
-    for (uint32_t i = tail->gone_count; i > 0 && rc == 0; i--) {
-        rc = copy_segment(fs, dir, tail->gone[i - 1], to, bytes);
+    for (uint32_t i = tail->removed_count; i > 0 && rc == 0; i--) {
+        rc = copy_segment(fs, dir, tail->removed[i - 1], to, bytes);
     }
     fs->ops->close(fs, to);
     if (rc != 0 || *bytes == 0) {

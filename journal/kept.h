@@ -30,8 +30,8 @@ struct kept_tail {
     struct file *file;
     uint64_t at;
     uint64_t size; /* Size of `file`. */
-    const int64_t *gone;
-    uint32_t gone_count;
+    const int64_t *removed;
+    uint32_t removed_count;
 };
 
 /* kept_write() returns 0 and the number of bytes kept; after an error, nothing is kept. The file

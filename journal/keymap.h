@@ -13,21 +13,21 @@
 #include "common/bytes.h"
 
 #define KEYMAP_SECRET_SIZE 192
-#define KEYMAP_PLACE_SIZE 24
+#define KEYMAP_SLOT_SIZE 24
 /* The map counts as full at this load, since lookups become slow above it. */
 #define KEYMAP_LOAD_PERCENT 85
 
-struct keymap_place;
+struct keymap_slot;
 
 struct keymap {
-    struct keymap_place *places;
+    struct keymap_slot *slots;
     uint64_t capacity;
     uint64_t count;
     uint64_t count_max;
     uint8_t secret[KEYMAP_SECRET_SIZE];
 };
 
-/* Allocates slots for `keys` keys, within bytes_max. There is always room for a few keys. */
+/* Allocates slots for `keys` keys, within bytes_max. There is always space for a few keys. */
 void keymap_open(struct keymap *m, uint64_t bytes_max, uint64_t keys,
                  const uint8_t secret[KEYMAP_SECRET_SIZE]);
 

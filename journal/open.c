@@ -1,3 +1,4 @@
+/* Recovery: validates the segments, truncates an incomplete tail, and rebuilds indexes. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -21,8 +22,8 @@ struct inspection {
     uint64_t size;
     bool is_last;
     bool is_loaded;     /* The indexes were loaded from their files. */
-    bool is_cut;        /* The segment is truncated. */
-    bool is_misled;     /* The index files exist but are wrong. */
+    bool is_truncated;  /* The segment is truncated. */
+    bool has_bad_index; /* The index files exist but are wrong. */
     bool is_digested;   /* The digest covers everything before the scan. */
     int64_t index_last; /* Expected last offset of the scan's first batch; -1: any. */
     /* The index or the checkpoint contradicts the log: scan from the beginning. */
@@ -73,8 +74,8 @@ int contents_scan(struct fs *fs, struct file *file, struct contents *c, uint64_t
 static bool wants_checksum(const struct inspection *x, const struct scan *s)
 {
     const struct journal_options *options = &x->o->options;
-    if (options->cuts_corruption || options->checks_all) return true;
-    if (!options->is_whole) return batch_last_offset(&s->header) >= options->recovery_point;
+    if (options->truncates_corrupt || options->checks_all) return true;
+    if (!options->is_complete) return batch_last_offset(&s->header) >= options->recovery_point;
     return x->is_last && s->batch_at + s->batch_bytes + FINAL_BYTES > x->size;
 }
 
@@ -130,9 +131,9 @@ static void take(struct inspection *x, const struct scan *s)
     note_epoch(x, &s->header);
     epochs_note(&o->epochs, s->header.partition_leader_epoch, s->header.base_offset);
     if (wants_observing(x, s)) {
-        CHECK(IMPLIES(wants_bytes(x, s), s->is_whole));
+        CHECK(IMPLIES(wants_bytes(x, s), s->reads_records));
         o->observer.observe(o->observer.self, &s->header,
-                            s->is_whole ? s->batch : (struct slice){0});
+                            s->reads_records ? s->batch : (struct slice){0});
     }
     if (x->is_last) {
         tail_push(&o->tail, (struct tail_batch){.base_offset = s->header.base_offset,
@@ -154,9 +155,9 @@ static bool contradicts(const struct inspection *x, const struct record_batch_he
 }
 
 /* Finds out whether a valid batch follows the corrupt one at `at`. */
-static int look_behind(const struct inspection *x, uint64_t at, bool *is_followed)
+static int find_valid_after(const struct inspection *x, uint64_t at, bool *is_followed)
 {
-    struct sift t = {
+    struct salvage t = {
         .fs = x->fs, .file = x->file, .base = x->c->base, .next_base = SALVAGE_NO_NEXT};
     struct salvage_gap gap;
     int rc = salvage_open(&t);
@@ -188,18 +189,19 @@ static int on_corrupt(struct inspection *x, const struct scan *s, uint64_t at, b
     /* A log that begins with an old message format was not written by this program. Further on, the
      * bytes are what a power failure left. */
     bool is_old = at == 0 && s->fault == BATCH_OLD_MAGIC;
-    bool may_cut = (!options->is_whole || (x->is_last && reaches_end)) &&
-                   may_end_at(o, x->c->end_offset);
-    if (!options->cuts_corruption && (!may_cut || is_old)) {
+    bool may_truncate =
+        (!options->is_complete || (x->is_last && reaches_end)) && may_end_at(o, x->c->end_offset);
+    if (!options->truncates_corrupt && (!may_truncate || is_old)) {
         return work_fail(&o->w, -ERR_CORRUPT,
                          "%s: byte %" PRIu64 ", offset %" PRId64 ": %s; nothing was changed",
                          path.text, at, x->c->end_offset, what);
     }
     (void)snprintf(o->report, sizeof o->report,
-                   "%.380s: cut at byte %" PRIu64 " of %" PRIu64 ", offset %" PRId64 ": %.60s",
+                   "%.380s: truncated at byte %" PRIu64 " of %" PRIu64 ", offset %" PRId64
+                   ": %.60s",
                    path.text, at, x->size, x->c->end_offset, what);
-    x->is_cut = true;
-    return o->had_more ? 0 : look_behind(x, at, &o->had_more);
+    x->is_truncated = true;
+    return o->dropped_valid ? 0 : find_valid_after(x, at, &o->dropped_valid);
 }
 
 /* A process crash leaves part of a batch at the end of the file. If valid batches follow in a log
@@ -208,19 +210,19 @@ static int on_corrupt(struct inspection *x, const struct scan *s, uint64_t at, b
 static int is_torn_end(const struct inspection *x, const struct scan *s, bool *reaches_end)
 {
     bool is_followed = false;
-    bool may_corrupt = s->is_torn && x->is_last && x->o->options.is_whole;
-    int rc = may_corrupt ? look_behind(x, s->at, &is_followed) : 0;
+    bool may_corrupt = s->is_torn && x->is_last && x->o->options.is_complete;
+    int rc = may_corrupt ? find_valid_after(x, s->at, &is_followed) : 0;
     *reaches_end = s->is_torn && !is_followed;
     return rc;
 }
 
 /* Scans the segment from the end of x->c. */
-static int scan_on(struct inspection *x)
+static int scan_rest(struct inspection *x)
 {
     struct scan_source source = {.fs = x->fs, .file = x->file};
     struct scan s = scan_of(source, x->c->base, x->c->size, x->size, x->c->end_offset);
     /* Everything will be needed: use one read. */
-    s.is_whole = x->is_digested && x->size - x->c->size <= FINAL_BYTES;
+    s.reads_records = x->is_digested && x->size - x->c->size <= FINAL_BYTES;
     bool must_fit = x->index_last >= 0 || x->is_digested;
     bool is_first = true;
     int rc;
@@ -231,11 +233,8 @@ static int scan_on(struct inspection *x)
             note_prefix(x->o, s.header.base_offset);
         }
         bool checksum = wants_checksum(x, &s);
-        if (!s.is_whole && (checksum || wants_bytes(x, &s))) {
-            /* Read the batch again, with its bytes. */
-            s.is_whole = true;
-            s.at = s.batch_at;
-            s.offset_min = s.header.base_offset;
+        if (!s.reads_records && (checksum || wants_bytes(x, &s))) {
+            scan_reread(&s);
             continue;
         }
         if (checksum && kafka_batch_check_crc(s.batch) != BATCH_OK) {
@@ -247,7 +246,7 @@ static int scan_on(struct inspection *x)
         }
         take(x, &s);
         is_first = false;
-        if (!checksum && observer_is_saved(&x->o->observer)) s.is_whole = false;
+        if (!checksum && observer_is_saved(&x->o->observer)) s.reads_records = false;
     }
     if (rc == -ERR_CORRUPT && x->o->w.why[0] == 0) {
         bool reaches_end = false;
@@ -266,7 +265,7 @@ static int scan_on(struct inspection *x)
 
 /* Reads the first batch's header: its timestamp is needed for segment.ms, and its epoch must match
  * the checkpoint. */
-static bool look_at_front(struct inspection *x)
+static bool check_first_batch(struct inspection *x)
 {
     if (x->size == 0) return true;
     struct scan_source source = {.fs = x->fs, .file = x->file};
@@ -285,14 +284,14 @@ static int64_t needed_from(const struct inspection *x)
 {
     const struct journal_options *options = &x->o->options;
     int64_t from = x->next_base;
-    if (!options->is_whole && options->recovery_point < from) from = options->recovery_point;
-    if (options->cuts_corruption) from = x->c->base;
+    if (!options->is_complete && options->recovery_point < from) from = options->recovery_point;
+    if (options->truncates_corrupt) from = x->c->base;
     if (options->observe != NULL && options->observe_from < from) from = options->observe_from;
     return from < x->c->base ? x->c->base : from;
 }
 
 /* Canary: trusts the index instead of the log after a power failure. */
-static bool believe_index(struct inspection *x)
+static bool trust_index(struct inspection *x)
 {
     if (!CANARY(index_beyond)) return false;
     int rc = contents_load(x->fs, x->o->w.dir, x->c, UINT64_MAX, x->next_base);
@@ -307,28 +306,28 @@ static bool believe_index(struct inspection *x)
 
 /* Whether the segment's index files can be kept. After a power failure, those past the recovery
  * point are rewritten even if they look valid. */
-static bool is_settled(const struct inspection *x)
+static bool can_keep_indexes(const struct inspection *x)
 {
-    return x->o->options.is_whole || x->next_base <= x->o->options.recovery_point;
+    return x->o->options.is_complete || x->next_base <= x->o->options.recovery_point;
 }
 
 /* Uses the index to skip batches that need no validation. Returns false if the scan must start at
  * the beginning. */
 static bool skip_by_index(struct inspection *x)
 {
-    if (believe_index(x)) return true;
+    if (trust_index(x)) return true;
     /* The active segment's index files are not synced, so after a power failure one may have fewer
      * entries than the other. */
-    if (x->is_last && !x->o->options.is_whole) return false;
+    if (x->is_last && !x->o->options.is_complete) return false;
     int rc = contents_load(x->fs, x->o->w.dir, x->c, x->size, x->next_base);
-    x->is_loaded = rc == 0 && is_settled(x);
-    x->is_misled = rc == -ERR_CORRUPT && !x->is_last;
-    if (rc < 0 || !look_at_front(x)) return false;
+    x->is_loaded = rc == 0 && can_keep_indexes(x);
+    x->has_bad_index = rc == -ERR_CORRUPT && !x->is_last;
+    if (rc < 0 || !check_first_batch(x)) return false;
 
     const struct journal_options *options = &x->o->options;
     int64_t from = needed_from(x);
     struct offset_entry entry;
-    if (x->is_last && options->is_whole && x->size > FINAL_BYTES &&
+    if (x->is_last && options->is_complete && x->size > FINAL_BYTES &&
         index_offset_floor_at(&x->c->offsets, x->size - FINAL_BYTES, &entry)) {
         int64_t final = x->c->base + entry.offset + 1;
         if (final < from) from = final;
@@ -337,8 +336,8 @@ static bool skip_by_index(struct inspection *x)
         return false;
     }
     uint64_t at = 0;
-    x->is_misled = !contents_hold(x->fs, x->file, x->c, x->size, from - 1, &at);
-    if (x->is_misled) return false;
+    x->has_bad_index = !contents_verify(x->fs, x->file, x->c, x->size, from - 1, &at);
+    if (x->has_bad_index) return false;
     (void)contents_rewind(x->c, from);
     CHECK(x->c->size == entry.at);
     x->index_last = x->c->base + entry.offset;
@@ -348,9 +347,9 @@ static bool skip_by_index(struct inspection *x)
 /* After a failed sync, the page cache may hold data that is not on disk, without any further error.
  * So data that needs validation is read from the disk. The first attempt may only return that
  * earlier error. */
-static int leave_cache(const struct inspection *x)
+static int evict_from_cache(const struct inspection *x)
 {
-    if (is_settled(x) || x->size == 0) return 0;
+    if (can_keep_indexes(x) || x->size == 0) return 0;
     int rc = -1;
     for (int i = 0; i < 2 && rc != 0; i++) {
         rc = x->fs->ops->write_out(x->fs, x->file, 0, x->size);
@@ -384,16 +383,16 @@ static bool skip_by_digest(struct inspection *x)
     x->is_digested = true;
     o->is_end_digested = true;
     o->digested_size = c.size;
-    o->is_index_whole =
+    o->is_index_complete =
         seen.offsets_size == o->digest.offsets_size && seen.times_size == o->digest.times_size;
     if (c.size > 0) note_prefix(o, c.end_offset - 1);
     return true;
 }
 
-static void begin_again(struct inspection *x, const struct epochs *before)
+static void restart_inspection(struct inspection *x, const struct epochs *before)
 {
-    CHECK(IMPLIES(x->must_restart, !x->is_cut));
-    if (x->must_restart || x->is_misled) x->is_loaded = false;
+    CHECK(IMPLIES(x->must_restart, !x->is_truncated));
+    if (x->must_restart || x->has_bad_index) x->is_loaded = false;
     int64_t base = x->c->base;
     contents_close(x->c);
     *x->c = contents_of(base);
@@ -405,45 +404,45 @@ static void begin_again(struct inspection *x, const struct epochs *before)
 
 static int inspect_contents(struct inspection *x)
 {
-    int left = leave_cache(x);
+    int left = evict_from_cache(x);
     if (left < 0) return left;
     x->index_last = -1;
     struct epochs before = {0};
     epochs_copy(&before, &x->o->epochs);
     int rc = 0;
     bool skipped = skip_by_digest(x);
-    if (skipped) rc = scan_on(x);
+    if (skipped) rc = scan_rest(x);
     if (rc == 0 && (!skipped || x->must_restart)) {
-        begin_again(x, &before);
+        restart_inspection(x, &before);
         x->o->is_end_digested = false;
         skipped = skip_by_index(x);
-        if (skipped) rc = scan_on(x);
+        if (skipped) rc = scan_rest(x);
     }
     if (rc == 0 && (!skipped || x->must_restart)) {
-        if (x->is_misled && is_settled(x)) bases_add(&x->o->reindexed, x->c->base);
-        begin_again(x, &before);
-        rc = scan_on(x);
+        if (x->has_bad_index && can_keep_indexes(x)) bases_add(&x->o->reindexed, x->c->base);
+        restart_inspection(x, &before);
+        rc = scan_rest(x);
     }
     epochs_close(&before);
     return rc;
 }
 
 /* Makes the segment's indexes match its log, on disk or in memory. */
-static int mend_indexes(struct inspection *x, struct found_segment *out)
+static int repair_indexes(struct inspection *x, struct found_segment *out)
 {
     struct open_work *o = x->o;
     if (x->is_last) {
         /* Entries past the new end would look valid again once the log has grown past them. */
         out->is_indexed = true;
-        if (x->is_loaded && !x->is_cut) return 0;
-        o->is_index_whole = false;
+        if (x->is_loaded && !x->is_truncated) return 0;
+        o->is_index_complete = false;
         int rc = files_remove_indexes(x->fs, o->w.dir, x->c->base);
         return rc < 0 ? work_fail(&o->w, rc, "cannot remove old indexes in %s", o->w.dir) : 0;
     }
     contents_seal(x->c);
-    if (!x->is_loaded || x->is_cut) {
+    if (!x->is_loaded || x->is_truncated) {
         /* If the log counts as durable, its indexes will not be synced later. */
-        bool sync = !o->options.is_whole || x->next_base <= o->options.recovery_point;
+        bool sync = !o->options.is_complete || x->next_base <= o->options.recovery_point;
         int rc = files_store_indexes(x->fs, o->w.dir, x->c, sync);
         out->is_indexed = rc == -ERR_FULL; /* The disk is full: the indexes stay in memory. */
         if (rc < 0 && rc != -ERR_FULL) {
@@ -460,18 +459,18 @@ static int mend_indexes(struct inspection *x, struct found_segment *out)
 
 /* Truncates the log after the last valid batch. Syncs it if it may contain data that was never
  * synced. */
-static int mend_log(struct inspection *x)
+static int repair_log(struct inspection *x)
 {
     struct open_work *o = x->o;
     struct fs *fs = x->fs;
     int rc = 0;
-    if (x->is_cut) rc = fs->ops->truncate(fs, x->file, x->c->size);
-    bool unsure = o->options.sync_writes || !o->options.is_whole;
+    if (x->is_truncated) rc = fs->ops->truncate(fs, x->file, x->c->size);
+    bool unsure = o->options.sync_writes || !o->options.is_complete;
     bool past_point = x->next_base > o->options.recovery_point;
-    if (rc == 0 && (x->is_cut || (unsure && past_point))) rc = fs->ops->sync(fs, x->file);
+    if (rc == 0 && (x->is_truncated || (unsure && past_point))) rc = fs->ops->sync(fs, x->file);
     if (rc < 0) {
         struct path path = files_segment(o->w.dir, x->c->base, ".log");
-        return work_fail(&o->w, rc, "cannot cut and sync %s", path.text);
+        return work_fail(&o->w, rc, "cannot truncate and sync %s", path.text);
     }
     return 0;
 }
@@ -494,12 +493,12 @@ static bool is_known(struct open_work *o, uint32_t i)
 
 /* Truncates the zeros that a crash has left after the last batch (allocate.h). If batches are
  * expected there, the zeros stay and are reported as a corrupt batch. */
-static int cut_zeros(struct inspection *x)
+static int truncate_zeros(struct inspection *x)
 {
     if (!x->is_last || x->o->options.allocate_bytes == 0) return 0;
     struct scan_source source = {.fs = x->fs, .file = x->file};
     struct scan s = scan_of(source, x->c->base, 0, x->size, x->c->base);
-    s.is_whole = true;
+    s.reads_records = true;
     int64_t end_offset = x->c->base;
     uint64_t end = 0;
     int rc;
@@ -523,8 +522,8 @@ static int cut_zeros(struct inspection *x)
     return 0;
 }
 
-/* Opens and validates segment `i`. *cut: the following segments must be removed. */
-static int inspect(struct open_work *o, struct fs *fs, uint32_t i, bool *cut)
+/* Opens and validates segment `i`. *truncated: the following segments must be removed. */
+static int inspect(struct open_work *o, struct fs *fs, uint32_t i, bool *truncated)
 {
     struct found_segment *out = &o->segments[i];
     o->segment_count = i + 1;
@@ -543,7 +542,7 @@ static int inspect(struct open_work *o, struct fs *fs, uint32_t i, bool *cut)
         rc = work_fail(&o->w, rc, "cannot open %s", path.text);
         goto out;
     }
-    rc = cut_zeros(&x);
+    rc = truncate_zeros(&x);
     if (rc < 0) {
         rc = work_fail(&o->w, rc, "cannot change the size of %s", path.text);
         goto out;
@@ -554,28 +553,28 @@ static int inspect(struct open_work *o, struct fs *fs, uint32_t i, bool *cut)
     /* An append leaves a gap between two segments only if one segment cannot span it. */
     bool hole = out->c.end_offset < x.next_base && x.next_base - out->c.base <= INT32_MAX;
     bool overlap = out->c.end_offset > x.next_base;
-    bool may_cut = o->options.cuts_corruption;
-    may_cut = may_cut || (!o->options.is_whole && o->options.recovery_point >= 0 &&
-                          may_end_at(o, out->c.end_offset));
-    if (overlap || (hole && !x.is_cut && !may_cut)) {
+    bool may_truncate = o->options.truncates_corrupt;
+    may_truncate = may_truncate || (!o->options.is_complete && o->options.recovery_point >= 0 &&
+                                    may_end_at(o, out->c.end_offset));
+    if (overlap || (hole && !x.is_truncated && !may_truncate)) {
         rc = work_fail(&o->w, -ERR_CORRUPT,
                        "%s ends at offset %" PRId64 " but the next segment begins at %" PRId64
                        "; nothing was changed",
                        path.text, out->c.end_offset, x.next_base);
         goto out;
     }
-    if (hole && !x.is_cut) {
+    if (hole && !x.is_truncated) {
         (void)snprintf(o->report, sizeof o->report,
-                       "%.380s: ends at offset %" PRId64 "; what followed it from %" PRId64
-                       " on was removed",
+                       "%.380s: ends at offset %" PRId64 "; segments from offset %" PRId64
+                       " onward were removed",
                        path.text, out->c.end_offset, x.next_base);
-        x.is_cut = true;
+        x.is_truncated = true;
     }
     /* Nothing may follow a truncation: this becomes the active segment. */
-    x.is_last = x.is_last || x.is_cut;
-    *cut = x.is_cut;
-    rc = mend_log(&x);
-    if (rc == 0) rc = mend_indexes(&x, out);
+    x.is_last = x.is_last || x.is_truncated;
+    *truncated = x.is_truncated;
+    rc = repair_log(&x);
+    if (rc == 0) rc = repair_indexes(&x, out);
 out:
     if (x.file != NULL && rc == 0 && x.is_last) {
         o->active = x.file;
@@ -606,23 +605,24 @@ static int inspect_all(struct open_work *o, struct fs *fs)
 {
     o->segments = calloc(o->logs.count, sizeof *o->segments);
     CHECK(o->segments != NULL);
-    bool cut = false;
-    for (uint32_t i = 0; i < o->logs.count && !cut; i++) {
-        int rc = inspect(o, fs, i, &cut);
+    bool truncated = false;
+    for (uint32_t i = 0; i < o->logs.count && !truncated; i++) {
+        int rc = inspect(o, fs, i, &truncated);
         if (rc < 0) return rc;
     }
     /* Removes the segments past the truncation, newest first, so that a crash leaves no gap. */
     for (uint32_t i = o->logs.count; i > o->segment_count; i--) {
-        o->had_more = o->had_more || open_finds_bytes(o, fs, o->logs.items[i - 1]);
+        o->dropped_valid = o->dropped_valid || open_segment_has_data(o, fs, o->logs.items[i - 1]);
         int rc = files_remove_segment(fs, o->w.dir, o->logs.items[i - 1]);
         if (rc < 0)
-            return work_fail(&o->w, rc, "cannot remove a segment past a cut in %s", o->w.dir);
+            return work_fail(&o->w, rc, "cannot remove a truncated segment in %s", o->w.dir);
         o->names_dirty = true;
     }
-    for (uint32_t i = 0; i < o->forgotten.count; i++) {
-        int rc = files_remove_segment(fs, o->w.dir, o->forgotten.items[i]);
+    for (uint32_t i = 0; i < o->below_start.count; i++) {
+        int rc = files_remove_segment(fs, o->w.dir, o->below_start.items[i]);
         if (rc < 0)
-            return work_fail(&o->w, rc, "cannot remove a segment below the start in %s", o->w.dir);
+            return work_fail(&o->w, rc, "cannot remove a segment below the log start offset in %s",
+                             o->w.dir);
         o->names_dirty = true;
     }
     return 0;
@@ -630,13 +630,13 @@ static int inspect_all(struct open_work *o, struct fs *fs)
 
 /* Removes snapshots past the end of the log. Also removes those that are not at the beginning of a
  * segment, except for the last one: they are useful for one start only. */
-static int mend_snapshots(struct open_work *o, struct fs *fs)
+static int repair_snapshots(struct open_work *o, struct fs *fs)
 {
     const char *dir = o->w.dir;
     int64_t end = o->segments[o->segment_count - 1].c.end_offset;
-    uint32_t cut_count = 0;
-    int rc = snapshots_cut(fs, dir, o->logs.count == 0 ? -1 : end, &cut_count);
-    if (rc == 0 && cut_count > 0) rc = files_sync_names(fs, dir, false);
+    uint32_t removed_count = 0;
+    int rc = snapshots_truncate(fs, dir, o->logs.count == 0 ? -1 : end, &removed_count);
+    if (rc == 0 && removed_count > 0) rc = files_sync_names(fs, dir, false);
     if (rc == 0 && o->options.observe_from > end) {
         struct observed_log *logs = calloc(o->segment_count, sizeof *logs);
         CHECK(logs != NULL);
@@ -653,7 +653,7 @@ static int mend_snapshots(struct open_work *o, struct fs *fs)
         if (!bases_have(&o->logs, all.items[i])) rc = snapshots_remove(fs, dir, all.items[i]);
     }
     bases_close(&all);
-    return rc < 0 ? work_fail(&o->w, rc, "cannot look through the snapshots in %s", dir) : 0;
+    return rc < 0 ? work_fail(&o->w, rc, "cannot recover the snapshots in %s", dir) : 0;
 }
 
 static bool same_epochs(const struct epochs *a, const struct epochs *b)
@@ -666,12 +666,12 @@ static bool same_epochs(const struct epochs *a, const struct epochs *b)
     return true;
 }
 
-static void settle_durable(struct open_work *o, struct fs *fs)
+static void set_durable(struct open_work *o, struct fs *fs)
 {
     int64_t start = o->segments[0].c.base;
     int64_t end = o->segments[o->segment_count - 1].c.end_offset;
     o->durable = end;
-    if (o->options.is_whole && !o->options.sync_writes) {
+    if (o->options.is_complete && !o->options.sync_writes) {
         o->durable = o->options.recovery_point;
         if (o->durable < start) o->durable = start;
         if (o->durable > end) o->durable = end;
@@ -680,7 +680,7 @@ static void settle_durable(struct open_work *o, struct fs *fs)
     if (o->options.create_only && !o->options.sync_writes) return;
     int rc = files_sync_names(fs, o->w.dir, o->parent_dirty);
     if (rc < 0) {
-        o->w.job.rc = work_fail(&o->w, rc, "cannot sync the folder %s", o->w.dir);
+        o->w.job.rc = work_fail(&o->w, rc, "cannot sync directory %s", o->w.dir);
         return;
     }
     o->names_dirty = false;
@@ -691,8 +691,8 @@ static bool may_digest(const struct open_work *o)
 {
     const struct journal_options *options = &o->options;
     bool knows_all = options->observe == NULL || observer_is_saved(&o->observer);
-    return options->is_whole && !options->cuts_corruption && !options->checks_all && knows_all &&
-           !CANARY(index_beyond) && o->swaps.count == 0 && o->logs.count > 0 &&
+    return options->is_complete && !options->truncates_corrupt && !options->checks_all &&
+           knows_all && !CANARY(index_beyond) && o->swaps.count == 0 && o->logs.count > 0 &&
            o->view.digest_ms >= 0;
 }
 
@@ -734,7 +734,7 @@ static void open_run(struct fs *fs, struct job *job)
     if (job->rc < 0) return;
 
     /* Removed immediately: a later start must not trust a digest from before the power failure. */
-    if (!o->options.is_whole) job->rc = files_remove_digest(fs, o->w.dir);
+    if (!o->options.is_complete) job->rc = files_remove_digest(fs, o->w.dir);
     if (job->rc < 0) {
         (void)work_fail(&o->w, job->rc, "cannot remove %s/%s", o->w.dir, DIGEST_NAME);
         return;
@@ -751,7 +751,7 @@ static void open_run(struct fs *fs, struct job *job)
         o->options.observe_from = snapshots_restore(fs, o->w.dir, &o->observer, offset);
     }
     job->rc = o->logs.count == 0 ? begin_empty(o, fs) : inspect_all(o, fs);
-    if (job->rc == 0 && observer_is_saved(&o->observer)) job->rc = mend_snapshots(o, fs);
+    if (job->rc == 0 && observer_is_saved(&o->observer)) job->rc = repair_snapshots(o, fs);
     if (job->rc < 0) return;
 
     CHECK(o->active != NULL);
@@ -766,12 +766,12 @@ static void open_run(struct fs *fs, struct job *job)
     bool is_stored = o->is_digested ? o->digest.are_epochs_stored && o->has_checkpoint
                                     : rc != -ERR_CORRUPT;
     o->epochs_dirty = !is_stored || !same_epochs(&o->epochs, &o->checkpoint);
-    settle_durable(o, fs);
+    set_durable(o, fs);
 }
 
-bool journal_had_more(const struct journal *j)
+bool journal_dropped_valid(const struct journal *j)
 {
-    return j->had_more;
+    return j->dropped_valid;
 }
 
 static unsigned open_finish(struct journal *j, struct work *w)
@@ -779,12 +779,12 @@ static unsigned open_finish(struct journal *j, struct work *w)
     struct open_work *o = (struct open_work *)w;
     if (w->job.rc < 0) {
         j->fail_rc = w->job.rc;
-        (void)journal_fail(j, "%s (%s)", w->why, err_text(w->job.rc));
-        return JOURNAL_NEWS_OPENED;
+        (void)journal_fail_work(j, w);
+        return JOURNAL_EVENT_OPENED;
     }
     if (o->report[0] != 0) log_warn(j->env, "journal: %s", o->report);
     for (uint32_t i = 0; i < o->reindexed.count; i++) reindex_report(j, o->reindexed.items[i]);
-    j->had_more = o->had_more;
+    j->dropped_valid = o->dropped_valid;
     for (uint32_t i = 0; i < o->segment_count; i++) {
         struct segment *s = journal_push_segment(j, o->segments[i].c);
         s->is_indexed = o->segments[i].is_indexed;
@@ -799,7 +799,7 @@ static unsigned open_finish(struct journal *j, struct work *w)
     o->active = NULL;
     j->last = o->last;
     j->undigested = active->c.size - (o->is_end_digested ? o->digested_size : 0);
-    if (o->is_end_digested && o->is_index_whole) {
+    if (o->is_end_digested && o->is_index_complete) {
         j->indexed.base = active->c.base;
         j->indexed.offsets = o->digest.offsets_size;
         j->indexed.times = o->digest.times_size;
@@ -813,19 +813,19 @@ static unsigned open_finish(struct journal *j, struct work *w)
     if (j->start <= j->segments[0]->c.base) {
         j->start = j->segments[0]->c.base;
     } else {
-        epochs_cut_head(&j->epochs, j->start);
+        epochs_truncate_start(&j->epochs, j->start);
         o->epochs_dirty = true;
     }
-    j->forgotten = j->start;
+    j->remove_below = j->start;
     j->durable = o->durable;
     j->cleaned = o->options.cleaned < j->assigned ? o->options.cleaned : j->assigned;
     j->epochs_dirty = o->epochs_dirty;
     j->names_dirty = o->names_dirty;
     j->parent_dirty = o->parent_dirty;
     j->state = j->stop_wanted || j->delete_wanted ? JOURNAL_STOPPING : JOURNAL_OPEN;
-    journal_settle(j);
+    journal_mark_written(j);
     write_out_reset(j);
-    return JOURNAL_NEWS_OPENED;
+    return JOURNAL_EVENT_OPENED;
 }
 
 static void open_dispose(struct journal *j, struct work *w)
@@ -834,7 +834,7 @@ static void open_dispose(struct journal *j, struct work *w)
     for (uint32_t i = 0; i < o->segment_count; i++) contents_close(&o->segments[i].c);
     free(o->segments);
     bases_close(&o->logs);
-    bases_close(&o->forgotten);
+    bases_close(&o->below_start);
     bases_close(&o->indexes);
     bases_close(&o->swaps);
     bases_close(&o->reindexed);
@@ -849,10 +849,9 @@ static void open_dispose(struct journal *j, struct work *w)
 
 void open_begin(struct journal *j, const struct journal_options *options)
 {
-    static const struct work_kind kind = {
-        .name = "open", .finish = open_finish, .dispose = open_dispose};
+    static const struct work_kind kind = {.finish = open_finish, .dispose = open_dispose};
     struct open_work *o = work_new(j, &kind, sizeof *o, open_run);
-    o->w.job.is_patient = true;
+    o->w.job.is_low_priority = true;
     o->options = *options;
     o->view.digest_ms = -1;
     o->last.segment_base = -1;

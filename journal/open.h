@@ -29,12 +29,12 @@ struct open_work {
 
     /* Content of the directory. */
     struct bases logs;
-    struct bases forgotten; /* Segments below the log start offset; not read. */
+    struct bases below_start; /* Segments below the log start offset; not read. */
     struct bases indexes;   /* Index files, possibly without a log. */
     struct bases swaps;     /* Compacted .swap logs that are not yet renamed. */
     struct names leftovers;
     uint32_t entry_count;
-    char strange[NAME_MAX_BYTES]; /* The first unexpected file name. */
+    char invalid_name[NAME_MAX_BYTES]; /* The first unexpected file name. */
 
     struct epochs checkpoint;
     struct digest_view view;
@@ -45,7 +45,7 @@ struct open_work {
     uint64_t digested_size;
     struct last_batch last;
     bool has_checkpoint; /* The leader epoch checkpoint exists. */
-    bool is_index_whole; /* The last segment's index files hold exactly what the digest says. */
+    bool is_index_complete; /* The last segment's index files hold exactly what the digest says. */
 
     /* Results, for the journal's shard. */
     struct bases reindexed; /* Segments whose index files did not match the log. */
@@ -59,7 +59,7 @@ struct open_work {
     struct tail tail;
     int64_t durable;
     char report[WORK_WHY_MAX]; /* What was truncated, if anything. */
-    bool had_more;             /* Valid batches followed the truncated ones. */
+    bool dropped_valid;        /* Valid batches followed the truncated ones. */
 };
 
 /* Lists the directory, and completes or removes what a crash left unfinished. Fills in o->logs,
@@ -67,6 +67,6 @@ struct open_work {
 MUST_USE int open_list(struct open_work *o, struct fs *fs);
 
 /* Whether the segment's log is not empty. */
-bool open_finds_bytes(const struct open_work *o, struct fs *fs, int64_t base);
+bool open_segment_has_data(const struct open_work *o, struct fs *fs, int64_t base);
 
 #endif

@@ -1,3 +1,4 @@
+/* Recovery: lists the directory, and completes or removes what a crash left unfinished. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -22,7 +23,7 @@ static void visit(void *arg, const struct fs_entry *entry)
 {
     struct open_work *o = arg;
     o->entry_count++;
-    digest_see(&o->view, entry);
+    digest_view_add(&o->view, entry);
     o->has_checkpoint = o->has_checkpoint || strcmp(entry->name, CHECKPOINT_NAME) == 0;
 
     int64_t base = 0;
@@ -36,7 +37,7 @@ static void visit(void *arg, const struct fs_entry *entry)
     bool is_ours =
         is_segment || strncmp(entry->name, CHECKPOINT_NAME, strlen(CHECKPOINT_NAME)) == 0;
     if (rc == -ERR_INVALID || rc == 0) {
-        if (o->strange[0] == 0) copy_name(o->strange, entry->name);
+        if (o->invalid_name[0] == 0) copy_name(o->invalid_name, entry->name);
         return;
     }
     /* The owner's file, or an unknown one that does no harm. */
@@ -59,7 +60,7 @@ static void visit(void *arg, const struct fs_entry *entry)
 }
 
 /* Removes what an interrupted removal or compaction has left. */
-static int sweep(struct open_work *o, struct fs *fs)
+static int remove_leftovers(struct open_work *o, struct fs *fs)
 {
     for (uint32_t i = 0; i < o->leftovers.count; i++) {
         const char *name = o->leftovers.items[i];
@@ -83,19 +84,19 @@ static int sweep(struct open_work *o, struct fs *fs)
 
 /* Excludes the segments below the log start offset or the owner's snapshot. They may have been
  * removed before a power failure brought some of them back, with gaps between them. */
-static void set_forgotten_aside(struct open_work *o)
+static void exclude_below_start(struct open_work *o)
 {
     const struct journal_options *options = &o->options;
     int64_t below = options->start_offset > options->snapshot_end ? options->start_offset
                                                                   : options->snapshot_end;
     uint32_t count = 0;
     while (count + 1 < o->logs.count && o->logs.items[count + 1] <= below) count++;
-    for (uint32_t i = 0; i < count; i++) bases_add(&o->forgotten, o->logs.items[i]);
+    for (uint32_t i = 0; i < count; i++) bases_add(&o->below_start, o->logs.items[i]);
     o->logs.count -= count;
     if (count > 0) memmove(o->logs.items, &o->logs.items[count], o->logs.count * sizeof(int64_t));
 }
 
-bool open_finds_bytes(const struct open_work *o, struct fs *fs, int64_t base)
+bool open_segment_has_data(const struct open_work *o, struct fs *fs, int64_t base)
 {
     struct path path = files_segment(o->w.dir, base, ".log");
     struct file *file = NULL;
@@ -109,22 +110,22 @@ bool open_finds_bytes(const struct open_work *o, struct fs *fs, int64_t base)
 /* Truncates a log whose beginning is missing: all of it is removed, and the directory is synced
  * because other batches will be written there. Newest first, so that the remaining log after a
  * crash is recognized again. */
-static int cut_all(struct open_work *o, struct fs *fs)
+static int remove_all_segments(struct open_work *o, struct fs *fs)
 {
     int rc = 0;
     for (uint32_t i = o->logs.count; rc == 0 && i > 0; i--) {
         rc = files_remove_segment(fs, o->w.dir, o->logs.items[i - 1]);
     }
     if (rc == 0) rc = files_sync_names(fs, o->w.dir, false);
-    if (rc < 0) return work_fail(&o->w, rc, "cannot remove a segment past a cut in %s", o->w.dir);
+    if (rc < 0) return work_fail(&o->w, rc, "cannot remove a truncated segment in %s", o->w.dir);
     o->logs.count = 0;
-    o->had_more = true;
+    o->dropped_valid = true;
     return 0;
 }
 
 /* Checks that the first segment is there. Segments are removed from the beginning only after the
  * owner has stored the new log start offset. */
-static int look_at_beginning(struct open_work *o, struct fs *fs)
+static int check_first_segment(struct open_work *o, struct fs *fs)
 {
     const struct journal_options *options = &o->options;
     int64_t start = options->start_offset;
@@ -132,20 +133,20 @@ static int look_at_beginning(struct open_work *o, struct fs *fs)
     int64_t base = o->logs.items[0];
     /* A reset leaves one empty segment, and a crash may have followed before the owner stored its
      * offset. */
-    if (o->logs.count == 1 && !open_finds_bytes(o, fs, base)) return 0;
+    if (o->logs.count == 1 && !open_segment_has_data(o, fs, base)) return 0;
 
     struct path path = files_segment(o->w.dir, base, ".log");
-    if (!options->cuts_corruption && (options->is_whole || options->recovery_point > start)) {
+    if (!options->truncates_corrupt && (options->is_complete || options->recovery_point > start)) {
         return work_fail(&o->w, -ERR_CORRUPT,
                          "%s is the first segment but the log starts at offset %" PRId64
-                         ": the segments before it are gone; nothing was changed",
+                         ": the segments before it are missing; nothing was changed",
                          path.text, start);
     }
     (void)snprintf(o->report, sizeof o->report,
-                   "%.380s: the log starts at offset %" PRId64 "; what followed it from %" PRId64
-                   " on was removed",
+                   "%.380s: the log starts at offset %" PRId64 "; segments from offset %" PRId64
+                   " onward were removed",
                    path.text, start, base);
-    return cut_all(o, fs);
+    return remove_all_segments(o, fs);
 }
 
 int open_list(struct open_work *o, struct fs *fs)
@@ -155,18 +156,18 @@ int open_list(struct open_work *o, struct fs *fs)
     if (rc == -ERR_ABSENT) {
         rc = fs->ops->mkdir(fs, dir);
     }
-    if (rc < 0) return work_fail(&o->w, rc, "cannot open the folder %s", dir);
+    if (rc < 0) return work_fail(&o->w, rc, "cannot open directory %s", dir);
     if (o->options.create_only && o->entry_count > 0) {
-        return work_fail(&o->w, -ERR_EXISTS, "the folder %s should be new but is not empty", dir);
+        return work_fail(&o->w, -ERR_EXISTS, "cannot create a log: directory %s is not empty", dir);
     }
-    if (o->strange[0] != 0) {
+    if (o->invalid_name[0] != 0) {
         return work_fail(&o->w, -ERR_INVALID,
-                         "%s/%s is no segment's file that can be read here; nothing was changed",
-                         dir, o->strange);
+                         "%s/%s is not a valid segment file; nothing was changed", dir,
+                         o->invalid_name);
     }
     bases_sort(&o->logs);
     bases_sort(&o->swaps);
-    rc = sweep(o, fs);
+    rc = remove_leftovers(o, fs);
     if (rc < 0) return rc;
     int64_t at = 0;
     rc = compact_finish(fs, dir, &o->swaps, &o->logs, &at);
@@ -174,6 +175,6 @@ int open_list(struct open_work *o, struct fs *fs)
         struct path path = files_segment(dir, at, ".log.swap");
         return work_fail(&o->w, rc, "cannot finish a compaction with %s", path.text);
     }
-    set_forgotten_aside(o);
-    return look_at_beginning(o, fs);
+    exclude_below_start(o);
+    return check_first_segment(o, fs);
 }

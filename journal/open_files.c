@@ -2,7 +2,7 @@
 #include "common/check.h"
 #include "journal/state.h"
 
-#define LOOK_MAX 64u  /* Files per turn that are examined but not closed. */
+#define SCAN_MAX 64u  /* Files per turn that are examined but not closed. */
 #define SYNCS_MAX 16u /* Journals per turn that are asked to sync. */
 
 void descriptors_init(struct descriptors *d, uint32_t max, uint32_t limit)
@@ -43,23 +43,23 @@ void segment_used(struct journal *j, struct segment *s)
     TAILQ_INSERT_TAIL(&j->descriptors->used, s, used_link);
 }
 
-static bool has_room(struct descriptors *d, uint32_t opens)
+static bool has_capacity(struct descriptors *d, uint32_t opens)
 {
-    if (TAILQ_EMPTY(&d->waiting) && d->count + d->coming + opens <= d->limit) return true;
+    if (TAILQ_EMPTY(&d->waiting) && d->count + d->opening + opens <= d->limit) return true;
     d->short_count++;
     return false;
 }
 
-bool descriptors_are_short(struct descriptors *d)
+bool descriptors_at_limit(struct descriptors *d)
 {
-    return !has_room(d, 1);
+    return !has_capacity(d, 1);
 }
 
 bool descriptors_admit(struct descriptors *d, struct work *w)
 {
     if (d == NULL || w->opens == 0) return true;
-    if (has_room(d, w->opens)) {
-        d->coming += w->opens;
+    if (has_capacity(d, w->opens)) {
+        d->opening += w->opens;
         return true;
     }
     w->is_waiting = true;
@@ -74,15 +74,15 @@ void descriptors_leave(struct descriptors *d, struct work *w)
         TAILQ_REMOVE(&d->waiting, w, waiting_link);
         return;
     }
-    CHECK(d->coming >= w->opens);
-    d->coming -= w->opens;
+    CHECK(d->opening >= w->opens);
+    d->opening -= w->opens;
 }
 
 /* Closes the least recently used files. True if files that cannot be closed yet are being
  * synced. */
 static bool close_unused(struct descriptors *d)
 {
-    uint32_t looked = 0, syncs = 0;
+    uint32_t scanned = 0, syncs = 0;
     bool is_syncing = false;
     struct segment *next;
     for (struct segment *s = TAILQ_FIRST(&d->used); s != NULL && d->count > d->max; s = next) {
@@ -94,7 +94,7 @@ static bool close_unused(struct descriptors *d)
             d->closed_count++;
             continue;
         }
-        if (++looked > LOOK_MAX) break;
+        if (++scanned > SCAN_MAX) break;
         if (!is_busy && j->state == JOURNAL_OPEN && !j->is_syncing && !j->sync_wanted) {
             if (syncs == SYNCS_MAX) continue;
             syncs++;
@@ -117,11 +117,11 @@ void descriptors_turn(struct descriptors *d)
     bool is_syncing = close_unused(d);
     struct work *w;
     while ((w = TAILQ_FIRST(&d->waiting)) != NULL) {
-        bool has_room = d->count + d->coming + w->opens <= d->limit;
-        if (!has_room && (is_syncing || d->coming > 0)) return;
+        bool has_capacity = d->count + d->opening + w->opens <= d->limit;
+        if (!has_capacity && (is_syncing || d->opening > 0)) return;
         TAILQ_REMOVE(&d->waiting, w, waiting_link);
         w->is_waiting = false;
-        d->coming += w->opens;
+        d->opening += w->opens;
         env_submit(w->journal->env, &w->job);
     }
 }

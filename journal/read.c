@@ -1,3 +1,4 @@
+/* Finds the file range for a read: in the tail cache, in the page cache, or in a job. */
 #include <inttypes.h>
 #include <stdlib.h>
 
@@ -20,7 +21,8 @@ static bool admit(const struct want *want, uint64_t size_so_far, uint64_t size, 
     return size_so_far + size <= want->max_bytes;
 }
 
-static enum journal_read give(struct journal *j, struct segment *s, struct journal_range *out)
+static enum journal_read return_range(struct journal *j, struct segment *s,
+                                      struct journal_range *out)
 {
     if (out->size == 0) return JOURNAL_READ_OK;
     CHECK(s->file != NULL);
@@ -30,7 +32,7 @@ static enum journal_read give(struct journal *j, struct segment *s, struct journ
     return JOURNAL_READ_OK;
 }
 
-/* ---- Remembered positions ---- */
+/* ---- Cached positions ---- */
 
 void lookups_clear(struct journal *j)
 {
@@ -117,7 +119,7 @@ static bool floor_on_disk(struct read_work *x, struct fs *fs, struct offset_entr
 }
 
 /* Returns whether the log has a batch at the entry's position that ends at the entry's offset. */
-static bool proves(struct read_work *x, struct fs *fs, struct offset_entry entry)
+static bool entry_matches_log(struct read_work *x, struct fs *fs, struct offset_entry entry)
 {
     struct scan_source source = {.fs = fs, .file = x->file};
     struct scan s = scan_of(source, x->base, entry.at, x->end, x->base);
@@ -144,11 +146,9 @@ static int walk(struct read_work *x, struct fs *fs)
             f->at = s.at;
             continue;
         }
-        if (!s.is_whole) {
+        if (!s.reads_records) {
             /* From here on, batches are read whole. That loads them into the page cache. */
-            s.is_whole = true;
-            s.at = s.batch_at;
-            s.offset_min = s.header.base_offset;
+            scan_reread(&s);
             x->corruption = before;
             continue;
         }
@@ -191,7 +191,7 @@ static void read_run(struct fs *fs, struct job *job)
     }
     struct offset_entry entry;
     if (x->use_index && floor_on_disk(x, fs, &entry) && entry.at > x->from &&
-        proves(x, fs, entry)) {
+        entry_matches_log(x, fs, entry)) {
         x->from = entry.at;
     }
     x->found.at = x->from;
@@ -203,15 +203,15 @@ static unsigned read_finish(struct journal *j, struct work *w)
     struct read_work *x = (struct read_work *)w;
     j->read_works--;
     /* The file may have been truncated since. */
-    if (!work_is_current(j, w)) return JOURNAL_NEWS_READ;
-    if (w->job.rc == -ERR_ABSENT) return JOURNAL_NEWS_READ | journal_note_gone(j, x->base);
+    if (!work_is_current(j, w)) return JOURNAL_EVENT_READ;
+    if (w->job.rc == -ERR_ABSENT) return JOURNAL_EVENT_READ | journal_note_missing(j, x->base);
     if (w->job.rc == -ERR_CORRUPT) {
         /* The batch is corrupt. That does not mean that the disk has failed. */
-        return JOURNAL_NEWS_READ |
+        return JOURNAL_EVENT_READ |
                journal_note_corruption(j, x->corruption, x->want.offset, w->why);
     }
     if (w->job.rc < 0) {
-        return JOURNAL_NEWS_READ | journal_fail(j, "%s (%s)", w->why, err_text(w->job.rc));
+        return JOURNAL_EVENT_READ | journal_fail_work(j, w);
     }
     if (x->is_opened) {
         struct file *file = x->file;
@@ -219,7 +219,7 @@ static unsigned read_finish(struct journal *j, struct work *w)
         journal_take_file(j, x->base, file);
     }
     lookup_put(j, x->found, NULL);
-    return JOURNAL_NEWS_READ;
+    return JOURNAL_EVENT_READ;
 }
 
 static void read_dispose(struct journal *j, struct work *w)
@@ -228,8 +228,7 @@ static void read_dispose(struct journal *j, struct work *w)
     env_file_unref(j->env, x->file);
 }
 
-static const struct work_kind read_kind = {
-    .name = "read", .finish = read_finish, .dispose = read_dispose};
+static const struct work_kind read_kind = {.finish = read_finish, .dispose = read_dispose};
 
 static enum journal_read wait_for(struct journal *j, const struct segment *s,
                                   const struct want *want, uint64_t from, bool use_index)
@@ -279,7 +278,7 @@ static enum journal_read read_tail(struct journal *j, uint32_t i, const struct w
         out->size += b->size;
         out->end_offset = tail_batch_end(b);
     }
-    return give(j, s, out);
+    return return_range(j, s, out);
 }
 
 /* Uses the result of a job, once. A reader therefore makes progress even if no page stays in
@@ -291,14 +290,14 @@ static enum journal_read read_found(struct journal *j, struct segment *s, struct
     out->first_offset = f->first_offset;
     out->first_size = f->first_size;
     if (admit(want, 0, f->first_size, f->first_end)) {
-        bool whole = f->end_offset <= want->limit && f->size <= want->max_bytes;
-        out->size = whole ? f->size : f->first_size;
-        out->end_offset = whole ? f->end_offset : f->first_end;
+        bool fits_all = f->end_offset <= want->limit && f->size <= want->max_bytes;
+        out->size = fits_all ? f->size : f->first_size;
+        out->end_offset = fits_all ? f->end_offset : f->first_end;
         out->is_bare = f->is_bare;
     }
     f->first_size = 0;
     f->used = ++j->read_count;
-    return give(j, s, out);
+    return return_range(j, s, out);
 }
 
 /* ---- From the page cache, without blocking ---- */
@@ -378,7 +377,7 @@ static enum journal_read read_old(struct journal *j, const struct want *want,
                 .offset = out->end_offset, .segment_base = s->c.base, .at = out->at + out->size};
             lookup_put(j, next, here ? known : NULL);
         }
-        return give(j, s, out);
+        return return_range(j, s, out);
     }
     return JOURNAL_READ_OK;
 }
@@ -399,7 +398,7 @@ enum journal_read journal_read(struct journal *j, int64_t offset, int64_t limit,
     if (j->state != JOURNAL_OPEN) return JOURNAL_READ_FAILED;
 
     int64_t written = journal_written(j);
-    if (offset < journal_start(j) || offset > written) return JOURNAL_READ_BEYOND;
+    if (offset < journal_start(j) || offset > written) return JOURNAL_READ_OUT_OF_RANGE;
     if (limit > written) limit = written;
     if (limit > j->mark.end_offset)
         limit = j->mark.end_offset; /* A canary may move `written` past the files. */
@@ -438,7 +437,7 @@ static uint64_t position(const struct journal *j, const struct segment *s, int64
     return s->c.size * (uint64_t)(offset - s->c.base) / span;
 }
 
-bool journal_parts(const struct journal *j, int64_t from, int64_t to)
+bool journal_spans_segments(const struct journal *j, int64_t from, int64_t to)
 {
     if (from < journal_start(j) || from >= to || j->segment_count == 0) return false;
     return journal_segment_index(j, from) < journal_segment_index(j, to);

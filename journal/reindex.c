@@ -1,5 +1,4 @@
 /* Verifies the index files of closed segments against the log, and rebuilds wrong ones. */
-#include "common/check.h"
 #include "journal/state.h"
 
 #define PIECE_BYTES (64u * 1024 * 1024) /* Read per job, so that a stop does not wait long. */
@@ -17,48 +16,46 @@ static int seek(struct scan *s, int64_t offset)
 /* Reads the current batch whole and verifies its checksum. */
 static bool is_valid(struct scan *s)
 {
-    s->is_whole = true;
-    s->at = s->batch_at;
-    s->offset_min = s->header.base_offset;
+    scan_reread(s);
     return scan_next(s) == 1 && kafka_batch_check_crc(s->batch) == BATCH_OK;
 }
 
 /* Returns whether the batch matches an index entry. Batches without a timestamp have none (-1). */
-static bool is_of(const struct record_batch_header *h, int64_t timestamp_ms)
+static bool matches_timestamp(const struct record_batch_header *h, int64_t timestamp_ms)
 {
     bool has_time = h->record_count > 0 && h->max_timestamp >= 0;
     return has_time ? h->max_timestamp == timestamp_ms : timestamp_ms == -1;
 }
 
-bool contents_hold(struct fs *fs, struct file *file, const struct contents *c, uint64_t end,
-                   int64_t offset, uint64_t *from)
+bool contents_verify(struct fs *fs, struct file *file, const struct contents *c, uint64_t end,
+                     int64_t offset, uint64_t *from)
 {
     struct time_entry time = {.timestamp_ms = -1};
-    struct offset_entry place = {0};
+    struct offset_entry entry = {0};
     *from = 0;
     if (index_time_floor_offset(&c->times, offset - c->base + 1, &time)) {
-        (void)index_offset_floor(&c->offsets, time.offset, &place);
-        *from = place.at;
-    } else if (!index_offset_floor(&c->offsets, offset - c->base, &place)) {
+        (void)index_offset_floor(&c->offsets, time.offset, &entry);
+        *from = entry.at;
+    } else if (!index_offset_floor(&c->offsets, offset - c->base, &entry)) {
         return true;
     } else {
-        place.at = 0; /* The indexes start together: no batch up to there has a time. */
+        entry.at = 0; /* The indexes start together: no batch up to there has a time. */
     }
 
     struct scan_source source = {.fs = fs, .file = file};
-    struct scan s = scan_of(source, c->base, place.at, end, c->base);
+    struct scan s = scan_of(source, c->base, entry.at, end, c->base);
     int rc = seek(&s, c->base + time.offset);
     bool is_there = s.header.base_offset <= c->base + time.offset || time.timestamp_ms == -1;
-    bool holds = rc == 1 && is_there && is_of(&s.header, time.timestamp_ms);
+    bool matches = rc == 1 && is_there && matches_timestamp(&s.header, time.timestamp_ms);
     /* If the batch in the log is corrupt, the index is trusted. */
-    if (rc == 1 && !holds) holds = !is_valid(&s);
+    if (rc == 1 && !matches) matches = !is_valid(&s);
     scan_close(&s);
     if (rc < 0) {
         s = scan_of(source, c->base, 0, end, c->base);
-        holds = seek(&s, c->base + time.offset) < 0;
+        matches = seek(&s, c->base + time.offset) < 0;
         scan_close(&s);
     }
-    return holds;
+    return matches;
 }
 
 /* ---- The job: reads the log in pieces, then writes the index files ---- */
@@ -81,7 +78,7 @@ static void read_run(struct fs *fs, struct job *job)
 
     struct scan_source source = {.fs = fs, .file = x->file};
     struct scan s = scan_of(source, x->base, x->c.size, x->end, x->c.end_offset);
-    s.is_whole = true;
+    s.reads_records = true;
     uint64_t enough = x->c.size + PIECE_BYTES;
     int rc = 1;
     while (x->c.size < enough && (rc = scan_next(&s)) == 1) {
@@ -99,11 +96,11 @@ static void store_run(struct fs *fs, struct job *job)
     job->rc = files_store_indexes(fs, x->w.dir, &x->c, true);
 }
 
-static void go_on(struct journal *j, struct reindex_work *before);
+static void submit_next(struct journal *j, struct reindex_work *before);
 
 void reindex_report(struct journal *j, int64_t base)
 {
-    log_warn(j->env, "journal: %s did not say what its log does: it was made again, with .index",
+    log_warn(j->env, "journal: %s did not match its segment; rebuilt it and the .index file",
              files_segment(j->dir, base, ".timeindex").text);
 }
 
@@ -123,12 +120,12 @@ static unsigned reindex_finish(struct journal *j, struct work *w)
         return 0;
     }
     if (w->job.rc < 0) {
-        log_warn(j->env, "journal: %s does not say what its log does, and cannot be made again: %s",
+        log_warn(j->env, "journal: %s does not match its segment and cannot be rebuilt: %s",
                  files_segment(j->dir, x->base, ".timeindex").text, err_text(w->job.rc));
         return 0;
     }
     if (w->job.run != store_run) {
-        go_on(j, x);
+        submit_next(j, x);
         return 0;
     }
     s->is_reindexing = false;
@@ -144,10 +141,9 @@ static void reindex_dispose(struct journal *j, struct work *w)
     contents_close(&x->c);
 }
 
-static const struct work_kind kind = {
-    .name = "reindex", .finish = reindex_finish, .dispose = reindex_dispose};
+static const struct work_kind kind = {.finish = reindex_finish, .dispose = reindex_dispose};
 
-static void go_on(struct journal *j, struct reindex_work *before)
+static void submit_next(struct journal *j, struct reindex_work *before)
 {
     bool is_read = before->c.size == before->end;
     struct reindex_work *x = work_new(j, &kind, sizeof *x, is_read ? store_run : read_run);
@@ -176,5 +172,5 @@ void reindex_begin(struct journal *j, int64_t base)
                                  .interval = j->limits.index_interval_bytes,
                                  .c = contents_of(base)};
     if (s->file != NULL) first.file = file_ref(s->file);
-    go_on(j, &first);
+    submit_next(j, &first);
 }

@@ -3,11 +3,11 @@
  *    salvage_open -> salvage_next until it returns 0 -> salvage_close
  *
  * The log tools and recovery call it, on a thread that may block. It reads the segment through a
- * window of fixed size, whatever lengths the batches claim, and changes nothing. The caller owns
+ * window of fixed size, whatever the length fields contain, and changes nothing. The caller owns
  * the struct and the file.
  *
  * A batch is valid if its header is plausible, its offsets fit between those of its neighbours, and
- * its checksum matches. After a corrupt batch, the search continues where that batch claims to end.
+ * its checksum matches. After a corrupt batch, the search continues at its expected end.
  * If there is no valid batch there, it continues byte by byte.
  */
 #ifndef JOURNAL_SALVAGE_H
@@ -28,14 +28,14 @@ struct salvage_gap {
     uint64_t end;
     int64_t offset;
     int64_t offset_end;
-    int32_t epoch; /* Leader epoch of the valid batch before the gap; initially sift.epoch. */
-    /* Largest timestamp of that batch; initially sift.time_ms. (segment.ms counts from the first
+    int32_t epoch; /* Leader epoch of the valid batch before the gap; initially salvage.epoch. */
+    /* Largest timestamp of that batch; initially salvage.time_ms. (segment.ms counts from the first
      * batch.) */
     int64_t time_ms;
     const char *why;
 };
 
-struct sift {
+struct salvage {
     /* Input. */
     struct fs *fs;
     struct file *file;
@@ -52,7 +52,7 @@ struct sift {
     uint64_t at;
     uint64_t size;
     int64_t offset;  /* Minimum base offset of the next valid batch. */
-    int64_t claimed; /* The highest plausible end offset in a corrupt header. */
+    int64_t expected_end; /* The highest plausible end offset in a corrupt header. */
     uint8_t *window;
     uint64_t window_at;
     size_t window_size;
@@ -60,12 +60,12 @@ struct sift {
 
 /* Starts at the beginning of the file, with the input fields set. To start at another batch, set
  * `at` and `offset` after this call. */
-MUST_USE int salvage_open(struct sift *s);
+MUST_USE int salvage_open(struct salvage *s);
 
 /* Returns 1 and the next gap; all batches between the previous gap and this one are valid. Returns
  * 0 if the rest is valid, or -ERR_X. */
-MUST_USE int salvage_next(struct sift *s, struct salvage_gap *gap);
+MUST_USE int salvage_next(struct salvage *s, struct salvage_gap *gap);
 
-void salvage_close(struct sift *s);
+void salvage_close(struct salvage *s);
 
 #endif

@@ -4,7 +4,7 @@
 
 #include "common/check.h"
 
-#define READ_WHOLE (1024u * 1024)
+#define READ_RECORDS (1024u * 1024)
 #define READ_FIRST 4096u
 #define READ_HEADER 128u
 /* Larger batches are skipped after reading their header; smaller ones are read through. */
@@ -43,8 +43,8 @@ static int fill(struct scan *s, size_t need)
     CHECK(need <= s->end - s->at);
     if (s->at >= s->window_at && s->at + need <= s->window_at + s->window_size) return 0;
 
-    size_t size = s->is_whole ? READ_WHOLE : s->read_ahead;
-    if (!s->is_whole && s->batch_bytes > SMALL_BATCH) size = READ_HEADER;
+    size_t size = s->reads_records ? READ_RECORDS : s->read_ahead;
+    if (!s->reads_records && s->batch_bytes > SMALL_BATCH) size = READ_HEADER;
     if (size < need) size = need;
     if (size > s->end - s->at) size = (size_t)(s->end - s->at);
     if (s->window_capacity < size) {
@@ -94,7 +94,7 @@ int scan_next(struct scan *s)
         batch_last_offset(&s->header) - s->segment_base > INT32_MAX) {
         return corrupt(s, BATCH_BAD_DELTA, false);
     }
-    if (s->is_whole) {
+    if (s->reads_records) {
         rc = fill(s, size);
         if (rc < 0) return rc;
         s->batch = slice_of(s->window + (s->at - s->window_at), size);
@@ -104,6 +104,13 @@ int scan_next(struct scan *s)
     s->at += size;
     s->offset_min = batch_last_offset(&s->header) + 1;
     return 1;
+}
+
+void scan_reread(struct scan *s)
+{
+    s->reads_records = true;
+    s->at = s->batch_at;
+    s->offset_min = s->header.base_offset;
 }
 
 void scan_close(struct scan *s)

@@ -25,7 +25,7 @@ struct scan {
     uint64_t at;         /* Position of the next batch. */
     uint64_t end;        /* Nothing is read at or past this position. */
     int64_t offset_min;  /* Minimum base offset of the next batch. */
-    bool is_whole;       /* Reads whole batches, not only headers. */
+    bool reads_records;  /* Reads the records, not only the headers. */
     uint32_t read_count; /* Number of reads so far, for callers with a time limit. */
     uint32_t read_ahead; /* Bytes per read while batches are small. */
     uint8_t *window;     /* The read window: the last bytes read, ... */
@@ -34,7 +34,7 @@ struct scan {
     size_t window_capacity;
     /* The batch found by scan_next(). */
     struct record_batch_header header;
-    struct slice batch; /* Set if is_whole. */
+    struct slice batch; /* Set if reads_records. */
     uint64_t batch_at;
     uint64_t batch_bytes;
     /* Set after -ERR_CORRUPT. */
@@ -50,6 +50,9 @@ struct scan scan_of(struct scan_source source, int64_t segment_base, uint64_t at
 /* Returns 1: a batch. 0: the end. -ERR_CORRUPT: not a valid batch; scan->at stays there.
  * -ERR_AGAIN: not in the page cache. -ERR_IO. */
 MUST_USE int scan_next(struct scan *s);
+
+/* Steps back: scan_next() returns the current batch again, and reads records from now on. */
+void scan_reread(struct scan *s);
 
 void scan_close(struct scan *s);
 

@@ -8,7 +8,7 @@
 #include "journal/state.h"
 
 #define WINDOW_BYTES (256u * 1024)
-#define LOOK_MAX_BYTES (1u << 20)
+#define VERIFY_MAX_BYTES (1u << 20)
 
 struct scrub_work {
     struct work w;
@@ -19,7 +19,7 @@ struct scrub_work {
     int64_t offset_min; /* The scan starts at this offset. */
     int64_t offset_max; /* Base offset of the next segment. */
     uint64_t max_bytes;
-    bool is_aside; /* A single check (journal_look_at), not part of the pass. */
+    bool is_on_demand; /* A single check (journal_verify_range), not part of the pass. */
     struct epochs epochs;
     struct epoch_watch watch;
     bool has_indexes; /* The segment's index files are checked, too. */
@@ -27,7 +27,7 @@ struct scrub_work {
     uint64_t at;
     int64_t next_offset;
     int64_t newest_ms; /* Newest timestamp in the segment up to `at`. */
-    bool is_misled;    /* The indexes do not match the log. */
+    bool has_bad_index; /* The indexes do not match the log. */
     bool is_corrupt;
     int64_t blocked_from; /* The position of the next batch is unknown from this offset on. */
 };
@@ -81,35 +81,35 @@ static void note_corruption(struct scrub_work *x, uint64_t at, int64_t offset, c
 }
 
 /* Compares a valid batch with its index entries. */
-static void compare(struct scrub_work *x, const struct contents *said, const struct scan *s)
+static void compare(struct scrub_work *x, const struct contents *indexes, const struct scan *s)
 {
     const struct record_batch_header *h = &s->header;
     int64_t first = h->base_offset - x->base, last = batch_last_offset(h) - x->base;
     if (h->record_count > 0 && h->max_timestamp > x->newest_ms) x->newest_ms = h->max_timestamp;
-    struct offset_entry place;
-    if (index_offset_floor_at(&said->offsets, s->at - 1, &place) && place.at >= s->batch_at) {
-        x->is_misled = x->is_misled || place.at != s->batch_at || place.offset != last;
+    struct offset_entry entry;
+    if (index_offset_floor_at(&indexes->offsets, s->at - 1, &entry) && entry.at >= s->batch_at) {
+        x->has_bad_index = x->has_bad_index || entry.at != s->batch_at || entry.offset != last;
     }
     struct time_entry time;
-    if (index_time_floor_offset(&said->times, last + 1, &time) && time.offset >= first) {
-        x->is_misled = x->is_misled || time.timestamp_ms != x->newest_ms;
+    if (index_time_floor_offset(&indexes->times, last + 1, &time) && time.offset >= first) {
+        x->has_bad_index = x->has_bad_index || time.timestamp_ms != x->newest_ms;
     }
 }
 
 /* The last time index entry of a closed segment is its newest record. */
-static void compare_end(struct scrub_work *x, const struct contents *said)
+static void compare_end(struct scrub_work *x, const struct contents *indexes)
 {
-    uint32_t count = index_time_count(&said->times);
-    int64_t newest_ms = count == 0 ? -1 : index_time_at(&said->times, count - 1).timestamp_ms;
-    x->is_misled = x->is_misled || newest_ms != x->newest_ms;
+    uint32_t count = index_time_count(&indexes->times);
+    int64_t newest_ms = count == 0 ? -1 : index_time_at(&indexes->times, count - 1).timestamp_ms;
+    x->has_bad_index = x->has_bad_index || newest_ms != x->newest_ms;
 }
 
 static void walk(struct scrub_work *x, struct fs *fs, struct scan *s, struct window *v,
-                 const struct contents *said)
+                 const struct contents *indexes)
 {
     uint64_t last_at = x->from;
     int64_t last_offset = x->offset_min;
-    while ((x->at - x->from < x->max_bytes || x->watch.is_odd) && x->at < x->end) {
+    while ((x->at - x->from < x->max_bytes || x->watch.is_mismatch) && x->at < x->end) {
         int rc = scan_next(s);
         bool is_batch = rc == 1;
         enum batch_fault fault = is_batch ? BATCH_OK : s->fault;
@@ -118,27 +118,28 @@ static void walk(struct scrub_work *x, struct fs *fs, struct scan *s, struct win
         if (fault == BATCH_BAD_DELTA) {
             /* If offsets do not ascend, the previous batch's offset may be the corrupt one. */
             x->blocked_from = last_offset;
-            note_corruption(x, last_at, last_offset, "the offsets do not rise");
+            note_corruption(x, last_at, last_offset, "the offsets do not increase");
             return;
         }
         if (is_batch && s->offset_min > x->offset_max) {
             x->blocked_from = x->next_offset;
-            note_corruption(x, x->at, x->next_offset, "its offset is one of the next segment");
+            note_corruption(x, x->at, x->next_offset, "the offset belongs to the next segment");
             return;
         }
         if (rc < 0 || fault != BATCH_OK) {
             if (rc < 0) x->blocked_from = x->next_offset;
-            const char *what = rc == -ERR_IO       ? "it cannot be read"
-                               : fault == BATCH_OK ? "the file is shorter than it was"
+            const char *what = rc == -ERR_IO       ? "the batch cannot be read"
+                               : fault == BATCH_OK ? "unexpected end of file"
                                                    : batch_fault_text(fault);
             note_corruption(x, x->at, x->next_offset, what);
             return;
         }
         if (epoch_watch_next(&x->watch, s->header.partition_leader_epoch, s->offset_min - 1)) {
-            note_corruption(x, last_at, last_offset, "its leader epoch is not that of its place");
+            note_corruption(x, last_at, last_offset,
+                            "the leader epoch does not match the epoch cache");
             return;
         }
-        compare(x, said, s);
+        compare(x, indexes, s);
         last_at = x->at;
         last_offset = x->next_offset;
         x->at = s->at;
@@ -158,13 +159,13 @@ static void scrub_run(struct fs *fs, struct job *job)
     struct scan s = scan_of((struct scan_source){.fs = fs, .file = x->file}, x->base, x->from,
                             x->end, x->offset_min);
     struct window v = {0};
-    struct contents said = contents_of(x->base);
+    struct contents indexes = contents_of(x->base);
     if (x->has_indexes) {
-        x->is_misled = contents_load(fs, x->w.dir, &said, x->end, x->offset_max) < 0;
+        x->has_bad_index = contents_load(fs, x->w.dir, &indexes, x->end, x->offset_max) < 0;
     }
-    walk(x, fs, &s, &v, &said);
-    if (x->has_indexes && x->at == x->end) compare_end(x, &said);
-    contents_close(&said);
+    walk(x, fs, &s, &v, &indexes);
+    if (x->has_indexes && x->at == x->end) compare_end(x, &indexes);
+    contents_close(&indexes);
     free(v.bytes);
     scan_close(&s);
 }
@@ -176,22 +177,23 @@ static unsigned scrub_finish(struct journal *j, struct work *w)
     j->scrub.bytes += x->at - x->from;
     /* The file may have been truncated or compacted meanwhile. */
     const struct segment *s = journal_segment_of_base(j, x->base);
-    if (!work_is_current(j, w) || s == NULL) return JOURNAL_NEWS_SCRUBBED;
-    if (w->job.rc == -ERR_ABSENT) return JOURNAL_NEWS_SCRUBBED | journal_note_gone(j, x->base);
-    if (w->job.rc < 0) return JOURNAL_NEWS_SCRUBBED;
-    if (j->state != JOURNAL_OPEN || x->offset_max <= journal_start(j)) return JOURNAL_NEWS_SCRUBBED;
+    if (!work_is_current(j, w) || s == NULL) return JOURNAL_EVENT_SCRUBBED;
+    if (w->job.rc == -ERR_ABSENT) return JOURNAL_EVENT_SCRUBBED | journal_note_missing(j, x->base);
+    if (w->job.rc < 0) return JOURNAL_EVENT_SCRUBBED;
+    if (j->state != JOURNAL_OPEN || x->offset_max <= journal_start(j))
+        return JOURNAL_EVENT_SCRUBBED;
     if (x->is_corrupt) {
-        return JOURNAL_NEWS_SCRUBBED |
+        return JOURNAL_EVENT_SCRUBBED |
                journal_note_corruption(j, x->next_offset, x->blocked_from, w->why);
     }
-    if (x->is_aside) return JOURNAL_NEWS_SCRUBBED;
-    if (x->is_misled) reindex_begin(j, x->base);
+    if (x->is_on_demand) return JOURNAL_EVENT_SCRUBBED;
+    if (x->has_bad_index) reindex_begin(j, x->base);
     j->scrub.base = x->base;
     j->scrub.at = x->at;
     j->scrub.offset = x->next_offset;
     j->scrub.newest_ms = x->newest_ms;
-    j->scrub.is_odd = !x->watch.was_even;
-    return JOURNAL_NEWS_SCRUBBED;
+    j->scrub.is_mismatch = !x->watch.last_matched;
+    return JOURNAL_EVENT_SCRUBBED;
 }
 
 static void scrub_dispose(struct journal *j, struct work *w)
@@ -232,8 +234,7 @@ static bool may_scrub(const struct journal *j)
 static struct scrub_work *new_scrub(struct journal *j, const struct segment *s, int64_t next_base,
                                     uint64_t from, int64_t offset)
 {
-    static const struct work_kind kind = {
-        .name = "scrub", .finish = scrub_finish, .dispose = scrub_dispose};
+    static const struct work_kind kind = {.finish = scrub_finish, .dispose = scrub_dispose};
     struct scrub_work *x = work_new(j, &kind, sizeof *x, scrub_run);
     x->w.job.lane = j->background_lane;
     x->base = s->c.base;
@@ -243,13 +244,13 @@ static struct scrub_work *new_scrub(struct journal *j, const struct segment *s, 
     x->blocked_from = INT64_MAX;
     x->end = journal_segment_written(j, s);
     epochs_copy(&x->epochs, &j->epochs);
-    x->watch = (struct epoch_watch){.known = &x->epochs, .was_even = true};
+    x->watch = (struct epoch_watch){.known = &x->epochs, .last_matched = true};
     if (s->file != NULL) x->file = file_ref(s->file);
     j->is_scrubbing = true;
     return x;
 }
 
-void journal_look_at(struct journal *j, const struct journal_range *range)
+void journal_verify_range(struct journal *j, const struct journal_range *range)
 {
     if (!may_scrub(j) || range->size == 0) return;
     uint32_t i = journal_segment_index(j, range->first_offset);
@@ -259,8 +260,8 @@ void journal_look_at(struct journal *j, const struct journal_range *range)
     /* The segment was compacted meanwhile. */
     if (range->at >= journal_segment_written(j, s)) return;
     struct scrub_work *x = new_scrub(j, s, next_base, range->at, range->first_offset);
-    x->is_aside = true;
-    x->max_bytes = range->size < LOOK_MAX_BYTES ? range->size : LOOK_MAX_BYTES;
+    x->is_on_demand = true;
+    x->max_bytes = range->size < VERIFY_MAX_BYTES ? range->size : VERIFY_MAX_BYTES;
     work_submit(j, &x->w);
 }
 
@@ -271,13 +272,13 @@ uint64_t journal_scrub(struct journal *j, uint64_t max_bytes)
     const struct segment *s = may_scrub(j) ? next_segment(j, &next_base) : NULL;
     if (s == NULL) return 0;
 
-    bool goes_on = s->c.base == j->scrub.base;
-    struct scrub_work *x = new_scrub(j, s, next_base, goes_on ? j->scrub.at : 0,
-                                     goes_on ? j->scrub.offset : s->c.base);
+    bool continues = s->c.base == j->scrub.base;
+    struct scrub_work *x = new_scrub(j, s, next_base, continues ? j->scrub.at : 0,
+                                     continues ? j->scrub.offset : s->c.base);
     x->max_bytes = max_bytes;
     x->newest_ms = x->from == 0 ? -1 : j->scrub.newest_ms;
     x->has_indexes = !s->is_indexed && !s->is_reindexing;
-    x->watch.was_even = !j->scrub.is_odd;
+    x->watch.last_matched = !j->scrub.is_mismatch;
     work_submit(j, &x->w);
     return x->end - x->from < max_bytes ? x->end - x->from : max_bytes;
 }
@@ -299,7 +300,7 @@ void journal_scrub_restart(struct journal *j)
     j->scrub.limit = j->mark.end_offset;
     j->scrub.base = -1;
     j->scrub.at = 0;
-    j->scrub.is_odd = false;
+    j->scrub.is_mismatch = false;
 }
 
 uint64_t journal_scrubbed_bytes(const struct journal *j)
@@ -320,29 +321,29 @@ unsigned journal_note_corruption(struct journal *j, int64_t offset, int64_t bloc
     CHECK(j->corruption != NULL);
     j->corruption->offset = offset;
     (void)snprintf(j->corruption->why, sizeof j->corruption->why, "%s", why);
-    return JOURNAL_NEWS_CORRUPT;
+    return JOURNAL_EVENT_CORRUPT;
 }
 
-unsigned journal_note_gone(struct journal *j, int64_t base)
+unsigned journal_note_missing(struct journal *j, int64_t base)
 {
     const struct segment *s = journal_segment_of_base(j, base);
     bool is_changing = j->changing.kind != CHANGE_NONE;
     if (s == NULL || s->c.end_offset <= journal_start(j) || is_changing) return 0;
     struct path path = files_segment(j->dir, base, ".log");
     char why[sizeof path.text + 64];
-    (void)snprintf(why, sizeof why, "%s, offset %" PRId64 ": the file is gone", path.text, base);
+    (void)snprintf(why, sizeof why, "%s, offset %" PRId64 ": the file is missing", path.text, base);
     return journal_note_corruption(j, base, base, why);
 }
 
-void journal_corruption_leaves(struct journal *j)
+void journal_expire_corruption(struct journal *j)
 {
     if (j->corruption == NULL) return;
     uint32_t at = journal_segment_index(j, j->corruption->offset);
     bool is_last = at + 1 == j->segment_count;
-    if (!is_last && j->segments[at + 1]->c.base <= journal_start(j)) journal_forget_corruption(j);
+    if (!is_last && j->segments[at + 1]->c.base <= journal_start(j)) journal_clear_corruption(j);
 }
 
-void journal_forget_corruption(struct journal *j)
+void journal_clear_corruption(struct journal *j)
 {
     free(j->corruption);
     j->corruption = NULL;

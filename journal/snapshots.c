@@ -1,7 +1,6 @@
 #include "journal/snapshots.h"
 
 #include <stdlib.h>
-#include <string.h>
 
 #include "common/check.h"
 #include "journal/scan.h"
@@ -53,7 +52,7 @@ int snapshots_remove(struct fs *fs, const char *dir, int64_t offset)
     return rc == -ERR_ABSENT ? 0 : rc;
 }
 
-int snapshots_cut(struct fs *fs, const char *dir, int64_t end_offset, uint32_t *count)
+int snapshots_truncate(struct fs *fs, const char *dir, int64_t end_offset, uint32_t *count)
 {
     struct bases all = {0};
     int rc = snapshots_list(fs, dir, &all);
@@ -110,15 +109,12 @@ static int observe_log(struct fs *fs, const char *dir, const struct observer *o,
     struct scan s = scan_of(source, log->base, 0, log->size, log->base);
     while ((rc = scan_next(&s)) == 1) {
         if (s.header.base_offset < from) continue;
-        if (!s.is_whole && batch_is_control(&s.header)) {
-            /* Read the control batch again, with its records. */
-            s.is_whole = true;
-            s.at = s.batch_at;
-            s.offset_min = s.header.base_offset;
+        if (!s.reads_records && batch_is_control(&s.header)) {
+            scan_reread(&s);
             continue;
         }
-        o->observe(o->self, &s.header, s.is_whole ? s.batch : (struct slice){0});
-        s.is_whole = false;
+        o->observe(o->self, &s.header, s.reads_records ? s.batch : (struct slice){0});
+        s.reads_records = false;
     }
     scan_close(&s);
     fs->ops->close(fs, source.file);

@@ -14,7 +14,7 @@
 
 #include "common/bytes.h"
 #include "journal/files.h"
-#include "journal/journal.h"
+#include "proto/kafka_batch.h"
 
 #define SNAPSHOT_BYTES_MAX ((size_t)1024 * 1024 * 1024)
 
@@ -45,7 +45,8 @@ MUST_USE int snapshots_store(struct fs *fs, const char *dir, int64_t offset,
 MUST_USE int snapshots_list(struct fs *fs, const char *dir, struct bases *out);
 
 /* Removes the snapshots past `end_offset`. *count: how many. */
-MUST_USE int snapshots_cut(struct fs *fs, const char *dir, int64_t end_offset, uint32_t *count);
+MUST_USE int snapshots_truncate(struct fs *fs, const char *dir, int64_t end_offset,
+                                uint32_t *count);
 int snapshots_remove(struct fs *fs, const char *dir, int64_t offset);
 
 /* Restores the newest valid snapshot at or below `end_offset` and returns its offset. Returns -1,

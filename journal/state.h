@@ -1,20 +1,5 @@
 /* state.h -- the internal state of a journal. Private to journal/.
  *
- *    append.c        appending, results of jobs, the order in which jobs start
- *    open.c          the job that recovers a directory
- *    write.c         the jobs that write and sync
- *    read.c          reading, and the job that looks up what is not in memory
- *    find.c          the job that looks up offsets by timestamp
- *    change.c        the jobs that truncate, reset, remove, stop and delete
- *    clean.c         the jobs that compact (compact.h)
- *    scrub.c         the job that validates written data
- *    mend.c          the job that overwrites a corrupt batch with a valid copy
- *    reindex.c       the jobs that rebuild the indexes of a closed segment
- *    remember.c      the digest, which makes startup fast (digest.h)
- *    allocate.c      zeros after the last batch of a log that syncs each write
- *    write_out.c     the job that writes dirty pages to disk early
- *    lanes.c         the choice of the I/O lane
- *
  * A *work item* (struct work) is a job with its data. The journal's shard creates it, submits it,
  * and finishes it; the job runs on an I/O thread. Everything that a running job refers to stays
  * unchanged: its own memory, files that it holds a reference to, the directory name, and the
@@ -45,7 +30,7 @@
 #include "journal/tail.h"
 
 #define CLOSED_FILES_MAX 2u            /* Open files of segments that are not active. */
-#define LOOKUPS_MAX 16u                /* Remembered file positions of old data. */
+#define LOOKUPS_MAX 16u                /* Cached file positions of old data. */
 #define READ_WORKS_MAX 4u              /* Lookup jobs that run at the same time. */
 #define READ_WORK_BYTES (1024u * 1024) /* Maximum read-ahead of one lookup job. */
 /* Maximum number of reads from the page cache for one call of journal_read(). */
@@ -55,10 +40,9 @@
 struct work;
 
 struct work_kind {
-    const char *name;
     /* Processes the result, on the journal's shard. */
     unsigned (*finish)(struct journal *j, struct work *w);
-    /* Frees what the work item owns, finished or not. */
+    /* Frees what the work item owns, finished or not. May be NULL. */
     void (*dispose)(struct journal *j, struct work *w);
     bool outlives_failure; /* finish() is called even if the journal has failed. */
 };
@@ -139,12 +123,12 @@ struct change {
     enum change_kind kind;
     int64_t offset;
     int32_t last_epoch; /* Last leader epoch of the log before the truncation. */
-    bool keeps_not;     /* The removed batches are not kept (kept.h). */
+    bool discards;      /* The removed batches are not kept (kept.h). */
     int64_t keep_from;  /* A reset keeps the segments that end past this offset. */
 };
 
 /* A segment whose files are renamed to *.deleted. */
-struct retired {
+struct deleted_segment {
     int64_t base;
     uint64_t due_ms; /* When the files are removed. */
 };
@@ -188,7 +172,7 @@ struct journal {
     uint32_t segment_count;
     uint32_t segment_capacity;
     int64_t start;
-    int64_t forgotten; /* Segments below this offset may be removed (journal_forget_below()). */
+    int64_t remove_below; /* Segments below this offset may be removed (journal_remove_below()). */
     int64_t assigned;
     int64_t written;
     int64_t durable;
@@ -225,11 +209,11 @@ struct journal {
     bool remove_wanted;
     bool stop_wanted;
     bool delete_wanted;
-    bool spares_kept;        /* For delete_wanted: see journal_delete(). */
-    struct retired *retired; /* In order of removal. */
-    uint32_t retired_count;
-    uint32_t retired_capacity;
-    bool is_sweeping;
+    bool retains_kept;               /* For delete_wanted: see journal_delete(). */
+    struct deleted_segment *deleted; /* In order of removal. */
+    uint32_t deleted_count;
+    uint32_t deleted_capacity;
+    bool is_purging;
     uint32_t generation; /* Incremented by each truncation and reset. */
     uint32_t layout;     /* Incremented when compaction replaces segments. */
 
@@ -237,11 +221,11 @@ struct journal {
     int64_t cleaned;             /* Everything below this offset is compacted. */
     bool is_swapping;
     int fail_rc;         /* journal_fail_rc(). */
-    bool had_more;       /* journal_had_more(). */
+    bool dropped_valid;  /* journal_dropped_valid(). */
     bool is_uncleanable; /* A batch is corrupt; the log is not compacted until it is gone. */
     char *clean_report;
-    bool clean_lacked; /* journal_clean_lacked(). */
-    uint64_t clean_room_bytes;
+    bool clean_was_full; /* journal_clean_was_full(). */
+    uint64_t clean_free_bytes;
 
     /* How many bytes of the active segment's indexes are in its index files. */
     struct {
@@ -270,12 +254,12 @@ struct journal {
         uint64_t at;
         int64_t offset;
         int64_t newest_ms; /* Newest timestamp that the pass has read in this segment. */
-        bool is_odd;    /* The last batch's leader epoch does not match its offset (epoch_watch). */
+        bool is_mismatch;  /* The last batch's leader epoch is unexpected (epoch_watch). */
         int64_t limit;  /* The pass ends at this offset. */
         uint64_t bytes; /* Total of all passes. */
     } scrub;
     struct journal_corruption *corruption; /* NULL: none known. */
-    bool is_mending;
+    bool is_repairing;
 
     struct found_node *found_first;
     struct found_node *found_last;
@@ -294,9 +278,11 @@ bool work_is_current(const struct journal *j, const struct work *w);
 int work_fail(struct work *w, int rc, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 
-/* Sets the journal to FAILED. Returns JOURNAL_NEWS_FAILED the first time, else 0. */
+/* Sets the journal to FAILED. Returns JOURNAL_EVENT_FAILED the first time, else 0. */
 unsigned journal_fail(struct journal *j, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
+/* The same, with the error of a failed job. */
+unsigned journal_fail_work(struct journal *j, const struct work *w);
 
 struct segment *journal_active(const struct journal *j);
 /* Returns the index of the last segment whose base offset is <= `offset`. */
@@ -320,22 +306,22 @@ void journal_take_file(struct journal *j, int64_t base, struct file *file);
 /* Closes the least recently used file of a closed segment if more than CLOSED_FILES_MAX are
  * open. */
 void journal_trim_files(struct journal *j);
-/* Records a corrupt batch. Returns JOURNAL_NEWS_CORRUPT, or 0 if one with the same or a lower
+/* Records a corrupt batch. Returns JOURNAL_EVENT_CORRUPT, or 0 if one with the same or a lower
  * offset is known. Reads at or past `blocked_from` fail in that segment. */
 unsigned journal_note_corruption(struct journal *j, int64_t offset, int64_t blocked_from,
                                  const char *why);
 /* The same for a missing segment file. Returns 0 if the segment is about to be removed anyway. */
-unsigned journal_note_gone(struct journal *j, int64_t base);
-void journal_forget_corruption(struct journal *j);
-/* Called when the log start offset has advanced: forgets a corrupt batch whose segment is entirely
+unsigned journal_note_missing(struct journal *j, int64_t base);
+void journal_clear_corruption(struct journal *j);
+/* Called when the log start offset has advanced: clears a corrupt batch whose segment is entirely
  * below it. */
-void journal_corruption_leaves(struct journal *j);
+void journal_expire_corruption(struct journal *j);
 /* The content of a segment has changed: a scrub pass in that segment starts it again. */
 void journal_scrub_again(struct journal *j, int64_t base);
 /* Whether there are appended batches, or a new segment, that no write job has taken yet. */
 bool journal_has_unwritten(const struct journal *j);
 /* Sets `written` and the mark to the end of the log. */
-void journal_settle(struct journal *j);
+void journal_mark_written(struct journal *j);
 
 /* ---- Work items ---- */
 
@@ -346,7 +332,7 @@ void write_out_reset(struct journal *j);
 /* Updates the count of dirty bytes. Called after a write or a write-out. */
 void write_out_recount(struct journal *j);
 /* Whether there are so many dirty bytes that a write of size_bytes must wait for the disk. */
-bool write_out_is_late(const struct journal *j, uint64_t size_bytes);
+bool write_out_must_wait(const struct journal *j, uint64_t size_bytes);
 /* Chooses the lane of the next work item, if the lane can change now. */
 void lanes_choose(struct journal *j, uint64_t size_bytes, bool waits_for_disk);
 /* A sync is requested, and the journal is in the lane for small writes, which a sync must not
@@ -358,11 +344,11 @@ void sync_begin(struct journal *j);
 void sync_sealed_begin(struct journal *j);
 void change_begin(struct journal *j);
 void remove_begin(struct journal *j);
-void sweep_begin(struct journal *j);
+void purge_begin(struct journal *j);
 /* Applies a reduced file.delete.delay.ms to files that already wait. Their order stays the same. */
-void sweep_hasten(struct journal *j);
+void purge_reschedule(struct journal *j);
 /* Removes renamed files immediately. Takes ownership of `bases`. */
-void sweep_now(struct journal *j, int64_t *bases, uint32_t count);
+void purge_now(struct journal *j, int64_t *bases, uint32_t count);
 void stop_begin(struct journal *j);
 void delete_begin(struct journal *j);
 void lookups_clear(struct journal *j);
@@ -371,16 +357,16 @@ void reindex_begin(struct journal *j, int64_t base);
 /* Logs that the indexes were rebuilt. */
 void reindex_report(struct journal *j, int64_t base);
 
-/* ---- remember.c: the digest (digest.h) ---- */
+/* ---- digest_build.c: the digest (digest.h) ---- */
 
 /* Whether a digest should be written now: enough data was appended, or a segment was closed, and no
  * change is pending. */
 bool digest_is_due(const struct journal *j, bool has_rolled);
 /* Builds a digest of everything assigned. Returns NULL if the active segment is empty or the
  * observer's state cannot be saved. stores_epochs: the job writes the epoch checkpoint first. */
-struct digest_note *digest_note_of(struct journal *j, bool stores_epochs);
+struct digest_update *digest_build(struct journal *j, bool stores_epochs);
 /* Processes the result after the job. */
-void digest_written(struct journal *j, const struct digest_note *note);
+void digest_written(struct journal *j, const struct digest_update *update);
 
 /* ---- Shared by jobs ---- */
 
@@ -397,7 +383,7 @@ MUST_USE int contents_load(struct fs *fs, const char *dir, struct contents *c, u
 /* Checks the time index against the log: whether the newest record up to `offset` has the timestamp
  * that the index says. Only the first `end` bytes of the log count. If true, *from is a position at
  * or before that record. */
-MUST_USE bool contents_hold(struct fs *fs, struct file *file, const struct contents *c,
-                            uint64_t end, int64_t offset, uint64_t *from);
+MUST_USE bool contents_verify(struct fs *fs, struct file *file, const struct contents *c,
+                              uint64_t end, int64_t offset, uint64_t *from);
 
 #endif

@@ -57,12 +57,12 @@ void tail_grow(struct tail *t)
     resize(t, t->capacity * 2);
 }
 
-void tail_cut(struct tail *t, int64_t offset)
+void tail_truncate_end(struct tail *t, int64_t offset)
 {
     while (t->count > 0 && tail_batch_end(tail_at(t, t->count - 1)) > offset) t->count--;
 }
 
-void tail_cut_head(struct tail *t, int64_t offset)
+void tail_truncate_start(struct tail *t, int64_t offset)
 {
     while (t->count > 0 && tail_at(t, 0)->base_offset < offset) {
         t->first = (t->first + 1) & (t->capacity - 1);

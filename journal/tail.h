@@ -50,10 +50,10 @@ bool tail_find(const struct tail *t, int64_t offset, uint32_t *i);
 void tail_grow(struct tail *t);
 
 /* Removes the batches that end past `offset`. */
-void tail_cut(struct tail *t, int64_t offset);
+void tail_truncate_end(struct tail *t, int64_t offset);
 
 /* Removes the batches that begin below `offset`. */
-void tail_cut_head(struct tail *t, int64_t offset);
+void tail_truncate_start(struct tail *t, int64_t offset);
 
 void tail_close(struct tail *t);
 

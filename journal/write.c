@@ -1,7 +1,7 @@
+/* The jobs that write appended batches and sync them. */
 #include <inttypes.h>
 #include <limits.h>
 #include <stdlib.h>
-#include <string.h>
 
 #include "common/check.h"
 #include "journal/state.h"
@@ -18,7 +18,7 @@ struct part {
     struct file *file; /* A reference. The job opens the file if is_new or was_closed. */
     bool is_new;
     bool was_closed;
-    bool was_gone;  /* The file was missing and is created again: its records are lost. */
+    bool was_missing; /* The file was missing and is created again: its records are lost. */
     bool is_sealed; /* Its indexes are written, too. */
     struct contents
         sealed; /* Shares the memory of the segment's contents, which no longer change. */
@@ -46,7 +46,7 @@ struct write_work {
     struct written_mark mark; /* The mark after this write. */
     bool must_fail; /* Even if the disk was full: the state on disk is unknown. */
     const char *reserve; /* journal_options */
-    struct digest_note *digest; /* NULL: no digest is due. */
+    struct digest_update *digest; /* NULL: no digest is due. */
 };
 
 /* ---- The job ---- */
@@ -76,9 +76,9 @@ static int write_part(struct write_work *x, struct fs *fs, struct part *p)
     }
     if (p->was_closed && p->file == NULL) {
         int opened = fs->ops->open(fs, path.text, FS_READ | FS_WRITE, &p->file);
-        p->was_gone = opened == -ERR_ABSENT;
+        p->was_missing = opened == -ERR_ABSENT;
         unsigned again = FS_READ | FS_WRITE | FS_CREATE;
-        if (p->was_gone) opened = fs->ops->open(fs, path.text, again, &p->file);
+        if (p->was_missing) opened = fs->ops->open(fs, path.text, again, &p->file);
         if (opened < 0) return work_fail(&x->w, opened, "cannot open %s", path.text);
     }
     p->was_touched = true;
@@ -99,7 +99,7 @@ static int write_part(struct write_work *x, struct fs *fs, struct part *p)
     if (x->waits_for_disk && !x->sync && at > p->at) {
         rc = fs->ops->write_out(fs, p->file, p->at, at - p->at);
         x->must_fail = rc < 0;
-        if (rc < 0) return work_fail(&x->w, rc, "cannot write %s out", path.text);
+        if (rc < 0) return work_fail(&x->w, rc, "cannot write dirty pages of %s", path.text);
     }
     if (x->sync && p->iov_count > 0) {
         rc = fs->ops->sync(fs, p->file);
@@ -128,7 +128,8 @@ static int undo(struct write_work *x, struct fs *fs)
         } else if (rc == 0) {
             rc = fs->ops->truncate(fs, p->file, p->at);
         }
-        if (rc < 0) return work_fail(&x->w, rc, "cannot cut %s back after a full disk", path.text);
+        if (rc < 0)
+            return work_fail(&x->w, rc, "cannot truncate %s after the disk became full", path.text);
     }
     return 0;
 }
@@ -141,12 +142,12 @@ static int write_parts(struct write_work *x, struct fs *fs)
     struct allocated before = x->allocated;
     for (uint32_t i = 0; rc == 0 && i < x->part_count; i++) {
         rc = write_part(x, fs, &x->parts[i]);
-        made_names = made_names || x->parts[i].is_new || x->parts[i].was_gone;
+        made_names = made_names || x->parts[i].is_new || x->parts[i].was_missing;
     }
     if (rc == 0 && x->sync && (made_names || x->sync_parent)) {
         rc = files_sync_names(fs, x->w.dir, x->sync_parent);
         x->must_fail = rc < 0;
-        if (rc < 0) (void)work_fail(&x->w, rc, "cannot sync the folder %s", x->w.dir);
+        if (rc < 0) (void)work_fail(&x->w, rc, "cannot sync directory %s", x->w.dir);
     }
     if (rc == 0 && x->has_epochs) {
         /* Only speeds up the next recovery: the batches contain the epochs, too. */
@@ -169,31 +170,31 @@ static void write_run(struct fs *fs, struct job *job)
     bool may_repeat = job->rc == -ERR_FULL && !x->must_fail && x->reserve != NULL;
     if (may_repeat && fs->ops->unlink(fs, x->reserve) == 0) job->rc = write_parts(x, fs);
     if (job->rc < 0 || x->digest == NULL) return;
-    job->rc = digest_note_write(fs, x->w.dir, x->digest);
+    job->rc = digest_update_write(fs, x->w.dir, x->digest);
     if (job->rc < 0) (void)work_fail(&x->w, job->rc, "cannot write %s/%s", x->w.dir, DIGEST_NAME);
 }
 
 /* ---- On the owner's thread ---- */
 
 /* The disk is full: drops the batches that have offsets but are not written. */
-static unsigned forget_unwritten(struct journal *j)
+static unsigned drop_unwritten(struct journal *j)
 {
     j->indexed.base = -1;
     j->last.segment_base = -1;
     j->is_observer_ahead = true;
     uint32_t keep = journal_segment_index(j, j->mark.contents.then.base) + 1;
     journal_drop_segments(j, keep, j->segment_count - keep);
-    contents_go_back(&journal_active(j)->c, &j->mark.contents);
+    contents_restore(&journal_active(j)->c, &j->mark.contents);
     for (uint32_t i = 0; i < j->pending.count; i++) buf_unref(j->pending.items[i].buf);
     j->pending.count = 0;
     j->flush_wanted = false;
     j->assigned = j->mark.end_offset;
     j->written = j->assigned;
     if (j->durable > j->written) j->durable = j->written;
-    tail_cut(&j->tail, j->assigned);
-    epochs_cut_tail(&j->epochs, j->assigned);
+    tail_truncate_end(&j->tail, j->assigned);
+    epochs_truncate_end(&j->epochs, j->assigned);
     j->epochs_dirty = true;
-    return JOURNAL_NEWS_FULL;
+    return JOURNAL_EVENT_FULL;
 }
 
 static void adopt_part(struct journal *j, const struct write_work *x, struct part *p)
@@ -210,7 +211,7 @@ static void adopt_part(struct journal *j, const struct write_work *x, struct par
         p->file = NULL;
     }
     segment_used(j, s);
-    if (!x->sync && p->was_gone) j->names_dirty = true;
+    if (!x->sync && p->was_missing) j->names_dirty = true;
     if (!x->sync && p->iov_count > 0) s->log_dirty = true;
     if (p->is_sealed) {
         s->index_dirty = true;
@@ -228,14 +229,14 @@ static unsigned write_finish(struct journal *j, struct work *w)
     /* The caller may retry often. The journal's owner logs the full disk, once. */
     if (w->job.rc == -ERR_FULL && !x->must_fail) {
         j->allocated = x->allocated;
-        return forget_unwritten(j);
+        return drop_unwritten(j);
     }
-    if (w->job.rc < 0) return journal_fail(j, "%s (%s)", w->why, err_text(w->job.rc));
+    if (w->job.rc < 0) return journal_fail_work(j, w);
 
-    unsigned news = JOURNAL_NEWS_WRITTEN;
+    unsigned events = JOURNAL_EVENT_WRITTEN;
     for (uint32_t i = 0; i < x->part_count; i++) {
         adopt_part(j, x, &x->parts[i]);
-        if (x->parts[i].was_gone) news |= journal_note_gone(j, x->parts[i].base);
+        if (x->parts[i].was_missing) events |= journal_note_missing(j, x->parts[i].base);
     }
     if (x->sync && x->sync_parent) j->parent_dirty = false;
     if (x->digest != NULL) digest_written(j, x->digest);
@@ -253,9 +254,9 @@ static unsigned write_finish(struct journal *j, struct work *w)
     /* Closed segments are synced in the background: recovery need not scan them after a power
      * failure. */
     if (x->part_count > 1 && !x->sync) j->sealed_sync_wanted = true;
-    if (j->segment_count > 1 && j->segments[1]->c.base <= j->forgotten) j->remove_wanted = true;
+    if (j->segment_count > 1 && j->segments[1]->c.base <= j->remove_below) j->remove_wanted = true;
     journal_trim_files(j);
-    return news;
+    return events;
 }
 
 static void write_dispose(struct journal *j, struct work *w)
@@ -273,7 +274,7 @@ static void write_dispose(struct journal *j, struct work *w)
         free(x->pieces.items);
     }
     epochs_close(&x->epochs);
-    digest_note_free(x->digest);
+    digest_update_free(x->digest);
     free(x->parts);
     free(x->iov);
 }
@@ -308,8 +309,7 @@ static void make_parts(struct journal *j, struct write_work *x)
 
 void write_begin(struct journal *j)
 {
-    static const struct work_kind kind = {
-        .name = "write", .finish = write_finish, .dispose = write_dispose};
+    static const struct work_kind kind = {.finish = write_finish, .dispose = write_dispose};
     CHECK(!j->is_writing);
     CHECK(journal_has_unwritten(j));
 
@@ -318,7 +318,7 @@ void write_begin(struct journal *j)
     struct write_work *x = work_new(j, &kind, sizeof *x, write_run);
     lanes_choose(j, size, j->sync_wanted);
     x->w.job.lane = j->lane;
-    x->waits_for_disk = j->lane == j->bulk_lane && write_out_is_late(j, size);
+    x->waits_for_disk = j->lane == j->bulk_lane && write_out_must_wait(j, size);
     x->sync = j->sync_writes;
     x->allocate_bytes = j->allocate_bytes;
     x->allocated = j->allocated;
@@ -338,7 +338,7 @@ void write_begin(struct journal *j)
         epochs_copy(&x->epochs, &j->epochs);
         j->epochs_dirty = false;
     }
-    if (digest_is_due(j, x->part_count > 1)) x->digest = digest_note_of(j, false);
+    if (digest_is_due(j, x->part_count > 1)) x->digest = digest_build(j, false);
     x->reserve = j->reserve;
     x->begin_offset = j->written;
     x->mark.contents = contents_mark(&journal_active(j)->c);
@@ -392,7 +392,7 @@ static void sync_run(struct fs *fs, struct job *job)
     for (uint32_t i = 0; rc == 0 && i < x->item_count; i++) rc = sync_item(x, fs, &x->items[i]);
     if (rc == 0 && x->names) {
         rc = files_sync_names(fs, x->w.dir, x->parent);
-        if (rc < 0) (void)work_fail(&x->w, rc, "cannot sync the folder %s", x->w.dir);
+        if (rc < 0) (void)work_fail(&x->w, rc, "cannot sync directory %s", x->w.dir);
     }
     job->rc = rc;
 }
@@ -406,7 +406,7 @@ static unsigned sync_finish(struct journal *j, struct work *w)
         j->is_syncing = false;
     }
     /* After a failed sync it is unknown which bytes are lost. */
-    if (w->job.rc < 0) return journal_fail(j, "%s (%s)", w->why, err_text(w->job.rc));
+    if (w->job.rc < 0) return journal_fail_work(j, w);
 
     /* What was synced may have been truncated since. */
     int64_t target = w->generation == j->generation ? x->target : 0;
@@ -419,7 +419,7 @@ static unsigned sync_finish(struct journal *j, struct work *w)
     if (x->is_sealed) j->synced_beyond = 0;
     if (target > j->written) target = j->written;
     if (target > j->durable) j->durable = target;
-    return JOURNAL_NEWS_WRITTEN;
+    return JOURNAL_EVENT_WRITTEN;
 }
 
 static void sync_dispose(struct journal *j, struct work *w)
@@ -432,8 +432,7 @@ static void sync_dispose(struct journal *j, struct work *w)
 /* Creates a job that syncs the dirty files of the first `count` segments. */
 static struct sync_work *sync_work_new(struct journal *j, uint32_t count)
 {
-    static const struct work_kind kind = {
-        .name = "sync", .finish = sync_finish, .dispose = sync_dispose};
+    static const struct work_kind kind = {.finish = sync_finish, .dispose = sync_dispose};
     struct sync_work *x = work_new(j, &kind, sizeof *x, sync_run);
     x->items = calloc(count + 1, sizeof *x->items);
     CHECK(x->items != NULL);

@@ -11,7 +11,7 @@
 
 #define PAGE_BYTES 4096u
 #define FLUSH_BYTES (8u * 1024 * 1024) /* The maximum in the disk's own cache. */
-#define QUIET_FILE "partition.metadata"
+#define UNCHANGED_FILE "partition.metadata"
 #define JOB_MAX_BYTES (4u * 1024 * 1024) /* Small, since other jobs wait in the lane. */
 
 struct out_work {
@@ -26,9 +26,9 @@ struct out_work {
 
 static int flush_disk(const struct out_work *x, struct fs *fs)
 {
-    char quiet[FS_PATH_MAX];
-    (void)snprintf(quiet, sizeof quiet, "%s/" QUIET_FILE, x->w.dir);
-    int rc = fs->ops->flush_disk(fs, quiet);
+    char path[FS_PATH_MAX];
+    (void)snprintf(path, sizeof path, "%s/" UNCHANGED_FILE, x->w.dir);
+    int rc = fs->ops->flush_disk(fs, path);
     return rc == -ERR_ABSENT ? 0 : rc;
 }
 
@@ -43,7 +43,7 @@ static void out_run(struct fs *fs, struct job *job)
     if (file != NULL && x->to > x->from)
         job->rc = fs->ops->write_out(fs, file, x->from, x->to - x->from);
     if (job->rc == 0 && x->flushes) job->rc = flush_disk(x, fs);
-    if (job->rc < 0) (void)work_fail(&x->w, job->rc, "cannot write %s out", path.text);
+    if (job->rc < 0) (void)work_fail(&x->w, job->rc, "cannot write dirty pages of %s", path.text);
     if (file != NULL && job->rc == 0 && x->cached_to > x->cached_from)
         fs->ops->uncache(fs, file, x->cached_from, x->cached_to - x->cached_from);
     if (file != NULL) fs->ops->close(fs, file);
@@ -76,17 +76,12 @@ static unsigned out_finish(struct journal *j, struct work *w)
     struct out_work *x = (struct out_work *)w;
     j->is_writing_out = false;
     /* As after a failed sync, it is unknown which bytes are lost. */
-    if (w->job.rc < 0) return journal_fail(j, "%s (%s)", w->why, err_text(w->job.rc));
+    if (w->job.rc < 0) return journal_fail_work(j, w);
     if (!work_is_current(j, w) || j->out.base != x->base) return 0;
     j->out.written_out = x->to;
     j->out.uncached = x->cached_to;
     write_out_recount(j);
     return 0;
-}
-
-static void out_dispose(struct journal *j, struct work *w)
-{
-    (void)j, (void)w;
 }
 
 void write_out_reset(struct journal *j)
@@ -126,8 +121,7 @@ static uint64_t uncache_up_to(const struct out_work *x, uint64_t written, bool i
 
 void journal_write_out(struct journal *j, uint64_t keep_bytes)
 {
-    static const struct work_kind kind = {
-        .name = "write_out", .finish = out_finish, .dispose = out_dispose};
+    static const struct work_kind kind = {.finish = out_finish};
     bool may = j->state == JOURNAL_OPEN && !j->is_writing_out && !j->is_swapping &&
                j->changing.kind == CHANGE_NONE && j->change_wanted.kind == CHANGE_NONE;
     if (!may) return;
@@ -167,7 +161,7 @@ uint64_t journal_dirty_bytes(const struct journal *j)
     return j->dirty_bytes;
 }
 
-bool write_out_is_late(const struct journal *j, uint64_t size_bytes)
+bool write_out_must_wait(const struct journal *j, uint64_t size_bytes)
 {
     if (j->dirty == NULL || j->dirty_bytes < j->write_out_step) return false;
     return j->dirty->bytes + size_bytes > j->dirty->max_bytes;

@@ -33,13 +33,12 @@ static bool is_decimal(const char *text)
     return end != text && *end == '\0';
 }
 
-/* Kafka takes more of these than makes sense here: the nearest number that does is taken instead.
- */
+/* Keys for which Kafka accepts a wider range. A value within Kafka's range is clamped to ours. */
 static const struct {
     const char *name;
     int64_t min;
     int64_t max;
-} wide[] = {
+} kafka_ranges[] = {
     {"broker.heartbeat.interval.ms", 1, INT32_MAX},
     {"broker.session.timeout.ms", 1, INT32_MAX},
     {"controller.quorum.election.timeout.ms", 0, INT32_MAX},
@@ -56,12 +55,12 @@ static const struct {
     {"socket.request.max.bytes", 1, INT32_MAX},
 };
 
-/* The number that is taken for `number`: itself, unless the key is one of the above. */
-static int64_t nearest_of(const struct server_key *key, int64_t number)
+/* Returns `number`, clamped if the key is in the table above. */
+static int64_t clamp(const struct server_key *key, int64_t number)
 {
-    for (size_t i = 0; i < sizeof wide / sizeof wide[0]; i++) {
-        if (strcmp(wide[i].name, key->name) != 0) continue;
-        if (number < wide[i].min || number > wide[i].max) return number;
+    for (size_t i = 0; i < sizeof kafka_ranges / sizeof kafka_ranges[0]; i++) {
+        if (strcmp(kafka_ranges[i].name, key->name) != 0) continue;
+        if (number < kafka_ranges[i].min || number > kafka_ranges[i].max) return number;
         return number < key->min ? key->min : number > key->max ? key->max : number;
     }
     return number;
@@ -71,13 +70,13 @@ static int check_number(struct server_config *c, const struct server_key *key, c
 {
     int64_t number;
     if (!text_to_i64(slice_of_text(value), &number))
-        return config_refuse(c, "%s=%.100s: a whole number is expected", key->name, value);
+        return config_refuse(c, "%s=%.100s: an integer is expected", key->name, value);
     if (number >= key->min && number <= key->max) return 0;
     return config_refuse(c, "%s=%.100s: a number from %lld to %lld is expected", key->name, value,
                          (long long)key->min, (long long)key->max);
 }
 
-/* The cluster's own table knows what is a value of its defaults. */
+/* Validates a cluster default with the table of topic_configs.c. */
 static int check_seed(struct server_config *c, const char *name, const char *value)
 {
     char why[CONFIG_WHY_SIZE];
@@ -86,13 +85,13 @@ static int check_seed(struct server_config *c, const char *name, const char *val
     bool is_age = strcmp(key->name, "retention.ms") == 0 ||
                   (key->synonym != NULL && strcmp(key->synonym, "retention.ms") == 0);
     if (is_age && strcmp(value, "0") == 0)
-        return config_refuse(c, "%s=0 would delete every record at once; -1 keeps them for ever",
+        return config_refuse(c, "%s=0 would delete every record at once; -1 keeps them forever",
                              name);
     if (config_check(key, slice_of_text(value), why) == 0) return 0;
     return config_refuse(c, "%s=%.100s: %s", name, value, why);
 }
 
-/* ${provider:what}, which one of config.providers would fill in. */
+/* ${provider:key}, which Kafka resolves with config.providers. */
 static bool is_reference(const char *value)
 {
     const char *from = strstr(value, "${");
@@ -105,8 +104,8 @@ static int check_value(struct server_config *c, const struct server_key *key, co
 {
     if (key->verdict != CONFIG_NO_EFFECT && is_reference(value))
         return config_refuse(c,
-                             "%s=%.100s: values are not fetched from elsewhere: write it here, or "
-                             "give it in the environment (KAFKA_NODE_ID is node.id)",
+                             "%s=%.100s: config providers are not supported; set the value "
+                             "directly or in the environment (KAFKA_NODE_ID is node.id)",
                              name, value);
     if (key->verdict == CONFIG_SEED) return check_seed(c, key->name, value);
     if (key->verdict == CONFIG_REFUSED) {
@@ -126,38 +125,38 @@ static int check_value(struct server_config *c, const struct server_key *key, co
     return 0;
 }
 
-/* As it is kept: trimmed, as Kafka does it; a number without a plus sign, a flag in small letters,
- * a default of the cluster as its own table has it. The caller frees it. */
-static char *normal_of(const struct server_key *key, const char *value)
+/* Returns the stored form of a value: trimmed, a number without a plus sign, a flag in lower case.
+ * The caller frees it. */
+static char *normalize(const struct server_key *key, const char *value)
 {
-    char *whole = strdup(value);
-    CHECK(whole != NULL);
-    char *text = properties_trim(whole);
+    char *copy = strdup(value);
+    CHECK(copy != NULL);
+    char *text = properties_trim(copy);
     if (key->kind == CONFIG_NUMBER && text[0] == '+' && isdigit((unsigned char)text[1])) text++;
-    memmove(whole, text, strlen(text) + 1);
+    memmove(copy, text, strlen(text) + 1);
     if (key->verdict == CONFIG_SEED) {
         const struct config_key *known = cluster_config_find(slice_of_text(key->name));
-        whole[config_normal(known, slice_of_text(whole), whole).size] = '\0';
+        copy[config_normalize(known, slice_of_text(copy), copy).size] = '\0';
     } else if (key->kind == CONFIG_FLAG) {
-        for (char *c = whole; *c != '\0'; c++) *c = (char)tolower((unsigned char)*c);
+        for (char *c = copy; *c != '\0'; c++) *c = (char)tolower((unsigned char)*c);
     }
-    return whole;
+    return copy;
 }
 
-/* Kafka passes over keys that it does not know, as its file is also that of its plugins and of
- * log4j. A key that is likely misspelt is refused: what it asks for would silently not be done. */
+/* Kafka ignores unknown keys, because plugins and log4j share its file. A probable misspelling is
+ * refused: otherwise the setting would silently have no effect. */
 static int take_unknown(struct server_config *c, const char *name)
 {
-    const struct server_key *meant = config_key_meant(name);
-    if (meant != NULL)
-        return config_refuse(c, "unknown key %.100s: did you mean %s?", name, meant->name);
-    for (uint32_t i = 0; i < c->stranger_count; i++) {
-        if (strcmp(c->strangers[i], name) == 0) return 0;
+    const struct server_key *suggestion = config_key_suggest(name);
+    if (suggestion != NULL)
+        return config_refuse(c, "unknown key %.100s: did you mean %s?", name, suggestion->name);
+    for (uint32_t i = 0; i < c->unknown_count; i++) {
+        if (strcmp(c->unknown_keys[i], name) == 0) return 0;
     }
-    if (c->stranger_count == CONFIG_STRANGERS_MAX) return 0;
+    if (c->unknown_count == CONFIG_UNKNOWN_KEYS_MAX) return 0;
     char *copy = strdup(name);
     CHECK(copy != NULL);
-    c->strangers[c->stranger_count++] = copy;
+    c->unknown_keys[c->unknown_count++] = copy;
     return 0;
 }
 
@@ -165,12 +164,12 @@ int config_set(struct server_config *c, const char *name, const char *value)
 {
     const struct server_key *key = config_key_find(name);
     if (key == NULL) return take_unknown(c, name);
-    char *text = normal_of(key, value);
-    int64_t asked = 0;
-    bool is_number = key->kind == CONFIG_NUMBER && text_to_i64(slice_of_text(text), &asked);
-    if (is_number && nearest_of(key, asked) != asked) {
+    char *text = normalize(key, value);
+    int64_t requested = 0;
+    bool is_number = key->kind == CONFIG_NUMBER && text_to_i64(slice_of_text(text), &requested);
+    if (is_number && clamp(key, requested) != requested) {
         free(text);
-        CHECK(asprintf(&text, "%lld", (long long)nearest_of(key, asked)) > 0);
+        CHECK(asprintf(&text, "%lld", (long long)clamp(key, requested)) > 0);
     } else {
         is_number = false;
     }
@@ -190,8 +189,8 @@ int config_set(struct server_config *c, const char *name, const char *value)
     free(at->text);
     at->key = key;
     at->text = text;
-    at->is_other = is_number;
-    at->asked = asked;
+    at->is_clamped = is_number;
+    at->requested = requested;
     return 0;
 }
 
@@ -259,8 +258,9 @@ static bool key_of_variable(const char *variable, size_t size, char *key, size_t
     return true;
 }
 
-/* Of Kafka's images, and of Kubernetes beside a service that is called kafka, but no keys. */
-static bool is_known_stranger(const char *name)
+/* Variables that are not keys. Kafka's images set them, and so does Kubernetes for a service named
+ * kafka. */
+static bool is_ignored_variable(const char *name)
 {
     static const char *const names[] = {"HOME=",       "VERSION=", "CONFIG=", "BOOTSTRAP=",
                                         "CLUSTER_ID=", "PORT=",    "PORT_",   "SERVICE_",
@@ -281,7 +281,7 @@ int config_load_environment(struct server_config *c, char *const *environment, F
         for (char *const *v = environment; *v != NULL; v++) {
             const char *equals = strchr(*v, '=');
             if (equals == NULL || strncmp(*v, prefixes[p], skip) != 0) continue;
-            if (is_known_stranger(*v + skip)) continue;
+            if (is_ignored_variable(*v + skip)) continue;
             if (p == 0 && strncmp(*v, prefixes[1], strlen(prefixes[1])) == 0) continue;
             char key[KEY_MAX_BYTES];
             bool fits = key_of_variable(*v + skip, (size_t)(equals - *v) - skip, key, sizeof key);
@@ -292,11 +292,11 @@ int config_load_environment(struct server_config *c, char *const *environment, F
                 return config_refuse(c, "the environment: %.400s", why);
             }
             if (!fits || notes == NULL) continue;
-            const struct server_key *meant = config_key_meant(key);
-            (void)fprintf(notes,
-                          "%.*s in the environment has no effect: there is no key %s%s%s%s\n",
-                          (int)(equals - *v), *v, key, meant == NULL ? "" : "; did you mean ",
-                          meant == NULL ? "" : meant->name, meant == NULL ? "" : "?");
+            const struct server_key *suggestion = config_key_suggest(key);
+            (void)fprintf(
+                notes, "%.*s in the environment has no effect: there is no key %s%s%s%s\n",
+                (int)(equals - *v), *v, key, suggestion == NULL ? "" : "; did you mean ",
+                suggestion == NULL ? "" : suggestion->name, suggestion == NULL ? "" : "?");
         }
     }
     return 0;
@@ -315,11 +315,11 @@ static int set_pair(struct server_config *c, const char *pair)
     char key[KEY_MAX_BYTES];
     const char *equals = strchr(pair, '=');
     if (equals == NULL || !take(pair, (size_t)(equals - pair), key, sizeof key))
-        return config_refuse(c, "--set wants KEY=VALUE, not %.200s", pair);
+        return config_refuse(c, "--set requires KEY=VALUE, not %.200s", pair);
     return config_set(c, key, equals + 1);
 }
 
-/* Options come in pairs. The file is read first, wherever it stands. */
+/* Each option has a value. The file is read first, regardless of its position. */
 int config_load_command_line(struct server_config *c, int argc, char **argv,
                              char *const *environment, FILE *notes)
 {
@@ -328,8 +328,8 @@ int config_load_command_line(struct server_config *c, int argc, char **argv,
         bool is_known = strcmp(argv[i], "--config") == 0 || strcmp(argv[i], "--set") == 0 ||
                         strcmp(argv[i], "--shards") == 0;
         if (!is_known || i + 1 == argc)
-            return config_refuse(c, "%.100s is not understood%s; see --help", argv[i],
-                                 is_known ? " without a value" : "");
+            return config_refuse(c, "option %.100s %s; see --help", argv[i],
+                                 is_known ? "requires a value" : "is unknown");
         if (strcmp(argv[i], "--config") == 0) rc = config_load_file(c, argv[i + 1]);
     }
     if (rc == 0) rc = config_load_environment(c, environment, notes);
@@ -340,7 +340,7 @@ int config_load_command_line(struct server_config *c, int argc, char **argv,
     return rc;
 }
 
-/* ---- Asking. ---- */
+/* ---- Access to values. ---- */
 
 static const struct server_value *find_value(const struct server_config *c, const char *key)
 {
@@ -380,14 +380,14 @@ uint32_t config_u32_of(const struct server_config *c, const char *key)
     return (uint32_t)value;
 }
 
-int config_need_above(struct server_config *c, const char *high, const char *low)
+int config_check_above(struct server_config *c, const char *high, const char *low)
 {
     uint32_t above = config_u32_of(c, high), below = config_u32_of(c, low);
     if (above > below) return 0;
     return config_refuse(c, "%s=%u must be above %s=%u", high, above, low, below);
 }
 
-int config_need_within(struct server_config *c, const char *key, const char *min, const char *max)
+int config_check_within(struct server_config *c, const char *key, const char *min, const char *max)
 {
     uint32_t value = config_u32_of(c, key), from = config_u32_of(c, min),
              to = config_u32_of(c, max);
@@ -424,7 +424,7 @@ static bool take_address(const char *at, size_t size, char *host, size_t host_si
         at++;
         length -= 2;
     } else if (memchr(at, ':', length) != NULL) {
-        return false; /* An IPv6 address without brackets: where would its port begin? */
+        return false; /* An IPv6 address without brackets is ambiguous. */
     }
     int64_t number = 0;
     if (!text_to_i64(slice_of(colon + 1, (size_t)(end - colon - 1)), &number)) return false;
@@ -458,7 +458,7 @@ int config_next_address(const char **rest, const char *separator, char *name, si
 void config_close(struct server_config *c)
 {
     for (uint32_t i = 0; i < c->count; i++) free(c->values[i].text);
-    for (uint32_t i = 0; i < c->stranger_count; i++) free(c->strangers[i]);
+    for (uint32_t i = 0; i < c->unknown_count; i++) free(c->unknown_keys[i]);
     c->count = 0;
-    c->stranger_count = 0;
+    c->unknown_count = 0;
 }

@@ -26,22 +26,22 @@
 struct server_value {
     const struct server_key *key;
     char *text;
-    bool is_other; /* The value was out of range and was replaced by the nearest valid one. */
-    int64_t asked;
+    bool is_clamped; /* `requested` was out of range and was replaced by the nearest valid one. */
+    int64_t requested;
 };
 
-#define CONFIG_STRANGERS_MAX 256 /* Further unknown keys are ignored silently. */
+#define CONFIG_UNKNOWN_KEYS_MAX 256 /* Further unknown keys are ignored silently. */
 
 /* Zeroed is empty. */
 struct server_config {
     uint32_t count;
     struct server_value values[SERVER_CONFIG_MAX];
-    uint32_t stranger_count;
-    char *strangers[CONFIG_STRANGERS_MAX]; /* Unknown keys, each once. */
+    uint32_t unknown_count;
+    char *unknown_keys[CONFIG_UNKNOWN_KEYS_MAX]; /* Unknown keys, each once. */
     char error[CONFIG_ERROR_MAX];          /* The first error, as one line. */
 };
 
-/* Sets a key. White space around the value is ignored. An unknown key is kept in c->strangers,
+/* Sets a key. White space around the value is ignored. An unknown key is kept in c->unknown_keys,
  * unless it is probably a misspelling. Returns 0, or -ERR_INVALID with c->error. */
 MUST_USE int config_set(struct server_config *c, const char *key, const char *value);
 
@@ -72,9 +72,9 @@ int config_refuse(struct server_config *c, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 
 /* Check the order of the values of two or three keys. Return 0, or -ERR_INVALID with c->error. */
-MUST_USE int config_need_above(struct server_config *c, const char *high, const char *low);
-MUST_USE int config_need_within(struct server_config *c, const char *key, const char *min,
-                                const char *max);
+MUST_USE int config_check_above(struct server_config *c, const char *high, const char *low);
+MUST_USE int config_check_within(struct server_config *c, const char *key, const char *min,
+                                 const char *max);
 
 /* Returns the value, or the key's default value, or NULL. The key must exist (CHECKed). */
 const char *config_text(const struct server_config *c, const char *key);

@@ -7,22 +7,20 @@
 #include "proto/topic_configs.h"
 
 static const char *const heads[] = {
-    [CONFIG_HONOURED] = "## Honoured\n\n| key | default | range | obeyed by | what it is |\n"
-                        "|---|---|---|---|---|\n",
+    [CONFIG_SUPPORTED] = "## Supported\n\n| key | default | range | used by | description |\n"
+                         "|---|---|---|---|---|\n",
     [CONFIG_SEED] =
-        "\n## Defaults of the cluster\n\n"
-        "Brokers must agree on these, so they live in the replicated metadata. A file's value\n"
-        "becomes the cluster's at its birth; a file that differs later is said in the "
-        "controller's\n"
-        "log, and `IncrementalAlterConfigs` changes them. \"Not yet\": kept and shown, and "
-        "nothing\n"
-        "obeys it yet.\n\n| key | default | range | what it is |\n|---|---|---|---|\n",
-    [CONFIG_NO_EFFECT] =
-        "\n## Accepted without effect\n\nSaid once at start. The value must still be of its kind.\n"
-        "\n| key | why |\n|---|---|\n",
-    [CONFIG_REFUSED] =
-        "\n## Refused\n\nThe node does not start. The value in the middle is let through.\n"
-        "\n| key | but for | why, and the way out |\n|---|---|---|\n",
+        "\n## Cluster defaults\n\n"
+        "Brokers must agree on these keys, so they are stored in the replicated metadata. A file\n"
+        "sets the initial value. If a file differs later, the controller logs it. Change them\n"
+        "with `kafka-configs` (`IncrementalAlterConfigs`).\n"
+        "\n| key | default | range | description |\n|---|---|---|---|\n",
+    [CONFIG_NO_EFFECT] = "\n## Accepted without effect\n\n"
+                         "These keys are logged once at startup. Their values must be valid.\n"
+                         "\n| key | reason |\n|---|---|\n",
+    [CONFIG_REFUSED] = "\n## Refused\n\n"
+                       "The node does not start if a key has any but the accepted value.\n"
+                       "\n| key | accepted value | reason and solution |\n|---|---|---|\n",
 };
 
 static void print_default(FILE *out, const char *text)
@@ -36,7 +34,7 @@ static void print_bound(FILE *out, int64_t bound)
     (void)fprintf(out, "%" PRId64, bound);
 }
 
-/* A bound that is the type's own says nothing. */
+/* Omits a bound that is only the limit of the type. */
 static void print_range(FILE *out, int64_t min, int64_t max)
 {
     print_bound(out, min);
@@ -44,7 +42,7 @@ static void print_range(FILE *out, int64_t min, int64_t max)
     print_bound(out, max);
 }
 
-static void print_honoured(FILE *out, const struct server_key *k)
+static void print_supported(FILE *out, const struct server_key *k)
 {
     static const char *const who[] = {"both", "broker", "controller"};
     (void)fprintf(out, "| `%s` | ", k->name);
@@ -75,19 +73,19 @@ static void print_seed(FILE *out, const char *name)
     if (k->type == CONFIG_DOUBLE) (void)fputs("0 ... 1", out);
     if (k->type == CONFIG_BOOLEAN && k->valid == NULL) (void)fputs("true, false", out);
     if (k->valid != NULL) print_words(out, k->valid);
-    (void)fprintf(out, " | %s%s |\n", k->doc, k->has_effect ? "" : " (not yet)");
+    (void)fprintf(out, " | %s%s |\n", k->doc, k->has_effect ? "" : " (no effect yet)");
 }
 
 static void print_key(FILE *out, const struct server_key *k)
 {
     switch (k->verdict) {
-    case CONFIG_HONOURED: print_honoured(out, k); return;
+    case CONFIG_SUPPORTED: print_supported(out, k); return;
     case CONFIG_SEED: print_seed(out, k->name); return;
     case CONFIG_NO_EFFECT: (void)fprintf(out, "| `%s` | %s |\n", k->name, k->text); return;
     case CONFIG_REFUSED:
         (void)fprintf(out, "| `%s` | ", k->name);
         if (k->default_value != NULL)
-            (void)fprintf(out, "%s", k->default_value[0] == '\0' ? "nothing" : k->default_value);
+            (void)fprintf(out, "%s", k->default_value[0] == '\0' ? "(empty)" : k->default_value);
         (void)fprintf(out, " | %s |\n", k->text);
         return;
     }
@@ -95,16 +93,15 @@ static void print_key(FILE *out, const struct server_key *k)
 
 void config_print_page(FILE *out)
 {
-    (void)fputs("# The keys of a node\n\n"
-                "Printed by `jackdaw-broker --help-config`; a test compares. Every key of Apache "
-                "Kafka 4 is here.\n"
-                "They are read from `--config FILE`, then the environment (`KAFKA_NODE_ID`, "
-                "`KAFKA_CFG_NODE_ID` or\n`JACKDAW_NODE_ID` is `node.id`: `_` is `.`, `__` is `_`, "
-                "`___` is `-`), then `--set key=value`; the last one\nwins. Other keys have no "
-                "effect, which is said once at start; one that is close to a key of this page is "
-                "refused.\n\n",
+    (void)fputs("# Configuration reference\n\n"
+                "`jackdaw-broker --help-config` generates this page. It lists every key of Apache\n"
+                "Kafka 4. Keys are read from `--config FILE`, then from the environment, then\n"
+                "from `--set key=value`; the last value wins. `KAFKA_NODE_ID`,\n"
+                "`KAFKA_CFG_NODE_ID` and `JACKDAW_NODE_ID` set `node.id` (`_` is `.`, `__` is\n"
+                "`_`, `___` is `-`). An unknown key has no effect and is logged at startup. A\n"
+                "probable misspelling of a known key is refused.\n\n",
                 out);
-    for (int verdict = CONFIG_HONOURED; verdict <= CONFIG_REFUSED; verdict++) {
+    for (int verdict = CONFIG_SUPPORTED; verdict <= CONFIG_REFUSED; verdict++) {
         (void)fputs(heads[verdict], out);
         const struct server_key *k;
         for (uint32_t i = 0; (k = config_key_at(i)) != NULL; i++) {

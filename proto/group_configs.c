@@ -5,23 +5,22 @@
 #include "common/text.h"
 #include "proto/topic_configs.h"
 
-#define NO_SHARE "there are no share groups"
-#define NO_STREAMS "there are no groups of the streams protocol"
+#define NO_SHARE "share groups are not supported yet"
+#define NO_STREAMS "streams groups are not supported yet"
 #define BY_DURATION "by_duration:P"
 
 /* clang-format off */
-/*    name, type, default, min, max, words allowed, synonym, scale, has effect, text */
+/*    name, type, default, min, max, valid values, synonym, scale, has effect, text */
 static const struct config_key keys[] = {
     {"consumer.assignment.interval.ms", CONFIG_INT, "0", 0, 0, NULL,
      "group.consumer.assignment.interval.ms", 1, true,
-     "partitions are shared out at once"},
+     "partitions are assigned immediately"},
     {"consumer.heartbeat.interval.ms", CONFIG_INT, "5000", 1, INT32_MAX, NULL,
      "group.consumer.heartbeat.interval.ms", 1, true,
-     "between heartbeats of members of the consumer protocol, within the broker's bounds"},
+     "heartbeat interval for members of the consumer protocol, within the broker's limits"},
     {"consumer.session.timeout.ms", CONFIG_INT, "45000", 1, INT32_MAX, NULL,
      "group.consumer.session.timeout.ms", 1, true,
-     "a member of the consumer protocol that is silent for so long is out, within the broker's "
-     "bounds"},
+     "session timeout for members of the consumer protocol, within the broker's limits"},
     {"errors.deadletterqueue.copy.record.enable", CONFIG_BOOLEAN, "false", 0, 0, NULL,
      NULL, 1, false, NO_SHARE},
     {"errors.deadletterqueue.topic.name", CONFIG_STRING, "", 0, 0, NULL,
@@ -93,7 +92,7 @@ static int check_reset(const struct config_key *key, struct slice value, char wh
         slice_equal(value, slice_of_text("latest")))
         return 0;
     (void)snprintf(why, CONFIG_WHY_SIZE,
-                   "Invalid value for configuration %s: it is earliest, latest or "
+                   "Invalid value for configuration %s: must be earliest, latest or "
                    "by_duration:PnDTnHnMn.nS",
                    key->name);
     return -ERR_INVALID;
@@ -115,7 +114,7 @@ int group_config_check(const struct group_limits *limits, const struct config_ke
     CHECK(is_number);
     if (number >= min && number <= max) return 0;
 
-    /* As Kafka says it. */
+    /* Kafka's message. */
     bool is_low = number < min;
     (void)snprintf(why, CONFIG_WHY_SIZE, "%s must be %s than or equal to group.consumer.%s.%s (%u)",
                    key->name, is_low ? "greater" : "less", is_low ? "min" : "max", what,

@@ -3,8 +3,7 @@
 #include "common/check.h"
 #include "proto/kafka_codec.h"
 
-/* What the first two bytes of a key say. 0 and 1 are both offsets: the number has changed once, the
- * bytes after it have not. */
+/* The record type is the first two bytes of a key. 0 and 1 are both offsets, in the same format. */
 #define KEY_OFFSET_OLD 0
 #define KEY_OFFSET 1
 
@@ -17,11 +16,9 @@
     }
 
 #define OFFSET_VALUE_MAX 4
-#define OFFSET_VALUE_WITH_EXPIRY 1 /* The only one that carries a time of its own to expire. */
+#define OFFSET_VALUE_WITH_EXPIRY 1 /* The only version with an expiry time. */
 #define METADATA_VALUE_MAX 4
-#define METADATA_VALUE_WRITTEN                                         \
-    3 /* As Kafka does: older brokers of a downgraded cluster read it. \
-       */
+#define METADATA_VALUE_WRITTEN 3 /* As in Kafka: older brokers can read it after a downgrade. */
 #define CONSUMER_VALUE_MAX 0
 #define FLEXIBLE_SINCE 4 /* Of offsets and of groups of the classic protocol. */
 
@@ -31,7 +28,7 @@ static const struct row {
     int16_t number;
     int16_t version_max;
     const struct schema *key;
-    const struct schema *value; /* NULL: not looked at. */
+    const struct schema *value; /* NULL: not decoded. */
     size_t key_at;
     size_t value_at;
 } rows[] = {
@@ -73,7 +70,7 @@ static const struct row *row_of_kind(enum group_record_kind kind)
     return NULL;
 }
 
-/* Keys have never had but one version, which is not flexible. */
+/* Keys have only one version, which is not flexible. */
 static const struct kafka_version key_version = {.number = 0};
 
 static struct kafka_version value_version(const struct row *row, int16_t number)

@@ -63,8 +63,8 @@ struct group_record {
     };
 };
 
-/* Decodes a record. Strings point into `key` and `value`, arrays are allocated in `arena`. value.at
- * == NULL: a tombstone. Returns 0, -ERR_MALFORMED, -ERR_UNSUPPORTED (an unknown version), or
+/* Decodes a record. Strings point into `key` and `value`, arrays are allocated in `arena`. A null
+ * value is a tombstone. Returns 0, -ERR_MALFORMED, -ERR_UNSUPPORTED (an unknown version), or
  * -ERR_LIMIT (the arena is full). */
 MUST_USE int group_record_decode(struct slice key, struct slice value, struct arena *arena,
                                  struct group_record *out);

@@ -45,7 +45,7 @@
 #include "proto/msg/produce.h"
 #include "proto/msg/raft_voters.h"
 #include "proto/msg/replica_hello.h"
-#include "proto/msg/retired_topics.h"
+#include "proto/msg/restore_topics.h"
 #include "proto/msg/sasl_handshake.h"
 #include "proto/msg/sync_group.h"
 #include "proto/msg/unregister_broker.h"
@@ -75,7 +75,7 @@ static const struct kafka_api apis[ROW_COUNT] = {
 
 const size_t kafka_api_count = ROW_COUNT;
 
-/* A switch and not a search: the compiler also refuses a key that stands in two rows. */
+/* With a switch, the compiler also rejects a duplicate key. */
 const struct kafka_api *kafka_api_find(int16_t key)
 {
     switch (key) {
@@ -101,8 +101,7 @@ int16_t kafka_request_header_version(const struct kafka_api *api, int16_t versio
 
 int16_t kafka_response_header_version(const struct kafka_api *api, int16_t version)
 {
-    /* A client that sends a version we do not know must be able to read that we do not (KIP-511).
-     */
+    /* A client with an unsupported version must be able to read the error (KIP-511). */
     if (api->key == KAFKA_API_API_VERSIONS) return 0;
 
     return version >= api->flexible_since ? 1 : 0;

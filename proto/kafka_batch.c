@@ -75,7 +75,7 @@ enum batch_fault kafka_batch_peek(struct slice bytes, struct record_batch_header
 
     if (header->batch_length < BATCH_HEADER_SIZE - BATCH_PREFIX_SIZE) return BATCH_BAD_LENGTH;
     if (header->last_offset_delta < 0 || header->record_count < 0) return BATCH_BAD_COUNT;
-    /* So that nobody who adds the two needs to think of overflow. */
+    /* Callers can add the base offset and a delta without overflow. */
     if (header->base_offset > INT64_MAX - INT32_MAX) return BATCH_BAD_COUNT;
     return BATCH_OK;
 }
@@ -111,7 +111,7 @@ static struct record_header read_header(struct reader *in)
     return header;
 }
 
-/* Offsets and timestamps come from outside: their sum may wrap around, and is then out of range. */
+/* Offsets and timestamps are untrusted: their sum may wrap around, and is then out of range. */
 static int64_t add_wrapping(int64_t a, int64_t b)
 {
     return (int64_t)((uint64_t)a + (uint64_t)b);
@@ -125,10 +125,10 @@ static void read_record(struct reader *in, const struct record_batch_header *h,
     if (length < 0) reader_fail(in);
     if (!reader_ok(in)) return;
 
-    struct slice whole = read_slice(in, (size_t)length);
+    struct slice bytes = read_slice(in, (size_t)length);
     if (!reader_ok(in)) return;
 
-    struct reader body = reader_of(whole);
+    struct reader body = reader_of(bytes);
     (void)read_i8(&body); /* No attribute of a single record is in use. */
     int64_t timestamp_delta = read_varlong(&body);
     record->offset_delta = read_varint(&body);
@@ -181,7 +181,7 @@ bool kafka_record_header_next(struct record *record, struct record_header *heade
 
     struct reader in = reader_of(record->headers);
     *header = read_header(&in);
-    CHECK(reader_ok(&in)); /* The record was walked before it was handed out. */
+    CHECK(reader_ok(&in)); /* kafka_record_next() has validated the headers. */
     record->headers = slice_of(in.at, reader_left(&in));
     record->header_count--;
     return true;
@@ -244,8 +244,8 @@ enum batch_fault kafka_records_check(struct slice records, const struct record_b
     return kafka_records_walk(records, &facts);
 }
 
-/* Without a producer id there is nothing to put in order; with one, everything is needed. A control
- * batch is written by a coordinator and has no sequence. */
+/* A batch with a producer id needs an epoch and a sequence. A control batch comes from a
+ * coordinator and has no sequence. */
 static bool has_valid_producer(const struct record_batch_header *h)
 {
     if (h->producer_id < 0) return h->producer_id == -1 && !batch_is_transactional(h);
@@ -298,7 +298,7 @@ void kafka_batch_set_leader_epoch(uint8_t *batch, int32_t leader_epoch)
     put_u32(batch + OFFSET_LEADER_EPOCH, (uint32_t)leader_epoch);
 }
 
-static void renew_crc(uint8_t *batch, size_t size)
+static void update_crc(uint8_t *batch, size_t size)
 {
     put_u32(batch + OFFSET_CRC, batch_crc(slice_of(batch, size)));
 }
@@ -307,7 +307,7 @@ void kafka_batch_set_log_append_time(uint8_t *batch, size_t size, int64_t timest
 {
     CHECK(size >= BATCH_HEADER_SIZE);
 
-    /* The bit lies in the lower byte of the attributes. */
+    /* The bit is in the low byte of the attributes. */
     batch[OFFSET_ATTRIBUTES + 1] |= BATCH_LOG_APPEND_TIME;
     kafka_batch_set_max_timestamp(batch, size, timestamp_ms);
 }
@@ -325,7 +325,7 @@ void kafka_batch_set_max_timestamp(uint8_t *batch, size_t size, int64_t timestam
     CHECK(size >= BATCH_HEADER_SIZE);
 
     put_i64(batch + OFFSET_MAX_TIMESTAMP, timestamp_ms);
-    renew_crc(batch, size);
+    update_crc(batch, size);
 }
 
 /* ---- Building ---- */
@@ -374,11 +374,11 @@ static void build_record(const struct record_spec *spec, int64_t base_timestamp,
     }
     if (!writer_ok(out)) return;
 
-    /* The length stands in front. Move the record up by the length's own size. */
+    /* The length precedes the record, so move the record up. */
     size_t size = out->size - start;
     size_t prefix_size = varint_size(size);
-    static const uint8_t room[10];
-    writer_insert(out, start, room, prefix_size);
+    static const uint8_t gap[10];
+    writer_insert(out, start, gap, prefix_size);
     if (!writer_ok(out)) return;
 
     size_t end = out->size;
@@ -422,5 +422,5 @@ void kafka_batch_build(const struct batch_spec *spec, struct writer *out)
     size_t size = out->size - start;
     CHECK(size <= INT32_MAX);
     writer_patch_i32(out, start + OFFSET_LENGTH, (int32_t)(size - BATCH_PREFIX_SIZE));
-    renew_crc(out->base + start, size);
+    update_crc(out->base + start, size);
 }

@@ -50,18 +50,18 @@ enum batch_codec {
 /* Reasons to refuse a batch. batch_fault_error() returns the error code for the producer. */
 /* clang-format off */
 #define BATCH_FAULTS(X)                                                                     \
-    X(OK,            "the batch is sound")                                                  \
-    X(TOO_SHORT,     "fewer bytes than a batch has at least")                               \
-    X(BAD_LENGTH,    "the batch length does not agree with the bytes there are")            \
+    X(OK,            "the batch is valid")                                                  \
+    X(TOO_SHORT,     "the batch is shorter than a batch header")                            \
+    X(BAD_LENGTH,    "the batch length does not match the available bytes")                 \
     X(OLD_MAGIC,     "a message set of magic 0 or 1; only batches of magic 2 are accepted") \
     X(BAD_MAGIC,     "the magic byte is not 2")                                             \
     X(BAD_CRC,       "the checksum does not match")                                         \
     X(BAD_COUNT,     "the record count does not agree with the last offset delta")          \
-    X(BAD_CODEC,     "the compression codec is not one there is")                           \
-    X(BAD_PRODUCER,  "producer id, epoch and sequence do not fit together")                 \
+    X(BAD_CODEC,     "the compression codec is unknown")                                    \
+    X(BAD_PRODUCER,  "producer id, epoch and sequence are inconsistent")                    \
     X(BAD_RECORD,    "a record does not parse within its length")                           \
     X(BAD_DELTA,     "the offset deltas of the records are not 0, 1, 2, ...")               \
-    X(TRAILING,      "bytes follow the last record that the count allows")
+    X(TRAILING,      "extra bytes follow the last record")
 
 enum batch_fault {
 #define X(name, text) BATCH_##name,
@@ -189,7 +189,7 @@ struct record_cursor {
     int32_t left; /* Records that have not been returned. */
 };
 
-/* The batch must be whole and uncompressed; its records need not have been checked. */
+/* The batch must be complete and uncompressed; its records need not have been checked. */
 struct record_cursor kafka_batch_records(struct slice batch);
 
 /* Iterate over records that the caller has decompressed. */

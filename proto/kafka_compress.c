@@ -13,7 +13,7 @@
 #define SNAPPY_BLOCK ((size_t)32 * 1024)
 #define SNAPPY_HEAD_SIZE 16
 
-/* How Java's library begins: a magic, its version, and the oldest that can read it. */
+/* The header of snappy-java: magic, version, and minimum compatible version. */
 static const uint8_t snappy_head[SNAPPY_HEAD_SIZE] = {0x82, 'S', 'N', 'A', 'P', 'P', 'Y', 0,
                                                       0,    0,   0,   1,   0,   0,   0,   1};
 #define SNAPPY_MAGIC_SIZE 8
@@ -62,7 +62,7 @@ static bool gzip(struct slice plain, int32_t level, struct writer *out)
 
 /* ---- snappy ---- */
 
-static bool unsnap_block(struct slice block, struct writer *out)
+static bool unsnappy_block(struct slice block, struct writer *out)
 {
     size_t size = 0;
     const char *in = (const char *)block.data;
@@ -75,11 +75,11 @@ static bool unsnap_block(struct slice block, struct writer *out)
     return false;
 }
 
-static bool unsnap(struct slice compressed, struct writer *out)
+static bool unsnappy(struct slice compressed, struct writer *out)
 {
     bool is_framed = compressed.size >= SNAPPY_HEAD_SIZE &&
                      memcmp(compressed.data, snappy_head, SNAPPY_MAGIC_SIZE) == 0;
-    if (!is_framed) return unsnap_block(compressed, out);
+    if (!is_framed) return unsnappy_block(compressed, out);
 
     struct reader in = reader_of(compressed);
     (void)read_slice(&in, SNAPPY_HEAD_SIZE);
@@ -87,12 +87,12 @@ static bool unsnap(struct slice compressed, struct writer *out)
         int32_t size = read_i32(&in);
         if (size < 0) return false;
         struct slice block = read_slice(&in, (size_t)size);
-        if (!reader_ok(&in) || !unsnap_block(block, out)) return false;
+        if (!reader_ok(&in) || !unsnappy_block(block, out)) return false;
     }
     return true;
 }
 
-static bool snap(struct slice plain, struct writer *out)
+static bool snappy(struct slice plain, struct writer *out)
 {
     write_bytes(out, snappy_head, sizeof snappy_head);
     char block[CHUNK];
@@ -132,7 +132,7 @@ static bool unlz4(struct slice compressed, struct writer *out)
 
 static bool lz4(struct slice plain, int32_t level, struct writer *out)
 {
-    /* Java's reader knows independent blocks only. */
+    /* The Java client supports independent blocks only. */
     LZ4F_preferences_t how = {
         .frameInfo = {.blockSizeID = LZ4F_max64KB, .blockMode = LZ4F_blockIndependent}};
     if (level != COMPRESSION_LEVEL_DEFAULT) how.compressionLevel = level;
@@ -186,11 +186,11 @@ bool kafka_decompress(enum batch_codec codec, struct slice compressed, struct wr
     switch (codec) {
     case BATCH_CODEC_NONE: write_slice(out, compressed); return writer_ok(out);
     case BATCH_CODEC_GZIP: return gunzip(compressed, out);
-    case BATCH_CODEC_SNAPPY: return unsnap(compressed, out);
+    case BATCH_CODEC_SNAPPY: return unsnappy(compressed, out);
     case BATCH_CODEC_LZ4: return unlz4(compressed, out);
     case BATCH_CODEC_ZSTD: return unzstd(compressed, out);
     }
-    return false; /* The header may say anything. */
+    return false; /* The codec comes from an untrusted header. */
 }
 
 bool kafka_compress(enum batch_codec codec, int32_t level, struct slice plain, struct writer *out)
@@ -198,7 +198,7 @@ bool kafka_compress(enum batch_codec codec, int32_t level, struct slice plain, s
     switch (codec) {
     case BATCH_CODEC_NONE: write_slice(out, plain); return writer_ok(out);
     case BATCH_CODEC_GZIP: return gzip(plain, level, out);
-    case BATCH_CODEC_SNAPPY: return snap(plain, out);
+    case BATCH_CODEC_SNAPPY: return snappy(plain, out);
     case BATCH_CODEC_LZ4: return lz4(plain, level, out);
     case BATCH_CODEC_ZSTD: return zstd(plain, level, out);
     }

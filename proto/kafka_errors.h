@@ -14,12 +14,12 @@
 /* clang-format off */
 #define KAFKA_ERRORS(X)                                                                           \
     X(-1,  UNKNOWN_SERVER_ERROR, false,                                                           \
-      "something went wrong on the server that has no name of its own")                           \
+      "an unexpected error occurred on the server")                                               \
     X(1,   OFFSET_OUT_OF_RANGE, false,                                                            \
       "the offset is outside the range of offsets that the log holds")                            \
     X(2,   CORRUPT_MESSAGE, true, "the records fail their checksum, size or format")              \
     X(3,   UNKNOWN_TOPIC_OR_PARTITION, true, "this broker does not host that topic or partition") \
-    X(4,   INVALID_FETCH_SIZE, false, "a fetch must ask for a size that is positive")             \
+    X(4,   INVALID_FETCH_SIZE, false, "the fetch size must be positive")                          \
     X(5,   LEADER_NOT_AVAILABLE, true, "the partition has no leader at the moment")               \
     X(6,   NOT_LEADER_OR_FOLLOWER, true,                                                          \
       "this broker does not lead that partition, or has no replica of it")                        \
@@ -29,12 +29,12 @@
     X(10,  MESSAGE_TOO_LARGE, false, "a batch is larger than max.message.bytes of the topic")     \
     X(11,  STALE_CONTROLLER_EPOCH, false, "the controller has moved on to another epoch")         \
     X(12,  OFFSET_METADATA_TOO_LARGE, false, "the metadata of a committed offset is too large")   \
-    X(13,  NETWORK_EXCEPTION, true, "the connection ended before an answer arrived")              \
+    X(13,  NETWORK_EXCEPTION, true, "the connection closed before a response arrived")            \
     X(14,  COORDINATOR_LOAD_IN_PROGRESS, true, "the coordinator is still loading its state")      \
     X(15,  COORDINATOR_NOT_AVAILABLE, true, "no coordinator is available")                        \
-    X(16,  NOT_COORDINATOR, true, "this broker is not the coordinator asked for")                 \
+    X(16,  NOT_COORDINATOR, true, "this broker is not the correct coordinator")                   \
     X(17,  INVALID_TOPIC_EXCEPTION, false,                                                        \
-      "the name or the topic is not one this may be done to")                                     \
+      "the topic is not valid for this operation")                                                \
     X(18,  RECORD_LIST_TOO_LARGE, false, "the batches are larger than a segment of the log")      \
     X(19,  NOT_ENOUGH_REPLICAS, true, "fewer replicas are in sync than min.insync.replicas")      \
     X(20,  NOT_ENOUGH_REPLICAS_AFTER_APPEND, true,                                                \
@@ -53,7 +53,7 @@
     X(31,  CLUSTER_AUTHORIZATION_FAILED, false, "not authorized for the cluster")                 \
     X(32,  INVALID_TIMESTAMP, false, "a timestamp is outside the range that the topic allows")    \
     X(33,  UNSUPPORTED_SASL_MECHANISM, false, "the SASL mechanism is not supported")              \
-    X(34,  ILLEGAL_SASL_STATE, false, "the request does not belong into this state of SASL")      \
+    X(34,  ILLEGAL_SASL_STATE, false, "the request is not valid in this SASL state")              \
     X(35,  UNSUPPORTED_VERSION, false, "the version of the API is not supported")                 \
     X(36,  TOPIC_ALREADY_EXISTS, false, "a topic of this name exists already")                    \
     X(37,  INVALID_PARTITIONS, false, "the number of partitions is not valid")                    \
@@ -62,7 +62,7 @@
     X(39,  INVALID_REPLICA_ASSIGNMENT, false, "the assignment of replicas is not valid")          \
     X(40,  INVALID_CONFIG, false, "a configuration is not valid")                                 \
     X(41,  NOT_CONTROLLER, true, "this node is not the active controller")                        \
-    X(42,  INVALID_REQUEST, false, "the request makes no sense as it stands")                     \
+    X(42,  INVALID_REQUEST, false, "the request is not valid")                                    \
     X(43,  UNSUPPORTED_FOR_MESSAGE_FORMAT, false,                                                 \
       "the message format of the topic does not allow this")                                      \
     X(44,  POLICY_VIOLATION, false, "a policy of the cluster forbids this")                       \
@@ -86,21 +86,21 @@
     X(56,  KAFKA_STORAGE_ERROR, true, "the log directory cannot be read or written")              \
     X(57,  LOG_DIR_NOT_FOUND, false, "no such log directory is configured")                       \
     X(58,  SASL_AUTHENTICATION_FAILED, false, "authentication failed")                            \
-    X(59,  UNKNOWN_PRODUCER_ID, false, "the broker knows nothing of this producer id")            \
+    X(59,  UNKNOWN_PRODUCER_ID, false, "the producer id is unknown to the broker")                \
     X(60,  REASSIGNMENT_IN_PROGRESS, false, "a reassignment of the partition is under way")       \
     X(61,  DELEGATION_TOKEN_AUTH_DISABLED, false, "delegation tokens are not enabled")            \
     X(62,  DELEGATION_TOKEN_NOT_FOUND, false, "no such delegation token")                         \
     X(63,  DELEGATION_TOKEN_OWNER_MISMATCH, false,                                                \
       "the principal is neither owner nor renewer of the token")                                  \
     X(64,  DELEGATION_TOKEN_REQUEST_NOT_ALLOWED, false,                                           \
-      "delegation tokens cannot be asked for over this connection")                               \
+      "delegation tokens cannot be requested on this connection")                                 \
     X(65,  DELEGATION_TOKEN_AUTHORIZATION_FAILED, false,                                          \
       "not authorized for the delegation token")                                                  \
     X(66,  DELEGATION_TOKEN_EXPIRED, false, "the delegation token has expired")                   \
     X(67,  INVALID_PRINCIPAL_TYPE, false, "the type of principal is not supported")               \
     X(68,  NON_EMPTY_GROUP, false, "the group still has members")                                 \
     X(69,  GROUP_ID_NOT_FOUND, false, "no such group")                                            \
-    X(70,  FETCH_SESSION_ID_NOT_FOUND, true, "the broker does not remember this fetch session")   \
+    X(70,  FETCH_SESSION_ID_NOT_FOUND, true, "the fetch session was not found")                   \
     X(71,  INVALID_FETCH_SESSION_EPOCH, true,                                                     \
       "the epoch of the fetch session is not the expected one")                                   \
     X(72,  LISTENER_NOT_FOUND, true, "the leader has no listener of that name")                   \
@@ -113,12 +113,12 @@
       "the client cannot read the compression of these records")                                  \
     X(77,  STALE_BROKER_EPOCH, false, "the broker epoch is not the current one")                  \
     X(78,  OFFSET_NOT_AVAILABLE, true, "the new leader does not know its high watermark yet")     \
-    X(79,  MEMBER_ID_REQUIRED, false, "join again with the member id given in this answer")       \
+    X(79,  MEMBER_ID_REQUIRED, false, "join again with the member id from this response")         \
     X(80,  PREFERRED_LEADER_NOT_AVAILABLE, true, "the preferred leader is not available")         \
     X(81,  GROUP_MAX_SIZE_REACHED, false, "the group is full")                                    \
     X(82,  FENCED_INSTANCE_ID, false, "another member has taken over this group.instance.id")     \
     X(83,  ELIGIBLE_LEADERS_NOT_AVAILABLE, true, "no eligible replica could become leader")       \
-    X(84,  ELECTION_NOT_NEEDED, true, "the leader is already the one asked for")                  \
+    X(84,  ELECTION_NOT_NEEDED, true, "the requested leader is already elected")                  \
     X(85,  NO_REASSIGNMENT_IN_PROGRESS, false, "no reassignment is under way")                    \
     X(86,  GROUP_SUBSCRIBED_TO_TOPIC, false, "the group is subscribed to the topic")              \
     X(87,  INVALID_RECORD, false, "a record was refused by validation")                           \

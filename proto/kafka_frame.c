@@ -42,8 +42,8 @@ enum frame_fault kafka_request_open(struct slice frame, struct kafka_request_hea
     header->api = kafka_api_find(header->api_key);
     if (header->api == NULL) return FRAME_UNKNOWN_API;
 
-    /* The client's name has the classic form in every version of the header, so that it can be
-     * read before the version is understood. In a log line it tells who is out of date. */
+    /* The client id has the classic encoding in every header version. It is therefore readable in
+     * an unsupported request, and the log can name the client. */
     int16_t length = read_i16(&in);
     if (length >= 0) header->client_id = read_slice(&in, (size_t)length);
     bool named = length >= -1 && reader_ok(&in);

@@ -17,8 +17,8 @@
 #define FRAME_FAULTS(X)                                                        \
     X(OK,                  "the header parses and the version is offered")     \
     X(MALFORMED,           "the header does not parse")                        \
-    X(UNKNOWN_API,         "the API key is not one this broker knows")         \
-    X(UNSUPPORTED_VERSION, "the version of the API is not one it offers")
+    X(UNKNOWN_API,         "the API key is unknown")                           \
+    X(UNSUPPORTED_VERSION, "the API version is not supported")
 
 enum frame_fault {
 #define X(name, text) FRAME_##name,

@@ -46,7 +46,7 @@ static int32_t size_or_null(struct slice s)
 
 void rebatch_add(struct rebatch *r, const struct record *record)
 {
-    /* What a stranger wrote may wrap around; it reads back as it was. */
+    /* An untrusted timestamp may wrap around; it decodes to the same value. */
     int64_t delta = (int64_t)((uint64_t)record->timestamp_ms - (uint64_t)r->header.base_timestamp);
     int32_t key = size_or_null(record->key);
     int32_t value = size_or_null(record->value);

@@ -21,7 +21,7 @@ DEFINE(KRAFT_CLEAR_ELR, kraft_clear_elr);
 
 struct row {
     const char *name;            /* NULL: Kafka has no such kind. */
-    const struct schema *schema; /* NULL: not looked into. */
+    const struct schema *schema; /* NULL: not decoded. */
     uint32_t version_max;
 };
 

@@ -53,7 +53,7 @@ enum kraft_kind {
 };
 /* clang-format on */
 
-#define KRAFT_LEADER_AS_BEFORE (-2)
+#define KRAFT_LEADER_UNCHANGED (-2)
 
 struct kraft_record {
     uint32_t kind; /* enum kraft_kind, or an unknown record type. */

@@ -5,7 +5,7 @@ proto = static_library('proto', files(
   dependencies: [dependency('zlib'), dependency('liblz4'), dependency('libzstd'),
                  meson.get_compiler('c').find_library('snappy')])
 
-# The metadata and the cluster's own protocol. What protoc-c writes is not ours to warn about.
+# The metadata and the cluster's own protocol. Warnings are off for generated code.
 protobuf_c = dependency('libprotobuf-c')
 protoc_c = find_program('protoc-c')
 proto_generated = []
@@ -23,7 +23,7 @@ meta = static_library('meta',
   proto_generated[0][1], proto_generated[1][1], include_directories: root,
   dependencies: [protobuf_c, dependency('libxxhash')], link_with: [common, meta_pb])
 
-# What a node is told when it starts: keys, properties, and what both programs make of them.
+# Node configuration: keys, properties files, and the settings common to both daemons.
 config = static_library('config',
   files('config.c', 'config_page.c', 'node_config.c', 'properties.c', 'server_keys.c'),
   include_directories: root, link_with: [meta, common])

@@ -45,11 +45,11 @@
 #define META_FEATURE_GROUPS "group.version" /* 1: the consumer protocol (KIP-848). */
 #define META_GROUPS_LEVEL 1
 #define META_LEVEL 2        /* The highest feature level that this program supports. */
-#define META_LEVEL_RETIRED 2 /* From this level on deleted topics can be restored. */
+#define META_LEVEL_RESTORE 2 /* From this level on deleted topics can be restored. */
 #define META_NOBODY (-1)
 /* The number of producer ids that are skipped when an operator recovers the quorum, and only then.
- * The gap also shows that the metadata log has lost its end (controller/recover.h). */
-#define META_PRODUCER_IDS_LEAP ((int64_t)1 << 40)
+ * The gap also shows that the metadata log has lost its end (controller/quorum_recovery.h). */
+#define META_PRODUCER_IDS_GAP ((int64_t)1 << 40)
 
 /* A small ordered set of broker ids. Zeroed is empty. */
 struct id_set {
@@ -74,18 +74,17 @@ enum meta_kind {
     META_BROKER_REMOVED = 6,
     META_TOPIC = 7,
     META_TOPIC_DELETED = 8,
-    META_PARTITION = 9, /* The whole state of a partition, new or changed. */
+    META_PARTITION = 9, /* The complete state of a partition, new or changed. */
     META_CONFIG = 10,
     META_PRODUCER_IDS = 11,
-    META_VOTERS = 12,         /* The whole voter set. */
-    META_TOPIC_RETIRED = 13,  /* Deleted, but can be restored for some time. Level 2. */
-    META_TOPIC_RESTORED = 14, /* Restored. Level 2. */
+    META_VOTERS = 12,             /* The complete voter set. */
+    META_TOPIC_SOFT_DELETED = 13, /* Restorable for some time. Level 2. */
+    META_TOPIC_RESTORED = 14,     /* Restored. Level 2. */
 };
 
 struct meta_listener {
     struct slice name; /* "INTERNAL" */
-    struct slice
-        host; /* As advertised. Empty: the address by which the client reached the broker. */
+    struct slice host; /* As advertised. Empty: the address that the client used. */
     uint16_t port;
     struct slice protocol; /* "PLAINTEXT" */
 };
@@ -113,7 +112,7 @@ struct meta_record {
             int64_t epoch; /* The index of the batch that carries it. */
             struct uuid incarnation;
             struct uuid secret; /* Authenticates the broker on inter-broker connections. */
-            struct slice rack;  /* at == NULL: none */
+            struct slice rack;  /* Absent: none */
             uint32_t shard_count;
             uint32_t listener_count;
             struct meta_listener listeners[META_LISTENERS_MAX];
@@ -121,14 +120,14 @@ struct meta_record {
             struct slice version;              /* The program's. */
             /* The first decision since which its logs are complete, across restarts; 0: this
              * one. */
-            int64_t whole_since;
+            int64_t intact_since;
         } broker;
         struct {
             int32_t id;
             int64_t epoch; /* Must be the broker's current epoch. */
             bool fenced;
             bool stopping; /* In a controlled shutdown: gets no new roles. */
-            int64_t whole_since; /* 0: unchanged. */
+            int64_t intact_since; /* 0: unchanged. */
         } broker_state;
         struct {
             int32_t id;
@@ -138,13 +137,13 @@ struct meta_record {
             struct slice name;
         } topic;
         struct {
-            struct uuid id; /* Of an existing or a retired topic. */
+            struct uuid id; /* Of an existing or a soft-deleted topic. */
         } topic_deleted;
         struct {
             struct uuid id;
             int64_t wall_ms; /* The time of the deletion, by the controller's wall clock ... */
             int64_t due_ms;  /* ... and the time from which it may become final. */
-        } topic_retired;
+        } topic_soft_deleted;
         struct {
             struct uuid id;
         } topic_restored;
@@ -160,15 +159,14 @@ struct meta_record {
             struct id_set last_known_elr; /* Former isr or elr members; may have more records. */
             struct id_set adding;
             struct id_set removing;
-            struct id_set
-                successor; /* The replica to which the leader should hand over, or empty. */
+            struct id_set successor; /* The target of a handover, or empty. */
             struct id_set offline; /* Their disks have failed or do not respond. */
         } partition;
         struct {
             int8_t type; /* Kafka's: 2 topic, 4 broker ("" is the cluster's default), 32 group. */
             struct slice name;
             struct slice key;
-            struct slice value; /* at == NULL: the default value again. */
+            struct slice value; /* Absent: the default value again. */
         } config;
         struct {
             int64_t next; /* The first id that is not allocated yet. */
@@ -181,8 +179,7 @@ struct meta_record {
 };
 
 struct meta_batch {
-    int32_t
-        level; /* The level that a reader must support (meta_level_of). It refuses a higher one. */
+    int32_t level;   /* The feature level that a reader must support (meta_level_of). */
     int64_t wall_ms; /* The time of the decision, by the leader's wall clock. For display only. */
     struct slice cause; /* The reason: "broker 2 fenced: connection refused". */
     uint32_t count;
@@ -253,7 +250,7 @@ struct meta_image_listener {
 struct meta_broker {
     int32_t id;
     int64_t epoch;
-    int64_t whole_since; /* Its logs are complete since this decision. */
+    int64_t intact_since; /* Its logs are complete since this decision. */
     struct uuid incarnation;
     struct uuid secret;
     bool fenced;
@@ -281,11 +278,11 @@ struct meta_config {
 /* A deleted topic that can still be restored. It is not found by name or among the topics. It has
  * the topic's complete state at the time of the deletion. Members of its ISRs may be fenced or
  * removed by now. */
-struct meta_retired {
+struct meta_deleted {
     struct uuid id;
     struct meta_topic *topic;    /* Owned; not in the image's tables. */
     struct meta_config *configs; /* Its own, uthash; owned. */
-    uint64_t index;              /* The decision that retired it. */
+    uint64_t index;              /* The decision that deleted it. */
     int64_t wall_ms;
     int64_t due_ms;
     UT_hash_handle hh;
@@ -314,7 +311,7 @@ struct meta_image {
     struct meta_topic *topics_by_name;         /* uthash over by_name. */
     struct meta_topic *topics_by_id;           /* uthash over by_id. */
     struct meta_config *configs;
-    struct meta_retired *retired; /* uthash, by the topic's id. */
+    struct meta_deleted *deleted; /* uthash, by the topic's id. */
     struct meta_feature *features;
     int64_t next_producer_id;
     uint32_t voter_count;
@@ -329,7 +326,7 @@ struct meta_topic *meta_topic_by_id(const struct meta_image *image, struct uuid 
 /* The pointer is valid until the topic gets another partition. */
 struct meta_partition *meta_partition_find(const struct meta_image *image, struct uuid topic_id,
                                            int32_t partition);
-struct meta_retired *meta_retired_find(const struct meta_image *image, struct uuid topic_id);
+struct meta_deleted *meta_deleted_find(const struct meta_image *image, struct uuid topic_id);
 /* Returns the finalized level; 0: none. */
 int32_t meta_feature_level(const struct meta_image *image, const char *name);
 /* The value set for exactly this resource, or NULL. */
@@ -340,35 +337,30 @@ const struct meta_image_listener *meta_listener_find(const struct meta_broker *b
 
 /* Checks whether the record is a legal next one. Returns 0, or -ERR_INVALID with a text in *why
  * that is valid until the thread's next call. The records of a batch are checked and applied one by
- * one on a tentative image (see meta_try()), so their order matters:
+ * one on a tentative image (see meta_apply()), so their order matters:
  *   - PARTITION records that remove a broker from ISRs and leadership come before the BROKER_STATE
  *     that fences it and before the BROKER of its next incarnation;
  *   - TOPIC comes before its PARTITIONs (in order of their numbers) and its CONFIGs;
  *   - BROKER_STATE that unfences comes before the PARTITION whose ISR the broker joins.
  * An ISR may be empty; then there is no leader. TOPIC_DELETED also deletes the topic's
- * configuration. TOPIC_RETIRED retires both. TOPIC_RESTORED restores both, without leaders and with
- * empty ISRs; the replicas that had all records are in last_known_elr. PARTITION records may
- * follow. */
+ * configuration. TOPIC_SOFT_DELETED keeps both restorable. TOPIC_RESTORED restores both,
+ * without leaders and with empty ISRs; the replicas that had all records are in last_known_elr.
+ * PARTITION records may follow. */
 MUST_USE int meta_check(const struct meta_image *image, const struct meta_record *record,
                         const char **why);
 
-/* Applies a batch to the tentative image, like meta_apply(), but returns an error for a record that
- * meta_check() refuses. After -ERR_INVALID the records before it are applied, but the index is
+/* Validates and applies the next batch: index == image->index + 1. Returns 0, or -ERR_INVALID and
+ * *why from meta_check(). After an error the preceding records are applied, but the index is
  * unchanged: close the image and create a new one. */
-MUST_USE int meta_try(struct meta_image *image, uint64_t index, uint64_t term,
-                      const struct meta_batch *batch, const char **why);
-
-/* Applies a committed batch. It must be the next one: index == image->index + 1. Its records must
- * pass meta_check() in turn; they are CHECKed, because they were checked before the commit. */
-void meta_apply(struct meta_image *image, uint64_t index, uint64_t term,
-                const struct meta_batch *batch);
+MUST_USE int meta_apply(struct meta_image *image, uint64_t index, uint64_t term,
+                        const struct meta_batch *batch, const char **why);
 
 /* Adds a record to an image that an import creates, in the order of a snapshot (brokers, topics
  * each with its partitions, configurations). `index` is its last change. It need not be a legal
  * next record: replicas may belong to brokers that have not registered yet. Returns 0, or
  * -ERR_INVALID with a text in *why. meta_snapshot_read() validates the complete image. */
-MUST_USE int meta_adopt(struct meta_image *image, uint64_t index, const struct meta_record *record,
-                        const char **why);
+MUST_USE int meta_import(struct meta_image *image, uint64_t index, const struct meta_record *record,
+                         const char **why);
 
 /* CHECKs all invariants. Slow: for tests, and after a snapshot is read. */
 void meta_image_check(const struct meta_image *image);

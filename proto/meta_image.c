@@ -1,4 +1,4 @@
-/* The image: what is in it, how to find it, and how records change it. */
+/* The image: lookups, and the changes that records make. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -53,7 +53,7 @@ bool id_set_equal(const struct id_set *a, const struct id_set *b)
     return a->count == b->count && id_set_within(a, b);
 }
 
-/* ---- Finding. ---- */
+/* ---- Lookups. ---- */
 
 struct meta_broker *meta_broker_find(const struct meta_image *image, int32_t id)
 {
@@ -71,11 +71,11 @@ struct meta_topic *meta_topic_by_name(const struct meta_image *image, struct sli
     return topic;
 }
 
-struct meta_retired *meta_retired_find(const struct meta_image *image, struct uuid topic_id)
+struct meta_deleted *meta_deleted_find(const struct meta_image *image, struct uuid topic_id)
 {
-    struct meta_retired *retired = NULL;
-    HASH_FIND(hh, image->retired, &topic_id, sizeof topic_id, retired);
-    return retired;
+    struct meta_deleted *deleted = NULL;
+    HASH_FIND(hh, image->deleted, &topic_id, sizeof topic_id, deleted);
+    return deleted;
 }
 
 int32_t meta_feature_level(const struct meta_image *image, const char *name)
@@ -135,50 +135,50 @@ const struct meta_image_listener *meta_listener_find(const struct meta_broker *b
     return NULL;
 }
 
-/* ---- Folding. One function per kind; each may assume that the record fits. ---- */
+/* ---- Applying records. One function per kind; each assumes a validated record. ---- */
 
-static void *take_zeroed(size_t size)
+static void *allocate(size_t size)
 {
     void *at = calloc(1, size);
-    CHECK(at != NULL); /* The image is as large as the cluster; out of memory is the end. */
+    CHECK(at != NULL); /* The image grows with the cluster; out of memory is fatal. */
     return at;
 }
 
-/* Copies text into an array, which must have room for it and for the NUL. */
-#define KEEP(to, from) keep((to), sizeof(to), (from))
+/* Copies text into an array, which must be large enough for it and the NUL. */
+#define COPY_TEXT(to, from) copy_text((to), sizeof(to), (from))
 
-static void keep(char *to, size_t room, struct slice from)
+static void copy_text(char *to, size_t capacity, struct slice from)
 {
-    CHECK(from.size < room);
+    CHECK(from.size < capacity);
 
     if (from.size > 0) memcpy(to, from.data, from.size);
-    memset(to + from.size, 0, room - from.size);
+    memset(to + from.size, 0, capacity - from.size);
 }
 
-static char *keep_new(struct slice from)
+static char *duplicate_text(struct slice from)
 {
-    char *to = take_zeroed(from.size + 1);
+    char *to = allocate(from.size + 1);
     if (from.size > 0) memcpy(to, from.data, from.size);
     return to;
 }
 
-static void fold_feature(struct meta_image *image, const struct meta_record *r)
+static void apply_feature(struct meta_image *image, const struct meta_record *r)
 {
     struct meta_feature *feature = NULL;
     HASH_FIND(hh, image->features, r->feature.name.data, r->feature.name.size, feature);
     if (feature == NULL) {
-        feature = take_zeroed(sizeof *feature);
-        KEEP(feature->name, r->feature.name);
+        feature = allocate(sizeof *feature);
+        COPY_TEXT(feature->name, r->feature.name);
         HASH_ADD_KEYPTR(hh, image->features, feature->name, r->feature.name.size, feature);
     }
     feature->level = r->feature.level;
 }
 
-static void fold_broker(struct meta_image *image, const struct meta_record *r)
+static void apply_broker(struct meta_image *image, const struct meta_record *r)
 {
     struct meta_broker *broker = meta_broker_find(image, r->broker.id);
     if (broker == NULL) {
-        broker = take_zeroed(sizeof *broker);
+        broker = allocate(sizeof *broker);
         broker->id = r->broker.id;
         HASH_ADD(hh, image->brokers, id, sizeof broker->id, broker);
     }
@@ -186,48 +186,48 @@ static void fold_broker(struct meta_image *image, const struct meta_record *r)
     CHECK(broker->leader_count == 0);
 
     broker->epoch = r->broker.epoch;
-    broker->whole_since = r->broker.whole_since != 0 ? r->broker.whole_since : r->broker.epoch;
+    broker->intact_since = r->broker.intact_since != 0 ? r->broker.intact_since : r->broker.epoch;
     broker->incarnation = r->broker.incarnation;
     broker->secret = r->broker.secret;
     broker->fenced = true;
     broker->stopping = false;
     broker->shard_count = r->broker.shard_count;
-    KEEP(broker->rack, r->broker.rack);
-    KEEP(broker->replication_listener, r->broker.replication_listener);
-    KEEP(broker->version, r->broker.version);
+    COPY_TEXT(broker->rack, r->broker.rack);
+    COPY_TEXT(broker->replication_listener, r->broker.replication_listener);
+    COPY_TEXT(broker->version, r->broker.version);
 
     memset(broker->listeners, 0, sizeof broker->listeners);
     broker->listener_count = r->broker.listener_count;
     for (uint32_t i = 0; i < r->broker.listener_count; i++) {
         const struct meta_listener *from = &r->broker.listeners[i];
         struct meta_image_listener *to = &broker->listeners[i];
-        KEEP(to->name, from->name);
-        KEEP(to->host, from->host);
+        COPY_TEXT(to->name, from->name);
+        COPY_TEXT(to->host, from->host);
         to->port = from->port;
-        KEEP(to->protocol, from->protocol);
+        COPY_TEXT(to->protocol, from->protocol);
     }
 }
 
-static void fold_broker_removed(struct meta_image *image, const struct meta_record *r)
+static void apply_broker_removed(struct meta_image *image, const struct meta_record *r)
 {
     struct meta_broker *broker = meta_broker_find(image, r->broker_removed.id);
     HASH_DELETE(hh, image->brokers, broker);
     free(broker);
 }
 
-static void fold_topic(struct meta_image *image, uint64_t index, const struct meta_record *r)
+static void apply_topic(struct meta_image *image, uint64_t index, const struct meta_record *r)
 {
-    struct meta_topic *topic = take_zeroed(sizeof *topic);
+    struct meta_topic *topic = allocate(sizeof *topic);
     topic->id = r->topic.id;
-    KEEP(topic->name, r->topic.name);
+    COPY_TEXT(topic->name, r->topic.name);
     topic->created_index = index;
     HASH_ADD(by_id, image->topics_by_id, id, sizeof topic->id, topic);
     HASH_ADD_KEYPTR(by_name, image->topics_by_name, topic->name, r->topic.name.size, topic);
     image->topic_count++;
 }
 
-/* Keeps the counts of the brokers that are in the ISR or lead. `step` is 1 or -1. */
-static void count_places(struct meta_image *image, const struct meta_partition *p, int step)
+/* Updates isr_count and leader_count of the ISR members. `step` is 1 or -1. */
+static void update_broker_counts(struct meta_image *image, const struct meta_partition *p, int step)
 {
     for (uint32_t i = 0; i < p->isr.count; i++) {
         struct meta_broker *broker = meta_broker_find(image, p->isr.ids[i]);
@@ -258,7 +258,7 @@ struct meta_partition meta_partition_of(const struct meta_record *r, uint64_t in
     };
 }
 
-static void fold_partition(struct meta_image *image, uint64_t index, const struct meta_record *r)
+static void apply_partition(struct meta_image *image, uint64_t index, const struct meta_record *r)
 {
     struct meta_topic *topic = meta_topic_by_id(image, r->partition.topic_id);
     uint32_t number = (uint32_t)r->partition.partition;
@@ -276,10 +276,10 @@ static void fold_partition(struct meta_image *image, uint64_t index, const struc
         topic->partition_count++;
         image->partition_count++;
     } else {
-        count_places(image, &topic->partitions[number], -1);
+        update_broker_counts(image, &topic->partitions[number], -1);
     }
     topic->partitions[number] = meta_partition_of(r, index);
-    count_places(image, &topic->partitions[number], 1);
+    update_broker_counts(image, &topic->partitions[number], 1);
 }
 
 static void free_config(struct meta_config **configs, struct meta_config *config)
@@ -298,18 +298,18 @@ static void free_topic(struct meta_topic *topic)
     free(topic);
 }
 
-/* Out of all tables and counts; its configuration goes into a table of its own. */
-static void take_topic(struct meta_image *image, struct meta_topic *topic,
-                       struct meta_config **configs)
+/* Removes the topic from all tables and counts, and moves its configuration to `configs`. */
+static void detach_topic(struct meta_image *image, struct meta_topic *topic,
+                         struct meta_config **configs)
 {
     for (uint32_t i = 0; i < topic->partition_count; i++)
-        count_places(image, &topic->partitions[i], -1);
+        update_broker_counts(image, &topic->partitions[i], -1);
 
     struct meta_config *config, *next;
     HASH_ITER(hh, image->configs, config, next)
     {
-        bool is_its = config->type == META_CONFIG_TOPIC && strcmp(config->name, topic->name) == 0;
-        if (!is_its) continue;
+        bool matches = config->type == META_CONFIG_TOPIC && strcmp(config->name, topic->name) == 0;
+        if (!matches) continue;
         HASH_DELETE(hh, image->configs, config);
         HASH_ADD_KEYPTR(hh, *configs, config->id, strlen(config->id), config);
     }
@@ -319,42 +319,42 @@ static void take_topic(struct meta_image *image, struct meta_topic *topic,
     HASH_DELETE(by_name, image->topics_by_name, topic);
 }
 
-static void free_retired(struct meta_image *image, struct meta_retired *retired)
+static void free_deleted_topic(struct meta_image *image, struct meta_deleted *deleted)
 {
     struct meta_config *config, *next;
-    HASH_ITER(hh, retired->configs, config, next)
-    free_config(&retired->configs, config);
-    HASH_DELETE(hh, image->retired, retired);
-    if (retired->topic != NULL) free_topic(retired->topic);
-    free(retired);
+    HASH_ITER(hh, deleted->configs, config, next)
+    free_config(&deleted->configs, config);
+    HASH_DELETE(hh, image->deleted, deleted);
+    if (deleted->topic != NULL) free_topic(deleted->topic);
+    free(deleted);
 }
 
-static void fold_topic_deleted(struct meta_image *image, const struct meta_record *r)
+static void apply_topic_deleted(struct meta_image *image, const struct meta_record *r)
 {
-    struct meta_retired *retired = meta_retired_find(image, r->topic_deleted.id);
-    if (retired != NULL) {
-        free_retired(image, retired);
+    struct meta_deleted *deleted = meta_deleted_find(image, r->topic_deleted.id);
+    if (deleted != NULL) {
+        free_deleted_topic(image, deleted);
         return;
     }
     struct meta_topic *topic = meta_topic_by_id(image, r->topic_deleted.id);
     struct meta_config *configs = NULL, *config, *next;
-    take_topic(image, topic, &configs);
+    detach_topic(image, topic, &configs);
     HASH_ITER(hh, configs, config, next)
     free_config(&configs, config);
     free_topic(topic);
 }
 
-static void fold_topic_retired(struct meta_image *image, uint64_t index,
-                               const struct meta_record *r)
+static void apply_topic_soft_deleted(struct meta_image *image, uint64_t index,
+                                     const struct meta_record *r)
 {
-    struct meta_retired *retired = take_zeroed(sizeof *retired);
-    retired->id = r->topic_retired.id;
-    retired->index = index;
-    retired->wall_ms = r->topic_retired.wall_ms;
-    retired->due_ms = r->topic_retired.due_ms;
-    retired->topic = meta_topic_by_id(image, retired->id);
-    take_topic(image, retired->topic, &retired->configs);
-    HASH_ADD(hh, image->retired, id, sizeof retired->id, retired);
+    struct meta_deleted *deleted = allocate(sizeof *deleted);
+    deleted->id = r->topic_soft_deleted.id;
+    deleted->index = index;
+    deleted->wall_ms = r->topic_soft_deleted.wall_ms;
+    deleted->due_ms = r->topic_soft_deleted.due_ms;
+    deleted->topic = meta_topic_by_id(image, deleted->id);
+    detach_topic(image, deleted->topic, &deleted->configs);
+    HASH_ADD(hh, image->deleted, id, sizeof deleted->id, deleted);
 }
 
 static void add_all(struct id_set *to, const struct id_set *from)
@@ -362,11 +362,11 @@ static void add_all(struct id_set *to, const struct id_set *from)
     for (uint32_t i = 0; i < from->count; i++) (void)id_set_add(to, from->ids[i]);
 }
 
-static void fold_topic_restored(struct meta_image *image, uint64_t index,
-                                const struct meta_record *r)
+static void apply_topic_restored(struct meta_image *image, uint64_t index,
+                                 const struct meta_record *r)
 {
-    struct meta_retired *retired = meta_retired_find(image, r->topic_restored.id);
-    struct meta_topic *topic = retired->topic;
+    struct meta_deleted *deleted = meta_deleted_find(image, r->topic_restored.id);
+    struct meta_topic *topic = deleted->topic;
     for (uint32_t i = 0; i < topic->partition_count; i++) {
         struct meta_partition *p = &topic->partitions[i];
         struct id_set known = p->isr;
@@ -383,16 +383,16 @@ static void fold_topic_restored(struct meta_image *image, uint64_t index,
     HASH_ADD_KEYPTR(by_name, image->topics_by_name, topic->name, strlen(topic->name), topic);
 
     struct meta_config *config, *next;
-    HASH_ITER(hh, retired->configs, config, next)
+    HASH_ITER(hh, deleted->configs, config, next)
     {
-        HASH_DELETE(hh, retired->configs, config);
+        HASH_DELETE(hh, deleted->configs, config);
         HASH_ADD_KEYPTR(hh, image->configs, config->id, strlen(config->id), config);
     }
-    retired->topic = NULL;
-    free_retired(image, retired);
+    deleted->topic = NULL;
+    free_deleted_topic(image, deleted);
 }
 
-static void fold_config(struct meta_image *image, const struct meta_record *r)
+static void apply_config(struct meta_image *image, const struct meta_record *r)
 {
     struct meta_config *config = find_config(image, r->config.type, r->config.name, r->config.key);
 
@@ -401,20 +401,20 @@ static void fold_config(struct meta_image *image, const struct meta_record *r)
         return;
     }
     if (config == NULL) {
-        config = take_zeroed(sizeof *config);
+        config = allocate(sizeof *config);
         config->type = r->config.type;
-        config->name = keep_new(r->config.name);
-        config->key = keep_new(r->config.key);
-        config->id = take_zeroed(CONFIG_ID_MAX + 1);
+        config->name = duplicate_text(r->config.name);
+        config->key = duplicate_text(r->config.key);
+        config->id = allocate(CONFIG_ID_MAX + 1);
         int size = snprintf(config->id, CONFIG_ID_MAX + 1, "%d/%s/%s", config->type, config->name,
                             config->key);
         HASH_ADD_KEYPTR(hh, image->configs, config->id, (size_t)size, config);
     }
     free(config->value);
-    config->value = keep_new(r->config.value);
+    config->value = duplicate_text(r->config.value);
 }
 
-static void fold_voters(struct meta_image *image, const struct meta_record *r)
+static void apply_voters(struct meta_image *image, const struct meta_record *r)
 {
     memset(image->voters, 0, sizeof image->voters);
     image->voter_count = r->voters.count;
@@ -423,42 +423,42 @@ static void fold_voters(struct meta_image *image, const struct meta_record *r)
         struct meta_image_voter *to = &image->voters[i];
         to->id = from->id;
         to->disk = from->disk;
-        KEEP(to->host, from->host);
+        COPY_TEXT(to->host, from->host);
         to->port = from->port;
         to->is_learner = from->is_learner;
     }
 }
 
-void meta_fold(struct meta_image *image, uint64_t index, const struct meta_record *r)
+void meta_apply_record(struct meta_image *image, uint64_t index, const struct meta_record *r)
 {
     struct meta_broker *broker;
 
     switch (r->kind) {
     case META_NOOP: return;
-    case META_CLUSTER: KEEP(image->cluster_id, r->cluster.cluster_id); return;
-    case META_FEATURE: fold_feature(image, r); return;
-    case META_BROKER: fold_broker(image, r); return;
+    case META_CLUSTER: COPY_TEXT(image->cluster_id, r->cluster.cluster_id); return;
+    case META_FEATURE: apply_feature(image, r); return;
+    case META_BROKER: apply_broker(image, r); return;
     case META_BROKER_STATE:
         broker = meta_broker_find(image, r->broker_state.id);
         broker->fenced = r->broker_state.fenced;
         broker->stopping = r->broker_state.stopping;
-        if (r->broker_state.whole_since != 0) broker->whole_since = r->broker_state.whole_since;
+        if (r->broker_state.intact_since != 0) broker->intact_since = r->broker_state.intact_since;
         return;
-    case META_BROKER_REMOVED: fold_broker_removed(image, r); return;
-    case META_TOPIC: fold_topic(image, index, r); return;
-    case META_TOPIC_DELETED: fold_topic_deleted(image, r); return;
-    case META_TOPIC_RETIRED: fold_topic_retired(image, index, r); return;
-    case META_TOPIC_RESTORED: fold_topic_restored(image, index, r); return;
-    case META_PARTITION: fold_partition(image, index, r); return;
-    case META_CONFIG: fold_config(image, r); return;
+    case META_BROKER_REMOVED: apply_broker_removed(image, r); return;
+    case META_TOPIC: apply_topic(image, index, r); return;
+    case META_TOPIC_DELETED: apply_topic_deleted(image, r); return;
+    case META_TOPIC_SOFT_DELETED: apply_topic_soft_deleted(image, index, r); return;
+    case META_TOPIC_RESTORED: apply_topic_restored(image, index, r); return;
+    case META_PARTITION: apply_partition(image, index, r); return;
+    case META_CONFIG: apply_config(image, r); return;
     case META_PRODUCER_IDS: image->next_producer_id = r->producer_ids.next; return;
-    case META_VOTERS: fold_voters(image, r); return;
+    case META_VOTERS: apply_voters(image, r); return;
     }
     UNREACHABLE();
 }
 
-int meta_try(struct meta_image *image, uint64_t index, uint64_t term,
-             const struct meta_batch *batch, const char **why)
+int meta_apply(struct meta_image *image, uint64_t index, uint64_t term,
+               const struct meta_batch *batch, const char **why)
 {
     CHECK(index == image->index + 1);
     CHECK(term >= image->term);
@@ -468,19 +468,11 @@ int meta_try(struct meta_image *image, uint64_t index, uint64_t term,
     for (uint32_t i = 0; i < batch->count; i++) {
         int rc = meta_check(image, &batch->records[i], why);
         if (rc < 0) return rc;
-        meta_fold(image, index, &batch->records[i]);
+        meta_apply_record(image, index, &batch->records[i]);
     }
     image->index = index;
     image->term = term;
     return 0;
-}
-
-void meta_apply(struct meta_image *image, uint64_t index, uint64_t term,
-                const struct meta_batch *batch)
-{
-    const char *why;
-    int rc = meta_try(image, index, term, batch, &why);
-    if (rc < 0) check_failed(__FILE__, __LINE__, __func__, why);
 }
 
 void meta_image_close(struct meta_image *image)
@@ -498,9 +490,9 @@ void meta_image_close(struct meta_image *image)
         HASH_DELETE(by_name, image->topics_by_name, topic);
         free_topic(topic);
     }
-    struct meta_retired *retired, *next_retired;
-    HASH_ITER(hh, image->retired, retired, next_retired)
-    free_retired(image, retired);
+    struct meta_deleted *deleted, *next_deleted;
+    HASH_ITER(hh, image->deleted, deleted, next_deleted)
+    free_deleted_topic(image, deleted);
 
     struct meta_config *config, *next_config;
     HASH_ITER(hh, image->configs, config, next_config)

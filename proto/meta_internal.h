@@ -14,10 +14,9 @@
 /* Returns the partition state in a record. */
 struct meta_partition meta_partition_of(const struct meta_record *record, uint64_t index);
 
-/* Applies one record to the image. The record must be valid (meta_record_fault) and fit the image
- * (meta_misfit). The caller checks whether it is a legal next record, because a snapshot has no
- * history. */
-void meta_fold(struct meta_image *image, uint64_t index, const struct meta_record *record);
+/* Applies one record, which must pass meta_record_fault() and meta_conflict(). The caller checks
+ * whether it is a legal next record, because a snapshot has no history. */
+void meta_apply_record(struct meta_image *image, uint64_t index, const struct meta_record *record);
 
 /* Calls `visit` with the records that recreate the image, in a valid order, each with the index of
  * the decision that last changed it (0: unknown). */
@@ -25,15 +24,13 @@ void meta_visit(const struct meta_image *image,
                 void (*visit)(void *context, uint64_t index, const struct meta_record *record),
                 void *context);
 
-/* ---- meta_check.c: each returns NULL, or a text that is valid until the thread's next call.
- * ---- */
+/* ---- meta_check.c: each returns NULL, or a text valid until the thread's next call ---- */
 
 /* The error in the record itself, independent of the image. */
 const char *meta_record_fault(const struct meta_record *record);
 
-/* The reason why meta_fold() cannot apply the record: its object does not exist, or exists
- * already. */
-const char *meta_misfit(const struct meta_image *image, const struct meta_record *record);
+/* Why the record cannot be applied: its object does not exist, or exists already. */
+const char *meta_conflict(const struct meta_image *image, const struct meta_record *record);
 
 /* The invariant that the image violates. */
 const char *meta_image_fault(const struct meta_image *image);

@@ -1,9 +1,9 @@
-/* The image as a row of records: that is how it is stored, copied and hashed, so that what one of
- * them knows, all of them know. A snapshot is (numbers are big endian)
+/* The image as a sequence of records. Snapshots, copies and the hash all use this sequence, so
+ * they cover the same state. A snapshot is (numbers are big endian)
  *
  *   magic (4) | version (4) | index (8) | term (8) | { size (4) | SnapshotItem }... | CRC32C (4)
  *
- * and the checksum is of everything before it.
+ * and the checksum covers everything before it.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -35,7 +35,7 @@ static struct meta_record record_of_broker(const struct meta_broker *b)
     struct meta_record r = {.kind = META_BROKER};
     r.broker.id = b->id;
     r.broker.epoch = b->epoch;
-    r.broker.whole_since = b->whole_since;
+    r.broker.intact_since = b->intact_since;
     r.broker.incarnation = b->incarnation;
     r.broker.secret = b->secret;
     r.broker.rack = text_or_absent(b->rack);
@@ -90,7 +90,7 @@ static struct meta_record record_of_partition(const struct meta_topic *t, uint32
     return r;
 }
 
-/* Where the records go to. */
+/* The receiver of the records. */
 struct visitor {
     void (*visit)(void *context, uint64_t index, const struct meta_record *record);
     void *context;
@@ -167,18 +167,18 @@ static void visit_configs(const struct meta_config *configs, uint64_t index,
     }
 }
 
-/* As they came to be: made, and then retired. Before those that are there, who may have the name of
- * one of them. */
-static void visit_retired(const struct meta_image *image, const struct visitor *v)
+/* Each is created and then soft-deleted. They precede the existing topics, which may have the same
+ * names. */
+static void visit_deleted_topics(const struct meta_image *image, const struct visitor *v)
 {
-    for (const struct meta_retired *x = image->retired; x != NULL; x = x->hh.next) {
+    for (const struct meta_deleted *x = image->deleted; x != NULL; x = x->hh.next) {
         visit_topic(x->topic, v);
         visit_configs(x->configs, x->index, v);
 
-        struct meta_record r = {.kind = META_TOPIC_RETIRED};
-        r.topic_retired.id = x->id;
-        r.topic_retired.wall_ms = x->wall_ms;
-        r.topic_retired.due_ms = x->due_ms;
+        struct meta_record r = {.kind = META_TOPIC_SOFT_DELETED};
+        r.topic_soft_deleted.id = x->id;
+        r.topic_soft_deleted.wall_ms = x->wall_ms;
+        r.topic_soft_deleted.due_ms = x->due_ms;
         v->visit(v->context, x->index, &r);
     }
 }
@@ -190,7 +190,7 @@ void meta_visit(const struct meta_image *image,
     const struct visitor v = {.visit = visit, .context = context};
     visit_cluster(image, &v);
     visit_brokers(image, &v);
-    visit_retired(image, &v);
+    visit_deleted_topics(image, &v);
     visit_topics(image, &v);
     visit_configs(image->configs, 0, &v);
 }
@@ -199,7 +199,7 @@ void meta_visit(const struct meta_image *image,
 
 static void visit_copy(void *context, uint64_t index, const struct meta_record *record)
 {
-    meta_fold(context, index, record);
+    meta_apply_record(context, index, record);
 }
 
 void meta_image_copy(struct meta_image *to, const struct meta_image *from)
@@ -227,7 +227,7 @@ static void visit_hash(void *context, uint64_t index, const struct meta_record *
     meta_item_encode(index, record, &h->row);
     CHECK(writer_ok(&h->row));
 
-    /* A sum, because the order in which the rows come is not part of what is equal. */
+    /* A sum makes the hash independent of the order of the records. */
     h->sum += XXH64(h->row.base, h->row.size, 0);
 }
 
@@ -273,13 +273,13 @@ void meta_snapshot_write(const struct meta_image *image, struct writer *out)
     write_i32(out, (int32_t)crc32c(out->base + start, out->size - start));
 }
 
-int meta_adopt(struct meta_image *image, uint64_t index, const struct meta_record *record,
-               const char **why)
+int meta_import(struct meta_image *image, uint64_t index, const struct meta_record *record,
+                const char **why)
 {
     *why = meta_record_fault(record);
-    if (*why == NULL) *why = meta_misfit(image, record);
+    if (*why == NULL) *why = meta_conflict(image, record);
     if (*why != NULL) return -ERR_INVALID;
-    meta_fold(image, index, record);
+    meta_apply_record(image, index, record);
     return 0;
 }
 
@@ -294,15 +294,15 @@ static int read_items(struct reader *in, struct arena *arena, struct meta_image 
         arena->used = 0;
         int rc = meta_item_decode(item, arena, &index, &record);
         if (rc == -ERR_UNSUPPORTED) return rc;
-        if (rc < 0 || meta_misfit(image, &record) != NULL) return -ERR_CORRUPT;
+        if (rc < 0 || meta_conflict(image, &record) != NULL) return -ERR_CORRUPT;
 
-        /* A snapshot has each thing once: what comes twice would have had a history. */
+        /* A snapshot contains each broker and partition once. */
         bool is_repeated =
             (record.kind == META_BROKER && meta_broker_find(image, record.broker.id) != NULL) ||
             (record.kind == META_PARTITION &&
              meta_partition_find(image, record.partition.topic_id, record.partition.partition));
         if (is_repeated) return -ERR_CORRUPT;
-        meta_fold(image, index, &record);
+        meta_apply_record(image, index, &record);
     }
     return 0;
 }

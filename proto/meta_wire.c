@@ -33,14 +33,14 @@ RECORD(broker,
     PB_ARRAY(listeners, listener_count, listener),
     PB_TEXT(replication_listener, META_TEXT_MAX),
     PB_TEXT(version, META_WORD_MAX),
-    PB_NUMBER(whole_since))
+    PB_NUMBER(intact_since))
 
 RECORD(broker_state,
     PB_NUMBER(id),
     PB_NUMBER(epoch),
     PB_BOOL(fenced),
     PB_BOOL(stopping),
-    PB_NUMBER(whole_since))
+    PB_NUMBER(intact_since))
 
 RECORD(broker_removed,
     PB_NUMBER(id))
@@ -86,7 +86,7 @@ PB_TABLE(voter, struct meta_voter, Pb__Voter,
 RECORD(voters,
     PB_ARRAY(voters, count, voter))
 
-RECORD(topic_retired,
+RECORD(topic_soft_deleted,
     PB_UUID(id),
     PB_NUMBER(wall_ms),
     PB_NUMBER(due_ms))
@@ -112,7 +112,7 @@ PB_TABLE(batch_head, struct meta_batch, Pb__Batch,
     X(CONFIG,         config)         \
     X(PRODUCER_IDS,   producer_ids)   \
     X(VOTERS,         voters)         \
-    X(TOPIC_RETIRED,  topic_retired)  \
+    X(TOPIC_SOFT_DELETED,  topic_soft_deleted)  \
     X(TOPIC_RESTORED, topic_restored)
 
 #define X(NAME, m) \
@@ -137,8 +137,8 @@ int32_t meta_level_of(const struct meta_record *records, uint32_t count)
     int32_t level = 1;
     for (uint32_t i = 0; i < count; i++) {
         enum meta_kind kind = records[i].kind;
-        bool is_new = kind == META_TOPIC_RETIRED || kind == META_TOPIC_RESTORED;
-        if (is_new && level < META_LEVEL_RETIRED) level = META_LEVEL_RETIRED;
+        bool is_new = kind == META_TOPIC_SOFT_DELETED || kind == META_TOPIC_RESTORED;
+        if (is_new && level < META_LEVEL_RESTORE) level = META_LEVEL_RESTORE;
     }
     return level;
 }

@@ -1,5 +1,4 @@
-/* The tables of the APIs that change topics and configurations, or ask for what may be done to the
- * cluster and by whom. */
+/* The tables of the APIs that change topics and configurations, or describe permissions. */
 #include "proto/msg/alter_configs.h"
 #include "proto/msg/create_partitions.h"
 #include "proto/msg/create_topics.h"
@@ -12,7 +11,7 @@
 #include "proto/msg/describe_transactions.h"
 #include "proto/msg/incremental_alter_configs.h"
 #include "proto/msg/list_transactions.h"
-#include "proto/msg/retired_topics.h"
+#include "proto/msg/restore_topics.h"
 
 DEFINE(CREATE_TOPICS_REQUEST_ASSIGNMENT, create_topics_request_assignment);
 DEFINE(CREATE_TOPICS_REQUEST_CONFIG, create_topics_request_config);
@@ -27,10 +26,10 @@ DEFINE(DELETE_TOPICS_REQUEST, delete_topics_request);
 DEFINE(DELETE_TOPICS_RESPONSE_TOPIC, delete_topics_response_topic);
 DEFINE(DELETE_TOPICS_RESPONSE, delete_topics_response);
 
-DEFINE(RETIRED_TOPICS_REQUEST_TOPIC, retired_topics_request_topic);
-DEFINE(RETIRED_TOPICS_REQUEST, retired_topics_request);
-DEFINE(RETIRED_TOPICS_RESPONSE_TOPIC, retired_topics_response_topic);
-DEFINE(RETIRED_TOPICS_RESPONSE, retired_topics_response);
+DEFINE(RESTORE_TOPICS_REQUEST_TOPIC, restore_topics_request_topic);
+DEFINE(RESTORE_TOPICS_REQUEST, restore_topics_request);
+DEFINE(RESTORE_TOPICS_RESPONSE_TOPIC, restore_topics_response_topic);
+DEFINE(RESTORE_TOPICS_RESPONSE, restore_topics_response);
 
 DEFINE(CREATE_PARTITIONS_REQUEST_ASSIGNMENT, create_partitions_request_assignment);
 DEFINE(CREATE_PARTITIONS_REQUEST_TOPIC, create_partitions_request_topic);

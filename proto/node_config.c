@@ -30,7 +30,7 @@ static bool has_word(const char *words, const char *wanted)
     return false;
 }
 
-/* ---- Who. ---- */
+/* ---- Role, ID and default values. ---- */
 
 static bool has_role(const struct server_config *c, const char *role)
 {
@@ -51,7 +51,8 @@ static int check_role(struct server_config *c, const char *role)
     while (config_next_word(&rest, &word)) {
         bool is_broker = slice_equal(word, slice_of_text("broker"));
         if (!is_broker && !slice_equal(word, slice_of_text("controller")))
-            return config_refuse(c, "process.roles=%.100s: there are broker and controller", roles);
+            return config_refuse(
+                c, "process.roles=%.100s: the valid roles are broker and controller", roles);
     }
     if (has_role(c, role)) return 0;
     bool is_broker = strcmp(role, "broker") == 0;
@@ -66,7 +67,8 @@ static int read_id(struct server_config *c, int32_t *out)
     if (id < 0) return config_refuse(c, "node.id is not set: each node needs its own");
     bool has_both = config_is_set(c, "broker.id") && config_number_of(c, "broker.id") >= 0;
     if (has_both && config_number_of(c, "broker.id") != id)
-        return config_refuse(c, "broker.id=%s and node.id=%s are the same thing: leave one out",
+        return config_refuse(c,
+                             "broker.id=%s and node.id=%s conflict: they are synonyms; remove one",
                              config_text(c, "broker.id"), config_text(c, "node.id"));
     *out = (int32_t)id;
     return 0;
@@ -80,7 +82,7 @@ static uint32_t count_words(const char *words)
     return count;
 }
 
-/* Its own id, where the only voter has one. */
+/* A single bootstrap address has no ID and counts as this node. */
 static bool is_only_voter(const struct server_config *c, int32_t id)
 {
     bool has_ids = config_is_set(c, "controller.quorum.voters");
@@ -90,15 +92,15 @@ static bool is_only_voter(const struct server_config *c, int32_t id)
     return !has_ids || atoll(voters + strspn(voters, ", \t")) == id;
 }
 
-/* A session is five signs of life, as it is by default. */
+/* If the default session timeout is too short for the heartbeat interval, it is five intervals. */
 static void default_session(struct server_config *c)
 {
-    static const char beat[] = "broker.heartbeat.interval.ms";
+    static const char heartbeat[] = "broker.heartbeat.interval.ms";
     static const char session[] = "broker.session.timeout.ms";
     char text[32];
-    int64_t beat_ms = config_number_of(c, beat);
-    if (config_is_set(c, session) || beat_ms < config_number_of(c, session)) return;
-    (void)snprintf(text, sizeof text, "%lld", (long long)(5 * beat_ms));
+    int64_t heartbeat_ms = config_number_of(c, heartbeat);
+    if (config_is_set(c, session) || heartbeat_ms < config_number_of(c, session)) return;
+    (void)snprintf(text, sizeof text, "%lld", (long long)(5 * heartbeat_ms));
     int rc = config_set(c, session, text);
     CHECK(rc == 0);
 }
@@ -116,7 +118,7 @@ static void default_replication(struct server_config *c, int32_t id)
     }
 }
 
-/* ---- Where. ---- */
+/* ---- Listeners. ---- */
 
 bool node_host_is_loopback(const char *host)
 {
@@ -129,7 +131,7 @@ bool node_host_is_any(const char *host)
     return host[0] == '\0' || strcmp(host, "0.0.0.0") == 0 || strcmp(host, "::") == 0;
 }
 
-bool node_is_of_controllers(const struct server_config *c, const char *listener)
+bool node_is_controller_listener(const struct server_config *c, const char *listener)
 {
     return has_word(config_text(c, "controller.listener.names"), listener);
 }
@@ -137,7 +139,7 @@ bool node_is_of_controllers(const struct server_config *c, const char *listener)
 static const char *const protocols[] = {"PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"};
 #define PROTOCOL_COUNT (sizeof protocols / sizeof protocols[0])
 
-/* Its name, or NULL: there is no such protocol. */
+/* Returns the protocol's canonical name, or NULL if it is unknown. */
 static const char *protocol_named(struct slice word)
 {
     for (size_t i = 0; i < PROTOCOL_COUNT; i++) {
@@ -165,12 +167,11 @@ static int next_entry(struct server_config *c, const char **rest, struct slice *
     *protocol =
         colon == NULL ? NULL : protocol_named(trimmed(slice_of(colon + 1, word.size - size - 1)));
     if (*protocol != NULL) return 1;
-    return config_refuse(c,
-                         "listener.security.protocol.map: NAME:PLAINTEXT is expected, and not %.*s",
+    return config_refuse(c, "listener.security.protocol.map: NAME:PLAINTEXT is expected, got %.*s",
                          SLICE_TEXT(word));
 }
 
-/* Does `listeners` have it? */
+/* Returns whether `listeners` has this name. */
 static bool has_listener(const struct server_config *c, struct slice name)
 {
     const char *rest = config_text(c, "listeners");
@@ -184,39 +185,39 @@ static bool has_listener(const struct server_config *c, struct slice name)
     return false;
 }
 
-/* What the map says that `name` speaks; without an entry a name that is a protocol's speaks that,
- * and any other PLAINTEXT. But where an entry without a listener asks for more than that, the name
- * may be misspelt in one of the two places. */
+/* Finds the protocol of a listener in the map. Without an entry, a listener that is named after a
+ * protocol uses it, and any other uses PLAINTEXT. That default is refused if the map assigns a
+ * secure protocol to an unknown listener, because one of the two names may be misspelt. */
 static int protocol_of(struct server_config *c, const char *name, const char **protocol)
 {
-    const char *rest = config_text(c, "listener.security.protocol.map"), *found = NULL, *its;
+    const char *rest = config_text(c, "listener.security.protocol.map"), *found = NULL,
+               *entry_protocol;
     struct slice entry, stray = {0};
     int rc = 0;
-    while (rest != NULL && (rc = next_entry(c, &rest, &entry, &its)) == 1) {
-        bool is_plain = strcmp(its, "PLAINTEXT") == 0;
+    while (rest != NULL && (rc = next_entry(c, &rest, &entry, &entry_protocol)) == 1) {
+        bool is_plain = strcmp(entry_protocol, "PLAINTEXT") == 0;
         if (!is_plain && protocol_named(entry) == NULL && !has_listener(c, entry)) stray = entry;
         if (!is_same_word(entry, name)) continue;
-        if (found != NULL && strcmp(found, its) != 0)
+        if (found != NULL && strcmp(found, entry_protocol) != 0)
             return config_refuse(c, "listener.security.protocol.map names %s twice", name);
-        found = its;
+        found = entry_protocol;
     }
     if (rc != 0) return rc;
     *protocol = found != NULL ? found : protocol_named(slice_of_text(name));
     if (*protocol != NULL) return 0;
     *protocol = "PLAINTEXT";
     if (stray.size == 0) return 0;
-    return config_refuse(
-        c,
-        "listener.security.protocol.map has %.*s, which is no listener, and no %s: "
-        "say %s:PLAINTEXT, if that is meant",
-        SLICE_TEXT(stray), name, name);
+    return config_refuse(c,
+                         "listener.security.protocol.map has an entry for unknown listener %.*s "
+                         "but none for %s; correct the name, or add %s:PLAINTEXT",
+                         SLICE_TEXT(stray), name, name);
 }
 
 static int refuse_protocol(struct server_config *c, const char *name, const char *protocol)
 {
     return config_refuse(c,
-                         "listener.security.protocol.map: listener %s is to speak %s, which is "
-                         "not there yet: say %s:PLAINTEXT, on trusted networks",
+                         "listener.security.protocol.map: listener %s uses %s, which is not "
+                         "supported yet; use %s:PLAINTEXT on a trusted network",
                          name, protocol, name);
 }
 
@@ -228,12 +229,12 @@ static int check_protocol(struct server_config *c, const char *name)
     return refuse_protocol(c, name, protocol);
 }
 
-void node_name_normal(char *listener)
+void node_normalize_listener(char *listener)
 {
     for (; *listener != '\0'; listener++) *listener = (char)toupper((unsigned char)*listener);
 }
 
-static bool is_same_place(const struct node_listener *a, const struct node_listener *b)
+static bool is_same_address(const struct node_listener *a, const struct node_listener *b)
 {
     if (a->port != b->port) return false;
     return strcmp(a->host, b->host) == 0 || node_host_is_any(a->host) || node_host_is_any(b->host);
@@ -248,22 +249,23 @@ int node_listeners(struct server_config *c, struct node_listener out[NODE_LISTEN
     *count = 0;
     while ((rc = config_next_address(&rest, "://", l.name, sizeof l.name, l.host, sizeof l.host,
                                      &l.port)) == 1) {
-        node_name_normal(l.name);
+        node_normalize_listener(l.name);
         if (*count == NODE_LISTENERS_MAX)
-            return config_refuse(c, "listeners: %d are the most", NODE_LISTENERS_MAX);
+            return config_refuse(c, "listeners: at most %d listeners are allowed",
+                                 NODE_LISTENERS_MAX);
         for (uint32_t i = 0; i < *count; i++) {
             if (strcmp(out[i].name, l.name) == 0)
-                return config_refuse(c, "listeners: %s stands there twice", l.name);
-            if (is_same_place(&out[i], &l))
+                return config_refuse(c, "listeners: %s is listed twice", l.name);
+            if (is_same_address(&out[i], &l))
                 return config_refuse(c, "listeners: %s and %s have the same port %u", out[i].name,
                                      l.name, l.port);
         }
         if (check_protocol(c, l.name) != 0) return -ERR_INVALID;
-        l.is_controllers = node_is_of_controllers(c, l.name);
+        l.is_controllers = node_is_controller_listener(c, l.name);
         out[(*count)++] = l;
     }
     if (rc == 0 && *count > 0) return 0;
-    return config_refuse(c, "listeners: NAME://host:port,... is expected, and not %.200s",
+    return config_refuse(c, "listeners: NAME://host:port,... is expected, got %.200s",
                          rest[0] == '\0' ? "nothing" : rest);
 }
 
@@ -284,7 +286,7 @@ static int read_http(struct server_config *c, char host[ENV_HOST_MAX], uint16_t 
 static int add_voter(struct server_config *c, const char *key, struct node_voter *out, uint32_t max,
                      uint32_t *count, const struct node_voter *v)
 {
-    if (*count == max) return config_refuse(c, "%s: %u controllers are the most", key, max);
+    if (*count == max) return config_refuse(c, "%s: at most %u controllers are allowed", key, max);
     for (uint32_t i = 0; i < *count; i++) {
         if (v->id != 0 && out[i].id == v->id)
             return config_refuse(c, "%s names node %u twice", key, node_of_voter(v->id));
@@ -292,14 +294,13 @@ static int add_voter(struct server_config *c, const char *key, struct node_voter
             return config_refuse(c, "%s names %.100s:%u twice", key, v->host, v->port);
     }
     if (node_host_is_any(v->host))
-        return config_refuse(c, "%s: a host that all nodes reach is expected before :%u", key,
+        return config_refuse(c, "%s: a host that all nodes can reach is expected before :%u", key,
                              v->port);
     out[(*count)++] = *v;
     return 0;
 }
 
-/* Brokers and controllers would speak plain text to controllers that are to be spoken to otherwise.
- */
+/* Refuses a secure protocol for the controller listener: nodes would connect in plain text. */
 static int check_controllers(struct server_config *c)
 {
     const char *rest = config_text(c, "listener.security.protocol.map"), *protocol;
@@ -308,7 +309,7 @@ static int check_controllers(struct server_config *c)
     while ((rc = next_entry(c, &rest, &name, &protocol)) == 1) {
         char text[NODE_NAME_SIZE];
         (void)snprintf(text, sizeof text, "%.*s", SLICE_TEXT(name));
-        if (strcmp(protocol, "PLAINTEXT") == 0 || !node_is_of_controllers(c, text)) continue;
+        if (strcmp(protocol, "PLAINTEXT") == 0 || !node_is_controller_listener(c, text)) continue;
         return refuse_protocol(c, text, protocol);
     }
     return rc;
@@ -322,8 +323,8 @@ int node_voters(struct server_config *c, struct node_voter *out, uint32_t max, u
     const char *form = has_ids ? "id@host:port,..." : "host:port,...";
     *count = 0;
     if (!config_is_set(c, key))
-        return config_refuse(c, "controller.quorum.voters is not set: name the controllers, "
-                                "id@host:port,... (there is no ZooKeeper here)");
+        return config_refuse(c, "controller.quorum.voters is not set: list the controllers as "
+                                "id@host:port,... (ZooKeeper is not used)");
 
     const char *rest = config_text(c, key);
     char id[32] = "0";
@@ -338,10 +339,10 @@ int node_voters(struct server_config *c, struct node_voter *out, uint32_t max, u
         if (add_voter(c, key, out, max, count, &v) != 0) return -ERR_INVALID;
     }
     if (rc == 0 && *count > 0) return 0;
-    return config_refuse(c, "%s: %s is expected, and not %.200s", key, form, rest);
+    return config_refuse(c, "%s: %s is expected, got %.200s", key, form, rest);
 }
 
-/* ---- The rest. ---- */
+/* ---- Directories and seeds. ---- */
 
 const char *node_directories_key(const struct server_config *c)
 {
@@ -399,9 +400,10 @@ int node_configure(struct server_config *c, const char *role, int32_t *id, struc
         .ring_flush_ms = RING_FLUSH_MS,
     };
     if (o->ring_bytes != 0 && o->ring_bytes < RING_MIN_BYTES)
-        return config_refuse(c, "ring.bytes=%llu is too small to hold anything: %u at least, or 0",
-                             (unsigned long long)o->ring_bytes, RING_MIN_BYTES);
-    int rc = config_need_above(c, "broker.session.timeout.ms", "broker.heartbeat.interval.ms");
+        return config_refuse(
+            c, "ring.bytes=%llu is too small: the minimum is %u; 0 disables the event ring",
+            (unsigned long long)o->ring_bytes, RING_MIN_BYTES);
+    int rc = config_check_above(c, "broker.session.timeout.ms", "broker.heartbeat.interval.ms");
     if (rc == 0) rc = read_http(c, o->http_host, &o->http_port);
     return rc == 0 ? read_seeds(c, o) : rc;
 }
@@ -414,7 +416,7 @@ int node_refused(const struct node_program *program, const struct server_config 
     return USAGE_STATUS;
 }
 
-/* In this order, with a comma between them. */
+/* Prints the roles in a fixed order, separated by a comma. */
 static void print_roles(const struct server_config *c)
 {
     bool is_broker = has_role(c, "broker"), is_controller = has_role(c, "controller");
@@ -448,25 +450,27 @@ bool node_begin(const struct node_program *program, int argc, char **argv, char 
     return !is_roles;
 }
 
-void node_say_no_effect(const struct node_program *program, const struct server_config *c)
+void node_log_ignored_keys(const struct node_program *program, const struct server_config *c)
 {
     for (uint32_t i = 0; i < c->count; i++) {
         const struct server_key *key = c->values[i].key;
-        if (c->values[i].is_other)
-            (void)fprintf(stderr, "%s: %s=%lld is taken as %s\n", program->name, key->name,
-                          (long long)c->values[i].asked, c->values[i].text);
+        if (c->values[i].is_clamped)
+            (void)fprintf(stderr, "%s: %s=%lld is outside the supported range; using %s\n",
+                          program->name, key->name, (long long)c->values[i].requested,
+                          c->values[i].text);
         if (key->verdict != CONFIG_NO_EFFECT) continue;
         (void)fprintf(stderr, "%s: %s has no effect: %s\n", program->name, key->name, key->text);
     }
-    for (uint32_t i = 0; i < c->stranger_count; i++) {
-        const struct config_key *topics = topic_config_find(slice_of_text(c->strangers[i]));
+    for (uint32_t i = 0; i < c->unknown_count; i++) {
+        const struct config_key *topics = topic_config_find(slice_of_text(c->unknown_keys[i]));
         if (topics != NULL && topics->synonym != NULL)
-            (void)fprintf(stderr,
-                          "%s: %s has no effect: it is a key of topics; for all of them: %s\n",
-                          program->name, c->strangers[i], topics->synonym);
+            (void)fprintf(
+                stderr,
+                "%s: %s has no effect: it is a topic key; set the default for all topics with %s\n",
+                program->name, c->unknown_keys[i], topics->synonym);
         else
             (void)fprintf(stderr, "%s: %s has no effect: there is no such key\n", program->name,
-                          c->strangers[i]);
+                          c->unknown_keys[i]);
     }
 }
 
@@ -474,8 +478,9 @@ void node_warn_open(const struct node_program *program, const char *what, const 
                     const char *danger)
 {
     if (node_host_is_loopback(host)) return;
-    (void)fprintf(stderr,
-                  "%s: %s is open to %s: there is no authentication yet, whoever reaches it %s\n",
-                  program->name, what,
-                  node_host_is_any(host) ? "every network of this machine" : host, danger);
+    (void)fprintf(
+        stderr,
+        "%s: %s is open to %s: there is no authentication yet, so anyone who can connect %s\n",
+        program->name, what, node_host_is_any(host) ? "every network of this machine" : host,
+        danger);
 }

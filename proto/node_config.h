@@ -63,10 +63,10 @@ MUST_USE int node_voters(struct server_config *c, struct node_voter *out, uint32
                          uint32_t *count);
 
 /* Converts a name to upper case, in place. */
-void node_name_normal(char *listener);
+void node_normalize_listener(char *listener);
 
 /* Is the listener in controller.listener.names? */
-bool node_is_of_controllers(const struct server_config *c, const char *listener);
+bool node_is_controller_listener(const struct server_config *c, const char *listener);
 
 /* Returns "log.dirs", or "log.dir" if log.dirs is not set. An empty log.dirs is set, and has no
  * directory. */
@@ -91,7 +91,7 @@ bool node_begin(const struct node_program *program, int argc, char **argv, char 
 int node_refused(const struct node_program *program, const struct server_config *c);
 
 /* Prints the keys that have no effect, and the values that were changed. */
-void node_say_no_effect(const struct node_program *program, const struct server_config *c);
+void node_log_ignored_keys(const struct node_program *program, const struct server_config *c);
 
 /* Warns that `what` is open to the network at `host`, unless it is a loopback address. */
 void node_warn_open(const struct node_program *program, const char *what, const char *host,

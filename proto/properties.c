@@ -10,7 +10,7 @@
 #include "common/check.h"
 #include "common/text.h"
 
-#define FIRST_ROOM 4096
+#define INITIAL_CAPACITY 4096
 #define CHARACTER_MAX_BYTES 4
 #define REPLACEMENT 0xfffdu
 
@@ -18,7 +18,7 @@
 struct text {
     char *at;
     size_t size;
-    size_t room;
+    size_t capacity;
 };
 
 static int refuse(char why[PROPERTIES_WHY_SIZE], const char *format, ...)
@@ -33,18 +33,19 @@ static int refuse(char why[PROPERTIES_WHY_SIZE], const char *format, ...)
     return -ERR_INVALID;
 }
 
-static void need_room(struct text *t, size_t more)
+static void reserve(struct text *t, size_t more)
 {
-    if (t->size + more <= t->room) return;
-    while (t->size + more > t->room) t->room = t->room == 0 ? FIRST_ROOM : 2 * t->room;
-    t->at = realloc(t->at, t->room);
+    if (t->size + more <= t->capacity) return;
+    while (t->size + more > t->capacity)
+        t->capacity = t->capacity == 0 ? INITIAL_CAPACITY : 2 * t->capacity;
+    t->at = realloc(t->at, t->capacity);
     CHECK(t->at != NULL);
 }
 
 /* As UTF-8. */
 static void add_character(struct text *t, uint32_t c)
 {
-    need_room(t, CHARACTER_MAX_BYTES);
+    reserve(t, CHARACTER_MAX_BYTES);
     char *at = t->at + t->size;
     if (c < 0x80) {
         at[0] = (char)c;
@@ -67,9 +68,9 @@ static void add_character(struct text *t, uint32_t c)
     }
 }
 
-/* ---- The whole file. ---- */
+/* ---- Reading the file. ---- */
 
-static int read_whole(const char *path, struct text *out, char why[PROPERTIES_WHY_SIZE])
+static int read_file(const char *path, struct text *out, char why[PROPERTIES_WHY_SIZE])
 {
     FILE *file = fopen(path, "re");
     if (file == NULL) {
@@ -79,19 +80,19 @@ static int read_whole(const char *path, struct text *out, char why[PROPERTIES_WH
     }
     size_t got;
     do {
-        need_room(out, FIRST_ROOM);
-        got = fread(out->at + out->size, 1, FIRST_ROOM, file);
+        reserve(out, INITIAL_CAPACITY);
+        got = fread(out->at + out->size, 1, INITIAL_CAPACITY, file);
         out->size += got;
     } while (got > 0 && out->size <= PROPERTIES_MAX_BYTES);
-    bool is_broken = ferror(file) != 0;
+    bool has_failed = ferror(file) != 0;
     (void)fclose(file);
-    if (is_broken) return refuse(why, "it cannot be read");
+    if (has_failed) return refuse(why, "could not read the file");
     if (out->size > PROPERTIES_MAX_BYTES)
-        return refuse(why, "it is longer than %d bytes", PROPERTIES_MAX_BYTES);
+        return refuse(why, "the file is longer than %d bytes", PROPERTIES_MAX_BYTES);
     return 0;
 }
 
-/* ---- What its bytes mean. ---- */
+/* ---- Character encodings. ---- */
 
 static bool is_utf8(const struct text *t)
 {
@@ -147,7 +148,7 @@ static bool begins_with(const struct text *t, const char *bytes, size_t size)
     return t->size >= size && memcmp(t->at, bytes, size) == 0;
 }
 
-/* A file of UTF-16 without a mark shows it by the zero in its first character. */
+/* UTF-16 without a byte-order mark is detected by the zero byte in its first character. */
 static int decode(const struct text *from, struct text *to, char why[PROPERTIES_WHY_SIZE])
 {
     bool is_little = begins_with(from, "\xff\xfe", 2);
@@ -160,14 +161,14 @@ static int decode(const struct text *from, struct text *to, char why[PROPERTIES_
     if (is_little || is_big) {
         from_utf16(from, is_big, to);
     } else if (is_utf8(from)) {
-        need_room(to, from->size + 1);
+        reserve(to, from->size + 1);
         if (from->size > mark) memcpy(to->at, from->at + mark, from->size - mark);
         to->size = from->size - mark;
     } else {
         for (size_t i = mark; i < from->size; i++) add_character(to, (uint8_t)from->at[i]);
     }
     if (to->size == 0 || memchr(to->at, '\0', to->size) == NULL) return 0;
-    return refuse(why, "it is not a text file: there are zero bytes in it");
+    return refuse(why, "not a text file: it contains NUL bytes");
 }
 
 /* ---- Lines. ---- */
@@ -197,8 +198,8 @@ static const char *skip_blanks(const char *at, const char *end)
     return at;
 }
 
-/* One line with those that go on after it: an odd number of backslashes ends each but the last. It
- * is empty at the end of the text. `*first` is where it begins. */
+/* Reads one logical line. A line that ends in an odd number of backslashes continues on the next.
+ * The result is empty at the end of the text. `*first` is its first line number. */
 static void take_line(const char **at, const char *end, uint32_t *line, uint32_t *first,
                       struct text *out)
 {
@@ -214,14 +215,14 @@ static void take_line(const char **at, const char *end, uint32_t *line, uint32_t
         while (slashes < size && from[size - 1 - slashes] == '\\') slashes++;
         is_continued = slashes % 2 == 1;
         if (is_continued) size--;
-        need_room(out, size + 1);
+        reserve(out, size + 1);
         memcpy(out->at + out->size, from, size);
         out->size += size;
         from = next_line(to, end, line);
         if (is_continued) from = skip_blanks(from, end);
     }
     *at = from;
-    need_room(out, 1);
+    reserve(out, 1);
     out->at[out->size] = '\0';
 }
 
@@ -241,7 +242,7 @@ static bool take_unit(const char *at, uint32_t *unit)
     return true;
 }
 
-/* What stands behind "\u", also when two of them make one character. */
+/* Decodes the digits after "\u", including surrogate pairs. */
 static int take_escape(const char **at, struct text *out, char why[PROPERTIES_WHY_SIZE])
 {
     uint32_t unit, low;
@@ -262,7 +263,7 @@ static int unescape(const char *text, struct text *out, char why[PROPERTIES_WHY_
 {
     static const char letters[] = "tnrf";
     static const char blanks[] = "\t\n\r\f";
-    need_room(out, strlen(text) + 1);
+    reserve(out, strlen(text) + 1);
     while (*text != '\0') {
         char c = *text++;
         if (c == '\\' && *text != '\0') {
@@ -274,10 +275,10 @@ static int unescape(const char *text, struct text *out, char why[PROPERTIES_WHY_
                 continue;
             }
         }
-        need_room(out, 1);
+        reserve(out, 1);
         out->at[out->size++] = c;
     }
-    need_room(out, 1);
+    reserve(out, 1);
     out->at[out->size++] = '\0';
     return 0;
 }
@@ -298,7 +299,7 @@ static char *key_end(char *text)
     return text;
 }
 
-static int take_pair(char *line, struct text *room, properties_pair_fn *take, void *arg,
+static int take_pair(char *line, struct text *scratch, properties_pair_fn *take, void *arg,
                      char why[PROPERTIES_WHY_SIZE])
 {
     char *end = key_end(line);
@@ -306,33 +307,33 @@ static int take_pair(char *line, struct text *room, properties_pair_fn *take, vo
     if (*value == '=' || *value == ':') value++;
     *end = '\0';
 
-    room->size = 0;
-    int rc = unescape(line, room, why);
-    size_t split = room->size;
-    /* Where the key ended at the end of the line, the value is that end. */
-    if (rc == 0) rc = unescape(value, room, why);
-    return rc == 0 ? take(arg, room->at, properties_trim(room->at + split)) : rc;
+    scratch->size = 0;
+    int rc = unescape(line, scratch, why);
+    size_t split = scratch->size;
+    /* If the key ends the line, the value is empty. */
+    if (rc == 0) rc = unescape(value, scratch, why);
+    return rc == 0 ? take(arg, scratch->at, properties_trim(scratch->at + split)) : rc;
 }
 
 int properties_read(const char *path, properties_pair_fn *take, void *arg, uint32_t *line,
                     char why[PROPERTIES_WHY_SIZE])
 {
-    struct text bytes = {0}, text = {0}, whole = {0}, room = {0};
+    struct text bytes = {0}, text = {0}, logical_line = {0}, scratch = {0};
     *line = 0;
     why[0] = '\0';
-    int rc = read_whole(path, &bytes, why);
+    int rc = read_file(path, &bytes, why);
     if (rc == 0) rc = decode(&bytes, &text, why);
     if (rc == 0 && text.size > 0) {
         const char *at = text.at, *end = text.at + text.size;
         uint32_t next = 1;
         while (rc == 0 && at < end) {
-            take_line(&at, end, &next, line, &whole);
-            if (whole.size > 0) rc = take_pair(whole.at, &room, take, arg, why);
+            take_line(&at, end, &next, line, &logical_line);
+            if (logical_line.size > 0) rc = take_pair(logical_line.at, &scratch, take, arg, why);
         }
     }
     free(bytes.at);
     free(text.at);
-    free(whole.at);
-    free(room.at);
+    free(logical_line.at);
+    free(scratch.at);
     return rc;
 }

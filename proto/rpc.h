@@ -1,5 +1,6 @@
 /* rpc.h -- encodes and decodes the messages between controllers, and between brokers and
- * controllers. No protobuf type leaves rpc.c: this header has plain C structs.
+ * controllers. No protobuf type leaves rpc.c: this header has plain C structs. The caller owns
+ * all memory. The module keeps no state, so any thread may call it.
  *
  * A frame is (numbers are 4 bytes, big endian):
  *
@@ -165,7 +166,7 @@ struct rpc_msg {
             uint32_t listener_count;
             struct meta_listener listeners[META_LISTENERS_MAX];
             struct slice replication_listener;
-            bool is_log_whole; /* Same boot and device as when it was written (DESIGN 6.10). */
+            bool is_log_intact; /* Same boot and device as when it was written (DESIGN 6.10). */
             bool is_log_empty; /* All of its log directories are empty. */
             uint64_t applied_index;
             struct slice cluster_id;

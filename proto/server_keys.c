@@ -41,16 +41,16 @@ const struct server_key *config_key_find(const char *name)
     return NULL;
 }
 
-/* ---- Slips of the pen. ---- */
+/* ---- Suggestions for misspelt keys. ---- */
 
-#define SHORT_NAME 8 /* Names up to this length are known again with one slip, others with two. */
+#define SHORT_NAME 8 /* Names up to this length match with one edit, others with two. */
 
 static size_t least(size_t a, size_t b)
 {
     return a < b ? a : b;
 }
 
-/* How many characters must be changed, added, left out, or exchanged with their neighbour. */
+/* The edit distance: substitutions, insertions, deletions and transpositions. */
 static size_t distance(const char *a, const char *b)
 {
     size_t rows[3][NAME_MAX_BYTES + 1], length = strlen(b);
@@ -78,7 +78,7 @@ static bool is_separator(char c)
 }
 
 /* NODE_ID, nodeId and node.id are the same. */
-static bool is_same_but_for_writing(const char *a, const char *b)
+static bool is_same_ignoring_style(const char *a, const char *b)
 {
     while (true) {
         while (is_separator(*a)) a++;
@@ -90,7 +90,7 @@ static bool is_same_but_for_writing(const char *a, const char *b)
     }
 }
 
-/* How often `words` has this one; `*count` is of all. */
+/* Returns how often `word` occurs in `words`. `*count` is the total number of words. */
 static size_t count_word(const char *words, const char *word, size_t size, size_t *count)
 {
     size_t same = 0;
@@ -116,9 +116,8 @@ static bool has_same_words(const char *a, const char *b)
     return count_a == count_b;
 }
 
-/* Keys of Kafka's clients, and of its older brokers, that are close to a key of ours and mean
- * something else. */
-static bool is_of_others(const char *name)
+/* Client keys that resemble a server key but are not misspellings. */
+static bool is_client_key(const char *name)
 {
     static const char *const names[] = {"fetch.min.bytes"};
     for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
@@ -127,22 +126,22 @@ static bool is_of_others(const char *name)
     return false;
 }
 
-const struct server_key *config_key_meant(const char *name)
+const struct server_key *config_key_suggest(const char *name)
 {
     const struct server_key *nearest = NULL;
     size_t best = NAME_MAX_BYTES;
-    if (is_of_others(name)) return NULL;
+    if (is_client_key(name)) return NULL;
     for (size_t i = 0; i < KEY_COUNT; i++) {
         const char *known = KEYS[i].name;
         size_t length = strlen(known);
         if (known[length - 1] == '*') continue;
-        if (is_same_but_for_writing(name, known) || has_same_words(name, known)) return &KEYS[i];
-        size_t far = distance(name, known);
-        if (far > (length <= SHORT_NAME ? 1 : 2)) continue;
-        far = 2 * far + (length != strlen(name)); /* Of two, the one that is as long. */
-        if (far >= best) continue;
+        if (is_same_ignoring_style(name, known) || has_same_words(name, known)) return &KEYS[i];
+        size_t score = distance(name, known);
+        if (score > (length <= SHORT_NAME ? 1 : 2)) continue;
+        score = 2 * score + (length != strlen(name)); /* In a tie, the same length wins. */
+        if (score >= best) continue;
         nearest = &KEYS[i];
-        best = far;
+        best = score;
     }
     return nearest;
 }

@@ -1,5 +1,6 @@
 /* server_keys.h -- the keys of a node's properties file, and how each is handled. config.c
- * (reading), config_page.c (the reference page) and DescribeConfigs use it.
+ * (reading), config_page.c (the reference page) and DescribeConfigs use it. The table is constant;
+ * any thread may read it.
  *
  * The rows are in server_keys_table.h. They include all keys of Kafka 4. Any other key is a
  * misspelling, or belongs to another program such as log4j. */
@@ -9,7 +10,7 @@
 #include <stdint.h>
 
 enum config_verdict {
-    CONFIG_HONOURED,
+    CONFIG_SUPPORTED,
     CONFIG_SEED,      /* An initial cluster default of a new cluster (DESIGN 11). */
     CONFIG_NO_EFFECT, /* Accepted; reported once at startup. */
     CONFIG_REFUSED,   /* Refused with a reason and a solution. Only `default_value` is accepted. */
@@ -37,6 +38,6 @@ const struct server_key *config_key_find(const char *name); /* NULL: no such key
 
 /* Returns the key that the unknown key `name` is probably a misspelling of. NULL: it belongs to
  * another program. */
-const struct server_key *config_key_meant(const char *name);
+const struct server_key *config_key_suggest(const char *name);
 
 #endif

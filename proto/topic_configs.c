@@ -11,50 +11,51 @@
 #define WEEK_MS "604800000"
 #define MAX_I64 "9223372036854775807"
 
-/* What a list of throttled replicas may consist of, for people; whose key has it is such a list. */
+/* The syntax of a list of throttled replicas, for messages. Its address marks such keys. */
 static const char REPLICAS[] = "PARTITION:BROKER or *";
 
 /* clang-format off */
-/*    name, type, default, min, max, words allowed, synonym, obeyed, text */
+/*    name, type, default, min, max, valid values, synonym, has effect, text */
 #define TOPIC_CONFIGS(X) \
     X("cleanup.policy", LIST, "delete", 0, 0, "compact,delete", "log.cleanup.policy", true, \
-      "delete: old segments go. compact: only the last record of each key stays.") \
+      "delete: remove old segments; compact: keep only the latest record of each key") \
     X("compression.gzip.level", INT, "-1", -1, 9, "-1,1,2,3,4,5,6,7,8,9", \
       "compression.gzip.level", true, \
-      "level of gzip when batches are compressed anew; -1 is zlib's own choice") \
+      "level of gzip when batches are recompressed; -1 is zlib's default") \
     X("compression.lz4.level", INT, "9", 1, 17, NULL, "compression.lz4.level", true, \
-      "level of lz4 when batches are compressed anew") \
+      "level of lz4 when batches are recompressed") \
     X("compression.type", STRING, "producer", 0, 0, "uncompressed,zstd,lz4,snappy,gzip,producer", \
-      "compression.type", true, "how batches are stored; producer: as they came") \
+      "compression.type", true, "codec of stored batches; producer: keep the producer's codec") \
     X("compression.zstd.level", INT, "3", -131072, 22, NULL, "compression.zstd.level", true, \
-      "level of zstd when batches are compressed anew") \
+      "level of zstd when batches are recompressed") \
     X("delete.retention.ms", LONG, DAY_MS, 0, INT64_MAX, NULL, "log.cleaner.delete.retention.ms", \
       true, "how long a compacted topic keeps tombstones") \
     X("errors.deadletterqueue.group.enable", BOOLEAN, "false", 0, 1, "false", NULL, true, \
-      "there are no share groups") \
+      "share groups are not supported yet") \
     X("file.delete.delay.ms", LONG, "60000", 0, INT64_MAX, NULL, "log.segment.delete.delay.ms", \
-      true, "how long the file of a deleted segment stays") \
+      true, "delay before the files of a deleted segment or topic are removed") \
     X("flush.messages", LONG, MAX_I64, 1, INT64_MAX, NULL, "log.flush.interval.messages", true, \
-      "so many records wait for a sync at the most; 1: every write is synced before it counts") \
+      "maximum number of records between syncs; 1: sync before each acknowledgement") \
     X("flush.ms", LONG, MAX_I64, 0, INT64_MAX, NULL, "log.flush.interval.ms", true, \
-      "what is written is synced after so long, to a tenth of a second") \
+      "maximum time until written records are synced, with a precision of 100 ms") \
     X("follower.replication.throttled.replicas", LIST, "", 0, 0, REPLICAS, NULL, true, \
       "replicas that fetch no faster than follower.replication.throttled.rate until they are in " \
       "sync: PARTITION:BROKER,... or *") \
     X("index.interval.bytes", INT, "4096", 0, INT32_MAX, NULL, "log.index.interval.bytes", true, \
-      "an entry of the offset index for each so many bytes") \
+      "bytes of log between two entries of the offset index") \
     X("leader.replication.throttled.replicas", LIST, "", 0, 0, REPLICAS, NULL, true, \
       "replicas that are read no faster than leader.replication.throttled.rate by followers that " \
       "are not in sync: PARTITION:BROKER,... or *") \
     X("local.retention.bytes", LONG, "-2", -2, -2, NULL, NULL, true, \
-      "there is no remote storage: as retention.bytes") \
+      "tiered storage is not supported yet, so retention.bytes applies") \
     X("local.retention.ms", LONG, "-2", -2, -2, NULL, NULL, true, \
-      "there is no remote storage: as retention.ms") \
+      "tiered storage is not supported yet, so retention.ms applies") \
     X("max.compaction.lag.ms", LONG, MAX_I64, 1, INT64_MAX, NULL, \
-      "log.cleaner.max.compaction.lag.ms", true, "compaction waits for a record no longer") \
+      "log.cleaner.max.compaction.lag.ms", true, \
+      "maximum time until a record is eligible for compaction") \
     X("max.decompressed.message.bytes", INT, "2147483639", 1, INT32_MAX - 8, NULL, \
       "max.decompressed.message.bytes", true, \
-      "the largest record, unpacked, of a compressed batch that a producer may send") \
+      "maximum decompressed size of a record in a producer's compressed batch") \
     X("max.message.bytes", INT, "1048588", 0, INT32_MAX, NULL, "message.max.bytes", true, \
       "the largest batch that a producer may send") \
     X("message.timestamp.after.max.ms", LONG, "3600000", 0, INT64_MAX, NULL, \
@@ -62,99 +63,100 @@ static const char REPLICAS[] = "PARTITION:BROKER or *";
     X("message.timestamp.before.max.ms", LONG, MAX_I64, 0, INT64_MAX, NULL, \
       "log.message.timestamp.before.max.ms", true, "how far in the past a timestamp may be") \
     X("message.timestamp.type", STRING, "CreateTime", 0, 0, "CreateTime,LogAppendTime", \
-      "log.message.timestamp.type", true, "whose clock stamps records: the producer's or ours") \
+      "log.message.timestamp.type", true, \
+      "source of timestamps: the producer's or the broker's clock") \
     X("min.cleanable.dirty.ratio", DOUBLE, "0.5", 0, 1, NULL, "log.cleaner.min.cleanable.ratio", \
-      true, "compaction begins when so much of the log is new") \
+      true, "fraction of the log that must be uncompacted before compaction starts") \
     X("min.compaction.lag.ms", LONG, "0", 0, INT64_MAX, NULL, "log.cleaner.min.compaction.lag.ms", \
       true, "records younger than this are not compacted") \
     X("min.insync.replicas", INT, "2", 1, INT32_MAX, NULL, "min.insync.replicas", true, \
-      "acks=all needs so many in-sync replicas (or all, where there are fewer)") \
+      "minimum number of in-sync replicas for acks=all; capped at the replication factor") \
     X("preallocate", BOOLEAN, "false", 0, 1, "false", "log.preallocate", true, \
-      "segment files grow as they are written, and never get their full size at once") \
-    X("remote.copy.lag.bytes", LONG, "-1", -1, -1, NULL, NULL, true, "there is no remote storage") \
-    X("remote.copy.lag.ms", LONG, "0", 0, 0, NULL, NULL, true, "there is no remote storage") \
+      "segment files are not preallocated; they grow as they are written") \
+    X("remote.copy.lag.bytes", LONG, "-1", -1, -1, NULL, NULL, true, \
+      "tiered storage is not supported yet") \
+    X("remote.copy.lag.ms", LONG, "0", 0, 0, NULL, NULL, true, \
+      "tiered storage is not supported yet") \
     X("remote.log.copy.disable", BOOLEAN, "false", 0, 1, "false", NULL, true, \
-      "there is no remote storage") \
+      "tiered storage is not supported yet") \
     X("remote.log.delete.on.disable", BOOLEAN, "false", 0, 1, "false", NULL, true, \
-      "there is no remote storage") \
+      "tiered storage is not supported yet") \
     X("remote.storage.enable", BOOLEAN, "false", 0, 1, "false", NULL, true, \
-      "there is no remote storage") \
+      "tiered storage is not supported yet") \
     X("retention.bytes", LONG, "-1", -1, INT64_MAX, NULL, "log.retention.bytes", true, \
-      "a partition keeps no more than this; -1: as much as there is") \
+      "maximum size of a partition before old segments are deleted; -1: no limit") \
     X("retention.ms", LONG, WEEK_MS, -1, INT64_MAX, NULL, "log.retention.ms", true, \
-      "records are kept for so long; -1: for ever") \
+      "time for which records are kept; -1: no limit") \
     X("segment.bytes", INT, "1073741824", 14, INT32_MAX, NULL, "log.segment.bytes", true, \
-      "a segment file that has grown to this is closed") \
-    X("segment.index.bytes", INT, "10485760", 4, INT32_MAX, NULL, "log.index.size.max.bytes",  \
-      true,                                                                                       \
-      "a segment whose index has grown to this is closed") \
+      "size at which a new segment is rolled") \
+    X("segment.index.bytes", INT, "10485760", 4, INT32_MAX, NULL, "log.index.size.max.bytes", \
+      true, "index size at which a new segment is rolled") \
     X("segment.jitter.ms", LONG, "0", 0, INT64_MAX, NULL, "log.roll.jitter.ms", true, \
-      "segment.ms is shortened at random by up to this") \
+      "maximum random time that is subtracted from segment.ms") \
     X("segment.ms", LONG, WEEK_MS, 1, INT64_MAX, NULL, "log.roll.ms", true, \
-      "a segment file that is older than this is closed") \
+      "age at which a new segment is rolled") \
     X("unclean.leader.election.enable", BOOLEAN, "false", 0, 1, "false", \
       "unclean.leader.election.enable", true, \
-      "a replica that lacks acknowledged records leads only when asked for: jackdaw partitions " \
-      "recover, or an unclean election by kafka-leader-election")
+      "unclean elections run only on request: use jackdaw partitions recover or " \
+      "kafka-leader-election")
 
 static const struct config_key topic_keys[] = {
-#define X(name_, type_, default_, min_, max_, valid_, synonym_, obeyed_, doc_) \
+#define X(name_, type_, default_, min_, max_, valid_, synonym_, effect_, doc_) \
     {.name = name_, .type = CONFIG_##type_, .default_value = default_, .min = min_, .max = max_, \
-     .valid = valid_, .synonym = synonym_, .scale = 1, .has_effect = obeyed_, .doc = doc_},
+     .valid = valid_, .synonym = synonym_, .scale = 1, .has_effect = effect_, .doc = doc_},
     TOPIC_CONFIGS(X)
 #undef X
 };
 
-/* Of the same quantity the finer unit stands before the coarser one, and wins. */
+/* For the same quantity, the finer unit comes first and takes precedence. */
 static const struct config_key cluster_keys[] = {
     {"default.replication.factor", CONFIG_INT, "3", 1, META_REPLICAS_MAX, NULL, NULL, 1, true,
-     "replicas of a topic whose creator does not say how many"},
+     "default replication factor of new topics"},
     {"delete.topic.enable", CONFIG_BOOLEAN, "true", 0, 1, NULL, NULL, 1, true,
      "false: topics cannot be deleted (TOPIC_DELETION_DISABLED)"},
     {"log.retention.minutes", CONFIG_INT, "-1", -1, INT64_MAX / 60000, NULL, "retention.ms", 60000,
-     true, "retention.ms in minutes; log.retention.ms wins"},
+     true, "retention.ms in minutes; log.retention.ms takes precedence"},
     {"log.retention.hours", CONFIG_INT, "168", -1, INT64_MAX / 3600000, NULL, "retention.ms",
-     3600000, true, "retention.ms in hours; log.retention.ms and .minutes win"},
+     3600000, true, "retention.ms in hours; log.retention.ms and .minutes take precedence"},
     {"log.roll.hours", CONFIG_INT, "168", 1, INT64_MAX / 3600000, NULL, "segment.ms", 3600000,
-     true,
-     "segment.ms in hours; log.roll.ms wins"},
+     true, "segment.ms in hours; log.roll.ms takes precedence"},
     {"log.roll.jitter.hours", CONFIG_INT, "0", 0, INT64_MAX / 3600000, NULL, "segment.jitter.ms",
-     3600000, true, "segment.jitter.ms in hours; log.roll.jitter.ms wins"},
+     3600000, true, "segment.jitter.ms in hours; log.roll.jitter.ms takes precedence"},
     {"num.partitions", CONFIG_INT, "1", 1, INT32_MAX, NULL, NULL, 1, true,
-     "partitions of a topic whose creator does not say how many"},
+     "default number of partitions of new topics"},
 };
 
 #define SHARDS "it has no effect; see num.shards"
-#define IN_PIECES "it has no effect; compaction works in small pieces, behind all else"
-#define NO_SASL "it has no effect; there is no SASL yet"
+#define IN_STEPS "it has no effect; compaction runs in small steps at low priority"
+#define NO_SASL "it has no effect; SASL is not supported yet"
 static const struct config_key broker_keys[] = {
     {"background.threads", CONFIG_INT, "10", 1, INT32_MAX, NULL, NULL, 1, false, SHARDS},
     {BROKER_DRAINED, CONFIG_BOOLEAN, "false", 0, 1, NULL, NULL, 1, true,
-     "the broker goes on as a follower and leads only where nobody else can"},
+     "the broker remains a follower and leads only partitions without another candidate"},
     {"follower.replication.throttled.rate", CONFIG_LONG, MAX_I64, 0, INT64_MAX, NULL, NULL, 1, true,
-     "bytes per second that this broker fetches for replicas that are throttled"},
+     "maximum bytes per second that this broker fetches for throttled replicas"},
     {"leader.replication.throttled.rate", CONFIG_LONG, MAX_I64, 0, INT64_MAX, NULL, NULL, 1, true,
-     "bytes per second that this broker sends of replicas that are throttled"},
+     "maximum bytes per second that this broker sends for throttled replicas"},
     {"log.cleaner.backoff.ms", CONFIG_LONG, "15000", 0, INT64_MAX, NULL, NULL, 1, true,
-     "how long compaction rests when there was nothing to do"},
+     "time that the cleaner waits when there is nothing to compact"},
     {"log.cleaner.dedupe.buffer.size", CONFIG_LONG, "134217728", 0, INT64_MAX, NULL, NULL, 1, true,
-     "memory for the keys of what is being compacted"},
+     "memory for the cleaner's key maps"},
     {"log.cleaner.io.buffer.load.factor", CONFIG_DOUBLE, "0.9", 0, 1, NULL, NULL, 1, false,
-     IN_PIECES},
+     IN_STEPS},
     {"log.cleaner.io.buffer.size", CONFIG_INT, "524288", 0, INT32_MAX, NULL, NULL, 1, false,
-     IN_PIECES},
+     IN_STEPS},
     {"log.cleaner.io.max.bytes.per.second", CONFIG_DOUBLE, "1.7976931348623157E308", 0, INT64_MAX,
-     NULL, NULL, 1, false, IN_PIECES},
+     NULL, NULL, 1, false, IN_STEPS},
     {"log.cleaner.threads", CONFIG_INT, "1", 1, INT32_MAX, NULL, NULL, 1, false,
      "it has no effect; each shard compacts one partition at a time"},
     {"num.io.threads", CONFIG_INT, "8", 1, INT32_MAX, NULL, NULL, 1, false, SHARDS},
     {"num.network.threads", CONFIG_INT, "3", 1, INT32_MAX, NULL, NULL, 1, false, SHARDS},
     {"num.recovery.threads.per.data.dir", CONFIG_INT, "2", 1, INT32_MAX, NULL, NULL, 1, false,
-     "it has no effect; partitions recover side by side by themselves"},
+     "it has no effect; partitions always recover in parallel"},
     {"num.replica.fetchers", CONFIG_INT, "1", 1, INT32_MAX, NULL, NULL, 1, false,
-     "it has no effect; there is one for each leader's shard"},
+     "it has no effect; fetchers are created automatically"},
     {"replica.alter.log.dirs.io.max.bytes.per.second", CONFIG_LONG, MAX_I64, 0, INT64_MAX, NULL,
-     NULL, 1, true, "bytes per second of replicas that move from one of log.dirs to another"},
+     NULL, 1, true, "maximum bytes per second for moves between log directories"},
     {"sasl.kerberos.min.time.before.relogin", CONFIG_LONG, "60000", 0, INT64_MAX, NULL, NULL, 1,
      false, NO_SASL},
     {"sasl.kerberos.ticket.renew.jitter", CONFIG_DOUBLE, "0.05", 0, 1, NULL, NULL, 1, false,
@@ -163,7 +165,7 @@ static const struct config_key broker_keys[] = {
      NO_SASL},
 };
 #undef SHARDS
-#undef IN_PIECES
+#undef IN_STEPS
 #undef NO_SASL
 
 /* clang-format on */
@@ -315,10 +317,10 @@ static bool list_is_valid(const char *words, struct slice list)
 struct decimal {
     uint64_t digits;
     int64_t power;
-    bool is_cut; /* There were more, and not only zeros. */
+    bool is_truncated; /* Further non-zero digits were dropped. */
 };
 
-/* What Java takes for a double, but for hexadecimal ones: "0.5", ".5", "5e-1", "+5.E-1d". */
+/* Parses a Java double, except hexadecimal ones: "0.5", ".5", "5e-1", "+5.E-1d". */
 static bool decimal_of(struct slice text, struct decimal *out)
 {
     size_t at = text.size > 0 && text.data[0] == '+' ? 1 : 0, count = 0;
@@ -334,7 +336,7 @@ static bool decimal_of(struct slice text, struct decimal *out)
         count++;
         bool fits = out->digits < UINT64_C(100000000000000000);
         if (fits) out->digits = out->digits * 10 + (uint64_t)(c - '0');
-        if (!fits && c != '0') out->is_cut = true;
+        if (!fits && c != '0') out->is_truncated = true;
         out->power += (fits ? 0 : 1) - (is_fraction ? 1 : 0);
     }
     if (count == 0) return false;
@@ -365,7 +367,7 @@ bool config_ratio(struct slice text, uint32_t *per_myriad)
     uint64_t one = 1; /* In units of the last digit. There are 18 digits at the most. */
     for (int64_t i = d.power; i < 0 && one <= d.digits; i++) one *= 10;
     bool is_less = one > d.digits;
-    if (!is_less && (d.digits != 1 || d.power != 0 || d.is_cut)) return false;
+    if (!is_less && (d.digits != 1 || d.power != 0 || d.is_truncated)) return false;
     uint64_t value = d.digits;
     for (d.power += 4; d.power > 0; d.power--) value *= 10;
     for (; d.power < 0 && value > 0; d.power++) value /= 10;
@@ -397,9 +399,9 @@ static bool is_space(uint8_t c)
     return c == ' ' || (c >= '\t' && c <= '\r');
 }
 
-struct slice config_normal(const struct config_key *key, struct slice value, char *room)
+struct slice config_normalize(const struct config_key *key, struct slice value, char *buffer)
 {
-    if (value.data == NULL || room == NULL) return value;
+    if (value.data == NULL || buffer == NULL) return value;
 
     while (value.size > 0 && is_space(value.data[0]))
         value = slice_of(value.data + 1, value.size - 1);
@@ -412,9 +414,9 @@ struct slice config_normal(const struct config_key *key, struct slice value, cha
         char c = (char)value.data[i];
         if (key->type == CONFIG_LIST && is_space((uint8_t)c)) continue;
         if (key->type == CONFIG_BOOLEAN && c >= 'A' && c <= 'Z') c = (char)(c - 'A' + 'a');
-        room[size++] = c;
+        buffer[size++] = c;
     }
-    return slice_of(room, size);
+    return slice_of(buffer, size);
 }
 
 int config_check(const struct config_key *key, struct slice value, char why[CONFIG_WHY_SIZE])
@@ -427,17 +429,19 @@ int config_check(const struct config_key *key, struct slice value, char why[CONF
         (void)snprintf(why, CONFIG_WHY_SIZE, "%s=%.*s is refused: %s", key->name, size, at,
                        key->doc);
     else if (key->valid != NULL || key->type == CONFIG_BOOLEAN)
-        (void)snprintf(why, CONFIG_WHY_SIZE, "Invalid value %.*s for configuration %s: it is %s %s",
-                       size, at, key->name, key->type == CONFIG_LIST ? "a list of" : "one of",
+        (void)snprintf(why, CONFIG_WHY_SIZE,
+                       "Invalid value %.*s for configuration %s: must be %s %s", size, at,
+                       key->name, key->type == CONFIG_LIST ? "a list of" : "one of",
                        key->valid != NULL ? key->valid : "true,false");
     else if ((key->type == CONFIG_INT || key->type == CONFIG_LONG) && key->min == key->max)
         (void)snprintf(why, CONFIG_WHY_SIZE,
-                       "Invalid value %.*s for configuration %s: only %s is taken, %s", size, at,
+                       "Invalid value %.*s for configuration %s: must be %s; %s", size, at,
                        key->name, key->default_value, key->doc);
     else if (key->type == CONFIG_INT || key->type == CONFIG_LONG)
-        (void)snprintf(why, CONFIG_WHY_SIZE,
-                       "Invalid value %.*s for configuration %s: it is a number from %lld to %lld",
-                       size, at, key->name, (long long)key->min, (long long)key->max);
+        (void)snprintf(
+            why, CONFIG_WHY_SIZE,
+            "Invalid value %.*s for configuration %s: must be a number from %lld to %lld", size, at,
+            key->name, (long long)key->min, (long long)key->max);
     else
         (void)snprintf(why, CONFIG_WHY_SIZE, "Invalid value %.*s for configuration %s", size, at,
                        key->name);
@@ -449,7 +453,7 @@ int config_check_lags(int64_t min_ms, int64_t max_ms, char why[CONFIG_WHY_SIZE])
     if (min_ms <= max_ms) return 0;
     (void)snprintf(why, CONFIG_WHY_SIZE,
                    CONFIG_MIN_LAG " (%lld) > " CONFIG_MAX_LAG
-                                  " (%lld): a record would have to stay and to go",
+                                  " (%lld): the minimum must not exceed the maximum",
                    (long long)min_ms, (long long)max_ms);
     return -ERR_INVALID;
 }
@@ -464,7 +468,7 @@ int64_t config_number(const struct config_key *key, const char *text)
     return number;
 }
 
-/* ---- Where they come from. ---- */
+/* ---- Effective values. ---- */
 
 static bool take_cluster_default(const struct meta_image *image, const struct config_key *key,
                                  const char *name, struct config_value *out)

@@ -1,6 +1,6 @@
 /* topic_configs.h -- the configuration keys of topics, brokers and groups, and the lookup of their
  * values. Controllers validate new values with it; brokers apply the values and answer
- * DescribeConfigs. It only reads the caller's metadata image.
+ * DescribeConfigs. It only reads the caller's metadata image, on the caller's thread.
  *
  * A topic's value is the first of: the value set on the topic; the cluster default value under the
  * key's broker name (its synonym; of several units, the finest first); the built-in default value
@@ -90,9 +90,9 @@ struct group_limits {
 extern const struct group_limits group_limits_default;
 
 /* Returns the value in the stored form, as ConfigDef in Kafka parses it: without surrounding white
- * space (also around the commas of a list), and booleans in lower case. The result is in `room`,
+ * space (also around the commas of a list), and booleans in lower case. The result is in `buffer`,
  * which has value.size bytes; NULL: the value is unchanged. */
-struct slice config_normal(const struct config_key *key, struct slice value, char *room);
+struct slice config_normalize(const struct config_key *key, struct slice value, char *buffer);
 
 /* Parses a ratio from 0 to 1 in any Java format, in parts per 10,000. False: it is invalid. */
 bool config_ratio(struct slice text, uint32_t *per_myriad);

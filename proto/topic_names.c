@@ -18,8 +18,8 @@ const char *topic_name_fault(struct slice name)
     if (name.data == NULL || name.size == 0) return "the topic name is empty";
     if (name.size > META_NAME_MAX) return "the topic name is longer than 249 characters";
     if (slice_equal(name, slice_of_text(".")) || slice_equal(name, slice_of_text("..")))
-        return "the topic name is '.' or '..', which means a directory";
-    if (topic_name_is_metadata(name)) return "__cluster_metadata is the controllers' own log";
+        return "the topic name is '.' or '..', which are reserved directory names";
+    if (topic_name_is_metadata(name)) return "__cluster_metadata is reserved for the metadata log";
     for (size_t i = 0; i < name.size; i++) {
         if (!is_allowed(name.data[i]))
             return "the topic name has characters other than letters, digits, '.', '_' and '-'";
@@ -27,7 +27,7 @@ const char *topic_name_fault(struct slice name)
     return NULL;
 }
 
-static uint8_t folded(uint8_t c)
+static uint8_t normalize(uint8_t c)
 {
     return c == '.' ? '_' : c;
 }
@@ -36,12 +36,12 @@ bool topic_names_collide(struct slice a, struct slice b)
 {
     if (a.size != b.size) return false;
     for (size_t i = 0; i < a.size; i++) {
-        if (folded(a.data[i]) != folded(b.data[i])) return false;
+        if (normalize(a.data[i]) != normalize(b.data[i])) return false;
     }
     return true;
 }
 
-const struct meta_topic *topic_name_rival(const struct meta_image *image, struct slice name)
+const struct meta_topic *topic_name_collision(const struct meta_image *image, struct slice name)
 {
     if (memchr(name.data, '.', name.size) == NULL && memchr(name.data, '_', name.size) == NULL)
         return NULL;

@@ -14,6 +14,6 @@ bool topic_name_is_metadata(struct slice name);
 bool topic_names_collide(struct slice a, struct slice b);
 
 /* The topic that the name collides with, or NULL. */
-const struct meta_topic *topic_name_rival(const struct meta_image *image, struct slice name);
+const struct meta_topic *topic_name_collision(const struct meta_image *image, struct slice name);
 
 #endif

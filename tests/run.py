@@ -47,7 +47,7 @@ class Counts:
 
 @dataclasses.dataclass(frozen=True)
 class Job:
-    """One program. How it is judged: by its exit status, or by what it counts itself."""
+    """One program. Its result is its exit status, or the counts that it prints."""
 
     name: str
     command: tuple[str, ...]
@@ -116,21 +116,21 @@ def meson_tests(name: str, build: str, *words: str, after: tuple[str, ...], envi
 BUILD = "build-gcc"
 GCC = "gcc builds it without a warning"
 INSTALLED = "real clients are installed"
-ALONE = ("planned", "together")  # Of tests/e2e: what they claim has limits in time.
+ALONE = ("planned", "together")  # Of tests/e2e: they check time limits.
 WITH_JAVA = ("faults", "import")  # These use Apache's client.
 
 
-def build(name: str, folder: str, *options: str, compiler: str = "") -> Job:
+def build(name: str, directory: str, *options: str, compiler: str = "") -> Job:
     """Warnings are errors here, and in no other build."""
     environment = (("CC", compiler), ("CXX", f"{compiler}++")) if compiler else ()
-    return Job(name, ("scripts/build", folder, "-Dwerror=true", *options), environment=environment, cores=CORES)
+    return Job(name, ("scripts/build", directory, "-Dwerror=true", *options), environment=environment, cores=CORES)
 
 
-def sanitized(name: str, folder: str, sanitizers: str, targets: tuple[str, ...]) -> Job:
+def sanitized(name: str, directory: str, sanitizers: str, targets: tuple[str, ...]) -> Job:
     """Half as long to build as one that is optimised like others, and its reports name the same lines. Its warnings are not counted: gcc
     gives wrong ones with sanitizers."""
     options = (f"-Db_sanitize={sanitizers}", "-Db_lundef=false", "-Doptimization=1", "-Dc_args=-g1")
-    return Job(name, ("scripts/build", folder, *options, "--", *targets), cores=CORES)
+    return Job(name, ("scripts/build", directory, *options, "--", *targets), cores=CORES)
 
 
 def shared_jobs() -> Iterator[Job]:
@@ -186,7 +186,7 @@ def section_sim() -> Iterator[Job]:
 
 
 def section_e2e() -> Iterator[Job]:
-    """Every executable in tests/e2e. Each is given the build's folder, and cleans up after itself."""
+    """Every executable in tests/e2e. Each is given the build's directory, and cleans up after itself."""
     for script in sorted((TOP / "tests/e2e").iterdir(), key=lambda script: (script.name not in WITH_JAVA, script.name)):
         if not script.is_file() or not os.access(script, os.X_OK):
             continue
@@ -230,7 +230,7 @@ class Running:
             pass
 
     def result(self) -> Counts:
-        """Prints what is to be known of it, in one piece."""
+        """Prints the job's result, in one piece."""
         status = self.process.wait()
         self.output.seek(0)
         text = self.output.read()
@@ -271,7 +271,7 @@ class Runner:
                 self.waiting.remove(job)
                 self.done[job.name] = False
                 self.count(job, Counts(failed=1))
-                print(f"FAILED  {job.name}: it was not run, for what it needs has failed", flush=True)
+                print(f"FAILED  {job.name}: not run, because a prerequisite failed", flush=True)
             elif (is_held and job.cores == 0) or not self.may_start(job):
                 is_held |= job.is_alone and all(self.done.get(name) for name in job.after)
             else:

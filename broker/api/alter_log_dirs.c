@@ -1,10 +1,8 @@
-/* AlterReplicaLogDirs: replicas of this broker are to lie in another of log.dirs (mover.h). One
- * that is not here yet will be put there when it comes. */
+/* AlterReplicaLogDirs: moves replicas of this broker to another log directory (mover.h). A replica
+ * that does not exist yet is created in the requested directory later. */
 #include "proto/msg/alter_log_dirs.h"
-#include "broker/api/common.h"
 #include "broker/api/handlers.h"
 #include "broker/net/router.h"
-#include "common/check.h"
 #include "proto/kafka_errors.h"
 
 #define WAIT_MS 30000
@@ -24,14 +22,14 @@ static uint32_t count_topics(const struct alter_log_dirs_request *q, uint32_t *p
     return topics;
 }
 
-/* Kafka's code. */
+/* Returns a Kafka error code. */
 static int16_t find_dir(const struct shard *s, struct slice path, uint32_t *dir)
 {
     while (path.size > 1 && path.data[path.size - 1] == '/') path.size--;
     for (uint32_t i = 0; i < s->options->log_dir_count; i++) {
         if (!slice_equal(path, slice_of_text(s->options->log_dirs[i]))) continue;
         *dir = i;
-        return s->host.dirs[i].is_dead ? KAFKA_KAFKA_STORAGE_ERROR : KAFKA_NONE;
+        return s->host.dirs[i].is_offline ? KAFKA_KAFKA_STORAGE_ERROR : KAFKA_NONE;
     }
     return KAFKA_LOG_DIR_NOT_FOUND;
 }
@@ -51,14 +49,14 @@ static void add_topic(struct shard *s, struct route *route, uint32_t dir, int16_
 }
 
 static bool fill_topic(struct shard *s, const struct request *r,
-                       const struct alter_log_dirs_request_topic *asked, uint32_t *slot,
+                       const struct alter_log_dirs_request_topic *requested, uint32_t *slot,
                        struct alter_log_dirs_response_topic *out)
 {
-    int32_t count = asked->partitions.count;
+    int32_t count = requested->partitions.count;
     struct alter_log_dirs_response_partition *parts =
         arena_take(&s->scratch, (size_t)count, sizeof *parts);
     if (parts == NULL && count > 0) return false;
-    const int32_t *numbers = asked->partitions.items;
+    const int32_t *numbers = requested->partitions.items;
     for (int32_t i = 0; i < count; i++) {
         const struct op *op = route_op(r, (*slot)++);
         parts[i] = (struct alter_log_dirs_response_partition){.partition_index = numbers[i],
@@ -67,44 +65,35 @@ static bool fill_topic(struct shard *s, const struct request *r,
         parts[i].needs_bytes = (int64_t)op->move_dir.needs_bytes;
         parts[i].has_bytes = (int64_t)op->move_dir.has_bytes;
     }
-    *out =
-        (struct alter_log_dirs_response_topic){.name = asked->name, .partitions = {parts, count}};
+    *out = (struct alter_log_dirs_response_topic){.name = requested->name,
+                                                  .partitions = {parts, count}};
     return true;
 }
 
-static bool reopen(struct shard *s, struct request *r, struct alter_log_dirs_request *q)
-{
-    struct kafka_request_header h;
-    struct slice body;
-    s->scratch.used = 0;
-    if (kafka_request_open(buf_slice(r->frame), &h, &body) != FRAME_OK) return false;
-    return request_decode(s, r, body, q) == 0;
-}
-
-/* A topic that stands under several directories stands in the answer as often. */
+/* A topic appears in the response once for each directory that lists it. */
 static void join(struct shard *s, struct request *r)
 {
     struct alter_log_dirs_request q;
-    struct alter_log_dirs_response answer;
-    kafka_defaults(&schema_alter_log_dirs_response, &answer);
+    struct alter_log_dirs_response response;
+    kafka_defaults(&schema_alter_log_dirs_response, &response);
     struct alter_log_dirs_response_topic *topics = NULL;
-    bool ok = reopen(s, r, &q);
+    bool ok = request_decode_again(s, r, &q);
     uint32_t ignored, count = ok ? count_topics(&q, &ignored) : 0;
     if (ok) topics = arena_take(&s->scratch, count, sizeof *topics);
     ok = ok && (topics != NULL || count == 0);
     const struct alter_log_dirs_request_dir *dirs = ok ? q.dirs.items : NULL;
     uint32_t slot = 0, used = 0;
     for (int32_t i = 0; ok && i < q.dirs.count; i++) {
-        const struct alter_log_dirs_request_topic *asked = dirs[i].topics.items;
+        const struct alter_log_dirs_request_topic *requested = dirs[i].topics.items;
         for (int32_t j = 0; ok && j < dirs[i].topics.count; j++)
-            ok = fill_topic(s, r, &asked[j], &slot, &topics[used++]);
+            ok = fill_topic(s, r, &requested[j], &slot, &topics[used++]);
     }
     if (!ok) {
         request_answer_nothing(s, r, true);
         return;
     }
-    answer.results = (struct array){topics, (int32_t)count};
-    request_answer(s, r, &answer);
+    response.results = (struct array){topics, (int32_t)count};
+    request_answer(s, r, &response);
 }
 
 bool handle_alter_log_dirs(struct shard *s, struct request *r, struct slice body)
@@ -125,6 +114,6 @@ bool handle_alter_log_dirs(struct shard *s, struct request *r, struct slice body
             add_topic(s, &route, dir, error, &topics[j]);
     }
     r->join = join;
-    route_go(s, &route, &(struct route_limits){.wait_ms = WAIT_MS, .replica_id = -1});
+    route_start(s, &route, &(struct route_limits){.wait_ms = WAIT_MS, .replica_id = -1});
     return true;
 }

@@ -1,9 +1,8 @@
-/* Topics that a broker has created on its own: those that a client asks for by name
- * (auto.create.topics.enable), and __consumer_offsets. */
+/* Automatic topic creation: topics that a client requests by name (auto.create.topics.enable), and
+ * __consumer_offsets. */
 #include <stdio.h>
 
 #include "broker/api/handlers.h"
-#include "common/check.h"
 #include "proto/msg/create_topics.h"
 
 #define CREATE_VERSION 7
@@ -43,22 +42,22 @@ uint64_t auto_create_topics(struct shard *s, const struct slice *names, uint32_t
     return post->create;
 }
 
-struct array auto_create_results(struct shard *s, const struct buf *answer)
+struct array auto_create_results(struct shard *s, const struct buf *response)
 {
     const struct kafka_api *api = kafka_api_find(KAFKA_API_CREATE_TOPICS);
     struct create_topics_response created;
-    if (answer == NULL) return (struct array){0};
-    int rc = kafka_decode(api->response, kafka_api_version(api, CREATE_VERSION), buf_slice(answer),
-                          &s->scratch, &created);
+    if (response == NULL) return (struct array){0};
+    int rc = kafka_decode(api->response, kafka_api_version(api, CREATE_VERSION),
+                          buf_slice(response), &s->scratch, &created);
     return rc == 0 && created.topics.count > 0 ? created.topics : (struct array){0};
 }
 
 void auto_create_offsets_topic(struct shard *s)
 {
     uint64_t now_ms = env_now_ms(s->env);
-    bool is_asked =
+    bool is_recent =
         s->offsets_topic_asked_ms != 0 && now_ms - s->offsets_topic_asked_ms < CREATE_AGAIN_MS;
-    if (is_asked) return;
+    if (is_recent) return;
 
     s->offsets_topic_asked_ms = now_ms;
     char segment_bytes[24];

@@ -1,5 +1,5 @@
+/* DescribeCluster and DescribeTopicPartitions, answered from the shard's image. */
 #include <stdlib.h>
-#include <string.h>
 
 #include "broker/api/common.h"
 #include "broker/api/handlers.h"
@@ -12,7 +12,7 @@
 
 #define ENDPOINTS_OF_BROKERS 1
 #define ENDPOINTS_OF_CONTROLLERS 2
-#define PARTITIONS_MAX 2000 /* In one answer, whatever the client asks for. */
+#define PARTITIONS_MAX 2000 /* Per response, whatever the client requests. */
 
 static void fill_state(const struct shard *s, const struct meta_broker *broker,
                        struct describe_cluster_response_broker *out)
@@ -25,7 +25,7 @@ static void fill_state(const struct shard *s, const struct meta_broker *broker,
 
 static bool fill_brokers(struct shard *s, struct request *r,
                          const struct describe_cluster_request *q,
-                         struct describe_cluster_response *answer)
+                         struct describe_cluster_response *response)
 {
     uint32_t capacity = HASH_COUNT(s->image.brokers);
     struct describe_cluster_response_broker *items =
@@ -43,11 +43,11 @@ static bool fill_brokers(struct shard *s, struct request *r,
         out->broker_id = broker->id;
         if (broker->rack[0] != '\0') out->rack = slice_of_text(broker->rack);
         if (r->version.number >= 2) fill_state(s, broker, out);
-        bool is_better = answer->controller_id < 0 || broker->id == s->options->id;
-        if (is_better && is_here && !broker->fenced) answer->controller_id = broker->id;
+        bool is_better = response->controller_id < 0 || broker->id == s->options->id;
+        if (is_better && is_here && !broker->fenced) response->controller_id = broker->id;
         count++;
     }
-    answer->brokers = (struct array){items, count};
+    response->brokers = (struct array){items, count};
     return true;
 }
 
@@ -56,33 +56,33 @@ bool handle_describe_cluster(struct shard *s, struct request *r, struct slice bo
     struct describe_cluster_request q;
     if (request_decode(s, r, body, &q) != 0) return false;
 
-    struct describe_cluster_response answer;
-    kafka_defaults(&schema_describe_cluster_response, &answer);
-    answer.cluster_id = slice_of_text(s->image.cluster_id);
+    struct describe_cluster_response response;
+    kafka_defaults(&schema_describe_cluster_response, &response);
+    response.cluster_id = slice_of_text(s->image.cluster_id);
     if (q.include_cluster_authorized_operations)
-        answer.cluster_authorized_operations = ACL_OF_CLUSTER;
+        response.cluster_authorized_operations = ACL_OF_CLUSTER;
     if (q.endpoint_type != ENDPOINTS_OF_BROKERS) {
-        answer.error_code = q.endpoint_type == ENDPOINTS_OF_CONTROLLERS
-                                ? KAFKA_MISMATCHED_ENDPOINT_TYPE
-                                : KAFKA_UNSUPPORTED_ENDPOINT_TYPE;
-        answer.error_message =
-            slice_of_text("ask a broker for brokers; controllers speak to brokers only");
-        answer.endpoint_type = q.endpoint_type;
-    } else if (!fill_brokers(s, r, &q, &answer)) {
+        response.error_code = q.endpoint_type == ENDPOINTS_OF_CONTROLLERS
+                                  ? KAFKA_MISMATCHED_ENDPOINT_TYPE
+                                  : KAFKA_UNSUPPORTED_ENDPOINT_TYPE;
+        response.error_message = slice_of_text(
+            "only broker endpoints can be described; controllers do not serve clients");
+        response.endpoint_type = q.endpoint_type;
+    } else if (!fill_brokers(s, r, &q, &response)) {
         return false;
     }
-    request_answer(s, r, &answer);
+    request_answer(s, r, &response);
     return true;
 }
 
 /* ---- DescribeTopicPartitions ---- */
 
-/* An answer as it is filled, topic after topic in the order of their names. */
+/* A response that is being filled, in the order of the topic names. */
 struct pages {
     struct shard *s;
-    struct describe_topic_partitions_response answer;
+    struct describe_topic_partitions_response response;
     struct describe_topic_partitions_response_topic *topics;
-    int32_t room; /* For partitions. */
+    int32_t remaining; /* Partitions that still fit. */
 };
 
 static int compare_names(const void *a, const void *b)
@@ -90,7 +90,7 @@ static int compare_names(const void *a, const void *b)
     return slice_compare(*(const struct slice *)a, *(const struct slice *)b);
 }
 
-/* The names that the request asks for, sorted, each once. None given: all that there are. */
+/* Returns the requested names, sorted and without duplicates. An empty list requests all. */
 static struct slice *collect_names(struct shard *s,
                                    const struct describe_topic_partitions_request *q, size_t *count)
 {
@@ -106,8 +106,8 @@ static struct slice *collect_names(struct shard *s,
             names[total++] = slice_of_text(topic->name);
         }
     }
-    const struct describe_topic_partitions_request_topic *asked = q->topics.items;
-    for (int32_t i = 0; !all && i < q->topics.count; i++) names[total++] = asked[i].name;
+    const struct describe_topic_partitions_request_topic *requested = q->topics.items;
+    for (int32_t i = 0; !all && i < q->topics.count; i++) names[total++] = requested[i].name;
     qsort(names, total, sizeof *names, compare_names);
     *count = 0;
     for (size_t i = 0; i < total; i++) {
@@ -143,19 +143,20 @@ static bool set_next_cursor(struct pages *pages, struct slice name, uint32_t par
     if (next == NULL) return false;
     *next = (struct describe_topic_partitions_cursor){.topic_name = name,
                                                       .partition_index = (int32_t)partition};
-    pages->answer.next_cursor = next;
+    pages->response.next_cursor = next;
     return true;
 }
 
-/* The topic's partitions from `first` on, as far as there is room. */
+/* Adds the topic's partitions from `first` on, up to the limit. */
 static bool fill_pages_topic(struct pages *pages, struct slice name, int32_t first)
 {
     struct shard *s = pages->s;
     const struct meta_topic *topic = meta_topic_by_name(&s->image, name);
-    if (topic != NULL && pages->room == 0) return set_next_cursor(pages, name, (uint32_t)first);
+    if (topic != NULL && pages->remaining == 0)
+        return set_next_cursor(pages, name, (uint32_t)first);
 
     struct describe_topic_partitions_response_topic *out =
-        &pages->topics[pages->answer.topics.count++];
+        &pages->topics[pages->response.topics.count++];
     kafka_defaults(&schema_describe_topic_partitions_response_topic, out);
     out->name = name;
     out->topic_authorized_operations = ACL_OF_TOPIC;
@@ -169,7 +170,7 @@ static bool fill_pages_topic(struct pages *pages, struct slice name, int32_t fir
     uint32_t from =
         (uint32_t)first < topic->partition_count ? (uint32_t)first : topic->partition_count;
     uint32_t count = topic->partition_count - from;
-    if (count > (uint32_t)pages->room) count = (uint32_t)pages->room;
+    if (count > (uint32_t)pages->remaining) count = (uint32_t)pages->remaining;
     struct describe_topic_partitions_response_partition *parts =
         arena_take(&s->scratch, count, sizeof *parts);
     if (parts == NULL && count > 0) return false;
@@ -179,12 +180,12 @@ static bool fill_pages_topic(struct pages *pages, struct slice name, int32_t fir
             return false;
     }
     out->partitions = (struct array){parts, (int32_t)count};
-    pages->room -= (int32_t)count;
+    pages->remaining -= (int32_t)count;
     if (from + count == topic->partition_count) return true;
     return set_next_cursor(pages, name, from + count);
 }
 
-/* The error of the request has no place of its own in the answer: each topic has it. */
+/* The response has no top-level error code, so each topic gets the error. */
 static void refuse_each(struct pages *pages, const struct slice *names, size_t count, int16_t error)
 {
     for (size_t i = 0; i < count; i++) {
@@ -193,11 +194,10 @@ static void refuse_each(struct pages *pages, const struct slice *names, size_t c
         out->name = names[i];
         out->error_code = error;
     }
-    pages->answer.topics.count = (int32_t)count;
+    pages->response.topics.count = (int32_t)count;
 }
 
-/* A cursor is one of an answer before: it names one of the topics that were asked for, if any
- * were. */
+/* A cursor comes from an earlier response. If topics are requested, it must name one. */
 static bool is_cursor_legal(const struct describe_topic_partitions_request *q,
                             const struct slice *names, size_t count)
 {
@@ -217,21 +217,21 @@ bool handle_describe_topic_partitions(struct shard *s, struct request *r, struct
     size_t count = 0;
     const struct slice *names = collect_names(s, &q, &count);
     if (names == NULL) return false;
-    struct pages pages = {.s = s, .room = q.response_partition_limit};
-    if (pages.room < 1) pages.room = 1;
-    if (pages.room > PARTITIONS_MAX) pages.room = PARTITIONS_MAX;
-    kafka_defaults(&schema_describe_topic_partitions_response, &pages.answer);
+    struct pages pages = {.s = s, .remaining = q.response_partition_limit};
+    if (pages.remaining < 1) pages.remaining = 1;
+    if (pages.remaining > PARTITIONS_MAX) pages.remaining = PARTITIONS_MAX;
+    kafka_defaults(&schema_describe_topic_partitions_response, &pages.response);
     pages.topics = arena_take(&s->scratch, count, sizeof *pages.topics);
     if (pages.topics == NULL && count > 0) return false;
-    pages.answer.topics = (struct array){pages.topics, 0};
+    pages.response.topics = (struct array){pages.topics, 0};
     bool is_legal = is_cursor_legal(&q, names, count);
     if (!is_legal) refuse_each(&pages, names, count, KAFKA_INVALID_REQUEST);
-    for (size_t i = 0; is_legal && i < count && pages.answer.next_cursor == NULL; i++) {
+    for (size_t i = 0; is_legal && i < count && pages.response.next_cursor == NULL; i++) {
         int order = q.cursor != NULL ? compare_names(&names[i], &q.cursor->topic_name) : 1;
         if (order < 0) continue;
         if (!fill_pages_topic(&pages, names[i], order == 0 ? q.cursor->partition_index : 0))
             return false;
     }
-    request_answer(s, r, &pages.answer);
+    request_answer(s, r, &pages.response);
     return true;
 }

@@ -2,8 +2,6 @@
 
 #include <string.h>
 
-#include "broker/net/router.h"
-
 bool broker_endpoint(struct shard *s, const struct request *r, const struct meta_broker *broker,
                      struct slice *host, int32_t *port)
 {
@@ -16,7 +14,7 @@ bool broker_endpoint(struct shard *s, const struct request *r, const struct meta
     *host = slice_of_text(listener->host);
     if (host->size > 0) return true;
 
-    /* Nothing is advertised: brokers of one machine are reached as this one was. */
+    /* No host is advertised: use the address by which the client reached this broker. */
     char *reached = arena_take(&s->scratch, ENV_HOST_MAX, 1);
     if (reached == NULL) return false;
     env_local_address(s->env, r->conn->id, reached, ENV_HOST_MAX);

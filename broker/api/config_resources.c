@@ -1,5 +1,4 @@
-/* What can be configured, or is: topics and brokers as they are, groups that have keys of their
- * own. */
+/* ListConfigResources: lists all topics and brokers, and the groups that have a configuration. */
 #include <stdio.h>
 #include <string.h>
 
@@ -9,7 +8,7 @@
 #include "proto/msg/list_config_resources.h"
 #include "proto/topic_configs.h"
 
-/* Kafka's numbers, of what has no configurations here. */
+/* Kafka resource types that have no configuration here. */
 #define CONFIG_RESOURCE_BROKER_LOGGER 8
 #define CONFIG_RESOURCE_CLIENT_METRICS 16
 #define NUMBER_SIZE 12
@@ -25,7 +24,7 @@ static const int8_t everything[] = {CONFIG_RESOURCE_TOPIC, CONFIG_RESOURCE_BROKE
                                     CONFIG_RESOURCE_GROUP};
 static const int8_t of_version_0[] = {CONFIG_RESOURCE_CLIENT_METRICS};
 
-static bool is_asked(const struct array *types, int8_t type)
+static bool has_type(const struct array *types, int8_t type)
 {
     for (int32_t i = 0; i < types->count; i++) {
         if (((const int8_t *)types->items)[i] == type) return true;
@@ -58,8 +57,8 @@ static bool add_brokers(struct listing *l, int8_t type)
     return true;
 }
 
-/* Of the keys that a group has the first one stands for all. */
-static bool stands_for_all(const struct meta_image *image, const struct meta_config *config)
+/* A group is listed once, at the first of its keys. */
+static bool is_first_key(const struct meta_image *image, const struct meta_config *config)
 {
     for (uint32_t i = 0; i < group_config_count(); i++) {
         const char *key = group_config_at(i)->name;
@@ -74,24 +73,24 @@ static void add_groups(struct listing *l)
     const struct meta_image *image = &l->s->image;
     for (const struct meta_config *c = image->configs; c != NULL; c = c->hh.next) {
         bool is_groups = c->type == CONFIG_RESOURCE_GROUP;
-        if (is_groups && stands_for_all(image, c)) add(l, CONFIG_RESOURCE_GROUP, c->name);
+        if (is_groups && is_first_key(image, c)) add(l, CONFIG_RESOURCE_GROUP, c->name);
     }
 }
 
 static bool list(struct listing *l, const struct array *types)
 {
     const struct meta_image *image = &l->s->image;
-    size_t room = image->topic_count + HASH_COUNT(image->configs);
-    room += 2 * (size_t)HASH_COUNT(image->brokers);
-    l->items = arena_take(&l->s->scratch, room + 1, sizeof *l->items);
+    size_t capacity = image->topic_count + HASH_COUNT(image->configs);
+    capacity += 2 * (size_t)HASH_COUNT(image->brokers);
+    l->items = arena_take(&l->s->scratch, capacity + 1, sizeof *l->items);
     if (l->items == NULL) return false;
-    if (is_asked(types, CONFIG_RESOURCE_GROUP)) add_groups(l);
-    if (is_asked(types, CONFIG_RESOURCE_BROKER_LOGGER) &&
+    if (has_type(types, CONFIG_RESOURCE_GROUP)) add_groups(l);
+    if (has_type(types, CONFIG_RESOURCE_BROKER_LOGGER) &&
         !add_brokers(l, CONFIG_RESOURCE_BROKER_LOGGER))
         return false;
-    if (is_asked(types, CONFIG_RESOURCE_BROKER) && !add_brokers(l, CONFIG_RESOURCE_BROKER))
+    if (has_type(types, CONFIG_RESOURCE_BROKER) && !add_brokers(l, CONFIG_RESOURCE_BROKER))
         return false;
-    if (is_asked(types, CONFIG_RESOURCE_TOPIC)) add_topics(l);
+    if (has_type(types, CONFIG_RESOURCE_TOPIC)) add_topics(l);
     return true;
 }
 
@@ -104,15 +103,15 @@ bool handle_list_config_resources(struct shard *s, struct request *r, struct sli
     struct array known = {(void *)(uintptr_t)everything, sizeof everything};
     if (is_old) known = (struct array){(void *)(uintptr_t)of_version_0, sizeof of_version_0};
     struct array wanted = q.resource_types.count > 0 ? q.resource_types : known;
-    struct list_config_resources_response answer;
-    kafka_defaults(&schema_list_config_resources_response, &answer);
+    struct list_config_resources_response response;
+    kafka_defaults(&schema_list_config_resources_response, &response);
     for (int32_t i = 0; i < wanted.count; i++) {
-        bool is_known = is_asked(&known, ((const int8_t *)wanted.items)[i]);
-        if (!is_known) answer.error_code = KAFKA_UNSUPPORTED_VERSION;
+        bool is_known = has_type(&known, ((const int8_t *)wanted.items)[i]);
+        if (!is_known) response.error_code = KAFKA_UNSUPPORTED_VERSION;
     }
     struct listing l = {.s = s};
-    if (answer.error_code == KAFKA_NONE && !list(&l, &wanted)) return false;
-    answer.config_resources = (struct array){l.items, l.count};
-    request_answer(s, r, &answer);
+    if (response.error_code == KAFKA_NONE && !list(&l, &wanted)) return false;
+    response.config_resources = (struct array){l.items, l.count};
+    request_answer(s, r, &response);
     return true;
 }

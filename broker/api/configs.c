@@ -1,3 +1,4 @@
+/* DescribeConfigs for topics, brokers and groups. */
 #include <stdio.h>
 #include <string.h>
 
@@ -8,8 +9,8 @@
 #include "proto/msg/describe_configs.h"
 #include "proto/topic_names.h"
 
-/* The wire's header and the table's both tag an enum with each of these names. The numbers are the
- * same; the table's get other tags here. */
+/* describe_configs.h and topic_configs.h both declare these enums, with the same values. Those of
+ * topic_configs.h are renamed here. */
 #define config_type table_config_type
 #define config_source table_config_source
 #include "proto/topic_configs.h"
@@ -17,7 +18,7 @@
 #undef config_source
 
 #define SYNONYMS_MAX 4
-#define MADE_MAX 6 /* Rows that are made of the options. */
+#define DERIVED_MAX 6 /* Rows derived from the options. */
 
 /* The rows of one resource as they are collected. */
 struct rows {
@@ -27,7 +28,7 @@ struct rows {
     struct describe_configs_response_config *items;
     int32_t count;
     int32_t capacity;
-    bool is_full; /* The scratch memory is. */
+    bool is_full; /* The scratch arena is full. */
 };
 
 /* A list without keys asks for all of them, as a null list does: some clients send it so. */
@@ -90,7 +91,7 @@ static void describe_key(const struct rows *rows, const struct config_key *key,
     if (rows->request->include_documentation) row->documentation = slice_of_text(key->doc);
 }
 
-/* Values live as long as the answer: a converted one is text inside of the struct itself. */
+/* Allocates in the arena: the response points to converted text inside the struct. */
 static struct config_value *new_value(struct rows *rows)
 {
     struct config_value *value = arena_take(&rows->s->scratch, 1, sizeof *value);
@@ -100,13 +101,13 @@ static struct config_value *new_value(struct rows *rows)
 
 /* ---- Topics ---- */
 
-/* The cluster's default as it is set, under the name under which it was found. */
+/* Returns the unconverted cluster default, by the key under which it was found. */
 static const char *set_in_cluster(const struct rows *rows, const struct config_value *value)
 {
     return meta_config_find(&rows->s->image, CONFIG_RESOURCE_BROKER, "", value->from_key);
 }
 
-/* A default of the cluster that this broker's own file says, too, is what Kafka calls static. */
+/* A cluster default is reported as static if this broker's file has the same value. */
 static int8_t source_of(const struct rows *rows, const struct config_value *value)
 {
     const struct server_config *config = rows->s->options->config;
@@ -161,7 +162,7 @@ static void fill_topic(struct rows *rows, struct describe_configs_response_resul
 
 /* ---- Brokers ---- */
 
-/* What holds for topics that say nothing of their own, under its name as the cluster's default. */
+/* Adds a cluster-wide default, such as that of a topic key, under its broker key name. */
 static void add_cluster_row(struct rows *rows, const struct config_key *key, const char *name,
                             bool only_if_set)
 {
@@ -188,7 +189,7 @@ static void add_cluster_row(struct rows *rows, const struct config_key *key, con
     add_synonym(row, name, key->default_value, CONFIG_SOURCE_DEFAULT);
 }
 
-/* What each broker may have of its own. */
+/* Adds a key that can be set per broker. */
 static void add_broker_row(struct rows *rows, const struct config_key *key, bool only_if_set)
 {
     const struct meta_image *image = &rows->s->image;
@@ -203,11 +204,11 @@ static void add_broker_row(struct rows *rows, const struct config_key *key, bool
         broker_config_value(image, rows->s->options->id, key, value);
     }
     const struct server_config *config = rows->s->options->config;
-    bool is_started_with = !only_if_set && config != NULL && config_key_find(key->name) != NULL &&
-                           config_is_set(config, key->name);
-    const char *below = is_started_with ? config_text(config, key->name) : key->default_value;
+    bool is_static = !only_if_set && config != NULL && config_key_find(key->name) != NULL &&
+                     config_is_set(config, key->name);
+    const char *below = is_static ? config_text(config, key->name) : key->default_value;
     bool is_set = value->source != CONFIG_FROM_DEFAULT;
-    int8_t source = is_started_with ? CONFIG_SOURCE_STATIC_BROKER : CONFIG_SOURCE_DEFAULT;
+    int8_t source = is_static ? CONFIG_SOURCE_STATIC_BROKER : CONFIG_SOURCE_DEFAULT;
     struct describe_configs_response_config *row = add_row(
         rows, key->name, is_set ? value->text : below, is_set ? (int8_t)value->source : source);
     if (row == NULL) return;
@@ -220,7 +221,7 @@ static void add_broker_row(struct rows *rows, const struct config_key *key, bool
     if (of_all != NULL) {
         add_synonym(row, key->name, of_all, CONFIG_SOURCE_DYNAMIC_DEFAULT_BROKER);
     }
-    if (is_started_with) add_synonym(row, key->name, below, CONFIG_SOURCE_STATIC_BROKER);
+    if (is_static) add_synonym(row, key->name, below, CONFIG_SOURCE_STATIC_BROKER);
     add_synonym(row, key->name, key->default_value, CONFIG_SOURCE_DEFAULT);
 }
 
@@ -239,7 +240,7 @@ static void add_cluster_rows(struct rows *rows, bool only_if_set)
     }
 }
 
-/* ---- What the broker was started with: nobody changes it while it runs. ---- */
+/* ---- Static broker configuration ---- */
 
 static bool has_row(const struct rows *rows, const char *name)
 {
@@ -250,7 +251,7 @@ static bool has_row(const struct rows *rows, const char *name)
     return false;
 }
 
-/* Of the keys that are text to us, those that are lists to Kafka's clients. */
+/* Returns whether a key that is text here has the type LIST in Kafka. */
 static bool is_list(const char *name)
 {
     static const char *const lists[] = {
@@ -305,8 +306,8 @@ static void add_static(struct rows *rows, const char *name, const char *value, b
     if (default_value != NULL) add_synonym(row, name, default_value, CONFIG_SOURCE_DEFAULT);
 }
 
-/* Values that are made here live as long as the answer. */
-static void add_made(struct rows *rows, const char *name, const char *value, bool is_set)
+/* Copies the value into the arena, so that it lives as long as the response. */
+static void add_derived(struct rows *rows, const char *name, const char *value, bool is_set)
 {
     size_t size = strlen(value) + 1;
     char *copy = arena_take(&rows->s->scratch, size, 1);
@@ -335,24 +336,25 @@ static void add_listeners(struct rows *rows, const char *name, bool advertised)
         if (size < 0 || (size_t)size >= sizeof text - used) break;
         used += (size_t)size;
     }
-    /* Advertised is what it listens on, unless something else is said. */
+    /* advertised.listeners defaults to listeners. */
     const struct server_config *config = o->config;
-    add_made(rows, name, text, config == NULL || config_is_set(config, "listeners"));
+    add_derived(rows, name, text, config == NULL || config_is_set(config, "listeners"));
 }
 
-/* The keys that a broker obeys. Of those that it was not started with, the default holds. */
-static void add_own_keys(struct rows *rows, const struct server_config *config)
+/* Adds the supported broker keys, with their configured or default values. */
+static void add_server_keys(struct rows *rows, const struct server_config *config)
 {
     const struct server_key *key;
     for (uint32_t i = 0; (key = config_key_at(i)) != NULL; i++) {
         bool is_prefix = key->name[strlen(key->name) - 1] == '*';
-        if (is_prefix || key->verdict != CONFIG_HONOURED || key->who == CONFIG_CONTROLLER) continue;
+        if (is_prefix || key->verdict != CONFIG_SUPPORTED || key->who == CONFIG_CONTROLLER)
+            continue;
         add_static(rows, key->name, config_text(config, key->name),
                    config_is_set(config, key->name));
     }
 }
 
-static uint32_t own_key_count(void)
+static uint32_t server_key_count(void)
 {
     uint32_t count = 0;
     while (config_key_at(count) != NULL) count++;
@@ -364,21 +366,21 @@ static void add_static_rows(struct rows *rows)
     const struct broker_options *o = rows->s->options;
     char id[16];
     (void)snprintf(id, sizeof id, "%d", o->id);
-    add_made(rows, "node.id", id, true);
-    add_made(rows, "broker.id", id, true);
+    add_derived(rows, "node.id", id, true);
+    add_derived(rows, "broker.id", id, true);
     char dirs[sizeof o->log_dirs];
     size_t used = 0;
     for (uint32_t i = 0; i < o->log_dir_count; i++)
         used += (size_t)snprintf(dirs + used, sizeof dirs - used, "%s%s", i == 0 ? "" : ",",
                                  o->log_dirs[i]);
-    add_made(rows, "log.dirs", dirs, true);
+    add_derived(rows, "log.dirs", dirs, true);
     add_listeners(rows, "listeners", false);
     add_listeners(rows, "advertised.listeners", true);
-    add_made(rows, "inter.broker.listener.name", o->replication_listener, true);
-    if (o->config != NULL) add_own_keys(rows, o->config);
+    add_derived(rows, "inter.broker.listener.name", o->replication_listener, true);
+    if (o->config != NULL) add_server_keys(rows, o->config);
 }
 
-/* The empty name is the cluster: only what is set there. A broker tells all that holds on it. */
+/* The empty name requests the cluster defaults that are set. A broker ID requests all keys. */
 static void fill_broker(struct rows *rows, struct describe_configs_response_result *out)
 {
     char own[16];
@@ -392,7 +394,7 @@ static void fill_broker(struct rows *rows, struct describe_configs_response_resu
         return;
     }
     if (!rows_begin(rows, topic_config_count() + cluster_config_count() + broker_config_count() +
-                              own_key_count() + MADE_MAX))
+                              server_key_count() + DERIVED_MAX))
         return;
     add_cluster_rows(rows, is_cluster);
     if (!is_cluster) add_static_rows(rows);
@@ -400,14 +402,14 @@ static void fill_broker(struct rows *rows, struct describe_configs_response_resu
 
 /* ---- Groups ---- */
 
-/* What the broker was started with holds where nothing is set, and bounds what is set; but for keys
- * of which the broker has none of that meaning. */
+/* The broker's static configuration gives the default value and the bounds, if the key has a broker
+ * synonym. */
 static void add_group_row(struct rows *rows, const char *group, const struct config_key *key)
 {
     if (!is_wanted(rows, key->name)) return;
     const struct server_config *config = rows->s->options->config;
     const struct server_key *server = key->synonym != NULL ? config_key_find(key->synonym) : NULL;
-    bool is_of_server = config != NULL && server != NULL && server->verdict == CONFIG_HONOURED;
+    bool is_of_server = config != NULL && server != NULL && server->verdict == CONFIG_SUPPORTED;
     const char *below = is_of_server ? config_text(config, key->synonym) : key->default_value;
     bool is_static = is_of_server && config_is_set(config, key->synonym);
     int8_t source = is_static ? CONFIG_SOURCE_STATIC_BROKER : CONFIG_SOURCE_DEFAULT;
@@ -442,7 +444,7 @@ bool handle_describe_configs(struct shard *s, struct request *r, struct slice bo
     if (request_decode(s, r, body, &q) != 0) return false;
 
     int32_t count = q.resources.count;
-    const struct describe_configs_request_resource *asked = q.resources.items;
+    const struct describe_configs_request_resource *requested = q.resources.items;
     struct describe_configs_response_result *results =
         arena_take(&s->scratch, (size_t)count, sizeof *results);
     if (results == NULL && count > 0) return false;
@@ -450,14 +452,14 @@ bool handle_describe_configs(struct shard *s, struct request *r, struct slice bo
         struct describe_configs_response_result *out = &results[i];
         kafka_defaults(&schema_describe_configs_response_result, out);
         out->error_message = (struct slice){0};
-        out->resource_type = asked[i].resource_type;
-        out->resource_name = asked[i].resource_name;
-        struct rows rows = {.s = s, .request = &q, .resource = &asked[i]};
-        if (asked[i].resource_type == CONFIG_RESOURCE_TOPIC) {
+        out->resource_type = requested[i].resource_type;
+        out->resource_name = requested[i].resource_name;
+        struct rows rows = {.s = s, .request = &q, .resource = &requested[i]};
+        if (requested[i].resource_type == CONFIG_RESOURCE_TOPIC) {
             fill_topic(&rows, out);
-        } else if (asked[i].resource_type == CONFIG_RESOURCE_BROKER) {
+        } else if (requested[i].resource_type == CONFIG_RESOURCE_BROKER) {
             fill_broker(&rows, out);
-        } else if (asked[i].resource_type == CONFIG_RESOURCE_GROUP) {
+        } else if (requested[i].resource_type == CONFIG_RESOURCE_GROUP) {
             fill_group(&rows, out);
         } else {
             out->error_code = KAFKA_INVALID_REQUEST;
@@ -467,9 +469,9 @@ bool handle_describe_configs(struct shard *s, struct request *r, struct slice bo
         if (rows.is_full) return false;
         out->configs = (struct array){rows.items, rows.count};
     }
-    struct describe_configs_response answer;
-    kafka_defaults(&schema_describe_configs_response, &answer);
-    answer.results = (struct array){results, count};
-    request_answer(s, r, &answer);
+    struct describe_configs_response response;
+    kafka_defaults(&schema_describe_configs_response, &response);
+    response.results = (struct array){results, count};
+    request_answer(s, r, &response);
     return true;
 }

@@ -15,10 +15,10 @@
 #define SMALL_RANGE_BYTES (32u * 1024)
 #define WAIT_MAX_MS (5u * 60 * 1000)
 
-/* What a parked fetch needs for its answer. */
+/* What a parked fetch needs for its response. */
 struct fetch_state {
     int32_t session_id;  /* 0: none. */
-    bool is_incremental; /* Only what is new goes into the answer. */
+    bool is_incremental; /* The response has only changed partitions. */
     uint32_t name_count;
     char **names; /* By slot; NULL where the image knows the topic by its id. */
 };
@@ -37,23 +37,23 @@ static bool has_ids(const struct request *r)
     return r->version.number >= FIRST_VERSION_WITH_IDS;
 }
 
-/* ---- The answer. ---- */
+/* ---- The response. ---- */
 
 static void answer_error(struct shard *s, struct request *r, int16_t error)
 {
-    struct fetch_response answer;
-    kafka_defaults(&schema_fetch_response, &answer);
-    answer.error_code = error;
-    request_answer(s, r, &answer);
+    struct fetch_response response;
+    kafka_defaults(&schema_fetch_response, &response);
+    response.error_code = error;
+    request_answer(s, r, &response);
 }
 
-static bool is_worth_saying(const struct fetch_state *state, const struct op *op)
+static bool must_include(const struct fetch_state *state, const struct op *op)
 {
     if (!state->is_incremental) return true;
-    return op->error != 0 || op->fetch.says_something || op->fetch.range.size > 0;
+    return op->error != 0 || op->fetch.has_update || op->fetch.range.size > 0;
 }
 
-/* Small records are copied into the answer, large ones leave from their file. */
+/* Small ranges are copied into the response; large ones are sent from their file. */
 static void set_records(struct shard *s, struct fetch_response_partition *out, struct op *op)
 {
     struct journal_range *range = &op->fetch.range;
@@ -103,8 +103,8 @@ static void remember_reported(struct shard *s, const struct fetch_state *state, 
 
     part->reported_watermark = op->error == 0 ? op->fetch.high_watermark : -1;
     part->reported_start = op->error == 0 ? op->fetch.start : -1;
-    /* What max_bytes leaves nothing for must come first some time. */
-    if (op->fetch.range.size > 0) fetch_session_give_way(session, part);
+    /* Rotate the order, so that max_bytes does not starve the later partitions. */
+    if (op->fetch.range.size > 0) fetch_session_move_to_end(session, part);
 }
 
 static bool same_topic(const struct fetch_state *state, const struct op *a, const struct op *b)
@@ -114,9 +114,9 @@ static bool same_topic(const struct fetch_state *state, const struct op *a, cons
     return x == NULL || y == NULL ? x == y : strcmp(x, y) == 0;
 }
 
-/* Neighbours of one topic share its entry. The ops stand in the order of the request. */
-static bool fill_topics(struct shard *s, struct request *r, struct fetch_response *answer,
-                        uint32_t total, uint32_t *said)
+/* The ops are in request order. Adjacent ops of one topic share its entry. */
+static bool fill_topics(struct shard *s, struct request *r, struct fetch_response *response,
+                        uint32_t total, uint32_t *included)
 {
     struct fetch_state *state = r->state;
     struct fetch_response_topic *topics = arena_take(&s->scratch, total, sizeof *topics);
@@ -127,7 +127,7 @@ static bool fill_topics(struct shard *s, struct request *r, struct fetch_respons
     uint32_t used = 0;
     for (uint32_t slot = 0; slot < total; slot++) {
         struct op *op = route_op(r, slot);
-        if (!is_worth_saying(state, op)) continue;
+        if (!must_include(state, op)) continue;
         if (last == NULL || !same_topic(state, last, op)) {
             const char *name = state->names[slot];
             topics[topic_count++] = (struct fetch_response_topic){
@@ -141,15 +141,14 @@ static bool fill_topics(struct shard *s, struct request *r, struct fetch_respons
         remember_reported(s, state, op);
         last = op;
     }
-    answer->responses = (struct array){topics, topic_count};
-    *said = used;
+    response->responses = (struct array){topics, topic_count};
+    *included = used;
     return true;
 }
 
-/* Each owner has read as if the answer were its own. What the request may have in all is spent in
- * its order; a range that does not fit ends in a part of a batch, as Kafka's do, but never in a
- * part of its first one. */
-static void spend_max_bytes(struct shard *s, const struct request *r, uint32_t total)
+/* Each owner has read up to max_bytes. This applies the limit to the whole response, in request
+ * order. A range may end with a partial batch, as in Kafka, but its first batch is complete. */
+static void apply_max_bytes(struct shard *s, const struct request *r, uint32_t total)
 {
     if (r->group_count == 1) return;
     uint64_t left = r->groups[0]->max_bytes;
@@ -179,26 +178,26 @@ static uint32_t count_ops(const struct request *r)
 static void join_fetch(struct shard *s, struct request *r)
 {
     const struct fetch_state *state = r->state;
-    struct fetch_response answer;
-    kafka_defaults(&schema_fetch_response, &answer);
-    answer.session_id = state->session_id;
-    uint32_t said = 0;
+    struct fetch_response response;
+    kafka_defaults(&schema_fetch_response, &response);
+    response.session_id = state->session_id;
+    uint32_t included = 0;
     s->scratch.used = 0;
-    if (r->conn != NULL) spend_max_bytes(s, r, count_ops(r));
-    if (r->conn == NULL || !fill_topics(s, r, &answer, count_ops(r), &said)) {
+    if (r->conn != NULL) apply_max_bytes(s, r, count_ops(r));
+    if (r->conn == NULL || !fill_topics(s, r, &response, count_ops(r), &included)) {
         route_drop_ranges(s, r);
         request_answer_nothing(s, r, true);
         return;
     }
     if (r->version.number >= FIRST_VERSION_WITH_LEADERS) {
-        answer.node_endpoints = leader_endpoints(s, r);
+        response.node_endpoints = leader_endpoints(s, r);
     }
-    request_answer_spliced(s, r, &answer, said);
+    request_answer_spliced(s, r, &response, included);
 }
 
 /* ---- The request. ---- */
 
-/* Where a request's topic is now. A zero id: it is not known. */
+/* Returns the current ID of a requested topic; zero for an unknown name. */
 static struct uuid resolve(const struct shard *s, const struct request *r, struct uuid id,
                            struct slice name)
 {
@@ -268,11 +267,11 @@ static uint32_t count_partitions(const struct fetch_request *q)
     return count;
 }
 
-/* False: it would have to remember more than sessions may. */
+/* Returns false if the limit of cached partitions is reached. */
 static bool update_session(struct shard *s, const struct request *r, struct fetch_session *session,
                            const struct fetch_request *q)
 {
-    fetch_session_follow_image(s, session);
+    fetch_session_resolve_names(s, session);
     const struct fetch_request_topic *topics = q->topics.items;
     for (int32_t i = 0; i < q->topics.count; i++) {
         struct uuid id = resolve(s, r, topics[i].topic_id, topics[i].topic);
@@ -347,8 +346,8 @@ static bool add_all_of_request(struct shard *s, struct request *r, const struct 
     return true;
 }
 
-/* KIP-227. Sets *error when the session is not what the client believes. NULL without one: the
- * request is answered by itself. */
+/* Finds or creates the fetch session (KIP-227). Sets *error for an unknown ID or a wrong epoch.
+ * NULL without an error means a sessionless fetch. */
 static struct fetch_session *find_session(struct shard *s, struct request *r,
                                           const struct fetch_request *q, int16_t *error)
 {
@@ -371,7 +370,7 @@ static struct fetch_session *find_session(struct shard *s, struct request *r,
     return session;
 }
 
-static int32_t who_asks(const struct request *r, const struct fetch_request *q)
+static int32_t fetcher_id(const struct request *r, const struct fetch_request *q)
 {
     if (r->conn->replica_id >= 0) return r->conn->replica_id;
     bool is_debugger =
@@ -379,8 +378,8 @@ static int32_t who_asks(const struct request *r, const struct fetch_request *q)
     return is_debugger ? OP_OF_DEBUGGER : OP_OF_CONSUMER;
 }
 
-static void go(struct shard *s, struct request *r, const struct fetch_request *q,
-               struct route *route)
+static void start_fetch(struct shard *s, struct request *r, const struct fetch_request *q,
+                        struct route *route)
 {
     const struct conn *c = r->conn;
     bool is_replica = c->replica_id >= 0;
@@ -388,17 +387,17 @@ static void go(struct shard *s, struct request *r, const struct fetch_request *q
     uint64_t min_bytes = q->min_bytes > 0 ? (uint64_t)q->min_bytes : 0;
     uint64_t max_bytes = q->max_bytes > 0 ? (uint64_t)q->max_bytes : 0;
     if (!is_replica && max_bytes > CONSUMER_MAX_BYTES) max_bytes = CONSUMER_MAX_BYTES;
-    if (min_bytes > max_bytes) min_bytes = max_bytes; /* More will not come, however it waits. */
+    if (min_bytes > max_bytes) min_bytes = max_bytes; /* Waiting cannot return more. */
     r->join = join_fetch;
-    route_go(s, route,
-             &(struct route_limits){
-                 .wait_ms = wait_ms < WAIT_MAX_MS ? wait_ms : WAIT_MAX_MS,
-                 .replica_id = who_asks(r, q),
-                 .replica_epoch = c->replica_epoch,
-                 .replica_alive_ms = conn_answered_ms(c, q->answers_seen),
-                 .min_bytes = min_bytes,
-                 .max_bytes = max_bytes,
-             });
+    route_start(s, route,
+                &(struct route_limits){
+                    .wait_ms = wait_ms < WAIT_MAX_MS ? wait_ms : WAIT_MAX_MS,
+                    .replica_id = fetcher_id(r, q),
+                    .replica_epoch = c->replica_epoch,
+                    .replica_alive_ms = conn_answered_ms(c, q->responses_seen),
+                    .min_bytes = min_bytes,
+                    .max_bytes = max_bytes,
+                });
 }
 
 bool handle_fetch(struct shard *s, struct request *r, struct slice body)
@@ -408,11 +407,10 @@ bool handle_fetch(struct shard *s, struct request *r, struct slice body)
     s->numbers.fetch_requests++;
     int32_t claimed = q.replica_id >= 0 ? q.replica_id : q.replica_state.replica_id;
     if (claimed >= 0 && claimed != r->conn->replica_id) {
-        /* Nobody may pose as a replica: it would move the high watermark. */
-        if (conn_may_complain(s)) {
+        /* A client must not pose as a replica: it would move the high watermark. */
+        if (conn_may_log(s)) {
             log_warn(s->env,
-                     "a Fetch that claims to be of broker %d on a connection that has not proven "
-                     "it is refused",
+                     "Fetch request refused: the connection is not authenticated as broker %d",
                      claimed);
         }
         s->numbers.requests_refused++;
@@ -439,6 +437,6 @@ bool handle_fetch(struct shard *s, struct request *r, struct slice body)
         struct fetch_state *state = r->state;
         state->is_incremental = q.session_epoch != FETCH_EPOCH_INITIAL;
     }
-    go(s, r, &q, &route);
+    start_fetch(s, r, &q, &route);
     return true;
 }

@@ -14,7 +14,7 @@ struct fetch_session *fetch_session_find(struct shard *s, int32_t id, uint64_t n
     HASH_FIND_INT(s->sessions, &id, found);
     if (found == NULL) return NULL;
 
-    /* To the end of the order of use. */
+    /* Move it to the end of the LRU order. */
     HASH_DEL(s->sessions, found);
     HASH_ADD_INT(s->sessions, id, found);
     found->used_ms = now_ms;
@@ -46,9 +46,8 @@ void fetch_sessions_close_all(struct shard *s)
     HASH_ITER(hh, s->sessions, session, next) fetch_session_close(s, session);
 }
 
-/* Makes room, if it may: the longest unused session of a client goes, or of a follower if there is
- * no other. One that is still in use makes way for nobody but a follower, and none of a follower's
- * does. */
+/* Evicts the least recently used client session, or a follower's if there is no other. An active
+ * client session is evicted only for a follower. An active follower session is never evicted. */
 static bool evict(struct shard *s, bool for_replica, uint64_t now_ms)
 {
     struct fetch_session *session = s->sessions;
@@ -71,8 +70,8 @@ struct fetch_session *fetch_session_new(struct shard *s, bool is_replica, uint64
     CHECK(session != NULL);
     struct fetch_session *taken = NULL;
     do {
-        /* Of this shard's own: a client that comes back to another one must not be taken for the
-         * holder of a session there. */
+        /* The ID encodes the shard, so that a client that reconnects to another shard does not
+         * match a session there. */
         uint32_t drawn = (uint32_t)prng_range(&s->prng, 1, INT32_MAX / (RPC_SHARDS_MAX + 1));
         session->id = (int32_t)(drawn * RPC_SHARDS_MAX + s->number - 1);
         HASH_FIND_INT(s->sessions, &session->id, taken);
@@ -99,7 +98,7 @@ static bool has_name(const struct fetch_part *part, struct slice name)
     return part->name != NULL && name.data != NULL && slice_equal(slice_of_text(part->name), name);
 }
 
-/* Topics that are not known have one id, zero: only their names tell them apart. */
+/* Unknown topics all have the ID zero, so they are compared by name. */
 static struct fetch_part *find_part(struct fetch_session *session, struct uuid topic_id,
                                     struct slice name, int32_t partition)
 {
@@ -120,12 +119,12 @@ static struct uuid id_of_name(const struct shard *s, const char *name)
     return topic != NULL ? topic->id : (struct uuid){0};
 }
 
-void fetch_session_follow_image(const struct shard *s, struct fetch_session *session)
+void fetch_session_resolve_names(const struct shard *s, struct fetch_session *session)
 {
     if (session->image_index == s->image.index) return;
     session->image_index = s->image.index;
 
-    /* What gets another id goes to the end, and is met there again: with that id. */
+    /* An entry with a new ID moves to the end. The loop visits it again and skips it. */
     struct fetch_part *part, *next;
     HASH_ITER(hh, session->parts, part, next)
     {
@@ -140,9 +139,9 @@ void fetch_session_follow_image(const struct shard *s, struct fetch_session *ses
     }
 }
 
-/* Room for one part more: sessions of other clients make it, the longest unused first. A follower's
- * has room always, and makes none: what it asks for is bounded by what is here. */
-static bool make_room(struct shard *s, const struct fetch_session *session)
+/* Evicts sessions of other clients, least recently used first, until one more partition fits.
+ * Followers are exempt: the replicas on this broker bound their sessions. */
+static bool evict_for_part(struct shard *s, const struct fetch_session *session)
 {
     if (session->is_replica) return true;
     while (s->session_part_count >= s->options->fetch_session_parts_max) {
@@ -159,7 +158,7 @@ struct fetch_part *fetch_session_part(struct shard *s, struct fetch_session *ses
 {
     struct fetch_part *part = find_part(session, topic_id, name, partition);
     if (part != NULL) return part;
-    if (!make_room(s, session)) return NULL;
+    if (!evict_for_part(s, session)) return NULL;
 
     s->session_part_count++;
     part = calloc(1, sizeof *part);
@@ -175,7 +174,7 @@ struct fetch_part *fetch_session_part(struct shard *s, struct fetch_session *ses
     return part;
 }
 
-void fetch_session_give_way(struct fetch_session *session, struct fetch_part *part)
+void fetch_session_move_to_end(struct fetch_session *session, struct fetch_part *part)
 {
     HASH_DEL(session->parts, part);
     HASH_ADD(hh, session->parts, key, sizeof part->key, part);

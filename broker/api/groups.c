@@ -1,11 +1,11 @@
-#include <stdio.h>
+/* FindCoordinator, and the routing of group requests to the shards that own the groups. */
 #include <stdlib.h>
 #include <string.h>
 
 #include "broker/api/common.h"
 #include "broker/api/handlers.h"
-#include "broker/groups/asks.h"
 #include "broker/groups/coordinator.h"
+#include "broker/groups/responses.h"
 #include "common/check.h"
 #include "common/zeroed.h"
 #include "proto/kafka_errors.h"
@@ -25,8 +25,8 @@
 
 #define FIRST_VERSION_WITH_KEYS 4
 
-static const char NOT_MADE_YET[] = "the topic of the offsets is being made";
-static const char NO_SUCH_KIND[] = "coordinators are of groups (0) and of transactions (1)";
+static const char BEING_CREATED[] = "the offsets topic is being created";
+static const char NO_SUCH_KIND[] = "the key type must be group (0) or transaction (1)";
 static const char NO_LEADER[] = "the group's partition has no leader at the moment";
 
 static const struct meta_topic *offsets_topic(const struct shard *s)
@@ -43,7 +43,7 @@ static void find_group(struct shard *s, struct request *r, struct slice group_id
     const struct meta_topic *topic = offsets_topic(s);
     if (topic == NULL || topic->partition_count == 0) {
         auto_create_offsets_topic(s);
-        out->error_message = slice_of_text(NOT_MADE_YET);
+        out->error_message = slice_of_text(BEING_CREATED);
         return;
     }
     int32_t number = group_partition(group_id, topic->partition_count);
@@ -60,10 +60,10 @@ static void find_group(struct shard *s, struct request *r, struct slice group_id
     out->node_id = leader->id;
 }
 
-/* Producers with a transactional.id begin here, and are to fail here at once, with a message that
- * tells why. Java's client takes TRANSACTIONAL_ID_AUTHORIZATION_FAILED for a matter of ACLs, and
- * shows the message of other errors. librdkafka, which asks by version 2 at the most, tries again
- * for minutes after any other error, and shows the message of this one. */
+/* A transactional producer starts with FindCoordinator and must fail immediately, with a clear
+ * message. The Java client treats TRANSACTIONAL_ID_AUTHORIZATION_FAILED as an ACL problem, and
+ * shows the message of other errors. librdkafka (up to version 2 of this API) shows the message of
+ * this error, and retries for minutes after any other. */
 static int16_t refuse_transactions(const struct request *r)
 {
     return r->version.number < FIRST_VERSION_WITH_KEYS ? KAFKA_TRANSACTIONAL_ID_AUTHORIZATION_FAILED
@@ -92,16 +92,16 @@ bool handle_find_coordinator(struct shard *s, struct request *r, struct slice bo
     struct find_coordinator_request q;
     if (request_decode(s, r, body, &q) != 0) return false;
 
-    struct find_coordinator_response answer;
-    kafka_defaults(&schema_find_coordinator_response, &answer);
+    struct find_coordinator_response response;
+    kafka_defaults(&schema_find_coordinator_response, &response);
     if (r->version.number < FIRST_VERSION_WITH_KEYS) {
         struct find_coordinator_response_coordinator one;
         find(s, r, q.key_type, q.key, &one);
-        answer.error_code = one.error_code;
-        answer.error_message = one.error_message;
-        answer.node_id = one.node_id;
-        answer.host = one.host;
-        answer.port = one.port;
+        response.error_code = one.error_code;
+        response.error_message = one.error_message;
+        response.node_id = one.node_id;
+        response.host = one.host;
+        response.port = one.port;
     } else {
         const struct slice *keys = q.coordinator_keys.items;
         int32_t count = q.coordinator_keys.count;
@@ -109,17 +109,17 @@ bool handle_find_coordinator(struct shard *s, struct request *r, struct slice bo
             arena_take(&s->scratch, (size_t)count, sizeof *items);
         if (items == NULL) return false;
         for (int32_t i = 0; i < count; i++) find(s, r, q.key_type, keys[i], &items[i]);
-        answer.coordinators = (struct array){items, count};
+        response.coordinators = (struct array){items, count};
     }
-    request_answer(s, r, &answer);
+    request_answer(s, r, &response);
     return true;
 }
 
-/* ---- To the owners. ---- */
+/* ---- Splitting a request by owner ---- */
 
-/* What a request is about, for its way to the shards. */
-struct about {
-    bool is_of_all;      /* Every shard is asked. */
+/* The groups that a request names. */
+struct scope {
+    bool is_all_shards;  /* Sent to every shard. */
     struct array groups; /* struct slice: their ids. */
     struct slice one;
 };
@@ -134,7 +134,7 @@ static bool copy_ids(struct shard *s, const struct offset_fetch_request *q, stru
     return true;
 }
 
-static bool read_about(struct shard *s, struct request *r, struct slice body, struct about *out)
+static bool read_scope(struct shard *s, struct request *r, struct slice body, struct scope *out)
 {
     union {
         struct join_group_request join;
@@ -150,7 +150,7 @@ static bool read_about(struct shard *s, struct request *r, struct slice body, st
         struct consumer_group_heartbeat_request beat;
         struct consumer_group_describe_request consumers;
     } q;
-    *out = (struct about){0};
+    *out = (struct scope){0};
     if (request_decode(s, r, body, &q) != 0) return false;
     switch (r->api->key) {
     case KAFKA_API_JOIN_GROUP: out->one = q.join.group_id; break;
@@ -159,7 +159,7 @@ static bool read_about(struct shard *s, struct request *r, struct slice body, st
     case KAFKA_API_LEAVE_GROUP: out->one = q.leave.group_id; break;
     case KAFKA_API_OFFSET_COMMIT: out->one = q.commit.group_id; break;
     case KAFKA_API_OFFSET_DELETE: out->one = q.offset_delete.group_id; break;
-    case KAFKA_API_LIST_GROUPS: out->is_of_all = true; return true;
+    case KAFKA_API_LIST_GROUPS: out->is_all_shards = true; return true;
     case KAFKA_API_DESCRIBE_GROUPS: out->groups = q.describe.groups; return true;
     case KAFKA_API_CONSUMER_GROUP_HEARTBEAT: out->one = q.beat.group_id; break;
     case KAFKA_API_CONSUMER_GROUP_DESCRIBE: out->groups = q.consumers.group_ids; return true;
@@ -174,22 +174,22 @@ static bool read_about(struct shard *s, struct request *r, struct slice body, st
     return true;
 }
 
-/* The asks of a request, in its state. */
-struct asks {
+/* The state of a request: one group_request per owner. */
+struct reqs {
     uint32_t count;
     uint32_t pending;
-    struct group_ask items[];
+    struct group_request items[];
 };
 
-static void free_asks(struct shard *s, void *state)
+static void free_reqs(struct shard *s, void *state)
 {
     (void)s;
-    struct asks *asks = state;
-    for (uint32_t i = 0; i < asks->count; i++) {
-        buf_unref(asks->items[i].answer);
-        free(asks->items[i].errors);
+    struct reqs *reqs = state;
+    for (uint32_t i = 0; i < reqs->count; i++) {
+        buf_unref(reqs->items[i].response);
+        free(reqs->items[i].errors);
     }
-    free(asks);
+    free(reqs);
 }
 
 /* As Kafka writes it: a slash before the address. */
@@ -200,10 +200,10 @@ static void write_host(const struct conn *c, char out[ENV_ADDRESS_MAX])
     out[ENV_ADDRESS_MAX - 1] = '\0';
 }
 
-static void fill_ask(struct shard *s, struct request *r, const struct kafka_request_header *h,
-                     struct slice body, const struct meta_topic *topic, struct group_ask *out)
+static void fill_req(struct shard *s, struct request *r, const struct kafka_request_header *h,
+                     struct slice body, const struct meta_topic *topic, struct group_request *out)
 {
-    out->post.link.kind = POST_GROUP_ASK;
+    out->post.link.kind = POST_GROUP_REQUEST;
     out->post.home = s->number;
     out->request = r;
     out->api = r->api;
@@ -216,59 +216,60 @@ static void fill_ask(struct shard *s, struct request *r, const struct kafka_requ
     out->partition_count = topic->partition_count;
 }
 
-static uint32_t mark_owners(struct shard *s, const struct about *about,
+static uint32_t mark_owners(struct shard *s, const struct scope *scope,
                             const struct meta_topic *topic, bool owners[RPC_SHARDS_MAX + 1])
 {
-    const struct slice *ids = about->groups.items;
-    for (uint32_t n = 1; about->is_of_all && n <= s->options->shard_count; n++) owners[n] = true;
-    for (int32_t i = 0; topic != NULL && i < about->groups.count; i++) {
+    const struct slice *ids = scope->groups.items;
+    for (uint32_t n = 1; scope->is_all_shards && n <= s->options->shard_count; n++)
+        owners[n] = true;
+    for (int32_t i = 0; topic != NULL && i < scope->groups.count; i++) {
         owners[group_owner(s->options, ids[i], topic->partition_count)] = true;
     }
     uint32_t count = 0;
     for (uint32_t n = 1; n <= s->options->shard_count; n++) count += owners[n];
     if (count > 0) return count;
-    owners[s->number] = true; /* Somebody must say that there is nothing. */
+    owners[s->number] = true; /* This shard creates the empty or error response. */
     return 1;
 }
 
 bool handle_group(struct shard *s, struct request *r, struct slice body)
 {
-    struct about about;
+    struct scope scope;
     struct kafka_request_header h;
     struct slice again;
-    if (!read_about(s, r, body, &about)) return false;
+    if (!read_scope(s, r, body, &scope)) return false;
     if (kafka_request_open(buf_slice(r->frame), &h, &again) != FRAME_OK) return false;
 
     bool owners[RPC_SHARDS_MAX + 1] = {0};
     const struct meta_topic *topic = offsets_topic(s);
-    uint32_t count = mark_owners(s, &about, topic, owners);
-    struct asks *asks = zeroed(sizeof *asks + count * sizeof asks->items[0]);
+    uint32_t count = mark_owners(s, &scope, topic, owners);
+    struct reqs *reqs = zeroed(sizeof *reqs + count * sizeof reqs->items[0]);
     for (uint32_t n = 1; n <= s->options->shard_count; n++) {
         if (!owners[n]) continue;
-        struct group_ask *ask = &asks->items[asks->count++];
-        fill_ask(s, r, &h, body, topic, ask);
-        ask->owner = n;
+        struct group_request *req = &reqs->items[reqs->count++];
+        fill_req(s, r, &h, body, topic, req);
+        req->owner = n;
     }
-    CHECK(asks->count == count);
-    asks->pending = count;
-    r->state = asks;
-    r->free_state = free_asks;
-    struct group_ask *own = NULL;
+    CHECK(reqs->count == count);
+    reqs->pending = count;
+    r->state = reqs;
+    r->free_state = free_reqs;
+    struct group_request *local = NULL;
     for (uint32_t i = 0; i < count; i++) {
-        struct group_ask *ask = &asks->items[i];
-        if (ask->owner == s->number) {
-            own = ask;
+        struct group_request *req = &reqs->items[i];
+        if (req->owner == s->number) {
+            local = req;
         } else {
-            shard_post(s, ask->owner, &ask->post);
+            shard_post(s, req->owner, &req->post);
         }
     }
-    if (own != NULL) groups_start(&s->groups, own);
+    if (local != NULL) groups_start(&s->groups, local);
     return true;
 }
 
-/* ---- And home again. ---- */
+/* ---- Joining the responses ---- */
 
-/* Appends one answer's list to another's. */
+/* Appends one response's list to another's. */
 static bool append(struct shard *s, struct array *to, const struct array *from, size_t item_size)
 {
     if (from->count <= 0) return true;
@@ -280,31 +281,31 @@ static bool append(struct shard *s, struct array *to, const struct array *from, 
     return true;
 }
 
-/* Which list of an answer is made of several shards' parts. */
-static struct array *list_of(const struct request *r, void *answer, size_t *item_size)
+/* Returns the list in a response to which several shards contribute. */
+static struct array *list_of(const struct request *r, void *response, size_t *item_size)
 {
     switch (r->api->key) {
     case KAFKA_API_LIST_GROUPS:
         *item_size = sizeof(struct list_groups_response_group);
-        return &((struct list_groups_response *)answer)->groups;
+        return &((struct list_groups_response *)response)->groups;
     case KAFKA_API_DESCRIBE_GROUPS:
         *item_size = sizeof(struct describe_groups_response_group);
-        return &((struct describe_groups_response *)answer)->groups;
+        return &((struct describe_groups_response *)response)->groups;
     case KAFKA_API_CONSUMER_GROUP_DESCRIBE:
         *item_size = sizeof(struct consumer_group_describe_group);
-        return &((struct consumer_group_describe_response *)answer)->groups;
+        return &((struct consumer_group_describe_response *)response)->groups;
     case KAFKA_API_DELETE_GROUPS:
         *item_size = sizeof(struct delete_groups_response_result);
-        return &((struct delete_groups_response *)answer)->results;
+        return &((struct delete_groups_response *)response)->results;
     case KAFKA_API_OFFSET_FETCH:
         *item_size = sizeof(struct offset_fetch_response_group);
-        return &((struct offset_fetch_response *)answer)->groups;
+        return &((struct offset_fetch_response *)response)->groups;
     default: UNREACHABLE();
     }
     return NULL;
 }
 
-union joint {
+union joined_response {
     struct list_groups_response list;
     struct describe_groups_response describe;
     struct consumer_group_describe_response consumers;
@@ -312,15 +313,16 @@ union joint {
     struct offset_fetch_response fetch;
 };
 
-static bool join(struct shard *s, struct request *r, const struct asks *asks, union joint *out)
+static bool join(struct shard *s, struct request *r, const struct reqs *reqs,
+                 union joined_response *out)
 {
     s->scratch.used = 0;
     kafka_defaults(r->api->response, out);
     size_t item_size = 0;
     struct array *list = list_of(r, out, &item_size);
-    for (uint32_t i = 0; i < asks->count; i++) {
-        union joint part;
-        int rc = kafka_decode(r->api->response, r->version, buf_slice(asks->items[i].answer),
+    for (uint32_t i = 0; i < reqs->count; i++) {
+        union joined_response part;
+        int rc = kafka_decode(r->api->response, r->version, buf_slice(reqs->items[i].response),
                               &s->scratch, &part);
         if (rc != 0) return false;
         if (!append(s, list, list_of(r, &part, &item_size), item_size)) return false;
@@ -331,31 +333,31 @@ static bool join(struct shard *s, struct request *r, const struct asks *asks, un
     return true;
 }
 
-static void answer(struct shard *s, struct request *r, const struct asks *asks)
+static void answer(struct shard *s, struct request *r, const struct reqs *reqs)
 {
-    for (uint32_t i = 0; i < asks->count; i++) {
-        if (asks->items[i].answer != NULL) continue;
+    for (uint32_t i = 0; i < reqs->count; i++) {
+        if (reqs->items[i].response != NULL) continue;
         request_answer_nothing(s, r, true);
         return;
     }
-    if (asks->count == 1) {
-        request_answer_body(s, r, buf_slice(asks->items[0].answer));
+    if (reqs->count == 1) {
+        request_answer_body(s, r, buf_slice(reqs->items[0].response));
         return;
     }
-    union joint whole;
-    if (join(s, r, asks, &whole)) {
-        request_answer(s, r, &whole);
+    union joined_response joined;
+    if (join(s, r, reqs, &joined)) {
+        request_answer(s, r, &joined);
     } else {
         request_answer_nothing(s, r, true);
     }
 }
 
-void groups_on_ask_back(struct shard *s, struct group_ask *ask)
+void groups_on_request_back(struct shard *s, struct group_request *req)
 {
-    struct request *r = ask->request;
-    struct asks *asks = r->state;
-    CHECK(asks->pending > 0);
+    struct request *r = req->request;
+    struct reqs *reqs = r->state;
+    CHECK(reqs->pending > 0);
 
-    ask->is_home = true;
-    if (--asks->pending == 0) answer(s, r, asks);
+    req->is_home = true;
+    if (--reqs->pending == 0) answer(s, r, reqs);
 }

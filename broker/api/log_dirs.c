@@ -1,15 +1,14 @@
-/* DescribeLogDirs: how much of each partition lies here, and where. The shards say the sizes of
- * what they own; how much room a disk has was asked a moment ago (disks.h). */
+/* DescribeLogDirs: the size and directory of each local replica. The owning shards report the
+ * sizes. The free space is from the last disk probe (disks.h). */
 #include "broker/api/common.h"
 #include "broker/api/handlers.h"
 #include "broker/net/router.h"
-#include "common/check.h"
 #include "proto/kafka_errors.h"
 #include "proto/msg/describe_log_dirs.h"
 
 #define WAIT_MS 30000
 
-/* ---- The answer. ---- */
+/* ---- The response. ---- */
 
 static void fill_partition(const struct request *r, const struct op *op, bool is_future,
                            struct describe_log_dirs_response_partition *out)
@@ -24,14 +23,14 @@ static void fill_partition(const struct request *r, const struct op *op, bool is
         out->offset_lag = op->log_size.future_lag;
     }
     if (r->version.number < 4) return;
-    out->waits_for_room = is_future && op->log_size.future_waits;
+    out->waits_for_space = is_future && op->log_size.future_waits;
     out->last_epoch = op->log_size.epoch;
     out->log_start = op->log_size.start;
     out->log_end = op->log_size.end;
     out->high_watermark = op->log_size.high_watermark;
 }
 
-/* What is not in this directory is not mentioned. Neighbours of one topic share its entry. */
+/* Lists the replicas in this directory. Adjacent ops of one topic share its entry. */
 static bool fill_topics(struct shard *s, const struct request *r, uint32_t dir, struct array *out)
 {
     uint32_t total = 0;
@@ -69,7 +68,7 @@ static bool fill_dir(struct shard *s, const struct request *r, uint32_t dir,
     const struct host_dir *d = &s->host.dirs[dir];
     kafka_defaults(&schema_describe_log_dirs_response_result, out);
     out->log_dir = slice_of_text(s->options->log_dirs[dir]);
-    if (d->is_dead) {
+    if (d->is_offline) {
         out->error_code = KAFKA_KAFKA_STORAGE_ERROR;
         return true;
     }
@@ -77,7 +76,7 @@ static bool fill_dir(struct shard *s, const struct request *r, uint32_t dir,
         out->total_bytes = (int64_t)d->space.total_bytes;
         out->usable_bytes = (int64_t)d->space.free_bytes;
     }
-    out->is_full = r->version.number >= 4 && d->is_short;
+    out->is_full = r->version.number >= 4 && d->is_full;
     return fill_topics(s, r, dir, &out->topics);
 }
 
@@ -99,7 +98,7 @@ static void answer(struct shard *s, struct request *r)
 
 /* ---- The request. ---- */
 
-static uint32_t count_asked(const struct shard *s, const struct describe_log_dirs_request *q)
+static uint32_t count_requested(const struct shard *s, const struct describe_log_dirs_request *q)
 {
     uint32_t count = 0;
     if (q->topics.count < 0) {
@@ -135,7 +134,7 @@ bool handle_describe_log_dirs(struct shard *s, struct request *r, struct slice b
     struct describe_log_dirs_request q;
     if (request_decode(s, r, body, &q) != 0) return false;
     struct route route;
-    if (!route_begin(s, r, OP_LOG_SIZE, count_asked(s, &q), &route)) return false;
+    if (!route_begin(s, r, OP_LOG_SIZE, count_requested(s, &q), &route)) return false;
 
     const struct describe_log_dirs_request_topic *topics = q.topics.items;
     if (q.topics.count < 0) add_all(s, &route);
@@ -147,6 +146,6 @@ bool handle_describe_log_dirs(struct shard *s, struct request *r, struct slice b
         }
     }
     r->join = answer;
-    route_go(s, &route, &(struct route_limits){.wait_ms = WAIT_MS, .replica_id = -1});
+    route_start(s, &route, &(struct route_limits){.wait_ms = WAIT_MS, .replica_id = -1});
     return true;
 }

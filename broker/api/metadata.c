@@ -13,15 +13,15 @@
 
 #define HOLD_SUSPECT_MS 100
 #define HOLD_CREATE_MS 2000
-#define COMPLAIN_MS 10000
+#define WARN_INTERVAL_MS 10000
 #define AUTO_CREATE_MAX 100
 #define FIRST_VERSION_BY_ID 12
 
-/* We lead it as far as we know, and may have slept or been cut off for so long that others know
- * better: what we said now could be older than what the client has heard already, and librdkafka
- * 2.0 loses its way when a leader moves back and forth. */
-static bool doubts_itself(const struct shard *s, const struct meta_topic *topic, uint32_t number,
-                          bool is_late)
+/* Returns whether the image names this broker as the leader but may be stale, after a pause or a
+ * network partition. The client may already know a newer leader, and librdkafka 2.0 fails when the
+ * leader changes back and forth. */
+static bool may_be_stale_leader(const struct shard *s, const struct meta_topic *topic,
+                                uint32_t number, bool is_late)
 {
     if (topic->partitions[number].leader != s->options->id) return false;
     if (s->is_fenced) return true;
@@ -30,15 +30,15 @@ static bool doubts_itself(const struct shard *s, const struct meta_topic *topic,
     const struct partition *p = shard_partition(s, topic->id, (int32_t)number);
     if (p != NULL && partition_leads(p))
         return !replica_may_ack_early(&p->replica, s->host.session_ms, now_ms);
-    /* Another shard's: it may have followers that fetch. */
+    /* Another shard owns the partition. Its followers may still renew the lease. */
     return !is_late && now_ms - s->host.session_ms > s->options->lease_ms;
 }
 
-static bool is_in_doubt(const struct shard *s, const struct meta_topic *topic, uint32_t number,
-                        bool is_late)
+static bool is_leader_suspect(const struct shard *s, const struct meta_topic *topic,
+                              uint32_t number, bool is_late)
 {
     return fetcher_suspects(s, topic->partitions[number].leader) ||
-           doubts_itself(s, topic, number, is_late);
+           may_be_stale_leader(s, topic, number, is_late);
 }
 
 static bool fill_partition(struct shard *s, const struct meta_topic *topic, uint32_t number,
@@ -48,7 +48,7 @@ static bool fill_partition(struct shard *s, const struct meta_topic *topic, uint
     kafka_defaults(&schema_metadata_response_partition, out);
     out->partition_index = (int32_t)number;
     bool has_leader = p->leader != META_NOBODY && is_serving(s, p->leader);
-    if (is_late && is_in_doubt(s, topic, number, true)) has_leader = false;
+    if (is_late && is_leader_suspect(s, topic, number, true)) has_leader = false;
     out->leader_id = has_leader ? p->leader : -1;
     out->leader_epoch = p->leader_epoch;
     out->error_code = has_leader ? KAFKA_NONE : KAFKA_LEADER_NOT_AVAILABLE;
@@ -75,7 +75,7 @@ static bool fill_topic(struct shard *s, const struct meta_topic *topic, bool is_
     return true;
 }
 
-static bool fill_brokers(struct shard *s, struct request *r, struct metadata_response *answer)
+static bool fill_brokers(struct shard *s, struct request *r, struct metadata_response *response)
 {
     uint32_t capacity = HASH_COUNT(s->image.brokers);
     struct metadata_response_broker *items = arena_take(&s->scratch, capacity, sizeof *items);
@@ -89,47 +89,47 @@ static bool fill_brokers(struct shard *s, struct request *r, struct metadata_res
         if (broker->fenced || !broker_endpoint(s, r, broker, &out->host, &out->port)) continue;
         out->node_id = broker->id;
         if (broker->rack[0] != '\0') out->rack = slice_of_text(broker->rack);
-        /* What is for the controller may be sent to any broker, and who answers here is alive. */
+        /* Any broker forwards controller requests. Prefer this one, which is alive. */
         bool is_self = broker->id == s->options->id;
-        if (answer->controller_id < 0 || is_self) answer->controller_id = broker->id;
+        if (response->controller_id < 0 || is_self) response->controller_id = broker->id;
         count++;
     }
-    answer->brokers = (struct array){items, count};
+    response->brokers = (struct array){items, count};
     return true;
 }
 
-/* The id counts, whatever name stands beside it (Java's AdminClient sends an empty one). */
-static bool is_by_id(const struct metadata_request_topic *asked)
+/* The ID takes precedence over the name (Java's AdminClient sends an empty one). */
+static bool is_by_id(const struct metadata_request_topic *requested)
 {
-    return asked->name.data == NULL || !uuid_is_zero(asked->topic_id);
+    return requested->name.data == NULL || !uuid_is_zero(requested->topic_id);
 }
 
-/* Versions 10 and 11 have the field for an id, and no meaning for it (KIP-516). */
-static bool is_legal(const struct request *r, const struct metadata_request_topic *asked)
+/* Versions 10 and 11 have a topic ID field but do not support it (KIP-516). */
+static bool is_legal(const struct request *r, const struct metadata_request_topic *requested)
 {
-    return r->version.number >= FIRST_VERSION_BY_ID || !is_by_id(asked);
+    return r->version.number >= FIRST_VERSION_BY_ID || !is_by_id(requested);
 }
 
 static const struct meta_topic *find_topic(const struct shard *s,
-                                           const struct metadata_request_topic *asked)
+                                           const struct metadata_request_topic *requested)
 {
-    if (!is_by_id(asked)) return meta_topic_by_name(&s->image, asked->name);
-    return meta_topic_by_id(&s->image, asked->topic_id);
+    if (!is_by_id(requested)) return meta_topic_by_name(&s->image, requested->name);
+    return meta_topic_by_id(&s->image, requested->topic_id);
 }
 
-/* What a client is told of a topic that the controllers refused to make; 0: it is still being made,
- * and to ask again, as LEADER_NOT_AVAILABLE has clients do, helps. */
+/* Maps a CreateTopics error to the error for the client. Returns 0 if the creation may still
+ * succeed; the client then gets LEADER_NOT_AVAILABLE and retries. */
 static int16_t reported_as(int16_t error)
 {
-    /* In a cluster that starts, brokers still register. Clients ask again, and give up after half a
-     * minute, as with Kafka; INVALID_REPLICATION_FACTOR would end librdkafka's at once. */
+    /* Brokers of a starting cluster are still registering. Clients retry this error for 30 s, as
+     * with Kafka. librdkafka would fail immediately on INVALID_REPLICATION_FACTOR. */
     if (error == KAFKA_INVALID_REPLICATION_FACTOR) return KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
     bool is_final = error == KAFKA_INVALID_TOPIC_EXCEPTION || error == KAFKA_INVALID_PARTITIONS ||
                     error == KAFKA_INVALID_CONFIG || error == KAFKA_POLICY_VIOLATION;
     return is_final ? error : KAFKA_NONE;
 }
 
-/* For which error the controllers have refused to make that topic, as it is told; or 0. */
+/* Returns the client's error if the controller refused to create the topic, otherwise 0. */
 static int16_t why_refused(const struct array *created, struct slice name)
 {
     const struct create_topics_response_topic *topics = created->items;
@@ -139,18 +139,18 @@ static int16_t why_refused(const struct array *created, struct slice name)
     return KAFKA_NONE;
 }
 
-static int16_t why_unknown(const struct metadata_request_topic *asked, const struct array *created,
-                           bool may_create)
+static int16_t why_unknown(const struct metadata_request_topic *requested,
+                           const struct array *created, bool may_create)
 {
-    if (is_by_id(asked)) return KAFKA_UNKNOWN_TOPIC_ID;
-    if (topic_name_fault(asked->name) != NULL) return KAFKA_INVALID_TOPIC_EXCEPTION;
-    int16_t refused = why_refused(created, asked->name);
+    if (is_by_id(requested)) return KAFKA_UNKNOWN_TOPIC_ID;
+    if (topic_name_fault(requested->name) != NULL) return KAFKA_INVALID_TOPIC_EXCEPTION;
+    int16_t refused = why_refused(created, requested->name);
     if (refused != KAFKA_NONE) return refused;
     return may_create ? KAFKA_LEADER_NOT_AVAILABLE : KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
 }
 
-/* By what they ask for; of equals, the one that stands first. */
-static int compare_asked(const void *a, const void *b)
+/* Orders by topic, then by position in the request. */
+static int compare_topics(const void *a, const void *b)
 {
     const struct metadata_request_topic *x = *(const struct metadata_request_topic *const *)a;
     const struct metadata_request_topic *y = *(const struct metadata_request_topic *const *)b;
@@ -162,26 +162,26 @@ static int compare_asked(const void *a, const void *b)
     return x < y ? -1 : x > y;
 }
 
-static bool ask_the_same(const struct metadata_request_topic *x,
-                         const struct metadata_request_topic *y)
+static bool is_same_topic(const struct metadata_request_topic *x,
+                          const struct metadata_request_topic *y)
 {
     if (is_by_id(x) != is_by_id(y)) return false;
     return is_by_id(x) ? uuid_equal(x->topic_id, y->topic_id) : slice_equal(x->name, y->name);
 }
 
-/* What is asked for twice is told once, as in Kafka. NULL: the scratch memory is full. */
+/* Marks duplicates: a topic is reported once, as in Kafka. Returns NULL if the arena is full. */
 static const bool *find_repeated(struct shard *s, const struct metadata_request *q)
 {
-    const struct metadata_request_topic *asked = q->topics.items;
+    const struct metadata_request_topic *requested = q->topics.items;
     size_t count = q->topics.count > 0 ? (size_t)q->topics.count : 0;
     bool *repeated = arena_take(&s->scratch, count + 1, sizeof *repeated);
     const struct metadata_request_topic **sorted =
         arena_take(&s->scratch, count + 1, sizeof *sorted);
     if (repeated == NULL || sorted == NULL) return NULL;
-    for (size_t i = 0; i < count; i++) sorted[i] = &asked[i];
-    qsort(sorted, count, sizeof *sorted, compare_asked);
+    for (size_t i = 0; i < count; i++) sorted[i] = &requested[i];
+    qsort(sorted, count, sizeof *sorted, compare_topics);
     for (size_t i = 1; i < count; i++) {
-        repeated[sorted[i] - asked] = ask_the_same(sorted[i - 1], sorted[i]);
+        repeated[sorted[i] - requested] = is_same_topic(sorted[i - 1], sorted[i]);
     }
     return repeated;
 }
@@ -197,7 +197,7 @@ static bool may_create(const struct shard *s, const struct metadata_request *q)
 }
 
 static bool fill_topics(struct shard *s, struct request *r, const struct metadata_request *q,
-                        bool is_late, struct metadata_response *answer)
+                        bool is_late, struct metadata_response *response)
 {
     bool all = wants_all(r, q);
     size_t capacity = all ? s->image.topic_count : (size_t)q->topics.count;
@@ -211,14 +211,14 @@ static bool fill_topics(struct shard *s, struct request *r, const struct metadat
             if (!fill_topic(s, topic, is_late, &items[count++])) return false;
         }
     }
-    const struct metadata_request_topic *asked = q->topics.items;
+    const struct metadata_request_topic *requested = q->topics.items;
     const struct array created = auto_create_results(s, r->created);
     const bool *repeated = find_repeated(s, q);
     if (repeated == NULL) return false;
     for (int32_t i = 0; !all && i < q->topics.count; i++) {
         if (repeated[i]) continue;
-        bool legal = is_legal(r, &asked[i]);
-        const struct meta_topic *topic = legal ? find_topic(s, &asked[i]) : NULL;
+        bool legal = is_legal(r, &requested[i]);
+        const struct meta_topic *topic = legal ? find_topic(s, &requested[i]) : NULL;
         struct metadata_response_topic *out = &items[count++];
         if (topic != NULL) {
             if (!fill_topic(s, topic, is_late, out)) return false;
@@ -226,44 +226,44 @@ static bool fill_topics(struct shard *s, struct request *r, const struct metadat
         }
         kafka_defaults(&schema_metadata_response_topic, out);
         out->error_code =
-            legal ? why_unknown(&asked[i], &created, may_create(s, q)) : KAFKA_INVALID_REQUEST;
-        out->name = legal || asked[i].name.data != NULL ? asked[i].name : slice_of_text("");
-        out->topic_id = asked[i].topic_id;
+            legal ? why_unknown(&requested[i], &created, may_create(s, q)) : KAFKA_INVALID_REQUEST;
+        out->name = legal || requested[i].name.data != NULL ? requested[i].name : slice_of_text("");
+        out->topic_id = requested[i].topic_id;
     }
     for (int32_t i = 0; i < count && q->include_topic_authorized_operations; i++) {
         items[i].topic_authorized_operations = ACL_OF_TOPIC;
     }
-    answer->topics = (struct array){items, count};
+    response->topics = (struct array){items, count};
     return true;
 }
 
 static bool answer_now(struct shard *s, struct request *r, const struct metadata_request *q,
                        bool is_late)
 {
-    struct metadata_response answer;
-    kafka_defaults(&schema_metadata_response, &answer);
+    struct metadata_response response;
+    kafka_defaults(&schema_metadata_response, &response);
     if (q->include_cluster_authorized_operations)
-        answer.cluster_authorized_operations = ACL_OF_CLUSTER;
-    answer.cluster_id = slice_of_text(s->image.cluster_id);
-    if (!fill_brokers(s, r, &answer) || !fill_topics(s, r, q, is_late, &answer)) {
-        log_error(s->env, "the answer to a Metadata request is larger than the scratch memory");
+        response.cluster_authorized_operations = ACL_OF_CLUSTER;
+    response.cluster_id = slice_of_text(s->image.cluster_id);
+    if (!fill_brokers(s, r, &response) || !fill_topics(s, r, q, is_late, &response)) {
+        log_error(s->env, "the response to a Metadata request is larger than the scratch memory");
         request_answer_nothing(s, r, true);
         return true;
     }
-    request_answer(s, r, &answer);
+    request_answer(s, r, &response);
     return true;
 }
 
-/* Does the request name a topic whose leader may just have died, or be another by now, or hands
- * over? Another broker may have told the client of the next one already. */
+/* Returns whether the leader of a requested partition may have failed or changed, or is in a
+ * handover. The client may already know the next leader from another broker. */
 static bool names_suspect(const struct shard *s, const struct metadata_request *q)
 {
-    const struct metadata_request_topic *asked = q->topics.items;
+    const struct metadata_request_topic *requested = q->topics.items;
     for (int32_t i = 0; i < q->topics.count; i++) {
-        const struct meta_topic *topic = find_topic(s, &asked[i]);
+        const struct meta_topic *topic = find_topic(s, &requested[i]);
         for (uint32_t n = 0; topic != NULL && n < topic->partition_count; n++) {
             bool is_handed_over = topic->partitions[n].successor.count > 0;
-            if (is_handed_over || is_in_doubt(s, topic, n, false)) return true;
+            if (is_handed_over || is_leader_suspect(s, topic, n, false)) return true;
         }
     }
     return false;
@@ -273,10 +273,10 @@ static uint32_t unknown_names(const struct shard *s, const struct metadata_reque
                               struct slice names[AUTO_CREATE_MAX])
 {
     uint32_t count = 0;
-    const struct metadata_request_topic *asked = q->topics.items;
+    const struct metadata_request_topic *requested = q->topics.items;
     for (int32_t i = 0; i < q->topics.count && count < AUTO_CREATE_MAX; i++) {
-        if (is_by_id(&asked[i]) || find_topic(s, &asked[i]) != NULL) continue;
-        if (topic_name_fault(asked[i].name) == NULL) names[count++] = asked[i].name;
+        if (is_by_id(&requested[i]) || find_topic(s, &requested[i]) != NULL) continue;
+        if (topic_name_fault(requested[i].name) == NULL) names[count++] = requested[i].name;
     }
     return count;
 }
@@ -307,7 +307,7 @@ bool handle_metadata(struct shard *s, struct request *r, struct slice body)
     return answer_now(s, r, &q, false);
 }
 
-/* Does it still wait for a topic that the controllers have not refused to make? */
+/* Returns whether a requested topic is missing and its creation was not refused. */
 static bool is_being_created(struct shard *s, const struct request *r,
                              const struct metadata_request *q)
 {
@@ -320,15 +320,11 @@ static bool is_being_created(struct shard *s, const struct request *r,
     return false;
 }
 
-/* Looks at a held request again. True: it is answered, and gone. */
+/* Retries a held request. Returns true if it was answered; it may be freed then. */
 static bool retry(struct shard *s, struct request *r)
 {
-    struct kafka_request_header h;
-    struct slice body;
     struct metadata_request q;
-    s->scratch.used = 0;
-    bool ok = kafka_request_open(buf_slice(r->frame), &h, &body) == FRAME_OK &&
-              request_decode(s, r, body, &q) == 0;
+    bool ok = request_decode_again(s, r, &q);
     bool is_late = r->held_until_ms <= env_now_ms(s->env);
     if (ok && !is_late) {
         if (r->waits_for_create != 0) return false;
@@ -342,30 +338,30 @@ static bool retry(struct shard *s, struct request *r)
     return true;
 }
 
-static void complain(struct shard *s, const struct buf *answer)
+static void log_refused(struct shard *s, const struct buf *response)
 {
     s->scratch.used = 0;
-    const struct array created = auto_create_results(s, answer);
+    const struct array created = auto_create_results(s, response);
     const struct create_topics_response_topic *topics = created.items;
     for (int32_t i = 0; i < created.count; i++) {
-        bool is_news = env_now_ms(s->env) >= s->create_refused_logged_ms + COMPLAIN_MS;
-        if (reported_as(topics[i].error_code) == KAFKA_NONE || !is_news) continue;
+        bool should_log = env_now_ms(s->env) >= s->create_refused_logged_ms + WARN_INTERVAL_MS;
+        if (reported_as(topics[i].error_code) == KAFKA_NONE || !should_log) continue;
         s->create_refused_logged_ms = env_now_ms(s->env);
-        log_warn(s->env, "topic %.*s was asked for and cannot be created: %.*s",
+        log_warn(s->env, "topic %.*s cannot be created automatically: %.*s",
                  SLICE_TEXT(topics[i].name), SLICE_TEXT(topics[i].error_message));
     }
 }
 
-void metadata_on_created(struct shard *s, uint64_t create, struct buf *answer)
+void metadata_on_created(struct shard *s, uint64_t create, struct buf *response)
 {
     struct request *r;
-    complain(s, answer);
+    log_refused(s, response);
     TAILQ_FOREACH(r, &s->held, held_link)
     {
         if (r->waits_for_create != create) continue;
         r->waits_for_create = 0;
-        r->created = answer == NULL ? NULL : buf_ref(answer);
-        s->metadata_ready = true; /* This turn looks at it again. */
+        r->created = response == NULL ? NULL : buf_ref(response);
+        s->metadata_ready = true; /* Retry in this turn. */
     }
 }
 
@@ -376,8 +372,8 @@ void metadata_turn(struct shard *s, bool image_changed)
     bool is_new = image_changed || s->metadata_ready;
     s->metadata_ready = false;
     TAILQ_FOREACH(r, &s->held, held_link) left++;
-    /* An answer may close its connection, and free other held requests with it: so none is
-     * remembered across an answer. Each moves to the end before it is looked at. */
+    /* A response may close its connection and free other held requests, so no pointer is kept
+     * across retry(). Each request moves to the end of the list first. */
     while (left-- > 0 && (r = TAILQ_FIRST(&s->held)) != NULL) {
         TAILQ_REMOVE(&s->held, r, held_link);
         TAILQ_INSERT_TAIL(&s->held, r, held_link);

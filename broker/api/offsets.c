@@ -1,3 +1,4 @@
+/* ListOffsets, OffsetForLeaderEpoch, DeleteRecords and DescribeProducers: one op per partition. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -16,23 +17,13 @@
 #define WAIT_MS 30000
 #define FIRST_VERSION_WITH_NOT_AVAILABLE 5
 
-/* Answers name topics as the request did, so the request is decoded once more. */
-static bool reopen(struct shard *s, struct request *r, void *request)
-{
-    struct kafka_request_header h;
-    struct slice body;
-    s->scratch.used = 0;
-    if (kafka_request_open(buf_slice(r->frame), &h, &body) != FRAME_OK) return false;
-    return request_decode(s, r, body, request) == 0;
-}
-
 static void too_large(struct shard *s, struct request *r)
 {
-    log_error(s->env, "the answer to %s is larger than the scratch memory", r->api->name);
+    log_error(s->env, "the response to %s is larger than the scratch memory", r->api->name);
     request_answer_nothing(s, r, true);
 }
 
-/* A new op for a partition that a request names; with its error if there is no such partition. */
+/* Adds an op for a requested partition. Sets its error if the partition does not exist. */
 static struct op *add_op(struct shard *s, struct route *route, struct slice name, int32_t partition)
 {
     const struct meta_topic *topic = meta_topic_by_name(&s->image, name);
@@ -45,10 +36,10 @@ static struct op *add_op(struct shard *s, struct route *route, struct slice name
 /* ---- ListOffsets ---- */
 
 static bool fill_list_topic(struct shard *s, struct request *r,
-                            const struct list_offsets_request_topic *asked, uint32_t *slot,
+                            const struct list_offsets_request_topic *requested, uint32_t *slot,
                             struct list_offsets_response_topic *out)
 {
-    int32_t count = asked->partitions.count;
+    int32_t count = requested->partitions.count;
     struct list_offsets_response_partition *parts =
         arena_take(&s->scratch, (size_t)count, sizeof *parts);
     if (parts == NULL && count > 0) return false;
@@ -66,30 +57,31 @@ static bool fill_list_topic(struct shard *s, struct request *r,
         parts[i].timestamp = op->list.found_ms;
         parts[i].leader_epoch = op->list.epoch;
     }
-    *out = (struct list_offsets_response_topic){.name = asked->name, .partitions = {parts, count}};
+    *out =
+        (struct list_offsets_response_topic){.name = requested->name, .partitions = {parts, count}};
     return true;
 }
 
 static void join_list(struct shard *s, struct request *r)
 {
     struct list_offsets_request q;
-    struct list_offsets_response answer;
-    kafka_defaults(&schema_list_offsets_response, &answer);
+    struct list_offsets_response response;
+    kafka_defaults(&schema_list_offsets_response, &response);
     struct list_offsets_response_topic *topics = NULL;
-    bool ok = reopen(s, r, &q);
+    bool ok = request_decode_again(s, r, &q);
     if (ok) topics = arena_take(&s->scratch, (size_t)q.topics.count, sizeof *topics);
     ok = ok && (topics != NULL || q.topics.count == 0);
-    const struct list_offsets_request_topic *asked = ok ? q.topics.items : NULL;
+    const struct list_offsets_request_topic *requested = ok ? q.topics.items : NULL;
     uint32_t slot = 0;
     for (int32_t i = 0; ok && i < q.topics.count; i++) {
-        ok = fill_list_topic(s, r, &asked[i], &slot, &topics[i]);
+        ok = fill_list_topic(s, r, &requested[i], &slot, &topics[i]);
     }
     if (!ok) {
         too_large(s, r);
         return;
     }
-    answer.topics = (struct array){topics, q.topics.count};
-    request_answer(s, r, &answer);
+    response.topics = (struct array){topics, q.topics.count};
+    request_answer(s, r, &response);
 }
 
 static uint32_t count_all(struct array topics, size_t item_size, size_t partitions_at)
@@ -103,8 +95,8 @@ static uint32_t count_all(struct array topics, size_t item_size, size_t partitio
     return count;
 }
 
-/* Timestamps below zero have meanings, of which later versions have more. */
-static bool has_meaning(int64_t timestamp_ms, int16_t version)
+/* Negative timestamps are special values. Later versions support more of them. */
+static bool is_supported_timestamp(int64_t timestamp_ms, int16_t version)
 {
     static const int16_t since[] = {0, 1, 1, 7, 8, 9, 11}; /* Of -1, -2, -3, ... */
     if (timestamp_ms >= 0) return true;
@@ -120,7 +112,7 @@ static int compare_ops(const void *a, const void *b)
     return x->partition < y->partition ? -1 : x->partition > y->partition;
 }
 
-/* A partition that is named twice is asked for nothing, as in Kafka. False: no memory. */
+/* Refuses partitions that are listed twice, as Kafka does. Returns false if the arena is full. */
 static bool refuse_repeated(struct shard *s, const struct route *route)
 {
     if (route->count < 2) return true;
@@ -129,7 +121,7 @@ static bool refuse_repeated(struct shard *s, const struct route *route)
     for (uint32_t i = 0; i < route->count; i++) sorted[i] = &route->ops[i];
     qsort(sorted, route->count, sizeof *sorted, compare_ops);
     for (uint32_t i = 1; i < route->count; i++) {
-        /* Topics that are not have no id, and are not one. */
+        /* Unknown topics share the ID zero but are not duplicates. */
         bool has_topic = !uuid_is_zero(sorted[i]->topic_id);
         if (!has_topic || compare_ops(&sorted[i - 1], &sorted[i]) != 0) continue;
         sorted[i - 1]->error = KAFKA_INVALID_REQUEST;
@@ -156,7 +148,8 @@ bool handle_list_offsets(struct shard *s, struct request *r, struct slice body)
             op->current_leader_epoch = parts[j].current_leader_epoch;
             op->list.timestamp_ms = parts[j].timestamp;
             op->list.is_follower = is_follower;
-            if (op->error == KAFKA_NONE && !has_meaning(parts[j].timestamp, r->version.number)) {
+            if (op->error == KAFKA_NONE &&
+                !is_supported_timestamp(parts[j].timestamp, r->version.number)) {
                 op->error = KAFKA_UNSUPPORTED_VERSION;
             }
         }
@@ -164,17 +157,17 @@ bool handle_list_offsets(struct shard *s, struct request *r, struct slice body)
     if (!refuse_repeated(s, &route)) return false;
     r->join = join_list;
     int32_t who = q.replica_id == OP_OF_DEBUGGER ? OP_OF_DEBUGGER : OP_OF_CONSUMER;
-    route_go(s, &route, &(struct route_limits){.wait_ms = WAIT_MS, .replica_id = who});
+    route_start(s, &route, &(struct route_limits){.wait_ms = WAIT_MS, .replica_id = who});
     return true;
 }
 
 /* ---- OffsetForLeaderEpoch ---- */
 
 static bool fill_epoch_topic(struct shard *s, struct request *r,
-                             const struct offset_for_leader_epoch_request_topic *asked,
+                             const struct offset_for_leader_epoch_request_topic *requested,
                              uint32_t *slot, struct offset_for_leader_epoch_response_topic *out)
 {
-    int32_t count = asked->partitions.count;
+    int32_t count = requested->partitions.count;
     struct offset_for_leader_epoch_response_partition *parts =
         arena_take(&s->scratch, (size_t)count, sizeof *parts);
     if (parts == NULL && count > 0) return false;
@@ -187,7 +180,7 @@ static bool fill_epoch_topic(struct shard *s, struct request *r,
         parts[i].leader_epoch = op->epoch_end.epoch;
         parts[i].end_offset = op->epoch_end.end_offset;
     }
-    *out = (struct offset_for_leader_epoch_response_topic){.topic = asked->topic,
+    *out = (struct offset_for_leader_epoch_response_topic){.topic = requested->topic,
                                                            .partitions = {parts, count}};
     return true;
 }
@@ -195,26 +188,26 @@ static bool fill_epoch_topic(struct shard *s, struct request *r,
 static void join_epoch_end(struct shard *s, struct request *r)
 {
     struct offset_for_leader_epoch_request q;
-    struct offset_for_leader_epoch_response answer;
-    kafka_defaults(&schema_offset_for_leader_epoch_response, &answer);
+    struct offset_for_leader_epoch_response response;
+    kafka_defaults(&schema_offset_for_leader_epoch_response, &response);
     struct offset_for_leader_epoch_response_topic *topics = NULL;
-    bool ok = reopen(s, r, &q);
+    bool ok = request_decode_again(s, r, &q);
     if (ok) topics = arena_take(&s->scratch, (size_t)q.topics.count, sizeof *topics);
     ok = ok && (topics != NULL || q.topics.count == 0);
-    const struct offset_for_leader_epoch_request_topic *asked = ok ? q.topics.items : NULL;
+    const struct offset_for_leader_epoch_request_topic *requested = ok ? q.topics.items : NULL;
     uint32_t slot = 0;
     for (int32_t i = 0; ok && i < q.topics.count; i++) {
-        ok = fill_epoch_topic(s, r, &asked[i], &slot, &topics[i]);
+        ok = fill_epoch_topic(s, r, &requested[i], &slot, &topics[i]);
     }
     if (!ok) {
         too_large(s, r);
         return;
     }
-    answer.topics = (struct array){topics, q.topics.count};
-    request_answer(s, r, &answer);
+    response.topics = (struct array){topics, q.topics.count};
+    request_answer(s, r, &response);
 }
 
-bool handle_epoch_end(struct shard *s, struct request *r, struct slice body)
+bool handle_offset_for_leader_epoch(struct shard *s, struct request *r, struct slice body)
 {
     struct offset_for_leader_epoch_request q;
     if (request_decode(s, r, body, &q) != 0) return false;
@@ -233,17 +226,17 @@ bool handle_epoch_end(struct shard *s, struct request *r, struct slice body)
         }
     }
     r->join = join_epoch_end;
-    route_go(s, &route, &(struct route_limits){.wait_ms = WAIT_MS, .replica_id = -1});
+    route_start(s, &route, &(struct route_limits){.wait_ms = WAIT_MS, .replica_id = -1});
     return true;
 }
 
 /* ---- DeleteRecords ---- */
 
 static bool fill_delete_topic(struct shard *s, struct request *r,
-                              const struct delete_records_request_topic *asked, uint32_t *slot,
+                              const struct delete_records_request_topic *requested, uint32_t *slot,
                               struct delete_records_response_topic *out)
 {
-    int32_t count = asked->partitions.count;
+    int32_t count = requested->partitions.count;
     struct delete_records_response_partition *parts =
         arena_take(&s->scratch, (size_t)count, sizeof *parts);
     if (parts == NULL && count > 0) return false;
@@ -255,31 +248,31 @@ static bool fill_delete_topic(struct shard *s, struct request *r,
             .error_code = op->error,
         };
     }
-    *out =
-        (struct delete_records_response_topic){.name = asked->name, .partitions = {parts, count}};
+    *out = (struct delete_records_response_topic){.name = requested->name,
+                                                  .partitions = {parts, count}};
     return true;
 }
 
 static void join_delete(struct shard *s, struct request *r)
 {
     struct delete_records_request q;
-    struct delete_records_response answer;
-    kafka_defaults(&schema_delete_records_response, &answer);
+    struct delete_records_response response;
+    kafka_defaults(&schema_delete_records_response, &response);
     struct delete_records_response_topic *topics = NULL;
-    bool ok = reopen(s, r, &q);
+    bool ok = request_decode_again(s, r, &q);
     if (ok) topics = arena_take(&s->scratch, (size_t)q.topics.count, sizeof *topics);
     ok = ok && (topics != NULL || q.topics.count == 0);
-    const struct delete_records_request_topic *asked = ok ? q.topics.items : NULL;
+    const struct delete_records_request_topic *requested = ok ? q.topics.items : NULL;
     uint32_t slot = 0;
     for (int32_t i = 0; ok && i < q.topics.count; i++) {
-        ok = fill_delete_topic(s, r, &asked[i], &slot, &topics[i]);
+        ok = fill_delete_topic(s, r, &requested[i], &slot, &topics[i]);
     }
     if (!ok) {
         too_large(s, r);
         return;
     }
-    answer.topics = (struct array){topics, q.topics.count};
-    request_answer(s, r, &answer);
+    response.topics = (struct array){topics, q.topics.count};
+    request_answer(s, r, &response);
 }
 
 static bool is_internal(struct slice name)
@@ -310,7 +303,7 @@ bool handle_delete_records(struct shard *s, struct request *r, struct slice body
     }
     r->join = join_delete;
     uint64_t wait_ms = q.timeout_ms > 0 ? (uint64_t)q.timeout_ms : 0;
-    route_go(s, &route, &(struct route_limits){.wait_ms = wait_ms, .replica_id = -1});
+    route_start(s, &route, &(struct route_limits){.wait_ms = wait_ms, .replica_id = -1});
     return true;
 }
 
@@ -338,24 +331,24 @@ static bool fill_producers(struct shard *s, const struct op *op, struct slice to
         items[i].producer_epoch = from->epoch;
         items[i].last_sequence = from->last_sequence;
         items[i].last_timestamp = from->last_timestamp_ms;
-        items[i].coordinator_epoch = -1; /* Of transactions, which do not exist here yet. */
+        items[i].coordinator_epoch = -1; /* Transactions are not supported. */
     }
     out->active_producers = (struct array){items, (int32_t)count};
     return true;
 }
 
 static bool fill_producers_topic(struct shard *s, struct request *r,
-                                 const struct describe_producers_request_topic *asked,
+                                 const struct describe_producers_request_topic *requested,
                                  uint32_t *slot, struct describe_producers_response_topic *out)
 {
-    int32_t count = asked->partition_indexes.count;
+    int32_t count = requested->partition_indexes.count;
     struct describe_producers_response_partition *parts =
         arena_take(&s->scratch, (size_t)count, sizeof *parts);
     if (parts == NULL && count > 0) return false;
     for (int32_t i = 0; i < count; i++) {
-        if (!fill_producers(s, route_op(r, (*slot)++), asked->name, &parts[i])) return false;
+        if (!fill_producers(s, route_op(r, (*slot)++), requested->name, &parts[i])) return false;
     }
-    *out = (struct describe_producers_response_topic){.name = asked->name,
+    *out = (struct describe_producers_response_topic){.name = requested->name,
                                                       .partitions = {parts, count}};
     return true;
 }
@@ -363,26 +356,26 @@ static bool fill_producers_topic(struct shard *s, struct request *r,
 static void join_producers(struct shard *s, struct request *r)
 {
     struct describe_producers_request q;
-    struct describe_producers_response answer;
-    kafka_defaults(&schema_describe_producers_response, &answer);
+    struct describe_producers_response response;
+    kafka_defaults(&schema_describe_producers_response, &response);
     struct describe_producers_response_topic *topics = NULL;
-    bool ok = reopen(s, r, &q);
+    bool ok = request_decode_again(s, r, &q);
     if (ok) topics = arena_take(&s->scratch, (size_t)q.topics.count, sizeof *topics);
     ok = ok && (topics != NULL || q.topics.count == 0);
-    const struct describe_producers_request_topic *asked = ok ? q.topics.items : NULL;
+    const struct describe_producers_request_topic *requested = ok ? q.topics.items : NULL;
     uint32_t slot = 0;
     for (int32_t i = 0; ok && i < q.topics.count; i++) {
-        ok = fill_producers_topic(s, r, &asked[i], &slot, &topics[i]);
+        ok = fill_producers_topic(s, r, &requested[i], &slot, &topics[i]);
     }
     if (!ok) {
         too_large(s, r);
         return;
     }
-    answer.topics = (struct array){topics, q.topics.count};
-    request_answer(s, r, &answer);
+    response.topics = (struct array){topics, q.topics.count};
+    request_answer(s, r, &response);
 }
 
-bool handle_producers(struct shard *s, struct request *r, struct slice body)
+bool handle_describe_producers(struct shard *s, struct request *r, struct slice body)
 {
     struct describe_producers_request q;
     if (request_decode(s, r, body, &q) != 0) return false;
@@ -399,6 +392,6 @@ bool handle_producers(struct shard *s, struct request *r, struct slice body)
             (void)add_op(s, &route, topics[i].name, numbers[j]);
     }
     r->join = join_producers;
-    route_go(s, &route, &(struct route_limits){.wait_ms = WAIT_MS, .replica_id = -1});
+    route_start(s, &route, &(struct route_limits){.wait_ms = WAIT_MS, .replica_id = -1});
     return true;
 }

@@ -3,7 +3,6 @@
 #include "broker/api/handlers.h"
 #include "broker/net/router.h"
 #include "broker/partition/keys.h"
-#include "common/check.h"
 #include "proto/kafka_errors.h"
 
 #define FIRST_VERSION_WITH_IDS 13
@@ -33,21 +32,21 @@ static void set_leader(struct produce_response_partition *out, const struct op *
     out->current_leader.leader_epoch = op->leader_epoch;
 }
 
-/* KIP-467: which records of the batch are at fault. The client may send the others again. */
+/* KIP-467: lists the invalid records of the batch. The client may resend the others. */
 static void name_records(struct shard *s, const struct op *op,
                          struct produce_response_partition *out)
 {
     int32_t most = op->produce.keyless;
     if (op->error != KAFKA_INVALID_RECORD || most <= 0) return;
-    int32_t *places = arena_take(&s->scratch, (size_t)most, sizeof *places);
+    int32_t *indexes = arena_take(&s->scratch, (size_t)most, sizeof *indexes);
     struct produce_response_record_error *errors =
         arena_take(&s->scratch, (size_t)most, sizeof *errors);
-    if (places == NULL || errors == NULL) return;
+    if (indexes == NULL || errors == NULL) return;
 
-    int32_t count = batch_keyless(op->produce.records, places, most);
+    int32_t count = batch_keyless(op->produce.records, indexes, most);
     for (int32_t i = 0; i < count; i++) {
         errors[i] = (struct produce_response_record_error){
-            .batch_index = places[i],
+            .batch_index = indexes[i],
             .batch_index_error_message = slice_of_text(op->produce.why),
         };
     }
@@ -68,26 +67,21 @@ static void fill_partition(struct shard *s, struct produce_response_partition *o
     set_leader(out, op);
 }
 
-/* The answer names topics as the request did, so the request is decoded once more: it is in memory,
- * and nothing of it has to be kept while the records are on their way. */
-static bool fill_answer(struct shard *s, struct request *r, struct produce_response *answer,
-                        bool *any_error)
+/* The response names topics as the request did. Decoding the request again avoids storing them. */
+static bool fill_response(struct shard *s, struct request *r, struct produce_response *response,
+                          bool *any_error)
 {
-    struct kafka_request_header h;
-    struct slice body;
     struct produce_request request;
-    s->scratch.used = 0;
-    if (kafka_request_open(buf_slice(r->frame), &h, &body) != FRAME_OK) return false;
-    if (request_decode(s, r, body, &request) != 0) return false;
-    kafka_defaults(&schema_produce_response, answer);
+    if (!request_decode_again(s, r, &request)) return false;
+    kafka_defaults(&schema_produce_response, response);
     int32_t topic_count = request.topic_data.count;
     struct produce_response_topic *topics =
         arena_take(&s->scratch, (size_t)topic_count, sizeof *topics);
     if (topics == NULL && topic_count > 0) return false;
-    const struct produce_request_topic *asked = request.topic_data.items;
+    const struct produce_request_topic *requested = request.topic_data.items;
     uint32_t slot = 0;
     for (int32_t i = 0; i < topic_count; i++) {
-        int32_t count = asked[i].partition_data.count;
+        int32_t count = requested[i].partition_data.count;
         struct produce_response_partition *parts =
             arena_take(&s->scratch, (size_t)count, sizeof *parts);
         if (parts == NULL && count > 0) return false;
@@ -96,20 +90,20 @@ static bool fill_answer(struct shard *s, struct request *r, struct produce_respo
             fill_partition(s, &parts[j], op);
             *any_error |= op->error != 0;
         }
-        topics[i] = (struct produce_response_topic){.name = asked[i].name,
-                                                    .topic_id = asked[i].topic_id,
+        topics[i] = (struct produce_response_topic){.name = requested[i].name,
+                                                    .topic_id = requested[i].topic_id,
                                                     .partition_responses = {parts, count}};
     }
-    answer->responses = (struct array){topics, topic_count};
+    response->responses = (struct array){topics, topic_count};
     if (*any_error && r->version.number >= FIRST_VERSION_WITH_LEADERS) {
-        answer->node_endpoints = leader_endpoints(s, r);
+        response->node_endpoints = leader_endpoints(s, r);
     }
     return true;
 }
 
 static void join_produce(struct shard *s, struct request *r)
 {
-    if (r->has_no_answer) {
+    if (r->has_no_response) {
         bool wrong = false;
         for (uint32_t i = 0; i < r->group_count; i++) {
             for (uint32_t j = 0; j < r->groups[i]->count; j++) {
@@ -119,14 +113,14 @@ static void join_produce(struct shard *s, struct request *r)
         request_answer_nothing(s, r, wrong);
         return;
     }
-    struct produce_response answer;
+    struct produce_response response;
     bool any_error = false;
-    if (!fill_answer(s, r, &answer, &any_error)) {
-        log_error(s->env, "the answer to a Produce request is larger than the scratch memory");
+    if (!fill_response(s, r, &response, &any_error)) {
+        log_error(s->env, "the response to a Produce request is larger than the scratch memory");
         request_answer_nothing(s, r, true);
         return;
     }
-    request_answer(s, r, &answer);
+    request_answer(s, r, &response);
 }
 
 static uint32_t count_partitions(const struct produce_request *request)
@@ -139,7 +133,7 @@ static uint32_t count_partitions(const struct produce_request *request)
     return count;
 }
 
-/* What is wrong with all of the request, whatever its partitions are. */
+/* Returns the error that applies to the whole request. */
 static int16_t check_request(const struct produce_request *request)
 {
     if (request->acks < -1 || request->acks > 1) return KAFKA_INVALID_REQUIRED_ACKS;
@@ -156,7 +150,7 @@ static bool has_early_zstd(const struct request *r, struct slice records)
            batch_codec(&header) == BATCH_CODEC_ZSTD;
 }
 
-/* What is wrong with one partition of it, as far as the metadata and the client tell. */
+/* Validates one partition against the metadata and the request version. */
 static int16_t check_partition(const struct request *r, const struct meta_topic *topic,
                                struct op *op)
 {
@@ -165,7 +159,7 @@ static int16_t check_partition(const struct request *r, const struct meta_topic 
         return KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
     }
     if (topic_is_internal(topic->name)) {
-        op->produce.why = "the cluster itself writes this topic, and nobody else";
+        op->produce.why = "clients cannot write to an internal topic";
         return KAFKA_INVALID_TOPIC_EXCEPTION;
     }
     if (has_early_zstd(r, op->produce.records)) {
@@ -201,12 +195,12 @@ bool handle_produce(struct shard *s, struct request *r, struct slice body)
         }
     }
     r->join = join_produce;
-    r->has_no_answer = request.acks == 0;
-    route_go(s, &route,
-             &(struct route_limits){
-                 .wait_ms = request.timeout_ms > 0 ? (uint64_t)request.timeout_ms : 0,
-                 .acks = request.acks,
-                 .replica_id = -1,
-             });
+    r->has_no_response = request.acks == 0;
+    route_start(s, &route,
+                &(struct route_limits){
+                    .wait_ms = request.timeout_ms > 0 ? (uint64_t)request.timeout_ms : 0,
+                    .acks = request.acks,
+                    .replica_id = -1,
+                });
     return true;
 }

@@ -17,7 +17,7 @@ static void answer(struct shard *s, struct request *r, int16_t error, int64_t id
     request_answer(s, r, &a);
 }
 
-static void ask_for_block(struct shard *s)
+static void request_block(struct shard *s)
 {
     if (s->producer_ids_asked) return;
 
@@ -46,7 +46,7 @@ bool handle_init_producer_id(struct shard *s, struct request *r, struct slice bo
     } else {
         r->wants_ids = true;
         TAILQ_INSERT_TAIL(&s->wanting_producer_ids, r, ids_link);
-        ask_for_block(s);
+        request_block(s);
     }
     return true;
 }
@@ -64,10 +64,10 @@ void producer_ids_on_back(struct shard *s, struct post_producer_ids *post)
         if (!has_one && post->error == KAFKA_NONE) break;
         TAILQ_REMOVE(&s->wanting_producer_ids, r, ids_link);
         r->wants_ids = false;
-        /* The client tries again: there is no session with the controllers at the moment. */
+        /* Without a controller session, the client retries. */
         answer(s, r, has_one ? KAFKA_NONE : KAFKA_COORDINATOR_LOAD_IN_PROGRESS,
                has_one ? s->producer_id_next++ : -1);
     }
     free(post);
-    if (!TAILQ_EMPTY(&s->wanting_producer_ids)) ask_for_block(s);
+    if (!TAILQ_EMPTY(&s->wanting_producer_ids)) request_block(s);
 }

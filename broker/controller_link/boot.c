@@ -22,17 +22,17 @@ static int refuse(struct boot_job *b, const struct log_dir *d, int rc, const cha
 }
 
 /* Marks a directory as unusable. The broker still starts if another one is usable. */
-static void leave_out(struct log_dir *d, int rc, const char *what)
+static void set_offline(struct log_dir *d, int rc, const char *what)
 {
     char text[sizeof d->why];
     (void)snprintf(text, sizeof text, "log.dirs %.200s: %s: %s", d->path, what, err_text(rc));
-    d->is_dead = true;
-    d->is_whole = false;
+    d->is_offline = true;
+    d->is_complete = false;
     memcpy(d->why, text, sizeof text);
 }
 
 /* Returns whether the error concerns only this directory. */
-static bool is_of_disk(int rc)
+static bool is_disk_error(int rc)
 {
     return rc == -ERR_IO || rc == -ERR_DENIED || rc == -ERR_FULL || rc == -ERR_ABSENT ||
            rc == -ERR_EXISTS;
@@ -71,8 +71,8 @@ static int check_owner(struct fs *fs, struct boot_job *b, const struct log_dir *
     struct owner o = {0};
     if (fs->ops->list(fs, d->path, visit_owner, &o) != 0 || !o.is_kafkas || o.is_ours) return 0;
     (void)snprintf(b->why, sizeof b->why,
-                   "log.dirs %.200s is a folder of Apache Kafka: `jackdaw import` makes one for "
-                   "this broker from it, and only reads it",
+                   "log.dirs %.200s is an Apache Kafka log directory: use `jackdaw import`, which "
+                   "creates a directory for this broker and does not modify the original",
                    d->path);
     return -ERR_INVALID;
 }
@@ -85,11 +85,10 @@ static int check_node(struct boot_job *b, const struct log_dir *d, const char *t
     int64_t node = -1, version = -1;
     bool has_version = directory_property(text, "version", value, sizeof value);
     if (has_version && (!text_to_i64(slice_of_text(value), &version) || version > 1)) {
-        (void)snprintf(
-            b->why, sizeof b->why,
-            "log.dirs %.200s: meta.properties has version %.32s, and this program knows 0 "
-            "and 1: is it older than the one that wrote it?",
-            d->path, value);
+        (void)snprintf(b->why, sizeof b->why,
+                       "log.dirs %.200s: meta.properties has version %.32s, but only 0 and 1 are "
+                       "supported: was it written by a newer release?",
+                       d->path, value);
         return -ERR_UNSUPPORTED;
     }
     /* Older versions of Kafka write broker.id instead of node.id. */
@@ -97,12 +96,11 @@ static int check_node(struct boot_job *b, const struct log_dir *d, const char *t
                      directory_property(text, "broker.id", value, sizeof value)) &&
                     text_to_i64(slice_of_text(value), &node);
     if (has_node && node == b->node_id) return 0;
-    if (!has_node) return refuse(b, d, -ERR_CORRUPT, "meta.properties says no node.id");
-    (void)snprintf(
-        b->why, sizeof b->why,
-        "log.dirs %.200s belongs to node.id %lld, and this broker has node.id %d: give it "
-        "its own folder, or set node.id=%lld",
-        d->path, (long long)node, b->node_id, (long long)node);
+    if (!has_node) return refuse(b, d, -ERR_CORRUPT, "meta.properties has no node.id");
+    (void)snprintf(b->why, sizeof b->why,
+                   "log.dirs %.200s belongs to node.id %lld, and this broker has node.id %d: give "
+                   "it its own directory, or set node.id=%lld",
+                   d->path, (long long)node, b->node_id, (long long)node);
     return -ERR_INVALID;
 }
 
@@ -116,11 +114,10 @@ static int check_cluster(struct boot_job *b, const struct log_dir *d, const char
         return 0;
     }
     if (strcmp(b->cluster_id, id) == 0) return 0;
-    (void)snprintf(
-        b->why, sizeof b->why,
-        "log.dirs %.200s belongs to cluster %.22s, and %.200s to cluster %.22s: a broker "
-        "is of one cluster",
-        b->cluster_of->path, b->cluster_id, d->path, id);
+    (void)snprintf(b->why, sizeof b->why,
+                   "log.dirs %.200s belongs to cluster %.22s, and %.200s to cluster %.22s: all log "
+                   "directories must belong to the same cluster",
+                   b->cluster_of->path, b->cluster_id, d->path, id);
     return -ERR_INVALID;
 }
 
@@ -131,7 +128,7 @@ static int check_id(struct boot_job *b, struct log_dir *d, const char *text)
                  strlen(value) == UUID_TEXT_SIZE - 1 && uuid_from_text(value, &d->id);
     if (!known) d->id = (struct uuid){0}; /* Kafka wrote none before KRaft. */
     for (const struct log_dir *other = b->dirs->dirs; known && other < d; other++) {
-        if (other->is_dead || !uuid_equal(other->id, d->id)) continue;
+        if (other->is_offline || !uuid_equal(other->id, d->id)) continue;
         (void)snprintf(
             b->why, sizeof b->why,
             "log.dirs %.200s and %.200s have the same directory.id: one is a copy of the "
@@ -151,8 +148,8 @@ static int read_meta(struct fs *fs, struct boot_job *b, struct log_dir *d)
     int rc = fs_read_file(fs, path, SMALL_FILE_MAX, &text, &size);
     d->is_new = rc == -ERR_ABSENT;
     if (d->is_new) return 0;
-    if (is_of_disk(rc)) {
-        leave_out(d, rc, "meta.properties cannot be read");
+    if (is_disk_error(rc)) {
+        set_offline(d, rc, "meta.properties cannot be read");
         return 0;
     }
     if (rc != 0) return refuse(b, d, rc, "meta.properties cannot be read");
@@ -165,7 +162,7 @@ static int read_meta(struct fs *fs, struct boot_job *b, struct log_dir *d)
 
 /* ---- Contents of a directory ---- */
 
-struct looking {
+struct dir_scan {
     struct boot_job *b;
     uint32_t dir;
     bool has_directories;
@@ -173,13 +170,13 @@ struct looking {
 
 static void visit_directory(void *arg, const struct fs_entry *entry)
 {
-    struct looking *l = arg;
+    struct dir_scan *l = arg;
     if (!entry->is_dir || strcmp(entry->name, "lost+found") == 0) return;
     l->has_directories = true;
     (void)log_dirs_note(l->b->dirs, l->dir, entry->name);
 }
 
-static int look_into(struct fs *fs, struct boot_job *b, uint32_t dir)
+static int scan_directory(struct fs *fs, struct boot_job *b, uint32_t dir)
 {
     struct log_dir *d = &b->dirs->dirs[dir];
     int rc = check_owner(fs, b, d);
@@ -194,21 +191,21 @@ static int look_into(struct fs *fs, struct boot_job *b, uint32_t dir)
         return rc;
     }
     if (rc != 0) {
-        leave_out(d, rc,
-                  rc == -ERR_EXISTS ? "a file is in the folder's place"
-                                    : "the folder cannot be made or locked");
+        set_offline(d, rc,
+                    rc == -ERR_EXISTS ? "the path is not a directory"
+                                      : "the directory cannot be created or locked");
         return 0;
     }
     rc = read_meta(fs, b, d);
-    if (rc != 0 || d->is_dead) return rc;
-    struct looking l = {.b = b, .dir = dir};
+    if (rc != 0 || d->is_offline) return rc;
+    struct dir_scan l = {.b = b, .dir = dir};
     rc = fs->ops->list(fs, d->path, visit_directory, &l);
     if (rc != 0) {
-        leave_out(d, rc, "the folder cannot be listed");
+        set_offline(d, rc, "the directory cannot be listed");
         return 0;
     }
     /* If somebody has deleted meta.properties, there may still be partitions. */
-    d->is_whole = mark_is_there(fs, d->path) || (d->is_new && !l.has_directories);
+    d->is_complete = boot_mark_is_valid(fs, d->path) || (d->is_new && !l.has_directories);
     d->is_new = d->is_new && !l.has_directories;
     b->has_no_meta[dir] = uuid_is_zero(d->id);
     return 0;
@@ -219,7 +216,7 @@ static int look_into(struct fs *fs, struct boot_job *b, uint32_t dir)
 static struct log_dir *dir_by_id(struct log_dirs *dirs, struct uuid id)
 {
     for (uint32_t i = 0; i < dirs->count; i++) {
-        if (!dirs->dirs[i].is_dead && uuid_equal(dirs->dirs[i].id, id)) return &dirs->dirs[i];
+        if (!dirs->dirs[i].is_offline && uuid_equal(dirs->dirs[i].id, id)) return &dirs->dirs[i];
     }
     return NULL;
 }
@@ -243,14 +240,14 @@ static void take_known(struct fs *fs, struct boot_job *b, const char *line)
     if (here != NULL) {
         /* It is unknown what the directory lost when it failed. */
         if (strcmp(state, "failed") == 0) {
-            here->is_whole = false;
+            here->is_complete = false;
             here->has_failed = true;
         }
         return;
     }
-    struct log_dir *place = dir_by_path(b->dirs, path);
-    if (place != NULL && place->is_dead) {
-        if (uuid_is_zero(place->id)) place->id = id; /* Keeps the ID in KNOWN_FILE. */
+    struct log_dir *listed = dir_by_path(b->dirs, path);
+    if (listed != NULL && listed->is_offline) {
+        if (uuid_is_zero(listed->id)) listed->id = id; /* Keeps the ID in KNOWN_FILE. */
         return;
     }
     char allowed[FS_PATH_MAX + 32];
@@ -259,17 +256,17 @@ static void take_known(struct fs *fs, struct boot_job *b, const char *line)
     bool is_replaced = fs->ops->open(fs, allowed, FS_READ, &file) == 0;
     if (is_replaced) fs->ops->close(fs, file);
     b->has_missing = true;
-    if (place == NULL) (void)snprintf(b->unnamed, sizeof b->unnamed, "%.511s", path);
-    if (place == NULL || !place->is_new || is_replaced) return;
-    char text[sizeof place->why];
+    if (listed == NULL) (void)snprintf(b->unnamed, sizeof b->unnamed, "%.511s", path);
+    if (listed == NULL || !listed->is_new || is_replaced) return;
+    char text[sizeof listed->why];
     (void)snprintf(text, sizeof text,
                    "log.dirs %.200s is empty, and held directory.id %s before: is its disk "
                    "mounted? If it was replaced by an empty one, create the file %.200s/%s",
-                   place->path, id_text, place->path, NEW_DISK_FILE);
-    place->id = id; /* The next start checks again. */
-    place->is_dead = true;
-    place->is_whole = false;
-    memcpy(place->why, text, sizeof text);
+                   listed->path, id_text, listed->path, NEW_DISK_FILE);
+    listed->id = id; /* The next start checks again. */
+    listed->is_offline = true;
+    listed->is_complete = false;
+    memcpy(listed->why, text, sizeof text);
 }
 
 static void read_known(struct fs *fs, struct boot_job *b, const struct log_dir *d)
@@ -320,13 +317,13 @@ static bool is_lost(struct fs *fs, struct boot_job *b, const struct log_dir *d, 
     return !is_known;
 }
 
-static void look_in(struct fs *fs, struct boot_job *b, struct log_dir *d, const char *path)
+static void scan_checkpoint(struct fs *fs, struct boot_job *b, struct log_dir *d, const char *path)
 {
     uint8_t *text = NULL;
     size_t size = 0;
     if (fs_read_file(fs, path, OFFSETS_MAX, &text, &size) != 0) return;
-    for (const char *line = (const char *)text; line != NULL && d->is_whole;) {
-        if (is_lost(fs, b, d, line)) d->is_whole = false;
+    for (const char *line = (const char *)text; line != NULL && d->is_complete;) {
+        if (is_lost(fs, b, d, line)) d->is_complete = false;
         line = strchr(line, '\n');
         if (line != NULL) line++;
     }
@@ -336,15 +333,15 @@ static void look_in(struct fs *fs, struct boot_job *b, struct log_dir *d, const 
 /* Looks for replicas whose directories were deleted manually, usually to fetch them again. If this
  * broker then reported complete logs, it could be elected leader with an empty log, and the
  * followers would truncate theirs. */
-static void look_for_lost(struct fs *fs, struct boot_job *b, struct log_dir *d)
+static void find_lost_replicas(struct fs *fs, struct boot_job *b, struct log_dir *d)
 {
     static const char *const files[] = {WATERMARKS_FILE, RECOVERY_POINTS_FILE};
-    for (uint32_t shard = 1; shard <= RPC_SHARDS_MAX && !d->is_dead; shard++) {
-        for (size_t i = 0; i < sizeof files / sizeof files[0] && d->is_whole; i++) {
+    for (uint32_t shard = 1; shard <= RPC_SHARDS_MAX && !d->is_offline; shard++) {
+        for (size_t i = 0; i < sizeof files / sizeof files[0] && d->is_complete; i++) {
             char path[FS_PATH_MAX + 64], suffix[16] = "";
             if (shard > 1) (void)snprintf(suffix, sizeof suffix, ".%u", shard);
             (void)snprintf(path, sizeof path, "%s/%s%s", d->path, files[i], suffix);
-            look_in(fs, b, d, path);
+            scan_checkpoint(fs, b, d, path);
         }
     }
 }
@@ -354,12 +351,12 @@ static void look_for_lost(struct fs *fs, struct boot_job *b, struct log_dir *d)
 static int begin_new(struct fs *fs, struct boot_job *b, uint32_t dir)
 {
     struct log_dir *d = &b->dirs->dirs[dir];
-    if (d->is_dead || !b->has_no_meta[dir]) return 0;
+    if (d->is_offline || !b->has_no_meta[dir]) return 0;
     d->id = b->fresh_ids[dir];
     int rc = directory_write_meta(fs, d->path, b->node_id, b->cluster_id, d->id);
     if (rc == 0) return 0;
-    if (!is_of_disk(rc)) return refuse(b, d, rc, "meta.properties cannot be written");
-    leave_out(d, rc, "meta.properties cannot be written");
+    if (!is_disk_error(rc)) return refuse(b, d, rc, "meta.properties cannot be written");
+    set_offline(d, rc, "meta.properties cannot be written");
     return 0;
 }
 
@@ -367,19 +364,19 @@ static int begin_new(struct fs *fs, struct boot_job *b, uint32_t dir)
  * restored. */
 static void write_mark(struct fs *fs, struct log_dir *d)
 {
-    if (d->is_dead || d->is_new || !d->is_whole) return;
-    int rc = mark_write(fs, d->path);
-    if (rc != 0 && rc != -ERR_FULL) leave_out(d, rc, "the mark of this boot cannot be written");
+    if (d->is_offline || d->is_new || !d->is_complete) return;
+    int rc = boot_mark_write(fs, d->path);
+    if (rc != 0 && rc != -ERR_FULL) set_offline(d, rc, "the boot mark cannot be written");
 }
 
 static void sum_up(struct boot_job *b)
 {
-    b->is_log_whole = !b->has_missing;
+    b->is_log_intact = !b->has_missing;
     b->is_log_new = true;
     for (uint32_t i = 0; i < b->dirs->count; i++) {
         const struct log_dir *d = &b->dirs->dirs[i];
-        if (!d->is_dead && !d->is_whole) b->is_log_whole = false;
-        if (d->is_dead || !d->is_new) b->is_log_new = false;
+        if (!d->is_offline && !d->is_complete) b->is_log_intact = false;
+        if (d->is_offline || !d->is_new) b->is_log_new = false;
     }
 }
 
@@ -387,20 +384,20 @@ static int boot(struct fs *fs, struct boot_job *b)
 {
     int rc = 0;
     struct log_dirs *dirs = b->dirs;
-    for (uint32_t i = 0; rc == 0 && i < dirs->count; i++) rc = look_into(fs, b, i);
+    for (uint32_t i = 0; rc == 0 && i < dirs->count; i++) rc = scan_directory(fs, b, i);
     for (uint32_t i = 0; rc == 0 && i < dirs->count; i++) {
-        if (!dirs->dirs[i].is_dead && !dirs->dirs[i].is_new) read_known(fs, b, &dirs->dirs[i]);
+        if (!dirs->dirs[i].is_offline && !dirs->dirs[i].is_new) read_known(fs, b, &dirs->dirs[i]);
     }
     for (uint32_t i = 0; rc == 0 && i < dirs->count; i++) rc = begin_new(fs, b, i);
     if (rc != 0) return rc;
 
     struct dir_entry *e, *next;
-    HASH_ITER(hh, dirs->entries, e, next) duplicates_settle(fs, dirs, e, &b->duplicates);
-    for (uint32_t i = 0; i < dirs->count; i++) look_for_lost(fs, b, &dirs->dirs[i]);
+    HASH_ITER(hh, dirs->entries, e, next) duplicates_resolve(fs, dirs, e, &b->duplicates);
+    for (uint32_t i = 0; i < dirs->count; i++) find_lost_replicas(fs, b, &dirs->dirs[i]);
     for (uint32_t i = 0; i < dirs->count; i++) write_mark(fs, &dirs->dirs[i]);
     sum_up(b);
     for (uint32_t i = 0; i < dirs->count; i++) {
-        if (!dirs->dirs[i].is_dead) return 0;
+        if (!dirs->dirs[i].is_offline) return 0;
     }
     (void)snprintf(b->why, sizeof b->why, "%s", dirs->dirs[0].why);
     return -ERR_IO;

@@ -2,7 +2,7 @@
 #include <string.h>
 
 #include "broker/controller_link/state.h"
-#include "common/words.h"
+#include "common/strbuf.h"
 #include "proto/voter_ids.h"
 
 #define TEXT_MAX (32 * 1024)
@@ -16,11 +16,11 @@ static const char *not_serving(const struct link *l)
     return NULL;
 }
 
-static struct shard_numbers sum(const struct link *l)
+static struct shard_metrics sum(const struct link *l)
 {
-    struct shard_numbers all = {0};
+    struct shard_metrics all = {0};
     for (uint32_t n = 1; n <= l->options->shard_count; n++) {
-        const struct shard_numbers *s = &l->shards[n].numbers;
+        const struct shard_metrics *s = &l->shards[n].numbers;
         all.partitions += s->partitions;
         all.leaders += s->leaders;
         all.under_replicated += s->under_replicated;
@@ -30,7 +30,7 @@ static struct shard_numbers sum(const struct link *l)
         all.memory_frames_bytes += s->memory_frames_bytes;
         all.requests += s->requests;
         all.requests_refused += s->requests_refused;
-        all.connections_closed_hostile += s->connections_closed_hostile;
+        all.connections_closed_invalid += s->connections_closed_invalid;
         all.records_in += s->records_in;
         all.bytes_in += s->bytes_in;
         all.bytes_out += s->bytes_out;
@@ -48,45 +48,46 @@ static struct shard_numbers sum(const struct link *l)
 }
 
 /* clang-format off */
-#define NUMBERS(X)                                                                    \
-    X(partitions, "gauge", "Replicas on this broker.")                                \
-    X(leaders, "gauge", "Partitions that this broker leads.")                         \
-    X(under_replicated, "gauge", "Led partitions with replicas out of sync.")         \
-    X(under_min_isr, "gauge", "Led partitions below min.insync.replicas.")            \
-    X(offline, "gauge", "Replicas here that are out of service.")                     \
-    X(connections, "gauge", "Open client and replica connections.")                   \
-    X(memory_frames_bytes, "gauge", "Bytes of requests that are not answered yet.")    \
-    X(requests, "counter", "Requests admitted.")                                      \
+#define METRICS(X)                                                                        \
+    X(partitions, "gauge", "Replicas on this broker.")                                    \
+    X(leaders, "gauge", "Partitions that this broker leads.")                             \
+    X(under_replicated, "gauge", "Led partitions with replicas out of sync.")             \
+    X(under_min_isr, "gauge", "Led partitions below min.insync.replicas.")                \
+    X(offline, "gauge", "Offline replicas on this broker.")                               \
+    X(connections, "gauge", "Open client and replica connections.")                       \
+    X(memory_frames_bytes, "gauge", "Bytes of requests that are not answered yet.")       \
+    X(requests, "counter", "Requests admitted.")                                          \
     X(requests_refused, "counter", "Requests that were malformed, unknown, not allowed.") \
-    X(connections_closed_hostile, "counter", "Connections closed: TLS, HTTP, too large.") \
-    X(records_in, "counter", "Records written by producers.")                         \
-    X(bytes_in, "counter", "Bytes of record batches written by producers.")           \
-    X(bytes_out, "counter", "Bytes of answers.")                                      \
-    X(produce_requests, "counter", "Produce requests.")                               \
-    X(fetch_requests, "counter", "Fetch requests of consumers and followers.")        \
-    X(duplicate_batches, "counter", "Batches of idempotent producers seen again.")    \
-    X(corrupt, "gauge", "Replicas here that have a bad batch.")                        \
-    X(corruption_found, "counter", "Bad batches found, by the scrub or by a reader.")        \
-    X(corruption_gone, "counter", "Of those, fetched again from another broker, or gone.")   \
-    X(scrubbed_bytes, "gauge", "Bytes that the scrub has read, of replicas here.")    \
-    X(isr_shrinks, "counter", "Times that an ISR became smaller.")                    \
+    X(connections_closed_invalid, "counter", "Connections closed: TLS, HTTP, too large.") \
+    X(records_in, "counter", "Records written by producers.")                             \
+    X(bytes_in, "counter", "Bytes of record batches written by producers.")               \
+    X(bytes_out, "counter", "Bytes of responses.")                                        \
+    X(produce_requests, "counter", "Produce requests.")                                   \
+    X(fetch_requests, "counter", "Fetch requests of consumers and followers.")            \
+    X(duplicate_batches, "counter", "Batches of idempotent producers seen again.")        \
+    X(corrupt, "gauge", "Replicas here that have a corrupt batch.")                       \
+    X(corruption_found, "counter", "Corrupt batches found, by the scrub or by a reader.") \
+    X(corruption_gone, "counter", "Corrupt batches repaired from a replica, or deleted.") \
+    X(scrubbed_bytes, "gauge", "Bytes that the scrub has read, of replicas here.")        \
+    X(isr_shrinks, "counter", "Times that an ISR became smaller.")                        \
     X(isr_expands, "counter", "Times that an ISR became larger.")
 
 /* Names that monitoring configurations may still use. */
-#define OLD_NUMBERS(X)                         \
-    X(rotten, corrupt, "gauge")                \
-    X(rot_found, corruption_found, "counter")  \
+#define OLD_METRICS(X)                                                   \
+    X(connections_closed_hostile, connections_closed_invalid, "counter") \
+    X(rotten, corrupt, "gauge")                                          \
+    X(rot_found, corruption_found, "counter")                            \
     X(rot_gone, corruption_gone, "counter")
 /* clang-format on */
 
 /* Metrics per shard. They show how evenly the load is distributed. */
-static void add_by_shard(struct words *w, const struct link *l)
+static void add_by_shard(struct strbuf *w, const struct link *l)
 {
-#define X(name, type)                                                                 \
-    words_add(w, "# TYPE jackdaw_broker_shard_" #name " " type "\n");                 \
-    for (uint32_t n = 1; n <= l->options->shard_count; n++) {                         \
-        words_add(w, "jackdaw_broker_shard_" #name "{shard=\"%u\"} %" PRIu64 "\n", n, \
-                  l->shards[n].numbers.name);                                         \
+#define X(name, type)                                                                     \
+    strbuf_printf(w, "# TYPE jackdaw_broker_shard_" #name " " type "\n");                 \
+    for (uint32_t n = 1; n <= l->options->shard_count; n++) {                             \
+        strbuf_printf(w, "jackdaw_broker_shard_" #name "{shard=\"%u\"} %" PRIu64 "\n", n, \
+                      l->shards[n].numbers.name);                                         \
     }
     X(partitions, "gauge")
     X(connections, "gauge")
@@ -96,60 +97,62 @@ static void add_by_shard(struct words *w, const struct link *l)
 
 static void answer_metrics(struct link *l, uint64_t http_id)
 {
-    struct shard_numbers all = sum(l);
+    struct shard_metrics all = sum(l);
     char text[TEXT_MAX];
-    struct words w = {.to = text, .size = sizeof text};
-#define X(name, type, text)                                                                     \
-    words_add(&w,                                                                               \
-              "# HELP jackdaw_broker_" #name " " text "\n# TYPE jackdaw_broker_" #name " " type \
-              "\njackdaw_broker_" #name " %" PRIu64 "\n",                                       \
-              all.name);
-    NUMBERS(X)
+    struct strbuf w = {.to = text, .size = sizeof text};
+#define X(name, type, text)                                                                \
+    strbuf_printf(&w,                                                                      \
+                  "# HELP jackdaw_broker_" #name " " text "\n# TYPE jackdaw_broker_" #name \
+                  " " type "\njackdaw_broker_" #name " %" PRIu64 "\n",                     \
+                  all.name);
+    METRICS(X)
 #undef X
-#define X(name, now, type)                                                                     \
-    words_add(&w,                                                                              \
-              "# HELP jackdaw_broker_" #name " Old name of jackdaw_broker_" #now               \
-              ".\n# TYPE jackdaw_broker_" #name " " type "\njackdaw_broker_" #name " %" PRIu64 \
-              "\n",                                                                            \
-              all.now);
-    OLD_NUMBERS(X)
+#define X(name, now, type)                                                                         \
+    strbuf_printf(&w,                                                                              \
+                  "# HELP jackdaw_broker_" #name " Old name of jackdaw_broker_" #now               \
+                  ".\n# TYPE jackdaw_broker_" #name " " type "\njackdaw_broker_" #name " %" PRIu64 \
+                  "\n",                                                                            \
+                  all.now);
+    OLD_METRICS(X)
 #undef X
     add_by_shard(&w, l);
-    words_add(&w, "# TYPE jackdaw_broker_fenced gauge\njackdaw_broker_fenced %d\n", l->is_fenced);
-    words_add(
+    strbuf_printf(&w, "# TYPE jackdaw_broker_fenced gauge\njackdaw_broker_fenced %d\n",
+                  l->is_fenced);
+    strbuf_printf(
         &w, "# TYPE jackdaw_broker_applied_index gauge\njackdaw_broker_applied_index %" PRIu64 "\n",
         link_applied(l));
     struct env_counters c;
     env_counters(l->env, &c);
-    words_add(&w, "# TYPE jackdaw_link_turns counter\njackdaw_link_turns %" PRIu64 "\n", c.turns);
-    words_add(
+    strbuf_printf(&w, "# TYPE jackdaw_link_turns counter\njackdaw_link_turns %" PRIu64 "\n",
+                  c.turns);
+    strbuf_printf(
         &w,
         "# TYPE jackdaw_broker_http_connections counter\njackdaw_broker_http_connections %" PRIu64
         "\n# TYPE jackdaw_broker_http_requests counter\njackdaw_broker_http_requests %" PRIu64 "\n",
         c.http_connections, c.http_requests);
-    env_http_answer(l->env, http_id, 200, "text/plain; version=0.0.4", slice_of(text, w.used));
+    env_http_respond(l->env, http_id, 200, "text/plain; version=0.0.4", slice_of(text, w.used));
 }
 
 /* The text holds only numbers and fixed words, so nothing needs escaping. */
 static void answer_status(struct link *l, uint64_t http_id)
 {
-    struct shard_numbers all = sum(l);
+    struct shard_metrics all = sum(l);
     uint32_t id = l->voters[l->voter].id; /* 0: only its address is known. */
     char text[TEXT_MAX];
-    struct words w = {.to = text, .size = sizeof text};
-    words_add(
+    struct strbuf w = {.to = text, .size = sizeof text};
+    strbuf_printf(
         &w, "{\"node_id\": %d, \"epoch\": %" PRId64 ", \"fenced\": %s, \"applied_index\": %" PRIu64,
         l->options->id, l->epoch, l->is_fenced ? "true" : "false", link_applied(l));
-    words_add(&w, ", \"controller_id\": %" PRId64,
-              l->phase == LINK_SERVING && id != 0 ? (int64_t)node_of_voter(id) : -1);
-#define X(name, type, text) words_add(&w, ", \"" #name "\": %" PRIu64, all.name);
-    NUMBERS(X)
+    strbuf_printf(&w, ", \"controller_id\": %" PRId64,
+                  l->phase == LINK_SERVING && id != 0 ? (int64_t)node_of_voter(id) : -1);
+#define X(name, type, text) strbuf_printf(&w, ", \"" #name "\": %" PRIu64, all.name);
+    METRICS(X)
 #undef X
-#define X(name, now, type) words_add(&w, ", \"" #name "\": %" PRIu64, all.now);
-    OLD_NUMBERS(X)
+#define X(name, now, type) strbuf_printf(&w, ", \"" #name "\": %" PRIu64, all.now);
+    OLD_METRICS(X)
 #undef X
-    words_add(&w, "}\n");
-    env_http_answer(l->env, http_id, 200, "application/json", slice_of(text, w.used));
+    strbuf_printf(&w, "}\n");
+    env_http_respond(l->env, http_id, 200, "application/json", slice_of(text, w.used));
 }
 
 void link_on_http(struct link *l, const struct env_event *e)
@@ -160,10 +163,11 @@ void link_on_http(struct link *l, const struct env_event *e)
         answer_status(l, e->http_id);
     } else if (strcmp(e->address, "/health") == 0) {
         const char *why = not_serving(l);
-        env_http_answer(l->env, e->http_id, why == NULL ? 200 : 503, "text/plain",
-                        slice_of_text(why == NULL ? "serving\n" : why));
+        env_http_respond(l->env, e->http_id, why == NULL ? 200 : 503, "text/plain",
+                         slice_of_text(why == NULL ? "serving\n" : why));
     } else {
-        env_http_answer(l->env, e->http_id, 404, "text/plain",
-                        slice_of_text("there are /health, /metrics and /status\n"));
+        env_http_respond(
+            l->env, e->http_id, 404, "text/plain",
+            slice_of_text("not found; the routes are /health, /metrics and /status\n"));
     }
 }

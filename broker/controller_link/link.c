@@ -19,11 +19,11 @@
 #define RETRY_MIN_MS 10
 #define RETRY_MAX_MS 200
 #define STOP_WITHOUT_SESSION_MS 5000
-#define HEARTBEATS_A_SESSION 3
-#define STOP_ASK_MS 20         /* Between heartbeats that ask for permission to stop. */
-#define COMPLAIN_FIRST_MS 2000 /* Early: whoever started the broker is watching. */
-#define COMPLAIN_MS 10000
-#define STRANGER_MS 10000 /* How long to look for controllers of our own cluster. */
+#define HEARTBEATS_PER_SESSION 3
+#define STOP_POLL_MS 20    /* Between heartbeats that ask for permission to stop. */
+#define WARN_FIRST_MS 2000 /* Early: whoever started the broker is watching. */
+#define WARN_INTERVAL_MS 10000
+#define FOREIGN_MS 10000 /* How long to look for controllers of our own cluster. */
 
 uint64_t link_applied(const struct link *l)
 {
@@ -51,14 +51,14 @@ struct link *link_open(struct env *env, const struct broker_options *options)
     env_random(env, &l->incarnation, sizeof l->incarnation);
     env_random(env, &l->secret, sizeof l->secret);
     l->prng = prng_from_seed(seed);
-    l->complain_due_ms = env_now_ms(env) + COMPLAIN_FIRST_MS;
+    l->warn_due_ms = env_now_ms(env) + WARN_FIRST_MS;
     l->voter_count = options->voter_count;
     memcpy(l->voters, options->voters, options->voter_count * sizeof l->voters[0]);
     l->voter = (uint32_t)prng_range(&l->prng, 0, options->voter_count - 1);
     l->shards = calloc(options->shard_count + 1, sizeof *l->shards);
     l->scratch = (struct arena){.base = malloc(SCRATCH_BYTES), .size = SCRATCH_BYTES};
     CHECK(l->shards != NULL && l->scratch.base != NULL);
-    TAILQ_INIT(&l->asked);
+    TAILQ_INIT(&l->pending);
     TAILQ_INIT(&l->sent);
     l->boot = boot_begin(env, options);
     return l;
@@ -99,7 +99,7 @@ static uint64_t dial(struct link *l, uint32_t tag)
     return env_dial(l->env, &to);
 }
 
-static void say_hello(struct link *l, uint64_t conn, enum rpc_role role)
+static void send_hello(struct link *l, uint64_t conn, enum rpc_role role)
 {
     struct rpc_msg msg = {.kind = RPC_HELLO};
     msg.hello.role = role;
@@ -110,7 +110,7 @@ static void say_hello(struct link *l, uint64_t conn, enum rpc_role role)
     send(l, conn, &msg);
 }
 
-static void say_register(struct link *l)
+static void send_register(struct link *l)
 {
     const struct broker_options *o = l->options;
     struct rpc_msg msg = {.kind = RPC_REGISTER};
@@ -131,14 +131,15 @@ static void say_register(struct link *l)
     }
     msg.register_broker.replication_listener = slice_of_text(o->replication_listener);
     /* An empty log is not complete: if the metadata know this broker, it has lost its records. */
-    msg.register_broker.is_log_whole = CANARY(always_whole) || (l->is_log_whole && !l->is_log_new);
+    msg.register_broker.is_log_intact =
+        CANARY(always_whole) || (l->is_log_intact && !l->is_log_new);
     msg.register_broker.is_log_empty = !CANARY(always_whole) && l->is_log_new;
     msg.register_broker.applied_index = link_applied(l);
     msg.register_broker.cluster_id = slice_of_text(l->cluster_id);
     msg.register_broker.version = slice_of_text(JACKDAW_VERSION);
-    msg.register_broker.seed_count = o->seed_count;
-    for (uint32_t i = 0; i < o->seed_count; i++) {
-        msg.register_broker.seeds[i] = slice_of_text(o->seeds[i]);
+    msg.register_broker.seed_count = o->node.seed_count;
+    for (uint32_t i = 0; i < o->node.seed_count; i++) {
+        msg.register_broker.seeds[i] = slice_of_text(o->node.seeds[i]);
     }
     send(l, l->session, &msg);
     l->is_registering = true;
@@ -147,15 +148,15 @@ static void say_register(struct link *l)
 /* Several heartbeats per session timeout, even if the configuration of this broker says fewer. */
 static uint64_t heartbeat_pause_ms(const struct link *l)
 {
-    uint64_t most_ms = l->session_ms / HEARTBEATS_A_SESSION;
+    uint64_t most_ms = l->session_ms / HEARTBEATS_PER_SESSION;
     if (CANARY(own_pace)) return l->options->heartbeat_ms;
     return l->options->heartbeat_ms < most_ms ? l->options->heartbeat_ms : most_ms;
 }
 
-static void say_heartbeat(struct link *l)
+static void send_heartbeat(struct link *l)
 {
     uint64_t now_ms = env_now_ms(l->env);
-    l->heartbeat_due_ms = now_ms + (l->is_stopping ? STOP_ASK_MS : heartbeat_pause_ms(l));
+    l->heartbeat_due_ms = now_ms + (l->is_stopping ? STOP_POLL_MS : heartbeat_pause_ms(l));
     if (l->heartbeat_count == LINK_HEARTBEATS_MAX) return; /* No replies: more do not help. */
 
     struct rpc_msg msg = {.kind = RPC_HEARTBEAT};
@@ -175,7 +176,7 @@ static void say_heartbeat(struct link *l)
     l->heartbeats_ms[l->heartbeat_count++] = now_ms;
 }
 
-static void say_applied(struct link *l)
+static void send_applied(struct link *l)
 {
     uint64_t applied = link_applied(l);
     if (l->stream == 0 || l->phase != LINK_SERVING || applied <= l->reported_index) return;
@@ -190,11 +191,11 @@ static void say_applied(struct link *l)
     /* While the broker is fenced, any new metadata may unfence it. The reply to a heartbeat says so
      * immediately. */
     if (applied >= l->registered_index && (was_behind || l->is_fenced)) {
-        say_heartbeat(l);
+        send_heartbeat(l);
         /* Every partition is open: sync what recovery found, then write the mark. */
         if (!l->is_marked) {
-            link_note(l, NOTE_MARK);
-            link_note(l, NOTE_KNOWN);
+            link_write_files(l, DIR_FILE_MARK);
+            link_write_files(l, DIR_FILE_KNOWN);
         }
         l->is_marked = true;
     }
@@ -216,11 +217,11 @@ static void disconnect(struct link *l, bool at_once)
     if (l->session != 0) env_close(l->env, l->session, false);
     l->session = 0;
     close_stream(l);
-    if (l->phase == LINK_SERVING) l->complain_due_ms = env_now_ms(l->env) + COMPLAIN_MS;
+    if (l->phase == LINK_SERVING) l->warn_due_ms = env_now_ms(l->env) + WARN_INTERVAL_MS;
     l->heartbeat_count = 0;
     l->is_registering = false;
     l->phase = LINK_DIALING;
-    link_lose_questions(l);
+    link_requeue_requests(l);
     uint64_t wait_ms = (uint64_t)RETRY_MIN_MS << (l->refusals < 5 ? l->refusals : 5);
     if (wait_ms > RETRY_MAX_MS) wait_ms = RETRY_MAX_MS;
     l->retry_at_ms = env_now_ms(l->env) + (at_once ? 0 : wait_ms);
@@ -277,7 +278,7 @@ static uint32_t add_voter(struct link *l, const struct node_voter *v)
     return l->voter_count++;
 }
 
-void link_know_voters(struct link *l, const struct post_voters *voters)
+void link_set_voters(struct link *l, const struct post_voters *voters)
 {
     struct node_voter dialled = l->voters[l->voter];
     l->voter_count = l->options->voter_count;
@@ -288,7 +289,7 @@ void link_know_voters(struct link *l, const struct post_voters *voters)
 
 /* Returns the index of the first address of that controller that was not silent last time, or
  * voter_count. */
-static uint32_t place_of(const struct link *l, uint32_t id)
+static uint32_t index_of(const struct link *l, uint32_t id)
 {
     uint32_t at = 0;
     while (at < l->voter_count && (l->voters[at].id != id || l->is_voter_silent[at])) at++;
@@ -303,8 +304,8 @@ static uint32_t take_hint(struct link *l, const struct rpc_msg *msg)
     struct node_voter v = {.id = msg->not_leader.leader_id, .port = msg->not_leader.port};
     if (v.id == 0) return l->voter_count;
     if (host.size > 0 && host.size < sizeof v.host) memcpy(v.host, host.data, host.size);
-    uint32_t told = add_voter(l, &v), at = place_of(l, v.id);
-    return at < l->voter_count ? at : told;
+    uint32_t hinted = add_voter(l, &v), at = index_of(l, v.id);
+    return at < l->voter_count ? at : hinted;
 }
 
 static void on_not_leader(struct link *l, uint64_t conn, const struct rpc_msg *msg)
@@ -337,7 +338,7 @@ static void become_serving(struct link *l)
 {
     l->phase = LINK_SERVING;
     l->refusals = 0;
-    l->stranger_ms = 0;
+    l->foreign_ms = 0;
     memset(l->is_voter_silent, 0, sizeof l->is_voter_silent);
     l->reported_index = 0;
     /* After a new registration, the old stream still belongs to the old epoch. */
@@ -358,25 +359,25 @@ static void on_registered(struct link *l, const struct rpc_msg *msg)
     if (l->cluster_id[0] == '\0' && msg->registered.cluster_id.size == META_CLUSTER_ID_SIZE) {
         memcpy(l->cluster_id, msg->registered.cluster_id.data, META_CLUSTER_ID_SIZE);
         l->cluster_id[META_CLUSTER_ID_SIZE] = '\0';
-        link_note(l, NOTE_CLUSTER);
+        link_write_files(l, DIR_FILE_CLUSTER);
     }
     if (is_first) {
         log_info(l->env, "registered with %s: broker epoch %" PRId64, controller_name(l), l->epoch);
     }
     link_report_session(l);
     become_serving(l);
-    say_heartbeat(l);
+    send_heartbeat(l);
 }
 
 /* Returns whether this broker, and not the controller, belongs to another cluster. A controller may
  * have lost its directory and formed a new cluster because of a wrong voter list, while the others
  * still serve ours. The broker is wrong only if it has never registered and finds no other
  * controller. */
-static bool is_stranger_here(struct link *l)
+static bool is_foreign_broker(struct link *l)
 {
     uint64_t now_ms = env_now_ms(l->env);
-    if (l->stranger_ms == 0) l->stranger_ms = now_ms;
-    bool has_asked_all = l->voter_count == 1 || now_ms >= l->stranger_ms + STRANGER_MS;
+    if (l->foreign_ms == 0) l->foreign_ms = now_ms;
+    bool has_asked_all = l->voter_count == 1 || now_ms >= l->foreign_ms + FOREIGN_MS;
     return l->epoch < 0 && has_asked_all;
 }
 
@@ -387,11 +388,11 @@ static void on_refused(struct link *l, const struct rpc_msg *msg)
                    (int)msg->refused.text.size, (const char *)msg->refused.text.data);
     bool is_other_cluster = msg->refused.error == KAFKA_INCONSISTENT_CLUSTER_ID;
     if (msg->refused.error == KAFKA_DUPLICATE_BROKER_REGISTRATION ||
-        (is_other_cluster && is_stranger_here(l))) {
+        (is_other_cluster && is_foreign_broker(l))) {
         halt(l, why);
         return;
     }
-    if (l->refusal_logged_ms + COMPLAIN_MS <= env_now_ms(l->env)) log_warn(l->env, "%s", why);
+    if (l->refusal_logged_ms + WARN_INTERVAL_MS <= env_now_ms(l->env)) log_warn(l->env, "%s", why);
     l->refusal_logged_ms = env_now_ms(l->env);
     if (is_other_cluster) {
         try_next_voter(l);
@@ -416,7 +417,7 @@ static void take_session(struct link *l, uint32_t session_ms)
     if (l->options->lease_ms >= session_ms)
         log_error(l->env,
                   "leader.lease.ms=%u must be below the controllers' broker.session.timeout.ms=%u: "
-                  "a leader that is cut off may acknowledge what will be lost",
+                  "an isolated leader may acknowledge records that are then lost",
                   l->options->lease_ms, session_ms);
     uint64_t due_ms = env_now_ms(l->env) + pause_ms;
     if (l->heartbeat_due_ms > due_ms) l->heartbeat_due_ms = due_ms;
@@ -438,11 +439,11 @@ static void on_heartbeat_reply(struct link *l, const struct rpc_msg *msg)
         log_info(l->env, "%s does not know this broker: registering again", controller_name(l));
         l->phase = LINK_GREETING;
         l->dialed_ms = env_now_ms(l->env);
-        say_register(l);
+        send_register(l);
         return;
     }
     if (l->phase == LINK_GREETING) {
-        log_info(l->env, "%s goes on with this broker", controller_name(l));
+        log_info(l->env, "session resumed with %s", controller_name(l));
         become_serving(l);
     }
     /* A fenced broker leads nothing, but it may not know that yet. The reply does not renew its
@@ -475,7 +476,7 @@ static void on_records(struct link *l, const struct rpc_msg *msg)
     }
     if (last <= l->received_index) return; /* Nothing, or nothing new. */
     if (msg->records.first_index > l->received_index + 1) {
-        log_warn(l->env, "the stream of the metadata has a gap at index %" PRIu64 ": asking anew",
+        log_warn(l->env, "the metadata stream has a gap at index %" PRIu64 ": reconnecting",
                  l->received_index + 1);
         disconnect(l, false);
         return;
@@ -513,9 +514,9 @@ static void on_chunk(struct link *l, const struct rpc_msg *msg)
     l->chunks = NULL;
 }
 
-static void say_follow(struct link *l)
+static void send_follow(struct link *l)
 {
-    say_hello(l, l->stream, RPC_ROLE_STREAM);
+    send_hello(l, l->stream, RPC_ROLE_STREAM);
     struct rpc_msg msg = {.kind = RPC_FOLLOW};
     msg.follow.id = l->options->id;
     msg.follow.epoch = l->epoch;
@@ -550,7 +551,7 @@ static void on_message(struct link *l, uint64_t conn, const struct rpc_msg *msg)
     case RPC_LOG_ENDS:
     case RPC_DISKS: break;
     }
-    log_warn(l->env, "a controller sent %s, which is not for brokers", rpc_kind_name(msg->kind));
+    log_warn(l->env, "unexpected %s message from a controller", rpc_kind_name(msg->kind));
     disconnect(l, false);
 }
 
@@ -573,17 +574,17 @@ static void on_frame(struct link *l, const struct env_event *e)
 static void on_connected(struct link *l, const struct env_event *e)
 {
     if (e->conn == l->session) {
-        say_hello(l, l->session, RPC_ROLE_SESSION);
+        send_hello(l, l->session, RPC_ROLE_SESSION);
         /* Keep the broker epoch: with a new one, this broker would be removed from every ISR. */
         if (l->epoch < 0) {
-            say_register(l);
+            send_register(l);
         } else {
-            say_heartbeat(l);
+            send_heartbeat(l);
         }
         l->dialed_ms = env_now_ms(l->env);
     } else if (e->conn == l->stream) {
-        say_follow(l);
-        say_applied(l);
+        send_follow(l);
+        send_applied(l);
     }
 }
 
@@ -612,37 +613,38 @@ static void on_booted(struct link *l, struct boot_job *b)
         return;
     }
     for (uint32_t i = 0; i < l->dirs->count; i++) {
-        l->is_dir_dead[i] = l->dirs->dirs[i].is_dead;
-        if (l->is_dir_dead[i])
-            log_error(l->env, "%s: what lies there is offline", l->dirs->dirs[i].why);
+        l->is_dir_offline[i] = l->dirs->dirs[i].is_offline;
+        if (l->is_dir_offline[i])
+            log_error(l->env, "%s: its replicas are offline", l->dirs->dirs[i].why);
     }
     if (b->duplicates.aside_count > 0) {
         log_warn(l->env,
-                 "%u replicas lay on two of log.dirs: those that are older, or on a disk that had "
-                 "failed, are kept as *" DUPLICATE_OLDER_SUFFIX " and *" DUPLICATE_FAILED_SUFFIX
-                 ", and may be deleted; one is %s",
+                 "found %u duplicate replicas in log.dirs: the copies that are older, or on a disk "
+                 "that had failed, are kept as *" DUPLICATE_OLDER_SUFFIX
+                 " and *" DUPLICATE_FAILED_SUFFIX ", and may be deleted; one is %s",
                  b->duplicates.aside_count, b->duplicates.aside);
     }
     if (b->lost[0] != '\0') {
         log_warn(l->env,
-                 "the folder of %s is gone, which had records: this broker counts as one that may "
-                 "lack what it had",
+                 "the directory of replica %s is missing, but it had records: this broker "
+                 "registers with possible data loss",
                  b->lost);
     }
     if (b->unnamed[0] != '\0') {
         log_warn(l->env,
-                 "log.dirs does not name %s any more: replicas that lie there are missing, those "
-                 "that had no other begin anew and empty, and this broker counts as one that may "
-                 "lack what it had; if that was not meant, stop it now and name the folder again",
+                 "log.dirs no longer lists %s: its replicas are missing, partitions without "
+                 "another replica restart empty, and this broker registers with possible data "
+                 "loss; if this is unintended, stop the broker now and add the directory again",
                  b->unnamed);
     }
     memcpy(l->cluster_id, b->cluster_id, sizeof l->cluster_id);
-    l->is_log_whole = b->is_log_whole;
+    l->is_log_intact = b->is_log_intact;
     l->is_log_new = b->is_log_new;
     free(b);
-    if (l->options->http_port != 0) {
-        struct env_endpoint at = {.port = l->options->http_port, .tag = TAG_HTTP, .is_http = true};
-        (void)snprintf(at.host, sizeof at.host, "%s", l->options->http_host);
+    if (l->options->node.http_port != 0) {
+        struct env_endpoint at = {
+            .port = l->options->node.http_port, .tag = TAG_HTTP, .is_http = true};
+        (void)snprintf(at.host, sizeof at.host, "%s", l->options->node.http_host);
         int rc = env_listen(l->env, &at);
         if (rc != 0) {
             char why[ENV_HOST_MAX + 128];
@@ -665,73 +667,74 @@ static void on_job(struct link *l, struct job *job)
     if (job->link.kind == LINK_JOB_BOOT) {
         on_booted(l, (struct boot_job *)(void *)job);
     } else {
-        link_on_noted(l, (struct note_job *)(void *)job);
+        link_on_file_written(l, (struct dir_file_job *)(void *)job);
     }
 }
 
 /* Without a session the message is dropped. The shard sends it again. */
-static void say(struct link *l, const struct rpc_msg *msg, struct post *post)
+static void send_report(struct link *l, const struct rpc_msg *msg, struct post *post)
 {
     if (l->phase == LINK_SERVING) send(l, l->session, msg);
     env_give_back(l->env, post);
 }
 
-static void say_log_ends(struct link *l, struct post_ends *post)
+static void send_log_ends(struct link *l, struct post_ends *post)
 {
     struct rpc_msg msg = {.kind = RPC_LOG_ENDS};
     msg.log_ends.id = l->options->id;
     msg.log_ends.epoch = l->epoch;
     msg.log_ends.count = post->count;
     msg.log_ends.ends = post->ends;
-    say(l, &msg, &post->post);
+    send_report(l, &msg, &post->post);
 }
 
-static void say_disks(struct link *l, struct post_replica_disks *post)
+static void send_disks(struct link *l, struct post_replica_disks *post)
 {
     struct rpc_msg msg = {.kind = RPC_DISKS};
     msg.disks.id = l->options->id;
     msg.disks.epoch = l->epoch;
     msg.disks.count = post->count;
     msg.disks.replicas = post->replicas;
-    say(l, &msg, &post->post);
+    send_report(l, &msg, &post->post);
 }
 
-void link_lose_dir(struct link *l, uint32_t dir, const char *why)
+void link_fail_dir(struct link *l, uint32_t dir, const char *why)
 {
-    if (l->is_dir_dead[dir]) return;
+    if (l->is_dir_offline[dir]) return;
 
-    l->is_dir_dead[dir] = true;
+    l->is_dir_offline[dir] = true;
     uint32_t alive = 0;
-    for (uint32_t i = 0; i < l->dirs->count; i++) alive += !l->is_dir_dead[i];
+    for (uint32_t i = 0; i < l->dirs->count; i++) alive += !l->is_dir_offline[i];
     if (alive == 0) {
-        for (uint32_t i = 0; i < l->dirs->count; i++) mark_forget(l->env, l->dirs->dirs[i].path);
+        for (uint32_t i = 0; i < l->dirs->count; i++)
+            boot_mark_remove(l->env, l->dirs->dirs[i].path);
         halt(l, why);
         return;
     }
-    log_error(l->env, "%s: log.dirs %s is out of service, the other %u go on", why,
+    log_error(l->env, "%s: log directory %s is offline; %u directories remain online", why,
               l->dirs->dirs[dir].path, alive);
-    link_note(l, NOTE_KNOWN);
-    link_report_dead_dir(l, dir);
+    link_write_files(l, DIR_FILE_KNOWN);
+    link_report_offline_dir(l, dir);
 }
 
-static void on_dead_dir(struct link *l, struct post_dead_dir *post)
+static void on_offline_dir(struct link *l, struct post_dead_dir *post)
 {
-    link_lose_dir(l, post->dir, post->why);
+    link_fail_dir(l, post->dir, post->why);
     env_give_back(l->env, &post->post);
 }
 
 static void on_post(struct link *l, struct post *post)
 {
     if (post->is_back) {
-        if (link_on_post_back(l, post)) say_applied(l);
+        if (link_on_post_back(l, post)) send_applied(l);
     } else if (post->link.kind == POST_ENDS) {
-        say_log_ends(l, (struct post_ends *)(void *)post);
+        send_log_ends(l, (struct post_ends *)(void *)post);
     } else if (post->link.kind == POST_REPLICA_DISKS) {
-        say_disks(l, (struct post_replica_disks *)(void *)post);
+        send_disks(l, (struct post_replica_disks *)(void *)post);
     } else if (post->link.kind == POST_DEAD_DIR) {
-        on_dead_dir(l, (struct post_dead_dir *)(void *)post);
+        on_offline_dir(l, (struct post_dead_dir *)(void *)post);
     } else {
-        link_on_question(l, post);
+        link_on_request(l, post);
     }
 }
 
@@ -743,7 +746,7 @@ static void on_stop(struct link *l)
     l->stop_last_ms = env_now_ms(l->env) + l->options->stop_max_ms;
     if (l->stop_by_ms > l->stop_last_ms) l->stop_by_ms = l->stop_last_ms;
     l->heartbeat_due_ms = 0;
-    log_info(l->env, "stopping in order");
+    log_info(l->env, "starting controlled shutdown");
 }
 
 static void on_event(struct link *l, const struct env_event *e)
@@ -771,7 +774,7 @@ static void maybe_stop(struct link *l)
     if (!l->is_stopping) return;
     bool may = l->stop_by_ms <= env_now_ms(l->env) || l->epoch < 0;
     if (may && !l->stop_was_sent && l->phase != LINK_BOOTING) {
-        link_refuse_questions(l);
+        link_refuse_requests(l);
         link_send_stop(l);
     }
     if (!l->stop_was_sent) return;
@@ -779,7 +782,7 @@ static void maybe_stop(struct link *l)
         if (!l->shards[n].is_stopped) return;
     }
     if (!l->end_was_sent) link_send_end(l);
-    if (l->ends_out > 0 || l->dead_dirs_out > 0 || link_has_notes(l)) return;
+    if (l->ends_out > 0 || l->offline_dirs_out > 0 || link_is_writing(l)) return;
     if (l->session != 0) env_close(l->env, l->session, true);
     if (l->stream != 0) env_close(l->env, l->stream, true);
     l->session = l->stream = 0;
@@ -788,17 +791,15 @@ static void maybe_stop(struct link *l)
     env_stop(l->env);
 }
 
-static void complain(struct link *l)
+static void warn_no_controller(struct link *l)
 {
     uint64_t now_ms = env_now_ms(l->env);
     if (l->phase == LINK_BOOTING || l->phase == LINK_SERVING) return;
-    if (l->complain_due_ms > now_ms) return;
+    if (l->warn_due_ms > now_ms) return;
 
-    l->complain_due_ms = now_ms + COMPLAIN_MS;
+    l->warn_due_ms = now_ms + WARN_INTERVAL_MS;
     const struct node_voter *v = &l->voters[l->voter];
-    log_warn(l->env,
-             "no controller that leads has been reached yet; going on through the %u of "
-             "them (now at %s:%u)",
+    log_warn(l->env, "no active controller reached yet; still trying %u controllers (now at %s:%u)",
              l->voter_count, v->host, v->port);
 }
 
@@ -807,45 +808,45 @@ static void complain(struct link *l)
  * timeout. Within that time, the broker must be able to skip several controllers that hang. An
  * active controller that is only slow is named by the others and gets more time on the next
  * attempt. If that does not help, it gets more time in every fourth round. */
-static uint64_t patience_ms(const struct link *l)
+static uint64_t reply_timeout_ms(const struct link *l)
 {
     uint64_t session_ms = l->session_ms;
     if (l->phase == LINK_SERVING) return session_ms / 2;
-    bool is_patient_round = l->voter_count == 1 || l->refusals / l->voter_count % 4 == 3;
-    if (!l->is_voter_likely && !is_patient_round) return session_ms / 5;
+    bool is_long_round = l->voter_count == 1 || l->refusals / l->voter_count % 4 == 3;
+    if (!l->is_voter_likely && !is_long_round) return session_ms / 5;
     /* A registration is answered when it is committed, and no other process may have the id. */
     return l->epoch < 0 || l->is_registering ? 2 * session_ms : session_ms / 2;
 }
 
 static uint64_t silence_deadline(const struct link *l)
 {
-    if (l->phase == LINK_GREETING) return l->dialed_ms + patience_ms(l);
+    if (l->phase == LINK_GREETING) return l->dialed_ms + reply_timeout_ms(l);
     if (l->phase != LINK_SERVING || l->heartbeat_count == 0) return ENV_NEVER;
-    return l->heartbeats_ms[0] + patience_ms(l);
+    return l->heartbeats_ms[0] + reply_timeout_ms(l);
 }
 
-static void leave_silent(struct link *l)
+static void on_timeout(struct link *l)
 {
-    bool is_news = !l->is_voter_silent[l->voter];
-    if (is_news) log_warn(l->env, "%s does not answer", controller_name(l));
+    bool should_log = !l->is_voter_silent[l->voter];
+    if (should_log) log_warn(l->env, "%s does not answer", controller_name(l));
     try_next_voter(l);
     l->retry_at_ms = env_now_ms(l->env); /* The silence was the pause. */
 }
 
-static void check_clocks(struct link *l)
+static void run_timers(struct link *l)
 {
     uint64_t now_ms = env_now_ms(l->env);
-    complain(l);
+    warn_no_controller(l);
     if (l->probe_due_ms <= now_ms && l->phase != LINK_BOOTING) link_send_probes(l);
-    link_check_questions(l);
+    link_expire_requests(l);
     if (l->phase == LINK_DIALING && l->retry_at_ms <= now_ms) {
         l->phase = LINK_GREETING;
         l->dialed_ms = now_ms;
         l->session = dial(l, TAG_SESSION);
     }
-    if (silence_deadline(l) <= now_ms) leave_silent(l);
-    if (l->phase == LINK_SERVING && l->heartbeat_due_ms <= now_ms) say_heartbeat(l);
-    if (l->stream != 0 && l->stream_is_paused == link_has_room(l)) {
+    if (silence_deadline(l) <= now_ms) on_timeout(l);
+    if (l->phase == LINK_SERVING && l->heartbeat_due_ms <= now_ms) send_heartbeat(l);
+    if (l->stream != 0 && l->stream_is_paused == link_can_post(l)) {
         l->stream_is_paused = !l->stream_is_paused;
         env_pause(l->env, l->stream, l->stream_is_paused);
     }
@@ -859,7 +860,7 @@ static uint64_t next_deadline(const struct link *l)
     if (l->phase == LINK_SERVING) due_ms = l->heartbeat_due_ms;
     if (due_ms < next_ms) next_ms = due_ms;
     if (silence_deadline(l) < next_ms) next_ms = silence_deadline(l);
-    if (link_questions_deadline(l) < next_ms) next_ms = link_questions_deadline(l);
+    if (link_requests_deadline(l) < next_ms) next_ms = link_requests_deadline(l);
     if (l->is_stopping && l->stop_by_ms < next_ms && !l->stop_was_sent) next_ms = l->stop_by_ms;
     return next_ms;
 }
@@ -874,7 +875,7 @@ uint64_t link_turn(void *link, const struct env_event *events, uint32_t count)
             buf_unref(events[i].buf);
         }
     }
-    if (!l->is_halted) check_clocks(l);
+    if (!l->is_halted) run_timers(l);
     if (!l->is_halted) maybe_stop(l);
     return l->is_halted ? ENV_NEVER : next_deadline(l);
 }
@@ -882,12 +883,12 @@ uint64_t link_turn(void *link, const struct env_event *events, uint32_t count)
 void link_close(struct link *l, bool world_is_gone)
 {
     CHECK(IMPLIES(l->boot != NULL, world_is_gone));
-    link_questions_close(l);
+    link_requests_close(l);
     link_posts_close(l);
     buf_unref(l->chunks);
     if (l->boot != NULL) log_dirs_close(l->boot->dirs);
     free(l->boot);
-    link_notes_close(l);
+    link_files_close(l);
     log_dirs_close(l->dirs);
     free(l->shards);
     free(l->scratch.base);

@@ -92,7 +92,7 @@ void link_post_snapshot(struct link *l)
     }
 }
 
-bool link_has_room(const struct link *l)
+bool link_can_post(const struct link *l)
 {
     for (uint32_t n = 1; n <= l->options->shard_count; n++) {
         if (l->shards[n].outstanding >= OUTSTANDING_MAX) return false;
@@ -137,12 +137,12 @@ void link_send_end(struct link *l)
     }
 }
 
-void link_report_dead_dir(struct link *l, uint32_t dir)
+void link_report_offline_dir(struct link *l, uint32_t dir)
 {
     for (uint32_t n = 1; n <= l->options->shard_count && !l->end_was_sent; n++) {
         struct post_dead_dir *post = make_post(l, POST_DEAD_DIR, sizeof *post);
         post->dir = dir;
-        l->dead_dirs_out++;
+        l->offline_dirs_out++;
         env_post(l->env, n, &post->post);
     }
 }
@@ -164,12 +164,12 @@ bool link_on_post_back(struct link *l, struct post *post)
     if (post->link.kind == POST_RECORDS) {
         struct post_records *p = (struct post_records *)(void *)post;
         on_applied_by(l, p->shard, p->last_index);
-        if (p->voters.count > 0) link_know_voters(l, &p->voters);
+        if (p->voters.count > 0) link_set_voters(l, &p->voters);
         is_applied = true;
     } else if (post->link.kind == POST_SNAPSHOT) {
         struct post_snapshot *p = (struct post_snapshot *)(void *)post;
         on_applied_by(l, p->shard, p->index);
-        if (p->voters.count > 0) link_know_voters(l, &p->voters);
+        if (p->voters.count > 0) link_set_voters(l, &p->voters);
         is_applied = true;
     } else if (post->link.kind == POST_PROBE) {
         struct post_probe *p = (struct post_probe *)(void *)post;
@@ -182,7 +182,7 @@ bool link_on_post_back(struct link *l, struct post *post)
     } else if (post->link.kind == POST_END) {
         l->ends_out--;
     } else if (post->link.kind == POST_DEAD_DIR) {
-        l->dead_dirs_out--;
+        l->offline_dirs_out--;
     }
     free_post(l, post);
     return is_applied;

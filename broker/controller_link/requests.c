@@ -8,14 +8,14 @@
 #define WAIT_FOR_NEXT_MS 10000   /* For the next session: a sent request may have been executed. */
 #define TIMEOUT_MAX_MS (3600u * 1000)
 
-static void finish(struct link *l, struct asked *a)
+static void finish(struct link *l, struct pending *a)
 {
-    TAILQ_REMOVE(&l->asked, a, link);
+    TAILQ_REMOVE(&l->pending, a, link);
     env_give_back(l->env, a->post);
     free(a);
 }
 
-static void give_up(struct link *l, struct asked *a, int16_t error)
+static void fail(struct link *l, struct pending *a, int16_t error)
 {
     switch (a->post->link.kind) {
     case POST_ADMIN: ((struct post_admin *)(void *)a->post)->error = error; break;
@@ -26,7 +26,7 @@ static void give_up(struct link *l, struct asked *a, int16_t error)
     finish(l, a);
 }
 
-static void send_question(struct link *l, struct asked *a)
+static void send_request(struct link *l, struct pending *a)
 {
     struct rpc_msg msg = {0};
     a->correlation = ++l->next_correlation;
@@ -38,9 +38,9 @@ static void send_question(struct link *l, struct asked *a)
         msg.admin.api_version = post->api_version;
         msg.admin.listener = slice_of_text(post->listener);
         msg.admin.body = buf_slice(post->body);
-        msg.admin.seed_count = l->options->seed_count;
-        for (uint32_t i = 0; i < l->options->seed_count; i++)
-            msg.admin.seeds[i] = slice_of_text(l->options->seeds[i]);
+        msg.admin.seed_count = l->options->node.seed_count;
+        for (uint32_t i = 0; i < l->options->node.seed_count; i++)
+            msg.admin.seeds[i] = slice_of_text(l->options->node.seeds[i]);
     } else if (a->post->link.kind == POST_ISR) {
         struct post_isr *post = (struct post_isr *)(void *)a->post;
         msg.kind = RPC_ALTER_ISR;
@@ -57,12 +57,12 @@ static void send_question(struct link *l, struct asked *a)
         msg.producer_ids.wanted = ((struct post_producer_ids *)(void *)a->post)->wanted;
     }
     /* Only a client's own request can be too large: client frames may be larger than ours. */
-    if (!link_send(l, l->session, &msg)) give_up(l, a, KAFKA_INVALID_REQUEST);
+    if (!link_send(l, l->session, &msg)) fail(l, a, KAFKA_INVALID_REQUEST);
 }
 
-void link_on_question(struct link *l, struct post *post)
+void link_on_request(struct link *l, struct post *post)
 {
-    struct asked *a = calloc(1, sizeof *a);
+    struct pending *a = calloc(1, sizeof *a);
     CHECK(a != NULL);
     a->post = post;
     uint64_t wait_ms = WAIT_FOR_SESSION_MS;
@@ -71,25 +71,25 @@ void link_on_question(struct link *l, struct post *post)
     a->deadline_ms = env_now_ms(l->env) + wait_ms;
     a->unsent_until_ms =
         env_now_ms(l->env) + (wait_ms < WAIT_FOR_SESSION_MS ? wait_ms : WAIT_FOR_SESSION_MS);
-    TAILQ_INSERT_TAIL(&l->asked, a, link);
+    TAILQ_INSERT_TAIL(&l->pending, a, link);
     if (l->phase == LINK_SERVING && !l->stop_was_sent) {
-        send_question(l, a);
+        send_request(l, a);
     } else if (post->link.kind == POST_ISR || l->stop_was_sent) {
-        give_up(l, a, KAFKA_NOT_CONTROLLER); /* The leader proposes again in the next session. */
+        fail(l, a, KAFKA_NOT_CONTROLLER); /* The leader proposes again in the next session. */
     }
 }
 
 void link_send_waiting(struct link *l)
 {
-    struct asked *a, *next;
-    for (a = TAILQ_FIRST(&l->asked); a != NULL; a = next) {
+    struct pending *a, *next;
+    for (a = TAILQ_FIRST(&l->pending); a != NULL; a = next) {
         next = TAILQ_NEXT(a, link);
-        if (a->correlation == 0) send_question(l, a);
+        if (a->correlation == 0) send_request(l, a);
     }
 }
 
 /* The request waits for the next session, as if it had not been sent. */
-static void put_back(struct link *l, struct asked *a)
+static void requeue(struct link *l, struct pending *a)
 {
     uint64_t until_ms = env_now_ms(l->env) + WAIT_FOR_NEXT_MS;
     a->correlation = 0;
@@ -99,45 +99,45 @@ static void put_back(struct link *l, struct asked *a)
 /* Requests without a reply are sent again to the next active controller, as Kafka's brokers do. The
  * client sees a delay but no error, or the result of the first attempt ("already exists"). ISR
  * proposals are dropped: the leaders propose again. */
-void link_lose_questions(struct link *l)
+void link_requeue_requests(struct link *l)
 {
-    struct asked *a, *next;
-    for (a = TAILQ_FIRST(&l->asked); a != NULL; a = next) {
+    struct pending *a, *next;
+    for (a = TAILQ_FIRST(&l->pending); a != NULL; a = next) {
         next = TAILQ_NEXT(a, link);
         if (a->correlation == 0) continue;
         if (a->post->link.kind == POST_ISR || l->stop_was_sent)
-            give_up(l, a, KAFKA_NOT_CONTROLLER);
+            fail(l, a, KAFKA_NOT_CONTROLLER);
         else
-            put_back(l, a);
+            requeue(l, a);
     }
 }
 
-void link_refuse_questions(struct link *l)
+void link_refuse_requests(struct link *l)
 {
-    struct asked *a;
-    while ((a = TAILQ_FIRST(&l->asked)) != NULL) give_up(l, a, KAFKA_NOT_CONTROLLER);
+    struct pending *a;
+    while ((a = TAILQ_FIRST(&l->pending)) != NULL) fail(l, a, KAFKA_NOT_CONTROLLER);
 }
 
-static uint64_t deadline_of(const struct asked *a)
+static uint64_t deadline_of(const struct pending *a)
 {
     return a->correlation == 0 ? a->unsent_until_ms : a->deadline_ms;
 }
 
-void link_check_questions(struct link *l)
+void link_expire_requests(struct link *l)
 {
-    struct asked *a, *next;
-    for (a = TAILQ_FIRST(&l->asked); a != NULL; a = next) {
+    struct pending *a, *next;
+    for (a = TAILQ_FIRST(&l->pending); a != NULL; a = next) {
         next = TAILQ_NEXT(a, link);
         if (deadline_of(a) > env_now_ms(l->env)) continue;
-        give_up(l, a, a->correlation == 0 ? KAFKA_NOT_CONTROLLER : KAFKA_REQUEST_TIMED_OUT);
+        fail(l, a, a->correlation == 0 ? KAFKA_NOT_CONTROLLER : KAFKA_REQUEST_TIMED_OUT);
     }
 }
 
-uint64_t link_questions_deadline(const struct link *l)
+uint64_t link_requests_deadline(const struct link *l)
 {
     uint64_t first_ms = ENV_NEVER;
-    const struct asked *a;
-    TAILQ_FOREACH(a, &l->asked, link)
+    const struct pending *a;
+    TAILQ_FOREACH(a, &l->pending, link)
     {
         if (deadline_of(a) < first_ms) first_ms = deadline_of(a);
     }
@@ -145,11 +145,11 @@ uint64_t link_questions_deadline(const struct link *l)
 }
 
 /* The posts belong to the shards, which free them. */
-void link_questions_close(struct link *l)
+void link_requests_close(struct link *l)
 {
-    struct asked *a;
-    while ((a = TAILQ_FIRST(&l->asked)) != NULL) {
-        TAILQ_REMOVE(&l->asked, a, link);
+    struct pending *a;
+    while ((a = TAILQ_FIRST(&l->pending)) != NULL) {
+        TAILQ_REMOVE(&l->pending, a, link);
         free(a);
     }
 }
@@ -157,10 +157,10 @@ void link_questions_close(struct link *l)
 /* ---- Replies ---- */
 
 /* Returns NULL if the request no longer waits. */
-static struct asked *find(struct link *l, uint64_t correlation, uint32_t kind)
+static struct pending *find(struct link *l, uint64_t correlation, uint32_t kind)
 {
-    struct asked *a;
-    TAILQ_FOREACH(a, &l->asked, link)
+    struct pending *a;
+    TAILQ_FOREACH(a, &l->pending, link)
     {
         if (a->correlation != correlation || correlation == 0) continue;
         return a->post->link.kind == kind ? a : NULL;
@@ -170,26 +170,26 @@ static struct asked *find(struct link *l, uint64_t correlation, uint32_t kind)
 
 /* The controller has lost leadership. Its session ends, and the request is sent to the next active
  * controller. */
-static bool is_for_the_next(struct link *l, struct asked *a, int16_t error)
+static bool maybe_requeue(struct link *l, struct pending *a, int16_t error)
 {
     if (error != KAFKA_NOT_CONTROLLER || l->stop_was_sent) return false;
-    put_back(l, a);
+    requeue(l, a);
     return true;
 }
 
 void link_on_admin_reply(struct link *l, const struct rpc_msg *msg)
 {
-    struct asked *a = find(l, msg->admin_reply.correlation, POST_ADMIN);
-    if (a == NULL || is_for_the_next(l, a, msg->admin_reply.error)) return;
+    struct pending *a = find(l, msg->admin_reply.correlation, POST_ADMIN);
+    if (a == NULL || maybe_requeue(l, a, msg->admin_reply.error)) return;
     struct post_admin *post = (struct post_admin *)(void *)a->post;
     post->error = msg->admin_reply.error;
-    if (post->error == 0) post->answer = buf_of(msg->admin_reply.body);
+    if (post->error == 0) post->response = buf_of(msg->admin_reply.body);
     finish(l, a);
 }
 
 void link_on_isr_reply(struct link *l, const struct rpc_msg *msg)
 {
-    struct asked *a = find(l, msg->alter_isr_reply.correlation, POST_ISR);
+    struct pending *a = find(l, msg->alter_isr_reply.correlation, POST_ISR);
     if (a == NULL) return;
     struct post_isr *post = (struct post_isr *)(void *)a->post;
     post->is_lost = msg->alter_isr_reply.count != post->count;
@@ -201,8 +201,8 @@ void link_on_isr_reply(struct link *l, const struct rpc_msg *msg)
 
 void link_on_producer_ids_reply(struct link *l, const struct rpc_msg *msg)
 {
-    struct asked *a = find(l, msg->producer_ids_reply.correlation, POST_PRODUCER_IDS);
-    if (a == NULL || is_for_the_next(l, a, msg->producer_ids_reply.error)) return;
+    struct pending *a = find(l, msg->producer_ids_reply.correlation, POST_PRODUCER_IDS);
+    if (a == NULL || maybe_requeue(l, a, msg->producer_ids_reply.error)) return;
     struct post_producer_ids *post = (struct post_producer_ids *)(void *)a->post;
     post->error = msg->producer_ids_reply.error;
     post->first = msg->producer_ids_reply.first;

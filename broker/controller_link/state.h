@@ -36,7 +36,7 @@ struct boot_job {
     struct duplicates_report duplicates;
     char lost[META_NAME_MAX + 16]; /* A replica whose directory is missing; or empty. */
     char unnamed[FS_PATH_MAX / 2]; /* A directory that log.dirs no longer lists; or empty. */
-    bool is_log_whole;
+    bool is_log_intact;
     bool is_log_new; /* All directories are new and empty, or on a replaced disk. */
     char why[DIR_WHY_SIZE];
 };
@@ -44,17 +44,17 @@ struct boot_job {
 #define KNOWN_FILE ".jackdaw-directories" /* Lists all log directories; each one has a copy. */
 #define NEW_DISK_FILE "jackdaw-new-disk"  /* Created by an operator: the disk was replaced. */
 
-enum note_kind {
-    NOTE_MARK,    /* Sync everything that is there, then write the mark of this boot. */
-    NOTE_CLUSTER, /* Write the cluster ID into meta.properties. */
-    NOTE_KNOWN,   /* Write KNOWN_FILE. */
-    NOTE_KINDS,
+enum dir_file_kind {
+    DIR_FILE_MARK,    /* Sync everything that is there, then write the boot mark. */
+    DIR_FILE_CLUSTER, /* Write the cluster ID into meta.properties. */
+    DIR_FILE_KNOWN,   /* Write KNOWN_FILE. */
+    DIR_FILE_KINDS,
 };
 
 /* A file that is written into one log directory in the background. */
-struct note_job {
+struct dir_file_job {
     struct job job;
-    enum note_kind kind;
+    enum dir_file_kind kind;
     uint32_t number;
     bool is_stale; /* It must be written again. */
     char dir[FS_PATH_MAX];
@@ -64,15 +64,15 @@ struct note_job {
 };
 
 /* A request of a shard that waits for a controller's reply. */
-struct asked {
+struct pending {
     struct post *post;
     uint64_t correlation;     /* 0: not sent yet. */
     uint64_t unsent_until_ms; /* How long an unsent request waits for a session. */
     uint64_t deadline_ms;
-    TAILQ_ENTRY(asked) link;
+    TAILQ_ENTRY(pending) link;
 };
 
-TAILQ_HEAD(asked_list, asked);
+TAILQ_HEAD(pending_list, pending);
 TAILQ_HEAD(sent_list, sent);
 
 /* More than are sent within one session timeout, including those that are sent early. */
@@ -88,7 +88,7 @@ struct link_shard {
     uint64_t heard_ms; /* When it last returned a post. */
     bool probe_is_out;
     bool is_stopped;
-    struct shard_numbers numbers;
+    struct shard_metrics numbers;
 };
 
 struct link {
@@ -99,13 +99,13 @@ struct link {
     struct uuid incarnation;
     struct uuid secret;
     char cluster_id[META_CLUSTER_ID_SIZE + 1];
-    bool is_log_whole;
+    bool is_log_intact;
     bool is_log_new;
-    bool is_marked; /* The mark of this boot is written or being written. */
+    bool is_marked; /* The boot mark is written or being written. */
     struct boot_job *boot;
-    struct note_job *notes[NOTE_KINDS][BROKER_DIRS_MAX]; /* NULL: not being written. */
+    struct dir_file_job *files[DIR_FILE_KINDS][BROKER_DIRS_MAX]; /* NULL: not being written. */
     struct log_dirs *dirs;                               /* Lent to the shards. */
-    bool is_dir_dead[BROKER_DIRS_MAX];
+    bool is_dir_offline[BROKER_DIRS_MAX];
 
     uint32_t voter_count;
     struct node_voter voters[BROKER_VOTERS_MAX + LINK_HINTS_MAX]; /* First the configured ones. */
@@ -115,9 +115,9 @@ struct link {
     char voter_name[ENV_HOST_MAX + 32]; /* Its ID, or its address if the ID is unknown. */
     uint32_t refusals;
     uint64_t retry_at_ms;
-    uint64_t complain_due_ms;
+    uint64_t warn_due_ms;
     uint64_t refusal_logged_ms;
-    uint64_t stranger_ms; /* Since when all active controllers are of another cluster; 0: no. */
+    uint64_t foreign_ms;  /* Since when all active controllers are of another cluster; 0: no. */
     uint64_t session;     /* Connections; 0: none. */
     uint64_t stream;
     bool stream_is_paused;
@@ -144,14 +144,14 @@ struct link {
     uint64_t chunks_total;
 
     uint64_t next_correlation;
-    struct asked_list asked;
+    struct pending_list pending;
     struct sent_list sent;     /* Our posts that have not returned. */
     struct link_shard *shards; /* By actor number, from 1. */
     bool is_stopping;
     bool stop_was_sent;
     bool end_was_sent;
     uint32_t ends_out;
-    uint32_t dead_dirs_out;
+    uint32_t offline_dirs_out;
     uint64_t stop_by_ms;   /* Deadline of the stop; extended while there is a session. */
     uint64_t stop_last_ms; /* The final deadline of the stop. */
     bool is_halted;
@@ -161,17 +161,17 @@ struct link {
 /* ---- boot.c ---- */
 
 #define LINK_JOB_BOOT 0x4c4b0001u
-#define LINK_JOB_NOTE 0x4c4b0002u
+#define LINK_JOB_DIR_FILE 0x4c4b0002u
 
 struct boot_job *boot_begin(struct env *env, const struct broker_options *options);
 
-/* ---- directory_notes.c ---- */
+/* ---- directory_files.c ---- */
 
 /* Writes the file of that kind into every healthy directory. */
-void link_note(struct link *l, enum note_kind kind);
-void link_on_noted(struct link *l, struct note_job *n);
-bool link_has_notes(const struct link *l);
-void link_notes_close(struct link *l);
+void link_write_files(struct link *l, enum dir_file_kind kind);
+void link_on_file_written(struct link *l, struct dir_file_job *n);
+bool link_is_writing(const struct link *l);
+void link_files_close(struct link *l);
 
 /* Copies the value of `key=` out of a properties file. Returns false if there is none. */
 bool directory_property(const char *text, const char *key, char *out, size_t size);
@@ -183,8 +183,8 @@ MUST_USE int directory_write_meta(struct fs *fs, const char *dir, int32_t node_i
 /* Returns false if the message is larger than a frame may be. */
 bool link_send(struct link *l, uint64_t conn, const struct rpc_msg *msg);
 uint64_t link_applied(const struct link *l);
-/* Takes a failed directory out of service. If it is the last one, the node halts. */
-void link_lose_dir(struct link *l, uint32_t dir, const char *why);
+/* Takes a failed directory offline. If it is the last one, the node halts. */
+void link_fail_dir(struct link *l, uint32_t dir, const char *why);
 
 /* ---- posts.c: messages to the shards ---- */
 
@@ -194,25 +194,25 @@ void link_post_snapshot(struct link *l);
 void link_send_probes(struct link *l);
 void link_send_stop(struct link *l);
 void link_send_end(struct link *l);
-void link_report_dead_dir(struct link *l, uint32_t dir);
-bool link_has_room(const struct link *l); /* False: a shard has too much to apply. */
+void link_report_offline_dir(struct link *l, uint32_t dir);
+bool link_can_post(const struct link *l); /* False: a shard has too much to apply. */
 /* Adds the controllers that the metadata name to the configured ones. */
-void link_know_voters(struct link *l, const struct post_voters *voters);
+void link_set_voters(struct link *l, const struct post_voters *voters);
 bool link_on_post_back(struct link *l, struct post *post); /* True: metadata were applied. */
 void link_posts_close(struct link *l);
 
 /* ---- requests.c: requests of the shards to the controllers ---- */
 
-void link_on_question(struct link *l, struct post *post);
+void link_on_request(struct link *l, struct post *post);
 void link_send_waiting(struct link *l);
-void link_lose_questions(struct link *l);
-void link_refuse_questions(struct link *l); /* The shards are about to stop. */
-void link_check_questions(struct link *l);
-uint64_t link_questions_deadline(const struct link *l);
+void link_requeue_requests(struct link *l);
+void link_refuse_requests(struct link *l); /* The shards are about to stop. */
+void link_expire_requests(struct link *l);
+uint64_t link_requests_deadline(const struct link *l);
 void link_on_admin_reply(struct link *l, const struct rpc_msg *msg);
 void link_on_isr_reply(struct link *l, const struct rpc_msg *msg);
 void link_on_producer_ids_reply(struct link *l, const struct rpc_msg *msg);
-void link_questions_close(struct link *l);
+void link_requests_close(struct link *l);
 
 /* ---- http.c ---- */
 

@@ -14,7 +14,7 @@ const struct topic_table *topics_now(struct groups *gs)
     topic_table_begin(&gs->topics);
     const struct meta_topic *t;
     for (t = image->topics_by_name; t != NULL; t = t->by_name.next) {
-        if (t->partition_count == 0) continue; /* Its partitions are about to come. */
+        if (t->partition_count == 0) continue; /* Its partition records follow. */
         topic_table_add(&gs->topics, slice_of_text(t->name), t->id, t->partition_count);
     }
     topic_table_end(&gs->topics, image->index + 1);
@@ -23,7 +23,7 @@ const struct topic_table *topics_now(struct groups *gs)
     return &gs->topics;
 }
 
-/* The group's own value, within what the broker allows; else the broker's. */
+/* Returns the group's value, or else the broker's, within the broker's bounds. */
 static uint32_t number_of(const struct groups *gs, const char *group_id, const char *key,
                           uint32_t default_value, uint32_t min, uint32_t max)
 {

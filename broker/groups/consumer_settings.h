@@ -1,15 +1,14 @@
-/* consumer_settings.h -- what a group of the consumer protocol is told beside requests: the topics
- * that there are, and what configurations say of it.
- */
+/* consumer_settings.h -- reads the topics and the configuration for the consumer protocol's core
+ * from the image. steps.c and the request handlers call it on the group's shard. */
 #ifndef BROKER_GROUPS_CONSUMER_SETTINGS_H
 #define BROKER_GROUPS_CONSUMER_SETTINGS_H
 
 #include "broker/groups/types.h"
 
-/* As the image has them now; good until the image changes. */
+/* Returns the topic table. `gs` owns it; it is valid until the image changes. */
 const struct topic_table *topics_now(struct groups *gs);
 
-/* Of the broker, and of the group itself where it has configurations of its own. */
+/* Returns the broker's settings with the group's overrides. */
 void settings_of(const struct groups *gs, struct slice group_id, struct consumer_settings *out);
 
 #endif

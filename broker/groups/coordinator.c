@@ -3,18 +3,18 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "broker/groups/asks.h"
 #include "broker/groups/entries.h"
 #include "broker/groups/expiry.h"
 #include "broker/groups/load.h"
 #include "broker/groups/requests.h"
+#include "broker/groups/responses.h"
 #include "broker/groups/steps.h"
 #include "broker/groups/writes.h"
 #include "common/check.h"
 #include "proto/kafka_errors.h"
 
 #define ARENA_BYTES (16u << 20) /* Touched only as far as it is used. */
-#define ANSWER_MAX_BYTES (128u << 20)
+#define RESPONSE_MAX_BYTES (128u << 20)
 #define NEW_JOIN_MS 300000 /* As Kafka. */
 
 static struct arena new_arena(void)
@@ -34,8 +34,8 @@ void groups_init(struct groups *gs, struct env *env, const struct broker_options
         .size_max = options->groups.size_max,
     };
     gs->arena = new_arena();
-    gs->answers = new_arena();
-    gs->out = writer_with(ANSWER_MAX_BYTES);
+    gs->responses = new_arena();
+    gs->out = writer_with(RESPONSE_MAX_BYTES);
     TAILQ_INIT(&gs->finished);
     TAILQ_INIT(&gs->busy);
     gs->cleanup_ms = ENV_NEVER;
@@ -53,9 +53,9 @@ static void earlier(uint64_t *at_ms, uint64_t other_ms)
     if (other_ms < *at_ms) *at_ms = other_ms;
 }
 
-/* ---- Beginning and ending. ---- */
+/* ---- Gaining and losing leadership ---- */
 
-static void let_rest(struct coordinator *c)
+static void become_idle(struct coordinator *c)
 {
     if (!c->is_busy) return;
     c->is_busy = false;
@@ -105,7 +105,7 @@ static void activate(struct coordinator *c)
         count++;
     }
     if (count == 0 && c->loaded_records == 0) return;
-    log_info(gs->env, "%s-%d: %u groups, of %llu records, in %llu ms", OFFSETS_TOPIC,
+    log_info(gs->env, "%s-%d: loaded %u groups from %llu records in %llu ms", OFFSETS_TOPIC,
              c->key.partition, count, (unsigned long long)c->loaded_records,
              (unsigned long long)(env_now_ms(gs->env) - c->load_began_ms));
 }
@@ -119,7 +119,7 @@ static void free_coordinator(struct coordinator *c)
         e->write_count = 0;
         entry_remove(e);
     }
-    let_rest(c);
+    become_idle(c);
     HASH_DEL(c->host->coordinators, c);
     free(c);
 }
@@ -169,32 +169,32 @@ void groups_on_topic_deleted(struct groups *gs, struct uuid topic_id)
 
 /* ---- Requests. ---- */
 
-void groups_start(struct groups *gs, struct group_ask *ask)
+void groups_start(struct groups *gs, struct group_request *req)
 {
-    CHECK(ask->owner == gs->env->actor);
+    CHECK(req->owner == gs->env->actor);
 
-    switch (ask->api->key) {
-    case KAFKA_API_JOIN_GROUP: request_join_group(gs, ask); return;
-    case KAFKA_API_SYNC_GROUP: request_sync_group(gs, ask); return;
-    case KAFKA_API_HEARTBEAT: request_heartbeat(gs, ask); return;
-    case KAFKA_API_LEAVE_GROUP: request_leave_group(gs, ask); return;
-    case KAFKA_API_CONSUMER_GROUP_HEARTBEAT: request_consumer_heartbeat(gs, ask); return;
-    case KAFKA_API_CONSUMER_GROUP_DESCRIBE: request_consumer_describe(gs, ask); return;
-    case KAFKA_API_OFFSET_COMMIT: request_offset_commit(gs, ask); return;
-    case KAFKA_API_OFFSET_FETCH: request_offset_fetch(gs, ask); return;
-    case KAFKA_API_OFFSET_DELETE: request_offset_delete(gs, ask); return;
-    case KAFKA_API_LIST_GROUPS: request_list_groups(gs, ask); return;
-    case KAFKA_API_DESCRIBE_GROUPS: request_describe_groups(gs, ask); return;
-    case KAFKA_API_DELETE_GROUPS: request_delete_groups(gs, ask); return;
+    switch (req->api->key) {
+    case KAFKA_API_JOIN_GROUP: request_join_group(gs, req); return;
+    case KAFKA_API_SYNC_GROUP: request_sync_group(gs, req); return;
+    case KAFKA_API_HEARTBEAT: request_heartbeat(gs, req); return;
+    case KAFKA_API_LEAVE_GROUP: request_leave_group(gs, req); return;
+    case KAFKA_API_CONSUMER_GROUP_HEARTBEAT: request_consumer_heartbeat(gs, req); return;
+    case KAFKA_API_CONSUMER_GROUP_DESCRIBE: request_consumer_describe(gs, req); return;
+    case KAFKA_API_OFFSET_COMMIT: request_offset_commit(gs, req); return;
+    case KAFKA_API_OFFSET_FETCH: request_offset_fetch(gs, req); return;
+    case KAFKA_API_OFFSET_DELETE: request_offset_delete(gs, req); return;
+    case KAFKA_API_LIST_GROUPS: request_list_groups(gs, req); return;
+    case KAFKA_API_DESCRIBE_GROUPS: request_describe_groups(gs, req); return;
+    case KAFKA_API_DELETE_GROUPS: request_delete_groups(gs, req); return;
     default: UNREACHABLE();
     }
 }
 
-struct group_ask *groups_next_answered(struct groups *gs)
+struct group_request *groups_next_answered(struct groups *gs)
 {
-    struct group_ask *ask = TAILQ_FIRST(&gs->finished);
-    if (ask != NULL) TAILQ_REMOVE(&gs->finished, ask, link);
-    return ask;
+    struct group_request *req = TAILQ_FIRST(&gs->finished);
+    if (req != NULL) TAILQ_REMOVE(&gs->finished, req, link);
+    return req;
 }
 
 /* ---- Turns. ---- */
@@ -204,7 +204,7 @@ void groups_on_job(struct job *job)
     load_on_job(job);
 }
 
-static void let_time_pass(struct groups *gs)
+static void run_timers(struct groups *gs)
 {
     struct group_entry *e;
     while ((e = timers_first(gs)) != NULL && e->timer_ms <= env_now_ms(gs->env)) {
@@ -218,7 +218,7 @@ static void let_time_pass(struct groups *gs)
     }
 }
 
-static void clean_some(struct groups *gs)
+static void run_expiry(struct groups *gs)
 {
     uint64_t now_ms = env_now_ms(gs->env);
     if (gs->cleanup_ms > now_ms) return;
@@ -238,20 +238,20 @@ static void clean_some(struct groups *gs)
 static void turn_of(struct coordinator *c, uint64_t *next_ms)
 {
     if (c->state == COORDINATOR_LOADING) {
-        if (!load_go_on(c)) return;
+        if (!load_continue(c)) return;
         activate(c);
     }
     coordinator_writes_turn(c);
     earlier(next_ms, writes_deadline(c));
-    if (TAILQ_EMPTY(&c->queued) && TAILQ_EMPTY(&c->appended)) let_rest(c);
+    if (TAILQ_EMPTY(&c->queued) && TAILQ_EMPTY(&c->appended)) become_idle(c);
 }
 
 uint64_t groups_turn(struct groups *gs)
 {
     uint64_t next_ms = ENV_NEVER;
     gs->is_loading = false;
-    let_time_pass(gs);
-    clean_some(gs);
+    run_timers(gs);
+    run_expiry(gs);
     struct coordinator *c, *next;
     for (c = TAILQ_FIRST(&gs->busy); c != NULL; c = next) {
         next = TAILQ_NEXT(c, busy_link);
@@ -276,17 +276,17 @@ void groups_close(struct groups *gs)
         }
         free_coordinator(c);
     }
-    struct waiting_ask *w, *next;
+    struct waiting_request *w, *next;
     HASH_ITER(hh, gs->waiting, w, next)
     {
         HASH_DEL(gs->waiting, w);
-        free(w); /* The ask itself is its home shard's to free. */
+        free(w); /* The connection's shard frees the request. */
     }
     group_effects_close(&gs->effects);
     topic_table_close(&gs->topics);
     free(gs->timers);
     free(gs->arena.base);
-    free(gs->answers.base);
+    free(gs->responses.base);
     writer_close(&gs->out);
     *gs = (struct groups){0};
 }

@@ -71,7 +71,7 @@ static void remove_timer(struct groups *gs, struct group_entry *e)
 
 void entry_set_timer(struct group_entry *e)
 {
-    struct groups *gs = e->at->host;
+    struct groups *gs = e->coordinator->host;
     uint64_t deadline_ms = deadline_of(e);
     if (deadline_ms == GROUP_NEVER) {
         remove_timer(gs, e);
@@ -112,7 +112,7 @@ struct group_entry *entry_find_or_add(struct coordinator *c, struct slice group_
 
     e = calloc(1, sizeof *e);
     CHECK(e != NULL);
-    e->at = c;
+    e->coordinator = c;
     e->group = group_new(&c->host->group_options, group_id);
     HASH_ADD_KEYPTR(hh, c->entries, e->group->id.data, e->group->id.size, e);
     return e;
@@ -122,30 +122,30 @@ void entry_remove(struct group_entry *e)
 {
     CHECK(e->write_count == 0);
 
-    remove_timer(e->at->host, e);
-    HASH_DEL(e->at->entries, e);
+    remove_timer(e->coordinator->host, e);
+    HASH_DEL(e->coordinator->entries, e);
     offsets_close(&e->offsets);
     group_free(e->group);
     consumer_free(e->consumer);
     free(e);
 }
 
-/* What is left of it, and what the log has still to be told. */
-static void drop_consumer_if_void(struct group_entry *e)
+/* Frees the consumer protocol state if it is empty and nothing remains to be stored. */
+static void drop_consumer_if_unused(struct group_entry *e)
 {
     const struct consumer_group *c = e->consumer;
     if (c == NULL || e->write_count > 0 || c->member_count > 0) return;
-    bool is_void = c->is_alive ? !e->is_stored : c->marks == 0 && c->gone == NULL;
-    if (!is_void) return;
+    bool is_unused = c->is_alive ? !e->is_stored : c->marks == 0 && c->gone == NULL;
+    if (!is_unused) return;
     consumer_free(e->consumer);
     e->consumer = NULL;
 }
 
-void entry_drop_if_void(struct group_entry *e)
+void entry_drop_if_unused(struct group_entry *e)
 {
-    drop_consumer_if_void(e);
+    drop_consumer_if_unused(e);
     const struct group *g = e->group;
-    bool is_void = e->consumer == NULL && g->member_count == 0 && g->pending_count == 0 &&
-                   !e->is_stored && e->write_count == 0 && e->offsets.topics == NULL;
-    if (is_void && g->state != GROUP_PREPARING) entry_remove(e);
+    bool is_unused = e->consumer == NULL && g->member_count == 0 && g->pending_count == 0 &&
+                     !e->is_stored && e->write_count == 0 && e->offsets.topics == NULL;
+    if (is_unused && g->state != GROUP_PREPARING) entry_remove(e);
 }

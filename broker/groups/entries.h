@@ -1,5 +1,5 @@
-/* entries.h -- the groups of a coordinator as a table, and by the time at which they want a look.
- */
+/* entries.h -- a coordinator's table of groups, and the shard's heap of group timers. The files of
+ * this directory call it on that shard. The coordinator owns the entries. */
 #ifndef BROKER_GROUPS_ENTRIES_H
 #define BROKER_GROUPS_ENTRIES_H
 
@@ -10,15 +10,15 @@ struct group_entry *entry_find(const struct coordinator *c, struct slice group_i
 struct group_entry *entry_find_or_add(struct coordinator *c, struct slice group_id);
 void entry_remove(struct group_entry *e);
 
-/* Is it of the consumer protocol? */
+/* Returns whether the group uses the consumer protocol. */
 bool entry_is_consumer(const struct group_entry *e);
 bool entry_is_empty(const struct group_entry *e); /* No members: it may be deleted. */
 uint32_t entry_member_count(const struct group_entry *e);
 
-/* Frees a group of which nothing is left: no members, no offsets, nothing in the log. */
-void entry_drop_if_void(struct group_entry *e);
+/* Frees the group if it has no members, offsets or records in the log. */
+void entry_drop_if_unused(struct group_entry *e);
 
-/* Its group's deadline has changed. */
+/* Updates the timer after the group's deadline has changed. */
 void entry_set_timer(struct group_entry *e);
 struct group_entry *timers_first(const struct groups *gs); /* NULL: none. */
 

@@ -4,12 +4,11 @@
 #include <stdio.h>
 
 #include "broker/groups/members.h"
-#include "broker/groups/own.h"
+#include "broker/groups/owned_slice.h"
 #include "broker/groups/protocols.h"
-#include "broker/groups/subscription.h"
 #include "proto/kafka_errors.h"
 
-#define CLIENT_ID_MAX 255 /* Of it, so much goes into a member's id. */
+#define CLIENT_ID_MAX 255 /* Bytes used in a member ID. */
 #define UUID_TEXT_SIZE 36
 
 const char *group_state_text(enum group_state state)
@@ -30,7 +29,7 @@ struct group *group_new(const struct group_options *options, struct slice id)
     struct group *g = calloc(1, sizeof *g);
     CHECK(g != NULL);
     g->options = options;
-    g->id = own_copy(id);
+    g->id = owned_copy(id);
     g->deadline_ms = GROUP_NEVER;
     g->state_wall_ms = -1;
     return g;
@@ -38,7 +37,7 @@ struct group *group_new(const struct group_options *options, struct slice id)
 
 void group_effects_close(struct group_effects *effects)
 {
-    free(effects->answers);
+    free(effects->responses);
     *effects = (struct group_effects){0};
 }
 
@@ -48,10 +47,10 @@ void group_check(const struct group *g)
     const struct group_member *m;
     bool has_leader = false;
     for (m = g->members; m != NULL; m = m->hh.next) {
-        joined += m->join_ask != 0;
+        joined += m->join_req != 0;
         has_leader |= m == g->leader;
-        CHECK(IMPLIES(m->join_ask != 0, g->state == GROUP_PREPARING || m->swap != NULL));
-        CHECK(IMPLIES(m->sync_ask != 0, g->state == GROUP_COMPLETING));
+        CHECK(IMPLIES(m->join_req != 0, g->state == GROUP_PREPARING || m->swap != NULL));
+        CHECK(IMPLIES(m->sync_req != 0, g->state == GROUP_COMPLETING));
         CHECK(IMPLIES(m->must_sync, g->state == GROUP_COMPLETING || g->state == GROUP_STABLE));
     }
     CHECK(joined == g->joined_count);
@@ -61,27 +60,27 @@ void group_check(const struct group *g)
     CHECK(IMPLIES(g->sync_store != 0, g->state == GROUP_COMPLETING));
 }
 
-/* ---- Answers. ---- */
+/* ---- Responses ---- */
 
-static struct group_answer *answer(struct group_effects *fx, uint64_t ask, enum group_event_kind to,
-                                   int16_t error)
+static struct group_response *answer(struct group_effects *fx, uint64_t req,
+                                     enum group_event_kind to, int16_t error)
 {
-    CHECK(ask != 0);
-    if (fx->answer_count == fx->answer_capacity) {
-        fx->answer_capacity = fx->answer_capacity == 0 ? 16 : fx->answer_capacity * 2;
-        fx->answers = realloc(fx->answers, fx->answer_capacity * sizeof *fx->answers);
-        CHECK(fx->answers != NULL);
+    CHECK(req != 0);
+    if (fx->response_count == fx->response_capacity) {
+        fx->response_capacity = fx->response_capacity == 0 ? 16 : fx->response_capacity * 2;
+        fx->responses = realloc(fx->responses, fx->response_capacity * sizeof *fx->responses);
+        CHECK(fx->responses != NULL);
     }
-    struct group_answer *a = &fx->answers[fx->answer_count++];
-    *a = (struct group_answer){.ask = ask, .to = to, .error = error};
+    struct group_response *a = &fx->responses[fx->response_count++];
+    *a = (struct group_response){.req = req, .to = to, .error = error};
     return a;
 }
 
-/* Tells a member of the generation that is. */
-static struct group_answer *report_joined(struct group *g, struct group_effects *fx, uint64_t ask,
-                                          const struct group_member *m)
+/* Answers a JoinGroup with the current generation. */
+static struct group_response *report_joined(struct group *g, struct group_effects *fx, uint64_t req,
+                                            const struct group_member *m)
 {
-    struct group_answer *a = answer(fx, ask, GROUP_JOIN, KAFKA_NONE);
+    struct group_response *a = answer(fx, req, GROUP_JOIN, KAFKA_NONE);
     a->member = m;
     a->member_id = m->id;
     a->leader = g->leader->id;
@@ -91,23 +90,23 @@ static struct group_answer *report_joined(struct group *g, struct group_effects 
 static void answer_join(struct group *g, struct group_effects *fx, struct group_member *m,
                         int16_t error)
 {
-    if (m->join_ask == 0) return;
+    if (m->join_req == 0) return;
 
-    answer(fx, m->join_ask, GROUP_JOIN, error)->member = m;
-    m->join_ask = 0;
+    answer(fx, m->join_req, GROUP_JOIN, error)->member = m;
+    m->join_req = 0;
     g->joined_count--;
 }
 
 static void answer_sync(struct group_effects *fx, struct group_member *m, int16_t error)
 {
-    if (m->sync_ask == 0) return;
+    if (m->sync_req == 0) return;
 
-    struct group_answer *a = answer(fx, m->sync_ask, GROUP_SYNC, error);
+    struct group_response *a = answer(fx, m->sync_req, GROUP_SYNC, error);
     if (error == KAFKA_NONE) a->member = m;
-    m->sync_ask = 0;
+    m->sync_req = 0;
 }
 
-/* ---- Small things. ---- */
+/* ---- Helpers ---- */
 
 static void become(struct group *g, const struct group_event *e, enum group_state state)
 {
@@ -143,7 +142,7 @@ static bool is_initial(const struct group *g)
 }
 
 __attribute__((format(printf, 3, 4))) static void
-note_why(struct group *g, const struct group_event *e, const char *format, ...)
+set_reason(struct group *g, const struct group_event *e, const char *format, ...)
 {
     va_list arguments;
     va_start(arguments, format);
@@ -153,7 +152,7 @@ note_why(struct group *g, const struct group_event *e, const char *format, ...)
 }
 
 /* For "%.*s": the size as an int, and the bytes. */
-#define WHO(s) (int)((s).size > 100 ? 100 : (s).size), (const char *)(s).data
+#define ID_TEXT(s) (int)((s).size > 100 ? 100 : (s).size), (const char *)(s).data
 
 static void store(struct group *g, struct group_effects *fx, bool with_next)
 {
@@ -161,17 +160,17 @@ static void store(struct group *g, struct group_effects *fx, bool with_next)
     fx->store_is_next = with_next;
 }
 
-/* ---- The end of a rebalance. ---- */
+/* ---- Completing a rebalance ---- */
 
-/* False: there is nobody who could lead. */
+/* Returns false if no member has joined. */
 static bool elect_leader(struct group *g)
 {
     if (g->leader == NULL) return false;
-    if (g->leader->join_ask != 0) return true;
+    if (g->leader->join_req != 0) return true;
 
     struct group_member *m;
     for (m = g->members; m != NULL; m = m->hh.next) {
-        if (m->join_ask == 0) continue;
+        if (m->join_req == 0) continue;
         g->leader = m;
         return true;
     }
@@ -196,7 +195,7 @@ static void maybe_end_sync_deadline(struct group *g)
 
 static void begin_generation(struct group *g, const struct group_event *e, struct group_effects *fx)
 {
-    own_set(&g->protocol, members_select(g));
+    owned_set(&g->protocol, members_select(g));
     become(g, e, GROUP_COMPLETING);
     g->sync_store = 0;
     struct group_member *m;
@@ -204,10 +203,10 @@ static void begin_generation(struct group *g, const struct group_event *e, struc
         m->must_sync = true;
         m->is_new = false;
         touch(m, e->now_ms);
-        if (m->join_ask == 0) continue; /* A static member that is away keeps its place. */
-        struct group_answer *a = report_joined(g, fx, m->join_ask, m);
+        if (m->join_req == 0) continue; /* An absent static member stays in the group. */
+        struct group_response *a = report_joined(g, fx, m->join_req, m);
         a->has_members = m == g->leader;
-        m->join_ask = 0;
+        m->join_req = 0;
         g->joined_count--;
     }
     g->sync_deadline_ms = e->now_ms + members_rebalance_timeout_ms(g);
@@ -220,10 +219,10 @@ static void complete_join(struct group *g, const struct group_event *e, struct g
     struct group_member *m, *next;
     HASH_ITER(hh, g->members, m, next)
     {
-        if (m->join_ask == 0 && m->instance_id.data == NULL) remove_member(g, fx, m);
+        if (m->join_req == 0 && m->instance_id.data == NULL) remove_member(g, fx, m);
     }
     if (!elect_leader(g) && g->member_count > 0) {
-        /* Only static members that are away: they have another rebalance timeout to come back. */
+        /* Only absent static members remain. Wait for another rebalance timeout. */
         g->join_deadline_ms = e->now_ms + members_rebalance_timeout_ms(g);
         return;
     }
@@ -234,7 +233,7 @@ static void complete_join(struct group *g, const struct group_event *e, struct g
         begin_generation(g, e, fx);
         return;
     }
-    own_free(&g->protocol);
+    owned_free(&g->protocol);
     become(g, e, GROUP_EMPTY);
     store(g, fx, false);
 }
@@ -246,17 +245,17 @@ static void maybe_complete_join(struct group *g, const struct group_event *e,
     if (have_all_joined(g)) complete_join(g, e, fx);
 }
 
-/* ---- The beginning of one. ---- */
+/* ---- Starting a rebalance ---- */
 
-/* All are told at once that there is no assignment. */
+/* Clears the assignments and fails all waiting SyncGroup requests. */
 static void reset_assignments(struct group *g, const struct group_event *e,
                               struct group_effects *fx, int16_t error)
 {
     struct group_member *m;
     for (m = g->members; m != NULL; m = m->hh.next) {
-        own_free(&m->assignment);
-        own_free(&m->next_assignment);
-        if (m->sync_ask != 0) touch(m, e->now_ms);
+        owned_free(&m->assignment);
+        owned_free(&m->next_assignment);
+        if (m->sync_req != 0) touch(m, e->now_ms);
         answer_sync(fx, m, error);
     }
 }
@@ -301,14 +300,12 @@ static void prepare_or_complete(struct group *g, const struct group_event *e,
 
 /* ---- JoinGroup. ---- */
 
-static void refuse_join(struct group *g, const struct group_event *e, struct group_effects *fx,
-                        int16_t error)
+static void refuse_join(const struct group_event *e, struct group_effects *fx, int16_t error)
 {
-    (void)g;
-    answer(fx, e->ask, GROUP_JOIN, error)->member_id = e->join.member_id;
+    answer(fx, e->req, GROUP_JOIN, error)->member_id = e->join.member_id;
 }
 
-/* The member waits with this request; one that it has sent before has nobody to hear the answer. */
+/* The request waits, and replaces any earlier JoinGroup of the member. */
 static void wait_to_join(struct group *g, const struct group_event *e, struct group_effects *fx,
                          struct group_member *m)
 {
@@ -316,7 +313,7 @@ static void wait_to_join(struct group *g, const struct group_event *e, struct gr
     protocols_set(&m->protocols, &m->protocol_count, e->join.protocols, e->join.protocol_count);
     m->session_timeout_ms = e->join.session_timeout_ms;
     m->rebalance_timeout_ms = e->join.rebalance_timeout_ms;
-    m->join_ask = e->ask;
+    m->join_req = e->req;
     g->joined_count++;
 }
 
@@ -324,17 +321,17 @@ static void add_member(struct group *g, const struct group_event *e, struct grou
                        struct slice id)
 {
     if (is_initial(g)) g->has_grown = true;
-    if (g->member_count == 0) own_set(&g->protocol_type, e->join.protocol_type);
+    if (g->member_count == 0) owned_set(&g->protocol_type, e->join.protocol_type);
     struct group_member *m = members_add(g, id, e->join.instance_id);
-    m->client_id = own_copy(e->join.client_id);
-    m->client_host = own_copy(e->join.client_host);
+    m->client_id = owned_copy(e->join.client_id);
+    m->client_host = owned_copy(e->join.client_host);
     m->is_new = true;
     wait_to_join(g, e, fx, m);
-    /* It does not know its id yet, so it cannot send heartbeats. If it gives up, another request
-     * of its comes as another member: so the first one waits no longer than this. */
+    /* The member does not know its ID yet and cannot send heartbeats. A retry joins as another
+     * member, so this one must expire. */
     m->expires_ms = e->now_ms + g->options->new_join_ms;
-    note_why(g, e, "member %.*s joined%s%.*s", WHO(id), e->join.reason.size > 0 ? ": " : "",
-             WHO(e->join.reason));
+    set_reason(g, e, "member %.*s joined%s%.*s", ID_TEXT(id), e->join.reason.size > 0 ? ": " : "",
+               ID_TEXT(e->join.reason));
     prepare_or_complete(g, e, fx);
 }
 
@@ -343,8 +340,8 @@ static void update_member(struct group *g, const struct group_event *e, struct g
 {
     wait_to_join(g, e, fx, m);
     if (g->state != GROUP_PREPARING) {
-        note_why(g, e, "member %.*s joined again, %s%s%.*s", WHO(m->id), what,
-                 e->join.reason.size > 0 ? ": " : "", WHO(e->join.reason));
+        set_reason(g, e, "member %.*s joined again, %s%s%.*s", ID_TEXT(m->id), what,
+                   e->join.reason.size > 0 ? ": " : "", ID_TEXT(e->join.reason));
     }
     prepare_or_complete(g, e, fx);
 }
@@ -370,16 +367,16 @@ static struct group_swap *make_swap(const struct group_member *m, const struct g
 {
     struct group_swap *swap = calloc(1, sizeof *swap);
     CHECK(swap != NULL);
-    swap->old_id = own_copy(m->id);
-    swap->known_leader = own_copy(g->leader->id);
+    swap->old_id = owned_copy(m->id);
+    swap->known_leader = owned_copy(g->leader->id);
     swap->session_timeout_ms = m->session_timeout_ms;
     swap->rebalance_timeout_ms = m->rebalance_timeout_ms;
     swap->may_skip = e->join.may_skip;
     return swap;
 }
 
-/* A static member has come back: it gets the place and the assignment of the one that it was, which
- * is fenced if it is still there. */
+/* A static member rejoins. It takes over the assignment of its previous instance, which is
+ * fenced. */
 static void replace_static(struct group *g, const struct group_event *e, struct group_effects *fx,
                            struct group_member *m, struct slice new_id)
 {
@@ -392,20 +389,21 @@ static void replace_static(struct group *g, const struct group_event *e, struct 
     m->protocols = NULL;
     m->protocol_count = 0;
     members_rename(g, m, new_id);
-    own_set(&m->client_id, e->join.client_id);
-    own_set(&m->client_host, e->join.client_host);
+    owned_set(&m->client_id, e->join.client_id);
+    owned_set(&m->client_host, e->join.client_host);
     wait_to_join(g, e, fx, m);
     touch(m, e->now_ms);
     m->swap = swap;
     if (g->state == GROUP_STABLE && slice_equal(members_select(g), g->protocol)) {
-        /* Nothing changes but its name: no rebalance. */
+        /* Only the member ID changes: no rebalance. */
         store(g, fx, false);
         swap->store = fx->store;
         return;
     }
     members_end_swap(m);
     if (g->state != GROUP_PREPARING) {
-        note_why(g, e, "static member %.*s came back as %.*s", WHO(m->instance_id), WHO(m->id));
+        set_reason(g, e, "static member %.*s came back as %.*s", ID_TEXT(m->instance_id),
+                   ID_TEXT(m->id));
     }
     prepare_or_complete(g, e, fx);
 }
@@ -413,7 +411,7 @@ static void replace_static(struct group *g, const struct group_event *e, struct 
 static void join_new(struct group *g, const struct group_event *e, struct group_effects *fx)
 {
     if (!members_accept(g, e->join.protocol_type, e->join.protocols, e->join.protocol_count)) {
-        refuse_join(g, e, fx, KAFKA_INCONSISTENT_GROUP_PROTOCOL);
+        refuse_join(e, fx, KAFKA_INCONSISTENT_GROUP_PROTOCOL);
         return;
     }
     char text[CLIENT_ID_MAX + UUID_TEXT_SIZE + 8];
@@ -424,11 +422,11 @@ static void join_new(struct group *g, const struct group_event *e, struct group_
     } else if (e->join.instance_id.data != NULL || !e->join.needs_known_id) {
         add_member(g, e, fx, id);
     } else if (g->pending_count >= GROUP_PENDING_MAX) {
-        refuse_join(g, e, fx, KAFKA_GROUP_MAX_SIZE_REACHED);
+        refuse_join(e, fx, KAFKA_GROUP_MAX_SIZE_REACHED);
     } else {
         struct group_pending *p =
             members_pending_add(g, id, e->now_ms + e->join.session_timeout_ms);
-        answer(fx, e->ask, GROUP_JOIN, KAFKA_MEMBER_ID_REQUIRED)->member_id = p->id;
+        answer(fx, e->req, GROUP_JOIN, KAFKA_MEMBER_ID_REQUIRED)->member_id = p->id;
     }
 }
 
@@ -442,20 +440,20 @@ static void join_known(struct group *g, const struct group_event *e, struct grou
     case GROUP_PREPARING: update_member(g, e, fx, m, ""); return;
     case GROUP_COMPLETING:
         if (is_same) {
-            /* It has not heard the answer to its last one. */
-            report_joined(g, fx, e->ask, m)->has_members = is_leader;
+            /* The previous response was lost. */
+            report_joined(g, fx, e->req, m)->has_members = is_leader;
         } else {
             update_member(g, e, fx, m, "with other metadata");
         }
         return;
     case GROUP_STABLE:
         if (is_leader) {
-            /* It may know of changes that its metadata do not show: partitions, say. */
+            /* The leader may know of changes outside its metadata, such as new partitions. */
             update_member(g, e, fx, m, "leading");
         } else if (!is_same) {
             update_member(g, e, fx, m, "with other metadata");
         } else {
-            (void)report_joined(g, fx, e->ask, m);
+            (void)report_joined(g, fx, e->req, m);
         }
         return;
     case GROUP_EMPTY:
@@ -467,7 +465,7 @@ static void join_known(struct group *g, const struct group_event *e, struct grou
 static void join_existing(struct group *g, const struct group_event *e, struct group_effects *fx)
 {
     if (!members_accept(g, e->join.protocol_type, e->join.protocols, e->join.protocol_count)) {
-        refuse_join(g, e, fx, KAFKA_INCONSISTENT_GROUP_PROTOCOL);
+        refuse_join(e, fx, KAFKA_INCONSISTENT_GROUP_PROTOCOL);
         return;
     }
     struct group_pending *p = members_pending_find(g, e->join.member_id);
@@ -478,21 +476,21 @@ static void join_existing(struct group *g, const struct group_event *e, struct g
     }
     int16_t error = check_member(g, e->join.member_id, e->join.instance_id);
     if (error != KAFKA_NONE) {
-        refuse_join(g, e, fx, error);
+        refuse_join(e, fx, error);
         return;
     }
     join_known(g, e, fx, group_member_find(g, e->join.member_id));
 }
 
-/* group.max.size: while a rebalance is prepared it is who joins first that counts. */
-static bool has_room(const struct group *g, struct slice member_id)
+/* Enforces group.max.size. During PREPARING, the members that join first are accepted. */
+static bool has_capacity(const struct group *g, struct slice member_id)
 {
     const struct group_member *m = group_member_find(g, member_id);
     switch (g->state) {
     case GROUP_EMPTY:
     case GROUP_DEAD: return true;
     case GROUP_PREPARING:
-        return (m != NULL && m->join_ask != 0) || g->joined_count < g->options->size_max;
+        return (m != NULL && m->join_req != 0) || g->joined_count < g->options->size_max;
     case GROUP_COMPLETING:
     case GROUP_STABLE: return m != NULL || g->member_count < g->options->size_max;
     }
@@ -513,15 +511,15 @@ static void on_join(struct group *g, const struct group_event *e, struct group_e
 {
     struct slice id = e->join.member_id;
     if (g->state == GROUP_DEAD) {
-        refuse_join(g, e, fx, KAFKA_COORDINATOR_NOT_AVAILABLE);
+        refuse_join(e, fx, KAFKA_COORDINATOR_NOT_AVAILABLE);
     } else if (is_too_large(e)) {
-        refuse_join(g, e, fx, KAFKA_INVALID_REQUEST);
-    } else if (!has_room(g, id)) {
+        refuse_join(e, fx, KAFKA_INVALID_REQUEST);
+    } else if (!has_capacity(g, id)) {
         struct group_member *m = group_member_find(g, id);
         struct group_pending *p = members_pending_find(g, id);
         if (m != NULL) remove_member(g, fx, m);
         if (p != NULL) members_pending_remove(g, p);
-        (void)answer(fx, e->ask, GROUP_JOIN, KAFKA_GROUP_MAX_SIZE_REACHED);
+        (void)answer(fx, e->req, GROUP_JOIN, KAFKA_GROUP_MAX_SIZE_REACHED);
         maybe_complete_join(g, e, fx);
     } else if (id.size == 0) {
         join_new(g, e, fx);
@@ -532,9 +530,9 @@ static void on_join(struct group *g, const struct group_event *e, struct group_e
 
 /* ---- SyncGroup. ---- */
 
-static bool is_other(struct slice said, struct slice is)
+static bool is_other(struct slice sent, struct slice is)
 {
-    return said.data != NULL && is.data != NULL && !slice_equal(said, is);
+    return sent.data != NULL && is.data != NULL && !slice_equal(sent, is);
 }
 
 static int16_t check_sync(const struct group *g, const struct group_event *e)
@@ -549,14 +547,14 @@ static int16_t check_sync(const struct group *g, const struct group_event *e)
     return KAFKA_NONE;
 }
 
-/* Who is not in the leader's list gets an empty assignment. */
+/* Members that the leader omits get an empty assignment. */
 static void take_assignments(struct group *g, const struct group_event *e)
 {
     struct group_member *m;
-    for (m = g->members; m != NULL; m = m->hh.next) own_free(&m->next_assignment);
+    for (m = g->members; m != NULL; m = m->hh.next) owned_free(&m->next_assignment);
     for (uint32_t i = 0; i < e->sync.assignment_count; i++) {
         m = group_member_find(g, e->sync.assignments[i].name);
-        if (m != NULL) own_set(&m->next_assignment, e->sync.assignments[i].metadata);
+        if (m != NULL) owned_set(&m->next_assignment, e->sync.assignments[i].metadata);
     }
 }
 
@@ -564,48 +562,49 @@ static void on_sync(struct group *g, const struct group_event *e, struct group_e
 {
     int16_t error = check_sync(g, e);
     if (error != KAFKA_NONE) {
-        (void)answer(fx, e->ask, GROUP_SYNC, error);
+        (void)answer(fx, e->req, GROUP_SYNC, error);
         return;
     }
     struct group_member *m = group_member_find(g, e->sync.member_id);
     m->must_sync = false;
     maybe_end_sync_deadline(g);
     if (g->state == GROUP_STABLE) {
-        answer(fx, e->ask, GROUP_SYNC, KAFKA_NONE)->member = m;
+        answer(fx, e->req, GROUP_SYNC, KAFKA_NONE)->member = m;
         return;
     }
     CHECK(g->state == GROUP_COMPLETING);
     answer_sync(fx, m, KAFKA_REBALANCE_IN_PROGRESS);
-    m->sync_ask = e->ask;
+    m->sync_req = e->req;
     if (m != g->leader) return;
     take_assignments(g, e);
     store(g, fx, true);
     g->sync_store = fx->store;
 }
 
-/* ---- What was to be stored is, or is not. ---- */
+/* ---- Completed and failed writes ---- */
 
 static void on_sync_stored(struct group *g, const struct group_event *e, struct group_effects *fx)
 {
     g->sync_store = 0;
     if (e->stored.error != KAFKA_NONE) {
         reset_assignments(g, e, fx, e->stored.error);
-        note_why(g, e, "the assignment could not be stored: %s", kafka_error_name(e->stored.error));
+        set_reason(g, e, "the assignment could not be stored: %s",
+                   kafka_error_name(e->stored.error));
         prepare(g, e, fx);
         return;
     }
     struct group_member *m;
     for (m = g->members; m != NULL; m = m->hh.next) {
-        own_free(&m->assignment);
+        owned_free(&m->assignment);
         m->assignment = m->next_assignment;
         m->next_assignment = (struct slice){0};
-        if (m->sync_ask != 0) touch(m, e->now_ms);
+        if (m->sync_req != 0) touch(m, e->now_ms);
         answer_sync(fx, m, KAFKA_NONE);
     }
     become(g, e, GROUP_STABLE);
 }
 
-/* The static member is again who it was. */
+/* Restores the previous instance of a static member. */
 static void undo_swap(struct group *g, const struct group_event *e, struct group_member *m)
 {
     struct group_swap *swap = m->swap;
@@ -619,23 +618,23 @@ static void undo_swap(struct group *g, const struct group_event *e, struct group
 static void on_swap_stored(struct group *g, const struct group_event *e, struct group_effects *fx,
                            struct group_member *m)
 {
-    CHECK(m->join_ask != 0);
+    CHECK(m->join_req != 0);
     if (e->stored.error != KAFKA_NONE) {
         answer_join(g, fx, m, e->stored.error);
         undo_swap(g, e, m);
         members_end_swap(m);
         return;
     }
-    struct group_answer *a = report_joined(g, fx, m->join_ask, m);
-    m->join_ask = 0;
+    struct group_response *a = report_joined(g, fx, m->join_req, m);
+    m->join_req = 0;
     g->joined_count--;
     if (m->swap->may_skip) {
         a->skip_assignment = m == g->leader;
         a->has_members = m == g->leader;
     } else {
-        /* An old client that is told that it leads would assign again: it hears its old name, so it
-         * takes itself for a follower. */
-        own_set(&g->known_leader, m->swap->known_leader);
+        /* An old client would assign again if it were named as the leader. It gets the previous
+         * leader ID, so it acts as a follower. */
+        owned_set(&g->known_leader, m->swap->known_leader);
         a->leader = g->known_leader;
     }
     members_end_swap(m);
@@ -650,7 +649,7 @@ static void on_stored(struct group *g, const struct group_event *e, struct group
     struct group_member *m;
     for (m = g->members; m != NULL; m = m->hh.next) {
         if (m->swap == NULL || m->swap->store != e->stored.number) continue;
-        if (m->join_ask != 0) on_swap_stored(g, e, fx, m);
+        if (m->join_req != 0) on_swap_stored(g, e, fx, m);
         return;
     }
 }
@@ -672,13 +671,13 @@ static void on_heartbeat(struct group *g, const struct group_event *e, struct gr
         touch(group_member_find(g, e->heartbeat.member_id), e->now_ms);
         if (g->state == GROUP_PREPARING) error = KAFKA_REBALANCE_IN_PROGRESS;
     }
-    (void)answer(fx, e->ask, GROUP_HEARTBEAT, error);
+    (void)answer(fx, e->req, GROUP_HEARTBEAT, error);
 }
 
 int16_t group_commit(struct group *g, const struct group_commit *c)
 {
     if (g->state == GROUP_DEAD) return KAFKA_COORDINATOR_NOT_AVAILABLE;
-    /* Somebody without membership: a tool, or a consumer that assigns itself. */
+    /* A commit without membership: from a tool, or a consumer with manual assignment. */
     if (c->generation < 0 && g->state == GROUP_EMPTY) return KAFKA_NONE;
     if (c->generation < 0 && c->member_id.size == 0 && c->instance_id.data == NULL) {
         return KAFKA_UNKNOWN_MEMBER_ID;
@@ -698,7 +697,7 @@ static int16_t leave_one(struct group *g, const struct group_event *e, struct gr
 {
     struct group_member *m = NULL;
     if (leaver->member_id.size == 0) {
-        /* An administrator removes a static member by its name. */
+        /* An administrator removes a static member by its instance ID. */
         m = members_find_static(g, leaver->instance_id);
         if (m == NULL) return KAFKA_UNKNOWN_MEMBER_ID;
     } else {
@@ -712,7 +711,7 @@ static int16_t leave_one(struct group *g, const struct group_event *e, struct gr
         m = group_member_find(g, leaver->member_id);
     }
     if (g->state != GROUP_PREPARING) {
-        note_why(g, e, "member %.*s left: %.*s", WHO(m->id), WHO(leaver->reason));
+        set_reason(g, e, "member %.*s left: %.*s", ID_TEXT(m->id), ID_TEXT(leaver->reason));
     }
     remove_member(g, fx, m);
     return KAFKA_NONE;
@@ -750,14 +749,15 @@ static void expire_members(struct group *g, const struct group_event *e, struct 
 {
     struct group_member *m;
     while ((m = first_expired(g, e->now_ms)) != NULL) {
-        bool waits_for_us = !m->is_new && (m->join_ask != 0 || m->sync_ask != 0);
+        bool waits_for_us = !m->is_new && (m->join_req != 0 || m->sync_req != 0);
         if (waits_for_us) {
-            m->expires_ms = 0; /* Its clock starts again when it gets its answer. */
+            m->expires_ms = 0; /* The timer restarts with the response. */
             continue;
         }
         if (g->state != GROUP_PREPARING) {
-            note_why(g, e, "member %.*s (client %.*s at %.*s) sent no heartbeat for %u ms",
-                     WHO(m->id), WHO(m->client_id), WHO(m->client_host), m->session_timeout_ms);
+            set_reason(g, e, "member %.*s (client %.*s at %.*s) sent no heartbeat for %u ms",
+                       ID_TEXT(m->id), ID_TEXT(m->client_id), ID_TEXT(m->client_host),
+                       m->session_timeout_ms);
         }
         remove_member(g, fx, m);
         maybe_end_sync_deadline(g);
@@ -786,7 +786,7 @@ static void expire_sync(struct group *g, const struct group_event *e, struct gro
     HASH_ITER(hh, g->members, m, next)
     {
         if (!m->must_sync) continue;
-        note_why(g, e, "member %.*s joined and did not ask for its part", WHO(m->id));
+        set_reason(g, e, "member %.*s joined but sent no SyncGroup in time", ID_TEXT(m->id));
         remove_member(g, fx, m);
         removed++;
     }
@@ -796,7 +796,7 @@ static void expire_sync(struct group *g, const struct group_event *e, struct gro
 static void on_join_deadline(struct group *g, const struct group_event *e, struct group_effects *fx)
 {
     if (is_initial(g) && g->has_grown && g->initial_left_ms > 0) {
-        /* Others have come: perhaps there are more. */
+        /* Members have joined during the delay: wait for more. */
         uint64_t delay_ms = g->options->initial_delay_ms;
         uint64_t wait_ms = delay_ms < g->initial_left_ms ? delay_ms : g->initial_left_ms;
         g->has_grown = false;
@@ -820,15 +820,15 @@ static void on_loaded(struct group *g, const struct group_event *e, struct group
     struct group_member *m;
     for (m = g->members; m != NULL; m = m->hh.next) touch(m, e->now_ms);
     if (g->member_count <= g->options->size_max) return;
-    note_why(g, e, "it has more members than group.max.size allows");
+    set_reason(g, e, "it has more members than group.max.size allows");
     prepare(g, e, fx);
 }
 
-static void on_reshare(struct group *g, const struct group_event *e, struct group_effects *fx)
+static void on_downgraded(struct group *g, const struct group_event *e, struct group_effects *fx)
 {
     struct group_member *m;
     for (m = g->members; m != NULL; m = m->hh.next) touch(m, e->now_ms);
-    note_why(g, e, "all of its members speak the classic protocol now");
+    set_reason(g, e, "all of its members use the classic protocol now");
     prepare(g, e, fx);
 }
 
@@ -868,11 +868,11 @@ static void set_deadline(struct group *g)
 
 void group_step(struct group *g, const struct group_event *e, struct group_effects *fx)
 {
-    /* It changes one member's clock, and nothing else. That only makes the deadline later, which is
-     * looked at again when it has come: of many members none is looked at for each one's sake. */
+    /* Such a heartbeat only postpones one member's deadline, and the next tick recomputes the
+     * group's. This avoids a scan of all members per heartbeat. */
     bool is_quiet = e->kind == GROUP_HEARTBEAT && g->state != GROUP_PREPARING;
     if (!is_quiet) group_check(g);
-    fx->answer_count = 0;
+    fx->response_count = 0;
     fx->store = 0;
     fx->store_is_next = false;
     fx->has_rebalanced = false;
@@ -884,7 +884,7 @@ void group_step(struct group *g, const struct group_event *e, struct group_effec
     case GROUP_STORED: on_stored(g, e, fx); break;
     case GROUP_TICK: on_tick(g, e, fx); break;
     case GROUP_LOADED: on_loaded(g, e, fx); break;
-    case GROUP_RESHARE: on_reshare(g, e, fx); break;
+    case GROUP_DOWNGRADED: on_downgraded(g, e, fx); break;
     case GROUP_KILL: on_kill(g, e, fx); break;
     }
     if (is_quiet) return;

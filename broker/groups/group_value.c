@@ -1,7 +1,7 @@
-/* A group to what is stored of it and back; what a coordinator asks of it beside its steps. */
+/* Converts a classic group to and from its record, and answers queries about it. */
 #include "broker/groups/group.h"
 #include "broker/groups/members.h"
-#include "broker/groups/own.h"
+#include "broker/groups/owned_slice.h"
 #include "broker/groups/protocols.h"
 #include "broker/groups/subscription.h"
 
@@ -69,28 +69,28 @@ bool group_value(const struct group *g, bool with_next, struct arena *arena,
 static void restore_member(struct group *g, const struct group_metadata_value_member *from,
                            struct slice protocol)
 {
-    /* Two of one name cannot be in a sound record; the first one counts. */
+    /* A valid record has no duplicate IDs. The first one wins. */
     if (from->member_id.size == 0 || group_member_find(g, from->member_id) != NULL) return;
     if (members_find_static(g, from->group_instance_id) != NULL) return;
 
     struct group_member *m = members_add(g, from->member_id, from->group_instance_id);
-    m->client_id = own_copy(from->client_id);
-    m->client_host = own_copy(from->client_host);
+    m->client_id = owned_copy(from->client_id);
+    m->client_host = owned_copy(from->client_host);
     m->session_timeout_ms = from->session_timeout_ms > 0 ? (uint32_t)from->session_timeout_ms : 0;
     m->rebalance_timeout_ms = from->rebalance_timeout_ms >= 0 ? (uint32_t)from->rebalance_timeout_ms
                                                               : m->session_timeout_ms;
     struct group_protocol only = {.name = protocol, .metadata = from->subscription};
     protocols_set(&m->protocols, &m->protocol_count, &only, 1);
-    m->assignment = own_copy(from->assignment);
+    m->assignment = owned_copy(from->assignment);
 }
 
 void group_restore(struct group *g, const struct group_metadata_value *value)
 {
     members_remove_all(g);
     g->generation = value->generation;
-    own_free(&g->protocol_type);
-    if (value->protocol_type.size > 0) g->protocol_type = own_copy(value->protocol_type);
-    own_set(&g->protocol, value->protocol);
+    owned_free(&g->protocol_type);
+    if (value->protocol_type.size > 0) g->protocol_type = owned_copy(value->protocol_type);
+    owned_set(&g->protocol, value->protocol);
     g->state_wall_ms = value->current_state_timestamp_ms;
     const struct group_metadata_value_member *members = value->members.items;
     for (int32_t i = 0; i < value->members.count; i++) {
@@ -107,13 +107,13 @@ void group_free(struct group *g)
 {
     struct group_member *m;
     for (m = g->members; m != NULL; m = m->hh.next) {
-        m->join_ask = 0; /* Whoever waits still is gone with the world. */
-        m->sync_ask = 0;
+        m->join_req = 0; /* Requests still wait only at shutdown. */
+        m->sync_req = 0;
     }
     members_remove_all(g);
-    own_free(&g->id);
-    own_free(&g->protocol_type);
-    own_free(&g->protocol);
-    own_free(&g->known_leader);
+    owned_free(&g->id);
+    owned_free(&g->protocol_type);
+    owned_free(&g->protocol);
+    owned_free(&g->known_leader);
     free(g);
 }

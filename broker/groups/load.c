@@ -11,16 +11,16 @@
 #define CHUNKS_PER_TURN 4
 #define DECOMPRESSED_MAX ((size_t)256 * 1024 * 1024)
 
-/* A chunk that is not in memory, read elsewhere. */
+/* Reads a chunk that is not in the page cache, on an I/O thread. */
 struct load_job {
     struct job job;
     struct groups *host;
-    struct coordinator *at; /* NULL: not wanted any more. */
+    struct coordinator *coordinator; /* NULL: cancelled. */
     struct journal_range range;
     uint8_t *bytes;
 };
 
-/* ---- From records to groups. ---- */
+/* ---- Replaying records ---- */
 
 static void apply_offset(struct coordinator *c, const struct group_record *r)
 {
@@ -84,7 +84,7 @@ static void apply_record(struct coordinator *c, const struct record *record)
     gs->arena.used = 0;
     int rc = group_record_decode(record->key, record->value, &gs->arena, &r);
     if (rc != 0) {
-        log_error(gs->env, "%s-%d: the record at %lld cannot be read, and is passed over: %s",
+        log_error(gs->env, "%s-%d: the record at %lld cannot be read and is skipped: %s",
                   OFFSETS_TOPIC, c->key.partition, (long long)record->offset, err_text(rc));
         return;
     }
@@ -126,17 +126,17 @@ static void apply_batch(struct coordinator *c, struct slice batch,
     writer_close(&plain);
 }
 
-/* What lies there is not sound. Another replica that has it will lead, and load it; until that is
- * clear nobody is told an offset that may be wrong. Where there is none, it is passed over. */
+/* Handles a corrupt range. Loading waits while a healthy replica may take over leadership, so that
+ * no client gets a wrong offset. Returns false if there is none; the range is then skipped. */
 static bool waits_for_others(struct coordinator *c, const struct journal_range *bad)
 {
     struct partition *p = c->partition;
-    if (journal_corruption(p->journal) != NULL) return corruption_gives_up(p);
-    journal_look_at(p->journal, bad);
+    if (journal_corruption(p->journal) != NULL) return corruption_must_report(p);
+    journal_verify_range(p->journal, bad);
     return true;
 }
 
-/* Stops before a batch that others are asked for. */
+/* Stops before a corrupt batch that another replica may have. */
 static void apply_chunk(struct coordinator *c, const struct journal_range *range,
                         const uint8_t *bytes)
 {
@@ -152,12 +152,12 @@ static void apply_chunk(struct coordinator *c, const struct journal_range *range
         if (is_valid)
             apply_batch(c, batch, &h);
         else
-            log_error(c->host->env, "%s-%d: the batch at %lld has rotted; it is passed over",
+            log_error(c->host->env, "%s-%d: the batch at %lld is corrupt and is skipped",
                       OFFSETS_TOPIC, c->key.partition, (long long)c->load_at);
         c->load_at = batch_last_offset(&h) + 1;
     }
     if (c->load_at > began_at || waits_for_others(c, range)) return;
-    log_error(c->host->env, "%s-%d: what lies at %lld is no batch; loading ends here",
+    log_error(c->host->env, "%s-%d: no valid batch at offset %lld; loading ends here",
               OFFSETS_TOPIC, c->key.partition, (long long)c->load_at);
     c->load_at = c->load_end;
 }
@@ -173,14 +173,14 @@ static void run(struct fs *fs, struct job *job)
     if (job->rc == 0 && got < load->range.size) job->rc = -ERR_CORRUPT;
 }
 
-static void read_elsewhere(struct coordinator *c, const struct journal_range *range, uint8_t *bytes)
+static void read_in_job(struct coordinator *c, const struct journal_range *range, uint8_t *bytes)
 {
     struct load_job *load = calloc(1, sizeof *load);
     CHECK(load != NULL);
     load->job.link.kind = GROUPS_JOB_LOAD;
     load->job.run = run;
     load->host = c->host;
-    load->at = c;
+    load->coordinator = c;
     load->range = *range;
     load->bytes = bytes;
     c->load_job = load;
@@ -197,7 +197,7 @@ static void free_job(struct load_job *load)
 void load_on_job(struct job *job)
 {
     struct load_job *load = (struct load_job *)(void *)job;
-    struct coordinator *c = load->at;
+    struct coordinator *c = load->coordinator;
     if (c != NULL) {
         c->load_job = NULL;
         if (job->rc == 0) {
@@ -212,7 +212,7 @@ void load_on_job(struct job *job)
 
 void load_cancel(struct coordinator *c)
 {
-    if (c->load_job != NULL) c->load_job->at = NULL;
+    if (c->load_job != NULL) c->load_job->coordinator = NULL;
     c->load_job = NULL;
 }
 
@@ -225,7 +225,7 @@ static bool read_chunk(struct coordinator *c)
     enum journal_read result =
         journal_read(p->journal, c->load_at, c->load_end, CHUNK_BYTES, true, &range);
     if (result == JOURNAL_READ_WAIT) return false;
-    if (result == JOURNAL_READ_BEYOND) {
+    if (result == JOURNAL_READ_OUT_OF_RANGE) {
         c->load_at = journal_start(p->journal); /* Its start has moved meanwhile. */
         return true;
     }
@@ -238,7 +238,7 @@ static bool read_chunk(struct coordinator *c)
     CHECK(bytes != NULL);
     int rc = env_read_now(gs->env, range.file, bytes, range.size, range.at);
     if (rc == -ERR_AGAIN) {
-        read_elsewhere(c, &range, bytes);
+        read_in_job(c, &range, bytes);
         return false;
     }
     int64_t began_at = c->load_at;
@@ -248,7 +248,7 @@ static bool read_chunk(struct coordinator *c)
     return rc == 0 && c->load_at > began_at;
 }
 
-bool load_go_on(struct coordinator *c)
+bool load_continue(struct coordinator *c)
 {
     CHECK(c->state == COORDINATOR_LOADING);
     struct partition *p = c->partition;
@@ -262,6 +262,6 @@ bool load_go_on(struct coordinator *c)
         }
         if (!read_chunk(c)) return false;
     }
-    /* What is not committed yet might never be: nobody is to hear of it before. */
+    /* Uncommitted records may be lost, so clients must not see them. */
     return p->replica.high_watermark >= c->load_end;
 }

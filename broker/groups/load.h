@@ -1,16 +1,17 @@
-/* load.h -- a coordinator's groups are read from its partition, a chunk at a time. */
+/* load.h -- loads a coordinator's groups from its partition, in chunks. coordinator.c calls it on
+ * its shard. Reads that would block run as jobs, which this module owns. */
 #ifndef BROKER_GROUPS_LOAD_H
 #define BROKER_GROUPS_LOAD_H
 
 #include "broker/groups/types.h"
 
-/* Reads on, within a budget. True: all is read, and committed. */
-bool load_go_on(struct coordinator *c);
+/* Reads a bounded amount. Returns true when everything is read and committed. */
+bool load_continue(struct coordinator *c);
 
-/* A job of GROUPS_JOB_LOAD has come home. */
+/* Handles a completed GROUPS_JOB_LOAD. */
 void load_on_job(struct job *job);
 
-/* The coordinator goes; a read that is under way finds nobody when it comes home. */
+/* Detaches a running read from the coordinator. Its result is discarded. */
 void load_cancel(struct coordinator *c);
 
 #endif

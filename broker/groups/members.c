@@ -1,6 +1,6 @@
 #include "broker/groups/members.h"
 
-#include "broker/groups/own.h"
+#include "broker/groups/owned_slice.h"
 #include "broker/groups/protocols.h"
 
 struct group_member *group_member_find(const struct group *g, struct slice id)
@@ -29,8 +29,8 @@ struct group_member *members_add(struct group *g, struct slice id, struct slice 
 
     struct group_member *m = calloc(1, sizeof *m);
     CHECK(m != NULL);
-    m->id = own_copy(id);
-    m->instance_id = own_copy(instance_id);
+    m->id = owned_copy(id);
+    m->instance_id = owned_copy(instance_id);
     HASH_ADD_KEYPTR(hh, g->members, m->id.data, m->id.size, m);
     g->member_count++;
     if (g->leader == NULL) g->leader = m;
@@ -43,28 +43,28 @@ void members_end_swap(struct group_member *m)
     if (swap == NULL) return;
 
     m->swap = NULL;
-    own_free(&swap->old_id);
-    own_free(&swap->known_leader);
+    owned_free(&swap->old_id);
+    owned_free(&swap->known_leader);
     protocols_clear(&swap->protocols, &swap->protocol_count);
     free(swap);
 }
 
 void members_remove(struct group *g, struct group_member *m)
 {
-    CHECK(m->join_ask == 0);
-    CHECK(m->sync_ask == 0);
+    CHECK(m->join_req == 0);
+    CHECK(m->sync_req == 0);
 
     HASH_DEL(g->members, m);
     g->member_count--;
     if (g->leader == m) g->leader = g->members;
     protocols_clear(&m->protocols, &m->protocol_count);
     members_end_swap(m);
-    own_free(&m->id);
-    own_free(&m->instance_id);
-    own_free(&m->client_id);
-    own_free(&m->client_host);
-    own_free(&m->assignment);
-    own_free(&m->next_assignment);
+    owned_free(&m->id);
+    owned_free(&m->instance_id);
+    owned_free(&m->client_id);
+    owned_free(&m->client_host);
+    owned_free(&m->assignment);
+    owned_free(&m->next_assignment);
     free(m);
 }
 
@@ -79,7 +79,7 @@ void members_rename(struct group *g, struct group_member *m, struct slice new_id
     CHECK(group_member_find(g, new_id) == NULL);
 
     HASH_DEL(g->members, m);
-    own_set(&m->id, new_id);
+    owned_set(&m->id, new_id);
     HASH_ADD_KEYPTR(hh, g->members, m->id.data, m->id.size, m);
 }
 
@@ -113,7 +113,7 @@ bool members_accept(const struct group *g, struct slice type,
     return false;
 }
 
-/* Which of the first member's protocols, of those that all have, does this one like best? */
+/* Returns the member's preferred common protocol, as an index into the first member's list. */
 static uint32_t choice_of(const struct group *g, const struct group_member *m, const bool *common)
 {
     for (uint32_t i = 0; i < m->protocol_count; i++) {
@@ -130,7 +130,7 @@ struct slice members_select(const struct group *g)
 {
     CHECK(g->members != NULL);
 
-    /* What all have, the first member has. */
+    /* The first member's list contains every common protocol. */
     uint32_t count = g->members->protocol_count;
     bool *common = calloc(count, sizeof *common);
     uint32_t *votes = calloc(count, sizeof *votes);
@@ -171,7 +171,7 @@ struct group_pending *members_pending_add(struct group *g, struct slice id, uint
 
     struct group_pending *p = calloc(1, sizeof *p);
     CHECK(p != NULL);
-    p->id = own_copy(id);
+    p->id = owned_copy(id);
     p->expires_ms = expires_ms;
     HASH_ADD_KEYPTR(hh, g->pending, p->id.data, p->id.size, p);
     g->pending_count++;
@@ -182,6 +182,6 @@ void members_pending_remove(struct group *g, struct group_pending *p)
 {
     HASH_DEL(g->pending, p);
     g->pending_count--;
-    own_free(&p->id);
+    owned_free(&p->id);
     free(p);
 }

@@ -1,6 +1,6 @@
 #include "broker/groups/offsets.h"
 
-#include "broker/groups/own.h"
+#include "broker/groups/owned_slice.h"
 
 struct offset_topic *offsets_find_topic(const struct offsets *o, struct slice topic)
 {
@@ -28,7 +28,7 @@ static struct offset_entry *find_or_add(struct offsets *o, struct slice topic, i
     if (t == NULL) {
         t = calloc(1, sizeof *t);
         CHECK(t != NULL);
-        t->name = own_copy(topic);
+        t->name = owned_copy(topic);
         HASH_ADD_KEYPTR(hh, o->topics, t->name.data, t->name.size, t);
     }
     struct offset_entry *e = find_in(t, partition);
@@ -45,21 +45,21 @@ static void drop_if_empty(struct offsets *o, struct slice topic, int32_t partiti
 {
     struct offset_topic *t = offsets_find_topic(o, topic);
     struct offset_entry *e = t == NULL ? NULL : find_in(t, partition);
-    if (e == NULL || e->is_there || e->under_way > 0) return;
+    if (e == NULL || e->has_value || e->pending > 0) return;
 
     HASH_DEL(t->partitions, e);
-    own_free(&e->value.metadata);
+    owned_free(&e->value.metadata);
     free(e);
     if (t->partitions != NULL) return;
     HASH_DEL(o->topics, t);
-    own_free(&t->name);
+    owned_free(&t->name);
     free(t);
 }
 
 void offsets_begin(struct offsets *o, struct slice topic, int32_t partition)
 {
-    find_or_add(o, topic, partition)->under_way++;
-    o->under_way++;
+    find_or_add(o, topic, partition)->pending++;
+    o->pending++;
 }
 
 void offsets_apply(struct offsets *o, struct slice topic, int32_t partition,
@@ -67,30 +67,30 @@ void offsets_apply(struct offsets *o, struct slice topic, int32_t partition,
 {
     struct offset_entry *e = find_or_add(o, topic, partition);
     if (is_begun) {
-        CHECK(e->under_way > 0);
-        CHECK(o->under_way > 0);
-        e->under_way--;
-        o->under_way--;
+        CHECK(e->pending > 0);
+        CHECK(o->pending > 0);
+        e->pending--;
+        o->pending--;
     }
-    if (value != NULL && !e->is_there) o->count++;
-    if (value == NULL && e->is_there) o->count--;
-    e->is_there = value != NULL;
-    own_free(&e->value.metadata);
+    if (value != NULL && !e->has_value) o->count++;
+    if (value == NULL && e->has_value) o->count--;
+    e->has_value = value != NULL;
+    owned_free(&e->value.metadata);
     if (value != NULL) {
         e->value = *value;
         struct slice metadata = slice_or_empty(value->metadata);
-        e->value.metadata = own_copy(metadata);
+        e->value.metadata = owned_copy(metadata);
     }
     drop_if_empty(o, topic, partition);
 }
 
-void offsets_give_up(struct offsets *o, struct slice topic, int32_t partition)
+void offsets_cancel(struct offsets *o, struct slice topic, int32_t partition)
 {
     struct offset_entry *e = offsets_find(o, topic, partition);
-    CHECK(e != NULL && e->under_way > 0);
+    CHECK(e != NULL && e->pending > 0);
 
-    e->under_way--;
-    o->under_way--;
+    e->pending--;
+    o->pending--;
     drop_if_empty(o, topic, partition);
 }
 
@@ -103,11 +103,11 @@ void offsets_close(struct offsets *o)
         HASH_ITER(hh, t->partitions, e, next)
         {
             HASH_DEL(t->partitions, e);
-            own_free(&e->value.metadata);
+            owned_free(&e->value.metadata);
             free(e);
         }
         HASH_DEL(o->topics, t);
-        own_free(&t->name);
+        owned_free(&t->name);
         free(t);
     }
     *o = (struct offsets){0};

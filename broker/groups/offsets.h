@@ -1,10 +1,10 @@
-/* offsets.h -- the offsets that one group has committed. Pure but for memory.
+/* offsets.h -- the committed offsets of one group.
  *
- *   Owns:     topics by name, partitions by number, and the metadata that came with each offset.
- *   Used by:  the coordinator, beside the group.
+ * The table owns copies of the topic names and offset metadata. The coordinator calls it on its
+ * shard. Pure except for memory allocation.
  *
- * A commit counts when it is committed in the log. Until then it is *under way*: it is not fetched
- * yet, and what is under way is not forgotten either.
+ * An offset commit takes effect when its record is committed. Until then it is *pending*: it is not
+ * visible to OffsetFetch, and its entry does not expire.
  */
 #ifndef BROKER_GROUPS_OFFSETS_H
 #define BROKER_GROUPS_OFFSETS_H
@@ -17,7 +17,7 @@
 
 struct offset_value {
     int64_t offset;
-    int32_t leader_epoch;  /* -1: not said. */
+    int32_t leader_epoch;  /* -1: unknown. */
     struct slice metadata; /* Never absent in the table. */
     int64_t commit_wall_ms;
     int64_t expire_wall_ms; /* -1: offsets.retention.minutes decides. */
@@ -26,8 +26,8 @@ struct offset_value {
 
 struct offset_entry {
     int32_t partition;
-    bool is_there;      /* value is committed. */
-    uint32_t under_way; /* Writes in the log that are not committed. */
+    bool has_value;   /* value is committed. */
+    uint32_t pending; /* Writes in the log that are not committed. */
     struct offset_value value;
     UT_hash_handle hh;
 };
@@ -41,24 +41,24 @@ struct offset_topic {
 /* Zeroed is empty. */
 struct offsets {
     struct offset_topic *topics; /* uthash, by name. */
-    uint32_t count;              /* Entries that are there. */
-    uint32_t under_way;          /* Over all entries. */
+    uint32_t count;              /* Entries with a committed value. */
+    uint32_t pending;            /* Over all entries. */
 };
 
-/* NULL: nothing is committed, and nothing under way. */
+/* Returns NULL if nothing is committed or pending. */
 struct offset_entry *offsets_find(const struct offsets *o, struct slice topic, int32_t partition);
 struct offset_topic *offsets_find_topic(const struct offsets *o, struct slice topic);
 
 /* A write was appended: a commit, or a deletion. */
 void offsets_begin(struct offsets *o, struct slice topic, int32_t partition);
 
-/* That write is committed: a commit's value (copied), or NULL for a deletion. Also for records that
- * are loaded, which nobody began: is_begun says so. */
+/* Applies a committed write: copies `value`, or deletes if it is NULL. is_begun is false for loaded
+ * records, which had no offsets_begin(). */
 void offsets_apply(struct offsets *o, struct slice topic, int32_t partition,
                    const struct offset_value *value, bool is_begun);
 
-/* That write will never be committed. */
-void offsets_give_up(struct offsets *o, struct slice topic, int32_t partition);
+/* Cancels a write that has failed. */
+void offsets_cancel(struct offsets *o, struct slice topic, int32_t partition);
 
 void offsets_close(struct offsets *o);
 

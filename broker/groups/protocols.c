@@ -1,12 +1,12 @@
 #include "broker/groups/protocols.h"
 
-#include "broker/groups/own.h"
+#include "broker/groups/owned_slice.h"
 
 static void free_all(struct group_protocol *list, uint32_t count)
 {
     for (uint32_t i = 0; i < count; i++) {
-        own_free(&list[i].name);
-        own_free(&list[i].metadata);
+        owned_free(&list[i].name);
+        owned_free(&list[i].metadata);
     }
     free(list);
 }
@@ -17,10 +17,10 @@ void protocols_set(struct group_protocol **list, uint32_t *list_count,
     struct group_protocol *copy = calloc(count > 0 ? count : 1, sizeof *copy);
     CHECK(copy != NULL);
     for (uint32_t i = 0; i < count; i++) {
-        copy[i].name = own_copy(from[i].name);
-        copy[i].metadata = own_copy(from[i].metadata);
+        copy[i].name = owned_copy(from[i].name);
+        copy[i].metadata = owned_copy(from[i].metadata);
     }
-    free_all(*list, *list_count); /* Not before: the new ones may be among the old ones. */
+    free_all(*list, *list_count); /* Only now: `from` may point into the old list. */
     *list = copy;
     *list_count = count;
 }

@@ -1,16 +1,15 @@
-/* protocols.h -- what a member of the classic protocol offers: names and metadata, in its order of
- * preference. Whoever has such a list owns the bytes.
- */
+/* protocols.h -- the protocols of a classic member: names and metadata, in order of preference.
+ * Both group cores use it on the group's shard. A list owns its bytes. */
 #ifndef BROKER_GROUPS_PROTOCOLS_H
 #define BROKER_GROUPS_PROTOCOLS_H
 
 #include "broker/groups/group.h"
 
-/* A copy takes the place of the list. */
+/* Replaces the list with a copy of `from`. */
 void protocols_set(struct group_protocol **list, uint32_t *list_count,
                    const struct group_protocol *from, uint32_t count);
 
-/* None are left. */
+/* Frees the list and leaves it empty. */
 void protocols_clear(struct group_protocol **list, uint32_t *list_count);
 
 /* The same names with the same metadata, in the same order. */

@@ -1,23 +1,21 @@
 /* ConsumerGroupHeartbeat and ConsumerGroupDescribe: KIP-848. */
-#include "broker/groups/asks.h"
-#include "broker/groups/consumer_answers.h"
+#include "broker/groups/consumer_responses.h"
 #include "broker/groups/consumer_settings.h"
 #include "broker/groups/entries.h"
-#include "broker/groups/own.h"
+#include "broker/groups/owned_slice.h"
 #include "broker/groups/requests.h"
+#include "broker/groups/responses.h"
 #include "broker/groups/steps.h"
-#include "common/check.h"
 #include "proto/acl_operations.h"
 #include "proto/kafka_errors.h"
 #include "proto/msg/consumer_group_describe.h"
 #include "proto/msg/consumer_group_heartbeat.h"
 
-#define MEMBER_ID_IS_THE_CLIENTS 1 /* From this version of the heartbeat on (KIP-1082). */
+#define HEARTBEAT_WITH_MEMBER_ID 1 /* From this version of the heartbeat on (KIP-1082). */
 
 static const char NO_SUCH_GROUP[] = "There is no such consumer group.";
 
-/* To be asked by the group's coordinator only: a broker that has just started does not know the
- * cluster's features yet. */
+/* Call this only with an active coordinator: a starting broker does not know the features yet. */
 static bool has_feature(const struct groups *gs)
 {
     return meta_feature_level(gs->image, META_FEATURE_GROUPS) >= META_GROUPS_LEVEL;
@@ -36,7 +34,7 @@ static void fill_owned(const struct consumer_group_heartbeat_request *q, struct 
     }
 }
 
-static void fill_heartbeat(struct groups *gs, const struct group_ask *ask,
+static void fill_heartbeat(struct groups *gs, const struct group_request *req,
                            const struct consumer_group_heartbeat_request *q,
                            struct consumer_event *e)
 {
@@ -45,8 +43,8 @@ static void fill_heartbeat(struct groups *gs, const struct group_ask *ask,
     e->heartbeat.member_epoch = q->member_epoch;
     e->heartbeat.instance_id = q->instance_id;
     e->heartbeat.rack_id = q->rack_id;
-    e->heartbeat.client_id = slice_or_empty(ask->client_id);
-    e->heartbeat.client_host = slice_of_text(ask->client_host);
+    e->heartbeat.client_id = slice_or_empty(req->client_id);
+    e->heartbeat.client_host = slice_of_text(req->client_host);
     e->heartbeat.rebalance_timeout_ms = q->rebalance_timeout_ms;
     e->heartbeat.has_topics = q->subscribed_topic_names.count >= 0;
     if (e->heartbeat.has_topics) {
@@ -57,22 +55,22 @@ static void fill_heartbeat(struct groups *gs, const struct group_ask *ask,
     e->heartbeat.assignor = q->server_assignor;
     e->heartbeat.has_owned = q->topic_partitions.count >= 0;
     fill_owned(q, &e->heartbeat.owned);
-    e->heartbeat.needs_member_id = ask->version.number >= MEMBER_ID_IS_THE_CLIENTS;
+    e->heartbeat.needs_member_id = req->version.number >= HEARTBEAT_WITH_MEMBER_ID;
     env_random(gs->env, &e->heartbeat.new_uuid, sizeof e->heartbeat.new_uuid);
 }
 
-/* Kafka answers them REBALANCE_IN_PROGRESS. They would only join again, or, as kcat does, give
- * up. */
+/* Restarts the JoinGroup requests that waited during an upgrade. Kafka answers them with
+ * REBALANCE_IN_PROGRESS, on which kcat exits. */
 static void join_again(struct groups *gs, struct joiner *joiners, uint32_t count)
 {
     for (uint32_t i = 0; i < count; i++) {
-        request_join_as(gs, joiners[i].ask, joiners[i].member_id);
-        own_free(&joiners[i].member_id);
+        request_join_as(gs, joiners[i].req, joiners[i].member_id);
+        owned_free(&joiners[i].member_id);
     }
     free(joiners);
 }
 
-/* The entry becomes one of the consumer protocol, if it is not. Kafka's error. */
+/* Upgrades the group to the consumer protocol if necessary. Returns a Kafka error. */
 static int16_t become_consumer(struct group_entry *entry, struct consumer_event *e,
                                struct consumer_effects *fx, struct joiner **joiners,
                                uint32_t *joiner_count)
@@ -88,12 +86,12 @@ static int16_t become_consumer(struct group_entry *entry, struct consumer_event 
     if (entry->consumer == NULL) entry->consumer = consumer_new(entry->group->id);
     consumer_upgrade(entry->consumer, e);
     if (!had_members) return KAFKA_NONE;
-    log_info(entry->at->host->env, "group %.*s: speaks the consumer protocol from now on",
+    log_info(entry->coordinator->host->env, "group %.*s: upgraded to the consumer protocol",
              (int)entry->group->id.size, (const char *)entry->group->id.data);
     return KAFKA_NONE;
 }
 
-static void heartbeat(struct groups *gs, struct group_ask *ask,
+static void heartbeat(struct groups *gs, struct group_request *req,
                       const struct consumer_group_heartbeat_request *q, struct consumer_event *e)
 {
     int16_t error = KAFKA_NONE;
@@ -101,26 +99,26 @@ static void heartbeat(struct groups *gs, struct group_ask *ask,
     settings_of(gs, q->group_id, &gs->settings);
     e->settings = &gs->settings;
     if (!consumer_is_valid(q->group_id, e, &fx)) {
-        consumer_refuse_heartbeat(gs, ask, fx.answer.error, fx.answer.message);
+        consumer_refuse_heartbeat(gs, req, fx.response.error, fx.response.message);
         return;
     }
-    struct coordinator *c = ask_coordinator(gs, ask, q->group_id, &error);
+    struct coordinator *c = request_coordinator(gs, req, q->group_id, &error);
     if (c == NULL) {
-        consumer_refuse_heartbeat(gs, ask, error, "");
+        consumer_refuse_heartbeat(gs, req, error, "");
         return;
     }
     if (!has_feature(gs)) {
-        consumer_refuse_heartbeat(gs, ask, KAFKA_UNSUPPORTED_VERSION, NULL);
+        consumer_refuse_heartbeat(gs, req, KAFKA_UNSUPPORTED_VERSION, NULL);
         return;
     }
     struct group_entry *entry = entry_find(c, q->group_id);
     bool joins = q->member_epoch == CONSUMER_JOIN_EPOCH;
     if (entry != NULL && entry->is_deleting) {
-        consumer_refuse_heartbeat(gs, ask, KAFKA_COORDINATOR_NOT_AVAILABLE, "");
+        consumer_refuse_heartbeat(gs, req, KAFKA_COORDINATOR_NOT_AVAILABLE, "");
         return;
     }
     if (!joins && (entry == NULL || !entry_is_consumer(entry))) {
-        consumer_refuse_heartbeat(gs, ask, KAFKA_GROUP_ID_NOT_FOUND, NO_SUCH_GROUP);
+        consumer_refuse_heartbeat(gs, req, KAFKA_GROUP_ID_NOT_FOUND, NO_SUCH_GROUP);
         return;
     }
     if (entry == NULL) entry = entry_find_or_add(c, q->group_id);
@@ -128,27 +126,27 @@ static void heartbeat(struct groups *gs, struct group_ask *ask,
     uint32_t joiner_count = 0;
     error = become_consumer(entry, e, &fx, &joiners, &joiner_count);
     if (error == KAFKA_NONE) {
-        entry_consumer_step(entry, ask, e);
+        entry_consumer_step(entry, req, e);
         join_again(gs, joiners, joiner_count);
     } else {
-        consumer_refuse_heartbeat(gs, ask, error, fx.answer.message);
+        consumer_refuse_heartbeat(gs, req, error, fx.response.message);
     }
 }
 
-void request_consumer_heartbeat(struct groups *gs, struct group_ask *ask)
+void request_consumer_heartbeat(struct groups *gs, struct group_request *req)
 {
     struct consumer_group_heartbeat_request q;
     struct consumer_event e;
-    if (!ask_decode(gs, ask, &q)) {
-        ask_answer_nothing(gs, ask);
+    if (!group_request_decode(gs, req, &q)) {
+        respond_nothing(gs, req);
         return;
     }
     if (gs->options->groups.consumer.is_off) {
-        consumer_refuse_heartbeat(gs, ask, KAFKA_UNSUPPORTED_VERSION, NULL);
+        consumer_refuse_heartbeat(gs, req, KAFKA_UNSUPPORTED_VERSION, NULL);
         return;
     }
-    fill_heartbeat(gs, ask, &q, &e);
-    heartbeat(gs, ask, &q, &e);
+    fill_heartbeat(gs, req, &q, &e);
+    heartbeat(gs, req, &q, &e);
     part_set_close(&e.heartbeat.owned);
 }
 
@@ -178,7 +176,7 @@ static bool describe_parts(struct groups *gs, const struct part_set *parts, stru
     return true;
 }
 
-/* What a member is to give up is its own until it says that it has. */
+/* A member holds its revoking partitions until it confirms the revocation. */
 static bool describe_held(struct groups *gs, const struct consumer_member *m, struct array *out)
 {
     struct part_set held = {0};
@@ -221,13 +219,13 @@ static void describe_why(const struct groups *gs, const struct consumer_group *c
                          struct consumer_group_describe_group *out)
 {
     out->why = slice_of_text(c->why);
-    if (c->why[0] == '\0') return; /* Not since it is coordinated here. */
+    if (c->why[0] == '\0') return; /* No rebalance at this coordinator yet. */
     int64_t age_ms = env_wall_ms(gs->env) - c->why_wall_ms;
     out->why_age_ms = age_ms > 0 ? age_ms : 0;
     if (c->rebalance_began_ms == 0) out->rebalance_took_ms = (int64_t)c->rebalance_took_ms;
 }
 
-static bool describe(struct groups *gs, const struct group_ask *ask, struct slice group_id,
+static bool describe(struct groups *gs, const struct group_request *req, struct slice group_id,
                      const struct consumer_group_describe_request *q,
                      struct consumer_group_describe_group *out)
 {
@@ -242,7 +240,7 @@ static bool describe(struct groups *gs, const struct group_ask *ask, struct slic
         out->error_code = KAFKA_INVALID_GROUP_ID;
         return true;
     }
-    const struct coordinator *c = ask_coordinator(gs, ask, group_id, &out->error_code);
+    const struct coordinator *c = request_coordinator(gs, req, group_id, &out->error_code);
     if (c == NULL) return true;
     if (!has_feature(gs)) {
         out->error_code = KAFKA_UNSUPPORTED_VERSION;
@@ -252,7 +250,7 @@ static bool describe(struct groups *gs, const struct group_ask *ask, struct slic
     if (e == NULL || !entry_is_consumer(e)) {
         out->error_code = KAFKA_GROUP_ID_NOT_FOUND;
         out->error_message =
-            e == NULL ? ask_not_found_text(gs, group_id) : slice_of_text(NO_SUCH_GROUP);
+            e == NULL ? group_not_found_text(gs, group_id) : slice_of_text(NO_SUCH_GROUP);
         return true;
     }
     const struct consumer_group *g = e->consumer;
@@ -266,24 +264,24 @@ static bool describe(struct groups *gs, const struct group_ask *ask, struct slic
     return describe_members(gs, g, &out->members);
 }
 
-void request_consumer_describe(struct groups *gs, struct group_ask *ask)
+void request_consumer_describe(struct groups *gs, struct group_request *req)
 {
     struct consumer_group_describe_request q;
-    struct consumer_group_describe_response answer = {0};
-    bool ok = ask_decode(gs, ask, &q);
+    struct consumer_group_describe_response response = {0};
+    bool ok = group_request_decode(gs, req, &q);
     struct consumer_group_describe_group *items = NULL;
     if (ok) items = arena_take(&gs->arena, (size_t)q.group_ids.count + 1, sizeof *items);
     ok = items != NULL;
     int32_t count = 0;
     for (int32_t i = 0; ok && i < q.group_ids.count; i++) {
         struct slice id = ((const struct slice *)q.group_ids.items)[i];
-        if (!ask_is_about(gs, ask, id)) continue;
-        ok = describe(gs, ask, id, &q, &items[count++]);
+        if (!request_owns_group(gs, req, id)) continue;
+        ok = describe(gs, req, id, &q, &items[count++]);
     }
     if (!ok) {
-        ask_answer_nothing(gs, ask);
+        respond_nothing(gs, req);
         return;
     }
-    answer.groups = (struct array){items, count};
-    ask_answer(gs, ask, &answer);
+    response.groups = (struct array){items, count};
+    respond(gs, req, &response);
 }

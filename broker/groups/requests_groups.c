@@ -1,24 +1,23 @@
 #include <strings.h>
 
-#include "broker/groups/asks.h"
 #include "broker/groups/entries.h"
-#include "broker/groups/parts.h"
 #include "broker/groups/requests.h"
+#include "broker/groups/responses.h"
+#include "broker/groups/results.h"
 #include "broker/groups/writes.h"
-#include "common/check.h"
 #include "proto/acl_operations.h"
 #include "proto/kafka_errors.h"
 #include "proto/msg/delete_groups.h"
 #include "proto/msg/describe_groups.h"
 #include "proto/msg/list_groups.h"
 
-#define DESCRIBE_SAYS_NOT_FOUND 6
+#define DESCRIBE_WITH_NOT_FOUND 6
 
 static const char NOT_CLASSIC[] = "it is not a group of the classic protocol";
 
 /* ---- ListGroups ---- */
 
-/* An empty list lets everything through; words may be written in capitals or not. */
+/* An empty filter matches everything. Case is ignored. */
 static bool passes(const struct array *filter, const char *word)
 {
     const struct slice *words = filter->items;
@@ -49,22 +48,23 @@ static const char *type_of(const struct group_entry *e)
     return entry_is_consumer(e) ? "consumer" : "classic";
 }
 
-void request_list_groups(struct groups *gs, struct group_ask *ask)
+void request_list_groups(struct groups *gs, struct group_request *req)
 {
     struct list_groups_request q;
-    struct list_groups_response answer;
-    kafka_defaults(&schema_list_groups_response, &answer);
+    struct list_groups_response response;
+    kafka_defaults(&schema_list_groups_response, &response);
     struct list_groups_response_group *items = NULL;
-    if (ask_decode(gs, ask, &q)) items = arena_take(&gs->arena, count_groups(gs), sizeof *items);
+    if (group_request_decode(gs, req, &q))
+        items = arena_take(&gs->arena, count_groups(gs), sizeof *items);
     if (items == NULL) {
-        ask_answer_nothing(gs, ask);
+        respond_nothing(gs, req);
         return;
     }
     int32_t count = 0;
     const struct coordinator *c;
     for (c = gs->coordinators; c != NULL; c = c->hh.next) {
         if (c->state == COORDINATOR_LOADING) {
-            answer.error_code = KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
+            response.error_code = KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
         }
         const struct group_entry *e;
         for (e = c->entries; e != NULL; e = e->hh.next) {
@@ -79,8 +79,8 @@ void request_list_groups(struct groups *gs, struct group_ask *ask)
             };
         }
     }
-    if (answer.error_code == KAFKA_NONE) answer.groups = (struct array){items, count};
-    ask_answer(gs, ask, &answer);
+    if (response.error_code == KAFKA_NONE) response.groups = (struct array){items, count};
+    respond(gs, req, &response);
 }
 
 /* ---- DescribeGroups ---- */
@@ -101,7 +101,7 @@ static bool describe_members(struct groups *gs, const struct group *g, struct ar
             .client_host = slice_or_empty(m->client_host),
             .member_metadata = is_stable ? group_metadata_of(g, m) : slice_of_text(""),
             .member_assignment =
-                slice_or_empty(m->assignment), /* While they rebalance, the old one. */
+                slice_or_empty(m->assignment), /* The old one during a rebalance. */
         };
     }
     return true;
@@ -113,29 +113,29 @@ static void describe_why(const struct groups *gs, const struct group *g,
     bool is_rebalancing = g->state == GROUP_PREPARING || g->state == GROUP_COMPLETING;
     out->generation = g->generation;
     out->why = slice_of_text(g->why);
-    if (g->why[0] == '\0') return; /* Not since it is coordinated here. */
+    if (g->why[0] == '\0') return; /* No rebalance at this coordinator yet. */
     int64_t age_ms = env_wall_ms(gs->env) - g->why_wall_ms;
     out->why_age_ms = age_ms > 0 ? age_ms : 0;
     if (!is_rebalancing) out->rebalance_took_ms = (int64_t)g->rebalance_took_ms;
 }
 
-static bool describe(struct groups *gs, const struct group_ask *ask, struct slice group_id,
+static bool describe(struct groups *gs, const struct group_request *req, struct slice group_id,
                      const struct describe_groups_request *q,
                      struct describe_groups_response_group *out)
 {
     kafka_defaults(&schema_describe_groups_response_group, out);
     out->group_id = group_id;
     if (q->include_authorized_operations) out->authorized_operations = ACL_OF_GROUP;
-    const struct coordinator *c = ask_coordinator(gs, ask, group_id, &out->error_code);
+    const struct coordinator *c = request_coordinator(gs, req, group_id, &out->error_code);
     if (c == NULL) return true;
     const struct group_entry *e = entry_find(c, group_id);
     if (e == NULL || entry_is_consumer(e)) {
         out->group_state = slice_of_text(group_state_text(GROUP_DEAD));
-        if (ask->version.number >= DESCRIBE_SAYS_NOT_FOUND) {
+        if (req->version.number >= DESCRIBE_WITH_NOT_FOUND) {
             out->error_code = KAFKA_GROUP_ID_NOT_FOUND;
             out->authorized_operations = INT32_MIN; /* Not known. */
             out->error_message =
-                e == NULL ? ask_not_found_text(gs, group_id) : slice_of_text(NOT_CLASSIC);
+                e == NULL ? group_not_found_text(gs, group_id) : slice_of_text(NOT_CLASSIC);
         }
         return true;
     }
@@ -147,58 +147,58 @@ static bool describe(struct groups *gs, const struct group_ask *ask, struct slic
     return describe_members(gs, g, &out->members);
 }
 
-void request_describe_groups(struct groups *gs, struct group_ask *ask)
+void request_describe_groups(struct groups *gs, struct group_request *req)
 {
     struct describe_groups_request q;
-    struct describe_groups_response answer = {0};
-    bool ok = ask_decode(gs, ask, &q);
+    struct describe_groups_response response = {0};
+    bool ok = group_request_decode(gs, req, &q);
     struct describe_groups_response_group *items = NULL;
     if (ok) items = arena_take(&gs->arena, (size_t)q.groups.count, sizeof *items);
     ok = items != NULL;
     int32_t count = 0;
     for (int32_t i = 0; ok && i < q.groups.count; i++) {
         struct slice id = ((const struct slice *)q.groups.items)[i];
-        if (!ask_is_about(gs, ask, id)) continue;
-        ok = describe(gs, ask, id, &q, &items[count++]);
+        if (!request_owns_group(gs, req, id)) continue;
+        ok = describe(gs, req, id, &q, &items[count++]);
     }
     if (!ok) {
-        ask_answer_nothing(gs, ask);
+        respond_nothing(gs, req);
         return;
     }
-    answer.groups = (struct array){items, count};
-    ask_answer(gs, ask, &answer);
+    response.groups = (struct array){items, count};
+    respond(gs, req, &response);
 }
 
 /* ---- DeleteGroups ---- */
 
-static int16_t delete_group(const struct groups *gs, struct group_ask *ask, struct slice group_id,
-                            uint32_t index)
+static int16_t delete_group(const struct groups *gs, struct group_request *req,
+                            struct slice group_id, uint32_t index)
 {
     int16_t error = KAFKA_NONE;
-    struct coordinator *c = ask_coordinator(gs, ask, group_id, &error);
+    struct coordinator *c = request_coordinator(gs, req, group_id, &error);
     if (c == NULL) return error;
     struct group_entry *e = entry_find(c, group_id);
     if (e == NULL) return KAFKA_GROUP_ID_NOT_FOUND;
     if (e->is_deleting) return KAFKA_COORDINATOR_NOT_AVAILABLE;
     if (!entry_is_empty(e)) return KAFKA_NON_EMPTY_GROUP;
 
-    write_queue_group_deletion(e, ask, index);
+    write_queue_group_deletion(e, req, index);
     return KAFKA_NONE;
 }
 
-void request_delete_groups(struct groups *gs, struct group_ask *ask)
+void request_delete_groups(struct groups *gs, struct group_request *req)
 {
     struct delete_groups_request q;
-    if (!ask_decode(gs, ask, &q)) {
-        ask_answer_nothing(gs, ask);
+    if (!group_request_decode(gs, req, &q)) {
+        respond_nothing(gs, req);
         return;
     }
     const struct slice *names = q.groups_names.items;
-    parts_begin(ask, (uint32_t)q.groups_names.count);
+    results_begin(req, (uint32_t)q.groups_names.count);
     for (int32_t i = 0; i < q.groups_names.count; i++) {
-        ask->errors[i] = ask_is_about(gs, ask, names[i])
-                             ? delete_group(gs, ask, names[i], (uint32_t)i)
-                             : PART_NOT_OURS;
+        req->errors[i] = request_owns_group(gs, req, names[i])
+                             ? delete_group(gs, req, names[i], (uint32_t)i)
+                             : RESULT_OTHER_SHARD;
     }
-    if (ask->pending == 0) parts_answer(gs, ask);
+    if (req->pending == 0) results_respond(gs, req);
 }

@@ -1,9 +1,8 @@
-#include "broker/groups/asks.h"
 #include "broker/groups/entries.h"
-#include "broker/groups/parts.h"
 #include "broker/groups/requests.h"
+#include "broker/groups/responses.h"
+#include "broker/groups/results.h"
 #include "broker/groups/writes.h"
-#include "common/check.h"
 #include "common/text.h"
 #include "proto/kafka_errors.h"
 #include "proto/msg/offset_commit.h"
@@ -11,8 +10,8 @@
 #include "proto/msg/offset_fetch.h"
 
 #define COMMIT_WITH_IDS 10
-#define COMMIT_SAYS_NOT_FOUND 9
-#define FETCH_OF_SEVERAL 8
+#define COMMIT_WITH_NOT_FOUND 9
+#define FETCH_BATCHED 8
 #define FETCH_WITH_IDS 10
 #define NO_OFFSET (-1)
 
@@ -27,27 +26,27 @@ static uint32_t count_commits(const struct offset_commit_request *q)
 }
 
 static const struct meta_topic *topic_of_commit(const struct groups *gs,
-                                                const struct group_ask *ask,
+                                                const struct group_request *req,
                                                 const struct offset_commit_request_topic *t)
 {
-    return ask->version.number >= COMMIT_WITH_IDS ? meta_topic_by_id(gs->image, t->topic_id)
+    return req->version.number >= COMMIT_WITH_IDS ? meta_topic_by_id(gs->image, t->topic_id)
                                                   : meta_topic_by_name(gs->image, t->name);
 }
 
-/* One partition that the member may not commit spoils all, as in Kafka. */
-static int16_t check_consumer_commit(const struct groups *gs, const struct group_ask *ask,
+/* One refused partition fails the whole request, as in Kafka. */
+static int16_t check_consumer_commit(const struct groups *gs, const struct group_request *req,
                                      const struct consumer_group *c,
                                      const struct offset_commit_request *q)
 {
     struct consumer_commit commit = {
         .member_id = q->member_id,
         .epoch = q->generation_id_or_member_epoch,
-        .version = ask->version.number,
+        .version = req->version.number,
     };
     int16_t error = consumer_check_commit(c, &commit);
     const struct offset_commit_request_topic *topics = q->topics.items;
     for (int32_t i = 0; error == KAFKA_NONE && i < q->topics.count; i++) {
-        const struct meta_topic *topic = topic_of_commit(gs, ask, &topics[i]);
+        const struct meta_topic *topic = topic_of_commit(gs, req, &topics[i]);
         const struct offset_commit_request_partition *parts = topics[i].partitions.items;
         int32_t count = topic != NULL ? topics[i].partitions.count : 0;
         for (int32_t n = 0; error == KAFKA_NONE && n < count; n++) {
@@ -58,23 +57,23 @@ static int16_t check_consumer_commit(const struct groups *gs, const struct group
     return error;
 }
 
-/* May whoever asks commit to this group? Makes a group of somebody without membership. */
-static int16_t check_commit(struct groups *gs, const struct group_ask *ask,
+/* Checks whether the client may commit. Creates the group for a client without membership. */
+static int16_t check_commit(struct groups *gs, const struct group_request *req,
                             const struct offset_commit_request *q, struct group_entry **out)
 {
     int16_t error = KAFKA_NONE;
-    struct coordinator *c = ask_coordinator(gs, ask, q->group_id, &error);
+    struct coordinator *c = request_coordinator(gs, req, q->group_id, &error);
     if (c == NULL) return error;
     struct group_entry *e = entry_find(c, q->group_id);
     bool is_member = q->generation_id_or_member_epoch >= 0;
     if (e == NULL && is_member) {
-        return ask->version.number >= COMMIT_SAYS_NOT_FOUND ? KAFKA_GROUP_ID_NOT_FOUND
+        return req->version.number >= COMMIT_WITH_NOT_FOUND ? KAFKA_GROUP_ID_NOT_FOUND
                                                             : KAFKA_ILLEGAL_GENERATION;
     }
     if (e != NULL && e->is_deleting) return KAFKA_COORDINATOR_NOT_AVAILABLE;
     if (e == NULL) e = entry_find_or_add(c, q->group_id);
     *out = e;
-    if (entry_is_consumer(e)) return check_consumer_commit(gs, ask, e->consumer, q);
+    if (entry_is_consumer(e)) return check_consumer_commit(gs, req, e->consumer, q);
     struct group_commit commit = {
         .member_id = q->member_id,
         .instance_id = q->group_instance_id,
@@ -84,14 +83,14 @@ static int16_t check_commit(struct groups *gs, const struct group_ask *ask,
     return group_commit(e->group, &commit);
 }
 
-/* One partition: into the write, or the error. */
-static int16_t add_commit(struct groups *gs, const struct group_ask *ask, struct group_write *w,
+/* Adds one partition to the write, or returns its error. */
+static int16_t add_commit(struct groups *gs, const struct group_request *req, struct group_write *w,
                           const struct offset_commit_request *q,
                           const struct offset_commit_request_topic *t,
                           const struct offset_commit_request_partition *p)
 {
-    bool by_id = ask->version.number >= COMMIT_WITH_IDS;
-    const struct meta_topic *topic = topic_of_commit(gs, ask, t);
+    bool by_id = req->version.number >= COMMIT_WITH_IDS;
+    const struct meta_topic *topic = topic_of_commit(gs, req, t);
     if (topic == NULL) return by_id ? KAFKA_UNKNOWN_TOPIC_ID : KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
     if (p->partition_index < 0 || (uint32_t)p->partition_index >= topic->partition_count) {
         return KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
@@ -112,50 +111,50 @@ static int16_t add_commit(struct groups *gs, const struct group_ask *ask, struct
     return KAFKA_NONE;
 }
 
-void request_offset_commit(struct groups *gs, struct group_ask *ask)
+void request_offset_commit(struct groups *gs, struct group_request *req)
 {
     struct offset_commit_request q;
-    if (!ask_decode(gs, ask, &q)) {
-        ask_answer_nothing(gs, ask);
+    if (!group_request_decode(gs, req, &q)) {
+        respond_nothing(gs, req);
         return;
     }
     uint32_t count = count_commits(&q);
     struct group_entry *e = NULL;
-    int16_t error = check_commit(gs, ask, &q, &e);
+    int16_t error = check_commit(gs, req, &q, &e);
     if (error != KAFKA_NONE) {
-        if (e != NULL) entry_drop_if_void(e);
-        parts_refuse(gs, ask, count, error);
+        if (e != NULL) entry_drop_if_unused(e);
+        results_refuse(gs, req, count, error);
         return;
     }
     entry_set_timer(e);
-    struct group_write *w = write_new(e, ask);
-    parts_begin(ask, count);
+    struct group_write *w = write_new(e, req);
+    results_begin(req, count);
     w->error_count = count;
     const struct offset_commit_request_topic *topics = q.topics.items;
     uint32_t at = 0;
     for (int32_t i = 0; i < q.topics.count; i++) {
         const struct offset_commit_request_partition *parts = topics[i].partitions.items;
         for (int32_t n = 0; n < topics[i].partitions.count; n++) {
-            ask->errors[at++] = add_commit(gs, ask, w, &q, &topics[i], &parts[n]);
+            req->errors[at++] = add_commit(gs, req, w, &q, &topics[i], &parts[n]);
         }
     }
     if (w->record_count > 0) {
-        ask->pending = 1;
+        req->pending = 1;
         write_queue(w);
         return;
     }
     write_free(w);
-    entry_drop_if_void(e);
-    parts_answer(gs, ask);
+    entry_drop_if_unused(e);
+    results_respond(gs, req);
 }
 
 /* ---- OffsetFetch ---- */
 
-/* A topic that was deleted and made again never gets its predecessor's offsets; one that was
- * deleted has none, though they are kept while it can come back. */
+/* A recreated topic does not inherit offsets. Offsets of a deleted topic are hidden, but kept while
+ * it is restorable. */
 static bool is_current(const struct offset_entry *e, const struct meta_topic *topic)
 {
-    if (e == NULL || !e->is_there) return false;
+    if (e == NULL || !e->has_value) return false;
     if (uuid_is_zero(e->value.topic_id)) return true;
     return topic != NULL && uuid_equal(topic->id, e->value.topic_id);
 }
@@ -177,18 +176,18 @@ fetched(int32_t partition, const struct offset_entry *e, int16_t error)
     return out;
 }
 
-/* What one group is asked, in the form of the newest version. */
+/* Fetches the offsets of one requested topic, in the format of the newest version. */
 static bool fetch_named(struct groups *gs, const struct group_entry *e, bool by_id,
-                        const struct offset_fetch_request_group_topic *asked,
+                        const struct offset_fetch_request_group_topic *requested,
                         struct offset_fetch_response_group_topic *out)
 {
-    const struct meta_topic *topic = by_id ? meta_topic_by_id(gs->image, asked->topic_id)
-                                           : meta_topic_by_name(gs->image, asked->name);
-    struct slice name = asked->name;
+    const struct meta_topic *topic = by_id ? meta_topic_by_id(gs->image, requested->topic_id)
+                                           : meta_topic_by_name(gs->image, requested->name);
+    struct slice name = requested->name;
     if (by_id) name = topic != NULL ? slice_of_text(topic->name) : slice_of_text("");
     int16_t error = by_id && topic == NULL ? KAFKA_UNKNOWN_TOPIC_ID : KAFKA_NONE;
-    const int32_t *numbers = asked->partition_indexes.items;
-    int32_t count = asked->partition_indexes.count;
+    const int32_t *numbers = requested->partition_indexes.items;
+    int32_t count = requested->partition_indexes.count;
     struct offset_fetch_response_group_partition *parts =
         arena_take(&gs->arena, (size_t)count, sizeof *parts);
     if (parts == NULL) return false;
@@ -198,7 +197,7 @@ static bool fetch_named(struct groups *gs, const struct group_entry *e, bool by_
         parts[i] = fetched(numbers[i], is_current(at, topic) ? at : NULL, error);
     }
     *out = (struct offset_fetch_response_group_topic){
-        .name = asked->name, .topic_id = asked->topic_id, .partitions = {parts, count}};
+        .name = requested->name, .topic_id = requested->topic_id, .partitions = {parts, count}};
     return true;
 }
 
@@ -238,8 +237,8 @@ static bool fetch_all(struct groups *gs, const struct group_entry *e, bool by_id
     return true;
 }
 
-/* A member of the consumer protocol says who it is, and is told if it is so no more. A group that
- * is not has no offsets, whoever asks. */
+/* Validates the member ID and epoch for the consumer protocol. An unknown group is no error; it has
+ * no offsets. */
 static int16_t check_fetch(const struct group_entry *e, const struct offset_fetch_request_group *q)
 {
     if (q->member_id.data == NULL && q->member_epoch < 0) return KAFKA_NONE;
@@ -247,27 +246,28 @@ static int16_t check_fetch(const struct group_entry *e, const struct offset_fetc
     return consumer_check_fetch(e->consumer, q->member_id, q->member_epoch);
 }
 
-static bool fetch_group(struct groups *gs, const struct group_ask *ask,
-                        const struct offset_fetch_request_group *asked,
+static bool fetch_group(struct groups *gs, const struct group_request *req,
+                        const struct offset_fetch_request_group *requested,
                         struct offset_fetch_response_group *out)
 {
-    bool by_id = ask->version.number >= FETCH_WITH_IDS;
-    *out = (struct offset_fetch_response_group){.group_id = asked->group_id};
-    const struct coordinator *c = ask_coordinator(gs, ask, asked->group_id, &out->error_code);
+    bool by_id = req->version.number >= FETCH_WITH_IDS;
+    *out = (struct offset_fetch_response_group){.group_id = requested->group_id};
+    const struct coordinator *c =
+        request_coordinator(gs, req, requested->group_id, &out->error_code);
     if (c == NULL) return true;
-    const struct group_entry *e = entry_find(c, asked->group_id);
-    out->error_code = check_fetch(e, asked);
+    const struct group_entry *e = entry_find(c, requested->group_id);
+    out->error_code = check_fetch(e, requested);
     if (out->error_code != KAFKA_NONE) return true;
-    if (asked->topics.count < 0) return fetch_all(gs, e, by_id, out);
+    if (requested->topics.count < 0) return fetch_all(gs, e, by_id, out);
 
-    const struct offset_fetch_request_group_topic *from = asked->topics.items;
+    const struct offset_fetch_request_group_topic *from = requested->topics.items;
     struct offset_fetch_response_group_topic *topics =
-        arena_take(&gs->arena, (size_t)asked->topics.count, sizeof *topics);
+        arena_take(&gs->arena, (size_t)requested->topics.count, sizeof *topics);
     if (topics == NULL) return false;
-    for (int32_t i = 0; i < asked->topics.count; i++) {
+    for (int32_t i = 0; i < requested->topics.count; i++) {
         if (!fetch_named(gs, e, by_id, &from[i], &topics[i])) return false;
     }
-    out->topics = (struct array){topics, asked->topics.count};
+    out->topics = (struct array){topics, requested->topics.count};
     return true;
 }
 
@@ -290,7 +290,7 @@ static bool upgrade(struct groups *gs, const struct offset_fetch_request *q,
     return true;
 }
 
-static bool downgrade(struct groups *gs, const struct group_ask *ask,
+static bool downgrade(struct groups *gs, const struct group_request *req,
                       const struct offset_fetch_request *q,
                       const struct offset_fetch_response_group *group,
                       struct offset_fetch_response *out)
@@ -319,14 +319,14 @@ static bool downgrade(struct groups *gs, const struct group_ask *ask,
                                                          .partitions = {parts, count}};
     }
     out->topics = (struct array){topics, group->topics.count};
-    /* Version 1 has no place for the group's error but the partitions. */
-    if (group->error_code == KAFKA_NONE || ask->version.number >= 2) return true;
-    struct offset_fetch_request_group asked;
-    if (!upgrade(gs, q, &asked)) return false;
-    const struct offset_fetch_request_group_topic *wanted = asked.topics.items;
-    topics = arena_take(&gs->arena, (size_t)asked.topics.count, sizeof *topics);
+    /* Version 1 has no top-level error code, so each partition gets the error. */
+    if (group->error_code == KAFKA_NONE || req->version.number >= 2) return true;
+    struct offset_fetch_request_group requested;
+    if (!upgrade(gs, q, &requested)) return false;
+    const struct offset_fetch_request_group_topic *wanted = requested.topics.items;
+    topics = arena_take(&gs->arena, (size_t)requested.topics.count, sizeof *topics);
     if (topics == NULL) return false;
-    for (int32_t i = 0; i < asked.topics.count; i++) {
+    for (int32_t i = 0; i < requested.topics.count; i++) {
         int32_t count = wanted[i].partition_indexes.count;
         const int32_t *numbers = wanted[i].partition_indexes.items;
         struct offset_fetch_response_partition *parts =
@@ -341,63 +341,63 @@ static bool downgrade(struct groups *gs, const struct group_ask *ask,
         topics[i] = (struct offset_fetch_response_topic){.name = wanted[i].name,
                                                          .partitions = {parts, count}};
     }
-    out->topics = (struct array){topics, asked.topics.count};
+    out->topics = (struct array){topics, requested.topics.count};
     return true;
 }
 
-static bool answer_fetch(struct groups *gs, struct group_ask *ask)
+static bool answer_fetch(struct groups *gs, struct group_request *req)
 {
     struct offset_fetch_request q;
-    struct offset_fetch_response answer;
-    if (!ask_decode(gs, ask, &q)) return false;
-    kafka_defaults(&schema_offset_fetch_response, &answer);
-    if (ask->version.number < FETCH_OF_SEVERAL) {
-        struct offset_fetch_request_group asked;
+    struct offset_fetch_response response;
+    if (!group_request_decode(gs, req, &q)) return false;
+    kafka_defaults(&schema_offset_fetch_response, &response);
+    if (req->version.number < FETCH_BATCHED) {
+        struct offset_fetch_request_group requested;
         struct offset_fetch_response_group group;
-        if (!upgrade(gs, &q, &asked) || !fetch_group(gs, ask, &asked, &group)) return false;
-        if (!downgrade(gs, ask, &q, &group, &answer)) return false;
-        ask_answer(gs, ask, &answer);
+        if (!upgrade(gs, &q, &requested) || !fetch_group(gs, req, &requested, &group)) return false;
+        if (!downgrade(gs, req, &q, &group, &response)) return false;
+        respond(gs, req, &response);
         return true;
     }
-    const struct offset_fetch_request_group *asked = q.groups.items;
+    const struct offset_fetch_request_group *requested = q.groups.items;
     struct offset_fetch_response_group *groups =
         arena_take(&gs->arena, (size_t)q.groups.count, sizeof *groups);
     if (groups == NULL) return false;
     int32_t count = 0;
     for (int32_t i = 0; i < q.groups.count; i++) {
-        if (!ask_is_about(gs, ask, asked[i].group_id)) continue;
-        if (!fetch_group(gs, ask, &asked[i], &groups[count++])) return false;
+        if (!request_owns_group(gs, req, requested[i].group_id)) continue;
+        if (!fetch_group(gs, req, &requested[i], &groups[count++])) return false;
     }
-    answer.groups = (struct array){groups, count};
-    ask_answer(gs, ask, &answer);
+    response.groups = (struct array){groups, count};
+    respond(gs, req, &response);
     return true;
 }
 
-void request_offset_fetch(struct groups *gs, struct group_ask *ask)
+void request_offset_fetch(struct groups *gs, struct group_request *req)
 {
-    if (!answer_fetch(gs, ask)) ask_answer_nothing(gs, ask);
+    if (!answer_fetch(gs, req)) respond_nothing(gs, req);
 }
 
 /* ---- OffsetDelete ---- */
 
-static void refuse_delete(struct groups *gs, struct group_ask *ask, int16_t error)
+static void refuse_delete(struct groups *gs, struct group_request *req, int16_t error)
 {
-    struct offset_delete_response answer = {.error_code = error};
-    ask_answer(gs, ask, &answer);
+    struct offset_delete_response response = {.error_code = error};
+    respond(gs, req, &response);
 }
 
-static int16_t check_delete(struct groups *gs, const struct group_ask *ask, struct slice group_id,
-                            struct group_entry **out)
+static int16_t check_delete(struct groups *gs, const struct group_request *req,
+                            struct slice group_id, struct group_entry **out)
 {
     int16_t error = KAFKA_NONE;
     if (group_id.size == 0) return KAFKA_INVALID_GROUP_ID;
-    struct coordinator *c = ask_coordinator(gs, ask, group_id, &error);
+    struct coordinator *c = request_coordinator(gs, req, group_id, &error);
     if (c == NULL) return error;
     *out = entry_find(c, group_id);
     if (*out == NULL) return KAFKA_GROUP_ID_NOT_FOUND;
     if ((*out)->is_deleting) return KAFKA_COORDINATOR_NOT_AVAILABLE;
     if (entry_is_consumer(*out)) return KAFKA_NONE;
-    /* Of members of another type we cannot know what they consume. */
+    /* The subscriptions of other protocol types are unknown. */
     bool is_empty = (*out)->group->state == GROUP_EMPTY;
     return is_empty || group_is_consumer((*out)->group) ? KAFKA_NONE : KAFKA_NON_EMPTY_GROUP;
 }
@@ -407,50 +407,50 @@ static int16_t delete_one(struct groups *gs, struct group_write *w,
 {
     const struct meta_topic *topic = meta_topic_by_name(gs->image, t->name);
     const struct group *g = w->entry->group;
-    bool is_there = offsets_find(&w->entry->offsets, t->name, partition) != NULL;
+    bool has_value = offsets_find(&w->entry->offsets, t->name, partition) != NULL;
     bool is_partition =
         topic != NULL && partition >= 0 && (uint32_t)partition < topic->partition_count;
-    if (!is_partition && !is_there) return KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
+    if (!is_partition && !has_value) return KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
     bool is_known = true;
     bool subscribes = entry_is_consumer(w->entry) ? consumer_subscribes(w->entry->consumer, t->name)
                                                   : group_subscribes(g, t->name, &is_known);
     if (entry_member_count(w->entry) > 0 && (subscribes || !is_known))
         return KAFKA_GROUP_SUBSCRIBED_TO_TOPIC;
-    if (is_there) write_add_deletion(w, t->name, partition);
+    if (has_value) write_add_deletion(w, t->name, partition);
     return KAFKA_NONE;
 }
 
-void request_offset_delete(struct groups *gs, struct group_ask *ask)
+void request_offset_delete(struct groups *gs, struct group_request *req)
 {
     struct offset_delete_request q;
-    if (!ask_decode(gs, ask, &q)) {
-        ask_answer_nothing(gs, ask);
+    if (!group_request_decode(gs, req, &q)) {
+        respond_nothing(gs, req);
         return;
     }
     struct group_entry *e = NULL;
-    int16_t error = check_delete(gs, ask, q.group_id, &e);
+    int16_t error = check_delete(gs, req, q.group_id, &e);
     if (error != KAFKA_NONE) {
-        refuse_delete(gs, ask, error);
+        refuse_delete(gs, req, error);
         return;
     }
     const struct offset_delete_request_topic *topics = q.topics.items;
     uint32_t count = 0;
     for (int32_t i = 0; i < q.topics.count; i++) count += (uint32_t)topics[i].partitions.count;
-    parts_begin(ask, count);
-    struct group_write *w = write_new(e, ask);
+    results_begin(req, count);
+    struct group_write *w = write_new(e, req);
     w->error_count = count;
     uint32_t at = 0;
     for (int32_t i = 0; i < q.topics.count; i++) {
         const struct offset_delete_request_partition *parts = topics[i].partitions.items;
         for (int32_t n = 0; n < topics[i].partitions.count; n++) {
-            ask->errors[at++] = delete_one(gs, w, &topics[i], parts[n].partition_index);
+            req->errors[at++] = delete_one(gs, w, &topics[i], parts[n].partition_index);
         }
     }
     if (w->record_count > 0) {
-        ask->pending = 1;
+        req->pending = 1;
         write_queue(w);
         return;
     }
     write_free(w);
-    parts_answer(gs, ask);
+    results_respond(gs, req);
 }

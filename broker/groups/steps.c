@@ -1,17 +1,17 @@
 #include "broker/groups/steps.h"
 
-#include "broker/groups/asks.h"
-#include "broker/groups/consumer_answers.h"
+#include "broker/groups/consumer_responses.h"
 #include "broker/groups/consumer_settings.h"
 #include "broker/groups/entries.h"
-#include "broker/groups/own.h"
-#include "broker/groups/parts.h"
+#include "broker/groups/owned_slice.h"
+#include "broker/groups/responses.h"
+#include "broker/groups/results.h"
 #include "broker/groups/writes.h"
 #include "common/check.h"
 #include "proto/kafka_errors.h"
 
-/* A group that was of the consumer protocol goes with the first write that can tell the log. */
-static void add_leftovers(struct group_write *w)
+/* Adds the tombstones of a former consumer protocol group to the write. */
+static void add_consumer_tombstones(struct group_write *w)
 {
     struct consumer_group *c = w->entry->consumer;
     bool is_left = c != NULL && !c->is_alive && c->marks != 0;
@@ -20,19 +20,19 @@ static void add_leftovers(struct group_write *w)
 
 void entry_step(struct group_entry *e, struct group_event *event)
 {
-    struct groups *gs = e->at->host;
+    struct groups *gs = e->coordinator->host;
     struct group *g = e->group;
     struct group_effects *fx = &gs->effects;
     event->now_ms = env_now_ms(gs->env);
     event->wall_ms = env_wall_ms(gs->env);
     group_step(g, event, fx);
-    for (uint32_t i = 0; i < fx->answer_count; i++) {
-        ask_answer_of_group(gs, g, &fx->answers[i]);
+    for (uint32_t i = 0; i < fx->response_count; i++) {
+        respond_from_core(gs, g, &fx->responses[i]);
     }
     if (fx->store != 0) {
         struct group_write *w = write_new(e, NULL);
         write_add_group(w, fx->store, fx->store_is_next);
-        add_leftovers(w);
+        add_consumer_tombstones(w);
         write_queue(w);
     }
     if (fx->has_rebalanced) {
@@ -40,12 +40,12 @@ void entry_step(struct group_entry *e, struct group_event *event)
                  (const char *)g->id.data, g->generation, g->why);
     }
     entry_set_timer(e);
-    entry_drop_if_void(e);
+    entry_drop_if_unused(e);
 }
 
 static void kill_group(struct group_entry *e, int16_t error)
 {
-    struct groups *gs = e->at->host;
+    struct groups *gs = e->coordinator->host;
     struct group_event event = {
         .kind = GROUP_KILL, .now_ms = env_now_ms(gs->env), .wall_ms = env_wall_ms(gs->env)};
     event.kill.error = error;
@@ -54,16 +54,16 @@ static void kill_group(struct group_entry *e, int16_t error)
 
 void entry_kill_waiters(struct group_entry *e, int16_t error)
 {
-    struct groups *gs = e->at->host;
+    struct groups *gs = e->coordinator->host;
     kill_group(e, error);
-    for (uint32_t i = 0; i < gs->effects.answer_count; i++) {
-        ask_answer_of_group(gs, e->group, &gs->effects.answers[i]);
+    for (uint32_t i = 0; i < gs->effects.response_count; i++) {
+        respond_from_core(gs, e->group, &gs->effects.responses[i]);
     }
 }
 
 struct joiner *entry_take_joiners(struct group_entry *e, uint32_t *count)
 {
-    struct groups *gs = e->at->host;
+    struct groups *gs = e->coordinator->host;
     struct joiner *joiners = NULL;
     *count = 0;
     if (e->group->joined_count > 0) {
@@ -71,13 +71,13 @@ struct joiner *entry_take_joiners(struct group_entry *e, uint32_t *count)
         CHECK(joiners != NULL);
     }
     kill_group(e, KAFKA_REBALANCE_IN_PROGRESS);
-    for (uint32_t i = 0; i < gs->effects.answer_count; i++) {
-        const struct group_answer *a = &gs->effects.answers[i];
+    for (uint32_t i = 0; i < gs->effects.response_count; i++) {
+        const struct group_response *a = &gs->effects.responses[i];
         if (a->to == GROUP_JOIN) {
             joiners[(*count)++] =
-                (struct joiner){ask_wait_no_more(gs, a->ask), own_copy(a->member->id)};
+                (struct joiner){request_unpark(gs, a->req), owned_copy(a->member->id)};
         } else {
-            ask_answer_of_group(gs, e->group, a);
+            respond_from_core(gs, e->group, a);
         }
     }
     return joiners;
@@ -87,7 +87,7 @@ struct joiner *entry_take_joiners(struct group_entry *e, uint32_t *count)
 
 void entry_fill_event(struct group_entry *e, struct consumer_event *event)
 {
-    struct groups *gs = e->at->host;
+    struct groups *gs = e->coordinator->host;
     event->now_ms = env_now_ms(gs->env);
     event->wall_ms = env_wall_ms(gs->env);
     settings_of(gs, e->group->id, &gs->settings);
@@ -96,18 +96,18 @@ void entry_fill_event(struct group_entry *e, struct consumer_event *event)
     event->classic = e->group;
 }
 
-/* Tells it at once, or when the last change that it may speak of is in the log for good. */
-static void answer_or_hold(struct group_entry *e, struct group_ask *ask, bool is_error)
+/* Answers immediately, or holds the response until the group's last change is committed. */
+static void answer_or_hold(struct group_entry *e, struct group_request *req, bool is_error)
 {
-    struct groups *gs = e->at->host;
+    struct groups *gs = e->coordinator->host;
     if (e->last_change == NULL || is_error) {
-        ask_finish(gs, ask);
+        response_finish(gs, req);
     } else if (e->last_change->is_late) {
-        /* It may never be. Whoever has waited for it was told so, and who comes is told as well. */
-        ask_prepare_refusal(gs, ask, write_error(KAFKA_REQUEST_TIMED_OUT, false));
-        ask_finish(gs, ask);
+        /* The write has timed out and may never commit. New requests get the same error. */
+        response_prepare_error(gs, req, write_error(KAFKA_REQUEST_TIMED_OUT, false));
+        response_finish(gs, req);
     } else {
-        TAILQ_INSERT_TAIL(&e->last_change->held, ask, link);
+        TAILQ_INSERT_TAIL(&e->last_change->held, req, link);
     }
 }
 
@@ -125,37 +125,39 @@ static void store_consumer(struct group_entry *e)
     }
 }
 
-/* It is a classic group from now on: the log has that, and nothing else of it, at once. */
+/* Stores the classic group and deletes its consumer protocol records, in one write. */
 static void store_as_classic(struct group_entry *e)
 {
     struct group_write *w = write_new(e, NULL);
     write_add_group(w, ++e->group->last_store, false);
-    add_leftovers(w);
+    add_consumer_tombstones(w);
     write_queue(w);
 }
 
-void entry_make_way(struct group_entry *e)
+void entry_to_classic(struct group_entry *e)
 {
-    consumer_make_way(e->consumer, e->group);
+    consumer_to_classic(e->consumer, e->group);
     store_as_classic(e);
 }
 
-/* Its members are those of a classic group now, which has to share out again. */
+/* Stores and logs a downgrade to the classic protocol. */
 static void downgrade(struct group_entry *e)
 {
     store_as_classic(e);
-    log_info(e->at->host->env, "group %.*s: all members speak the classic protocol, and so does it",
+    log_info(e->coordinator->host->env,
+             "group %.*s: downgraded to the classic protocol, which all members use",
              (int)e->group->id.size, (const char *)e->group->id.data);
 }
 
-void entry_consumer_step(struct group_entry *e, struct group_ask *ask, struct consumer_event *event)
+void entry_consumer_step(struct group_entry *e, struct group_request *req,
+                         struct consumer_event *event)
 {
-    struct groups *gs = e->at->host;
+    struct groups *gs = e->coordinator->host;
     struct consumer_group *c = e->consumer;
     struct consumer_effects fx;
     entry_fill_event(e, event);
     consumer_step(c, event, &fx);
-    if (ask != NULL) consumer_prepare_answer(gs, ask, e, event, &fx);
+    if (req != NULL) consumer_prepare_response(gs, req, e, event, &fx);
     if (fx.has_rebalanced) {
         log_info(gs->env, "group %.*s: rebalances, epoch %d: %s", (int)c->id.size,
                  (const char *)c->id.data, c->epoch, c->why);
@@ -165,29 +167,29 @@ void entry_consumer_step(struct group_entry *e, struct group_ask *ask, struct co
     } else {
         store_consumer(e);
     }
-    if (ask != NULL) answer_or_hold(e, ask, fx.answer.error != KAFKA_NONE);
+    if (req != NULL) answer_or_hold(e, req, fx.response.error != KAFKA_NONE);
     if (fx.has_downgraded) {
-        struct group_event begin = {.kind = fx.is_settled ? GROUP_LOADED : GROUP_RESHARE};
+        struct group_event begin = {.kind = fx.is_settled ? GROUP_LOADED : GROUP_DOWNGRADED};
         entry_step(e, &begin);
         return;
     }
     entry_set_timer(e);
-    entry_drop_if_void(e);
+    entry_drop_if_unused(e);
 }
 
-/* ---- The end of writes. ---- */
+/* ---- Completed and failed writes ---- */
 
 static void report_held(struct groups *gs, struct group_write *w, int16_t error)
 {
-    struct group_ask *ask;
-    while ((ask = TAILQ_FIRST(&w->held)) != NULL) {
-        TAILQ_REMOVE(&w->held, ask, link);
-        if (error != KAFKA_NONE) ask_prepare_refusal(gs, ask, write_error(error, false));
-        ask_finish(gs, ask);
+    struct group_request *req;
+    while ((req = TAILQ_FIRST(&w->held)) != NULL) {
+        TAILQ_REMOVE(&w->held, req, link);
+        if (error != KAFKA_NONE) response_prepare_error(gs, req, write_error(error, false));
+        response_finish(gs, req);
     }
 }
 
-/* What it has changed in the group is in the log (error: KAFKA_NONE), or never will be. */
+/* Completes a group change that is committed (KAFKA_NONE) or has failed. */
 static void end_change(struct groups *gs, struct group_write *w, int16_t error)
 {
     struct group_entry *e = w->entry;
@@ -202,23 +204,23 @@ static void end_change(struct groups *gs, struct group_write *w, int16_t error)
     }
 }
 
-/* Whoever waits for the write hears what became of it. */
-static void tell(struct groups *gs, struct group_write *w, int16_t error)
+/* Reports the result of the write to the waiting request. */
+static void report_result(struct groups *gs, struct group_write *w, int16_t error)
 {
-    struct group_ask *ask = w->ask;
-    w->ask = NULL;
-    if (ask == NULL) return;
+    struct group_request *req = w->req;
+    w->req = NULL;
+    if (req == NULL) return;
 
-    int16_t said = write_error(error, ask->api->key == KAFKA_API_OFFSET_COMMIT);
+    int16_t code = write_error(error, req->api->key == KAFKA_API_OFFSET_COMMIT);
     for (uint32_t i = 0; i < w->error_count; i++) {
-        int16_t *at = &ask->errors[w->error_first + i];
-        if (*at == KAFKA_NONE) *at = said;
+        int16_t *at = &req->errors[w->error_first + i];
+        if (*at == KAFKA_NONE) *at = code;
     }
-    CHECK(ask->pending > 0);
-    if (--ask->pending == 0) parts_answer(gs, ask);
+    CHECK(req->pending > 0);
+    if (--req->pending == 0) results_respond(gs, req);
 }
 
-static void say_stored(struct group_entry *e, uint64_t number, int16_t error)
+static void report_stored(struct group_entry *e, uint64_t number, int16_t error)
 {
     struct group_event event = {.kind = GROUP_STORED};
     event.stored.number = number;
@@ -226,11 +228,11 @@ static void say_stored(struct group_entry *e, uint64_t number, int16_t error)
     entry_step(e, &event);
 }
 
-/* It is in the log for good. */
+/* The write is committed. */
 static void on_done(struct coordinator *c, struct group_write *w)
 {
     struct group_entry *e = w->entry;
-    tell(c->host, w, KAFKA_NONE);
+    report_result(c->host, w, KAFKA_NONE);
     for (uint32_t i = 0; i < w->change_count; i++) {
         const struct group_change *change = &w->changes[i];
         offsets_apply(&e->offsets, change->topic, change->partition,
@@ -244,20 +246,20 @@ static void on_done(struct coordinator *c, struct group_write *w)
         e->is_stored = false;
         entry_remove(e);
     } else if (number != 0) {
-        say_stored(e, number, KAFKA_NONE);
+        report_stored(e, number, KAFKA_NONE);
     } else {
-        entry_drop_if_void(e);
+        entry_drop_if_unused(e);
     }
     write_free(w);
 }
 
-/* It is not in the log, and never will be. */
+/* The write is not in the log and never will be. */
 static void on_failed(struct coordinator *c, struct group_write *w, int16_t error)
 {
     struct group_entry *e = w->entry;
-    tell(c->host, w, error);
+    report_result(c->host, w, error);
     for (uint32_t i = 0; i < w->change_count; i++) {
-        offsets_give_up(&e->offsets, w->changes[i].topic, w->changes[i].partition);
+        offsets_cancel(&e->offsets, w->changes[i].topic, w->changes[i].partition);
     }
     e->write_count--;
     end_change(c->host, w, error);
@@ -265,9 +267,9 @@ static void on_failed(struct coordinator *c, struct group_write *w, int16_t erro
     uint64_t number = w->is_late ? 0 : w->store;
     write_free(w);
     if (number != 0) {
-        say_stored(e, number, error);
+        report_stored(e, number, error);
     } else {
-        entry_drop_if_void(e);
+        entry_drop_if_unused(e);
     }
 }
 
@@ -278,16 +280,16 @@ static void on_late(struct coordinator *c, struct group_write *w)
     log_warn(c->host->env, "group %.*s: a write to %s-%d is not committed in time",
              (int)e->group->id.size, (const char *)e->group->id.data, OFFSETS_TOPIC,
              c->key.partition);
-    tell(c->host, w, KAFKA_REQUEST_TIMED_OUT);
+    report_result(c->host, w, KAFKA_REQUEST_TIMED_OUT);
     report_held(c->host, w, KAFKA_REQUEST_TIMED_OUT);
-    if (number != 0) say_stored(e, number, KAFKA_REQUEST_TIMED_OUT);
+    if (number != 0) report_stored(e, number, KAFKA_REQUEST_TIMED_OUT);
 }
 
 void coordinator_writes_turn(struct coordinator *c)
 {
     struct group_write *w;
     while ((w = writes_next_done(c)) != NULL) on_done(c, w);
-    /* What is refused may have its core want another write, which is refused as well: once only. */
+    /* A refused write may cause another one, so append only once per turn. */
     struct group_write_list refused = TAILQ_HEAD_INITIALIZER(refused);
     int16_t error = KAFKA_NONE;
     writes_append(c, &refused, &error);
@@ -320,7 +322,7 @@ void coordinator_drop_writes(struct coordinator *c, int16_t error)
     struct group_write *w;
     while ((w = TAILQ_FIRST(&c->appended)) != NULL) {
         TAILQ_REMOVE(&c->appended, w, link);
-        tell(c->host, w, error);
+        report_result(c->host, w, error);
         report_held(c->host, w, error);
         w->entry->write_count--;
         write_free(w);

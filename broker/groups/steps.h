@@ -1,45 +1,44 @@
-/* steps.h -- a group's core is fed here, and what it wants is carried out; writes come to their
- * end. */
+/* steps.h -- the shell of the group cores: passes events to them, carries out their effects, and
+ * completes writes. coordinator.c and the request handlers call it on the group's shard. */
 #ifndef BROKER_GROUPS_STEPS_H
 #define BROKER_GROUPS_STEPS_H
 
 #include "broker/groups/types.h"
 
-/* Feeds the core one event (its times are set here). The entry may be gone afterwards if nothing is
- * left of it. */
+/* Sets the event's times and passes it to the classic core. May free an unused entry. */
 void entry_step(struct group_entry *e, struct group_event *event);
 
-/* The same of a group of the consumer protocol, which the entry is. The ask (NULL: nobody's) is
- * answered when what has come of it is committed. */
-void entry_consumer_step(struct group_entry *e, struct group_ask *ask,
+/* The same for the consumer protocol. `req` may be NULL; it is answered when its changes are
+ * committed. */
+void entry_consumer_step(struct group_entry *e, struct group_request *req,
                          struct consumer_event *event);
 
-/* What an event of the consumer protocol says beside the request: times, settings, topics. */
+/* Fills in the times, settings and topics of a consumer protocol event. */
 void entry_fill_event(struct group_entry *e, struct consumer_event *event);
 
-/* The entry's group of the consumer protocol, which is empty, is one of the classic protocol. */
-void entry_make_way(struct group_entry *e);
+/* Converts an empty consumer protocol group to the classic protocol. */
+void entry_to_classic(struct group_entry *e);
 
-/* The group, of the classic protocol, is dead for all who wait for something of it. */
+/* Marks the classic group as DEAD and fails its waiting requests. */
 void entry_kill_waiters(struct group_entry *e, int16_t error);
 
-/* A JoinGroup that waited, and what the member is called. */
+/* A waiting JoinGroup and its member ID. */
 struct joiner {
-    struct group_ask *ask;
-    struct slice member_id; /* Its own copy. */
+    struct group_request *req;
+    struct slice member_id; /* Owned. */
 };
 
-/* The same before the group changes its protocol; but whoever waits in JoinGroup is not answered:
- * it is to join what the group becomes. The caller's to free; NULL: nobody waits. */
+/* Like entry_kill_waiters(), before an upgrade, but returns the waiting JoinGroup requests
+ * unanswered, so that they can be restarted. The caller frees the result; NULL: none. */
 struct joiner *entry_take_joiners(struct group_entry *e, uint32_t *count);
 
-/* Appends what is queued and does what is committed. */
+/* Appends the queued writes and completes the committed ones. */
 void coordinator_writes_turn(struct coordinator *c);
 
-/* What was appended beyond `end` is lost: all who wait for it are told. */
+/* Fails the writes that were appended beyond `end`. */
 void coordinator_lose_writes(struct coordinator *c, int64_t end, int16_t error);
 
-/* We do not lead any more: whoever waits for a write is told, and nothing comes of it here. */
+/* Discards all writes after a loss of leadership, and fails their requests. */
 void coordinator_drop_writes(struct coordinator *c, int16_t error);
 
 #endif

@@ -1,4 +1,4 @@
-/* subscription.h -- what a consumer's metadata say, as far as a coordinator must look: topics. */
+/* subscription.h -- reads the topics in a classic consumer's metadata, for group_value.c. Pure. */
 #ifndef BROKER_GROUPS_SUBSCRIPTION_H
 #define BROKER_GROUPS_SUBSCRIPTION_H
 
@@ -6,8 +6,7 @@
 
 #include "common/bytes.h"
 
-/* Is the topic in this ConsumerProtocolSubscription, of any version? *is_valid: it could be read.
- */
+/* Searches a ConsumerProtocolSubscription of any version. *is_valid: it could be parsed. */
 bool subscription_has(struct slice metadata, struct slice topic, bool *is_valid);
 
 #endif

@@ -1,10 +1,10 @@
-/* types.h -- a coordinator's data: what one shard knows of the groups whose partitions of
- * __consumer_offsets it leads.
+/* types.h -- the data of a shard's group coordinators.
  *
- * Functions live in the files of this directory, each of which sees the ones before it:
- * types < entries < writes < load, answers (members, consumers, offsets, admin) < coordinator.
+ * The shard owns all of it except struct group_request, and accesses it on its thread. Each layer
+ * of this directory uses only the earlier ones: types < entries < writes < load, steps < requests <
+ * coordinator.
  *
- *   request   home shard: group_ask -> owner: coordinator_start() -> step -> [write] -> answer
+ *   request   connection's shard -> owner: groups_start() -> step -> [write] -> response
  *   write     queued -> appended (one batch per turn) -> committed (the high watermark) -> done
  */
 #ifndef BROKER_GROUPS_TYPES_H
@@ -16,7 +16,7 @@
 #include "broker/groups/consumer/consumer.h"
 #include "broker/groups/group.h"
 #include "broker/groups/offsets.h"
-#include "broker/groups/place.h"
+#include "broker/groups/partitioner.h"
 #include "broker/options.h"
 #include "broker/partition/types.h"
 #include "common/arena.h"
@@ -29,10 +29,10 @@
 struct coordinator;
 struct request;
 
-/* A request, or the part of it that is about groups of one shard. A boomerang; the home shard's. */
-struct group_ask {
+/* A cross-shard request for the groups of one shard. The connection's (home) shard owns it. */
+struct group_request {
     struct post post;
-    struct request *request; /* The home shard's; the owner never looks. */
+    struct request *request; /* Only the home shard uses it. */
     const struct kafka_api *api;
     struct kafka_version version;
     struct slice body; /* In the request's frame, which the home shard holds. */
@@ -40,41 +40,40 @@ struct group_ask {
     char client_host[ENV_ADDRESS_MAX];
     struct uuid topic_id;     /* Of __consumer_offsets, as the home shard knows it. */
     uint32_t partition_count; /* 0: there is no such topic. */
-    uint32_t owner;           /* Which shard is asked. */
+    uint32_t owner;           /* The receiving shard. */
     bool is_home;
-    /* The owner's. */
-    uint64_t number;  /* What the cores call it. 0: not waiting. */
+    /* Used by the owner. */
+    uint64_t number;  /* Its number in the core. 0: not waiting. */
     uint32_t pending; /* Writes that must be done before it is answered. */
     int16_t *errors;  /* Per partition or group of the request, in its order; NULL: none kept. */
     uint32_t error_count;
-    /* The answer's bytes after the header; NULL: there is none that could be said. */
-    struct buf *answer;
-    TAILQ_ENTRY(group_ask) link; /* In groups->finished, or held by a write. */
+    /* The response body. NULL: none; the connection is closed. */
+    struct buf *response;
+    TAILQ_ENTRY(group_request) link; /* In groups->finished, or held by a write. */
 };
 
-/* What the cores call an ask, and which it is. Not in the ask itself, whose home shard may close
- * before this one. */
-struct waiting_ask {
+/* Maps a number to a waiting request. It is separate because the home shard may close first. */
+struct waiting_request {
     uint64_t number;
-    struct group_ask *ask;
+    struct group_request *req;
     UT_hash_handle hh; /* In groups->waiting. */
 };
 
-TAILQ_HEAD(group_ask_list, group_ask);
+TAILQ_HEAD(group_request_list, group_request);
 
 /* A group with its offsets. */
 struct group_entry {
-    struct coordinator *at;
-    struct group *group;             /* Of the classic protocol; empty while the next is alive. */
-    struct consumer_group *consumer; /* Of the consumer protocol, or what is left of one; NULL. */
+    struct coordinator *coordinator;
+    struct group *group;             /* Classic protocol; empty while `consumer` is alive. */
+    struct consumer_group *consumer; /* Consumer protocol, possibly not alive; or NULL. */
     struct offsets offsets;
-    uint32_t write_count;            /* Under way. */
-    struct group_write *last_change; /* Under way: the last one that changes `consumer`; NULL. */
+    uint32_t write_count;            /* Pending writes. */
+    struct group_write *last_change; /* The last pending write of `consumer`; or NULL. */
     bool is_stored;                  /* The log has a record of the group itself, ... */
-    bool is_stored_classic;          /* ... of the classic protocol. While it is loaded. */
-    bool is_deleting;                /* Its last write is under way. */
+    bool is_stored_classic;          /* ... of the classic protocol. Only during loading. */
+    bool is_deleting;                /* Its deletion is pending. */
     uint32_t heap_index;             /* In groups->timers; 0: not there. */
-    uint64_t timer_ms;               /* Its place there is by this. */
+    uint64_t timer_ms;               /* The heap key. */
     UT_hash_handle hh;               /* In its coordinator, by group id. */
 };
 
@@ -88,12 +87,12 @@ struct group_change {
 
 struct group_write {
     struct group_entry *entry;
-    struct group_ask *ask; /* Waits for it; NULL: nobody, or it has been told already. */
-    uint64_t store;        /* A group's own record: the number that its core gave it. 0: not. */
+    struct group_request *req; /* The waiting request; NULL: none, or already answered. */
+    uint64_t store;        /* The store number of a classic group's record. 0: none. */
     uint64_t change;       /* Records of `consumer`: the number of its store. 0: none. */
-    struct group_ask_list held; /* Their answers are there, and are told when it is done. */
-    bool is_group_deletion;     /* The entry goes when it is done. */
-    uint32_t error_first;       /* ask->errors[first, first + count) say what became of it. */
+    struct group_request_list held; /* Prepared responses that wait for the commit. */
+    bool is_group_deletion;     /* The entry is freed on commit. */
+    uint32_t error_first;       /* The result goes to req->errors[first, first + count). */
     uint32_t error_count;
     uint32_t change_count;
     struct group_change *changes;
@@ -104,7 +103,7 @@ struct group_write {
         int32_t value_size; /* -1: a tombstone. */
     } * records;
     uint64_t deadline_ms;
-    bool is_late;       /* Whoever waited was told so. */
+    bool is_late;       /* Timed out; its requests are answered. */
     int64_t end_offset; /* -1: not appended. */
     TAILQ_ENTRY(group_write) link;
 };
@@ -126,7 +125,7 @@ struct coordinator {
     uint64_t next_cleanup_ms;
     /* LOADING */
     int64_t load_at;
-    int64_t load_end; /* The log's end when this leader began. */
+    int64_t load_end; /* The log end offset when leadership began. */
     uint64_t load_began_ms;
     struct load_job *load_job; /* A read that had to wait for the disk. */
     uint64_t loaded_records;
@@ -137,31 +136,31 @@ struct coordinator {
 
 TAILQ_HEAD(coordinator_list, coordinator);
 
-/* All of a shard's. */
+/* All coordinators of a shard. */
 struct groups {
     struct env *env;
     const struct broker_options *options;
     const struct meta_image *image;
     struct group_options group_options;
     struct coordinator *coordinators; /* uthash, by key. */
-    struct coordinator_list busy;     /* Those that load, or have writes under way. */
+    struct coordinator_list busy;     /* Loading, or with pending writes. */
     uint64_t cleanup_ms;              /* The first coordinator's next_cleanup_ms, or earlier. */
-    struct waiting_ask *waiting;      /* uthash, by number: all that wait but the newest. */
-    struct group_ask *newest;         /* Most are answered before another comes. NULL: none. */
-    uint64_t last_ask;
-    struct group_ask_list finished;
+    struct waiting_request *waiting;  /* uthash, by number; excludes `newest`. */
+    struct group_request *newest;     /* Most are answered before the next one. Or NULL. */
+    uint64_t last_number;
+    struct group_request_list finished;
     struct group_entry **timers; /* A heap by deadline, from 1. */
     uint32_t timer_count;
     uint32_t timer_capacity;
     struct group_effects effects;
-    struct consumer_settings settings; /* Of the group that is fed at the moment. */
+    struct consumer_settings settings; /* For the current step. */
     struct topic_table topics; /* For groups of the consumer protocol; made when it is needed. */
     bool topics_are_stale;
     uint32_t topics_partitions; /* In the image, when it was made. */
     struct arena arena;         /* Reset before each request. */
-    struct arena answers;       /* Reset before each answer that a core gives. */
+    struct arena responses;     /* Reset before each response that a core gives. */
     struct writer out;
-    bool is_loading; /* Something more can be loaded at once. */
+    bool is_loading; /* Loading can continue immediately. */
 };
 
 #endif

@@ -1,10 +1,9 @@
 #include "broker/groups/writes.h"
 
 #include <stdlib.h>
-#include <string.h>
 
 #include "broker/groups/entries.h"
-#include "broker/groups/own.h"
+#include "broker/groups/owned_slice.h"
 #include "broker/partition/produce.h"
 #include "common/check.h"
 #include "proto/kafka_errors.h"
@@ -13,12 +12,12 @@
 #define DELETION_BYTES (256u << 10) /* Of one write; a large group takes several. */
 #define BATCH_OVERHEAD_BYTES 128    /* Of a batch, and of a record beside its key and value. */
 
-struct group_write *write_new(struct group_entry *e, struct group_ask *ask)
+struct group_write *write_new(struct group_entry *e, struct group_request *req)
 {
     struct group_write *w = calloc(1, sizeof *w);
     CHECK(w != NULL);
     w->entry = e;
-    w->ask = ask;
+    w->req = req;
     w->bytes = writer_with(WRITE_MAX_BYTES);
     TAILQ_INIT(&w->held);
     w->end_offset = -1;
@@ -28,8 +27,8 @@ struct group_write *write_new(struct group_entry *e, struct group_ask *ask)
 void write_free(struct group_write *w)
 {
     for (uint32_t i = 0; i < w->change_count; i++) {
-        own_free(&w->changes[i].topic);
-        own_free(&w->changes[i].value.metadata);
+        owned_free(&w->changes[i].topic);
+        owned_free(&w->changes[i].value.metadata);
     }
     free(w->changes);
     free(w->records);
@@ -38,7 +37,7 @@ void write_free(struct group_write *w)
 }
 
 /* Doubles an array whenever its count is a power of two. */
-static void *room_for_one(void *items, uint32_t count, size_t size)
+static void *grow_for_one(void *items, uint32_t count, size_t size)
 {
     if (count > 0 && (count & (count - 1)) != 0) return items;
 
@@ -49,7 +48,7 @@ static void *room_for_one(void *items, uint32_t count, size_t size)
 
 static void add_record(struct group_write *w, const struct group_record *record)
 {
-    w->records = room_for_one(w->records, w->record_count, sizeof *w->records);
+    w->records = grow_for_one(w->records, w->record_count, sizeof *w->records);
     size_t begin = w->bytes.size;
     int rc = group_record_encode_key(record, &w->bytes);
     CHECK(rc == 0); /* Its strings came from a request or from the log, so they fit. */
@@ -87,7 +86,7 @@ void write_add_consumer(struct group_write *w, uint64_t number)
     struct consumer_group *c = w->entry->consumer;
     struct consumer_cursor at = {0};
     struct group_record record;
-    struct arena *arena = &w->entry->at->host->answers; /* Nothing lives in it between answers. */
+    struct arena *arena = &w->entry->coordinator->host->responses; /* Unused between responses. */
     arena->used = 0;
     while (consumer_next_record(c, number, &at, arena, &record)) {
         add_record(w, &record);
@@ -98,9 +97,9 @@ void write_add_consumer(struct group_write *w, uint64_t number)
 
 static struct group_change *add_change(struct group_write *w, struct slice topic, int32_t partition)
 {
-    w->changes = room_for_one(w->changes, w->change_count, sizeof *w->changes);
+    w->changes = grow_for_one(w->changes, w->change_count, sizeof *w->changes);
     struct group_change *change = &w->changes[w->change_count++];
-    *change = (struct group_change){.topic = own_copy(topic), .partition = partition};
+    *change = (struct group_change){.topic = owned_copy(topic), .partition = partition};
     return change;
 }
 
@@ -130,7 +129,7 @@ void write_add_commit(struct group_write *w, struct slice topic, int32_t partiti
     struct group_change *change = add_change(w, topic, partition);
     change->is_commit = true;
     change->value = *value;
-    change->value.metadata = own_copy(record.offset.value.metadata);
+    change->value.metadata = owned_copy(record.offset.value.metadata);
 }
 
 void write_add_deletion(struct group_write *w, struct slice topic, int32_t partition)
@@ -152,7 +151,7 @@ void write_queue(struct group_write *w)
     CHECK(w->record_count > 0);
 
     struct group_entry *e = w->entry;
-    struct coordinator *c = e->at;
+    struct coordinator *c = e->coordinator;
     for (uint32_t i = 0; i < w->change_count; i++) {
         offsets_begin(&e->offsets, w->changes[i].topic, w->changes[i].partition);
     }
@@ -163,7 +162,7 @@ void write_queue(struct group_write *w)
     coordinator_wake(c);
 }
 
-void write_queue_group_deletion(struct group_entry *e, struct group_ask *ask, uint32_t index)
+void write_queue_group_deletion(struct group_entry *e, struct group_request *req, uint32_t index)
 {
     CHECK(entry_is_empty(e));
     CHECK(!e->is_deleting);
@@ -187,10 +186,10 @@ void write_queue_group_deletion(struct group_entry *e, struct group_ask *ask, ui
         add_record(w, &record);
     }
     w->is_group_deletion = true;
-    w->ask = ask;
+    w->req = req;
     w->error_first = index;
-    w->error_count = ask != NULL ? 1 : 0;
-    if (ask != NULL) ask->pending++;
+    w->error_count = req != NULL ? 1 : 0;
+    if (req != NULL) req->pending++;
     e->is_deleting = true;
     write_queue(w);
 }
@@ -258,15 +257,15 @@ static struct buf *build_batch(const struct coordinator *c, uint32_t count, uint
 void writes_append(struct coordinator *c, struct group_write_list *refused, int16_t *error)
 {
     while (!TAILQ_EMPTY(&c->queued)) {
-        /* DESIGN 6.12: who leads next is about to be known. */
+        /* Wait during a leadership handover (DESIGN 6.12). */
         if (partition_leads(c->partition) && !replica_is_open(&c->partition->replica)) return;
-        if (c->partition->is_swapping) return;
+        if (c->partition->mover.is_swapping) return;
 
         uint32_t record_count = 0;
         uint32_t count = count_batch(c, &record_count);
         struct buf *batch = build_batch(c, count, record_count);
         int64_t end_offset = -1;
-        int16_t rc = partition_append_own(c->partition, batch, &end_offset);
+        int16_t rc = partition_append_internal(c->partition, batch, &end_offset);
         buf_unref(batch);
         if (rc != KAFKA_NONE) *error = rc;
         for (uint32_t i = 0; i < count; i++) {

@@ -8,7 +8,7 @@
 #define MARK_MAX 256 /* For the mark of a directory or of a file. */
 
 /* Earlier versions wrote only the line of the directory. */
-bool mark_is_there(struct fs *fs, const char *dir)
+bool boot_mark_is_valid(struct fs *fs, const char *dir)
 {
     char path[FS_PATH_MAX + 32], directory[MARK_MAX], file[MARK_MAX];
     uint8_t *text = NULL;
@@ -25,15 +25,15 @@ bool mark_is_there(struct fs *fs, const char *dir)
     return is_same;
 }
 
-void mark_forget(struct env *env, const char *dir)
+void boot_mark_remove(struct env *env, const char *dir)
 {
     char path[FS_PATH_MAX + 32];
     (void)snprintf(path, sizeof path, "%s/" MARK_FILE, dir);
-    env_forget(env, path);
+    env_unlink_now(env, path);
 }
 
 /* The mark is not synced: it is valid only during this boot, so it need not survive a reboot. */
-int mark_write(struct fs *fs, const char *dir)
+int boot_mark_write(struct fs *fs, const char *dir)
 {
     char path[FS_PATH_MAX + 32], fresh[FS_PATH_MAX + 32], mark[2 * MARK_MAX];
     struct file *file = NULL;

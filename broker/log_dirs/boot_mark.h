@@ -6,7 +6,7 @@
  * directory that was restored from a copy of an earlier start holds a mark that names a file that
  * no longer exists (DESIGN 6.10).
  *
- * These functions block and run in jobs, except mark_forget().
+ * These functions block and run in jobs, except boot_mark_remove().
  */
 #ifndef BROKER_LOG_DIRS_BOOT_MARK_H
 #define BROKER_LOG_DIRS_BOOT_MARK_H
@@ -14,14 +14,14 @@
 #include "common/env.h"
 #include "common/fs.h"
 
-bool mark_is_there(struct fs *fs, const char *dir);
+bool boot_mark_is_valid(struct fs *fs, const char *dir);
 
 /* Removes the mark. The caller halts the node afterwards, because a write or a sync has failed: the
  * page cache may then differ from the disk, and the next start must not trust it. */
-void mark_forget(struct env *env, const char *dir);
+void boot_mark_remove(struct env *env, const char *dir);
 
 /* Call this only when everything in the directory is known to be durable, or when
- * mark_is_there(). */
-MUST_USE int mark_write(struct fs *fs, const char *dir);
+ * boot_mark_is_valid(). */
+MUST_USE int boot_mark_write(struct fs *fs, const char *dir);
 
 #endif

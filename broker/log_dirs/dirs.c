@@ -21,9 +21,9 @@ struct log_dirs *log_dirs_open(const struct broker_options *options)
     d->count = options->log_dir_count;
     for (uint32_t i = 0; i < d->count; i++) {
         memcpy(d->dirs[i].path, options->log_dirs[i], sizeof d->dirs[i].path);
-        d->dirs[i].is_whole = true;
+        d->dirs[i].is_complete = true;
         count_init(&d->dirs[i].replicas, 0);
-        count_init(&d->dirs[i].promised, 0);
+        count_init(&d->dirs[i].reserved, 0);
     }
     return d;
 }
@@ -63,8 +63,8 @@ void dir_deleted_name(const char *topic, int32_t number, struct uuid id, char ou
     for (size_t i = 0; i < sizeof id.bytes; i++)
         at += snprintf(suffix + at, 3, "%02x", id.bytes[i]);
     (void)snprintf(suffix + at, sizeof suffix - (size_t)at, DELETED_SUFFIX);
-    size_t room = DIR_DELETED_SIZE - 1 - strlen(suffix);
-    (void)snprintf(out, DIR_DELETED_SIZE, "%.*s%s", (int)room, topic, suffix);
+    size_t topic_max = DIR_DELETED_SIZE - 1 - strlen(suffix);
+    (void)snprintf(out, DIR_DELETED_SIZE, "%.*s%s", (int)topic_max, topic, suffix);
 }
 
 static int hex_digit(char c)
@@ -161,6 +161,21 @@ uint32_t log_dirs_deleted(const struct log_dirs *d, const char *topic, int32_t n
     struct dir_entry *entry = NULL;
     HASH_FIND_STR(d->entries, name, entry);
     return entry == NULL ? DIR_NONE : entry->dir;
+}
+
+int dir_read_topic_id(struct fs *fs, const char *dir, struct uuid *topic_id)
+{
+    char path[FS_PATH_MAX + 32];
+    (void)snprintf(path, sizeof path, "%s/partition.metadata", dir);
+    uint8_t *text = NULL;
+    size_t size = 0;
+    int rc = fs_read_file(fs, path, DIR_METADATA_MAX_BYTES, &text, &size);
+    if (rc != 0) return rc;
+
+    const char *at = strstr((const char *)text, "topic_id: ");
+    bool found = at != NULL && uuid_from_text(at + strlen("topic_id: "), topic_id);
+    free(text);
+    return found ? 0 : -ERR_CORRUPT;
 }
 
 uint32_t dir_lane(const struct broker_options *o, uint32_t dir, uint32_t hash)

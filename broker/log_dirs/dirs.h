@@ -15,6 +15,7 @@
 #include "broker/options.h"
 #include "common/bytes.h"
 #include "common/count.h"
+#include "common/fs.h"
 
 #define DIR_NONE UINT32_MAX
 #define DIR_LANES 3u      /* I/O threads of each directory. */
@@ -24,10 +25,10 @@
 
 /* A replica's directory that was found at the start, such as "orders-0". */
 struct dir_entry {
-    uint32_t dir;    /* DIR_NONE: there is only a future replica of that name. */
-    uint32_t future; /* Where a future replica is being copied to; DIR_NONE: there is none. */
-    uint32_t duplicate;   /* Another directory with an unresolved duplicate (duplicates.h). */
-    bool is_taken;   /* A partition has opened it. */
+    uint32_t dir;       /* DIR_NONE: there is only a future replica of that name. */
+    uint32_t future;    /* Where a future replica is being copied to; DIR_NONE: there is none. */
+    uint32_t duplicate; /* Another directory with an unresolved duplicate (duplicates.h). */
+    bool is_taken;      /* A partition has opened it. */
     char future_name[FS_PATH_MAX / 2];
     struct uuid duplicate_topic_id;
     char *why; /* Why an operator has to choose; NULL: the duplicates are of two topics. Owned. */
@@ -38,13 +39,13 @@ struct dir_entry {
 struct log_dir {
     char path[FS_PATH_MAX / 2];
     struct uuid id; /* directory.id in its meta.properties. */
-    bool is_dead;   /* It could not be used when the broker started. */
+    bool is_offline; /* It could not be used when the broker started. */
     bool is_new;
     bool has_failed; /* In an earlier run: its replicas may be outdated. */
-    bool is_whole;   /* Same boot and device as when its logs were written (DESIGN 6.10). */
+    bool is_complete; /* Same boot and device as when its logs were written (DESIGN 6.10). */
     char why[DIR_WHY_SIZE];
     struct count replicas; /* Replicas in this directory, of all shards. */
-    struct count promised; /* Bytes still needed by replicas that are moving here, of all shards. */
+    struct count reserved; /* Bytes still needed by replicas that are moving here, of all shards. */
 };
 
 struct log_dirs {
@@ -77,6 +78,11 @@ bool dir_name_is_deleted(const char *name, struct uuid *id);
 /* Returns DIR_NONE if there was no such deleted replica when the broker started. */
 uint32_t log_dirs_deleted(const struct log_dirs *d, const char *topic, int32_t number,
                           struct uuid id);
+
+/* In a job: reads the topic ID from partition.metadata in a replica's directory. Returns
+ * -ERR_ABSENT if there is no such file. */
+#define DIR_METADATA_MAX_BYTES 256
+int dir_read_topic_id(struct fs *fs, const char *dir, struct uuid *topic_id);
 
 /* The lanes for jobs of a partition. A lane selects an I/O thread of the partition's directory, or
  * the single background thread of that directory. */

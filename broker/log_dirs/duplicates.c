@@ -5,9 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "broker/partition/directory.h"
 #include "common/check.h"
-#include "common/words.h"
+#include "common/strbuf.h"
 #include "journal/epochs.h"
 #include "journal/files.h"
 #include "journal/scan.h"
@@ -61,8 +60,8 @@ static int find_end(struct fs *fs, struct copy *c)
     return rc == -ERR_CORRUPT ? 0 : rc;
 }
 
-static int look(struct fs *fs, const struct log_dirs *dirs, uint32_t dir, const char *name,
-                struct copy *c)
+static int inspect(struct fs *fs, const struct log_dirs *dirs, uint32_t dir, const char *name,
+                   struct copy *c)
 {
     const struct log_dir *d = &dirs->dirs[dir];
     *c = (struct copy){.dir = dir, .has_failed = d->has_failed, .start = -1, .last = -1};
@@ -72,7 +71,7 @@ static int look(struct fs *fs, const struct log_dirs *dirs, uint32_t dir, const 
     c->is_moved = fs->ops->open(fs, mark.text, FS_READ, &file) == 0;
     if (c->is_moved) fs->ops->close(fs, file);
 
-    int rc = directory_identity(fs, c->path, &c->topic_id);
+    int rc = dir_read_topic_id(fs, c->path, &c->topic_id);
     if (rc == 0 || rc == -ERR_ABSENT) rc = fs->ops->list(fs, c->path, visit_file, c);
     if (rc != 0) return rc;
     rc = files_load_epochs(fs, c->path, &c->epochs);
@@ -82,7 +81,7 @@ static int look(struct fs *fs, const struct log_dirs *dirs, uint32_t dir, const 
 
 /* ---- Choosing the replica to keep ---- */
 
-static bool has_nothing(const struct copy *c)
+static bool is_empty(const struct copy *c)
 {
     return c->size_bytes == 0 && c->epochs.count == 0;
 }
@@ -118,7 +117,7 @@ static const struct copy *loser_of(const struct copy *a, const struct copy *b, c
     /* If the source is more up to date, it was used again while the directory of the copy was
      * missing. */
     if (a->is_moved != b->is_moved && !is_more_up_to_date(source, moved)) return source;
-    if (has_nothing(behind)) return behind;
+    if (is_empty(behind)) return behind;
     *suffix = DUPLICATE_FAILED_SUFFIX;
     if (a->has_failed != b->has_failed) return a->has_failed ? a : b;
     *suffix = DUPLICATE_OLDER_SUFFIX;
@@ -128,8 +127,8 @@ static const struct copy *loser_of(const struct copy *a, const struct copy *b, c
 /* ---- Discarding the other replica ---- */
 
 /* Renames the replica first, so that no partition opens it. */
-static int put_aside(struct fs *fs, const struct log_dirs *dirs, const struct copy *loser,
-                     const char *suffix, struct duplicates_report *report)
+static int discard(struct fs *fs, const struct log_dirs *dirs, const struct copy *loser,
+                   const char *suffix, struct duplicates_report *report)
 {
     char aside[sizeof report->aside];
     (void)snprintf(aside, sizeof aside, "%s%s", loser->path,
@@ -148,46 +147,48 @@ static int put_aside(struct fs *fs, const struct log_dirs *dirs, const struct co
     return fs->ops->sync_dir(fs, dirs->dirs[loser->dir].path);
 }
 
-static void say_has(struct words *w, const struct copy *c)
+static void describe_copy(struct strbuf *w, const struct copy *c)
 {
     if (c->end <= c->start) {
-        words_add(w, "%s has no records", c->path);
+        strbuf_printf(w, "%s has no records", c->path);
         return;
     }
     int32_t first = c->epochs.count == 0 ? -1 : c->epochs.items[0].epoch;
-    words_add(w, "%s has offsets %" PRId64 " to %" PRId64 " (leader epochs %d to %d)", c->path,
-              c->start, c->end - 1, first, epochs_last(&c->epochs));
+    strbuf_printf(w, "%s has offsets %" PRId64 " to %" PRId64 " (leader epochs %d to %d)", c->path,
+                  c->start, c->end - 1, first, epochs_last(&c->epochs));
 }
 
-static char *say_why(const struct copy *a, const struct copy *b, int rc)
+static char *describe_conflict(const struct copy *a, const struct copy *b, int rc)
 {
     char *why = malloc(WHY_SIZE);
     CHECK(why != NULL);
-    struct words w = {.to = why, .size = WHY_SIZE};
+    struct strbuf w = {.to = why, .size = WHY_SIZE};
     if (rc != 0) {
-        words_add(&w, "%s and %s both hold a replica of it, and cannot be compared: %s", a->path,
-                  b->path, err_text(rc));
+        strbuf_printf(&w, "cannot compare the duplicate replicas %s and %s: %s", a->path, b->path,
+                      err_text(rc));
         return why;
     }
-    words_add(&w, "two of log.dirs hold records of it that have nothing in common: ");
-    say_has(&w, a);
-    words_add(&w, ", and ");
-    say_has(&w, b);
-    words_add(&w, ": stop this broker, move the folder that is not wanted out of log.dirs, and "
-                  "start it again");
+    strbuf_printf(&w, "two log directories hold replicas with no records in common: ");
+    describe_copy(&w, a);
+    strbuf_printf(&w, ", and ");
+    describe_copy(&w, b);
+    strbuf_printf(&w,
+                  ". Stop this broker, move the unwanted directory out of log.dirs, and start the "
+                  "broker again");
     return why;
 }
 
-void duplicates_settle(struct fs *fs, struct log_dirs *dirs, struct dir_entry *e,
-                       struct duplicates_report *report)
+void duplicates_resolve(struct fs *fs, struct log_dirs *dirs, struct dir_entry *e,
+                        struct duplicates_report *report)
 {
     if (e->duplicate == DIR_NONE) return;
     struct copy a, b;
     const char *suffix = NULL;
-    int rc = look(fs, dirs, e->dir, e->name, &a), rc_b = look(fs, dirs, e->duplicate, e->name, &b);
+    int rc = inspect(fs, dirs, e->dir, e->name, &a),
+        rc_b = inspect(fs, dirs, e->duplicate, e->name, &b);
     if (rc == 0) rc = rc_b;
     const struct copy *loser = rc == 0 ? loser_of(&a, &b, &suffix) : NULL;
-    if (loser != NULL) rc = put_aside(fs, dirs, loser, suffix, report);
+    if (loser != NULL) rc = discard(fs, dirs, loser, suffix, report);
     if (loser != NULL && rc == 0) {
         if (loser == &a) e->dir = b.dir;
         e->duplicate = DIR_NONE;
@@ -195,7 +196,7 @@ void duplicates_settle(struct fs *fs, struct log_dirs *dirs, struct dir_entry *e
         (void)count_add(&dirs->dirs[e->dir].replicas, 1);
     } else {
         e->duplicate_topic_id = b.topic_id;
-        if (rc != 0 || uuid_equal(a.topic_id, b.topic_id)) e->why = say_why(&a, &b, rc);
+        if (rc != 0 || uuid_equal(a.topic_id, b.topic_id)) e->why = describe_conflict(&a, &b, rc);
     }
     epochs_close(&a.epochs);
     epochs_close(&b.epochs);

@@ -30,7 +30,7 @@ struct duplicates_report {
 };
 
 /* Does nothing if the entry has no duplicate. */
-void duplicates_settle(struct fs *fs, struct log_dirs *dirs, struct dir_entry *e,
-                       struct duplicates_report *report);
+void duplicates_resolve(struct fs *fs, struct log_dirs *dirs, struct dir_entry *e,
+                        struct duplicates_report *report);
 
 #endif

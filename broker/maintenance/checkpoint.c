@@ -18,13 +18,11 @@
 #define KEY_SIZE (META_NAME_MAX + 16)
 #define LINE_SIZE (META_NAME_MAX + 128)
 
-enum { OURS, WATERMARKS, RECOVERY_POINTS, STARTS, CLEANED, FILES };
+enum { NATIVE, WATERMARKS, RECOVERY_POINTS, STARTS, CLEANED, FILES };
 
 static const char *const file_names[FILES] = {
-    [OURS] = "offset-checkpoint",
-    [WATERMARKS] = WATERMARKS_FILE,
-    [RECOVERY_POINTS] = RECOVERY_POINTS_FILE,
-    [STARTS] = "log-start-offset-checkpoint",
+    [NATIVE] = "offset-checkpoint",           [WATERMARKS] = WATERMARKS_FILE,
+    [RECOVERY_POINTS] = RECOVERY_POINTS_FILE, [STARTS] = "log-start-offset-checkpoint",
     [CLEANED] = "cleaner-offset-checkpoint",
 };
 
@@ -32,7 +30,7 @@ static const char *const file_names[FILES] = {
 struct checkpoint_entry {
     char key[KEY_SIZE]; /* "topic-id partition"; from Kafka's files "topic partition". */
     struct uuid owner;  /* If the key names a topic: the ID of the topic that uses it, or zeros. */
-    struct partition_checkpoint said;
+    struct partition_checkpoint stored;
     bool is_own;   /* From this shard's own file. */
     bool is_taken; /* A partition has read it. */
     bool is_kept;  /* The partition was removed in this run (deleted_replicas.h). */
@@ -78,37 +76,37 @@ static bool is_valid(const uint8_t *text, size_t size)
     const size_t length = sizeof SUM_WORD "01234567\n" - 1;
     if (size < length || memcmp(text + size - length, SUM_WORD, sizeof SUM_WORD - 1) != 0)
         return true;
-    const char *said = (const char *)text + size - length + sizeof SUM_WORD - 1;
-    return strtoul(said, NULL, 16) == crc32c(text, size - length);
+    const char *stored = (const char *)text + size - length + sizeof SUM_WORD - 1;
+    return strtoul(stored, NULL, 16) == crc32c(text, size - length);
 }
 
 static void run_load(struct fs *fs, struct job *job)
 {
     struct checkpoint_job *x = (struct checkpoint_job *)(void *)job;
-    bool has_ours = false;
-    for (int file = OURS; file < FILES; file++) {
-        bool is_asked = file == OURS || !has_ours || x->corrupt != 0;
-        for (uint32_t i = 0; i < SHARDS_MAX && is_asked; i++) {
+    bool has_native = false;
+    for (int file = NATIVE; file < FILES; file++) {
+        bool is_needed = file == NATIVE || !has_native || x->corrupt != 0;
+        for (uint32_t i = 0; i < SHARDS_MAX && is_needed; i++) {
             struct checkpoint_path path = path_of(x->dir, file, i + 1);
             size_t size = 0;
             /* A file that cannot be read is treated as missing: recovery finds its contents
              * again. */
             int rc = fs_read_file(fs, path.text, FILE_MAX_BYTES, &x->loaded[file][i], &size);
             if (rc != 0) x->loaded[file][i] = NULL;
-            if (rc == 0 && file == OURS && !is_valid(x->loaded[file][i], size)) {
+            if (rc == 0 && file == NATIVE && !is_valid(x->loaded[file][i], size)) {
                 free(x->loaded[file][i]);
                 x->loaded[file][i] = NULL;
                 x->corrupt = i + 1;
                 continue;
             }
-            has_ours = has_ours || (file == OURS && rc == 0);
+            has_native = has_native || (file == NATIVE && rc == 0);
         }
     }
     job->rc = 0;
 }
 
 /* Removes a file durably: an old log start offset must not reappear after segments were deleted. */
-static int forget(struct fs *fs, const char *dir, const char *path)
+static int remove_durably(struct fs *fs, const char *dir, const char *path)
 {
     int rc = fs->ops->unlink(fs, path);
     if (rc == 0) rc = fs->ops->sync_dir(fs, dir);
@@ -119,17 +117,17 @@ static void run_write(struct fs *fs, struct job *job)
 {
     struct checkpoint_job *x = (struct checkpoint_job *)(void *)job;
     int rc = 0;
-    for (int file = OURS; rc == 0 && file < FILES; file++) {
+    for (int file = NATIVE; rc == 0 && file < FILES; file++) {
         struct checkpoint_path path = path_of(x->dir, file, x->shard);
-        enum fs_sync sync = file == OURS ? FS_SYNC_BYTES : FS_SYNC_NOTHING;
+        enum fs_sync sync = file == NATIVE ? FS_SYNC_BYTES : FS_SYNC_NOTHING;
         if (x->must_be_durable) sync = FS_SYNC_ALL;
         rc = fs_replace_file_as(fs, path.text, x->texts[file].base, x->texts[file].size, sync);
         /* The old file may claim too much by now. Without a file, recovery after a power cut takes
          * longer. */
-        if (rc == -ERR_FULL) rc = forget(fs, x->dir, path.text);
+        if (rc == -ERR_FULL) rc = remove_durably(fs, x->dir, path.text);
     }
     for (uint32_t i = x->shard_count + 1; rc == 0 && x->removes_stale && i <= SHARDS_MAX; i++) {
-        for (int file = OURS; file < FILES; file++) {
+        for (int file = NATIVE; file < FILES; file++) {
             struct checkpoint_path path = path_of(x->dir, file, i);
             (void)fs->ops->unlink(fs, path.text);
         }
@@ -162,7 +160,7 @@ static void note_loaded(struct shard *s)
 {
     s->checkpoints_loaded = true;
     for (uint32_t i = 0; i < s->options->log_dir_count; i++) {
-        bool is_loaded = s->checkpoints[i].is_loaded || s->host.dirs[i].is_dead;
+        bool is_loaded = s->checkpoints[i].is_loaded || s->host.dirs[i].is_offline;
         s->checkpoints_loaded = s->checkpoints_loaded && is_loaded;
     }
 }
@@ -170,7 +168,7 @@ static void note_loaded(struct shard *s)
 void checkpoint_load(struct shard *s)
 {
     for (uint32_t i = 0; i < s->options->log_dir_count; i++) {
-        if (!s->host.dirs[i].is_dead) env_submit(s->env, &new_job(s, i, true)->job);
+        if (!s->host.dirs[i].is_offline) env_submit(s->env, &new_job(s, i, true)->job);
     }
 }
 
@@ -182,17 +180,17 @@ static void key_of(const char *name, int32_t partition, char key[KEY_SIZE])
 /* Merges two entries of one partition, which can be in the files of two shards after the number of
  * shards has changed. If neither file is this shard's own, the newer entry has the higher watermark
  * and log start offset. The lower recovery point is the safe one. */
-static void note(struct partition_checkpoint *said, const struct partition_checkpoint *more,
-                 bool knows_cleaned)
+static void merge(struct partition_checkpoint *stored, const struct partition_checkpoint *more,
+                  bool knows_cleaned)
 {
-    if (knows_cleaned && more->cleaned > said->cleaned) said->cleaned = more->cleaned;
-    if (more->watermark > said->watermark) said->watermark = more->watermark;
-    if (more->log_start >= said->log_start) {
-        said->log_start = more->log_start;
-        said->knows_start = more->knows_start;
+    if (knows_cleaned && more->cleaned > stored->cleaned) stored->cleaned = more->cleaned;
+    if (more->watermark > stored->watermark) stored->watermark = more->watermark;
+    if (more->log_start >= stored->log_start) {
+        stored->log_start = more->log_start;
+        stored->knows_start = more->knows_start;
     }
-    bool is_lower = said->recovery_point < 0 || more->recovery_point < said->recovery_point;
-    if (more->recovery_point >= 0 && is_lower) said->recovery_point = more->recovery_point;
+    bool is_lower = stored->recovery_point < 0 || more->recovery_point < stored->recovery_point;
+    if (more->recovery_point >= 0 && is_lower) stored->recovery_point = more->recovery_point;
 }
 
 static bool parse_line(int file, const char *line, char key[KEY_SIZE],
@@ -209,12 +207,12 @@ static bool parse_line(int file, const char *line, char key[KEY_SIZE],
     if (got != 3 && got < 5) return false;
     /* Files from before compaction have five fields. Files with six fields do not say whether
      * log_start is reliable. */
-    if ((file == OURS) == (got == 3)) return false;
+    if ((file == NATIVE) == (got == 3)) return false;
     out->knows_start = got == 7 && knows_start == 1;
-    if (file == OURS || file == WATERMARKS) out->watermark = n[0];
-    if (file == OURS || file == RECOVERY_POINTS) out->recovery_point = n[file == OURS ? 1 : 0];
-    if (file == OURS || file == STARTS) out->log_start = n[file == OURS ? 2 : 0];
-    if (file == OURS || file == CLEANED) out->cleaned = n[file == OURS ? 3 : 0];
+    if (file == NATIVE || file == WATERMARKS) out->watermark = n[0];
+    if (file == NATIVE || file == RECOVERY_POINTS) out->recovery_point = n[file == NATIVE ? 1 : 0];
+    if (file == NATIVE || file == STARTS) out->log_start = n[file == NATIVE ? 2 : 0];
+    if (file == NATIVE || file == CLEANED) out->cleaned = n[file == NATIVE ? 3 : 0];
     key_of(name, partition, key);
     return partition >= 0 && out->watermark >= 0 && out->log_start >= 0 && out->cleaned >= 0;
 }
@@ -223,23 +221,23 @@ static void parse(struct dir_checkpoint *c, int file, const char *text, bool is_
 {
     char key[KEY_SIZE];
     for (const char *line = text; line != NULL && *line != '\0';) {
-        struct partition_checkpoint said;
-        if (parse_line(file, line, key, &said)) {
+        struct partition_checkpoint stored;
+        if (parse_line(file, line, key, &stored)) {
             struct checkpoint_entry *entry = NULL;
             HASH_FIND_STR(c->entries, key, entry);
             if (entry == NULL) {
                 entry = calloc(1, sizeof *entry);
                 CHECK(entry != NULL);
                 memcpy(entry->key, key, sizeof key);
-                entry->said = PARTITION_CHECKPOINT_NONE;
+                entry->stored = PARTITION_CHECKPOINT_NONE;
                 entry->is_own = is_own;
                 HASH_ADD_STR(c->entries, key, entry);
             }
             /* Another shard's file may date from before a truncation. */
             if (is_own || !entry->is_own) {
-                note(&entry->said, &said, is_own || file != OURS);
-            } else if (said.log_start > entry->said.log_start) {
-                entry->said.knows_start = false; /* One of the two entries is outdated. */
+                merge(&entry->stored, &stored, is_own || file != NATIVE);
+            } else if (stored.log_start > entry->stored.log_start) {
+                entry->stored.knows_start = false; /* One of the two entries is outdated. */
             }
         }
         line = strchr(line, '\n');
@@ -253,14 +251,14 @@ static void on_loaded(struct shard *s, const struct checkpoint_job *x)
     uint32_t own = s->number - 1;
     if (x->corrupt != 0)
         log_error(s->env,
-                  "%s does not match its checksum: the disk may be failing. What it says is not "
-                  "believed; where logs start is taken from the other files",
-                  path_of(x->dir, OURS, x->corrupt).text);
-    for (int file = OURS; file < FILES; file++) {
+                  "%s does not match its checksum: the disk may be failing. The file is ignored; "
+                  "log start offsets are read from the other checkpoint files",
+                  path_of(x->dir, NATIVE, x->corrupt).text);
+    for (int file = NATIVE; file < FILES; file++) {
         const char *text = (const char *)x->loaded[file][own];
         if (text != NULL) parse(c, file, text, true);
     }
-    for (int file = OURS; file < FILES; file++) {
+    for (int file = NATIVE; file < FILES; file++) {
         for (uint32_t i = 0; i < SHARDS_MAX; i++) {
             const char *text = (const char *)x->loaded[file][i];
             if (text != NULL && i != own) parse(c, file, text, false);
@@ -290,22 +288,22 @@ static struct checkpoint_entry *find(const struct dir_checkpoint *c, struct uuid
 struct partition_checkpoint checkpoint_of(struct shard *s, uint32_t dir, struct uuid topic_id,
                                           const char *topic, int32_t partition)
 {
-    struct partition_checkpoint said = PARTITION_CHECKPOINT_NONE;
-    if (dir == DIR_NONE) return said;
+    struct partition_checkpoint stored = PARTITION_CHECKPOINT_NONE;
+    if (dir == DIR_NONE) return stored;
     struct checkpoint_entry *entry = find(&s->checkpoints[dir], topic_id, topic, partition);
     if (entry != NULL) {
         entry->is_taken = true;
-        return entry->said;
+        return entry->stored;
     }
     /* The replica was moved from another directory just before the last stop. Its recovery point
      * and its compacted offset in this directory are unknown. */
     for (uint32_t i = 0; entry == NULL && i < s->options->log_dir_count; i++) {
         entry = find(&s->checkpoints[i], topic_id, topic, partition);
     }
-    if (entry == NULL) return said;
-    said.watermark = entry->said.watermark;
-    said.log_start = entry->said.log_start;
-    return said;
+    if (entry == NULL) return stored;
+    stored.watermark = entry->stored.watermark;
+    stored.log_start = entry->stored.log_start;
+    return stored;
 }
 
 static struct checkpoint_entry *own_entry(struct dir_checkpoint *c, const char *key)
@@ -316,7 +314,7 @@ static struct checkpoint_entry *own_entry(struct dir_checkpoint *c, const char *
         entry = calloc(1, sizeof *entry);
         CHECK(entry != NULL);
         (void)snprintf(entry->key, sizeof entry->key, "%s", key);
-        entry->said = PARTITION_CHECKPOINT_NONE;
+        entry->stored = PARTITION_CHECKPOINT_NONE;
         HASH_ADD_STR(c->entries, key, entry);
     }
     entry->is_own = true;
@@ -337,7 +335,7 @@ void checkpoint_keep(struct shard *s, const struct partition *p)
         if (other != NULL) other->is_kept = false;
     }
     struct checkpoint_entry *entry = own_entry(&s->checkpoints[p->dir], key);
-    entry->said = now;
+    entry->stored = now;
     entry->is_kept = true;
 }
 
@@ -349,7 +347,7 @@ void checkpoint_keep_stopped(struct shard *s, const struct partition *p)
     struct checkpoint_entry *entry =
         find(&s->checkpoints[p->dir], p->key.topic_id, p->topic, p->key.partition);
     if (entry == NULL || !entry->is_kept) return;
-    entry->said.recovery_point = journal_durable(p->journal);
+    entry->stored.recovery_point = journal_durable(p->journal);
     s->host.dirs[p->dir].checkpoint_is_due = true;
 }
 
@@ -376,16 +374,16 @@ uint32_t checkpoint_dir_of(const struct shard *s, struct uuid topic_id, int32_t 
 
 /* Returns whether the entry is for a partition of this shard whose topic is deleted and can still
  * be restored. */
-static bool is_put_away(const struct shard *s, const struct checkpoint_entry *e)
+static bool is_restorable(const struct shard *s, const struct checkpoint_entry *e)
 {
     char id[UUID_TEXT_SIZE];
     struct uuid topic_id;
     size_t size = strcspn(e->key, " ");
-    if (s->image.retired == NULL || size != sizeof id - 1) return false;
+    if (s->image.deleted == NULL || size != sizeof id - 1) return false;
     memcpy(id, e->key, size);
     id[size] = '\0';
     if (!uuid_from_text(id, &topic_id)) return false;
-    const struct meta_retired *x = meta_retired_find(&s->image, topic_id);
+    const struct meta_deleted *x = meta_deleted_find(&s->image, topic_id);
     if (x == NULL) return false;
     return shard_of_partition(s->options, x->topic->name, atoi(e->key + size)) == s->number;
 }
@@ -404,16 +402,17 @@ static void add_line(struct lines *lines, int file, const char *line, int size)
     lines->count[file]++;
 }
 
-static void add_ours(struct lines *lines, const char *key, const struct partition_checkpoint *now)
+static void add_native_line(struct lines *lines, const char *key,
+                            const struct partition_checkpoint *now)
 {
     char line[LINE_SIZE];
     int size = snprintf(
         line, sizeof line, "%s %" PRId64 " %" PRId64 " %" PRId64 " %" PRId64 " %d\n", key,
         now->watermark, now->recovery_point, now->log_start, now->cleaned, now->knows_start);
-    add_line(lines, OURS, line, size);
+    add_line(lines, NATIVE, line, size);
 }
 
-static void add_kafkas(struct lines *lines, int file, const char *key, int64_t offset)
+static void add_kafka_line(struct lines *lines, int file, const char *key, int64_t offset)
 {
     char line[LINE_SIZE];
     int size = snprintf(line, sizeof line, "%s %" PRId64 "\n", key, offset);
@@ -423,27 +422,19 @@ static void add_kafkas(struct lines *lines, int file, const char *key, int64_t o
 static void collect_one(struct partition *p, struct lines *lines)
 {
     struct partition_checkpoint now;
-    p->in_checkpoint = partition_checkpoint_now(p, &now);
-    if (!p->in_checkpoint) return;
-
-    p->checkpoint_writing = now;
-    /* Until the write completes, the file may hold either value. */
-    if (now.watermark > p->checkpoint.watermark) p->checkpoint.watermark = now.watermark;
-    if (now.recovery_point > p->checkpoint.recovery_point) {
-        p->checkpoint.recovery_point = now.recovery_point;
-    }
-    if (now.log_start > p->checkpoint.log_start) p->checkpoint.log_start = now.log_start;
-    if (now.cleaned > p->checkpoint.cleaned) p->checkpoint.cleaned = now.cleaned;
+    bool is_listed = partition_checkpoint_now(p, &now);
+    checkpoint_state_begin_write(&p->checkpoint, is_listed ? &now : NULL);
+    if (!is_listed) return;
 
     char key[KEY_SIZE], id[UUID_TEXT_SIZE];
     uuid_to_text(p->key.topic_id, id);
     key_of(id, p->key.partition, key);
-    add_ours(lines, key, &now);
+    add_native_line(lines, key, &now);
     key_of(p->topic, p->key.partition, key);
-    add_kafkas(lines, WATERMARKS, key, now.watermark);
-    if (now.recovery_point >= 0) add_kafkas(lines, RECOVERY_POINTS, key, now.recovery_point);
-    if (now.log_start > 0) add_kafkas(lines, STARTS, key, now.log_start);
-    if (now.cleaned > 0) add_kafkas(lines, CLEANED, key, now.cleaned);
+    add_kafka_line(lines, WATERMARKS, key, now.watermark);
+    if (now.recovery_point >= 0) add_kafka_line(lines, RECOVERY_POINTS, key, now.recovery_point);
+    if (now.log_start > 0) add_kafka_line(lines, STARTS, key, now.log_start);
+    if (now.cleaned > 0) add_kafka_line(lines, CLEANED, key, now.cleaned);
 }
 
 /* Kafka's format: version, number of lines, lines. */
@@ -463,28 +454,28 @@ static void write_now(struct shard *s, uint32_t dir)
     struct dir_checkpoint *c = &s->checkpoints[dir];
     struct host_dir *d = &s->host.dirs[dir];
     struct lines lines = {0};
-    for (int file = OURS; file < FILES; file++) lines.out[file] = writer_with(FILE_MAX_BYTES);
+    for (int file = NATIVE; file < FILES; file++) lines.out[file] = writer_with(FILE_MAX_BYTES);
     for (struct partition *p = s->partitions; p != NULL; p = p->hh.next) {
         if (p->dir == dir) collect_one(p, &lines);
     }
     /* Keep entries of partitions that the metadata have not mentioned yet. */
     for (const struct checkpoint_entry *e = c->entries; e != NULL; e = e->hh.next) {
         bool is_unmentioned = !s->is_current && e->is_own && !e->is_taken;
-        if (is_unmentioned || is_put_away(s, e)) add_ours(&lines, e->key, &e->said);
+        if (is_unmentioned || is_restorable(s, e)) add_native_line(&lines, e->key, &e->stored);
     }
     struct checkpoint_job *x = new_job(s, dir, false);
-    for (int file = OURS; file < FILES; file++) finish_text(x, file, &lines);
-    x->crc = crc32c(x->texts[OURS].base, x->texts[OURS].size);
+    for (int file = NATIVE; file < FILES; file++) finish_text(x, file, &lines);
+    x->crc = crc32c(x->texts[NATIVE].base, x->texts[NATIVE].size);
     char sum[32];
     int sum_size = snprintf(sum, sizeof sum, SUM_WORD "%08x\n", x->crc);
-    write_bytes(&x->texts[OURS], sum, (size_t)sum_size);
+    write_bytes(&x->texts[NATIVE], sum, (size_t)sum_size);
     /* The previous write may not be durable. */
     x->must_be_durable = d->checkpoint_is_due || c->has_last;
-    bool is_logged = x->crc == c->crc && !x->must_be_durable && !x->removes_stale;
+    bool is_unchanged = x->crc == c->crc && !x->must_be_durable && !x->removes_stale;
     d->checkpoint_is_due = false;
-    if (is_logged) {
+    if (is_unchanged) {
         c->job = NULL;
-        for (int file = OURS; file < FILES; file++) writer_close(&x->texts[file]);
+        for (int file = NATIVE; file < FILES; file++) writer_close(&x->texts[file]);
         free(x);
     } else {
         env_submit(s->env, &x->job);
@@ -501,7 +492,7 @@ uint64_t checkpoint_turn(struct shard *s)
     bool is_time = due_ms <= now_ms;
     for (uint32_t i = 0; i < s->options->log_dir_count; i++) {
         const struct host_dir *d = &s->host.dirs[i];
-        if (s->checkpoints[i].job != NULL || d->is_dead) continue;
+        if (s->checkpoints[i].job != NULL || d->is_offline) continue;
         if (is_time || d->checkpoint_is_due) write_now(s, i);
     }
     if (!is_time) return due_ms;
@@ -517,7 +508,7 @@ bool checkpoint_write_last(struct shard *s)
     bool any = false;
     for (uint32_t i = 0; i < s->options->log_dir_count; i++) {
         struct dir_checkpoint *c = &s->checkpoints[i];
-        if (c->has_last || s->host.dirs[i].is_dead) continue;
+        if (c->has_last || s->host.dirs[i].is_offline) continue;
         CHECK(c->job == NULL);
         c->has_last = true;
         write_now(s, i);
@@ -531,14 +522,14 @@ bool checkpoint_write_last(struct shard *s)
 static void free_job(struct checkpoint_job *x)
 {
     if (x == NULL) return;
-    for (int file = OURS; file < FILES; file++) {
+    for (int file = NATIVE; file < FILES; file++) {
         for (uint32_t i = 0; i < SHARDS_MAX; i++) free(x->loaded[file][i]);
         writer_close(&x->texts[file]);
     }
     free(x);
 }
 
-static void remove_doomed(const struct shard *s, uint32_t dir)
+static void remove_deleted(const struct shard *s, uint32_t dir)
 {
     for (struct partition *p = s->partitions; p != NULL; p = p->hh.next) {
         if (p->dir == dir) partition_remove_files(p);
@@ -549,14 +540,15 @@ static void on_written(struct shard *s, const struct checkpoint_job *x)
 {
     struct dir_checkpoint *c = &s->checkpoints[x->number];
     c->crc = x->job.rc == 0 ? x->crc : 0;
-    if (s->host.dirs[x->number].is_dead) return;
+    if (s->host.dirs[x->number].is_offline) return;
     if (x->job.rc != 0) {
         char why[DIR_WHY_SIZE];
-        (void)snprintf(why, sizeof why, "the checkpoints in %s: %s", x->dir, err_text(x->job.rc));
+        (void)snprintf(why, sizeof why, "cannot write the checkpoints in %s: %s", x->dir,
+                       err_text(x->job.rc));
         bool is_last = s->options->log_dir_count == 1 || x->job.rc == -ERR_FULL;
         if (is_last) log_warn(s->env, "%s", why);
-        if (!is_last) host_dir_died(&s->host, x->number, why);
-        if (is_last) remove_doomed(s, x->number); /* That may free space. */
+        if (!is_last) host_fail_dir(&s->host, x->number, why);
+        if (is_last) remove_deleted(s, x->number); /* That may free space. */
         return;
     }
     c->is_stale_removed = c->is_stale_removed || x->removes_stale;

@@ -1,6 +1,6 @@
 #include "broker/maintenance/cleaner.h"
 
-#include "broker/partition/room.h"
+#include "broker/partition/space.h"
 #include "common/check.h"
 #include "proto/topic_configs.h"
 
@@ -13,11 +13,11 @@ static uint64_t setting(const struct shard *s, const char *name, uint64_t starte
     return (uint64_t)broker_config_number(&s->image, s->options->id, name);
 }
 
-static uint64_t rest_until_ms(const struct shard *s, uint64_t now_ms)
+static uint64_t backoff_until_ms(const struct shard *s, uint64_t now_ms)
 {
-    uint64_t rest_ms = setting(s, "log.cleaner.backoff.ms", s->options->cleaner_backoff_ms);
-    if (rest_ms == 0) rest_ms = 1; /* Kafka accepts 0: no pause. */
-    return rest_ms < ENV_NEVER - now_ms ? now_ms + rest_ms : ENV_NEVER;
+    uint64_t backoff_ms = setting(s, "log.cleaner.backoff.ms", s->options->cleaner_backoff_ms);
+    if (backoff_ms == 0) backoff_ms = 1; /* Kafka accepts 0: no pause. */
+    return backoff_ms < ENV_NEVER - now_ms ? now_ms + backoff_ms : ENV_NEVER;
 }
 
 static struct journal_cleaning cleaning_of(const struct shard *s, const struct partition *p)
@@ -26,34 +26,34 @@ static struct journal_cleaning cleaning_of(const struct shard *s, const struct p
         .wall_ms = env_wall_ms(s->env),
         .delete_retention_ms = p->config.delete_retention_ms,
         /* A tombstone may delete a value that has already been copied. */
-        .keeps_tombstones = p->move != NULL,
+        .keeps_tombstones = p->mover.move != NULL,
         .min_lag_ms = p->config.compaction_lag_min_ms,
         .max_lag_ms = p->config.compaction_lag_max_ms,
         .limit = p->replica.high_watermark,
-        .floor_bytes = room_floor(&s->host, p->dir),
+        .floor_bytes = space_compaction_floor(&s->host, p->dir),
     };
 }
 
 /* Another pass would fill the disk up to its limit and fail again. */
-static bool still_lacks_room(const struct shard *s, const struct partition *p,
-                             const struct journal_dirt *dirt)
+static bool is_still_out_of_space(const struct shard *s, const struct partition *p,
+                                  const struct journal_cleanable *dirt)
 {
-    const struct clean_lack *then = &p->clean_lack;
-    if (!then->is_known) return false;
+    const struct partition_cleaner *then = &p->cleaner;
+    if (!then->ran_out_of_space) return false;
     /* With much more dirty data, the compacted log may be smaller now. */
     if (dirt->dirty_bytes > then->dirty_bytes + then->dirty_bytes / 2) return false;
-    uint64_t margin = (then->room_bytes + room_floor(&s->host, p->dir)) / 8;
-    return room_for_compaction(&s->host, p->dir) <= then->room_bytes + margin;
+    uint64_t margin = (then->free_bytes + space_compaction_floor(&s->host, p->dir)) / 8;
+    return space_for_compaction(&s->host, p->dir) <= then->free_bytes + margin;
 }
 
 /* Returns the share of dirty bytes in parts per 10,000; 0 if no compaction is needed. */
 static uint32_t need_of(const struct shard *s, const struct partition *p)
 {
-    if (p->state != PARTITION_READY || !p->config.is_compacted || p->is_swapping) return 0;
+    if (p->state != PARTITION_READY || !p->config.is_compacted || p->mover.is_swapping) return 0;
     struct journal_cleaning how = cleaning_of(s, p);
-    struct journal_dirt dirt = journal_dirt(p->journal, &how);
-    if (still_lacks_room(s, p, &dirt)) return 0;
-    return journal_dirt_need(&dirt, p->config.dirty_part_min);
+    struct journal_cleanable dirt = journal_cleanable(p->journal, &how);
+    if (is_still_out_of_space(s, p, &dirt)) return 0;
+    return journal_clean_priority(&dirt, p->config.dirty_part_min);
 }
 
 static bool begin(struct shard *s)
@@ -76,17 +76,17 @@ static bool begin(struct shard *s)
     return true;
 }
 
-static void note_lack(const struct shard *s, struct partition *p)
+static void note_out_of_space(const struct shard *s, struct partition *p)
 {
     struct journal_cleaning how = cleaning_of(s, p);
-    struct clean_lack *lack = &p->clean_lack;
-    lack->dirty_bytes = journal_dirt(p->journal, &how).dirty_bytes;
+    struct partition_cleaner *state = &p->cleaner;
+    state->dirty_bytes = journal_cleanable(p->journal, &how).dirty_bytes;
     env_log(s->env, LOG_WARN,
-            "%s-%d is not compacted before there is more room in log.dirs %s: %llu bytes are left "
-            "beside the reserve (log.reserve.bytes). Delete what is not needed, or move partitions "
-            "to another disk or broker",
+            "%s-%d: compaction is paused until log directory %s has more free space: %llu bytes "
+            "are free beyond the reserve (log.reserve.bytes). Delete unneeded data, or move "
+            "partitions to another disk or broker",
             p->topic, p->key.partition, s->options->log_dirs[p->dir],
-            (unsigned long long)lack->room_bytes);
+            (unsigned long long)state->free_bytes);
 }
 
 /* Ends a pass. Returns true if it has made progress. */
@@ -94,15 +94,15 @@ static bool end(struct shard *s)
 {
     struct partition *p = s->cleaning;
     s->cleaning = NULL;
-    bool got_on = journal_cleaned(p->journal) > s->cleaning_from;
-    p->clean_lack.is_known = journal_clean_lacked(p->journal, &p->clean_lack.room_bytes);
-    if (p->clean_lack.is_known) {
-        note_lack(s, p);
+    bool has_progress = journal_cleaned(p->journal) > s->cleaning_from;
+    p->cleaner.ran_out_of_space = journal_clean_was_full(p->journal, &p->cleaner.free_bytes);
+    if (p->cleaner.ran_out_of_space) {
+        note_out_of_space(s, p);
         return false;
     }
-    env_log(s->env, got_on ? LOG_INFO : LOG_WARN, "%s-%d: %s", p->topic, p->key.partition,
+    env_log(s->env, has_progress ? LOG_INFO : LOG_WARN, "%s-%d: %s", p->topic, p->key.partition,
             journal_clean_report(p->journal));
-    return got_on;
+    return has_progress;
 }
 
 uint64_t cleaner_turn(struct shard *s)
@@ -112,13 +112,13 @@ uint64_t cleaner_turn(struct shard *s)
     if (s->cleaning != NULL) {
         if (journal_is_cleaning(s->cleaning->journal)) return ENV_NEVER; /* A job is running. */
         /* After a pass without progress, wait before the next one. */
-        s->next_clean_ms = end(s) ? now_ms : rest_until_ms(s, now_ms);
+        s->next_clean_ms = end(s) ? now_ms : backoff_until_ms(s, now_ms);
     }
     if (s->partition_count == 0) return ENV_NEVER;
     if (s->host.clean_is_due) s->next_clean_ms = now_ms;
     s->host.clean_is_due = false;
     if (s->next_clean_ms <= now_ms) {
-        s->next_clean_ms = rest_until_ms(s, now_ms);
+        s->next_clean_ms = backoff_until_ms(s, now_ms);
         if (begin(s)) return ENV_NEVER;
     }
     return s->next_clean_ms;
@@ -126,7 +126,7 @@ uint64_t cleaner_turn(struct shard *s)
 
 void cleaner_on_image(struct shard *s)
 {
-    uint64_t latest = rest_until_ms(s, env_now_ms(s->env));
+    uint64_t latest = backoff_until_ms(s, env_now_ms(s->env));
     if (s->next_clean_ms > latest) s->next_clean_ms = latest;
 }
 

@@ -9,8 +9,8 @@
  * All partitions are checked every log.cleaner.backoff.ms, and also when a closed segment has
  * become durable and committed.
  *
- * Compaction leaves free space for producers (room_floor()). A partition for which there is too
- * little space is skipped until there is more, or until it has much more dirty data.
+ * Compaction leaves free space for producers (space_compaction_floor()). A partition for which
+ * there is too little space is skipped until there is more, or until it has much more dirty data.
  */
 #ifndef BROKER_MAINTENANCE_CLEANER_H
 #define BROKER_MAINTENANCE_CLEANER_H

@@ -39,7 +39,7 @@ struct missed {
 bool deleted_replicas_is_final(const struct shard *s, struct uuid topic_id)
 {
     return meta_topic_by_id(&s->image, topic_id) == NULL &&
-           meta_retired_find(&s->image, topic_id) == NULL;
+           meta_deleted_find(&s->image, topic_id) == NULL;
 }
 
 /* ---- Jobs ---- */
@@ -60,9 +60,9 @@ static void run_remove(struct fs *fs, struct job *job)
     for (uint32_t i = 0; i < x->count; i++) {
         int32_t number = x->numbers[i];
         char path[FS_PATH_MAX];
-        struct uuid whose;
-        directory_deleted(x->dir, x->topic, number, x->topic_id, path);
-        if (directory_identity(fs, path, &whose) != -ERR_ABSENT) remove_directory(fs, x, path);
+        struct uuid owner_id;
+        directory_deleted_path(x->dir, x->topic, number, x->topic_id, path);
+        if (dir_read_topic_id(fs, path, &owner_id) != -ERR_ABSENT) remove_directory(fs, x, path);
     }
 }
 
@@ -72,12 +72,13 @@ static void run_mark_deleted(struct fs *fs, struct job *job)
 {
     struct deleted_job *x = (struct deleted_job *)(void *)job;
     char path[FS_PATH_MAX], deleted[FS_PATH_MAX];
-    struct uuid whose = {0};
+    struct uuid owner_id = {0};
     CHECK(x->count == 1);
     directory_path(x->dir, x->topic, x->numbers[0], path);
-    directory_deleted(x->dir, x->topic, x->numbers[0], x->topic_id, deleted);
-    bool is_its = directory_identity(fs, path, &whose) == 0 && uuid_equal(whose, x->topic_id);
-    job->rc = is_its ? fs->ops->rename(fs, path, deleted) : 0;
+    directory_deleted_path(x->dir, x->topic, x->numbers[0], x->topic_id, deleted);
+    bool is_owner =
+        dir_read_topic_id(fs, path, &owner_id) == 0 && uuid_equal(owner_id, x->topic_id);
+    job->rc = is_owner ? fs->ops->rename(fs, path, deleted) : 0;
     if (job->rc != 0) (void)snprintf(x->failed, sizeof x->failed, "%s", path);
 }
 
@@ -110,7 +111,7 @@ static void note_entry(void *arg, const struct fs_entry *entry)
     x->found[x->found_count++] = name;
 }
 
-static void run_look(struct fs *fs, struct job *job)
+static void run_list(struct fs *fs, struct job *job)
 {
     struct deleted_job *x = (struct deleted_job *)(void *)job;
     job->rc = fs->ops->list(fs, x->dir, note_entry, x);
@@ -175,7 +176,7 @@ static void mark_deleted(struct shard *s, uint32_t dir, struct uuid topic_id, co
 {
     struct deleted_job *x = new_job(s, dir, run_mark_deleted);
     x->job.lane = dir_lane(s->options, dir, directory_hash(topic, number));
-    x->job.is_patient = true;
+    x->job.is_low_priority = true;
     x->topic_id = topic_id;
     (void)snprintf(x->topic, sizeof x->topic, "%s", topic);
     x->numbers = calloc(1, sizeof *x->numbers);
@@ -186,12 +187,13 @@ static void mark_deleted(struct shard *s, uint32_t dir, struct uuid topic_id, co
 
 /* Returns the directory that was found at the start under that name and that no partition has
  * opened. */
-static const struct dir_entry *find_stranger(const struct shard *s, const char *topic,
+static const struct dir_entry *find_unopened(const struct shard *s, const char *topic,
                                              int32_t number)
 {
     if (shard_of_partition(s->options, topic, number) != s->number) return NULL;
     const struct dir_entry *e = log_dirs_find(s->host.log_dirs, topic, number);
-    bool is_one = e != NULL && !e->is_taken && e->dir != DIR_NONE && !s->host.dirs[e->dir].is_dead;
+    bool is_one =
+        e != NULL && !e->is_taken && e->dir != DIR_NONE && !s->host.dirs[e->dir].is_offline;
     return is_one ? e : NULL;
 }
 
@@ -199,7 +201,7 @@ static void mark_deleted_unowned(struct shard *s, struct uuid topic_id, const ch
                                  int32_t first, uint32_t count)
 {
     for (int32_t number = first; number < first + (int32_t)count; number++) {
-        const struct dir_entry *e = find_stranger(s, topic, number);
+        const struct dir_entry *e = find_unopened(s, topic, number);
         if (e != NULL) mark_deleted(s, e->dir, topic_id, topic, number);
     }
 }
@@ -207,7 +209,7 @@ static void mark_deleted_unowned(struct shard *s, struct uuid topic_id, const ch
 void deleted_replicas_miss(struct shard *s, struct uuid topic_id, const char *topic, uint32_t count)
 {
     uint32_t number = 0;
-    while (number < count && find_stranger(s, topic, (int32_t)number) == NULL) number++;
+    while (number < count && find_unopened(s, topic, (int32_t)number) == NULL) number++;
     if (number == count) return;
 
     struct missed *x = calloc(1, sizeof *x);
@@ -226,7 +228,7 @@ void deleted_replicas_remove(struct shard *s, struct uuid topic_id, const char *
     mark_deleted_unowned(s, topic_id, topic, first, count);
 
     for (uint32_t dir = 0; dir < s->options->log_dir_count; dir++) {
-        if (!s->host.dirs[dir].is_dead) remove_from(s, dir, topic_id, topic, first, count);
+        if (!s->host.dirs[dir].is_offline) remove_from(s, dir, topic_id, topic, first, count);
     }
 }
 
@@ -239,8 +241,8 @@ uint32_t deleted_replicas_find(const struct shard *s, struct uuid topic_id, cons
 
 /* Remembers the directory in case the topic is restored in this run: at the start it was found only
  * under its plain name. */
-static void note_place(struct shard *s, uint32_t dir, const struct meta_retired *retired,
-                       int32_t number)
+static void remember_dir(struct shard *s, uint32_t dir, const struct meta_deleted *retired,
+                         int32_t number)
 {
     const struct dir_entry *e = log_dirs_find(s->host.log_dirs, retired->topic->name, number);
     if (e == NULL || e->dir != dir || e->is_taken) return;
@@ -249,14 +251,14 @@ static void note_place(struct shard *s, uint32_t dir, const struct meta_retired 
 }
 
 /* Marks the replicas of a topic that was deleted while this broker was down. */
-static void bury(struct shard *s, uint32_t dir, const struct meta_retired *retired)
+static void mark_topic_deleted(struct shard *s, uint32_t dir, const struct meta_deleted *retired)
 {
     const struct meta_topic *topic = retired->topic;
     for (int32_t number = 0; number < (int32_t)topic->partition_count; number++) {
         if (!id_set_has(&topic->partitions[number].replicas, s->options->id)) continue;
         if (shard_of_partition(s->options, topic->name, number) != s->number) continue;
         if (shard_partition(s, retired->id, number) != NULL) continue;
-        note_place(s, dir, retired, number);
+        remember_dir(s, dir, retired, number);
         mark_deleted(s, dir, retired->id, topic->name, number);
     }
 }
@@ -265,10 +267,10 @@ void deleted_replicas_sweep(struct shard *s)
 {
     if (s->host.is_stopping) return;
     for (uint32_t dir = 0; dir < s->options->log_dir_count; dir++) {
-        if (s->host.dirs[dir].is_dead) continue;
-        const struct meta_retired *x;
-        for (x = s->image.retired; x != NULL; x = x->hh.next) bury(s, dir, x);
-        if (s->number == 1) submit(s, new_job(s, dir, run_look));
+        if (s->host.dirs[dir].is_offline) continue;
+        const struct meta_deleted *x;
+        for (x = s->image.deleted; x != NULL; x = x->hh.next) mark_topic_deleted(s, dir, x);
+        if (s->number == 1) submit(s, new_job(s, dir, run_list));
     }
     const struct missed *x;
     LIST_FOREACH(x, &s->missed, link) mark_deleted_unowned(s, x->topic_id, x->topic, 0, x->count);
@@ -285,12 +287,12 @@ bool deleted_replicas_have_missed(const struct shard *s, const char *topic)
 }
 
 /* Removes those of the found replicas whose deletion is final. */
-static void on_looked(struct shard *s, const struct deleted_job *looked)
+static void on_listed(struct shard *s, const struct deleted_job *listed)
 {
-    struct deleted_job *x = new_job(s, looked->dir_index, run_found);
-    for (uint32_t i = 0; i < looked->found_count; i++) {
+    struct deleted_job *x = new_job(s, listed->dir_index, run_found);
+    for (uint32_t i = 0; i < listed->found_count; i++) {
         struct uuid id;
-        struct fs_entry entry = {.name = looked->found[i], .is_dir = true};
+        struct fs_entry entry = {.name = listed->found[i], .is_dir = true};
         if (dir_name_is_deleted(entry.name, &id) && deleted_replicas_is_final(s, id))
             note_entry(x, &entry);
     }
@@ -311,12 +313,12 @@ void deleted_replicas_on_job(struct shard *s, struct job *job)
                  err_text(job->rc));
     }
     if (x->removed > 0 && x->topic[0] != 0) {
-        log_info(s->env, "topic %s: its deletion is final: %u folders removed", x->topic,
+        log_info(s->env, "topic %s: its deletion is final: %u directories removed", x->topic,
                  x->removed);
     } else if (x->removed > 0) {
-        log_info(s->env, "deleted topics: %u folders that were left over removed", x->removed);
+        log_info(s->env, "deleted topics: %u leftover directories removed", x->removed);
     }
-    if (job->run == run_look && job->rc == 0) on_looked(s, x);
+    if (job->run == run_list && job->rc == 0) on_listed(s, x);
     if (job->run == run_mark_deleted && job->rc == 0 && !s->host.is_stopping &&
         deleted_replicas_is_final(s, x->topic_id))
         remove_from(s, x->dir_index, x->topic_id, x->topic, x->numbers[0], 1);

@@ -5,10 +5,10 @@
 #include "broker/partition/partition.h"
 #include "common/check.h"
 
-#define AGAIN_MS 1000
+#define REPEAT_MS 1000
 #define OPENING_MS 50 /* Sooner while a log is being opened: an election waits for it. */
 
-static bool is_wanted(const struct partition *p)
+static bool needs_report(const struct partition *p)
 {
     return p->state == PARTITION_READY && p->replica.leader == META_NOBODY &&
            p->replica.partition_epoch >= 0;
@@ -16,49 +16,50 @@ static bool is_wanted(const struct partition *p)
 
 /* The log is being opened or truncated, or an earlier replica is still closing. No event reports
  * the end of that. */
-static bool may_be_wanted(const struct partition *p)
+static bool may_need_report(const struct partition *p)
 {
     return p->state != PARTITION_READY && p->state != PARTITION_FAILED;
 }
 
-static void say_end(struct post_ends *post, struct partition *p)
+static void add_log_end(struct post_ends *post, struct partition *p)
 {
-    p->reported_end_epoch = p->replica.leader_epoch;
+    p->log_ends.reported_epoch = p->replica.leader_epoch;
     post->ends[post->count++] = (struct rpc_log_end){
         .topic_id = p->key.topic_id,
         .partition = p->key.partition,
         .epoch = epochs_last(journal_epochs(p->journal)),
         .end = journal_written(p->journal),
-        .had_more = journal_had_more(p->journal) || p->lacks_end,
+        .had_more = journal_dropped_valid(p->journal) || p->loss.is_detected,
     };
 }
 
-uint64_t ends_turn(struct shard *s, bool is_news)
+uint64_t log_ends_turn(struct shard *s, bool image_changed)
 {
     uint64_t now_ms = env_now_ms(s->env);
-    if (!is_news && now_ms < s->ends_due_ms) return s->ends_due_ms;
+    if (!image_changed && now_ms < s->log_ends_due_ms) return s->log_ends_due_ms;
 
-    bool is_all = now_ms >= s->ends_all_due_ms;
-    if (is_all) s->ends_all_due_ms = now_ms + AGAIN_MS;
-    s->ends_due_ms = ENV_NEVER;
+    bool is_all = now_ms >= s->log_ends_all_due_ms;
+    if (is_all) s->log_ends_all_due_ms = now_ms + REPEAT_MS;
+    s->log_ends_due_ms = ENV_NEVER;
     struct post_ends *post = NULL;
     struct partition *p, *next;
     HASH_ITER(hh, s->partitions, p, next)
     {
-        uint64_t due_ms = may_be_wanted(p) ? now_ms + OPENING_MS : s->ends_all_due_ms;
-        if ((is_wanted(p) || may_be_wanted(p)) && due_ms < s->ends_due_ms) s->ends_due_ms = due_ms;
-        bool is_reported = !is_all && p->reported_end_epoch == p->replica.leader_epoch;
-        if (!is_wanted(p) || is_reported) continue;
+        uint64_t due_ms = may_need_report(p) ? now_ms + OPENING_MS : s->log_ends_all_due_ms;
+        if ((needs_report(p) || may_need_report(p)) && due_ms < s->log_ends_due_ms)
+            s->log_ends_due_ms = due_ms;
+        bool is_reported = !is_all && p->log_ends.reported_epoch == p->replica.leader_epoch;
+        if (!needs_report(p) || is_reported) continue;
         if (post == NULL) {
             post = calloc(1, sizeof *post);
             CHECK(post != NULL);
             post->post.link.kind = POST_ENDS;
         }
-        say_end(post, p);
+        add_log_end(post, p);
         if (post->count < POST_ENDS_MAX) continue;
         shard_post(s, BROKER_LINK_ACTOR, &post->post);
         post = NULL;
     }
     if (post != NULL) shard_post(s, BROKER_LINK_ACTOR, &post->post);
-    return s->ends_due_ms;
+    return s->log_ends_due_ms;
 }

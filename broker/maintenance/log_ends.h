@@ -11,6 +11,6 @@
 /* Reports each replica as soon as its log is open, and all of them again every second: a shard does
  * not know whether the active controller has received a report. Returns the time of the next
  * report. */
-uint64_t ends_turn(struct shard *s, bool is_news);
+uint64_t log_ends_turn(struct shard *s, bool image_changed);
 
 #endif

@@ -46,7 +46,7 @@ uint64_t scrubber_turn(struct shard *s)
     uint64_t piece = rate < PIECE_MIN_BYTES ? PIECE_MIN_BYTES : rate;
     while (s->scrubbing != NULL) {
         struct partition *p = s->scrubbing;
-        bool may = p->state == PARTITION_READY && !p->is_swapping;
+        bool may = p->state == PARTITION_READY && !p->mover.is_swapping;
         if (may && journal_is_scrubbing(p->journal)) {
             /* The disk is slower than the configured rate. */
             s->next_scrub_ms = now_ms + SLOW_MS;

@@ -10,8 +10,8 @@
 #include "proto/kafka_errors.h"
 #include "proto/msg/api_versions.h"
 
-#define COMPLAINTS_WINDOW_MS 10000
-#define COMPLAINTS_MAX 10
+#define WARNINGS_WINDOW_MS 10000
+#define WARNINGS_MAX 10
 
 static struct conn *find_conn(struct shard *s, uint64_t id)
 {
@@ -57,7 +57,7 @@ static void pause_conn(struct shard *s, struct conn *c, enum conn_pause why)
     c->pauses |= why;
 }
 
-/* Nothing is handled here: whoever calls is in the middle of something. */
+/* The backlog is handled later, in conns_turn(): the callers are not reentrant. */
 static void resume_conn(struct shard *s, struct conn *c, enum conn_pause why)
 {
     if ((c->pauses & why) == 0) return;
@@ -68,8 +68,8 @@ static void resume_conn(struct shard *s, struct conn *c, enum conn_pause why)
     TAILQ_INSERT_TAIL(&s->ready, c, ready_link);
 }
 
-/* Its request is over. */
-static void forget_bytes(struct shard *s, const struct buf *frame)
+/* Releases the memory quota of a finished request. */
+static void release_bytes(struct shard *s, const struct buf *frame)
 {
     CHECK(s->frame_bytes >= frame->size);
 
@@ -100,13 +100,13 @@ static struct waiting_frame *new_waiting(struct shard *s, struct buf *frame)
     return w;
 }
 
-static void keep_back(struct shard *s, struct conn *c, struct buf *frame)
+static void add_to_backlog(struct shard *s, struct conn *c, struct buf *frame)
 {
     struct waiting_frame *w = new_waiting(s, frame);
     TAILQ_INSERT_TAIL(&c->backlog, w, link);
 }
 
-/* It is the next one again when the metadata are here, or are too long in coming. */
+/* Puts the frame back until the metadata arrive or the wait times out. */
 static void wait_for_metadata(struct shard *s, struct conn *c, struct buf *frame)
 {
     struct waiting_frame *w = new_waiting(s, frame);
@@ -115,7 +115,7 @@ static void wait_for_metadata(struct shard *s, struct conn *c, struct buf *frame
     s->clients_wait = true;
 }
 
-/* It is out of every list, and its frames are given up. */
+/* Removes the connection from the shard's lists and frees its backlog. */
 static void leave_lists(struct shard *s, struct conn *c)
 {
     if ((c->pauses & CONN_PAUSE_MEMORY) != 0) TAILQ_REMOVE(&s->starved, c, starved_link);
@@ -130,11 +130,11 @@ void conn_on_drained(struct shard *s, uint64_t id)
     if (c != NULL) resume_conn(s, c, CONN_PAUSE_QUEUED);
 }
 
-/* ---- Requests end. ---- */
+/* ---- Finishing requests ---- */
 
 static void destroy_request(struct shard *s, struct request *r)
 {
-    forget_bytes(s, r->frame);
+    release_bytes(s, r->frame);
     TAILQ_REMOVE(&s->requests, r, all_link);
     if (r->free_state != NULL) r->free_state(s, r->state);
     route_free(r);
@@ -161,8 +161,8 @@ void request_on_cancel_back(struct shard *s, struct post *cancel)
     if (r->is_over && r->cancels_out == 0) destroy_request(s, r);
 }
 
-/* What was not sent. When the world is gone it has the files back, and the loans of other shards
- * may be freed already. */
+/* Releases an unsent response. After the world has closed, its files are released already, and
+ * loans of other shards may be freed. */
 static void drop_pieces(struct shard *s, struct request *r)
 {
     for (uint32_t i = 0; i < r->piece_count; i++) {
@@ -172,8 +172,7 @@ static void drop_pieces(struct shard *s, struct request *r)
     r->piece_count = 0;
 }
 
-/* The request will not be answered. If other shards or partitions still work on it, it goes when
- * they are done. */
+/* Abandons a request. If its ops are still running, it is freed when they complete. */
 static void drop_request(struct shard *s, struct request *r)
 {
     r->conn = NULL;
@@ -183,10 +182,10 @@ static void drop_request(struct shard *s, struct request *r)
     } else if (r->is_done || r->is_held || r->wants_ids) {
         free_request(s, r);
     }
-    /* Otherwise it is on its way to the link and back, which frees it (request_is_dropped). */
+    /* Otherwise a cross-shard request is pending, and finish() frees it later. */
 }
 
-static void forget_conn(struct shard *s, struct conn *c)
+static void free_conn(struct shard *s, struct conn *c)
 {
     struct request *r;
     while ((r = TAILQ_FIRST(&c->requests)) != NULL) {
@@ -212,28 +211,29 @@ static const char *reason_text(enum env_reason reason)
     case ENV_REASON_EOF:
     case ENV_REASON_RESET:
     case ENV_REASON_REFUSED:
-    case ENV_REASON_SILENT:
+    case ENV_REASON_TIMEOUT:
     case ENV_REASON_NAME:
     case ENV_REASON_LOCAL: return NULL;
     }
     UNREACHABLE();
 }
 
-bool conn_may_complain(struct shard *s)
+bool conn_may_log(struct shard *s)
 {
-    struct complaints *c = &s->complaints;
+    struct log_limit *c = &s->log_limit;
     uint64_t now_ms = env_now_ms(s->env);
-    if (now_ms - c->since_ms >= COMPLAINTS_WINDOW_MS) {
-        if (c->held_back > 0) {
+    if (now_ms - c->since_ms >= WARNINGS_WINDOW_MS) {
+        if (c->suppressed > 0) {
             log_warn(s->env,
-                     "%u more lines about what clients sent were held back; /metrics counts them",
-                     c->held_back);
+                     "%u more messages about invalid client requests were suppressed; /metrics "
+                     "counts them",
+                     c->suppressed);
         }
-        *c = (struct complaints){.since_ms = now_ms};
+        *c = (struct log_limit){.since_ms = now_ms};
     }
-    bool may = c->said < COMPLAINTS_MAX;
-    c->said += may;
-    c->held_back += !may;
+    bool may = c->logged < WARNINGS_MAX;
+    c->logged += may;
+    c->suppressed += !may;
     return may;
 }
 
@@ -244,37 +244,37 @@ void conn_on_closed(struct shard *s, uint64_t id, enum env_reason reason)
 
     const char *text = reason_text(reason);
     if (text != NULL) {
-        s->numbers.connections_closed_hostile++;
-        if (conn_may_complain(s))
+        s->numbers.connections_closed_invalid++;
+        if (conn_may_log(s))
             log_warn(s->env, "connection from %s closed: it sent %s", c->address, text);
     }
-    forget_conn(s, c);
+    free_conn(s, c);
 }
 
 static void close_conn(struct shard *s, struct conn *c, const char *why)
 {
     s->numbers.requests_refused++;
-    if (why != NULL && conn_may_complain(s))
+    if (why != NULL && conn_may_log(s))
         log_warn(s->env, "connection from %s closed: %s", c->address, why);
     env_close(s->env, c->id, true);
-    forget_conn(s, c);
+    free_conn(s, c);
 }
 
-static void send_answer(struct shard *s, struct conn *c, struct request *r)
+static void send_response(struct shard *s, struct conn *c, struct request *r)
 {
-    c->answer_count = c->answer_count == INT32_MAX ? 0 : c->answer_count + 1;
-    c->answers_ms[c->answer_count % CONN_ANSWERS_KEPT] = env_now_ms(s->env);
+    c->response_count = c->response_count == INT32_MAX ? 0 : c->response_count + 1;
+    c->responses_ms[c->response_count % CONN_RESPONSES_KEPT] = env_now_ms(s->env);
     env_send(s->env, c->id, r->pieces, r->piece_count);
 }
 
 uint64_t conn_answered_ms(const struct conn *c, int32_t number)
 {
-    if (number <= 0 || number > c->answer_count) return 0;
-    if (number <= c->answer_count - CONN_ANSWERS_KEPT) return 0;
-    return c->answers_ms[number % CONN_ANSWERS_KEPT];
+    if (number <= 0 || number > c->response_count) return 0;
+    if (number <= c->response_count - CONN_RESPONSES_KEPT) return 0;
+    return c->responses_ms[number % CONN_RESPONSES_KEPT];
 }
 
-/* Sends what is answered, in order. May forget the connection. */
+/* Sends the finished responses in order. May free the connection. */
 static void flush_conn(struct shard *s, struct conn *c)
 {
     struct request *r;
@@ -287,7 +287,7 @@ static void flush_conn(struct shard *s, struct conn *c)
             return;
         }
         for (uint32_t i = 0; i < r->piece_count; i++) s->numbers.bytes_out += r->pieces[i].size;
-        if (r->piece_count > 0) send_answer(s, c, r);
+        if (r->piece_count > 0) send_response(s, c, r);
         r->piece_count = 0;
         free_request(s, r);
     }
@@ -317,9 +317,18 @@ int request_decode(struct shard *s, struct request *r, struct slice body, void *
     return kafka_decode(r->api->request, r->version, body, &s->scratch, out);
 }
 
-static void fail_answer(struct shard *s, struct request *r, int rc)
+bool request_decode_again(struct shard *s, struct request *r, void *out)
 {
-    log_error(s->env, "the answer to %s version %d cannot be encoded: %s", r->api->name,
+    struct kafka_request_header h;
+    struct slice body;
+    s->scratch.used = 0;
+    if (kafka_request_open(buf_slice(r->frame), &h, &body) != FRAME_OK) return false;
+    return request_decode(s, r, body, out) == 0;
+}
+
+static void fail_response(struct shard *s, struct request *r, int rc)
+{
+    log_error(s->env, "the response to %s version %d cannot be encoded: %s", r->api->name,
               r->version.number, err_text(rc));
     r->close_after = true;
     finish(s, r);
@@ -341,7 +350,7 @@ void request_answer(struct shard *s, struct request *r, const void *message)
     int rc = kafka_encode(r->api->response, r->version, message, &s->out);
     if (rc == 0) rc = kafka_frame_end(&s->out, start, NULL, 0);
     if (rc != 0) {
-        fail_answer(s, r, rc);
+        fail_response(s, r, rc);
         return;
     }
     answer_bytes(s, r);
@@ -354,14 +363,14 @@ void request_answer_body(struct shard *s, struct request *r, struct slice body)
     write_slice(&s->out, body);
     int rc = kafka_frame_end(&s->out, start, NULL, 0);
     if (rc != 0) {
-        fail_answer(s, r, rc);
+        fail_response(s, r, rc);
         return;
     }
     answer_bytes(s, r);
 }
 
-/* Pieces of memory and of files in turn. Every range that has a splice is used up. */
-static void cut_pieces(struct request *r, struct buf *bytes, const struct splices *splices)
+/* Builds alternating pieces of memory and files. Takes over the file reference of each splice. */
+static void build_pieces(struct request *r, struct buf *bytes, const struct splices *splices)
 {
     r->pieces = calloc(2 * (size_t)splices->count + 1, sizeof *r->pieces);
     CHECK(r->pieces != NULL);
@@ -394,38 +403,38 @@ void request_answer_spliced(struct shard *s, struct request *r, const void *mess
     }
     if (rc == 0) rc = kafka_frame_end(&s->out, start, &splices, 0);
     if (rc != 0) {
-        fail_answer(s, r, rc);
+        fail_response(s, r, rc);
         return;
     }
-    cut_pieces(r, buf_of(writer_slice(&s->out)), &splices);
+    build_pieces(r, buf_of(writer_slice(&s->out)), &splices);
     finish(s, r);
 }
 
 void request_answer_nothing(struct shard *s, struct request *r, bool went_wrong)
 {
-    r->has_no_answer = true;
+    r->has_no_response = true;
     r->close_after = went_wrong;
     finish(s, r);
 }
 
 /* ---- Frames. ---- */
 
-/* KIP-511: whatever version is asked for, the answer tells which ones there are. */
+/* KIP-511: the response to an unsupported version lists the supported ones. */
 static void answer_unknown_api_versions(struct shard *s, struct request *r)
 {
-    struct api_versions_response answer;
-    kafka_defaults(&schema_api_versions_response, &answer);
+    struct api_versions_response response;
+    kafka_defaults(&schema_api_versions_response, &response);
     struct api_versions_response_api_key only = {.api_key = KAFKA_API_API_VERSIONS,
                                                  .min_version = r->api->version_min,
                                                  .max_version = r->api->version_max};
-    answer.error_code = KAFKA_UNSUPPORTED_VERSION;
-    answer.api_keys = (struct array){.items = &only, .count = 1};
+    response.error_code = KAFKA_UNSUPPORTED_VERSION;
+    response.api_keys = (struct array){.items = &only, .count = 1};
     r->version = kafka_api_version(r->api, 0);
-    request_answer(s, r, &answer);
+    request_answer(s, r, &response);
 }
 
-/* "A parked fetch is answered at once when the same connection sends its next request." */
-static void call_back_parked(struct shard *s, struct conn *c)
+/* A parked fetch is answered immediately when its connection sends the next request. */
+static void recall_parked(struct shard *s, struct conn *c)
 {
     struct request *r;
     TAILQ_FOREACH(r, &c->requests, link)
@@ -437,7 +446,7 @@ static void call_back_parked(struct shard *s, struct conn *c)
 static struct request *admit(struct shard *s, struct conn *c, struct buf *frame,
                              const struct kafka_request_header *h)
 {
-    call_back_parked(s, c);
+    recall_parked(s, c);
     struct request *r = zeroed(sizeof *r);
     r->conn = c;
     r->api = h->api;
@@ -445,7 +454,6 @@ static struct request *admit(struct shard *s, struct conn *c, struct buf *frame,
     r->correlation = h->correlation_id;
     r->frame = frame;
     s->frame_bytes += frame->size;
-    r->came_ms = env_now_ms(s->env);
     TAILQ_INSERT_TAIL(&c->requests, r, link);
     TAILQ_INSERT_TAIL(&s->requests, r, all_link);
     s->numbers.requests++;
@@ -462,14 +470,14 @@ static bool may_use(const struct shard *s, const struct conn *c, const struct ka
     return strcmp(s->options->listeners[c->listener].name, s->options->replication_listener) == 0;
 }
 
-/* Thousands of members say every few seconds that they live. Whoever does will say so again; and
- * whoever says anything else may be waiting for an answer before its next request. */
+/* A connection that sends a heartbeat probably sends another one next, and there may be thousands
+ * of them. After any other request, the client may be waiting for the response. */
 static void expect_heartbeat(struct shard *s, struct conn *c, int16_t api_key)
 {
     bool is = api_key == KAFKA_API_HEARTBEAT || api_key == KAFKA_API_CONSUMER_GROUP_HEARTBEAT;
-    if (c->is_heart == is) return;
-    c->is_heart = is;
-    env_patient(s->env, c->id, is);
+    if (c->last_was_heartbeat == is) return;
+    c->last_was_heartbeat = is;
+    env_set_low_priority(s->env, c->id, is);
 }
 
 static void handle_frame(struct shard *s, struct conn *c, struct buf *frame,
@@ -485,11 +493,12 @@ static void handle_frame(struct shard *s, struct conn *c, struct buf *frame,
     }
     request_handler *handler = fault == FRAME_OK ? handler_of(h.api_key) : NULL;
     if (handler == NULL || !may_use(s, c, h.api)) {
-        if (conn_may_complain(s)) {
+        if (conn_may_log(s)) {
             log_warn(s->env,
                      "connection from %s closed: request with API key %d version %d refused: %s",
                      c->address, h.api_key, h.version.number,
-                     fault != FRAME_OK ? frame_fault_text(fault) : "it is not offered here");
+                     fault != FRAME_OK ? frame_fault_text(fault)
+                                       : "the API is not supported on this listener");
         }
         buf_unref(frame);
         close_conn(s, c, NULL);
@@ -501,8 +510,8 @@ static void handle_frame(struct shard *s, struct conn *c, struct buf *frame,
         return;
     }
 
-    /* Not greeted either: librdkafka would ask whom it has greeted again and again. */
-    if (!kafka_api_is_private(h.api) && shard_is_out_of_touch(s)) {
+    /* Refuse ApiVersions too: otherwise librdkafka keeps using this broker. */
+    if (!kafka_api_is_private(h.api) && shard_has_stale_metadata(s)) {
         buf_unref(frame);
         close_conn(s, c, NULL);
         return;
@@ -512,7 +521,7 @@ static void handle_frame(struct shard *s, struct conn *c, struct buf *frame,
     struct request *r = admit(s, c, frame, &h);
     s->scratch.used = 0;
     if (!handler(s, r, body)) {
-        if (conn_may_complain(s)) {
+        if (conn_may_log(s)) {
             log_warn(s->env, "connection from %s closed: a %s request of version %d does not parse",
                      c->address, h.api->name, h.version.number);
         }
@@ -521,8 +530,8 @@ static void handle_frame(struct shard *s, struct conn *c, struct buf *frame,
     }
 }
 
-/* A follower is always read: what is kept here may be waiting for what it says. */
-static void maybe_starve(struct shard *s, uint64_t conn)
+/* Followers are never paused for memory: pending requests may wait for their fetches. */
+static void maybe_pause_for_memory(struct shard *s, uint64_t conn)
 {
     if (s->frame_bytes <= frame_bytes_max(s)) return;
     struct conn *c = find_conn(s, conn);
@@ -537,15 +546,15 @@ void request_on_frame(struct shard *s, uint64_t conn, struct buf *frame, handler
         return;
     }
     if (c->pauses != 0 || c->is_ready) {
-        keep_back(s, c, frame); /* It was on its way before we stopped reading. */
+        add_to_backlog(s, c, frame); /* It arrived before the pause. */
         return;
     }
     handle_frame(s, c, frame, handler_of);
-    maybe_starve(s, conn);
+    maybe_pause_for_memory(s, conn);
 }
 
-/* As many of what was kept back as it may have now; then it is read from again. */
-static void go_on(struct shard *s, uint64_t conn, handler_finder *handler_of)
+/* Handles the backlog up to the limits. Resumes reading when the backlog is empty. */
+static void drain_backlog(struct shard *s, uint64_t conn, handler_finder *handler_of)
 {
     struct conn *c;
     while ((c = find_conn(s, conn)) != NULL && c->pauses == 0) {
@@ -555,7 +564,7 @@ static void go_on(struct shard *s, uint64_t conn, handler_finder *handler_of)
             return;
         }
         handle_frame(s, c, frame, handler_of);
-        maybe_starve(s, conn);
+        maybe_pause_for_memory(s, conn);
     }
 }
 
@@ -580,7 +589,7 @@ bool conns_turn(struct shard *s, handler_finder *handler_of)
     while ((c = TAILQ_FIRST(&s->ready)) != NULL) {
         TAILQ_REMOVE(&s->ready, c, ready_link);
         c->is_ready = false;
-        go_on(s, c->id, handler_of);
+        drain_backlog(s, c->id, handler_of);
         any = true;
     }
     return any;
@@ -592,7 +601,7 @@ void conns_close_all(struct shard *s)
     HASH_ITER(hh, s->conns, c, next)
     {
         env_close(s->env, c->id, false);
-        forget_conn(s, c);
+        free_conn(s, c);
     }
 }
 

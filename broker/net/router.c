@@ -2,7 +2,6 @@
 
 #include <stddef.h>
 #include <stdlib.h>
-#include <string.h>
 
 #include "broker/log_dirs/preferences.h"
 #include "broker/partition/fetch.h"
@@ -64,10 +63,10 @@ static struct op_group *new_group(struct shard *s, const struct route *route, ui
 
 static uint32_t owner_of(const struct shard *s, const struct op *op)
 {
-    if (op->error != 0) return s->number; /* It goes nowhere. */
+    if (op->error != 0) return s->number; /* It is not sent. */
     if (s->options->shard_count == 1) return s->number;
     const struct meta_topic *topic = meta_topic_by_id(&s->image, op->topic_id);
-    /* Nobody has what is not there any more. */
+    /* A deleted topic has no owner. */
     return topic == NULL ? s->number : shard_of_partition(s->options, topic->name, op->partition);
 }
 
@@ -89,7 +88,7 @@ static void split(struct shard *s, const struct route *route, const struct route
     }
 }
 
-void route_go(struct shard *s, struct route *route, const struct route_limits *limits)
+void route_start(struct shard *s, struct route *route, const struct route_limits *limits)
 {
     struct request *r = route->request;
     CHECK(r->groups == NULL);
@@ -113,7 +112,7 @@ void route_go(struct shard *s, struct route *route, const struct route_limits *l
 
 struct op *route_op(const struct request *r, uint32_t slot)
 {
-    /* Within a group slots rise. */
+    /* The slots of a group are ascending. */
     for (uint32_t i = 0; i < r->group_count; i++) {
         struct op_group *g = r->groups[i];
         uint32_t low = 0, high = g->count;
@@ -153,7 +152,7 @@ void route_free(struct request *r)
     r->group_count = 0;
 }
 
-static void call_back(struct shard *s, struct op_group *g)
+static void recall(struct shard *s, struct op_group *g)
 {
     g->is_due = true;
     if (g->is_parked) waiters_wake_group(&s->host, g);
@@ -165,9 +164,9 @@ void route_cancel(struct shard *s, struct request *r)
         struct op_group *g = r->groups[i];
         if (g->kind != OP_FETCH || g->is_home) continue;
         if (g->owner == s->number) {
-            call_back(s, g);
-        } else if (!g->is_called_back) {
-            g->is_called_back = true;
+            recall(s, g);
+        } else if (!g->is_cancel_sent) {
+            g->is_cancel_sent = true;
             r->cancels_out++;
             shard_post(s, g->owner, &g->cancel);
         }
@@ -181,8 +180,8 @@ static struct op_group *group_of_cancel(struct post *cancel)
 
 void router_on_cancel(struct shard *s, struct post *cancel)
 {
-    /* It may be on its way home already, but it is not freed there before this is home too. */
-    call_back(s, group_of_cancel(cancel));
+    /* The group may have returned already, but it is not freed before this post returns. */
+    recall(s, group_of_cancel(cancel));
     env_give_back(s->env, cancel);
 }
 
@@ -200,8 +199,8 @@ struct request *router_on_cancel_back(struct post *cancel)
 static void start_op(struct shard *s, struct op *op)
 {
     if (op->error != 0) {
-        if (op->group->kind == OP_FETCH) op->fetch.says_something = true;
-        op->group->has_news = true;
+        if (op->group->kind == OP_FETCH) op->fetch.has_update = true;
+        op->group->must_respond = true;
         op_finish(&s->host, op, op->error);
         return;
     }
@@ -220,8 +219,8 @@ static void start_op(struct shard *s, struct op *op)
         return;
     }
     if (op->group->kind == OP_FETCH) {
-        op->fetch.says_something = true;
-        op->group->has_news = true;
+        op->fetch.has_update = true;
+        op->group->must_respond = true;
         op->fetch.high_watermark = -1;
         op->fetch.start = -1;
         op->fetch.diverging_epoch = -1;
@@ -236,15 +235,15 @@ void router_start_group(struct shard *s, struct op_group *g)
     g->is_parked = g->kind == OP_FETCH;
     for (uint32_t i = 0; i < g->count; i++) start_op(s, &g->ops[i]);
     if (g->kind == OP_FETCH) {
-        bool is_ready = g->pending == 0 || g->has_news || op_group_has_enough(g) ||
+        bool is_ready = g->pending == 0 || g->must_respond || op_group_has_enough(g) ||
                         g->deadline_ms <= env_now_ms(s->env);
         deadlines_add(&s->deadlines, g);
-        if (is_ready) call_back(s, g);
+        if (is_ready) recall(s, g);
     } else if (g->count == 0) {
         g->is_finished = true;
         TAILQ_INSERT_TAIL(&s->host.finished, g, link);
     } else if (!g->is_finished && (g->kind != OP_PRODUCE || g->acks != 0)) {
-        deadlines_add(&s->deadlines, g); /* acks=0 waits for as long as it takes: nobody waits. */
+        deadlines_add(&s->deadlines, g); /* acks=0 has no timeout. */
     }
 }
 
@@ -260,16 +259,16 @@ static bool read_range(struct shard *s, struct op *op, uint64_t max_bytes, bool 
     return true;
 }
 
-/* What a fetch has read stays open until it is sent: where files are short it takes no more, and
- * whoever asks again gets the rest. */
-static bool goes_without(struct shard *s, const struct op *op)
+/* A fetch keeps its files open until the response is sent. If descriptors are scarce, it opens no
+ * more; the next fetch gets the rest. */
+static bool must_skip_open(struct shard *s, const struct op *op)
 {
     CHECK(op->is_waiting);
     return journal_must_open(op->replica->journal, op->fetch.offset) &&
-           descriptors_are_short(&s->host.descriptors);
+           descriptors_at_limit(&s->host.descriptors);
 }
 
-/* The replica of a partition that little is written to must not wait for what others take. */
+/* Followers get small ranges first, so that busy partitions do not starve the others. */
 static bool is_small(const struct op *op)
 {
     const struct partition *p = op->replica;
@@ -284,9 +283,9 @@ static bool read_ranges(struct shard *s, struct op_group *g, bool only_small, ui
         struct op *op = &g->ops[i];
         if (op->is_done || (only_small && (*used > g->max_bytes / 2 || !is_small(op)))) continue;
         uint64_t left = g->max_bytes > *used ? g->max_bytes - *used : 0;
-        if (*used > 0 && goes_without(s, op)) left = 0;
-        /* The first batch comes whatever its size; to a follower, that of each partition, or
-         * one that is behind in several would be in sync with none. */
+        if (*used > 0 && must_skip_open(s, op)) left = 0;
+        /* The first batch is returned whatever its size. A follower gets that of each partition;
+         * otherwise, if it lags in several, it would catch up in none. */
         bool at_least_one = *used == 0 || (g->replica_id >= 0 && left > 0);
         if (!read_range(s, op, left, at_least_one)) return false;
         *used += op->fetch.range.size;
@@ -294,11 +293,11 @@ static bool read_ranges(struct shard *s, struct op_group *g, bool only_small, ui
     return true;
 }
 
-/* Reads what the ops of a fetch are to get. A read that must wait for the disk leaves the rest of
- * them listed; the group is woken when it can go on. */
+/* Reads the ranges of a fetch. If a read must wait for the disk, the remaining ops keep waiting,
+ * and the group is woken later. */
 static void complete_fetch(struct shard *s, struct op_group *g)
 {
-    bool is_due = g->is_due || g->has_news || op_group_has_enough(g);
+    bool is_due = g->is_due || g->must_respond || op_group_has_enough(g);
     if (!is_due) return;
 
     g->is_due = true;
@@ -317,7 +316,7 @@ static void complete_fetch(struct shard *s, struct op_group *g)
 static void expire(struct shard *s, struct op_group *g)
 {
     if (g->kind == OP_FETCH) {
-        call_back(s, g);
+        recall(s, g);
         return;
     }
     for (uint32_t i = 0; i < g->count; i++) {
@@ -326,8 +325,8 @@ static void expire(struct shard *s, struct op_group *g)
     }
 }
 
-/* All groups of the request are home: it is answered, or dropped if nobody waits any more. */
-static void group_home(struct shard *s, struct op_group *g)
+/* Handles a returned group. After the last one, the request is joined. */
+static void on_group_returned(struct shard *s, struct op_group *g)
 {
     struct request *r = g->request;
     CHECK(r->groups_pending > 0);
@@ -342,13 +341,13 @@ static void group_home(struct shard *s, struct op_group *g)
 
 void router_on_post_back(struct shard *s, struct op_group *g)
 {
-    group_home(s, g);
+    on_group_returned(s, g);
 }
 
-static void send_home(struct shard *s, struct op_group *g)
+static void return_group(struct shard *s, struct op_group *g)
 {
     if (g->post.home == s->number) {
-        group_home(s, g);
+        on_group_returned(s, g);
     } else {
         env_give_back(s->env, &g->post);
     }
@@ -372,7 +371,7 @@ bool router_turn(struct shard *s)
     while ((g = TAILQ_FIRST(&s->host.finished)) != NULL) {
         TAILQ_REMOVE(&s->host.finished, g, link);
         deadlines_remove(&s->deadlines, g);
-        send_home(s, g);
+        return_group(s, g);
         any = true;
     }
     return any;

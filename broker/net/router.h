@@ -1,4 +1,8 @@
-/* router.h -- splits a request's work by the shard that owns each partition, and joins it again. */
+/* router.h -- splits a request into one group of ops per owning shard, and joins the results.
+ *
+ * Handlers call route_*() on the connection's shard, where the request owns its groups. Each shard
+ * calls router_*() to run groups on its partitions and return them.
+ */
 #ifndef BROKER_NET_ROUTER_H
 #define BROKER_NET_ROUTER_H
 
@@ -17,10 +21,10 @@ struct route {
 MUST_USE bool route_begin(struct shard *s, struct request *r, enum op_kind kind, uint32_t capacity,
                           struct route *out);
 
-/* The next op. An op with an error set is answered with it and goes nowhere. */
+/* Adds an op. If the caller sets its error, the op is not executed. */
 struct op *route_add(struct route *route, struct uuid topic_id, int32_t partition);
 
-/* What all groups get; the rest of the group is set by the router. */
+/* Parameters for all groups of the request. */
 struct route_limits {
     uint64_t wait_ms; /* From now. */
     int16_t acks;
@@ -32,34 +36,34 @@ struct route_limits {
 };
 
 /* Splits and starts. r->join is called when all is done: maybe before this returns. */
-void route_go(struct shard *s, struct route *route, const struct route_limits *limits);
+void route_start(struct shard *s, struct route *route, const struct route_limits *limits);
 
-/* Ops of a request by slot: NULL if the request has none there. For join. */
+/* Returns the op in that slot, or NULL. For join functions. */
 struct op *route_op(const struct request *r, uint32_t slot);
 
-/* Gives up what a fetch that will not be answered has read here. */
+/* Releases the file ranges of a fetch that will not be answered. */
 void route_drop_ranges(struct shard *s, const struct request *r);
 
 /* The request is finished or dropped: frees its groups. */
 void route_free(struct request *r);
 
-/* Its connection is gone, or its next request has come: a parked fetch ends now. */
+/* Ends a parked fetch, because its connection has closed or sent another request. */
 void route_cancel(struct shard *s, struct request *r);
 
 /* ---- The owner's side. ---- */
 
-/* Starts a group of this shard or another one's, on the partitions here. */
+/* Runs a group from any shard on this shard's partitions. */
 void router_start_group(struct shard *s, struct op_group *group);
 
-/* After everything else in a turn: completes woken fetches, ends what is out of time, sends
- * finished groups home. Returns true if something happened. */
+/* Runs last in a turn: expires groups, completes woken fetches, and returns finished groups.
+ * Returns true if it did anything. */
 bool router_turn(struct shard *s);
 
 void router_on_post_back(struct shard *s, struct op_group *group);
 
 void router_on_cancel(struct shard *s, struct post *cancel);
 
-/* Home again: returns whose it is. The request may be freed when none of its own is out. */
+/* Returns the request of a returned POST_CANCEL. It may be freed when none is outstanding. */
 struct request *router_on_cancel_back(struct post *cancel);
 
 #endif

@@ -20,15 +20,15 @@ static int64_t number(const struct meta_image *image, const char *topic, const c
     return topic_config_number(image, topic, name);
 }
 
-static uint32_t per_myriad(const char *ratio)
+static uint32_t parts_per_10000(const char *ratio)
 {
     uint32_t part;
     bool is_ratio = config_ratio(slice_of_text(ratio), &part);
-    MAYBE(!is_ratio); /* Not one that this program would have taken: then it is 0. */
+    MAYBE(!is_ratio); /* An invalid value counts as 0. */
     return part;
 }
 
-/* The words of compression.type, by the codec's number; the key of its level. */
+/* For each codec: its name in compression.type, and the key of its level. */
 static const struct {
     const char *name;
     const char *level;
@@ -84,7 +84,8 @@ void partition_config_read(const struct meta_image *image, const char *topic, in
         .delete_retention_ms = number(image, topic, "delete.retention.ms"),
         .compaction_lag_min_ms = number(image, topic, "min.compaction.lag.ms"),
         .compaction_lag_max_ms = number(image, topic, "max.compaction.lag.ms"),
-        .dirty_part_min = per_myriad(text_of(image, topic, "min.cleanable.dirty.ratio", &ratio)),
+        .dirty_part_min =
+            parts_per_10000(text_of(image, topic, "min.cleanable.dirty.ratio", &ratio)),
         .index_interval_bytes = (uint32_t)number(image, topic, "index.interval.bytes"),
         .segment_index_bytes = (uint32_t)number(image, topic, "segment.index.bytes"),
         .throttles_leading =
@@ -93,13 +94,13 @@ void partition_config_read(const struct meta_image *image, const char *topic, in
                                             partition, broker),
     };
     read_codec(image, topic, out);
-    /* A segment that could hold no entry would never be filled. */
+    /* The index of a segment must have space for at least one entry. */
     if (out->segment_index_bytes < INDEX_BYTES_MIN) out->segment_index_bytes = INDEX_BYTES_MIN;
     out->is_log_append_time =
         strcmp(text_of(image, topic, "message.timestamp.type", &type), "LogAppendTime") == 0;
     out->is_deleted = strstr(text_of(image, topic, "cleanup.policy", &policy), "delete") != NULL;
     out->is_compacted = strstr(text_of(image, topic, "cleanup.policy", &policy), "compact") != NULL;
-    /* What is in the active segment cannot be compacted. */
+    /* The active segment cannot be compacted, so it must roll within the maximum lag. */
     if (out->is_compacted && out->compaction_lag_max_ms < out->segment_ms) {
         out->segment_ms = out->compaction_lag_max_ms;
     }

@@ -9,34 +9,37 @@ void corruption_check(struct partition *p)
 {
     const struct journal_corruption *corruption =
         p->journal == NULL ? NULL : journal_corruption(p->journal);
-    if (p->is_corrupt == (corruption != NULL)) return;
+    if (p->corruption.is_detected == (corruption != NULL)) return;
 
-    p->is_corrupt = corruption != NULL;
-    p->host->fares_changed = true;
+    p->corruption.is_detected = corruption != NULL;
+    p->host->health_changed = true;
     if (corruption != NULL) {
-        p->host->corruption_found++;
-        log_error(p->host->env, "%s-%d: a bad batch: %s", p->topic, p->key.partition,
+        p->host->corruption.found++;
+        log_error(p->host->env, "%s-%d: corrupt batch: %s", p->topic, p->key.partition,
                   corruption->why);
     } else {
-        p->host->corruption_gone++;
-        log_info(p->host->env, "%s-%d: the bad batch is gone", p->topic, p->key.partition);
+        p->host->corruption.repaired++;
+        log_info(p->host->env, "%s-%d: the corrupt batch was repaired or removed", p->topic,
+                 p->key.partition);
     }
 }
 
-void corruption_suspect(struct partition *p, int64_t offset, const struct journal_range *range)
+void corruption_note_read(struct partition *p, int64_t offset, const struct journal_range *range)
 {
     uint64_t now_ms = env_now_ms(p->host->env);
-    struct resent *a = &p->host->resent[(uint64_t)offset % RESENT_SLOTS];
+    struct resent *a = &p->host->corruption.resent[(uint64_t)offset % RESENT_SLOTS];
     if (range->size == 0) return;
-    bool is_same =
-        uuid_equal(a->of.topic_id, p->key.topic_id) && a->of.partition == p->key.partition;
-    if (!is_same || a->offset != offset) *a = (struct resent){.of = p->key, .offset = offset};
+    bool is_same = uuid_equal(a->topic_id, p->key.topic_id) && a->partition == p->key.partition;
+    if (!is_same || a->offset != offset)
+        *a = (struct resent){
+            .topic_id = p->key.topic_id, .partition = p->key.partition, .offset = offset};
     /* Many clients may start to read at the same offset. That costs an unnecessary check now and
      * then. */
-    if (++a->times < SUSPICIOUS_TIMES || now_ms < p->host->suspected_ms + SUSPECT_MS) return;
+    if (++a->times < SUSPICIOUS_TIMES || now_ms < p->host->corruption.checked_ms + SUSPECT_MS)
+        return;
     a->times = 0;
-    p->host->suspected_ms = now_ms;
-    journal_look_at(p->journal, range);
+    p->host->corruption.checked_ms = now_ms;
+    journal_verify_range(p->journal, range);
 }
 
 static const struct meta_partition *state_of(const struct partition *p)
@@ -54,9 +57,9 @@ static uint32_t others_in_sync(const struct partition *p, const struct meta_part
     return count;
 }
 
-bool corruption_gives_up(const struct partition *p)
+bool corruption_must_report(const struct partition *p)
 {
-    const struct meta_partition *state = p->is_corrupt ? state_of(p) : NULL;
+    const struct meta_partition *state = p->corruption.is_detected ? state_of(p) : NULL;
     if (state == NULL || state->replicas.count < 2) return false;
 
     /* A leader with a corrupt batch blocks the consumers and followers that need it. In this case,
@@ -69,9 +72,11 @@ bool corruption_gives_up(const struct partition *p)
     return others_in_sync(p, state) >= (min < others ? min : others);
 }
 
-int64_t corruption_wanted(const struct partition *p)
+int64_t corruption_refetch_offset(const struct partition *p)
 {
-    if (!p->is_corrupt || p->replica.role != REPLICA_FOLLOWER || !corruption_gives_up(p)) return -1;
+    if (!p->corruption.is_detected || p->replica.role != REPLICA_FOLLOWER ||
+        !corruption_must_report(p))
+        return -1;
     const struct meta_partition *state = state_of(p);
     if (id_set_has(&state->isr, p->host->options->id)) return -1;
     if (!id_set_has(&state->offline, p->host->options->id)) return -1;
@@ -80,11 +85,12 @@ int64_t corruption_wanted(const struct partition *p)
     return offset < journal_start(p->journal) ? journal_start(p->journal) : offset;
 }
 
-int64_t corruption_sent(const struct partition *p, const struct partition_answer *answer,
-                        struct slice *batch, struct record_batch_header *header)
+int64_t corruption_find_replacement(const struct partition *p,
+                                    const struct partition_fetch_result *result,
+                                    struct slice *batch, struct record_batch_header *header)
 {
-    int64_t wanted = corruption_wanted(p);
-    struct slice rest = answer->records;
+    int64_t wanted = corruption_refetch_offset(p);
+    struct slice rest = result->records;
     if (wanted < 0) return -1;
     /* The leader was in sync, so it has all committed records. Its high watermark may be behind
      * ours while the ISR is too small, which lasts until this replica is back. */

@@ -25,18 +25,19 @@ void corruption_check(struct partition *p);
 /* Records that this range was sent to a reader at `offset`. A client that cannot use a batch
  * fetches it again. If the same range is sent repeatedly, it is checked long before the scrubber
  * reaches it. */
-void corruption_suspect(struct partition *p, int64_t offset, const struct journal_range *range);
+void corruption_note_read(struct partition *p, int64_t offset, const struct journal_range *range);
 
 /* Returns whether the replica must be reported as lost. */
-bool corruption_gives_up(const struct partition *p);
+bool corruption_must_report(const struct partition *p);
 
 /* Returns the offset of the corrupt batch if it is to be fetched again, or -1. It is fetched as
  * soon as the metadata no longer count on this replica. */
-int64_t corruption_wanted(const struct partition *p);
+int64_t corruption_refetch_offset(const struct partition *p);
 
 /* If the leader's response holds a valid copy of the corrupt batch, returns its offset, the batch
  * and its header. Otherwise returns -1. */
-int64_t corruption_sent(const struct partition *p, const struct partition_answer *answer,
-                        struct slice *batch, struct record_batch_header *header);
+int64_t corruption_find_replacement(const struct partition *p,
+                                    const struct partition_fetch_result *result,
+                                    struct slice *batch, struct record_batch_header *header);
 
 #endif

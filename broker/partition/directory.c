@@ -9,7 +9,6 @@
 #include "common/check.h"
 #include "common/text.h"
 
-#define METADATA_MAX_BYTES 256
 /* The IDs of two topics differ in about 64 bits. One flipped bit in the text changes up to 6 of
  * them. */
 #define CORRUPT_BITS_MAX 8
@@ -28,8 +27,8 @@ void directory_path(const char *log_dir, const char *topic, int32_t number, char
     CHECK(size > 0 && size < FS_PATH_MAX);
 }
 
-void directory_deleted(const char *log_dir, const char *topic, int32_t number, struct uuid topic_id,
-                       char out[FS_PATH_MAX])
+void directory_deleted_path(const char *log_dir, const char *topic, int32_t number,
+                            struct uuid topic_id, char out[FS_PATH_MAX])
 {
     char name[DIR_DELETED_SIZE];
     dir_deleted_name(topic, number, topic_id, name);
@@ -42,31 +41,10 @@ static int write_identity(struct fs *fs, const char *path, struct uuid topic_id)
 {
     char id[UUID_TEXT_SIZE];
     uuid_to_text(topic_id, id);
-    char text[METADATA_MAX_BYTES];
+    char text[DIR_METADATA_MAX_BYTES];
     int size = snprintf(text, sizeof text, "version: 0\ntopic_id: %s\n", id);
     CHECK(size > 0 && (size_t)size < sizeof text);
     return fs_replace_file(fs, path, text, (size_t)size);
-}
-
-/* Reads the ID of the topic that owns the directory. Returns -ERR_ABSENT if there is none. */
-static int read_identity(struct fs *fs, const char *path, struct uuid *topic_id)
-{
-    uint8_t *text = NULL;
-    size_t size = 0;
-    int rc = fs_read_file(fs, path, METADATA_MAX_BYTES, &text, &size);
-    if (rc != 0) return rc;
-
-    const char *at = strstr((const char *)text, "topic_id: ");
-    bool found = at != NULL && uuid_from_text(at + strlen("topic_id: "), topic_id);
-    free(text);
-    return found ? 0 : -ERR_CORRUPT;
-}
-
-int directory_identity(struct fs *fs, const char *dir, struct uuid *topic_id)
-{
-    char path[FS_PATH_MAX + 32];
-    (void)snprintf(path, sizeof path, "%s/partition.metadata", dir);
-    return read_identity(fs, path, topic_id);
 }
 
 static void count_entry(void *arg, const struct fs_entry *entry)
@@ -77,23 +55,23 @@ static void count_entry(void *arg, const struct fs_entry *entry)
 
 /* Returns the new name of a directory that is in the place of another topic's:
  * topic-partition.ID-stray. The topic is shortened if the name would be too long. */
-static void name_stray(const char *dir, struct uuid whose, char out[FS_PATH_MAX])
+static void name_stray(const char *dir, struct uuid owner_id, char out[FS_PATH_MAX])
 {
     char id[UUID_TEXT_SIZE];
-    uuid_to_text(whose, id);
+    uuid_to_text(owner_id, id);
     const char *slash = strrchr(dir, '/');
     const char *name = slash == NULL ? dir : slash + 1;
     const char *number = strrchr(name, '-');
     CHECK(number != NULL);
-    size_t room = NAME_MAX - strlen(number) - strlen(id) - strlen(".-stray");
+    size_t topic_max = NAME_MAX - strlen(number) - strlen(id) - strlen(".-stray");
     size_t topic = (size_t)(number - name);
-    if (topic > room) topic = room;
+    if (topic > topic_max) topic = topic_max;
     int size = snprintf(out, FS_PATH_MAX, "%.*s%s.%s-stray", (int)(name - dir + (ptrdiff_t)topic),
                         dir, number, id);
     CHECK(size > 0 && size < FS_PATH_MAX);
 }
 
-static int move_aside(struct fs *fs, struct prepare_job *prepare, struct uuid found)
+static int rename_stray(struct fs *fs, struct prepare_job *prepare, struct uuid found)
 {
     char aside[FS_PATH_MAX];
     name_stray(prepare->dir, found, aside);
@@ -115,7 +93,7 @@ static int identify(struct fs *fs, struct prepare_job *prepare, const char *dir,
                     struct uuid *topic_id)
 {
     (void)snprintf(prepare->metadata, sizeof prepare->metadata, "%s/partition.metadata", dir);
-    return read_identity(fs, prepare->metadata, topic_id);
+    return dir_read_topic_id(fs, dir, topic_id);
 }
 
 /* Removes a directory that was created but has no topic ID yet, after a full disk or a crash. It
@@ -130,15 +108,15 @@ static void clear_unfinished(struct fs *fs, const struct prepare_job *prepare)
 
 /* The topic was deleted and is restored: renames its directory back. Returns -ERR_ABSENT if there
  * is none. */
-static int bring_back(struct fs *fs, struct prepare_job *prepare)
+static int restore_directory(struct fs *fs, struct prepare_job *prepare)
 {
     char stray[FS_PATH_MAX];
     name_stray(prepare->dir, prepare->topic_id, stray);
     const char *names[] = {prepare->deleted, stray};
     for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
-        struct uuid whose = {0};
-        int rc = identify(fs, prepare, names[i], &whose);
-        if (rc == -ERR_ABSENT || (rc == 0 && !uuid_equal(whose, prepare->topic_id))) continue;
+        struct uuid owner_id = {0};
+        int rc = identify(fs, prepare, names[i], &owner_id);
+        if (rc == -ERR_ABSENT || (rc == 0 && !uuid_equal(owner_id, prepare->topic_id))) continue;
         if (rc == 0) rc = fs->ops->rename(fs, names[i], prepare->dir);
         if (rc == 0) rc = sync_parent(fs, prepare->dir);
         prepare->returned = rc == 0;
@@ -147,7 +125,7 @@ static int bring_back(struct fs *fs, struct prepare_job *prepare)
     return -ERR_ABSENT;
 }
 
-static bool is_nearly(struct uuid a, struct uuid b)
+static bool is_similar(struct uuid a, struct uuid b)
 {
     int bits = 0;
     for (size_t i = 0; i < sizeof a.bytes; i++) {
@@ -158,21 +136,21 @@ static bool is_nearly(struct uuid a, struct uuid b)
 
 /* Returns whether the replica is kept under the name of a deleted or stray one. The directory under
  * the plain name then belongs to another topic. */
-static bool is_put_away(struct fs *fs, const struct prepare_job *prepare)
+static bool has_renamed_copy(struct fs *fs, const struct prepare_job *prepare)
 {
     char stray[FS_PATH_MAX];
-    struct uuid whose;
+    struct uuid owner_id;
     name_stray(prepare->dir, prepare->topic_id, stray);
-    return directory_identity(fs, prepare->deleted, &whose) != -ERR_ABSENT ||
-           directory_identity(fs, stray, &whose) != -ERR_ABSENT;
+    return dir_read_topic_id(fs, prepare->deleted, &owner_id) != -ERR_ABSENT ||
+           dir_read_topic_id(fs, stray, &owner_id) != -ERR_ABSENT;
 }
 
 /* Returns whether the directory belongs to the topic although partition.metadata (rc, found) does
  * not say so. */
 static bool is_corrupt(struct fs *fs, const struct prepare_job *prepare, int rc, struct uuid found)
 {
-    if (rc == 0) return is_nearly(found, prepare->topic_id);
-    return rc == -ERR_CORRUPT && prepare->is_known && !is_put_away(fs, prepare);
+    if (rc == 0) return is_similar(found, prepare->topic_id);
+    return rc == -ERR_CORRUPT && prepare->is_known && !has_renamed_copy(fs, prepare);
 }
 
 static int prepare_directory(struct fs *fs, struct prepare_job *prepare)
@@ -184,13 +162,13 @@ static int prepare_directory(struct fs *fs, struct prepare_job *prepare)
     if (rc == 0 && (CANARY(any_directory) || uuid_equal(found, prepare->topic_id))) return 0;
     if (is_corrupt(fs, prepare, rc, found)) {
         prepare->corrupt = true;
-        prepare->mend_rc = write_identity(fs, path, prepare->topic_id);
+        prepare->repair_rc = write_identity(fs, path, prepare->topic_id);
         return 0;
     }
-    if (rc == 0) rc = move_aside(fs, prepare, found);
+    if (rc == 0) rc = rename_stray(fs, prepare, found);
     if (rc != 0 && rc != -ERR_ABSENT) return rc;
     clear_unfinished(fs, prepare);
-    rc = bring_back(fs, prepare);
+    rc = restore_directory(fs, prepare);
     if (rc != -ERR_ABSENT) return rc;
 
     uint32_t entries = 0;
@@ -200,12 +178,12 @@ static int prepare_directory(struct fs *fs, struct prepare_job *prepare)
     return rc != 0 ? rc : write_identity(fs, path, prepare->topic_id);
 }
 
-int directory_identify(struct fs *fs, const char *dir, struct uuid topic_id)
+int directory_ensure(struct fs *fs, const char *dir, struct uuid topic_id)
 {
     char path[FS_PATH_MAX + 32];
     (void)snprintf(path, sizeof path, "%s/partition.metadata", dir);
     struct uuid found = {0};
-    int rc = read_identity(fs, path, &found);
+    int rc = dir_read_topic_id(fs, dir, &found);
     if (rc == 0) return uuid_equal(found, topic_id) ? 0 : -ERR_EXISTS;
     if (rc != -ERR_ABSENT) return rc;
     rc = fs->ops->mkdir(fs, dir);
@@ -219,7 +197,7 @@ static void run(struct fs *fs, struct job *job)
 
 /* No sync: records of other topics would wait for it. After a crash the directory is found under
  * either name. */
-static void run_put_away(struct fs *fs, struct job *job)
+static void run_rename_deleted(struct fs *fs, struct job *job)
 {
     const struct prepare_job *prepare = (const struct prepare_job *)(const void *)job;
     job->rc = fs->ops->rename(fs, prepare->dir, prepare->deleted);
@@ -229,29 +207,30 @@ static void run_put_away(struct fs *fs, struct job *job)
 static void run_mark_deleted(struct fs *fs, struct job *job)
 {
     const struct prepare_job *prepare = (const struct prepare_job *)(const void *)job;
-    struct uuid whose = {0};
-    job->rc = directory_identity(fs, prepare->dir, &whose);
-    if (job->rc == 0 && uuid_equal(whose, prepare->topic_id)) {
-        run_put_away(fs, job);
+    struct uuid owner_id = {0};
+    job->rc = dir_read_topic_id(fs, prepare->dir, &owner_id);
+    if (job->rc == 0 && uuid_equal(owner_id, prepare->topic_id)) {
+        run_rename_deleted(fs, job);
     } else if (job->rc == -ERR_ABSENT) {
         job->rc = 0;
     }
 }
 
-void directory_why(const struct prepare_job *prepare, char out[DIRECTORY_WHY_SIZE])
+void directory_error_text(const struct prepare_job *prepare, char out[DIRECTORY_WHY_SIZE])
 {
     int rc = prepare->job.rc;
     CHECK(rc < 0);
     if (rc == -ERR_CORRUPT) {
         char id[UUID_TEXT_SIZE];
         uuid_to_text(prepare->topic_id, id);
-        (void)snprintf(out, DIRECTORY_WHY_SIZE,
-                       "%s has no topic_id that can be read. Stop this broker; if other replicas "
-                       "are in sync, remove the folder, and it is fetched anew; if not, and the "
-                       "records are this topic's, write the line `topic_id: %s` into that file",
-                       prepare->metadata, id);
+        (void)snprintf(
+            out, DIRECTORY_WHY_SIZE,
+            "%s has no readable topic_id. Stop this broker. If other replicas are in sync, remove "
+            "the directory; the replica is then fetched again. Otherwise, if the records belong to "
+            "this topic, write the line `topic_id: %s` into that file",
+            prepare->metadata, id);
     } else {
-        (void)snprintf(out, DIRECTORY_WHY_SIZE, "folder %s: %s", prepare->dir, err_text(rc));
+        (void)snprintf(out, DIRECTORY_WHY_SIZE, "directory %s: %s", prepare->dir, err_text(rc));
     }
 }
 
@@ -264,30 +243,30 @@ struct prepare_job *directory_prepare(struct partition *p)
     prepare->job.link.kind = PARTITION_JOB_PREPARE;
     prepare->job.run = run;
     prepare->job.lane = dir_lane(o, p->dir, directory_hash(p->topic, p->key.partition));
-    prepare->job.is_patient = true;
+    prepare->job.is_low_priority = true;
     prepare->owner = p;
     prepare->topic_id = p->key.topic_id;
     /* The checkpoint files also list partitions that were never opened. Their log start offset is
      * unknown. */
-    prepare->is_known = p->checkpoint.knows_start;
+    prepare->is_known = p->checkpoint.stored.knows_start;
     directory_path(o->log_dirs[p->dir], p->topic, p->key.partition, prepare->dir);
-    directory_deleted(o->log_dirs[p->dir], p->topic, p->key.partition, p->key.topic_id,
-                      prepare->deleted);
+    directory_deleted_path(o->log_dirs[p->dir], p->topic, p->key.partition, p->key.topic_id,
+                           prepare->deleted);
     return prepare;
 }
 
-struct prepare_job *directory_put_away(struct partition *p)
+struct prepare_job *directory_rename_deleted(struct partition *p)
 {
-    struct prepare_job *put = directory_prepare(p);
-    put->job.run = run_put_away;
-    return put;
+    struct prepare_job *prepare = directory_prepare(p);
+    prepare->job.run = run_rename_deleted;
+    return prepare;
 }
 
 struct prepare_job *directory_mark_deleted(struct partition *p)
 {
-    struct prepare_job *put = directory_prepare(p);
-    put->job.run = run_mark_deleted;
-    return put;
+    struct prepare_job *prepare = directory_prepare(p);
+    prepare->job.run = run_mark_deleted;
+    return prepare;
 }
 
 void directory_disk_options(const struct partition *p, uint32_t dir, struct journal_options *out)

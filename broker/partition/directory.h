@@ -18,7 +18,7 @@ struct prepare_job {
     bool stray;    /* A directory of another topic was in its place; it was renamed, not deleted. */
     bool is_known; /* The checkpoints show that the partition has been open in this directory. */
     bool corrupt;  /* partition.metadata was corrupt, but the directory is this topic's. */
-    int mend_rc;   /* If so: the result of rewriting it. The directory is usable anyway. */
+    int repair_rc; /* If so: the result of rewriting it. The directory is usable anyway. */
     char dir[FS_PATH_MAX];
     char deleted[FS_PATH_MAX]; /* Its name while its topic is deleted and can be restored. */
     /* The last partition.metadata that was read. If rc is -ERR_CORRUPT, this file is the cause. */
@@ -27,7 +27,7 @@ struct prepare_job {
 
 /* Describes why a failed job could not use the directory. */
 #define DIRECTORY_WHY_SIZE (FS_PATH_MAX + 320)
-void directory_why(const struct prepare_job *prepare, char out[DIRECTORY_WHY_SIZE]);
+void directory_error_text(const struct prepare_job *prepare, char out[DIRECTORY_WHY_SIZE]);
 
 /* Returns a job, not yet submitted, that creates the directory or checks that it is the right
  * one. */
@@ -35,22 +35,18 @@ struct prepare_job *directory_prepare(struct partition *p);
 
 /* In a job: creates a directory for the topic, or checks an existing one. Returns -ERR_EXISTS if it
  * belongs to another topic. */
-MUST_USE int directory_identify(struct fs *fs, const char *dir, struct uuid topic_id);
+MUST_USE int directory_ensure(struct fs *fs, const char *dir, struct uuid topic_id);
 
 /* Returns a job that renames the directory of a stopped partition to the name of a deleted replica.
  * Its topic can still be restored. */
-struct prepare_job *directory_put_away(struct partition *p);
+struct prepare_job *directory_rename_deleted(struct partition *p);
 /* The same for a partition that has failed. Renames the directory only if it belongs to the
  * topic. */
 struct prepare_job *directory_mark_deleted(struct partition *p);
 
 void directory_path(const char *log_dir, const char *topic, int32_t number, char out[FS_PATH_MAX]);
-void directory_deleted(const char *log_dir, const char *topic, int32_t number, struct uuid topic_id,
-                       char out[FS_PATH_MAX]);
-
-/* In a job: reads the ID of the topic that owns the directory. Returns -ERR_ABSENT if there is
- * none. */
-int directory_identity(struct fs *fs, const char *dir, struct uuid *topic_id);
+void directory_deleted_path(const char *log_dir, const char *topic, int32_t number,
+                            struct uuid topic_id, char out[FS_PATH_MAX]);
 
 /* Distributes the partitions of a broker over its shards and I/O threads (dirs.h). It depends on
  * the topic's name and not on its ID, because a topic that is created again uses the same

@@ -6,7 +6,7 @@
 #include "broker/partition/types.h"
 
 /* Checks what is available for this op. An error finishes it. Otherwise the op is listed and its
- * bytes are counted in the group. says_something is set if the response must not wait. The position
+ * bytes are counted in the group. has_update is set if the response must not wait. The position
  * of a follower is recorded only if its leader epoch and its log match ours (rule 4). */
 void partition_watch(struct partition *p, struct op *op);
 

@@ -16,10 +16,14 @@ void partition_note_fetch(struct partition *p, const struct partition_position *
  * could still believe that this replica has them and add it to the ISR. The replica is therefore
  * reported as lost until it has the records again or another broker leads (DESIGN 6: a replica that
  * joins the ISR has all committed records). */
-bool partition_owes(const struct partition *p);
+bool partition_is_below_reported_end(const struct partition *p);
+/* A failed log is opened again. Recovery may truncate it. */
+void follow_on_reopen(struct partition *p);
+/* A write has completed, so the log may have reached the reported offset again. */
+void follow_on_written(struct partition *p);
 
 /* Applies the leader's response. Returns false on an error; the caller retries after a pause. */
-bool partition_on_answer(struct partition *p, const struct partition_answer *answer);
+bool partition_on_fetch_result(struct partition *p, const struct partition_fetch_result *result);
 
 /* After a reset: appends the batch that made the reset necessary as the first one of the log. */
 void partition_append_first(struct partition *p);

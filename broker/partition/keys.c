@@ -4,7 +4,7 @@
 
 #define DECOMPRESSED_MAX ((size_t)64 * 1024 * 1024)
 
-static int32_t count(struct slice records, const struct record_batch_header *h, int32_t *places,
+static int32_t count(struct slice records, const struct record_batch_header *h, int32_t *indexes,
                      int32_t max)
 {
     if (kafka_records_check(records, h) != BATCH_OK) return KEYS_UNREADABLE;
@@ -12,17 +12,17 @@ static int32_t count(struct slice records, const struct record_batch_header *h, 
     struct record_cursor cursor = kafka_records_of(records, h);
     struct record record;
     int32_t keyless = 0;
-    for (int32_t place = 0; kafka_record_next(&cursor, &record); place++) {
+    for (int32_t index = 0; kafka_record_next(&cursor, &record); index++) {
         if (record.key.data != NULL) continue;
-        if (keyless < max) places[keyless] = place;
+        if (keyless < max) indexes[keyless] = index;
         keyless++;
     }
     return keyless;
 }
 
-/* The records as they are in a batch without a codec; in `plain` where it has one. */
-static bool unpack(struct slice batch, struct record_batch_header *header, struct writer *plain,
-                   struct slice *records)
+/* Returns the uncompressed records. `plain` holds them if the batch is compressed. */
+static bool decompress(struct slice batch, struct record_batch_header *header, struct writer *plain,
+                       struct slice *records)
 {
     if (kafka_batch_peek(batch, header) != BATCH_OK) return false;
 
@@ -33,13 +33,13 @@ static bool unpack(struct slice batch, struct record_batch_header *header, struc
     return true;
 }
 
-int32_t batch_keyless(struct slice batch, int32_t *places, int32_t max)
+int32_t batch_keyless(struct slice batch, int32_t *indexes, int32_t max)
 {
     struct record_batch_header header;
     struct slice records;
     struct writer plain = writer_with(DECOMPRESSED_MAX);
-    bool can_read = unpack(batch, &header, &plain, &records);
-    int32_t keyless = can_read ? count(records, &header, places, max) : KEYS_UNREADABLE;
+    bool can_read = decompress(batch, &header, &plain, &records);
+    int32_t keyless = can_read ? count(records, &header, indexes, max) : KEYS_UNREADABLE;
     writer_close(&plain);
     return keyless;
 }
@@ -63,8 +63,8 @@ int32_t batch_largest_record(struct slice batch)
     struct record_batch_header header;
     struct slice records;
     struct writer plain = writer_with(DECOMPRESSED_MAX);
-    int32_t largest =
-        unpack(batch, &header, &plain, &records) ? find_largest(records, &header) : KEYS_UNREADABLE;
+    int32_t largest = decompress(batch, &header, &plain, &records) ? find_largest(records, &header)
+                                                                   : KEYS_UNREADABLE;
     writer_close(&plain);
     return largest;
 }

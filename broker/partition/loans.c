@@ -7,14 +7,14 @@
 #include "common/check.h"
 
 struct loan {
-    struct post post;     /* Comes home when the last reference to `lent` is gone. */
-    struct post revoke;   /* Calls it home. */
-    struct file lent;     /* The borrower's to count. */
-    struct file *file;    /* One reference, ours. */
+    struct post post;     /* Returns when the last reference to `lent` is dropped. */
+    struct post revoke;   /* Requests its return. */
+    struct file lent;     /* The borrower counts its references. */
+    struct file *file;    /* One reference of the owner. */
     struct partition *of; /* NULL: it has been freed. */
     uint32_t borrower;
-    bool is_home;
-    bool is_revoking; /* `revoke` is away. */
+    bool is_returned;
+    bool is_revoking; /* `revoke` is in flight. */
     TAILQ_ENTRY(loan) link;
 };
 
@@ -41,19 +41,19 @@ struct file *loan_make(struct partition *p, struct file *file, uint32_t borrower
     loan->of = p;
     loan->borrower = borrower;
     file_lend(p->host->env, file, &loan->lent, &loan->post);
-    p->loan_count++;
+    p->loans.count++;
     TAILQ_INSERT_TAIL(&p->host->loans, loan, link);
     return &loan->lent;
 }
 
 bool loans_revoke(struct partition *p)
 {
-    if (p->loan_count == 0) return true;
+    if (p->loans.count == 0) return true;
 
     struct loan *loan;
     TAILQ_FOREACH(loan, &p->host->loans, link)
     {
-        if (loan->of != p || loan->is_home || loan->is_revoking) continue;
+        if (loan->of != p || loan->is_returned || loan->is_revoking) continue;
         loan->is_revoking = true;
         env_post(p->host->env, loan->borrower, &loan->revoke);
     }
@@ -62,18 +62,18 @@ bool loans_revoke(struct partition *p)
 
 void loans_orphan(struct partition *p)
 {
-    if (p->loan_count == 0) return;
+    if (p->loans.count == 0) return;
     struct loan *loan;
     TAILQ_FOREACH(loan, &p->host->loans, link)
     {
         if (loan->of == p) loan->of = NULL;
     }
-    p->loan_count = 0;
+    p->loans.count = 0;
 }
 
 void loan_on_revoke(struct env *env, struct post *revoke)
 {
-    /* Given up meanwhile: it is on its way home, and stays until this is home too. */
+    /* The loan may be returning already. It is not freed until this post has returned, too. */
     const struct loan *loan = of_revoke(revoke);
     if (loan->lent.refs > 0) env_revoke(env, &loan->lent);
     env_give_back(env, revoke);
@@ -81,7 +81,7 @@ void loan_on_revoke(struct env *env, struct post *revoke)
 
 static void maybe_free(struct partition_host *host, struct loan *loan)
 {
-    if (!loan->is_home || loan->is_revoking) return;
+    if (!loan->is_returned || loan->is_revoking) return;
     TAILQ_REMOVE(&host->loans, loan, link);
     free(loan);
 }
@@ -89,14 +89,14 @@ static void maybe_free(struct partition_host *host, struct loan *loan)
 void loan_on_back(struct partition_host *host, struct post *post)
 {
     struct loan *loan = of_post(post);
-    CHECK(!loan->is_home);
+    CHECK(!loan->is_returned);
     CHECK(loan->lent.refs == 0);
 
-    loan->is_home = true;
+    loan->is_returned = true;
     env_file_unref(host->env, loan->file);
     if (loan->of != NULL) {
-        CHECK(loan->of->loan_count > 0);
-        loan->of->loan_count--;
+        CHECK(loan->of->loans.count > 0);
+        loan->of->loans.count--;
         loan->of = NULL;
     }
     maybe_free(host, loan);

@@ -10,8 +10,8 @@
 
 static int16_t check_leader(const struct partition *p, const struct op *op)
 {
-    bool is_asked = partition_leads(p) || op_is_of_debugger(op);
-    if (!is_asked || p->state != PARTITION_READY) return KAFKA_NOT_LEADER_OR_FOLLOWER;
+    bool is_served = partition_leads(p) || op_is_of_debugger(op);
+    if (!is_served || p->state != PARTITION_READY) return KAFKA_NOT_LEADER_OR_FOLLOWER;
     if (op->current_leader_epoch == -1) return KAFKA_NONE;
     if (op->current_leader_epoch < p->replica.leader_epoch) return KAFKA_FENCED_LEADER_EPOCH;
     if (op->current_leader_epoch > p->replica.leader_epoch) return KAFKA_UNKNOWN_LEADER_EPOCH;
@@ -35,7 +35,7 @@ void partition_list_offsets(struct partition *p, struct op *op)
     if (op->list.timestamp_ms == LIST_OFFSETS_EARLIEST ||
         op->list.timestamp_ms == LIST_OFFSETS_EARLIEST_LOCAL) {
         op->list.offset = journal_start(p->journal);
-        /* Where nothing is yet, what comes is of this epoch. */
+        /* The first record of an empty log will have the current epoch. */
         bool is_empty = op->list.offset == r->written;
         op->list.epoch = is_empty ? r->leader_epoch : epochs_of(epochs, op->list.offset);
         op_finish(p->host, op, KAFKA_NONE);
@@ -58,9 +58,8 @@ void partition_list_offsets(struct partition *p, struct op *op)
         op_finish(p->host, op, KAFKA_NONE);
         return;
     }
-    op->list.found_ms = (int64_t)++p->next_cookie; /* Until it is found. */
-    waiters_add(p, &p->finding, op);
-    journal_find_time(p->journal, op->list.timestamp_ms, end, p->next_cookie);
+    uint64_t cookie = waiters_add_time_lookup(p, op);
+    journal_find_time(p->journal, op->list.timestamp_ms, end, cookie);
 }
 
 void partition_epoch_end(struct partition *p, struct op *op)
@@ -76,9 +75,9 @@ void partition_epoch_end(struct partition *p, struct op *op)
         op_refuse(p->host, op, KAFKA_NOT_LEADER_OR_FOLLOWER);
         return;
     }
-    struct epoch_end told = partition_reported_end(p, op->epoch_end.asked);
-    op->epoch_end.epoch = told.epoch;
-    op->epoch_end.end_offset = told.end_offset;
+    struct epoch_end end = partition_reported_end(p, op->epoch_end.asked);
+    op->epoch_end.epoch = end.epoch;
+    op->epoch_end.end_offset = end.end_offset;
     op_finish(p->host, op, KAFKA_NONE);
 }
 
@@ -89,8 +88,7 @@ void partition_delete_records(struct partition *p, struct op *op)
         op_refuse(p->host, op, KAFKA_NOT_LEADER_OR_FOLLOWER);
         return;
     }
-    /* Compaction alone may let records of such a topic go. A topic with no policy at all lets them
-     * go when asked. */
+    /* DeleteRecords is rejected for cleanup.policy=compact, but allowed for an empty policy. */
     if (p->config.is_compacted && !p->config.is_deleted) {
         op_finish(p->host, op, KAFKA_POLICY_VIOLATION);
         return;
@@ -103,16 +101,8 @@ void partition_delete_records(struct partition *p, struct op *op)
     }
     partition_set_start(p, before);
     op->delete_records.log_start = journal_start(p->journal);
-    waiters_add(p, &p->deleting, op);
-    /* Followers learn of it with their next answer, which must not wait. */
-    struct op *watcher;
-    TAILQ_FOREACH(watcher, &p->watchers, wait)
-    {
-        if (watcher->group->replica_id < 0) continue;
-        watcher->fetch.says_something = true;
-        watcher->group->has_news = true;
-    }
-    waiters_wake(p);
+    waiters_add(p, op);
+    waiters_on_log_start(p);
     waiters_on_follower(p);
 }
 
@@ -130,7 +120,7 @@ void partition_log_size(struct partition *p, struct op *op)
     if (!mover_progress(p, &op->log_size.future_dir, &op->log_size.future_bytes,
                         &op->log_size.future_lag))
         op->log_size.future_dir = DIR_NONE;
-    op->log_size.future_waits = mover_waits_for_room(p);
+    op->log_size.future_waits = mover_waits_for_space(p);
     op->log_size.size_bytes = (int64_t)journal_size_bytes(p->journal);
     op->log_size.lag = lag > 0 ? lag : 0;
     op->log_size.epoch = epochs_last(journal_epochs(p->journal));

@@ -1,11 +1,11 @@
-/* loss.h -- handles a log that ends below its committed offset.
+/* loss.h -- detects and handles a log that ends below its committed offset.
  *
  * This happens when the newest segments were deleted manually or lost with a file system. The high
  * watermark in the checkpoint file reveals it. The checkpoint is written with a delay, so a small
  * loss can remain undetected. The partition calls this module on the thread of its shard; disks.c
  * and log_ends.c report to the controllers.
  *
- *   found when the log is opened --no other replica--> out of service, until `jackdaw log repair`
+ *   found when the log is opened --no other replica--> offline, until `jackdaw log repair`
  *     --the metadata still count on it--> reported to the controllers as lost (disks.h)
  *     --they no longer do, and there is no leader--> healthy: reports its log end offset, and that
  *         it had more records
@@ -21,18 +21,19 @@
 
 #include "broker/partition/types.h"
 
-/* Returns the lowest log end offset without a loss. is_whole: there was no power cut since the log
- * was written. */
-int64_t loss_least_end(const struct partition_checkpoint *said, bool is_whole);
+/* Derives the expected log end offset from the checkpoint, before the log is opened. is_complete:
+ * there was no power cut since the log was written. A truncation at a corrupt batch is not a loss,
+ * because other replicas have the records. */
+void loss_set_expected_end(struct partition *p, bool is_complete, bool truncates_corruption);
 
 /* Checks the log after it was opened. Returns false if the only replica has lost records at its
  * end; `why` describes the loss. */
-bool loss_look(struct partition *p, char why[DIR_WHY_SIZE]);
+bool loss_check_log(struct partition *p, char why[DIR_WHY_SIZE]);
 
 /* Returns whether the metadata still count on the lost records. */
 bool loss_is_unreported(const struct partition *p);
 
 /* The metadata have changed. Returns whether the replica may take the role that they assign. */
-bool loss_lets_assign(struct partition *p);
+bool loss_allows_role(struct partition *p);
 
 #endif

@@ -1,5 +1,4 @@
 #include "broker/partition/mover.h"
-#include "broker/partition/room.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -7,6 +6,7 @@
 
 #include "broker/partition/config.h"
 #include "broker/partition/directory.h"
+#include "broker/partition/space.h"
 #include "broker/partition/steps.h"
 #include "broker/partition/waiters.h"
 #include "common/check.h"
@@ -30,17 +30,17 @@ enum move_phase {
 struct dir_move {
     enum move_phase phase;
     uint32_t dir;
-    bool is_off;     /* Cancelled: the results of its jobs are only freed. */
-    bool is_checked; /* The copy is a prefix of the replica. */
-    bool is_ending;  /* The replica stops or has failed: the next run continues with the copy. */
-    uint32_t cuts;   /* Truncations of the replica at that check. */
+    bool is_cancelled; /* Cancelled: the results of its jobs are only freed. */
+    bool is_checked;   /* The copy is a prefix of the replica. */
+    bool is_ending;    /* The replica stops or has failed: the next run continues with the copy. */
+    uint32_t truncations; /* Truncations of the replica at that check. */
     struct journal *journal;
     struct producers producers;
     struct move_job *job; /* In flight, or NULL. */
     uint64_t began_ms;
     uint64_t held_ms;        /* HOLDING: since when. */
-    uint64_t promised_bytes; /* Its part of log_dir.promised (dirs.h). */
-    bool waits_for_room;
+    uint64_t reserved_bytes; /* Its part of log_dir.promised (dirs.h). */
+    bool waits_for_space;
     bool awaits_cleaning; /* Compaction that began before the move and drops tombstones. */
     char directory[FS_PATH_MAX];
 };
@@ -62,10 +62,10 @@ struct move_job {
 };
 
 /* A journal that is no longer used, until its last job has completed. */
-struct leaving {
+struct unused_journal {
     struct journal *journal;
     struct producers producers;
-    struct leaving *next;
+    struct unused_journal *next;
 };
 
 /* ---- Jobs ---- */
@@ -79,10 +79,10 @@ static struct move_job *job_new(struct partition *p, void (*run)(struct fs *, st
     x->job.run = run;
     x->job.lane = dir_lane(p->host->options, dir, directory_hash(p->topic, p->key.partition));
     x->owner = p;
-    x->move = p->move;
+    x->move = p->mover.move;
     x->topic_id = p->key.topic_id;
-    CHECK(p->move->job == NULL);
-    p->move->job = x;
+    CHECK(p->mover.move->job == NULL);
+    p->mover.move->job = x;
     return x;
 }
 
@@ -106,7 +106,7 @@ static void run_read(struct fs *fs, struct job *job)
 static void run_prepare(struct fs *fs, struct job *job)
 {
     struct move_job *x = (struct move_job *)(void *)job;
-    job->rc = directory_identify(fs, x->to, x->topic_id);
+    job->rc = directory_ensure(fs, x->to, x->topic_id);
 }
 
 /* First removes the mark from the old directory, so that it no longer replaces another one. */
@@ -136,79 +136,79 @@ static void run_swap(struct fs *fs, struct job *job)
 /* ---- Free space ---- */
 
 /* Returns the number of bytes that are still to be copied. */
-static uint64_t still_needs(const struct partition *p)
+static uint64_t remaining_bytes(const struct partition *p)
 {
-    const struct dir_move *m = p->move;
+    const struct dir_move *m = p->mover.move;
     bool is_open = m != NULL && m->journal != NULL && journal_state_of(m->journal) == JOURNAL_OPEN;
     uint64_t has = is_open ? journal_size_bytes(m->journal) : 0;
     uint64_t all = journal_size_bytes(p->journal);
     return all > has ? all - has : 0;
 }
 
-static void promise(struct partition *p, uint64_t bytes)
+static void reserve(struct partition *p, uint64_t bytes)
 {
-    struct dir_move *m = p->move;
-    (void)count_add(&p->host->log_dirs->dirs[m->dir].promised, bytes - m->promised_bytes);
-    m->promised_bytes = bytes;
+    struct dir_move *m = p->mover.move;
+    (void)count_add(&p->host->log_dirs->dirs[m->dir].reserved, bytes - m->reserved_bytes);
+    m->reserved_bytes = bytes;
 }
 
 /* Returns the free space for one more replica, without what other moves to that disk still need. */
-static struct move_room look_for_room(const struct partition *p, uint32_t dir, bool is_under_way)
+static struct move_space check_space(const struct partition *p, uint32_t dir, bool is_under_way)
 {
-    uint64_t room = room_for_moves(p->host, dir, is_under_way);
-    uint64_t promised = count_get(&p->host->log_dirs->dirs[dir].promised);
-    return (struct move_room){.needs_bytes = still_needs(p),
-                              .has_bytes = room > promised ? room - promised : 0};
+    uint64_t space = space_for_moves(p->host, dir, is_under_way);
+    uint64_t reserved = count_get(&p->host->log_dirs->dirs[dir].reserved);
+    return (struct move_space){.needs_bytes = remaining_bytes(p),
+                               .has_bytes = space > reserved ? space - reserved : 0};
 }
 
 /* Returns whether everything that is still to be copied fits. A move that fills the disk halfway is
  * useless, and takes space that the replicas there need. */
-static bool may_go_on(struct partition *p)
+static bool may_continue(struct partition *p)
 {
-    struct dir_move *m = p->move;
-    bool was_waiting = m->waits_for_room;
-    promise(p, 0);
-    struct move_room room = look_for_room(p, m->dir, !was_waiting);
-    m->waits_for_room = room.needs_bytes > room.has_bytes;
-    if (!m->waits_for_room) promise(p, room.needs_bytes);
-    if (m->waits_for_room == was_waiting) return !was_waiting;
+    struct dir_move *m = p->mover.move;
+    bool was_waiting = m->waits_for_space;
+    reserve(p, 0);
+    struct move_space space = check_space(p, m->dir, !was_waiting);
+    m->waits_for_space = space.needs_bytes > space.has_bytes;
+    if (!m->waits_for_space) reserve(p, space.needs_bytes);
+    if (m->waits_for_space == was_waiting) return !was_waiting;
 
     const char *dir = p->host->options->log_dirs[m->dir];
     if (was_waiting) {
-        log_info(p->host->env, "%s-%d: goes on moving to log.dirs %s: there is room", p->topic,
-                 p->key.partition, dir);
+        log_info(p->host->env, "%s-%d: resuming the move to log directory %s: enough space is free",
+                 p->topic, p->key.partition, dir);
     } else {
         log_warn(p->host->env,
-                 "%s-%d: stops moving to log.dirs %s until there is room: %llu bytes are still to "
-                 "come, and there is room for %llu besides log.reserve.bytes",
-                 p->topic, p->key.partition, dir, (unsigned long long)room.needs_bytes,
-                 (unsigned long long)room.has_bytes);
+                 "%s-%d: pausing the move to log directory %s until more space is free: %llu bytes "
+                 "remain to be copied, and %llu are free beyond log.reserve.bytes",
+                 p->topic, p->key.partition, dir, (unsigned long long)space.needs_bytes,
+                 (unsigned long long)space.has_bytes);
     }
     return was_waiting;
 }
 
-bool mover_waits_for_room(const struct partition *p)
+bool mover_waits_for_space(const struct partition *p)
 {
-    return p->move != NULL && p->move->waits_for_room;
+    return p->mover.move != NULL && p->mover.move->waits_for_space;
 }
 
 /* ---- Ending a move ---- */
 
-static void leave(struct partition *p, struct journal *journal, struct producers *producers)
+static void add_unused(struct partition *p, struct journal *journal, struct producers *producers)
 {
-    struct leaving *l = calloc(1, sizeof *l);
+    struct unused_journal *l = calloc(1, sizeof *l);
     CHECK(l != NULL);
     l->journal = journal;
     if (producers != NULL) l->producers = *producers;
     journal_set_observer(journal, &l->producers);
-    l->next = p->leaving;
-    p->leaving = l;
+    l->next = p->mover.unused;
+    p->mover.unused = l;
 }
 
-static void sweep_leaving(struct partition *p)
+static void close_unused(struct partition *p)
 {
-    for (struct leaving **at = &p->leaving; *at != NULL;) {
-        struct leaving *l = *at;
+    for (struct unused_journal **at = &p->mover.unused; *at != NULL;) {
+        struct unused_journal *l = *at;
         enum journal_state state = journal_state_of(l->journal);
         bool is_over = state == JOURNAL_STOPPED || state == JOURNAL_FAILED;
         if (!is_over || !journal_is_idle(l->journal)) {
@@ -222,24 +222,24 @@ static void sweep_leaving(struct partition *p)
     }
 }
 
-static void release(struct partition *p)
+static void resume_appends(struct partition *p)
 {
-    if (!p->is_swapping) return;
-    p->is_swapping = false;
-    partition_mark_moved(p); /* It then handles the held requests. */
+    if (!p->mover.is_swapping) return;
+    p->mover.is_swapping = false;
+    partition_mark_changed(p); /* It then handles the held requests. */
 }
 
 /* Frees the move. None of its jobs is in flight. */
 static void end(struct partition *p)
 {
-    struct dir_move *m = p->move;
+    struct dir_move *m = p->mover.move;
     CHECK(m->job == NULL);
-    promise(p, 0);
-    p->move = NULL;
+    reserve(p, 0);
+    p->mover.move = NULL;
     if (m->journal == NULL) producers_close(&m->producers);
     free(m);
-    release(p);
-    partition_mark_moved(p);
+    resume_appends(p);
+    partition_mark_changed(p);
 }
 
 /* Returns whether a job of the copy's journal may be using the observer, which the move owns. */
@@ -249,59 +249,60 @@ static bool is_observed(const struct dir_move *m)
     return m->phase == MOVE_RESETTING && !journal_is_idle(m->journal);
 }
 
-static void give_up(struct partition *p, bool deletes)
+static void abort_move(struct partition *p, bool deletes)
 {
-    struct dir_move *m = p->move;
-    m->is_off = true;
-    promise(p, 0);
-    release(p);
+    struct dir_move *m = p->mover.move;
+    m->is_cancelled = true;
+    reserve(p, 0);
+    resume_appends(p);
     if (m->job != NULL) return; /* Its completion calls this function again. */
     if (m->journal != NULL) {
         if (is_observed(m)) return; /* So does the completion of these jobs. */
         struct journal *journal = m->journal;
-        leave(p, journal, &m->producers);
-        if (p->host->dirs[m->dir].is_dead) journal_abandon(journal, "its disk is out of service");
+        add_unused(p, journal, &m->producers);
+        if (p->host->dirs[m->dir].is_offline)
+            journal_set_failed(journal, "its log directory is offline");
         if (deletes && journal_state_of(journal) != JOURNAL_FAILED) journal_delete(journal, false);
         if (!deletes) journal_stop(journal);
     }
     end(p);
-    sweep_leaving(p);
+    close_unused(p);
 }
 
-void mover_call_off(struct partition *p, const char *why)
+void mover_cancel(struct partition *p, const char *why)
 {
-    if (p->move == NULL || p->move->is_off) return;
-    log_warn(p->host->env, "%s-%d: it does not move to log.dirs %s: %s", p->topic, p->key.partition,
-             p->host->options->log_dirs[p->move->dir], why);
-    give_up(p, true);
+    if (p->mover.move == NULL || p->mover.move->is_cancelled) return;
+    log_warn(p->host->env, "%s-%d: cancelled the move to log directory %s: %s", p->topic,
+             p->key.partition, p->host->options->log_dirs[p->mover.move->dir], why);
+    abort_move(p, true);
 }
 
 void mover_stop(struct partition *p)
 {
-    if (p->move == NULL) return;
-    p->move->is_ending = true;
+    if (p->mover.move == NULL) return;
+    p->mover.move->is_ending = true;
     /* A swap in progress either completes or does not. Both directories are valid. */
-    if (!p->move->is_off) give_up(p, false);
+    if (!p->mover.move->is_cancelled) abort_move(p, false);
 }
 
-bool mover_is_gone(const struct partition *p)
+bool mover_is_idle(const struct partition *p)
 {
-    return p->move == NULL && p->leaving == NULL;
+    return p->mover.move == NULL && p->mover.unused == NULL;
 }
 
 void mover_close(struct partition *p, bool world_is_gone)
 {
-    CHECK(IMPLIES(!world_is_gone, mover_is_gone(p)));
-    if (p->move != NULL) {
-        job_free(p, p->move->job);
-        if (p->move->journal != NULL) journal_close(p->move->journal, true);
-        producers_close(&p->move->producers);
-        free(p->move);
-        p->move = NULL;
+    CHECK(IMPLIES(!world_is_gone, mover_is_idle(p)));
+    if (p->mover.move != NULL) {
+        job_free(p, p->mover.move->job);
+        if (p->mover.move->journal != NULL) journal_close(p->mover.move->journal, true);
+        producers_close(&p->mover.move->producers);
+        free(p->mover.move);
+        p->mover.move = NULL;
     }
-    while (p->leaving != NULL) {
-        struct leaving *l = p->leaving;
-        p->leaving = l->next;
+    while (p->mover.unused != NULL) {
+        struct unused_journal *l = p->mover.unused;
+        p->mover.unused = l->next;
         journal_close(l->journal, true);
         producers_close(&l->producers);
         free(l);
@@ -319,31 +320,32 @@ static void prepare(struct partition *p, uint32_t dir, const char *name)
     m->awaits_cleaning = journal_is_cleaning(p->journal);
     (void)snprintf(m->directory, sizeof m->directory, "%s/%s", p->host->options->log_dirs[dir],
                    name);
-    p->move = m;
+    p->mover.move = m;
     struct move_job *x = job_new(p, run_prepare, dir);
     memcpy(x->to, m->directory, sizeof x->to);
     env_submit(p->host->env, &x->job);
 }
 
-int16_t mover_begin(struct partition *p, uint32_t dir, struct move_room *room)
+int16_t mover_begin(struct partition *p, uint32_t dir, struct move_space *space)
 {
-    *room = (struct move_room){0};
-    if (p->host->dirs[dir].is_dead || p->state == PARTITION_FAILED)
+    *space = (struct move_space){0};
+    if (p->host->dirs[dir].is_offline || p->state == PARTITION_FAILED)
         return KAFKA_KAFKA_STORAGE_ERROR;
     if (p->state != PARTITION_READY && p->state != PARTITION_TRUNCATING)
         return KAFKA_REPLICA_NOT_AVAILABLE;
-    if (p->move != NULL && p->move->dir == dir && !p->move->is_off) return KAFKA_NONE;
+    if (p->mover.move != NULL && p->mover.move->dir == dir && !p->mover.move->is_cancelled)
+        return KAFKA_NONE;
     if (p->dir != dir) {
-        struct move_room found = look_for_room(p, dir, false);
+        struct move_space found = check_space(p, dir, false);
         found.needs_bytes = journal_size_bytes(p->journal);
         if (found.needs_bytes > found.has_bytes) {
-            *room = found;
+            *space = found;
             return KAFKA_KAFKA_STORAGE_ERROR;
         }
     }
-    if (p->move != NULL) mover_call_off(p, "it is wanted elsewhere");
+    if (p->mover.move != NULL) mover_cancel(p, "another log directory was requested");
     if (p->dir == dir) return KAFKA_NONE;
-    if (p->move != NULL) return KAFKA_REPLICA_NOT_AVAILABLE; /* Still ending: retry. */
+    if (p->mover.move != NULL) return KAFKA_REPLICA_NOT_AVAILABLE; /* Still ending: retry. */
 
     uint8_t unique[UNIQUE_SIZE];
     char name[NAME_KEPT + 2 * UNIQUE_SIZE + 32], hex[2 * UNIQUE_SIZE + 1] = "";
@@ -351,20 +353,20 @@ int16_t mover_begin(struct partition *p, uint32_t dir, struct move_room *room)
     for (size_t i = 0; i < sizeof unique; i++) (void)snprintf(hex + 2 * i, 3, "%02x", unique[i]);
     (void)snprintf(name, sizeof name, "%.*s-%d.%s-future", NAME_KEPT, p->topic, p->key.partition,
                    hex);
-    log_info(p->host->env, "%s-%d: moving from log.dirs %s to %s", p->topic, p->key.partition,
+    log_info(p->host->env, "%s-%d: moving from log directory %s to %s", p->topic, p->key.partition,
              p->host->options->log_dirs[p->dir], p->host->options->log_dirs[dir]);
     prepare(p, dir, name);
-    promise(p, still_needs(p));
+    reserve(p, remaining_bytes(p));
     return KAFKA_NONE;
 }
 
 void mover_resume(struct partition *p)
 {
     const struct dir_entry *e = log_dirs_find(p->host->log_dirs, p->topic, p->key.partition);
-    if (e == NULL || e->future == DIR_NONE || p->has_looked_for_copy) return;
-    p->has_looked_for_copy = true;
-    if (e->future == p->dir || p->host->dirs[e->future].is_dead || p->move != NULL) return;
-    log_info(p->host->env, "%s-%d: goes on moving from log.dirs %s to %s", p->topic,
+    if (e == NULL || e->future == DIR_NONE || p->mover.has_resumed) return;
+    p->mover.has_resumed = true;
+    if (e->future == p->dir || p->host->dirs[e->future].is_offline || p->mover.move != NULL) return;
+    log_info(p->host->env, "%s-%d: resuming the move from log directory %s to %s", p->topic,
              p->key.partition, p->host->options->log_dirs[p->dir],
              p->host->options->log_dirs[e->future]);
     prepare(p, e->future, e->future_name);
@@ -372,14 +374,14 @@ void mover_resume(struct partition *p)
 
 static void on_prepared(struct partition *p, const struct move_job *x)
 {
-    struct dir_move *m = p->move;
+    struct dir_move *m = p->mover.move;
     if (x->job.rc != 0) {
-        mover_call_off(p, err_text(x->job.rc));
+        mover_cancel(p, err_text(x->job.rc));
         return;
     }
     struct journal_options options = {
         .lane = x->job.lane,
-        .is_whole = p->host->log_dirs->dirs[m->dir].is_whole,
+        .is_complete = p->host->log_dirs->dirs[m->dir].is_complete,
         .observe = producers_observe,
         .observer = &m->producers,
         .restore = producers_restore,
@@ -400,18 +402,18 @@ static void on_prepared(struct partition *p, const struct move_job *x)
 
 static void reset(struct partition *p, int64_t offset)
 {
-    p->move->phase = MOVE_RESETTING;
-    p->move->is_checked = true; /* It will be empty. */
-    p->move->cuts = p->cut_count;
-    journal_reset(p->move->journal, offset);
+    p->mover.move->phase = MOVE_RESETTING;
+    p->mover.move->is_checked = true; /* It will be empty. */
+    p->mover.move->truncations = p->steps.truncation_count;
+    journal_reset(p->mover.move->journal, offset);
 }
 
 /* Returns whether the copy is a prefix of the replica, which may have been truncated since the last
  * run. If both logs have the same leader epoch at the same offset, they are equal up to there
  * (KIP-101). */
-static bool agrees(const struct partition *p)
+static bool is_prefix(const struct partition *p)
 {
-    const struct journal *copy = p->move->journal;
+    const struct journal *copy = p->mover.move->journal;
     int64_t end = journal_assigned(copy);
     if (end > journal_written(p->journal) || journal_start(copy) > journal_start(p->journal))
         return false;
@@ -435,16 +437,16 @@ static void read_range(struct partition *p, struct journal_range *range)
 static void copy_more(struct partition *p, int64_t from, int64_t to)
 {
     uint64_t now_ms = env_now_ms(p->host->env);
-    const struct dir_move *m = p->move;
+    const struct dir_move *m = p->mover.move;
     /* The last bytes are copied without this check, because producers are waiting. */
-    if (!p->is_swapping && !may_go_on(p)) {
+    if (!p->mover.is_swapping && !may_continue(p)) {
         /* The replicas there need the space that the copy uses. The copy starts again when all of
          * it fits. */
         bool has_some = journal_size_bytes(m->journal) > 0;
-        if (p->host->dirs[m->dir].is_short && has_some) reset(p, journal_start(p->journal));
+        if (p->host->dirs[m->dir].is_full && has_some) reset(p, journal_start(p->journal));
         return;
     }
-    if (!p->is_swapping && !throttle_is_open(&p->host->moving, now_ms)) return;
+    if (!p->mover.is_swapping && !throttle_is_open(&p->host->moving, now_ms)) return;
 
     struct journal_range range = {0};
     switch (journal_read(p->journal, from, to, COPY_BYTES, true, &range)) {
@@ -452,17 +454,17 @@ static void copy_more(struct partition *p, int64_t from, int64_t to)
         if (range.size > 0) read_range(p, &range);
         return;
     case JOURNAL_READ_WAIT: return;
-    case JOURNAL_READ_BEYOND: reset(p, journal_start(p->journal)); return;
-    case JOURNAL_READ_FAILED: mover_call_off(p, "the replica cannot be read"); return;
+    case JOURNAL_READ_OUT_OF_RANGE: reset(p, journal_start(p->journal)); return;
+    case JOURNAL_READ_FAILED: mover_cancel(p, "the replica cannot be read"); return;
     }
     UNREACHABLE();
 }
 
 static void on_read(struct partition *p, struct move_job *x)
 {
-    struct dir_move *m = p->move;
+    struct dir_move *m = p->mover.move;
     if (x->job.rc != 0) {
-        mover_call_off(p, err_text(x->job.rc));
+        mover_cancel(p, err_text(x->job.rc));
         return;
     }
     struct slice rest = buf_slice(x->bytes);
@@ -473,7 +475,7 @@ static void on_read(struct partition *p, struct move_job *x)
         int64_t end = journal_assigned(m->journal);
         if (batch_last_offset(&header) < end) continue;
         if (kafka_batch_check_crc(batch) != BATCH_OK) {
-            mover_call_off(p, "the replica holds a batch that is not sound");
+            mover_cancel(p, "the replica has a corrupt batch");
             return;
         }
         if (header.base_offset < end) {
@@ -487,7 +489,7 @@ static void on_read(struct partition *p, struct move_job *x)
         producers_note(&m->producers, &header);
         any = true;
     }
-    room_take(p->host, m->dir, x->bytes->size);
+    space_consume(p->host, m->dir, x->bytes->size);
     if (any) journal_flush(m->journal);
 }
 
@@ -495,15 +497,16 @@ static void on_read(struct partition *p, struct move_job *x)
  * lost. */
 static bool may_hold(const struct partition *p)
 {
-    return !journal_is_cleaning(p->journal) && TAILQ_EMPTY(&p->finding) && !p->awaits_checkpoint;
+    return !journal_is_cleaning(p->journal) && TAILQ_EMPTY(&p->waiters.time_lookups) &&
+           !p->checkpoint.is_stale;
 }
 
 /* Each step of the swap runs on the I/O thread of its own disk, so that a slow disk delays no
  * other. */
 static void begin_swap(struct partition *p)
 {
-    p->move->phase = MOVE_SWAPPING;
-    p->host->fares_changed = true; /* For mover_waits_for_disk(). */
+    p->mover.move->phase = MOVE_SWAPPING;
+    p->host->health_changed = true; /* For mover_waits_for_disk(). */
     struct move_job *x = job_new(p, run_unmark, p->dir);
     (void)snprintf(x->from, sizeof x->from, "%s/%s-%d", p->host->options->log_dirs[p->dir],
                    p->topic, p->key.partition);
@@ -512,12 +515,12 @@ static void begin_swap(struct partition *p)
 
 static void on_unmarked(struct partition *p, const struct move_job *unmarked)
 {
-    struct dir_move *m = p->move;
+    struct dir_move *m = p->mover.move;
     if (unmarked->job.rc != 0) {
         char why[DIR_WHY_SIZE];
         (void)snprintf(why, sizeof why, "%.900s cannot be replaced: %s", unmarked->from,
                        err_text(unmarked->job.rc));
-        host_dir_died(p->host, p->dir, why);
+        host_fail_dir(p->host, p->dir, why);
         return;
     }
     struct move_job *x = job_new(p, run_swap, m->dir);
@@ -529,26 +532,27 @@ static void on_unmarked(struct partition *p, const struct move_job *unmarked)
 
 bool mover_waits_for_disk(const struct partition *p, uint32_t dir)
 {
-    return p->move != NULL && p->move->phase == MOVE_SWAPPING && p->move->dir == dir;
+    return p->mover.move != NULL && p->mover.move->phase == MOVE_SWAPPING &&
+           p->mover.move->dir == dir;
 }
 
 void mover_turn(struct partition *p)
 {
-    struct dir_move *m = p->move;
-    if (m == NULL || m->is_off || m->job != NULL || p->state != PARTITION_READY) return;
+    struct dir_move *m = p->mover.move;
+    if (m == NULL || m->is_cancelled || m->job != NULL || p->state != PARTITION_READY) return;
     if (m->phase != MOVE_COPYING && m->phase != MOVE_HOLDING) return;
     struct journal *copy = m->journal;
     if (m->awaits_cleaning && journal_is_cleaning(p->journal)) return;
     m->awaits_cleaning = false;
     if (journal_written(copy) < journal_assigned(copy)) return;
-    bool is_checked = m->is_checked && m->cuts == p->cut_count;
+    bool is_checked = m->is_checked && m->truncations == p->steps.truncation_count;
     int64_t from = journal_assigned(copy), to = journal_written(p->journal);
-    if (from > to || (!is_checked && from > 0 && !agrees(p))) {
+    if (from > to || (!is_checked && from > 0 && !is_prefix(p))) {
         reset(p, journal_start(p->journal));
         return;
     }
     m->is_checked = true;
-    m->cuts = p->cut_count;
+    m->truncations = p->steps.truncation_count;
     if (from < to) {
         /* The log start offset may lie within the first batch of an empty copy. */
         bool is_empty = journal_start(copy) == from;
@@ -560,9 +564,9 @@ void mover_turn(struct partition *p)
         journal_sync(copy);
         return;
     }
-    if (!p->is_swapping) {
+    if (!p->mover.is_swapping) {
         if (!may_hold(p)) return;
-        p->is_swapping = true;
+        p->mover.is_swapping = true;
         m->phase = MOVE_HOLDING;
         m->held_ms = env_now_ms(p->host->env);
     }
@@ -572,12 +576,12 @@ void mover_turn(struct partition *p)
 
 void mover_tick(struct partition *p)
 {
-    struct dir_move *m = p->move;
+    struct dir_move *m = p->mover.move;
     if (m == NULL) return;
     if (m->phase == MOVE_HOLDING && env_now_ms(p->host->env) - m->held_ms > HELD_MAX_MS) {
         /* Producers must not wait for a slow disk: try again later. */
         m->phase = MOVE_COPYING;
-        release(p);
+        resume_appends(p);
         return;
     }
     mover_turn(p);
@@ -585,7 +589,7 @@ void mover_tick(struct partition *p)
 
 /* ---- The swap ---- */
 
-static void lie_in(struct partition *p, uint32_t dir)
+static void set_dir(struct partition *p, uint32_t dir)
 {
     struct log_dir *dirs = p->host->log_dirs->dirs;
     (void)count_add(&dirs[p->dir].replicas, (uint64_t)-1);
@@ -595,42 +599,36 @@ static void lie_in(struct partition *p, uint32_t dir)
 
 static void on_swapped(struct partition *p, const struct move_job *x)
 {
-    struct dir_move *m = p->move;
+    struct dir_move *m = p->mover.move;
     if (x->job.rc != 0) {
         char why[DIR_WHY_SIZE];
-        (void)snprintf(why, sizeof why, "%s-%d: its copy in %.900s cannot be put in place: %s",
-                       p->topic, p->key.partition, m->directory, err_text(x->job.rc));
+        (void)snprintf(why, sizeof why,
+                       "%s-%d: cannot replace the replica with its copy in %.900s: %s", p->topic,
+                       p->key.partition, m->directory, err_text(x->job.rc));
         /* It is unknown whether the copy has replaced the replica. Assume that it has; the next
          * start checks. */
-        lie_in(p, m->dir);
-        host_dir_died(p->host, m->dir, why);
+        set_dir(p, m->dir);
+        host_fail_dir(p->host, m->dir, why);
         return;
     }
     struct journal *old = p->journal;
     p->journal = m->journal;
     m->journal = NULL;
-    journal_rehome(p->journal, x->to, &p->producers);
-    lie_in(p, m->dir);
-    /* The checkpoint files of the new directory do not include the partition until they are
-     * written. Until then, only the watermark and the log start offset are taken from those of the
-     * old directory. */
-    struct partition_checkpoint before = p->checkpoint;
-    p->checkpoint = PARTITION_CHECKPOINT_NONE;
-    p->checkpoint.watermark = before.watermark;
-    p->checkpoint.log_start = before.log_start;
-    p->in_checkpoint = false;
+    journal_set_directory(p->journal, x->to, &p->producers);
+    set_dir(p, m->dir);
+    checkpoint_state_on_moved(&p->checkpoint);
     p->host->dirs[p->dir].checkpoint_is_due = true;
     journal_set_start(p->journal, journal_start(old));
-    leave(p, old, NULL);
+    add_unused(p, old, NULL);
     journal_delete(old, true);
-    log_info(p->host->env, "%s-%d: lies in log.dirs %s now, after %llu ms", p->topic,
+    log_info(p->host->env, "%s-%d: moved to log directory %s in %llu ms", p->topic,
              p->key.partition, p->host->options->log_dirs[p->dir],
              (unsigned long long)(env_now_ms(p->host->env) - m->began_ms));
     end(p);
     struct journal_options options = {0};
     partition_journal_options(&p->config, &options);
     journal_set_options(p->journal, &options);
-    partition_ends_moved(p);
+    partition_offsets_changed(p);
     waiters_wake(p);
 }
 
@@ -638,14 +636,14 @@ static void on_swapped(struct partition *p, const struct move_job *x)
 
 static void on_move_job(struct partition *p, struct move_job *x)
 {
-    struct dir_move *m = p->move;
+    struct dir_move *m = p->mover.move;
     CHECK(m != NULL && m->job == x);
     m->job = NULL;
     bool is_swap = x->job.run == run_swap;
     bool is_replica = is_swap && x->job.rc == 0 && p->state == PARTITION_READY;
-    if (m->is_off && !is_replica) {
-        if (is_swap && x->job.rc == 0) journal_rehome(m->journal, x->to, &m->producers);
-        give_up(p, !m->is_ending);
+    if (m->is_cancelled && !is_replica) {
+        if (is_swap && x->job.rc == 0) journal_set_directory(m->journal, x->to, &m->producers);
+        abort_move(p, !m->is_ending);
     } else if (is_swap) {
         on_swapped(p, x);
     } else if (x->job.run == run_unmark) {
@@ -661,34 +659,34 @@ static void on_move_job(struct partition *p, struct move_job *x)
 
 static void on_copy_job(struct partition *p, struct job *job)
 {
-    struct dir_move *m = p->move;
-    unsigned news = journal_on_job(m->journal, job);
-    if (m->is_off) {
-        give_up(p, !m->is_ending);
+    struct dir_move *m = p->mover.move;
+    unsigned events = journal_on_job(m->journal, job);
+    if (m->is_cancelled) {
+        abort_move(p, !m->is_ending);
         return;
     }
     if (journal_state_of(m->journal) == JOURNAL_FAILED) {
         char why[DIR_WHY_SIZE];
         (void)snprintf(why, sizeof why, "%s-%d: %s", p->topic, p->key.partition,
-                       journal_why(m->journal));
+                       journal_error(m->journal));
         bool was_open = m->phase != MOVE_OPENING;
         uint32_t dir = m->dir;
-        mover_call_off(p, why);
-        if (was_open) host_dir_died(p->host, dir, why);
+        mover_cancel(p, why);
+        if (was_open) host_fail_dir(p->host, dir, why);
         return;
     }
-    if ((news & JOURNAL_NEWS_FULL) != 0) {
-        mover_call_off(p, "no space is left there");
+    if ((events & JOURNAL_EVENT_FULL) != 0) {
+        mover_cancel(p, "the destination is full");
         return;
     }
-    if ((news & JOURNAL_NEWS_OPENED) != 0) {
+    if ((events & JOURNAL_EVENT_OPENED) != 0) {
         m->phase = MOVE_COPYING;
         if (journal_assigned(m->journal) == 0 && journal_start(p->journal) > 0) {
             reset(p, journal_start(p->journal));
         }
     }
-    if ((news & JOURNAL_NEWS_TRUNCATED) != 0 && m->phase == MOVE_RESETTING)
-        m->phase = p->is_swapping ? MOVE_HOLDING : MOVE_COPYING;
+    if ((events & JOURNAL_EVENT_TRUNCATED) != 0 && m->phase == MOVE_RESETTING)
+        m->phase = p->mover.is_swapping ? MOVE_HOLDING : MOVE_COPYING;
     mover_turn(p);
 }
 
@@ -701,13 +699,13 @@ bool mover_on_job(struct partition *p, struct job *job)
     if (job->link.kind != JOURNAL_JOB_KIND) return false;
     struct journal *j = journal_of_job(job);
     if (j == p->journal) return false;
-    if (p->move != NULL && j == p->move->journal) {
+    if (p->mover.move != NULL && j == p->mover.move->journal) {
         on_copy_job(p, job);
         return true;
     }
     (void)journal_on_job(j, job);
-    sweep_leaving(p);
-    partition_mark_moved(p);
+    close_unused(p);
+    partition_mark_changed(p);
     return true;
 }
 
@@ -718,8 +716,8 @@ struct partition *mover_owner(const struct job *job)
 
 bool mover_progress(const struct partition *p, uint32_t *dir, int64_t *size_bytes, int64_t *lag)
 {
-    const struct dir_move *m = p->move;
-    if (m == NULL || m->is_off) return false;
+    const struct dir_move *m = p->mover.move;
+    if (m == NULL || m->is_cancelled) return false;
     /* The move is shown from the moment it was requested, even if the copy is not open yet. */
     bool is_open = m->journal != NULL && journal_state_of(m->journal) == JOURNAL_OPEN;
     int64_t end = is_open ? journal_assigned(m->journal) : journal_start(p->journal);
@@ -732,5 +730,5 @@ bool mover_progress(const struct partition *p, uint32_t *dir, int64_t *size_byte
 
 bool mover_uses(const struct partition *p, uint32_t dir)
 {
-    return p->move != NULL && p->move->dir == dir;
+    return p->mover.move != NULL && p->mover.move->dir == dir;
 }

@@ -14,7 +14,7 @@
  * which is continued, or the new replica and possibly the old one, which is deleted (duplicates.h).
  *
  * The partition calls this module on the thread of its shard. A journal that is no longer used,
- * after a swap or a cancelled move, is kept in p->leaving until its jobs have completed.
+ * after a swap or a cancelled move, is kept in p->mover.unused until its jobs have completed.
  */
 #ifndef BROKER_PARTITION_MOVER_H
 #define BROKER_PARTITION_MOVER_H
@@ -23,15 +23,15 @@
 
 /* The space that a move needs and the space that is free. Both are 0 if space is not the
  * problem. */
-struct move_room {
+struct move_space {
     uint64_t needs_bytes;
     uint64_t has_bytes;
 };
 
 /* Starts a move to that directory, or cancels a move if the replica is there already. Returns
- * Kafka's error code. If the replica does not fit, that is KAFKA_STORAGE_ERROR, and *room holds the
- * numbers. */
-int16_t mover_begin(struct partition *p, uint32_t dir, struct move_room *room);
+ * Kafka's error code. If the replica does not fit, that is KAFKA_STORAGE_ERROR, and *space holds
+ * the numbers. */
+int16_t mover_begin(struct partition *p, uint32_t dir, struct move_space *space);
 
 /* Continues a move that the last run began. */
 void mover_resume(struct partition *p);
@@ -48,7 +48,7 @@ bool mover_on_job(struct partition *p, struct job *job);
 
 /* Ends the move because the replica stops. The next run continues with the copy. */
 void mover_stop(struct partition *p);
-void mover_call_off(struct partition *p, const char *why);
+void mover_cancel(struct partition *p, const char *why);
 
 struct partition *mover_owner(const struct job *job);
 bool mover_uses(const struct partition *p, uint32_t dir);
@@ -57,11 +57,11 @@ bool mover_uses(const struct partition *p, uint32_t dir);
 bool mover_waits_for_disk(const struct partition *p, uint32_t dir);
 
 /* Returns true if no move is in progress and no unused journal is left. */
-bool mover_is_gone(const struct partition *p);
+bool mover_is_idle(const struct partition *p);
 void mover_close(struct partition *p, bool world_is_gone);
 
 /* Returns whether the move waits for free space. */
-bool mover_waits_for_room(const struct partition *p);
+bool mover_waits_for_space(const struct partition *p);
 
 /* For DescribeLogDirs. Returns false if the replica does not move. */
 bool mover_progress(const struct partition *p, uint32_t *dir, int64_t *size_bytes, int64_t *lag);

@@ -69,7 +69,7 @@ struct op {
             int32_t last_epoch;   /* -1: not specified. */
             uint32_t max_bytes;   /* Of a follower: 0 if its disk has no free space. */
             uint64_t ready_bytes; /* Counted in group->all_ready. */
-            bool says_something;  /* An error, a divergence, or new offsets. */
+            bool has_update;      /* An error, a divergence, or new offsets. */
             /* What the fetch session has already sent to its client; -1: nothing. */
             int64_t reported_watermark;
             int64_t reported_start;
@@ -146,7 +146,7 @@ struct op_group {
     uint32_t pending; /* Number of ops that are not done. */
     bool is_finished;
     bool is_home;        /* For the home shard: the group has returned. */
-    bool is_called_back; /* For the home shard: `cancel` was sent. */
+    bool is_cancel_sent; /* For the home shard: `cancel` was sent. */
     bool is_woken;       /* In the owner's list of groups to check. */
     bool is_parked;      /* A fetch that waits for records. */
     bool is_due;         /* The deadline has passed, or it was cancelled: read now. */
@@ -160,7 +160,7 @@ struct op_group {
     struct count ready; /* Bytes. The request's first group counts them for all its groups. */
     struct count *all_ready;
     uint64_t deadline_ms;
-    bool has_news;       /* The result of an op must not wait. */
+    bool must_respond;   /* The result of an op must not wait. */
     uint32_t heap_index; /* In the owner's heap of deadlines; 0: not there. */
     uint64_t heap_order;
     TAILQ_ENTRY(op_group) link;
@@ -176,7 +176,7 @@ static inline bool op_is_of_debugger(const struct op *op)
 
 /* Returns whether the op is from a follower whose disk is full. It gets no records and does not
  * wait for any. */
-static inline bool op_lacks_room(const struct op *op)
+static inline bool op_follower_is_full(const struct op *op)
 {
     return op->group->replica_id >= 0 && op->fetch.max_bytes == 0;
 }

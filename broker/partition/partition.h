@@ -9,24 +9,23 @@
 #define BROKER_PARTITION_PARTITION_H
 
 #include "broker/partition/types.h"
-#include "proto/rpc.h"
 
 void partition_host_init(struct partition_host *host, struct env *env,
                          const struct broker_options *options, const struct meta_image *image);
 
 /* Creates the partition and starts to open it. If `waits`, an older partition of the same name
- * still uses the directory, and partition_enter() must follow. A new directory ignores the
+ * still uses the directory, and partition_prepare() must follow. A new directory ignores the
  * checkpoint. If dir is DIR_NONE, the partition cannot be opened, and partition_fail() must
  * follow. */
 struct partition *partition_open(struct partition_host *host, struct uuid topic_id,
                                  const char *topic, int32_t number, uint32_t dir,
                                  struct partition_checkpoint checkpoint, bool waits);
-void partition_enter(struct partition *p);
+void partition_prepare(struct partition *p);
 
 /* Returns whether none of its jobs is in flight. */
 bool partition_is_idle(const struct partition *p);
 
-/* Takes the partition out of service until the broker restarts. */
+/* Takes the partition offline until the broker restarts. */
 void partition_fail(struct partition *p, const char *why);
 
 /* The metadata of the partition or its configuration have changed. */
@@ -58,7 +57,7 @@ void partition_flush(struct partition *p);
 void partition_on_term(struct partition *p, uint64_t term);
 
 /* Applies retention if this replica leads. Called every log.retention.check.interval.ms. */
-void partition_retain(struct partition *p);
+void partition_apply_retention(struct partition *p);
 
 /* Checks the lag of followers and lost proposals. Called a few times per second. */
 void partition_tick(struct partition *p);
@@ -70,9 +69,7 @@ void partition_start_op(struct partition *p, struct op *op);
 /* Frees the partition. It must be GONE or FAILED with nothing in flight, unless world_is_gone. */
 void partition_close(struct partition *p, bool world_is_gone);
 
-/* ---- ISR proposals: the request to the controller, and its reply ---- */
-
-void partition_fill_proposal(const struct partition *p, struct rpc_isr_change *out);
+/* Handles the controller's response to a proposal (proposal.h). */
 void partition_on_proposal(struct partition *p, uint64_t proposal, bool is_lost, int16_t error);
 
 #endif

@@ -7,11 +7,11 @@ bool partition_holds_lease(const struct partition *p)
     return replica_may_ack_early(&p->replica, p->host->session_ms, env_clock_ms(p->host->env));
 }
 
-/* Where the leader's epoch begins, also if it has no record yet. */
+/* Returns the start of the current leader epoch, even if it has no records yet. */
 static struct epoch_start current_epoch(const struct partition *p)
 {
     int64_t offset = p->replica.epoch_start;
-    /* What was in flight when it began may not have been written, for want of room. */
+    /* Appends that were in flight when the epoch began may have failed on a full disk. */
     if (offset > journal_assigned(p->journal)) offset = journal_assigned(p->journal);
     if (offset < journal_start(p->journal)) offset = journal_start(p->journal);
     return (struct epoch_start){.epoch = p->replica.leader_epoch, .start_offset = offset};
@@ -24,9 +24,9 @@ struct epoch_end partition_reported_end(const struct partition *p, int32_t epoch
     int64_t end = journal_written(p->journal);
 
     if (CANARY(forget_epochs) && epoch < p->replica.leader_epoch) {
-        struct epoch_end told = {-1, -1};
-        (void)epochs_end_of(epochs, epoch, end, &told.epoch, &told.end_offset);
-        return told;
+        struct epoch_end found = {-1, -1};
+        (void)epochs_end_of(epochs, epoch, end, &found.epoch, &found.end_offset);
+        return found;
     }
     return epochs_reported(epochs, current_epoch(p), epoch, end);
 }

@@ -2,9 +2,9 @@
 
 #include "broker/partition/keys.h"
 #include "broker/partition/recompress.h"
-#include "broker/partition/room.h"
+#include "broker/partition/space.h"
 #include "broker/partition/steps.h"
-#include "broker/partition/times.h"
+#include "broker/partition/timestamps.h"
 #include "broker/partition/waiters.h"
 #include "common/check.h"
 #include "proto/kafka_errors.h"
@@ -14,18 +14,18 @@
 #define GAP_LOGGED_MS 10000
 #define GAP_GRACE_MS 5000 /* Clients wait a second before they send again. */
 
-/* May this leader take anything at all? */
+/* Checks that this replica may accept records. */
 static int16_t check_leader(struct partition *p, const struct op *op)
 {
     if (!partition_leads(p) || p->state != PARTITION_READY) return KAFKA_NOT_LEADER_OR_FOLLOWER;
 
-    if (p->host->dirs[p->dir].is_short && !p->is_own) return KAFKA_KAFKA_STORAGE_ERROR;
+    if (p->host->dirs[p->dir].is_full && !p->is_internal) return KAFKA_KAFKA_STORAGE_ERROR;
     bool is_all = op->group->acks == ACKS_ALL;
     if (is_all && !replica_has_min_isr(&p->replica)) return KAFKA_NOT_ENOUGH_REPLICAS;
     if (is_all && p->replica.isr.count < 2) return KAFKA_NONE;
-    /* acks=all is safe without a lease, but nobody would acknowledge it. Refused at once, a
-     * producer looks for the leader, and never hears from an old one that its sequences have a gap,
-     * which librdkafka takes for its end. */
+    /* acks=all is safe without a lease, but no follower would acknowledge the batch. An immediate
+     * error makes the producer find the new leader. It also keeps a stale leader from reporting a
+     * sequence gap, which is fatal for librdkafka. */
     bool may = replica_may_ack_early(&p->replica, p->host->session_ms, env_clock_ms(p->host->env));
     return may ? KAFKA_NONE : KAFKA_NOT_LEADER_OR_FOLLOWER;
 }
@@ -39,19 +39,19 @@ static int16_t refuse(struct op *op, int16_t error, const char *why)
 static int16_t check_time(const struct partition *p, struct op *op, struct batch_facts *facts)
 {
     if (p->config.is_log_append_time) return KAFKA_NONE;
-    /* The header tells the latest time, and not the oldest. */
+    /* The header has the maximum timestamp, but not the minimum. */
     bool has_oldest = p->config.timestamp_before_max_ms < INT64_MAX;
-    bool must_look = batch_hides_times(facts) || (has_oldest && !facts->walked);
-    if (must_look && !batch_find_times(op->produce.records, facts)) {
+    bool must_scan = batch_needs_timestamp_scan(facts) || (has_oldest && !facts->walked);
+    if (must_scan && !batch_scan_timestamps(op->produce.records, facts)) {
         return refuse(op, KAFKA_INVALID_RECORD,
-                      "the header of the batch does not tell the times of its records, which "
-                      "cannot be unpacked, or are not as it says");
+                      "the batch header has no usable timestamps, and the records cannot be "
+                      "decompressed or do not match the header");
     }
 
     int64_t now_ms = env_wall_ms(p->host->env);
     bool too_late = facts->timestamp_max > now_ms &&
                     facts->timestamp_max - now_ms > p->config.timestamp_after_max_ms;
-    /* It may be any number: the difference of two has 64 bits without a sign. */
+    /* The timestamp can have any value, so the difference needs 64 unsigned bits. */
     bool too_early = has_oldest && facts->timestamp_min < now_ms &&
                      (uint64_t)now_ms - (uint64_t)facts->timestamp_min >
                          (uint64_t)p->config.timestamp_before_max_ms;
@@ -71,15 +71,14 @@ static int16_t check_keys(struct op *op)
     op->produce.keyless = batch_keyless(op->produce.records, NULL, 0);
     if (op->produce.keyless == 0) return KAFKA_NONE;
 
-    const char *why =
-        op->produce.keyless == KEYS_UNREADABLE
-            ? "the records of a batch for a compacted topic cannot be unpacked, or are not "
-              "as its header says"
-            : "a compacted topic takes no record without a key";
+    const char *why = op->produce.keyless == KEYS_UNREADABLE
+                          ? "the records of a batch for a compacted topic cannot be decompressed "
+                            "or do not match the header"
+                          : "a compacted topic does not accept records without a key";
     return refuse(op, KAFKA_INVALID_RECORD, why);
 }
 
-/* What a batch may unpack to has a limit of its own (keys.c), so that most need no look. */
+/* The decompressed size of a batch has its own limit (keys.c), so the default needs no check. */
 static int16_t check_decompressed(const struct partition *p, struct op *op)
 {
     if (p->config.max_record_bytes >= RECORD_BYTES_UNLIMITED) return KAFKA_NONE;
@@ -87,7 +86,7 @@ static int16_t check_decompressed(const struct partition *p, struct op *op)
     int32_t largest = batch_largest_record(op->produce.records);
     if (largest >= 0 && (uint32_t)largest <= p->config.max_record_bytes) return KAFKA_NONE;
     return refuse(op, KAFKA_INVALID_RECORD,
-                  "a record of the batch cannot be unpacked, or is larger then than "
+                  "a record of the batch cannot be decompressed or exceeds "
                   "max.decompressed.message.bytes of the topic");
 }
 
@@ -100,7 +99,7 @@ static int16_t check_batch(const struct partition *p, struct op *op, struct batc
     struct record_batch_header first;
     if (kafka_batch_peek(batch, &first) == BATCH_OK && batch_size(&first) < batch.size) {
         return refuse(op, KAFKA_INVALID_RECORD,
-                      "a request holds one batch per partition, not more");
+                      "a request must contain exactly one batch per partition");
     }
     if (batch.size > p->config.max_message_bytes) {
         return refuse(op, KAFKA_MESSAGE_TOO_LARGE,
@@ -109,7 +108,7 @@ static int16_t check_batch(const struct partition *p, struct op *op, struct batc
     enum batch_fault fault = kafka_batch_check(batch, facts);
     if (fault != BATCH_OK) return refuse(op, batch_fault_error(fault), batch_fault_text(fault));
     if (facts->header.base_offset != 0) {
-        return refuse(op, KAFKA_INVALID_RECORD, "the offsets of a batch that is sent begin with 0");
+        return refuse(op, KAFKA_INVALID_RECORD, "the base offset of a produced batch must be 0");
     }
     if (batch_is_control(&facts->header)) {
         return refuse(op, KAFKA_INVALID_RECORD, "clients may not write control batches");
@@ -123,28 +122,28 @@ static int16_t check_batch(const struct partition *p, struct op *op, struct batc
     return error != KAFKA_NONE ? error : check_time(p, op, facts);
 }
 
-/* A gap has a cause where a batch was refused before: because leadership had just begun, too few
- * were in sync, the lease was over, the disk was full. The whole pipeline is to come again, in
- * order, and nothing of it to be given up. OUT_OF_ORDER_SEQUENCE_NUMBER would be the end of
- * librdkafka's producer, or make it send what it has in flight under a new epoch: doubled, where it
- * is here. */
+/* A sequence gap is expected after a refused batch: after a leader change, with too few in-sync
+ * replicas, an expired lease or a full disk. The producer must then resend its whole pipeline in
+ * order. OUT_OF_ORDER_SEQUENCE_NUMBER would be fatal for librdkafka, or make it resend under a new
+ * producer epoch, which creates duplicates. */
 static int16_t gap_error(struct partition *p, const struct record_batch_header *header)
 {
-    uint64_t since_ms = p->role_ms > p->refused_ms ? p->role_ms : p->refused_ms;
+    uint64_t since_ms =
+        p->steps.role_ms > p->waiters.refused_ms ? p->steps.role_ms : p->waiters.refused_ms;
     uint64_t now_ms = env_now_ms(p->host->env);
-    bool is_excused = now_ms - since_ms < GAP_GRACE_MS;
-    if (is_excused && !CANARY(no_gap_grace)) return KAFKA_NOT_LEADER_OR_FOLLOWER;
+    bool is_expected = now_ms - since_ms < GAP_GRACE_MS;
+    if (is_expected && !CANARY(no_gap_grace)) return KAFKA_NOT_LEADER_OR_FOLLOWER;
 
-    if (now_ms - p->gap_logged_ms >= GAP_LOGGED_MS) {
-        p->gap_logged_ms = now_ms;
+    if (now_ms - p->produce.gap_logged_ms >= GAP_LOGGED_MS) {
+        p->produce.gap_logged_ms = now_ms;
         log_warn(p->host->env,
-                 "%s-%d: producer %lld sends sequence %d, and what comes before it is not here",
+                 "%s-%d: producer %lld sent out-of-order sequence %d: earlier batches are missing",
                  p->topic, p->key.partition, (long long)header->producer_id, header->base_sequence);
     }
     return KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER;
 }
 
-/* True if the op has its answer's offsets: the batch is in the log already. */
+/* Checks the sequence. For a duplicate, sets the op's offsets to those of the original. */
 static int16_t check_producer(struct partition *p, struct op *op,
                               const struct record_batch_header *header, bool *is_duplicate)
 {
@@ -158,7 +157,7 @@ static int16_t check_producer(struct partition *p, struct op *op,
         op->produce.base_offset = found.first_offset;
         op->produce.end_offset = found.last_offset + 1;
         if (p->config.is_log_append_time) op->produce.log_append_ms = found.timestamp_ms;
-        p->host->duplicates++;
+        p->host->produce.duplicates++;
         return KAFKA_NONE;
     case PRODUCERS_OUT_OF_ORDER: return gap_error(p, header);
     case PRODUCERS_OLD_DUPLICATE: return KAFKA_DUPLICATE_SEQUENCE_NUMBER;
@@ -167,8 +166,7 @@ static int16_t check_producer(struct partition *p, struct op *op,
     UNREACHABLE();
 }
 
-/* Offsets and epoch are set where the bytes lie. Returns the time of the append, or -1 if the topic
- * keeps the producers'. */
+/* Sets the offset and the epoch in place. Returns the log append time, or -1 for CreateTime. */
 static int64_t append_batch(struct partition *p, struct buf *buf, size_t at, size_t size,
                             struct record_batch_header *header)
 {
@@ -187,40 +185,39 @@ static int64_t append_batch(struct partition *p, struct buf *buf, size_t at, siz
     }
     journal_append(p->journal, buf, (uint32_t)at, (uint32_t)size, header);
     producers_note(&p->producers, header);
-    p->host->records_in += (uint64_t)header->record_count;
-    p->host->bytes_in += size;
-    room_take(p->host, p->dir, size);
+    p->host->produce.records += (uint64_t)header->record_count;
+    p->host->produce.bytes += size;
+    space_consume(p->host, p->dir, size);
     return log_append_ms;
 }
 
-/* The batch as the topic stores it: in another codec than the client's, where it has one of its own
- * (compression.type). *again: NULL if it stays what it is; else the caller's. */
+/* Converts the batch to the topic's compression.type. The caller owns *recompressed, which is NULL
+ * if no conversion is needed. */
 static int16_t recompress(const struct partition *p, struct op *op,
-                          struct record_batch_header *header, struct buf **again)
+                          struct record_batch_header *header, struct buf **recompressed)
 {
-    *again = NULL;
+    *recompressed = NULL;
     if (p->config.codec < 0 || (enum batch_codec)p->config.codec == batch_codec(header))
         return KAFKA_NONE;
 
-    *again = batch_recompress(op->produce.records, header, (enum batch_codec)p->config.codec,
-                              p->config.compression_level);
-    if (*again == NULL) {
-        return refuse(
-            op, KAFKA_INVALID_RECORD,
-            "the records of the batch cannot be unpacked, which compression.type wants, or "
-            "are not as its header says");
+    *recompressed = batch_recompress(op->produce.records, header, (enum batch_codec)p->config.codec,
+                                     p->config.compression_level);
+    if (*recompressed == NULL) {
+        return refuse(op, KAFKA_INVALID_RECORD,
+                      "the batch cannot be converted to compression.type: its records cannot be "
+                      "decompressed or do not match the header");
     }
-    if ((*again)->size > p->config.max_message_bytes) {
-        buf_unref(*again);
+    if ((*recompressed)->size > p->config.max_message_bytes) {
+        buf_unref(*recompressed);
         return refuse(op, KAFKA_MESSAGE_TOO_LARGE,
-                      "the batch, stored as compression.type says, is larger than "
+                      "after conversion to compression.type, the batch is larger than "
                       "max.message.bytes of the topic");
     }
-    CHECK(kafka_batch_peek(buf_slice(*again), header) == BATCH_OK);
+    CHECK(kafka_batch_peek(buf_slice(*recompressed), header) == BATCH_OK);
     return KAFKA_NONE;
 }
 
-/* `buf` is the op's frame, which is ours while the op is, or the batch packed again. */
+/* `buf` is the op's frame, which is valid as long as the op, or the recompressed batch. */
 static void append(struct partition *p, struct op *op, struct buf *buf, size_t at, size_t size,
                    struct record_batch_header *header)
 {
@@ -229,17 +226,7 @@ static void append(struct partition *p, struct op *op, struct buf *buf, size_t a
     op->produce.end_offset = batch_last_offset(header) + 1;
 }
 
-/* Lists the op until the log has come as far as its end. With acks=0 too, though nobody is told:
- * what clients send must not pile up before a slow disk (the request counts until it is written).
- */
-static void await(struct partition *p, struct op *op)
-{
-    bool waits_for_all = op->group->acks == ACKS_ALL;
-    waiters_add(p, waits_for_all ? &p->waiting_committed : &p->waiting_written, op);
-}
-
-/* A repeated batch whose first copy is through already, or still on its way. Lists are in order of
- * ends, and its end is not the last one: it goes where it belongs. */
+/* A duplicate batch is acknowledged as soon as its original is. */
 static void await_duplicate(struct partition *p, struct op *op)
 {
     int64_t end =
@@ -248,38 +235,29 @@ static void await_duplicate(struct partition *p, struct op *op)
         op_finish(p->host, op, KAFKA_NONE);
         return;
     }
-    struct op_list *list =
-        op->group->acks == ACKS_ALL ? &p->waiting_committed : &p->waiting_written;
-    struct op *after;
-    TAILQ_FOREACH(after, list, wait)
-    {
-        if (after->produce.end_offset < op->produce.end_offset) continue;
-        op->is_waiting = true;
-        op->replica = p;
-        TAILQ_INSERT_BEFORE(after, op, wait);
-        return;
-    }
-    waiters_add(p, list, op);
+    waiters_add_duplicate(p, op);
 }
 
-/* DESIGN 6.12: nothing is appended while leadership is handed over, which takes the time of a fetch
- * and a decision. Whoever waits learns who leads then. Nor while the log changes its disk. */
+/* Holds the op during a handover of leadership (DESIGN 6.12), which takes one fetch and one
+ * metadata commit. The response then names the new leader. Also holds it during a swap of disks. */
 static bool hold(struct partition *p, struct op *op)
 {
-    bool is_handing_over = partition_leads(p) && (!replica_is_open(&p->replica) || p->is_swapping);
-    if (!is_handing_over && TAILQ_EMPTY(&p->held)) return false;
+    bool is_handing_over =
+        partition_leads(p) && (!replica_is_open(&p->replica) || p->mover.is_swapping);
+    if (!is_handing_over && TAILQ_EMPTY(&p->waiters.held)) return false;
 
     op->produce.is_held = true;
-    waiters_add(p, &p->held, op);
+    waiters_add(p, op);
     return true;
 }
 
 void partition_resume(struct partition *p)
 {
-    if (TAILQ_EMPTY(&p->held) || !replica_is_open(&p->replica) || p->is_swapping) return;
+    if (TAILQ_EMPTY(&p->waiters.held) || !replica_is_open(&p->replica) || p->mover.is_swapping)
+        return;
 
     struct op_list held = TAILQ_HEAD_INITIALIZER(held);
-    TAILQ_CONCAT(&held, &p->held, wait);
+    waiters_take_held(p, &held);
     struct op *op;
     while ((op = TAILQ_FIRST(&held)) != NULL) {
         TAILQ_REMOVE(&held, op, wait);
@@ -289,8 +267,8 @@ void partition_resume(struct partition *p)
     }
 }
 
-/* Once in a while, for canaries. */
-static bool is_unlucky(const struct partition *p)
+/* Selects some batches for the canaries. */
+static bool is_canary_offset(const struct partition *p)
 {
     return journal_assigned(p->journal) % 16 == 5;
 }
@@ -305,8 +283,8 @@ static void append_twice(struct partition *p, const struct op *op,
     buf_unref(copy);
 }
 
-/* What the header says of its records' times is what look-ups by time and retention go by: as in
- * Kafka, it is made true where the records were looked at. */
+/* Retention and look-ups by time use the timestamp in the header. As in Kafka, it is corrected if
+ * the records were scanned. */
 static void correct_time(const struct partition *p, struct op *op, struct batch_facts *facts)
 {
     if (p->config.is_log_append_time) return;
@@ -349,32 +327,35 @@ void partition_produce(struct partition *p, struct op *op)
         return;
     }
 
-    if (CANARY(ack_unstored) && op->group->acks == 1 && is_unlucky(p)) {
+    if (CANARY(ack_unstored) && op->group->acks == 1 && is_canary_offset(p)) {
         op->produce.base_offset = journal_assigned(p->journal);
         op_finish(p->host, op, KAFKA_NONE);
         return;
     }
     correct_time(p, op, &facts);
-    struct buf *again;
-    error = recompress(p, op, &facts.header, &again);
+    struct buf *recompressed;
+    error = recompress(p, op, &facts.header, &recompressed);
     if (error != KAFKA_NONE) {
         op_finish(p->host, op, error);
         return;
     }
     struct buf *frame = op->group->frame;
-    if (again != NULL)
-        append(p, op, again, 0, again->size, &facts.header);
+    if (recompressed != NULL)
+        append(p, op, recompressed, 0, recompressed->size, &facts.header);
     else
         append(p, op, frame, (size_t)(op->produce.records.data - frame->data),
                op->produce.records.size, &facts.header);
-    if (CANARY(append_twice) && again == NULL && is_unlucky(p) && facts.header.producer_id < 0)
+    if (CANARY(append_twice) && recompressed == NULL && is_canary_offset(p) &&
+        facts.header.producer_id < 0)
         append_twice(p, op, &facts.header);
-    buf_unref(again);
-    await(p, op);
+    buf_unref(recompressed);
+    /* Also with acks=0: the request counts against the memory limit until it is written, so
+     * requests cannot pile up before a slow disk. */
+    waiters_add(p, op);
     partition_appended(p);
 }
 
-int16_t partition_append_own(struct partition *p, struct buf *batch, int64_t *end_offset)
+int16_t partition_append_internal(struct partition *p, struct buf *batch, int64_t *end_offset)
 {
     CHECK(IMPLIES(partition_leads(p), replica_is_open(&p->replica)));
 

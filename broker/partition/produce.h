@@ -17,6 +17,6 @@ void partition_resume(struct partition *p);
 /* Appends one batch that a coordinator of this shard has built, with acks=all. Returns 0 and the
  * offset that the high watermark must reach, or Kafka's error code. Not allowed during a handover
  * of leadership (replica_is_open). */
-int16_t partition_append_own(struct partition *p, struct buf *batch, int64_t *end_offset);
+int16_t partition_append_internal(struct partition *p, struct buf *batch, int64_t *end_offset);
 
 #endif

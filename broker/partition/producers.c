@@ -32,7 +32,7 @@ static int32_t last_sequence(const struct record_batch_header *h)
     return add_sequence(h->base_sequence, h->last_offset_delta);
 }
 
-/* Its place in `refusals`, or PRODUCERS_REFUSALS. */
+/* Returns the index in `refusals`, or PRODUCERS_REFUSALS. */
 static uint32_t find_refusal(const struct producers *p, const struct record_batch_header *batch)
 {
     for (uint32_t i = 0; i < p->refusal_count && i < PRODUCERS_REFUSALS; i++) {
@@ -82,7 +82,7 @@ enum producers_verdict producers_check(const struct producers *p,
     }
     int32_t last = known->batches[known->count - 1].last_sequence;
     if (batch->base_sequence == add_sequence(last, 1)) return PRODUCERS_NEXT;
-    /* Between the first that is in the log and the oldest that is remembered: long acknowledged. */
+    /* A sequence between the first in the log and the oldest remembered is an old duplicate. */
     int32_t first = known->first_sequence;
     if (first < 0) first = known->batches[0].first_sequence;
     int32_t span = add_sequence(known->batches[0].first_sequence, -first);
@@ -122,7 +122,7 @@ void producers_note(struct producers *p, const struct record_batch_header *batch
     };
 }
 
-static bool is_over(struct producer *known, const struct producers_age *age)
+static bool is_expired(struct producer *known, const struct producers_age *age)
 {
     const struct producer_batch *last = &known->batches[known->count - 1];
     if (last->last_offset >= age->log_start) return false;
@@ -141,7 +141,7 @@ void producers_forget(struct producers *p, const struct producers_age *age)
     HASH_ITER(hh, p->by_id, known, next)
     {
         CHECK(known->count > 0);
-        if (!is_over(known, age)) continue;
+        if (!is_expired(known, age)) continue;
         HASH_DEL(p->by_id, known);
         free(known);
     }

@@ -24,13 +24,13 @@ struct buf *batch_recompress(struct slice batch, const struct record_batch_heade
     struct writer plain = writer_with(DECOMPRESSED_MAX), out = writer_with(DECOMPRESSED_MAX);
     struct record_batch_header h = *header;
     h.attributes = (int16_t)((h.attributes & ~BATCH_CODEC_MASK) | (int16_t)codec);
-    struct rebatch again = rebatch_begin(&h, -1, DECOMPRESSED_MAX);
-    again.level = level;
+    struct rebatch rebatch = rebatch_begin(&h, -1, DECOMPRESSED_MAX);
+    rebatch.level = level;
     struct buf *buf = NULL;
     bool is_read = kafka_decompress(batch_codec(header), compressed, &plain) &&
-                   add_all(&again, writer_slice(&plain), header);
-    if (is_read && rebatch_write(&again, &out)) buf = buf_of(writer_slice(&out));
-    rebatch_close(&again);
+                   add_all(&rebatch, writer_slice(&plain), header);
+    if (is_read && rebatch_write(&rebatch, &out)) buf = buf_of(writer_slice(&out));
+    rebatch_close(&rebatch);
     writer_close(&plain);
     writer_close(&out);
     return buf;

@@ -2,7 +2,7 @@
 
 #include "common/check.h"
 
-#define SPEAKS_EACH_MS 10000
+#define CONFIRM_INTERVAL_MS 10000
 
 void replica_check(const struct replica *r)
 {
@@ -65,8 +65,8 @@ static bool is_in_maximal_isr(const struct replica *r, int32_t id)
     return r->is_proposing && id_set_has(&r->proposed, id);
 }
 
-/* Close enough behind to be about to join: KAFKA's rule that keeps the watermark from running away
- * from a follower that would otherwise chase it for ever. */
+/* As in Kafka, the high watermark waits for a follower that has almost caught up. Otherwise the
+ * follower might never reach it. */
 static bool is_about_to_join(const struct replica *r, const struct replica_peer *p, uint64_t now_ms)
 {
     if (!p->is_eligible || !p->has_fetched) return false;
@@ -83,7 +83,7 @@ static void move_watermark(struct replica *r, int64_t to, struct replica_effects
     effects->watermark_moved = true;
 }
 
-/* Leader: what every member of the maximal ISR has is committed (rules 5 and 6). */
+/* Leader: records are committed when all members of the maximal ISR have them (rules 5, 6). */
 static void maybe_advance_watermark(struct replica *r, uint64_t now_ms,
                                     struct replica_effects *effects)
 {
@@ -95,7 +95,7 @@ static void maybe_advance_watermark(struct replica *r, uint64_t now_ms,
         const struct replica_peer *p = &r->peers[i];
         if (CANARY(ignore_follower)) break;
         if (!is_in_maximal_isr(r, p->id) && !is_about_to_join(r, p, now_ms)) continue;
-        /* A member that has not fetched in this epoch has not shown what it has: wait for it. */
+        /* A member's log end offset is unknown until it fetches in this epoch. */
         int64_t has = p->has_fetched ? p->end : 0;
         if (has < end) end = has;
     }
@@ -113,9 +113,9 @@ static void propose(struct replica *r, const struct id_set *isr, uint64_t now_ms
     r->proposal++;
     r->proposed = *isr;
     r->was_lost = false;
-    r->retreats = false;
+    r->is_reverting = false;
     r->proposed_ms = now_ms;
-    r->retry_at_ms = 0; /* Of the one before. Nothing is sent twice before it is answered. */
+    r->retry_at_ms = 0; /* Cancels the retry of the previous proposal. */
     effects->propose_isr = true;
 }
 
@@ -129,7 +129,7 @@ static bool may_join(const struct replica *r, const struct replica_peer *p)
     return p->end >= r->epoch_start || CANARY(join_below_epoch);
 }
 
-/* A member must leave: silent for too long, or never at the end for too long. */
+/* A member leaves the ISR if it has not fetched, or not caught up, for too long. */
 static bool must_leave(const struct replica *r, const struct replica_peer *p, uint64_t now_ms)
 {
     if (!id_set_has(&r->isr, p->id)) return false;
@@ -138,16 +138,16 @@ static bool must_leave(const struct replica *r, const struct replica_peer *p, ui
     return p->end < replica_local_end(r) && now_ms - p->caught_up_ms > r->options.lag_max_ms;
 }
 
-/* One proposal at a time. A shrink and an expansion that are due together travel together. While
- * the controllers remember others that had everything, in case this leader died before it led, it
- * proposes what is: it is alive. Seldom, since controllers of an older version do not forget. */
+/* One proposal is in flight at a time; it may both shrink and expand the ISR. While the metadata
+ * have a last known ELR, the leader proposes the unchanged ISR to confirm that it leads. It repeats
+ * that rarely, because controllers of older versions never clear the last known ELR. */
 static void maybe_propose(struct replica *r, uint64_t now_ms, struct replica_effects *effects)
 {
     if (r->role != REPLICA_LEADER || r->is_proposing || now_ms < r->retry_at_ms) return;
-    if (r->handover == HANDOVER_CLOSED) return; /* It is a matter of milliseconds. */
+    if (r->handover == HANDOVER_CLOSED) return; /* This state lasts only milliseconds. */
 
     struct id_set isr = r->isr;
-    bool changed = r->is_awaited && now_ms >= r->speaks_at_ms;
+    bool changed = r->must_confirm && now_ms >= r->confirm_at_ms;
     for (uint32_t i = 0; i < r->peer_count; i++) {
         const struct replica_peer *p = &r->peers[i];
         if (must_leave(r, p, now_ms)) {
@@ -157,16 +157,17 @@ static void maybe_propose(struct replica *r, uint64_t now_ms, struct replica_eff
         }
     }
     if (!changed) return;
-    r->speaks_at_ms = now_ms + SPEAKS_EACH_MS;
+    r->confirm_at_ms = now_ms + CONFIRM_INTERVAL_MS;
     propose(r, &isr, now_ms, effects);
 }
 
 /* ---- Handing over. ---- */
 
-static void chase(struct replica *r, uint64_t after_ms, struct replica_effects *effects)
+static void wait_for_successor(struct replica *r, uint64_t after_ms,
+                               struct replica_effects *effects)
 {
     effects->opened |= !replica_is_open(r);
-    r->handover = HANDOVER_CHASING;
+    r->handover = HANDOVER_WAITING;
     r->is_proposing = false;
     r->was_lost = false;
     r->close_after_ms = after_ms;
@@ -187,7 +188,7 @@ static void propose_handover(struct replica *r, uint64_t now_ms, struct replica_
     effects->propose_isr = true;
 }
 
-/* It has fetched everything not long ago: closing now keeps producers waiting for one fetch. */
+/* The follower has caught up recently, so pausing appends delays producers by only one fetch. */
 static bool is_close(const struct replica *r, const struct replica_peer *p, uint64_t now_ms)
 {
     return p->has_fetched && p->is_eligible && now_ms - p->caught_up_ms <= r->options.hang_ms / 2;
@@ -200,7 +201,7 @@ static void maybe_hand_over(struct replica *r, const struct replica_event *e,
     const struct replica_peer *p = replica_peer_find(r, r->successor);
     CHECK(p != NULL);
 
-    if (r->handover == HANDOVER_CHASING) {
+    if (r->handover == HANDOVER_WAITING) {
         if (r->is_proposing || e->now_ms < r->close_after_ms || !is_close(r, p, e->now_ms)) return;
         r->handover = HANDOVER_CLOSED;
         r->closed_ms = e->now_ms;
@@ -211,27 +212,27 @@ static void maybe_hand_over(struct replica *r, const struct replica_event *e,
     if (has_all || CANARY(hand_over_early)) {
         propose_handover(r, e->now_ms, effects);
     } else if (e->now_ms - r->closed_ms > r->options.closed_max_ms) {
-        chase(r, e->now_ms + r->options.closed_max_ms, effects);
+        wait_for_successor(r, e->now_ms + r->options.closed_max_ms, effects);
     }
 }
 
-/* The committed metadata ask for it, or no longer. Whatever was proposed is settled by them. */
+/* Starts or cancels a handover as the committed metadata request. They supersede any proposal. */
 static void note_successor(struct replica *r, const struct id_set *successor,
                            struct replica_effects *effects)
 {
-    bool is_asked = r->role == REPLICA_LEADER && successor->count > 0;
-    if (!is_asked) {
+    bool is_requested = r->role == REPLICA_LEADER && successor->count > 0;
+    if (!is_requested) {
         effects->opened |= r->role == REPLICA_LEADER && !replica_is_open(r);
         r->handover = HANDOVER_NONE;
         r->successor = META_NOBODY;
         return;
     }
     r->successor = successor->ids[0];
-    chase(r, 0, effects);
+    wait_for_successor(r, 0, effects);
 }
 
-/* Rule 9: a member's clock starts now, or at its first fetch; what it has is not known yet. Who is
- * not one may have nothing, and everybody would wait for a copy that takes hours. */
+/* Rule 9: the lag clock of an ISR member starts now, or at its first fetch. Other replicas do not
+ * count as caught up: they may be empty, and the high watermark would wait for hours. */
 static struct replica_peer new_peer(const struct replica *r, int32_t id, uint64_t now_ms)
 {
     return (struct replica_peer){
@@ -247,7 +248,7 @@ static void become_leader(struct replica *r, int64_t log_end, uint64_t now_ms)
     r->role = REPLICA_LEADER;
     r->epoch_start = log_end;
     r->retry_at_ms = 0;
-    r->speaks_at_ms = 0;
+    r->confirm_at_ms = 0;
     r->peer_count = 0;
     if (CANARY(early_clock)) now_ms = 0;
     for (uint32_t i = 0; i < r->replicas.count; i++) {
@@ -271,7 +272,7 @@ void replica_resign(struct replica *r)
     become_other(r, REPLICA_NONE);
 }
 
-/* Replicas were added or removed under the same leader epoch: keep what is known of the rest. */
+/* Replicas were added or removed in the same leader epoch. Keeps the state of the others. */
 static void keep_peers(struct replica *r, uint64_t now_ms)
 {
     struct replica_peer kept[META_REPLICAS_MAX];
@@ -289,9 +290,10 @@ static void keep_peers(struct replica *r, uint64_t now_ms)
     r->peer_count = count;
 }
 
-/* Whoever is not in `now`, but was in `before`, may be dead: its next fetch will tell. Until then
- * nothing waits for it, and it is not proposed. */
-static void doubt_peers(struct replica *r, const struct id_set *before, const struct id_set *now)
+/* A follower that is in `before` but not in `now` may have failed. Until its next fetch, nothing
+ * waits for it and it is not proposed. */
+static void mark_removed_ineligible(struct replica *r, const struct id_set *before,
+                                    const struct id_set *now)
 {
     for (uint32_t i = 0; i < r->peer_count; i++) {
         int32_t id = r->peers[i].id;
@@ -309,9 +311,9 @@ static void on_assign(struct replica *r, const struct replica_event *e,
     bool is_new_epoch = s->leader_epoch != r->leader_epoch || r->role == REPLICA_NONE;
     effects->isr_changed = !id_set_equal(&r->isr, &s->isr);
     effects->role_changed = is_new_epoch || s->leader != r->leader;
-    bool is_news = effects->role_changed || s->partition_epoch != r->partition_epoch;
-    if (is_news) {
-        /* What was handed over is settled: it looks at the metadata again at the end. */
+    bool is_changed = effects->role_changed || s->partition_epoch != r->partition_epoch;
+    if (is_changed) {
+        /* Ends any handover. note_successor() starts it again if it is still requested. */
         effects->opened |= r->role == REPLICA_LEADER && !replica_is_open(r);
         r->is_proposing = false;
         r->handover = HANDOVER_NONE;
@@ -324,11 +326,11 @@ static void on_assign(struct replica *r, const struct replica_event *e,
     r->leader_epoch = s->leader_epoch;
     r->partition_epoch = s->partition_epoch;
     r->replicas = s->replicas;
-    doubt_peers(r, &r->isr, &s->isr);
+    mark_removed_ineligible(r, &r->isr, &s->isr);
     r->isr = s->isr;
     if (leads_on) (void)id_set_add(&r->isr, r->options.self);
     r->elr = s->elr;
-    r->is_awaited = s->last_known_elr.count > 0;
+    r->must_confirm = s->last_known_elr.count > 0;
     r->min_isr = e->assign.min_isr < s->replicas.count ? e->assign.min_isr : s->replicas.count;
     r->counts_durable = e->assign.counts_durable;
 
@@ -338,7 +340,7 @@ static void on_assign(struct replica *r, const struct replica_event *e,
         } else {
             keep_peers(r, e->now_ms);
         }
-        if (is_news) note_successor(r, &s->successor, effects);
+        if (is_changed) note_successor(r, &s->successor, effects);
         maybe_advance_watermark(r, e->now_ms, effects);
         maybe_propose(r, e->now_ms, effects);
     } else {
@@ -346,8 +348,8 @@ static void on_assign(struct replica *r, const struct replica_event *e,
     }
 }
 
-/* Whoever had everything until now was caught up until now, also if its fetch has been parked since
- * long ago. */
+/* A follower at the previous log end was caught up until now, however long its fetch has been
+ * parked. */
 static void note_growth(struct replica *r, int64_t before, uint64_t now_ms)
 {
     if (r->role != REPLICA_LEADER || replica_local_end(r) <= before) return;
@@ -357,15 +359,15 @@ static void note_growth(struct replica *r, int64_t before, uint64_t now_ms)
     }
 }
 
-/* Follower: the leader tells its watermark once, maybe before all below it is written here. */
+/* Follower: the leader reports its watermark once, possibly before the records are written. */
 static void follow_watermark(struct replica *r, struct replica_effects *effects)
 {
     int64_t committed = r->leader_watermark;
     move_watermark(r, committed < r->written ? committed : r->written, effects);
 }
 
-static void on_ends(struct replica *r, const struct replica_event *e,
-                    struct replica_effects *effects)
+static void on_offsets(struct replica *r, const struct replica_event *e,
+                       struct replica_effects *effects)
 {
     CHECK(e->ends.log_start >= r->log_start || r->role != REPLICA_LEADER);
 
@@ -378,8 +380,8 @@ static void on_ends(struct replica *r, const struct replica_event *e,
         r->high_watermark = r->log_start;
         effects->watermark_moved = true;
     }
-    /* A follower truncated what had never been committed by the leader it follows now; the
-     * watermark it had heard of cannot lie beyond (rule 2: truncate first, then the watermark). */
+    /* A follower has truncated records that its current leader never committed. The high watermark
+     * must not exceed the log end (rule 2). */
     if (r->high_watermark > r->written) r->high_watermark = r->written;
     if (r->role == REPLICA_LEADER) maybe_advance_watermark(r, e->now_ms, effects);
     if (r->role == REPLICA_FOLLOWER) follow_watermark(r, effects);
@@ -391,7 +393,7 @@ static void on_fetched(struct replica *r, const struct replica_event *e,
     CHECK(r->role == REPLICA_LEADER);
 
     struct replica_peer *p = find_peer(r, e->fetched.id);
-    if (p == NULL) return;                                 /* Not a replica of ours any more. */
+    if (p == NULL) return;                                 /* No longer a replica. */
     if (e->fetched.broker_epoch < p->broker_epoch) return; /* An older incarnation, late. */
 
     int64_t end = replica_local_end(r);
@@ -402,9 +404,9 @@ static void on_fetched(struct replica *r, const struct replica_event *e,
     }
     bool is_joining = r->is_proposing && r->handover != HANDOVER_PROPOSED &&
                       id_set_has(&r->proposed, p->id) && !id_set_has(&r->isr, p->id);
-    /* It was proposed for what an earlier incarnation of it had. */
+    /* The proposal was based on the log of an earlier incarnation. */
     if (is_joining && p->has_fetched && e->fetched.broker_epoch > p->broker_epoch) {
-        r->retreats = true;
+        r->is_reverting = true;
     }
     p->has_fetched = true;
     p->is_eligible = e->fetched.is_eligible;
@@ -430,9 +432,8 @@ static void on_followed(struct replica *r, const struct replica_event *e,
 static void on_answered(struct replica *r, const struct replica_event *e,
                         struct replica_effects *effects)
 {
-    if (!r->is_proposing) return; /* The stream was faster, or the epoch is over. */
-    /* Of an earlier one, which no longer matters: it says nothing of the one that is out now, and
-     * that may be accepted yet. */
+    if (!r->is_proposing) return; /* The metadata came first, or the epoch has ended. */
+    /* Ignores the response to an earlier proposal: the current one may still be accepted. */
     if (e->answered.proposal != r->proposal) return;
     if (e->answered.accepted) return; /* The committed state comes through the stream. */
 
@@ -440,21 +441,21 @@ static void on_answered(struct replica *r, const struct replica_event *e,
         r->was_lost |= e->answered.is_lost && !CANARY(reopen_early);
         bool is_over = e->answered.is_final || CANARY(reopen_early);
         if (is_over && !r->was_lost) {
-            chase(r, e->now_ms + r->options.retry_ms, effects);
+            wait_for_successor(r, e->now_ms + r->options.retry_ms, effects);
             return;
         }
         r->retry_at_ms = e->now_ms + r->options.retry_ms;
         return;
     }
 
-    /* Refused or lost. A copy of it that was lost may still be accepted, whatever is said of
-     * another one: then what was proposed counts until the stream shows a newer partition epoch. So
-     * that there is one, the committed ISR is proposed instead: whichever copy comes first is the
-     * last of this partition epoch. */
+    /* The proposal was refused or lost. A lost copy may still be accepted even if another copy is
+     * refused, so the proposed ISR counts until the partition epoch changes. To force that change,
+     * the leader proposes the committed ISR. The controller accepts only the copy that arrives
+     * first. */
     r->was_lost |= e->answered.is_lost;
     if (e->answered.is_final && !r->was_lost) r->is_proposing = false;
-    if (e->answered.is_final && r->was_lost) r->retreats = true;
-    if (e->answered.is_final) doubt_peers(r, &r->proposed, &r->isr);
+    if (e->answered.is_final && r->was_lost) r->is_reverting = true;
+    if (e->answered.is_final) mark_removed_ineligible(r, &r->proposed, &r->isr);
     r->retry_at_ms = e->now_ms + r->options.retry_ms;
 }
 
@@ -479,20 +480,21 @@ static void on_tick(struct replica *r, const struct replica_event *e,
     maybe_advance_watermark(r, e->now_ms, effects);
 }
 
-/* All that the earlier term has decided is in the stream before this: a handover proposed in it has
- * not been accepted, and will not be. */
+/* All records of the earlier term precede this event. A handover that was proposed in that term and
+ * is still pending can no longer be accepted. */
 static void on_term(struct replica *r, const struct replica_event *e,
                     struct replica_effects *effects)
 {
     CHECK(e->term >= r->term);
 
     r->term = e->term;
-    if (r->handover == HANDOVER_PROPOSED && r->term > r->proposed_term) chase(r, 0, effects);
+    if (r->handover == HANDOVER_PROPOSED && r->term > r->proposed_term)
+        wait_for_successor(r, 0, effects);
 }
 
 const struct id_set *replica_proposal(const struct replica *r)
 {
-    return r->retreats ? &r->isr : &r->proposed;
+    return r->is_reverting ? &r->isr : &r->proposed;
 }
 
 bool replica_may_ack_early(const struct replica *r, uint64_t session_ms, uint64_t now_ms)
@@ -505,7 +507,7 @@ bool replica_may_ack_early(const struct replica *r, uint64_t session_ms, uint64_
     for (uint32_t i = 0; i < r->peer_count; i++) {
         const struct replica_peer *p = &r->peers[i];
         if (!id_set_has(&r->isr, p->id)) continue;
-        /* Not when its fetch came: that may have lain in a socket while we stood still. */
+        /* Uses the send time: the fetch may have waited in a socket while this process hung. */
         if (!p->has_fetched || now_ms - p->alive_ms > r->options.lease_ms) return false;
     }
     return true;
@@ -538,7 +540,7 @@ void replica_step(struct replica *r, const struct replica_event *event,
 
     switch (event->kind) {
     case REPLICA_ASSIGN: on_assign(r, event, effects); break;
-    case REPLICA_ENDS: on_ends(r, event, effects); break;
+    case REPLICA_OFFSETS: on_offsets(r, event, effects); break;
     case REPLICA_FETCHED: on_fetched(r, event, effects); break;
     case REPLICA_FOLLOWED: on_followed(r, event, effects); break;
     case REPLICA_TICK: on_tick(r, event, effects); break;

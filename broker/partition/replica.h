@@ -31,7 +31,7 @@
 
 /* The handover of leadership (DESIGN 6.12):
  *
- *   NONE --requested--> CHASING --successor is close--> CLOSED --it has all--> PROPOSED --> follows
+ *   NONE --requested--> WAITING --successor is close--> CLOSED --it has all--> PROPOSED --> follows
  *                          ^                              |                      |
  *                          +-- successor stays behind ----+                      |
  *                          +-- refused, or a later controller term --------------+
@@ -39,7 +39,7 @@
  * Nothing is appended in CLOSED and PROPOSED. PROPOSED ends only through the metadata stream, or
  * when the only copy of the proposal that was sent is refused.
  */
-enum replica_handover { HANDOVER_NONE, HANDOVER_CHASING, HANDOVER_CLOSED, HANDOVER_PROPOSED };
+enum replica_handover { HANDOVER_NONE, HANDOVER_WAITING, HANDOVER_CLOSED, HANDOVER_PROPOSED };
 
 enum replica_role { REPLICA_NONE, REPLICA_LEADER, REPLICA_FOLLOWER };
 
@@ -75,7 +75,7 @@ struct replica {
     struct id_set replicas;
     struct id_set isr; /* Committed. */
     struct id_set elr;
-    bool is_awaited;     /* Leader: the controllers wait for a proposal that shows that it leads. */
+    bool must_confirm;   /* Leader: the controllers wait for a proposal that shows that it leads. */
     uint32_t min_isr;    /* min(replicas, min.insync.replicas) */
     bool counts_durable; /* flush.messages=1: the watermark counts what is synced. */
 
@@ -92,7 +92,7 @@ struct replica {
     struct id_set proposed;
     uint64_t proposed_ms;
     uint64_t retry_at_ms;
-    uint64_t speaks_at_ms; /* If is_awaited: the earliest time for the next such proposal. */
+    uint64_t confirm_at_ms; /* If must_confirm: the earliest time for the next such proposal. */
     uint32_t peer_count;
     struct replica_peer peers[META_REPLICAS_MAX];
     enum replica_handover handover;
@@ -100,14 +100,14 @@ struct replica {
     uint64_t term;          /* The controllers' term in the metadata stream. */
     uint64_t proposed_term; /* PROPOSED: the proposal is valid only in this term. */
     bool was_lost;          /* A copy of the proposal may still be accepted. */
-    bool retreats;          /* The committed ISR was sent; `proposed` still counts. */
+    bool is_reverting;      /* The committed ISR was sent; `proposed` still counts. */
     uint64_t closed_ms;
-    uint64_t close_after_ms; /* CHASING: the earliest time for CLOSED. */
+    uint64_t close_after_ms; /* WAITING: the earliest time for CLOSED. */
 };
 
 enum replica_event_kind {
     REPLICA_ASSIGN,   /* From the committed metadata. */
-    REPLICA_ENDS,     /* The end or start of the local log has moved. */
+    REPLICA_OFFSETS,  /* The end or start of the local log has moved. */
     REPLICA_FETCHED,  /* Leader: a follower fetches from `offset`, so it has all records before. */
     REPLICA_FOLLOWED, /* Follower: the leader's response had its watermark and log start. */
     REPLICA_TICK,

@@ -2,15 +2,15 @@
 
 #include <inttypes.h>
 
-#include "common/words.h"
+#include "common/strbuf.h"
 
-static void serialize_ids(struct pack *p, struct id_set *s)
+static void serialize_ids(struct serializer *p, struct id_set *s)
 {
     serialize_u32_max(p, &s->count, META_REPLICAS_MAX);
     for (uint32_t i = 0; i < s->count; i++) serialize_i32(p, &s->ids[i]);
 }
 
-static void serialize_options(struct pack *p, struct replica_options *o)
+static void serialize_options(struct serializer *p, struct replica_options *o)
 {
     serialize_i32(p, &o->self);
     serialize_u32(p, &o->hang_ms);
@@ -21,7 +21,7 @@ static void serialize_options(struct pack *p, struct replica_options *o)
     serialize_unused_u32(p);
 }
 
-static void serialize_peer(struct pack *p, struct replica_peer *peer)
+static void serialize_peer(struct serializer *p, struct replica_peer *peer)
 {
     serialize_i32(p, &peer->id);
     serialize_bool(p, &peer->has_fetched);
@@ -35,7 +35,7 @@ static void serialize_peer(struct pack *p, struct replica_peer *peer)
     serialize_i64(p, &peer->leader_end_at_fetch);
 }
 
-static void serialize_leading(struct pack *p, struct replica *r)
+static void serialize_leading(struct serializer *p, struct replica *r)
 {
     serialize_i64(p, &r->epoch_start);
     serialize_bool(p, &r->is_proposing);
@@ -43,7 +43,7 @@ static void serialize_leading(struct pack *p, struct replica *r)
     serialize_ids(p, &r->proposed);
     serialize_u64(p, &r->proposed_ms);
     serialize_u64(p, &r->retry_at_ms);
-    serialize_u64(p, &r->speaks_at_ms);
+    serialize_u64(p, &r->confirm_at_ms);
     serialize_u32_max(p, &r->peer_count, META_REPLICAS_MAX);
     for (uint32_t i = 0; i < r->peer_count; i++) serialize_peer(p, &r->peers[i]);
     SERIALIZE_ENUM(p, r->handover, HANDOVER_PROPOSED);
@@ -51,12 +51,12 @@ static void serialize_leading(struct pack *p, struct replica *r)
     serialize_u64(p, &r->term);
     serialize_u64(p, &r->proposed_term);
     serialize_bool(p, &r->was_lost);
-    serialize_bool(p, &r->retreats);
+    serialize_bool(p, &r->is_reverting);
     serialize_u64(p, &r->closed_ms);
     serialize_u64(p, &r->close_after_ms);
 }
 
-void replica_serialize_state(struct pack *p, struct replica *r)
+void replica_serialize_state(struct serializer *p, struct replica *r)
 {
     serialize_options(p, &r->options);
     SERIALIZE_ENUM(p, r->role, REPLICA_FOLLOWER);
@@ -66,7 +66,7 @@ void replica_serialize_state(struct pack *p, struct replica *r)
     serialize_ids(p, &r->replicas);
     serialize_ids(p, &r->isr);
     serialize_ids(p, &r->elr);
-    serialize_bool(p, &r->is_awaited);
+    serialize_bool(p, &r->must_confirm);
     serialize_u32(p, &r->min_isr);
     serialize_bool(p, &r->counts_durable);
     serialize_i64(p, &r->log_start);
@@ -79,7 +79,7 @@ void replica_serialize_state(struct pack *p, struct replica *r)
 
 /* ---- Events. ---- */
 
-static void serialize_assigned(struct pack *p, struct meta_partition *s)
+static void serialize_assigned(struct serializer *p, struct meta_partition *s)
 {
     serialize_i32(p, &s->leader);
     serialize_i32(p, &s->leader_epoch);
@@ -91,7 +91,7 @@ static void serialize_assigned(struct pack *p, struct meta_partition *s)
     serialize_ids(p, &s->successor);
 }
 
-void replica_serialize_event(struct pack *p, struct replica_event *e,
+void replica_serialize_event(struct serializer *p, struct replica_event *e,
                              struct meta_partition *assigned)
 {
     SERIALIZE_ENUM(p, e->kind, REPLICA_TERM);
@@ -106,7 +106,7 @@ void replica_serialize_event(struct pack *p, struct replica_event *e,
         serialize_bool(p, &e->assign.counts_durable);
         serialize_u64(p, &e->assign.term);
         return;
-    case REPLICA_ENDS:
+    case REPLICA_OFFSETS:
         serialize_i64(p, &e->ends.log_start);
         serialize_i64(p, &e->ends.written);
         serialize_i64(p, &e->ends.durable);
@@ -131,7 +131,7 @@ void replica_serialize_event(struct pack *p, struct replica_event *e,
     }
 }
 
-/* ---- What came of them. ---- */
+/* ---- Outcomes. ---- */
 
 struct replica_outcome replica_outcome_of(const struct replica *r,
                                           const struct replica_effects *effects)
@@ -145,7 +145,7 @@ struct replica_outcome replica_outcome_of(const struct replica *r,
     return o;
 }
 
-void replica_serialize_outcome(struct pack *p, struct replica_outcome *o)
+void replica_serialize_outcome(struct serializer *p, struct replica_outcome *o)
 {
     serialize_bool(p, &o->effects.role_changed);
     serialize_bool(p, &o->effects.isr_changed);
@@ -162,79 +162,78 @@ void replica_serialize_outcome(struct pack *p, struct replica_outcome *o)
 bool replica_outcome_equal(const struct replica_outcome *a, const struct replica_outcome *b)
 {
     const struct replica_effects *x = &a->effects, *y = &b->effects;
-    bool is_same_do = x->role_changed == y->role_changed && x->isr_changed == y->isr_changed &&
-                      x->watermark_moved == y->watermark_moved &&
-                      x->propose_isr == y->propose_isr && x->opened == y->opened;
-    return is_same_do && a->role == b->role && a->handover == b->handover &&
+    bool same_effects = x->role_changed == y->role_changed && x->isr_changed == y->isr_changed &&
+                        x->watermark_moved == y->watermark_moved &&
+                        x->propose_isr == y->propose_isr && x->opened == y->opened;
+    return same_effects && a->role == b->role && a->handover == b->handover &&
            a->is_proposing == b->is_proposing && id_set_equal(&a->proposal, &b->proposal) &&
            a->high_watermark == b->high_watermark;
 }
 
-/* ---- In words. ---- */
+/* ---- Text. ---- */
 
-static void say_ids(struct words *w, const struct id_set *s)
+static void format_ids(struct strbuf *w, const struct id_set *s)
 {
-    if (s->count == 0) words_add(w, "nobody");
-    for (uint32_t i = 0; i < s->count; i++) words_add(w, "%s%d", i == 0 ? "" : ",", s->ids[i]);
+    if (s->count == 0) strbuf_printf(w, "none");
+    for (uint32_t i = 0; i < s->count; i++) strbuf_printf(w, "%s%d", i == 0 ? "" : ",", s->ids[i]);
 }
 
-static void say_assign(struct words *w, const struct replica_event *e)
+static void format_assign(struct strbuf *w, const struct replica_event *e)
 {
     const struct meta_partition *s = e->assign.state;
-    words_add(w, "the metadata: leader %d, leader epoch %d, partition epoch %d, in sync ",
-              s->leader, s->leader_epoch, s->partition_epoch);
-    say_ids(w, &s->isr);
-    words_add(w, ", of ");
-    say_ids(w, &s->replicas);
-    if (s->successor.count > 0) words_add(w, ", to hand over to %d", s->successor.ids[0]);
+    strbuf_printf(w, "metadata: leader %d, leader epoch %d, partition epoch %d, ISR ", s->leader,
+                  s->leader_epoch, s->partition_epoch);
+    format_ids(w, &s->isr);
+    strbuf_printf(w, ", replicas ");
+    format_ids(w, &s->replicas);
+    if (s->successor.count > 0) strbuf_printf(w, ", successor %d", s->successor.ids[0]);
 }
 
-void replica_say_event(const struct replica_event *e, char *to, size_t size)
+void replica_format_event(const struct replica_event *e, char *to, size_t size)
 {
-    struct words w = {.to = to, .size = size};
+    struct strbuf w = {.to = to, .size = size};
     switch (e->kind) {
-    case REPLICA_ASSIGN: say_assign(&w, e); return;
-    case REPLICA_ENDS:
-        words_add(&w, "the log: %" PRId64 " to %" PRId64 ", durable %" PRId64, e->ends.log_start,
-                  e->ends.written, e->ends.durable);
+    case REPLICA_ASSIGN: format_assign(&w, e); return;
+    case REPLICA_OFFSETS:
+        strbuf_printf(&w, "log: %" PRId64 " to %" PRId64 ", durable %" PRId64, e->ends.log_start,
+                      e->ends.written, e->ends.durable);
         return;
     case REPLICA_FETCHED:
-        words_add(&w, "broker %d has all before %" PRId64 "%s", e->fetched.id, e->fetched.offset,
-                  e->fetched.is_eligible ? "" : " (not eligible)");
+        strbuf_printf(&w, "broker %d fetches from offset %" PRId64 "%s", e->fetched.id,
+                      e->fetched.offset, e->fetched.is_eligible ? "" : " (not eligible)");
         return;
     case REPLICA_FOLLOWED:
-        words_add(&w, "the leader tells its watermark, %" PRId64, e->followed.high_watermark);
+        strbuf_printf(&w, "the leader reports high watermark %" PRId64, e->followed.high_watermark);
         return;
-    case REPLICA_TICK: words_add(&w, "time passed"); return;
+    case REPLICA_TICK: strbuf_printf(&w, "tick"); return;
     case REPLICA_ANSWERED:
-        words_add(&w, "its proposal was %s%s",
-                  e->answered.is_lost    ? "lost"
-                  : e->answered.accepted ? "accepted"
-                                         : "refused",
-                  e->answered.is_final ? " for good" : "");
+        strbuf_printf(&w, "its proposal was %s%s",
+                      e->answered.is_lost    ? "lost"
+                      : e->answered.accepted ? "accepted"
+                                             : "refused",
+                      e->answered.is_final ? " (final)" : "");
         return;
-    case REPLICA_TERM: words_add(&w, "the controllers are in term %" PRIu64, e->term); return;
+    case REPLICA_TERM: strbuf_printf(&w, "the controllers are in term %" PRIu64, e->term); return;
     }
 }
 
-void replica_say_outcome(const struct replica_outcome *o, char *to, size_t size)
+void replica_format_outcome(const struct replica_outcome *o, char *to, size_t size)
 {
-    static const char *const roles[] = {[REPLICA_NONE] = "does nothing",
-                                        [REPLICA_LEADER] = "leads",
-                                        [REPLICA_FOLLOWER] = "follows"};
+    static const char *const roles[] = {
+        [REPLICA_NONE] = "has no role", [REPLICA_LEADER] = "leads", [REPLICA_FOLLOWER] = "follows"};
     static const char *const handovers[] = {[HANDOVER_NONE] = "",
-                                            [HANDOVER_CHASING] = ", is to hand over",
-                                            [HANDOVER_CLOSED] = ", closed to hand over",
-                                            [HANDOVER_PROPOSED] = ", has handed over"};
-    struct words w = {.to = to, .size = size};
-    if (o->effects.role_changed) words_add(&w, "its role changes; ");
-    if (o->effects.isr_changed) words_add(&w, "the ISR changes; ");
-    if (o->effects.watermark_moved) words_add(&w, "the watermark moves; ");
-    if (o->effects.propose_isr) words_add(&w, "proposes; ");
-    if (o->effects.opened) words_add(&w, "appends again; ");
-    words_add(&w, "%s, watermark %" PRId64 "%s", roles[o->role], o->high_watermark,
-              handovers[o->handover]);
+                                            [HANDOVER_WAITING] = ", handover requested",
+                                            [HANDOVER_CLOSED] = ", appends paused for handover",
+                                            [HANDOVER_PROPOSED] = ", handover proposed"};
+    struct strbuf w = {.to = to, .size = size};
+    if (o->effects.role_changed) strbuf_printf(&w, "its role changes; ");
+    if (o->effects.isr_changed) strbuf_printf(&w, "the ISR changes; ");
+    if (o->effects.watermark_moved) strbuf_printf(&w, "the watermark moves; ");
+    if (o->effects.propose_isr) strbuf_printf(&w, "proposes; ");
+    if (o->effects.opened) strbuf_printf(&w, "appends again; ");
+    strbuf_printf(&w, "%s, watermark %" PRId64 "%s", roles[o->role], o->high_watermark,
+                  handovers[o->handover]);
     if (!o->is_proposing) return;
-    words_add(&w, ", in sync it proposes ");
-    say_ids(&w, &o->proposal);
+    strbuf_printf(&w, ", proposed ISR ");
+    format_ids(&w, &o->proposal);
 }

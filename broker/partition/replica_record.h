@@ -15,10 +15,10 @@ enum replica_record_entry {
 };
 
 /* Includes every field: a deserialized core continues exactly like the original. */
-void replica_serialize_state(struct pack *p, struct replica *r);
+void replica_serialize_state(struct serializer *p, struct replica *r);
 
 /* `assigned` holds the metadata to which a REPLICA_ASSIGN event points. */
-void replica_serialize_event(struct pack *p, struct replica_event *e,
+void replica_serialize_event(struct serializer *p, struct replica_event *e,
                              struct meta_partition *assigned);
 
 /* The result of a step. */
@@ -33,11 +33,11 @@ struct replica_outcome {
 
 struct replica_outcome replica_outcome_of(const struct replica *r,
                                           const struct replica_effects *effects);
-void replica_serialize_outcome(struct pack *p, struct replica_outcome *o);
+void replica_serialize_outcome(struct serializer *p, struct replica_outcome *o);
 bool replica_outcome_equal(const struct replica_outcome *a, const struct replica_outcome *b);
 
 /* Describe an event and an outcome as text. */
-void replica_say_event(const struct replica_event *e, char *to, size_t size);
-void replica_say_outcome(const struct replica_outcome *o, char *to, size_t size);
+void replica_format_event(const struct replica_event *e, char *to, size_t size);
+void replica_format_outcome(const struct replica_outcome *o, char *to, size_t size);
 
 #endif

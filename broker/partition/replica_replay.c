@@ -6,7 +6,7 @@
 #include "broker/partition/replica_record.h"
 #include "common/check.h"
 
-#define WORDS_SIZE 512
+#define TEXT_SIZE 512
 #define NAME_SIZE (META_NAME_MAX + 16)
 
 /* One replica, by the slot that it has in the bank. */
@@ -20,7 +20,7 @@ struct replayed {
 struct replay {
     struct ring_replay *out;
     struct replayed *slots;  /* Of the bank being read. */
-    struct replayed *before; /* Of the one before: where the others should go on. */
+    struct replayed *before; /* Of the previous bank, for comparing states. */
 };
 
 static void forget(struct replayed **list)
@@ -49,19 +49,18 @@ static struct replayed *find_name(struct replayed *list, const char *name)
     return NULL;
 }
 
-/* Was this state reached by the events before? */
-static void compare_states(struct replay *r, struct replayed *reached, struct slice then,
-                           bool is_begun)
+/* Checks that the replayed events have produced the recorded state. */
+static void compare_states(struct replay *r, struct replayed *reached, struct slice recorded,
+                           bool is_new_core)
 {
-    if (reached == NULL || is_begun) return;
+    if (reached == NULL || is_new_core) return;
     struct writer now = writer_with(REPLICA_RECORD_MAX_BYTES);
-    struct pack p = serialize_to(&now);
+    struct serializer p = serialize_to(&now);
     replica_serialize_state(&p, &reached->replica);
-    if (!slice_equal(writer_slice(&now), then)) {
-        ring_replay_differs(r->out,
-                            "%s: the state at a checkpoint is not the one that its events "
-                            "lead to",
-                            reached->name);
+    if (!slice_equal(writer_slice(&now), recorded)) {
+        ring_replay_differs(
+            r->out, "%s: the recorded state at a checkpoint differs from the replayed state",
+            reached->name);
     }
     r->out->checkpoints++;
     writer_close(&now);
@@ -69,15 +68,15 @@ static void compare_states(struct replay *r, struct replayed *reached, struct sl
 
 static bool on_state(struct replay *r, struct reader *in)
 {
-    struct pack p = serialize_from(in);
+    struct serializer p = serialize_from(in);
     struct slice topic = {0};
     int32_t number = 0;
     uint32_t slot = 0;
-    bool is_begun = false;
+    bool is_new_core = false;
     serialize_u32(&p, &slot);
     serialize_slice(&p, &topic);
     serialize_i32(&p, &number);
-    serialize_bool(&p, &is_begun);
+    serialize_bool(&p, &is_new_core);
     struct slice bytes = slice_of(in->at, reader_left(in));
     struct replayed *s = NULL;
     HASH_FIND(hh, r->slots, &slot, sizeof slot, s);
@@ -95,8 +94,8 @@ static bool on_state(struct replay *r, struct reader *in)
     }
     struct replayed *reached = find_name(r->slots, s->name);
     if (reached == NULL) reached = find_name(r->before, s->name);
-    compare_states(r, reached, bytes, is_begun);
-    /* Two of one name: the older one has gone. */
+    compare_states(r, reached, bytes, is_new_core);
+    /* The new replica replaces the older one of the same name. */
     if (reached != NULL) reached->name[0] = '\0';
     HASH_ADD(hh, r->slots, slot, sizeof slot, s);
     ring_replay_line(r->out, "= ", "%s: leader %d, leader epoch %d, %lld to %lld, watermark %lld",
@@ -108,31 +107,31 @@ static bool on_state(struct replay *r, struct reader *in)
 
 static bool on_step(struct replay *r, struct reader *in)
 {
-    struct pack p = serialize_from(in);
+    struct serializer p = serialize_from(in);
     struct replica_event event = {.kind = REPLICA_TICK};
     struct meta_partition assigned = {0};
-    struct replica_outcome then = {0};
+    struct replica_outcome recorded = {0};
     struct replayed *s = NULL;
     uint32_t slot = 0;
     serialize_u32(&p, &slot);
     replica_serialize_event(&p, &event, &assigned);
-    replica_serialize_outcome(&p, &then);
+    replica_serialize_outcome(&p, &recorded);
     HASH_FIND(hh, r->slots, &slot, sizeof slot, s);
     if (!reader_ok(in) || reader_left(in) > 0 || s == NULL) return false;
 
-    char what[WORDS_SIZE], is[WORDS_SIZE], was[WORDS_SIZE];
+    char what[TEXT_SIZE], is[TEXT_SIZE], was[TEXT_SIZE];
     struct replica_effects effects = {0};
     ring_replay_time(r->out, event.now_ms);
-    replica_say_event(&event, what, sizeof what);
+    replica_format_event(&event, what, sizeof what);
     ring_replay_at(r->out, s->name, what);
     r->out->steps++;
     replica_step(&s->replica, &event, &effects);
     struct replica_outcome now = replica_outcome_of(&s->replica, &effects);
-    replica_say_outcome(&now, is, sizeof is);
+    replica_format_outcome(&now, is, sizeof is);
     ring_replay_line(r->out, "  ", "%s: %s -> %s", s->name, what, is);
-    if (replica_outcome_equal(&now, &then)) return true;
+    if (replica_outcome_equal(&now, &recorded)) return true;
 
-    replica_say_outcome(&then, was, sizeof was);
+    replica_format_outcome(&recorded, was, sizeof was);
     ring_replay_differs(r->out, "%s: %s. Then: %s. Now: %s", s->name, what, was, is);
     return true;
 }
@@ -159,7 +158,7 @@ int replica_replay(struct ring_reader *ring, struct ring_replay *out, const char
         if (begins && ring->is_gap) forget(&r.before);
         ok = on_entry(&r, entry);
     }
-    *why = ok ? NULL : "an entry of it makes no sense to this program";
+    *why = ok ? NULL : "an entry is invalid or not supported by this version";
     forget(&r.slots);
     forget(&r.before);
     return ok ? 0 : -ERR_CORRUPT;

@@ -1,8 +1,8 @@
 /* replica_replay.h -- replays the recorded events of a shard's replicas with the same core.
  *
- * `jackdaw replay` and the simulator's check of event rings use it. It reads what record.h writes.
- * If a CHECK of the core fails, the process ends: if the node crashed there, this reproduces the
- * crash.
+ * `jackdaw replay` and the simulator's check of event rings use it. It reads what recorder.h
+ * writes. If a CHECK of the core fails, the process ends: if the node crashed there, this
+ * reproduces the crash.
  */
 #ifndef BROKER_PARTITION_REPLICA_REPLAY_H
 #define BROKER_PARTITION_REPLICA_REPLAY_H

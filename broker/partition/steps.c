@@ -4,92 +4,79 @@
 
 #include "broker/log_dirs/boot_mark.h"
 #include "broker/partition/corruption.h"
-#include "broker/partition/record.h"
+#include "broker/partition/proposal.h"
+#include "broker/partition/recorder.h"
 #include "broker/partition/waiters.h"
 #include "common/check.h"
 #include "proto/kafka_errors.h"
 
-void partition_mark_moved(struct partition *p)
+void partition_mark_changed(struct partition *p)
 {
-    if (p->moved) return;
+    if (p->steps.is_changed) return;
 
-    p->moved = true;
-    TAILQ_INSERT_TAIL(&p->host->moved, p, moved_link);
+    p->steps.is_changed = true;
+    TAILQ_INSERT_TAIL(&p->host->changed, p, steps.changed_link);
 }
 
 void partition_mark_dirty(struct partition *p)
 {
-    if (p->is_dirty) return;
+    if (p->steps.is_dirty) return;
 
-    p->is_dirty = true;
-    TAILQ_INSERT_TAIL(&p->host->dirty, p, dirty_link);
+    p->steps.is_dirty = true;
+    TAILQ_INSERT_TAIL(&p->host->dirty, p, steps.dirty_link);
 }
 
-/* Says what was seen of whoever is to leave the ISR: once, though it is proposed until a controller
- * answers. */
-static void report_leaving(struct partition *p)
+void partition_unmark_changed(struct partition *p)
 {
-    const struct replica *r = &p->replica;
-    const struct id_set *to = replica_proposal(r);
-    if (p->reported_isr_epoch == r->partition_epoch && id_set_equal(&p->reported_isr, to)) return;
-    p->reported_isr_epoch = r->partition_epoch;
-    p->reported_isr = *to;
-    uint64_t now_ms = env_now_ms(p->host->env);
-    for (uint32_t i = 0; i < r->isr.count && r->handover != HANDOVER_PROPOSED; i++) {
-        const struct replica_peer *peer = replica_peer_find(r, r->isr.ids[i]);
-        if (peer == NULL || id_set_has(to, peer->id)) continue;
-        log_info(p->host->env,
-                 "%s-%d: broker %d leaves the ISR: it last fetched %llu ms ago, and was caught up "
-                 "%llu ms ago",
-                 p->topic, p->key.partition, peer->id,
-                 (unsigned long long)(now_ms - peer->fetch_ms),
-                 (unsigned long long)(now_ms - peer->caught_up_ms));
-    }
+    if (p->steps.is_changed) TAILQ_REMOVE(&p->host->changed, p, steps.changed_link);
+    p->steps.is_changed = false;
 }
 
-/* A compacted log that has closed a segment is looked at as soon as that can be compacted: how
- * large it becomes does not depend on how often somebody looks. */
-static void report_cleaner(struct partition *p)
+void partition_unmark_dirty(struct partition *p)
+{
+    if (p->steps.is_dirty) TAILQ_REMOVE(&p->host->dirty, p, steps.dirty_link);
+    p->steps.is_dirty = false;
+}
+
+/* Wakes the cleaner as soon as a closed segment can be compacted, so that the size of the log does
+ * not depend on log.cleaner.backoff.ms. */
+static void maybe_wake_cleaner(struct partition *p)
 {
     if (!p->config.is_compacted || p->state != PARTITION_READY) return;
     int64_t base = journal_active_base(p->journal);
-    if (base < p->cleaner_knows) p->cleaner_knows = base; /* It was cut. */
-    if (base == p->cleaner_knows) return;
+    if (base < p->steps.cleanable_end) p->steps.cleanable_end = base; /* Truncated. */
+    if (base == p->steps.cleanable_end) return;
     if (journal_durable(p->journal) < base) {
         journal_sync_sealed(p->journal);
     } else if (p->replica.high_watermark >= base) {
-        p->cleaner_knows = base;
+        p->steps.cleanable_end = base;
         p->host->clean_is_due = true;
     }
 }
 
-/* The files say before long that there is something in the active segment (loss.h). */
-static void report_checkpoint(struct partition *p)
+/* Requests an early checkpoint when the active segment gets its first committed record (loss.h). */
+static void maybe_request_checkpoint(struct partition *p)
 {
     int64_t base = journal_active_base(p->journal);
-    bool is_logged = p->checkpoint.watermark > base ||
-                     (p->in_checkpoint && p->checkpoint_writing.watermark > base);
-    if (!is_logged && p->replica.high_watermark > base) p->host->has_new_segment = true;
+    bool is_covered = p->checkpoint.stored.watermark > base ||
+                      (p->checkpoint.is_writing && p->checkpoint.writing.watermark > base);
+    if (!is_covered && p->replica.high_watermark > base) p->host->has_new_segment = true;
 }
 
-/* Carries out what a step of the core wants. */
+/* Carries out the effects of a step. */
 static void carry_out(struct partition *p, const struct replica_effects *effects)
 {
     if (effects->role_changed) {
-        p->role_ms = env_now_ms(p->host->env);
+        p->steps.role_ms = env_now_ms(p->host->env);
         waiters_fail_all(p, KAFKA_NOT_LEADER_OR_FOLLOWER);
-        partition_mark_moved(p);
+        partition_mark_changed(p);
     }
-    if (effects->propose_isr && !p->wants_isr) {
-        report_leaving(p);
-        p->wants_isr = true;
-        TAILQ_INSERT_TAIL(&p->host->proposals, p, proposal_link);
-    }
-    if (effects->opened) partition_mark_moved(p); /* What was held is looked at then. */
+    if (effects->propose_isr) proposal_enqueue(p);
+    if (effects->opened) partition_mark_changed(p); /* The shard resumes the held ops. */
     if (effects->watermark_moved) {
         waiters_on_watermark(p);
-        report_cleaner(p);
-        report_checkpoint(p);
+        maybe_wake_cleaner(p);
+        maybe_request_checkpoint(p);
     }
 }
 
@@ -98,27 +85,27 @@ void partition_step(struct partition *p, struct replica_event *event)
     struct replica_effects effects = {0};
     event->now_ms = env_now_ms(p->host->env);
     event->assigned = journal_assigned(p->journal);
-    partition_record_before(p, event);
+    recorder_before_step(p, event);
     replica_step(&p->replica, event, &effects);
-    partition_record_step(p, event, &effects);
+    recorder_after_step(p, event, &effects);
     carry_out(p, &effects);
 }
 
-void partition_ends_moved(struct partition *p)
+void partition_offsets_changed(struct partition *p)
 {
-    struct replica_event event = {.kind = REPLICA_ENDS};
+    struct replica_event event = {.kind = REPLICA_OFFSETS};
     event.ends.log_start = journal_start(p->journal);
     event.ends.written = journal_written(p->journal);
     event.ends.durable = journal_durable(p->journal);
     if (event.ends.durable < event.ends.log_start) event.ends.durable = event.ends.log_start;
     partition_step(p, &event);
     waiters_on_written(p);
-    partition_sync_rest(p);
-    report_cleaner(p);
+    partition_maybe_sync(p);
+    maybe_wake_cleaner(p);
     corruption_check(p);
 }
 
-void partition_sync_rest(struct partition *p)
+void partition_maybe_sync(struct partition *p)
 {
     if (p->state != PARTITION_READY) return;
 
@@ -131,11 +118,11 @@ void partition_truncate(struct partition *p, int64_t offset)
 {
     CHECK(p->state == PARTITION_READY);
 
-    p->cut_count++;
+    p->steps.truncation_count++;
     if (offset < p->replica.high_watermark) {
         log_error(p->host->env,
-                  "%s-%d: truncating to %lld, below the high watermark %lld: the "
-                  "leader of epoch %d does not have what was committed",
+                  "%s-%d: truncating to %lld, below the high watermark %lld: the leader of epoch "
+                  "%d is missing committed records",
                   p->topic, p->key.partition, (long long)offset,
                   (long long)p->replica.high_watermark, p->replica.leader_epoch);
     } else {
@@ -145,23 +132,31 @@ void partition_truncate(struct partition *p, int64_t offset)
     waiters_fail_all(p, KAFKA_NOT_LEADER_OR_FOLLOWER);
     (void)journal_truncate(p->journal, offset);
     p->state = PARTITION_TRUNCATING;
-    partition_ends_moved(p);
+    partition_offsets_changed(p);
+}
+
+void partition_truncate_corrupt(struct partition *p, int64_t offset)
+{
+    p->steps.truncation_count++;
+    waiters_fail_all(p, KAFKA_NOT_LEADER_OR_FOLLOWER);
+    (void)journal_truncate_discarding(p->journal, offset);
+    p->state = PARTITION_TRUNCATING;
+    partition_offsets_changed(p);
 }
 
 void partition_set_aside(struct partition *p, int64_t offset, int64_t keep_from)
 {
     CHECK(p->state == PARTITION_READY);
-    log_warn(p->host->env, "%s-%d: starting anew at %lld (had %lld to %lld)", p->topic,
+    log_warn(p->host->env, "%s-%d: resetting the log to offset %lld (had %lld to %lld)", p->topic,
              p->key.partition, (long long)offset, (long long)journal_start(p->journal),
              (long long)journal_assigned(p->journal));
 
-    p->cut_count++;
-    buf_unref(p->first_frame);
-    p->first_frame = NULL;
+    p->steps.truncation_count++;
+    follow_drop_first_batch(&p->follow);
     waiters_fail_all(p, KAFKA_NOT_LEADER_OR_FOLLOWER);
-    journal_set_aside(p->journal, offset, keep_from);
+    journal_reset_keeping(p->journal, offset, keep_from);
     p->state = PARTITION_TRUNCATING;
-    partition_ends_moved(p);
+    partition_offsets_changed(p);
 }
 
 void partition_reset(struct partition *p, int64_t offset)
@@ -186,13 +181,13 @@ void partition_set_start(struct partition *p, int64_t offset)
     if (offset <= journal_start(p->journal)) return;
 
     journal_set_start(p->journal, offset);
-    partition_forget_producers(p); /* Those whose last batch has gone are remembered from now on. */
+    partition_forget_producers(p); /* Starts the expiry of producers without records. */
     struct host_dir *d = &p->host->dirs[p->dir];
-    /* The segment that is appended to waits for the next look at retention, but not where records
-     * are refused for want of its room. */
-    if (d->is_short) journal_leave_active(p->journal);
+    /* The active segment normally rolls at the next retention check. On a full disk it rolls
+     * now. */
+    if (d->is_full) journal_roll_if_expired(p->journal);
     d->checkpoint_is_due = true;
-    partition_ends_moved(p);
+    partition_offsets_changed(p);
 }
 
 void partition_appended(struct partition *p)
@@ -203,18 +198,18 @@ void partition_appended(struct partition *p)
     }
 }
 
-void host_dir_died(struct partition_host *host, uint32_t dir, const char *why)
+void host_fail_dir(struct partition_host *host, uint32_t dir, const char *why)
 {
     struct host_dir *d = &host->dirs[dir];
-    if (d->is_dead) return;
+    if (d->is_offline) return;
 
-    d->is_dead = true;
+    d->is_offline = true;
     (void)snprintf(d->why, sizeof d->why, "%s", why);
     for (uint32_t i = 0; i < host->options->log_dir_count; i++) {
-        if (!host->dirs[i].is_dead) return;
+        if (!host->dirs[i].is_offline) return;
     }
     host->halted = 1;
     for (uint32_t i = 0; i < host->options->log_dir_count; i++)
-        mark_forget(host->env, host->options->log_dirs[i]);
+        boot_mark_remove(host->env, host->options->log_dirs[i]);
     env_halt(host->env, why);
 }

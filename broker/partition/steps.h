@@ -9,7 +9,7 @@
 void partition_step(struct partition *p, struct replica_event *event);
 
 /* The journal's written or durable offset has changed. */
-void partition_ends_moved(struct partition *p);
+void partition_offsets_changed(struct partition *p);
 
 /* Raises the log start offset to `offset`. */
 void partition_set_start(struct partition *p, int64_t offset);
@@ -20,7 +20,7 @@ void partition_forget_producers(struct partition *p);
 /* Syncs the log when flush.messages records are unsynced. If only synced records count, also syncs
  * older records that were written before this setting applied: nothing else would sync them, and
  * the high watermark would not advance. */
-void partition_sync_rest(struct partition *p);
+void partition_maybe_sync(struct partition *p);
 
 /* A batch was appended to the journal. */
 void partition_appended(struct partition *p);
@@ -29,15 +29,19 @@ void partition_appended(struct partition *p);
  * and the log starts again at `offset`. The state is TRUNCATING until the files are truncated. */
 void partition_truncate(struct partition *p, int64_t offset);
 void partition_reset(struct partition *p, int64_t offset);
+/* Same as partition_truncate(), where the batch at `offset` is corrupt. */
+void partition_truncate_corrupt(struct partition *p, int64_t offset);
 /* Same as partition_reset(), but keeps the segments with records past `keep_from` beside the log
  * (journal/kept.h). */
 void partition_set_aside(struct partition *p, int64_t offset, int64_t keep_from);
 
-/* Add the partition to the host's lists. */
-void partition_mark_moved(struct partition *p);
+/* Add the partition to the host's lists, or remove it. All are idempotent. */
+void partition_mark_changed(struct partition *p);
 void partition_mark_dirty(struct partition *p);
+void partition_unmark_changed(struct partition *p);
+void partition_unmark_dirty(struct partition *p);
 
-/* An I/O error has occurred in a log directory. The disk is taken out of service (disks.h). */
-void host_dir_died(struct partition_host *host, uint32_t dir, const char *why);
+/* An I/O error has occurred in a log directory. Takes it offline (disks.h). */
+void host_fail_dir(struct partition_host *host, uint32_t dir, const char *why);
 
 #endif

@@ -27,13 +27,14 @@ void op_refuse(struct partition_host *host, struct op *op, int16_t error)
     op_finish(host, op, error);
 }
 
-void waiters_add(struct partition *p, struct op_list *list, struct op *op)
+void waiters_init(struct partition *p)
 {
-    CHECK(!op->is_waiting);
-
-    op->is_waiting = true;
-    op->replica = p;
-    TAILQ_INSERT_TAIL(list, op, wait);
+    TAILQ_INIT(&p->waiters.held);
+    TAILQ_INIT(&p->waiters.written);
+    TAILQ_INIT(&p->waiters.committed);
+    TAILQ_INIT(&p->waiters.fetches);
+    TAILQ_INIT(&p->waiters.time_lookups);
+    TAILQ_INIT(&p->waiters.deletes);
 }
 
 static struct op_list *list_of(const struct op *op)
@@ -41,17 +42,52 @@ static struct op_list *list_of(const struct op *op)
     struct partition *p = op->replica;
     switch (op->group->kind) {
     case OP_PRODUCE:
-        if (op->produce.is_held) return &p->held;
-        return op->group->acks >= 0 ? &p->waiting_written : &p->waiting_committed;
-    case OP_FETCH: return &p->watchers;
-    case OP_LIST_OFFSETS: return &p->finding;
-    case OP_DELETE_RECORDS: return &p->deleting;
+        if (op->produce.is_held) return &p->waiters.held;
+        return op->group->acks >= 0 ? &p->waiters.written : &p->waiters.committed;
+    case OP_FETCH: return &p->waiters.fetches;
+    case OP_LIST_OFFSETS: return &p->waiters.time_lookups;
+    case OP_DELETE_RECORDS: return &p->waiters.deletes;
     case OP_EPOCH_END:
     case OP_LOG_SIZE:
     case OP_PRODUCERS:
     case OP_MOVE_DIR: break;
     }
     UNREACHABLE();
+}
+
+void waiters_add(struct partition *p, struct op *op)
+{
+    CHECK(!op->is_waiting);
+    op->is_waiting = true;
+    op->replica = p;
+    struct op_list *list = list_of(op);
+    TAILQ_INSERT_TAIL(list, op, wait);
+}
+
+void waiters_add_duplicate(struct partition *p, struct op *op)
+{
+    op->replica = p;
+    struct op *after;
+    TAILQ_FOREACH(after, list_of(op), wait)
+    {
+        if (after->produce.end_offset < op->produce.end_offset) continue;
+        op->is_waiting = true;
+        TAILQ_INSERT_BEFORE(after, op, wait);
+        return;
+    }
+    waiters_add(p, op);
+}
+
+uint64_t waiters_add_time_lookup(struct partition *p, struct op *op)
+{
+    op->list.found_ms = (int64_t)++p->waiters.last_cookie; /* Until the result replaces it. */
+    waiters_add(p, op);
+    return p->waiters.last_cookie;
+}
+
+void waiters_take_held(struct partition *p, struct op_list *out)
+{
+    TAILQ_CONCAT(out, &p->waiters.held, wait);
 }
 
 void waiters_remove(struct op *op)
@@ -64,21 +100,21 @@ void waiters_remove(struct op *op)
 
 #define FULL_REPORTED_MS 100
 
-/* Somebody else is to lead, if anybody can (disks.h). Many partitions refuse at once. */
-static void disk_refuses(struct partition *p)
+/* Requests a leader with free space (disks.h). Rate-limited: many partitions refuse at once. */
+static void maybe_report_full_disk(struct partition *p)
 {
     struct partition_host *host = p->host;
-    if (p->dir == DIR_NONE || !host->dirs[p->dir].is_short) return;
-    if (p->refused_ms < host->full_reported_ms + FULL_REPORTED_MS) return;
-    host->full_reported_ms = p->refused_ms;
-    host->fares_changed = true;
+    if (p->dir == DIR_NONE || !host->dirs[p->dir].is_full) return;
+    if (p->waiters.refused_ms < host->waiters.full_reported_ms + FULL_REPORTED_MS) return;
+    host->waiters.full_reported_ms = p->waiters.refused_ms;
+    host->health_changed = true;
 }
 
 void waiters_note_refusal(struct partition *p, const struct op *op)
 {
     struct record_batch_header header;
-    p->refused_ms = env_now_ms(p->host->env);
-    disk_refuses(p);
+    p->waiters.refused_ms = env_now_ms(p->host->env);
+    maybe_report_full_disk(p);
     if (kafka_batch_peek(op->produce.records, &header) == BATCH_OK)
         producers_refused(&p->producers, &header);
 }
@@ -111,29 +147,28 @@ static void finish_produced(struct partition *p, struct op_list *list, int64_t e
 void waiters_on_written(struct partition *p)
 {
     waiters_recount(p);
-    if (TAILQ_EMPTY(&p->waiting_written)) return;
+    if (TAILQ_EMPTY(&p->waiters.written)) return;
 
-    /* DESIGN 6.13: the clock is read now, so that a process woken from a stop says nothing stale.
-     */
+    /* DESIGN 6.13: reads the clock now, because the process may have been suspended. */
     bool may = p->replica.role == REPLICA_LEADER &&
                replica_may_ack_early(&p->replica, p->host->session_ms, env_clock_ms(p->host->env));
-    finish_produced(p, &p->waiting_written, journal_written(p->journal),
+    finish_produced(p, &p->waiters.written, journal_written(p->journal),
                     may ? KAFKA_NONE : KAFKA_NOT_LEADER_OR_FOLLOWER);
 }
 
 void waiters_on_assigned(struct partition *p)
 {
-    finish_produced(p, &p->waiting_written, INT64_MAX, KAFKA_NONE);
-    finish_produced(p, &p->waiting_committed, INT64_MAX, KAFKA_NONE);
+    finish_produced(p, &p->waiters.written, INT64_MAX, KAFKA_NONE);
+    finish_produced(p, &p->waiters.committed, INT64_MAX, KAFKA_NONE);
 }
 
 void waiters_on_watermark(struct partition *p)
 {
-    finish_produced(p, &p->waiting_committed, p->replica.high_watermark, KAFKA_NONE);
+    finish_produced(p, &p->waiters.committed, p->replica.high_watermark, KAFKA_NONE);
     waiters_recount(p);
 }
 
-/* Has every replica that is alive dropped what was deleted? */
+/* Returns whether all in-sync followers have reached this log start offset. */
 static bool have_all_started_at(const struct partition *p, int64_t log_start)
 {
     for (uint32_t i = 0; i < p->replica.peer_count; i++) {
@@ -147,7 +182,7 @@ static bool have_all_started_at(const struct partition *p, int64_t log_start)
 void waiters_on_follower(struct partition *p)
 {
     struct op *op, *next;
-    OP_LIST_EACH_SAFE(op, &p->deleting, next)
+    OP_LIST_EACH_SAFE(op, &p->waiters.deletes, next)
     {
         if (have_all_started_at(p, op->delete_records.log_start)) finish(p, op, KAFKA_NONE);
     }
@@ -158,7 +193,7 @@ void waiters_on_found(struct partition *p)
     struct journal_found found;
     while (journal_found_time(p->journal, &found)) {
         struct op *op, *next;
-        OP_LIST_EACH_SAFE(op, &p->finding, next)
+        OP_LIST_EACH_SAFE(op, &p->waiters.time_lookups, next)
         {
             if ((uint64_t)op->list.found_ms != found.cookie) continue;
             op->list.offset = found.offset;
@@ -178,30 +213,31 @@ static void fail_list(struct partition *p, struct op_list *list, int16_t error)
 
 void waiters_fail_all(struct partition *p, int16_t error)
 {
-    fail_list(p, &p->held, error);
-    fail_list(p, &p->waiting_written, error);
-    fail_list(p, &p->waiting_committed, error);
-    fail_list(p, &p->finding, error);
-    fail_list(p, &p->deleting, error);
-    /* A fetch finds out by itself when it is looked at again. */
+    fail_list(p, &p->waiters.held, error);
+    fail_list(p, &p->waiters.written, error);
+    fail_list(p, &p->waiters.committed, error);
+    fail_list(p, &p->waiters.time_lookups, error);
+    fail_list(p, &p->waiters.deletes, error);
+    /* A fetch completes when its group is checked again. */
     struct op *op;
-    while ((op = TAILQ_FIRST(&p->watchers)) != NULL) {
-        op->fetch.says_something = true;
+    while ((op = TAILQ_FIRST(&p->waiters.fetches)) != NULL) {
+        op->fetch.has_update = true;
         waiters_remove(op);
-        op->group->has_news = true;
+        op->group->must_respond = true;
         waiters_wake_group(p->host, op->group);
         op_refuse(p->host, op, error);
     }
 }
 
-void waiters_fail_beyond(struct partition *p, int64_t end, int16_t error)
+void waiters_on_disk_full(struct partition *p, int64_t end)
 {
-    struct op_list *lists[] = {&p->waiting_written, &p->waiting_committed};
+    p->waiters.refused_ms = env_now_ms(p->host->env);
+    struct op_list *lists[] = {&p->waiters.written, &p->waiters.committed};
     for (uint32_t i = 0; i < 2; i++) {
         struct op *op, *next;
         OP_LIST_EACH_SAFE(op, lists[i], next)
         {
-            if (op->produce.end_offset > end) finish(p, op, error);
+            if (op->produce.end_offset > end) finish(p, op, KAFKA_KAFKA_STORAGE_ERROR);
         }
     }
 }
@@ -216,7 +252,7 @@ void waiters_wake_group(struct partition_host *host, struct op_group *group)
     TAILQ_INSERT_TAIL(&host->woken, group, link);
 }
 
-/* A member of the ISR never is: it would hold the watermark back. */
+/* An ISR member is never throttled: the high watermark would wait for it. */
 bool waiters_is_throttled(const struct partition *p, const struct op *op)
 {
     int32_t id = op->group->replica_id;
@@ -229,7 +265,7 @@ static bool must_wait(struct partition *p, const struct op *op)
            !throttle_is_open(&p->host->leading, env_now_ms(p->host->env));
 }
 
-/* What a fetch of this op could have now, in bytes; and whether it has something to hear. */
+/* Updates the number of bytes that are available to this fetch. */
 static void recount(struct partition *p, struct op *op)
 {
     struct op_group *group = op->group;
@@ -238,11 +274,11 @@ static void recount(struct partition *p, struct op *op)
     int64_t limit = is_consumer && !CANARY(fetch_uncommitted) ? r->high_watermark : r->written;
     uint64_t ready =
         op->fetch.offset < limit ? journal_bytes_between(p->journal, op->fetch.offset, limit) : 0;
-    if (op->fetch.offset < limit && ready == 0) ready = 1; /* An estimate, but something. */
-    /* No more than the rest of this segment comes, however long it waits. */
-    if (ready < group->min_bytes && journal_parts(p->journal, op->fetch.offset, limit))
+    if (op->fetch.offset < limit && ready == 0) ready = 1; /* The estimate must not be 0. */
+    /* A read stops at the end of the segment, so waiting would not add bytes. */
+    if (ready < group->min_bytes && journal_spans_segments(p->journal, op->fetch.offset, limit))
         ready = group->min_bytes;
-    if (ready > 0 && (op_lacks_room(op) || must_wait(p, op))) ready = 0;
+    if (ready > 0 && (op_follower_is_full(op) || must_wait(p, op))) ready = 0;
     if (ready == op->fetch.ready_bytes) return;
     (void)count_add(group->all_ready, ready - op->fetch.ready_bytes);
     op->fetch.ready_bytes = ready;
@@ -250,14 +286,14 @@ static void recount(struct partition *p, struct op *op)
 
 void waiters_watch(struct partition *p, struct op *op)
 {
-    waiters_add(p, &p->watchers, op);
+    waiters_add(p, op);
     recount(p, op);
 }
 
 void waiters_recount(struct partition *p)
 {
     struct op *op;
-    TAILQ_FOREACH(op, &p->watchers, wait)
+    TAILQ_FOREACH(op, &p->waiters.fetches, wait)
     {
         recount(p, op);
         if (op->fetch.ready_bytes > 0 && op_group_has_enough(op->group)) {
@@ -269,5 +305,17 @@ void waiters_recount(struct partition *p)
 void waiters_wake(struct partition *p)
 {
     struct op *op;
-    TAILQ_FOREACH(op, &p->watchers, wait) waiters_wake_group(p->host, op->group);
+    TAILQ_FOREACH(op, &p->waiters.fetches, wait) waiters_wake_group(p->host, op->group);
+}
+
+void waiters_on_log_start(struct partition *p)
+{
+    struct op *op;
+    TAILQ_FOREACH(op, &p->waiters.fetches, wait)
+    {
+        if (op->group->replica_id < 0) continue;
+        op->fetch.has_update = true;
+        op->group->must_respond = true;
+    }
+    waiters_wake(p);
 }

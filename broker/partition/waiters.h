@@ -12,8 +12,16 @@ void op_finish(struct partition_host *host, struct op *op, int16_t error);
  * (KIP-951). */
 void op_refuse(struct partition_host *host, struct op *op, int16_t error);
 
-/* Adds an op to one of p's lists. It leaves the list when it finishes or expires. */
-void waiters_add(struct partition *p, struct op_list *list, struct op *op);
+void waiters_init(struct partition *p);
+
+/* Adds an op to the list for its kind. It leaves the list when it finishes or expires. */
+void waiters_add(struct partition *p, struct op *op);
+/* The same for a duplicate batch, which is inserted in the order of end offsets. */
+void waiters_add_duplicate(struct partition *p, struct op *op);
+/* The same for ListOffsets by time. Returns the cookie for journal_find_time(). */
+uint64_t waiters_add_time_lookup(struct partition *p, struct op *op);
+/* Moves the held produce ops to `out`. */
+void waiters_take_held(struct partition *p, struct op_list *out);
 
 /* The batch of a produce op was refused with an error after which the client sends it again. */
 void waiters_note_refusal(struct partition *p, const struct op *op);
@@ -28,13 +36,16 @@ void waiters_on_watermark(struct partition *p); /* acks=all */
 void waiters_on_follower(struct partition *p);  /* DeleteRecords */
 void waiters_on_found(struct partition *p);     /* ListOffsets by time */
 void waiters_fail_all(struct partition *p, int16_t error);
-void waiters_fail_beyond(struct partition *p, int64_t end, int16_t error);
+/* Fails the produce ops whose batches end above `end`, because they were not written. */
+void waiters_on_disk_full(struct partition *p, int64_t end);
 
 /* Fetches: count the available bytes, and wake the groups that have enough. */
 void waiters_watch(struct partition *p, struct op *op);
 void waiters_recount(struct partition *p);
 void waiters_wake(struct partition *p);
 void waiters_wake_group(struct partition_host *host, struct op_group *group);
+/* DeleteRecords has raised the log start offset: responds to the followers immediately. */
+void waiters_on_log_start(struct partition *p);
 
 /* Returns whether this is a fetch of a follower that catches up, and this replica throttles those
  * (KIP-73). */

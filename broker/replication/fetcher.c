@@ -14,8 +14,8 @@
 #define RETRY_MIN_MS 10
 #define RETRY_MAX_MS 200
 #define IN_FLIGHT_MAX 2
-#define SETTLE_MS 5     /* How long the next fetch waits for writes of the previous response. */
-#define SILENT_FACTOR 4 /* Fetch waits without a response until the connection counts as dead. */
+#define WRITE_WAIT_MS 5  /* How long the next fetch waits for writes of the previous response. */
+#define TIMEOUT_FACTOR 4 /* Fetch waits without a response until the connection times out. */
 
 enum fetcher_state { FETCHER_IDLE, FETCHER_HELLO, FETCHER_READY };
 
@@ -28,7 +28,7 @@ struct fetcher {
     int32_t session_id;
     int32_t session_epoch;
     uint32_t in_flight;
-    int32_t answers_seen; /* Responses on this connection, including that to ReplicaHello. */
+    int32_t responses_seen; /* Responses on this connection, including that to ReplicaHello. */
     uint64_t sent_ms;
     uint64_t answered_ms;
     bool is_urgent; /* A partition was added or its epoch changed since the last fetch. */
@@ -47,8 +47,8 @@ struct fetcher {
 /* ---- Suspected leaders ---- */
 
 /* How long a leader is suspected. If it had failed, the metadata would say so after this time. If
- * they do not, only this broker cannot reach it, and clients must be told the leader. */
-#define DOUBT_MS 2000
+ * they do not, only this broker cannot reach it, and clients must learn the leader. */
+#define SUSPECT_MS 2000
 
 bool fetcher_suspects(const struct shard *s, int32_t broker_id)
 {
@@ -56,7 +56,7 @@ bool fetcher_suspects(const struct shard *s, int32_t broker_id)
     for (uint32_t i = 0; i < s->suspect_count; i++) {
         const struct suspect *x = &s->suspects[i];
         if (x->broker_id != broker_id) continue;
-        if (env_now_ms(s->env) - x->since_ms >= DOUBT_MS) return false;
+        if (env_now_ms(s->env) - x->since_ms >= SUSPECT_MS) return false;
         return broker != NULL && !broker->fenced && broker->epoch == x->broker_epoch;
     }
     return false;
@@ -82,14 +82,13 @@ static bool note_suspect(struct shard *s, int32_t broker_id, int64_t broker_epoc
     }
     (void)forget_suspect(s, broker_id);
     if (s->suspect_count == SUSPECTS_MAX) return true;
-    s->suspects[s->suspect_count++] =
-        (struct suspect){broker_id, broker_epoch, env_now_ms(s->env)};
+    s->suspects[s->suspect_count++] = (struct suspect){broker_id, broker_epoch, env_now_ms(s->env)};
     return true;
 }
 
 /* Informs the other shards: a client can ask any of them for Metadata, but only the shard that
  * follows the leader notices a lost connection. */
-static void report_others(struct shard *s, const struct fetcher *f, bool is_suspect)
+static void notify_shards(struct shard *s, const struct fetcher *f, bool is_suspect)
 {
     for (uint32_t n = 1; n <= s->options->shard_count; n++) {
         if (n == s->number || s->host.is_stopping) continue;
@@ -105,14 +104,14 @@ static void report_others(struct shard *s, const struct fetcher *f, bool is_susp
 
 static void clear_suspect(struct shard *s, const struct fetcher *f)
 {
-    if (forget_suspect(s, f->leader)) report_others(s, f, false);
+    if (forget_suspect(s, f->leader)) notify_shards(s, f, false);
 }
 
 static void add_suspect(struct shard *s, const struct fetcher *f)
 {
     if (!note_suspect(s, f->leader, f->leader_epoch)) return;
-    log_info(s->env, "broker %d, which we follow, cannot be reached from here", f->leader);
-    report_others(s, f, true);
+    log_info(s->env, "cannot fetch from broker %d: it is unreachable from this broker", f->leader);
+    notify_shards(s, f, true);
 }
 
 void fetcher_on_suspect(struct shard *s, struct post_suspect *post)
@@ -149,9 +148,9 @@ static struct fetcher *find_or_make(struct shard *s, int32_t leader)
 
 static void forget_in_session(struct fetcher *f, struct partition *p)
 {
-    if (!p->in_session) return;
+    if (!p->fetcher.in_session) return;
 
-    p->in_session = false;
+    p->fetcher.in_session = false;
     f->session_count--;
     if (f->forgotten_count == f->forgotten_capacity) {
         f->forgotten_capacity = f->forgotten_capacity == 0 ? 16 : f->forgotten_capacity * 2;
@@ -176,14 +175,14 @@ static void remember_in_session(struct fetcher *f, const struct partition *p)
 
 void fetcher_forget(struct shard *s, struct partition *p)
 {
-    if (p->following == META_NOBODY) return;
-    struct fetcher *f = find(s, p->following);
+    if (p->fetcher.leader == META_NOBODY) return;
+    struct fetcher *f = find(s, p->fetcher.leader);
     CHECK(f != NULL);
 
     forget_in_session(f, p);
-    TAILQ_REMOVE(&f->partitions, p, follow_link);
+    TAILQ_REMOVE(&f->partitions, p, fetcher.link);
     f->partition_count--;
-    p->following = META_NOBODY;
+    p->fetcher.leader = META_NOBODY;
 }
 
 static int32_t wanted_leader(const struct partition *p)
@@ -193,24 +192,24 @@ static int32_t wanted_leader(const struct partition *p)
     return follows ? p->replica.leader : META_NOBODY;
 }
 
-void fetcher_on_moved(struct shard *s, struct partition *p)
+void fetcher_on_changed(struct shard *s, struct partition *p)
 {
     int32_t wanted = wanted_leader(p);
-    if (p->following != wanted) {
+    if (p->fetcher.leader != wanted) {
         fetcher_forget(s, p);
         if (wanted != META_NOBODY) {
             struct fetcher *f = find_or_make(s, wanted);
-            TAILQ_INSERT_TAIL(&f->partitions, p, follow_link);
+            TAILQ_INSERT_TAIL(&f->partitions, p, fetcher.link);
             f->partition_count++;
-            p->following = wanted;
-            p->in_session = false;
-            p->follow_after_ms = 0;
-            p->follow_failures = 0;
+            p->fetcher.leader = wanted;
+            p->fetcher.in_session = false;
+            p->fetcher.retry_at_ms = 0;
+            p->fetcher.failures = 0;
             f->is_urgent = true;
         }
-    } else if (wanted != META_NOBODY && p->sent_epoch != p->replica.leader_epoch) {
+    } else if (wanted != META_NOBODY && p->fetcher.sent.leader_epoch != p->replica.leader_epoch) {
         find(s, wanted)->is_urgent = true;
-        p->follow_after_ms = 0;
+        p->fetcher.retry_at_ms = 0;
     }
 }
 
@@ -231,10 +230,10 @@ static void reset(struct fetcher *f)
     f->session_id = 0;
     f->session_epoch = 0;
     f->in_flight = 0;
-    f->answers_seen = 0;
+    f->responses_seen = 0;
     f->forgotten_count = 0;
     struct partition *p;
-    TAILQ_FOREACH(p, &f->partitions, follow_link) p->in_session = false;
+    TAILQ_FOREACH(p, &f->partitions, fetcher.link) p->fetcher.in_session = false;
     f->session_count = 0;
 }
 
@@ -291,7 +290,7 @@ static void send_frame(struct shard *s, struct fetcher *f, int16_t api_key, int1
     f->sent_ms = env_now_ms(s->env);
 }
 
-static void say_hello(struct shard *s, struct fetcher *f)
+static void send_hello(struct shard *s, struct fetcher *f)
 {
     const struct meta_broker *self = meta_broker_find(&s->image, s->options->id);
     if (self == NULL || self->epoch != s->broker_epoch) {
@@ -318,15 +317,15 @@ static bool is_throttled(const struct shard *s, const struct partition *p)
 static bool is_due(struct shard *s, const struct partition *p)
 {
     uint64_t now_ms = env_now_ms(s->env);
-    if (p->state != PARTITION_READY || p->follow_after_ms > now_ms) return false;
-    if (p->is_swapping) return false;
+    if (p->state != PARTITION_READY || p->fetcher.retry_at_ms > now_ms) return false;
+    if (p->mover.is_swapping) return false;
 
     return !is_throttled(s, p) || throttle_is_open(&s->host.following, now_ms);
 }
 
 /* Returns whether all fetched records are written (or synced, where acknowledgements require
  * it). */
-static bool is_settled(const struct partition *p)
+static bool is_written(const struct partition *p)
 {
     return replica_fetch_offset(&p->replica) >= journal_assigned(p->journal);
 }
@@ -336,17 +335,18 @@ static bool is_settled(const struct partition *p)
  * to delete segments. */
 static uint32_t wanted_bytes(const struct shard *s, const struct partition *p)
 {
-    bool has_room = p->is_own || !p->host->dirs[p->dir].is_short;
-    return has_room ? s->options->replica_fetch_max_bytes : 0;
+    bool has_space = p->is_internal || !p->host->dirs[p->dir].is_full;
+    return has_space ? s->options->replica_fetch_max_bytes : 0;
 }
 
-static bool is_news(const struct shard *s, const struct partition *p,
-                    const struct partition_position *at)
+static bool position_changed(const struct shard *s, const struct partition *p,
+                             const struct partition_position *at)
 {
-    return !p->in_session || p->sent_offset != at->offset || p->sent_start != at->log_start ||
-           p->sent_epoch != at->leader_epoch || p->sent_last_epoch != at->last_epoch ||
-           p->sent_max_bytes != wanted_bytes(s, p) ||
-           p->sent_for_corruption != at->is_for_corruption;
+    const struct partition_position *sent = &p->fetcher.sent;
+    return !p->fetcher.in_session || sent->offset != at->offset ||
+           sent->log_start != at->log_start || sent->leader_epoch != at->leader_epoch ||
+           sent->last_epoch != at->last_epoch || sent->is_for_corruption != at->is_for_corruption ||
+           p->fetcher.sent_max_bytes != wanted_bytes(s, p);
 }
 
 static void fill_partition(struct shard *s, struct partition *p,
@@ -363,13 +363,9 @@ static void fill_partition(struct shard *s, struct partition *p,
     *topic = (struct fetch_request_topic){.topic_id = p->key.topic_id,
                                           .partitions = {.items = out, .count = 1}};
     partition_note_fetch(p, at);
-    p->sent_offset = at->offset;
-    p->sent_start = at->log_start;
-    p->sent_epoch = at->leader_epoch;
-    p->sent_last_epoch = at->last_epoch;
-    p->sent_for_corruption = at->is_for_corruption;
-    p->sent_max_bytes = wanted_bytes(s, p);
-    p->in_session = true;
+    p->fetcher.sent = *at;
+    p->fetcher.sent_max_bytes = wanted_bytes(s, p);
+    p->fetcher.in_session = true;
 }
 
 /* Lists the partitions whose position differs from that in the leader's fetch session. Returns -1
@@ -384,21 +380,21 @@ static int32_t fill_topics(struct shard *s, struct fetcher *f, struct array *out
 
     int32_t count = 0;
     struct partition *p;
-    TAILQ_FOREACH(p, &f->partitions, follow_link)
+    TAILQ_FOREACH(p, &f->partitions, fetcher.link)
     {
         /* The fetch offset is what is written. While a write is in progress, the leader would send
          * the same records again. */
-        if (!is_due(s, p) || !is_settled(p)) {
+        if (!is_due(s, p) || !is_written(p)) {
             forget_in_session(f, p);
             continue;
         }
         struct partition_position at = partition_position(p);
-        if (!is_news(s, p, &at)) continue;
+        if (!position_changed(s, p, &at)) continue;
         remember_in_session(f, p);
-        f->session_count += !p->in_session;
+        f->session_count += !p->fetcher.in_session;
         /* A response to an earlier request does not answer this one. */
-        if (!p->in_session || p->sent_for_corruption != at.is_for_corruption)
-            p->asked_in = next_correlation(f);
+        if (!p->fetcher.in_session || p->fetcher.sent.is_for_corruption != at.is_for_corruption)
+            p->fetcher.first_correlation = next_correlation(f);
         fill_partition(s, p, &at, &topics[count], &parts[count]);
         count++;
     }
@@ -433,11 +429,11 @@ static bool may_fetch(struct shard *s, const struct fetcher *f)
     bool any = false;
     const struct partition *p;
     /* One large write must not delay the fetches of the other partitions. */
-    bool may_leave_some = env_now_ms(s->env) - f->answered_ms >= SETTLE_MS;
-    TAILQ_FOREACH(p, &f->partitions, follow_link)
+    bool may_leave_some = env_now_ms(s->env) - f->answered_ms >= WRITE_WAIT_MS;
+    TAILQ_FOREACH(p, &f->partitions, fetcher.link)
     {
         if (!is_due(s, p)) continue;
-        if (is_settled(p)) {
+        if (is_written(p)) {
             any = true;
         } else if (!may_leave_some) {
             return false;
@@ -465,7 +461,7 @@ static void fetch(struct shard *s, struct fetcher *f)
     q.max_bytes = (int32_t)s->options->replica_fetch_response_max_bytes;
     q.session_id = f->session_id;
     q.session_epoch = f->session_epoch;
-    q.answers_seen = f->answers_seen;
+    q.responses_seen = f->responses_seen;
     send_frame(s, f, KAFKA_API_FETCH, FETCH_VERSION, &q);
     f->forgotten_count = 0;
     f->is_urgent = false;
@@ -479,9 +475,10 @@ static void fetch(struct shard *s, struct fetcher *f)
 
 static void back_off(struct shard *s, struct fetcher *f, struct partition *p)
 {
-    uint64_t wait_ms = (uint64_t)RETRY_MIN_MS << (p->follow_failures < 4 ? p->follow_failures : 4);
-    p->follow_failures++;
-    p->follow_after_ms = env_now_ms(s->env) + wait_ms;
+    uint64_t wait_ms = (uint64_t)RETRY_MIN_MS
+                       << (p->fetcher.failures < 4 ? p->fetcher.failures : 4);
+    p->fetcher.failures++;
+    p->fetcher.retry_at_ms = env_now_ms(s->env) + wait_ms;
     forget_in_session(f, p);
 }
 
@@ -490,7 +487,8 @@ static void back_off(struct shard *s, struct fetcher *f, struct partition *p)
  * records would leave a gap in this log. */
 static bool is_for(const struct partition *p, int32_t correlation)
 {
-    return p->in_session && (int32_t)((uint32_t)correlation - (uint32_t)p->asked_in) >= 0;
+    return p->fetcher.in_session &&
+           (int32_t)((uint32_t)correlation - (uint32_t)p->fetcher.first_correlation) >= 0;
 }
 
 static void on_partition(struct shard *s, struct fetcher *f, struct uuid topic_id,
@@ -498,7 +496,7 @@ static void on_partition(struct shard *s, struct fetcher *f, struct uuid topic_i
                          int32_t correlation)
 {
     struct partition *p = shard_partition(s, topic_id, a->partition_index);
-    if (p == NULL || p->following != f->leader || p->state != PARTITION_READY) return;
+    if (p == NULL || p->fetcher.leader != f->leader || p->state != PARTITION_READY) return;
     if (!is_for(p, correlation)) return;
 
     if (is_throttled(s, p)) {
@@ -506,8 +504,8 @@ static void on_partition(struct shard *s, struct fetcher *f, struct uuid topic_i
     }
     /* A leader of an older version sends a batch even if none was requested. Retrying immediately
      * would fetch it again and again. */
-    bool is_unwanted = p->sent_max_bytes == 0 && a->records.size_bytes > 0;
-    struct partition_answer answer = {
+    bool is_unwanted = p->fetcher.sent_max_bytes == 0 && a->records.size_bytes > 0;
+    struct partition_fetch_result result = {
         .error = a->error_code,
         .high_watermark = a->high_watermark,
         .log_start = a->log_start_offset,
@@ -515,24 +513,24 @@ static void on_partition(struct shard *s, struct fetcher *f, struct uuid topic_i
         .diverging_end = a->diverging_epoch.end_offset,
         .records = slice_of(a->records.at, is_unwanted ? 0 : a->records.size_bytes),
         .frame = frame,
-        .leader_epoch = p->sent_epoch,
+        .leader_epoch = p->fetcher.sent.leader_epoch,
     };
-    if (partition_on_answer(p, &answer) && !is_unwanted) {
-        p->follow_failures = 0;
+    if (partition_on_fetch_result(p, &result) && !is_unwanted) {
+        p->fetcher.failures = 0;
     } else {
         back_off(s, f, p);
     }
 }
 
-static bool on_fetch_answer(struct shard *s, struct fetcher *f, struct slice body,
-                            struct buf *frame, int32_t correlation)
+static bool on_fetch_response(struct shard *s, struct fetcher *f, struct slice body,
+                              struct buf *frame, int32_t correlation)
 {
     const struct kafka_api *api = kafka_api_find(KAFKA_API_FETCH);
     struct fetch_response a;
     int rc =
         kafka_decode(api->response, kafka_api_version(api, FETCH_VERSION), body, &s->scratch, &a);
     if (rc != 0 || a.error_code != KAFKA_NONE) {
-        log_info(s->env, "broker %d refuses our fetch: %s", f->leader,
+        log_info(s->env, "fetch from broker %d failed: %s", f->leader,
                  rc != 0 ? err_text(rc) : kafka_error_name(a.error_code));
         return false;
     }
@@ -550,13 +548,13 @@ static bool on_fetch_answer(struct shard *s, struct fetcher *f, struct slice bod
     return true;
 }
 
-static bool on_hello_answer(struct shard *s, struct fetcher *f, struct slice body)
+static bool on_hello_response(struct shard *s, struct fetcher *f, struct slice body)
 {
     const struct kafka_api *api = kafka_api_find(KAFKA_API_REPLICA_HELLO);
     struct replica_hello_response a;
     int rc = kafka_decode(api->response, kafka_api_version(api, 0), body, &s->scratch, &a);
     if (rc != 0 || a.error_code != KAFKA_NONE) {
-        log_debug(s->env, "broker %d does not know us yet: %s", f->leader,
+        log_debug(s->env, "broker %d has not accepted this broker as a follower yet: %s", f->leader,
                   rc != 0 ? err_text(rc) : kafka_error_name(a.error_code));
         return false;
     }
@@ -569,7 +567,7 @@ static bool on_hello_answer(struct shard *s, struct fetcher *f, struct slice bod
 static void on_frame(struct shard *s, struct fetcher *f, struct buf *frame)
 {
     bool is_hello = f->state == FETCHER_HELLO;
-    f->answers_seen = f->answers_seen == INT32_MAX ? 0 : f->answers_seen + 1;
+    f->responses_seen = f->responses_seen == INT32_MAX ? 0 : f->responses_seen + 1;
     const struct kafka_api *api =
         kafka_api_find(is_hello ? KAFKA_API_REPLICA_HELLO : KAFKA_API_FETCH);
     int32_t correlation;
@@ -579,9 +577,9 @@ static void on_frame(struct shard *s, struct fetcher *f, struct buf *frame)
                                  &body);
     bool ok = rc == 0;
     if (ok && is_hello) {
-        ok = on_hello_answer(s, f, body);
+        ok = on_hello_response(s, f, body);
     } else if (ok) {
-        ok = f->in_flight > 0 && on_fetch_answer(s, f, body, frame, correlation);
+        ok = f->in_flight > 0 && on_fetch_response(s, f, body, frame, correlation);
         if (f->in_flight > 0) f->in_flight--;
     }
     if (!ok) drop_conn(s, f);
@@ -608,7 +606,7 @@ bool fetcher_on_event(struct shard *s, const struct env_event *e)
         return true;
     }
     if (e->kind == ENV_CONNECTED) {
-        say_hello(s, f);
+        send_hello(s, f);
     } else if (e->kind == ENV_FRAME) {
         on_frame(s, f, e->buf);
     } else if (e->kind == ENV_CLOSED) {
@@ -643,16 +641,16 @@ void fetchers_on_image(struct shard *s)
     }
 }
 
-static uint64_t patience_ms(const struct shard *s)
+static uint64_t timeout_ms(const struct shard *s)
 {
-    return (uint64_t)s->options->replica_fetch_wait_ms * SILENT_FACTOR;
+    return (uint64_t)s->options->replica_fetch_wait_ms * TIMEOUT_FACTOR;
 }
 
-static bool is_silent(const struct shard *s, const struct fetcher *f)
+static bool has_timed_out(const struct shard *s, const struct fetcher *f)
 {
     if (f->state == FETCHER_IDLE) return false;
     if (f->state == FETCHER_READY && f->in_flight == 0) return false;
-    return env_now_ms(s->env) - f->sent_ms > patience_ms(s);
+    return env_now_ms(s->env) - f->sent_ms > timeout_ms(s);
 }
 
 /* Sends a second fetch when a partition may fetch again that was held back by a throttle, an error
@@ -661,16 +659,16 @@ static bool is_silent(const struct shard *s, const struct fetcher *f)
 static void mark_urgent(struct shard *s, struct fetcher *f)
 {
     const struct partition *p;
-    TAILQ_FOREACH(p, &f->partitions, follow_link)
+    TAILQ_FOREACH(p, &f->partitions, fetcher.link)
     {
-        if (!p->in_session && is_due(s, p) && is_settled(p)) f->is_urgent = true;
+        if (!p->fetcher.in_session && is_due(s, p) && is_written(p)) f->is_urgent = true;
     }
 }
 
 static uint64_t turn_one(struct shard *s, struct fetcher *f)
 {
     uint64_t now_ms = env_now_ms(s->env);
-    if (is_silent(s, f)) {
+    if (has_timed_out(s, f)) {
         add_suspect(s, f);
         drop_conn(s, f);
     }
@@ -689,16 +687,16 @@ static uint64_t turn_one(struct shard *s, struct fetcher *f)
     if (may_fetch(s, f)) fetch(s, f);
     /* If no fetch is in flight, the end of a write triggers the next one, not a deadline. */
     bool is_waiting = f->state != FETCHER_READY || f->in_flight > 0;
-    uint64_t next_ms = is_waiting ? f->sent_ms + patience_ms(s) + 1 : ENV_NEVER;
+    uint64_t next_ms = is_waiting ? f->sent_ms + timeout_ms(s) + 1 : ENV_NEVER;
     if (f->in_flight > 0 && f->session_count == f->partition_count) return next_ms;
     const struct partition *p;
-    TAILQ_FOREACH(p, &f->partitions, follow_link)
+    TAILQ_FOREACH(p, &f->partitions, fetcher.link)
     {
-        uint64_t due_ms = p->follow_after_ms;
+        uint64_t due_ms = p->fetcher.retry_at_ms;
         if (due_ms <= now_ms && p->state == PARTITION_READY && is_throttled(s, p)) {
             due_ms = throttle_opens_ms(&s->host.following, now_ms);
-        } else if (due_ms <= now_ms && p->state == PARTITION_READY && !is_settled(p)) {
-            due_ms = f->answered_ms + SETTLE_MS;
+        } else if (due_ms <= now_ms && p->state == PARTITION_READY && !is_written(p)) {
+            due_ms = f->answered_ms + WRITE_WAIT_MS;
         }
         if (due_ms > now_ms && due_ms < next_ms) next_ms = due_ms;
     }
@@ -725,8 +723,8 @@ void fetchers_close_all(struct shard *s)
         if (f->conn != 0) env_close(s->env, f->conn, false);
         struct partition *p;
         while ((p = TAILQ_FIRST(&f->partitions)) != NULL) {
-            TAILQ_REMOVE(&f->partitions, p, follow_link);
-            p->following = META_NOBODY;
+            TAILQ_REMOVE(&f->partitions, p, fetcher.link);
+            p->fetcher.leader = META_NOBODY;
         }
         HASH_DEL(s->fetchers, f);
         free(f->forgotten);

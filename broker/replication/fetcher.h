@@ -19,7 +19,7 @@
 #include "broker/state.h"
 
 /* The leader of the partition may have changed, or its log has been written. */
-void fetcher_on_moved(struct shard *s, struct partition *p);
+void fetcher_on_changed(struct shard *s, struct partition *p);
 
 /* The partition is about to be freed. */
 void fetcher_forget(struct shard *s, struct partition *p);

@@ -23,13 +23,13 @@
 #define INDEX_INTERVAL_BYTES 4096
 #define CHECKPOINT_MAX_BYTES ((size_t)256 * 1024 * 1024)
 
-/* One replica on its way. */
-struct copying {
+/* The state of one replica's copy. */
+struct replica_copy {
     struct plan *p;
     struct fs *fs;
     const struct topic_plan *topic;
     const struct replica_plan *r;
-    const struct bases *undone;
+    const struct bases *uncommitted;
     char from[FS_PATH_MAX];
     char to[FS_PATH_MAX];
     int32_t epoch; /* Of the last record that was copied. */
@@ -52,30 +52,30 @@ static int fail_at(char why[SOURCE_WHY_SIZE], int rc, const char *format, ...)
 
 /* ---- One segment ---- */
 
-static int copy_bytes(struct copying *c, struct file *from, struct file *to, uint64_t size)
+static int copy_bytes(struct replica_copy *c, struct file *from, struct file *to, uint64_t size)
 {
     struct fs *fs = c->fs;
-    /* Shares the blocks, where that can be. */
+    /* Use a reflink if the file system supports it. */
     if (ioctl(to->fd, FICLONE, from->fd) == 0) return fs->ops->truncate(fs, to, size);
 
-    uint8_t *room = malloc(COPY_BYTES);
-    CHECK(room != NULL);
+    uint8_t *buffer = malloc(COPY_BYTES);
+    CHECK(buffer != NULL);
     int rc = 0;
     for (uint64_t at = 0; rc == 0 && at < size;) {
         size_t want = size - at < COPY_BYTES ? (size_t)(size - at) : COPY_BYTES, got = 0;
-        rc = fs->ops->pread(fs, from, room, want, at, &got);
+        rc = fs->ops->pread(fs, from, buffer, want, at, &got);
         if (rc == 0 && got < want) rc = -ERR_CORRUPT;
-        struct iovec part = {.iov_base = room, .iov_len = got};
+        struct iovec part = {.iov_base = buffer, .iov_len = got};
         if (rc == 0) rc = fs->ops->pwritev(fs, to, &part, 1, at);
         at += got;
     }
-    free(room);
+    free(buffer);
     return rc;
 }
 
-/* Makes the batch a control batch of nobody, which readers pass over: it keeps its place and its
- * size. */
-static int undo_batch(struct copying *c, struct file *to, uint64_t at, struct slice batch)
+/* Turns the batch into a control batch without a producer, which consumers skip. Its position and
+ * size do not change. */
+static int disable_batch(struct replica_copy *c, struct file *to, uint64_t at, struct slice batch)
 {
     enum { CRC_AT = 17, ATTRIBUTES_AT = 21, PRODUCER_AT = 43, PRODUCER_SIZE = 8 + 2 + 4 };
     uint8_t head[BATCH_HEADER_SIZE];
@@ -83,7 +83,7 @@ static int undo_batch(struct copying *c, struct file *to, uint64_t at, struct sl
     memcpy(head, batch.data, sizeof head);
     head[ATTRIBUTES_AT + 1] =
         (uint8_t)((head[ATTRIBUTES_AT + 1] & ~BATCH_TRANSACTIONAL) | BATCH_CONTROL);
-    memset(head + PRODUCER_AT, 0xFF, PRODUCER_SIZE); /* -1 each: its id, epoch and sequence. */
+    memset(head + PRODUCER_AT, 0xFF, PRODUCER_SIZE); /* Id, epoch and sequence: all -1. */
     uint32_t crc = crc32c(head + BATCH_CHECKED_FROM, sizeof head - BATCH_CHECKED_FROM);
     crc = htobe32(crc32c_more(crc, batch.data + sizeof head, batch.size - sizeof head));
     memcpy(head + CRC_AT, &crc, sizeof crc);
@@ -91,27 +91,27 @@ static int undo_batch(struct copying *c, struct file *to, uint64_t at, struct sl
     return c->fs->ops->pwritev(c->fs, to, &part, 1, at);
 }
 
-static int undo_batches(struct copying *c, struct file *to, const struct replica_segment *x)
+static int disable_batches(struct replica_copy *c, struct file *to, const struct replica_segment *x)
 {
     struct scan_source source = {.fs = c->fs, .file = to};
     struct scan s = scan_of(source, x->base, 0, x->size, x->base);
-    s.is_whole = true;
-    uint32_t next = 0; /* Both rise. */
+    s.reads_records = true;
+    uint32_t next = 0; /* Both lists are in ascending order. */
     int rc;
     while ((rc = scan_next(&s)) == 1) {
         int64_t base = s.header.base_offset;
-        while (next < c->undone->count && c->undone->items[next] < base) next++;
-        if (next == c->undone->count || c->undone->items[next] != base) continue;
-        rc = undo_batch(c, to, s.batch_at, s.batch);
+        while (next < c->uncommitted->count && c->uncommitted->items[next] < base) next++;
+        if (next == c->uncommitted->count || c->uncommitted->items[next] != base) continue;
+        rc = disable_batch(c, to, s.batch_at, s.batch);
         if (rc != 0) break;
     }
     scan_close(&s);
     return rc;
 }
 
-/* Compaction in Kafka may leave offsets at the end of a segment unused. Here a segment ends where
- * the next one begins: an empty batch says that they were used. */
-static int fill_hole(struct copying *c, struct file *to, struct replica_segment *x,
+/* Kafka's compaction may leave a gap at the end of a segment. A Jackdaw segment ends where the next
+ * one begins, so an empty batch covers the gap. */
+static int fill_hole(struct replica_copy *c, struct file *to, struct replica_segment *x,
                      int64_t next_base)
 {
     if (x->epoch > c->epoch) c->epoch = x->epoch;
@@ -127,14 +127,14 @@ static int fill_hole(struct copying *c, struct file *to, struct replica_segment 
     return rc;
 }
 
-/* Reads what was written, and makes its indexes. */
-static int check_copy(struct copying *c, struct file *to, const struct replica_segment *x,
+/* Verifies the copy and builds its indexes. */
+static int check_copy(struct replica_copy *c, struct file *to, const struct replica_segment *x,
                       bool is_last)
 {
     struct contents contents = contents_of(x->base);
     struct scan_source source = {.fs = c->fs, .file = to};
     struct scan s = scan_of(source, x->base, 0, x->size, x->base);
-    s.is_whole = true;
+    s.reads_records = true;
     int rc;
     while ((rc = scan_next(&s)) == 1) {
         if (kafka_batch_check_crc(s.batch) != BATCH_OK) {
@@ -153,8 +153,8 @@ static int check_copy(struct copying *c, struct file *to, const struct replica_s
     return rc;
 }
 
-/* next_base: -1 for the last. */
-static int copy_segment(struct copying *c, struct replica_segment x, int64_t next_base)
+/* next_base is -1 for the last segment. */
+static int copy_segment(struct replica_copy *c, struct replica_segment x, int64_t next_base)
 {
     struct fs *fs = c->fs;
     struct path from = files_segment(c->from, x.base, ".log");
@@ -164,7 +164,7 @@ static int copy_segment(struct copying *c, struct replica_segment x, int64_t nex
     if (rc != 0) return fail_at(c->why, rc, "%s", from.text);
     rc = fs->ops->open(fs, to.text, FS_READ | FS_WRITE | FS_CREATE | FS_EXCL, &out);
     if (rc == 0) rc = copy_bytes(c, in, out, x.size);
-    if (rc == 0 && c->undone != NULL) rc = undo_batches(c, out, &x);
+    if (rc == 0 && c->uncommitted != NULL) rc = disable_batches(c, out, &x);
     if (rc == 0 && next_base >= 0) rc = fill_hole(c, out, &x, next_base);
     if (rc == 0) rc = check_copy(c, out, &x, next_base < 0);
     fs->ops->close(fs, in);
@@ -174,31 +174,31 @@ static int copy_segment(struct copying *c, struct replica_segment x, int64_t nex
     return 0;
 }
 
-/* ---- What stands beside the segments ---- */
+/* ---- Other files of a replica ---- */
 
 static void visit_snapshot(void *arg, const struct fs_entry *entry)
 {
     int64_t at = 0;
-    bool is_one = strlen(entry->name) > 20 && files_parse_as(entry->name, ".snapshot", &at);
-    if (is_one && !entry->is_dir) bases_add(arg, at);
+    bool is_snapshot = strlen(entry->name) > 20 && files_parse_as(entry->name, ".snapshot", &at);
+    if (is_snapshot && !entry->is_dir) bases_add(arg, at);
 }
 
-static bool begins_segment(const struct replica *look, int64_t offset)
+static bool begins_segment(const struct replica *log, int64_t offset)
 {
-    for (uint32_t i = 0; i < look->count; i++) {
-        if (look->segments[i].base == offset) return true;
+    for (uint32_t i = 0; i < log->count; i++) {
+        if (log->segments[i].base == offset) return true;
     }
-    return offset == look->end;
+    return offset == log->end;
 }
 
-/* Producers' states, as of offsets that are there. One that cannot be read here is of no harm: a
- * start finds out again what it says. */
-static int copy_snapshots(struct copying *c)
+/* Copies the producer snapshots at segment boundaries. An invalid snapshot is harmless: the broker
+ * rebuilds the producer state at startup. */
+static int copy_snapshots(struct replica_copy *c)
 {
     struct bases all = {0};
     int rc = c->fs->ops->list(c->fs, c->from, visit_snapshot, &all);
     for (uint32_t i = 0; rc == 0 && i < all.count; i++) {
-        if (!begins_segment(&c->r->look, all.items[i])) continue;
+        if (!begins_segment(&c->r->log, all.items[i])) continue;
         struct path from = files_segment(c->from, all.items[i], ".snapshot");
         struct path to = files_segment(c->to, all.items[i], ".snapshot");
         uint8_t *bytes = NULL;
@@ -211,15 +211,15 @@ static int copy_snapshots(struct copying *c)
     return rc;
 }
 
-static int copy_epochs(struct copying *c)
+static int copy_epochs(struct replica_copy *c)
 {
     struct epochs e = {0};
     int rc = files_load_epochs(c->fs, c->from, &e);
     if (rc == -ERR_ABSENT || rc == -ERR_CORRUPT) {
         epochs_close(&e);
-        return 0; /* The batches say it, too. */
+        return 0; /* The broker rebuilds the epochs from the batches. */
     }
-    epochs_cut_tail(&e, c->r->look.end);
+    epochs_truncate_end(&e, c->r->log.end);
     struct writer text = writer_with(CHECKPOINT_MAX_BYTES);
     char line[48];
     int size = snprintf(line, sizeof line, "0\n%u\n", e.count);
@@ -236,7 +236,7 @@ static int copy_epochs(struct copying *c)
     return rc;
 }
 
-static int write_identity(struct copying *c)
+static int write_identity(struct replica_copy *c)
 {
     char id[UUID_TEXT_SIZE], text[128];
     uuid_to_text(c->topic->kafka->id, id);
@@ -248,18 +248,18 @@ static int write_identity(struct copying *c)
 static int copy_replica(struct plan *p, const struct topic_plan *t, const struct partition_plan *x,
                         const struct replica_plan *r, char why[SOURCE_WHY_SIZE])
 {
-    struct copying c = {
-        .p = p, .fs = p->fs, .topic = t, .r = r, .undone = x->undone, .why = why};
+    struct replica_copy c = {
+        .p = p, .fs = p->fs, .topic = t, .r = r, .uncommitted = x->uncommitted, .why = why};
     int a = snprintf(c.from, sizeof c.from, "%s/%s", r->source->path, r->directory->name);
     int b = snprintf(c.to, sizeof c.to, "%s/%s", r->source->to, r->directory->name);
     if (a >= (int)sizeof c.from || b >= (int)sizeof c.to)
-        return fail_at(why, -ERR_LIMIT, "%s: too long a path", c.to);
+        return fail_at(why, -ERR_LIMIT, "%s: the path is too long", c.to);
     int rc = p->fs->ops->mkdir(p->fs, c.to);
     if (rc != 0) return fail_at(why, rc, "%s", c.to);
-    const struct replica *look = &r->look;
-    for (uint32_t i = 0; i < look->count; i++) {
-        int64_t next_base = i + 1 < look->count ? look->segments[i + 1].base : -1;
-        rc = copy_segment(&c, look->segments[i], next_base);
+    const struct replica *log = &r->log;
+    for (uint32_t i = 0; i < log->count; i++) {
+        int64_t next_base = i + 1 < log->count ? log->segments[i + 1].base : -1;
+        rc = copy_segment(&c, log->segments[i], next_base);
         if (rc != 0) return rc;
     }
     rc = copy_snapshots(&c);
@@ -279,18 +279,18 @@ static const char *const checkpoint_names[CHECKPOINTS] = {
     [CLEANED] = "cleaner-offset-checkpoint",
 };
 
-/* What a checkpoint says of a replica; SOURCE_NONE: nothing. All that was copied is durable, and so
- * is looked at again only for what an index does not tell. */
+/* Returns the replica's offset for a checkpoint file; SOURCE_NONE: no entry. The copy is durable,
+ * so the recovery point is the log end offset. */
 static int64_t checkpoint_of(const struct replica_plan *r, int which)
 {
-    const struct replica *look = &r->look;
-    int64_t end = look->end, watermark = r->mark->watermark, cleaned = r->mark->cleaned;
+    const struct replica *log = &r->log;
+    int64_t end = log->end, watermark = r->offsets->watermark, cleaned = r->offsets->cleaned;
     switch (which) {
     case WATERMARKS:
-        if (watermark < look->start) return look->start;
+        if (watermark < log->start) return log->start;
         return watermark > end ? end : watermark;
     case RECOVERY_POINTS: return end;
-    case STARTS: return look->start > look->segments[0].base ? look->start : SOURCE_NONE;
+    case STARTS: return log->start > log->segments[0].base ? log->start : SOURCE_NONE;
     case CLEANED: return cleaned > end ? end : cleaned;
     default: UNREACHABLE(); return SOURCE_NONE;
     }
@@ -318,7 +318,7 @@ static int write_checkpoint(struct plan *p, const struct source *s, int which)
             const struct partition_plan *x = &t->partitions[k];
             for (uint32_t n = 0; n < x->replica_count; n++) {
                 const struct replica_plan *r = &x->replicas[n];
-                if (r->is_taken && r->source == s) add_line(&rows, r, which, &count);
+                if (r->is_imported && r->source == s) add_line(&rows, r, which, &count);
             }
         }
     }
@@ -334,7 +334,7 @@ static int write_checkpoint(struct plan *p, const struct source *s, int which)
     return rc;
 }
 
-static struct uuid fresh_id(void)
+static struct uuid random_id(void)
 {
     struct uuid id = {0};
     ssize_t got = getrandom(id.bytes, sizeof id.bytes, 0);
@@ -342,7 +342,7 @@ static struct uuid fresh_id(void)
     return id;
 }
 
-/* It comes last: without it the directory belongs to nobody yet. */
+/* meta.properties is written last: it assigns the directory to a node. */
 static int write_meta(struct plan *p, const char *directory, int32_t node_id, struct uuid id,
                       bool may_vote)
 {
@@ -357,10 +357,10 @@ static int write_meta(struct plan *p, const char *directory, int32_t node_id, st
 
 static int finish_directory(struct plan *p, const struct source *s, char why[SOURCE_WHY_SIZE])
 {
-    /* All at once: a sync for each of many small files takes longer than all of the copying. */
+    /* Sync once: syncing many small files separately takes longer than copying them. */
     int rc = p->fs->ops->sync_all(p->fs, s->to);
     for (int which = 0; rc == 0 && which < CHECKPOINTS; which++) rc = write_checkpoint(p, s, which);
-    struct uuid id = uuid_is_zero(s->id) ? fresh_id() : s->id;
+    struct uuid id = uuid_is_zero(s->id) ? random_id() : s->id;
     if (rc == 0) rc = write_meta(p, s->to, s->node_id, id, false);
     return rc == 0 ? 0 : fail_at(why, rc, "%s", s->to);
 }
@@ -378,7 +378,7 @@ int copy_brokers(struct plan *p, char why[SOURCE_WHY_SIZE])
         for (uint32_t k = 0; k < t->partition_count; k++) {
             const struct partition_plan *x = &t->partitions[k];
             for (uint32_t n = 0; rc == 0 && n < x->replica_count; n++) {
-                if (x->replicas[n].is_taken) rc = copy_replica(p, t, x, &x->replicas[n], why);
+                if (x->replicas[n].is_imported) rc = copy_replica(p, t, x, &x->replicas[n], why);
             }
         }
     }
@@ -403,7 +403,7 @@ static int make_controller(struct plan *p, int32_t number, struct slice snapshot
     int size = snprintf(vote, sizeof vote, "version=0\nterm=%d\nvoted.id=0\n", IMPORT_TERM);
     (void)snprintf(path, sizeof path, "%s/quorum-state", directory);
     if (rc == 0) rc = fs_replace_file(p->fs, path, vote, (size_t)size);
-    if (rc == 0) rc = write_meta(p, directory, 100 + number, fresh_id(), true);
+    if (rc == 0) rc = write_meta(p, directory, 100 + number, random_id(), true);
     return rc == 0 ? 0 : fail_at(why, rc, "%s", directory);
 }
 

@@ -1,23 +1,21 @@
 #include "cli/import/image.h"
 
 #include <stdio.h>
-#include <string.h>
 
 #include "proto/meta.h"
-#include "proto/topic_configs.h"
 
-struct making {
+struct image_builder {
     struct meta_image image;
     int rc;
     const char *why;
 };
 
-static void adopt(struct making *m, const struct meta_record *r)
+static void adopt(struct image_builder *m, const struct meta_record *r)
 {
-    if (m->rc == 0) m->rc = meta_adopt(&m->image, IMPORT_INDEX, r, &m->why);
+    if (m->rc == 0) m->rc = meta_import(&m->image, IMPORT_INDEX, r, &m->why);
 }
 
-static void add_feature(struct making *m, const char *name, int32_t level)
+static void add_feature(struct image_builder *m, const char *name, int32_t level)
 {
     struct meta_record r = {.kind = META_FEATURE};
     r.feature.name = slice_of_text(name);
@@ -25,7 +23,7 @@ static void add_feature(struct making *m, const char *name, int32_t level)
     adopt(m, &r);
 }
 
-static void add_cluster(struct making *m, const struct plan *p)
+static void add_cluster(struct image_builder *m, const struct plan *p)
 {
     struct meta_record r = {.kind = META_CLUSTER};
     r.cluster.cluster_id = slice_of_text(p->metadata_source->cluster_id);
@@ -38,9 +36,9 @@ static void add_cluster(struct making *m, const struct plan *p)
     adopt(m, &r);
 }
 
-/* Led by nobody, with nobody in sync: as after a power cut of everybody. Whoever may lead tells how
- * far it reaches when its broker has registered. */
-static void add_partition(struct making *m, const struct topic_plan *t,
+/* The partition has no leader and an empty ISR, as after a power failure of the whole cluster. Each
+ * candidate reports its log end offset after its broker registers. */
+static void add_partition(struct image_builder *m, const struct topic_plan *t,
                           const struct partition_plan *x)
 {
     const struct kafka_partition *k = x->kafka;
@@ -51,13 +49,13 @@ static void add_partition(struct making *m, const struct topic_plan *t,
     r.partition.leader_epoch = k->leader_epoch;
     r.partition.partition_epoch = k->partition_epoch;
     r.partition.replicas = k->replicas;
-    r.partition.last_known_elr = x->hopes;
+    r.partition.last_known_elr = x->candidates;
     r.partition.adding = k->adding;
     r.partition.removing = k->removing;
     adopt(m, &r);
 }
 
-static void add_topic(struct making *m, const struct topic_plan *t)
+static void add_topic(struct image_builder *m, const struct topic_plan *t)
 {
     struct meta_record r = {.kind = META_TOPIC};
     r.topic.id = t->kafka->id;
@@ -66,7 +64,7 @@ static void add_topic(struct making *m, const struct topic_plan *t)
     for (uint32_t i = 0; i < t->partition_count; i++) add_partition(m, t, &t->partitions[i]);
 }
 
-static void add_setting(struct making *m, const struct setting_plan *s)
+static void add_setting(struct image_builder *m, const struct setting_plan *s)
 {
     struct meta_record r = {.kind = META_CONFIG};
     r.config.type = s->kafka->type;
@@ -78,7 +76,7 @@ static void add_setting(struct making *m, const struct setting_plan *s)
 
 int import_image(const struct plan *p, struct writer *out, char why[SOURCE_WHY_SIZE])
 {
-    struct making m = {0};
+    struct image_builder m = {0};
     add_cluster(&m, p);
     for (uint32_t i = 0; i < p->topic_count; i++) {
         if (p->topics[i].left_out == NULL) add_topic(&m, &p->topics[i]);
@@ -94,7 +92,8 @@ int import_image(const struct plan *p, struct writer *out, char why[SOURCE_WHY_S
         m.why = err_text(m.rc);
         meta_image_close(&again);
     }
-    if (m.rc != 0) (void)snprintf(why, SOURCE_WHY_SIZE, "the metadata do not fit: %s", m.why);
+    if (m.rc != 0)
+        (void)snprintf(why, SOURCE_WHY_SIZE, "cannot build the metadata snapshot: %s", m.why);
     meta_image_close(&m.image);
     return m.rc;
 }

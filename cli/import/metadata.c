@@ -5,7 +5,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "common/check.h"
 #include "common/text.h"
 #include "journal/files.h"
 #include "journal/scan.h"
@@ -16,20 +15,20 @@
 #define SNAPSHOT_FOOTER 4 /* The type of the control record that ends a snapshot. */
 #define NAME_SIZE 48
 
-struct reading {
+struct metadata_reader {
     struct fs *fs;
     const char *directory;
     struct kafka_metadata *m;
-    struct metadata_reach *reach;
+    struct metadata_extent *extent;
     struct bases logs;
-    char snapshot[NAME_SIZE]; /* The newest one's name; "": there is none. */
+    char snapshot[NAME_SIZE]; /* The name of the newest snapshot; "": there is none. */
     int64_t snapshot_end;
 };
 
-static int fail_at(struct reading *r, int rc, const char *format, ...)
+static int fail_at(struct metadata_reader *r, int rc, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 
-static int fail_at(struct reading *r, int rc, const char *format, ...)
+static int fail_at(struct metadata_reader *r, int rc, const char *format, ...)
 {
     char what[sizeof r->m->why];
     va_list args;
@@ -40,7 +39,7 @@ static int fail_at(struct reading *r, int rc, const char *format, ...)
     return rc;
 }
 
-bool metadata_is_longer(const struct metadata_reach *a, const struct metadata_reach *b)
+bool metadata_is_newer(const struct metadata_extent *a, const struct metadata_extent *b)
 {
     return a->epoch != b->epoch ? a->epoch > b->epoch : a->end > b->end;
 }
@@ -55,9 +54,9 @@ static bool snapshot_name(const char *name, int64_t *end)
     return strspn(name + 21, "0123456789") == 10 && files_parse_as(digits, "", end);
 }
 
-static void see(void *arg, const struct fs_entry *entry)
+static void visit_entry(void *arg, const struct fs_entry *entry)
 {
-    struct reading *r = arg;
+    struct metadata_reader *r = arg;
     int64_t at = 0;
     if (entry->is_dir) return;
     if (strlen(entry->name) > 20 && files_parse_as(entry->name, ".log", &at))
@@ -81,7 +80,8 @@ static int32_t control_type(struct slice batch)
     return reader_ok(&key) ? type : -1;
 }
 
-static int fold_batch(struct reading *r, const struct record_batch_header *h, struct slice batch)
+static int apply_batch(struct metadata_reader *r, const struct record_batch_header *h,
+                       struct slice batch)
 {
     if (batch_is_control(h)) return 0;
     struct slice records = slice_of(batch.data + BATCH_HEADER_SIZE, batch.size - BATCH_HEADER_SIZE);
@@ -94,7 +94,7 @@ static int fold_batch(struct reading *r, const struct record_batch_header *h, st
     struct record_cursor cursor = kafka_records_of(records, h);
     struct record record;
     while (rc == 0 && kafka_record_next(&cursor, &record)) {
-        rc = kafka_fold(r->m, record.value);
+        rc = kafka_metadata_apply(r->m, record.value);
         if (rc == 0) continue;
         char why[256];
         (void)snprintf(why, sizeof why, "%.255s", r->m->why);
@@ -102,12 +102,12 @@ static int fold_batch(struct reading *r, const struct record_batch_header *h, st
     }
     if (rc == 0 && !record_cursor_ok(&cursor)) rc = -ERR_CORRUPT;
     if (rc == -ERR_CORRUPT)
-        rc = fail_at(r, rc, "offset %lld: a batch that cannot be read", (long long)h->base_offset);
+        rc = fail_at(r, rc, "offset %lld: corrupt batch", (long long)h->base_offset);
     writer_close(&plain);
     return rc;
 }
 
-static int read_snapshot(struct reading *r)
+static int read_snapshot(struct metadata_reader *r)
 {
     struct path path = files_named(r->directory, r->snapshot);
     uint8_t *bytes = NULL;
@@ -121,33 +121,35 @@ static int read_snapshot(struct reading *r)
     while (rc == 0 && kafka_batch_next(&rest, &batch, &h)) {
         if (kafka_batch_check_crc(batch) != BATCH_OK) break;
         has_footer = batch_is_control(&h) && control_type(batch) == SNAPSHOT_FOOTER;
-        rc = fold_batch(r, &h, batch);
-        r->reach->epoch = h.partition_leader_epoch;
+        rc = apply_batch(r, &h, batch);
+        r->extent->epoch = h.partition_leader_epoch;
     }
     free(bytes);
     if (rc == 0 && (!has_footer || rest.size > 0))
-        rc = fail_at(r, -ERR_CORRUPT, "%s is not whole: it lacks its end", r->snapshot);
+        rc = fail_at(r, -ERR_CORRUPT, "snapshot %s is incomplete: the footer is missing",
+                     r->snapshot);
     int64_t epoch = 0;
     if (rc == 0 && text_to_i64(slice_of(r->snapshot + 21, 10), &epoch))
-        r->reach->epoch = (int32_t)epoch;
-    r->reach->snapshot = r->reach->end = r->snapshot_end;
+        r->extent->epoch = (int32_t)epoch;
+    r->extent->snapshot = r->extent->end = r->snapshot_end;
     return rc;
 }
 
 /* ---- The log ---- */
 
-/* An end that is torn is where the log ends; anything else that is not sound is an error. */
-static int on_bad(struct reading *r, const struct scan *s, bool is_last, int64_t base)
+/* A torn write in the last segment ends the log. Any other invalid batch is an error. */
+static int on_invalid_batch(struct metadata_reader *r, const struct scan *s, bool is_last,
+                            int64_t base)
 {
-    if (is_last && s->offset_min >= r->reach->snapshot) {
-        r->reach->is_torn = true;
+    if (is_last && s->offset_min >= r->extent->snapshot) {
+        r->extent->is_torn = true;
         return 0;
     }
-    return fail_at(r, -ERR_CORRUPT, "%020lld.log: byte %llu: no sound batch", (long long)base,
+    return fail_at(r, -ERR_CORRUPT, "%020lld.log: byte %llu: corrupt batch", (long long)base,
                    (unsigned long long)s->at);
 }
 
-static int read_segment(struct reading *r, int64_t base, bool is_last)
+static int read_segment(struct metadata_reader *r, int64_t base, bool is_last)
 {
     struct path path = files_segment(r->directory, base, ".log");
     struct scan_source source = {.fs = r->fs};
@@ -157,10 +159,10 @@ static int read_segment(struct reading *r, int64_t base, bool is_last)
         return fail_at(r, rc, "%020lld.log cannot be read: %s", (long long)base, err_text(rc));
     rc = r->fs->ops->size(r->fs, source.file, &size);
     struct scan s = scan_of(source, base, 0, size, base);
-    s.is_whole = true;
+    s.reads_records = true;
     while (rc == 0 && (rc = scan_next(&s)) == 1) {
         bool is_valid = kafka_batch_check_crc(s.batch) == BATCH_OK;
-        bool is_next = s.header.base_offset <= r->reach->end || r->reach->end == 0;
+        bool is_next = s.header.base_offset <= r->extent->end || r->extent->end == 0;
         if (!is_valid || !is_next) {
             s.at = s.batch_at;
             s.offset_min = s.header.base_offset;
@@ -168,16 +170,16 @@ static int read_segment(struct reading *r, int64_t base, bool is_last)
             break;
         }
         rc = 0;
-        if (batch_last_offset(&s.header) < r->reach->end) continue;
-        if (s.header.base_offset < r->reach->snapshot) {
+        if (batch_last_offset(&s.header) < r->extent->end) continue;
+        if (s.header.base_offset < r->extent->snapshot) {
             rc = fail_at(r, -ERR_INVALID, "the snapshot %s ends within a batch", r->snapshot);
             break;
         }
-        rc = fold_batch(r, &s.header, s.batch);
-        r->reach->epoch = s.header.partition_leader_epoch;
-        r->reach->end = batch_last_offset(&s.header) + 1;
+        rc = apply_batch(r, &s.header, s.batch);
+        r->extent->epoch = s.header.partition_leader_epoch;
+        r->extent->end = batch_last_offset(&s.header) + 1;
     }
-    if (rc == -ERR_CORRUPT && r->m->why[0] == 0) rc = on_bad(r, &s, is_last, base);
+    if (rc == -ERR_CORRUPT && r->m->why[0] == 0) rc = on_invalid_batch(r, &s, is_last, base);
     if (rc < 0 && r->m->why[0] == 0)
         rc = fail_at(r, rc, "%020lld.log cannot be read: %s", (long long)base, err_text(rc));
     scan_close(&s);
@@ -185,17 +187,17 @@ static int read_segment(struct reading *r, int64_t base, bool is_last)
     return rc;
 }
 
-static int read_log(struct reading *r)
+static int read_log(struct metadata_reader *r)
 {
     const struct bases *logs = &r->logs;
     if (logs->count == 0 && r->snapshot[0] == 0)
-        return fail_at(r, -ERR_ABSENT, "no snapshot and no log is there");
-    if (logs->count > 0 && logs->items[0] > r->reach->end)
-        return fail_at(r, -ERR_CORRUPT, "what lies between offset %lld and %lld is missing",
-                       (long long)r->reach->end, (long long)logs->items[0]);
+        return fail_at(r, -ERR_ABSENT, "no snapshot or log segment found");
+    if (logs->count > 0 && logs->items[0] > r->extent->end)
+        return fail_at(r, -ERR_CORRUPT, "records between offsets %lld and %lld are missing",
+                       (long long)r->extent->end, (long long)logs->items[0]);
     for (uint32_t i = 0; i < logs->count; i++) {
         bool is_last = i + 1 == logs->count;
-        if (!is_last && logs->items[i + 1] <= r->reach->snapshot) continue;
+        if (!is_last && logs->items[i + 1] <= r->extent->snapshot) continue;
         int rc = read_segment(r, logs->items[i], is_last);
         if (rc != 0) return rc;
     }
@@ -203,11 +205,11 @@ static int read_log(struct reading *r)
 }
 
 int metadata_read(struct fs *fs, const char *directory, struct kafka_metadata *m,
-                  struct metadata_reach *reach)
+                  struct metadata_extent *extent)
 {
-    *reach = (struct metadata_reach){.epoch = -1};
-    struct reading r = {.fs = fs, .directory = directory, .m = m, .reach = reach};
-    int rc = fs->ops->list(fs, directory, see, &r);
+    *extent = (struct metadata_extent){.epoch = -1};
+    struct metadata_reader r = {.fs = fs, .directory = directory, .m = m, .extent = extent};
+    int rc = fs->ops->list(fs, directory, visit_entry, &r);
     bases_sort(&r.logs);
     if (rc != 0) {
         rc = fail_at(&r, rc, "%s", err_text(rc));
@@ -217,6 +219,7 @@ int metadata_read(struct fs *fs, const char *directory, struct kafka_metadata *m
     }
     bases_close(&r.logs);
     if (rc == 0 && m->metadata_version == 0)
-        rc = fail_at(&r, -ERR_UNSUPPORTED, "it says no metadata.version: that is older than 3.3");
+        rc = fail_at(&r, -ERR_UNSUPPORTED,
+                     "metadata.version is missing; Kafka before 3.3 is not supported");
     return rc;
 }

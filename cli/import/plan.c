@@ -9,7 +9,7 @@
 #include "common/fs_real.h"
 #include "common/text.h"
 
-void plan_say(struct strings *to, const char *format, ...)
+void plan_add(struct strings *to, const char *format, ...)
 {
     char *text = NULL;
     va_list args;
@@ -23,8 +23,8 @@ void plan_say(struct strings *to, const char *format, ...)
 
 /* ---- The directories ---- */
 
-/* Does `path` lie in `directory`, or is it the same? */
-static bool lies_in(const char *path, const char *directory)
+/* Returns whether `path` is `directory` or is inside it. */
+static bool is_inside(const char *path, const char *directory)
 {
     size_t size = strlen(directory);
     return strncmp(path, directory, size) == 0 && (path[size] == '\0' || path[size] == '/');
@@ -33,12 +33,14 @@ static bool lies_in(const char *path, const char *directory)
 static void check_pair(struct plan *p, const struct source *a, const struct source *b)
 {
     if (strcmp(a->cluster_id, b->cluster_id) != 0)
-        plan_say(&p->refused, "%s belongs to cluster %s, and %s to cluster %s: one at a time",
-                 a->path, a->cluster_id, b->path, b->cluster_id);
+        plan_add(
+            &p->errors,
+            "%s belongs to cluster %s, but %s belongs to cluster %s; import one cluster at a time",
+            a->path, a->cluster_id, b->path, b->cluster_id);
     if (strcmp(a->path, b->path) == 0) {
-        plan_say(&p->refused, "%s is given twice", a->path);
+        plan_add(&p->errors, "%s is given twice", a->path);
     } else if (!uuid_is_zero(a->id) && uuid_equal(a->id, b->id)) {
-        plan_say(&p->refused, "%s and %s have the same directory.id: one is a copy of the other",
+        plan_add(&p->errors, "%s and %s have the same directory.id: one is a copy of the other",
                  a->path, b->path);
     }
 }
@@ -53,20 +55,19 @@ static void open_sources(struct plan *p)
         *s = (struct source){0};
         int rc = source_open(s, p->fs, dirs->at[i], why);
         if (rc != 0) {
-            plan_say(&p->refused, "%s", why);
+            plan_add(&p->errors, "%s", why);
             source_close(s);
             continue;
         }
-        /* A Kafka that was stopped leaves its mark where it has partitions only. */
         for (uint32_t k = 0; k < p->source_count; k++) check_pair(p, &p->sources[k], s);
-        if (lies_in(p->options->to, s->path))
-            plan_say(&p->refused, "%s lies in %s: nothing is written there", p->options->to,
-                     s->path);
+        if (is_inside(p->options->to, s->path))
+            plan_add(&p->errors, "target %s is inside source directory %s; choose another --to",
+                     p->options->to, s->path);
         p->source_count++;
     }
 }
 
-/* Of all copies of the metadata log the one that reaches furthest: it has what was decided last. */
+/* Reads all copies of the metadata log and keeps the most up-to-date one. */
 static void read_metadata(struct plan *p)
 {
     for (uint32_t i = 0; i < p->source_count; i++) {
@@ -75,23 +76,23 @@ static void read_metadata(struct plan *p)
         char directory[FS_PATH_MAX];
         (void)snprintf(directory, sizeof directory, "%s/%s", s->path, METADATA_DIRECTORY);
         struct kafka_metadata m = {0};
-        struct metadata_reach reach;
+        struct metadata_extent extent;
         if (p->progress != NULL) p->progress(p->progress_arg, directory, 0);
-        int rc = metadata_read(p->fs, directory, &m, &reach);
-        if (rc != 0) plan_say(&p->refused, "%s", m.why);
-        bool is_better = p->metadata_source == NULL || metadata_is_longer(&reach, &p->reach);
+        int rc = metadata_read(p->fs, directory, &m, &extent);
+        if (rc != 0) plan_add(&p->errors, "%s", m.why);
+        bool is_better = p->metadata_source == NULL || metadata_is_newer(&extent, &p->extent);
         if (rc != 0 || !is_better) {
             kafka_metadata_close(&m);
             continue;
         }
         kafka_metadata_close(&p->metadata);
         p->metadata = m;
-        p->reach = reach;
+        p->extent = extent;
         p->metadata_source = s;
     }
-    if (p->metadata_source == NULL && p->refused.count == 0)
-        plan_say(&p->refused, "none of the folders has " METADATA_DIRECTORY
-                              ": give a controller's metadata.log.dir, or its log.dirs");
+    if (p->metadata_source == NULL && p->errors.count == 0)
+        plan_add(&p->errors, "no directory contains " METADATA_DIRECTORY
+                             "; specify a controller's metadata.log.dir or log.dirs");
 }
 
 /* ---- Brokers ---- */
@@ -113,7 +114,7 @@ int32_t *plan_brokers(const struct plan *p, uint32_t *count)
     return ids;
 }
 
-static bool is_lost(const struct plan *p, int32_t id)
+bool plan_is_lost(const struct plan *p, int32_t id)
 {
     char text[16];
     (void)snprintf(text, sizeof text, "%d", id);
@@ -129,20 +130,20 @@ static bool has_dir(const struct plan *p, int32_t broker, struct uuid id)
     return false;
 }
 
-static void name_missing_dirs(struct plan *p, const struct kafka_broker *b)
+static void report_missing_dirs(struct plan *p, const struct kafka_broker *b)
 {
     for (uint32_t i = 0; i < b->dir_count; i++) {
         char id[UUID_TEXT_SIZE];
         if (has_dir(p, b->id, b->dirs[i])) continue;
         uuid_to_text(b->dirs[i], id);
-        plan_say(&p->refused,
-                 "broker %d registered with the directory.id %s, which is not given: give it, or "
-                 "say --lost %d",
+        plan_add(&p->errors,
+                 "broker %d: the log directory with directory.id %s is missing; specify it, or use "
+                 "--lost %d",
                  b->id, id, b->id);
     }
 }
 
-/* Kafka can keep the metadata in a directory of their own, which is none of log.dirs. */
+/* Kafka can store metadata in a separate directory (metadata.log.dir) outside log.dirs. */
 static bool is_for_metadata_only(const struct source *s, const struct kafka_broker *b)
 {
     if (!s->has_metadata || s->directory_count > 0 || b->dir_count == 0) return false;
@@ -164,18 +165,19 @@ static void check_broker(struct plan *p, const struct kafka_broker *b)
         if (count > 1) (void)snprintf(suffix, sizeof suffix, "-%u", count);
         int size =
             snprintf(s->to, sizeof s->to, "%s/broker-%d/data%s", p->options->to, b->id, suffix);
-        if (size >= (int)sizeof s->to) plan_say(&p->refused, "%s: too long a path", s->to);
-        if (!s->was_stopped)
-            plan_say(&p->notes, "broker %d, %s: Kafka was not stopped in order", b->id, s->path);
+        if (size >= (int)sizeof s->to) plan_add(&p->errors, "%s: the path is too long", s->to);
+        if (!s->has_clean_shutdown)
+            plan_add(&p->notes, "broker %d, %s: Kafka was not shut down cleanly", b->id, s->path);
     }
-    if (is_lost(p, b->id)) {
-        plan_say(&p->left_out, "broker %d: what is not given of it is lost, by --lost", b->id);
+    if (plan_is_lost(p, b->id)) {
+        plan_add(&p->left_out, "broker %d: missing log directories are treated as lost (--lost)",
+                 b->id);
     } else if (count == 0) {
-        plan_say(&p->refused,
-                 "none of the log.dirs of broker %d is given: give them, or say --lost %d", b->id,
+        plan_add(&p->errors,
+                 "all log.dirs of broker %d are missing; specify them, or use --lost %d", b->id,
                  b->id);
     } else {
-        name_missing_dirs(p, b);
+        report_missing_dirs(p, b);
     }
 }
 
@@ -186,8 +188,8 @@ static void check_brokers(struct plan *p)
     for (uint32_t i = 0; i < p->source_count; i++) {
         const struct source *s = &p->sources[i];
         if (s->is_broker || s->has_metadata) continue;
-        plan_say(&p->refused,
-                 "%s belongs to node %d, which is no broker of this cluster, and has no metadata",
+        plan_add(&p->errors,
+                 "%s has no metadata and belongs to node %d, which is not a broker of this cluster",
                  s->path, s->node_id);
     }
     for (size_t i = 0; i < p->options->lost.count; i++) {
@@ -195,44 +197,45 @@ static void check_brokers(struct plan *p)
         const char *text = p->options->lost.at[i];
         bool is_known = number_of(text, 0, INT32_MAX, &id) &&
                         kafka_broker_find(&p->metadata, (int32_t)id) != NULL;
-        if (!is_known) plan_say(&p->refused, "--lost %s: no broker has that id", text);
+        if (!is_known) plan_add(&p->errors, "--lost %s: no broker has that id", text);
     }
 }
 
-static void name_left_out(struct plan *p)
+static void report_unsupported(struct plan *p)
 {
     static const struct {
         uint32_t kind;
         const char *what;
     } kinds[] = {
-        {KRAFT_ACL, "access control lists: there is no authorizer here yet"},
-        {KRAFT_SCRAM, "SCRAM credentials: there is no SASL here yet"},
-        {KRAFT_DELEGATION_TOKEN, "delegation tokens: there are none here yet"},
-        {KRAFT_CLIENT_QUOTA, "changes of client quotas: there are none here yet"},
+        {KRAFT_ACL, "ACLs: authorization is not supported yet"},
+        {KRAFT_SCRAM, "SCRAM credentials: SASL is not supported yet"},
+        {KRAFT_DELEGATION_TOKEN, "delegation tokens: not supported yet"},
+        {KRAFT_CLIENT_QUOTA, "client quota changes: quotas are not supported yet"},
     };
     for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++) {
         int64_t count = p->metadata.left_out[kinds[i].kind];
-        if (count > 0) plan_say(&p->left_out, "%lld %s", (long long)count, kinds[i].what);
+        if (count > 0) plan_add(&p->left_out, "%lld %s", (long long)count, kinds[i].what);
     }
 }
 
-/* ---- All of it ---- */
+/* ---- The plan ---- */
 
 void plan_make(struct plan *p, const struct import_options *options)
 {
     p->fs = fs_real();
     p->options = options;
     open_sources(p);
-    if (p->refused.count > 0) return;
+    if (p->errors.count > 0) return;
     read_metadata(p);
-    if (p->refused.count > 0) return;
-    if (p->reach.is_torn)
-        plan_say(&p->notes, "the metadata log of %s has a torn end, which is not counted",
+    if (p->errors.count > 0) return;
+    if (p->extent.is_torn)
+        plan_add(&p->notes,
+                 "the metadata log in %s ends with an incomplete batch, which is ignored",
                  p->metadata_source->path);
     check_brokers(p);
-    name_left_out(p);
+    report_unsupported(p);
     plan_defaults(p);
-    if (p->refused.count > 0) return;
+    if (p->errors.count > 0) return;
     plan_topics(p);
     plan_settings(p);
 }
@@ -241,7 +244,7 @@ static void close_topic(struct topic_plan *t)
 {
     for (uint32_t i = 0; i < t->partition_count; i++) {
         for (uint32_t k = 0; k < t->partitions[i].replica_count; k++)
-            replica_close(&t->partitions[i].replicas[k].look);
+            replica_close(&t->partitions[i].replicas[k].log);
     }
     free(t->partitions);
 }
@@ -256,7 +259,7 @@ void plan_close(struct plan *p)
     free(p->sources);
     kafka_metadata_close(&p->metadata);
     strings_close(&p->node_sets);
-    strings_close(&p->refused);
+    strings_close(&p->errors);
     strings_close(&p->left_out);
     strings_close(&p->notes);
     *p = (struct plan){0};

@@ -1,16 +1,17 @@
 /* plan.h -- plans an import before anything is written: which replicas and configurations are
- * imported, what is left out and why, and what prevents the import.
+ * imported, what is left out and why, and what prevents the import. import.c calls it on the main
+ * thread. The plan owns its sources and results, and borrows the options.
  *
  * Kafka guarantees that committed records are in the in-sync replicas (and the eligible ones,
  * KIP-966). Such a replica may become leader if it is valid and reaches its own high watermark.
  * Jackdaw's controller elects the replica with the most up-to-date log after all of them have
  * reported their log end offsets, as after a power failure of the whole cluster
- * (controller/decide/ends.h). The others are truncated by leader epochs. The import therefore
- * truncates nothing at a high watermark, which may be seconds old. */
+ * (controller/decide/leader_recovery.h). The others are truncated by leader epochs. The import
+ * therefore truncates nothing at a high watermark, which may be seconds old. */
 #ifndef CLI_IMPORT_PLAN_H
 #define CLI_IMPORT_PLAN_H
 
-#include "cli/import/fold.h"
+#include "cli/import/kafka_state.h"
 #include "cli/import/metadata.h"
 #include "cli/import/replica.h"
 #include "cli/import/source.h"
@@ -18,9 +19,9 @@
 
 struct import_options {
     struct strings dirs;
-    struct strings without; /* Topics. */
-    struct strings lost;    /* Ids of brokers. */
-    struct strings properties;  /* Files of brokers. */
+    struct strings without;     /* Topics. */
+    struct strings lost;        /* Ids of brokers. */
+    struct strings properties;  /* Paths of brokers' server.properties. */
     const struct strings *sets; /* KEY=VALUE, for every new node. */
     const char *to;
     int64_t controllers;
@@ -30,10 +31,10 @@ struct replica_plan {
     int32_t broker;
     struct source *source; /* NULL: its directory was not given. */
     const struct source_directory *directory;
-    const struct source_mark *mark;
-    struct replica look;
+    const struct source_offsets *offsets;
+    struct replica log;
     bool is_in_sync; /* It is in Kafka's ISR or ELR. */
-    bool is_taken;
+    bool is_imported;
     char why[REPLICA_WHY_SIZE]; /* Why it is not imported, or which part of it is not. */
 };
 
@@ -41,11 +42,11 @@ struct partition_plan {
     const struct kafka_partition *kafka;
     struct replica_plan replicas[META_REPLICAS_MAX];
     uint32_t replica_count;
-    struct id_set hopes; /* They may become leader: all must report their log end offsets. */
-    int64_t watermark;   /* The highest in the checkpoints; SOURCE_NONE: there is none. */
+    struct id_set candidates; /* Eligible leaders. All must report their log end offsets. */
+    int64_t watermark;        /* The highest in the checkpoints; SOURCE_NONE: there is none. */
     /* The base offsets of batches with uncommitted transactional group offsets. They are disabled
      * in every copy. NULL: there are none. */
-    const struct bases *undone;
+    const struct bases *uncommitted;
 };
 
 struct topic_plan {
@@ -70,30 +71,33 @@ struct plan {
     struct source *sources;
     uint32_t source_count;
     struct kafka_metadata metadata;
-    struct metadata_reach reach;
+    struct metadata_extent extent;
     const struct source *metadata_source;
     struct topic_plan *topics;
     uint32_t topic_count;
     struct setting_plan *settings;
     uint32_t setting_count;
     struct strings node_sets; /* KEY=VALUE, for every new node, in addition to options->sets. */
-    struct strings refused;  /* What prevents the import. If not empty, nothing is changed. */
-    struct strings left_out; /* What is not imported. */
-    struct strings notes;    /* Notes for the operator. */
-    uint64_t bytes;          /* To be copied. */
+    struct strings errors;    /* What prevents the import. If not empty, nothing is changed. */
+    struct strings left_out;  /* What is not imported. */
+    struct strings notes;     /* Notes for the operator. */
+    uint64_t bytes;           /* To be copied. */
     void (*progress)(void *arg, const char *what, uint64_t bytes);
     void *progress_arg;
 };
 
-/* Reads the sources and makes the plan. Reasons that prevent the import are in p->refused. */
+/* Reads the sources and makes the plan. Reasons that prevent the import are in p->errors. */
 void plan_make(struct plan *p, const struct import_options *options);
 void plan_close(struct plan *p);
 
 /* Returns the ids of the brokers in the metadata, in ascending order. The caller frees them. */
 int32_t *plan_brokers(const struct plan *p, uint32_t *count);
 
+/* Returns whether --lost names the broker. */
+bool plan_is_lost(const struct plan *p, int32_t id);
+
 /* For the planner's own files: adds a formatted entry to a list. */
-void plan_say(struct strings *to, const char *format, ...) __attribute__((format(printf, 2, 3)));
+void plan_add(struct strings *to, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
 /* The steps of the planner (plan_defaults.c, plan_topics.c, plan_settings.c). They run in this
  * order: the first adds to the configurations from Kafka's metadata. */

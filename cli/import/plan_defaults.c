@@ -1,7 +1,6 @@
-/* The cluster's defaults for topics. Most of them stand in the server.properties of Kafka's
- * brokers, and so in none of the directories that are read: without those files nothing may go by
- * an age, or by a policy, that is only guessed. */
-#include <stdio.h>
+/* Plans the cluster's topic defaults. Most are in the server.properties of Kafka's brokers, not in
+ * the log directories. Without those files the retention time and the cleanup policy are unknown,
+ * so the defaults must not delete any record. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -9,11 +8,11 @@
 #include "proto/config.h"
 #include "proto/topic_configs.h"
 
-/* Keys of nodes that decide what goes, as the cluster's defaults do. */
+/* Node keys that are imported with the cluster defaults. */
 #define CLEANER "log.cleaner.enable"
 #define OFFSETS "offsets.retention.minutes"
 #define AUTO_CREATE "auto.create.topics.enable"
-/* What Kafka takes for log.flush.interval.ms where that is not set. */
+/* Kafka uses the second key if log.flush.interval.ms is not set. */
 #define FLUSH "log.flush.interval.ms"
 #define FLUSH_OLDER "log.flush.scheduler.interval.ms"
 
@@ -24,9 +23,9 @@ struct properties {
     struct strings values;
 };
 
-/* What the key is the default of, as several are of the same in other units. NULL: it is about a
- * node, and the new ones have their own. */
-static const char *subject_of(const char *name)
+/* Returns the canonical name of a default, which keys in different units share. NULL: the key is
+ * specific to a node and is not imported. */
+static const char *canonical_name(const char *name)
 {
     if (strcmp(name, CLEANER) == 0) return CLEANER;
     if (strcmp(name, OFFSETS) == 0) return OFFSETS;
@@ -38,33 +37,33 @@ static const char *subject_of(const char *name)
     return is_topics || key->synonym == NULL ? key->name : key->synonym;
 }
 
-static bool is_about(const char *name, const char *subject)
+static bool is_synonym(const char *name, const char *canonical)
 {
-    const char *its = subject_of(name);
-    return its != NULL && strcmp(its, subject) == 0;
+    const char *found = canonical_name(name);
+    return found != NULL && strcmp(found, canonical) == 0;
 }
 
-static bool is_set_by_hand(const struct plan *p, const char *subject)
+static bool is_set_by_option(const struct plan *p, const char *canonical)
 {
     bool is_set = false;
     for (size_t i = 0; i < p->options->sets->count && !is_set; i++) {
         char *text = copy_text(p->options->sets->at[i]), *key = NULL, *value = NULL;
-        is_set = split_pair(text, '=', &key, &value) && is_about(trim(key), subject);
+        is_set = split_pair(text, '=', &key, &value) && is_synonym(trim(key), canonical);
         free(text);
     }
     return is_set;
 }
 
-/* What the new cluster begins with, or each of its nodes. */
-static void take_default(struct plan *p, const char *key, const char *value)
+/* Sets a default in the new cluster's metadata, or in the configuration of every node. */
+static void set_default(struct plan *p, const char *key, const char *value)
 {
     if (cluster_config_find(slice_of_text(key)) != NULL)
         kafka_default_set(&p->metadata, key, value);
     else
-        plan_say(&p->node_sets, "%s=%s", key, value);
+        plan_add(&p->node_sets, "%s=%s", key, value);
 }
 
-/* ---- From files. ---- */
+/* ---- With --properties ---- */
 
 static int keep_pair(struct server_config *c, void *arg, const char *key, const char *value)
 {
@@ -75,7 +74,7 @@ static int keep_pair(struct server_config *c, void *arg, const char *key, const 
     return 0;
 }
 
-/* As in Java, the last line of a key counts. */
+/* As in Java, the last occurrence of a key wins. */
 static const char *value_in(const struct properties *f, const char *key)
 {
     for (size_t i = f->keys.count; i-- > 0;) {
@@ -87,72 +86,74 @@ static const char *value_in(const struct properties *f, const char *key)
 static void read_properties(struct plan *p, struct server_config *c, struct properties *f)
 {
     if (config_read_file(c, f->path, keep_pair, f) != 0) {
-        plan_say(&p->refused, "--properties %s", c->error);
+        plan_add(&p->errors, "--properties %s", c->error);
         return;
     }
-    /* What a broker's file does not say has Kafka's default; silence elsewhere means nothing. */
+    /* A missing key implies Kafka's default only in a broker's file. */
     const char *roles = value_in(f, "process.roles");
     if (roles == NULL || strstr(roles, "broker") == NULL)
-        plan_say(&p->refused,
-                 "--properties %s: it has no process.roles=broker: give a broker's "
+        plan_add(&p->errors,
+                 "--properties %s: process.roles does not include broker; specify a broker's "
                  "server.properties",
                  f->path);
 }
 
-/* Does it count what the file says of that key? What is set while Kafka runs wins, as there. */
-static bool counts(const struct plan *p, const char *key)
+/* Returns whether a file's value for the key applies. --set overrides it, and so does a dynamic
+ * default, as in Kafka. */
+static bool is_effective(const struct plan *p, const char *key)
 {
-    const char *subject = subject_of(key);
-    return subject != NULL && !is_set_by_hand(p, subject) &&
+    const char *canonical = canonical_name(key);
+    return canonical != NULL && !is_set_by_option(p, canonical) &&
            kafka_config_find(&p->metadata, CONFIG_RESOURCE_BROKER, "", key) == NULL;
 }
 
-/* Names what b says otherwise than a, or (`only_absent`) does not say at all. */
+/* Reports the keys of a that differ in b; with `only_absent`, only those missing from b. */
 static void compare(struct plan *p, const struct properties *a, const struct properties *b,
                     bool only_absent)
 {
     for (size_t i = 0; i < a->keys.count; i++) {
         const char *key = a->keys.at[i];
         const char *mine = value_in(a, key), *other = value_in(b, key);
-        if (mine != a->values.at[i] || !counts(p, key)) continue;
+        if (mine != a->values.at[i] || !is_effective(p, key)) continue;
         if (other != NULL && (only_absent || strcmp(mine, other) == 0)) continue;
-        plan_say(&p->refused,
-                 "%s says %s=%s, and %s says %s: here all brokers have the same; decide it with "
+        plan_add(&p->errors,
+                 "%s has %s=%s, but %s has %s; all brokers must use the same value: choose it with "
                  "--set %s=VALUE",
-                 a->path, key, mine, b->path, other == NULL ? "nothing of it" : other, key);
+                 a->path, key, mine, b->path, other == NULL ? "no value" : other, key);
     }
 }
 
-/* Of these an illegal value cannot be left out: the built-in default might let more go. */
-static bool decides_what_goes(const char *key)
+/* An invalid value of these keys cannot be skipped: the built-in default might delete more data. */
+static bool affects_retention(const char *key)
 {
-    static const char *const subjects[] = {"cleanup.policy", "retention.bytes", "retention.ms",
-                                           CLEANER, OFFSETS};
-    for (size_t i = 0; i < sizeof subjects / sizeof subjects[0]; i++) {
-        if (is_about(key, subjects[i])) return true;
+    static const char *const names[] = {"cleanup.policy", "retention.bytes", "retention.ms",
+                                        CLEANER, OFFSETS};
+    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
+        if (is_synonym(key, names[i])) return true;
     }
     return false;
 }
 
-static void take_properties(struct plan *p, struct server_config *c, const struct properties *f)
+static void import_properties(struct plan *p, struct server_config *c, const struct properties *f)
 {
     for (size_t i = 0; i < f->keys.count; i++) {
         const char *key = f->keys.at[i], *value = f->values.at[i];
-        if (value != value_in(f, key) || !counts(p, key)) continue;
+        if (value != value_in(f, key) || !is_effective(p, key)) continue;
         if (strcmp(key, FLUSH_OLDER) == 0 && value_in(f, FLUSH) != NULL) continue;
         if (strcmp(key, FLUSH_OLDER) == 0) key = FLUSH;
         if (config_set(c, key, value) == 0) {
-            take_default(p, key, value);
-            plan_say(&p->notes, "%s=%s is the default, as in %s", key, value, f->path);
-        } else if (decides_what_goes(key)) {
-            plan_say(&p->refused, "%s: %s; decide it with --set %s=VALUE", f->path, c->error, key);
+            set_default(p, key, value);
+            plan_add(&p->notes, "default %s=%s is imported from %s", key, value, f->path);
+        } else if (affects_retention(key)) {
+            plan_add(&p->errors, "%s: %s; choose a value with --set %s=VALUE", f->path, c->error,
+                     key);
         } else {
-            plan_say(&p->left_out, "%s: %s", f->path, c->error);
+            plan_add(&p->left_out, "%s: %s", f->path, c->error);
         }
     }
 }
 
-static void take_files(struct plan *p)
+static void import_files(struct plan *p)
 {
     const struct strings *paths = &p->options->properties;
     struct properties *files = get_memory(paths->count * sizeof *files);
@@ -161,11 +162,11 @@ static void take_files(struct plan *p)
         files[i].path = paths->at[i];
         read_properties(p, c, &files[i]);
     }
-    for (size_t i = 1; i < paths->count && p->refused.count == 0; i++) {
+    for (size_t i = 1; i < paths->count && p->errors.count == 0; i++) {
         compare(p, &files[0], &files[i], false);
         compare(p, &files[i], &files[0], true);
     }
-    if (p->refused.count == 0) take_properties(p, c, &files[0]);
+    if (p->errors.count == 0) import_properties(p, c, &files[0]);
     for (size_t i = 0; i < paths->count; i++) {
         strings_close(&files[i].keys);
         strings_close(&files[i].values);
@@ -175,78 +176,79 @@ static void take_files(struct plan *p)
     free(c);
 }
 
-/* ---- Without them. ---- */
+/* ---- Without --properties ---- */
 
-static bool is_known(const struct plan *p, const char *subject)
+static bool is_known(const struct plan *p, const char *canonical)
 {
     for (const struct kafka_config *c = p->metadata.configs; c != NULL; c = c->hh.next) {
         bool is_default = c->type == CONFIG_RESOURCE_BROKER && c->name[0] == '\0';
-        if (is_default && is_about(c->key, subject)) return true;
+        if (is_default && is_synonym(c->key, canonical)) return true;
     }
-    return is_set_by_hand(p, subject);
+    return is_set_by_option(p, canonical);
 }
 
-#define GO_BACK "kafka-configs --alter --entity-type brokers --entity-default --delete-config "
+#define DELETE_CONFIG \
+    "kafka-configs --alter --entity-type brokers --entity-default --delete-config "
 
-/* The policy is neither delete nor compact: where Kafka compacted by default, a topic's own
- * retention.ms let nothing go. */
-static void keep_all(struct plan *p)
+/* The cleanup policy is empty. If Kafka's default was compact, a topic's retention.ms had no
+ * effect, and the policy delete would activate it. */
+static void disable_retention(struct plan *p)
 {
     static const struct {
-        const char *subject;
+        const char *canonical;
         const char *key;
         const char *value;
         const char *unknown;
-        const char *go_back;
+        const char *revert_hint;
     } rows[] = {
-        {"retention.ms", "log.retention.ms", "-1", "how long Kafka kept records",
-         "for 7 days again: " GO_BACK "log.retention.ms"},
-        {"cleanup.policy", "log.cleanup.policy", "", "whether Kafka deleted or compacted records",
-         "for delete again: " GO_BACK "log.cleanup.policy"},
-        {OFFSETS, OFFSETS, "2147483647", "how long Kafka kept the offsets of empty groups",
-         "for 7 days again: take it out of each server.properties"},
+        {"retention.ms", "log.retention.ms", "-1", "retention time",
+         "to restore 7 days: " DELETE_CONFIG "log.retention.ms"},
+        {"cleanup.policy", "log.cleanup.policy", "", "cleanup policy",
+         "to restore delete: " DELETE_CONFIG "log.cleanup.policy"},
+        {OFFSETS, OFFSETS, "2147483647", "offset retention for empty groups",
+         "to restore 7 days: remove the key from each server.properties"},
     };
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
-        if (is_known(p, rows[i].subject)) continue;
-        take_default(p, rows[i].key, rows[i].value);
-        plan_say(&p->notes,
-                 "without --properties FILE it is not known %s by default, so all are kept, with "
-                 "%s=%s (%s)",
-                 rows[i].unknown, rows[i].key, rows[i].value, rows[i].go_back);
+        if (is_known(p, rows[i].canonical)) continue;
+        set_default(p, rows[i].key, rows[i].value);
+        plan_add(&p->notes,
+                 "Kafka's default %s is unknown without --properties FILE; using %s=%s to keep all "
+                 "data (%s)",
+                 rows[i].unknown, rows[i].key, rows[i].value, rows[i].revert_hint);
     }
 }
 
-/* ---- Where nobody said anything. ---- */
+/* ---- Keys that are not set anywhere ---- */
 
-/* Kafka's own defaults that are not the ones here. */
-static void keep_kafkas(struct plan *p)
+/* Keeps Kafka's built-in defaults where Jackdaw's differ. */
+static void keep_kafka_defaults(struct plan *p)
 {
     static const struct {
         const char *key;
         const char *value;
-        int32_t version_end; /* Of metadata.version: only below it; 0: in all. */
-        const char *way_out;
+        int32_t version_end; /* Applies below this metadata.version; 0: to all. */
+        const char *hint;
     } rows[] = {
-        {"min.insync.replicas", "1", 0, "2 is safer where topics have three replicas"},
-        {"default.replication.factor", "1", 0, "3 is safer where there are three brokers"},
+        {"min.insync.replicas", "1", 0, "2 is safer for topics with three replicas"},
+        {"default.replication.factor", "1", 0, "3 is safer with three or more brokers"},
         {"log.message.timestamp.after.max.ms", "9223372036854775807", KAFKA_METADATA_VERSION_4_0,
          "3600000 is the default since Kafka 4.0"},
     };
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         bool is_newer =
             rows[i].version_end != 0 && p->metadata.metadata_version >= rows[i].version_end;
-        if (is_newer || is_known(p, subject_of(rows[i].key))) continue;
-        take_default(p, rows[i].key, rows[i].value);
-        plan_say(&p->notes, "%s=%s is kept, Kafka's own default, for nothing says otherwise (%s)",
-                 rows[i].key, rows[i].value, rows[i].way_out);
+        if (is_newer || is_known(p, canonical_name(rows[i].key))) continue;
+        set_default(p, rows[i].key, rows[i].value);
+        plan_add(&p->notes, "using Kafka's default %s=%s because the key is not set (%s)",
+                 rows[i].key, rows[i].value, rows[i].hint);
     }
 }
 
 void plan_defaults(struct plan *p)
 {
     if (p->options->properties.count > 0)
-        take_files(p);
+        import_files(p);
     else
-        keep_all(p);
-    keep_kafkas(p);
+        disable_retention(p);
+    keep_kafka_defaults(p);
 }

@@ -1,5 +1,4 @@
-/* Which settings are taken: those that this program knows, with values that it takes. */
-#include <ctype.h>
+/* Selects the configurations to import: supported keys with valid values. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -7,7 +6,7 @@
 #include "proto/server_keys.h"
 #include "proto/topic_configs.h"
 
-/* NULL: it is none that the metadata hold here. */
+/* NULL: Jackdaw does not store this key in its metadata. */
 static const struct config_key *key_of(const struct kafka_config *c)
 {
     struct slice key = slice_of_text(c->key);
@@ -42,32 +41,32 @@ static bool is_of_left_out_topic(const struct plan *p, const struct kafka_config
     return true;
 }
 
-/* Kafka's metadata hold more of a broker's keys than ours. */
+/* Kafka has more dynamic broker keys than Jackdaw. */
 static const char *why_unknown(const struct kafka_config *c)
 {
     const struct server_key *key = NULL;
     if (c->type == CONFIG_RESOURCE_BROKER) key = config_key_find(c->key);
-    if (key == NULL) return "there is no such key here";
-    if (key->verdict == CONFIG_HONOURED) return "here it stands in server.properties";
-    if (key->verdict == CONFIG_SEED) return "here it is the same for all brokers";
+    if (key == NULL) return "unknown key";
+    if (key->verdict == CONFIG_SUPPORTED) return "not a dynamic key; set it in server.properties";
+    if (key->verdict == CONFIG_SEED) return "the key can only be set for the whole cluster";
     return key->text;
 }
 
 static void plan_setting(struct plan *p, const struct kafka_config *c)
 {
     const struct config_key *key = key_of(c);
-    char why[CONFIG_WHY_SIZE] = "it is too long";
+    char why[CONFIG_WHY_SIZE] = "the name or value is too long";
     struct slice value = slice_of_text(c->value);
-    char *room = get_memory(value.size + 1);
+    char *buffer = get_memory(value.size + 1);
     /* A value may be a secret. */
     const char *shown = c->type == CONFIG_RESOURCE_TOPIC ? c->value : "...";
-    if (key != NULL) value = config_normal(key, value, room);
+    if (key != NULL) value = config_normalize(key, value, buffer);
     bool fits = value.size <= META_VALUE_MAX && strlen(c->key) <= META_KEY_MAX &&
                 strlen(c->name) <= META_NAME_MAX;
     if (key == NULL || !fits || config_check(key, value, why) != 0) {
-        plan_say(&p->left_out, "setting %s=%s of %s%s: %s", c->key, shown, owner_of(c), c->name,
+        plan_add(&p->left_out, "config %s=%s of %s%s: %s", c->key, shown, owner_of(c), c->name,
                  key == NULL ? why_unknown(c) : why);
-        free(room);
+        free(buffer);
         return;
     }
     p->settings = grow_memory(p->settings, (p->setting_count + 1) * sizeof *p->settings);
@@ -76,7 +75,7 @@ static void plan_setting(struct plan *p, const struct kafka_config *c)
     s->value = get_memory(value.size + 1);
     memcpy(s->value, value.data, value.size);
     s->value[value.size] = '\0';
-    free(room);
+    free(buffer);
 }
 
 void plan_settings(struct plan *p)

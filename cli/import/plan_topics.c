@@ -1,4 +1,4 @@
-/* Which topics and which replicas are taken. */
+/* Selects the topics and replicas to import. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -6,16 +6,15 @@
 
 #include "cli/import/plan.h"
 #include "common/check.h"
-#include "common/text.h"
 
 /* ---- One replica ---- */
 
-static void say_why(struct replica_plan *r, const char *why)
+static void set_reason(struct replica_plan *r, const char *why)
 {
     (void)snprintf(r->why, sizeof r->why, "%s", why);
 }
 
-/* Where it lies: of several log.dirs of a broker one has it. */
+/* Finds the replica in its broker's log.dirs. Only one of them may contain it. */
 static void find_directory(struct plan *p, const struct topic_plan *t, int32_t number,
                            struct replica_plan *r)
 {
@@ -27,55 +26,56 @@ static void find_directory(struct plan *p, const struct topic_plan *t, int32_t n
         if (f == NULL) continue;
         if (!uuid_is_zero(f->id) && !uuid_equal(f->id, t->kafka->id)) continue;
         if (r->directory != NULL) {
-            plan_say(&p->refused, "%s-%d lies in %s and in %s: one of them is not its broker's",
+            plan_add(&p->errors,
+                     "%s-%d has duplicate replicas in %s and %s; only one can belong to the broker",
                      topic, number, r->source->path, s->path);
             return;
         }
         r->source = s;
         r->directory = f;
-        r->mark = source_mark_of(s, topic, number);
+        r->offsets = source_offsets_of(s, topic, number);
     }
 }
 
-/* Is it what Kafka said that it is? */
+/* A valid replica is not corrupt and reaches its checkpointed high watermark. */
 static bool is_valid(struct replica_plan *r)
 {
-    struct replica *look = &r->look;
-    int64_t watermark = r->mark->watermark;
-    if (look->is_broken || look->count == 0) {
-        say_why(r, look->count == 0 ? "its folder has no segment" : look->why);
+    struct replica *log = &r->log;
+    int64_t watermark = r->offsets->watermark;
+    if (log->is_corrupt || log->count == 0) {
+        set_reason(r, log->count == 0 ? "the replica directory has no segments" : log->why);
         return false;
     }
-    if (look->end < watermark) {
+    if (log->end < watermark) {
         (void)snprintf(r->why, sizeof r->why,
-                       "it ends at offset %" PRId64 ", below its watermark %" PRId64
+                       "log end offset %" PRId64 " is below the high watermark %" PRId64
                        ": records are missing%s%.380s",
-                       look->end, watermark, look->why[0] == 0 ? "" : ": ", look->why);
+                       log->end, watermark, log->why[0] == 0 ? "" : ": ", log->why);
         return false;
     }
-    if (look->is_torn) say_why(r, look->why);
+    if (log->is_torn) set_reason(r, log->why);
     return true;
 }
 
-static void look_at_replica(struct plan *p, struct replica_plan *r)
+static void inspect_replica(struct plan *p, struct replica_plan *r)
 {
     if (r->directory == NULL) {
-        say_why(r, "it has no folder for it");
+        set_reason(r, "the replica directory is missing");
         return;
     }
     char directory[FS_PATH_MAX];
     int size = snprintf(directory, sizeof directory, "%s/%s", r->source->path, r->directory->name);
     if (size >= (int)sizeof directory) {
-        plan_say(&p->refused, "%s: the path is too long", directory);
+        plan_add(&p->errors, "%s: the path is too long", directory);
         return;
     }
-    int rc = replica_look(&r->look, p->fs, directory, r->mark->log_start);
+    int rc = replica_scan(&r->log, p->fs, directory, r->offsets->log_start);
     if (rc != 0) {
-        plan_say(&p->refused, "%s", r->look.why);
+        plan_add(&p->errors, "%s", r->log.why);
         return;
     }
-    if (p->progress != NULL) p->progress(p->progress_arg, directory, r->look.bytes);
-    r->is_taken = is_valid(r);
+    if (p->progress != NULL) p->progress(p->progress_arg, directory, r->log.bytes);
+    r->is_imported = is_valid(r);
 }
 
 /* ---- One partition ---- */
@@ -87,164 +87,157 @@ static bool is_in_sync(const struct kafka_partition *k, int32_t broker)
     return k->last_known_elr.count == 0 || id_set_has(&k->last_known_elr, broker);
 }
 
-static bool is_lost(const struct plan *p, int32_t broker)
-{
-    char text[16];
-    (void)snprintf(text, sizeof text, "%d", broker);
-    return strings_have(&p->options->lost, text);
-}
+/* ---- Replicas with offset gaps ---- */
 
-/* ---- Replicas that lack records in the midst of others ---- */
-
-/* A topic that is compacted no more has the holes of before. */
+/* A topic that is no longer compacted still has the gaps from earlier compactions. */
 static bool was_compacted(const struct topic_plan *t, const struct partition_plan *x)
 {
     for (uint32_t i = 0; i < x->replica_count; i++) {
-        const struct source_mark *mark = x->replicas[i].mark;
-        if (mark != NULL && mark->cleaned != SOURCE_NONE) return true;
+        const struct source_offsets *offsets = x->replicas[i].offsets;
+        if (offsets != NULL && offsets->cleaned != SOURCE_NONE) return true;
     }
     return t->is_compacted;
 }
 
-static int64_t missing(const struct replica *look)
+static int64_t missing(const struct replica *log)
 {
-    return look->gone + look->holes;
+    return log->lost_prefix + log->holes;
 }
 
-static bool lacks_the_same(const struct replica *a, const struct replica *b)
+static bool has_same_gaps(const struct replica *a, const struct replica *b)
 {
-    return a->gone == b->gone && a->holes == b->holes && a->hole_at == b->hole_at;
+    return a->lost_prefix == b->lost_prefix && a->holes == b->holes && a->hole_at == b->hole_at;
 }
 
-/* Of those who should have everything, who lacks least. One that left in order is not in sync, and
- * may yet have all that they have, and more. */
-static struct replica_plan *find_fullest(struct partition_plan *x)
+/* Returns the in-sync replica with the fewest missing offsets. A replica that left the ISR in a
+ * clean shutdown also qualifies if it is equally up to date and more complete. */
+static struct replica_plan *find_most_complete(struct partition_plan *x)
 {
     struct replica_plan *best = NULL;
     for (uint32_t i = 0; i < x->replica_count; i++) {
         struct replica_plan *r = &x->replicas[i];
-        if (!r->is_taken || !r->is_in_sync) continue;
-        if (best == NULL || missing(&r->look) < missing(&best->look)) best = r;
+        if (!r->is_imported || !r->is_in_sync) continue;
+        if (best == NULL || missing(&r->log) < missing(&best->log)) best = r;
     }
     for (uint32_t i = 0; best != NULL && i < x->replica_count; i++) {
         struct replica_plan *r = &x->replicas[i];
-        bool has_end = r->look.end >= best->look.end && r->look.epoch == best->look.epoch;
-        if (r->is_taken && has_end && missing(&r->look) < missing(&best->look)) best = r;
+        bool has_end = r->log.end >= best->log.end && r->log.epoch == best->log.epoch;
+        if (r->is_imported && has_end && missing(&r->log) < missing(&best->log)) best = r;
     }
     return best;
 }
 
-static void report_missing(const struct replica *look, char out[256])
+static void report_missing(const struct replica *log, char out[256])
 {
-    char gone[96] = "", holes[96] = "";
-    if (look->gone > 0)
-        (void)snprintf(gone, sizeof gone,
-                       " %" PRId64 " offsets before its first segment, at %" PRId64, look->gone,
-                       look->segments[0].base);
-    if (look->holes > 0)
+    char lost_prefix[96] = "", holes[96] = "";
+    if (log->lost_prefix > 0)
+        (void)snprintf(lost_prefix, sizeof lost_prefix,
+                       " %" PRId64 " offsets before the first segment (base offset %" PRId64 ")",
+                       log->lost_prefix, log->segments[0].base);
+    if (log->holes > 0)
         (void)snprintf(holes, sizeof holes,
-                       " %" PRId64 " offsets between others, the first is %" PRId64, look->holes,
-                       look->hole_at);
-    (void)snprintf(out, 256, "it lacks%s%s%s", gone, gone[0] != 0 && holes[0] != 0 ? ", and" : "",
-                   holes);
+                       " %" PRId64 " offsets inside the log (first: %" PRId64 ")", log->holes,
+                       log->hole_at);
+    (void)snprintf(out, 256, "missing%s%s%s", lost_prefix,
+                   lost_prefix[0] != 0 && holes[0] != 0 ? ", and" : "", holes);
 }
 
-/* Files were lost, and Kafka did not notice. Who lacks more than the fullest fetches again; where
- * that one lacks some, too, there is nothing better. */
-static void leave_gaps(struct plan *p, const struct topic_plan *t, struct partition_plan *x)
+/* Kafka does not detect lost segment files. The most complete replica is imported, even if it has
+ * gaps. Replicas with other gaps are skipped and fetch the log again. */
+static void skip_incomplete_replicas(struct plan *p, const struct topic_plan *t,
+                                     struct partition_plan *x)
 {
     char what[256];
-    bool is_usual = was_compacted(t, x);
-    for (uint32_t i = 0; is_usual && i < x->replica_count; i++) x->replicas[i].look.holes = 0;
-    struct replica_plan *best = find_fullest(x);
+    bool expects_gaps = was_compacted(t, x);
+    for (uint32_t i = 0; expects_gaps && i < x->replica_count; i++) x->replicas[i].log.holes = 0;
+    struct replica_plan *best = find_most_complete(x);
     if (best == NULL) return;
     best->is_in_sync = true;
     for (uint32_t i = 0; i < x->replica_count; i++) {
         struct replica_plan *r = &x->replicas[i];
-        if (!r->is_taken || missing(&r->look) == 0 || lacks_the_same(&r->look, &best->look))
+        if (!r->is_imported || missing(&r->log) == 0 || has_same_gaps(&r->log, &best->log))
             continue;
-        r->is_taken = false;
-        report_missing(&r->look, what);
-        say_why(r, what);
+        r->is_imported = false;
+        report_missing(&r->log, what);
+        set_reason(r, what);
     }
-    if (missing(&best->look) == 0) return;
-    report_missing(&best->look, what);
-    plan_say(&p->notes,
-             "%s-%d: no replica has everything; that of broker %d has most, and is taken: %s; what "
-             "others have of that stays in Kafka's folders",
+    if (missing(&best->log) == 0) return;
+    report_missing(&best->log, what);
+    plan_add(&p->notes,
+             "%s-%d: no replica is complete; importing the most complete one, from broker %d: %s; "
+             "any copies of these records remain in Kafka's directories",
              t->kafka->name, x->kafka->number, best->broker, what);
 }
 
-/* ---- Nobody who was in sync can lead ---- */
+/* ---- Partitions without a valid in-sync replica ---- */
 
-/* Why nobody who should have everything is sound. */
+/* Returns the error of the first invalid in-sync replica. */
 static const char *first_fault(const struct partition_plan *x)
 {
     for (uint32_t i = 0; i < x->replica_count; i++) {
         const struct replica_plan *r = &x->replicas[i];
         if (r->is_in_sync && r->directory != NULL && r->why[0] != 0) return r->why;
     }
-    return "none of them has a folder for it";
+    return "the replica directories are missing";
 }
 
-static void despair(struct plan *p, struct topic_plan *t, struct partition_plan *x)
+static void plan_without_isr(struct plan *p, struct topic_plan *t, struct partition_plan *x)
 {
     int32_t number = x->kafka->number;
     bool any_lost = false, any_directory = false;
     for (uint32_t i = 0; i < x->replica_count; i++) {
         const struct replica_plan *r = &x->replicas[i];
-        any_lost = any_lost || (r->is_in_sync && is_lost(p, r->broker));
+        any_lost = any_lost || (r->is_in_sync && plan_is_lost(p, r->broker));
         any_directory = any_directory || r->directory != NULL;
-        if (r->is_taken || r->directory == NULL) (void)id_set_add(&x->hopes, r->broker);
+        if (r->is_imported || r->directory == NULL) (void)id_set_add(&x->candidates, r->broker);
     }
     if (!any_directory) {
-        /* Made a moment before the end: Kafka makes the directory later. */
-        plan_say(&p->notes, "%s-%d: no broker has a folder for it: it begins empty", t->kafka->name,
-                 number);
+        /* The partition was created just before shutdown. Kafka creates directories later. */
+        plan_add(&p->notes, "%s-%d: no broker has a replica directory; the partition starts empty",
+                 t->kafka->name, number);
         return;
     }
     if (any_lost) {
-        plan_say(&p->notes, "%s-%d: who was in sync is lost: it may lack records", t->kafka->name,
-                 number);
+        plan_add(&p->notes, "%s-%d: the in-sync replicas are lost; records may be missing",
+                 t->kafka->name, number);
         return;
     }
     t->is_refused = true;
-    plan_say(&p->refused,
-             "%s-%d: no in-sync replica can be taken: %s; leave the topic out with "
-             "--without %s",
+    plan_add(&p->errors,
+             "%s-%d: no in-sync replica can be imported: %s; skip the topic with --without %s",
              t->kafka->name, number, first_fault(x), t->kafka->name);
 }
 
 static void refuse_transactions(struct plan *p, struct topic_plan *t, const struct replica_plan *r)
 {
-    const struct replica *look = &r->look;
-    if (t->is_refused || (look->aborted == 0 && look->open_count == 0)) return;
+    const struct replica *log = &r->log;
+    if (t->is_refused || (log->aborted == 0 && log->open_count == 0)) return;
     t->is_refused = true;
-    plan_say(&p->refused,
-             "topic %s has transactions, %" PRId64 " of them aborted and %" PRId64
-             " without an end: there are none here yet, and readers would see their records; leave "
-             "it out with --without %s",
-             t->kafka->name, look->aborted, look->open_count, t->kafka->name);
+    plan_add(&p->errors,
+             "topic %s has %" PRId64 " aborted and %" PRId64
+             " open transactions; transactions are not supported yet, so consumers would see their "
+             "records; skip the topic with --without %s",
+             t->kafka->name, log->aborted, log->open_count, t->kafka->name);
 }
 
-/* Offsets that consumers sent within transactions: those that count are records like others, and
- * the rest is marked in the copies. Who reaches furthest knows best what became of them, and all
- * copies must be the same. */
-static void undo_offsets(struct plan *p, const struct topic_plan *t, struct partition_plan *x)
+/* Group offsets of committed transactions are ordinary records; those of other transactions are
+ * disabled in the copies. All copies must be identical, so the most up-to-date replica determines
+ * the outcome of each transaction. */
+static void plan_uncommitted_offsets(struct plan *p, const struct topic_plan *t,
+                                     struct partition_plan *x)
 {
     const struct replica *best = NULL;
     for (uint32_t i = 0; i < x->replica_count; i++) {
-        const struct replica *look = &x->replicas[i].look;
-        if (!x->replicas[i].is_taken) continue;
-        bool is_further = best == NULL || look->epoch > best->epoch ||
-                          (look->epoch == best->epoch && look->end > best->end);
-        if (is_further) best = look;
+        const struct replica *log = &x->replicas[i].log;
+        if (!x->replicas[i].is_imported) continue;
+        bool is_newer = best == NULL || log->epoch > best->epoch ||
+                        (log->epoch == best->epoch && log->end > best->end);
+        if (is_newer) best = log;
     }
-    if (best == NULL || best->undone.count == 0) return;
-    x->undone = &best->undone;
-    plan_say(&p->notes,
-             "%s-%d: offsets of %" PRId64 " transactions that were aborted, and of %" PRId64
-             " without an end, do not count",
+    if (best == NULL || best->uncommitted.count == 0) return;
+    x->uncommitted = &best->uncommitted;
+    plan_add(&p->notes,
+             "%s-%d: ignoring the offsets of %" PRId64 " aborted and %" PRId64 " open transactions",
              t->kafka->name, x->kafka->number, best->aborted, best->open_count);
 }
 
@@ -257,19 +250,20 @@ static void plan_partition(struct plan *p, struct topic_plan *t, struct partitio
         *r = (struct replica_plan){.broker = x->kafka->replicas.ids[i]};
         r->is_in_sync = is_in_sync(x->kafka, r->broker);
         find_directory(p, t, x->kafka->number, r);
-        look_at_replica(p, r);
-        if (r->mark != NULL && r->mark->watermark > x->watermark) x->watermark = r->mark->watermark;
+        inspect_replica(p, r);
+        if (r->offsets != NULL && r->offsets->watermark > x->watermark)
+            x->watermark = r->offsets->watermark;
     }
-    leave_gaps(p, t, x);
+    skip_incomplete_replicas(p, t, x);
     for (uint32_t i = 0; i < x->replica_count; i++) {
         const struct replica_plan *r = &x->replicas[i];
-        if (!r->is_taken) continue;
-        p->bytes += r->look.bytes;
+        if (!r->is_imported) continue;
+        p->bytes += r->log.bytes;
         if (!is_offsets) refuse_transactions(p, t, r);
-        if (r->is_in_sync) (void)id_set_add(&x->hopes, r->broker);
+        if (r->is_in_sync) (void)id_set_add(&x->candidates, r->broker);
     }
-    if (is_offsets) undo_offsets(p, t, x);
-    if (x->hopes.count == 0) despair(p, t, x);
+    if (is_offsets) plan_uncommitted_offsets(p, t, x);
+    if (x->candidates.count == 0) plan_without_isr(p, t, x);
 }
 
 /* ---- One topic ---- */
@@ -304,14 +298,14 @@ static void plan_topic(struct plan *p, struct topic_plan *t)
     t->is_compacted = policy != NULL && strstr(policy, "compact") != NULL;
     t->left_out = why_left_out(p, t->kafka);
     if (t->left_out != NULL) {
-        plan_say(&p->left_out, "topic %s: %s", name, t->left_out);
+        plan_add(&p->left_out, "topic %s: %s", name, t->left_out);
         return;
     }
     if (is_tiered(p, t->kafka)) {
         t->is_refused = true;
-        plan_say(&p->refused,
-                 "topic %s has remote.storage.enable=true, and its older records lie "
-                 "elsewhere; leave it out with --without %s",
+        plan_add(&p->errors,
+                 "topic %s has remote.storage.enable=true, so its older records are in tiered "
+                 "storage; skip the topic with --without %s",
                  name, name);
         return;
     }
@@ -322,18 +316,18 @@ static void plan_topic(struct plan *p, struct topic_plan *t)
         x->kafka = kafka_partition_find(t->kafka, (int32_t)i);
         if (x->kafka == NULL) {
             t->partition_count--;
-            plan_say(&p->refused, "topic %s has %u partitions, and none of them is %u", name, count,
-                     i);
+            plan_add(&p->errors, "topic %s has %u partitions, but partition %u is missing", name,
+                     count, i);
             return;
         }
         plan_partition(p, t, x);
     }
 }
 
-/* ---- What no topic claims ---- */
+/* ---- Stray directories ---- */
 
-static bool is_claimed(const struct plan *p, const struct source *s,
-                       const struct source_directory *f)
+static bool is_assigned(const struct plan *p, const struct source *s,
+                        const struct source_directory *f)
 {
     for (uint32_t i = 0; i < p->topic_count; i++) {
         const struct topic_plan *t = &p->topics[i];
@@ -348,21 +342,20 @@ static bool is_claimed(const struct plan *p, const struct source *s,
     return false;
 }
 
-static void name_strangers(struct plan *p)
+static void report_strays(struct plan *p)
 {
     for (uint32_t i = 0; i < p->source_count; i++) {
         const struct source *s = &p->sources[i];
         if (!s->is_broker) continue;
         for (uint32_t k = 0; k < s->directory_count; k++) {
             const struct source_directory *f = &s->directories[k];
-            if (is_claimed(p, s, f)) continue;
-            plan_say(&p->left_out,
-                     "%s/%s: by the metadata no replica of broker %d, or of a topic "
-                     "that is deleted",
+            if (is_assigned(p, s, f)) continue;
+            plan_add(&p->left_out,
+                     "%s/%s: the replica is not assigned to broker %d, or its topic is deleted",
                      s->path, f->name, s->node_id);
         }
         for (size_t k = 0; k < s->others.count; k++)
-            plan_say(&p->left_out, "%s/%s: no living replica's", s->path, s->others.at[k]);
+            plan_add(&p->left_out, "%s/%s: not an active replica", s->path, s->others.at[k]);
     }
 }
 
@@ -384,7 +377,7 @@ void plan_topics(struct plan *p)
     for (size_t i = 0; i < p->options->without.count; i++) {
         const char *name = p->options->without.at[i];
         if (kafka_topic_by_name(&p->metadata, name) == NULL)
-            plan_say(&p->refused, "--without %s: there is no such topic", name);
+            plan_add(&p->errors, "--without %s: there is no such topic", name);
     }
-    name_strangers(p);
+    report_strays(p);
 }

@@ -7,13 +7,12 @@
 #include <string.h>
 
 #include "cli/text.h"
-#include "common/check.h"
 #include "journal/scan.h"
 
 #define MARKER_ABORT 0
 #define MARKER_COMMIT 1
 
-struct looking {
+struct replica_scanner {
     struct replica *r;
     struct fs *fs;
     const char *directory;
@@ -24,7 +23,7 @@ struct looking {
 static int fault(struct replica *r, int rc, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 
-/* The first one counts. */
+/* Records an error. Only the first is kept. */
 static int fault(struct replica *r, int rc, const char *format, ...)
 {
     if (r->why[0] != 0) return rc;
@@ -35,9 +34,9 @@ static int fault(struct replica *r, int rc, const char *format, ...)
     return rc;
 }
 
-static void see(void *arg, const struct fs_entry *entry)
+static void visit_entry(void *arg, const struct fs_entry *entry)
 {
-    struct looking *l = arg;
+    struct replica_scanner *l = arg;
     int64_t base = 0;
     size_t size = strlen(entry->name);
     if (entry->is_dir || size <= 20 || strspn(entry->name, "0123456789") != 20) return;
@@ -55,12 +54,12 @@ static struct open_producer *find_open(const struct replica *r, int64_t id)
     return p;
 }
 
-static void undo(struct replica *r, const struct open_producer *p)
+static void add_uncommitted(struct replica *r, const struct open_producer *p)
 {
-    for (uint32_t i = 0; i < p->batches.count; i++) bases_add(&r->undone, p->batches.items[i]);
+    for (uint32_t i = 0; i < p->batches.count; i++) bases_add(&r->uncommitted, p->batches.items[i]);
 }
 
-static void close_open(struct replica *r, struct open_producer *p)
+static void end_transaction(struct replica *r, struct open_producer *p)
 {
     HASH_DEL(r->producers, p);
     bases_close(&p->batches);
@@ -72,19 +71,18 @@ static void note_marker(struct replica *r, const struct record_batch_header *h, 
 {
     struct record record;
     struct record_cursor cursor = kafka_batch_records(batch);
-    if (!kafka_record_next(&cursor, &record)) return; /* Compaction has left its header. */
+    if (!kafka_record_next(&cursor, &record)) return; /* Compaction left only the header. */
     struct reader key = reader_of(record.key);
     (void)read_i16(&key);
     int16_t type = read_i16(&key);
     struct open_producer *p = find_open(r, h->producer_id);
     if (!reader_ok(&key) || (type != MARKER_ABORT && type != MARKER_COMMIT)) return;
-    if (type == MARKER_COMMIT) r->committed++;
-    /* One that ends nothing here aborts records that are gone, or were elsewhere. */
+    /* A marker without an open transaction refers to deleted records or to other partitions. */
     if (type == MARKER_ABORT && p != NULL) {
         r->aborted++;
-        undo(r, p);
+        add_uncommitted(r, p);
     }
-    if (p != NULL) close_open(r, p);
+    if (p != NULL) end_transaction(r, p);
 }
 
 static void note_transaction(struct replica *r, const struct record_batch_header *h,
@@ -107,7 +105,7 @@ static void note_transaction(struct replica *r, const struct record_batch_header
 
 /* ---- Segments ---- */
 
-/* Offsets from r->end on have no batch. */
+/* Records a gap from r->end to `end`. */
 static void note_hole(struct replica *r, int64_t end)
 {
     if (end <= r->end) return;
@@ -116,14 +114,15 @@ static void note_hole(struct replica *r, int64_t end)
     r->end = end;
 }
 
-/* Kafka moves the first epoch up to where the log starts before it deletes what lies below. */
-static void note_gone(struct looking *l, int64_t log_start)
+/* Detects lost segments at the start. Kafka advances the first epoch's start offset to the log
+ * start offset before it deletes segments. */
+static void note_lost_prefix(struct replica_scanner *l, int64_t log_start)
 {
     struct epochs e = {0};
     if (files_load_epochs(l->fs, l->directory, &e) == 0 && e.count > 0) {
         int64_t first = e.items[0].start_offset, base = l->logs.items[0];
         if (first < log_start) first = log_start;
-        if (first < base) l->r->gone = base - first;
+        if (first < base) l->r->lost_prefix = base - first;
     }
     epochs_close(&e);
 }
@@ -132,7 +131,6 @@ static void note_batch(struct replica *r, struct replica_segment *x, const struc
 {
     const struct record_batch_header *h = &s->header;
     note_hole(r, h->base_offset);
-    r->batches++;
     r->bytes += s->batch_bytes;
     if (!batch_is_control(h)) r->records += h->record_count;
     note_transaction(r, h, s->batch);
@@ -141,8 +139,8 @@ static void note_batch(struct replica *r, struct replica_segment *x, const struc
     x->end = r->end = batch_last_offset(h) + 1;
 }
 
-/* Reads one segment as far as it is sound. */
-static int look_at(struct looking *l, int64_t base, int64_t next_base)
+/* Scans one segment up to its first invalid batch. */
+static int scan_segment(struct replica_scanner *l, int64_t base, int64_t next_base)
 {
     struct replica *r = l->r;
     struct replica_segment *x = &r->segments[r->count++];
@@ -156,7 +154,7 @@ static int look_at(struct looking *l, int64_t base, int64_t next_base)
         return fault(r, rc, "%s cannot be read: %s", path.text, err_text(rc));
     }
     struct scan s = scan_of(source, base, 0, x->file_bytes, base > r->end ? base : r->end);
-    s.is_whole = true;
+    s.reads_records = true;
     const char *what = NULL;
     while ((rc = scan_next(&s)) == 1) {
         if (kafka_batch_check_crc(s.batch) != BATCH_OK) {
@@ -171,7 +169,7 @@ static int look_at(struct looking *l, int64_t base, int64_t next_base)
                     x->size, x->file_bytes, r->end, what);
         bool is_last = next_base < 0;
         r->is_torn = is_last;
-        r->is_broken = !is_last || s.fault == BATCH_OLD_MAGIC;
+        r->is_corrupt = !is_last || s.fault == BATCH_OLD_MAGIC;
         rc = 0;
     } else if (rc < 0) {
         (void)fault(r, rc, "%s cannot be read: %s", path.text, err_text(rc));
@@ -179,14 +177,14 @@ static int look_at(struct looking *l, int64_t base, int64_t next_base)
     scan_close(&s);
     l->fs->ops->close(l->fs, source.file);
     if (rc == 0 && what == NULL && next_base >= 0 && x->end > next_base) {
-        r->is_broken = true;
+        r->is_corrupt = true;
         (void)fault(r, 0, "%s ends at offset %" PRId64 ", and the next segment begins at %" PRId64,
                     path.text, x->end, next_base);
     }
     return rc;
 }
 
-static int look_at_all(struct looking *l, int64_t log_start)
+static int scan_segments(struct replica_scanner *l, int64_t log_start)
 {
     struct replica *r = l->r;
     uint32_t first = 0;
@@ -194,36 +192,37 @@ static int look_at_all(struct looking *l, int64_t log_start)
     if (l->logs.count == 0) return 0;
     r->segments = get_memory((l->logs.count - first) * sizeof *r->segments);
     r->start = r->end = l->logs.items[first];
-    note_gone(l, log_start);
-    for (uint32_t i = first; i < l->logs.count && !r->is_broken; i++) {
+    note_lost_prefix(l, log_start);
+    for (uint32_t i = first; i < l->logs.count && !r->is_corrupt; i++) {
         bool is_last = i + 1 == l->logs.count;
-        int rc = look_at(l, l->logs.items[i], is_last ? -1 : l->logs.items[i + 1]);
+        int rc = scan_segment(l, l->logs.items[i], is_last ? -1 : l->logs.items[i + 1]);
         if (rc != 0) return rc;
-        /* Offsets that a segment ends without were used. */
-        if (!is_last && !r->is_broken) note_hole(r, l->logs.items[i + 1]);
+        /* A gap at the end of a segment counts, too. */
+        if (!is_last && !r->is_corrupt) note_hole(r, l->logs.items[i + 1]);
     }
     if (r->start < log_start) r->start = log_start < r->end ? log_start : r->end;
     return 0;
 }
 
-int replica_look(struct replica *r, struct fs *fs, const char *directory, int64_t log_start)
+int replica_scan(struct replica *r, struct fs *fs, const char *directory, int64_t log_start)
 {
-    struct looking l = {.r = r, .fs = fs, .directory = directory};
+    struct replica_scanner l = {.r = r, .fs = fs, .directory = directory};
     r->epoch = -1;
-    int rc = fs->ops->list(fs, directory, see, &l);
+    int rc = fs->ops->list(fs, directory, visit_entry, &l);
     bases_sort(&l.logs);
     if (rc != 0) {
         (void)fault(r, rc, "%s cannot be listed: %s", directory, err_text(rc));
     } else if (l.swap[0] != 0) {
-        r->is_broken = true;
+        r->is_corrupt = true;
         (void)fault(r, 0,
-                    "%s/%s: Kafka was interrupted in a compaction; start and stop its broker once",
+                    "%s/%s: a compaction was interrupted; start and stop the Kafka broker once",
                     directory, l.swap);
     } else {
-        rc = look_at_all(&l, log_start);
+        rc = scan_segments(&l, log_start);
     }
-    for (const struct open_producer *p = r->producers; p != NULL; p = p->hh.next) undo(r, p);
-    bases_sort(&r->undone);
+    for (const struct open_producer *p = r->producers; p != NULL; p = p->hh.next)
+        add_uncommitted(r, p);
+    bases_sort(&r->uncommitted);
     bases_close(&l.logs);
     return rc;
 }
@@ -237,7 +236,7 @@ void replica_close(struct replica *r)
         bases_close(&p->batches);
         free(p);
     }
-    bases_close(&r->undone);
+    bases_close(&r->uncommitted);
     free(r->segments);
     *r = (struct replica){0};
 }

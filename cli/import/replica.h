@@ -1,6 +1,6 @@
 /* replica.h -- reads a partition's directory that Kafka wrote: its segments, the end offset of its
- * valid batches, and what cannot be imported unchanged. Used by the import. It changes no file, and
- * relies on checksums and increasing offsets. */
+ * valid batches, and what cannot be imported unchanged. The planner calls it on the main thread and
+ * owns the result. It changes no file, and relies on checksums and increasing offsets. */
 #ifndef CLI_IMPORT_REPLICA_H
 #define CLI_IMPORT_REPLICA_H
 
@@ -35,25 +35,23 @@ struct replica {
     int64_t end;
     int32_t epoch; /* Of the last batch; -1: there is none. */
     uint64_t bytes;
-    uint64_t batches;
-    int64_t records;    /* Existing records, without those of control batches. */
-    int64_t gone;       /* Offsets before the first segment that its leader epochs cover. */
-    int64_t holes;      /* Missing offsets between its batches. */
-    int64_t hole_at;    /* The first missing offset. */
-    int64_t committed;  /* Commit markers. */
-    int64_t aborted;    /* Abort markers of transactions whose records exist. */
-    int64_t open_count; /* Open transactions. */
-    bool is_torn;       /* The last segment ends with an invalid batch. */
-    bool is_broken;     /* It is corrupt before the last segment, or has an old format. */
+    int64_t records;            /* Existing records, without those of control batches. */
+    int64_t lost_prefix;        /* Offsets before the first segment that its leader epochs cover. */
+    int64_t holes;              /* Missing offsets between its batches. */
+    int64_t hole_at;            /* The first missing offset. */
+    int64_t aborted;            /* Abort markers of transactions whose records exist. */
+    int64_t open_count;         /* Open transactions. */
+    bool is_torn;               /* The last segment ends with an invalid batch. */
+    bool is_corrupt;            /* It is corrupt before the last segment, or has an old format. */
     char why[REPLICA_WHY_SIZE]; /* What is corrupt, and where. */
     struct open_producer *producers;
-    struct bases undone; /* Base offsets of batches without a committed transaction, ascending. */
+    struct bases uncommitted; /* Base offsets of aborted and open batches, ascending. */
 };
 
 /* Reads the directory. Segments below `log_start` (-1: unknown) are deleted ones and are not read.
  * 0: errors of the log are in *r. -ERR_X: the directory cannot be read, and r->why is a
  * description. */
-MUST_USE int replica_look(struct replica *r, struct fs *fs, const char *directory,
+MUST_USE int replica_scan(struct replica *r, struct fs *fs, const char *directory,
                           int64_t log_start);
 void replica_close(struct replica *r);
 

@@ -2,7 +2,6 @@
 
 #include <inttypes.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "cli/json.h"
@@ -33,13 +32,13 @@ static uint32_t settings_of(const struct plan *p, const struct topic_plan *t)
     return count;
 }
 
-/* What its replicas that are taken agree on as far as they go: the widest of them. */
-static const struct replica *widest(const struct partition_plan *x)
+/* Returns the imported replica with the highest log end offset. */
+static const struct replica *longest_log(const struct partition_plan *x)
 {
     const struct replica *best = NULL;
     for (uint32_t i = 0; i < x->replica_count; i++) {
         const struct replica_plan *r = &x->replicas[i];
-        if (r->is_taken && (best == NULL || r->look.end > best->end)) best = &r->look;
+        if (r->is_imported && (best == NULL || r->log.end > best->end)) best = &r->log;
     }
     return best;
 }
@@ -49,33 +48,33 @@ static const struct replica *widest(const struct partition_plan *x)
 static void print_replica(const struct partition_plan *x, const struct replica_plan *r)
 {
     char size[32];
-    report_bytes(r->look.bytes, size);
-    const char *role = id_set_has(&x->hopes, r->broker) ? "may lead"
-                       : r->is_taken                    ? "follows"
-                                                        : "fetches all anew";
-    if (r->is_taken)
+    report_bytes(r->log.bytes, size);
+    const char *role = id_set_has(&x->candidates, r->broker) ? "eligible leader"
+                       : r->is_imported                      ? "follower"
+                                                             : "fetches from the leader";
+    if (r->is_imported)
         printf("      broker %d: %s in %u segments, offsets %" PRId64 " to %" PRId64
                ", epoch %d; %s\n",
-               r->broker, size, r->look.count, r->look.start, r->look.end, r->look.epoch, role);
+               r->broker, size, r->log.count, r->log.start, r->log.end, r->log.epoch, role);
     else
-        printf("      broker %d: nothing; %s\n", r->broker, role);
-    if (r->why[0] != 0) printf("        %s%s\n", r->is_taken ? "not taken: " : "", r->why);
+        printf("      broker %d: not imported; %s\n", r->broker, role);
+    if (r->why[0] != 0) printf("        %s%s\n", r->is_imported ? "truncated: " : "", r->why);
 }
 
 static void print_topic(const struct plan *p, const struct topic_plan *t)
 {
     char id[UUID_TEXT_SIZE];
     uuid_to_text(t->kafka->id, id);
-    printf("  %s  id %s, %u partitions, %u settings\n", t->kafka->name, id, t->partition_count,
+    printf("  %s  id %s, %u partitions, %u configs\n", t->kafka->name, id, t->partition_count,
            settings_of(p, t));
     for (uint32_t i = 0; i < t->partition_count; i++) {
         const struct partition_plan *x = &t->partitions[i];
-        const struct replica *w = widest(x);
+        const struct replica *w = longest_log(x);
         printf("    %s-%u: leader epoch %d", t->kafka->name, i, x->kafka->leader_epoch);
         if (w != NULL)
             printf(", offsets %" PRId64 " to %" PRId64 ", %" PRId64 " records", w->start, w->end,
                    w->records);
-        if (x->watermark >= 0) printf(", watermark at least %" PRId64, x->watermark);
+        if (x->watermark >= 0) printf(", high watermark at least %" PRId64, x->watermark);
         putchar('\n');
         for (uint32_t k = 0; k < x->replica_count; k++) print_replica(x, &x->replicas[k]);
     }
@@ -95,28 +94,28 @@ static void print_nodes(const struct plan *p)
         if (s->is_broker)
             printf("  broker %d: %s -> %s\n", s->node_id, s->path, s->to);
         else
-            printf("  node %d: %s, for its metadata\n", s->node_id, s->path);
+            printf("  node %d: %s (metadata only)\n", s->node_id, s->path);
     }
-    printf("  controllers: %" PRId64 " new ones in %s, each with all of the metadata\n",
+    printf("  controllers: %" PRId64 " new in %s, each with a copy of the metadata\n",
            p->options->controllers, p->options->to);
 }
 
 void report_text(const struct plan *p)
 {
     if (p->metadata_source != NULL) {
-        printf("cluster %s of Apache Kafka, metadata.version %d, up to offset %" PRId64
-               " of epoch %d (%s)\n",
-               p->metadata_source->cluster_id, p->metadata.metadata_version, p->reach.end,
-               p->reach.epoch, p->metadata_source->path);
+        printf("Apache Kafka cluster %s, metadata.version %d, metadata log end offset %" PRId64
+               ", epoch %d (%s)\n",
+               p->metadata_source->cluster_id, p->metadata.metadata_version, p->extent.end,
+               p->extent.epoch, p->metadata_source->path);
         print_nodes(p);
     }
-    if (p->topic_count > 0) puts("topics");
+    if (p->topic_count > 0) puts("TOPICS");
     for (uint32_t i = 0; i < p->topic_count; i++) {
         if (p->topics[i].left_out == NULL) print_topic(p, &p->topics[i]);
     }
-    print_list("left out", &p->left_out);
-    print_list("to know", &p->notes);
-    print_list("in the way", &p->refused);
+    print_list("SKIPPED", &p->left_out);
+    print_list("NOTES", &p->notes);
+    print_list("ERRORS", &p->errors);
 }
 
 /* ---- JSON ---- */
@@ -137,15 +136,15 @@ static json_t *replica_json(const struct partition_plan *x, const struct replica
 {
     json_t *out = json_object();
     json_object_set_new(out, "broker", json_integer(r->broker));
-    json_object_set_new(out, "taken", json_boolean(r->is_taken));
-    json_object_set_new(out, "may_lead", json_boolean(id_set_has(&x->hopes, r->broker)));
+    json_object_set_new(out, "taken", json_boolean(r->is_imported));
+    json_object_set_new(out, "may_lead", json_boolean(id_set_has(&x->candidates, r->broker)));
     if (r->directory != NULL) {
-        json_object_set_new(out, "bytes", json_integer((json_int_t)r->look.bytes));
-        json_object_set_new(out, "segments", json_integer(r->look.count));
-        json_object_set_new(out, "start", json_integer(r->look.start));
-        json_object_set_new(out, "end", json_integer(r->look.end));
-        json_object_set_new(out, "records", json_integer(r->look.records));
-        json_object_set_new(out, "epoch", json_integer(r->look.epoch));
+        json_object_set_new(out, "bytes", json_integer((json_int_t)r->log.bytes));
+        json_object_set_new(out, "segments", json_integer(r->log.count));
+        json_object_set_new(out, "start", json_integer(r->log.start));
+        json_object_set_new(out, "end", json_integer(r->log.end));
+        json_object_set_new(out, "records", json_integer(r->log.records));
+        json_object_set_new(out, "epoch", json_integer(r->log.epoch));
     }
     if (r->why[0] != 0) json_object_set_new(out, "why", readable(r->why));
     return out;
@@ -181,7 +180,7 @@ void report_json(const struct plan *p, bool is_done)
     if (p->metadata_source != NULL) {
         json_object_set_new(out, "cluster", json_string(p->metadata_source->cluster_id));
         json_object_set_new(out, "metadata_version", json_integer(p->metadata.metadata_version));
-        json_object_set_new(out, "metadata_end", json_integer(p->reach.end));
+        json_object_set_new(out, "metadata_end", json_integer(p->extent.end));
     }
     for (uint32_t i = 0; i < p->source_count; i++) {
         const struct source *s = &p->sources[i];
@@ -200,7 +199,7 @@ void report_json(const struct plan *p, bool is_done)
     json_object_set_new(out, "settings", json_integer(p->setting_count));
     json_object_set_new(out, "left_out", list_of(&p->left_out));
     json_object_set_new(out, "notes", list_of(&p->notes));
-    json_object_set_new(out, "in_the_way", list_of(&p->refused));
+    json_object_set_new(out, "in_the_way", list_of(&p->errors));
     json_print(out);
     json_decref(out);
 }

@@ -13,7 +13,6 @@
 #include <unistd.h>
 
 #include "cli/import/metadata.h"
-#include "common/check.h"
 #include "common/text.h"
 
 #define SMALL_MAX_BYTES 4096
@@ -32,7 +31,7 @@ static int refuse(char why[SOURCE_WHY_SIZE], int rc, const char *format, ...)
     return rc;
 }
 
-/* ---- Whose it is ---- */
+/* ---- Node identity ---- */
 
 /* Writes the value of "key=" into `out`. */
 static bool property(const char *text, const char *key, char *out, size_t size)
@@ -50,24 +49,25 @@ static bool property(const char *text, const char *key, char *out, size_t size)
     return false;
 }
 
-static int take_properties(struct source *s, const char *text, char why[SOURCE_WHY_SIZE])
+static int parse_properties(struct source *s, const char *text, char why[SOURCE_WHY_SIZE])
 {
     char value[128];
     int64_t node = -1, version = -1;
     if (property(text, "may.vote", value, sizeof value)) s->is_jackdaws = true;
     if (!property(text, "version", value, sizeof value) ||
         !text_to_i64(slice_of_text(value), &version) || version > META_VERSION_MAX)
-        return refuse(why, -ERR_UNSUPPORTED,
-                      "%s: meta.properties is not of version 0 or 1: a newer Kafka wrote it",
-                      s->path);
+        return refuse(
+            why, -ERR_UNSUPPORTED,
+            "%s: meta.properties is from a newer Kafka; only versions 0 and 1 are supported",
+            s->path);
     bool has_node = property(text, "node.id", value, sizeof value) ||
                     property(text, "broker.id", value, sizeof value);
     if (!has_node || !text_to_i64(slice_of_text(value), &node) || node < 0 || node > INT32_MAX)
-        return refuse(why, -ERR_INVALID, "%s: meta.properties says no node.id", s->path);
+        return refuse(why, -ERR_INVALID, "%s: meta.properties has no valid node.id", s->path);
     s->node_id = (int32_t)node;
     bool has_cluster = property(text, "cluster.id", value, sizeof value);
     if (!has_cluster || strlen(value) != META_CLUSTER_ID_SIZE)
-        return refuse(why, -ERR_INVALID, "%s: meta.properties says no cluster.id of %d characters",
+        return refuse(why, -ERR_INVALID, "%s: meta.properties has no cluster.id of %d characters",
                       s->path, META_CLUSTER_ID_SIZE);
     memcpy(s->cluster_id, value, sizeof s->cluster_id);
     bool has_id = property(text, "directory.id", value, sizeof value);
@@ -84,16 +84,16 @@ static int read_properties(struct source *s, struct fs *fs, char why[SOURCE_WHY_
     int rc = fs_read_file(fs, path, SMALL_MAX_BYTES, &text, &size);
     if (rc == -ERR_ABSENT)
         return refuse(why, rc,
-                      "%s has no meta.properties: it is none of Kafka's log.dirs (or a folder "
-                      "above or below one)",
+                      "%s has no meta.properties; specify an entry of Kafka's log.dirs, not its "
+                      "parent or a subdirectory",
                       s->path);
     if (rc != 0) return refuse(why, rc, "%s cannot be read: %s", path, err_text(rc));
-    rc = take_properties(s, (const char *)text, why);
+    rc = parse_properties(s, (const char *)text, why);
     free(text);
     return rc;
 }
 
-/* Kafka holds a lock on it as long as it runs. */
+/* A running Kafka node holds a lock on the file .lock. */
 static int check_lock(const struct source *s, char why[SOURCE_WHY_SIZE])
 {
     char path[FS_PATH_MAX];
@@ -108,7 +108,7 @@ static int check_lock(const struct source *s, char why[SOURCE_WHY_SIZE])
                   (long)lock.l_pid, s->node_id);
 }
 
-/* ---- What lies in it ---- */
+/* ---- Replica directories ---- */
 
 static bool directory_name(const char *name, struct source_directory *out)
 {
@@ -124,11 +124,11 @@ static bool directory_name(const char *name, struct source_directory *out)
     return true;
 }
 
-static void see(void *arg, const struct fs_entry *entry)
+static void visit_entry(void *arg, const struct fs_entry *entry)
 {
     struct source *s = arg;
     struct source_directory f;
-    if (strcmp(entry->name, ".kafka_cleanshutdown") == 0) s->was_stopped = true;
+    if (strcmp(entry->name, ".kafka_cleanshutdown") == 0) s->has_clean_shutdown = true;
     if (strncmp(entry->name, ".jackdaw-", strlen(".jackdaw-")) == 0) s->is_jackdaws = true;
     if (!entry->is_dir || strcmp(entry->name, "lost+found") == 0) return;
     if (strcmp(entry->name, METADATA_DIRECTORY) == 0) {
@@ -158,28 +158,28 @@ static int identify(struct source *s, struct fs *fs, struct source_directory *f,
     int got = sscanf((const char *)text, "version: %d topic_id: %63s", &version, id);
     free(text);
     if (got == 2 && version == 0 && uuid_from_text(id, &f->id)) return 0;
-    return refuse(why, -ERR_UNSUPPORTED, "%s does not say a topic's id in version 0", path);
+    return refuse(why, -ERR_UNSUPPORTED, "%s has no valid topic id, or its version is not 0", path);
 }
 
-/* ---- What its checkpoints say ---- */
+/* ---- Checkpoints ---- */
 
-static struct source_mark *mark_of(struct source *s, const char *topic, int32_t number)
+static struct source_offsets *offsets_of(struct source *s, const char *topic, int32_t number)
 {
     char key[META_NAME_MAX + 16];
-    struct source_mark *m = NULL;
+    struct source_offsets *m = NULL;
     (void)snprintf(key, sizeof key, "%s %d", topic, number);
-    HASH_FIND_STR(s->marks, key, m);
+    HASH_FIND_STR(s->checkpoints, key, m);
     if (m != NULL) return m;
     m = get_memory(sizeof *m);
-    *m = (struct source_mark){
+    *m = (struct source_offsets){
         .watermark = SOURCE_NONE, .log_start = SOURCE_NONE, .cleaned = SOURCE_NONE};
     memcpy(m->key, key, sizeof key);
-    HASH_ADD_STR(s->marks, key, m);
+    HASH_ADD_STR(s->checkpoints, key, m);
     return m;
 }
 
-static int read_marks(struct source *s, struct fs *fs, const char *name, size_t field,
-                      char why[SOURCE_WHY_SIZE])
+static int read_checkpoint(struct source *s, struct fs *fs, const char *name, size_t field,
+                           char why[SOURCE_WHY_SIZE])
 {
     char path[FS_PATH_MAX];
     uint8_t *text = NULL;
@@ -188,7 +188,7 @@ static int read_marks(struct source *s, struct fs *fs, const char *name, size_t 
     int rc = fs_read_file(fs, path, CHECKPOINT_MAX_BYTES, &text, &size);
     if (rc == -ERR_ABSENT) return 0;
     if (rc != 0) return refuse(why, rc, "%s cannot be read: %s", path, err_text(rc));
-    if (size == 0) { /* Kafka makes the file when it starts, and writes to it later. */
+    if (size == 0) { /* Kafka creates the file at startup and writes it later. */
         free(text);
         return 0;
     }
@@ -206,25 +206,26 @@ static int read_marks(struct source *s, struct fs *fs, const char *name, size_t 
         int32_t number;
         int64_t offset;
         good = sscanf(line, "%249s %d %" SCNd64, topic, &number, &offset) == 3 && offset >= 0;
-        if (good) memcpy((uint8_t *)mark_of(s, topic, number) + field, &offset, sizeof offset);
+        if (good) memcpy((uint8_t *)offsets_of(s, topic, number) + field, &offset, sizeof offset);
         seen++;
         line = strchr(line, '\n');
         if (line != NULL) line++;
     }
     free(text);
     if (good && seen == count) return 0;
-    return refuse(why, -ERR_CORRUPT, "%s does not parse as a checkpoint of version 0", path);
+    return refuse(why, -ERR_CORRUPT, "%s is not a valid version 0 checkpoint file", path);
 }
 
-static const struct source_mark none = {
+static const struct source_offsets none = {
     .watermark = SOURCE_NONE, .log_start = SOURCE_NONE, .cleaned = SOURCE_NONE};
 
-const struct source_mark *source_mark_of(const struct source *s, const char *topic, int32_t number)
+const struct source_offsets *source_offsets_of(const struct source *s, const char *topic,
+                                               int32_t number)
 {
     char key[META_NAME_MAX + 16];
-    struct source_mark *m = NULL;
+    struct source_offsets *m = NULL;
     (void)snprintf(key, sizeof key, "%s %d", topic, number);
-    HASH_FIND_STR(s->marks, key, m);
+    HASH_FIND_STR(s->checkpoints, key, m);
     return m == NULL ? &none : m;
 }
 
@@ -243,7 +244,7 @@ const struct source_directory *source_directory_of(const struct source *s, const
     return bsearch(&key, s->directories, s->directory_count, sizeof key, by_name);
 }
 
-/* ---- All of it ---- */
+/* ---- Open and close ---- */
 
 int source_open(struct source *s, struct fs *fs, const char *path, char why[SOURCE_WHY_SIZE])
 {
@@ -251,7 +252,7 @@ int source_open(struct source *s, struct fs *fs, const char *path, char why[SOUR
     struct stat st;
     if (realpath(path, resolved) == NULL || stat(resolved, &st) != 0)
         return refuse(why, -ERR_ABSENT, "%s: %s", path, strerror(errno));
-    if (!S_ISDIR(st.st_mode)) return refuse(why, -ERR_INVALID, "%s is not a folder", path);
+    if (!S_ISDIR(st.st_mode)) return refuse(why, -ERR_INVALID, "%s is not a directory", path);
     if (strlen(resolved) >= sizeof s->path)
         return refuse(why, -ERR_LIMIT, "%s: the path is too long", path);
     memcpy(s->path, resolved, strlen(resolved) + 1);
@@ -259,10 +260,11 @@ int source_open(struct source *s, struct fs *fs, const char *path, char why[SOUR
     int rc = read_properties(s, fs, why);
     if (rc == 0) rc = check_lock(s, why);
     if (rc != 0) return rc;
-    rc = fs->ops->list(fs, s->path, see, s);
+    rc = fs->ops->list(fs, s->path, visit_entry, s);
     if (rc != 0) return refuse(why, rc, "%s cannot be listed: %s", s->path, err_text(rc));
     if (s->is_jackdaws)
-        return refuse(why, -ERR_INVALID, "%s is a folder of Jackdaw, and not of Kafka", s->path);
+        return refuse(why, -ERR_INVALID, "%s is a Jackdaw directory, not a Kafka directory",
+                      s->path);
     if (s->directory_count > 0)
         qsort(s->directories, s->directory_count, sizeof *s->directories, by_name);
     for (uint32_t i = 0; rc == 0 && i < s->directory_count; i++)
@@ -272,21 +274,21 @@ int source_open(struct source *s, struct fs *fs, const char *path, char why[SOUR
         const char *name;
         size_t field;
     } files[] = {
-        {"replication-offset-checkpoint", offsetof(struct source_mark, watermark)},
-        {"log-start-offset-checkpoint", offsetof(struct source_mark, log_start)},
-        {"cleaner-offset-checkpoint", offsetof(struct source_mark, cleaned)},
+        {"replication-offset-checkpoint", offsetof(struct source_offsets, watermark)},
+        {"log-start-offset-checkpoint", offsetof(struct source_offsets, log_start)},
+        {"cleaner-offset-checkpoint", offsetof(struct source_offsets, cleaned)},
     };
     for (size_t i = 0; rc == 0 && i < sizeof files / sizeof files[0]; i++)
-        rc = read_marks(s, fs, files[i].name, files[i].field, why);
+        rc = read_checkpoint(s, fs, files[i].name, files[i].field, why);
     return rc;
 }
 
 void source_close(struct source *s)
 {
-    struct source_mark *m, *next;
-    HASH_ITER(hh, s->marks, m, next)
+    struct source_offsets *m, *next;
+    HASH_ITER(hh, s->checkpoints, m, next)
     {
-        HASH_DEL(s->marks, m);
+        HASH_DEL(s->checkpoints, m);
         free(m);
     }
     strings_close(&s->others);

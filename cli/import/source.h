@@ -1,5 +1,6 @@
 /* source.h -- reads one directory of Apache Kafka's log.dirs: its node, its partitions and its
- * checkpoints. It never changes a file there. */
+ * checkpoints. It never changes a file there. The planner calls it on the main thread and owns each
+ * source. */
 #ifndef CLI_IMPORT_SOURCE_H
 #define CLI_IMPORT_SOURCE_H
 
@@ -13,7 +14,7 @@
 #define SOURCE_NONE (-1)
 
 /* The offsets of a partition in the checkpoint files; SOURCE_NONE: not in the file. */
-struct source_mark {
+struct source_offsets {
     int64_t watermark;
     int64_t log_start;
     int64_t cleaned;
@@ -35,13 +36,13 @@ struct source {
     char cluster_id[META_CLUSTER_ID_SIZE + 1];
     struct uuid id; /* directory.id; zero: unknown. */
     bool has_metadata;
-    bool was_stopped; /* Kafka's clean shutdown file exists. */
-    bool is_jackdaws; /* The directory is Jackdaw's, not Kafka's. */
-    bool is_broker;   /* The metadata has its node as a broker. */
+    bool has_clean_shutdown; /* Kafka's clean shutdown file exists. */
+    bool is_jackdaws;        /* The directory is Jackdaw's, not Kafka's. */
+    bool is_broker;          /* The metadata has its node as a broker. */
     struct source_directory *directories;
     uint32_t directory_count;
     struct strings others; /* Names of directories that are not active replicas. */
-    struct source_mark *marks;
+    struct source_offsets *checkpoints;
 };
 
 /* *s must be zeroed. Returns 0, or an error with a description in `why`. */
@@ -50,7 +51,8 @@ MUST_USE int source_open(struct source *s, struct fs *fs, const char *path,
 void source_close(struct source *s);
 
 /* Never NULL: all offsets are SOURCE_NONE if no file has the partition. */
-const struct source_mark *source_mark_of(const struct source *s, const char *topic, int32_t number);
+const struct source_offsets *source_offsets_of(const struct source *s, const char *topic,
+                                               int32_t number);
 const struct source_directory *source_directory_of(const struct source *s, const char *topic,
                                                    int32_t number);
 

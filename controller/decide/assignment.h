@@ -8,7 +8,7 @@
 /* Takes the assignment into `out`. It is valid if all brokers are registered, none is listed twice,
  * at least one is alive, and there are `replica_count` of them (0: any number). Otherwise the
  * refusal is INVALID_REPLICA_ASSIGNMENT with the reason. */
-struct refusal assignment_take(const struct meta_image *image, const struct array *broker_ids,
-                               uint32_t replica_count, struct id_set *out, struct decision *d);
+struct refusal assignment_parse(const struct meta_image *image, const struct array *broker_ids,
+                                uint32_t replica_count, struct id_set *out, struct decision *d);
 
 #endif

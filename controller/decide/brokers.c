@@ -1,6 +1,7 @@
 #include "controller/decide/brokers.h"
 
 #include "common/check.h"
+#include "controller/decide/leader_election.h"
 #include "controller/decide/partitions.h"
 #include "controller/decide/seeds.h"
 #include "proto/kafka_errors.h"
@@ -11,7 +12,7 @@ static bool is_waited_for(const struct meta_image *image, const struct meta_part
                           int32_t id)
 {
     return id_set_has(&p->replicas, id) && p->successor.count == 0 &&
-           partition_is_on_the_move(image, p);
+           partition_is_handing_over(image, p);
 }
 
 /* A broker that is removed from its ISRs, and the state of its logs. */
@@ -22,30 +23,30 @@ struct departure {
     bool is_empty; /* ... and its logs are empty. */
 };
 
-static bool is_concerned(const struct meta_image *image, const struct meta_partition *p,
-                         const struct departure *from)
+static bool is_affected(const struct meta_image *image, const struct meta_partition *p,
+                        const struct departure *from)
 {
     bool was_in = id_set_has(&p->isr, from->id) || p->leader == from->id;
     if (!from->keep) was_in = was_in || id_set_has(&p->elr, from->id);
     if (from->is_empty) was_in = was_in || id_set_has(&p->last_known_elr, from->id);
-    bool has_news = from->is_new && id_set_has(&p->offline, from->id);
-    return was_in || has_news || is_waited_for(image, p, from->id);
+    bool was_offline = from->is_new && id_set_has(&p->offline, from->id);
+    return was_in || was_offline || is_waited_for(image, p, from->id);
 }
 
 /* Removes the broker from all partitions in whose ISR, ELR or leadership it takes part, or may do
  * so. */
-static void drop_everywhere(const struct meta_image *image, const struct departure *from,
-                            struct decision *d)
+static void remove_from_partitions(const struct meta_image *image, const struct departure *from,
+                                   struct decision *d)
 {
     for (const struct meta_topic *t = image->topics_by_name; t != NULL; t = t->by_name.next) {
         for (uint32_t i = 0; i < t->partition_count; i++) {
-            if (!is_concerned(image, &t->partitions[i], from)) continue;
+            if (!is_affected(image, &t->partitions[i], from)) continue;
 
             struct partition_change c = partition_change_of(image, t, (int32_t)i);
-            c.gone = from->id;
+            c.fencing = from->id;
             if (from->is_new) (void)id_set_remove(&c.to.offline, from->id);
-            partition_drop(&c, from->id, from->keep);
-            if (from->is_empty) partition_ask_all(&c, from->id);
+            partition_remove_from_isr(&c, from->id, from->keep);
+            if (from->is_empty) partition_await_all_replicas(&c, from->id);
             partition_elect(&c);
             partition_change_end(d, &c, false);
         }
@@ -62,12 +63,12 @@ static void add_state(const struct meta_broker *broker, bool fenced, bool stoppi
     r->broker_state.stopping = stopping;
 }
 
-/* Deleted topics can be restored (retired.h): a broker that starts with complete logs keeps the
- * value of its previous incarnation. */
-static int64_t whole_since(const struct meta_image *image, const struct rpc_msg *request)
+/* Deleted topics can be restored (deleted_topics.h): a broker that starts with complete logs keeps
+ * the value of its previous incarnation. */
+static int64_t intact_since(const struct meta_image *image, const struct rpc_msg *request)
 {
     const struct meta_broker *before = meta_broker_find(image, request->register_broker.id);
-    return before != NULL && request->register_broker.is_log_whole ? before->whole_since : 0;
+    return before != NULL && request->register_broker.is_log_intact ? before->intact_since : 0;
 }
 
 static void add_broker(const struct meta_image *image, const struct rpc_msg *request,
@@ -85,7 +86,7 @@ static void add_broker(const struct meta_image *image, const struct rpc_msg *req
         r->broker.listeners[i] = request->register_broker.listeners[i];
     r->broker.replication_listener = request->register_broker.replication_listener;
     r->broker.version = request->register_broker.version;
-    r->broker.whole_since = whole_since(image, request);
+    r->broker.intact_since = intact_since(image, request);
 }
 
 int16_t decide_register(const struct meta_image *image, const struct rpc_msg *request,
@@ -96,32 +97,32 @@ int16_t decide_register(const struct meta_image *image, const struct rpc_msg *re
     int32_t id = request->register_broker.id;
     struct slice cluster = request->register_broker.cluster_id;
     if (cluster.size > 0 && !slice_equal(cluster, slice_of_text(image->cluster_id))) {
-        *text =
-            decision_say(d, "broker %d has the log folder of cluster %.*s, and this is cluster %s",
-                         id, SLICE_TEXT(cluster), image->cluster_id);
+        *text = decision_text(
+            d, "the log directory of broker %d belongs to cluster %.*s, but this is cluster %s", id,
+            SLICE_TEXT(cluster), image->cluster_id);
         return KAFKA_INCONSISTENT_CLUSTER_ID;
     }
     struct departure before = {.id = id,
-                               .keep = request->register_broker.is_log_whole,
+                               .keep = request->register_broker.is_log_intact,
                                .is_new = true,
                                .is_empty = request->register_broker.is_log_empty};
-    decision_cause(d, "broker %d registers, its log %s", id,
-                   before.keep       ? "is whole"
+    decision_cause(d, "broker %d registered; its log %s", id,
+                   before.keep       ? "is complete"
                    : before.is_empty ? "is empty"
-                                     : "may lack what it had");
+                                     : "may be incomplete");
 
     if (image->brokers == NULL)
         decide_seeds(image, request->register_broker.seeds, request->register_broker.seed_count, d);
     if (meta_broker_find(image, id) != NULL && !CANARY(register_keeps))
-        drop_everywhere(image, &before, d);
+        remove_from_partitions(image, &before, d);
     add_broker(image, request, index, d);
 
     /* The request may contain invalid values. */
     const char *why = NULL;
     struct meta_image nothing = {.index = index - 1};
     if (meta_check(&nothing, &d->records[d->count - 1], &why) != 0) {
-        *text = decision_say(d, "%s", why);
-        decision_cut(d, 0);
+        *text = decision_text(d, "%s", why);
+        decision_truncate(d, 0);
         return KAFKA_INVALID_REGISTRATION;
     }
     return KAFKA_NONE;
@@ -133,7 +134,7 @@ void decide_fence(const struct meta_image *image, int32_t id, const char *why, s
     CHECK(broker != NULL && !broker->fenced);
 
     decision_cause(d, "broker %d fenced: %s", id, why);
-    drop_everywhere(image, &(struct departure){.id = id, .keep = true}, d);
+    remove_from_partitions(image, &(struct departure){.id = id, .keep = true}, d);
     add_state(broker, true, broker->stopping, d);
 }
 
@@ -151,11 +152,11 @@ void decide_unfence(const struct meta_image *image, int32_t id, const char *why,
             const struct meta_partition *p = &t->partitions[i];
             if (p->leader != META_NOBODY || !id_set_has(&p->replicas, id)) continue;
             /* One of several eligible replicas may have more records than the others:
-             * decide_return() chooses. */
+             * decide_elr_election() chooses. */
             if (p->isr.count == 0 && p->elr.count > 1) continue;
 
             struct partition_change c = partition_change_of(image, t, (int32_t)i);
-            c.back = id;
+            c.unfencing = id;
             partition_elect(&c);
             partition_change_end(d, &c, false);
         }
@@ -174,8 +175,8 @@ static void leave(const struct meta_image *image, const struct meta_topic *t, in
     struct partition_change c = partition_change_of(image, t, number);
     c.stopping = id;
     if (p->leader != id) {
-        c.gone = id;
-        partition_drop(&c, id, true);
+        c.fencing = id;
+        partition_remove_from_isr(&c, id, true);
         partition_elect(&c);
     }
     /* The timeout starts here, even if the leader only waits: hence the new epoch. */
@@ -187,7 +188,7 @@ void decide_stop(const struct meta_image *image, int32_t id, struct decision *d)
     const struct meta_broker *broker = meta_broker_find(image, id);
     CHECK(broker != NULL && !broker->stopping);
 
-    decision_cause(d, "broker %d asks for a controlled shutdown", id);
+    decision_cause(d, "broker %d requested a controlled shutdown", id);
     add_state(broker, broker->fenced, true, d);
     for (const struct meta_topic *t = image->topics_by_name; t != NULL; t = t->by_name.next) {
         for (uint32_t i = 0; i < t->partition_count; i++) leave(image, t, (int32_t)i, id, d);

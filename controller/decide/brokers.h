@@ -19,7 +19,7 @@ void decide_fence(const struct meta_image *image, int32_t id, const char *why, s
 
 /* Unfences a broker that is alive and has applied the metadata. It becomes leader of partitions
  * that have no leader and for which it is eligible. If several replicas are eligible,
- * decide_return() (ends.h) chooses among them. */
+ * decide_elr_election() (leader_recovery.h) chooses among them. */
 void decide_unfence(const struct meta_image *image, int32_t id, const char *why,
                     struct decision *d);
 

@@ -40,7 +40,7 @@ static struct refusal check_resource(struct resource *r)
     if (r->type != CONFIG_RESOURCE_TOPIC && r->type != CONFIG_RESOURCE_BROKER &&
         r->type != CONFIG_RESOURCE_GROUP)
         return REFUSE(r->d, KAFKA_INVALID_REQUEST,
-                      "resources of type %d have no configuration here", r->type);
+                      "configuration of resource type %d is not supported", r->type);
     if (r->name.size > META_NAME_MAX)
         return REFUSE(r->d, KAFKA_INVALID_REQUEST, "the resource's name is too long");
     (void)snprintf(r->text, sizeof r->text, "%.*s", SLICE_TEXT(r->name));
@@ -89,9 +89,9 @@ static struct refusal find_key(const struct resource *r, int8_t operation, struc
         return GRANTED;
     }
     *out = broker_config_find(name);
-    bool is_idle = *out != NULL && !(*out)->has_effect && operation != CONFIG_OP_DELETE;
-    if (is_idle)
-        return REFUSE(r->d, bad_config(r), "%.*s is not changed: %s", SLICE_TEXT(name),
+    bool is_ignored = *out != NULL && !(*out)->has_effect && operation != CONFIG_OP_DELETE;
+    if (is_ignored)
+        return REFUSE(r->d, bad_config(r), "%.*s cannot be changed: %s", SLICE_TEXT(name),
                       (*out)->doc);
     if (*out != NULL) return check_broker_name(r, operation);
     *out = cluster_config_find(name);
@@ -216,7 +216,8 @@ static struct refusal maybe_drain(const struct resource *r, const struct config_
     /* Each drain is checked against the state of the other brokers. Two drains in one request would
      * not see each other. */
     if (!is_one || count_drained(r->d) > 1)
-        return REFUSE(r->d, KAFKA_INVALID_REQUEST, "brokers are drained one by one, by their id");
+        return REFUSE(r->d, KAFKA_INVALID_REQUEST,
+                      "a request can drain only one broker, specified by its id");
     return decide_drain(r->image, (int32_t)id, r->d);
 }
 
@@ -226,10 +227,10 @@ static struct refusal change(struct resource *r, int8_t operation, struct slice 
     const struct config_key *key;
     struct refusal refusal = find_key(r, operation, name, &key);
     /* As Kafka does: deleting an unknown key of a topic has no effect. */
-    bool is_nothing = r->type == CONFIG_RESOURCE_TOPIC && operation == CONFIG_OP_DELETE;
-    if (refusal.error != 0) return is_nothing ? GRANTED : refusal;
+    bool is_no_op = r->type == CONFIG_RESOURCE_TOPIC && operation == CONFIG_OP_DELETE;
+    if (refusal.error != 0) return is_no_op ? GRANTED : refusal;
 
-    value = config_normal(key, value, arena_take(r->d->arena, value.size, 1));
+    value = config_normalize(key, value, arena_take(r->d->arena, value.size, 1));
     switch (operation) {
     case CONFIG_OP_DELETE: add_config(r, name, (struct slice){0}); return GRANTED;
     case CONFIG_OP_SET: break;
@@ -237,7 +238,7 @@ static struct refusal change(struct resource *r, int8_t operation, struct slice 
     case CONFIG_OP_SUBTRACT:
         if (key->type != CONFIG_LIST)
             return REFUSE(r->d, bad_config(r),
-                          "%.*s is not a list: nothing can be added to it or taken from it",
+                          "%.*s is not a list: APPEND and SUBTRACT are not supported",
                           SLICE_TEXT(name));
         if (value.data != NULL) value = change_list(r, key, value, operation == CONFIG_OP_APPEND);
         break;
@@ -266,20 +267,20 @@ static bool touches_min_isr(const struct decision *d, uint32_t from)
     return false;
 }
 
-static void forget_eligible(const struct resource *r)
+static void clear_elrs(const struct resource *r)
 {
     for (const struct meta_topic *t = r->image->topics_by_name; t != NULL; t = t->by_name.next) {
-        bool is_meant =
+        bool is_affected =
             r->type == CONFIG_RESOURCE_TOPIC
                 ? slice_equal(r->name, slice_of_text(t->name))
                 : meta_config_find(r->image, CONFIG_RESOURCE_TOPIC, t->name, MIN_ISR) == NULL;
-        if (!is_meant) continue;
+        if (!is_affected) continue;
         for (uint32_t i = 0; i < t->partition_count; i++) {
             const struct meta_partition *p = &t->partitions[i];
             if (p->isr.count == 0 || p->elr.count == 0) continue;
             if (decision_has_partition(r->d, t->id, (int32_t)i)) continue;
             struct partition_change c = partition_change_of(r->image, t, (int32_t)i);
-            partition_forget_eligible(&c);
+            partition_clear_elr(&c);
             partition_change_end(r->d, &c, false);
         }
     }
@@ -287,7 +288,7 @@ static void forget_eligible(const struct resource *r)
 
 /* ---- The two requests: resources, and of each the keys to change. ---- */
 
-struct asked {
+struct requested_resource {
     int8_t type;
     struct slice name;
     const struct array *configs; /* In the format of that request. */
@@ -297,44 +298,46 @@ struct alteration {
     const struct meta_image *image;
     const struct config_context *context;
     struct decision *d;
-    bool is_whole; /* Keys that it does not name return to their default values. */
+    bool replaces_all; /* Keys that it does not name return to their default values. */
     int32_t count;
-    const struct asked *asked;
+    const struct requested_resource *requested;
 };
 
-struct wish {
+struct config_change {
     struct slice name;
     struct slice value;
     int8_t operation;
 };
 
-static struct wish wish_of(const struct array *configs, bool is_whole, int32_t number)
+static struct config_change config_change_at(const struct array *configs, bool replaces_all,
+                                             int32_t number)
 {
-    if (is_whole) {
+    if (replaces_all) {
         const struct alter_configs_request_config *all = configs->items, *c = &all[number];
-        return (struct wish){c->name, c->value,
-                             c->value.data == NULL ? CONFIG_OP_DELETE : CONFIG_OP_SET};
+        return (struct config_change){c->name, c->value,
+                                      c->value.data == NULL ? CONFIG_OP_DELETE : CONFIG_OP_SET};
     }
     const struct incremental_alter_configs_request_config *all = configs->items, *c = &all[number];
-    return (struct wish){c->name, c->value, c->config_operation};
+    return (struct config_change){c->name, c->value, c->config_operation};
 }
 
 /* Is the key among the first `count`? */
-static bool is_wished(const struct array *configs, bool is_whole, int32_t count, struct slice name)
+static bool is_requested(const struct array *configs, bool replaces_all, int32_t count,
+                         struct slice name)
 {
     for (int32_t i = 0; i < count; i++) {
-        if (slice_equal(wish_of(configs, is_whole, i).name, name)) return true;
+        if (slice_equal(config_change_at(configs, replaces_all, i).name, name)) return true;
     }
     return false;
 }
 
-static void forget_others(const struct resource *r, const struct array *configs)
+static void delete_other_keys(const struct resource *r, const struct array *configs)
 {
     for (const struct meta_config *old = r->image->configs; old != NULL; old = old->hh.next) {
         if (old->type != r->type || strcmp(old->name, r->text) != 0) continue;
-        if (is_wished(configs, true, configs->count, slice_of_text(old->key))) continue;
+        if (is_requested(configs, true, configs->count, slice_of_text(old->key))) continue;
         /* A copy, because the image frees its own text when the decision is applied to it. */
-        add_config(r, decision_say(r->d, "%s", old->key), (struct slice){0});
+        add_config(r, decision_text(r->d, "%s", old->key), (struct slice){0});
     }
 }
 
@@ -343,11 +346,12 @@ static int64_t lag_of(const struct resource *r, const char *name, uint32_t from,
 {
     const struct config_key *key = topic_config_find(slice_of_text(name));
     bool is_topic = r->type == CONFIG_RESOURCE_TOPIC;
-    const char *said = is_topic ? key->name : key->synonym;
+    const char *key_name = is_topic ? key->name : key->synonym;
     int64_t lag_ms = topic_config_number(r->image, is_topic ? r->text : NULL, name);
     for (uint32_t i = from; i < r->d->count; i++) {
         const struct meta_record *record = &r->d->records[i];
-        if (record->kind != META_CONFIG || !slice_equal(record->config.key, slice_of_text(said)))
+        if (record->kind != META_CONFIG ||
+            !slice_equal(record->config.key, slice_of_text(key_name)))
             continue;
         *is_changed = true;
         if (record->config.value.data != NULL)
@@ -411,24 +415,24 @@ static struct refusal check_units(const struct resource *r, uint32_t from)
         const char *finer = key == NULL ? NULL : find_finer(r, from, key);
         if (finer != NULL)
             return REFUSE(r->d, bad_config(r),
-                          "%.*s would have no effect, as %s is set: change that, or delete it",
+                          "%.*s would have no effect because %s is set; change or delete that key",
                           SLICE_TEXT(record->config.key), finer);
     }
     return GRANTED;
 }
 
-static struct refusal alter_keys(struct resource *r, const struct array *configs, bool is_whole)
+static struct refusal alter_keys(struct resource *r, const struct array *configs, bool replaces_all)
 {
     uint32_t from = r->d->count;
     for (int32_t i = 0; i < configs->count; i++) {
-        struct wish w = wish_of(configs, is_whole, i);
-        if (is_wished(configs, is_whole, i, w.name))
+        struct config_change w = config_change_at(configs, replaces_all, i);
+        if (is_requested(configs, replaces_all, i, w.name))
             return REFUSE(r->d, KAFKA_INVALID_REQUEST, "%.*s is in the request twice",
                           SLICE_TEXT(w.name));
         struct refusal refusal = change(r, w.operation, w.name, w.value);
         if (refusal.error != 0) return refusal;
     }
-    if (is_whole) forget_others(r, configs);
+    if (replaces_all) delete_other_keys(r, configs);
     struct refusal refusal = check_units(r, from);
     return refusal.error != 0 ? refusal : check_lags(r, from);
 }
@@ -437,7 +441,8 @@ static struct refusal alter_keys(struct resource *r, const struct array *configs
 static struct refusal begin_resource(const struct alteration *a, struct resource *r, int32_t number)
 {
     for (int32_t i = 0; i < a->count; i++) {
-        if (i != number && a->asked[i].type == r->type && slice_equal(a->asked[i].name, r->name))
+        if (i != number && a->requested[i].type == r->type &&
+            slice_equal(a->requested[i].name, r->name))
             return REFUSE(r->d, KAFKA_INVALID_REQUEST, "a resource is in the request twice");
     }
     return check_resource(r);
@@ -445,10 +450,10 @@ static struct refusal begin_resource(const struct alteration *a, struct resource
 
 static void end_resource(struct resource *r, struct refusal refusal, uint32_t before)
 {
-    if (refusal.error != 0) decision_cut(r->d, before);
+    if (refusal.error != 0) decision_truncate(r->d, before);
     if (r->d->count == before) return;
 
-    if (touches_min_isr(r->d, before)) forget_eligible(r);
+    if (touches_min_isr(r->d, before)) clear_elrs(r);
     if (r->type == CONFIG_RESOURCE_TOPIC)
         decision_cause(r->d, "configuration of topic %s changed", r->text);
     else if (r->type == CONFIG_RESOURCE_GROUP)
@@ -456,20 +461,20 @@ static void end_resource(struct resource *r, struct refusal refusal, uint32_t be
     else if (r->name.size > 0)
         decision_cause(r->d, "configuration of broker %s changed", r->text);
     else
-        decision_cause(r->d, "defaults of the cluster changed");
+        decision_cause(r->d, "cluster defaults changed");
 }
 
 static struct refusal alter_resource(const struct alteration *a, int32_t number)
 {
-    const struct asked *asked = &a->asked[number];
+    const struct requested_resource *requested = &a->requested[number];
     struct resource r = {.image = a->image,
                          .context = a->context,
                          .d = a->d,
-                         .type = asked->type,
-                         .name = asked->name};
+                         .type = requested->type,
+                         .name = requested->name};
     uint32_t before = a->d->count;
     struct refusal refusal = begin_resource(a, &r, number);
-    if (refusal.error == 0) refusal = alter_keys(&r, asked->configs, a->is_whole);
+    if (refusal.error == 0) refusal = alter_keys(&r, requested->configs, a->replaces_all);
     end_resource(&r, refusal, before);
     return refusal;
 }
@@ -477,15 +482,15 @@ static struct refusal alter_resource(const struct alteration *a, int32_t number)
 static int alter_all(const struct alteration *a, bool validate_only, struct array *responses)
 {
     CHECK(a->d->count == 0);
-    struct altered_resource *results = decision_take(a->d, (uint32_t)a->count, sizeof *results);
+    struct altered_resource *results = decision_alloc(a->d, (uint32_t)a->count, sizeof *results);
     if (results == NULL) return -ERR_LIMIT;
 
     for (int32_t i = 0; i < a->count; i++) {
         struct refusal refusal = alter_resource(a, i);
-        results[i] = (struct altered_resource){refusal.error, refusal.text, a->asked[i].type,
-                                               a->asked[i].name};
+        results[i] = (struct altered_resource){refusal.error, refusal.text, a->requested[i].type,
+                                               a->requested[i].name};
     }
-    if (validate_only) decision_cut(a->d, 0);
+    if (validate_only) decision_truncate(a->d, 0);
     *responses = (struct array){.items = results, .count = a->count};
     return 0;
 }
@@ -498,13 +503,13 @@ int decide_incremental_alter_configs(const struct meta_image *image,
 {
     const struct incremental_alter_configs_request_resource *resources = request->resources.items;
     int32_t count = request->resources.count < 0 ? 0 : request->resources.count;
-    struct asked *asked = decision_take(d, (uint32_t)count, sizeof *asked);
-    if (asked == NULL) return -ERR_LIMIT;
+    struct requested_resource *requested = decision_alloc(d, (uint32_t)count, sizeof *requested);
+    if (requested == NULL) return -ERR_LIMIT;
 
     for (int32_t i = 0; i < count; i++)
-        asked[i] = (struct asked){resources[i].resource_type, resources[i].resource_name,
-                                  &resources[i].configs};
-    const struct alteration a = {image, context, d, false, count, asked};
+        requested[i] = (struct requested_resource){
+            resources[i].resource_type, resources[i].resource_name, &resources[i].configs};
+    const struct alteration a = {image, context, d, false, count, requested};
     *reply = (struct incremental_alter_configs_response){0};
     return alter_all(&a, request->validate_only, &reply->responses);
 }
@@ -515,13 +520,13 @@ int decide_alter_configs(const struct meta_image *image, const struct config_con
 {
     const struct alter_configs_request_resource *resources = request->resources.items;
     int32_t count = request->resources.count < 0 ? 0 : request->resources.count;
-    struct asked *asked = decision_take(d, (uint32_t)count, sizeof *asked);
-    if (asked == NULL) return -ERR_LIMIT;
+    struct requested_resource *requested = decision_alloc(d, (uint32_t)count, sizeof *requested);
+    if (requested == NULL) return -ERR_LIMIT;
 
     for (int32_t i = 0; i < count; i++)
-        asked[i] = (struct asked){resources[i].resource_type, resources[i].resource_name,
-                                  &resources[i].configs};
-    const struct alteration a = {image, context, d, true, count, asked};
+        requested[i] = (struct requested_resource){
+            resources[i].resource_type, resources[i].resource_name, &resources[i].configs};
+    const struct alteration a = {image, context, d, true, count, requested};
     *reply = (struct alter_configs_response){0};
     return alter_all(&a, request->validate_only, &reply->responses);
 }

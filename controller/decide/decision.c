@@ -35,7 +35,7 @@ bool decision_has_partition(const struct decision *d, struct uuid topic_id, int3
     return false;
 }
 
-void decision_cut(struct decision *d, uint32_t count)
+void decision_truncate(struct decision *d, uint32_t count)
 {
     CHECK(count <= d->count);
     d->count = count;
@@ -49,14 +49,14 @@ void decision_cause(struct decision *d, const char *format, ...)
     va_end(args);
 }
 
-void *decision_take(struct decision *d, uint32_t count, size_t item_size)
+void *decision_alloc(struct decision *d, uint32_t count, size_t item_size)
 {
     void *items = arena_take(d->arena, count == 0 ? 1 : count, item_size);
     if (items != NULL) memset(items, 0, (count == 0 ? 1 : count) * item_size);
     return items;
 }
 
-struct slice decision_say(struct decision *d, const char *format, ...)
+struct slice decision_text(struct decision *d, const char *format, ...)
 {
     char text[512];
     va_list args;

@@ -20,7 +20,7 @@ struct decision {
     uint32_t capacity;
     struct meta_record *records; /* Owned; grows. */
     char cause[512];
-    bool may_lose; /* Acknowledged records may be lost: operators must see it. */
+    bool may_lose_data; /* Acknowledged records may be lost: operators must see it. */
 };
 
 /* Appends a zeroed record of that kind. The pointer is valid until the next record is added. */
@@ -31,18 +31,18 @@ struct meta_record *decision_add(struct decision *d, enum meta_kind kind);
 bool decision_has_partition(const struct decision *d, struct uuid topic_id, int32_t partition);
 
 /* Removes the records from `count` on, after a part of the request was refused. */
-void decision_cut(struct decision *d, uint32_t count);
+void decision_truncate(struct decision *d, uint32_t count);
 
 void decision_cause(struct decision *d, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 
 /* Formats a text in the arena. If the arena is full, the text is empty but not absent: a refusal
  * without its reason is still a refusal. */
-struct slice decision_say(struct decision *d, const char *format, ...)
+struct slice decision_text(struct decision *d, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 
 /* Allocates a zeroed array in the arena. NULL: the arena is full. */
-void *decision_take(struct decision *d, uint32_t count, size_t item_size);
+void *decision_alloc(struct decision *d, uint32_t count, size_t item_size);
 
 void decision_close(struct decision *d);
 

@@ -1,6 +1,7 @@
 #include "controller/decide/disks.h"
 
 #include "common/check.h"
+#include "controller/decide/leader_election.h"
 #include "controller/decide/partitions.h"
 #include "proto/topic_configs.h"
 
@@ -14,7 +15,7 @@ static bool has_others(const struct meta_image *image, const struct meta_partiti
 }
 
 /* Hands leadership over to the successor that the broker names: its own disk is full. */
-static void lead_elsewhere(struct partition_change *c, int32_t id, int32_t successor)
+static void hand_over_from_full_disk(struct partition_change *c, int32_t id, int32_t successor)
 {
     const struct meta_partition *p = &c->to;
     /* Its full disk cannot store the next leader's records, so it will leave the ISR. */
@@ -28,25 +29,26 @@ static void lead_elsewhere(struct partition_change *c, int32_t id, int32_t succe
 }
 
 static void decide_one(const struct meta_image *image, int32_t id,
-                       const struct rpc_replica_disk *told, struct decision *d)
+                       const struct rpc_replica_disk *report, struct decision *d)
 {
-    const struct meta_topic *topic = meta_topic_by_id(image, told->topic_id);
-    const struct meta_partition *p = meta_partition_find(image, told->topic_id, told->partition);
+    const struct meta_topic *topic = meta_topic_by_id(image, report->topic_id);
+    const struct meta_partition *p =
+        meta_partition_find(image, report->topic_id, report->partition);
     if (topic == NULL || p == NULL || !id_set_has(&p->replicas, id)) return;
-    if (decision_has_partition(d, told->topic_id, told->partition)) return;
+    if (decision_has_partition(d, report->topic_id, report->partition)) return;
 
-    struct partition_change c = partition_change_of(image, topic, told->partition);
-    if (told->disk == RPC_DISK_HEALTHY) {
+    struct partition_change c = partition_change_of(image, topic, report->partition);
+    if (report->disk == RPC_DISK_HEALTHY) {
         (void)id_set_remove(&c.to.offline, id);
-        if (told->successor != META_NOBODY) lead_elsewhere(&c, id, told->successor);
+        if (report->successor != META_NOBODY) hand_over_from_full_disk(&c, id, report->successor);
         partition_elect(&c);
         partition_change_end(d, &c, false);
         return;
     }
-    bool is_lost = told->disk == RPC_DISK_LOST;
+    bool is_lost = report->disk == RPC_DISK_LOST;
     if (!is_lost && id_set_has(&p->isr, id) && !has_others(image, p, id)) return;
     (void)id_set_add(&c.to.offline, id);
-    partition_drop(&c, id, !is_lost);
+    partition_remove_from_isr(&c, id, !is_lost);
     partition_elect(&c);
     partition_change_end(d, &c, false);
 }
@@ -59,18 +61,18 @@ void decide_disks(const struct meta_image *image, const struct rpc_msg *request,
     int32_t id = request->disks.id;
     uint32_t counts[RPC_DISK_LOST + 1] = {0}, full = 0;
     for (uint32_t i = 0; i < request->disks.count; i++) {
-        const struct rpc_replica_disk *told = &request->disks.replicas[i];
+        const struct rpc_replica_disk *report = &request->disks.replicas[i];
         uint32_t before = d->count;
-        decide_one(image, id, told, d);
+        decide_one(image, id, report, d);
         if (d->count == before) continue;
-        if (told->successor != META_NOBODY)
+        if (report->successor != META_NOBODY)
             full++;
         else
-            counts[told->disk]++;
+            counts[report->disk]++;
     }
     decision_cause(d,
-                   "broker %d tells of its disks: %u replicas lost, %u stand still, %u well, %u "
-                   "full that others are to lead",
+                   "broker %d reported disk states: %u replicas lost, %u stalled, %u healthy, %u "
+                   "handing over from a full disk",
                    id, counts[RPC_DISK_LOST], counts[RPC_DISK_SLOW], counts[RPC_DISK_HEALTHY],
                    full);
 }

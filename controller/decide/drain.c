@@ -2,7 +2,6 @@
 
 #include <stdio.h>
 
-#include "common/check.h"
 #include "controller/decide/partitions.h"
 #include "proto/kafka_errors.h"
 #include "proto/topic_configs.h"
@@ -19,11 +18,11 @@ struct names {
 
 static void add_name(struct names *n, const struct meta_topic *topic, int32_t number)
 {
-    size_t room = sizeof n->text - n->used;
-    int size =
-        snprintf(n->text + n->used, room, "%s%s-%d", n->count > 0 ? ", " : "", topic->name, number);
+    size_t free_bytes = sizeof n->text - n->used;
+    int size = snprintf(n->text + n->used, free_bytes, "%s%s-%d", n->count > 0 ? ", " : "",
+                        topic->name, number);
     n->count++;
-    if (size < 0 || (size_t)size >= room) {
+    if (size < 0 || (size_t)size >= free_bytes) {
         n->text[n->used] = '\0';
         n->left_out++;
         return;
@@ -55,7 +54,8 @@ static uint32_t others_in_sync(const struct meta_image *image, const struct meta
 }
 
 /* Can another member of the ISR take over leadership? Drained brokers cannot. */
-static bool has_taker(const struct meta_image *image, const struct meta_partition *p, int32_t id)
+static bool has_successor(const struct meta_image *image, const struct meta_partition *p,
+                          int32_t id)
 {
     for (uint32_t i = 0; i < p->isr.count; i++) {
         int32_t other = p->isr.ids[i];
@@ -72,7 +72,7 @@ static struct refusal check_others(const struct meta_image *image, int32_t id, s
     bool is_drained = broker_is_drained(image, id);
     struct names alone = {0};
     struct names few = {0};
-    struct names untaken = {0};
+    struct names no_successor = {0};
     for (const struct meta_topic *t = image->topics_by_name; t != NULL; t = t->by_name.next) {
         for (uint32_t i = 0; i < t->partition_count; i++) {
             const struct meta_partition *p = &t->partitions[i];
@@ -82,15 +82,15 @@ static struct refusal check_others(const struct meta_image *image, int32_t id, s
                 add_name(&alone, t, (int32_t)i);
             else if (others < topic_min_isr(image, t->name, meta_replication_factor(p)))
                 add_name(&few, t, (int32_t)i);
-            else if (!has_taker(image, p, id))
-                add_name(&untaken, t, (int32_t)i);
+            else if (!has_successor(image, p, id))
+                add_name(&no_successor, t, (int32_t)i);
         }
     }
-    if (alone.count > 0) return refuse(d, id, "nobody else is in sync", &alone);
+    if (alone.count > 0) return refuse(d, id, "no other replica is in sync", &alone);
     if (few.count > 0)
         return refuse(d, id, "without it fewer than min.insync.replicas would be in sync", &few);
-    if (untaken.count > 0)
-        return refuse(d, id, "all others that are in sync are drained as well", &untaken);
+    if (no_successor.count > 0)
+        return refuse(d, id, "all other in-sync replicas are drained as well", &no_successor);
     return GRANTED;
 }
 

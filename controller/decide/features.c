@@ -18,15 +18,15 @@ static const char *fault_of(const struct meta_image *image,
                             const struct update_features_request_feature *f, int8_t type)
 {
     if (!slice_equal(f->feature, slice_of_text(META_FEATURE_GROUPS)))
-        return "The controllers do not know this feature.";
+        return "The controllers do not support this feature.";
     if (type < FEATURE_UPGRADE || type > FEATURE_UNSAFE_DOWNGRADE)
-        return "The controllers do not know this type of upgrade.";
-    if (f->max_version_level < 0) return "A feature's version is not less than 0.";
+        return "The controllers do not support this upgrade type.";
+    if (f->max_version_level < 0) return "A feature version cannot be less than 0.";
     if (f->max_version_level > META_GROUPS_LEVEL)
         return "The controllers support the versions 0 and 1 only.";
     bool falls = f->max_version_level < meta_feature_level(image, META_FEATURE_GROUPS);
     if (falls && type == FEATURE_UPGRADE)
-        return "A version is lowered by a safe or an unsafe downgrade only.";
+        return "Lowering a version requires a safe or an unsafe downgrade.";
     return NULL;
 }
 
@@ -55,22 +55,22 @@ int decide_update_features(const struct meta_image *image,
                            struct decision *d, struct update_features_response *reply)
 {
     CHECK(d->count == 0);
-    const struct update_features_request_feature *asked = request->feature_updates.items;
+    const struct update_features_request_feature *requested = request->feature_updates.items;
     int32_t count = request->feature_updates.count < 0 ? 0 : request->feature_updates.count;
     struct update_features_response_result *results =
-        decision_take(d, (uint32_t)count, sizeof *results);
+        decision_alloc(d, (uint32_t)count, sizeof *results);
     if (results == NULL) return -ERR_LIMIT;
 
     *reply = (struct update_features_response){.results = {.items = results, .count = count}};
     for (int32_t i = 0; i < count; i++) {
-        struct refusal refusal = update(image, &asked[i], version, d);
-        results[i].feature = asked[i].feature;
+        struct refusal refusal = update(image, &requested[i], version, d);
+        results[i].feature = requested[i].feature;
         if (refusal.error == KAFKA_NONE) continue;
         *reply = (struct update_features_response){.error_code = refusal.error,
                                                    .error_message = refusal.text};
-        decision_cut(d, 0);
+        decision_truncate(d, 0);
         break;
     }
-    if (request->validate_only) decision_cut(d, 0);
+    if (request->validate_only) decision_truncate(d, 0);
     return 0;
 }

@@ -70,10 +70,10 @@ static void accept_successor(const struct meta_image *image, const struct rpc_is
 {
     const struct meta_topic *topic = meta_topic_by_id(image, change->topic_id);
     struct partition_change c = partition_change_of(image, topic, change->partition);
-    c.is_of_leader = true;
+    c.is_from_leader = true;
     const struct meta_broker *old = meta_broker_find(image, c.to.leader);
 
-    if (old != NULL && old->stopping) partition_drop(&c, old->id, true);
+    if (old != NULL && old->stopping) partition_remove_from_isr(&c, old->id, true);
     c.to.leader = change->successor.ids[0];
     partition_change_end(d, &c, true);
 }
@@ -83,7 +83,7 @@ static void accept(const struct meta_image *image, const struct rpc_isr_change *
 {
     const struct meta_topic *topic = meta_topic_by_id(image, change->topic_id);
     struct partition_change c = partition_change_of(image, topic, change->partition);
-    c.is_of_leader = true;
+    c.is_from_leader = true;
     struct id_set old = c.to.isr;
 
     /* First the members that the leader removes: they become eligible if too few remain. */
@@ -91,7 +91,7 @@ static void accept(const struct meta_image *image, const struct rpc_isr_change *
         bool stays = false;
         for (uint32_t j = 0; j < change->isr_count; j++)
             stays = stays || change->isr[j].id == old.ids[i];
-        if (!stays) partition_drop(&c, old.ids[i], true);
+        if (!stays) partition_remove_from_isr(&c, old.ids[i], true);
     }
     for (uint32_t j = 0; j < change->isr_count; j++) {
         (void)id_set_add(&c.to.isr, change->isr[j].id);
@@ -101,16 +101,16 @@ static void accept(const struct meta_image *image, const struct rpc_isr_change *
     partition_change_end(d, &c, true);
 }
 
-/* "orders-0: in sync are 1,2,3 (broker 1 proposes it)". */
-static void name_cause(const struct meta_image *image, int32_t sender, struct decision *d)
+/* "orders-0: ISR set to 1,2,3 (proposed by broker 1)". The simulator's oracles recognize these
+ * decisions by "propose" and "has handed over". */
+static void set_cause(const struct meta_image *image, int32_t sender, struct decision *d)
 {
     if (d->count != 1) {
         uint32_t handed_over = 0;
         for (uint32_t i = 0; i < d->count; i++)
             handed_over += d->records[i].partition.leader != sender;
         decision_cause(d,
-                       "broker %d has handed over %u partitions, and proposes the in-sync "
-                       "replicas of %u",
+                       "broker %d has handed over %u partitions, and proposed ISR changes for %u",
                        sender, handed_over, d->count - handed_over);
         return;
     }
@@ -127,7 +127,7 @@ static void name_cause(const struct meta_image *image, int32_t sender, struct de
         (void)snprintf(ids + used, sizeof ids - used, "%s%d", i == 0 ? "" : ",",
                        r->partition.isr.ids[i]);
     }
-    decision_cause(d, "%s-%d: in sync are %s (broker %d proposes it)", topic->name,
+    decision_cause(d, "%s-%d: ISR set to %s (proposed by broker %d)", topic->name,
                    r->partition.partition, ids, sender);
 }
 
@@ -159,5 +159,5 @@ void decide_alter_isr(const struct meta_image *image, const struct rpc_msg *requ
             accept(image, change, d);
         result->partition_epoch++;
     }
-    name_cause(image, sender, d);
+    set_cause(image, sender, d);
 }

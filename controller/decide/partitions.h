@@ -12,9 +12,9 @@
  *   - Replicas that were in sync when another one became the only member of the ISR are kept there
  *     too, until that leader sends a proposal: it may have had a power failure that the controller
  *     does not know of yet.
- *   - The leader is elected from the ISR. If the ISR is empty, it is elected from the ELR and
- *     becomes the only member of the ISR. If no replica was left to lead, the eligible replicas
- *     that return, or without any those in last_known_elr, report their log end offsets (ends.h).
+ *   - The leader is elected from the ISR or, if that is empty, from the ELR (leader_election.h). If
+ *     no replica was left to lead, the eligible replicas that return, or without any those in
+ *     last_known_elr, report their log end offsets (leader_recovery.h).
  *   - While a partition has a leader, another replica takes over only when the leader reports that
  *     the successor has all records (handovers.h). Thus records that only the leader has
  *     acknowledged are not lost either.
@@ -32,46 +32,22 @@
 #define CONTROLLER_DECIDE_PARTITIONS_H
 
 #include "controller/decide/decision.h"
-#include "proto/topic_configs.h"
-
-/* A change of one partition in progress: `to` is the new state. */
-struct partition_change {
-    const struct meta_image *image;
-    const struct meta_topic *topic;
-    int32_t number;
-    struct meta_partition to; /* Begins as a copy. Its epochs are set at the end. */
-    int32_t back;             /* This broker counts as unfenced; META_NOBODY: none. */
-    int32_t gone;             /* This broker counts as fenced. */
-    int32_t stopping;         /* This broker counts as shutting down. */
-    int32_t draining;         /* This broker counts as drained. */
-    bool is_of_leader;        /* Proposed by the leader: it is alive and has all records. */
-};
+#include "controller/decide/partition_change.h"
 
 struct partition_change partition_change_of(const struct meta_image *image,
                                             const struct meta_topic *topic, int32_t number);
 
 /* Removes a broker from the ISR and from leadership. keep: its log is complete, so it may stay
  * eligible. */
-void partition_drop(struct partition_change *c, int32_t id, bool keep);
+void partition_remove_from_isr(struct partition_change *c, int32_t id, bool keep);
 
 /* Handles the return of a broker that is in last_known_elr but has lost records. Replicas that fell
  * behind long ago may have more, so all replicas that are not known to have all records are added
  * to last_known_elr. */
-void partition_ask_all(struct partition_change *c, int32_t id);
+void partition_await_all_replicas(struct partition_change *c, int32_t id);
 
 /* Empties the ELR: the ISR has enough members, or min.insync.replicas has changed. */
-void partition_forget_eligible(struct partition_change *c);
-
-/* Asks the leader to hand over to that member of the ISR (DESIGN 6.12), or to the first one that
- * can lead (META_NOBODY). The leader continues until then. False: no member can lead, and the
- * leader is not asked. */
-bool partition_hand_over(struct partition_change *c, int32_t to);
-
-/* Elects a leader if the partition has none. */
-void partition_elect(struct partition_change *c);
-
-/* Makes that replica the leader and the only member of the ISR, whatever its log contains. */
-void partition_lead_alone(struct partition_change *c, int32_t id);
+void partition_clear_elr(struct partition_change *c);
 
 /* Adds the partition's record with its new epochs, if the state has changed or even_if_equal is
  * true. */
@@ -86,6 +62,6 @@ bool broker_is_usable(const struct meta_image *image, int32_t id);
 
 /* Is a handover in progress, or is the leader shutting down and waiting for a possible
  * successor? */
-bool partition_is_on_the_move(const struct meta_image *image, const struct meta_partition *p);
+bool partition_is_handing_over(const struct meta_image *image, const struct meta_partition *p);
 
 #endif

@@ -39,20 +39,20 @@ static void insert(struct placement *p, const struct meta_broker *broker,
     for (; at > 0 && p->brokers[at - 1].id > broker->id; at--) p->brokers[at] = p->brokers[at - 1];
     p->brokers[at] =
         (struct placement_broker){.id = broker->id, .rack = broker->rack, .state = state};
-    p->usable_count += state != PLACEMENT_AWAY;
+    p->usable_count += state != PLACEMENT_UNAVAILABLE;
 }
 
 bool placement_begin(struct placement *p, const struct meta_image *image, struct decision *d)
 {
     uint32_t count = HASH_COUNT(image->brokers);
-    *p = (struct placement){.brokers = decision_take(d, count, sizeof *p->brokers),
-                            .rack_used = decision_take(d, count, sizeof *p->rack_used)};
+    *p = (struct placement){.brokers = decision_alloc(d, count, sizeof *p->brokers),
+                            .rack_used = decision_alloc(d, count, sizeof *p->rack_used)};
     if (p->brokers == NULL || p->rack_used == NULL) return false;
 
     for (const struct meta_broker *b = image->brokers; b != NULL; b = b->hh.next) {
-        enum placement_state state = !broker_is_usable(image, b->id)   ? PLACEMENT_AWAY
+        enum placement_state state = !broker_is_usable(image, b->id)   ? PLACEMENT_UNAVAILABLE
                                      : broker_is_drained(image, b->id) ? PLACEMENT_DRAINED
-                                                                       : PLACEMENT_SERVES;
+                                                                       : PLACEMENT_ACTIVE;
         insert(p, b, state);
     }
     for (const struct meta_topic *t = image->topics_by_name; t != NULL; t = t->by_name.next) {

@@ -7,9 +7,9 @@
 /* In order of preference: a broker gets replicas only if there are too few brokers of the states
  * before its own. */
 enum placement_state {
-    PLACEMENT_SERVES,
+    PLACEMENT_ACTIVE,
     PLACEMENT_DRAINED,
-    PLACEMENT_AWAY, /* Fenced or stopping: joins the ISR when it is back. */
+    PLACEMENT_UNAVAILABLE, /* Fenced or stopping: joins the ISR when it is back. */
 };
 
 struct placement_broker {

@@ -4,6 +4,7 @@
 
 #include "common/check.h"
 #include "controller/decide/assignment.h"
+#include "controller/decide/leader_election.h"
 #include "controller/decide/partitions.h"
 #include "proto/kafka_errors.h"
 #include "proto/topic_configs.h"
@@ -34,7 +35,7 @@ static bool are_needed(const struct meta_partition *p, const struct id_set *away
 /* Removes replicas that an earlier reassignment had added. If one of them is the leader, they are
  * removed after it has handed over (DESIGN 6.12), as after any reassignment: records that only it
  * has acknowledged would be lost. */
-static void take_back(struct meta_partition *p, const struct id_set *unwanted)
+static void revert_adding(struct meta_partition *p, const struct id_set *unwanted)
 {
     p->adding = less(&p->adding, unwanted);
     if (p->leader != META_NOBODY && id_set_has(unwanted, p->leader)) {
@@ -47,7 +48,7 @@ static void take_back(struct meta_partition *p, const struct id_set *unwanted)
 }
 
 /* Orders the replicas: first those that stay, in order of preference, then those to be removed. */
-static void line_up(struct meta_partition *p, const struct id_set *target)
+static void order_replicas(struct meta_partition *p, const struct id_set *target)
 {
     p->replicas = *target;
     for (uint32_t i = 0; i < p->removing.count; i++)
@@ -59,16 +60,16 @@ static struct refusal cancel(struct partition_change *c, struct decision *d)
 {
     struct meta_partition *p = &c->to;
     if (!is_moving(p))
-        return REFUSE(d, KAFKA_NO_REASSIGNMENT_IN_PROGRESS, "no reassignment is under way");
+        return REFUSE(d, KAFKA_NO_REASSIGNMENT_IN_PROGRESS, "no reassignment is in progress");
 
     struct id_set before = less(&p->replicas, &p->adding), unwanted = p->adding;
     if (are_needed(p, &unwanted))
-        return REFUSE(d, KAFKA_INVALID_REPLICA_ASSIGNMENT,
-                      "none of the replicas that it would go back to is in sync, or known to have "
-                      "everything that was acknowledged");
+        return REFUSE(
+            d, KAFKA_INVALID_REPLICA_ASSIGNMENT,
+            "none of the original replicas is in sync or known to have all acknowledged records");
     p->removing = (struct id_set){0};
-    take_back(p, &unwanted);
-    line_up(p, &before);
+    revert_adding(p, &unwanted);
+    order_replicas(p, &before);
     partition_elect(c);
     return GRANTED;
 }
@@ -90,23 +91,24 @@ static struct refusal move_to(struct partition_change *c, const struct id_set *t
     uint32_t most = target->count + removing.count + unwanted.count;
     if (most > META_REPLICAS_MAX)
         return REFUSE(d, KAFKA_INVALID_REPLICA_ASSIGNMENT,
-                      "%u replicas while it moves, and %d is the most", most, META_REPLICAS_MAX);
+                      "%u replicas during the reassignment exceed the maximum of %d", most,
+                      META_REPLICAS_MAX);
     if (are_needed(p, &unwanted))
         return REFUSE(d, KAFKA_INVALID_REPLICA_ASSIGNMENT,
-                      "none of its replicas would be in sync any more, or known to have everything "
-                      "that was acknowledged");
+                      "none of the remaining replicas would be in sync or known to have all "
+                      "acknowledged records");
 
     p->adding = less(target, &before);
     p->removing = removing;
-    take_back(p, &unwanted);
-    line_up(p, target);
+    revert_adding(p, &unwanted);
+    order_replicas(p, target);
     partition_elect(c);
     return GRANTED;
 }
 
 /* A broker that is down cannot create its replica, and the reassignment would never complete. */
-static struct refusal check_living(const struct meta_image *image, const struct meta_partition *p,
-                                   const struct id_set *target, struct decision *d)
+static struct refusal check_alive(const struct meta_image *image, const struct meta_partition *p,
+                                  const struct id_set *target, struct decision *d)
 {
     for (uint32_t i = 0; i < target->count; i++) {
         const struct meta_broker *broker = meta_broker_find(image, target->ids[i]);
@@ -120,10 +122,10 @@ static struct refusal check_living(const struct meta_image *image, const struct 
 }
 
 static struct refusal alter(const struct meta_image *image, const struct meta_topic *topic,
-                            const struct alter_reassignments_request_partition *asked,
+                            const struct alter_reassignments_request_partition *requested,
                             bool may_change_count, struct decision *d)
 {
-    int32_t number = asked->partition_index;
+    int32_t number = requested->partition_index;
     if (topic == NULL || number < 0 || (uint32_t)number >= topic->partition_count)
         return REFUSE(d, KAFKA_UNKNOWN_TOPIC_OR_PARTITION, "there is no such partition");
     if (decision_has_partition(d, topic->id, number))
@@ -131,12 +133,12 @@ static struct refusal alter(const struct meta_image *image, const struct meta_to
 
     struct partition_change c = partition_change_of(image, topic, number);
     struct refusal refusal;
-    if (asked->replicas.count < 0) {
+    if (requested->replicas.count < 0) {
         refusal = cancel(&c, d);
     } else {
         struct id_set target;
-        refusal = assignment_take(image, &asked->replicas, 0, &target, d);
-        if (refusal.error == KAFKA_NONE) refusal = check_living(image, &c.to, &target, d);
+        refusal = assignment_parse(image, &requested->replicas, 0, &target, d);
+        if (refusal.error == KAFKA_NONE) refusal = check_alive(image, &c.to, &target, d);
         if (refusal.error == KAFKA_NONE) refusal = move_to(&c, &target, may_change_count, d);
     }
     if (refusal.error == KAFKA_NONE) partition_change_end(d, &c, false);
@@ -151,7 +153,7 @@ int decide_alter_reassignments(const struct meta_image *image,
     int32_t count = request->topics.count < 0 ? 0 : request->topics.count;
     const struct alter_reassignments_request_topic *topics = request->topics.items;
     struct alter_reassignments_response_topic *results =
-        decision_take(d, (uint32_t)count, sizeof *results);
+        decision_alloc(d, (uint32_t)count, sizeof *results);
     if (results == NULL) return -ERR_LIMIT;
     bool may_change_count = request->allow_replication_factor_change;
     *reply =
@@ -159,23 +161,23 @@ int decide_alter_reassignments(const struct meta_image *image,
                                               .responses = {.items = results, .count = count}};
 
     for (int32_t i = 0; i < count; i++) {
-        const struct alter_reassignments_request_partition *asked = topics[i].partitions.items;
-        int32_t asked_count = topics[i].partitions.count < 0 ? 0 : topics[i].partitions.count;
+        const struct alter_reassignments_request_partition *requested = topics[i].partitions.items;
+        int32_t requested_count = topics[i].partitions.count < 0 ? 0 : topics[i].partitions.count;
         struct alter_reassignments_response_partition *parts =
-            decision_take(d, (uint32_t)asked_count, sizeof *parts);
+            decision_alloc(d, (uint32_t)requested_count, sizeof *parts);
         if (parts == NULL) return -ERR_LIMIT;
         const struct meta_topic *topic = meta_topic_by_name(image, topics[i].name);
-        for (int32_t j = 0; j < asked_count; j++) {
-            struct refusal refusal = alter(image, topic, &asked[j], may_change_count, d);
+        for (int32_t j = 0; j < requested_count; j++) {
+            struct refusal refusal = alter(image, topic, &requested[j], may_change_count, d);
             parts[j] = (struct alter_reassignments_response_partition){
-                .partition_index = asked[j].partition_index,
+                .partition_index = requested[j].partition_index,
                 .error_code = refusal.error,
                 .error_message = refusal.text};
         }
         results[i] = (struct alter_reassignments_response_topic){
-            .name = topics[i].name, .partitions = {.items = parts, .count = asked_count}};
+            .name = topics[i].name, .partitions = {.items = parts, .count = requested_count}};
     }
-    decision_cause(d, "a reassignment of %u partitions is asked for", d->count);
+    decision_cause(d, "reassignment of %u partitions requested", d->count);
     return 0;
 }
 
@@ -191,7 +193,7 @@ static uint32_t count_replicas(const struct meta_image *image, int32_t id)
     return count;
 }
 
-static void forget_configs(const struct meta_image *image, int32_t id, struct decision *d)
+static void delete_configs(const struct meta_image *image, int32_t id, struct decision *d)
 {
     char name[16];
     (void)snprintf(name, sizeof name, "%d", id);
@@ -199,8 +201,8 @@ static void forget_configs(const struct meta_image *image, int32_t id, struct de
         if (c->type != CONFIG_RESOURCE_BROKER || strcmp(c->name, name) != 0) continue;
         struct meta_record *r = decision_add(d, META_CONFIG);
         r->config.type = c->type;
-        r->config.name = decision_say(d, "%s", name);
-        r->config.key = decision_say(d, "%s", c->key); /* A copy: the image frees its own. */
+        r->config.name = decision_text(d, "%s", name);
+        r->config.key = decision_text(d, "%s", c->key); /* A copy: the image frees its own. */
         r->config.value = (struct slice){0};
     }
 }
@@ -214,14 +216,14 @@ static struct refusal unregister(const struct meta_image *image, int32_t id, str
     uint32_t count = count_replicas(image, id);
     if (count > 0)
         return REFUSE(d, KAFKA_INVALID_REQUEST,
-                      "broker %d holds replicas of %u partitions: move them first "
-                      "(jackdaw brokers remove %d does)",
+                      "broker %d holds replicas of %u partitions: move them first with `jackdaw "
+                      "brokers remove %d`",
                       id, count, id);
     if (!broker->fenced)
         return REFUSE(d, KAFKA_INVALID_REQUEST, "broker %d is alive: stop it first", id);
 
     decision_cause(d, "broker %d is removed", id);
-    forget_configs(image, id, d);
+    delete_configs(image, id, d);
     decision_add(d, META_BROKER_REMOVED)->broker_removed.id = id;
     return GRANTED;
 }

@@ -9,7 +9,7 @@ struct refusal {
     struct slice text; /* Absent if granted, unless there is a note for the user. */
 };
 
-#define REFUSE(d, code, ...) ((struct refusal){(code), decision_say((d), __VA_ARGS__)})
+#define REFUSE(d, code, ...) ((struct refusal){(code), decision_text((d), __VA_ARGS__)})
 #define GRANTED ((struct refusal){0})
 
 #endif

@@ -69,11 +69,11 @@ bool seed_differs(const struct meta_image *image, struct slice seed, struct slic
     return !slice_equal(*value, slice_of_text(ours->text));
 }
 
-void decide_birth(const struct meta_image *image, const char *cluster_id, const struct slice *seeds,
-                  uint32_t seed_count, struct decision *d)
+void decide_new_cluster(const struct meta_image *image, const char *cluster_id,
+                        const struct slice *seeds, uint32_t seed_count, struct decision *d)
 {
     CHECK(image->cluster_id[0] == 0);
-    decision_cause(d, "the cluster is born");
+    decision_cause(d, "cluster created");
 
     struct meta_record *cluster = decision_add(d, META_CLUSTER);
     cluster->cluster.cluster_id = slice_of_text(cluster_id);

@@ -8,8 +8,8 @@
 
 /* Creates the cluster: its id, the feature levels, and the default values from `seeds`
  * ("key=value"). */
-void decide_birth(const struct meta_image *image, const char *cluster_id, const struct slice *seeds,
-                  uint32_t seed_count, struct decision *d);
+void decide_new_cluster(const struct meta_image *image, const char *cluster_id,
+                        const struct slice *seeds, uint32_t seed_count, struct decision *d);
 
 /* Makes seeds the cluster's default values where none are set. Seeds with an unknown key or an
  * invalid value are skipped; the code that reads the file has already logged them. */

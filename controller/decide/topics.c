@@ -3,10 +3,10 @@
 #include "common/check.h"
 #include "common/text.h"
 #include "controller/decide/assignment.h"
+#include "controller/decide/deleted_topics.h"
 #include "controller/decide/partitions.h"
 #include "controller/decide/placement.h"
 #include "controller/decide/refusal.h"
-#include "controller/decide/retired.h"
 #include "proto/kafka_errors.h"
 #include "proto/topic_configs.h"
 #include "proto/topic_names.h"
@@ -35,7 +35,7 @@ static void add_partition(const struct meta_image *image, struct uuid topic_id, 
 static struct refusal too_many(struct decision *d)
 {
     return REFUSE(d, KAFKA_POLICY_VIOLATION,
-                  "more than %d new partitions in one request; send several",
+                  "more than %d new partitions in one request; send several requests",
                   DECIDE_PARTITIONS_MAX);
 }
 
@@ -44,7 +44,7 @@ static struct refusal check_brokers(struct decision *d, const struct placement *
 {
     if (wanted > p->count)
         return REFUSE(d, KAFKA_INVALID_REPLICATION_FACTOR,
-                      "the replication factor is %lld, but only %u broker%s registered: ask for "
+                      "the replication factor is %lld, but only %u broker%s registered: use "
                       "--replication-factor %u, or set default.replication.factor",
                       (long long)wanted, p->count, p->count == 1 ? " is" : "s are", p->count);
     if (p->usable_count == 0)
@@ -75,11 +75,11 @@ static struct refusal check_name(struct creation *c, int32_t index)
     if (meta_topic_by_name(c->image, name) != NULL)
         return REFUSE(c->d, KAFKA_TOPIC_ALREADY_EXISTS, "Topic '%.*s' already exists.",
                       SLICE_TEXT(name));
-    const struct meta_topic *rival = topic_name_rival(c->image, name);
-    if (rival != NULL)
+    const struct meta_topic *colliding = topic_name_collision(c->image, name);
+    if (colliding != NULL)
         return REFUSE(c->d, KAFKA_INVALID_TOPIC_EXCEPTION,
                       "topic %.*s collides with %s: they differ in '.' and '_' only",
-                      SLICE_TEXT(name), rival->name);
+                      SLICE_TEXT(name), colliding->name);
     for (int32_t i = 0; i < c->request->topics.count; i++) {
         if (i != index && slice_equal(name, topics[i].name))
             return REFUSE(c->d, KAFKA_INVALID_REQUEST, "topic %.*s is in the request twice",
@@ -92,12 +92,12 @@ static struct refusal check_name(struct creation *c, int32_t index)
     return GRANTED;
 }
 
-/* Of a known key. */
-static struct slice normal(const struct creation *c,
-                           const struct create_topics_request_config *config)
+/* The normalized value. The key must be known. */
+static struct slice normalized(const struct creation *c,
+                               const struct create_topics_request_config *config)
 {
-    char *room = arena_take(c->d->arena, config->value.size, 1);
-    return config_normal(topic_config_find(config->name), config->value, room);
+    char *buffer = arena_take(c->d->arena, config->value.size, 1);
+    return config_normalize(topic_config_find(config->name), config->value, buffer);
 }
 
 /* The value that will be in effect: the one in the request, which is valid, or the cluster's
@@ -110,7 +110,7 @@ static int64_t lag_of(const struct creation *c, const struct create_topics_reque
     for (int32_t i = 0; i < topic->configs.count; i++) {
         if (!slice_equal(configs[i].name, slice_of_text(name))) continue;
         *is_given = true;
-        CHECK(text_to_i64(normal(c, &configs[i]), &lag_ms));
+        CHECK(text_to_i64(normalized(c, &configs[i]), &lag_ms));
     }
     return lag_ms;
 }
@@ -139,7 +139,7 @@ static struct refusal check_configs(struct creation *c,
             return REFUSE(c->d, KAFKA_INVALID_CONFIG,
                           "Null value not supported for topic config %s", key->name);
         char why[CONFIG_WHY_SIZE];
-        if (config_check(key, normal(c, &configs[i]), why) != 0)
+        if (config_check(key, normalized(c, &configs[i]), why) != 0)
             return REFUSE(c->d, KAFKA_INVALID_CONFIG, "%s", why);
         for (int32_t j = 0; j < i; j++) {
             if (slice_equal(configs[i].name, configs[j].name))
@@ -162,9 +162,9 @@ find_assignment(const struct array *assignments, int32_t number)
     return NULL;
 }
 
-static struct refusal place_by_hand(struct creation *c,
-                                    const struct create_topics_request_topic *topic, struct uuid id,
-                                    struct create_topics_response_topic *out)
+static struct refusal place_manually(struct creation *c,
+                                     const struct create_topics_request_topic *topic,
+                                     struct uuid id, struct create_topics_response_topic *out)
 {
     int32_t count = topic->assignments.count;
     uint32_t replica_count = 0;
@@ -186,7 +186,7 @@ static struct refusal place_by_hand(struct creation *c,
                           number);
         struct id_set replicas;
         struct refusal refusal =
-            assignment_take(c->image, &found->broker_ids, replica_count, &replicas, c->d);
+            assignment_parse(c->image, &found->broker_ids, replica_count, &replicas, c->d);
         if (refusal.error != 0) return refusal;
         replica_count = replicas.count;
         placement_count(&c->placement, &replicas);
@@ -218,7 +218,7 @@ static struct refusal place_by_load(struct creation *c,
     if (refusal.error != 0) return refusal;
     if (replicas > META_REPLICAS_MAX)
         return REFUSE(c->d, KAFKA_INVALID_REPLICATION_FACTOR,
-                      "the replication factor is %lld, and %d is the most", (long long)replicas,
+                      "replication factor %lld exceeds the maximum of %d", (long long)replicas,
                       META_REPLICAS_MAX);
     if (partitions > DECIDE_PARTITIONS_MAX - (int64_t)c->partition_count) return too_many(c->d);
 
@@ -246,7 +246,7 @@ static bool list_configs(struct creation *c, const struct create_topics_request_
                          struct create_topics_response_topic *out)
 {
     uint32_t count = topic_config_count();
-    struct create_topics_response_config *configs = decision_take(c->d, count, sizeof *configs);
+    struct create_topics_response_config *configs = decision_alloc(c->d, count, sizeof *configs);
     if (configs == NULL) return false;
 
     for (uint32_t i = 0; i < count; i++) {
@@ -256,7 +256,7 @@ static bool list_configs(struct creation *c, const struct create_topics_request_
         topic_config_value(c->image, NULL, key, &value);
 
         configs[i].name = slice_of_text(key->name);
-        configs[i].value = given.data != NULL ? given : decision_say(c->d, "%s", value.text);
+        configs[i].value = given.data != NULL ? given : decision_text(c->d, "%s", value.text);
         configs[i].config_source =
             given.data != NULL ? (int8_t)CONFIG_FROM_TOPIC : (int8_t)value.source;
     }
@@ -272,7 +272,7 @@ static void add_configs(struct creation *c, const struct create_topics_request_t
         r->config.type = CONFIG_RESOURCE_TOPIC;
         r->config.name = topic->name;
         r->config.key = configs[i].name;
-        r->config.value = normal(c, &configs[i]);
+        r->config.value = normalized(c, &configs[i]);
     }
 }
 
@@ -289,7 +289,7 @@ static struct refusal create_topic(struct creation *c, int32_t index, struct uui
     struct meta_record *r = decision_add(c->d, META_TOPIC);
     r->topic.id = id;
     r->topic.name = topic->name;
-    refusal = topic->assignments.count > 0 ? place_by_hand(c, topic, id, out)
+    refusal = topic->assignments.count > 0 ? place_manually(c, topic, id, out)
                                            : place_by_load(c, topic, id, out);
     if (refusal.error == 0) add_configs(c, topic);
     return refusal;
@@ -305,8 +305,8 @@ static bool is_repeated(const struct create_topics_request_topic *topics, int32_
 }
 
 /* True: a topic was created. */
-static bool answer_creation(struct creation *c, int32_t index, struct uuid id,
-                            struct create_topics_response_topic *out)
+static bool create_with_result(struct creation *c, int32_t index, struct uuid id,
+                               struct create_topics_response_topic *out)
 {
     uint32_t before = c->d->count;
     struct refusal refusal = create_topic(c, index, id, out);
@@ -317,7 +317,7 @@ static bool answer_creation(struct creation *c, int32_t index, struct uuid id,
         c->partition_count += (uint32_t)out->num_partitions;
         return true;
     }
-    decision_cut(c->d, before);
+    decision_truncate(c->d, before);
     out->num_partitions = -1;
     out->replication_factor = -1;
     return false;
@@ -332,7 +332,7 @@ int decide_create_topics(const struct meta_image *image,
     int32_t count = request->topics.count < 0 ? 0 : request->topics.count;
     struct creation c = {.image = image, .request = request, .d = d};
     struct create_topics_response_topic *results =
-        decision_take(d, (uint32_t)count, sizeof *results);
+        decision_alloc(d, (uint32_t)count, sizeof *results);
     if (results == NULL || !placement_begin(&c.placement, image, d)) return -ERR_LIMIT;
 
     *reply = (struct create_topics_response){.topics = {.items = results}};
@@ -342,32 +342,32 @@ int decide_create_topics(const struct meta_image *image,
         struct create_topics_response_topic *out = &results[reply->topics.count++];
         *out = (struct create_topics_response_topic){
             .name = topics[i].name, .num_partitions = -1, .replication_factor = -1};
-        if (!answer_creation(&c, i, ids[i], out)) continue;
+        if (!create_with_result(&c, i, ids[i], out)) continue;
         if (!list_configs(&c, &topics[i], out)) return -ERR_LIMIT;
         if (created++ == 0) decision_cause(d, "topic %.*s created", SLICE_TEXT(topics[i].name));
     }
     if (created > 1) decision_cause(d, "%u topics created", created);
-    if (request->validate_only) decision_cut(d, 0);
+    if (request->validate_only) decision_truncate(d, 0);
     return 0;
 }
 
 /* ---- DeleteTopics. ---- */
 
 /* How a request names a topic: by name up to version 5, by name or by id from 6 on. */
-struct doomed {
+struct deletion {
     struct slice name;
     struct uuid id;
     const struct meta_topic *topic; /* NULL: there is none. */
 };
 
-static bool is_same(const struct doomed *a, const struct doomed *b)
+static bool is_same(const struct deletion *a, const struct deletion *b)
 {
     if (a->topic != NULL || b->topic != NULL) return a->topic == b->topic;
     return uuid_equal(a->id, b->id) && slice_equal(a->name, b->name);
 }
 
-/* Among the first `count`. */
-static bool is_among(const struct doomed *all, uint32_t count, uint32_t index)
+/* Is the topic at `index` also elsewhere among the first `count`? */
+static bool is_among(const struct deletion *all, uint32_t count, uint32_t index)
 {
     for (uint32_t i = 0; i < count; i++) {
         if (i != index && is_same(&all[i], &all[index])) return true;
@@ -375,15 +375,15 @@ static bool is_among(const struct doomed *all, uint32_t count, uint32_t index)
     return false;
 }
 
-static struct refusal delete_topic(const struct meta_image *image, const struct doomed *x,
+static struct refusal delete_topic(const struct meta_image *image, const struct deletion *x,
                                    int64_t wall_ms, struct decision *d,
                                    struct delete_topics_response_topic *out)
 {
     bool by_name = x->name.data != NULL;
     if (by_name && !uuid_is_zero(x->id))
-        return REFUSE(d, KAFKA_INVALID_REQUEST, "a topic is named both by name and by id");
+        return REFUSE(d, KAFKA_INVALID_REQUEST, "a topic is specified both by name and by id");
     if (!by_name && uuid_is_zero(x->id))
-        return REFUSE(d, KAFKA_INVALID_REQUEST, "a topic is named neither by name nor by id");
+        return REFUSE(d, KAFKA_INVALID_REQUEST, "a topic is specified neither by name nor by id");
     if (x->topic == NULL && by_name)
         return REFUSE(d, KAFKA_UNKNOWN_TOPIC_OR_PARTITION, "topic %.*s does not exist",
                       SLICE_TEXT(x->name));
@@ -392,28 +392,28 @@ static struct refusal delete_topic(const struct meta_image *image, const struct 
         return REFUSE(d, KAFKA_TOPIC_DELETION_DISABLED,
                       "topics cannot be deleted: the cluster has delete.topic.enable=false");
 
-    out->name = decision_say(d, "%s", x->topic->name);
+    out->name = decision_text(d, "%s", x->topic->name);
     out->topic_id = x->topic->id;
-    decide_retire(image, x->topic, wall_ms, d);
+    decide_topic_deletion(image, x->topic, wall_ms, d);
     decision_cause(d, "topic %s deleted", x->topic->name);
     return GRANTED;
 }
 
-static struct doomed *take_doomed(const struct meta_image *image,
-                                  const struct delete_topics_request *request, struct decision *d,
-                                  uint32_t *count)
+static struct deletion *parse_deletions(const struct meta_image *image,
+                                        const struct delete_topics_request *request,
+                                        struct decision *d, uint32_t *count)
 {
     const struct delete_topics_request_topic *topics = request->topics.items;
     const struct slice *names = request->topic_names.items;
     uint32_t topic_count = request->topics.count < 0 ? 0 : (uint32_t)request->topics.count;
     uint32_t name_count = request->topic_names.count < 0 ? 0 : (uint32_t)request->topic_names.count;
-    struct doomed *all = decision_take(d, topic_count + name_count, sizeof *all);
+    struct deletion *all = decision_alloc(d, topic_count + name_count, sizeof *all);
     if (all == NULL) return NULL;
 
     *count = topic_count + name_count;
     for (uint32_t i = 0; i < *count; i++) {
         bool is_name = i >= topic_count;
-        struct doomed *x = &all[i];
+        struct deletion *x = &all[i];
         x->name = is_name ? names[i - topic_count] : topics[i].name;
         x->id = is_name ? (struct uuid){0} : topics[i].topic_id;
         if (x->name.data == NULL)
@@ -431,8 +431,8 @@ int decide_delete_topics(const struct meta_image *image,
 {
     CHECK(d->count == 0);
     uint32_t count = 0;
-    const struct doomed *all = take_doomed(image, request, d, &count);
-    struct delete_topics_response_topic *results = decision_take(d, count, sizeof *results);
+    const struct deletion *all = parse_deletions(image, request, d, &count);
+    struct delete_topics_response_topic *results = decision_alloc(d, count, sizeof *results);
     if (all == NULL || results == NULL) return -ERR_LIMIT;
 
     *reply = (struct delete_topics_response){.responses = {.items = results}};
@@ -460,19 +460,19 @@ struct growth {
     uint32_t partition_count; /* New ones, of the request so far. */
 };
 
-static struct refusal grow_by_hand(struct growth *g, const struct meta_topic *topic,
-                                   const struct create_partitions_request_topic *wish)
+static struct refusal grow_manually(struct growth *g, const struct meta_topic *topic,
+                                    const struct create_partitions_request_topic *requested)
 {
-    const struct create_partitions_request_assignment *given = wish->assignments.items;
+    const struct create_partitions_request_assignment *given = requested->assignments.items;
     int32_t first = (int32_t)topic->partition_count;
-    if (wish->assignments.count != wish->count - first)
+    if (requested->assignments.count != requested->count - first)
         return REFUSE(g->d, KAFKA_INVALID_REPLICA_ASSIGNMENT,
-                      "%d assignments for %d new partitions", wish->assignments.count,
-                      wish->count - first);
+                      "%d assignments for %d new partitions", requested->assignments.count,
+                      requested->count - first);
 
-    for (int32_t i = 0; i < wish->assignments.count; i++) {
+    for (int32_t i = 0; i < requested->assignments.count; i++) {
         struct id_set replicas;
-        struct refusal refusal = assignment_take(
+        struct refusal refusal = assignment_parse(
             g->image, &given[i].broker_ids, topic->partitions[0].replicas.count, &replicas, g->d);
         if (refusal.error != 0) return refusal;
         placement_count(&g->placement, &replicas);
@@ -481,22 +481,24 @@ static struct refusal grow_by_hand(struct growth *g, const struct meta_topic *to
     return GRANTED;
 }
 
-static struct refusal grow(struct growth *g, const struct create_partitions_request_topic *wish)
+static struct refusal grow(struct growth *g,
+                           const struct create_partitions_request_topic *requested)
 {
-    const struct meta_topic *topic = meta_topic_by_name(g->image, wish->name);
+    const struct meta_topic *topic = meta_topic_by_name(g->image, requested->name);
     if (topic == NULL || topic->partition_count == 0)
         return REFUSE(g->d, KAFKA_UNKNOWN_TOPIC_OR_PARTITION, "topic %.*s does not exist",
-                      SLICE_TEXT(wish->name));
+                      SLICE_TEXT(requested->name));
 
     int32_t first = (int32_t)topic->partition_count;
-    if (wish->count <= first)
-        return REFUSE(g->d, KAFKA_INVALID_PARTITIONS,
-                      "topic %s has %d partitions already, and %d were asked for", topic->name,
-                      first, wish->count);
-    if (wish->count - first > DECIDE_PARTITIONS_MAX - (int32_t)g->partition_count)
+    if (requested->count <= first)
+        return REFUSE(
+            g->d, KAFKA_INVALID_PARTITIONS,
+            "topic %s already has %d partitions; the requested count %d is not an increase",
+            topic->name, first, requested->count);
+    if (requested->count - first > DECIDE_PARTITIONS_MAX - (int32_t)g->partition_count)
         return too_many(g->d);
     /* An empty list is an assignment; null means that there is none. */
-    if (wish->assignments.count >= 0) return grow_by_hand(g, topic, wish);
+    if (requested->assignments.count >= 0) return grow_manually(g, topic, requested);
 
     /* During a reassignment the replicas include those to be removed. */
     const struct meta_partition *model = &topic->partitions[0];
@@ -504,17 +506,17 @@ static struct refusal grow(struct growth *g, const struct create_partitions_requ
     struct refusal refusal = check_brokers(g->d, &g->placement, replica_count);
     if (refusal.error != 0) return refusal;
     placement_topic(&g->placement, topic);
-    for (int32_t number = first; number < wish->count; number++) {
+    for (int32_t number = first; number < requested->count; number++) {
         struct id_set set = placement_next(&g->placement, replica_count, (uint32_t)number);
         add_partition(g->image, topic->id, number, &set, g->d);
     }
     return GRANTED;
 }
 
-static bool is_named_twice(const struct array *wishes, int32_t index)
+static bool is_named_twice(const struct array *requested, int32_t index)
 {
-    const struct create_partitions_request_topic *topics = wishes->items;
-    for (int32_t j = 0; j < wishes->count; j++) {
+    const struct create_partitions_request_topic *topics = requested->items;
+    for (int32_t j = 0; j < requested->count; j++) {
         if (j != index && slice_equal(topics[index].name, topics[j].name)) return true;
     }
     return false;
@@ -529,7 +531,7 @@ int decide_create_partitions(const struct meta_image *image,
     int32_t count = request->topics.count < 0 ? 0 : request->topics.count;
     struct growth g = {.image = image, .d = d};
     struct create_partitions_response_topic *results =
-        decision_take(d, (uint32_t)count, sizeof *results);
+        decision_alloc(d, (uint32_t)count, sizeof *results);
     if (results == NULL || !placement_begin(&g.placement, image, d)) return -ERR_LIMIT;
 
     for (int32_t i = 0; i < count; i++) {
@@ -539,15 +541,15 @@ int decide_create_partitions(const struct meta_image *image,
                 ? REFUSE(d, KAFKA_INVALID_REQUEST, "topic %.*s is in the request twice",
                          SLICE_TEXT(topics[i].name))
                 : grow(&g, &topics[i]);
-        if (refusal.error != 0) decision_cut(d, before);
+        if (refusal.error != 0) decision_truncate(d, before);
         results[i] = (struct create_partitions_response_topic){
             .name = topics[i].name, .error_code = refusal.error, .error_message = refusal.text};
         g.partition_count += d->count - before;
         if (d->count > before)
-            decision_cause(d, "topic %.*s gets %u partitions more", SLICE_TEXT(topics[i].name),
+            decision_cause(d, "topic %.*s: %u partitions added", SLICE_TEXT(topics[i].name),
                            d->count - before);
     }
-    if (request->validate_only) decision_cut(d, 0);
+    if (request->validate_only) decision_truncate(d, 0);
     *reply = (struct create_partitions_response){.results = {.items = results, .count = count}};
     return 0;
 }

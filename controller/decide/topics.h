@@ -18,7 +18,8 @@ MUST_USE int decide_create_topics(const struct meta_image *image,
                                   const struct uuid *ids, struct decision *d,
                                   struct create_topics_response *reply);
 
-/* Deletes topics at the time `wall_ms`. retired.h describes how long they can be restored. */
+/* Deletes topics at the time `wall_ms`. deleted_topics.h describes how long they can be restored.
+ */
 MUST_USE int decide_delete_topics(const struct meta_image *image,
                                   const struct delete_topics_request *request, int64_t wall_ms,
                                   struct decision *d, struct delete_topics_response *reply);

@@ -14,7 +14,7 @@
  *  3. A MESSAGE is sent only when the write that it names in `after` is durable (0: at once).
  *     Messages may be lost, delayed, duplicated or reordered. A crash loses the messages that wait.
  *  4. ENTRIES have dense indexes from 1 and a term. The core knows only the term of each index
- *     (raft_trail.h). Messages and effects name ranges [first, last], and the shell supplies the
+ *     (raft_term_map.h). Messages and effects name ranges [first, last], and the shell supplies the
  *     bytes. All entries of one RAFT_MSG_APPEND have one term. The shell may split a large one to
  *     limit the size of a message (raft_append_split).
  *  5. PROPOSE: if raft_can_propose(), the shell steps RAFT_PROPOSE(count). The RAFT_APPEND effect
@@ -49,10 +49,10 @@
  *    +--- raft_become_follower <------------------- LEADER <----------------+ become_leader
  *         (higher term, lost its quorum, or was removed)
  *
- * The trail has at most RAFT_RUNS_MAX runs, one per term with entries in the log. It cannot
- * overflow: a node with a full trail does not campaign, and a follower does not accept entries that
+ * The term map has at most RAFT_RUNS_MAX runs, one per term with entries in the log. It cannot
+ * overflow: a node with a full map does not campaign, and a follower does not accept entries that
  * need another run. Both continue when a snapshot (RAFT_SNAPSHOT_TAKEN) has dropped runs.
- * raft_wants_snapshot() requests one when the trail is three quarters full. A follower cannot be
+ * raft_wants_snapshot() requests one when the map is three quarters full. A follower cannot be
  * blocked forever: all runs that only the follower has are below the start of the leader's log.
  * They are therefore committed, and heartbeats report that.
  */
@@ -64,7 +64,7 @@
 
 #include "common/prng.h"
 #include "controller/raft/raft_members.h"
-#include "controller/raft/raft_trail.h"
+#include "controller/raft/raft_term_map.h"
 
 #define RAFT_INFLIGHT_MAX 8     /* Unacknowledged appends per follower. */
 #define RAFT_WRITES_MAX 64      /* Appends to the disk that are tracked separately. */
@@ -127,20 +127,20 @@ struct raft_restart {
 };
 
 /* Is the state valid? Data from a disk can be corrupt, so the shell checks it before raft_init. */
-bool raft_restart_is_sane(const struct raft_restart *restart);
+bool raft_restart_is_valid(const struct raft_restart *restart);
 
 /* clang-format off */
 #define RAFT_MSG_KINDS(X)                                                                        \
-    X(PREVOTE,         "would you vote for me in `term`? (term, last_index, last_term)")         \
-    X(PREVOTE_REPLY,   "granted: term is the one asked for; else the voter's own")               \
-    X(VOTE,            "vote for me (last_index, last_term, transfer)")                          \
+    X(PREVOTE,         "pre-vote request for `term` (last_index, last_term)")                    \
+    X(PREVOTE_REPLY,   "granted: the requested term; else the voter's term")                     \
+    X(VOTE,            "vote request (last_index, last_term, transfer)")                         \
     X(VOTE_REPLY,      "granted")                                                                \
     X(APPEND,          "prev_index, prev_term, last_index, entries_term, commit_index")          \
     X(APPEND_REPLY,    "granted: match_index; else prev_index, hint_index, hint_term")           \
-    X(HEARTBEAT,       "I lead (commit_index within what you acknowledged, and its commit_term)") \
-    X(HEARTBEAT_REPLY, "I follow; or, with a higher term: you lead no more")                     \
-    X(SNAPSHOT,        "I have no entries up to last_index (last_term): get a snapshot from me") \
-    X(TIMEOUT_NOW,     "campaign at once, I step aside (thesis 3.10)")
+    X(HEARTBEAT,       "commit_index (at most the match index), commit_term")                    \
+    X(HEARTBEAT_REPLY, "acknowledgement; a higher term makes the leader step down")              \
+    X(SNAPSHOT,        "fetch a snapshot: the log starts after last_index (last_term)")          \
+    X(TIMEOUT_NOW,     "leadership transfer: campaign at once (thesis 3.10)")
 
 enum raft_msg_kind {
 #define X(name, text) RAFT_MSG_##name,
@@ -174,7 +174,7 @@ struct raft_msg {
 };
 
 /* Is the message valid? The RPC layer checks this before RAFT_RECV, which CHECKs it. */
-bool raft_msg_is_sane(const struct raft_msg *m);
+bool raft_msg_is_valid(const struct raft_msg *m);
 
 /* Splits an APPEND: `m` keeps the entries up to `last_index`. The rest is returned and must be sent
  * after it. */
@@ -266,7 +266,7 @@ struct raft_peer {
     uint64_t inflight_last[RAFT_INFLIGHT_MAX]; /* The last index of each unacknowledged append. */
     uint64_t match_index;
     uint64_t next_index;
-    uint64_t heard_ms;    /* Last answer of any kind: check-quorum. */
+    uint64_t heard_ms;    /* Last response of any kind: check-quorum. */
     uint64_t progress_ms; /* Last append answered, or sent while none was in flight. */
 };
 
@@ -287,8 +287,8 @@ struct raft {
     uint64_t leader_heard_ms;
     bool fresh; /* Just started: no leader known, and no early campaign yet. */
 
-    struct raft_trail trail;
-    uint64_t commit_index;  /* trail.start_index <= commit_index <= trail.last_index */
+    struct raft_term_map terms;
+    uint64_t commit_index;  /* terms.start_index <= commit_index <= terms.last_index */
     uint64_t durable_index; /* This node's log is durable up to here. */
 
     uint64_t persist_seq;

@@ -15,7 +15,7 @@ static void become_leader(struct raft *r, struct raft_effects *effects)
     r->fresh = false;
     raft_reset_deadline(r);
     /* Thesis §6.4: "having each leader commit a blank no-op entry into the log at the start of its
-     * term", for only by committing an entry of its own does it learn what is committed. */
+     * term", because a leader learns the commit index only by committing an entry of its term. */
     raft_start_replication(r, effects);
 }
 
@@ -44,9 +44,9 @@ void raft_maybe_win(struct raft *r, struct raft_effects *effects)
         become_leader(r, effects);
 }
 
-/* To every voter but us: the same question. */
-static void ask_voters(struct raft *r, enum raft_msg_kind kind, uint64_t term, uint64_t after,
-                       bool transfer, struct raft_effects *effects)
+/* Sends the same request to all other voters. */
+static void request_votes(struct raft *r, enum raft_msg_kind kind, uint64_t term, uint64_t after,
+                          bool transfer, struct raft_effects *effects)
 {
     for (uint32_t i = 0; i < r->peer_count; i++) {
         r->peers[i].granted = false;
@@ -54,8 +54,8 @@ static void ask_voters(struct raft *r, enum raft_msg_kind kind, uint64_t term, u
 
         struct raft_msg *m = raft_emit_send(r, effects, kind, r->peers[i].id, after);
         m->term = term;
-        m->last_index = r->trail.last_index;
-        m->last_term = raft_trail_last_term(&r->trail);
+        m->last_index = r->terms.last_index;
+        m->last_term = raft_term_map_last_term(&r->terms);
         m->transfer = transfer;
     }
 }
@@ -69,7 +69,7 @@ static void become_candidate(struct raft *r, bool transfer, struct raft_effects 
     r->role = RAFT_CANDIDATE;
     r->leader_id = RAFT_NOBODY;
     raft_reset_deadline(r);
-    ask_voters(r, RAFT_MSG_VOTE, r->vote.term, r->vote_seq, transfer, effects);
+    request_votes(r, RAFT_MSG_VOTE, r->vote.term, r->vote_seq, transfer, effects);
     raft_maybe_win(r, effects);
 }
 
@@ -90,15 +90,15 @@ static void become_precandidate(struct raft *r, struct raft_effects *effects)
     r->leader_id = RAFT_NOBODY;
     r->fresh = false;
     raft_reset_deadline(r);
-    ask_voters(r, RAFT_MSG_PREVOTE, r->vote.term + 1, 0, false, effects);
+    request_votes(r, RAFT_MSG_PREVOTE, r->vote.term + 1, 0, false, effects);
     maybe_campaign(r, effects);
 }
 
-/* May we campaign? The no-op of a new leader needs room in the trail (raft.h). */
+/* May this node campaign? The no-op of a new leader needs space in the term map (raft.h). */
 static bool can_campaign(const struct raft *r)
 {
     return raft_is_voter(r) &&
-           raft_trail_has_room(&r->trail, r->trail.last_index + 1, r->vote.term + 1);
+           raft_term_map_has_space(&r->terms, r->terms.last_index + 1, r->vote.term + 1);
 }
 
 void raft_on_tick(struct raft *r, struct raft_effects *effects)
@@ -125,7 +125,7 @@ void raft_on_tick(struct raft *r, struct raft_effects *effects)
 
 /* Thesis §4.2.3: "if a server receives a RequestVote request within the minimum election timeout of
  * hearing from a current leader, it does not update its term or grant its vote." */
-static bool hears_a_leader(const struct raft *r)
+static bool has_recent_leader(const struct raft *r)
 {
     if (r->role == RAFT_LEADER) return true;
     if (r->leader_id == RAFT_NOBODY) return false;
@@ -141,8 +141,8 @@ static void on_older_term(struct raft *r, const struct raft_msg *m, struct raft_
 {
     CHECK(m->term < r->vote.term);
 
-    /* Whoever asks or leads in an old term must learn of the new one: with pre-vote, a node that
-     * fell behind a lost election would otherwise never find back. */
+    /* A candidate or leader of an old term must learn the new term. With pre-vote, a node that
+     * missed a failed election would otherwise never rejoin. */
     if (m->kind == RAFT_MSG_PREVOTE) {
         raft_emit_send(r, effects, RAFT_MSG_PREVOTE_REPLY, m->from, r->vote_seq);
     } else if (m->kind == RAFT_MSG_VOTE) {
@@ -160,10 +160,10 @@ bool raft_compare_terms(struct raft *r, const struct raft_msg *m, struct raft_ef
     }
     if (m->term == r->vote.term) return false;
 
-    /* A pre-vote speaks of a term that does not exist yet. */
+    /* A pre-vote refers to a term that does not exist yet. */
     if (m->kind == RAFT_MSG_PREVOTE) return false;
     if (m->kind == RAFT_MSG_PREVOTE_REPLY && m->granted) return false;
-    if (m->kind == RAFT_MSG_VOTE && !m->transfer && hears_a_leader(r)) return true;
+    if (m->kind == RAFT_MSG_VOTE && !m->transfer && has_recent_leader(r)) return true;
 
     /* Thesis §3.3: "If one server's current term is smaller than the other's, then it updates its
      * current term to the larger value. If a candidate or leader discovers that its term is out of
@@ -175,7 +175,7 @@ bool raft_compare_terms(struct raft *r, const struct raft_msg *m, struct raft_ef
 
 void raft_on_prevote(struct raft *r, const struct raft_msg *m, struct raft_effects *effects)
 {
-    bool grant = raft_can_vote(r) && m->term > r->vote.term && !hears_a_leader(r) &&
+    bool grant = raft_can_vote(r) && m->term > r->vote.term && !has_recent_leader(r) &&
                  raft_is_up_to_date(r, m->last_index, m->last_term);
     struct raft_msg *reply =
         raft_emit_send(r, effects, RAFT_MSG_PREVOTE_REPLY, m->from, grant ? 0 : r->vote_seq);
@@ -183,7 +183,7 @@ void raft_on_prevote(struct raft *r, const struct raft_msg *m, struct raft_effec
     if (!grant) return;
 
     reply->term = m->term;
-    /* Two that start together would split the vote: who is asked first lets the other try. */
+    /* Simultaneous campaigns would split the vote, so granting a pre-vote delays our own. */
     uint64_t not_before_ms = r->now_ms + r->config.early_max_ms;
     if (r->role == RAFT_FOLLOWER && r->deadline_ms < not_before_ms) r->deadline_ms = not_before_ms;
 }
@@ -213,7 +213,7 @@ void raft_on_vote(struct raft *r, const struct raft_msg *m, struct raft_effects 
         raft_set_vote(r, r->vote.term, m->from, effects);
         raft_become_follower(r, RAFT_NOBODY);
     }
-    /* Also answers a repeated question, whose first answer the network may have lost. */
+    /* A repeated request gets a response too, because the first one may have been lost. */
     struct raft_msg *reply = raft_emit_send(r, effects, RAFT_MSG_VOTE_REPLY, m->from, r->vote_seq);
     reply->granted = grant;
 }
@@ -221,7 +221,7 @@ void raft_on_vote(struct raft *r, const struct raft_msg *m, struct raft_effects 
 void raft_on_vote_reply(struct raft *r, const struct raft_msg *m, struct raft_effects *effects)
 {
     CHECK(m->term == r->vote.term);
-    if (r->role != RAFT_CANDIDATE || !m->granted) return; /* Late, or not for us. */
+    if (r->role != RAFT_CANDIDATE || !m->granted) return; /* Late or refused. */
     struct raft_peer *peer = raft_find_peer(r, m->from);
     if (peer == NULL) return;
 
@@ -234,12 +234,12 @@ void raft_on_timeout_now(struct raft *r, const struct raft_msg *m, struct raft_e
     CHECK(m->term == r->vote.term);
     if (r->role == RAFT_LEADER || r->role == RAFT_CANDIDATE || !can_campaign(r)) return;
 
-    /* Thesis §3.10: as if its election timer had fired; §4.2.3: a flag in the request says that the
-     * leader wants it, so that voters do not protect the leader. */
+    /* Thesis §3.10: as if its election timer had fired; §4.2.3: a flag in the request marks a
+     * leadership transfer, so that voters grant it although the leader is alive. */
     become_candidate(r, true, effects);
 }
 
-/* A voter with nobody to follow need not wait out a timeout: pre-vote guards the others. */
+/* A voter without a leader need not wait for the election timeout: pre-vote prevents disruption. */
 static void campaign_early(struct raft *r)
 {
     uint64_t wait_ms = prng_range(&r->prng, r->config.early_min_ms, r->config.early_max_ms);
@@ -283,8 +283,8 @@ void raft_on_peer_disconnected(struct raft *r, uint32_t id)
     struct raft_peer *peer = raft_find_peer(r, id);
     if (peer != NULL) peer->connected = false;
 
-    /* A process that dies closes its connections: that is sooner than any timeout. If the leader
-     * lives, the others still hear it and refuse. */
+    /* A closed connection reveals a dead leader sooner than a timeout. If the leader is alive, the
+     * other voters still get its heartbeats and refuse the pre-vote. */
     if (r->role != RAFT_FOLLOWER || r->leader_id != id) return;
     r->leader_id = RAFT_NOBODY;
     if (raft_is_voter(r)) campaign_early(r);
@@ -303,12 +303,12 @@ static const struct raft_peer *most_up_to_date(const struct raft *r)
 
 void raft_maybe_step_down(struct raft *r, struct raft_effects *effects)
 {
-    /* Thesis §4.2.2: a leader that is removed goes on leading until its removal is committed. */
+    /* Thesis §4.2.2: a removed leader continues until its removal is committed. */
     const struct raft_membership *current = &r->memberships[r->membership_count - 1];
     if (r->role != RAFT_LEADER || current->index > r->commit_index) return;
     if (raft_members_has_voter(&current->members, r->config.self_id)) return;
 
-    /* §3.10: nobody has to wait for an election timeout. */
+    /* §3.10: a transfer avoids the wait for an election timeout. */
     const struct raft_peer *next = most_up_to_date(r);
     if (next != NULL) raft_emit_send(r, effects, RAFT_MSG_TIMEOUT_NOW, next->id, r->vote_seq);
     raft_become_follower(r, RAFT_NOBODY);

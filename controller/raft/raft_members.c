@@ -58,7 +58,7 @@ bool raft_members_put(struct raft_members *m, const struct raft_member *member)
     return true;
 }
 
-bool raft_members_are_sane(const struct raft_members *m)
+bool raft_members_are_valid(const struct raft_members *m)
 {
     if (m->count > RAFT_MEMBERS_MAX) return false;
     for (uint32_t i = 0; i < m->count; i++) {
@@ -68,8 +68,8 @@ bool raft_members_are_sane(const struct raft_members *m)
     return raft_members_voter_count(m) <= RAFT_VOTERS_MAX;
 }
 
-/* Voters of `a` that are not voters of `b` on the same disk. A disk that was not known may become
- * known: that names the voter, and makes it no other. */
+/* Counts the voters of `a` that are not voters of `b` on the same disk. Adding a disk id that was
+ * unknown does not change the voter. */
 static uint32_t count_voters_missing(const struct raft_members *a, const struct raft_members *b)
 {
     uint32_t missing = 0;

@@ -38,7 +38,7 @@ void raft_members_remove(struct raft_members *m, uint32_t id);
 
 /* Is the set valid: sorted, ids unique and not RAFT_NOBODY, at most RAFT_VOTERS_MAX voters? For
  * sets from other nodes or from disk. */
-bool raft_members_are_sane(const struct raft_members *m);
+bool raft_members_are_valid(const struct raft_members *m);
 
 /* Is the change from `from` to `to` a single step? It adds or removes at most one voter (Raft
  * thesis §4.1), at least one voter remains, and no voter changes its disk: another disk is another

@@ -12,11 +12,11 @@ static void send_heartbeat(struct raft *r, const struct raft_peer *peer,
                            struct raft_effects *effects)
 {
     struct raft_msg *m = raft_emit_send(r, effects, RAFT_MSG_HEARTBEAT, peer->id, r->vote_seq);
-    /* A heartbeat overtakes appends: it speaks only of what this follower is known to hold. */
+    /* A heartbeat may overtake appends, so its commit index is limited to the match index. */
     uint64_t index = r->commit_index < peer->match_index ? r->commit_index : peer->match_index;
-    if (!raft_trail_has(&r->trail, index)) return;
+    if (!raft_term_map_has(&r->terms, index)) return;
     m->commit_index = index;
-    m->commit_term = raft_trail_term(&r->trail, index);
+    m->commit_term = raft_term_map_term(&r->terms, index);
 }
 
 static void offer_snapshot(struct raft *r, struct raft_peer *peer, struct raft_effects *effects)
@@ -26,40 +26,40 @@ static void offer_snapshot(struct raft *r, struct raft_peer *peer, struct raft_e
     peer->waiting = true;
     peer->progress_ms = r->now_ms;
     struct raft_msg *m = raft_emit_send(r, effects, RAFT_MSG_SNAPSHOT, peer->id, r->vote_seq);
-    m->last_index = r->trail.start_index;
-    m->last_term = r->trail.start_term;
+    m->last_index = r->terms.start_index;
+    m->last_term = r->terms.start_term;
 }
 
-/* One append from next_index on: entries of one term, no more than the configured number. */
+/* Sends one append from next_index on, with at most append_entries_max entries of one term. */
 static void send_append(struct raft *r, struct raft_peer *peer, struct raft_effects *effects)
 {
-    const struct raft_trail *t = &r->trail;
-    CHECK(raft_trail_has(t, peer->next_index - 1));
+    const struct raft_term_map *t = &r->terms;
+    CHECK(raft_term_map_has(t, peer->next_index - 1));
 
     /* Thesis §10.2.1: the leader may send an entry before it has written it itself. It counts
      * itself only later (raft_maybe_commit). */
     struct raft_msg *m = raft_emit_send(r, effects, RAFT_MSG_APPEND, peer->id, r->vote_seq);
     m->prev_index = peer->next_index - 1;
-    m->prev_term = raft_trail_term(t, m->prev_index);
+    m->prev_term = raft_term_map_term(t, m->prev_index);
     m->last_index = m->prev_index;
     m->commit_index = r->commit_index;
     if (m->prev_index == t->last_index) return;
 
-    m->entries_term = raft_trail_term(t, peer->next_index);
-    m->last_index = raft_trail_run_last(t, peer->next_index);
+    m->entries_term = raft_term_map_term(t, peer->next_index);
+    m->last_index = raft_term_map_run_last(t, peer->next_index);
     if (m->last_index - m->prev_index > r->config.append_entries_max) {
         m->last_index = m->prev_index + r->config.append_entries_max;
     }
 }
 
-/* Sends what the follower's window admits. */
+/* Sends as many appends as the follower's window allows. */
 static void maybe_send_appends(struct raft *r, struct raft_peer *peer, struct raft_effects *effects)
 {
     CHECK(r->role == RAFT_LEADER);
 
     if (peer->state == RAFT_SNAPSHOT) return;
     if (peer->state == RAFT_PROBE && peer->waiting) return;
-    if (peer->next_index <= r->trail.start_index) {
+    if (peer->next_index <= r->terms.start_index) {
         offer_snapshot(r, peer, effects);
         return;
     }
@@ -69,7 +69,7 @@ static void maybe_send_appends(struct raft *r, struct raft_peer *peer, struct ra
         peer->progress_ms = r->now_ms;
         return;
     }
-    while (peer->next_index <= r->trail.last_index &&
+    while (peer->next_index <= r->terms.last_index &&
            peer->inflight_count < r->config.inflight_max) {
         send_append(r, peer, effects);
         uint64_t last_index = effects->items[effects->count - 1].msg.last_index;
@@ -93,7 +93,7 @@ void raft_restart_peer(struct raft *r, struct raft_peer *peer, struct raft_effec
 {
     CHECK(r->role == RAFT_LEADER);
 
-    /* It may have come back with less than it had: what it holds is to be learned again. */
+    /* The follower may have lost entries, so its match index is determined again. */
     uint64_t next_index = peer->match_index + 1;
     peer->match_index = 0;
     peer->retries = 0;
@@ -111,7 +111,7 @@ void raft_start_replication(struct raft *r, struct raft_effects *effects)
         peer->match_index = 0;
         peer->retries = 0;
         peer->heard_ms = r->now_ms;
-        probe(peer, r->trail.last_index + 1);
+        probe(peer, r->terms.last_index + 1);
         send_heartbeat(r, peer, effects);
     }
     raft_append_own(r, 1, true, NULL, effects);
@@ -123,16 +123,16 @@ void raft_append_own(struct raft *r, uint32_t count, bool noop,
     CHECK(r->role == RAFT_LEADER);
     CHECK(count > 0);
 
-    uint64_t first = r->trail.last_index + 1;
-    raft_trail_append(&r->trail, r->trail.last_index + count, r->vote.term);
+    uint64_t first = r->terms.last_index + 1;
+    raft_term_map_append(&r->terms, r->terms.last_index + count, r->vote.term);
     struct raft_effect *e = raft_emit(effects, RAFT_APPEND);
-    e->seq = raft_add_write(r, r->trail.last_index);
+    e->seq = raft_add_write(r, r->terms.last_index);
     e->first = first;
-    e->last = r->trail.last_index;
+    e->last = r->terms.last_index;
     e->term = r->vote.term;
     e->noop = noop;
     if (membership != NULL) {
-        /* Thesis §4.1: a server goes by the latest set in its log, committed or not. */
+        /* Thesis §4.1: a server uses the latest set in its log, committed or not. */
         struct raft_membership set = {.index = first, .members = membership->members};
         raft_add_membership(r, &set);
     }
@@ -161,12 +161,12 @@ void raft_on_heartbeat_due(struct raft *r, struct raft_effects *effects)
         maybe_retry(r, &r->peers[i], effects);
     }
     if (r->transfer_to != RAFT_NOBODY && r->now_ms >= r->transfer_deadline_ms) {
-        r->transfer_to = RAFT_NOBODY; /* Thesis §3.10: it did not work; go on leading. */
+        r->transfer_to = RAFT_NOBODY; /* Thesis §3.10: the transfer timed out. */
     }
 }
 
-/* Of the voters of a set, who has answered within an election timeout; we have. */
-static uint32_t count_living(const struct raft *r, const struct raft_members *set)
+/* Counts the voters of a set that responded within an election timeout, including this node. */
+static uint32_t count_alive(const struct raft *r, const struct raft_members *set)
 {
     uint32_t count = raft_members_has_voter(set, r->config.self_id);
     for (uint32_t i = 0; i < r->peer_count; i++) {
@@ -179,21 +179,21 @@ static uint32_t count_living(const struct raft *r, const struct raft_members *se
 
 bool raft_has_quorum(const struct raft *r)
 {
-    return raft_is_majority(r, count_living(r, raft_members(r)));
+    return raft_is_majority(r, count_alive(r, raft_members(r)));
 }
 
 bool raft_would_have_quorum(const struct raft *r, const struct raft_members *set,
                             const struct raft_members *reachable)
 {
     CHECK(r->role == RAFT_LEADER);
-    return count_living(r, reachable) > raft_members_voter_count(set) / 2;
+    return count_alive(r, reachable) > raft_members_voter_count(set) / 2;
 }
 
 static void maybe_send_timeout_now(struct raft *r, const struct raft_peer *peer,
                                    struct raft_effects *effects)
 {
-    /* Thesis §3.10, step 2: the target's log must match before it is told. */
-    if (r->transfer_to != peer->id || peer->match_index != r->trail.last_index) return;
+    /* Thesis §3.10, step 2: the target's log must match before TIMEOUT_NOW is sent. */
+    if (r->transfer_to != peer->id || peer->match_index != r->terms.last_index) return;
     raft_emit_send(r, effects, RAFT_MSG_TIMEOUT_NOW, peer->id, r->vote_seq);
 }
 
@@ -221,7 +221,7 @@ void raft_maybe_commit(struct raft *r)
         const struct raft_peer *peer = raft_find_peer(r, members->items[i].id);
         uint64_t match = peer != NULL ? peer->match_index : r->durable_index;
         if (peer == NULL && CANARY(count_undurable)) {
-            match = r->trail.last_index;
+            match = r->terms.last_index;
         }
         uint32_t at = count++;
         for (; at > 0 && matches[at - 1] < match; at--) matches[at] = matches[at - 1];
@@ -233,7 +233,7 @@ void raft_maybe_commit(struct raft *r)
 
     /* Thesis §3.6.2: "Raft never commits log entries from previous terms by counting replicas. Only
      * log entries from the leader's current term are committed by counting replicas." */
-    if (raft_trail_term(&r->trail, index) != r->vote.term && !CANARY(commit_old_term)) {
+    if (raft_term_map_term(&r->terms, index) != r->vote.term && !CANARY(commit_old_term)) {
         return;
     }
     r->commit_index = index;
@@ -241,7 +241,7 @@ void raft_maybe_commit(struct raft *r)
 
 static void on_accepted(struct raft *r, struct raft_peer *peer, uint64_t match_index)
 {
-    CHECK(match_index <= r->trail.last_index);
+    CHECK(match_index <= r->terms.last_index);
 
     if (match_index > peer->match_index) peer->match_index = match_index;
     if (peer->next_index <= peer->match_index) peer->next_index = peer->match_index + 1;
@@ -254,7 +254,7 @@ static void on_accepted(struct raft *r, struct raft_peer *peer, uint64_t match_i
         peer->inflight_last[kept++] = peer->inflight_last[i];
     }
     peer->inflight_count = kept;
-    if (peer->state == RAFT_SNAPSHOT && peer->match_index < r->trail.start_index) return;
+    if (peer->state == RAFT_SNAPSHOT && peer->match_index < r->terms.start_index) return;
     if (peer->state == RAFT_REPLICATE) return;
 
     peer->state = RAFT_REPLICATE;
@@ -266,20 +266,19 @@ static void on_refused(struct raft *r, struct raft_peer *peer, const struct raft
 {
     if (peer->state == RAFT_SNAPSHOT) return;
     if (peer->state == RAFT_REPLICATE) {
-        if (m->prev_index <= peer->match_index) return; /* Old: it has accepted more since. */
+        if (m->prev_index <= peer->match_index) return; /* A stale response. */
         probe(peer, peer->match_index + 1);
         return;
     }
-    if (m->prev_index != peer->next_index - 1) return; /* Not about the present probe. */
-    /* It has lost what it acknowledged: its disk was wiped. (Were it only an old answer that comes
-     * late, forgetting would do no harm.) */
+    if (m->prev_index != peer->next_index - 1) return; /* A response to an earlier probe. */
+    /* The follower has lost acknowledged entries: its disk was wiped. If this is only a delayed
+     * response, the reset is harmless. */
     if (m->prev_index <= peer->match_index) peer->match_index = 0;
 
-    /* Thesis §3.5: a follower "can include the term of the conflicting entry", and so one probe
-     * passes over a whole term. Nothing past the hint matches; nor does, in our log, an entry of a
-     * later term than the hint's. */
-    uint64_t prev_index = raft_trail_floor(&r->trail, m->hint_index, m->hint_term);
-    if (m->hint_index < r->trail.start_index) prev_index = m->hint_index;
+    /* Thesis §3.5: a follower "can include the term of the conflicting entry", so one probe skips
+     * an entire term. Entries after the hint, or of a later term, cannot match. */
+    uint64_t prev_index = raft_term_map_floor(&r->terms, m->hint_index, m->hint_term);
+    if (m->hint_index < r->terms.start_index) prev_index = m->hint_index;
     if (prev_index >= m->prev_index) prev_index = m->prev_index - 1;
     if (prev_index < peer->match_index) prev_index = peer->match_index;
     probe(peer, prev_index + 1);
@@ -318,7 +317,7 @@ static void learn_commit(struct raft *r, uint64_t commit_index)
     if (commit_index > r->commit_index) r->commit_index = commit_index;
 }
 
-/* Says what is here and equal to the leader's, once it is on disk. */
+/* Acknowledges the entries up to match_index when they are durable. */
 static void send_accept(struct raft *r, uint32_t to, uint64_t match_index,
                         struct raft_effects *effects)
 {
@@ -328,27 +327,29 @@ static void send_accept(struct raft *r, uint32_t to, uint64_t match_index,
     m->match_index = match_index;
 }
 
-static void send_refusal(struct raft *r, const struct raft_msg *ask, struct raft_effects *effects)
+static void send_refusal(struct raft *r, const struct raft_msg *request,
+                         struct raft_effects *effects)
 {
-    /* Whatever is committed is in the leader's log too (thesis §3.6, Leader Completeness). */
-    uint64_t hint = raft_trail_floor(&r->trail, ask->prev_index, ask->prev_term);
+    /* Committed entries are in the leader's log too (thesis §3.6, Leader Completeness). */
+    uint64_t hint = raft_term_map_floor(&r->terms, request->prev_index, request->prev_term);
     if (hint < r->commit_index) hint = r->commit_index;
 
-    struct raft_msg *m = raft_emit_send(r, effects, RAFT_MSG_APPEND_REPLY, ask->from, r->vote_seq);
-    m->prev_index = ask->prev_index;
+    struct raft_msg *m =
+        raft_emit_send(r, effects, RAFT_MSG_APPEND_REPLY, request->from, r->vote_seq);
+    m->prev_index = request->prev_index;
     m->hint_index = hint;
-    m->hint_term = raft_trail_term(&r->trail, hint);
+    m->hint_term = raft_term_map_term(&r->terms, hint);
 }
 
-/* Takes the entries of `m` from `from` on; what is there from `from` on has been cut off. */
+/* Appends the message's entries from `from` on. The log already ends before `from`. */
 static void append_entries(struct raft *r, const struct raft_event *event, uint64_t from,
                            struct raft_effects *effects)
 {
     const struct raft_msg *m = &event->msg;
-    CHECK(from == r->trail.last_index + 1);
+    CHECK(from == r->terms.last_index + 1);
     CHECK(from <= m->last_index);
 
-    raft_trail_append(&r->trail, m->last_index, m->entries_term);
+    raft_term_map_append(&r->terms, m->last_index, m->entries_term);
     struct raft_effect *e = raft_emit(effects, RAFT_APPEND);
     e->seq = raft_add_write(r, m->last_index);
     e->first = from;
@@ -365,28 +366,28 @@ static void append_entries(struct raft *r, const struct raft_event *event, uint6
 static uint64_t find_difference(const struct raft *r, uint64_t after, uint64_t last, uint64_t term)
 {
     uint64_t index = after + 1;
-    if (index > last || index > r->trail.last_index) return index;
-    if (raft_trail_term(&r->trail, index) != term) return index;
+    if (index > last || index > r->terms.last_index) return index;
+    if (raft_term_map_term(&r->terms, index) != term) return index;
 
-    /* Entries of one term are neighbours. */
-    uint64_t run_last = raft_trail_run_last(&r->trail, index);
+    /* Entries of one term are contiguous. */
+    uint64_t run_last = raft_term_map_run_last(&r->terms, index);
     return (run_last < last ? run_last : last) + 1;
 }
 
-/* The canary; no further than the trail can bear. */
+/* The canary applies only where the terms of the log stay in order. */
 static bool ignores_prev(const struct raft *r, const struct raft_msg *m)
 {
-    return CANARY(ignore_prev) && raft_trail_term(&r->trail, m->prev_index) <= m->entries_term;
+    return CANARY(ignore_prev) && raft_term_map_term(&r->terms, m->prev_index) <= m->entries_term;
 }
 
 void raft_on_append(struct raft *r, const struct raft_event *event, struct raft_effects *effects)
 {
     const struct raft_msg *m = &event->msg;
     CHECK(m->term == r->vote.term);
-    if (r->role == RAFT_LEADER) return; /* Of one term there is one: that is another cluster's. */
+    if (r->role == RAFT_LEADER) return; /* Same term: the sender is of another cluster. */
     raft_become_follower(r, m->from);
 
-    /* What is committed here equals the leader's log, whatever the message begins with. */
+    /* Committed entries equal the leader's, wherever the message starts. */
     uint64_t prev_index = m->prev_index;
     if (prev_index < r->commit_index) prev_index = r->commit_index;
     if (m->last_index <= prev_index && m->prev_index < prev_index) {
@@ -395,8 +396,8 @@ void raft_on_append(struct raft *r, const struct raft_event *event, struct raft_
     }
     /* Thesis §3.5: "If the follower does not find an entry in its log with the same index and term,
      * then it refuses the new entries." */
-    if (prev_index > r->trail.last_index ||
-        (prev_index == m->prev_index && raft_trail_term(&r->trail, prev_index) != m->prev_term &&
+    if (prev_index > r->terms.last_index ||
+        (prev_index == m->prev_index && raft_term_map_term(&r->terms, prev_index) != m->prev_term &&
          !ignores_prev(r, m))) {
         send_refusal(r, m, effects);
         return;
@@ -408,11 +409,11 @@ void raft_on_append(struct raft *r, const struct raft_event *event, struct raft_
     uint64_t from = find_difference(r, prev_index, m->last_index, m->entries_term);
     uint64_t match_index = m->last_index;
     if (from <= m->last_index) {
-        if (!raft_trail_has_room(&r->trail, from, m->entries_term)) return; /* See raft.h. */
-        if (from <= r->trail.last_index && CANARY(never_truncate)) {
-            if (match_index > r->trail.last_index) match_index = r->trail.last_index;
+        if (!raft_term_map_has_space(&r->terms, from, m->entries_term)) return; /* See raft.h. */
+        if (from <= r->terms.last_index && CANARY(never_truncate)) {
+            if (match_index > r->terms.last_index) match_index = r->terms.last_index;
         } else {
-            if (from <= r->trail.last_index) raft_truncate(r, from, effects);
+            if (from <= r->terms.last_index) raft_truncate(r, from, effects);
             append_entries(r, event, from, effects);
         }
     }
@@ -423,13 +424,13 @@ void raft_on_append(struct raft *r, const struct raft_event *event, struct raft_
 void raft_on_heartbeat(struct raft *r, const struct raft_msg *m, struct raft_effects *effects)
 {
     CHECK(m->term == r->vote.term);
-    if (r->role == RAFT_LEADER) return; /* Of one term there is one: that is another cluster's. */
+    if (r->role == RAFT_LEADER) return; /* Same term: the sender is of another cluster. */
 
     raft_become_follower(r, m->from);
-    /* Index and term name an entry and all before it (thesis §3.5, Log Matching): this holds even
-     * if our disk was wiped since we acknowledged it. */
-    if (raft_trail_has(&r->trail, m->commit_index) &&
-        raft_trail_term(&r->trail, m->commit_index) == m->commit_term) {
+    /* Index and term identify an entry and all before it (thesis §3.5, Log Matching): this holds
+     * even if our disk was wiped since we acknowledged it. */
+    if (raft_term_map_has(&r->terms, m->commit_index) &&
+        raft_term_map_term(&r->terms, m->commit_index) == m->commit_term) {
         learn_commit(r, m->commit_index);
     }
     raft_emit_send(r, effects, RAFT_MSG_HEARTBEAT_REPLY, m->from, r->vote_seq);
@@ -438,7 +439,7 @@ void raft_on_heartbeat(struct raft *r, const struct raft_msg *m, struct raft_eff
 void raft_on_snapshot_offer(struct raft *r, const struct raft_msg *m, struct raft_effects *effects)
 {
     CHECK(m->term == r->vote.term);
-    if (r->role == RAFT_LEADER) return; /* Of one term there is one: that is another cluster's. */
+    if (r->role == RAFT_LEADER) return; /* Same term: the sender is of another cluster. */
 
     raft_become_follower(r, m->from);
     if (m->last_index <= r->commit_index) {
@@ -449,7 +450,7 @@ void raft_on_snapshot_offer(struct raft *r, const struct raft_msg *m, struct raf
     e->peer = m->from;
     e->last = m->last_index;
     e->term = m->last_term;
-    /* The leader's patience is for those who are alive. */
+    /* The response counts for the leader's check-quorum. */
     raft_emit_send(r, effects, RAFT_MSG_HEARTBEAT_REPLY, m->from, r->vote_seq);
 }
 
@@ -457,12 +458,13 @@ void raft_on_snapshot_received(struct raft *r, const struct raft_event *event,
                                struct raft_effects *effects)
 {
     CHECK(event->membership_count == 1);
-    /* A candidate's log is being compared; a leader has everything. The offer will come again. */
+    /* A candidate's log must not change during its election, and a leader needs no snapshot. The
+     * offer is repeated. */
     if (r->role != RAFT_FOLLOWER) return;
 
-    /* A snapshot holds committed entries only, so it is true whoever leads. */
+    /* A snapshot holds committed entries only, so it is valid under any leader. */
     if (event->index > r->commit_index) {
-        if (event->term > r->vote.term) return; /* Of a term that nobody has told us of. */
+        if (event->term > r->vote.term) return; /* The term is not known here yet. */
         raft_install(r, event->index, event->term, &event->memberships[0], effects);
     }
     if (r->leader_id != RAFT_NOBODY) send_accept(r, r->leader_id, r->commit_index, effects);

@@ -11,8 +11,8 @@ static void check_peers(const struct raft *r)
         CHECK(p->id != r->config.self_id);
         if (r->role != RAFT_LEADER) continue;
         CHECK(p->match_index < p->next_index);
-        CHECK(p->match_index <= r->trail.last_index);
-        CHECK(p->next_index <= r->trail.last_index + 1);
+        CHECK(p->match_index <= r->terms.last_index);
+        CHECK(p->next_index <= r->terms.last_index + 1);
         CHECK(p->inflight_count <= r->config.inflight_max);
         CHECK(IMPLIES(p->state != RAFT_REPLICATE, p->inflight_count == 0));
     }
@@ -20,11 +20,11 @@ static void check_peers(const struct raft *r)
 
 void raft_check(const struct raft *r)
 {
-    raft_trail_check(&r->trail);
-    CHECK(r->trail.start_index <= r->commit_index);
-    CHECK(r->commit_index <= r->trail.last_index);
-    CHECK(r->durable_index <= r->trail.last_index);
-    CHECK(raft_trail_last_term(&r->trail) <= r->vote.term);
+    raft_term_map_check(&r->terms);
+    CHECK(r->terms.start_index <= r->commit_index);
+    CHECK(r->commit_index <= r->terms.last_index);
+    CHECK(r->durable_index <= r->terms.last_index);
+    CHECK(raft_term_map_last_term(&r->terms) <= r->vote.term);
 
     CHECK(r->durable_seq <= r->persist_seq);
     CHECK(r->vote_seq <= r->persist_seq);
@@ -33,7 +33,7 @@ void raft_check(const struct raft *r)
 
     CHECK(r->membership_count >= 1);
     CHECK(r->membership_count <= RAFT_MEMBERSHIPS_KEPT);
-    CHECK(r->memberships[r->membership_count - 1].index <= r->trail.last_index);
+    CHECK(r->memberships[r->membership_count - 1].index <= r->terms.last_index);
 
     CHECK((r->role == RAFT_LEADER) == (r->leader_id == r->config.self_id));
     CHECK(IMPLIES(r->role == RAFT_CANDIDATE, r->vote.voted_for == r->config.self_id));
@@ -90,7 +90,7 @@ const struct raft_members *raft_members(const struct raft *r)
 
 uint64_t raft_last_index(const struct raft *r)
 {
-    return r->trail.last_index;
+    return r->terms.last_index;
 }
 
 static bool names_our_disk(const struct raft *r, const struct raft_member *self)
@@ -112,8 +112,8 @@ bool raft_is_disk_registered(const struct raft *r)
 
 bool raft_can_vote(const struct raft *r)
 {
-    /* A vote given, and entries acknowledged, are on the disk that the set names. On another disk
-     * they are forgotten, and voting again could undo a majority. */
+    /* Votes and acknowledged entries are on the disk that the set names. Another disk does not have
+     * them, so its vote could override a majority. */
     const struct raft_member *self = raft_members_find(raft_members(r), r->config.self_id);
     if (self != NULL && raft_disk_is_known(self->disk) && !names_our_disk(r, self)) return false;
     return r->config.may_vote || raft_is_disk_registered(r);
@@ -125,8 +125,8 @@ bool raft_is_voter(const struct raft *r)
     const struct raft_membership *set = &r->memberships[r->membership_count - 1];
     if (raft_members_has_voter(&set->members, r->config.self_id)) return true;
 
-    /* Thesis §4.2.2: a server that is not part of its own latest set still starts elections, for it
-     * may be needed until that set is committed. Its own vote does not count then. */
+    /* Thesis §4.2.2: a server that is not part of its own latest set still starts elections,
+     * because it may be needed until that set is committed. Its own vote does not count then. */
     return r->membership_count == 2 && set->index > r->commit_index &&
            raft_members_has_voter(&set[-1].members, r->config.self_id);
 }
@@ -137,9 +137,9 @@ bool raft_is_up_to_date(const struct raft *r, uint64_t last_index, uint64_t last
      * later term is more up-to-date. If the logs end with the same term, then whichever log is
      * longer is more up-to-date." */
     if (CANARY(vote_blindly)) return true;
-    uint64_t own_term = raft_trail_last_term(&r->trail);
+    uint64_t own_term = raft_term_map_last_term(&r->terms);
     if (last_term != own_term) return last_term > own_term;
-    return last_index >= r->trail.last_index;
+    return last_index >= r->terms.last_index;
 }
 
 void raft_set_vote(struct raft *r, uint64_t term, uint32_t voted_for, struct raft_effects *effects)
@@ -182,7 +182,7 @@ bool raft_is_majority(const struct raft *r, uint32_t count)
     return count > raft_members_voter_count(raft_members(r)) / 2;
 }
 
-/* Peers are the members in force but ourselves. Who stays keeps what is known of it. */
+/* Rebuilds the peers from the set in force. Remaining members keep their state. */
 static void sync_peers(struct raft *r)
 {
     const struct raft_members *members = raft_members(r);
@@ -196,7 +196,7 @@ static void sync_peers(struct raft *r)
         peers[count++] = known != NULL ? *known
                                        : (struct raft_peer){
                                              .id = id,
-                                             .next_index = r->trail.last_index + 1,
+                                             .next_index = r->terms.last_index + 1,
                                              .heard_ms = r->now_ms,
                                          };
     }
@@ -206,8 +206,8 @@ static void sync_peers(struct raft *r)
 
 void raft_add_membership(struct raft *r, const struct raft_membership *membership)
 {
-    CHECK(raft_members_are_sane(&membership->members));
-    CHECK(membership->index <= r->trail.last_index);
+    CHECK(raft_members_are_valid(&membership->members));
+    CHECK(membership->index <= r->terms.last_index);
     CHECK(IMPLIES(r->membership_count > 0,
                   r->memberships[r->membership_count - 1].index < membership->index));
 
@@ -223,7 +223,8 @@ void raft_add_membership(struct raft *r, const struct raft_membership *membershi
 uint64_t raft_add_write(struct raft *r, uint64_t last_index)
 {
     uint64_t seq = ++r->persist_seq;
-    /* Full: the last two become one, durable when the later one is. Late, never early. */
+    /* If the list is full, the last two writes are merged. The earlier one then counts as durable
+     * later than it is, which is safe. */
     if (r->write_count == RAFT_WRITES_MAX) {
         const struct raft_write *merged = &r->writes[--r->write_count];
         if (merged->last_index > last_index) last_index = merged->last_index;
@@ -236,7 +237,7 @@ void raft_truncate(struct raft *r, uint64_t from_index, struct raft_effects *eff
 {
     CHECK(from_index > r->commit_index);
 
-    raft_trail_truncate(&r->trail, from_index);
+    raft_term_map_truncate(&r->terms, from_index);
     if (r->durable_index >= from_index) r->durable_index = from_index - 1;
     for (uint32_t i = 0; i < r->write_count; i++) {
         if (r->writes[i].last_index >= from_index) r->writes[i].last_index = from_index - 1;
@@ -255,14 +256,14 @@ void raft_truncate(struct raft *r, uint64_t from_index, struct raft_effects *eff
 
 uint64_t raft_after_log(const struct raft *r, uint64_t index)
 {
-    CHECK(index <= r->trail.last_index);
+    CHECK(index <= r->terms.last_index);
     if (index <= r->durable_index) return r->vote_seq;
 
     for (uint32_t i = 0; i < r->write_count; i++) {
         const struct raft_write *w = &r->writes[i];
         if (w->last_index >= index) return w->seq > r->vote_seq ? w->seq : r->vote_seq;
     }
-    UNREACHABLE(); /* What is in the log is durable or being written. */
+    UNREACHABLE(); /* Every entry is durable or being written. */
 }
 
 void raft_install(struct raft *r, uint64_t index, uint64_t term,
@@ -273,12 +274,13 @@ void raft_install(struct raft *r, uint64_t index, uint64_t term,
 
     /* Raft §7: "If instead the follower receives a snapshot that describes a prefix of its log ...
      * entries following the snapshot are still valid and must be retained." */
-    bool keep_tail = raft_trail_has(&r->trail, index) && raft_trail_term(&r->trail, index) == term;
+    bool keep_tail =
+        raft_term_map_has(&r->terms, index) && raft_term_map_term(&r->terms, index) == term;
     struct raft_membership newest = r->memberships[r->membership_count - 1];
     if (keep_tail) {
-        raft_trail_compact(&r->trail, index);
+        raft_term_map_compact(&r->terms, index);
     } else {
-        raft_trail_init(&r->trail, index, term);
+        raft_term_map_init(&r->terms, index, term);
         r->durable_index = 0;
         r->write_count = 0;
     }

@@ -36,7 +36,7 @@ const char *raft_role_text(enum raft_role role)
     return "?";
 }
 
-static bool is_append_sane(const struct raft_msg *m)
+static bool is_append_valid(const struct raft_msg *m)
 {
     if (m->last_index < m->prev_index) return false;
     if ((m->prev_index == 0) != (m->prev_term == 0)) return false;
@@ -44,7 +44,7 @@ static bool is_append_sane(const struct raft_msg *m)
     return m->prev_term <= m->entries_term && m->entries_term <= m->term && m->entries_term > 0;
 }
 
-bool raft_msg_is_sane(const struct raft_msg *m)
+bool raft_msg_is_valid(const struct raft_msg *m)
 {
     if (m->from == RAFT_NOBODY || m->to == RAFT_NOBODY || m->from == m->to) return false;
 
@@ -53,7 +53,7 @@ bool raft_msg_is_sane(const struct raft_msg *m)
     case RAFT_MSG_VOTE: return m->term > 0 && m->last_term < m->term;
     case RAFT_MSG_PREVOTE_REPLY: return m->term > 0 || !m->granted;
     case RAFT_MSG_VOTE_REPLY: return m->term > 0;
-    case RAFT_MSG_APPEND: return m->term > 0 && is_append_sane(m);
+    case RAFT_MSG_APPEND: return m->term > 0 && is_append_valid(m);
     case RAFT_MSG_APPEND_REPLY:
         if (m->granted) return m->term > 0;
         return m->term > 0 && m->prev_index > 0 && m->hint_term <= m->term;
@@ -80,7 +80,7 @@ struct raft_msg raft_append_split(struct raft_msg *m, uint64_t last_index)
     return rest;
 }
 
-bool raft_restart_is_sane(const struct raft_restart *restart)
+bool raft_restart_is_valid(const struct raft_restart *restart)
 {
     if ((restart->start_index == 0) != (restart->start_term == 0)) return false;
     if (restart->last_index < restart->start_index) return false;
@@ -104,7 +104,7 @@ bool raft_restart_is_sane(const struct raft_restart *restart)
     if (restart->membership_count > RAFT_MEMBERSHIPS_KEPT) return false;
     for (uint32_t i = 0; i < restart->membership_count; i++) {
         const struct raft_membership *set = &restart->memberships[i];
-        if (!raft_members_are_sane(&set->members)) return false;
+        if (!raft_members_are_valid(&set->members)) return false;
         if (set->index > restart->last_index) return false;
         if (i > 0 && set->index <= set[-1].index) return false;
     }
@@ -130,7 +130,7 @@ void raft_init(struct raft *r, const struct raft_config *config, const struct ra
                uint64_t now_ms)
 {
     check_config(config);
-    CHECK(raft_restart_is_sane(restart));
+    CHECK(raft_restart_is_valid(restart));
 
     *r = (struct raft){
         .config = *config,
@@ -139,11 +139,11 @@ void raft_init(struct raft *r, const struct raft_config *config, const struct ra
         .vote = restart->vote,
         .fresh = true,
     };
-    raft_trail_init(&r->trail, restart->start_index, restart->start_term);
+    raft_term_map_init(&r->terms, restart->start_index, restart->start_term);
     for (uint32_t i = 0; i < restart->run_count; i++) {
         uint64_t last_index =
             i + 1 < restart->run_count ? restart->runs[i + 1].first_index - 1 : restart->last_index;
-        raft_trail_append(&r->trail, last_index, restart->runs[i].term);
+        raft_term_map_append(&r->terms, last_index, restart->runs[i].term);
     }
     r->durable_index = restart->last_index;
     r->commit_index =
@@ -152,7 +152,7 @@ void raft_init(struct raft *r, const struct raft_config *config, const struct ra
         raft_add_membership(r, &restart->memberships[i]);
     }
     raft_reset_deadline(r);
-    /* A voter that is alone reaches a majority at once. */
+    /* A single voter is a majority and campaigns at once. */
     bool alone = raft_members_has_voter(raft_members(r), config->self_id) && raft_is_majority(r, 1);
     if (alone && raft_is_voter(r)) r->deadline_ms = now_ms;
     raft_check(r);
@@ -161,7 +161,7 @@ void raft_init(struct raft *r, const struct raft_config *config, const struct ra
 static void on_recv(struct raft *r, const struct raft_event *event, struct raft_effects *effects)
 {
     const struct raft_msg *m = &event->msg;
-    CHECK(raft_msg_is_sane(m));
+    CHECK(raft_msg_is_valid(m));
     CHECK(m->to == r->config.self_id);
     if (raft_compare_terms(r, m, effects)) return;
 
@@ -211,7 +211,7 @@ static void on_propose(struct raft *r, const struct raft_event *event, struct ra
     }
     CHECK(event->count == 1);
     CHECK(raft_can_change_members(r));
-    CHECK(raft_members_are_sane(&event->memberships[0].members));
+    CHECK(raft_members_are_valid(&event->memberships[0].members));
     CHECK(raft_members_one_step(raft_members(r), &event->memberships[0].members));
     raft_append_own(r, 1, false, &event->memberships[0], effects);
 }
@@ -219,10 +219,10 @@ static void on_propose(struct raft *r, const struct raft_event *event, struct ra
 static void on_snapshot_taken(struct raft *r, uint64_t index)
 {
     CHECK(index <= r->commit_index);
-    if (index <= r->trail.start_index) return;
+    if (index <= r->terms.start_index) return;
 
-    raft_trail_compact(&r->trail, index);
-    /* The snapshot holds them, durably. */
+    raft_term_map_compact(&r->terms, index);
+    /* The dropped entries are durable in the snapshot. */
     if (r->durable_index < index) r->durable_index = index;
 }
 
@@ -280,17 +280,17 @@ uint64_t raft_deadline_ms(const struct raft *r)
 bool raft_can_propose(const struct raft *r)
 {
     return r->role == RAFT_LEADER && r->transfer_to == RAFT_NOBODY &&
-           r->trail.last_index - r->commit_index < r->config.uncommitted_max;
+           r->terms.last_index - r->commit_index < r->config.uncommitted_max;
 }
 
 bool raft_can_change_members(const struct raft *r)
 {
     return raft_can_propose(r) &&
            r->memberships[r->membership_count - 1].index <= r->commit_index &&
-           raft_trail_term(&r->trail, r->commit_index) == r->vote.term;
+           raft_term_map_term(&r->terms, r->commit_index) == r->vote.term;
 }
 
 bool raft_wants_snapshot(const struct raft *r)
 {
-    return r->trail.count >= RAFT_RUNS_MAX / 4 * 3;
+    return r->terms.count >= RAFT_RUNS_MAX / 4 * 3;
 }

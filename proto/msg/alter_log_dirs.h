@@ -1,7 +1,6 @@
 /* alter_log_dirs.h -- API 34, AlterReplicaLogDirs: versions 1 and 2, flexible from 2.
  *
- * Tags from 10000 on are ours: what a replica needs that does not fit, and what there is.
- */
+ * Tags from 10000 on are Jackdaw's: the required and the free bytes, if a replica does not fit. */
 #ifndef PROTO_MSG_ALTER_LOG_DIRS_H
 #define PROTO_MSG_ALTER_LOG_DIRS_H
 

@@ -1,8 +1,7 @@
 /* api_versions.h -- API 18, ApiVersions: versions 0 to 5, flexible from 3.
  *
- * The answer's header is always version 0, and an unknown version of the request is answered in
- * the layout of version 0: the client cannot know better before it has this answer.
- */
+ * The response header always has version 0. A request with an unknown version gets a response of
+ * version 0, because the client does not know the broker's versions yet. */
 #ifndef PROTO_MSG_API_VERSIONS_H
 #define PROTO_MSG_API_VERSIONS_H
 

@@ -1,6 +1,6 @@
 /* consumer_group_describe.h -- API 69, ConsumerGroupDescribe: versions 0 and 1, flexible from 0.
  *
- * Tags from 10000 on are ours: `jackdaw why group` asks for them, and only who asks gets them. */
+ * Tags from 10000 on are Jackdaw's, for `jackdaw why group`. They are returned only on request. */
 #ifndef PROTO_MSG_CONSUMER_GROUP_DESCRIBE_H
 #define PROTO_MSG_CONSUMER_GROUP_DESCRIBE_H
 

@@ -1,8 +1,7 @@
 /* consumer_group_heartbeat.h -- API 68, ConsumerGroupHeartbeat: versions 0 and 1, flexible from 0.
  *
- * What is null has not changed since the member last said it. member_epoch is 0 of who joins, -1 of
- * who leaves, -2 of a static member that will be back.
- */
+ * A null field is unchanged since the last heartbeat. member_epoch is 0 to join, -1 to leave, and
+ * -2 for a static member that leaves temporarily. */
 #ifndef PROTO_MSG_CONSUMER_GROUP_HEARTBEAT_H
 #define PROTO_MSG_CONSUMER_GROUP_HEARTBEAT_H
 

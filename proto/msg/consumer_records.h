@@ -1,13 +1,12 @@
 /* consumer_records.h -- the records of __consumer_offsets that are about groups of the consumer
  * protocol (KIP-848), in Kafka's own formats.
  *
- * A key is a number (3 to 8, and 16) and one of the structs below; all values are version 0 and
- * flexible. Key 4 is of Kafka 4.0 only: a hash in the group's own record has replaced it
+ * A key is a record type (3 to 8, and 16) and one of the structs below. All values have version 0
+ * and are flexible. Only Kafka 4.0 writes type 4: a hash in the group's record has replaced it
  * (KIP-1101).
  *
- * Kafka reads a member's record without `classic` as that of a member with empty metadata of the
- * classic protocol, so a member of the consumer protocol says that it has none.
- */
+ * Kafka reads a member record without `classic` as a classic member with empty metadata. A member
+ * of the consumer protocol therefore has an explicit null there. */
 #ifndef PROTO_MSG_CONSUMER_RECORDS_H
 #define PROTO_MSG_CONSUMER_RECORDS_H
 

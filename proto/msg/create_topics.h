@@ -1,8 +1,6 @@
 /* create_topics.h -- API 19, CreateTopics: versions 2 to 7, flexible from 5.
  *
- * The layouts of versions 0 and 1 are known here; Kafka 4 no longer offers them, and neither do
- * we.
- */
+ * The schema also covers versions 0 and 1. They are not offered, as in Kafka 4. */
 #ifndef PROTO_MSG_CREATE_TOPICS_H
 #define PROTO_MSG_CREATE_TOPICS_H
 

@@ -1,8 +1,7 @@
 /* describe_cluster.h -- API 60, DescribeCluster: versions 0 to 2, all flexible.
  *
- * Tags from 10000 on are ours; clients that do not know them pass over them. A broker elsewhere has
- * no listener of the name by which it is asked: its host is empty.
- */
+ * Tags from 10000 on are Jackdaw's; other clients skip them. include_brokers_elsewhere adds the
+ * brokers that do not have the request's listener. Their host is empty. */
 #ifndef PROTO_MSG_DESCRIBE_CLUSTER_H
 #define PROTO_MSG_DESCRIBE_CLUSTER_H
 

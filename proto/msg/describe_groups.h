@@ -1,8 +1,8 @@
 /* describe_groups.h -- API 15, DescribeGroups: versions 0 to 6, flexible from 5.
  *
- * error_message may be dropped here, unlike in Kafka: the code beside it says as much.
+ * error_message is ignorable, unlike in Kafka: the error code has the same information.
  *
- * Tags from 10000 on are ours: `jackdaw why group` asks for them, and only who asks gets them. */
+ * Tags from 10000 on are Jackdaw's, for `jackdaw why group`. They are returned only on request. */
 #ifndef PROTO_MSG_DESCRIBE_GROUPS_H
 #define PROTO_MSG_DESCRIBE_GROUPS_H
 

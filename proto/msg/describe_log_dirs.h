@@ -1,7 +1,6 @@
 /* describe_log_dirs.h -- API 35, DescribeLogDirs: versions 1 to 5, flexible from 2.
  *
- * Tags from 10000 on are ours; clients that do not know them pass over them.
- */
+ * Tags from 10000 on are Jackdaw's; other clients skip them. */
 #ifndef PROTO_MSG_DESCRIBE_LOG_DIRS_H
 #define PROTO_MSG_DESCRIBE_LOG_DIRS_H
 
@@ -24,7 +23,7 @@
     F(T, I64,  log_start,       4, ANY, 0, TAG(10001))        \
     F(T, I64,  log_end,         4, ANY, 0, TAG(10002))        \
     F(T, I64,  high_watermark,  4, ANY, 0, TAG(10003))        \
-    F(T, BOOL, waits_for_room,  4, ANY, 0, TAG(10004))
+    F(T, BOOL, waits_for_space,  4, ANY, 0, TAG(10004))
 
 #define DESCRIBE_LOG_DIRS_RESPONSE_TOPIC(T, F, A, P, S, N)            \
     F(T, STR,                                  name,       0, ANY, 0) \

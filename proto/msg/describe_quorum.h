@@ -1,8 +1,7 @@
 /* describe_quorum.h -- API 55, DescribeQuorum: versions 0 to 2, all flexible.
  *
- * Kafka does not let nodes and replica_directory_id be dropped from an answer; here they may be,
- * so that one answer serves every version.
- */
+ * nodes and replica_directory_id are ignorable, unlike in Kafka, so that one response serves every
+ * version. */
 #ifndef PROTO_MSG_DESCRIBE_QUORUM_H
 #define PROTO_MSG_DESCRIBE_QUORUM_H
 

@@ -1,7 +1,6 @@
 /* describe_topic_partitions.h -- API 75, DescribeTopicPartitions: version 0, all flexible.
  *
- * Tags from 10000 on are ours; clients that do not know them pass over them.
- */
+ * Tags from 10000 on are Jackdaw's; other clients skip them. */
 #ifndef PROTO_MSG_DESCRIBE_TOPIC_PARTITIONS_H
 #define PROTO_MSG_DESCRIBE_TOPIC_PARTITIONS_H
 

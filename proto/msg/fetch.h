@@ -1,12 +1,12 @@
 /* fetch.h -- API 1, Fetch: versions 4 to 18, flexible from 12.
  *
- * A table is used for reading and for writing. Topics are named up to version 12 and identified
- * from version 13 on; both are ignorable, so a caller may fill in both and let the version choose.
+ * Topics have names up to version 12 and ids from version 13 on. Both are ignorable, so a caller
+ * may fill in both.
  *
- * `answers_seen` is our own, from follower to leader: how many answers the follower had had on this
- * connection when it sent this. It tells the leader that the fetch is younger than the last of
- * them, however long it lay in a socket (DESIGN 6.13). Kafka's brokers skip tags they do not know.
- */
+ * `responses_seen` is Jackdaw's tag, from follower to leader: the number of responses that the
+ * follower had received on this connection when it sent the request. It proves that the request is
+ * newer than the last of them, however long it waited in a socket (DESIGN 6.13). Kafka's brokers
+ * skip unknown tags. */
 #ifndef PROTO_MSG_FETCH_H
 #define PROTO_MSG_FETCH_H
 
@@ -18,7 +18,7 @@ enum fetch_isolation_level {
     FETCH_READ_COMMITTED = 1,
 };
 
-/* Values of session_epoch that are not counting (KIP-227). */
+/* Special values of session_epoch (KIP-227). */
 #define FETCH_EPOCH_INITIAL 0
 #define FETCH_EPOCH_FINAL (-1)
 
@@ -60,7 +60,7 @@ enum fetch_isolation_level {
     A(T, fetch_request_topic,           topics,                0, ANY)                          \
     A(T, fetch_request_forgotten_topic, forgotten_topics_data, 7, ANY)                          \
     F(T, STR,                           rack_id,               11, ANY, 0, IGNORABLE)           \
-    F(T, I32,                           answers_seen,          17, ANY, 0, TAG(20000), IGNORABLE)
+    F(T, I32,                           responses_seen,        17, ANY, 0, TAG(20000), IGNORABLE)
 
 #define FETCH_RESPONSE_EPOCH_END_OFFSET(T, F, A, P, S, N) \
     F(T, I32, epoch,      12, ANY, -1)                    \

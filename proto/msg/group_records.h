@@ -1,11 +1,10 @@
 /* group_records.h -- the records of the topic __consumer_offsets, in Kafka's own formats.
  *
- * A key is a number that says what kind of record it is (group_records.h above this directory), and
- * one of the structs below. A value is the number of its version, and the struct at that version;
- * both values are flexible from 4 on. A record without a value deletes what its key names.
+ * A key is a record type (proto/group_records.h) and one of the structs below. A value is a version
+ * number and the struct in that version; both values are flexible from 4 on. A record without a
+ * value is a tombstone.
  *
- * topic_id is Kafka's (KAFKA-19141): a topic made again under its old name is another one.
- */
+ * topic_id distinguishes a recreated topic from a deleted one with the same name (KAFKA-19141). */
 #ifndef PROTO_MSG_GROUP_RECORDS_H
 #define PROTO_MSG_GROUP_RECORDS_H
 

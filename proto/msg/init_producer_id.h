@@ -1,8 +1,6 @@
 /* init_producer_id.h -- API 22, InitProducerId: versions 0 to 5, flexible from 2.
  *
- * The layout of version 6 (two-phase commit) is known here; Kafka keeps it unstable, so it is not
- * offered.
- */
+ * The schema also covers version 6 (two-phase commit). It is unstable in Kafka and not offered. */
 #ifndef PROTO_MSG_INIT_PRODUCER_ID_H
 #define PROTO_MSG_INIT_PRODUCER_ID_H
 

@@ -1,8 +1,8 @@
 /* join_group.h -- API 11, JoinGroup: versions 0 to 9, flexible from 6.
  *
- * A version without rebalance_timeout_ms means the session timeout by it. A client too old to read
- * protocol_type, skip_assignment or a member's group_instance_id has no use for them.
- */
+ * In versions without rebalance_timeout_ms, the session timeout applies. protocol_type,
+ * skip_assignment and a member's group_instance_id are ignorable: older clients do not need
+ * them. */
 #ifndef PROTO_MSG_JOIN_GROUP_H
 #define PROTO_MSG_JOIN_GROUP_H
 

@@ -1,9 +1,5 @@
-/* kraft_records.h -- the records of Apache Kafka's own metadata log, __cluster_metadata, as far as
- * an import looks into them.
- *
- * All versions are flexible. A record that is not here is known by its number only
- * (kraft_records.h above this directory).
- */
+/* kraft_records.h -- the records of Apache Kafka's metadata log, __cluster_metadata, that the
+ * import decodes. All versions are flexible. proto/kraft_records.h lists all record types. */
 #ifndef PROTO_MSG_KRAFT_RECORDS_H
 #define PROTO_MSG_KRAFT_RECORDS_H
 
@@ -66,7 +62,7 @@
     P(T, I32,  elr,             2, ANY, NULLABLE(2), NULL_DEFAULT, TAG(1)) \
     P(T, I32,  last_known_elr,  2, ANY, NULLABLE(2), NULL_DEFAULT, TAG(2))
 
-/* A null set, and leader -2, say "as before". */
+/* A null set and leader -2 mean "unchanged". */
 #define KRAFT_PARTITION_CHANGE(T, F, A, P, S, N)                         \
     F(T, I32,  partition,      0, ANY, 0)                                \
     F(T, UUID, topic_id,       0, ANY, 0)                                \

@@ -1,5 +1,5 @@
-/* leave_group.h -- API 13, LeaveGroup: versions 0 to 5, flexible from 4. Version 3 leaves for
- * several members at once, each named by its id or by its group.instance.id. */
+/* leave_group.h -- API 13, LeaveGroup: versions 0 to 5, flexible from 4. From version 3 on, a
+ * request lists several members, each by its id or its group.instance.id. */
 #ifndef PROTO_MSG_LEAVE_GROUP_H
 #define PROTO_MSG_LEAVE_GROUP_H
 

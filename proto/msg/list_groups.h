@@ -1,5 +1,5 @@
-/* list_groups.h -- API 16, ListGroups: versions 0 to 5, flexible from 3. An empty filter lets
- * everything through. */
+/* list_groups.h -- API 16, ListGroups: versions 0 to 5, flexible from 3. An empty filter matches
+ * all groups. */
 #ifndef PROTO_MSG_LIST_GROUPS_H
 #define PROTO_MSG_LIST_GROUPS_H
 

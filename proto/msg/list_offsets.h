@@ -1,15 +1,13 @@
 /* list_offsets.h -- API 2, ListOffsets: versions 1 to 11, flexible from 6.
  *
- * Version 0 answered with a list of segment starts; it is not offered. Kafka does not let
- * leader_epoch be dropped from an answer; here it may be, a client too old to read it has no use
- * for it.
- */
+ * Version 0 returned a list of segment base offsets; it is not offered. leader_epoch is ignorable
+ * in the response, unlike in Kafka: older clients do not need it. */
 #ifndef PROTO_MSG_LIST_OFFSETS_H
 #define PROTO_MSG_LIST_OFFSETS_H
 
 #include "proto/kafka_schema.h"
 
-/* Values of timestamp that ask for a place in the log and not for a point in time. */
+/* Special values of timestamp: they request a position in the log, not a time. */
 #define LIST_OFFSETS_LATEST (-1)
 #define LIST_OFFSETS_EARLIEST (-2)
 #define LIST_OFFSETS_MAX_TIMESTAMP (-3)

@@ -1,10 +1,9 @@
 /* offset_commit.h -- API 8, OffsetCommit: versions 2 to 10, flexible from 8. Version 10 names
  * topics by their ids.
  *
- * Versions 0 and 1 are known here but not offered: they stored in ZooKeeper, and without a group's
- * generation. generation_id_or_member_epoch is the generation of a member of the classic protocol,
- * the epoch of one of KIP-848, or -1 of nobody.
- */
+ * The schema also covers versions 0 and 1, from the time of offsets in ZooKeeper; they are not
+ * offered. generation_id_or_member_epoch is the generation in the classic protocol, the member
+ * epoch in the consumer protocol (KIP-848), or -1 for a client that is not a member. */
 #ifndef PROTO_MSG_OFFSET_COMMIT_H
 #define PROTO_MSG_OFFSET_COMMIT_H
 

@@ -1,9 +1,8 @@
-/* replica_hello.h -- our own API 20000: a follower proves to a leader which incarnation it is.
+/* replica_hello.h -- Jackdaw's API 20000: a follower authenticates its incarnation to a leader.
  *
- * It is served on the inter-broker listener only and never listed in ApiVersions. The secret is the
- * one that the controller gave to this incarnation of the broker and published to the others; until
- * a connection has shown it, Fetch takes it for a consumer, whatever replica id it claims.
- */
+ * It is served on the inter-broker listener only and not listed in ApiVersions. The controller
+ * publishes the secret of each incarnation to all brokers. Until a connection has presented it,
+ * Fetch treats the client as a consumer, regardless of its replica id. */
 #ifndef PROTO_MSG_REPLICA_HELLO_H
 #define PROTO_MSG_REPLICA_HELLO_H
 

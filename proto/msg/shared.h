@@ -1,7 +1,6 @@
 /* shared.h -- structs that more than one API carries.
  *
- * They have no versions of their own: the field that holds one says from which version on it does.
- */
+ * They have no versions of their own: the versions of the enclosing field apply. */
 #ifndef PROTO_MSG_SHARED_H
 #define PROTO_MSG_SHARED_H
 
@@ -18,7 +17,7 @@
     F(T, I32,  port,    0, ANY, 0)      \
     F(T, NSTR, rack,    0, ANY, NIL)
 
-/* What became of a resource whose configuration was to be altered. */
+/* The result of a configuration change for one resource. */
 #define ALTERED_RESOURCE(T, F, A, P, S, N) \
     F(T, I16,  error_code,    0, ANY, 0)   \
     F(T, NSTR, error_message, 0, ANY, 0)   \

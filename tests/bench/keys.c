@@ -99,7 +99,7 @@ static void note_file(struct rig *r, int64_t base, int64_t *newest, uint64_t *re
     CHECK(fs->ops->open(fs, path.text, FS_READ, &source.file) == 0);
     CHECK(fs->ops->size(fs, source.file, &size) == 0);
     struct scan s = scan_of(source, base, 0, size, base);
-    s.is_whole = true;
+    s.reads_records = true;
     while (scan_next(&s) == 1) {
         CHECK(kafka_batch_check_crc(s.batch) == BATCH_OK);
         struct record_cursor cursor = kafka_batch_records(s.batch);
@@ -166,7 +166,7 @@ int main(int count, char **words)
                                    .map_bytes = map_bytes};
     forget_peak();
     uint64_t before = memory_bytes("VmRSS:"), passes = 0;
-    while (journal_dirt(r->j, &how).dirty_bytes > 0 && journal_clean(r->j, &how)) {
+    while (journal_cleanable(r->j, &how).dirty_bytes > 0 && journal_clean(r->j, &how)) {
         rig_run_all(r);
         passes++;
         printf("%s\n", journal_clean_report(r->j));

@@ -51,7 +51,7 @@ struct member {
     size_t in_size;
 };
 
-/* Who is due, by the millisecond, so that nobody is looked at before: a driver that went through
+/* Who is due, by the millisecond, so that nobody is inspected before: a driver that went through
  * all its members all the time would empty the caches that the brokers work with. */
 #define WHEEL_SLOTS 65536u
 
@@ -456,6 +456,6 @@ int main(int argc, char **argv)
     struct strings operands = {0};
     enum args_result result = args_parse(&usage, argc, argv, &operands);
     if (result != ARGS_RUN) return args_status(result);
-    if (d.bootstrap == NULL) return misuse("members: --bootstrap is needed");
+    if (d.bootstrap == NULL) return usage_error("members: --bootstrap is needed");
     return drive(&d);
 }

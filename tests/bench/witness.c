@@ -120,7 +120,7 @@ static int partitions_of(rd_kafka_t *rk, const char *topic)
 
 static rd_kafka_t *new_producer(struct witness *w)
 {
-    /* So that the stopwatch shows the cluster and not the client's patience. */
+    /* So that the stopwatch shows the cluster and not the client's timeout. */
     const char *settings[] = {"acks",
                               w->acks,
                               "enable.idempotence",
@@ -384,7 +384,7 @@ int main(int argc, char **argv)
         ROWS(rows),
         .example = "witness -b 127.0.0.1:9092 -t orders -a all -d 6",
         .statuses =
-            "0 nothing that was acknowledged is missing, 1 something is, or it failed, 2 misused",
+            "0 no acknowledged record is lost, 1 records lost or failure, 2 usage error",
     };
     struct strings operands = {0};
     enum args_result result = args_parse(&usage, argc, argv, &operands);

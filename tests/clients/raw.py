@@ -54,7 +54,7 @@ def produce_errors(cluster, work, claims):
 
 
 def acks_zero(cluster, work, claims):
-    """No answer when all is well; a closed connection is how an error is told."""
+    """No response on success; a closed connection is how an error is told."""
     topic = "raw-zero"
     cluster.create_topic(topic, 1)
     _, leader = wire.leader(cluster.bootstrap, topic)
@@ -292,8 +292,8 @@ def auto_creation(cluster, work, claims):
     told = wire.produce(leader, "raw-auto", 0, -1, a_batch())
     claims.check("Metadata of a topic that is not there makes it", (error, told) == (NONE, (NONE, 0)),
                  f"error {error}, then produce {told}")
-    cluster.create_topic("raw.rival", 1)
-    error, leader = wire.leader(cluster.bootstrap, "raw_rival")
+    cluster.create_topic("raw.clash", 1)
+    error, leader = wire.leader(cluster.bootstrap, "raw_clash")
     claims.check("... but not of one whose name collides with another's", error == INVALID_TOPIC_EXCEPTION and leader is None,
                  f"error {error}")
     strict = Cluster(" ".join(cluster.command), work / "strict", free_port(cluster.port + 10),

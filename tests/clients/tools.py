@@ -1,4 +1,4 @@
-"""tools.py -- Apache's command line tools, each as a user starts it: in a process of its own, judged by its exit
+"""tools.py -- Apache's command line tools, each as a user starts it: in a process of its own, checked by its exit
 status and by what it prints.
 """
 import concurrent.futures
@@ -118,7 +118,7 @@ class Tools:
         printed = self.run("consumer.ConsoleConsumer", "--topic", "__consumer_offsets", "--from-beginning", "--timeout-ms", "8000",
                            "--formatter", "org.apache.kafka.tools.consumer.OffsetsMessageFormatter")
         self.says("the console consumer's formatter of offsets", [wanted + r'"offset":0'], printed)
-        files = ",".join(str(f) for f in self.cluster.folder.glob("broker-1/data/__consumer_offsets-*/*.log"))
+        files = ",".join(str(f) for f in self.cluster.directory.glob("broker-1/data/__consumer_offsets-*/*.log"))
         printed = self.run("DumpLogSegments", "--files", files, "--offsets-decoder", bootstrap=False)
         self.says("kafka-dump-log --offsets-decoder", [wanted + r'"offset":0'], printed)
 
@@ -263,7 +263,7 @@ class Tools:
                            "--record-size", "200", "--throughput", "-1", "--command-property", "acks=all",
                            "--command-property", f"bootstrap.servers={self.cluster.bootstrap}", bootstrap=False)
         self.says("kafka-producer-perf-test sends what it was told to", [r"^50000 records sent"], printed)
-        held = [store.batches(self.cluster.folder, "tool-perf", p) for p in range(3)]
+        held = [store.batches(self.cluster.directory, "tool-perf", p) for p in range(3)]
         self.claims.check("kafka-producer-perf-test: all of it is stored",
                           sum(b.count for f in held for b in max(f.values(), key=len)) == 50000)
 
@@ -285,7 +285,7 @@ class Tools:
                                   all(told[p] == list(range(len(told[p]))) for p in told), str(told)[:300])
 
             def stored():
-                held = [store.batches(self.cluster.folder, topic, p) for p in (0, 1)]
+                held = [store.batches(self.cluster.directory, topic, p) for p in (0, 1)]
                 return all(sum(sum(b.count for b in f.get(f"broker-{n}", [])) for f in held) == 500
                            for n in (1, 2, 3))
 
@@ -296,7 +296,7 @@ class Tools:
         """Kafka's own reader of log files, on a file of ours."""
         self.cluster.create_topic("tool-dump", 1)
         self.run("ConsoleProducer", "--topic", "tool-dump", "--compression-codec", "lz4", text="one\ntwo\n")
-        file = next(self.cluster.folder.glob("broker-1/data/tool-dump-0/*.log"))
+        file = next(self.cluster.directory.glob("broker-1/data/tool-dump-0/*.log"))
         self.says("kafka-dump-log reads a segment",
                   [r"baseOffset: 0 lastOffset: 1 count: 2 .*compresscodec: lz4 .*isvalid: true",
                    r"offset: 1 .*payload: two"],
@@ -305,20 +305,20 @@ class Tools:
 
     def check_dump_compacted(self):
         """And on all files of a partition that was rolled and compacted: batches, indexes, producers."""
-        self.cluster.create_topic("tool-folded", 1, 1, [("cleanup.policy", "compact"), ("segment.bytes", "20000"),
+        self.cluster.create_topic("tool-compacted", 1, 1, [("cleanup.policy", "compact"), ("segment.bytes", "20000"),
                                                         ("min.cleanable.dirty.ratio", "0.1"), ("index.interval.bytes", "500")])
-        lines = self.work / "folded.txt"
+        lines = self.work / "compacted.txt"
         lines.write_text("".join(f"key-{i * 7 % 50}:value {i} {'x' * (i % 90)}\n" for i in range(3000)))
         for codec in ("none", "zstd", "none"):
-            self.cluster.do("produce", "tool-folded", "-K", ":", "-z", codec, "--idempotent", "-f", str(lines),
+            self.cluster.do("produce", "tool-compacted", "-K", ":", "-z", codec, "--idempotent", "-f", str(lines),
                             "-X", "batch.num.messages=100")
 
-        folder = next(self.cluster.folder.glob("broker-*/data/tool-folded-0"))
-        copy = self.work / "folded"
+        directory = next(self.cluster.directory.glob("broker-*/data/tool-compacted-0"))
+        copy = self.work / "compacted"
 
         def listing():
             found = {}
-            for f in folder.glob("0*"):
+            for f in directory.glob("0*"):
                 try:
                     found[f.name] = (f.stat().st_size, f.stat().st_mtime_ns)
                 except FileNotFoundError:
@@ -333,7 +333,7 @@ class Tools:
                 return False
             shutil.rmtree(copy, ignore_errors=True)
             try:
-                shutil.copytree(folder, copy)
+                shutil.copytree(directory, copy)
             except (FileNotFoundError, shutil.Error):
                 return False
             return listing() == before

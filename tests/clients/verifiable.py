@@ -14,7 +14,7 @@ from lib.cluster import wait_for
 TOPIC = "verifiable"
 PARTITIONS = 6
 MEMBERS = 2
-PATIENCE_S = 60
+TIMEOUT_S = 60
 API_VERSIONS, METADATA, CONSUMER_GROUP_HEARTBEAT = 18, 3, 68
 
 
@@ -34,8 +34,8 @@ class Tool:
 
     def end(self):
         self.process.send_signal(signal.SIGTERM)
-        self.process.wait(PATIENCE_S)
-        self.reader.join(PATIENCE_S)
+        self.process.wait(TIMEOUT_S)
+        self.reader.join(TIMEOUT_S)
 
     def kill(self):
         if self.process.poll() is None:
@@ -83,16 +83,16 @@ def offers_consumer_protocol(address):
     return any(told.take("hhh")[0] == CONSUMER_GROUP_HEARTBEAT for _ in range(told.take("i")))
 
 
-def is_whole(bootstrap, address):
+def is_in_sync(bootstrap, address):
     """Every replica of the topic and of the groups' offsets is in sync, by this broker's word."""
     body = struct.pack(">i", 2) + wire.text(TOPIC) + wire.text("__consumer_offsets")
     told = wire.Reader(wire.call(address, METADATA, 1, body))
     for _ in range(told.take("i")):
         told.take("i"), told.text(), told.take("i"), told.text()
     told.take("i")
-    whole = True
+    healthy = True
     for _ in range(told.take("i")):
-        whole &= told.take("h") == 0
+        healthy &= told.take("h") == 0
         told.text(), told.take("b")
         for _ in range(told.take("i")):
             error, _, leader = told.take("hii")
@@ -100,8 +100,8 @@ def is_whole(bootstrap, address):
             for _ in range(2):
                 sizes.append(told.take("i"))
                 told.at += 4 * sizes[-1]
-            whole &= error == 0 and leader > 0 and sizes[0] == sizes[1]
-    return whole
+            healthy &= error == 0 and leader > 0 and sizes[0] == sizes[1]
+    return healthy
 
 
 def missing(producer, group):
@@ -135,7 +135,7 @@ def everything(java, cluster, work, claims):
             producer.end()
             claims.check("VerifiableProducer: something is acknowledged", producer.count > 0)
             for protocol, group in groups.items():
-                judge(protocol, group, producer, claims)
+                validate(protocol, group, producer, claims)
         finally:
             for tool in tools:
                 tool.kill()
@@ -144,28 +144,28 @@ def everything(java, cluster, work, claims):
 def roll(cluster, addresses, producer, groups, claims):
     """Each broker is killed and comes back; work goes on while it is away, and when it is there again."""
     members = [m for group in groups.values() for m in group]
-    wait_for("every member has partitions", lambda: all(m.assigned for m in members), PATIENCE_S)
+    wait_for("every member has partitions", lambda: all(m.assigned for m in members), TIMEOUT_S)
 
     def goes_on(what):
         sent, got = producer.count, {m: sum(map(len, list(m.seen.values()))) for m in members}
         wait_for(f"records are acknowledged, and every group consumes, {what}",
                  lambda: producer.count > sent + 200 and all(any(sum(map(len, list(m.seen.values()))) > got[m] for m in group)
-                                                             for group in groups.values()), PATIENCE_S)
+                                                             for group in groups.values()), TIMEOUT_S)
 
     goes_on("before anything is killed")
     for number, _ in enumerate(addresses, 1):
         cluster.kill(f"broker-{number}")
         goes_on(f"while broker {number} is dead")
         cluster.start(f"broker-{number}")
-        wait_for(f"all is in sync with broker {number}", lambda: all(is_whole(cluster.bootstrap, a) for a in addresses), PATIENCE_S)
+        wait_for(f"all is in sync with broker {number}", lambda: all(is_in_sync(cluster.bootstrap, a) for a in addresses), TIMEOUT_S)
     goes_on("afterwards")
     claims.check("work goes on while each broker is killed", True)
 
 
-def judge(protocol, group, producer, claims):
+def validate(protocol, group, producer, claims):
     name = f"VerifiableConsumer, group.protocol={protocol}"
     try:
-        wait_for("all is consumed", lambda: missing(producer, group) == 0, PATIENCE_S)
+        wait_for("all is consumed", lambda: missing(producer, group) == 0, TIMEOUT_S)
     except TimeoutError:
         pass
     for member in group:

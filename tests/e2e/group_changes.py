@@ -126,7 +126,7 @@ def beats(s, epoch, title, until, **values):
     return told["member_epoch"]
 
 
-def has_news(told):
+def has_assignment(told):
     return told["assignment"] is not None
 
 
@@ -136,7 +136,7 @@ def topic_to_come(s):
     told = s.ask("it subscribes to a topic that is not", subscribed_topic_names=[topic])
     s.ask("it beats", member_epoch=told["member_epoch"], **KEEPS)
     s.world.create(topic)
-    beats(s, told["member_epoch"], "the topic comes", has_news)
+    beats(s, told["member_epoch"], "the topic comes", has_assignment)
 
 
 @scenario("ConsumerGroupHeartbeat", 0, 1)
@@ -144,7 +144,7 @@ def topic_to_come_among_others(s):
     topic = s.group + "-t"
     told = s.ask("it subscribes to a topic that is, and one that is not", subscribed_topic_names=["t", topic])
     s.world.create(topic)
-    beats(s, told["member_epoch"], "the topic comes", has_news)
+    beats(s, told["member_epoch"], "the topic comes", has_assignment)
 
 
 @scenario("ConsumerGroupHeartbeat", 1, 1)
@@ -152,7 +152,7 @@ def topic_to_come_by_expression(s):
     topic = s.group + "-t"
     told = s.ask("an expression that no topic matches", subscribed_topic_names=None, subscribed_topic_regex=topic + ".*")
     s.world.create(topic)
-    beats(s, told["member_epoch"], "the topic comes", has_news)
+    beats(s, told["member_epoch"], "the topic comes", has_assignment)
 
 
 # ---- What groups are configured to.

@@ -488,7 +488,7 @@ class Cursor:
 
     def bytes(self, size):
         self.at += size
-        assert self.at <= len(self.data), "the answer is cut short"
+        assert self.at <= len(self.data), "the response is truncated"
         return self.data[self.at - size : self.at]
 
     def number(self, form):

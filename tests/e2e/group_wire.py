@@ -1,4 +1,4 @@
-"""group_wire.py -- what groups are asked, by hand: a member that says exactly what a test wants. On kafka_wire.py."""
+"""group_wire.py -- raw group requests: a member that sends exactly what a test wants. On kafka_wire.py."""
 
 import struct
 import time
@@ -73,10 +73,10 @@ class Groups:
                 continue
         return False
 
-    def until_served(self, ask, patience=60, every=0.02):
-        """Asks until the answer is not that the coordinator is elsewhere, or not ready. Returns (answer, seconds)."""
+    def until_served(self, ask, timeout=60, every=0.02):
+        """Asks until the response is not that the coordinator is elsewhere, or not ready. Returns (answer, seconds)."""
         began = time.monotonic()
-        while time.monotonic() - began < patience:
+        while time.monotonic() - began < timeout:
             try:
                 if self.connection is not None or self.connect():
                     answer = ask()
@@ -88,7 +88,7 @@ class Groups:
             except (OSError, Closed, Silence):
                 self.close()
             time.sleep(every)
-        raise AssertionError(f"group {self.group}: no coordinator in {patience} s")
+        raise AssertionError(f"group {self.group}: no coordinator in {timeout} s")
 
     # ---- JoinGroup 5, SyncGroup 3, Heartbeat 3, LeaveGroup 1.
 
@@ -158,10 +158,10 @@ class Groups:
 
     def fetch(self, topic, partition=0):
         """(error of the group, offset, metadata)."""
-        error, offset, _epoch, text = self.fetch_whole(topic, partition)
+        error, offset, _epoch, text = self.fetch_details(topic, partition)
         return error, offset, text
 
-    def fetch_whole(self, topic, partition=0):
+    def fetch_details(self, topic, partition=0):
         """The same with the leader epoch: (error, offset, epoch, metadata)."""
         body = string(self.group) + array([string(topic) + array([struct.pack(">i", partition)])])
         r = self.connection.call(OFFSET_FETCH, 5, body)

@@ -17,7 +17,7 @@ TOOLS = ("ip", "nsenter", "losetup", "mkfs.ext4", "mount", "umount", "fsfreeze")
 
 
 class Missing(Exception):
-    """This machine lacks something that the test needs."""
+    """This machine is missing something that the test needs."""
 
 
 def sh(*words, check=True, timeout=30):
@@ -28,7 +28,7 @@ def sh(*words, check=True, timeout=30):
 
 
 class Disk:
-    """A file system of its own, so that it can be full or stand still without anybody else noticing."""
+    """A file system of its own, so that it can be full or hang without anybody else noticing."""
 
     def __init__(self, parent, name, mebibytes):
         self.image, self.path = os.path.join(parent, f"{name}.img"), os.path.join(parent, name)
@@ -90,7 +90,7 @@ class Hosts(Cluster):
 
     def __enter__(self):
         try:
-            self.look_for_tools()
+            self.check_tools()
         except Missing:
             shutil.rmtree(self.parent, ignore_errors=True)
             raise
@@ -98,7 +98,7 @@ class Hosts(Cluster):
             self.make_world()
             for node in self.nodes:
                 self.start(node)
-            self.is_whole()
+            self.wait_until_healthy()
         except BaseException:
             self.__exit__(None)
             raise
@@ -122,7 +122,7 @@ class Hosts(Cluster):
         sh("ip", "link", "del", self.id, check=False)
         shutil.rmtree(self.parent, ignore_errors=True)
 
-    def look_for_tools(self):
+    def check_tools(self):
         if os.geteuid() != 0:
             raise Missing("it needs root, for network namespaces and loop devices")
         for tool in TOOLS:
@@ -191,10 +191,10 @@ class Hosts(Cluster):
             with open(os.path.join(self.home(node), "log"), "a") as log:
                 self.processes[node] = subprocess.Popen(words, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
 
-    def stop(self, node, patience=60):
+    def stop(self, node, timeout=60):
         """In order; its exit status."""
         self.signal(node, signal.SIGTERM)
-        return self.processes[node].wait(timeout=patience)
+        return self.processes[node].wait(timeout=timeout)
 
     def log(self, node):
         with open(os.path.join(self.home(node), "log"), errors="replace") as f:

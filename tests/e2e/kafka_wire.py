@@ -116,7 +116,7 @@ class Reader:
 
     def _bytes(self, size):
         self.at += size
-        assert self.at <= len(self.data), "the answer is cut short"
+        assert self.at <= len(self.data), "the response is truncated"
         return self.data[self.at - size : self.at]
 
     def array(self, item):
@@ -233,9 +233,9 @@ class Connection:
         self.send(FETCH, 11, body + array([string(topic) + parts]) + array([]) + string(""))
 
     def receive_fetched(self, timeout=None):
-        """(error of the whole, [(partition, error, high watermark, records)])."""
+        """(top-level error, [(partition, error, high watermark, records)])."""
         r = self.receive(timeout)
-        _throttle, whole, _session = r.take("ihi")
+        _throttle, top_error, _session = r.take("ihi")
 
         def one():
             number, error, watermark, _stable, _start = r.take("ihqqq")
@@ -245,12 +245,12 @@ class Connection:
 
         topics = r.array(lambda: (r.string(), r.array(one)))
         r.end()
-        return whole, [part for _, parts in topics for part in parts]
+        return top_error, [part for _, parts in topics for part in parts]
 
     def fetch(self, topic, partition, offset=0, timeout=None, **more):
         self.send_fetch(topic, [partition], offset, **more)
-        whole, parts = self.receive_fetched(timeout)
-        return (whole, -1, b"") if not parts else (parts[0][1] or whole, parts[0][2], parts[0][3])
+        top_error, parts = self.receive_fetched(timeout)
+        return (top_error, -1, b"") if not parts else (parts[0][1] or top_error, parts[0][2], parts[0][3])
 
     # ---- ListOffsets 5, Metadata 7, InitProducerId 0.
 
@@ -321,7 +321,7 @@ class Connection:
 
 
 def split(records):
-    """[(base offset, leader epoch, producer id, sequence, [values])] of whole batches."""
+    """[(base offset, leader epoch, producer id, sequence, [values])] of complete batches."""
     out, at = [], 0
     while at + 61 <= len(records):
         base, size, epoch = struct.unpack_from(">qii", records, at)

@@ -1,6 +1,6 @@
-"""rig.py -- a local cluster of real processes under test: started, killed, stopped, asked. For the tests of this folder.
+"""rig.py -- a local cluster of real processes under test: started, killed, stopped, queried. For the tests of this directory.
 
-Nothing here sleeps for an effect: `until` waits for a condition, and how long that took is nobody's business but the report's."""
+Nothing here sleeps for a fixed time: `until` waits for a condition."""
 
 import json
 import os
@@ -15,7 +15,7 @@ import urllib.request
 
 from kafka_wire import Closed, Connection, Silence
 
-PATIENCE_S = 60
+TIMEOUT_S = 60
 # A cluster's ports are within PORTS of its first. Below those that the kernel gives to outgoing connections, one of which could
 # take the place of a node that is down.
 PORT_FIRST, PORTS = 22092, 600
@@ -23,19 +23,19 @@ CONTROLLERS = [f"controller-{n}" for n in (1, 2, 3)]
 BROKERS = [f"broker-{n}" for n in range(1, 10)]
 
 
-def until(what, condition, patience=PATIENCE_S):
+def until(what, condition, timeout=TIMEOUT_S):
     """The first true value of `condition()`."""
-    end = time.monotonic() + patience
+    end = time.monotonic() + timeout
     while True:
         value = condition()
         if value:
             return value
         if time.monotonic() > end:
-            raise AssertionError(f"it did not come to this in {patience} s: {what}")
+            raise AssertionError(f"timed out after {timeout} s waiting until: {what}")
         time.sleep(0.005)
 
 
-def stands_still(pid):
+def is_stopped(pid):
     def state(thread):
         with open(f"/proc/{pid}/task/{thread}/stat") as f:
             return f.read().rsplit(")", 1)[1].split()[0]
@@ -44,7 +44,7 @@ def stands_still(pid):
 
 
 class Cluster:
-    """Three controllers and three brokers in a folder of their own. Broker n listens on port + n - 1."""
+    """Three controllers and three brokers in a directory of their own. Broker n listens on port + n - 1."""
 
     run_timeout_s = None
 
@@ -142,11 +142,11 @@ class Cluster:
             self.run("start", node)
 
     def freeze(self, *nodes):
-        """Returns when every thread stands still: on a busy machine one may go on for a while."""
+        """Returns when every thread is stopped: on a busy machine one may go on for a while."""
         for node in nodes:
             pid = self.signal(node, signal.SIGSTOP)
             assert pid, f"{node} runs"
-            until(f"{node} stands still", lambda pid=pid: stands_still(pid))
+            until(f"{node} is stopped", lambda pid=pid: is_stopped(pid))
 
     def thaw(self, *nodes):
         for node in nodes:
@@ -164,7 +164,7 @@ class Cluster:
         with open(os.path.join(self.dir, node, "log"), errors="replace") as f:
             return f.read()
 
-    # ---- Questions.
+    # ---- Queries.
 
     def http_port(self, node):
         kind, number = node.split("-")
@@ -183,7 +183,7 @@ class Cluster:
         return f"127.0.0.1:{self.http_port(node)}"
 
     def http(self, node, path, timeout=5):
-        """(status, text); status 0: no answer."""
+        """(status, text); status 0: no response."""
         try:
             with urllib.request.urlopen(f"http://{self.http_address(node)}{path}", timeout=timeout) as answer:
                 return answer.status, answer.read().decode()
@@ -193,7 +193,7 @@ class Cluster:
             return 0, ""
 
     def status(self, node):
-        """{}: no answer."""
+        """{}: no response."""
         code, text = self.http(node, "/status")
         return json.loads(text) if code == 200 else {}
 
@@ -206,18 +206,18 @@ class Cluster:
         raise AssertionError(f"{node} has no metric {name}")
 
     def active_controller(self):
-        """The controller that leads by its own word and by most others'."""
+        """The controller that reports itself as the leader, and that a majority follows."""
 
-        def look():
+        def poll():
             words = [self.status(n) for n in self.controllers]
             for node, word in zip(self.controllers, words):
-                believers = sum(w.get("leader_id") == word.get("node_id") for w in words if w)
+                followers = sum(w.get("leader_id") == word.get("node_id") for w in words if w)
                 assert not word or word["node_id"] == 100 + int(node[-1]), "whom did we ask?"
-                if word.get("role") == "leader" and believers * 2 > len(self.controllers):
+                if word.get("role") == "leader" and followers * 2 > len(self.controllers):
                     return node
             return None
 
-        return until("a controller leads", look)
+        return until("a controller leads", poll)
 
     def connect(self, node, timeout=30.0):
         return Connection(self.client_port(node), timeout)
@@ -237,7 +237,7 @@ class Cluster:
     def leader(self, topic, partition=0, other_than=None):
         """The node that leads the partition and says so itself."""
 
-        def look():
+        def poll():
             parts = self.partitions(topic)
             if not parts or parts[partition][2] < 0:
                 return None
@@ -251,13 +251,13 @@ class Cluster:
                 return None
             return node if error == 0 and own and f"broker-{own[partition][2]}" == node else None
 
-        return until(f"{topic}-{partition} has a leader", look)
+        return until(f"{topic}-{partition} has a leader", poll)
 
-    def is_whole(self):
+    def wait_until_healthy(self):
         """Waits until every broker serves, every partition has a leader and every replica is in sync. The active controller is
         asked: a broker that has just been woken may know less."""
 
-        def look():
+        def poll():
             word = self.status(self.active_controller())
             brokers = word.get("brokers", [])
             return (
@@ -266,7 +266,9 @@ class Cluster:
                 and sum(b["leaders"] for b in brokers) == word["partitions"]
             )
 
-        until("the cluster is whole", look)
+        until("the cluster is healthy", poll)
+
+    is_whole = wait_until_healthy  # For tests/bench/busy.
 
     def create(self, topic, partitions=1, factor=3, **configs):
         words = [w for k, v in configs.items() for w in ("--config", f"{k.replace('_', '.')}={v}")]
@@ -275,25 +277,28 @@ class Cluster:
     # ---- Load.
 
     def witness(self, topic, *words):
-        """Starts the witness; `testimony` waits for what it says."""
+        """Starts the witness; `witness_report` waits for its result."""
         words = [self.witness_program, *self.where, "-t", topic, *words]
-        # What it complains of goes to a file: a pipe that nobody reads would stop it.
+        # Its errors go to a file: a pipe that nobody reads would stop it.
         with open(os.path.join(self.parent, f"witness-{len(self.witnesses)}"), "w") as f:
             self.witnesses.append(subprocess.Popen(words, stdout=subprocess.PIPE, stderr=f, text=True))
-        self.witnesses[-1].complaints = f.name
+        self.witnesses[-1].error_file = f.name
         return self.witnesses[-1]
 
 
-def testimony(witness):
+def witness_report(witness):
     out, _ = witness.communicate(timeout=600)
-    with open(witness.complaints, errors="replace") as f:
+    with open(witness.error_file, errors="replace") as f:
         err = "".join(line for line in f if "FATAL" in line or "jackdaw:" in line)
     if err:
-        print(f"        the witness says: {err.strip()}")
+        print(f"        witness errors: {err.strip()}")
     try:
         return json.loads(out)
     except ValueError:
-        raise AssertionError(f"the witness says nothing that can be understood: {out}{err}") from None
+        raise AssertionError(f"the witness printed invalid JSON: {out}{err}") from None
+
+
+testimony = witness_report  # For tests/bench/busy.
 
 
 def unread(port):

@@ -1,5 +1,6 @@
-/* A stream of any bytes, cut into reads by its own first bytes: no frame is longer than its bound,
- * memory never exceeds twice of what has arrived, and the cuts make no difference to the frames. */
+/* Fuzzes the frame reader. The first bytes choose the sizes of the reads. No frame exceeds its
+ * limit, memory stays within twice the bytes received, and the frames do not depend on the
+ * reads. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -26,18 +27,18 @@ static void note(struct outcome *o, struct buf *frame)
     buf_unref(frame);
 }
 
-static struct outcome run(struct slice all, const uint8_t *cuts, size_t cut_count)
+static struct outcome run(struct slice all, const uint8_t *splits, size_t split_count)
 {
     struct outcome o = {.last = FRAME_IN_MORE};
     struct frame_in f = {.frame_max = FRAME_MAX};
     size_t at = 0;
     for (size_t i = 0; o.last == FRAME_IN_MORE && (at < all.size || i == 0); i++) {
-        size_t piece = cut_count == 0 ? all.size : 1u + cuts[i % cut_count];
+        size_t piece = split_count == 0 ? all.size : 1u + splits[i % split_count];
         if (piece > all.size - at) piece = all.size - at;
-        size_t room = 0;
+        size_t space = 0;
         bool is_rest = true;
-        uint8_t *to = cut_count == 0 ? NULL : frame_in_room(&f, &room, &is_rest);
-        size_t direct = to == NULL ? 0 : piece < room ? piece : room;
+        uint8_t *to = split_count == 0 ? NULL : frame_in_buffer(&f, &space, &is_rest);
+        size_t direct = to == NULL ? 0 : piece < space ? piece : space;
         if (to != NULL) {
             memcpy(to, all.data + at, direct);
             frame_in_filled(&f, direct);
@@ -45,7 +46,7 @@ static struct outcome run(struct slice all, const uint8_t *cuts, size_t cut_coun
         }
         struct slice rest = slice_of(all.data + at + direct, piece - direct);
         struct buf *frame = NULL;
-        while ((o.last = frame_in_next(&f, &rest, &frame)) == FRAME_IN_WHOLE) note(&o, frame);
+        while ((o.last = frame_in_next(&f, &rest, &frame)) == FRAME_IN_COMPLETE) note(&o, frame);
         at += piece;
         CHECK(frame_in_held(&f) <= 2 * at + FRAME_IN_FLOOR_BYTES);
     }
@@ -57,10 +58,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     if (size < 5) return 0;
     struct slice all = slice_of(data + 4, size - 4);
-    struct outcome whole = run(all, NULL, 0);
-    struct outcome cut = run(all, data, 4);
-    CHECK(whole.count == cut.count);
-    CHECK(whole.sum == cut.sum);
-    CHECK(whole.last == cut.last);
+    struct outcome unsplit = run(all, NULL, 0);
+    struct outcome split = run(all, data, 4);
+    CHECK(unsplit.count == split.count);
+    CHECK(unsplit.sum == split.sum);
+    CHECK(unsplit.last == split.last);
     return 0;
 }

@@ -1,6 +1,5 @@
-/* Any bytes, taken for records of __consumer_offsets: read or refused; what was read is written and
- * read again as the same; and a group of the consumer protocol that is made of them is sound, and
- * goes on: its members beat, and what it wants stored makes the same group again. */
+/* Fuzzes the records of __consumer_offsets. A decoded record survives a round trip. A consumer
+ * group that is loaded from the records is valid, accepts a heartbeat, and writes valid records. */
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
@@ -16,12 +15,12 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 static _Alignas(16) uint8_t memory[2][ARENA_SIZE];
 
-static struct slice whole(const struct writer *w)
+static struct slice contents(const struct writer *w)
 {
     return w->size == 0 ? slice_of_text("") : writer_slice(w);
 }
 
-static void write_again(const struct group_record *r)
+static void round_trip(const struct group_record *r)
 {
     struct writer key = writer_with(ARENA_SIZE), value = writer_with(ARENA_SIZE);
     struct group_record again;
@@ -33,8 +32,8 @@ static void write_again(const struct group_record *r)
         CHECK(rc == 0);
     }
     struct arena arena = {.base = memory[1], .size = ARENA_SIZE};
-    rc = group_record_decode(whole(&key), has_value ? whole(&value) : (struct slice){0}, &arena,
-                             &again);
+    rc = group_record_decode(contents(&key), has_value ? contents(&value) : (struct slice){0},
+                             &arena, &again);
     CHECK(rc == 0);
     CHECK(again.kind == r->kind);
     writer_close(&key);
@@ -60,7 +59,7 @@ static bool next_record(struct reader *in, struct group_record *out)
     }
 }
 
-static void go_on(struct consumer_group *c)
+static void run_group(struct consumer_group *c)
 {
     struct consumer_settings settings = {
         .session_ms = 1000, .heartbeat_ms = 100, .size_max = 1000, .assignor_count = 1};
@@ -92,7 +91,7 @@ static void go_on(struct consumer_group *c)
     for (;;) {
         struct arena arena = {.base = memory[0], .size = ARENA_SIZE};
         if (!consumer_next_record(c, c->last_store + 1, &at, &arena, &r)) break;
-        write_again(&r);
+        round_trip(&r);
     }
     topic_table_close(&topics);
     group_free(classic);
@@ -104,11 +103,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct consumer_group *c = consumer_new(slice_of_text("g"));
     struct group_record r;
     while (next_record(&in, &r)) {
-        if (r.kind != GROUP_RECORD_OTHER) write_again(&r);
+        if (r.kind != GROUP_RECORD_OTHER) round_trip(&r);
         if (is_of_consumers(&r)) consumer_replay(c, &r);
     }
     consumer_end_replay(c);
-    if (c->is_alive) go_on(c);
+    if (c->is_alive) run_group(c);
     consumer_free(c);
     return 0;
 }

@@ -1,5 +1,5 @@
-/* Any bytes, taken for the digest of a log: it is refused, or says of segments that follow each
- * other what can be so. The checksum is made right first, or nothing would come past it. */
+/* Fuzzes the digest of a journal, also with a correct checksum. An accepted digest describes
+ * plausible segments in order. */
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
@@ -11,7 +11,7 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-static void look(struct slice bytes)
+static void try_digest(struct slice bytes)
 {
     struct digest d;
     if (!digest_read(bytes, &d)) return;
@@ -32,13 +32,13 @@ static void look(struct slice bytes)
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-    look(slice_of(data, size));
+    try_digest(slice_of(data, size));
     struct writer out = writer_with(size + DIGEST_HEADER_SIZE);
     write_i32(&out, DIGEST_MAGIC);
     write_i32(&out, (int32_t)size);
     write_i32(&out, (int32_t)crc32c(data, size));
     write_bytes(&out, data, size);
-    if (writer_ok(&out)) look(writer_slice(&out));
+    if (writer_ok(&out)) try_digest(writer_slice(&out));
     writer_close(&out);
     return 0;
 }

@@ -1,5 +1,4 @@
-/* Any bytes, taken for index files: they are refused, or every question about them has an answer
- * within the log. */
+/* Fuzzes index files. Every lookup in an accepted index returns a position within the log. */
 #include <stdint.h>
 
 #include "common/check.h"

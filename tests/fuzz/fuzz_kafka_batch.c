@@ -1,6 +1,5 @@
-/* Any bytes, taken for record batches: as they are, and once more with a checksum that fits, or
- * nothing would ever get past it. A batch that is found sound must also be one that can be walked
- * to its end. */
+/* Fuzzes record batches, also with a correct checksum. All records of a valid batch are
+ * readable. */
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
@@ -31,11 +30,11 @@ static void try_batch(struct slice batch)
     if (fault == BATCH_OK && facts.walked) walk(batch, &facts);
 
     struct record_batch_header h;
-    bool whole = kafka_batch_peek(batch, &h) == BATCH_OK && batch_size(&h) <= batch.size;
-    if (whole && batch_codec(&h) == BATCH_CODEC_NONE) walk(batch, NULL);
+    bool is_complete = kafka_batch_peek(batch, &h) == BATCH_OK && batch_size(&h) <= batch.size;
+    if (is_complete && batch_codec(&h) == BATCH_CODEC_NONE) walk(batch, NULL);
 }
 
-/* What stands in the way of the interesting part: a length, a magic and a checksum that fit. */
+/* Corrects the length, magic and checksum, so that the input reaches the later checks. */
 static void repair(uint8_t *bytes, size_t size)
 {
     uint32_t length = htobe32((uint32_t)(size - BATCH_PREFIX_SIZE));

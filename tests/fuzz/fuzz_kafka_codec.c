@@ -1,5 +1,4 @@
-/* Any bytes, taken for any message of any version: decoded or refused, never anything else; and
- * what was decoded must survive being written and read again. */
+/* Fuzzes every Kafka message in every version. A decoded message survives a round trip. */
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
@@ -23,8 +22,8 @@ static void try_message(const struct schema *schema, struct kafka_version versio
     struct arena arena = {.base = memory[0], .size = ARENA_SIZE};
     if (kafka_decode(schema, version, in, &arena, messages[0]) != 0) return;
 
-    /* Bytes need not come back as they were: tags may have been unknown, and lengths overlong. But
-     * from then on nothing may change any more. */
+    /* The first encoding may differ from the input (unknown tags, overlong lengths). The second
+     * must equal the first. */
     struct writer once = writer_with(ARENA_SIZE);
     int rc = kafka_encode(schema, version, messages[0], &once);
     CHECK(rc == 0);

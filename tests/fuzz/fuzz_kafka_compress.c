@@ -1,5 +1,5 @@
-/* Any bytes, taken for packed records in each of the four ways, and the bytes themselves packed and
- * unpacked again: never more than the bound, and what was packed comes back. */
+/* Fuzzes the four compression codecs. Decompression never exceeds its limit, and compressed input
+ * survives a round trip. */
 #include <stdint.h>
 #include <string.h>
 

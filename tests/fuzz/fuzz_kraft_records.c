@@ -1,8 +1,8 @@
-/* Any bytes, taken for records of Kafka's metadata log: folded or refused with a sentence; and what
- * was folded is sound: no partition without a topic, no set with an id twice. */
+/* Fuzzes the records of Kafka's metadata log. A record is applied, or refused with a message. The
+ * result is valid: every partition has a topic, and no set has a duplicate id. */
 #include <stdint.h>
 
-#include "cli/import/fold.h"
+#include "cli/import/kafka_state.h"
 #include "common/check.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -41,7 +41,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     while (rc == 0 && reader_left(&in) > 0) {
         struct slice value = read_slice(&in, read_u8(&in));
         if (!reader_ok(&in)) break;
-        rc = kafka_fold(&m, value);
+        rc = kafka_metadata_apply(&m, value);
         if (rc == 0) check_topics(&m);
     }
     CHECK((rc == 0) == (m.why[0] == '\0'));

@@ -1,6 +1,5 @@
-/* Any bytes, taken for a batch of metadata, for a snapshot under a checksum that fits, and for a
- * row of records put to an image: what meta_check() lets pass must leave every invariant standing.
- */
+/* Fuzzes metadata batches, snapshots with a correct checksum, and sequences of records. A record
+ * that meta_check() accepts preserves every invariant of the image. */
 #include <stdint.h>
 #include <string.h>
 
@@ -14,8 +13,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 static void try_batch(struct slice in)
 {
-    static _Alignas(16) uint8_t room[ARENA_SIZE];
-    struct arena arena = {.base = room, .size = ARENA_SIZE};
+    static _Alignas(16) uint8_t memory[ARENA_SIZE];
+    struct arena arena = {.base = memory, .size = ARENA_SIZE};
 
     struct meta_batch batch;
     if (meta_batch_decode(in, &arena, &batch) == 0) {
@@ -61,7 +60,7 @@ static void try_changed_snapshot(const struct meta_image *image, size_t where, u
     writer_close(&w);
 }
 
-/* ---- Records drawn from bytes: small numbers, so that they meet. ---- */
+/* ---- Records from the input. Ids are small, so that records refer to each other. ---- */
 
 static struct id_set draw_set(struct reader *r)
 {
@@ -111,7 +110,7 @@ static struct meta_record draw_broker(struct reader *r, const struct meta_image 
 static struct meta_record draw(struct reader *r, const struct meta_image *image)
 {
     static const char *const names[] = {"a", "b", "", ".", "a b"};
-    struct meta_record record = {.kind = (enum meta_kind)(read_u8(r) % (META_VOTERS + 2))};
+    struct meta_record record = {.kind = (enum meta_kind)(read_u8(r) % (META_TOPIC_RESTORED + 2))};
     const struct meta_broker *broker;
 
     switch ((int)record.kind) {
@@ -130,9 +129,9 @@ static struct meta_record draw(struct reader *r, const struct meta_image *image)
         record.topic.name = slice_of_text(names[read_u8(r) % 5]);
         break;
     case META_TOPIC_DELETED: record.topic_deleted.id.bytes[0] = read_u8(r) % 4; break;
-    case META_TOPIC_RETIRED:
-        record.topic_retired.id.bytes[0] = read_u8(r) % 4;
-        record.topic_retired.due_ms = read_u8(r);
+    case META_TOPIC_SOFT_DELETED:
+        record.topic_soft_deleted.id.bytes[0] = read_u8(r) % 4;
+        record.topic_soft_deleted.due_ms = read_u8(r);
         break;
     case META_TOPIC_RESTORED: record.topic_restored.id.bytes[0] = read_u8(r) % 4; break;
     case META_CONFIG:
@@ -165,7 +164,7 @@ static void try_records(const uint8_t *data, size_t size)
             continue;
         }
         struct meta_batch batch = {.level = META_LEVEL, .count = 1, .records = &record};
-        meta_apply(&image, image.index + 1, 1, &batch);
+        CHECK(meta_apply(&image, image.index + 1, 1, &batch, &why) == 0);
         meta_image_check(&image);
     }
     meta_image_copy(&copy, &image);

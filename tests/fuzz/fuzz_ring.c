@@ -1,7 +1,6 @@
-/* Any bytes, taken for a file of a ring; and, sealed as an entry each, for what is in one: states,
- * events and outcomes of the cores, decisions. What is read is within its bounds and survives being
- * written and read again. (A state that makes no sense is refused by the core's own CHECKs when it
- * is replayed, which is no matter of decoding.) */
+/* Fuzzes event ring files and their entries: states, events and outcomes of the cores, and
+ * decisions. A decoded value is within its limits and survives a round trip. An inconsistent state
+ * is not a decoding error: the core's CHECKs reject it during replay. */
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
@@ -10,13 +9,13 @@
 #include "broker/partition/replica_replay.h"
 #include "common/check.h"
 #include "common/ring.h"
-#include "controller/raft/raft_record.h"
-#include "controller/record_format.h"
+#include "controller/raft/raft_serialize.h"
+#include "controller/recorder_format.h"
 #include "controller/replay.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-/* One of everything that is packed. */
+/* One value of each serialized type. */
 struct things {
     struct raft raft;
     struct raft_event raft_event;
@@ -30,7 +29,7 @@ struct things {
 
 #define KINDS 7
 
-static void serialize_thing(struct pack *p, struct things *t, uint32_t kind)
+static void serialize_thing(struct serializer *p, struct things *t, uint32_t kind)
 {
     switch (kind) {
     case 0: raft_serialize_state(p, &t->raft); return;
@@ -47,7 +46,7 @@ static void try_thing(struct slice in, uint32_t kind)
 {
     static struct things first, second;
     struct reader a = reader_of(in);
-    struct pack p = serialize_from(&a);
+    struct serializer p = serialize_from(&a);
     memset(&first, 0, sizeof first);
     memset(&second, 0, sizeof second);
     serialize_thing(&p, &first, kind);
@@ -68,7 +67,7 @@ static void try_thing(struct slice in, uint32_t kind)
     writer_close(&twice);
 }
 
-/* Whatever the file is, reading it ends. */
+/* Reading terminates for any file. */
 static void try_file(struct slice file)
 {
     struct ring_reader reader;
@@ -84,7 +83,7 @@ static void try_file(struct slice file)
     CHECK(bytes <= file.size);
 }
 
-/* The bytes as the only entry of a sound ring, of kinds that do not step a core. */
+/* The input as the only entry of a valid ring, of kinds that do not step a core. */
 static void try_entry(const uint8_t *data, size_t size, enum ring_owner owner)
 {
     struct ring ring;
@@ -93,8 +92,8 @@ static void try_entry(const uint8_t *data, size_t size, enum ring_owner owner)
     struct ring_reader reader;
     const char *why = NULL;
     ring_open(&ring, &label, RING_MIN_BYTES);
-    ring_turn_over(&ring);
-    if (ring_has_room(&ring, size)) ring_add(&ring, slice_of(data, size));
+    ring_switch_bank(&ring);
+    if (ring_has_space(&ring, size)) ring_add(&ring, slice_of(data, size));
     CHECK(ring_reader_open(&reader, ring_bytes(&ring), &why) == 0);
     int rc = owner == RING_CONTROLLER ? controller_replay(&reader, &out, &why)
                                       : replica_replay(&reader, &out, &why);
@@ -104,13 +103,13 @@ static void try_entry(const uint8_t *data, size_t size, enum ring_owner owner)
     ring_close(&ring);
 }
 
-/* Some bytes of a sound file changed. */
+/* A valid file with some bytes changed. */
 static void try_changes(const uint8_t *data, size_t size)
 {
     struct ring ring;
     struct ring_label label = {.owner = RING_SHARD, .node_id = 1};
     ring_open(&ring, &label, RING_MIN_BYTES);
-    ring_turn_over(&ring);
+    ring_switch_bank(&ring);
     for (size_t i = 0; i < 4; i++) ring_add(&ring, slice_of(data, size));
     for (size_t i = 0; i + 2 < size && i < 30; i += 3) {
         size_t at = ((size_t)data[i] << 8 | data[i + 1]) % (RING_HEADER_BYTES + 4 * size);
@@ -126,7 +125,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
     try_file(slice_of(data, size));
     for (uint32_t kind = 0; kind < KINDS; kind++) try_thing(slice_of(data, size), kind);
-    /* Allocations of a whole ring are slow: one in a while. */
+    /* Allocating a ring is slow, so only some inputs do it. */
     if (data[0] % 16 == 4) try_entry(data, size, RING_CONTROLLER);
     if (data[0] % 16 == 5) try_entry(data, size, RING_SHARD);
     if (data[0] % 64 == 3) try_changes(data, size);

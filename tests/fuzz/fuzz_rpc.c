@@ -1,6 +1,5 @@
-/* Any bytes, taken for a frame: as they are; sealed with a checksum that fits, or nothing would
- * ever get past it; and as changes to a frame that was sound. What decodes must survive being
- * written and read again. */
+/* Fuzzes RPC frames: the raw input, the input with a correct checksum, and a valid frame with
+ * changes. A decoded message survives a round trip. */
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
@@ -15,9 +14,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 static void try_frame(struct slice in)
 {
-    static _Alignas(16) uint8_t room[2][ARENA_SIZE];
-    struct arena arena = {.base = room[0], .size = ARENA_SIZE};
-    struct arena again = {.base = room[1], .size = ARENA_SIZE};
+    static _Alignas(16) uint8_t memory[2][ARENA_SIZE];
+    struct arena arena = {.base = memory[0], .size = ARENA_SIZE};
+    struct arena again = {.base = memory[1], .size = ARENA_SIZE};
 
     struct rpc_msg msg, back;
     if (rpc_decode(in, &arena, &msg) == 0) {
@@ -77,7 +76,7 @@ static struct buf *sound(uint8_t which)
     return rpc_encode(&msg);
 }
 
-/* The bytes as changes (where, what) to a sound frame. */
+/* The input as changes (position, value) to a valid frame. */
 static void try_changes(const uint8_t *data, size_t size)
 {
     struct buf *b = sound(data[0]);

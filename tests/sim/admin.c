@@ -1,4 +1,4 @@
-/* An admin: makes the topics of the run, and then changes things while everybody works. */
+/* The admin client: creates the run's topics, then sends admin requests under load. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -10,7 +10,7 @@
 #include "proto/msg/delete_topics.h"
 #include "proto/msg/elect_leaders.h"
 #include "proto/msg/incremental_alter_configs.h"
-#include "proto/msg/retired_topics.h"
+#include "proto/msg/restore_topics.h"
 #include "proto/topic_configs.h"
 #include "tests/sim/admin_moves.h"
 #include "tests/sim/admin_quorum.h"
@@ -30,7 +30,7 @@ struct admin_client {
     uint32_t deleted_count; /* So far; the last few of them are in `deleted`. */
     struct uuid deleted[DELETED_MAX];
     uint64_t undeleted; /* And it was granted. */
-    uint64_t done[DEED_COUNT];
+    uint64_t done[ACTION_COUNT];
 };
 
 static struct admin_client *admin_of(struct client *c)
@@ -38,7 +38,7 @@ static struct admin_client *admin_of(struct client *c)
     return (struct admin_client *)c;
 }
 
-/* ---- Deeds. ---- */
+/* ---- Actions. ---- */
 
 static void create_topic(struct admin_client *a, const char *name, uint32_t partitions,
                          uint32_t factor, uint32_t min_isr, bool flushes, const char *delay_ms)
@@ -140,16 +140,16 @@ static void undelete_topic(struct admin_client *a)
     uint32_t count = a->deleted_count < DELETED_MAX ? a->deleted_count : DELETED_MAX;
     if (count == 0) return;
 
-    struct retired_topics_request_topic topic;
-    kafka_defaults(&schema_retired_topics_request_topic, &topic);
+    struct restore_topics_request_topic topic;
+    kafka_defaults(&schema_restore_topics_request_topic, &topic);
     topic.topic_id = a->deleted[prng_range(&a->c.prng, 0, count - 1)];
-    /* Half of the time a topic that has its name by now makes room. */
-    struct retired_topics_request q = {.action = a->deleted_count % 2 == 0 ? RETIRED_RESTORE
-                                                                           : RETIRED_REPLACE,
+    /* If a same-name topic exists, deletes it half of the time. */
+    struct restore_topics_request q = {.action = a->deleted_count % 2 == 0 ? DELETED_RESTORE
+                                                                           : DELETED_REPLACE,
                                        .topics = {&topic, 1},
                                        .timeout_ms = 3000};
     a->is_out =
-        client_send(&a->c, client_any_broker(&a->c), KAFKA_API_RETIRED_TOPICS, &q, NULL, true);
+        client_send(&a->c, client_any_broker(&a->c), KAFKA_API_RESTORE_TOPICS, &q, NULL, true);
 }
 
 static void grow_topic(struct admin_client *a)
@@ -214,10 +214,10 @@ static void delete_records(struct admin_client *a)
     int32_t number = (int32_t)prng_range(&a->c.prng, 0, t->partition_count - 1);
     uint32_t part = history_part(h, t->id, t->name, number);
     int32_t leader = t->partitions[number].leader;
-    struct part_note *note = &h->parts[part];
+    struct part_info *note = &h->parts[part];
     if (leader < 1 || note->committed_end == 0) return;
-    /* Mostly half of what there is, at the most: the rest is still to be judged. Now and then all,
-     * after which an epoch may be left without a record. */
+    /* Usually deletes at most half of the log, so that the rest can be validated. Sometimes deletes
+     * all of it, which may leave an epoch without a record. */
     int64_t before = (int64_t)prng_range(&a->c.prng, 0, (uint64_t)note->committed_end / 2);
     if (prng_chance(&a->c.prng, 1, 6)) before = note->committed_end;
     if (before > note->delete_before) note->delete_before = before;
@@ -257,38 +257,38 @@ static void drain(struct admin_client *a)
 
 static void do_something(struct admin_client *a)
 {
-    static void (*const deeds[DEED_COUNT])(struct admin_client *) = {
-        [DEED_create] = create_volatile,
-        [DEED_delete] = delete_topic,
-        [DEED_grow] = grow_topic,
-        [DEED_config] = change_config,
-        [DEED_delete_records] = delete_records,
-        [DEED_elect] = elect,
-        [DEED_move] = move,
-        [DEED_voters] = change_voters,
-        [DEED_drain] = drain,
-        [DEED_undelete] = undelete_topic,
+    static void (*const actions[ACTION_COUNT])(struct admin_client *) = {
+        [ACTION_create] = create_volatile,
+        [ACTION_delete] = delete_topic,
+        [ACTION_grow] = grow_topic,
+        [ACTION_config] = change_config,
+        [ACTION_delete_records] = delete_records,
+        [ACTION_elect] = elect,
+        [ACTION_move] = move,
+        [ACTION_voters] = change_voters,
+        [ACTION_drain] = drain,
+        [ACTION_undelete] = undelete_topic,
     };
-    enum admin_deed deed = (enum admin_deed)prng_range(&a->c.prng, 0, DEED_COUNT - 1);
-    deeds[deed](a);
-    a->done[deed] += a->is_out;
+    enum admin_action action = (enum admin_action)prng_range(&a->c.prng, 0, ACTION_COUNT - 1);
+    actions[action](a);
+    a->done[action] += a->is_out;
 }
 
 /* ---- The turn. ---- */
 
-static void on_answer(struct client *c, uint32_t broker, int16_t api, const void *message,
-                      void *context)
+static void on_response(struct client *c, uint32_t broker, int16_t api, const void *message,
+                        void *context)
 {
     (void)broker;
     (void)context;
-    if (api == KAFKA_API_RETIRED_TOPICS && message != NULL) {
-        const struct retired_topics_response *answer = message;
-        const struct retired_topics_response_topic *topics = answer->topics.items;
-        bool is_back = answer->topics.count == 1 && topics[0].error_code == KAFKA_NONE;
+    if (api == KAFKA_API_RESTORE_TOPICS && message != NULL) {
+        const struct restore_topics_response *response = message;
+        const struct restore_topics_response_topic *topics = response->topics.items;
+        bool is_back = response->topics.count == 1 && topics[0].error_code == KAFKA_NONE;
         admin_of(c)->undeleted += is_back;
     }
     admin_of(c)->is_out = false;
-    client_suspect(c);
+    client_refresh_metadata(c);
 }
 
 /* Whom it took out of the quorum it puts back. */
@@ -327,7 +327,8 @@ static void close_admin(struct client *c)
     free(admin_of(c));
 }
 
-static const struct client_kind kind = {.on_answer = on_answer, .turn = turn, .close = close_admin};
+static const struct client_kind kind = {
+    .on_response = on_response, .turn = turn, .close = close_admin};
 
 bool admin_is_ready(const struct client *c)
 {
@@ -335,7 +336,7 @@ bool admin_is_ready(const struct client *c)
     return a->created == c->cluster->options.topic_count;
 }
 
-const uint64_t *admin_deeds(const struct client *c)
+const uint64_t *admin_actions(const struct client *c)
 {
     return ((const struct admin_client *)(const void *)c)->done;
 }
@@ -345,11 +346,11 @@ void admin_print(const struct client *c, FILE *to)
     const struct admin_client *a = (const struct admin_client *)(const void *)c;
     static const char *const names[] = {
 #define X(name) #name,
-        ADMIN_DEEDS(X)
+        ADMIN_ACTIONS(X)
 #undef X
     };
     (void)fprintf(to, "%s:", c->name);
-    for (uint32_t i = 0; i < DEED_COUNT; i++) {
+    for (uint32_t i = 0; i < ACTION_COUNT; i++) {
         (void)fprintf(to, " %s %llu", names[i], (unsigned long long)a->done[i]);
     }
     (void)fprintf(to, " (undeleted %llu)\n", (unsigned long long)a->undeleted);

@@ -1,4 +1,4 @@
-/* What an admin does to where replicas lie. */
+/* Partition reassignments by the admin client. */
 #include "tests/sim/admin_moves.h"
 #include "proto/msg/alter_partition_reassignments.h"
 

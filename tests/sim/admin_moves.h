@@ -1,10 +1,10 @@
-/* admin_moves.h -- an admin moves partitions, and thinks better of it now and then. */
+/* admin_moves.h -- starts and cancels partition reassignments. Called by admin.c. */
 #ifndef TESTS_SIM_ADMIN_MOVES_H
 #define TESTS_SIM_ADMIN_MOVES_H
 
 #include "tests/sim/client.h"
 
-/* True: a request is on its way. */
+/* Returns true if a request was sent. */
 bool admin_move(struct client *c, const struct client_topic *t);
 
 #endif

@@ -1,19 +1,19 @@
-/* admin_quorum.h -- what an admin does to controllers and whole brokers: members of the quorum go
- * and come back, one at a time; brokers are drained and are not. */
+/* admin_quorum.h -- removes controllers from the quorum and adds them back, one at a time, and
+ * drains brokers. Called by admin.c. */
 #ifndef TESTS_SIM_ADMIN_QUORUM_H
 #define TESTS_SIM_ADMIN_QUORUM_H
 
 #include "tests/sim/client.h"
 
-/* Who was taken out of the quorum last, and with which disk. */
+/* The controller that was last removed from the quorum, and its disk. */
 struct admin_voter {
-    uint32_t id; /* 0: nobody was. */
+    uint32_t id; /* 0: none. */
     struct uuid disk;
     uint64_t settled_us;
 };
 
-/* Asks for one back that is not in the quorum; or, if all vote and `removes`, for one to leave.
- * False: nothing was asked for. */
+/* Adds a missing controller back. If all are voters and `removes` is set, removes one. Returns true
+ * if a request was sent. */
 bool admin_change_voters(struct client *c, struct admin_voter *gone, bool removes);
 
 /* Drains a broker, or lets it lead again. */

@@ -39,7 +39,7 @@ static void apply(struct meta_image *image, struct meta_record *records, uint32_
 {
     struct meta_batch batch = {.level = 1, .count = count, .records = records};
     const char *why = NULL;
-    cr_assert_eq(meta_try(image, image->index + 1, 1, &batch, &why), 0, "%s", why);
+    cr_assert_eq(meta_apply(image, image->index + 1, 1, &batch, &why), 0, "%s", why);
 }
 
 static void apply_move(struct meta_image *image, const struct rig *r, int32_t to, int32_t epoch)

@@ -32,7 +32,7 @@ static void dial(struct client *c, uint32_t broker)
 }
 
 bool client_send(struct client *c, uint32_t broker, int16_t key, const void *message, void *context,
-                 bool needs_answer)
+                 bool needs_response)
 {
     if (!client_is_free(c, broker)) return false;
 
@@ -49,7 +49,7 @@ bool client_send(struct client *c, uint32_t broker, int16_t key, const void *mes
     if (to->conn == 0) dial(c, broker);
     struct buf *frame = buf_of(writer_slice(&c->out));
     env_send(c->env, to->conn, &(struct env_piece){.buf = frame, .size = frame->size}, 1);
-    if (!needs_answer) return true;
+    if (!needs_response) return true;
     to->pending[to->count++] = (struct pending){
         .correlation = correlation,
         .api = key,
@@ -62,15 +62,16 @@ bool client_send(struct client *c, uint32_t broker, int16_t key, const void *mes
 
 static void on_metadata(struct client *c, const struct metadata_response *m);
 
-static void answer(struct client *c, uint32_t broker, const struct pending *p, const void *message)
+static void complete_request(struct client *c, uint32_t broker, const struct pending *p,
+                             const void *message)
 {
     if (p->api == KAFKA_API_METADATA) {
-        c->metadata_is_out = false;
+        c->metadata_in_flight = false;
         if (message != NULL) on_metadata(c, message);
-        if (message == NULL) client_suspect(c);
+        if (message == NULL) client_refresh_metadata(c);
         return;
     }
-    c->kind->on_answer(c, broker, p->api, message, p->context);
+    c->kind->on_response(c, broker, p->api, message, p->context);
 }
 
 /* The connection is over: nothing that waits on it will be answered. */
@@ -80,8 +81,8 @@ static void lose(struct client *c, uint32_t broker, uint32_t pause_ms)
     c->conns[broker].conn = 0;
     c->conns[broker].count = 0;
     c->conns[broker].retry_ms = env_now_ms(c->env) + pause_ms;
-    if (lost.count > 0) client_suspect(c);
-    for (uint32_t i = 0; i < lost.count; i++) answer(c, broker, &lost.pending[i], NULL);
+    if (lost.count > 0) client_refresh_metadata(c);
+    for (uint32_t i = 0; i < lost.count; i++) complete_request(c, broker, &lost.pending[i], NULL);
 }
 
 static void on_frame(struct client *c, uint32_t broker, struct buf *frame)
@@ -89,7 +90,7 @@ static void on_frame(struct client *c, uint32_t broker, struct buf *frame)
     struct client_conn *from = &c->conns[broker];
     if (from->count == 0) {
         sim_violation(c->cluster->sim,
-                      "[answers] %s got one from broker-%u that it did not ask for", c->name,
+                      "[answers] %s received an unexpected response from broker-%u", c->name,
                       broker + 1);
         return;
     }
@@ -109,18 +110,18 @@ static void on_frame(struct client *c, uint32_t broker, struct buf *frame)
                           message);
     }
     if (rc != 0 || correlation != p.correlation) {
-        sim_violation(
-            c->cluster->sim,
-            "[answers] %s cannot read the answer of broker-%u to %s %d, or it is another's",
-            c->name, broker + 1, api->name, p.version);
+        sim_violation(c->cluster->sim,
+                      "[answers] %s: the response of broker-%u to %s v%d is malformed or matches "
+                      "another request",
+                      c->name, broker + 1, api->name, p.version);
         return;
     }
-    answer(c, broker, &p, message);
+    complete_request(c, broker, &p, message);
 }
 
 /* ---- Metadata. ---- */
 
-void client_suspect(struct client *c)
+void client_refresh_metadata(struct client *c)
 {
     uint64_t soon = env_now_ms(c->env) + METADATA_PAUSE_MS;
     if (c->metadata_ms > soon) c->metadata_ms = soon;
@@ -139,7 +140,7 @@ struct client_topic *client_topic_of(struct client *c, struct uuid id)
     return NULL;
 }
 
-/* As clients do: what a broker says that has heard less than another did is not believed. */
+/* Ignores stale metadata, as real clients do. */
 static void keep_newer(const struct client_topic *old, struct client_topic *to, int32_t number)
 {
     if (old == NULL || old->partitions[number].leader_epoch <= to->partitions[number].leader_epoch)
@@ -193,14 +194,15 @@ static void on_metadata(struct client *c, const struct metadata_response *m)
 static void ask_metadata(struct client *c)
 {
     uint64_t now = env_now_ms(c->env);
-    if (!c->wants_metadata || c->metadata_is_out || now < c->metadata_ms) return;
+    if (!c->wants_metadata || c->metadata_in_flight || now < c->metadata_ms) return;
 
     struct metadata_request q;
     kafka_defaults(&schema_metadata_request, &q);
     q.topics = (struct array){.count = -1};
     q.allow_auto_topic_creation = false;
     c->metadata_ms = now + METADATA_PAUSE_MS;
-    c->metadata_is_out = client_send(c, client_any_broker(c), KAFKA_API_METADATA, &q, NULL, true);
+    c->metadata_in_flight =
+        client_send(c, client_any_broker(c), KAFKA_API_METADATA, &q, NULL, true);
 }
 
 /* ---- The turn. ---- */
@@ -242,7 +244,7 @@ static uint64_t client_turn(void *actor, const struct env_event *events, uint32_
     check_timeouts(c);
     ask_metadata(c);
     uint64_t next = c->kind->turn(c);
-    if (c->wants_metadata && !c->metadata_is_out && c->metadata_ms < next) next = c->metadata_ms;
+    if (c->wants_metadata && !c->metadata_in_flight && c->metadata_ms < next) next = c->metadata_ms;
     for (uint32_t i = 0; i < CLUSTER_BROKERS_MAX; i++) {
         const struct client_conn *to = &c->conns[i];
         if (to->count > 0 && to->pending[0].deadline_ms < next) next = to->pending[0].deadline_ms;
@@ -265,8 +267,8 @@ static void open_process(void *arg, struct sim_node *node, struct env *const *en
 static int16_t draw_version(struct client *c, const struct kafka_api *api)
 {
     int16_t low = api->version_min;
-    if (api->key == KAFKA_API_PRODUCE) low = c->may_speak_of_names ? 3 : 13;
-    if (api->key == KAFKA_API_FETCH && !c->may_speak_of_names) low = 13;
+    if (api->key == KAFKA_API_PRODUCE) low = c->may_use_topic_names ? 3 : 13;
+    if (api->key == KAFKA_API_FETCH && !c->may_use_topic_names) low = 13;
     if (api->key == KAFKA_API_METADATA) low = 10; /* With topic ids: the history goes by them. */
     if (api->key == KAFKA_API_DELETE_TOPICS || api->key == KAFKA_API_ELECT_LEADERS) {
         low = api->version_max;
@@ -281,7 +283,7 @@ void client_open(struct client *c, struct cluster *cluster, struct history *hist
     c->history = history;
     (void)snprintf(c->name, sizeof c->name, "%s", name);
     c->prng = sim_prng(cluster->sim, salt);
-    c->may_speak_of_names = prng_chance(&c->prng, 1, 2);
+    c->may_use_topic_names = prng_chance(&c->prng, 1, 2);
     c->request_timeout_ms = (uint32_t)prng_range(&c->prng, 1000, 6000);
     c->arena = (struct arena){.base = malloc(ARENA_BYTES), .size = ARENA_BYTES};
     CHECK(c->arena.base != NULL);

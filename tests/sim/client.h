@@ -1,8 +1,8 @@
-/* client.h -- what the simulated clients share: connections to brokers, Kafka's bytes, metadata.
+/* client.h -- the base of all simulated clients: broker connections, the Kafka protocol and
+ * metadata.
  *
- *   Used by:  producer.c, consumer.c, admin.c, each the only actor of a process of its own.
- *   Knows:    where brokers listen. Who leads, it learns from Metadata and from errors, as any
- *             client.
+ * Each client (clients.h) is the only actor of its own simulated process. It knows the brokers'
+ * addresses, and learns the leaders from Metadata responses and errors.
  */
 #ifndef TESTS_SIM_CLIENT_H
 #define TESTS_SIM_CLIENT_H
@@ -16,11 +16,11 @@
 
 #define CLIENT_PENDING_MAX 64
 #define CLIENT_TOPICS_MAX 32
-#define CLIENT_APIS_MAX 96 /* Keys below this have a version of their own. */
+#define CLIENT_APIS_MAX 96 /* API keys below this have a drawn version. */
 
 struct client;
 
-/* A request that waits for its answer. */
+/* A request that waits for its response. */
 struct pending {
     int32_t correlation;
     int16_t api;
@@ -48,13 +48,13 @@ struct client_topic {
     struct client_partition partitions[CLUSTER_PARTITIONS_MAX];
 };
 
-/* What a kind of client does. */
+/* The callbacks of a client type. */
 struct client_kind {
-    /* `message` is the decoded answer, valid until this returns; NULL: it will never come. */
-    void (*on_answer)(struct client *c, uint32_t broker, int16_t api, const void *message,
-                      void *context);
+    /* `message` is the decoded response, valid during the call. NULL: the request failed. */
+    void (*on_response)(struct client *c, uint32_t broker, int16_t api, const void *message,
+                        void *context);
     uint64_t (*turn)(struct client *c); /* Returns its next deadline. */
-    void (*close)(struct client *c);    /* Frees all of it. */
+    void (*close)(struct client *c);    /* Frees the client. */
 };
 
 struct client {
@@ -66,41 +66,42 @@ struct client {
     uint32_t number; /* Among its kind. */
     char name[32];
     struct prng prng;
-    bool may_speak_of_names; /* Else only versions that name topics by id, where there are any. */
+    bool may_use_topic_names; /* False: uses versions with topic ids where they exist. */
     uint32_t request_timeout_ms;
     int16_t versions[CLIENT_APIS_MAX];
     struct client_conn conns[CLUSTER_BROKERS_MAX];
     int32_t next_correlation;
     struct arena arena;
     struct writer out;
-    bool is_slow;  /* Less is begun: who is behind must be able to catch up. */
-    bool is_quiet; /* The run is over: nothing new is begun. */
+    bool is_slow;  /* Reduces the load so that lagging replicas can catch up. */
+    bool is_quiet; /* The run is over: starts no new work. */
 
     uint32_t topic_count;
     struct client_topic topics[CLIENT_TOPICS_MAX];
     bool wants_metadata;
-    bool metadata_is_out;
-    uint64_t metadata_ms; /* When it is asked for next, at the latest. */
+    bool metadata_in_flight;
+    uint64_t metadata_ms; /* Deadline of the next refresh. */
 };
 
-/* Fills in what is common; `kind` and the rest are the caller's. Its process starts at once. */
+/* Initializes the common fields and starts the process. The caller sets `kind` and the rest. */
 void client_open(struct client *c, struct cluster *cluster, struct history *history,
                  const char *name, uint64_t salt);
 void client_close(struct client *c); /* The process must have ended. */
 
-/* Sends a request. False: nothing can be sent to this broker now. `needs_answer` false: acks=0. */
+/* Sends a request. False: nothing can be sent to this broker now. `needs_response` false: acks=0.
+ */
 bool client_send(struct client *c, uint32_t broker, int16_t api, const void *message, void *context,
-                 bool needs_answer);
+                 bool needs_response);
 bool client_is_free(const struct client *c, uint32_t broker);
 
-/* Metadata may be old: asks for them soon. */
-void client_suspect(struct client *c);
+/* Marks the metadata as stale and schedules a refresh. */
+void client_refresh_metadata(struct client *c);
 struct client_topic *client_topic_of(struct client *c, struct uuid id);
 uint32_t client_any_broker(struct client *c);
 
 static inline int16_t client_version(const struct client *c, int16_t api)
 {
-    return api < CLIENT_APIS_MAX ? c->versions[api] : 0; /* Our own APIs have one. */
+    return api < CLIENT_APIS_MAX ? c->versions[api] : 0; /* Internal APIs have one version. */
 }
 
 #endif

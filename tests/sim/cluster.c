@@ -212,7 +212,7 @@ void cluster_directory(const struct cluster_node *n, const char *topic, struct u
         struct uuid whose = {0};
         (void)snprintf(out, size, "%s/%s-%d", dir_of(i), topic, number);
         if (i == 0) return;
-        if (directory_identity(fs, out, &whose) == 0 && uuid_equal(whose, topic_id)) return;
+        if (dir_read_topic_id(fs, out, &whose) == 0 && uuid_equal(whose, topic_id)) return;
     }
 }
 
@@ -229,7 +229,7 @@ bool cluster_is_corrupt(const struct cluster *c, const struct cluster_node *n, c
     return false;
 }
 
-void cluster_mend(void *node, const char *path, uint64_t at, uint8_t *bytes, size_t size)
+void cluster_repair(void *node, const char *path, uint64_t at, uint8_t *bytes, size_t size)
 {
     const struct cluster_node *n = node;
     for (uint32_t i = 0; i < n->cluster->corruption_count; i++) {

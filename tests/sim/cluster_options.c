@@ -30,7 +30,7 @@ static void draw_controller(struct cluster_options *o, struct prng *p)
     c->hang_ms = (uint32_t)PICK(p, 600, 1500, 3000);
     c->snapshot_entries = PICK(p, 20, 100, 500, 20000);
     c->snapshot_bytes = PICK(p, 4096, 65536, 8u << 20);
-    c->ring_bytes = RING_MIN_BYTES;
+    c->node.ring_bytes = RING_MIN_BYTES;
     c->return_wait_ms = 3000;
     c->allocate_bytes = o->seed % 4 == 0 ? 0 : 8192;
     c->reserve_bytes = 0; /* It would only change what every seed means. */
@@ -52,17 +52,17 @@ static void draw_broker(struct cluster_options *o, struct prng *p)
     b->requests_in_flight_max = (uint32_t)PICK(p, 5, 64);
     b->auto_create_topics = false;
     b->stop_max_ms = 5000;
-    b->ring_bytes = RING_MIN_BYTES;
+    b->node.ring_bytes = RING_MIN_BYTES;
 }
 
 /* The cluster's defaults at its birth, as every broker's properties file has them. */
 static void fill_seeds(struct cluster_options *o)
 {
     struct broker_options *b = &o->broker;
-    (void)snprintf(b->seeds[b->seed_count++], sizeof b->seeds[0], "min.insync.replicas=%u",
-                   o->min_isr);
-    (void)snprintf(b->seeds[b->seed_count++], sizeof b->seeds[0], "log.segment.bytes=%u",
-                   o->segment_bytes);
+    (void)snprintf(b->node.seeds[b->node.seed_count++], sizeof b->node.seeds[0],
+                   "min.insync.replicas=%u", o->min_isr);
+    (void)snprintf(b->node.seeds[b->node.seed_count++], sizeof b->node.seeds[0],
+                   "log.segment.bytes=%u", o->segment_bytes);
 }
 
 static void draw_topics(struct cluster_options *o, struct prng *p)

@@ -1,10 +1,11 @@
-/* A consumer by assignment: reads every partition from its beginning, with fetch sessions where its
- * version has them (KIP-227), and judges what it is given.
+/* A consumer with manual assignment. It reads every partition from the beginning, with fetch
+ * sessions if its version has them (KIP-227), and validates the records.
  *
- * It checks its position after each change of the leader, as librdkafka and Apache's client do
- * (KIP-320): it asks where the epoch of the last record ends. If that is not known, or its position
- * is out of range, it goes on at the end of the log (auto.offset.reset=latest). Now and then it
- * starts again from the position and the epoch that it committed last. */
+ * After each leader change it validates its position, as librdkafka and the Java client do
+ * (KIP-320): it requests the end offset of the last record's epoch. If the epoch is unknown or the
+ * position is out of range, it resets to the log end (auto.offset.reset=latest). Sometimes it
+ * restarts from its last committed position and epoch.
+ */
 #include <stdlib.h>
 #include <string.h>
 
@@ -24,7 +25,7 @@
 #define CATCH_UP_BYTES (1u << 20) /* When the faults are over. */
 
 /* What the session at a broker knows of a partition. */
-struct told {
+struct reported {
     bool is_known;
     int64_t position;
     int32_t epoch;
@@ -33,7 +34,7 @@ struct told {
 /* A record is known by its offset and its epoch. */
 struct place {
     int64_t offset;
-    int32_t epoch; /* Of the record before it, or as ListOffsets told it; -1: not known. */
+    int32_t epoch; /* Of the previous record, or from ListOffsets; -1: unknown. */
 };
 
 /* One partition that is read. */
@@ -45,13 +46,13 @@ struct read {
     struct place position;
     struct place committed;
     int32_t last_epoch;    /* Of the last batch that was read; -1: none. */
-    int32_t leader_epoch;  /* The newest that the metadata told of; -1: none yet. */
+    int32_t leader_epoch;  /* The latest in the metadata; -1: none yet. */
     int32_t checked_epoch; /* The leader's, when the position was checked last; -1: it was not. */
     int32_t asked_epoch;   /* The leader's, when that was asked. */
     int64_t seeks;         /* LIST_OFFSETS_EARLIEST or _LATEST: where it goes on; 0: here. */
     bool is_asking;        /* ListOffsets or OffsetForLeaderEpoch is out. */
     uint64_t retry_ms;
-    struct told told[CLUSTER_BROKERS_MAX];
+    struct reported reported[CLUSTER_BROKERS_MAX];
 };
 
 struct session {
@@ -75,7 +76,7 @@ struct ask {
 
 struct consumer_client {
     struct client c; /* First. */
-    bool says_epoch;
+    bool sends_epoch;
     uint32_t wait_ms;
     uint32_t max_bytes;
     uint32_t partition_max_bytes;
@@ -139,7 +140,7 @@ static int32_t leader_of(struct consumer_client *s, struct read *r, int32_t *epo
     const struct client_topic *t = client_topic_of(&s->c, r->topic_id);
     if (t == NULL || t->partitions[r->number].leader < 1) return -1;
     *epoch = t->partitions[r->number].leader_epoch;
-    if (s->says_epoch && *epoch < r->leader_epoch) return -1;
+    if (s->sends_epoch && *epoch < r->leader_epoch) return -1;
     r->leader_epoch = *epoch;
     return t->partitions[r->number].leader - 1;
 }
@@ -148,13 +149,13 @@ static void session_forget(struct consumer_client *s, uint32_t broker)
 {
     s->sessions[broker].id = 0;
     s->sessions[broker].epoch = FETCH_EPOCH_INITIAL;
-    for (uint32_t i = 0; i < s->read_count; i++) s->reads[i].told[broker].is_known = false;
+    for (uint32_t i = 0; i < s->read_count; i++) s->reads[i].reported[broker].is_known = false;
 }
 
 /* Somebody else leads, or leads again, than when the position was checked. */
 static bool must_check(const struct consumer_client *s, const struct read *r, int32_t epoch)
 {
-    if (!s->says_epoch || client_version(&s->c, KAFKA_API_OFFSET_FOR_LEADER_EPOCH) < CHECK_VERSION)
+    if (!s->sends_epoch || client_version(&s->c, KAFKA_API_OFFSET_FOR_LEADER_EPOCH) < CHECK_VERSION)
         return false;
     return !is_volatile(r) && r->position.epoch >= 0 && r->checked_epoch != epoch;
 }
@@ -173,9 +174,9 @@ static void ask_for(struct consumer_client *s, struct ask *a, struct read *r, ui
     struct fetch_request_partition *p = &a->parts[a->topic_count];
     kafka_defaults(&schema_fetch_request_partition, p);
     p->partition = r->number;
-    p->current_leader_epoch = s->says_epoch ? epoch : -1;
+    p->current_leader_epoch = s->sends_epoch ? epoch : -1;
     p->fetch_offset = r->position.offset;
-    if (client_version(&s->c, KAFKA_API_FETCH) >= 12 && s->says_epoch) {
+    if (client_version(&s->c, KAFKA_API_FETCH) >= 12 && s->sends_epoch) {
         p->last_fetched_epoch = r->last_epoch;
     }
     p->partition_max_bytes = (int32_t)(s->c.is_slow ? CATCH_UP_BYTES : s->partition_max_bytes);
@@ -184,7 +185,7 @@ static void ask_for(struct consumer_client *s, struct ask *a, struct read *r, ui
     t->topic = slice_of_text(r->topic);
     t->topic_id = r->topic_id;
     t->partitions = (struct array){p, 1};
-    r->told[broker] = (struct told){
+    r->reported[broker] = (struct reported){
         .is_known = client_version(&s->c, KAFKA_API_FETCH) >= SESSION_VERSION,
         .position = r->position.offset,
         .epoch = epoch,
@@ -199,7 +200,7 @@ static void forget(struct ask *a, struct read *r, uint32_t broker)
     t->topic = slice_of_text(r->topic);
     t->topic_id = r->topic_id;
     t->partitions = (struct array){&a->numbers[a->forgotten_count++], 1};
-    r->told[broker].is_known = false;
+    r->reported[broker].is_known = false;
 }
 
 static void fill_ask(struct consumer_client *s, uint32_t broker, struct ask *a)
@@ -207,14 +208,15 @@ static void fill_ask(struct consumer_client *s, uint32_t broker, struct ask *a)
     uint64_t now = env_now_ms(s->c.env);
     for (uint32_t i = 0; i < s->read_count; i++) {
         struct read *r = &s->reads[i];
-        const struct told *told = &r->told[broker];
+        const struct reported *reported = &r->reported[broker];
         int32_t epoch = -1;
         bool is_here = leader_of(s, r, &epoch) == (int32_t)broker && is_settled(s, r, epoch) &&
                        now >= r->retry_ms;
-        if (!is_here && told->is_known) forget(a, r, broker);
+        if (!is_here && reported->is_known) forget(a, r, broker);
         if (!is_here) continue;
         a->reads_anything = true;
-        if (told->is_known && told->position == r->position.offset && told->epoch == epoch)
+        if (reported->is_known && reported->position == r->position.offset &&
+            reported->epoch == epoch)
             continue;
         ask_for(s, a, r, broker, epoch);
     }
@@ -253,7 +255,7 @@ static void ask_place(struct consumer_client *s, struct read *r, uint32_t broker
     struct list_offsets_request_partition part;
     kafka_defaults(&schema_list_offsets_request_partition, &part);
     part.partition_index = r->number;
-    part.current_leader_epoch = s->says_epoch ? epoch : -1;
+    part.current_leader_epoch = s->sends_epoch ? epoch : -1;
     part.timestamp = r->seeks;
     struct list_offsets_request_topic topic = {.name = slice_of_text(r->topic),
                                                .partitions = {&part, 1}};
@@ -299,11 +301,11 @@ static void settle(struct consumer_client *s, struct read *r)
 static bool is_of_epoch(struct consumer_client *s, const struct read *r, uint32_t broker,
                         const struct record_batch_header *header)
 {
-    bool names_epoch = s->says_epoch && client_version(&s->c, KAFKA_API_FETCH) >= EPOCH_VERSION;
-    int32_t epoch = r->told[broker].epoch;
+    bool names_epoch = s->sends_epoch && client_version(&s->c, KAFKA_API_FETCH) >= EPOCH_VERSION;
+    int32_t epoch = r->reported[broker].epoch;
     if (!names_epoch || header->partition_leader_epoch <= epoch) return true;
     sim_violation(s->c.cluster->sim,
-                  "[read] broker-%u gives %s a batch of epoch %d of %s, asked in epoch %d",
+                  "[read] broker-%u sent %s a batch of epoch %d of %s for a fetch in epoch %d",
                   broker + 1, s->c.name, header->partition_leader_epoch,
                   history_part_name(s->c.history, r->part), epoch);
     return false;
@@ -318,15 +320,15 @@ static void take_batches(struct consumer_client *s, struct read *r, uint32_t bro
         if (!is_of_epoch(s, r, broker, &header)) return;
         int64_t last = batch_last_offset(&header);
         if (last < r->position.offset) continue;
-        /* A consumer looks at the checksum, and asks again: somebody else leads soon. */
+        /* A consumer verifies the checksum and retries: the leader changes soon. */
         if (s->c.cluster->has_corrupt && kafka_batch_check_crc(batch) != BATCH_OK) {
             r->retry_ms = env_now_ms(s->c.env) + RETRY_MS;
-            client_suspect(&s->c);
+            client_refresh_metadata(&s->c);
             return;
         }
         if (header.base_offset > r->position.offset) {
             sim_violation(s->c.cluster->sim,
-                          "[contiguous] %s asked for offset %lld of %s and was given %lld",
+                          "[contiguous] %s requested offset %lld of %s but received %lld",
                           s->c.name, (long long)r->position.offset,
                           history_part_name(s->c.history, r->part), (long long)header.base_offset);
             return;
@@ -343,10 +345,10 @@ static void take_partition(struct consumer_client *s, struct read *r, uint32_t b
 {
     struct client *c = &s->c;
     if (p->diverging_epoch.end_offset >= 0) {
-        /* It had read what was committed, and is told to go back. */
+        /* The consumer read only committed records, so its position cannot diverge. */
         sim_violation(c->cluster->sim,
-                      "[contiguous] broker-%u tells %s, which has read %s up to %lld (epoch %d), "
-                      "that the log parts at %lld (epoch %d)",
+                      "[contiguous] broker-%u reports to %s, which has read %s up to %lld (epoch "
+                      "%d), that the log diverges at %lld (epoch %d)",
                       broker + 1, c->name, history_part_name(c->history, r->part),
                       (long long)r->position.offset, r->last_epoch,
                       (long long)p->diverging_epoch.end_offset, p->diverging_epoch.epoch);
@@ -358,7 +360,7 @@ static void take_partition(struct consumer_client *s, struct read *r, uint32_t b
         return;
     }
     r->retry_ms = env_now_ms(c->env) + RETRY_MS;
-    client_suspect(c);
+    client_refresh_metadata(c);
     if (p->error_code != KAFKA_OFFSET_OUT_OF_RANGE || is_volatile(r)) return;
     /* Whoever deletes records knows that readers who were slower begin at the start. */
     bool is_deleted = r->position.offset < c->history->parts[r->part].delete_before;
@@ -410,17 +412,17 @@ static void on_fetched(struct consumer_client *s, uint32_t broker, const struct 
     }
 }
 
-static void take_start(struct consumer_client *s, struct read *r, struct place told)
+static void take_start(struct consumer_client *s, struct read *r, struct place reported)
 {
-    const struct part_note *note = &s->c.history->parts[r->part];
-    if (told.offset > note->delete_before) {
+    const struct part_info *note = &s->c.history->parts[r->part];
+    if (reported.offset > note->delete_before) {
         sim_violation(s->c.cluster->sim,
-                      "[contiguous] %s begins at %lld, and was deleted up to %lld",
-                      history_part_name(s->c.history, r->part), (long long)told.offset,
+                      "[contiguous] %s starts at %lld, but records were deleted only up to %lld",
+                      history_part_name(s->c.history, r->part), (long long)reported.offset,
                       (long long)note->delete_before);
     }
-    if (told.offset < r->position.offset) return; /* A leader that is behind, for now. */
-    r->position = told;
+    if (reported.offset < r->position.offset) return; /* A leader that is behind, for now. */
+    r->position = reported;
     r->last_epoch = -1;
 }
 
@@ -429,20 +431,20 @@ static void on_place(struct consumer_client *s, struct read *r,
 {
     r->is_asking = false;
     r->retry_ms = env_now_ms(s->c.env) + RETRY_MS;
-    client_suspect(&s->c);
+    client_refresh_metadata(&s->c);
     if (m == NULL) return;
     const struct list_offsets_response_topic *topics = m->topics.items;
     const struct list_offsets_response_partition *parts = topics[0].partitions.items;
     if (parts[0].error_code != KAFKA_NONE) return;
 
     r->retry_ms = 0;
-    struct place told = {parts[0].offset, parts[0].leader_epoch};
+    struct place reported = {parts[0].offset, parts[0].leader_epoch};
     if (r->seeks == LIST_OFFSETS_LATEST) {
-        history_skipped(s->c.history, r->part, r->position.offset, told.offset, s->c.name);
-        r->position = told;
+        history_skipped(s->c.history, r->part, r->position.offset, reported.offset, s->c.name);
+        r->position = reported;
         r->last_epoch = -1;
     } else {
-        take_start(s, r, told);
+        take_start(s, r, reported);
     }
     r->seeks = 0;
 }
@@ -458,7 +460,7 @@ static void on_end(struct consumer_client *s, struct read *r,
         m == NULL ? NULL : topics[0].partitions.items;
     if (part == NULL || part->error_code != KAFKA_NONE) {
         r->retry_ms = env_now_ms(s->c.env) + RETRY_MS;
-        client_suspect(&s->c);
+        client_refresh_metadata(&s->c);
         return;
     }
     r->checked_epoch = r->asked_epoch;
@@ -466,16 +468,16 @@ static void on_end(struct consumer_client *s, struct read *r,
         r->seeks = LIST_OFFSETS_LATEST;
     } else if (part->end_offset < r->position.offset) {
         sim_violation(s->c.cluster->sim,
-                      "[contiguous] %s has read %s up to %lld (epoch %d), and is told that epoch "
-                      "%d ends at %lld",
+                      "[contiguous] %s has read %s up to %lld (epoch %d), but the leader reports "
+                      "that epoch %d ends at %lld",
                       s->c.name, history_part_name(s->c.history, r->part),
                       (long long)r->position.offset, r->position.epoch, part->leader_epoch,
                       (long long)part->end_offset);
     }
 }
 
-static void on_answer(struct client *c, uint32_t broker, int16_t api, const void *message,
-                      void *context)
+static void on_response(struct client *c, uint32_t broker, int16_t api, const void *message,
+                        void *context)
 {
     switch (api) {
     case KAFKA_API_FETCH: on_fetched(consumer_of(c), broker, message); return;
@@ -526,7 +528,7 @@ static void close_consumer(struct client *c)
 }
 
 static const struct client_kind kind = {
-    .on_answer = on_answer, .turn = turn, .close = close_consumer};
+    .on_response = on_response, .turn = turn, .close = close_consumer};
 
 int64_t consumer_position(const struct client *c, uint32_t part)
 {
@@ -542,7 +544,7 @@ void consumer_print(const struct client *c, FILE *to)
     const struct consumer_client *s = (const struct consumer_client *)(const void *)c;
     (void)fprintf(to, "%s: wait %u ms, <= %u bytes, <= %u of a partition%s, Fetch %d\n", c->name,
                   s->wait_ms, s->max_bytes, s->partition_max_bytes,
-                  s->says_epoch ? ", says the epoch" : "", client_version(c, KAFKA_API_FETCH));
+                  s->sends_epoch ? ", sends the epoch" : "", client_version(c, KAFKA_API_FETCH));
 }
 
 struct client *consumer_open(struct cluster *cluster, struct history *history, uint32_t number)
@@ -556,7 +558,7 @@ struct client *consumer_open(struct cluster *cluster, struct history *history, u
     client_open(&s->c, cluster, history, name, 6000 + number);
     struct prng *prng = &s->c.prng;
     static const uint32_t sizes[] = {1, 500, 10000, 1u << 20};
-    s->says_epoch = prng_chance(prng, 3, 4);
+    s->sends_epoch = prng_chance(prng, 3, 4);
     s->wait_ms = (uint32_t)prng_range(prng, 20, 500);
     s->max_bytes = sizes[prng_range(prng, 1, 3)];
     s->partition_max_bytes = sizes[prng_range(prng, 0, 3)];

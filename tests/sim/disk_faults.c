@@ -9,7 +9,7 @@
 #include "common/check.h"
 #include "tests/sim/disk_log.h"
 
-#define LOOK_MS 250
+#define CHECK_INTERVAL_MS 250
 #define FULL_SLACK_BYTES 20000
 #define UNLIMITED_BYTES (1ull << 40)
 
@@ -54,7 +54,7 @@ static void visit_segment(void *arg, const struct fs_entry *entry)
     if (base > *last) *last = base;
 }
 
-/* Has it everything up to `end`, in batches that are what they say? */
+/* True if the replica has valid batches up to `end`. */
 static bool is_valid(struct cluster_node *n, const struct meta_topic *t, int32_t number,
                      int64_t end)
 {
@@ -66,8 +66,7 @@ static bool is_valid(struct cluster_node *n, const struct meta_topic *t, int32_t
     return is_there && x.is_valid && log.next >= end;
 }
 
-/* Somewhere in the batch, but for its offset and its leader epoch: they are outside of the
- * checksum, and nobody can tell those. */
+/* Any byte except the base offset and the leader epoch: the checksum does not cover those. */
 static uint64_t draw_byte(struct prng *prng, uint64_t batch_at, size_t size)
 {
     const uint64_t epoch_at = 12;
@@ -97,7 +96,7 @@ static bool draw_place(struct prng *prng, struct cluster_node *n, const struct p
     return true;
 }
 
-/* ---- Rot ---- */
+/* ---- Corruption ---- */
 
 static bool read_byte(struct cluster_node *n, const struct cluster_corruption *corruption,
                       uint8_t *out)
@@ -114,14 +113,14 @@ static bool read_byte(struct cluster_node *n, const struct cluster_corruption *c
 /* Its topic is deleted, and can come back with what it had. */
 static bool may_return(const struct nemesis *n, const struct cluster_corruption *corruption)
 {
-    const struct meta_retired *x;
-    for (x = n->oracles->truth.retired; x != NULL; x = x->hh.next) {
+    const struct meta_deleted *x;
+    for (x = n->oracles->truth.deleted; x != NULL; x = x->hh.next) {
         if (strcmp(x->topic->name, corruption->topic) == 0) return true;
     }
     return false;
 }
 
-void disk_faults_look(struct nemesis *n)
+void disk_faults_prune(struct nemesis *n)
 {
     struct cluster *c = n->cluster;
     for (uint32_t i = 0; i < c->corruption_count;) {
@@ -160,12 +159,12 @@ static bool is_alone(const struct meta_image *image, const struct cluster_corrup
     return last->count == 1 && id_set_has(last, id);
 }
 
-void disk_faults_spare(struct nemesis *n)
+void disk_faults_revert(struct nemesis *n)
 {
     struct cluster *c = n->cluster;
-    if (c->corruption_count == 0 || n->spared_index == n->oracles->truth.index) return;
-    n->spared_index = n->oracles->truth.index;
-    disk_faults_look(n); /* What is there no more is not turned back. */
+    if (c->corruption_count == 0 || n->revert_index == n->oracles->truth.index) return;
+    n->revert_index = n->oracles->truth.index;
+    disk_faults_prune(n); /* What is there no more is not turned back. */
     for (uint32_t i = 0; i < c->corruption_count; i++) {
         const struct cluster_corruption *corruption = &c->corruptions[i];
         uint32_t bit = (uint32_t)__builtin_ctz((uint32_t)(corruption->was ^ corruption->byte));
@@ -173,10 +172,10 @@ void disk_faults_spare(struct nemesis *n)
         (void)!sim_disk_flip(c->brokers[corruption->broker].node, corruption->path, corruption->at,
                              bit);
     }
-    disk_faults_look(n);
+    disk_faults_prune(n);
 }
 
-/* Does the broker run that the metadata speak of? One that starts may be found to lack things. */
+/* True if the registered incarnation is running. A starting broker may be missing records. */
 static bool is_known(const struct nemesis *n, uint32_t index)
 {
     const struct meta_broker *b = meta_broker_find(&n->oracles->truth, (int32_t)index + 1);
@@ -222,7 +221,7 @@ static bool is_anything_lost(const struct nemesis *n)
     return false;
 }
 
-static bool strike_corruption(struct nemesis *n, struct cluster_node *node)
+static bool inject_corruption(struct nemesis *n, struct cluster_node *node)
 {
     struct cluster *c = n->cluster;
     if (is_anything_lost(n) || c->corruption_count == CLUSTER_CORRUPTIONS_MAX) return false;
@@ -253,11 +252,11 @@ static bool strike_corruption(struct nemesis *n, struct cluster_node *node)
     corruption->topic_id = chosen->id;
     c->corruption_count++;
     c->has_corrupt = true;
-    nemesis_strike(n, FAULT_corruption, node, NULL, 0);
+    nemesis_inject(n, FAULT_corruption, node, NULL, 0);
     return true;
 }
 
-/* ---- Rot in a controller's log ---- */
+/* ---- Corruption in a controller's log ---- */
 
 /* One decision of it, any but the last that is known to be one: there the log might be torn. */
 struct decision_place {
@@ -371,7 +370,7 @@ static enum fault_kind draw_kind(struct nemesis *n)
     return FAULT_fill_broker;
 }
 
-static void strike(struct nemesis *n)
+static void inject(struct nemesis *n)
 {
     struct cluster *c = n->cluster;
     enum fault_kind kind = draw_kind(n);
@@ -384,28 +383,28 @@ static void strike(struct nemesis *n)
     if (node->busy > 0 || node->is_full || node->is_broken) return;
     if (sim_node_state(node->node) != SIM_RUNNING) return;
     if (kind == FAULT_corruption) {
-        n->done[kind] += strike_corruption(n, node);
+        n->done[kind] += inject_corruption(n, node);
         return;
     }
     if (kind == FAULT_corruption_controller && !nemesis_may_wipe_controller(n)) return;
-    /* Where one copy has rotted and another one is on a dead disk, an operator decides. */
+    /* One corrupt replica and another offline one would need an operator's decision. */
     if (kind == FAULT_dead_dir && cluster_is_corrupt(c, NULL, NULL, 0)) return;
     n->done[kind]++;
-    nemesis_strike(n, kind, node, NULL, length_us);
+    nemesis_inject(n, kind, node, NULL, length_us);
 }
 
-static void next_strike(void *nemesis)
+static void next_injection(void *nemesis)
 {
     struct nemesis *n = nemesis;
     if (n->is_over) return;
 
-    strike(n);
+    inject(n);
     uint64_t pause_ms = n->cluster->options.disk_pause_ms;
     uint64_t wait_us = prng_range(&n->disk_prng, 1, 2 * pause_ms) * 1000;
-    sim_at(n->cluster->sim, nemesis_now_us(n) + wait_us, next_strike, n);
+    sim_at(n->cluster->sim, nemesis_now_us(n) + wait_us, next_injection, n);
 }
 
-/* What has ended for want of room is begun again, as an operator would. */
+/* Restarts a process that halted on a full disk, as an operator would. */
 static void start_ended(struct nemesis *n)
 {
     for (uint32_t i = 0; i < n->cluster->options.controller_count; i++) {
@@ -414,18 +413,18 @@ static void start_ended(struct nemesis *n)
     }
 }
 
-static void look_again(void *nemesis)
+static void check_again(void *nemesis)
 {
     struct nemesis *n = nemesis;
-    disk_faults_look(n);
+    disk_faults_prune(n);
     start_ended(n);
-    sim_at(n->cluster->sim, nemesis_now_us(n) + LOOK_MS * 1000, look_again, n);
+    sim_at(n->cluster->sim, nemesis_now_us(n) + CHECK_INTERVAL_MS * 1000, check_again, n);
 }
 
 void disk_faults_open(struct nemesis *n)
 {
     n->disk_prng = sim_prng(n->cluster->sim, 9100);
     if (n->cluster->options.disk_pause_ms == 0) return;
-    sim_at(n->cluster->sim, nemesis_now_us(n) + 2000 * 1000, next_strike, n);
-    sim_at(n->cluster->sim, nemesis_now_us(n) + 1000 * 1000, look_again, n);
+    sim_at(n->cluster->sim, nemesis_now_us(n) + 2000 * 1000, next_injection, n);
+    sim_at(n->cluster->sim, nemesis_now_us(n) + 1000 * 1000, check_again, n);
 }

@@ -1,14 +1,17 @@
-/* disk_faults.h -- what the nemesis does to disks beyond standing still and losing power: no room,
- * errors, rot. Drawn from a generator of its own, at times of its own.
+/* disk_faults.h -- injects full disks, I/O errors and corruption. Called by nemesis.c. These faults
+ * have their own random generator and schedule.
  *
- *   full     the host's disk takes nothing more, or almost; what is freed can be used again.
- *   dead     every call for a log.dirs, or for all of a controller's disk, fails, and what is there
- *            comes back as it was; then the process is begun again.
- *   corruption_controller   a controller is killed, one bit of what was decided turns over in its
- * log, and it is started: it ends by itself, and comes back with an empty disk. rot      one bit of
- * a batch below the watermark of a replica, as the disk gives it back. Another member of the ISR
- * has all of it, sound: so something is left to mend it from. It is over when the bytes are others,
- * or gone, or when nobody else is in sync.
+ * Full disk: little or no free space is left. Freed space can be used again.
+ *
+ * I/O errors: every call fails for one log directory, or for a controller's disk. The data returns
+ * unchanged, and the process is restarted.
+ *
+ * Controller corruption: a controller is killed, one bit of a committed entry is flipped, and it is
+ * started. It halts, and returns with an empty disk.
+ *
+ * Replica corruption: one bit is flipped in a batch below a replica's high watermark. Another ISR
+ * member has a complete, valid copy for the repair. The fault ends when the bytes are replaced or
+ * deleted, or when no other replica is in sync.
  */
 #ifndef TESTS_SIM_DISK_FAULTS_H
 #define TESTS_SIM_DISK_FAULTS_H
@@ -19,12 +22,12 @@ void disk_faults_open(struct nemesis *n);
 
 void disk_fault_begin(struct fault *f);
 void disk_fault_end(struct fault *f);
-/* Does nothing else happen to the node meanwhile? */
+/* True if the fault excludes other faults on its node. */
 bool disk_fault_holds(enum fault_kind kind);
 
-/* Forgets what is not rotten any more. */
-void disk_faults_look(struct nemesis *n);
-/* After each turn: what has rotted reads well again once no other replica is in sync. */
-void disk_faults_spare(struct nemesis *n);
+/* Drops the corruptions that no longer exist. */
+void disk_faults_prune(struct nemesis *n);
+/* After each turn: reverts a corruption once no other replica is in sync. */
+void disk_faults_revert(struct nemesis *n);
 
 #endif

@@ -40,7 +40,7 @@ static size_t read_mended(const struct disk_log *log, struct fs *fs, struct file
 {
     size_t got = 0;
     CHECK(fs->ops->pread(fs, file, to, size, log->at, &got) == 0);
-    if (log->mend != NULL) log->mend(log->mend_arg, path, log->at, to, got);
+    if (log->repair != NULL) log->repair(log->repair_arg, path, log->at, to, got);
     return got;
 }
 
@@ -51,7 +51,7 @@ static void place(struct disk_log *log, int64_t segment)
     log->is_placed = true;
 }
 
-/* Reads whole batches of one segment. Returns true if it came to the end of what is there. */
+/* Reads the complete batches of one segment. Returns true at the end of its data. */
 static bool read_segment(struct disk_log *log, struct fs *fs, struct file *file, const char *path,
                          int64_t limit, disk_log_visit *visit, void *arg, bool *goes_on)
 {

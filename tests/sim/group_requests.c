@@ -25,7 +25,7 @@ const struct client_topic *group_topic(const struct client *c)
     return NULL;
 }
 
-bool group_ask_coordinator(struct client *c, const char *group_id)
+bool group_send_coordinator(struct client *c, const char *group_id)
 {
     struct find_coordinator_request q;
     kafka_defaults(&schema_find_coordinator_request, &q);
@@ -38,8 +38,8 @@ bool group_ask_coordinator(struct client *c, const char *group_id)
     return client_send(c, client_any_broker(c), KAFKA_API_FIND_COORDINATOR, &q, NULL, true);
 }
 
-int16_t group_take_coordinator(const struct client *c, const struct find_coordinator_response *a,
-                               uint32_t *broker)
+int16_t group_parse_coordinator(const struct client *c, const struct find_coordinator_response *a,
+                                uint32_t *broker)
 {
     int16_t error = a->error_code;
     int32_t node = a->node_id;
@@ -55,12 +55,12 @@ int16_t group_take_coordinator(const struct client *c, const struct find_coordin
     return KAFKA_NONE;
 }
 
-bool group_ask_commit(const struct group_asker *who, const struct client_topic *topic,
-                      uint32_t share, int64_t offset)
+bool group_send_commit(const struct group_sender *who, const struct client_topic *topic,
+                       uint32_t partition_index, int64_t offset)
 {
     struct offset_commit_request_partition part;
     kafka_defaults(&schema_offset_commit_request_partition, &part);
-    part.partition_index = (int32_t)share;
+    part.partition_index = (int32_t)partition_index;
     part.committed_offset = offset;
     part.committed_metadata = slice_of_text(who->c->name);
     struct offset_commit_request_topic one = {
@@ -75,22 +75,22 @@ bool group_ask_commit(const struct group_asker *who, const struct client_topic *
     return client_send(who->c, who->coordinator, KAFKA_API_OFFSET_COMMIT, &q, NULL, true);
 }
 
-int16_t group_take_commit(const struct offset_commit_response *a)
+int16_t group_parse_commit(const struct offset_commit_response *a)
 {
     const struct offset_commit_response_topic *topics = a->topics.items;
     const struct offset_commit_response_partition *parts = topics[0].partitions.items;
     return parts[0].error_code;
 }
 
-bool group_ask_fetch(const struct group_asker *who, const struct client_topic *topic,
-                     struct array shares)
+bool group_send_fetch(const struct group_sender *who, const struct client_topic *topic,
+                      struct array assigned)
 {
     struct offset_fetch_request q;
     kafka_defaults(&schema_offset_fetch_request, &q);
     struct offset_fetch_request_topic old = {.name = slice_of_text(GROUP_TOPIC),
-                                             .partition_indexes = shares};
+                                             .partition_indexes = assigned};
     struct offset_fetch_request_group_topic one = {
-        .name = slice_of_text(GROUP_TOPIC), .topic_id = topic->id, .partition_indexes = shares};
+        .name = slice_of_text(GROUP_TOPIC), .topic_id = topic->id, .partition_indexes = assigned};
     struct offset_fetch_request_group group;
     kafka_defaults(&schema_offset_fetch_request_group, &group);
     group.group_id = slice_of_text(who->group_id);
@@ -110,13 +110,13 @@ bool group_ask_fetch(const struct group_asker *who, const struct client_topic *t
 
 static struct group_offset offset_of(int32_t number, int64_t offset, int16_t error)
 {
-    CHECK(number >= 0 && number < GROUPS_SHARES_MAX);
+    CHECK(number >= 0 && number < GROUP_PARTITIONS_MAX);
     return (struct group_offset){
-        .share = (uint32_t)number, .offset = offset < 0 ? 0 : offset, .error = error};
+        .partition_index = (uint32_t)number, .offset = offset < 0 ? 0 : offset, .error = error};
 }
 
 static int16_t take_batched(const struct offset_fetch_response *a,
-                            struct group_offset out[GROUPS_SHARES_MAX], uint32_t *count)
+                            struct group_offset out[GROUP_PARTITIONS_MAX], uint32_t *count)
 {
     const struct offset_fetch_response_group *group = a->groups.items;
     CHECK(a->groups.count == 1);
@@ -129,8 +129,8 @@ static int16_t take_batched(const struct offset_fetch_response *a,
     return KAFKA_NONE;
 }
 
-int16_t group_take_offsets(const struct client *c, const struct offset_fetch_response *a,
-                           struct group_offset out[GROUPS_SHARES_MAX], uint32_t *count)
+int16_t group_parse_offsets(const struct client *c, const struct offset_fetch_response *a,
+                            struct group_offset out[GROUP_PARTITIONS_MAX], uint32_t *count)
 {
     *count = 0;
     if (fetches_batched(c)) return take_batched(a, out, count);

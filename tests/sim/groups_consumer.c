@@ -1,9 +1,10 @@
-/* A member of a group by the consumer protocol (KIP-848): beats, takes and gives up shares as it is
- * told, commits offsets for them, and hangs, crashes, leaves and comes back as members do. One
- * request is out at a time.
+/* A group member that uses the consumer protocol (KIP-848). It sends heartbeats, acquires and
+ * revokes partitions, and commits offsets. It also hangs, crashes, leaves and rejoins. It has one
+ * request in flight.
  *
- * A commit whose outcome is not known may still arrive: the member subscribes to something else
- * beside, which makes another epoch, and that fences it. */
+ * A commit with an unknown outcome may still arrive. To fence it, the member changes its
+ * subscription, which raises the epoch.
+ */
 #include <stdlib.h>
 #include <string.h>
 
@@ -24,7 +25,7 @@ enum beat_state { FIND, BEAT, FETCH, STABLE, LEAVE };
 
 struct beat_client {
     struct client c; /* First. */
-    struct groups_note *note;
+    struct group_history *note;
     uint32_t group;
     char group_id[16];
     char instance[32]; /* "": a dynamic member. */
@@ -35,19 +36,19 @@ struct beat_client {
     uint32_t coordinator; /* Index of a broker. */
     char id[GROUPS_WHO_SIZE];
     int32_t epoch; /* 0: it has to join. */
-    bool says_all; /* The last answer was lost. */
+    bool sends_all_fields; /* The last response was lost. */
     uint32_t incarnation;
     int32_t commits_from; /* Not before it is at this epoch: an older commit may be under way. */
-    uint32_t share_count;
-    bool shares[GROUPS_SHARES_MAX];
-    bool is_fetched[GROUPS_SHARES_MAX];
-    int64_t offsets[GROUPS_SHARES_MAX];
-    int64_t acked_before[GROUPS_SHARES_MAX]; /* When the fetch was sent. */
+    uint32_t assigned_count;
+    bool assigned[GROUP_PARTITIONS_MAX];
+    bool is_fetched[GROUP_PARTITIONS_MAX];
+    int64_t offsets[GROUP_PARTITIONS_MAX];
+    int64_t acked_before[GROUP_PARTITIONS_MAX]; /* When the fetch was sent. */
     uint32_t committing;
     int32_t taken_before; /* The newest epoch in which that share was taken, when it was sent. */
     bool has_committed;   /* In this epoch. */
     bool may_retire;
-    bool is_retired;
+    bool is_stopped;
     uint64_t joined, hung, moved;
 };
 
@@ -72,11 +73,11 @@ static void go_to(struct beat_client *m, enum beat_state state, uint64_t pause_m
     m->next_ms = env_now_ms(m->c.env) + pause_ms;
 }
 
-static void drop_shares(struct beat_client *m)
+static void drop_assignment(struct beat_client *m)
 {
-    memset(m->shares, 0, sizeof m->shares);
+    memset(m->assigned, 0, sizeof m->assigned);
     memset(m->is_fetched, 0, sizeof m->is_fetched);
-    m->share_count = 0;
+    m->assigned_count = 0;
     m->has_committed = false;
 }
 
@@ -86,7 +87,7 @@ static void abandon(struct beat_client *m)
     if (m->epoch >= m->commits_from) m->commits_from = m->epoch + 1;
     m->incarnation++;
     m->epoch = JOIN_EPOCH;
-    drop_shares(m);
+    drop_assignment(m);
 }
 
 /* Another process. */
@@ -96,21 +97,21 @@ static void begin_from_start(struct beat_client *m)
     m->commits_from = 0;
     m->incarnation++;
     m->joined++;
-    drop_shares(m);
+    drop_assignment(m);
     (void)snprintf(m->id, sizeof m->id, "%s-%u", m->c.name, m->incarnation);
 }
 
 /* ---- Asking. ---- */
 
 /* It names itself by its instance in heartbeats only. */
-static struct group_asker asker_of(struct beat_client *m)
+static struct group_sender asker_of(struct beat_client *m)
 {
-    return (struct group_asker){.c = &m->c,
-                                .coordinator = m->coordinator,
-                                .group_id = m->group_id,
-                                .member_id = m->id,
-                                .instance = "",
-                                .generation = m->epoch};
+    return (struct group_sender){.c = &m->c,
+                                 .coordinator = m->coordinator,
+                                 .group_id = m->group_id,
+                                 .member_id = m->id,
+                                 .instance = "",
+                                 .generation = m->epoch};
 }
 
 static void note_sent(struct beat_client *m, bool is_out)
@@ -119,20 +120,20 @@ static void note_sent(struct beat_client *m, bool is_out)
     if (!is_out) go_to(m, m->state, RETRY_MS);
 }
 
-static int32_t list_shares(const struct beat_client *m, int32_t numbers[GROUPS_SHARES_MAX])
+static int32_t list_assignment(const struct beat_client *m, int32_t numbers[GROUP_PARTITIONS_MAX])
 {
     int32_t count = 0;
-    for (int32_t s = 0; s < GROUPS_SHARES_MAX; s++) {
-        if (m->shares[s]) numbers[count++] = s;
+    for (int32_t s = 0; s < GROUP_PARTITIONS_MAX; s++) {
+        if (m->assigned[s]) numbers[count++] = s;
     }
     return count;
 }
 
 static void beat(struct beat_client *m, int32_t epoch, const struct client_topic *topic)
 {
-    int32_t numbers[GROUPS_SHARES_MAX];
+    int32_t numbers[GROUP_PARTITIONS_MAX];
     struct consumer_group_heartbeat_partitions parts = {.topic_id = topic->id};
-    parts.partitions = (struct array){numbers, list_shares(m, numbers)};
+    parts.partitions = (struct array){numbers, list_assignment(m, numbers)};
     struct consumer_group_heartbeat_request q;
     kafka_defaults(&schema_consumer_group_heartbeat_request, &q);
     char beside[24], pattern[24];
@@ -144,7 +145,7 @@ static void beat(struct beat_client *m, int32_t epoch, const struct client_topic
     q.member_epoch = epoch;
     if (m->instance[0] != '\0') q.instance_id = slice_of_text(m->instance);
     q.topic_partitions = (struct array){&parts, parts.partitions.count > 0 ? 1 : 0};
-    if (epoch == JOIN_EPOCH || m->says_all) {
+    if (epoch == JOIN_EPOCH || m->sends_all_fields) {
         q.rebalance_timeout_ms = REBALANCE_MS;
         if (m->has_pattern) {
             q.subscribed_topic_regex = slice_of_text(pattern);
@@ -158,25 +159,25 @@ static void beat(struct beat_client *m, int32_t epoch, const struct client_topic
 
 static void commit(struct beat_client *m, const struct client_topic *topic)
 {
-    int32_t numbers[GROUPS_SHARES_MAX];
-    int32_t count = list_shares(m, numbers);
+    int32_t numbers[GROUP_PARTITIONS_MAX];
+    int32_t count = list_assignment(m, numbers);
     m->committing = (uint32_t)numbers[prng_range(&m->c.prng, 0, (uint64_t)count - 1)];
     int64_t offset = m->offsets[m->committing] + 1;
-    struct group_asker who = asker_of(m);
-    groups_note_tried(m->note, m->group, m->committing, offset);
+    struct group_sender who = asker_of(m);
+    group_history_tried(m->note, m->group, m->committing, offset);
     m->taken_before = m->note->taken[m->group][m->committing];
     m->offsets[m->committing] = offset;
-    note_sent(m, group_ask_commit(&who, topic, m->committing, offset));
+    note_sent(m, group_send_commit(&who, topic, m->committing, offset));
     if (!m->is_out) m->offsets[m->committing] = offset - 1;
 }
 
 static void fetch(struct beat_client *m, const struct client_topic *topic)
 {
-    int32_t numbers[GROUPS_SHARES_MAX];
-    struct array indexes = {numbers, list_shares(m, numbers)};
-    struct group_asker who = asker_of(m);
+    int32_t numbers[GROUP_PARTITIONS_MAX];
+    struct array indexes = {numbers, list_assignment(m, numbers)};
+    struct group_sender who = asker_of(m);
     memcpy(m->acked_before, m->note->acked[m->group], sizeof m->acked_before);
-    note_sent(m, group_ask_fetch(&who, topic, indexes));
+    note_sent(m, group_send_fetch(&who, topic, indexes));
 }
 
 /* ---- Answers. ---- */
@@ -204,14 +205,14 @@ static void on_error(struct beat_client *m, int16_t error)
         go_to(m, BEAT, pause_ms);
         return;
     default:
-        sim_violation(m->c.cluster->sim, "[member] %s is told %s", m->c.name,
+        sim_violation(m->c.cluster->sim, "[member] %s received unexpected error %s", m->c.name,
                       kafka_error_name(error));
     }
 }
 
 static void on_found(struct beat_client *m, const struct find_coordinator_response *a)
 {
-    int16_t error = group_take_coordinator(&m->c, a, &m->coordinator);
+    int16_t error = group_parse_coordinator(&m->c, a, &m->coordinator);
     if (error != KAFKA_NONE) {
         on_error(m, error);
         return;
@@ -221,41 +222,41 @@ static void on_found(struct beat_client *m, const struct find_coordinator_respon
 
 static bool has_all_fetched(const struct beat_client *m)
 {
-    for (uint32_t s = 0; s < GROUPS_SHARES_MAX; s++) {
-        if (m->shares[s] && !m->is_fetched[s]) return false;
+    for (uint32_t s = 0; s < GROUP_PARTITIONS_MAX; s++) {
+        if (m->assigned[s] && !m->is_fetched[s]) return false;
     }
     return true;
 }
 
-static void note_shares(struct beat_client *m)
+static void record_assignment(struct beat_client *m)
 {
-    for (uint32_t s = 0; s < GROUPS_SHARES_MAX; s++) {
-        if (m->shares[s]) groups_note_owner(m->note, m->group, m->epoch, s, who(m));
+    for (uint32_t s = 0; s < GROUP_PARTITIONS_MAX; s++) {
+        if (m->assigned[s]) group_history_owner(m->note, m->group, m->epoch, s, who(m));
     }
 }
 
-/* What it is not assigned it gives up, and says so when it beats next. */
+/* Revokes unassigned partitions, and reports that in the next heartbeat. */
 static void take_assignment(struct beat_client *m,
                             const struct consumer_group_heartbeat_assignment *a)
 {
-    bool now[GROUPS_SHARES_MAX] = {0};
+    bool now[GROUP_PARTITIONS_MAX] = {0};
     const struct consumer_group_heartbeat_partitions *topics = a->topic_partitions.items;
     for (int32_t t = 0; t < a->topic_partitions.count; t++) {
         const int32_t *numbers = topics[t].partitions.items;
         for (int32_t i = 0; i < topics[t].partitions.count; i++) {
-            CHECK(numbers[i] >= 0 && numbers[i] < GROUPS_SHARES_MAX);
+            CHECK(numbers[i] >= 0 && numbers[i] < GROUP_PARTITIONS_MAX);
             now[numbers[i]] = true;
         }
     }
-    m->share_count = 0;
-    for (uint32_t s = 0; s < GROUPS_SHARES_MAX; s++) {
-        if (now[s] && !m->shares[s]) groups_note_taken(m->note, m->group, m->epoch, s);
-        m->moved += now[s] != m->shares[s];
-        m->is_fetched[s] = m->is_fetched[s] && now[s] && m->shares[s];
-        m->shares[s] = now[s];
-        m->share_count += now[s];
+    m->assigned_count = 0;
+    for (uint32_t s = 0; s < GROUP_PARTITIONS_MAX; s++) {
+        if (now[s] && !m->assigned[s]) group_history_taken(m->note, m->group, m->epoch, s);
+        m->moved += now[s] != m->assigned[s];
+        m->is_fetched[s] = m->is_fetched[s] && now[s] && m->assigned[s];
+        m->assigned[s] = now[s];
+        m->assigned_count += now[s];
     }
-    note_shares(m);
+    record_assignment(m);
 }
 
 static void on_beaten(struct beat_client *m, const struct consumer_group_heartbeat_response *a)
@@ -269,39 +270,39 @@ static void on_beaten(struct beat_client *m, const struct consumer_group_heartbe
         memset(m->is_fetched, 0, sizeof m->is_fetched);
     }
     m->epoch = a->member_epoch;
-    m->says_all = false;
+    m->sends_all_fields = false;
     if (a->assignment != NULL) {
         take_assignment(m, a->assignment);
     } else { /* It has what it had, in this epoch too. */
-        note_shares(m);
+        record_assignment(m);
     }
-    bool must_fetch = m->share_count > 0 && !has_all_fetched(m);
+    bool must_fetch = m->assigned_count > 0 && !has_all_fetched(m);
     go_to(m, must_fetch ? FETCH : STABLE, 0);
     /* It is to be at another epoch before it commits again. */
-    if (m->epoch < m->commits_from) m->says_all = true;
+    if (m->epoch < m->commits_from) m->sends_all_fields = true;
 }
 
 static void on_fetched(struct beat_client *m, const struct offset_fetch_response *a)
 {
-    struct group_offset told[GROUPS_SHARES_MAX];
+    struct group_offset fetched[GROUP_PARTITIONS_MAX];
     uint32_t count = 0;
-    int16_t error = group_take_offsets(&m->c, a, told, &count);
+    int16_t error = group_parse_offsets(&m->c, a, fetched, &count);
     if (error != KAFKA_NONE) {
         on_error(m, error);
         return;
     }
     go_to(m, STABLE, 0);
     for (uint32_t i = 0; i < count && m->state == STABLE; i++) {
-        uint32_t share = told[i].share;
-        if (told[i].error != KAFKA_NONE) {
+        uint32_t partition_index = fetched[i].partition_index;
+        if (fetched[i].error != KAFKA_NONE) {
             go_to(m, FETCH, 0);
-            on_error(m, told[i].error);
+            on_error(m, fetched[i].error);
             return;
         }
-        groups_note_fetched(m->note, m->group, share, told[i].offset, m->acked_before[share],
-                            m->c.name);
-        m->offsets[share] = told[i].offset;
-        m->is_fetched[share] = true;
+        group_history_fetched(m->note, m->group, partition_index, fetched[i].offset,
+                              m->acked_before[partition_index], m->c.name);
+        m->offsets[partition_index] = fetched[i].offset;
+        m->is_fetched[partition_index] = true;
     }
 }
 
@@ -310,14 +311,14 @@ static void on_commit_lost(struct beat_client *m)
 {
     if (m->epoch >= m->commits_from) m->commits_from = m->epoch + 1;
     m->incarnation++;
-    m->says_all = true;
+    m->sends_all_fields = true;
     memset(m->is_fetched, 0, sizeof m->is_fetched);
     go_to(m, FIND, RETRY_MS);
 }
 
 static void on_committed(struct beat_client *m, const struct offset_commit_response *a)
 {
-    int16_t error = group_take_commit(a);
+    int16_t error = group_parse_commit(a);
     if (error != KAFKA_NONE) {
         on_commit_lost(m);
         if (error == KAFKA_UNKNOWN_MEMBER_ID || error == KAFKA_GROUP_ID_NOT_FOUND) abandon(m);
@@ -325,25 +326,25 @@ static void on_committed(struct beat_client *m, const struct offset_commit_respo
     }
     if (m->epoch < m->taken_before) {
         sim_violation(m->c.cluster->sim,
-                      "[fence] %s has committed in epoch %d for share %u of g%u, which somebody "
-                      "had taken in epoch %d",
+                      "[fence] %s committed in epoch %d for partition %u of g%u, which was "
+                      "acquired in epoch %d",
                       m->c.name, m->epoch, m->committing, m->group, m->taken_before);
     }
-    groups_note_acked(m->note, m->group, m->committing, m->offsets[m->committing]);
+    group_history_acked(m->note, m->group, m->committing, m->offsets[m->committing]);
     m->has_committed = true;
 }
 
 static void on_lost(struct beat_client *m, int16_t api)
 {
     bool was_leaving = m->state == LEAVE;
-    m->says_all = true;
+    m->sends_all_fields = true;
     go_to(m, FIND, RETRY_MS);
     if (api == KAFKA_API_OFFSET_COMMIT) on_commit_lost(m);
     if (was_leaving) begin_from_start(m);
 }
 
-static void on_answer(struct client *c, uint32_t broker, int16_t api, const void *message,
-                      void *context)
+static void on_response(struct client *c, uint32_t broker, int16_t api, const void *message,
+                        void *context)
 {
     (void)broker;
     (void)context;
@@ -395,7 +396,7 @@ static void be_stable(struct beat_client *m, const struct client_topic *topic)
     struct prng *p = &m->c.prng;
     m->next_ms = env_now_ms(m->c.env) + prng_range(p, 20, PACE_MAX_MS);
     if (maybe_suffer(m)) return;
-    bool may_commit = m->share_count > 0 && m->epoch >= m->commits_from && !m->says_all;
+    bool may_commit = m->assigned_count > 0 && m->epoch >= m->commits_from && !m->sends_all_fields;
     if (!may_commit || prng_chance(p, 1, 3)) {
         go_to(m, BEAT, 0);
     } else if (!has_all_fetched(m) || prng_chance(p, 1, 6)) {
@@ -420,15 +421,15 @@ static uint64_t turn(struct client *c)
     struct beat_client *m = beat_of(c);
     uint64_t now = env_now_ms(c->env);
     const struct client_topic *topic = group_topic(c);
-    if (m->is_out || m->is_retired) return ENV_NEVER;
+    if (m->is_out || m->is_stopped) return ENV_NEVER;
     if (c->is_slow && m->may_retire && m->state == STABLE) {
-        m->is_retired = true; /* Without a word: its session has to run out. */
+        m->is_stopped = true; /* Without a word: its session has to run out. */
         return ENV_NEVER;
     }
     if (topic == NULL) return now + RETRY_MS;
     if (now < m->next_ms) return m->next_ms;
     switch (m->state) {
-    case FIND: note_sent(m, group_ask_coordinator(c, m->group_id)); break;
+    case FIND: note_sent(m, group_send_coordinator(c, m->group_id)); break;
     case BEAT: beat(m, m->epoch, topic); break;
     case FETCH: fetch(m, topic); break;
     case STABLE: be_stable(m, topic); break;
@@ -443,45 +444,45 @@ static void close_member(struct client *c)
 }
 
 static const struct client_kind kind = {
-    .on_answer = on_answer, .turn = turn, .close = close_member};
+    .on_response = on_response, .turn = turn, .close = close_member};
 
-bool beat_member_is(const struct client *c)
+bool consumer_member_is(const struct client *c)
 {
     return c->kind == &kind;
 }
 
-bool beat_member_is_stable(const struct client *c, int32_t *epoch, uint32_t *share_count)
+bool consumer_member_is_stable(const struct client *c, int32_t *epoch, uint32_t *assigned_count)
 {
     const struct beat_client *m = beat_of_const(c);
     *epoch = m->epoch;
-    *share_count = m->share_count;
-    return m->epoch > 0 && m->state != LEAVE && (m->has_committed || m->share_count == 0);
+    *assigned_count = m->assigned_count;
+    return m->epoch > 0 && m->state != LEAVE && (m->has_committed || m->assigned_count == 0);
 }
 
-bool beat_member_is_retired(const struct client *c)
+bool consumer_member_is_stopped(const struct client *c)
 {
-    return beat_of_const(c)->is_retired;
+    return beat_of_const(c)->is_stopped;
 }
 
-uint32_t beat_member_group(const struct client *c)
+uint32_t consumer_member_group(const struct client *c)
 {
     return beat_of_const(c)->group;
 }
 
-void beat_member_print(const struct client *c, FILE *to)
+void consumer_member_print(const struct client *c, FILE *to)
 {
     const struct beat_client *m = beat_of_const(c);
     (void)fprintf(to,
-                  "%s: of %s%s%s, consumer protocol%s, began %llu times, hung %llu times, %llu "
-                  "shares moved%s\n",
+                  "%s: of %s%s%s, consumer protocol%s, started %llu times, hung %llu times, %llu "
+                  "partitions moved%s\n",
                   c->name, m->group_id, m->instance[0] != '\0' ? ", static " : "", m->instance,
-                  m->has_pattern ? " by an expression" : "", (unsigned long long)m->joined,
+                  m->has_pattern ? " by regex" : "", (unsigned long long)m->joined,
                   (unsigned long long)m->hung, (unsigned long long)m->moved,
-                  m->is_retired ? ", retired" : "");
+                  m->is_stopped ? ", stopped" : "");
 }
 
-struct client *beat_member_open(struct cluster *cluster, struct history *history,
-                                struct groups_note *note, uint32_t number)
+struct client *consumer_member_open(struct cluster *cluster, struct history *history,
+                                    struct group_history *note, uint32_t number)
 {
     struct beat_client *m = calloc(1, sizeof *m);
     CHECK(m != NULL);

@@ -1,8 +1,9 @@
-/* A member of a group by the classic protocol: joins, is given shares, commits offsets for them,
- * and hangs, crashes, leaves and comes back as members do. One request is out at a time.
+/* A group member that uses the classic protocol. It joins, receives an assignment and commits
+ * offsets. It also hangs, crashes, leaves and rejoins. It has one request in flight.
  *
- * A commit whose outcome is not known may still arrive: the member joins again with other metadata,
- * which makes another generation, and that fences it. */
+ * A commit with an unknown outcome may still arrive. To fence it, the member rejoins with different
+ * metadata, which raises the generation.
+ */
 #include <stdlib.h>
 #include <string.h>
 
@@ -11,7 +12,7 @@
 #include "proto/msg/join_group.h"
 #include "proto/msg/leave_group.h"
 #include "proto/msg/sync_group.h"
-#include "tests/sim/group_words.h"
+#include "tests/sim/group_payload.h"
 
 #define SESSION_MS 1500
 #define STATIC_SESSION_MS 12000 /* It may hang through a rebalance, and still be a member. */
@@ -27,7 +28,7 @@ enum member_state { FIND, JOIN, SYNC, FETCH, STABLE, LEAVE };
 
 struct member_client {
     struct client c; /* First. */
-    struct groups_note *note;
+    struct group_history *note;
     uint32_t group;
     char group_id[16];
     char instance[32]; /* "": a dynamic member. */
@@ -37,20 +38,20 @@ struct member_client {
     uint32_t coordinator; /* Index of a broker. */
     char id[GROUPS_WHO_SIZE];
     int32_t generation;
-    struct group_words words;
+    struct group_payload words;
     uint32_t incarnation;  /* What it joins with: changes when it wants a generation of its own. */
     uint32_t member_count; /* Of the generation that it leads; 0: it does not. */
     char members[MEMBERS_OF_ONE_MAX][GROUPS_WHO_SIZE];
-    uint32_t share_count;
-    uint32_t shares[GROUPS_SHARES_MAX];
-    int64_t offsets[GROUPS_SHARES_MAX];      /* By share: what it has committed. */
-    int64_t acked_before[GROUPS_SHARES_MAX]; /* When the fetch was sent. */
+    uint32_t assigned_count;
+    uint32_t assigned[GROUP_PARTITIONS_MAX];
+    int64_t offsets[GROUP_PARTITIONS_MAX];      /* By share: what it has committed. */
+    int64_t acked_before[GROUP_PARTITIONS_MAX]; /* When the fetch was sent. */
     uint32_t committing;                     /* The share of the commit that is out. */
     int32_t newest_before;                   /* The newest generation when it was sent, */
     int32_t taken_before;                    /* and the newest in which that share was taken. */
     bool has_committed;                      /* In this generation. */
     bool may_retire;                         /* When the faults are over; others are left. */
-    bool is_retired;
+    bool is_stopped;
     uint64_t joined;
     uint64_t hung;
 };
@@ -70,10 +71,10 @@ static const char *who(const struct member_client *m)
     return m->instance[0] != '\0' ? m->instance : m->id;
 }
 
-static uint32_t share_total(const struct member_client *m)
+static uint32_t partition_total(const struct member_client *m)
 {
     const struct client_topic *topic = group_topic(&m->c);
-    bool may_grow = m->words.are_kafkas && topic != NULL;
+    bool may_grow = m->words.is_kafka_format && topic != NULL;
     return may_grow ? topic->partition_count : m->c.cluster->options.partition_count[0];
 }
 
@@ -88,7 +89,7 @@ static void forget(struct member_client *m)
 {
     m->id[0] = '\0';
     m->generation = -1;
-    m->share_count = 0;
+    m->assigned_count = 0;
 }
 
 /* ---- Asking. ---- */
@@ -104,14 +105,14 @@ static void send(struct member_client *m, uint32_t broker, int16_t api, const vo
     note_sent(m, client_send(&m->c, broker, api, q, NULL, true));
 }
 
-static struct group_asker asker_of(struct member_client *m)
+static struct group_sender asker_of(struct member_client *m)
 {
-    return (struct group_asker){.c = &m->c,
-                                .coordinator = m->coordinator,
-                                .group_id = m->group_id,
-                                .member_id = m->id,
-                                .instance = m->instance,
-                                .generation = m->generation};
+    return (struct group_sender){.c = &m->c,
+                                 .coordinator = m->coordinator,
+                                 .group_id = m->group_id,
+                                 .member_id = m->id,
+                                 .instance = m->instance,
+                                 .generation = m->generation};
 }
 
 static void join(struct member_client *m)
@@ -119,15 +120,15 @@ static void join(struct member_client *m)
     struct join_group_request q;
     kafka_defaults(&schema_join_group_request, &q);
     struct join_group_request_protocol protocol = {
-        .name = slice_of_text(group_words_protocol(&m->words)),
-        .metadata = group_words_subscription(&m->words, m->incarnation),
+        .name = slice_of_text(group_payload_protocol(&m->words)),
+        .metadata = group_payload_subscription(&m->words, m->incarnation),
     };
     q.group_id = slice_of_text(m->group_id);
     q.session_timeout_ms = m->instance[0] != '\0' ? STATIC_SESSION_MS : SESSION_MS;
     q.rebalance_timeout_ms = REBALANCE_MS;
     q.member_id = slice_of_text(m->id);
     q.group_instance_id = instance_of(m);
-    q.protocol_type = slice_of_text(group_words_type(&m->words));
+    q.protocol_type = slice_of_text(group_payload_type(&m->words));
     q.protocols = (struct array){&protocol, 1};
     send(m, m->coordinator, KAFKA_API_JOIN_GROUP, &q);
 }
@@ -136,19 +137,19 @@ static void join(struct member_client *m)
 static void sync(struct member_client *m)
 {
     struct sync_group_request_assignment items[MEMBERS_OF_ONE_MAX];
-    struct group_words words[MEMBERS_OF_ONE_MAX];
-    uint32_t shares[MEMBERS_OF_ONE_MAX][GROUPS_SHARES_MAX];
+    struct group_payload words[MEMBERS_OF_ONE_MAX];
+    uint32_t assigned[MEMBERS_OF_ONE_MAX][GROUP_PARTITIONS_MAX];
     uint32_t counts[MEMBERS_OF_ONE_MAX] = {0};
     uint64_t turn = prng_range(&m->c.prng, 0, 1000);
-    for (uint32_t s = 0; m->member_count > 0 && s < share_total(m); s++) {
+    for (uint32_t s = 0; m->member_count > 0 && s < partition_total(m); s++) {
         uint64_t to = (s + turn) % m->member_count;
-        shares[to][counts[to]++] = s;
+        assigned[to][counts[to]++] = s;
     }
     for (uint32_t i = 0; i < m->member_count; i++) {
-        words[i].are_kafkas = m->words.are_kafkas;
+        words[i].is_kafka_format = m->words.is_kafka_format;
         items[i] = (struct sync_group_request_assignment){
             .member_id = slice_of_text(m->members[i]),
-            .assignment = group_words_assignment(&words[i], shares[i], counts[i]),
+            .assignment = group_payload_assignment(&words[i], assigned[i], counts[i]),
         };
     }
     struct sync_group_request q;
@@ -157,8 +158,8 @@ static void sync(struct member_client *m)
     q.generation_id = m->generation;
     q.member_id = slice_of_text(m->id);
     q.group_instance_id = instance_of(m);
-    q.protocol_type = slice_of_text(group_words_type(&m->words));
-    q.protocol_name = slice_of_text(group_words_protocol(&m->words));
+    q.protocol_type = slice_of_text(group_payload_type(&m->words));
+    q.protocol_name = slice_of_text(group_payload_protocol(&m->words));
     q.assignments = (struct array){items, (int32_t)m->member_count};
     send(m, m->coordinator, KAFKA_API_SYNC_GROUP, &q);
 }
@@ -191,26 +192,26 @@ static void leave(struct member_client *m)
 
 static void commit(struct member_client *m, const struct client_topic *topic)
 {
-    m->committing = m->shares[prng_range(&m->c.prng, 0, m->share_count - 1)];
+    m->committing = m->assigned[prng_range(&m->c.prng, 0, m->assigned_count - 1)];
     int64_t offset = m->offsets[m->committing] + 1;
-    struct group_asker who = asker_of(m);
-    groups_note_tried(m->note, m->group, m->committing, offset);
+    struct group_sender who = asker_of(m);
+    group_history_tried(m->note, m->group, m->committing, offset);
     m->newest_before = m->note->newest[m->group];
     m->taken_before = m->note->taken[m->group][m->committing];
     m->offsets[m->committing] = offset;
-    note_sent(m, group_ask_commit(&who, topic, m->committing, offset));
+    note_sent(m, group_send_commit(&who, topic, m->committing, offset));
     if (!m->is_out) m->offsets[m->committing] = offset - 1;
 }
 
 static void fetch(struct member_client *m, const struct client_topic *topic)
 {
-    int32_t numbers[GROUPS_SHARES_MAX];
-    for (uint32_t i = 0; i < m->share_count; i++) numbers[i] = (int32_t)m->shares[i];
-    struct array indexes = {numbers, (int32_t)m->share_count};
-    struct group_asker who = asker_of(m);
-    who.member_id = NULL; /* Offsets are told to anybody. */
+    int32_t numbers[GROUP_PARTITIONS_MAX];
+    for (uint32_t i = 0; i < m->assigned_count; i++) numbers[i] = (int32_t)m->assigned[i];
+    struct array indexes = {numbers, (int32_t)m->assigned_count};
+    struct group_sender who = asker_of(m);
+    who.member_id = NULL; /* Any client may fetch offsets. */
     memcpy(m->acked_before, m->note->acked[m->group], sizeof m->acked_before);
-    note_sent(m, group_ask_fetch(&who, topic, indexes));
+    note_sent(m, group_send_fetch(&who, topic, indexes));
 }
 
 /* ---- Answers. ---- */
@@ -233,20 +234,20 @@ static void on_error(struct member_client *m, int16_t error)
     case KAFKA_REBALANCE_IN_PROGRESS:
     case KAFKA_ILLEGAL_GENERATION: go_to(m, JOIN, pause_ms); return;
     default:
-        sim_violation(m->c.cluster->sim, "[member] %s is told %s", m->c.name,
+        sim_violation(m->c.cluster->sim, "[member] %s received unexpected error %s", m->c.name,
                       kafka_error_name(error));
     }
 }
 
 static void on_found(struct member_client *m, const struct find_coordinator_response *a)
 {
-    int16_t error = group_take_coordinator(&m->c, a, &m->coordinator);
+    int16_t error = group_parse_coordinator(&m->c, a, &m->coordinator);
     if (error != KAFKA_NONE) {
         on_error(m, error);
         return;
     }
-    /* A member that still is one goes on; heartbeats tell if it is none any more. */
-    go_to(m, m->generation >= 0 && m->share_count > 0 ? FETCH : JOIN, 0);
+    /* The member continues; a heartbeat detects if it was removed. */
+    go_to(m, m->generation >= 0 && m->assigned_count > 0 ? FETCH : JOIN, 0);
 }
 
 static void copy_text(char *to, size_t size, struct slice from)
@@ -266,7 +267,7 @@ static void on_joined(struct member_client *m, const struct join_group_response 
     }
     copy_text(m->id, sizeof m->id, a->member_id);
     m->generation = a->generation_id;
-    m->share_count = 0;
+    m->assigned_count = 0;
     m->joined++;
     m->member_count = 0;
     const struct join_group_response_member *members = a->members.items;
@@ -284,27 +285,28 @@ static void on_synced(struct member_client *m, const struct sync_group_response 
         return;
     }
     m->has_committed = false;
-    m->share_count = group_words_read(&m->words, a->assignment, m->shares);
-    for (uint32_t i = 0; i < m->share_count; i++) {
-        groups_note_owner(m->note, m->group, m->generation, m->shares[i], who(m));
-        if (m->words.are_kafkas) groups_note_taken(m->note, m->group, m->generation, m->shares[i]);
+    m->assigned_count = group_payload_read(&m->words, a->assignment, m->assigned);
+    for (uint32_t i = 0; i < m->assigned_count; i++) {
+        group_history_owner(m->note, m->group, m->generation, m->assigned[i], who(m));
+        if (m->words.is_kafka_format)
+            group_history_taken(m->note, m->group, m->generation, m->assigned[i]);
     }
-    go_to(m, m->share_count > 0 ? FETCH : STABLE, 0);
+    go_to(m, m->assigned_count > 0 ? FETCH : STABLE, 0);
 }
 
 static void on_fetched(struct member_client *m, const struct offset_fetch_response *a)
 {
-    struct group_offset told[GROUPS_SHARES_MAX];
+    struct group_offset fetched[GROUP_PARTITIONS_MAX];
     uint32_t count = 0;
-    int16_t error = group_take_offsets(&m->c, a, told, &count);
+    int16_t error = group_parse_offsets(&m->c, a, fetched, &count);
     go_to(m, STABLE, 0);
     for (uint32_t i = 0; error == KAFKA_NONE && i < count; i++) {
-        uint32_t share = told[i].share;
-        error = told[i].error;
+        uint32_t partition_index = fetched[i].partition_index;
+        error = fetched[i].error;
         if (error != KAFKA_NONE) break;
-        groups_note_fetched(m->note, m->group, share, told[i].offset, m->acked_before[share],
-                            m->c.name);
-        m->offsets[share] = told[i].offset;
+        group_history_fetched(m->note, m->group, partition_index, fetched[i].offset,
+                              m->acked_before[partition_index], m->c.name);
+        m->offsets[partition_index] = fetched[i].offset;
     }
     if (error == KAFKA_NONE) return;
     go_to(m, FETCH, 0);
@@ -315,23 +317,23 @@ static void on_fetched(struct member_client *m, const struct offset_fetch_respon
 static void on_commit_lost(struct member_client *m)
 {
     m->incarnation++;
-    m->share_count = 0;
+    m->assigned_count = 0;
     go_to(m, FIND, RETRY_MS);
 }
 
 static void on_committed(struct member_client *m, const struct offset_commit_response *a)
 {
-    int16_t error = group_take_commit(a);
+    int16_t error = group_parse_commit(a);
     if (error == KAFKA_NONE) {
-        /* With members of the consumer protocol in it a group is never whole. */
-        int32_t newest = m->words.are_kafkas ? m->taken_before : m->newest_before;
+        /* A generation of a mixed group is never complete. */
+        int32_t newest = m->words.is_kafka_format ? m->taken_before : m->newest_before;
         if (m->generation < newest) {
-            sim_violation(m->c.cluster->sim,
-                          "[fence] %s has committed in generation %d of g%u, when generation %d "
-                          "was whole",
-                          m->c.name, m->generation, m->group, newest);
+            sim_violation(
+                m->c.cluster->sim,
+                "[fence] %s committed in generation %d of g%u after generation %d was complete",
+                m->c.name, m->generation, m->group, newest);
         }
-        groups_note_acked(m->note, m->group, m->committing, m->offsets[m->committing]);
+        group_history_acked(m->note, m->group, m->committing, m->offsets[m->committing]);
         m->has_committed = true;
         return;
     }
@@ -340,8 +342,8 @@ static void on_committed(struct member_client *m, const struct offset_commit_res
     if (is_refused) forget(m);
 }
 
-static void on_answer(struct client *c, uint32_t broker, int16_t api, const void *message,
-                      void *context)
+static void on_response(struct client *c, uint32_t broker, int16_t api, const void *message,
+                        void *context)
 {
     (void)broker;
     (void)context;
@@ -398,7 +400,7 @@ static void be_stable(struct member_client *m, const struct client_topic *topic)
     struct prng *p = &m->c.prng;
     m->next_ms = env_now_ms(m->c.env) + prng_range(p, 20, PACE_MAX_MS);
     if (maybe_suffer(m)) return;
-    if (m->share_count == 0 || prng_chance(p, 1, 3)) {
+    if (m->assigned_count == 0 || prng_chance(p, 1, 3)) {
         heartbeat(m);
     } else if (prng_chance(p, 1, 6)) {
         go_to(m, FETCH, 0);
@@ -412,15 +414,15 @@ static uint64_t turn(struct client *c)
     struct member_client *m = member_of(c);
     uint64_t now = env_now_ms(c->env);
     const struct client_topic *topic = group_topic(c);
-    if (m->is_out || m->is_retired) return ENV_NEVER;
+    if (m->is_out || m->is_stopped) return ENV_NEVER;
     if (c->is_slow && m->may_retire && m->state == STABLE) {
-        m->is_retired = true; /* Without a word: its session has to run out. */
+        m->is_stopped = true; /* Without a word: its session has to run out. */
         return ENV_NEVER;
     }
     if (topic == NULL) return now + RETRY_MS;
     if (now < m->next_ms) return m->next_ms;
     switch (m->state) {
-    case FIND: note_sent(m, group_ask_coordinator(c, m->group_id)); break;
+    case FIND: note_sent(m, group_send_coordinator(c, m->group_id)); break;
     case JOIN: join(m); break;
     case SYNC: sync(m); break;
     case FETCH: fetch(m, topic); break;
@@ -436,58 +438,59 @@ static void close_member(struct client *c)
 }
 
 static const struct client_kind kind = {
-    .on_answer = on_answer, .turn = turn, .close = close_member};
+    .on_response = on_response, .turn = turn, .close = close_member};
 
-bool member_is_stable(const struct client *c, int32_t *generation, uint32_t *share_count)
+bool member_is_stable(const struct client *c, int32_t *generation, uint32_t *assigned_count)
 {
-    if (beat_member_is(c)) return beat_member_is_stable(c, generation, share_count);
+    if (consumer_member_is(c)) return consumer_member_is_stable(c, generation, assigned_count);
     const struct member_client *m = (const struct member_client *)(const void *)c;
     *generation = m->generation;
-    *share_count = m->share_count;
-    return (m->state == STABLE || m->state == FETCH) && (m->has_committed || m->share_count == 0);
+    *assigned_count = m->assigned_count;
+    return (m->state == STABLE || m->state == FETCH) &&
+           (m->has_committed || m->assigned_count == 0);
 }
 
-bool member_is_retired(const struct client *c)
+bool member_is_stopped(const struct client *c)
 {
-    if (beat_member_is(c)) return beat_member_is_retired(c);
-    return ((const struct member_client *)(const void *)c)->is_retired;
+    if (consumer_member_is(c)) return consumer_member_is_stopped(c);
+    return ((const struct member_client *)(const void *)c)->is_stopped;
 }
 
 uint32_t member_group(const struct client *c)
 {
-    if (beat_member_is(c)) return beat_member_group(c);
+    if (consumer_member_is(c)) return consumer_member_group(c);
     return ((const struct member_client *)(const void *)c)->group;
 }
 
 void member_print(const struct client *c, FILE *to)
 {
-    if (beat_member_is(c)) {
-        beat_member_print(c, to);
+    if (consumer_member_is(c)) {
+        consumer_member_print(c, to);
         return;
     }
     const struct member_client *m = (const struct member_client *)(const void *)c;
     (void)fprintf(to, "%s: of %s%s%s, JoinGroup %d, joined %llu times, hung %llu times%s\n",
                   c->name, m->group_id, m->instance[0] != '\0' ? ", static " : "", m->instance,
                   client_version(c, KAFKA_API_JOIN_GROUP), (unsigned long long)m->joined,
-                  (unsigned long long)m->hung, m->is_retired ? ", retired" : "");
+                  (unsigned long long)m->hung, m->is_stopped ? ", stopped" : "");
 }
 
 struct client *member_open(struct cluster *cluster, struct history *history,
-                           struct groups_note *note, uint32_t number)
+                           struct group_history *note, uint32_t number)
 {
     uint32_t its_group = number % cluster->options.group_count;
     bool is_of_consumers = (cluster->options.consumer_groups >> its_group & 1) != 0;
     bool is_mixed = (cluster->options.mixed_groups >> its_group & 1) != 0;
     bool is_odd = number / cluster->options.group_count % 2 == 1;
     if (is_of_consumers && !(is_mixed && is_odd)) {
-        return beat_member_open(cluster, history, note, number);
+        return consumer_member_open(cluster, history, note, number);
     }
     struct member_client *m = calloc(1, sizeof *m);
     CHECK(m != NULL);
     m->c.kind = &kind;
     m->c.number = number;
     m->note = note;
-    m->words.are_kafkas = is_of_consumers;
+    m->words.is_kafka_format = is_of_consumers;
     char name[32];
     (void)snprintf(name, sizeof name, "member-%u", number + 1);
     client_open(&m->c, cluster, history, name, 8000 + number);

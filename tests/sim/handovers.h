@@ -1,23 +1,24 @@
-/* handovers.h -- what a planned change of leaders promises (DESIGN 6.12), seen from outside. */
+/* handovers.h -- the [handover] oracle: checks planned leader changes (DESIGN 6.12). Called for
+ * committed decisions and acknowledged records. */
 #ifndef TESTS_SIM_HANDOVERS_H
 #define TESTS_SIM_HANDOVERS_H
 
 #include "tests/sim/oracles_state.h"
 
-/* A leader that says that somebody else has everything appends nothing from then on. So what was
- * sent after its handover was decided is acknowledged by its successor, or by nobody. */
+/* A leader stops appending when it proposes a handover. Only the successor may acknowledge a record
+ * that was sent after the handover was committed. */
 void handovers_check_ack(struct history *h, uint64_t id, int32_t broker);
 
-/* Has the leader itself said that somebody has everything? One that stops, and whose followers all
- * fell behind meanwhile, only leaves: whoever is eligible follows it. */
-bool handovers_was_proposed(const struct oracles *o, uint32_t part, const struct reign *from);
+/* True if the leader proposed a handover. A stopping leader whose followers all lag only resigns,
+ * and any eligible replica succeeds it. */
+bool handovers_was_proposed(const struct oracles *o, uint32_t part, const struct leadership *from);
 
-/* A handover has been decided: what the old leader has is what the new one has, to the last record.
- * (Neither moves before they hear of it.) */
-void handovers_check_decision(const struct oracles *o, uint32_t part, const struct reign *from,
-                              const struct reign *to);
+/* When a handover is committed, both leaders must have the same log end offset. Neither log changes
+ * before its broker receives the decision. */
+void handovers_check_decision(const struct oracles *o, uint32_t part, const struct leadership *from,
+                              const struct leadership *to);
 
-/* Did this decision come about because a leader has handed over? `cause` is the decision's. */
-bool handovers_is_one(struct slice cause);
+/* True if a decision's `cause` names a handover. */
+bool handovers_is_cause(struct slice cause);
 
 #endif

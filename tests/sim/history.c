@@ -34,7 +34,7 @@ void history_close(struct history *h)
 {
     for (uint32_t i = 0; i < h->part_count; i++) {
         free(h->parts[i].batches);
-        free(h->parts[i].reigns);
+        free(h->parts[i].leaderships);
     }
     free(h->parts);
     free(h->topics);
@@ -44,7 +44,7 @@ void history_close(struct history *h)
 
 /* ---- Topics and partitions. ---- */
 
-struct topic_note *history_topic(struct history *h, struct uuid topic_id)
+struct topic_info *history_topic(struct history *h, struct uuid topic_id)
 {
     for (uint32_t i = 0; i < h->topic_count; i++) {
         if (uuid_equal(h->topics[i].id, topic_id)) return &h->topics[i];
@@ -56,7 +56,7 @@ static uint32_t part_new(struct history *h, uint32_t topic, int32_t number)
 {
     h->parts = grown32(h->parts, h->part_count, &h->part_capacity, sizeof h->parts[0]);
     h->parts[h->part_count] =
-        (struct part_note){.topic = topic, .number = number, .appended_by_epoch = -1};
+        (struct part_info){.topic = topic, .number = number, .appended_by_epoch = -1};
     return h->part_count++;
 }
 
@@ -64,11 +64,11 @@ uint32_t history_part(struct history *h, struct uuid topic_id, const char *name,
 {
     CHECK(number >= 0 && number < CLUSTER_PARTITIONS_MAX);
 
-    struct topic_note *t = history_topic(h, topic_id);
+    struct topic_info *t = history_topic(h, topic_id);
     if (t == NULL) {
         h->topics = grown32(h->topics, h->topic_count, &h->topic_capacity, sizeof h->topics[0]);
         t = &h->topics[h->topic_count++];
-        *t = (struct topic_note){.id = topic_id};
+        *t = (struct topic_info){.id = topic_id};
         (void)snprintf(t->name, sizeof t->name, "%s", name);
     }
     while (t->part_count <= (uint32_t)number) {
@@ -83,7 +83,7 @@ const char *history_part_name(const struct history *h, uint32_t part)
     static char names[4][64];
     static uint32_t next;
     char *name = names[next++ % 4];
-    const struct part_note *p = &h->parts[part];
+    const struct part_info *p = &h->parts[part];
     (void)snprintf(name, sizeof names[0], "%s-%d", h->topics[p->topic].name, p->number);
     return name;
 }
@@ -109,7 +109,7 @@ uint64_t history_new_records(struct history *h, uint32_t producer, uint32_t part
     uint64_t first = h->record_count;
     for (uint32_t i = 0; i < count; i++) {
         h->records = grown(h->records, h->record_count, &h->record_capacity, sizeof h->records[0]);
-        h->records[h->record_count++] = (struct record_note){.producer = (uint8_t)producer,
+        h->records[h->record_count++] = (struct record_info){.producer = (uint8_t)producer,
                                                              .acks = acks,
                                                              .is_idempotent = is_idempotent,
                                                              .part = part,
@@ -124,25 +124,25 @@ uint64_t history_new_records(struct history *h, uint32_t producer, uint32_t part
 void history_attempt(struct history *h, uint64_t first_id, uint32_t count)
 {
     for (uint32_t i = 0; i < count; i++) {
-        struct record_note *r = &h->records[first_id + i];
+        struct record_info *r = &h->records[first_id + i];
         r->last_us = sim_now_us(h->sim);
         if (r->attempts++ == 0) r->sent_us = r->last_us;
     }
     if (h->records[first_id].acks == 0) h->acked_by[0] += count;
 }
 
-void history_given_up(struct history *h, uint64_t first_id, uint32_t count)
+void history_abandoned(struct history *h, uint64_t first_id, uint32_t count)
 {
     for (uint32_t i = 0; i < count; i++) {
-        CHECK(h->records[first_id + i].fate == FATE_SENDING);
-        h->records[first_id + i].fate = FATE_GIVEN_UP;
+        CHECK(h->records[first_id + i].outcome == OUTCOME_PENDING);
+        h->records[first_id + i].outcome = OUTCOME_ABANDONED;
     }
-    if (h->records[first_id].acks != 0) h->given_up += count;
+    if (h->records[first_id].acks != 0) h->abandoned += count;
 }
 
-/* Is the broker a replica no more? Its partition may have gone in the turn in which it acknowledged
- * what was committed last, before anybody looked; what it was is judged at the end. */
-static bool has_left(const struct history *h, const struct part_note *p, int32_t broker)
+/* True if the broker is no longer a replica. The partition may be removed in the turn of its last
+ * acknowledgement, before an oracle checks it. The final check covers those records. */
+static bool has_left(const struct history *h, const struct part_info *p, int32_t broker)
 {
     const struct broker_process *b = &h->cluster->brokers[broker - 1].broker;
     for (uint32_t i = 0; i < h->cluster->options.shard_count; i++) {
@@ -158,8 +158,8 @@ static bool has_left(const struct history *h, const struct part_note *p, int32_t
 /* acks=all means: from now on it is there, for ever and at this offset. */
 static void check_acked(struct history *h, uint64_t first_id, int64_t base_offset, int32_t broker)
 {
-    const struct record_note *r = &h->records[first_id];
-    const struct part_note *p = &h->parts[r->part];
+    const struct record_info *r = &h->records[first_id];
+    const struct part_info *p = &h->parts[r->part];
     const struct committed_batch *b = history_find(h, r->part, base_offset);
     if (b == NULL && base_offset < p->delete_before) return;
     if (b == NULL && h->topics[p->topic].is_deleted) return; /* In the same turn, perhaps. */
@@ -167,15 +167,15 @@ static void check_acked(struct history *h, uint64_t first_id, int64_t base_offse
     if (b != NULL && b->base_offset == base_offset && b->first_id == first_id) return;
     sim_violation(h->sim,
                   "[acknowledged] broker %d acknowledged record %llu (acks=all) at offset %lld of "
-                  "%s, and no replica holds it committed there",
+                  "%s, but no replica has committed it there",
                   broker, (unsigned long long)first_id, (long long)base_offset,
                   history_part_name(h, r->part));
 }
 
 #define HEARD_OF_US 1000000
 
-/* No controller has been able to tell it of a second replica: so that one is not in sync. */
-static bool thinks_it_is_alone(const struct cluster_node *n, const struct topic_note *topic,
+/* The leader cannot have learned of a second replica, so that replica is not in sync. */
+static bool thinks_it_is_alone(const struct cluster_node *n, const struct topic_info *topic,
                                int32_t number)
 {
     for (uint32_t i = 0; i < CLUSTER_SHARDS_MAX; i++) {
@@ -186,34 +186,33 @@ static bool thinks_it_is_alone(const struct cluster_node *n, const struct topic_
     return false;
 }
 
-/* DESIGN 6.13: a leader that nobody has answered for the lease says no early yes. */
+/* DESIGN 6.13: a leader whose lease has expired does not acknowledge before the commit. */
 static void check_early(struct history *h, uint64_t first_id, int32_t broker)
 {
     const struct cluster_node *n = &h->cluster->brokers[broker - 1];
     uint64_t lease_us = (h->cluster->options.broker.lease_ms + 2) * 1000ull;
-    const struct record_note *r = &h->records[first_id];
-    if (n->cut_off_us == 0 || r->last_us <= n->cut_off_us + lease_us) return;
+    const struct record_info *r = &h->records[first_id];
+    if (n->isolated_us == 0 || r->last_us <= n->isolated_us + lease_us) return;
 
-    /* Nobody else can lead what has no copy, or had none when the leader was last told. */
+    /* No other broker can lead if the leader's latest metadata shows a single replica. */
     uint64_t copied_us = h->parts[r->part].copied_since_us;
-    const struct part_note *part = &h->parts[r->part];
-    if (copied_us == 0 || copied_us + HEARD_OF_US > n->cut_off_us) return;
+    const struct part_info *part = &h->parts[r->part];
+    if (copied_us == 0 || copied_us + HEARD_OF_US > n->isolated_us) return;
     if (thinks_it_is_alone(n, &h->topics[part->topic], part->number)) return;
-    sim_violation(
-        h->sim,
-        "[lease] broker %d acknowledged record %llu (acks=1) in %s, which was sent %llu ms "
-        "after it was cut off",
-        broker, (unsigned long long)first_id, history_part_name(h, r->part),
-        (unsigned long long)((r->last_us - n->cut_off_us) / 1000));
+    sim_violation(h->sim,
+                  "[lease] broker %d acknowledged record %llu (acks=1) in %s, which was sent %llu "
+                  "ms after the broker was isolated",
+                  broker, (unsigned long long)first_id, history_part_name(h, r->part),
+                  (unsigned long long)((r->last_us - n->isolated_us) / 1000));
 }
 
 void history_acked(struct history *h, uint64_t first_id, uint32_t count, int64_t base_offset,
                    int32_t broker)
 {
     for (uint32_t i = 0; i < count; i++) {
-        struct record_note *r = &h->records[first_id + i];
-        CHECK(r->fate == FATE_SENDING);
-        r->fate = FATE_ACKED;
+        struct record_info *r = &h->records[first_id + i];
+        CHECK(r->outcome == OUTCOME_PENDING);
+        r->outcome = OUTCOME_ACKED;
         r->offset = base_offset < 0 ? -1 : base_offset + i;
         r->broker = broker;
         r->acked_us = sim_now_us(h->sim);
@@ -264,7 +263,7 @@ uint64_t history_ids_of(struct slice batch, const char **why)
 
 const struct committed_batch *history_find(const struct history *h, uint32_t part, int64_t offset)
 {
-    const struct part_note *p = &h->parts[part];
+    const struct part_info *p = &h->parts[part];
     uint32_t low = 0;
     uint32_t high = p->batch_count;
     while (low < high) {
@@ -288,8 +287,8 @@ static void compare(struct history *h, uint32_t part, const struct committed_bat
         return;
     }
     sim_violation(h->sim,
-                  "[committed] %s %s %s offsets %lld-%lld of epoch %d with checksum %08x, and "
-                  "committed there are %lld-%lld of epoch %d with %08x (records from %llu on)",
+                  "[committed] %s %s %s offsets %lld-%lld of epoch %d with checksum %08x, but the "
+                  "committed log has %lld-%lld of epoch %d with %08x (records from %llu on)",
                   who, does, history_part_name(h, part), (long long)header->base_offset,
                   (long long)batch_last_offset(header), header->partition_leader_epoch, header->crc,
                   (long long)known->base_offset, (long long)known->last_offset, known->leader_epoch,
@@ -299,10 +298,10 @@ static void compare(struct history *h, uint32_t part, const struct committed_bat
 void history_committed(struct history *h, uint32_t part, struct slice batch,
                        const struct record_batch_header *header, const char *who)
 {
-    struct part_note *p = &h->parts[part];
+    struct part_info *p = &h->parts[part];
     const struct committed_batch *known = history_find(h, part, header->base_offset);
     if (known != NULL) {
-        compare(h, part, known, header, who, "holds as committed in");
+        compare(h, part, known, header, who, "has committed in");
         return;
     }
     int64_t last = batch_last_offset(header);
@@ -315,7 +314,7 @@ void history_committed(struct history *h, uint32_t part, struct slice batch,
         return;
     }
     if (header->base_offset > p->committed_end && header->base_offset > p->delete_before) {
-        sim_violation(h->sim, "[committed] %s has a gap in %s: after %lld comes %lld", who,
+        sim_violation(h->sim, "[committed] %s has a gap in %s between %lld and %lld", who,
                       history_part_name(h, part), (long long)p->committed_end,
                       (long long)header->base_offset);
         return;
@@ -324,9 +323,10 @@ void history_committed(struct history *h, uint32_t part, struct slice batch,
     uint64_t first = history_ids_of(batch, &why);
     bool is_known = first != HISTORY_NO_ID && first < h->record_count;
     if (!is_known || h->records[first].part != part) {
-        sim_violation(h->sim, "[content] %s holds a batch at %lld of %s that nobody sent there: %s",
+        sim_violation(h->sim,
+                      "[content] %s holds a batch at %lld of %s that no producer sent there: %s",
                       who, (long long)header->base_offset, history_part_name(h, part),
-                      is_known ? "it belongs into another partition" : why);
+                      is_known ? "it belongs to another partition" : why);
         return;
     }
     p->batches = grown32(p->batches, p->batch_count, &p->batch_capacity, sizeof p->batches[0]);
@@ -348,7 +348,7 @@ void history_read(struct history *h, uint32_t part, struct slice batch,
     uint64_t first = history_ids_of(batch, &why);
     if (kafka_batch_check_crc(batch) != BATCH_OK) first = HISTORY_NO_ID;
     if (first == HISTORY_NO_ID) {
-        sim_violation(h->sim, "[read] %s was given a batch at %lld of %s that is broken: %s", who,
+        sim_violation(h->sim, "[read] %s received an invalid batch at %lld of %s: %s", who,
                       (long long)header->base_offset, history_part_name(h, part), why);
         return;
     }
@@ -358,25 +358,26 @@ void history_read(struct history *h, uint32_t part, struct slice batch,
         h->read += (uint64_t)header->record_count;
         return;
     }
-    const struct part_note *p = &h->parts[part];
+    const struct part_info *p = &h->parts[part];
     if (batch_last_offset(header) < p->delete_before) return;
-    sim_violation(h->sim, "[read] %s was given offsets %lld-%lld of %s, committed is up to %lld",
+    sim_violation(h->sim,
+                  "[read] %s received offsets %lld-%lld of %s, but the committed log ends at %lld",
                   who, (long long)header->base_offset, (long long)batch_last_offset(header),
                   history_part_name(h, part), (long long)p->committed_end);
 }
 
 void history_skipped(struct history *h, uint32_t part, int64_t from, int64_t to, const char *who)
 {
-    const struct part_note *p = &h->parts[part];
+    const struct part_info *p = &h->parts[part];
     int64_t first = from < p->delete_before ? p->delete_before : from;
     for (uint32_t i = 0; i < p->batch_count; i++) {
         const struct committed_batch *b = &p->batches[i];
         if (b->last_offset < first || b->base_offset >= to) continue;
-        sim_violation(h->sim,
-                      "[skipped] %s has read %s up to %lld, goes on at %lld, and never reads what "
-                      "is committed at %lld",
-                      who, history_part_name(h, part), (long long)from, (long long)to,
-                      (long long)b->base_offset);
+        sim_violation(
+            h->sim,
+            "[skipped] %s read %s up to %lld and resumed at %lld, skipping committed offset %lld",
+            who, history_part_name(h, part), (long long)from, (long long)to,
+            (long long)b->base_offset);
         return;
     }
 }

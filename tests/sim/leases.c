@@ -21,9 +21,9 @@ void leases_check(const struct oracles *o, const struct cluster_node *n, uint32_
     if (s->image.index >= f->index || s->host.session_ms <= f->at_ms) return;
 
     sim_violation(o->cluster->sim,
-                  "[lease] shard %u of %s counts on a heartbeat that was sent %llu ms after the "
-                  "broker was fenced at index %llu, and has heard of the metadata up to %llu",
+                  "[lease] shard %u of %s holds a lease from a heartbeat sent %llu ms after the "
+                  "broker was fenced at index %llu; its image is at index %llu",
                   shard, sim_node_name(n->node),
-                  (unsigned long long)(s->host.session_ms - f->at_ms),
-                  (unsigned long long)f->index, (unsigned long long)s->image.index);
+                  (unsigned long long)(s->host.session_ms - f->at_ms), (unsigned long long)f->index,
+                  (unsigned long long)s->image.index);
 }

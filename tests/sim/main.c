@@ -1,4 +1,4 @@
-/* sim: runs whole clusters from seeds. See --help. */
+/* sim: runs simulated clusters from seeds. See --help. */
 #include <errno.h>
 #include <limits.h>
 #include <malloc.h>
@@ -21,35 +21,31 @@
 #define STATUS_VIOLATION 1
 #define STATUS_USAGE 2
 #define KEPT_MAX_BYTES (32 * 1024 * 1024) /* The most that mallopt() takes. */
-#define STORY_MAX_BYTES 32768             /* Fits into a pipe, behind the result. */
+#define REPORT_MAX_BYTES 32768            /* Fits into a pipe, behind the result. */
 
 static const char USAGE[] =
     "usage: sim [--seed N] [--count K] [--seeds FILE] [--until-failure] [--canary NAME] ...\n"
     "\n"
-    "Runs clusters of brokers and controllers in a simulated world, each from a seed: the same "
-    "seed\n"
-    "is the same run, byte for byte.\n"
+    "Runs simulated clusters of brokers and controllers. The same seed produces the same run,\n"
+    "byte for byte.\n"
     "\n"
-    "  --seed N          the seed, or the first of several (1)\n"
-    "  --count K         so many seeds, one after the other; prints totals\n"
-    "  --seeds FILE      the seeds in a file, one a line, # begins a comment; before those of "
-    "--count\n"
-    "  --until-failure   goes on until a seed fails (with --count: not beyond it)\n"
-    "  --report          failures are told, and are no failure of this program\n"
-    "  --all-faults      it is a failure if a kind of fault never occurred\n"
-    "  --canary NAME     breaks a rule on purpose (--list-canaries)\n"
-    "  --protocols       groups are of the classic or of the consumer protocol, as the seed says;\n"
-    "                    without this, of the classic one\n"
-    "  --whole           with --canary: its run, and nothing is broken\n"
-    "  --canaries        each canary with the seed that catches it; fails if one is not caught\n"
-    "  --table           with --count: how many of so many seeds catch each canary, and which "
-    "oracle\n"
-    "                    speaks first how often\n"
-    "  --same-trace      runs each seed twice and compares\n"
-    "  --seconds S       simulated seconds of the safety phase (60)\n"
-    "  --jobs J          so many processes at once (1)\n"
-    "  --verbose         log lines go to standard error as they come\n"
-    "  --logs            a run that fails prints the last lines of every node\n"
+    "  --seed N          the first seed (default: 1)\n"
+    "  --count K         run K consecutive seeds and print totals\n"
+    "  --seeds FILE      run the seeds in FILE first (one per line; # starts a comment)\n"
+    "  --until-failure   run until a seed fails, or until --count is reached\n"
+    "  --report          report failed seeds without failing\n"
+    "  --all-faults      fail if a fault type never occurred\n"
+    "  --canary NAME     enable a deliberate bug (see --list-canaries)\n"
+    "  --protocols       let the seed choose the classic or the consumer group protocol\n"
+    "                    (default: classic only)\n"
+    "  --whole           with --canary: run its scenario without the bug\n"
+    "  --canaries        run each canary; fail if one is not detected\n"
+    "  --table           with --count: show how many seeds detect each canary, by oracle\n"
+    "  --same-trace      run each seed twice and compare the traces\n"
+    "  --seconds S       length of the safety phase in simulated seconds (default: 60)\n"
+    "  --jobs J          number of parallel processes (default: 1)\n"
+    "  --verbose         write all log lines to standard error\n"
+    "  --logs            on failure, print the last log lines of every node\n"
     "\n"
     "  sim --seed 42 --verbose\n"
     "  sim --seed 1000 --count 200 --until-failure\n";
@@ -73,7 +69,7 @@ struct flags {
     uint64_t seconds;
     uint32_t jobs;
     const struct canary_case *canary; /* NULL: none. */
-    bool is_whole; /* As with the canary, and nothing is broken. */
+    bool is_canary_disabled;          /* As with the canary, and nothing is broken. */
 };
 
 /* ---- One seed. ---- */
@@ -89,7 +85,7 @@ static struct cluster_options options_of(const struct flags *f, uint64_t seed)
     return o;
 }
 
-static struct run_result run_raft(uint64_t seed, FILE *story)
+static struct run_result run_raft(uint64_t seed, FILE *failure_report)
 {
     struct raft_sim_options o = {.seed = seed, .duration_ms = RAFT_DURATION_MS};
     struct raft_sim_result r = raft_sim_run(&o);
@@ -100,16 +96,16 @@ static struct run_result run_raft(uint64_t seed, FILE *story)
                              .decisions = r.commits};
     if (r.violation == NULL) return out;
     (void)snprintf(out.violation, sizeof out.violation, "[raft] %s", r.violation);
-    if (story != NULL) (void)fprintf(story, "violation: %s\n", out.violation);
+    if (failure_report != NULL) (void)fprintf(failure_report, "violation: %s\n", out.violation);
     return out;
 }
 
 static struct run_result run_any(const struct flags *f, uint64_t seed,
                                  const struct run_print *print)
 {
-    canary_active = f->canary == NULL || f->is_whole ? CANARY_NONE : f->canary->id;
+    canary_active = f->canary == NULL || f->is_canary_disabled ? CANARY_NONE : f->canary->id;
     if (f->canary != NULL && f->canary->scenario == SCENARIO_RAFT)
-        return run_raft(seed, print->story);
+        return run_raft(seed, print->failure_report);
 
     struct cluster_options o = options_of(f, seed);
     return run_seed(&o, print);
@@ -131,8 +127,8 @@ static void print_result(const struct run_result *r, FILE *to)
     (void)fprintf(
         to, "%llu records acknowledged, %llu of them with acks=1; %llu sent with acks=0; ",
         (unsigned long long)r->acked, (unsigned long long)r->acked1, (unsigned long long)r->sent0);
-    (void)fprintf(to, "%llu given up; %llu read; %llu acks=1 lost with a reason\n",
-                  (unsigned long long)r->given_up, (unsigned long long)r->read,
+    (void)fprintf(to, "%llu abandoned; %llu read; %llu acks=1 lost to faults\n",
+                  (unsigned long long)r->abandoned, (unsigned long long)r->read,
                   (unsigned long long)r->lost_explained);
     (void)fprintf(to, "%llu leader changes, %llu terms, %llu decisions\nfaults:",
                   (unsigned long long)r->leader_changes, (unsigned long long)r->terms,
@@ -141,14 +137,14 @@ static void print_result(const struct run_result *r, FILE *to)
         (void)fprintf(to, " %s %llu", fault_name((enum fault_kind)i),
                       (unsigned long long)r->faults[i]);
     }
-    static const char *const deeds[] = {
+    static const char *const actions[] = {
 #define X(name) #name,
-        ADMIN_DEEDS(X)
+        ADMIN_ACTIONS(X)
 #undef X
     };
     (void)fprintf(to, "\nadmin:");
-    for (uint32_t i = 0; i < DEED_COUNT; i++)
-        (void)fprintf(to, " %s %llu", deeds[i], (unsigned long long)r->deeds[i]);
+    for (uint32_t i = 0; i < ACTION_COUNT; i++)
+        (void)fprintf(to, " %s %llu", actions[i], (unsigned long long)r->actions[i]);
     (void)fprintf(to, "\nworld:");
 #define X(name) (void)fprintf(to, " %s %llu", #name, (unsigned long long)r->world.name);
     SIM_COUNTS(X)
@@ -156,7 +152,7 @@ static void print_result(const struct run_result *r, FILE *to)
     (void)fprintf(to, "\n");
 }
 
-/* What a failure has to say, in memory until it is its turn. */
+/* A failure's output, buffered until it can be printed in order. */
 struct reporting {
     char *text;
     size_t size;
@@ -174,7 +170,7 @@ static void reporting_close(struct reporting *t)
     if (t->to == NULL) return;
     (void)fclose(t->to);
     t->to = NULL;
-    if (t->size > STORY_MAX_BYTES) t->size = STORY_MAX_BYTES;
+    if (t->size > REPORT_MAX_BYTES) t->size = REPORT_MAX_BYTES;
 }
 
 /* The one run of this process, if there is one. */
@@ -184,19 +180,20 @@ static struct {
     int to; /* A pipe for the result; -1: it is printed. */
 } running;
 
-static void report(const struct run_result *r, struct reporting *story)
+static void report(const struct run_result *r, struct reporting *failure_report)
 {
     const struct flags *f = running.flags;
-    reporting_close(story);
+    reporting_close(failure_report);
     if (running.to >= 0) {
         bool ok = write(running.to, r, sizeof *r) == (ssize_t)sizeof *r &&
-                  write(running.to, story->text, story->size) == (ssize_t)story->size;
+                  write(running.to, failure_report->text, failure_report->size) ==
+                      (ssize_t)failure_report->size;
         _exit(ok ? 0 : STATUS_USAGE);
     }
     print_result(r, stdout);
     (void)printf("trace %016llx\n", (unsigned long long)r->trace_hash);
-    (void)fwrite(story->text, 1, story->size, stdout);
-    free(story->text);
+    (void)fwrite(failure_report->text, 1, failure_report->size, stdout);
+    free(failure_report->text);
     if (r->violation[0] != '\0') print_replay(f, running.seed, stdout);
     (void)fflush(stdout);
 }
@@ -206,11 +203,11 @@ static void on_crash(int signal)
 {
     (void)signal;
     struct run_result r = {.seed = running.seed};
-    struct reporting story = {0};
-    reporting_open(&story);
+    struct reporting failure_report = {0};
+    reporting_open(&failure_report);
     FILE *logs = running.flags->prints_logs ? stdout : NULL;
-    run_report_crash(r.violation, sizeof r.violation, logs, story.to);
-    report(&r, &story);
+    run_report_crash(r.violation, sizeof r.violation, logs, failure_report.to);
+    report(&r, &failure_report);
     _exit(STATUS_VIOLATION);
 }
 
@@ -220,13 +217,13 @@ static int run_one(const struct flags *f)
     running.seed = f->seed;
     running.to = -1;
     (void)signal(SIGABRT, on_crash);
-    struct reporting story = {0};
-    reporting_open(&story);
-    struct run_result r =
-        run_any(f, f->seed,
-                &(struct run_print){
-                    .out = stdout, .logs = f->prints_logs ? stdout : NULL, .story = story.to});
-    report(&r, &story);
+    struct reporting failure_report = {0};
+    reporting_open(&failure_report);
+    struct run_result r = run_any(f, f->seed,
+                                  &(struct run_print){.out = stdout,
+                                                      .logs = f->prints_logs ? stdout : NULL,
+                                                      .failure_report = failure_report.to});
+    report(&r, &failure_report);
     return r.violation[0] == '\0' ? EXIT_SUCCESS : STATUS_VIOLATION;
 }
 
@@ -240,20 +237,21 @@ struct worker {
 
 static _Noreturn void run_in_worker(const struct flags *f, uint64_t seed)
 {
-    struct reporting story = {0};
-    reporting_open(&story);
+    struct reporting failure_report = {0};
+    reporting_open(&failure_report);
     running.flags = f;
     running.seed = seed;
     (void)signal(SIGABRT, on_crash);
-    struct run_result r = run_any(f, seed, &(struct run_print){.story = story.to});
+    struct run_result r =
+        run_any(f, seed, &(struct run_print){.failure_report = failure_report.to});
     struct run_result again = r;
     if (f->compares) again = run_any(f, seed, &(struct run_print){0});
     if (r.violation[0] == '\0' && again.trace_hash != r.trace_hash) {
         (void)snprintf(r.violation, sizeof r.violation,
-                       "[trace] the same seed made two runs: %016llx and %016llx",
+                       "[trace] the same seed produced different traces: %016llx and %016llx",
                        (unsigned long long)r.trace_hash, (unsigned long long)again.trace_hash);
     }
-    report(&r, &story);
+    report(&r, &failure_report);
     UNREACHABLE();
 }
 
@@ -274,8 +272,8 @@ static void worker_start(const struct flags *f, uint64_t seed, struct worker *w)
     w->seed = seed;
 }
 
-/* `story` has STORY_MAX_BYTES + 1 of room, or is NULL. */
-static struct run_result worker_wait(struct worker *w, char *story)
+/* `failure_report` holds REPORT_MAX_BYTES + 1 bytes, or is NULL. */
+static struct run_result worker_wait(struct worker *w, char *failure_report)
 {
     struct run_result r = {0};
     size_t got = 0;
@@ -283,12 +281,13 @@ static struct run_result worker_wait(struct worker *w, char *story)
     while (got < sizeof r && (part = read(w->from, (uint8_t *)&r + got, sizeof r - got)) > 0) {
         got += (size_t)part;
     }
-    size_t told = 0;
-    while (story != NULL && told < STORY_MAX_BYTES &&
-           (part = read(w->from, story + told, STORY_MAX_BYTES - told)) > 0) {
-        told += (size_t)part;
+    size_t report_size = 0;
+    while (failure_report != NULL && report_size < REPORT_MAX_BYTES &&
+           (part = read(w->from, failure_report + report_size, REPORT_MAX_BYTES - report_size)) >
+               0) {
+        report_size += (size_t)part;
     }
-    if (story != NULL) story[told] = '\0';
+    if (failure_report != NULL) failure_report[report_size] = '\0';
     int status = 0;
     (void)waitpid(w->pid, &status, 0);
     (void)close(w->from);
@@ -319,14 +318,14 @@ static void add_up(struct run_result *sum, const struct run_result *r)
     sum->sent0 += r->sent0;
     sum->acked1 += r->acked1;
     sum->acked += r->acked;
-    sum->given_up += r->given_up;
+    sum->abandoned += r->abandoned;
     sum->read += r->read;
     sum->lost_explained += r->lost_explained;
     sum->leader_changes += r->leader_changes;
     sum->terms += r->terms;
     sum->decisions += r->decisions;
     for (uint32_t i = 0; i < FAULT_KIND_COUNT; i++) sum->faults[i] += r->faults[i];
-    for (uint32_t i = 0; i < DEED_COUNT; i++) sum->deeds[i] += r->deeds[i];
+    for (uint32_t i = 0; i < ACTION_COUNT; i++) sum->actions[i] += r->actions[i];
 #define X(name) sum->world.name += r->world.name;
     SIM_COUNTS(X)
 #undef X
@@ -366,7 +365,7 @@ static void count_tag(struct many *m, const char *violation)
 static bool fails_anyway(const struct flags *f, uint64_t seed)
 {
     struct flags plain = *f;
-    plain.is_whole = true;
+    plain.is_canary_disabled = true;
     struct worker w;
     worker_start(&plain, seed, &w);
     return worker_wait(&w, NULL).violation[0] != '\0';
@@ -374,8 +373,8 @@ static bool fails_anyway(const struct flags *f, uint64_t seed)
 
 static void take(struct many *m, struct worker *w)
 {
-    static char story[STORY_MAX_BYTES + 1];
-    struct run_result r = worker_wait(w, story);
+    static char failure_report[REPORT_MAX_BYTES + 1];
+    struct run_result r = worker_wait(w, failure_report);
     m->done++;
     if (m->f->runs_canaries && r.violation[0] != '\0' && fails_anyway(m->f, r.seed)) return;
     add_up(&m->sum, &r);
@@ -390,7 +389,8 @@ static void take(struct many *m, struct worker *w)
     }
     if (m->f->runs_canaries || m->f->makes_table) return;
     (void)printf("seed %llu: %s\n", (unsigned long long)r.seed, r.violation);
-    if (m->failed == 1) (void)fputs(story, stdout); /* Of the others their own runs tell it. */
+    if (m->failed == 1)
+        (void)fputs(failure_report, stdout); /* Replay the other seeds for their reports. */
     print_replay(m->f, r.seed, stdout);
     (void)fflush(stdout);
 }
@@ -448,12 +448,12 @@ static int check_faults(const struct many *m)
     };
     for (size_t i = 0; i < sizeof world / sizeof world[0]; i++) {
         if (world[i].count > 0) continue;
-        (void)printf("what a fault is to do never came of it: %s\n", world[i].name);
+        (void)printf("a fault effect never occurred: %s\n", world[i].name);
         status = STATUS_VIOLATION;
     }
-    for (uint32_t i = 0; i < DEED_COUNT; i++) {
-        if (m->sum.deeds[i] > 0) continue;
-        (void)printf("one of the admin's deeds was never asked for (number %u)\n", i + 1);
+    for (uint32_t i = 0; i < ACTION_COUNT; i++) {
+        if (m->sum.actions[i] > 0) continue;
+        (void)printf("admin action %u was never requested\n", i + 1);
         status = STATUS_VIOLATION;
     }
     return status;
@@ -465,7 +465,7 @@ static int many(const struct flags *f)
     run_many(&m);
     print_result(&m.sum, stdout);
     (void)printf(
-        "least: %llu.%03llu s simulated (seed %llu), %llu records acknowledged (seed %llu)\n",
+        "minimum: %llu.%03llu s simulated (seed %llu), %llu records acknowledged (seed %llu)\n",
         (unsigned long long)(m.simulated_ms.value / 1000),
         (unsigned long long)(m.simulated_ms.value % 1000), (unsigned long long)m.simulated_ms.seed,
         (unsigned long long)m.acked.value, (unsigned long long)m.acked.seed);
@@ -532,7 +532,7 @@ static int read_seeds(struct flags *f)
 {
     FILE *file = fopen(f->seeds_file, "r");
     if (file == NULL) {
-        (void)fprintf(stderr, "sim: %s cannot be read\n", f->seeds_file);
+        (void)fprintf(stderr, "sim: cannot read %s\n", f->seeds_file);
         return STATUS_USAGE;
     }
     char line[512];
@@ -572,7 +572,7 @@ static bool take_switch(const char *arg, struct flags *f)
         {"--all-faults", &f->wants_all_faults},
         {"--canaries", &f->runs_canaries},
         {"--protocols", &f->has_protocols},
-        {"--whole", &f->is_whole},
+        {"--whole", &f->is_canary_disabled},
         {"--table", &f->makes_table},
         {"--same-trace", &f->compares},
         {"--verbose", &f->verbose},
@@ -603,7 +603,7 @@ static bool take_value(const char *arg, const char *value, struct flags *f)
     if (strcmp(arg, "--canary") == 0 && value != NULL) {
         f->canary = canary_find(value);
         if (f->canary == NULL)
-            (void)fprintf(stderr, "sim: there is no canary %s (--list-canaries)\n", value);
+            (void)fprintf(stderr, "sim: unknown canary %s; see sim --list-canaries\n", value);
         return f->canary != NULL;
     }
     if (strcmp(arg, "--seeds") == 0) {
@@ -615,7 +615,7 @@ static bool take_value(const char *arg, const char *value, struct flags *f)
 
 static int refuse(const char *arg)
 {
-    (void)fprintf(stderr, "sim: %s is not understood, or its value is not; see sim --help\n", arg);
+    (void)fprintf(stderr, "sim: unknown option or invalid value: %s; see sim --help\n", arg);
     return STATUS_USAGE;
 }
 

@@ -1,5 +1,5 @@
 # Clusters in one thread, from a seed (criterion and unit_args: tests/unit).
-raft_sim = static_library('raft_sim', 'raft_sim.c', include_directories: root)
+raft_sim = static_library('raft_sim', 'raft_sim.c', 'raft_sim_net.c', include_directories: root)
 test('raft_sim', executable('test_raft_sim', 'test_raft_sim.c', include_directories: root,
   c_args: unit_args, dependencies: criterion, link_with: [raft_sim, raft, common]), timeout: 300)
 
@@ -9,11 +9,14 @@ sim_world = static_library('sim_world', 'sim_base.c', 'sim_disk.c', 'sim_fs.c', 
 test('sim_world', executable('test_sim_world', 'test_sim_world.c', include_directories: root,
   c_args: unit_args, dependencies: criterion, link_with: [sim_world, common]))
 
-# Whole brokers and controllers in it, their clients, what breaks and what judges. The program is
-# made by the root's meson.build, so that it is build/sim.
-sim_sources = files('admin.c', 'admin_moves.c', 'admin_quorum.c', 'canaries.c', 'chronicle.c', 'client.c', 'cluster.c', 'cluster_options.c',
-  'consumer.c', 'copies.c', 'disk_faults.c', 'disk_log.c', 'group_requests.c', 'group_words.c', 'groups_consumer.c', 'groups_member.c', 'groups_note.c', 'handovers.c', 'history.c', 'leases.c', 'main.c', 'nemesis.c', 'oracles.c', 'oracles_meta.c',
-  'producer.c', 'rings.c', 'room.c', 'run.c', 'story.c', 'verdict.c')
+# Brokers, controllers, clients, faults and oracles. The top meson.build links them, so that the
+# program is build/sim.
+sim_sources = files('admin.c', 'admin_moves.c', 'admin_quorum.c', 'canaries.c', 'client.c',
+  'cluster.c', 'cluster_options.c', 'consumer.c', 'decision_log.c', 'disk_faults.c', 'disk_log.c',
+  'failure_report.c', 'final_check.c', 'full_disk.c', 'group_history.c', 'group_payload.c',
+  'group_requests.c', 'groups_consumer.c', 'groups_member.c', 'handovers.c', 'history.c',
+  'leases.c', 'main.c', 'nemesis.c', 'oracles.c', 'oracles_meta.c', 'producer.c', 'replica_scan.c',
+  'rings.c', 'run.c')
 
 # One broker of several shards, with a link that the test plays.
 foreach name : ['answers', 'checkpoint', 'positions', 'pressure', 'sequences', 'shards']
@@ -27,12 +30,12 @@ test('journal_compaction', executable('test_journal_compaction', 'test_journal_c
   include_directories: root, c_args: unit_args, dependencies: criterion,
   link_with: [sim_world, journal, proto, common]), timeout: 120)
 
-# One that is truncated and retained, and what is broken on purpose in that.
+# A journal under truncation and retention, and its canaries.
 test('journal_life', executable('test_journal_life', 'test_journal_life.c',
   include_directories: root, c_args: unit_args, dependencies: criterion,
   link_with: [sim_world, journal, proto, common]), timeout: 120)
 
-# How large such a one becomes.
+# The size bound of a compacted journal.
 test('compaction_bound', executable('test_compaction_bound', 'test_compaction_bound.c',
   include_directories: root, c_args: unit_args, dependencies: criterion,
   link_with: [sim_world, journal, proto, common]), timeout: 300)

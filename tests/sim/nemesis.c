@@ -71,8 +71,8 @@ static struct cluster_node *active_controller(struct nemesis *n)
     return NULL;
 }
 
-/* Is what runs there what the committed metadata speak of when they name this broker? A process
- * that has not registered yet may lack what an ISR still credits it with. */
+/* True if the running process is the incarnation in the committed metadata. An unregistered process
+ * may be missing records although the broker is still in an ISR. */
 static bool is_known(const struct nemesis *n, const struct cluster_node *node)
 {
     const struct meta_broker *b = meta_broker_find(&n->oracles->truth, (int32_t)node->index + 1);
@@ -89,7 +89,7 @@ static bool counts_on(const struct meta_partition *p, int32_t id)
  * again, so each that is lost is lost for good. */
 static bool is_kept_for_undelete(const struct nemesis *n, int32_t id)
 {
-    const struct meta_retired *r = n->oracles->truth.retired;
+    const struct meta_deleted *r = n->oracles->truth.deleted;
     for (; r != NULL; r = r->hh.next) {
         for (uint32_t i = 0; i < r->topic->partition_count; i++) {
             if (counts_on(&r->topic->partitions[i], id)) return true;
@@ -175,7 +175,7 @@ static void cut_again(struct nemesis *n)
     }
 }
 
-/* Only what no fault that goes on has cut is whole again: a connection must not see it heal. */
+/* Restores only the links that no active fault blocks; the others must not heal briefly. */
 static bool is_cut_by_another(const struct nemesis *n, const struct cluster_node *from,
                               const struct cluster_node *to)
 {
@@ -227,7 +227,7 @@ static void end_node(struct cluster_node *node)
     node->busy--;
 }
 
-/* An isolated node also loses its clients; those links are the world's to cut. */
+/* An isolated node also loses its clients; the world blocks those links. */
 static void end_isolation(struct fault *f)
 {
     sim_isolate(f->a->node, false);
@@ -274,7 +274,7 @@ static void fault_end(struct fault *f)
     case FAULT_cut_both_ways: heal_links(f->nemesis, f->a); return;
     case FAULT_isolate: end_isolation(f); return;
     case FAULT_isolate_leader:
-        f->a->cut_off_us = 0;
+        f->a->isolated_us = 0;
         heal_links(f->nemesis, f->a);
         return;
     case FAULT_slow_link: delay_links(f->nemesis, f->a, 0); return;
@@ -373,7 +373,7 @@ static void lose_controllers_call(void *fault)
     cut_from_controllers(f->nemesis, f->a);
 }
 
-/* While the decision is on its way to the other controllers, or the answer to the broker. */
+/* While the decision is being replicated, or the response is in flight to the broker. */
 static void call_soon(struct fault *f, void (*call)(void *fault))
 {
     struct nemesis *n = f->nemesis;
@@ -418,7 +418,7 @@ static void carry_out(struct fault *f, uint64_t length_us)
     case FAULT_isolate: sim_isolate(node, true); return;
     case FAULT_isolate_leader:
         cut_off(n, f->a);
-        f->a->cut_off_us = nemesis_now_us(n);
+        f->a->isolated_us = nemesis_now_us(n);
         return;
     case FAULT_slow_link: delay_links(n, f->a, prng_range(&n->prng, 1000, 400 * 1000)); return;
     case FAULT_reset: sim_reset_connections(node, f->b->node); return;
@@ -437,7 +437,7 @@ static void carry_out(struct fault *f, uint64_t length_us)
     }
 }
 
-void nemesis_strike(struct nemesis *n, enum fault_kind kind, struct cluster_node *a,
+void nemesis_inject(struct nemesis *n, enum fault_kind kind, struct cluster_node *a,
                     struct cluster_node *b, uint64_t length_us)
 {
     if (n->count == n->capacity) {
@@ -487,7 +487,7 @@ static bool hit_many(struct nemesis *n, enum fault_kind kind)
         bool is_spared = !is_all && prng_chance(&n->prng, 1, 2);
         if (!is_fine(node) || is_spared) continue;
         if (kind == FAULT_power_cut_quorum && node->is_broker) continue;
-        nemesis_strike(n, kind, node, NULL, draw_length_us(n));
+        nemesis_inject(n, kind, node, NULL, draw_length_us(n));
         any = true;
     }
     return any;
@@ -544,7 +544,7 @@ static struct cluster_node *draw_target(struct nemesis *n, enum fault_kind kind)
 /* A broker that the leader has proposed to take in; NULL: none. */
 static struct cluster_node *joining(struct nemesis *n, const struct replica *r)
 {
-    if (r->role != REPLICA_LEADER || !r->is_proposing || r->retreats) return NULL;
+    if (r->role != REPLICA_LEADER || !r->is_proposing || r->is_reverting) return NULL;
     for (uint32_t i = 0; i < r->proposed.count && r->handover != HANDOVER_PROPOSED; i++) {
         int32_t id = r->proposed.ids[i];
         if (!id_set_has(&r->isr, id)) return &n->cluster->brokers[id - 1];
@@ -561,7 +561,7 @@ static void maybe_wipe_joining(struct nemesis *n, struct cluster_node *leader,
     n->armed &= ~(1u << FAULT_wipe_joining);
     n->done[FAULT_wipe_joining]++;
     uint64_t session_us = n->cluster->options.controller.broker_session_timeout_ms * 1000ull;
-    nemesis_strike(n, FAULT_wipe_joining, leader, follower,
+    nemesis_inject(n, FAULT_wipe_joining, leader, follower,
                    prng_range(&n->prng, session_us / 3, session_us * 3 / 4));
 }
 
@@ -578,7 +578,7 @@ static bool is_handing_over(const struct cluster_node *node)
 }
 
 /* It has decided something, and that is not committed yet. */
-static void maybe_strike_handover(struct nemesis *n, struct cluster_node *active)
+static void maybe_disrupt_handover(struct nemesis *n, struct cluster_node *active)
 {
     const struct meta_image *tentative = controller_tentative(active->controller);
     bool is_deciding =
@@ -594,12 +594,12 @@ static void maybe_strike_handover(struct nemesis *n, struct cluster_node *active
     enum fault_kind kind = kills ? FAULT_kill_in_handover : FAULT_cut_in_handover;
     n->armed &= ~(1u << kind);
     n->done[kind]++;
-    nemesis_strike(n, kind, kills ? active : from, NULL, draw_length_us(n));
+    nemesis_inject(n, kind, kills ? active : from, NULL, draw_length_us(n));
 }
 
 void nemesis_after_turn(struct nemesis *n, struct sim_node *node, uint32_t actor)
 {
-    disk_faults_spare(n);
+    disk_faults_revert(n);
     if (n->armed == 0 || n->is_over) return;
     struct cluster_node *it = cluster_node_of(n->cluster, node);
     if (it == NULL || !is_fine(it)) return;
@@ -611,10 +611,10 @@ void nemesis_after_turn(struct nemesis *n, struct sim_node *node, uint32_t actor
         for (; p != NULL && is_fine(it); p = p->hh.next) maybe_wipe_joining(n, it, p);
     }
     bool wants_handover = (n->armed & IN_HANDOVER) != 0;
-    if (wants_handover && !it->is_broker && it->controller != NULL) maybe_strike_handover(n, it);
+    if (wants_handover && !it->is_broker && it->controller != NULL) maybe_disrupt_handover(n, it);
 }
 
-static void strike(struct nemesis *n)
+static void inject(struct nemesis *n)
 {
     enum fault_kind kind = draw_kind(n);
     if ((MOMENTS & 1u << kind) != 0) {
@@ -635,18 +635,18 @@ static void strike(struct nemesis *n)
         if (b == NULL || b == a) return;
     }
     n->done[kind]++;
-    nemesis_strike(n, kind, a, b, draw_length_us(n));
+    nemesis_inject(n, kind, a, b, draw_length_us(n));
 }
 
-static void next_strike(void *nemesis)
+static void next_injection(void *nemesis)
 {
     struct nemesis *n = nemesis;
     if (n->is_over) return;
 
-    strike(n);
+    inject(n);
     uint64_t pause_ms = n->cluster->options.fault_pause_ms;
     sim_at(n->cluster->sim, nemesis_now_us(n) + prng_range(&n->prng, 1, 2 * pause_ms) * 1000,
-           next_strike, n);
+           next_injection, n);
 }
 
 static void shut_down_later(struct nemesis *n);
@@ -660,7 +660,7 @@ static void shut_down(void *nemesis)
     uint64_t length_us = prng_range(&n->prng, SHUTDOWN_MIN_MS, SHUTDOWN_MAX_MS) * 1000;
     for (uint32_t i = 0; i < node_count(n); i++) {
         struct cluster_node *node = node_at(n, i);
-        if (is_fine(node)) nemesis_strike(n, FAULT_stop_all, node, NULL, length_us);
+        if (is_fine(node)) nemesis_inject(n, FAULT_stop_all, node, NULL, length_us);
     }
     n->done[FAULT_stop_all]++;
     shut_down_later(n);
@@ -680,7 +680,7 @@ void nemesis_open(struct nemesis *n, struct cluster *cluster, struct oracles *or
     disk_faults_open(n);
     if (cluster->options.shutdown_pause_ms > 0) shut_down_later(n);
     if (cluster->options.fault_pause_ms == 0) return;
-    sim_at(cluster->sim, nemesis_now_us(n) + 1000, next_strike, n);
+    sim_at(cluster->sim, nemesis_now_us(n) + 1000, next_injection, n);
 }
 
 void nemesis_end(struct nemesis *n)
@@ -691,7 +691,7 @@ void nemesis_end(struct nemesis *n)
     sim_set_net_faults(n->cluster->sim, 0, 0, 0);
     sim_set_freeze(n->cluster->sim, 0);
     cluster_start_all(n->cluster);
-    disk_faults_look(n);
+    disk_faults_prune(n);
 }
 
 void nemesis_close(struct nemesis *n)
@@ -704,7 +704,7 @@ void nemesis_close(struct nemesis *n)
 /* A fault's traces outlive it: sessions run out, connections are dialled again. */
 #define AFTERMATH_US 8000000u
 
-bool nemesis_excuses(const struct nemesis *n, int32_t broker, uint64_t from_us, uint64_t to_us)
+bool nemesis_had_fault(const struct nemesis *n, int32_t broker, uint64_t from_us, uint64_t to_us)
 {
     for (uint32_t i = 0; i < n->count; i++) {
         const struct fault *f = n->faults[i];

@@ -25,7 +25,7 @@ void oracles_close(struct oracles *o)
         for (uint32_t k = 0; k < CLUSTER_SHARDS_MAX; k++) free(o->brokers[i].places[k]);
     }
     meta_image_close(&o->truth);
-    chronicle_close(&o->chronicle);
+    decision_log_close(&o->decision_log);
     free(o->terms);
     free(o->decisions);
     free(o->scratch.base);
@@ -34,7 +34,7 @@ void oracles_close(struct oracles *o)
 
 const struct meta_partition *oracles_partition(const struct oracles *o, uint32_t part)
 {
-    const struct part_note *p = &o->history->parts[part];
+    const struct part_info *p = &o->history->parts[part];
     return meta_partition_find(&o->truth, o->history->topics[p->topic].id, p->number);
 }
 
@@ -44,7 +44,7 @@ struct reading {
     struct oracles *o;
     uint32_t part;
     const char *who;
-    bool is_corrupt; /* The nemesis knows why a batch of it is not sound. */
+    bool is_corrupt; /* The nemesis has corrupted one of its batches. */
     int64_t log_start;
 };
 
@@ -57,7 +57,7 @@ static bool visit_batch(void *arg, struct slice batch, const struct record_batch
     return sim_violated(r->o->history->sim) == NULL;
 }
 
-/* The watermark has moved: what lies below it now is judged. */
+/* The high watermark has advanced: validates the batches below it. */
 static void read_committed(struct oracles *o, struct cluster_node *n, const struct partition *p,
                            uint32_t part, struct replica_view *view)
 {
@@ -69,8 +69,8 @@ static void read_committed(struct oracles *o, struct cluster_node *n, const stru
                               .log_start = p->replica.log_start,
                               .is_corrupt =
                                   cluster_is_corrupt(o->cluster, n, p->topic, p->key.partition)};
-    view->log.mend = cluster_mend;
-    view->log.mend_arg = n;
+    view->log.repair = cluster_repair;
+    view->log.repair_arg = n;
     (void)disk_log_read(&view->log, sim_node_fs(n->node), dir, p->replica.high_watermark,
                         visit_batch, &reading);
 }
@@ -89,23 +89,23 @@ static struct replica_view *view_of(struct node_view *node, uint32_t part)
 }
 
 /* Brings the note up to date, if it is not. */
-static const struct place_note *note_place(struct oracles *o, struct place_note *note,
-                                           const struct partition *p)
+static const struct partition_cache *note_place(struct oracles *o, struct partition_cache *note,
+                                                const struct partition *p)
 {
     bool is_same = note->decision_count > 0 && note->number == p->key.partition &&
                    uuid_equal(note->topic_id, p->key.topic_id);
     if (is_same && note->decision_count == o->decision_count) return note;
 
     uint32_t part = history_part(o->history, p->key.topic_id, p->topic, p->key.partition);
-    *note = (struct place_note){.topic_id = p->key.topic_id,
-                                .number = p->key.partition,
-                                .part = part,
-                                .decision_count = o->decision_count,
-                                .state = oracles_partition(o, part)};
+    *note = (struct partition_cache){.topic_id = p->key.topic_id,
+                                     .number = p->key.partition,
+                                     .part = part,
+                                     .decision_count = o->decision_count,
+                                     .state = oracles_partition(o, part)};
     return note;
 }
 
-static struct place_note *place_of(struct node_view *node, uint32_t shard, uint32_t index)
+static struct partition_cache *place_of(struct node_view *node, uint32_t shard, uint32_t index)
 {
     if (index >= node->place_count[shard]) {
         uint32_t count = index + 16;
@@ -127,14 +127,15 @@ static void check_ends(struct oracles *o, struct cluster_node *n, const struct p
                       sim_node_name(n->node), history_part_name(o->history, part),
                       (long long)r->log_start, (long long)r->high_watermark, (long long)r->written);
     }
-    /* What has rotted is cut off, and fetched again. */
+    /* Corrupt batches are truncated and fetched again. */
     if (view->is_corrupt || cluster_is_corrupt(o->cluster, n, p->topic, p->key.partition)) return;
     /* A copy that is begun again has none. */
     if (r->high_watermark < view->watermark && r->log_start < r->written) {
-        sim_violation(o->cluster->sim,
-                      "[watermark] %s, %s: it fell from %lld to %lld (leader epoch %d)",
-                      sim_node_name(n->node), history_part_name(o->history, part),
-                      (long long)view->watermark, (long long)r->high_watermark, r->leader_epoch);
+        sim_violation(
+            o->cluster->sim,
+            "[watermark] %s, %s: the high watermark decreased from %lld to %lld (leader epoch %d)",
+            sim_node_name(n->node), history_part_name(o->history, part), (long long)view->watermark,
+            (long long)r->high_watermark, r->leader_epoch);
     }
 }
 
@@ -146,52 +147,52 @@ static void check_complete(struct oracles *o, struct cluster_node *n, const stru
     if (p->replica.written >= end) return;
 
     sim_violation(o->cluster->sim,
-                  "[complete] %s %s %s in epoch %d with a log that ends at %lld, and %lld is "
-                  "committed",
+                  "[complete] %s %s %s in epoch %d with log end offset %lld, but the committed log "
+                  "ends at %lld",
                   sim_node_name(n->node), what, history_part_name(o->history, part),
                   p->replica.leader_epoch, (long long)p->replica.written, (long long)end);
 }
 
 static void check_role(struct oracles *o, struct cluster_node *n, const struct partition *p,
-                       const struct place_note *place, const struct replica_view *view)
+                       const struct partition_cache *place, const struct replica_view *view)
 {
     const struct replica *r = &p->replica;
     int32_t id = (int32_t)n->index + 1;
     uint32_t part = place->part;
     const struct meta_partition *state = place->state;
     if (state != NULL && id_set_has(&state->isr, id) && r->leader_epoch == state->leader_epoch) {
-        check_complete(o, n, p, part, "is in sync for");
+        check_complete(o, n, p, part, "is in the ISR of");
     }
     if (r->role != REPLICA_LEADER || r->leader_epoch == view->leader_epoch) return;
 
     if (state != NULL && r->leader_epoch == state->leader_epoch) {
         check_complete(o, n, p, part, "leads");
     }
-    const struct part_note *note = &o->history->parts[part];
-    for (uint32_t i = 0; i < note->reign_count; i++) {
-        if (note->reigns[i].leader_epoch != r->leader_epoch) continue;
-        if (note->reigns[i].leader == id) return;
+    const struct part_info *note = &o->history->parts[part];
+    for (uint32_t i = 0; i < note->leadership_count; i++) {
+        if (note->leaderships[i].leader_epoch != r->leader_epoch) continue;
+        if (note->leaderships[i].leader == id) return;
         sim_violation(o->cluster->sim,
-                      "[epoch] %s leads %s in epoch %d, which is that of broker %d",
+                      "[epoch] %s leads %s in epoch %d, which belongs to broker %d",
                       sim_node_name(n->node), history_part_name(o->history, part), r->leader_epoch,
-                      note->reigns[i].leader);
+                      note->leaderships[i].leader);
         return;
     }
-    sim_violation(o->cluster->sim, "[epoch] %s leads %s in epoch %d, which nobody decided",
+    sim_violation(o->cluster->sim, "[epoch] %s leads %s in epoch %d, which is not in the metadata",
                   sim_node_name(n->node), history_part_name(o->history, part), r->leader_epoch);
 }
 
 static void check_partition(struct oracles *o, struct cluster_node *n, const struct partition *p,
-                            struct place_note *note)
+                            struct partition_cache *note)
 {
     struct node_view *node = &o->brokers[n->index];
     bool is_ready = p->state == PARTITION_READY || p->state == PARTITION_TRUNCATING;
     if (!is_ready && p->state != PARTITION_FAILED) return;
 
-    const struct place_note *place = note_place(o, note, p);
+    const struct partition_cache *place = note_place(o, note, p);
     uint32_t part = place->part;
     struct replica_view *view = view_of(node, part);
-    /* What it had told before its disk failed, in the same turn. */
+    /* What it reported before its disk failed, in the same turn. */
     bool has_just_failed = !is_ready && view->life == node->life && view->leader_epoch >= 0 &&
                            p->replica.high_watermark > view->read_up_to;
     if (has_just_failed) {
@@ -217,8 +218,8 @@ static void check_partition(struct oracles *o, struct cluster_node *n, const str
     view->watermark = p->replica.high_watermark;
     view->is_corrupt = journal_corruption(p->journal) != NULL;
     view->leader_epoch = p->replica.role == REPLICA_LEADER ? p->replica.leader_epoch : -1;
-    /* While it is cut, the files have what the log has no more; but a leader that cuts, after a
-     * full disk, cuts at its end, and goes on hearing from its followers. */
+    /* During a truncation the files still hold removed records. A leader that truncates after a
+     * full disk does so at its log end, and keeps serving its followers. */
     bool is_as_written = p->state == PARTITION_READY || p->replica.role == REPLICA_LEADER;
     if (!is_as_written || view->watermark == view->read_up_to) return;
     if (topic_is_internal(&o->history->topics[o->history->parts[part].topic])) return;

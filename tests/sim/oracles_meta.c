@@ -17,7 +17,8 @@ static void check_term(struct oracles *o, const struct cluster_node *n)
     for (uint32_t i = o->term_count; i-- > 0;) {
         if (o->terms[i].term != term) continue;
         if (o->terms[i].leader == n->index) return;
-        sim_violation(o->cluster->sim, "[term] %s leads in term %llu, and controller-%u did",
+        sim_violation(o->cluster->sim,
+                      "[term] %s leads in term %llu, in which controller-%u was the leader",
                       sim_node_name(n->node), (unsigned long long)term, o->terms[i].leader + 1);
         return;
     }
@@ -26,55 +27,58 @@ static void check_term(struct oracles *o, const struct cluster_node *n)
         o->terms = realloc(o->terms, o->term_capacity * sizeof o->terms[0]);
         CHECK(o->terms != NULL);
     }
-    o->terms[o->term_count++] = (struct term_note){.term = term, .leader = n->index};
+    o->terms[o->term_count++] = (struct term_info){.term = term, .leader = n->index};
 }
 
 /* ---- What a decision may do. ---- */
 
-/* What was decided is told if the run fails; also what is found to be illegal. */
+/* Records the decision for the failure report, even if it is invalid. */
 static void note_decision(struct oracles *o, uint64_t index, uint64_t term,
                           const struct meta_batch *batch)
 {
-    chronicle_decision(&o->chronicle, index, term, sim_now_us(o->cluster->sim), batch);
+    decision_log_entry(&o->decision_log, index, term, sim_now_us(o->cluster->sim), batch);
     for (uint32_t i = 0; i < batch->count; i++) {
         const struct meta_record *r = &batch->records[i];
         const struct meta_topic *t = NULL;
         if (r->kind == META_PARTITION) t = meta_topic_by_id(&o->truth, r->partition.topic_id);
         if (t == NULL) continue;
         uint32_t part = history_part(o->history, t->id, t->name, r->partition.partition);
-        chronicle_change(&o->chronicle, part, r);
+        decision_log_change(&o->decision_log, part, r);
     }
 }
 
-static void note_reign(struct oracles *o, const struct meta_record *record, bool is_handover)
+static void note_leadership(struct oracles *o, const struct meta_record *record, bool is_handover)
 {
     const struct meta_topic *topic = meta_topic_by_id(&o->truth, record->partition.topic_id);
     uint32_t part = history_part(o->history, topic->id, topic->name, record->partition.partition);
-    struct part_note *p = &o->history->parts[part];
+    struct part_info *p = &o->history->parts[part];
     bool is_copied = record->partition.replicas.count > 1;
     if (!is_copied) p->copied_since_us = 0;
     if (is_copied && p->copied_since_us == 0) p->copied_since_us = sim_now_us(o->cluster->sim) + 1;
-    int32_t before = p->reign_count == 0 ? -1 : p->reigns[p->reign_count - 1].leader_epoch;
+    int32_t before =
+        p->leadership_count == 0 ? -1 : p->leaderships[p->leadership_count - 1].leader_epoch;
     if (record->partition.leader_epoch == before) return;
 
-    if (p->reign_count == p->reign_capacity) {
-        p->reign_capacity = p->reign_capacity == 0 ? 8 : p->reign_capacity * 2;
-        p->reigns = realloc(p->reigns, p->reign_capacity * sizeof p->reigns[0]);
-        CHECK(p->reigns != NULL);
+    if (p->leadership_count == p->leadership_capacity) {
+        p->leadership_capacity = p->leadership_capacity == 0 ? 8 : p->leadership_capacity * 2;
+        p->leaderships = realloc(p->leaderships, p->leadership_capacity * sizeof p->leaderships[0]);
+        CHECK(p->leaderships != NULL);
     }
-    if (p->reign_count == 0 || record->partition.leader == META_NOBODY) is_handover = false;
-    is_handover = is_handover && handovers_was_proposed(o, part, &p->reigns[p->reign_count - 1]);
-    p->reigns[p->reign_count++] = (struct reign){.leader = record->partition.leader,
-                                                 .leader_epoch = record->partition.leader_epoch,
-                                                 .since_us = sim_now_us(o->cluster->sim),
-                                                 .is_handover = is_handover};
+    if (p->leadership_count == 0 || record->partition.leader == META_NOBODY) is_handover = false;
+    is_handover =
+        is_handover && handovers_was_proposed(o, part, &p->leaderships[p->leadership_count - 1]);
+    p->leaderships[p->leadership_count++] =
+        (struct leadership){.leader = record->partition.leader,
+                            .leader_epoch = record->partition.leader_epoch,
+                            .since_us = sim_now_us(o->cluster->sim),
+                            .is_handover = is_handover};
     if (before < 0) return;
     o->history->leader_changes++;
-    const struct reign *now = &p->reigns[p->reign_count - 1];
+    const struct leadership *now = &p->leaderships[p->leadership_count - 1];
     if (is_handover) handovers_check_decision(o, part, now - 1, now);
 }
 
-/* How far the log of a replica reaches; false: nobody can tell now. */
+/* Gets a replica's log end offset. Returns false if it is unknown now. */
 static bool log_end(const struct oracles *o, int32_t broker, const struct meta_record *of,
                     int32_t *epoch, int64_t *end)
 {
@@ -153,8 +157,8 @@ static void check_joining(struct oracles *o, const struct meta_partition *from,
         if (id_set_has(&from->isr, id) || !is_registered(o, id)) continue;
         if (!log_end(o, id, to, &epoch, &end) || end >= committed) continue;
         sim_violation(o->cluster->sim,
-                      "[join] broker %d is taken into the ISR of %s with a log that ends at %lld, "
-                      "and %lld is committed",
+                      "[join] broker %d joins the ISR of %s with log end offset %lld, but the "
+                      "committed log ends at %lld",
                       id, history_part_name(o->history, part), (long long)end,
                       (long long)committed);
     }
@@ -176,9 +180,10 @@ static void check_leaving(struct oracles *o, const struct meta_partition *from,
     if (options->replica_lag_max_ms < least_ms) least_ms = options->replica_lag_max_ms;
     const struct meta_topic *topic = meta_topic_by_id(&o->truth, to->partition.topic_id);
     uint32_t part = history_part(o->history, topic->id, topic->name, to->partition.partition);
-    const struct part_note *note = &o->history->parts[part];
-    if (note->reign_count == 0) return;
-    uint64_t led_us = sim_now_us(o->cluster->sim) - note->reigns[note->reign_count - 1].since_us;
+    const struct part_info *note = &o->history->parts[part];
+    if (note->leadership_count == 0) return;
+    uint64_t led_us =
+        sim_now_us(o->cluster->sim) - note->leaderships[note->leadership_count - 1].since_us;
     if (led_us >= least_ms * 1000) return;
 
     for (uint32_t i = 0; i < from->isr.count; i++) {
@@ -186,8 +191,8 @@ static void check_leaving(struct oracles *o, const struct meta_partition *from,
         if (id_set_has(&to->partition.isr, id)) continue;
         if (!id_set_has(&to->partition.replicas, id)) continue;
         sim_violation(o->cluster->sim,
-                      "[lag] broker %d leads %s for %llu ms, and broker %d is to leave its ISR: "
-                      "it could have been silent or behind for %llu",
+                      "[lag] broker %d has led %s for %llu ms and removes broker %d from the ISR, "
+                      "but the timeout is %llu ms",
                       from->leader, history_part_name(o->history, part),
                       (unsigned long long)(led_us / 1000), id, (unsigned long long)least_ms);
     }
@@ -197,11 +202,11 @@ static void check_partition_state(struct oracles *o, const struct meta_topic *t,
 {
     const struct meta_partition *p = &t->partitions[number];
     const char *wrong = NULL;
-    if (!id_set_within(&p->isr, &p->replicas)) wrong = "an in-sync one is no replica";
-    if (!id_set_within(&p->elr, &p->replicas)) wrong = "an eligible one is no replica";
+    if (!id_set_within(&p->isr, &p->replicas)) wrong = "an ISR member is not a replica";
+    if (!id_set_within(&p->elr, &p->replicas)) wrong = "an ELR member is not a replica";
     for (uint32_t i = 0; i < p->isr.count; i++) {
         const struct meta_broker *b = meta_broker_find(&o->truth, p->isr.ids[i]);
-        if (id_set_has(&p->elr, p->isr.ids[i])) wrong = "one is in sync and merely eligible";
+        if (id_set_has(&p->elr, p->isr.ids[i])) wrong = "a broker is in both the ISR and the ELR";
         if (b == NULL || b->fenced) wrong = "a fenced broker is in sync";
     }
     if (p->leader != META_NOBODY && !id_set_has(&p->isr, p->leader)) {
@@ -212,7 +217,7 @@ static void check_partition_state(struct oracles *o, const struct meta_topic *t,
                   (unsigned long long)o->truth.index, wrong);
 }
 
-/* ---- The fold of what is committed. ---- */
+/* ---- Applying committed decisions. ---- */
 
 /* Where nothing fails nobody is silent. */
 static void check_alarm(const struct oracles *o, struct slice cause)
@@ -222,13 +227,13 @@ static void check_alarm(const struct oracles *o, struct slice cause)
     bool is_calm = c->fault_pause_ms == 0 && c->disk_pause_ms == 0 && c->shutdown_pause_ms == 0;
     if (!is_calm || cause.data == NULL) return;
     if (memmem(cause.data, cause.size, words, sizeof words - 1) == NULL) return;
-    sim_violation(o->cluster->sim, "[alarm] nothing fails, and yet: %.*s", (int)cause.size,
-                  (const char *)cause.data);
+    sim_violation(o->cluster->sim, "[alarm] a session expired in a run without faults: %.*s",
+                  (int)cause.size, (const char *)cause.data);
 }
 
-/* False: the decision is not one, and that was said. */
-static bool fold_records(struct oracles *o, uint64_t index, uint64_t term,
-                         const struct meta_batch *batch)
+/* Returns false, and reports a violation, if the decision is invalid. */
+static bool apply_records(struct oracles *o, uint64_t index, uint64_t term,
+                          const struct meta_batch *batch)
 {
     for (uint32_t i = 0; i < batch->count; i++) {
         const struct meta_record *r = &batch->records[i];
@@ -242,17 +247,17 @@ static bool fold_records(struct oracles *o, uint64_t index, uint64_t term,
     leases_note_decision(o, index, batch);
     check_alarm(o, batch->cause);
     const char *why = "";
-    int rc = meta_try(&o->truth, index, term, batch, &why);
+    int rc = meta_apply(&o->truth, index, term, batch, &why);
     note_decision(o, index, term, batch);
     if (rc != 0) {
-        sim_violation(o->cluster->sim, "[metadata] the decision at %llu (%.*s) is illegal: %s",
+        sim_violation(o->cluster->sim, "[metadata] the decision at %llu (%.*s) is invalid: %s",
                       (unsigned long long)index, (int)batch->cause.size,
                       (const char *)batch->cause.data, why);
         return false;
     }
     for (uint32_t i = 0; i < batch->count; i++) {
         const struct meta_record *r = &batch->records[i];
-        if (r->kind == META_PARTITION) note_reign(o, r, handovers_is_one(batch->cause));
+        if (r->kind == META_PARTITION) note_leadership(o, r, handovers_is_cause(batch->cause));
     }
     for (const struct meta_topic *t = o->truth.topics_by_name; t != NULL; t = t->by_name.next) {
         for (uint32_t i = 0; i < t->partition_count; i++) check_partition_state(o, t, i);
@@ -260,7 +265,7 @@ static bool fold_records(struct oracles *o, uint64_t index, uint64_t term,
     return true;
 }
 
-static void fold(struct oracles *o, uint64_t index, struct slice entry)
+static void apply(struct oracles *o, uint64_t index, struct slice entry)
 {
     CHECK(index == o->decision_count + 1);
     if (o->decision_count == o->decision_capacity) {
@@ -279,9 +284,9 @@ static void fold(struct oracles *o, uint64_t index, struct slice entry)
                       (unsigned long long)index);
         return;
     }
-    if (!fold_records(o, index, (uint64_t)h.partition_leader_epoch, &batch)) return;
+    if (!apply_records(o, index, (uint64_t)h.partition_leader_epoch, &batch)) return;
     o->decisions[o->decision_count++] =
-        (struct decision_note){.crc = crc32c(entry.data, entry.size),
+        (struct decision_info){.crc = crc32c(entry.data, entry.size),
                                .size = (uint32_t)entry.size,
                                .image_hash = meta_image_hash(&o->truth)};
 }
@@ -295,13 +300,14 @@ static void check_committed(struct oracles *o, const struct cluster_node *n, str
         view->commit_index = index;
         if (entry.data == NULL) continue; /* In a snapshot by now. */
         if (index > o->decision_count + 1) {
-            sim_violation(o->cluster->sim, "[metadata] entry %llu is gone before it was seen",
+            sim_violation(o->cluster->sim,
+                          "[metadata] entry %llu was removed before it was checked",
                           (unsigned long long)(o->decision_count + 1));
         } else if (index == o->decision_count + 1) {
-            fold(o, index, entry);
+            apply(o, index, entry);
         } else if (o->decisions[index - 1].crc != crc32c(entry.data, entry.size)) {
             sim_violation(o->cluster->sim,
-                          "[metadata] %s holds another committed entry at index %llu",
+                          "[metadata] %s has a different committed entry at index %llu",
                           sim_node_name(n->node), (unsigned long long)index);
         }
     }
@@ -315,11 +321,11 @@ void oracles_check_image(struct oracles *o, const struct meta_image *image, uint
     *seen = image->index;
     o->image_checks++;
     if (image->index > o->decision_count) {
-        sim_violation(o->cluster->sim, "[image] %s has applied %llu, and %llu is committed", who,
-                      (unsigned long long)image->index, (unsigned long long)o->decision_count);
+        sim_violation(o->cluster->sim, "[image] %s has applied %llu, but the commit index is %llu",
+                      who, (unsigned long long)image->index, (unsigned long long)o->decision_count);
     } else if (meta_image_hash(image) != o->decisions[image->index - 1].image_hash) {
         sim_violation(o->cluster->sim,
-                      "[image] that of %s at index %llu is not the fold of the log", who,
+                      "[image] the image of %s at index %llu does not match the metadata log", who,
                       (unsigned long long)image->index);
     }
 }
@@ -328,9 +334,10 @@ static void check_kept(struct oracles *o, const struct cluster_node *n, struct n
 {
     const struct raft *r = controller_raft(n->controller);
     uint64_t has = r->commit_index < r->durable_index ? r->commit_index : r->durable_index;
-    if (r->trail.last_index < view->kept_index) {
-        sim_violation(o->cluster->sim, "[kept] %s votes with decisions up to %llu, and had %llu",
-                      sim_node_name(n->node), (unsigned long long)r->trail.last_index,
+    if (r->terms.last_index < view->kept_index) {
+        sim_violation(o->cluster->sim,
+                      "[kept] %s votes with entries up to %llu, but had stored entries up to %llu",
+                      sim_node_name(n->node), (unsigned long long)r->terms.last_index,
                       (unsigned long long)view->kept_index);
     }
     if (has > view->kept_index) view->kept_index = has;

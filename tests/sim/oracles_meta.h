@@ -1,4 +1,4 @@
-/* oracles_meta.h -- the oracles' part that judges controllers and images. For oracles.c only. */
+/* oracles_meta.h -- the oracles for controllers and images. Only oracles.c calls them. */
 #ifndef TESTS_SIM_ORACLES_META_H
 #define TESTS_SIM_ORACLES_META_H
 
@@ -6,7 +6,7 @@
 
 void oracles_check_controller(struct oracles *o, struct cluster_node *n);
 
-/* *seen: the index of the last image of this owner that was looked at. */
+/* *seen: the index of this owner's last checked image. */
 void oracles_check_image(struct oracles *o, const struct meta_image *image, uint64_t *seen,
                          const char *who);
 

@@ -1,6 +1,6 @@
-/* A producer: batches per partition, with or without an idempotent producer's sequences. Retries as
- * Apache's does: what was sent before is sent again only when nothing of its partition is before
- * it. Each partition has a producer id of its own, which is replaced when a batch is given up. */
+/* A producer, idempotent or not, that batches per partition. It retries as the Java client does: a
+ * batch is sent again only when no earlier batch of its partition is pending. Each partition has
+ * its own producer id, which is replaced when a batch is abandoned. */
 #include <stdlib.h>
 #include <string.h>
 #include <sys/queue.h>
@@ -26,7 +26,7 @@ struct out_batch {
     struct queue *queue;
     uint64_t first_id;
     uint32_t count;
-    bool is_out; /* An answer is awaited. */
+    bool is_out; /* Waits for a response. */
     uint32_t attempts;
     uint64_t give_up_ms;
     int64_t producer_id; /* -1: none, or not yet. */
@@ -114,7 +114,7 @@ static void batch_drop(struct out_batch *b)
 static void give_up(struct producer_client *p, struct out_batch *b)
 {
     struct queue *queue = b->queue;
-    history_given_up(p->c.history, b->first_id, b->count);
+    history_abandoned(p->c.history, b->first_id, b->count);
     batch_drop(b);
     if (!p->is_idempotent) return;
 
@@ -125,12 +125,12 @@ static void give_up(struct producer_client *p, struct out_batch *b)
         next = TAILQ_NEXT(b, link);
         b->producer_id = -1;
         if (b->attempts == 0 || b->is_out) continue; /* Those end when they are answered. */
-        history_given_up(p->c.history, b->first_id, b->count);
+        history_abandoned(p->c.history, b->first_id, b->count);
         batch_drop(b);
     }
 }
 
-/* A place for one more partition; topics that are gone make room. NULL: all are in use. */
+/* Returns a free partition slot, reusing those of deleted topics. NULL: all are in use. */
 static struct queue *new_queue(struct producer_client *p)
 {
     struct queue *queue = NULL;
@@ -243,7 +243,7 @@ static void send_queue(struct producer_client *p, struct queue *queue)
     const struct client_topic *t = client_topic_of(c, queue->topic_id);
     int32_t leader = t == NULL ? -1 : t->partitions[queue->number].leader;
     if (leader < 1) {
-        client_suspect(c);
+        client_refresh_metadata(c);
         return;
     }
     struct out_batch *b, *next;
@@ -259,7 +259,7 @@ static void send_queue(struct producer_client *p, struct queue *queue)
         }
         if (!send_batch(p, b, leader)) return;
         if (p->acks == 0) {
-            history_given_up(c->history, b->first_id, b->count);
+            history_abandoned(c->history, b->first_id, b->count);
             batch_drop(b);
             continue;
         }
@@ -294,11 +294,11 @@ static bool may_retry(int16_t error)
     }
 }
 
-/* It was refused, or nobody will ever say what became of it. */
+/* The batch was rejected, or its outcome is unknown. */
 static void on_failed(struct producer_client *p, struct out_batch *b, int16_t error)
 {
     struct queue *queue = b->queue;
-    client_suspect(&p->c);
+    client_refresh_metadata(&p->c);
     bool is_first = b == TAILQ_FIRST(&queue->batches);
     bool was_replaced = p->is_idempotent && (queue->producer_id < 0 || b->producer_id < 0 ||
                                              b->producer_id != queue->producer_id);
@@ -310,26 +310,26 @@ static void on_failed(struct producer_client *p, struct out_batch *b, int16_t er
     queue->retry_ms = env_now_ms(p->c.env) + RETRY_MS;
 }
 
-/* DESIGN 6.14: a leader that has refused what came before, or has just begun to lead, says so when
- * it finds a gap, and does not call the sequence wrong: librdkafka would send what is in flight
- * under another epoch, doubled. */
+/* DESIGN 6.14: a leader that is new, or that rejected the previous batch, must not report a gap as
+ * a sequence error. librdkafka would send its in-flight batches again under a new epoch and
+ * duplicate them. */
 static void check_gap(struct producer_client *p, uint32_t broker, const struct out_batch *b)
 {
     struct history *h = p->c.history;
     const struct queue *queue = b->queue;
-    const struct part_note *part = &h->parts[queue->part];
+    const struct part_info *part = &h->parts[queue->part];
     int32_t id = (int32_t)broker + 1;
     uint64_t since_us = 0;
     if (queue->refused_by == id) since_us = queue->refused_us;
-    if (part->reign_count > 0) {
-        const struct reign *last = &part->reigns[part->reign_count - 1];
+    if (part->leadership_count > 0) {
+        const struct leadership *last = &part->leaderships[part->leadership_count - 1];
         if (last->leader == id && last->since_us > since_us) since_us = last->since_us;
     }
     uint64_t passed_us = sim_now_us(h->sim) - since_us;
     if (since_us == 0 || passed_us >= GRACE_US) return;
     sim_violation(h->sim,
-                  "[gap] broker %d calls the sequence of record %llu in %s wrong, not %llu ms "
-                  "after it had begun to lead or had refused what came before",
+                  "[gap] broker %d returned a sequence error for record %llu in %s within %llu ms "
+                  "of becoming leader or rejecting an earlier batch",
                   id, (unsigned long long)b->first_id, history_part_name(h, queue->part),
                   (unsigned long long)(passed_us / 1000));
 }
@@ -369,8 +369,8 @@ static void on_produced(struct producer_client *p, uint32_t broker,
     }
 }
 
-static void on_answer(struct client *c, uint32_t broker, int16_t api, const void *message,
-                      void *context)
+static void on_response(struct client *c, uint32_t broker, int16_t api, const void *message,
+                        void *context)
 {
     struct producer_client *p = producer_of(c);
     if (api == KAFKA_API_PRODUCE) {
@@ -423,7 +423,7 @@ static void close_producer(struct client *c)
 }
 
 static const struct client_kind kind = {
-    .on_answer = on_answer, .turn = turn, .close = close_producer};
+    .on_response = on_response, .turn = turn, .close = close_producer};
 
 bool producer_is_idle(const struct client *c)
 {

@@ -5,25 +5,16 @@
 #include "common/check.h"
 #include "common/prng.h"
 #include "controller/raft/raft.h"
+#include "tests/sim/raft_sim_net.h"
 
 #define NODES_MAX 7
 #define LOG_MAX 3000 /* Indexes; nothing is proposed in the last LOG_SLACK of them. */
 #define LOG_SLACK 300
 #define SETS_MAX 2048
 #define TERMS_MAX 8192
-#define FLIGHTS_MAX 16384
 #define WAITS_MAX 8192
 #define WRITES_MAX 1024
-#define ENTRIES_MAX 8 /* In one message or write. */
 #define NEVER UINT64_MAX
-
-/* The bytes of an entry, as far as anyone here cares. No two proposals have the same value. */
-struct entry {
-    uint64_t term;
-    uint64_t value;
-    uint64_t prev_value; /* Of the entry before it, where it was proposed: Log Matching. */
-    uint32_t set;        /* Which of sim.sets it holds; 0: none. */
-};
 
 struct snapshot {
     uint64_t index;
@@ -33,7 +24,7 @@ struct snapshot {
     struct raft_membership membership;
 };
 
-/* A log as one side sees it, memory or disk. Entries lie at their index. */
+/* A log in memory or on disk. `entries` is indexed by log index. */
 struct log {
     struct raft_vote vote;
     struct snapshot snapshot;
@@ -54,29 +45,11 @@ struct write {
     struct snapshot snapshot;
 };
 
-enum flight_kind { FLY_MSG, FLY_FETCH, FLY_CONNECT, FLY_DISCONNECT };
-
-/* Something on its way from node to node. */
-struct flight {
-    enum flight_kind kind;
-    uint32_t from; /* Places of nodes, not ids. */
-    uint32_t to;
-    uint64_t after;
-    struct raft_msg msg;
-    struct entry entries[ENTRIES_MAX];
-};
-
-struct due {
-    uint64_t due_ms;
-    uint64_t order;
-    uint32_t slot;
-};
-
 struct node {
     bool up;
     struct raft raft;
     uint8_t disk_id[RAFT_DISK_ID_SIZE];
-    bool vouched; /* On the disk. */
+    bool may_vote; /* On the disk. */
     struct log memory;
     struct log disk;
     uint64_t applied;
@@ -115,19 +88,13 @@ struct sim {
     uint32_t node_count;
     struct node nodes[NODES_MAX];
     bool cut[NODES_MAX][NODES_MAX]; /* [from][to] */
-
-    uint64_t order;
-    uint32_t due_count;
-    struct due dues[FLIGHTS_MAX]; /* A heap. */
-    struct flight flights[FLIGHTS_MAX];
-    uint32_t free_count;
-    uint32_t free_slots[FLIGHTS_MAX];
+    struct raft_net net;
 
     uint64_t value_last;
     uint32_t set_count;
     struct raft_members sets[SETS_MAX];
 
-    /* What the oracles remember. */
+    /* Oracle state. */
     uint32_t leader_of_term[TERMS_MAX];
     uint64_t committed_last;
     uint64_t committed[LOG_MAX];      /* Its value. */
@@ -160,46 +127,7 @@ static uint64_t mix(uint64_t state, uint64_t value)
     return (state ^ value) * 0x9e3779b97f4a7c15u + 1;
 }
 
-/* ---- The network: a heap of what is due ---- */
-
-static bool is_before(const struct due *a, const struct due *b)
-{
-    return a->due_ms != b->due_ms ? a->due_ms < b->due_ms : a->order < b->order;
-}
-
-static void launch(struct sim *s, const struct flight *f, uint64_t delay_ms)
-{
-    CHECK(s->free_count > 0);
-    uint32_t slot = s->free_slots[--s->free_count];
-    s->flights[slot] = *f;
-    struct due due = {.due_ms = s->now_ms + delay_ms, .order = s->order++, .slot = slot};
-
-    uint32_t at = s->due_count++;
-    while (at > 0 && is_before(&due, &s->dues[(at - 1) / 2])) {
-        s->dues[at] = s->dues[(at - 1) / 2];
-        at = (at - 1) / 2;
-    }
-    s->dues[at] = due;
-}
-
-static struct flight take_due(struct sim *s)
-{
-    CHECK(s->due_count > 0);
-    uint32_t slot = s->dues[0].slot;
-    struct due moved = s->dues[--s->due_count];
-    uint32_t at = 0;
-    for (;;) {
-        uint32_t child = 2 * at + 1;
-        if (child >= s->due_count) break;
-        if (child + 1 < s->due_count && is_before(&s->dues[child + 1], &s->dues[child])) child++;
-        if (!is_before(&s->dues[child], &moved)) break;
-        s->dues[at] = s->dues[child];
-        at = child;
-    }
-    s->dues[at] = moved;
-    s->free_slots[s->free_count++] = slot;
-    return s->flights[slot];
-}
+/* ---- The network ---- */
 
 static void send(struct sim *s, const struct flight *f)
 {
@@ -207,13 +135,14 @@ static void send(struct sim *s, const struct flight *f)
     uint64_t delay_max_ms = s->faults ? s->profile.delay_max_ms : 5;
     if (s->faults && prng_chance(&s->prng, s->profile.loss_percent, 100)) return;
     bool twice = s->faults && prng_chance(&s->prng, s->profile.double_percent, 100);
-    launch(s, f, prng_range(&s->prng, 1, delay_max_ms));
-    if (twice) launch(s, f, prng_range(&s->prng, 1, 4 * delay_max_ms));
+    raft_net_push(&s->net, f, s->now_ms + prng_range(&s->prng, 1, delay_max_ms));
+    if (twice) raft_net_push(&s->net, f, s->now_ms + prng_range(&s->prng, 1, 4 * delay_max_ms));
 }
 
 static void announce(struct sim *s, enum flight_kind kind, uint32_t from, uint32_t to)
 {
-    launch(s, &(struct flight){.kind = kind, .from = from, .to = to}, prng_range(&s->prng, 1, 5));
+    raft_net_push(&s->net, &(struct flight){.kind = kind, .from = from, .to = to},
+                  s->now_ms + prng_range(&s->prng, 1, 5));
 }
 
 /* ---- The oracles ---- */
@@ -235,7 +164,8 @@ static void check_new_leader(struct sim *s, uint32_t place)
 
     for (uint64_t i = 1; i <= s->committed_last; i++) {
         if (s->committed_term[i] >= term) continue; /* Committed by a later leader. */
-        if (!holds(&n->memory, i, s->committed[i])) violate(s, "a leader lacks a committed entry");
+        if (!holds(&n->memory, i, s->committed[i]))
+            violate(s, "a leader is missing a committed entry");
     }
 }
 
@@ -261,7 +191,7 @@ static void check_commit_is_durable(struct sim *s, const struct node *n, uint64_
         count += holds(&voter->disk, index, n->memory.entries[index].value);
     }
     if (count <= raft_members_voter_count(members) / 2) {
-        violate(s, "committed what is not on the disks of a majority");
+        violate(s, "a committed entry is not durable on a majority");
     }
 }
 
@@ -433,9 +363,9 @@ static void step(struct sim *s, uint32_t place, struct raft_event *event,
     effects.count = 0;
     raft_step(&n->raft, event, &effects);
     s->result.steps++;
-    if (raft_is_disk_registered(&n->raft)) n->vouched = true;
+    if (raft_is_disk_registered(&n->raft)) n->may_vote = true;
     note(s, s->now_ms << 16 | (uint64_t)event->kind << 8 | place);
-    note(s, n->raft.trail.last_index << 32 | n->raft.commit_index << 8 | effects.count);
+    note(s, n->raft.terms.last_index << 32 | n->raft.commit_index << 8 | effects.count);
     if (n->raft.role == RAFT_LEADER && (role != RAFT_LEADER || term != n->raft.vote.term)) {
         check_new_leader(s, place);
     }
@@ -492,7 +422,7 @@ static void start(struct sim *s, uint32_t place)
     config.append_entries_max = s->profile.append_max;
     config.inflight_max = s->profile.inflight_max;
     config.uncommitted_max = 100;
-    config.may_vote = n->vouched;
+    config.may_vote = n->may_vote;
 
     n->up = true;
     n->memory = *disk;
@@ -533,7 +463,7 @@ static void wipe(struct sim *s, uint32_t place)
     n->disk.start_term = 0;
     n->disk.last_index = 0;
     n->disk_id[1]++;
-    n->vouched = false;
+    n->may_vote = false;
     s->result.wipes++;
 }
 
@@ -758,7 +688,7 @@ static void fault(struct sim *s)
 
 static uint64_t next_moment(const struct sim *s)
 {
-    uint64_t next_ms = s->due_count > 0 ? s->dues[0].due_ms : NEVER;
+    uint64_t next_ms = raft_net_next_ms(&s->net);
     for (uint32_t i = 0; i < s->node_count; i++) {
         const struct node *n = &s->nodes[i];
         uint64_t node_ms = n->up ? raft_deadline_ms(&n->raft) : n->restart_ms;
@@ -793,8 +723,8 @@ static void run_until(struct sim *s, uint64_t end_ms)
         if (next_ms > end_ms) break;
         if (next_ms > s->now_ms) s->now_ms = next_ms;
 
-        while (s->due_count > 0 && s->dues[0].due_ms <= s->now_ms && s->result.violation == NULL) {
-            struct flight f = take_due(s);
+        while (raft_net_next_ms(&s->net) <= s->now_ms && s->result.violation == NULL) {
+            struct flight f = raft_net_pop(&s->net);
             land(s, &f);
         }
         for (uint32_t i = 0; i < s->node_count && s->result.violation == NULL; i++) turn_node(s, i);
@@ -815,7 +745,7 @@ static bool has_converged(const struct sim *s, uint32_t leader)
 {
     const struct raft *r = &s->nodes[leader].raft;
     const struct raft_members *members = raft_members(r);
-    if (r->commit_index != r->trail.last_index) return false;
+    if (r->commit_index != r->terms.last_index) return false;
     for (uint32_t i = 0; i < members->count; i++) {
         const struct node *n = &s->nodes[place_of(members->items[i].id)];
         if (!n->up || n->applied != r->commit_index) return false;
@@ -836,15 +766,15 @@ static void run_liveness_phase(struct sim *s)
 
     uint32_t leader = find_leader(s);
     if (leader == NODES_MAX) {
-        violate(s, "nobody leads although nothing fails");
+        violate(s, "no leader is elected after the faults end");
     } else if (s->committed_last == committed && committed < LOG_MAX - LOG_SLACK) {
-        violate(s, "nothing is committed although nothing fails");
+        violate(s, "nothing is committed after the faults end");
     } else if (!has_converged(s, leader)) {
-        violate(s, "members do not converge although nothing fails");
+        violate(s, "members do not converge after the faults end");
     }
 }
 
-/* Pre-vote (thesis §9.6): a node that was cut off and comes back deposes nobody. */
+/* Pre-vote (thesis §9.6): an isolated node that rejoins does not depose the leader. */
 static void run_stability_phase(struct sim *s)
 {
     uint32_t leader = find_leader(s);
@@ -895,7 +825,7 @@ struct raft_sim_result raft_sim_run(const struct raft_sim_options *options)
     s->faults = true;
     draw_profile(s);
     CHECK(s->node_count <= NODES_MAX);
-    for (uint32_t i = 0; i < FLIGHTS_MAX; i++) s->free_slots[s->free_count++] = i;
+    raft_net_init(&s->net);
 
     /* Set 0 is none, set 1 that of the birth: spare nodes know of it, and are not in it. */
     s->set_count = 2;
@@ -903,8 +833,8 @@ struct raft_sim_result raft_sim_run(const struct raft_sim_options *options)
     for (uint32_t i = 0; i < s->node_count; i++) {
         s->nodes[i].disk_id[0] = (uint8_t)(i + 1);
         struct raft_member member = member_of(s, i, true);
-        s->nodes[i].vouched = i + spares < s->node_count;
-        if (s->nodes[i].vouched) CHECK(raft_members_put(&s->sets[1], &member));
+        s->nodes[i].may_vote = i + spares < s->node_count;
+        if (s->nodes[i].may_vote) CHECK(raft_members_put(&s->sets[1], &member));
     }
     for (uint32_t i = 0; i < s->node_count; i++) {
         s->nodes[i].write_due_ms = NEVER;

@@ -1,18 +1,18 @@
-/* raft_sim.h -- Raft clusters in one thread, driven by one seed.
+/* raft_sim.h -- simulates a Raft cluster in one thread, from one seed. test_raft_sim.c and the Raft
+ * canaries call it. Its state is static: one run at a time.
  *
- * The real core over a small shell: disks whose writes take time, a network that loses, doubles,
- * delays and reorders messages and cuts links in one direction. Nodes crash and keep what was
- * durable and some of what was on its way; disks are wiped; members come and go; logs are
- * compacted. The seed draws every rate and size. After the faults follow two quiet phases: one in
- * which the cluster must commit again, one in which a node that was cut off must not disturb the
- * others.
+ * The production core runs in a small shell. Disk writes take time. The network loses, duplicates,
+ * delays and reorders messages, and blocks links in one direction. A crash keeps the durable writes
+ * and some pending ones. Disks are wiped, membership changes, and logs are compacted. The seed
+ * determines every rate and size. Two phases follow the faults: the cluster must commit again, and
+ * then an isolated node must rejoin without disruption.
  *
- * Oracles stand outside the core and see all nodes:
- *   one leader per term                   no two logs disagree where index and term are equal
- *   a leader has all that was committed   what is committed is on the disks of a majority
- *   a committed entry never changes       equal state at equal index, also after a snapshot
+ * The oracles inspect all nodes:
+ *   one leader per term                  logs match where index and term are equal
+ *   a leader has all committed entries   committed entries are durable on a majority
+ *   a committed entry never changes      equal state at equal index, also after a snapshot
  *
- * The same seed gives the same history. To replay a failure, run raft_sim_run() with its options.
+ * The same seed gives the same history. To replay a failure, call raft_sim_run() with its options.
  */
 #ifndef TESTS_SIM_RAFT_SIM_H
 #define TESTS_SIM_RAFT_SIM_H
@@ -29,10 +29,10 @@ struct raft_sim_options {
 };
 
 struct raft_sim_result {
-    const char *violation; /* NULL if every oracle was content. */
+    const char *violation; /* NULL: none. */
     uint64_t history_hash; /* Two runs of one seed must agree on it. */
     uint64_t steps;
-    /* That something happened. */
+    /* Coverage counters, from here on. */
     uint64_t leaders;
     uint64_t commits;
     uint64_t crashes;

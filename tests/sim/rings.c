@@ -20,7 +20,7 @@ static void check(struct rings *rings, struct cluster_node *n, const struct ring
     rings->decisions += out.decisions;
     rings->checkpoints += out.checkpoints;
     if (rc == 0 && out.differences == 0) return;
-    sim_violation(n->cluster->sim, "[ring] of %s: %s", sim_node_name(n->node),
+    sim_violation(n->cluster->sim, "[ring] event ring of %s: %s", sim_node_name(n->node),
                   rc != 0 ? why : out.first_difference);
 }
 

@@ -1,5 +1,5 @@
-/* rings.h -- [ring] The last events of every node, carried out again by the same cores, are decided
- * as they were: nothing but what is recorded enters the cores, and all of it is recorded. */
+/* rings.h -- the [ring] oracle, called by run.c. It replays each node's event ring and expects the
+ * same decisions. This shows that the ring records every input of the cores. */
 #ifndef TESTS_SIM_RINGS_H
 #define TESTS_SIM_RINGS_H
 
@@ -11,7 +11,7 @@ struct rings {
     uint64_t checkpoints;
 };
 
-/* Those of the processes that run now. */
+/* Checks the running processes. */
 void rings_check(struct rings *rings, struct cluster *cluster);
 
 #endif

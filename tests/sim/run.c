@@ -7,11 +7,11 @@
 #include "broker/state.h"
 #include "common/check.h"
 #include "tests/sim/clients.h"
+#include "tests/sim/failure_report.h"
+#include "tests/sim/final_check.h"
+#include "tests/sim/full_disk.h"
 #include "tests/sim/nemesis.h"
 #include "tests/sim/rings.h"
-#include "tests/sim/room.h"
-#include "tests/sim/story.h"
-#include "tests/sim/verdict.h"
 
 #define CLIENTS_MAX 16
 #define START_MAX_MS 60000u
@@ -20,7 +20,7 @@
 #define FULL_MAX_MS 60000u
 #define FULL_BEGINS_MS 2000u
 #define STEP_MS 50u
-#define NEWS_US 5000000u /* How long it may take until a node hears from its disk. */
+#define HALT_GRACE_US 5000000u /* The longest delay until a node notices a disk error. */
 
 struct run {
     struct cluster cluster;
@@ -34,10 +34,10 @@ struct run {
     struct client *consumers[CLIENTS_MAX];
     uint32_t member_count;
     struct client *members[CLIENTS_MAX];
-    struct groups_note groups;
+    struct group_history groups;
     struct rings rings;
     /* Of the liveness phase. */
-    struct room room;
+    struct full_disk full_disk;
     bool is_settled;
     int64_t settled_ends[256]; /* By part: what was committed when the cluster had converged. */
     char waits_for[256];
@@ -64,10 +64,11 @@ static void on_down(void *arg, struct sim_node *node, const char *why)
     /* A disk that fails ends the node, and a controller that cannot write its log; and a new disk
      * that is full from the beginning. */
     const struct cluster_node *n = cluster_node_of(&r->cluster, node);
-    bool had_no_room = n != NULL && strstr(why, "no space left") != NULL &&
-                       (!n->is_broker || strstr(why, "the folder cannot be made") != NULL);
+    bool was_disk_full = n != NULL && strstr(why, "no space left") != NULL &&
+                         (!n->is_broker || strstr(why, "the directory cannot be created") != NULL);
     if (n != NULL && n->is_broken) is_meant = true;
-    if (had_no_room && sim_now_us(r->cluster.sim) < n->full_until_us + NEWS_US) is_meant = true;
+    if (was_disk_full && sim_now_us(r->cluster.sim) < n->full_until_us + HALT_GRACE_US)
+        is_meant = true;
     if (is_meant || sim_violated(r->cluster.sim) != NULL) return;
     sim_violation(r->cluster.sim, "[halt] %s halts: %s", sim_node_name(node), why);
 }
@@ -101,24 +102,24 @@ static bool are_images_equal(struct run *r, const struct controller *active)
     return true;
 }
 
-static bool are_partitions_whole(struct run *r, const struct meta_image *image)
+static bool are_partitions_healthy(struct run *r, const struct meta_image *image)
 {
     for (const struct meta_topic *t = image->topics_by_name; t != NULL; t = t->by_name.next) {
         for (uint32_t i = 0; i < t->partition_count; i++) {
             const struct meta_partition *p = &t->partitions[i];
             if (p->leader == META_NOBODY) return waits(r, "%s-%u has no leader", t->name, i);
             if (p->isr.count < p->replicas.count)
-                return waits(r, "of %s-%u %u of %u replicas are in sync", t->name, i, p->isr.count,
+                return waits(r, "%s-%u has %u of %u replicas in sync", t->name, i, p->isr.count,
                              p->replicas.count);
         }
     }
     return true;
 }
 
-static bool is_structure_whole(struct run *r)
+static bool is_structure_valid(struct run *r)
 {
     const struct controller *active = cluster_active(&r->cluster);
-    if (active == NULL) return waits(r, "no controller leads");
+    if (active == NULL) return waits(r, "there is no active controller");
     const struct meta_image *image = controller_image(active);
     for (uint32_t i = 0; i < r->cluster.options.broker_count; i++) {
         const struct meta_broker *b = meta_broker_find(image, (int32_t)i + 1);
@@ -126,23 +127,23 @@ static bool is_structure_whole(struct run *r)
     }
     for (uint32_t i = 0; i < image->voter_count; i++) {
         const struct meta_image_voter *v = &image->voters[i];
-        if (v->is_learner) return waits(r, "controller %u learns", v->id);
+        if (v->is_learner) return waits(r, "controller %u is a learner", v->id);
     }
     if (image->voter_count > 0 && image->voter_count < r->cluster.options.controller_count)
         return waits(r, "%u controllers are in the quorum", image->voter_count);
-    return are_partitions_whole(r, image) && are_images_equal(r, active);
+    return are_partitions_healthy(r, image) && are_images_equal(r, active);
 }
 
 /* Topics that come and go, and the brokers' own, are not waited for. */
-static bool is_waited_for(const struct history *h, const struct part_note *p)
+static bool is_waited_for(const struct history *h, const struct part_info *p)
 {
-    const struct topic_note *t = &h->topics[p->topic];
+    const struct topic_info *t = &h->topics[p->topic];
     return t->name[0] != 'v' && !topic_is_internal(t);
 }
 
 /* A group of the consumer protocol has all partitions that its topic has by now; members of the
  * classic one share out those that it was made with. */
-static uint32_t shares_of(struct run *r, uint32_t group)
+static uint32_t assignment_of(struct run *r, uint32_t group)
 {
     const struct controller *active = cluster_active(&r->cluster);
     const struct meta_topic *t =
@@ -155,22 +156,23 @@ static uint32_t shares_of(struct run *r, uint32_t group)
 static bool are_groups_stable(struct run *r)
 {
     for (uint32_t g = 0; g < r->cluster.options.group_count; g++) {
-        uint32_t shares = 0;
+        uint32_t assigned = 0;
         int32_t first = -1;
         for (uint32_t i = 0; i < r->member_count; i++) {
             int32_t generation = -1;
             uint32_t count = 0;
-            if (member_group(r->members[i]) != g || member_is_retired(r->members[i])) continue;
+            if (member_group(r->members[i]) != g || member_is_stopped(r->members[i])) continue;
             if (!member_is_stable(r->members[i], &generation, &count))
                 return waits(r, "%s of g%u is not stable", r->members[i]->name, g);
             if (first >= 0 && generation != first)
                 return waits(r, "members of g%u are in generations %d and %d", g, first,
                              generation);
             first = generation;
-            shares += count;
+            assigned += count;
         }
-        if (shares != shares_of(r, g))
-            return waits(r, "members of g%u have %u of %u shares", g, shares, shares_of(r, g));
+        if (assigned != assignment_of(r, g))
+            return waits(r, "members of g%u own %u of %u partitions", g, assigned,
+                         assignment_of(r, g));
     }
     return true;
 }
@@ -179,18 +181,18 @@ static bool are_groups_stable(struct run *r)
 static bool is_progress_made(struct run *r)
 {
     for (uint32_t i = 0; i < r->history.part_count && i < 256; i++) {
-        const struct part_note *p = &r->history.parts[i];
+        const struct part_info *p = &r->history.parts[i];
         if (!is_waited_for(&r->history, p)) continue;
         if (p->committed_end <= r->settled_ends[i])
-            return waits(r, "%s takes no record", history_part_name(&r->history, i));
+            return waits(r, "%s accepts no records", history_part_name(&r->history, i));
     }
     if (r->history.acked < r->cluster.options.acked_min)
         return waits(r, "only %llu records are acknowledged", (unsigned long long)r->history.acked);
     return true;
 }
 
-/* Of a topic that there is: what a deleted one has left behind nobody looks at, also where another
- * has its name now. */
+/* Only existing topics count. Deleted replicas are not scrubbed, even if a same-name topic
+ * exists. */
 static const struct cluster_corruption *find_corruption(const struct run *r)
 {
     for (uint32_t i = 0; i < r->cluster.corruption_count; i++) {
@@ -203,7 +205,7 @@ static const struct cluster_corruption *find_corruption(const struct run *r)
 static bool has_converged(struct run *r)
 {
     if (!r->is_settled) {
-        if (!is_structure_whole(r)) return false;
+        if (!is_structure_valid(r)) return false;
         r->is_settled = true;
         for (uint32_t i = 0; i < r->history.part_count && i < 256; i++) {
             r->settled_ends[i] = r->history.parts[i].committed_end;
@@ -211,22 +213,22 @@ static bool has_converged(struct run *r)
     }
     const struct cluster_corruption *corruption = find_corruption(r);
     if (corruption != NULL)
-        return waits(r, "a bit in %s of %s is wrong still", corruption->path,
+        return waits(r, "%s on %s is still corrupt", corruption->path,
                      sim_node_name(r->cluster.brokers[corruption->broker].node));
     return is_progress_made(r) && are_groups_stable(r);
 }
 
-static bool is_full_disk_no_matter(struct run *r)
+static bool has_failed_over(struct run *r)
 {
-    int32_t part = room_lacking(&r->room);
+    int32_t part = full_disk_stalled_part(&r->full_disk);
     return part < 0 ||
-           waits(r, "%s takes no record", history_part_name(&r->history, (uint32_t)part));
+           waits(r, "%s accepts no records", history_part_name(&r->history, (uint32_t)part));
 }
 
 static bool have_readers_arrived(struct run *r)
 {
     for (uint32_t i = 0; i < r->history.part_count; i++) {
-        const struct part_note *p = &r->history.parts[i];
+        const struct part_info *p = &r->history.parts[i];
         if (!is_waited_for(&r->history, p)) continue;
         for (uint32_t k = 0; k < r->consumer_count; k++) {
             if (consumer_position(r->consumers[k], i) >= p->committed_end) continue;
@@ -244,7 +246,7 @@ static bool is_drained(struct run *r)
     for (uint32_t i = 0; i < r->producer_count; i++) {
         if (!producer_is_idle(r->producers[i])) return waits(r, "producer-%u is not done", i + 1);
     }
-    return is_structure_whole(r) && have_readers_arrived(r);
+    return is_structure_valid(r) && have_readers_arrived(r);
 }
 
 /* Runs until it is so. False: a violation, or it took too long, which is one. */
@@ -285,7 +287,7 @@ static void open_members(struct run *r)
 
 static bool has_started(struct run *r)
 {
-    if (!admin_is_ready(r->admin)) return waits(r, "the topics are not made");
+    if (!admin_is_ready(r->admin)) return waits(r, "the topics have not been created");
     return r->history.acked > 0 || waits(r, "nothing was acknowledged");
 }
 
@@ -302,18 +304,18 @@ static bool safety(struct run *r)
     }
 }
 
-/* [room] One broker's disk is full, and nothing else is wrong. */
+/* One broker's disk is full, and there is no other fault. */
 static bool full_disk(struct run *r)
 {
     const struct controller *active = cluster_active(&r->cluster);
     if (r->cluster.options.disk_pause_ms == 0 || active == NULL) return true;
-    if (!room_fill(&r->room, &r->cluster, &r->history, controller_image(active))) return true;
+    if (!full_disk_begin(&r->full_disk, &r->cluster, &r->history, controller_image(active)))
+        return true;
 
     if (!sim_run_for_ms(r->cluster.sim, FULL_BEGINS_MS)) return false;
-    room_note_ends(&r->room);
-    bool is_healthy =
-        run_until(r, is_full_disk_no_matter, FULL_MAX_MS, "to do without a full disk");
-    room_free(&r->room);
+    full_disk_record_offsets(&r->full_disk);
+    bool is_healthy = run_until(r, has_failed_over, FULL_MAX_MS, "failover from a full disk");
+    full_disk_end(&r->full_disk);
     return is_healthy;
 }
 
@@ -326,22 +328,22 @@ static bool liveness(struct run *r)
     for (uint32_t i = 0; i < r->producer_count; i++) r->producers[i]->is_slow = is_slow;
     for (uint32_t i = 0; i < r->consumer_count; i++) r->consumers[i]->is_slow = true;
     for (uint32_t i = 0; i < r->member_count; i++) r->members[i]->is_slow = true;
-    if (!run_until(r, has_converged, CONVERGE_MAX_MS, "to converge")) return false;
+    if (!run_until(r, has_converged, CONVERGE_MAX_MS, "convergence")) return false;
     if (!full_disk(r)) return false;
     for (uint32_t i = 0; i < r->producer_count; i++) r->producers[i]->is_quiet = true;
-    return run_until(r, is_drained, DRAIN_MAX_MS, "to drain");
+    return run_until(r, is_drained, DRAIN_MAX_MS, "draining");
 }
 
 static void run_phases(struct run *r)
 {
     cluster_start_all(&r->cluster);
     open_clients(r);
-    if (!run_until(r, has_started, START_MAX_MS, "to start")) return;
+    if (!run_until(r, has_started, START_MAX_MS, "startup")) return;
     open_members(r);
     if (!safety(r)) return;
     rings_check(&r->rings, &r->cluster);
     if (!liveness(r)) return;
-    verdict(&r->cluster, &r->history, &r->oracles, &r->nemesis);
+    final_check(&r->cluster, &r->history, &r->oracles, &r->nemesis);
     rings_check(&r->rings, &r->cluster);
 }
 
@@ -354,7 +356,7 @@ static struct run_result result_of(struct run *r)
         .sent0 = r->history.acked_by[0],
         .acked1 = r->history.acked_by[1],
         .acked = r->history.acked,
-        .given_up = r->history.given_up,
+        .abandoned = r->history.abandoned,
         .read = r->history.read,
         .lost_explained = r->history.lost_explained,
         .leader_changes = r->history.leader_changes,
@@ -363,7 +365,7 @@ static struct run_result result_of(struct run *r)
         .world = *sim_counts(r->cluster.sim),
     };
     memcpy(out.faults, r->nemesis.done, sizeof out.faults);
-    memcpy(out.deeds, admin_deeds(r->admin), sizeof out.deeds);
+    memcpy(out.actions, admin_actions(r->admin), sizeof out.actions);
     const char *violation = sim_violated(r->cluster.sim);
     if (violation != NULL) (void)snprintf(out.violation, sizeof out.violation, "%s", violation);
     return out;
@@ -376,7 +378,7 @@ static void close_run(struct run *r)
     for (uint32_t i = 0; i < r->producer_count; i++) client_close(r->producers[i]);
     for (uint32_t i = 0; i < r->consumer_count; i++) client_close(r->consumers[i]);
     for (uint32_t i = 0; i < r->member_count; i++) client_close(r->members[i]);
-    groups_note_close(&r->groups);
+    group_history_close(&r->groups);
     nemesis_close(&r->nemesis);
     oracles_close(&r->oracles);
     history_close(&r->history);
@@ -389,15 +391,15 @@ static void print_clients(const struct run *r, FILE *out)
     for (uint32_t i = 0; i < r->producer_count; i++) producer_print(r->producers[i], out);
     for (uint32_t i = 0; i < r->consumer_count; i++) consumer_print(r->consumers[i], out);
     for (uint32_t i = 0; i < r->member_count; i++) member_print(r->members[i], out);
-    if (r->member_count > 0) groups_note_print(&r->groups, out);
+    if (r->member_count > 0) group_history_print(&r->groups, out);
     admin_print(r->admin, out);
 }
 
-static void tell(struct run *r, const char *violation, FILE *logs, FILE *story)
+static void print_failure(struct run *r, const char *violation, FILE *logs, FILE *failure_report)
 {
-    struct story of = {.oracles = &r->oracles, .nemesis = &r->nemesis};
+    struct failure_report of = {.oracles = &r->oracles, .nemesis = &r->nemesis};
     if (logs != NULL) sim_print_logs(r->cluster.sim, logs);
-    if (story != NULL) story_tell(&of, violation, story);
+    if (failure_report != NULL) failure_report_print(&of, violation, failure_report);
 }
 
 struct run_result run_seed(const struct cluster_options *options, const struct run_print *print)
@@ -417,15 +419,16 @@ struct run_result run_seed(const struct cluster_options *options, const struct r
     run_phases(r);
     struct run_result result = result_of(r);
     if (out != NULL) print_clients(r, out);
-    if (result.violation[0] != '\0') tell(r, result.violation, print->logs, print->story);
+    if (result.violation[0] != '\0')
+        print_failure(r, result.violation, print->logs, print->failure_report);
     close_run(r);
     return result;
 }
 
-void run_report_crash(char *violation, size_t size, FILE *logs, FILE *story)
+void run_report_crash(char *violation, size_t size, FILE *logs, FILE *failure_report)
 {
     const char *who = current == NULL ? NULL : sim_in_turn(current->cluster.sim);
     (void)snprintf(violation, size, "[crash] the program under test has crashed%s%s; see above",
                    who == NULL ? "" : " in a turn of ", who == NULL ? "" : who);
-    if (current != NULL) tell(current, violation, logs, story);
+    if (current != NULL) print_failure(current, violation, logs, failure_report);
 }

@@ -1,6 +1,5 @@
-/* run.h -- one run: a cluster, its clients, a safety phase in which anything breaks, a liveness
- * phase in which nothing does and everything must converge, and the judgement over what was
- * promised. */
+/* run.h -- runs one seed, for main.c. A run owns a cluster and its clients. It has a safety phase
+ * with faults, a liveness phase in which the cluster must converge, and a final check. */
 #ifndef TESTS_SIM_RUN_H
 #define TESTS_SIM_RUN_H
 
@@ -18,27 +17,27 @@ struct run_result {
     uint64_t sent0;  /* Records sent with acks=0, */
     uint64_t acked1; /* acknowledged with acks=1, */
     uint64_t acked;  /* with acks=1 or all. */
-    uint64_t given_up;
+    uint64_t abandoned;
     uint64_t read;
     uint64_t lost_explained;
     uint64_t leader_changes;
     uint64_t terms;
     uint64_t decisions;
     uint64_t faults[FAULT_KIND_COUNT];
-    uint64_t deeds[DEED_COUNT]; /* Of the admin. */
+    uint64_t actions[ACTION_COUNT]; /* Of the admin. */
     struct sim_counts world;
 };
 
-/* What is said beside the result; NULL: nothing of that. */
+/* Output streams; NULL disables one. */
 struct run_print {
-    FILE *out;   /* Options, and what each client made of it. */
+    FILE *out;   /* Options and client statistics. */
     FILE *logs;  /* The last lines of every node, if it fails. */
-    FILE *story; /* What happened, if it fails (story.h). */
+    FILE *failure_report; /* The failure report (failure_report.h). */
 };
 
 struct run_result run_seed(const struct cluster_options *options, const struct run_print *print);
 
-/* The program under test has crashed in the run: says so in `violation`, and tells the story. */
-void run_report_crash(char *violation, size_t size, FILE *logs, FILE *story);
+/* Called when the code under test crashes: sets `violation` and prints the failure report. */
+void run_report_crash(char *violation, size_t size, FILE *logs, FILE *failure_report);
 
 #endif

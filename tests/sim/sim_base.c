@@ -1,4 +1,4 @@
-/* The heap, the trace, the logs, links, and what the harness asks of the world as a whole. */
+/* The event heap, the trace, logs, links, and the harness's world-level calls. */
 #include "tests/sim/sim_world.h"
 
 #include <stdarg.h>
@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "common/check.h"
-#include "tests/sim/sim_inside.h"
+#include "tests/sim/sim_internal.h"
 
 /* ---- The heap. ---- */
 
@@ -214,8 +214,8 @@ void sim_http_get(struct sim_node *node, const char *path,
         const struct sim_listener *l = &node->host->listeners[i];
         if (l->node == node && l->is_http && !l->is_dying) listener = l;
     }
-    uint32_t room = sizeof node->https / sizeof node->https[0];
-    if (node->state == SIM_DOWN || listener == NULL || node->http_count == room) {
+    uint32_t capacity = sizeof node->https / sizeof node->https[0];
+    if (node->state == SIM_DOWN || listener == NULL || node->http_count == capacity) {
         done(arg, 0, (struct slice){0});
         return;
     }
@@ -226,12 +226,12 @@ void sim_http_get(struct sim_node *node, const char *path,
     sim_actor_event(&node->actors[listener->actor], &event);
 }
 
-void sim_http_answer_op(struct env *env, uint64_t http_id, int status, const char *content_type,
-                        struct slice body)
+void sim_http_respond_op(struct env *env, uint64_t http_id, int status, const char *content_type,
+                         struct slice body)
 {
     struct sim_node *node = ((struct sim_actor *)env)->node;
     CHECK(content_type != NULL);
-    if (node->is_deaf) return;
+    if (node->ignores_calls) return;
 
     for (uint32_t i = 0; i < node->http_count; i++) {
         if (node->https[i].id != http_id) continue;

@@ -371,7 +371,7 @@ int sim_disk_rename(struct sim_disk *disk, const char *from, const char *to)
     return 0;
 }
 
-/* Writes at most size_max bytes of what is given: a call that is cut short by a crash. */
+/* Writes at most size_max bytes, to simulate a write that a crash interrupts. */
 int sim_disk_write(struct sim_disk *disk, struct sim_inode *inode, const struct iovec *iov,
                    int iov_count, uint64_t at, uint64_t size_max)
 {
@@ -588,7 +588,7 @@ struct sim_cut_result sim_disk_power_cut(struct sim_disk *disk, struct prng *prn
     result.names_dropped = cut_names(disk, prng, mode);
     for (uint32_t i = 0; i < disk->dirty_count; i++) {
         struct sim_inode *inode = disk->dirty[i];
-        /* One cut may leave one file whole and another one torn. */
+        /* A power cut may leave one file complete and another torn. */
         enum cut_mode own = mode;
         if (mode == CUT_SCATTER) own = (enum cut_mode)prng_range(prng, 0, CUT_MODES - 1);
         result.files_torn += cut_file(disk, inode, prng, own);

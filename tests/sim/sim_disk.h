@@ -1,4 +1,5 @@
-/* sim_disk.h -- a disk under a page cache, in memory. Knows what a power cut may leave behind.
+/* sim_disk.h -- an in-memory disk with a page cache, which models data loss in a power cut. Each
+ * simulated host owns one; sim_fs.c performs file operations on it.
  *
  * Every file has the bytes that a read sees, and enough of the old ones to go back to what was
  * synced last. Every change of a name is in a list until a sync of its directory makes it durable.
@@ -9,7 +10,7 @@
  *   (2) If size < durable_size, every sector of [size, durable_size) is in `undo`.
  *   (3) A change of names persists only if all earlier ones that touch the same names do.
  *   (4) Of a sector that was written twice since the sync, the first version is never left behind.
- *       (Real disks may; nothing that reads our files can tell, since it must expect either.)
+ *       (Real disks may keep it; readers of the files must expect either version anyway.)
  */
 #ifndef TESTS_SIM_SIM_DISK_H
 #define TESTS_SIM_SIM_DISK_H
@@ -29,7 +30,7 @@ struct sim_inode;
 
 struct sim_name {
     char *name;
-    struct sim_inode *inode; /* Counted. */
+    struct sim_inode *inode; /* Holds a reference. */
 };
 
 /* In byte order of the names. */
@@ -80,7 +81,7 @@ struct sim_disk {
     struct sim_change *changes; /* Not durable yet, in the order they were made. */
     uint32_t change_count;
     uint32_t change_capacity;
-    struct sim_inode **dirty; /* Counted. Perhaps clean by now. */
+    struct sim_inode **dirty; /* Holds references. Some may be clean by now. */
     uint32_t dirty_count;
     uint32_t dirty_capacity;
     uint64_t used_bytes;
@@ -98,7 +99,7 @@ void sim_disk_close(struct sim_disk *disk);
 struct sim_inode *sim_inode_ref(struct sim_inode *inode);
 void sim_inode_unref(struct sim_disk *disk, struct sim_inode *inode);
 
-/* The inode at a path, not counted; NULL: there is none. */
+/* The inode at a path, without a new reference, or NULL. */
 struct sim_inode *sim_disk_find(struct sim_disk *disk, const char *path);
 /* The directory that holds the last name of the path, and that name. NULL: there is no such
  * directory. */

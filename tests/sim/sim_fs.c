@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "common/check.h"
-#include "tests/sim/sim_inside.h"
+#include "tests/sim/sim_internal.h"
 
 static struct sim_fs *fs_of(struct fs *fs)
 {
@@ -297,7 +297,7 @@ static int op_list(struct fs *base, const char *path,
     if (!dir->is_dir) return -ERR_INVALID;
 
     uint32_t count = dir->now.count;
-    /* Oracles look often, and only look. */
+    /* Oracles read often and never write. */
     for (uint32_t i = 0; fs->is_outside && i < count; i++) {
         const struct sim_name *name = &dir->now.at[i];
         visit(arg, &(struct fs_entry){.name = name->name,
@@ -429,7 +429,7 @@ int sim_read_now_op(struct env *env, struct file *file, void *to, size_t size, u
     struct sim_node *node = ((struct sim_actor *)env)->node;
     const struct sim_open_file *open = open_of(&node->fs, file);
     struct sim *sim = node->sim;
-    if (node->is_deaf) return -ERR_AGAIN;
+    if (node->ignores_calls) return -ERR_AGAIN;
     if (sim_chance(&sim->disk, sim->options.read_again_ppm)) {
         sim->counts.read_agains++;
         return -ERR_AGAIN;

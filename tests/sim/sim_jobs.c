@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "common/check.h"
-#include "tests/sim/sim_inside.h"
+#include "tests/sim/sim_internal.h"
 
 static struct sim_actor *actor_of(struct env *env)
 {
@@ -58,7 +58,7 @@ void sim_submit_op(struct env *env, struct job *job)
     struct sim_actor *actor = actor_of(env);
     struct sim_node *node = actor->node;
     CHECK(job->run != NULL);
-    if (node->is_deaf) return;
+    if (node->ignores_calls) return;
 
     struct sim_lane *lane = lane_of(node, job->lane);
     struct sim_work *work = calloc(1, sizeof *work);
@@ -129,10 +129,10 @@ void sim_lanes_drop(struct sim_node *node, bool may_run)
         struct sim_lane *lane = node->lanes[i];
         struct sim_work *work = lane->first;
         if (work != NULL && may_run && prng_chance(&sim->disk, 1, 2)) {
-            bool is_whole = prng_chance(&sim->disk, 1, 3);
-            node->fs.calls_left = is_whole ? -1 : (int64_t)prng_range(&sim->disk, 1, 6);
+            bool is_complete = prng_chance(&sim->disk, 1, 3);
+            node->fs.calls_left = is_complete ? -1 : (int64_t)prng_range(&sim->disk, 1, 6);
             work->job->run(&node->fs.fs, work->job);
-            if (!is_whole) sim->counts.jobs_torn++;
+            if (!is_complete) sim->counts.jobs_torn++;
         }
         while (lane->first != NULL) {
             work = lane->first;
@@ -155,7 +155,7 @@ static void post_to(struct sim_actor *from, uint32_t to, struct post *post)
 {
     struct sim_node *node = from->node;
     CHECK(to < node->actor_count);
-    if (node->is_deaf) return;
+    if (node->ignores_calls) return;
 
     uint64_t at = sim_actor_now(from) + sim_draw(&node->sim->sched, node->sim->options.post_delay);
     uint64_t *last = &node->post_at_us[from->env.actor][to];

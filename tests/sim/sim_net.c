@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "common/check.h"
-#include "tests/sim/sim_inside.h"
+#include "tests/sim/sim_internal.h"
 
 #define DIAL_TIMEOUT_MS 1000u
 #define SYN_AGAIN_US 1000000u /* Linux sends its first SYN again after a second. */
@@ -49,7 +49,7 @@ int sim_listen_op(struct env *env, const struct env_endpoint *at)
     struct sim_actor *actor = actor_of(env);
     struct sim_node *node = actor->node;
     struct sim_host *host = node->host;
-    if (node->is_deaf) return 0;
+    if (node->ignores_calls) return 0;
     bool is_any =
         at->host[0] == '\0' || strcmp(at->host, "0.0.0.0") == 0 || strcmp(at->host, "::") == 0;
     if (!is_any && host_of_name(node->sim, host, at->host) != host) return -ERR_ABSENT;
@@ -66,7 +66,7 @@ int sim_listen_op(struct env *env, const struct env_endpoint *at)
                               .actor = env->actor,
                               .tag = at->tag,
                               .frame_max_bytes = at->frame_max_bytes,
-                              .first_alone = at->first_alone,
+                              .pause_after_first = at->pause_after_first,
                               .port = at->port,
                               .is_http = at->is_http,
                               .is_loopback = !is_any && is_loopback(at->host)};
@@ -127,7 +127,7 @@ uint64_t sim_dial_op(struct env *env, const struct env_endpoint *to)
     struct sim_conn *conn = conn_new(sim);
     struct sim_host *from = actor->node->host;
     uint64_t id = conn->number * 2;
-    if (actor->node->is_deaf) {
+    if (actor->node->ignores_calls) {
         sim_conn_maybe_free(conn);
         return id;
     }
@@ -169,7 +169,7 @@ static void conn_accepted(struct sim_conn *conn, const struct sim_listener *list
                                      .actor = actor,
                                      .tag = listener->tag,
                                      .frame_max_bytes = listener->frame_max_bytes,
-                                     .first_alone = listener->first_alone};
+                                     .pause_after_first = listener->pause_after_first};
     sim_end_list(&conn->ends[1]);
     sim->counts.accepted++;
     struct env_event event = {
@@ -227,7 +227,7 @@ static void on_dial_failed(struct sim_conn *conn, enum env_reason reason)
     if (end->state != END_DIALING) return;
 
     if (reason == ENV_REASON_REFUSED) conn->sim->counts.refused++;
-    if (reason == ENV_REASON_SILENT) conn->sim->counts.silent++;
+    if (reason == ENV_REASON_TIMEOUT) conn->sim->counts.silent++;
     /* If the other side has accepted after all, it learns that nobody is here. */
     sim_pipe_clear(&conn->pipes[0]);
     sim_pipe_finish(&conn->pipes[0], ENV_REASON_RESET, conn->sim->now_us);
@@ -256,7 +256,7 @@ void sim_on_net_item(struct sim *sim, const struct sim_item *item)
         on_dial_failed(conn, (enum env_reason)item->number);
     } else {
         CHECK(item->kind == ITEM_DIAL_TIMEOUT);
-        on_dial_failed(conn, ENV_REASON_SILENT);
+        on_dial_failed(conn, ENV_REASON_TIMEOUT);
     }
     sim_conn_maybe_free(conn);
 }
@@ -267,7 +267,7 @@ void sim_on_net_item(struct sim *sim, const struct sim_item *item)
 static struct sim_end *end_of(struct sim_actor *actor, uint64_t id)
 {
     struct sim_conn *conn = sim_conn_of(actor->node->sim, id);
-    if (conn == NULL || actor->node->is_deaf) return NULL;
+    if (conn == NULL || actor->node->ignores_calls) return NULL;
 
     struct sim_end *end = &conn->ends[id & 1];
     if (end->state == END_NONE || end->state == END_CLOSED) return NULL;
@@ -287,7 +287,7 @@ static void send_file(struct sim_end *end, struct sim_pipe *pipe, const struct e
     if (got == piece->size) return;
 
     /* The rest of the frame does not exist: sendfile ends, and so must the connection. */
-    sim_world_line(end->actor->node, "a piece of a file lies behind its end: %llu of %llu bytes",
+    sim_world_line(end->actor->node, "a file range exceeds the end of the file: %llu of %llu bytes",
                    (unsigned long long)got, (unsigned long long)piece->size);
     sim_conn_reset(end->conn);
 }
@@ -372,7 +372,7 @@ void sim_close_op(struct env *env, uint64_t conn_id, bool flush_first)
     struct sim_pipe *out = &conn->pipes[conn_id & 1];
     if (end->state != END_GONE) {
         if (!flush_first) sim_pipe_trim(out);
-        /* Unread bytes make the kernel say RST where it would say FIN. */
+        /* With unread bytes, the kernel sends RST instead of FIN. */
         bool is_unread = conn->pipes[1 - (conn_id & 1)].waits_for_reader;
         sim_pipe_finish(out, is_unread ? ENV_REASON_RESET : ENV_REASON_EOF, sim_actor_now(actor));
     }

@@ -1,4 +1,4 @@
-/* The options of the world: calm ones, and ones that a seed draws. */
+/* World options: fault-free defaults, or drawn from a seed. */
 #include "tests/sim/sim_world.h"
 
 struct sim_options sim_options_default(uint64_t seed)

@@ -1,10 +1,10 @@
-/* One direction of a connection: bytes are cut into frames where they are sent, and arrive as whole
- * frames, in order, each after a latency of its own. */
+/* One direction of a connection. The sender splits bytes into frames. Frames arrive complete and in
+ * order, each with its own latency. */
 #include <stdlib.h>
 #include <string.h>
 
 #include "common/check.h"
-#include "tests/sim/sim_inside.h"
+#include "tests/sim/sim_internal.h"
 
 /* Above this no frame can be meant; its bytes are not even collected. */
 #define FRAME_SANE_MAX (512u * 1024 * 1024)
@@ -262,7 +262,7 @@ static bool pipe_begin_frame(struct sim_pipe *pipe, uint64_t left, uint64_t at_u
                     (uint32_t)pipe->head[2] << 8 | pipe->head[3];
     const struct sim_end *to = &pipe->conn->ends[1 - pipe->side];
     bool is_sane = size <= FRAME_SANE_MAX;
-    /* The receiver judges a length when it sees it, long before the frame is complete. */
+    /* The receiver validates the length on arrival, before the frame is complete. */
     if (!is_sane || (left < size && (to->state == END_NONE || size > to->frame_max_bytes))) {
         (void)pipe_push(pipe, SEGMENT_HEAD, 0, at_us);
     }
@@ -289,8 +289,9 @@ void sim_pipe_write(struct sim_pipe *pipe, const uint8_t *bytes, uint64_t size, 
         uint64_t part = pipe->body_size - body->size;
         if (part > (uint64_t)(end - bytes)) part = (uint64_t)(end - bytes);
         if (body->size + part > body->capacity) {
-            uint64_t room = (body->size + part) * 2;
-            body = buf_grow(body, room < pipe->body_size ? (uint32_t)room : pipe->body_size);
+            uint64_t capacity = (body->size + part) * 2;
+            body =
+                buf_grow(body, capacity < pipe->body_size ? (uint32_t)capacity : pipe->body_size);
             pipe->body = body;
         }
         if (part > 0) memcpy(body->data + body->size, bytes, part);
@@ -407,8 +408,8 @@ static void pipe_deliver(struct sim_pipe *pipe, struct sim_segment *segment)
                                         .tag = to->tag,
                                         .buf = segment->buf};
         segment->buf = NULL;
-        if (to->first_alone) to->is_paused = true;
-        to->first_alone = false;
+        if (to->pause_after_first) to->is_paused = true;
+        to->pause_after_first = false;
         conn->sim->counts.frames++;
         sim_actor_event(to->actor, &event);
     }
@@ -439,18 +440,18 @@ void sim_pipe_arrive(struct sim_pipe *pipe)
             return;
         }
         if (!end_is_live(to)) {
-            /* There is no such connection over there: its kernel says so, even after a boot. */
-            bool is_news = pipe->first->kind != SEGMENT_CLOSE;
+            /* The peer has no such connection: its kernel resets it, even after a reboot. */
+            bool has_data = pipe->first->kind != SEGMENT_CLOSE;
             struct sim_pipe *back = &conn->pipes[1 - pipe->side];
             sim_pipe_clear(pipe);
             if (back->is_dead) back->is_finished = false;
             back->is_dead = false;
-            if (is_news && from->is_paused && end_is_live(from)) {
-                /* It does not read what the kernel says; its next write tells it. */
+            if (has_data && from->is_paused && end_is_live(from)) {
+                /* It is not reading; its next write detects the error. */
                 sim_pipe_clear(back);
                 back->is_finished = true;
                 sim_end_gone(from, ENV_REASON_RESET);
-            } else if (is_news) {
+            } else if (has_data) {
                 sim_pipe_finish(back, ENV_REASON_RESET, sim->now_us);
             }
             return;

@@ -4,7 +4,7 @@
 
 #include "common/check.h"
 #include "common/crc32c.h"
-#include "tests/sim/sim_inside.h"
+#include "tests/sim/sim_internal.h"
 
 #define IDLE_TURNS_MAX 10000u
 
@@ -96,7 +96,7 @@ static void node_end(struct sim_node *node, enum end_kind kind, const char *why)
     bool is_power_cut = kind == END_POWER_CUT;
     sim_world_line(node, "ends: %s", why);
     sim_mix(sim, (uint64_t)kind << 32 | node->index);
-    node->is_deaf = true;
+    node->ignores_calls = true;
     node->is_halted = false;
     (void)snprintf(node->why, sizeof node->why, "%s", why);
     sim_lanes_drop(node, kind != END_IN_ORDER);
@@ -126,7 +126,7 @@ void sim_node_power_cut(struct sim_node *node)
     struct sim *sim = node->sim;
     struct sim_host *host = node->host;
     sim->counts.power_cuts++;
-    /* First of all: nobody on this host says a last word. */
+    /* This comes first, so that no process on the host sends anything more. */
     host->is_up = false;
     for (uint32_t i = 0; i < sim->node_count; i++) {
         struct sim_node *other = sim->nodes[i];
@@ -185,7 +185,7 @@ static void after_turn(struct sim_actor *actor, uint64_t deadline_ms, uint32_t e
     bool is_over = deadline_ms <= actor->env.now_ms;
     actor->idle_turns = is_over && event_count == 0 ? actor->idle_turns + 1 : 0;
     if (actor->idle_turns > IDLE_TURNS_MAX) {
-        sim_violation(sim, "%s: actor %u takes turns without end", node->name, actor->env.actor);
+        sim_violation(sim, "%s: actor %u is in a busy loop", node->name, actor->env.actor);
         return;
     }
     actor->deadline_us = ENV_NEVER;
@@ -248,8 +248,9 @@ static uint64_t clock_op(struct env *env)
     struct sim_actor *actor = actor_of(env);
     struct sim_node *node = actor->node;
     struct sim *sim = node->sim;
-    /* A look at the clock is where a stop in the middle of a turn can make a difference. */
-    if (node->is_in_turn && !node->is_deaf && sim_chance(&sim->sched, sim->options.freeze_ppm)) {
+    /* A freeze within a turn matters only where the turn reads the clock. */
+    if (node->is_in_turn && !node->ignores_calls &&
+        sim_chance(&sim->sched, sim->options.freeze_ppm)) {
         actor->ahead_us += sim_draw(&sim->sched, sim->options.freeze);
         sim->counts.freezes++;
     }
@@ -277,10 +278,10 @@ static void draw_op(struct env *env, void *to, size_t size)
 static void halt_op(struct env *env, const char *why)
 {
     struct sim_node *node = actor_of(env)->node;
-    if (node->is_deaf) return;
+    if (node->ignores_calls) return;
 
     node->is_halted = true;
-    node->is_deaf = true;
+    node->ignores_calls = true;
     (void)snprintf(node->why, sizeof node->why, "%s", why);
     /* Asked for while the harness opens it: there is no turn at whose end it could end. */
     if (!node->is_in_turn) sim_actor_wake(actor_of(env), node->sim->now_us);
@@ -303,7 +304,7 @@ static const struct env_ops ops = {
     .frame_max = sim_frame_max_op,
     .local_address = sim_local_address_op,
     .close = sim_close_op,
-    .http_answer = sim_http_answer_op,
+    .http_answer = sim_http_respond_op,
     .submit = sim_submit_op,
     .read_now = sim_read_now_op,
     .file_unref = sim_file_unref_op,
@@ -341,7 +342,7 @@ void sim_node_start(struct sim_node *node, uint32_t actor_count, sim_open_fn *op
     sim->counts.starts++;
     sim_mix(sim, (uint64_t)actor_count << 32 | node->index);
     node->state = SIM_RUNNING;
-    node->is_deaf = false;
+    node->ignores_calls = false;
     node->is_halted = false;
     node->frozen_until_us = 0;
     node->actor_count = actor_count;

@@ -1,19 +1,20 @@
-/* sim_world.h -- a simulated world behind common/env.h: hosts, processes, a network, disks, one
- * seed.
+/* sim_world.h -- the simulated implementation of common/env.h: hosts, processes, a network and
+ * disks. A test harness opens and owns the world.
  *
- * One thread. What happens next is the earliest of a heap of (time, serial) items; nothing ticks.
- * Time is in microseconds since the world began. The same seed and the same calls give the same
- * trace (sim_trace_hash), byte for byte.
+ * Everything runs on one thread. The next event is the earliest item in a heap ordered by (time,
+ * serial). Time is in microseconds since sim_open(). The same seed and the same calls give the same
+ * trace (sim_trace_hash).
  *
  *   sim_open -> sim_node_add ... -> sim_node_start ... -> sim_run_until ... -> sim_close
  *
- * A *node* is a process slot: a name, a host (network identity and disk; nodes of equal host share
- * both) and, while it runs, actors with an env each. The harness makes the production objects in
- * its open function and frees them in close(), which is called when the process has ended for
- * whatever reason, never during one of its turns. In close() only env_file_unref() and env_log()
- * still have an effect. Jobs, posts and open files that were in flight belong to the production
- * objects: the world has dropped every pointer to them when close() is called, and frees files that
- * are still open after it.
+ * A *node* is a process slot. It has a name, a host and, while it runs, actors with one env each.
+ * Nodes on one host share its network identity and disk.
+ *
+ * The harness creates the production objects in its open function and frees them in close(). The
+ * world calls close() when the process has ended for any reason, never during one of its turns.
+ * Only env_file_unref() and env_log() have an effect there. In-flight jobs, posts and open files
+ * belong to the production objects. The world drops its pointers to them before close(), and frees
+ * the files that are still open afterwards.
  */
 #ifndef TESTS_SIM_SIM_WORLD_H
 #define TESTS_SIM_SIM_WORLD_H
@@ -48,9 +49,9 @@ struct sim_options {
     struct sim_range retransmit;
     uint32_t reset_ppm;    /* A send makes the network reset the connection. */
     uint32_t bytes_per_ms; /* Bandwidth of a connection; 0: without bound. */
-    uint32_t window_bytes; /* What the kernels hold; more is queued in the sender's process. */
+    uint32_t window_bytes; /* Kernel buffer size; the sender's process queues the rest. */
     struct sim_range tcp_timeout; /* Unacknowledged data for so long: the connection is reset. */
-    uint32_t heal_reset_ppm;      /* A connection that a cut held up is reset when it heals. */
+    uint32_t heal_reset_ppm;      /* A blocked connection is reset when its link heals. */
 
     struct sim_range turn_delay; /* From an event, or a deadline, to the turn that sees it. */
     uint32_t freeze_ppm;         /* The process stops in the middle of a turn, at env_clock_ms(). */
@@ -75,15 +76,15 @@ struct sim_options {
     void (*on_down)(void *arg, struct sim_node *node, const char *why); /* After close(). */
 };
 
-/* Quick and faultless, except for delays. */
+/* Short delays and no faults. */
 struct sim_options sim_options_default(uint64_t seed);
 
-/* All of it drawn from the seed, faults too. */
+/* Draws all options from the seed, including fault rates. */
 struct sim_options sim_options_draw(uint64_t seed);
 
 void sim_options_print(const struct sim_options *options, FILE *to);
 
-/* How often each thing happened. */
+/* Event counters. */
 /* clang-format off */
 #define SIM_COUNTS(X)                                                                   \
     X(turns) X(events) X(frames) X(dials) X(refused) X(silent) X(accepted)              \
@@ -108,34 +109,35 @@ uint64_t sim_now_us(const struct sim *sim);
 uint64_t sim_trace_hash(const struct sim *sim);
 const struct sim_counts *sim_counts(const struct sim *sim);
 
-/* Mixes a fact of the harness's own into the trace. */
+/* Mixes a value from the harness into the trace hash. */
 void sim_trace(struct sim *sim, uint64_t fact);
 
 /* A generator for the harness's own draws, seeded from the world's seed and `salt`. */
 struct prng sim_prng(const struct sim *sim, uint64_t salt);
 
-/* Does the next thing. False if nothing will ever happen, or there is a violation. */
+/* Runs the next event. Returns false if there is none, or on a violation. */
 bool sim_step(struct sim *sim);
 
-/* Goes on until that time has come, at which sim_now_us() then stands. False on a violation. */
+/* Runs until sim_now_us() equals `time_us`. Returns false on a violation. */
 bool sim_run_until(struct sim *sim, uint64_t time_us);
 bool sim_run_for_ms(struct sim *sim, uint64_t ms);
 
-/* Goes on until done(arg) is true (asked after each step) or the time has come. True if it is. */
+/* Runs until done(arg) is true (checked after each step) or the time limit. Returns true if
+ * done. */
 bool sim_run_while_not(struct sim *sim, bool (*done)(void *arg), void *arg, uint64_t limit_us);
 
-/* Calls the harness at a time: its schedule of faults, its checks. */
+/* Schedules a harness callback, such as a fault or a check. */
 void sim_at(struct sim *sim, uint64_t time_us, void (*call)(void *arg), void *arg);
 
-/* The first violation is kept and ends the run. Oracles call this; so does the world when a node
- * takes turns without end. */
+/* Records the first violation and ends the run. Oracles call it; so does the world when a node is
+ * in a busy loop. */
 void sim_violation(struct sim *sim, const char *format, ...) __attribute__((format(printf, 2, 3)));
 const char *sim_violated(const struct sim *sim); /* NULL if there is none. */
 
 /* The last lines of every node's log, in the order of time. */
 void sim_print_logs(const struct sim *sim, FILE *to);
 
-/* The last `most` of the lines that are wanted. */
+/* Prints the last `most` lines that the filter accepts. */
 typedef bool sim_wants_line(void *arg, const struct sim_node *node, const char *text);
 void sim_print_lines(const struct sim *sim, uint64_t most, sim_wants_line *wants, void *arg,
                      FILE *to);
@@ -158,11 +160,11 @@ enum sim_state { SIM_DOWN, SIM_RUNNING, SIM_PAUSED };
 struct sim_node *sim_node_add(struct sim *sim, const char *name, const char *host);
 void sim_node_start(struct sim_node *node, uint32_t actor_count, sim_open_fn *open, void *arg);
 
-/* SIGKILL. A job that was about to run may still do so, whole or in part. */
+/* SIGKILL. A job that was about to run may still run, completely or in part. */
 void sim_node_kill(struct sim_node *node);
 
-/* The host loses its power: every process on it ends, its peers hear nothing, and what was not
- * synced is lost, kept or torn. The host is down until sim_node_boot() or a start. */
+/* The host loses power. Its processes end, its peers are not notified, and unsynced data is lost,
+ * kept or torn. The host is down until sim_node_boot() or a start. */
 void sim_node_power_cut(struct sim_node *node);
 void sim_node_boot(struct sim_node *node); /* Without a process yet: dials are refused. */
 
@@ -175,14 +177,14 @@ const char *sim_node_name(const struct sim_node *node);
 const char *sim_node_host(const struct sim_node *node);
 struct sim *sim_node_sim(const struct sim_node *node);
 const char *sim_node_why_down(const struct sim_node *node); /* "killed", env_halt()'s reason, ... */
-const char *sim_in_turn(const struct sim *sim); /* Whose turn it is now; NULL: nobody's. */
+const char *sim_in_turn(const struct sim *sim);             /* The node in a turn, or NULL. */
 struct env *sim_node_env(struct sim_node *node, uint32_t actor); /* Of a running process. */
 void *sim_node_process(const struct sim_node *node); /* sim_process.process, NULL if down. */
 
 void sim_node_wall_jump(struct sim_node *node, int64_t ms);
 
-/* Asks the node's HTTP listener. done() is called once: with the answer, or with status 0 if the
- * process ends first or has no listener. `body` is valid until it returns. */
+/* Sends an HTTP request to the node. done() is called once: with the response, or with status 0 if
+ * the process ends first or has no listener. `body` is valid during the call. */
 void sim_http_get(struct sim_node *node, const char *path,
                   void (*done)(void *arg, int status, struct slice body), void *arg);
 
@@ -206,13 +208,13 @@ void sim_set_freeze(struct sim *sim, uint32_t freeze_ppm);
 struct fs *sim_node_fs(struct sim_node *node);
 
 void sim_disk_stall(struct sim_node *node, uint64_t for_us); /* No job runs until then. */
-void sim_disk_limit(struct sim_node *node, uint64_t bytes);  /* Full from there on. */
+void sim_disk_limit(struct sim_node *node, uint64_t bytes);  /* Sets the capacity. */
 uint64_t sim_disk_used(const struct sim_node *node);
 void sim_disk_errors(struct sim_node *node, uint32_t io_error_ppm);
-/* Every call for something at or below the path fails (EIO); NULL: none does any more. */
+/* Every call at or below the path fails with EIO. NULL ends the fault. */
 void sim_disk_break(struct sim_node *node, const char *path);
 void sim_disk_wipe(struct sim_node *node); /* A new disk; the process must be down. */
-/* Turns one bit over, on the disk and in memory. -ERR_ABSENT: no such byte. */
+/* Flips one bit, on disk and in the page cache. -ERR_ABSENT: no such byte. */
 MUST_USE int sim_disk_flip(struct sim_node *node, const char *path, uint64_t at, uint32_t bit);
 
 #endif

@@ -29,9 +29,9 @@ static int16_t send(struct rig *r, int32_t sequence)
 /* Sent while the disk is short of space. */
 static int16_t send_in_vain(struct rig *r, int32_t sequence)
 {
-    r->shards[0]->host.dirs[0].is_short = true;
+    r->shards[0]->host.dirs[0].is_full = true;
     int16_t error = send(r, sequence);
-    r->shards[0]->host.dirs[0].is_short = false;
+    r->shards[0]->host.dirs[0].is_full = false;
     return error;
 }
 

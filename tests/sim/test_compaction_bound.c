@@ -1,13 +1,12 @@
-/* How large a compacted log becomes while it is being written: at every turn at most twice its live
- * data, and the active segment; and after every pass, and every crash, it says of each key what was
- * written last. The rule is the broker's (broker/maintenance/cleaner.c): a closed segment is looked
- * at at once, and a pass begins when more than min.cleanable.dirty.ratio of what can be compacted
- * is new.
+/* The size of a compacted log under writes: at every turn, at most twice the live data plus the
+ * active segment. After every pass and crash, each key has its latest value. The policy is the
+ * broker's (broker/maintenance/cleaner.c): a closed segment is checked immediately, and a pass
+ * starts when the dirty ratio exceeds min.cleanable.dirty.ratio.
  *
- * It holds where segments are small beside the live data (an eighth), the ratio is small enough
- * (0.3), and passes keep up: less than an eighth of the live data is written while one is under
- * way. Before a pass there are live / (1 - ratio), and a segment that has just been closed; a group
- * of segments is there twice while it is swapped. */
+ * The bound holds if segments are small (an eighth of the live data), the ratio is low (0.3), and
+ * less than an eighth of the live data is written during a pass. Before a pass, the size is live /
+ * (1 - ratio) plus one newly closed segment. A group of segments exists twice while it is swapped.
+ */
 #include <criterion/criterion.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -49,7 +48,7 @@ struct rig {
     int64_t updates; /* To be written. */
     uint32_t dirty_part;
     int64_t cleaned, recovery_point, looked;
-    bool is_whole, is_stale;            /* A pass is over: what it left is to be looked at. */
+    bool is_complete, is_stale;         /* A pass has ended: its result needs a check. */
     uint64_t passes, crashes, most_ppm; /* The largest log so far, in parts of what is allowed. */
     char broken[256];
 };
@@ -136,9 +135,9 @@ static void maybe_clean(struct rig *r)
                                    .max_lag_ms = INT64_MAX,
                                    .limit = journal_written(r->j),
                                    .map_bytes = 1 << 20};
-    struct journal_dirt dirt = journal_dirt(r->j, &how);
+    struct journal_cleanable dirt = journal_cleanable(r->j, &how);
     r->looked = base;
-    if (journal_dirt_need(&dirt, r->dirty_part) > 0) (void)journal_clean(r->j, &how);
+    if (journal_clean_priority(&dirt, r->dirty_part) > 0) (void)journal_clean(r->j, &how);
 }
 
 static uint64_t turn(void *actor, const struct env_event *events, uint32_t count)
@@ -146,9 +145,9 @@ static uint64_t turn(void *actor, const struct env_event *events, uint32_t count
     struct rig *r = actor;
     for (uint32_t i = 0; i < count; i++) {
         if (events[i].kind != ENV_JOB_DONE) continue;
-        unsigned news = journal_on_job(r->j, events[i].job);
-        if ((news & JOURNAL_NEWS_OPENED) != 0) rewind_to(&r->ref, journal_assigned(r->j));
-        if ((news & JOURNAL_NEWS_CLEANED) == 0) continue;
+        unsigned flags = journal_on_job(r->j, events[i].job);
+        if ((flags & JOURNAL_EVENT_OPENED) != 0) rewind_to(&r->ref, journal_assigned(r->j));
+        if ((flags & JOURNAL_EVENT_CLEANED) == 0) continue;
         r->passes++;
         r->is_stale = true;
         r->looked = -1;
@@ -185,7 +184,7 @@ static void open_process(void *arg, struct sim_node *node, struct env *const *en
         .segment_ms = INT64_MAX,
         .index_interval_bytes = 4096,
         .segment_index_bytes = 1024 * 1024,
-        .is_whole = r->is_whole,
+        .is_complete = r->is_complete,
         .recovery_point = r->recovery_point,
         .cleaned = r->cleaned,
         .owner = r,
@@ -251,7 +250,7 @@ static void check_size(struct rig *r)
                    r->ref.end, z.all, z.active, r->ref.live_bytes);
 }
 
-static bool says_the_same(struct rig *r, const struct record *record)
+static bool matches_reference(struct rig *r, const struct record *record)
 {
     char value[VALUE_BYTES + 1], key[12];
     (void)snprintf(key, sizeof key, "key-%05u", r->ref.keys[record->offset]);
@@ -261,7 +260,7 @@ static bool says_the_same(struct rig *r, const struct record *record)
     return slice_equal(record->value, slice_of(value, VALUE_BYTES));
 }
 
-static void fold_file(struct rig *r, int64_t base, int64_t *newest)
+static void apply_file(struct rig *r, int64_t base, int64_t *newest)
 {
     struct fs *fs = sim_node_fs(r->node);
     struct path path = files_segment(PARTITION, base, ".log");
@@ -270,13 +269,13 @@ static void fold_file(struct rig *r, int64_t base, int64_t *newest)
     cr_assert_eq(fs->ops->open(fs, path.text, FS_READ, &source.file), 0);
     cr_assert_eq(fs->ops->size(fs, source.file, &size), 0);
     struct scan s = scan_of(source, base, 0, size, base);
-    s.is_whole = true;
+    s.reads_records = true;
     while (scan_next(&s) == 1 && batch_last_offset(&s.header) < r->ref.end) {
         cr_assert_eq(kafka_batch_check_crc(s.batch), BATCH_OK);
         struct record_cursor cursor = kafka_batch_records(s.batch);
         struct record record;
         while (kafka_record_next(&cursor, &record)) {
-            if (!says_the_same(r, &record))
+            if (!matches_reference(r, &record))
                 (void)snprintf(r->broken, sizeof r->broken, "%" PRId64 " is not what it was",
                                record.offset);
             newest[r->ref.keys[record.offset]] = record.offset;
@@ -286,12 +285,12 @@ static void fold_file(struct rig *r, int64_t base, int64_t *newest)
     fs->ops->close(fs, source.file);
 }
 
-static void check_fold(struct rig *r)
+static void check_applied(struct rig *r)
 {
     static int64_t newest[KEYS];
     for (uint32_t i = 0; i < KEYS; i++) newest[i] = -1;
     struct sizes z = sizes_now(r);
-    for (uint32_t i = 0; i < z.logs.count; i++) fold_file(r, z.logs.items[i], newest);
+    for (uint32_t i = 0; i < z.logs.count; i++) apply_file(r, z.logs.items[i], newest);
     bases_close(&z.logs);
     for (uint32_t i = 0; i < KEYS; i++) {
         int64_t expected = r->ref.newest[i];
@@ -312,7 +311,7 @@ static void after_turn(void *arg, struct sim_node *node, uint32_t actor)
     (void)actor;
     if (r->j == NULL || journal_state_of(r->j) != JOURNAL_OPEN) return;
     check_size(r);
-    if (r->is_stale) check_fold(r);
+    if (r->is_stale) check_applied(r);
     r->is_stale = false;
 }
 
@@ -335,8 +334,8 @@ static void crash(struct rig *r)
     } else {
         sim_node_kill(r->node);
     }
-    r->is_whole = !is_power_cut;
-    r->is_stale = true; /* Looked at as soon as it is open. */
+    r->is_complete = !is_power_cut;
+    r->is_stale = true; /* Checked as soon as it is open. */
 }
 
 /* crash_ms: a crash so often; 0: none. */
@@ -348,8 +347,10 @@ static void live(struct rig *r, uint64_t seed, int64_t updates, uint64_t crash_m
     options.log_min = LOG_ERROR;
     options.arg = r;
     options.after_turn = after_turn;
-    *r = (struct rig){
-        .sim = sim_open(&options), .updates = updates, .dirty_part = DIRTY_PART, .is_whole = true};
+    *r = (struct rig){.sim = sim_open(&options),
+                      .updates = updates,
+                      .dirty_part = DIRTY_PART,
+                      .is_complete = true};
     r->ref.keys = calloc(UPDATES_MAX, sizeof *r->ref.keys);
     r->ref.living = calloc(UPDATES_MAX / BATCH, sizeof *r->ref.living);
     r->node = sim_node_add(r->sim, "node", "host");
@@ -367,7 +368,7 @@ static void live(struct rig *r, uint64_t seed, int64_t updates, uint64_t crash_m
         crash(r);
         sim_node_start(r->node, 1, open_process, r);
     }
-    if (r->broken[0] == 0) check_fold(r);
+    if (r->broken[0] == 0) check_applied(r);
     printf("seed %" PRIu64 ": %" PRIu64 " passes, %" PRIu64 " crashes, at most %" PRIu64
            ".%02" PRIu64 " %% of what is allowed, %" PRIu64 " live; %s\n",
            seed, r->passes, r->crashes, r->most_ppm / 10000, r->most_ppm / 100 % 100,

@@ -1,5 +1,5 @@
-/* Compaction under kills and power cuts at any moment: whatever happens, what the log says of each
- * key is what everything that was ever written to it says. */
+/* Compaction under kills and power cuts at any time: each key in the log must have the value that
+ * results from applying all writes. */
 #include <criterion/criterion.h>
 #include <inttypes.h>
 #include <stdarg.h>
@@ -39,9 +39,9 @@ struct rig {
     struct prng prng;
     struct fact *facts;
     int64_t durable; /* Before the power went. */
-    int64_t cleaned; /* As a checkpoint file would say it. */
+    int64_t cleaned; /* As stored in a checkpoint file. */
     int64_t recovery_point;
-    bool is_whole;
+    bool is_complete;
     int64_t producer_ends[PRODUCERS]; /* Last offset of its last batch; -1: none. */
     uint64_t passes, swaps_seen, power_cuts, opens;
     char broken[512]; /* Of a check: why. */
@@ -127,7 +127,7 @@ static void clean(struct rig *r)
         .limit = journal_written(r->j),
         .map_bytes = prng_range(&r->prng, 0, 1) == 0 ? 0 : 1 << 20,
     };
-    if (journal_dirt(r->j, &how).dirty_bytes > 0) (void)journal_clean(r->j, &how);
+    if (journal_cleanable(r->j, &how).dirty_bytes > 0) (void)journal_clean(r->j, &how);
 }
 
 /* ---- The process ---- */
@@ -141,7 +141,7 @@ static void on_opened(struct rig *r)
     if (end < r->durable) {
         (void)breaks(r, "it ends at %" PRId64 ", and %" PRId64 " were durable", end, r->durable);
     }
-    /* What is lost was never said to be there. */
+    /* Lost records were never reported as stored. */
     for (int i = 0; i < PRODUCERS; i++) {
         if (r->producer_ends[i] >= end) r->producer_ends[i] = -1;
     }
@@ -152,12 +152,12 @@ static uint64_t turn(void *actor, const struct env_event *events, uint32_t count
     struct rig *r = actor;
     for (uint32_t i = 0; i < count; i++) {
         if (events[i].kind != ENV_JOB_DONE) continue;
-        unsigned news = journal_on_job(r->j, events[i].job);
-        if ((news & JOURNAL_NEWS_CLEANED) != 0) r->passes++;
-        if ((news & JOURNAL_NEWS_OPENED) != 0) on_opened(r);
+        unsigned flags = journal_on_job(r->j, events[i].job);
+        if ((flags & JOURNAL_EVENT_CLEANED) != 0) r->passes++;
+        if ((flags & JOURNAL_EVENT_OPENED) != 0) on_opened(r);
         if (journal_state_of(r->j) == JOURNAL_FAILED) {
             if (r->broken[0] == 0) {
-                (void)snprintf(r->broken, sizeof r->broken, "%s", journal_why(r->j));
+                (void)snprintf(r->broken, sizeof r->broken, "%s", journal_error(r->j));
             }
             return ENV_NEVER;
         }
@@ -197,7 +197,7 @@ static void open_process(void *arg, struct sim_node *node, struct env *const *en
         .segment_ms = INT64_MAX,
         .index_interval_bytes = 100,
         .segment_index_bytes = 1024 * 1024,
-        .is_whole = r->is_whole,
+        .is_complete = r->is_complete,
         .recovery_point = r->recovery_point,
         .needs = needs,
         .observer = r,
@@ -228,7 +228,7 @@ struct seen {
     int64_t end;
 };
 
-static bool look_at_record(struct rig *r, struct seen *seen, const struct record *record)
+static bool check_record(struct rig *r, struct seen *seen, const struct record *record)
 {
     const struct fact *f = &r->facts[record->offset];
     uint32_t value = 0;
@@ -241,7 +241,7 @@ static bool look_at_record(struct rig *r, struct seen *seen, const struct record
     return true;
 }
 
-static bool look_at_batch(struct rig *r, struct seen *seen, const struct scan *s, int64_t end)
+static bool check_batch(struct rig *r, struct seen *seen, const struct scan *s, int64_t end)
 {
     const struct record_batch_header *h = &s->header;
     if (kafka_batch_check_crc(s->batch) != BATCH_OK) return breaks(r, "a checksum is wrong");
@@ -253,7 +253,7 @@ static bool look_at_batch(struct rig *r, struct seen *seen, const struct scan *s
     if (!ok) ok = breaks(r, "a batch does not unpack");
     struct record_cursor cursor = kafka_records_of(writer_slice(&plain), h);
     struct record record;
-    while (ok && kafka_record_next(&cursor, &record)) ok = look_at_record(r, seen, &record);
+    while (ok && kafka_record_next(&cursor, &record)) ok = check_record(r, seen, &record);
     writer_close(&plain);
     for (int i = 0; i < PRODUCERS; i++) {
         bool is_it = batch_last_offset(h) == r->producer_ends[i] && h->producer_id == 100 + i;
@@ -268,7 +268,7 @@ static void add_log(void *arg, const struct fs_entry *entry)
     if (files_parse_as(entry->name, ".log", &base)) bases_add(arg, base);
 }
 
-static bool look(struct rig *r, struct seen *seen, int64_t end)
+static bool scan(struct rig *r, struct seen *seen, int64_t end)
 {
     struct fs *fs = sim_node_fs(r->node);
     struct bases logs = {0};
@@ -282,10 +282,10 @@ static bool look(struct rig *r, struct seen *seen, int64_t end)
         cr_assert_eq(fs->ops->open(fs, path.text, FS_READ, &source.file), 0);
         cr_assert_eq(fs->ops->size(fs, source.file, &size), 0);
         struct scan s = scan_of(source, logs.items[i], 0, size, logs.items[i]);
-        s.is_whole = true;
+        s.reads_records = true;
         int rc = 0;
-        while (ok && (rc = scan_next(&s)) == 1) ok = look_at_batch(r, seen, &s, end);
-        if (rc < 0) ok = breaks(r, "%s is not sound at byte %" PRIu64, path.text, s.at);
+        while (ok && (rc = scan_next(&s)) == 1) ok = check_batch(r, seen, &s, end);
+        if (rc < 0) ok = breaks(r, "%s is corrupt at byte %" PRIu64, path.text, s.at);
         seen->end = s.offset_min;
         if (ok && i + 1 < logs.count && s.offset_min != logs.items[i + 1]) {
             ok = breaks(r, "%s ends at %" PRId64, path.text, s.offset_min);
@@ -297,13 +297,13 @@ static bool look(struct rig *r, struct seen *seen, int64_t end)
     return ok;
 }
 
-/* Everything below `end` that was ever written, folded, against what the files say. */
+/* Applies all writes below `end`, and compares the result with the files. */
 static bool check(struct rig *r)
 {
     struct seen seen = {0};
     int64_t end = journal_written(r->j);
     int64_t newest[KEYS];
-    if (!look(r, &seen, end)) return false;
+    if (!scan(r, &seen, end)) return false;
     for (int i = 0; i < KEYS; i++) newest[i] = -1;
     for (int64_t o = 0; o < end; o++) newest[r->facts[o].key] = o;
     for (int i = 0; i < KEYS; i++) {
@@ -359,7 +359,7 @@ static void crash(struct rig *r)
         r->durable = 0;
         sim_node_kill(r->node);
     }
-    r->is_whole = !is_power_cut;
+    r->is_complete = !is_power_cut;
 }
 
 /* True if every promise was kept. */
@@ -369,7 +369,7 @@ static bool live(uint64_t seed, int episodes, struct rig *r)
     options.job_delay = (struct sim_range){50, 4000};
     options.disk_bytes = 1 << 28;
     options.log_min = LOG_ERROR;
-    *r = (struct rig){.sim = sim_open(&options), .is_whole = true};
+    *r = (struct rig){.sim = sim_open(&options), .is_complete = true};
     r->facts = calloc(RECORDS_MAX, sizeof *r->facts);
     r->node = sim_node_add(r->sim, "node", "host");
     r->prng = sim_prng(r->sim, 7);
@@ -395,7 +395,7 @@ static bool live(uint64_t seed, int episodes, struct rig *r)
     return ok;
 }
 
-Test(journal_compaction, says_of_each_key_what_was_written_last_whatever_crashes)
+Test(journal_compaction, each_key_keeps_its_latest_value_across_crashes)
 {
     struct rig r;
     uint64_t passes = 0, power_cuts = 0;

@@ -1,8 +1,7 @@
-/* A log that is appended to, truncated, retained and flushed, under kills and power cuts at any
- * moment: what it holds is what was written last at each offset, nothing that was durable is
- * missing, and nothing at or past the watermark was deleted. The test is the owner, and does what
- * the broker does: it remembers a recovery point, and after a truncation appends nothing before
- * that says no more than is left (broker/partition/partition.c). */
+/* Append, truncation, retention and flush under kills and power cuts at any time. Each offset holds
+ * its latest write, no durable record is missing, and nothing at or past the watermark is deleted.
+ * The test owns the journal as the broker does: it keeps a recovery point, and after a truncation
+ * lowers it to the log end before it appends (broker/partition/partition.c). */
 #include <criterion/criterion.h>
 #include <inttypes.h>
 #include <stdarg.h>
@@ -37,7 +36,7 @@ struct rig {
     uint32_t id_last;
     int64_t durable, watermark, start, point;
     int32_t epoch;
-    bool is_whole;
+    bool is_complete;
     bool is_changing; /* A truncation to `cut_to` is under way: nothing is appended. */
     int64_t cut_to;
     uint64_t power_cuts, truncations, retired;
@@ -100,7 +99,7 @@ static void retain(struct rig *r)
                                           .retention_ms = -1,
                                           .retention_bytes = 3000,
                                           .limit = r->watermark};
-    int64_t start = journal_retire(r->j, &retention);
+    int64_t start = journal_apply_retention(r->j, &retention);
     if (start <= journal_start(r->j)) return;
     if (start > r->watermark) {
         (void)breaks(r, "it is to begin at %" PRId64 ", past the watermark %" PRId64, start,
@@ -110,7 +109,7 @@ static void retain(struct rig *r)
     r->retired++;
     journal_set_start(r->j, start);
     r->start = start; /* Remembered at once. */
-    journal_forget_below(r->j, start);
+    journal_remove_below(r->j, start);
 }
 
 static void truncate_somewhere(struct rig *r)
@@ -142,9 +141,9 @@ static void live_on(struct rig *r)
     if (dice >= 90 && r->durable > r->point) r->point = r->durable;
 }
 
-/* It says no more than is left before anything is appended: also where the process died in a
+/* Lowers the recovery point to the log end before any append, even if the process died during a
  * truncation. */
-static void say_point(struct rig *r)
+static void store_recovery_point(struct rig *r)
 {
     if (keeps_stale_point) return;
     if (r->point > journal_assigned(r->j)) r->point = journal_assigned(r->j);
@@ -153,7 +152,7 @@ static void say_point(struct rig *r)
 static void on_truncated(struct rig *r)
 {
     r->is_changing = false;
-    say_point(r);
+    store_recovery_point(r);
 }
 
 static void on_opened(struct rig *r)
@@ -164,7 +163,7 @@ static void on_opened(struct rig *r)
         (void)breaks(r, "it ends at %" PRId64 ", and %" PRId64 " was durable", end, r->durable);
     if (r->watermark > end) r->watermark = end;
     if (r->watermark < journal_start(r->j)) r->watermark = journal_start(r->j);
-    say_point(r);
+    store_recovery_point(r);
     if (r->start <= end) return;
     /* A power cut took what followed the start. */
     r->is_changing = true;
@@ -177,13 +176,13 @@ static uint64_t turn(void *actor, const struct env_event *events, uint32_t count
     struct rig *r = actor;
     for (uint32_t i = 0; i < count; i++) {
         if (events[i].kind != ENV_JOB_DONE) continue;
-        unsigned news = journal_on_job(r->j, events[i].job);
-        if ((news & JOURNAL_NEWS_OPENED) != 0 && journal_state_of(r->j) == JOURNAL_OPEN)
+        unsigned flags = journal_on_job(r->j, events[i].job);
+        if ((flags & JOURNAL_EVENT_OPENED) != 0 && journal_state_of(r->j) == JOURNAL_OPEN)
             on_opened(r);
-        if ((news & JOURNAL_NEWS_TRUNCATED) != 0) on_truncated(r);
+        if ((flags & JOURNAL_EVENT_TRUNCATED) != 0) on_truncated(r);
     }
     if (journal_state_of(r->j) == JOURNAL_FAILED) {
-        (void)breaks(r, "it has failed: %s", journal_why(r->j));
+        (void)breaks(r, "it has failed: %s", journal_error(r->j));
         return ENV_NEVER;
     }
     if (journal_state_of(r->j) == JOURNAL_OPEN && !r->is_changing) live_on(r);
@@ -213,7 +212,7 @@ static void open_process(void *arg, struct sim_node *node, struct env *const *en
         .segment_ms = INT64_MAX,
         .index_interval_bytes = 100,
         .segment_index_bytes = 1024 * 1024,
-        .is_whole = r->is_whole,
+        .is_complete = r->is_complete,
         .recovery_point = r->point,
         .start_offset = r->start,
         .owner = r,
@@ -226,7 +225,7 @@ static void open_process(void *arg, struct sim_node *node, struct env *const *en
 
 /* ---- The check ---- */
 
-static bool look_at_batch(struct rig *r, const struct scan *s, int64_t end)
+static bool check_batch(struct rig *r, const struct scan *s, int64_t end)
 {
     if (batch_last_offset(&s->header) >= end) return true;
     if (kafka_batch_check_crc(s->batch) != BATCH_OK)
@@ -271,17 +270,17 @@ static bool check(struct rig *r)
         cr_assert_eq(fs->ops->open(fs, path.text, FS_READ, &source.file), 0);
         cr_assert_eq(fs->ops->size(fs, source.file, &size), 0);
         struct scan s = scan_of(source, logs.items[i], 0, size, logs.items[i]);
-        s.is_whole = true;
+        s.reads_records = true;
         if (seen >= 0 && logs.items[i] != seen)
             ok = breaks(r, "%s begins where nothing ends", path.text);
         int rc = 0;
         seen = logs.items[i];
         while (ok && seen < end && (rc = scan_next(&s)) == 1) {
             if (s.header.base_offset != seen) ok = breaks(r, "a hole at %" PRId64, seen);
-            ok = ok && look_at_batch(r, &s, end);
+            ok = ok && check_batch(r, &s, end);
             seen = s.offset_min;
         }
-        if (rc < 0) ok = breaks(r, "%s is not sound at byte %" PRIu64, path.text, s.at);
+        if (rc < 0) ok = breaks(r, "%s is corrupt at byte %" PRIu64, path.text, s.at);
         scan_close(&s);
         fs->ops->close(fs, source.file);
     }
@@ -318,7 +317,7 @@ static void crash(struct rig *r)
     } else {
         sim_node_kill(r->node);
     }
-    r->is_whole = !is_power_cut;
+    r->is_complete = !is_power_cut;
 }
 
 /* True if every promise was kept. */
@@ -328,7 +327,7 @@ static bool live(uint64_t seed, struct rig *r)
     options.job_delay = (struct sim_range){50, 4000};
     options.disk_bytes = 1 << 28;
     options.log_min = LOG_ERROR;
-    *r = (struct rig){.sim = sim_open(&options), .is_whole = true, .epoch = 1};
+    *r = (struct rig){.sim = sim_open(&options), .is_complete = true, .epoch = 1};
     r->ids = calloc(OFFSETS_MAX, sizeof *r->ids);
     r->is_within = calloc(OFFSETS_MAX, sizeof *r->is_within);
     r->node = sim_node_add(r->sim, "node", "host");
@@ -367,7 +366,7 @@ Test(journal_life, holds_what_was_written_last_whatever_crashes)
     cr_assert_gt(retired, 100);
 }
 
-/* Each is caught by the seed that caught it when it was last looked for, or by another one. */
+/* Tries the seed that last detected the canary, then other seeds. */
 static bool is_caught(uint64_t seed, struct rig *r)
 {
     if (!live(seed, r)) return true;

@@ -10,12 +10,12 @@
 #define TAG_DIAL 2
 #define FRAMES_MAX 512
 
-/* A process that does what the test tells it to, and writes down what it sees. */
+/* A process that the test controls. It records the events that it receives. */
 struct dummy {
     struct env *env;
     struct env_endpoint to; /* Dialled at the first turn if it has a port. */
     bool listens;
-    bool first_alone; /* It listens for no more than a number, until there was one. */
+    bool pause_after_first; /* It listens for no more than a number, until there was one. */
     bool spins;
     uint64_t conn;
     uint32_t accepted, connected, closed, jobs_done, posts, posts_back;
@@ -38,7 +38,7 @@ static void on_event(struct dummy *d, const struct env_event *e)
         cr_assert_lt(d->frame_count, FRAMES_MAX);
         memcpy(&d->frames[d->frame_count++], e->buf->data, sizeof d->frames[0]);
         buf_unref(e->buf);
-        if (!d->first_alone || d->frame_count > 1) return;
+        if (!d->pause_after_first || d->frame_count > 1) return;
         env_frame_max(d->env, e->conn, 1 << 20);
         env_pause(d->env, e->conn, false);
         return;
@@ -69,8 +69,8 @@ static uint64_t dummy_turn(void *actor, const struct env_event *events, uint32_t
         d->has_begun = true;
         struct env_endpoint at = {.port = PORT,
                                   .tag = TAG_LISTEN,
-                                  .frame_max_bytes = d->first_alone ? 4 : 1 << 20,
-                                  .first_alone = d->first_alone};
+                                  .frame_max_bytes = d->pause_after_first ? 4 : 1 << 20,
+                                  .pause_after_first = d->pause_after_first};
         if (d->listens) cr_assert_eq(env_listen(d->env, &at), 0);
         if (d->to.port != 0) d->conn = env_dial(d->env, &d->to);
     }
@@ -107,10 +107,10 @@ struct pair {
     struct dummy s, c;
 };
 
-static void pair_open_to(struct pair *p, const struct sim_options *options, bool first_alone)
+static void pair_open_to(struct pair *p, const struct sim_options *options, bool pause_after_first)
 {
     *p = (struct pair){.sim = sim_open(options)};
-    p->s.first_alone = first_alone;
+    p->s.pause_after_first = pause_after_first;
     p->server = sim_node_add(p->sim, "server", "a");
     p->client = sim_node_add(p->sim, "client", "b");
     p->s.listens = true;
@@ -129,7 +129,7 @@ static void pair_open(struct pair *p, const struct sim_options *options)
 
 /* ---- The network. ---- */
 
-Test(sim_world, frames_arrive_whole_and_in_order_however_the_network_behaves)
+Test(sim_world, frames_arrive_complete_and_in_order_under_network_faults)
 {
     uint64_t losses = 0;
     for (uint64_t seed = 1; seed <= 30; seed++) {
@@ -153,7 +153,7 @@ Test(sim_world, frames_arrive_whole_and_in_order_however_the_network_behaves)
     cr_assert_gt(losses, 0);
 }
 
-Test(sim_world, a_hello_is_heard_before_what_stands_behind_it_is_judged)
+Test(sim_world, the_first_frame_is_delivered_before_the_next_is_validated)
 {
     struct sim_options o = sim_options_draw(1);
     o.loss_ppm = o.reset_ppm = 0;
@@ -226,7 +226,7 @@ Test(sim_world, a_cut_that_lasts_ends_the_connection_at_the_sender_only)
     sim_close(p.sim);
 }
 
-Test(sim_world, nobody_there_refuses_and_no_answer_is_silence)
+Test(sim_world, a_dial_is_refused_without_a_listener_and_times_out_without_a_response)
 {
     struct sim_options o = sim_options_default(1);
     struct sim *sim = sim_open(&o);
@@ -246,7 +246,7 @@ Test(sim_world, nobody_there_refuses_and_no_answer_is_silence)
     cr_assert_eq(c.closed, 0);
     cr_assert(sim_run_for_ms(sim, 200));
     cr_assert_eq(c.closed, 1);
-    cr_assert_eq(c.reason, ENV_REASON_SILENT);
+    cr_assert_eq(c.reason, ENV_REASON_TIMEOUT);
     sim_close(sim);
 }
 
@@ -320,7 +320,7 @@ Test(sim_world, a_node_that_never_rests_is_a_violation)
     struct dummy d = {.spins = true};
     sim_node_start(node, 1, dummy_open, &d);
     cr_assert_not(sim_run_for_ms(sim, 60 * 1000));
-    cr_assert_not_null(strstr(sim_violated(sim), "without end"));
+    cr_assert_not_null(strstr(sim_violated(sim), "busy loop"));
     sim_close(sim);
 }
 
@@ -367,19 +367,19 @@ static void write_records(struct sim_node *node, const char *path, uint32_t sync
     fs->ops->close(fs, file);
 }
 
-/* How many of the records at the start of the file are whole. */
-static uint32_t whole_records(struct sim_node *node, const char *path)
+/* The number of complete records at the start of the file. */
+static uint32_t complete_records(struct sim_node *node, const char *path)
 {
     struct fs *fs = sim_node_fs(node);
     uint8_t *bytes;
     size_t size;
     cr_assert_eq(fs_read_file(fs, path, 1 << 20, &bytes, &size), 0);
-    uint32_t whole = 0;
+    uint32_t complete = 0;
     for (size_t i = 0; i < size && bytes[i] == i / RECORD_SIZE + 1; i++) {
-        whole = (uint32_t)((i + 1) / RECORD_SIZE);
+        complete = (uint32_t)((i + 1) / RECORD_SIZE);
     }
     free(bytes);
-    return whole;
+    return complete;
 }
 
 Test(sim_world, a_kill_keeps_what_was_written_and_a_power_cut_what_was_synced)
@@ -393,11 +393,11 @@ Test(sim_world, a_kill_keeps_what_was_written_and_a_power_cut_what_was_synced)
         sim_node_start(node, 1, dummy_open, &d);
         write_records(node, "/d/f", 4);
         sim_node_kill(node);
-        cr_assert_eq(whole_records(node, "/d/f"), 10);
+        cr_assert_eq(complete_records(node, "/d/f"), 10);
         sim_node_power_cut(node);
-        uint32_t whole = whole_records(node, "/d/f");
-        cr_assert_geq(whole, 4);
-        kept[whole]++;
+        uint32_t complete = complete_records(node, "/d/f");
+        cr_assert_geq(complete, 4);
+        kept[complete]++;
         sim_close(sim);
     }
     /* All of it, nothing more than was synced, and torn ones in between. */
@@ -470,7 +470,7 @@ static void run_write(struct fs *fs, struct job *job)
 
 Test(sim_world, a_kill_may_catch_a_job_in_the_middle)
 {
-    uint32_t whole = 0, part = 0, nothing = 0;
+    uint32_t complete = 0, part = 0, nothing = 0;
     for (uint64_t seed = 1; seed <= 100; seed++) {
         struct sim_options o = sim_options_default(seed);
         struct sim *sim = sim_open(&o);
@@ -482,17 +482,17 @@ Test(sim_world, a_kill_may_catch_a_job_in_the_middle)
         sim_node_kill(node);
         cr_assert(sim_run_for_ms(sim, 10));
         cr_assert_eq(d.jobs_done, 0);
-        whole += w.records == 10;
+        complete += w.records == 10;
         part += w.records > 0 && w.records < 10;
         nothing += w.records == 0;
         sim_close(sim);
     }
-    cr_assert_gt(whole, 0);
+    cr_assert_gt(complete, 0);
     cr_assert_gt(part, 0);
     cr_assert_gt(nothing, 0);
 }
 
-Test(sim_world, a_stalled_disk_runs_no_job_and_a_full_one_says_so)
+Test(sim_world, a_stalled_disk_runs_no_job_and_a_full_one_returns_an_error)
 {
     struct sim_options o = sim_options_default(1);
     struct sim *sim = sim_open(&o);
@@ -519,7 +519,7 @@ Test(sim_world, a_stalled_disk_runs_no_job_and_a_full_one_says_so)
     sim_close(sim);
 }
 
-Test(sim_world, what_lies_below_a_broken_path_fails_until_it_is_whole_again)
+Test(sim_world, calls_below_a_broken_path_fail_until_it_is_restored)
 {
     struct sim_options o = sim_options_default(1);
     struct sim *sim = sim_open(&o);

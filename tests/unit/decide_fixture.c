@@ -6,9 +6,9 @@
 #include "common/check.h"
 #include "controller/decide/brokers.h"
 #include "controller/decide/configs.h"
+#include "controller/decide/elect_leaders_api.h"
 #include "controller/decide/handovers.h"
 #include "controller/decide/isr.h"
-#include "controller/decide/leaders.h"
 #include "controller/decide/seeds.h"
 
 #define ARENA_BYTES (8u * 1024 * 1024)
@@ -20,7 +20,7 @@ struct fixture *fixture_open(void)
     f->arena = (struct arena){.base = malloc(ARENA_BYTES), .size = ARENA_BYTES};
     CHECK(f->arena.base != NULL);
     f->d.arena = &f->arena;
-    decide_birth(&f->image, "AAAAAAAAAAAAAAAAAAAAAA", NULL, 0, &f->d);
+    decide_new_cluster(&f->image, "AAAAAAAAAAAAAAAAAAAAAA", NULL, 0, &f->d);
     (void)fixture_commit(f);
     f->context.limits = &group_limits_default;
     return f;
@@ -44,7 +44,7 @@ void fixture_close(struct fixture *f)
 
 void fixture_drop(struct fixture *f)
 {
-    decision_cut(&f->d, 0);
+    decision_truncate(&f->d, 0);
     f->arena.used = 0;
 }
 
@@ -56,7 +56,7 @@ uint64_t fixture_commit(struct fixture *f)
                                .count = f->d.count,
                                .records = f->d.records};
     uint64_t index = f->image.index + 1;
-    if (meta_try(&f->image, index, 1, &batch, &why) != 0)
+    if (meta_apply(&f->image, index, 1, &batch, &why) != 0)
         check_failed(__FILE__, __LINE__, __func__, why);
     meta_image_check(&f->image);
     fixture_drop(f);
@@ -64,7 +64,7 @@ uint64_t fixture_commit(struct fixture *f)
 }
 
 static int16_t register_with(struct fixture *f, int32_t id, uint8_t incarnation, const char *rack,
-                             bool is_log_whole, bool is_log_empty)
+                             bool is_log_intact, bool is_log_empty)
 {
     struct rpc_msg m = {.kind = RPC_REGISTER};
     struct slice why;
@@ -78,7 +78,7 @@ static int16_t register_with(struct fixture *f, int32_t id, uint8_t incarnation,
     m.register_broker.listeners[0].port = (uint16_t)(9000 + id);
     m.register_broker.listeners[0].protocol = slice_of_text("PLAINTEXT");
     m.register_broker.replication_listener = slice_of_text("INTERNAL");
-    m.register_broker.is_log_whole = is_log_whole;
+    m.register_broker.is_log_intact = is_log_intact;
     m.register_broker.is_log_empty = is_log_empty;
     m.register_broker.cluster_id = slice_of_text("");
     m.register_broker.version = slice_of_text("1");
@@ -86,9 +86,9 @@ static int16_t register_with(struct fixture *f, int32_t id, uint8_t incarnation,
 }
 
 int16_t fixture_register(struct fixture *f, int32_t id, uint8_t incarnation, const char *rack,
-                         bool is_log_whole)
+                         bool is_log_intact)
 {
-    return register_with(f, id, incarnation, rack, is_log_whole, false);
+    return register_with(f, id, incarnation, rack, is_log_intact, false);
 }
 
 int16_t fixture_register_empty(struct fixture *f, int32_t id, uint8_t incarnation)
@@ -222,9 +222,10 @@ int16_t fixture_elect(struct fixture *f, const struct log_ends *ends, const char
     return error;
 }
 
-void fixture_give_up(struct fixture *f, const char *topic)
+void fixture_handover_timeout(struct fixture *f, const char *topic)
 {
-    decide_give_up(&f->image, meta_topic_by_name(&f->image, slice_of_text(topic)), 0, &f->d);
+    decide_handover_timeout(&f->image, meta_topic_by_name(&f->image, slice_of_text(topic)), 0,
+                            &f->d);
     (void)fixture_commit(f);
 }
 

@@ -1,10 +1,10 @@
-/* decide_fixture.h -- an image that grows decision by decision, each of which must be legal. */
+/* decide_fixture.h -- an image that grows decision by decision, each of which must be valid. */
 #ifndef TESTS_UNIT_DECIDE_FIXTURE_H
 #define TESTS_UNIT_DECIDE_FIXTURE_H
 
 #include "controller/decide/configs.h"
 #include "controller/decide/decision.h"
-#include "controller/decide/ends.h"
+#include "controller/decide/leader_recovery.h"
 #include "proto/rpc.h"
 
 struct fixture {
@@ -20,7 +20,7 @@ struct fixture *fixture_open(void);
 struct fixture *fixture_with(int32_t brokers, const char *replicas);
 void fixture_close(struct fixture *f);
 
-/* Applies f->d as the next decision (it must be legal, and leave a sound image) and empties it.
+/* Applies f->d as the next decision (it must be valid, and leave a valid image) and empties it.
  * Returns its index. */
 uint64_t fixture_commit(struct fixture *f);
 
@@ -29,7 +29,7 @@ void fixture_drop(struct fixture *f);
 
 /* A registration of `id` as its `incarnation`th process; not committed. A Kafka code. */
 int16_t fixture_register(struct fixture *f, int32_t id, uint8_t incarnation, const char *rack,
-                         bool is_log_whole);
+                         bool is_log_intact);
 
 int16_t fixture_register_empty(struct fixture *f, int32_t id, uint8_t incarnation);
 
@@ -55,7 +55,7 @@ int16_t fixture_elect(struct fixture *f, const struct log_ends *ends, const char
                       int8_t type);
 
 /* The handover of partition 0 takes too long. */
-void fixture_give_up(struct fixture *f, const char *topic);
+void fixture_handover_timeout(struct fixture *f, const char *topic);
 
 const struct meta_partition *fixture_partition(const struct fixture *f, const char *topic,
                                                int32_t number);
@@ -68,7 +68,7 @@ const char *fixture_text(const struct fixture *f, const char *topic);
  * if it is accepted. */
 int16_t fixture_alter_isr(struct fixture *f, const char *topic, int32_t sender, const char *isr);
 
-/* Broker `sender`, which leads partition 0, says that it has handed over to `to`, in the image's
+/* Broker `sender`, which leads partition 0, reports that it has handed over to `to`, in the image's
  * term less `term_less`; the same. */
 int16_t fixture_hand_over(struct fixture *f, const char *topic, int32_t sender, int32_t to,
                           uint64_t term_less);

@@ -42,7 +42,7 @@ static int rig_fs_pwritev(struct fs *fs, struct file *file, const struct iovec *
     struct rig_fs *d = disk_of(fs);
     d->writes++;
     if (d->write_rc != 0) {
-        /* Some of it is there: the journal must not leave it there. */
+        /* A partial write, which the journal must undo. */
         struct iovec half = iov[0];
         half.iov_len = half.iov_len / 2;
         if (half.iov_len > 0) (void)d->real->ops->pwritev(d->real, file, &half, 1, at);
@@ -78,7 +78,7 @@ static int rig_fs_truncate(struct fs *fs, struct file *file, uint64_t size)
 
 static int rig_fs_sync(struct fs *fs, struct file *file)
 {
-    /* No power is cut here. */
+    /* These tests have no power failures. */
     disk_of(fs)->syncs++;
     disk_of(fs)->index_syncs += file == disk_of(fs)->index;
     return disk_of(fs)->sync_rc;
@@ -115,7 +115,7 @@ static int rig_fs_sync_path(struct fs *fs, const char *path)
     return 0;
 }
 
-/* The process dies between two changes: what would follow does not happen. */
+/* Simulates a crash between two changes. */
 static bool is_over(struct rig_fs *d)
 {
     if (d->names_left > 1) {
@@ -148,7 +148,7 @@ static int rig_fs_unlink(struct fs *fs, const char *path)
 static int rig_fs_space(struct fs *fs, const char *path, struct fs_space *out)
 {
     (void)path;
-    disk_of(fs)->space_asks++;
+    disk_of(fs)->space_calls++;
     *out = (struct fs_space){.total_bytes = UINT64_MAX, .free_bytes = disk_of(fs)->free_bytes};
     return 0;
 }
@@ -191,7 +191,7 @@ static const struct fs_ops disk_ops = {
     .space = rig_fs_space,
 };
 
-/* ---- The world ---- */
+/* ---- The environment ---- */
 
 static struct rig *rig_of(struct env *env)
 {
@@ -261,7 +261,7 @@ void rig_init(struct rig *r)
     o->segment_ms = INT64_MAX;
     o->index_interval_bytes = 4096;
     o->segment_index_bytes = 1024 * 1024;
-    o->is_whole = true;
+    o->is_complete = true;
     o->recovery_point = -1;
     o->owner = r;
 }
@@ -292,7 +292,7 @@ void rig_open(struct rig *r)
     r->j = journal_open(&r->env, &r->options);
     CHECK(journal_owner(r->j) == r);
     rig_run_all(r);
-    r->news = 0;
+    r->events = 0;
 }
 
 void rig_stop(struct rig *r)
@@ -321,7 +321,7 @@ bool rig_run_one(struct rig *r)
     CHECK(is_small || job->lane == r->options.lane || job->lane == ENV_LANE_BACKGROUND);
     job->run(&r->disk.fs, job);
     CHECK(journal_of_job(job) == r->j);
-    r->news |= journal_on_job(r->j, job);
+    r->events |= journal_on_job(r->j, job);
     journal_check(r->j);
     return true;
 }
@@ -331,11 +331,11 @@ void rig_run_all(struct rig *r)
     while (rig_run_one(r)) continue;
 }
 
-unsigned rig_news(struct rig *r)
+unsigned rig_events(struct rig *r)
 {
-    unsigned news = r->news;
-    r->news = 0;
-    return news;
+    unsigned events = r->events;
+    r->events = 0;
+    return events;
 }
 
 /* ---- Batches ---- */
@@ -399,9 +399,9 @@ enum journal_read rig_read(struct rig *r, int64_t offset, int64_t limit, uint32_
             journal_read(r->j, offset, limit, max_bytes, at_least_one, range);
         if (result == JOURNAL_READ_WAIT) {
             CHECK(r->queued > 0);
-            while (rig_run_one(r) && (r->news & JOURNAL_NEWS_READ) == 0) continue;
-            CHECK((r->news & (JOURNAL_NEWS_READ | JOURNAL_NEWS_FAILED)) != 0);
-            r->news &= ~(unsigned)JOURNAL_NEWS_READ;
+            while (rig_run_one(r) && (r->events & JOURNAL_EVENT_READ) == 0) continue;
+            CHECK((r->events & (JOURNAL_EVENT_READ | JOURNAL_EVENT_FAILED)) != 0);
+            r->events &= ~(unsigned)JOURNAL_EVENT_READ;
             continue;
         }
         if (result != JOURNAL_READ_OK || range->size == 0) {
@@ -441,7 +441,7 @@ uint8_t *rig_load(const struct rig *r, const char *name, size_t *size)
     return bytes;
 }
 
-/* The clock of a file system may stand still for some milliseconds, and a test is fast. */
+/* File timestamps have a granularity of several milliseconds. */
 static void make_newer(const char *path)
 {
     struct stat st;
@@ -460,13 +460,13 @@ void rig_store(const struct rig *r, const char *name, const void *bytes, size_t 
     make_newer(rig_path(r, name));
 }
 
-void rig_cut(const struct rig *r, const char *name, size_t size)
+void rig_truncate(const struct rig *r, const char *name, size_t size)
 {
     CHECK(truncate(rig_path(r, name), (off_t)size) == 0);
     make_newer(rig_path(r, name));
 }
 
-void rig_forget_digest(const struct rig *r)
+void rig_remove_digest(const struct rig *r)
 {
     CHECK(remove(rig_path(r, DIGEST_NAME)) == 0 || errno == ENOENT);
 }

@@ -1,5 +1,5 @@
-/* journal_rig.h -- a journal on real files in a world that moves only when the test says so: jobs
- * wait in a queue, and the disk can be full, broken or slow. */
+/* journal_rig.h -- a journal on real files. Jobs wait in a queue until the test runs them, and the
+ * disk can be full, failed or slow. */
 #ifndef TESTS_UNIT_JOURNAL_RIG_H
 #define TESTS_UNIT_JOURNAL_RIG_H
 
@@ -12,31 +12,30 @@
 struct rig_fs {
     struct fs fs;
     struct fs *real;
-    int write_rc;  /* What the next writes of records fail with, half done. 0: they succeed. */
-    const char *reserve; /* When this file goes, they succeed again. */
-    int sync_rc;   /* What every sync of a file fails with. */
-    int create_rc; /* What opening a segment fails with if it may have to be made. */
-    int write_out_rc;       /* What writing out early fails with. */
-    uint64_t out_bytes;      /* Written out early, ... */
-    uint64_t flushed_bytes;  /* Of them, when the disk was last flushed. */
-    uint64_t uncached_bytes; /* ... and taken off the page cache after that. */
-    uint64_t free_bytes;    /* What it says it has. A write takes of it, nothing gives it back. */
-    uint32_t space_asks;
+    int write_rc;            /* Error of record writes, after half of the bytes; 0: none. */
+    const char *reserve;     /* Writes succeed again once this file is removed. */
+    int sync_rc;             /* Error of every file sync. */
+    int create_rc;           /* Error of opening a segment with FS_CREATE. */
+    int write_out_rc;        /* Error of a write-out. */
+    uint64_t out_bytes;      /* Bytes written out. */
+    uint64_t flushed_bytes;  /* out_bytes at the last flush of the disk. */
+    uint64_t uncached_bytes; /* Bytes evicted from the page cache. */
+    uint64_t free_bytes;     /* Reported free space. Writes reduce it; nothing increases it. */
+    uint32_t space_calls;
     uint32_t writes;
     uint32_t syncs;
     struct file *index; /* The index file that was opened last, ... */
     uint32_t index_syncs; /* ... and how often one was synced. */
     uint32_t opens;
     uint32_t unlinks;
-    bool is_directory_full; /* No file gets another name until one has gone: it would take a block.
-                             */
-    uint32_t names_left;    /* So many names can be changed, and one less; then no more. 0: all. */
-    bool is_moved; /* A directory has another name, and its directory is not synced since. */
-    uint32_t early_unlinks; /* So many then. */
+    bool is_directory_full; /* Renames fail until a file is removed. */
+    uint32_t names_left;    /* One more than the name changes that succeed; 0: no limit. */
+    bool is_moved;          /* A directory was renamed, and its parent is not synced yet. */
+    uint32_t early_unlinks; /* Unlinks while is_moved. */
 };
 
 struct rig {
-    struct env env; /* First. */
+    struct env env; /* Must be first. */
     struct rig_fs disk;
     char root[64];
     struct journal_options options;
@@ -44,7 +43,7 @@ struct rig {
     struct job *queue[256];
     uint32_t queued;
     int64_t wall_ms;
-    unsigned news; /* All that have come since rig_news() was asked. */
+    unsigned events; /* All events since the last rig_events(). */
     bool is_cold;  /* Nothing is in the page cache. */
     uint32_t inline_reads;
     uint32_t open_files;
@@ -54,23 +53,22 @@ struct rig {
 void rig_init(struct rig *r);
 void rig_close(struct rig *r);
 
-/* Of the suite, if it needs no more than one: TestSuite(journal, .init = rig_begin, .fini =
- * rig_end). */
+/* For suites with one rig: TestSuite(journal, .init = rig_begin, .fini = rig_end). */
 extern struct rig suite_rig;
 void rig_begin(void);
 void rig_end(void);
 
 /* Opens with r->options and runs until it is open or has failed. */
 void rig_open(struct rig *r);
-/* Stops in order. */
+/* Stops the journal cleanly. */
 void rig_stop(struct rig *r);
-/* The process is gone, and what it had not yet written. */
+/* Simulates a process crash: unwritten batches are lost. */
 void rig_kill(struct rig *r);
 
-/* Runs the oldest job and takes it home. False if there is none. */
+/* Runs and finishes the oldest job. Returns false if there is none. */
 bool rig_run_one(struct rig *r);
 void rig_run_all(struct rig *r);
-unsigned rig_news(struct rig *r);
+unsigned rig_events(struct rig *r);
 
 /* One batch of `count` records, the first at `offset`. */
 struct rig_batch {
@@ -82,7 +80,7 @@ struct rig_batch {
     int16_t attributes;
 };
 struct buf *rig_build(struct rig_batch spec, struct record_batch_header *header);
-/* Appends it and gives its size. */
+/* Appends the batch and returns its size. */
 uint32_t rig_append(struct rig *r, struct rig_batch spec);
 /* Appends `batches` of three records each from the present end on, flushes and runs. */
 void rig_fill(struct rig *r, uint32_t batches, int32_t epoch, uint32_t value_bytes);
@@ -91,14 +89,14 @@ void rig_fill(struct rig *r, uint32_t batches, int32_t epoch, uint32_t value_byt
 enum journal_read rig_read(struct rig *r, int64_t offset, int64_t limit, uint32_t max_bytes,
                            bool at_least_one, struct journal_range *range, uint8_t **bytes);
 
-/* Files, by their names in the journal's directory. Who changes one makes it newer than all that
- * the journal has written. */
+/* Files, by their names in the journal's directory. A change makes a file newer than all that the
+ * journal has written. */
 const char *rig_path(const struct rig *r, const char *name);
 uint8_t *rig_load(const struct rig *r, const char *name, size_t *size);
 void rig_store(const struct rig *r, const char *name, const void *bytes, size_t size);
-void rig_cut(const struct rig *r, const char *name, size_t size);
+void rig_truncate(const struct rig *r, const char *name, size_t size);
 bool rig_exists(const struct rig *r, const char *name);
-/* The next start looks at the segments. */
-void rig_forget_digest(const struct rig *r);
+/* The next start scans the segments. */
+void rig_remove_digest(const struct rig *r);
 
 #endif

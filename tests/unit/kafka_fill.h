@@ -1,4 +1,4 @@
-/* kafka_fill.h -- messages out of thin air: any schema, any version, from a seed. */
+/* kafka_fill.h -- generates a random message for any schema and version from a seed. */
 #ifndef TESTS_UNIT_KAFKA_FILL_H
 #define TESTS_UNIT_KAFKA_FILL_H
 
@@ -6,8 +6,8 @@
 #include "common/prng.h"
 #include "proto/kafka_codec.h"
 
-/* Give every field that the version carries a random value, now and then null, empty or the
- * declared one; the others get their declared value. What it points to lives in `arena`. */
+/* Gives every field of the version a random value, sometimes null, empty or the default. Other
+ * fields get their default value. Memory comes from `arena`. */
 void kafka_fill(const struct schema *schema, struct kafka_version version, struct prng *prng,
                 struct arena *arena, void *out);
 

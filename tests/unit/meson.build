@@ -29,7 +29,7 @@ test('kraft_records', executable('test_kraft_records', 'test_kraft_records.c',
   include_directories: root, c_args: unit_args, dependencies: criterion,
   link_with: [kafka_import, meta, proto, common]))
 
-foreach name : ['raft', 'raft_trail']
+foreach name : ['raft', 'raft_term_map']
   test(name, executable('test_' + name, 'test_@0@.c'.format(name), include_directories: root,
     c_args: unit_args, dependencies: criterion, link_with: [raft, common]))
 endforeach
@@ -38,13 +38,13 @@ test('ring', executable('test_ring', 'test_ring.c', include_directories: root, c
   dependencies: criterion,
   link_with: [controller_replay, decide, raft, replica, meta, proto, common]))
 
-foreach name : ['args', 'lines', 'local', 'plan', 'reset_plan', 'times']
+foreach name : ['args', 'lines', 'local', 'plan', 'reset_plan', 'times', 'view']
   test('cli_' + name, executable('test_cli_' + name, 'test_cli_@0@.c'.format(name),
     include_directories: root, c_args: unit_args, dependencies: [criterion, jansson, rdkafka],
     link_with: [cli, proto, common]))
 endforeach
 
-foreach name : ['assignor', 'consumer', 'consumer_runs', 'group', 'replica', 'producers', 'recompress', 'throttle', 'times']
+foreach name : ['assignor', 'consumer', 'consumer_runs', 'group', 'replica', 'producers', 'recompress', 'throttle', 'timestamps']
   test(name, executable('test_' + name, 'test_@0@.c'.format(name), include_directories: root,
     c_args: unit_args, dependencies: criterion, link_with: [replica, meta, proto, common]))
 endforeach
@@ -52,7 +52,7 @@ endforeach
 # What a test answers in the kernel's place. (preadv64v2 is how preadv2 is called with large files.)
 kernel = {'fs': ['-Wl,--wrap=uname', '-Wl,--wrap=fsync'],
           'world': ['-Wl,--wrap=preadv64v2']}
-foreach name : ['frame_in', 'fs', 'loop', 'mailbox', 'spread', 'textlog', 'words', 'world', 'world_sending']
+foreach name : ['frame_in', 'fs', 'loop', 'mailbox', 'spread', 'textlog', 'strbuf', 'world', 'world_sending']
   test(name, executable('test_' + name, 'test_@0@.c'.format(name), include_directories: root,
     c_args: unit_args, dependencies: criterion, link_with: [world, common],
     link_args: kernel.get(name, [])))
@@ -61,14 +61,14 @@ endforeach
 # An image that grows decision by decision.
 decide_fixture = static_library('decide_fixture', files('decide_fixture.c'),
   include_directories: root)
-foreach name : ['brokers', 'disks', 'distrust', 'drain', 'ends', 'features', 'handovers', 'isr', 'reassign', 'retired', 'topics',
-                'configs']
+foreach name : ['brokers', 'configs', 'deleted_topics', 'disks', 'drain', 'features', 'handovers',
+                'isr', 'leader_recovery', 'quorum_recovery', 'reassign', 'replay', 'topics']
   test('decide_' + name, executable('test_decide_' + name, 'test_decide_@0@.c'.format(name),
     include_directories: root, c_args: unit_args, dependencies: criterion,
-    link_with: [decide_fixture, decide, meta, proto, common]))
+    link_with: [decide_fixture, controller_replay, raft, decide, meta, proto, common]))
 endforeach
 
-foreach name : ['liveness', 'log']
+foreach name : ['liveness', 'metalog']
   test('controller_' + name, executable('test_controller_' + name,
     'test_controller_@0@.c'.format(name), include_directories: root, c_args: unit_args,
     dependencies: criterion, link_with: [controller, meta, proto, common]))
@@ -97,12 +97,12 @@ test('fetch_sessions', executable('test_fetch_sessions', 'test_fetch_sessions.c'
   include_directories: root, c_args: unit_args, dependencies: criterion,
   link_with: [broker, meta, proto, common]))
 
-test('room', executable('test_room', 'test_room.c', include_directories: root, c_args: unit_args,
+test('space', executable('test_space', 'test_space.c', include_directories: root, c_args: unit_args,
   dependencies: criterion, link_with: [broker, meta, proto, common]))
 
 test('corruption', executable('test_corruption', 'test_corruption.c', include_directories: root, c_args: unit_args,
   dependencies: criterion, link_with: [broker, meta, proto, common]))
 
-# The reference page is what the table says: jackdaw-broker --help-config >deploy/CONFIG.md
+# The reference page is what the table says: jackdaw-broker --help-config >docs/configuration-reference.md
 test('config_page', find_program('sh'), args: ['-c', '"$1" --help-config | diff -u "$2" -', 'sh',
-  jackdaw_broker, files('../../deploy/CONFIG.md')])
+  jackdaw_broker, files('../../docs/configuration-reference.md')])

@@ -1,4 +1,4 @@
-/* Kafka's server-side assignors: what they promise, for groups from a seed. */
+/* Tests the guarantees of the server-side assignors on seeded random groups. */
 #include <criterion/criterion.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -49,7 +49,7 @@ static void reset(void)
     spec = (struct assign_spec){0};
 }
 
-/* What was assigned is what is. */
+/* Makes the result the current assignment. */
 static void settle(void)
 {
     for (uint32_t m = 0; m < spec.member_count; m++) {
@@ -100,7 +100,7 @@ static void draw(struct prng *prng, bool is_homogeneous)
         snprintf(id, sizeof id, "m%u", m);
         add_member(id,
                    is_homogeneous ? ~0u : (uint32_t)prng_range(prng, 0, (1u << TOPICS_MAX) - 1));
-        /* What it had may be anything, and others may say the same. */
+        /* The previous assignments are arbitrary and may overlap. */
         for (uint64_t i = prng_range(prng, 0, 11); i > 0; i--) {
             struct part part = {topics[prng_range(prng, 0, (count)-1)].id,
                                 (int32_t)prng_range(prng, 0, (12) - 1)};

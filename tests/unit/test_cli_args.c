@@ -75,7 +75,7 @@ Test(cli_args, what_follows_two_dashes_is_an_operand)
     strings_close(&operands);
 }
 
-Test(cli_args, what_is_wrong_is_refused)
+Test(cli_args, invalid_arguments_are_rejected)
 {
     static const char *const lines[] = {
         "kill --prt 7",      "kill --port x",  "kill --port 0",
@@ -86,7 +86,7 @@ Test(cli_args, what_is_wrong_is_refused)
     for (size_t i = 0; i < sizeof lines / sizeof lines[0]; i++) {
         struct options o;
         struct strings operands = {0};
-        cr_assert_eq(parse(&o, &operands, lines[i]), ARGS_WRONG, "%s", lines[i]);
+        cr_assert_eq(parse(&o, &operands, lines[i]), ARGS_INVALID, "%s", lines[i]);
         strings_close(&operands);
     }
 }
@@ -108,7 +108,7 @@ Test(cli_text, the_nearest_name_is_the_one_that_was_meant)
     }
 }
 
-Test(cli_text, a_number_fills_its_text_and_its_bounds)
+Test(cli_text, a_number_must_be_in_range_without_trailing_text)
 {
     int64_t n = 0;
     cr_assert(number_of("-5", -5, 5, &n));
@@ -118,12 +118,12 @@ Test(cli_text, a_number_fills_its_text_and_its_bounds)
     cr_assert(!number_of("5 ", -5, 5, &n));
 }
 
-Test(args, a_deed_is_found_by_its_name)
+Test(args, a_subcommand_is_found_by_its_name)
 {
     static const struct {
         const char *name;
         int number;
-    } deeds[] = {{"list", 1}, {"describe", 2}};
-    cr_expect_eq(DEED_OF("topics", "describe", deeds), &deeds[1]);
-    cr_expect_null(DEED_OF("topics", "describ", deeds));
+    } subcommands[] = {{"list", 1}, {"describe", 2}};
+    cr_expect_eq(SUBCOMMAND_OF("topics", "describe", subcommands), &subcommands[1]);
+    cr_expect_null(SUBCOMMAND_OF("topics", "describ", subcommands));
 }

@@ -4,7 +4,7 @@
 #include "cli/lines.h"
 #include "cli/text.h"
 
-/* All lines of a text that comes in pieces of `step` bytes, with "|" behind each. */
+/* Feeds the text in pieces of `step` bytes. Returns its lines, each followed by "|". */
 static char *lines_of(const char *text, size_t size, size_t step)
 {
     struct lines l = {0};
@@ -13,7 +13,7 @@ static char *lines_of(const char *text, size_t size, size_t step)
     size_t length;
     for (size_t at = 0; at < size; at += step) {
         size_t part = size - at < step ? size - at : step;
-        memcpy(lines_room(&l, part), text + at, part);
+        memcpy(lines_reserve(&l, part), text + at, part);
         lines_add(&l, part);
         while (lines_next(&l, false, &line, &length)) strings_add_sized(&found, line, length);
     }
@@ -29,7 +29,7 @@ static char *lines_of(const char *text, size_t size, size_t step)
     return all;
 }
 
-Test(cli_lines, a_line_ends_as_people_end_it)
+Test(cli_lines, a_line_ends_with_lf_crlf_or_cr)
 {
     static const struct {
         const char *text;
@@ -72,13 +72,13 @@ Test(cli_lines, a_line_ends_as_people_end_it)
     }
 }
 
-/* Somebody who types waits for what becomes of the line. */
-Test(cli_lines, a_line_is_there_as_soon_as_it_ends)
+/* Interactive input must not wait for the next line. */
+Test(cli_lines, a_line_is_returned_as_soon_as_it_ends)
 {
     struct lines l = {0};
     char *line;
     size_t size;
-    memcpy(lines_room(&l, 2), "a\r", 2);
+    memcpy(lines_reserve(&l, 2), "a\r", 2);
     lines_add(&l, 2);
     cr_assert(lines_next(&l, false, &line, &size));
     cr_assert_str_eq(line, "a");

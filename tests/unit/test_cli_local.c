@@ -5,8 +5,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "cli/local_layout.h"
 #include "cli/local_process.h"
-#include "cli/local_shape.h"
 #include "cli/local_stop.h"
 
 static char dir[64];
@@ -19,10 +19,10 @@ static void make_dir(void)
 
 static void create(struct cluster *c, const char *set)
 {
-    struct shape shape = {.brokers = 2, .controllers = 3, .port = 19092};
-    if (set != NULL) strings_add(&shape.sets, set);
-    cr_assert_eq(cluster_create(c, dir, &shape), 0);
-    strings_close(&shape.sets);
+    struct layout layout = {.brokers = 2, .controllers = 3, .port = 19092};
+    if (set != NULL) strings_add(&layout.sets, set);
+    cr_assert_eq(cluster_create(c, dir, &layout), 0);
+    strings_close(&layout.sets);
 }
 
 static void write_text(const char *path, const char *text)
@@ -54,15 +54,15 @@ Test(cli_local, ports_and_ids_are_where_the_readme_says, .init = make_dir)
     rmdir(dir);
 }
 
-Test(cli_local, what_was_made_is_found_again, .init = make_dir)
+Test(cli_local, a_created_cluster_can_be_opened, .init = make_dir)
 {
     struct cluster made = {0}, found = {0};
     create(&made, "log.retention.hours=1");
     cr_assert_eq(cluster_open(&found, dir), 0);
-    cr_assert_eq(found.shape.brokers, 2);
-    cr_assert_eq(found.shape.first_id, 0);
-    cr_assert_eq(found.shape.sets.count, 1);
-    cr_assert_str_eq(found.shape.sets.at[0], "log.retention.hours=1");
+    cr_assert_eq(found.layout.brokers, 2);
+    cr_assert_eq(found.layout.first_id, 0);
+    cr_assert_eq(found.layout.sets.count, 1);
+    cr_assert_str_eq(found.layout.sets.at[0], "log.retention.hours=1");
     cr_assert_str_eq(found.nodes[0].address, made.nodes[0].address);
     cr_assert_eq(cluster_wipe(&found), EXIT_OK);
     cr_assert_eq(cluster_open(&found, dir), -ERR_ABSENT);
@@ -80,7 +80,7 @@ static void make_in(const char *data, const char *name, const char *file)
     write_text(path, "x");
 }
 
-Test(cli_local, wiping_leaves_what_a_person_put_between_what_is_stored, .init = make_dir)
+Test(cli_local, wipe_keeps_foreign_files_in_log_directories, .init = make_dir)
 {
     static const char *const mine[] = {"notes",       "debug.log", "my.checkpoint", "old/notes-1",
                                        "events.ring", "a-0/notes", "1234.snapshot", "old/a.log"};
@@ -111,7 +111,7 @@ Test(cli_local, wiping_leaves_what_a_person_put_between_what_is_stored, .init = 
     free(command);
 }
 
-Test(cli_local, wiping_leaves_what_is_not_ours, .init = make_dir)
+Test(cli_local, wipe_removes_only_the_clusters_files, .init = make_dir)
 {
     struct cluster c = {0};
     char path[LOCAL_PATH_SIZE], data[LOCAL_PATH_SIZE];
@@ -162,7 +162,7 @@ static void own_pid_line(char *out, size_t size, unsigned long long start_time)
     snprintf(out, size, "%d %llu %s %s\n", (int)getpid(), start_time, boot_id, program);
 }
 
-Test(cli_local, a_stale_pid_is_nobody, .init = make_dir)
+Test(cli_local, a_stale_pid_matches_no_process, .init = make_dir)
 {
     struct cluster c = {0};
     char path[LOCAL_PATH_SIZE], text[2048];
@@ -171,12 +171,12 @@ Test(cli_local, a_stale_pid_is_nobody, .init = make_dir)
     unsigned long long start_time = own_start_time();
     own_pid_line(text, sizeof text, start_time);
     write_text(path, text);
-    cr_assert_eq(process_look(&c.nodes[0]).state, PROCESS_UP, "this very process");
+    cr_assert_eq(process_inspect(&c.nodes[0]).state, PROCESS_UP, "this very process");
 
     own_pid_line(text, sizeof text, start_time + 1);
     write_text(path, text);
-    cr_assert_eq(process_look(&c.nodes[0]).state, PROCESS_DOWN, "the same pid, started later");
-    cr_assert_eq(process_look(&c.nodes[0]).pid, 0);
+    cr_assert_eq(process_inspect(&c.nodes[0]).state, PROCESS_DOWN, "the same pid, started later");
+    cr_assert_eq(process_inspect(&c.nodes[0]).pid, 0);
     cr_assert_eq(process_signal(&c.nodes[0], 9), -ERR_ABSENT);
     write_text(path, "garbage");
     cr_assert_eq(process_signal(&c.nodes[0], 9), -ERR_ABSENT);

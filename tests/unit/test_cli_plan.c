@@ -1,53 +1,54 @@
-/* Where the replicas of a broker go that leaves for good. */
+/* The reassignment plan for a broker that is being removed. */
 #include <criterion/criterion.h>
 #include <stdlib.h>
 
 #include "cli/plan.h"
 
 /* Partitions as "replicas", brokers as "id rack state", sizes as bytes by broker. */
-struct scene {
+struct fixture {
     struct view v;
     json_t *brokers;
     json_t *sizes;
-    json_t *left_over;
+    json_t *unplaced;
 };
 
-static struct scene scene_of(const char *partitions, const char *brokers, const char *sizes)
+static struct fixture fixture_of(const char *partitions, const char *brokers, const char *sizes)
 {
-    struct scene s = {.v = {.topics = json_array(), .partitions = json_loads(partitions, 0, NULL)},
-                      .brokers = json_loads(brokers, 0, NULL),
-                      .sizes = json_loads(sizes, 0, NULL),
-                      .left_over = json_array()};
+    struct fixture s = {
+        .v = {.topics = json_array(), .partitions = json_loads(partitions, 0, NULL)},
+        .brokers = json_loads(brokers, 0, NULL),
+        .sizes = json_loads(sizes, 0, NULL),
+        .unplaced = json_array()};
     cr_assert_not_null(s.v.partitions);
     cr_assert_not_null(s.brokers);
     cr_assert_not_null(s.sizes);
     return s;
 }
 
-static void scene_close(struct scene *s)
+static void fixture_close(struct fixture *s)
 {
     view_close(&s->v);
     json_decref(s->brokers);
     json_decref(s->sizes);
-    json_decref(s->left_over);
+    json_decref(s->unplaced);
 }
 
-/* "t-0 [4,2,3]; t-1 [...]": where it all goes, or what is left over. */
-static void expect_plan(struct scene *s, json_int_t broker, const char *wanted)
+/* "t-0 [4,2,3]; t-1 [...]": the new replicas, or the unplaced partitions. */
+static void expect_plan(struct fixture *s, json_int_t broker, const char *wanted)
 {
-    json_t *plan = plan_removal(&s->v, s->brokers, s->sizes, broker, s->left_over), *row = NULL;
+    json_t *plan = plan_removal(&s->v, s->brokers, s->sizes, broker, s->unplaced), *row = NULL;
     char text[512] = "";
     size_t i = 0, used = 0;
-    json_array_foreach(plan != NULL ? plan : s->left_over, i, row)
+    json_array_foreach(plan != NULL ? plan : s->unplaced, i, row)
     {
         char ids[IDS_SIZE];
         used += (size_t)snprintf(text + used, sizeof text - used, "%s%s-%lld %s", i ? "; " : "",
                                  text_in(row, "topic"), number_in(row, "partition"),
-                                 plan != NULL ? ids_text(row, "to", ids) : "is left over");
+                                 plan != NULL ? ids_text(row, "to", ids) : "is unplaced");
     }
     cr_expect_str_eq(text, wanted);
     json_decref(plan);
-    scene_close(s);
+    fixture_close(s);
 }
 
 #define SERVES "\"fenced\": false, \"stopping\": false"
@@ -58,85 +59,87 @@ static void expect_plan(struct scene *s, json_int_t broker, const char *wanted)
     "{\"topic\": \"t\", \"partition\": " n ", \"leader\": " leader ", \"replicas\": [" replicas \
     "], \"adding\": [], \"removing\": [" removing "]}"
 
-Test(plan, each_replica_goes_where_least_lies_and_keeps_its_place)
+Test(plan, a_replica_moves_to_the_emptiest_broker_and_keeps_its_position)
 {
-    struct scene s =
-        scene_of("[" PARTITION("0", "1", "1,2", "") "," PARTITION("1", "2", "2,1", "") "]",
-                 "[" BROKER("1", "", "1", "2") "," BROKER("2", "", "1", "2") "," BROKER(
-                     "3", "", "0", "0") "," BROKER("4", "", "0", "0") "]",
-                 "{\"1\": {\"t-0\": 10}, \"2\": {\"t-0\": 10, \"t-1\": 5}}");
+    struct fixture s =
+        fixture_of("[" PARTITION("0", "1", "1,2", "") "," PARTITION("1", "2", "2,1", "") "]",
+                   "[" BROKER("1", "", "1", "2") "," BROKER("2", "", "1", "2") "," BROKER(
+                       "3", "", "0", "0") "," BROKER("4", "", "0", "0") "]",
+                   "{\"1\": {\"t-0\": 10}, \"2\": {\"t-0\": 10, \"t-1\": 5}}");
     expect_plan(&s, 1, "t-0 3,2; t-1 2,4");
 }
 
 Test(plan, another_rack_is_better_than_an_empty_broker)
 {
-    struct scene s =
-        scene_of("[" PARTITION("0", "2", "2,1", "") "]",
-                 "[" BROKER("1", "a", "0", "1") "," BROKER("2", "b", "1", "1") "," BROKER(
-                     "3", "b", "0", "0") "," BROKER("4", "a", "9", "90") "]",
-                 "{}");
+    struct fixture s =
+        fixture_of("[" PARTITION("0", "2", "2,1", "") "]",
+                   "[" BROKER("1", "a", "0", "1") "," BROKER("2", "b", "1", "1") "," BROKER(
+                       "3", "b", "0", "0") "," BROKER("4", "a", "9", "90") "]",
+                   "{}");
     expect_plan(&s, 1, "t-0 2,4");
 }
 
-Test(plan, leaders_go_to_who_leads_least)
+Test(plan, leaders_move_to_the_broker_with_the_fewest)
 {
-    struct scene s =
-        scene_of("[" PARTITION("0", "1", "1,2", "") "]",
-                 "[" BROKER("1", "", "1", "1") "," BROKER("2", "", "0", "1") "," BROKER(
-                     "3", "", "5", "5") "," BROKER("4", "", "1", "50") "]",
-                 "{}");
+    struct fixture s =
+        fixture_of("[" PARTITION("0", "1", "1,2", "") "]",
+                   "[" BROKER("1", "", "1", "1") "," BROKER("2", "", "0", "1") "," BROKER(
+                       "3", "", "5", "5") "," BROKER("4", "", "1", "50") "]",
+                   "{}");
     expect_plan(&s, 1, "t-0 4,2");
 }
 
-Test(plan, who_does_not_serve_takes_nothing_and_too_few_are_told)
+Test(plan, fenced_and_drained_brokers_are_skipped_and_unplaced_replicas_reported)
 {
-    struct scene s = scene_of(
+    struct fixture s = fixture_of(
         "[" PARTITION("0", "1", "1,2", "") "," PARTITION("1", "1", "1", "") "]",
         "[" BROKER("1", "", "2", "2") "," BROKER(
             "2", "", "0", "1") ","
                                "{\"id\": 3, \"rack\": \"\", \"fenced\": true},"
                                "{\"id\": 4, \"rack\": \"\", \"fenced\": false, \"drained\": true}]",
         "{}");
-    expect_plan(&s, 1, "t-0 is left over");
+    expect_plan(&s, 1, "t-0 is unplaced");
 }
 
-Test(plan, what_is_on_its_way_off_already_goes_on)
+Test(plan, a_running_reassignment_keeps_its_target)
 {
-    struct scene s = scene_of("[" PARTITION("0", "2", "3,2,1", "1") "]",
-                              "[" BROKER("1", "", "0", "1") "," BROKER(
-                                  "2", "", "1", "1") "," BROKER("3", "", "0", "1") "]",
-                              "{}");
+    struct fixture s = fixture_of("[" PARTITION("0", "2", "3,2,1", "1") "]",
+                                  "[" BROKER("1", "", "0", "1") "," BROKER(
+                                      "2", "", "1", "1") "," BROKER("3", "", "0", "1") "]",
+                                  "{}");
     expect_plan(&s, 1, "t-0 3,2");
 }
 
-/* Broker 3 has died before it had its copy. */
-static struct scene scene_of_a_death(const char *leader, const char *brokers)
+/* Broker 3 went down before it caught up. */
+static struct fixture fixture_with_target_down(const char *leader, const char *brokers)
 {
     char partitions[256];
     (void)snprintf(partitions, sizeof partitions,
                    "[{\"topic\": \"t\", \"partition\": 0, \"leader\": %s, \"replicas\": [3, 2, 1], "
                    "\"adding\": [3], \"removing\": [1]}]",
                    leader);
-    return scene_of(partitions, brokers, "{}");
+    return fixture_of(partitions, brokers, "{}");
 }
 
-#define DEAD "{\"id\": 3, \"rack\": \"\", \"fenced\": true}"
-#define LIVING BROKER("1", "", "0", "1") "," BROKER("2", "", "1", "1")
+#define DOWN "{\"id\": 3, \"rack\": \"\", \"fenced\": true}"
+#define RUNNING BROKER("1", "", "0", "1") "," BROKER("2", "", "1", "1")
 
-Test(plan, what_moves_to_a_dead_broker_goes_to_another)
+Test(plan, a_target_that_is_down_is_replaced)
 {
-    struct scene s = scene_of_a_death("2", "[" LIVING "," DEAD "," BROKER("4", "", "0", "0") "]");
+    struct fixture s =
+        fixture_with_target_down("2", "[" RUNNING "," DOWN "," BROKER("4", "", "0", "0") "]");
     expect_plan(&s, 1, "t-0 4,2");
 }
 
-Test(plan, where_there_is_no_other_it_waits_for_the_dead_one)
+Test(plan, a_target_that_is_down_is_kept_if_there_is_no_other)
 {
-    struct scene s = scene_of_a_death("2", "[" LIVING "," DEAD "]");
+    struct fixture s = fixture_with_target_down("2", "[" RUNNING "," DOWN "]");
     expect_plan(&s, 1, "t-0 3,2");
 }
 
-Test(plan, without_a_leader_nobody_else_could_copy_it)
+Test(plan, a_leaderless_partition_keeps_its_target)
 {
-    struct scene s = scene_of_a_death("-1", "[" LIVING "," DEAD "," BROKER("4", "", "0", "0") "]");
+    struct fixture s =
+        fixture_with_target_down("-1", "[" RUNNING "," DOWN "," BROKER("4", "", "0", "0") "]");
     expect_plan(&s, 1, "t-0 3,2");
 }

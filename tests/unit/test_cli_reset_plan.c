@@ -1,5 +1,4 @@
 #include <criterion/criterion.h>
-#include <stdio.h>
 #include <string.h>
 
 #include "cli/reset_plan.h"
@@ -11,9 +10,9 @@ static char *plan_of(const char *text)
     struct lines lines = {0};
     struct reset_plan plan = {0};
     size_t size = strlen(text);
-    memcpy(lines_room(&lines, size), text, size);
+    memcpy(lines_reserve(&lines, size), text, size);
     lines_add(&lines, size);
-    bool good = reset_plan_take(&plan, &lines, "plan.csv", "billing");
+    bool good = reset_plan_parse(&plan, &lines, "plan.csv", "billing");
     char *all = copy_text(good ? "" : "refused");
     for (const struct reset_row *r = plan.rows; good && r != NULL; r = r->hh.next) {
         long long offset = r->offset;
@@ -57,7 +56,7 @@ Test(cli_reset_plan, a_plan_is_the_same_however_it_was_saved)
     }
 }
 
-Test(cli_reset_plan, what_is_no_plan_is_refused)
+Test(cli_reset_plan, an_invalid_plan_is_refused)
 {
     static const char *const bad[] = {
         "orders,0\n",          "orders\n",

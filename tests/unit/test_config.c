@@ -1,5 +1,5 @@
-/* A node's keys: what is read, what is refused and how it is said, and what both programs make of
- * Apache Kafka's own files. */
+/* Tests of a node's configuration: parsing, validation, error messages, and Apache Kafka's own
+ * files. */
 #include <criterion/criterion.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -43,29 +43,29 @@ static int load(const char *text)
     return load_bytes(text, strlen(text));
 }
 
-/* A broker of one machine, so that a test says only what it is about. */
+/* Loads a minimal single-host broker configuration, followed by `text`. */
 static int load_broker(const char *text)
 {
-    char whole[4096];
-    snprintf(whole, sizeof whole, "node.id=1\ncontroller.quorum.voters=101@127.0.0.1:9093\n%s\n",
+    char file[4096];
+    snprintf(file, sizeof file, "node.id=1\ncontroller.quorum.voters=101@127.0.0.1:9093\n%s\n",
              text);
-    int rc = load(whole);
+    int rc = load(file);
     return rc == 0 ? broker_configure(&c, &broker) : rc;
 }
 
 static int load_controller(const char *text)
 {
-    char whole[4096];
-    snprintf(whole, sizeof whole, "node.id=101\ncontroller.quorum.voters=101@127.0.0.1:9093\n%s\n",
+    char file[4096];
+    snprintf(file, sizeof file, "node.id=101\ncontroller.quorum.voters=101@127.0.0.1:9093\n%s\n",
              text);
-    int rc = load(whole);
+    int rc = load(file);
     return rc == 0 ? controller_configure(&c, &controller) : rc;
 }
 
 static void expect_refusal(int rc, const char *about, const char *words)
 {
     cr_expect_eq(rc, -ERR_INVALID, "%s was not refused", about);
-    cr_expect(strstr(c.error, words) != NULL, "%s: \"%s\" does not say \"%s\"", about, c.error,
+    cr_expect(strstr(c.error, words) != NULL, "%s: \"%s\" does not contain \"%s\"", about, c.error,
               words);
     cr_expect(strchr(c.error, '\n') == NULL, "%s: more than one line", about);
 }
@@ -78,14 +78,14 @@ Test(config, every_row_of_the_table_is_valid)
     uint32_t seeds = 0, rows = 0;
     for (uint32_t i = 0; (k = config_key_at(i)) != NULL; i++) {
         rows++;
-        cr_expect_eq(config_key_find(k->name), k, "%s stands twice", k->name);
+        cr_expect_eq(config_key_find(k->name), k, "%s is listed twice", k->name);
         if (k->verdict == CONFIG_SEED) {
             seeds++;
             cr_expect(cluster_config_find(slice_of_text(k->name)) != NULL, "%s", k->name);
             continue;
         }
-        cr_expect(k->text != NULL && k->text[0] != '\0', "%s says nothing", k->name);
-        if (k->verdict != CONFIG_HONOURED || k->default_value == NULL) continue;
+        cr_expect(k->text != NULL && k->text[0] != '\0', "%s has no description", k->name);
+        if (k->verdict != CONFIG_SUPPORTED || k->default_value == NULL) continue;
         start();
         cr_expect_eq(config_set(&c, k->name, k->default_value), 0, "the default of %s: %s", k->name,
                      c.error);
@@ -94,7 +94,7 @@ Test(config, every_row_of_the_table_is_valid)
     cr_expect(seeds > 20 && seeds <= NODE_SEEDS_MAX);
 }
 
-/* What may be changed by command may be said in a file, too. */
+/* Every cluster default can also be set in a file. */
 Test(config, every_default_of_the_cluster_has_a_row)
 {
     for (uint32_t i = 0; i < cluster_config_count(); i++)
@@ -106,11 +106,11 @@ Test(config, every_default_of_the_cluster_has_a_row)
     }
 }
 
-/* ---- What is not right, and how it is said. ---- */
+/* ---- Invalid input and its messages. ---- */
 
-Test(config, a_misspelt_key_is_refused_with_the_one_that_is_meant)
+Test(config, a_misspelt_key_is_refused_with_a_suggestion)
 {
-    static const char *const slips[][2] = {
+    static const char *const typos[][2] = {
         {"num.partition", "num.partitions"},
         {"nodeid", "node.id"},
         {"advertised.listener", "advertised.listeners"},
@@ -124,15 +124,15 @@ Test(config, a_misspelt_key_is_refused_with_the_one_that_is_meant)
         {"listner", "listeners"},
         {"num.partitiosn", "num.partitions"},
     };
-    for (size_t i = 0; i < COUNT(slips); i++) {
+    for (size_t i = 0; i < COUNT(typos); i++) {
         char words[128];
-        snprintf(words, sizeof words, "unknown key %s: did you mean %s?", slips[i][0], slips[i][1]);
+        snprintf(words, sizeof words, "unknown key %s: did you mean %s?", typos[i][0], typos[i][1]);
         start();
-        expect_refusal(config_set(&c, slips[i][0], "1"), slips[i][0], words);
+        expect_refusal(config_set(&c, typos[i][0], "1"), typos[i][0], words);
     }
 }
 
-/* Kafka's own file is that of its plugins, too, and people put clients' keys there. */
+/* Kafka's file also holds keys of plugins, and often keys of clients. */
 Test(config, a_key_of_another_program_does_not_stop_a_node)
 {
     static const char *const names[] = {
@@ -154,8 +154,8 @@ Test(config, a_key_of_another_program_does_not_stop_a_node)
         for (int twice = 0; twice < 2; twice++)
             cr_expect_eq(config_set(&c, names[i], "x"), 0, "%s", c.error);
     cr_expect_eq(c.count, 0);
-    cr_assert_eq(c.stranger_count, COUNT(names));
-    cr_expect_str_eq(c.strangers[0], names[0]);
+    cr_assert_eq(c.unknown_count, COUNT(names));
+    cr_expect_str_eq(c.unknown_keys[0], names[0]);
 }
 
 Test(config, a_value_outside_its_range_is_refused_with_the_range)
@@ -163,11 +163,11 @@ Test(config, a_value_outside_its_range_is_refused_with_the_range)
     static const char *const wrong[][3] = {
         {"num.shards", "0", "from 1 to 63"},
         {"num.shards", "64", "from 1 to 63"},
-        {"num.shards", "two", "a whole number"},
-        {"num.shards", "", "a whole number"},
+        {"num.shards", "two", "an integer"},
+        {"num.shards", "", "an integer"},
         {"node.id", "-1", "from 0 to 2147483647"},
         {"node.id", "2147483648", "from 0 to 2147483647"},
-        {"node.id", "99999999999999999999", "a whole number"},
+        {"node.id", "99999999999999999999", "an integer"},
         {"socket.request.max.bytes", "4294967297", "from 1024 to 2147483647"},
         {"broker.heartbeat.interval.ms", "0", "from 10 to"},
         {"controller.quorum.election.timeout.ms", "-1", "from 100 to"},
@@ -177,8 +177,8 @@ Test(config, a_value_outside_its_range_is_refused_with_the_range)
         {"min.insync.replicas", "0", "from 1 to"},
         {"log.cleanup.policy", "shrink", "compact,delete"},
         {"log.retention.ms", "-2", "from -1 to"},
-        {"log.retention.hours", "0", "-1 keeps them for ever"},
-        {"log.retention.ms", "0", "-1 keeps them for ever"},
+        {"log.retention.hours", "0", "-1 keeps them forever"},
+        {"log.retention.ms", "0", "-1 keeps them forever"},
         {"compression.type", "rar", "zstd"},
     };
     for (size_t i = 0; i < COUNT(wrong); i++) {
@@ -188,15 +188,15 @@ Test(config, a_value_outside_its_range_is_refused_with_the_range)
     }
 }
 
-Test(config, what_is_refused_says_the_way_out)
+Test(config, a_refusal_includes_a_hint)
 {
     static const char *const wrong[][3] = {
-        {"authorizer.class.name", "org.Acls", "trusted networks"},
-        {"create.topic.policy.class.name", "org.Policy", "leave the key out"},
+        {"authorizer.class.name", "org.Acls", "trusted network"},
+        {"create.topic.policy.class.name", "org.Policy", "remove the key"},
         {"security.inter.broker.protocol", "SSL", "PLAINTEXT"},
-        {"node.id", "${env:ID}", "not fetched from elsewhere"},
-        {"log.retention.ms", "${file:/a:b}", "not fetched from elsewhere"},
-        {"remote.log.storage.system.enable", "true", "leave the key out"},
+        {"node.id", "${env:ID}", "config providers are not supported"},
+        {"log.retention.ms", "${file:/a:b}", "config providers are not supported"},
+        {"remote.log.storage.system.enable", "true", "remove the key"},
     };
     for (size_t i = 0; i < COUNT(wrong); i++) {
         start();
@@ -204,7 +204,7 @@ Test(config, what_is_refused_says_the_way_out)
     }
 }
 
-Test(config, what_asks_for_nothing_that_is_missing_passes)
+Test(config, a_value_that_needs_no_missing_feature_is_accepted)
 {
     static const char *const right[][2] = {
         {"security.inter.broker.protocol", "PLAINTEXT"},
@@ -250,16 +250,16 @@ static const struct kafka_key {
 
 static int load_alone(const char *more)
 {
-    char whole[4096];
-    snprintf(whole, sizeof whole, ALONE "%s\n", more);
-    int rc = load(whole);
+    char file[4096];
+    snprintf(file, sizeof file, ALONE "%s\n", more);
+    int rc = load(file);
     if (rc == 0) rc = broker_configure(&c, &broker);
     return rc == 0 ? controller_configure(&c, &controller) : rc;
 }
 
 Test(config, a_node_starts_with_each_default_of_kafka_written_out)
 {
-    /* By themselves these take the place of what makes it a node. */
+    /* The default values of these keys would replace required ones. */
     static const char *const others[] = {"listeners", "controller.quorum.voters"};
     for (size_t i = 0; i < COUNT(kafka_keys); i++) {
         const struct kafka_key *k = &kafka_keys[i];
@@ -274,9 +274,9 @@ Test(config, a_node_starts_with_each_default_of_kafka_written_out)
 
 Test(config, a_number_within_kafkas_bounds_is_taken)
 {
-    static const char *const but[][2] = {
-        {"max.connections", "0 lets nobody in"},
-        {"max.connections.per.ip", "0 lets nobody in"},
+    static const char *const exceptions[][2] = {
+        {"max.connections", "0 allows no connection"},
+        {"max.connections.per.ip", "0 allows no connection"},
     };
     for (size_t i = 0; i < COUNT(kafka_keys); i++) {
         const struct kafka_key *k = &kafka_keys[i];
@@ -284,13 +284,13 @@ Test(config, a_number_within_kafkas_bounds_is_taken)
         for (int end = 0; end < 2; end++) {
             char line[512];
             bool is_refused = false;
-            for (size_t j = 0; j < COUNT(but) && end == 0; j++)
-                is_refused |= strcmp(but[j][0], k->name) == 0;
+            for (size_t j = 0; j < COUNT(exceptions) && end == 0; j++)
+                is_refused |= strcmp(exceptions[j][0], k->name) == 0;
             snprintf(line, sizeof line, "%lld", (long long)(end == 0 ? k->min : k->max));
             start();
             cr_expect_eq(config_set(&c, k->name, line), is_refused ? -ERR_INVALID : 0, "%s=%s: %s",
                          k->name, line, c.error);
-            /* It may contradict another key; what is made of it fits. */
+            /* The value may conflict with another key, but must not crash the node. */
             snprintf(line, sizeof line, "%s=%lld", k->name,
                      (long long)(end == 0 ? k->min : k->max));
             MAYBE(load_alone(line) == 0);
@@ -300,7 +300,7 @@ Test(config, a_number_within_kafkas_bounds_is_taken)
 
 Test(config, a_flag_may_be_on_and_off)
 {
-    static const char *const but[][2] = {
+    static const char *const exceptions[][2] = {
         {"remote.log.storage.system.enable=true", "there is no tiered storage yet"},
         {"unclean.leader.election.enable=true", "unclean elections happen on demand only"},
     };
@@ -315,24 +315,25 @@ Test(config, a_flag_may_be_on_and_off)
         snprintf(line, sizeof line, "%s=%s", k->name,
                  k->default_value[0] == 't' ? "false" : "true");
         bool is_refused = false;
-        for (size_t j = 0; j < COUNT(but); j++) is_refused |= strcmp(but[j][0], line) == 0;
+        for (size_t j = 0; j < COUNT(exceptions); j++)
+            is_refused |= strcmp(exceptions[j][0], line) == 0;
         refused += is_refused;
         cr_expect_eq(load_alone(line), is_refused ? -ERR_INVALID : 0, "%s: %s", line, c.error);
     }
     cr_expect(flags > 20);
-    cr_expect_eq(refused, COUNT(but));
+    cr_expect_eq(refused, COUNT(exceptions));
 }
 
-Test(config, a_number_that_makes_no_sense_here_is_taken_as_the_nearest)
+Test(config, a_number_outside_the_supported_range_is_clamped)
 {
     start();
     cr_assert_eq(config_set(&c, "controller.quorum.election.timeout.ms", "0"), 0, "%s", c.error);
     cr_expect_eq(config_number_of(&c, "controller.quorum.election.timeout.ms"), 100);
-    cr_expect(c.values[0].is_other);
-    cr_expect_eq(c.values[0].asked, 0);
+    cr_expect(c.values[0].is_clamped);
+    cr_expect_eq(c.values[0].requested, 0);
     cr_assert_eq(config_set(&c, "controller.quorum.election.timeout.ms", "+500"), 0, "%s", c.error);
     cr_expect_eq(config_number_of(&c, "controller.quorum.election.timeout.ms"), 500);
-    cr_expect_not(c.values[0].is_other);
+    cr_expect_not(c.values[0].is_clamped);
 }
 
 static int append_pair(struct server_config *config, void *arg, const char *key, const char *value)
@@ -353,14 +354,14 @@ Test(config, a_file_can_be_read_whose_keys_are_not_known)
     close(fd);
     start();
     char all[200] = "";
-    expect_refusal(config_read_file(&c, path, append_pair, all), "what is called says no",
+    expect_refusal(config_read_file(&c, path, append_pair, all), "the callback fails",
                    ":6: stopped");
     unlink(path);
     cr_expect_str_eq(all, "of.nobody=1;log.retention.ms=5;log.retention.ms=ab;stop=;");
     cr_expect_eq(c.count, 0);
 }
 
-Test(config, a_file_that_is_wrong_is_named_with_the_line)
+Test(config, an_error_names_the_file_and_the_line)
 {
     expect_refusal(load("# a comment\n\nnode.id=1\nnode.ids=2\n"), "line 4", ":4: unknown key");
     expect_refusal(load("node.id=1\nlog.dirs=\\u00g9\n"), "an escape", ":2: \\u00g9");
@@ -416,7 +417,7 @@ Test(config, a_file_is_read_however_it_was_saved)
     };
     for (size_t i = 0; i < COUNT(files); i++) {
         cr_assert_eq(load_bytes(files[i].bytes, files[i].size), 0, "%s: %s", files[i].how, c.error);
-        cr_expect_eq(c.stranger_count, 0, "%s", files[i].how);
+        cr_expect_eq(c.unknown_count, 0, "%s", files[i].how);
         cr_assert_eq(c.count, 2, "%s", files[i].how);
         cr_expect_str_eq(config_text(&c, "node.id"), "1", "%s", files[i].how);
         cr_expect_str_eq(config_text(&c, "broker.rack"), "caf\xc3\xa9", "%s", files[i].how);
@@ -524,10 +525,10 @@ Test(config, the_command_line_wins_over_the_environment_over_the_file)
     char *bare[] = {"jackdaw-broker", "--set", "node.id"};
     start();
     expect_refusal(config_load_command_line(&c, 3, bare, environment + 2, NULL), "--set node.id",
-                   "--set wants KEY=VALUE");
+                   "--set requires KEY=VALUE");
     start();
     expect_refusal(config_load_command_line(&c, 2, bare, environment + 2, NULL), "--set",
-                   "without a value");
+                   "requires a value");
 }
 
 /* ---- Addresses. ---- */
@@ -589,25 +590,25 @@ Test(config, listeners_of_ipv6_start_a_broker)
 Test(config, listeners_that_contradict_themselves_are_refused)
 {
     static const char *const wrong[][2] = {
-        {"listeners=A://127.0.0.1:1,A://127.0.0.1:2", "A stands there twice"},
+        {"listeners=A://127.0.0.1:1,A://127.0.0.1:2", "A is listed twice"},
         {"listeners=A://127.0.0.1:1,B://127.0.0.1:1", "A and B have the same port 1"},
         {"listeners=A://127.0.0.1:1,B://:1", "A and B have the same port 1"},
         {"listeners=127.0.0.1:1", "NAME://host:port"},
-        {"listeners=CONTROLLER://127.0.0.1:1", "none but the controllers'"},
-        {"advertised.listeners=B://127.0.0.1:1", "listeners has no B"},
-        {"advertised.listeners=PLAINTEXT://0.0.0.0:1", "name this host"},
-        {"inter.broker.listener.name=B", "listeners has no B"},
+        {"listeners=CONTROLLER://127.0.0.1:1", "only controller listeners"},
+        {"advertised.listeners=B://127.0.0.1:1", "B is not defined in listeners"},
+        {"advertised.listeners=PLAINTEXT://0.0.0.0:1", "the name of this host"},
+        {"inter.broker.listener.name=B", "B is not defined in listeners"},
         {"http.listeners=127.0.0.1:1", "http://host:port"},
         {"http.listeners=https://127.0.0.1:1", "http://host:port"},
         {"log.dirs=/a,/b,/a/", "names /a twice"},
-        {"log.dirs=,", "names no folder"},
-        {"log.dirs=", "log.dirs names no folder"},
-        {"log.dir=", "log.dir names no folder"},
+        {"log.dirs=,", "names no directory"},
+        {"log.dirs=", "log.dirs names no directory"},
+        {"log.dir=", "log.dir names no directory"},
         {"log.cleaner.min.compaction.lag.ms=6\nlog.cleaner.max.compaction.lag.ms=5",
          "min.compaction.lag.ms (6) > max.compaction.lag.ms (5)"},
         {"group.consumer.assignors=,", "names no assignor"},
-        {"group.consumer.assignors=range, sticky", "there is no assignor sticky;"},
-        {"group.coordinator.rebalance.protocols=classic,gossip", "there is no protocol gossip"},
+        {"group.consumer.assignors=range, sticky", "unknown assignor sticky;"},
+        {"group.coordinator.rebalance.protocols=classic,gossip", "unknown protocol gossip"},
         {"group.consumer.session.timeout.ms=60001",
          "must be from group.consumer.min.session.timeout.ms=45000 to "
          "group.consumer.max.session.timeout.ms=60000"},
@@ -624,10 +625,10 @@ Test(config, listeners_that_contradict_themselves_are_refused)
 Test(config, a_listener_that_does_not_speak_plaintext_is_refused_by_name)
 {
     static const char *const wrong[][2] = {
-        {"listeners=SSL://127.0.0.1:1", "listener SSL is to speak SSL"},
+        {"listeners=SSL://127.0.0.1:1", "listener SSL uses SSL"},
         {"listeners=A://127.0.0.1:1\nlistener.security.protocol.map=A:SASL_SSL",
-         "listener A is to speak SASL_SSL, which is not there yet: say A:PLAINTEXT"},
-        {"listener.security.protocol.map=A:TELNET", "NAME:PLAINTEXT is expected, and not A:TELNET"},
+         "listener A uses SASL_SSL, which is not supported yet; use A:PLAINTEXT"},
+        {"listener.security.protocol.map=A:TELNET", "NAME:PLAINTEXT is expected, got A:TELNET"},
         {"listener.security.protocol.map=A", "NAME:PLAINTEXT is expected"},
     };
     for (size_t i = 0; i < COUNT(wrong); i++)
@@ -641,20 +642,20 @@ Test(config, a_listener_that_does_not_speak_plaintext_is_refused_by_name)
         "listeners=Sasl_Plaintext://127.0.0.1:1",
     };
     for (size_t i = 0; i < COUNT(tls); i++)
-        expect_refusal(load_broker(tls[i]), tls[i], "which is not there yet");
+        expect_refusal(load_broker(tls[i]), tls[i], "which is not supported yet");
     /* A broker would speak plain text to its controllers. */
     static const char map[] = "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,controller:SSL";
-    expect_refusal(load_broker(map), map, "listener controller is to speak SSL");
-    expect_refusal(load_controller(map), map, "listener controller is to speak SSL");
-    expect_refusal(load_broker("controller.listener.names=SSL"), "SSL", "SSL is to speak SSL");
+    expect_refusal(load_broker(map), map, "listener controller uses SSL");
+    expect_refusal(load_controller(map), map, "listener controller uses SSL");
+    expect_refusal(load_broker("controller.listener.names=SSL"), "SSL", "SSL uses SSL");
     /* Is the listener misspelt, or its entry? */
     expect_refusal(load_broker("listeners=EXTERNAL://127.0.0.1:1\n"
                                "listener.security.protocol.map=EXTERNL:SSL"),
-                   "a stray entry", "has EXTERNL, which is no listener, and no EXTERNAL");
+                   "a stray entry", "unknown listener EXTERNL but none for EXTERNAL");
     expect_refusal(load_broker("listeners=A://127.0.0.1:1\n"
                                "listener.security.protocol.map=a:PLAINTEXT,A:SSL"),
                    "two entries", "names A twice");
-    /* What no listener uses may stand there, as it does in Kafka's own file. */
+    /* Unused entries are allowed, as in Kafka's own file. */
     cr_expect_eq(load_broker("listeners=A://127.0.0.1:1\n"
                              "listener.security.protocol.map=A:PLAINTEXT,SSL:SSL"),
                  0, "%s", c.error);
@@ -684,7 +685,7 @@ Test(config, other_machines_must_be_able_to_find_a_broker)
         snprintf(text, sizeof text, "controller.quorum.voters=101@host-1:9093\nlisteners=%s",
                  hidden[i]);
         expect_refusal(load_broker(text), hidden[i],
-                       "say advertised.listeners=PLAINTEXT://this-host:9092");
+                       "set advertised.listeners=PLAINTEXT://this-host:9092");
 
         snprintf(text, sizeof text,
                  "controller.quorum.voters=101@host-1:9093\nlisteners=%s\n"
@@ -697,7 +698,7 @@ Test(config, other_machines_must_be_able_to_find_a_broker)
         snprintf(text, sizeof text, "listeners=%s", hidden[i]);
         cr_expect_eq(load_broker(text), 0, "all on one machine: %s", c.error);
     }
-    /* Clients of another listener are told the address by which they came. */
+    /* Clients of another listener get the address to which they connected. */
     cr_expect_eq(load_broker("controller.quorum.voters=101@host-1:9093\n"
                              "listeners=IN://host-2:9192,OUT://:9092"),
                  0, "%s", c.error);
@@ -713,10 +714,10 @@ Test(config, each_program_knows_its_role)
                    "is for jackdaw-controller, and this is jackdaw-broker");
     expect_refusal(load_controller("process.roles=broker"), "broker",
                    "is for jackdaw-broker, and this is jackdaw-controller");
-    expect_refusal(load_broker("process.roles=boss"), "boss", "there are broker and controller");
+    expect_refusal(load_broker("process.roles=boss"), "boss", "roles are broker and controller");
     cr_expect_eq(load_broker("process.roles=broker"), 0);
     cr_expect_eq(load_controller("process.roles=controller"), 0);
-    expect_refusal(load_broker("broker.id=2"), "two ids", "leave one out");
+    expect_refusal(load_broker("broker.id=2"), "two ids", "remove one");
 }
 
 Test(config, controllers_that_contradict_themselves_are_refused)
@@ -727,16 +728,16 @@ Test(config, controllers_that_contradict_themselves_are_refused)
         {"controller.quorum.voters=101@h:1,102@h:1", "names h:1 twice"},
         {"controller.quorum.voters=-1@h:1", "not a node id"},
         {"controller.quorum.voters=x@h:1", "not a node id"},
-        {"controller.quorum.voters=101@:1", "a host that all nodes reach"},
+        {"controller.quorum.voters=101@:1", "a host that all nodes can reach"},
         {"controller.quorum.voters=101@h", "id@host:port,... is expected"},
         {"controller.quorum.voters=102@127.0.0.1:1", "does not name this node, node.id=101"},
         {"controller.quorum.voters=101@h:1\nlisteners=CONTROLLER://127.0.0.1:1",
-         "is only for this machine"},
-        {"log.dirs=", "log.dirs names no folder"},
-        {"listeners=PLAINTEXT://127.0.0.1:1", "none of the name in controller.listener.names"},
+         "is a loopback address"},
+        {"log.dirs=", "log.dirs names no directory"},
+        {"listeners=PLAINTEXT://127.0.0.1:1", "no listener that matches controller.listener.names"},
         {"broker.session.timeout.ms=300", "must be above broker.heartbeat.interval.ms=300"},
         {"controller.quorum.voters=\ncontroller.quorum.bootstrap.servers=a:1,b:1",
-         "need their ids too"},
+         "needs their ids"},
         {"controller.quorum.voters=\ncontroller.quorum.bootstrap.servers=a:1\n"
          "listeners=CONTROLLER://:2",
          "is not this controller"},
@@ -759,26 +760,26 @@ Test(config, a_broker_finds_controllers_by_address_alone)
 Test(config, seeds_reach_both_programs)
 {
     cr_assert_eq(load_broker("num.partitions=3\nlog.retention.hours=24"), 0, "%s", c.error);
-    cr_expect_eq(broker.seed_count, 2);
-    cr_expect_str_eq(broker.seeds[0], "num.partitions=3");
+    cr_expect_eq(broker.node.seed_count, 2);
+    cr_expect_str_eq(broker.node.seeds[0], "num.partitions=3");
     cr_assert_eq(load_controller("num.partitions=3"), 0, "%s", c.error);
-    cr_expect_str_eq(controller.seeds[0], "num.partitions=3");
+    cr_expect_str_eq(controller.node.seeds[0], "num.partitions=3");
 }
 
 Test(config, flush_scheduler_is_what_kafka_takes_for_the_flush_interval)
 {
     cr_assert_eq(load_broker("log.flush.scheduler.interval.ms=1000"), 0, "%s", c.error);
-    cr_expect_eq(broker.seed_count, 1);
-    cr_expect_str_eq(broker.seeds[0], "log.flush.interval.ms=1000");
+    cr_expect_eq(broker.node.seed_count, 1);
+    cr_expect_str_eq(broker.node.seeds[0], "log.flush.interval.ms=1000");
     cr_assert_eq(load_broker("log.flush.scheduler.interval.ms=1000\nlog.flush.interval.ms=5"), 0);
-    cr_expect_eq(broker.seed_count, 1);
-    cr_expect_str_eq(broker.seeds[0], "log.flush.interval.ms=5");
+    cr_expect_eq(broker.node.seed_count, 1);
+    cr_expect_str_eq(broker.node.seeds[0], "log.flush.interval.ms=5");
 }
 
 static bool has_seed(const char *seed)
 {
-    for (uint32_t i = 0; i < controller.seed_count; i++) {
-        if (strcmp(controller.seeds[i], seed) == 0) return true;
+    for (uint32_t i = 0; i < controller.node.seed_count; i++) {
+        if (strcmp(controller.node.seeds[i], seed) == 0) return true;
     }
     return false;
 }
@@ -790,9 +791,9 @@ Test(config, a_node_that_is_alone_makes_topics_with_one_replica)
     cr_expect(has_seed("min.insync.replicas=1"));
     cr_expect_eq(broker.groups.topic_replication, 1);
     cr_assert_eq(load_alone("default.replication.factor=2"), 0, "%s", c.error);
-    cr_expect(has_seed("default.replication.factor=2"), "what is said counts");
+    cr_expect(has_seed("default.replication.factor=2"), "an explicit value wins");
     cr_assert_eq(load_alone("controller.quorum.voters=1@localhost:9093,2@localhost:9094"), 0);
-    cr_expect_eq(controller.seed_count, 0);
+    cr_expect_eq(controller.node.seed_count, 0);
     cr_expect_eq(broker.groups.topic_replication, 3);
 }
 

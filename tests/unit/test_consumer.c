@@ -1,11 +1,11 @@
-/* The core of groups of the consumer protocol (KIP-848), claim by claim. */
+/* Tests the core of the consumer protocol (KIP-848). */
 #include <criterion/criterion.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "broker/groups/consumer/consumer.h"
-#include "broker/groups/own.h"
+#include "broker/groups/owned_slice.h"
 #include "common/pattern.h"
 #include "proto/kafka_errors.h"
 
@@ -121,17 +121,17 @@ static struct consumer_event heartbeat_of(struct client *k, struct slice *topic)
     return e;
 }
 
-/* It gives up what it is not assigned, and takes the rest: what a client does, all at once. */
+/* Sends a heartbeat and adopts the assignment immediately. */
 static int16_t beat(struct client *k)
 {
     struct slice topic;
     struct consumer_event e = heartbeat_of(k, &topic);
     step(&e);
-    if (fx.answer.error != KAFKA_NONE) return fx.answer.error;
-    const struct consumer_member *m = fx.answer.member;
+    if (fx.response.error != KAFKA_NONE) return fx.response.error;
+    const struct consumer_member *m = fx.response.member;
     cr_assert_not_null(m);
     k->epoch = m->epoch;
-    if (fx.answer.has_assignment) part_set_copy(&k->owned, &m->assigned);
+    if (fx.response.has_assignment) part_set_copy(&k->owned, &m->assigned);
     return KAFKA_NONE;
 }
 
@@ -142,7 +142,7 @@ static int16_t leave(struct client *k, int32_t how)
     struct consumer_event e = heartbeat_of(k, &topic);
     step(&e);
     part_set_close(&k->owned);
-    return fx.answer.error;
+    return fx.response.error;
 }
 
 static struct consumer_member *member(const char *id)
@@ -177,12 +177,12 @@ Test(consumer, the_first_member_gets_all_at_once)
 
     cr_assert_eq(beat(&a), KAFKA_NONE);
     cr_assert_eq(a.epoch, 1);
-    cr_assert(fx.answer.member == member("a"));
+    cr_assert(fx.response.member == member("a"));
     part_set_close(&a.owned);
     end();
 }
 
-Test(consumer, a_heartbeat_that_says_nothing_new_stores_nothing)
+Test(consumer, an_unchanged_heartbeat_stores_nothing)
 {
     begin(4);
     struct client a = {.id = "a"};
@@ -194,12 +194,12 @@ Test(consumer, a_heartbeat_that_says_nothing_new_stores_nothing)
     a.says_nothing_of_owned = true;
     beat(&a);
     cr_assert_eq(fx.store, 0);
-    cr_assert_not(fx.answer.has_assignment);
+    cr_assert_not(fx.response.has_assignment);
     part_set_close(&a.owned);
     end();
 }
 
-Test(consumer, records_say_what_those_of_kafka_say)
+Test(consumer, records_match_those_of_kafka)
 {
     begin(2);
     struct client a = {.id = "a"};
@@ -228,8 +228,8 @@ Test(consumer, records_say_what_those_of_kafka_say)
     end();
 }
 
-/* The client needs not know that it was to say everything again. */
-Test(consumer, an_assignment_whose_answer_was_lost_or_refused_is_told_again)
+/* The client need not know that a full request is expected. */
+Test(consumer, an_assignment_is_resent_after_a_lost_or_failed_response)
 {
     begin(2);
     struct client a = {.id = "a"}, b = {.id = "b"};
@@ -238,17 +238,17 @@ Test(consumer, an_assignment_whose_answer_was_lost_or_refused_is_told_again)
     cr_assert_eq(beat(&a), KAFKA_NONE); /* Gives one up, ... */
     cr_assert_eq(beat(&a), KAFKA_NONE);
     cr_assert_eq(beat(&b), KAFKA_NONE); /* ... which is b's now. */
-    cr_assert(fx.answer.has_assignment);
+    cr_assert(fx.response.has_assignment);
     cr_assert_eq(b.owned.count, 1);
     part_set_clear(&b.owned);
     consumer_store_failed(c);
     cr_assert_eq(beat(&b), KAFKA_NONE);
-    cr_expect(fx.answer.has_assignment);
+    cr_expect(fx.response.has_assignment);
     cr_expect_eq(b.owned.count, 1);
     cr_assert_eq(beat(&b), KAFKA_NONE);
-    cr_expect_not(fx.answer.has_assignment, "once is enough");
+    cr_expect_not(fx.response.has_assignment, "once is enough");
 
-    /* An epoch that it was told of in an answer that never came. */
+    /* The response with this epoch was lost. */
     struct client n = {.id = "n"};
     cr_assert_eq(beat(&n), KAFKA_NONE);
     int32_t old = b.epoch;
@@ -257,7 +257,7 @@ Test(consumer, an_assignment_whose_answer_was_lost_or_refused_is_told_again)
     part_set_clear(&b.owned);
     b.epoch = old;
     cr_assert_eq(beat(&b), KAFKA_NONE);
-    cr_expect(fx.answer.has_assignment);
+    cr_expect(fx.response.has_assignment);
     cr_expect_eq(b.owned.count, 1);
     part_set_close(&a.owned);
     part_set_close(&b.owned);
@@ -265,7 +265,7 @@ Test(consumer, an_assignment_whose_answer_was_lost_or_refused_is_told_again)
     end();
 }
 
-Test(consumer, a_partition_goes_to_another_when_its_holder_has_given_it_up)
+Test(consumer, a_partition_is_reassigned_after_its_holder_revokes_it)
 {
     begin(4);
     struct client a = {.id = "a"}, b = {.id = "b"};
@@ -276,7 +276,7 @@ Test(consumer, a_partition_goes_to_another_when_its_holder_has_given_it_up)
     cr_assert_eq(member("b")->state, CONSUMER_MEMBER_UNRELEASED);
     cr_assert_str_eq(state(), "Reconciling");
 
-    /* a hears that it is to give up two; it stays at its epoch. */
+    /* a must revoke two partitions; it stays at its epoch. */
     struct part_set before = {0};
     part_set_copy(&before, &a.owned);
     beat(&a);
@@ -285,7 +285,7 @@ Test(consumer, a_partition_goes_to_another_when_its_holder_has_given_it_up)
     cr_assert_eq(member("a")->state, CONSUMER_MEMBER_UNREVOKED);
     cr_assert_eq(member("a")->revoking.count, 2);
 
-    /* While it says that it has them still, nobody gets them. */
+    /* They are not reassigned while a reports them as owned. */
     struct part_set after = a.owned;
     a.owned = before;
     struct slice topic;
@@ -301,14 +301,14 @@ Test(consumer, a_partition_goes_to_another_when_its_holder_has_given_it_up)
     cr_assert_eq(a.epoch, 2);
     beat(&b);
     cr_assert_eq(b.owned.count, 2);
-    cr_assert_not(part_set_meets(&a.owned, &b.owned));
+    cr_assert_not(part_set_intersects(&a.owned, &b.owned));
     cr_assert_str_eq(state(), "Stable");
     part_set_close(&a.owned);
     part_set_close(&b.owned);
     end();
 }
 
-Test(consumer, who_leaves_is_missed_at_once)
+Test(consumer, a_leaving_member_is_removed_at_once)
 {
     begin(4);
     struct client a = {.id = "a"}, b = {.id = "b"};
@@ -327,7 +327,7 @@ Test(consumer, who_leaves_is_missed_at_once)
     end();
 }
 
-Test(consumer, what_it_has_given_up_in_vain_it_gets_back_at_once)
+Test(consumer, needlessly_revoked_partitions_are_returned_at_once)
 {
     begin(4);
     struct client a = {.id = "a"}, b = {.id = "b"};
@@ -336,10 +336,10 @@ Test(consumer, what_it_has_given_up_in_vain_it_gets_back_at_once)
     beat(&a);
     cr_assert_eq(a.owned.count, 2);
     leave(&b, CONSUMER_LEAVE_EPOCH);
-    beat(&a); /* It has given up two, and nobody is there any more to have them. */
-    cr_assert(fx.answer.has_assignment);
+    beat(&a); /* It has revoked two, and no other member remains. */
+    cr_assert(fx.response.has_assignment);
     cr_assert_eq(a.owned.count, 4);
-    cr_assert_eq(fx.answer.member->state, CONSUMER_MEMBER_STABLE);
+    cr_assert_eq(fx.response.member->state, CONSUMER_MEMBER_STABLE);
     part_set_close(&a.owned);
     part_set_close(&b.owned);
     end();
@@ -359,7 +359,7 @@ Test(consumer, an_epoch_that_is_not_its_own_is_fenced)
     beat(&b);
     struct client old = {.id = "a", .epoch = 1, .says_nothing_of_owned = true};
     cr_assert_eq(beat(&old), KAFKA_FENCED_MEMBER_EPOCH);
-    /* The last answer may have been lost; but not if it has more than it was assigned. */
+    /* The last response may have been lost; but not if it has more than it was assigned. */
     old.says_nothing_of_owned = false;
     part_set_copy(&old.owned, &a.owned);
     cr_assert_eq(beat(&old), KAFKA_NONE);
@@ -369,7 +369,7 @@ Test(consumer, an_epoch_that_is_not_its_own_is_fenced)
     cr_assert_eq(beat(&old), KAFKA_FENCED_MEMBER_EPOCH);
     old.epoch = 7;
     cr_assert_eq(beat(&old), KAFKA_FENCED_MEMBER_EPOCH);
-    cr_assert_not_null(strstr(fx.answer.message, "greater member epoch (7)"));
+    cr_assert_not_null(strstr(fx.response.message, "greater member epoch (7)"));
 
     struct client nobody = {.id = "nobody", .epoch = 1};
     cr_assert_eq(beat(&nobody), KAFKA_UNKNOWN_MEMBER_ID);
@@ -402,7 +402,7 @@ Test(consumer, commits_are_fenced_by_the_epoch)
     end();
 }
 
-Test(consumer, what_it_had_in_an_earlier_epoch_and_still_has_it_may_commit)
+Test(consumer, a_partition_held_since_an_earlier_epoch_may_be_committed_with_it)
 {
     begin(2);
     struct client a = {.id = "a"}, b = {.id = "b"};
@@ -428,7 +428,7 @@ Test(consumer, what_it_had_in_an_earlier_epoch_and_still_has_it_may_commit)
 
 /* ---- Time. ---- */
 
-Test(consumer, who_is_silent_for_the_session_timeout_is_out)
+Test(consumer, a_member_expires_after_the_session_timeout)
 {
     begin(4);
     struct client a = {.id = "a"}, b = {.id = "b"};
@@ -447,14 +447,14 @@ Test(consumer, who_is_silent_for_the_session_timeout_is_out)
     end();
 }
 
-Test(consumer, who_does_not_give_up_in_time_is_out)
+Test(consumer, a_member_that_does_not_revoke_in_time_is_fenced)
 {
     begin(4);
     struct client a = {.id = "a"}, b = {.id = "b"};
     beat(&a);
     beat(&b);
     beat(&a);
-    a.says_nothing_of_owned = true; /* It lives, and gives nothing up. */
+    a.says_nothing_of_owned = true; /* It sends heartbeats but revokes nothing. */
     for (int i = 0; i < 4; i++) {
         now_ms += REBALANCE_MS / 4;
         beat(&b);
@@ -509,7 +509,7 @@ Test(consumer, a_static_member_that_comes_back_finds_what_it_had)
 
 /* ---- What is refused. ---- */
 
-Test(consumer, what_is_not_sound_is_refused_with_kafkas_words)
+Test(consumer, invalid_requests_are_refused_with_kafkas_messages)
 {
     static const struct {
         const char *id, *instance, *rack, *assignor, *pattern;
@@ -546,11 +546,11 @@ Test(consumer, what_is_not_sound_is_refused_with_kafkas_words)
         e.heartbeat.has_owned = rows[i].has_owned;
         e.heartbeat.needs_member_id = true;
         cr_assert_eq(consumer_is_valid(text("g"), &e, &fx), rows[i].error == KAFKA_NONE, "%zu", i);
-        cr_assert_eq(fx.answer.error, rows[i].error, "row %zu: %d", i, fx.answer.error);
-        cr_assert_eq(fx.answer.message[0] == '\0', rows[i].error == KAFKA_NONE);
+        cr_assert_eq(fx.response.error, rows[i].error, "row %zu: %d", i, fx.response.error);
+        cr_assert_eq(fx.response.message[0] == '\0', rows[i].error == KAFKA_NONE);
         if (rows[i].error != KAFKA_UNSUPPORTED_ASSIGNOR) continue;
         cr_assert_str_eq(
-            fx.answer.message,
+            fx.response.message,
             "ServerAssignor best is not supported. Supported assignors: uniform, range.");
     }
     end();
@@ -570,7 +570,7 @@ Test(consumer, a_full_group_takes_nobody_else)
 
 /* ---- Topics. ---- */
 
-Test(consumer, a_topic_that_grows_is_shared_out_again)
+Test(consumer, a_topic_that_grows_is_assigned_again)
 {
     begin(2);
     struct client a = {.id = "a"};
@@ -636,8 +636,8 @@ static struct slice subscription(uint8_t *to, int first, int count)
     return s;
 }
 
-static struct consumer_answer join_classic(const char *id, const char *instance, int first,
-                                           int count)
+static struct consumer_response join_classic(const char *id, const char *instance, int first,
+                                             int count)
 {
     static uint8_t bytes[1024];
     struct group_protocol protocol = {text("range"), subscription(bytes, first, count)};
@@ -653,7 +653,7 @@ static struct consumer_answer join_classic(const char *id, const char *instance,
     e.join.protocols = &protocol;
     e.join.needs_known_id = instance == NULL;
     step(&e);
-    return fx.answer;
+    return fx.response;
 }
 
 static int16_t beat_classic(const char *id, int32_t generation, enum consumer_event_kind kind)
@@ -662,16 +662,16 @@ static int16_t beat_classic(const char *id, int32_t generation, enum consumer_ev
     e.sync.member_id = text(id);
     e.sync.generation = generation;
     step(&e);
-    return fx.answer.error;
+    return fx.response.error;
 }
 
-Test(consumer, a_member_of_the_classic_protocol_joins_and_is_told_to_join_again)
+Test(consumer, a_classic_member_joins_and_must_rejoin)
 {
     begin(4);
     struct client a = {.id = "a"};
     beat(&a);
     cr_assert_eq(join_classic("", NULL, 0, 0).error, KAFKA_MEMBER_ID_REQUIRED);
-    cr_assert_eq(strlen(fx.answer.member_id), 22);
+    cr_assert_eq(strlen(fx.response.member_id), 22);
     cr_assert_eq(join_classic("k", NULL, 0, 0).error, KAFKA_NONE);
     cr_assert_eq(member("k")->epoch, 2);
     cr_assert_eq(beat_classic("k", 2, CONSUMER_SYNC), KAFKA_NONE);
@@ -709,7 +709,7 @@ Test(consumer, when_only_members_of_the_classic_protocol_are_left_the_group_is_o
     cr_assert_eq(classic->state, GROUP_STABLE);
     cr_assert_eq(classic->generation, 2, "its members' own: what they have is not lost");
 
-    /* And back, when somebody comes who speaks the consumer protocol. */
+    /* A member of the consumer protocol upgrades the group again. */
     struct consumer_event e = {.classic = classic, .settings = &settings, .topics = &topics};
     settings.policy = CONSUMER_POLICY_DOWNGRADE;
     cr_assert_eq(consumer_may_upgrade(&e, &fx), KAFKA_GROUP_ID_NOT_FOUND);
@@ -760,7 +760,7 @@ Test(consumer, a_group_whose_assignor_hands_out_data_of_its_own_stays_as_it_is)
     leave(&a, -1);
     struct consumer_event e = {.classic = classic, .settings = &settings, .topics = &topics};
     cr_assert_eq(consumer_may_upgrade(&e, &fx), KAFKA_NONE);
-    own_set(&classic->members->assignment, slice_of("\0\0\0\0\0\0\0\0\0\1x", 11));
+    owned_set(&classic->members->assignment, slice_of("\0\0\0\0\0\0\0\0\0\1x", 11));
     cr_expect_eq(consumer_may_upgrade(&e, &fx), KAFKA_GROUP_ID_NOT_FOUND);
     part_set_close(&a.owned);
     end();
@@ -802,7 +802,7 @@ Test(consumer, an_empty_group_that_changes_its_protocol_goes_on_counting)
     cr_assert_eq(leave(&a, -1), KAFKA_NONE);
     int32_t epoch = c->epoch;
     cr_assert_gt(epoch, 0);
-    consumer_make_way(c, classic);
+    consumer_to_classic(c, classic);
     cr_assert_not(c->is_alive);
     cr_assert_eq(classic->generation, epoch, "no generation is an epoch that was");
 
@@ -848,7 +848,7 @@ Test(consumer, a_static_member_changes_its_protocol_by_a_restart)
     cr_assert_eq(classic->member_count, 1);
     cr_expect_eq(classic->generation, 1);
     cr_assert(slice_equal(classic->members->instance_id, text("one")));
-    cr_expect(slice_equal(classic->members->id, text(fx.answer.member_id)));
+    cr_expect(slice_equal(classic->members->id, text(fx.response.member_id)));
     part_set_close(&a.owned);
     end();
 }
@@ -866,7 +866,7 @@ Test(consumer, others_that_are_to_have_something_else_rebalance_when_the_protoco
     end();
 }
 
-Test(consumer, another_assignor_is_a_reason_to_share_out_anew)
+Test(consumer, another_assignor_causes_a_new_assignment)
 {
     begin(4);
     struct client a = {.id = "a"};

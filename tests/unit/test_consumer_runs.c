@@ -1,7 +1,7 @@
-/* The core of groups of the consumer protocol under members that a seed draws: they join, leave,
- * hang, restart as static members, speak the classic protocol, lose answers; topics come and grow;
- * stores fail; coordinators begin again from what is stored. No partition ever has two owners, what
- * is stored is what is, and when it is quiet everybody has a part. */
+/* Tests the core of the consumer protocol with seeded random runs. Members join, leave, hang,
+ * restart as static members, use the classic protocol and lose responses. Topics are created and
+ * grow, writes fail, and coordinators reload. No partition ever has two owners, the log matches the
+ * state in memory, and the assignment converges when the faults stop. */
 #include <criterion/criterion.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -28,7 +28,7 @@ struct client {
     char id[16];
     char instance[16];
     bool is_there, is_classic, is_static, has_pattern;
-    bool says_all; /* The last answer was lost: what it says next is whole. */
+    bool says_all;   /* The last response was lost: send a full request. */
     bool is_joining; /* Of the classic protocol: it has no assignment for what it joined. */
     int32_t epoch;
     struct part_set owned;
@@ -171,7 +171,7 @@ static void dump_set(struct writer *w, const struct part_set *s)
     }
 }
 
-/* All that is stored of a group, in an order of its own. */
+/* Dumps the stored state of a group in a canonical order. */
 static void dump(struct writer *w, const struct consumer_group *g)
 {
     struct consumer_member *members[64], *m;
@@ -198,7 +198,7 @@ static void dump(struct writer *w, const struct consumer_group *g)
     }
 }
 
-/* What one would load now is what there is. */
+/* Loading the log must give the current state. */
 static void expect_stored(void)
 {
     struct consumer_group *other = load();
@@ -214,7 +214,7 @@ static void expect_stored(void)
     consumer_free(other);
 }
 
-/* True: what the step wanted stored is. */
+/* Returns true if the step's changes were stored. */
 static bool store(void)
 {
     if (run.fx.store == 0) return true;
@@ -242,7 +242,7 @@ static void nobody_shares(void)
 {
     for (uint32_t a = 0; a < CLIENTS; a++) {
         for (uint32_t b = a + 1; b < CLIENTS; b++) {
-            cr_assert_not(part_set_meets(&run.clients[a].owned, &run.clients[b].owned),
+            cr_assert_not(part_set_intersects(&run.clients[a].owned, &run.clients[b].owned),
                           "seed %d: two own the same", (int)run.seed);
         }
     }
@@ -266,7 +266,7 @@ static void begin_from_start(struct client *k)
     snprintf(k->instance, sizeof k->instance, "i%u", (uint32_t)(k - run.clients));
 }
 
-/* Everything is of the classic protocol: that is another core's business. It begins again. */
+/* The group was downgraded, which this test does not cover. Start again. */
 static void begin_group(void)
 {
     struct consumer_event e = event_of(CONSUMER_TICK);
@@ -323,22 +323,22 @@ static void beat_consumer(struct client *k)
     e.heartbeat.topics = names;
     if (joins && k->has_pattern) e.heartbeat.pattern = pattern;
     step(&e);
-    int16_t error = run.fx.answer.error;
+    int16_t error = run.fx.response.error;
     bool is_lost = below(10) == 0;
     if (error != KAFKA_NONE) {
         bool is_known = error == KAFKA_FENCED_MEMBER_EPOCH || error == KAFKA_UNKNOWN_MEMBER_ID ||
                         error == KAFKA_FENCED_INSTANCE_ID || error == KAFKA_UNRELEASED_INSTANCE_ID;
-        cr_assert(is_known, "seed %d: %d %s", (int)run.seed, error, run.fx.answer.message);
+        cr_assert(is_known, "seed %d: %d %s", (int)run.seed, error, run.fx.response.message);
         (void)store();
         forget(k);
         if (error == KAFKA_FENCED_INSTANCE_ID) k->is_there = false;
         return;
     }
-    /* The answer is what it was before anything is stored. */
+    /* The response is what it was before anything is stored. */
     struct part_set assigned = {0};
-    part_set_copy(&assigned, &run.fx.answer.member->assigned);
-    int32_t epoch = run.fx.answer.member->epoch;
-    bool has_assignment = run.fx.answer.has_assignment;
+    part_set_copy(&assigned, &run.fx.response.member->assigned);
+    int32_t epoch = run.fx.response.member->epoch;
+    bool has_assignment = run.fx.response.has_assignment;
     k->says_all = !store() || is_lost;
     if (!k->says_all) {
         k->epoch = epoch;
@@ -380,7 +380,7 @@ static void beat_classic(struct client *k)
         e.sync.member_id = slice_of_text(k->id);
         e.sync.generation = k->epoch;
         step(&e);
-        int16_t error = run.fx.answer.error;
+        int16_t error = run.fx.response.error;
         (void)store();
         k->heard_ms = run.now_ms;
         if (error == KAFKA_NONE) return;
@@ -400,16 +400,16 @@ static void beat_classic(struct client *k)
     k->is_joining = true;
     step(&e);
     writer_close(&w);
-    bool ok = run.fx.answer.error == KAFKA_NONE;
-    int32_t epoch = ok ? run.fx.answer.member->epoch : 0;
+    bool ok = run.fx.response.error == KAFKA_NONE;
+    int32_t epoch = ok ? run.fx.response.member->epoch : 0;
     if (!store() || !ok) return;
     e = event_of(CONSUMER_SYNC);
     e.sync.member_id = slice_of_text(k->id);
     e.sync.generation = epoch;
     step(&e);
-    ok = run.fx.answer.error == KAFKA_NONE;
+    ok = run.fx.response.error == KAFKA_NONE;
     struct part_set assigned = {0};
-    if (ok) part_set_copy(&assigned, &run.fx.answer.member->assigned);
+    if (ok) part_set_copy(&assigned, &run.fx.response.member->assigned);
     if (store() && ok) {
         k->is_joining = false;
         k->epoch = epoch;
@@ -452,7 +452,7 @@ static void leave(struct client *k, int32_t how)
     (void)store();
 }
 
-/* A client that has not heard for so long takes itself for one that is out. */
+/* A client without a response for this long considers itself fenced. */
 static void pass_time(uint64_t ms)
 {
     run.now_ms += ms;
@@ -492,7 +492,7 @@ static void act(void)
         }
         return;
     case 4:
-        /* Another coordinator. What is not stored nobody has heard of. */
+        /* A new coordinator. No member has seen unstored changes. */
         if (below(4) == 0 && run.group->is_alive) {
             consumer_free(run.group);
             run.group = load();
@@ -529,7 +529,7 @@ static void begin(uint64_t seed)
     begin_group();
 }
 
-/* Everybody who is there beats on, and nothing else happens. */
+/* The remaining members send heartbeats, without faults. */
 static void become_quiet(void)
 {
     for (uint32_t i = 0; i < CLIENTS; i++) {
@@ -565,7 +565,7 @@ static void end(void)
     topic_table_close(&run.topics);
 }
 
-Test(consumer_runs, no_partition_has_two_owners_and_what_is_stored_is_what_is)
+Test(consumer_runs, no_partition_has_two_owners_and_the_log_matches_memory)
 {
     uint32_t handovers = 0, failed = 0;
     for (uint64_t seed = 1; seed <= 300; seed++) {

@@ -1,4 +1,4 @@
-/* Whole controllers in one process, over the loopback and real files, and a scripted broker. */
+/* Complete controllers in one process, over the loopback and real files, and a scripted broker. */
 #include <arpa/inet.h>
 #include <criterion/criterion.h>
 #include <dirent.h>
@@ -94,7 +94,7 @@ static void register_broker(struct script *s)
                                                             .protocol = slice_of_text("PLAINTEXT")};
     m.register_broker.replication_listener = slice_of_text("X");
     m.register_broker.version = slice_of_text("1");
-    m.register_broker.is_log_whole = true;
+    m.register_broker.is_log_intact = true;
     send_msg(s, s->session, &m);
 }
 
@@ -149,7 +149,7 @@ static void beat(struct script *s)
     s->beat_ms = env_now_ms(s->env) + 100;
 }
 
-/* ---- What comes back. ---- */
+/* ---- Responses. ---- */
 
 static void take_batches(struct script *s, struct slice rest)
 {
@@ -164,8 +164,10 @@ static void take_batches(struct script *s, struct slice rest)
         struct arena arena = {.base = malloc(size), .size = size};
         struct meta_batch decoded;
         CHECK(meta_batch_decode(record.value, &arena, &decoded) == 0);
-        meta_apply(&s->image, (uint64_t)h.base_offset, (uint64_t)h.partition_leader_epoch,
-                   &decoded);
+        const char *why;
+        cr_assert_eq(meta_apply(&s->image, (uint64_t)h.base_offset,
+                                (uint64_t)h.partition_leader_epoch, &decoded, &why),
+                     0, "%s", why);
         free(arena.base);
     }
     struct rpc_msg m = {.kind = RPC_APPLIED};
@@ -285,7 +287,7 @@ static uint64_t script_turn(void *actor, const struct env_event *events, uint32_
     return now_ms + 10;
 }
 
-/* ---- The world around. ---- */
+/* ---- The environment. ---- */
 
 static char directory[64];
 static struct controller_options options[VOTERS];
@@ -412,7 +414,7 @@ static struct run run(uint32_t voters, uint32_t decisions, uint64_t wait_ms)
     return r;
 }
 
-/* As run(), but what the world says goes to a file, and the child's wait status comes back. */
+/* As run(), but the log goes to a file, and the child's wait status comes back. */
 static int run_until_the_end(const char *said)
 {
     pid_t child = fork();
@@ -462,7 +464,7 @@ Test(controller, broker_registers_is_unfenced_and_creates_a_topic, .init = setup
     expect_equal_images(&r);
 }
 
-Test(controller, restart_goes_on_where_it_was, .init = setup, .fini = teardown)
+Test(controller, restart_continues_where_it_was, .init = setup, .fini = teardown)
 {
     struct run first = run(3, 50, 0);
     struct run second = run(3, 50, 0);
@@ -494,11 +496,11 @@ Test(controller, log_is_compacted_and_brokers_start_from_a_snapshot, .init = set
     expect_equal_images(&second);
 }
 
-Test(controller, voter_that_was_away_too_long_takes_the_snapshot_over, .init = setup,
+Test(controller, voter_that_was_away_too_long_installs_the_snapshot, .init = setup,
      .fini = teardown)
 {
     for (uint32_t i = 0; i < VOTERS; i++) options[i].snapshot_entries = 100;
-    (void)run(3, 1, 0); /* The cluster is born when all have met. */
+    (void)run(3, 1, 0); /* The cluster is created when all voters are connected. */
     (void)run(2, 1000, 200);
     struct run second = run(3, 1, 1000);
     cr_expect_gt(second.indexes[2], 1000);
@@ -521,7 +523,7 @@ static void move(const char *from, const char *to)
 }
 
 /* One of three: the two others are right, and go on. */
-Test(controller, folder_of_another_cluster_ends_its_controller_with_the_way_out, .init = setup,
+Test(controller, directory_of_another_cluster_halts_its_controller_with_a_hint, .init = setup,
      .fini = teardown)
 {
     struct run other = run(3, 1, 0);
@@ -542,7 +544,7 @@ Test(controller, folder_of_another_cluster_ends_its_controller_with_the_way_out,
     fclose(f);
     const char *line = strstr(text, "log.dirs ");
     cr_assert_not_null(line, "%s", text);
-    cr_expect_not_null(strstr(line, "deep/102 is of cluster "));
+    cr_expect_not_null(strstr(line, "deep/102 belongs to cluster "));
     cr_expect_not_null(strstr(line, other.cluster_id));
     cr_expect_not_null(strstr(line, ours.cluster_id));
     cr_expect_not_null(strstr(line, "jackdaw quorum add"));

@@ -17,7 +17,7 @@ static void apply(struct fixture *f, struct meta_record *r)
 {
     const char *why;
     struct meta_batch batch = {.level = META_LEVEL, .count = 1, .records = r};
-    cr_assert_eq(meta_try(&f->image, f->image.index + 1, 1, &batch, &why), 0, "%s", why);
+    cr_assert_eq(meta_apply(&f->image, f->image.index + 1, 1, &batch, &why), 0, "%s", why);
 }
 
 static void set_fenced(struct fixture *f, int32_t id, bool fenced)
@@ -67,14 +67,14 @@ static void beat(struct fixture *f, int32_t id, uint64_t quiet_ms)
 }
 
 /* "D1 F2 U3": what is to be done now. Fencing is carried out. */
-static const char *look(struct fixture *f)
+static const char *next_actions(struct fixture *f)
 {
     static char text[256];
     struct liveness_verdict v;
     uint32_t from = 0;
     size_t used = 0;
     text[0] = 0;
-    while (liveness_look(&f->l, &f->image, f->now_ms, &from, &v)) {
+    while (liveness_next_action(&f->l, &f->image, f->now_ms, &from, &v)) {
         used += (size_t)snprintf(text + used, sizeof text - used, "%s%c%d", used == 0 ? "" : " ",
                                  "DFU"[v.action], v.id);
         if (v.action == LIVENESS_FENCE) {
@@ -86,26 +86,26 @@ static const char *look(struct fixture *f)
     return text;
 }
 
-/* Time passes in looks of 100 ms; those named beat. */
+/* Advances time in steps of 100 ms; the named brokers send heartbeats. */
 static void pass(struct fixture *f, uint64_t ms, int32_t beating)
 {
     for (uint64_t end = f->now_ms + ms; f->now_ms < end;) {
         f->now_ms += 100;
         for (int32_t id = 1; id <= beating; id++) beat(f, id, 0);
-        cr_expect_str_eq(look(f), "", "at %llu", (unsigned long long)f->now_ms);
+        cr_expect_str_eq(next_actions(f), "", "at %llu", (unsigned long long)f->now_ms);
     }
 }
 
 Test(liveness, refused_dial_after_the_session_means_dead_at_once)
 {
     struct fixture *f = fixture_open(3);
-    cr_expect_str_eq(look(f), "");
+    cr_expect_str_eq(next_actions(f), "");
     liveness_on_session_end(&f->l, 2, f->now_ms);
-    cr_expect_str_eq(look(f), "D2");
-    cr_expect_str_eq(look(f), "");
+    cr_expect_str_eq(next_actions(f), "D2");
+    cr_expect_str_eq(next_actions(f), "");
     liveness_on_dial(&f->l, 2, DIAL_REFUSED, f->now_ms);
-    cr_expect_str_eq(look(f), "F2");
-    cr_expect_str_eq(look(f), "");
+    cr_expect_str_eq(next_actions(f), "F2");
+    cr_expect_str_eq(next_actions(f), "");
     fixture_close(f);
 }
 
@@ -113,31 +113,31 @@ Test(liveness, accepted_dial_is_held_and_dialled_again_when_it_breaks)
 {
     struct fixture *f = fixture_open(3);
     liveness_on_session_end(&f->l, 2, f->now_ms);
-    cr_expect_str_eq(look(f), "D2");
+    cr_expect_str_eq(next_actions(f), "D2");
     liveness_on_dial(&f->l, 2, DIAL_CONNECTED, f->now_ms);
-    cr_expect_str_eq(look(f), "");
+    cr_expect_str_eq(next_actions(f), "");
     liveness_on_dial(&f->l, 2, DIAL_BROKE, f->now_ms);
-    cr_expect_str_eq(look(f), "D2");
+    cr_expect_str_eq(next_actions(f), "D2");
     liveness_on_dial(&f->l, 2, DIAL_BROKE, f->now_ms);
-    cr_expect_str_eq(look(f), "D2");
-    /* From the third on it takes a breath: a proxy may accept and break for ever. */
+    cr_expect_str_eq(next_actions(f), "D2");
+    /* From the third dial on it backs off: a proxy may accept and close indefinitely. */
     liveness_on_dial(&f->l, 2, DIAL_BROKE, f->now_ms);
-    cr_expect_str_eq(look(f), "");
+    cr_expect_str_eq(next_actions(f), "");
     f->now_ms += 5;
-    cr_expect_str_eq(look(f), "D2");
+    cr_expect_str_eq(next_actions(f), "D2");
     liveness_on_dial(&f->l, 2, DIAL_REFUSED, f->now_ms);
-    cr_expect_str_eq(look(f), "F2");
+    cr_expect_str_eq(next_actions(f), "F2");
     fixture_close(f);
 }
 
-Test(liveness, session_that_comes_back_ends_the_question)
+Test(liveness, session_that_comes_back_ends_the_probe)
 {
     struct fixture *f = fixture_open(3);
     liveness_on_session_end(&f->l, 2, f->now_ms);
-    cr_expect_str_eq(look(f), "D2");
+    cr_expect_str_eq(next_actions(f), "D2");
     liveness_on_session(&f->l, 2, f->now_ms);
     liveness_on_dial(&f->l, 2, DIAL_REFUSED, f->now_ms);
-    cr_expect_str_eq(look(f), "");
+    cr_expect_str_eq(next_actions(f), "");
     fixture_close(f);
 }
 
@@ -147,7 +147,7 @@ static void expect_silence_fences_3(struct fixture *f)
     f->now_ms += 100;
     beat(f, 1, 0);
     beat(f, 2, 0);
-    cr_expect_str_eq(look(f), "F3");
+    cr_expect_str_eq(next_actions(f), "F3");
 }
 
 Test(liveness, silence_for_the_session_timeout_fences)
@@ -165,17 +165,17 @@ Test(liveness, a_new_leader_dials_all_that_have_no_session)
     liveness_close(&f->l);
     liveness_begin(&f->l, TIMEOUT_MS, HANG_MS, &f->image, f->now_ms);
     liveness_on_session(&f->l, 1, f->now_ms);
-    cr_expect_str_eq(look(f), "D2");
+    cr_expect_str_eq(next_actions(f), "D2");
     fixture_close(f);
 }
 
-Test(liveness, who_was_away_itself_blames_nobody)
+Test(liveness, a_paused_controller_fences_no_broker)
 {
     struct fixture *f = fixture_open(3);
     for (int32_t id = 1; id <= 3; id++) beat(f, id, 0);
-    cr_expect_str_eq(look(f), "");
+    cr_expect_str_eq(next_actions(f), "");
     f->now_ms += 10000;
-    cr_expect_str_eq(look(f), "");
+    cr_expect_str_eq(next_actions(f), "");
     expect_silence_fences_3(f);
     fixture_close(f);
 }
@@ -185,11 +185,11 @@ Test(liveness, what_hangs_is_fenced_until_it_moves_again)
     struct fixture *f = fixture_open(3);
     for (int32_t id = 1; id <= 3; id++) beat(f, id, 0);
     beat(f, 2, HANG_MS);
-    cr_expect_str_eq(look(f), "F2");
+    cr_expect_str_eq(next_actions(f), "F2");
     beat(f, 2, HANG_MS + 300);
-    cr_expect_str_eq(look(f), "");
+    cr_expect_str_eq(next_actions(f), "");
     beat(f, 2, 0);
-    cr_expect_str_eq(look(f), "U2");
+    cr_expect_str_eq(next_actions(f), "U2");
     fixture_close(f);
 }
 
@@ -197,9 +197,9 @@ Test(liveness, nobody_is_fenced_for_hanging_when_more_than_a_third_hang)
 {
     struct fixture *f = fixture_open(6);
     for (int32_t id = 1; id <= 6; id++) beat(f, id, id <= 3 ? HANG_MS : 0);
-    cr_expect_str_eq(look(f), "");
+    cr_expect_str_eq(next_actions(f), "");
     beat(f, 3, 0);
-    cr_expect_str_eq(look(f), "F1 F2");
+    cr_expect_str_eq(next_actions(f), "F1 F2");
     fixture_close(f);
 }
 
@@ -207,7 +207,7 @@ Test(liveness, the_only_broker_is_never_fenced_for_hanging)
 {
     struct fixture *f = fixture_open(1);
     beat(f, 1, HANG_MS);
-    cr_expect_str_eq(look(f), "");
+    cr_expect_str_eq(next_actions(f), "");
     fixture_close(f);
 }
 
@@ -216,19 +216,19 @@ Test(liveness, unfencing_waits_for_a_heartbeat_and_the_metadata)
     struct fixture *f = fixture_open(2);
     set_fenced(f, 2, true);
     liveness_on_registered(&f->l, 2, f->image.index, f->now_ms);
-    cr_expect_str_eq(look(f), "");
+    cr_expect_str_eq(next_actions(f), "");
     liveness_on_applied(&f->l, 2, f->image.index);
-    cr_expect_str_eq(look(f), "");
+    cr_expect_str_eq(next_actions(f), "");
     liveness_on_heartbeat(&f->l, 2, 0, 0, false, f->now_ms);
-    cr_expect_str_eq(look(f), "U2");
+    cr_expect_str_eq(next_actions(f), "U2");
     fixture_close(f);
 }
 
-Test(liveness, who_wants_to_stop_is_not_unfenced)
+Test(liveness, a_node_that_wants_to_stop_is_not_unfenced)
 {
     struct fixture *f = fixture_open(2);
     set_fenced(f, 2, true);
     liveness_on_heartbeat(&f->l, 2, f->image.index, 0, true, f->now_ms);
-    cr_expect_str_eq(look(f), "");
+    cr_expect_str_eq(next_actions(f), "");
     fixture_close(f);
 }

@@ -17,7 +17,7 @@ Test(fence, next_in_order_of_preference_leads)
     fixture_close(f);
 }
 
-Test(fence, who_leaves_too_small_an_isr_stays_eligible)
+Test(fence, a_node_that_leaves_too_small_an_isr_stays_eligible)
 {
     struct fixture *f = fixture_with(3, "1,2,3");
     fixture_fence(f, 1);
@@ -44,11 +44,11 @@ Test(fence, nobody_is_elected_from_outside_of_isr_and_elr)
     fixture_fence(f, 1);
     fixture_fence(f, 2);
     fixture_fence(f, 3);
-    /* 1 left when enough others were in sync: it may lack what they committed afterwards. */
+    /* 1 left when enough others were in sync: it may be missing what they committed afterwards. */
     fixture_unfence(f, 1);
     EXPECT(f, "t", "leader -1 epoch 3 isr - elr 2,3");
     fixture_unfence(f, 3);
-    EXPECT(f, "t", "leader -1 epoch 3 isr - elr 2,3"); /* See decide_return(). */
+    EXPECT(f, "t", "leader -1 epoch 3 isr - elr 2,3"); /* See decide_elr_election(). */
     fixture_close(f);
 }
 
@@ -99,7 +99,7 @@ Test(registration, leader_epoch_rises_even_if_the_same_broker_leads_again)
     fixture_close(f);
 }
 
-Test(registration, with_a_whole_log_stays_eligible)
+Test(registration, with_a_complete_log_stays_eligible)
 {
     struct fixture *f = fixture_with(2, "1,2");
     cr_assert_eq(fixture_register(f, 1, 2, NULL, true), 0);
@@ -122,7 +122,7 @@ Test(registration, after_a_power_cut_leaves_isr_and_elr)
     fixture_close(f);
 }
 
-Test(registration, of_the_last_ones_after_a_power_cut_is_remembered)
+Test(registration, of_the_last_ones_after_a_power_cut_is_in_last_known_elr)
 {
     struct fixture *f = fixture_with(2, "1,2");
     fixture_fence(f, 1);
@@ -135,14 +135,15 @@ Test(registration, of_the_last_ones_after_a_power_cut_is_remembered)
     fixture_commit(f);
     EXPECT(f, "t", "leader -1 epoch 2 isr - elr - last 2,1");
 
-    /* Nobody leads until both have told what they have (test_decide_ends.c). */
+    /* Nobody leads until both have reported their log end offsets
+     * (test_decide_leader_recovery.c). */
     fixture_unfence(f, 2);
     fixture_unfence(f, 1);
     EXPECT(f, "t", "leader -1 epoch 2 isr - elr - last 2,1");
     fixture_close(f);
 }
 
-Test(registration, of_the_last_ones_with_empty_disks_asks_those_too_that_fell_behind)
+Test(registration, of_the_last_ones_with_empty_disks_waits_for_lagging_replicas)
 {
     struct fixture *f = fixture_with(3, "1,2,3");
     for (int32_t id = 3; id >= 1; id--) fixture_fence(f, id);
@@ -167,13 +168,13 @@ Test(registration, kill_9_of_everything_needs_no_operator)
     for (int32_t id = 1; id <= 3; id++) fixture_unfence(f, id);
     struct log_ends ends = {0};
     for (int32_t id = 2; id <= 3; id++) {
-        struct rpc_log_end told = {
+        struct rpc_log_end reported = {
             .topic_id = meta_topic_by_name(&f->image, slice_of_text("t"))->id, .end = 7};
-        ends_note(&ends, &f->image, id, &told, 0);
+        log_ends_put(&ends, &f->image, id, &reported, 0);
     }
-    decide_return_all(&f->image, &ends, 0, 1000, &f->d);
+    decide_elr_elections(&f->image, &ends, 0, 1000, &f->d);
     fixture_commit(f);
-    ends_close(&ends);
+    log_ends_close(&ends);
     EXPECT(f, "t", "leader 2 epoch 4 isr 2 elr 3");
     fixture_close(f);
 }
@@ -194,7 +195,7 @@ Test(registration, of_another_cluster_is_refused_with_both_named)
     fixture_close(f);
 }
 
-Test(registration, that_is_illegal_in_itself_is_refused_and_leaves_nothing)
+Test(registration, that_is_invalid_in_itself_is_refused_and_leaves_nothing)
 {
     struct fixture *f = fixture_open();
     struct rpc_msg m = {.kind = RPC_REGISTER};
@@ -259,7 +260,7 @@ Test(stop, hands_over_what_it_leads_and_leaves_the_rest)
 
 /* ---- Canaries. ---- */
 
-Test(canary, electing_outside_of_the_isr_is_possible_only_when_asked_for)
+Test(canary, electing_outside_of_the_isr_is_possible_only_when_requested)
 {
     struct fixture *f = fixture_with(3, "1,2,3");
     cr_assert_eq(fixture_alter_isr(f, "t", 1, "1,3"), 0);

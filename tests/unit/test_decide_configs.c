@@ -132,7 +132,7 @@ Test(alter_configs, the_old_request_replaces_everything)
     const struct meta_config *gone = f->image.configs->hh.next;
     cr_assert_str_eq(gone->key, "segment.bytes");
     cr_expect_neq(f->d.records[1].config.key.data, (const uint8_t *)gone->key,
-                  "what the decision frees is not what it is made of");
+                  "the decision must not point to text that it frees");
     fixture_commit(f);
     cr_expect_str_eq(meta_config_find(&f->image, 2, "t", "retention.ms"), "2");
     cr_expect_null(meta_config_find(&f->image, 2, "t", "segment.bytes"));
@@ -213,7 +213,7 @@ Test(topic_configs, gzip_has_no_level_0)
     cr_expect_eq(config_check(key, slice_of_text("10"), why), -ERR_INVALID);
 }
 
-Test(topic_configs, every_default_is_a_legal_value_and_names_are_in_order)
+Test(topic_configs, every_default_is_a_valid_value_and_names_are_in_order)
 {
     char why[CONFIG_WHY_SIZE];
     for (uint32_t i = 0; i < topic_config_count(); i++) {

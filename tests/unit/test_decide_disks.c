@@ -1,9 +1,9 @@
-/* A broker's disk is lost, or stands still: its replicas there leave, and the broker goes on. */
+/* A disk fails or stalls: its replicas leave their ISRs, and the broker continues. */
 #include <criterion/criterion.h>
 
 #include "controller/decide/brokers.h"
 #include "controller/decide/disks.h"
-#include "controller/decide/ends.h"
+#include "controller/decide/leader_recovery.h"
 #include "proto/kafka_errors.h"
 #include "tests/unit/decide_fixture.h"
 
@@ -21,13 +21,14 @@ static uint32_t report_all(struct fixture *f, const char *topic, int32_t broker,
                            int32_t successor)
 {
     const struct meta_topic *t = meta_topic_by_name(&f->image, slice_of_text(topic));
-    struct rpc_replica_disk told[2] = {{.topic_id = t->id, .disk = disk, .successor = successor}};
-    told[1] = told[0];
+    struct rpc_replica_disk reported[2] = {
+        {.topic_id = t->id, .disk = disk, .successor = successor}};
+    reported[1] = reported[0];
     struct rpc_msg m = {.kind = RPC_DISKS};
     m.disks.id = broker;
     m.disks.epoch = meta_broker_find(&f->image, broker)->epoch;
     m.disks.count = 2;
-    m.disks.replicas = told;
+    m.disks.replicas = reported;
     decide_disks(&f->image, &m, &f->d);
     uint32_t changed = f->d.count;
     if (changed > 0) (void)fixture_commit(f);
@@ -35,12 +36,12 @@ static uint32_t report_all(struct fixture *f, const char *topic, int32_t broker,
     return changed;
 }
 
-static uint32_t tell(struct fixture *f, const char *topic, int32_t broker, enum rpc_disk disk)
+static uint32_t report(struct fixture *f, const char *topic, int32_t broker, enum rpc_disk disk)
 {
     return report_all(f, topic, broker, disk, META_NOBODY);
 }
 
-Test(disks, whose_is_full_hands_over_to_one_that_has_room)
+Test(disks, a_leader_on_a_full_disk_hands_over_to_one_with_free_space)
 {
     struct fixture *f = three("1,2,3");
     cr_expect_eq(report_all(f, "t", 1, RPC_DISK_HEALTHY, 3), 1);
@@ -51,7 +52,7 @@ Test(disks, whose_is_full_hands_over_to_one_that_has_room)
     fixture_config(f, 2, "u", "min.insync.replicas", "3");
     cr_expect_eq(report_all(f, "u", 1, RPC_DISK_HEALTHY, 3), 0, "the ISR needs it");
     fixture_config(f, 2, "u", "min.insync.replicas", "1");
-    tell(f, "u", 3, RPC_DISK_LOST);
+    report(f, "u", 3, RPC_DISK_LOST);
     cr_expect_eq(report_all(f, "u", 1, RPC_DISK_HEALTHY, 3), 0, "that one is not in sync");
     fixture_close(f);
 }
@@ -59,52 +60,52 @@ Test(disks, whose_is_full_hands_over_to_one_that_has_room)
 Test(disks, a_lost_one_takes_its_leader_away_and_no_other)
 {
     struct fixture *f = three("1,2,3");
-    cr_expect_eq(tell(f, "t", 1, RPC_DISK_LOST), 1);
+    cr_expect_eq(report(f, "t", 1, RPC_DISK_LOST), 1);
     EXPECT(f, "t", "leader 2 epoch 1 isr 2,3 elr - offline 1");
     EXPECT(f, "u", "leader 1 epoch 0 isr 1,2,3 elr -");
     cr_expect_not(meta_broker_find(&f->image, 1)->fenced);
-    cr_expect_eq(tell(f, "t", 1, RPC_DISK_LOST), 0, "it is known");
+    cr_expect_eq(report(f, "t", 1, RPC_DISK_LOST), 0, "it is known");
     fixture_close(f);
 }
 
-Test(disks, who_has_lost_its_disk_joins_no_isr)
+Test(disks, a_node_that_has_lost_its_disk_joins_no_isr)
 {
     struct fixture *f = three("1,2,3");
-    tell(f, "t", 1, RPC_DISK_LOST);
+    report(f, "t", 1, RPC_DISK_LOST);
     cr_expect_eq(fixture_alter_isr(f, "t", 2, "2,3,1"), KAFKA_INELIGIBLE_REPLICA);
-    tell(f, "t", 1, RPC_DISK_HEALTHY);
+    report(f, "t", 1, RPC_DISK_HEALTHY);
     cr_expect_eq(fixture_alter_isr(f, "t", 2, "2,3,1"), KAFKA_NONE);
     EXPECT(f, "t", "leader 2 epoch 1 isr 2,3,1 elr -");
     fixture_close(f);
 }
 
-Test(disks, the_last_in_sync_that_is_lost_is_remembered_and_leads_nothing)
+Test(disks, the_last_in_sync_that_is_lost_is_in_last_known_elr_and_leads_nothing)
 {
     struct fixture *f = three("1");
-    tell(f, "t", 1, RPC_DISK_LOST);
+    report(f, "t", 1, RPC_DISK_LOST);
     EXPECT(f, "t", "leader -1 epoch 1 isr - elr - last 1 offline 1");
     fixture_close(f);
 }
 
-Test(disks, the_last_in_sync_that_stands_still_goes_on)
+Test(disks, the_last_in_sync_that_stalls_continues)
 {
     struct fixture *f = three("1,2");
-    cr_expect_eq(tell(f, "t", 1, RPC_DISK_SLOW), 1);
+    cr_expect_eq(report(f, "t", 1, RPC_DISK_SLOW), 1);
     EXPECT(f, "t", "leader 2 epoch 1 isr 2 elr 1 offline 1");
-    cr_expect_eq(tell(f, "t", 2, RPC_DISK_SLOW), 0);
+    cr_expect_eq(report(f, "t", 2, RPC_DISK_SLOW), 0);
     EXPECT(f, "t", "leader 2 epoch 1 isr 2 elr 1 offline 1");
     fixture_close(f);
 }
 
-Test(disks, whoever_is_eligible_leads_when_its_disk_is_well_again)
+Test(disks, a_replica_that_is_eligible_leads_when_its_disk_is_healthy_again)
 {
     struct fixture *f = three("1,2");
     fixture_config(f, 2, "t", "min.insync.replicas", "2");
-    tell(f, "t", 1, RPC_DISK_SLOW);
+    report(f, "t", 1, RPC_DISK_SLOW);
     EXPECT(f, "t", "leader 2 epoch 1 isr 2 elr 1 offline 1");
-    tell(f, "t", 2, RPC_DISK_LOST);
+    report(f, "t", 2, RPC_DISK_LOST);
     EXPECT(f, "t", "leader -1 epoch 2 isr - elr 1 last 2 offline 1,2");
-    tell(f, "t", 1, RPC_DISK_HEALTHY);
+    report(f, "t", 1, RPC_DISK_HEALTHY);
     EXPECT(f, "t", "leader 1 epoch 3 isr 1 elr - last 2 offline 2");
     fixture_close(f);
 }
@@ -112,7 +113,7 @@ Test(disks, whoever_is_eligible_leads_when_its_disk_is_well_again)
 Test(disks, a_new_incarnation_reports_again)
 {
     struct fixture *f = three("1,2,3");
-    tell(f, "t", 1, RPC_DISK_LOST);
+    report(f, "t", 1, RPC_DISK_LOST);
     fixture_fence(f, 1);
     fixture_unfence(f, 1);
     EXPECT(f, "t", "leader 2 epoch 1 isr 2,3 elr - offline 1");
@@ -125,24 +126,24 @@ Test(disks, a_new_incarnation_reports_again)
 Test(disks, nobody_waits_for_the_end_of_a_log_on_a_lost_one_to_be_chosen)
 {
     struct fixture *f = three("1,2");
-    tell(f, "t", 1, RPC_DISK_LOST);
-    tell(f, "t", 2, RPC_DISK_LOST);
+    report(f, "t", 1, RPC_DISK_LOST);
+    report(f, "t", 2, RPC_DISK_LOST);
     const struct meta_topic *t = meta_topic_by_name(&f->image, slice_of_text("t"));
     struct log_ends ends = {0};
     struct rpc_log_end end = {.topic_id = t->id, .end = 7};
-    ends_note(&ends, &f->image, 1, &end, 0);
-    cr_expect_eq(ends_best(&ends, &f->image, t, 0, NULL), META_NOBODY);
-    tell(f, "t", 1, RPC_DISK_HEALTHY);
+    log_ends_put(&ends, &f->image, 1, &end, 0);
+    cr_expect_eq(log_ends_best_replica(&ends, &f->image, t, 0, NULL), META_NOBODY);
+    report(f, "t", 1, RPC_DISK_HEALTHY);
     t = meta_topic_by_name(&f->image, slice_of_text("t"));
-    cr_expect_eq(ends_best(&ends, &f->image, t, 0, NULL), 1);
-    ends_close(&ends);
+    cr_expect_eq(log_ends_best_replica(&ends, &f->image, t, 0, NULL), 1);
+    log_ends_close(&ends);
     fixture_close(f);
 }
 
-Test(disks, who_stops_does_not_wait_for_a_follower_without_a_disk)
+Test(disks, a_node_that_stops_does_not_wait_for_a_follower_without_a_disk)
 {
     struct fixture *f = three("1,2");
-    tell(f, "t", 2, RPC_DISK_LOST);
+    report(f, "t", 2, RPC_DISK_LOST);
     fixture_stop(f, 1);
     EXPECT(f, "t", "leader -1 epoch 1 isr - elr 1 last 2 offline 2");
     fixture_close(f);

@@ -5,8 +5,8 @@
 
 #include "controller/decide/brokers.h"
 #include "controller/decide/configs.h"
+#include "controller/decide/elect_leaders_api.h"
 #include "controller/decide/handovers.h"
-#include "controller/decide/leaders.h"
 #include "proto/kafka_errors.h"
 #include "proto/topic_configs.h"
 #include "tests/unit/decide_fixture.h"
@@ -34,7 +34,7 @@ Test(drain, asks_the_leaders_to_hand_over_and_keeps_the_follower_in_sync)
     fixture_close(f);
 }
 
-/* Of several in one request, each would be judged as if the others stayed. */
+/* Of several in one request, each would be validated as if the others stayed. */
 Test(drain, is_granted_to_one_broker_at_a_time)
 {
     struct fixture *f = fixture_with(3, "1,2,3");
@@ -59,18 +59,18 @@ Test(drain, is_granted_to_one_broker_at_a_time)
     fixture_close(f);
 }
 
-Test(drain, is_refused_by_name_where_nobody_else_is_in_sync)
+Test(drain, is_refused_with_a_reason_where_nobody_else_is_in_sync)
 {
     struct fixture *f = fixture_with(3, "1,2,3");
     fixture_topic(f, "alone", "1");
     cr_expect_eq(drain(f, "1", "true"), KAFKA_INVALID_REQUEST);
-    cr_expect_not_null(strstr(refusal, "nobody else is in sync: alone-0"), "%s", refusal);
+    cr_expect_not_null(strstr(refusal, "no other replica is in sync: alone-0"), "%s", refusal);
     cr_expect_null(strstr(refusal, "t-0"), "%s", refusal);
     cr_expect_eq(drain(f, "2", "true"), 0);
     fixture_close(f);
 }
 
-Test(drain, is_refused_by_name_where_min_insync_replicas_would_break)
+Test(drain, is_refused_with_a_reason_where_min_insync_replicas_would_break)
 {
     struct fixture *f = fixture_with(3, "1,2,3");
     fixture_topic(f, "two", "3,1");
@@ -123,19 +123,19 @@ Test(drain, outlives_a_restart_and_the_drained_leads_where_nobody_else_can)
     fixture_fence(f, 3);
     EXPECT(f, "t", "leader 1 epoch 3 isr 1 elr 3");
     cr_expect_eq(drain(f, "1", "true"), KAFKA_INVALID_REQUEST, "it leads again");
-    cr_expect_not_null(strstr(refusal, "nobody else is in sync: t-0"), "%s", refusal);
+    cr_expect_not_null(strstr(refusal, "no other replica is in sync: t-0"), "%s", refusal);
     fixture_unfence(f, 3);
     cr_assert_eq(fixture_alter_isr(f, "t", 1, "1,3"), 0);
     EXPECT(f, "t", "leader 1 epoch 3 isr 1,3 elr - successor 3");
     fixture_close(f);
 }
 
-Test(drain, a_handover_that_is_late_is_asked_for_again)
+Test(drain, a_handover_that_is_late_is_requested_again)
 {
     struct fixture *f = fixture_with(3, "1,2,3");
     cr_assert_eq(drain(f, "1", "true"), 0);
     int32_t epoch = fixture_partition(f, "t", 0)->partition_epoch;
-    fixture_give_up(f, "t");
+    fixture_handover_timeout(f, "t");
     EXPECT(f, "t", "leader 1 epoch 0 isr 1,2,3 elr - successor 2");
     cr_expect_gt(fixture_partition(f, "t", 0)->partition_epoch, epoch);
     fixture_close(f);
@@ -157,7 +157,7 @@ Test(drain, nobody_brings_leaders_back_before_it_is_over)
     fixture_close(f);
 }
 
-Test(drain, who_stops_hands_over_even_to_a_drained_one)
+Test(drain, a_node_that_stops_hands_over_even_to_a_drained_one)
 {
     struct fixture *f = fixture_open();
     fixture_brokers(f, 2);

@@ -34,7 +34,7 @@ static int32_t level(const struct fixture *f)
 Test(features, a_level_rises_and_falls)
 {
     struct fixture *f = fixture_open();
-    cr_expect_eq(level(f), 1, "a cluster is born with it");
+    cr_expect_eq(level(f), 1, "a new cluster has it");
     uint64_t index = f->image.index;
     cr_expect_eq(set(f, META_FEATURE_GROUPS, 1, FEATURE_UPGRADE), KAFKA_NONE);
     cr_expect_eq(f->image.index, index, "nothing is to be decided");
@@ -84,7 +84,7 @@ Test(features, one_that_is_wrong_refuses_all)
     fixture_close(f);
 }
 
-Test(features, to_validate_is_not_to_do)
+Test(features, validate_only_changes_nothing)
 {
     struct fixture *f = fixture_open();
     struct update_features_request_feature one = {
@@ -97,7 +97,7 @@ Test(features, to_validate_is_not_to_do)
     fixture_close(f);
 }
 
-Test(features, the_first_version_has_a_flag_for_falling)
+Test(features, the_first_version_has_a_flag_for_downgrades)
 {
     struct fixture *f = fixture_open();
     struct update_features_request_feature one = {.feature = slice_of_text(META_FEATURE_GROUPS),

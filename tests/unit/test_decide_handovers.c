@@ -1,4 +1,4 @@
-/* Leadership that moves while both sides live: asked for, done, given up. */
+/* Handovers between live brokers: requested, completed, timed out. */
 #include <criterion/criterion.h>
 
 #include "controller/decide/brokers.h"
@@ -31,7 +31,7 @@ Test(handover, of_an_earlier_term_is_refused)
     fixture_close(f);
 }
 
-Test(handover, nobody_may_hand_over_what_was_not_asked_for)
+Test(handover, nobody_may_hand_over_what_was_not_requested)
 {
     struct fixture *f = fixture_with(3, "1,2,3");
     cr_expect_eq(fixture_hand_over(f, "t", 1, 2, 0), KAFKA_INELIGIBLE_REPLICA);
@@ -76,15 +76,15 @@ Test(handover, a_successor_that_leaves_the_isr_is_none)
     fixture_close(f);
 }
 
-Test(handover, given_up_replaces_a_leader_that_stops)
+Test(handover, a_timeout_replaces_a_leader_that_stops)
 {
     struct fixture *f = stopping();
-    fixture_give_up(f, "t");
+    fixture_handover_timeout(f, "t");
     EXPECT(f, "t", "leader 2 epoch 1 isr 2,3 elr -");
     fixture_close(f);
 }
 
-Test(handover, given_up_leaves_any_other_leader_in_peace)
+Test(handover, a_timeout_leaves_any_other_leader_unchanged)
 {
     struct fixture *f = fixture_with(3, "1,2,3");
     fixture_fence(f, 1);
@@ -93,7 +93,7 @@ Test(handover, given_up_leaves_any_other_leader_in_peace)
     decide_balance(&f->image, 10, &f->d);
     fixture_commit(f);
     EXPECT(f, "t", "leader 2 epoch 1 isr 2,3,1 elr - successor 1");
-    fixture_give_up(f, "t");
+    fixture_handover_timeout(f, "t");
     EXPECT(f, "t", "leader 2 epoch 1 isr 2,3,1 elr -");
     fixture_close(f);
 }
@@ -105,13 +105,13 @@ static struct fixture *stopping_alone(void)
     fixture_fence(f, 3);
     cr_assert_eq(fixture_alter_isr(f, "t", 1, "1"), 0);
     decide_stop(&f->image, 1, &f->d);
-    cr_expect_eq(f->d.count, 2, "its time has a beginning");
+    cr_expect_eq(f->d.count, 2, "its timeout starts");
     fixture_commit(f);
     EXPECT(f, "t", "leader 1 epoch 0 isr 1 elr 2");
     return f;
 }
 
-Test(handover, who_stops_alone_in_sync_waits_for_a_follower)
+Test(handover, a_node_that_stops_alone_in_sync_waits_for_a_follower)
 {
     struct fixture *f = stopping_alone();
     cr_assert_eq(fixture_alter_isr(f, "t", 1, "1,2"), 0);
@@ -121,7 +121,7 @@ Test(handover, who_stops_alone_in_sync_waits_for_a_follower)
     fixture_close(f);
 }
 
-Test(handover, who_stops_alone_in_sync_leaves_when_no_follower_is_left)
+Test(handover, a_node_that_stops_alone_in_sync_leaves_when_no_follower_is_left)
 {
     struct fixture *f = stopping_alone();
     fixture_fence(f, 2);
@@ -129,10 +129,10 @@ Test(handover, who_stops_alone_in_sync_leaves_when_no_follower_is_left)
     fixture_close(f);
 }
 
-Test(handover, who_stops_alone_in_sync_leaves_when_its_time_is_up)
+Test(handover, a_node_that_stops_alone_in_sync_leaves_when_its_time_is_up)
 {
     struct fixture *f = stopping_alone();
-    fixture_give_up(f, "t");
+    fixture_handover_timeout(f, "t");
     EXPECT(f, "t", "leader 2 epoch 1 isr 2 elr 1");
     fixture_close(f);
 }

@@ -29,7 +29,7 @@ Test(alter_isr, of_what_is_already_so_still_gives_a_new_partition_epoch)
     fixture_close(f);
 }
 
-/* One change of a sound proposal at a time, and what is answered. */
+/* One change of a valid proposal at a time, and what is answered. */
 struct refusal_case {
     const char *name;
     int32_t leader_epoch;
@@ -88,7 +88,7 @@ static int16_t propose(struct fixture *f, const struct refusal_case *k, struct u
     return result.error;
 }
 
-Test(alter_isr, is_refused_by_name)
+Test(alter_isr, is_refused_with_a_reason)
 {
     struct fixture *f = fixture_open();
     fixture_brokers(f, 4);
@@ -129,7 +129,7 @@ Test(alter_isr, same_partition_twice_in_a_request_counts_once)
     decide_alter_isr(&f->image, &m, &f->d, results);
     cr_expect_eq(results[0].error, 0);
     cr_expect_eq(results[1].error, KAFKA_INVALID_UPDATE_VERSION);
-    cr_expect_str_eq(f->d.cause, "t-0: in sync are 1 (broker 1 proposes it)");
+    cr_expect_str_eq(f->d.cause, "t-0: ISR set to 1 (proposed by broker 1)");
     fixture_close(f);
 }
 

@@ -1,4 +1,4 @@
-/* Partitions move to other brokers (KIP-455), and brokers leave for good. */
+/* Partitions move to other brokers (KIP-455), and brokers are unregistered. */
 #include <criterion/criterion.h>
 
 #include "controller/decide/brokers.h"
@@ -48,7 +48,7 @@ Test(reassign, a_follower_is_replaced_when_the_new_one_is_in_sync)
     fixture_close(f);
 }
 
-Test(reassign, who_is_down_gets_no_new_replica_and_may_keep_one)
+Test(reassign, a_node_that_is_down_gets_no_new_replica_and_may_keep_one)
 {
     struct fixture *f = fixture_with(4, "1,2,3");
     fixture_fence(f, 4);
@@ -60,7 +60,7 @@ Test(reassign, who_is_down_gets_no_new_replica_and_may_keep_one)
     fixture_close(f);
 }
 
-Test(reassign, a_leader_that_is_to_go_hands_over_first)
+Test(reassign, a_leader_that_is_being_removed_hands_over_first)
 {
     struct fixture *f = fixture_with(4, "1,2,3");
     cr_expect_eq(move(f, "t", "4,2,3", true), 0);
@@ -78,7 +78,7 @@ Test(reassign, a_leader_that_does_not_hand_over_is_asked_again)
     cr_expect_eq(move(f, "t", "4,2,3", true), 0);
     cr_assert_eq(fixture_alter_isr(f, "t", 1, "1,2,3,4"), 0);
     int32_t epoch = fixture_partition(f, "t", 0)->partition_epoch;
-    fixture_give_up(f, "t");
+    fixture_handover_timeout(f, "t");
     EXPECT(f, "t", "leader 1 epoch 0 isr 1,2,3,4 elr - adding 4 removing 1 successor 4");
     cr_expect_eq(fixture_partition(f, "t", 0)->partition_epoch, epoch + 1);
     fixture_close(f);
@@ -172,7 +172,7 @@ Test(reassign, redirected_while_a_new_one_leads_it_hands_over_first)
     fixture_close(f);
 }
 
-Test(reassign, takes_nobody_away_who_alone_has_what_was_acknowledged)
+Test(reassign, keeps_the_only_replicas_with_acknowledged_records)
 {
     struct fixture *f = led_by_a_new_one("3");
     cr_expect_eq(move(f, "t", NULL, true), KAFKA_INVALID_REPLICA_ASSIGNMENT, "3 leads alone");
@@ -196,7 +196,7 @@ Test(reassign, takes_nobody_away_who_alone_has_what_was_acknowledged)
     fixture_close(f);
 }
 
-Test(reassign, one_replica_goes_on_alone_while_it_moves)
+Test(reassign, one_replica_continues_alone_while_it_moves)
 {
     struct fixture *f = fixture_with(3, "1");
     cr_expect_eq(move(f, "t", "2", true), 0);
@@ -208,7 +208,7 @@ Test(reassign, one_replica_goes_on_alone_while_it_moves)
     fixture_close(f);
 }
 
-Test(reassign, is_refused_by_name)
+Test(reassign, is_refused_with_a_reason)
 {
     struct fixture *f = fixture_with(4, "1,2,3");
     cr_expect_eq(move(f, "nope", "1", true), KAFKA_UNKNOWN_TOPIC_OR_PARTITION);
@@ -239,7 +239,7 @@ static int16_t unregister(struct fixture *f, int32_t id)
     return reply.error_code;
 }
 
-Test(unregister, only_who_is_down_and_holds_nothing)
+Test(unregister, only_a_node_that_is_down_and_holds_nothing)
 {
     struct fixture *f = fixture_with(4, "1,2,3");
     cr_expect_eq(unregister(f, 9), KAFKA_BROKER_ID_NOT_REGISTERED);

@@ -2,13 +2,13 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "controller/decide/leaders.h"
+#include "controller/decide/elect_leaders_api.h"
 #include "controller/decide/topics.h"
 #include "proto/kafka_errors.h"
 #include "proto/topic_configs.h"
 #include "tests/unit/decide_fixture.h"
 
-/* ---- Asking. ---- */
+/* ---- Requests. ---- */
 
 static struct create_topics_request_topic ask(const char *name, int32_t partitions,
                                               int16_t replicas)
@@ -323,10 +323,10 @@ Test(placement, replicas_are_spread_over_racks)
     fixture_close(f);
 }
 
-/* ---- By hand. ---- */
+/* ---- Manual assignments. ---- */
 
-static int16_t create_by_hand(struct fixture *f, const char *name, const char *first,
-                              const char *second, int32_t second_index)
+static int16_t create_assigned(struct fixture *f, const char *name, const char *first,
+                               const char *second, int32_t second_index)
 {
     struct id_set a = fixture_ids(first), b = fixture_ids(second);
     struct create_topics_request_assignment given[2] = {
@@ -343,18 +343,18 @@ Test(assignment, is_taken_as_given_or_refused)
 {
     struct fixture *f = fixture_open();
     fixture_brokers(f, 3);
-    cr_expect_eq(create_by_hand(f, "a", "3,1", "1,2", 1), 0);
+    cr_expect_eq(create_assigned(f, "a", "3,1", "1,2", 1), 0);
     cr_expect_str_eq(fixture_text(f, "a"), "leader 3 epoch 0 isr 3,1 elr -");
-    cr_expect_eq(create_by_hand(f, "b", "3,1", "1,2", 2), KAFKA_INVALID_REPLICA_ASSIGNMENT);
-    cr_expect_eq(create_by_hand(f, "b", "3,1", "1,2", 0), KAFKA_INVALID_REPLICA_ASSIGNMENT);
-    cr_expect_eq(create_by_hand(f, "b", "3,1", "1", 1), KAFKA_INVALID_REPLICA_ASSIGNMENT);
-    cr_expect_eq(create_by_hand(f, "b", "3,1", "", 1), KAFKA_INVALID_REPLICA_ASSIGNMENT);
-    cr_expect_eq(create_by_hand(f, "b", "3,1", "1,9", 1), KAFKA_INVALID_REPLICA_ASSIGNMENT);
+    cr_expect_eq(create_assigned(f, "b", "3,1", "1,2", 2), KAFKA_INVALID_REPLICA_ASSIGNMENT);
+    cr_expect_eq(create_assigned(f, "b", "3,1", "1,2", 0), KAFKA_INVALID_REPLICA_ASSIGNMENT);
+    cr_expect_eq(create_assigned(f, "b", "3,1", "1", 1), KAFKA_INVALID_REPLICA_ASSIGNMENT);
+    cr_expect_eq(create_assigned(f, "b", "3,1", "", 1), KAFKA_INVALID_REPLICA_ASSIGNMENT);
+    cr_expect_eq(create_assigned(f, "b", "3,1", "1,9", 1), KAFKA_INVALID_REPLICA_ASSIGNMENT);
     fixture_fence(f, 2);
-    cr_expect_eq(create_by_hand(f, "b", "2,1", "1,2", 1), 0);
+    cr_expect_eq(create_assigned(f, "b", "2,1", "1,2", 1), 0);
     cr_expect_str_eq(fixture_text(f, "b"), "leader 1 epoch 0 isr 1 elr -");
     fixture_fence(f, 1);
-    cr_expect_eq(create_by_hand(f, "c", "2,1", "1,2", 1), KAFKA_INVALID_REPLICA_ASSIGNMENT);
+    cr_expect_eq(create_assigned(f, "c", "2,1", "1,2", 1), KAFKA_INVALID_REPLICA_ASSIGNMENT);
     fixture_close(f);
 }
 
@@ -480,7 +480,7 @@ static int16_t grow(struct fixture *f, const char *name, int32_t count)
     return grow_by(f, name, count, -1);
 }
 
-Test(create_partitions, go_on_after_the_old_ones)
+Test(create_partitions, continue_after_the_old_ones)
 {
     struct fixture *f = fixture_open();
     fixture_brokers(f, 3);
@@ -505,7 +505,7 @@ Test(create_partitions, go_on_after_the_old_ones)
 
 /* ---- Preferred leaders. ---- */
 
-static struct log_ends ends; /* Nobody has told anything. */
+static struct log_ends ends; /* No replica has reported. */
 
 static const struct elect_leaders_response_partition *elect(struct fixture *f, int8_t type,
                                                             int32_t *numbers, int32_t count)
@@ -543,7 +543,7 @@ Test(elect_leaders, preferred_ones_lead_again_when_in_sync)
     fixture_close(f);
 }
 
-Test(elect_leaders, unclean_elections_are_refused_by_name)
+Test(elect_leaders, unclean_elections_are_refused_with_a_reason)
 {
     struct fixture *f = fixture_with(1, "1");
     int32_t number = 0;

@@ -1,4 +1,4 @@
-/* Which leader epoch began where. */
+/* The leader epoch cache. */
 #include <criterion/criterion.h>
 #include <inttypes.h>
 
@@ -48,12 +48,12 @@ Test(epochs, a_record_has_the_epoch_that_began_at_or_before_it)
     for (size_t i = 0; i < sizeof table / sizeof table[0]; i++) {
         cr_assert_eq(epochs_of(&e, table[i].offset), table[i].epoch);
     }
-    epochs_cut_head(&e, 50);
+    epochs_truncate_start(&e, 50);
     cr_assert_eq(epochs_of(&e, 49), -1);
     epochs_close(&e);
 }
 
-Test(epochs, who_asks_for_an_unknown_epoch_is_told_of_the_largest_below_it)
+Test(epochs, an_unknown_epoch_resolves_to_the_largest_below_it)
 {
     static const struct {
         int32_t asked;
@@ -76,11 +76,11 @@ Test(epochs, who_asks_for_an_unknown_epoch_is_told_of_the_largest_below_it)
 Test(epochs, truncation_forgets_what_begins_at_or_past_the_end)
 {
     struct epochs e = three();
-    epochs_cut_tail(&e, 251);
+    epochs_truncate_end(&e, 251);
     cr_assert_eq(e.count, 3);
-    epochs_cut_tail(&e, 250);
+    epochs_truncate_end(&e, 250);
     cr_assert_eq(epochs_last(&e), 5);
-    epochs_cut_tail(&e, 0);
+    epochs_truncate_end(&e, 0);
     cr_assert_eq(e.count, 0);
     epochs_close(&e);
 }
@@ -88,25 +88,25 @@ Test(epochs, truncation_forgets_what_begins_at_or_past_the_end)
 Test(epochs, the_entry_in_force_moves_up_with_the_start)
 {
     struct epochs e = three();
-    epochs_cut_head(&e, 120);
+    epochs_truncate_start(&e, 120);
     cr_assert_eq(e.count, 2);
     cr_assert_eq(e.items[0].epoch, 5);
     cr_assert_eq(e.items[0].start_offset, 120);
-    epochs_cut_head(&e, 250);
+    epochs_truncate_start(&e, 250);
     cr_assert_eq(e.count, 1);
     cr_assert_eq(e.items[0].epoch, 6);
-    epochs_cut_head(&e, 900);
+    epochs_truncate_start(&e, 900);
     cr_assert_eq(epochs_last(&e), 6);
     cr_assert_eq(e.items[0].start_offset, 900);
     epochs_close(&e);
 }
 
-Test(epochs, a_copy_is_its_own)
+Test(epochs, a_copy_is_independent)
 {
     struct epochs e = three();
     struct epochs copy = {0};
     epochs_copy(&copy, &e);
-    epochs_cut_tail(&e, 0);
+    epochs_truncate_end(&e, 0);
     cr_assert_eq(copy.count, 3);
     epochs_copy(&copy, &e);
     cr_assert_eq(copy.count, 0);
@@ -115,7 +115,7 @@ Test(epochs, a_copy_is_its_own)
 }
 
 /* What Kafka's LeaderEpochFileCache answers for the same epochs, leader and log end. */
-Test(epochs, a_client_that_checks_its_position_is_told_what_kafka_tells)
+Test(epochs, a_client_that_checks_its_position_gets_kafkas_response)
 {
     static const struct epoch_start with_records[] = {{2, 0}, {5, 100}, {6, 250}};
     static const struct epoch_start deleted[] = {{5, 250}, {6, 250}};

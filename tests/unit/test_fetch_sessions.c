@@ -1,5 +1,4 @@
-/* Incremental fetch sessions (KIP-227): what a session remembers of topics that come, go, and come
- * again under their names. */
+/* Tests incremental fetch sessions (KIP-227) while topics are created, deleted and recreated. */
 #include "broker/api/fetch_sessions.h"
 
 #include <criterion/criterion.h>
@@ -41,8 +40,9 @@ static struct uuid id_of(uint8_t number)
 static void apply(struct meta_record record)
 {
     struct meta_batch batch = {.level = META_LEVEL, .count = 1, .records = &record};
-    meta_apply(&shard->image, shard->image.index + 1, 1, &batch);
-    fetch_session_follow_image(shard, session);
+    const char *why;
+    cr_assert_eq(meta_apply(&shard->image, shard->image.index + 1, 1, &batch, &why), 0, "%s", why);
+    fetch_session_resolve_names(shard, session);
 }
 
 static void create(const char *name, uint8_t id)
@@ -105,7 +105,7 @@ Test(fetch_sessions, a_topic_created_again_under_its_name_stays_one_part)
     cr_assert_eq(shard->session_part_count, 1);
 }
 
-Test(fetch_sessions, who_names_ids_keeps_them)
+Test(fetch_sessions, topics_requested_by_id_keep_their_ids)
 {
     create("a", 1);
     struct fetch_part *a = fetch_session_part(shard, session, id_of(1), (struct slice){0}, 0);

@@ -1,4 +1,4 @@
-/* The cutting of a stream into frames, with the stream cut in every way before. */
+/* Splitting a stream into frames, with reads of every size. */
 #include <criterion/criterion.h>
 #include <string.h>
 
@@ -34,26 +34,26 @@ Test(frame_in, one_read_may_hold_many_frames_and_a_beginning)
     struct buf *frame;
     static const uint32_t sizes[] = {10, 0};
     for (uint32_t i = 0; i < 2; i++) {
-        cr_assert_eq(frame_in_next(&f, &bytes, &frame), FRAME_IN_WHOLE);
+        cr_assert_eq(frame_in_next(&f, &bytes, &frame), FRAME_IN_COMPLETE);
         check_frame(frame, sizes[i], (uint8_t)(i + 1));
         buf_unref(frame);
     }
     cr_assert_eq(frame_in_next(&f, &bytes, &frame), FRAME_IN_MORE);
     cr_assert_eq(bytes.size, 0);
     bytes = slice_of(stream + size - 1, 1);
-    cr_assert_eq(frame_in_next(&f, &bytes, &frame), FRAME_IN_WHOLE);
+    cr_assert_eq(frame_in_next(&f, &bytes, &frame), FRAME_IN_COMPLETE);
     check_frame(frame, 50, 3);
     buf_unref(frame);
     cr_assert_eq(frame_in_held(&f), 0);
 }
 
-/* As a socket would: some bytes into the room, some behind it into a scratch. */
+/* Like a socket read: fills the frame's buffer, then a scratch buffer. */
 static bool deliver(struct frame_in *f, const uint8_t *from, size_t size, struct buf **frame,
                     size_t *consumed)
 {
     size_t room = 0;
     bool is_rest = true;
-    uint8_t *at = frame_in_room(f, &room, &is_rest);
+    uint8_t *at = frame_in_buffer(f, &room, &is_rest);
     size_t direct = size < room ? size : room;
     if (at != NULL) {
         memcpy(at, from, direct);
@@ -63,10 +63,10 @@ static bool deliver(struct frame_in *f, const uint8_t *from, size_t size, struct
     size_t before = rest.size;
     enum frame_in_result result = frame_in_next(f, &rest, frame);
     *consumed = direct + before - rest.size;
-    return result == FRAME_IN_WHOLE;
+    return result == FRAME_IN_COMPLETE;
 }
 
-Test(frame_in, any_cuts_give_the_same_frames)
+Test(frame_in, any_read_sizes_give_the_same_frames)
 {
     static uint8_t stream[400000];
     for (uint64_t seed = 1; seed <= 60; seed++) {
@@ -109,7 +109,7 @@ Test(frame_in, memory_follows_what_has_arrived)
     for (size_t arrived = 0; arrived < FRAME_MAX;) {
         size_t room = 0;
         bool is_rest = false;
-        uint8_t *at = frame_in_room(&f, &room, &is_rest);
+        uint8_t *at = frame_in_buffer(&f, &room, &is_rest);
         cr_assert_not_null(at);
         cr_assert_gt(room, 0);
         size_t n = room < sizeof bytes ? room : sizeof bytes;
@@ -120,7 +120,7 @@ Test(frame_in, memory_follows_what_has_arrived)
         cr_assert_leq(frame_in_held(&f), bound);
     }
     struct slice none = slice_of(bytes, 0);
-    cr_assert_eq(frame_in_next(&f, &none, &frame), FRAME_IN_WHOLE);
+    cr_assert_eq(frame_in_next(&f, &none, &frame), FRAME_IN_COMPLETE);
     cr_assert_eq(frame->size, FRAME_MAX);
     buf_unref(frame);
 }
@@ -130,17 +130,17 @@ static enum frame_in_result first_of(const char *text, size_t size)
     struct frame_in f = {.frame_max = FRAME_MAX};
     struct buf *frame = NULL;
     enum frame_in_result result = FRAME_IN_MORE;
-    for (size_t i = 0; i < size; i++) { /* Byte by byte: the verdict needs the whole length. */
+    for (size_t i = 0; i < size; i++) { /* Byte by byte: the result needs the complete length. */
         struct slice one = slice_of(text + i, 1);
         result = frame_in_next(&f, &one, &frame);
-        cr_assert_neq(result, FRAME_IN_WHOLE);
+        cr_assert_neq(result, FRAME_IN_COMPLETE);
     }
     size_t held = frame_in_held(&f);
     cr_assert_eq(held, 0);
     return result;
 }
 
-Test(frame_in, strangers_are_reported_apart)
+Test(frame_in, foreign_protocols_are_identified)
 {
     cr_expect_eq(first_of("\x7f\xff\xff\xff", 4), FRAME_IN_TOO_LARGE);
     cr_expect_eq(first_of("\xff\xff\xff\xff", 4), FRAME_IN_TOO_LARGE);
@@ -150,12 +150,12 @@ Test(frame_in, strangers_are_reported_apart)
     cr_expect_eq(first_of("\x16\x03\x01\x02\x00", 5), FRAME_IN_TLS);
 }
 
-Test(frame_in, only_the_first_bytes_can_be_a_stranger)
+Test(frame_in, only_the_first_bytes_can_be_a_foreign_protocol)
 {
     struct frame_in f = {.frame_max = FRAME_MAX};
     struct slice bytes = slice_of("\0\0\0\1xGET ", 9);
     struct buf *frame = NULL;
-    cr_assert_eq(frame_in_next(&f, &bytes, &frame), FRAME_IN_WHOLE);
+    cr_assert_eq(frame_in_next(&f, &bytes, &frame), FRAME_IN_COMPLETE);
     buf_unref(frame);
     cr_assert_eq(frame_in_next(&f, &bytes, &frame), FRAME_IN_TOO_LARGE);
     cr_assert_eq(frame_in_next(&f, &bytes, &frame), FRAME_IN_TOO_LARGE, "and it stays so");

@@ -1,4 +1,4 @@
-/* Real files, and the conveniences over them. */
+/* Real files, and the helper functions of fs.h. */
 #include <criterion/criterion.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -70,7 +70,7 @@ Test(fs, many_pieces_are_written_in_order)
     cr_assert_eq(fs->ops->sync_all(fs, root), 0);
 }
 
-/* ---- A kernel that the test chooses. ---- */
+/* ---- A mock kernel ---- */
 
 static const char *kernel_release; /* NULL: the real one. */
 static uint32_t syncs;
@@ -102,7 +102,7 @@ static int sync_all_on(const char *release, uint32_t failing)
     return fs->ops->sync_all(fs, root);
 }
 
-Test(fs, where_syncfs_hides_failed_writes_each_file_is_asked)
+Test(fs, where_syncfs_hides_failed_writes_each_file_is_synced)
 {
     struct fs *fs = fs_real();
     cr_assert_eq(fs->ops->mkdir(fs, in_root("d")), 0);
@@ -114,7 +114,7 @@ Test(fs, where_syncfs_hides_failed_writes_each_file_is_asked)
     cr_expect_eq(syncs, 0);
     cr_expect_eq(sync_all_on("5.4.0-200-generic", 0), 0);
     cr_expect_eq(syncs, 4, "two files and two folders");
-    cr_expect_eq(sync_all_on("4.19.0", 1), -ERR_IO, "the file in the folder");
+    cr_expect_eq(sync_all_on("4.19.0", 1), -ERR_IO, "the file in the directory");
     cr_expect_eq(syncs, 1);
 }
 
@@ -160,7 +160,7 @@ Test(fs, a_listing_is_in_byte_order)
     cr_assert_str_eq(names, "B a10 a9/ b ");
 }
 
-Test(fs, a_file_is_replaced_whole)
+Test(fs, a_file_is_replaced_atomically)
 {
     struct fs *fs = fs_real();
     uint8_t *bytes = NULL;
@@ -235,7 +235,7 @@ Test(fs, the_boot_mark_names_boot_device_and_directory)
     cr_assert_eq(fs->ops->boot_mark(fs, in_root("copy"), c, sizeof c), 0);
     cr_assert_str_neq(a, c, "a copy is not what it was made of");
     cr_assert_eq(fs->ops->boot_mark(fs, root, a, 8), -ERR_LIMIT);
-    /* Files get the inodes of others at once; their times of birth go by ticks of the kernel. */
+    /* Inodes are reused at once, and creation times have the granularity of a kernel tick. */
     (void)snprintf(b, sizeof b, "%s", "");
     for (int i = 0; i < 100000 && (i < 2 || strcmp(a, b) == 0); i++) {
         memcpy(a, b, sizeof a);
@@ -257,7 +257,7 @@ static void give_back(int number)
     close(spare);
 }
 
-Test(fs, who_finds_no_descriptor_left_waits_for_one)
+Test(fs, open_waits_for_a_free_descriptor)
 {
     const struct rlimit few = {.rlim_cur = 64, .rlim_max = 64};
     cr_assert_eq(setrlimit(RLIMIT_NOFILE, &few), 0);
@@ -273,5 +273,5 @@ Test(fs, who_finds_no_descriptor_left_waits_for_one)
     struct file *file = NULL;
     cr_assert_eq(fs->ops->open(fs, in_root("f"), FS_WRITE | FS_CREATE, &file), 0);
     fs->ops->close(fs, file);
-    while (count > 0) close(taken[--count]); /* Whoever removes the directory needs some. */
+    while (count > 0) close(taken[--count]); /* Removing the directory needs descriptors. */
 }

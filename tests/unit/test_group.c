@@ -1,4 +1,4 @@
-/* The core of groups, claim by claim: Kafka's classic protocol. */
+/* Tests the core of the classic group protocol. */
 #include <criterion/criterion.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -6,7 +6,7 @@
 
 #include "broker/groups/group.h"
 #include "broker/groups/offsets.h"
-#include "broker/groups/place.h"
+#include "broker/groups/partitioner.h"
 #include "broker/groups/subscription.h"
 #include "common/text.h"
 #include "proto/kafka_errors.h"
@@ -21,7 +21,7 @@ static struct group_effects fx;
 static uint64_t now_ms;
 static uint64_t next_ask;
 
-/* Who asked, in order of their asks: the answers of all steps so far. */
+/* The responses of all steps so far, by request number. */
 static struct told {
     int16_t error;
     char member_id[128];
@@ -55,10 +55,10 @@ static void step(struct group_event *e)
     e->now_ms = now_ms;
     e->wall_ms = (int64_t)now_ms + 1000000;
     group_step(g, e, &fx);
-    for (uint32_t i = 0; i < fx.answer_count; i++) {
-        const struct group_answer *a = &fx.answers[i];
-        struct told *t = &told[a->ask];
-        cr_assert_eq(t->error, NO_ANSWER, "ask %d is answered twice", (int)a->ask);
+    for (uint32_t i = 0; i < fx.response_count; i++) {
+        const struct group_response *a = &fx.responses[i];
+        struct told *t = &told[a->req];
+        cr_assert_eq(t->error, NO_ANSWER, "ask %d is answered twice", (int)a->req);
         t->error = a->error;
         keep(t->member_id, a->member_id);
         keep(t->leader, a->leader);
@@ -86,7 +86,7 @@ static uint64_t join(struct joiner j)
     struct group_protocol protocol = {
         .name = slice_of_text(j.protocol != NULL ? j.protocol : "range"),
         .metadata = slice_of_text(j.metadata != NULL ? j.metadata : "m")};
-    struct group_event e = {.kind = GROUP_JOIN, .ask = next_ask++};
+    struct group_event e = {.kind = GROUP_JOIN, .req = next_ask++};
     e.join.member_id = slice_of_text(j.id != NULL ? j.id : "");
     e.join.instance_id = text(j.instance);
     e.join.client_id = slice_of_text("c");
@@ -99,22 +99,22 @@ static uint64_t join(struct joiner j)
     e.join.reason = slice_of_text("test");
     e.join.needs_known_id = j.needs_id;
     e.join.may_skip = j.may_skip;
-    memset(e.join.new_uuid.bytes, (int)e.ask, 16);
+    memset(e.join.new_uuid.bytes, (int)e.req, 16);
     step(&e);
-    return e.ask;
+    return e.req;
 }
 
 static uint64_t sync_with(const char *id, const char *instance, int32_t generation,
                           const struct group_protocol *assignments, uint32_t count)
 {
-    struct group_event e = {.kind = GROUP_SYNC, .ask = next_ask++};
+    struct group_event e = {.kind = GROUP_SYNC, .req = next_ask++};
     e.sync.member_id = slice_of_text(id);
     e.sync.instance_id = text(instance);
     e.sync.generation = generation;
     e.sync.assignments = assignments;
     e.sync.assignment_count = count;
     step(&e);
-    return e.ask;
+    return e.req;
 }
 
 static uint64_t sync_as(const char *id)
@@ -124,12 +124,12 @@ static uint64_t sync_as(const char *id)
 
 static int16_t heartbeat(const char *id, const char *instance, int32_t generation)
 {
-    struct group_event e = {.kind = GROUP_HEARTBEAT, .ask = next_ask++};
+    struct group_event e = {.kind = GROUP_HEARTBEAT, .req = next_ask++};
     e.heartbeat.member_id = slice_of_text(id);
     e.heartbeat.instance_id = text(instance);
     e.heartbeat.generation = generation;
     step(&e);
-    return told[e.ask].error;
+    return told[e.req].error;
 }
 
 static int16_t leave(const char *id, const char *instance)
@@ -164,21 +164,21 @@ static void pass(uint64_t ms)
     now_ms = end_ms;
 }
 
-static bool is_reported(uint64_t ask)
+static bool is_reported(uint64_t req)
 {
-    return told[ask].error != NO_ANSWER;
+    return told[req].error != NO_ANSWER;
 }
 
 /* Members that take part at once: all have joined, and the leader's assignment is stored. */
 static const char *stable_with_one(void)
 {
-    uint64_t ask = join((struct joiner){0});
+    uint64_t req = join((struct joiner){0});
     pass(3000);
-    cr_assert_eq(told[ask].error, 0);
-    (void)sync_as(told[ask].member_id);
+    cr_assert_eq(told[req].error, 0);
+    (void)sync_as(told[req].member_id);
     stored(fx.store, 0);
     cr_assert_eq(g->state, GROUP_STABLE);
-    return told[ask].member_id;
+    return told[req].member_id;
 }
 
 static void stable_with_two(const char **a, const char **b)
@@ -207,7 +207,7 @@ Claim(the_first_rebalance_waits_for_others)
     pass(2999);
     uint64_t second = join((struct joiner){0});
     cr_assert_not(is_reported(first));
-    pass(1); /* Somebody has come: it waits once more. */
+    pass(1); /* A member has joined: the delay is extended. */
     cr_assert_not(is_reported(first));
     pass(3000);
     cr_assert_eq(told[first].error, 0);
@@ -232,8 +232,8 @@ Claim(the_first_rebalance_does_not_wait_longer_than_the_rebalance_timeout)
 Claim(without_a_delay_the_first_member_is_alone_at_once)
 {
     options.initial_delay_ms = 0;
-    uint64_t ask = join((struct joiner){0});
-    cr_assert_eq(told[ask].error, 0);
+    uint64_t req = join((struct joiner){0});
+    cr_assert_eq(told[req].error, 0);
     cr_assert_eq(g->generation, 1);
 }
 
@@ -249,41 +249,41 @@ Claim(the_first_member_leads_and_only_it_gets_to_know_all)
 
 Claim(a_new_member_must_come_back_with_the_id_it_is_given)
 {
-    uint64_t ask = join((struct joiner){.needs_id = true});
-    cr_assert_eq(told[ask].error, KAFKA_MEMBER_ID_REQUIRED);
-    cr_assert_eq(strncmp(told[ask].member_id, "c-", 2), 0);
-    cr_assert_eq(strlen(told[ask].member_id), 38);
+    uint64_t req = join((struct joiner){.needs_id = true});
+    cr_assert_eq(told[req].error, KAFKA_MEMBER_ID_REQUIRED);
+    cr_assert_eq(strncmp(told[req].member_id, "c-", 2), 0);
+    cr_assert_eq(strlen(told[req].member_id), 38);
     cr_assert_eq(g->member_count, 0);
-    uint64_t again = join((struct joiner){.id = told[ask].member_id, .needs_id = true});
+    uint64_t again = join((struct joiner){.id = told[req].member_id, .needs_id = true});
     pass(3000);
     cr_assert_eq(told[again].error, 0);
-    cr_assert_str_eq(told[again].member_id, told[ask].member_id);
+    cr_assert_str_eq(told[again].member_id, told[req].member_id);
     cr_assert_eq(g->pending_count, 0);
 }
 
 Claim(an_id_that_nobody_joins_with_is_forgotten)
 {
-    uint64_t ask = join((struct joiner){.needs_id = true});
+    uint64_t req = join((struct joiner){.needs_id = true});
     pass(SESSION_MS);
     cr_assert_eq(g->pending_count, 0);
-    uint64_t late = join((struct joiner){.id = told[ask].member_id});
+    uint64_t late = join((struct joiner){.id = told[req].member_id});
     cr_assert_eq(told[late].error, KAFKA_UNKNOWN_MEMBER_ID);
 }
 
 Claim(a_rebalance_waits_for_ids_that_were_given_out)
 {
     const char *a = stable_with_one();
-    uint64_t ask = join((struct joiner){.needs_id = true});
+    uint64_t req = join((struct joiner){.needs_id = true});
     uint64_t again = join((struct joiner){.id = a, .metadata = "other"});
     cr_assert_not(is_reported(again));
-    (void)join((struct joiner){.id = told[ask].member_id});
+    (void)join((struct joiner){.id = told[req].member_id});
     cr_assert_eq(told[again].error, 0);
 }
 
 Claim(an_unknown_member_id_is_refused)
 {
-    uint64_t ask = join((struct joiner){.id = "nobody"});
-    cr_assert_eq(told[ask].error, KAFKA_UNKNOWN_MEMBER_ID);
+    uint64_t req = join((struct joiner){.id = "nobody"});
+    cr_assert_eq(told[req].error, KAFKA_UNKNOWN_MEMBER_ID);
 }
 
 Claim(protocols_must_fit_those_of_the_group)
@@ -298,9 +298,9 @@ Claim(protocols_must_fit_those_of_the_group)
 
 Claim(a_group_may_be_of_another_type_than_consumer)
 {
-    uint64_t ask = join((struct joiner){.type = "connect", .protocol = "sessioned"});
+    uint64_t req = join((struct joiner){.type = "connect", .protocol = "sessioned"});
     pass(3000);
-    cr_assert_eq(told[ask].error, 0);
+    cr_assert_eq(told[req].error, 0);
     cr_assert(slice_equal(g->protocol_type, slice_of_text("connect")));
     cr_assert(slice_equal(g->protocol, slice_of_text("sessioned")));
     cr_assert_not(group_is_consumer(g));
@@ -332,7 +332,7 @@ Claim(a_repeated_join_of_the_same_member_ends_the_one_before)
     cr_assert_not(is_reported(second));
 }
 
-Claim(who_did_not_hear_the_answer_hears_it_again)
+Claim(a_lost_join_response_is_sent_again)
 {
     const char *a, *b;
     stable_with_two(&a, &b);
@@ -349,8 +349,8 @@ Claim(a_follower_that_joins_with_nothing_new_starts_no_rebalance)
 {
     const char *a, *b;
     stable_with_two(&a, &b);
-    uint64_t ask = join((struct joiner){.id = b});
-    cr_assert_eq(told[ask].error, 0);
+    uint64_t req = join((struct joiner){.id = b});
+    cr_assert_eq(told[req].error, 0);
     cr_assert_eq(g->state, GROUP_STABLE);
 }
 
@@ -358,12 +358,12 @@ Claim(a_leader_that_joins_again_starts_a_rebalance)
 {
     const char *a, *b;
     stable_with_two(&a, &b);
-    uint64_t ask = join((struct joiner){.id = a});
-    cr_assert_not(is_reported(ask));
+    uint64_t req = join((struct joiner){.id = a});
+    cr_assert_not(is_reported(req));
     cr_assert_eq(g->state, GROUP_PREPARING);
     cr_assert_eq(heartbeat(b, NULL, 1), KAFKA_REBALANCE_IN_PROGRESS);
     (void)join((struct joiner){.id = b});
-    cr_assert_eq(told[ask].error, 0);
+    cr_assert_eq(told[req].error, 0);
     cr_assert_eq(g->generation, 2);
 }
 
@@ -374,7 +374,7 @@ Claim(the_protocol_that_most_members_prefer_is_selected)
     struct group_protocol ba[2] = {ab[1], ab[0]};
     const struct group_protocol *lists[] = {ab, ba, ba};
     for (int i = 0; i < 3; i++) {
-        struct group_event e = {.kind = GROUP_JOIN, .ask = next_ask++};
+        struct group_event e = {.kind = GROUP_JOIN, .req = next_ask++};
         e.join.client_id = slice_of_text("c");
         e.join.session_timeout_ms = SESSION_MS;
         e.join.rebalance_timeout_ms = REBALANCE_MS;
@@ -412,9 +412,9 @@ Claim(nobody_gets_an_assignment_before_it_is_stored)
 
 Claim(an_assignment_that_cannot_be_stored_starts_another_rebalance)
 {
-    uint64_t ask = join((struct joiner){0});
+    uint64_t req = join((struct joiner){0});
     pass(3000);
-    uint64_t sync = sync_as(told[ask].member_id);
+    uint64_t sync = sync_as(told[req].member_id);
     stored(fx.store, KAFKA_COORDINATOR_NOT_AVAILABLE);
     cr_assert_eq(told[sync].error, KAFKA_COORDINATOR_NOT_AVAILABLE);
     cr_assert_eq(g->state, GROUP_PREPARING);
@@ -422,9 +422,9 @@ Claim(an_assignment_that_cannot_be_stored_starts_another_rebalance)
 
 Claim(what_is_stored_of_a_generation_that_is_over_changes_nothing)
 {
-    uint64_t ask = join((struct joiner){0});
+    uint64_t req = join((struct joiner){0});
     pass(3000);
-    (void)sync_as(told[ask].member_id);
+    (void)sync_as(told[req].member_id);
     uint64_t number = fx.store;
     (void)join((struct joiner){0});
     cr_assert_eq(g->state, GROUP_PREPARING);
@@ -438,15 +438,15 @@ Claim(syncs_are_refused_by_their_names)
     cr_assert_eq(told[sync_with("x", NULL, 1, NULL, 0)].error, KAFKA_UNKNOWN_MEMBER_ID);
     cr_assert_eq(told[sync_with(a, NULL, 7, NULL, 0)].error, KAFKA_ILLEGAL_GENERATION);
     cr_assert_eq(told[sync_with(a, "i", 1, NULL, 0)].error, KAFKA_UNKNOWN_MEMBER_ID);
-    struct group_event e = {.kind = GROUP_SYNC, .ask = next_ask++};
+    struct group_event e = {.kind = GROUP_SYNC, .req = next_ask++};
     e.sync.member_id = slice_of_text(a);
     e.sync.generation = 1;
     e.sync.protocol = slice_of_text("sticky");
     step(&e);
-    cr_assert_eq(told[e.ask].error, KAFKA_INCONSISTENT_GROUP_PROTOCOL);
-    uint64_t join_ask = join((struct joiner){0});
+    cr_assert_eq(told[e.req].error, KAFKA_INCONSISTENT_GROUP_PROTOCOL);
+    uint64_t join_req = join((struct joiner){0});
     cr_assert_eq(told[sync_with(a, NULL, 1, NULL, 0)].error, KAFKA_REBALANCE_IN_PROGRESS);
-    cr_assert_not(is_reported(join_ask));
+    cr_assert_not(is_reported(join_req));
 }
 
 Claim(in_a_stable_group_a_sync_is_answered_at_once)
@@ -499,19 +499,19 @@ Claim(a_silent_member_is_out_after_its_session)
     cr_assert_eq(g->generation, 2);
 }
 
-Claim(who_waits_for_the_others_does_not_expire)
+Claim(a_waiting_member_does_not_expire)
 {
     const char *a, *b;
     stable_with_two(&a, &b);
-    uint64_t ask = join((struct joiner){.id = a});
+    uint64_t req = join((struct joiner){.id = a});
     for (int i = 0; i < 10; i++) {
         pass(5000);
         (void)heartbeat(b, NULL, 1);
     }
-    cr_assert_not(is_reported(ask));
+    cr_assert_not(is_reported(req));
     cr_assert_not_null(group_member_find(g, slice_of_text(a)));
     pass(REBALANCE_MS - 50000);
-    cr_assert_eq(told[ask].error, 0); /* b is out: it did not join in time. */
+    cr_assert_eq(told[req].error, 0); /* b is out: it did not join in time. */
     cr_assert_eq(g->member_count, 1);
 }
 
@@ -519,11 +519,11 @@ Claim(a_new_member_does_not_wait_for_ever)
 {
     options.new_join_ms = 5000;
     const char *a = stable_with_one();
-    uint64_t ask = join((struct joiner){0});
+    uint64_t req = join((struct joiner){0});
     pass(4000);
     (void)heartbeat(a, NULL, 1);
     pass(1000);
-    cr_assert_eq(told[ask].error, KAFKA_UNKNOWN_MEMBER_ID);
+    cr_assert_eq(told[req].error, KAFKA_UNKNOWN_MEMBER_ID);
     cr_assert_eq(g->member_count, 1);
 }
 
@@ -531,14 +531,14 @@ Claim(a_leader_that_does_not_join_again_is_followed_by_another)
 {
     const char *a, *b;
     stable_with_two(&a, &b);
-    uint64_t ask = join((struct joiner){.id = b, .metadata = "x"});
+    uint64_t req = join((struct joiner){.id = b, .metadata = "x"});
     for (int i = 0; i < 12; i++) {
         (void)heartbeat(a, NULL, 1);
         pass(5000);
     }
-    cr_assert_eq(told[ask].error, 0);
-    cr_assert_str_eq(told[ask].leader, b);
-    cr_assert(told[ask].has_members);
+    cr_assert_eq(told[req].error, 0);
+    cr_assert_str_eq(told[req].leader, b);
+    cr_assert(told[req].has_members);
 }
 
 Claim(leaving_starts_a_rebalance_and_the_last_one_leaves_an_empty_group)
@@ -558,53 +558,53 @@ Claim(leaving_starts_a_rebalance_and_the_last_one_leaves_an_empty_group)
     cr_assert_eq(leave(a, NULL), KAFKA_UNKNOWN_MEMBER_ID);
 }
 
-Claim(who_leaves_while_it_waits_gets_its_answer)
+Claim(a_member_that_leaves_while_waiting_gets_its_response)
 {
     const char *a, *b;
     stable_with_two(&a, &b);
-    uint64_t ask = join((struct joiner){.id = b, .metadata = "x"});
+    uint64_t req = join((struct joiner){.id = b, .metadata = "x"});
     cr_assert_eq(leave(b, NULL), 0);
-    cr_assert_eq(told[ask].error, KAFKA_UNKNOWN_MEMBER_ID);
+    cr_assert_eq(told[req].error, KAFKA_UNKNOWN_MEMBER_ID);
 }
 
 /* ---- Static members. ---- */
 
 static const char *stable_static(void)
 {
-    uint64_t ask = join((struct joiner){.instance = "i", .needs_id = true});
+    uint64_t req = join((struct joiner){.instance = "i", .needs_id = true});
     pass(3000);
-    cr_assert_eq(told[ask].error, 0);
-    cr_assert_eq(strncmp(told[ask].member_id, "i-", 2), 0);
-    struct group_protocol part = {slice_of_text(told[ask].member_id), slice_of_text("mine")};
-    (void)sync_with(told[ask].member_id, "i", 1, &part, 1);
+    cr_assert_eq(told[req].error, 0);
+    cr_assert_eq(strncmp(told[req].member_id, "i-", 2), 0);
+    struct group_protocol part = {slice_of_text(told[req].member_id), slice_of_text("mine")};
+    (void)sync_with(told[req].member_id, "i", 1, &part, 1);
     stored(fx.store, 0);
-    return told[ask].member_id;
+    return told[req].member_id;
 }
 
 Claim(a_static_member_comes_back_without_a_rebalance)
 {
     const char *a = stable_static();
-    uint64_t ask = join((struct joiner){.instance = "i", .may_skip = true});
-    cr_assert_not(is_reported(ask));
+    uint64_t req = join((struct joiner){.instance = "i", .may_skip = true});
+    cr_assert_not(is_reported(req));
     cr_assert_eq(g->state, GROUP_STABLE);
     stored(fx.store, 0);
-    cr_assert_eq(told[ask].error, 0);
-    cr_assert_str_neq(told[ask].member_id, a);
-    cr_assert(told[ask].skip);
-    cr_assert(told[ask].has_members);
+    cr_assert_eq(told[req].error, 0);
+    cr_assert_str_neq(told[req].member_id, a);
+    cr_assert(told[req].skip);
+    cr_assert(told[req].has_members);
     cr_assert_eq(g->generation, 1);
-    struct group_member *m = group_member_find(g, slice_of_text(told[ask].member_id));
+    struct group_member *m = group_member_find(g, slice_of_text(told[req].member_id));
     cr_assert(slice_equal(m->assignment, slice_of_text("mine")));
 }
 
 Claim(an_old_client_that_comes_back_takes_itself_for_a_follower)
 {
     const char *a = stable_static();
-    uint64_t ask = join((struct joiner){.instance = "i"});
+    uint64_t req = join((struct joiner){.instance = "i"});
     stored(fx.store, 0);
-    cr_assert_str_eq(told[ask].leader, a);
-    cr_assert_not(told[ask].has_members);
-    cr_assert_not(told[ask].skip);
+    cr_assert_str_eq(told[req].leader, a);
+    cr_assert_not(told[req].has_members);
+    cr_assert_not(told[req].skip);
 }
 
 Claim(the_one_that_was_replaced_is_fenced)
@@ -623,9 +623,9 @@ Claim(the_one_that_was_replaced_is_fenced)
 Claim(a_replacement_that_cannot_be_stored_is_undone)
 {
     const char *a = stable_static();
-    uint64_t ask = join((struct joiner){.instance = "i"});
+    uint64_t req = join((struct joiner){.instance = "i"});
     stored(fx.store, KAFKA_COORDINATOR_NOT_AVAILABLE);
-    cr_assert_eq(told[ask].error, KAFKA_COORDINATOR_NOT_AVAILABLE);
+    cr_assert_eq(told[req].error, KAFKA_COORDINATOR_NOT_AVAILABLE);
     cr_assert_eq(heartbeat(a, "i", 1), 0);
 }
 
@@ -652,11 +652,11 @@ Claim(a_static_member_that_comes_back_amid_a_sync_starts_a_rebalance)
 Claim(a_static_member_may_be_away_until_its_session_ends)
 {
     (void)stable_static();
-    uint64_t ask = join((struct joiner){.instance = "k"});
+    uint64_t req = join((struct joiner){.instance = "k"});
     pass(SESSION_MS - 1);
     cr_assert_eq(g->member_count, 2);
     pass(1);
-    cr_assert_eq(told[ask].error, 0);
+    cr_assert_eq(told[req].error, 0);
     cr_assert_eq(g->member_count, 1);
 }
 
@@ -679,7 +679,7 @@ static int16_t commit(const char *id, int32_t generation)
 
 Claim(commits_are_for_members_of_this_generation)
 {
-    cr_assert_eq(commit("", -1), 0); /* Nobody is there: whoever assigns itself. */
+    cr_assert_eq(commit("", -1), 0); /* An empty group accepts commits without membership. */
     const char *a = stable_with_one();
     cr_assert_eq(commit(a, 1), 0);
     cr_assert_eq(commit(a, 0), KAFKA_ILLEGAL_GENERATION);
@@ -737,15 +737,15 @@ Claim(a_group_comes_back_as_it_was_stored)
     group_free(old);
 }
 
-Claim(all_who_wait_are_told_when_the_group_is_not_ours_any_more)
+Claim(waiting_requests_fail_when_the_coordinator_moves)
 {
     const char *a, *b;
     stable_with_two(&a, &b);
-    uint64_t ask = join((struct joiner){.id = a});
+    uint64_t req = join((struct joiner){.id = a});
     struct group_event e = {.kind = GROUP_KILL};
     e.kill.error = KAFKA_NOT_COORDINATOR;
     step(&e);
-    cr_assert_eq(told[ask].error, KAFKA_NOT_COORDINATOR);
+    cr_assert_eq(told[req].error, KAFKA_NOT_COORDINATOR);
     cr_assert_eq(heartbeat(b, NULL, 1), KAFKA_COORDINATOR_NOT_AVAILABLE);
     cr_assert_eq(g->deadline_ms, GROUP_NEVER);
 }
@@ -794,10 +794,10 @@ Test(offsets, a_commit_is_not_seen_before_it_is_committed)
     struct offsets o = {0};
     struct slice t = slice_of_text("t");
     offsets_begin(&o, t, 3);
-    cr_assert_not(offsets_find(&o, t, 3)->is_there);
+    cr_assert_not(offsets_find(&o, t, 3)->has_value);
     struct offset_value v = {.offset = 7, .metadata = slice_of_text("x")};
     offsets_apply(&o, t, 3, &v, true);
-    cr_assert(offsets_find(&o, t, 3)->is_there);
+    cr_assert(offsets_find(&o, t, 3)->has_value);
     cr_assert_eq(offsets_find(&o, t, 3)->value.offset, 7);
     cr_assert_eq(o.count, 1);
     offsets_close(&o);
@@ -812,7 +812,7 @@ Test(offsets, a_deletion_under_way_leaves_what_comes_after_it)
     offsets_begin(&o, t, 0);
     offsets_begin(&o, t, 0);
     offsets_apply(&o, t, 0, NULL, true);
-    cr_assert_not(offsets_find(&o, t, 0)->is_there);
+    cr_assert_not(offsets_find(&o, t, 0)->has_value);
     v.offset = 9;
     offsets_apply(&o, t, 0, &v, true);
     cr_assert_eq(offsets_find(&o, t, 0)->value.offset, 9);

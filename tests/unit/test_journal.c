@@ -14,7 +14,7 @@ static struct rig *const r = &suite_rig;
 
 TestSuite(journal, .init = rig_begin, .fini = rig_end);
 
-/* The batches from `offset` on, one after the other, are whole and follow each other. */
+/* Checks that the batches from `offset` on are complete and contiguous. */
 static int64_t walk(const uint8_t *bytes, size_t size, int64_t offset)
 {
     struct slice rest = slice_of(bytes, size);
@@ -97,7 +97,7 @@ Test(journal, all_batches_of_a_turn_are_one_write)
     read_through(0, 2500, 4000);
 }
 
-Test(journal, the_three_ends_move_in_order)
+Test(journal, the_three_end_offsets_move_in_order)
 {
     rig_open(r);
     rig_append(r, (struct rig_batch){.offset = 0, .count = 5, .epoch = 1});
@@ -106,13 +106,13 @@ Test(journal, the_three_ends_move_in_order)
     journal_flush(r->j);
     cr_assert_eq(journal_written(r->j), 0);
     rig_run_all(r);
-    cr_assert_eq(rig_news(r), JOURNAL_NEWS_WRITTEN);
+    cr_assert_eq(rig_events(r), JOURNAL_EVENT_WRITTEN);
     cr_assert_eq(journal_written(r->j), 5);
     cr_assert_eq(journal_durable(r->j), 0);
     journal_sync(r->j);
     cr_assert_eq(journal_durable(r->j), 0);
     rig_run_all(r);
-    cr_assert_eq(rig_news(r), JOURNAL_NEWS_WRITTEN);
+    cr_assert_eq(rig_events(r), JOURNAL_EVENT_WRITTEN);
     cr_assert_eq(journal_durable(r->j), 5);
 }
 
@@ -138,7 +138,7 @@ Test(journal, with_sync_writes_durable_moves_with_written)
     cr_assert_eq(journal_durable(r->j), 60);
 }
 
-/* After a power cut they are believed where the log is durable. */
+/* After a power failure they are trusted where the log is durable. */
 Test(journal, with_sync_writes_the_indexes_of_a_full_segment_are_synced_too)
 {
     r->options.sync_writes = true;
@@ -207,7 +207,7 @@ Test(journal, a_segment_ends_when_its_index_is_full)
     read_through(0, 300, 300);
 }
 
-Test(journal, a_batch_that_leaps_over_offsets_is_found_from_within_the_gap)
+Test(journal, a_batch_that_skips_offsets_is_found_from_within_the_gap)
 {
     rig_open(r);
     rig_fill(r, 2, 1, 10);
@@ -276,9 +276,9 @@ Test(journal, a_read_at_the_end_is_empty_and_one_outside_is_refused)
     cr_assert_eq(journal_read(r->j, 6, 6, 100, true, &range), JOURNAL_READ_OK);
     cr_assert_eq(range.size, 0);
     cr_assert_eq(range.end_offset, 6);
-    cr_assert_eq(journal_read(r->j, 7, 9, 100, true, &range), JOURNAL_READ_BEYOND);
+    cr_assert_eq(journal_read(r->j, 7, 9, 100, true, &range), JOURNAL_READ_OUT_OF_RANGE);
     journal_set_start(r->j, 3);
-    cr_assert_eq(journal_read(r->j, 2, 6, 100, true, &range), JOURNAL_READ_BEYOND);
+    cr_assert_eq(journal_read(r->j, 2, 6, 100, true, &range), JOURNAL_READ_OUT_OF_RANGE);
 }
 
 Test(journal, what_is_not_written_yet_is_not_read)
@@ -289,10 +289,10 @@ Test(journal, what_is_not_written_yet_is_not_read)
     struct journal_range range;
     cr_assert_eq(journal_read(r->j, 0, 5, 100, true, &range), JOURNAL_READ_OK);
     cr_assert_eq(range.size, 0);
-    cr_assert_eq(journal_read(r->j, 1, 5, 100, true, &range), JOURNAL_READ_BEYOND);
+    cr_assert_eq(journal_read(r->j, 1, 5, 100, true, &range), JOURNAL_READ_OUT_OF_RANGE);
 }
 
-Test(journal, the_tail_is_read_without_a_look_at_the_disk)
+Test(journal, the_tail_is_read_without_disk_access)
 {
     r->is_cold = true;
     rig_open(r);
@@ -329,7 +329,7 @@ Test(journal, reading_on_through_old_data_needs_no_job_while_it_is_in_memory)
     cr_assert_leq(waits, 1);
 }
 
-Test(journal, many_readers_of_cold_data_all_get_on)
+Test(journal, many_readers_of_cold_data_all_make_progress)
 {
     r->options.segment_bytes = 20000;
     r->options.index_interval_bytes = 1000;
@@ -368,7 +368,7 @@ Test(journal, a_range_stays_readable_when_its_segment_is_removed)
     journal_set_start(r->j, 80);
     rig_run_all(r);
     cr_assert(rig_exists(r, "00000000000000000000.log"), "nobody remembers the start yet");
-    journal_forget_below(r->j, 80);
+    journal_remove_below(r->j, 80);
     rig_run_all(r);
     cr_assert_not(rig_exists(r, "00000000000000000000.log"));
     uint8_t *bytes = malloc(range.size);
@@ -414,7 +414,7 @@ Test(journal, an_idle_one_is_small)
     cr_assert_lt(each, 4096);
 }
 
-/* Records of one batch, packed. */
+/* Appends one compressed batch. */
 static void append_compressed(enum batch_codec codec, const int64_t *times, int count)
 {
     struct record_spec records[5];
@@ -453,7 +453,7 @@ static struct journal_found find_time(int64_t timestamp_ms)
     return found;
 }
 
-Test(journal, a_record_is_found_by_its_time_within_a_packed_batch)
+Test(journal, a_record_is_found_by_its_time_within_a_compressed_batch)
 {
     rig_open(r);
     append_compressed(BATCH_CODEC_ZSTD, (int64_t[]){0, 5000, 3000, 9000, 7000}, 5);
@@ -468,7 +468,7 @@ Test(journal, a_record_is_found_by_its_time_within_a_packed_batch)
     }
 }
 
-/* What a batch's header knows of deleted records is not believed. */
+/* A header's timestamp is not trusted if its record is deleted. */
 Test(journal, the_newest_is_found_though_the_newest_of_its_batch_is_deleted)
 {
     static const struct {
@@ -504,19 +504,19 @@ Test(journal, a_kill_with_everything_in_flight_leaks_nothing)
             r, (struct rig_batch){.offset = 120 + i, .count = 1, .epoch = 4, .value_bytes = 90});
         if (i == 10) journal_flush(r->j);
     }
-    /* One has run and is not home yet, with a file in its hands. */
+    /* One job has run but is not finished, and holds a file. */
     r->queue[0]->run(&r->disk.fs, r->queue[0]);
     (void)journal_truncate(r->j, 20);
     cr_assert_geq(r->queued, 4);
 }
 
-Test(journal, what_a_truncation_cuts_off_is_kept_beside_the_log)
+Test(journal, truncated_batches_are_kept_beside_the_log)
 {
     r->options.segment_bytes = 1000;
     rig_open(r);
     rig_fill(r, 20, 3, 50);
     rig_fill(r, 20, 7, 50);
-    (void)journal_truncate(r->j, 31); /* Inside a batch: all of it goes. */
+    (void)journal_truncate(r->j, 31); /* Inside a batch: the whole batch is removed. */
     rig_run_all(r);
     cr_assert_eq(journal_assigned(r->j), 30);
     size_t size = 0;
@@ -541,10 +541,10 @@ Test(journal, a_truncation_does_not_wait_until_what_it_keeps_is_synced)
     rig_open(r);
     rig_fill(r, 20, 3, 50);
     rig_run_all(r);
-    (void)rig_news(r);
+    (void)rig_events(r);
     uint32_t before = r->disk.syncs;
     (void)journal_truncate(r->j, 30);
-    while ((r->news & JOURNAL_NEWS_TRUNCATED) == 0) cr_assert(rig_run_one(r));
+    while ((r->events & JOURNAL_EVENT_TRUNCATED) == 0) cr_assert(rig_run_one(r));
     cr_assert_eq(r->disk.syncs - before, 3, "the checkpoint, its name and the log, not %u",
                  r->disk.syncs - before);
     cr_assert(rig_exists(r, "00000000000000000030-3.kept"));
@@ -552,7 +552,7 @@ Test(journal, a_truncation_does_not_wait_until_what_it_keeps_is_synced)
     cr_assert_eq(r->disk.syncs - before, 5, "and then the file and its name");
 }
 
-Test(journal, no_more_tails_are_kept_than_there_is_room_for)
+Test(journal, the_number_of_kept_tails_is_limited)
 {
     rig_open(r);
     for (int32_t epoch = 0; epoch < KEPT_FILES_MAX + 2; epoch++) {
@@ -580,13 +580,13 @@ static int64_t walk_kept(int64_t offset, int64_t end)
     return offset;
 }
 
-Test(journal, a_log_that_goes_whole_can_be_kept)
+Test(journal, a_reset_log_can_be_kept)
 {
     r->options.segment_bytes = 1000;
     rig_open(r);
     rig_fill(r, 10, 1, 50);
     rig_fill(r, 10, 3, 50);
-    journal_set_aside(r->j, 7, 12);
+    journal_reset_keeping(r->j, 7, 12);
     rig_run_all(r);
     cr_assert_eq(journal_start(r->j), 7);
     cr_assert_eq(journal_assigned(r->j), 7);
@@ -606,27 +606,27 @@ Test(journal, a_log_that_goes_whole_can_be_kept)
     cr_assert_eq(walk_kept(12, 60), 60);
 }
 
-Test(journal, what_is_retired_or_empty_is_not_kept)
+Test(journal, expired_or_empty_segments_are_not_kept)
 {
     r->options.segment_bytes = 1000;
     rig_open(r);
     rig_fill(r, 20, 3, 50);
     journal_set_start(r->j, 40);
-    journal_set_aside(r->j, 0, 0);
+    journal_reset_keeping(r->j, 0, 0);
     rig_run_all(r);
     cr_assert_eq(walk_kept(36, 60), 60);
     cr_assert_not(rig_exists(r, "00000000000000000024-3.log.kept"));
-    journal_set_aside(r->j, 5, 0);
+    journal_reset_keeping(r->j, 5, 0);
     rig_run_all(r);
     cr_assert_not(rig_exists(r, "00000000000000000000--1.log.kept"));
 }
 
-Test(journal, a_log_that_is_kept_gives_way_to_nothing)
+Test(journal, a_log_that_is_kept_is_never_replaced)
 {
     rig_open(r);
     for (int i = 0; i < 2; i++) {
         rig_fill(r, 20, 3, 50);
-        journal_set_aside(r->j, 0, 0);
+        journal_reset_keeping(r->j, 0, 0);
         rig_run_all(r);
     }
     cr_assert(rig_exists(r, "00000000000000000000-3-2.log.kept"), "the name was taken");
@@ -640,8 +640,8 @@ Test(journal, a_log_that_is_kept_gives_way_to_nothing)
     cr_assert_eq(walk_kept(0, 60), 60);
 }
 
-/* Together, the log that is found then and what was kept are all there was. */
-Test(journal, a_crash_while_a_log_is_set_aside_loses_nothing)
+/* The recovered log and the kept files together hold all records. */
+Test(journal, a_crash_while_a_log_is_being_kept_loses_nothing)
 {
     bool is_done = false;
     for (uint32_t names = 1; !is_done; names++) {
@@ -649,14 +649,14 @@ Test(journal, a_crash_while_a_log_is_set_aside_loses_nothing)
         rig_open(r);
         rig_fill(r, 20, 3, 50);
         r->disk.names_left = names;
-        journal_set_aside(r->j, 7, 0);
+        journal_reset_keeping(r->j, 7, 0);
         rig_run_all(r);
         is_done = journal_state_of(r->j) == JOURNAL_OPEN;
         rig_kill(r);
 
         r->disk.names_left = 0;
         rig_open(r);
-        cr_assert_eq(journal_state_of(r->j), JOURNAL_OPEN, "%s", journal_why(r->j));
+        cr_assert_eq(journal_state_of(r->j), JOURNAL_OPEN, "%s", journal_error(r->j));
         int64_t end = journal_written(r->j);
         bool is_new = journal_start(r->j) == 7;
         cr_assert(IMPLIES(is_done, is_new));
@@ -668,7 +668,7 @@ Test(journal, a_crash_while_a_log_is_set_aside_loses_nothing)
     }
 }
 
-/* What a log is told that begins again on such a disk. */
+/* Returns the error of a reset on such a disk. */
 static int fail_rc_of_a_reset(int create_rc, int sync_rc)
 {
     rig_open(r);
@@ -681,12 +681,12 @@ static int fail_rc_of_a_reset(int create_rc, int sync_rc)
     return journal_fail_rc(r->j);
 }
 
-Test(journal, for_want_of_room_a_log_may_begin_anew_later)
+Test(journal, a_reset_on_a_full_disk_can_be_retried)
 {
     cr_assert_eq(fail_rc_of_a_reset(-ERR_FULL, 0), -ERR_FULL);
 }
 
-/* Three segments are begun by one write, which comes half as far, twice. */
+/* One write starts three segments, and fails halfway, twice. */
 Test(journal, a_full_disk_costs_the_reserve_before_anything_else)
 {
     char reserve[FS_PATH_MAX];
@@ -699,22 +699,22 @@ Test(journal, a_full_disk_costs_the_reserve_before_anything_else)
     cr_assert(file != NULL && fclose(file) == 0);
 
     r->disk.write_rc = -ERR_FULL;
-    (void)rig_news(r);
+    (void)rig_events(r);
     rig_fill(r, 20, 1, 50);
-    cr_assert_eq(rig_news(r) & JOURNAL_NEWS_FULL, 0);
+    cr_assert_eq(rig_events(r) & JOURNAL_EVENT_FULL, 0);
     cr_assert_neq(access(reserve, F_OK), 0);
     cr_assert_eq(journal_written(r->j), 66);
 
     r->disk.write_rc = -ERR_FULL;
     rig_fill(r, 20, 1, 50);
-    cr_assert_neq(rig_news(r) & JOURNAL_NEWS_FULL, 0, "there is nothing left to give up");
+    cr_assert_neq(rig_events(r) & JOURNAL_EVENT_FULL, 0, "there is nothing left to give up");
     r->disk.write_rc = 0;
     rig_kill(r);
     rig_open(r);
     cr_assert_eq(journal_written(r->j), 66);
 }
 
-Test(journal, a_failed_sync_is_no_want_of_room)
+Test(journal, a_failed_sync_is_not_a_full_disk)
 {
     cr_assert_eq(fail_rc_of_a_reset(0, -ERR_FULL), 0);
 }

@@ -1,4 +1,4 @@
-/* A log that syncs each write has zeros behind its last batch, and they never count as anything. */
+/* Preallocation: the zeros after the last batch never count as data. */
 #include <criterion/criterion.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -37,13 +37,13 @@ Test(journal_allocate, the_file_does_not_grow_with_each_write)
     rig_fill(r, 50, 1, 100);
     cr_expect_eq(size_of(LOG0), size);
     rig_fill(r, 150, 1, 100);
-    cr_expect_gt(size_of(LOG0), size, "there was no room left");
+    cr_expect_gt(size_of(LOG0), size, "there was no space left");
 }
 
 Test(journal_allocate, a_start_after_a_crash_finds_the_end)
 {
     for (int whole = 0; whole < 2; whole++) {
-        r->options.is_whole = whole == 1;
+        r->options.is_complete = whole == 1;
         rig_open(r);
         rig_fill(r, 20, 1, 100);
         int64_t end = journal_assigned(r->j);
@@ -51,7 +51,7 @@ Test(journal_allocate, a_start_after_a_crash_finds_the_end)
         rig_kill(r);
         cr_assert_gt(size_of(LOG0), size);
         rig_open(r);
-        cr_assert_eq(journal_state_of(r->j), JOURNAL_OPEN, "%s", journal_why(r->j));
+        cr_assert_eq(journal_state_of(r->j), JOURNAL_OPEN, "%s", journal_error(r->j));
         cr_expect_eq(journal_assigned(r->j), end);
         cr_expect_eq(size_of(LOG0), size);
         cr_expect_eq(r->last_log[0], 0, "nothing is wrong: %s", r->last_log);
@@ -77,9 +77,9 @@ Test(journal_allocate, what_is_stopped_or_closed_has_its_own_size)
 }
 
 /* A process that is killed while it writes leaves whole pages of its last write. */
-Test(journal_allocate, a_write_that_was_left_half_done_is_cut_off)
+Test(journal_allocate, a_write_that_was_left_half_done_is_truncated)
 {
-    r->options.is_whole = true;
+    r->options.is_complete = true;
     rig_open(r);
     rig_fill(r, 3, 1, 100);
     size_t before = journal_size_bytes(r->j);
@@ -92,7 +92,7 @@ Test(journal_allocate, a_write_that_was_left_half_done_is_cut_off)
         memset(bytes + page, 0, size - page);
         rig_store(r, LOG0, bytes, size);
         rig_open(r);
-        cr_assert_eq(journal_state_of(r->j), JOURNAL_OPEN, "%s", journal_why(r->j));
+        cr_assert_eq(journal_state_of(r->j), JOURNAL_OPEN, "%s", journal_error(r->j));
         cr_expect_eq(journal_assigned(r->j), 9);
         cr_expect_eq(journal_size_bytes(r->j), before);
         rig_kill(r);
@@ -105,9 +105,9 @@ Test(journal_allocate, a_write_that_was_left_half_done_is_cut_off)
     free(bytes);
 }
 
-Test(journal_allocate, a_flipped_bit_in_the_last_batch_is_no_end)
+Test(journal_allocate, a_flipped_bit_in_the_last_batch_is_not_the_log_end)
 {
-    r->options.is_whole = true;
+    r->options.is_complete = true;
     rig_open(r);
     rig_fill(r, 3, 1, 100);
     size_t end = journal_size_bytes(r->j);
@@ -122,8 +122,8 @@ Test(journal_allocate, a_flipped_bit_in_the_last_batch_is_no_end)
     free(bytes);
 }
 
-/* What is known to be there is not: zeros are no excuse. */
-Test(journal_allocate, zeros_in_the_place_of_what_must_be_there_are_no_end)
+/* Zeros in place of durable batches are corruption. */
+Test(journal_allocate, zeros_in_the_place_of_what_must_be_there_are_not_the_log_end)
 {
     rig_open(r);
     rig_fill(r, 10, 1, 100);

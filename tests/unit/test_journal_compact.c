@@ -1,5 +1,5 @@
-/* Compaction of what others wrote: nothing inside a compressed batch need be what its header says,
- * and Kafka's logs have transactions. */
+/* Compaction of foreign data: a compressed batch may contradict its header, and Kafka's logs have
+ * transactions. */
 #include <criterion/criterion.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -14,7 +14,7 @@ static struct rig *const r = &suite_rig;
 
 TestSuite(journal_compact, .init = rig_begin, .fini = rig_end);
 
-Test(journal_compact, what_part_is_new_counts_however_small_the_log)
+Test(journal_compact, the_dirty_ratio_counts_however_small_the_log)
 {
     static const struct {
         uint64_t clean, dirty;
@@ -25,13 +25,14 @@ Test(journal_compact, what_part_is_new_counts_however_small_the_log)
         {0, 0, 0},
     };
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
-        struct journal_dirt dirt = {.clean_bytes = cases[i].clean, .dirty_bytes = cases[i].dirty};
-        cr_expect_eq(journal_dirt_need(&dirt, 5000), cases[i].need, "case %zu: %u", i,
-                     journal_dirt_need(&dirt, 5000));
+        struct journal_cleanable cleanable = {.clean_bytes = cases[i].clean,
+                                              .dirty_bytes = cases[i].dirty};
+        cr_expect_eq(journal_clean_priority(&cleanable, 5000), cases[i].need, "case %zu: %u", i,
+                     journal_clean_priority(&cleanable, 5000));
     }
 }
 
-/* Records of one key, each with the delta that it is told to have. */
+/* Records of one key, with the given offset deltas. */
 static uint32_t append_compressed(const int32_t deltas[COUNT])
 {
     struct record_batch_header h;
@@ -96,7 +97,7 @@ static uint64_t left_of(const int32_t deltas[COUNT])
     return left;
 }
 
-Test(journal_compact, a_key_of_which_there_is_a_newer_value_goes)
+Test(journal_compact, a_superseded_value_is_removed)
 {
     cr_expect_eq(left_of((const int32_t[]){0, 1, 2}), 0);
 }
@@ -147,8 +148,7 @@ static void append_one(const char *key, const char *value, int16_t attributes)
     append(&record, 1, attributes);
 }
 
-/* Ends the segment and compacts what there is, with no patience for tombstones unless they are to
- * be kept. */
+/* Rolls the segment and compacts. Tombstones expire at once unless they are to be kept. */
 static void compact_keeping(int64_t wall_ms, bool keeps_tombstones)
 {
     append_one("other", "value", 0);
@@ -171,7 +171,7 @@ static void compact_at(int64_t wall_ms)
     compact_keeping(wall_ms, false);
 }
 
-/* The bytes of the file of the first segment say so. */
+/* Searches the file of the first segment. */
 static bool first_segment_has(const char *text)
 {
     size_t size = 0, length = strlen(text);
@@ -182,7 +182,7 @@ static bool first_segment_has(const char *text)
     return found;
 }
 
-Test(journal_compact, a_committed_value_goes_before_its_tombstone_does)
+Test(journal_compact, a_committed_value_is_removed_before_its_tombstone)
 {
     rig_open(r);
     append_one("mine", "secret", BATCH_TRANSACTIONAL);
@@ -199,7 +199,7 @@ Test(journal_compact, a_committed_value_goes_before_its_tombstone_does)
     cr_expect(first_segment_has("marker"));
 }
 
-Test(journal_compact, a_tombstone_stays_while_something_older_cannot_be_looked_into)
+Test(journal_compact, a_tombstone_stays_while_something_older_cannot_be_decompressed)
 {
     rig_open(r);
     (void)append_compressed((const int32_t[]){2, 1, 0});
@@ -268,7 +268,7 @@ Test(journal_compact, an_epoch_begins_where_it_began_though_its_first_records_go
     }
 }
 
-/* ---- What it leaves of the disk ---- */
+/* ---- Free disk space ---- */
 
 #define MIB ((uint64_t)1024 * 1024)
 #define FLOOR (20 * MIB)
@@ -296,7 +296,7 @@ static void fill_segment(void)
     rig_run_all(r);
 }
 
-/* True: it got to the end. */
+/* Returns true if the pass completed. */
 static bool compact_with(uint64_t floor_bytes, uint64_t free_bytes)
 {
     struct journal_cleaning how = {.wall_ms = 5000,
@@ -313,58 +313,58 @@ static bool compact_with(uint64_t floor_bytes, uint64_t free_bytes)
     return journal_cleaned(r->j) == journal_written(r->j);
 }
 
-Test(journal_compact, it_gives_up_before_less_than_the_floor_is_left)
+Test(journal_compact, compaction_aborts_before_less_than_the_floor_is_left)
 {
     fill_segment();
-    uint64_t room = 0;
+    uint64_t space = 0;
     cr_expect_not(compact_with(FLOOR, FLOOR + 5 * MIB));
     cr_expect_geq(r->disk.free_bytes, FLOOR);
     cr_expect_leq(r->disk.free_bytes, FLOOR + 2 * MIB, "it has tried");
-    cr_expect(journal_clean_lacked(r->j, &room));
-    cr_expect_eq(room, 5 * MIB, "what it wrote is gone again: %zu", (size_t)room);
+    cr_expect(journal_clean_was_full(r->j, &space));
+    cr_expect_eq(space, 5 * MIB, "what it wrote is gone again: %zu", (size_t)space);
     cr_expect(first_segment_has("old"));
 
     cr_expect_not(compact_with(FLOOR, FLOOR - MIB));
     cr_expect_eq(r->disk.free_bytes, FLOOR - MIB, "nothing was written");
-    cr_expect(journal_clean_lacked(r->j, &room));
-    cr_expect_eq(room, 0);
+    cr_expect(journal_clean_was_full(r->j, &space));
+    cr_expect_eq(space, 0);
 
     cr_expect(compact_with(FLOOR, FLOOR + 10 * MIB));
-    cr_expect_not(journal_clean_lacked(r->j, &room));
+    cr_expect_not(journal_clean_was_full(r->j, &space));
     cr_expect_not(first_segment_has("old"));
 }
 
-Test(journal_compact, without_a_floor_the_disk_is_not_asked)
+Test(journal_compact, without_a_floor_free_space_is_not_checked)
 {
     fill_segment();
     cr_expect(compact_with(0, 0));
-    cr_expect_eq(r->disk.space_asks, 0);
+    cr_expect_eq(r->disk.space_calls, 0);
 }
 
 Test(journal_compact, a_full_disk_is_reported_like_the_floor)
 {
     fill_segment();
-    uint64_t room = 0;
+    uint64_t space = 0;
     r->disk.write_rc = -ERR_FULL;
     cr_expect_not(compact_with(0, 0));
-    cr_expect(journal_clean_lacked(r->j, &room));
+    cr_expect(journal_clean_was_full(r->j, &space));
     r->disk.write_rc = 0;
     cr_expect(compact_with(0, 0));
 }
 
-Test(journal_compact, without_room_for_a_name_it_gives_up_and_comes_again)
+Test(journal_compact, without_free_space_for_a_name_compaction_aborts_and_retries)
 {
     fill_segment();
-    uint64_t room = 0;
+    uint64_t space = 0;
     r->disk.is_directory_full = true;
     cr_expect_not(compact_with(0, 0));
-    cr_expect(journal_clean_lacked(r->j, &room));
+    cr_expect(journal_clean_was_full(r->j, &space));
     cr_expect(first_segment_has("old"));
     cr_expect(compact_with(0, 0));
     cr_expect_not(first_segment_has("old"));
 }
 
-Test(journal_compact, what_leaves_little_needs_no_room)
+Test(journal_compact, a_small_result_needs_no_free_space)
 {
     rig_open(r);
     append_one("key", "old", 0);

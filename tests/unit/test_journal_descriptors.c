@@ -1,4 +1,4 @@
-/* Open files have a bound: what is closed is opened again by whoever needs it. */
+/* The limit on open files: a closed file is opened again on demand. */
 #include <criterion/criterion.h>
 #include <stdlib.h>
 
@@ -147,7 +147,7 @@ static void begin_many(void)
 static void end_many(void)
 {
     for (uint32_t i = 0; i < 3; i++) rig_close(&many[i]);
-    cr_assert_eq(files.coming, 0);
+    cr_assert_eq(files.opening, 0);
     cr_assert(TAILQ_EMPTY(&files.waiting));
 }
 
@@ -164,7 +164,7 @@ static void take_turns(void)
     }
 }
 
-Test(journal_descriptors_many, who_opens_a_file_waits_until_another_is_synced_and_closed)
+Test(journal_descriptors_many, an_open_waits_until_another_is_synced_and_closed)
 {
     for (uint32_t i = 0; i < 2; i++) {
         rig_open(&many[i]);
@@ -194,7 +194,7 @@ Test(journal_descriptors_many, all_are_written_in_turn)
     }
 }
 
-Test(journal_descriptors_many, those_that_hold_all_files_do_not_wait_for_each_other)
+Test(journal_descriptors_many, journals_that_hold_all_files_do_not_wait_for_each_other)
 {
     for (uint32_t i = 0; i < 2; i++) {
         rig_open(&many[i]);
@@ -208,7 +208,7 @@ Test(journal_descriptors_many, those_that_hold_all_files_do_not_wait_for_each_ot
     for (uint32_t i = 0; i < 2; i++) cr_assert_eq(journal_written(many[i].j), 93);
 }
 
-Test(journal_descriptors_many, those_that_begin_anew_do_not_wait_for_a_sync_that_waits_for_them)
+Test(journal_descriptors_many, resets_do_not_wait_for_a_sync_that_waits_for_them)
 {
     for (uint32_t i = 0; i < 2; i++) {
         rig_open(&many[i]);
@@ -220,16 +220,16 @@ Test(journal_descriptors_many, those_that_begin_anew_do_not_wait_for_a_sync_that
     for (uint32_t i = 0; i < 2; i++) cr_assert_eq(journal_written(many[i].j), 500);
 }
 
-Test(journal_descriptors_many, who_holds_files_hears_that_another_one_must_wait)
+Test(journal_descriptors_many, a_holder_of_files_learns_that_another_one_must_wait)
 {
     rig_open(&many[0]);
     cr_assert(!journal_must_open(many[0].j, 0));
-    cr_assert(!descriptors_are_short(&files));
+    cr_assert(!descriptors_at_limit(&files));
     rig_open(&many[1]);
-    cr_assert(descriptors_are_short(&files));
+    cr_assert(descriptors_at_limit(&files));
     cr_assert_eq(files.short_count, 1);
     take_turns();
-    cr_assert(!descriptors_are_short(&files), "the turn makes room again");
+    cr_assert(!descriptors_at_limit(&files), "the turn makes space again");
     cr_assert_neq(journal_must_open(many[0].j, 0), journal_must_open(many[1].j, 0));
 }
 

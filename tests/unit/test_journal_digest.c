@@ -1,4 +1,4 @@
-/* What a start need not look at, and when it has to all the same. */
+/* What a start skips with a digest, and when it must scan anyway. */
 #include <criterion/criterion.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "journal/digest.h"
+#include "journal/files.h"
 #include "journal/index.h"
 #include "tests/unit/journal_rig.h"
 
@@ -26,12 +27,12 @@ static void begin(void)
 
 TestSuite(journal_digest, .init = begin, .fini = rig_end);
 
-/* How many files that takes. */
+/* Returns the number of files opened. */
 static uint32_t opens_of_start(void)
 {
     uint32_t before = r->disk.opens;
     rig_open(r);
-    cr_assert_eq(journal_state_of(r->j), JOURNAL_OPEN, "%s", journal_why(r->j));
+    cr_assert_eq(journal_state_of(r->j), JOURNAL_OPEN, "%s", journal_error(r->j));
     return r->disk.opens - before;
 }
 
@@ -79,7 +80,7 @@ Test(journal_digest, a_start_after_a_kill_opens_no_closed_segment)
     cr_expect_eq(sum_of_log(), sum);
     cr_expect_eq(find(-3).offset, newest);
 
-    /* It goes on from there, and so does the next. */
+    /* The log continues from there, also after the next start. */
     rig_fill(r, 1, 2, 50);
     rig_kill(r);
     cr_expect_eq(opens_of_start(), FEWEST_OPENS);
@@ -115,7 +116,7 @@ Test(journal_digest, the_index_files_are_the_same_as_without)
     free(again);
 }
 
-Test(journal_digest, what_has_changed_since_is_looked_at)
+Test(journal_digest, what_has_changed_since_is_checked)
 {
     rig_fill(r, 100, 1, 50);
     rig_stop(r);
@@ -129,13 +130,13 @@ Test(journal_digest, what_has_changed_since_is_looked_at)
     cr_expect_gt(opens_of_start(), FEWEST_OPENS);
     cr_expect(rig_exists(r, FIRST_INDEX), "an index that was missing is there again");
     rig_stop(r);
-    rig_cut(r, FIRST_LOG, size - 1);
+    rig_truncate(r, FIRST_LOG, size - 1);
     rig_open(r);
     cr_assert_eq(journal_state_of(r->j), JOURNAL_FAILED, "a closed segment that was cut");
-    cr_expect_not_null(strstr(journal_why(r->j), FIRST_LOG), "%s", journal_why(r->j));
+    cr_expect_not_null(strstr(journal_error(r->j), FIRST_LOG), "%s", journal_error(r->j));
 }
 
-Test(journal_digest, a_torn_end_behind_it_is_cut)
+Test(journal_digest, a_torn_end_behind_it_is_truncated)
 {
     rig_fill(r, 100, 1, 50);
     rig_fill(r, 1, 1, 50);
@@ -144,18 +145,18 @@ Test(journal_digest, a_torn_end_behind_it_is_cut)
     rig_kill(r);
     size_t size = 0;
     free(rig_load(r, name, &size));
-    rig_cut(r, name, size - 1);
+    rig_truncate(r, name, size - 1);
     (void)opens_of_start();
     cr_expect_eq(journal_written(r->j), 300);
 }
 
-/* A version that knows no digests, or somebody who copies files, leaves one that speaks of another
- * log, with batches of the same size. */
-Test(journal_digest, one_of_another_log_is_none)
+/* An older version or a file copy can leave the digest of another log, with batches of the same
+ * size. */
+Test(journal_digest, a_digest_of_another_log_is_ignored)
 {
     for (int64_t cut = 297; cut >= 0; cut -= 33) {
         rig_kill(r);
-        rig_forget_digest(r);
+        rig_remove_digest(r);
         rig_open(r);
         (void)journal_truncate(r->j, 0);
         rig_run_all(r);
@@ -177,8 +178,8 @@ Test(journal_digest, one_of_another_log_is_none)
     }
 }
 
-/* Its index files go with it: the next digest begins them again. */
-Test(journal_digest, a_torn_end_further_on_is_cut_too)
+/* Its index files are removed, too: the next digest rewrites them. */
+Test(journal_digest, a_torn_end_further_on_is_truncated_too)
 {
     rig_kill(r);
     r->options.segment_bytes = 1 << 30;
@@ -192,7 +193,7 @@ Test(journal_digest, a_torn_end_further_on_is_cut_too)
     cr_assert(rig_exists(r, DIGEST_NAME));
     size_t size = 0;
     free(rig_load(r, FIRST_LOG, &size));
-    rig_cut(r, FIRST_LOG, size - 1);
+    rig_truncate(r, FIRST_LOG, size - 1);
     rig_open(r);
     cr_expect_eq(journal_written(r->j), 66);
     r->env.now_ms += 5000;
@@ -210,7 +211,7 @@ Test(journal_digest, a_torn_end_further_on_is_cut_too)
     free(bytes);
 }
 
-Test(journal_digest, half_of_one_is_none)
+Test(journal_digest, a_partial_digest_is_ignored)
 {
     rig_fill(r, 100, 1, 50);
     uint64_t sum = sum_of_log();
@@ -227,7 +228,7 @@ Test(journal_digest, half_of_one_is_none)
 }
 
 /* The log grows again to what it was, with something else. */
-Test(journal_digest, it_goes_before_a_truncation)
+Test(journal_digest, the_file_is_removed_before_a_truncation)
 {
     rig_fill(r, 100, 1, 50);
     for (int64_t cut = 297; cut > 0; cut -= 60) {
@@ -248,21 +249,21 @@ Test(journal_digest, it_goes_before_a_truncation)
     cr_expect_not(rig_exists(r, DIGEST_NAME));
 }
 
-Test(journal_digest, after_a_power_cut_nobody_asks_it)
+Test(journal_digest, after_a_power_failure_the_digest_is_ignored)
 {
     rig_fill(r, 100, 1, 50);
     rig_kill(r);
-    r->options.is_whole = false;
+    r->options.is_complete = false;
     r->options.recovery_point = 0;
     cr_expect_gt(opens_of_start(), FEWEST_OPENS);
 }
 
-/* On a disk without space there is none, and nothing else is missing. */
-Test(journal_digest, a_log_does_without)
+/* A full disk has no digest, and nothing else is missing. */
+Test(journal_digest, a_log_works_without_a_digest)
 {
     rig_fill(r, 100, 1, 50);
     rig_kill(r);
-    rig_forget_digest(r);
+    rig_remove_digest(r);
     cr_expect_gt(opens_of_start(), FEWEST_OPENS);
     cr_expect_eq(journal_written(r->j), 300);
 }

@@ -1,4 +1,4 @@
-/* Sparse indexes, what a segment holds, and where the newest batches lie. */
+/* Sparse indexes, segment metadata, and the tail cache. */
 #include <criterion/criterion.h>
 #include <string.h>
 
@@ -32,11 +32,11 @@ Test(journal_index, a_floor_is_the_last_entry_that_is_not_above)
         cr_assert(index_offset_floor_at(&x, (uint64_t)offset * 100, &found));
         cr_assert_eq(found.at, offset > 500 ? 50000 : offset / 10 * 1000);
     }
-    index_offset_cut(&x, 250);
+    index_offset_truncate(&x, 250);
     cr_assert_eq(index_offset_count(&x), 24);
-    index_offset_cut(&x, INT64_MAX);
+    index_offset_truncate(&x, INT64_MAX);
     cr_assert_eq(index_offset_count(&x), 24);
-    index_offset_cut(&x, 0);
+    index_offset_truncate(&x, 0);
     cr_assert_eq(index_offset_count(&x), 0);
     index_close(&x);
 }
@@ -58,7 +58,7 @@ Test(journal_index, what_is_not_older_lies_past_the_floor_of_its_time)
     cr_assert(index_time_floor_offset(&x, 57, &found));
     cr_assert_eq(found.offset, 54);
     cr_assert_not(index_time_floor_offset(&x, 0, &found));
-    index_time_cut(&x, 30);
+    index_time_truncate(&x, 30);
     cr_assert_eq(index_time_count(&x), 10);
     index_close(&x);
 }
@@ -152,7 +152,7 @@ Test(journal_index, going_back_to_a_mark_undoes_what_was_added_since)
         contents_add(&c, &h, 200, 350);
     }
     contents_seal(&c);
-    contents_go_back(&c, &mark);
+    contents_restore(&c, &mark);
     expect_same(&c, &expected);
     contents_close(&c);
     contents_close(&expected);
@@ -181,9 +181,9 @@ Test(journal_index, the_tail_holds_more_when_it_was_missed)
                                           .last_offset_delta = 1});
     }
     cr_assert_eq(t.count, 2 * TAIL_FIRST);
-    tail_cut(&t, 381);
+    tail_truncate_end(&t, 381);
     cr_assert_eq(tail_batch_end(tail_at(&t, t.count - 1)), 380);
-    tail_cut(&t, 0);
+    tail_truncate_end(&t, 0);
     cr_assert_eq(t.count, 0);
     tail_close(&t);
 }

@@ -1,4 +1,4 @@
-/* What a journal makes of the directory that it finds. */
+/* Recovery of a directory. */
 #include <criterion/criterion.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -14,15 +14,15 @@ TestSuite(journal_recovery, .init = rig_begin, .fini = rig_end);
 #define INDEX0 "00000000000000000000.index"
 #define TIMES0 "00000000000000000000.timeindex"
 
-/* A log of so many batches, closed in order. */
-static void leave(uint32_t batches)
+/* Writes a log and stops it cleanly. */
+static void write_log(uint32_t batches)
 {
     rig_open(r);
     rig_fill(r, batches, 1, 50);
     rig_stop(r);
 }
 
-/* Where the segment ends that begins there. */
+/* Returns the end offset of a segment. */
 static int64_t end_of_segment(int64_t base)
 {
     struct journal_range range;
@@ -43,14 +43,14 @@ static void expect_failure(const char *text)
 {
     rig_open(r);
     cr_assert_eq(journal_state_of(r->j), JOURNAL_FAILED);
-    cr_assert_not_null(strstr(journal_why(r->j), text), "%s", journal_why(r->j));
+    cr_assert_not_null(strstr(journal_error(r->j), text), "%s", journal_error(r->j));
     journal_close(r->j, false);
     r->j = NULL;
 }
 
 static void expect_end(int64_t offset)
 {
-    cr_assert_eq(journal_state_of(r->j), JOURNAL_OPEN, "%s", journal_why(r->j));
+    cr_assert_eq(journal_state_of(r->j), JOURNAL_OPEN, "%s", journal_error(r->j));
     cr_assert_eq(journal_written(r->j), offset);
     struct journal_range range;
     uint8_t *bytes = NULL;
@@ -99,12 +99,12 @@ Test(journal_recovery, what_was_written_survives_a_kill)
     cr_assert_eq(epochs_last(journal_epochs(r->j)), 2);
 }
 
-Test(journal_recovery, a_torn_tail_is_cut_at_every_length_of_the_last_batch)
+Test(journal_recovery, a_torn_tail_is_truncated_at_every_length_of_the_last_batch)
 {
     for (int whole = 0; whole < 2; whole++) {
         rig_close(r);
         rig_init(r);
-        r->options.is_whole = whole == 1;
+        r->options.is_complete = whole == 1;
         rig_open(r);
         rig_fill(r, 3, 1, 20);
         size_t before = journal_size_bytes(r->j);
@@ -116,7 +116,7 @@ Test(journal_recovery, a_torn_tail_is_cut_at_every_length_of_the_last_batch)
         cr_assert_eq(size, after);
         for (size_t cut = before; cut < after; cut++) {
             rig_store(r, LOG0, bytes, size);
-            rig_cut(r, LOG0, cut);
+            rig_truncate(r, LOG0, cut);
             rig_open(r);
             expect_end(9);
             cr_assert_eq(journal_size_bytes(r->j), before);
@@ -129,23 +129,23 @@ Test(journal_recovery, a_torn_tail_is_cut_at_every_length_of_the_last_batch)
     }
 }
 
-Test(journal_recovery, rot_past_the_recovery_point_is_found_and_cut)
+Test(journal_recovery, corruption_past_the_recovery_point_is_found_and_truncated)
 {
     rig_open(r);
     rig_fill(r, 100, 1, 50);
     size_t size = journal_size_bytes(r->j);
     rig_stop(r);
-    r->options.is_whole = false;
+    r->options.is_complete = false;
     r->options.recovery_point = 90;
     flip(LOG0, size / 2 + 30);
     rig_open(r);
-    cr_assert(journal_had_more(r->j), "others followed");
+    cr_assert(journal_dropped_valid(r->j), "others followed");
     expect_end(150);
     cr_assert_not_null(strstr(r->last_log, "checksum"));
     cr_assert_eq(journal_durable(r->j), 150);
 }
 
-Test(journal_recovery, rot_that_a_torn_write_cannot_explain_changes_nothing)
+Test(journal_recovery, corruption_that_a_torn_write_cannot_explain_changes_nothing)
 {
     rig_open(r);
     rig_fill(r, 100, 1, 50);
@@ -156,7 +156,7 @@ Test(journal_recovery, rot_that_a_torn_write_cannot_explain_changes_nothing)
     expect_failure("checksum");
     flip(LOG0, size - size / 100 - 10);
     /* Another boot, below the recovery point. */
-    r->options.is_whole = false;
+    r->options.is_complete = false;
     r->options.recovery_point = 300;
     cr_assert_eq(remove(rig_path(r, INDEX0)), 0);
     flip(LOG0, size / 100 * 50 + 16);
@@ -167,8 +167,8 @@ Test(journal_recovery, rot_that_a_torn_write_cannot_explain_changes_nothing)
     cr_assert_eq(still, size);
 }
 
-/* It would reach past the end as a torn one does, but that is the last thing in a file. */
-Test(journal_recovery, a_length_that_has_rotted_costs_nothing_that_follows_it)
+/* The batch extends past the end like a torn write, but a torn write is last in its file. */
+Test(journal_recovery, a_length_that_is_corrupt_costs_nothing_that_follows_it)
 {
     rig_open(r);
     rig_fill(r, 100, 1, 50);
@@ -181,19 +181,19 @@ Test(journal_recovery, a_length_that_has_rotted_costs_nothing_that_follows_it)
     cr_assert_eq(still, size);
 }
 
-/* A torn write lies past what was synced: what is below was there, and somebody took it away. */
-Test(journal_recovery, what_is_torn_below_the_recovery_point_is_named_and_nothing_is_changed)
+/* A torn write is past the recovery point. Missing bytes below it are data loss. */
+Test(journal_recovery, what_is_torn_below_the_recovery_point_is_reported_and_nothing_is_changed)
 {
     rig_open(r);
     rig_fill(r, 10, 1, 50);
     size_t size = journal_size_bytes(r->j);
     rig_kill(r);
-    rig_cut(r, "00000000000000000000.log", size - 20);
+    rig_truncate(r, "00000000000000000000.log", size - 20);
     r->options.recovery_point = 30;
     rig_open(r);
     cr_assert_eq(journal_state_of(r->j), JOURNAL_FAILED);
-    cr_expect_not_null(strstr(journal_why(r->j), "00000000000000000000.log"));
-    cr_expect_not_null(strstr(journal_why(r->j), "offset 27"), "%s", journal_why(r->j));
+    cr_expect_not_null(strstr(journal_error(r->j), "00000000000000000000.log"));
+    cr_expect_not_null(strstr(journal_error(r->j), "offset 27"), "%s", journal_error(r->j));
     size_t after = 0;
     free(rig_load(r, "00000000000000000000.log", &after));
     cr_expect_eq(after, size - 20);
@@ -203,7 +203,7 @@ Test(journal_recovery, what_is_torn_below_the_recovery_point_is_named_and_nothin
     expect_end(27);
 }
 
-Test(journal_recovery, zeros_that_a_power_cut_left_are_cut_off)
+Test(journal_recovery, zeros_that_a_power_failure_left_are_truncated)
 {
     rig_open(r);
     rig_fill(r, 10, 1, 50);
@@ -212,28 +212,28 @@ Test(journal_recovery, zeros_that_a_power_cut_left_are_cut_off)
     uint8_t *bytes = rig_load(r, LOG0, &size);
     bytes = realloc(bytes, size + 5000);
     memset(bytes + size, 0, 5000);
-    r->options.is_whole = false;
+    r->options.is_complete = false;
     rig_store(r, LOG0, bytes, size + 5000);
     rig_open(r);
     expect_end(30);
     rig_kill(r);
     rig_store(r, LOG0, bytes + size, 5000);
     rig_open(r);
-    cr_assert_not(journal_had_more(r->j), "nothing that was written is gone");
+    cr_assert_not(journal_dropped_valid(r->j), "nothing that was written is gone");
     expect_end(0);
     free(bytes);
 }
 
-Test(journal_recovery, what_lies_past_a_cut_segment_is_removed)
+Test(journal_recovery, what_lies_past_a_truncated_segment_is_removed)
 {
     r->options.segment_bytes = 3000;
-    leave(60);
-    r->options.is_whole = false;
+    write_log(60);
+    r->options.is_complete = false;
     flip(LOG0, 1000);
     rig_open(r);
     cr_assert_eq(journal_state_of(r->j), JOURNAL_OPEN);
     cr_assert_lt(journal_written(r->j), 20);
-    cr_assert(journal_had_more(r->j));
+    cr_assert(journal_dropped_valid(r->j));
     expect_end(journal_written(r->j));
     cr_assert_eq(journal_size_bytes(r->j), journal_size_bytes(r->j));
     rig_fill(r, 60, 1, 50);
@@ -265,15 +265,15 @@ Test(journal_recovery, a_rebuilt_index_equals_the_first)
         cr_assert_gt(size, 0);
         for (int how = 0; how < 4; how++) {
             if (how == 0) (void)remove(rig_path(r, names[i]));
-            if (how == 1) rig_cut(r, names[i], size - 3);
+            if (how == 1) rig_truncate(r, names[i], size - 3);
             if (how == 2) rig_store(r, names[i], first, 0);
-            if (how == 3) r->options.is_whole = false;
+            if (how == 3) r->options.is_complete = false;
             if (how == 2 && i == 0) (void)remove(rig_path(r, TIMES0));
             if (how == 2 && i == 1) (void)remove(rig_path(r, INDEX0));
             rig_open(r);
             expect_end(600);
             rig_stop(r);
-            r->options.is_whole = true;
+            r->options.is_complete = true;
             size_t again_size = 0;
             uint8_t *again = rig_load(r, names[i], &again_size);
             cr_assert_eq(again_size, size);
@@ -284,10 +284,10 @@ Test(journal_recovery, a_rebuilt_index_equals_the_first)
     }
 }
 
-Test(journal_recovery, an_index_that_lies_does_not_cost_a_record)
+Test(journal_recovery, a_wrong_index_does_not_cost_a_record)
 {
     r->options.index_interval_bytes = 300;
-    leave(60);
+    write_log(60);
     size_t size = 0;
     uint8_t *bytes = rig_load(r, INDEX0, &size);
     for (size_t at = 0; at < size; at++) {
@@ -301,11 +301,11 @@ Test(journal_recovery, an_index_that_lies_does_not_cost_a_record)
     free(bytes);
 }
 
-Test(journal_recovery, an_index_that_lies_in_a_closed_segment_does_not_mislead_readers)
+Test(journal_recovery, a_wrong_index_in_a_closed_segment_does_not_mislead_readers)
 {
     r->options.segment_bytes = 6000;
     r->options.index_interval_bytes = 300;
-    leave(90);
+    write_log(90);
     size_t size = 0;
     uint8_t *bytes = rig_load(r, INDEX0, &size);
     cr_assert_gt(size, 40);
@@ -325,10 +325,10 @@ Test(journal_recovery, an_index_that_lies_in_a_closed_segment_does_not_mislead_r
     free(bytes);
 }
 
-Test(journal_recovery, an_index_of_a_longer_log_is_not_believed_when_the_log_has_grown_again)
+Test(journal_recovery, an_index_of_a_longer_log_is_not_trusted_when_the_log_has_grown_again)
 {
     r->options.index_interval_bytes = 300;
-    leave(60);
+    write_log(60);
     rig_open(r);
     (void)journal_truncate(r->j, 30);
     rig_run_all(r);
@@ -339,10 +339,10 @@ Test(journal_recovery, an_index_of_a_longer_log_is_not_believed_when_the_log_has
     expect_end(210);
 }
 
-Test(journal_recovery, a_missing_segment_is_named_and_nothing_is_changed)
+Test(journal_recovery, a_missing_segment_is_reported_and_nothing_is_changed)
 {
     r->options.segment_bytes = 3000;
-    leave(60);
+    write_log(60);
     rig_open(r);
     int64_t second = end_of_segment(0);
     rig_kill(r);
@@ -352,10 +352,10 @@ Test(journal_recovery, a_missing_segment_is_named_and_nothing_is_changed)
 }
 
 /* Sixty batches; the second segment is the first that is left. */
-static int64_t leave_without_first(void)
+static int64_t write_log_without_first(void)
 {
     r->options.segment_bytes = 3000;
-    leave(60);
+    write_log(60);
     rig_open(r);
     int64_t second = end_of_segment(0);
     rig_kill(r);
@@ -363,12 +363,12 @@ static int64_t leave_without_first(void)
     return second;
 }
 
-Test(journal_recovery, a_missing_first_segment_is_named_and_nothing_is_changed)
+Test(journal_recovery, a_missing_first_segment_is_reported_and_nothing_is_changed)
 {
-    int64_t second = leave_without_first();
+    int64_t second = write_log_without_first();
     r->options.knows_start = true;
     expect_failure("is the first segment but the log starts at offset 0");
-    r->options.is_whole = false;
+    r->options.is_complete = false;
     r->options.recovery_point = 180;
     expect_failure("is the first segment but the log starts at offset 0");
 
@@ -378,51 +378,51 @@ Test(journal_recovery, a_missing_first_segment_is_named_and_nothing_is_changed)
     expect_end(180);
 }
 
-Test(journal_recovery, without_its_first_segment_a_log_is_cut_where_that_was)
+Test(journal_recovery, without_its_first_segment_a_log_is_truncated_where_that_was)
 {
     for (int by_power = 0; by_power < 2; by_power++) {
         rig_close(r);
         rig_init(r);
-        (void)leave_without_first();
+        (void)write_log_without_first();
         r->options.knows_start = true;
-        r->options.cuts_corruption = by_power == 0; /* Others have it all. */
-        r->options.is_whole = by_power == 0;        /* Nothing of it was synced. */
+        r->options.truncates_corrupt = by_power == 0; /* Other replicas have all records. */
+        r->options.is_complete = by_power == 0;       /* Nothing of it was synced. */
         rig_open(r);
-        cr_assert(journal_had_more(r->j));
+        cr_assert(journal_dropped_valid(r->j));
         cr_assert_eq(journal_start(r->j), 0);
         expect_end(0);
         rig_fill(r, 60, 2, 50);
         rig_stop(r);
-        r->options.cuts_corruption = false;
+        r->options.truncates_corrupt = false;
         rig_open(r);
         expect_end(180);
     }
 }
 
-Test(journal_recovery, a_log_that_begins_again_misses_no_segment)
+Test(journal_recovery, a_log_that_was_reset_misses_no_segment)
 {
-    leave(10);
+    write_log(10);
     rig_open(r);
     journal_reset(r->j, 500);
     rig_run_all(r);
     rig_kill(r);
-    r->options.knows_start = true; /* It started at 0, as far as the owner has come to know. */
+    r->options.knows_start = true; /* The owner's stored start offset is still 0. */
     rig_open(r);
     cr_assert_eq(journal_start(r->j), 500);
     expect_end(500);
 }
 
-Test(journal_recovery, removed_segments_that_a_power_cut_brought_back_are_no_hole)
+Test(journal_recovery, removed_segments_that_a_power_failure_brought_back_are_no_hole)
 {
     r->options.segment_bytes = 3000;
-    leave(60);
+    write_log(60);
     rig_open(r);
     int64_t second = end_of_segment(0), third = end_of_segment(second);
     cr_assert_gt(third, second);
     rig_kill(r);
     lose_segment(second);
 
-    r->options.is_whole = false;
+    r->options.is_complete = false;
     r->options.recovery_point = 180;
     r->options.start_offset = third;
     rig_open(r);
@@ -431,9 +431,9 @@ Test(journal_recovery, removed_segments_that_a_power_cut_brought_back_are_no_hol
     cr_assert_not(rig_exists(r, LOG0));
 }
 
-Test(journal_recovery, a_foreign_file_is_named_and_nothing_is_changed)
+Test(journal_recovery, a_foreign_file_is_reported_and_nothing_is_changed)
 {
-    leave(10);
+    write_log(10);
     static const char *const names[] = {"records.log", "00000000000000000005x.log",
                                         "99999999999999999999.log",
                                         "00000000000000000007.log.swap"};
@@ -448,24 +448,24 @@ Test(journal_recovery, a_foreign_file_is_named_and_nothing_is_changed)
     cr_assert(rig_exists(r, "partition.metadata"));
 }
 
-Test(journal_recovery, a_log_of_an_older_format_is_refused_and_not_cut)
+Test(journal_recovery, a_log_of_an_older_format_is_refused_and_not_truncated)
 {
-    leave(1);
+    write_log(1);
     size_t size = 0;
     uint8_t *bytes = rig_load(r, LOG0, &size);
     bytes[16] = 1;
     rig_store(r, LOG0, bytes, size);
     free(bytes);
-    r->options.is_whole = false;
+    r->options.is_complete = false;
     expect_failure("magic");
     size_t still = 0;
     free(rig_load(r, LOG0, &still));
     cr_assert_eq(still, size);
 }
 
-Test(journal_recovery, what_a_crash_left_half_removed_goes)
+Test(journal_recovery, what_a_crash_left_half_removed_is_removed)
 {
-    leave(10);
+    write_log(10);
     static const char *const names[] = {
         "00000000000000000000.log.deleted", "00000000000000000009.log.cleaned",
         "leader-epoch-checkpoint.tmp", "00000000000000000900.index"};
@@ -475,7 +475,7 @@ Test(journal_recovery, what_a_crash_left_half_removed_goes)
     for (int i = 0; i < 4; i++) cr_assert_not(rig_exists(r, names[i]));
 }
 
-static void expect_set_aside(size_t swap_size)
+static void expect_swap_renamed(size_t swap_size)
 {
     rig_open(r);
     rig_fill(r, 10, 1, 50);
@@ -492,17 +492,17 @@ static void expect_set_aside(size_t swap_size)
     cr_assert_eq(size, swap_size, "its bytes stay");
 }
 
-Test(journal_recovery, a_swap_that_has_rotted_makes_way_for_what_it_was_made_of)
+Test(journal_recovery, a_swap_that_is_corrupt_does_not_replace_its_sources)
 {
-    expect_set_aside(200);
+    expect_swap_renamed(200);
 }
 
-Test(journal_recovery, and_so_does_an_empty_one)
+Test(journal_recovery, an_empty_swap_does_not_replace_its_sources)
 {
-    expect_set_aside(0);
+    expect_swap_renamed(0);
 }
 
-Test(journal_recovery, create_only_refuses_a_folder_that_is_not_empty)
+Test(journal_recovery, create_only_refuses_a_directory_that_is_not_empty)
 {
     rig_open(r);
     rig_stop(r);
@@ -542,7 +542,7 @@ Test(journal_recovery, batches_win_over_the_checkpoint)
         rig_store(r, "leader-epoch-checkpoint", texts[i], strlen(texts[i]));
         rig_open(r);
         const struct epochs *e = journal_epochs(r->j);
-        /* Its interior is believed where both ends agree. */
+        /* Its interior is trusted if both ends match. */
         if (i == 1) {
             cr_assert_eq(e->count, 2);
         } else {
@@ -577,7 +577,7 @@ Test(journal_recovery, every_batch_from_an_offset_on_is_observed_in_order)
     r->options.index_interval_bytes = 300;
     r->options.observe = observe;
     r->options.observer = &seen;
-    leave(100);
+    write_log(100);
     for (int64_t from = 0; from <= 300; from += 30) {
         seen = (struct seen){.next = from};
         r->options.observe_from = from;
@@ -590,27 +590,27 @@ Test(journal_recovery, every_batch_from_an_offset_on_is_observed_in_order)
 
 Test(journal_recovery, durable_is_the_recovery_point_on_the_same_boot_and_the_end_on_another)
 {
-    leave(10);
+    write_log(10);
     r->options.recovery_point = 12;
     rig_open(r);
     cr_assert_eq(journal_durable(r->j), 12);
     rig_stop(r);
-    r->options.is_whole = false;
+    r->options.is_complete = false;
     r->disk.syncs = 0;
     rig_open(r);
     cr_assert_eq(journal_durable(r->j), 30);
     cr_assert_gt(r->disk.syncs, 0);
     rig_stop(r);
-    r->options.is_whole = true;
+    r->options.is_complete = true;
     r->options.sync_writes = true;
     rig_open(r);
     cr_assert_eq(journal_durable(r->j), 30);
 }
 
-Test(journal_recovery, indexes_that_are_made_again_are_synced_where_the_log_counts_as_durable)
+Test(journal_recovery, indexes_that_are_rebuilt_are_synced_where_the_log_counts_as_durable)
 {
     static const struct {
-        bool is_whole;
+        bool is_complete;
         int64_t recovery_point;
         uint32_t syncs;
     } table[] = {{true, 6, 2}, {true, 2, 0}, {false, 6, 2}, {false, 2, 2}};
@@ -621,7 +621,7 @@ Test(journal_recovery, indexes_that_are_made_again_are_synced_where_the_log_coun
     rig_stop(r);
     for (size_t i = 0; i < sizeof table / sizeof table[0]; i++) {
         rig_store(r, "00000000000000000000.timeindex", "?", 1);
-        r->options.is_whole = table[i].is_whole;
+        r->options.is_complete = table[i].is_complete;
         r->options.recovery_point = table[i].recovery_point;
         r->disk.index_syncs = 0;
         rig_open(r);
@@ -638,7 +638,7 @@ Test(journal_recovery, a_clean_start_reads_little_of_a_large_log)
     rig_open(r);
     rig_fill(r, 800, 1, 10000);
     rig_stop(r);
-    /* Rot in the middle is not seen, which shows that nobody looked. */
+    /* Corruption in the middle goes undetected, so it was not read. */
     flip(LOG0, 1 << 20);
     rig_open(r);
     cr_assert_eq(journal_state_of(r->j), JOURNAL_OPEN);
@@ -647,7 +647,7 @@ Test(journal_recovery, a_clean_start_reads_little_of_a_large_log)
 
 Test(journal_recovery, a_stop_or_a_deletion_that_comes_while_it_recovers_follows_it)
 {
-    leave(10);
+    write_log(10);
     r->j = journal_open(&r->env, &r->options);
     rig_stop(r);
     r->j = journal_open(&r->env, &r->options);
@@ -657,7 +657,7 @@ Test(journal_recovery, a_stop_or_a_deletion_that_comes_while_it_recovers_follows
     cr_assert_not(rig_exists(r, LOG0));
 }
 
-Test(journal_recovery, a_deleted_folder_has_its_new_name_for_good_before_it_is_emptied)
+Test(journal_recovery, a_deleted_directory_is_renamed_durably_before_it_is_emptied)
 {
     rig_open(r);
     rig_fill(r, 10, 1, 50);
@@ -668,7 +668,7 @@ Test(journal_recovery, a_deleted_folder_has_its_new_name_for_good_before_it_is_e
     cr_assert_gt(r->disk.unlinks, 0);
 }
 
-Test(journal_recovery, an_unreadable_directory_is_named)
+Test(journal_recovery, an_unreadable_directory_is_reported)
 {
     snprintf(r->options.dir, sizeof r->options.dir, "%s/absent/topic-0", r->root);
     expect_failure("absent/topic-0");

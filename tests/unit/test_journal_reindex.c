@@ -1,4 +1,4 @@
-/* What is decided by the indexes of closed segments holds against their logs. */
+/* The indexes of closed segments are verified against their logs. */
 #include <criterion/criterion.h>
 #include <stdlib.h>
 #include <string.h>
@@ -34,7 +34,7 @@ static void fill(const int64_t *times, int count, uint32_t interval_bytes)
     rig_stop(r);
 }
 
-/* Some records of today, and then those of long ago: one entry says of what time all that is. */
+/* New records, then old ones: one time index entry covers all of them. */
 static void fill_back(void)
 {
     int64_t times[60];
@@ -42,7 +42,7 @@ static void fill_back(void)
     fill(times, 60, 1000);
 }
 
-/* Rising, but for some that are late. */
+/* Ascending timestamps, with some late records. */
 static void fill_rising(void)
 {
     int64_t times[60];
@@ -69,13 +69,13 @@ static struct journal_found find(int64_t timestamp_ms)
     return found;
 }
 
-static int64_t retire(void)
+static int64_t apply_retention(void)
 {
     struct journal_retention rule = {.wall_ms = NOW + 10,
                                      .retention_ms = NOW / 2,
                                      .retention_bytes = UINT64_MAX,
                                      .limit = INT64_MAX};
-    return journal_retire(r->j, &rule);
+    return journal_apply_retention(r->j, &rule);
 }
 
 static void scrub(void)
@@ -91,7 +91,7 @@ Test(journal_reindex, retention_takes_no_new_record_for_a_wrong_index)
     for (size_t at = 0; at < INDEX_TIME_SIZE; at++) {
         flip(TIMES, at, 4);
         rig_open(r);
-        cr_expect_eq(retire(), 0, "byte %zu", at);
+        cr_expect_eq(apply_retention(), 0, "byte %zu", at);
         cr_expect_eq(find(NEWEST).offset, 4, "byte %zu", at);
         cr_expect_not_null(strstr(r->last_log, TIMES), "%s", r->last_log);
         r->last_log[0] = '\0';
@@ -101,17 +101,17 @@ Test(journal_reindex, retention_takes_no_new_record_for_a_wrong_index)
     cr_expect_eq(r->last_log[0], '\0', "it is right again: %s", r->last_log);
 }
 
-Test(journal_reindex, a_time_index_that_was_emptied_is_made_again)
+Test(journal_reindex, a_time_index_that_was_emptied_is_rebuilt)
 {
     fill_back();
-    rig_cut(r, TIMES, 0);
+    rig_truncate(r, TIMES, 0);
     rig_open(r);
-    cr_expect_eq(retire(), 0);
+    cr_expect_eq(apply_retention(), 0);
     cr_expect_eq(find(NEWEST).timestamp_ms, NOW - 6);
     cr_expect_not_null(strstr(r->last_log, TIMES), "%s", r->last_log);
 }
 
-Test(journal_reindex, where_it_is_the_log_that_has_rotted_the_index_is_believed)
+Test(journal_reindex, where_it_is_the_log_that_is_corrupt_the_index_is_trusted)
 {
     fill_back();
     size_t size = 0;
@@ -122,7 +122,7 @@ Test(journal_reindex, where_it_is_the_log_that_has_rotted_the_index_is_believed)
     flip(LOG, 4 * batch_size(&header) + 40, 1); /* In the newest time of the fifth batch. */
     rig_open(r);
     cr_expect_eq(journal_state_of(r->j), JOURNAL_OPEN);
-    cr_expect_eq(retire(), 0);
+    cr_expect_eq(apply_retention(), 0);
     cr_expect_eq(r->last_log[0], '\0', "%s", r->last_log);
 }
 
@@ -156,7 +156,7 @@ static void expect_answers(const int64_t *answers, const char *name, size_t at)
     cr_expect_eq(find(NEWEST).offset, 59, "%s, byte %zu", name, at);
 }
 
-Test(journal_reindex, whatever_bit_flips_the_answers_are_the_same_and_a_scrub_mends_it)
+Test(journal_reindex, whatever_bit_flips_the_results_are_the_same_and_a_scrub_repairs_it)
 {
     int64_t answers[64];
     fill_rising();
@@ -189,13 +189,13 @@ Test(journal_reindex, whatever_bit_flips_the_answers_are_the_same_and_a_scrub_me
 }
 
 /* Whatever of the work is done by then. */
-Test(journal_reindex, what_is_cut_meanwhile_gets_no_index_of_what_was_there)
+Test(journal_reindex, what_is_truncated_meanwhile_gets_no_index_of_what_was_there)
 {
     for (int steps = 0; steps < 5; steps++) {
         struct journal_found found;
         fill_back();
         rig_open(r);
-        rig_cut(r, TIMES, 0);
+        rig_truncate(r, TIMES, 0);
         journal_find_time(r->j, OLD, INT64_MAX, 1);
         for (int i = 0; i < steps; i++) (void)rig_run_one(r);
         (void)journal_truncate(r->j, 30);
@@ -213,7 +213,7 @@ Test(journal_reindex, a_scrub_finds_that_the_last_entries_are_missing)
 {
     fill_rising();
     struct file_bytes was = load(TIMES);
-    rig_cut(r, TIMES, was.size - INDEX_TIME_SIZE);
+    rig_truncate(r, TIMES, was.size - INDEX_TIME_SIZE);
     rig_open(r);
     scrub();
     cr_expect(is_as(TIMES, was));

@@ -1,4 +1,4 @@
-/* What goes at the beginning, when segments end, and how long files stay. */
+/* Retention, segment rolling, and delayed file removal. */
 #include <criterion/criterion.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -38,39 +38,39 @@ static void fill_ten(void)
     cr_assert_gt(count_files("*.log"), 8);
 }
 
-Test(journal_retention, segments_whose_newest_record_is_too_old_go)
+Test(journal_retention, segments_whose_newest_record_is_too_old_are_removed)
 {
     fill_ten();
     struct journal_retention rule = keep(100000, 100000 - 2500, UINT64_MAX);
-    int64_t start = journal_retire(r->j, &rule);
+    int64_t start = journal_apply_retention(r->j, &rule);
     /* The record at 150 is of 2500 ms. */
     cr_assert_gt(start, 100);
     cr_assert_leq(start, 150);
     uint32_t before = count_files("*.log");
     journal_set_start(r->j, start);
-    journal_forget_below(r->j, start);
+    journal_remove_below(r->j, start);
     rig_run_all(r);
     cr_assert_lt(count_files("*.log"), before);
-    cr_assert_eq(journal_retire(r->j, &rule), start, "no more of them");
+    cr_assert_eq(journal_apply_retention(r->j, &rule), start, "no more of them");
     rule.retention_ms = -1;
-    cr_assert_eq(journal_retire(r->j, &rule), start);
+    cr_assert_eq(journal_apply_retention(r->j, &rule), start);
 }
 
-Test(journal_retention, what_is_more_than_retention_bytes_goes_by_whole_segments)
+Test(journal_retention, what_is_more_than_retention_bytes_is_removed_by_whole_segments)
 {
     fill_ten();
     uint64_t size = journal_size_bytes(r->j);
     struct journal_retention rule = keep(0, -1, size);
-    cr_assert_eq(journal_retire(r->j, &rule), 0);
+    cr_assert_eq(journal_apply_retention(r->j, &rule), 0);
     rule.retention_bytes = size / 2;
-    int64_t retired = journal_retire(r->j, &rule);
+    int64_t retired = journal_apply_retention(r->j, &rule);
     journal_set_start(r->j, retired);
-    journal_forget_below(r->j, retired);
+    journal_remove_below(r->j, retired);
     rig_run_all(r);
     cr_assert_geq(journal_size_bytes(r->j), size / 2);
     cr_assert_lt(journal_size_bytes(r->j), size / 2 + 1300);
     rule.retention_bytes = 0;
-    cr_assert_eq(journal_retire(r->j, &rule), 300, "all of it");
+    cr_assert_eq(journal_apply_retention(r->j, &rule), 300, "all of it");
 }
 
 Test(journal_retention, retention_takes_nothing_past_the_limit)
@@ -79,26 +79,26 @@ Test(journal_retention, retention_takes_nothing_past_the_limit)
     struct journal_retention rule = keep(INT64_MAX, 1, 0);
     for (int64_t limit = 0; limit <= 300; limit += 25) {
         rule.limit = limit;
-        int64_t start = journal_retire(r->j, &rule);
+        int64_t start = journal_apply_retention(r->j, &rule);
         cr_assert_leq(start, limit);
         cr_assert_gt(start, limit - 45);
     }
 }
 
-Test(journal_retention, when_all_may_go_a_new_segment_begins_and_the_end_stays)
+Test(journal_retention, when_all_segments_expire_a_new_segment_begins_and_the_end_stays)
 {
     fill_ten();
     struct journal_retention rule = keep(INT64_MAX, 1, UINT64_MAX);
-    int64_t start = journal_retire(r->j, &rule);
+    int64_t start = journal_apply_retention(r->j, &rule);
     cr_assert_eq(start, 300);
     journal_set_start(r->j, start);
-    journal_forget_below(r->j, start);
+    journal_remove_below(r->j, start);
     rig_run_all(r);
     cr_assert_eq(count_files("*.log"), 1);
     cr_assert(rig_exists(r, "00000000000000000300.log"));
     cr_assert_eq(journal_start(r->j), 300);
     cr_assert_eq(journal_assigned(r->j), 300);
-    cr_assert_eq(journal_retire(r->j, &rule), 300, "an empty one stays");
+    cr_assert_eq(journal_apply_retention(r->j, &rule), 300, "an empty one stays");
     rig_fill(r, 2, 1, 10);
     rig_stop(r);
     rig_open(r);
@@ -106,30 +106,30 @@ Test(journal_retention, when_all_may_go_a_new_segment_begins_and_the_end_stays)
     cr_assert_eq(journal_written(r->j), 306);
 }
 
-Test(journal_retention, an_active_segment_below_the_start_goes_like_the_others)
+Test(journal_retention, an_active_segment_below_the_start_is_removed_like_the_others)
 {
     r->options.delete_delay_ms = 1000;
     fill_ten();
     journal_set_start(r->j, 299);
-    journal_forget_below(r->j, 299);
-    journal_leave_active(r->j);
+    journal_remove_below(r->j, 299);
+    journal_roll_if_expired(r->j);
     rig_run_all(r);
     cr_assert_eq(count_files("*.log"), 1);
     cr_assert_not(rig_exists(r, "00000000000000000300.log"), "a record is left");
     uint32_t renamed = count_files("*.log.deleted");
 
-    /* As where another one leads: retention is not asked here. */
+    /* As on a follower, which does not apply retention itself. */
     journal_set_start(r->j, 300);
-    journal_forget_below(r->j, 300);
+    journal_remove_below(r->j, 300);
     for (int i = 0; i < 3; i++) {
-        journal_leave_active(r->j);
+        journal_roll_if_expired(r->j);
         rig_run_all(r);
         cr_assert_eq(count_files("*.log"), 1);
         cr_assert(rig_exists(r, "00000000000000000300.log"));
         cr_assert_eq(count_files("*.log.deleted"), renamed + 1, "once, and not while it is idle");
     }
     rig_fill(r, 1, 1, 10);
-    journal_leave_active(r->j);
+    journal_roll_if_expired(r->j);
     rig_stop(r);
     rig_open(r);
     cr_assert_eq(journal_start(r->j), 300);
@@ -150,27 +150,27 @@ static void fill_five(int64_t timestamp_ms)
     cr_assert_eq(count_files("*.log"), 5);
 }
 
-static void expect_all_go_after(int64_t wall_ms)
+static void expect_all_removed_after(int64_t wall_ms)
 {
     struct journal_retention rule = keep(wall_ms, 100, UINT64_MAX);
-    cr_assert_eq(journal_retire(r->j, &rule), 0);
+    cr_assert_eq(journal_apply_retention(r->j, &rule), 0);
     rule.wall_ms++;
-    cr_assert_eq(journal_retire(r->j, &rule), 5, "all of them at once");
+    cr_assert_eq(journal_apply_retention(r->j, &rule), 5, "all of them at once");
 }
 
-Test(journal_retention, records_without_a_time_are_of_the_moment_they_were_written)
+Test(journal_retention, records_without_a_time_age_from_their_write_time)
 {
     fill_five(-1);
-    expect_all_go_after(5100);
+    expect_all_removed_after(5100);
 }
 
-Test(journal_retention, records_from_the_future_are_of_the_moment_they_were_written)
+Test(journal_retention, records_from_the_future_age_from_their_write_time)
 {
     fill_five(999999999);
-    expect_all_go_after(5100);
+    expect_all_removed_after(5100);
 }
 
-Test(journal_retention, after_a_restart_the_file_says_when_it_was_written)
+Test(journal_retention, after_a_restart_the_file_reports_when_it_was_written)
 {
     fill_five(-1);
     rig_stop(r);
@@ -181,14 +181,14 @@ Test(journal_retention, after_a_restart_the_file_says_when_it_was_written)
         cr_assert_eq(utimensat(AT_FDCWD, rig_path(r, name), then, 0), 0);
     }
     rig_open(r);
-    expect_all_go_after(7100);
+    expect_all_removed_after(7100);
 }
 
-Test(journal_retention, a_record_whose_time_has_come_is_of_that_time)
+Test(journal_retention, a_timestamp_counts_once_it_is_in_the_past)
 {
     /* The broker's clock was wrong when it was written. */
     fill_five(900000);
-    expect_all_go_after(900100);
+    expect_all_removed_after(900100);
 }
 
 Test(journal_retention, removed_files_stay_renamed_until_the_delay_is_over)
@@ -197,36 +197,36 @@ Test(journal_retention, removed_files_stay_renamed_until_the_delay_is_over)
     fill_ten();
     r->env.now_ms = 5000;
     journal_set_start(r->j, 150);
-    journal_forget_below(r->j, 150);
+    journal_remove_below(r->j, 150);
     rig_run_all(r);
     uint32_t renamed = count_files("*.log.deleted");
     cr_assert_gt(renamed, 2);
     cr_assert_eq(count_files("*.index.deleted"), renamed);
     r->env.now_ms = 5999;
-    journal_sweep(r->j);
+    journal_purge_deleted(r->j);
     rig_run_all(r);
     cr_assert_eq(count_files("*.log.deleted"), renamed);
     r->env.now_ms = 6000;
-    journal_sweep(r->j);
+    journal_purge_deleted(r->j);
     rig_run_all(r);
     cr_assert_eq(count_files("*.deleted"), 0);
 }
 
 /* A directory may need another block for another name, and the disk is full. */
-Test(journal_retention, where_a_file_cannot_be_renamed_it_goes_at_once)
+Test(journal_retention, where_a_file_cannot_be_renamed_the_file_is_removed_at_once)
 {
     r->options.delete_delay_ms = 1000;
     fill_ten();
     r->disk.is_directory_full = true;
     journal_set_start(r->j, 150);
-    journal_forget_below(r->j, 150);
+    journal_remove_below(r->j, 150);
     rig_run_all(r);
-    cr_expect_eq(journal_state_of(r->j), JOURNAL_OPEN, "%s", journal_why(r->j));
+    cr_expect_eq(journal_state_of(r->j), JOURNAL_OPEN, "%s", journal_error(r->j));
     cr_expect_not(rig_exists(r, "00000000000000000000.log"));
-    cr_expect_gt(count_files("*.log.deleted"), 1, "then there is room for names");
+    cr_expect_gt(count_files("*.log.deleted"), 1, "then there is space for names");
     rig_stop(r);
     rig_open(r);
-    cr_expect_eq(journal_state_of(r->j), JOURNAL_OPEN, "%s", journal_why(r->j));
+    cr_expect_eq(journal_state_of(r->j), JOURNAL_OPEN, "%s", journal_error(r->j));
 }
 
 Test(journal_retention, a_shorter_delay_counts_for_files_that_wait_already)
@@ -235,17 +235,17 @@ Test(journal_retention, a_shorter_delay_counts_for_files_that_wait_already)
     fill_ten();
     r->env.now_ms = 5000;
     journal_set_start(r->j, 150);
-    journal_forget_below(r->j, 150);
+    journal_remove_below(r->j, 150);
     rig_run_all(r);
     cr_assert_gt(count_files("*.log.deleted"), 2);
     r->options.delete_delay_ms = 1000;
     journal_set_options(r->j, &r->options);
     r->env.now_ms = 5999;
-    journal_sweep(r->j);
+    journal_purge_deleted(r->j);
     rig_run_all(r);
     cr_assert_gt(count_files("*.log.deleted"), 2);
     r->env.now_ms = 6000;
-    journal_sweep(r->j);
+    journal_purge_deleted(r->j);
     rig_run_all(r);
     cr_assert_eq(count_files("*.deleted"), 0);
 }

@@ -1,4 +1,4 @@
-/* What is sound in a segment of which something has rotted. */
+/* Finding the valid batches of a corrupt segment. */
 #include <criterion/criterion.h>
 #include <stdio.h>
 #include <string.h>
@@ -60,9 +60,9 @@ static struct memory memory_of(struct slice value)
     return m;
 }
 
-static struct sift salvage_of(struct memory *m, int64_t next_base)
+static struct salvage salvage_of(struct memory *m, int64_t next_base)
 {
-    struct sift s = {.fs = &m->fs, .base = BASE, .next_base = next_base, .epoch = -1};
+    struct salvage s = {.fs = &m->fs, .base = BASE, .next_base = next_base, .epoch = -1};
     cr_assert_eq(salvage_open(&s), 0);
     return s;
 }
@@ -70,7 +70,7 @@ static struct sift salvage_of(struct memory *m, int64_t next_base)
 /* No gap may touch any batch but this one. */
 static void expect_only(struct memory *m, int corrupt, int64_t next_base, const char *what)
 {
-    struct sift s = salvage_of(m, next_base);
+    struct salvage s = salvage_of(m, next_base);
     struct salvage_gap gap;
     int rc, gaps = 0;
     while ((rc = salvage_next(&s, &gap)) == 1) {
@@ -108,7 +108,7 @@ Test(journal_salvage, any_bit_costs_its_own_batch_at_the_most)
     }
 }
 
-Test(journal_salvage, a_batch_in_a_value_is_none_of_the_logs)
+Test(journal_salvage, a_batch_in_a_value_is_not_salvaged)
 {
     struct record_spec record = {.value = slice_of_text("of another log")};
     struct batch_spec spec = batch_spec_of(&record, 1);
@@ -124,12 +124,12 @@ Test(journal_salvage, a_batch_in_a_value_is_none_of_the_logs)
     writer_close(&inner);
 }
 
-Test(journal_salvage, what_lies_between_two_bad_ones_stays)
+Test(journal_salvage, what_lies_between_two_corrupt_batches_stays)
 {
     struct memory m = memory_of(slice_of_text("x"));
     m.bytes[m.at[1] + 9] ^= 1;
     m.bytes[m.at[3] + 16] ^= 1;
-    struct sift s = salvage_of(&m, SALVAGE_NO_NEXT);
+    struct salvage s = salvage_of(&m, SALVAGE_NO_NEXT);
     struct salvage_gap gap;
     cr_assert_eq(salvage_next(&s, &gap), 1);
     cr_assert_eq(gap.end, m.at[2]);
@@ -142,19 +142,19 @@ Test(journal_salvage, what_lies_between_two_bad_ones_stays)
     salvage_close(&s);
 }
 
-Test(journal_salvage, the_end_of_the_log_is_where_offsets_were_given)
+Test(journal_salvage, the_end_of_the_log_is_where_offsets_were_assigned)
 {
     struct memory m = memory_of(slice_of_text("x"));
     struct salvage_gap gap;
-    /* Two bad ones: the second is known by its header alone. */
+    /* Two corrupt batches: only its header identifies the second. */
     m.bytes[m.at[5] + 62] ^= 1;
     m.bytes[m.at[6] + 62] ^= 1;
-    struct sift s = salvage_of(&m, SALVAGE_NO_NEXT);
+    struct salvage s = salvage_of(&m, SALVAGE_NO_NEXT);
     cr_assert_eq(salvage_next(&s, &gap), 1);
     cr_assert_eq(gap.offset_end, m.offset[BATCHES]);
     salvage_close(&s);
 
-    /* Of zeros nothing is known but that something was there, and what the checkpoint says. */
+    /* Zeros show only that a batch was there; the checkpoint gives the rest. */
     memset(m.bytes + m.at[2], 0, m.size - m.at[2]);
     s = salvage_of(&m, SALVAGE_NO_NEXT);
     cr_assert_eq(salvage_next(&s, &gap), 1);
@@ -167,11 +167,11 @@ Test(journal_salvage, the_end_of_the_log_is_where_offsets_were_given)
     salvage_close(&s);
 }
 
-Test(journal_salvage, a_log_that_ends_before_offsets_that_were_given_has_lost_its_end)
+Test(journal_salvage, a_log_that_ends_before_offsets_that_were_assigned_has_lost_its_end)
 {
     struct memory m = memory_of(slice_of_text("x"));
     struct salvage_gap gap;
-    struct sift s = salvage_of(&m, SALVAGE_NO_NEXT);
+    struct salvage s = salvage_of(&m, SALVAGE_NO_NEXT);
     s.used_end = m.offset[BATCHES] + 20;
     cr_assert_eq(salvage_next(&s, &gap), 1);
     cr_assert_eq(gap.at, m.size);
@@ -187,7 +187,7 @@ Test(journal_salvage, a_closed_segment_reaches_the_next_one)
     struct memory m = memory_of(slice_of_text("x"));
     struct salvage_gap gap;
     m.size = m.at[4];
-    struct sift s = salvage_of(&m, m.offset[BATCHES]);
+    struct salvage s = salvage_of(&m, m.offset[BATCHES]);
     cr_assert_eq(salvage_next(&s, &gap), 1);
     cr_assert_eq(gap.at, m.size);
     cr_assert_eq(gap.end, m.size);

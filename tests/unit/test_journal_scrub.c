@@ -1,4 +1,4 @@
-/* What has rotted in closed segments is found, named, and forgotten when it is cut away. */
+/* Corruption in closed segments is found, reported, and cleared by a truncation. */
 #include <criterion/criterion.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -19,7 +19,7 @@ static void fill(void)
     rig_fill(r, 100, 1, 10);
     journal_sync(r->j);
     rig_run_all(r);
-    rig_news(r);
+    rig_events(r);
 }
 
 /* Flips bits of the segment that begins at `base`, so many bytes from its beginning. */
@@ -51,14 +51,14 @@ static int64_t second_segment(void)
     return -1;
 }
 
-/* A whole pass in small pieces. How many there were. */
+/* Runs a complete pass in small pieces, and returns their number. */
 static uint32_t pass(uint64_t piece)
 {
     uint32_t count = 0;
     journal_scrub_restart(r->j);
     while (journal_scrub(r->j, piece)) {
         rig_run_all(r);
-        cr_assert(rig_news(r) & JOURNAL_NEWS_SCRUBBED);
+        cr_assert(rig_events(r) & JOURNAL_EVENT_SCRUBBED);
         cr_assert_lt(++count, 1000);
     }
     return count;
@@ -78,7 +78,7 @@ Test(journal_scrub, a_pass_reads_every_closed_segment_once)
     cr_expect_eq(journal_scrubbed_bytes(r->j) - before, 2 * read);
 }
 
-Test(journal_scrub, a_flipped_bit_is_found_and_named_and_all_else_is_still_read)
+Test(journal_scrub, a_flipped_bit_is_found_and_reported_and_all_else_is_still_read)
 {
     fill();
     int64_t base = second_segment();
@@ -100,7 +100,7 @@ Test(journal_scrub, a_flipped_bit_is_found_and_named_and_all_else_is_still_read)
     cr_expect_not(journal_scrub(r->j, 300));
 }
 
-Test(journal_scrub, where_a_length_is_bad_a_reader_finds_it_and_is_refused)
+Test(journal_scrub, where_a_length_is_corrupt_a_reader_finds_it_and_is_refused)
 {
     fill();
     int64_t base = second_segment();
@@ -118,7 +118,7 @@ Test(journal_scrub, where_a_length_is_bad_a_reader_finds_it_and_is_refused)
     free(bytes);
 }
 
-Test(journal_scrub, it_is_forgotten_when_it_is_cut_away)
+Test(journal_scrub, corruption_is_cleared_when_it_is_truncated)
 {
     fill();
     int64_t base = second_segment();
@@ -150,7 +150,7 @@ static size_t fourth_batch(int64_t base, int64_t *offset)
     return 3 * batch_size(&header);
 }
 
-Test(journal_scrub, what_a_reader_was_given_is_looked_at_behind_its_first_batch_too)
+Test(journal_scrub, what_a_reader_was_given_is_checked_behind_its_first_batch_too)
 {
     fill();
     int64_t base = second_segment(), offset;
@@ -159,14 +159,15 @@ Test(journal_scrub, what_a_reader_was_given_is_looked_at_behind_its_first_batch_
     uint8_t *bytes = NULL;
     cr_assert_eq(rig_read(r, base, 300, 1000, true, &range, &bytes), JOURNAL_READ_OK);
     free(bytes);
-    journal_look_at(r->j, &range);
+    journal_verify_range(r->j, &range);
     rig_run_all(r);
-    cr_expect(rig_news(r) & JOURNAL_NEWS_SCRUBBED);
+    cr_expect(rig_events(r) & JOURNAL_EVENT_SCRUBBED);
     cr_assert_not_null(journal_corruption(r->j));
     cr_expect_eq(journal_corruption(r->j)->offset, offset);
 }
 
-Test(journal_scrub, where_a_length_is_bad_within_a_segment_the_log_is_cut_there_all_the_same)
+Test(journal_scrub,
+     where_a_length_is_corrupt_within_a_segment_the_log_is_truncated_there_all_the_same)
 {
     fill();
     int64_t base = second_segment(), offset = 0;
@@ -174,14 +175,14 @@ Test(journal_scrub, where_a_length_is_bad_within_a_segment_the_log_is_cut_there_
     (void)pass(300);
     cr_assert_not_null(journal_corruption(r->j));
     cr_expect_eq(journal_corruption(r->j)->offset, offset);
-    (void)journal_cut(r->j, offset);
+    (void)journal_truncate_discarding(r->j, offset);
     rig_run_all(r);
     cr_expect_eq(journal_state_of(r->j), JOURNAL_OPEN);
     cr_expect_null(journal_corruption(r->j));
     cr_expect_eq(journal_assigned(r->j), offset);
 }
 
-/* The sound bytes of the batch there, as another replica would send them. */
+/* A valid copy of the batch, as another replica would send it. */
 static struct buf *valid_copy(int64_t base, size_t at, struct record_batch_header *header)
 {
     char name[64];
@@ -194,7 +195,7 @@ static struct buf *valid_copy(int64_t base, size_t at, struct record_batch_heade
     return copy;
 }
 
-static void mend(int64_t base, size_t at, size_t broken)
+static void repair(int64_t base, size_t at, size_t broken)
 {
     struct record_batch_header header;
     struct buf *copy = valid_copy(base, at, &header);
@@ -202,27 +203,27 @@ static void mend(int64_t base, size_t at, size_t broken)
     flip(base, broken);
     (void)pass(100000);
     cr_assert_not_null(journal_corruption(r->j));
-    cr_assert(journal_mend(r->j, copy, buf_slice(copy), &header));
+    cr_assert(journal_repair(r->j, copy, buf_slice(copy), &header));
     rig_run_all(r);
     cr_expect_null(journal_corruption(r->j));
     cr_expect_eq(journal_assigned(r->j), end, "nothing is cut");
     (void)pass(100000);
-    cr_expect_null(journal_corruption(r->j), "it is sound");
+    cr_expect_null(journal_corruption(r->j), "it is valid");
     buf_unref(copy);
 }
 
-Test(journal_scrub, a_sound_copy_takes_the_place_of_a_bad_batch_and_all_else_stays)
+Test(journal_scrub, a_valid_copy_replaces_a_corrupt_batch_and_all_else_stays)
 {
     fill();
     int64_t base = second_segment(), offset = 0;
     size_t at = fourth_batch(base, &offset);
-    mend(base, at, at + 80); /* In its records, ... */
-    mend(base, at, at + 9);  /* ... its length, ... */
-    mend(base, at, at + 7);  /* ... its offset, which no checksum covers. */
-    mend(base, 0, 80);
+    repair(base, at, at + 80); /* In its records, ... */
+    repair(base, at, at + 9);  /* ... its length, ... */
+    repair(base, at, at + 7);  /* ... its offset, which no checksum covers. */
+    repair(base, 0, 80);
 }
 
-Test(journal_scrub, a_leader_epoch_that_is_not_that_of_its_place_is_mended_too)
+Test(journal_scrub, a_wrong_leader_epoch_is_repaired_too)
 {
     fill();
     int64_t base = second_segment(), offset = 0;
@@ -235,24 +236,24 @@ Test(journal_scrub, a_leader_epoch_that_is_not_that_of_its_place_is_mended_too)
             (void)pass(piece);
             cr_assert_not_null(journal_corruption(r->j), "in pieces of %zu", piece);
             cr_expect_eq(journal_corruption(r->j)->offset, offset);
-            cr_assert(journal_mend(r->j, copy, buf_slice(copy), &header));
+            cr_assert(journal_repair(r->j, copy, buf_slice(copy), &header));
             rig_run_all(r);
             cr_expect_null(journal_corruption(r->j));
         }
     }
-    /* That of another replica may be as bad: no checksum covers it. */
+    /* The copy's epoch may be corrupt, too: no checksum covers it. */
     flip_mask(base, at + 15, 4);
     (void)pass(100000);
     kafka_batch_set_leader_epoch(copy->data, 5);
     header.partition_leader_epoch = 5;
-    cr_assert(journal_mend(r->j, copy, buf_slice(copy), &header));
+    cr_assert(journal_repair(r->j, copy, buf_slice(copy), &header));
     rig_run_all(r);
     (void)pass(100000);
-    cr_expect_null(journal_corruption(r->j), "it is sound");
+    cr_expect_null(journal_corruption(r->j), "it is valid");
     buf_unref(copy);
 }
 
-/* The fourth batch of the second segment has rotted, and is known to have; its sound bytes. */
+/* Corrupts the fourth batch of the second segment and detects it. Returns a valid copy. */
 static struct buf *corrupt_fourth(int64_t *base, struct record_batch_header *header)
 {
     int64_t offset = 0;
@@ -267,14 +268,14 @@ static struct buf *corrupt_fourth(int64_t *base, struct record_batch_header *hea
     return copy;
 }
 
-/* It may have lost what others wrote to that file, and is told only once. */
+/* A failed sync may lose other writes to the file, and is reported only once. */
 Test(journal_scrub, a_copy_that_cannot_be_synced_ends_the_journal)
 {
     int64_t base;
     struct record_batch_header header;
     struct buf *copy = corrupt_fourth(&base, &header);
     r->disk.sync_rc = -ERR_IO;
-    cr_assert(journal_mend(r->j, copy, buf_slice(copy), &header));
+    cr_assert(journal_repair(r->j, copy, buf_slice(copy), &header));
     rig_run_all(r);
     cr_expect_eq(journal_state_of(r->j), JOURNAL_FAILED);
     buf_unref(copy);
@@ -285,28 +286,28 @@ Test(journal_scrub, a_copy_that_is_not_as_long_as_what_lies_there_does_not_fit)
     int64_t base;
     struct record_batch_header header;
     struct buf *copy = corrupt_fourth(&base, &header);
-    cr_assert(journal_mend(r->j, copy, slice_of(copy->data, copy->size - 1), &header));
+    cr_assert(journal_repair(r->j, copy, slice_of(copy->data, copy->size - 1), &header));
     rig_run_all(r);
     cr_assert_not_null(journal_corruption(r->j));
-    cr_expect(journal_corruption(r->j)->is_misfit);
-    cr_expect_not(journal_mend(r->j, copy, buf_slice(copy), &header));
+    cr_expect(journal_corruption(r->j)->is_unrepairable);
+    cr_expect_not(journal_repair(r->j, copy, buf_slice(copy), &header));
     buf_unref(copy);
 }
 
-Test(journal_scrub, one_that_is_bad_before_it_is_named_first)
+Test(journal_scrub, one_that_is_corrupt_before_it_is_reported_first)
 {
     int64_t base;
     struct record_batch_header header;
     struct buf *copy = corrupt_fourth(&base, &header);
     flip(base, 80);
-    cr_assert(journal_mend(r->j, copy, buf_slice(copy), &header));
+    cr_assert(journal_repair(r->j, copy, buf_slice(copy), &header));
     rig_run_all(r);
     cr_assert_not_null(journal_corruption(r->j));
     cr_expect_eq(journal_corruption(r->j)->offset, base);
     buf_unref(copy);
 }
 
-Test(journal_scrub, where_an_offset_is_bad_it_is_that_batch_that_is_named)
+Test(journal_scrub, where_an_offset_is_corrupt_it_is_that_batch_that_is_reported)
 {
     fill();
     int64_t base = second_segment(), offset = 0;
@@ -334,7 +335,7 @@ Test(journal_scrub, the_last_offset_of_a_segment_is_compared_with_where_the_next
     cr_expect_eq(journal_corruption(r->j)->offset, base + (int64_t)(3 * (size / one - 1)));
 }
 
-/* Hardly any file is open, as after a restart; that of this segment is gone. */
+/* Few files are open, as after a restart. This segment's file is missing. */
 static void lose(int64_t base)
 {
     char name[64];
@@ -352,30 +353,30 @@ static void fill_with_few_files(void)
     descriptors_turn(&few);
 }
 
-static void is_known_to_be_gone(int64_t base)
+static void is_reported_missing(int64_t base)
 {
-    cr_assert_eq(journal_state_of(r->j), JOURNAL_OPEN, "%s", journal_why(r->j));
+    cr_assert_eq(journal_state_of(r->j), JOURNAL_OPEN, "%s", journal_error(r->j));
     cr_assert_not_null(journal_corruption(r->j));
     cr_expect_eq(journal_corruption(r->j)->offset, base);
-    cr_expect_not_null(strstr(journal_corruption(r->j)->why, "gone"), "%s",
+    cr_expect_not_null(strstr(journal_corruption(r->j)->why, "missing"), "%s",
                        journal_corruption(r->j)->why);
-    (void)journal_cut(r->j, base);
+    (void)journal_truncate_discarding(r->j, base);
     rig_run_all(r);
-    cr_expect_eq(journal_state_of(r->j), JOURNAL_OPEN, "%s", journal_why(r->j));
+    cr_expect_eq(journal_state_of(r->j), JOURNAL_OPEN, "%s", journal_error(r->j));
     cr_expect_eq(journal_assigned(r->j), base);
     cr_expect_null(journal_corruption(r->j));
 }
 
-Test(journal_scrub, a_segment_whose_file_is_gone_is_named)
+Test(journal_scrub, a_segment_whose_file_is_missing_is_reported)
 {
     fill_with_few_files();
     int64_t base = second_segment();
     lose(base);
     (void)pass(100000);
-    is_known_to_be_gone(base);
+    is_reported_missing(base);
 }
 
-Test(journal_scrub, a_reader_of_a_segment_whose_file_is_gone_is_refused_and_others_are_not)
+Test(journal_scrub, a_reader_of_a_segment_whose_file_is_missing_is_refused_and_others_are_not)
 {
     fill_with_few_files();
     int64_t base = second_segment();
@@ -383,15 +384,15 @@ Test(journal_scrub, a_reader_of_a_segment_whose_file_is_gone_is_refused_and_othe
     struct journal_range range;
     uint8_t *bytes = NULL;
     cr_expect_eq(rig_read(r, base + 3, 300, 1000, true, &range, &bytes), JOURNAL_READ_FAILED);
-    cr_expect(rig_news(r) & JOURNAL_NEWS_CORRUPT);
+    cr_expect(rig_events(r) & JOURNAL_EVENT_CORRUPT);
     cr_expect_eq(rig_read(r, 0, 300, 1000, true, &range, &bytes), JOURNAL_READ_OK);
     free(bytes);
     cr_expect_eq(rig_read(r, 2 * base, 300, 1000, true, &range, &bytes), JOURNAL_READ_OK);
     free(bytes);
-    is_known_to_be_gone(base);
+    is_reported_missing(base);
 }
 
-Test(journal_scrub, readers_of_two_segments_whose_files_are_gone_are_refused)
+Test(journal_scrub, readers_of_two_segments_whose_files_are_missing_are_refused)
 {
     fill_with_few_files();
     int64_t base = second_segment();
@@ -402,10 +403,10 @@ Test(journal_scrub, readers_of_two_segments_whose_files_are_gone_are_refused)
     cr_expect_eq(rig_read(r, base, 300, 1000, true, &range, &bytes), JOURNAL_READ_FAILED);
     cr_expect_eq(rig_read(r, 2 * base, 300, 1000, true, &range, &bytes), JOURNAL_READ_FAILED);
     cr_expect_eq(rig_read(r, base, 300, 1000, true, &range, &bytes), JOURNAL_READ_FAILED);
-    is_known_to_be_gone(base);
+    is_reported_missing(base);
 }
 
-Test(journal_scrub, a_write_finds_that_the_file_of_the_active_segment_is_gone)
+Test(journal_scrub, a_write_finds_that_the_file_of_the_active_segment_is_missing)
 {
     fill_with_few_files();
     rig_fill(r, 1, 1, 10);
@@ -416,16 +417,16 @@ Test(journal_scrub, a_write_finds_that_the_file_of_the_active_segment_is_gone)
     int64_t base = journal_active_base(r->j);
     lose(base);
     rig_fill(r, 1, 1, 10);
-    cr_expect(rig_news(r) & JOURNAL_NEWS_CORRUPT);
+    cr_expect(rig_events(r) & JOURNAL_EVENT_CORRUPT);
     cr_expect_eq(journal_written(r->j), 306);
     cr_expect_eq(journal_active_base(r->j), base);
     struct journal_range range;
     uint8_t *bytes = NULL;
     cr_expect_eq(rig_read(r, base, 306, 1000, true, &range, &bytes), JOURNAL_READ_FAILED);
-    is_known_to_be_gone(base);
+    is_reported_missing(base);
 }
 
-Test(journal_scrub, a_search_by_time_finds_that_a_file_is_gone)
+Test(journal_scrub, a_search_by_time_finds_that_a_file_is_missing)
 {
     fill_with_few_files();
     int64_t base = second_segment();
@@ -435,10 +436,10 @@ Test(journal_scrub, a_search_by_time_finds_that_a_file_is_gone)
     struct journal_found found;
     cr_assert(journal_found_time(r->j, &found));
     cr_expect_lt(found.rc, 0);
-    is_known_to_be_gone(base);
+    is_reported_missing(base);
 }
 
-Test(journal_scrub, it_is_forgotten_when_the_log_begins_further_on)
+Test(journal_scrub, corruption_is_cleared_when_the_log_begins_further_on)
 {
     fill();
     int64_t base = second_segment();
@@ -460,15 +461,14 @@ Test(journal_scrub, it_is_forgotten_when_the_log_begins_further_on)
 static const struct journal_cleaning how = {
     .wall_ms = 5000, .max_lag_ms = INT64_MAX, .limit = INT64_MAX, .map_bytes = 1 << 20};
 
-/* A pass of compaction finds what is bad at `offset`, and another one follows when it is cut away.
- */
+/* Compaction finds the corruption at `offset`, and resumes after a truncation. */
 static void compaction_finds(int64_t offset)
 {
     int64_t cleaned = journal_cleaned(r->j);
-    (void)rig_news(r);
+    (void)rig_events(r);
     cr_assert(journal_clean(r->j, &how));
     rig_run_all(r);
-    cr_expect(rig_news(r) & JOURNAL_NEWS_CORRUPT);
+    cr_expect(rig_events(r) & JOURNAL_EVENT_CORRUPT);
     cr_assert_not_null(journal_corruption(r->j));
     cr_expect_eq(journal_corruption(r->j)->offset, offset, "%s", journal_corruption(r->j)->why);
     cr_expect_not_null(strstr(journal_corruption(r->j)->why, ".log"), "%s",
@@ -477,9 +477,9 @@ static void compaction_finds(int64_t offset)
     cr_expect_eq(journal_cleaned(r->j), cleaned);
     cr_expect_not(journal_clean(r->j, &how), "it would end there again");
 
-    (void)journal_cut(r->j, offset);
+    (void)journal_truncate_discarding(r->j, offset);
     rig_run_all(r);
-    cr_assert_eq(journal_state_of(r->j), JOURNAL_OPEN, "%s", journal_why(r->j));
+    cr_assert_eq(journal_state_of(r->j), JOURNAL_OPEN, "%s", journal_error(r->j));
     rig_fill(r, 100, 1, 10);
     journal_sync(r->j);
     rig_run_all(r);
@@ -489,7 +489,7 @@ static void compaction_finds(int64_t offset)
     cr_expect_gt(journal_cleaned(r->j), offset);
 }
 
-Test(journal_scrub, compaction_names_a_flipped_bit_and_goes_on_when_it_is_cut_away)
+Test(journal_scrub, compaction_reports_a_flipped_bit_and_continues_when_it_is_truncated)
 {
     fill();
     int64_t base = second_segment();
@@ -497,7 +497,7 @@ Test(journal_scrub, compaction_names_a_flipped_bit_and_goes_on_when_it_is_cut_aw
     compaction_finds(base);
 }
 
-Test(journal_scrub, compaction_names_a_bad_length)
+Test(journal_scrub, compaction_reports_a_corrupt_length)
 {
     fill();
     int64_t base = second_segment(), offset = 0;
@@ -506,7 +506,7 @@ Test(journal_scrub, compaction_names_a_bad_length)
     cr_expect_geq(journal_cleaned(r->j), offset);
 }
 
-Test(journal_scrub, compaction_names_a_bad_offset)
+Test(journal_scrub, compaction_reports_a_corrupt_offset)
 {
     fill();
     int64_t base = second_segment(), offset = 0;
@@ -515,7 +515,7 @@ Test(journal_scrub, compaction_names_a_bad_offset)
     compaction_finds(offset);
 }
 
-Test(journal_scrub, compaction_names_an_offset_that_belongs_to_the_next_segment)
+Test(journal_scrub, compaction_reports_an_offset_that_belongs_to_the_next_segment)
 {
     fill();
     int64_t base = second_segment(), offset = 0;
@@ -527,7 +527,7 @@ Test(journal_scrub, compaction_names_an_offset_that_belongs_to_the_next_segment)
     compaction_finds(base + (int64_t)(3 * (size / one - 1)));
 }
 
-Test(journal_scrub, compaction_goes_on_when_the_log_begins_behind_what_is_bad)
+Test(journal_scrub, compaction_continues_when_the_log_begins_behind_what_is_corrupt)
 {
     fill();
     int64_t base = second_segment();
@@ -536,7 +536,7 @@ Test(journal_scrub, compaction_goes_on_when_the_log_begins_behind_what_is_bad)
     rig_run_all(r);
     cr_assert_not_null(journal_corruption(r->j));
     journal_set_start(r->j, 200);
-    journal_forget_below(r->j, 200);
+    journal_remove_below(r->j, 200);
     rig_run_all(r);
     cr_assert(journal_clean(r->j, &how));
     rig_run_all(r);
@@ -544,7 +544,7 @@ Test(journal_scrub, compaction_goes_on_when_the_log_begins_behind_what_is_bad)
     cr_expect_gt(journal_cleaned(r->j), 200);
 }
 
-Test(journal_scrub, compaction_names_a_segment_whose_file_is_gone)
+Test(journal_scrub, compaction_reports_a_segment_whose_file_is_missing)
 {
     fill_with_few_files();
     int64_t base = second_segment();

@@ -6,7 +6,7 @@
 
 #include "tests/unit/journal_rig.h"
 
-/* What the batches up to `end` come to; `seen` counts those of this life only. */
+/* The sum of the batches up to `end`; `seen` counts those since the last start. */
 struct tally {
     int64_t end;
     uint64_t sum;
@@ -87,20 +87,20 @@ static void fill(uint32_t batches, int32_t epoch)
     rig_run_all(r);
 }
 
-/* What the digest says of the observer is not what is tested here. */
+/* These tests do not use the observer's state in the digest. */
 static void kill_without_digest(void)
 {
     rig_kill(r);
-    rig_forget_digest(r);
+    rig_remove_digest(r);
 }
 
-/* Opens again; how many batches were looked at. */
+/* Opens again and returns the number of observed batches. */
 static uint32_t seen_by_opening(void)
 {
     tally.seen = 0;
     tally.sum = 1;
     rig_open(r);
-    cr_assert_eq(journal_state_of(r->j), JOURNAL_OPEN, "%s", journal_why(r->j));
+    cr_assert_eq(journal_state_of(r->j), JOURNAL_OPEN, "%s", journal_error(r->j));
     int64_t end = journal_written(r->j);
     cr_assert_eq(tally.end, end);
     cr_assert_eq(tally.sum, end == 0 ? 0 : expected[end / 3]);
@@ -140,7 +140,7 @@ Test(journal_snapshots, after_a_kill_only_the_last_segment_is)
     cr_assert_lt(newest, 300);
 }
 
-/* A partition that stops at that moment does not come to making its producers again. */
+/* A partition that stops at that moment does not rebuild its producer state. */
 Test(journal_snapshots, what_a_full_disk_has_not_taken_is_in_none)
 {
     fill(20, 1);
@@ -150,11 +150,11 @@ Test(journal_snapshots, what_a_full_disk_has_not_taken_is_in_none)
     cr_assert_eq(journal_assigned(r->j), 60);
     cr_assert_eq(tally.end, 69);
     rig_stop(r);
-    rig_forget_digest(r);
+    rig_remove_digest(r);
     (void)seen_by_opening();
 }
 
-Test(journal_snapshots, what_the_digest_says_is_not_observed_again)
+Test(journal_snapshots, what_the_digest_reports_is_not_observed_again)
 {
     for (int i = 0; i < 30; i++) {
         fill(11, 1);
@@ -166,7 +166,7 @@ Test(journal_snapshots, what_the_digest_says_is_not_observed_again)
     }
 }
 
-Test(journal_snapshots, one_that_is_not_sound_gives_way_to_an_older_one)
+Test(journal_snapshots, one_that_is_not_valid_gives_way_to_an_older_one)
 {
     fill(100, 1);
     kill_without_digest();
@@ -174,7 +174,7 @@ Test(journal_snapshots, one_that_is_not_sound_gives_way_to_an_older_one)
     uint32_t count = count_snapshots(&newest);
     char name[64];
     snprintf(name, sizeof name, "%020ld.snapshot", (long)newest);
-    rig_cut(r, name, 11);
+    rig_truncate(r, name, 11);
     cr_assert_gt(seen_by_opening(), (300 - newest) / 3);
     cr_assert_not(rig_exists(r, name));
     kill_without_digest();
@@ -219,13 +219,13 @@ Test(journal_snapshots, what_is_written_after_a_truncation_is_never_taken_for_wh
     (void)seen_by_opening();
 }
 
-Test(journal_snapshots, they_go_with_their_segments)
+Test(journal_snapshots, snapshots_are_removed_with_their_segments)
 {
     fill(100, 1);
     int64_t newest = 0;
     uint32_t before = count_snapshots(&newest);
     journal_set_start(r->j, 200);
-    journal_forget_below(r->j, 200);
+    journal_remove_below(r->j, 200);
     rig_run_all(r);
     uint32_t after = count_snapshots(&newest);
     cr_assert_lt(after, before);
@@ -240,7 +240,7 @@ Test(journal_snapshots, they_go_with_their_segments)
     cr_assert_eq(tally.end, 0);
 }
 
-Test(journal_snapshots, those_of_a_stop_do_not_pile_up)
+Test(journal_snapshots, snapshots_of_a_stop_do_not_pile_up)
 {
     r->options.segment_bytes = 1 << 20;
     rig_stop(r);
@@ -263,9 +263,9 @@ Test(journal_snapshots, a_full_disk_leaves_none_of_a_segment_that_never_was)
     r->disk.write_rc = -ERR_FULL;
     fill(60, 1);
     r->disk.write_rc = 0;
-    cr_assert_neq(rig_news(r) & JOURNAL_NEWS_FULL, 0);
+    cr_assert_neq(rig_events(r) & JOURNAL_EVENT_FULL, 0);
     cr_assert_eq(count_snapshots(&newest), before);
-    /* The owner asks for the observer to be put right. */
+    /* The owner requests that the observer be restored. */
     cr_assert_eq(journal_truncate(r->j, journal_assigned(r->j)), 90);
     rig_run_all(r);
     cr_assert_eq(tally.end, 90);
@@ -275,12 +275,12 @@ Test(journal_snapshots, a_full_disk_leaves_none_of_a_segment_that_never_was)
     (void)seen_by_opening();
 }
 
-Test(journal_snapshots, after_a_power_cut_those_past_the_end_are_not_believed)
+Test(journal_snapshots, after_a_power_failure_snapshots_past_the_end_are_not_trusted)
 {
     fill(100, 1);
     rig_stop(r);
-    r->options.is_whole = false;
-    /* Bit rot in the first segment: nothing after it counts. */
+    r->options.is_complete = false;
+    /* The first segment is corrupt: nothing after it counts. */
     size_t size = 0;
     uint8_t *bytes = rig_load(r, "00000000000000000000.log", &size);
     bytes[size / 2] ^= 1;

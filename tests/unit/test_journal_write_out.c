@@ -1,4 +1,4 @@
-/* What is written is written out early, and what nobody reads leaves the page cache then. */
+/* Early write-back, and eviction of unread data from the page cache. */
 #include <criterion/criterion.h>
 
 #include "tests/unit/journal_rig.h"
@@ -27,10 +27,10 @@ Test(journal_write_out, all_but_the_end_is_written_out_and_then_dropped)
     cr_expect_gt(r->disk.out_bytes, size - 3 * PAGE);
     cr_expect_leq(r->disk.out_bytes, size);
     cr_expect_gt(r->disk.uncached_bytes, size - 6 * PAGE);
-    cr_expect_eq(rig_news(r) & JOURNAL_NEWS_FAILED, 0);
+    cr_expect_eq(rig_events(r) & JOURNAL_EVENT_FAILED, 0);
 }
 
-Test(journal_write_out, what_is_to_be_kept_is)
+Test(journal_write_out, keep_cached_evicts_nothing)
 {
     rig_open(r);
     follow(10, 64 * 1024);
@@ -42,7 +42,7 @@ Test(journal_write_out, what_is_to_be_kept_is)
     cr_expect_gt(r->disk.uncached_bytes, size - 64 * 1024 - 3 * PAGE);
 }
 
-Test(journal_write_out, it_goes_on_from_segment_to_segment)
+Test(journal_write_out, the_file_is_removed_on_from_segment_to_segment)
 {
     r->options.segment_bytes = 16 * 1024;
     rig_open(r);
@@ -90,17 +90,16 @@ Test(journal_write_out, a_truncation_puts_it_back)
     cr_expect_leq(r->disk.out_bytes - before, more + PAGE);
 }
 
-/* The kernel has dropped the pages that it could not write: as after a failed sync, nobody can say
- * what there is. */
+/* The kernel has dropped the pages that it could not write: the content on disk is unknown. */
 Test(journal_write_out, a_failed_write_out_fails_the_journal)
 {
     rig_open(r);
     follow(10, 0);
     r->disk.write_out_rc = -ERR_IO;
     for (int i = 0; i < 3 && journal_state_of(r->j) == JOURNAL_OPEN; i++) follow(1, 0);
-    cr_expect_neq(rig_news(r) & JOURNAL_NEWS_FAILED, 0);
+    cr_expect_neq(rig_events(r) & JOURNAL_EVENT_FAILED, 0);
     cr_expect_eq(journal_state_of(r->j), JOURNAL_FAILED);
-    cr_expect_neq(journal_why(r->j)[0], 0);
+    cr_expect_neq(journal_error(r->j)[0], 0);
 }
 
 /* Bytes are counted, not time: this is what keeps the queue of the disk short. */
@@ -125,7 +124,7 @@ Test(journal_write_out, little_is_dirty_at_any_time)
     cr_expect_eq(dirty.bytes, 0);
 }
 
-/* The background does not keep up (here it does nothing): who writes waits for the disk itself. */
+/* Write-back falls behind (here it does not run), so the write itself waits for the disk. */
 Test(journal_write_out, past_the_bound_a_write_waits_for_the_disk)
 {
     struct dirty_budget dirty = {.max_bytes = 256 * 1024};
@@ -154,7 +153,7 @@ Test(journal_write_out, a_small_write_never_waits_for_the_disk)
     cr_expect_eq(r->disk.out_bytes, 0);
 }
 
-/* Others have used the budget up; a log with little of it goes on in memory. */
+/* Other logs have exhausted the budget; a log with few dirty bytes does not wait. */
 Test(journal_write_out, a_small_log_never_waits_for_the_disk)
 {
     struct dirty_budget dirty = {.bytes = 1024 * 1024, .max_bytes = 256 * 1024};

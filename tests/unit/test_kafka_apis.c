@@ -1,4 +1,4 @@
-/* Every API at every version: what is written is read back, and nothing less than all of it. */
+/* Every API in every version survives a round trip; a truncated message is refused. */
 #include <criterion/criterion.h>
 #include <stdlib.h>
 #include <string.h>
@@ -104,7 +104,7 @@ static void round_trip_of_defaults(struct bench *b, const struct kafka_api *api,
     cr_assert_null(which, "%s %d: %s differs", api->name, version.number, which);
 }
 
-Test(kafka_apis, declared_values_fit_every_version)
+Test(kafka_apis, default_values_fit_every_version)
 {
     for_each_message(round_trip_of_defaults);
 }

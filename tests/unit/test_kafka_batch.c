@@ -1,4 +1,4 @@
-/* Record batches: what Kafka writes is read, what it would refuse is refused by its name. */
+/* Record batches: Kafka's are accepted; invalid ones are refused with the right fault. */
 #include <criterion/criterion.h>
 #include <stdlib.h>
 #include <string.h>
@@ -40,7 +40,7 @@ static bool is_text(struct slice s, const char *text)
     return slice_equal(s, slice_of_text(text));
 }
 
-/* Put right what a test has bent, so that only the bent thing is wrong. */
+/* Repairs a modified batch, so that it has only the intended error. */
 static void renew_crc(size_t size)
 {
     uint32_t crc = htobe32(crc32c(bytes + 21, size - 21));
@@ -126,7 +126,7 @@ Test(kafka_batch, the_builder_writes_what_kafka_writes)
     writer_close(&out);
 }
 
-Test(kafka_batch, a_compressed_batch_is_checked_from_outside)
+Test(kafka_batch, a_compressed_batch_is_checked_by_its_header)
 {
     struct batch_facts facts;
     cr_assert_eq(kafka_batch_check(batch_of(GZIP_RECORD), &facts), BATCH_OK);
@@ -152,14 +152,14 @@ Test(kafka_batch, any_flipped_bit_under_the_checksum_is_found)
         bytes[bit / 8] = (uint8_t)(bytes[bit / 8] ^ 1u << bit % 8);
         struct batch_facts facts;
         enum batch_fault fault = kafka_batch_check(batch, &facts);
-        /* The signs of the counts are looked at before the checksum is. */
+        /* Negative counts are detected before the checksum is verified. */
         cr_assert(fault == BATCH_BAD_CRC || fault == BATCH_BAD_COUNT, "bit %zu", bit);
         cr_assert_neq(kafka_batch_check_crc(batch), BATCH_OK);
     }
     cr_assert_eq(batch_fault_error(BATCH_BAD_CRC), KAFKA_CORRUPT_MESSAGE);
 }
 
-Test(kafka_batch, a_batch_that_is_cut_is_refused)
+Test(kafka_batch, a_truncated_batch_is_refused)
 {
     uint8_t whole[98];
     memcpy(whole, batch_of(THREE_RECORDS).data, sizeof whole);
@@ -180,7 +180,7 @@ struct bend {
     enum batch_fault expected;
 };
 
-Test(kafka_batch, each_lie_has_its_name)
+Test(kafka_batch, each_invalid_field_has_its_fault)
 {
     static const struct bend bends[] = {
         {"count and delta say one more", 23, "00000003", BATCH_BAD_COUNT},
@@ -221,7 +221,7 @@ static enum batch_fault check_with_count(uint8_t count)
     return kafka_batch_check(batch, &facts);
 }
 
-Test(kafka_batch, a_record_count_that_lies_is_found_by_walking)
+Test(kafka_batch, a_wrong_record_count_is_detected)
 {
     cr_assert_eq(check_with_count(3), BATCH_OK);
     cr_assert_eq(check_with_count(4), BATCH_BAD_COUNT);
@@ -241,7 +241,7 @@ Test(kafka_batch, offset_and_epoch_are_patched_outside_the_checksum)
     cr_assert_eq(facts.header.partition_leader_epoch, 99);
 }
 
-Test(kafka_batch, the_time_of_arrival_counts_for_every_record)
+Test(kafka_batch, log_append_time_applies_to_every_record)
 {
     struct slice batch = batch_of(THREE_RECORDS);
     kafka_batch_set_log_append_time(bytes, batch.size, 1800000000000);
@@ -255,7 +255,7 @@ Test(kafka_batch, the_time_of_arrival_counts_for_every_record)
     while (kafka_record_next(&cursor, &r)) cr_assert_eq(r.timestamp_ms, 1800000000000);
 }
 
-Test(kafka_batch, a_control_batch_and_a_transactional_one_are_told_apart)
+Test(kafka_batch, control_and_transactional_batches_are_distinguished)
 {
     struct record_spec record = {.value = slice_of_text("v")};
     struct batch_spec spec = batch_spec_of(&record, 1);
@@ -276,7 +276,7 @@ Test(kafka_batch, a_control_batch_and_a_transactional_one_are_told_apart)
     writer_close(&out);
 }
 
-Test(kafka_batch, batches_are_cut_off_one_by_one)
+Test(kafka_batch, batches_are_iterated_one_by_one)
 {
     struct writer out = writer_with(4096);
     struct record_spec records[2] = {{.value = slice_of_text("a")}, {.value = slice_of_text("b")}};

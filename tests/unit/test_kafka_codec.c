@@ -66,7 +66,7 @@ Test(kafka_codec, a_classic_metadata_request)
     expect_encoded(&schema_metadata_request, CLASSIC(4), &m, "00000001 0002 6162 00");
 }
 
-Test(kafka_codec, a_value_that_the_version_does_not_carry_is_the_declared_one)
+Test(kafka_codec, a_field_outside_the_version_has_its_default_value)
 {
     struct metadata_request m;
     cr_assert_eq(decode(&schema_metadata_request, CLASSIC(1), "00000000", &m), 0);
@@ -410,7 +410,7 @@ Test(kafka_codec, too_many_splices_are_a_limit)
 DECLARE(EVERY_KIND, every_kind);
 DEFINE(EVERY_KIND, every_kind);
 
-Test(kafka_codec, every_kind_has_its_declared_value_and_its_bytes)
+Test(kafka_codec, every_kind_has_its_default_value_and_its_bytes)
 {
     struct every_kind m;
     kafka_defaults(&schema_every_kind, &m);
@@ -441,7 +441,7 @@ Test(kafka_codec, every_kind_has_its_declared_value_and_its_bytes)
     cr_assert_null(kafka_difference(&schema_every_kind, &m, &copy));
 }
 
-Test(kafka_codec, log_dirs_tell_their_disk_to_those_who_can_read_it)
+Test(kafka_codec, log_dirs_report_their_disk_in_versions_that_support_it)
 {
     struct describe_log_dirs_response_partition part = {
         .partition_index = 3, .partition_size = 258, .offset_lag = 5};

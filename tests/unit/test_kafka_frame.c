@@ -1,4 +1,4 @@
-/* Headers: which form a version has, and what is said about one that is not known. */
+/* Headers: the format of each version, and the faults for unknown ones. */
 #include <criterion/criterion.h>
 #include <string.h>
 
@@ -32,7 +32,7 @@ Test(kafka_frame, a_flexible_request_with_tags_in_its_header)
 {
     struct kafka_request_header h;
     struct slice body;
-    /* Two tags that nobody knows; the client's name keeps its classic form. */
+    /* Two unknown tags; the client id keeps its classic encoding. */
     cr_assert_eq(
         open_hex("0003 0009 00000001 ffff 02 00 01 aa 07 02 bbcc 00 01 00 00 00", &h, &body),
         FRAME_OK);

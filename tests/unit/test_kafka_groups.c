@@ -70,7 +70,7 @@ static const struct given given[] = {
     {69, true, 1,
      "0000000002000000026707537461626c65000000030000000308756e69666f726d02026d00000000000302"
      "63032f680202610002010203040506 0708090a0b0c0d0e0f1002610200000001000001000100800000000000"},
-    /* What other clusters may have, and this one has none of. */
+    /* Features that Jackdaw does not have. */
     {48, false, 0, "00000002000475736572000001610002697002ffff01"},
     {48, true, 0, "00000000000000000000000100000001000475736572ffff0000000100016b3ff8000000000000"},
     {48, false, 1, "030575736572000261000369700200000100"},
@@ -313,7 +313,7 @@ Test(kafka_groups, groups_of_the_consumer_protocol_are_stored_as_kafka_stores_th
     cr_assert_eq(r.kind, GROUP_RECORD_CONSUMER_TOPICS);
 }
 
-Test(kafka_groups, a_member_that_speaks_no_classic_protocol_may_say_so)
+Test(kafka_groups, classic_metadata_may_be_an_explicit_null)
 {
     struct group_record r;
     decode_record("0005 0001 67 0001 6d",
@@ -324,7 +324,7 @@ Test(kafka_groups, a_member_that_speaks_no_classic_protocol_may_say_so)
 }
 
 /* Earlier versions left it out. */
-Test(kafka_groups, a_member_that_says_nothing_of_the_classic_protocol_does_not_speak_it)
+Test(kafka_groups, a_member_without_classic_metadata_is_not_classic)
 {
     const char *key = "0005 0001 67 0001 6d";
     struct group_record r;
@@ -343,7 +343,7 @@ Test(kafka_groups, a_record_without_a_value_is_a_tombstone)
     expect_record(&r, OFFSET_KEY, NULL);
 }
 
-Test(kafka_groups, what_is_not_known_is_told_from_what_is_not_sound)
+Test(kafka_groups, unknown_and_malformed_records_are_distinguished)
 {
     struct arena arena = {.base = memory, .size = sizeof memory};
     struct group_record r;

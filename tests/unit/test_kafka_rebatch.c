@@ -1,4 +1,4 @@
-/* Batches of which records were taken out, and the four ways to pack them. */
+/* Batches with removed records, and the four compression codecs. */
 #include <criterion/criterion.h>
 #include <stdlib.h>
 
@@ -108,7 +108,7 @@ Test(kafka_rebatch, nothing_left_is_a_bare_header)
     writer_close(&out);
 }
 
-Test(kafka_rebatch, what_a_stranger_packed_is_refused_not_believed)
+Test(kafka_rebatch, invalid_compressed_data_is_refused)
 {
     uint8_t bytes[300];
     for (int codec = BATCH_CODEC_GZIP; codec <= BATCH_CODEC_ZSTD + 1; codec++) {

@@ -1,8 +1,7 @@
-/* The records of Kafka's metadata log, against bytes that Kafka 4.4's own classes have written; and
- * what they come to. */
+/* Decodes and applies metadata records that Kafka 4.4's classes have written. */
 #include <criterion/criterion.h>
 
-#include "cli/import/fold.h"
+#include "cli/import/kafka_state.h"
 #include "tests/unit/kafka_hex.h"
 
 /* clang-format off */
@@ -30,7 +29,7 @@ static struct kafka_metadata m;
 static int fold(const char *hex)
 {
     uint8_t bytes[1024];
-    return kafka_fold(&m, slice_of(bytes, hex_bytes(hex, bytes)));
+    return kafka_metadata_apply(&m, slice_of(bytes, hex_bytes(hex, bytes)));
 }
 
 static void must(const char *hex)
@@ -172,7 +171,7 @@ Test(kraft_records, a_transaction_counts_at_its_end_or_not_at_all)
     (void)partition();
 }
 
-Test(kraft_records, a_broker_says_how_many_log_dirs_it_has)
+Test(kraft_records, a_broker_reports_its_log_dir_count)
 {
     must(BROKER);
     const struct kafka_broker *b = kafka_broker_find(&m, 7);
@@ -187,7 +186,7 @@ static void is_refused(const char *hex, int rc, const char *why)
     cr_assert_not_null(strstr(m.why, why), "%s", m.why);
 }
 
-Test(kraft_records, what_is_newer_or_nonsense_is_refused_by_name)
+Test(kraft_records, newer_or_invalid_records_are_refused_by_name)
 {
     static const struct {
         const char *hex;
@@ -202,11 +201,11 @@ Test(kraft_records, what_is_newer_or_nonsense_is_refused_by_name)
          "metadata.version is 34"},
         {"01 02 00 07 6f72", -ERR_MALFORMED, "does not parse"},
         {"", -ERR_MALFORMED, "does not parse"},
-        {"01 02 00 03 2e2e" ID "00", -ERR_INVALID, "a topic without a name"},
-        {"01 02 00 04 2f2e61" ID "00", -ERR_INVALID, "a topic without a name"},
-        {PART, -ERR_INVALID, "a topic that is not there"},
-        {CHANGE, -ERR_INVALID, "partition 5 changes that is not there"},
-        {REMOVE, -ERR_INVALID, "a topic is removed that was not there"},
+        {"01 02 00 03 2e2e" ID "00", -ERR_INVALID, "invalid topic name"},
+        {"01 02 00 04 2f2e61" ID "00", -ERR_INVALID, "invalid topic name"},
+        {PART, -ERR_INVALID, "belongs to an unknown topic"},
+        {CHANGE, -ERR_INVALID, "cannot change unknown partition 5"},
+        {REMOVE, -ERR_INVALID, "cannot remove an unknown topic"},
     };
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         is_refused(rows[i].hex, rows[i].rc, rows[i].why);

@@ -1,5 +1,5 @@
-/* Patient watches share wake-ups, and nothing else of them differs: whatever is ready is served,
- * alone or among many, and one that is turned off or closed meanwhile is not called. */
+/* Low-priority watches share wake-ups. Every ready watch is still served, and one that is disabled
+ * or closed meanwhile is not called. */
 #include <criterion/criterion.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -19,7 +19,7 @@ struct peer {
 struct peers {
     struct loop *loop;
     struct peer of[PEERS];
-    bool first_ends_others; /* Whoever is served first turns one off and closes the other. */
+    bool first_ends_others; /* The first callback disables one watch and closes the other. */
 };
 
 static void on_readable(void *arg)
@@ -49,7 +49,7 @@ static void open_all(struct peers *all)
         p->there = pair[1];
         p->watch = watch_open(all->loop, p->here, WATCH_READ, on_readable, p);
         watch_set(p->watch, true);
-        watch_set_patient(p->watch, true);
+        watch_set_low_priority(p->watch, true);
     }
 }
 
@@ -63,7 +63,7 @@ static void close_all(struct peers *all)
     loop_close(all->loop);
 }
 
-static void say(struct peers *all, int first, int last)
+static void make_readable(struct peers *all, int first, int last)
 {
     for (int i = first; i <= last; i++) cr_assert_eq(write(all->of[i].there, "x", 1), 1);
 }
@@ -89,47 +89,47 @@ static void let_pass(struct peers *all, uint64_t ms)
     }
 }
 
-Test(loop, patient_watches_are_served_alone_and_among_many, .timeout = 60)
+Test(loop, low_priority_watches_are_served_alone_and_among_many, .timeout = 60)
 {
     struct peers all;
     open_all(&all);
-    say(&all, 0, 0);
+    make_readable(&all, 0, 0);
     wait_for(&all, 1);
-    say(&all, 0, 2); /* More than one at a time: from now on they are looked at together. */
+    make_readable(&all, 0, 2); /* Several are ready: from now on they are polled together. */
     wait_for(&all, 4);
-    say(&all, 1, 1);
+    make_readable(&all, 1, 1);
     wait_for(&all, 5);
-    let_pass(&all, 300); /* Nobody is busy any more. */
-    say(&all, 2, 2);
+    let_pass(&all, 300); /* All watches are idle again. */
+    make_readable(&all, 2, 2);
     wait_for(&all, 6);
     close_all(&all);
 }
 
-Test(loop, a_patient_watch_becomes_an_ordinary_one_again, .timeout = 60)
+Test(loop, a_low_priority_watch_becomes_an_ordinary_one_again, .timeout = 60)
 {
     struct peers all;
     open_all(&all);
-    say(&all, 0, 2);
+    make_readable(&all, 0, 2);
     wait_for(&all, 3);
     watch_set(all.of[0].watch, false);
-    watch_set_patient(all.of[0].watch, false);
-    say(&all, 0, 1);
+    watch_set_low_priority(all.of[0].watch, false);
+    make_readable(&all, 0, 1);
     wait_for(&all, 4);
     cr_assert_eq(all.of[0].served, 1, "it is off");
     watch_set(all.of[0].watch, true);
-    loop_wait(all.loop, ENV_NEVER); /* It waits for nobody's turn. */
+    loop_wait(all.loop, ENV_NEVER); /* It does not wait for the next poll. */
     cr_assert_eq(all.of[0].served, 2);
     close_all(&all);
 }
 
-Test(loop, one_that_is_ended_while_all_are_looked_at_is_not_called, .timeout = 60)
+Test(loop, one_that_is_ended_while_all_are_polled_is_not_called, .timeout = 60)
 {
     struct peers all;
     open_all(&all);
     all.first_ends_others = true;
-    say(&all, 0, 2);
+    make_readable(&all, 0, 2);
     wait_for(&all, 1);
-    let_pass(&all, 2 * LOOP_PATIENCE_MS);
+    let_pass(&all, 2 * LOOP_BATCH_MS);
     cr_assert_eq(served(&all), 1);
     close_all(&all);
 }

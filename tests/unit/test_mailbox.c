@@ -1,5 +1,5 @@
-/* Messages between actors on threads of their own: none is lost, doubled or overtaken, whatever
- * does not fit into a lane; what is lent comes home. Run under ThreadSanitizer too. */
+/* Messages between threads are not lost, duplicated or reordered, even if a lane is full. Lent
+ * files are returned. Also run under ThreadSanitizer. */
 #include <criterion/criterion.h>
 #include <stdlib.h>
 #include <string.h>
@@ -15,15 +15,15 @@ struct parcel {
     struct post post;
     uint32_t number;
     uint32_t seen_by;
-    struct buf *bytes; /* Its own reference, given up by whoever works on it. */
+    struct buf *bytes; /* A reference, which the receiver releases. */
 };
 
 struct actor {
     struct env *env;
     bool has_begun;
-    uint32_t out;                /* Sent and not home. */
+    uint32_t out;                /* Sent and not returned. */
     uint32_t next_there[ACTORS]; /* The number expected from each. */
-    uint32_t next_back[ACTORS];  /* The same of those that come home. */
+    uint32_t next_back[ACTORS];  /* The same for returned messages. */
     uint32_t finished_others;
     struct post done[ACTORS];
     uint32_t done_out;
@@ -62,7 +62,7 @@ static void on_parcel(struct actor *a, struct parcel *p)
     env_give_back(a->env, &p->post);
 }
 
-/* Stops when everybody has told everybody that all of his are home. */
+/* Stops when every actor has reported that all of its messages have returned. */
 static uint64_t turn(void *actor, const struct env_event *events, uint32_t count)
 {
     struct actor *a = actor;
@@ -167,7 +167,7 @@ static uint64_t borrow(void *actor, const struct env_event *events, uint32_t cou
     return ENV_NEVER;
 }
 
-Test(mailbox, a_lent_file_comes_home_with_its_last_reference)
+Test(mailbox, a_lent_file_is_returned_with_its_last_reference)
 {
     struct world *w = world_open(&(struct world_options){.actor_count = 2});
     struct lender lender = {.env = world_env(w, 0)};

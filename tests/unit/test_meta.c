@@ -16,7 +16,8 @@ static struct slice text(const char *s)
 static void apply(struct meta_image *image, struct meta_record *records, uint32_t count)
 {
     struct meta_batch batch = {.level = META_LEVEL, .count = count, .records = records};
-    meta_apply(image, image->index + 1, 1, &batch);
+    const char *why;
+    cr_assert_eq(meta_apply(image, image->index + 1, 1, &batch, &why), 0, "%s", why);
     meta_image_check(image);
 }
 
@@ -111,7 +112,7 @@ static void allows(const struct meta_image *image, struct meta_record r)
 
 /* ---- Sets. ---- */
 
-Test(id_set, keeps_its_order_and_has_nobody_twice)
+Test(id_set, keeps_its_order_and_has_no_duplicates)
 {
     struct id_set s = set(3, 1, 2);
     cr_assert_not(id_set_add(&s, 1));
@@ -122,7 +123,7 @@ Test(id_set, keeps_its_order_and_has_nobody_twice)
     cr_assert_eq(s.ids[1], 2);
 }
 
-Test(id_set, takes_no_more_than_there_is_room_for)
+Test(id_set, does_not_exceed_its_capacity)
 {
     struct id_set s = {0};
     for (int32_t i = 0; i < META_REPLICAS_MAX; i++) cr_assert(id_set_add(&s, i));
@@ -195,7 +196,7 @@ Test(meta, broker_begins_fenced_in_every_incarnation)
     meta_image_close(&image);
 }
 
-Test(meta, counts_the_places_of_each_broker)
+Test(meta, counts_the_isrs_and_leaderships_of_each_broker)
 {
     struct meta_image image = cluster();
     cr_assert_eq(meta_broker_find(&image, 1)->leader_count, 1);
@@ -271,20 +272,20 @@ Test(meta, one_batch_takes_in_a_new_incarnation)
     meta_image_close(&image);
 }
 
-Test(meta, try_answers_instead_of_crashing_and_keeps_the_index)
+Test(meta, invalid_batch_returns_an_error_and_keeps_the_index)
 {
     struct meta_image image = cluster();
     uint64_t before = image.index;
     struct meta_record records[] = {config(2, "t", "k", "1"), state(&image, 1, true)};
     struct meta_batch batch = {.level = META_LEVEL, .count = 2, .records = records};
     const char *why;
-    cr_assert_eq(meta_try(&image, before + 1, 1, &batch, &why), -ERR_INVALID);
+    cr_assert_eq(meta_apply(&image, before + 1, 1, &batch, &why), -ERR_INVALID);
     cr_assert_str_eq(why, "broker 1 is in the isr of 1 partitions and leads 1 of them");
     cr_assert_eq(image.index, before);
     meta_image_close(&image);
 }
 
-/* ---- What is refused, and in which words. ---- */
+/* ---- Invalid records and their messages. ---- */
 
 Test(meta, refuses_a_fence_and_an_incarnation_of_a_broker_in_an_isr)
 {
@@ -339,7 +340,7 @@ Test(meta, refuses_a_broker_that_nobody_can_reach)
 
     r = broker(&image, 1);
     r.broker.replication_listener = text("X");
-    refuses(&image, r, "broker 1 has no listener X, by which it is to be replicated");
+    refuses(&image, r, "broker 1 does not have its inter-broker listener X");
 
     r = broker(&image, 1);
     r.broker.listeners[0].port = 0;
@@ -352,14 +353,14 @@ Test(meta, refuses_a_topic_that_exists_and_names_that_are_not_legal)
     refuses(&image, topic("t"), "topic t exists already");
     refuses(&image, topic("u"), "topic t has the id 01000000000000000000000000000000 already");
     refuses(&image, topic(""), "topic name is empty");
-    refuses(&image, topic(".."), "topic name .. means a directory");
+    refuses(&image, topic(".."), "topic name .. is a reserved directory name");
     refuses(&image, topic("a/b"),
             "topic name a/b has characters other than letters, digits, '.', '_' and '-'");
 
     char name[META_NAME_MAX + 2];
     memset(name, 'x', sizeof name);
     name[META_NAME_MAX + 1] = 0;
-    refuses(&image, topic(name), "topic name has 250 bytes, and 249 is the most");
+    refuses(&image, topic(name), "topic name has 250 bytes; the maximum is 249");
 
     struct meta_record r = topic("u");
     r.topic.id = (struct uuid){.bytes = {2}};
@@ -381,16 +382,16 @@ Test(meta, refuses_partitions_that_break_an_invariant)
     for (int i = 0; i < 16; i++) bad[i].record = partition(0, set(1, 2, 3), 1, 1);
 
     bad[0].record.partition.partition = 2;
-    bad[0].why = "partition t-2 does not come next: there are 1";
+    bad[0].why = "partition t-2 is out of sequence: the topic has 1 partitions";
     bad[1].record.partition.partition_epoch = 2;
     bad[1].why = "partition t-0: partition epoch 2 does not follow 0";
     bad[2].record.partition.leader = 2;
     bad[2].record.partition.leader_epoch = 0;
-    bad[2].why = "partition t-0: leader changes from 1 to 2, but leader epoch 0 stays";
+    bad[2].why = "partition t-0: leader changes from 1 to 2, but leader epoch 0 is unchanged";
     bad[3].record.partition.isr = set(-1, 2, 3);
     bad[3].why = "leader 1 is not in the isr";
     bad[4].record.partition.isr = set(1, 4, -1);
-    bad[4].why = "isr is not within the replicas";
+    bad[4].why = "isr is not a subset of the replicas";
     bad[5].record.partition.elr = set(3, -1, -1);
     bad[5].why = "broker 3 is in isr and elr";
     bad[6].record.partition.replicas = set(-1, -1, -1);
@@ -403,14 +404,14 @@ Test(meta, refuses_partitions_that_break_an_invariant)
     bad[8].record.partition.replicas = (struct id_set){4, {1, 2, 3, 9}};
     bad[8].why = "partition t-0: broker 9 in the replicas is not registered";
     bad[9].record.partition.adding = set(4, -1, -1);
-    bad[9].why = "adding is not within the replicas";
+    bad[9].why = "adding is not a subset of the replicas";
     bad[10].record.partition.removing = set(2, -1, -1);
     bad[10].record.partition.adding = set(2, -1, -1);
     bad[10].why = "broker 2 is in adding and removing";
     bad[11].record.partition.replicas = (struct id_set){4, {1, 2, 3, 2}};
     bad[11].why = "replicas has 2 twice";
     bad[12].record.partition.replicas.count = META_REPLICAS_MAX + 1;
-    bad[12].why = "replicas has 13 members, and 12 is the most";
+    bad[12].why = "replicas has 13 members; the maximum is 12";
     bad[13].record.partition.topic_id = (struct uuid){.bytes = {5}};
     bad[13].why = "no topic has the id 05000000000000000000000000000000";
     bad[14].record.partition.partition = -1;
@@ -432,7 +433,7 @@ Test(meta, refuses_a_leader_epoch_that_falls)
     apply_one(&image, r);
     r.partition.partition_epoch = 2;
     r.partition.leader_epoch = 4;
-    refuses(&image, r, "partition t-0: leader epoch falls from 5 to 4");
+    refuses(&image, r, "partition t-0: leader epoch decreases from 5 to 4");
     meta_image_close(&image);
 }
 
@@ -462,7 +463,7 @@ Test(meta, isr_may_be_empty_and_then_nobody_leads)
     meta_image_close(&image);
 }
 
-Test(meta, refuses_a_second_birth_and_an_id_that_is_none)
+Test(meta, refuses_a_second_or_invalid_cluster_id)
 {
     struct meta_image image = {0};
     struct meta_record r = {.kind = META_CLUSTER};
@@ -481,11 +482,11 @@ Test(meta, refuses_to_hand_out_producer_ids_twice)
     struct meta_image image = {0};
     struct meta_record r = {.kind = META_PRODUCER_IDS, .producer_ids.next = 1000};
     apply_one(&image, r);
-    refuses(&image, r, "producer ids below 1000 were handed out already");
+    refuses(&image, r, "producer ids below 1000 are already allocated");
     meta_image_close(&image);
 }
 
-Test(meta, refuses_configuration_of_nothing)
+Test(meta, refuses_configuration_of_an_unknown_resource)
 {
     struct meta_image image = cluster();
     refuses(&image, config(2, "none", "k", "v"), "topic none does not exist");
@@ -500,11 +501,11 @@ Test(meta, refuses_a_voter_set_without_a_voter)
 {
     struct meta_image image = {0};
     struct meta_record r = {.kind = META_VOTERS};
-    refuses(&image, r, "nobody in the voter set may vote");
+    refuses(&image, r, "the voter set has no voting member");
     r.voters.count = 2;
     for (int i = 0; i < 2; i++)
         r.voters.voters[i] = (struct meta_voter){.id = 1, .host = text("h"), .port = 1};
-    refuses(&image, r, "voter 1 is there twice");
+    refuses(&image, r, "voter 1 is listed twice");
     r.voters.voters[1].id = 2;
     r.voters.voters[1].is_learner = true;
     allows(&image, r);

@@ -11,7 +11,7 @@
 
 #define RECORDS_MAX 512
 
-/* One decision in the making. The text that its records point to lives here too. */
+/* A decision under construction, and the texts that its records point to. */
 struct draft {
     struct meta_record records[RECORDS_MAX];
     uint32_t count;
@@ -56,7 +56,7 @@ static struct meta_record *change(struct draft *d, const struct meta_topic *t, u
     return r;
 }
 
-/* Takes a broker out of every ISR, as the death of a broker does. */
+/* Removes a broker from every ISR, as after its failure. */
 static void draft_leave(struct draft *d, const struct meta_image *image, int32_t id)
 {
     for (const struct meta_topic *t = image->topics_by_id; t != NULL; t = t->by_id.next) {
@@ -91,7 +91,7 @@ static void draft_register(struct draft *d, const struct meta_image *image, stru
                                                     .protocol = slice_of_text("PLAINTEXT")};
     r->broker.replication_listener = slice_of_text("INTERNAL");
     r->broker.version = slice_of_text("0.1.0");
-    r->broker.whole_since = (int64_t)prng_range(p, 0, image->index + 1);
+    r->broker.intact_since = (int64_t)prng_range(p, 0, image->index + 1);
 }
 
 static void draft_state(struct draft *d, const struct meta_image *image, struct prng *p)
@@ -200,11 +200,11 @@ static void draft_other(struct draft *d, const struct meta_image *image, struct 
     }
 }
 
-/* For good, at first for a while, for good after that, or undone. */
+/* A final deletion, a soft deletion, its expiry, or a restore. */
 static void draft_deletion(struct draft *d, const struct meta_image *image, struct prng *p)
 {
     const struct meta_topic *t = image->topics_by_name;
-    const struct meta_retired *x = image->retired;
+    const struct meta_deleted *x = image->deleted;
     switch (prng_range(p, 0, 4)) {
     case 0:
         if (t != NULL) add(d, META_TOPIC_DELETED)->topic_deleted.id = t->id;
@@ -218,10 +218,10 @@ static void draft_deletion(struct draft *d, const struct meta_image *image, stru
         break;
     default:
         if (t == NULL) break;
-        struct meta_record *r = add(d, META_TOPIC_RETIRED);
-        r->topic_retired.id = t->id;
-        r->topic_retired.wall_ms = (int64_t)prng_range(p, 1, 1000);
-        r->topic_retired.due_ms = (int64_t)prng_range(p, 1000, 2000);
+        struct meta_record *r = add(d, META_TOPIC_SOFT_DELETED);
+        r->topic_soft_deleted.id = t->id;
+        r->topic_soft_deleted.wall_ms = (int64_t)prng_range(p, 1, 1000);
+        r->topic_soft_deleted.due_ms = (int64_t)prng_range(p, 1000, 2000);
     }
 }
 
@@ -252,7 +252,9 @@ static void apply(struct meta_image *image, struct draft *d)
     struct meta_batch decoded;
     cr_assert_eq(meta_batch_decode(writer_slice(&w), &arena, &decoded), 0);
     writer_close(&w);
-    meta_apply(image, image->index + 1, 1 + image->index / 100, &decoded);
+    const char *why;
+    cr_assert_eq(meta_apply(image, image->index + 1, 1 + image->index / 100, &decoded, &why), 0,
+                 "%s", why);
     free(arena.base);
 }
 
@@ -279,8 +281,7 @@ static void is_same_topic(const struct meta_topic *t, const struct meta_topic *u
     }
 }
 
-/* Field by field, in order: the code under test has one list of all things, and what that list has
- * forgotten only somebody else can see. */
+/* Compares field by field, independently of meta_visit(), to detect a field that it omits. */
 static void is_same_by_field(const struct meta_image *a, const struct meta_image *b)
 {
     cr_assert_eq(a->index, b->index);
@@ -314,9 +315,9 @@ static void is_same_by_field(const struct meta_image *a, const struct meta_image
     cr_assert(c == NULL && d == NULL);
 }
 
-static void is_same_retired(const struct meta_image *a, const struct meta_image *b)
+static void is_same_deleted_topic(const struct meta_image *a, const struct meta_image *b)
 {
-    const struct meta_retired *x = a->retired, *y = b->retired;
+    const struct meta_deleted *x = a->deleted, *y = b->deleted;
     for (; x != NULL && y != NULL; x = x->hh.next, y = y->hh.next) {
         is_same_topic(x->topic, y->topic);
         cr_assert_eq(x->index, y->index);
@@ -335,7 +336,7 @@ static void is_same_retired(const struct meta_image *a, const struct meta_image 
 static void is_same(const struct meta_image *a, const struct meta_image *b)
 {
     is_same_by_field(a, b);
-    is_same_retired(a, b);
+    is_same_deleted_topic(a, b);
     struct writer x = snapshot(a), y = snapshot(b);
     cr_assert(slice_equal(writer_slice(&x), writer_slice(&y)));
     cr_assert_eq(meta_image_hash(a), meta_image_hash(b));
@@ -362,35 +363,35 @@ Test(meta_snapshot, random_decisions_survive_a_snapshot_a_copy_and_the_wire)
     uint32_t partitions_seen = 0, deletes_seen = 0, restores_seen = 0;
     for (uint64_t seed = 1; seed <= 20; seed++) {
         struct prng p = prng_from_seed(seed);
-        struct meta_image image = {0}, twin = {0};
+        struct meta_image image = {0}, second = {0};
         for (int i = 0; i < 300; i++) {
             draft_any(d, &image, &p);
             if (d->count > 0 && d->records[0].kind == META_TOPIC_DELETED) deletes_seen++;
             if (d->count > 0 && d->records[0].kind == META_TOPIC_RESTORED) restores_seen++;
             uint64_t before = meta_image_hash(&image);
             apply(&image, d);
-            apply(&twin, d);
+            apply(&second, d);
             cr_assert_neq(meta_image_hash(&image), before);
             if (i % 10 != 0) continue;
 
             meta_image_check(&image);
-            is_same(&image, &twin);
+            is_same(&image, &second);
             partitions_seen += image.partition_count;
 
-            /* From here on the twin is one that came from a snapshot or from a copy. */
+            /* From here on the second image comes from a snapshot or a copy. */
             struct writer w = snapshot(&image);
-            meta_image_close(&twin);
+            meta_image_close(&second);
             if (i % 20 == 0) {
-                cr_assert_eq(meta_snapshot_read(writer_slice(&w), &twin), 0);
+                cr_assert_eq(meta_snapshot_read(writer_slice(&w), &second), 0);
             } else {
-                meta_image_copy(&twin, &image);
+                meta_image_copy(&second, &image);
             }
             writer_close(&w);
-            meta_image_check(&twin);
-            is_same(&image, &twin);
+            meta_image_check(&second);
+            is_same(&image, &second);
         }
         meta_image_close(&image);
-        meta_image_close(&twin);
+        meta_image_close(&second);
     }
     cr_assert_gt(partitions_seen, 1000);
     cr_assert_gt(deletes_seen, 10);
@@ -411,7 +412,8 @@ static struct meta_image two_topics(const char *first, const char *second, uint8
     records[2].feature.name = slice_of_text("f");
     records[2].feature.level = level;
     struct meta_batch batch = {.level = META_LEVEL, .count = 3, .records = records};
-    meta_apply(&image, 1, 1, &batch);
+    const char *why;
+    cr_assert_eq(meta_apply(&image, 1, 1, &batch, &why), 0, "%s", why);
     return image;
 }
 
@@ -478,7 +480,8 @@ Test(meta_snapshot, of_the_largest_things_reads_back)
         records[2].broker.listeners[i].host = slice_of(host, sizeof host);
     }
     struct meta_batch batch = {.level = META_LEVEL, .count = 3, .records = records};
-    meta_apply(&image, 1, 1, &batch);
+    const char *why;
+    cr_assert_eq(meta_apply(&image, 1, 1, &batch, &why), 0, "%s", why);
     struct writer w = snapshot(&image);
     cr_assert_eq(meta_snapshot_read(writer_slice(&w), &back), 0);
     is_same(&image, &back);
@@ -505,7 +508,7 @@ Test(meta_snapshot, keeps_when_things_changed)
     meta_image_close(&back);
 }
 
-Test(meta_snapshot, any_flipped_bit_or_cut_is_corrupt)
+Test(meta_snapshot, any_flipped_bit_or_truncation_is_corrupt)
 {
     struct meta_image image = random_image(3, 60), back = {0};
     struct writer w = snapshot(&image);
@@ -538,7 +541,7 @@ Test(meta_snapshot, of_a_later_version_is_unsupported)
     meta_image_close(&image);
 }
 
-Test(meta_snapshot, that_lies_under_a_good_checksum_is_refused_or_valid_but_never_crashes)
+Test(meta_snapshot, mutated_under_a_valid_checksum_is_refused_or_valid)
 {
     struct meta_image image = random_image(7, 120);
     struct writer w = snapshot(&image);

@@ -39,13 +39,13 @@ static void cluster_kinds(struct meta_record r[16])
     }
     r[3].broker.replication_listener = text("C");
     r[3].broker.version = text("0.1.0");
-    r[3].broker.whole_since = 1234567890;
+    r[3].broker.intact_since = 1234567890;
     r[4].kind = META_BROKER_STATE;
     r[4].broker_state.id = 5;
     r[4].broker_state.epoch = 9;
     r[4].broker_state.fenced = true;
     r[4].broker_state.stopping = true;
-    r[4].broker_state.whole_since = 8;
+    r[4].broker_state.intact_since = 8;
     r[5].kind = META_BROKER_REMOVED;
     r[5].broker_removed.id = 0;
 }
@@ -85,10 +85,10 @@ static void topic_kinds(struct meta_record r[16])
         r[13].voters.voters[i] = (struct meta_voter){
             .id = i + 1, .disk = id_of(7), .host = text("h"), .port = 9093, .is_learner = i > 2};
     }
-    r[14].kind = META_TOPIC_RETIRED;
-    r[14].topic_retired.id = id_of(4);
-    r[14].topic_retired.wall_ms = 1700000000000;
-    r[14].topic_retired.due_ms = 1700000060000;
+    r[14].kind = META_TOPIC_SOFT_DELETED;
+    r[14].topic_soft_deleted.id = id_of(4);
+    r[14].topic_soft_deleted.wall_ms = 1700000000000;
+    r[14].topic_soft_deleted.due_ms = 1700000060000;
     r[15].kind = META_TOPIC_RESTORED;
     r[15].topic_restored.id = id_of(5);
 }
@@ -213,7 +213,7 @@ Test(meta_wire, nothing_decoded_points_into_the_input)
     free(d.arena.base);
 }
 
-Test(meta_wire, long_cause_is_cut_off)
+Test(meta_wire, long_cause_is_truncated)
 {
     static char cause[META_CAUSE_MAX + 500];
     memset(cause, 'x', sizeof cause);
@@ -226,9 +226,9 @@ Test(meta_wire, long_cause_is_cut_off)
     free(d.arena.base);
 }
 
-/* ---- Bytes that were not written here. Each is `level 1` and one record, by hand. ---- */
+/* ---- Invalid input. Each is `level 1` and one record. ---- */
 
-struct strange {
+struct invalid {
     const char *what;
     int rc;
     const char *bytes;
@@ -237,10 +237,10 @@ struct strange {
 
 #define BYTES(s) s, sizeof(s) - 1
 
-Test(meta_wire, strange_bytes_are_refused_by_name)
+Test(meta_wire, invalid_bytes_are_refused_by_name)
 {
     /* clang-format off */
-    static const struct strange strange[] = {
+    static const struct invalid invalid[] = {
         {"nothing at all has no level",     -ERR_MALFORMED,   BYTES("")},
         {"negative level",                  -ERR_MALFORMED,   BYTES("\x08\x01")},
         {"a level from the future",         -ERR_UNSUPPORTED, BYTES("\x08\x7e")},
@@ -264,9 +264,9 @@ Test(meta_wire, strange_bytes_are_refused_by_name)
          BYTES("\x08\x02\x22\x1b\x12\x19\x0a\x17" "abcdefghijklmnopqrstuvw")},
     };
     /* clang-format on */
-    for (size_t i = 0; i < sizeof strange / sizeof strange[0]; i++) {
-        struct decoded d = decode(slice_of(strange[i].bytes, strange[i].size), 1 << 16);
-        cr_assert_eq(d.rc, strange[i].rc, "%s: %d", strange[i].what, d.rc);
+    for (size_t i = 0; i < sizeof invalid / sizeof invalid[0]; i++) {
+        struct decoded d = decode(slice_of(invalid[i].bytes, invalid[i].size), 1 << 16);
+        cr_assert_eq(d.rc, invalid[i].rc, "%s: %d", invalid[i].what, d.rc);
         cr_assert_null(d.batch.records);
         free(d.arena.base);
     }

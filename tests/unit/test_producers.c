@@ -67,7 +67,7 @@ Test(producers, an_older_epoch_is_fenced_and_a_newer_one_begins_at_zero)
     producers_close(&p);
 }
 
-Test(producers, only_the_last_five_batches_are_reported_apart)
+Test(producers, only_the_last_five_batches_are_remembered)
 {
     struct producers p = {0};
     struct producer_batch found;
@@ -139,7 +139,7 @@ static void note_at(struct producers *p, int64_t id, int64_t offset, int64_t tim
     producers_note(p, &b);
 }
 
-Test(producers, who_has_nothing_in_the_log_is_forgotten_in_time)
+Test(producers, a_producer_without_records_in_the_log_expires)
 {
     struct producers p = {0};
     note_at(&p, 1, 10, 100 * HOUR_MS);
@@ -154,7 +154,7 @@ Test(producers, who_has_nothing_in_the_log_is_forgotten_in_time)
     producers_close(&p);
 }
 
-Test(producers, what_is_old_by_its_own_time_is_remembered_for_a_while_yet)
+Test(producers, a_producer_with_old_timestamps_has_a_grace_period)
 {
     struct producers p = {0};
     note_at(&p, 1, 10, 70 * HOUR_MS);
@@ -171,7 +171,7 @@ Test(producers, what_is_old_by_its_own_time_is_remembered_for_a_while_yet)
     cr_expect_null(p.by_id);
 }
 
-Test(producers, who_comes_back_is_not_forgotten)
+Test(producers, a_producer_that_writes_again_does_not_expire)
 {
     struct producers p = {0};
     note_at(&p, 1, 10, 70 * HOUR_MS);

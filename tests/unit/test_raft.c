@@ -63,7 +63,7 @@ static void recv(struct raft_msg msg)
 {
     if (msg.from == 0) msg.from = PEER;
     msg.to = SELF;
-    cr_assert(raft_msg_is_sane(&msg));
+    cr_assert(raft_msg_is_valid(&msg));
     step((struct raft_event){.kind = RAFT_RECV, .msg = msg});
 }
 
@@ -173,9 +173,9 @@ Test(raft, votes_once_per_term_and_repeats_its_answer)
     cr_assert(find_send(RAFT_MSG_VOTE_REPLY, PEER)->msg.granted);
     cr_assert_null(find(RAFT_PERSIST_VOTE));
 
-    struct raft_msg rival = ask_vote(1, 5, 0);
-    rival.from = OTHER;
-    recv(rival);
+    struct raft_msg colliding = ask_vote(1, 5, 0);
+    colliding.from = OTHER;
+    recv(colliding);
     cr_assert_not(find_send(RAFT_MSG_VOTE_REPLY, OTHER)->msg.granted);
 }
 
@@ -232,7 +232,7 @@ Test(raft, a_prevote_changes_nothing)
     cr_assert_null(find(RAFT_PERSIST_VOTE));
 }
 
-Test(raft, a_lonely_node_never_raises_its_term)
+Test(raft, a_disconnected_node_never_raises_its_term)
 {
     boot(NULL, 0, 3);
     for (uint32_t i = 0; i < 50; i++) tick_at_deadline();
@@ -292,7 +292,7 @@ Test(raft, a_leader_without_a_majority_steps_down)
     cr_assert_not(raft_can_propose(&r));
 }
 
-Test(raft, answers_keep_a_leader_in_office)
+Test(raft, responses_keep_a_leader_from_stepping_down)
 {
     boot(NULL, 0, 0);
     lead();
@@ -304,7 +304,7 @@ Test(raft, answers_keep_a_leader_in_office)
     cr_assert_eq(r.role, RAFT_LEADER);
 }
 
-Test(raft, a_leader_of_an_older_term_is_told_and_steps_down)
+Test(raft, a_leader_of_an_older_term_is_notified_and_steps_down)
 {
     boot(NULL, 0, 5);
     recv((struct raft_msg){.kind = RAFT_MSG_HEARTBEAT, .term = 4});
@@ -324,7 +324,7 @@ Test(raft, leadership_is_handed_to_a_follower_that_has_everything)
     lead();
     step((struct raft_event){.kind = RAFT_TRANSFER, .peer = OTHER});
     cr_assert_not(raft_can_propose(&r));
-    cr_assert_null(find_send(RAFT_MSG_TIMEOUT_NOW, OTHER), "it lacks the no-op");
+    cr_assert_null(find_send(RAFT_MSG_TIMEOUT_NOW, OTHER), "the no-op is missing");
     accept(OTHER, 1);
     cr_assert_not_null(find_send(RAFT_MSG_TIMEOUT_NOW, OTHER));
 
@@ -335,7 +335,7 @@ Test(raft, leadership_is_handed_to_a_follower_that_has_everything)
     cr_assert(raft_can_propose(&r), "it did not work: the leader goes on");
 }
 
-Test(raft, who_is_reported_to_campaigns_at_once)
+Test(raft, the_target_of_a_transfer_campaigns_at_once)
 {
     boot(NULL, 0, 3);
     recv((struct raft_msg){.kind = RAFT_MSG_HEARTBEAT, .term = 3});
@@ -421,7 +421,7 @@ Test(raft, appends_hold_one_term_and_a_bounded_number)
 }
 
 /* Thesis §3.5. */
-Test(raft, one_refusal_passes_over_a_whole_term)
+Test(raft, one_refusal_passes_over_a_complete_term)
 {
     boot((const uint64_t[]){1, 1, 4, 4, 4, 5}, 6, 5);
     lead();
@@ -436,7 +436,7 @@ Test(raft, one_refusal_passes_over_a_whole_term)
     cr_assert_null(find_send(RAFT_MSG_APPEND, PEER), "an old answer");
 }
 
-Test(raft, silence_is_answered_by_fewer_and_fewer_repeats)
+Test(raft, retries_to_a_silent_follower_back_off)
 {
     boot(NULL, 0, 0);
     lead();
@@ -497,7 +497,7 @@ Test(raft, proposals_stop_at_a_bound)
     cr_assert(raft_can_propose(&r));
 }
 
-Test(raft, an_append_is_cut_without_a_gap)
+Test(raft, an_append_is_split_without_a_gap)
 {
     struct raft_msg m = {.kind = RAFT_MSG_APPEND,
                          .from = 1,
@@ -508,8 +508,8 @@ Test(raft, an_append_is_cut_without_a_gap)
                          .last_index = 9,
                          .entries_term = 4};
     struct raft_msg rest = raft_append_split(&m, 6);
-    cr_assert(raft_msg_is_sane(&m));
-    cr_assert(raft_msg_is_sane(&rest));
+    cr_assert(raft_msg_is_valid(&m));
+    cr_assert(raft_msg_is_valid(&rest));
     cr_assert_eq(m.last_index, 6);
     cr_assert_eq(rest.prev_index, 6);
     cr_assert_eq(rest.prev_term, 4);
@@ -533,7 +533,7 @@ Test(raft, acknowledges_what_is_durable)
     append_from(PEER, 1, 3, 1, 5, 1, 0);
     append_from(PEER, 1, 0, 0, 3, 1, 0);
     reply = find_send(RAFT_MSG_APPEND_REPLY, PEER);
-    cr_assert_eq(reply->after, seq, "said again, it waits for its own write and no other");
+    cr_assert_eq(reply->after, seq, "a repeated reply waits only for its own write");
     recv((struct raft_msg){.kind = RAFT_MSG_HEARTBEAT, .term = 1});
     cr_assert_eq(find_send(RAFT_MSG_HEARTBEAT_REPLY, PEER)->after, 0,
                  "heartbeats do not wait for the log");
@@ -555,7 +555,7 @@ Test(raft, refuses_entries_that_do_not_continue_its_log)
     cr_assert_null(find(RAFT_TRUNCATE));
 }
 
-Test(raft, cuts_off_a_conflict_and_what_follows)
+Test(raft, truncates_a_conflict_and_what_follows)
 {
     boot((const uint64_t[]){1, 1, 2, 2, 2}, 5, 2);
     append_from(PEER, 6, 1, 1, 2, 1, 0);
@@ -571,7 +571,7 @@ Test(raft, cuts_off_a_conflict_and_what_follows)
     cr_assert_eq(r.durable_index, 2);
 }
 
-Test(raft, writes_cut_off_do_not_make_their_successors_durable)
+Test(raft, truncated_writes_do_not_make_their_successors_durable)
 {
     boot(NULL, 0, 1);
     append_from(PEER, 1, 0, 0, 4, 1, 0);
@@ -583,7 +583,7 @@ Test(raft, writes_cut_off_do_not_make_their_successors_durable)
     cr_assert_eq(r.durable_index, 4);
 }
 
-Test(raft, entries_below_the_commit_index_are_taken_for_granted)
+Test(raft, entries_below_the_commit_index_are_assumed_to_match)
 {
     boot((const uint64_t[]){1, 1, 1}, 3, 1);
     append_from(PEER, 1, 3, 1, 3, 0, 3);
@@ -607,8 +607,8 @@ Test(raft, a_heartbeat_commits_only_the_very_entry)
     cr_assert_eq(r.commit_index, 3);
 }
 
-/* Two clusters may come to know each other by a slip of their configuration. */
-Test(raft, a_leader_does_not_heed_another_one_of_its_term)
+/* A configuration error may connect two clusters. */
+Test(raft, a_leader_ignores_another_one_of_its_term)
 {
     boot((const uint64_t[]){1, 1, 1}, 3, 1);
     lead();
@@ -652,7 +652,7 @@ static void receive_snapshot(uint64_t index, uint64_t term)
     step(event);
 }
 
-Test(raft, a_snapshot_replaces_a_log_that_lacks_its_end)
+Test(raft, a_snapshot_replaces_a_log_without_its_end)
 {
     boot((const uint64_t[]){1, 1}, 2, 3);
     recv((struct raft_msg){.kind = RAFT_MSG_SNAPSHOT, .term = 3, .last_index = 10, .last_term = 2});
@@ -710,7 +710,7 @@ Test(raft, members_change_one_at_a_time_and_after_a_commit_of_the_term)
     cr_assert(raft_can_change_members(&r));
 }
 
-Test(raft, a_set_without_a_living_majority_is_known_before_it_is_in_force)
+Test(raft, a_set_without_a_live_majority_is_known_before_it_is_in_force)
 {
     boot(NULL, 0, 0);
     lead();
@@ -754,7 +754,7 @@ Test(raft, a_set_is_in_force_at_once_and_goes_with_its_entry)
 }
 
 /* Thesis §4.2.2. */
-Test(raft, a_removed_leader_goes_when_its_removal_is_committed)
+Test(raft, a_removed_leader_steps_down_when_its_removal_is_committed)
 {
     boot(NULL, 0, 0);
     lead();
@@ -772,7 +772,7 @@ Test(raft, a_removed_leader_goes_when_its_removal_is_committed)
     cr_assert_not_null(find_send(RAFT_MSG_TIMEOUT_NOW, PEER), "somebody takes over at once");
 }
 
-Test(raft, who_is_removed_by_an_uncommitted_entry_may_still_be_needed)
+Test(raft, a_node_that_is_removed_by_an_uncommitted_entry_may_still_be_needed)
 {
     boot(NULL, 0, 0);
     lead();
@@ -824,7 +824,7 @@ Test(raft, a_wiped_disk_does_not_vote_until_a_committed_set_names_it)
 
 /* ---- Bounds ---- */
 
-Test(raft, a_full_trail_neither_campaigns_nor_takes_another_term)
+Test(raft, a_full_term_map_neither_campaigns_nor_takes_another_term)
 {
     static uint64_t terms[RAFT_RUNS_MAX];
     for (uint64_t i = 0; i < RAFT_RUNS_MAX; i++) terms[i] = i + 1;
@@ -846,7 +846,7 @@ Test(raft, a_full_trail_neither_campaigns_nor_takes_another_term)
     cr_assert_not_null(find(RAFT_APPEND));
 }
 
-Test(raft, more_writes_than_are_told_apart_become_durable_late_not_early)
+Test(raft, more_writes_than_are_tracked_become_durable_late_not_early)
 {
     boot(NULL, 0, 1);
     for (uint64_t i = 0; i < 3 * RAFT_WRITES_MAX; i++) {
@@ -860,8 +860,8 @@ Test(raft, more_writes_than_are_told_apart_become_durable_late_not_early)
     cr_assert_eq(r.durable_index, 3 * RAFT_WRITES_MAX);
 }
 
-/* Bytes of a stranger or of a disk are refused, not CHECKed. */
-Test(raft, refuses_messages_and_restarts_that_make_no_sense)
+/* Invalid data from the network or a disk is refused, not CHECKed. */
+Test(raft, refuses_messages_and_restarts_that_are_invalid)
 {
     const struct raft_msg good = {.kind = RAFT_MSG_APPEND,
                                   .from = 1,
@@ -871,7 +871,7 @@ Test(raft, refuses_messages_and_restarts_that_make_no_sense)
                                   .prev_term = 2,
                                   .last_index = 6,
                                   .entries_term = 3};
-    cr_assert(raft_msg_is_sane(&good));
+    cr_assert(raft_msg_is_valid(&good));
     struct raft_msg bad[6] = {good, good, good, good, good, good};
     bad[0].from = bad[0].to;
     bad[1].last_index = 3;
@@ -879,15 +879,15 @@ Test(raft, refuses_messages_and_restarts_that_make_no_sense)
     bad[3].prev_term = 0;
     bad[4].entries_term = 1;
     bad[5].kind = RAFT_MSG_KIND_COUNT;
-    for (uint32_t i = 0; i < 6; i++) cr_assert_not(raft_msg_is_sane(&bad[i]), "case %u", i);
+    for (uint32_t i = 0; i < 6; i++) cr_assert_not(raft_msg_is_valid(&bad[i]), "case %u", i);
 
     const struct raft_run runs[] = {{1, 1}, {4, 3}};
     struct raft_restart restart = {
         .vote = {.term = 3}, .last_index = 5, .run_count = 2, .runs = runs, .membership_count = 1};
-    cr_assert(raft_restart_is_sane(&restart));
+    cr_assert(raft_restart_is_valid(&restart));
     restart.vote.term = 2;
-    cr_assert_not(raft_restart_is_sane(&restart), "entries of a term that was never reached");
+    cr_assert_not(raft_restart_is_valid(&restart), "entries of a term that was never reached");
     restart.vote.term = 3;
     restart.last_index = 3;
-    cr_assert_not(raft_restart_is_sane(&restart), "a run past the end");
+    cr_assert_not(raft_restart_is_valid(&restart), "a run past the end");
 }

@@ -41,7 +41,7 @@ static struct buf *recompress(struct buf *from, enum batch_codec codec, int32_t 
     return to;
 }
 
-Test(recompress, there_and_back_is_the_same_batch)
+Test(recompress, a_round_trip_gives_the_same_batch)
 {
     struct buf *plain = make();
     for (int codec = BATCH_CODEC_GZIP; codec <= BATCH_CODEC_ZSTD; codec++) {
@@ -67,8 +67,8 @@ Test(recompress, with_a_level)
     buf_unref(third);
 }
 
-/* A header that speaks of fewer, or records at other offsets than theirs. */
-Test(recompress, records_that_are_not_as_the_header_says_are_none)
+/* The header has too low a record count, or the records have wrong offsets. */
+Test(recompress, records_that_do_not_match_the_header_are_rejected)
 {
     struct buf *plain = make();
     struct buf *compressed = recompress(plain, BATCH_CODEC_GZIP, COMPRESSION_LEVEL_DEFAULT);
@@ -90,7 +90,7 @@ Test(recompress, records_that_are_not_as_the_header_says_are_none)
     buf_unref(compressed);
 }
 
-Test(recompress, what_cannot_be_unpacked_is_none)
+Test(recompress, a_batch_that_cannot_be_decompressed_is_rejected)
 {
     struct buf *plain = make();
     struct buf *compressed = recompress(plain, BATCH_CODEC_GZIP, COMPRESSION_LEVEL_DEFAULT);
@@ -103,7 +103,7 @@ Test(recompress, what_cannot_be_unpacked_is_none)
     buf_unref(compressed);
 }
 
-Test(recompress, the_largest_record_is_measured_unpacked)
+Test(recompress, the_largest_record_is_measured_decompressed)
 {
     char text[5000];
     memset(text, 'a', sizeof text);

@@ -44,7 +44,7 @@ static struct replica_effects assign(struct replica *r, int32_t leader, int32_t 
 
 static struct replica_effects ends(struct replica *r, int64_t written)
 {
-    struct replica_event e = {.kind = REPLICA_ENDS};
+    struct replica_event e = {.kind = REPLICA_OFFSETS};
     e.ends.log_start = r->log_start;
     e.ends.written = written;
     e.ends.durable = r->durable < written ? r->durable : written;
@@ -94,7 +94,7 @@ Test(replica, a_member_that_has_not_fetched_in_this_epoch_holds_the_watermark)
     cr_assert_eq(r.high_watermark, 10);
 }
 
-/* A copy takes as long as it takes: whoever waits for acks=all does not wait for that. */
+/* acks=all must not wait for the initial copy of a new replica. */
 Test(replica, watermark_does_not_wait_for_a_replica_that_has_never_been_close)
 {
     struct replica r = leader_with(set_of(1, 2, 0), 1000);
@@ -125,7 +125,7 @@ Test(replica, watermark_does_not_move_below_min_insync_replicas)
 }
 
 /* Rule 10. */
-Test(replica, a_leader_that_the_controllers_wait_to_hear_says_so_once)
+Test(replica, a_leader_with_a_last_known_elr_confirms_its_leadership_once)
 {
     struct replica r;
     replica_init(&r, &OPTIONS, 0, 10, 0);
@@ -226,7 +226,7 @@ Test(replica, a_follower_that_waits_at_the_end_lags_from_the_next_record_on)
     r.options.lag_max_ms = 400;
     (void)fetched(&r, 2, 10, 100);
     (void)fetched(&r, 3, 10, 100);
-    struct replica_event e = {.kind = REPLICA_ENDS, .now_ms = 700};
+    struct replica_event e = {.kind = REPLICA_OFFSETS, .now_ms = 700};
     e.ends.written = 11;
     (void)step(&r, e);
     cr_assert_not(tick(&r, 701).propose_isr);
@@ -270,7 +270,7 @@ static void refuse(struct replica *r, uint64_t now_ms, bool is_final)
 }
 
 /* It had proposed that 3 joins. */
-static struct replica leader_refused_for_good(void)
+static struct replica leader_finally_refused(void)
 {
     struct replica r = leader_with(set_of(1, 2, 0), 10);
     (void)fetched(&r, 2, 10, 1);
@@ -279,9 +279,9 @@ static struct replica leader_refused_for_good(void)
     return r;
 }
 
-Test(replica, a_proposal_refused_for_good_no_longer_counts)
+Test(replica, a_finally_refused_proposal_no_longer_counts)
 {
-    struct replica r = leader_refused_for_good();
+    struct replica r = leader_finally_refused();
     cr_assert_not(r.is_proposing);
     cr_assert_eq(r.isr.count, 2);
     cr_assert_not(tick(&r, 1000).propose_isr, "it has not fetched since");
@@ -291,7 +291,7 @@ Test(replica, a_proposal_refused_for_good_no_longer_counts)
 /* Two copies of one may have two answers, and the second may be that it is accepted. */
 Test(replica, a_proposal_after_a_refused_one_is_sent_once)
 {
-    struct replica r = leader_refused_for_good();
+    struct replica r = leader_finally_refused();
     cr_assert(fetched(&r, 3, 10, 1001).propose_isr);
     cr_expect_not(tick(&r, 1002).propose_isr);
     refuse(&r, 1003, false);
@@ -300,7 +300,7 @@ Test(replica, a_proposal_after_a_refused_one_is_sent_once)
 
 /* A broker that was killed is fenced at once: what it had fetched a moment before is no reason to
  * wait for it, nor to want it back. */
-Test(replica, nothing_waits_for_a_follower_that_the_controller_put_out)
+Test(replica, nothing_waits_for_a_follower_that_the_controller_removed)
 {
     struct replica r = leader_with(set_of(1, 2, 3), 10);
     (void)fetched(&r, 2, 10, 1);
@@ -314,7 +314,7 @@ Test(replica, nothing_waits_for_a_follower_that_the_controller_put_out)
     cr_assert_not(tick(&r, 4).propose_isr);
 }
 
-Test(replica, an_older_incarnation_of_a_follower_is_not_heard)
+Test(replica, an_older_incarnation_of_a_follower_is_ignored)
 {
     struct replica r = leader_with(set_of(1, 2, 0), 10);
     (void)fetched(&r, 2, 4, 1);
@@ -374,7 +374,7 @@ Test(replica, a_follower_takes_the_watermark_only_as_far_as_its_own_end)
     cr_assert_eq(r.leader_watermark, 0, "another leader says it anew");
 }
 
-Test(replica, a_follower_takes_a_watermark_that_it_was_told_when_it_has_written_so_far)
+Test(replica, a_follower_applies_a_reported_watermark_after_its_write)
 {
     struct replica r;
     replica_init(&r, &OPTIONS, 0, 10, 0);
@@ -472,14 +472,14 @@ Test(replica, is_closed_until_what_is_in_flight_is_written_and_fetched)
     struct replica_event e = {.kind = REPLICA_TICK, .now_ms = 105, .assigned = 12};
     step(&r, e);
     asked_to_hand_over(&r, 2, 2, 110);
-    r.handover = HANDOVER_CHASING; /* As if asked between the append and its write. */
+    r.handover = HANDOVER_WAITING; /* As if asked between the append and its write. */
     r.is_proposing = false;
     e.now_ms = 111;
     cr_assert_not(step(&r, e).propose_isr);
     cr_assert_eq(r.handover, HANDOVER_CLOSED);
     cr_assert_not(replica_is_open(&r));
 
-    struct replica_event written = {.kind = REPLICA_ENDS, .now_ms = 112, .assigned = 12};
+    struct replica_event written = {.kind = REPLICA_OFFSETS, .now_ms = 112, .assigned = 12};
     written.ends.written = 12;
     written.ends.durable = r.durable;
     cr_assert_not(step(&r, written).propose_isr);
@@ -488,7 +488,7 @@ Test(replica, is_closed_until_what_is_in_flight_is_written_and_fetched)
     cr_assert_eq(r.handover, HANDOVER_PROPOSED);
 }
 
-Test(replica, goes_on_when_the_successor_stays_behind)
+Test(replica, reopens_when_the_successor_stays_behind)
 {
     struct replica r = handing_over();
     asked_to_hand_over(&r, 2, 2, 110);
@@ -500,7 +500,7 @@ Test(replica, goes_on_when_the_successor_stays_behind)
     cr_assert_not(step(&r, e).opened);
     e.now_ms++;
     cr_assert(step(&r, e).opened);
-    cr_assert_eq(r.handover, HANDOVER_CHASING);
+    cr_assert_eq(r.handover, HANDOVER_WAITING);
     cr_assert(replica_is_open(&r));
 }
 

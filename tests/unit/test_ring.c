@@ -8,8 +8,8 @@
 #include "broker/partition/replica_replay.h"
 #include "common/crc32c.h"
 #include "common/prng.h"
-#include "controller/raft/raft_record.h"
-#include "controller/record_format.h"
+#include "controller/raft/raft_serialize.h"
+#include "controller/recorder_format.h"
 #include "controller/replay.h"
 
 #define WALL_MS 1700000000000 /* At some moment. */
@@ -24,12 +24,12 @@ static struct slice entry_of(uint32_t number, uint8_t *bytes, size_t size)
     return slice_of(bytes, size);
 }
 
-/* Adds entries `from` to `to` of 1,000 bytes each, turning over when it must. */
+/* Adds entries `from` to `to` of 1,000 bytes each, and switches banks as needed. */
 static void add_entries(struct ring *r, uint32_t from, uint32_t to)
 {
     uint8_t bytes[1000];
     for (uint32_t i = from; i <= to; i++) {
-        if (!ring_has_room(r, sizeof bytes)) ring_turn_over(r);
+        if (!ring_has_space(r, sizeof bytes)) ring_switch_bank(r);
         struct slice e = entry_of(i, bytes, sizeof bytes);
         memcpy(bytes, &i, sizeof i);
         ring_add(r, e);
@@ -57,7 +57,7 @@ static uint32_t read_entries(struct slice file, uint32_t *count)
     return first;
 }
 
-Test(ring, keeps_what_it_was_given_until_it_turns_over)
+Test(ring, keeps_what_it_was_given_until_it_switches_banks)
 {
     struct ring r;
     uint32_t count;
@@ -68,7 +68,7 @@ Test(ring, keeps_what_it_was_given_until_it_turns_over)
     ring_close(&r);
 }
 
-Test(ring, has_a_whole_bank_and_a_begun_one_however_long_it_runs)
+Test(ring, has_a_complete_bank_and_a_partial_one_however_long_it_runs)
 {
     struct ring r;
     ring_open(&r, &controllers, RING_MIN_BYTES);
@@ -89,12 +89,12 @@ Test(ring, is_off_without_memory)
     struct ring r;
     ring_open(&r, &controllers, 0);
     cr_assert(!ring_is_on(&r));
-    cr_assert(!ring_has_room(&r, 1));
+    cr_assert(!ring_has_space(&r, 1));
     cr_assert_eq(ring_bytes(&r).size, 0);
     ring_close(&r);
 }
 
-Test(ring, of_a_file_that_is_cut_the_beginning_is_read)
+Test(ring, of_a_file_that_is_truncated_the_beginning_is_read)
 {
     struct ring r;
     ring_open(&r, &controllers, RING_MIN_BYTES);
@@ -135,16 +135,16 @@ Test(ring, a_flipped_bit_costs_the_rest_of_its_bank_and_nothing_else)
     ring_close(&r);
 }
 
-Test(ring, says_what_is_wrong_with_a_file)
+Test(ring, reports_what_is_wrong_with_a_file)
 {
     struct ring r;
     struct ring_reader reader;
     const char *why;
     cr_assert_eq(ring_reader_open(&reader, slice_of_text("hello"), &why), -ERR_MALFORMED);
-    cr_assert_str_eq(why, "it is no ring of a node's events");
+    cr_assert_str_eq(why, "not an event ring file");
     static const uint8_t zeros[64];
     cr_assert_eq(ring_reader_open(&reader, slice_of(zeros, sizeof zeros), &why), -ERR_MALFORMED);
-    cr_assert_str_eq(why, "it is empty: the node ended as it began");
+    cr_assert_str_eq(why, "the event ring is empty: the node stopped during startup");
 
     ring_open(&r, &controllers, RING_MIN_BYTES);
     cr_assert_eq(ring_reader_open(&reader, slice_of(r.base, 60), &why), -ERR_CORRUPT);
@@ -161,7 +161,7 @@ Test(ring, says_what_is_wrong_with_a_file)
     ring_close(&r);
 }
 
-/* ---- A controller's. ---- */
+/* ---- A controller's ring ---- */
 
 static struct raft *new_raft(void)
 {
@@ -178,19 +178,19 @@ static struct raft *new_raft(void)
 
 static void put_raft(struct ring *ring, struct raft *r)
 {
-    struct pack p = ring_begin(ring, RECORD_RAFT_STATE);
+    struct serializer p = ring_begin(ring, RECORD_RAFT_STATE);
     raft_serialize_state(&p, r);
     cr_assert(ring_put(ring));
 }
 
-/* Steps it, and records that: truthfully, or with another term than it came to. */
+/* Runs a step and records it, correctly or with a wrong term. */
 static void step_raft(struct ring *ring, struct raft *r, struct raft_event e, bool lies)
 {
     struct raft_effects *effects = calloc(1, sizeof *effects);
     raft_step(r, &e, effects);
     struct raft_outcome o = raft_outcome_of(r, effects);
     if (lies) o.term++;
-    struct pack p = ring_begin(ring, RECORD_RAFT_STEP);
+    struct serializer p = ring_begin(ring, RECORD_RAFT_STEP);
     raft_serialize_event(&p, &e);
     raft_serialize_outcome(&p, &o);
     cr_assert(ring_put(ring));
@@ -236,7 +236,7 @@ static void begin(struct recording *x)
 {
     *x = (struct recording){.raft = new_raft()};
     ring_open(&x->ring, &controllers, RING_MIN_BYTES);
-    ring_turn_over(&x->ring);
+    ring_switch_bank(&x->ring);
     ring_put_clock(&x->ring, 1000, WALL_MS);
     put_raft(&x->ring, x->raft);
 }
@@ -263,10 +263,10 @@ Test(ring, a_core_that_was_written_and_read_is_the_same)
 
     struct raft *back = calloc(1, sizeof *back);
     struct writer a = writer_with(65536), b = writer_with(65536);
-    struct pack to = serialize_to(&a);
+    struct serializer to = serialize_to(&a);
     raft_serialize_state(&to, x.raft);
     struct reader in = reader_of(writer_slice(&a));
-    struct pack from = serialize_from(&in);
+    struct serializer from = serialize_from(&in);
     raft_serialize_state(&from, back);
     cr_assert(reader_ok(&in));
     cr_assert_eq(reader_left(&in), 0);
@@ -279,7 +279,7 @@ Test(ring, a_core_that_was_written_and_read_is_the_same)
     end(&x);
 }
 
-Test(ring, what_was_recorded_truthfully_is_decided_again_as_it_was)
+Test(ring, what_was_recorded_correctly_is_decided_again_as_it_was)
 {
     struct recording x;
     begin(&x);
@@ -292,7 +292,7 @@ Test(ring, what_was_recorded_truthfully_is_decided_again_as_it_was)
     end(&x);
 }
 
-Test(ring, a_step_that_was_decided_otherwise_is_reported)
+Test(ring, a_step_that_was_decided_differently_is_reported)
 {
     struct recording x;
     begin(&x);
@@ -305,12 +305,12 @@ Test(ring, a_step_that_was_decided_otherwise_is_reported)
     end(&x);
 }
 
-Test(ring, a_state_that_its_events_do_not_lead_to_is_told)
+Test(ring, a_state_that_its_events_do_not_lead_to_is_reported)
 {
     struct recording x;
     begin(&x);
     lead(&x.ring, x.raft, false);
-    x.raft->peers[0].retries++; /* Something that no event has done. */
+    x.raft->peers[0].retries++; /* A state change without an event. */
     put_raft(&x.ring, x.raft);
     replay(&x);
     cr_assert_eq(x.out.differences, 1);
@@ -318,14 +318,14 @@ Test(ring, a_state_that_its_events_do_not_lead_to_is_told)
     end(&x);
 }
 
-/* ---- A shard's. ---- */
+/* ---- A shard's ring ---- */
 
 static void put_replica(struct ring *ring, uint32_t slot, struct replica *r)
 {
     struct slice topic = slice_of_text("orders");
     int32_t partition = 3;
     bool is_begun = false;
-    struct pack p = ring_begin(ring, REPLICA_RECORD_STATE);
+    struct serializer p = ring_begin(ring, REPLICA_RECORD_STATE);
     serialize_u32(&p, &slot);
     serialize_slice(&p, &topic);
     serialize_i32(&p, &partition);
@@ -342,7 +342,7 @@ static void step_replica(struct ring *ring, struct replica *r, struct replica_ev
     struct replica_outcome o = replica_outcome_of(r, &effects);
     if (lies) o.high_watermark--;
     uint32_t slot = 0;
-    struct pack p = ring_begin(ring, REPLICA_RECORD_STEP);
+    struct serializer p = ring_begin(ring, REPLICA_RECORD_STEP);
     serialize_u32(&p, &slot);
     replica_serialize_event(&p, &e, &assigned);
     replica_serialize_outcome(&p, &o);
@@ -356,7 +356,7 @@ static void replay_leader(bool lies, struct ring_replay *out)
     struct replica_options options = {.self = 1, .hang_ms = 1000, .lag_max_ms = 1000};
     struct meta_partition state = {.leader = 1, .replicas = {2, {1, 2}}, .isr = {2, {1, 2}}};
     ring_open(&ring, &shards, RING_MIN_BYTES);
-    ring_turn_over(&ring);
+    ring_switch_bank(&ring);
     ring_put_clock(&ring, 1000, WALL_MS);
     replica_init(&r, &options, 0, 0, 0);
     put_replica(&ring, 0, &r);
@@ -364,7 +364,7 @@ static void replay_leader(bool lies, struct ring_replay *out)
     e.assign.state = &state;
     e.assign.min_isr = 2;
     step_replica(&ring, &r, e, false);
-    e = (struct replica_event){.kind = REPLICA_ENDS, .now_ms = 1002, .assigned = 10};
+    e = (struct replica_event){.kind = REPLICA_OFFSETS, .now_ms = 1002, .assigned = 10};
     e.ends.written = 10;
     step_replica(&ring, &r, e, false);
     e = (struct replica_event){.kind = REPLICA_FETCHED, .now_ms = 1003, .assigned = 10};
@@ -389,12 +389,12 @@ Test(ring, a_replica_decides_again_as_it_did)
     cr_assert_eq(out.steps, 3);
 }
 
-Test(ring, a_replica_that_decided_otherwise_is_told_with_its_partition)
+Test(ring, a_replica_that_decided_differently_is_reported_with_its_partition)
 {
     struct ring_replay out = {0};
     replay_leader(true, &out);
     cr_assert_eq(out.differences, 1);
-    cr_assert(strstr(out.first_difference, "orders-3: broker 2 has all before 10") != NULL, "%s",
-              out.first_difference);
+    cr_assert(strstr(out.first_difference, "orders-3: broker 2 fetches from offset 10") != NULL,
+              "%s", out.first_difference);
     cr_assert(strstr(out.first_difference, "watermark 9") != NULL);
 }

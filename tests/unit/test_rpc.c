@@ -68,7 +68,7 @@ static void session_kinds(struct rpc_msg m[KINDS + 1])
                                    .protocol = text("PLAINTEXT")};
     }
     m[RPC_REGISTER].register_broker.replication_listener = text("INTERNAL");
-    m[RPC_REGISTER].register_broker.is_log_whole = true;
+    m[RPC_REGISTER].register_broker.is_log_intact = true;
     m[RPC_REGISTER].register_broker.is_log_empty = true;
     m[RPC_REGISTER].register_broker.applied_index = 77;
     m[RPC_REGISTER].register_broker.seed_count = RPC_SEEDS_MAX;
@@ -318,7 +318,7 @@ static int decode_head(const char *bytes, uint32_t size, uint32_t head_size)
     return d.rc;
 }
 
-Test(rpc, strange_frames_are_refused_by_name)
+Test(rpc, invalid_frames_are_refused_by_name)
 {
     struct arena none = {0};
     struct rpc_msg m;
@@ -373,7 +373,7 @@ Test(rpc, many_changes_fit_into_the_promised_arena)
     free(m.alter_isr_reply.results);
 }
 
-Test(rpc, lies_under_a_good_checksum_never_crash)
+Test(rpc, mutations_under_a_valid_checksum_never_crash)
 {
     struct rpc_msg m[KINDS + 1];
     each_kind(m);

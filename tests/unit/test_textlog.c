@@ -1,4 +1,4 @@
-/* The log never holds up who writes it. */
+/* Logging never blocks. */
 #include <criterion/criterion.h>
 #include <fcntl.h>
 #include <signal.h>
@@ -23,7 +23,7 @@ static void begin(void)
     cr_assert_gt(fcntl(ends[1], F_SETPIPE_SZ, 16384), 0);
     cr_assert_eq(dup2(ends[1], STDERR_FILENO), STDERR_FILENO);
     close(ends[1]);
-    alarm(PATIENCE_S); /* Who waits for a reader would wait for ever. */
+    alarm(PATIENCE_S); /* A blocking write would never return. */
 }
 
 TestSuite(textlog, .init = begin);
@@ -50,7 +50,7 @@ static unsigned count_lines(const char *text)
     return count;
 }
 
-Test(textlog, what_nobody_reads_is_lost_and_counted)
+Test(textlog, unread_lines_are_dropped_and_counted)
 {
     for (int i = 0; i < LINES; i++) textlog_write(LOG_INFO, "node", 0, "a line");
     unsigned kept = count_lines(read_all());
@@ -68,13 +68,13 @@ Test(textlog, what_nobody_reads_is_lost_and_counted)
     cr_assert_str_eq(read_all(), wanted);
 }
 
-Test(textlog, others_who_write_there_still_may_wait)
+Test(textlog, stderr_stays_blocking_for_other_writers)
 {
     textlog_write(LOG_INFO, "node", 0, "a line");
     cr_assert_eq(fcntl(STDERR_FILENO, F_GETFL) & O_NONBLOCK, 0);
 }
 
-Test(textlog, who_halts_or_fails_a_check_ends_all_the_same)
+Test(textlog, a_halt_or_failed_check_exits_without_a_reader)
 {
     for (int i = 0; i < LINES; i++) textlog_write(LOG_INFO, "node", 0, "a line");
     textlog_fatal("the last word");

@@ -62,7 +62,7 @@ Test(throttle, a_slow_rate_loses_nothing_to_rounding)
     cr_expect(throttle_is_open(&t, 2001));
 }
 
-Test(throttle, at_zero_nothing_ever_goes)
+Test(throttle, a_rate_of_zero_allows_nothing)
 {
     struct throttle t = of_rate(0);
     cr_expect_eq(throttle_opens_ms(&t, 5000), UINT64_MAX);
@@ -90,7 +90,7 @@ Test(throttle, what_is_owed_is_paid_at_the_new_rate)
     cr_expect(throttle_is_open(&t, 2001));
 }
 
-Test(throttle, who_asks_at_the_same_time_gets_the_same_answer)
+Test(throttle, calls_at_the_same_time_get_the_same_result)
 {
     struct throttle t = of_rate(1000);
     cr_expect(throttle_is_open(&t, 1001));

@@ -37,7 +37,7 @@ static const struct { struct rpc_msg msg; const char *hex; } messages[] = {
       .total = BIG, .bytes = TEXT("bulk")}},
      "0000001dc74604f2000000112a0f08011002180320042880808080802062756c6b"},
     {{RPC_REGISTER, .register_broker = {.id = 3, .incarnation = ID(1), .secret = ID(2),
-      .rack = TEXT(""), .shard_count = 63, .is_log_whole = true, .applied_index = BIG,
+      .rack = TEXT(""), .shard_count = 63, .is_log_intact = true, .applied_index = BIG,
       .cluster_id = TEXT("c"), .version = TEXT("v"), .listener_count = 2,
       .listeners = {{TEXT("A"), TEXT("h"), 65535, TEXT("SSL")}, {TEXT("B"), TEXT(""), 1,
       TEXT("P")}}, .replication_listener = TEXT("B"), .seed_count = 2,
@@ -99,13 +99,13 @@ static struct { struct meta_record record; const char *hex; } records[] = {
     {{META_FEATURE, .feature = {.name = TEXT("f"), .level = 3}},
      "080410061a016322071a050a01661006"},
     {{META_BROKER, .broker = {.id = 1, .epoch = BIG, .incarnation = ID(1), .secret = ID(2),
-      .rack = TEXT("r"), .shard_count = 4, .version = TEXT("v"), .whole_since = 5,
+      .rack = TEXT("r"), .shard_count = 4, .version = TEXT("v"), .intact_since = 5,
       .listener_count = 2, .listeners = {{TEXT("A"), TEXT("h"), 65535, TEXT("SSL")},
       {TEXT("B"), TEXT(""), 1, TEXT("P")}}, .replication_listener = TEXT("B")}},
      "080410061a0163225722550802108080808080401a10010000000000000000000000000000ff221002000000"
      "0000000000000000000000ff2a017230043a0f0a014112016818ffff03220353534c3a080a01421801220150"
      "4201424a0176500a"},
-    {{META_BROKER_STATE, .broker_state = {.id = 1, .epoch = 2, .fenced = true, .whole_since = 3}},
+    {{META_BROKER_STATE, .broker_state = {.id = 1, .epoch = 2, .fenced = true, .intact_since = 3}},
      "080410061a0163220a2a080802100418012806"},
     {{META_BROKER_STATE, .broker_state = {.stopping = true}},
      "080410061a016322042a022001"},
@@ -133,7 +133,7 @@ static struct { struct meta_record record; const char *hex; } records[] = {
       .voters = {{1, ID(1), TEXT("h"), 65535, false}, {2, ID(2), TEXT("i"), 1, true}}}},
      "080410061a0163223c623a0a1b08011210010000000000000000000000000000ff1a016820ffff030a1b0802"
      "1210020000000000000000000000000000ff1a016920012801"},
-    {{META_TOPIC_RETIRED, .topic_retired = {.id = ID(1), .wall_ms = 2, .due_ms = BIG}},
+    {{META_TOPIC_SOFT_DELETED, .topic_soft_deleted = {.id = ID(1), .wall_ms = 2, .due_ms = BIG}},
      "080410061a0163221d6a1b0a10010000000000000000000000000000ff100418808080808040"},
     {{META_TOPIC_RESTORED, .topic_restored = {.id = ID(1)}},
      "080410061a0163221472120a10010000000000000000000000000000ff"},

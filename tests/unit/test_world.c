@@ -43,7 +43,7 @@ static void on_ordered(struct shell *s, const struct env_event *e)
     if (++s->count2 == FRAMES) env_stop(s->env);
 }
 
-Test(world, frames_come_whole_and_in_order)
+Test(world, frames_arrive_complete_and_in_order)
 {
     struct shell s = {.on = on_ordered};
     struct world *w = open_pair(&s);
@@ -79,7 +79,7 @@ static enum env_reason reason_of(const void *bytes, size_t size)
     return s.reason;
 }
 
-Test(world, strangers_are_closed_with_a_reason)
+Test(world, foreign_protocols_are_closed_with_a_reason)
 {
     cr_expect_eq(reason_of("\x7f\xff\xff\xff....", 8), ENV_REASON_TOO_LARGE);
     cr_expect_eq(reason_of("\x80\x00\x00\x00", 4), ENV_REASON_TOO_LARGE);
@@ -95,7 +95,7 @@ Test(world, strangers_are_closed_with_a_reason)
 #define HELLO_MAX_BYTES 100u
 #define BEHIND_BYTES 50000u
 
-/* Reads what stands behind the first frame only when its listener has said how large it may be. */
+/* Frames after the first are read only once their size limit is set. */
 static void on_first_alone(struct shell *s, const struct env_event *e)
 {
     if (e->kind == ENV_CLOSED) cr_assert_fail("closed for %d", e->reason);
@@ -107,17 +107,17 @@ static void on_first_alone(struct shell *s, const struct env_event *e)
     env_pause(s->env, e->conn, false);
 }
 
-Test(world, a_hello_is_heard_before_what_stands_behind_it_is_judged)
+Test(world, the_first_frame_is_delivered_before_the_next_is_validated)
 {
     struct shell s = {.on = on_first_alone, .port = free_port()};
     struct world *w = open_world(&s, 1);
     struct env_endpoint at = endpoint("127.0.0.1", s.port, LISTENER);
     at.frame_max_bytes = HELLO_MAX_BYTES;
-    at.first_alone = true;
+    at.pause_after_first = true;
     cr_assert_eq(env_listen(s.env, &at), 0);
     struct env_endpoint to = endpoint("127.0.0.1", s.port, DIALER);
     s.client = env_dial(s.env, &to);
-    for (uint32_t i = 0; i < 3; i++) /* They leave as one, when it is connected. */
+    for (uint32_t i = 0; i < 3; i++) /* They are sent together after connecting. */
         send_frame(&s, s.client, i, i == 0 ? HELLO_MAX_BYTES : BEHIND_BYTES);
     run(w, &s, 1);
     cr_assert_eq(s.count, 3);
@@ -135,7 +135,7 @@ static void on_dial_end(struct shell *s, const struct env_event *e)
     env_stop(s->env);
 }
 
-Test(world, a_dial_says_how_it_ended)
+Test(world, a_dial_reports_how_it_ended)
 {
     static const struct {
         const char *host;
@@ -170,7 +170,7 @@ static void on_first(struct shell *s, const struct env_event *e)
     env_stop(s->env);
 }
 
-Test(world, an_answer_counts_however_late_it_is_looked_at)
+Test(world, a_response_counts_however_late_it_is_checked)
 {
     struct shell s = {.on = on_first};
     struct env_endpoint at;
@@ -185,7 +185,7 @@ Test(world, an_answer_counts_however_late_it_is_looked_at)
     world_close(w);
 }
 
-Test(world, a_dial_without_an_answer_is_silent)
+Test(world, a_dial_without_a_response_times_out)
 {
     /* A listener whose backlog is full drops what comes. */
     struct sockaddr_in at = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
@@ -205,7 +205,7 @@ Test(world, a_dial_without_an_answer_is_silent)
     uint64_t began_ms = env_clock_ms(s.env);
     s.client = env_dial(s.env, &to);
     run(w, &s, 1);
-    cr_assert_eq(s.reason, ENV_REASON_SILENT);
+    cr_assert_eq(s.reason, ENV_REASON_TIMEOUT);
     cr_assert_geq(env_clock_ms(s.env) - began_ms, 29);
     world_close(w);
 }
@@ -269,7 +269,7 @@ Test(world, a_port_is_listened_on_by_one_process_and_all_of_its_actors)
 static void on_spread(struct shell *s, const struct env_event *e)
 {
     struct shell *first = s->own;
-    if (e->kind == ENV_POSTED) { /* The other actor has all that it should; or we are home. */
+    if (e->kind == ENV_POSTED) { /* The other actor is done, or our message has returned. */
         env_stop(s->env);
         return;
     }
@@ -330,7 +330,7 @@ Test(world, limits_of_connections_hold)
     }
 }
 
-static void on_hoarder(struct shell *s, const struct env_event *e)
+static void on_partial_frames(struct shell *s, const struct env_event *e)
 {
     if (e->kind == ENV_CLOSED && e->tag == LISTENER) {
         s->reason = e->reason;
@@ -338,9 +338,9 @@ static void on_hoarder(struct shell *s, const struct env_event *e)
     }
 }
 
-Test(world, beginnings_of_frames_cannot_fill_the_memory)
+Test(world, incomplete_frames_cannot_fill_the_memory)
 {
-    struct shell s = {.on = on_hoarder};
+    struct shell s = {.on = on_partial_frames};
     struct world_options options = {.log_min = LOG_ERROR, .inbound_bytes_max = 1024 * 1024};
     struct world *w = world_open(&options);
     s.env = world_env(w, 0);
@@ -415,7 +415,7 @@ Test(world, jobs_of_a_lane_run_in_order)
         struct numbered *n = calloc(1, sizeof *n);
         n->job.run = run_numbered;
         n->job.lane = i % LANES;
-        n->job.is_patient = i % 7 == 0;
+        n->job.is_low_priority = i % 7 == 0;
         n->number = i / LANES;
         env_submit(s.env, &n->job);
     }
@@ -425,12 +425,12 @@ Test(world, jobs_of_a_lane_run_in_order)
 }
 
 #define PATIENT 100u
-#define ALL_THREADS 840u /* Lanes that far from each other are of one thread. */
+#define ALL_THREADS 840u /* Lanes at this distance share a thread. */
 
-static void on_patient(struct shell *s, const struct env_event *e)
+static void on_low_priority(struct shell *s, const struct env_event *e)
 {
     if (e->kind != ENV_JOB_DONE) return;
-    if (!e->job->is_patient) s->count2 = s->count;
+    if (!e->job->is_low_priority) s->count2 = s->count;
     free(e->job);
     if (++s->count == PATIENT + 1) env_stop(s->env);
 }
@@ -441,15 +441,15 @@ static void run_nothing(struct fs *fs, struct job *job)
     job->rc = 0;
 }
 
-Test(world, patient_jobs_let_others_go_first)
+Test(world, low_priority_jobs_let_others_go_first)
 {
-    struct shell s = {.on = on_patient, .count2 = UINT32_MAX};
+    struct shell s = {.on = on_low_priority, .count2 = UINT32_MAX};
     struct world *w = open_world(&s, 1);
     for (uint32_t i = 0; i <= PATIENT; i++) {
         struct job *job = calloc(1, sizeof *job);
         job->run = run_nothing;
         job->lane = i * ALL_THREADS;
-        job->is_patient = i < PATIENT;
+        job->is_low_priority = i < PATIENT;
         env_submit(s.env, job);
     }
     run(w, &s, 1);
@@ -472,7 +472,7 @@ static void run_opening(struct fs *fs, struct job *job)
     if (job->rc == 0) job->rc = fs->ops->pwritev(fs, o->file, &iov, 1, 0);
 }
 
-/* Linux 5.9 and 5.10: of what is not in memory they say that the file ends there. */
+/* Linux 5.9 and 5.10 report end of file for data that is not in the page cache. */
 static bool names_an_end;
 
 ssize_t __real_preadv64v2(int fd, const struct iovec *iov, int count, off_t at, int flags);
@@ -502,7 +502,7 @@ static void on_opened(struct shell *s, const struct env_event *e)
     env_stop(s->env);
 }
 
-Test(world, a_file_comes_home_and_its_last_reference_closes_it)
+Test(world, a_file_is_returned_and_its_last_reference_closes_it)
 {
     struct shell s = {.on = on_opened};
     struct world *w = open_world(&s, 1);
@@ -556,7 +556,7 @@ static void on_ball(struct shell *s, const struct env_event *e)
     }
 }
 
-Test(world, posts_come_home_from_every_actor)
+Test(world, posts_return_from_every_actor)
 {
     struct shell s[3] = {{.on = on_ball}, {.on = on_ball}, {.on = on_ball}};
     struct world *w = open_world(s, 3);
@@ -629,7 +629,7 @@ static void halt_now(struct shell *s)
     env_halt(s->env, "the disk is gone");
 }
 
-Test(world, a_halt_ends_the_process_and_says_why)
+Test(world, a_halt_ends_the_process_and_reports_why)
 {
     int out[2];
     cr_assert_eq(pipe(out), 0);
@@ -650,7 +650,7 @@ Test(world, a_halt_ends_the_process_and_says_why)
     waitpid(child, &status, 0);
     cr_assert(WIFEXITED(status));
     cr_assert_eq(WEXITSTATUS(status), WORLD_HALT_STATUS);
-    const char *line = strstr(text, "ERROR [test] the line before, of a stranger?with lines\n");
+    const char *line = strstr(text, "ERROR [test] the line before, of a client?with lines\n");
     cr_assert_not_null(line, "%s", text);
     cr_assert_eq(text[10], 'T');
     cr_assert_eq(text[23], 'Z');
@@ -665,14 +665,14 @@ static void on_http(struct shell *s, const struct env_event *e)
     s->count++;
     cr_assert_eq(e->tag, LISTENER);
     cr_assert_str_eq(e->address, "/health");
-    env_http_answer(s->env, e->http_id, 200, "text/plain", slice_of_text("in health\n"));
-    env_http_answer(s->env, e->http_id, 500, "text/plain", slice_of_text("twice\n"));
+    env_http_respond(s->env, e->http_id, 200, "text/plain", slice_of_text("in health\n"));
+    env_http_respond(s->env, e->http_id, 500, "text/plain", slice_of_text("twice\n"));
 }
 
-/* The request, and what is to be behind the headers of its answer. */
+/* The request, and the expected body of its response. */
 static const char *http_method, *http_body;
 
-static void ask_http(struct shell *s)
+static void http_request(struct shell *s)
 {
     int *fd = s->own;
     static char text[2000];
@@ -704,7 +704,7 @@ static void check_http(const char *method, const char *body)
     http_method = method;
     http_body = body;
     int fd = -1;
-    struct shell s = {.on = on_http, .each_turn = ask_http, .own = &fd, .port = free_port()};
+    struct shell s = {.on = on_http, .each_turn = http_request, .own = &fd, .port = free_port()};
     struct world *w = open_world(&s, 1);
     struct env_endpoint at = endpoint("127.0.0.1", s.port, LISTENER);
     at.is_http = true;
@@ -720,7 +720,7 @@ Test(world, http_requests_are_events)
     check_http("GET", "in health\n");
 }
 
-Test(world, an_answer_to_head_has_no_body)
+Test(world, a_response_to_head_has_no_body)
 {
     check_http("HEAD", "");
 }

@@ -1,4 +1,4 @@
-/* What leaves for a peer: memory and files, slow peers, and the ends of connections. */
+/* Sending: memory and files, slow peers, and closing connections. */
 #include <arpa/inet.h>
 #include <criterion/criterion.h>
 #include <netinet/in.h>
@@ -217,21 +217,21 @@ Test(world_sending, no_event_of_a_closed_connection_arrives)
     struct world *w = open_pair(&s);
     for (uint32_t i = 0; i < 5000; i++) send_frame(&s, s.client, i, 3);
     run(w, &s, 1);
-    /* Frames of the turn itself are the shell's to ignore; those of later turns are ours. */
+    /* The shell ignores frames of the current turn; the env drops later ones. */
     cr_assert_leq(s.count, ENV_EVENTS_MAX);
     world_close(w);
 }
 
-static void say_last_words(struct shell *s)
+static void send_and_stop(struct shell *s)
 {
     if (s->server == 0) return;
     send_frame(s, s->server, 5, 300000);
     env_stop(s->env);
 }
 
-Test(world_sending, last_words_leave_before_an_actor_ends)
+Test(world_sending, queued_data_is_sent_before_an_actor_ends)
 {
-    struct shell s = {.each_turn = say_last_words};
+    struct shell s = {.each_turn = send_and_stop};
     struct env_endpoint at;
     struct world *w = open_listening(&s, &at);
     int out[2];

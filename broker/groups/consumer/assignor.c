@@ -6,7 +6,7 @@
 #include "common/check.h"
 
 #define NOBODY UINT32_MAX
-#define PASSES_MAX 32 /* Over all topics, until nothing can be moved for the better. */
+#define PASSES_MAX 32 /* Balancing passes over all topics. */
 
 const char *assignor_name(enum assignor_kind kind)
 {
@@ -87,7 +87,7 @@ struct uniform {
     struct assign_spec *spec;
     uint32_t *load;         /* By member. */
     uint32_t **owners;      /* By topic and partition; NOBODY. */
-    uint32_t **subscribers; /* By topic: members, rising. */
+    uint32_t **subscribers; /* By topic: members, ascending. */
     uint32_t *subscriber_counts;
 };
 
@@ -129,8 +129,8 @@ static void close_uniform(struct uniform *u)
     free(u->subscriber_counts);
 }
 
-/* What a member has it keeps for now, if it may. */
-static void keep_what_is(struct uniform *u, uint32_t m)
+/* A member first keeps its partitions, if it still subscribes to their topics. */
+static void keep_current(struct uniform *u, uint32_t m)
 {
     const struct assign_member *member = &u->spec->members[m];
     const struct part_set *before = member->before;
@@ -159,7 +159,7 @@ static uint32_t least_loaded(const struct uniform *u, uint32_t t)
     return best;
 }
 
-/* Of those that own a partition of the topic; the last of its partitions: *p. */
+/* Returns the most loaded owner in the topic, and its last partition in *p. */
 static uint32_t most_loaded(const struct uniform *u, uint32_t t, uint32_t *p)
 {
     uint32_t best = u->owners[t][0];
@@ -183,7 +183,7 @@ static void assign_rest(struct uniform *u, uint32_t t)
     }
 }
 
-/* Moves partitions of the topic from who has most to who has least. Returns how many. */
+/* Moves partitions from the most to the least loaded member. Returns the number of moves. */
 static uint32_t balance(struct uniform *u, uint32_t t)
 {
     uint32_t moves = 0;
@@ -198,7 +198,7 @@ static uint32_t balance(struct uniform *u, uint32_t t)
     }
 }
 
-static void hand_out(struct uniform *u)
+static void write_results(struct uniform *u)
 {
     for (uint32_t t = 0; t < u->spec->topic_count; t++) {
         const struct assign_topic *topic = &u->spec->topics[t];
@@ -213,7 +213,7 @@ static void assign_uniform(struct assign_spec *spec)
 {
     struct uniform u;
     open_uniform(&u, spec);
-    for (uint32_t m = 0; m < spec->member_count; m++) keep_what_is(&u, m);
+    for (uint32_t m = 0; m < spec->member_count; m++) keep_current(&u, m);
     for (uint32_t t = 0; t < spec->topic_count; t++) {
         if (u.subscriber_counts[t] > 0) assign_rest(&u, t);
     }
@@ -225,7 +225,7 @@ static void assign_uniform(struct assign_spec *spec)
             if (is_movable) moves += balance(&u, t);
         }
     }
-    hand_out(&u);
+    write_results(&u);
     close_uniform(&u);
 }
 

@@ -1,11 +1,11 @@
-/* assignor.h -- who is to have which partitions: Kafka's server-side assignors. Pure but for
- * memory.
+/* assignor.h -- Kafka's server-side assignors. Pure except for memory allocation. target.c calls
+ * them on the group's shard and owns the spec and the result.
  *
- *   uniform   as many for each as for the others, give or take one, and as few moves as that allows
+ *   uniform   balances the partition counts to within one, with as few moves as possible
  *   range     a contiguous range of each topic, the same for all topics of the same size
  *
- * Every partition of every topic that somebody subscribes to gets exactly one owner, who subscribes
- * to its topic. The same spec gives the same result.
+ * Every partition of a subscribed topic gets exactly one owner, which subscribes to that topic. The
+ * same spec gives the same result.
  */
 #ifndef BROKER_GROUPS_CONSUMER_ASSIGNOR_H
 #define BROKER_GROUPS_CONSUMER_ASSIGNOR_H
@@ -24,7 +24,7 @@ struct assign_member {
     struct slice id;
     struct slice instance_id; /* Absent: a dynamic member. */
     uint32_t topic_count;
-    const uint32_t *topics;        /* Places in the spec's topics, rising. */
+    const uint32_t *topics;        /* Indexes into the spec's topics, ascending. */
     const struct part_set *before; /* Its target so far. */
     struct part_set after;         /* The result. */
 };

@@ -1,21 +1,20 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-#include "broker/groups/consumer/inside.h"
-#include "proto/kafka_errors.h"
+#include "broker/groups/consumer/internal.h"
 
-void consumer_say(struct consumer_effects *fx, int16_t error, const char *format, ...)
+void consumer_error(struct consumer_effects *fx, int16_t error, const char *format, ...)
 {
     va_list arguments;
     va_start(arguments, format);
-    (void)vsnprintf(fx->answer.message, sizeof fx->answer.message, format, arguments);
+    (void)vsnprintf(fx->response.message, sizeof fx->response.message, format, arguments);
     va_end(arguments);
-    fx->answer.error = error;
-    fx->answer.member = NULL;
+    fx->response.error = error;
+    fx->response.member = NULL;
 }
 
-void consumer_note(struct consumer_group *c, const struct consumer_event *e, const char *format,
-                   ...)
+void consumer_set_reason(struct consumer_group *c, const struct consumer_event *e,
+                         const char *format, ...)
 {
     va_list arguments;
     va_start(arguments, format);
@@ -24,8 +23,8 @@ void consumer_note(struct consumer_group *c, const struct consumer_event *e, con
     c->why_wall_ms = e->wall_ms;
 }
 
-void consumer_bump(struct consumer_group *c, const struct consumer_event *e,
-                   struct consumer_effects *fx)
+void consumer_bump_epoch(struct consumer_group *c, const struct consumer_event *e,
+                         struct consumer_effects *fx)
 {
     CHECK(c->epoch < INT32_MAX);
 
@@ -48,15 +47,15 @@ static bool has_new_topics(struct consumer_group *c, const struct consumer_event
     return true;
 }
 
-void consumer_follow(struct consumer_group *c, const struct consumer_event *e,
-                     struct consumer_effects *fx, bool has_changed)
+void consumer_update_target(struct consumer_group *c, const struct consumer_event *e,
+                            struct consumer_effects *fx, bool has_changed)
 {
     if (has_changed || c->topics_version != e->topics->version) {
         bool has_others = has_new_topics(c, e);
         if (has_others && !has_changed) {
-            consumer_note(c, e, "the topics that it subscribes to have changed");
+            consumer_set_reason(c, e, "the topics that it subscribes to have changed");
         }
-        if (has_changed || has_others) consumer_bump(c, e, fx);
+        if (has_changed || has_others) consumer_bump_epoch(c, e, fx);
     }
     if (c->epoch > c->target_epoch) consumer_compute_target(c, e);
 }
@@ -66,20 +65,20 @@ void consumer_touch(struct consumer_member *m, const struct consumer_event *e)
     m->session_ms = e->now_ms + (m->is_classic ? m->session_timeout_ms : e->settings->session_ms);
 }
 
-void consumer_follow_departure(struct consumer_group *c, const struct consumer_event *e,
-                               struct consumer_effects *fx, bool has_to_downgrade)
+void consumer_on_departure(struct consumer_group *c, const struct consumer_event *e,
+                           struct consumer_effects *fx, bool has_to_downgrade)
 {
     if (has_to_downgrade) {
-        /* In the epoch that the others know as their generation: told of another one, they would
-         * take all that they have for lost. */
+        /* Keep the epoch, which is the generation of the other members. With a new one they would
+         * treat their partitions as lost. */
         consumer_downgrade(c, e, fx);
         return;
     }
     /* The target follows with the next member's heartbeat. */
     (void)has_new_topics(c, e);
-    consumer_bump(c, e, fx);
+    consumer_bump_epoch(c, e, fx);
     if (c->member_count > 0) return;
-    c->target_epoch = c->epoch; /* There is nothing to share out. */
+    c->target_epoch = c->epoch; /* There is nothing to assign. */
     c->target_wall_ms = 0;
     consumer_mark_group(c, CONSUMER_MARK_TARGET_EPOCH);
 }
@@ -89,5 +88,5 @@ void consumer_fence(struct consumer_group *c, const struct consumer_event *e,
 {
     bool is_last = consumer_may_downgrade(c, e, m);
     consumer_member_remove(c, m);
-    consumer_follow_departure(c, e, fx, is_last);
+    consumer_on_departure(c, e, fx, is_last);
 }

@@ -1,32 +1,30 @@
-/* consumer.h -- one group of the consumer protocol (KIP-848): who its members are, what each is to
- * have, and what each has. Pure but for memory.
+/* consumer.h -- the core of one group of the consumer protocol (KIP-848).
  *
- *   Owns:     members, what they subscribe to, targets, who holds which partition.
- *   Used by:  the coordinator of the group's partition (coordinator.h), on its shard.
- *   Knows:    the time of an event, and the topics that there are. No log, no connections.
+ * The group owns its members, their subscriptions, and the target and current assignments. The
+ * coordinator (coordinator.h) calls it on its shard. It is pure except for memory allocation:
+ * events contain the time and the topics, and it uses no log or connection.
  *
- * Three steps, each at its own pace. The *group epoch* rises when members or what they subscribe to
- * change. The *target* is computed for that epoch. Each member is then *reconciled* with its
- * target, by its own heartbeats: it gives up what it is not to have any more, and gets the rest as
- * soon as nobody else holds it; then it is at the target's epoch.
+ * A rebalance has three independent steps. The *group epoch* increases when members or
+ * subscriptions change. The *target* assignment is computed for that epoch. Each member is then
+ * *reconciled* by its heartbeats: it revokes the partitions that it loses, advances to the target
+ * epoch, and gets its new partitions when no other member holds them.
  *
- *       something it holds is not in its target           it does not hold it any more
+ *             holds a partition outside its target             has revoked it
  *      STABLE ------------------------------> UNREVOKED ------------------------------+
  *        ^                                                                            |
- *        |        all of its target is its own                something of its target v
+ *        |        holds its complete target                   part of its target      v
  *        +------------------------------------------ UNRELEASED <---- is held by others
  *
- * What has changed is stored before anybody hears of it: a step leaves marks at what has to be
- * stored, consumer_next_record() turns them into records, and the caller answers when those are
- * committed. When they are not, and never will be, all is marked again (consumer_store_failed):
- * what nobody has heard of may be stored later, and a member whose answer was lost says the same
- * again.
+ * Changes are stored before a member learns of them. A step marks the changes,
+ * consumer_next_record() turns them into records, and the caller answers when those are committed.
+ * If the write fails, everything is marked again (consumer_store_failed). This is safe because no
+ * member has seen the change, and the member retries.
  *
  * Invariants (consumer_check):
- *   (1) A partition is held (assigned, or being revoked) by one member at the most.
- *   (2) What a member is to revoke it is not assigned.
+ *   (1) At most one member holds a partition (assigned, or being revoked).
+ *   (2) A member's assigned and revoking sets are disjoint.
  *   (3) target_epoch <= epoch; no member is at a later epoch.
- *   (4) Two members never have the same instance id.
+ *   (4) Two members never have the same instance ID.
  *   (5) A group that is not alive has no members.
  */
 #ifndef BROKER_GROUPS_CONSUMER_CONSUMER_H
@@ -48,8 +46,8 @@
 #define CONSUMER_LEAVE_EPOCH (-1)
 #define CONSUMER_STATIC_LEAVE_EPOCH (-2)
 #define CONSUMER_MESSAGE_SIZE 320
-#define CONSUMER_PATTERN_MAX 32767 /* Bytes of an expression: of a key in the log. */
-#define CONSUMER_COMMIT_VERSION 9  /* Of OffsetCommit: knows of member epochs. */
+#define CONSUMER_PATTERN_MAX 32767 /* Bytes; it is part of a record key. */
+#define CONSUMER_COMMIT_VERSION 9  /* First OffsetCommit version with member epochs. */
 
 enum consumer_state {
     CONSUMER_EMPTY,
@@ -59,10 +57,10 @@ enum consumer_state {
     CONSUMER_DEAD
 };
 
-/* "Empty", "Assigning" ...: Kafka's words. */
+/* Returns Kafka's name of the state. */
 const char *consumer_state_text(enum consumer_state state);
 
-/* The numbers are Kafka's, in the log. */
+/* Kafka's values, as stored in the log. */
 enum consumer_member_state {
     CONSUMER_MEMBER_STABLE = 0,
     CONSUMER_MEMBER_UNREVOKED = 1,
@@ -76,7 +74,7 @@ enum consumer_policy {
     CONSUMER_POLICY_BIDIRECTIONAL = 3,
 };
 
-/* What configurations say, of the broker and of the group; per step. */
+/* The effective broker and group configuration for one step. */
 struct consumer_settings {
     uint32_t session_ms;
     uint32_t heartbeat_ms;
@@ -87,14 +85,14 @@ struct consumer_settings {
     enum assignor_kind assignors[ASSIGNOR_COUNT]; /* The first one is the default. */
 };
 
-/* Something that has to be stored. */
+/* Marks a change that must be stored. */
 enum consumer_mark {
     CONSUMER_MARK_MEMBER = 1u << 0,
     CONSUMER_MARK_TARGET = 1u << 1,
     CONSUMER_MARK_CURRENT = 1u << 2,
     CONSUMER_MARK_EPOCH = 1u << 3,
     CONSUMER_MARK_TARGET_EPOCH = 1u << 4,
-    CONSUMER_MARK_CLASSIC = 1u << 5,   /* The record of the classic group that this one was. */
+    CONSUMER_MARK_CLASSIC = 1u << 5,   /* Delete the former classic group's record. */
     CONSUMER_MARK_TOPICS = 1u << 6,    /* A record of Kafka 4.0 that is not needed. */
     CONSUMER_MARK_SOMETHING = 1u << 7, /* There is a mark somewhere in the group. */
 };
@@ -107,13 +105,13 @@ struct consumer_member {
     struct slice rack_id;
     struct slice client_id;
     struct slice client_host;
-    struct slice assignor; /* Absent: it does not mind. */
+    struct slice assignor; /* Absent: no preference. */
     uint32_t topic_count;
-    struct slice *topics; /* That it names, in order, each once. */
+    struct slice *topics; /* Subscribed names, sorted and unique. */
     struct slice pattern; /* Absent or empty: none. */
     uint32_t rebalance_timeout_ms;
 
-    bool is_classic; /* Speaks the classic protocol. */
+    bool is_classic; /* Uses the classic protocol. */
     uint32_t session_timeout_ms;
     uint32_t protocol_count;
     struct group_protocol *protocols;
@@ -125,29 +123,29 @@ struct consumer_member {
     struct part_set revoking;
     struct part_set target;
 
-    uint64_t session_ms; /* These clocks: 0 is stopped. */
+    uint64_t session_ms; /* Deadlines; 0: none. */
     uint64_t rebalance_ms;
-    int32_t rebalance_epoch; /* It is out if it is still at this epoch then. */
+    int32_t rebalance_epoch; /* Fenced if still at this epoch at rebalance_ms. */
     uint64_t join_ms;        /* Of the classic protocol. */
     uint64_t sync_ms;
     uint32_t marks;
-    bool is_unreported; /* What it is assigned may not have reached it. */
+    bool is_unreported; /* It may not have received its assignment. */
     UT_hash_handle hh;
 };
 
-/* What a regular expression stands for at the moment. */
+/* A regular expression and the topics that match it. */
 struct consumer_pattern {
     struct slice text;
     uint32_t topic_count;
     struct slice *topics; /* In order. */
-    uint64_t version;     /* Of the topics that it was held against. */
+    uint64_t version;     /* Of the topic table at the last match. */
     int64_t wall_ms;
     uint32_t users; /* Members. */
     bool is_marked;
     UT_hash_handle hh;
 };
 
-/* Something that the log may still have a record of: a member, or an expression. */
+/* A removed member or expression whose records still need tombstones. */
 struct consumer_gone {
     struct slice id;
     bool is_pattern;
@@ -155,23 +153,23 @@ struct consumer_gone {
     struct consumer_gone *next;
 };
 
-/* Who holds a partition. */
+/* The current owner of a partition. */
 struct consumer_holder {
     struct part part;
     struct consumer_member *member;
-    int32_t epoch; /* The member's, when it was given to it, or when that was read from the log. */
+    int32_t epoch; /* The member's epoch at assignment, or at loading. */
     UT_hash_handle hh;
 };
 
 struct consumer_group {
     struct slice id;
-    bool is_alive; /* Else the group is of the classic protocol, and this may go. */
+    bool is_alive; /* False: the group is classic, and this struct can be freed. */
     int32_t epoch;
     int32_t target_epoch;
-    int64_t target_wall_ms;          /* When the target was computed. 0: taken over, or empty. */
+    int64_t target_wall_ms;          /* When the target was computed. 0: converted, or empty. */
     uint64_t metadata_hash;          /* Of the topics that are subscribed to. */
-    uint64_t topics_version;         /* That the hash was made of. */
-    struct consumer_member *members; /* uthash, by id; in the order in which they came. */
+    uint64_t topics_version;         /* Of the topic table for that hash. */
+    struct consumer_member *members; /* uthash, by ID, in join order. */
     uint32_t member_count;
     uint32_t classic_count;
     struct consumer_pattern *patterns; /* uthash, by text. */
@@ -180,23 +178,23 @@ struct consumer_group {
     uint32_t marks;
     uint64_t last_store;
 
-    uint64_t deadline_ms;     /* CONSUMER_TICK is due then, or not yet; GROUP_NEVER. */
-    char why[GROUP_WHY_SIZE]; /* Why the group epoch last rose. */
+    uint64_t deadline_ms;     /* Earliest time for CONSUMER_TICK, or GROUP_NEVER. */
+    char why[GROUP_WHY_SIZE]; /* Reason for the last epoch increase. */
     int64_t why_wall_ms;
-    int64_t epoch_wall_ms; /* When the epoch last rose: since then at least it has its members. */
-    uint64_t rebalance_began_ms; /* 0: it is over. */
+    int64_t epoch_wall_ms;       /* Time of the last epoch increase. */
+    uint64_t rebalance_began_ms; /* 0: no rebalance in progress. */
     uint64_t rebalance_took_ms;
-    bool has_topics_record; /* In the log: of Kafka 4.0. */
+    bool has_topics_record; /* The log has Kafka 4.0's topics record. */
 };
 
 enum consumer_event_kind {
     CONSUMER_HEARTBEAT,
-    CONSUMER_JOIN, /* This and the next three: of a member that speaks the classic protocol. */
+    CONSUMER_JOIN, /* This and the next three come from classic members. */
     CONSUMER_SYNC,
     CONSUMER_CLASSIC_HEARTBEAT,
     CONSUMER_LEAVE,
-    CONSUMER_TICK,   /* The time has come (deadline_ms). */
-    CONSUMER_LOADED, /* It is whole again: its members' clocks start. */
+    CONSUMER_TICK,   /* deadline_ms has passed. */
+    CONSUMER_LOADED, /* Loading is complete: the session timers start. */
 };
 
 struct consumer_event {
@@ -205,7 +203,7 @@ struct consumer_event {
     int64_t wall_ms;
     const struct consumer_settings *settings;
     const struct topic_table *topics;
-    struct group *classic; /* Where the members go when all speak the classic protocol. */
+    struct group *classic; /* Source of an upgrade, target of a downgrade. */
     union {
         struct {
             struct slice member_id; /* Empty: a new one; then the uuid is its id. */
@@ -253,47 +251,45 @@ struct consumer_event {
     };
 };
 
-/* The answer to a request; read together with the group before its next step. */
-struct consumer_answer {
+/* A response. It points into the group and is valid until the next step. */
+struct consumer_response {
     int16_t error;
     char message[CONSUMER_MESSAGE_SIZE];  /* With an error; "" is none. */
     const struct consumer_member *member; /* NULL with errors, and for one that has left. */
-    char member_id[64]; /* MEMBER_ID_REQUIRED: what it is to be called. is_settled: who joined. */
+    char member_id[64]; /* With MEMBER_ID_REQUIRED: the new ID. With is_settled: the joiner's ID. */
     bool has_assignment;
 };
 
 struct consumer_effects {
-    struct consumer_answer answer;
+    struct consumer_response response;
     uint64_t store;      /* Not 0: store what is marked, under this number. */
-    bool has_rebalanced; /* The group epoch has risen: why says why. */
+    bool has_rebalanced; /* The group epoch has increased; see `why`. */
     bool has_downgraded; /* Its members are in event->classic now, which must rebalance, ... */
-    bool is_settled;     /* ... but not if this is true: each has what it is to have. */
+    bool is_settled;     /* ... unless every member has its target. */
 };
 
 struct consumer_group *consumer_new(struct slice id);
 void consumer_free(struct consumer_group *c);
 
-/* Is the heartbeat of a form that can be answered at all? False: the answer is in fx. To be asked
- * before there need be a group. */
+/* Validates a heartbeat; the group need not exist. If false, fx has the error response. */
 bool consumer_is_valid(struct slice group_id, const struct consumer_event *e,
                        struct consumer_effects *fx);
 
 void consumer_step(struct consumer_group *c, const struct consumer_event *e,
                    struct consumer_effects *fx);
 
-/* May event->classic become a group of this protocol? Kafka's error, with its text in fx. */
+/* Checks whether event->classic can be upgraded. Returns a Kafka error; fx has its message. */
 int16_t consumer_may_upgrade(const struct consumer_event *e, struct consumer_effects *fx);
 
-/* It does, with its members; event->classic is empty afterwards. Its waiters must have been
- * answered. */
+/* Upgrades event->classic and leaves it empty. Its waiting requests must have been answered. */
 void consumer_upgrade(struct consumer_group *c, const struct consumer_event *e);
 
-/* All of it goes; what the log has of it is marked to be deleted. The store to do that under. */
+/* Empties the group and marks its records for deletion. Returns the number of that store. */
 uint64_t consumer_delete_records(struct consumer_group *c);
 
-/* So that an empty group may be one of the classic protocol: of which the generations go on where
- * the epochs end, as the other way round. No number is used twice. */
-void consumer_make_way(struct consumer_group *c, struct group *classic);
+/* Converts an empty group to the classic protocol. The generation continues from the group epoch,
+ * so no number is used twice. */
+void consumer_to_classic(struct consumer_group *c, struct group *classic);
 
 enum consumer_state consumer_state_of(const struct consumer_group *c);
 
@@ -301,7 +297,7 @@ struct consumer_member *consumer_member_find(const struct consumer_group *c, str
 struct consumer_member *consumer_static_find(const struct consumer_group *c,
                                              struct slice instance_id);
 
-/* May this member commit, or fetch, offsets? Kafka's error, or 0. */
+/* These check whether a member may commit or fetch offsets. They return a Kafka error or 0. */
 struct consumer_commit {
     struct slice member_id;
     int32_t epoch;
@@ -309,7 +305,7 @@ struct consumer_commit {
 };
 int16_t consumer_check_commit(const struct consumer_group *c, const struct consumer_commit *q);
 
-/* ... and of this partition? To be asked of each, when it may commit at all (KIP-1251). */
+/* Checks one partition, after consumer_check_commit() has succeeded (KIP-1251). */
 int16_t consumer_check_commit_of(const struct consumer_group *c, const struct consumer_commit *q,
                                  struct part p);
 int16_t consumer_check_fetch(const struct consumer_group *c, struct slice member_id, int32_t epoch);
@@ -322,34 +318,34 @@ enum assignor_kind consumer_assignor(const struct consumer_group *c,
 
 /* ---- The log. ---- */
 
-/* Where consumer_next_record() is. Zeroed is the beginning. */
+/* The position of consumer_next_record(). Zeroed is the start. */
 struct consumer_cursor {
     uint32_t stage;
     uint32_t part;
-    bool is_inside;
+    bool is_started;
     struct consumer_gone *gone;
     struct consumer_member *member;
     struct consumer_pattern *pattern;
 };
 
-/* The next record of what is marked, for the store of this number; its mark goes. Slices point into
- * the group, arrays into the arena, which must be large enough. False: that was all. */
+/* Returns the next marked record for this store and clears its mark; false at the end. Slices point
+ * into the group, arrays into the arena, which must be large enough. */
 bool consumer_next_record(struct consumer_group *c, uint64_t store, struct consumer_cursor *at,
                           struct arena *arena, struct group_record *out);
 
 void consumer_store_done(struct consumer_group *c, uint64_t store);
 
-/* Nothing of it is in the log: all must be stored again. */
+/* Marks everything again after a failed write. */
 void consumer_store_failed(struct consumer_group *c);
 
-/* A record of the log, in its order; when all is read, the end, and CONSUMER_LOADED if it is alive.
- */
+/* Applies a record, in log order. After the last one, call consumer_end_replay(), and pass
+ * CONSUMER_LOADED if the group is alive. */
 void consumer_replay(struct consumer_group *c, const struct group_record *r);
 void consumer_end_replay(struct consumer_group *c);
 
 void consumer_check(const struct consumer_group *c);
 
-/* Slower, and more: that of every partition. holds_once: (1) is not broken on purpose. */
+/* A slower check of every partition. holds_once is false if a canary breaks invariant (1). */
 void consumer_check_all(const struct consumer_group *c, bool holds_once);
 
 #endif

@@ -1,11 +1,11 @@
-#include "broker/groups/consumer/inside.h"
+#include "broker/groups/consumer/internal.h"
 #include "broker/groups/members.h"
 #include "broker/groups/protocols.h"
 #include "proto/kafka_errors.h"
 
-/* ---- From the classic protocol: with what its members have said and been given. ---- */
+/* ---- Upgrade from the classic protocol ---- */
 
-/* Of the protocol that the group has selected, or will. */
+/* Returns the member's metadata for the protocol. */
 static struct slice metadata_of(const struct group_member *m, struct slice protocol)
 {
     for (uint32_t i = 0; i < m->protocol_count; i++) {
@@ -18,11 +18,11 @@ static bool can_be_read(const struct group *g, struct slice protocol, const stru
 {
     const struct group_member *m;
     for (m = g->members; m != NULL; m = m->hh.next) {
-        struct embedded said;
+        struct embedded embedded;
         struct part_set assigned = {0};
-        bool ok = embedded_read(metadata_of(m, protocol), t, &said) &&
+        bool ok = embedded_read(metadata_of(m, protocol), t, &embedded) &&
                   embedded_read_assignment(m->assignment, t, &assigned);
-        embedded_close(&said);
+        embedded_close(&embedded);
         part_set_close(&assigned);
         if (!ok) return false;
     }
@@ -32,23 +32,23 @@ static bool can_be_read(const struct group *g, struct slice protocol, const stru
 static void take_member(struct consumer_group *c, const struct consumer_event *e,
                         const struct group_member *from, struct slice protocol)
 {
-    struct embedded said;
+    struct embedded embedded;
     struct part_set assigned = {0}, free_ones = {0}, none = {0};
-    (void)embedded_read(metadata_of(from, protocol), e->topics, &said);
+    (void)embedded_read(metadata_of(from, protocol), e->topics, &embedded);
     (void)embedded_read_assignment(from->assignment, e->topics, &assigned);
     struct consumer_member *m = consumer_member_add(c, from->id);
-    m->instance_id = own_copy(from->instance_id);
-    m->rack_id = own_copy(said.rack_id);
-    m->client_id = own_copy(slice_or_empty(from->client_id));
-    m->client_host = own_copy(slice_or_empty(from->client_host));
+    m->instance_id = owned_copy(from->instance_id);
+    m->rack_id = owned_copy(embedded.rack_id);
+    m->client_id = owned_copy(slice_or_empty(from->client_id));
+    m->client_host = owned_copy(slice_or_empty(from->client_host));
     m->rebalance_timeout_ms = from->rebalance_timeout_ms;
-    (void)consumer_set_topics(m, said.topics, said.topic_count);
+    (void)consumer_set_topics(m, embedded.topics, embedded.topic_count);
     consumer_set_classic(c, m, true);
     m->session_timeout_ms = from->session_timeout_ms;
     consumer_set_protocols(c, m, from->protocols, from->protocol_count);
     m->epoch = c->epoch;
     m->previous_epoch = c->epoch;
-    /* A leader that shares out badly may have given one partition to two. */
+    /* A faulty group leader may have assigned a partition twice. */
     for (uint32_t i = 0; i < assigned.count; i++) {
         if (consumer_holder_of(c, assigned.items[i]) == NULL) {
             (void)part_set_add(&free_ones, assigned.items[i]);
@@ -58,13 +58,13 @@ static void take_member(struct consumer_group *c, const struct consumer_event *e
     consumer_hold(c, m, &free_ones, &none);
     consumer_touch(m, e);
     part_set_close(&assigned);
-    embedded_close(&said);
+    embedded_close(&embedded);
 }
 
 static int16_t refuse(struct consumer_effects *fx, const struct group *g, const char *why)
 {
-    consumer_say(fx, KAFKA_GROUP_ID_NOT_FOUND, "Group %.*s is not a consumer group%s.", WHO(g->id),
-                 why);
+    consumer_error(fx, KAFKA_GROUP_ID_NOT_FOUND, "Group %.*s is not a consumer group%s.",
+                   ID_TEXT(g->id), why);
     return KAFKA_GROUP_ID_NOT_FOUND;
 }
 
@@ -87,7 +87,7 @@ static void begin(struct consumer_group *c, int32_t epoch)
 int16_t consumer_may_upgrade(const struct consumer_event *e, struct consumer_effects *fx)
 {
     const struct group *g = e->classic;
-    fx->answer = (struct consumer_answer){0};
+    fx->response = (struct consumer_response){0};
     if (g->member_count == 0) return KAFKA_NONE;
     if ((e->settings->policy & CONSUMER_POLICY_UPGRADE) == 0) {
         return refuse(fx, g, ", and group.consumer.migration.policy does not let it become one");
@@ -98,8 +98,8 @@ int16_t consumer_may_upgrade(const struct consumer_event *e, struct consumer_eff
     }
     struct slice protocol = g->protocol.data != NULL ? g->protocol : members_select(g);
     if (!can_be_read(g, protocol, e->topics)) {
-        return refuse(fx, g, ": what its members were given is malformed, or has data "
-                             "of an assignor of their own");
+        return refuse(
+            fx, g, ": a member's assignment is malformed, or has user data of a custom assignor");
     }
     return KAFKA_NONE;
 }
@@ -113,7 +113,7 @@ void consumer_upgrade(struct consumer_group *c, const struct consumer_event *e)
     begin(c, g->generation > 0 ? g->generation : 0);
     const struct group_member *m;
     for (m = g->members; m != NULL; m = m->hh.next) take_member(c, e, m, protocol);
-    /* What they have was shared out among these topics: no reason for another epoch. */
+    /* The current assignment is for these topics, so no new epoch is needed. */
     c->metadata_hash = consumer_metadata_hash(c, e->topics);
     c->topics_version = e->topics->version;
     if (was_stored) consumer_mark_group(c, CONSUMER_MARK_CLASSIC);
@@ -121,7 +121,7 @@ void consumer_upgrade(struct consumer_group *c, const struct consumer_event *e)
     group_restore(g, &nothing);
 }
 
-/* ---- And back. ---- */
+/* ---- Downgrade to the classic protocol ---- */
 
 bool consumer_may_downgrade(const struct consumer_group *c, const struct consumer_event *e,
                             const struct consumer_member *except)
@@ -136,8 +136,8 @@ bool consumer_may_downgrade(const struct consumer_group *c, const struct consume
 static void give_member(const struct consumer_member *from, const struct consumer_event *e)
 {
     struct group_member *m = members_add(e->classic, from->id, from->instance_id);
-    m->client_id = own_copy(from->client_id);
-    m->client_host = own_copy(from->client_host);
+    m->client_id = owned_copy(from->client_id);
+    m->client_host = owned_copy(from->client_host);
     m->session_timeout_ms = from->session_timeout_ms;
     m->rebalance_timeout_ms = from->rebalance_timeout_ms;
     protocols_set(&m->protocols, &m->protocol_count, from->protocols, from->protocol_count);
@@ -145,7 +145,7 @@ static void give_member(const struct consumer_member *from, const struct consume
     int16_t version = read_i16(&in);
     struct writer out = writer_with(SIZE_MAX / 2);
     embedded_write_assignment(&from->assigned, e->topics, version, &out);
-    m->assignment = own_copy(writer_slice(&out));
+    m->assignment = owned_copy(writer_slice(&out));
     writer_close(&out);
 }
 
@@ -159,7 +159,7 @@ uint64_t consumer_delete_records(struct consumer_group *c)
     return ++c->last_store;
 }
 
-void consumer_make_way(struct consumer_group *c, struct group *classic)
+void consumer_to_classic(struct consumer_group *c, struct group *classic)
 {
     CHECK(c->is_alive && c->member_count == 0);
     CHECK(classic->member_count == 0);
@@ -178,8 +178,8 @@ void consumer_downgrade(struct consumer_group *c, const struct consumer_event *e
     const struct consumer_member *m;
     for (m = c->members; m != NULL; m = m->hh.next) give_member(m, e);
     g->generation = c->epoch;
-    own_set(&g->protocol_type, slice_of_text("consumer"));
-    own_set(&g->protocol, members_select(g));
+    owned_set(&g->protocol_type, slice_of_text("consumer"));
+    owned_set(&g->protocol, members_select(g));
     g->before = GROUP_STABLE;
     g->state = GROUP_STABLE;
     g->state_wall_ms = e->wall_ms;

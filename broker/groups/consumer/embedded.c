@@ -7,7 +7,7 @@
 #define VERSION_WITH_OWNED 1
 #define VERSION_WITH_GENERATION 2
 #define VERSION_WITH_RACK 3
-#define COUNT_MAX 1000000 /* Of topics and of partitions; more fit no request. */
+#define COUNT_MAX 1000000 /* Topics or partitions; more do not fit in a request. */
 
 static struct slice read_text(struct reader *in)
 {
@@ -35,7 +35,7 @@ static void skip_bytes(struct reader *in)
     if (size > 0) (void)read_slice(in, (size_t)size);
 }
 
-/* Topics that there are not (any more) are nobody's. */
+/* Unknown topics are skipped. */
 static void read_parts(struct reader *in, const struct topic_table *topics, struct part_set *out)
 {
     int32_t topic_count = read_count(in);
@@ -103,12 +103,12 @@ void embedded_write_assignment(const struct part_set *parts, const struct topic_
 bool embedded_read_assignment(struct slice bytes, const struct topic_table *topics,
                               struct part_set *out)
 {
-    if (bytes.size == 0) return true; /* A member that has been given nothing yet. */
+    if (bytes.size == 0) return true; /* No assignment yet. */
 
     struct reader in = reader_of(bytes);
     bool is_known = read_i16(&in) >= 0;
     read_parts(&in, topics, out);
-    /* User data come from an assignor of the members' own, and would be lost. */
+    /* User data come from a custom assignor and would be lost. */
     bool has_data = reader_left(&in) >= sizeof(int32_t) && read_i32(&in) > 0;
     return is_known && reader_ok(&in) && !has_data;
 }

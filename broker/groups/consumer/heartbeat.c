@@ -1,14 +1,14 @@
 #include <stdio.h>
 
-#include "broker/groups/consumer/inside.h"
+#include "broker/groups/consumer/internal.h"
 #include "common/check.h"
 #include "common/pattern.h"
 #include "common/text.h"
 #include "proto/kafka_errors.h"
 
-/* ---- Is the request sound? ---- */
+/* ---- Validation ---- */
 
-/* Like Java's trim(): of blanks alone is empty. */
+/* Like Java's trim().isEmpty(). */
 static bool is_blank(struct slice s)
 {
     for (size_t i = 0; i < s.size; i++) {
@@ -22,7 +22,7 @@ static bool is_given_and_blank(struct slice s)
     return s.data != NULL && is_blank(s);
 }
 
-static const char *what_is_wrong_with_join(const struct consumer_event *e)
+static const char *validate_join(const struct consumer_event *e)
 {
     if (e->heartbeat.rebalance_timeout_ms == -1) {
         return "RebalanceTimeoutMs must be provided in first request.";
@@ -37,7 +37,7 @@ static const char *what_is_wrong_with_join(const struct consumer_event *e)
     return NULL;
 }
 
-static const char *what_is_wrong(struct slice group_id, const struct consumer_event *e)
+static const char *validate(struct slice group_id, const struct consumer_event *e)
 {
     int32_t epoch = e->heartbeat.member_epoch;
     bool needs_id = e->heartbeat.needs_member_id || epoch > 0 || epoch == CONSUMER_LEAVE_EPOCH ||
@@ -46,7 +46,7 @@ static const char *what_is_wrong(struct slice group_id, const struct consumer_ev
     if (is_blank(group_id)) return "GroupId can't be empty.";
     if (is_given_and_blank(e->heartbeat.instance_id)) return "InstanceId can't be empty.";
     if (is_given_and_blank(e->heartbeat.rack_id)) return "RackId can't be empty.";
-    if (epoch == CONSUMER_JOIN_EPOCH) return what_is_wrong_with_join(e);
+    if (epoch == CONSUMER_JOIN_EPOCH) return validate_join(e);
     if (epoch == CONSUMER_STATIC_LEAVE_EPOCH && e->heartbeat.instance_id.data == NULL) {
         return "InstanceId can't be null.";
     }
@@ -75,9 +75,9 @@ static void refuse_assignor(const struct consumer_event *e, struct consumer_effe
         size += (size_t)more;
         CHECK(size < sizeof known);
     }
-    consumer_say(fx, KAFKA_UNSUPPORTED_ASSIGNOR,
-                 "ServerAssignor %.*s is not supported. Supported assignors: %s.",
-                 WHO(e->heartbeat.assignor), known);
+    consumer_error(fx, KAFKA_UNSUPPORTED_ASSIGNOR,
+                   "ServerAssignor %.*s is not supported. Supported assignors: %s.",
+                   ID_TEXT(e->heartbeat.assignor), known);
 }
 
 static bool is_valid_pattern(const struct consumer_event *e, struct consumer_effects *fx)
@@ -89,9 +89,9 @@ static bool is_valid_pattern(const struct consumer_event *e, struct consumer_eff
                             ? NULL
                             : pattern_new(text.data, text.size, why, sizeof why);
     if (p == NULL) {
-        consumer_say(fx, KAFKA_INVALID_REGULAR_EXPRESSION,
-                     "SubscribedTopicRegex `%.*s` is not a valid regular expression: %s.",
-                     WHO(text), why);
+        consumer_error(fx, KAFKA_INVALID_REGULAR_EXPRESSION,
+                       "SubscribedTopicRegex `%.*s` is not a valid regular expression: %s.",
+                       ID_TEXT(text), why);
     }
     pattern_free(p);
     return p != NULL;
@@ -100,10 +100,10 @@ static bool is_valid_pattern(const struct consumer_event *e, struct consumer_eff
 bool consumer_is_valid(struct slice group_id, const struct consumer_event *e,
                        struct consumer_effects *fx)
 {
-    fx->answer = (struct consumer_answer){0};
-    const char *wrong = what_is_wrong(group_id, e);
+    fx->response = (struct consumer_response){0};
+    const char *wrong = validate(group_id, e);
     if (wrong != NULL) {
-        consumer_say(fx, KAFKA_INVALID_REQUEST, "%s", wrong);
+        consumer_error(fx, KAFKA_INVALID_REQUEST, "%s", wrong);
         return false;
     }
     if (!is_known_assignor(e)) {
@@ -113,43 +113,43 @@ bool consumer_is_valid(struct slice group_id, const struct consumer_event *e,
     return is_valid_pattern(e, fx);
 }
 
-/* ---- Who is it? ---- */
+/* ---- Finding the member ---- */
 
 static bool is_its_epoch(const struct consumer_member *m, const struct consumer_event *e,
                          struct consumer_effects *fx)
 {
-    int32_t said = e->heartbeat.member_epoch;
-    if (said == m->epoch) return true;
-    /* The answer that told it of its epoch may have been lost. */
-    bool is_behind = said < m->epoch && said == m->previous_epoch && e->heartbeat.has_owned &&
+    int32_t sent = e->heartbeat.member_epoch;
+    if (sent == m->epoch) return true;
+    /* The response with the new epoch may have been lost. */
+    bool is_behind = sent < m->epoch && sent == m->previous_epoch && e->heartbeat.has_owned &&
                      part_set_within(&e->heartbeat.owned, &m->assigned);
     if (is_behind) return true;
-    consumer_say(fx, KAFKA_FENCED_MEMBER_EPOCH,
-                 "The consumer group member has a %s member epoch (%d) than the one known by the "
-                 "group coordinator (%d). The member must abandon all its partitions and rejoin.",
-                 said > m->epoch ? "greater" : "smaller", said, m->epoch);
+    consumer_error(fx, KAFKA_FENCED_MEMBER_EPOCH,
+                   "The consumer group member has a %s member epoch (%d) than the one known by the "
+                   "group coordinator (%d). The member must abandon all its partitions and rejoin.",
+                   sent > m->epoch ? "greater" : "smaller", sent, m->epoch);
     return false;
 }
 
-static void say_unknown(struct consumer_effects *fx, const struct consumer_group *c,
-                        struct slice id)
+static void refuse_unknown(struct consumer_effects *fx, const struct consumer_group *c,
+                           struct slice id)
 {
-    consumer_say(fx, KAFKA_UNKNOWN_MEMBER_ID, "Member %.*s is not a member of group %.*s.", WHO(id),
-                 WHO(c->id));
+    consumer_error(fx, KAFKA_UNKNOWN_MEMBER_ID, "Member %.*s is not a member of group %.*s.",
+                   ID_TEXT(id), ID_TEXT(c->id));
 }
 
 /* A member joins under the id that it has already. */
 static void join_again(struct consumer_group *c, struct consumer_member *m)
 {
     if (m->epoch == CONSUMER_STATIC_LEAVE_EPOCH) {
-        m->epoch = 0; /* It is back, and what it had waits for it. */
+        m->epoch = 0; /* It has returned and keeps its assignment. */
         m->previous_epoch = 0;
         consumer_mark(c, m, CONSUMER_MARK_CURRENT);
     }
-    /* The answer to its joining may have been lost. */
+    /* The response to its join may have been lost. */
     if (m->epoch == 0 || m->previous_epoch == 0) return;
 
-    /* It says itself that it has nothing. */
+    /* A rejoining member owns no partitions. */
     struct part_set none[2] = {{0}, {0}};
     consumer_hold(c, m, &none[0], &none[1]);
     m->epoch = 0;
@@ -165,17 +165,18 @@ known_static(struct consumer_group *c, const struct consumer_event *e, struct co
     struct slice instance = e->heartbeat.instance_id, id = e->heartbeat.member_id;
     struct consumer_member *m = consumer_static_find(c, instance);
     if (m == NULL) {
-        consumer_say(fx, KAFKA_UNKNOWN_MEMBER_ID, "Instance id %.*s is unknown.", WHO(instance));
+        consumer_error(fx, KAFKA_UNKNOWN_MEMBER_ID, "Instance id %.*s is unknown.",
+                       ID_TEXT(instance));
         return NULL;
     }
     if (slice_equal(m->id, id)) return m;
-    consumer_say(fx, KAFKA_FENCED_INSTANCE_ID,
-                 "Static member %.*s with instance id %.*s was fenced by member %.*s.", WHO(id),
-                 WHO(instance), WHO(m->id));
+    consumer_error(fx, KAFKA_FENCED_INSTANCE_ID,
+                   "Static member %.*s with instance id %.*s was fenced by member %.*s.",
+                   ID_TEXT(id), ID_TEXT(instance), ID_TEXT(m->id));
     return NULL;
 }
 
-/* A static member that joins: a new one, or one that takes the place of who it was. */
+/* Adds a static member, or replaces the previous member with its instance ID. */
 static struct consumer_member *join_static(struct consumer_group *c, const struct consumer_event *e,
                                            struct consumer_effects *fx, struct slice id,
                                            bool *is_new)
@@ -192,15 +193,16 @@ static struct consumer_member *join_static(struct consumer_group *c, const struc
         return m;
     }
     if (!m->is_classic && m->epoch != CONSUMER_STATIC_LEAVE_EPOCH) {
-        consumer_say(fx, KAFKA_UNRELEASED_INSTANCE_ID,
-                     "Static member %.*s with instance id %.*s cannot join the group because the "
-                     "instance id is owned by %.*s member.",
-                     WHO(id), WHO(instance), WHO(m->id));
+        consumer_error(fx, KAFKA_UNRELEASED_INSTANCE_ID,
+                       "Static member %.*s with instance id %.*s cannot join the group because the "
+                       "instance id is owned by %.*s member.",
+                       ID_TEXT(id), ID_TEXT(instance), ID_TEXT(m->id));
         return NULL;
     }
     struct consumer_member *other = consumer_member_find(c, id);
     if (other != NULL) {
-        consumer_say(fx, KAFKA_INVALID_REQUEST, "MemberId %.*s is another member's.", WHO(id));
+        consumer_error(fx, KAFKA_INVALID_REQUEST, "MemberId %.*s is used by another member.",
+                       ID_TEXT(id));
         return NULL;
     }
     consumer_member_rename(c, m, id);
@@ -222,7 +224,7 @@ static struct consumer_member *find_or_add(struct consumer_group *c, const struc
     }
     m = consumer_member_find(c, id);
     if (m == NULL && !joins) {
-        say_unknown(fx, c, id);
+        refuse_unknown(fx, c, id);
         return NULL;
     }
     if (m == NULL) {
@@ -234,7 +236,7 @@ static struct consumer_member *find_or_add(struct consumer_group *c, const struc
     return m;
 }
 
-/* ---- What it says. ---- */
+/* ---- Member metadata ---- */
 
 static bool matches_any(const struct consumer_group *c, struct slice pattern)
 {
@@ -242,7 +244,7 @@ static bool matches_any(const struct consumer_group *c, struct slice pattern)
     return p != NULL && p->topic_count > 0;
 }
 
-/* False: as before. `others`: it stands for other topics, too. */
+/* Returns whether the pattern has changed. Sets *others if that affects any topic. */
 static bool take_pattern(struct consumer_group *c, struct consumer_member *m,
                          const struct consumer_event *e, bool *others)
 {
@@ -255,7 +257,7 @@ static bool take_pattern(struct consumer_group *c, struct consumer_member *m,
     return true;
 }
 
-/* False: as before. `others`: the group uses another assignor now. */
+/* Returns whether the assignor has changed. Sets *others if the group's assignor changes too. */
 static bool take_assignor(struct consumer_group *c, struct consumer_member *m,
                           const struct consumer_event *e, bool *others)
 {
@@ -267,9 +269,9 @@ static bool take_assignor(struct consumer_group *c, struct consumer_member *m,
     return true;
 }
 
-/* True: the partitions have to be shared out again. */
-static bool take_news(struct consumer_group *c, struct consumer_member *m,
-                      const struct consumer_event *e)
+/* Returns true if a new target assignment is needed. */
+static bool update_member(struct consumer_group *c, struct consumer_member *m,
+                          const struct consumer_event *e)
 {
     bool others = e->heartbeat.has_topics &&
                   consumer_set_topics(m, e->heartbeat.topics, e->heartbeat.topic_count);
@@ -296,7 +298,7 @@ static bool take_news(struct consumer_group *c, struct consumer_member *m,
 
 /* ---- Leaving. ---- */
 
-static void leave_for_a_while(struct consumer_group *c, struct consumer_member *m)
+static void leave_temporarily(struct consumer_group *c, struct consumer_member *m)
 {
     struct part_set assigned = {0}, none = {0};
     part_set_copy(&assigned, &m->assigned);
@@ -313,19 +315,19 @@ static void leave(struct consumer_group *c, const struct consumer_event *e,
     struct consumer_member *m =
         is_static ? known_static(c, e, fx) : consumer_member_find(c, e->heartbeat.member_id);
     if (m == NULL) {
-        if (!is_static) say_unknown(fx, c, e->heartbeat.member_id);
+        if (!is_static) refuse_unknown(fx, c, e->heartbeat.member_id);
         return;
     }
     if (is_static && e->heartbeat.member_epoch == CONSUMER_STATIC_LEAVE_EPOCH) {
-        leave_for_a_while(c, m);
+        leave_temporarily(c, m);
         return;
     }
-    consumer_note(c, e, "member %.*s (client %.*s at %.*s) left", WHO(m->id), WHO(m->client_id),
-                  WHO(m->client_host));
+    consumer_set_reason(c, e, "member %.*s (client %.*s at %.*s) left", ID_TEXT(m->id),
+                        ID_TEXT(m->client_id), ID_TEXT(m->client_host));
     consumer_fence(c, e, fx, m);
 }
 
-/* ---- The whole. ---- */
+/* ---- The heartbeat ---- */
 
 static bool is_full(const struct consumer_group *c, const struct consumer_event *e)
 {
@@ -338,9 +340,9 @@ static void beat(struct consumer_group *c, const struct consumer_event *e,
                  struct consumer_effects *fx)
 {
     if (is_full(c, e)) {
-        consumer_say(fx, KAFKA_GROUP_MAX_SIZE_REACHED,
-                     "The consumer group has reached its maximum capacity of %u members.",
-                     e->settings->size_max);
+        consumer_error(fx, KAFKA_GROUP_MAX_SIZE_REACHED,
+                       "The consumer group has reached its maximum capacity of %u members.",
+                       e->settings->size_max);
         return;
     }
     char text[UUID_TEXT_SIZE];
@@ -352,24 +354,24 @@ static void beat(struct consumer_group *c, const struct consumer_event *e,
     bool is_new = false;
     struct consumer_member *m = find_or_add(c, e, fx, id, &is_new);
     if (m == NULL) return;
-    bool others = take_news(c, m, e);
-    others |= c->epoch == 0; /* That of who joins: nobody stays in it. */
+    bool others = update_member(c, m, e);
+    others |= c->epoch == 0; /* Epoch 0 is reserved for joining. */
     if (others) {
-        consumer_note(c, e, "member %.*s (client %.*s at %.*s) %s", WHO(m->id), WHO(m->client_id),
-                      WHO(m->client_host),
-                      is_new ? "joined" : "wants other topics or another assignor");
+        consumer_set_reason(c, e, "member %.*s (client %.*s at %.*s) %s", ID_TEXT(m->id),
+                            ID_TEXT(m->client_id), ID_TEXT(m->client_host),
+                            is_new ? "joined" : "changed its subscription or assignor");
     }
-    consumer_follow(c, e, fx, others);
-    /* An answer that was lost, or was a refusal because it could not be stored. */
+    consumer_update_target(c, e, fx, others);
+    /* The last response was lost, or was an error after a failed write. */
     bool is_behind = m->is_unreported || e->heartbeat.member_epoch != m->epoch;
     const struct part_set *owned = e->heartbeat.has_owned ? &e->heartbeat.owned : NULL;
     bool is_moved = consumer_reconcile(c, m, e, owned);
     consumer_touch(m, e);
-    bool is_whole = e->heartbeat.rebalance_timeout_ms != -1 && e->heartbeat.has_owned &&
-                    (e->heartbeat.has_topics || e->heartbeat.pattern.data != NULL);
-    fx->answer.member = m;
-    fx->answer.has_assignment = is_moved || is_whole || is_behind;
-    if (fx->answer.has_assignment) m->is_unreported = false;
+    bool is_full_request = e->heartbeat.rebalance_timeout_ms != -1 && e->heartbeat.has_owned &&
+                           (e->heartbeat.has_topics || e->heartbeat.pattern.data != NULL);
+    fx->response.member = m;
+    fx->response.has_assignment = is_moved || is_full_request || is_behind;
+    if (fx->response.has_assignment) m->is_unreported = false;
 }
 
 void consumer_on_heartbeat(struct consumer_group *c, const struct consumer_event *e,

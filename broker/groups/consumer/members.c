@@ -1,6 +1,6 @@
 #include <stdlib.h>
 
-#include "broker/groups/consumer/inside.h"
+#include "broker/groups/consumer/internal.h"
 #include "broker/groups/protocols.h"
 
 /* ---- Marks. ---- */
@@ -26,7 +26,7 @@ void consumer_mark_gone(struct consumer_group *c, struct slice id, bool is_patte
     consumer_forget_gone(c, id, is_pattern);
     struct consumer_gone *g = calloc(1, sizeof *g);
     CHECK(g != NULL);
-    g->id = own_copy(id);
+    g->id = owned_copy(id);
     g->is_pattern = is_pattern;
     g->next = c->gone;
     c->gone = g;
@@ -43,8 +43,8 @@ void consumer_forget_gone(struct consumer_group *c, struct slice id, bool is_pat
             continue;
         }
         *at = g->next;
-        /* There is one of each; and `id` may be its own, which is gone now. */
-        own_free(&g->id);
+        /* Entries are unique. Stop here: `id` may point into the freed entry. */
+        owned_free(&g->id);
         free(g);
         return;
     }
@@ -78,7 +78,7 @@ struct consumer_member *consumer_member_add(struct consumer_group *c, struct sli
 
     struct consumer_member *m = calloc(1, sizeof *m);
     CHECK(m != NULL);
-    m->id = own_copy(id);
+    m->id = owned_copy(id);
     HASH_ADD_KEYPTR(hh, c->members, m->id.data, m->id.size, m);
     c->member_count++;
     consumer_forget_gone(c, id, false);
@@ -88,7 +88,7 @@ struct consumer_member *consumer_member_add(struct consumer_group *c, struct sli
 
 static void free_topics(struct consumer_member *m)
 {
-    for (uint32_t i = 0; i < m->topic_count; i++) own_free(&m->topics[i]);
+    for (uint32_t i = 0; i < m->topic_count; i++) owned_free(&m->topics[i]);
     free(m->topics);
     m->topics = NULL;
     m->topic_count = 0;
@@ -101,13 +101,13 @@ static void free_member(struct consumer_member *m)
     part_set_close(&m->assigned);
     part_set_close(&m->revoking);
     part_set_close(&m->target);
-    own_free(&m->id);
-    own_free(&m->instance_id);
-    own_free(&m->rack_id);
-    own_free(&m->client_id);
-    own_free(&m->client_host);
-    own_free(&m->assignor);
-    own_free(&m->pattern);
+    owned_free(&m->id);
+    owned_free(&m->instance_id);
+    owned_free(&m->rack_id);
+    owned_free(&m->client_id);
+    owned_free(&m->client_host);
+    owned_free(&m->assignor);
+    owned_free(&m->pattern);
     free(m);
 }
 
@@ -143,13 +143,13 @@ void consumer_member_rename(struct consumer_group *c, struct consumer_member *m,
 
     HASH_DEL(c->members, m);
     consumer_mark_gone(c, m->id, false);
-    own_set(&m->id, id);
+    owned_set(&m->id, id);
     HASH_ADD_KEYPTR(hh, c->members, m->id.data, m->id.size, m);
     consumer_forget_gone(c, id, false);
     consumer_mark(c, m, CONSUMER_MARKS_OF_MEMBER);
 }
 
-/* ---- Who holds what. ---- */
+/* ---- Partition ownership ---- */
 
 static struct consumer_holder *find_holder(const struct consumer_group *c, struct part p)
 {
@@ -163,7 +163,7 @@ const struct consumer_holder *consumer_holder_of(const struct consumer_group *c,
     return find_holder(c, p);
 }
 
-/* But for what it keeps: that is its own since the epoch in which it got it. */
+/* Partitions in `kept` are not released, so they keep their assignment epoch. */
 static void release(struct consumer_group *c, const struct consumer_member *m,
                     const struct part_set *parts, const struct part_set *kept[2])
 {
@@ -177,8 +177,7 @@ static void release(struct consumer_group *c, const struct consumer_member *m,
     }
 }
 
-/* Who has it already keeps it: only a rule that is broken on purpose comes to that, or a log that
- * is not sound. */
+/* An existing holder keeps the partition. Only a canary or an invalid log causes a conflict. */
 static void take(struct consumer_group *c, struct consumer_member *m, const struct part_set *parts)
 {
     for (uint32_t i = 0; i < parts->count; i++) {
@@ -227,12 +226,12 @@ void consumer_hold_all(struct consumer_group *c)
     }
 }
 
-/* ---- What they say of themselves. ---- */
+/* ---- Member metadata ---- */
 
 bool consumer_set_text(struct slice *to, struct slice from)
 {
     if (slice_equal(*to, from)) return false;
-    own_set(to, from);
+    owned_set(to, from);
     return true;
 }
 
@@ -257,7 +256,7 @@ bool consumer_set_topics(struct consumer_member *m, const struct slice *topics, 
         free(sorted);
         return false;
     }
-    for (uint32_t i = 0; i < kept; i++) sorted[i] = own_copy(sorted[i]);
+    for (uint32_t i = 0; i < kept; i++) sorted[i] = owned_copy(sorted[i]);
     free_topics(m);
     m->topics = sorted;
     m->topic_count = kept;

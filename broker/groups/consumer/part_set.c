@@ -11,8 +11,8 @@ int part_compare(struct part a, struct part b)
     return a.number < b.number ? -1 : a.number > b.number;
 }
 
-/* Where it is, or would be. */
-static uint32_t place_of(const struct part_set *s, struct part p)
+/* Returns the index of `p`, or its insertion point. */
+static uint32_t index_of(const struct part_set *s, struct part p)
 {
     uint32_t low = 0, high = s->count;
     /* Sets are mostly built in order. */
@@ -28,7 +28,7 @@ static uint32_t place_of(const struct part_set *s, struct part p)
     return low;
 }
 
-static void make_room(struct part_set *s, uint32_t count)
+static void reserve(struct part_set *s, uint32_t count)
 {
     if (count <= s->capacity) return;
 
@@ -41,16 +41,16 @@ static void make_room(struct part_set *s, uint32_t count)
 
 bool part_set_has(const struct part_set *s, struct part p)
 {
-    uint32_t at = place_of(s, p);
+    uint32_t at = index_of(s, p);
     return at < s->count && part_compare(s->items[at], p) == 0;
 }
 
 bool part_set_add(struct part_set *s, struct part p)
 {
-    uint32_t at = place_of(s, p);
+    uint32_t at = index_of(s, p);
     if (at < s->count && part_compare(s->items[at], p) == 0) return false;
 
-    make_room(s, s->count + 1);
+    reserve(s, s->count + 1);
     memmove(s->items + at + 1, s->items + at, (s->count - at) * sizeof *s->items);
     s->items[at] = p;
     s->count++;
@@ -74,7 +74,7 @@ bool part_set_within(const struct part_set *inner, const struct part_set *outer)
     return true;
 }
 
-bool part_set_meets(const struct part_set *a, const struct part_set *b)
+bool part_set_intersects(const struct part_set *a, const struct part_set *b)
 {
     for (uint32_t i = 0; i < a->count; i++) {
         if (part_set_has(b, a->items[i])) return true;
@@ -107,7 +107,7 @@ void part_set_copy(struct part_set *to, const struct part_set *from)
 {
     CHECK(to != from);
 
-    make_room(to, from->count);
+    reserve(to, from->count);
     if (from->count > 0) memcpy(to->items, from->items, from->count * sizeof *to->items);
     to->count = from->count;
 }

@@ -1,8 +1,7 @@
-/* part_set.h -- a set of partitions, each named by the id of its topic and its number. Pure but for
- * memory.
+/* part_set.h -- a sorted set of partitions, identified by topic ID and partition number.
  *
- *   Owns:     its items, in order of topic and number, each once.
- *   Used by:  the core of groups of the consumer protocol, and its assignors.
+ * The consumer protocol's core and assignors use it on the group's shard. A set owns its items.
+ * Pure except for memory allocation.
  */
 #ifndef BROKER_GROUPS_CONSUMER_PART_SET_H
 #define BROKER_GROUPS_CONSUMER_PART_SET_H
@@ -31,11 +30,10 @@ bool part_set_add(struct part_set *s, struct part p); /* False: it was there. */
 bool part_set_equal(const struct part_set *a, const struct part_set *b);
 bool part_set_within(const struct part_set *inner, const struct part_set *outer);
 
-/* Do they have a member in common? */
-bool part_set_meets(const struct part_set *a, const struct part_set *b);
+/* Returns whether the sets intersect. */
+bool part_set_intersects(const struct part_set *a, const struct part_set *b);
 
-/* Of `from` into `out`, which is emptied before: those that are in `mask`, or those that are not.
- */
+/* Set `out` to the intersection (keep) or the difference (drop) of `from` and `mask`. */
 void part_set_keep(const struct part_set *from, const struct part_set *mask, struct part_set *out);
 void part_set_drop(const struct part_set *from, const struct part_set *mask, struct part_set *out);
 

@@ -1,6 +1,6 @@
 #include <stdlib.h>
 
-#include "broker/groups/consumer/inside.h"
+#include "broker/groups/consumer/internal.h"
 #include "common/pattern.h"
 
 struct consumer_pattern *consumer_pattern_find(const struct consumer_group *c, struct slice text)
@@ -17,7 +17,7 @@ struct consumer_pattern *consumer_pattern_add(struct consumer_group *c, struct s
 
     p = calloc(1, sizeof *p);
     CHECK(p != NULL);
-    p->text = own_copy(text);
+    p->text = owned_copy(text);
     HASH_ADD_KEYPTR(hh, c->patterns, p->text.data, p->text.size, p);
     consumer_forget_gone(c, text, true);
     return p;
@@ -25,7 +25,7 @@ struct consumer_pattern *consumer_pattern_add(struct consumer_group *c, struct s
 
 static void free_topics(struct consumer_pattern *p)
 {
-    for (uint32_t i = 0; i < p->topic_count; i++) own_free(&p->topics[i]);
+    for (uint32_t i = 0; i < p->topic_count; i++) owned_free(&p->topics[i]);
     free(p->topics);
     p->topics = NULL;
     p->topic_count = 0;
@@ -35,7 +35,7 @@ static void free_pattern(struct consumer_group *c, struct consumer_pattern *p)
 {
     HASH_DEL(c->patterns, p);
     free_topics(p);
-    own_free(&p->text);
+    owned_free(&p->text);
     free(p);
 }
 
@@ -57,13 +57,13 @@ void consumer_pattern_set(struct consumer_pattern *p, const struct slice *topics
 {
     struct slice *copy = calloc(count > 0 ? count : 1, sizeof *copy);
     CHECK(copy != NULL);
-    for (uint32_t i = 0; i < count; i++) copy[i] = own_copy(topics[i]);
+    for (uint32_t i = 0; i < count; i++) copy[i] = owned_copy(topics[i]);
     free_topics(p);
     p->topics = copy;
     p->topic_count = count;
 }
 
-/* Holds it against the topics that there are. */
+/* Matches the pattern against all topics. */
 static void resolve(struct consumer_group *c, struct consumer_pattern *p,
                     const struct consumer_event *e)
 {
@@ -105,12 +105,12 @@ void consumer_set_pattern(struct consumer_group *c, struct consumer_member *m, s
                           const struct consumer_event *e)
 {
     struct slice before = m->pattern;
-    m->pattern = own_copy(text);
+    m->pattern = owned_copy(text);
     if (text.size > 0) {
         struct consumer_pattern *p = consumer_pattern_add(c, text);
         p->users++;
         if (p->version != e->topics->version) resolve(c, p, e);
     }
     if (before.size > 0) consumer_pattern_drop(c, before);
-    own_free(&before);
+    owned_free(&before);
 }

@@ -1,12 +1,12 @@
-#include "broker/groups/consumer/inside.h"
+#include "broker/groups/consumer/internal.h"
 
-/* Does the member still have one of them, as far as we know? */
+/* Returns whether the member may still own one of the partitions. */
 static bool has_any(const struct part_set *owned, const struct part_set *parts)
 {
-    return owned == NULL || part_set_meets(owned, parts);
+    return owned == NULL || part_set_intersects(owned, parts);
 }
 
-/* Adds what of the target nobody holds. False: somebody holds some of it. */
+/* Adds the free partitions of the target. Returns false if another member holds any. */
 static bool add_free(const struct consumer_group *c, const struct consumer_member *m,
                      bool ignores_holders, struct part_set *assigned)
 {
@@ -14,7 +14,7 @@ static bool add_free(const struct consumer_group *c, const struct consumer_membe
     for (uint32_t i = 0; i < m->target.count; i++) {
         struct part p = m->target.items[i];
         if (part_set_has(assigned, p)) continue;
-        /* What it has just given up itself it need not wait for. */
+        /* A member does not wait for a partition that it has just revoked itself. */
         const struct consumer_holder *h = consumer_holder_of(c, p);
         bool is_held = h != NULL && h->member != m && !ignores_holders;
         if (is_held) {
@@ -26,7 +26,7 @@ static bool add_free(const struct consumer_group *c, const struct consumer_membe
     return is_all;
 }
 
-/* KIP-848, reconciliation: gives up first, then takes. */
+/* KIP-848 reconciliation: revoke first, then assign. */
 static void advance(struct consumer_group *c, struct consumer_member *m,
                     const struct part_set *owned)
 {
@@ -55,7 +55,7 @@ static void set_rebalance_clock(struct consumer_member *m, const struct consumer
     m->rebalance_epoch = m->epoch;
 }
 
-/* Next to what it was before: has anything changed that is stored? */
+/* The stored state of a member before the step, to detect changes. */
 struct before {
     int32_t epoch;
     int32_t previous_epoch;

@@ -1,9 +1,9 @@
-/* A group of the consumer protocol to the records that are stored of it, and back. */
+/* Converts a group of the consumer protocol to and from records of __consumer_offsets. */
 #include <stdlib.h>
 
-#include "broker/groups/consumer/inside.h"
+#include "broker/groups/consumer/internal.h"
 
-/* What there is to be stored, in this order: nobody is told to delete what was just written. */
+/* The order of records in a write. No tombstone follows a new record with the same key. */
 enum stage {
     STAGE_CLASSIC,
     STAGE_GONE,
@@ -17,7 +17,7 @@ enum stage {
     STAGE_END
 };
 
-/* ---- What a record says. ---- */
+/* ---- Building records ---- */
 
 static void *take(struct arena *arena, size_t count, size_t size)
 {
@@ -45,7 +45,7 @@ static struct array target_of(const struct part_set *s, struct arena *arena)
     return (struct array){items, count};
 }
 
-/* Since which epoch the member has each of them. */
+/* Returns the assignment epoch of each partition. */
 static struct array epochs_of(const struct consumer_group *c, const struct part_set *s, uint32_t at,
                               struct arena *arena)
 {
@@ -140,9 +140,9 @@ static void pattern_record(const struct consumer_group *c, const struct consumer
     };
 }
 
-/* ---- The next one. ---- */
+/* ---- Iterating over marked records ---- */
 
-/* Three tombstones of a member, in Kafka's order; one of an expression. False: that was all. */
+/* Yields three tombstones per member, in Kafka's order, or one per expression; then false. */
 static bool gone_record(struct consumer_group *c, struct consumer_cursor *at,
                         struct group_record *out)
 {
@@ -173,8 +173,8 @@ static bool gone_record(struct consumer_group *c, struct consumer_cursor *at,
 static bool next_gone(struct consumer_group *c, uint64_t store, struct consumer_cursor *at,
                       struct group_record *out)
 {
-    if (!at->is_inside) at->gone = c->gone;
-    at->is_inside = true;
+    if (!at->is_started) at->gone = c->gone;
+    at->is_started = true;
     for (; at->gone != NULL; at->gone = at->gone->next, at->part = 0) {
         bool is_reported = at->gone->store != 0 && at->gone->store != store;
         if (is_reported) continue;
@@ -188,8 +188,8 @@ static bool next_gone(struct consumer_group *c, uint64_t store, struct consumer_
 static bool next_member(struct consumer_group *c, struct consumer_cursor *at, uint32_t mark,
                         struct arena *arena, struct group_record *out)
 {
-    if (!at->is_inside) at->member = c->members;
-    at->is_inside = true;
+    if (!at->is_started) at->member = c->members;
+    at->is_started = true;
     for (; at->member != NULL; at->member = at->member->hh.next) {
         struct consumer_member *m = at->member;
         if ((m->marks & mark) == 0) continue;
@@ -205,8 +205,8 @@ static bool next_member(struct consumer_group *c, struct consumer_cursor *at, ui
 static bool next_pattern(struct consumer_group *c, struct consumer_cursor *at,
                          struct group_record *out)
 {
-    if (!at->is_inside) at->pattern = c->patterns;
-    at->is_inside = true;
+    if (!at->is_started) at->pattern = c->patterns;
+    at->is_started = true;
     for (; at->pattern != NULL; at->pattern = at->pattern->hh.next) {
         if (!at->pattern->is_marked) continue;
         at->pattern->is_marked = false;
@@ -216,7 +216,7 @@ static bool next_pattern(struct consumer_group *c, struct consumer_cursor *at,
     return false;
 }
 
-/* Of the group itself; each is there once. */
+/* Yields a group-level record. There is one per mark. */
 static bool next_of_group(struct consumer_group *c, uint32_t mark, struct group_record *out)
 {
     if ((c->marks & mark) == 0) return false;
@@ -273,7 +273,7 @@ bool consumer_next_record(struct consumer_group *c, uint64_t store, struct consu
 {
     CHECK(store != 0);
 
-    for (; at->stage < STAGE_END; at->stage++, at->is_inside = false, at->part = 0) {
+    for (; at->stage < STAGE_END; at->stage++, at->is_started = false, at->part = 0) {
         *out = (struct group_record){.kind = GROUP_RECORD_OTHER};
         if (next_of(c, store, at, arena, out)) return true;
     }
@@ -291,7 +291,7 @@ void consumer_store_done(struct consumer_group *c, uint64_t store)
             continue;
         }
         *at = g->next;
-        own_free(&g->id);
+        owned_free(&g->id);
         free(g);
     }
 }
@@ -303,7 +303,7 @@ void consumer_store_failed(struct consumer_group *c)
     struct consumer_member *m;
     for (m = c->members; m != NULL; m = m->hh.next) {
         m->marks = CONSUMER_MARKS_OF_MEMBER;
-        m->is_unreported = true; /* The answers were refusals. */
+        m->is_unreported = true; /* The responses were errors. */
     }
     struct consumer_pattern *p;
     for (p = c->patterns; p != NULL; p = p->hh.next) p->is_marked = true;
@@ -311,7 +311,7 @@ void consumer_store_failed(struct consumer_group *c)
     if (c->is_alive) consumer_mark_group(c, CONSUMER_MARK_CLASSIC);
 }
 
-/* ---- And back. ---- */
+/* ---- Replaying records ---- */
 
 static struct consumer_member *find_or_add(struct consumer_group *c, struct slice id)
 {
@@ -338,16 +338,16 @@ static void replay_member(struct consumer_group *c, const struct group_record *r
     }
     const struct consumer_member_value *v = &r->member.value;
     struct consumer_member *m = find_or_add(c, id);
-    own_set(&m->instance_id, v->instance_id);
-    own_set(&m->rack_id, v->rack_id);
-    own_set(&m->client_id, v->client_id);
-    own_set(&m->client_host, v->client_host);
-    own_set(&m->assignor, v->server_assignor);
+    owned_set(&m->instance_id, v->instance_id);
+    owned_set(&m->rack_id, v->rack_id);
+    owned_set(&m->client_id, v->client_id);
+    owned_set(&m->client_host, v->client_host);
+    owned_set(&m->assignor, v->server_assignor);
     m->rebalance_timeout_ms = v->rebalance_timeout_ms > 0 ? (uint32_t)v->rebalance_timeout_ms : 0;
     (void)consumer_set_topics(m, v->subscribed_topic_names.items,
                               (uint32_t)v->subscribed_topic_names.count);
     if (m->pattern.size > 0) consumer_pattern_drop(c, m->pattern);
-    own_set(&m->pattern, v->subscribed_topic_regex);
+    owned_set(&m->pattern, v->subscribed_topic_regex);
     if (m->pattern.size > 0) consumer_pattern_add(c, m->pattern)->users++;
     bool is_classic = v->classic != NULL && v->classic->protocols.count > 0;
     consumer_set_classic(c, m, is_classic);
@@ -400,7 +400,7 @@ static void replay_current(struct consumer_group *c, const struct group_record *
     struct consumer_member *m = consumer_member_find(c, id);
     if (id.size == 0 || (m == NULL && r->is_tombstone)) return;
     if (m == NULL) m = consumer_member_add(c, id);
-    const struct consumer_current_value *v = &r->current.value; /* Zero of a tombstone. */
+    const struct consumer_current_value *v = &r->current.value; /* Zeroed for a tombstone. */
     m->epoch = v->member_epoch;
     m->previous_epoch = v->previous_member_epoch;
     m->state = valid_state(v);
@@ -453,7 +453,7 @@ void consumer_replay(struct consumer_group *c, const struct group_record *r)
     }
 }
 
-/* What a log says that is not sound is made so: the rest must not stand still for it. */
+/* Repairs inconsistent state from the log, so that the group stays available. */
 static void make_valid(struct consumer_group *c, struct consumer_member *m)
 {
     if (m->epoch > c->epoch) c->epoch = m->epoch;

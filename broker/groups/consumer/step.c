@@ -1,6 +1,6 @@
 #include <stdlib.h>
 
-#include "broker/groups/consumer/inside.h"
+#include "broker/groups/consumer/internal.h"
 #include "proto/kafka_errors.h"
 
 const char *consumer_state_text(enum consumer_state state)
@@ -33,7 +33,7 @@ struct consumer_group *consumer_new(struct slice id)
 {
     struct consumer_group *c = calloc(1, sizeof *c);
     CHECK(c != NULL);
-    c->id = own_copy(id);
+    c->id = owned_copy(id);
     c->deadline_ms = GROUP_NEVER;
     return c;
 }
@@ -46,7 +46,7 @@ void consumer_free(struct consumer_group *c)
     consumer_patterns_free(c);
     while (c->gone != NULL) consumer_forget_gone(c, c->gone->id, c->gone->is_pattern);
     CHECK(c->holders == NULL);
-    own_free(&c->id);
+    owned_free(&c->id);
     free(c);
 }
 
@@ -55,7 +55,8 @@ static void check_holders(const struct consumer_group *c, const struct consumer_
 {
     for (uint32_t i = 0; i < parts->count; i++) {
         CHECK(consumer_holder_of(c, parts->items[i]) != NULL);
-        CHECK(m->state != CONSUMER_MEMBER_UNREVOKED || !part_set_meets(&m->assigned, &m->revoking));
+        CHECK(m->state != CONSUMER_MEMBER_UNREVOKED ||
+              !part_set_intersects(&m->assigned, &m->revoking));
     }
 }
 
@@ -97,7 +98,7 @@ static int16_t stale(const struct consumer_member *m)
 
 int16_t consumer_check_commit(const struct consumer_group *c, const struct consumer_commit *q)
 {
-    /* Somebody without membership: a tool, or a consumer that assigns itself. */
+    /* A commit without membership: from a tool, or a consumer with manual assignment. */
     if (q->epoch < 0 && c->member_count == 0) return KAFKA_NONE;
     const struct consumer_member *m = consumer_member_find(c, q->member_id);
     if (m == NULL) return KAFKA_UNKNOWN_MEMBER_ID;
@@ -105,8 +106,8 @@ int16_t consumer_check_commit(const struct consumer_group *c, const struct consu
     return q->epoch <= m->epoch ? KAFKA_NONE : stale(m);
 }
 
-/* A member hears of its next epoch later than that begins, and works on meanwhile. What it had in
- * the epoch that it says, and has had since, nobody else can have committed. */
+/* A member learns of its new epoch late and keeps consuming. It may commit with an older epoch if
+ * it has held the partition since then, because no other member can have committed it. */
 int16_t consumer_check_commit_of(const struct consumer_group *c, const struct consumer_commit *q,
                                  struct part p)
 {
@@ -151,18 +152,18 @@ static bool is_due(uint64_t at_ms, const struct consumer_event *e)
     return at_ms != 0 && at_ms <= e->now_ms;
 }
 
-/* Why the member has to go now; NULL: it has not. */
-static const char *what_is_over(struct consumer_member *m, const struct consumer_event *e)
+/* Returns the reason if a timeout of the member has expired, otherwise NULL. */
+static const char *expired_timeout(struct consumer_member *m, const struct consumer_event *e)
 {
     if (CANARY(groups_no_session)) m->session_ms = 0;
     if (is_due(m->session_ms, e)) return "sent no heartbeat for its session timeout";
     if (is_due(m->join_ms, e)) return "did not join again within its rebalance timeout";
-    if (is_due(m->sync_ms, e)) return "joined and did not ask for its part";
+    if (is_due(m->sync_ms, e)) return "joined but sent no SyncGroup in time";
     if (!is_due(m->rebalance_ms, e)) return NULL;
     m->rebalance_ms = 0;
-    return m->epoch == m->rebalance_epoch ? "did not give up its partitions within its rebalance "
-                                            "timeout"
-                                          : NULL;
+    return m->epoch == m->rebalance_epoch
+               ? "did not revoke its partitions within its rebalance timeout"
+               : NULL;
 }
 
 static void on_tick(struct consumer_group *c, const struct consumer_event *e,
@@ -171,10 +172,10 @@ static void on_tick(struct consumer_group *c, const struct consumer_event *e,
     struct consumer_member *m, *next;
     for (m = c->members; m != NULL && c->is_alive; m = next) {
         next = m->hh.next;
-        const char *why = what_is_over(m, e);
+        const char *why = expired_timeout(m, e);
         if (why == NULL) continue;
-        consumer_note(c, e, "member %.*s (client %.*s at %.*s) %s", WHO(m->id), WHO(m->client_id),
-                      WHO(m->client_host), why);
+        consumer_set_reason(c, e, "member %.*s (client %.*s at %.*s) %s", ID_TEXT(m->id),
+                            ID_TEXT(m->client_id), ID_TEXT(m->client_host), why);
         consumer_fence(c, e, fx, m);
     }
 }
@@ -185,8 +186,7 @@ static void on_loaded(struct consumer_group *c, const struct consumer_event *e)
     struct consumer_member *m;
     for (m = c->members; m != NULL; m = m->hh.next) {
         consumer_touch(m, e);
-        m->is_unreported =
-            true; /* By a coordinator that may have ended in the middle of an answer. */
+        m->is_unreported = true; /* The previous coordinator may not have answered. */
         if (m->is_classic || m->state != CONSUMER_MEMBER_UNREVOKED) continue;
         m->rebalance_ms = e->now_ms + m->rebalance_timeout_ms;
         m->rebalance_epoch = m->epoch;
@@ -239,8 +239,7 @@ void consumer_step(struct consumer_group *c, const struct consumer_event *e,
     bool has_marks = (c->marks & CONSUMER_MARK_SOMETHING) != 0;
     if (has_marks) fx->store = ++c->last_store;
     note_end_of_rebalance(c, e);
-    /* Heartbeats of which nothing comes only make it later: it is looked at again when it is due.
-     */
+    /* A heartbeat without changes only postpones the deadline. The next tick recomputes it. */
     bool is_later = e->kind == CONSUMER_HEARTBEAT && !has_marks && c->deadline_ms != GROUP_NEVER;
     if (!is_later) set_deadline(c);
     consumer_check(c);

@@ -1,17 +1,17 @@
 #include <stdlib.h>
 
-#include "broker/groups/consumer/inside.h"
+#include "broker/groups/consumer/internal.h"
 
 /* ---- Which topics are subscribed to. ---- */
 
-/* Places in the table, rising, each once. */
-struct places {
+/* Indexes into the topic table, ascending and unique. */
+struct indexes {
     uint32_t count;
     uint32_t capacity;
     uint32_t *items;
 };
 
-static void add_place(struct places *p, const struct topic_table *t, struct slice name)
+static void add_index(struct indexes *p, const struct topic_table *t, struct slice name)
 {
     const struct known_topic *topic = topic_table_by_name(t, name);
     if (topic == NULL) return;
@@ -30,7 +30,7 @@ static int by_number(const void *a, const void *b)
     return x < y ? -1 : x > y;
 }
 
-static void sort_places(struct places *p)
+static void sort_indexes(struct indexes *p)
 {
     if (p->count == 0) return;
     qsort(p->items, p->count, sizeof *p->items, by_number);
@@ -41,17 +41,17 @@ static void sort_places(struct places *p)
     p->count = kept;
 }
 
-static void add_places_of(struct places *p, const struct consumer_group *c,
-                          const struct consumer_member *m, const struct topic_table *t)
+static void add_indexes_of(struct indexes *p, const struct consumer_group *c,
+                           const struct consumer_member *m, const struct topic_table *t)
 {
-    for (uint32_t i = 0; i < m->topic_count; i++) add_place(p, t, m->topics[i]);
+    for (uint32_t i = 0; i < m->topic_count; i++) add_index(p, t, m->topics[i]);
     const struct consumer_pattern *pattern = consumer_pattern_find(c, m->pattern);
     for (uint32_t i = 0; pattern != NULL && i < pattern->topic_count; i++) {
-        add_place(p, t, pattern->topics[i]);
+        add_index(p, t, pattern->topics[i]);
     }
 }
 
-/* FNV-1a. Only ever compared with what the same function has made of other topics. */
+/* FNV-1a. The result is only compared with other results of this function. */
 static uint64_t mix(uint64_t hash, const void *bytes, size_t size)
 {
     const uint8_t *at = bytes;
@@ -61,10 +61,10 @@ static uint64_t mix(uint64_t hash, const void *bytes, size_t size)
 
 uint64_t consumer_metadata_hash(const struct consumer_group *c, const struct topic_table *t)
 {
-    struct places all = {0};
+    struct indexes all = {0};
     const struct consumer_member *m;
-    for (m = c->members; m != NULL; m = m->hh.next) add_places_of(&all, c, m, t);
-    sort_places(&all);
+    for (m = c->members; m != NULL; m = m->hh.next) add_indexes_of(&all, c, m, t);
+    sort_indexes(&all);
     uint64_t hash = all.count == 0 ? 0 : 0xcbf29ce484222325u;
     for (uint32_t i = 0; i < all.count; i++) {
         const struct known_topic *topic = &t->topics[all.items[i]];
@@ -92,9 +92,9 @@ static int by_member_id(const void *a, const void *b)
 
 struct work {
     struct assign_spec spec;
-    struct consumer_member **members; /* Of the spec's, in its order. */
+    struct consumer_member **members; /* In the order of spec.members. */
     struct assign_topic *topics;
-    struct places *subscriptions; /* By member. */
+    struct indexes *subscriptions; /* By member. */
 };
 
 static void *take(size_t count, size_t size)
@@ -104,7 +104,7 @@ static void *take(size_t count, size_t size)
     return items;
 }
 
-static uint32_t place_in(const struct work *w, struct uuid id)
+static uint32_t index_in(const struct work *w, struct uuid id)
 {
     struct assign_topic key = {.id = id};
     const struct assign_topic *found =
@@ -114,7 +114,7 @@ static uint32_t place_in(const struct work *w, struct uuid id)
 }
 
 static void open_members(struct work *w, struct consumer_group *c, const struct topic_table *t,
-                         struct places *all)
+                         struct indexes *all)
 {
     w->spec.member_count = c->member_count;
     w->spec.members = take(c->member_count, sizeof *w->spec.members);
@@ -125,19 +125,19 @@ static void open_members(struct work *w, struct consumer_group *c, const struct 
     for (m = c->members; m != NULL; m = m->hh.next) w->members[count++] = m;
     qsort(w->members, count, sizeof(struct consumer_member *), by_member_id);
     for (uint32_t i = 0; i < count; i++) {
-        add_places_of(&w->subscriptions[i], c, w->members[i], t);
-        sort_places(&w->subscriptions[i]);
+        add_indexes_of(&w->subscriptions[i], c, w->members[i], t);
+        sort_indexes(&w->subscriptions[i]);
         for (uint32_t n = 0; n < w->subscriptions[i].count; n++) {
-            add_place(all, t, t->topics[w->subscriptions[i].items[n]].name);
+            add_index(all, t, t->topics[w->subscriptions[i].items[n]].name);
         }
     }
-    sort_places(all);
+    sort_indexes(all);
 }
 
 static void open_work(struct work *w, struct consumer_group *c, const struct topic_table *t)
 {
     *w = (struct work){0};
-    struct places all = {0};
+    struct indexes all = {0};
     open_members(w, c, t, &all);
     w->topics = take(all.count, sizeof *w->topics);
     for (uint32_t i = 0; i < all.count; i++) {
@@ -149,10 +149,10 @@ static void open_work(struct work *w, struct consumer_group *c, const struct top
     w->spec.topic_count = all.count;
     free(all.items);
     for (uint32_t i = 0; i < w->spec.member_count; i++) {
-        struct places *p = &w->subscriptions[i];
+        struct indexes *p = &w->subscriptions[i];
         for (uint32_t n = 0; n < p->count; n++)
-            p->items[n] = place_in(w, t->topics[p->items[n]].id);
-        sort_places(p);
+            p->items[n] = index_in(w, t->topics[p->items[n]].id);
+        sort_indexes(p);
         w->spec.members[i] = (struct assign_member){
             .id = w->members[i]->id,
             .instance_id = w->members[i]->instance_id,

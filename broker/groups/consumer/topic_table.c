@@ -2,12 +2,12 @@
 
 #include <stdlib.h>
 
-#include "broker/groups/own.h"
+#include "broker/groups/owned_slice.h"
 #include "common/check.h"
 
 void topic_table_begin(struct topic_table *t)
 {
-    for (uint32_t i = 0; i < t->count; i++) own_free(&t->topics[i].name);
+    for (uint32_t i = 0; i < t->count; i++) owned_free(&t->topics[i].name);
     t->count = 0;
 }
 
@@ -20,8 +20,8 @@ void topic_table_add(struct topic_table *t, struct slice name, struct uuid id,
         t->by_id = realloc(t->by_id, t->capacity * sizeof *t->by_id);
         CHECK(t->topics != NULL && t->by_id != NULL);
     }
-    t->topics[t->count++] =
-        (struct known_topic){.name = own_copy(name), .id = id, .partition_count = partition_count};
+    t->topics[t->count++] = (struct known_topic){
+        .name = owned_copy(name), .id = id, .partition_count = partition_count};
 }
 
 static int by_name(const void *a, const void *b)

@@ -1,10 +1,8 @@
-/* topic_table.h -- the topics that there are, as groups of the consumer protocol see them: names,
- * ids and numbers of partitions. Pure but for memory.
+/* topic_table.h -- the names, IDs and partition counts of all topics, for the consumer protocol's
+ * core.
  *
- *   Owns:     copies of the names.
- *   Used by:  the core of those groups; the coordinators of a shard share one.
- *
- * The version rises whenever something in it has changed.
+ * The coordinators of a shard share one table, which owns copies of the names. Its version
+ * increases with every change. Pure except for memory allocation.
  */
 #ifndef BROKER_GROUPS_CONSUMER_TOPIC_TABLE_H
 #define BROKER_GROUPS_CONSUMER_TOPIC_TABLE_H
@@ -26,10 +24,10 @@ struct topic_table {
     uint32_t count;
     uint32_t capacity;
     struct known_topic *topics; /* In order of their names. */
-    uint32_t *by_id;            /* Places in `topics`, in order of ids. */
+    uint32_t *by_id;            /* Indexes into `topics`, sorted by ID. */
 };
 
-/* Empties it; topics are added in any order; what was added is found after topic_table_end(). */
+/* Rebuild the table: begin empties it, add takes any order, end enables lookups. */
 void topic_table_begin(struct topic_table *t);
 void topic_table_add(struct topic_table *t, struct slice name, struct uuid id,
                      uint32_t partition_count);

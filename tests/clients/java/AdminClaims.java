@@ -340,17 +340,17 @@ final class AdminClaims {
 
     private void alterBrokers() throws Exception {
         ConfigResource all = broker("");
-        create(new NewTopic("adm-heir", 1, THREE));
+        create(new NewTopic("adm-inherits", 1, THREE));
         alter(all, AlterConfigOp.OpType.SET, "log.retention.ms", "7654321");
         claims.equal("a default of all brokers", "7654321 DYNAMIC_DEFAULT_BROKER_CONFIG",
             source(configs(all), "log.retention.ms"));
         claims.equal("... is each broker's", "7654321 DYNAMIC_DEFAULT_BROKER_CONFIG",
             source(configs(broker("2")), "log.retention.ms"));
         claims.equal("... and each topic's that has none of its own",
-            "7654321 DYNAMIC_DEFAULT_BROKER_CONFIG", source(configs(topic("adm-heir")), "retention.ms"));
+            "7654321 DYNAMIC_DEFAULT_BROKER_CONFIG", source(configs(topic("adm-inherits")), "retention.ms"));
         alter(all, AlterConfigOp.OpType.DELETE, "log.retention.ms", "");
         claims.equal("... until it is deleted", "604800000 DEFAULT_CONFIG",
-            source(configs(topic("adm-heir")), "retention.ms"));
+            source(configs(topic("adm-inherits")), "retention.ms"));
         for (String[] each : new String[][] {{"log.cleaner.backoff.ms", "16000"},
             {"log.cleaner.dedupe.buffer.size", "67108864"}}) {
             String before = source(configs(broker("2")), each[0]);

@@ -192,7 +192,7 @@ final class Agent {
                     consume(settings, request.get("topic").asText(), until, out);
                 } catch (IllegalStateException e) {
                     // The consumer's background thread gave up a partition while poll() was in it
-                    // (KAFKA-16227 mended one such place). Applications begin again, with a new one.
+                    // (KAFKA-16227 repaired one such place). Applications begin again, with a new one.
                     if (!String.valueOf(e.getMessage()).startsWith("No current assignment")) {
                         throw e;
                     }

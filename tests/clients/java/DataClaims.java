@@ -166,7 +166,7 @@ final class DataClaims {
 
     private void deleteRecords() throws Exception {
         TopicPartition part = tenRecords("data-delete");
-        claims.equal("the answer is where the log begins now", 4L, deleteBefore(part, 4));
+        claims.equal("the response is where the log begins now", 4L, deleteBefore(part, 4));
         claims.equal("it begins there", 4L, offset(part, OffsetSpec.earliest()).offset());
         claims.equal("it ends where it ended", 10L, offset(part, OffsetSpec.latest()).offset());
         claims.equal("what is gone stays gone", 4L, deleteBefore(part, 2));

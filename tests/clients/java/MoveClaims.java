@@ -58,7 +58,7 @@ final class MoveClaims {
             admin.describeLogDirs(Set.of(1, 2, 3)).allDescriptions().get();
         long least = (long) RECORDS / 2 * RECORD_BYTES;
         for (int broker = 1; broker <= 3; broker++) {
-            claims.equal("broker " + broker + " has one folder", 1, all.get(broker).size());
+            claims.equal("broker " + broker + " has one directory", 1, all.get(broker).size());
             LogDirDescription dir = all.get(broker).values().iterator().next();
             claims.equal("... in which nothing is wrong", null, dir.error());
             claims.holds("... on a disk of some size", dir.totalBytes().orElse(0) > 1 << 20, dir.totalBytes());
@@ -68,7 +68,7 @@ final class MoveClaims {
             ReplicaInfo first = dir.replicaInfos().get(new TopicPartition("mov-dirs", 0));
             claims.holds("... a replica is as large as its records", first != null && first.size() >= least, first);
             claims.equal("... and not behind", 0L, first == null ? null : first.offsetLag());
-            claims.equal("... and is not about to come from another folder", false,
+            claims.equal("... and is not about to come from another directory", false,
                 Optional.ofNullable(first).map(ReplicaInfo::isFuture).orElse(null));
             claims.equal("... and what is not there is not mentioned", broker != 1,
                 dir.replicaInfos().containsKey(new TopicPartition("mov-else", 0)));

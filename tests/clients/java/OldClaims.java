@@ -22,7 +22,7 @@ final class OldClaims {
     private static final String[] CODECS = {"none", "gzip", "snappy", "lz4", "zstd"};
     private static final int RECORDS = 10;
     private static final short THREE = 3;
-    private static final long PATIENCE_MS = 30000;
+    private static final long TIMEOUT_MS = 30000;
     private final Claims claims = new Claims();
     private final String bootstrap;
     private final String topic;
@@ -76,7 +76,7 @@ final class OldClaims {
             new KafkaConsumer<>(p, new StringDeserializer(), new StringDeserializer());
         consumer.subscribe(Collections.singleton(topic));
         Set<String> found = new TreeSet<>();
-        long end = System.currentTimeMillis() + PATIENCE_MS;
+        long end = System.currentTimeMillis() + TIMEOUT_MS;
         while (found.size() < sent.size() && System.currentTimeMillis() < end) {
             for (ConsumerRecord<String, String> r : consumer.poll(Duration.ofMillis(100))) found.add(r.value());
         }

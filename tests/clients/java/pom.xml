@@ -1,5 +1,5 @@
 <project xmlns="http://maven.apache.org/POM/4.0.0">
-  <!-- Apache's Java client and its command line tools, for the tests in this folder only. -->
+  <!-- Apache's Java client and its command line tools, for the tests in this directory only. -->
   <modelVersion>4.0.0</modelVersion>
   <groupId>jackdaw</groupId><artifactId>clients</artifactId><version>1</version><packaging>pom</packaging>
   <properties><kafka>4.4.0</kafka><log4j>2.25.4</log4j></properties>

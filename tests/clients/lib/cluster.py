@@ -25,15 +25,15 @@ def answers(port):
 
 
 class Cluster:
-    def __init__(self, command, folder, port, sets=()):
+    def __init__(self, command, directory, port, sets=()):
         self.command = shlex.split(command)
-        self.folder = pathlib.Path(folder)
+        self.directory = pathlib.Path(directory)
         self.port = port
         self.sets = [word for pair in sets for word in ("--set", pair)]
         self.bootstrap = ""
 
     def do(self, verb, *args):
-        done = subprocess.run([*self.command, verb, "--dir", str(self.folder), *args],
+        done = subprocess.run([*self.command, verb, "--dir", str(self.directory), *args],
                               text=True, capture_output=True, timeout=180)
         if done.returncode:
             raise RuntimeError(f"{verb} {' '.join(args)}: {done.stdout}{done.stderr}")
@@ -44,7 +44,7 @@ class Cluster:
         self.bootstrap = self.do("bootstrap")
 
     def down(self):
-        subprocess.run([*self.command, "down", "--dir", str(self.folder), "--wipe"],
+        subprocess.run([*self.command, "down", "--dir", str(self.directory), "--wipe"],
                        capture_output=True, timeout=180)
 
     def kill(self, name, signal="KILL"):
@@ -59,7 +59,7 @@ class Cluster:
 
     def environment(self):
         """How a client written in another language drives the cluster that it talks to."""
-        return {**os.environ, "CLUSTER": shlex.join(self.command), "CLUSTER_DIR": str(self.folder)}
+        return {**os.environ, "CLUSTER": shlex.join(self.command), "CLUSTER_DIR": str(self.directory)}
 
 
 def wait_for(what, condition, seconds=60.0):

@@ -10,7 +10,7 @@ from lib.cluster import wait_for
 
 PARTITIONS = 12
 TIMEOUT_MS = 30000
-PATIENCE_S = 120  # A word of farewell can meet a coordinator that has just moved: then a session has to end.
+TIMEOUT_S = 120  # A word of farewell can meet a coordinator that has just moved: then a session has to end.
 
 
 def sent(agent, topic, first, count):
@@ -62,11 +62,11 @@ class Cooperator(list):
 class Member:
     """An agent that does nothing but be a member: what it has handled stands in a file."""
 
-    def __init__(self, command, cluster, folder, name, group, topic):
-        self.out, self.until = folder / f"{name}.handled", folder / f"{name}.until"
+    def __init__(self, command, cluster, directory, name, group, topic):
+        self.out, self.until = directory / f"{name}.handled", directory / f"{name}.until"
         self.name = name
         self.out.touch()
-        self.log = open(folder / f"{name}.log", "ab")
+        self.log = open(directory / f"{name}.log", "ab")
         self.process = subprocess.Popen([*command, cluster.bootstrap], stdin=subprocess.PIPE, stdout=subprocess.DEVNULL,
                                         stderr=self.log, env=cluster.environment(), text=True, start_new_session=True)
         self.process.stdin.write(json.dumps({"op": "member", "group": group, "topic": topic, "out": str(self.out),
@@ -83,7 +83,7 @@ class Member:
 
     def leave(self):
         self.until.touch()
-        self.process.wait(timeout=PATIENCE_S)
+        self.process.wait(timeout=TIMEOUT_S)
 
     def close(self):
         if self.process.poll() is None:
@@ -96,14 +96,14 @@ class Member:
 class Sharing:
     """A group, what is sent to it, and who handles it."""
 
-    def __init__(self, name, agent, cluster, folder, claims):
-        self.name, self.agent, self.cluster, self.folder, self.claims = name, agent, cluster, folder, claims
+    def __init__(self, name, agent, cluster, directory, claims):
+        self.name, self.agent, self.cluster, self.directory, self.claims = name, agent, cluster, directory, claims
         self.topic, self.members, self.count, self.values = f"shared-{name}", [], 0, set()
         cluster.create_topic(self.topic, PARTITIONS)
 
     def join(self, command):
         name = f"{self.name}-{len(self.members)}"
-        self.members.append(Member(command, self.cluster, self.folder, name, f"sharing-{self.name}", self.topic))
+        self.members.append(Member(command, self.cluster, self.directory, name, f"sharing-{self.name}", self.topic))
         return self.members[-1]
 
     def round(self, each):
@@ -111,7 +111,7 @@ class Sharing:
         new = {v.decode() for v in sent(self.agent, self.topic, self.count, each * PARTITIONS)}
         self.count += each * PARTITIONS
         self.values |= new
-        wait_for(f"{len(new)} records to be handled", lambda: new <= {v for m in self.members for _, v in m.handled()}, PATIENCE_S)
+        wait_for(f"{len(new)} records to be handled", lambda: new <= {v for m in self.members for _, v in m.handled()}, TIMEOUT_S)
         owners = {}
         for m in self.members:
             for partition, value in m.handled():
@@ -126,7 +126,7 @@ class Sharing:
         def is_shared(owners):
             return all(len(o) == 1 for o in owners.values()) and sorted({o[0] for o in owners.values()}) == wanted
 
-        wait_for(f"{len(wanted)} members to share", lambda: is_shared(self.round(1)), PATIENCE_S)
+        wait_for(f"{len(wanted)} members to share", lambda: is_shared(self.round(1)), TIMEOUT_S)
         owners = self.round(3)
         self.claims.check(f"{len(wanted)} members share {PARTITIONS} partitions, each with one owner", is_shared(owners), str(owners))
 
@@ -135,9 +135,9 @@ class Sharing:
             m.close()
 
 
-def share(name, commands, agent, cluster, folder, claims):
+def share(name, commands, agent, cluster, directory, claims):
     """Members of these kinds: one is killed, one hangs and comes back, one leaves, one comes."""
-    group = Sharing(name, agent, cluster, folder, claims)
+    group = Sharing(name, agent, cluster, directory, claims)
     try:
         for command in commands:
             group.join(command)

@@ -1,6 +1,6 @@
 """install.py -- puts each client where its agent finds it, by its own package manager, from its manifest.
 
-Everything goes below one folder (a part of the build's); a stamp with the manifest's digest says what is there.
+Everything goes below one directory (a part of the build's); a stamp with the manifest's digest says what is there.
 """
 import hashlib
 import os
@@ -55,7 +55,7 @@ failures = {}  # What could not be made is not tried twice in a run.
 
 
 def once(target, manifests, make):
-    """Makes target anew unless it was made from these very files."""
+    """Makes target again unless it was made from these very files."""
     if target in failures:
         raise failures[target]
     digest = hashlib.sha256(b"".join(f.read_bytes() for f in manifests)).hexdigest()
@@ -72,14 +72,14 @@ def once(target, manifests, make):
     return target
 
 
-def kcat(folder):
+def kcat(directory):
     need("kcat", "kcat")
     return ["python3", str(HERE / "kcat" / "agent.py")]
 
 
 def python(client):
     """A client from PyPI, in an environment of its own."""
-    def install(folder):
+    def install(directory):
         manifest = HERE / client / "requirements.txt"
 
         def make(target):
@@ -91,12 +91,12 @@ def python(client):
             run(str(target / "venv/bin/pip"), "install", "-q", "--only-binary", ":all:",
                 "-r", str(manifest))
 
-        home = once(folder / client, [manifest], make)
+        home = once(directory / client, [manifest], make)
         return [str(home / "venv/bin/python"), str(HERE / client / "agent.py")]
     return install
 
 
-def franz(folder):
+def franz(directory):
     sources = sorted((HERE / "franz").glob("*.go")) + [HERE / "franz/go.mod", HERE / "franz/go.sum"]
 
     def make(target):
@@ -108,7 +108,7 @@ def franz(folder):
         run(go, "build", "-mod=readonly", "-o", str(target / "agent"), ".", cwd=HERE / "franz",
             problem=Broken)
 
-    return [str(once(folder / "franz", sources, make) / "agent")]
+    return [str(once(directory / "franz", sources, make) / "agent")]
 
 
 def jvm(*more):
@@ -116,7 +116,7 @@ def jvm(*more):
             f"-Dlog4j2.configurationFile={HERE / 'java/log4j2.properties'}"]
 
 
-def jars(folder):
+def jars(directory):
     """What pom.xml names."""
     pom = HERE / "java/pom.xml"
     need("java", "default-jre-headless")
@@ -126,45 +126,45 @@ def jars(folder):
         run(mvn, "-q", "-B", "-f", str(pom), "dependency:copy-dependencies",
             "-DincludeScope=runtime", f"-DoutputDirectory={target}")
 
-    return once(folder / "jars", [pom], fetch)
+    return once(directory / "jars", [pom], fetch)
 
 
-def java_tools(folder):
+def java_tools(directory):
     """A command line that takes a tool's class, and the archive that has Java start in half the time, once made."""
-    home = jars(folder)
+    home = jars(directory)
     return [*jvm(f"-XX:SharedArchiveFile={home / 'tools.jsa'}"), "-cp", f"{home}/*"], home / "tools.jsa"
 
 
-def java(folder):
+def java(directory):
     """Our classes, compiled against the jars."""
     pom = HERE / "java/pom.xml"
     sources = sorted((HERE / "java").glob("*.java"))
     need("javac", "default-jdk-headless")
-    home = jars(folder)
+    home = jars(directory)
 
     def compile_all(target):
         run("javac", "-Xlint:all,-classfile,-processing", "-Werror", "-d", str(target),
             "-cp", f"{home}/*", *map(str, sources), problem=Broken)
 
-    classes = once(folder / "classes", [pom, *sources], compile_all)
+    classes = once(directory / "classes", [pom, *sources], compile_all)
     return [*jvm(), "-cp", f"{classes}:{home}/*"]
 
 
 def old_java(version):
     """Our classes, with the client of that version alone, and what the newest one has beside it."""
-    def install(folder):
+    def install(directory):
         def fetch(target):
             mvn = need("mvn", "maven", "ca-certificates")
             run(mvn, "-q", "-B", "dependency:copy", f"-Dartifact=org.apache.kafka:kafka-clients:{version}", f"-DoutputDirectory={target}")
 
-        newest = java(folder)
-        home = once(folder / f"jars-{version}", [], fetch)
-        beside = [str(jar) for jar in jars(folder).glob("*.jar") if re.match("lz4|snappy|zstd|slf4j|log4j", jar.name)]
+        newest = java(directory)
+        home = once(directory / f"jars-{version}", [], fetch)
+        beside = [str(jar) for jar in jars(directory).glob("*.jar") if re.match("lz4|snappy|zstd|slf4j|log4j", jar.name)]
         return [*newest[:-1], ":".join([newest[-1].split(":")[0], f"{home}/*", *beside])]
     return install
 
 
-def kafkajs(folder):
+def kafkajs(directory):
     manifest = HERE / "kafkajs/package.json"
 
     def make(target):
@@ -174,5 +174,5 @@ def kafkajs(folder):
             "--fetch-retries=1", "--fetch-retry-mintimeout=1000", "--fetch-retry-maxtimeout=5000",
             cwd=target)
 
-    home = once(folder / "kafkajs", [manifest], make)
+    home = once(directory / "kafkajs", [manifest], make)
     return ["env", f"NODE_PATH={home / 'node_modules'}", "node", str(HERE / "kafkajs/agent.js")]

@@ -48,7 +48,7 @@ def unwire(record):
 
 
 class Matrix:
-    """One client's 15 topics: written by it, looked at on disk, read by it and by others."""
+    """One client's 15 topics: written by it, inspected on disk, read by it and by others."""
 
     def __init__(self, client, agent, cluster, claims):
         self.client, self.agent, self.cluster, self.claims = client, agent, cluster, claims
@@ -61,7 +61,7 @@ class Matrix:
             self.claims.attempt(f"produces with acks={acks}, {codec}", self.produce, acks, codec)
         ended_ms = int(time.time() * 1000)
         for topic in self.sent:
-            self.claims.attempt(f"{topic} is stored as it was sent", self.look_at_store, topic)
+            self.claims.attempt(f"{topic} is stored as it was sent", self.check_store, topic)
         return self.claims.attempt("reads back by assignment", self.read_back,
                                    (started_ms, ended_ms + 1000))
 
@@ -85,13 +85,13 @@ class Matrix:
         told = {p: sorted(r["o"] for r in results if r["p"] == p) for p in range(PARTITIONS)}
         return all(told[p] == list(range(sum(r["p"] == p for r in sent))) for p in told)
 
-    def look_at_store(self, topic):
+    def check_store(self, topic):
         """The codec of every batch, on every replica: only the attributes tell what was compressed."""
         _, _, acks, codec = topic.rsplit("-", 3)
         counts = self.counts(topic)
 
         def replicas():
-            found = [store.batches(self.cluster.folder, topic, p) for p in range(PARTITIONS)]
+            found = [store.batches(self.cluster.directory, topic, p) for p in range(PARTITIONS)]
             full = all(len(f) == 3 and all(sum(b.count for b in r) == counts[p] for r in f.values())
                        for p, f in enumerate(found))
             return found if full else None
@@ -99,7 +99,7 @@ class Matrix:
         try:
             found = wait_for("three full replicas", replicas)
         except TimeoutError:
-            found = [store.batches(self.cluster.folder, topic, p) for p in range(PARTITIONS)]
+            found = [store.batches(self.cluster.directory, topic, p) for p in range(PARTITIONS)]
             self.claims.check(f"acks={acks}, {codec}: three replicas hold every record", False,
                               str({k: v for f in found for k, v in f.items()})[:600])
             return
@@ -162,12 +162,12 @@ def crc32_partition(key, count):
 def murmur2_partition(key, count):
     """The Java client's, and of those who follow it."""
     mask, m, h = 0xFFFFFFFF, 0x5BD1E995, 0x9747B28C ^ len(key)
-    whole = len(key) // 4 * 4
-    for at in range(0, whole, 4):
+    aligned = len(key) // 4 * 4
+    for at in range(0, aligned, 4):
         k = int.from_bytes(key[at:at + 4], "little") * m & mask
         h = (h * m & mask) ^ ((k ^ k >> 24) * m & mask)
-    if key[whole:]:
-        h = (h ^ int.from_bytes(key[whole:], "little")) * m & mask
+    if key[aligned:]:
+        h = (h ^ int.from_bytes(key[aligned:], "little")) * m & mask
     h = (h ^ h >> 13) * m & mask
     return ((h ^ h >> 15) & 0x7FFFFFFF) % count
 
@@ -201,7 +201,7 @@ def partitioner(client, agent, cluster, claims):
         agent.ask(op="produce", topic=topic, acks="all", codec="none",
                   records=[wire(r) for r in sent])
         total += len(sent)
-    held = [store.batches(cluster.folder, topic, p) for p in range(count)]
+    held = [store.batches(cluster.directory, topic, p) for p in range(count)]
     spread = [max((sum(b.count for b in r) for r in f.values()), default=0) for f in held]
     claims.check("records without a key use more than one partition",
                  sum(n > 0 for n in spread) > 1 and sum(spread) == total, f"records: {spread}")

@@ -1,0 +1,128 @@
+/* The first requests on a connection: ApiVersions, and ReplicaHello from a follower. */
+#include "broker/api/handlers.h"
+#include "proto/kafka_errors.h"
+#include "proto/msg/api_versions.h"
+#include "proto/msg/replica_hello.h"
+
+#define FIRST_VERSION_WITH_SOFTWARE 3
+#define FIRST_VERSION_WITH_ZERO 4
+
+/* Fills in the features that clients know. metadata.version is omitted, because its levels differ
+ * from Kafka's. Returns false if no feature is finalized. */
+static bool fill_features(const struct shard *s,
+                          struct api_versions_response_supported_feature *supported,
+                          struct api_versions_response_finalized_feature *finalized)
+{
+    int16_t level = (int16_t)meta_feature_level(&s->image, META_FEATURE_GROUPS);
+    *supported = (struct api_versions_response_supported_feature){
+        .name = slice_of_text(META_FEATURE_GROUPS), .max_version = META_GROUPS_LEVEL};
+    *finalized = (struct api_versions_response_finalized_feature){
+        .name = supported->name, .max_version_level = level, .min_version_level = level};
+    return level > 0;
+}
+
+static bool is_letter_or_digit(uint8_t c)
+{
+    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9');
+}
+
+/* KIP-511: letters, digits, dots and dashes; the first and the last one a letter or digit. */
+static bool is_software(struct slice s)
+{
+    if (s.size == 0 || !is_letter_or_digit(s.data[0]) || !is_letter_or_digit(s.data[s.size - 1]))
+        return false;
+    for (size_t i = 0; i < s.size; i++) {
+        if (!is_letter_or_digit(s.data[i]) && s.data[i] != '.' && s.data[i] != '-') return false;
+    }
+    return true;
+}
+
+/* KIP-1242: a client may name the broker and cluster that it expects, because an address can be
+ * reassigned. */
+static int16_t check_destination(const struct shard *s, const struct api_versions_request *q)
+{
+    bool names_cluster = q->cluster_id.data != NULL;
+    if (names_cluster != (q->node_id != -1)) return KAFKA_INVALID_REQUEST;
+    if (!names_cluster) return KAFKA_NONE;
+
+    bool is_here = slice_equal(q->cluster_id, slice_of_text(s->image.cluster_id)) &&
+                   q->node_id == s->options->id;
+    return is_here ? KAFKA_NONE : KAFKA_REBOOTSTRAP_REQUIRED;
+}
+
+static int16_t check_versions_request(const struct shard *s, const struct request *r,
+                                      const struct api_versions_request *q)
+{
+    if (r->version.number < FIRST_VERSION_WITH_SOFTWARE) return KAFKA_NONE;
+
+    bool is_named = is_software(q->client_software_name) && is_software(q->client_software_version);
+    return is_named ? check_destination(s, q) : KAFKA_INVALID_REQUEST;
+}
+
+bool handle_api_versions(struct shard *s, struct request *r, struct slice body)
+{
+    struct api_versions_request q;
+    if (request_decode(s, r, body, &q) != 0) return false;
+
+    struct api_versions_response response;
+    kafka_defaults(&schema_api_versions_response, &response);
+    response.error_code = check_versions_request(s, r, &q);
+    if (response.error_code != KAFKA_NONE) {
+        request_answer(s, r, &response);
+        return true;
+    }
+    struct api_versions_response_api_key *keys =
+        arena_take(&s->scratch, kafka_api_count, sizeof *keys);
+    if (keys == NULL) return false;
+    int32_t count = 0;
+    for (size_t i = 0; i < kafka_api_count; i++) {
+        const struct kafka_api *api = kafka_api_at(i);
+        if (!kafka_api_is_listed(api) || handler_of(api->key) == NULL) continue;
+        keys[count++] =
+            (struct api_versions_response_api_key){.api_key = api->key,
+                                                   .min_version = kafka_api_version_listed(api),
+                                                   .max_version = api->version_max};
+    }
+    response.api_keys = (struct array){keys, count};
+    response.finalized_features_epoch = (int64_t)s->image.index;
+    struct api_versions_response_supported_feature supported;
+    struct api_versions_response_finalized_feature finalized;
+    bool is_finalized = fill_features(s, &supported, &finalized);
+    /* Java clients 3.3 to 3.7 use version 3 and fail on a feature with the minimum version 0
+     * (KAFKA-17011). */
+    bool is_shown = r->version.number >= FIRST_VERSION_WITH_ZERO;
+    if (is_shown) response.supported_features = (struct array){&supported, 1};
+    if (is_finalized) response.finalized_features = (struct array){&finalized, 1};
+    request_answer(s, r, &response);
+    return true;
+}
+
+static bool is_authentic(const struct meta_broker *broker, const struct replica_hello_request *q)
+{
+    if (broker == NULL || broker->epoch != q->broker_epoch) return false;
+    if (q->secret.size != sizeof broker->secret.bytes) return false;
+    uint8_t difference = 0; /* In constant time. */
+    for (size_t i = 0; i < sizeof broker->secret.bytes; i++) {
+        difference |= (uint8_t)(broker->secret.bytes[i] ^ q->secret.data[i]);
+    }
+    return difference == 0 && uuid_equal(broker->incarnation, q->incarnation);
+}
+
+bool handle_replica_hello(struct shard *s, struct request *r, struct slice body)
+{
+    struct replica_hello_request q;
+    if (request_decode(s, r, body, &q) != 0) return false;
+
+    const struct meta_broker *broker = meta_broker_find(&s->image, q.broker_id);
+    struct replica_hello_response response = {.error_code = KAFKA_NONE};
+    if (broker == NULL || broker->epoch < q.broker_epoch) {
+        response.error_code = KAFKA_BROKER_NOT_AVAILABLE; /* Not in the image yet; it retries. */
+    } else if (!is_authentic(broker, &q)) {
+        response.error_code = KAFKA_STALE_BROKER_EPOCH;
+    } else {
+        r->conn->replica_id = q.broker_id;
+        r->conn->replica_epoch = q.broker_epoch;
+    }
+    request_answer(s, r, &response);
+    return true;
+}

@@ -1,0 +1,177 @@
+/* Writes the files of a log directory that are not logs: meta.properties, the boot mark,
+ * and the list of log directories. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "broker/controller_link/state.h"
+#include "broker/log_dirs/boot_mark.h"
+#include "common/check.h"
+#include "common/text.h"
+
+#define SMALL_FILE_MAX 4096
+
+bool directory_property(const char *text, const char *key, char *out, size_t size)
+{
+    size_t length = strlen(key);
+    for (const char *line = text; line != NULL && *line != '\0';) {
+        if (strncmp(line, key, length) == 0 && line[length] == '=') {
+            const char *value = line + length + 1;
+            size_t end = strcspn(value, "\r\n");
+            if (end >= size) return false;
+            memcpy(out, value, end);
+            out[end] = '\0';
+            return true;
+        }
+        line = strchr(line, '\n');
+        if (line != NULL) line++;
+    }
+    return false;
+}
+
+int directory_write_meta(struct fs *fs, const char *dir, int32_t node_id, const char *cluster_id,
+                         struct uuid directory)
+{
+    char path[FS_PATH_MAX + 32], text[512], id[UUID_TEXT_SIZE];
+    uuid_to_text(directory, id);
+    int size = snprintf(text, sizeof text, "#\nversion=1\nnode.id=%d\ndirectory.id=%s\n%s%s%s",
+                        node_id, id, cluster_id[0] != '\0' ? "cluster.id=" : "", cluster_id,
+                        cluster_id[0] != '\0' ? "\n" : "");
+    CHECK(size > 0 && (size_t)size < sizeof text);
+    (void)snprintf(path, sizeof path, "%s/meta.properties", dir);
+    return fs_replace_file(fs, path, text, (size_t)size);
+}
+
+/* The mark says that the page cache of this boot holds the whole log. It may be written only after
+ * everything in the directory is synced. */
+static int write_mark(struct fs *fs, const char *dir)
+{
+    int rc = fs->ops->sync_all(fs, dir);
+    if (rc != 0 || boot_mark_is_valid(fs, dir)) return rc;
+    /* Everything is synced, so a full disk costs only the new mark. The existing one is from
+     * another boot and makes the next start check the logs. */
+    rc = boot_mark_write(fs, dir);
+    return rc == -ERR_FULL ? 0 : rc;
+}
+
+static int add_cluster_id(struct fs *fs, const struct dir_file_job *n)
+{
+    char path[FS_PATH_MAX + 32], value[128];
+    (void)snprintf(path, sizeof path, "%s/meta.properties", n->dir);
+    uint8_t *text = NULL;
+    size_t size = 0;
+    int rc = fs_read_file(fs, path, SMALL_FILE_MAX, &text, &size);
+    if (rc != 0) return rc;
+    struct uuid directory = {0};
+    bool known = directory_property((const char *)text, "directory.id", value, sizeof value) &&
+                 strlen(value) == UUID_TEXT_SIZE - 1 && uuid_from_text(value, &directory);
+    free(text);
+    return known ? directory_write_meta(fs, n->dir, n->node_id, n->cluster_id, directory)
+                 : -ERR_CORRUPT;
+}
+
+static int write_known(struct fs *fs, const struct dir_file_job *n)
+{
+    char path[FS_PATH_MAX + 32];
+    (void)snprintf(path, sizeof path, "%s/" NEW_DISK_FILE, n->dir);
+    (void)fs->ops->unlink(fs, path);
+    (void)snprintf(path, sizeof path, "%s/" KNOWN_FILE, n->dir);
+    return fs_replace_file(fs, path, n->text, strlen(n->text));
+}
+
+static void run_write(struct fs *fs, struct job *job)
+{
+    struct dir_file_job *n = (struct dir_file_job *)(void *)job;
+    switch (n->kind) {
+    case DIR_FILE_MARK: job->rc = write_mark(fs, n->dir); return;
+    case DIR_FILE_CLUSTER: job->rc = add_cluster_id(fs, n); return;
+    case DIR_FILE_KNOWN: job->rc = write_known(fs, n); return;
+    case DIR_FILE_KINDS: break;
+    }
+    UNREACHABLE();
+}
+
+static void add_known(const struct link *l, struct dir_file_job *n)
+{
+    size_t used = 0;
+    for (uint32_t i = 0; i < l->dirs->count; i++) {
+        const struct log_dir *d = &l->dirs->dirs[i];
+        if (uuid_is_zero(d->id)) continue; /* Unusable since the start; its ID is unknown. */
+        char id[UUID_TEXT_SIZE];
+        uuid_to_text(d->id, id);
+        int size = snprintf(n->text + used, sizeof n->text - used, "%s %s %s\n", id,
+                            l->is_dir_offline[i] ? "failed" : "ok", d->path);
+        CHECK(size > 0 && used + (size_t)size < sizeof n->text);
+        used += (size_t)size;
+    }
+}
+
+static void begin(struct link *l, uint32_t dir, enum dir_file_kind kind)
+{
+    struct dir_file_job *n = calloc(1, sizeof *n);
+    CHECK(n != NULL);
+    n->job.link.kind = LINK_JOB_DIR_FILE;
+    n->job.run = run_write;
+    n->job.lane = dir_background_lane(dir);
+    n->node_id = l->options->id;
+    n->kind = kind;
+    n->number = dir;
+    (void)snprintf(n->dir, sizeof n->dir, "%s", l->dirs->dirs[dir].path);
+    (void)snprintf(n->cluster_id, sizeof n->cluster_id, "%s", l->cluster_id);
+    if (kind == DIR_FILE_KNOWN) add_known(l, n);
+    l->files[kind][dir] = n;
+    env_submit(l->env, &n->job);
+}
+
+void link_write_files(struct link *l, enum dir_file_kind kind)
+{
+    for (uint32_t i = 0; i < l->dirs->count; i++) {
+        if (l->is_dir_offline[i]) continue;
+        if (l->files[kind][i] == NULL) {
+            begin(l, i, kind);
+        } else {
+            l->files[kind][i]->is_stale = true;
+        }
+    }
+}
+
+bool link_is_writing(const struct link *l)
+{
+    if (l->dirs == NULL) return false;
+    for (uint32_t kind = 0; kind < DIR_FILE_KINDS; kind++) {
+        for (uint32_t i = 0; i < l->dirs->count; i++) {
+            if (l->files[kind][i] != NULL) return true;
+        }
+    }
+    return false;
+}
+
+void link_on_file_written(struct link *l, struct dir_file_job *n)
+{
+    const char *path = l->dirs->dirs[n->number].path;
+    enum dir_file_kind kind = n->kind;
+    uint32_t dir = n->number;
+    bool again = n->is_stale && !l->is_dir_offline[dir];
+    l->files[kind][dir] = NULL;
+    if (n->job.rc != 0 && kind == DIR_FILE_MARK && !l->is_dir_offline[dir]) {
+        char why[DIR_WHY_SIZE];
+        (void)snprintf(why, sizeof why,
+                       "log.dirs %.200s: sync failed (%s): acknowledged records may not survive a "
+                       "power failure",
+                       path, err_text(n->job.rc));
+        link_fail_dir(l, dir, why);
+    } else if (n->job.rc != 0) {
+        log_warn(l->env, "%s in %s cannot be updated: %s",
+                 kind == DIR_FILE_CLUSTER ? "meta.properties" : "the list of log directories", path,
+                 err_text(n->job.rc));
+    }
+    free(n);
+    if (again) begin(l, dir, kind);
+}
+
+void link_files_close(struct link *l)
+{
+    for (uint32_t kind = 0; kind < DIR_FILE_KINDS; kind++) {
+        for (uint32_t i = 0; i < BROKER_DIRS_MAX; i++) free(l->files[kind][i]);
+    }
+}

@@ -1,0 +1,20 @@
+/* results.h -- responses with one error code per partition or group: OffsetCommit,
+ * OffsetDelete and DeleteGroups. Request handlers and steps.c call it on the group's shard.
+ * The request owns the error codes, and is answered when its last write completes. */
+#ifndef BROKER_GROUPS_RESULTS_H
+#define BROKER_GROUPS_RESULTS_H
+
+#include "broker/groups/types.h"
+
+#define RESULT_OTHER_SHARD INT16_MIN /* Another shard owns the group. */
+
+/* Allocates `count` error codes, all KAFKA_NONE. */
+void results_begin(struct group_request *req, uint32_t count);
+
+/* Answers with req->errors, in request order. */
+void results_respond(struct groups *gs, struct group_request *req);
+
+/* Answers with the same error for all `count` items. */
+void results_refuse(struct groups *gs, struct group_request *req, uint32_t count, int16_t error);
+
+#endif

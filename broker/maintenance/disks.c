@@ -1,0 +1,234 @@
+#include "broker/maintenance/disks.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "broker/partition/corruption.h"
+#include "broker/partition/follow.h"
+#include "broker/partition/loss.h"
+#include "broker/partition/mover.h"
+#include "broker/partition/partition.h"
+#include "broker/partition/space.h"
+#include "broker/partition/steps.h"
+#include "common/check.h"
+#include "proto/topic_configs.h"
+
+#define REPEAT_MS 1000
+#define REFUSES_MS 5000 /* Clients retry sooner than that. */
+#define SLOW_MS 1500    /* As for a hanging broker (broker.hang.timeout.ms of the controllers). */
+
+/* ---- Probes ---- */
+
+static void run_probe(struct fs *fs, struct job *job)
+{
+    struct disk_probe *probe = (struct disk_probe *)(void *)job;
+    job->rc = fs->ops->space(fs, probe->path, &probe->space);
+}
+
+static void send_probe(struct shard *s, uint32_t dir, uint32_t lane)
+{
+    struct disk_probe *probe = &s->disk_probes[dir][lane];
+    *probe = (struct disk_probe){.dir = dir,
+                                 .is_out = true,
+                                 .since_ms = env_now_ms(s->env),
+                                 .appended_bytes = s->host.dirs[dir].appended_bytes};
+    memcpy(probe->path, s->options->log_dirs[dir], sizeof probe->path);
+    probe->job.link.kind = DISK_PROBE_JOB_KIND;
+    probe->job.run = run_probe;
+    probe->job.lane = dir_lane(s->options, dir, lane);
+    s->jobs_out++;
+    env_submit(s->env, &probe->job);
+}
+
+static uint64_t probe_dir(struct shard *s, uint32_t dir)
+{
+    uint64_t now_ms = env_now_ms(s->env), oldest_ms = 0;
+    for (uint32_t lane = 0; lane < DIR_LANES; lane++) {
+        const struct disk_probe *probe = &s->disk_probes[dir][lane];
+        if (!probe->is_out && s->stop_post == NULL) send_probe(s, dir, lane);
+        if (probe->is_out && now_ms - probe->since_ms > oldest_ms)
+            oldest_ms = now_ms - probe->since_ms;
+    }
+    return oldest_ms;
+}
+
+uint64_t disks_probe(struct shard *s)
+{
+    if (s->host.log_dirs == NULL) return 0;
+    uint64_t best_ms = UINT64_MAX;
+    for (uint32_t i = 0; i < s->options->log_dir_count; i++) {
+        struct host_dir *d = &s->host.dirs[i];
+        if (d->is_offline) continue;
+        d->stalled_ms = probe_dir(s, i);
+        if (d->stalled_ms < best_ms) best_ms = d->stalled_ms;
+        bool was_slow = d->is_slow;
+        d->is_slow = d->stalled_ms >= SLOW_MS;
+        if (d->is_slow == was_slow) continue;
+        s->disks_due_ms = 0;
+        if (s->options->log_dir_count == 1) continue;
+        env_log(s->env, d->is_slow ? LOG_WARN : LOG_INFO, "log directory %s %s",
+                s->options->log_dirs[i],
+                d->is_slow
+                    ? "is not responding; leadership of its partitions moves to other brokers"
+                    : "is responding again");
+    }
+    return best_ms == UINT64_MAX ? 0 : best_ms;
+}
+
+void disks_on_probe(struct shard *s, struct job *job)
+{
+    struct disk_probe *probe = (struct disk_probe *)(void *)job;
+    CHECK(probe->is_out && s->jobs_out > 0);
+    probe->is_out = false;
+    s->jobs_out--;
+    struct host_dir *d = &s->host.dirs[probe->dir];
+    if (job->rc != 0 || d->is_offline) return;
+    d->space = probe->space;
+    if (probe->appended_bytes > d->known_bytes) d->known_bytes = probe->appended_bytes;
+    space_update(&s->host, probe->dir);
+}
+
+/* ---- Failed disks ---- */
+
+void disks_begin(struct shard *s, struct log_dirs *dirs)
+{
+    s->host.log_dirs = dirs;
+    for (uint32_t i = 0; i < dirs->count; i++) {
+        struct host_dir *d = &s->host.dirs[i];
+        d->is_offline = d->is_reported = dirs->dirs[i].is_offline;
+        (void)snprintf(d->why, sizeof d->why, "%s", dirs->dirs[i].why);
+    }
+}
+
+void disks_on_offline(struct shard *s, struct post_dead_dir *post)
+{
+    struct host_dir *d = &s->host.dirs[post->dir];
+    if (!d->is_offline) {
+        char why[DIR_WHY_SIZE];
+        (void)snprintf(why, sizeof why, "log directory %s is offline",
+                       s->options->log_dirs[post->dir]);
+        host_fail_dir(&s->host, post->dir, why);
+    }
+    env_give_back(s->env, &post->post);
+}
+
+static void take_offline(struct shard *s, uint32_t dir)
+{
+    struct host_dir *d = &s->host.dirs[dir];
+    d->is_reported = true;
+    d->is_slow = false;
+    struct partition *p, *next;
+    HASH_ITER(hh, s->partitions, p, next)
+    {
+        if (p->dir == dir) partition_fail(p, d->why);
+        if (mover_uses(p, dir)) mover_cancel(p, "the destination is offline");
+    }
+    struct post_dead_dir *post = calloc(1, sizeof *post);
+    CHECK(post != NULL);
+    post->post.link.kind = POST_DEAD_DIR;
+    post->dir = dir;
+    (void)snprintf(post->why, sizeof post->why, "%s", d->why);
+    shard_post(s, BROKER_LINK_ACTOR, &post->post);
+}
+
+/* ---- Reports to the controllers ---- */
+
+static enum rpc_disk replica_health(const struct shard *s, const struct partition *p)
+{
+    if (p->state == PARTITION_FAILED && p->failure.is_disk_full) return RPC_DISK_SLOW;
+    if (p->state == PARTITION_FAILED || corruption_must_report(p)) return RPC_DISK_LOST;
+    if (partition_is_below_reported_end(p) || loss_is_unreported(p)) return RPC_DISK_LOST;
+    /* If there is only one disk and it is slow, the whole broker hangs; the heartbeats report
+     * that. */
+    bool is_slow = s->options->log_dir_count > 1 && s->host.dirs[p->dir].is_slow;
+    for (uint32_t i = 0; i < s->options->log_dir_count && p->mover.move != NULL; i++)
+        is_slow |= s->host.dirs[i].is_slow && mover_waits_for_disk(p, i);
+    return is_slow ? RPC_DISK_SLOW : RPC_DISK_HEALTHY;
+}
+
+static bool may_lead(const struct shard *s, int32_t id)
+{
+    const struct meta_broker *broker = meta_broker_find(&s->image, id);
+    return broker != NULL && !broker->fenced && !broker->stopping &&
+           !broker_is_drained(&s->image, id);
+}
+
+/* If a leader refuses produce requests because its disk is full, an in-sync replica with free space
+ * should lead instead. If no producer is refused, the leader stays: leader balancing would move the
+ * leadership back again and again. The brokers' own topics may use the reserve. */
+static int32_t better_leader(const struct shard *s, const struct partition *p,
+                             const struct meta_partition *state)
+{
+    bool leads = p->state == PARTITION_READY && partition_leads(p);
+    bool is_full = leads && s->host.dirs[p->dir].is_full && !p->is_internal;
+    bool refuses =
+        p->waiters.refused_ms != 0 && env_now_ms(s->env) - p->waiters.refused_ms < REFUSES_MS;
+    if (!is_full || !refuses || state->successor.count > 0) return META_NOBODY;
+    if (p->fetch.leader_epoch != p->replica.leader_epoch) return META_NOBODY;
+    if (CANARY(full_leads_on)) return META_NOBODY;
+    for (uint32_t i = 0; i < state->replicas.count; i++) {
+        int32_t id = state->replicas.ids[i];
+        bool is_eligible = id_set_has(&state->isr, id) && id_set_has(&p->fetch.with_space, id);
+        if (is_eligible && !id_set_has(&state->removing, id) && may_lead(s, id)) return id;
+    }
+    return META_NOBODY;
+}
+
+/* Returns whether the state of this replica differs from what the metadata say. */
+static bool needs_report(const struct shard *s, const struct partition *p,
+                         struct rpc_replica_disk *out)
+{
+    if (p->state == PARTITION_PREPARING || p->state == PARTITION_OPENING) return false;
+    if (p->state == PARTITION_GONE || p->deletion.is_requested) return false;
+    const struct meta_partition *state =
+        meta_partition_find(&s->image, p->key.topic_id, p->key.partition);
+    if (state == NULL || !id_set_has(&state->replicas, s->options->id)) return false;
+    *out = (struct rpc_replica_disk){.topic_id = p->key.topic_id,
+                                     .partition = p->key.partition,
+                                     .disk = replica_health(s, p),
+                                     .successor = better_leader(s, p, state)};
+    if (out->successor != META_NOBODY) return true;
+    return (out->disk != RPC_DISK_HEALTHY) != id_set_has(&state->offline, s->options->id);
+}
+
+static void send_reports(struct shard *s)
+{
+    struct post_replica_disks *post = NULL;
+    /* Check again later: a follower may get free space or rejoin the ISR. */
+    for (uint32_t i = 0; i < s->options->log_dir_count; i++)
+        if (s->host.dirs[i].is_full) s->disks_due_ms = env_now_ms(s->env) + REPEAT_MS;
+    for (struct partition *p = s->partitions; p != NULL; p = p->hh.next) {
+        struct rpc_replica_disk report;
+        if (!needs_report(s, p, &report)) continue;
+        s->disks_due_ms = env_now_ms(s->env) + REPEAT_MS;
+        if (post == NULL) {
+            post = calloc(1, sizeof *post);
+            CHECK(post != NULL);
+            post->post.link.kind = POST_REPLICA_DISKS;
+        }
+        post->replicas[post->count++] = report;
+        if (post->count < POST_DISKS_MAX) continue;
+        shard_post(s, BROKER_LINK_ACTOR, &post->post);
+        post = NULL;
+    }
+    if (post != NULL) shard_post(s, BROKER_LINK_ACTOR, &post->post);
+}
+
+uint64_t disks_turn(struct shard *s, bool image_changed)
+{
+    for (uint32_t i = 0; i < s->options->log_dir_count; i++) {
+        const struct host_dir *d = &s->host.dirs[i];
+        if (!d->is_offline || d->is_reported || s->host.halted != 0) continue;
+        take_offline(s, i);
+        s->disks_due_ms = 0;
+    }
+    if (!s->is_current || s->host.is_stopping) return ENV_NEVER;
+    if (s->host.health_changed) s->disks_due_ms = 0;
+    s->host.health_changed = false;
+    if (!image_changed && env_now_ms(s->env) < s->disks_due_ms) return s->disks_due_ms;
+
+    s->disks_due_ms = ENV_NEVER;
+    send_reports(s);
+    return s->disks_due_ms;
+}

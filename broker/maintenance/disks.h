@@ -1,0 +1,31 @@
+/* disks.h -- the state of the disks of log.dirs, as one shard sees them.
+ *
+ * This module detects slow and failed disks, tracks their free space, and reports the state of the
+ * replicas on them to the controllers (RPC_DISKS). The shard calls it on its own thread.
+ *
+ *   HEALTHY --a job takes too long--> SLOW --the job completes--> HEALTHY
+ *   HEALTHY, SLOW --a job fails--> OFFLINE, until the broker restarts
+ *
+ * A shard that detects a failed disk informs the controller link, which informs the other shards.
+ * The replicas on that disk are marked as failed. Reports are repeated until the metadata show the
+ * same state. This also holds when a disk becomes healthy again.
+ */
+#ifndef BROKER_MAINTENANCE_DISKS_H
+#define BROKER_MAINTENANCE_DISKS_H
+
+#include "broker/state.h"
+
+/* Probes every disk. Returns for how many milliseconds the most responsive disk has not
+ * answered. */
+uint64_t disks_probe(struct shard *s);
+void disks_on_probe(struct shard *s, struct job *job);
+
+/* Takes over the directories that the boot job has found. */
+void disks_begin(struct shard *s, struct log_dirs *dirs);
+/* Another shard has detected a failed disk. */
+void disks_on_offline(struct shard *s, struct post_dead_dir *post);
+
+/* Handles failed disks and sends due reports. Returns the time of the next report. */
+uint64_t disks_turn(struct shard *s, bool image_changed);
+
+#endif

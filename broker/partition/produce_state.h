@@ -1,0 +1,16 @@
+/* produce_state.h -- the state that produce.c keeps in a partition and its host. */
+#ifndef BROKER_PARTITION_PRODUCE_STATE_H
+#define BROKER_PARTITION_PRODUCE_STATE_H
+
+#include <stdint.h>
+
+struct partition_produce {
+    uint64_t gap_logged_ms; /* When a gap in a producer's sequences was last logged. */
+};
+
+/* Totals for the metrics. */
+struct host_produce {
+    uint64_t records, bytes, duplicates;
+};
+
+#endif

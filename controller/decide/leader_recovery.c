@@ -1,0 +1,245 @@
+#include "controller/decide/leader_recovery.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/check.h"
+#include "controller/decide/leader_election.h"
+#include "controller/decide/partitions.h"
+
+static struct log_end_key key_of(struct uuid topic_id, int32_t number, int32_t broker)
+{
+    struct log_end_key key;
+    memset(&key, 0, sizeof key); /* The padding is hashed too. */
+    key.topic_id = topic_id;
+    key.partition = number;
+    key.broker = broker;
+    return key;
+}
+
+void log_ends_put(struct log_ends *ends, const struct meta_image *image, int32_t broker,
+                  const struct rpc_log_end *report, uint64_t now_ms)
+{
+    const struct meta_partition *p =
+        meta_partition_find(image, report->topic_id, report->partition);
+    const struct meta_broker *b = meta_broker_find(image, broker);
+    CHECK(p != NULL && b != NULL);
+    struct log_end_key key = key_of(report->topic_id, report->partition, broker);
+    struct log_end *e = NULL;
+    HASH_FIND(hh, ends->all, &key, sizeof key, e);
+    if (e == NULL) {
+        e = calloc(1, sizeof *e);
+        CHECK(e != NULL);
+        e->key = key;
+        HASH_ADD(hh, ends->all, key, sizeof key, e);
+    }
+    bool is_first = e->broker_epoch != b->epoch || e->leader_epoch != p->leader_epoch;
+    if (is_first) e->since_ms = now_ms;
+    e->broker_epoch = b->epoch;
+    e->leader_epoch = p->leader_epoch;
+    e->epoch = report->epoch;
+    e->end = report->end;
+    e->had_more = report->had_more;
+}
+
+void log_ends_close(struct log_ends *ends)
+{
+    struct log_end *e, *next;
+    HASH_ITER(hh, ends->all, e, next)
+    {
+        HASH_DEL(ends->all, e);
+        free(e);
+    }
+}
+
+const struct log_end *log_ends_find(const struct log_ends *ends, const struct meta_image *image,
+                                    struct uuid topic_id, int32_t number, int32_t broker)
+{
+    struct log_end_key key = key_of(topic_id, number, broker);
+    struct log_end *e = NULL;
+    HASH_FIND(hh, ends->all, &key, sizeof key, e);
+    const struct meta_broker *b = meta_broker_find(image, broker);
+    if (e == NULL || b == NULL || b->epoch != e->broker_epoch) return NULL;
+    const struct meta_partition *p = meta_partition_find(image, topic_id, number);
+    return p != NULL && p->leader_epoch == e->leader_epoch ? e : NULL;
+}
+
+static bool is_more_up_to_date(const struct log_end *a, const struct log_end *b)
+{
+    if (b == NULL) return true;
+    return a->epoch != b->epoch ? a->epoch > b->epoch : a->end > b->end;
+}
+
+int32_t log_ends_best_replica(const struct log_ends *ends, const struct meta_image *image,
+                              const struct meta_topic *topic, int32_t number,
+                              const struct id_set *required)
+{
+    const struct id_set *replicas = &topic->partitions[number].replicas;
+    const struct id_set *offline = &topic->partitions[number].offline;
+    const struct log_end *best = NULL;
+    for (uint32_t i = 0; i < replicas->count; i++) {
+        int32_t id = replicas->ids[i];
+        if (!broker_is_usable(image, id) || id_set_has(offline, id)) {
+            if (required != NULL && id_set_has(required, id)) return META_NOBODY;
+            continue;
+        }
+        const struct log_end *e = log_ends_find(ends, image, topic->id, number, id);
+        if (e == NULL) return META_NOBODY;
+        bool is_better = is_more_up_to_date(e, best);
+        if (best != NULL && CANARY(shortest)) is_better = !is_better;
+        if (is_better) best = e;
+    }
+    return best == NULL ? META_NOBODY : best->key.broker;
+}
+
+void log_ends_remove(struct log_ends *ends, const struct meta_image *image, struct uuid topic_id,
+                     int32_t number)
+{
+    const struct meta_partition *p = meta_partition_find(image, topic_id, number);
+    for (uint32_t i = 0; p != NULL && i < p->replicas.count; i++) {
+        struct log_end_key key = key_of(topic_id, number, p->replicas.ids[i]);
+        struct log_end *e = NULL;
+        HASH_FIND(hh, ends->all, &key, sizeof key, e);
+        if (e == NULL) continue;
+        HASH_DEL(ends->all, e);
+        free(e);
+    }
+}
+
+/* ---- All eligible replicas were gone, and return. ---- */
+
+struct eligible {
+    const struct log_end *best;
+    uint32_t report_count;
+    bool is_late; /* The first replica has waited for the others for timeout_ms. */
+};
+
+static struct eligible inspect_elr(const struct partition_change *c, const struct log_ends *ends,
+                                   uint64_t now_ms, uint64_t timeout_ms)
+{
+    struct eligible found = {0};
+    for (uint32_t i = 0; i < c->to.replicas.count; i++) {
+        int32_t id = c->to.replicas.ids[i];
+        bool is_here = broker_is_usable(c->image, id) && !id_set_has(&c->to.offline, id);
+        if (!id_set_has(&c->to.elr, id) || !is_here) continue;
+        const struct log_end *e = log_ends_find(ends, c->image, c->topic->id, c->number, id);
+        if (e == NULL) continue;
+        found.report_count++;
+        found.is_late |= now_ms - e->since_ms >= timeout_ms;
+        if (is_more_up_to_date(e, found.best)) found.best = e;
+    }
+    return found;
+}
+
+/* Returns the report of the last leader, if that replica is known. The last member of the ELR was
+ * the last to leave the ISR, and was alone in it. If its last record is of the last epoch that had
+ * a leader, it was the leader until the end, and no other replica has records that it lacks. */
+static const struct log_end *find_last_leader(const struct partition_change *c,
+                                              const struct log_ends *ends)
+{
+    int32_t id = c->to.elr.ids[c->to.elr.count - 1];
+    if (c->to.last_known_elr.count > 0) return NULL; /* One of these may have been the leader. */
+    if (!broker_is_usable(c->image, id) || id_set_has(&c->to.offline, id)) return NULL;
+    const struct log_end *e = log_ends_find(ends, c->image, c->topic->id, c->number, id);
+    bool led = e != NULL && !e->had_more && e->epoch == c->to.leader_epoch - 1;
+    return led ? e : NULL;
+}
+
+void decide_elr_election(const struct meta_image *image, const struct log_ends *ends,
+                         const struct meta_topic *topic, int32_t number, uint64_t now_ms,
+                         uint64_t timeout_ms, struct decision *d)
+{
+    const struct meta_partition *p = &topic->partitions[number];
+    if (p->leader != META_NOBODY || p->isr.count > 0 || p->elr.count == 0) return;
+
+    struct partition_change c = partition_change_of(image, topic, number);
+    struct eligible found = inspect_elr(&c, ends, now_ms, timeout_ms);
+    const struct log_end *last = find_last_leader(&c, ends);
+    if (last != NULL) found.best = last;
+    bool is_complete = last != NULL || found.report_count == p->elr.count;
+    if (found.best == NULL || (!is_complete && !found.is_late)) return;
+    if (!is_complete) d->may_lose_data = true;
+    partition_set_sole_leader(&c, found.best->key.broker);
+    partition_change_end(d, &c, false);
+    decision_cause(
+        d, "%u leaderless partitions: elected the eligible replica with the most up-to-date log%s",
+        d->count,
+        d->may_lose_data ? "; timed out waiting for some replicas: records that only they "
+                           "acknowledged (acks=1) are lost"
+                         : "");
+}
+
+void decide_elr_elections(const struct meta_image *image, const struct log_ends *ends,
+                          uint64_t now_ms, uint64_t timeout_ms, struct decision *d)
+{
+    for (const struct meta_topic *t = image->topics_by_name; t != NULL; t = t->by_name.next) {
+        for (uint32_t i = 0; i < t->partition_count; i++)
+            decide_elr_election(image, ends, t, (int32_t)i, now_ms, timeout_ms, d);
+    }
+}
+
+/* ---- No replica is known to have all committed records. ---- */
+
+/* Handles replicas in last_known_elr that have lost records to corruption. Replicas that fell
+ * behind long ago may have these records, so they are added to last_known_elr. Otherwise the loss
+ * would be forgotten at the broker's next start. False: they are in it already. */
+static bool extend_last_known_elr(struct partition_change *c, const struct log_ends *ends)
+{
+    const struct id_set before = c->to.last_known_elr;
+    for (uint32_t i = 0; i < before.count; i++) {
+        const struct log_end *e =
+            log_ends_find(ends, c->image, c->topic->id, c->number, before.ids[i]);
+        if (e != NULL && e->had_more) partition_await_all_replicas(c, before.ids[i]);
+    }
+    return c->to.last_known_elr.count > before.count;
+}
+
+/* Do all replicas in last_known_elr have the same log end offset and last epoch? */
+static bool are_log_ends_equal(const struct partition_change *c, const struct log_ends *ends,
+                               const struct log_end *best)
+{
+    const struct id_set *last_known = &c->to.last_known_elr;
+    /* A single replica cannot confirm its own log. */
+    if (last_known->count < 2 || best->epoch < 0) return false;
+    for (uint32_t i = 0; i < last_known->count; i++) {
+        const struct log_end *e =
+            log_ends_find(ends, c->image, c->topic->id, c->number, last_known->ids[i]);
+        if (e == NULL || e->had_more || e->epoch != best->epoch || e->end != best->end)
+            return false;
+    }
+    return true;
+}
+
+void decide_unclean_recovery(const struct meta_image *image, const struct log_ends *ends,
+                             const struct meta_topic *topic, int32_t number, struct decision *d)
+{
+    CHECK(d->count == 0);
+    struct partition_change c = partition_change_of(image, topic, number);
+    struct meta_partition *p = &c.to;
+    if (p->leader != META_NOBODY || p->isr.count > 0 || p->elr.count > 0) return;
+    if (p->last_known_elr.count == 0) return;
+
+    if (extend_last_known_elr(&c, ends)) {
+        decision_cause(d,
+                       "%s-%d: a last known ELR member has lost records; all replicas must report "
+                       "their log end offsets",
+                       topic->name, number);
+        partition_change_end(d, &c, false);
+        return;
+    }
+    int32_t id = log_ends_best_replica(ends, image, topic, number,
+                                       !CANARY(any_last_hope) ? &p->last_known_elr : NULL);
+    if (id == META_NOBODY) return;
+    const struct log_end *e = log_ends_find(ends, image, topic->id, number, id);
+    d->may_lose_data = !are_log_ends_equal(&c, ends, e);
+    decision_cause(
+        d,
+        "%s-%d: no replica is known to be complete; elected broker %d, which has the most "
+        "up-to-date log (epoch %d, log end offset %lld)%s",
+        topic->name, number, id, e->epoch, (long long)e->end,
+        d->may_lose_data
+            ? "; records that were only on a failed disk, or unsynced at a power failure, are lost"
+            : "; all last known ELR members have the same log end offset");
+    partition_set_sole_leader(&c, id);
+    partition_change_end(d, &c, false);
+}

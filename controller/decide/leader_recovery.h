@@ -1,0 +1,79 @@
+/* leader_recovery.h -- elects leaders for partitions without one, by comparing the replicas' logs.
+ * Pure.
+ *
+ *   Owns:     a table of the log end offsets that brokers report. An entry is valid while the
+ *             broker epoch and the leader epoch of the partition are unchanged.
+ *   Used by:  the active controller (leader_recovery.c). Each new leadership empties the table.
+ */
+#ifndef CONTROLLER_DECIDE_LEADER_RECOVERY_H
+#define CONTROLLER_DECIDE_LEADER_RECOVERY_H
+
+#include "controller/decide/decision.h"
+#include "proto/rpc.h"
+
+struct log_end_key {
+    struct uuid topic_id;
+    int32_t partition;
+    int32_t broker;
+};
+
+struct log_end {
+    struct log_end_key key;
+    int64_t broker_epoch;
+    int32_t leader_epoch; /* The partition's, when reported: no leader since then. */
+    int32_t epoch;        /* Of the last record; -1: the log is empty. */
+    int64_t end;
+    bool had_more;     /* Records are missing: corruption or deleted files. */
+    uint64_t since_ms; /* When this incarnation first reported. */
+    UT_hash_handle hh;
+};
+
+/* A zeroed table is empty. */
+struct log_ends {
+    struct log_end *all;
+};
+
+/* Stores the log end offset that the current incarnation of a broker reports. The image must
+ * contain the partition. */
+void log_ends_put(struct log_ends *ends, const struct meta_image *image, int32_t broker,
+                  const struct rpc_log_end *report, uint64_t now_ms);
+void log_ends_close(struct log_ends *ends);
+
+/* NULL: the current incarnation of the broker has not reported since the partition lost its
+ * leader. */
+const struct log_end *log_ends_find(const struct log_ends *ends, const struct meta_image *image,
+                                    struct uuid topic_id, int32_t number, int32_t broker);
+
+/* Returns the replica with the most up-to-date log: the highest epoch of the last record, then the
+ * highest log end offset, then the first in order of preference. The epoch identifies the leader
+ * that wrote the records, so of two logs with the same last epoch one is a prefix of the other. All
+ * replicas that can lead are candidates. Returns META_NOBODY until all of them have reported and
+ * all `required` replicas are among them (NULL: none is required). */
+int32_t log_ends_best_replica(const struct log_ends *ends, const struct meta_image *image,
+                              const struct meta_topic *topic, int32_t number,
+                              const struct id_set *required);
+
+/* Removes the reports on a partition that has a leader again. */
+void log_ends_remove(struct log_ends *ends, const struct meta_image *image, struct uuid topic_id,
+                     int32_t number);
+
+/* Elects a leader for a partition whose eligible replicas (ELR) were all gone. Each of them has all
+ * committed records. The last one that led may also have records that only it acknowledged
+ * (acks=1). If that replica is known, it becomes leader as soon as it has reported. Otherwise the
+ * eligible replica with the most up-to-date log becomes leader, when all have reported or when the
+ * first one has waited for the others for timeout_ms. */
+void decide_elr_election(const struct meta_image *image, const struct log_ends *ends,
+                         const struct meta_topic *topic, int32_t number, uint64_t now_ms,
+                         uint64_t timeout_ms, struct decision *d);
+
+/* Does the same for all partitions. */
+void decide_elr_elections(const struct meta_image *image, const struct log_ends *ends,
+                          uint64_t now_ms, uint64_t timeout_ms, struct decision *d);
+
+/* Elects a leader for a partition where no replica is known to have all committed records. When all
+ * replicas that last had them (last_known_elr) have reported, the one with the most up-to-date log
+ * becomes leader. Nothing is decided before that. */
+void decide_unclean_recovery(const struct meta_image *image, const struct log_ends *ends,
+                             const struct meta_topic *topic, int32_t number, struct decision *d);
+
+#endif

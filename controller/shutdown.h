@@ -1,0 +1,23 @@
+/* shutdown.h -- decides whether a controller that was asked to stop has to wait for stopping
+ * brokers.
+ *
+ * If all processes are asked to stop at the same moment (a shutdown of all hosts, `kill` with a
+ * list of ids), the controllers could exit before the brokers have handed over their partitions.
+ * Records that only a leader had acknowledged (acks=1) would be lost with the next leader.
+ * Therefore controllers without which there is no majority wait until every broker is fenced: while
+ * brokers are stopping, and for up to two seconds to see whether any will stop. A controller that
+ * the majority does not need exits at once, but at least half a second apart from the next one.
+ *
+ * turn.c calls it on the controller's thread. */
+#ifndef CONTROLLER_SHUTDOWN_H
+#define CONTROLLER_SHUTDOWN_H
+
+#include "controller/internal.h"
+
+/* Must this controller keep running? It was asked to stop at c->stop_requested_ms, and is up. */
+bool shutdown_must_wait(const struct controller *c);
+
+/* When to call shutdown_must_wait() again if no event arrives. */
+uint64_t shutdown_deadline_ms(const struct controller *c);
+
+#endif

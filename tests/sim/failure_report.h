@@ -1,0 +1,63 @@
+/* failure_report.h -- explains a failed run in one or two screens: the violated guarantee, leader
+ * changes, replica contents, earlier faults and the last log lines. Called by run.c. The same seed
+ * gives the same report.
+ *
+ * The report finds its partition, record and nodes in the violation's text: "t0-1" (from
+ * history_part_name()), "record 17", "broker 2" or "broker-2", "controller-1". A new oracle that
+ * uses these forms needs only an entry in GUARANTEES.
+ */
+#ifndef TESTS_SIM_FAILURE_REPORT_H
+#define TESTS_SIM_FAILURE_REPORT_H
+
+#include <stdio.h>
+
+#include "tests/sim/nemesis.h"
+#include "tests/sim/oracles.h"
+
+/* clang-format off */
+#define GUARANTEES(X)                                                                              \
+    X(lost, "an acknowledged record stays at its offset (acks=1: unless its leader had a fault)")  \
+    X(doubled, "a record is stored once if idempotent, otherwise at most once per attempt")        \
+    X(order, "an idempotent producer's acknowledged records are stored in order")                  \
+    X(acknowledged, "acks=all is acknowledged only after the record is committed at that offset")  \
+    X(committed, "below their high watermarks all replicas hold the same batches, at all times")   \
+    X(content, "a log holds what producers sent into that partition, and nothing else")            \
+    X(complete, "the leader and the committed ISR have every committed record")                    \
+    X(watermark, "log start <= high watermark <= log end; it never decreases within a process")    \
+    X(handover, "the successor has all records, and the old leader appends no more")               \
+    X(lag, "a new leader removes a follower from the ISR only after a timeout in its epoch")       \
+    X(gap, "a gap after a rejected batch or a leader change is not a sequence error")              \
+    X(lease, "a leader with an expired lease acknowledges no acks=1 record")                       \
+    X(epoch, "only the broker that the metadata names leads in an epoch")                          \
+    X(isr, "leaders come from the ISR or ELR; no fenced broker is in sync; epochs increase")       \
+    X(term, "one controller leads in a term")                                                      \
+    X(metadata, "a committed entry is valid, is the same on all controllers, and never changes")   \
+    X(image, "every image equals the metadata log applied up to its index")                        \
+    X(read, "consumers receive only committed, complete and unchanged records")                    \
+    X(contiguous, "a consumer reads from the requested offset without gaps")                       \
+    X(final, "after convergence, every replica has all committed records without gaps")            \
+    X(liveness, "the cluster converges in time after the faults end")                              \
+    X(halt, "a process exits only on request, or when its host or disk fails")                     \
+    X(crash, "no event makes the program fail a CHECK")                                            \
+    X(trace, "the same seed produces the same run")                                                \
+    X(ring, "a replay of a node's event ring reproduces its decisions")                            \
+    X(owner, "each partition has one owner per group generation")                                  \
+    X(fence, "a member of an older generation commits nothing")                                    \
+    X(back, "a committed offset never decreases")                                                  \
+    X(invented, "a fetched offset was committed by a member")                                      \
+    X(member, "group members receive only errors that match their state")                          \
+    X(answers, "responses match their requests and arrive in request order")
+/* clang-format on */
+
+struct failure_report {
+    const struct oracles *oracles;
+    const struct nemesis *nemesis;
+};
+
+/* The guarantee that the violation's oracle checks. */
+const char *failure_report_guarantee(const char *violation);
+
+void failure_report_print(const struct failure_report *failure_report, const char *violation,
+                          FILE *to);
+
+#endif

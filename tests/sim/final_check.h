@@ -1,0 +1,11 @@
+/* final_check.h -- checks all logs against the guarantees (README.md). run.c calls it at the end of
+ * a run. */
+#ifndef TESTS_SIM_FINAL_CHECK_H
+#define TESTS_SIM_FINAL_CHECK_H
+
+#include "tests/sim/nemesis.h"
+
+void final_check(struct cluster *cluster, struct history *history, const struct oracles *oracles,
+                 const struct nemesis *nemesis);
+
+#endif
