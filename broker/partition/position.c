@@ -10,7 +10,9 @@ bool partition_holds_lease(const struct partition *p)
 /* Returns the start of the current leader epoch, even if it has no records yet. */
 static struct epoch_start current_epoch(const struct partition *p)
 {
-    int64_t offset = p->replica.epoch_start;
+    /* Only the leader knows the start. Elsewhere, an epoch without records starts at the end. */
+    bool is_leader = p->replica.role == REPLICA_LEADER;
+    int64_t offset = is_leader ? p->replica.epoch_start : journal_written(p->journal);
     /* Appends that were in flight when the epoch began may have failed on a full disk. */
     if (offset > journal_assigned(p->journal)) offset = journal_assigned(p->journal);
     if (offset < journal_start(p->journal)) offset = journal_start(p->journal);
@@ -19,7 +21,7 @@ static struct epoch_start current_epoch(const struct partition *p)
 
 struct epoch_end partition_reported_end(const struct partition *p, int32_t epoch)
 {
-    CHECK(p->replica.role == REPLICA_LEADER);
+    MAYBE(p->replica.role != REPLICA_LEADER); /* OP_OF_DEBUGGER reads any replica. */
     const struct epochs *epochs = journal_epochs(p->journal);
     int64_t end = journal_written(p->journal);
 

@@ -9,7 +9,7 @@
 
 #include "broker/partition/types.h"
 
-/* Returns the end offset of the epoch in the leader's log (epochs_reported()). */
+/* Returns the end offset of the epoch in this replica's log (epochs_reported()). */
 struct epoch_end partition_reported_end(const struct partition *p, int32_t epoch);
 
 /* Returns whether no other broker can have become the leader. Without the lease, this broker may be

@@ -21,6 +21,8 @@ struct told {
     int64_t offset;
 };
 
+static int32_t replica_id = OP_OF_CONSUMER; /* Of all requests. */
+
 static void expect(const char *what, struct told found, struct told wanted)
 {
     cr_expect(found.error == wanted.error && found.epoch == wanted.epoch &&
@@ -43,6 +45,7 @@ static struct told end_of(struct rig *r, int32_t epoch)
                                                           .partitions = {&part, 1}};
     struct offset_for_leader_epoch_request q;
     kafka_defaults(&schema_offset_for_leader_epoch_request, &q);
+    q.replica_id = replica_id;
     q.topics = (struct array){&topic, 1};
     uint32_t id = rig_send(r, KAFKA_API_OFFSET_FOR_LEADER_EPOCH, END_VERSION, &q);
     const struct offset_for_leader_epoch_response *a =
@@ -60,7 +63,7 @@ static struct told place_of(struct rig *r, int64_t timestamp)
     struct list_offsets_request_topic topic = {.name = topic_name(r), .partitions = {&part, 1}};
     struct list_offsets_request q;
     kafka_defaults(&schema_list_offsets_request, &q);
-    q.replica_id = -1;
+    q.replica_id = replica_id;
     q.topics = (struct array){&topic, 1};
     uint32_t id = rig_send(r, KAFKA_API_LIST_OFFSETS, LIST_VERSION, &q);
     const struct list_offsets_response *a = rig_answer(r, id, KAFKA_API_LIST_OFFSETS, LIST_VERSION);
@@ -83,6 +86,7 @@ static struct told fetch(struct rig *r, int64_t offset, int32_t last_epoch)
     topic.partitions = (struct array){&part, 1};
     struct fetch_request q;
     kafka_defaults(&schema_fetch_request, &q);
+    q.replica_id = replica_id;
     q.max_bytes = 1000;
     q.topics = (struct array){&topic, 1};
     uint32_t id = rig_send(r, KAFKA_API_FETCH, RIG_FETCH_VERSION, &q);
@@ -181,5 +185,28 @@ Test(broker_positions, who_has_read_more_than_a_leader_of_the_past_is_sent_to_an
         expect("an earlier epoch", end_of(&r, 0), (struct told){0, 0, 10});
     }
     replica->replicas.count = 1;
+    rig_close(&r);
+}
+
+Test(broker_positions, a_replica_that_does_not_lead_validates_the_position_of_a_debugger)
+{
+    struct rig r;
+    rig_open(&r, 1, 4);
+    write(&r, 10);
+    r.stays_here = r.comes_back_unled = true;
+    rig_move_away_and_back(&r, 0);
+    rig_run_ms(&r, 2000);
+    cr_assert_neq(first_partition(&r)->replica.role, REPLICA_LEADER);
+
+    replica_id = OP_OF_DEBUGGER;
+    expect("OffsetForLeaderEpoch", end_of(&r, 0),
+           (struct told){KAFKA_NOT_LEADER_OR_FOLLOWER, -1, -1});
+    expect("earliest", place_of(&r, LIST_OFFSETS_EARLIEST), (struct told){0, 0, 0});
+    expect("latest", place_of(&r, LIST_OFFSETS_LATEST), (struct told){0, 2, 10});
+    expect("by timestamp", place_of(&r, 0), (struct told){0, 0, 0});
+    expect("a valid position", fetch(&r, 5, 0), (struct told){0, -1, -1});
+    expect("past the end of the epoch", fetch(&r, 11, 0), (struct told){0, 0, 10});
+    expect("an epoch without records", fetch(&r, 10, 1), (struct told){0, 0, 10});
+    replica_id = OP_OF_CONSUMER;
     rig_close(&r);
 }
