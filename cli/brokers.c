@@ -330,6 +330,8 @@ static int dispatch(const struct brokers_options *o, const struct strings *opera
     if (operands->count > (subcommand->takes_id ? 2u : 1u)) {
         return usage_error("brokers %s: too many arguments", name);
     }
+    if (o->plan && subcommand->run != remove_broker && subcommand->run != list)
+        return usage_error("brokers %s: --plan requires remove", name);
     c.id = id;
     return run(&c, subcommand);
 }

@@ -194,6 +194,8 @@ static int show_or_recover(const struct partitions_options *o, struct wire *w, c
 
 static int run(const struct partitions_options *o, const char *verb, char **names, size_t count)
 {
+    if (o->plan != NULL && (strcmp(verb, "move") == 0 || strcmp(verb, "cancel") == 0))
+        return usage_error("partitions %s: --plan requires recover", verb);
     char *bootstrap = reach_bootstrap(&o->where, o->timeout_s, REACH_RUNNING);
     if (bootstrap == NULL) return EXIT_FAILED;
 

@@ -26,6 +26,10 @@ static int dispatch(struct topics_options *o, const struct strings *operands)
     size_t count = operands->count > 0 ? operands->count - 1 : 0;
     if (count < verb->name_count_min) return usage_error("topics %s: expected a topic name", name);
 
+    bool validates = verb->run == topics_create || verb->run == topics_grow;
+    bool is_read_only = verb->run == topics_list || verb->run == topics_describe;
+    if (o->validate_only && !validates && !is_read_only)
+        return usage_error("topics %s: --validate-only requires create or partitions", name);
     if (o->watch && verb->run != topics_describe)
         return usage_error("topics %s: --watch requires describe", verb->name);
     if (o->watch && o->json)

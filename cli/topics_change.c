@@ -36,7 +36,7 @@ static bool admin_open(struct admin *a, const struct topics_options *o, const ch
             a->options, client_admin_ms(timeout_ms + RESPONSE_EXTRA_MS), why, sizeof why) == 0 &&
         rd_kafka_AdminOptions_set_operation_timeout(a->options, client_admin_ms(timeout_ms), why,
                                                     sizeof why) == 0;
-    if (good && o->validate_only && op != RD_KAFKA_ADMIN_OP_DELETETOPICS) {
+    if (good && o->validate_only) {
         good = rd_kafka_AdminOptions_set_validate_only(a->options, 1, why, sizeof why) == 0;
     }
     if (!good) fail("%s", why);
