@@ -1,9 +1,11 @@
 #include "cli/local_stop.h"
 
 #include <errno.h>
+#include <fnmatch.h>
 #include <ftw.h>
 #include <signal.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -90,13 +92,18 @@ static bool is_file_of_node(const char *name)
     return is_numbered(name) || is_ring(name);
 }
 
-/* TOPIC-NUMBER, alone or with a suffix: .ID-delete, .ID-future ... */
+static bool is_replica_suffix(const char *suffix)
+{
+    return *suffix == 0 || fnmatch(".*-delete", suffix, 0) == 0 ||
+           fnmatch(".*-future", suffix, 0) == 0 || fnmatch(".*-stray", suffix, 0) == 0;
+}
+
+/* TOPIC-NUMBER, alone or with a suffix: .ID-delete, .ID-future or .ID-stray. */
 static bool is_directory_of_node(const char *name)
 {
     for (const char *dash = strchr(name, '-'); dash != NULL; dash = strchr(dash + 1, '-')) {
         size_t digits = strspn(dash + 1, "0123456789");
-        char next = dash[1 + digits];
-        if (dash > name && digits > 0 && (next == 0 || next == '.')) return true;
+        if (dash > name && digits > 0 && is_replica_suffix(dash + 1 + digits)) return true;
     }
     return false;
 }
@@ -110,12 +117,24 @@ static void report_kept(const char *path)
         fprintf(stderr, "jackdaw: not removing %s: it does not belong to the cluster\n", path);
 }
 
+/* Nodes write only to the log directory and to the partition directories directly in it. */
+static bool is_in_foreign_directory(const char *path, const struct FTW *where)
+{
+    if (where->level != 2) return where->level > 2;
+    char *parent = format_text("%.*s", where->base - 1, path);
+    bool is_foreign = !is_directory_of_node(strrchr(parent, '/') + 1);
+    free(parent);
+    return is_foreign;
+}
+
 static int remove_entry(const char *path, const struct stat *st, int kind, struct FTW *where)
 {
     (void)st;
+    if (is_in_foreign_directory(path, where)) return 0; /* The directory is reported. */
     const char *name = path + where->base;
     bool is_directory = kind == FTW_DP;
-    bool is_ours = where->level == 0 || (is_directory && is_directory_of_node(name)) ||
+    bool is_ours = where->level == 0 ||
+                   (is_directory && where->level == 1 && is_directory_of_node(name)) ||
                    (kind == FTW_F && is_file_of_node(name));
     if (!is_ours) {
         report_kept(path);

@@ -111,6 +111,29 @@ Test(cli_local, wipe_keeps_foreign_files_in_log_directories, .init = make_dir)
     free(command);
 }
 
+Test(cli_local, wipe_keeps_all_contents_of_foreign_directories, .init = make_dir)
+{
+    static const char *const foreign[] = {"backup", "backup/a-0", "a-0.bak", "a-0/copy", "a-0/b-1"};
+    static const char segment[] = "00000000000000000000.log";
+    struct cluster c = {0};
+    char data[LOCAL_PATH_SIZE], path[LOCAL_PATH_SIZE];
+    create(&c, NULL);
+    path_of(data, "%s/data", c.nodes[0].home);
+    cr_assert_eq(mkdir(data, 0755), 0);
+    make_in(data, "a-0", segment);
+    for (size_t i = 0; i < sizeof foreign / sizeof foreign[0]; i++)
+        make_in(data, foreign[i], segment);
+    cr_assert_eq(cluster_wipe(&c), EXIT_OK);
+    for (size_t i = 0; i < sizeof foreign / sizeof foreign[0]; i++) {
+        path_of(path, "%s/%s/%s", data, foreign[i], segment);
+        cr_expect_eq(access(path, F_OK), 0, "%s", foreign[i]);
+    }
+    cluster_close(&c);
+    char *command = format_text("rm -r %s", dir);
+    cr_assert_eq(system(command), 0);
+    free(command);
+}
+
 Test(cli_local, wipe_removes_only_the_clusters_files, .init = make_dir)
 {
     struct cluster c = {0};
