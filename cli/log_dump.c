@@ -396,7 +396,6 @@ static bool dump_file(struct log_dump *d, const char *directory, const char *nam
         }
         free(bytes);
     }
-    d->files += known;
     free(path);
     return known;
 }
@@ -410,7 +409,7 @@ bool log_dump_path(struct log_dump *d, const char *path)
 {
     struct strings names = {0};
     struct fs *fs = fs_real();
-    bool ok = true;
+    bool ok = false;
     d->is_compacted = false;
     d->log_end = 0;
     int64_t known_end = log_known_end(path); /* Read first, because a broker may be appending. */
@@ -420,7 +419,7 @@ bool log_dump_path(struct log_dump *d, const char *path)
         for (size_t i = 0; i < names.count; i++) {
             int64_t base = 0;
             const char *extension = NULL;
-            (void)dump_file(d, path, names.at[i]);
+            if (dump_file(d, path, names.at[i])) ok = true;
             if (files_parse(names.at[i], &base, &extension) == -ERR_INVALID)
                 print_error(d, path,
                             "invalid segment file name %s prevents the partition from opening",
@@ -437,7 +436,6 @@ bool log_dump_path(struct log_dump *d, const char *path)
                         "the log ends at offset %" PRId64
                         ", but it had records up to offset %" PRId64 ": later segments are missing",
                         d->log_end, known_end - 1);
-        ok = d->files > 0;
     } else {
         const char *slash = strrchr(path, '/');
         char *directory =

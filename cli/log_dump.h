@@ -16,7 +16,6 @@ struct log_dump {
     bool prints_batches;  /* Print a line for each batch, index entry and producer. */
     bool prints_records;  /* Also print the records of uncompressed batches. */
     uint64_t error_count; /* The number of errors. Each is printed with its position. */
-    uint64_t files;
     struct log_span *logs; /* The log segments of the current directory, by base offset. */
     size_t log_count;
     struct epochs epochs; /* Of the same directory. */
