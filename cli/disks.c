@@ -148,16 +148,67 @@ static int list(const struct disks_options *o, const json_t *brokers)
 
 /* ---- Moving. ---- */
 
-static bool has_moves(const struct disks_options *o, const json_t *brokers)
+static void add_replica(struct strings *list, struct slice topic, int32_t number)
 {
-    bool any = false, is_complete;
-    json_t *rows = fetch_rows(o, brokers, &is_complete);
-    size_t i = 0;
-    const json_t *d = NULL;
-    json_array_foreach(rows, i, d) any =
-        any || json_array_size(json_object_get(d, "moving_here")) > 0;
-    json_decref(rows);
-    return any;
+    char *name = format_text("%.*s:%d", SLICE_TEXT(topic), number);
+    strings_add(list, name);
+    free(name);
+}
+
+static bool is_destination(struct slice directory, const char *to)
+{
+    struct slice path = slice_of_text(to);
+    while (path.size > 1 && path.data[path.size - 1] == '/') path.size--; /* As the broker does. */
+    return slice_equal(directory, path);
+}
+
+/* Returns whether any move is in progress. Otherwise `arrived` has the replicas in the directory
+ * `to`, as TOPIC:NUMBER. */
+static bool has_moves(const struct describe_log_dirs_response *response, const char *to,
+                      struct strings *arrived)
+{
+    const struct describe_log_dirs_response_result *dirs = response->results.items;
+    for (int32_t d = 0; d < response->results.count; d++) {
+        const struct describe_log_dirs_response_topic *topics = dirs[d].topics.items;
+        for (int32_t t = 0; t < dirs[d].topics.count; t++) {
+            const struct describe_log_dirs_response_partition *p = topics[t].partitions.items;
+            for (int32_t i = 0; i < topics[t].partitions.count; i++) {
+                if (p[i].is_future_key) return true;
+                if (is_destination(dirs[d].log_dir, to))
+                    add_replica(arrived, topics[t].name, p[i].partition_index);
+            }
+        }
+    }
+    return false;
+}
+
+static int wait_for_moves(struct wire *w, const struct disks_options *o,
+                          const struct strings *requested)
+{
+    uint64_t until_ms = clock_ms() + (uint64_t)o->timeout_s * 1000;
+    struct strings arrived = {0};
+    for (;;) {
+        struct describe_log_dirs_response response;
+        int rc = view_log_dirs(w, &response);
+        if (rc != 0)
+            return fail("broker %lld does not answer: %s", (long long)o->broker,
+                        wire_error_text(rc));
+        if (!has_moves(&response, o->to, &arrived)) break;
+        strings_close(&arrived);
+        if (clock_ms() > until_ms)
+            return fail("timed out after %lld s; the move continues (see `jackdaw disks`)",
+                        (long long)o->timeout_s);
+        pause_us(POLL_US);
+    }
+    int status = EXIT_OK;
+    for (size_t i = 0; i < requested->count; i++) {
+        if (strings_have(&arrived, requested->at[i])) continue;
+        status =
+            fail("%s is not in %s: the move was cancelled or interrupted; see the broker's log",
+                 requested->at[i], o->to);
+    }
+    strings_close(&arrived);
+    return status;
 }
 
 static int request_move(struct wire *w, const struct disks_options *o, char *topic, int32_t number,
@@ -201,6 +252,7 @@ static int move(const struct disks_options *o, const json_t *brokers, const stru
     broker_wire_init(&w, broker, BROKER_TIMEOUT_MS);
     int status = EXIT_OK;
     bool responded = true;
+    struct strings requested = {0};
     for (size_t i = 1; i < what->count && status != EXIT_USAGE && responded; i++) {
         char *name = copy_text(what->at[i]), *colon = strrchr(name, ':');
         int64_t number = -1;
@@ -208,19 +260,15 @@ static int move(const struct disks_options *o, const json_t *brokers, const stru
             status = usage_error("disks move: expected TOPIC:NUMBER, not %s", what->at[i]);
         } else {
             *colon = '\0';
+            add_replica(&requested, slice_of_text(name), (int32_t)number);
             if (request_move(&w, o, name, (int32_t)number, &responded) != EXIT_OK)
                 status = EXIT_FAILED;
         }
         free(name);
     }
+    if (status == EXIT_OK && o->wait) status = wait_for_moves(&w, o, &requested);
+    strings_close(&requested);
     wire_close(&w);
-    uint64_t until_ms = clock_ms() + (uint64_t)o->timeout_s * 1000;
-    while (status == EXIT_OK && o->wait && has_moves(o, brokers)) {
-        if (clock_ms() > until_ms)
-            return fail("timed out after %lld s; the move continues (see `jackdaw disks`)",
-                        (long long)o->timeout_s);
-        pause_us(POLL_US);
-    }
     return status;
 }
 
