@@ -18,6 +18,9 @@ struct load_job {
     struct coordinator *coordinator; /* NULL: cancelled. */
     struct journal_range range;
     uint8_t *bytes;
+    /* If the range follows a corrupt batch, the end offset in that batch's header; else -1. Such a
+     * range may extend past the end of the file. */
+    int64_t corrupt_end;
 };
 
 /* ---- Replaying records ---- */
@@ -136,14 +139,62 @@ static bool waits_for_others(struct coordinator *c, const struct journal_range *
     return true;
 }
 
-/* Stops before a corrupt batch that another replica may have. */
+/* ---- Reading. ---- */
+
+static void run(struct fs *fs, struct job *job)
+{
+    struct load_job *load = (struct load_job *)(void *)job;
+    size_t got = 0;
+    job->rc =
+        fs->ops->pread(fs, load->range.file, load->bytes, load->range.size, load->range.at, &got);
+    if (load->corrupt_end != -1) load->range.size = (uint32_t)got;
+    if (job->rc == 0 && got < load->range.size) job->rc = -ERR_CORRUPT;
+}
+
+static void read_in_job(struct coordinator *c, const struct journal_range *range, uint8_t *bytes,
+                        int64_t corrupt_end)
+{
+    struct load_job *load = calloc(1, sizeof *load);
+    CHECK(load != NULL);
+    load->job.link.kind = GROUPS_JOB_LOAD;
+    load->job.run = run;
+    load->host = c->host;
+    load->coordinator = c;
+    load->range = *range;
+    load->bytes = bytes;
+    load->corrupt_end = corrupt_end;
+    c->load_job = load;
+    env_submit(c->host->env, &load->job);
+}
+
+/* The journal finds batches by the offsets in their headers. After a corrupt batch these are
+ * unreliable, so the next chunk is read by position. */
+static void read_after_corrupt(struct coordinator *c, struct file *file, uint64_t at,
+                               int64_t corrupt_end)
+{
+    struct journal_range range = {.file = file_ref(file), .at = at, .size = CHUNK_BYTES};
+    uint8_t *bytes = malloc(range.size);
+    CHECK(bytes != NULL);
+    read_in_job(c, &range, bytes, corrupt_end);
+}
+
+/* Skips a corrupt batch that no batch follows. It ends with its segment at the latest. */
+static void skip_last_batch(struct coordinator *c, int64_t corrupt_end)
+{
+    int64_t from = c->load_at++;
+    while (c->load_at < corrupt_end && c->load_at < c->load_end &&
+           !journal_spans_segments(c->partition->journal, from, c->load_at))
+        c->load_at++;
+}
+
+/* Stops before a corrupt batch that another replica may have. corrupt_end: see struct load_job. */
 static void apply_chunk(struct coordinator *c, const struct journal_range *range,
-                        const uint8_t *bytes)
+                        const uint8_t *bytes, int64_t corrupt_end)
 {
     struct slice rest = slice_of(bytes, range->size), batch;
     struct record_batch_header h;
     int64_t began_at = c->load_at;
-    while (kafka_batch_next(&rest, &batch, &h)) {
+    while (c->load_at < c->load_end && kafka_batch_next(&rest, &batch, &h)) {
         bool is_valid = kafka_batch_check_crc(batch) == BATCH_OK;
         struct journal_range bad = {.at = range->at + (uint64_t)(batch.data - bytes),
                                     .size = (uint32_t)batch.size,
@@ -154,37 +205,18 @@ static void apply_chunk(struct coordinator *c, const struct journal_range *range
         else
             log_error(c->host->env, "%s-%d: the batch at %lld is corrupt and is skipped",
                       OFFSETS_TOPIC, c->key.partition, (long long)c->load_at);
-        c->load_at = batch_last_offset(&h) + 1;
+        if (is_valid) c->load_at = batch_last_offset(&h) + 1;
+        corrupt_end = is_valid ? -1 : batch_last_offset(&h) + 1;
     }
+    if (corrupt_end != -1 && rest.size < range->size) {
+        read_after_corrupt(c, range->file, range->at + range->size - rest.size, corrupt_end);
+        return;
+    }
+    if (corrupt_end != -1) skip_last_batch(c, corrupt_end);
     if (c->load_at > began_at || waits_for_others(c, range)) return;
     log_error(c->host->env, "%s-%d: no valid batch at offset %lld; loading ends here",
               OFFSETS_TOPIC, c->key.partition, (long long)c->load_at);
     c->load_at = c->load_end;
-}
-
-/* ---- Reading. ---- */
-
-static void run(struct fs *fs, struct job *job)
-{
-    struct load_job *load = (struct load_job *)(void *)job;
-    size_t got = 0;
-    job->rc =
-        fs->ops->pread(fs, load->range.file, load->bytes, load->range.size, load->range.at, &got);
-    if (job->rc == 0 && got < load->range.size) job->rc = -ERR_CORRUPT;
-}
-
-static void read_in_job(struct coordinator *c, const struct journal_range *range, uint8_t *bytes)
-{
-    struct load_job *load = calloc(1, sizeof *load);
-    CHECK(load != NULL);
-    load->job.link.kind = GROUPS_JOB_LOAD;
-    load->job.run = run;
-    load->host = c->host;
-    load->coordinator = c;
-    load->range = *range;
-    load->bytes = bytes;
-    c->load_job = load;
-    env_submit(c->host->env, &load->job);
 }
 
 static void free_job(struct load_job *load)
@@ -201,7 +233,7 @@ void load_on_job(struct job *job)
     if (c != NULL) {
         c->load_job = NULL;
         if (job->rc == 0) {
-            apply_chunk(c, &load->range, load->bytes);
+            apply_chunk(c, &load->range, load->bytes, load->corrupt_end);
         } else {
             log_error(c->host->env, "%s-%d: reading at %lld failed: %s", OFFSETS_TOPIC,
                       c->key.partition, (long long)c->load_at, err_text(job->rc));
@@ -238,14 +270,14 @@ static bool read_chunk(struct coordinator *c)
     CHECK(bytes != NULL);
     int rc = env_read_now(gs->env, range.file, bytes, range.size, range.at);
     if (rc == -ERR_AGAIN) {
-        read_in_job(c, &range, bytes);
+        read_in_job(c, &range, bytes, -1);
         return false;
     }
     int64_t began_at = c->load_at;
-    if (rc == 0) apply_chunk(c, &range, bytes);
+    if (rc == 0) apply_chunk(c, &range, bytes, -1);
     env_file_unref(gs->env, range.file);
     free(bytes);
-    return rc == 0 && c->load_at > began_at;
+    return rc == 0 && c->load_job == NULL && c->load_at > began_at;
 }
 
 bool load_continue(struct coordinator *c)
