@@ -403,6 +403,7 @@ void request_answer_spliced(struct shard *s, struct request *r, const void *mess
     }
     if (rc == 0) rc = kafka_frame_end(&s->out, start, &splices, 0);
     if (rc != 0) {
+        route_drop_ranges(s, r);
         fail_response(s, r, rc);
         return;
     }

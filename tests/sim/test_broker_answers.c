@@ -333,3 +333,32 @@ Test(broker_answers, a_producer_expires_when_its_records_have_gone_and_not_befor
     cr_expect_eq(producers_of(&r, partition), 0);
     rig_close(&r);
 }
+
+/* ---- Encoding errors. ---- */
+
+Test(broker_answers, a_fetch_response_that_cannot_be_encoded_releases_its_files)
+{
+    struct rig r;
+    int32_t partition = 0;
+    rig_open(&r, 1, 8);
+    /* Large, because small ranges are copied into the response. */
+    (void)rig_answer(&r, rig_produce(&r, 1, &partition, 1, 100000), KAFKA_API_PRODUCE,
+                     RIG_PRODUCE_VERSION);
+    rig_run_ms(&r, 1000);
+    struct shard *s = r.shards[0];
+    struct journal *journal = shard_partition(s, r.topic_id, partition)->journal;
+    struct journal_range range;
+    cr_assert_eq(journal_read(journal, 0, 1, 1000, true, &range), JOURNAL_READ_OK);
+    uint32_t refs = range.file->refs;
+
+    writer_close(&s->out);
+    s->out = writer_with(16);
+    struct rig_fetch f = {
+        .max_bytes = 1000, .partition_max_bytes = 1000, .partitions = &partition, .count = 1};
+    (void)rig_fetch(&r, &f);
+    rig_run_ms(&r, 1000);
+    cr_assert(r.client.is_closed);
+    cr_assert_eq(range.file->refs, refs);
+    env_file_unref(s->env, range.file);
+    rig_close(&r);
+}
