@@ -392,8 +392,11 @@ static void on_refused(struct link *l, const struct rpc_msg *msg)
         halt(l, why);
         return;
     }
-    if (l->refusal_logged_ms + WARN_INTERVAL_MS <= env_now_ms(l->env)) log_warn(l->env, "%s", why);
-    l->refusal_logged_ms = env_now_ms(l->env);
+    uint64_t now_ms = env_now_ms(l->env);
+    if (l->refusal_logged_ms == 0 || l->refusal_logged_ms + WARN_INTERVAL_MS <= now_ms) {
+        log_warn(l->env, "%s", why);
+        l->refusal_logged_ms = now_ms;
+    }
     if (is_other_cluster) {
         try_next_voter(l);
         return;
