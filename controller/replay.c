@@ -7,6 +7,7 @@
 #include "controller/decide/brokers.h"
 #include "controller/decide/handovers.h"
 #include "controller/decide/isr.h"
+#include "controller/decide/partitions.h"
 #include "controller/raft/raft_serialize.h"
 #include "controller/recorder_format.h"
 #include "proto/rpc.h"
@@ -180,7 +181,7 @@ static bool decide_again(struct replay *r, const struct record_decision *was, st
     case RECORD_HANDOVER_TIMEOUT: {
         bool has = topic != NULL && was->partition >= 0 &&
                    (uint32_t)was->partition < topic->partition_count &&
-                   topic->partitions[was->partition].successor.count > 0;
+                   partition_is_handing_over(&r->image, &topic->partitions[was->partition]);
         if (has) decide_handover_timeout(&r->image, topic, was->partition, d);
         return has;
     }

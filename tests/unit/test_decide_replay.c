@@ -2,6 +2,7 @@
 #include <criterion/criterion.h>
 
 #include "controller/decide/brokers.h"
+#include "controller/decide/handovers.h"
 #include "controller/recorder_format.h"
 #include "controller/replay.h"
 #include "tests/unit/decide_fixture.h"
@@ -55,5 +56,18 @@ Test(replay, reports_different_records_with_the_same_cause)
     cr_assert_eq(f->d.records[1].kind, META_PARTITION);
     f->d.records[1].partition.successor = fixture_ids("3");
     cr_expect_eq(replay(f, (struct record_decision){.request = RECORD_STOP, .broker = 1}), 1);
+    fixture_close(f);
+}
+
+Test(replay, accepts_a_handover_timeout_without_a_successor)
+{
+    struct fixture *f = fixture_with(2, "1,2");
+    cr_assert_eq(fixture_alter_isr(f, "t", 1, "1"), 0);
+    fixture_stop(f, 1);
+    const struct meta_topic *topic = meta_topic_by_name(&f->image, slice_of_text("t"));
+    cr_assert_eq(topic->partitions[0].successor.count, 0);
+    decide_handover_timeout(&f->image, topic, 0, &f->d);
+    struct record_decision request = {.request = RECORD_HANDOVER_TIMEOUT, .topic_id = topic->id};
+    cr_expect_eq(replay(f, request), 0);
     fixture_close(f);
 }
