@@ -51,7 +51,7 @@ static void log_wait_reason(struct controller *c)
     for (uint32_t i = 0; i < c->options.voter_count; i++) {
         uint32_t id = c->options.voters[i].id;
         if (id == c->options.node_id || (c->no_cluster_mask & 1u << i) != 0) continue;
-        size += (size_t)snprintf(missing + size, sizeof missing - size, " %u", id);
+        size += (size_t)snprintf(missing + size, sizeof missing - size, " %u", node_of_voter(id));
     }
     log_warn(c->env,
              "the log directory is new; a cluster is created when all of controller.quorum.voters "

@@ -5,6 +5,7 @@
 #include "common/check.h"
 #include "common/crc32c.h"
 #include "common/strbuf.h"
+#include "proto/voter_ids.h"
 
 /* ---- State. ---- */
 
@@ -258,14 +259,18 @@ void raft_format_event(const struct raft_event *e, char *to, size_t size)
     switch (e->kind) {
     case RAFT_TICK: strbuf_printf(&w, "tick"); break;
     case RAFT_RECV:
-        strbuf_printf(&w, "%u sends ", e->msg.from);
+        strbuf_printf(&w, "%u sends ", node_of_voter(e->msg.from));
         format_msg(&w, &e->msg);
         break;
     case RAFT_PERSISTED: strbuf_printf(&w, "writes up to %" PRIu64 " are durable", e->seq); break;
     case RAFT_PROPOSE: strbuf_printf(&w, "%u entries are proposed", e->count); break;
-    case RAFT_PEER_CONNECTED: strbuf_printf(&w, "%u is connected", e->peer); break;
-    case RAFT_PEER_DISCONNECTED: strbuf_printf(&w, "the connection to %u broke", e->peer); break;
-    case RAFT_TRANSFER: strbuf_printf(&w, "leadership transfer to %u is requested", e->peer); break;
+    case RAFT_PEER_CONNECTED: strbuf_printf(&w, "%u is connected", node_of_voter(e->peer)); break;
+    case RAFT_PEER_DISCONNECTED:
+        strbuf_printf(&w, "the connection to %u broke", node_of_voter(e->peer));
+        break;
+    case RAFT_TRANSFER:
+        strbuf_printf(&w, "leadership transfer to %u is requested", node_of_voter(e->peer));
+        break;
     case RAFT_SNAPSHOT_TAKEN:
         strbuf_printf(&w, "entries up to %" PRIu64 " are dropped", e->index);
         break;
@@ -285,17 +290,19 @@ static void format_effect(struct strbuf *w, const struct raft_effect *e)
     case RAFT_PERSIST_VOTE:
         strbuf_printf(w, "store term %" PRIu64, e->vote.term);
         if (e->vote.voted_for != RAFT_NOBODY)
-            strbuf_printf(w, " and the vote for %u", e->vote.voted_for);
+            strbuf_printf(w, " and the vote for %u", node_of_voter(e->vote.voted_for));
         return;
     case RAFT_TRUNCATE: strbuf_printf(w, "drop entries from %" PRIu64 " on", e->first); return;
     case RAFT_APPEND: strbuf_printf(w, "append %" PRIu64 " to %" PRIu64, e->first, e->last); return;
     case RAFT_INSTALL: strbuf_printf(w, "install the snapshot at %" PRIu64, e->last); return;
     case RAFT_SEND:
-        strbuf_printf(w, "send %u ", e->msg.to);
+        strbuf_printf(w, "send %u ", node_of_voter(e->msg.to));
         format_msg(w, &e->msg);
         if (e->after != 0) strbuf_printf(w, " (when write %" PRIu64 " is durable)", e->after);
         return;
-    case RAFT_WANT_SNAPSHOT: strbuf_printf(w, "fetch a snapshot from %u", e->peer); return;
+    case RAFT_WANT_SNAPSHOT:
+        strbuf_printf(w, "fetch a snapshot from %u", node_of_voter(e->peer));
+        return;
     case RAFT_COMMIT: strbuf_printf(w, "commit up to %" PRIu64, e->last); return;
     case RAFT_ROLE_CHANGED: strbuf_printf(w, "become %s", raft_role_text(e->role)); return;
     }
@@ -316,10 +323,11 @@ void raft_format_outcome(const struct raft_outcome *o, char *to, size_t size)
     struct strbuf w = {.to = to, .size = size};
     strbuf_printf(&w, "%s", raft_role_text(o->role));
     if (o->leader_id != RAFT_NOBODY && o->role != RAFT_LEADER)
-        strbuf_printf(&w, " of %u", o->leader_id);
+        strbuf_printf(&w, " of %u", node_of_voter(o->leader_id));
     strbuf_printf(&w, ", term %" PRIu64 ", committed %" PRIu64 " of %" PRIu64, o->term,
                   o->commit_index, o->last_index);
-    if (o->voted_for != RAFT_NOBODY) strbuf_printf(&w, ", voted for %u", o->voted_for);
+    if (o->voted_for != RAFT_NOBODY)
+        strbuf_printf(&w, ", voted for %u", node_of_voter(o->voted_for));
     strbuf_printf(&w, ", %u effects (%08x), next at %" PRIu64 " ms", o->effect_count,
                   o->effects_sum, o->deadline_ms);
 }

@@ -3,8 +3,10 @@
 
 #include "controller/decide/brokers.h"
 #include "controller/decide/handovers.h"
+#include "controller/raft/raft_serialize.h"
 #include "controller/recorder_format.h"
 #include "controller/replay.h"
+#include "proto/voter_ids.h"
 #include "tests/unit/decide_fixture.h"
 
 /* Records f->d as the result of the request, replays the ring, and counts the differences. */
@@ -70,4 +72,12 @@ Test(replay, accepts_a_handover_timeout_without_a_successor)
     struct record_decision request = {.request = RECORD_HANDOVER_TIMEOUT, .topic_id = topic->id};
     cr_expect_eq(replay(f, request), 0);
     fixture_close(f);
+}
+
+Test(replay, prints_node_0_by_its_node_id)
+{
+    char text[64];
+    struct raft_event event = {.kind = RAFT_PEER_CONNECTED, .peer = voter_of_node(0)};
+    raft_format_event(&event, text, sizeof text);
+    cr_expect_str_eq(text, "0 is connected");
 }
