@@ -460,6 +460,12 @@ struct growth {
     uint32_t partition_count; /* New ones, of the request so far. */
 };
 
+/* During a reassignment the replicas include those to be removed. */
+static uint32_t replication_factor(const struct meta_topic *topic)
+{
+    return topic->partitions[0].replicas.count - topic->partitions[0].removing.count;
+}
+
 static struct refusal grow_manually(struct growth *g, const struct meta_topic *topic,
                                     const struct create_partitions_request_topic *requested)
 {
@@ -472,8 +478,8 @@ static struct refusal grow_manually(struct growth *g, const struct meta_topic *t
 
     for (int32_t i = 0; i < requested->assignments.count; i++) {
         struct id_set replicas;
-        struct refusal refusal = assignment_parse(
-            g->image, &given[i].broker_ids, topic->partitions[0].replicas.count, &replicas, g->d);
+        struct refusal refusal = assignment_parse(g->image, &given[i].broker_ids,
+                                                  replication_factor(topic), &replicas, g->d);
         if (refusal.error != 0) return refusal;
         placement_count(&g->placement, &replicas);
         add_partition(g->image, topic->id, first + i, &replicas, g->d);
@@ -500,9 +506,7 @@ static struct refusal grow(struct growth *g,
     /* An empty list is an assignment; null means that there is none. */
     if (requested->assignments.count >= 0) return grow_manually(g, topic, requested);
 
-    /* During a reassignment the replicas include those to be removed. */
-    const struct meta_partition *model = &topic->partitions[0];
-    uint32_t replica_count = model->replicas.count - model->removing.count;
+    uint32_t replica_count = replication_factor(topic);
     struct refusal refusal = check_brokers(g->d, &g->placement, replica_count);
     if (refusal.error != 0) return refusal;
     placement_topic(&g->placement, topic);

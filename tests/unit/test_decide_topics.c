@@ -503,6 +503,27 @@ Test(create_partitions, continue_after_the_old_ones)
     fixture_close(f);
 }
 
+Test(create_partitions, an_assignment_does_not_count_replicas_that_are_being_removed)
+{
+    struct fixture *f = fixture_with(3, "1,2,3");
+    struct meta_partition *moving = (struct meta_partition *)fixture_partition(f, "t", 0);
+    moving->adding = fixture_ids("3");
+    moving->removing = fixture_ids("2");
+    int32_t ids[] = {1, 2, 3};
+    for (int32_t count = 2; count <= 3; count++) {
+        struct create_partitions_request_assignment assignment = {.broker_ids = {ids, count}};
+        struct create_partitions_request_topic topic = {
+            .name = slice_of_text("t"), .count = 2, .assignments = {&assignment, 1}};
+        struct create_partitions_request request = {.topics = {&topic, 1}};
+        struct create_partitions_response reply;
+        cr_assert_eq(decide_create_partitions(&f->image, &request, &f->d, &reply), 0);
+        const struct create_partitions_response_topic *result = reply.results.items;
+        cr_expect_eq(result->error_code, count == 2 ? 0 : KAFKA_INVALID_REPLICA_ASSIGNMENT);
+        fixture_drop(f);
+    }
+    fixture_close(f);
+}
+
 /* ---- Preferred leaders. ---- */
 
 static struct log_ends ends; /* No replica has reported. */
