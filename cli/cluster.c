@@ -90,15 +90,17 @@ static void print_controllers(const struct response *responses, size_t count, co
             printf("%-15s -      %s\n", responses[i].node->name, error_of(&responses[i]));
         }
         if (s == NULL || !is_controller(s)) continue;
-        char lag[24] = "-";
+        char lag[24] = "-", leader_id[24] = "-";
+        if (!json_is_false(json_object_get(s, "has_leader"))) /* Older releases omit the key. */
+            snprintf(leader_id, sizeof leader_id, "%lld", status_number(s, "leader_id"));
         const json_t *voter = node_row(voters, status_number(s, "node_id"));
         if (leads && voter != NULL) {
             snprintf(lag, sizeof lag, "%lld",
                      (long long)(status_number(leader, "last_index") -
                                  status_number(voter, "match_index")));
         }
-        printf("%-15s %-6lld %-12s %-7lld %-6lld %-9lld %-9lld %s\n", responses[i].node->name,
-               status_number(s, "node_id"), status_text(s, "role"), status_number(s, "leader_id"),
+        printf("%-15s %-6lld %-12s %-7s %-6lld %-9lld %-9lld %s\n", responses[i].node->name,
+               status_number(s, "node_id"), status_text(s, "role"), leader_id,
                status_number(s, "term"), status_number(s, "commit_index"),
                status_number(s, "applied_index"), lag);
     }
@@ -106,7 +108,10 @@ static void print_controllers(const struct response *responses, size_t count, co
 
 static void print_broker(const json_t *b, bool is_terminal)
 {
-    char address[288];
+    char address[288], applied[24] = "-";
+    /* Brokers report it only to the active controller. 0: no report. */
+    if (status_number(b, "applied_index") > 0)
+        snprintf(applied, sizeof applied, "%lld", status_number(b, "applied_index"));
     bool fenced = flag_in(b, "fenced");
     bool is_under_replicated = status_number(b, "isr_short") > 0;
     const char *colour =
@@ -118,10 +123,9 @@ static void print_broker(const json_t *b, bool is_terminal)
         snprintf(address, sizeof address, "%.200s:%lld", *host != 0 ? host : "localhost", port);
     else
         snprintf(address, sizeof address, "%.200s", host); /* Only the broker itself reports it. */
-    printf("%s%-6lld %-22s %-7lld %-8s %-8lld %-17lld %lld%s\n", colour, status_number(b, "id"),
+    printf("%s%-6lld %-22s %-7lld %-8s %-8lld %-17lld %s%s\n", colour, status_number(b, "id"),
            address, status_number(b, "epoch"), broker_state_name(b), status_number(b, "leaders"),
-           status_number(b, "isr_short"), status_number(b, "applied_index"),
-           *colour ? "\033[0m" : "");
+           status_number(b, "isr_short"), applied, *colour ? "\033[0m" : "");
 }
 
 /* Sorts the list by id. The caller owns it. */

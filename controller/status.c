@@ -117,6 +117,7 @@ static void serve_status(struct controller *c, uint64_t http_id)
     (void)json_object_set_new(o, "node_id", number(node_of_voter(c->options.node_id)));
     (void)json_object_set_new(o, "role", json_string(role_text(c)));
     (void)json_object_set_new(o, "leader_id", number(node_of_voter(known_leader(c))));
+    (void)json_object_set_new(o, "has_leader", json_boolean(known_leader(c) != RAFT_NOBODY));
     (void)json_object_set_new(o, "term", number(c->raft.vote.term));
     (void)json_object_set_new(o, "commit_index", number(c->commit_target));
     (void)json_object_set_new(o, "last_index", number(raft_last_index(&c->raft)));
