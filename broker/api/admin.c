@@ -6,6 +6,7 @@
 #include "broker/api/handlers.h"
 #include "common/check.h"
 #include "proto/kafka_errors.h"
+#include "proto/msg/elect_leaders.h"
 
 #define FORWARD_TIMEOUT_MS 30000
 #define NO_CONTROLLER "no active controller is reachable: is a majority of the controllers up?"
@@ -117,6 +118,51 @@ static bool add_results(struct shard *s, struct request *r, const struct post_ad
     return true;
 }
 
+/* If numbers.items is NULL, the partitions are numbered from 0. */
+static bool fail_elections(struct shard *s, struct slice topic, struct array numbers, int16_t error,
+                           struct elect_leaders_response_topic *out)
+{
+    struct elect_leaders_response_partition *results =
+        arena_take(&s->scratch, (size_t)numbers.count, sizeof *results);
+    if (results == NULL && numbers.count > 0) return false;
+
+    const int32_t *ids = numbers.items;
+    for (int32_t i = 0; i < numbers.count; i++) {
+        init_with_error(&schema_elect_leaders_response_partition, (uint8_t *)&results[i], error);
+        results[i].partition_id = ids != NULL ? ids[i] : i;
+    }
+    *out = (struct elect_leaders_response_topic){.topic = topic,
+                                                 .partition_result = {results, numbers.count}};
+    return true;
+}
+
+/* ElectLeaders version 0 has error codes only per partition. A request for all partitions gets an
+ * error for each known one, because an empty result means success. */
+static bool answer_elections(struct shard *s, struct request *r, const struct post_admin *post)
+{
+    struct elect_leaders_request q;
+    if (request_decode(s, r, buf_slice(post->body), &q) != 0) return false;
+    bool is_all = q.topic_partitions.count < 0;
+    int32_t count =
+        is_all ? (int32_t)HASH_CNT(by_name, s->image.topics_by_name) : q.topic_partitions.count;
+    struct elect_leaders_response_topic *results =
+        arena_take(&s->scratch, (size_t)count, sizeof *results);
+    if (results == NULL && count > 0) return false;
+
+    const struct elect_leaders_request_topic *requested = q.topic_partitions.items;
+    const struct meta_topic *known = s->image.topics_by_name;
+    for (int32_t i = 0; i < count; i++) {
+        struct slice name = is_all ? slice_of_text(known->name) : requested[i].topic;
+        struct array numbers = is_all ? (struct array){NULL, (int32_t)known->partition_count}
+                                      : requested[i].partitions;
+        if (!fail_elections(s, name, numbers, post->error, &results[i])) return false;
+        if (is_all) known = known->by_name.next;
+    }
+    struct elect_leaders_response response = {.replica_election_results = {results, count}};
+    request_answer(s, r, &response);
+    return true;
+}
+
 /* Answers any forwarded request with post->error: at the top level if the response has an
  * error_code there, otherwise per topic or resource. Returns false if the version has no error
  * code, the request is malformed, or the scratch arena is full. */
@@ -125,6 +171,8 @@ static bool answer_with_error(struct shard *s, struct request *r, const struct p
     const struct schema *schema = r->api->response;
     const struct field *code = find_field(schema, "error_code");
     s->scratch.used = 0;
+    if (r->api->key == KAFKA_API_ELECT_LEADERS && r->version.number == 0)
+        return answer_elections(s, r, post);
     uint8_t *response = arena_take(&s->scratch, 1, schema->size);
     if (response == NULL || (code != NULL && r->version.number < code->since)) return false;
 
