@@ -80,6 +80,7 @@ struct read_work {
     bool is_opened;
     bool is_active;
     uint64_t end;   /* The written size of the segment. */
+    int64_t log_end; /* A batch that ends after this offset is corrupt. */
     uint64_t from;  /* A position at or before what is wanted. */
     bool use_index; /* `from` may be improved by the index file. */
     struct lookup found;
@@ -140,6 +141,10 @@ static int walk(struct read_work *x, struct fs *fs)
     int rc;
     while ((rc = scan_next(&s)) == 1) {
         int64_t end = batch_last_offset(&s.header) + 1;
+        if (end > x->log_end) {
+            rc = -ERR_CORRUPT;
+            break;
+        }
         before = x->corruption;
         x->corruption = end;
         if (end <= x->want.offset) {
@@ -247,6 +252,7 @@ static enum journal_read wait_for(struct journal *j, const struct segment *s,
     x->want = *want;
     x->base = s->c.base;
     x->from = from;
+    x->log_end = j->mark.end_offset;
     x->use_index = use_index;
     x->end = journal_segment_written(j, s);
     x->found = (struct lookup){.offset = want->offset, .segment_base = s->c.base};
@@ -329,6 +335,10 @@ static int scan_inline(struct journal *j, struct segment *s, const struct want *
     int rc;
     while ((rc = scan_next(&scan)) == 1) {
         int64_t end_offset = batch_last_offset(&scan.header) + 1;
+        if (end_offset > j->mark.end_offset) {
+            rc = -ERR_CORRUPT;
+            break;
+        }
         if (end_offset <= want->offset) {
             *from = scan.at;
             if (scan.read_count < INLINE_READS_MAX) continue;

@@ -551,3 +551,22 @@ Test(journal_scrub, compaction_reports_a_segment_whose_file_is_missing)
     lose(base);
     compaction_finds(base);
 }
+
+Test(journal_scrub, a_read_reports_a_batch_that_claims_offsets_past_the_log_end)
+{
+    const char *name = "00000000000000000000.log";
+    rig_open(r);
+    rig_fill(r, 200, 1, 50);
+    rig_stop(r);
+    rig_open(r);
+    size_t size = 0;
+    uint8_t *bytes = rig_load(r, name, &size);
+    bytes[size / 200 * 5 + 24] = 0x10; /* The last offset delta of the sixth batch. */
+    rig_store(r, name, bytes, size);
+    free(bytes);
+
+    struct journal_range range;
+    bytes = NULL;
+    cr_assert_eq(rig_read(r, 15, 600, 1 << 20, true, &range, &bytes), JOURNAL_READ_FAILED);
+    cr_assert_leq(journal_corruption(r->j)->offset, 15);
+}
