@@ -81,6 +81,8 @@ struct broker_options {
     uint64_t scrub_bytes_per_s;     /* log.scrub.bytes.per.second: 1 MiB; 0: nothing is scrubbed */
     int64_t replica_cache_bytes;    /* replica.page.cache.bytes: 8 MiB; -1: the kernel decides */
     int64_t dirty_bytes_max;        /* log.dirty.bytes.max, per disk; 0: from the kernel; -1: off */
+    int64_t dirty_bytes_target;     /* log.dirty.bytes.target, per disk: 32 MiB; -1: off */
+    uint32_t bulk_bytes;            /* As in journal_options; only the simulator sets it. */
     uint32_t write_out_step;        /* 1 MiB; the simulator has less. */
     uint64_t scrub_interval_ms;     /* log.scrub.interval.ms: a day from one pass to the next */
     uint64_t cleaner_map_bytes;     /* Of all shards. log.cleaner.dedupe.buffer.size: 128 MiB */

@@ -65,6 +65,7 @@ struct conn {
     uint64_t responses_ms[CONN_RESPONSES_KEPT];
     int32_t response_count;
     uint32_t in_flight;
+    uint64_t in_flight_bytes;
     struct request_list requests; /* In the order of arrival. */
     UT_hash_handle hh;
 };
@@ -75,6 +76,7 @@ struct request {
     const struct kafka_api *api;
     struct kafka_version version;
     int32_t correlation;
+    uint32_t size_bytes; /* Of its frame. */
     struct buf *frame;
     bool is_done;
     bool has_no_response; /* acks=0 */

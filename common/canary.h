@@ -23,6 +23,7 @@ enum canary {
     CANARY_count_undurable,
     CANARY_cut_corruption,
     CANARY_decide_on_committed,
+    CANARY_delay_forever,
     CANARY_delete_early,
     CANARY_drop_early,
     CANARY_early_clock,

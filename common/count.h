@@ -24,6 +24,11 @@ static inline void count_init(struct count *c, uint64_t n)
     atomic_init(&c->n, n);
 }
 
+static inline void count_set(struct count *c, uint64_t n)
+{
+    atomic_store_explicit(&c->n, n, memory_order_release);
+}
+
 /* Adds `difference` (two's complement if negative). Returns the new value. */
 static inline uint64_t count_add(struct count *c, uint64_t difference)
 {

@@ -247,8 +247,7 @@ struct journal *journal_open(struct env *env, const struct journal_options *opti
     j->env = env;
     j->dir = strdup(options->dir);
     CHECK(j->dir != NULL);
-    j->lane = j->bulk_lane = options->lane;
-    j->small_lane = options->has_small_lane ? options->small_lane : options->lane;
+    lanes_init(j, options);
     j->background_lane = ENV_LANE_BACKGROUND - options->background;
     j->write_out_lane = ENV_LANE_BACKGROUND - options->write_out;
     j->write_out_step = options->write_out_step;
@@ -331,7 +330,7 @@ static void advance(struct journal *j)
     bool must_drain = j->change_wanted.kind != CHANGE_NONE || j->stop_wanted || j->delete_wanted;
     if (must_drain && journal_has_unwritten(j)) j->flush_wanted = true;
     if (j->flush_wanted && !j->is_writing && j->changing.kind == CHANGE_NONE &&
-        !lanes_must_drain(j)) {
+        !lanes_must_drain(j) && (must_drain || !write_out_delays_write(j))) {
         j->flush_wanted = false;
         if (journal_has_unwritten(j)) write_begin(j);
     }
@@ -541,6 +540,11 @@ void journal_flush(struct journal *j)
     if (j->pending.count == 0) return;
     j->flush_wanted = true;
     advance(j);
+}
+
+void journal_tick(struct journal *j)
+{
+    if (j->delay_until_ms != 0) advance(j);
 }
 
 void journal_sync(struct journal *j)

@@ -26,6 +26,7 @@ struct change_work {
     /* The new active segment's file, writable: a reference, or opened by the job. */
     struct file *file;
     struct epochs epochs;
+    bool keeps_checkpoint; /* The job has not stored `epochs`. */
     struct observer observer;
     struct observed_log *kept; /* The segments that remain. */
     uint32_t kept_count;
@@ -161,6 +162,23 @@ static int truncate_files(struct change_work *x, struct fs *fs)
     return rc < 0 ? work_fail(&x->w, rc, "cannot truncate %s", path.text) : 0;
 }
 
+/* Returns whether the checkpoint file stays valid: the change shortens only the last epoch in the
+ * active segment, and the file names no other epochs than the log has. This is the usual truncation
+ * after a failover, and the new leader waits for it. */
+static bool keeps_checkpoint(const struct change_work *x, struct fs *fs)
+{
+    const struct epochs *e = &x->epochs;
+    if (x->change.kind != CHANGE_TRUNCATE || x->removed_count > 0 || e->count == 0) return false;
+    if (epochs_last(e) != x->change.last_epoch) return false;
+    if (e->items[e->count - 1].start_offset >= x->c.end_offset) return false;
+
+    struct epochs stored = {0};
+    int rc = files_load_epochs(fs, x->w.dir, &stored);
+    bool is_valid = (rc == 0 || rc == -ERR_ABSENT) && epochs_is_prefix(&stored, e);
+    epochs_close(&stored);
+    return is_valid;
+}
+
 static void change_run(struct fs *fs, struct job *job)
 {
     struct change_work *x = (struct change_work *)job;
@@ -172,7 +190,8 @@ static void change_run(struct fs *fs, struct job *job)
     }
     /* The checkpoint is written before the log is truncated, so that it never names an epoch that
      * the log does not contain. */
-    if (rc == 0) rc = store_epochs(&x->w, fs, &x->epochs);
+    x->keeps_checkpoint = rc == 0 && keeps_checkpoint(x, fs);
+    if (rc == 0 && !x->keeps_checkpoint) rc = store_epochs(&x->w, fs, &x->epochs);
     if (rc == 0) rc = keep_segments(x, fs);
     if (rc == 0) rc = remove_segments(x, fs);
     /* After the removals, because the first segment of a reset log may have the name of a removed
@@ -298,7 +317,7 @@ static unsigned change_finish(struct journal *j, struct work *w)
     /* More may have been removed than requested, if the offset was inside a batch whose boundaries
      * were only on disk. */
     epochs_truncate_end(&j->epochs, end);
-    if (j->epochs.count != x->epochs.count) j->epochs_dirty = true;
+    if (j->epochs.count != x->epochs.count || x->keeps_checkpoint) j->epochs_dirty = true;
     lookups_clear(j);
     j->synced_beyond = 0;
     j->generation++;

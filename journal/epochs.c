@@ -110,3 +110,13 @@ void epochs_close(struct epochs *e)
     free(e->items);
     *e = (struct epochs){0};
 }
+
+bool epochs_is_prefix(const struct epochs *prefix, const struct epochs *all)
+{
+    if (prefix->count > all->count) return false;
+    for (uint32_t i = 0; i < prefix->count; i++) {
+        if (prefix->items[i].epoch != all->items[i].epoch) return false;
+        if (prefix->items[i].start_offset != all->items[i].start_offset) return false;
+    }
+    return true;
+}

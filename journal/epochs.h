@@ -77,4 +77,7 @@ bool epoch_watch_next(struct epoch_watch *w, int32_t epoch, int64_t last_offset)
 void epochs_copy(struct epochs *to, const struct epochs *from);
 void epochs_close(struct epochs *e);
 
+/* Returns whether `all` begins with the entries of `prefix`. */
+bool epochs_is_prefix(const struct epochs *prefix, const struct epochs *all);
+
 #endif

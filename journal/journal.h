@@ -25,6 +25,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "common/count.h"
 #include "common/env.h"
 #include "journal/descriptors.h"
 #include "journal/epochs.h"
@@ -39,6 +40,7 @@ struct journal_options {
     /* There is a separate lane for small writes, which never wait for the disk. */
     bool has_small_lane;
     uint32_t small_lane;
+    uint32_t bulk_bytes; /* Recent traffic from which it is a bulk journal; 0: about 5 MB/s. */
     uint32_t background;           /* Index of the disk's background lane (env.h); 0: the first. */
     uint32_t write_out;            /* Index of the disk's lane for journal_write_out(). */
     uint32_t write_out_step;       /* Minimum number of bytes per write-out; 0: one page. */
@@ -305,10 +307,14 @@ const char *journal_clean_report(const struct journal *j);
 /* ---- The page cache. ---- */
 
 /* Counts the bytes of many journals that are written but not yet on disk. Above `max_bytes`, a
- * journal with many such bytes writes at the speed of the disk. */
+ * journal with many such bytes writes at the speed of the disk. While low-volume journals are
+ * written on the same disk, bulk journals delay their writes from `target_bytes` on. */
 struct dirty_budget {
     uint64_t bytes;
     uint64_t max_bytes;
+    uint64_t target_bytes;
+    /* Until when the target applies. Shared by all threads that use the disk; NULL: no target. */
+    struct count *target_until_ms;
     uint64_t unflushed; /* Bytes written out since the last flush of the disk's own cache. */
 };
 
@@ -320,6 +326,13 @@ struct dirty_budget {
  * does not make data durable, but an error counts as a failed sync. */
 void journal_write_out(struct journal *j, uint64_t keep_bytes);
 uint64_t journal_dirty_bytes(const struct journal *j);
+
+/* Returns whether the journal had a high volume of I/O at any time in the last ten seconds. */
+bool journal_is_bulk(const struct journal *j);
+
+/* Starts a delayed write whose time limit has passed. An owner with a dirty target calls this
+ * several times per second. */
+void journal_tick(struct journal *j);
 
 /* ---- Scrubbing: reads written data again and validates its checksums. ---- */
 

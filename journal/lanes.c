@@ -10,6 +10,19 @@
 
 #define BULK_BYTES (1024u * 1024) /* Corresponds to 5 MB/s. */
 #define HALF_LIFE_MS 100u
+#define BULK_MS 10000u /* Long, so that the pauses of a bulk producer change nothing. */
+
+void lanes_init(struct journal *j, const struct journal_options *options)
+{
+    j->lane = j->bulk_lane = options->lane;
+    j->small_lane = options->has_small_lane ? options->small_lane : options->lane;
+    j->traffic.bulk_bytes = options->bulk_bytes > 0 ? options->bulk_bytes : BULK_BYTES;
+}
+
+bool journal_is_bulk(const struct journal *j)
+{
+    return env_now_ms(j->env) < j->traffic.bulk_until_ms;
+}
 
 static void note_traffic(struct journal *j, uint64_t size_bytes)
 {
@@ -17,13 +30,15 @@ static void note_traffic(struct journal *j, uint64_t size_bytes)
     j->traffic.bytes = periods < 64 ? j->traffic.bytes >> periods : 0;
     j->traffic.since_ms += periods * HALF_LIFE_MS;
     j->traffic.bytes += size_bytes;
+    if (j->traffic.bytes >= j->traffic.bulk_bytes)
+        j->traffic.bulk_until_ms = env_now_ms(j->env) + BULK_MS;
 }
 
 void lanes_choose(struct journal *j, uint64_t size_bytes, bool waits_for_disk)
 {
     note_traffic(j, size_bytes);
     if (j->lane_works > 0) return;
-    bool is_small = j->traffic.bytes < BULK_BYTES && !waits_for_disk && !j->sync_writes;
+    bool is_small = j->traffic.bytes < j->traffic.bulk_bytes && !waits_for_disk && !j->sync_writes;
     j->lane = is_small ? j->small_lane : j->bulk_lane;
 }
 

@@ -658,12 +658,7 @@ static int repair_snapshots(struct open_work *o, struct fs *fs)
 
 static bool same_epochs(const struct epochs *a, const struct epochs *b)
 {
-    if (a->count != b->count) return false;
-    for (uint32_t i = 0; i < a->count; i++) {
-        if (a->items[i].epoch != b->items[i].epoch) return false;
-        if (a->items[i].start_offset != b->items[i].start_offset) return false;
-    }
-    return true;
+    return a->count == b->count && epochs_is_prefix(a, b);
 }
 
 static void set_durable(struct open_work *o, struct fs *fs)

@@ -148,7 +148,11 @@ struct journal {
     struct {
         uint64_t bytes; /* Bytes written and read recently; halved every 100 ms. */
         uint64_t since_ms;
+        uint64_t bulk_bytes;
+        uint64_t bulk_until_ms;
+        uint64_t small_from_ms; /* When it counts as low-volume; 0: no small write yet. */
     } traffic;
+    uint64_t delay_until_ms; /* The latest start of a delayed write; 0: none is delayed. */
     uint32_t background_lane;
     uint32_t write_out_lane;
     uint64_t write_out_step;
@@ -246,6 +250,7 @@ struct journal {
         uint64_t written_out; /* Bytes of that segment that are written out. */
         /* Bytes of that segment that have left the page cache, or may stay in it. */
         uint64_t uncached;
+        uint64_t keep_bytes; /* Of the last call. */
     } out;
 
     bool is_scrubbing;
@@ -333,11 +338,16 @@ void write_out_reset(struct journal *j);
 void write_out_recount(struct journal *j);
 /* Whether there are so many dirty bytes that a write of size_bytes must wait for the disk. */
 bool write_out_must_wait(const struct journal *j, uint64_t size_bytes);
+/* Returns whether the next write has to wait for the dirty target, and starts or ends its delay. */
+bool write_out_delays_write(struct journal *j);
+/* A write begins. If the journal has a low volume, the dirty target of its disk applies. */
+void write_out_note_write(struct journal *j);
 /* Chooses the lane of the next work item, if the lane can change now. */
 void lanes_choose(struct journal *j, uint64_t size_bytes, bool waits_for_disk);
 /* A sync is requested, and the journal is in the lane for small writes, which a sync must not
  * delay. No other work item may start until the lane can change. */
 bool lanes_must_drain(const struct journal *j);
+void lanes_init(struct journal *j, const struct journal_options *options);
 void lanes_enter(struct journal *j, struct work *w);
 void lanes_leave(struct journal *j, const struct work *w);
 void sync_begin(struct journal *j);

@@ -3,6 +3,10 @@
  * Without this, the kernel lets gigabytes become dirty and then fills the disk's queue with them.
  * Every small write and sync on that disk would wait behind them, for a second or longer. A sync
  * also waits until the disk has flushed its own cache, so that cache must not fill up either.
+ *
+ * A burst that is faster than the disk still builds a backlog, which the kernel may write all at
+ * once: when it is 30 s old, or when any process calls sync(). So a large backlog is allowed only
+ * while no low-volume journal uses the disk (struct dirty_budget).
  */
 #include <stdio.h>
 
@@ -11,8 +15,12 @@
 
 #define PAGE_BYTES 4096u
 #define FLUSH_BYTES (8u * 1024 * 1024) /* The maximum in the disk's own cache. */
+#define TARGET_FLUSH_BYTES (2u * 1024 * 1024) /* The same while the dirty target applies. */
 #define UNCHANGED_FILE "partition.metadata"
 #define JOB_MAX_BYTES (4u * 1024 * 1024) /* Small, since other jobs wait in the lane. */
+#define DELAY_MAX_MS 400u /* Well below the time after which a follower leaves the ISR. */
+#define RAMP_UP_MS 200u   /* The first writes of a bulk journal are small, too. */
+#define TARGET_MS 10000u  /* How long the dirty target applies after a small write. */
 
 struct out_work {
     struct work w;
@@ -81,6 +89,8 @@ static unsigned out_finish(struct journal *j, struct work *w)
     j->out.written_out = x->to;
     j->out.uncached = x->cached_to;
     write_out_recount(j);
+    /* The backlog shrinks also if nothing more is written. */
+    if (!j->stop_wanted && !j->delete_wanted) journal_write_out(j, j->out.keep_bytes);
     return 0;
 }
 
@@ -119,9 +129,16 @@ static uint64_t uncache_up_to(const struct out_work *x, uint64_t written, bool i
     return end > x->cached_from ? end : x->cached_from;
 }
 
+static bool target_applies(const struct journal *j)
+{
+    if (j->dirty == NULL || j->dirty->target_until_ms == NULL) return false;
+    return env_now_ms(j->env) < count_get(j->dirty->target_until_ms);
+}
+
 void journal_write_out(struct journal *j, uint64_t keep_bytes)
 {
     static const struct work_kind kind = {.finish = out_finish};
+    j->out.keep_bytes = keep_bytes;
     bool may = j->state == JOURNAL_OPEN && !j->is_writing_out && !j->is_swapping &&
                j->changing.kind == CHANGE_NONE && j->change_wanted.kind == CHANGE_NONE;
     if (!may) return;
@@ -136,9 +153,11 @@ void journal_write_out(struct journal *j, uint64_t keep_bytes)
     if (is_active) {
         /* The last page is incomplete and will be written again. */
         end &= ~(uint64_t)(PAGE_BYTES - 1);
-        if (end < j->out.written_out + j->write_out_step) return;
+        if (end == j->out.written_out || end < j->out.written_out + j->write_out_step) return;
     }
-    if (end - j->out.written_out > JOB_MAX_BYTES) end = j->out.written_out + JOB_MAX_BYTES;
+    uint64_t flush_bytes = target_applies(j) ? TARGET_FLUSH_BYTES : FLUSH_BYTES;
+    uint64_t job_bytes = flush_bytes < JOB_MAX_BYTES ? flush_bytes : JOB_MAX_BYTES;
+    if (end - j->out.written_out > job_bytes) end = j->out.written_out + job_bytes;
     struct out_work *x = work_new(j, &kind, sizeof *x, out_run);
     x->w.job.lane = j->write_out_lane;
     x->base = s->c.base;
@@ -149,7 +168,7 @@ void journal_write_out(struct journal *j, uint64_t keep_bytes)
     if (keep_bytes == JOURNAL_KEEP_CACHED) x->cached_from = x->cached_to;
     if (j->dirty != NULL) {
         j->dirty->unflushed += x->to - x->from;
-        x->flushes = j->dirty->unflushed >= FLUSH_BYTES;
+        x->flushes = j->dirty->unflushed >= flush_bytes;
         if (x->flushes) j->dirty->unflushed = 0;
     }
     j->is_writing_out = true;
@@ -165,4 +184,35 @@ bool write_out_must_wait(const struct journal *j, uint64_t size_bytes)
 {
     if (j->dirty == NULL || j->dirty_bytes < j->write_out_step) return false;
     return j->dirty->bytes + size_bytes > j->dirty->max_bytes;
+}
+
+void write_out_note_write(struct journal *j)
+{
+    j->delay_until_ms = 0;
+    if (j->dirty == NULL || j->dirty->target_until_ms == NULL) return;
+
+    uint64_t now_ms = env_now_ms(j->env);
+    if (journal_is_bulk(j)) {
+        j->traffic.small_from_ms = 0;
+    } else if (j->traffic.small_from_ms == 0) {
+        j->traffic.small_from_ms = now_ms + RAMP_UP_MS;
+    } else if (now_ms >= j->traffic.small_from_ms &&
+               count_get(j->dirty->target_until_ms) < now_ms + TARGET_MS) {
+        /* With a margin, so that few writes change the cache line that the threads share. */
+        count_set(j->dirty->target_until_ms, now_ms + TARGET_MS + TARGET_MS / 10);
+    }
+}
+
+/* The write waits on the owner's thread and not in an I/O thread: a thread that waits for the disk
+ * cannot be killed, and keeps the connections of a killed broker open. The end of the journal's own
+ * write-out leads here again. */
+bool write_out_delays_write(struct journal *j)
+{
+    if (CANARY(delay_forever) && j->delay_until_ms != 0) return true;
+    if (!target_applies(j) || j->dirty->bytes <= j->dirty->target_bytes) return false;
+    if (!j->is_writing_out || !journal_is_bulk(j) || j->sync_writes || j->sync_wanted) return false;
+
+    uint64_t now_ms = env_now_ms(j->env);
+    if (j->delay_until_ms == 0) j->delay_until_ms = now_ms + DELAY_MAX_MS;
+    return now_ms < j->delay_until_ms;
 }

@@ -270,6 +270,9 @@ X("log.dir.failure.timeout.ms", NUMBER, NO_EFFECT, BOTH, NULL, 1, INT64_MAX,
 X("log.dirty.bytes.max", NUMBER, SUPPORTED, BROKER, "0", -1, INT64_MAX,
   "maximum dirty page cache per log directory; above it, writes to high-volume topics wait for the "
   "disk; 0: a third of the kernel's background write-back threshold; -1: the kernel decides")
+X("log.dirty.bytes.target", NUMBER, SUPPORTED, BROKER, "33554432", -1, INT64_MAX,
+  "dirty page cache per log directory above which writes to high-volume partitions are delayed, "
+  "while low-volume partitions are written there too; keeps failover fast; -1: no target")
 X("log.dirs", TEXT, SUPPORTED, BOTH, NULL, 0, 0, "comma-separated log directories, one per disk")
 X("log.flush.interval.messages", TEXT, SEED, BOTH, NULL, 0, 0, NULL)
 X("log.flush.interval.ms", TEXT, SEED, BOTH, NULL, 0, 0, NULL)

@@ -63,6 +63,13 @@ static bool evict(struct shard *s, bool for_replica, uint64_t now_ms)
 
 struct fetch_session *fetch_session_new(struct shard *s, bool is_replica, uint64_t now_ms)
 {
+    /* A follower leaves its session behind whenever it closes a connection. */
+    struct fetch_session *old, *next;
+    HASH_ITER(hh, s->sessions, old, next)
+    {
+        if (now_ms - old->used_ms < UNUSED_MS) break;
+        if (old->is_replica) fetch_session_close(s, old);
+    }
     bool is_full = s->session_count >= s->options->fetch_sessions_max;
     if (is_full && !evict(s, is_replica, now_ms) && !is_replica) return NULL;
 

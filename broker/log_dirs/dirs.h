@@ -44,6 +44,7 @@ struct log_dir {
     bool has_failed; /* In an earlier run: its replicas may be outdated. */
     bool is_complete; /* Same boot and device as when its logs were written (DESIGN 6.10). */
     char why[DIR_WHY_SIZE];
+    struct count dirty_target_until_ms; /* See struct dirty_budget. */
     struct count replicas; /* Replicas in this directory, of all shards. */
     struct count reserved; /* Bytes still needed by replicas that are moving here, of all shards. */
 };

@@ -36,7 +36,8 @@ static void send_probe(struct shard *s, uint32_t dir, uint32_t lane)
     memcpy(probe->path, s->options->log_dirs[dir], sizeof probe->path);
     probe->job.link.kind = DISK_PROBE_JOB_KIND;
     probe->job.run = run_probe;
-    probe->job.lane = dir_lane(s->options, dir, lane);
+    probe->job.lane = lane < DIR_BULK_LANES ? dir_lane(s->options, dir, lane)
+                                            : dir_small_lane(s->options, dir, 0);
     s->jobs_out++;
     env_submit(s->env, &probe->job);
 }
@@ -98,6 +99,9 @@ void disks_begin(struct shard *s, struct log_dirs *dirs)
         struct host_dir *d = &s->host.dirs[i];
         d->is_offline = d->is_reported = dirs->dirs[i].is_offline;
         (void)snprintf(d->why, sizeof d->why, "%s", dirs->dirs[i].why);
+        if (s->options->dirty_bytes_target < 0) continue;
+        d->dirty.target_bytes = (uint64_t)s->options->dirty_bytes_target / s->options->shard_count;
+        d->dirty.target_until_ms = &dirs->dirs[i].dirty_target_until_ms;
     }
 }
 

@@ -49,6 +49,13 @@ static uint64_t frame_bytes_max(const struct shard *s)
     return s->options->queued_request_max_bytes / s->options->shard_count;
 }
 
+/* The limit in bytes keeps each write short when the disk is slower than a producer. */
+static bool is_pipeline_full(const struct shard *s, const struct conn *c)
+{
+    return c->in_flight >= s->options->requests_in_flight_max ||
+           c->in_flight_bytes >= CONN_IN_FLIGHT_MAX_BYTES;
+}
+
 static void pause_conn(struct shard *s, struct conn *c, enum conn_pause why)
 {
     if ((c->pauses & why) != 0) return;
@@ -281,6 +288,7 @@ static void flush_conn(struct shard *s, struct conn *c)
     while ((r = TAILQ_FIRST(&c->requests)) != NULL && r->is_done) {
         TAILQ_REMOVE(&c->requests, r, link);
         c->in_flight--;
+        c->in_flight_bytes -= r->size_bytes;
         if (r->close_after) {
             free_request(s, r);
             close_conn(s, c, NULL);
@@ -294,9 +302,7 @@ static void flush_conn(struct shard *s, struct conn *c)
     if (env_queued_bytes(s->env, c->id) > CONN_QUEUED_MAX_BYTES) {
         pause_conn(s, c, CONN_PAUSE_QUEUED);
     }
-    if (c->in_flight < s->options->requests_in_flight_max) {
-        resume_conn(s, c, CONN_PAUSE_IN_FLIGHT);
-    }
+    if (!is_pipeline_full(s, c)) resume_conn(s, c, CONN_PAUSE_IN_FLIGHT);
 }
 
 static void finish(struct shard *s, struct request *r)
@@ -458,9 +464,10 @@ static struct request *admit(struct shard *s, struct conn *c, struct buf *frame,
     TAILQ_INSERT_TAIL(&c->requests, r, link);
     TAILQ_INSERT_TAIL(&s->requests, r, all_link);
     s->numbers.requests++;
-    if (++c->in_flight >= s->options->requests_in_flight_max) {
-        pause_conn(s, c, CONN_PAUSE_IN_FLIGHT);
-    }
+    r->size_bytes = frame->size;
+    c->in_flight++;
+    c->in_flight_bytes += r->size_bytes;
+    if (is_pipeline_full(s, c)) pause_conn(s, c, CONN_PAUSE_IN_FLIGHT);
     return r;
 }
 

@@ -22,6 +22,7 @@ void request_on_frame(struct shard *s, uint64_t conn, struct buf *frame,
 
 /* Reading pauses while a connection has more unsent response bytes than this. */
 #define CONN_QUEUED_MAX_BYTES (1024u * 1024)
+#define CONN_IN_FLIGHT_MAX_BYTES (8u * 1024 * 1024) /* Of requests without a response. */
 
 /* Handles the backlogs of resumed connections. Returns true if there were any. */
 bool conns_turn(struct shard *s, handler_finder *handler_of);

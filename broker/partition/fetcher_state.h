@@ -19,6 +19,7 @@ struct partition_position {
 
 struct partition_fetcher {
     int32_t leader; /* The broker whose fetcher includes the partition; META_NOBODY: none. */
+    bool is_bulk;   /* Which of the two fetchers for that broker. */
     uint32_t failures;
     uint64_t retry_at_ms;
     TAILQ_ENTRY(partition) link;

@@ -674,6 +674,7 @@ void partition_tick(struct partition *p)
     maybe_reopen(p);
     apply_flush_ms(p);
     if (p->state == PARTITION_READY) journal_purge_deleted(p->journal);
+    if (p->state == PARTITION_READY) journal_tick(p->journal);
     mover_tick(p);
     if (!partition_leads(p)) return;
 

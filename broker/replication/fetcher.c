@@ -20,6 +20,7 @@
 enum fetcher_state { FETCHER_IDLE, FETCHER_HELLO, FETCHER_READY };
 
 struct fetcher {
+    int64_t key; /* key_of() its partitions. */
     int32_t leader;
     int64_t leader_epoch; /* The broker epoch of the leader when we connected. */
     enum fetcher_state state;
@@ -126,24 +127,38 @@ void fetcher_on_suspect(struct shard *s, struct post_suspect *post)
 
 /* ---- Partitions of a fetcher ---- */
 
-static struct fetcher *find(struct shard *s, int32_t leader)
+static int64_t key_of(const struct partition *p)
 {
+    return (int64_t)p->fetcher.leader * 2 + p->fetcher.is_bulk;
+}
+
+static struct fetcher *find(struct shard *s, const struct partition *p)
+{
+    int64_t key = key_of(p);
     struct fetcher *found = NULL;
-    HASH_FIND_INT(s->fetchers, &leader, found);
+    HASH_FIND(hh, s->fetchers, &key, sizeof key, found);
     return found;
 }
 
-static struct fetcher *find_or_make(struct shard *s, int32_t leader)
+static void add_partition(struct shard *s, struct partition *p, int32_t leader)
 {
-    struct fetcher *f = find(s, leader);
-    if (f != NULL) return f;
+    CHECK(p->fetcher.leader == META_NOBODY);
 
-    f = calloc(1, sizeof *f);
-    CHECK(f != NULL);
-    f->leader = leader;
-    TAILQ_INIT(&f->partitions);
-    HASH_ADD_INT(s->fetchers, leader, f);
-    return f;
+    p->fetcher.leader = leader;
+    p->fetcher.is_bulk = journal_is_bulk(p->journal);
+    p->fetcher.in_session = false;
+    struct fetcher *f = find(s, p);
+    if (f == NULL) {
+        f = calloc(1, sizeof *f);
+        CHECK(f != NULL);
+        f->key = key_of(p);
+        f->leader = leader;
+        TAILQ_INIT(&f->partitions);
+        HASH_ADD(hh, s->fetchers, key, sizeof f->key, f);
+    }
+    TAILQ_INSERT_TAIL(&f->partitions, p, fetcher.link);
+    f->partition_count++;
+    f->is_urgent = true;
 }
 
 static void forget_in_session(struct fetcher *f, struct partition *p)
@@ -176,7 +191,7 @@ static void remember_in_session(struct fetcher *f, const struct partition *p)
 void fetcher_forget(struct shard *s, struct partition *p)
 {
     if (p->fetcher.leader == META_NOBODY) return;
-    struct fetcher *f = find(s, p->fetcher.leader);
+    struct fetcher *f = find(s, p);
     CHECK(f != NULL);
 
     forget_in_session(f, p);
@@ -198,18 +213,28 @@ void fetcher_on_changed(struct shard *s, struct partition *p)
     if (p->fetcher.leader != wanted) {
         fetcher_forget(s, p);
         if (wanted != META_NOBODY) {
-            struct fetcher *f = find_or_make(s, wanted);
-            TAILQ_INSERT_TAIL(&f->partitions, p, fetcher.link);
-            f->partition_count++;
-            p->fetcher.leader = wanted;
-            p->fetcher.in_session = false;
+            add_partition(s, p, wanted);
             p->fetcher.retry_at_ms = 0;
             p->fetcher.failures = 0;
-            f->is_urgent = true;
         }
     } else if (wanted != META_NOBODY && p->fetcher.sent.leader_epoch != p->replica.leader_epoch) {
-        find(s, wanted)->is_urgent = true;
+        find(s, p)->is_urgent = true;
         p->fetcher.retry_at_ms = 0;
+    }
+}
+
+/* Moves the partitions whose volume has changed to the leader's other fetcher. No fetch may be in
+ * flight: it could reach the leader after one of the other connection, with an older offset. */
+static void regroup(struct shard *s, struct fetcher *f)
+{
+    CHECK(f->in_flight == 0);
+
+    for (struct partition *p = TAILQ_FIRST(&f->partitions), *next; p != NULL; p = next) {
+        next = TAILQ_NEXT(p, fetcher.link);
+        if (p->state != PARTITION_READY || journal_is_bulk(p->journal) == p->fetcher.is_bulk)
+            continue;
+        fetcher_forget(s, p);
+        add_partition(s, p, f->leader);
     }
 }
 
@@ -581,6 +606,7 @@ static void on_frame(struct shard *s, struct fetcher *f, struct buf *frame)
     } else if (ok) {
         ok = f->in_flight > 0 && on_fetch_response(s, f, body, frame, correlation);
         if (f->in_flight > 0) f->in_flight--;
+        if (ok && f->in_flight == 0) regroup(s, f);
     }
     if (!ok) drop_conn(s, f);
     buf_unref(frame);

@@ -1,8 +1,8 @@
 /* fetcher.h -- fetches records from the leaders of the partitions that this shard follows.
  *
- * There is one fetcher per leader. It owns one connection to the leader's inter-broker listener and
- * one fetch session on that connection. The shard that owns the partitions calls this module on its
- * own thread.
+ * There are up to two fetchers per leader: one for bulk partitions and one for the others. Each
+ * owns one connection to the leader's inter-broker listener and one fetch session. The shard that
+ * owns the partitions calls this module on its own thread.
  *
  *   IDLE --connect--> HELLO (ReplicaHello proves our identity) --> READY <--> 1 or 2 fetches
  *    ^                  |                                            |

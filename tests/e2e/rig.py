@@ -268,7 +268,6 @@ class Cluster:
 
         until("the cluster is healthy", poll)
 
-    is_whole = wait_until_healthy  # For tests/bench/busy.
 
     def create(self, topic, partitions=1, factor=3, **configs):
         words = [w for k, v in configs.items() for w in ("--config", f"{k.replace('_', '.')}={v}")]
@@ -298,7 +297,6 @@ def witness_report(witness):
         raise AssertionError(f"the witness printed invalid JSON: {out}{err}") from None
 
 
-testimony = witness_report  # For tests/bench/busy.
 
 
 def unread(port):

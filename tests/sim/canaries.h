@@ -104,6 +104,8 @@
       6, "one segment beyond the log start offset is deleted")                                     \
     X(early_clock, DEFAULT,                                                                        \
       2, "a new leader measures follower lag from before its epoch")                               \
+    X(delay_forever, BULK, \
+      1, "a write that the dirty target delays never starts") \
     X(full_halts, DISK_FAULTS,                                                                     \
       3, "a full disk halts the broker")                                                           \
     X(full_leads_on, DISK_FAULTS,                                                                  \
@@ -146,6 +148,7 @@ enum canary_scenario {
     SCENARIO_CLASSIC_GROUPS,
     SCENARIO_CONSUMER_GROUPS,
     SCENARIO_DISK_FAULTS,
+    SCENARIO_BULK,
     SCENARIO_SHUTDOWNS,
     SCENARIO_SLOW_HEARTBEATS,
     SCENARIO_RAFT, /* Raft alone (raft_sim.h), where terms change a thousand times faster. */

@@ -134,6 +134,9 @@ struct cluster_options cluster_options_draw(uint64_t seed);
 void cluster_options_calm(struct cluster_options *o);
 /* Brokers are configured for longer sessions than the controllers are. */
 void cluster_options_slow_brokers(struct cluster_options *o);
+/* Lowers the thresholds so that partitions change between low and high volume: they move between
+ * fetchers, and their writes are delayed. A quarter of the runs have this. */
+void cluster_options_bulk(struct cluster_options *o, bool is_on);
 /* Scrubs begin this often, and end soon. */
 void cluster_options_scrub(struct cluster_options *o, uint64_t interval_ms);
 void cluster_options_print(const struct cluster_options *o, FILE *to);

@@ -188,6 +188,14 @@ static void draw_groups(struct cluster_options *o, struct prng *p)
     g->consumer.assignors[1] = 1 - g->consumer.assignors[0];
 }
 
+void cluster_options_bulk(struct cluster_options *o, bool is_on)
+{
+    struct prng p = prng_from_seed(o->seed ^ 0x62756c6bu);
+    o->broker.bulk_bytes = is_on ? (uint32_t)PICK(&p, 500, 2000, 8000) : 0;
+    o->broker.dirty_bytes_target = is_on ? 0 : -1;
+    if (is_on) o->broker.write_out_step = 0;
+}
+
 struct cluster_options cluster_options_draw(uint64_t seed)
 {
     struct cluster_options o = {.seed = seed};
@@ -212,6 +220,7 @@ struct cluster_options cluster_options_draw(uint64_t seed)
     draw_disks(&o);
     draw_shutdowns(&o);
     draw_slow_brokers(&o);
+    cluster_options_bulk(&o, seed % 4 == 1);
     o.duration_ms = 60 * 1000;
     o.duration_max_ms = 240 * 1000;
     o.acked_min = 1000;

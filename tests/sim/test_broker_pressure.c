@@ -99,6 +99,22 @@ static void flood(int16_t acks)
     rig_close(&r);
 }
 
+Test(broker_pressure, the_bytes_in_flight_on_one_connection_are_limited)
+{
+    struct rig r;
+    rig_open(&r, 1, 2);
+    sim_disk_stall(r.broker, 20 * 1000 * 1000);
+    for (int i = 0; i < 60; i++) {
+        (void)rig_produce(&r, 1, everything, RIG_PARTITIONS, 50000);
+        rig_run_ms(&r, 10);
+    }
+    cr_expect_geq(frame_bytes(&r), CONN_IN_FLIGHT_MAX_BYTES);
+    cr_expect_lt(frame_bytes(&r), CONN_IN_FLIGHT_MAX_BYTES * 3 / 2);
+    rig_run_ms(&r, 40000);
+    cr_expect_eq(r.client.frame_count, 60);
+    rig_close(&r);
+}
+
 Test(broker_pressure, what_waits_for_a_slow_disk_has_a_bound)
 {
     flood(1);

@@ -159,3 +159,13 @@ Test(fetch_sessions, there_may_be_none_at_all)
     cr_expect_eq(open_one(false, 0), 0);
     cr_expect_gt(open_one(true, 0), 0);
 }
+
+Test(fetch_sessions, sessions_that_followers_left_behind_do_not_displace_clients)
+{
+    int32_t id = session->id;
+    for (uint64_t minute = 0; minute < 30; minute++) {
+        (void)fetch_session_new(shard, true, minute * 60000);
+        cr_assert_not_null(fetch_session_find(shard, id, minute * 60000));
+    }
+    cr_expect_eq(shard->session_count, 3);
+}

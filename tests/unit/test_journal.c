@@ -545,11 +545,26 @@ Test(journal, a_truncation_does_not_wait_until_what_it_keeps_is_synced)
     uint32_t before = r->disk.syncs;
     (void)journal_truncate(r->j, 30);
     while ((r->events & JOURNAL_EVENT_TRUNCATED) == 0) cr_assert(rig_run_one(r));
-    cr_assert_eq(r->disk.syncs - before, 3, "the checkpoint, its name and the log, not %u",
-                 r->disk.syncs - before);
+    cr_assert_eq(r->disk.syncs - before, 1, "only the log, not %u", r->disk.syncs - before);
     cr_assert(rig_exists(r, "00000000000000000030-3.kept"));
     rig_run_all(r);
-    cr_assert_eq(r->disk.syncs - before, 5, "and then the file and its name");
+    cr_assert_eq(r->disk.syncs - before, 3, "and then the file and its name");
+}
+
+Test(journal, a_truncation_that_removes_an_epoch_stores_the_checkpoint)
+{
+    rig_open(r);
+    rig_fill(r, 10, 3, 50);
+    rig_fill(r, 10, 4, 50);
+    rig_stop(r);
+    rig_open(r);
+    (void)journal_truncate(r->j, 30);
+    rig_run_all(r);
+    size_t size = 0;
+    uint8_t *text = rig_load(r, "leader-epoch-checkpoint", &size);
+    cr_assert_eq(size, 8);
+    cr_assert_eq(memcmp(text, "0\n1\n3 0\n", size), 0);
+    free(text);
 }
 
 Test(journal, the_number_of_kept_tails_is_limited)

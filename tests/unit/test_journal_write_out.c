@@ -163,3 +163,81 @@ Test(journal_write_out, a_small_log_never_waits_for_the_disk)
     for (uint32_t i = 0; i < 50; i++) rig_fill(r, 1, 1, 300);
     cr_expect_eq(r->disk.out_bytes, 0);
 }
+
+Test(journal_write_out, the_backlog_is_written_out_after_the_last_write)
+{
+    r->options.segment_bytes = 16 * 1024;
+    rig_open(r);
+    rig_fill(r, 100, 1, 1000);
+    follow(1, 0);
+    cr_expect_gt(r->disk.out_bytes, journal_size_bytes(r->j) - 2 * PAGE);
+}
+
+/* ---- The dirty target ---- */
+
+static struct count until_ms;
+static struct dirty_budget budget = {
+    .max_bytes = UINT64_MAX, .target_bytes = 32 * 1024, .target_until_ms = &until_ms};
+
+static void open_with_target(uint32_t bulk_bytes, bool applies)
+{
+    count_set(&until_ms, applies ? UINT64_MAX : 0);
+    r->options.dirty = &budget;
+    r->options.bulk_bytes = bulk_bytes;
+    rig_open(r);
+}
+
+/* Appends a batch while a backlog above the target is being written out. */
+static bool is_write_delayed(void)
+{
+    rig_fill(r, 20, 1, 1000);
+    journal_write_out(r->j, JOURNAL_KEEP_CACHED);
+    cr_assert_gt(budget.bytes, budget.target_bytes);
+    cr_assert_eq(r->queued, 1);
+    (void)rig_append(r,
+                     (struct rig_batch){.offset = journal_assigned(r->j), .count = 1, .epoch = 1});
+    journal_flush(r->j);
+    return r->queued == 1;
+}
+
+Test(journal_write_out, above_the_target_a_bulk_write_waits_for_the_write_out)
+{
+    open_with_target(1024, true);
+    cr_assert(is_write_delayed());
+    rig_run_all(r);
+    cr_expect_eq(journal_written(r->j), journal_assigned(r->j));
+    cr_expect_lt(budget.bytes, 2 * PAGE);
+}
+
+Test(journal_write_out, the_delay_ends_although_the_disk_hangs)
+{
+    open_with_target(1024, true);
+    cr_assert(is_write_delayed());
+    r->env.now_ms += 399;
+    journal_tick(r->j);
+    cr_expect_eq(r->queued, 1);
+    r->env.now_ms += 1;
+    journal_tick(r->j);
+    cr_expect_eq(r->queued, 2);
+    rig_run_all(r);
+}
+
+Test(journal_write_out, bulk_journals_alone_are_not_delayed)
+{
+    open_with_target(1024, false);
+    rig_fill(r, 1, 1, 10);
+    r->env.now_ms += 1000;
+    cr_expect_not(is_write_delayed());
+    rig_run_all(r);
+}
+
+Test(journal_write_out, a_low_volume_journal_enables_the_target_and_is_not_delayed)
+{
+    open_with_target(0, false);
+    rig_fill(r, 1, 1, 10);
+    cr_expect_eq(count_get(&until_ms), 0, "one write may be the start of a burst");
+    r->env.now_ms += 1000;
+    cr_expect_not(is_write_delayed());
+    cr_expect_geq(count_get(&until_ms), r->env.now_ms + 10000);
+    rig_run_all(r);
+}
