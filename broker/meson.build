@@ -1,4 +1,4 @@
-# What is pure in a broker, and nothing else: tests and the simulator's oracles link it alone.
+# The broker's pure modules. Tests and the simulator's oracles link them separately.
 replica = static_library('replica', files(
   'groups/consumer/assignor.c', 'groups/consumer/changes.c', 'groups/consumer/classic.c',
   'groups/consumer/convert.c', 'groups/consumer/embedded.c', 'groups/consumer/heartbeat.c',

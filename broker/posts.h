@@ -29,9 +29,9 @@ enum post_kind {
     POST_ADMIN,         /* shard -> link: a client's admin request. Back: the response. */
     POST_ISR,           /* shard -> link: ISR proposals. Back: answered or lost. */
     POST_PRODUCER_IDS,  /* shard -> link: a block of producer IDs. Back: the block, or an error. */
-    POST_ENDS,          /* shard -> link: log end offsets, if there is no leader. Back: at once. */
+    POST_LOG_ENDS,      /* shard -> link: log end offsets, if there is no leader. Back: at once. */
     POST_REPLICA_DISKS, /* shard -> link: the disk states of replicas. Back: at once. */
-    POST_DEAD_DIR,      /* shard -> link, link -> every shard: a log directory has failed. */
+    POST_OFFLINE_DIR,   /* shard -> link, link -> every shard: a log directory has failed. */
     POST_OPS,           /* shard -> shard: ops on partitions that the other one owns (op.h). */
     POST_GROUP_REQUEST, /* shard -> shard: requests for its groups (groups/types.h). */
     POST_CANCEL,        /* shard -> shard: finish a parked fetch that was sent as POST_OPS. */
@@ -153,13 +153,13 @@ struct post_isr {
     struct rpc_isr_result results[POST_ISR_MAX]; /* In the order of the changes. */
 };
 
-#define POST_ENDS_MAX 64
+#define POST_LOG_ENDS_MAX 64
 #define POST_DISKS_MAX 512
 
-struct post_ends {
+struct post_log_ends {
     struct post post;
     uint32_t count;
-    struct rpc_log_end ends[POST_ENDS_MAX];
+    struct rpc_log_end ends[POST_LOG_ENDS_MAX];
 };
 
 struct post_replica_disks {
@@ -168,7 +168,7 @@ struct post_replica_disks {
     struct rpc_replica_disk replicas[POST_DISKS_MAX];
 };
 
-struct post_dead_dir {
+struct post_offline_dir {
     struct post post;
     uint32_t dir;
     char why[DIR_WHY_SIZE]; /* Only from a shard. */

@@ -241,9 +241,9 @@ static void on_post_back(struct shard *s, struct post *post)
         groups_on_request_back(s, (struct group_request *)(void *)post);
         return;
     case POST_CANCEL: request_on_cancel_back(s, post); return;
-    case POST_ENDS:
+    case POST_LOG_ENDS:
     case POST_REPLICA_DISKS:
-    case POST_DEAD_DIR:
+    case POST_OFFLINE_DIR:
     case POST_SUSPECT: free(post); return;
     default: UNREACHABLE();
     }
@@ -267,7 +267,7 @@ static void on_post(struct shard *s, struct post *post)
     case POST_REVOKE: loan_on_revoke(s->env, post); return;
     case POST_SUSPECT: fetcher_on_suspect(s, (struct post_suspect *)(void *)post); return;
     case POST_END: on_end(s, post); return;
-    case POST_DEAD_DIR: disks_on_offline(s, (struct post_dead_dir *)(void *)post); return;
+    case POST_OFFLINE_DIR: disks_on_offline(s, (struct post_offline_dir *)(void *)post); return;
     default: UNREACHABLE();
     }
 }

@@ -254,7 +254,7 @@ uint32_t shard_of_partition(const struct broker_options *o, const char *topic, i
 /* Sends a post of this shard to another actor, which returns it. */
 void shard_post(struct shard *s, uint32_t to, struct post *post);
 
-/* Returns whether the broker has just started and either lacks current metadata or was not unfenced
+/* Returns whether the broker has just started and either has outdated metadata or was not unfenced
  * yet. Responses would then miss topics, leaders or brokers. As in Kafka, all client requests wait,
  * for at most two seconds. */
 bool shard_is_starting(const struct shard *s);

@@ -129,7 +129,7 @@ enum args_result args_parse(const struct usage *u, int argc, char **argv, struct
     }
     if (operands->count < u->operand_min) return reject(u, "missing argument:", u->operands, "");
     if (operands->count > u->operand_max) {
-        return reject(u, "unexpected argument:", operands->at[u->operand_max], "");
+        return reject(u, "unexpected argument:", operands->items[u->operand_max], "");
     }
     return ARGS_RUN;
 }

@@ -318,13 +318,13 @@ static int run(struct call *c, const struct subcommand *subcommand)
 
 static int dispatch(const struct brokers_options *o, const struct strings *operands)
 {
-    const char *name = operands->count > 0 ? operands->at[0] : "list";
+    const char *name = operands->count > 0 ? operands->items[0] : "list";
     const struct subcommand *subcommand = SUBCOMMAND_OF("brokers", name, subcommands);
     if (subcommand == NULL) return EXIT_USAGE;
     struct call c = {.o = o, .id = -1};
     int64_t id = -1;
     if (subcommand->takes_id &&
-        (operands->count < 2 || !number_of(operands->at[1], 0, INT32_MAX, &id))) {
+        (operands->count < 2 || !number_of(operands->items[1], 0, INT32_MAX, &id))) {
         return usage_error("brokers %s: expected a broker ID", name);
     }
     if (operands->count > (subcommand->takes_id ? 2u : 1u)) {

@@ -38,7 +38,7 @@ rd_kafka_conf_t *client_conf(const char *bootstrap, const char *const *settings,
         good = set(conf, settings[i], settings[i + 1]);
     }
     for (size_t i = 0; good && i < extra->count; i++) {
-        char *text = copy_text(extra->at[i]), *key = NULL, *value = NULL;
+        char *text = copy_text(extra->items[i]), *key = NULL, *value = NULL;
         if (split_pair(text, '=', &key, &value)) {
             good = set(conf, key, value);
         } else {

@@ -95,13 +95,13 @@ static int parse_columns(struct consume_options *o)
     strings_list(&names, o->print);
     for (size_t i = 0; i < names.count && status == EXIT_OK; i++) {
         size_t column = 0;
-        const char *name = names.at[i];
+        const char *name = names.items[i];
         while (column < COLUMN_COUNT && strcasecmp(column_names[column], name) != 0) column++;
         if (column == COLUMN_COUNT || o->column_count == COLUMN_COUNT) {
             status =
                 usage_error("consume: --print takes topic, partition, offset, timestamp, headers, "
                             "key, value, not %s",
-                            names.at[i]);
+                            names.items[i]);
         } else {
             o->columns[o->column_count++] = (enum column)column;
         }
@@ -206,7 +206,7 @@ static size_t distinct(const struct strings *list)
     size_t count = 0;
     for (size_t i = 0; i < list->count; i++) {
         bool is_new = true;
-        for (size_t j = 0; j < i; j++) is_new &= strcmp(list->at[i], list->at[j]) != 0;
+        for (size_t j = 0; j < i; j++) is_new &= strcmp(list->items[i], list->items[j]) != 0;
         count += is_new;
     }
     return count;
@@ -442,13 +442,13 @@ static int split_partitions(struct consume_options *o)
 {
     struct strings all = {0};
     int status = EXIT_OK;
-    for (size_t i = 0; i < o->partitions.count; i++) strings_list(&all, o->partitions.at[i]);
+    for (size_t i = 0; i < o->partitions.count; i++) strings_list(&all, o->partitions.items[i]);
     strings_close(&o->partitions);
     for (size_t i = 0; i < all.count && status == EXIT_OK; i++) {
         int64_t number = 0;
         char text[16]; /* "03" is 3. */
-        if (!number_of(all.at[i], 0, INT32_MAX, &number))
-            status = usage_error("consume: --partition expects numbers, not %s", all.at[i]);
+        if (!number_of(all.items[i], 0, INT32_MAX, &number))
+            status = usage_error("consume: --partition expects numbers, not %s", all.items[i]);
         (void)snprintf(text, sizeof text, "%d", (int32_t)number);
         strings_add(&o->partitions, text);
     }
@@ -504,7 +504,7 @@ int verb_consume(int argc, char **argv)
     };
     struct strings operands = {0};
     enum args_result result = args_parse(&usage, argc, argv, &operands);
-    int status = result == ARGS_RUN ? run(&o, operands.at[0]) : args_status(result);
+    int status = result == ARGS_RUN ? run(&o, operands.items[0]) : args_status(result);
     strings_close(&operands);
     strings_close(&o.partitions);
     strings_close(&o.extra);

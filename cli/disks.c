@@ -202,10 +202,10 @@ static int wait_for_moves(struct wire *w, const struct disks_options *o,
     }
     int status = EXIT_OK;
     for (size_t i = 0; i < requested->count; i++) {
-        if (strings_have(&arrived, requested->at[i])) continue;
+        if (strings_have(&arrived, requested->items[i])) continue;
         status =
             fail("%s is not in %s: the move was cancelled or interrupted; see the broker's log",
-                 requested->at[i], o->to);
+                 requested->items[i], o->to);
     }
     strings_close(&arrived);
     return status;
@@ -254,10 +254,10 @@ static int move(const struct disks_options *o, const json_t *brokers, const stru
     bool responded = true;
     struct strings requested = {0};
     for (size_t i = 1; i < what->count && status != EXIT_USAGE && responded; i++) {
-        char *name = copy_text(what->at[i]), *colon = strrchr(name, ':');
+        char *name = copy_text(what->items[i]), *colon = strrchr(name, ':');
         int64_t number = -1;
         if (colon == NULL || !number_of(colon + 1, 0, INT32_MAX, &number)) {
-            status = usage_error("disks move: expected TOPIC:NUMBER, not %s", what->at[i]);
+            status = usage_error("disks move: expected TOPIC:NUMBER, not %s", what->items[i]);
         } else {
             *colon = '\0';
             add_replica(&requested, slice_of_text(name), (int32_t)number);
@@ -277,7 +277,7 @@ static int move(const struct disks_options *o, const json_t *brokers, const stru
 static int run(const struct disks_options *o, const struct strings *operands)
 {
     static const char *const subcommands[] = {"list", "move"};
-    const char *what = operands->count > 0 ? operands->at[0] : "list";
+    const char *what = operands->count > 0 ? operands->items[0] : "list";
     if (SUBCOMMAND_OF("disks", what, subcommands) == NULL) return EXIT_USAGE;
     bool moves = strcmp(what, "move") == 0;
     if (moves && (operands->count < 2 || o->to == NULL || o->broker < 0))

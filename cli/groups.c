@@ -22,7 +22,7 @@ static const struct subcommand subcommands[] = {
 
 static int dispatch(const struct groups_options *o, const struct strings *operands)
 {
-    const char *name = operands->count > 0 ? operands->at[0] : "list";
+    const char *name = operands->count > 0 ? operands->items[0] : "list";
     const struct subcommand *verb = SUBCOMMAND_OF("groups", name, subcommands);
     if (verb == NULL) return EXIT_USAGE;
     size_t count = operands->count > 0 ? operands->count - 1 : 0;
@@ -30,7 +30,7 @@ static int dispatch(const struct groups_options *o, const struct strings *operan
 
     char *bootstrap = reach_bootstrap(&o->where, o->timeout_s, REACH_STARTING);
     if (bootstrap == NULL) return EXIT_FAILED;
-    int status = verb->run(o, bootstrap, count > 0 ? operands->at + 1 : NULL, count);
+    int status = verb->run(o, bootstrap, count > 0 ? operands->items + 1 : NULL, count);
     free(bootstrap);
     return status;
 }

@@ -38,7 +38,7 @@ static bool add_operand(struct groups_client *c, const char *operand, struct res
     good = numbers.count > 0;
     for (size_t i = 0; good && i < numbers.count; i++) {
         int64_t number = 0;
-        good = number_of(numbers.at[i], 0, INT32_MAX, &number);
+        good = number_of(numbers.items[i], 0, INT32_MAX, &number);
         if (good) reset_plan_set(plan, text, (int32_t)number, -1);
     }
     if (!good) usage_error("groups reset: expected TOPIC or TOPIC:0,1,2, not %s", operand);

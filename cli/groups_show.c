@@ -55,19 +55,20 @@ struct row {
 };
 
 struct rows {
-    struct row *at;
+    struct row *items;
     size_t count;
 };
 
 static struct row *find_row(struct rows *s, const char *topic, int32_t partition)
 {
     for (size_t i = 0; i < s->count; i++) {
-        if (s->at[i].partition == partition && strcmp(s->at[i].topic, topic) == 0) return &s->at[i];
+        if (s->items[i].partition == partition && strcmp(s->items[i].topic, topic) == 0)
+            return &s->items[i];
     }
-    s->at = grow_memory(s->at, (s->count + 1) * sizeof *s->at);
-    s->at[s->count] =
+    s->items = grow_memory(s->items, (s->count + 1) * sizeof *s->items);
+    s->items[s->count] =
         (struct row){.topic = topic, .partition = partition, .offset = -1, .end = -1, .lag_s = -1};
-    return &s->at[s->count++];
+    return &s->items[s->count++];
 }
 
 static int compare_rows(const void *a, const void *b)
@@ -105,7 +106,7 @@ static void measure_lag(struct groups_client *c, struct rows *s)
     rd_kafka_topic_partition_list_t *waiting =
         rd_kafka_topic_partition_list_new(s->count > 0 ? (int)s->count : 1);
     for (size_t i = 0; i < s->count; i++) {
-        struct row *row = &s->at[i];
+        struct row *row = &s->items[i];
         int64_t start = 0, end = -1;
         if (!groups_log_offsets(c, row->topic, row->partition, &start, &end)) continue;
         row->end = end;
@@ -175,7 +176,7 @@ static void print_rows(const struct rows *s)
     if (s->count == 0) return;
     printf("%-30s %9s %14s %14s %10s %11s  %s\n", "TOPIC", "PARTITION", "CURRENT-OFFSET",
            "LOG-END-OFFSET", "LAG", "LAG-SECONDS", "MEMBER-ID");
-    for (size_t i = 0; i < s->count; i++) print_row(&s->at[i]);
+    for (size_t i = 0; i < s->count; i++) print_row(&s->items[i]);
 }
 
 static void print_group(const rd_kafka_ConsumerGroupDescription_t *group, const struct rows *s)
@@ -204,7 +205,7 @@ static json_t *json_of_group(const rd_kafka_ConsumerGroupDescription_t *group, c
         (void)json_array_append_new(members, one);
     }
     for (size_t i = 0; i < s->count; i++) {
-        (void)json_array_append_new(partitions, json_of_row(&s->at[i]));
+        (void)json_array_append_new(partitions, json_of_row(&s->items[i]));
     }
     const rd_kafka_Node_t *node = rd_kafka_ConsumerGroupDescription_coordinator(group);
     json_t *all = json_object();
@@ -267,7 +268,7 @@ static json_t *json_of_consumers(const struct consumer_group_describe_group *g, 
         (void)json_array_append_new(members, one);
     }
     for (size_t i = 0; i < s->count; i++) {
-        (void)json_array_append_new(partitions, json_of_row(&s->at[i]));
+        (void)json_array_append_new(partitions, json_of_row(&s->items[i]));
     }
     json_t *all = json_object();
     json_set_text(all, "group", id);
@@ -285,7 +286,7 @@ static json_t *json_of_consumers(const struct consumer_group_describe_group *g, 
 static const char *keep_text(struct strings *kept, struct slice text)
 {
     strings_add_sized(kept, (const char *)text.data, text.size);
-    return kept->at[kept->count - 1];
+    return kept->items[kept->count - 1];
 }
 
 static void add_consumers(struct rows *s, struct strings *kept,
@@ -312,7 +313,7 @@ static void report_consumers(struct groups_client *c, const struct groups_option
                              json_t *all)
 {
     measure_lag(c, rows);
-    if (rows->count > 1) qsort(rows->at, rows->count, sizeof *rows->at, compare_rows);
+    if (rows->count > 1) qsort(rows->items, rows->count, sizeof *rows->items, compare_rows);
     if (o->json) {
         (void)json_array_append_new(all, json_of_consumers(g, id, coordinator, rows));
     } else {
@@ -340,7 +341,7 @@ static int describe_consumers(struct groups_client *c, const struct groups_optio
     status = EXIT_OK;
 out:
     if (committed != NULL) rd_kafka_topic_partition_list_destroy(committed);
-    free(rows.at);
+    free(rows.items);
     strings_close(&kept);
     wire_close(&wire);
     free(coordinator);
@@ -364,13 +365,13 @@ static int describe_one(struct groups_client *c, const struct groups_options *o,
     add_committed(&rows, committed);
     add_members(&rows, group);
     measure_lag(c, &rows);
-    if (rows.count > 1) qsort(rows.at, rows.count, sizeof *rows.at, compare_rows);
+    if (rows.count > 1) qsort(rows.items, rows.count, sizeof *rows.items, compare_rows);
     if (o->json) {
         (void)json_array_append_new(all, json_of_group(group, &rows));
     } else {
         print_group(group, &rows);
     }
-    free(rows.at);
+    free(rows.items);
     rd_kafka_topic_partition_list_destroy(committed);
     return EXIT_OK;
 }

@@ -120,7 +120,7 @@ static int create_cluster(struct import *x, const struct plan *p)
                    "for each broker and for controllers 101 to %" PRId64 ".\n",
                    x->to, 100 + x->options.controllers);
         for (size_t i = 0; i < x->layout.sets.count && !x->json; i++)
-            printf("Add to each server.properties: %s\n", x->layout.sets.at[i]);
+            printf("Add to each server.properties: %s\n", x->layout.sets.items[i]);
         return EXIT_OK;
     }
     struct cluster c = {0};
@@ -205,7 +205,8 @@ static int run(struct import *x)
     if (p.errors.count == 0) check_free_space(&p);
     bool is_possible = p.errors.count == 0;
     bool executes = x->yes && is_possible;
-    for (size_t i = 0; i < p.node_sets.count; i++) strings_add(&x->layout.sets, p.node_sets.at[i]);
+    for (size_t i = 0; i < p.node_sets.count; i++)
+        strings_add(&x->layout.sets, p.node_sets.items[i]);
     if (!x->json) {
         report_text(&p);
         report_bytes(p.bytes, size);
@@ -216,7 +217,7 @@ static int run(struct import *x)
     if (executes) status = execute_plan(x, &p);
     if (x->json) report_json(&p, executes && status == EXIT_OK);
     if (!is_possible) {
-        fail("%s%s", p.errors.at[0],
+        fail("%s%s", p.errors.items[0],
              p.errors.count > 1 ? " (more errors above). Nothing was imported"
                                 : ". Nothing was imported");
     } else if (!executes && !x->json) {

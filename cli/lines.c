@@ -17,16 +17,16 @@ static const char utf8_mark[] = {'\xEF', '\xBB', '\xBF'};
 char *lines_reserve(struct lines *l, size_t size)
 {
     if (l->from > 0) {
-        memmove(l->at, l->at + l->from, l->size - l->from);
+        memmove(l->data, l->data + l->from, l->size - l->from);
         l->size -= l->from;
         l->seen -= l->from;
         l->from = 0;
     }
     if (l->capacity - l->size <= size) {
         l->capacity = l->capacity * 2 + size + 1;
-        l->at = grow_memory(l->at, l->capacity);
+        l->data = grow_memory(l->data, l->capacity);
     }
-    return l->at + l->size;
+    return l->data + l->size;
 }
 
 void lines_add(struct lines *l, size_t size)
@@ -47,15 +47,15 @@ static bool is_utf16(const char *at)
 static bool begin(struct lines *l, bool is_eof)
 {
     size_t marked = l->size < sizeof utf8_mark ? l->size : sizeof utf8_mark;
-    bool may_be_utf8 = marked > 0 && memcmp(l->at, utf8_mark, marked) == 0;
-    bool may_be_utf16 = l->size > 0 && (l->at[0] == '\xFF' || l->at[0] == '\xFE');
+    bool may_be_utf8 = marked > 0 && memcmp(l->data, utf8_mark, marked) == 0;
+    bool may_be_utf16 = l->size > 0 && (l->data[0] == '\xFF' || l->data[0] == '\xFE');
     if (!is_eof && l->size == 0) return false;
     if (!is_eof && may_be_utf8 && marked < sizeof utf8_mark) return false;
     if (!is_eof && may_be_utf16 && l->size < HEAD_SIZE) return false;
 
     l->has_begun = true;
     if (may_be_utf8 && marked == sizeof utf8_mark) l->from = l->seen = marked;
-    l->is_utf16 = l->size >= HEAD_SIZE && is_utf16(l->at);
+    l->is_utf16 = l->size >= HEAD_SIZE && is_utf16(l->data);
     return true;
 }
 
@@ -63,7 +63,7 @@ static bool begin(struct lines *l, bool is_eof)
 static size_t find_end(struct lines *l)
 {
     for (; l->seen < l->size; l->seen++) {
-        char c = l->at[l->seen];
+        char c = l->data[l->seen];
         if (c == '\n' || c == '\r') return l->seen;
     }
     return SIZE_MAX;
@@ -75,17 +75,17 @@ bool lines_next(struct lines *l, bool is_eof, char **line, size_t *size)
     if (l->is_utf16) return false;
     if (l->is_after_cr && l->from < l->size) {
         l->is_after_cr = false;
-        if (l->at[l->from] == '\n') l->seen = ++l->from;
+        if (l->data[l->from] == '\n') l->seen = ++l->from;
     }
     size_t end = find_end(l);
     if (end == SIZE_MAX && (!is_eof || l->from == l->size)) return false;
 
     bool is_last = end == SIZE_MAX;
     if (is_last) end = l->size;
-    *line = l->at + l->from;
+    *line = l->data + l->from;
     *size = end - l->from;
-    l->is_after_cr = !is_last && l->at[end] == '\r';
-    l->at[end] = '\0'; /* The buffer always has one spare byte. */
+    l->is_after_cr = !is_last && l->data[end] == '\r';
+    l->data[end] = '\0'; /* The buffer always has one spare byte. */
     l->from = l->seen = is_last ? end : end + 1;
     return true;
 }
@@ -107,6 +107,6 @@ bool lines_read_file(struct lines *l, const char *path)
 
 void lines_close(struct lines *l)
 {
-    free(l->at);
+    free(l->data);
     *l = (struct lines){0};
 }

@@ -10,7 +10,7 @@
 #include <stddef.h>
 
 struct lines {
-    char *at;
+    char *data;
     size_t size, capacity;
     size_t from;    /* The start of the next line. */
     size_t seen;    /* No line ends before this position. */

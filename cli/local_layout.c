@@ -48,9 +48,9 @@ static void pairs_close(struct pairs *p)
 static void pairs_set(struct pairs *p, const char *key, const char *value)
 {
     for (size_t i = 0; i < p->keys.count; i++) {
-        if (strcmp(p->keys.at[i], key) != 0) continue;
-        free(p->values.at[i]);
-        p->values.at[i] = copy_text(value);
+        if (strcmp(p->keys.items[i], key) != 0) continue;
+        free(p->values.items[i]);
+        p->values.items[i] = copy_text(value);
         return;
     }
     strings_add(&p->keys, key);
@@ -75,7 +75,7 @@ static void pairs_setf(struct pairs *p, const char *key, const char *format, ...
 static const char *pairs_get(const struct pairs *p, const char *key)
 {
     for (size_t i = 0; i < p->keys.count; i++) {
-        if (strcmp(p->keys.at[i], key) == 0) return p->values.at[i];
+        if (strcmp(p->keys.items[i], key) == 0) return p->values.items[i];
     }
     return NULL;
 }
@@ -126,8 +126,8 @@ static int pairs_write(const struct pairs *p, const char *path, const char *comm
 
     fprintf(f, "# %s\n", comment);
     for (size_t i = 0; i < p->keys.count; i++) {
-        fprintf(f, "%s=", p->keys.at[i]);
-        print_value(f, p->values.at[i]);
+        fprintf(f, "%s=", p->keys.items[i]);
+        print_value(f, p->values.items[i]);
     }
     bool bad = ferror(f) != 0;
     bad |= fclose(f) != 0;
@@ -150,8 +150,8 @@ static void listener_address(const char *listeners, char out[LOCAL_ADDRESS_SIZE]
     struct strings parts = {0};
     strings_split(&parts, listeners, ',');
     for (size_t i = 0; i < parts.count; i++) {
-        const char *at = strstr(parts.at[i], "://");
-        if (at == NULL || strncmp(parts.at[i], "INTERNAL:", 9) == 0) continue;
+        const char *at = strstr(parts.items[i], "://");
+        if (at == NULL || strncmp(parts.items[i], "INTERNAL:", 9) == 0) continue;
         snprintf(out, LOCAL_ADDRESS_SIZE, "%.*s", LOCAL_ADDRESS_SIZE - 1, at + 3);
         break;
     }
@@ -195,7 +195,7 @@ static void copy_layout(struct layout *to, const struct layout *from)
 {
     *to = *from;
     to->sets = (struct strings){0};
-    for (size_t i = 0; i < from->sets.count; i++) strings_add(&to->sets, from->sets.at[i]);
+    for (size_t i = 0; i < from->sets.count; i++) strings_add(&to->sets, from->sets.items[i]);
 }
 
 void cluster_plan(struct cluster *c, const char *dir, const struct layout *layout)
@@ -232,7 +232,7 @@ static bool read_layout(struct layout *s, const char *path)
                              .first_id = values[3],
                              .made_dir = values[4] != 0};
         for (size_t i = 0; i < p.keys.count; i++) {
-            if (strcmp(p.keys.at[i], "set") == 0) strings_add(&s->sets, p.values.at[i]);
+            if (strcmp(p.keys.items[i], "set") == 0) strings_add(&s->sets, p.values.items[i]);
         }
         good = s->brokers <= LOCAL_NODES_MAX && s->controllers <= LOCAL_NODES_MAX;
     }
@@ -269,7 +269,7 @@ static int write_layout(const struct cluster *c)
     pairs_setf(&p, "made.dir", "%d", s->made_dir);
     for (size_t i = 0; i < s->sets.count; i++) {
         strings_add(&p.keys, "set");
-        strings_add(&p.values, s->sets.at[i]);
+        strings_add(&p.values, s->sets.items[i]);
     }
     path_of(path, "%s/cluster.properties", c->dir);
     int rc =
@@ -324,7 +324,7 @@ static int write_node(const struct cluster *c, const struct node *n)
     pairs_setf(&p, "http.listeners", "http://%s", n->http_address);
     set_replication(&p, &c->layout);
     for (size_t i = 0; i < c->layout.sets.count; i++) {
-        char *text = copy_text(c->layout.sets.at[i]), *key = NULL, *value = NULL;
+        char *text = copy_text(c->layout.sets.items[i]), *key = NULL, *value = NULL;
         if (split_pair(text, '=', &key, &value)) pairs_set(&p, trim(key), trim(value));
         free(text);
     }

@@ -94,7 +94,7 @@ static void print_log_tail(const struct starting_node *w)
     fprintf(stderr, "The last lines of %s:\n", path);
     struct strings lines = {0};
     strings_split(&lines, at, '\n');
-    for (size_t i = 0; i < lines.count; i++) fprintf(stderr, "  %s\n", lines.at[i]);
+    for (size_t i = 0; i < lines.count; i++) fprintf(stderr, "  %s\n", lines.items[i]);
     strings_close(&lines);
 }
 

@@ -181,7 +181,8 @@ static int wipe_node(const struct node *n)
     struct strings dirs = {0};
     node_dirs(n, &dirs);
     int status = EXIT_OK;
-    for (size_t i = 0; i < dirs.count && status == EXIT_OK; i++) status = wipe_dir(n, dirs.at[i]);
+    for (size_t i = 0; i < dirs.count && status == EXIT_OK; i++)
+        status = wipe_dir(n, dirs.items[i]);
     strings_close(&dirs);
     if (status != EXIT_OK) return status;
     for (size_t i = 0; i < sizeof files / sizeof files[0]; i++) {

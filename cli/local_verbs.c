@@ -63,7 +63,7 @@ static bool same_sets(const struct strings *a, const struct strings *b)
 {
     if (a->count != b->count) return false;
     for (size_t i = 0; i < a->count; i++) {
-        if (strcmp(a->at[i], b->at[i]) != 0) return false;
+        if (strcmp(a->items[i], b->items[i]) != 0) return false;
     }
     return true;
 }
@@ -124,7 +124,7 @@ static int check_layout(const struct layout *s)
         return usage_error("up: broker ids must stay below 100 (controllers have 101 and up)");
     }
     for (size_t i = 0; i < s->sets.count; i++) {
-        int status = check_set(s->sets.at[i]);
+        int status = check_set(s->sets.items[i]);
         if (status != EXIT_OK) return status;
     }
     return EXIT_OK;
@@ -379,7 +379,7 @@ static int with_node(const struct usage *usage, int argc, char **argv, const cha
     const struct node *n = NULL;
     int status = result == ARGS_RUN ? cluster_require(&c, *dir) : args_status(result);
     if (result == ARGS_RUN && status == EXIT_OK)
-        status = cluster_require_node(&c, operands.at[0], &n);
+        status = cluster_require_node(&c, operands.items[0], &n);
     if (n != NULL) status = fn(&c, n, value);
     cluster_close(&c);
     strings_close(&operands);

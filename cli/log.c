@@ -13,8 +13,8 @@ static int dump(const struct strings *paths, bool summary_only, bool prints_reco
                          .prints_records = prints_records};
     int status = EXIT_OK;
     for (size_t i = 1; i < paths->count; i++) {
-        if (log_dump_path(&d, paths->at[i])) continue;
-        status = fail("%s: not a partition file or directory", paths->at[i]);
+        if (log_dump_path(&d, paths->items[i])) continue;
+        status = fail("%s: not a partition file or directory", paths->items[i]);
     }
     return d.error_count > 0 ? EXIT_FAILED : status;
 }
@@ -51,14 +51,14 @@ int verb_log(int argc, char **argv)
     enum args_result result = args_parse(&usage, argc, argv, &operands);
     int status = result == ARGS_RUN ? EXIT_USAGE : args_status(result);
     static const char *const subcommands[] = {"dump", "repair"};
-    if (result != ARGS_RUN || SUBCOMMAND_OF("log", operands.at[0], subcommands) == NULL) {
+    if (result != ARGS_RUN || SUBCOMMAND_OF("log", operands.items[0], subcommands) == NULL) {
         MAYBE(result == ARGS_RUN);
-    } else if (strcmp(operands.at[0], "dump") == 0) {
+    } else if (strcmp(operands.items[0], "dump") == 0) {
         status = dump(&operands, summary_only, prints_records);
     } else if (operands.count > 2) {
         status = usage_error("log repair: expected exactly one directory");
     } else {
-        status = log_repair(operands.at[1], yes);
+        status = log_repair(operands.items[1], yes);
     }
     strings_close(&operands);
     return status;

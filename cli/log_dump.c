@@ -419,11 +419,11 @@ bool log_dump_path(struct log_dump *d, const char *path)
         for (size_t i = 0; i < names.count; i++) {
             int64_t base = 0;
             const char *extension = NULL;
-            if (dump_file(d, path, names.at[i])) ok = true;
-            if (files_parse(names.at[i], &base, &extension) == -ERR_INVALID)
+            if (dump_file(d, path, names.items[i])) ok = true;
+            if (files_parse(names.items[i], &base, &extension) == -ERR_INVALID)
                 print_error(d, path,
                             "invalid segment file name %s prevents the partition from opening",
-                            names.at[i]);
+                            names.items[i]);
         }
         check_boundaries(d, path);
         if (d->log_count > 0 && d->logs[0].end != d->logs[0].base && d->logs[0].base > start)

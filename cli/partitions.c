@@ -54,7 +54,7 @@ static json_t *parse_ids(const char *text)
     }
     for (size_t i = 0; i < parts.count && ids != NULL; i++) {
         int64_t id = 0;
-        if (number_of(parts.at[i], 0, INT32_MAX, &id)) {
+        if (number_of(parts.items[i], 0, INT32_MAX, &id)) {
             json_array_append_new(ids, json_integer(id));
             continue;
         }
@@ -260,11 +260,11 @@ int verb_partitions(int argc, char **argv)
     enum args_result result = args_parse(&usage, argc, argv, &operands);
     int status = result == ARGS_RUN ? EXIT_OK : args_status(result);
     if (result == ARGS_RUN) {
-        const char *verb = operands.count > 0 ? operands.at[0] : "moves";
+        const char *verb = operands.count > 0 ? operands.items[0] : "moves";
         static const char *const subcommands[] = {"move", "moves", "cancel", "recover"};
         size_t count = operands.count > 0 ? operands.count - 1 : 0;
         status = SUBCOMMAND_OF("partitions", verb, subcommands) != NULL
-                     ? run(&o, verb, count > 0 ? operands.at + 1 : NULL, count)
+                     ? run(&o, verb, count > 0 ? operands.items + 1 : NULL, count)
                      : EXIT_USAGE;
     }
     strings_close(&operands);

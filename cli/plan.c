@@ -15,7 +15,7 @@ struct candidate {
 };
 
 struct candidates {
-    struct candidate *at;
+    struct candidate *items;
     size_t count;
 };
 
@@ -31,7 +31,7 @@ static json_int_t bytes_of(const json_t *sizes, json_int_t id, const struct view
 static struct candidates candidates_open(const struct view *v, const json_t *brokers,
                                          const json_t *sizes, json_int_t leaving)
 {
-    struct candidates t = {.at = get_memory((json_array_size(brokers) + 1) * sizeof *t.at)};
+    struct candidates t = {.items = get_memory((json_array_size(brokers) + 1) * sizeof *t.items)};
     size_t i = 0;
     const json_t *b = NULL;
     json_array_foreach(brokers, i, b)
@@ -39,11 +39,11 @@ static struct candidates candidates_open(const struct view *v, const json_t *bro
         bool serves = !flag_in(b, "fenced") && !flag_in(b, "stopping") && !flag_in(b, "drained");
         json_int_t id = number_in(b, "id");
         if (!serves || id == leaving) continue;
-        t.at[t.count++] = (struct candidate){.id = id,
-                                             .rack = text_in(b, "rack"),
-                                             .bytes = bytes_of(sizes, id, v),
-                                             .replicas = number_in(b, "replicas"),
-                                             .leads = number_in(b, "leaders")};
+        t.items[t.count++] = (struct candidate){.id = id,
+                                                .rack = text_in(b, "rack"),
+                                                .bytes = bytes_of(sizes, id, v),
+                                                .replicas = number_in(b, "replicas"),
+                                                .leads = number_in(b, "leaders")};
     }
     return t;
 }
@@ -79,10 +79,10 @@ static struct candidate *choose(const struct candidates *t, const json_t *broker
     struct candidate *best = NULL;
     size_t best_on_rack = 0;
     for (size_t i = 0; i < t->count; i++) {
-        if (ids_have(others, t->at[i].id)) continue;
-        size_t on_rack = count_on_rack(others, brokers, &t->at[i]);
-        if (best != NULL && !is_better(&t->at[i], on_rack, best, best_on_rack, leads)) continue;
-        best = &t->at[i];
+        if (ids_have(others, t->items[i].id)) continue;
+        size_t on_rack = count_on_rack(others, brokers, &t->items[i]);
+        if (best != NULL && !is_better(&t->items[i], on_rack, best, best_on_rack, leads)) continue;
+        best = &t->items[i];
         best_on_rack = on_rack;
     }
     return best;
@@ -160,7 +160,7 @@ json_t *plan_removal(const struct view *v, const json_t *brokers, const json_t *
             json_decref(target);
         }
     }
-    free(t.at);
+    free(t.items);
     if (json_array_size(unplaced) == 0) return plan;
     json_decref(plan);
     return NULL;

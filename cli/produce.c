@@ -114,7 +114,7 @@ static rd_kafka_headers_t *new_headers(const struct produce_options *o)
 {
     rd_kafka_headers_t *headers = rd_kafka_headers_new(o->headers.count);
     for (size_t i = 0; i < o->headers.count; i++) {
-        const char *text = o->headers.at[i], *equals = strchr(text, '=');
+        const char *text = o->headers.items[i], *equals = strchr(text, '=');
         rd_kafka_header_add(headers, text, equals - text, equals + 1, -1);
     }
     return headers;
@@ -305,10 +305,10 @@ static int check_options(const struct produce_options *o)
         return usage_error("produce: --key-separator is empty");
     }
     for (size_t i = 0; i < o->headers.count; i++) {
-        const char *equals = strchr(o->headers.at[i], '=');
-        if (equals == NULL || equals == o->headers.at[i]) {
+        const char *equals = strchr(o->headers.items[i], '=');
+        if (equals == NULL || equals == o->headers.items[i]) {
             return usage_error("produce: --headers expects name=value,..., not %s",
-                               o->headers.at[i]);
+                               o->headers.items[i]);
         }
     }
     return EXIT_OK;
@@ -318,7 +318,7 @@ static int check_options(const struct produce_options *o)
 static void split_headers(struct produce_options *o)
 {
     struct strings all = {0};
-    for (size_t i = 0; i < o->headers.count; i++) strings_split(&all, o->headers.at[i], ',');
+    for (size_t i = 0; i < o->headers.count; i++) strings_split(&all, o->headers.items[i], ',');
     strings_close(&o->headers);
     o->headers = all;
 }
@@ -366,7 +366,7 @@ int verb_produce(int argc, char **argv)
     enum args_result result = args_parse(&usage, argc, argv, &operands);
     int status = result == ARGS_RUN ? EXIT_OK : args_status(result);
     if (result == ARGS_RUN) {
-        o.topic = operands.at[0];
+        o.topic = operands.items[0];
         split_headers(&o);
         status = check_options(&o);
         if (status == EXIT_OK) status = produce(&o);

@@ -331,7 +331,7 @@ static int transfer(const struct quorum_options *o)
 
 static int dispatch(const struct quorum_options *o, const struct strings *operands)
 {
-    const char *what = operands->count > 0 ? operands->at[0] : "show";
+    const char *what = operands->count > 0 ? operands->items[0] : "show";
     if (strcmp(what, "show") == 0) return describe(o, show_response);
     if (strcmp(what, "transfer") == 0 && operands->count == 1) return transfer(o);
     static const char *const subcommands[] = {"show", "add", "remove", "transfer", "recover"};
@@ -339,11 +339,11 @@ static int dispatch(const struct quorum_options *o, const struct strings *operan
     bool is_recovery = strcmp(what, "recover") == 0;
     if (is_recovery && operands->count != 2)
         return usage_error("quorum recover: expected the properties file of a controller");
-    if (is_recovery) return quorum_recover(operands->at[1], o->yes);
+    if (is_recovery) return quorum_recover(operands->items[1], o->yes);
     if (what[0] == 't')
         return usage_error("quorum transfer: takes no ID; the most up-to-date voter is chosen");
     if (operands->count != 2) return usage_error("quorum %s: expected a controller", what);
-    return what[0] == 'a' ? add_voter(o, operands->at[1]) : remove_voter(o, operands->at[1]);
+    return what[0] == 'a' ? add_voter(o, operands->items[1]) : remove_voter(o, operands->items[1]);
 }
 
 int verb_quorum(int argc, char **argv)

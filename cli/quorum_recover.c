@@ -164,7 +164,7 @@ static int refuse_if_any_alive(const char *plan)
         return fail("quorum recover: jackdaw-controller has a different version");
     strings_split(&lines, plan, '\n');
     for (size_t i = 0; i < lines.count; i++) {
-        const char *line = lines.at[i], *at = strstr(line, " at ");
+        const char *line = lines.items[i], *at = strstr(line, " at ");
         unsigned id = 0;
         bool is_other = strstr(line, "(this one)") == NULL && strstr(line, "(learns)") == NULL;
         if (at == NULL) continue;

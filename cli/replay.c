@@ -31,7 +31,7 @@ static void on_abort(int number)
     (void)number;
     (void)printf("the CHECK above failed in this step: %s\n"
                  "If the node crashed, this is the cause.\n",
-                 replay.at);
+                 replay.step_text);
     (void)fflush(stdout);
     _exit(EXIT_FAILED);
 }
@@ -187,7 +187,7 @@ int verb_replay(int argc, char **argv)
     int status = result == ARGS_RUN ? EXIT_OK : args_status(result);
     struct files *files = calloc(1, sizeof *files);
     for (size_t i = 0; result == ARGS_RUN && i < operands.count && status == EXIT_OK; i++) {
-        status = add(files, operands.at[i], dir);
+        status = add(files, operands.items[i], dir);
     }
     (void)signal(SIGABRT, on_abort);
     for (size_t i = 0; result == ARGS_RUN && status != EXIT_USAGE && i < files->count; i++) {

@@ -46,10 +46,10 @@ char *format_text(const char *format, ...)
 
 void strings_add_sized(struct strings *s, const char *text, size_t size)
 {
-    s->at = grow_memory(s->at, (s->count + 1) * sizeof *s->at);
+    s->items = grow_memory(s->items, (s->count + 1) * sizeof *s->items);
     char *copy = get_memory(size + 1);
     memcpy(copy, text, size);
-    s->at[s->count++] = copy;
+    s->items[s->count++] = copy;
 }
 
 void strings_add(struct strings *s, const char *text)
@@ -82,15 +82,15 @@ void strings_list(struct strings *s, const char *text)
 bool strings_have(const struct strings *s, const char *text)
 {
     for (size_t i = 0; i < s->count; i++) {
-        if (strcmp(s->at[i], text) == 0) return true;
+        if (strcmp(s->items[i], text) == 0) return true;
     }
     return false;
 }
 
 void strings_close(struct strings *s)
 {
-    for (size_t i = 0; i < s->count; i++) free(s->at[i]);
-    free(s->at);
+    for (size_t i = 0; i < s->count; i++) free(s->items[i]);
+    free(s->items);
     *s = (struct strings){0};
 }
 

@@ -13,7 +13,7 @@
 
 /* A list of strings, which it owns. Zeroed memory is an empty list. */
 struct strings {
-    char **at;
+    char **items;
     size_t count;
 };
 

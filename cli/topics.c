@@ -20,7 +20,7 @@ static const struct subcommand subcommands[] = {
 
 static int dispatch(struct topics_options *o, const struct strings *operands)
 {
-    const char *name = operands->count > 0 ? operands->at[0] : (o->watch ? "describe" : "list");
+    const char *name = operands->count > 0 ? operands->items[0] : (o->watch ? "describe" : "list");
     const struct subcommand *verb = SUBCOMMAND_OF("topics", name, subcommands);
     if (verb == NULL) return EXIT_USAGE;
     size_t count = operands->count > 0 ? operands->count - 1 : 0;
@@ -36,7 +36,7 @@ static int dispatch(struct topics_options *o, const struct strings *operands)
         return usage_error("topics describe: --watch cannot be used with --json");
     char *bootstrap = reach_bootstrap(&o->where, o->timeout_s, REACH_STARTING);
     if (bootstrap == NULL) return EXIT_FAILED;
-    char **topics = count > 0 ? operands->at + 1 : NULL;
+    char **topics = count > 0 ? operands->items + 1 : NULL;
     int status = verb->run(o, bootstrap, topics, count);
     free(bootstrap);
     return status;

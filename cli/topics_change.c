@@ -111,11 +111,11 @@ static bool set_assignment(rd_kafka_NewTopic_t *topic, const char *text)
     for (size_t i = 0; good && i < partitions.count; i++) {
         struct strings ids = {0};
         int32_t brokers[ASSIGNED_MAX];
-        strings_split(&ids, partitions.at[i], ':');
+        strings_split(&ids, partitions.items[i], ':');
         good = ids.count > 0 && ids.count <= ASSIGNED_MAX;
         for (size_t j = 0; good && j < ids.count; j++) {
             int64_t id = 0;
-            good = number_of(ids.at[j], 0, INT32_MAX, &id);
+            good = number_of(ids.items[j], 0, INT32_MAX, &id);
             brokers[j] = (int32_t)id;
         }
         if (good && rd_kafka_NewTopic_set_replica_assignment(topic, (int32_t)i, brokers, ids.count,
@@ -133,11 +133,12 @@ static bool set_configs(rd_kafka_NewTopic_t *topic, const struct strings *config
 {
     bool good = true;
     for (size_t i = 0; good && i < configs->count; i++) {
-        char *text = copy_text(configs->at[i]), *key = NULL, *value = NULL;
+        char *text = copy_text(configs->items[i]), *key = NULL, *value = NULL;
         good = split_pair(text, '=', &key, &value) &&
                rd_kafka_NewTopic_set_config(topic, trim(key), trim(value)) ==
                    RD_KAFKA_RESP_ERR_NO_ERROR;
-        if (!good) usage_error("topics create: --config expects key=value, not %s", configs->at[i]);
+        if (!good)
+            usage_error("topics create: --config expects key=value, not %s", configs->items[i]);
         free(text);
     }
     return good;

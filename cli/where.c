@@ -29,8 +29,8 @@ static struct http_node *nodes_of_list(const char *list, size_t *count)
     strings_list(&parts, list);
     struct http_node *nodes = get_memory((parts.count + 1) * sizeof *nodes);
     for (size_t i = 0; i < parts.count; i++) {
-        snprintf(nodes[i].name, sizeof nodes[i].name, "%.31s", parts.at[i]);
-        snprintf(nodes[i].address, sizeof nodes[i].address, "%.287s", parts.at[i]);
+        snprintf(nodes[i].name, sizeof nodes[i].name, "%.31s", parts.items[i]);
+        snprintf(nodes[i].address, sizeof nodes[i].address, "%.287s", parts.items[i]);
     }
     *count = parts.count;
     strings_close(&parts);

@@ -114,14 +114,14 @@ static int describe(const struct why_options *o, const char *coordinator, const 
 
 static int run(const struct why_options *o, const struct strings *operands)
 {
-    if (operands->count != 2 || strcmp(operands->at[0], "group") != 0) {
+    if (operands->count != 2 || strcmp(operands->items[0], "group") != 0) {
         return usage_error("why: expected `jackdaw why group NAME`");
     }
     char *bootstrap = reach_bootstrap(&o->where, o->timeout_s, REACH_RUNNING);
     if (bootstrap == NULL) return EXIT_FAILED;
     uint32_t timeout_ms = (uint32_t)o->timeout_s * 1000;
     uint64_t end_ms = clock_ms() + timeout_ms;
-    const char *group = operands->at[1];
+    const char *group = operands->items[1];
     int status;
     do {
         char *coordinator = group_coordinator(bootstrap, timeout_ms, group);

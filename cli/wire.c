@@ -105,7 +105,7 @@ static int handshake(struct wire *w)
 
 static int dial(struct wire *w, uint32_t connect_ms)
 {
-    const char *server = w->servers.at[w->next];
+    const char *server = w->servers.items[w->next];
     w->next = (w->next + 1) % w->servers.count;
     int fd = tcp_dial(server, connect_ms);
     if (fd < 0) return fd;

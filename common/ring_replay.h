@@ -15,12 +15,12 @@ struct ring_replay {
     uint64_t steps;     /* Steps that were executed again and compared with the recorded result. */
     uint64_t decisions; /* The same for the controller's decisions. */
     uint64_t checkpoints; /* Checkpoints that were reached and compared with the recorded state. */
-    /* Steps that were only printed, because the ring lacks what their execution needs. */
+    /* Steps that were only printed, because their input is missing from the ring. */
     uint64_t shown;
     uint64_t differences;
     char first_difference[1024];
 
-    char at[512]; /* The current step as text, for the case that an assertion ends the process. */
+    char step_text[512]; /* The current step, in case an assertion ends the process. */
 
     /* The entries' clock in milliseconds, and the wall clock at one point of it (clock_ms,
      * wall_ms). */
@@ -67,7 +67,7 @@ static inline bool ring_replay_clock(struct ring_replay *r, struct reader *in)
 
 static inline void ring_replay_at(struct ring_replay *r, const char *who, const char *what)
 {
-    (void)snprintf(r->at, sizeof r->at, "%.250s: %.250s", who, what);
+    (void)snprintf(r->step_text, sizeof r->step_text, "%.250s: %.250s", who, what);
 }
 
 /* Reports a difference between the replay and the record. */

@@ -96,7 +96,7 @@ struct conn {
 
 struct peer {
     uint32_t id;
-    struct node_voter at;
+    struct node_voter address;
     uint64_t conn; /* The connection that we dialled; 0: none. */
     bool is_connected;
     bool may_vote;           /* As each of its messages states. */

@@ -144,7 +144,7 @@ void liveness_on_dial(struct liveness *l, int32_t id, enum liveness_dial outcome
 
 /* ---- Checks. ---- */
 
-static bool looks_hung(const struct liveness *l, const struct liveness_broker *b)
+static bool appears_hung(const struct liveness *l, const struct liveness_broker *b)
 {
     return b->has_session && b->quiet_ms >= l->hang_ms;
 }
@@ -158,7 +158,7 @@ static bool may_fence_hung(const struct liveness *l, const struct meta_image *im
     for (uint32_t i = 0; i < l->count; i++) {
         const struct meta_broker *b = meta_broker_find(image, l->brokers[i].id);
         if (b == NULL) continue;
-        bool is_hung = looks_hung(l, &l->brokers[i]);
+        bool is_hung = appears_hung(l, &l->brokers[i]);
         if (!b->fenced || is_hung) serving++;
         if (is_hung) hung++;
     }
@@ -182,7 +182,7 @@ static bool check_unfenced(const struct liveness *l, struct liveness_broker *b,
                        (unsigned long long)silence_ms);
         return true;
     }
-    if (looks_hung(l, b) && may_fence_hung(l, image)) {
+    if (appears_hung(l, b) && may_fence_hung(l, image)) {
         (void)snprintf(out->why, sizeof out->why,
                        "a shard or its disk has made no progress for %llu ms",
                        (unsigned long long)b->quiet_ms);
@@ -202,7 +202,7 @@ static bool check_fenced(const struct liveness *l, const struct liveness_broker 
 {
     if (!b->has_session || !b->is_fresh || b->wants_stop) return false;
     if (now_ms >= b->heard_ms + l->session_timeout_ms) return false;
-    if (b->applied_index < b->ready_index || looks_hung(l, b)) return false;
+    if (b->applied_index < b->ready_index || appears_hung(l, b)) return false;
 
     out->action = LIVENESS_UNFENCE;
     (void)snprintf(out->why, sizeof out->why, "it is alive and has applied the metadata up to %llu",

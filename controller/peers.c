@@ -81,7 +81,7 @@ static void sync_with_members(struct controller *c)
             *p = old[k];
             old[k].conn = 0;
         }
-        p->at = *at;
+        p->address = *at;
     }
     for (uint32_t k = 0; k < old_count; k++) {
         struct conn *conn = old[k].conn == 0 ? NULL : conn_find(c, old[k].conn);
@@ -112,10 +112,10 @@ void peers_dial(struct controller *c)
         if (p->conn != 0 || now_ms < p->dial_ms) continue;
 
         struct env_endpoint to = {
-            .port = p->at.port, .tag = TAG_PEER, .frame_max_bytes = RPC_FRAME_MAX_BYTES};
-        (void)snprintf(to.host, sizeof to.host, "%s", p->at.host);
+            .port = p->address.port, .tag = TAG_PEER, .frame_max_bytes = RPC_FRAME_MAX_BYTES};
+        (void)snprintf(to.host, sizeof to.host, "%s", p->address.host);
         p->conn = env_dial(c->env, &to);
-        struct conn *conn = conn_add(c, p->conn, CONN_VOTER_OUT, p->at.host);
+        struct conn *conn = conn_add(c, p->conn, CONN_VOTER_OUT, p->address.host);
         conn->node_id = p->id;
     }
 }
@@ -182,7 +182,7 @@ uint32_t peers_on_connected(struct controller *c, struct conn *conn)
 
     p->is_connected = true;
     p->pause_ms = PAUSE_MIN_MS;
-    members_set_address(c, p->id, slice_of_text(p->at.host), p->at.port);
+    members_set_address(c, p->id, slice_of_text(p->address.host), p->address.port);
     send_hello(c, conn->id);
     return p->id;
 }
@@ -199,14 +199,14 @@ static void try_other_address(struct controller *c, struct peer *p)
     if (logged == NULL || other == NULL) return;
     if (logged->port == other->port && strcmp(logged->host, other->host) == 0) return;
 
-    bool was_logged = p->at.port == logged->port && strcmp(p->at.host, logged->host) == 0;
+    bool was_logged = p->address.port == logged->port && strcmp(p->address.host, logged->host) == 0;
     if (was_logged && !p->has_reported_other)
         log_warn(c->env,
                  "voter %u is unreachable at %s:%u, its address in the metadata log; "
                  "controller.quorum.voters specifies %s:%u; trying both",
                  node_of_voter(p->id), logged->host, logged->port, other->host, other->port);
     p->has_reported_other = true;
-    p->at = was_logged ? *other : *logged;
+    p->address = was_logged ? *other : *logged;
 }
 
 uint32_t peers_on_closed(struct controller *c, struct conn *conn, enum env_reason reason)
@@ -217,7 +217,8 @@ uint32_t peers_on_closed(struct controller *c, struct conn *conn, enum env_reaso
 
     bool was_connected = p->is_connected;
     if (reason == ENV_REASON_NAME && p->pause_ms == PAUSE_MIN_MS)
-        log_warn(c->env, "voter %u: cannot resolve host name %s", node_of_voter(p->id), p->at.host);
+        log_warn(c->env, "voter %u: cannot resolve host name %s", node_of_voter(p->id),
+                 p->address.host);
     if (!was_connected) try_other_address(c, p);
     p->conn = 0;
     p->is_connected = false;

@@ -31,7 +31,7 @@ struct record_decision {
     int32_t broker;       /* FENCE, UNFENCE, STOP */
     struct slice why;     /* FENCE, UNFENCE */
     struct slice frame;   /* REGISTER, ALTER_ISR: the message. */
-    struct uuid topic_id; /* GIVE_UP */
+    struct uuid topic_id; /* HANDOVER_TIMEOUT */
     int32_t partition;
     int64_t percentage; /* BALANCE */
     /* The outcome. */

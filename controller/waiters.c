@@ -81,7 +81,7 @@ static void respond(struct controller *c, struct waiter *w)
     drop(c, w);
 }
 
-/* The index that every unfenced broker has applied, and the broker that is furthest behind. */
+/* The index that every unfenced broker has applied, and the broker with the highest lag. */
 static uint64_t applied_by_all(const struct controller *c, int32_t *laggard)
 {
     uint64_t least = UINT64_MAX;

@@ -21,7 +21,7 @@ struct find_item {
     bool is_complete; /* NEWEST: the values above are final for this segment. */
     bool is_split;    /* NEWEST: search the records of the batch with the start offset. */
     bool is_opened;   /* By the job, which closes it. */
-    bool has_bad_index; /* Its index files are missing or wrong. */
+    bool has_invalid_index; /* Its index files are missing or wrong. */
 };
 
 struct find_work {
@@ -124,9 +124,10 @@ static uint64_t floor_on_disk(struct find_work *x, struct fs *fs, struct find_it
         bool has_older = rc == 0 && index_time_floor(&c.times, timestamp_ms, &time);
         offset = has_older ? item->base + time.offset : item->base - 1;
     }
-    item->has_bad_index = rc < 0 || !contents_verify(fs, item->file, &c, item->end, offset, &from);
+    item->has_invalid_index =
+        rc < 0 || !contents_verify(fs, item->file, &c, item->end, offset, &from);
     contents_close(&c);
-    return item->has_bad_index ? 0 : from;
+    return item->has_invalid_index ? 0 : from;
 }
 
 static int find_in_item(struct find_work *x, struct fs *fs, struct find_item *item,
@@ -288,7 +289,7 @@ static unsigned find_finish(struct journal *j, struct work *w)
     if (is_current && x->found.rc == -ERR_ABSENT)
         events |= journal_note_missing(j, x->missing_base);
     for (uint32_t i = 0; is_current && i < x->item_count; i++) {
-        if (x->items[i].has_bad_index) reindex_begin(j, x->items[i].base);
+        if (x->items[i].has_invalid_index) reindex_begin(j, x->items[i].base);
     }
     /* If the log was truncated or segments were removed meanwhile, the caller must search again. */
     if (!is_current || x->found.rc == -ERR_ABSENT) x->found.rc = -ERR_AGAIN;

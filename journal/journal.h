@@ -149,7 +149,7 @@ int64_t journal_durable(const struct journal *j);
 uint64_t journal_size_bytes(const struct journal *j);
 const struct epochs *journal_epochs(const struct journal *j);
 
-/* Appends one whole batch: the bytes buf->data[at, at + size), with base offset and leader epoch
+/* Appends one complete batch: the bytes buf->data[at, at + size), with base offset and leader epoch
  * already set. Takes a reference to `buf`. Requires header->base_offset >= assigned (CHECKed).
  * Updates the leader epoch cache. Allowed only while the journal is open and no truncation is
  * pending. */
@@ -170,7 +170,7 @@ struct journal_range {
     uint32_t size;
     uint32_t first_size;  /* Size of the first batch. */
     int64_t first_offset; /* Base offset of the first batch. */
-    int64_t end_offset;   /* End offset of the last whole batch, if known; else -1. */
+    int64_t end_offset;   /* End offset of the last complete batch, if known; else -1. */
     bool is_bare;         /* All records were removed by compaction. */
 };
 

@@ -1,7 +1,9 @@
 /* kept.h -- keeps the batches that a truncation removes, in files beside the log.
  *
- * After an unclean election, these files may hold the only copy of records that only this replica
- * had. Jobs call these functions, on an I/O thread: every call blocks. `jackdaw log dump` reads the
+ * Every journal_truncate() saves its tail, also after a clean election. The files may hold the only
+ * copy of records with acks=0 or acks=1, or after an unclean election, of committed records.
+ *
+ * Jobs call these functions, on an I/O thread: every call blocks. `jackdaw log dump` reads the
  * files; nothing else does. They are removed with the directory when the topic is deleted, and stay
  * behind when the replica is moved to another directory.
  *

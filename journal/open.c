@@ -23,7 +23,7 @@ struct inspection {
     bool is_last;
     bool is_loaded;     /* The indexes were loaded from their files. */
     bool is_truncated;  /* The segment is truncated. */
-    bool has_bad_index; /* The index files exist but are wrong. */
+    bool has_invalid_index; /* The index files exist but are wrong. */
     bool is_digested;   /* The digest covers everything before the scan. */
     int64_t index_last; /* Expected last offset of the scan's first batch; -1: any. */
     /* The index or the checkpoint contradicts the log: scan from the beginning. */
@@ -238,9 +238,9 @@ static int scan_rest(struct inspection *x)
             continue;
         }
         if (checksum && kafka_batch_check_crc(s.batch) != BATCH_OK) {
-            /* A process crash leaves part of a batch, never a whole one with a wrong checksum. So
-             * in a log that survived only a process crash, this is no torn write, and the batch may
-             * be committed. */
+            /* A process crash leaves part of a batch, never a complete one with a wrong checksum.
+             * So in a log that survived only a process crash, this is no torn write, and the batch
+             * may be committed. */
             rc = on_corrupt(x, &s, s.batch_at, false, "the checksum does not match");
             break;
         }
@@ -321,7 +321,7 @@ static bool skip_by_index(struct inspection *x)
     if (x->is_last && !x->o->options.is_complete) return false;
     int rc = contents_load(x->fs, x->o->w.dir, x->c, x->size, x->next_base);
     x->is_loaded = rc == 0 && can_keep_indexes(x);
-    x->has_bad_index = rc == -ERR_CORRUPT && !x->is_last;
+    x->has_invalid_index = rc == -ERR_CORRUPT && !x->is_last;
     if (rc < 0 || !check_first_batch(x)) return false;
 
     const struct journal_options *options = &x->o->options;
@@ -336,8 +336,8 @@ static bool skip_by_index(struct inspection *x)
         return false;
     }
     uint64_t at = 0;
-    x->has_bad_index = !contents_verify(x->fs, x->file, x->c, x->size, from - 1, &at);
-    if (x->has_bad_index) return false;
+    x->has_invalid_index = !contents_verify(x->fs, x->file, x->c, x->size, from - 1, &at);
+    if (x->has_invalid_index) return false;
     (void)contents_rewind(x->c, from);
     CHECK(x->c->size == entry.at);
     x->index_last = x->c->base + entry.offset;
@@ -392,7 +392,7 @@ static bool skip_by_digest(struct inspection *x)
 static void restart_inspection(struct inspection *x, const struct epochs *before)
 {
     CHECK(IMPLIES(x->must_restart, !x->is_truncated));
-    if (x->must_restart || x->has_bad_index) x->is_loaded = false;
+    if (x->must_restart || x->has_invalid_index) x->is_loaded = false;
     int64_t base = x->c->base;
     contents_close(x->c);
     *x->c = contents_of(base);
@@ -419,7 +419,7 @@ static int inspect_contents(struct inspection *x)
         if (skipped) rc = scan_rest(x);
     }
     if (rc == 0 && (!skipped || x->must_restart)) {
-        if (x->has_bad_index && can_keep_indexes(x)) bases_add(&x->o->reindexed, x->c->base);
+        if (x->has_invalid_index && can_keep_indexes(x)) bases_add(&x->o->reindexed, x->c->base);
         restart_inspection(x, &before);
         rc = scan_rest(x);
     }
@@ -465,9 +465,9 @@ static int repair_log(struct inspection *x)
     struct fs *fs = x->fs;
     int rc = 0;
     if (x->is_truncated) rc = fs->ops->truncate(fs, x->file, x->c->size);
-    bool unsure = o->options.sync_writes || !o->options.is_complete;
+    bool needs_sync = o->options.sync_writes || !o->options.is_complete;
     bool past_point = x->next_base > o->options.recovery_point;
-    if (rc == 0 && (x->is_truncated || (unsure && past_point))) rc = fs->ops->sync(fs, x->file);
+    if (rc == 0 && (x->is_truncated || (needs_sync && past_point))) rc = fs->ops->sync(fs, x->file);
     if (rc < 0) {
         struct path path = files_segment(o->w.dir, x->c->base, ".log");
         return work_fail(&o->w, rc, "cannot truncate and sync %s", path.text);

@@ -27,7 +27,7 @@ struct scrub_work {
     uint64_t at;
     int64_t next_offset;
     int64_t newest_ms; /* Newest timestamp in the segment up to `at`. */
-    bool has_bad_index; /* The indexes do not match the log. */
+    bool has_invalid_index; /* The indexes do not match the log. */
     bool is_corrupt;
     int64_t blocked_from; /* The position of the next batch is unknown from this offset on. */
 };
@@ -88,11 +88,12 @@ static void compare(struct scrub_work *x, const struct contents *indexes, const 
     if (h->record_count > 0 && h->max_timestamp > x->newest_ms) x->newest_ms = h->max_timestamp;
     struct offset_entry entry;
     if (index_offset_floor_at(&indexes->offsets, s->at - 1, &entry) && entry.at >= s->batch_at) {
-        x->has_bad_index = x->has_bad_index || entry.at != s->batch_at || entry.offset != last;
+        x->has_invalid_index =
+            x->has_invalid_index || entry.at != s->batch_at || entry.offset != last;
     }
     struct time_entry time;
     if (index_time_floor_offset(&indexes->times, last + 1, &time) && time.offset >= first) {
-        x->has_bad_index = x->has_bad_index || time.timestamp_ms != x->newest_ms;
+        x->has_invalid_index = x->has_invalid_index || time.timestamp_ms != x->newest_ms;
     }
 }
 
@@ -101,7 +102,7 @@ static void compare_end(struct scrub_work *x, const struct contents *indexes)
 {
     uint32_t count = index_time_count(&indexes->times);
     int64_t newest_ms = count == 0 ? -1 : index_time_at(&indexes->times, count - 1).timestamp_ms;
-    x->has_bad_index = x->has_bad_index || newest_ms != x->newest_ms;
+    x->has_invalid_index = x->has_invalid_index || newest_ms != x->newest_ms;
 }
 
 static void walk(struct scrub_work *x, struct fs *fs, struct scan *s, struct window *v,
@@ -161,7 +162,7 @@ static void scrub_run(struct fs *fs, struct job *job)
     struct window v = {0};
     struct contents indexes = contents_of(x->base);
     if (x->has_indexes) {
-        x->has_bad_index = contents_load(fs, x->w.dir, &indexes, x->end, x->offset_max) < 0;
+        x->has_invalid_index = contents_load(fs, x->w.dir, &indexes, x->end, x->offset_max) < 0;
     }
     walk(x, fs, &s, &v, &indexes);
     if (x->has_indexes && x->at == x->end) compare_end(x, &indexes);
@@ -187,7 +188,7 @@ static unsigned scrub_finish(struct journal *j, struct work *w)
                journal_note_corruption(j, x->next_offset, x->blocked_from, w->why);
     }
     if (x->is_on_demand) return JOURNAL_EVENT_SCRUBBED;
-    if (x->has_bad_index) reindex_begin(j, x->base);
+    if (x->has_invalid_index) reindex_begin(j, x->base);
     j->scrub.base = x->base;
     j->scrub.at = x->at;
     j->scrub.offset = x->next_offset;

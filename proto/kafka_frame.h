@@ -7,7 +7,7 @@
  *
  *     size_t start = kafka_response_begin(&w, api, version, correlation_id);
  *     rc = kafka_encode_spliced(api->response, kafka_api_version(api, version), &m, &w, &splices);
- *     rc = rc != 0 ? rc : kafka_frame_end(&w, start, &splices, splices_before); */
+ *     rc = rc != 0 ? rc : kafka_frame_end(&w, start, &splices, splice_first); */
 #ifndef PROTO_KAFKA_FRAME_H
 #define PROTO_KAFKA_FRAME_H
 

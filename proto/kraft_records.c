@@ -1,6 +1,5 @@
 #include "proto/kraft_records.h"
 
-#include "common/check.h"
 #include "proto/kafka_codec.h"
 
 #define FRAME_VERSION 1

@@ -25,14 +25,14 @@ __attribute__((format(printf, 1, 2))) static const char *fail(const char *format
 #define TEXT(s) (int)((s).size > META_NAME_MAX ? META_NAME_MAX : (s).size), (const char *)(s).data
 
 struct id_text {
-    char at[2 * sizeof(struct uuid) + 1];
+    char text[2 * sizeof(struct uuid) + 1];
 };
 
 static struct id_text id_text(const struct uuid *id)
 {
     struct id_text text = {0};
     for (size_t i = 0; i < sizeof id->bytes; i++)
-        (void)snprintf(text.at + 2 * i, 3, "%02x", id->bytes[i]);
+        (void)snprintf(text.text + 2 * i, 3, "%02x", id->bytes[i]);
     return text;
 }
 
@@ -296,24 +296,24 @@ const char *meta_conflict(const struct meta_image *image, const struct meta_reco
         deleted = meta_deleted_find(image, r->topic.id);
         if (topic == NULL && deleted != NULL) topic = deleted->topic;
         if (topic == NULL) return NULL;
-        return fail("topic %s has the id %s already", topic->name, id_text(&r->topic.id).at);
+        return fail("topic %s has the id %s already", topic->name, id_text(&r->topic.id).text);
     case META_TOPIC_SOFT_DELETED:
         if (meta_topic_by_id(image, r->topic_soft_deleted.id) != NULL) return NULL;
-        return fail("no topic has the id %s", id_text(&r->topic_soft_deleted.id).at);
+        return fail("no topic has the id %s", id_text(&r->topic_soft_deleted.id).text);
     case META_TOPIC_RESTORED:
         deleted = meta_deleted_find(image, r->topic_restored.id);
         if (deleted == NULL)
-            return fail("no deleted topic has the id %s", id_text(&r->topic_restored.id).at);
+            return fail("no deleted topic has the id %s", id_text(&r->topic_restored.id).text);
         if (meta_topic_by_name(image, slice_of_text(deleted->topic->name)) == NULL) return NULL;
         return fail("topic %s exists already", deleted->topic->name);
     case META_TOPIC_DELETED:
         if (meta_topic_by_id(image, r->topic_deleted.id) != NULL) return NULL;
         if (meta_deleted_find(image, r->topic_deleted.id) != NULL) return NULL;
-        return fail("no topic has the id %s", id_text(&r->topic_deleted.id).at);
+        return fail("no topic has the id %s", id_text(&r->topic_deleted.id).text);
     case META_PARTITION:
         topic = meta_topic_by_id(image, r->partition.topic_id);
         if (topic == NULL)
-            return fail("no topic has the id %s", id_text(&r->partition.topic_id).at);
+            return fail("no topic has the id %s", id_text(&r->partition.topic_id).text);
         if ((uint32_t)r->partition.partition <= topic->partition_count) return NULL;
         return fail("partition %s-%d is out of sequence: the topic has %u partitions", topic->name,
                     r->partition.partition, topic->partition_count);

@@ -16,7 +16,7 @@
 
 /* A growing text. */
 struct text {
-    char *at;
+    char *data;
     size_t size;
     size_t capacity;
 };
@@ -38,15 +38,15 @@ static void reserve(struct text *t, size_t more)
     if (t->size + more <= t->capacity) return;
     while (t->size + more > t->capacity)
         t->capacity = t->capacity == 0 ? INITIAL_CAPACITY : 2 * t->capacity;
-    t->at = realloc(t->at, t->capacity);
-    CHECK(t->at != NULL);
+    t->data = realloc(t->data, t->capacity);
+    CHECK(t->data != NULL);
 }
 
 /* As UTF-8. */
 static void add_character(struct text *t, uint32_t c)
 {
     reserve(t, CHARACTER_MAX_BYTES);
-    char *at = t->at + t->size;
+    char *at = t->data + t->size;
     if (c < 0x80) {
         at[0] = (char)c;
         t->size += 1;
@@ -81,7 +81,7 @@ static int read_file(const char *path, struct text *out, char why[PROPERTIES_WHY
     size_t got;
     do {
         reserve(out, INITIAL_CAPACITY);
-        got = fread(out->at + out->size, 1, INITIAL_CAPACITY, file);
+        got = fread(out->data + out->size, 1, INITIAL_CAPACITY, file);
         out->size += got;
     } while (got > 0 && out->size <= PROPERTIES_MAX_BYTES);
     bool has_failed = ferror(file) != 0;
@@ -96,7 +96,7 @@ static int read_file(const char *path, struct text *out, char why[PROPERTIES_WHY
 
 static bool is_utf8(const struct text *t)
 {
-    const uint8_t *at = (const uint8_t *)t->at, *end = at + t->size;
+    const uint8_t *at = (const uint8_t *)t->data, *end = at + t->size;
     while (at < end) {
         const uint8_t *from = at;
         bool is_replacement = end - at >= 3 && memcmp(at, "\xef\xbf\xbd", 3) == 0;
@@ -128,7 +128,7 @@ static uint32_t unit_at(const uint8_t *at, bool is_big)
 
 static void from_utf16(const struct text *from, bool is_big, struct text *to)
 {
-    const uint8_t *at = (const uint8_t *)from->at;
+    const uint8_t *at = (const uint8_t *)from->data;
     for (size_t i = 0; i + 1 < from->size; i += 2) {
         uint32_t unit = unit_at(at + i, is_big);
         if (i == 0 && unit == 0xfeff) continue;
@@ -145,7 +145,7 @@ static void from_utf16(const struct text *from, bool is_big, struct text *to)
 
 static bool begins_with(const struct text *t, const char *bytes, size_t size)
 {
-    return t->size >= size && memcmp(t->at, bytes, size) == 0;
+    return t->size >= size && memcmp(t->data, bytes, size) == 0;
 }
 
 /* UTF-16 without a byte-order mark is detected by the zero byte in its first character. */
@@ -154,20 +154,20 @@ static int decode(const struct text *from, struct text *to, char why[PROPERTIES_
     bool is_little = begins_with(from, "\xff\xfe", 2);
     bool is_big = begins_with(from, "\xfe\xff", 2);
     if (from->size >= 2 && !is_little && !is_big) {
-        is_little = from->at[0] != '\0' && from->at[1] == '\0';
-        is_big = from->at[0] == '\0' && from->at[1] != '\0';
+        is_little = from->data[0] != '\0' && from->data[1] == '\0';
+        is_big = from->data[0] == '\0' && from->data[1] != '\0';
     }
     size_t mark = begins_with(from, "\xef\xbb\xbf", 3) ? 3 : 0;
     if (is_little || is_big) {
         from_utf16(from, is_big, to);
     } else if (is_utf8(from)) {
         reserve(to, from->size + 1);
-        if (from->size > mark) memcpy(to->at, from->at + mark, from->size - mark);
+        if (from->size > mark) memcpy(to->data, from->data + mark, from->size - mark);
         to->size = from->size - mark;
     } else {
-        for (size_t i = mark; i < from->size; i++) add_character(to, (uint8_t)from->at[i]);
+        for (size_t i = mark; i < from->size; i++) add_character(to, (uint8_t)from->data[i]);
     }
-    if (to->size == 0 || memchr(to->at, '\0', to->size) == NULL) return 0;
+    if (to->size == 0 || memchr(to->data, '\0', to->size) == NULL) return 0;
     return refuse(why, "not a text file: it contains NUL bytes");
 }
 
@@ -216,14 +216,14 @@ static void take_line(const char **at, const char *end, uint32_t *line, uint32_t
         is_continued = slashes % 2 == 1;
         if (is_continued) size--;
         reserve(out, size + 1);
-        memcpy(out->at + out->size, from, size);
+        memcpy(out->data + out->size, from, size);
         out->size += size;
         from = next_line(to, end, line);
         if (is_continued) from = skip_blanks(from, end);
     }
     *at = from;
     reserve(out, 1);
-    out->at[out->size] = '\0';
+    out->data[out->size] = '\0';
 }
 
 /* ---- A key and its value. ---- */
@@ -276,10 +276,10 @@ static int unescape(const char *text, struct text *out, char why[PROPERTIES_WHY_
             }
         }
         reserve(out, 1);
-        out->at[out->size++] = c;
+        out->data[out->size++] = c;
     }
     reserve(out, 1);
-    out->at[out->size++] = '\0';
+    out->data[out->size++] = '\0';
     return 0;
 }
 
@@ -312,7 +312,7 @@ static int take_pair(char *line, struct text *scratch, properties_pair_fn *take,
     size_t split = scratch->size;
     /* If the key ends the line, the value is empty. */
     if (rc == 0) rc = unescape(value, scratch, why);
-    return rc == 0 ? take(arg, scratch->at, properties_trim(scratch->at + split)) : rc;
+    return rc == 0 ? take(arg, scratch->data, properties_trim(scratch->data + split)) : rc;
 }
 
 int properties_read(const char *path, properties_pair_fn *take, void *arg, uint32_t *line,
@@ -324,16 +324,16 @@ int properties_read(const char *path, properties_pair_fn *take, void *arg, uint3
     int rc = read_file(path, &bytes, why);
     if (rc == 0) rc = decode(&bytes, &text, why);
     if (rc == 0 && text.size > 0) {
-        const char *at = text.at, *end = text.at + text.size;
+        const char *at = text.data, *end = text.data + text.size;
         uint32_t next = 1;
         while (rc == 0 && at < end) {
             take_line(&at, end, &next, line, &logical_line);
-            if (logical_line.size > 0) rc = take_pair(logical_line.at, &scratch, take, arg, why);
+            if (logical_line.size > 0) rc = take_pair(logical_line.data, &scratch, take, arg, why);
         }
     }
-    free(bytes.at);
-    free(text.at);
-    free(logical_line.at);
-    free(scratch.at);
+    free(bytes.data);
+    free(text.data);
+    free(logical_line.data);
+    free(scratch.data);
     return rc;
 }

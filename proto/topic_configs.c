@@ -355,10 +355,10 @@ static bool decimal_of(struct slice text, struct decimal *out)
 }
 
 /* No floating point takes part in a decision. */
-bool config_ratio(struct slice text, uint32_t *per_myriad)
+bool config_ratio(struct slice text, uint32_t *basis_points)
 {
     struct decimal d;
-    *per_myriad = 0;
+    *basis_points = 0;
     if (!decimal_of(text, &d)) return false;
     if (d.digits == 0) return true;
     for (; d.digits % 10 == 0; d.power++) d.digits /= 10;
@@ -371,7 +371,7 @@ bool config_ratio(struct slice text, uint32_t *per_myriad)
     uint64_t value = d.digits;
     for (d.power += 4; d.power > 0; d.power--) value *= 10;
     for (; d.power < 0 && value > 0; d.power++) value /= 10;
-    *per_myriad = (uint32_t)value;
+    *basis_points = (uint32_t)value;
     return true;
 }
 

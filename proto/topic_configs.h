@@ -95,7 +95,7 @@ extern const struct group_limits group_limits_default;
 struct slice config_normalize(const struct config_key *key, struct slice value, char *buffer);
 
 /* Parses a ratio from 0 to 1 in any Java format, in parts per 10,000. False: it is invalid. */
-bool config_ratio(struct slice text, uint32_t *per_myriad);
+bool config_ratio(struct slice text, uint32_t *basis_points);
 
 /* Validates a value. Returns 0, or -ERR_INVALID with a text in `why`. */
 #define CONFIG_WHY_SIZE 256

@@ -57,13 +57,13 @@ static bool must_include(const struct fetch_state *state, const struct op *op)
 static void set_records(struct shard *s, struct fetch_response_partition *out, struct op *op)
 {
     struct journal_range *range = &op->fetch.range;
-    out->records = (struct records){.at = (const uint8_t *)"", .size_bytes = 0};
+    out->records = (struct records){.data = (const uint8_t *)"", .size_bytes = 0};
     if (range->size == 0) return;
 
     if (range->size <= SMALL_RANGE_BYTES) {
         uint8_t *copy = arena_take(&s->scratch, range->size, 1);
         if (copy != NULL && env_read_now(s->env, range->file, copy, range->size, range->at) == 0) {
-            out->records = (struct records){.at = copy, .size_bytes = range->size};
+            out->records = (struct records){.data = copy, .size_bytes = range->size};
             env_file_unref(s->env, range->file);
             range->file = NULL;
             return;

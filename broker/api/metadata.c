@@ -3,7 +3,6 @@
 
 #include "broker/api/common.h"
 #include "broker/api/handlers.h"
-#include "broker/partition/partition.h"
 #include "broker/replication/fetcher.h"
 #include "proto/acl_operations.h"
 #include "proto/kafka_errors.h"

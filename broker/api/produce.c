@@ -185,7 +185,7 @@ bool handle_produce(struct shard *s, struct request *r, struct slice body)
         for (int32_t j = 0; j < topics[i].partition_data.count; j++) {
             struct uuid id = topic != NULL ? topic->id : topics[i].topic_id;
             struct op *op = route_add(&route, id, parts[j].index);
-            op->produce.records = slice_of(parts[j].records.at, parts[j].records.size_bytes);
+            op->produce.records = slice_of(parts[j].records.data, parts[j].records.size_bytes);
             op->produce.base_offset = -1;
             op->produce.log_append_ms = -1;
             op->produce.log_start = -1;

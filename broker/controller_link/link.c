@@ -681,7 +681,7 @@ static void send_report(struct link *l, const struct rpc_msg *msg, struct post *
     env_give_back(l->env, post);
 }
 
-static void send_log_ends(struct link *l, struct post_ends *post)
+static void send_log_ends(struct link *l, struct post_log_ends *post)
 {
     struct rpc_msg msg = {.kind = RPC_LOG_ENDS};
     msg.log_ends.id = l->options->id;
@@ -720,7 +720,7 @@ void link_fail_dir(struct link *l, uint32_t dir, const char *why)
     link_report_offline_dir(l, dir);
 }
 
-static void on_offline_dir(struct link *l, struct post_dead_dir *post)
+static void on_offline_dir(struct link *l, struct post_offline_dir *post)
 {
     link_fail_dir(l, post->dir, post->why);
     env_give_back(l->env, &post->post);
@@ -730,12 +730,12 @@ static void on_post(struct link *l, struct post *post)
 {
     if (post->is_back) {
         if (link_on_post_back(l, post)) send_applied(l);
-    } else if (post->link.kind == POST_ENDS) {
-        send_log_ends(l, (struct post_ends *)(void *)post);
+    } else if (post->link.kind == POST_LOG_ENDS) {
+        send_log_ends(l, (struct post_log_ends *)(void *)post);
     } else if (post->link.kind == POST_REPLICA_DISKS) {
         send_disks(l, (struct post_replica_disks *)(void *)post);
-    } else if (post->link.kind == POST_DEAD_DIR) {
-        on_offline_dir(l, (struct post_dead_dir *)(void *)post);
+    } else if (post->link.kind == POST_OFFLINE_DIR) {
+        on_offline_dir(l, (struct post_offline_dir *)(void *)post);
     } else {
         link_on_request(l, post);
     }

@@ -140,7 +140,7 @@ void link_send_end(struct link *l)
 void link_report_offline_dir(struct link *l, uint32_t dir)
 {
     for (uint32_t n = 1; n <= l->options->shard_count && !l->end_was_sent; n++) {
-        struct post_dead_dir *post = make_post(l, POST_DEAD_DIR, sizeof *post);
+        struct post_offline_dir *post = make_post(l, POST_OFFLINE_DIR, sizeof *post);
         post->dir = dir;
         l->offline_dirs_out++;
         env_post(l->env, n, &post->post);
@@ -181,7 +181,7 @@ bool link_on_post_back(struct link *l, struct post *post)
         l->shards[((struct post_stop *)(void *)post)->shard].is_stopped = true;
     } else if (post->link.kind == POST_END) {
         l->ends_out--;
-    } else if (post->link.kind == POST_DEAD_DIR) {
+    } else if (post->link.kind == POST_OFFLINE_DIR) {
         l->offline_dirs_out--;
     }
     free_post(l, post);

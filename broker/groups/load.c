@@ -131,11 +131,11 @@ static void apply_batch(struct coordinator *c, struct slice batch,
 
 /* Handles a corrupt range. Loading waits while a healthy replica may take over leadership, so that
  * no client gets a wrong offset. Returns false if there is none; the range is then skipped. */
-static bool waits_for_others(struct coordinator *c, const struct journal_range *bad)
+static bool waits_for_others(struct coordinator *c, const struct journal_range *corrupt)
 {
     struct partition *p = c->partition;
     if (journal_corruption(p->journal) != NULL) return corruption_must_report(p);
-    journal_verify_range(p->journal, bad);
+    journal_verify_range(p->journal, corrupt);
     return true;
 }
 
@@ -196,10 +196,10 @@ static void apply_chunk(struct coordinator *c, const struct journal_range *range
     int64_t began_at = c->load_at;
     while (c->load_at < c->load_end && kafka_batch_next(&rest, &batch, &h)) {
         bool is_valid = kafka_batch_check_crc(batch) == BATCH_OK;
-        struct journal_range bad = {.at = range->at + (uint64_t)(batch.data - bytes),
-                                    .size = (uint32_t)batch.size,
-                                    .first_offset = c->load_at};
-        if (!is_valid && waits_for_others(c, &bad)) return;
+        struct journal_range corrupt = {.at = range->at + (uint64_t)(batch.data - bytes),
+                                        .size = (uint32_t)batch.size,
+                                        .first_offset = c->load_at};
+        if (!is_valid && waits_for_others(c, &corrupt)) return;
         if (is_valid)
             apply_batch(c, batch, &h);
         else

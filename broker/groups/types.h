@@ -21,7 +21,6 @@
 #include "broker/partition/types.h"
 #include "common/arena.h"
 #include "common/env.h"
-#include "proto/group_records.h"
 #include "proto/kafka_apis.h"
 
 #define GROUPS_JOB_LOAD 0x47500000u

@@ -1,6 +1,6 @@
-/* boot_mark.h -- tells whether a log directory still holds everything that was written into it.
+/* boot_mark.h -- shows whether a log directory still holds everything that was written into it.
  *
- * A killed process loses no data, because the page cache survives it. A power cut or a restored
+ * A killed process loses no data, because the page cache survives it. A power failure or a restored
  * backup can lose data. Each directory therefore holds a mark file, which names the boot, the
  * device, the directory and the mark file itself. Each start writes the mark as a new file. A
  * directory that was restored from a copy of an earlier start holds a mark that names a file that

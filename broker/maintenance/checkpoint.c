@@ -122,8 +122,8 @@ static void run_write(struct fs *fs, struct job *job)
         enum fs_sync sync = file == NATIVE ? FS_SYNC_BYTES : FS_SYNC_NOTHING;
         if (x->must_be_durable) sync = FS_SYNC_ALL;
         rc = fs_replace_file_as(fs, path.text, x->texts[file].base, x->texts[file].size, sync);
-        /* The old file may claim too much by now. Without a file, recovery after a power cut takes
-         * longer. */
+        /* The old file may claim too much by now. Without a file, recovery after a power failure
+         * takes longer. */
         if (rc == -ERR_FULL) rc = remove_durably(fs, x->dir, path.text);
     }
     for (uint32_t i = x->shard_count + 1; rc == 0 && x->removes_stale && i <= SHARDS_MAX; i++) {

@@ -2,7 +2,7 @@
  *
  * For each partition a checkpoint file holds:
  *   - the high watermark,
- *   - the recovery point: all records below it are durable and are not checked after a power cut,
+ *   - the recovery point: records below it are durable and are not checked after a power failure,
  *   - the log start offset: all records below it are deleted, though their segment may exist,
  *   - the offset up to which the log is compacted.
  *

@@ -1,7 +1,6 @@
 #include "broker/maintenance/cleaner.h"
 
 #include "broker/partition/space.h"
-#include "common/check.h"
 #include "proto/topic_configs.h"
 
 /* Returns the dynamic configuration, or the value from the start of the broker. */
@@ -36,12 +35,12 @@ static struct journal_cleaning cleaning_of(const struct shard *s, const struct p
 
 /* Another pass would fill the disk up to its limit and fail again. */
 static bool is_still_out_of_space(const struct shard *s, const struct partition *p,
-                                  const struct journal_cleanable *dirt)
+                                  const struct journal_cleanable *cleanable)
 {
     const struct partition_cleaner *then = &p->cleaner;
     if (!then->ran_out_of_space) return false;
     /* With much more dirty data, the compacted log may be smaller now. */
-    if (dirt->dirty_bytes > then->dirty_bytes + then->dirty_bytes / 2) return false;
+    if (cleanable->dirty_bytes > then->dirty_bytes + then->dirty_bytes / 2) return false;
     uint64_t margin = (then->free_bytes + space_compaction_floor(&s->host, p->dir)) / 8;
     return space_for_compaction(&s->host, p->dir) <= then->free_bytes + margin;
 }
@@ -51,9 +50,9 @@ static uint32_t need_of(const struct shard *s, const struct partition *p)
 {
     if (p->state != PARTITION_READY || !p->config.is_compacted || p->mover.is_swapping) return 0;
     struct journal_cleaning how = cleaning_of(s, p);
-    struct journal_cleanable dirt = journal_cleanable(p->journal, &how);
-    if (is_still_out_of_space(s, p, &dirt)) return 0;
-    return journal_clean_priority(&dirt, p->config.dirty_part_min);
+    struct journal_cleanable cleanable = journal_cleanable(p->journal, &how);
+    if (is_still_out_of_space(s, p, &cleanable)) return 0;
+    return journal_clean_priority(&cleanable, p->config.dirty_part_min);
 }
 
 static bool begin(struct shard *s)

@@ -7,7 +7,6 @@
 #include "broker/maintenance/checkpoint.h"
 #include "broker/partition/directory.h"
 #include "common/check.h"
-#include "common/text.h"
 
 #define FOUND_MAX 100000 /* Per listing of a directory; the next start finds the rest. */
 
@@ -241,25 +240,25 @@ uint32_t deleted_replicas_find(const struct shard *s, struct uuid topic_id, cons
 
 /* Remembers the directory in case the topic is restored in this run: at the start it was found only
  * under its plain name. */
-static void remember_dir(struct shard *s, uint32_t dir, const struct meta_deleted *retired,
+static void remember_dir(struct shard *s, uint32_t dir, const struct meta_deleted *restorable,
                          int32_t number)
 {
-    const struct dir_entry *e = log_dirs_find(s->host.log_dirs, retired->topic->name, number);
+    const struct dir_entry *e = log_dirs_find(s->host.log_dirs, restorable->topic->name, number);
     if (e == NULL || e->dir != dir || e->is_taken) return;
-    if (deleted_replicas_find(s, retired->id, retired->topic->name, number) == DIR_NONE)
-        checkpoint_keep_found(s, dir, retired->id, number);
+    if (deleted_replicas_find(s, restorable->id, restorable->topic->name, number) == DIR_NONE)
+        checkpoint_keep_found(s, dir, restorable->id, number);
 }
 
 /* Marks the replicas of a topic that was deleted while this broker was down. */
-static void mark_topic_deleted(struct shard *s, uint32_t dir, const struct meta_deleted *retired)
+static void mark_topic_deleted(struct shard *s, uint32_t dir, const struct meta_deleted *restorable)
 {
-    const struct meta_topic *topic = retired->topic;
+    const struct meta_topic *topic = restorable->topic;
     for (int32_t number = 0; number < (int32_t)topic->partition_count; number++) {
         if (!id_set_has(&topic->partitions[number].replicas, s->options->id)) continue;
         if (shard_of_partition(s->options, topic->name, number) != s->number) continue;
-        if (shard_partition(s, retired->id, number) != NULL) continue;
-        remember_dir(s, dir, retired, number);
-        mark_deleted(s, dir, retired->id, topic->name, number);
+        if (shard_partition(s, restorable->id, number) != NULL) continue;
+        remember_dir(s, dir, restorable, number);
+        mark_deleted(s, dir, restorable->id, topic->name, number);
     }
 }
 

@@ -105,7 +105,7 @@ void disks_begin(struct shard *s, struct log_dirs *dirs)
     }
 }
 
-void disks_on_offline(struct shard *s, struct post_dead_dir *post)
+void disks_on_offline(struct shard *s, struct post_offline_dir *post)
 {
     struct host_dir *d = &s->host.dirs[post->dir];
     if (!d->is_offline) {
@@ -128,9 +128,9 @@ static void take_offline(struct shard *s, uint32_t dir)
         if (p->dir == dir) partition_fail(p, d->why);
         if (mover_uses(p, dir)) mover_cancel(p, "the destination is offline");
     }
-    struct post_dead_dir *post = calloc(1, sizeof *post);
+    struct post_offline_dir *post = calloc(1, sizeof *post);
     CHECK(post != NULL);
-    post->post.link.kind = POST_DEAD_DIR;
+    post->post.link.kind = POST_OFFLINE_DIR;
     post->dir = dir;
     (void)snprintf(post->why, sizeof post->why, "%s", d->why);
     shard_post(s, BROKER_LINK_ACTOR, &post->post);

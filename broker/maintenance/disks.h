@@ -23,7 +23,7 @@ void disks_on_probe(struct shard *s, struct job *job);
 /* Takes over the directories that the boot job has found. */
 void disks_begin(struct shard *s, struct log_dirs *dirs);
 /* Another shard has detected a failed disk. */
-void disks_on_offline(struct shard *s, struct post_dead_dir *post);
+void disks_on_offline(struct shard *s, struct post_offline_dir *post);
 
 /* Handles failed disks and sends due reports. Returns the time of the next report. */
 uint64_t disks_turn(struct shard *s, bool image_changed);

@@ -2,7 +2,6 @@
 
 #include <stdlib.h>
 
-#include "broker/partition/partition.h"
 #include "common/check.h"
 
 #define REPEAT_MS 1000
@@ -21,7 +20,7 @@ static bool may_need_report(const struct partition *p)
     return p->state != PARTITION_READY && p->state != PARTITION_FAILED;
 }
 
-static void add_log_end(struct post_ends *post, struct partition *p)
+static void add_log_end(struct post_log_ends *post, struct partition *p)
 {
     p->log_ends.reported_epoch = p->replica.leader_epoch;
     post->ends[post->count++] = (struct rpc_log_end){
@@ -41,7 +40,7 @@ uint64_t log_ends_turn(struct shard *s, bool image_changed)
     bool is_all = now_ms >= s->log_ends_all_due_ms;
     if (is_all) s->log_ends_all_due_ms = now_ms + REPEAT_MS;
     s->log_ends_due_ms = ENV_NEVER;
-    struct post_ends *post = NULL;
+    struct post_log_ends *post = NULL;
     struct partition *p, *next;
     HASH_ITER(hh, s->partitions, p, next)
     {
@@ -53,10 +52,10 @@ uint64_t log_ends_turn(struct shard *s, bool image_changed)
         if (post == NULL) {
             post = calloc(1, sizeof *post);
             CHECK(post != NULL);
-            post->post.link.kind = POST_ENDS;
+            post->post.link.kind = POST_LOG_ENDS;
         }
         add_log_end(post, p);
-        if (post->count < POST_ENDS_MAX) continue;
+        if (post->count < POST_LOG_ENDS_MAX) continue;
         shard_post(s, BROKER_LINK_ACTOR, &post->post);
         post = NULL;
     }

@@ -1,7 +1,5 @@
 #include "broker/maintenance/scrubber.h"
 
-#include "common/check.h"
-
 #define PIECE_MS 1000
 #define SLOW_MS 20
 #define PIECE_MIN_BYTES 4096u

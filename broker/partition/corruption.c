@@ -1,7 +1,5 @@
 #include "broker/partition/corruption.h"
 
-#include "common/check.h"
-
 #define SUSPICIOUS_TIMES 4u
 #define SUSPECT_MS 1000
 

@@ -59,7 +59,7 @@ void follow_on_written(struct partition *p)
 static void reset_keeping_segments(struct partition *p, const struct partition_fetch_result *result,
                                    int64_t offset)
 {
-    partition_set_aside(p, offset, result->log_start);
+    partition_reset_keeping(p, offset, result->log_start);
 }
 
 /* Rules 2 and 3: truncates to the end of the last common epoch that this response shows. The next
@@ -154,12 +154,12 @@ static bool append_batches(struct partition *p, const struct partition_fetch_res
     while (kafka_batch_next(&rest, &batch, &header)) {
         if (batch_last_offset(&header) < journal_assigned(p->journal)) continue;
         enum batch_fault fault = kafka_batch_check_crc(batch);
-        bool has_bad_epoch = is_out_of_order(p, &header, rest);
-        if (fault == BATCH_OK && !has_bad_epoch && begins_within(p, &header)) {
+        bool has_invalid_epoch = is_out_of_order(p, &header, rest);
+        if (fault == BATCH_OK && !has_invalid_epoch && begins_within(p, &header)) {
             reset_to_batch(p, batch, result->frame, &header);
             return true;
         }
-        if (fault != BATCH_OK || has_bad_epoch ||
+        if (fault != BATCH_OK || has_invalid_epoch ||
             header.base_offset < journal_assigned(p->journal)) {
             log_warn(p->host->env, "%s-%d: the leader sent an invalid batch at offset %lld: %s",
                      p->topic, p->key.partition, (long long)header.base_offset,

@@ -6,7 +6,7 @@
 #ifndef BROKER_PARTITION_KEYS_H
 #define BROKER_PARTITION_KEYS_H
 
-#include "proto/kafka_batch.h"
+#include "common/bytes.h"
 
 #define KEYS_UNREADABLE (-1)
 

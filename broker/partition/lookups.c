@@ -4,7 +4,6 @@
 #include "broker/partition/position.h"
 #include "broker/partition/steps.h"
 #include "broker/partition/waiters.h"
-#include "common/check.h"
 #include "proto/kafka_errors.h"
 #include "proto/msg/list_offsets.h"
 

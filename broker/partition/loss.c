@@ -10,7 +10,7 @@ void loss_set_expected_end(struct partition *p, bool is_complete, bool truncates
     const struct partition_checkpoint *stored = &p->checkpoint.stored;
     bool is_reliable = is_complete || stored->recovery_point >= stored->watermark;
     int64_t end = is_reliable ? stored->watermark : stored->recovery_point;
-    /* A log without records may have none of its files after a power cut. */
+    /* A log without records may have none of its files after a power failure. */
     p->loss.expected_end = !truncates_corruption && end > stored->log_start ? end : 0;
 }
 

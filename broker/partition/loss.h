@@ -14,7 +14,7 @@
  * Until then the replica has no role, and the checkpoint files keep the old watermark, so that
  * another start finds the loss again. A truncation that a leader has caused is not mistaken for a
  * loss: the checkpoint files are updated before the log grows again. Nor are unsynced records that
- * were lost in a power cut.
+ * were lost in a power failure.
  */
 #ifndef BROKER_PARTITION_LOSS_H
 #define BROKER_PARTITION_LOSS_H
@@ -22,8 +22,8 @@
 #include "broker/partition/types.h"
 
 /* Derives the expected log end offset from the checkpoint, before the log is opened. is_complete:
- * there was no power cut since the log was written. A truncation at a corrupt batch is not a loss,
- * because other replicas have the records. */
+ * there was no power failure since the log was written. A truncation at a corrupt batch is not a
+ * loss, because other replicas have the records. */
 void loss_set_expected_end(struct partition *p, bool is_complete, bool truncates_corruption);
 
 /* Checks the log after it was opened. Returns false if the only replica has lost records at its

@@ -10,7 +10,6 @@
 #include "broker/partition/steps.h"
 #include "broker/partition/waiters.h"
 #include "common/check.h"
-#include "common/text.h"
 #include "proto/kafka_errors.h"
 
 #define COPY_BYTES (1024u * 1024)

@@ -19,7 +19,6 @@
 #include "common/count.h"
 #include "common/env.h"
 #include "journal/journal.h"
-#include "proto/kafka_batch.h"
 
 enum op_kind {
     OP_PRODUCE,
@@ -59,8 +58,8 @@ struct op {
             int64_t log_append_ms;
             int64_t log_start;
             const char *why; /* Text for error_message; NULL: none. Static. */
-            int32_t keyless; /* Number of records that lack a required key. */
-            bool is_held;    /* Not processed yet: it is in the partition's `held`. */
+            int32_t keyless; /* Number of records without a required key. */
+            bool is_held;    /* Not processed yet: it is in the partition's waiters.held. */
         } produce;
         struct {
             int64_t offset;

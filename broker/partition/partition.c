@@ -90,7 +90,7 @@ static bool reconcile_checkpoint(struct partition *p)
 {
     CHECK(p->state == PARTITION_READY);
     if (p->checkpoint.stored.log_start > journal_assigned(p->journal)) {
-        /* A power cut has lost the records after the log start. Earlier ones stay deleted. */
+        /* A power failure has lost the records after the log start. Earlier ones stay deleted. */
         partition_reset(p, p->checkpoint.stored.log_start);
     } else if (awaits_checkpoint(p)) {
         p->state = PARTITION_TRUNCATING;
@@ -208,7 +208,7 @@ static void maybe_finish_failed(struct partition *p)
 }
 
 /* The boot mark covers only logs that were open when it was written. A restored replica was not,
- * and may have been damaged by an earlier power cut. */
+ * and may have been damaged by an earlier power failure. */
 static bool is_log_complete(const struct partition *p, const struct prepare_job *prepare)
 {
     return p->host->log_dirs->dirs[p->dir].is_complete && !prepare->returned;

@@ -11,7 +11,7 @@
 
 enum replica_record_entry {
     REPLICA_RECORD_STATE = RING_CLOCK + 1, /* slot, topic, partition, replica_serialize_state() */
-    REPLICA_RECORD_STEP, /* slot, replica_serialize_event(), _serialize_outcome() */
+    REPLICA_RECORD_STEP, /* slot, replica_serialize_event(), replica_serialize_outcome() */
 };
 
 /* Includes every field: a deserialized core continues exactly like the original. */

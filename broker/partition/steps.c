@@ -144,7 +144,7 @@ void partition_truncate_corrupt(struct partition *p, int64_t offset)
     partition_offsets_changed(p);
 }
 
-void partition_set_aside(struct partition *p, int64_t offset, int64_t keep_from)
+void partition_reset_keeping(struct partition *p, int64_t offset, int64_t keep_from)
 {
     CHECK(p->state == PARTITION_READY);
     log_warn(p->host->env, "%s-%d: resetting the log to offset %lld (had %lld to %lld)", p->topic,
@@ -161,7 +161,7 @@ void partition_set_aside(struct partition *p, int64_t offset, int64_t keep_from)
 
 void partition_reset(struct partition *p, int64_t offset)
 {
-    partition_set_aside(p, offset, INT64_MAX);
+    partition_reset_keeping(p, offset, INT64_MAX);
 }
 
 void partition_forget_producers(struct partition *p)

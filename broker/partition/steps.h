@@ -33,7 +33,7 @@ void partition_reset(struct partition *p, int64_t offset);
 void partition_truncate_corrupt(struct partition *p, int64_t offset);
 /* Same as partition_reset(), but keeps the segments with records past `keep_from` beside the log
  * (journal/kept.h). */
-void partition_set_aside(struct partition *p, int64_t offset, int64_t keep_from);
+void partition_reset_keeping(struct partition *p, int64_t offset, int64_t keep_from);
 
 /* Add the partition to the host's lists, or remove it. All are idempotent. */
 void partition_mark_changed(struct partition *p);

@@ -536,7 +536,7 @@ static void on_partition(struct shard *s, struct fetcher *f, struct uuid topic_i
         .log_start = a->log_start_offset,
         .diverging_epoch = a->diverging_epoch.epoch,
         .diverging_end = a->diverging_epoch.end_offset,
-        .records = slice_of(a->records.at, is_unwanted ? 0 : a->records.size_bytes),
+        .records = slice_of(a->records.data, is_unwanted ? 0 : a->records.size_bytes),
         .frame = frame,
         .leader_epoch = p->fetcher.sent.leader_epoch,
     };

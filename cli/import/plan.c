@@ -53,7 +53,7 @@ static void open_sources(struct plan *p)
         char why[SOURCE_WHY_SIZE] = "";
         struct source *s = &p->sources[p->source_count];
         *s = (struct source){0};
-        int rc = source_open(s, p->fs, dirs->at[i], why);
+        int rc = source_open(s, p->fs, dirs->items[i], why);
         if (rc != 0) {
             plan_add(&p->errors, "%s", why);
             source_close(s);
@@ -194,7 +194,7 @@ static void check_brokers(struct plan *p)
     }
     for (size_t i = 0; i < p->options->lost.count; i++) {
         int64_t id = -1;
-        const char *text = p->options->lost.at[i];
+        const char *text = p->options->lost.items[i];
         bool is_known = number_of(text, 0, INT32_MAX, &id) &&
                         kafka_broker_find(&p->metadata, (int32_t)id) != NULL;
         if (!is_known) plan_add(&p->errors, "--lost %s: no broker has that id", text);

@@ -47,7 +47,7 @@ static bool is_set_by_option(const struct plan *p, const char *canonical)
 {
     bool is_set = false;
     for (size_t i = 0; i < p->options->sets->count && !is_set; i++) {
-        char *text = copy_text(p->options->sets->at[i]), *key = NULL, *value = NULL;
+        char *text = copy_text(p->options->sets->items[i]), *key = NULL, *value = NULL;
         is_set = split_pair(text, '=', &key, &value) && is_synonym(trim(key), canonical);
         free(text);
     }
@@ -78,7 +78,7 @@ static int keep_pair(struct server_config *c, void *arg, const char *key, const 
 static const char *value_in(const struct properties *f, const char *key)
 {
     for (size_t i = f->keys.count; i-- > 0;) {
-        if (strcmp(f->keys.at[i], key) == 0) return f->values.at[i];
+        if (strcmp(f->keys.items[i], key) == 0) return f->values.items[i];
     }
     return NULL;
 }
@@ -112,9 +112,9 @@ static void compare(struct plan *p, const struct properties *a, const struct pro
                     bool only_absent)
 {
     for (size_t i = 0; i < a->keys.count; i++) {
-        const char *key = a->keys.at[i];
+        const char *key = a->keys.items[i];
         const char *mine = value_in(a, key), *other = value_in(b, key);
-        if (mine != a->values.at[i] || !is_effective(p, key)) continue;
+        if (mine != a->values.items[i] || !is_effective(p, key)) continue;
         if (other != NULL && (only_absent || strcmp(mine, other) == 0)) continue;
         plan_add(&p->errors,
                  "%s has %s=%s, but %s has %s; all brokers must use the same value: choose it with "
@@ -137,7 +137,7 @@ static bool affects_retention(const char *key)
 static void import_properties(struct plan *p, struct server_config *c, const struct properties *f)
 {
     for (size_t i = 0; i < f->keys.count; i++) {
-        const char *key = f->keys.at[i], *value = f->values.at[i];
+        const char *key = f->keys.items[i], *value = f->values.items[i];
         if (value != value_in(f, key) || !is_effective(p, key)) continue;
         if (strcmp(key, FLUSH_OLDER) == 0 && value_in(f, FLUSH) != NULL) continue;
         if (strcmp(key, FLUSH_OLDER) == 0) key = FLUSH;
@@ -159,7 +159,7 @@ static void import_files(struct plan *p)
     struct properties *files = get_memory(paths->count * sizeof *files);
     struct server_config *c = get_memory(sizeof *c);
     for (size_t i = 0; i < paths->count; i++) {
-        files[i].path = paths->at[i];
+        files[i].path = paths->items[i];
         read_properties(p, c, &files[i]);
     }
     for (size_t i = 1; i < paths->count && p->errors.count == 0; i++) {

@@ -355,7 +355,7 @@ static void report_strays(struct plan *p)
                      s->path, f->name, s->node_id);
         }
         for (size_t k = 0; k < s->others.count; k++)
-            plan_add(&p->left_out, "%s/%s: not an active replica", s->path, s->others.at[k]);
+            plan_add(&p->left_out, "%s/%s: not an active replica", s->path, s->others.items[k]);
     }
 }
 
@@ -375,7 +375,7 @@ void plan_topics(struct plan *p)
     if (count > 0) qsort(p->topics, count, sizeof *p->topics, by_name);
     for (uint32_t i = 0; i < count; i++) plan_topic(p, &p->topics[i]);
     for (size_t i = 0; i < p->options->without.count; i++) {
-        const char *name = p->options->without.at[i];
+        const char *name = p->options->without.items[i];
         if (kafka_topic_by_name(&p->metadata, name) == NULL)
             plan_add(&p->errors, "--without %s: there is no such topic", name);
     }

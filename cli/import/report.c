@@ -84,7 +84,7 @@ static void print_list(const char *title, const struct strings *list)
 {
     if (list->count == 0) return;
     printf("%s\n", title);
-    for (size_t i = 0; i < list->count; i++) printf("  %s\n", list->at[i]);
+    for (size_t i = 0; i < list->count; i++) printf("  %s\n", list->items[i]);
 }
 
 static void print_nodes(const struct plan *p)
@@ -128,7 +128,7 @@ static json_t *readable(const char *text)
 static json_t *list_of(const struct strings *list)
 {
     json_t *out = json_array();
-    for (size_t i = 0; i < list->count; i++) json_array_append_new(out, readable(list->at[i]));
+    for (size_t i = 0; i < list->count; i++) json_array_append_new(out, readable(list->items[i]));
     return out;
 }
 

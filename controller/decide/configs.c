@@ -51,7 +51,7 @@ static struct refusal check_resource(struct resource *r)
 }
 
 /* Kafka's brokers report an invalid key or value of a broker configuration as INVALID_REQUEST. */
-static int16_t bad_config(const struct resource *r)
+static int16_t config_error_code(const struct resource *r)
 {
     return r->type == CONFIG_RESOURCE_BROKER ? KAFKA_INVALID_REQUEST : KAFKA_INVALID_CONFIG;
 }
@@ -91,15 +91,15 @@ static struct refusal find_key(const struct resource *r, int8_t operation, struc
     *out = broker_config_find(name);
     bool is_ignored = *out != NULL && !(*out)->has_effect && operation != CONFIG_OP_DELETE;
     if (is_ignored)
-        return REFUSE(r->d, bad_config(r), "%.*s cannot be changed: %s", SLICE_TEXT(name),
+        return REFUSE(r->d, config_error_code(r), "%.*s cannot be changed: %s", SLICE_TEXT(name),
                       (*out)->doc);
     if (*out != NULL) return check_broker_name(r, operation);
     *out = cluster_config_find(name);
     if (*out == NULL)
-        return REFUSE(r->d, bad_config(r), "%.*s cannot be changed while brokers run",
+        return REFUSE(r->d, config_error_code(r), "%.*s cannot be changed while brokers run",
                       SLICE_TEXT(name));
     if (r->name.size > 0)
-        return REFUSE(r->d, bad_config(r),
+        return REFUSE(r->d, config_error_code(r),
                       "%.*s is the same on all brokers: set it with an empty broker name",
                       SLICE_TEXT(name));
     return GRANTED;
@@ -237,7 +237,7 @@ static struct refusal change(struct resource *r, int8_t operation, struct slice 
     case CONFIG_OP_APPEND:
     case CONFIG_OP_SUBTRACT:
         if (key->type != CONFIG_LIST)
-            return REFUSE(r->d, bad_config(r),
+            return REFUSE(r->d, config_error_code(r),
                           "%.*s is not a list: APPEND and SUBTRACT are not supported",
                           SLICE_TEXT(name));
         if (value.data != NULL) value = change_list(r, key, value, operation == CONFIG_OP_APPEND);
@@ -251,7 +251,7 @@ static struct refusal change(struct resource *r, int8_t operation, struct slice 
     int rc = config_check(key, value, why);
     if (rc == 0 && r->type == CONFIG_RESOURCE_GROUP)
         rc = group_config_check(r->context->limits, key, value, why);
-    if (rc != 0) return REFUSE(r->d, bad_config(r), "%s", why);
+    if (rc != 0) return REFUSE(r->d, config_error_code(r), "%s", why);
     add_config(r, name, value);
     return maybe_drain(r, key, value);
 }
@@ -372,7 +372,7 @@ static struct refusal check_lags(const struct resource *r, uint32_t from)
     int64_t min_ms = lag_of(r, CONFIG_MIN_LAG, from, &is_changed);
     int64_t max_ms = lag_of(r, CONFIG_MAX_LAG, from, &is_changed);
     if (!is_changed || config_check_lags(min_ms, max_ms, why) == 0) return GRANTED;
-    return REFUSE(r->d, bad_config(r), "%s", why);
+    return REFUSE(r->d, config_error_code(r), "%s", why);
 }
 
 /* Will the cluster have a default value with that name? */
@@ -414,7 +414,7 @@ static struct refusal check_units(const struct resource *r, uint32_t from)
         const struct config_key *key = cluster_config_find(record->config.key);
         const char *finer = key == NULL ? NULL : find_finer(r, from, key);
         if (finer != NULL)
-            return REFUSE(r->d, bad_config(r),
+            return REFUSE(r->d, config_error_code(r),
                           "%.*s would have no effect because %s is set; change or delete that key",
                           SLICE_TEXT(record->config.key), finer);
     }

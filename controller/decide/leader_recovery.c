@@ -133,7 +133,7 @@ static struct eligible inspect_elr(const struct partition_change *c, const struc
 
 /* Returns the report of the last leader, if that replica is known. The last member of the ELR was
  * the last to leave the ISR, and was alone in it. If its last record is of the last epoch that had
- * a leader, it was the leader until the end, and no other replica has records that it lacks. */
+ * a leader, it was the leader until the end, and no other replica has additional records. */
 static const struct log_end *find_last_leader(const struct partition_change *c,
                                               const struct log_ends *ends)
 {

@@ -7,7 +7,6 @@
 #include "broker/groups/consumer/consumer.h"
 #include "common/check.h"
 #include "proto/group_records.h"
-#include "proto/kafka_errors.h"
 
 #define ARENA_SIZE ((size_t)1 << 18)
 

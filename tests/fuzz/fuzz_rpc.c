@@ -54,7 +54,7 @@ static void try_head(const uint8_t *data, size_t size)
     free(frame);
 }
 
-static struct buf *sound(uint8_t which)
+static struct buf *valid_frame(uint8_t which)
 {
     static struct rpc_isr_change change = {.partition = 1, .isr_count = 2, .isr = {{1, 5}, {2, 6}}};
     static struct rpc_isr_result result = {.partition = 1, .error = 3, .index = 9};
@@ -79,7 +79,7 @@ static struct buf *sound(uint8_t which)
 /* The input as changes (position, value) to a valid frame. */
 static void try_changes(const uint8_t *data, size_t size)
 {
-    struct buf *b = sound(data[0]);
+    struct buf *b = valid_frame(data[0]);
     CHECK(b != NULL);
     uint8_t *frame = b->data + 4;
     size_t frame_size = b->size - 4;

@@ -204,7 +204,7 @@ static void on_home(struct rig *r, struct any_post *p)
 static void on_question(struct rig *r, struct post *question)
 {
     if (question->link.kind == POST_ISR) ((struct post_isr *)(void *)question)->is_lost = true;
-    if (question->link.kind == POST_ENDS) r->log_ends_heard++;
+    if (question->link.kind == POST_LOG_ENDS) r->log_ends_heard++;
     env_give_back(r->link_env, question);
 }
 
@@ -507,7 +507,7 @@ uint32_t rig_produce(struct rig *r, int16_t acks, const int32_t *partitions, uin
     for (uint32_t i = 0; i < count; i++) {
         kafka_defaults(&schema_produce_request_partition, &parts[i]);
         parts[i].index = partitions[i];
-        parts[i].records = (struct records){.at = batch.base, .size_bytes = batch.size};
+        parts[i].records = (struct records){.data = batch.base, .size_bytes = batch.size};
     }
     struct produce_request_topic topic;
     kafka_defaults(&schema_produce_request_topic, &topic);

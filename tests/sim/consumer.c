@@ -355,8 +355,8 @@ static void take_partition(struct consumer_client *s, struct read *r, uint32_t b
         return;
     }
     if (p->error_code == KAFKA_NONE) {
-        if (p->records.at != NULL)
-            take_batches(s, r, broker, slice_of(p->records.at, p->records.size_bytes));
+        if (p->records.data != NULL)
+            take_batches(s, r, broker, slice_of(p->records.data, p->records.size_bytes));
         return;
     }
     r->retry_ms = env_now_ms(c->env) + RETRY_MS;

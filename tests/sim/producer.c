@@ -203,7 +203,7 @@ static bool send_batch(struct producer_client *p, struct out_batch *b, int32_t l
         build(p, b);
     }
     struct produce_request_partition part = {
-        .index = queue->number, .records = {.at = b->bytes, .size_bytes = (uint32_t)b->size}};
+        .index = queue->number, .records = {.data = b->bytes, .size_bytes = (uint32_t)b->size}};
     struct produce_request_topic topic;
     kafka_defaults(&schema_produce_request_topic, &topic);
     topic.name = slice_of_text(queue->topic);

@@ -54,7 +54,7 @@ struct sim_listener {
     bool pause_after_first;
     bool is_http;
     bool is_loopback;
-    bool is_dying; /* Its process was killed; the kernel closes it at closes_at. */
+    bool is_dying; /* Its process was killed; the kernel closes it at closes_at_us. */
     uint64_t closes_at_us;
 };
 

@@ -5,7 +5,6 @@
 #include "controller/decide/configs.h"
 #include "controller/decide/decision.h"
 #include "controller/decide/leader_recovery.h"
-#include "proto/rpc.h"
 
 struct fixture {
     struct meta_image image;

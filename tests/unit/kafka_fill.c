@@ -77,7 +77,7 @@ static void fill_field(const struct field *f, enum field_kind kind, struct kafka
         return;
     case FIELD_RECORDS: {
         struct slice s = fill_slice(prng, arena);
-        struct records records = {.at = s.data, .size_bytes = (uint32_t)s.size};
+        struct records records = {.data = s.data, .size_bytes = (uint32_t)s.size};
         *(struct records *)at = null ? (struct records){0} : records;
         return;
     }
@@ -141,7 +141,7 @@ static bool array_differs(const struct field *f, const struct array *a, const st
 
 static bool records_differ(const struct records *a, const struct records *b)
 {
-    return !slice_equal(slice_of(a->at, a->size_bytes), slice_of(b->at, b->size_bytes));
+    return !slice_equal(slice_of(a->data, a->size_bytes), slice_of(b->data, b->size_bytes));
 }
 
 static bool pointers_differ(const struct field *f, const void *a, const void *b, const char **which)

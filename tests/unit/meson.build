@@ -4,7 +4,7 @@ unit_args = ['-Wno-conversion', '-Wno-sign-conversion', '-Wno-missing-prototypes
              '-Wno-shadow', '-Wno-cast-qual']
 
 if get_option('b_sanitize') == 'thread'
-  # Without Criterion (plain/criterion/criterion.h says why), and so without the texts of its checks.
+  # Without Criterion (plain/criterion/criterion.h has the reason), and so without assertion messages.
   unit_args += ['-Wno-unused-parameter', '-Wno-unused-variable', '-Wno-unused-but-set-variable']
   plain = static_library('plain', files('plain/plain.c'), include_directories: ['plain'])
   criterion = declare_dependency(include_directories: ['plain'], link_with: plain)
@@ -49,7 +49,7 @@ foreach name : ['assignor', 'consumer', 'consumer_runs', 'group', 'replica', 'pr
     c_args: unit_args, dependencies: criterion, link_with: [replica, meta, proto, common]))
 endforeach
 
-# What a test answers in the kernel's place. (preadv64v2 is how preadv2 is called with large files.)
+# System calls that a test replaces. (preadv64v2 is how preadv2 is called with large files.)
 kernel = {'fs': ['-Wl,--wrap=uname', '-Wl,--wrap=fsync'],
           'world': ['-Wl,--wrap=preadv64v2']}
 foreach name : ['frame_in', 'fs', 'loop', 'mailbox', 'spread', 'textlog', 'strbuf', 'world', 'world_sending']
@@ -74,7 +74,7 @@ foreach name : ['liveness', 'metalog']
     dependencies: criterion, link_with: [controller, meta, proto, common]))
 endforeach
 
-# A journal on real files, in a world that moves only when the test says so.
+# A journal on real files, whose jobs run under the test's control.
 journal_rig = static_library('journal_rig', files('journal_rig.c'), include_directories: root,
   c_args: unit_args)
 foreach name : ['epochs', 'journal', 'journal_index',
@@ -103,6 +103,6 @@ test('space', executable('test_space', 'test_space.c', include_directories: root
 test('corruption', executable('test_corruption', 'test_corruption.c', include_directories: root, c_args: unit_args,
   dependencies: criterion, link_with: [broker, meta, proto, common]))
 
-# The reference page is what the table says: jackdaw-broker --help-config >docs/configuration-reference.md
+# The reference page must match the table: jackdaw-broker --help-config >docs/configuration-reference.md
 test('config_page', find_program('sh'), args: ['-c', '"$1" --help-config | diff -u "$2" -', 'sh',
   jackdaw_broker, files('../../docs/configuration-reference.md')])

@@ -32,7 +32,7 @@ static enum args_result parse(struct options *o, struct strings *operands, const
     strings_close(&argv);
     strings_split(&argv, line, ' ');
     *o = (struct options){.dir = "default"};
-    return args_parse(&usage, (int)argv.count, argv.at, operands);
+    return args_parse(&usage, (int)argv.count, argv.items, operands);
 }
 
 Test(cli_args, options_may_follow_operands)
@@ -42,13 +42,13 @@ Test(cli_args, options_may_follow_operands)
     cr_assert_eq(parse(&o, &operands, "kill broker-2 --dir x --port=7 --set a=b --set c=d=e"),
                  ARGS_RUN);
     cr_assert_eq(operands.count, 1);
-    cr_assert_str_eq(operands.at[0], "broker-2");
+    cr_assert_str_eq(operands.items[0], "broker-2");
     cr_assert_str_eq(o.dir, "x");
     cr_assert_eq(o.port, 7);
     cr_assert(o.port_given);
     cr_assert(!o.wipe);
     cr_assert_eq(o.sets.count, 2);
-    cr_assert_str_eq(o.sets.at[1], "c=d=e");
+    cr_assert_str_eq(o.sets.items[1], "c=d=e");
     strings_close(&o.sets);
     strings_close(&operands);
 }
@@ -70,7 +70,7 @@ Test(cli_args, what_follows_two_dashes_is_an_operand)
     struct strings operands = {0};
     cr_assert_eq(parse(&o, &operands, "kill -- --wipe"), ARGS_RUN);
     cr_assert_eq(operands.count, 1);
-    cr_assert_str_eq(operands.at[0], "--wipe");
+    cr_assert_str_eq(operands.items[0], "--wipe");
     cr_assert(!o.wipe);
     strings_close(&operands);
 }

@@ -20,7 +20,7 @@ static char *lines_of(const char *text, size_t size, size_t step)
     while (lines_next(&l, true, &line, &length)) strings_add_sized(&found, line, length);
     char *all = copy_text(l.is_utf16 ? "UTF-16" : "");
     for (size_t i = 0; i < found.count; i++) {
-        char *more = format_text("%s%s|", all, found.at[i]);
+        char *more = format_text("%s%s|", all, found.items[i]);
         free(all);
         all = more;
     }

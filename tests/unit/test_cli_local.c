@@ -33,7 +33,7 @@ static void write_text(const char *path, const char *text)
     fclose(f);
 }
 
-Test(cli_local, ports_and_ids_are_where_the_readme_says, .init = make_dir)
+Test(cli_local, ports_and_ids_match_the_documentation, .init = make_dir)
 {
     struct cluster c = {0};
     create(&c, NULL);
@@ -62,7 +62,7 @@ Test(cli_local, a_created_cluster_can_be_opened, .init = make_dir)
     cr_assert_eq(found.layout.brokers, 2);
     cr_assert_eq(found.layout.first_id, 0);
     cr_assert_eq(found.layout.sets.count, 1);
-    cr_assert_str_eq(found.layout.sets.at[0], "log.retention.hours=1");
+    cr_assert_str_eq(found.layout.sets.items[0], "log.retention.hours=1");
     cr_assert_str_eq(found.nodes[0].address, made.nodes[0].address);
     cr_assert_eq(cluster_wipe(&found), EXIT_OK);
     cr_assert_eq(cluster_open(&found, dir), -ERR_ABSENT);

@@ -6,7 +6,6 @@
 
 #include "broker/groups/consumer/consumer.h"
 #include "broker/groups/owned_slice.h"
-#include "common/pattern.h"
 #include "proto/kafka_errors.h"
 
 #define SESSION_MS 45000
@@ -96,7 +95,7 @@ struct client {
     const char *id, *instance, *topic, *pattern, *assignor;
     int32_t epoch;
     struct part_set owned;
-    bool says_nothing_of_owned;
+    bool omits_owned;
 };
 
 static struct consumer_event heartbeat_of(struct client *k, struct slice *topic)
@@ -115,7 +114,7 @@ static struct consumer_event heartbeat_of(struct client *k, struct slice *topic)
     e.heartbeat.topic_count = e.heartbeat.has_topics ? 1 : 0;
     e.heartbeat.topics = topic;
     if (joins) e.heartbeat.pattern = text(k->pattern);
-    e.heartbeat.has_owned = !k->says_nothing_of_owned;
+    e.heartbeat.has_owned = !k->omits_owned;
     e.heartbeat.owned = k->owned;
     e.heartbeat.needs_member_id = true;
     return e;
@@ -191,7 +190,7 @@ Test(consumer, an_unchanged_heartbeat_stores_nothing)
     struct arena arena = {.base = memory, .size = sizeof memory};
     struct group_record r;
     while (consumer_next_record(c, fx.store, &at, &arena, &r)) continue;
-    a.says_nothing_of_owned = true;
+    a.omits_owned = true;
     beat(&a);
     cr_assert_eq(fx.store, 0);
     cr_assert_not(fx.response.has_assignment);
@@ -354,13 +353,13 @@ Test(consumer, an_epoch_that_is_not_its_own_is_fenced)
     beat(&a);
     beat(&b);
     beat(&a);
-    a.says_nothing_of_owned = false;
+    a.omits_owned = false;
     beat(&a); /* 2 */
     beat(&b);
-    struct client old = {.id = "a", .epoch = 1, .says_nothing_of_owned = true};
+    struct client old = {.id = "a", .epoch = 1, .omits_owned = true};
     cr_assert_eq(beat(&old), KAFKA_FENCED_MEMBER_EPOCH);
     /* The last response may have been lost; but not if it has more than it was assigned. */
-    old.says_nothing_of_owned = false;
+    old.omits_owned = false;
     part_set_copy(&old.owned, &a.owned);
     cr_assert_eq(beat(&old), KAFKA_NONE);
     cr_assert_eq(old.epoch, 2);
@@ -454,7 +453,7 @@ Test(consumer, a_member_that_does_not_revoke_in_time_is_fenced)
     beat(&a);
     beat(&b);
     beat(&a);
-    a.says_nothing_of_owned = true; /* It sends heartbeats but revokes nothing. */
+    a.omits_owned = true; /* It sends heartbeats but revokes nothing. */
     for (int i = 0; i < 4; i++) {
         now_ms += REBALANCE_MS / 4;
         beat(&b);
@@ -499,8 +498,8 @@ Test(consumer, a_static_member_that_comes_back_finds_what_it_had)
 
     struct client zombie = {.id = "a", .instance = "one", .epoch = epoch};
     cr_assert_eq(beat(&zombie), KAFKA_FENCED_INSTANCE_ID);
-    struct client stranger = {.id = "s", .instance = "two", .epoch = epoch};
-    cr_assert_eq(beat(&stranger), KAFKA_UNKNOWN_MEMBER_ID);
+    struct client unknown = {.id = "s", .instance = "two", .epoch = epoch};
+    cr_assert_eq(beat(&unknown), KAFKA_UNKNOWN_MEMBER_ID);
     part_set_close(&had);
     part_set_close(&back.owned);
     part_set_close(&b.owned);

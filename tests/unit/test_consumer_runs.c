@@ -28,7 +28,7 @@ struct client {
     char id[16];
     char instance[16];
     bool is_there, is_classic, is_static, has_pattern;
-    bool says_all;   /* The last response was lost: send a full request. */
+    bool sends_full; /* The last response was lost: send a full request. */
     bool is_joining; /* Of the classic protocol: it has no assignment for what it joined. */
     int32_t epoch;
     struct part_set owned;
@@ -309,7 +309,7 @@ static void beat_consumer(struct client *k)
 {
     struct slice names[TOPICS];
     struct consumer_event e = event_of(CONSUMER_HEARTBEAT);
-    bool joins = k->epoch == 0 || k->says_all;
+    bool joins = k->epoch == 0 || k->sends_full;
     e.heartbeat.member_id = slice_of_text(k->id);
     e.heartbeat.member_epoch = k->epoch;
     if (k->is_static) e.heartbeat.instance_id = slice_of_text(k->instance);
@@ -339,8 +339,8 @@ static void beat_consumer(struct client *k)
     part_set_copy(&assigned, &run.fx.response.member->assigned);
     int32_t epoch = run.fx.response.member->epoch;
     bool has_assignment = run.fx.response.has_assignment;
-    k->says_all = !store() || is_lost;
-    if (!k->says_all) {
+    k->sends_full = !store() || is_lost;
+    if (!k->sends_full) {
         k->epoch = epoch;
         k->heard_ms = run.now_ms;
         if (has_assignment) take_assignment(k, &assigned);
@@ -372,7 +372,7 @@ static struct slice subscription(const struct client *k, struct writer *w)
     return writer_slice(w);
 }
 
-/* Joins with what it has, or beats and joins again when it is told to. A cooperative client. */
+/* A cooperative client: joins with its partitions, or sends a heartbeat and rejoins on request. */
 static void beat_classic(struct client *k)
 {
     if (k->epoch != 0 && !k->is_joining) {

@@ -415,13 +415,13 @@ static struct run run(uint32_t voters, uint32_t decisions, uint64_t wait_ms)
 }
 
 /* As run(), but the log goes to a file, and the child's wait status comes back. */
-static int run_until_the_end(const char *said)
+static int run_until_the_end(const char *log_path)
 {
     pid_t child = fork();
     CHECK(child >= 0);
     if (child == 0) {
         struct run r = {.voters = VOTERS};
-        CHECK(freopen(said, "w", stderr) != NULL);
+        CHECK(freopen(log_path, "w", stderr) != NULL);
         run_here(&r, 1, WATCHDOG_MS / 2);
         _exit(0);
     }
@@ -533,7 +533,7 @@ Test(controller, directory_of_another_cluster_halts_its_controller_with_a_hint, 
     move("other/102", "deep/102");
 
     char path[96], text[16384];
-    snprintf(path, sizeof path, "%s/said", directory);
+    snprintf(path, sizeof path, "%s/stderr", directory);
     int status = run_until_the_end(path);
     cr_assert(WIFEXITED(status));
     cr_expect_eq(WEXITSTATUS(status), 70);

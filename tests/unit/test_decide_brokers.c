@@ -108,7 +108,7 @@ Test(registration, with_a_complete_log_stays_eligible)
     fixture_close(f);
 }
 
-Test(registration, after_a_power_cut_leaves_isr_and_elr)
+Test(registration, after_a_power_failure_leaves_isr_and_elr)
 {
     struct fixture *f = fixture_with(2, "1,2");
     cr_assert_eq(fixture_register(f, 1, 2, NULL, false), 0);
@@ -122,7 +122,7 @@ Test(registration, after_a_power_cut_leaves_isr_and_elr)
     fixture_close(f);
 }
 
-Test(registration, of_the_last_ones_after_a_power_cut_is_in_last_known_elr)
+Test(registration, of_the_last_ones_after_a_power_failure_is_in_last_known_elr)
 {
     struct fixture *f = fixture_with(2, "1,2");
     fixture_fence(f, 1);

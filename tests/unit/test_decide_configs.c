@@ -186,7 +186,7 @@ Test(topic_configs, topic_before_cluster_before_default_and_fine_before_coarse)
     fixture_close(f);
 }
 
-Test(seeds, what_a_file_says_is_compared_with_what_holds)
+Test(seeds, file_values_are_compared_with_effective_values)
 {
     struct fixture *f = fixture_with(1, "1");
     struct slice key, value;

@@ -9,7 +9,7 @@
 #include "tests/unit/decide_fixture.h"
 
 #define NOW_MS 1000000
-#define DELAY_MS 60000 /* Unless the topic says another one. */
+#define DELAY_MS 60000 /* Unless the topic overrides it. */
 
 static void set_level(struct fixture *f, int32_t level)
 {

@@ -1,7 +1,6 @@
 /* A disk fails or stalls: its replicas leave their ISRs, and the broker continues. */
 #include <criterion/criterion.h>
 
-#include "controller/decide/brokers.h"
 #include "controller/decide/disks.h"
 #include "controller/decide/leader_recovery.h"
 #include "proto/kafka_errors.h"

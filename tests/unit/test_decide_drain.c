@@ -3,7 +3,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "controller/decide/brokers.h"
 #include "controller/decide/configs.h"
 #include "controller/decide/elect_leaders_api.h"
 #include "controller/decide/handovers.h"

@@ -3,7 +3,6 @@
 #include <string.h>
 
 #include "common/canary.h"
-#include "controller/decide/brokers.h"
 #include "controller/decide/isr.h"
 #include "proto/kafka_errors.h"
 #include "tests/unit/decide_fixture.h"
@@ -45,7 +44,7 @@ struct refusal_case {
 
 /* clang-format off */
 static const struct refusal_case CASES[] = {
-    {"sound",                0,  0, 0, false, 0, 1, "1,2",   0, KAFKA_NONE},
+    {"valid",                0,  0, 0, false, 0, 1, "1,2",   0, KAFKA_NONE},
     {"old leader epoch",    -1,  0, 0, false, 0, 1, "1,2",   0, KAFKA_FENCED_LEADER_EPOCH},
     {"newer leader epoch",   1,  0, 0, false, 0, 1, "1,2",   0, KAFKA_NOT_CONTROLLER},
     {"old partition epoch",  0, -1, 0, false, 0, 1, "1,2",   0, KAFKA_INVALID_UPDATE_VERSION},

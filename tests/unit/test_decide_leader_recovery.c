@@ -1,7 +1,6 @@
 /* No replica is known to be complete: the most up-to-date one is elected (DESIGN 6.10, 6.16). */
 #include <criterion/criterion.h>
 
-#include "controller/decide/brokers.h"
 #include "controller/decide/elect_leaders_api.h"
 #include "controller/decide/leader_recovery.h"
 #include "proto/kafka_errors.h"

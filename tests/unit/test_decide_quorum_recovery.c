@@ -48,7 +48,7 @@ Test(recover_quorum, the_most_up_to_date_leads_when_all_have_reported_and_not_be
         cr_expect_eq(f->d.count, 0, "broker %d has not reported", id);
         fixture_drop(f);
         fixture_unfence(f, id);
-        /* Broker 2 led in an epoch that the metadata have never heard of. */
+        /* Broker 2 led in an epoch that is missing from the metadata. */
         struct rpc_log_end reported = {
             .topic_id = t->id, .epoch = id == 2 ? 5 : 0, .end = 100 * id};
         log_ends_put(&ends, &f->image, id, &reported, 0);

@@ -1,8 +1,6 @@
 /* Partitions move to other brokers (KIP-455), and brokers are unregistered. */
 #include <criterion/criterion.h>
 
-#include "controller/decide/brokers.h"
-#include "controller/decide/handovers.h"
 #include "controller/decide/reassign.h"
 #include "proto/kafka_errors.h"
 #include "proto/msg/elect_leaders.h"

@@ -126,7 +126,7 @@ Test(epochs, a_client_that_checks_its_position_gets_kafkas_response)
         struct epoch_start current;
         int64_t end;
         int32_t asked;
-        struct epoch_end told;
+        struct epoch_end reported;
     } table[] = {
         {"nothing was ever written; the epoch of the last leader", NULL, 0, {3, 0}, 0, 2, {2, 0}},
         {"... and of this one", NULL, 0, {3, 0}, 0, 3, {3, 0}},
@@ -155,10 +155,12 @@ Test(epochs, a_client_that_checks_its_position_gets_kafkas_response)
         for (uint32_t k = 0; k < table[i].count; k++) {
             epochs_note(&e, table[i].items[k].epoch, table[i].items[k].start_offset);
         }
-        struct epoch_end told = epochs_reported(&e, table[i].current, table[i].asked, table[i].end);
-        cr_expect_eq(told.epoch, table[i].told.epoch, "%s: epoch %d", table[i].what, told.epoch);
-        cr_expect_eq(told.end_offset, table[i].told.end_offset, "%s: offset %" PRId64,
-                     table[i].what, told.end_offset);
+        struct epoch_end reported =
+            epochs_reported(&e, table[i].current, table[i].asked, table[i].end);
+        cr_expect_eq(reported.epoch, table[i].reported.epoch, "%s: epoch %d", table[i].what,
+                     reported.epoch);
+        cr_expect_eq(reported.end_offset, table[i].reported.end_offset, "%s: offset %" PRId64,
+                     table[i].what, reported.end_offset);
         epochs_close(&e);
     }
 }

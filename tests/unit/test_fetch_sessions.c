@@ -66,7 +66,7 @@ static void drop(const char *name, struct uuid id, int32_t partition)
     fetch_session_drop_part(shard, session, id, slice_of_text(name), partition);
 }
 
-Test(fetch_sessions, unknown_topics_are_told_apart_by_their_names)
+Test(fetch_sessions, unknown_topics_are_distinguished_by_name)
 {
     struct fetch_part *a = ask("a", unknown, 0), *b = ask("b", unknown, 0);
     cr_assert_neq(a, b);

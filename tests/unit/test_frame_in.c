@@ -51,10 +51,10 @@ Test(frame_in, one_read_may_hold_many_frames_and_a_beginning)
 static bool deliver(struct frame_in *f, const uint8_t *from, size_t size, struct buf **frame,
                     size_t *consumed)
 {
-    size_t room = 0;
+    size_t space = 0;
     bool is_rest = true;
-    uint8_t *at = frame_in_buffer(f, &room, &is_rest);
-    size_t direct = size < room ? size : room;
+    uint8_t *at = frame_in_buffer(f, &space, &is_rest);
+    size_t direct = size < space ? size : space;
     if (at != NULL) {
         memcpy(at, from, direct);
         frame_in_filled(f, direct);
@@ -79,9 +79,9 @@ Test(frame_in, any_read_sizes_give_the_same_frames)
         }
         struct frame_in f = {.frame_max = FRAME_MAX};
         uint32_t found = 0;
-        size_t cut_max = prng_chance(&prng, 1, 3) ? 7 : 9000;
+        size_t piece_max = prng_chance(&prng, 1, 3) ? 7 : 9000;
         for (size_t at = 0; at < size || found < 8;) {
-            size_t piece = prng_range(&prng, 0, cut_max);
+            size_t piece = prng_range(&prng, 0, piece_max);
             if (piece > size - at) piece = size - at;
             struct buf *frame = NULL;
             size_t consumed = 0;
@@ -107,12 +107,12 @@ Test(frame_in, memory_follows_what_has_arrived)
     cr_assert_eq(frame_in_next(&f, &head, &frame), FRAME_IN_MORE);
     cr_assert_leq(frame_in_held(&f), FRAME_IN_FLOOR_BYTES);
     for (size_t arrived = 0; arrived < FRAME_MAX;) {
-        size_t room = 0;
+        size_t space = 0;
         bool is_rest = false;
-        uint8_t *at = frame_in_buffer(&f, &room, &is_rest);
+        uint8_t *at = frame_in_buffer(&f, &space, &is_rest);
         cr_assert_not_null(at);
-        cr_assert_gt(room, 0);
-        size_t n = room < sizeof bytes ? room : sizeof bytes;
+        cr_assert_gt(space, 0);
+        size_t n = space < sizeof bytes ? space : sizeof bytes;
         memcpy(at, bytes, n);
         frame_in_filled(&f, n);
         arrived += n;

@@ -113,7 +113,7 @@ Test(fs, where_syncfs_hides_failed_writes_each_file_is_synced)
     cr_expect_eq(sync_all_on("6.1.0", 0), 0);
     cr_expect_eq(syncs, 0);
     cr_expect_eq(sync_all_on("5.4.0-200-generic", 0), 0);
-    cr_expect_eq(syncs, 4, "two files and two folders");
+    cr_expect_eq(syncs, 4, "two files and two directories");
     cr_expect_eq(sync_all_on("4.19.0", 1), -ERR_IO, "the file in the directory");
     cr_expect_eq(syncs, 1);
 }

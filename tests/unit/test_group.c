@@ -22,12 +22,12 @@ static uint64_t now_ms;
 static uint64_t next_ask;
 
 /* The responses of all steps so far, by request number. */
-static struct told {
+static struct response {
     int16_t error;
     char member_id[128];
     char leader[128];
     bool has_members, skip;
-} told[512];
+} response[512];
 
 static void begin(void)
 {
@@ -36,7 +36,7 @@ static void begin(void)
     g = group_new(&options, slice_of_text("g"));
     now_ms = 1000;
     next_ask = 1;
-    for (size_t i = 0; i < 512; i++) told[i].error = NO_ANSWER;
+    for (size_t i = 0; i < 512; i++) response[i].error = NO_ANSWER;
 }
 
 static void end(void)
@@ -57,7 +57,7 @@ static void step(struct group_event *e)
     group_step(g, e, &fx);
     for (uint32_t i = 0; i < fx.response_count; i++) {
         const struct group_response *a = &fx.responses[i];
-        struct told *t = &told[a->req];
+        struct response *t = &response[a->req];
         cr_assert_eq(t->error, NO_ANSWER, "ask %d is answered twice", (int)a->req);
         t->error = a->error;
         keep(t->member_id, a->member_id);
@@ -129,7 +129,7 @@ static int16_t heartbeat(const char *id, const char *instance, int32_t generatio
     e.heartbeat.instance_id = text(instance);
     e.heartbeat.generation = generation;
     step(&e);
-    return told[e.req].error;
+    return response[e.req].error;
 }
 
 static int16_t leave(const char *id, const char *instance)
@@ -166,7 +166,7 @@ static void pass(uint64_t ms)
 
 static bool is_reported(uint64_t req)
 {
-    return told[req].error != NO_ANSWER;
+    return response[req].error != NO_ANSWER;
 }
 
 /* Members that take part at once: all have joined, and the leader's assignment is stored. */
@@ -174,11 +174,11 @@ static const char *stable_with_one(void)
 {
     uint64_t req = join((struct joiner){0});
     pass(3000);
-    cr_assert_eq(told[req].error, 0);
-    (void)sync_as(told[req].member_id);
+    cr_assert_eq(response[req].error, 0);
+    (void)sync_as(response[req].member_id);
     stored(fx.store, 0);
     cr_assert_eq(g->state, GROUP_STABLE);
-    return told[req].member_id;
+    return response[req].member_id;
 }
 
 static void stable_with_two(const char **a, const char **b)
@@ -186,10 +186,10 @@ static void stable_with_two(const char **a, const char **b)
     uint64_t first = join((struct joiner){0});
     uint64_t second = join((struct joiner){0});
     pass(6000);
-    cr_assert_eq(told[first].error, 0);
-    cr_assert_eq(told[second].error, 0);
-    *a = told[first].member_id;
-    *b = told[second].member_id;
+    cr_assert_eq(response[first].error, 0);
+    cr_assert_eq(response[second].error, 0);
+    *a = response[first].member_id;
+    *b = response[second].member_id;
     (void)sync_as(*b);
     (void)sync_as(*a);
     stored(fx.store, 0);
@@ -210,8 +210,8 @@ Claim(the_first_rebalance_waits_for_others)
     pass(1); /* A member has joined: the delay is extended. */
     cr_assert_not(is_reported(first));
     pass(3000);
-    cr_assert_eq(told[first].error, 0);
-    cr_assert_eq(told[second].error, 0);
+    cr_assert_eq(response[first].error, 0);
+    cr_assert_eq(response[second].error, 0);
     cr_assert_eq(g->generation, 1);
     cr_assert_eq(g->state, GROUP_COMPLETING);
 }
@@ -233,7 +233,7 @@ Claim(without_a_delay_the_first_member_is_alone_at_once)
 {
     options.initial_delay_ms = 0;
     uint64_t req = join((struct joiner){0});
-    cr_assert_eq(told[req].error, 0);
+    cr_assert_eq(response[req].error, 0);
     cr_assert_eq(g->generation, 1);
 }
 
@@ -242,22 +242,22 @@ Claim(the_first_member_leads_and_only_it_gets_to_know_all)
     uint64_t first = join((struct joiner){0});
     uint64_t second = join((struct joiner){0});
     pass(6000);
-    cr_assert(told[first].has_members);
-    cr_assert_not(told[second].has_members);
-    cr_assert_str_eq(told[second].leader, told[first].member_id);
+    cr_assert(response[first].has_members);
+    cr_assert_not(response[second].has_members);
+    cr_assert_str_eq(response[second].leader, response[first].member_id);
 }
 
 Claim(a_new_member_must_come_back_with_the_id_it_is_given)
 {
     uint64_t req = join((struct joiner){.needs_id = true});
-    cr_assert_eq(told[req].error, KAFKA_MEMBER_ID_REQUIRED);
-    cr_assert_eq(strncmp(told[req].member_id, "c-", 2), 0);
-    cr_assert_eq(strlen(told[req].member_id), 38);
+    cr_assert_eq(response[req].error, KAFKA_MEMBER_ID_REQUIRED);
+    cr_assert_eq(strncmp(response[req].member_id, "c-", 2), 0);
+    cr_assert_eq(strlen(response[req].member_id), 38);
     cr_assert_eq(g->member_count, 0);
-    uint64_t again = join((struct joiner){.id = told[req].member_id, .needs_id = true});
+    uint64_t again = join((struct joiner){.id = response[req].member_id, .needs_id = true});
     pass(3000);
-    cr_assert_eq(told[again].error, 0);
-    cr_assert_str_eq(told[again].member_id, told[req].member_id);
+    cr_assert_eq(response[again].error, 0);
+    cr_assert_str_eq(response[again].member_id, response[req].member_id);
     cr_assert_eq(g->pending_count, 0);
 }
 
@@ -266,8 +266,8 @@ Claim(an_id_that_nobody_joins_with_is_forgotten)
     uint64_t req = join((struct joiner){.needs_id = true});
     pass(SESSION_MS);
     cr_assert_eq(g->pending_count, 0);
-    uint64_t late = join((struct joiner){.id = told[req].member_id});
-    cr_assert_eq(told[late].error, KAFKA_UNKNOWN_MEMBER_ID);
+    uint64_t late = join((struct joiner){.id = response[req].member_id});
+    cr_assert_eq(response[late].error, KAFKA_UNKNOWN_MEMBER_ID);
 }
 
 Claim(a_rebalance_waits_for_ids_that_were_given_out)
@@ -276,31 +276,32 @@ Claim(a_rebalance_waits_for_ids_that_were_given_out)
     uint64_t req = join((struct joiner){.needs_id = true});
     uint64_t again = join((struct joiner){.id = a, .metadata = "other"});
     cr_assert_not(is_reported(again));
-    (void)join((struct joiner){.id = told[req].member_id});
-    cr_assert_eq(told[again].error, 0);
+    (void)join((struct joiner){.id = response[req].member_id});
+    cr_assert_eq(response[again].error, 0);
 }
 
 Claim(an_unknown_member_id_is_refused)
 {
     uint64_t req = join((struct joiner){.id = "nobody"});
-    cr_assert_eq(told[req].error, KAFKA_UNKNOWN_MEMBER_ID);
+    cr_assert_eq(response[req].error, KAFKA_UNKNOWN_MEMBER_ID);
 }
 
 Claim(protocols_must_fit_those_of_the_group)
 {
     (void)stable_with_one();
-    cr_assert_eq(told[join((struct joiner){.type = "connect"})].error,
+    cr_assert_eq(response[join((struct joiner){.type = "connect"})].error,
                  KAFKA_INCONSISTENT_GROUP_PROTOCOL);
-    cr_assert_eq(told[join((struct joiner){.protocol = "sticky"})].error,
+    cr_assert_eq(response[join((struct joiner){.protocol = "sticky"})].error,
                  KAFKA_INCONSISTENT_GROUP_PROTOCOL);
-    cr_assert_eq(told[join((struct joiner){.type = ""})].error, KAFKA_INCONSISTENT_GROUP_PROTOCOL);
+    cr_assert_eq(response[join((struct joiner){.type = ""})].error,
+                 KAFKA_INCONSISTENT_GROUP_PROTOCOL);
 }
 
 Claim(a_group_may_be_of_another_type_than_consumer)
 {
     uint64_t req = join((struct joiner){.type = "connect", .protocol = "sessioned"});
     pass(3000);
-    cr_assert_eq(told[req].error, 0);
+    cr_assert_eq(response[req].error, 0);
     cr_assert(slice_equal(g->protocol_type, slice_of_text("connect")));
     cr_assert(slice_equal(g->protocol, slice_of_text("sessioned")));
     cr_assert_not(group_is_consumer(g));
@@ -310,7 +311,7 @@ Claim(more_members_than_group_max_size_are_refused)
 {
     options.size_max = 1;
     (void)stable_with_one();
-    cr_assert_eq(told[join((struct joiner){0})].error, KAFKA_GROUP_MAX_SIZE_REACHED);
+    cr_assert_eq(response[join((struct joiner){0})].error, KAFKA_GROUP_MAX_SIZE_REACHED);
 }
 
 Claim(metadata_that_no_record_could_hold_are_refused)
@@ -318,7 +319,7 @@ Claim(metadata_that_no_record_could_hold_are_refused)
     char *large = malloc(GROUP_METADATA_MAX_BYTES + 2);
     memset(large, 'x', GROUP_METADATA_MAX_BYTES + 1);
     large[GROUP_METADATA_MAX_BYTES + 1] = '\0';
-    cr_assert_eq(told[join((struct joiner){.metadata = large})].error, KAFKA_INVALID_REQUEST);
+    cr_assert_eq(response[join((struct joiner){.metadata = large})].error, KAFKA_INVALID_REQUEST);
     free(large);
 }
 
@@ -328,7 +329,7 @@ Claim(a_repeated_join_of_the_same_member_ends_the_one_before)
     stable_with_two(&a, &b);
     uint64_t first = join((struct joiner){.id = b, .metadata = "x"});
     uint64_t second = join((struct joiner){.id = b, .metadata = "x"});
-    cr_assert_eq(told[first].error, KAFKA_REBALANCE_IN_PROGRESS);
+    cr_assert_eq(response[first].error, KAFKA_REBALANCE_IN_PROGRESS);
     cr_assert_not(is_reported(second));
 }
 
@@ -340,8 +341,8 @@ Claim(a_lost_join_response_is_sent_again)
     (void)join((struct joiner){.id = b, .metadata = "x"});
     cr_assert_eq(g->state, GROUP_COMPLETING);
     uint64_t again = join((struct joiner){.id = a, .metadata = "x"});
-    cr_assert_eq(told[again].error, 0);
-    cr_assert(told[again].has_members);
+    cr_assert_eq(response[again].error, 0);
+    cr_assert(response[again].has_members);
     cr_assert_eq(g->state, GROUP_COMPLETING);
 }
 
@@ -350,7 +351,7 @@ Claim(a_follower_that_joins_with_nothing_new_starts_no_rebalance)
     const char *a, *b;
     stable_with_two(&a, &b);
     uint64_t req = join((struct joiner){.id = b});
-    cr_assert_eq(told[req].error, 0);
+    cr_assert_eq(response[req].error, 0);
     cr_assert_eq(g->state, GROUP_STABLE);
 }
 
@@ -363,7 +364,7 @@ Claim(a_leader_that_joins_again_starts_a_rebalance)
     cr_assert_eq(g->state, GROUP_PREPARING);
     cr_assert_eq(heartbeat(b, NULL, 1), KAFKA_REBALANCE_IN_PROGRESS);
     (void)join((struct joiner){.id = b});
-    cr_assert_eq(told[req].error, 0);
+    cr_assert_eq(response[req].error, 0);
     cr_assert_eq(g->generation, 2);
 }
 
@@ -395,7 +396,7 @@ Claim(nobody_gets_an_assignment_before_it_is_stored)
     uint64_t first = join((struct joiner){0});
     uint64_t second = join((struct joiner){0});
     pass(6000);
-    const char *a = told[first].member_id, *b = told[second].member_id;
+    const char *a = response[first].member_id, *b = response[second].member_id;
     uint64_t follower = sync_as(b);
     cr_assert_not(is_reported(follower));
     struct group_protocol parts[] = {{slice_of_text(a), slice_of_text("one")},
@@ -404,8 +405,8 @@ Claim(nobody_gets_an_assignment_before_it_is_stored)
     cr_assert_not(is_reported(leader));
     cr_assert(fx.store_is_next);
     stored(fx.store, 0);
-    cr_assert_eq(told[leader].error, 0);
-    cr_assert_eq(told[follower].error, 0);
+    cr_assert_eq(response[leader].error, 0);
+    cr_assert_eq(response[follower].error, 0);
     struct group_member *m = group_member_find(g, slice_of_text(b));
     cr_assert(slice_equal(m->assignment, slice_of_text("two")));
 }
@@ -414,9 +415,9 @@ Claim(an_assignment_that_cannot_be_stored_starts_another_rebalance)
 {
     uint64_t req = join((struct joiner){0});
     pass(3000);
-    uint64_t sync = sync_as(told[req].member_id);
+    uint64_t sync = sync_as(response[req].member_id);
     stored(fx.store, KAFKA_COORDINATOR_NOT_AVAILABLE);
-    cr_assert_eq(told[sync].error, KAFKA_COORDINATOR_NOT_AVAILABLE);
+    cr_assert_eq(response[sync].error, KAFKA_COORDINATOR_NOT_AVAILABLE);
     cr_assert_eq(g->state, GROUP_PREPARING);
 }
 
@@ -424,7 +425,7 @@ Claim(what_is_stored_of_a_generation_that_is_over_changes_nothing)
 {
     uint64_t req = join((struct joiner){0});
     pass(3000);
-    (void)sync_as(told[req].member_id);
+    (void)sync_as(response[req].member_id);
     uint64_t number = fx.store;
     (void)join((struct joiner){0});
     cr_assert_eq(g->state, GROUP_PREPARING);
@@ -435,24 +436,24 @@ Claim(what_is_stored_of_a_generation_that_is_over_changes_nothing)
 Claim(syncs_are_refused_by_their_names)
 {
     const char *a = stable_with_one();
-    cr_assert_eq(told[sync_with("x", NULL, 1, NULL, 0)].error, KAFKA_UNKNOWN_MEMBER_ID);
-    cr_assert_eq(told[sync_with(a, NULL, 7, NULL, 0)].error, KAFKA_ILLEGAL_GENERATION);
-    cr_assert_eq(told[sync_with(a, "i", 1, NULL, 0)].error, KAFKA_UNKNOWN_MEMBER_ID);
+    cr_assert_eq(response[sync_with("x", NULL, 1, NULL, 0)].error, KAFKA_UNKNOWN_MEMBER_ID);
+    cr_assert_eq(response[sync_with(a, NULL, 7, NULL, 0)].error, KAFKA_ILLEGAL_GENERATION);
+    cr_assert_eq(response[sync_with(a, "i", 1, NULL, 0)].error, KAFKA_UNKNOWN_MEMBER_ID);
     struct group_event e = {.kind = GROUP_SYNC, .req = next_ask++};
     e.sync.member_id = slice_of_text(a);
     e.sync.generation = 1;
     e.sync.protocol = slice_of_text("sticky");
     step(&e);
-    cr_assert_eq(told[e.req].error, KAFKA_INCONSISTENT_GROUP_PROTOCOL);
+    cr_assert_eq(response[e.req].error, KAFKA_INCONSISTENT_GROUP_PROTOCOL);
     uint64_t join_req = join((struct joiner){0});
-    cr_assert_eq(told[sync_with(a, NULL, 1, NULL, 0)].error, KAFKA_REBALANCE_IN_PROGRESS);
+    cr_assert_eq(response[sync_with(a, NULL, 1, NULL, 0)].error, KAFKA_REBALANCE_IN_PROGRESS);
     cr_assert_not(is_reported(join_req));
 }
 
 Claim(in_a_stable_group_a_sync_is_answered_at_once)
 {
     const char *a = stable_with_one();
-    cr_assert_eq(told[sync_as(a)].error, 0);
+    cr_assert_eq(response[sync_as(a)].error, 0);
 }
 
 Claim(a_member_that_never_syncs_is_out_after_the_rebalance_timeout)
@@ -460,7 +461,7 @@ Claim(a_member_that_never_syncs_is_out_after_the_rebalance_timeout)
     uint64_t first = join((struct joiner){0});
     uint64_t second = join((struct joiner){0});
     pass(6000);
-    const char *a = told[first].member_id, *b = told[second].member_id;
+    const char *a = response[first].member_id, *b = response[second].member_id;
     (void)sync_as(a);
     stored(fx.store, 0);
     for (int i = 0; i < 12; i++) {
@@ -495,7 +496,7 @@ Claim(a_silent_member_is_out_after_its_session)
     cr_assert(strstr(g->why, "no heartbeat") != NULL);
     cr_assert_eq(heartbeat(a, NULL, 1), KAFKA_REBALANCE_IN_PROGRESS);
     uint64_t again = join((struct joiner){.id = a});
-    cr_assert_eq(told[again].error, 0);
+    cr_assert_eq(response[again].error, 0);
     cr_assert_eq(g->generation, 2);
 }
 
@@ -511,7 +512,7 @@ Claim(a_waiting_member_does_not_expire)
     cr_assert_not(is_reported(req));
     cr_assert_not_null(group_member_find(g, slice_of_text(a)));
     pass(REBALANCE_MS - 50000);
-    cr_assert_eq(told[req].error, 0); /* b is out: it did not join in time. */
+    cr_assert_eq(response[req].error, 0); /* b is out: it did not join in time. */
     cr_assert_eq(g->member_count, 1);
 }
 
@@ -523,7 +524,7 @@ Claim(a_new_member_does_not_wait_for_ever)
     pass(4000);
     (void)heartbeat(a, NULL, 1);
     pass(1000);
-    cr_assert_eq(told[req].error, KAFKA_UNKNOWN_MEMBER_ID);
+    cr_assert_eq(response[req].error, KAFKA_UNKNOWN_MEMBER_ID);
     cr_assert_eq(g->member_count, 1);
 }
 
@@ -536,9 +537,9 @@ Claim(a_leader_that_does_not_join_again_is_followed_by_another)
         (void)heartbeat(a, NULL, 1);
         pass(5000);
     }
-    cr_assert_eq(told[req].error, 0);
-    cr_assert_str_eq(told[req].leader, b);
-    cr_assert(told[req].has_members);
+    cr_assert_eq(response[req].error, 0);
+    cr_assert_str_eq(response[req].leader, b);
+    cr_assert(response[req].has_members);
 }
 
 Claim(leaving_starts_a_rebalance_and_the_last_one_leaves_an_empty_group)
@@ -548,7 +549,7 @@ Claim(leaving_starts_a_rebalance_and_the_last_one_leaves_an_empty_group)
     cr_assert_eq(leave(b, NULL), 0);
     cr_assert_eq(g->state, GROUP_PREPARING);
     uint64_t again = join((struct joiner){.id = a});
-    cr_assert_eq(told[again].error, 0);
+    cr_assert_eq(response[again].error, 0);
     cr_assert_eq(leave(a, NULL), 0);
     cr_assert_eq(g->state, GROUP_EMPTY);
     cr_assert_eq(g->generation, 3);
@@ -564,7 +565,7 @@ Claim(a_member_that_leaves_while_waiting_gets_its_response)
     stable_with_two(&a, &b);
     uint64_t req = join((struct joiner){.id = b, .metadata = "x"});
     cr_assert_eq(leave(b, NULL), 0);
-    cr_assert_eq(told[req].error, KAFKA_UNKNOWN_MEMBER_ID);
+    cr_assert_eq(response[req].error, KAFKA_UNKNOWN_MEMBER_ID);
 }
 
 /* ---- Static members. ---- */
@@ -573,12 +574,12 @@ static const char *stable_static(void)
 {
     uint64_t req = join((struct joiner){.instance = "i", .needs_id = true});
     pass(3000);
-    cr_assert_eq(told[req].error, 0);
-    cr_assert_eq(strncmp(told[req].member_id, "i-", 2), 0);
-    struct group_protocol part = {slice_of_text(told[req].member_id), slice_of_text("mine")};
-    (void)sync_with(told[req].member_id, "i", 1, &part, 1);
+    cr_assert_eq(response[req].error, 0);
+    cr_assert_eq(strncmp(response[req].member_id, "i-", 2), 0);
+    struct group_protocol part = {slice_of_text(response[req].member_id), slice_of_text("mine")};
+    (void)sync_with(response[req].member_id, "i", 1, &part, 1);
     stored(fx.store, 0);
-    return told[req].member_id;
+    return response[req].member_id;
 }
 
 Claim(a_static_member_comes_back_without_a_rebalance)
@@ -588,12 +589,12 @@ Claim(a_static_member_comes_back_without_a_rebalance)
     cr_assert_not(is_reported(req));
     cr_assert_eq(g->state, GROUP_STABLE);
     stored(fx.store, 0);
-    cr_assert_eq(told[req].error, 0);
-    cr_assert_str_neq(told[req].member_id, a);
-    cr_assert(told[req].skip);
-    cr_assert(told[req].has_members);
+    cr_assert_eq(response[req].error, 0);
+    cr_assert_str_neq(response[req].member_id, a);
+    cr_assert(response[req].skip);
+    cr_assert(response[req].has_members);
     cr_assert_eq(g->generation, 1);
-    struct group_member *m = group_member_find(g, slice_of_text(told[req].member_id));
+    struct group_member *m = group_member_find(g, slice_of_text(response[req].member_id));
     cr_assert(slice_equal(m->assignment, slice_of_text("mine")));
 }
 
@@ -602,9 +603,9 @@ Claim(an_old_client_that_comes_back_takes_itself_for_a_follower)
     const char *a = stable_static();
     uint64_t req = join((struct joiner){.instance = "i"});
     stored(fx.store, 0);
-    cr_assert_str_eq(told[req].leader, a);
-    cr_assert_not(told[req].has_members);
-    cr_assert_not(told[req].skip);
+    cr_assert_str_eq(response[req].leader, a);
+    cr_assert_not(response[req].has_members);
+    cr_assert_not(response[req].skip);
 }
 
 Claim(the_one_that_was_replaced_is_fenced)
@@ -613,9 +614,9 @@ Claim(the_one_that_was_replaced_is_fenced)
     (void)join((struct joiner){.instance = "i"});
     stored(fx.store, 0);
     cr_assert_eq(heartbeat(a, "i", 1), KAFKA_FENCED_INSTANCE_ID);
-    cr_assert_eq(told[sync_with(a, "i", 1, NULL, 0)].error, KAFKA_FENCED_INSTANCE_ID);
+    cr_assert_eq(response[sync_with(a, "i", 1, NULL, 0)].error, KAFKA_FENCED_INSTANCE_ID);
     cr_assert_eq(leave(a, "i"), KAFKA_FENCED_INSTANCE_ID);
-    cr_assert_eq(told[join((struct joiner){.id = a, .instance = "i"})].error,
+    cr_assert_eq(response[join((struct joiner){.id = a, .instance = "i"})].error,
                  KAFKA_FENCED_INSTANCE_ID);
     cr_assert_eq(heartbeat(a, NULL, 1), KAFKA_UNKNOWN_MEMBER_ID);
 }
@@ -625,7 +626,7 @@ Claim(a_replacement_that_cannot_be_stored_is_undone)
     const char *a = stable_static();
     uint64_t req = join((struct joiner){.instance = "i"});
     stored(fx.store, KAFKA_COORDINATOR_NOT_AVAILABLE);
-    cr_assert_eq(told[req].error, KAFKA_COORDINATOR_NOT_AVAILABLE);
+    cr_assert_eq(response[req].error, KAFKA_COORDINATOR_NOT_AVAILABLE);
     cr_assert_eq(heartbeat(a, "i", 1), 0);
 }
 
@@ -634,9 +635,9 @@ Claim(an_instance_whose_request_waits_is_fenced_by_the_next_one)
     (void)stable_static();
     uint64_t first = join((struct joiner){.instance = "i"});
     uint64_t second = join((struct joiner){.instance = "i"});
-    cr_assert_eq(told[first].error, KAFKA_FENCED_INSTANCE_ID);
+    cr_assert_eq(response[first].error, KAFKA_FENCED_INSTANCE_ID);
     stored(fx.store, 0);
-    cr_assert_eq(told[second].error, 0);
+    cr_assert_eq(response[second].error, 0);
 }
 
 Claim(a_static_member_that_comes_back_amid_a_sync_starts_a_rebalance)
@@ -644,7 +645,7 @@ Claim(a_static_member_that_comes_back_amid_a_sync_starts_a_rebalance)
     uint64_t first = join((struct joiner){.instance = "i"});
     (void)join((struct joiner){.instance = "k"});
     pass(6000);
-    cr_assert_eq(told[first].error, 0);
+    cr_assert_eq(response[first].error, 0);
     (void)join((struct joiner){.instance = "i"});
     cr_assert_eq(g->state, GROUP_PREPARING);
 }
@@ -656,7 +657,7 @@ Claim(a_static_member_may_be_away_until_its_session_ends)
     pass(SESSION_MS - 1);
     cr_assert_eq(g->member_count, 2);
     pass(1);
-    cr_assert_eq(told[req].error, 0);
+    cr_assert_eq(response[req].error, 0);
     cr_assert_eq(g->member_count, 1);
 }
 
@@ -745,12 +746,12 @@ Claim(waiting_requests_fail_when_the_coordinator_moves)
     struct group_event e = {.kind = GROUP_KILL};
     e.kill.error = KAFKA_NOT_COORDINATOR;
     step(&e);
-    cr_assert_eq(told[req].error, KAFKA_NOT_COORDINATOR);
+    cr_assert_eq(response[req].error, KAFKA_NOT_COORDINATOR);
     cr_assert_eq(heartbeat(b, NULL, 1), KAFKA_COORDINATOR_NOT_AVAILABLE);
     cr_assert_eq(g->deadline_ms, GROUP_NEVER);
 }
 
-Test(subscription, topics_are_found_in_any_version_and_junk_is_told)
+Test(subscription, topics_are_found_in_any_version_and_invalid_input_is_reported)
 {
     const uint8_t bytes[] = {0, 3, 0, 0, 0, 2, 0, 1, 'a', 0, 2, 'b', 'c', 0xff, 0xff};
     struct slice metadata = slice_of(bytes, sizeof bytes);
@@ -763,7 +764,7 @@ Test(subscription, topics_are_found_in_any_version_and_junk_is_told)
     cr_assert_not(is_valid);
 }
 
-/* What Java's String.hashCode() says of the same ids. */
+/* What Java's String.hashCode() returns for the same ids. */
 Test(place, a_group_lives_where_kafka_puts_it)
 {
     cr_assert_eq(group_partition(slice_of_text("g1"), 50), 42);
@@ -776,7 +777,7 @@ Test(place, a_group_lives_where_kafka_puts_it)
 }
 
 /* offset.metadata.max.bytes counts what String.length() does. */
-Test(place, a_text_is_as_long_as_java_says)
+Test(place, text_length_is_counted_as_in_java)
 {
     cr_assert_eq(text_utf16_units((struct slice){0}), 0);
     cr_assert_eq(text_utf16_units(slice_of_text("")), 0);

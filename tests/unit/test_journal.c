@@ -526,7 +526,7 @@ Test(journal, truncated_batches_are_kept_beside_the_log)
 
     (void)journal_truncate(r->j, 30);
     rig_run_all(r);
-    cr_assert_not(rig_exists(r, "00000000000000000030-3.kept"), "nothing was cut off");
+    cr_assert_not(rig_exists(r, "00000000000000000030-3.kept"), "nothing was truncated");
     rig_fill(r, 2, 9, 50);
     (void)journal_truncate(r->j, 0);
     rig_run_all(r);
@@ -763,7 +763,7 @@ Test(journal, a_sync_that_overtakes_the_one_in_the_background_claims_no_more_tha
     cr_assert_eq(journal_durable(r->j), 2);
 }
 
-Test(journal, written_early_is_a_canary_that_lies)
+Test(journal, canary_written_early_reports_an_incomplete_write)
 {
     canary_active = CANARY_written_early;
     rig_open(r);

@@ -7,7 +7,7 @@
 #include "tests/unit/journal_rig.h"
 
 #define LOG0 "00000000000000000000.log"
-#define ROOM (64u * 1024)
+#define PREALLOCATED (64u * 1024)
 
 static struct rig *const r = &suite_rig;
 
@@ -15,7 +15,7 @@ static void begin(void)
 {
     rig_begin();
     r->options.sync_writes = true;
-    r->options.allocate_bytes = ROOM;
+    r->options.allocate_bytes = PREALLOCATED;
     r->options.checks_all = true;
 }
 
@@ -33,7 +33,7 @@ Test(journal_allocate, the_file_does_not_grow_with_each_write)
     rig_open(r);
     rig_fill(r, 1, 1, 100);
     size_t size = size_of(LOG0);
-    cr_assert_gt(size, ROOM);
+    cr_assert_gt(size, PREALLOCATED);
     rig_fill(r, 50, 1, 100);
     cr_expect_eq(size_of(LOG0), size);
     rig_fill(r, 150, 1, 100);
@@ -42,8 +42,8 @@ Test(journal_allocate, the_file_does_not_grow_with_each_write)
 
 Test(journal_allocate, a_start_after_a_crash_finds_the_end)
 {
-    for (int whole = 0; whole < 2; whole++) {
-        r->options.is_complete = whole == 1;
+    for (int complete = 0; complete < 2; complete++) {
+        r->options.is_complete = complete == 1;
         rig_open(r);
         rig_fill(r, 20, 1, 100);
         int64_t end = journal_assigned(r->j);

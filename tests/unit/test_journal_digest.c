@@ -132,7 +132,7 @@ Test(journal_digest, what_has_changed_since_is_checked)
     rig_stop(r);
     rig_truncate(r, FIRST_LOG, size - 1);
     rig_open(r);
-    cr_assert_eq(journal_state_of(r->j), JOURNAL_FAILED, "a closed segment that was cut");
+    cr_assert_eq(journal_state_of(r->j), JOURNAL_FAILED, "a closed segment that was truncated");
     cr_expect_not_null(strstr(journal_error(r->j), FIRST_LOG), "%s", journal_error(r->j));
 }
 
@@ -154,7 +154,7 @@ Test(journal_digest, a_torn_end_behind_it_is_truncated)
  * size. */
 Test(journal_digest, a_digest_of_another_log_is_ignored)
 {
-    for (int64_t cut = 297; cut >= 0; cut -= 33) {
+    for (int64_t new_end = 297; new_end >= 0; new_end -= 33) {
         rig_kill(r);
         rig_remove_digest(r);
         rig_open(r);
@@ -165,16 +165,16 @@ Test(journal_digest, a_digest_of_another_log_is_ignored)
         size_t size = 0;
         uint8_t *digest = rig_load(r, DIGEST_NAME, &size);
         rig_open(r);
-        (void)journal_truncate(r->j, cut);
+        (void)journal_truncate(r->j, new_end);
         rig_run_all(r);
-        rig_fill(r, (uint32_t)(300 - cut) / 3 + 5, 2, 50);
+        rig_fill(r, (uint32_t)(300 - new_end) / 3 + 5, 2, 50);
         uint64_t sum = sum_of_log();
         rig_stop(r);
         rig_store(r, DIGEST_NAME, digest, size);
         free(digest);
         rig_open(r);
         cr_expect_eq(sum_of_log(), sum);
-        cr_expect_eq(epochs_of(journal_epochs(r->j), cut), 2, "cut at %" PRId64, cut);
+        cr_expect_eq(epochs_of(journal_epochs(r->j), new_end), 2, "truncated at %" PRId64, new_end);
     }
 }
 
@@ -231,18 +231,18 @@ Test(journal_digest, a_partial_digest_is_ignored)
 Test(journal_digest, the_file_is_removed_before_a_truncation)
 {
     rig_fill(r, 100, 1, 50);
-    for (int64_t cut = 297; cut > 0; cut -= 60) {
+    for (int64_t new_end = 297; new_end > 0; new_end -= 60) {
         rig_kill(r);
         rig_open(r);
-        (void)journal_truncate(r->j, cut);
+        (void)journal_truncate(r->j, new_end);
         rig_run_all(r);
         cr_expect_not(rig_exists(r, DIGEST_NAME));
-        rig_fill(r, (uint32_t)(300 - cut) / 3, (int32_t)(400 - cut), 50);
+        rig_fill(r, (uint32_t)(300 - new_end) / 3, (int32_t)(400 - new_end), 50);
         uint64_t sum = sum_of_log();
         rig_kill(r);
         rig_open(r);
         cr_expect_eq(sum_of_log(), sum);
-        cr_expect_eq(epochs_last(journal_epochs(r->j)), 400 - cut);
+        cr_expect_eq(epochs_last(journal_epochs(r->j)), 400 - new_end);
     }
     journal_reset(r->j, 1000);
     rig_run_all(r);

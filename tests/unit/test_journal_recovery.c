@@ -101,10 +101,10 @@ Test(journal_recovery, what_was_written_survives_a_kill)
 
 Test(journal_recovery, a_torn_tail_is_truncated_at_every_length_of_the_last_batch)
 {
-    for (int whole = 0; whole < 2; whole++) {
+    for (int complete = 0; complete < 2; complete++) {
         rig_close(r);
         rig_init(r);
-        r->options.is_complete = whole == 1;
+        r->options.is_complete = complete == 1;
         rig_open(r);
         rig_fill(r, 3, 1, 20);
         size_t before = journal_size_bytes(r->j);
@@ -114,14 +114,14 @@ Test(journal_recovery, a_torn_tail_is_truncated_at_every_length_of_the_last_batc
         size_t size = 0;
         uint8_t *bytes = rig_load(r, LOG0, &size);
         cr_assert_eq(size, after);
-        for (size_t cut = before; cut < after; cut++) {
+        for (size_t new_size = before; new_size < after; new_size++) {
             rig_store(r, LOG0, bytes, size);
-            rig_truncate(r, LOG0, cut);
+            rig_truncate(r, LOG0, new_size);
             rig_open(r);
             expect_end(9);
             cr_assert_eq(journal_size_bytes(r->j), before);
             cr_assert_eq(epochs_last(journal_epochs(r->j)), 1);
-            if (cut > before) cr_assert_not_null(strstr(r->last_log, LOG0));
+            if (new_size > before) cr_assert_not_null(strstr(r->last_log, LOG0));
             rig_fill(r, 1, 2, 20);
             rig_kill(r);
         }
@@ -301,7 +301,7 @@ Test(journal_recovery, a_wrong_index_does_not_cost_a_record)
     free(bytes);
 }
 
-Test(journal_recovery, a_wrong_index_in_a_closed_segment_does_not_mislead_readers)
+Test(journal_recovery, a_wrong_index_in_a_closed_segment_does_not_affect_reads)
 {
     r->options.segment_bytes = 6000;
     r->options.index_interval_bytes = 300;
@@ -480,8 +480,8 @@ static void expect_swap_renamed(size_t swap_size)
     rig_open(r);
     rig_fill(r, 10, 1, 50);
     rig_stop(r);
-    static uint8_t rubbish[200] = "rubbish";
-    rig_store(r, "00000000000000000000.log.swap", rubbish, swap_size);
+    static uint8_t garbage[200] = "rubbish";
+    rig_store(r, "00000000000000000000.log.swap", garbage, swap_size);
     for (int i = 0; i < 2; i++) {
         rig_open(r);
         expect_end(30);

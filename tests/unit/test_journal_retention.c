@@ -63,9 +63,9 @@ Test(journal_retention, what_is_more_than_retention_bytes_is_removed_by_whole_se
     struct journal_retention rule = keep(0, -1, size);
     cr_assert_eq(journal_apply_retention(r->j, &rule), 0);
     rule.retention_bytes = size / 2;
-    int64_t retired = journal_apply_retention(r->j, &rule);
-    journal_set_start(r->j, retired);
-    journal_remove_below(r->j, retired);
+    int64_t new_start = journal_apply_retention(r->j, &rule);
+    journal_set_start(r->j, new_start);
+    journal_remove_below(r->j, new_start);
     rig_run_all(r);
     cr_assert_geq(journal_size_bytes(r->j), size / 2);
     cr_assert_lt(journal_size_bytes(r->j), size / 2 + 1300);

@@ -7,12 +7,12 @@
 
 #define BASE 40
 #define BATCHES 7
-#define ROOM 4096
+#define CAPACITY 4096
 
 /* A file in memory. */
 struct memory {
     struct fs fs;
-    uint8_t bytes[ROOM];
+    uint8_t bytes[CAPACITY];
     uint64_t size;
     uint64_t at[BATCHES + 1];    /* Where each batch begins, and the last one ends. */
     int64_t offset[BATCHES + 1]; /* The same in offsets. */
@@ -40,7 +40,7 @@ static struct memory memory_of(struct slice value)
 {
     static const struct fs_ops ops = {.size = memory_size, .pread = memory_pread};
     struct memory m = {.fs = {.ops = &ops}};
-    struct writer out = writer_with(ROOM);
+    struct writer out = writer_with(CAPACITY);
     struct record_spec records[3];
     for (int i = 0; i < 3; i++) records[i] = (struct record_spec){.value = value};
     int64_t offset = BASE;
@@ -112,7 +112,7 @@ Test(journal_salvage, a_batch_in_a_value_is_not_salvaged)
 {
     struct record_spec record = {.value = slice_of_text("of another log")};
     struct batch_spec spec = batch_spec_of(&record, 1);
-    struct writer inner = writer_with(ROOM);
+    struct writer inner = writer_with(CAPACITY);
     spec.base_offset = BASE + 1000;
     kafka_batch_build(&spec, &inner);
     struct memory m = memory_of(writer_slice(&inner));

@@ -206,7 +206,7 @@ static void repair(int64_t base, size_t at, size_t broken)
     cr_assert(journal_repair(r->j, copy, buf_slice(copy), &header));
     rig_run_all(r);
     cr_expect_null(journal_corruption(r->j));
-    cr_expect_eq(journal_assigned(r->j), end, "nothing is cut");
+    cr_expect_eq(journal_assigned(r->j), end, "nothing is truncated");
     (void)pass(100000);
     cr_expect_null(journal_corruption(r->j), "it is valid");
     buf_unref(copy);

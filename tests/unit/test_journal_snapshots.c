@@ -187,21 +187,22 @@ Test(journal_snapshots, one_that_is_not_valid_gives_way_to_an_older_one)
 
 Test(journal_snapshots, a_truncation_restores_the_state_as_of_its_offset)
 {
-    for (int64_t cut = 297; cut >= 0; cut -= 3) {
+    for (int64_t new_end = 297; new_end >= 0; new_end -= 3) {
         fill((uint32_t)(300 - journal_assigned(r->j)) / 3, 1);
-        if (cut % 2 == 0) {
+        if (new_end % 2 == 0) {
             /* An orderly stop leaves a snapshot in the middle of a segment. */
             rig_stop(r);
             seen_by_opening();
         }
-        cr_assert_eq(journal_truncate(r->j, cut), cut);
+        cr_assert_eq(journal_truncate(r->j, new_end), new_end);
         rig_run_all(r);
-        cr_assert_eq(journal_assigned(r->j), cut);
-        cr_assert_eq(tally.end, cut);
-        cr_assert_eq(tally.sum, cut == 0 ? 0 : expected[cut / 3], "cut at %ld", (long)cut);
+        cr_assert_eq(journal_assigned(r->j), new_end);
+        cr_assert_eq(tally.end, new_end);
+        cr_assert_eq(tally.sum, new_end == 0 ? 0 : expected[new_end / 3], "truncated at %ld",
+                     (long)new_end);
         int64_t newest = 0;
         (void)count_snapshots(&newest);
-        cr_assert_leq(newest, cut);
+        cr_assert_leq(newest, new_end);
         kill_without_digest();
         (void)seen_by_opening();
     }

@@ -161,11 +161,11 @@ Test(kafka_batch, any_flipped_bit_under_the_checksum_is_found)
 
 Test(kafka_batch, a_truncated_batch_is_refused)
 {
-    uint8_t whole[98];
-    memcpy(whole, batch_of(THREE_RECORDS).data, sizeof whole);
-    for (size_t size = 0; size < sizeof whole; size++) {
+    uint8_t complete[98];
+    memcpy(complete, batch_of(THREE_RECORDS).data, sizeof complete);
+    for (size_t size = 0; size < sizeof complete; size++) {
         uint8_t *exact = malloc(size + 1);
-        memcpy(exact + 1, whole, size);
+        memcpy(exact + 1, complete, size);
         struct batch_facts facts;
         enum batch_fault fault = kafka_batch_check(slice_of(exact + 1, size), &facts);
         cr_assert_eq(fault, size < BATCH_HEADER_SIZE ? BATCH_TOO_SHORT : BATCH_BAD_LENGTH);
@@ -173,7 +173,7 @@ Test(kafka_batch, a_truncated_batch_is_refused)
     }
 }
 
-struct bend {
+struct mutation {
     const char *what;
     size_t at;
     const char *hex;
@@ -182,7 +182,7 @@ struct bend {
 
 Test(kafka_batch, each_invalid_field_has_its_fault)
 {
-    static const struct bend bends[] = {
+    static const struct mutation mutations[] = {
         {"count and delta say one more", 23, "00000003", BATCH_BAD_COUNT},
         {"count says one more than delta", 57, "00000004", BATCH_BAD_COUNT},
         {"count says none", 57, "00000000", BATCH_BAD_COUNT},
@@ -200,13 +200,14 @@ Test(kafka_batch, each_invalid_field_has_its_fault)
         {"a batch length that is negative", 8, "ffffffff", BATCH_BAD_LENGTH},
         {"an offset beyond all bounds", 0, "7fffffffffffffff", BATCH_BAD_COUNT},
     };
-    for (size_t i = 0; i < sizeof bends / sizeof bends[0]; i++) {
+    for (size_t i = 0; i < sizeof mutations / sizeof mutations[0]; i++) {
         struct slice batch = batch_of(THREE_RECORDS);
-        hex_bytes(bends[i].hex, bytes + bends[i].at);
+        hex_bytes(mutations[i].hex, bytes + mutations[i].at);
         renew_crc(batch.size);
         struct batch_facts facts;
         enum batch_fault fault = kafka_batch_check(batch, &facts);
-        cr_assert_eq(fault, bends[i].expected, "%s: %s", bends[i].what, batch_fault_text(fault));
+        cr_assert_eq(fault, mutations[i].expected, "%s: %s", mutations[i].what,
+                     batch_fault_text(fault));
     }
 }
 

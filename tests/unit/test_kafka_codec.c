@@ -122,7 +122,7 @@ Test(kafka_codec, a_produce_request_points_at_its_records)
     cr_assert(is_text(topic->name, "t"));
     cr_assert_eq(partition->index, 3);
     cr_assert_eq(partition->records.size_bytes, 2);
-    cr_assert_eq(partition->records.at[1], 0xbb);
+    cr_assert_eq(partition->records.data[1], 0xbb);
     expect_encoded(&schema_produce_request, CLASSIC(7), &m, hex);
 }
 
@@ -152,7 +152,7 @@ Test(kafka_codec, unknown_tags_are_skipped)
     cr_assert_eq(m.replica_state.replica_id, -1);
 }
 
-Test(kafka_codec, a_tagged_value_ends_where_its_size_says)
+Test(kafka_codec, a_tagged_value_ends_at_its_declared_size)
 {
     struct fetch_request m;
     const char *too_long = FETCH_12 "01 00 04 03 6364 00";
@@ -289,8 +289,8 @@ Test(kafka_codec, a_full_arena_is_a_limit_and_not_malformed)
     uint8_t bytes[64];
     size_t size = hex_bytes("00000003 0001 61 0001 62 0001 63", bytes);
     struct metadata_request m;
-    for (size_t room = 0; room < 3 * sizeof(struct metadata_request_topic); room += 8) {
-        struct arena arena = {.base = memory, .size = room};
+    for (size_t capacity = 0; capacity < 3 * sizeof(struct metadata_request_topic); capacity += 8) {
+        struct arena arena = {.base = memory, .size = capacity};
         int rc =
             kafka_decode(&schema_metadata_request, CLASSIC(1), slice_of(bytes, size), &arena, &m);
         cr_assert_eq(rc, -ERR_LIMIT);
@@ -348,25 +348,25 @@ Test(kafka_codec, records_may_be_left_out_and_sent_from_elsewhere)
         cr_assert_eq(splices_size_bytes(&splices, 0), 8);
 
         /* Fill the gaps: it must be what the encoder writes when the bytes are there. */
-        struct writer whole = writer_with(4096);
+        struct writer complete = writer_with(4096);
         size_t at = 0;
         for (uint32_t i = 0; i < splices.count; i++) {
-            write_bytes(&whole, gaps.base + at, items[i].out_offset - at);
-            write_bytes(&whole, items[i].cookie, items[i].size_bytes);
+            write_bytes(&complete, gaps.base + at, items[i].out_offset - at);
+            write_bytes(&complete, items[i].cookie, items[i].size_bytes);
             at = items[i].out_offset;
         }
-        write_bytes(&whole, gaps.base + at, gaps.size - at);
+        write_bytes(&complete, gaps.base + at, gaps.size - at);
 
         struct fetch_response_partition inlined[2] = {partitions[0], partitions[1]};
-        inlined[0].records = (struct records){.at = first, .size_bytes = sizeof first};
-        inlined[1].records = (struct records){.at = second, .size_bytes = sizeof second};
+        inlined[0].records = (struct records){.data = first, .size_bytes = sizeof first};
+        inlined[1].records = (struct records){.data = second, .size_bytes = sizeof second};
         topic.partitions.items = inlined;
         struct writer expected = writer_with(4096);
         cr_assert_eq(kafka_encode(&schema_fetch_response, version, &m, &expected), 0);
-        cr_assert(slice_equal(writer_slice(&whole), writer_slice(&expected)));
+        cr_assert(slice_equal(writer_slice(&complete), writer_slice(&expected)));
         topic.partitions.items = partitions;
         writer_close(&gaps);
-        writer_close(&whole);
+        writer_close(&complete);
         writer_close(&expected);
     }
 }

@@ -65,20 +65,20 @@ Test(kafka_frame, unknown_things_are_named_and_not_malformed)
 
 Test(kafka_frame, a_header_that_ends_early_is_malformed)
 {
-    static const char *const cut[] = {"",
-                                      "00",
-                                      "0003",
-                                      "0003 00",
-                                      "0003 0009 0000",
-                                      "0003 0009 00000001",
-                                      "0003 0009 00000001 0005 6d65",
-                                      "0003 0009 00000001 fffe",
-                                      "0003 0009 00000001 ffff",
-                                      "0003 0009 00000001 ffff 01 00 05"};
-    for (size_t i = 0; i < sizeof cut / sizeof cut[0]; i++) {
+    static const char *const truncated[] = {"",
+                                            "00",
+                                            "0003",
+                                            "0003 00",
+                                            "0003 0009 0000",
+                                            "0003 0009 00000001",
+                                            "0003 0009 00000001 0005 6d65",
+                                            "0003 0009 00000001 fffe",
+                                            "0003 0009 00000001 ffff",
+                                            "0003 0009 00000001 ffff 01 00 05"};
+    for (size_t i = 0; i < sizeof truncated / sizeof truncated[0]; i++) {
         struct kafka_request_header h;
         struct slice body;
-        cr_assert_eq(open_hex(cut[i], &h, &body), FRAME_MALFORMED, "%s", cut[i]);
+        cr_assert_eq(open_hex(truncated[i], &h, &body), FRAME_MALFORMED, "%s", truncated[i]);
     }
 }
 

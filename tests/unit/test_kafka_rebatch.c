@@ -33,12 +33,12 @@ static void build(struct writer *out, struct record_batch_header *h)
 static struct record_batch_header keep(unsigned bits, enum batch_codec codec, int64_t horizon_ms,
                                        struct writer *out)
 {
-    struct writer whole = writer_with(4096);
+    struct writer complete = writer_with(4096);
     struct record_batch_header h;
-    build(&whole, &h);
+    build(&complete, &h);
     h.attributes |= (int16_t)codec;
     struct rebatch r = rebatch_begin(&h, horizon_ms, 4096);
-    struct record_cursor cursor = kafka_batch_records(writer_slice(&whole));
+    struct record_cursor cursor = kafka_batch_records(writer_slice(&complete));
     struct record record;
     for (int i = 0; kafka_record_next(&cursor, &record); i++) {
         if ((bits >> i & 1) != 0) rebatch_add(&r, &record);
@@ -47,7 +47,7 @@ static struct record_batch_header keep(unsigned bits, enum batch_codec codec, in
     cr_assert_eq(kafka_batch_check_crc(writer_slice(out)), BATCH_OK);
     cr_assert_eq(kafka_batch_peek(writer_slice(out), &h), BATCH_OK);
     rebatch_close(&r);
-    writer_close(&whole);
+    writer_close(&complete);
     return h;
 }
 
@@ -126,10 +126,11 @@ Test(kafka_rebatch, invalid_compressed_data_is_refused)
         plain.bad = false;
         cr_assert(!kafka_decompress((enum batch_codec)codec, writer_slice(&compressed), &plain),
                   "it is larger than the bound");
-        for (size_t cut = 0; cut + 1 < compressed.size; cut += 7) {
+        for (size_t truncated = 0; truncated + 1 < compressed.size; truncated += 7) {
             struct writer big = writer_with(1 << 20);
             /* Snappy's frames have no end of their own. */
-            if (kafka_decompress((enum batch_codec)codec, slice_of(compressed.base, cut), &big)) {
+            if (kafka_decompress((enum batch_codec)codec, slice_of(compressed.base, truncated),
+                                 &big)) {
                 cr_assert_eq(codec, BATCH_CODEC_SNAPPY);
             }
             writer_close(&big);

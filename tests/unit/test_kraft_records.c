@@ -26,7 +26,7 @@
 
 static struct kafka_metadata m;
 
-static int fold(const char *hex)
+static int apply_hex(const char *hex)
 {
     uint8_t bytes[1024];
     return kafka_metadata_apply(&m, slice_of(bytes, hex_bytes(hex, bytes)));
@@ -34,7 +34,7 @@ static int fold(const char *hex)
 
 static void must(const char *hex)
 {
-    int rc = fold(hex);
+    int rc = apply_hex(hex);
     cr_assert_eq(rc, 0, "%s: %s", hex, m.why);
 }
 
@@ -110,7 +110,7 @@ Test(kraft_records, what_kafka_writes_is_read_in_every_version)
     cr_assert_null(m.brokers);
 }
 
-Test(kraft_records, a_partition_is_what_its_record_says)
+Test(kraft_records, a_partition_matches_its_record)
 {
     must(TOPIC);
     must(PART);
@@ -182,7 +182,7 @@ Test(kraft_records, a_broker_reports_its_log_dir_count)
 
 static void is_refused(const char *hex, int rc, const char *why)
 {
-    cr_assert_eq(fold(hex), rc, "%s", hex);
+    cr_assert_eq(apply_hex(hex), rc, "%s", hex);
     cr_assert_not_null(strstr(m.why, why), "%s", m.why);
 }
 

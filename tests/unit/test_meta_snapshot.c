@@ -417,7 +417,7 @@ static struct meta_image two_topics(const char *first, const char *second, uint8
     return image;
 }
 
-Test(meta_snapshot, hash_does_not_see_the_order_but_every_value)
+Test(meta_snapshot, hash_depends_on_every_value_but_not_on_order)
 {
     struct meta_image a = two_topics("a", "b", 1);
     struct meta_image b = two_topics("b", "a", 1);

@@ -247,7 +247,7 @@ Test(meta_wire, invalid_bytes_are_refused_by_name)
         {"a record without a body",         -ERR_UNSUPPORTED, BYTES("\x08\x02\x22\x00")},
         {"kind 15",                         -ERR_UNSUPPORTED, BYTES("\x08\x02\x22\x02\x7a\x00")},
         {"a length past the end",           -ERR_MALFORMED,   BYTES("\x08\x02\x22\x7f\x0a\x00")},
-        {"a cut off varint",                -ERR_MALFORMED,   BYTES("\x08\x82")},
+        {"a truncated varint",              -ERR_MALFORMED,   BYTES("\x08\x82")},
         {"a topic id of 2 bytes",           -ERR_MALFORMED,
          BYTES("\x08\x02\x22\x06\x42\x04\x0a\x02zz")},
         {"13 replicas",                     -ERR_LIMIT,

@@ -216,7 +216,7 @@ Test(producers, a_snapshot_brings_back_the_last_batch_of_each)
     writer_close(&out);
 }
 
-Test(producers, a_snapshot_of_kafka_says_nothing_of_what_came_before)
+Test(producers, a_snapshot_of_kafka_does_not_describe_earlier_batches)
 {
     struct producers p = {0};
     struct producer_batch found;

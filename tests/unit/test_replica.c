@@ -165,7 +165,7 @@ Test(replica, watermark_counts_who_is_proposed_but_not_confirmed)
 }
 
 /* Rule 7. */
-Test(replica, a_refusal_of_one_copy_says_nothing_of_another)
+Test(replica, a_refusal_of_one_copy_does_not_apply_to_another)
 {
     struct replica r = leader_with(set_of(1, 2, 0), 10);
     (void)fetched(&r, 2, 10, 1000);
@@ -369,9 +369,9 @@ Test(replica, a_follower_takes_the_watermark_only_as_far_as_its_own_end)
     e.followed.high_watermark = 15;
     (void)step(&r, e);
     cr_assert_eq(r.high_watermark, 10);
-    cr_assert_eq(r.leader_watermark, 15, "what it lacks is known");
+    cr_assert_eq(r.leader_watermark, 15, "the missing records are known");
     (void)assign(&r, 3, 6, 2, set_of(1, 2, 3), 0);
-    cr_assert_eq(r.leader_watermark, 0, "another leader says it anew");
+    cr_assert_eq(r.leader_watermark, 0, "another leader reports it again");
 }
 
 Test(replica, a_follower_applies_a_reported_watermark_after_its_write)
@@ -533,7 +533,7 @@ Test(replica, a_refusal_of_an_earlier_handover_does_not_reopen_a_later_one)
     first.answered.proposal = r.proposal;
     first.answered.is_final = true;
     struct replica_event term = {.kind = REPLICA_TERM, .now_ms = 150, .assigned = 10, .term = 5};
-    cr_assert(step(&r, term).propose_isr, "it is proposed anew, in the new term");
+    cr_assert(step(&r, term).propose_isr, "it is proposed again, in the new term");
     cr_assert_eq(r.proposed_term, 5);
     cr_assert_not(step(&r, first).opened);
     cr_assert_eq(r.handover, HANDOVER_PROPOSED);
@@ -541,7 +541,7 @@ Test(replica, a_refusal_of_an_earlier_handover_does_not_reopen_a_later_one)
 }
 
 /* The same with a proposal of in-sync replicas: it counts until its own answer has come. */
-Test(replica, a_refusal_of_an_earlier_proposal_says_nothing_of_a_later_one)
+Test(replica, a_refusal_of_an_earlier_proposal_does_not_apply_to_a_later_one)
 {
     struct replica r = leader_with(set_of(1, 2, 0), 10);
     (void)fetched(&r, 2, 10, 1);

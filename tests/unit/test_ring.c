@@ -6,7 +6,6 @@
 
 #include "broker/partition/replica_record.h"
 #include "broker/partition/replica_replay.h"
-#include "common/crc32c.h"
 #include "common/prng.h"
 #include "controller/raft/raft_serialize.h"
 #include "controller/recorder_format.h"
@@ -99,12 +98,12 @@ Test(ring, of_a_file_that_is_truncated_the_beginning_is_read)
     struct ring r;
     ring_open(&r, &controllers, RING_MIN_BYTES);
     add_entries(&r, 1, 200);
-    struct slice whole = ring_bytes(&r);
-    for (size_t size = 0; size <= whole.size; size += 97) {
+    struct slice complete = ring_bytes(&r);
+    for (size_t size = 0; size <= complete.size; size += 97) {
         struct ring_reader reader;
         const char *why;
         uint8_t *part = malloc(size + 1); /* So that a sanitizer sees a read past it. */
-        memcpy(part, whole.data, size);
+        memcpy(part, complete.data, size);
         uint32_t count = 0;
         if (ring_reader_open(&reader, slice_of(part, size), &why) == 0)
             (void)read_entries(slice_of(part, size), &count);

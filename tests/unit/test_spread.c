@@ -14,7 +14,7 @@
 #define TAG_LISTEN 1u
 #define TAG_DIAL 2u
 
-/* The first dials all of them; each of the others is told by a frame that it may end. */
+/* The first dials all of them; each of the others ends when it receives a frame. */
 struct actor {
     struct env *env;
     uint16_t port;

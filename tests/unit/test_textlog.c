@@ -12,7 +12,7 @@
 #include "common/textlog.h"
 
 #define LINES 1000
-#define PATIENCE_S 30
+#define TIMEOUT_S 30
 
 static int ends[2];
 
@@ -23,7 +23,7 @@ static void begin(void)
     cr_assert_gt(fcntl(ends[1], F_SETPIPE_SZ, 16384), 0);
     cr_assert_eq(dup2(ends[1], STDERR_FILENO), STDERR_FILENO);
     close(ends[1]);
-    alarm(PATIENCE_S); /* A blocking write would never return. */
+    alarm(TIMEOUT_S); /* A blocking write would never return. */
 }
 
 TestSuite(textlog, .init = begin);
@@ -82,7 +82,7 @@ Test(textlog, a_halt_or_failed_check_exits_without_a_reader)
     cr_assert_geq(child, 0);
     if (child == 0) {
         signal(SIGABRT, SIG_DFL);
-        alarm(PATIENCE_S);
+        alarm(TIMEOUT_S);
         CHECK(child != 0);
     }
     int status = 0;

@@ -371,7 +371,7 @@ Test(world, an_idle_connection_is_small)
     struct env_endpoint at;
     struct world *w = open_listening(&s, &at);
     at.tag = DIALER;
-    struct mallinfo2 before = mallinfo2(); /* A sanitizer's allocator says 0 to both. */
+    struct mallinfo2 before = mallinfo2(); /* A sanitizer's allocator reports 0 for both. */
     for (int i = 0; i < IDLE; i++) (void)env_dial(s.env, &at);
     run(w, &s, 1);
     struct mallinfo2 after = mallinfo2();
@@ -424,7 +424,7 @@ Test(world, jobs_of_a_lane_run_in_order)
     world_close(w);
 }
 
-#define PATIENT 100u
+#define LOW_PRIORITY_JOBS 100u
 #define ALL_THREADS 840u /* Lanes at this distance share a thread. */
 
 static void on_low_priority(struct shell *s, const struct env_event *e)
@@ -432,7 +432,7 @@ static void on_low_priority(struct shell *s, const struct env_event *e)
     if (e->kind != ENV_JOB_DONE) return;
     if (!e->job->is_low_priority) s->count2 = s->count;
     free(e->job);
-    if (++s->count == PATIENT + 1) env_stop(s->env);
+    if (++s->count == LOW_PRIORITY_JOBS + 1) env_stop(s->env);
 }
 
 static void run_nothing(struct fs *fs, struct job *job)
@@ -445,15 +445,15 @@ Test(world, low_priority_jobs_let_others_go_first)
 {
     struct shell s = {.on = on_low_priority, .count2 = UINT32_MAX};
     struct world *w = open_world(&s, 1);
-    for (uint32_t i = 0; i <= PATIENT; i++) {
+    for (uint32_t i = 0; i <= LOW_PRIORITY_JOBS; i++) {
         struct job *job = calloc(1, sizeof *job);
         job->run = run_nothing;
         job->lane = i * ALL_THREADS;
-        job->is_low_priority = i < PATIENT;
+        job->is_low_priority = i < LOW_PRIORITY_JOBS;
         env_submit(s.env, job);
     }
     run(w, &s, 1);
-    cr_assert_leq(s.count2, PATIENT / 10, "%u went first", s.count2);
+    cr_assert_leq(s.count2, LOW_PRIORITY_JOBS / 10, "%u went first", s.count2);
     world_close(w);
 }
 
@@ -625,7 +625,7 @@ Test(world, a_signal_asks_every_actor_to_stop)
 
 static void halt_now(struct shell *s)
 {
-    log_error(s->env, "the line before, of a %s", "stranger\nwith lines");
+    log_error(s->env, "the line before, of a %s", "client\nwith lines");
     env_halt(s->env, "the disk is gone");
 }
 

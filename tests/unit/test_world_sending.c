@@ -144,7 +144,7 @@ static void on_reset(struct shell *s, const struct env_event *e)
     env_stop(s->env);
 }
 
-static void cut_later(struct shell *s)
+static void close_later(struct shell *s)
 {
     if (s->wake_ms == 0 || env_now_ms(s->env) < s->wake_ms) return;
     s->wake_ms = 0;
@@ -154,7 +154,7 @@ static void cut_later(struct shell *s)
 Test(world_sending, a_peer_that_leaves_in_the_middle_is_a_reset)
 {
     for (uint32_t is_paused = 0; is_paused < 2; is_paused++) {
-        struct shell s = {.on = on_reset, .each_turn = cut_later, .count = is_paused};
+        struct shell s = {.on = on_reset, .each_turn = close_later, .count = is_paused};
         struct world *w = open_pair(&s);
         run(w, &s, 1);
         cr_expect_eq(s.reason, ENV_REASON_RESET);
@@ -193,7 +193,7 @@ Test(world_sending, a_close_may_flush_first)
     world_close(w);
 }
 
-static void on_cut_off(struct shell *s, const struct env_event *e)
+static void on_truncated(struct shell *s, const struct env_event *e)
 {
     if (e->kind == ENV_FRAME) {
         cr_assert_eq(e->conn, s->server);
@@ -213,7 +213,7 @@ static void stop_when_reported(struct shell *s)
 
 Test(world_sending, no_event_of_a_closed_connection_arrives)
 {
-    struct shell s = {.on = on_cut_off, .each_turn = stop_when_reported};
+    struct shell s = {.on = on_truncated, .each_turn = stop_when_reported};
     struct world *w = open_pair(&s);
     for (uint32_t i = 0; i < 5000; i++) send_frame(&s, s.client, i, 3);
     run(w, &s, 1);
