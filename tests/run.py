@@ -141,6 +141,7 @@ def shared_jobs() -> Iterator[Job]:
 
 def section_tidy() -> Iterator[Job]:
     yield Job("tidy", ("python3", "scripts/tidy.py", "."), cores=1)
+    yield Job("shellcheck, ruff and mypy", ("scripts/lint",), cores=1, needs_network=True)
 
 
 def section_gcc() -> Iterator[Job]:
