@@ -72,7 +72,7 @@ static int deleted_topics(struct call *call)
 {
     const struct restore_topics_request *request = call->request;
     call->timeout_ms = request->timeout_ms;
-    return decide_deleted_topics(decision_image(call->c), request, env_wall_ms(call->c->env),
+    return decide_restore_topics(decision_image(call->c), request, env_wall_ms(call->c->env),
                                  &call->d, call->response);
 }
 

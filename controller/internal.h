@@ -13,7 +13,7 @@
 #include <sys/queue.h>
 #include <uthash.h>
 
-#include "common/check.h"
+#include "common/canary.h"
 #include "common/ring_file.h"
 #include "controller/controller.h"
 #include "controller/decide/leader_recovery.h"

@@ -73,7 +73,9 @@ static void print_seed(FILE *out, const char *name)
     if (k->type == CONFIG_DOUBLE) (void)fputs("0 ... 1", out);
     if (k->type == CONFIG_BOOLEAN && k->valid == NULL) (void)fputs("true, false", out);
     if (k->valid != NULL) print_words(out, k->valid);
-    (void)fprintf(out, " | %s%s |\n", k->doc, k->has_effect ? "" : " (no effect yet)");
+    (void)fprintf(out, " | %s%s", k->doc, k->has_effect ? "" : " (no effect yet)");
+    if (topic_config_find(slice_of_text(k->name)) == k) (void)fprintf(out, "; topic key: `%s`", k->name);
+    (void)fputs(" |\n", out);
 }
 
 static void print_key(FILE *out, const struct server_key *k)

@@ -1,9 +1,9 @@
 /* corruption.h -- repairs a replica that has a corrupt batch (journal_corruption).
  *
  * The scrubber, a reader or recovery may find the batch. The partition calls this module on the
- * thread of its shard; disks.c reports the replica to the controllers.
+ * thread of its shard; maintenance/disks.c reports the replica to the controllers.
  *
- *   corrupt --enough other replicas are in sync--> reported as lost (disks.h): the replica leaves
+ *   corrupt --enough other replicas are in sync--> reported as lost: the replica leaves
  *         the ISR and gives up leadership
  *     --it fetches that batch again from the leader--> the batch is overwritten in place; if its
  *         size differs (each replica compacts by itself), the log is fetched again from there on

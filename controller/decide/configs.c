@@ -9,7 +9,6 @@
 #include "controller/decide/refusal.h"
 #include "controller/decide/seeds.h"
 #include "proto/kafka_errors.h"
-#include "proto/topic_configs.h"
 #include "proto/topic_names.h"
 
 #define MIN_ISR "min.insync.replicas"

@@ -250,7 +250,7 @@ static int list_all(const struct meta_image *image, int64_t wall_ms, struct deci
     return 0;
 }
 
-int decide_deleted_topics(const struct meta_image *image,
+int decide_restore_topics(const struct meta_image *image,
                           const struct restore_topics_request *request, int64_t wall_ms,
                           struct decision *d, struct restore_topics_response *reply)
 {

@@ -24,7 +24,7 @@ void decide_topic_deletion(const struct meta_image *image, const struct meta_top
 
 /* Handles the request of `jackdaw topics undelete`. Returns 0, or -ERR_LIMIT if the arena is too
  * small. */
-MUST_USE int decide_deleted_topics(const struct meta_image *image,
+MUST_USE int decide_restore_topics(const struct meta_image *image,
                                    const struct restore_topics_request *request, int64_t wall_ms,
                                    struct decision *d, struct restore_topics_response *reply);
 

@@ -3,7 +3,6 @@
 #include <stdio.h>
 
 #include "common/check.h"
-#include "proto/topic_configs.h"
 
 static bool split(struct slice seed, struct slice *key, struct slice *value)
 {

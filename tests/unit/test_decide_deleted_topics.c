@@ -45,7 +45,7 @@ static int16_t act_on(struct fixture *f, enum deleted_action action,
     struct restore_topics_request request = {.action = (int8_t)action,
                                              .topics = {.items = &topic, .count = 1}};
     struct restore_topics_response reply;
-    cr_assert_eq(decide_deleted_topics(&f->image, &request, NOW_MS, &f->d, &reply), 0);
+    cr_assert_eq(decide_restore_topics(&f->image, &request, NOW_MS, &f->d, &reply), 0);
     const struct restore_topics_response_topic *r = reply.topics.items;
     int16_t error = r[0].error_code;
     if (f->d.count > 0) fixture_commit(f);
