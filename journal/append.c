@@ -526,6 +526,7 @@ void journal_append(struct journal *j, struct buf *buf, uint32_t at, uint32_t si
     j->last.at = active->c.size;
     memcpy(j->last.header, buf->data + at, sizeof j->last.header);
     contents_add(&active->c, header, size, j->limits.index_interval_bytes);
+    lanes_note_batch(j, size);
     active->written_ms = env_wall_ms(j->env);
     if (header->partition_leader_epoch > epochs_last(&j->epochs)) {
         epochs_note(&j->epochs, header->partition_leader_epoch, header->base_offset);

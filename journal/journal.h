@@ -40,6 +40,7 @@ struct journal_options {
     /* There is a separate lane for small writes, which never wait for the disk. */
     bool has_small_lane;
     uint32_t small_lane;
+    bool is_internal;    /* Its writes do not enable the dirty target. */
     uint32_t bulk_bytes; /* Recent traffic from which it is a bulk journal; 0: about 5 MB/s. */
     uint32_t background;           /* Index of the disk's background lane (env.h); 0: the first. */
     uint32_t write_out;            /* Index of the disk's lane for journal_write_out(). */
@@ -306,6 +307,12 @@ const char *journal_clean_report(const struct journal *j);
 
 /* ---- The page cache. ---- */
 
+/* Recent bytes of I/O: a sum that is halved every 100 ms. */
+struct traffic {
+    uint64_t bytes;
+    uint64_t since_ms;
+};
+
 /* Counts the bytes of many journals that are written but not yet on disk. Above `max_bytes`, a
  * journal with many such bytes writes at the speed of the disk. While low-volume journals are
  * written on the same disk, bulk journals delay their writes from `target_bytes` on. */
@@ -313,6 +320,8 @@ struct dirty_budget {
     uint64_t bytes;
     uint64_t max_bytes;
     uint64_t target_bytes;
+    uint64_t delay_max_ms; /* Of one write. */
+    struct traffic appended;
     /* Until when the target applies. Shared by all threads that use the disk; NULL: no target. */
     struct count *target_until_ms;
     uint64_t unflushed; /* Bytes written out since the last flush of the disk's own cache. */
@@ -327,7 +336,7 @@ struct dirty_budget {
 void journal_write_out(struct journal *j, uint64_t keep_bytes);
 uint64_t journal_dirty_bytes(const struct journal *j);
 
-/* Returns whether the journal had a high volume of I/O at any time in the last ten seconds. */
+/* Returns whether the journal had a high volume of writes at any time in the last ten seconds. */
 bool journal_is_bulk(const struct journal *j);
 
 /* Starts a delayed write whose time limit has passed. An owner with a dirty target calls this

@@ -146,12 +146,14 @@ struct journal {
     uint32_t small_lane;
     uint32_t lane_works; /* Work items in the current lane. */
     struct {
-        uint64_t bytes; /* Bytes written and read recently; halved every 100 ms. */
-        uint64_t since_ms;
+        struct traffic appended;
+        struct traffic read;
+        uint64_t batch_bytes; /* Moving average of the batch size. */
         uint64_t bulk_bytes;
         uint64_t bulk_until_ms;
         uint64_t small_from_ms; /* When it counts as low-volume; 0: no small write yet. */
-    } traffic;
+        bool is_internal;       /* journal_options */
+    } volume;
     uint64_t delay_until_ms; /* The latest start of a delayed write; 0: none is delayed. */
     uint32_t background_lane;
     uint32_t write_out_lane;
@@ -343,10 +345,11 @@ bool write_out_delays_write(struct journal *j);
 /* A write begins. If the journal has a low volume, the dirty target of its disk applies. */
 void write_out_note_write(struct journal *j);
 /* Chooses the lane of the next work item, if the lane can change now. */
-void lanes_choose(struct journal *j, uint64_t size_bytes, bool waits_for_disk);
+void lanes_choose(struct journal *j, uint64_t read_bytes, bool waits_for_disk);
 /* A sync is requested, and the journal is in the lane for small writes, which a sync must not
  * delay. No other work item may start until the lane can change. */
 bool lanes_must_drain(const struct journal *j);
+void lanes_note_batch(struct journal *j, uint64_t size_bytes);
 void lanes_init(struct journal *j, const struct journal_options *options);
 void lanes_enter(struct journal *j, struct work *w);
 void lanes_leave(struct journal *j, const struct work *w);

@@ -316,7 +316,7 @@ void write_begin(struct journal *j)
     uint64_t size = 0;
     for (uint32_t i = 0; i < j->pending.count; i++) size += j->pending.items[i].size;
     struct write_work *x = work_new(j, &kind, sizeof *x, write_run);
-    lanes_choose(j, size, j->sync_wanted);
+    lanes_choose(j, 0, j->sync_wanted);
     write_out_note_write(j);
     x->w.job.lane = j->lane;
     x->waits_for_disk = j->lane == j->bulk_lane && write_out_must_wait(j, size);

@@ -18,7 +18,6 @@
 #define TARGET_FLUSH_BYTES (2u * 1024 * 1024) /* The same while the dirty target applies. */
 #define UNCHANGED_FILE "partition.metadata"
 #define JOB_MAX_BYTES (4u * 1024 * 1024) /* Small, since other jobs wait in the lane. */
-#define DELAY_MAX_MS 400u /* Well below the time after which a follower leaves the ISR. */
 #define RAMP_UP_MS 200u   /* The first writes of a bulk journal are small, too. */
 #define TARGET_MS 10000u  /* How long the dirty target applies after a small write. */
 
@@ -74,6 +73,8 @@ void write_out_recount(struct journal *j)
 {
     if (j->dirty == NULL) return;
     uint64_t bytes = count_dirty(j);
+    /* Less than a step is left to the kernel. Idle journals would use up the budget for ever. */
+    if (bytes < j->write_out_step) bytes = 0;
     CHECK(j->dirty->bytes >= j->dirty_bytes);
     j->dirty->bytes = j->dirty->bytes - j->dirty_bytes + bytes;
     j->dirty_bytes = bytes;
@@ -192,11 +193,11 @@ void write_out_note_write(struct journal *j)
     if (j->dirty == NULL || j->dirty->target_until_ms == NULL) return;
 
     uint64_t now_ms = env_now_ms(j->env);
-    if (journal_is_bulk(j)) {
-        j->traffic.small_from_ms = 0;
-    } else if (j->traffic.small_from_ms == 0) {
-        j->traffic.small_from_ms = now_ms + RAMP_UP_MS;
-    } else if (now_ms >= j->traffic.small_from_ms &&
+    if (journal_is_bulk(j) || j->volume.is_internal) {
+        j->volume.small_from_ms = 0;
+    } else if (j->volume.small_from_ms == 0) {
+        j->volume.small_from_ms = now_ms + RAMP_UP_MS;
+    } else if (now_ms >= j->volume.small_from_ms &&
                count_get(j->dirty->target_until_ms) < now_ms + TARGET_MS) {
         /* With a margin, so that few writes change the cache line that the threads share. */
         count_set(j->dirty->target_until_ms, now_ms + TARGET_MS + TARGET_MS / 10);
@@ -213,6 +214,6 @@ bool write_out_delays_write(struct journal *j)
     if (!j->is_writing_out || !journal_is_bulk(j) || j->sync_writes || j->sync_wanted) return false;
 
     uint64_t now_ms = env_now_ms(j->env);
-    if (j->delay_until_ms == 0) j->delay_until_ms = now_ms + DELAY_MAX_MS;
+    if (j->delay_until_ms == 0) j->delay_until_ms = now_ms + j->dirty->delay_max_ms;
     return now_ms < j->delay_until_ms;
 }

@@ -74,7 +74,8 @@ static void print_seed(FILE *out, const char *name)
     if (k->type == CONFIG_BOOLEAN && k->valid == NULL) (void)fputs("true, false", out);
     if (k->valid != NULL) print_words(out, k->valid);
     (void)fprintf(out, " | %s%s", k->doc, k->has_effect ? "" : " (no effect yet)");
-    if (topic_config_find(slice_of_text(k->name)) == k) (void)fprintf(out, "; topic key: `%s`", k->name);
+    if (topic_config_find(slice_of_text(k->name)) == k)
+        (void)fprintf(out, "; topic key: `%s`", k->name);
     (void)fputs(" |\n", out);
 }
 

@@ -16,6 +16,7 @@
 
 #define REPEAT_MS 1000
 #define REFUSES_MS 5000 /* Clients retry sooner than that. */
+#define WRITE_DELAY_MAX_MS 400
 #define SLOW_MS 1500    /* As for a hanging broker (broker.hang.timeout.ms of the controllers). */
 
 /* ---- Probes ---- */
@@ -101,6 +102,9 @@ void disks_begin(struct shard *s, struct log_dirs *dirs)
         (void)snprintf(d->why, sizeof d->why, "%s", dirs->dirs[i].why);
         if (s->options->dirty_bytes_target < 0) continue;
         d->dirty.target_bytes = (uint64_t)s->options->dirty_bytes_target / s->options->shard_count;
+        /* A follower whose write is delayed must not leave the ISR. */
+        uint64_t delay_ms = (uint64_t)s->options->replica_hang_ms * 2 / 5;
+        d->dirty.delay_max_ms = delay_ms < WRITE_DELAY_MAX_MS ? delay_ms : WRITE_DELAY_MAX_MS;
         d->dirty.target_until_ms = &dirs->dirs[i].dirty_target_until_ms;
     }
 }

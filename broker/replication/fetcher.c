@@ -521,7 +521,7 @@ static void on_partition(struct shard *s, struct fetcher *f, struct uuid topic_i
                          int32_t correlation)
 {
     struct partition *p = shard_partition(s, topic_id, a->partition_index);
-    if (p == NULL || p->fetcher.leader != f->leader || p->state != PARTITION_READY) return;
+    if (p == NULL || key_of(p) != f->key || p->state != PARTITION_READY) return;
     if (!is_for(p, correlation)) return;
 
     if (is_throttled(s, p)) {
@@ -722,6 +722,7 @@ static uint64_t turn_one(struct shard *s, struct fetcher *f)
         if (due_ms <= now_ms && p->state == PARTITION_READY && is_throttled(s, p)) {
             due_ms = throttle_opens_ms(&s->host.following, now_ms);
         } else if (due_ms <= now_ms && p->state == PARTITION_READY && !is_written(p)) {
+            journal_tick(p->journal); /* With thousands of partitions, their own ticks are rare. */
             due_ms = f->answered_ms + WRITE_WAIT_MS;
         }
         if (due_ms > now_ms && due_ms < next_ms) next_ms = due_ms;

@@ -176,8 +176,10 @@ Test(journal_write_out, the_backlog_is_written_out_after_the_last_write)
 /* ---- The dirty target ---- */
 
 static struct count until_ms;
-static struct dirty_budget budget = {
-    .max_bytes = UINT64_MAX, .target_bytes = 32 * 1024, .target_until_ms = &until_ms};
+static struct dirty_budget budget = {.max_bytes = UINT64_MAX,
+                                     .target_bytes = 32 * 1024,
+                                     .delay_max_ms = 400,
+                                     .target_until_ms = &until_ms};
 
 static void open_with_target(uint32_t bulk_bytes, bool applies)
 {
@@ -240,4 +242,37 @@ Test(journal_write_out, a_low_volume_journal_enables_the_target_and_is_not_delay
     cr_expect_not(is_write_delayed());
     cr_expect_geq(count_get(&until_ms), r->env.now_ms + 10000);
     rig_run_all(r);
+}
+
+Test(journal_write_out, an_internal_journal_does_not_enable_the_target)
+{
+    r->options.is_internal = true;
+    open_with_target(0, false);
+    rig_fill(r, 1, 1, 10);
+    r->env.now_ms += 1000;
+    rig_fill(r, 1, 1, 10);
+    cr_expect_eq(count_get(&until_ms), 0);
+}
+
+Test(journal_write_out, less_than_a_step_does_not_use_the_budget)
+{
+    r->options.write_out_step = 64 * 1024;
+    open_with_target(0, true);
+    follow(10, 0);
+    cr_expect_eq(budget.bytes, 0);
+}
+
+Test(journal_write_out, large_batches_are_bulk_only_on_a_busy_disk)
+{
+    open_with_target(0, true);
+    rig_fill(r, 30, 1, 4000);
+    cr_expect_not(journal_is_bulk(r->j));
+    rig_fill(r, 50, 1, 10);
+    budget.appended.bytes = 1u << 30;
+    rig_fill(r, 1, 1, 4000);
+    cr_expect_not(journal_is_bulk(r->j), "one large batch among small ones");
+    rig_fill(r, 30, 1, 4000);
+    cr_expect(journal_is_bulk(r->j));
+    r->env.now_ms += 10000;
+    cr_expect_not(journal_is_bulk(r->j));
 }
