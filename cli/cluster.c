@@ -316,7 +316,7 @@ static bool check_health(const struct http_node *n, bool quiet)
     if (body != NULL) body[strcspn(body, "\r\n")] = 0;
     if (!quiet) {
         const char *why = rc == -ERR_AGAIN ? "timed out" : (rc < 0 ? "unreachable" : body);
-        printf("%-15s %s%s%s\n", n->name, rc == 200 ? "healthy" : "unhealthy",
+        printf("%-15s %s%s%s\n", n->name, rc == 200 ? "serves" : "does not serve",
                rc == 200 ? "" : ": ", rc == 200 ? "" : why);
     }
     free(body);

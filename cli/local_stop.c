@@ -169,6 +169,14 @@ static int wipe_dir(const struct node *n, const char *dir)
         return EXIT_OK;
     }
     path_of(path, "%s%s%s", dir[0] == '/' ? "" : n->home, dir[0] == '/' ? "" : "/", dir);
+
+    /* The controller of a node with both roles has a log directory inside the broker's. */
+    char controller[LOCAL_PATH_SIZE];
+    struct stat st;
+    path_of(controller, "%s/controller", path);
+    if (lstat(path, &st) == 0 && S_ISDIR(st.st_mode) && lstat(controller, &st) == 0 &&
+        S_ISDIR(st.st_mode) && remove_tree(controller) != 0)
+        return fail("%s: %s", controller, strerror(errno));
     if (remove_tree(path) != 0) return fail("%s: %s", path, strerror(errno));
     return EXIT_OK;
 }

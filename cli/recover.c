@@ -163,6 +163,8 @@ static void inspect_replicas(json_t *found, const json_t *brokers)
         size_t j = 0;
         json_t *one = NULL;
         json_object_set_new(row, "out_of_service", offline_replicas(row, brokers));
+        json_object_set(row, "online_replicas", json_object_get(row, "living"));
+        json_object_set(row, "offline_replicas", json_object_get(row, "out_of_service"));
         json_object_set_new(row, "would_lead",
                             best == NULL ? json_null() : json_integer(number_in(best, "broker")));
         json_array_foreach(json_object_get(row, "living"), j, one)

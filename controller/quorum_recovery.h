@@ -2,6 +2,7 @@
  * controller's disk.
  *
  *   Used by:  turn.c, when the node was started only for this (controller_options.recover).
+ *             It runs on the controller's thread.
  *
  * The node does not listen. With CONTROLLER_RECOVER_PLAN it reads its directory, reports what a
  * recovery would result in, and stops. With CONTROLLER_RECOVER_DO it starts as the only voter, so

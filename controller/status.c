@@ -106,6 +106,7 @@ static json_t *brokers_json(const struct controller *c)
                                   number(seen == NULL ? 0 : seen->applied_index));
         (void)json_object_set_new(o, "leaders", number(b->leader_count));
         (void)json_object_set_new(o, "isr_short", number(isr_short_count(&c->committed, b->id)));
+        (void)json_object_set(o, "under_replicated", json_object_get(o, "isr_short"));
         (void)json_array_append_new(brokers, o);
     }
     return brokers;
@@ -204,7 +205,8 @@ static void serve_metrics(struct controller *c, uint64_t http_id)
         {"topics", "gauge", "topics", c->committed.topic_count},
         {"partitions", "gauge", "partitions", c->committed.partition_count},
         {"partitions_offline", "gauge", "partitions without a leader", n.offline},
-        {"partitions_isr_short", "gauge", "under-replicated partitions", n.isr_short},
+        {"partitions_under_replicated", "gauge", "under-replicated partitions", n.isr_short},
+        {"partitions_isr_short", "gauge", "the same as partitions_under_replicated", n.isr_short},
         {"disk_full", "gauge", "1 if the disk is full", c->reserve.is_disk_full},
         {"connections", "gauge", "open connections", HASH_COUNT(c->conns)},
         {"decisions", "counter", "decisions made by this controller", c->decision_count},

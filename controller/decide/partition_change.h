@@ -1,7 +1,8 @@
 /* partition_change.h -- a change of one partition, which partitions.h and leader_election.h make.
  *
  * The same decision may change the state of a broker. The image does not show that yet, but the
- * functions here take it into account. */
+ * functions here take it into account. The calling decision owns the change, on the controller's
+ * thread. */
 #ifndef CONTROLLER_DECIDE_PARTITION_CHANGE_H
 #define CONTROLLER_DECIDE_PARTITION_CHANGE_H
 
