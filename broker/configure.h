@@ -6,7 +6,7 @@
 #ifndef BROKER_CONFIGURE_H
 #define BROKER_CONFIGURE_H
 
-#include "broker/options.h"
+#include "broker/base/options.h"
 #include "proto/config.h"
 
 /* Returns 0, or -ERR_INVALID with a one-line message in c->error. */

@@ -4,10 +4,10 @@
 #include <string.h>
 
 #include "broker/groups/coordinator.h"
-#include "broker/log_dirs/preferences.h"
 #include "broker/maintenance/checkpoint.h"
 #include "broker/maintenance/deleted_replicas.h"
 #include "broker/partition/partition.h"
+#include "broker/state/preferences.h"
 #include "common/check.h"
 #include "proto/kafka_batch.h"
 

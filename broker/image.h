@@ -3,7 +3,7 @@
 #ifndef BROKER_IMAGE_H
 #define BROKER_IMAGE_H
 
-#include "broker/state.h"
+#include "broker/state/state.h"
 
 /* Applies metadata records in order and skips those that the image has already. Opens, reassigns
  * and deletes partitions. Halts the node if the records cannot be read, because it must not

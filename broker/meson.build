@@ -13,10 +13,10 @@ replica = static_library('replica', files(
 ), include_directories: root, link_with: [meta, proto, pattern, common])
 
 broker = static_library('broker', files(
-  'configure.c', 'image.c', 'options.c', 'shard.c', 'state.c',
+  'configure.c', 'image.c', 'base/options.c', 'shard.c', 'state/state.c',
   'controller_link/boot.c', 'controller_link/directory_files.c', 'controller_link/http.c',
   'controller_link/link.c', 'controller_link/posts.c', 'controller_link/requests.c',
-  'log_dirs/boot_mark.c', 'log_dirs/dirs.c', 'log_dirs/duplicates.c', 'log_dirs/preferences.c',
+  'log_dirs/boot_mark.c', 'log_dirs/dirs.c', 'log_dirs/duplicates.c', 'state/preferences.c',
   'maintenance/checkpoint.c', 'maintenance/cleaner.c', 'maintenance/deleted_replicas.c',
   'maintenance/disks.c', 'maintenance/log_ends.c', 'maintenance/scrubber.c',
   'api/unsupported.c', 'api/admin.c', 'api/alter_log_dirs.c', 'api/auto_create.c', 'api/cluster.c', 'api/common.c', 'api/config_resources.c', 'api/configs.c', 'api/fetch.c', 'api/fetch_sessions.c', 'api/groups.c',

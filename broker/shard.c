@@ -8,7 +8,6 @@
 #include "broker/api/handlers.h"
 #include "broker/groups/coordinator.h"
 #include "broker/image.h"
-#include "broker/log_dirs/preferences.h"
 #include "broker/maintenance/checkpoint.h"
 #include "broker/maintenance/cleaner.h"
 #include "broker/maintenance/deleted_replicas.h"
@@ -24,6 +23,7 @@
 #include "broker/partition/steps.h"
 #include "broker/replication/fetcher.h"
 #include "broker/replication/throttles.h"
+#include "broker/state/preferences.h"
 #include "common/check.h"
 
 #define SCRATCH_BYTES (16u * 1024 * 1024) /* Touched only as far as it is used. */

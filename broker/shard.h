@@ -10,8 +10,8 @@
 #ifndef BROKER_SHARD_H
 #define BROKER_SHARD_H
 
-#include "broker/options.h"
-#include "broker/state.h"
+#include "broker/base/options.h"
+#include "broker/state/state.h"
 #include "common/env.h"
 
 struct shard;

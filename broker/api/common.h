@@ -6,7 +6,7 @@
 #ifndef BROKER_API_COMMON_H
 #define BROKER_API_COMMON_H
 
-#include "broker/state.h"
+#include "broker/state/state.h"
 #include "proto/msg/shared.h"
 
 /* The error message for transactional requests. */

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "broker/api/handlers.h"
-#include "broker/state.h"
+#include "broker/state/state.h"
 #include "proto/kafka_errors.h"
 #include "proto/msg/list_config_resources.h"
 #include "proto/topic_configs.h"

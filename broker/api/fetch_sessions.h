@@ -10,7 +10,7 @@
 #ifndef BROKER_API_FETCH_SESSIONS_H
 #define BROKER_API_FETCH_SESSIONS_H
 
-#include "broker/state.h"
+#include "broker/state/state.h"
 
 struct fetch_part_key {
     struct uuid topic_id;

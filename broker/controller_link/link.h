@@ -19,7 +19,7 @@
 #ifndef BROKER_CONTROLLER_LINK_LINK_H
 #define BROKER_CONTROLLER_LINK_LINK_H
 
-#include "broker/options.h"
+#include "broker/base/options.h"
 #include "common/env.h"
 
 struct link;

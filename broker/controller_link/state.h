@@ -8,10 +8,10 @@
 
 #include <sys/queue.h>
 
+#include "broker/base/options.h"
+#include "broker/base/posts.h"
 #include "broker/log_dirs/dirs.h"
 #include "broker/log_dirs/duplicates.h"
-#include "broker/options.h"
-#include "broker/posts.h"
 #include "common/arena.h"
 #include "common/env.h"
 #include "common/prng.h"

@@ -13,11 +13,11 @@
 #include <sys/queue.h>
 #include <uthash.h>
 
+#include "broker/base/options.h"
 #include "broker/groups/consumer/consumer.h"
 #include "broker/groups/group.h"
 #include "broker/groups/offsets.h"
 #include "broker/groups/partitioner.h"
-#include "broker/options.h"
 #include "broker/partition/types.h"
 #include "common/arena.h"
 #include "common/env.h"

@@ -12,7 +12,7 @@
 
 #include <uthash.h>
 
-#include "broker/options.h"
+#include "broker/base/options.h"
 #include "common/bytes.h"
 #include "common/count.h"
 #include "common/fs.h"
@@ -20,7 +20,6 @@
 #define DIR_NONE UINT32_MAX
 #define DIR_LANES 3u      /* I/O threads of each directory. */
 #define DIR_BULK_LANES 2u /* The remaining thread is for small writes (journal/lanes.c). */
-#define DIR_WHY_SIZE (FS_PATH_MAX + 256)
 #define DIR_MOVED_FILE "moved-here" /* In a replica's directory: it replaces another replica. */
 
 /* A replica's directory that was found at the start, such as "orders-0". */

@@ -28,7 +28,7 @@
 #ifndef BROKER_MAINTENANCE_CHECKPOINT_H
 #define BROKER_MAINTENANCE_CHECKPOINT_H
 
-#include "broker/state.h"
+#include "broker/state/state.h"
 
 #define CHECKPOINT_JOB_KIND 0x43500000u
 /* Names of the first shard's files. Those of the second shard end in .2, and so on. */

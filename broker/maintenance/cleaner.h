@@ -15,7 +15,7 @@
 #ifndef BROKER_MAINTENANCE_CLEANER_H
 #define BROKER_MAINTENANCE_CLEANER_H
 
-#include "broker/state.h"
+#include "broker/state/state.h"
 
 /* Starts and ends compaction passes. Returns the time of the next call. */
 uint64_t cleaner_turn(struct shard *s);

@@ -14,7 +14,7 @@
 #ifndef BROKER_MAINTENANCE_DELETED_REPLICAS_H
 #define BROKER_MAINTENANCE_DELETED_REPLICAS_H
 
-#include "broker/state.h"
+#include "broker/state/state.h"
 
 #define DELETED_REPLICAS_JOB_KIND 0x47520000u
 

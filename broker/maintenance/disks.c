@@ -71,9 +71,8 @@ uint64_t disks_probe(struct shard *s)
         if (s->options->log_dir_count == 1) continue;
         env_log(s->env, d->is_slow ? LOG_WARN : LOG_INFO, "log directory %s %s",
                 s->options->log_dirs[i],
-                d->is_slow
-                    ? "is not responding; leadership of its partitions moves to other brokers"
-                    : "is responding again");
+                d->is_slow ? "is not responding; other in-sync replicas, if any, take over"
+                           : "is responding again");
     }
     return best_ms == UINT64_MAX ? 0 : best_ms;
 }

@@ -13,7 +13,7 @@
 #ifndef BROKER_MAINTENANCE_DISKS_H
 #define BROKER_MAINTENANCE_DISKS_H
 
-#include "broker/state.h"
+#include "broker/state/state.h"
 
 /* Probes every disk. Returns for how many milliseconds the most responsive disk has not
  * answered. */

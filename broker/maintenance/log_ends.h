@@ -6,7 +6,7 @@
 #ifndef BROKER_MAINTENANCE_LOG_ENDS_H
 #define BROKER_MAINTENANCE_LOG_ENDS_H
 
-#include "broker/state.h"
+#include "broker/state/state.h"
 
 /* Reports each replica as soon as its log is open, and all of them again every second: a shard does
  * not know whether the active controller has received a report. Returns the time of the next

@@ -6,7 +6,7 @@
 #ifndef BROKER_MAINTENANCE_SCRUBBER_H
 #define BROKER_MAINTENANCE_SCRUBBER_H
 
-#include "broker/state.h"
+#include "broker/state/state.h"
 
 /* Starts the next read if it is due. Returns the time of the next call. */
 uint64_t scrubber_turn(struct shard *s);

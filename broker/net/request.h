@@ -7,7 +7,7 @@
 #ifndef BROKER_NET_REQUEST_H
 #define BROKER_NET_REQUEST_H
 
-#include "broker/state.h"
+#include "broker/state/state.h"
 
 /* A handler decodes the body (in r->frame) and answers now or later. It returns false if the body
  * is malformed; the connection is then closed. */

@@ -3,11 +3,11 @@
 #include <stddef.h>
 #include <stdlib.h>
 
-#include "broker/log_dirs/preferences.h"
 #include "broker/partition/fetch.h"
 #include "broker/partition/loans.h"
 #include "broker/partition/partition.h"
 #include "broker/partition/waiters.h"
+#include "broker/state/preferences.h"
 #include "common/check.h"
 #include "common/zeroed.h"
 #include "proto/kafka_errors.h"

@@ -6,7 +6,7 @@
 #ifndef BROKER_NET_ROUTER_H
 #define BROKER_NET_ROUTER_H
 
-#include "broker/state.h"
+#include "broker/state/state.h"
 
 /* A request's ops before they are split: an array in the scratch arena, slot = index. */
 struct route {

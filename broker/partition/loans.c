@@ -3,7 +3,7 @@
 #include <stddef.h>
 #include <stdlib.h>
 
-#include "broker/posts.h"
+#include "broker/base/posts.h"
 #include "common/check.h"
 
 struct loan {

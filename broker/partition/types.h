@@ -17,8 +17,8 @@
 #include <sys/queue.h>
 #include <uthash.h>
 
+#include "broker/base/options.h"
 #include "broker/log_dirs/dirs.h"
-#include "broker/options.h"
 #include "broker/partition/checkpoint_state.h"
 #include "broker/partition/corruption_state.h"
 #include "broker/partition/fetch_state.h"

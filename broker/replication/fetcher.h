@@ -16,7 +16,7 @@
 #ifndef BROKER_REPLICATION_FETCHER_H
 #define BROKER_REPLICATION_FETCHER_H
 
-#include "broker/state.h"
+#include "broker/state/state.h"
 
 /* The leader of the partition may have changed, or its log has been written. */
 void fetcher_on_changed(struct shard *s, struct partition *p);

@@ -2,7 +2,7 @@
 #ifndef BROKER_REPLICATION_THROTTLES_H
 #define BROKER_REPLICATION_THROTTLES_H
 
-#include "broker/state.h"
+#include "broker/state/state.h"
 
 /* Called by each shard, on its own thread, after the metadata have changed. A configured rate
  * applies to the whole broker. Each shard takes a part of it in proportion to its throttled

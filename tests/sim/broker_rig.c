@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "broker/posts.h"
-#include "broker/state.h"
+#include "broker/base/posts.h"
+#include "broker/state/state.h"
 #include "proto/kafka_batch.h"
 #include "proto/meta.h"
 #include "proto/msg/fetch.h"

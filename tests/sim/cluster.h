@@ -10,7 +10,7 @@
 #ifndef TESTS_SIM_CLUSTER_H
 #define TESTS_SIM_CLUSTER_H
 
-#include "broker/options.h"
+#include "broker/base/options.h"
 #include "controller/controller.h"
 #include "tests/sim/sim_world.h"
 

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "broker/shard.h"
-#include "broker/state.h"
+#include "broker/state/state.h"
 #include "common/check.h"
 #include "tests/sim/disk_log.h"
 

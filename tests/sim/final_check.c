@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "broker/state.h"
+#include "broker/state/state.h"
 #include "common/check.h"
 #include "common/crc32c.h"
 

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "broker/shard.h"
-#include "broker/state.h"
+#include "broker/state/state.h"
 #include "common/check.h"
 #include "tests/sim/disk_faults.h"
 

@@ -2,7 +2,7 @@
 
 #include "broker/partition/replica_replay.h"
 #include "broker/shard.h"
-#include "broker/state.h"
+#include "broker/state/state.h"
 #include "controller/controller.h"
 #include "controller/replay.h"
 

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "broker/state.h"
+#include "broker/state/state.h"
 #include "common/check.h"
 #include "tests/sim/clients.h"
 #include "tests/sim/failure_report.h"

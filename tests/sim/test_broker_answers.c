@@ -1,7 +1,7 @@
 /* What a broker answers, byte for byte, where clients' libraries would hide it. */
 #include <criterion/criterion.h>
 
-#include "broker/state.h"
+#include "broker/state/state.h"
 #include "proto/kafka_errors.h"
 #include "proto/msg/api_versions.h"
 #include "proto/msg/delete_records.h"

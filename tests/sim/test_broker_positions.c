@@ -3,7 +3,7 @@
 #include <criterion/criterion.h>
 
 #include "broker/partition/steps.h"
-#include "broker/state.h"
+#include "broker/state/state.h"
 #include "proto/kafka_errors.h"
 #include "proto/msg/delete_records.h"
 #include "proto/msg/fetch.h"

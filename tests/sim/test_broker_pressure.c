@@ -3,7 +3,7 @@
 #include <criterion/criterion.h>
 
 #include "broker/net/request.h"
-#include "broker/state.h"
+#include "broker/state/state.h"
 #include "proto/msg/fetch.h"
 #include "proto/msg/metadata.h"
 #include "proto/msg/produce.h"

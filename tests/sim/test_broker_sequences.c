@@ -3,7 +3,7 @@
  * flight under a new epoch, and what is in the log already is doubled. */
 #include <criterion/criterion.h>
 
-#include "broker/state.h"
+#include "broker/state/state.h"
 #include "proto/kafka_errors.h"
 #include "proto/msg/produce.h"
 #include "tests/sim/broker_rig.h"

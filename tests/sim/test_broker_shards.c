@@ -3,7 +3,7 @@
 #include <criterion/criterion.h>
 
 #include "broker/partition/partition.h"
-#include "broker/state.h"
+#include "broker/state/state.h"
 #include "proto/msg/fetch.h"
 #include "proto/msg/produce.h"
 #include "tests/sim/broker_rig.h"

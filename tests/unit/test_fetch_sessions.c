@@ -4,7 +4,7 @@
 #include <criterion/criterion.h>
 #include <stdlib.h>
 
-#include "broker/options.h"
+#include "broker/base/options.h"
 
 static struct shard *shard;
 static struct broker_options options;

@@ -1,7 +1,7 @@
 /* options.h -- the configuration with which a broker starts. main.c or the simulator fills it
  * in and owns it. All actors read it; it does not change while they run. */
-#ifndef BROKER_OPTIONS_H
-#define BROKER_OPTIONS_H
+#ifndef BROKER_BASE_OPTIONS_H
+#define BROKER_BASE_OPTIONS_H
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -11,8 +11,9 @@
 #include "proto/node_config.h"
 
 #define BROKER_VOTERS_MAX META_VOTERS_MAX
-#define GROUP_ASSIGNORS_MAX 2 /* All that exist. */
-#define BROKER_DIRS_MAX 10    /* Each has I/O threads of its own. */
+#define GROUP_ASSIGNORS_MAX 2            /* All that exist. */
+#define BROKER_DIRS_MAX 10               /* Each has I/O threads of its own. */
+#define DIR_WHY_SIZE (FS_PATH_MAX + 256) /* The reason why one is offline. */
 
 struct broker_listener {
     char name[64];
@@ -93,10 +94,10 @@ struct broker_options {
     uint32_t replica_fetch_response_max_bytes; /* 2 MiB */
     uint32_t request_max_bytes;                /* socket.request.max.bytes: 100 MiB */
     uint32_t requests_in_flight_max;           /* Per connection. */
-    uint64_t queued_request_max_bytes;   /* queued.max.request.bytes: 256 MiB, of all shards */
-    uint32_t fetch_sessions_max;         /* max.incremental.fetch.session.cache.slots: 1000 */
-    uint32_t fetch_session_parts_max;    /* In the sessions of a shard: 1,000,000 */
-    bool auto_create_topics;             /* auto.create.topics.enable: true */
+    uint64_t queued_request_max_bytes; /* queued.max.request.bytes: 256 MiB, of all shards */
+    uint32_t fetch_sessions_max;       /* max.incremental.fetch.session.cache.slots: 1000 */
+    uint32_t fetch_session_parts_max;  /* In the sessions of a shard: 1,000,000 */
+    bool auto_create_topics;           /* auto.create.topics.enable: true */
     struct groups_options groups;
     uint32_t stop_max_ms; /* The longest time for an orderly stop. */
 };

@@ -4,10 +4,10 @@
  * Kafka's tools send AlterReplicaLogDirs before a reassignment. The choice is kept in memory until
  * the replica is created or the broker stops. Each shard keeps the choices for its own partitions.
  */
-#ifndef BROKER_LOG_DIRS_PREFERENCES_H
-#define BROKER_LOG_DIRS_PREFERENCES_H
+#ifndef BROKER_STATE_PREFERENCES_H
+#define BROKER_STATE_PREFERENCES_H
 
-#include "broker/state.h"
+#include "broker/state/state.h"
 
 #define PREFERENCES_MAX 100000u /* Per shard; further ones are ignored. */
 

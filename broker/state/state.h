@@ -1,22 +1,18 @@
 /* state.h -- the data of a shard. Only the thread of the shard accesses it.
  *
- * The functions are in the subdirectories. Each one uses only those before it:
- *
- *   log_dirs/ < partition/ < groups/ < state < maintenance/, replication/ < net/ < api/ < shard
- *
- * The exception is log_dirs/preferences.h, which uses this file.
+ * The shard creates and owns it. The directories that ../README.md lists after state/ work on it.
  */
-#ifndef BROKER_STATE_H
-#define BROKER_STATE_H
+#ifndef BROKER_STATE_STATE_H
+#define BROKER_STATE_STATE_H
 
 #include <sys/queue.h>
 #include <uthash.h>
 
+#include "broker/base/options.h"
+#include "broker/base/posts.h"
 #include "broker/groups/types.h"
-#include "broker/options.h"
 #include "broker/partition/deadlines.h"
 #include "broker/partition/types.h"
-#include "broker/posts.h"
 #include "common/arena.h"
 #include "common/prng.h"
 #include "common/ring_file.h"
@@ -55,9 +51,9 @@ struct conn {
     char address[ENV_ADDRESS_MAX]; /* Of the peer, without the port. */
     int32_t replica_id;            /* The ID of an authenticated broker; -1: a client. */
     int64_t replica_epoch;
-    uint32_t pauses; /* enum conn_pause; 0: not paused. */
+    uint32_t pauses;         /* enum conn_pause; 0: not paused. */
     bool last_was_heartbeat; /* Its last request was a heartbeat. */
-    bool is_ready;   /* In shard->ready: its backlog can be processed. */
+    bool is_ready;           /* In shard->ready: its backlog can be processed. */
     struct frame_list backlog;
     TAILQ_ENTRY(conn) ready_link;
     TAILQ_ENTRY(conn) starved_link; /* In shard->starved, with CONN_PAUSE_MEMORY. */
@@ -80,8 +76,8 @@ struct request {
     struct buf *frame;
     bool is_done;
     bool has_no_response; /* acks=0 */
-    bool close_after;   /* After an error with acks=0: there is no response. */
-    bool is_over;       /* Freed when all its groups have returned. */
+    bool close_after;     /* After an error with acks=0: there is no response. */
+    bool is_over;         /* Freed when all its groups have returned. */
     uint32_t groups_pending;
     uint32_t cancels_out;
     uint32_t group_count;

@@ -1,4 +1,4 @@
-#include "broker/state.h"
+#include "broker/state/state.h"
 
 #include "broker/partition/directory.h"
 

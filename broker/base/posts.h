@@ -7,12 +7,14 @@
  * Every post is a cross-shard request: one actor creates it, another one processes and returns it,
  * and the first one frees it (mailbox.h). Only one actor accesses a post at any time.
  */
-#ifndef BROKER_POSTS_H
-#define BROKER_POSTS_H
+#ifndef BROKER_BASE_POSTS_H
+#define BROKER_BASE_POSTS_H
 
-#include "broker/log_dirs/dirs.h"
+#include "broker/base/options.h"
 #include "common/env.h"
 #include "proto/rpc.h"
+
+struct log_dirs;
 
 #define BROKER_LINK_ACTOR 0
 
@@ -138,7 +140,7 @@ struct post_admin {
     struct buf *body;    /* Owned by the shard. */
     uint64_t timeout_ms; /* From now. */
     /* Filled in by the link. */
-    int16_t error;      /* Not 0: there is no reply (COORDINATOR/NOT_CONTROLLER/TIMED_OUT). */
+    int16_t error;        /* Not 0: there is no reply (COORDINATOR/NOT_CONTROLLER/TIMED_OUT). */
     struct buf *response; /* Freed by the shard. */
 };
 

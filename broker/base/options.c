@@ -1,4 +1,4 @@
-#include "broker/options.h"
+#include "broker/base/options.h"
 
 #include <string.h>
 

@@ -1,4 +1,4 @@
-#include "broker/log_dirs/preferences.h"
+#include "broker/state/preferences.h"
 
 #include <stdlib.h>
 #include <string.h>
