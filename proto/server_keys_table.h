@@ -443,7 +443,8 @@ X("replica.fetch.response.max.bytes", NUMBER, SUPPORTED, BROKER, "2097152", 1024
   "maximum bytes in a follower's fetch; the next fetch waits for their write, so a larger value "
   "delays low-volume partitions")
 X("replica.fetch.wait.max.ms", NUMBER, SUPPORTED, BROKER, "500", 1, 600000,
-  "maximum time that a follower's fetch waits for records")
+  "maximum time that a follower's fetch waits for records; "
+  "at most half of replica.hang.time.max.ms is used")
 X("replica.hang.time.max.ms", NUMBER, SUPPORTED, BROKER, "1000", 10, 3600000,
   "a follower leaves the ISR if it does not fetch for this time")
 X("replica.high.watermark.checkpoint.interval.ms", NUMBER, NO_EFFECT, BOTH, NULL, -1, INT64_MAX,

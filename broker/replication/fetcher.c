@@ -15,6 +15,7 @@
 #define RETRY_MAX_MS 200
 #define IN_FLIGHT_MAX 2
 #define WRITE_WAIT_MS 5  /* How long the next fetch waits for writes of the previous response. */
+#define TIMEOUT_MIN_MS 400
 #define TIMEOUT_FACTOR 4 /* Fetch waits without a response until the connection times out. */
 
 enum fetcher_state { FETCHER_IDLE, FETCHER_HELLO, FETCHER_READY };
@@ -467,6 +468,13 @@ static bool may_fetch(struct shard *s, const struct fetcher *f)
     return any;
 }
 
+/* The leader removes a follower from the ISR if its fetches are too far apart. */
+static uint32_t fetch_wait_ms(const struct shard *s)
+{
+    uint32_t ms = s->options->replica_fetch_wait_ms, max_ms = (s->options->replica_hang_ms + 1) / 2;
+    return ms < max_ms ? ms : max_ms;
+}
+
 static void fetch(struct shard *s, struct fetcher *f)
 {
     struct fetch_request q;
@@ -481,7 +489,7 @@ static void fetch(struct shard *s, struct fetcher *f)
     q.replica_state.replica_epoch = s->broker_epoch;
     /* The fetch that creates the session returns immediately: other partitions may be waiting for
      * it. */
-    q.max_wait_ms = f->session_epoch > 0 ? (int32_t)s->options->replica_fetch_wait_ms : 0;
+    q.max_wait_ms = f->session_epoch > 0 ? (int32_t)fetch_wait_ms(s) : 0;
     q.min_bytes = 1;
     q.max_bytes = (int32_t)s->options->replica_fetch_response_max_bytes;
     q.session_id = f->session_id;
@@ -669,7 +677,8 @@ void fetchers_on_image(struct shard *s)
 
 static uint64_t timeout_ms(const struct shard *s)
 {
-    return (uint64_t)s->options->replica_fetch_wait_ms * TIMEOUT_FACTOR;
+    uint64_t ms = (uint64_t)fetch_wait_ms(s) * TIMEOUT_FACTOR, min_ms = TIMEOUT_MIN_MS;
+    return ms > min_ms ? ms : min_ms;
 }
 
 static bool has_timed_out(const struct shard *s, const struct fetcher *f)
