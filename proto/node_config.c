@@ -223,7 +223,7 @@ static int refuse_protocol(struct server_config *c, const char *name, const char
 
 static int check_protocol(struct server_config *c, const char *name)
 {
-    const char *protocol;
+    const char *protocol = "";
     int rc = protocol_of(c, name, &protocol);
     if (rc != 0 || strcmp(protocol, "PLAINTEXT") == 0) return rc;
     return refuse_protocol(c, name, protocol);
