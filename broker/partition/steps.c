@@ -89,6 +89,7 @@ void partition_step(struct partition *p, struct replica_event *event)
     replica_step(&p->replica, event, &effects);
     recorder_after_step(p, event, &effects);
     carry_out(p, &effects);
+    if (event->kind == REPLICA_ASSIGN) maybe_wake_cleaner(p); /* cleanup.policy may be new. */
 }
 
 void partition_offsets_changed(struct partition *p)
