@@ -17,15 +17,15 @@
     X(truncate_to_watermark, DEFAULT,                                                              \
       5, "a new follower truncates to its high watermark (KIP-101)")                               \
     X(committed_isr, DEFAULT,                                                                      \
-      49, "the high watermark counts the committed ISR, not the maximal one (KIP-497)")            \
+      73, "the high watermark counts the committed ISR, not the maximal one (KIP-497)")            \
     X(ack_unwritten, DEFAULT,                                                                      \
       2, "a produce is acknowledged before its write is done")                                     \
     X(send_before_durable, DEFAULT,                                                                \
-      32, "Raft messages are sent before the writes they depend on are durable")                   \
+      24, "Raft messages are sent before the writes they depend on are durable")                   \
     X(decide_on_committed, DEFAULT,                                                                \
       1, "decisions are made on the committed image, not on the tentative one")                    \
     X(isr_any_broker_epoch, DEFAULT,                                                               \
-      52, "an old incarnation of a broker may join an ISR (KIP-903)")                              \
+      22, "an old incarnation of a broker may join an ISR (KIP-903)")                              \
     X(elect_outside_isr, DEFAULT,                                                                  \
       5, "any live replica may be elected")                                                        \
     X(no_leader_epoch_bump, DEFAULT,                                                               \
@@ -47,13 +47,13 @@
     X(hand_over_early, DEFAULT,                                                                    \
       3, "a leader hands over to a successor that is missing the last records")                    \
     X(reopen_early, DEFAULT,                                                                       \
-      10, "a leader resumes appending without a response to its handover")                         \
+      26, "a leader resumes appending without a response to its handover")                         \
     X(no_epoch_fence, DEFAULT,                                                                     \
       1, "fetches of another leader epoch are served (KIP-320)")                                   \
     X(no_dedupe, DEFAULT,                                                                          \
       1, "producer sequences are not checked")                                                     \
     X(forget_epochs, DEFAULT,                                                                      \
-      10, "leader epochs without records are not reported to clients (KIP-320)")                   \
+      40, "leader epochs without records are not reported to clients (KIP-320)")                   \
     X(fetch_uncommitted, DEFAULT,                                                                  \
       2, "consumers read past the high watermark")                                                 \
     X(ring_forgets, DEFAULT,                                                                       \
@@ -69,9 +69,9 @@
     X(fold_differently, DEFAULT,                                                                   \
       1, "a broker does not apply one record of a decision to its image")                          \
     X(isr_fenced, DEFAULT,                                                                         \
-      13, "a fenced broker may join an ISR (KIP-841)")                                             \
+      3, "a fenced broker may join an ISR (KIP-841)")                                             \
     X(register_keeps, DEFAULT,                                                                     \
-      3, "a new incarnation keeps its leaderships and ISR memberships")                            \
+      5, "a new incarnation keeps its leaderships and ISR memberships")                            \
     X(any_last_hope, DEFAULT,                                                                      \
       73, "the first member of the last known ELR to return is elected")                           \
     X(shortest, DEFAULT,                                                                           \
@@ -79,7 +79,7 @@
     X(take_any_log, DISK_FAULTS,                                                                   \
       4, "a controller truncates its log at a corrupt entry and still votes")                      \
     X(leave_at_once, SHUTDOWNS,                                                                    \
-      10, "controllers do not wait for the brokers in a cluster shutdown")                         \
+      16, "controllers do not wait for the brokers in a cluster shutdown")                         \
     X(push_uncommitted, DEFAULT,                                                                   \
       2, "brokers receive uncommitted decisions")                                                  \
     X(push_skips, DEFAULT,                                                                         \
@@ -97,9 +97,9 @@
     X(any_partition, DEFAULT,                                                                      \
       3, "batches are appended to another partition of their topic")                               \
     X(any_directory, DEFAULT,                                                                      \
-      180, "a same-name directory is used without checking its topic id")                          \
+      988, "a same-name directory is used without checking its topic id")                          \
     X(no_gap_grace, DEFAULT,                                                                       \
-      3, "a gap after a rejected batch is immediately reported as a sequence error")               \
+      5, "a gap after a rejected batch is immediately reported as a sequence error")               \
     X(remove_beyond, DEFAULT,                                                                      \
       6, "one segment beyond the log start offset is deleted")                                     \
     X(early_clock, DEFAULT,                                                                        \
@@ -111,7 +111,7 @@
     X(full_leads_on, DISK_FAULTS,                                                                  \
       2, "a leader with a full disk does not request a leader change")                             \
     X(cut_corruption, DISK_FAULTS,                                                                 \
-      8, "startup truncates the log at a corrupt batch and reports it as complete")                \
+      64, "startup truncates the log at a corrupt batch and reports it as complete")                \
     X(lead_unvoted, DEFAULT,                                                                       \
       7, "Raft: a candidate leads without being elected")                                          \
     X(groups_commit_early, CLASSIC_GROUPS,                                                         \
@@ -125,15 +125,15 @@
     X(groups_no_wait, CONSUMER_GROUPS,                                                             \
       4, "a member is assigned a partition that another member still owns (KIP-848)")              \
     X(groups_no_session, CONSUMER_GROUPS,                                                          \
-      3, "sessions of consumer protocol members never expire")                                     \
+      1, "sessions of consumer protocol members never expire")                                     \
     X(vote_blindly, DEFAULT,                                                                       \
-      3, "Raft: votes are given without comparing logs")                                           \
+      1, "Raft: votes are given without comparing logs")                                           \
     X(forget_vote, DEFAULT,                                                                        \
       7, "Raft: a voter votes again in the same term")                                             \
     X(never_truncate, DEFAULT,                                                                     \
-      10, "Raft: a follower keeps entries that conflict")                                          \
+      18, "Raft: a follower keeps entries that conflict")                                          \
     X(ignore_prev, DEFAULT,                                                                        \
-      20, "Raft: entries are accepted without checking the previous entry")                        \
+      404, "Raft: entries are accepted without checking the previous entry")                        \
     X(commit_old_term, RAFT,                                                                       \
       570, "Raft: entries of older terms are committed by counting")                               \
     X(count_undurable, RAFT,                                                                       \
