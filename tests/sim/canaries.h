@@ -13,132 +13,132 @@
 #include "tests/sim/cluster.h"
 
 /* clang-format off */
-#define CANARIES(X)                                                                                \
-    X(truncate_to_watermark, DEFAULT,                                                              \
-      5, "a new follower truncates to its high watermark (KIP-101)")                               \
-    X(committed_isr, DEFAULT,                                                                      \
-      73, "the high watermark counts the committed ISR, not the maximal one (KIP-497)")            \
-    X(ack_unwritten, DEFAULT,                                                                      \
-      2, "a produce is acknowledged before its write is done")                                     \
-    X(send_before_durable, DEFAULT,                                                                \
-      24, "Raft messages are sent before the writes they depend on are durable")                   \
-    X(decide_on_committed, DEFAULT,                                                                \
-      1, "decisions are made on the committed image, not on the tentative one")                    \
-    X(isr_any_broker_epoch, DEFAULT,                                                               \
-      22, "an old incarnation of a broker may join an ISR (KIP-903)")                              \
-    X(elect_outside_isr, DEFAULT,                                                                  \
-      5, "any live replica may be elected")                                                        \
-    X(no_leader_epoch_bump, DEFAULT,                                                               \
-      1, "the leader epoch does not rise with a new leader")                                       \
-    X(snapshot_forgets_elr, DEFAULT,                                                               \
-      2, "snapshots of the metadata carry no eligible leader replicas (KIP-966)")                  \
-    X(join_early, DEFAULT,                                                                         \
-      2, "a follower joins the ISR below the high watermark")                                      \
-    X(under_min_isr, DEFAULT,                                                                      \
-      9, "the high watermark moves while fewer than min.insync.replicas are in sync")              \
-    X(no_lease, DEFAULT,                                                                           \
-      3, "a leader acknowledges acks=1 after its lease has expired")                               \
-    X(own_pace, SLOW_HEARTBEATS,                                                                   \
-      1, "a broker's heartbeat interval ignores the controllers' session timeout")                 \
-    X(fenced_lease, DEFAULT,                                                                       \
-      1, "a heartbeat response renews the lease of a fenced broker")                               \
-    X(ignore_follower, DEFAULT,                                                                    \
-      2, "the high watermark is the leader's log end offset")                                      \
-    X(hand_over_early, DEFAULT,                                                                    \
-      3, "a leader hands over to a successor that is missing the last records")                    \
-    X(reopen_early, DEFAULT,                                                                       \
-      26, "a leader resumes appending without a response to its handover")                         \
-    X(no_epoch_fence, DEFAULT,                                                                     \
-      1, "fetches of another leader epoch are served (KIP-320)")                                   \
-    X(no_dedupe, DEFAULT,                                                                          \
-      1, "producer sequences are not checked")                                                     \
-    X(forget_epochs, DEFAULT,                                                                      \
-      40, "leader epochs without records are not reported to clients (KIP-320)")                   \
-    X(fetch_uncommitted, DEFAULT,                                                                  \
-      2, "consumers read past the high watermark")                                                 \
-    X(ring_forgets, DEFAULT,                                                                       \
-      2, "follower fetches are omitted from the event ring")                                       \
-    X(join_below_epoch, DEFAULT,                                                                   \
-      34, "a follower joins the ISR below the start offset of the leader epoch")                   \
-    X(always_whole, DEFAULT,                                                                       \
-      34, "a broker reports its log as complete even after data loss")                             \
-    X(no_divergence, DEFAULT,                                                                      \
-      3, "the leader does not report where a follower's log diverges (KIP-279)")                   \
-    X(forget_producers, DEFAULT,                                                                   \
-      5, "followers do not track producer sequences")                                              \
-    X(fold_differently, DEFAULT,                                                                   \
-      1, "a broker does not apply one record of a decision to its image")                          \
-    X(isr_fenced, DEFAULT,                                                                         \
-      3, "a fenced broker may join an ISR (KIP-841)")                                             \
-    X(register_keeps, DEFAULT,                                                                     \
-      5, "a new incarnation keeps its leaderships and ISR memberships")                            \
-    X(any_last_hope, DEFAULT,                                                                      \
-      73, "the first member of the last known ELR to return is elected")                           \
-    X(shortest, DEFAULT,                                                                           \
-      24, "leader recovery elects the least up-to-date log")                                       \
-    X(take_any_log, DISK_FAULTS,                                                                   \
-      4, "a controller truncates its log at a corrupt entry and still votes")                      \
-    X(leave_at_once, SHUTDOWNS,                                                                    \
-      16, "controllers do not wait for the brokers in a cluster shutdown")                         \
-    X(push_uncommitted, DEFAULT,                                                                   \
-      2, "brokers receive uncommitted decisions")                                                  \
-    X(push_skips, DEFAULT,                                                                         \
-      4, "the metadata stream to the brokers skips decisions")                                     \
-    X(delete_early, DEFAULT,                                                                       \
-      8, "a deleted topic's files are removed while it is still restorable")                       \
-    X(forget_watermark, DEFAULT,                                                                   \
-      1, "a role change resets the high watermark to the log start offset")                        \
-    X(lead_on, DEFAULT,                                                                            \
-      1, "a leader keeps leading in a leaderless epoch")                                           \
-    X(append_twice, DEFAULT,                                                                       \
-      1, "some batches of producers that are not idempotent are appended twice")                   \
-    X(ack_unstored, DEFAULT,                                                                       \
-      1, "some batches are acknowledged (acks=1) and not appended")                                \
-    X(any_partition, DEFAULT,                                                                      \
-      3, "batches are appended to another partition of their topic")                               \
-    X(any_directory, DEFAULT,                                                                      \
-      988, "a same-name directory is used without checking its topic id")                          \
-    X(no_gap_grace, DEFAULT,                                                                       \
-      5, "a gap after a rejected batch is immediately reported as a sequence error")               \
-    X(remove_beyond, DEFAULT,                                                                      \
-      6, "one segment beyond the log start offset is deleted")                                     \
-    X(early_clock, DEFAULT,                                                                        \
-      2, "a new leader measures follower lag from before its epoch")                               \
+#define CANARIES(X) \
+    X(truncate_to_watermark, DEFAULT, \
+      5, "a new follower truncates to its high watermark (KIP-101)") \
+    X(committed_isr, DEFAULT, \
+      73, "the high watermark counts the committed ISR, not the maximal one (KIP-497)") \
+    X(ack_unwritten, DEFAULT, \
+      2, "a produce is acknowledged before its write is done") \
+    X(send_before_durable, DEFAULT, \
+      24, "Raft messages are sent before the writes they depend on are durable") \
+    X(decide_on_committed, DEFAULT, \
+      1, "decisions are made on the committed image, not on the tentative one") \
+    X(isr_any_broker_epoch, DEFAULT, \
+      22, "an old incarnation of a broker may join an ISR (KIP-903)") \
+    X(elect_outside_isr, DEFAULT, \
+      5, "any live replica may be elected") \
+    X(no_leader_epoch_bump, DEFAULT, \
+      1, "the leader epoch does not rise with a new leader") \
+    X(snapshot_forgets_elr, DEFAULT, \
+      2, "snapshots of the metadata carry no eligible leader replicas (KIP-966)") \
+    X(join_early, DEFAULT, \
+      2, "a follower joins the ISR below the high watermark") \
+    X(under_min_isr, DEFAULT, \
+      9, "the high watermark moves while fewer than min.insync.replicas are in sync") \
+    X(no_lease, DEFAULT, \
+      3, "a leader acknowledges acks=1 after its lease has expired") \
+    X(own_pace, SLOW_HEARTBEATS, \
+      1, "a broker's heartbeat interval ignores the controllers' session timeout") \
+    X(fenced_lease, DEFAULT, \
+      1, "a heartbeat response renews the lease of a fenced broker") \
+    X(ignore_follower, DEFAULT, \
+      2, "the high watermark is the leader's log end offset") \
+    X(hand_over_early, DEFAULT, \
+      3, "a leader hands over to a successor that is missing the last records") \
+    X(reopen_early, DEFAULT, \
+      26, "a leader resumes appending without a response to its handover") \
+    X(no_epoch_fence, DEFAULT, \
+      1, "fetches of another leader epoch are served (KIP-320)") \
+    X(no_dedupe, DEFAULT, \
+      1, "producer sequences are not checked") \
+    X(forget_epochs, DEFAULT, \
+      40, "leader epochs without records are not reported to clients (KIP-320)") \
+    X(fetch_uncommitted, DEFAULT, \
+      2, "consumers read past the high watermark") \
+    X(ring_forgets, DEFAULT, \
+      2, "follower fetches are omitted from the event ring") \
+    X(join_below_epoch, DEFAULT, \
+      34, "a follower joins the ISR below the start offset of the leader epoch") \
+    X(always_whole, DEFAULT, \
+      34, "a broker reports its log as complete even after data loss") \
+    X(no_divergence, DEFAULT, \
+      3, "the leader does not report where a follower's log diverges (KIP-279)") \
+    X(forget_producers, DEFAULT, \
+      5, "followers do not track producer sequences") \
+    X(fold_differently, DEFAULT, \
+      1, "a broker does not apply one record of a decision to its image") \
+    X(isr_fenced, DEFAULT, \
+      3, "a fenced broker may join an ISR (KIP-841)") \
+    X(register_keeps, DEFAULT, \
+      5, "a new incarnation keeps its leaderships and ISR memberships") \
+    X(any_last_hope, DEFAULT, \
+      73, "the first member of the last known ELR to return is elected") \
+    X(shortest, DEFAULT, \
+      24, "leader recovery elects the least up-to-date log") \
+    X(take_any_log, DISK_FAULTS, \
+      4, "a controller truncates its log at a corrupt entry and still votes") \
+    X(leave_at_once, SHUTDOWNS, \
+      16, "controllers do not wait for the brokers in a cluster shutdown") \
+    X(push_uncommitted, DEFAULT, \
+      2, "brokers receive uncommitted decisions") \
+    X(push_skips, DEFAULT, \
+      4, "the metadata stream to the brokers skips decisions") \
+    X(delete_early, DEFAULT, \
+      8, "a deleted topic's files are removed while it is still restorable") \
+    X(forget_watermark, DEFAULT, \
+      1, "a role change resets the high watermark to the log start offset") \
+    X(lead_on, DEFAULT, \
+      1, "a leader keeps leading in a leaderless epoch") \
+    X(append_twice, DEFAULT, \
+      1, "some batches of producers that are not idempotent are appended twice") \
+    X(ack_unstored, DEFAULT, \
+      1, "some batches are acknowledged (acks=1) and not appended") \
+    X(any_partition, DEFAULT, \
+      3, "batches are appended to another partition of their topic") \
+    X(any_directory, DEFAULT, \
+      988, "a same-name directory is used without checking its topic id") \
+    X(no_gap_grace, DEFAULT, \
+      5, "a gap after a rejected batch is immediately reported as a sequence error") \
+    X(remove_beyond, DEFAULT, \
+      6, "one segment beyond the log start offset is deleted") \
+    X(early_clock, DEFAULT, \
+      2, "a new leader measures follower lag from before its epoch") \
     X(delay_forever, BULK, \
       1, "a write that the dirty target delays never starts") \
-    X(full_halts, DISK_FAULTS,                                                                     \
-      3, "a full disk halts the broker")                                                           \
-    X(full_leads_on, DISK_FAULTS,                                                                  \
-      2, "a leader with a full disk does not request a leader change")                             \
-    X(cut_corruption, DISK_FAULTS,                                                                 \
-      64, "startup truncates the log at a corrupt batch and reports it as complete")                \
-    X(lead_unvoted, DEFAULT,                                                                       \
-      7, "Raft: a candidate leads without being elected")                                          \
-    X(groups_commit_early, CLASSIC_GROUPS,                                                         \
-      3, "group records take effect when appended, before they are committed")                     \
-    X(groups_no_fence, CLASSIC_GROUPS,                                                             \
-      4, "members of an old generation may commit offsets")                                        \
-    X(groups_same_generation, CLASSIC_GROUPS,                                                      \
-      8, "a rebalance does not raise the generation")                                              \
-    X(groups_no_expiry, CLASSIC_GROUPS,                                                            \
-      4, "sessions of classic group members never expire")                                         \
-    X(groups_no_wait, CONSUMER_GROUPS,                                                             \
-      4, "a member is assigned a partition that another member still owns (KIP-848)")              \
-    X(groups_no_session, CONSUMER_GROUPS,                                                          \
-      1, "sessions of consumer protocol members never expire")                                     \
-    X(vote_blindly, DEFAULT,                                                                       \
-      1, "Raft: votes are given without comparing logs")                                           \
-    X(forget_vote, DEFAULT,                                                                        \
-      7, "Raft: a voter votes again in the same term")                                             \
-    X(never_truncate, DEFAULT,                                                                     \
-      18, "Raft: a follower keeps entries that conflict")                                          \
-    X(ignore_prev, DEFAULT,                                                                        \
-      404, "Raft: entries are accepted without checking the previous entry")                        \
-    X(commit_old_term, RAFT,                                                                       \
-      570, "Raft: entries of older terms are committed by counting")                               \
-    X(count_undurable, RAFT,                                                                       \
-      1, "Raft: a leader counts its own entries before they are durable")                          \
-    X(skip_prevote, RAFT,                                                                          \
+    X(full_halts, DISK_FAULTS, \
+      3, "a full disk halts the broker") \
+    X(full_leads_on, DISK_FAULTS, \
+      2, "a leader with a full disk does not request a leader change") \
+    X(cut_corruption, DISK_FAULTS, \
+      64, "recovery truncates at a corrupt batch and reports a complete log") \
+    X(lead_unvoted, DEFAULT, \
+      7, "Raft: a candidate leads without being elected") \
+    X(groups_commit_early, CLASSIC_GROUPS, \
+      3, "group records take effect when appended, before they are committed") \
+    X(groups_no_fence, CLASSIC_GROUPS, \
+      4, "members of an old generation may commit offsets") \
+    X(groups_same_generation, CLASSIC_GROUPS, \
+      8, "a rebalance does not raise the generation") \
+    X(groups_no_expiry, CLASSIC_GROUPS, \
+      4, "sessions of classic group members never expire") \
+    X(groups_no_wait, CONSUMER_GROUPS, \
+      4, "a member is assigned a partition that another member still owns (KIP-848)") \
+    X(groups_no_session, CONSUMER_GROUPS, \
+      1, "sessions of consumer protocol members never expire") \
+    X(vote_blindly, DEFAULT, \
+      1, "Raft: votes are given without comparing logs") \
+    X(forget_vote, DEFAULT, \
+      7, "Raft: a voter votes again in the same term") \
+    X(never_truncate, DEFAULT, \
+      18, "Raft: a follower keeps entries that conflict") \
+    X(ignore_prev, DEFAULT, \
+      404, "Raft: a follower accepts entries without checking the previous one") \
+    X(commit_old_term, RAFT, \
+      570, "Raft: entries of older terms are committed by counting") \
+    X(count_undurable, RAFT, \
+      1, "Raft: a leader counts its own entries before they are durable") \
+    X(skip_prevote, RAFT, \
       1, "Raft: a node starts an election without a pre-vote")
 /* clang-format on */
 
