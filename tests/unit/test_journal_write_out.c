@@ -116,10 +116,12 @@ Test(journal_write_out, little_is_dirty_at_any_time)
         cr_assert_lt(dirty.bytes, (uint64_t)(64 + 10 + 4) * 1024);
         rig_run_all(r);
     }
-    cr_expect_eq(dirty.bytes, journal_dirty_bytes(r->j));
     cr_expect_gt(r->disk.out_bytes, journal_size_bytes(r->j) - 80 * 1024);
     cr_expect_gt(r->disk.flushed_bytes, 0);
     cr_expect_lt(r->disk.out_bytes - r->disk.flushed_bytes, (uint64_t)(8192 + 64 + 10) * 1024);
+    rig_fill(r, 10, 1, 3300); /* More than a step, so that it counts. */
+    cr_expect_gt(dirty.bytes, 0);
+    cr_expect_eq(dirty.bytes, journal_dirty_bytes(r->j));
     rig_stop(r);
     cr_expect_eq(dirty.bytes, 0);
 }
@@ -275,4 +277,12 @@ Test(journal_write_out, large_batches_are_bulk_only_on_a_busy_disk)
     cr_expect(journal_is_bulk(r->j));
     r->env.now_ms += 10000;
     cr_expect_not(journal_is_bulk(r->j));
+}
+
+Test(journal_write_out, the_disk_flushes_its_cache_every_2_mib_while_the_target_applies)
+{
+    open_with_target(0, true);
+    follow(1000, 0);
+    cr_assert_gt(r->disk.out_bytes, 2 * 1024 * 1024);
+    cr_expect_lt(r->disk.out_bytes - r->disk.flushed_bytes, 2 * 1024 * 1024);
 }
