@@ -40,6 +40,11 @@
     X(21, DELETE_RECORDS, delete_records, "DeleteRecords", 0, 2, 2)                          \
     X(22, INIT_PRODUCER_ID, init_producer_id, "InitProducerId", 0, 5, 2)                     \
     X(23, OFFSET_FOR_LEADER_EPOCH, offset_for_leader_epoch, "OffsetForLeaderEpoch", 0, 4, 4) \
+    X(24, ADD_PARTITIONS_TO_TXN, add_partitions_to_txn, "AddPartitionsToTxn", 0, 5, 3)       \
+    X(25, ADD_OFFSETS_TO_TXN, add_offsets_to_txn, "AddOffsetsToTxn", 0, 4, 3)                \
+    X(26, END_TXN, end_txn, "EndTxn", 0, 5, 3)                                               \
+    X(27, WRITE_TXN_MARKERS, write_txn_markers, "WriteTxnMarkers", 1, 2, 1)                  \
+    X(28, TXN_OFFSET_COMMIT, txn_offset_commit, "TxnOffsetCommit", 0, 6, 3)                  \
     X(29, DESCRIBE_ACLS, describe_acls, "DescribeAcls", 1, 3, 2)                             \
     X(32, DESCRIBE_CONFIGS, describe_configs, "DescribeConfigs", 1, 4, 4)                    \
     X(33, ALTER_CONFIGS, alter_configs, "AlterConfigs", 0, 2, 2)                             \

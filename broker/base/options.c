@@ -2,6 +2,17 @@
 
 #include <string.h>
 
+static const struct transactions_options TRANSACTIONS_DEFAULT = {
+    .topic_partitions = 50,
+    .topic_replication = 3,
+    .topic_min_isr = 2,
+    .topic_segment_bytes = 100 * 1024 * 1024,
+    .timeout_max_ms = 15 * 60 * 1000,
+    .id_expiry_ms = 7 * 24 * 3600 * 1000,
+    .verifies_partitions = true,
+    .epoch_max = INT16_MAX - 1,
+};
+
 void broker_options_default(struct broker_options *o)
 {
     memset(o, 0, sizeof *o);
@@ -37,6 +48,7 @@ void broker_options_default(struct broker_options *o)
     o->open_files_max = 16384;
     o->open_files_limit = INT32_MAX;
     o->reserve_bytes = 64ull * 1024 * 1024;
+    o->transactions = TRANSACTIONS_DEFAULT;
     o->groups = (struct groups_options){
         .topic_partitions = 50,
         .topic_replication = 3,

@@ -50,6 +50,17 @@ struct groups_options {
     } consumer;
 };
 
+struct transactions_options {
+    uint32_t topic_partitions;    /* transaction.state.log.num.partitions: 50 */
+    uint32_t topic_replication;   /* transaction.state.log.replication.factor: 3 */
+    uint32_t topic_min_isr;       /* transaction.state.log.min.isr: 2 */
+    uint32_t topic_segment_bytes; /* transaction.state.log.segment.bytes: 100 MiB */
+    uint32_t timeout_max_ms;      /* transaction.max.timeout.ms: 15 minutes */
+    uint32_t id_expiry_ms;        /* transactional.id.expiration.ms: 7 days */
+    bool verifies_partitions;     /* transaction.partition.verification.enable: true */
+    int16_t epoch_max;            /* The last epoch of a producer: 32766; the simulator has less. */
+};
+
 struct server_config;
 
 struct broker_options {
@@ -99,6 +110,7 @@ struct broker_options {
     uint32_t fetch_session_parts_max;  /* In the sessions of a shard: 1,000,000 */
     bool auto_create_topics;           /* auto.create.topics.enable: true */
     struct groups_options groups;
+    struct transactions_options transactions;
     uint32_t stop_max_ms; /* The longest time for an orderly stop. */
 };
 

@@ -1,0 +1,25 @@
+/* txn_shared.h -- the lists of partitions and of their results in the transaction APIs. */
+#ifndef PROTO_MSG_TXN_SHARED_H
+#define PROTO_MSG_TXN_SHARED_H
+
+#include "proto/kafka_schema.h"
+
+/* clang-format off */
+#define TXN_TOPIC(T, F, A, P, S, N)  \
+    F(T, STR, name,       0, ANY, 0) \
+    P(T, I32, partitions, 0, ANY)
+
+#define TXN_PARTITION_RESULT(T, F, A, P, S, N) \
+    F(T, I32, partition_index, 0, ANY, 0)      \
+    F(T, I16, error_code,      0, ANY, 0)
+
+#define TXN_TOPIC_RESULT(T, F, A, P, S, N)            \
+    F(T, STR,                  name,       0, ANY, 0) \
+    A(T, txn_partition_result, partitions, 0, ANY)
+/* clang-format on */
+
+DECLARE(TXN_TOPIC, txn_topic);
+DECLARE(TXN_PARTITION_RESULT, txn_partition_result);
+DECLARE(TXN_TOPIC_RESULT, txn_topic_result);
+
+#endif
