@@ -35,6 +35,25 @@ static void fill_groups(const struct server_config *c, struct groups_options *g)
     g->consumer.size_max = config_u32_of(c, "group.consumer.max.size");
 }
 
+/* Returns the key's value. Its default value is lowered to `limit`. */
+static uint32_t default_at_most(const struct server_config *c, const char *key, uint32_t limit)
+{
+    uint32_t value = config_u32_of(c, key);
+    return config_is_set(c, key) || value <= limit ? value : limit;
+}
+
+/* A cluster of fewer than three brokers that is configured for groups can run transactions, too. */
+static void fill_transactions(const struct server_config *c, struct transactions_options *t)
+{
+    t->topic_partitions = config_u32_of(c, "transaction.state.log.num.partitions");
+    t->topic_replication = default_at_most(c, "transaction.state.log.replication.factor",
+                                           config_u32_of(c, "offsets.topic.replication.factor"));
+    t->topic_min_isr = default_at_most(c, "transaction.state.log.min.isr", t->topic_replication);
+    t->topic_segment_bytes = config_u32_of(c, "transaction.state.log.segment.bytes");
+    t->timeout_max_ms = config_u32_of(c, "transaction.max.timeout.ms");
+    t->id_expiry_ms = config_u32_of(c, "transactional.id.expiration.ms");
+}
+
 static bool is_one_of(struct slice word, const char *const *names, uint32_t count, uint32_t *which)
 {
     for (*which = 0; *which < count; ++*which) {
@@ -149,6 +168,7 @@ static int fill_numbers(struct server_config *c, struct broker_options *o)
     o->fetch_sessions_max = config_u32_of(c, "max.incremental.fetch.session.cache.slots");
     o->auto_create_topics = config_flag(c, "auto.create.topics.enable");
     fill_groups(c, &o->groups);
+    fill_transactions(c, &o->transactions);
     CHECK(o->shard_count <= RPC_SHARDS_MAX);
     return fill_consumers(c, &o->groups);
 }

@@ -44,12 +44,26 @@
 #define META_CAUSE_MAX 1024 /* Longer texts are truncated when encoded. */
 #define META_FEATURE_GROUPS "group.version" /* 1: the consumer protocol (KIP-848). */
 #define META_GROUPS_LEVEL 1
-#define META_LEVEL 2        /* The highest feature level that this program supports. */
+#define META_FEATURE_TRANSACTIONS "transaction.version" /* 2: an epoch per transaction, KIP-890. \
+                                                         */
+#define META_TRANSACTIONS_LEVEL 2
+#define META_FEATURE_METADATA "metadata.version" /* Its levels are Jackdaw's, not Kafka's. */
+#define META_LEVEL 3              /* The highest metadata.version that this program supports. */
+#define META_LEVEL_TRANSACTIONS 3 /* From this level on logs may contain transactions. */
 #define META_LEVEL_RESTORE 2 /* From this level on deleted topics can be restored. */
 #define META_NOBODY (-1)
 /* The number of producer ids that are skipped when an operator recovers the quorum, and only then.
  * The gap also shows that the metadata log has lost its end (controller/quorum_recovery.h). */
 #define META_PRODUCER_IDS_GAP ((int64_t)1 << 40)
+
+/* The features and the highest levels that this program supports, which a new cluster gets. */
+struct meta_known_feature {
+    const char *name;
+    int16_t level_max;
+};
+
+#define META_FEATURE_COUNT 3
+extern const struct meta_known_feature META_FEATURES[META_FEATURE_COUNT];
 
 /* A small ordered set of broker ids. Zeroed is empty. */
 struct id_set {
@@ -329,6 +343,9 @@ struct meta_partition *meta_partition_find(const struct meta_image *image, struc
 struct meta_deleted *meta_deleted_find(const struct meta_image *image, struct uuid topic_id);
 /* Returns the finalized level; 0: none. */
 int32_t meta_feature_level(const struct meta_image *image, const char *name);
+/* Whether transactions may begin: every node supports them. It never becomes false again.
+ * transaction.version only selects the protocol; its level 0 is a valid one. */
+bool meta_has_transactions(const struct meta_image *image);
 /* The value set for exactly this resource, or NULL. */
 const char *meta_config_find(const struct meta_image *image, int8_t type, const char *name,
                              const char *key);

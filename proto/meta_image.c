@@ -78,6 +78,17 @@ struct meta_deleted *meta_deleted_find(const struct meta_image *image, struct uu
     return deleted;
 }
 
+const struct meta_known_feature META_FEATURES[META_FEATURE_COUNT] = {
+    {META_FEATURE_METADATA, META_LEVEL},
+    {META_FEATURE_GROUPS, META_GROUPS_LEVEL},
+    {META_FEATURE_TRANSACTIONS, META_TRANSACTIONS_LEVEL},
+};
+
+bool meta_has_transactions(const struct meta_image *image)
+{
+    return meta_feature_level(image, META_FEATURE_METADATA) >= META_LEVEL_TRANSACTIONS;
+}
+
 int32_t meta_feature_level(const struct meta_image *image, const char *name)
 {
     struct meta_feature *feature = NULL;

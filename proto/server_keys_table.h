@@ -10,6 +10,8 @@
 
 /* clang-format off */
 #define AT_ONCE "partitions are assigned immediately"
+#define HELD "the transaction coordinator holds a request until the previous transaction has ended"
+#define ON_TIME "each transactional ID has its own timer"
 #define OLD_LISTENERS "Kafka 4 has listeners and advertised.listeners instead"
 #define OLD_VERSIONS "clients and brokers negotiate versions automatically"
 #define NO_ZOOKEEPER "ZooKeeper is not used; see controller.quorum.voters"
@@ -33,8 +35,8 @@
 #define SEE_TLS "TLS is not supported yet"
 
 /* ---- Keys of Kafka 4, and Jackdaw's own. ---- */
-X("add.partitions.to.txn.retry.backoff.max.ms", NUMBER, NO_EFFECT, BOTH, NULL, 0, INT32_MAX, NO_TXN)
-X("add.partitions.to.txn.retry.backoff.ms", NUMBER, NO_EFFECT, BOTH, NULL, 1, INT32_MAX, NO_TXN)
+X("add.partitions.to.txn.retry.backoff.max.ms", NUMBER, NO_EFFECT, BOTH, NULL, 0, INT32_MAX, HELD)
+X("add.partitions.to.txn.retry.backoff.ms", NUMBER, NO_EFFECT, BOTH, NULL, 1, INT32_MAX, HELD)
 X("advertised.listeners", TEXT, SUPPORTED, BROKER, NULL, 0, 0,
   "addresses that clients and brokers connect to, NAME://host:port,...; default: the listener's "
   "host or, for a loopback or wildcard host, the address that the client connected to")
@@ -586,18 +588,28 @@ X("ssl.truststore.type", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, SEE_TLS)
 X("telemetry.max.bytes", NUMBER, NO_EFFECT, BOTH, NULL, 1, INT32_MAX,
   "client metrics are not collected")
 X("transaction.abort.timed.out.transaction.cleanup.interval.ms", NUMBER, NO_EFFECT, BOTH,
-  NULL, 1, INT32_MAX, NO_TXN)
-X("transaction.max.timeout.ms", NUMBER, NO_EFFECT, BOTH, NULL, 1, INT32_MAX, NO_TXN)
+  NULL, 1, INT32_MAX, ON_TIME)
+X("transaction.max.timeout.ms", NUMBER, SUPPORTED, BROKER, "900000", 1, INT32_MAX,
+  "maximum transaction.timeout.ms of a producer")
 X("transaction.partition.verification.enable", FLAG, NO_EFFECT, BOTH, NULL, 0, 0, NO_TXN)
 X("transaction.remove.expired.transaction.cleanup.interval.ms", NUMBER, NO_EFFECT, BOTH,
-  NULL, 1, INT32_MAX, NO_TXN)
-X("transaction.state.log.load.buffer.size", NUMBER, NO_EFFECT, BOTH, NULL, 1, INT32_MAX, NO_TXN)
-X("transaction.state.log.min.isr", NUMBER, NO_EFFECT, BOTH, NULL, 1, INT32_MAX, NO_TXN)
-X("transaction.state.log.num.partitions", NUMBER, NO_EFFECT, BOTH, NULL, 1, INT32_MAX, NO_TXN)
-X("transaction.state.log.replication.factor", NUMBER, NO_EFFECT, BOTH, NULL, 1, INT16_MAX, NO_TXN)
-X("transaction.state.log.segment.bytes", NUMBER, NO_EFFECT, BOTH, NULL, 1, INT32_MAX, NO_TXN)
-X("transaction.two.phase.commit.enable", FLAG, NO_EFFECT, BOTH, NULL, 0, 0, NO_TXN)
-X("transactional.id.expiration.ms", NUMBER, NO_EFFECT, BOTH, NULL, 1, INT32_MAX, NO_TXN)
+  NULL, 1, INT32_MAX, ON_TIME)
+X("transaction.state.log.load.buffer.size", NUMBER, NO_EFFECT, BOTH, NULL, 1, INT32_MAX,
+  "the transaction coordinator does not need it")
+X("transaction.state.log.min.isr", NUMBER, SUPPORTED, BROKER, "2", 1, INT32_MAX,
+  "min.insync.replicas with which __transaction_state is created; if not set, at most its "
+  "replication factor")
+X("transaction.state.log.num.partitions", NUMBER, SUPPORTED, BROKER, "50", 1, INT32_MAX,
+  "number of partitions with which __transaction_state is created")
+X("transaction.state.log.replication.factor", NUMBER, SUPPORTED, BROKER, "3", 1, INT16_MAX,
+  "replication factor with which __transaction_state is created; if not set, at most "
+  "offsets.topic.replication.factor")
+X("transaction.state.log.segment.bytes", NUMBER, SUPPORTED, BROKER, "104857600", 1, INT32_MAX,
+  "segment size with which __transaction_state is created")
+X("transaction.two.phase.commit.enable", FLAG, NO_EFFECT, BOTH, NULL, 0, 0,
+  "two-phase commit (KIP-939) is not supported")
+X("transactional.id.expiration.ms", NUMBER, SUPPORTED, BROKER, "604800000", 1, INT32_MAX,
+  "time after which an idle transactional ID without an open transaction is removed")
 X("unclean.leader.election.enable", TEXT, SEED, BOTH, NULL, 0, 0, NULL)
 X("unclean.leader.election.interval.ms", NUMBER, NO_EFFECT, BOTH, NULL, 1, INT64_MAX,
   "unclean elections run only on request")

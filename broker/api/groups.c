@@ -1,4 +1,4 @@
-/* FindCoordinator, and the routing of group requests to the shards that own the groups. */
+/* The routing of group requests to the shards that own the groups. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -13,7 +13,6 @@
 #include "proto/msg/consumer_group_heartbeat.h"
 #include "proto/msg/delete_groups.h"
 #include "proto/msg/describe_groups.h"
-#include "proto/msg/find_coordinator.h"
 #include "proto/msg/heartbeat.h"
 #include "proto/msg/join_group.h"
 #include "proto/msg/leave_group.h"
@@ -23,96 +22,9 @@
 #include "proto/msg/offset_fetch.h"
 #include "proto/msg/sync_group.h"
 
-#define FIRST_VERSION_WITH_KEYS 4
-
-static const char BEING_CREATED[] = "the offsets topic is being created";
-static const char NO_SUCH_KIND[] = "the key type must be group (0) or transaction (1)";
-static const char NO_LEADER[] = "the group's partition has no leader at the moment";
-
 static const struct meta_topic *offsets_topic(const struct shard *s)
 {
     return meta_topic_by_name(&s->image, slice_of_text(OFFSETS_TOPIC));
-}
-
-/* ---- FindCoordinator ---- */
-
-static void find_group(struct shard *s, struct request *r, struct slice group_id,
-                       struct find_coordinator_response_coordinator *out)
-{
-    out->error_code = KAFKA_COORDINATOR_NOT_AVAILABLE;
-    const struct meta_topic *topic = offsets_topic(s);
-    if (topic == NULL || topic->partition_count == 0) {
-        auto_create_offsets_topic(s);
-        out->error_message = slice_of_text(BEING_CREATED);
-        return;
-    }
-    int32_t number = group_partition(group_id, topic->partition_count);
-    const struct meta_broker *leader =
-        meta_broker_find(&s->image, topic->partitions[number].leader);
-    if (leader == NULL || leader->fenced ||
-        !broker_endpoint(s, r, leader, &out->host, &out->port)) {
-        out->host = slice_of_text("");
-        out->error_message = slice_of_text(NO_LEADER);
-        return;
-    }
-    out->error_code = KAFKA_NONE;
-    out->error_message = slice_of_text("NONE"); /* As Kafka. */
-    out->node_id = leader->id;
-}
-
-/* A transactional producer starts with FindCoordinator and must fail immediately, with a clear
- * message. The Java client treats TRANSACTIONAL_ID_AUTHORIZATION_FAILED as an ACL problem, and
- * shows the message of other errors. librdkafka (up to version 2 of this API) shows the message of
- * this error, and retries for minutes after any other. */
-static int16_t refuse_transactions(const struct request *r)
-{
-    return r->version.number < FIRST_VERSION_WITH_KEYS ? KAFKA_TRANSACTIONAL_ID_AUTHORIZATION_FAILED
-                                                       : KAFKA_UNSUPPORTED_VERSION;
-}
-
-static void find(struct shard *s, struct request *r, int8_t key_type, struct slice key,
-                 struct find_coordinator_response_coordinator *out)
-{
-    *out = (struct find_coordinator_response_coordinator){.key = key, .node_id = -1, .port = -1};
-    switch (key_type) {
-    case COORDINATOR_GROUP: find_group(s, r, key, out); return;
-    case COORDINATOR_TRANSACTION:
-        out->error_code = refuse_transactions(r);
-        out->error_message = slice_of_text(NO_TRANSACTIONS);
-        return;
-    default:
-        out->error_code = KAFKA_INVALID_REQUEST;
-        out->error_message = slice_of_text(NO_SUCH_KIND);
-        return;
-    }
-}
-
-bool handle_find_coordinator(struct shard *s, struct request *r, struct slice body)
-{
-    struct find_coordinator_request q;
-    if (request_decode(s, r, body, &q) != 0) return false;
-
-    struct find_coordinator_response response;
-    kafka_defaults(&schema_find_coordinator_response, &response);
-    if (r->version.number < FIRST_VERSION_WITH_KEYS) {
-        struct find_coordinator_response_coordinator one;
-        find(s, r, q.key_type, q.key, &one);
-        response.error_code = one.error_code;
-        response.error_message = one.error_message;
-        response.node_id = one.node_id;
-        response.host = one.host;
-        response.port = one.port;
-    } else {
-        const struct slice *keys = q.coordinator_keys.items;
-        int32_t count = q.coordinator_keys.count;
-        struct find_coordinator_response_coordinator *items =
-            arena_take(&s->scratch, (size_t)count, sizeof *items);
-        if (items == NULL) return false;
-        for (int32_t i = 0; i < count; i++) find(s, r, q.key_type, keys[i], &items[i]);
-        response.coordinators = (struct array){items, count};
-    }
-    request_answer(s, r, &response);
-    return true;
 }
 
 /* ---- Splitting a request by owner ---- */

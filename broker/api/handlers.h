@@ -94,8 +94,9 @@ void metadata_on_created(struct shard *s, uint64_t create, struct buf *response)
 /* The topics of that response, in the scratch memory. Empty: there is no response, or no memory. */
 struct array auto_create_results(struct shard *s, const struct buf *response);
 
-/* Creates __consumer_offsets, unless that was tried a moment ago. */
+/* Create __consumer_offsets and __transaction_state, unless that was tried a moment ago. */
 void auto_create_offsets_topic(struct shard *s);
+void auto_create_transactions_topic(struct shard *s);
 
 /* Handles a group request that has returned from its owner (groups.c). */
 void groups_on_request_back(struct shard *s, struct group_request *ask);

@@ -1,4 +1,6 @@
 /* The first requests on a connection: ApiVersions, and ReplicaHello from a follower. */
+#include <string.h>
+
 #include "broker/api/handlers.h"
 #include "proto/kafka_errors.h"
 #include "proto/msg/api_versions.h"
@@ -7,18 +9,29 @@
 #define FIRST_VERSION_WITH_SOFTWARE 3
 #define FIRST_VERSION_WITH_ZERO 4
 
-/* Fills in the features that clients know. metadata.version is omitted, because its levels differ
- * from Kafka's. Returns false if no feature is finalized. */
-static bool fill_features(const struct shard *s,
-                          struct api_versions_response_supported_feature *supported,
-                          struct api_versions_response_finalized_feature *finalized)
+struct features {
+    struct api_versions_response_supported_feature supported[META_FEATURE_COUNT];
+    struct api_versions_response_finalized_feature finalized[META_FEATURE_COUNT];
+    int32_t supported_count;
+    int32_t finalized_count;
+};
+
+/* Lists the features that clients know. metadata.version is omitted, because its levels differ from
+ * Kafka's. As in Kafka, level 0 is not listed as finalized. */
+static void list_features(const struct shard *s, struct features *out)
 {
-    int16_t level = (int16_t)meta_feature_level(&s->image, META_FEATURE_GROUPS);
-    *supported = (struct api_versions_response_supported_feature){
-        .name = slice_of_text(META_FEATURE_GROUPS), .max_version = META_GROUPS_LEVEL};
-    *finalized = (struct api_versions_response_finalized_feature){
-        .name = supported->name, .max_version_level = level, .min_version_level = level};
-    return level > 0;
+    for (size_t i = 0; i < META_FEATURE_COUNT; i++) {
+        const struct meta_known_feature *f = &META_FEATURES[i];
+        if (strcmp(f->name, META_FEATURE_METADATA) == 0) continue;
+
+        struct slice name = slice_of_text(f->name);
+        out->supported[out->supported_count++] = (struct api_versions_response_supported_feature){
+            .name = name, .max_version = f->level_max};
+        int16_t level = (int16_t)meta_feature_level(&s->image, f->name);
+        if (level == 0) continue;
+        out->finalized[out->finalized_count++] = (struct api_versions_response_finalized_feature){
+            .name = name, .max_version_level = level, .min_version_level = level};
+    }
 }
 
 static bool is_letter_or_digit(uint8_t c)
@@ -85,14 +98,13 @@ bool handle_api_versions(struct shard *s, struct request *r, struct slice body)
     }
     response.api_keys = (struct array){keys, count};
     response.finalized_features_epoch = (int64_t)s->image.index;
-    struct api_versions_response_supported_feature supported;
-    struct api_versions_response_finalized_feature finalized;
-    bool is_finalized = fill_features(s, &supported, &finalized);
+    struct features f = {0};
+    list_features(s, &f);
     /* Java clients 3.3 to 3.7 use version 3 and fail on a feature with the minimum version 0
      * (KAFKA-17011). */
     bool is_shown = r->version.number >= FIRST_VERSION_WITH_ZERO;
-    if (is_shown) response.supported_features = (struct array){&supported, 1};
-    if (is_finalized) response.finalized_features = (struct array){&finalized, 1};
+    if (is_shown) response.supported_features = (struct array){f.supported, f.supported_count};
+    response.finalized_features = (struct array){f.finalized, f.finalized_count};
     request_answer(s, r, &response);
     return true;
 }

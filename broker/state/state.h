@@ -218,6 +218,7 @@ struct shard {
 
     struct groups groups;
     uint64_t offsets_topic_asked_ms; /* When its creation was last requested; 0: never. */
+    uint64_t transactions_topic_asked_ms;
 
     /* Reserved producer IDs. */
     int64_t producer_id_next;

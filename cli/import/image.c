@@ -28,8 +28,8 @@ static void add_cluster(struct image_builder *m, const struct plan *p)
     struct meta_record r = {.kind = META_CLUSTER};
     r.cluster.cluster_id = slice_of_text(p->metadata_source->cluster_id);
     adopt(m, &r);
-    add_feature(m, "metadata.version", META_LEVEL);
-    add_feature(m, META_FEATURE_GROUPS, META_GROUPS_LEVEL);
+    for (size_t i = 0; i < META_FEATURE_COUNT; i++)
+        add_feature(m, META_FEATURES[i].name, META_FEATURES[i].level_max);
     if (p->metadata.next_producer_id == 0) return;
     r = (struct meta_record){.kind = META_PRODUCER_IDS};
     r.producer_ids.next = p->metadata.next_producer_id;

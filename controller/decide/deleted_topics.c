@@ -16,7 +16,7 @@ void decide_topic_deletion(const struct meta_image *image, const struct meta_top
                            int64_t wall_ms, struct decision *d)
 {
     int64_t delay_ms = topic_config_number(image, topic->name, "file.delete.delay.ms");
-    bool is_known = meta_feature_level(image, "metadata.version") >= META_LEVEL_RESTORE;
+    bool is_known = meta_feature_level(image, META_FEATURE_METADATA) >= META_LEVEL_RESTORE;
     if (delay_ms <= 0 || !is_known) {
         decision_add(d, META_TOPIC_DELETED)->topic_deleted.id = topic->id;
         return;

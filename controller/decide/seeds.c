@@ -77,13 +77,10 @@ void decide_new_cluster(const struct meta_image *image, const char *cluster_id,
     struct meta_record *cluster = decision_add(d, META_CLUSTER);
     cluster->cluster.cluster_id = slice_of_text(cluster_id);
 
-    struct meta_record *feature = decision_add(d, META_FEATURE);
-    feature->feature.name = slice_of_text("metadata.version");
-    feature->feature.level = META_LEVEL;
-
-    struct meta_record *groups = decision_add(d, META_FEATURE);
-    groups->feature.name = slice_of_text(META_FEATURE_GROUPS);
-    groups->feature.level = META_GROUPS_LEVEL;
-
+    for (size_t i = 0; i < META_FEATURE_COUNT; i++) {
+        struct meta_record *r = decision_add(d, META_FEATURE);
+        r->feature.name = slice_of_text(META_FEATURES[i].name);
+        r->feature.level = META_FEATURES[i].level_max;
+    }
     decide_seeds(image, seeds, seed_count, d);
 }

@@ -201,42 +201,7 @@ Test(broker_answers, a_client_that_wants_another_broker_is_to_bootstrap_again)
     rig_close(&r);
 }
 
-/* ---- Transactions. ---- */
-
-static int16_t find_transactions(struct rig *r, int16_t version)
-{
-    struct slice key = slice_of_text("t");
-    struct find_coordinator_request q;
-    kafka_defaults(&schema_find_coordinator_request, &q);
-    q.key_type = 1;
-    if (version < 4) q.key = key;
-    if (version >= 4) q.coordinator_keys = (struct array){&key, 1};
-    const struct find_coordinator_response *answer =
-        rig_answer(r, rig_send(r, KAFKA_API_FIND_COORDINATOR, version, &q),
-                   KAFKA_API_FIND_COORDINATOR, version);
-    const struct find_coordinator_response_coordinator *one = answer->coordinators.items;
-    cr_expect_gt(version < 4 ? answer->error_message.size : one->error_message.size, 0);
-    return version < 4 ? answer->error_code : one->error_code;
-}
-
-Test(broker_answers, who_wants_a_transaction_is_not_sent_to_the_acls)
-{
-    struct rig r;
-    rig_open(&r, 1, 5);
-    cr_expect_eq(find_transactions(&r, 4), KAFKA_UNSUPPORTED_VERSION);
-    cr_expect_eq(find_transactions(&r, 6), KAFKA_UNSUPPORTED_VERSION);
-    /* The only error that ends librdkafka's attempts; it shows the message, too. */
-    cr_expect_eq(find_transactions(&r, 2), KAFKA_TRANSACTIONAL_ID_AUTHORIZATION_FAILED);
-
-    struct init_producer_id_request q;
-    kafka_defaults(&schema_init_producer_id_request, &q);
-    q.transactional_id = slice_of_text("t");
-    q.transaction_timeout_ms = 60000;
-    const struct init_producer_id_response *answer = rig_answer(
-        &r, rig_send(&r, KAFKA_API_INIT_PRODUCER_ID, 4, &q), KAFKA_API_INIT_PRODUCER_ID, 4);
-    cr_expect_eq(answer->error_code, KAFKA_UNSUPPORTED_VERSION);
-    rig_close(&r);
-}
+/* ---- SASL. ---- */
 
 Test(broker_answers, who_wants_sasl_learns_that_there_is_none)
 {

@@ -1,0 +1,92 @@
+/* FindCoordinator: the leader of a key's partition of __consumer_offsets or __transaction_state. */
+#include "proto/msg/find_coordinator.h"
+#include "broker/api/common.h"
+#include "broker/api/handlers.h"
+#include "broker/groups/partitioner.h"
+#include "proto/kafka_errors.h"
+#include "proto/txn_records.h"
+
+#define FIRST_VERSION_WITH_KEYS 4
+
+struct key_kind {
+    const char *topic;
+    void (*create_topic)(struct shard *s);
+    const char *no_topic;
+    const char *no_leader;
+};
+
+static const struct key_kind KINDS[] = {
+    [COORDINATOR_GROUP] = {OFFSETS_TOPIC, auto_create_offsets_topic,
+                           "the offsets topic is being created",
+                           "the group's partition has no leader at the moment"},
+    [COORDINATOR_TRANSACTION] = {TRANSACTIONS_TOPIC, auto_create_transactions_topic,
+                                 "the transaction state topic is being created",
+                                 "the transactional ID's partition has no leader at the moment"},
+};
+
+static void find_leader(struct shard *s, struct request *r, const struct key_kind *kind,
+                        struct find_coordinator_response_coordinator *out)
+{
+    out->error_code = KAFKA_COORDINATOR_NOT_AVAILABLE;
+    const struct meta_topic *topic = meta_topic_by_name(&s->image, slice_of_text(kind->topic));
+    if (topic == NULL || topic->partition_count == 0) {
+        kind->create_topic(s);
+        out->error_message = slice_of_text(kind->no_topic);
+        return;
+    }
+    int32_t number = group_partition(out->key, topic->partition_count);
+    const struct meta_broker *leader =
+        meta_broker_find(&s->image, topic->partitions[number].leader);
+    if (leader == NULL || leader->fenced ||
+        !broker_endpoint(s, r, leader, &out->host, &out->port)) {
+        out->host = slice_of_text("");
+        out->error_message = slice_of_text(kind->no_leader);
+        return;
+    }
+    out->error_code = KAFKA_NONE;
+    out->error_message = slice_of_text("NONE"); /* As Kafka. */
+    out->node_id = leader->id;
+}
+
+static void find(struct shard *s, struct request *r, int8_t key_type, struct slice key,
+                 struct find_coordinator_response_coordinator *out)
+{
+    *out = (struct find_coordinator_response_coordinator){.key = key, .node_id = -1, .port = -1};
+    if (key_type != COORDINATOR_GROUP && key_type != COORDINATOR_TRANSACTION) {
+        out->error_code = KAFKA_INVALID_REQUEST;
+        out->error_message = slice_of_text("the key type must be group (0) or transaction (1)");
+    } else if (key_type == COORDINATOR_TRANSACTION && !meta_has_transactions(&s->image)) {
+        out->error_code = KAFKA_COORDINATOR_NOT_AVAILABLE;
+        out->error_message = slice_of_text("transactions are not enabled");
+    } else {
+        find_leader(s, r, &KINDS[key_type], out);
+    }
+}
+
+bool handle_find_coordinator(struct shard *s, struct request *r, struct slice body)
+{
+    struct find_coordinator_request q;
+    if (request_decode(s, r, body, &q) != 0) return false;
+
+    struct find_coordinator_response response;
+    kafka_defaults(&schema_find_coordinator_response, &response);
+    if (r->version.number < FIRST_VERSION_WITH_KEYS) {
+        struct find_coordinator_response_coordinator one;
+        find(s, r, q.key_type, q.key, &one);
+        response.error_code = one.error_code;
+        response.error_message = one.error_message;
+        response.node_id = one.node_id;
+        response.host = one.host;
+        response.port = one.port;
+    } else {
+        const struct slice *keys = q.coordinator_keys.items;
+        int32_t count = q.coordinator_keys.count;
+        struct find_coordinator_response_coordinator *items =
+            arena_take(&s->scratch, (size_t)count, sizeof *items);
+        if (items == NULL) return false;
+        for (int32_t i = 0; i < count; i++) find(s, r, q.key_type, keys[i], &items[i]);
+        response.coordinators = (struct array){items, count};
+    }
+    request_answer(s, r, &response);
+    return true;
+}
