@@ -331,7 +331,8 @@ static bool fill_producers(struct shard *s, const struct op *op, struct slice to
         items[i].producer_epoch = from->epoch;
         items[i].last_sequence = from->last_sequence;
         items[i].last_timestamp = from->last_timestamp_ms;
-        items[i].coordinator_epoch = -1; /* Transactions are not supported. */
+        items[i].coordinator_epoch = from->coordinator_epoch;
+        items[i].current_txn_start_offset = from->txn_first_offset;
     }
     out->active_producers = (struct array){items, (int32_t)count};
     return true;

@@ -272,3 +272,101 @@ Test(producers, what_is_reported_of_each_is_its_last_batch)
     free(all);
     producers_close(&p);
 }
+
+static struct record_batch_header in_transaction(struct record_batch_header b)
+{
+    b.attributes |= BATCH_TRANSACTIONAL;
+    return b;
+}
+
+static int64_t mark(struct producers *p, int64_t id, int16_t epoch, int64_t offset)
+{
+    struct record_batch_header b = in_transaction(batch(id, epoch, -1, 1, offset));
+    b.attributes |= BATCH_CONTROL;
+    return producers_note_marker(p, &b, &(struct txn_marker){id, epoch, 7, true});
+}
+
+static void restart(struct producers *p)
+{
+    struct writer out = saved(p);
+    cr_assert(producers_restore(p, writer_slice(&out)));
+    writer_close(&out);
+}
+
+Test(producers, open_transactions_keep_their_order_in_a_snapshot)
+{
+    struct producers p = {0};
+    cr_expect_eq(mark(&p, 3, 0, 9), -1);
+    note(&p, in_transaction(batch(1, 0, 0, 1, 10)));
+    note(&p, in_transaction(batch(2, 0, -1, 1, 11)));
+    note(&p, in_transaction(batch(3, 0, 0, 1, 12)));
+    note(&p, in_transaction(batch(1, 0, 1, 1, 13)));
+    restart(&p);
+    cr_expect_eq(producers_transaction(&p, 3).coordinator_epoch, 7);
+    cr_expect_eq(mark(&p, 2, 0, 14), 11);
+    cr_expect_eq(producers_first_open(&p), 10);
+    cr_expect_eq(mark(&p, 1, 1, 15), 10);
+    cr_expect_eq(producers_first_open(&p), 12);
+    cr_expect_eq(mark(&p, 3, 0, 16), 12);
+    cr_expect_eq(producers_first_open(&p), -1);
+    producers_close(&p);
+}
+
+Test(producers, a_marker_raises_the_epoch_and_never_lowers_it)
+{
+    struct producers p = {0};
+    struct producer_batch found;
+    note(&p, in_transaction(batch(1, 4, 0, 1, 10)));
+    mark(&p, 1, 4, 11);
+    cr_expect_eq(check(&p, batch(1, 4, 1, 1, 0), &found), PRODUCERS_NEXT);
+    mark(&p, 1, 5, 12);
+    mark(&p, 1, 3, 13);
+    restart(&p);
+    forget(&p, 12, 0);
+    forget(&p, 12, 500 * HOUR_MS);
+    cr_expect_eq(check(&p, batch(1, 4, 1, 1, 0), &found), PRODUCERS_FENCED);
+    cr_expect_eq(check(&p, batch(1, 5, 1, 1, 0), &found), PRODUCERS_OUT_OF_ORDER);
+    cr_expect_eq(check(&p, batch(1, 5, 0, 1, 0), &found), PRODUCERS_NEXT);
+    producers_close(&p);
+}
+
+Test(producers, a_snapshot_of_kafka_may_hold_a_producer_without_a_batch)
+{
+    struct producers p = {0};
+    mark(&p, 1, 5, 12);
+    struct writer out = saved(&p);
+    writer_patch_i32(&out, 2, (int32_t)crc32c(out.base + 6, 4 + 46));
+    cr_assert(producers_restore(&p, slice_of(out.base, 10 + 46)));
+    uint32_t count;
+    struct producer_state *all = producers_list(&p, &count);
+    cr_assert_eq(count, 1);
+    cr_expect_eq(all[0].epoch, 5);
+    cr_expect_eq(all[0].last_sequence, -1);
+    cr_expect_eq(all[0].coordinator_epoch, 7);
+    cr_expect_eq(all[0].txn_first_offset, -1);
+    free(all);
+    producers_close(&p);
+    writer_close(&out);
+}
+
+Test(producers, a_producer_with_an_open_transaction_does_not_expire)
+{
+    struct producers p = {0};
+    note(&p, in_transaction(batch(1, 0, 0, 1, 10)));
+    forget(&p, 20, 0);
+    forget(&p, 20, 500 * HOUR_MS);
+    cr_expect_eq(mark(&p, 1, 0, 20), 10);
+    producers_close(&p);
+}
+
+Test(producers, an_emptied_batch_keeps_its_sequences_and_opens_no_transaction)
+{
+    struct producers p = {0};
+    struct producer_batch found;
+    struct record_batch_header emptied = in_transaction(batch(1, 0, 4, 3, 10));
+    emptied.record_count = 0;
+    note(&p, emptied);
+    cr_expect_eq(producers_first_open(&p), -1);
+    cr_expect_eq(check(&p, batch(1, 0, 4, 3, 0), &found), PRODUCERS_DUPLICATE);
+    producers_close(&p);
+}
