@@ -150,6 +150,12 @@ static bool has_early_zstd(const struct request *r, struct slice records)
            batch_codec(&header) == BATCH_CODEC_ZSTD;
 }
 
+static bool is_transactional(struct slice records)
+{
+    struct record_batch_header header;
+    return kafka_batch_peek(records, &header) == BATCH_OK && batch_is_transactional(&header);
+}
+
 /* Validates one partition against the metadata and the request version. */
 static int16_t check_partition(const struct request *r, const struct meta_topic *topic,
                                struct op *op)
@@ -165,6 +171,10 @@ static int16_t check_partition(const struct request *r, const struct meta_topic 
     if (has_early_zstd(r, op->produce.records)) {
         op->produce.why = "zstd needs Produce version 7 or later";
         return KAFKA_UNSUPPORTED_COMPRESSION_TYPE;
+    }
+    if (op->produce.transactional_id.data == NULL && is_transactional(op->produce.records)) {
+        op->produce.why = "a transactional batch needs a request with a transactional ID";
+        return KAFKA_TRANSACTIONAL_ID_AUTHORIZATION_FAILED;
     }
     return KAFKA_NONE;
 }

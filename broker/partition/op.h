@@ -31,6 +31,7 @@ enum op_kind {
     OP_MOVE_DIR,  /* On leaders and followers: to another log directory. */
 };
 
+struct marker_request; /* markers_state.h */
 struct op_group;
 struct partition;
 struct producer_state; /* producers.h */
@@ -52,6 +53,9 @@ struct op {
     union {
         struct {
             struct slice records; /* Inside group->frame. Modified in place when appended. */
+            const struct marker_request *marker; /* Instead of records; the request owns it. */
+            struct slice transactional_id;       /* Inside group->frame. */
+            bool adds_partition;                 /* To the transaction (verification.h). */
             /* Results. */
             int64_t base_offset;
             int64_t end_offset; /* Acknowledged when the log has reached this offset. */
@@ -59,7 +63,7 @@ struct op {
             int64_t log_start;
             const char *why; /* Text for error_message; NULL: none. Static. */
             int32_t keyless; /* Number of records without a required key. */
-            bool is_held;    /* Not processed yet: it is in the partition's waiters.held. */
+            struct op_list *held_in; /* The list where it waits to be appended; NULL: none. */
         } produce;
         struct {
             int64_t offset;

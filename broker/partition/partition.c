@@ -12,6 +12,7 @@
 #include "broker/partition/loans.h"
 #include "broker/partition/lookups.h"
 #include "broker/partition/loss.h"
+#include "broker/partition/markers.h"
 #include "broker/partition/mover.h"
 #include "broker/partition/produce.h"
 #include "broker/partition/proposal.h"
@@ -44,6 +45,7 @@ void partition_host_init(struct partition_host *host, struct env *env,
         dirty_max = (uint64_t)options->dirty_bytes_max / options->shard_count;
     for (uint32_t i = 0; i < BROKER_DIRS_MAX; i++) host->dirs[i].dirty.max_bytes = dirty_max;
     TAILQ_INIT(&host->dirty);
+    TAILQ_INIT(&host->verification.requested);
     TAILQ_INIT(&host->proposals);
     TAILQ_INIT(&host->changed);
     TAILQ_INIT(&host->finished);
@@ -748,6 +750,7 @@ void partition_close(struct partition *p, bool world_is_gone)
     CHECK(IMPLIES(p->prepare != NULL, world_is_gone));
     free(p->prepare);
     follow_drop_first_batch(&p->follow);
+    markers_close(p);
     producers_close(&p->producers);
     free(p);
 }

@@ -1,13 +1,16 @@
 #include "broker/partition/produce.h"
 
 #include "broker/partition/keys.h"
+#include "broker/partition/markers.h"
 #include "broker/partition/recompress.h"
 #include "broker/partition/space.h"
 #include "broker/partition/steps.h"
 #include "broker/partition/timestamps.h"
+#include "broker/partition/verification.h"
 #include "broker/partition/waiters.h"
 #include "common/check.h"
 #include "proto/kafka_errors.h"
+#include "proto/txn_records.h"
 
 #define ACKS_ALL (-1)
 #define RECORD_BYTES_UNLIMITED (INT32_MAX - 8) /* max.decompressed.message.bytes */
@@ -19,7 +22,8 @@ static int16_t check_leader(struct partition *p, const struct op *op)
 {
     if (!partition_leads(p) || p->state != PARTITION_READY) return KAFKA_NOT_LEADER_OR_FOLLOWER;
 
-    if (p->host->dirs[p->dir].is_full && !p->is_internal) return KAFKA_KAFKA_STORAGE_ERROR;
+    bool may_use_reserve = p->is_internal || op->produce.marker != NULL;
+    if (p->host->dirs[p->dir].is_full && !may_use_reserve) return KAFKA_KAFKA_STORAGE_ERROR;
     bool is_all = op->group->acks == ACKS_ALL;
     if (is_all && !replica_has_min_isr(&p->replica)) return KAFKA_NOT_ENOUGH_REPLICAS;
     if (is_all && p->replica.isr.count < 2) return KAFKA_NONE;
@@ -113,9 +117,6 @@ static int16_t check_batch(const struct partition *p, struct op *op, struct batc
     if (batch_is_control(&facts->header)) {
         return refuse(op, KAFKA_INVALID_RECORD, "clients may not write control batches");
     }
-    if (batch_is_transactional(&facts->header)) {
-        return refuse(op, KAFKA_INVALID_TXN_STATE, "transactions are not supported yet");
-    }
     bool is_compressed = batch_codec(&facts->header) != BATCH_CODEC_NONE;
     int16_t error = is_compressed ? check_decompressed(p, op) : KAFKA_NONE;
     if (error == KAFKA_NONE && p->config.is_compacted) error = check_keys(op);
@@ -143,6 +144,24 @@ static int16_t gap_error(struct partition *p, const struct record_batch_header *
     return KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER;
 }
 
+/* Checks a batch whose sequence is valid against the producer's transaction. */
+static int16_t check_transaction(struct partition *p, struct op *op,
+                                 const struct record_batch_header *header)
+{
+    if (!batch_is_transactional(header)) {
+        if (producers_first_open(&p->producers) < 0) return KAFKA_NONE;
+        if (producers_transaction(&p->producers, header->producer_id).first_offset < 0)
+            return KAFKA_NONE;
+        return refuse(op, KAFKA_INVALID_TXN_STATE,
+                      "the batch is not transactional, but its producer has an open transaction");
+    }
+    /* In version 2, the sequences of every transaction begin with 0. */
+    bool is_new = producers_transaction(&p->producers, header->producer_id).epoch < 0;
+    if (op->produce.adds_partition && is_new && header->base_sequence != 0)
+        return gap_error(p, header);
+    return KAFKA_NONE;
+}
+
 /* Checks the sequence. For a duplicate, sets the op's offsets to those of the original. */
 static int16_t check_producer(struct partition *p, struct op *op,
                               const struct record_batch_header *header, bool *is_duplicate)
@@ -151,7 +170,7 @@ static int16_t check_producer(struct partition *p, struct op *op,
     *is_duplicate = false;
     if (CANARY(no_dedupe)) return KAFKA_NONE;
     switch (producers_check(&p->producers, header, &found)) {
-    case PRODUCERS_NEXT: return KAFKA_NONE;
+    case PRODUCERS_NEXT: return check_transaction(p, op, header);
     case PRODUCERS_DUPLICATE:
         *is_duplicate = true;
         op->produce.base_offset = found.first_offset;
@@ -238,21 +257,26 @@ static void await_duplicate(struct partition *p, struct op *op)
     waiters_add_duplicate(p, op);
 }
 
-/* Holds the op during a handover of leadership (DESIGN 6.12), which takes one fetch and one
- * metadata commit. The response then names the new leader. Also holds it during a swap of disks. */
+/* Appends pause during a handover of leadership (DESIGN 6.12), which takes one fetch and one
+ * metadata commit. The response then names the new leader. They also pause for a swap of disks. */
+static bool is_paused(const struct partition *p)
+{
+    if (!TAILQ_EMPTY(&p->waiters.held)) return true;
+    return partition_leads(p) && (!replica_is_open(&p->replica) || p->mover.is_swapping);
+}
+
 static bool hold(struct partition *p, struct op *op)
 {
-    bool is_handing_over =
-        partition_leads(p) && (!replica_is_open(&p->replica) || p->mover.is_swapping);
-    if (!is_handing_over && TAILQ_EMPTY(&p->waiters.held)) return false;
+    if (!is_paused(p)) return false;
 
-    op->produce.is_held = true;
+    op->produce.held_in = &p->waiters.held;
     waiters_add(p, op);
     return true;
 }
 
 void partition_resume(struct partition *p)
 {
+    verification_on_changed(p);
     if (TAILQ_EMPTY(&p->waiters.held) || !replica_is_open(&p->replica) || p->mover.is_swapping)
         return;
 
@@ -262,7 +286,7 @@ void partition_resume(struct partition *p)
     while ((op = TAILQ_FIRST(&held)) != NULL) {
         TAILQ_REMOVE(&held, op, wait);
         op->is_waiting = false;
-        op->produce.is_held = false;
+        op->produce.held_in = NULL;
         partition_produce(p, op);
     }
 }
@@ -297,21 +321,11 @@ static void correct_time(const struct partition *p, struct op *op, struct batch_
     CHECK(kafka_batch_peek(op->produce.records, h) == BATCH_OK);
 }
 
-void partition_produce(struct partition *p, struct op *op)
+static void produce_batch(struct partition *p, struct op *op)
 {
-    op->produce.base_offset = -1;
-    op->produce.log_append_ms = -1;
-    op->produce.log_start = -1;
-    if (hold(p, op)) return;
-    int16_t error = check_leader(p, op);
-    if (error != KAFKA_NONE) {
-        waiters_note_refusal(p, op);
-        op_refuse(p->host, op, error);
-        return;
-    }
     op->produce.log_start = journal_start(p->journal);
     struct batch_facts facts;
-    error = check_batch(p, op, &facts);
+    int16_t error = check_batch(p, op, &facts);
     bool is_duplicate = false;
     if (error == KAFKA_NONE) error = check_producer(p, op, &facts.header, &is_duplicate);
     if (error == KAFKA_NOT_LEADER_OR_FOLLOWER) {
@@ -353,6 +367,115 @@ void partition_produce(struct partition *p, struct op *op)
      * requests cannot pile up before a slow disk. */
     waiters_add(p, op);
     partition_appended(p);
+}
+
+static void append_marker(struct partition *p, const struct marker_request *request)
+{
+    struct writer out = writer_with(TXN_MARKER_SIZE);
+    txn_marker_build(&request->marker, env_wall_ms(p->host->env), &out);
+    CHECK(writer_ok(&out));
+    struct buf *batch = buf_of(writer_slice(&out));
+    writer_close(&out);
+    struct record_batch_header header;
+    CHECK(kafka_batch_peek(buf_slice(batch), &header) == BATCH_OK);
+    (void)append_batch(p, batch, 0, batch->size, &header);
+    buf_unref(batch);
+    markers_note(p, request, header.base_offset);
+    partition_appended(p);
+}
+
+static void produce_marker(struct partition *p, struct op *op)
+{
+    int16_t error = markers_check(p, op->produce.marker);
+    if (error != KAFKA_NONE) {
+        op_finish(p->host, op, error);
+        return;
+    }
+    if (!markers_is_duplicate(p, op->produce.marker)) append_marker(p, op->produce.marker);
+    op->produce.end_offset = journal_assigned(p->journal);
+    if (op->produce.end_offset <= p->replica.high_watermark) {
+        op_finish(p->host, op, KAFKA_NONE);
+    } else {
+        waiters_add(p, op);
+    }
+}
+
+/* Holds the first batches of a transaction. A duplicate is acknowledged even after its marker. */
+static bool await_verification(struct partition *p, struct op *op)
+{
+    struct record_batch_header header;
+    if (op->produce.transactional_id.data == NULL) return false;
+    if (kafka_batch_peek(op->produce.records, &header) != BATCH_OK) return false;
+    if (!batch_is_transactional(&header)) return false;
+
+    struct txn_writer writer = {.transactional_id = op->produce.transactional_id,
+                                .producer_id = header.producer_id,
+                                .producer_epoch = header.producer_epoch,
+                                .adds_partition = op->produce.adds_partition};
+    struct producer_batch found;
+    if (!verification_is_needed(p, &writer)) return false;
+    if (producers_check(&p->producers, &header, &found) == PRODUCERS_DUPLICATE) return false;
+    verification_wait_op(p, &writer, op);
+    return true;
+}
+
+static void produce(struct partition *p, struct op *op, bool is_verified)
+{
+    int16_t error = check_leader(p, op);
+    if (error != KAFKA_NONE) {
+        waiters_note_refusal(p, op);
+        op_refuse(p->host, op, error);
+    } else if (op->produce.marker != NULL) {
+        produce_marker(p, op);
+    } else if (is_verified || !await_verification(p, op)) {
+        produce_batch(p, op);
+    }
+}
+
+void partition_produce(struct partition *p, struct op *op)
+{
+    op->produce.base_offset = -1;
+    op->produce.log_append_ms = -1;
+    op->produce.log_start = -1;
+    if (!hold(p, op)) produce(p, op, false);
+}
+
+/* A coordinator verifies an epoch only after all markers of earlier ones. A transaction that is
+ * still open has lost its marker: in an unclean election, or while its topic was deleted. The next
+ * marker must not commit its records. */
+static void maybe_abort_hanging(struct partition *p, const struct txn_writer *writer)
+{
+    struct producer_txn known = producers_transaction(&p->producers, writer->producer_id);
+    if (known.first_offset < 0 || known.epoch >= writer->producer_epoch) return;
+
+    log_warn(p->host->env,
+             "%s-%d: aborting the hanging transaction of producer %lld at offset %lld", p->topic,
+             p->key.partition, (long long)writer->producer_id, (long long)known.first_offset);
+    struct marker_request request = {.marker = {.producer_id = writer->producer_id,
+                                                .producer_epoch = writer->producer_epoch,
+                                                .coordinator_epoch = known.coordinator_epoch},
+                                     .transaction_version = TXN_VERSION_EPOCH_BUMP};
+    append_marker(p, &request);
+}
+
+void partition_on_verified(struct verification *v, int16_t error)
+{
+    struct partition *p = v->partition;
+    if (p == NULL) return;
+
+    bool is_open = partition_leads(p) && p->state == PARTITION_READY && !is_paused(p);
+    if (!is_open || v->leader_epoch != p->replica.leader_epoch)
+        error = KAFKA_NOT_LEADER_OR_FOLLOWER;
+    if (error == KAFKA_NONE)
+        error = verification_check(p, v->writer.producer_id, v->writer.producer_epoch, v->guard);
+    if (error == KAFKA_NONE) maybe_abort_hanging(p, &v->writer);
+    struct op *op;
+    while (error == KAFKA_NONE && (op = TAILQ_FIRST(&v->ops)) != NULL) {
+        waiters_remove(op);
+        op->produce.held_in = NULL;
+        produce(p, op, true);
+    }
+    verification_finish(v, error);
 }
 
 int16_t partition_append_internal(struct partition *p, struct buf *batch, int64_t *end_offset)

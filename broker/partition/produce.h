@@ -7,11 +7,14 @@
 
 /* Checks the batch, assigns its offsets and appends it to the journal. The op finishes immediately
  * on an error or with acks=0. Otherwise it waits until the batch is written (acks=1) or committed
- * (acks=all). */
+ * (acks=all). An op may have a transaction marker instead of a batch. */
 void partition_produce(struct partition *p, struct op *op);
 
-/* Handles the batches that were held during a handover of leadership, if this broker still
- * leads. */
+/* Appends or fails the writes that wait for this verification. `error` is the coordinator's. */
+void partition_on_verified(struct verification *v, int16_t error);
+
+/* The partition has changed. Handles the batches that were held during a handover of leadership, if
+ * this broker still leads. */
 void partition_resume(struct partition *p);
 
 /* Appends one batch that a coordinator of this shard has built, with acks=all. Returns 0 and the

@@ -27,6 +27,7 @@
 #include "broker/partition/loans_state.h"
 #include "broker/partition/loss_state.h"
 #include "broker/partition/maintenance_state.h"
+#include "broker/partition/markers_state.h"
 #include "broker/partition/mover_state.h"
 #include "broker/partition/op.h"
 #include "broker/partition/produce_state.h"
@@ -36,6 +37,7 @@
 #include "broker/partition/replica.h"
 #include "broker/partition/steps_state.h"
 #include "broker/partition/throttle.h"
+#include "broker/partition/verification_state.h"
 #include "broker/partition/waiters_state.h"
 #include "common/ring.h"
 #include "journal/journal.h"
@@ -132,6 +134,8 @@ struct partition {
     struct partition_steps steps;
     struct partition_waiters waiters;
     struct partition_produce produce;
+    struct partition_verification verification;
+    struct partition_markers markers;
     struct partition_fetch fetch;
     struct partition_loans loans;
     struct partition_follow follow;
@@ -197,6 +201,7 @@ struct partition_host {
     /* Each is owned by the module of that name. */
     struct host_waiters waiters;
     struct host_produce produce;
+    struct host_verification verification;
     struct host_corruption corruption;
     struct host_recorder recorder;
 };

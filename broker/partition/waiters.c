@@ -42,7 +42,7 @@ static struct op_list *list_of(const struct op *op)
     struct partition *p = op->replica;
     switch (op->group->kind) {
     case OP_PRODUCE:
-        if (op->produce.is_held) return &p->waiters.held;
+        if (op->produce.held_in != NULL) return op->produce.held_in;
         return op->group->acks >= 0 ? &p->waiters.written : &p->waiters.committed;
     case OP_FETCH: return &p->waiters.fetches;
     case OP_LIST_OFFSETS: return &p->waiters.time_lookups;
@@ -132,7 +132,7 @@ static void finish(struct partition *p, struct op *op, int16_t error)
 
 void waiters_expire(struct partition_host *host, struct op *op, int16_t error)
 {
-    bool is_held = op->group->kind == OP_PRODUCE && op->produce.is_held;
+    bool is_held = op->group->kind == OP_PRODUCE && op->produce.held_in != NULL;
     if (is_held) waiters_note_refusal(op->replica, op); /* It was not appended. */
     waiters_remove(op);
     op_finish(host, op, error);
