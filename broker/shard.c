@@ -4,8 +4,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "broker/api/coordinated.h"
 #include "broker/api/fetch_sessions.h"
 #include "broker/api/handlers.h"
+#include "broker/coordinator/coordinator.h"
 #include "broker/groups/coordinator.h"
 #include "broker/image.h"
 #include "broker/maintenance/checkpoint.h"
@@ -238,7 +240,7 @@ static void on_post_back(struct shard *s, struct post *post)
         return;
     case POST_OPS: router_on_post_back(s, (struct op_group *)(void *)post); return;
     case POST_GROUP_REQUEST:
-        groups_on_request_back(s, (struct group_request *)(void *)post);
+        coordinated_on_back(s, (struct coordinator_request *)(void *)post);
         return;
     case POST_CANCEL: request_on_cancel_back(s, post); return;
     case POST_LOG_ENDS:
@@ -284,8 +286,8 @@ static void on_job(struct shard *s, struct job *job)
         ring_file_on_job(&s->ring_file, s->env, &s->host.ring);
     } else if (job->link.kind == DELETED_REPLICAS_JOB_KIND) {
         deleted_replicas_on_job(s, job);
-    } else if (job->link.kind == GROUPS_JOB_LOAD) {
-        groups_on_job(job);
+    } else if (job->link.kind == COORDINATOR_JOB_LOAD) {
+        coordinators_on_job(job);
     } else {
         partition_on_job(partition_of_job(job), job);
     }
@@ -517,22 +519,6 @@ static void maybe_finish_stop(struct shard *s)
     env_give_back(s->env, post);
 }
 
-/* Returns true if any were sent: connections may then accept another request. */
-static bool send_group_responses(struct shard *s)
-{
-    struct group_request *ask;
-    bool any = false;
-    while ((ask = groups_next_answered(&s->groups)) != NULL) {
-        if (ask->post.home == s->number) {
-            groups_on_request_back(s, ask);
-        } else {
-            env_give_back(s->env, &ask->post);
-        }
-        any = true;
-    }
-    return any;
-}
-
 static uint64_t earlier(uint64_t a, uint64_t b)
 {
     return a < b ? a : b;
@@ -586,7 +572,7 @@ uint64_t shard_turn(void *shard, const struct env_event *events, uint32_t count)
             handle_changed(s);
         } while (router_turn(s) || conns_turn(s, handler_of));
         groups_ms = groups_turn(&s->groups);
-    } while (send_group_responses(s));
+    } while (coordinated_send_finished(s, &s->groups.base));
     metadata_turn(s, image_changed);
     uint64_t reports_ms = earlier(log_ends_turn(s, image_changed), disks_turn(s, image_changed));
     if (!TAILQ_EMPTY(&s->host.changed)) handle_changed(s);

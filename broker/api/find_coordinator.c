@@ -2,7 +2,7 @@
 #include "proto/msg/find_coordinator.h"
 #include "broker/api/common.h"
 #include "broker/api/handlers.h"
-#include "broker/groups/partitioner.h"
+#include "broker/coordinator/partitioner.h"
 #include "proto/kafka_errors.h"
 #include "proto/txn_records.h"
 
@@ -34,7 +34,7 @@ static void find_leader(struct shard *s, struct request *r, const struct key_kin
         out->error_message = slice_of_text(kind->no_topic);
         return;
     }
-    int32_t number = group_partition(out->key, topic->partition_count);
+    int32_t number = coordinator_partition(out->key, topic->partition_count);
     const struct meta_broker *leader =
         meta_broker_find(&s->image, topic->partitions[number].leader);
     if (leader == NULL || leader->fenced ||

@@ -98,7 +98,4 @@ struct array auto_create_results(struct shard *s, const struct buf *response);
 void auto_create_offsets_topic(struct shard *s);
 void auto_create_transactions_topic(struct shard *s);
 
-/* Handles a group request that has returned from its owner (groups.c). */
-void groups_on_request_back(struct shard *s, struct group_request *ask);
-
 #endif

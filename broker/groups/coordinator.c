@@ -1,52 +1,21 @@
 #include "broker/groups/coordinator.h"
 
 #include <stdlib.h>
-#include <string.h>
 
+#include "broker/coordinator/coordinator.h"
 #include "broker/groups/entries.h"
 #include "broker/groups/expiry.h"
-#include "broker/groups/load.h"
+#include "broker/groups/replay.h"
 #include "broker/groups/requests.h"
 #include "broker/groups/responses.h"
 #include "broker/groups/steps.h"
 #include "broker/groups/writes.h"
 #include "common/check.h"
+#include "common/zeroed.h"
 #include "proto/kafka_errors.h"
 
 #define ARENA_BYTES (16u << 20) /* Touched only as far as it is used. */
-#define RESPONSE_MAX_BYTES (128u << 20)
-#define NEW_JOIN_MS 300000 /* As Kafka. */
-
-static struct arena new_arena(void)
-{
-    struct arena arena = {.base = malloc(ARENA_BYTES), .size = ARENA_BYTES};
-    CHECK(arena.base != NULL);
-    return arena;
-}
-
-void groups_init(struct groups *gs, struct env *env, const struct broker_options *options,
-                 const struct meta_image *image)
-{
-    *gs = (struct groups){.env = env, .options = options, .image = image};
-    gs->group_options = (struct group_options){
-        .initial_delay_ms = options->groups.initial_delay_ms,
-        .new_join_ms = NEW_JOIN_MS,
-        .size_max = options->groups.size_max,
-    };
-    gs->arena = new_arena();
-    gs->responses = new_arena();
-    gs->out = writer_with(RESPONSE_MAX_BYTES);
-    TAILQ_INIT(&gs->finished);
-    TAILQ_INIT(&gs->busy);
-    gs->cleanup_ms = ENV_NEVER;
-}
-
-static struct coordinator *find(const struct groups *gs, const struct partition_key *key)
-{
-    struct coordinator *c = NULL;
-    HASH_FIND(hh, gs->coordinators, key, sizeof *key, c);
-    return c;
-}
+#define NEW_JOIN_MS 300000      /* As Kafka. */
 
 static void earlier(uint64_t *at_ms, uint64_t other_ms)
 {
@@ -55,28 +24,18 @@ static void earlier(uint64_t *at_ms, uint64_t other_ms)
 
 /* ---- Gaining and losing leadership ---- */
 
-static void become_idle(struct coordinator *c)
+static struct coordinator *create(struct coordinators *cs)
 {
-    if (!c->is_busy) return;
-    c->is_busy = false;
-    TAILQ_REMOVE(&c->host->busy, c, busy_link);
+    struct group_coordinator *c = zeroed(sizeof *c);
+    c->host = (struct groups *)(void *)cs;
+    return &c->base;
 }
 
-static void begin(struct groups *gs, struct partition *p)
+static int on_record(struct coordinator *base, const struct record_batch_header *h,
+                     const struct record *record)
 {
-    struct coordinator *c = calloc(1, sizeof *c);
-    CHECK(c != NULL);
-    c->host = gs;
-    c->partition = p;
-    c->key = p->key;
-    c->leader_epoch = p->replica.leader_epoch;
-    c->load_at = journal_start(p->journal);
-    c->load_end = journal_assigned(p->journal);
-    c->load_began_ms = env_now_ms(gs->env);
-    TAILQ_INIT(&c->queued);
-    TAILQ_INIT(&c->appended);
-    HASH_ADD(hh, gs->coordinators, key, sizeof c->key, c);
-    coordinator_wake(c);
+    (void)h;
+    return replay_record(group_coordinator_of(base), record);
 }
 
 static void activate_entry(struct group_entry *e)
@@ -91,10 +50,10 @@ static void activate_entry(struct group_entry *e)
     }
 }
 
-static void activate(struct coordinator *c)
+static void on_loaded(struct coordinator *base)
 {
+    struct group_coordinator *c = group_coordinator_of(base);
     struct groups *gs = c->host;
-    c->state = COORDINATOR_ACTIVE;
     c->next_cleanup_ms = env_now_ms(gs->env) + gs->options->groups.retention_check_ms;
     earlier(&gs->cleanup_ms, c->next_cleanup_ms);
     uint32_t count = 0;
@@ -104,53 +63,59 @@ static void activate(struct coordinator *c)
         activate_entry(e);
         count++;
     }
-    if (count == 0 && c->loaded_records == 0) return;
+    if (count == 0 && c->base.loaded_records == 0) return;
     log_info(gs->env, "%s-%d: loaded %u groups from %llu records in %llu ms", OFFSETS_TOPIC,
-             c->key.partition, count, (unsigned long long)c->loaded_records,
-             (unsigned long long)(env_now_ms(gs->env) - c->load_began_ms));
+             c->base.key.partition, count, (unsigned long long)c->base.loaded_records,
+             (unsigned long long)(env_now_ms(gs->env) - c->base.load_began_ms));
 }
 
-static void free_coordinator(struct coordinator *c)
+static void on_write(struct coordinator *base, struct coordinator_write *w,
+                     enum write_result result, int16_t error)
 {
-    load_cancel(c);
+    (void)base;
+    write_on_result((struct group_write *)(void *)w, result, error);
+}
+
+static void destroy(struct coordinator *base, bool is_closing)
+{
+    struct group_coordinator *c = group_coordinator_of(base);
     struct group_entry *e, *next;
     HASH_ITER(hh, c->entries, e, next)
     {
+        if (!is_closing) entry_kill_waiters(e, KAFKA_NOT_COORDINATOR);
         e->write_count = 0;
         entry_remove(e);
     }
-    become_idle(c);
-    HASH_DEL(c->host->coordinators, c);
     free(c);
 }
 
-static void end(struct coordinator *c)
+static const struct coordinator_ops OPS = {
+    .topic = OFFSETS_TOPIC,
+    .create = create,
+    .on_record = on_record,
+    .on_loaded = on_loaded,
+    .on_write = on_write,
+    .destroy = destroy,
+};
+
+void groups_init(struct groups *gs, struct env *env, const struct broker_options *options,
+                 const struct meta_image *image)
 {
-    coordinator_drop_writes(c, KAFKA_NOT_COORDINATOR);
-    struct group_entry *e, *next;
-    HASH_ITER(hh, c->entries, e, next)
-    {
-        entry_kill_waiters(e, KAFKA_NOT_COORDINATOR);
-    }
-    free_coordinator(c);
+    *gs = (struct groups){.env = env, .options = options, .image = image};
+    gs->group_options = (struct group_options){
+        .initial_delay_ms = options->groups.initial_delay_ms,
+        .new_join_ms = NEW_JOIN_MS,
+        .size_max = options->groups.size_max,
+    };
+    coordinators_init(&gs->base, &OPS, env, options);
+    gs->responses = (struct arena){.base = malloc(ARENA_BYTES), .size = ARENA_BYTES};
+    CHECK(gs->responses.base != NULL);
+    gs->cleanup_ms = ENV_NEVER;
 }
 
 void groups_on_moved(struct groups *gs, struct partition *p)
 {
-    if (strcmp(p->topic, OFFSETS_TOPIC) != 0) return;
-
-    struct coordinator *c = find(gs, &p->key);
-    bool leads = partition_leads(p);
-    if (c != NULL && (!leads || c->leader_epoch != p->replica.leader_epoch)) {
-        end(c);
-        c = NULL;
-    }
-    if (!leads) return;
-    if (c == NULL) {
-        begin(gs, p);
-    } else {
-        coordinator_lose_writes(c, journal_assigned(p->journal), KAFKA_KAFKA_STORAGE_ERROR);
-    }
+    coordinators_on_moved(&gs->base, p);
 }
 
 void groups_on_topics_changed(struct groups *gs)
@@ -161,9 +126,9 @@ void groups_on_topics_changed(struct groups *gs)
 void groups_on_topic_deleted(struct groups *gs, struct uuid topic_id)
 {
     gs->topics_are_stale = true;
-    struct coordinator *c;
-    for (c = gs->coordinators; c != NULL; c = c->hh.next) {
-        if (c->state == COORDINATOR_ACTIVE) expiry_forget_topic(c, topic_id);
+    struct group_coordinator *c;
+    for (c = group_coordinator_of(gs->base.table); c != NULL; c = c->base.hh.next) {
+        if (c->base.state == COORDINATOR_ACTIVE) expiry_forget_topic(c, topic_id);
     }
 }
 
@@ -171,9 +136,9 @@ void groups_on_topic_deleted(struct groups *gs, struct uuid topic_id)
 
 void groups_start(struct groups *gs, struct group_request *req)
 {
-    CHECK(req->owner == gs->env->actor);
+    CHECK(req->base.owner == gs->env->actor);
 
-    switch (req->api->key) {
+    switch (req->base.api->key) {
     case KAFKA_API_JOIN_GROUP: request_join_group(gs, req); return;
     case KAFKA_API_SYNC_GROUP: request_sync_group(gs, req); return;
     case KAFKA_API_HEARTBEAT: request_heartbeat(gs, req); return;
@@ -190,24 +155,13 @@ void groups_start(struct groups *gs, struct group_request *req)
     }
 }
 
-struct group_request *groups_next_answered(struct groups *gs)
-{
-    struct group_request *req = TAILQ_FIRST(&gs->finished);
-    if (req != NULL) TAILQ_REMOVE(&gs->finished, req, link);
-    return req;
-}
-
 /* ---- Turns. ---- */
-
-void groups_on_job(struct job *job)
-{
-    load_on_job(job);
-}
 
 static void run_timers(struct groups *gs)
 {
-    struct group_entry *e;
-    while ((e = timers_first(gs)) != NULL && e->timer_ms <= env_now_ms(gs->env)) {
+    struct timer *due;
+    while ((due = timers_due(&gs->timers, env_now_ms(gs->env))) != NULL) {
+        struct group_entry *e = TIMER_OWNER(due, struct group_entry, timer);
         struct group_event classic = {.kind = GROUP_TICK};
         struct consumer_event consumer = {.kind = CONSUMER_TICK};
         if (entry_is_consumer(e)) {
@@ -224,9 +178,9 @@ static void run_expiry(struct groups *gs)
     if (gs->cleanup_ms > now_ms) return;
 
     gs->cleanup_ms = ENV_NEVER;
-    struct coordinator *c;
-    for (c = gs->coordinators; c != NULL; c = c->hh.next) {
-        if (c->state != COORDINATOR_ACTIVE) continue;
+    struct group_coordinator *c;
+    for (c = group_coordinator_of(gs->base.table); c != NULL; c = c->base.hh.next) {
+        if (c->base.state != COORDINATOR_ACTIVE) continue;
         if (c->next_cleanup_ms <= now_ms) {
             c->next_cleanup_ms = now_ms + gs->options->groups.retention_check_ms;
             expiry_clean(c);
@@ -235,47 +189,19 @@ static void run_expiry(struct groups *gs)
     }
 }
 
-static void turn_of(struct coordinator *c, uint64_t *next_ms)
-{
-    if (c->state == COORDINATOR_LOADING) {
-        if (!load_continue(c)) return;
-        activate(c);
-    }
-    coordinator_writes_turn(c);
-    earlier(next_ms, writes_deadline(c));
-    if (TAILQ_EMPTY(&c->queued) && TAILQ_EMPTY(&c->appended)) become_idle(c);
-}
-
 uint64_t groups_turn(struct groups *gs)
 {
-    uint64_t next_ms = ENV_NEVER;
-    gs->is_loading = false;
     run_timers(gs);
     run_expiry(gs);
-    struct coordinator *c, *next;
-    for (c = TAILQ_FIRST(&gs->busy); c != NULL; c = next) {
-        next = TAILQ_NEXT(c, busy_link);
-        turn_of(c, &next_ms);
-    }
+    uint64_t next_ms = coordinators_turn(&gs->base);
     earlier(&next_ms, gs->cleanup_ms);
-    const struct group_entry *first = timers_first(gs);
-    if (first != NULL) earlier(&next_ms, first->timer_ms);
-    if (gs->is_loading) earlier(&next_ms, env_now_ms(gs->env));
+    earlier(&next_ms, timers_deadline(&gs->timers));
     return next_ms;
 }
 
 void groups_close(struct groups *gs)
 {
-    while (gs->coordinators != NULL) {
-        struct coordinator *c = gs->coordinators;
-        TAILQ_CONCAT(&c->appended, &c->queued, link);
-        struct group_write *write;
-        while ((write = TAILQ_FIRST(&c->appended)) != NULL) {
-            TAILQ_REMOVE(&c->appended, write, link);
-            write_free(write);
-        }
-        free_coordinator(c);
-    }
+    coordinators_close(&gs->base);
     struct waiting_request *w, *next;
     HASH_ITER(hh, gs->waiting, w, next)
     {
@@ -284,9 +210,7 @@ void groups_close(struct groups *gs)
     }
     group_effects_close(&gs->effects);
     topic_table_close(&gs->topics);
-    free(gs->timers);
-    free(gs->arena.base);
+    timers_close(&gs->timers);
     free(gs->responses.base);
-    writer_close(&gs->out);
     *gs = (struct groups){0};
 }

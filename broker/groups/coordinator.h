@@ -4,12 +4,6 @@
  * A coordinator owns its groups, their offsets and their pending writes. The shard calls these
  * functions on its thread. Coordinators use their partitions and the image, but no connections:
  * requests arrive as cross-shard requests (struct group_request).
- *
- *                  leads (begin)           all is read and committed (activate)
- *        (none) ------------------> LOADING ----------------------------> ACTIVE
- *           ^                          |                                     |
- *           +--------------------------+-------------------------------------+
- *                    leadership lost, or a new epoch (end): NOT_COORDINATOR
  */
 #ifndef BROKER_GROUPS_COORDINATOR_H
 #define BROKER_GROUPS_COORDINATOR_H
@@ -26,16 +20,11 @@ void groups_on_moved(struct groups *gs, struct partition *p);
 void groups_on_topics_changed(struct groups *gs);
 void groups_on_topic_deleted(struct groups *gs, struct uuid topic_id);
 
-/* A request begins; it is answered now or later (groups_next_answered). */
+/* A request begins; it is answered now or later (coordinators_next_finished). */
 void groups_start(struct groups *gs, struct group_request *req);
-
-void groups_on_job(struct job *job);
 
 /* Loads groups, runs timers, appends and completes writes. Returns the time of the next turn. */
 uint64_t groups_turn(struct groups *gs);
-
-/* Returns the next answered request, or NULL. The caller returns it to the connection's shard. */
-struct group_request *groups_next_answered(struct groups *gs);
 
 void groups_close(struct groups *gs);
 

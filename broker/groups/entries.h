@@ -1,4 +1,4 @@
-/* entries.h -- a coordinator's table of groups, and the shard's heap of group timers. The files of
+/* entries.h -- a coordinator's table of groups, and their timers. The files of
  * this directory call it on that shard. The coordinator owns the entries. */
 #ifndef BROKER_GROUPS_ENTRIES_H
 #define BROKER_GROUPS_ENTRIES_H
@@ -6,8 +6,8 @@
 #include "broker/groups/types.h"
 
 /* NULL: no such group. */
-struct group_entry *entry_find(const struct coordinator *c, struct slice group_id);
-struct group_entry *entry_find_or_add(struct coordinator *c, struct slice group_id);
+struct group_entry *entry_find(const struct group_coordinator *c, struct slice group_id);
+struct group_entry *entry_find_or_add(struct group_coordinator *c, struct slice group_id);
 void entry_remove(struct group_entry *e);
 
 /* Returns whether the group uses the consumer protocol. */
@@ -20,6 +20,5 @@ void entry_drop_if_unused(struct group_entry *e);
 
 /* Updates the timer after the group's deadline has changed. */
 void entry_set_timer(struct group_entry *e);
-struct group_entry *timers_first(const struct groups *gs); /* NULL: none. */
 
 #endif

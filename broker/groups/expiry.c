@@ -67,7 +67,7 @@ static bool clean_offsets(const struct groups *gs, struct group_entry *e)
     }
     bool is_deletable =
         !is_left && entry_is_empty(e) && e->group->pending_count == 0 && e->write_count == 0;
-    if (is_deletable || w->record_count == 0) {
+    if (is_deletable || w->base.record_count == 0) {
         write_free(w);
     } else {
         write_queue(w);
@@ -75,7 +75,7 @@ static bool clean_offsets(const struct groups *gs, struct group_entry *e)
     return is_deletable;
 }
 
-void expiry_clean(struct coordinator *c)
+void expiry_clean(struct group_coordinator *c)
 {
     struct group_entry *e, *next;
     HASH_ITER(hh, c->entries, e, next)
@@ -87,7 +87,7 @@ void expiry_clean(struct coordinator *c)
     }
 }
 
-void expiry_forget_topic(struct coordinator *c, struct uuid topic_id)
+void expiry_forget_topic(struct group_coordinator *c, struct uuid topic_id)
 {
     struct group_entry *e, *next;
     HASH_ITER(hh, c->entries, e, next)
@@ -102,7 +102,7 @@ void expiry_forget_topic(struct coordinator *c, struct uuid topic_id)
                 if (is_of_it && o->pending == 0) write_add_deletion(w, t->name, o->partition);
             }
         }
-        if (w->record_count > 0) {
+        if (w->base.record_count > 0) {
             write_queue(w);
         } else {
             write_free(w);

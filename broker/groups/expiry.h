@@ -6,9 +6,9 @@
 #include "broker/groups/types.h"
 
 /* Checks all groups of a coordinator. */
-void expiry_clean(struct coordinator *c);
+void expiry_clean(struct group_coordinator *c);
 
 /* Deletes all offsets of a deleted topic. */
-void expiry_forget_topic(struct coordinator *c, struct uuid topic_id);
+void expiry_forget_topic(struct group_coordinator *c, struct uuid topic_id);
 
 #endif

@@ -3,8 +3,8 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "broker/coordinator/owned_slice.h"
 #include "broker/groups/members.h"
-#include "broker/groups/owned_slice.h"
 #include "broker/groups/protocols.h"
 #include "proto/kafka_errors.h"
 

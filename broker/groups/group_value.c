@@ -1,7 +1,7 @@
 /* Converts a classic group to and from its record, and answers queries about it. */
+#include "broker/coordinator/owned_slice.h"
 #include "broker/groups/group.h"
 #include "broker/groups/members.h"
-#include "broker/groups/owned_slice.h"
 #include "broker/groups/protocols.h"
 #include "broker/groups/subscription.h"
 

@@ -1,6 +1,6 @@
 #include "broker/groups/members.h"
 
-#include "broker/groups/owned_slice.h"
+#include "broker/coordinator/owned_slice.h"
 #include "broker/groups/protocols.h"
 
 struct group_member *group_member_find(const struct group *g, struct slice id)

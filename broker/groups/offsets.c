@@ -1,6 +1,6 @@
 #include "broker/groups/offsets.h"
 
-#include "broker/groups/owned_slice.h"
+#include "broker/coordinator/owned_slice.h"
 
 struct offset_topic *offsets_find_topic(const struct offsets *o, struct slice topic)
 {

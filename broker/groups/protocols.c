@@ -1,6 +1,6 @@
 #include "broker/groups/protocols.h"
 
-#include "broker/groups/owned_slice.h"
+#include "broker/coordinator/owned_slice.h"
 
 static void free_all(struct group_protocol *list, uint32_t count)
 {

@@ -1,8 +1,8 @@
 /* ConsumerGroupHeartbeat and ConsumerGroupDescribe: KIP-848. */
+#include "broker/coordinator/owned_slice.h"
 #include "broker/groups/consumer_responses.h"
 #include "broker/groups/consumer_settings.h"
 #include "broker/groups/entries.h"
-#include "broker/groups/owned_slice.h"
 #include "broker/groups/requests.h"
 #include "broker/groups/responses.h"
 #include "broker/groups/steps.h"
@@ -55,7 +55,7 @@ static void fill_heartbeat(struct groups *gs, const struct group_request *req,
     e->heartbeat.assignor = q->server_assignor;
     e->heartbeat.has_owned = q->topic_partitions.count >= 0;
     fill_owned(q, &e->heartbeat.owned);
-    e->heartbeat.needs_member_id = req->version.number >= HEARTBEAT_WITH_MEMBER_ID;
+    e->heartbeat.needs_member_id = req->base.version.number >= HEARTBEAT_WITH_MEMBER_ID;
     env_random(gs->env, &e->heartbeat.new_uuid, sizeof e->heartbeat.new_uuid);
 }
 
@@ -102,7 +102,7 @@ static void heartbeat(struct groups *gs, struct group_request *req,
         consumer_refuse_heartbeat(gs, req, fx.response.error, fx.response.message);
         return;
     }
-    struct coordinator *c = request_coordinator(gs, req, q->group_id, &error);
+    struct group_coordinator *c = request_coordinator(gs, req, q->group_id, &error);
     if (c == NULL) {
         consumer_refuse_heartbeat(gs, req, error, "");
         return;
@@ -156,14 +156,14 @@ static bool describe_parts(struct groups *gs, const struct part_set *parts, stru
 {
     const struct topic_table *t = topics_now(gs);
     struct consumer_group_describe_partitions *items =
-        arena_take(&gs->arena, part_set_topics(parts) + 1, sizeof *items);
+        arena_take(&gs->base.arena, part_set_topics(parts) + 1, sizeof *items);
     if (items == NULL) return false;
     int32_t count = 0;
     for (uint32_t at = 0; at < parts->count; at += part_set_run(parts, at)) {
         const struct known_topic *topic = topic_table_by_id(t, parts->items[at].topic);
         if (topic == NULL) continue; /* It has been deleted. */
         uint32_t run = part_set_run(parts, at);
-        int32_t *numbers = arena_take(&gs->arena, run, sizeof *numbers);
+        int32_t *numbers = arena_take(&gs->base.arena, run, sizeof *numbers);
         if (numbers == NULL) return false;
         for (uint32_t i = 0; i < run; i++) numbers[i] = parts->items[at + i].number;
         items[count++] = (struct consumer_group_describe_partitions){
@@ -192,7 +192,7 @@ static bool describe_held(struct groups *gs, const struct consumer_member *m, st
 static bool describe_members(struct groups *gs, const struct consumer_group *c, struct array *out)
 {
     struct consumer_group_describe_member *items =
-        arena_take(&gs->arena, c->member_count + 1, sizeof *items);
+        arena_take(&gs->base.arena, c->member_count + 1, sizeof *items);
     if (items == NULL) return false;
     *out = (struct array){items, (int32_t)c->member_count};
     const struct consumer_member *m;
@@ -240,7 +240,7 @@ static bool describe(struct groups *gs, const struct group_request *req, struct 
         out->error_code = KAFKA_INVALID_GROUP_ID;
         return true;
     }
-    const struct coordinator *c = request_coordinator(gs, req, group_id, &out->error_code);
+    const struct group_coordinator *c = request_coordinator(gs, req, group_id, &out->error_code);
     if (c == NULL) return true;
     if (!has_feature(gs)) {
         out->error_code = KAFKA_UNSUPPORTED_VERSION;
@@ -270,12 +270,12 @@ void request_consumer_describe(struct groups *gs, struct group_request *req)
     struct consumer_group_describe_response response = {0};
     bool ok = group_request_decode(gs, req, &q);
     struct consumer_group_describe_group *items = NULL;
-    if (ok) items = arena_take(&gs->arena, (size_t)q.group_ids.count + 1, sizeof *items);
+    if (ok) items = arena_take(&gs->base.arena, (size_t)q.group_ids.count + 1, sizeof *items);
     ok = items != NULL;
     int32_t count = 0;
     for (int32_t i = 0; ok && i < q.group_ids.count; i++) {
         struct slice id = ((const struct slice *)q.group_ids.items)[i];
-        if (!request_owns_group(gs, req, id)) continue;
+        if (!coordinator_request_owns(&gs->base, &req->base, id)) continue;
         ok = describe(gs, req, id, &q, &items[count++]);
     }
     if (!ok) {

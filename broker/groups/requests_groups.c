@@ -32,8 +32,9 @@ static bool passes(const struct array *filter, const char *word)
 static size_t count_groups(const struct groups *gs)
 {
     size_t count = 0;
-    const struct coordinator *c;
-    for (c = gs->coordinators; c != NULL; c = c->hh.next) count += HASH_COUNT(c->entries);
+    const struct group_coordinator *c;
+    for (c = group_coordinator_of(gs->base.table); c != NULL; c = c->base.hh.next)
+        count += HASH_COUNT(c->entries);
     return count;
 }
 
@@ -55,15 +56,15 @@ void request_list_groups(struct groups *gs, struct group_request *req)
     kafka_defaults(&schema_list_groups_response, &response);
     struct list_groups_response_group *items = NULL;
     if (group_request_decode(gs, req, &q))
-        items = arena_take(&gs->arena, count_groups(gs), sizeof *items);
+        items = arena_take(&gs->base.arena, count_groups(gs), sizeof *items);
     if (items == NULL) {
         respond_nothing(gs, req);
         return;
     }
     int32_t count = 0;
-    const struct coordinator *c;
-    for (c = gs->coordinators; c != NULL; c = c->hh.next) {
-        if (c->state == COORDINATOR_LOADING) {
+    const struct group_coordinator *c;
+    for (c = group_coordinator_of(gs->base.table); c != NULL; c = c->base.hh.next) {
+        if (c->base.state == COORDINATOR_LOADING) {
             response.error_code = KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
         }
         const struct group_entry *e;
@@ -88,7 +89,7 @@ void request_list_groups(struct groups *gs, struct group_request *req)
 static bool describe_members(struct groups *gs, const struct group *g, struct array *out)
 {
     struct describe_groups_response_member *items =
-        arena_take(&gs->arena, g->member_count, sizeof *items);
+        arena_take(&gs->base.arena, g->member_count, sizeof *items);
     if (items == NULL) return false;
     *out = (struct array){items, (int32_t)g->member_count};
     bool is_stable = g->state == GROUP_STABLE;
@@ -126,12 +127,12 @@ static bool describe(struct groups *gs, const struct group_request *req, struct 
     kafka_defaults(&schema_describe_groups_response_group, out);
     out->group_id = group_id;
     if (q->include_authorized_operations) out->authorized_operations = ACL_OF_GROUP;
-    const struct coordinator *c = request_coordinator(gs, req, group_id, &out->error_code);
+    const struct group_coordinator *c = request_coordinator(gs, req, group_id, &out->error_code);
     if (c == NULL) return true;
     const struct group_entry *e = entry_find(c, group_id);
     if (e == NULL || entry_is_consumer(e)) {
         out->group_state = slice_of_text(group_state_text(GROUP_DEAD));
-        if (req->version.number >= DESCRIBE_WITH_NOT_FOUND) {
+        if (req->base.version.number >= DESCRIBE_WITH_NOT_FOUND) {
             out->error_code = KAFKA_GROUP_ID_NOT_FOUND;
             out->authorized_operations = INT32_MIN; /* Not known. */
             out->error_message =
@@ -153,12 +154,12 @@ void request_describe_groups(struct groups *gs, struct group_request *req)
     struct describe_groups_response response = {0};
     bool ok = group_request_decode(gs, req, &q);
     struct describe_groups_response_group *items = NULL;
-    if (ok) items = arena_take(&gs->arena, (size_t)q.groups.count, sizeof *items);
+    if (ok) items = arena_take(&gs->base.arena, (size_t)q.groups.count, sizeof *items);
     ok = items != NULL;
     int32_t count = 0;
     for (int32_t i = 0; ok && i < q.groups.count; i++) {
         struct slice id = ((const struct slice *)q.groups.items)[i];
-        if (!request_owns_group(gs, req, id)) continue;
+        if (!coordinator_request_owns(&gs->base, &req->base, id)) continue;
         ok = describe(gs, req, id, &q, &items[count++]);
     }
     if (!ok) {
@@ -175,7 +176,7 @@ static int16_t delete_group(const struct groups *gs, struct group_request *req,
                             struct slice group_id, uint32_t index)
 {
     int16_t error = KAFKA_NONE;
-    struct coordinator *c = request_coordinator(gs, req, group_id, &error);
+    struct group_coordinator *c = request_coordinator(gs, req, group_id, &error);
     if (c == NULL) return error;
     struct group_entry *e = entry_find(c, group_id);
     if (e == NULL) return KAFKA_GROUP_ID_NOT_FOUND;
@@ -196,7 +197,7 @@ void request_delete_groups(struct groups *gs, struct group_request *req)
     const struct slice *names = q.groups_names.items;
     results_begin(req, (uint32_t)q.groups_names.count);
     for (int32_t i = 0; i < q.groups_names.count; i++) {
-        req->errors[i] = request_owns_group(gs, req, names[i])
+        req->errors[i] = coordinator_request_owns(&gs->base, &req->base, names[i])
                              ? delete_group(gs, req, names[i], (uint32_t)i)
                              : RESULT_OTHER_SHARD;
     }

@@ -32,7 +32,8 @@ static bool fill_join(struct groups *gs, struct group_request *req,
 {
     int32_t count = q->protocols.count;
     const struct join_group_request_protocol *from = q->protocols.items;
-    struct group_protocol *protocols = arena_take(&gs->arena, (size_t)count, sizeof *protocols);
+    struct group_protocol *protocols =
+        arena_take(&gs->base.arena, (size_t)count, sizeof *protocols);
     if (protocols == NULL && count > 0) return false;
     for (int32_t i = 0; i < count; i++) {
         protocols[i] = (struct group_protocol){.name = from[i].name, .metadata = from[i].metadata};
@@ -50,8 +51,8 @@ static bool fill_join(struct groups *gs, struct group_request *req,
     e->join.protocol_count = (uint32_t)count;
     e->join.reason = q->reason.data != NULL ? q->reason : slice_of_text("no reason given");
     e->join.needs_known_id =
-        req->version.number >= JOIN_NEEDS_KNOWN_ID && q->group_instance_id.data == NULL;
-    e->join.may_skip = req->version.number >= JOIN_MAY_SKIP;
+        req->base.version.number >= JOIN_NEEDS_KNOWN_ID && q->group_instance_id.data == NULL;
+    e->join.may_skip = req->base.version.number >= JOIN_MAY_SKIP;
     env_random(gs->env, &e->join.new_uuid, sizeof e->join.new_uuid);
     return true;
 }
@@ -113,7 +114,7 @@ void request_join_as(struct groups *gs, struct group_request *req, struct slice 
     }
     if (member_id.data != NULL) q.member_id = member_id;
     int16_t error = check_join(gs, &q);
-    struct coordinator *c = NULL;
+    struct group_coordinator *c = NULL;
     if (error == KAFKA_NONE) c = request_coordinator(gs, req, q.group_id, &error);
     if (c == NULL) {
         respond_join_error(gs, req, error, q.member_id);
@@ -148,7 +149,8 @@ static bool fill_sync(struct groups *gs, const struct sync_group_request *q, str
 {
     int32_t count = q->assignments.count;
     const struct sync_group_request_assignment *from = q->assignments.items;
-    struct group_protocol *assignments = arena_take(&gs->arena, (size_t)count, sizeof *assignments);
+    struct group_protocol *assignments =
+        arena_take(&gs->base.arena, (size_t)count, sizeof *assignments);
     if (assignments == NULL && count > 0) return false;
     for (int32_t i = 0; i < count; i++) {
         assignments[i] =
@@ -175,11 +177,11 @@ void request_sync_group(struct groups *gs, struct group_request *req)
     }
     int16_t error = KAFKA_NONE;
     bool has_protocol = q.protocol_type.data != NULL && q.protocol_name.data != NULL;
-    if (req->version.number >= SYNC_WITH_PROTOCOL && !has_protocol) {
+    if (req->base.version.number >= SYNC_WITH_PROTOCOL && !has_protocol) {
         error = KAFKA_INCONSISTENT_GROUP_PROTOCOL;
     }
     if (q.group_id.size == 0) error = KAFKA_INVALID_GROUP_ID;
-    struct coordinator *c = NULL;
+    struct group_coordinator *c = NULL;
     if (error == KAFKA_NONE) c = request_coordinator(gs, req, q.group_id, &error);
     struct group_entry *entry = c != NULL ? entry_find(c, q.group_id) : NULL;
     if (c != NULL && entry == NULL) error = KAFKA_UNKNOWN_MEMBER_ID;
@@ -205,7 +207,7 @@ void request_heartbeat(struct groups *gs, struct group_request *req)
         return;
     }
     int16_t error = q.group_id.size == 0 ? KAFKA_INVALID_GROUP_ID : KAFKA_NONE;
-    struct coordinator *c = NULL;
+    struct group_coordinator *c = NULL;
     if (error == KAFKA_NONE) c = request_coordinator(gs, req, q.group_id, &error);
     struct group_entry *entry = c != NULL ? entry_find(c, q.group_id) : NULL;
     if (c != NULL && entry == NULL) error = KAFKA_UNKNOWN_MEMBER_ID;
@@ -232,7 +234,7 @@ void request_heartbeat(struct groups *gs, struct group_request *req)
 static void fill_leavers(const struct group_request *req, const struct leave_group_request *q,
                          struct group_leaver *leavers)
 {
-    if (req->version.number < LEAVE_BATCHED) {
+    if (req->base.version.number < LEAVE_BATCHED) {
         leavers[0] = (struct group_leaver){.member_id = q->member_id,
                                            .reason = slice_of_text("no reason given")};
         return;
@@ -255,17 +257,17 @@ void request_leave_group(struct groups *gs, struct group_request *req)
         respond_nothing(gs, req);
         return;
     }
-    bool is_one = req->version.number < LEAVE_BATCHED;
+    bool is_one = req->base.version.number < LEAVE_BATCHED;
     uint32_t count = is_one ? 1 : (uint32_t)q.members.count;
-    struct group_leaver *leavers = arena_take(&gs->arena, count, sizeof *leavers);
-    int16_t *errors = arena_take(&gs->arena, count, sizeof *errors);
+    struct group_leaver *leavers = arena_take(&gs->base.arena, count, sizeof *leavers);
+    int16_t *errors = arena_take(&gs->base.arena, count, sizeof *errors);
     if (count > 0 && (leavers == NULL || errors == NULL)) {
         respond_nothing(gs, req);
         return;
     }
     fill_leavers(req, &q, leavers);
     int16_t error = q.group_id.size == 0 ? KAFKA_INVALID_GROUP_ID : KAFKA_NONE;
-    struct coordinator *c = NULL;
+    struct group_coordinator *c = NULL;
     if (error == KAFKA_NONE) c = request_coordinator(gs, req, q.group_id, &error);
     struct group_entry *entry = c != NULL ? entry_find(c, q.group_id) : NULL;
     for (uint32_t i = 0; i < count; i++) errors[i] = KAFKA_UNKNOWN_MEMBER_ID;

@@ -29,8 +29,8 @@ static const struct meta_topic *topic_of_commit(const struct groups *gs,
                                                 const struct group_request *req,
                                                 const struct offset_commit_request_topic *t)
 {
-    return req->version.number >= COMMIT_WITH_IDS ? meta_topic_by_id(gs->image, t->topic_id)
-                                                  : meta_topic_by_name(gs->image, t->name);
+    return req->base.version.number >= COMMIT_WITH_IDS ? meta_topic_by_id(gs->image, t->topic_id)
+                                                       : meta_topic_by_name(gs->image, t->name);
 }
 
 /* One refused partition fails the whole request, as in Kafka. */
@@ -41,7 +41,7 @@ static int16_t check_consumer_commit(const struct groups *gs, const struct group
     struct consumer_commit commit = {
         .member_id = q->member_id,
         .epoch = q->generation_id_or_member_epoch,
-        .version = req->version.number,
+        .version = req->base.version.number,
     };
     int16_t error = consumer_check_commit(c, &commit);
     const struct offset_commit_request_topic *topics = q->topics.items;
@@ -62,13 +62,13 @@ static int16_t check_commit(struct groups *gs, const struct group_request *req,
                             const struct offset_commit_request *q, struct group_entry **out)
 {
     int16_t error = KAFKA_NONE;
-    struct coordinator *c = request_coordinator(gs, req, q->group_id, &error);
+    struct group_coordinator *c = request_coordinator(gs, req, q->group_id, &error);
     if (c == NULL) return error;
     struct group_entry *e = entry_find(c, q->group_id);
     bool is_member = q->generation_id_or_member_epoch >= 0;
     if (e == NULL && is_member) {
-        return req->version.number >= COMMIT_WITH_NOT_FOUND ? KAFKA_GROUP_ID_NOT_FOUND
-                                                            : KAFKA_ILLEGAL_GENERATION;
+        return req->base.version.number >= COMMIT_WITH_NOT_FOUND ? KAFKA_GROUP_ID_NOT_FOUND
+                                                                 : KAFKA_ILLEGAL_GENERATION;
     }
     if (e != NULL && e->is_deleting) return KAFKA_COORDINATOR_NOT_AVAILABLE;
     if (e == NULL) e = entry_find_or_add(c, q->group_id);
@@ -89,7 +89,7 @@ static int16_t add_commit(struct groups *gs, const struct group_request *req, st
                           const struct offset_commit_request_topic *t,
                           const struct offset_commit_request_partition *p)
 {
-    bool by_id = req->version.number >= COMMIT_WITH_IDS;
+    bool by_id = req->base.version.number >= COMMIT_WITH_IDS;
     const struct meta_topic *topic = topic_of_commit(gs, req, t);
     if (topic == NULL) return by_id ? KAFKA_UNKNOWN_TOPIC_ID : KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
     if (p->partition_index < 0 || (uint32_t)p->partition_index >= topic->partition_count) {
@@ -138,7 +138,7 @@ void request_offset_commit(struct groups *gs, struct group_request *req)
             req->errors[at++] = add_commit(gs, req, w, &q, &topics[i], &parts[n]);
         }
     }
-    if (w->record_count > 0) {
+    if (w->base.record_count > 0) {
         req->pending = 1;
         write_queue(w);
         return;
@@ -189,7 +189,7 @@ static bool fetch_named(struct groups *gs, const struct group_entry *e, bool by_
     const int32_t *numbers = requested->partition_indexes.items;
     int32_t count = requested->partition_indexes.count;
     struct offset_fetch_response_group_partition *parts =
-        arena_take(&gs->arena, (size_t)count, sizeof *parts);
+        arena_take(&gs->base.arena, (size_t)count, sizeof *parts);
     if (parts == NULL) return false;
     for (int32_t i = 0; i < count; i++) {
         const struct offset_entry *at =
@@ -206,7 +206,7 @@ static bool fetch_topic(struct groups *gs, const struct offset_topic *t,
 {
     const struct meta_topic *topic = meta_topic_by_name(gs->image, t->name);
     struct offset_fetch_response_group_partition *parts =
-        arena_take(&gs->arena, HASH_COUNT(t->partitions), sizeof *parts);
+        arena_take(&gs->base.arena, HASH_COUNT(t->partitions), sizeof *parts);
     if (parts == NULL) return false;
     int32_t count = 0;
     struct offset_entry *at;
@@ -224,7 +224,7 @@ static bool fetch_all(struct groups *gs, const struct group_entry *e, bool by_id
 {
     if (e == NULL) return true;
     struct offset_fetch_response_group_topic *topics =
-        arena_take(&gs->arena, HASH_COUNT(e->offsets.topics), sizeof *topics);
+        arena_take(&gs->base.arena, HASH_COUNT(e->offsets.topics), sizeof *topics);
     if (topics == NULL) return false;
     int32_t count = 0;
     struct offset_topic *t;
@@ -250,9 +250,9 @@ static bool fetch_group(struct groups *gs, const struct group_request *req,
                         const struct offset_fetch_request_group *requested,
                         struct offset_fetch_response_group *out)
 {
-    bool by_id = req->version.number >= FETCH_WITH_IDS;
+    bool by_id = req->base.version.number >= FETCH_WITH_IDS;
     *out = (struct offset_fetch_response_group){.group_id = requested->group_id};
-    const struct coordinator *c =
+    const struct group_coordinator *c =
         request_coordinator(gs, req, requested->group_id, &out->error_code);
     if (c == NULL) return true;
     const struct group_entry *e = entry_find(c, requested->group_id);
@@ -262,7 +262,7 @@ static bool fetch_group(struct groups *gs, const struct group_request *req,
 
     const struct offset_fetch_request_group_topic *from = requested->topics.items;
     struct offset_fetch_response_group_topic *topics =
-        arena_take(&gs->arena, (size_t)requested->topics.count, sizeof *topics);
+        arena_take(&gs->base.arena, (size_t)requested->topics.count, sizeof *topics);
     if (topics == NULL) return false;
     for (int32_t i = 0; i < requested->topics.count; i++) {
         if (!fetch_named(gs, e, by_id, &from[i], &topics[i])) return false;
@@ -280,7 +280,7 @@ static bool upgrade(struct groups *gs, const struct offset_fetch_request *q,
     if (q->topics.count < 0) return true;
     const struct offset_fetch_request_topic *from = q->topics.items;
     struct offset_fetch_request_group_topic *topics =
-        arena_take(&gs->arena, (size_t)q->topics.count, sizeof *topics);
+        arena_take(&gs->base.arena, (size_t)q->topics.count, sizeof *topics);
     if (topics == NULL) return false;
     for (int32_t i = 0; i < q->topics.count; i++) {
         topics[i].name = from[i].name;
@@ -298,13 +298,13 @@ static bool downgrade(struct groups *gs, const struct group_request *req,
     out->error_code = group->error_code;
     const struct offset_fetch_response_group_topic *from = group->topics.items;
     struct offset_fetch_response_topic *topics =
-        arena_take(&gs->arena, (size_t)group->topics.count, sizeof *topics);
+        arena_take(&gs->base.arena, (size_t)group->topics.count, sizeof *topics);
     if (topics == NULL) return false;
     for (int32_t i = 0; i < group->topics.count; i++) {
         int32_t count = from[i].partitions.count;
         const struct offset_fetch_response_group_partition *p = from[i].partitions.items;
         struct offset_fetch_response_partition *parts =
-            arena_take(&gs->arena, (size_t)count, sizeof *parts);
+            arena_take(&gs->base.arena, (size_t)count, sizeof *parts);
         if (parts == NULL) return false;
         for (int32_t n = 0; n < count; n++) {
             parts[n] = (struct offset_fetch_response_partition){
@@ -320,17 +320,17 @@ static bool downgrade(struct groups *gs, const struct group_request *req,
     }
     out->topics = (struct array){topics, group->topics.count};
     /* Version 1 has no top-level error code, so each partition gets the error. */
-    if (group->error_code == KAFKA_NONE || req->version.number >= 2) return true;
+    if (group->error_code == KAFKA_NONE || req->base.version.number >= 2) return true;
     struct offset_fetch_request_group requested;
     if (!upgrade(gs, q, &requested)) return false;
     const struct offset_fetch_request_group_topic *wanted = requested.topics.items;
-    topics = arena_take(&gs->arena, (size_t)requested.topics.count, sizeof *topics);
+    topics = arena_take(&gs->base.arena, (size_t)requested.topics.count, sizeof *topics);
     if (topics == NULL) return false;
     for (int32_t i = 0; i < requested.topics.count; i++) {
         int32_t count = wanted[i].partition_indexes.count;
         const int32_t *numbers = wanted[i].partition_indexes.items;
         struct offset_fetch_response_partition *parts =
-            arena_take(&gs->arena, (size_t)count, sizeof *parts);
+            arena_take(&gs->base.arena, (size_t)count, sizeof *parts);
         if (parts == NULL) return false;
         for (int32_t n = 0; n < count; n++) {
             parts[n] = (struct offset_fetch_response_partition){.partition_index = numbers[n],
@@ -351,7 +351,7 @@ static bool answer_fetch(struct groups *gs, struct group_request *req)
     struct offset_fetch_response response;
     if (!group_request_decode(gs, req, &q)) return false;
     kafka_defaults(&schema_offset_fetch_response, &response);
-    if (req->version.number < FETCH_BATCHED) {
+    if (req->base.version.number < FETCH_BATCHED) {
         struct offset_fetch_request_group requested;
         struct offset_fetch_response_group group;
         if (!upgrade(gs, &q, &requested) || !fetch_group(gs, req, &requested, &group)) return false;
@@ -361,11 +361,11 @@ static bool answer_fetch(struct groups *gs, struct group_request *req)
     }
     const struct offset_fetch_request_group *requested = q.groups.items;
     struct offset_fetch_response_group *groups =
-        arena_take(&gs->arena, (size_t)q.groups.count, sizeof *groups);
+        arena_take(&gs->base.arena, (size_t)q.groups.count, sizeof *groups);
     if (groups == NULL) return false;
     int32_t count = 0;
     for (int32_t i = 0; i < q.groups.count; i++) {
-        if (!request_owns_group(gs, req, requested[i].group_id)) continue;
+        if (!coordinator_request_owns(&gs->base, &req->base, requested[i].group_id)) continue;
         if (!fetch_group(gs, req, &requested[i], &groups[count++])) return false;
     }
     response.groups = (struct array){groups, count};
@@ -391,7 +391,7 @@ static int16_t check_delete(struct groups *gs, const struct group_request *req,
 {
     int16_t error = KAFKA_NONE;
     if (group_id.size == 0) return KAFKA_INVALID_GROUP_ID;
-    struct coordinator *c = request_coordinator(gs, req, group_id, &error);
+    struct group_coordinator *c = request_coordinator(gs, req, group_id, &error);
     if (c == NULL) return error;
     *out = entry_find(c, group_id);
     if (*out == NULL) return KAFKA_GROUP_ID_NOT_FOUND;
@@ -446,7 +446,7 @@ void request_offset_delete(struct groups *gs, struct group_request *req)
             req->errors[at++] = delete_one(gs, w, &topics[i], parts[n].partition_index);
         }
     }
-    if (w->record_count > 0) {
+    if (w->base.record_count > 0) {
         req->pending = 1;
         write_queue(w);
         return;

@@ -3,7 +3,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "broker/partition/directory.h"
 #include "common/check.h"
 #include "common/zeroed.h"
 #include "proto/kafka_errors.h"
@@ -16,46 +15,18 @@
 #define JOIN_WITH_NULL_PROTOCOL 7
 #define LEAVE_BATCHED 3
 
-uint32_t group_owner(const struct broker_options *o, struct slice group_id,
-                     uint32_t partition_count)
+struct group_coordinator *request_coordinator(const struct groups *gs,
+                                              const struct group_request *req,
+                                              struct slice group_id, int16_t *error)
 {
-    int32_t number = group_partition(group_id, partition_count);
-    return 1 + directory_hash(OFFSETS_TOPIC, number) % o->shard_count;
-}
-
-bool request_owns_group(const struct groups *gs, const struct group_request *req,
-                        struct slice group_id)
-{
-    if (req->partition_count == 0) return true;
-    return group_owner(gs->options, group_id, req->partition_count) == req->owner;
-}
-
-/* Without the lease, another broker may already lead and accept commits (DESIGN 6.13). */
-static bool holds_lease(const struct groups *gs, const struct coordinator *c)
-{
-    const struct partition *p = c->partition;
-    return replica_may_ack_early(&p->replica, p->host->session_ms, env_clock_ms(gs->env));
-}
-
-struct coordinator *request_coordinator(const struct groups *gs, const struct group_request *req,
-                                        struct slice group_id, int16_t *error)
-{
-    struct coordinator *c = NULL;
-    *error = KAFKA_NOT_COORDINATOR;
-    if (req->partition_count == 0) return NULL;
-    struct partition_key key = {.topic_id = req->topic_id,
-                                .partition = group_partition(group_id, req->partition_count)};
-    HASH_FIND(hh, gs->coordinators, &key, sizeof key, c);
-    if (c == NULL || !holds_lease(gs, c)) return NULL;
-    *error = c->state == COORDINATOR_ACTIVE ? KAFKA_NONE : KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
-    return *error == KAFKA_NONE ? c : NULL;
+    return group_coordinator_of(coordinator_of_key(&gs->base, &req->base, group_id, error));
 }
 
 struct slice group_not_found_text(struct groups *gs, struct slice group_id)
 {
     static const char form[] = "Group %.*s not found.";
     size_t size = sizeof form + group_id.size;
-    char *text = arena_take(&gs->arena, size, sizeof *text);
+    char *text = arena_take(&gs->base.arena, size, sizeof *text);
     if (text == NULL) return slice_of_text(kafka_error_text(KAFKA_GROUP_ID_NOT_FOUND));
     (void)snprintf(text, size, form, (int)group_id.size, (const char *)group_id.data);
     return slice_of_text(text);
@@ -117,28 +88,18 @@ void response_finish(struct groups *gs, struct group_request *req)
     CHECK(req->pending == 0);
 
     if (req->number != 0) (void)request_unpark(gs, req->number);
-    TAILQ_INSERT_TAIL(&gs->finished, req, link);
+    coordinator_request_finish(&gs->base, &req->base);
 }
 
 void respond_nothing(struct groups *gs, struct group_request *req)
 {
-    req->response = NULL;
+    req->base.response = NULL;
     response_finish(gs, req);
 }
 
 void response_prepare(struct groups *gs, struct group_request *req, const void *message)
 {
-    buf_unref(req->response);
-    req->response = NULL;
-    writer_reset(&gs->out);
-    int rc = kafka_encode(req->api->response, req->version, message, &gs->out);
-    if (rc == 0 && !writer_ok(&gs->out)) rc = -ERR_LIMIT;
-    if (rc != 0) {
-        log_error(gs->env, "the response to %s version %d cannot be encoded: %s", req->api->name,
-                  req->version.number, err_text(rc));
-        return;
-    }
-    req->response = buf_of(writer_slice(&gs->out));
+    coordinator_response_prepare(&gs->base, &req->base, message);
 }
 
 void respond(struct groups *gs, struct group_request *req, const void *message)
@@ -149,8 +110,7 @@ void respond(struct groups *gs, struct group_request *req, const void *message)
 
 bool group_request_decode(struct groups *gs, const struct group_request *req, void *out)
 {
-    gs->arena.used = 0;
-    return kafka_decode(req->api->request, req->version, req->body, &gs->arena, out) == 0;
+    return coordinator_request_decode(&gs->base, &req->base, out);
 }
 
 void response_prepare_join_error(struct groups *gs, struct group_request *req, int16_t error,
@@ -161,7 +121,7 @@ void response_prepare_join_error(struct groups *gs, struct group_request *req, i
     response.error_code = error;
     response.member_id = member;
     response.protocol_name =
-        req->version.number >= JOIN_WITH_NULL_PROTOCOL ? (struct slice){0} : slice_of_text("");
+        req->base.version.number >= JOIN_WITH_NULL_PROTOCOL ? (struct slice){0} : slice_of_text("");
     response_prepare(gs, req, &response);
 }
 
@@ -191,12 +151,13 @@ void response_prepare_leave(struct groups *gs, struct group_request *req, uint32
 {
     struct leave_group_response response;
     kafka_defaults(&schema_leave_group_response, &response);
-    if (req->version.number < LEAVE_BATCHED) {
+    if (req->base.version.number < LEAVE_BATCHED) {
         response.error_code = errors[0];
         response_prepare(gs, req, &response);
         return;
     }
-    struct leave_group_response_member *members = arena_take(&gs->arena, count, sizeof *members);
+    struct leave_group_response_member *members =
+        arena_take(&gs->base.arena, count, sizeof *members);
     for (uint32_t i = 0; members != NULL && i < count; i++) {
         members[i] = (struct leave_group_response_member){
             .member_id = leavers[i].member_id,
@@ -217,8 +178,8 @@ static void prepare_plain_refusal(struct groups *gs, struct group_request *req, 
         struct leave_group_response leave;
         struct sync_group_response sync;
     } response;
-    kafka_defaults(req->api->response, &response);
-    switch (req->api->key) {
+    kafka_defaults(req->base.api->response, &response);
+    switch (req->base.api->key) {
     case KAFKA_API_CONSUMER_GROUP_HEARTBEAT: response.beat.error_code = error; break;
     case KAFKA_API_HEARTBEAT: response.heartbeat.error_code = error; break;
     case KAFKA_API_LEAVE_GROUP: response.leave.error_code = error; break;
@@ -230,7 +191,7 @@ static void prepare_plain_refusal(struct groups *gs, struct group_request *req, 
 
 void response_prepare_error(struct groups *gs, struct group_request *req, int16_t error)
 {
-    if (req->api->key == KAFKA_API_JOIN_GROUP) {
+    if (req->base.api->key == KAFKA_API_JOIN_GROUP) {
         response_prepare_join_error(gs, req, error, slice_of_text(""));
     } else {
         prepare_plain_refusal(gs, req, error);

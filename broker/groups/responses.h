@@ -1,26 +1,19 @@
 /* responses.h -- group requests at their owner: finds the coordinator, tracks waiting requests,
  * and encodes the responses.
  *
- * The files of this directory call these functions on the shard that owns the group; any
- * shard may call group_owner(). The connection's shard owns the request and frees its
- * response.
+ * The files of this directory call these functions on the shard that owns the group.
+ * The connection's shard owns the request and frees its response.
  */
 #ifndef BROKER_GROUPS_RESPONSES_H
 #define BROKER_GROUPS_RESPONSES_H
 
+#include "broker/coordinator/requests.h"
 #include "broker/groups/types.h"
 
-/* Returns the shard that owns the group. */
-uint32_t group_owner(const struct broker_options *o, struct slice group_id,
-                     uint32_t partition_count);
-
-/* Returns whether the receiver of this request owns the group. */
-bool request_owns_group(const struct groups *gs, const struct group_request *req,
-                        struct slice group_id);
-
 /* Returns the group's coordinator if it is active. Otherwise returns NULL and sets *error. */
-struct coordinator *request_coordinator(const struct groups *gs, const struct group_request *req,
-                                        struct slice group_id, int16_t *error);
+struct group_coordinator *request_coordinator(const struct groups *gs,
+                                              const struct group_request *req,
+                                              struct slice group_id, int16_t *error);
 
 /* Returns Kafka's message for an unknown group, which its tools show. It is in the arena. */
 struct slice group_not_found_text(struct groups *gs, struct slice group_id);
@@ -31,7 +24,7 @@ uint64_t request_park(struct groups *gs, struct group_request *req);
 /* Unregisters a waiting request, so that it can be started again. */
 struct group_request *request_unpark(struct groups *gs, uint64_t number);
 
-/* Encodes `message`, the API's response struct, and adds the request to gs->finished. */
+/* Encodes `message`, the API's response struct, and finishes the request. */
 void respond(struct groups *gs, struct group_request *req, const void *message);
 
 /* The same in two steps. A prepared response can be replaced until it is finished. */
@@ -55,7 +48,7 @@ void response_prepare_leave(struct groups *gs, struct group_request *req, uint32
 /* Prepares an error response, which replaces any earlier one. */
 void response_prepare_error(struct groups *gs, struct group_request *req, int16_t error);
 
-/* Decodes the body into gs->arena. Returns false if it is malformed or too large. */
+/* Decodes the body into gs->base.arena. Returns false if it is malformed or too large. */
 MUST_USE bool group_request_decode(struct groups *gs, const struct group_request *req, void *out);
 
 /* Finishes without a response. The connection is closed. */

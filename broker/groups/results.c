@@ -25,7 +25,7 @@ static bool answer_commit(struct groups *gs, struct group_request *req)
     if (!group_request_decode(gs, req, &q)) return false;
     const struct offset_commit_request_topic *requested = q.topics.items;
     struct offset_commit_response_topic *topics =
-        arena_take(&gs->arena, (size_t)q.topics.count, sizeof *topics);
+        arena_take(&gs->base.arena, (size_t)q.topics.count, sizeof *topics);
     if (topics == NULL && q.topics.count > 0) return false;
     uint32_t at = 0;
     int32_t topic_count = 0;
@@ -34,7 +34,7 @@ static bool answer_commit(struct groups *gs, struct group_request *req)
         if (count == 0) continue; /* Omitted, as in Kafka. */
         const struct offset_commit_request_partition *from = requested[i].partitions.items;
         struct offset_commit_response_partition *to =
-            arena_take(&gs->arena, (size_t)count, sizeof *to);
+            arena_take(&gs->base.arena, (size_t)count, sizeof *to);
         if (to == NULL) return false;
         for (int32_t n = 0; n < count; n++) {
             to[n] = (struct offset_commit_response_partition){
@@ -56,14 +56,14 @@ static bool answer_delete(struct groups *gs, struct group_request *req)
     if (!group_request_decode(gs, req, &q)) return false;
     const struct offset_delete_request_topic *requested = q.topics.items;
     struct offset_delete_response_topic *topics =
-        arena_take(&gs->arena, (size_t)q.topics.count, sizeof *topics);
+        arena_take(&gs->base.arena, (size_t)q.topics.count, sizeof *topics);
     if (topics == NULL && q.topics.count > 0) return false;
     uint32_t at = 0;
     for (int32_t i = 0; i < q.topics.count; i++) {
         int32_t count = requested[i].partitions.count;
         const struct offset_delete_request_partition *from = requested[i].partitions.items;
         struct offset_delete_response_partition *to =
-            arena_take(&gs->arena, (size_t)count, sizeof *to);
+            arena_take(&gs->base.arena, (size_t)count, sizeof *to);
         if (to == NULL && count > 0) return false;
         for (int32_t n = 0; n < count; n++) {
             to[n] = (struct offset_delete_response_partition){
@@ -83,7 +83,7 @@ static bool answer_delete_groups(struct groups *gs, struct group_request *req)
     if (!group_request_decode(gs, req, &q)) return false;
     const struct slice *names = q.groups_names.items;
     struct delete_groups_response_result *results =
-        arena_take(&gs->arena, (size_t)q.groups_names.count, sizeof *results);
+        arena_take(&gs->base.arena, (size_t)q.groups_names.count, sizeof *results);
     if (results == NULL && q.groups_names.count > 0) return false;
     int32_t count = 0;
     for (int32_t i = 0; i < q.groups_names.count; i++) {
@@ -101,7 +101,7 @@ void results_respond(struct groups *gs, struct group_request *req)
     CHECK(req->pending == 0);
 
     bool is_answered = false;
-    switch (req->api->key) {
+    switch (req->base.api->key) {
     case KAFKA_API_OFFSET_COMMIT: is_answered = answer_commit(gs, req); break;
     case KAFKA_API_OFFSET_DELETE: is_answered = answer_delete(gs, req); break;
     case KAFKA_API_DELETE_GROUPS: is_answered = answer_delete_groups(gs, req); break;

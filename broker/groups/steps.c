@@ -1,9 +1,9 @@
 #include "broker/groups/steps.h"
 
+#include "broker/coordinator/owned_slice.h"
 #include "broker/groups/consumer_responses.h"
 #include "broker/groups/consumer_settings.h"
 #include "broker/groups/entries.h"
-#include "broker/groups/owned_slice.h"
 #include "broker/groups/responses.h"
 #include "broker/groups/results.h"
 #include "broker/groups/writes.h"
@@ -102,7 +102,7 @@ static void answer_or_hold(struct group_entry *e, struct group_request *req, boo
     struct groups *gs = e->coordinator->host;
     if (e->last_change == NULL || is_error) {
         response_finish(gs, req);
-    } else if (e->last_change->is_late) {
+    } else if (e->last_change->base.is_late) {
         /* The write has timed out and may never commit. New requests get the same error. */
         response_prepare_error(gs, req, write_error(KAFKA_REQUEST_TIMED_OUT, false));
         response_finish(gs, req);
@@ -118,7 +118,7 @@ static void store_consumer(struct group_entry *e)
     if (c == NULL || c->marks == 0) return;
     struct group_write *w = write_new(e, NULL);
     write_add_consumer(w, ++c->last_store);
-    if (w->record_count > 0) {
+    if (w->base.record_count > 0) {
         write_queue(w);
     } else {
         write_free(w);
@@ -211,7 +211,7 @@ static void report_result(struct groups *gs, struct group_write *w, int16_t erro
     w->req = NULL;
     if (req == NULL) return;
 
-    int16_t code = write_error(error, req->api->key == KAFKA_API_OFFSET_COMMIT);
+    int16_t code = write_error(error, req->base.api->key == KAFKA_API_OFFSET_COMMIT);
     for (uint32_t i = 0; i < w->error_count; i++) {
         int16_t *at = &req->errors[w->error_first + i];
         if (*at == KAFKA_NONE) *at = code;
@@ -229,7 +229,7 @@ static void report_stored(struct group_entry *e, uint64_t number, int16_t error)
 }
 
 /* The write is committed. */
-static void on_done(struct coordinator *c, struct group_write *w)
+static void on_done(struct group_coordinator *c, struct group_write *w)
 {
     struct group_entry *e = w->entry;
     report_result(c->host, w, KAFKA_NONE);
@@ -240,7 +240,7 @@ static void on_done(struct coordinator *c, struct group_write *w)
     }
     e->write_count--;
     end_change(c->host, w, KAFKA_NONE);
-    uint64_t number = w->is_late ? 0 : w->store;
+    uint64_t number = w->base.is_late ? 0 : w->store;
     if (w->store != 0) e->is_stored = true;
     if (w->is_group_deletion) {
         e->is_stored = false;
@@ -254,7 +254,7 @@ static void on_done(struct coordinator *c, struct group_write *w)
 }
 
 /* The write is not in the log and never will be. */
-static void on_failed(struct coordinator *c, struct group_write *w, int16_t error)
+static void on_failed(struct group_coordinator *c, struct group_write *w, int16_t error)
 {
     struct group_entry *e = w->entry;
     report_result(c->host, w, error);
@@ -264,7 +264,7 @@ static void on_failed(struct coordinator *c, struct group_write *w, int16_t erro
     e->write_count--;
     end_change(c->host, w, error);
     if (w->is_group_deletion) e->is_deleting = false;
-    uint64_t number = w->is_late ? 0 : w->store;
+    uint64_t number = w->base.is_late ? 0 : w->store;
     write_free(w);
     if (number != 0) {
         report_stored(e, number, error);
@@ -273,58 +273,33 @@ static void on_failed(struct coordinator *c, struct group_write *w, int16_t erro
     }
 }
 
-static void on_late(struct coordinator *c, struct group_write *w)
+static void on_late(struct group_coordinator *c, struct group_write *w)
 {
     struct group_entry *e = w->entry;
     uint64_t number = w->store;
     log_warn(c->host->env, "group %.*s: a write to %s-%d is not committed in time",
              (int)e->group->id.size, (const char *)e->group->id.data, OFFSETS_TOPIC,
-             c->key.partition);
+             c->base.key.partition);
     report_result(c->host, w, KAFKA_REQUEST_TIMED_OUT);
     report_held(c->host, w, KAFKA_REQUEST_TIMED_OUT);
     if (number != 0) report_stored(e, number, KAFKA_REQUEST_TIMED_OUT);
 }
 
-void coordinator_writes_turn(struct coordinator *c)
+static void on_dropped(struct group_coordinator *c, struct group_write *w, int16_t error)
 {
-    struct group_write *w;
-    while ((w = writes_next_done(c)) != NULL) on_done(c, w);
-    /* A refused write may cause another one, so append only once per turn. */
-    struct group_write_list refused = TAILQ_HEAD_INITIALIZER(refused);
-    int16_t error = KAFKA_NONE;
-    writes_append(c, &refused, &error);
-    while ((w = TAILQ_FIRST(&refused)) != NULL) {
-        TAILQ_REMOVE(&refused, w, link);
-        on_failed(c, w, error);
-    }
-    while ((w = writes_next_late(c)) != NULL) on_late(c, w);
+    report_result(c->host, w, error);
+    report_held(c->host, w, error);
+    write_free(w);
 }
 
-void coordinator_lose_writes(struct coordinator *c, int64_t end, int16_t error)
+void write_on_result(struct group_write *w, enum write_result result, int16_t error)
 {
-    struct group_write_list lost = TAILQ_HEAD_INITIALIZER(lost);
-    struct group_write *w, *next;
-    for (w = TAILQ_FIRST(&c->appended); w != NULL; w = next) {
-        next = TAILQ_NEXT(w, link);
-        if (w->end_offset <= end) continue;
-        TAILQ_REMOVE(&c->appended, w, link);
-        TAILQ_INSERT_TAIL(&lost, w, link);
-    }
-    while ((w = TAILQ_FIRST(&lost)) != NULL) {
-        TAILQ_REMOVE(&lost, w, link);
-        on_failed(c, w, error);
-    }
-}
-
-void coordinator_drop_writes(struct coordinator *c, int16_t error)
-{
-    TAILQ_CONCAT(&c->appended, &c->queued, link);
-    struct group_write *w;
-    while ((w = TAILQ_FIRST(&c->appended)) != NULL) {
-        TAILQ_REMOVE(&c->appended, w, link);
-        report_result(c->host, w, error);
-        report_held(c->host, w, error);
-        w->entry->write_count--;
-        write_free(w);
+    struct group_coordinator *c = w->entry->coordinator;
+    switch (result) {
+    case WRITE_COMMITTED: on_done(c, w); return;
+    case WRITE_FAILED: on_failed(c, w, error); return;
+    case WRITE_LATE: on_late(c, w); return;
+    case WRITE_DROPPED: on_dropped(c, w, error); return;
+    case WRITE_CLOSED: write_free(w); return;
     }
 }

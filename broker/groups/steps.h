@@ -32,13 +32,7 @@ struct joiner {
  * unanswered, so that they can be restarted. The caller frees the result; NULL: none. */
 struct joiner *entry_take_joiners(struct group_entry *e, uint32_t *count);
 
-/* Appends the queued writes and completes the committed ones. */
-void coordinator_writes_turn(struct coordinator *c);
-
-/* Fails the writes that were appended beyond `end`. */
-void coordinator_lose_writes(struct coordinator *c, int64_t end, int16_t error);
-
-/* Discards all writes after a loss of leadership, and fails their requests. */
-void coordinator_drop_writes(struct coordinator *c, int16_t error);
+/* Applies the result of a write, and answers the requests that wait for it. */
+void write_on_result(struct group_write *w, enum write_result result, int16_t error);
 
 #endif

@@ -1,4 +1,4 @@
-/* writes.h -- builds, queues and appends a coordinator's writes to __consumer_offsets.
+/* writes.h -- builds and queues a coordinator's writes to __consumer_offsets.
  *
  * The files of this directory call it on the coordinator's shard. The coordinator owns a write once
  * it is queued. Writes are appended in order, as one batch per turn, and complete when the high
@@ -22,26 +22,12 @@ void write_add_deletion(struct group_write *w, struct slice topic, int32_t parti
 /* Adds all marked records of the entry's `consumer`. */
 void write_add_consumer(struct group_write *w, uint64_t number);
 
-/* Runs the coordinator in every turn until it has no pending work. */
-void coordinator_wake(struct coordinator *c);
-
 /* Queues a write, which must have records. */
 void write_queue(struct group_write *w);
 
 /* Deletes an empty group: first its offsets, then its record. The entry is freed on commit. The
  * result goes to req->errors[index]. */
 void write_queue_group_deletion(struct group_entry *e, struct group_request *req, uint32_t index);
-
-/* Appends the queued writes if the partition accepts records now. Refused writes move to `refused`,
- * and *error is the last reason. */
-void writes_append(struct coordinator *c, struct group_write_list *refused, int16_t *error);
-
-/* Removes and returns the next committed write, or NULL. */
-struct group_write *writes_next_done(struct coordinator *c);
-
-/* Returns the next write that has timed out, or NULL. */
-struct group_write *writes_next_late(struct coordinator *c);
-uint64_t writes_deadline(const struct coordinator *c); /* The next timeout, or ENV_NEVER. */
 
 /* Maps an append error to the error for a group member or an offset commit. */
 int16_t write_error(int16_t append_error, bool is_commit);

@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "broker/coordinator/owned_slice.h"
 #include "broker/groups/consumer/consumer.h"
-#include "broker/groups/owned_slice.h"
 #include "proto/kafka_errors.h"
 
 #define SESSION_MS 45000

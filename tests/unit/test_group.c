@@ -4,9 +4,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "broker/coordinator/partitioner.h"
 #include "broker/groups/group.h"
 #include "broker/groups/offsets.h"
-#include "broker/groups/partitioner.h"
 #include "broker/groups/subscription.h"
 #include "common/text.h"
 #include "proto/kafka_errors.h"
@@ -767,13 +767,13 @@ Test(subscription, topics_are_found_in_any_version_and_invalid_input_is_reported
 /* What Java's String.hashCode() returns for the same ids. */
 Test(place, a_group_lives_where_kafka_puts_it)
 {
-    cr_assert_eq(group_partition(slice_of_text("g1"), 50), 42);
-    cr_assert_eq(group_partition(slice_of_text("orders-consumer"), 50), 40);
-    cr_assert_eq(group_partition(slice_of_text(""), 50), 0);
-    cr_assert_eq(group_partition(slice_of_text("gr\xc3\xbc\xc3\x9f"), 50), 12);
-    cr_assert_eq(group_partition(slice_of_text("\xf0\x9f\x90\xa6"), 50), 25);
-    cr_assert_eq(group_partition(slice_of_text("polygenelubricants"), 50), 0); /* INT32_MIN */
-    cr_assert_eq(group_partition(slice_of_text("DESIGNING WORKHOUSES"), 50), 0);
+    cr_assert_eq(coordinator_partition(slice_of_text("g1"), 50), 42);
+    cr_assert_eq(coordinator_partition(slice_of_text("orders-consumer"), 50), 40);
+    cr_assert_eq(coordinator_partition(slice_of_text(""), 50), 0);
+    cr_assert_eq(coordinator_partition(slice_of_text("gr\xc3\xbc\xc3\x9f"), 50), 12);
+    cr_assert_eq(coordinator_partition(slice_of_text("\xf0\x9f\x90\xa6"), 50), 25);
+    cr_assert_eq(coordinator_partition(slice_of_text("polygenelubricants"), 50), 0); /* INT32_MIN */
+    cr_assert_eq(coordinator_partition(slice_of_text("DESIGNING WORKHOUSES"), 50), 0);
 }
 
 /* offset.metadata.max.bytes counts what String.length() does. */

@@ -3,9 +3,9 @@
 #ifndef BROKER_GROUPS_CONSUMER_INTERNAL_H
 #define BROKER_GROUPS_CONSUMER_INTERNAL_H
 
+#include "broker/coordinator/owned_slice.h"
 #include "broker/groups/consumer/consumer.h"
 #include "broker/groups/consumer/embedded.h"
-#include "broker/groups/owned_slice.h"
 
 /* For "%.*s": the size as an int, and the bytes. */
 #define ID_TEXT(s) (int)((s).size > 100 ? 100 : (s).size), (const char *)(s).data

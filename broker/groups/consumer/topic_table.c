@@ -2,7 +2,7 @@
 
 #include <stdlib.h>
 
-#include "broker/groups/owned_slice.h"
+#include "broker/coordinator/owned_slice.h"
 #include "common/check.h"
 
 void topic_table_begin(struct topic_table *t)

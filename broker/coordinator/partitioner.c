@@ -1,4 +1,4 @@
-#include "broker/groups/partitioner.h"
+#include "broker/coordinator/partitioner.h"
 
 #include "common/check.h"
 #include "common/text.h"
@@ -8,13 +8,13 @@ static uint32_t add(uint32_t hash, uint32_t unit)
     return hash * 31 + unit;
 }
 
-int32_t group_partition(struct slice id, uint32_t partition_count)
+int32_t coordinator_partition(struct slice key, uint32_t partition_count)
 {
     CHECK(partition_count > 0);
 
     uint32_t hash = 0;
-    const uint8_t *at = id.data, *end = id.data + id.size;
-    while (id.size > 0 && at < end) {
+    const uint8_t *at = key.data, *end = key.data + key.size;
+    while (key.size > 0 && at < end) {
         uint32_t c = text_next_character(&at, end);
         if (c >= 0x10000) {
             hash = add(hash, 0xd800 + ((c - 0x10000) >> 10));

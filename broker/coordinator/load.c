@@ -1,8 +1,7 @@
-#include "broker/groups/load.h"
+#include "broker/coordinator/load.h"
 
 #include <stdlib.h>
 
-#include "broker/groups/entries.h"
 #include "broker/partition/corruption.h"
 #include "common/check.h"
 #include "proto/kafka_compress.h"
@@ -14,7 +13,7 @@
 /* Reads a chunk that is not in the page cache, on an I/O thread. */
 struct load_job {
     struct job job;
-    struct groups *host;
+    struct coordinators *host;
     struct coordinator *coordinator; /* NULL: cancelled. */
     struct journal_range range;
     uint8_t *bytes;
@@ -25,91 +24,33 @@ struct load_job {
 
 /* ---- Replaying records ---- */
 
-static void apply_offset(struct coordinator *c, const struct group_record *r)
+static void apply_record(struct coordinator *c, const struct record_batch_header *h,
+                         const struct record *record)
 {
-    struct group_entry *e = entry_find_or_add(c, r->offset.key.group);
-    const struct offset_commit_value *v = &r->offset.value;
-    struct offset_value value = {
-        .offset = v->offset,
-        .leader_epoch = v->leader_epoch,
-        .metadata = v->metadata,
-        .commit_wall_ms = v->commit_timestamp_ms,
-        .expire_wall_ms = v->expire_timestamp_ms,
-        .topic_id = v->topic_id,
-    };
-    offsets_apply(&e->offsets, r->offset.key.topic, r->offset.key.partition,
-                  r->is_tombstone ? NULL : &value, false);
-}
-
-static void apply_group(struct coordinator *c, const struct group_record *r)
-{
-    struct group_entry *e = entry_find_or_add(c, r->metadata.key.group);
-    static const struct group_metadata_value nothing = {.current_state_timestamp_ms = -1};
-    group_restore(e->group, r->is_tombstone ? &nothing : &r->metadata.value);
-    e->is_stored_classic = !r->is_tombstone;
-    e->is_stored = e->is_stored_classic || entry_is_consumer(e);
-}
-
-static struct slice consumer_group_of(const struct group_record *r)
-{
-    switch (r->kind) {
-    case GROUP_RECORD_CONSUMER_EPOCH:
-    case GROUP_RECORD_CONSUMER_TOPICS: return r->epoch.key.group;
-    case GROUP_RECORD_CONSUMER_TARGET_EPOCH: return r->target_epoch.key.group;
-    case GROUP_RECORD_CONSUMER_MEMBER: return r->member.key.group;
-    case GROUP_RECORD_CONSUMER_TARGET: return r->target.key.group;
-    case GROUP_RECORD_CONSUMER_CURRENT: return r->current.key.group;
-    case GROUP_RECORD_CONSUMER_PATTERN: return r->pattern.key.group;
-    case GROUP_RECORD_OFFSET:
-    case GROUP_RECORD_METADATA:
-    case GROUP_RECORD_OTHER: break;
-    }
-    UNREACHABLE();
-    return (struct slice){0};
-}
-
-static void apply_consumer(struct coordinator *c, const struct group_record *r, int64_t wall_ms)
-{
-    struct slice id = consumer_group_of(r);
-    struct group_entry *e = r->is_tombstone ? entry_find(c, id) : entry_find_or_add(c, id);
-    if (e == NULL || (r->is_tombstone && e->consumer == NULL)) return;
-    if (e->consumer == NULL) e->consumer = consumer_new(e->group->id);
-    consumer_replay(e->consumer, r);
-    if (r->kind != GROUP_RECORD_CONSUMER_EPOCH) return;
-    e->consumer->epoch_wall_ms = wall_ms;
-    e->is_stored = !r->is_tombstone || e->is_stored_classic;
-}
-
-static void apply_record(struct coordinator *c, const struct record *record)
-{
-    struct groups *gs = c->host;
-    struct group_record r;
-    gs->arena.used = 0;
-    int rc = group_record_decode(record->key, record->value, &gs->arena, &r);
+    c->host->arena.used = 0;
+    int rc = c->host->ops->on_record(c, h, record);
     if (rc != 0) {
-        log_error(gs->env, "%s-%d: the record at %lld cannot be read and is skipped: %s",
-                  OFFSETS_TOPIC, c->key.partition, (long long)record->offset, err_text(rc));
+        log_error(c->host->env, "%s-%d: the record at %lld cannot be read and is skipped: %s",
+                  c->host->ops->topic, c->key.partition, (long long)record->offset, err_text(rc));
         return;
     }
     c->loaded_records++;
-    switch (r.kind) {
-    case GROUP_RECORD_OFFSET: apply_offset(c, &r); return;
-    case GROUP_RECORD_METADATA: apply_group(c, &r); return;
-    case GROUP_RECORD_OTHER: return;
-    case GROUP_RECORD_CONSUMER_EPOCH:
-    case GROUP_RECORD_CONSUMER_TOPICS:
-    case GROUP_RECORD_CONSUMER_MEMBER:
-    case GROUP_RECORD_CONSUMER_TARGET_EPOCH:
-    case GROUP_RECORD_CONSUMER_TARGET:
-    case GROUP_RECORD_CONSUMER_CURRENT:
-    case GROUP_RECORD_CONSUMER_PATTERN: apply_consumer(c, &r, record->timestamp_ms); return;
-    }
+}
+
+static void apply_marker(struct coordinator *c, struct slice batch)
+{
+    struct txn_marker marker;
+    if (c->host->ops->on_marker != NULL && txn_marker_read(batch, &marker))
+        c->host->ops->on_marker(c, &marker);
 }
 
 static void apply_batch(struct coordinator *c, struct slice batch,
                         const struct record_batch_header *h)
 {
-    if (batch_is_control(h)) return;
+    if (batch_is_control(h)) {
+        apply_marker(c, batch);
+        return;
+    }
     /* Kafka compresses them where offsets.topic.compression.codec says so. */
     struct slice records = slice_of(batch.data + BATCH_HEADER_SIZE, batch.size - BATCH_HEADER_SIZE);
     struct writer plain = writer_with(DECOMPRESSED_MAX);
@@ -121,16 +62,16 @@ static void apply_batch(struct coordinator *c, struct slice batch,
     struct record_cursor cursor = kafka_records_of(records, h);
     struct record record;
     while (is_read && kafka_record_next(&cursor, &record)) {
-        if (record.offset >= c->load_at && record.key.data != NULL) apply_record(c, &record);
+        if (record.offset >= c->load_at && record.key.data != NULL) apply_record(c, h, &record);
     }
     if (!is_read || !record_cursor_ok(&cursor))
-        log_error(c->host->env, "%s-%d: the batch at %lld cannot be read; its offsets are lost",
-                  OFFSETS_TOPIC, c->key.partition, (long long)h->base_offset);
+        log_error(c->host->env, "%s-%d: the batch at %lld cannot be read; its records are lost",
+                  c->host->ops->topic, c->key.partition, (long long)h->base_offset);
     writer_close(&plain);
 }
 
 /* Handles a corrupt range. Loading waits while a healthy replica may take over leadership, so that
- * no client gets a wrong offset. Returns false if there is none; the range is then skipped. */
+ * no client sees an outdated state. Returns false if there is none; the range is then skipped. */
 static bool waits_for_others(struct coordinator *c, const struct journal_range *corrupt)
 {
     struct partition *p = c->partition;
@@ -156,7 +97,7 @@ static void read_in_job(struct coordinator *c, const struct journal_range *range
 {
     struct load_job *load = calloc(1, sizeof *load);
     CHECK(load != NULL);
-    load->job.link.kind = GROUPS_JOB_LOAD;
+    load->job.link.kind = COORDINATOR_JOB_LOAD;
     load->job.run = run;
     load->host = c->host;
     load->coordinator = c;
@@ -204,7 +145,7 @@ static void apply_chunk(struct coordinator *c, const struct journal_range *range
             apply_batch(c, batch, &h);
         else
             log_error(c->host->env, "%s-%d: the batch at %lld is corrupt and is skipped",
-                      OFFSETS_TOPIC, c->key.partition, (long long)c->load_at);
+                      c->host->ops->topic, c->key.partition, (long long)c->load_at);
         if (is_valid) c->load_at = batch_last_offset(&h) + 1;
         corrupt_end = is_valid ? -1 : batch_last_offset(&h) + 1;
     }
@@ -215,7 +156,7 @@ static void apply_chunk(struct coordinator *c, const struct journal_range *range
     if (corrupt_end != -1) skip_last_batch(c, corrupt_end);
     if (c->load_at > began_at || waits_for_others(c, range)) return;
     log_error(c->host->env, "%s-%d: no valid batch at offset %lld; loading ends here",
-              OFFSETS_TOPIC, c->key.partition, (long long)c->load_at);
+              c->host->ops->topic, c->key.partition, (long long)c->load_at);
     c->load_at = c->load_end;
 }
 
@@ -235,7 +176,7 @@ void load_on_job(struct job *job)
         if (job->rc == 0) {
             apply_chunk(c, &load->range, load->bytes, load->corrupt_end);
         } else {
-            log_error(c->host->env, "%s-%d: reading at %lld failed: %s", OFFSETS_TOPIC,
+            log_error(c->host->env, "%s-%d: reading at %lld failed: %s", c->host->ops->topic,
                       c->key.partition, (long long)c->load_at, err_text(job->rc));
         }
     }
@@ -251,7 +192,7 @@ void load_cancel(struct coordinator *c)
 /* False: nothing more can be read in this turn. */
 static bool read_chunk(struct coordinator *c)
 {
-    struct groups *gs = c->host;
+    struct coordinators *cs = c->host;
     struct partition *p = c->partition;
     struct journal_range range = {0};
     enum journal_read result =
@@ -268,14 +209,14 @@ static bool read_chunk(struct coordinator *c)
     }
     uint8_t *bytes = malloc(range.size);
     CHECK(bytes != NULL);
-    int rc = env_read_now(gs->env, range.file, bytes, range.size, range.at);
+    int rc = env_read_now(cs->env, range.file, bytes, range.size, range.at);
     if (rc == -ERR_AGAIN) {
         read_in_job(c, &range, bytes, -1);
         return false;
     }
     int64_t began_at = c->load_at;
     if (rc == 0) apply_chunk(c, &range, bytes, -1);
-    env_file_unref(gs->env, range.file);
+    env_file_unref(cs->env, range.file);
     free(bytes);
     return rc == 0 && c->load_job == NULL && c->load_at > began_at;
 }

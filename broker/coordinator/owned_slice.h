@@ -1,6 +1,6 @@
 /* owned_slice.h -- slices that own their bytes on the heap. The holder frees them. Any thread. */
-#ifndef BROKER_GROUPS_OWNED_SLICE_H
-#define BROKER_GROUPS_OWNED_SLICE_H
+#ifndef BROKER_COORDINATOR_OWNED_SLICE_H
+#define BROKER_COORDINATOR_OWNED_SLICE_H
 
 #include <stdlib.h>
 #include <string.h>

@@ -1,0 +1,83 @@
+#include "broker/coordinator/requests.h"
+
+#include "broker/coordinator/coordinator.h"
+#include "broker/coordinator/partitioner.h"
+#include "broker/partition/directory.h"
+#include "proto/kafka_errors.h"
+
+uint32_t coordinator_owner(const struct broker_options *o, const char *topic, struct slice key,
+                           uint32_t partition_count)
+{
+    int32_t number = coordinator_partition(key, partition_count);
+    return 1 + directory_hash(topic, number) % o->shard_count;
+}
+
+bool coordinator_request_owns(const struct coordinators *cs, const struct coordinator_request *req,
+                              struct slice key)
+{
+    if (req->partition_count == 0) return true;
+    return coordinator_owner(cs->options, cs->ops->topic, key, req->partition_count) == req->owner;
+}
+
+/* Without the lease, another broker may already lead and accept writes (DESIGN 6.13). */
+static bool holds_lease(const struct coordinators *cs, const struct coordinator *c)
+{
+    const struct partition *p = c->partition;
+    return replica_may_ack_early(&p->replica, p->host->session_ms, env_clock_ms(cs->env));
+}
+
+struct coordinator *coordinator_of_key(const struct coordinators *cs,
+                                       const struct coordinator_request *req, struct slice key,
+                                       int16_t *error)
+{
+    *error = KAFKA_NOT_COORDINATOR;
+    if (req->partition_count == 0) return NULL;
+    struct partition_key partition = {
+        .topic_id = req->topic_id, .partition = coordinator_partition(key, req->partition_count)};
+    struct coordinator *c = coordinators_find(cs, &partition);
+    if (c == NULL || !holds_lease(cs, c)) return NULL;
+    *error = c->state == COORDINATOR_ACTIVE ? KAFKA_NONE : KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
+    return *error == KAFKA_NONE ? c : NULL;
+}
+
+bool coordinator_request_decode(struct coordinators *cs, const struct coordinator_request *req,
+                                void *out)
+{
+    cs->arena.used = 0;
+    return kafka_decode(req->api->request, req->version, req->body, &cs->arena, out) == 0;
+}
+
+void coordinator_response_prepare(struct coordinators *cs, struct coordinator_request *req,
+                                  const void *message)
+{
+    buf_unref(req->response);
+    req->response = NULL;
+    writer_reset(&cs->out);
+    int rc = kafka_encode(req->api->response, req->version, message, &cs->out);
+    if (rc == 0 && !writer_ok(&cs->out)) rc = -ERR_LIMIT;
+    if (rc != 0) {
+        log_error(cs->env, "the response to %s version %d cannot be encoded: %s", req->api->name,
+                  req->version.number, err_text(rc));
+        return;
+    }
+    req->response = buf_of(writer_slice(&cs->out));
+}
+
+void coordinator_request_finish(struct coordinators *cs, struct coordinator_request *req)
+{
+    TAILQ_INSERT_TAIL(&cs->finished, req, link);
+}
+
+void coordinator_respond(struct coordinators *cs, struct coordinator_request *req,
+                         const void *message)
+{
+    coordinator_response_prepare(cs, req, message);
+    coordinator_request_finish(cs, req);
+}
+
+struct coordinator_request *coordinators_next_finished(struct coordinators *cs)
+{
+    struct coordinator_request *req = TAILQ_FIRST(&cs->finished);
+    if (req != NULL) TAILQ_REMOVE(&cs->finished, req, link);
+    return req;
+}

@@ -1,0 +1,42 @@
+/* writes.h -- queues, appends and completes a coordinator's writes, on its shard.
+ *
+ *      queued -> appended (one batch per turn) -> committed (the high watermark)
+ *
+ * Writes are appended in order. Results go to coordinator_ops.on_write, never from within
+ * coordinator_write_queue(). A write may succeed although an earlier one has failed.
+ */
+#ifndef BROKER_COORDINATOR_WRITES_H
+#define BROKER_COORDINATOR_WRITES_H
+
+#include "broker/coordinator/types.h"
+
+void coordinator_write_init(struct coordinator_write *w);
+void coordinator_write_close(struct coordinator_write *w); /* Neither queued nor appended. */
+
+/* Adds the record that the caller has just encoded into w->bytes. Its key begins at key_at, and its
+ * value at value_at. A record without value bytes is a tombstone. */
+void coordinator_write_add(struct coordinator_write *w, size_t key_at, size_t value_at);
+
+/* Queues a write, which must have records. All writes of a service have the same timeout. */
+void coordinator_write_queue(struct coordinator *c, struct coordinator_write *w,
+                             uint32_t timeout_ms);
+
+/* Maps the error of a write to the error for the client. */
+int16_t coordinator_write_error(int16_t error);
+
+/* ---- For coordinator.c ---- */
+
+/* Runs the coordinator in every turn until it has no pending work. */
+void coordinator_wake(struct coordinator *c);
+
+/* Completes the committed writes, appends the queued ones, and reports timeouts. */
+void coordinator_writes_turn(struct coordinator *c);
+uint64_t coordinator_writes_deadline(const struct coordinator *c); /* Or ENV_NEVER. */
+
+/* Fails the writes that were appended beyond `end`. */
+void coordinator_lose_writes(struct coordinator *c, int64_t end, int16_t error);
+
+/* Ends all writes with WRITE_DROPPED or WRITE_CLOSED. */
+void coordinator_drop_writes(struct coordinator *c, enum write_result result);
+
+#endif

@@ -1,0 +1,81 @@
+#include "broker/groups/replay.h"
+
+#include "broker/groups/entries.h"
+#include "common/check.h"
+
+static void apply_offset(struct group_coordinator *c, const struct group_record *r)
+{
+    struct group_entry *e = entry_find_or_add(c, r->offset.key.group);
+    const struct offset_commit_value *v = &r->offset.value;
+    struct offset_value value = {
+        .offset = v->offset,
+        .leader_epoch = v->leader_epoch,
+        .metadata = v->metadata,
+        .commit_wall_ms = v->commit_timestamp_ms,
+        .expire_wall_ms = v->expire_timestamp_ms,
+        .topic_id = v->topic_id,
+    };
+    offsets_apply(&e->offsets, r->offset.key.topic, r->offset.key.partition,
+                  r->is_tombstone ? NULL : &value, false);
+}
+
+static void apply_group(struct group_coordinator *c, const struct group_record *r)
+{
+    struct group_entry *e = entry_find_or_add(c, r->metadata.key.group);
+    static const struct group_metadata_value nothing = {.current_state_timestamp_ms = -1};
+    group_restore(e->group, r->is_tombstone ? &nothing : &r->metadata.value);
+    e->is_stored_classic = !r->is_tombstone;
+    e->is_stored = e->is_stored_classic || entry_is_consumer(e);
+}
+
+static struct slice consumer_group_of(const struct group_record *r)
+{
+    switch (r->kind) {
+    case GROUP_RECORD_CONSUMER_EPOCH:
+    case GROUP_RECORD_CONSUMER_TOPICS: return r->epoch.key.group;
+    case GROUP_RECORD_CONSUMER_TARGET_EPOCH: return r->target_epoch.key.group;
+    case GROUP_RECORD_CONSUMER_MEMBER: return r->member.key.group;
+    case GROUP_RECORD_CONSUMER_TARGET: return r->target.key.group;
+    case GROUP_RECORD_CONSUMER_CURRENT: return r->current.key.group;
+    case GROUP_RECORD_CONSUMER_PATTERN: return r->pattern.key.group;
+    case GROUP_RECORD_OFFSET:
+    case GROUP_RECORD_METADATA:
+    case GROUP_RECORD_OTHER: break;
+    }
+    UNREACHABLE();
+    return (struct slice){0};
+}
+
+static void apply_consumer(struct group_coordinator *c, const struct group_record *r,
+                           int64_t wall_ms)
+{
+    struct slice id = consumer_group_of(r);
+    struct group_entry *e = r->is_tombstone ? entry_find(c, id) : entry_find_or_add(c, id);
+    if (e == NULL || (r->is_tombstone && e->consumer == NULL)) return;
+    if (e->consumer == NULL) e->consumer = consumer_new(e->group->id);
+    consumer_replay(e->consumer, r);
+    if (r->kind != GROUP_RECORD_CONSUMER_EPOCH) return;
+    e->consumer->epoch_wall_ms = wall_ms;
+    e->is_stored = !r->is_tombstone || e->is_stored_classic;
+}
+
+int replay_record(struct group_coordinator *c, const struct record *record)
+{
+    struct group_record r;
+    int rc = group_record_decode(record->key, record->value, &c->host->base.arena, &r);
+    if (rc != 0) return rc;
+
+    switch (r.kind) {
+    case GROUP_RECORD_OFFSET: apply_offset(c, &r); break;
+    case GROUP_RECORD_METADATA: apply_group(c, &r); break;
+    case GROUP_RECORD_OTHER: break;
+    case GROUP_RECORD_CONSUMER_EPOCH:
+    case GROUP_RECORD_CONSUMER_TOPICS:
+    case GROUP_RECORD_CONSUMER_MEMBER:
+    case GROUP_RECORD_CONSUMER_TARGET_EPOCH:
+    case GROUP_RECORD_CONSUMER_TARGET:
+    case GROUP_RECORD_CONSUMER_CURRENT:
+    case GROUP_RECORD_CONSUMER_PATTERN: apply_consumer(c, &r, record->timestamp_ms); break;
+    }
+    return 0;
+}
