@@ -34,7 +34,7 @@ broker = static_library('broker', files(
   'partition/lookups.c', 'partition/loss.c', 'partition/mover.c', 'partition/partition.c',
   'partition/position.c', 'partition/produce.c', 'partition/proposal.c', 'partition/recorder.c',
   'partition/markers.c', 'partition/verification.c',
-  'partition/space.c', 'partition/steps.c', 'partition/waiters.c',
+  'partition/space.c', 'partition/stable.c', 'partition/steps.c', 'partition/waiters.c',
   'replication/fetcher.c', 'replication/throttles.c',
 ), include_directories: root, link_with: [replica, journal, config, meta, proto, common])
 

@@ -263,7 +263,11 @@ struct journal *journal_open(struct env *env, const struct journal_options *opti
                                     .restore = options->restore,
                                     .save = options->save,
                                     .needs = options->needs,
-                                    .self = options->observer};
+                                    .open_since = options->open_since,
+                                    .first_open = options->first_open,
+                                    .self = options->observer,
+                                    .ended = &j->ended};
+    ended_set_committed(&j->ended, options->committed);
     j->state = JOURNAL_RECOVERING;
     j->indexed.base = -1;
     j->last.segment_base = -1;
@@ -296,6 +300,7 @@ void journal_close(struct journal *j, bool world_is_gone)
     free(j->cleaning);
     free(j->clean_report);
     free(j->corruption);
+    ended_close(&j->ended);
     epochs_close(&j->epochs);
     tail_close(&j->tail);
     free(j->why);

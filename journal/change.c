@@ -322,6 +322,7 @@ static unsigned change_finish(struct journal *j, struct work *w)
     j->synced_beyond = 0;
     j->generation++;
     j->changing = (struct change){0};
+    journal_set_committed(j, j->committed < end ? j->committed : end);
     journal_mark_written(j);
     return JOURNAL_EVENT_TRUNCATED | JOURNAL_EVENT_WRITTEN | JOURNAL_EVENT_READ;
 }
@@ -372,6 +373,7 @@ void change_begin(struct journal *j)
     CHECK(j->changing.kind == CHANGE_NONE);
     CHECK(j->pending.count == 0 && !j->is_writing);
 
+    j->change_wanted.last_stable = journal_last_stable(j);
     j->changing = j->change_wanted;
     j->change_wanted = (struct change){0};
     struct change_work *x = work_new(j, &kind, sizeof *x, change_run);
@@ -483,6 +485,7 @@ void remove_begin(struct journal *j)
     CHECK(x->removed != NULL);
     for (uint32_t i = 0; i < count; i++) x->removed[x->removed_count++] = j->segments[i]->c.base;
     journal_drop_segments(j, 0, count);
+    aborted_remove(&j->ended.aborted, 0, j->segments[0]->c.base);
     bool removes_extra = CANARY(remove_beyond) && j->segment_count > 1 &&
                          j->segments[0]->c.base < j->mark.contents.then.base;
     if (removes_extra) x->removed[x->removed_count++] = j->segments[0]->c.base;

@@ -153,6 +153,7 @@ static void install(struct journal *j)
     s->log_dirty = false;
     s->index_dirty = false;
     journal_drop_segments(j, at + 1, x->group_count - 1);
+    aborted_remove(&j->ended.aborted, s->c.base, s->c.end_offset);
     tail_truncate_start(&j->tail, s->c.end_offset);
     lookups_clear(j);
     j->layout++;
@@ -285,6 +286,8 @@ bool journal_clean(struct journal *j, const struct journal_cleaning *how)
     x->wall_ms = how->wall_ms;
     x->delete_retention_ms = how->delete_retention_ms;
     x->keeps_tombstones = how->keeps_tombstones;
+    x->marker_limit = how->marker_limit;
+    compact_txns_init(&x->txns, &j->ended.aborted, j->segments[count]->c.base);
     x->floor_bytes = how->floor_bytes;
     x->from = j->cleaned > j->segments[0]->c.base ? j->cleaned : j->segments[0]->c.base;
     x->map_end = x->from;

@@ -5,8 +5,10 @@
 
 #include "common/check.h"
 #include "journal/scan.h"
+#include "journal/snapshots.h"
 #include "proto/kafka_compress.h"
 #include "proto/kafka_rebatch.h"
+#include "proto/txn_marker.h"
 
 #define CHUNK_BYTES (8u * 1024 * 1024) /* Bytes that one job reads. */
 #define WRITE_BYTES (1024u * 1024)
@@ -75,8 +77,6 @@ static void chunk_close(struct chunk *t)
     if (t->file != NULL) t->fs->ops->close(t->fs, t->file);
 }
 
-/* Whether compaction applies to the records of this batch. This includes transactional records:
- * producers cannot start transactions here, and an import takes only committed records. */
 static bool is_compactable(const struct record_batch_header *h)
 {
     return !batch_is_control(h) && h->record_count > 0;
@@ -113,6 +113,7 @@ static bool add_to_map(struct compaction *x, const struct record_batch_header *h
                        struct slice batch)
 {
     struct slice records;
+    if (compact_txns_is_aborted(&x->txns, h)) return true;
     if (!is_compactable(h) || !open_records(x, h, batch, &records)) return true;
     uint64_t count = (uint64_t)h->record_count;
     if (keymap_left(&x->map) < count && x->map.count > 0) return false;
@@ -191,6 +192,7 @@ bool compact_next_group(struct compaction *x)
     contents_close(&x->c);
     x->c = contents_of(x->sources[first].base);
     x->has_changed = x->group_count > 1;
+    x->removed_marker = -1;
     x->source = first;
     x->at = 0;
     writer_reset(&x->out);
@@ -200,6 +202,7 @@ bool compact_next_group(struct compaction *x)
 static bool is_retained(const struct compaction *x, const struct record_batch_header *h,
                         const struct record *record)
 {
+    if (batch_is_control(h)) return true; /* Its key is a type, not a key of the topic. */
     if (record->key.data == NULL || keymap_get(&x->map, record->key) > record->offset) return false;
     if (record->value.data != NULL) return true;
     /* An unreadable batch was copied before this one. It may contain a value that this tombstone
@@ -235,6 +238,7 @@ static int put(struct compaction *x, struct slice batch)
     CHECK(kafka_batch_peek(batch, &h) == BATCH_OK);
     if (x->c.size + batch.size > SEGMENT_BYTES_MAX) return -ERR_LIMIT;
     contents_add(&x->c, &h, batch.size, x->interval);
+    compact_txns_retain(&x->txns, &h);
     x->records_after += (uint64_t)h.record_count;
     x->bytes_after += batch.size;
     return 0;
@@ -252,7 +256,7 @@ static int put_retained(struct compaction *x, const struct record_batch_header *
     struct rebatch r = rebatch_begin(h, horizon_ms, DECOMPRESSED_MAX);
     struct record_cursor cursor = kafka_records_of(records, h);
     struct record record;
-    while (kafka_record_next(&cursor, &record)) {
+    while (records.size > 0 && kafka_record_next(&cursor, &record)) {
         if (is_retained(x, h, &record)) rebatch_add(&r, &record);
     }
     size_t before = x->out.size;
@@ -265,16 +269,44 @@ static int put_retained(struct compaction *x, const struct record_batch_header *
     return rc;
 }
 
+static int64_t new_horizon(const struct compaction *x)
+{
+    bool overflows = x->delete_retention_ms > INT64_MAX - x->wall_ms;
+    return overflows ? INT64_MAX : x->wall_ms + x->delete_retention_ms;
+}
+
+/* A marker is never reduced to a bare header: that would end no transaction. */
+static int put_control(struct compaction *x, const struct record_batch_header *h,
+                       struct slice batch, bool must_retain)
+{
+    struct txn_marker marker;
+    if (!txn_marker_read(batch, &marker)) return put_unchanged(x, batch);
+    bool has_batches = compact_txns_end(&x->txns, marker.producer_id);
+    if (has_batches || h->base_offset >= x->map_end) return put_unchanged(x, batch);
+
+    struct slice records;
+    int64_t horizon_ms = batch_delete_horizon(h);
+    if (horizon_ms < 0 && open_records(x, h, batch, &records)) {
+        return put_retained(x, h, records, new_horizon(x));
+    }
+    bool is_due = horizon_ms >= 0 && x->wall_ms >= horizon_ms && h->base_offset < x->marker_limit;
+    if (!is_due || must_retain) return put_unchanged(x, batch);
+
+    x->has_changed = true;
+    x->removed_marker = h->base_offset;
+    return 0;
+}
+
 /* must_retain: the batch is retained, as a bare header if it has no records left. */
 static int put_batch(struct compaction *x, const struct record_batch_header *h, struct slice batch,
                      bool must_retain)
 {
     struct slice records = {0};
-    bool is_empty = h->record_count == 0 && !batch_is_control(h);
+    bool is_empty = h->record_count == 0 || compact_txns_is_aborted(&x->txns, h);
     x->records_before += (uint64_t)h->record_count;
     x->bytes_before += batch.size;
-    if (batch_last_offset(h) >= x->map_end) return put_unchanged(x, batch);
-    if (!is_empty && !is_compactable(h)) return put_unchanged(x, batch);
+    if (batch_is_control(h)) return put_control(x, h, batch, must_retain);
+    if (!is_empty && batch_last_offset(h) >= x->map_end) return put_unchanged(x, batch);
     if (!is_empty && !open_records(x, h, batch, &records)) {
         x->unreadable++;
         return put_unchanged(x, batch);
@@ -287,10 +319,7 @@ static int put_batch(struct compaction *x, const struct record_batch_header *h, 
     }
     /* KIP-534: the first pass that reads a tombstone sets its delete horizon. */
     int64_t horizon_ms = -1;
-    if (record_counts.tombstones > 0 && batch_delete_horizon(h) < 0) {
-        bool overflows = x->delete_retention_ms > INT64_MAX - x->wall_ms;
-        horizon_ms = overflows ? INT64_MAX : x->wall_ms + x->delete_retention_ms;
-    }
+    if (record_counts.tombstones > 0 && batch_delete_horizon(h) < 0) horizon_ms = new_horizon(x);
     if (record_counts.retained == h->record_count && horizon_ms < 0) return put_unchanged(x, batch);
     return put_retained(x, h, records, horizon_ms);
 }
@@ -394,8 +423,8 @@ static int copy_source(struct compaction *x, struct fs *fs, bool *must_yield)
     while (rc >= 0 && !*must_yield && (rc = chunk_next(&t, x)) == 1) {
         const struct record_batch_header *h = &t.s.header;
         bool ends_group = is_last && t.s.at == t.s.end;
-        bool is_marker = begins_epoch(x, h);
-        bool must_retain = is_marker || ends_group || is_needed(x, batch_last_offset(h));
+        bool is_first_of_epoch = begins_epoch(x, h);
+        bool must_retain = is_first_of_epoch || ends_group || is_needed(x, batch_last_offset(h));
         rc = put_batch(x, h, t.s.batch, must_retain);
         if (rc == 0 && x->out.size >= WRITE_BYTES) {
             /* Not checked for the rest at the end of a group: it is small, and the source segments
@@ -464,7 +493,9 @@ static int undo_swap(struct fs *fs, const char *dir, int64_t base)
 int compact_swap(struct compaction *x, struct fs *fs)
 {
     int64_t base = x->c.base;
-    int rc = rename_all(fs, x->dir, base, ".cleaned", ".swap");
+    /* A scan from an earlier snapshot would leave the removed marker's transaction open. */
+    int rc = x->removed_marker < 0 ? 0 : snapshots_remove_up_to(fs, x->dir, x->removed_marker);
+    if (rc == 0) rc = rename_all(fs, x->dir, base, ".cleaned", ".swap");
     x->is_unswapped = rc == -ERR_FULL && undo_swap(fs, x->dir, base) == 0;
     if (rc < 0) return rc;
     for (uint32_t i = x->group_count; rc == 0 && i > 0; i--) {
@@ -564,6 +595,7 @@ int compact_finish(struct fs *fs, const char *dir, const struct bases *swaps, st
 void compact_close(struct compaction *x)
 {
     bases_close(&x->ends);
+    compact_txns_close(&x->txns);
     free(x->sources);
     keymap_close(&x->map);
     contents_close(&x->c);

@@ -9,8 +9,12 @@
  *    compact_swap   renames .cleaned -> .swap -> the segment's own name  (one job)
  *
  * The rules are Kafka's. Of each key, the newest record below map_end is retained. A tombstone is
- * retained until its delete horizon. The following are copied unchanged: control batches, batches
- * past map_end, batches that cannot be decompressed, and tombstones after such a batch.
+ * retained until its delete horizon. The following are copied unchanged: batches past map_end,
+ * batches that cannot be decompressed, and tombstones after such a batch.
+ *
+ * Aborted records never enter the map and are always removed, also past map_end. Groups are swapped
+ * oldest first, so a compacted segment needs no .txnindex. A marker gets a delete horizon when no
+ * batch of its transaction is left, and is removed after that, if it is below marker_limit.
  *
  * Some batches are retained even if all their records are removed; only the header remains then:
  *   - A batch that holds a producer's last sequence number.
@@ -29,11 +33,12 @@
 #include <stdint.h>
 
 #include "common/fs.h"
+#include "journal/compact_txns.h"
 #include "journal/contents.h"
 #include "journal/files.h"
 #include "journal/keymap.h"
 
-/* A segment to compact. It is closed, and all of its records are below the high watermark. */
+/* A segment to compact. It is closed, and all of its records are stable. */
 struct compact_source {
     int64_t base;
     int64_t end_offset;
@@ -45,6 +50,8 @@ struct compaction {
     int64_t wall_ms;
     int64_t delete_retention_ms;
     bool keeps_tombstones;
+    int64_t marker_limit;
+    struct compact_txns txns;
     uint64_t floor_bytes; /* Disk space that must stay free; 0: no check. */
     int64_t from;         /* Everything below this offset is already compacted. */
     uint32_t interval;
@@ -74,6 +81,7 @@ struct compaction {
     struct contents c;
     bool has_changed;  /* The result differs from the source segments. */
     bool is_unswapped; /* The disk had no space for the new names; nothing was swapped. */
+    int64_t removed_marker; /* Offset of the last marker that was removed from it; -1: none. */
     bool has_epoch;
     int32_t epoch; /* Leader epoch of the last copied batch. */
     struct writer out;

@@ -5,8 +5,8 @@
  * every function on its own thread. File operations run as jobs on I/O threads. The owner passes
  * each finished job (ENV_JOB_DONE with JOURNAL_JOB_KIND) to journal_on_job().
  *
- * A journal knows batches: offsets, leader epochs, sizes and timestamps. It knows neither the
- * leader nor the high watermark.
+ * A journal knows batches: offsets, leader epochs, sizes and timestamps. It does not know the
+ * leader, and uses the high watermark only for the last stable offset.
  *
  * A log has three end offsets, each one past a last record:
  *    assigned   appended to the journal, maybe not yet written
@@ -27,6 +27,7 @@
 
 #include "common/count.h"
 #include "common/env.h"
+#include "journal/aborted.h"
 #include "journal/descriptors.h"
 #include "journal/epochs.h"
 #include "proto/kafka_batch.h"
@@ -91,6 +92,11 @@ struct journal_options {
     /* Compaction: calls `add` with the last offset of each batch that must be retained, in any
      * order. Runs on the journal's shard. May be NULL. */
     void (*needs)(void *observer, void (*add)(void *arg, int64_t last_offset), void *arg);
+    /* Transactions. These return the first offset of a producer's open transaction, and of the
+     * oldest open one, or -1. NULL: the log has no transactions. */
+    int64_t (*open_since)(const void *observer, int64_t producer_id);
+    int64_t (*first_open)(const void *observer);
+    int64_t committed; /* The last known journal_set_committed() offset. */
     int64_t cleaned; /* The last journal_cleaned() value; 0: nothing is compacted. */
     struct descriptors *descriptors; /* Limit on open files; NULL: no limit. */
     /* Path of a placeholder file. When a write finds the disk full, the journal removes this file
@@ -157,6 +163,10 @@ const struct epochs *journal_epochs(const struct journal *j);
 void journal_append(struct journal *j, struct buf *buf, uint32_t at, uint32_t size,
                     const struct record_batch_header *header);
 
+/* Passes the batch that was just appended to the observer, and notes if it ends a transaction. */
+void journal_observe(struct journal *j, const struct record_batch_header *header,
+                     struct slice batch);
+
 /* Starts writing the appended batches. Called once per turn. */
 void journal_flush(struct journal *j);
 
@@ -213,6 +223,21 @@ void journal_find_time(struct journal *j, int64_t timestamp_ms, int64_t limit, u
 /* Returns the next result, in order of completion; false if there is none. */
 bool journal_found_time(struct journal *j, struct journal_found *out);
 
+/* ---- Transactions ---- */
+
+/* Sets the high watermark. A marker that was once below it stays committed. */
+void journal_set_committed(struct journal *j, int64_t offset);
+
+/* Returns the last stable offset: the first offset of the oldest transaction without a committed
+ * marker. It is at most the high watermark, and at least the log start offset. */
+int64_t journal_last_stable(const struct journal *j);
+
+/* Calls `visit` for each aborted transaction that may have records in [from, to), wherever its
+ * marker is. The result applies to a range that journal_read() has just returned: compaction
+ * forgets a transaction when it has removed the records. */
+void journal_visit_aborted(const struct journal *j, int64_t from, int64_t to,
+                           void (*visit)(void *arg, const struct aborted_txn *txn), void *arg);
+
 /* ---- Truncation, retention ---- */
 
 /* Removes everything at and past `offset`. Reads see this at once; the files follow, and
@@ -266,7 +291,9 @@ struct journal_cleaning {
     int64_t delete_retention_ms; /* delete.retention.ms */
     int64_t min_lag_ms; /* min.compaction.lag.ms: segments with newer records are not compacted. */
     int64_t max_lag_ms; /* max.compaction.lag.ms */
-    int64_t limit;      /* Only durable records below this offset are compacted. */
+    /* Only durable records below this offset, at most the last stable offset, are compacted. */
+    int64_t limit;
+    int64_t marker_limit; /* Transaction markers are removed only below this offset. */
     uint64_t map_bytes; /* Memory for the key map. More keys need more passes. */
     /* Tombstones of any age are retained, because a reader is in the middle of the log. */
     bool keeps_tombstones;

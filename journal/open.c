@@ -75,6 +75,8 @@ static bool wants_checksum(const struct inspection *x, const struct scan *s)
 {
     const struct journal_options *options = &x->o->options;
     if (options->truncates_corrupt || options->checks_all) return true;
+    bool is_observed = s->header.base_offset >= options->observe_from;
+    if (is_observed && observer_must_validate(&x->o->observer, &s->header)) return true;
     if (!options->is_complete) return batch_last_offset(&s->header) >= options->recovery_point;
     return x->is_last && s->batch_at + s->batch_bytes + FINAL_BYTES > x->size;
 }
@@ -132,8 +134,8 @@ static void take(struct inspection *x, const struct scan *s)
     epochs_note(&o->epochs, s->header.partition_leader_epoch, s->header.base_offset);
     if (wants_observing(x, s)) {
         CHECK(IMPLIES(wants_bytes(x, s), s->reads_records));
-        o->observer.observe(o->observer.self, &s->header,
-                            s->reads_records ? s->batch : (struct slice){0});
+        observer_note(&o->observer, x->c->base, &s->header,
+                      s->reads_records ? s->batch : (struct slice){0});
     }
     if (x->is_last) {
         tail_push(&o->tail, (struct tail_batch){.base_offset = s->header.base_offset,
@@ -628,34 +630,6 @@ static int inspect_all(struct open_work *o, struct fs *fs)
     return 0;
 }
 
-/* Removes snapshots past the end of the log. Also removes those that are not at the beginning of a
- * segment, except for the last one: they are useful for one start only. */
-static int repair_snapshots(struct open_work *o, struct fs *fs)
-{
-    const char *dir = o->w.dir;
-    int64_t end = o->segments[o->segment_count - 1].c.end_offset;
-    uint32_t removed_count = 0;
-    int rc = snapshots_truncate(fs, dir, o->logs.count == 0 ? -1 : end, &removed_count);
-    if (rc == 0 && removed_count > 0) rc = files_sync_names(fs, dir, false);
-    if (rc == 0 && o->options.observe_from > end) {
-        struct observed_log *logs = calloc(o->segment_count, sizeof *logs);
-        CHECK(logs != NULL);
-        for (uint32_t i = 0; i < o->segment_count; i++) {
-            const struct contents *c = &o->segments[i].c;
-            logs[i] = (struct observed_log){.base = c->base, .size = c->size};
-        }
-        rc = snapshots_observe(fs, dir, &o->observer, logs, o->segment_count, end);
-        free(logs);
-    }
-    struct bases all = {0};
-    if (rc == 0) rc = snapshots_list(fs, dir, &all);
-    for (uint32_t i = 0; rc == 0 && i + 1 < all.count; i++) {
-        if (!bases_have(&o->logs, all.items[i])) rc = snapshots_remove(fs, dir, all.items[i]);
-    }
-    bases_close(&all);
-    return rc < 0 ? work_fail(&o->w, rc, "cannot recover the snapshots in %s", dir) : 0;
-}
-
 static bool same_epochs(const struct epochs *a, const struct epochs *b)
 {
     return a->count == b->count && epochs_is_prefix(a, b);
@@ -715,7 +689,10 @@ static bool load_digest(struct open_work *o, struct fs *fs)
     if (end->base != o->logs.items[o->logs.count - 1] || !is_same_log(o, fs)) return false;
     o->last = d->last;
     if (o->options.observe != NULL) {
-        if (!d->has_snapshot || !o->observer.restore(o->observer.self, d->snapshot)) return false;
+        if (!d->has_snapshot) return false;
+        enum observer_restored result =
+            observer_restore(&o->observer, d->snapshot, end->end_offset, &o->target);
+        if (result != OBSERVER_RESTORED) return false;
         o->options.observe_from = end->end_offset;
     }
     epochs_copy(&o->checkpoint, &d->epochs);
@@ -726,6 +703,7 @@ static void open_run(struct fs *fs, struct job *job)
 {
     struct open_work *o = (struct open_work *)job;
     job->rc = open_list(o, fs);
+    if (job->rc == 0) job->rc = open_load_aborted(o, fs);
     if (job->rc < 0) return;
 
     /* Removed immediately: a later start must not trust a digest from before the power failure. */
@@ -743,10 +721,10 @@ static void open_run(struct fs *fs, struct job *job)
     }
     if (observer_is_saved(&o->observer) && !o->is_digested) {
         int64_t offset = o->logs.count == 0 ? -1 : INT64_MAX;
-        o->options.observe_from = snapshots_restore(fs, o->w.dir, &o->observer, offset);
+        o->options.observe_from = snapshots_restore(fs, o->w.dir, &o->observer, offset, &o->target);
     }
     job->rc = o->logs.count == 0 ? begin_empty(o, fs) : inspect_all(o, fs);
-    if (job->rc == 0 && observer_is_saved(&o->observer)) job->rc = repair_snapshots(o, fs);
+    if (job->rc == 0 && observer_is_saved(&o->observer)) job->rc = open_repair_observer(o, fs);
     if (job->rc < 0) return;
 
     CHECK(o->active != NULL);
@@ -769,6 +747,15 @@ bool journal_dropped_valid(const struct journal *j)
     return j->dropped_valid;
 }
 
+static void report(struct journal *j, const struct open_work *o)
+{
+    if (o->report[0] != 0) log_warn(j->env, "journal: %s", o->report);
+    for (uint32_t i = 0; i < o->reindexed.count; i++) reindex_report(j, o->reindexed.items[i]);
+    if (o->target.had_mismatch) {
+        log_info(j->env, "journal: %s: rebuilt the .txnindex files from the log", j->dir);
+    }
+}
+
 static unsigned open_finish(struct journal *j, struct work *w)
 {
     struct open_work *o = (struct open_work *)w;
@@ -777,8 +764,7 @@ static unsigned open_finish(struct journal *j, struct work *w)
         (void)journal_fail_work(j, w);
         return JOURNAL_EVENT_OPENED;
     }
-    if (o->report[0] != 0) log_warn(j->env, "journal: %s", o->report);
-    for (uint32_t i = 0; i < o->reindexed.count; i++) reindex_report(j, o->reindexed.items[i]);
+    report(j, o);
     j->dropped_valid = o->dropped_valid;
     for (uint32_t i = 0; i < o->segment_count; i++) {
         struct segment *s = journal_push_segment(j, o->segments[i].c);
@@ -818,6 +804,7 @@ static unsigned open_finish(struct journal *j, struct work *w)
     j->names_dirty = o->names_dirty;
     j->parent_dirty = o->parent_dirty;
     j->state = j->stop_wanted || j->delete_wanted ? JOURNAL_STOPPING : JOURNAL_OPEN;
+    journal_set_committed(j, j->ended.committed < j->assigned ? j->ended.committed : j->assigned);
     journal_mark_written(j);
     write_out_reset(j);
     return JOURNAL_EVENT_OPENED;
@@ -831,6 +818,7 @@ static void open_dispose(struct journal *j, struct work *w)
     bases_close(&o->logs);
     bases_close(&o->below_start);
     bases_close(&o->indexes);
+    bases_close(&o->txn_indexes);
     bases_close(&o->swaps);
     bases_close(&o->reindexed);
     digest_view_close(&o->view);

@@ -1,5 +1,5 @@
-/* open.h -- the recovery job of a directory: what open.c and open_directory.c share. Private to
- * journal/. */
+/* open.h -- the recovery job of a directory: what open.c, open_directory.c and open_observer.c
+ * share. Private to journal/. */
 #ifndef JOURNAL_OPEN_H
 #define JOURNAL_OPEN_H
 
@@ -26,11 +26,13 @@ struct open_work {
     struct journal_options options;
     struct segment_limits limits;
     struct observer observer;
+    struct restore_target target;
 
     /* Content of the directory. */
     struct bases logs;
     struct bases below_start; /* Segments below the log start offset; not read. */
     struct bases indexes;   /* Index files, possibly without a log. */
+    struct bases txn_indexes; /* The .txnindex files among them. */
     struct bases swaps;     /* Compacted .swap logs that are not yet renamed. */
     struct names leftovers;
     uint32_t entry_count;
@@ -68,5 +70,12 @@ MUST_USE int open_list(struct open_work *o, struct fs *fs);
 
 /* Whether the segment's log is not empty. */
 bool open_segment_has_data(const struct open_work *o, struct fs *fs, int64_t base);
+
+/* Loads the .txnindex files. The snapshot that is restored next must confirm them. */
+MUST_USE int open_load_aborted(struct open_work *o, struct fs *fs);
+
+/* Called after the scan. Removes snapshots past the end of the log. Also removes those that are not
+ * at the beginning of a segment, except for the last one: they are useful for one start only. */
+MUST_USE int open_repair_observer(struct open_work *o, struct fs *fs);
 
 #endif

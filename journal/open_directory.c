@@ -31,6 +31,7 @@ static void visit(void *arg, const struct fs_entry *entry)
     int rc = files_parse(entry->name, &base, &extension);
     if (rc == 0 && !entry->is_dir) {
         bases_add(strcmp(extension, ".log") == 0 ? &o->logs : &o->indexes, base);
+        if (strcmp(extension, ABORTED_EXTENSION) == 0) bases_add(&o->txn_indexes, base);
         return;
     }
     bool is_segment = strspn(entry->name, "0123456789") == 20;

@@ -14,22 +14,9 @@
 
 #include "common/bytes.h"
 #include "journal/files.h"
-#include "proto/kafka_batch.h"
+#include "journal/observer.h"
 
 #define SNAPSHOT_BYTES_MAX ((size_t)1024 * 1024 * 1024)
-
-struct observer {
-    void (*observe)(void *self, const struct record_batch_header *header, struct slice batch);
-    bool (*restore)(void *self, struct slice snapshot);
-    void (*save)(void *self, struct writer *out);
-    void (*needs)(void *self, void (*add)(void *arg, int64_t last_offset), void *arg);
-    void *self;
-};
-
-static inline bool observer_is_saved(const struct observer *o)
-{
-    return o->restore != NULL;
-}
 
 /* Content of a snapshot file. Empty if the observer cannot be saved or its state is too large. */
 struct snapshot_bytes {
@@ -48,11 +35,13 @@ MUST_USE int snapshots_list(struct fs *fs, const char *dir, struct bases *out);
 MUST_USE int snapshots_truncate(struct fs *fs, const char *dir, int64_t end_offset,
                                 uint32_t *count);
 int snapshots_remove(struct fs *fs, const char *dir, int64_t offset);
+/* Removes the snapshots at and below `offset`, durably. */
+MUST_USE int snapshots_remove_up_to(struct fs *fs, const char *dir, int64_t offset);
 
-/* Restores the newest valid snapshot at or below `end_offset` and returns its offset. Returns -1,
- * with the observer in its initial state, if there is none. Removes corrupt snapshots. */
+/* Restores the newest suitable snapshot at or below `end_offset` and returns its offset. Returns
+ * -1, with the observer in its initial state, if there is none. Removes corrupt snapshots. */
 int64_t snapshots_restore(struct fs *fs, const char *dir, const struct observer *o,
-                          int64_t end_offset);
+                          int64_t end_offset, struct restore_target *target);
 
 /* A segment to read. */
 struct observed_log {
@@ -64,5 +53,9 @@ struct observed_log {
  * and reads the batches after it. */
 MUST_USE int snapshots_observe(struct fs *fs, const char *dir, const struct observer *o,
                                const struct observed_log *logs, uint32_t count, int64_t end_offset);
+
+/* Writes the .txnindex files again after a scan of the batches from offset `from` on. */
+MUST_USE int snapshots_store_aborted(struct fs *fs, const char *dir, const struct observer *o,
+                                     const struct observed_log *logs, uint32_t count, int64_t from);
 
 #endif

@@ -125,6 +125,7 @@ struct change {
     int32_t last_epoch; /* Last leader epoch of the log before the truncation. */
     bool discards;      /* The removed batches are not kept (kept.h). */
     int64_t keep_from;  /* A reset keeps the segments that end past this offset. */
+    int64_t last_stable; /* When the job began. */
 };
 
 /* A segment whose files are renamed to *.deleted. */
@@ -168,6 +169,8 @@ struct journal {
     bool sync_writes;
     void *owner;
     struct observer observer;
+    struct ended ended;              /* Belongs to a job whenever the observer does. */
+    int64_t committed;               /* journal_set_committed() */
     struct descriptors *descriptors; /* NULL: no limit. */
     const char *reserve;             /* NULL: none. */
 

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "common/check.h"
+#include "journal/aborted_files.h"
 #include "journal/state.h"
 
 #define SPARE_PIECES_MAX 64u
@@ -26,6 +27,7 @@ struct part {
     uint32_t iov_count;
     uint64_t at; /* The segment's size before this write. */
     struct snapshot_bytes snapshot; /* If is_new: the observer's state at the base offset. */
+    struct aborted_bytes aborted;   /* New entries of its .txnindex. */
     bool was_touched;
 };
 
@@ -163,12 +165,22 @@ static int write_parts(struct write_work *x, struct fs *fs)
     return rc;
 }
 
+static int write_aborted(struct write_work *x, struct fs *fs)
+{
+    int rc = 0;
+    for (uint32_t i = 0; rc == 0 && i < x->part_count; i++) {
+        rc = aborted_files_extend(fs, x->w.dir, x->parts[i].base, &x->parts[i].aborted);
+    }
+    return rc < 0 ? work_fail(&x->w, rc, "cannot write a transaction index in %s", x->w.dir) : 0;
+}
+
 static void write_run(struct fs *fs, struct job *job)
 {
     struct write_work *x = (struct write_work *)job;
     job->rc = write_parts(x, fs);
     bool may_repeat = job->rc == -ERR_FULL && !x->must_fail && x->reserve != NULL;
     if (may_repeat && fs->ops->unlink(fs, x->reserve) == 0) job->rc = write_parts(x, fs);
+    if (job->rc == 0) job->rc = write_aborted(x, fs);
     if (job->rc < 0 || x->digest == NULL) return;
     job->rc = digest_update_write(fs, x->w.dir, x->digest);
     if (job->rc < 0) (void)work_fail(&x->w, job->rc, "cannot write %s/%s", x->w.dir, DIGEST_NAME);
@@ -192,6 +204,7 @@ static unsigned drop_unwritten(struct journal *j)
     j->written = j->assigned;
     if (j->durable > j->written) j->durable = j->written;
     tail_truncate_end(&j->tail, j->assigned);
+    aborted_remove(&j->ended.aborted, j->assigned, INT64_MAX);
     epochs_truncate_end(&j->epochs, j->assigned);
     j->epochs_dirty = true;
     return JOURNAL_EVENT_FULL;
@@ -265,6 +278,7 @@ static void write_dispose(struct journal *j, struct work *w)
     for (uint32_t i = 0; i < x->part_count; i++) {
         env_file_unref(j->env, x->parts[i].file);
         snapshots_free(&x->parts[i].snapshot);
+        free(x->parts[i].aborted.bytes);
     }
     for (uint32_t i = 0; i < x->pieces.count; i++) buf_unref(x->pieces.items[i].buf);
     x->pieces.count = 0;
@@ -300,6 +314,8 @@ static void make_parts(struct journal *j, struct write_work *x)
         if (p->is_sealed) p->sealed = s->c;
         p->snapshot = s->snapshot;
         s->snapshot = (struct snapshot_bytes){0};
+        int64_t from = i == 0 ? j->mark.end_offset : p->base;
+        p->aborted = aborted_serialize(&j->ended.aborted, from, s->c.end_offset);
         p->iov_first = next;
         while (next < x->pieces.count && x->pieces.items[next].segment_base == p->base) next++;
         p->iov_count = next - p->iov_first;

@@ -78,9 +78,13 @@ static void fill_partition(struct shard *s, struct fetch_response_partition *out
     out->partition_index = op->partition;
     out->error_code = op->error;
     out->high_watermark = op->fetch.high_watermark;
-    out->last_stable_offset = op->fetch.high_watermark;
+    out->last_stable_offset = op->fetch.last_stable;
     out->log_start_offset = op->fetch.start;
     out->aborted_transactions = (struct array){.count = -1};
+    if (op->reads_committed && op->error == KAFKA_NONE) {
+        uint32_t count = op->fetch.range.size > 0 ? op->fetch.aborted_count : 0;
+        out->aborted_transactions = (struct array){op->fetch.aborted, (int32_t)count};
+    }
     if (op->error == KAFKA_NOT_LEADER_OR_FOLLOWER || op->error == KAFKA_FENCED_LEADER_EPOCH) {
         out->current_leader.leader_id = op->leader_id;
         out->current_leader.leader_epoch = op->leader_epoch;
@@ -102,6 +106,7 @@ static void remember_reported(struct shard *s, const struct fetch_state *state, 
     if (part == NULL) return;
 
     part->reported_watermark = op->error == 0 ? op->fetch.high_watermark : -1;
+    part->reported_stable = op->error == 0 ? op->fetch.last_stable : -1;
     part->reported_start = op->error == 0 ? op->fetch.start : -1;
     /* Rotate the order, so that max_bytes does not starve the later partitions. */
     if (op->fetch.range.size > 0) fetch_session_move_to_end(session, part);
@@ -225,8 +230,10 @@ static struct op *add_op(struct shard *s, struct request *r, struct route *route
     struct op *op = route_add(route, id, partition);
     op->error = check_known(s, r, id, partition);
     op->fetch.reported_watermark = -1;
+    op->fetch.reported_stable = -1;
     op->fetch.reported_start = -1;
     op->fetch.high_watermark = -1;
+    op->fetch.last_stable = -1;
     op->fetch.start = -1;
     op->fetch.diverging_epoch = -1;
     op->fetch.diverging_end = -1;
@@ -254,6 +261,7 @@ static void op_of_part(struct op *op, const struct fetch_part *part)
     op->fetch.log_start = part->log_start;
     op->fetch.max_bytes = part->max_bytes;
     op->fetch.reported_watermark = part->reported_watermark;
+    op->fetch.reported_stable = part->reported_stable;
     op->fetch.reported_start = part->reported_start;
 }
 
@@ -388,6 +396,9 @@ static void start_fetch(struct shard *s, struct request *r, const struct fetch_r
     uint64_t max_bytes = q->max_bytes > 0 ? (uint64_t)q->max_bytes : 0;
     if (!is_replica && max_bytes > CONSUMER_MAX_BYTES) max_bytes = CONSUMER_MAX_BYTES;
     if (min_bytes > max_bytes) min_bytes = max_bytes; /* Waiting cannot return more. */
+    if (q->isolation_level == FETCH_READ_COMMITTED) {
+        for (uint32_t i = 0; i < route->count; i++) route->ops[i].reads_committed = true;
+    }
     r->join = join_fetch;
     route_start(s, route,
                 &(struct route_limits){

@@ -141,6 +141,7 @@ void fetch_session_resolve_names(const struct shard *s, struct fetch_session *se
         HASH_DEL(session->parts, part);
         part->key.topic_id = id;
         part->reported_watermark = -1;
+        part->reported_stable = -1;
         part->reported_start = -1;
         HASH_ADD(hh, session->parts, key, sizeof part->key, part);
     }
@@ -172,6 +173,7 @@ struct fetch_part *fetch_session_part(struct shard *s, struct fetch_session *ses
     CHECK(part != NULL);
     part->key = (struct fetch_part_key){.topic_id = topic_id, .partition = partition};
     part->reported_watermark = -1;
+    part->reported_stable = -1;
     part->reported_start = -1;
     if (name.size > 0) {
         part->name = strndup((const char *)name.data, name.size);

@@ -26,6 +26,7 @@ struct fetch_part {
     int64_t log_start;
     uint32_t max_bytes;
     int64_t reported_watermark; /* -1: nothing yet. */
+    int64_t reported_stable;
     int64_t reported_start;
     UT_hash_handle hh; /* In insertion order, which is the response order. */
 };

@@ -10,6 +10,7 @@
 #include "proto/kafka_errors.h"
 #include "proto/msg/delete_records.h"
 #include "proto/msg/describe_producers.h"
+#include "proto/msg/fetch.h"
 #include "proto/msg/list_offsets.h"
 #include "proto/msg/offset_for_leader_epoch.h"
 #include "proto/topic_names.h"
@@ -148,6 +149,7 @@ bool handle_list_offsets(struct shard *s, struct request *r, struct slice body)
             op->current_leader_epoch = parts[j].current_leader_epoch;
             op->list.timestamp_ms = parts[j].timestamp;
             op->list.is_follower = is_follower;
+            op->reads_committed = q.isolation_level == FETCH_READ_COMMITTED;
             if (op->error == KAFKA_NONE &&
                 !is_supported_timestamp(parts[j].timestamp, r->version.number)) {
                 op->error = KAFKA_UNSUPPORTED_VERSION;

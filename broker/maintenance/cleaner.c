@@ -1,6 +1,7 @@
 #include "broker/maintenance/cleaner.h"
 
 #include "broker/partition/space.h"
+#include "broker/partition/stable.h"
 #include "proto/topic_configs.h"
 
 /* Returns the dynamic configuration, or the value from the start of the broker. */
@@ -28,7 +29,7 @@ static struct journal_cleaning cleaning_of(const struct shard *s, const struct p
         .keeps_tombstones = p->mover.move != NULL,
         .min_lag_ms = p->config.compaction_lag_min_ms,
         .max_lag_ms = p->config.compaction_lag_max_ms,
-        .limit = p->replica.high_watermark,
+        .limit = partition_last_stable(p),
         .floor_bytes = space_compaction_floor(&s->host, p->dir),
     };
 }

@@ -144,6 +144,8 @@ void route_free(struct request *r)
         struct op_group *g = r->groups[i];
         for (uint32_t j = 0; j < g->count && g->kind == OP_PRODUCERS; j++)
             free(g->ops[j].producers.states);
+        for (uint32_t j = 0; j < g->count && g->kind == OP_FETCH; j++)
+            free(g->ops[j].fetch.aborted);
         buf_unref(g->frame);
         free(g);
     }

@@ -2,6 +2,7 @@
 
 #include "broker/partition/corruption.h"
 #include "broker/partition/position.h"
+#include "broker/partition/stable.h"
 #include "broker/partition/steps.h"
 #include "broker/partition/waiters.h"
 #include "common/check.h"
@@ -66,15 +67,6 @@ static bool diverges(const struct partition *p, struct op *op)
     return true;
 }
 
-static int64_t visible_end(const struct partition *p, const struct op *op)
-{
-    if (is_follower(op) || op_is_of_debugger(op)) return p->replica.written;
-    if (CANARY(fetch_uncommitted)) {
-        return p->replica.written;
-    }
-    return p->replica.high_watermark;
-}
-
 static void note_follower(struct partition *p, const struct op *op)
 {
     const struct meta_broker *broker = meta_broker_find(p->host->image, op->group->replica_id);
@@ -105,8 +97,10 @@ static void note_follower_space(struct partition *p, const struct op *op)
 static void fill_state(const struct partition *p, struct op *op)
 {
     op->fetch.high_watermark = p->replica.high_watermark;
+    op->fetch.last_stable = partition_last_stable(p);
     op->fetch.start = journal_start(p->journal);
     if (op->fetch.reported_watermark != op->fetch.high_watermark) op->fetch.has_update = true;
+    if (op->fetch.reported_stable != op->fetch.last_stable) op->fetch.has_update = true;
     if (op->fetch.reported_start != op->fetch.start) op->fetch.has_update = true;
 }
 
@@ -115,6 +109,7 @@ static void fail_fetch(struct partition *p, struct op *op, int16_t error)
     op->fetch.has_update = true;
     op->group->must_respond = true;
     op->fetch.high_watermark = -1;
+    op->fetch.last_stable = -1;
     op->fetch.start = -1;
     if (error == KAFKA_OFFSET_OUT_OF_RANGE) fill_state(p, op);
     op_refuse(p->host, op, error);
@@ -189,7 +184,7 @@ enum journal_read partition_read(struct op *op, uint64_t max_bytes, bool at_leas
 
     fill_state(p, op);
     op->fetch.range = (struct journal_range){0};
-    int64_t end = visible_end(p, op);
+    int64_t end = partition_visible_end(p, op);
     bool is_throttled = waiters_is_throttled(p, op);
     uint64_t now_ms = env_now_ms(p->host->env);
     bool is_blocked = is_throttled && !throttle_is_open(&p->host->leading, now_ms);
@@ -201,6 +196,7 @@ enum journal_read partition_read(struct op *op, uint64_t max_bytes, bool at_leas
     }
     if (result == JOURNAL_READ_WAIT) return result;
 
+    partition_list_aborted(p, op);
     corruption_note_read(p, op->fetch.offset, &op->fetch.range);
     if (is_throttled) throttle_spend(&p->host->leading, op->fetch.range.size, now_ms);
     waiters_remove(op);

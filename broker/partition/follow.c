@@ -3,6 +3,7 @@
 #include "broker/partition/corruption.h"
 #include "broker/partition/loans.h"
 #include "broker/partition/space.h"
+#include "broker/partition/stable.h"
 #include "broker/partition/steps.h"
 #include "common/check.h"
 #include "proto/kafka_errors.h"
@@ -104,9 +105,10 @@ static void reset_to_batch(struct partition *p, struct slice batch, struct buf *
     p->follow.first_size = (uint32_t)batch.size;
 }
 
-static void note_producer(struct partition *p, const struct record_batch_header *header)
+static void note_producer(struct partition *p, const struct record_batch_header *header,
+                          struct slice batch)
 {
-    if (!CANARY(forget_producers)) producers_note(&p->producers, header);
+    if (!CANARY(forget_producers)) partition_note_batch(p, header, batch);
 }
 
 void partition_append_first(struct partition *p)
@@ -120,7 +122,7 @@ void partition_append_first(struct partition *p)
     if (p->replica.role == REPLICA_FOLLOWER && journal_assigned(p->journal) == header.base_offset) {
         journal_append(p->journal, p->follow.first_frame, p->follow.first_at, p->follow.first_size,
                        &header);
-        note_producer(p, &header);
+        note_producer(p, &header, batch);
         partition_appended(p);
     }
     follow_drop_first_batch(&p->follow);
@@ -169,7 +171,7 @@ static bool append_batches(struct partition *p, const struct partition_fetch_res
         }
         size_t at = (size_t)(batch.data - result->frame->data);
         journal_append(p->journal, result->frame, (uint32_t)at, (uint32_t)batch.size, &header);
-        note_producer(p, &header);
+        note_producer(p, &header, batch);
         space_consume(p->host, p->dir, batch.size);
         any = true;
     }

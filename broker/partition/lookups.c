@@ -2,6 +2,7 @@
 
 #include "broker/partition/mover.h"
 #include "broker/partition/position.h"
+#include "broker/partition/stable.h"
 #include "broker/partition/steps.h"
 #include "broker/partition/waiters.h"
 #include "proto/kafka_errors.h"
@@ -31,6 +32,7 @@ void partition_list_offsets(struct partition *p, struct op *op)
     const struct replica *r = &p->replica;
     bool sees_all = op->list.is_follower || op_is_of_debugger(op);
     int64_t end = sees_all ? r->written : r->high_watermark;
+    if (op->reads_committed && !sees_all) end = partition_last_stable(p);
     if (op->list.timestamp_ms == LIST_OFFSETS_EARLIEST ||
         op->list.timestamp_ms == LIST_OFFSETS_EARLIEST_LOCAL) {
         op->list.offset = journal_start(p->journal);

@@ -7,6 +7,7 @@
 #include "broker/partition/config.h"
 #include "broker/partition/directory.h"
 #include "broker/partition/space.h"
+#include "broker/partition/stable.h"
 #include "broker/partition/steps.h"
 #include "broker/partition/waiters.h"
 #include "common/check.h"
@@ -381,14 +382,11 @@ static void on_prepared(struct partition *p, const struct move_job *x)
     struct journal_options options = {
         .lane = x->job.lane,
         .is_complete = p->host->log_dirs->dirs[m->dir].is_complete,
-        .observe = producers_observe,
-        .observer = &m->producers,
-        .restore = producers_restore,
-        .save = producers_save,
-        .needs = producers_needs,
+        .committed = p->replica.high_watermark,
         .descriptors = &p->host->descriptors,
         .owner = p,
     };
+    partition_observer_options(&m->producers, &options);
     directory_disk_options(p, m->dir, &options);
     partition_journal_options(&p->config, &options);
     options.sync_writes = false; /* One sync at the end is enough. */
@@ -470,6 +468,7 @@ static void on_read(struct partition *p, struct move_job *x)
     struct slice batch;
     struct record_batch_header header;
     bool any = false;
+    journal_set_committed(m->journal, p->replica.high_watermark);
     while (kafka_batch_next(&rest, &batch, &header)) {
         int64_t end = journal_assigned(m->journal);
         if (batch_last_offset(&header) < end) continue;
@@ -485,7 +484,7 @@ static void on_read(struct partition *p, struct move_job *x)
         }
         uint32_t at = (uint32_t)(batch.data - x->bytes->data);
         journal_append(m->journal, x->bytes, at, (uint32_t)batch.size, &header);
-        producers_note(&m->producers, &header);
+        journal_observe(m->journal, &header, batch);
         any = true;
     }
     space_consume(p->host, m->dir, x->bytes->size);

@@ -32,6 +32,7 @@ enum op_kind {
 };
 
 struct marker_request; /* markers_state.h */
+struct fetch_response_aborted_transaction;
 struct op_group;
 struct partition;
 struct producer_state; /* producers.h */
@@ -45,6 +46,7 @@ struct op {
     int16_t error;                /* Kafka's error code. */
     bool is_done;
     bool is_waiting; /* In one of the partition's lists. */
+    bool reads_committed; /* Fetch and ListOffsets: the isolation level is read_committed. */
     /* KIP-951: the current leader, if the error says that it is not this broker. -1: unknown. */
     int32_t leader_id;
     int32_t leader_epoch;
@@ -75,13 +77,18 @@ struct op {
             bool has_update;      /* An error, a divergence, or new offsets. */
             /* What the fetch session has already sent to its client; -1: nothing. */
             int64_t reported_watermark;
+            int64_t reported_stable;
             int64_t reported_start;
             /* Results. */
             int64_t high_watermark;
+            int64_t last_stable;
             int64_t start;
             int32_t diverging_epoch; /* -1: the logs do not diverge. */
             int64_t diverging_end;
             struct journal_range range;
+            /* The aborted transactions of the range. The home shard frees them. */
+            struct fetch_response_aborted_transaction *aborted;
+            uint32_t aborted_count;
         } fetch;
         struct {
             int64_t timestamp_ms;

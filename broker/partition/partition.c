@@ -17,6 +17,7 @@
 #include "broker/partition/produce.h"
 #include "broker/partition/proposal.h"
 #include "broker/partition/recorder.h"
+#include "broker/partition/stable.h"
 #include "broker/partition/steps.h"
 #include "broker/partition/waiters.h"
 #include "common/check.h"
@@ -275,15 +276,12 @@ static void on_prepared(struct partition *p)
         .start_offset = stored->log_start,
         .knows_start = stored->knows_start,
         .first_offset = 0,
-        .observe = producers_observe,
-        .observer = &p->producers,
-        .restore = producers_restore,
-        .save = producers_save,
-        .needs = producers_needs,
+        .committed = stored->watermark,
         .cleaned = stored->cleaned,
         .descriptors = &p->host->descriptors,
         .owner = p,
     };
+    partition_observer_options(&p->producers, &options);
     directory_disk_options(p, p->dir, &options);
     partition_journal_options(&p->config, &options);
     (void)snprintf(options.dir, sizeof options.dir, "%s", prepare->dir);

@@ -4,6 +4,7 @@
 #include "broker/partition/markers.h"
 #include "broker/partition/recompress.h"
 #include "broker/partition/space.h"
+#include "broker/partition/stable.h"
 #include "broker/partition/steps.h"
 #include "broker/partition/timestamps.h"
 #include "broker/partition/verification.h"
@@ -203,7 +204,7 @@ static int64_t append_batch(struct partition *p, struct buf *buf, size_t at, siz
         (void)kafka_batch_peek(slice_of(batch, size), header);
     }
     journal_append(p->journal, buf, (uint32_t)at, (uint32_t)size, header);
-    producers_note(&p->producers, header);
+    partition_note_batch(p, header, slice_of(batch, size));
     p->host->produce.records += (uint64_t)header->record_count;
     p->host->produce.bytes += size;
     space_consume(p->host, p->dir, size);

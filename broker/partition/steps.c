@@ -6,6 +6,7 @@
 #include "broker/partition/corruption.h"
 #include "broker/partition/proposal.h"
 #include "broker/partition/recorder.h"
+#include "broker/partition/stable.h"
 #include "broker/partition/waiters.h"
 #include "common/check.h"
 #include "proto/kafka_errors.h"
@@ -48,7 +49,7 @@ static void maybe_wake_cleaner(struct partition *p)
     if (base == p->steps.cleanable_end) return;
     if (journal_durable(p->journal) < base) {
         journal_sync_sealed(p->journal);
-    } else if (p->replica.high_watermark >= base) {
+    } else if (partition_last_stable(p) >= base) {
         p->steps.cleanable_end = base;
         p->host->clean_is_due = true;
     }
@@ -88,6 +89,7 @@ void partition_step(struct partition *p, struct replica_event *event)
     recorder_before_step(p, event);
     replica_step(&p->replica, event, &effects);
     recorder_after_step(p, event, &effects);
+    journal_set_committed(p->journal, p->replica.high_watermark);
     carry_out(p, &effects);
     if (event->kind == REPLICA_ASSIGN) maybe_wake_cleaner(p); /* cleanup.policy may be new. */
 }

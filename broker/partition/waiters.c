@@ -1,5 +1,6 @@
 #include "broker/partition/waiters.h"
 
+#include "broker/partition/stable.h"
 #include "common/check.h"
 #include "proto/kafka_errors.h"
 
@@ -269,9 +270,7 @@ static bool must_wait(struct partition *p, const struct op *op)
 static void recount(struct partition *p, struct op *op)
 {
     struct op_group *group = op->group;
-    const struct replica *r = &p->replica;
-    bool is_consumer = group->replica_id == OP_OF_CONSUMER;
-    int64_t limit = is_consumer && !CANARY(fetch_uncommitted) ? r->high_watermark : r->written;
+    int64_t limit = partition_visible_end(p, op);
     uint64_t ready =
         op->fetch.offset < limit ? journal_bytes_between(p->journal, op->fetch.offset, limit) : 0;
     if (op->fetch.offset < limit && ready == 0) ready = 1; /* The estimate must not be 0. */

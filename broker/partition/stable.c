@@ -1,0 +1,57 @@
+#include "broker/partition/stable.h"
+
+#include <stdlib.h>
+
+#include "common/check.h"
+#include "proto/msg/fetch.h"
+
+static int64_t open_since(const void *producers, int64_t id)
+{
+    return producers_transaction(producers, id).first_offset;
+}
+
+static int64_t first_open(const void *producers)
+{
+    return producers_first_open(producers);
+}
+
+void partition_observer_options(struct producers *producers, struct journal_options *options)
+{
+    options->observer = producers;
+    options->observe = producers_observe;
+    options->restore = producers_restore;
+    options->save = producers_save;
+    options->needs = producers_needs;
+    options->open_since = open_since;
+    options->first_open = first_open;
+}
+
+static void add_aborted(void *arg, const struct aborted_txn *txn)
+{
+    struct op *op = arg;
+    size_t count = op->fetch.aborted_count++;
+    if ((count & (count - 1)) == 0) { /* The capacity is the next power of two. */
+        size_t capacity = count == 0 ? 1 : 2 * count;
+        op->fetch.aborted = realloc(op->fetch.aborted, capacity * sizeof *op->fetch.aborted);
+        CHECK(op->fetch.aborted != NULL);
+    }
+    op->fetch.aborted[count] = (struct fetch_response_aborted_transaction){
+        .producer_id = txn->producer_id, .first_offset = txn->first_offset};
+}
+
+void partition_list_aborted(const struct partition *p, struct op *op)
+{
+    const struct journal_range *range = &op->fetch.range;
+    CHECK(op->fetch.aborted_count == 0);
+    if (!op->reads_committed || range->size == 0) return;
+
+    int64_t end = range->end_offset >= 0 ? range->end_offset : op->fetch.last_stable;
+    journal_visit_aborted(p->journal, range->first_offset, end, add_aborted, op);
+}
+
+int64_t partition_visible_end(const struct partition *p, const struct op *op)
+{
+    bool is_consumer = op->group->replica_id == OP_OF_CONSUMER;
+    if (!is_consumer || CANARY(fetch_uncommitted)) return p->replica.written;
+    return op->reads_committed ? partition_last_stable(p) : p->replica.high_watermark;
+}
