@@ -26,7 +26,7 @@ broker = static_library('broker', files(
   'api/coordinated.c',
   'coordinator/coordinator.c', 'coordinator/load.c', 'coordinator/requests.c', 'coordinator/writes.c',
   'groups/responses.c', 'groups/consumer_responses.c', 'groups/consumer_settings.c', 'groups/coordinator.c', 'groups/entries.c', 'groups/expiry.c', 'groups/replay.c',
-  'groups/results.c', 'groups/requests_consumers.c', 'groups/requests_groups.c', 'groups/requests_members.c',
+  'groups/results.c', 'groups/requests_commits.c', 'groups/requests_consumers.c', 'groups/requests_groups.c', 'groups/requests_members.c',
   'groups/requests_offsets.c', 'groups/steps.c', 'groups/writes.c',
   'net/request.c', 'net/router.c',
   'partition/checkpoint_state.c', 'partition/config.c', 'partition/corruption.c',

@@ -56,7 +56,7 @@ static bool append(struct shard *s, struct array *to, const struct array *from, 
 static void *decode_response(struct shard *s, struct parts *parts, uint32_t index)
 {
     const struct coordinator_request *req = part_at(parts, index);
-    void *out = arena_take(&s->scratch, 1, parts->joined.response_size);
+    void *out = arena_take(&s->scratch, 1, req->api->response->size);
     if (out == NULL) return NULL;
     int rc =
         kafka_decode(req->api->response, req->version, buf_slice(req->response), &s->scratch, out);
@@ -67,7 +67,7 @@ static void *decode_response(struct shard *s, struct parts *parts, uint32_t inde
 static void *join(struct shard *s, struct parts *parts)
 {
     const struct joined_list *j = &parts->joined;
-    CHECK(j->response_size > 0);
+    CHECK(j->item_size > 0);
 
     s->scratch.used = 0;
     void *all = decode_response(s, parts, 0);
@@ -131,7 +131,7 @@ bool coordinated_send_finished(struct shard *s, struct coordinators *cs)
 static uint32_t mark_owners(const struct shard *s, const struct coordinated_scope *scope,
                             const struct meta_topic *topic, bool owners[RPC_SHARDS_MAX + 1])
 {
-    bool is_joined = scope->joined.response_size > 0;
+    bool is_joined = scope->joined.item_size > 0;
     const struct slice *keys = is_joined ? scope->keys.items : &scope->key;
     int32_t key_count = is_joined ? scope->keys.count : 1;
     for (int32_t i = 0; topic != NULL && topic->partition_count > 0 && i < key_count; i++) {

@@ -22,19 +22,17 @@ struct coordinated_service {
 /* The list of a response to which several shards contribute. An error of any shard becomes the
  * top-level error. All other fields are those of the first shard. */
 struct joined_list {
-    size_t response_size; /* 0: the request has one key. */
     size_t list_at;
-    size_t item_size;
+    size_t item_size; /* 0: the request has one key. */
     bool has_error;
     size_t error_at;
 };
 
-#define JOINED_LIST(response, list, item)                                           \
-    ((struct joined_list){sizeof(struct response), offsetof(struct response, list), \
-                          sizeof(struct item), false, 0})
-#define JOINED_LIST_WITH_ERROR(response, list, item)                                \
-    ((struct joined_list){sizeof(struct response), offsetof(struct response, list), \
-                          sizeof(struct item), true, offsetof(struct response, error_code)})
+#define JOINED_LIST(response, list, item) \
+    ((struct joined_list){offsetof(struct response, list), sizeof(struct item), false, 0})
+#define JOINED_LIST_WITH_ERROR(response, list, item)                                  \
+    ((struct joined_list){offsetof(struct response, list), sizeof(struct item), true, \
+                          offsetof(struct response, error_code)})
 
 /* The keys that a request names. */
 struct coordinated_scope {

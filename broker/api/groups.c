@@ -20,6 +20,7 @@
 #include "proto/msg/offset_delete.h"
 #include "proto/msg/offset_fetch.h"
 #include "proto/msg/sync_group.h"
+#include "proto/msg/txn_offset_commit.h"
 
 static bool copy_ids(struct shard *s, const struct offset_fetch_request *q, struct array *out)
 {
@@ -40,6 +41,7 @@ static bool read_scope(struct shard *s, struct request *r, struct slice body,
         struct heartbeat_request heartbeat;
         struct leave_group_request leave;
         struct offset_commit_request commit;
+        struct txn_offset_commit_request txn_commit;
         struct offset_fetch_request fetch;
         struct offset_delete_request offset_delete;
         struct list_groups_request list;
@@ -56,6 +58,7 @@ static bool read_scope(struct shard *s, struct request *r, struct slice body,
     case KAFKA_API_HEARTBEAT: out->key = q.heartbeat.group_id; break;
     case KAFKA_API_LEAVE_GROUP: out->key = q.leave.group_id; break;
     case KAFKA_API_OFFSET_COMMIT: out->key = q.commit.group_id; break;
+    case KAFKA_API_TXN_OFFSET_COMMIT: out->key = q.txn_commit.group_id; break;
     case KAFKA_API_OFFSET_DELETE: out->key = q.offset_delete.group_id; break;
     case KAFKA_API_LIST_GROUPS:
         out->is_all_shards = true;

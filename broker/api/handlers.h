@@ -46,6 +46,7 @@
     X(HEARTBEAT, group)                                              \
     X(LEAVE_GROUP, group)                                            \
     X(OFFSET_COMMIT, group)                                          \
+    X(TXN_OFFSET_COMMIT, group)                                      \
     X(OFFSET_FETCH, group)                                           \
     X(OFFSET_DELETE, group)                                          \
     X(LIST_GROUPS, group)                                            \

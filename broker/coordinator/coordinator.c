@@ -5,6 +5,7 @@
 
 #include "broker/coordinator/load.h"
 #include "broker/coordinator/writes.h"
+#include "broker/partition/markers.h"
 #include "common/check.h"
 #include "proto/kafka_errors.h"
 
@@ -52,12 +53,14 @@ static void begin(struct coordinators *cs, struct partition *p)
     TAILQ_INIT(&c->queued);
     TAILQ_INIT(&c->appended);
     HASH_ADD(hh, cs->table, key, sizeof c->key, c);
+    if (cs->ops->on_marker != NULL) markers_observe(p, coordinator_on_marker, c);
     coordinator_wake(c);
 }
 
 static void end(struct coordinator *c, bool is_closing)
 {
     coordinator_drop_writes(c, is_closing ? WRITE_CLOSED : WRITE_DROPPED);
+    markers_observe(c->partition, NULL, NULL);
     load_cancel(c);
     become_idle(c);
     HASH_DEL(c->host->table, c);
@@ -86,7 +89,10 @@ void coordinators_on_moved(struct coordinators *cs, struct partition *p)
     if (c == NULL) {
         begin(cs, p);
     } else {
-        coordinator_lose_writes(c, journal_assigned(p->journal), KAFKA_KAFKA_STORAGE_ERROR);
+        /* A full disk removes the batches that were not written. */
+        int64_t log_end = journal_assigned(p->journal);
+        if (c->load_end > log_end) c->load_end = log_end;
+        coordinator_lose_writes(c, log_end, KAFKA_KAFKA_STORAGE_ERROR);
     }
 }
 
@@ -104,7 +110,7 @@ static bool turn_of(struct coordinator *c)
         c->host->ops->on_loaded(c);
     }
     coordinator_writes_turn(c);
-    return !TAILQ_EMPTY(&c->queued) || !TAILQ_EMPTY(&c->appended);
+    return !TAILQ_EMPTY(&c->queued) || !TAILQ_EMPTY(&c->appended) || c->markers != NULL;
 }
 
 uint64_t coordinators_turn(struct coordinators *cs)

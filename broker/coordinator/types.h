@@ -45,7 +45,13 @@ struct coordinator_write {
         uint32_t key_size;
         int32_t value_size; /* -1: a tombstone. */
     } * records;
+    struct {
+        int64_t producer_id; /* -1: the write is not part of a transaction. */
+        int16_t producer_epoch;
+        uint64_t guard; /* See partition/verification.h. */
+    } txn;
     uint64_t deadline_ms;
+    int16_t error;      /* Why the append was refused. */
     bool is_late;       /* WRITE_LATE was reported. */
     int64_t end_offset; /* Of its batch. -1: not appended. */
     TAILQ_ENTRY(coordinator_write) link;
@@ -62,6 +68,13 @@ enum write_result {
     WRITE_CLOSED,    /* The shard closes. Requests may be freed already and must not be accessed. */
 };
 
+/* A transaction marker that was appended during this leadership and is not applied yet. */
+struct coordinator_marker {
+    struct txn_marker marker;
+    int64_t end_offset;
+    struct coordinator_marker *prev, *next;
+};
+
 enum coordinator_state { COORDINATOR_LOADING, COORDINATOR_ACTIVE };
 
 /* One partition of the internal topic that this broker leads. */
@@ -73,6 +86,7 @@ struct coordinator {
     int32_t leader_epoch;
     struct coordinator_write_list queued;
     struct coordinator_write_list appended;
+    struct coordinator_marker *markers; /* utlist, in log order. */
     /* LOADING */
     int64_t load_at;
     int64_t load_end; /* The log end offset when leadership began. */
@@ -94,7 +108,7 @@ struct coordinator_ops {
     /* Applies a record during loading; host->arena is empty. Returns -ERR_X if it is unreadable. */
     int (*on_record)(struct coordinator *c, const struct record_batch_header *h,
                      const struct record *record);
-    /* Applies a transaction marker, in log order with the records. May be NULL. */
+    /* Applies a loaded or committed marker, in log order with records and writes. May be NULL. */
     void (*on_marker)(struct coordinator *c, const struct txn_marker *marker);
     /* The coordinator has become ACTIVE and accepts writes. */
     void (*on_loaded)(struct coordinator *c);
@@ -112,7 +126,7 @@ struct coordinators {
     struct env *env;
     const struct broker_options *options;
     struct coordinator *table;    /* uthash, by key. */
-    struct coordinator_list busy; /* Loading, or with pending writes. */
+    struct coordinator_list busy; /* Loading, or with pending writes or markers. */
     struct coordinator_request_list finished;
     struct arena arena; /* Reset before each request is decoded, and each record is loaded. */
     struct writer out;

@@ -1,8 +1,12 @@
 #include "broker/coordinator/writes.h"
 
+#include <utlist.h>
+
 #include "broker/coordinator/grow.h"
 #include "broker/partition/produce.h"
+#include "broker/partition/verification.h"
 #include "common/check.h"
+#include "common/zeroed.h"
 #include "proto/kafka_errors.h"
 
 #define WRITE_MAX_BYTES (64u << 20)
@@ -11,6 +15,7 @@
 void coordinator_write_init(struct coordinator_write *w)
 {
     *w = (struct coordinator_write){.bytes = writer_with(WRITE_MAX_BYTES), .end_offset = -1};
+    w->txn.producer_id = -1;
 }
 
 void coordinator_write_close(struct coordinator_write *w)
@@ -52,6 +57,11 @@ void coordinator_write_queue(struct coordinator *c, struct coordinator_write *w,
 
 /* ---- Appending. ---- */
 
+static bool is_transactional(const struct coordinator_write *w)
+{
+    return w->txn.producer_id >= 0;
+}
+
 static size_t size_of(const struct coordinator_write *w)
 {
     return w->bytes.size + (size_t)w->record_count * 32;
@@ -67,6 +77,7 @@ static uint32_t count_batch(const struct coordinator *c, uint32_t *record_count)
     TAILQ_FOREACH(w, &c->queued, link)
     {
         if (count > 0 && size + size_of(w) > c->partition->config.max_message_bytes) break;
+        if (count > 0 && (is_transactional(w) || is_transactional(TAILQ_FIRST(&c->queued)))) break;
         size += size_of(w);
         *record_count += w->record_count;
         count++;
@@ -102,6 +113,13 @@ static struct buf *build_batch(const struct coordinator *c, uint32_t count, uint
     CHECK(filled == record_count);
     struct batch_spec spec = batch_spec_of(specs, (int32_t)record_count);
     spec.partition_leader_epoch = c->leader_epoch;
+    const struct coordinator_write *first = TAILQ_FIRST(&c->queued);
+    if (is_transactional(first)) {
+        spec.attributes = BATCH_TRANSACTIONAL;
+        spec.producer_id = first->txn.producer_id;
+        spec.producer_epoch = first->txn.producer_epoch;
+        spec.base_sequence = 0; /* As Kafka. Sequences are not checked in internal topics. */
+    }
     struct writer out = writer_with(2 * WRITE_MAX_BYTES);
     kafka_batch_build(&spec, &out);
     free(specs);
@@ -111,9 +129,23 @@ static struct buf *build_batch(const struct coordinator *c, uint32_t count, uint
     return batch;
 }
 
-/* Refused writes move to `refused`, and *error is the last reason. */
-static void append_queued(struct coordinator *c, struct coordinator_write_list *refused,
-                          int16_t *error)
+static int16_t append_batch(struct coordinator *c, uint32_t count, uint32_t record_count,
+                            int64_t *end_offset)
+{
+    const struct coordinator_write *w = TAILQ_FIRST(&c->queued);
+    int16_t error = KAFKA_NONE;
+    if (is_transactional(w))
+        error = verification_check(c->partition, w->txn.producer_id, w->txn.producer_epoch,
+                                   w->txn.guard);
+    if (error != KAFKA_NONE) return error;
+
+    struct buf *batch = build_batch(c, count, record_count);
+    error = partition_append_internal(c->partition, batch, end_offset);
+    buf_unref(batch);
+    return error;
+}
+
+static void append_queued(struct coordinator *c, struct coordinator_write_list *refused)
 {
     while (!TAILQ_EMPTY(&c->queued)) {
         /* Wait during a leadership handover (DESIGN 6.12). */
@@ -122,18 +154,57 @@ static void append_queued(struct coordinator *c, struct coordinator_write_list *
 
         uint32_t record_count = 0;
         uint32_t count = count_batch(c, &record_count);
-        struct buf *batch = build_batch(c, count, record_count);
         int64_t end_offset = -1;
-        int16_t rc = partition_append_internal(c->partition, batch, &end_offset);
-        buf_unref(batch);
-        if (rc != KAFKA_NONE) *error = rc;
+        int16_t rc = append_batch(c, count, record_count, &end_offset);
         for (uint32_t i = 0; i < count; i++) {
             struct coordinator_write *w = TAILQ_FIRST(&c->queued);
             TAILQ_REMOVE(&c->queued, w, link);
             w->end_offset = end_offset;
+            w->error = rc;
             TAILQ_INSERT_TAIL(rc == KAFKA_NONE ? &c->appended : refused, w, link);
         }
     }
+}
+
+/* ---- Markers ---- */
+
+void coordinator_on_marker(void *coordinator, const struct txn_marker *marker, int64_t end_offset)
+{
+    struct coordinator *c = coordinator;
+    struct coordinator_marker *m = zeroed(sizeof *m);
+    m->marker = *marker;
+    m->end_offset = end_offset;
+    DL_APPEND(c->markers, m);
+    coordinator_wake(c);
+}
+
+bool coordinator_awaits_marker(const struct coordinator *c, int64_t producer_id)
+{
+    const struct coordinator_marker *m = c->markers;
+    while (m != NULL && m->marker.producer_id != producer_id) m = m->next;
+    return m != NULL;
+}
+
+static void remove_marker(struct coordinator *c, struct coordinator_marker *m)
+{
+    DL_DELETE(c->markers, m);
+    free(m);
+}
+
+/* Applies the markers before `end`. */
+static void apply_markers(struct coordinator *c, int64_t end)
+{
+    while (c->markers != NULL && c->markers->end_offset <= end) {
+        c->host->ops->on_marker(c, &c->markers->marker);
+        remove_marker(c, c->markers);
+    }
+}
+
+/* Discards the markers from `end` on. */
+static void discard_markers(struct coordinator *c, int64_t end)
+{
+    while (c->markers != NULL && c->markers->prev->end_offset > end)
+        remove_marker(c, c->markers->prev);
 }
 
 /* ---- Results ---- */
@@ -179,7 +250,9 @@ uint64_t coordinator_writes_deadline(const struct coordinator *c)
 int16_t coordinator_write_error(int16_t error)
 {
     switch (error) {
-    case KAFKA_NONE: return KAFKA_NONE;
+    case KAFKA_NONE:
+    case KAFKA_INVALID_PRODUCER_EPOCH:
+    case KAFKA_INVALID_TXN_STATE: return error;
     case KAFKA_NOT_ENOUGH_REPLICAS:
     case KAFKA_NOT_ENOUGH_REPLICAS_AFTER_APPEND:
     case KAFKA_UNKNOWN_TOPIC_OR_PARTITION:
@@ -194,14 +267,17 @@ int16_t coordinator_write_error(int16_t error)
 void coordinator_writes_turn(struct coordinator *c)
 {
     struct coordinator_write *w;
-    while ((w = next_done(c)) != NULL) c->host->ops->on_write(c, w, WRITE_COMMITTED, KAFKA_NONE);
+    while ((w = next_done(c)) != NULL) {
+        apply_markers(c, w->end_offset);
+        c->host->ops->on_write(c, w, WRITE_COMMITTED, KAFKA_NONE);
+    }
+    apply_markers(c, c->partition->replica.high_watermark);
     /* A refused write may cause another one, so append only once per turn. */
     struct coordinator_write_list refused = TAILQ_HEAD_INITIALIZER(refused);
-    int16_t error = KAFKA_NONE;
-    append_queued(c, &refused, &error);
+    append_queued(c, &refused);
     while ((w = TAILQ_FIRST(&refused)) != NULL) {
         TAILQ_REMOVE(&refused, w, link);
-        c->host->ops->on_write(c, w, WRITE_FAILED, error);
+        c->host->ops->on_write(c, w, WRITE_FAILED, w->error);
     }
     while ((w = next_late(c)) != NULL)
         c->host->ops->on_write(c, w, WRITE_LATE, KAFKA_REQUEST_TIMED_OUT);
@@ -209,6 +285,7 @@ void coordinator_writes_turn(struct coordinator *c)
 
 void coordinator_lose_writes(struct coordinator *c, int64_t end, int16_t error)
 {
+    discard_markers(c, end);
     struct coordinator_write_list lost = TAILQ_HEAD_INITIALIZER(lost);
     struct coordinator_write *w, *next;
     for (w = TAILQ_FIRST(&c->appended); w != NULL; w = next) {
@@ -225,6 +302,7 @@ void coordinator_lose_writes(struct coordinator *c, int64_t end, int16_t error)
 
 void coordinator_drop_writes(struct coordinator *c, enum write_result result)
 {
+    discard_markers(c, -1);
     TAILQ_CONCAT(&c->appended, &c->queued, link);
     struct coordinator_write *w;
     while ((w = TAILQ_FIRST(&c->appended)) != NULL) {

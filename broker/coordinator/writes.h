@@ -3,7 +3,8 @@
  *      queued -> appended (one batch per turn) -> committed (the high watermark)
  *
  * Writes are appended in order. Results go to coordinator_ops.on_write, never from within
- * coordinator_write_queue(). A write may succeed although an earlier one has failed.
+ * coordinator_write_queue(). A write may succeed although an earlier one has failed. A
+ * transactional write is a batch of its own, and fails if its transaction ends while it is queued.
  */
 #ifndef BROKER_COORDINATOR_WRITES_H
 #define BROKER_COORDINATOR_WRITES_H
@@ -21,6 +22,9 @@ void coordinator_write_add(struct coordinator_write *w, size_t key_at, size_t va
 void coordinator_write_queue(struct coordinator *c, struct coordinator_write *w,
                              uint32_t timeout_ms);
 
+/* Returns whether a marker of the producer is appended but not applied yet. */
+bool coordinator_awaits_marker(const struct coordinator *c, int64_t producer_id);
+
 /* Maps the error of a write to the error for the client. */
 int16_t coordinator_write_error(int16_t error);
 
@@ -29,11 +33,14 @@ int16_t coordinator_write_error(int16_t error);
 /* Runs the coordinator in every turn until it has no pending work. */
 void coordinator_wake(struct coordinator *c);
 
-/* Completes the committed writes, appends the queued ones, and reports timeouts. */
+/* The marker_observer of the coordinator's partition. */
+void coordinator_on_marker(void *coordinator, const struct txn_marker *marker, int64_t end_offset);
+
+/* Completes committed writes and markers, appends the queued ones, and reports timeouts. */
 void coordinator_writes_turn(struct coordinator *c);
 uint64_t coordinator_writes_deadline(const struct coordinator *c); /* Or ENV_NEVER. */
 
-/* Fails the writes that were appended beyond `end`. */
+/* Fails the writes and discards the markers that were appended beyond `end`. */
 void coordinator_lose_writes(struct coordinator *c, int64_t end, int16_t error);
 
 /* Ends all writes with WRITE_DROPPED or WRITE_CLOSED. */

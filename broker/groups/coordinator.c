@@ -34,8 +34,12 @@ static struct coordinator *create(struct coordinators *cs)
 static int on_record(struct coordinator *base, const struct record_batch_header *h,
                      const struct record *record)
 {
-    (void)h;
-    return replay_record(group_coordinator_of(base), record);
+    return replay_record(group_coordinator_of(base), h, record);
+}
+
+static void on_marker(struct coordinator *base, const struct txn_marker *marker)
+{
+    replay_marker(group_coordinator_of(base), marker->producer_id, marker->is_commit);
 }
 
 static void activate_entry(struct group_entry *e)
@@ -56,6 +60,7 @@ static void on_loaded(struct coordinator *base)
     struct groups *gs = c->host;
     c->next_cleanup_ms = env_now_ms(gs->env) + gs->options->groups.retention_check_ms;
     earlier(&gs->cleanup_ms, c->next_cleanup_ms);
+    replay_finish(c);
     uint32_t count = 0;
     struct group_entry *e, *next;
     HASH_ITER(hh, c->entries, e, next)
@@ -86,6 +91,8 @@ static void destroy(struct coordinator *base, bool is_closing)
         e->write_count = 0;
         entry_remove(e);
     }
+    CHECK(c->txns.producers == NULL);
+    requests_drop_unverified(c, is_closing);
     free(c);
 }
 
@@ -93,6 +100,7 @@ static const struct coordinator_ops OPS = {
     .topic = OFFSETS_TOPIC,
     .create = create,
     .on_record = on_record,
+    .on_marker = on_marker,
     .on_loaded = on_loaded,
     .on_write = on_write,
     .destroy = destroy,
@@ -146,6 +154,7 @@ void groups_start(struct groups *gs, struct group_request *req)
     case KAFKA_API_CONSUMER_GROUP_HEARTBEAT: request_consumer_heartbeat(gs, req); return;
     case KAFKA_API_CONSUMER_GROUP_DESCRIBE: request_consumer_describe(gs, req); return;
     case KAFKA_API_OFFSET_COMMIT: request_offset_commit(gs, req); return;
+    case KAFKA_API_TXN_OFFSET_COMMIT: request_txn_offset_commit(gs, req); return;
     case KAFKA_API_OFFSET_FETCH: request_offset_fetch(gs, req); return;
     case KAFKA_API_OFFSET_DELETE: request_offset_delete(gs, req); return;
     case KAFKA_API_LIST_GROUPS: request_list_groups(gs, req); return;

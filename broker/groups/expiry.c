@@ -41,7 +41,7 @@ static bool is_expired(const struct groups *gs, const struct group_entry *e, str
 static bool is_obsolete(const struct groups *gs, const struct group_entry *e, struct slice topic,
                         const struct offset_entry *o)
 {
-    if (!o->has_value || o->pending > 0) return false;
+    if (!o->has_value || !offset_is_idle(o)) return false;
     /* Offsets of a deleted topic are kept while it is restorable. */
     bool is_gone = !uuid_is_zero(o->value.topic_id) &&
                    meta_topic_by_id(gs->image, o->value.topic_id) == NULL &&
@@ -99,7 +99,7 @@ void expiry_forget_topic(struct group_coordinator *c, struct uuid topic_id)
             const struct offset_entry *o;
             for (o = t->partitions; o != NULL; o = o->hh.next) {
                 bool is_of_it = o->has_value && uuid_equal(o->value.topic_id, topic_id);
-                if (is_of_it && o->pending == 0) write_add_deletion(w, t->name, o->partition);
+                if (is_of_it && offset_is_idle(o)) write_add_deletion(w, t->name, o->partition);
             }
         }
         if (w->base.record_count > 0) {

@@ -219,6 +219,7 @@ struct group_commit {
     struct slice instance_id;
     int32_t generation;
     uint64_t now_ms;
+    bool is_transactional;
 };
 int16_t group_commit(struct group *g, const struct group_commit *commit);
 

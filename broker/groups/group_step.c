@@ -680,13 +680,15 @@ int16_t group_commit(struct group *g, const struct group_commit *c)
     /* A commit without membership: from a tool, or a consumer with manual assignment. */
     if (c->generation < 0 && g->state == GROUP_EMPTY) return KAFKA_NONE;
     if (c->generation < 0 && c->member_id.size == 0 && c->instance_id.data == NULL) {
-        return KAFKA_UNKNOWN_MEMBER_ID;
+        /* Producers before KIP-447 do not name the member. */
+        return c->is_transactional ? KAFKA_NONE : KAFKA_UNKNOWN_MEMBER_ID;
     }
     int16_t error = check_member(g, c->member_id, c->instance_id);
     if (error != KAFKA_NONE) return error;
     if (c->generation != g->generation && !CANARY(groups_no_fence)) {
         return KAFKA_ILLEGAL_GENERATION;
     }
+    if (c->is_transactional) return KAFKA_NONE; /* From the producer, so it is no heartbeat. */
     if (g->state == GROUP_COMPLETING) return KAFKA_REBALANCE_IN_PROGRESS;
     touch(group_member_find(g, c->member_id), c->now_ms);
     return KAFKA_NONE;

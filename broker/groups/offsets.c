@@ -1,6 +1,21 @@
 #include "broker/groups/offsets.h"
 
+#include <utlist.h>
+
 #include "broker/coordinator/owned_slice.h"
+#include "common/zeroed.h"
+
+/* An offset whose record is committed and whose transaction is open. */
+struct txn_offset {
+    struct offset_txn *txn;
+    struct offsets *group;
+    struct slice topic; /* The name in `group`. */
+    struct offset_entry *entry;
+    struct offset_value value;
+    bool is_superseded;             /* A later record has taken effect. */
+    struct txn_offset *prev, *next; /* In entry->undecided. */
+    struct txn_offset *txn_prev, *txn_next;
+};
 
 struct offset_topic *offsets_find_topic(const struct offsets *o, struct slice topic)
 {
@@ -41,11 +56,16 @@ static struct offset_entry *find_or_add(struct offsets *o, struct slice topic, i
     return e;
 }
 
+bool offset_is_idle(const struct offset_entry *e)
+{
+    return e->pending == 0 && e->undecided == NULL;
+}
+
 static void drop_if_empty(struct offsets *o, struct slice topic, int32_t partition)
 {
     struct offset_topic *t = offsets_find_topic(o, topic);
     struct offset_entry *e = t == NULL ? NULL : find_in(t, partition);
-    if (e == NULL || e->has_value || e->pending > 0) return;
+    if (e == NULL || e->has_value || !offset_is_idle(e)) return;
 
     HASH_DEL(t->partitions, e);
     owned_free(&e->value.metadata);
@@ -54,6 +74,45 @@ static void drop_if_empty(struct offsets *o, struct slice topic, int32_t partiti
     HASH_DEL(o->topics, t);
     owned_free(&t->name);
     free(t);
+}
+
+static struct offset_value copy_value(const struct offset_value *value)
+{
+    struct offset_value copy = *value;
+    copy.metadata = owned_copy(slice_or_empty(value->metadata));
+    return copy;
+}
+
+static void set_value(struct offsets *o, struct offset_entry *e, const struct offset_value *value)
+{
+    if (value != NULL && !e->has_value) o->count++;
+    if (value == NULL && e->has_value) o->count--;
+    e->has_value = value != NULL;
+    owned_free(&e->value.metadata);
+    if (value != NULL) e->value = copy_value(value);
+}
+
+static void remove_undecided(struct offset_entry *e, struct txn_offset *u)
+{
+    struct offset_txn *txn = u->txn;
+    DL_DELETE(e->undecided, u);
+    DL_DELETE2(txn->offsets, u, txn_prev, txn_next);
+    owned_free(&u->value.metadata);
+    free(u);
+    if (txn->offsets != NULL) return;
+    HASH_DEL(txn->table->producers, txn);
+    free(txn);
+}
+
+static void remove_all_undecided(struct offset_entry *e)
+{
+    while (e->undecided != NULL) remove_undecided(e, e->undecided);
+}
+
+/* NULL: all of them. */
+static void supersede_before(struct offset_entry *e, const struct txn_offset *end)
+{
+    for (struct txn_offset *u = e->undecided; u != end; u = u->next) u->is_superseded = true;
 }
 
 void offsets_begin(struct offsets *o, struct slice topic, int32_t partition)
@@ -72,15 +131,9 @@ void offsets_apply(struct offsets *o, struct slice topic, int32_t partition,
         e->pending--;
         o->pending--;
     }
-    if (value != NULL && !e->has_value) o->count++;
-    if (value == NULL && e->has_value) o->count--;
-    e->has_value = value != NULL;
-    owned_free(&e->value.metadata);
-    if (value != NULL) {
-        e->value = *value;
-        struct slice metadata = slice_or_empty(value->metadata);
-        e->value.metadata = owned_copy(metadata);
-    }
+    set_value(o, e, value);
+    if (value == NULL) remove_all_undecided(e);
+    supersede_before(e, NULL);
     drop_if_empty(o, topic, partition);
 }
 
@@ -102,6 +155,7 @@ void offsets_close(struct offsets *o)
         struct offset_entry *e, *next;
         HASH_ITER(hh, t->partitions, e, next)
         {
+            remove_all_undecided(e);
             HASH_DEL(t->partitions, e);
             owned_free(&e->value.metadata);
             free(e);
@@ -111,4 +165,79 @@ void offsets_close(struct offsets *o)
         free(t);
     }
     *o = (struct offsets){0};
+}
+
+/* ---- Transactions ---- */
+
+void offsets_begin_txn(struct offsets *o, struct slice topic, int32_t partition)
+{
+    offsets_begin(o, topic, partition);
+    find_or_add(o, topic, partition)->pending_txn++;
+}
+
+void offsets_end_txn(struct offsets *o, struct slice topic, int32_t partition)
+{
+    struct offset_entry *e = offsets_find(o, topic, partition);
+    CHECK(e != NULL && e->pending_txn > 0);
+
+    e->pending_txn--;
+    offsets_cancel(o, topic, partition);
+}
+
+static struct offset_txn *find_txn(const struct offset_txns *txns, int64_t producer_id)
+{
+    struct offset_txn *found = NULL;
+    HASH_FIND(hh, txns->producers, &producer_id, sizeof producer_id, found);
+    return found;
+}
+
+void offsets_apply_txn(struct offsets *o, struct slice topic, int32_t partition,
+                       const struct offset_value *value, struct offset_txns *txns,
+                       int64_t producer_id)
+{
+    struct offset_txn *txn = find_txn(txns, producer_id);
+    if (txn == NULL) {
+        txn = zeroed(sizeof *txn);
+        txn->producer_id = producer_id;
+        txn->table = txns;
+        HASH_ADD(hh, txns->producers, producer_id, sizeof txn->producer_id, txn);
+    }
+    struct offset_entry *e = find_or_add(o, topic, partition);
+    struct txn_offset *older = e->undecided;
+    while (older != NULL && older->txn != txn) older = older->next;
+
+    const struct offset_topic *t = offsets_find_topic(o, topic);
+    CHECK(t != NULL);
+    struct txn_offset *u = zeroed(sizeof *u);
+    *u = (struct txn_offset){
+        .txn = txn, .group = o, .topic = t->name, .entry = e, .value = copy_value(value)};
+    DL_APPEND(e->undecided, u);
+    DL_APPEND2(txn->offsets, u, txn_prev, txn_next);
+    if (older != NULL) remove_undecided(e, older);
+}
+
+struct offsets *offsets_decide_next(struct offset_txns *txns, int64_t producer_id, bool is_commit)
+{
+    struct offset_txn *txn = find_txn(txns, producer_id);
+    if (txn == NULL) return NULL;
+
+    struct txn_offset *u = txn->offsets;
+    struct offsets *o = u->group;
+    struct offset_entry *e = u->entry;
+    struct slice topic = u->topic;
+    if (is_commit && !u->is_superseded) {
+        set_value(o, e, &u->value);
+        supersede_before(e, u);
+    }
+    remove_undecided(e, u);
+    drop_if_empty(o, topic, e->partition);
+    return o;
+}
+
+bool offset_is_unstable(const struct offset_entry *e, struct uuid topic_id)
+{
+    for (const struct txn_offset *u = e->undecided; u != NULL; u = u->next) {
+        if (uuid_is_zero(u->value.topic_id) || uuid_equal(u->value.topic_id, topic_id)) return true;
+    }
+    return e->pending_txn > 0;
 }

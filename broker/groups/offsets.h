@@ -5,6 +5,13 @@
  *
  * An offset commit takes effect when its record is committed. Until then it is *pending*: it is not
  * visible to OffsetFetch, and its entry does not expire.
+ *
+ * The record of a transactional commit takes effect only with its producer's commit marker. The
+ * result is always that of a compacted log, in which the last record of a key that is not aborted
+ * remains:
+ *
+ *   1. The order of the records decides, not the order of the markers.
+ *   2. A tombstone also removes the offsets of open transactions.
  */
 #ifndef BROKER_GROUPS_OFFSETS_H
 #define BROKER_GROUPS_OFFSETS_H
@@ -24,11 +31,28 @@ struct offset_value {
     struct uuid topic_id;   /* Zero: not known; an old record. */
 };
 
+struct txn_offset;
+
+/* The offsets of one open transaction, in all groups of a coordinator. There is at least one. */
+struct offset_txn {
+    int64_t producer_id;
+    struct offset_txns *table;
+    struct txn_offset *offsets; /* utlist */
+    UT_hash_handle hh;
+};
+
+/* Zeroed is empty. It is empty again when all its groups are closed. */
+struct offset_txns {
+    struct offset_txn *producers; /* uthash, by ID. */
+};
+
 struct offset_entry {
     int32_t partition;
-    bool has_value;   /* value is committed. */
-    uint32_t pending; /* Writes in the log that are not committed. */
+    bool has_value;       /* value is committed. */
+    uint32_t pending;     /* Writes in the log that are not committed. */
+    uint32_t pending_txn; /* The transactional ones among them. */
     struct offset_value value;
+    struct txn_offset *undecided; /* They await a marker. In log order; one per producer. */
     UT_hash_handle hh;
 };
 
@@ -59,6 +83,24 @@ void offsets_apply(struct offsets *o, struct slice topic, int32_t partition,
 
 /* Cancels a write that has failed. */
 void offsets_cancel(struct offsets *o, struct slice topic, int32_t partition);
+
+/* A commit in a transaction was queued; its record was committed or loaded. */
+void offsets_begin_txn(struct offsets *o, struct slice topic, int32_t partition);
+void offsets_apply_txn(struct offsets *o, struct slice topic, int32_t partition,
+                       const struct offset_value *value, struct offset_txns *txns,
+                       int64_t producer_id);
+/* Ends a begun write: after offsets_apply_txn(), or instead of it if the write has failed. */
+void offsets_end_txn(struct offsets *o, struct slice topic, int32_t partition);
+
+/* Applies a marker to one offset of the producer. Returns that offset's table, or NULL if the
+ * producer has none left. */
+struct offsets *offsets_decide_next(struct offset_txns *txns, int64_t producer_id, bool is_commit);
+
+/* Returns whether an open transaction has an offset for this entry and topic (KIP-447). */
+bool offset_is_unstable(const struct offset_entry *e, struct uuid topic_id);
+
+/* Returns whether no write or transaction can change the entry. */
+bool offset_is_idle(const struct offset_entry *e);
 
 void offsets_close(struct offsets *o);
 

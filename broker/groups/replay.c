@@ -1,9 +1,11 @@
 #include "broker/groups/replay.h"
 
+#include "broker/coordinator/writes.h"
 #include "broker/groups/entries.h"
 #include "common/check.h"
 
-static void apply_offset(struct group_coordinator *c, const struct group_record *r)
+static void apply_offset(struct group_coordinator *c, const struct record_batch_header *h,
+                         const struct group_record *r)
 {
     struct group_entry *e = entry_find_or_add(c, r->offset.key.group);
     const struct offset_commit_value *v = &r->offset.value;
@@ -15,8 +17,14 @@ static void apply_offset(struct group_coordinator *c, const struct group_record 
         .expire_wall_ms = v->expire_timestamp_ms,
         .topic_id = v->topic_id,
     };
-    offsets_apply(&e->offsets, r->offset.key.topic, r->offset.key.partition,
-                  r->is_tombstone ? NULL : &value, false);
+    const struct offset_commit_key *key = &r->offset.key;
+    if (batch_is_transactional(h) && !r->is_tombstone && !CANARY(txn_offsets_at_load)) {
+        offsets_apply_txn(&e->offsets, key->topic, key->partition, &value, &c->txns,
+                          h->producer_id);
+    } else {
+        offsets_apply(&e->offsets, key->topic, key->partition, r->is_tombstone ? NULL : &value,
+                      false);
+    }
 }
 
 static void apply_group(struct group_coordinator *c, const struct group_record *r)
@@ -59,14 +67,15 @@ static void apply_consumer(struct group_coordinator *c, const struct group_recor
     e->is_stored = !r->is_tombstone || e->is_stored_classic;
 }
 
-int replay_record(struct group_coordinator *c, const struct record *record)
+int replay_record(struct group_coordinator *c, const struct record_batch_header *h,
+                  const struct record *record)
 {
     struct group_record r;
     int rc = group_record_decode(record->key, record->value, &c->host->base.arena, &r);
     if (rc != 0) return rc;
 
     switch (r.kind) {
-    case GROUP_RECORD_OFFSET: apply_offset(c, &r); break;
+    case GROUP_RECORD_OFFSET: apply_offset(c, h, &r); break;
     case GROUP_RECORD_METADATA: apply_group(c, &r); break;
     case GROUP_RECORD_OTHER: break;
     case GROUP_RECORD_CONSUMER_EPOCH:
@@ -78,4 +87,31 @@ int replay_record(struct group_coordinator *c, const struct record *record)
     case GROUP_RECORD_CONSUMER_PATTERN: apply_consumer(c, &r, record->timestamp_ms); break;
     }
     return 0;
+}
+
+void replay_marker(struct group_coordinator *c, int64_t producer_id, bool is_commit)
+{
+    struct offsets *o;
+    while ((o = offsets_decide_next(&c->txns, producer_id, is_commit)) != NULL) {
+        struct group_entry *e = (void *)((char *)o - offsetof(struct group_entry, offsets));
+        /* During loading, a group that looks unused may be incomplete. */
+        if (c->base.state == COORDINATOR_ACTIVE) entry_drop_if_unused(e);
+    }
+}
+
+/* Such a marker was in a corrupt batch. No other would follow, so the offsets would stay unstable.
+ */
+void replay_finish(struct group_coordinator *c)
+{
+    struct offset_txn *txn, *next;
+    HASH_ITER(hh, c->txns.producers, txn, next)
+    {
+        int64_t id = txn->producer_id;
+        if (producers_transaction(&c->base.partition->producers, id).first_offset >= 0) continue;
+        if (coordinator_awaits_marker(&c->base, id)) continue;
+        log_error(c->host->env,
+                  "%s-%d: the marker of producer %lld is lost; its offsets are discarded",
+                  OFFSETS_TOPIC, c->base.key.partition, (long long)id);
+        while (offsets_decide_next(&c->txns, id, false) != NULL) continue;
+    }
 }

@@ -6,6 +6,14 @@
 #include "broker/groups/types.h"
 
 /* Returns -ERR_X if the record is unreadable. */
-MUST_USE int replay_record(struct group_coordinator *c, const struct record *record);
+MUST_USE int replay_record(struct group_coordinator *c, const struct record_batch_header *h,
+                           const struct record *record);
+
+/* Ends a producer's transaction. Also for markers that are committed after loading. */
+void replay_marker(struct group_coordinator *c, int64_t producer_id, bool is_commit);
+
+/* Discards the offsets of ended transactions whose marker was not read. Call it after the last
+ * record and before the groups are activated. */
+void replay_finish(struct group_coordinator *c);
 
 #endif

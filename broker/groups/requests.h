@@ -16,8 +16,14 @@ void request_leave_group(struct groups *gs, struct group_request *req);
 void request_consumer_heartbeat(struct groups *gs, struct group_request *req);
 void request_consumer_describe(struct groups *gs, struct group_request *req);
 
-/* requests_offsets.c */
+/* requests_commits.c */
 void request_offset_commit(struct groups *gs, struct group_request *req);
+void request_txn_offset_commit(struct groups *gs, struct group_request *req);
+
+/* Ends the commits that wait for a transaction coordinator; answers them unless is_closing. */
+void requests_drop_unverified(struct group_coordinator *c, bool is_closing);
+
+/* requests_offsets.c */
 void request_offset_fetch(struct groups *gs, struct group_request *req);
 void request_offset_delete(struct groups *gs, struct group_request *req);
 

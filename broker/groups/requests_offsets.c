@@ -3,152 +3,21 @@
 #include "broker/groups/responses.h"
 #include "broker/groups/results.h"
 #include "broker/groups/writes.h"
-#include "common/text.h"
+#include "common/check.h"
 #include "proto/kafka_errors.h"
-#include "proto/msg/offset_commit.h"
 #include "proto/msg/offset_delete.h"
 #include "proto/msg/offset_fetch.h"
 
-#define COMMIT_WITH_IDS 10
-#define COMMIT_WITH_NOT_FOUND 9
 #define FETCH_BATCHED 8
 #define FETCH_WITH_IDS 10
 #define NO_OFFSET (-1)
 
-/* ---- OffsetCommit ---- */
-
-static uint32_t count_commits(const struct offset_commit_request *q)
-{
-    const struct offset_commit_request_topic *topics = q->topics.items;
-    uint32_t count = 0;
-    for (int32_t i = 0; i < q->topics.count; i++) count += (uint32_t)topics[i].partitions.count;
-    return count;
-}
-
-static const struct meta_topic *topic_of_commit(const struct groups *gs,
-                                                const struct group_request *req,
-                                                const struct offset_commit_request_topic *t)
-{
-    return req->base.version.number >= COMMIT_WITH_IDS ? meta_topic_by_id(gs->image, t->topic_id)
-                                                       : meta_topic_by_name(gs->image, t->name);
-}
-
-/* One refused partition fails the whole request, as in Kafka. */
-static int16_t check_consumer_commit(const struct groups *gs, const struct group_request *req,
-                                     const struct consumer_group *c,
-                                     const struct offset_commit_request *q)
-{
-    struct consumer_commit commit = {
-        .member_id = q->member_id,
-        .epoch = q->generation_id_or_member_epoch,
-        .version = req->base.version.number,
-    };
-    int16_t error = consumer_check_commit(c, &commit);
-    const struct offset_commit_request_topic *topics = q->topics.items;
-    for (int32_t i = 0; error == KAFKA_NONE && i < q->topics.count; i++) {
-        const struct meta_topic *topic = topic_of_commit(gs, req, &topics[i]);
-        const struct offset_commit_request_partition *parts = topics[i].partitions.items;
-        int32_t count = topic != NULL ? topics[i].partitions.count : 0;
-        for (int32_t n = 0; error == KAFKA_NONE && n < count; n++) {
-            struct part p = {topic->id, parts[n].partition_index};
-            error = consumer_check_commit_of(c, &commit, p);
-        }
-    }
-    return error;
-}
-
-/* Checks whether the client may commit. Creates the group for a client without membership. */
-static int16_t check_commit(struct groups *gs, const struct group_request *req,
-                            const struct offset_commit_request *q, struct group_entry **out)
-{
-    int16_t error = KAFKA_NONE;
-    struct group_coordinator *c = request_coordinator(gs, req, q->group_id, &error);
-    if (c == NULL) return error;
-    struct group_entry *e = entry_find(c, q->group_id);
-    bool is_member = q->generation_id_or_member_epoch >= 0;
-    if (e == NULL && is_member) {
-        return req->base.version.number >= COMMIT_WITH_NOT_FOUND ? KAFKA_GROUP_ID_NOT_FOUND
-                                                                 : KAFKA_ILLEGAL_GENERATION;
-    }
-    if (e != NULL && e->is_deleting) return KAFKA_COORDINATOR_NOT_AVAILABLE;
-    if (e == NULL) e = entry_find_or_add(c, q->group_id);
-    *out = e;
-    if (entry_is_consumer(e)) return check_consumer_commit(gs, req, e->consumer, q);
-    struct group_commit commit = {
-        .member_id = q->member_id,
-        .instance_id = q->group_instance_id,
-        .generation = q->generation_id_or_member_epoch,
-        .now_ms = env_now_ms(gs->env),
-    };
-    return group_commit(e->group, &commit);
-}
-
-/* Adds one partition to the write, or returns its error. */
-static int16_t add_commit(struct groups *gs, const struct group_request *req, struct group_write *w,
-                          const struct offset_commit_request *q,
-                          const struct offset_commit_request_topic *t,
-                          const struct offset_commit_request_partition *p)
-{
-    bool by_id = req->base.version.number >= COMMIT_WITH_IDS;
-    const struct meta_topic *topic = topic_of_commit(gs, req, t);
-    if (topic == NULL) return by_id ? KAFKA_UNKNOWN_TOPIC_ID : KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
-    if (p->partition_index < 0 || (uint32_t)p->partition_index >= topic->partition_count) {
-        return KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
-    }
-    if (text_utf16_units(p->committed_metadata) > gs->options->groups.metadata_max_bytes) {
-        return KAFKA_OFFSET_METADATA_TOO_LARGE;
-    }
-    int64_t now_ms = env_wall_ms(gs->env);
-    struct offset_value value = {
-        .offset = p->committed_offset,
-        .leader_epoch = p->committed_leader_epoch,
-        .metadata = p->committed_metadata,
-        .commit_wall_ms = now_ms,
-        .expire_wall_ms = q->retention_time_ms >= 0 ? now_ms + q->retention_time_ms : -1,
-        .topic_id = topic->id,
-    };
-    write_add_commit(w, slice_of_text(topic->name), p->partition_index, &value);
-    return KAFKA_NONE;
-}
-
-void request_offset_commit(struct groups *gs, struct group_request *req)
-{
-    struct offset_commit_request q;
-    if (!group_request_decode(gs, req, &q)) {
-        respond_nothing(gs, req);
-        return;
-    }
-    uint32_t count = count_commits(&q);
-    struct group_entry *e = NULL;
-    int16_t error = check_commit(gs, req, &q, &e);
-    if (error != KAFKA_NONE) {
-        if (e != NULL) entry_drop_if_unused(e);
-        results_refuse(gs, req, count, error);
-        return;
-    }
-    entry_set_timer(e);
-    struct group_write *w = write_new(e, req);
-    results_begin(req, count);
-    w->error_count = count;
-    const struct offset_commit_request_topic *topics = q.topics.items;
-    uint32_t at = 0;
-    for (int32_t i = 0; i < q.topics.count; i++) {
-        const struct offset_commit_request_partition *parts = topics[i].partitions.items;
-        for (int32_t n = 0; n < topics[i].partitions.count; n++) {
-            req->errors[at++] = add_commit(gs, req, w, &q, &topics[i], &parts[n]);
-        }
-    }
-    if (w->base.record_count > 0) {
-        req->pending = 1;
-        write_queue(w);
-        return;
-    }
-    write_free(w);
-    entry_drop_if_unused(e);
-    results_respond(gs, req);
-}
-
 /* ---- OffsetFetch ---- */
+
+struct fetch_mode {
+    bool by_id;
+    bool requires_stable;
+};
 
 /* A recreated topic does not inherit offsets. Offsets of a deleted topic are hidden, but kept while
  * it is restorable. */
@@ -157,6 +26,13 @@ static bool is_current(const struct offset_entry *e, const struct meta_topic *to
     if (e == NULL || !e->has_value) return false;
     if (uuid_is_zero(e->value.topic_id)) return true;
     return topic != NULL && uuid_equal(topic->id, e->value.topic_id);
+}
+
+static bool must_wait(const struct offset_entry *e, const struct meta_topic *topic,
+                      struct fetch_mode mode)
+{
+    if (e == NULL || !mode.requires_stable) return false;
+    return offset_is_unstable(e, topic != NULL ? topic->id : (struct uuid){0});
 }
 
 static struct offset_fetch_response_group_partition
@@ -177,15 +53,15 @@ fetched(int32_t partition, const struct offset_entry *e, int16_t error)
 }
 
 /* Fetches the offsets of one requested topic, in the format of the newest version. */
-static bool fetch_named(struct groups *gs, const struct group_entry *e, bool by_id,
+static bool fetch_named(struct groups *gs, const struct group_entry *e, struct fetch_mode mode,
                         const struct offset_fetch_request_group_topic *requested,
                         struct offset_fetch_response_group_topic *out)
 {
-    const struct meta_topic *topic = by_id ? meta_topic_by_id(gs->image, requested->topic_id)
-                                           : meta_topic_by_name(gs->image, requested->name);
+    const struct meta_topic *topic = mode.by_id ? meta_topic_by_id(gs->image, requested->topic_id)
+                                                : meta_topic_by_name(gs->image, requested->name);
     struct slice name = requested->name;
-    if (by_id) name = topic != NULL ? slice_of_text(topic->name) : slice_of_text("");
-    int16_t error = by_id && topic == NULL ? KAFKA_UNKNOWN_TOPIC_ID : KAFKA_NONE;
+    if (mode.by_id) name = topic != NULL ? slice_of_text(topic->name) : slice_of_text("");
+    int16_t error = mode.by_id && topic == NULL ? KAFKA_UNKNOWN_TOPIC_ID : KAFKA_NONE;
     const int32_t *numbers = requested->partition_indexes.items;
     int32_t count = requested->partition_indexes.count;
     struct offset_fetch_response_group_partition *parts =
@@ -194,14 +70,16 @@ static bool fetch_named(struct groups *gs, const struct group_entry *e, bool by_
     for (int32_t i = 0; i < count; i++) {
         const struct offset_entry *at =
             e != NULL && error == 0 ? offsets_find(&e->offsets, name, numbers[i]) : NULL;
-        parts[i] = fetched(numbers[i], is_current(at, topic) ? at : NULL, error);
+        parts[i] = must_wait(at, topic, mode)
+                       ? fetched(numbers[i], NULL, KAFKA_UNSTABLE_OFFSET_COMMIT)
+                       : fetched(numbers[i], is_current(at, topic) ? at : NULL, error);
     }
     *out = (struct offset_fetch_response_group_topic){
         .name = requested->name, .topic_id = requested->topic_id, .partitions = {parts, count}};
     return true;
 }
 
-static bool fetch_topic(struct groups *gs, const struct offset_topic *t,
+static bool fetch_topic(struct groups *gs, const struct offset_topic *t, struct fetch_mode mode,
                         struct offset_fetch_response_group_topic *out)
 {
     const struct meta_topic *topic = meta_topic_by_name(gs->image, t->name);
@@ -211,7 +89,11 @@ static bool fetch_topic(struct groups *gs, const struct offset_topic *t,
     int32_t count = 0;
     struct offset_entry *at;
     for (at = t->partitions; at != NULL; at = at->hh.next) {
-        if (is_current(at, topic)) parts[count++] = fetched(at->partition, at, KAFKA_NONE);
+        if (must_wait(at, topic, mode)) {
+            parts[count++] = fetched(at->partition, NULL, KAFKA_UNSTABLE_OFFSET_COMMIT);
+        } else if (is_current(at, topic)) {
+            parts[count++] = fetched(at->partition, at, KAFKA_NONE);
+        }
     }
     *out =
         (struct offset_fetch_response_group_topic){.name = t->name, .partitions = {parts, count}};
@@ -219,7 +101,7 @@ static bool fetch_topic(struct groups *gs, const struct offset_topic *t,
     return true;
 }
 
-static bool fetch_all(struct groups *gs, const struct group_entry *e, bool by_id,
+static bool fetch_all(struct groups *gs, const struct group_entry *e, struct fetch_mode mode,
                       struct offset_fetch_response_group *out)
 {
     if (e == NULL) return true;
@@ -229,8 +111,8 @@ static bool fetch_all(struct groups *gs, const struct group_entry *e, bool by_id
     int32_t count = 0;
     struct offset_topic *t;
     for (t = e->offsets.topics; t != NULL; t = t->hh.next) {
-        if (!fetch_topic(gs, t, &topics[count])) return false;
-        bool is_named = !by_id || !uuid_is_zero(topics[count].topic_id);
+        if (!fetch_topic(gs, t, mode, &topics[count])) return false;
+        bool is_named = !mode.by_id || !uuid_is_zero(topics[count].topic_id);
         if (topics[count].partitions.count > 0 && is_named) count++;
     }
     out->topics = (struct array){topics, count};
@@ -247,10 +129,11 @@ static int16_t check_fetch(const struct group_entry *e, const struct offset_fetc
 }
 
 static bool fetch_group(struct groups *gs, const struct group_request *req,
-                        const struct offset_fetch_request_group *requested,
+                        const struct offset_fetch_request_group *requested, bool requires_stable,
                         struct offset_fetch_response_group *out)
 {
-    bool by_id = req->base.version.number >= FETCH_WITH_IDS;
+    struct fetch_mode mode = {.by_id = req->base.version.number >= FETCH_WITH_IDS,
+                              .requires_stable = requires_stable && !CANARY(txn_offsets_stable)};
     *out = (struct offset_fetch_response_group){.group_id = requested->group_id};
     const struct group_coordinator *c =
         request_coordinator(gs, req, requested->group_id, &out->error_code);
@@ -258,14 +141,14 @@ static bool fetch_group(struct groups *gs, const struct group_request *req,
     const struct group_entry *e = entry_find(c, requested->group_id);
     out->error_code = check_fetch(e, requested);
     if (out->error_code != KAFKA_NONE) return true;
-    if (requested->topics.count < 0) return fetch_all(gs, e, by_id, out);
+    if (requested->topics.count < 0) return fetch_all(gs, e, mode, out);
 
     const struct offset_fetch_request_group_topic *from = requested->topics.items;
     struct offset_fetch_response_group_topic *topics =
         arena_take(&gs->base.arena, (size_t)requested->topics.count, sizeof *topics);
     if (topics == NULL) return false;
     for (int32_t i = 0; i < requested->topics.count; i++) {
-        if (!fetch_named(gs, e, by_id, &from[i], &topics[i])) return false;
+        if (!fetch_named(gs, e, mode, &from[i], &topics[i])) return false;
     }
     out->topics = (struct array){topics, requested->topics.count};
     return true;
@@ -354,7 +237,9 @@ static bool answer_fetch(struct groups *gs, struct group_request *req)
     if (req->base.version.number < FETCH_BATCHED) {
         struct offset_fetch_request_group requested;
         struct offset_fetch_response_group group;
-        if (!upgrade(gs, &q, &requested) || !fetch_group(gs, req, &requested, &group)) return false;
+        if (!upgrade(gs, &q, &requested) ||
+            !fetch_group(gs, req, &requested, q.require_stable, &group))
+            return false;
         if (!downgrade(gs, req, &q, &group, &response)) return false;
         respond(gs, req, &response);
         return true;
@@ -366,7 +251,7 @@ static bool answer_fetch(struct groups *gs, struct group_request *req)
     int32_t count = 0;
     for (int32_t i = 0; i < q.groups.count; i++) {
         if (!coordinator_request_owns(&gs->base, &req->base, requested[i].group_id)) continue;
-        if (!fetch_group(gs, req, &requested[i], &groups[count++])) return false;
+        if (!fetch_group(gs, req, &requested[i], q.require_stable, &groups[count++])) return false;
     }
     response.groups = (struct array){groups, count};
     respond(gs, req, &response);

@@ -4,9 +4,11 @@
 
 #include "broker/groups/responses.h"
 #include "common/check.h"
+#include "proto/kafka_errors.h"
 #include "proto/msg/delete_groups.h"
 #include "proto/msg/offset_commit.h"
 #include "proto/msg/offset_delete.h"
+#include "proto/msg/txn_offset_commit.h"
 
 void results_begin(struct group_request *req, uint32_t count)
 {
@@ -46,6 +48,35 @@ static bool answer_commit(struct groups *gs, struct group_request *req)
                                                   .partitions = {to, count}};
     }
     struct offset_commit_response response = {.topics = {topics, topic_count}};
+    respond(gs, req, &response);
+    return true;
+}
+
+static bool answer_txn_commit(struct groups *gs, struct group_request *req)
+{
+    struct txn_offset_commit_request q;
+    if (!group_request_decode(gs, req, &q)) return false;
+    const struct txn_offset_commit_topic *requested = q.topics.items;
+    struct txn_offset_commit_result *topics =
+        arena_take(&gs->base.arena, (size_t)q.topics.count, sizeof *topics);
+    if (topics == NULL && q.topics.count > 0) return false;
+    uint32_t at = 0;
+    int32_t topic_count = 0;
+    for (int32_t i = 0; i < q.topics.count; i++) {
+        int32_t count = requested[i].partitions.count;
+        if (count == 0) continue; /* Omitted, as in Kafka. */
+        const struct txn_offset_commit_partition *from = requested[i].partitions.items;
+        struct txn_partition_result *to = arena_take(&gs->base.arena, (size_t)count, sizeof *to);
+        if (to == NULL) return false;
+        for (int32_t n = 0; n < count; n++) {
+            to[n] = (struct txn_partition_result){.partition_index = from[n].partition_index,
+                                                  .error_code = req->errors[at++]};
+        }
+        topics[topic_count++] = (struct txn_offset_commit_result){.name = requested[i].name,
+                                                                  .topic_id = requested[i].topic_id,
+                                                                  .partitions = {to, count}};
+    }
+    struct txn_offset_commit_response response = {.topics = {topics, topic_count}};
     respond(gs, req, &response);
     return true;
 }
@@ -103,6 +134,7 @@ void results_respond(struct groups *gs, struct group_request *req)
     bool is_answered = false;
     switch (req->base.api->key) {
     case KAFKA_API_OFFSET_COMMIT: is_answered = answer_commit(gs, req); break;
+    case KAFKA_API_TXN_OFFSET_COMMIT: is_answered = answer_txn_commit(gs, req); break;
     case KAFKA_API_OFFSET_DELETE: is_answered = answer_delete(gs, req); break;
     case KAFKA_API_DELETE_GROUPS: is_answered = answer_delete_groups(gs, req); break;
     default: UNREACHABLE();
@@ -112,9 +144,10 @@ void results_respond(struct groups *gs, struct group_request *req)
     if (!is_answered) respond_nothing(gs, req);
 }
 
-void results_refuse(struct groups *gs, struct group_request *req, uint32_t count, int16_t error)
+void results_refuse(struct groups *gs, struct group_request *req, int16_t error)
 {
-    results_begin(req, count);
-    for (uint32_t i = 0; i < count; i++) req->errors[i] = error;
+    for (uint32_t i = 0; i < req->error_count; i++) {
+        if (req->errors[i] == KAFKA_NONE) req->errors[i] = error;
+    }
     results_respond(gs, req);
 }

@@ -1,4 +1,4 @@
-/* results.h -- responses with one error code per partition or group: OffsetCommit,
+/* results.h -- responses with one error code per partition or group: OffsetCommit, TxnOffsetCommit,
  * OffsetDelete and DeleteGroups. Request handlers and steps.c call it on the group's shard.
  * The request owns the error codes, and is answered when its last write completes. */
 #ifndef BROKER_GROUPS_RESULTS_H
@@ -14,7 +14,7 @@ void results_begin(struct group_request *req, uint32_t count);
 /* Answers with req->errors, in request order. */
 void results_respond(struct groups *gs, struct group_request *req);
 
-/* Answers with the same error for all `count` items. */
-void results_refuse(struct groups *gs, struct group_request *req, uint32_t count, int16_t error);
+/* Answers with this error for all items that have none yet. */
+void results_refuse(struct groups *gs, struct group_request *req, int16_t error);
 
 #endif

@@ -211,7 +211,8 @@ static void report_result(struct groups *gs, struct group_write *w, int16_t erro
     w->req = NULL;
     if (req == NULL) return;
 
-    int16_t code = write_error(error, req->base.api->key == KAFKA_API_OFFSET_COMMIT);
+    bool is_commit = w->change_count > 0 && w->changes[0].is_commit;
+    int16_t code = write_error(error, is_commit);
     for (uint32_t i = 0; i < w->error_count; i++) {
         int16_t *at = &req->errors[w->error_first + i];
         if (*at == KAFKA_NONE) *at = code;
@@ -228,16 +229,32 @@ static void report_stored(struct group_entry *e, uint64_t number, int16_t error)
     entry_step(e, &event);
 }
 
+static void end_offsets(const struct group_write *w, bool is_committed)
+{
+    struct offsets *o = &w->entry->offsets;
+    struct offset_txns *txns = &w->entry->coordinator->txns;
+    int64_t producer_id = w->base.txn.producer_id;
+    for (uint32_t i = 0; i < w->change_count; i++) {
+        const struct group_change *change = &w->changes[i];
+        const struct offset_value *value = change->is_commit ? &change->value : NULL;
+        if (producer_id >= 0) {
+            if (is_committed)
+                offsets_apply_txn(o, change->topic, change->partition, value, txns, producer_id);
+            offsets_end_txn(o, change->topic, change->partition);
+        } else if (is_committed) {
+            offsets_apply(o, change->topic, change->partition, value, true);
+        } else {
+            offsets_cancel(o, change->topic, change->partition);
+        }
+    }
+}
+
 /* The write is committed. */
 static void on_done(struct group_coordinator *c, struct group_write *w)
 {
     struct group_entry *e = w->entry;
     report_result(c->host, w, KAFKA_NONE);
-    for (uint32_t i = 0; i < w->change_count; i++) {
-        const struct group_change *change = &w->changes[i];
-        offsets_apply(&e->offsets, change->topic, change->partition,
-                      change->is_commit ? &change->value : NULL, true);
-    }
+    end_offsets(w, true);
     e->write_count--;
     end_change(c->host, w, KAFKA_NONE);
     uint64_t number = w->base.is_late ? 0 : w->store;
@@ -258,9 +275,7 @@ static void on_failed(struct group_coordinator *c, struct group_write *w, int16_
 {
     struct group_entry *e = w->entry;
     report_result(c->host, w, error);
-    for (uint32_t i = 0; i < w->change_count; i++) {
-        offsets_cancel(&e->offsets, w->changes[i].topic, w->changes[i].partition);
-    }
+    end_offsets(w, false);
     e->write_count--;
     end_change(c->host, w, error);
     if (w->is_group_deletion) e->is_deleting = false;

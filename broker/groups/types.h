@@ -82,6 +82,8 @@ struct group_coordinator {
     struct coordinator base;
     struct groups *host;
     struct group_entry *entries; /* uthash, by group id. */
+    struct offset_txns txns;
+    struct unverified_commit *unverified; /* utlist; see requests_commits.c. */
     uint64_t next_cleanup_ms;
 };
 

@@ -127,7 +127,12 @@ void write_queue(struct group_write *w)
     struct group_entry *e = w->entry;
     struct group_coordinator *c = e->coordinator;
     for (uint32_t i = 0; i < w->change_count; i++) {
-        offsets_begin(&e->offsets, w->changes[i].topic, w->changes[i].partition);
+        const struct group_change *change = &w->changes[i];
+        if (w->base.txn.producer_id >= 0) {
+            offsets_begin_txn(&e->offsets, change->topic, change->partition);
+        } else {
+            offsets_begin(&e->offsets, change->topic, change->partition);
+        }
     }
     e->write_count++;
     if (w->change != 0) e->last_change = w;

@@ -678,6 +678,23 @@ static int16_t commit(const char *id, int32_t generation)
     return group_commit(g, &c);
 }
 
+Claim(a_transactional_commit_is_checked_only_if_it_names_a_member)
+{
+    const char *a = stable_with_one();
+    struct group_commit c = {
+        .member_id = slice_of_text(""), .generation = -1, .is_transactional = true};
+    cr_assert_eq(group_commit(g, &c), 0);
+    c.generation = 1;
+    cr_assert_eq(group_commit(g, &c), KAFKA_UNKNOWN_MEMBER_ID);
+    c.member_id = slice_of_text(a);
+    cr_assert_eq(group_commit(g, &c), 0);
+    (void)join((struct joiner){.id = a});
+    cr_assert_eq(g->state, GROUP_COMPLETING);
+    cr_assert_eq(group_commit(g, &c), KAFKA_ILLEGAL_GENERATION);
+    c.generation = 2;
+    cr_assert_eq(group_commit(g, &c), 0);
+}
+
 Claim(commits_are_for_members_of_this_generation)
 {
     cr_assert_eq(commit("", -1), 0); /* An empty group accepts commits without membership. */

@@ -302,6 +302,8 @@ struct consumer_commit {
     struct slice member_id;
     int32_t epoch;
     int16_t version; /* Of OffsetCommit. */
+    bool is_transactional;
+    bool has_instance_id;
 };
 int16_t consumer_check_commit(const struct consumer_group *c, const struct consumer_commit *q);
 

@@ -100,9 +100,13 @@ int16_t consumer_check_commit(const struct consumer_group *c, const struct consu
 {
     /* A commit without membership: from a tool, or a consumer with manual assignment. */
     if (q->epoch < 0 && c->member_count == 0) return KAFKA_NONE;
+    /* Producers before KIP-447 do not name the member. */
+    bool is_anonymous = q->epoch == -1 && q->member_id.size == 0 && !q->has_instance_id;
+    if (q->is_transactional && is_anonymous) return KAFKA_NONE;
     const struct consumer_member *m = consumer_member_find(c, q->member_id);
     if (m == NULL) return KAFKA_UNKNOWN_MEMBER_ID;
-    if (!m->is_classic && q->version < CONSUMER_COMMIT_VERSION) return KAFKA_UNSUPPORTED_VERSION;
+    if (!q->is_transactional && !m->is_classic && q->version < CONSUMER_COMMIT_VERSION)
+        return KAFKA_UNSUPPORTED_VERSION;
     return q->epoch <= m->epoch ? KAFKA_NONE : stale(m);
 }
 
