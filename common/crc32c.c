@@ -6,6 +6,7 @@
 
 /* The library takes the size as an int. */
 #define PIECE_SIZE_MAX ((size_t)1 << 30)
+#define POLYNOMIAL 0x82f63b78u /* Reflected. */
 
 uint32_t crc32c_more(uint32_t crc, const void *bytes, size_t size)
 {
@@ -27,4 +28,15 @@ uint32_t crc32c_more(uint32_t crc, const void *bytes, size_t size)
 uint32_t crc32c(const void *bytes, size_t size)
 {
     return crc32c_more(0, bytes, size);
+}
+
+bool crc32c_tail_can_explain(uint32_t actual, uint32_t expected, size_t count)
+{
+    if (count >= sizeof actual) return true;
+
+    /* A CRC is linear: run backwards, the difference of the checksums becomes that of the bytes. */
+    uint32_t difference = actual ^ expected;
+    for (size_t bit = 0; bit < 8 * count; bit++)
+        difference = difference >> 31 != 0 ? (difference ^ POLYNOMIAL) << 1 | 1 : difference << 1;
+    return difference >> (8 * count) == 0;
 }

@@ -13,6 +13,7 @@
 
 #include <stdint.h>
 
+#include "common/bytes.h"
 #include "common/fs.h"
 
 /* The zeros at the end of a segment. */
@@ -26,7 +27,13 @@ struct allocated {
 MUST_USE int allocate_more(struct fs *fs, struct file *file, uint64_t at, uint64_t step,
                            struct allocated *out);
 
-#define ALLOCATE_PAGE_BYTES 4096u /* A partial write ends at a page boundary. */
+/* Whether a batch with a wrong checksum can be an interrupted write, rather than a complete batch
+ * that is corrupt. The file has only zeros after the first `used` bytes from the batch's start.
+ * `crc` is the checksum in its header.
+ *
+ * A write can end at any byte: Linux stops for SIGKILL after each piece that it has copied, and a
+ * piece ends early where the process's memory is not resident. */
+bool allocate_is_torn(struct slice batch, uint32_t crc, uint64_t used);
 
 /* Finds the end of the used part of a file of `size` bytes: only zeros follow it. */
 MUST_USE int allocate_find_used(struct fs *fs, struct file *file, uint64_t size, uint64_t *used);

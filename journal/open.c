@@ -498,29 +498,29 @@ static bool is_known(struct open_work *o, uint32_t i)
 static int truncate_zeros(struct inspection *x)
 {
     if (!x->is_last || x->o->options.allocate_bytes == 0) return 0;
+    uint64_t used = 0;
+    int rc = allocate_find_used(x->fs, x->file, x->size, &used);
+    if (rc < 0 || used == x->size) return rc;
+
     struct scan_source source = {.fs = x->fs, .file = x->file};
     struct scan s = scan_of(source, x->c->base, 0, x->size, x->c->base);
     s.reads_records = true;
     int64_t end_offset = x->c->base;
     uint64_t end = 0;
-    int rc;
     while ((rc = scan_next(&s)) == 1 && kafka_batch_check_crc(s.batch) == BATCH_OK) {
         end_offset = batch_last_offset(&s.header) + 1;
         end = s.at;
     }
+    bool is_torn = used > end && (used - end < BATCH_HEADER_SIZE ||
+                                  (rc == 1 && allocate_is_torn(s.batch, s.header.crc, used - end)));
     scan_close(&s);
     if (rc < 0 && rc != -ERR_CORRUPT) return rc;
-    uint64_t used = 0;
-    rc = allocate_find_used(x->fs, x->file, x->size, &used);
-    if (rc < 0 || used == x->size) return rc;
     if (used <= end && may_end_at(x->o, end_offset)) {
         x->size = end;
         return x->fs->ops->truncate(x->fs, x->file, end);
     }
-    /* A crash during a write: whole pages of the last batch may be missing. */
-    used += ALLOCATE_PAGE_BYTES - 1;
-    used -= used % ALLOCATE_PAGE_BYTES;
-    if (used > end && used < x->size) x->size = used;
+    /* Without the zeros, an interrupted write looks as it does in any other log. */
+    if (is_torn) x->size = used;
     return 0;
 }
 

@@ -76,7 +76,7 @@ Test(journal_allocate, what_is_stopped_or_closed_has_its_own_size)
     cr_expect_eq(journal_size_bytes(r->j), size);
 }
 
-/* A process that is killed while it writes leaves whole pages of its last write. */
+/* A process that is killed while it writes usually leaves whole pages of its last write. */
 Test(journal_allocate, a_write_that_was_left_half_done_is_truncated)
 {
     r->options.is_complete = true;
@@ -105,20 +105,51 @@ Test(journal_allocate, a_write_that_was_left_half_done_is_truncated)
     free(bytes);
 }
 
-Test(journal_allocate, a_flipped_bit_in_the_last_batch_is_not_the_log_end)
+/* Writes three batches and kills the journal. Returns the file; the last batch is [*start, *end).
+ */
+static uint8_t *load_after_crash(size_t *start, size_t *end, size_t *size)
 {
     r->options.is_complete = true;
     rig_open(r);
-    rig_fill(r, 3, 1, 100);
-    size_t end = journal_size_bytes(r->j);
+    rig_fill(r, 2, 1, 10);
+    *start = journal_size_bytes(r->j);
+    rig_fill(r, 1, 1, 10);
+    *end = journal_size_bytes(r->j);
     rig_kill(r);
-    size_t size = 0;
-    uint8_t *bytes = rig_load(r, LOG0, &size);
-    bytes[end - 50] ^= 1;
-    rig_store(r, LOG0, bytes, size);
-    rig_open(r);
-    cr_expect_eq(journal_state_of(r->j), JOURNAL_FAILED);
-    cr_expect_eq(size_of(LOG0), size, "nothing was changed");
+    return rig_load(r, LOG0, size);
+}
+
+Test(journal_allocate, a_write_that_ended_at_any_byte_is_truncated)
+{
+    size_t start, end, size;
+    uint8_t *bytes = load_after_crash(&start, &end, &size);
+    for (size_t at = end - 1; at >= start; at--) {
+        if (bytes[at] == 0) continue;
+        bytes[at] = 0;
+        rig_store(r, LOG0, bytes, size);
+        rig_open(r);
+        cr_assert_eq(journal_state_of(r->j), JOURNAL_OPEN, "%zu: %s", at, journal_error(r->j));
+        cr_expect_eq(size_of(LOG0), start);
+        rig_kill(r);
+    }
+    free(bytes);
+}
+
+Test(journal_allocate, a_flipped_bit_in_the_last_batch_is_not_the_log_end)
+{
+    size_t start, end, size;
+    uint8_t *bytes = load_after_crash(&start, &end, &size);
+    /* In the length, the checksum and the records. */
+    const size_t places[] = {start + 10, start + 18, end - 20, end - 3, end - 2};
+    for (size_t i = 0; i < sizeof places / sizeof places[0]; i++) {
+        bytes[places[i]] ^= 2;
+        rig_store(r, LOG0, bytes, size);
+        rig_open(r);
+        cr_expect_eq(journal_state_of(r->j), JOURNAL_FAILED, "place %zu", i);
+        cr_expect_eq(size_of(LOG0), size, "nothing was changed");
+        rig_kill(r);
+        bytes[places[i]] ^= 2;
+    }
     free(bytes);
 }
 
