@@ -20,7 +20,7 @@ broker = static_library('broker', files(
   'log_dirs/boot_mark.c', 'log_dirs/dirs.c', 'log_dirs/duplicates.c', 'state/preferences.c',
   'maintenance/checkpoint.c', 'maintenance/cleaner.c', 'maintenance/deleted_replicas.c',
   'maintenance/disks.c', 'maintenance/log_ends.c', 'maintenance/scrubber.c',
-  'api/find_coordinator.c',
+  'api/auto_upgrade.c', 'api/find_coordinator.c',
   'api/unsupported.c', 'api/admin.c', 'api/alter_log_dirs.c', 'api/auto_create.c', 'api/cluster.c', 'api/common.c', 'api/config_resources.c', 'api/configs.c', 'api/fetch.c', 'api/fetch_sessions.c', 'api/groups.c',
   'api/handshake.c', 'api/log_dirs.c', 'api/metadata.c', 'api/reassignments.c', 'api/offsets.c', 'api/producer_ids.c', 'api/produce.c', 'api/table.c',
   'api/coordinated.c',

@@ -217,6 +217,7 @@ static void on_isr_back(struct shard *s, struct post_isr *post)
 static void on_admin_back(struct shard *s, struct post_admin *post)
 {
     if (post->create != 0) metadata_on_created(s, post->create, post->response);
+    auto_upgrade_on_back(s, post);
     forward_on_back(s, post);
 }
 

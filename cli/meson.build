@@ -12,6 +12,7 @@ kafka_import = static_library('kafka_import', files('import/kafka_state.c', 'imp
   link_with: [journal, meta, proto, common])
 
 executable('jackdaw', files(
+  'features.c',
   'brokers.c', 'cluster.c', 'consume.c', 'group_wire.c', 'groups.c', 'groups_client.c', 'groups_change.c',
   'groups_other.c',
   'groups_show.c', 'import.c', 'import/copy.c', 'import/image.c', 'import/plan.c', 'import/plan_defaults.c', 'import/plan_settings.c',

@@ -23,6 +23,7 @@
     X(why,       "any cluster",       "show why a consumer group last rebalanced")               \
     X(cluster,   "any cluster",       "show the state of controllers and brokers")               \
     X(quorum,    "any cluster",       "show and change the controller quorum")                   \
+    X(features,  "any cluster",       "show and raise feature levels after an upgrade")          \
     X(health,    "any cluster",       "check the health of nodes")                               \
     X(log,       "files",             "inspect and repair a partition's files")                  \
     X(import,    "files",             "import the data of an Apache Kafka cluster")              \

@@ -10,6 +10,7 @@
 #include "controller/decide/features.h"
 #include "controller/decide/reassign.h"
 #include "controller/decide/topics.h"
+#include "controller/levels.h"
 #include "controller/members.h"
 #include "controller/quorum.h"
 #include "controller/voters.h"
@@ -159,8 +160,28 @@ static int update_features(struct call *call)
 {
     const struct update_features_request *request = call->request;
     call->timeout_ms = request->timeout_ms;
-    return decide_update_features(decision_image(call->c), request, call->version, &call->d,
+    struct array nodes;
+    int rc = levels_of_nodes(call->c, &call->d, &nodes);
+    if (rc != 0) return rc;
+    return decide_update_features(decision_image(call->c), nodes, request, call->version, &call->d,
                                   call->response);
+}
+
+static int describe_features(struct call *call)
+{
+    const struct describe_features_request *request = call->request;
+    struct describe_features_response *response = call->response;
+    struct feature_state *features = decision_alloc(&call->d, META_FEATURE_COUNT, sizeof *features);
+    if (features == NULL) return -ERR_LIMIT;
+
+    for (size_t i = 0; i < META_FEATURE_COUNT; i++) {
+        features[i].name = slice_of_text(META_FEATURES[i].name);
+        features[i].level =
+            (int16_t)meta_feature_level(decision_image(call->c), META_FEATURES[i].name);
+        features[i].level_max = META_FEATURES[i].level_max;
+    }
+    response->features = (struct array){features, META_FEATURE_COUNT};
+    return request->include_nodes ? levels_of_nodes(call->c, &call->d, &response->nodes) : 0;
 }
 
 static int16_t check_cluster(struct call *call, struct slice id, struct slice *why)
@@ -342,6 +363,7 @@ static const struct {
     {KAFKA_API_ALTER_PARTITION_REASSIGNMENTS, alter_reassignments},
     {KAFKA_API_UNREGISTER_BROKER, unregister_broker},
     {KAFKA_API_UPDATE_FEATURES, update_features},
+    {KAFKA_API_DESCRIBE_FEATURES, describe_features},
     {KAFKA_API_ADD_RAFT_VOTER, add_raft_voter},
     {KAFKA_API_REMOVE_RAFT_VOTER, remove_raft_voter},
     {KAFKA_API_DESCRIBE_QUORUM, describe_quorum},

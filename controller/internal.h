@@ -83,6 +83,7 @@ struct conn {
     char address[ENV_ADDRESS_MAX];
     uint32_t node_id;         /* The voter's or the broker's. */
     uint32_t claimed_id;      /* As its hello states it, accepted or not. */
+    uint16_t level_max;       /* As its hello states it. */
     uint32_t cluster_crc;     /* Voters: CRC of its cluster id; 0: it had none yet. */
     struct uuid incarnation;  /* Brokers, by their hello; voters: the disk. */
     int64_t epoch;            /* Sessions: the broker epoch of the session; 0: none yet. */

@@ -22,7 +22,7 @@ controller_replay = static_library('controller_replay', files('recorder_format.c
 jansson = dependency('jansson')
 controller = static_library('controller', files(
   'admin.c', 'configure.c', 'conns.c', 'files.c', 'handovers.c', 'internal.c',
-  'leader_recovery.c', 'liveness.c', 'members.c', 'metalog.c', 'peers.c', 'periodic.c',
+  'leader_recovery.c', 'levels.c', 'liveness.c', 'members.c', 'metalog.c', 'peers.c', 'periodic.c',
   'quorum.c', 'recorder.c', 'quorum_recovery.c', 'reserve.c', 'sessions.c', 'shutdown.c',
   'snapshot.c', 'status.c', 'stream.c', 'turn.c', 'voters.c', 'waiters.c',
 ), include_directories: root, dependencies: jansson,

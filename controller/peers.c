@@ -6,6 +6,7 @@
 #include "common/check.h"
 #include "common/crc32c.h"
 #include "controller/conns.h"
+#include "controller/levels.h"
 #include "controller/members.h"
 #include "proto/kafka_errors.h"
 #include "proto/voter_ids.h"
@@ -164,6 +165,7 @@ static void send_hello(struct controller *c, uint64_t conn)
     hello.hello.disk = c->disk;
     hello.hello.cluster_id = slice_of_text(c->cluster_id);
     hello.hello.version = slice_of_text(JACKDAW_VERSION);
+    hello.hello.level_max = META_LEVEL;
     hello.hello.term = c->raft.vote.term;
     const struct node_voter *own = members_address(c, c->options.node_id);
     if (own != NULL && raft_members_find(&last_set(c)->members, c->options.node_id) != NULL) {
@@ -288,7 +290,7 @@ bool peers_on_hello(struct controller *c, struct conn *conn, const struct rpc_ms
                      node_of_voter(id), conn->address, node_of_voter(c->options.node_id));
         return false;
     }
-    if (!close_old_connections(c, conn, msg)) return false;
+    if (!levels_admit_controller(c, conn) || !close_old_connections(c, conn, msg)) return false;
     members_on_hello(c, id, cluster.size > 0);
     struct peer *p = peers_find(c, id);
     if (p != NULL) p->may_vote = false; /* It may have another disk. */

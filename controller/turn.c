@@ -348,6 +348,7 @@ static void on_hello(struct controller *c, struct conn *conn, const struct rpc_m
         return;
     }
     conn->claimed_id = msg->hello.node_id;
+    conn->level_max = msg->hello.level_max;
     if (msg->hello.role == RPC_ROLE_VOTER)
         (void)peers_on_hello(c, conn, msg);
     else

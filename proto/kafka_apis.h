@@ -83,6 +83,7 @@
     X(80, ADD_RAFT_VOTER, add_raft_voter, "AddRaftVoter", 0, 1, 0)                           \
     X(81, REMOVE_RAFT_VOTER, remove_raft_voter, "RemoveRaftVoter", 0, 0, 0)                  \
     X(10000, RESTORE_TOPICS, restore_topics, "RestoreTopics", 0, 0, 0)                         \
+    X(10001, DESCRIBE_FEATURES, describe_features, "DescribeFeatures", 0, 0, 0)              \
     X(20000, REPLICA_HELLO, replica_hello, "ReplicaHello", 0, 0, 0)
 
 enum kafka_api_key {

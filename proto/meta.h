@@ -60,10 +60,18 @@
 struct meta_known_feature {
     const char *name;
     int16_t level_max;
+    int16_t metadata_level; /* The metadata.version that its levels above 0 need. */
 };
 
-#define META_FEATURE_COUNT 3
+#define META_FEATURE_COUNT 3 /* metadata.version is the first. */
 extern const struct meta_known_feature META_FEATURES[META_FEATURE_COUNT];
+
+/* Returns the highest metadata.version of a node that reports `level_max`. Programs before level 3
+ * report nothing, which reads as 0. */
+static inline int32_t meta_level_supported(uint16_t level_max)
+{
+    return level_max == 0 ? META_LEVEL_RESTORE : level_max;
+}
 
 /* A small ordered set of broker ids. Zeroed is empty. */
 struct id_set {
@@ -132,6 +140,7 @@ struct meta_record {
             struct meta_listener listeners[META_LISTENERS_MAX];
             struct slice replication_listener; /* The name of the inter-broker listener. */
             struct slice version;              /* The program's. */
+            uint16_t level_max;                /* See meta_level_supported(). */
             /* The first decision since which its logs are complete, across restarts; 0: this
              * one. */
             int64_t intact_since;
@@ -269,6 +278,7 @@ struct meta_broker {
     struct uuid secret;
     bool fenced;
     bool stopping;
+    uint16_t level_max;    /* 0 if the broker, or a controller that stored it, was too old. */
     uint32_t isr_count;    /* Partitions with it in their ISR; meta_apply() counts. */
     uint32_t leader_count; /* Partitions that it leads; counted, too. */
     uint32_t shard_count;

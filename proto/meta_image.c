@@ -79,9 +79,9 @@ struct meta_deleted *meta_deleted_find(const struct meta_image *image, struct uu
 }
 
 const struct meta_known_feature META_FEATURES[META_FEATURE_COUNT] = {
-    {META_FEATURE_METADATA, META_LEVEL},
-    {META_FEATURE_GROUPS, META_GROUPS_LEVEL},
-    {META_FEATURE_TRANSACTIONS, META_TRANSACTIONS_LEVEL},
+    {META_FEATURE_METADATA, META_LEVEL, 0},
+    {META_FEATURE_GROUPS, META_GROUPS_LEVEL, 0},
+    {META_FEATURE_TRANSACTIONS, META_TRANSACTIONS_LEVEL, META_LEVEL_TRANSACTIONS},
 };
 
 bool meta_has_transactions(const struct meta_image *image)
@@ -204,6 +204,7 @@ static void apply_broker(struct meta_image *image, const struct meta_record *r)
     broker->stopping = false;
     broker->shard_count = r->broker.shard_count;
     COPY_TEXT(broker->rack, r->broker.rack);
+    broker->level_max = r->broker.level_max;
     COPY_TEXT(broker->replication_listener, r->broker.replication_listener);
     COPY_TEXT(broker->version, r->broker.version);
 

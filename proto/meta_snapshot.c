@@ -3,7 +3,8 @@
  *
  *   magic (4) | version (4) | index (8) | term (8) | { size (4) | SnapshotItem }... | CRC32C (4)
  *
- * and the checksum covers everything before it.
+ * and the checksum covers everything before it. Both versions have this layout. Readers of version
+ * 1 do not check the metadata.version, so version 2 is written from level 3 on, which they refuse.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -15,7 +16,8 @@
 #include "proto/meta_internal.h"
 
 #define SNAPSHOT_MAGIC 0x4a444157 /* "JDAW" */
-#define SNAPSHOT_VERSION 1
+#define SNAPSHOT_VERSION_OLD 1
+#define SNAPSHOT_VERSION 2
 #define SNAPSHOT_HEADER_SIZE 24
 #define SNAPSHOT_CRC_SIZE 4
 #define ITEM_MAX_BYTES (128 * 1024) /* Twice the largest record, a configuration. */
@@ -42,6 +44,7 @@ static struct meta_record record_of_broker(const struct meta_broker *b)
     r.broker.shard_count = b->shard_count;
     r.broker.replication_listener = slice_of_text(b->replication_listener);
     r.broker.version = slice_of_text(b->version);
+    r.broker.level_max = b->level_max;
     r.broker.listener_count = b->listener_count;
     for (uint32_t i = 0; i < b->listener_count; i++) {
         r.broker.listeners[i] = (struct meta_listener){
@@ -263,7 +266,7 @@ void meta_snapshot_write(const struct meta_image *image, struct writer *out)
 {
     size_t start = out->size;
     write_i32(out, SNAPSHOT_MAGIC);
-    write_i32(out, SNAPSHOT_VERSION);
+    write_i32(out, meta_has_transactions(image) ? SNAPSHOT_VERSION : SNAPSHOT_VERSION_OLD);
     write_i64(out, (int64_t)image->index);
     write_i64(out, (int64_t)image->term);
     meta_visit(image, visit_write, out);
@@ -295,6 +298,7 @@ static int read_items(struct reader *in, struct arena *arena, struct meta_image 
         int rc = meta_item_decode(item, arena, &index, &record);
         if (rc == -ERR_UNSUPPORTED) return rc;
         if (rc < 0 || meta_conflict(image, &record) != NULL) return -ERR_CORRUPT;
+        if (meta_level_of(&record, 1) > META_LEVEL) return -ERR_UNSUPPORTED;
 
         /* A snapshot contains each broker and partition once. */
         bool is_repeated =
@@ -320,7 +324,8 @@ int meta_snapshot_read(struct slice in, struct meta_image *image)
 
     struct reader r = reader_of(slice_of(in.data, size));
     if (read_i32(&r) != SNAPSHOT_MAGIC) return -ERR_CORRUPT;
-    if (read_i32(&r) != SNAPSHOT_VERSION) return -ERR_UNSUPPORTED;
+    int32_t version = read_i32(&r);
+    if (version != SNAPSHOT_VERSION && version != SNAPSHOT_VERSION_OLD) return -ERR_UNSUPPORTED;
     uint64_t index = read_u64(&r);
     uint64_t term = read_u64(&r);
 

@@ -33,6 +33,7 @@ RECORD(broker,
     PB_ARRAY(listeners, listener_count, listener),
     PB_TEXT(replication_listener, META_TEXT_MAX),
     PB_TEXT(version, META_WORD_MAX),
+    PB_RANGE(level_max, 0, UINT16_MAX),
     PB_NUMBER(intact_since))
 
 RECORD(broker_state,
@@ -132,13 +133,23 @@ static const struct pb_field *fields_of(enum meta_kind kind)
 }
 /* clang-format on */
 
+static int32_t level_of_record(const struct meta_record *r)
+{
+    if (r->kind == META_TOPIC_SOFT_DELETED || r->kind == META_TOPIC_RESTORED)
+        return META_LEVEL_RESTORE;
+
+    /* A node stops at the decision that finalizes a level that it does not support. */
+    bool sets_level = r->kind == META_FEATURE &&
+                      slice_equal(r->feature.name, slice_of_text(META_FEATURE_METADATA));
+    return sets_level ? r->feature.level : 1;
+}
+
 int32_t meta_level_of(const struct meta_record *records, uint32_t count)
 {
     int32_t level = 1;
     for (uint32_t i = 0; i < count; i++) {
-        enum meta_kind kind = records[i].kind;
-        bool is_new = kind == META_TOPIC_SOFT_DELETED || kind == META_TOPIC_RESTORED;
-        if (is_new && level < META_LEVEL_RESTORE) level = META_LEVEL_RESTORE;
+        int32_t needed = level_of_record(&records[i]);
+        if (needed > level) level = needed;
     }
     return level;
 }

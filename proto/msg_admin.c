@@ -6,6 +6,7 @@
 #include "proto/msg/describe_acls.h"
 #include "proto/msg/describe_client_quotas.h"
 #include "proto/msg/describe_configs.h"
+#include "proto/msg/describe_features.h"
 #include "proto/msg/describe_scram.h"
 #include "proto/msg/describe_tokens.h"
 #include "proto/msg/describe_transactions.h"
@@ -25,6 +26,11 @@ DEFINE(DELETE_TOPICS_REQUEST_TOPIC, delete_topics_request_topic);
 DEFINE(DELETE_TOPICS_REQUEST, delete_topics_request);
 DEFINE(DELETE_TOPICS_RESPONSE_TOPIC, delete_topics_response_topic);
 DEFINE(DELETE_TOPICS_RESPONSE, delete_topics_response);
+
+DEFINE(DESCRIBE_FEATURES_REQUEST, describe_features_request);
+DEFINE(FEATURE_STATE, feature_state);
+DEFINE(FEATURE_NODE, feature_node);
+DEFINE(DESCRIBE_FEATURES_RESPONSE, describe_features_response);
 
 DEFINE(RESTORE_TOPICS_REQUEST_TOPIC, restore_topics_request_topic);
 DEFINE(RESTORE_TOPICS_REQUEST, restore_topics_request);

@@ -122,6 +122,7 @@ struct rpc_msg {
             struct slice cluster_id; /* "": unknown yet. */
             struct uuid incarnation; /* Brokers. */
             struct slice version;
+            uint16_t level_max; /* See meta_level_supported(). */
             uint64_t term; /* Voters: the latest term that they know. */
             /* Voters: the index of the newest voter set that they know, if they are in it, and
              * their address there. A voter that was offline for long may not know its own. */
@@ -171,6 +172,7 @@ struct rpc_msg {
             uint64_t applied_index;
             struct slice cluster_id;
             struct slice version;
+            uint16_t level_max;  /* See meta_level_supported(). */
             uint32_t seed_count; /* Cluster defaults of its properties file (DESIGN 11), k=v. */
             struct slice seeds[RPC_SEEDS_MAX];
         } register_broker;

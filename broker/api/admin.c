@@ -9,6 +9,7 @@
 #include "proto/msg/elect_leaders.h"
 
 #define FORWARD_TIMEOUT_MS 30000
+#define OWN_REQUEST_MAX_BYTES (1024u * 1024)
 #define NO_CONTROLLER "no active controller is reachable: is a majority of the controllers up?"
 
 /* The request and the response are passed on unchanged, in Kafka's wire format. */
@@ -25,6 +26,20 @@ struct post_admin *forward_to_controllers(struct shard *s, struct request *r, in
     post->body = body;
     post->timeout_ms = FORWARD_TIMEOUT_MS;
     shard_post(s, BROKER_LINK_ACTOR, &post->post);
+    return post;
+}
+
+struct post_admin *request_from_controllers(struct shard *s, int16_t api_key, int16_t version,
+                                            const void *request)
+{
+    struct post_admin *post = NULL;
+    const struct kafka_api *api = kafka_api_find(api_key);
+    struct writer out = writer_with(OWN_REQUEST_MAX_BYTES);
+    if (kafka_encode(api->request, kafka_api_version(api, version), request, &out) == 0) {
+        post = forward_to_controllers(s, NULL, api_key, version, s->options->listeners[0].name,
+                                      buf_of(writer_slice(&out)));
+    }
+    writer_close(&out);
     return post;
 }
 

@@ -57,7 +57,7 @@ static void find(struct shard *s, struct request *r, int8_t key_type, struct sli
         out->error_message = slice_of_text("the key type must be group (0) or transaction (1)");
     } else if (key_type == COORDINATOR_TRANSACTION && !meta_has_transactions(&s->image)) {
         out->error_code = KAFKA_COORDINATOR_NOT_AVAILABLE;
-        out->error_message = slice_of_text("transactions are not enabled");
+        out->error_message = slice_of_text(auto_upgrade_request(s));
     } else {
         find_leader(s, r, &KINDS[key_type], out);
     }

@@ -35,6 +35,7 @@
     X(UNREGISTER_BROKER, forward)                                    \
     X(ADD_RAFT_VOTER, forward)                                       \
     X(REMOVE_RAFT_VOTER, forward)                                    \
+    X(DESCRIBE_FEATURES, forward)                                    \
     X(RESTORE_TOPICS, forward)                                       \
     X(UPDATE_FEATURES, forward)                                      \
     X(LIST_PARTITION_REASSIGNMENTS, list_reassignments) /* reassignments.c */ \
@@ -85,6 +86,15 @@ void producer_ids_on_back(struct shard *s, struct post_producer_ids *post);
  * ownership of `body`. */
 struct post_admin *forward_to_controllers(struct shard *s, struct request *r, int16_t api_key,
                                           int16_t version, const char *listener, struct buf *body);
+
+/* The same for a request of the broker itself. Returns NULL if it is too large. */
+struct post_admin *request_from_controllers(struct shard *s, int16_t api_key, int16_t version,
+                                            const void *request);
+
+/* Requests the feature levels that transactions need, unless that was tried a moment ago
+ * (auto_upgrade.c). Returns the error message for the client, who retries. */
+const char *auto_upgrade_request(struct shard *s);
+void auto_upgrade_on_back(struct shard *s, const struct post_admin *post);
 
 /* Creates the topics that a Metadata request names and that do not exist (auto_create.c). The
  * request is held until the response comes: then every broker knows the topics. Returns the number

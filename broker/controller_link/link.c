@@ -107,6 +107,7 @@ static void send_hello(struct link *l, uint64_t conn, enum rpc_role role)
     msg.hello.incarnation = l->incarnation;
     msg.hello.cluster_id = slice_of_text(l->cluster_id);
     msg.hello.version = slice_of_text(JACKDAW_VERSION);
+    msg.hello.level_max = META_LEVEL;
     send(l, conn, &msg);
 }
 
@@ -137,6 +138,7 @@ static void send_register(struct link *l)
     msg.register_broker.applied_index = link_applied(l);
     msg.register_broker.cluster_id = slice_of_text(l->cluster_id);
     msg.register_broker.version = slice_of_text(JACKDAW_VERSION);
+    msg.register_broker.level_max = META_LEVEL;
     msg.register_broker.seed_count = o->node.seed_count;
     for (uint32_t i = 0; i < o->node.seed_count; i++) {
         msg.register_broker.seeds[i] = slice_of_text(o->node.seeds[i]);
@@ -361,9 +363,8 @@ static void on_registered(struct link *l, const struct rpc_msg *msg)
         l->cluster_id[META_CLUSTER_ID_SIZE] = '\0';
         link_write_files(l, DIR_FILE_CLUSTER);
     }
-    if (is_first) {
+    if (is_first)
         log_info(l->env, "registered with %s: broker epoch %" PRId64, controller_name(l), l->epoch);
-    }
     link_report_session(l);
     become_serving(l);
     send_heartbeat(l);
@@ -386,8 +387,9 @@ static void on_refused(struct link *l, const struct rpc_msg *msg)
     char why[512];
     (void)snprintf(why, sizeof why, "the controllers refuse this broker: %.*s",
                    (int)msg->refused.text.size, (const char *)msg->refused.text.data);
-    bool is_other_cluster = msg->refused.error == KAFKA_INCONSISTENT_CLUSTER_ID;
-    if (msg->refused.error == KAFKA_DUPLICATE_BROKER_REGISTRATION ||
+    int16_t error = msg->refused.error;
+    bool is_other_cluster = error == KAFKA_INCONSISTENT_CLUSTER_ID;
+    if (error == KAFKA_DUPLICATE_BROKER_REGISTRATION || error == KAFKA_UNSUPPORTED_VERSION ||
         (is_other_cluster && is_foreign_broker(l))) {
         halt(l, why);
         return;
@@ -830,8 +832,7 @@ static uint64_t silence_deadline(const struct link *l)
 
 static void on_timeout(struct link *l)
 {
-    bool should_log = !l->is_voter_silent[l->voter];
-    if (should_log) log_warn(l->env, "%s does not answer", controller_name(l));
+    if (!l->is_voter_silent[l->voter]) log_warn(l->env, "%s does not answer", controller_name(l));
     try_next_voter(l);
     l->retry_at_ms = env_now_ms(l->env); /* The silence was the pause. */
 }

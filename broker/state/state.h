@@ -152,6 +152,13 @@ struct log_limit {
     uint32_t suppressed;
 };
 
+/* The request to enable transactions (api/auto_upgrade.c). */
+struct auto_upgrade {
+    uint64_t retry_due_ms; /* ENV_NEVER while a request is in flight. */
+    uint64_t log_due_ms;
+    char refusal[256]; /* Why the last request failed; or "". */
+};
+
 struct shard {
     struct env *env;
     const struct broker_options *options;
@@ -219,6 +226,7 @@ struct shard {
     struct groups groups;
     uint64_t offsets_topic_asked_ms; /* When its creation was last requested; 0: never. */
     uint64_t transactions_topic_asked_ms;
+    struct auto_upgrade auto_upgrade;
 
     /* Reserved producer IDs. */
     int64_t producer_id_next;

@@ -1,6 +1,7 @@
 #include "controller/decide/brokers.h"
 
 #include "common/check.h"
+#include "controller/decide/features.h"
 #include "controller/decide/leader_election.h"
 #include "controller/decide/partitions.h"
 #include "controller/decide/seeds.h"
@@ -86,6 +87,7 @@ static void add_broker(const struct meta_image *image, const struct rpc_msg *req
         r->broker.listeners[i] = request->register_broker.listeners[i];
     r->broker.replication_listener = request->register_broker.replication_listener;
     r->broker.version = request->register_broker.version;
+    r->broker.level_max = request->register_broker.level_max;
     r->broker.intact_since = intact_since(image, request);
 }
 
@@ -101,6 +103,15 @@ int16_t decide_register(const struct meta_image *image, const struct rpc_msg *re
             d, "the log directory of broker %d belongs to cluster %.*s, but this is cluster %s", id,
             SLICE_TEXT(cluster), image->cluster_id);
         return KAFKA_INCONSISTENT_CLUSTER_ID;
+    }
+    uint16_t level_max = request->register_broker.level_max;
+    int32_t finalized = meta_feature_level(image, META_FEATURE_METADATA);
+    if (meta_level_supported(level_max) < finalized) {
+        *text = decision_text(d, "broker %d " FEATURES_NODE_TOO_OLD, id,
+                              meta_level_supported(level_max), finalized);
+        /* A broker that reports no level prints the text and exits only with this code. With
+         * another, it would keep its listeners open without any metadata. */
+        return level_max == 0 ? KAFKA_DUPLICATE_BROKER_REGISTRATION : KAFKA_UNSUPPORTED_VERSION;
     }
     struct departure before = {.id = id,
                                .keep = request->register_broker.is_log_intact,

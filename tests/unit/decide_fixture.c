@@ -66,7 +66,7 @@ uint64_t fixture_commit(struct fixture *f)
 static int16_t register_with(struct fixture *f, int32_t id, uint8_t incarnation, const char *rack,
                              bool is_log_intact, bool is_log_empty)
 {
-    struct rpc_msg m = {.kind = RPC_REGISTER};
+    struct rpc_msg m = {.kind = RPC_REGISTER, .register_broker.level_max = META_LEVEL};
     struct slice why;
     m.register_broker.id = id;
     m.register_broker.incarnation.bytes[0] = incarnation;

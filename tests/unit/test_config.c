@@ -797,6 +797,25 @@ Test(config, a_node_that_is_alone_makes_topics_with_one_replica)
     cr_expect_eq(broker.groups.topic_replication, 3);
 }
 
+Test(config, the_transaction_log_has_no_more_replicas_than_the_offsets_topic_by_default)
+{
+    static const struct {
+        const char *line;
+        uint32_t replication, min_isr;
+    } rows[] = {
+        {"", 1, 1},
+        {"offsets.topic.replication.factor=2", 2, 2},
+        {"offsets.topic.replication.factor=5", 3, 2},
+        {"transaction.state.log.replication.factor=4", 4, 2},
+        {"transaction.state.log.min.isr=3", 1, 3},
+    };
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        cr_assert_eq(load_alone(rows[i].line), 0, "%s", c.error);
+        cr_expect_eq(broker.transactions.topic_replication, rows[i].replication, "row %zu", i);
+        cr_expect_eq(broker.transactions.topic_min_isr, rows[i].min_isr, "row %zu", i);
+    }
+}
+
 Test(config, a_node_may_have_the_id_0)
 {
     cr_assert_eq(load_alone("node.id=0\ncontroller.quorum.voters=0@localhost:9093"), 0, "%s",

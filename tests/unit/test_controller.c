@@ -83,7 +83,7 @@ static void dial(struct script *s, uint32_t tag)
 
 static void register_broker(struct script *s)
 {
-    struct rpc_msg m = {.kind = RPC_REGISTER};
+    struct rpc_msg m = {.kind = RPC_REGISTER, .register_broker.level_max = META_LEVEL};
     m.register_broker.id = 1;
     m.register_broker.incarnation = INCARNATION;
     m.register_broker.shard_count = 1;

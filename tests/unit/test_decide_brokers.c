@@ -182,7 +182,7 @@ Test(registration, kill_9_of_everything_needs_no_operator)
 Test(registration, of_another_cluster_is_refused_with_both_named)
 {
     struct fixture *f = fixture_open();
-    struct rpc_msg m = {.kind = RPC_REGISTER};
+    struct rpc_msg m = {.kind = RPC_REGISTER, .register_broker.level_max = META_LEVEL};
     struct slice why;
     m.register_broker.id = 1;
     m.register_broker.cluster_id = slice_of_text("BBBBBBBBBBBBBBBBBBBBBB");
@@ -198,7 +198,7 @@ Test(registration, of_another_cluster_is_refused_with_both_named)
 Test(registration, that_is_invalid_in_itself_is_refused_and_leaves_nothing)
 {
     struct fixture *f = fixture_open();
-    struct rpc_msg m = {.kind = RPC_REGISTER};
+    struct rpc_msg m = {.kind = RPC_REGISTER, .register_broker.level_max = META_LEVEL};
     struct slice why;
     m.register_broker.id = 1;
     cr_expect_eq(decide_register(&f->image, &m, f->image.index + 1, &f->d, &why),
@@ -210,7 +210,7 @@ Test(registration, that_is_invalid_in_itself_is_refused_and_leaves_nothing)
 Test(registration, of_the_first_broker_brings_its_seeds)
 {
     struct fixture *f = fixture_open();
-    struct rpc_msg m = {.kind = RPC_REGISTER};
+    struct rpc_msg m = {.kind = RPC_REGISTER, .register_broker.level_max = META_LEVEL};
     struct slice why;
     m.register_broker.id = 1;
     m.register_broker.incarnation.bytes[0] = 1;

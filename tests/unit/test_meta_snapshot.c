@@ -91,6 +91,7 @@ static void draft_register(struct draft *d, const struct meta_image *image, stru
                                                     .protocol = slice_of_text("PLAINTEXT")};
     r->broker.replication_listener = slice_of_text("INTERNAL");
     r->broker.version = slice_of_text("0.1.0");
+    r->broker.level_max = (uint16_t)(image->index % 4);
     r->broker.intact_since = (int64_t)prng_range(p, 0, image->index + 1);
 }
 

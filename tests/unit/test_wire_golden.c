@@ -24,6 +24,9 @@ static const struct { struct rpc_msg msg; const char *hex; } messages[] = {
       .set_index = 9, .host = TEXT("h"), .port = 65535}},
      "0000004860aeedd9000000400a3e080310071a10010000000000000000000000000000ff2201632a10020000"
      "000000000000000000000000ff3201763880808080802040094a016850ffff03"},
+    {{RPC_HELLO, .hello = {.role = RPC_ROLE_STREAM, .level_max = 3}},
+     "000000322085c1e10000002a0a2808031a10000000000000000000000000000000002a100000000000000000"
+     "00000000000000005803"},
     {{RPC_REFUSED, .refused = {.error = -1, .text = TEXT("no")}},
      "00000010fa1287b9000000081206080112026e6f"},
     {{RPC_NOT_LEADER, .not_leader = {.leader_id = 2, .term = UINT64_MAX, .host = TEXT("h"),
@@ -48,6 +51,9 @@ static const struct { struct rpc_msg msg; const char *hex; } messages[] = {
     {{RPC_REGISTER, .register_broker = {.shard_count = 1, .is_log_empty = true}},
      "00000032ee72a0fc0000002a32281210000000000000000000000000000000001a1000000000000000000000"
      "00000000000028016801"},
+    {{RPC_REGISTER, .register_broker = {.shard_count = 1, .level_max = 3}},
+     "00000032ad98e2320000002a32281210000000000000000000000000000000001a1000000000000000000000"
+     "00000000000028017003"},
     {{RPC_REGISTERED, .registered = {.epoch = BIG, .index = 2, .cluster_id = TEXT("c")}},
      "0000001636c2a3ba0000000e3a0c0880808080804010021a0163"},
     {{RPC_HEARTBEAT, .heartbeat = {.id = 1, .epoch = 2, .applied_index = 3, .wants_stop = true,
