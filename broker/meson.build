@@ -11,10 +11,11 @@ replica = static_library('replica', files(
   'partition/deadlines.c', 'partition/keys.c', 'partition/producers.c', 'partition/recompress.c',
   'partition/replica.c', 'partition/replica_record.c', 'partition/replica_replay.c',
   'partition/throttle.c', 'partition/timestamps.c',
+  'transactions/transaction.c', 'transactions/transaction_partitions.c',
 ), include_directories: root, link_with: [meta, proto, pattern, common])
 
 broker = static_library('broker', files(
-  'configure.c', 'image.c', 'base/options.c', 'shard.c', 'state/state.c',
+  'configure.c', 'image.c', 'base/options.c', 'base/peers.c', 'shard.c', 'state/state.c',
   'controller_link/boot.c', 'controller_link/directory_files.c', 'controller_link/http.c',
   'controller_link/link.c', 'controller_link/posts.c', 'controller_link/requests.c',
   'log_dirs/boot_mark.c', 'log_dirs/dirs.c', 'log_dirs/duplicates.c', 'state/preferences.c',
@@ -28,6 +29,7 @@ broker = static_library('broker', files(
   'groups/responses.c', 'groups/consumer_responses.c', 'groups/consumer_settings.c', 'groups/coordinator.c', 'groups/entries.c', 'groups/expiry.c', 'groups/replay.c',
   'groups/results.c', 'groups/requests_commits.c', 'groups/requests_consumers.c', 'groups/requests_groups.c', 'groups/requests_members.c',
   'groups/requests_offsets.c', 'groups/steps.c', 'groups/writes.c',
+  'api/markers.c', 'api/transactions.c',
   'net/request.c', 'net/router.c',
   'partition/checkpoint_state.c', 'partition/config.c', 'partition/corruption.c',
   'partition/directory.c', 'partition/fetch.c', 'partition/follow.c', 'partition/loans.c',
@@ -36,6 +38,9 @@ broker = static_library('broker', files(
   'partition/markers.c', 'partition/verification.c',
   'partition/space.c', 'partition/stable.c', 'partition/steps.c', 'partition/waiters.c',
   'replication/fetcher.c', 'replication/throttles.c',
+  'transactions/calls.c', 'transactions/coordinator.c', 'transactions/entries.c',
+  'transactions/marker_sender.c', 'transactions/requests.c', 'transactions/requests_admin.c',
+  'transactions/responses.c', 'transactions/verifier.c',
 ), include_directories: root, link_with: [replica, journal, config, meta, proto, common])
 
 jackdaw_broker = executable('jackdaw-broker', 'main.c', include_directories: root,

@@ -26,6 +26,7 @@
 #include "broker/replication/fetcher.h"
 #include "broker/replication/throttles.h"
 #include "broker/state/preferences.h"
+#include "broker/transactions/coordinator.h"
 #include "common/check.h"
 
 #define SCRATCH_BYTES (16u * 1024 * 1024) /* Touched only as far as it is used. */
@@ -53,6 +54,7 @@ struct shard *shard_open(struct env *env, const struct broker_options *options)
     s->opened_ms = env_now_ms(env);
     partition_host_init(&s->host, env, options, &s->image);
     groups_init(&s->groups, env, options, &s->image);
+    transactions_init(&s->transactions, &s->host);
     TAILQ_INIT(&s->applied);
     TAILQ_INIT(&s->incoming);
     TAILQ_INIT(&s->ready);
@@ -155,6 +157,9 @@ static void on_probe(struct shard *s, struct post_probe *post)
     n->records_in = s->host.produce.records;
     n->bytes_in = s->host.produce.bytes;
     n->duplicate_batches = s->host.produce.duplicates;
+    n->transactions_committed = s->transactions.committed;
+    n->transactions_aborted = s->transactions.aborted;
+    n->transactions_timed_out = s->transactions.timed_out;
     n->isr_shrinks = s->host.isr_shrinks;
     n->corruption_found = s->host.corruption.found;
     n->corruption_gone = s->host.corruption.repaired;
@@ -241,6 +246,7 @@ static void on_post_back(struct shard *s, struct post *post)
         return;
     case POST_OPS: router_on_post_back(s, (struct op_group *)(void *)post); return;
     case POST_GROUP_REQUEST:
+    case POST_TXN_REQUEST:
         coordinated_on_back(s, (struct coordinator_request *)(void *)post);
         return;
     case POST_CANCEL: request_on_cancel_back(s, post); return;
@@ -266,6 +272,9 @@ static void on_post(struct shard *s, struct post *post)
     case POST_SNAPSHOT: enqueue(&s->incoming, post); return;
     case POST_OPS: router_start_group(s, (struct op_group *)(void *)post); return;
     case POST_GROUP_REQUEST: groups_start(&s->groups, (struct group_request *)(void *)post); return;
+    case POST_TXN_REQUEST:
+        transactions_start(&s->transactions, (struct coordinator_request *)(void *)post);
+        return;
     case POST_CANCEL: router_on_cancel(s, post); return;
     case POST_REVOKE: loan_on_revoke(s->env, post); return;
     case POST_SUSPECT: fetcher_on_suspect(s, (struct post_suspect *)(void *)post); return;
@@ -294,16 +303,22 @@ static void on_job(struct shard *s, struct job *job)
     }
 }
 
+/* Returns false unless this shard has opened the connection. */
+static bool on_outgoing_event(struct shard *s, const struct env_event *e)
+{
+    return fetcher_on_event(s, e) || calls_on_event(&s->transactions.calls, e);
+}
+
 static void on_event(struct shard *s, const struct env_event *e)
 {
     switch (e->kind) {
     case ENV_ACCEPTED: conn_on_accepted(s, e); return;
-    case ENV_CONNECTED: (void)fetcher_on_event(s, e); return;
+    case ENV_CONNECTED: (void)on_outgoing_event(s, e); return;
     case ENV_FRAME:
-        if (!fetcher_on_event(s, e)) request_on_frame(s, e->conn, e->buf, handler_of);
+        if (!on_outgoing_event(s, e)) request_on_frame(s, e->conn, e->buf, handler_of);
         return;
     case ENV_CLOSED:
-        if (!fetcher_on_event(s, e)) conn_on_closed(s, e->conn, e->reason);
+        if (!on_outgoing_event(s, e)) conn_on_closed(s, e->conn, e->reason);
         return;
     case ENV_JOB_DONE: on_job(s, e->job); return;
     case ENV_POSTED: on_post(s, e->post); return;
@@ -376,6 +391,7 @@ static void handle_changed(struct shard *s)
         partition_unmark_changed(p);
         fetcher_on_changed(s, p);
         groups_on_moved(&s->groups, p);
+        coordinators_on_moved(&s->transactions.base, p);
         partition_resume(p);
         /* In an orderly stop the last checkpoint still needs them, unless they were deleted. */
         bool is_done = p->state == PARTITION_GONE && partition_is_idle(p);
@@ -515,6 +531,7 @@ static void maybe_finish_stop(struct shard *s)
     if (!ring_file_finish(&s->ring_file, s->env, &s->host.ring)) return;
     HASH_ITER(hh, s->partitions, p, next) remove_partition(s, p);
     fetchers_close_all(s);
+    calls_disconnect(&s->transactions.calls);
     struct post *post = s->stop_post;
     s->stop_post = NULL;
     env_give_back(s->env, post);
@@ -554,6 +571,25 @@ static void log_file_limit(struct shard *s)
              s->partition_count);
 }
 
+/* Runs until no request can proceed. Returns the time of the coordinators' next turn. */
+static uint64_t run_requests(struct shard *s)
+{
+    uint64_t next_ms;
+    bool has_progress;
+    do {
+        do {
+            handle_changed(s);
+        } while (router_turn(s) || conns_turn(s, handler_of));
+        next_ms = transactions_turn(&s->transactions);
+        next_ms = earlier(next_ms, groups_turn(&s->groups));
+        has_progress = coordinated_send_finished(s, &s->groups.base);
+        has_progress |= coordinated_send_finished(s, &s->transactions.base);
+        has_progress |= requests_start_local(s, handler_of);
+    } while (has_progress || !TAILQ_EMPTY(&s->host.finished));
+    producer_ids_turn(s);
+    return next_ms;
+}
+
 uint64_t shard_turn(void *shard, const struct env_event *events, uint32_t count)
 {
     struct shard *s = shard;
@@ -565,15 +601,10 @@ uint64_t shard_turn(void *shard, const struct env_event *events, uint32_t count)
         throttles_on_image(s);
         cleaner_on_image(s);
         fetchers_on_image(s);
+        calls_on_image(&s->transactions.calls);
     }
     tick(s);
-    uint64_t groups_ms;
-    do {
-        do {
-            handle_changed(s);
-        } while (router_turn(s) || conns_turn(s, handler_of));
-        groups_ms = groups_turn(&s->groups);
-    } while (coordinated_send_finished(s, &s->groups.base));
+    uint64_t coordinators_ms = run_requests(s);
     metadata_turn(s, image_changed);
     uint64_t reports_ms = earlier(log_ends_turn(s, image_changed), disks_turn(s, image_changed));
     if (!TAILQ_EMPTY(&s->host.changed)) handle_changed(s);
@@ -586,7 +617,7 @@ uint64_t shard_turn(void *shard, const struct env_event *events, uint32_t count)
     if (!s->host.is_stopping) ring_file_turn(&s->ring_file, s->env, &s->host.ring);
     maybe_finish_stop(s);
     s->is_halted = s->is_halted || s->host.halted != 0;
-    return earlier(next_deadline(s, earlier(fetchers_ms, reports_ms)), groups_ms);
+    return earlier(next_deadline(s, earlier(fetchers_ms, reports_ms)), coordinators_ms);
 }
 
 static void close_queue(struct post_queue *queue)
@@ -598,6 +629,7 @@ void shard_close(struct shard *s, bool world_is_gone)
 {
     s->world_is_gone = world_is_gone;
     groups_close(&s->groups);
+    transactions_close(&s->transactions);
     fetchers_close_all(s);
     conns_close_all(s);
     CHECK(IMPLIES(!world_is_gone, TAILQ_EMPTY(&s->requests)));

@@ -10,6 +10,8 @@
 #include "proto/msg/consumer_records.h"
 #include "proto/msg/group_records.h"
 
+#define OFFSETS_TOPIC "__consumer_offsets"
+
 enum group_record_kind {
     GROUP_RECORD_OFFSET,   /* An offset that a group has committed. */
     GROUP_RECORD_METADATA, /* A group of the classic protocol. */

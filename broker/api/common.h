@@ -9,9 +9,6 @@
 #include "broker/state/state.h"
 #include "proto/msg/shared.h"
 
-/* The error message for transactional requests. */
-#define NO_TRANSACTIONS "this cluster does not support transactions yet"
-
 /* Finds a broker's endpoint for this request's listener. Returns false if it has no such
  * listener. */
 bool broker_endpoint(struct shard *s, const struct request *r, const struct meta_broker *broker,

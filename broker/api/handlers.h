@@ -60,8 +60,12 @@
     X(DESCRIBE_CLIENT_QUOTAS, describe_client_quotas)                \
     X(DESCRIBE_USER_SCRAM_CREDENTIALS, describe_scram)               \
     X(DESCRIBE_DELEGATION_TOKEN, describe_tokens)                    \
-    X(DESCRIBE_TRANSACTIONS, describe_transactions)                  \
-    X(LIST_TRANSACTIONS, list_transactions)                          \
+    X(ADD_PARTITIONS_TO_TXN, transaction)         /* transactions.c */ \
+    X(ADD_OFFSETS_TO_TXN, transaction)                               \
+    X(END_TXN, transaction)                                          \
+    X(DESCRIBE_TRANSACTIONS, transaction)                            \
+    X(LIST_TRANSACTIONS, transaction)                                \
+    X(WRITE_TXN_MARKERS, write_txn_markers)       /* markers.c */    \
     X(REPLICA_HELLO, replica_hello)               /* handshake.c */
 /* clang-format on */
 
@@ -77,6 +81,9 @@ void metadata_turn(struct shard *s, bool image_changed);
 
 /* Returns the earliest timeout of those requests, or ENV_NEVER. */
 uint64_t metadata_deadline(const struct shard *s);
+
+/* Requests producer IDs if a transaction coordinator needs one. */
+void producer_ids_turn(struct shard *s);
 
 /* Messages that come back from the controller link. */
 void forward_on_back(struct shard *s, struct post_admin *post);

@@ -6,6 +6,8 @@
 #include "proto/kafka_errors.h"
 
 #define FIRST_VERSION_WITH_IDS 13
+#define FIRST_VERSION_ADDING_PARTITIONS 12 /* To the transaction (KIP-890). */
+#define FIRST_VERSION_WITH_ABORTABLE 11
 #define FIRST_VERSION_WITH_LEADERS 10
 #define FIRST_VERSION_WITH_ZSTD 7
 
@@ -88,6 +90,9 @@ static bool fill_response(struct shard *s, struct request *r, struct produce_res
         for (int32_t j = 0; j < count; j++) {
             const struct op *op = route_op(r, slot++);
             fill_partition(s, &parts[j], op);
+            if (op->error == KAFKA_TRANSACTION_ABORTABLE &&
+                r->version.number < FIRST_VERSION_WITH_ABORTABLE)
+                parts[j].error_code = KAFKA_INVALID_TXN_STATE;
             *any_error |= op->error != 0;
         }
         topics[i] = (struct produce_response_topic){.name = requested[i].name,
@@ -134,10 +139,12 @@ static uint32_t count_partitions(const struct produce_request *request)
 }
 
 /* Returns the error that applies to the whole request. */
-static int16_t check_request(const struct produce_request *request)
+static int16_t check_request(const struct shard *s, const struct produce_request *request)
 {
     if (request->acks < -1 || request->acks > 1) return KAFKA_INVALID_REQUIRED_ACKS;
-    if (request->transactional_id.data != NULL) return KAFKA_UNSUPPORTED_VERSION;
+    /* The producer retries: its coordinator's metadata are newer than this broker's. */
+    if (request->transactional_id.data != NULL && !meta_has_transactions(&s->image))
+        return KAFKA_NOT_ENOUGH_REPLICAS;
     return KAFKA_NONE;
 }
 
@@ -187,7 +194,7 @@ bool handle_produce(struct shard *s, struct request *r, struct slice body)
     struct route route;
     if (!route_begin(s, r, OP_PRODUCE, count_partitions(&request), &route)) return false;
 
-    int16_t error = check_request(&request);
+    int16_t error = check_request(s, &request);
     const struct produce_request_topic *topics = request.topic_data.items;
     for (int32_t i = 0; i < request.topic_data.count; i++) {
         const struct meta_topic *topic = find_topic(s, r, &topics[i]);
@@ -200,8 +207,9 @@ bool handle_produce(struct shard *s, struct request *r, struct slice body)
             op->produce.log_append_ms = -1;
             op->produce.log_start = -1;
             op->produce.keyless = 0;
+            op->produce.transactional_id = request.transactional_id;
+            op->produce.adds_partition = r->version.number >= FIRST_VERSION_ADDING_PARTITIONS;
             op->error = error != 0 ? error : check_partition(r, topic, op);
-            if (error == KAFKA_UNSUPPORTED_VERSION) op->produce.why = NO_TRANSACTIONS;
         }
     }
     r->join = join_produce;

@@ -34,15 +34,16 @@ bool handle_init_producer_id(struct shard *s, struct request *r, struct slice bo
     struct init_producer_id_request q;
     if (request_decode(s, r, body, &q) != 0) return false;
 
+    struct producer_id_block *ids = &s->transactions.producer_ids;
     if (q.transactional_id.data != NULL && q.transactional_id.size == 0) {
         answer(s, r, KAFKA_INVALID_REQUEST, -1);
     } else if ((q.producer_id == -1) != (q.producer_epoch == -1)) {
         answer(s, r, KAFKA_INVALID_REQUEST, -1); /* Both or none (KIP-360). */
     } else if (q.transactional_id.data != NULL) {
-        answer(s, r, KAFKA_UNSUPPORTED_VERSION, -1); /* See find() in groups.c. */
-    } else if (s->producer_id_next < s->producer_id_end) {
+        return handle_transaction(s, r, body);
+    } else if (ids->next < ids->end) {
         /* A producer that gives its old id gets a new one: its sequences begin again with it. */
-        answer(s, r, KAFKA_NONE, s->producer_id_next++);
+        answer(s, r, KAFKA_NONE, ids->next++);
     } else {
         r->wants_ids = true;
         TAILQ_INSERT_TAIL(&s->wanting_producer_ids, r, ids_link);
@@ -51,22 +52,30 @@ bool handle_init_producer_id(struct shard *s, struct request *r, struct slice bo
     return true;
 }
 
+void producer_ids_turn(struct shard *s)
+{
+    struct producer_id_block *ids = &s->transactions.producer_ids;
+    if (ids->is_needed && ids->next == ids->end && !s->host.is_stopping) request_block(s);
+    ids->is_needed = false;
+}
+
 void producer_ids_on_back(struct shard *s, struct post_producer_ids *post)
 {
+    struct producer_id_block *ids = &s->transactions.producer_ids;
     s->producer_ids_asked = false;
     if (post->error == KAFKA_NONE) {
-        s->producer_id_next = post->first;
-        s->producer_id_end = post->first + post->count;
+        ids->next = post->first;
+        ids->end = post->first + post->count;
     }
     struct request *r;
     while ((r = TAILQ_FIRST(&s->wanting_producer_ids)) != NULL) {
-        bool has_one = s->producer_id_next < s->producer_id_end;
+        bool has_one = ids->next < ids->end;
         if (!has_one && post->error == KAFKA_NONE) break;
         TAILQ_REMOVE(&s->wanting_producer_ids, r, ids_link);
         r->wants_ids = false;
         /* Without a controller session, the client retries. */
         answer(s, r, has_one ? KAFKA_NONE : KAFKA_COORDINATOR_LOAD_IN_PROGRESS,
-               has_one ? s->producer_id_next++ : -1);
+               has_one ? ids->next++ : -1);
     }
     free(post);
     if (!TAILQ_EMPTY(&s->wanting_producer_ids)) request_block(s);

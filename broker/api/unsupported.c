@@ -1,18 +1,15 @@
-/* APIs of unsupported features: SASL, ACLs, client quotas, SCRAM credentials, delegation tokens and
- * transactions. Admin tools send these requests to any cluster and fail without a response. They
+/* APIs of unsupported features: SASL, ACLs, client quotas, SCRAM credentials and delegation tokens.
+ * Admin tools send these requests to any cluster and fail without a response. They
  * get the response of an Apache Kafka broker on which the feature is not configured. */
 #include <stdlib.h>
 #include <string.h>
 
 #include "broker/api/handlers.h"
-#include "common/pattern.h"
 #include "proto/kafka_errors.h"
 #include "proto/msg/describe_acls.h"
 #include "proto/msg/describe_client_quotas.h"
 #include "proto/msg/describe_scram.h"
 #include "proto/msg/describe_tokens.h"
-#include "proto/msg/describe_transactions.h"
-#include "proto/msg/list_transactions.h"
 #include "proto/msg/sasl_handshake.h"
 
 /* Compares two slices, or two structs that begin with one. */
@@ -196,81 +193,6 @@ bool handle_describe_tokens(struct shard *s, struct request *r, struct slice bod
     struct describe_tokens_response response;
     kafka_defaults(&schema_describe_tokens_response, &response);
     response.error_code = KAFKA_DELEGATION_TOKEN_REQUEST_NOT_ALLOWED;
-    request_answer(s, r, &response);
-    return true;
-}
-
-/* ---- DescribeTransactions, ListTransactions ---- */
-
-bool handle_describe_transactions(struct shard *s, struct request *r, struct slice body)
-{
-    struct describe_transactions_request q;
-    if (request_decode(s, r, body, &q) != 0) return false;
-
-    const struct slice *ids = q.transactional_ids.items;
-    int32_t count = q.transactional_ids.count;
-    struct describe_transactions_response_state *states =
-        arena_take(&s->scratch, (size_t)count, sizeof *states);
-    if (states == NULL && count > 0) return false;
-    for (int32_t i = 0; i < count; i++) {
-        kafka_defaults(&schema_describe_transactions_response_state, &states[i]);
-        states[i].transactional_id = ids[i];
-        states[i].error_code =
-            ids[i].size == 0 ? KAFKA_INVALID_REQUEST : KAFKA_TRANSACTIONAL_ID_NOT_FOUND;
-    }
-    struct describe_transactions_response response;
-    kafka_defaults(&schema_describe_transactions_response, &response);
-    response.transaction_states = (struct array){states, count};
-    request_answer(s, r, &response);
-    return true;
-}
-
-static bool is_transaction_state(struct slice name)
-{
-    static const char *const states[] = {
-        "Empty",          "Ongoing",       "PrepareCommit", "PrepareAbort",
-        "CompleteCommit", "CompleteAbort", "Dead",          "PrepareEpochFence",
-    };
-    for (size_t i = 0; i < sizeof states / sizeof states[0]; i++) {
-        if (slice_equal(name, slice_of_text(states[i]))) return true;
-    }
-    return false;
-}
-
-/* Keeps only the unknown states, without duplicates. */
-static void keep_unknown(struct array *filters)
-{
-    sort_names(filters, sizeof(struct slice));
-    struct slice *names = filters->items;
-    int32_t kept = 0;
-    for (int32_t i = 0; i < filters->count; i++) {
-        bool is_kept = kept > 0 && slice_equal(names[kept - 1], names[i]);
-        if (!is_kept && !is_transaction_state(names[i])) names[kept++] = names[i];
-    }
-    filters->count = kept;
-}
-
-static bool is_expression(struct slice text)
-{
-    if (text.size == 0) return true;
-    struct pattern *p = pattern_new(text.data, text.size, NULL, 0);
-    pattern_free(p);
-    return p != NULL;
-}
-
-bool handle_list_transactions(struct shard *s, struct request *r, struct slice body)
-{
-    struct list_transactions_request q;
-    if (request_decode(s, r, body, &q) != 0) return false;
-
-    struct list_transactions_response response;
-    kafka_defaults(&schema_list_transactions_response, &response);
-    if (is_expression(q.transactional_id_pattern)) {
-        keep_unknown(&q.state_filters);
-        response.unknown_state_filters = q.state_filters;
-    } else {
-        response.error_code = KAFKA_INVALID_REGULAR_EXPRESSION;
-    }
     request_answer(s, r, &response);
     return true;
 }

@@ -36,6 +36,7 @@ enum post_kind {
     POST_OFFLINE_DIR,   /* shard -> link, link -> every shard: a log directory has failed. */
     POST_OPS,           /* shard -> shard: ops on partitions that the other one owns (op.h). */
     POST_GROUP_REQUEST, /* shard -> shard: requests for its groups (groups/types.h). */
+    POST_TXN_REQUEST,   /* shard -> shard: the same for its transactional IDs. */
     POST_CANCEL,        /* shard -> shard: finish a parked fetch that was sent as POST_OPS. */
     POST_LOAN,    /* owner -> shard, inside POST_OPS: a range of a file. Back: sent (loans.h). */
     POST_REVOKE,  /* owner -> shard: return a loan now. */
@@ -95,6 +96,9 @@ struct shard_metrics {
     uint64_t produce_requests;
     uint64_t fetch_requests;
     uint64_t duplicate_batches;
+    uint64_t transactions_committed;
+    uint64_t transactions_aborted;
+    uint64_t transactions_timed_out;
     uint64_t isr_shrinks;
     uint64_t corrupt; /* Replicas here that have a corrupt batch. */
     uint64_t corruption_found;

@@ -37,6 +37,9 @@ static struct shard_metrics sum(const struct link *l)
         all.produce_requests += s->produce_requests;
         all.fetch_requests += s->fetch_requests;
         all.duplicate_batches += s->duplicate_batches;
+        all.transactions_committed += s->transactions_committed;
+        all.transactions_aborted += s->transactions_aborted;
+        all.transactions_timed_out += s->transactions_timed_out;
         all.isr_shrinks += s->isr_shrinks;
         all.corrupt += s->corrupt;
         all.corruption_found += s->corruption_found;
@@ -69,6 +72,9 @@ static struct shard_metrics sum(const struct link *l)
     X(corruption_found, "counter", "Corrupt batches found, by the scrub or by a reader.") \
     X(corruption_gone, "counter", "Corrupt batches repaired from a replica, or deleted.") \
     X(scrubbed_bytes, "gauge", "Bytes that the scrub has read, of replicas here.")        \
+    X(transactions_committed, "counter", "Transactions that this coordinator has committed.") \
+    X(transactions_aborted, "counter", "Transactions that this coordinator has aborted.") \
+    X(transactions_timed_out, "counter", "Transactions that this coordinator has timed out.") \
     X(isr_shrinks, "counter", "Times that an ISR became smaller.")                        \
     X(isr_expands, "counter", "Times that an ISR became larger.")
 

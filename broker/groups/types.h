@@ -16,8 +16,6 @@
 #include "broker/groups/group.h"
 #include "broker/groups/offsets.h"
 
-#define OFFSETS_TOPIC "__consumer_offsets"
-
 /* A cross-shard request for the groups of one shard. The connection's (home) shard owns it. */
 struct group_request {
     struct coordinator_request base;

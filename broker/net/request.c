@@ -52,6 +52,7 @@ static uint64_t frame_bytes_max(const struct shard *s)
 /* The limit in bytes keeps each write short when the disk is slower than a producer. */
 static bool is_pipeline_full(const struct shard *s, const struct conn *c)
 {
+    if (c->is_unordered) return false; /* A call may wait for a later one. */
     return c->in_flight >= s->options->requests_in_flight_max ||
            c->in_flight_bytes >= CONN_IN_FLIGHT_MAX_BYTES;
 }
@@ -310,10 +311,19 @@ static void finish(struct shard *s, struct request *r)
     CHECK(!r->is_done);
 
     r->is_done = true;
+    if (r->is_local && r->piece_count == 1) {
+        const struct buf *bytes = r->pieces[0].buf;
+        calls_on_response(&s->transactions.calls,
+                          slice_of(bytes->data + sizeof(int32_t), bytes->size - sizeof(int32_t)));
+    }
     if (r->conn == NULL) {
         drop_pieces(s, r);
         free_request(s, r);
         return;
+    }
+    if (r->conn->is_unordered) {
+        TAILQ_REMOVE(&r->conn->requests, r, link);
+        TAILQ_INSERT_HEAD(&r->conn->requests, r, link);
     }
     flush_conn(s, r->conn);
 }
@@ -450,21 +460,31 @@ static void recall_parked(struct shard *s, struct conn *c)
     }
 }
 
-static struct request *admit(struct shard *s, struct conn *c, struct buf *frame,
-                             const struct kafka_request_header *h)
+static struct request *new_request(struct shard *s, struct buf *frame,
+                                   const struct kafka_request_header *h)
 {
-    recall_parked(s, c);
     struct request *r = zeroed(sizeof *r);
-    r->conn = c;
     r->api = h->api;
     r->version = h->version;
     r->correlation = h->correlation_id;
     r->frame = frame;
-    s->frame_bytes += frame->size;
-    TAILQ_INSERT_TAIL(&c->requests, r, link);
-    TAILQ_INSERT_TAIL(&s->requests, r, all_link);
-    s->numbers.requests++;
     r->size_bytes = frame->size;
+    s->frame_bytes += frame->size;
+    TAILQ_INSERT_TAIL(&s->requests, r, all_link);
+    return r;
+}
+
+static struct request *admit(struct shard *s, struct conn *c, struct buf *frame,
+                             const struct kafka_request_header *h)
+{
+    bool is_call =
+        h->api_key == KAFKA_API_ADD_PARTITIONS_TO_TXN || h->api_key == KAFKA_API_WRITE_TXN_MARKERS;
+    c->is_unordered |= is_call && c->replica_id >= 0;
+    if (!c->is_unordered) recall_parked(s, c);
+    struct request *r = new_request(s, frame, h);
+    r->conn = c;
+    TAILQ_INSERT_TAIL(&c->requests, r, link);
+    s->numbers.requests++;
     c->in_flight++;
     c->in_flight_bytes += r->size_bytes;
     if (is_pipeline_full(s, c)) pause_conn(s, c, CONN_PAUSE_IN_FLIGHT);
@@ -536,6 +556,30 @@ static void handle_frame(struct shard *s, struct conn *c, struct buf *frame,
         r->close_after = true;
         finish(s, r);
     }
+}
+
+static void handle_local(struct shard *s, struct buf *frame, handler_finder *handler_of)
+{
+    struct kafka_request_header h;
+    struct slice body;
+    enum frame_fault fault = kafka_request_open(buf_slice(frame), &h, &body);
+    CHECK(fault == FRAME_OK);
+
+    struct request *r = new_request(s, frame, &h);
+    r->is_local = true;
+    s->scratch.used = 0;
+    if (s->host.is_stopping || !handler_of(h.api_key)(s, r, body)) finish(s, r);
+}
+
+bool requests_start_local(struct shard *s, handler_finder *handler_of)
+{
+    bool any = false;
+    struct buf *frame;
+    while ((frame = calls_next_local(&s->transactions.calls)) != NULL) {
+        handle_local(s, frame, handler_of);
+        any = true;
+    }
+    return any;
 }
 
 /* Followers are never paused for memory: pending requests may wait for their fetches. */

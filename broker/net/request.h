@@ -20,6 +20,9 @@ typedef request_handler *handler_finder(int16_t api_key);
 void request_on_frame(struct shard *s, uint64_t conn, struct buf *frame,
                       handler_finder *handler_of);
 
+/* Handles the shard's calls to its own broker. Returns true if there were any. */
+bool requests_start_local(struct shard *s, handler_finder *handler_of);
+
 /* Reading pauses while a connection has more unsent response bytes than this. */
 #define CONN_QUEUED_MAX_BYTES (1024u * 1024)
 #define CONN_IN_FLIGHT_MAX_BYTES (8u * 1024 * 1024) /* Of requests without a response. */

@@ -4,11 +4,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "broker/base/peers.h"
 #include "broker/partition/follow.h"
 #include "common/check.h"
 #include "proto/kafka_errors.h"
 #include "proto/msg/fetch.h"
-#include "proto/msg/replica_hello.h"
 
 #define FETCH_VERSION 17
 #define RETRY_MIN_MS 10
@@ -273,24 +273,13 @@ static void drop_conn(struct shard *s, struct fetcher *f)
 static void dial(struct shard *s, struct fetcher *f)
 {
     const struct meta_broker *broker = meta_broker_find(&s->image, f->leader);
-    const struct meta_image_listener *listener =
-        broker == NULL ? NULL : meta_listener_find(broker, broker->replication_listener);
-    if (listener == NULL) {
+    f->conn = peer_dial(s->env, s->options, broker, FETCHER_DIAL_TAG);
+    if (f->conn == 0) {
         pause_fetcher(s, f);
         return;
     }
-    struct env_endpoint to = {
-        .port = listener->port,
-        .tag = FETCHER_DIAL_TAG,
-        .frame_max_bytes = s->options->request_max_bytes,
-        .dial_timeout_ms = s->options->session_ms,
-    };
-    /* A broker without an advertised host is on the same machine. */
-    (void)snprintf(to.host, sizeof to.host, "%s",
-                   listener->host[0] != '\0' ? listener->host : "127.0.0.1");
     f->leader_epoch = broker->epoch;
     f->state = FETCHER_HELLO;
-    f->conn = env_dial(s->env, &to);
     f->sent_ms = env_now_ms(s->env);
 }
 
@@ -323,12 +312,7 @@ static void send_hello(struct shard *s, struct fetcher *f)
         drop_conn(s, f); /* Not registered, or the metadata are behind: retry soon. */
         return;
     }
-    struct replica_hello_request hello = {
-        .broker_id = s->options->id,
-        .broker_epoch = self->epoch,
-        .incarnation = self->incarnation,
-        .secret = slice_of(self->secret.bytes, sizeof self->secret.bytes),
-    };
+    struct replica_hello_request hello = peer_hello(self);
     send_frame(s, f, KAFKA_API_REPLICA_HELLO, 0, &hello);
 }
 

@@ -13,6 +13,7 @@
 #include "broker/groups/types.h"
 #include "broker/partition/deadlines.h"
 #include "broker/partition/types.h"
+#include "broker/transactions/types.h"
 #include "common/arena.h"
 #include "common/prng.h"
 #include "common/ring_file.h"
@@ -53,6 +54,7 @@ struct conn {
     int64_t replica_epoch;
     uint32_t pauses;         /* enum conn_pause; 0: not paused. */
     bool last_was_heartbeat; /* Its last request was a heartbeat. */
+    bool is_unordered;       /* It carries a broker's calls (transactions/calls.h). */
     bool is_ready;           /* In shard->ready: its backlog can be processed. */
     struct frame_list backlog;
     TAILQ_ENTRY(conn) ready_link;
@@ -74,6 +76,7 @@ struct request {
     int32_t correlation;
     uint32_t size_bytes; /* Of its frame. */
     struct buf *frame;
+    bool is_local; /* A call of this shard; it has no connection. */
     bool is_done;
     bool has_no_response; /* acks=0 */
     bool close_after;     /* After an error with acks=0: there is no response. */
@@ -224,13 +227,11 @@ struct shard {
     struct fetcher *fetchers;    /* uthash, by leader. */
 
     struct groups groups;
+    struct transactions transactions;
     uint64_t offsets_topic_asked_ms; /* When its creation was last requested; 0: never. */
     uint64_t transactions_topic_asked_ms;
     struct auto_upgrade auto_upgrade;
 
-    /* Reserved producer IDs. */
-    int64_t producer_id_next;
-    int64_t producer_id_end;
     bool producer_ids_asked;
     struct request_list wanting_producer_ids;
 

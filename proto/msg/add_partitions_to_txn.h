@@ -1,7 +1,8 @@
 /* add_partitions_to_txn.h -- API 24, AddPartitionsToTxn: versions 0 to 5, flexible from 3.
  *
  * Clients use versions up to 3. Brokers use the later ones, which have a list of transactions and
- * can verify partitions instead of adding them (KIP-890). */
+ * can verify partitions instead of adding them (KIP-890). The tagged field is Jackdaw's own: a
+ * coordinator with a lower epoch responds with NOT_COORDINATOR. */
 #ifndef PROTO_MSG_ADD_PARTITIONS_TO_TXN_H
 #define PROTO_MSG_ADD_PARTITIONS_TO_TXN_H
 
@@ -9,11 +10,12 @@
 
 /* clang-format off */
 #define ADD_PARTITIONS_TRANSACTION(T, F, A, P, S, N) \
-    F(T, STR,       transactional_id, 0, ANY, 0)     \
-    F(T, I64,       producer_id,      0, ANY, 0)     \
-    F(T, I16,       producer_epoch,   0, ANY, 0)     \
-    F(T, BOOL,      verify_only,      0, ANY, 0)     \
-    A(T, txn_topic, topics,           0, ANY)
+    F(T, STR,       transactional_id,  0, ANY, 0)    \
+    F(T, I64,       producer_id,       0, ANY, 0)    \
+    F(T, I16,       producer_epoch,    0, ANY, 0)    \
+    F(T, BOOL,      verify_only,       0, ANY, 0)    \
+    A(T, txn_topic, topics,            0, ANY)       \
+    F(T, I32,       coordinator_epoch, 4, ANY, -1, IGNORABLE, TAG(10000))
 
 #define ADD_PARTITIONS_TO_TXN_REQUEST(T, F, A, P, S, N)         \
     A(T, add_partitions_transaction, transactions,     4, ANY)  \

@@ -1,0 +1,82 @@
+/* calls.h -- a shard's requests to brokers, repeated until their owner is satisfied.
+ *
+ * The shard has one connection to each broker, opened on demand. Responses on it may arrive in any
+ * order, so a slow partition delays no other call. A request to this broker uses no connection: the
+ * shard passes it to its own handlers.
+ *
+ *   call_start() -> attempt -> call_send() -> on_response -> call_end(), or call_retry() -> attempt
+ *
+ * A lost connection or a timeout also leads to the next attempt. Callbacks run on the shard's
+ * thread, never from within a call_*() function.
+ */
+#ifndef BROKER_TRANSACTIONS_CALLS_H
+#define BROKER_TRANSACTIONS_CALLS_H
+
+#include <sys/queue.h>
+#include <uthash.h>
+
+#include "broker/base/options.h"
+#include "broker/coordinator/timers.h"
+#include "common/arena.h"
+#include "proto/kafka_apis.h"
+
+/* A broker responds to a call within this time, with an error if necessary. */
+#define CALL_RESPONSE_MS 2000
+
+struct call;
+
+struct call_ops {
+    int16_t api_key;
+    int16_t version;
+    void (*attempt)(struct call *call);
+    void (*on_response)(struct call *call, const void *response);
+};
+
+/* The first member of its owner's struct. */
+struct call {
+    struct calls *calls;
+    const struct call_ops *ops;
+    struct timer timer; /* The next attempt, or the timeout of this one. */
+    uint32_t retry_count;
+    bool is_sent;
+    int32_t broker_id;
+    int32_t correlation;
+    UT_hash_handle hh; /* In calls->sent. */
+};
+
+struct calls {
+    struct env *env;
+    const struct broker_options *options;
+    const struct meta_image *image;
+    struct call *sent; /* uthash, by correlation ID. */
+    int32_t last_correlation;
+    struct timers timers;
+    LIST_HEAD(, peer) peers;
+    STAILQ_HEAD(, local_frame) local; /* Requests to this broker. */
+    struct writer out;
+};
+
+void call_start(struct calls *cs, struct call *call, const struct call_ops *ops);
+void call_send(struct call *call, int32_t broker_id, const void *request); /* Also META_NOBODY. */
+void call_retry(struct call *call); /* After a pause that grows with each retry. */
+void call_end(struct call *call);   /* In any state. The owner may then free it. */
+
+/* Runs the attempts and timeouts that are due. */
+void calls_turn(struct calls *cs);
+
+/* Returns false if the event is for another connection. */
+bool calls_on_event(struct calls *cs, const struct env_event *e);
+
+/* Ends the attempts at brokers that are fenced or have restarted. */
+void calls_on_image(struct calls *cs);
+
+/* Returns the next request to this broker, or NULL. Frames are without their length. */
+struct buf *calls_next_local(struct calls *cs);
+void calls_on_response(struct calls *cs, struct slice frame);
+
+void calls_init(struct calls *cs, struct env *env, const struct broker_options *options,
+                const struct meta_image *image);
+void calls_disconnect(struct calls *cs);
+void calls_close(struct calls *cs); /* After all calls have ended. */
+
+#endif

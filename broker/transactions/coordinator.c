@@ -1,0 +1,110 @@
+#include "broker/transactions/coordinator.h"
+
+#include "broker/coordinator/coordinator.h"
+#include "broker/transactions/entries.h"
+#include "broker/transactions/requests.h"
+#include "broker/transactions/verifier.h"
+#include "common/zeroed.h"
+
+static struct txn_coordinator *of_base(struct coordinator *base)
+{
+    return (struct txn_coordinator *)(void *)base;
+}
+
+static struct coordinator *create(struct coordinators *cs)
+{
+    struct txn_coordinator *c = zeroed(sizeof *c);
+    c->host = (struct transactions *)(void *)cs;
+    return &c->base;
+}
+
+static void destroy(struct coordinator *base, bool is_closing)
+{
+    struct txn_coordinator *c = of_base(base);
+    while (c->entries != NULL) txn_entry_remove(c->entries, is_closing);
+    free(c);
+}
+
+static int on_record(struct coordinator *base, const struct record_batch_header *header,
+                     const struct record *record)
+{
+    (void)header;
+    struct txn_record r;
+    int rc = txn_record_decode(record->key, record->value, &base->host->arena, &r);
+    if (rc != 0) return rc;
+
+    struct txn_entry *e = txn_entry_find_or_add(of_base(base), r.key.transactional_id);
+    if (r.is_tombstone) {
+        txn_entry_remove(e, false);
+    } else {
+        transaction_restore(&e->core, &r.value);
+    }
+    return 0;
+}
+
+static void on_loaded(struct coordinator *base)
+{
+    struct txn_coordinator *c = of_base(base);
+    struct txn_entry *e, *next;
+    HASH_ITER(hh, c->entries, e, next) txn_entry_on_loaded(e);
+    if (base->loaded_records == 0) return;
+
+    struct env *env = base->host->env;
+    log_info(env, "%s-%d: loaded %u transactional IDs from %llu records in %llu ms",
+             TRANSACTIONS_TOPIC, base->key.partition, HASH_COUNT(c->entries),
+             (unsigned long long)base->loaded_records,
+             (unsigned long long)(env_now_ms(env) - base->load_began_ms));
+}
+
+static const struct coordinator_ops OPS = {
+    .topic = TRANSACTIONS_TOPIC,
+    .create = create,
+    .on_record = on_record,
+    .on_loaded = on_loaded,
+    .on_write = txn_entry_on_write,
+    .destroy = destroy,
+};
+
+void transactions_init(struct transactions *ts, struct partition_host *partitions)
+{
+    *ts = (struct transactions){.partitions = partitions, .image = partitions->image};
+    coordinators_init(&ts->base, &OPS, partitions->env, partitions->options);
+    calls_init(&ts->calls, partitions->env, partitions->options, ts->image);
+    TAILQ_INIT(&ts->planned);
+}
+
+void transactions_close(struct transactions *ts)
+{
+    coordinators_close(&ts->base);
+    verifier_close(ts);
+    calls_close(&ts->calls);
+    timers_close(&ts->timers);
+}
+
+void transactions_start(struct transactions *ts, struct coordinator_request *req)
+{
+    switch (req->api->key) {
+    case KAFKA_API_DESCRIBE_TRANSACTIONS: txn_request_describe(ts, req); return;
+    case KAFKA_API_LIST_TRANSACTIONS: txn_request_list(ts, req); return;
+    default: txn_request_change(ts, req); return;
+    }
+}
+
+uint64_t transactions_turn(struct transactions *ts)
+{
+    verifier_turn(ts);
+    uint64_t next_ms;
+    do {
+        struct timer *timer;
+        while ((timer = timers_due(&ts->timers, env_now_ms(ts->base.env))) != NULL)
+            txn_entry_on_timer(TIMER_OWNER(timer, struct txn_entry, timer));
+        while (!TAILQ_EMPTY(&ts->planned)) txn_entry_start_write(TAILQ_FIRST(&ts->planned));
+        next_ms = coordinators_turn(&ts->base);
+        calls_turn(&ts->calls);
+    } while (!TAILQ_EMPTY(&ts->planned));
+
+    uint64_t entries_ms = timers_deadline(&ts->timers),
+             calls_ms = timers_deadline(&ts->calls.timers);
+    if (entries_ms < next_ms) next_ms = entries_ms;
+    return calls_ms < next_ms ? calls_ms : next_ms;
+}

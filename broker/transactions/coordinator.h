@@ -1,0 +1,18 @@
+/* coordinator.h -- the transaction coordinators of a shard, one per partition of
+ * __transaction_state that it leads. The shard calls these functions on its thread. It passes
+ * changes of partitions to `base` (coordinator/coordinator.h), and network events to `calls`. */
+#ifndef BROKER_TRANSACTIONS_COORDINATOR_H
+#define BROKER_TRANSACTIONS_COORDINATOR_H
+
+#include "broker/transactions/types.h"
+
+/* A request begins; it is finished now or later (coordinators_next_finished). */
+void transactions_start(struct transactions *ts, struct coordinator_request *req);
+
+/* Runs timers, writes and calls. Returns the time of the next turn. */
+uint64_t transactions_turn(struct transactions *ts);
+
+void transactions_init(struct transactions *ts, struct partition_host *partitions);
+void transactions_close(struct transactions *ts); /* Before the partitions. */
+
+#endif
