@@ -18,7 +18,7 @@
 
 #define RETRY_MS 200
 #define VOLATILE_MAX 2 /* Topics v0, v1 come and go. */
-#define CONFIGS_MAX 4
+#define CONFIGS_MAX 8
 #define DELETED_MAX 4
 
 struct admin_client {
@@ -40,6 +40,12 @@ static struct admin_client *admin_of(struct client *c)
 
 /* ---- Actions. ---- */
 
+static struct create_topics_request_config config_of(const char *name, const char *value)
+{
+    return (struct create_topics_request_config){.name = slice_of_text(name),
+                                                 .value = slice_of_text(value)};
+}
+
 static void create_topic(struct admin_client *a, const char *name, uint32_t partitions,
                          uint32_t factor, uint32_t min_isr, bool flushes, const char *delay_ms)
 {
@@ -47,20 +53,18 @@ static void create_topic(struct admin_client *a, const char *name, uint32_t part
     int32_t config_count = 0;
     char min[16];
     (void)snprintf(min, sizeof min, "%u", min_isr);
-    if (min_isr > 0) {
-        configs[config_count++] = (struct create_topics_request_config){
-            .name = slice_of_text("min.insync.replicas"), .value = slice_of_text(min)};
+    if (min_isr > 0) configs[config_count++] = config_of("min.insync.replicas", min);
+    if (flushes) configs[config_count++] = config_of("flush.messages", "1");
+    if (delay_ms != NULL) configs[config_count++] = config_of("file.delete.delay.ms", delay_ms);
+    configs[config_count++] = config_of("index.interval.bytes", "300");
+    char retention[16];
+    (void)snprintf(retention, sizeof retention, "%u", a->c.cluster->options.delete_retention_ms);
+    if (cluster_compacts(a->c.cluster, name)) {
+        configs[config_count++] = config_of("cleanup.policy", "compact,delete");
+        configs[config_count++] = config_of("segment.bytes", "3000");
+        configs[config_count++] = config_of("min.cleanable.dirty.ratio", "0.2");
+        configs[config_count++] = config_of("delete.retention.ms", retention);
     }
-    if (flushes) {
-        configs[config_count++] = (struct create_topics_request_config){
-            .name = slice_of_text("flush.messages"), .value = slice_of_text("1")};
-    }
-    if (delay_ms != NULL) {
-        configs[config_count++] = (struct create_topics_request_config){
-            .name = slice_of_text("file.delete.delay.ms"), .value = slice_of_text(delay_ms)};
-    }
-    configs[config_count++] = (struct create_topics_request_config){
-        .name = slice_of_text("index.interval.bytes"), .value = slice_of_text("300")};
     CHECK(config_count <= CONFIGS_MAX);
     struct create_topics_request_topic topic;
     kafka_defaults(&schema_create_topics_request_topic, &topic);

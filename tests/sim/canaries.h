@@ -126,6 +126,28 @@
       4, "a member is assigned a partition that another member still owns (KIP-848)") \
     X(groups_no_session, CONSUMER_GROUPS, \
       1, "sessions of consumer protocol members never expire") \
+    X(txn_skip_marker, TRANSACTIONS, \
+      1, "a partition of a transaction gets no marker") \
+    X(txn_no_timeout, TRANSACTIONS, \
+      1, "transactions never time out") \
+    X(txn_no_resend, TRANSACTIONS, \
+      1, "a new coordinator does not send the markers of prepared transactions") \
+    X(txn_markers_early, TRANSACTIONS, \
+      1, "markers are sent before the decision is committed") \
+    X(txn_stale_verification, TRANSACTIONS, \
+      1, "a verification still counts after a marker (KIP-890)") \
+    X(txn_no_epoch_check, TRANSACTIONS, \
+      1, "the coordinator accepts requests of an old producer epoch") \
+    X(txn_aborted_one_segment, TRANSACTIONS, \
+      1, "the search for aborted transactions ends with the fetched segment") \
+    X(txn_stable_ignores_open, TRANSACTIONS, \
+      1, "the last stable offset ignores open transactions") \
+    X(txn_compact_aborted, TRANSACTIONS, \
+      1, "compaction treats aborted records as committed") \
+    X(txn_offsets_at_load, TRANSACTIONS, \
+      1, "a new group coordinator applies pending offsets") \
+    X(txn_offsets_stable, TRANSACTIONS, \
+      1, "OffsetFetch ignores require_stable (KIP-447)") \
     X(vote_blindly, DEFAULT, \
       1, "Raft: votes are given without comparing logs") \
     X(forget_vote, DEFAULT, \
@@ -144,11 +166,12 @@
 
 /* The kind of run in which a canary's bug shows. */
 enum canary_scenario {
-    SCENARIO_DEFAULT, /* No groups and no disk faults. */
+    SCENARIO_DEFAULT, /* No groups, transactions or disk faults. */
     SCENARIO_CLASSIC_GROUPS,
     SCENARIO_CONSUMER_GROUPS,
     SCENARIO_DISK_FAULTS,
     SCENARIO_BULK,
+    SCENARIO_TRANSACTIONS,
     SCENARIO_SHUTDOWNS,
     SCENARIO_SLOW_HEARTBEATS,
     SCENARIO_RAFT, /* Raft alone (raft_sim.h), where terms change a thousand times faster. */

@@ -23,18 +23,19 @@ bool client_is_free(const struct client *c, uint32_t broker)
     return to->count < CLIENT_PENDING_MAX;
 }
 
-static void dial(struct client *c, uint32_t broker)
+static uint64_t dial(struct client *c, uint32_t broker)
 {
     struct env_endpoint at = {
         .port = CLUSTER_KAFKA_PORT, .tag = broker, .frame_max_bytes = FRAME_MAX_BYTES};
     (void)snprintf(at.host, sizeof at.host, "%s", cluster_broker_host(broker));
-    c->conns[broker].conn = env_dial(c->env, &at);
+    return env_dial(c->env, &at);
 }
 
 bool client_send(struct client *c, uint32_t broker, int16_t key, const void *message, void *context,
                  bool needs_response)
 {
-    if (!client_is_free(c, broker)) return false;
+    if (c->delay_ms > 0 ? c->late_count == CLIENT_LATE_MAX : !client_is_free(c, broker))
+        return false;
 
     const struct kafka_api *api = kafka_api_find(key);
     int16_t version = client_version(c, key);
@@ -45,9 +46,14 @@ bool client_send(struct client *c, uint32_t broker, int16_t key, const void *mes
     if (rc == 0) rc = kafka_frame_end(&c->out, start, NULL, 0);
     CHECK(rc == 0);
 
-    struct client_conn *to = &c->conns[broker];
-    if (to->conn == 0) dial(c, broker);
     struct buf *frame = buf_of(writer_slice(&c->out));
+    if (c->delay_ms > 0) {
+        c->late[c->late_count++] = (struct late_request){
+            .broker = broker, .due_ms = env_now_ms(c->env) + c->delay_ms, .frame = frame};
+        return true;
+    }
+    struct client_conn *to = &c->conns[broker];
+    if (to->conn == 0) to->conn = dial(c, broker);
     env_send(c->env, to->conn, &(struct env_piece){.buf = frame, .size = frame->size}, 1);
     if (!needs_response) return true;
     to->pending[to->count++] = (struct pending){
@@ -184,7 +190,8 @@ static void on_metadata(struct client *c, const struct metadata_response *m)
 {
     struct client_topic olds[CLIENT_TOPICS_MAX];
     uint32_t old_count = c->topic_count;
-    memcpy(olds, c->topics, sizeof olds);
+    memcpy(olds, c->topics, old_count * sizeof olds[0]);
+    c->metadata_count++;
     c->topic_count = 0;
     const struct metadata_response_topic *topics = m->topics.items;
     for (int32_t i = 0; i < m->topics.count; i++) take_topic(c, &topics[i], olds, old_count);
@@ -217,11 +224,33 @@ static void check_timeouts(struct client *c)
     }
 }
 
+/* Returns the earlier of `deadline_ms` and the time of the next late request. */
+static uint64_t send_late(struct client *c, uint64_t deadline_ms)
+{
+    uint32_t kept = 0;
+    for (uint32_t i = 0; i < c->late_count; i++) {
+        struct late_request late = c->late[i];
+        if (late.due_ms <= env_now_ms(c->env)) {
+            struct env_piece piece = {.buf = late.frame, .size = late.frame->size};
+            env_send(c->env, dial(c, late.broker), &piece, 1);
+            continue;
+        }
+        if (late.due_ms < deadline_ms) deadline_ms = late.due_ms;
+        c->late[kept++] = late;
+    }
+    c->late_count = kept;
+    return deadline_ms;
+}
+
 static void on_event(struct client *c, const struct env_event *e)
 {
     switch (e->kind) {
     case ENV_FRAME:
-        if (c->conns[e->tag].conn == e->conn) on_frame(c, e->tag, e->buf);
+        if (c->conns[e->tag].conn == e->conn) {
+            on_frame(c, e->tag, e->buf);
+        } else {
+            env_close(c->env, e->conn, false); /* That of a late request. */
+        }
         buf_unref(e->buf);
         return;
     case ENV_CLOSED:
@@ -243,7 +272,7 @@ static uint64_t client_turn(void *actor, const struct env_event *events, uint32_
     for (uint32_t i = 0; i < count; i++) on_event(c, &events[i]);
     check_timeouts(c);
     ask_metadata(c);
-    uint64_t next = c->kind->turn(c);
+    uint64_t next = send_late(c, c->kind->turn(c));
     if (c->wants_metadata && !c->metadata_in_flight && c->metadata_ms < next) next = c->metadata_ms;
     for (uint32_t i = 0; i < CLUSTER_BROKERS_MAX; i++) {
         const struct client_conn *to = &c->conns[i];
@@ -259,6 +288,7 @@ static void open_process(void *arg, struct sim_node *node, struct env *const *en
     CHECK(actor_count == 1);
     c->node = node;
     c->env = envs[0];
+    if (c->cluster->options.world.verbose) c->env->log_min = LOG_DEBUG;
     *out = (struct sim_process){.turns = {client_turn}, .actors = {c}, .process = c};
 }
 
@@ -274,6 +304,12 @@ static int16_t draw_version(struct client *c, const struct kafka_api *api)
         low = api->version_max;
     }
     return (int16_t)prng_range(&c->prng, (uint64_t)low, (uint64_t)api->version_max);
+}
+
+void client_require_version(struct client *c, int16_t api, int16_t version_min)
+{
+    c->versions[api] = (int16_t)prng_range(&c->prng, (uint64_t)version_min,
+                                           (uint64_t)kafka_api_find(api)->version_max);
 }
 
 void client_open(struct client *c, struct cluster *cluster, struct history *history,
@@ -300,6 +336,7 @@ void client_close(struct client *c)
 {
     if (c == NULL) return;
 
+    for (uint32_t i = 0; i < c->late_count; i++) buf_unref(c->late[i].frame);
     free(c->arena.base);
     writer_close(&c->out);
     c->kind->close(c);

@@ -15,6 +15,7 @@
 #include "tests/sim/history.h"
 
 #define CLIENT_PENDING_MAX 64
+#define CLIENT_LATE_MAX 16
 #define CLIENT_TOPICS_MAX 32
 #define CLIENT_APIS_MAX 96 /* API keys below this have a drawn version. */
 
@@ -34,6 +35,13 @@ struct client_conn {
     uint64_t retry_ms; /* No dial before this. */
     uint32_t count;
     struct pending pending[CLIENT_PENDING_MAX]; /* In order. */
+};
+
+/* A request that is delayed on a connection of its own. */
+struct late_request {
+    uint32_t broker;
+    uint64_t due_ms;
+    struct buf *frame;
 };
 
 struct client_partition {
@@ -76,8 +84,14 @@ struct client {
     bool is_slow;  /* Reduces the load so that lagging replicas can catch up. */
     bool is_quiet; /* The run is over: starts no new work. */
 
+    /* While this is not 0, requests arrive that much later, and their responses are discarded. */
+    uint64_t delay_ms;
+    uint32_t late_count;
+    struct late_request late[CLIENT_LATE_MAX];
+
     uint32_t topic_count;
     struct client_topic topics[CLIENT_TOPICS_MAX];
+    uint64_t metadata_count; /* Responses so far. */
     bool wants_metadata;
     bool metadata_in_flight;
     uint64_t metadata_ms; /* Deadline of the next refresh. */
@@ -98,6 +112,9 @@ bool client_is_free(const struct client *c, uint32_t broker);
 void client_refresh_metadata(struct client *c);
 struct client_topic *client_topic_of(struct client *c, struct uuid id);
 uint32_t client_any_broker(struct client *c);
+
+/* Draws the API's version again, from `version_min` on. */
+void client_require_version(struct client *c, int16_t api, int16_t version_min);
 
 static inline int16_t client_version(const struct client *c, int16_t api)
 {

@@ -7,14 +7,23 @@
 
 #include "tests/sim/client.h"
 #include "tests/sim/group_history.h"
+#include "tests/sim/txn_history.h"
 
 /* Writes records with the acks and retries that it draws. */
 struct client *producer_open(struct cluster *cluster, struct history *history, uint32_t number);
 bool producer_is_idle(const struct client *c); /* Every record is acknowledged or abandoned. */
 void producer_print(const struct client *c, FILE *to);
 
+/* Writes records and offsets in transactions. Once quiet, it stops before its next EndTxn. */
+struct client *txn_producer_open(struct cluster *cluster, struct txn_history *txns, uint32_t index);
+bool txn_producer_is_idle(const struct client *c);
+void txn_producer_print(const struct client *c, FILE *to);
+
+/* Polls the offsets that transactions commit, and last stable offsets. */
+struct client *txn_observer_open(struct cluster *cluster, struct txn_history *txns);
+
 /* Reads every partition from its beginning, by assignment. */
-struct client *consumer_open(struct cluster *cluster, struct history *history, uint32_t number);
+struct client *consumer_open(struct cluster *cluster, struct txn_history *txns, uint32_t number);
 int64_t consumer_position(const struct client *c, uint32_t part); /* -1: not started. */
 void consumer_print(const struct client *c, FILE *to);
 

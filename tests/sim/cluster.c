@@ -204,6 +204,11 @@ const struct controller *cluster_active(const struct cluster *c)
     return active;
 }
 
+bool cluster_compacts(const struct cluster *c, const char *topic)
+{
+    return topic[0] == 't' && c->options.topic_compacts[topic[1] - '0'];
+}
+
 void cluster_directory(const struct cluster_node *n, const char *topic, struct uuid topic_id,
                        int32_t number, char *out, size_t size)
 {

@@ -19,6 +19,7 @@
 #define CLUSTER_SHARDS_MAX 4
 #define CLUSTER_TOPICS_MAX 4 /* At the start. */
 #define CLUSTER_PARTITIONS_MAX 8
+#define CLUSTER_TXN_IDS_MAX 3
 #define CLUSTER_LOG_DIR "/data"
 #define CLUSTER_LOG_DIR_2 "/more" /* The optional second log directory. */
 #define CLUSTER_CORRUPTIONS_MAX 64
@@ -106,6 +107,8 @@ struct cluster_options {
     uint32_t replication_factor[CLUSTER_TOPICS_MAX];
     uint32_t topic_min_isr[CLUSTER_TOPICS_MAX];
     bool topic_flushes[CLUSTER_TOPICS_MAX];
+    bool topic_compacts[CLUSTER_TOPICS_MAX];
+    uint32_t delete_retention_ms; /* Of compacted topics. */
 
     uint32_t producer_count;
     uint32_t consumer_count;
@@ -114,6 +117,8 @@ struct cluster_options {
     uint32_t consumer_groups; /* Bit per group: it uses the consumer protocol. */
     uint32_t mixed_groups;    /* Bit per group: every second member is classic instead. */
     uint32_t admin_pause_ms;  /* Between admin actions; 0: none. */
+    uint32_t txn_id_count;    /* Transactional IDs; 0: the run has no transactions. */
+    uint32_t txn_producer_count; /* More than IDs: some have a second instance. */
 
     enum power power;
     uint32_t fault_pause_ms;            /* Between two faults, on average; 0: there are none. */
@@ -130,6 +135,10 @@ struct cluster_options {
 
 /* Draws all options from the seed. */
 struct cluster_options cluster_options_draw(uint64_t seed);
+/* True for the third of the seeds that has transactions by default. */
+bool cluster_options_draws_transactions(uint64_t seed);
+/* Replaces a part of the load with transactions. */
+void cluster_options_transactions(struct cluster_options *o);
 /* No faults, and a network that loses nothing. */
 void cluster_options_calm(struct cluster_options *o);
 /* Brokers are configured for longer sessions than the controllers are. */
@@ -200,6 +209,8 @@ void cluster_start_all(struct cluster *c);
 /* Broker ids are 1, 2, ...; controller ids 101, 102, ... NULL: it is a client's. */
 struct cluster_node *cluster_node_of(struct cluster *c, const struct sim_node *node);
 const char *cluster_broker_host(uint32_t index);
+
+bool cluster_compacts(const struct cluster *c, const char *topic);
 
 /* The path of a replica's directory, whether or not it exists. Another log directory may hold a
  * same-name topic. */

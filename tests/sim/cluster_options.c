@@ -162,6 +162,14 @@ static void draw_slow_brokers(struct cluster_options *o)
     if (prng_chance(&p, 1, o->fault_pause_ms == 0 ? 2 : 16)) cluster_options_slow_brokers(o);
 }
 
+static void draw_offsets_topic(struct cluster_options *o, struct prng *p)
+{
+    struct groups_options *g = &o->broker.groups;
+    g->topic_partitions = pick32(p, 1, 3);
+    g->topic_replication = o->broker_count < 3 ? o->broker_count : 3;
+    g->topic_segment_bytes = (uint32_t)PICK(p, 2000, 20000, 1 << 20);
+}
+
 /* Half of the runs have groups; not where all disks may lose what is not flushed, which the topic
  * of the offsets is not. */
 static void draw_groups(struct cluster_options *o, struct prng *p)
@@ -171,9 +179,7 @@ static void draw_groups(struct cluster_options *o, struct prng *p)
     struct groups_options *g = &o->broker.groups;
     o->group_count = pick32(p, 1, 2);
     o->member_count = o->group_count * pick32(p, 1, 3);
-    g->topic_partitions = pick32(p, 1, 3);
-    g->topic_replication = o->broker_count < 3 ? o->broker_count : 3;
-    g->topic_segment_bytes = (uint32_t)PICK(p, 2000, 20000, 1 << 20);
+    draw_offsets_topic(o, p);
     g->initial_delay_ms = (uint32_t)PICK(p, 0, 50, 500);
     g->session_min_ms = 100;
     g->commit_timeout_ms = (uint32_t)PICK(p, 500, 2000, 5000);
@@ -186,6 +192,41 @@ static void draw_groups(struct cluster_options *o, struct prng *p)
     g->consumer.assignors[0] = (uint32_t)prng_range(&protocols, 0, 1);
     o->mixed_groups = (uint32_t)prng_range(&protocols, 0, 3);
     g->consumer.assignors[1] = 1 - g->consumer.assignors[0];
+}
+
+bool cluster_options_draws_transactions(uint64_t seed)
+{
+    return seed % 3 == 0;
+}
+
+void cluster_options_transactions(struct cluster_options *o)
+{
+    struct prng prng = prng_from_seed(o->seed ^ 0x74786e73u);
+    struct prng *p = &prng;
+    struct broker_options *b = &o->broker;
+    o->txn_id_count = pick32(p, 2, CLUSTER_TXN_IDS_MAX);
+    o->txn_producer_count = o->txn_id_count + pick32(p, 0, 1);
+    o->producer_count = pick32(p, 1, 2);
+    o->shard_count = (uint32_t)PICK(p, 1, 1, 2, 2, 3);
+    if (o->topic_count > 2) o->topic_count = 2; /* So that transactions meet in a partition. */
+    if (o->group_count == 0) draw_offsets_topic(o, p);
+
+    struct transactions_options *t = &b->transactions;
+    t->topic_partitions = pick32(p, 1, 3);
+    t->topic_replication = b->groups.topic_replication;
+    t->topic_min_isr = t->topic_replication < 2 ? 1 : 2;
+    t->topic_segment_bytes = (uint32_t)PICK(p, 2000, 20000, 1 << 20);
+    t->timeout_max_ms = (uint32_t)PICK(p, 3000, 6000, 12000);
+    t->id_expiry_ms = (uint32_t)PICK(p, 3000, 8000, t->id_expiry_ms, t->id_expiry_ms);
+    t->epoch_max = (int16_t)PICK(p, 4, 20, (uint64_t)t->epoch_max);
+
+    o->topic_compacts[o->topic_count - 1] = prng_chance(p, 1, 2);
+    o->delete_retention_ms = (uint32_t)PICK(p, 1000, 5000, 86400000);
+    b->cleaner_backoff_ms = PICK(p, 1000, 5000, 15000);
+    if (o->power == POWER_ANY) { /* For the internal topics. */
+        (void)snprintf(b->node.seeds[b->node.seed_count++], sizeof b->node.seeds[0],
+                       "log.flush.interval.messages=1");
+    }
 }
 
 void cluster_options_bulk(struct cluster_options *o, bool is_on)
@@ -229,6 +270,16 @@ struct cluster_options cluster_options_draw(uint64_t seed)
     return o;
 }
 
+static void print_transactions(const struct cluster_options *o, FILE *to)
+{
+    const struct transactions_options *t = &o->broker.transactions;
+    (void)fprintf(to,
+                  "transactional IDs: %u, expire after %u ms, epochs <= %d, %u partitions, "
+                  "segments of %u bytes\n",
+                  o->txn_id_count, t->id_expiry_ms, t->epoch_max, t->topic_partitions,
+                  t->topic_segment_bytes);
+}
+
 void cluster_options_print(const struct cluster_options *o, FILE *to)
 {
     (void)fprintf(to, "seed %llu: %u controllers, %u brokers, %u shards each\n",
@@ -257,6 +308,7 @@ void cluster_options_print(const struct cluster_options *o, FILE *to)
                       o->replication_factor[i]);
         if (o->topic_min_isr[i] != 0) (void)fprintf(to, ", min %u", o->topic_min_isr[i]);
         if (o->topic_flushes[i]) (void)fprintf(to, ", flushed");
+        if (o->topic_compacts[i]) (void)fprintf(to, ", compacted");
     }
     (void)fprintf(to, "\nclients: %u producers, %u consumers, an admin each %u ms\n",
                   o->producer_count, o->consumer_count, o->admin_pause_ms);
@@ -269,6 +321,7 @@ void cluster_options_print(const struct cluster_options *o, FILE *to)
                       o->member_count, b->groups.initial_delay_ms, b->groups.topic_partitions,
                       b->groups.topic_segment_bytes, b->groups.commit_timeout_ms);
     }
+    if (o->txn_id_count > 0) print_transactions(o, to);
     if (o->disk_pause_ms > 0) {
         (void)fprintf(to, "disks: a fault each %u ms, %u log.dirs\n", o->disk_pause_ms,
                       o->log_dir_count);

@@ -5,6 +5,9 @@
  * (KIP-320): it requests the end offset of the last record's epoch. If the epoch is unknown or the
  * position is out of range, it resets to the log end (auto.offset.reset=latest). Sometimes it
  * restarts from its last committed position and epoch.
+ *
+ * In runs with transactions, most consumers use read_committed. These also restart from the
+ * beginning, and so read old segments after compaction, recovery and leader changes.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -14,6 +17,8 @@
 #include "proto/msg/list_offsets.h"
 #include "proto/msg/offset_for_leader_epoch.h"
 #include "tests/sim/clients.h"
+#include "tests/sim/compaction_check.h"
+#include "tests/sim/txn_filter.h"
 
 #define READS_MAX 96
 #define RETRY_MS 50
@@ -60,6 +65,7 @@ struct session {
     bool is_over; /* What is out was asked before the consumer started again. */
     int32_t id;
     int32_t epoch;
+    uint64_t next_ms; /* Of the next fetch. */
 };
 
 /* A request that is being made; only what is counted is valid. */
@@ -76,12 +82,17 @@ struct ask {
 
 struct consumer_client {
     struct client c; /* First. */
+    struct txn_history *txns;
+    bool reads_committed;
+    bool has_rewound;  /* After the faults. */
+    uint32_t pause_ms; /* At most, between two fetches from a broker. */
     bool sends_epoch;
     uint32_t wait_ms;
     uint32_t max_bytes;
     uint32_t partition_max_bytes;
     uint64_t records;
     struct session sessions[CLUSTER_BROKERS_MAX];
+    uint64_t assigned_at; /* The metadata_count for which `reads` is complete. */
     uint32_t read_count;
     struct read reads[READS_MAX];
     struct ask ask;
@@ -112,6 +123,7 @@ static struct read *find_read(struct consumer_client *s, uint32_t part)
 static void assign_all(struct consumer_client *s)
 {
     struct client *c = &s->c;
+    s->assigned_at = c->metadata_count;
     for (uint32_t t = 0; t < c->topic_count; t++) {
         const struct client_topic *topic = &c->topics[t];
         if (topic->name[0] == 'v' && client_version(c, KAFKA_API_FETCH) < 13) continue;
@@ -226,6 +238,7 @@ static void fetch(struct consumer_client *s, uint32_t broker)
 {
     struct session *session = &s->sessions[broker];
     if (session->is_out || !client_is_free(&s->c, broker)) return;
+    if (!s->c.is_slow && env_now_ms(s->c.env) < session->next_ms) return;
 
     bool has_sessions = client_version(&s->c, KAFKA_API_FETCH) >= SESSION_VERSION;
     struct ask *a = &s->ask;
@@ -238,6 +251,7 @@ static void fetch(struct consumer_client *s, uint32_t broker)
 
     a->q.max_wait_ms = (int32_t)s->wait_ms;
     a->q.min_bytes = 1;
+    a->q.isolation_level = s->reads_committed ? FETCH_READ_COMMITTED : FETCH_READ_UNCOMMITTED;
     a->q.max_bytes = (int32_t)(s->c.is_slow ? CATCH_UP_BYTES : s->max_bytes);
     a->q.topics = (struct array){a->topics, a->topic_count};
     if (has_sessions) {
@@ -312,13 +326,18 @@ static bool is_of_epoch(struct consumer_client *s, const struct read *r, uint32_
 }
 
 static void take_batches(struct consumer_client *s, struct read *r, uint32_t broker,
-                         struct slice bytes)
+                         const struct fetch_response_partition *p)
 {
+    struct slice bytes = slice_of(p->records.data, p->records.size_bytes);
+    bool is_compacted = s->c.history->parts[r->part].is_compacted;
+    struct txn_filter filter;
+    txn_filter_init(&filter, p);
     struct slice batch;
     struct record_batch_header header;
     while (kafka_batch_next(&bytes, &batch, &header)) {
         if (!is_of_epoch(s, r, broker, &header)) return;
         int64_t last = batch_last_offset(&header);
+        bool is_delivered = txn_filter_delivers(&filter, batch, &header);
         if (last < r->position.offset) continue;
         /* A consumer verifies the checksum and retries: the leader changes soon. */
         if (s->c.cluster->has_corrupt && kafka_batch_check_crc(batch) != BATCH_OK) {
@@ -326,7 +345,7 @@ static void take_batches(struct consumer_client *s, struct read *r, uint32_t bro
             client_refresh_metadata(&s->c);
             return;
         }
-        if (header.base_offset > r->position.offset) {
+        if (header.base_offset > r->position.offset && !is_compacted) {
             sim_violation(s->c.cluster->sim,
                           "[contiguous] %s requested offset %lld of %s but received %lld",
                           s->c.name, (long long)r->position.offset,
@@ -334,6 +353,9 @@ static void take_batches(struct consumer_client *s, struct read *r, uint32_t bro
             return;
         }
         history_read(s->c.history, r->part, batch, &header, s->c.name);
+        if (is_compacted) compaction_check(s->txns, r->part, r->position.offset, batch, s->c.name);
+        if (s->reads_committed && header.record_count > 0)
+            txn_history_read(s->txns, r->part, header.base_offset, is_delivered, s->c.name);
         s->records += (uint64_t)(last + 1 - r->position.offset);
         r->position = (struct place){last + 1, header.partition_leader_epoch};
         r->last_epoch = header.partition_leader_epoch;
@@ -355,8 +377,11 @@ static void take_partition(struct consumer_client *s, struct read *r, uint32_t b
         return;
     }
     if (p->error_code == KAFKA_NONE) {
-        if (p->records.data != NULL)
-            take_batches(s, r, broker, slice_of(p->records.data, p->records.size_bytes));
+        if (p->records.data != NULL) take_batches(s, r, broker, p);
+        struct txn_offsets offsets = {p->log_start_offset, p->last_stable_offset,
+                                      p->high_watermark};
+        if (s->reads_committed && offsets.log_start >= 0)
+            txn_history_check_stable(s->txns, r->part, offsets, cluster_broker_host(broker));
         return;
     }
     r->retry_ms = env_now_ms(c->env) + RETRY_MS;
@@ -388,6 +413,8 @@ static void on_fetched(struct consumer_client *s, uint32_t broker, const struct 
     bool is_over = session->is_over;
     session->is_out = false;
     session->is_over = false;
+    if (s->pause_ms > 0)
+        session->next_ms = env_now_ms(s->c.env) + prng_range(&s->c.prng, 0, s->pause_ms);
     if (m == NULL || m->error_code != KAFKA_NONE || is_over) {
         session_forget(s, broker);
         return;
@@ -506,6 +533,13 @@ static void start_again(struct consumer_client *s)
     }
 }
 
+static void rewind_all(struct consumer_client *s)
+{
+    for (uint32_t i = 0; i < s->read_count; i++) s->reads[i].committed = (struct place){0, -1};
+    start_again(s);
+    s->has_rewound = s->c.is_slow;
+}
+
 static void commit(struct consumer_client *s)
 {
     for (uint32_t i = 0; i < s->read_count; i++) s->reads[i].committed = s->reads[i].position;
@@ -514,9 +548,12 @@ static void commit(struct consumer_client *s)
 static uint64_t turn(struct client *c)
 {
     struct consumer_client *s = consumer_of(c);
-    assign_all(s);
+    if (s->assigned_at != c->metadata_count) assign_all(s);
     if (!c->is_slow && prng_chance(&c->prng, 1, COMMIT_TURNS)) commit(s);
     if (!c->is_slow && prng_chance(&c->prng, 1, START_TURNS)) start_again(s);
+    if (s->reads_committed &&
+        (c->is_slow ? !s->has_rewound : prng_chance(&c->prng, 1, START_TURNS)))
+        rewind_all(s);
     for (uint32_t i = 0; i < s->read_count; i++) settle(s, &s->reads[i]);
     for (uint32_t i = 0; i < c->cluster->options.broker_count; i++) fetch(s, i);
     return env_now_ms(c->env) + RETRY_MS;
@@ -542,12 +579,13 @@ int64_t consumer_position(const struct client *c, uint32_t part)
 void consumer_print(const struct client *c, FILE *to)
 {
     const struct consumer_client *s = (const struct consumer_client *)(const void *)c;
-    (void)fprintf(to, "%s: wait %u ms, <= %u bytes, <= %u of a partition%s, Fetch %d\n", c->name,
+    (void)fprintf(to, "%s: wait %u ms, <= %u bytes, <= %u of a partition%s%s, Fetch %d\n", c->name,
                   s->wait_ms, s->max_bytes, s->partition_max_bytes,
-                  s->sends_epoch ? ", sends the epoch" : "", client_version(c, KAFKA_API_FETCH));
+                  s->sends_epoch ? ", sends the epoch" : "",
+                  s->reads_committed ? ", read_committed" : "", client_version(c, KAFKA_API_FETCH));
 }
 
-struct client *consumer_open(struct cluster *cluster, struct history *history, uint32_t number)
+struct client *consumer_open(struct cluster *cluster, struct txn_history *txns, uint32_t number)
 {
     struct consumer_client *s = calloc(1, sizeof *s);
     CHECK(s != NULL);
@@ -555,12 +593,17 @@ struct client *consumer_open(struct cluster *cluster, struct history *history, u
     s->c.number = number;
     char name[32];
     (void)snprintf(name, sizeof name, "consumer-%u", number + 1);
-    client_open(&s->c, cluster, history, name, 6000 + number);
+    client_open(&s->c, cluster, txns->history, name, 6000 + number);
     struct prng *prng = &s->c.prng;
     static const uint32_t sizes[] = {1, 500, 10000, 1u << 20};
     s->sends_epoch = prng_chance(prng, 3, 4);
     s->wait_ms = (uint32_t)prng_range(prng, 20, 500);
     s->max_bytes = sizes[prng_range(prng, 1, 3)];
     s->partition_max_bytes = sizes[prng_range(prng, 0, 3)];
+    s->txns = txns;
+    if (cluster->options.txn_id_count > 0) {
+        s->reads_committed = number == 0 || prng_chance(prng, 1, 2);
+        s->pause_ms = prng_chance(prng, 1, 2) ? 0 : (uint32_t)prng_range(prng, 100, 2000);
+    }
     return &s->c;
 }

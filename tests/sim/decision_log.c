@@ -4,22 +4,13 @@
 #include <stdlib.h>
 
 #include "common/check.h"
+#include "tests/sim/grown.h"
 
 void decision_log_close(struct decision_log *c)
 {
     free(c->decisions);
     free(c->changes);
     *c = (struct decision_log){0};
-}
-
-static void *grown(void *at, uint64_t count, uint64_t *capacity, size_t size)
-{
-    if (count < *capacity) return at;
-
-    *capacity = *capacity == 0 ? 256 : *capacity * 2;
-    void *moved = realloc(at, *capacity * size);
-    CHECK(moved != NULL);
-    return moved;
 }
 
 void decision_log_entry(struct decision_log *c, uint64_t index, uint64_t term, uint64_t at_us,

@@ -232,6 +232,7 @@ static bool inject_corruption(struct nemesis *n, struct cluster_node *node)
     int32_t id = (int32_t)node->index + 1;
     for (const struct meta_topic *t = n->oracles->truth.topics_by_name; t != NULL;
          t = t->by_name.next) {
+        if (cluster_compacts(c, t->name)) continue; /* Its bytes move within their files. */
         for (uint32_t i = 0; i < t->partition_count && t->name[0] != '_'; i++) {
             if (!id_set_has(&t->partitions[i].isr, id) || t->partitions[i].isr.count < 2) continue;
             if (prng_range(&n->disk_prng, 0, seen++) > 0) continue;

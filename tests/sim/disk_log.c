@@ -35,6 +35,23 @@ static bool search(struct fs *fs, const char *dir, int64_t offset, struct search
     return fs->ops->list(fs, dir, visit_entry, out) == 0;
 }
 
+static void segment_path(const char *dir, int64_t segment, char path[DIRECTORY_SIZE])
+{
+    (void)snprintf(path, DIRECTORY_SIZE, "%s/%020" PRId64 ".log", dir, segment);
+}
+
+/* Much faster than a search if there are many segments. */
+static bool has_segment(struct fs *fs, const char *dir, int64_t segment)
+{
+    char path[DIRECTORY_SIZE];
+    struct file *file = NULL;
+    segment_path(dir, segment, path);
+    if (fs->ops->open(fs, path, FS_READ, &file) != 0) return false;
+
+    fs->ops->close(fs, file);
+    return true;
+}
+
 static size_t read_mended(const struct disk_log *log, struct fs *fs, struct file *file,
                          const char *path, uint8_t *to, size_t size)
 {
@@ -79,6 +96,17 @@ static bool read_segment(struct disk_log *log, struct fs *fs, struct file *file,
     return log->at == size;
 }
 
+/* True if the next batch is where the cursor points. */
+static bool is_at_next(const struct disk_log *log, struct fs *fs, struct file *file,
+                       const char *path)
+{
+    uint8_t head[BATCH_HEADER_SIZE];
+    size_t got = read_mended(log, fs, file, path, head, sizeof head);
+    struct record_batch_header header;
+    return kafka_batch_peek(slice_of(head, got), &header) == BATCH_OK &&
+           header.base_offset == log->next;
+}
+
 bool disk_log_read(struct disk_log *log, struct fs *fs, const char *dir, int64_t limit,
                    disk_log_visit *visit, void *arg)
 {
@@ -90,7 +118,7 @@ bool disk_log_read(struct disk_log *log, struct fs *fs, const char *dir, int64_t
             place(log, s.found >= 0 ? s.found : s.after);
         }
         char path[DIRECTORY_SIZE];
-        (void)snprintf(path, sizeof path, "%s/%020" PRId64 ".log", dir, log->segment);
+        segment_path(dir, log->segment, path);
         struct file *file = NULL;
         if (fs->ops->open(fs, path, FS_READ, &file) != 0) {
             log->is_placed = false; /* Removed, or the directory is gone. */
@@ -98,10 +126,15 @@ bool disk_log_read(struct disk_log *log, struct fs *fs, const char *dir, int64_t
             if (s.found < 0 && s.after < 0) return true;
             continue;
         }
+        if (log->is_compacted && !is_at_next(log, fs, file, path)) log->at = 0;
         bool goes_on;
         bool at_end = read_segment(log, fs, file, path, limit, visit, arg, &goes_on);
         fs->ops->close(fs, file);
         if (!at_end || !goes_on || log->next >= limit) return true;
+        if (log->next > log->segment && has_segment(fs, dir, log->next)) {
+            place(log, log->next);
+            continue;
+        }
         if (!search(fs, dir, log->next, &s)) return false;
         int64_t next = s.found > log->segment ? s.found : s.after;
         if (next <= log->segment) return true;

@@ -18,6 +18,7 @@ struct disk_log {
     uint64_t at;     /* Bytes. */
     int64_t next;    /* The offset that the next batch begins with, or -1. */
     bool is_placed;
+    bool is_compacted;       /* Its segments may be replaced between two calls. */
     disk_log_repair *repair; /* NULL: no repair. */
     void *repair_arg;
 };

@@ -46,6 +46,16 @@
     X(back, "a committed offset never decreases")                                                  \
     X(invented, "a fetched offset was committed by a member")                                      \
     X(member, "group members receive only errors that match their state")                          \
+    X(atomic, "a transaction has one outcome in all partitions, its offsets and its response")     \
+    X(hanging, "no batch is appended after the marker of its transaction")                         \
+    X(zombie, "a producer commits nothing after a newer instance has been initialized")            \
+    X(isolation, "read_committed returns no record of an open or aborted transaction")             \
+    X(missed, "read_committed returns every record of a committed transaction")                    \
+    X(stable, "the last stable offset is the first offset of the oldest open transaction")         \
+    X(offsets, "a stable offset is that of the last committed transaction")                        \
+    X(compacted, "compaction removes only aborted records and those that are replaced")            \
+    X(timeout, "without faults, no transaction stays open beyond its timeout")                     \
+    X(fatal, "a producer is refused only after a newer instance, a timeout or an expiry")          \
     X(answers, "responses match their requests and arrive in request order")
 /* clang-format on */
 

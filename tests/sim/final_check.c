@@ -6,11 +6,12 @@
 #include "broker/state/state.h"
 #include "common/check.h"
 #include "common/crc32c.h"
+#include "tests/sim/compaction_check.h"
 
 struct validate {
     struct cluster *cluster;
     struct history *history;
-    const struct oracles *oracles;
+    struct oracles *oracles;
     const struct nemesis *nemesis;
     /* Of the log that is being read. */
     uint32_t part;
@@ -43,16 +44,16 @@ static void validate_order(struct validate *j, uint64_t id, int64_t offset)
     j->has_last_id[r->producer] = true;
 }
 
-static void note_found(struct validate *j, uint64_t first, const struct record_batch_header *header)
+static void note_found(struct validate *j, const struct committed_batch *b)
 {
-    for (int32_t i = 0; i < header->record_count; i++) {
-        uint64_t id = first + (uint64_t)i;
+    for (uint32_t i = 0; !b->is_marker && i < b->count; i++) {
+        uint64_t id = b->first_id + i;
         struct record_info *r = &j->history->records[id];
         r->found++;
-        r->found_offset = header->base_offset + i;
+        r->found_offset = b->base_offset + i;
         validate_order(j, id, r->found_offset);
         /* The acknowledged place wins over another copy. */
-        if (r->offset >= 0 && r->offset == header->base_offset + i) r->is_at_offset = true;
+        if (r->offset >= 0 && r->offset == r->found_offset) r->is_at_offset = true;
     }
 }
 
@@ -61,6 +62,11 @@ static bool visit_batch(void *arg, struct slice batch, const struct record_batch
     struct validate *j = arg;
     struct history *h = j->history;
     if (batch_last_offset(header) < j->log_start) return true;
+    int64_t from = j->next < 0 ? j->log_start : j->next;
+    if (h->parts[j->part].is_compacted) {
+        compaction_check(&j->oracles->txns, j->part, from, batch, j->who);
+        if (header->base_offset > from) j->next = header->base_offset;
+    }
     if (j->next >= 0 && header->base_offset != j->next) {
         sim_violation(h->sim, "[final] the log of %s on %s has offset %lld after %lld",
                       history_part_name(h, j->part), j->who, (long long)header->base_offset,
@@ -77,14 +83,17 @@ static bool visit_batch(void *arg, struct slice batch, const struct record_batch
     /* All of it is committed by now. */
     history_committed(h, j->part, batch, header, j->who);
     if (sim_violated(h->sim) != NULL) return false;
-    const char *why = NULL;
-    uint64_t first = history_ids_of(batch, &why);
-    if (first == HISTORY_NO_ID) {
-        sim_violation(h->sim, "[final] %s on %s at %lld: %s", history_part_name(h, j->part), j->who,
-                      (long long)header->base_offset, why);
+    if (kafka_batch_check_crc(batch) != BATCH_OK) {
+        sim_violation(h->sim, "[final] %s on %s is corrupt at %lld", history_part_name(h, j->part),
+                      j->who, (long long)header->base_offset);
         return false;
     }
-    if (j->is_leader) note_found(j, first, header);
+    /* What compaction has rightly removed counts as found. */
+    while (j->is_leader && from < j->next) {
+        const struct committed_batch *b = history_find(h, j->part, from);
+        if (b != NULL) note_found(j, b);
+        from = b == NULL ? from + 1 : b->last_offset + 1;
+    }
     return sim_violated(h->sim) == NULL;
 }
 
@@ -180,7 +189,6 @@ static void validate_record(struct validate *j, uint64_t id)
     struct history *h = j->history;
     struct record_info *r = &h->records[id];
     const struct part_info *part = &h->parts[r->part];
-    const char *name = history_part_name(h, r->part);
     if (oracles_partition(j->oracles, r->part) == NULL) return;
 
     uint32_t times_max = r->is_idempotent ? 1 : r->attempts;
@@ -189,7 +197,7 @@ static void validate_record(struct validate *j, uint64_t id)
             h->sim,
             "[doubled] record %llu (producer-%u%s) was sent %u times and occurs %u times in %s",
             (unsigned long long)id, r->producer + 1, r->is_idempotent ? ", idempotent" : "",
-            r->attempts, r->found, name);
+            r->attempts, r->found, history_part_name(h, r->part));
     }
     if (r->outcome != OUTCOME_ACKED || r->is_at_offset) return;
     if (r->offset < 0 && r->found > 0) return;
@@ -202,11 +210,11 @@ static void validate_record(struct validate *j, uint64_t id)
     sim_violation(h->sim,
                   "[lost] record %llu, acknowledged by broker %d (acks=%d) at offset %lld of %s, "
                   "is missing; it was found %u times, last at %lld",
-                  (unsigned long long)id, r->broker, r->acks, (long long)r->offset, name, r->found,
-                  (long long)r->found_offset);
+                  (unsigned long long)id, r->broker, r->acks, (long long)r->offset,
+                  history_part_name(h, r->part), r->found, (long long)r->found_offset);
 }
 
-void final_check(struct cluster *cluster, struct history *history, const struct oracles *oracles,
+void final_check(struct cluster *cluster, struct history *history, struct oracles *oracles,
                  const struct nemesis *nemesis)
 {
     struct validate j = {

@@ -5,7 +5,7 @@
 
 #include "tests/sim/nemesis.h"
 
-void final_check(struct cluster *cluster, struct history *history, const struct oracles *oracles,
+void final_check(struct cluster *cluster, struct history *history, struct oracles *oracles,
                  const struct nemesis *nemesis);
 
 #endif

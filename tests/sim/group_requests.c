@@ -25,11 +25,12 @@ const struct client_topic *group_topic(const struct client *c)
     return NULL;
 }
 
-bool group_send_coordinator(struct client *c, const char *group_id)
+bool group_send_coordinator(struct client *c, enum coordinator_key_type type, const char *name)
 {
     struct find_coordinator_request q;
     kafka_defaults(&schema_find_coordinator_request, &q);
-    struct slice key = slice_of_text(group_id);
+    struct slice key = slice_of_text(name);
+    q.key_type = (int8_t)type;
     if (finds_batched(c)) {
         q.coordinator_keys = (struct array){&key, 1};
     } else {
@@ -87,6 +88,7 @@ bool group_send_fetch(const struct group_sender *who, const struct client_topic 
 {
     struct offset_fetch_request q;
     kafka_defaults(&schema_offset_fetch_request, &q);
+    q.require_stable = who->requires_stable;
     struct offset_fetch_request_topic old = {.name = slice_of_text(GROUP_TOPIC),
                                              .partition_indexes = assigned};
     struct offset_fetch_request_group_topic one = {

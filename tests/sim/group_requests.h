@@ -1,5 +1,5 @@
 /* group_requests.h -- FindCoordinator, OffsetCommit and OffsetFetch in the client's API version.
- * Members of both group protocols use it. */
+ * Members of both group protocols and the clients of transactions use it. */
 #ifndef TESTS_SIM_GROUP_REQUESTS_H
 #define TESTS_SIM_GROUP_REQUESTS_H
 
@@ -18,13 +18,14 @@ struct group_sender {
     const char *member_id;
     const char *instance; /* "": not a static member. */
     int32_t generation;   /* Or member epoch. */
+    bool requires_stable; /* For OffsetFetch. */
 };
 
 /* NULL: not in the client's metadata yet. */
 const struct client_topic *group_topic(const struct client *c);
 
 /* Each returns true if the request was sent. */
-bool group_send_coordinator(struct client *c, const char *group_id);
+bool group_send_coordinator(struct client *c, enum coordinator_key_type type, const char *name);
 bool group_send_commit(const struct group_sender *who, const struct client_topic *topic,
                        uint32_t partition_index, int64_t offset);
 bool group_send_fetch(const struct group_sender *who, const struct client_topic *topic,

@@ -422,7 +422,7 @@ static uint64_t turn(struct client *c)
     if (topic == NULL) return now + RETRY_MS;
     if (now < m->next_ms) return m->next_ms;
     switch (m->state) {
-    case FIND: note_sent(m, group_send_coordinator(c, m->group_id)); break;
+    case FIND: note_sent(m, group_send_coordinator(c, COORDINATOR_GROUP, m->group_id)); break;
     case JOIN: join(m); break;
     case SYNC: sync(m); break;
     case FETCH: fetch(m, topic); break;

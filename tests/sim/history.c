@@ -6,24 +6,8 @@
 
 #include "broker/shard.h"
 #include "common/check.h"
-
-static void *grown(void *at, uint64_t count, uint64_t *capacity, size_t size)
-{
-    if (count < *capacity) return at;
-
-    *capacity = *capacity == 0 ? 64 : *capacity * 2;
-    void *moved = realloc(at, *capacity * size);
-    CHECK(moved != NULL);
-    return moved;
-}
-
-static void *grown32(void *at, uint32_t count, uint32_t *capacity, size_t size)
-{
-    uint64_t wide = *capacity;
-    at = grown(at, count, &wide, size);
-    *capacity = (uint32_t)wide;
-    return at;
-}
+#include "proto/txn_marker.h"
+#include "tests/sim/grown.h"
 
 void history_open(struct history *h, struct cluster *cluster)
 {
@@ -56,7 +40,10 @@ static uint32_t part_new(struct history *h, uint32_t topic, int32_t number)
 {
     h->parts = grown32(h->parts, h->part_count, &h->part_capacity, sizeof h->parts[0]);
     h->parts[h->part_count] =
-        (struct part_info){.topic = topic, .number = number, .appended_by_epoch = -1};
+        (struct part_info){.topic = topic,
+                           .number = number,
+                           .is_compacted = cluster_compacts(h->cluster, h->topics[topic].name),
+                           .appended_by_epoch = -1};
     return h->part_count++;
 }
 
@@ -90,17 +77,48 @@ const char *history_part_name(const struct history *h, uint32_t part)
 
 /* ---- Records. ---- */
 
-uint32_t history_value_size(uint64_t id)
+static uint32_t record_value_size(uint64_t id)
 {
     return 8 + (uint32_t)(id * 2654435761u >> 7) % 120;
 }
 
-void history_value(uint64_t id, uint8_t *to)
+static void record_value(uint64_t id, uint8_t *to)
 {
-    uint32_t size = history_value_size(id);
+    uint32_t size = record_value_size(id);
     uint64_t big = htobe64(id);
     memcpy(to, &big, 8);
     for (uint32_t i = 8; i < size; i++) to[i] = (uint8_t)(id * 31 + i * 7);
+}
+
+/* The low keys are frequent, so some records are replaced at once and others stay for long. */
+uint8_t history_key(uint64_t id)
+{
+    uint64_t hash = id * 0x9e3779b97f4a7c15u;
+    return (uint8_t)((hash >> 32) % HISTORY_KEYS >> (hash >> 62));
+}
+
+struct writer history_build(const struct history *h, struct batch_spec spec, uint64_t first_id,
+                            int64_t timestamp_ms)
+{
+    uint8_t keys[HISTORY_BATCH_RECORDS_MAX];
+    uint8_t values[HISTORY_BATCH_RECORDS_MAX][256];
+    struct record_spec records[HISTORY_BATCH_RECORDS_MAX];
+    CHECK(spec.record_count <= HISTORY_BATCH_RECORDS_MAX);
+
+    for (int32_t i = 0; i < spec.record_count; i++) {
+        uint64_t id = first_id + (uint64_t)i;
+        keys[i] = history_key(id);
+        record_value(id, values[i]);
+        records[i] = (struct record_spec){.value = slice_of(values[i], record_value_size(id)),
+                                          .timestamp_ms = timestamp_ms};
+        if (id % 3 == 0) records[i].key = slice_of(values[i], 8);
+        if (h->parts[h->records[id].part].is_compacted) records[i].key = slice_of(&keys[i], 1);
+    }
+    spec.records = records;
+    struct writer out = writer_with(64 * 1024);
+    kafka_batch_build(&spec, &out);
+    CHECK(writer_ok(&out));
+    return out;
 }
 
 uint64_t history_new_records(struct history *h, uint32_t producer, uint32_t part, int8_t acks,
@@ -231,8 +249,8 @@ void history_acked(struct history *h, uint64_t first_id, uint32_t count, int64_t
 static bool record_is_ours(const struct record *record, uint64_t id)
 {
     uint8_t value[256];
-    if (record->value.data == NULL || record->value.size != history_value_size(id)) return false;
-    history_value(id, value);
+    if (record->value.data == NULL || record->value.size != record_value_size(id)) return false;
+    record_value(id, value);
     return memcmp(value, record->value.data, record->value.size) == 0;
 }
 
@@ -250,8 +268,8 @@ uint64_t history_ids_of(struct slice batch, const char **why)
         }
         memcpy(&id, record.value.data, sizeof id);
         id = be64toh(id);
-        if (first == HISTORY_NO_ID) first = id;
-        if (id != first + count || !record_is_ours(&record, id)) {
+        if (first == HISTORY_NO_ID) first = id - (uint64_t)record.offset_delta;
+        if (id != first + (uint64_t)record.offset_delta || !record_is_ours(&record, id)) {
             *why = "a record is not what was sent";
             return HISTORY_NO_ID;
         }
@@ -278,11 +296,27 @@ const struct committed_batch *history_find(const struct history *h, uint32_t par
     return &p->batches[low];
 }
 
-static void compare(struct history *h, uint32_t part, const struct committed_batch *known,
-                    const struct record_batch_header *header, const char *who, const char *does)
+/* True if compaction can have made `batch` from the known one. */
+static bool is_remainder(const struct committed_batch *known, struct slice batch,
+                         const struct record_batch_header *header)
 {
+    const char *why = NULL;
+    struct txn_marker marker;
+    if (header->producer_id != known->producer_id) return false;
+    if (kafka_batch_check_crc(batch) != BATCH_OK) return false;
+    if (header->record_count == 0) return true;
+    if (!known->is_marker) return history_ids_of(batch, &why) == known->first_id;
+    return txn_marker_read(batch, &marker) && marker.is_commit == known->is_commit;
+}
+
+static void compare(struct history *h, uint32_t part, const struct committed_batch *known,
+                    struct slice batch, const struct record_batch_header *header, const char *who,
+                    const char *does)
+{
+    bool has_same_records = known->crc == header->crc ||
+                            (h->parts[part].is_compacted && is_remainder(known, batch, header));
     if (known->base_offset == header->base_offset &&
-        known->last_offset == batch_last_offset(header) && known->crc == header->crc &&
+        known->last_offset == batch_last_offset(header) && has_same_records &&
         known->leader_epoch == header->partition_leader_epoch) {
         return;
     }
@@ -301,7 +335,7 @@ void history_committed(struct history *h, uint32_t part, struct slice batch,
     struct part_info *p = &h->parts[part];
     const struct committed_batch *known = history_find(h, part, header->base_offset);
     if (known != NULL) {
-        compare(h, part, known, header, who, "has committed in");
+        compare(h, part, known, batch, header, who, "has committed in");
         return;
     }
     int64_t last = batch_last_offset(header);
@@ -320,9 +354,11 @@ void history_committed(struct history *h, uint32_t part, struct slice batch,
         return;
     }
     const char *why = NULL;
-    uint64_t first = history_ids_of(batch, &why);
+    struct txn_marker marker = {0};
+    bool is_marker = txn_marker_read(batch, &marker);
+    uint64_t first = is_marker ? HISTORY_NO_ID : history_ids_of(batch, &why);
     bool is_known = first != HISTORY_NO_ID && first < h->record_count;
-    if (!is_known || h->records[first].part != part) {
+    if (!is_marker && (!is_known || h->records[first].part != part)) {
         sim_violation(h->sim,
                       "[content] %s holds a batch at %lld of %s that no producer sent there: %s",
                       who, (long long)header->base_offset, history_part_name(h, part),
@@ -335,8 +371,12 @@ void history_committed(struct history *h, uint32_t part, struct slice batch,
                                  .last_offset = last,
                                  .crc = header->crc,
                                  .leader_epoch = header->partition_leader_epoch,
+                                 .producer_id = header->producer_id,
+                                 .producer_epoch = header->producer_epoch,
                                  .first_id = first,
                                  .count = (uint32_t)header->record_count,
+                                 .is_marker = is_marker,
+                                 .is_commit = marker.is_commit,
                                  .since_us = sim_now_us(h->sim)};
     p->committed_end = last + 1;
 }
@@ -344,17 +384,14 @@ void history_committed(struct history *h, uint32_t part, struct slice batch,
 void history_read(struct history *h, uint32_t part, struct slice batch,
                   const struct record_batch_header *header, const char *who)
 {
-    const char *why = NULL;
-    uint64_t first = history_ids_of(batch, &why);
-    if (kafka_batch_check_crc(batch) != BATCH_OK) first = HISTORY_NO_ID;
-    if (first == HISTORY_NO_ID) {
-        sim_violation(h->sim, "[read] %s received an invalid batch at %lld of %s: %s", who,
-                      (long long)header->base_offset, history_part_name(h, part), why);
+    if (kafka_batch_check_crc(batch) != BATCH_OK) {
+        sim_violation(h->sim, "[read] %s received a corrupt batch at %lld of %s", who,
+                      (long long)header->base_offset, history_part_name(h, part));
         return;
     }
     const struct committed_batch *known = history_find(h, part, header->base_offset);
     if (known != NULL) {
-        compare(h, part, known, header, who, "read from");
+        compare(h, part, known, batch, header, who, "read from");
         h->read += (uint64_t)header->record_count;
         return;
     }

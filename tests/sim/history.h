@@ -7,6 +7,7 @@
  * The *committed log* of a partition holds, at each offset, the data of the first replica whose
  * high watermark passed that offset. Every replica must have the same bytes below its high
  * watermark from then on. This validates leader epochs, truncation and the high watermark.
+ * A compacted partition may have fewer records; compaction_check.h says which.
  */
 #ifndef TESTS_SIM_HISTORY_H
 #define TESTS_SIM_HISTORY_H
@@ -20,6 +21,8 @@
 
 #define HISTORY_NO_ID UINT64_MAX
 #define HISTORY_PRODUCERS_MAX 16
+#define HISTORY_BATCH_RECORDS_MAX 12
+#define HISTORY_KEYS 64 /* Of a compacted partition. */
 
 enum record_outcome {
     OUTCOME_PENDING, /* Sent or queued; no response yet. */
@@ -35,6 +38,7 @@ struct record_info {
     enum record_outcome outcome;
     uint32_t attempts; /* How often its batch was sent. */
     uint32_t part;     /* Index in `parts`. */
+    uint32_t txn;      /* Its transaction (txn_history.h); 0: none. */
     uint32_t place;    /* In its batch. */
     int32_t broker;    /* The broker that acknowledged it. */
     int64_t offset;    /* As acknowledged; -1: not reported. */
@@ -50,8 +54,12 @@ struct committed_batch {
     int64_t last_offset;
     uint32_t crc;
     int32_t leader_epoch;
-    uint64_t first_id;
+    int64_t producer_id;
+    int16_t producer_epoch;
+    uint64_t first_id; /* HISTORY_NO_ID for a marker. */
     uint32_t count;
+    bool is_marker;
+    bool is_commit;
     uint64_t since_us; /* Seen as committed for the first time. */
 };
 
@@ -66,6 +74,7 @@ struct leadership {
 struct part_info {
     uint32_t topic;
     int32_t number;
+    bool is_compacted;
     uint32_t batch_count;
     uint32_t batch_capacity;
     struct committed_batch *batches;
@@ -83,6 +92,7 @@ struct topic_info {
     struct uuid id;
     char name[32];
     bool is_deleted; /* Deletion was requested. */
+    bool was_restorable; /* It has been deleted, and may have been restored. */
     uint32_t part_count;
     uint32_t parts[CLUSTER_PARTITIONS_MAX];
 };
@@ -135,9 +145,11 @@ void history_acked(struct history *h, uint64_t first_id, uint32_t count, int64_t
                    int32_t broker);
 void history_abandoned(struct history *h, uint64_t first_id, uint32_t count);
 
-/* The value that a record of this id has. */
-uint32_t history_value_size(uint64_t id);
-void history_value(uint64_t id, uint8_t *to);
+/* Builds a batch of spec.record_count records from `first_id` on. The caller closes the result. */
+struct writer history_build(const struct history *h, struct batch_spec spec, uint64_t first_id,
+                            int64_t timestamp_ms);
+/* The key that a record of this id has in a compacted partition. */
+uint8_t history_key(uint64_t id);
 
 /* ---- The committed log. ---- */
 
@@ -151,7 +163,8 @@ void history_read(struct history *h, uint32_t part, struct slice batch,
 void history_skipped(struct history *h, uint32_t part, int64_t from, int64_t to, const char *who);
 const struct committed_batch *history_find(const struct history *h, uint32_t part, int64_t offset);
 
-/* Validates all records of a batch. Returns the first id, or HISTORY_NO_ID. */
+/* Validates all records of a batch. Returns the id that belongs to its base offset, or
+ * HISTORY_NO_ID. */
 uint64_t history_ids_of(struct slice batch, const char **why);
 
 #endif

@@ -34,10 +34,11 @@ static const char USAGE[] =
     "  --seeds FILE      run the seeds in FILE first (one per line; # starts a comment)\n"
     "  --until-failure   run until a seed fails, or until --count is reached\n"
     "  --report          report failed seeds without failing\n"
-    "  --all-faults      fail if a fault type never occurred\n"
+    "  --all-faults      fail if a fault type or a transaction event never occurred\n"
     "  --canary NAME     enable a deliberate bug (see --list-canaries)\n"
     "  --protocols       let the seed choose the classic or the consumer group protocol\n"
     "                    (default: classic only)\n"
+    "  --transactions    run transactions with every seed (default: with every third)\n"
     "  --whole           with --canary: run its scenario without the bug\n"
     "  --canaries        run each canary; fail if one is not detected\n"
     "  --table           with --count: show how many seeds detect each canary, by oracle\n"
@@ -62,6 +63,7 @@ struct flags {
     bool wants_all_faults;
     bool runs_canaries;
     bool has_protocols;
+    bool has_transactions;
     bool makes_table;
     bool compares;
     bool verbose;
@@ -81,7 +83,11 @@ static struct cluster_options options_of(const struct flags *f, uint64_t seed)
     if (!f->has_protocols) o.consumer_groups = 0;
     if (f->seconds > 0) o.duration_ms = f->seconds * 1000;
     if (o.duration_max_ms < o.duration_ms) o.duration_max_ms = o.duration_ms;
-    if (f->canary != NULL) canary_set_scenario(f->canary->scenario, &o);
+    if (f->canary != NULL) {
+        canary_set_scenario(f->canary->scenario, &o);
+    } else if (f->has_transactions || cluster_options_draws_transactions(seed)) {
+        cluster_options_transactions(&o);
+    }
     return o;
 }
 
@@ -116,6 +122,7 @@ static void print_replay(const struct flags *f, uint64_t seed, FILE *to)
     (void)fprintf(to, "replay: build/sim --seed %llu%s%s%s", (unsigned long long)seed,
                   f->has_protocols ? " --protocols" : "", f->canary != NULL ? " --canary " : "",
                   f->canary != NULL ? f->canary->name : "");
+    if (f->has_transactions) (void)fprintf(to, " --transactions");
     if (f->seconds > 0) (void)fprintf(to, " --seconds %llu", (unsigned long long)f->seconds);
     (void)fprintf(to, "\n");
 }
@@ -145,6 +152,10 @@ static void print_result(const struct run_result *r, FILE *to)
     (void)fprintf(to, "\nadmin:");
     for (uint32_t i = 0; i < ACTION_COUNT; i++)
         (void)fprintf(to, " %s %llu", actions[i], (unsigned long long)r->actions[i]);
+    (void)fprintf(to, "\ntransactions:");
+#define X(name) (void)fprintf(to, " %s %llu", #name, (unsigned long long)r->txns.name);
+    TXN_COUNTS(X)
+#undef X
     (void)fprintf(to, "\nworld:");
 #define X(name) (void)fprintf(to, " %s %llu", #name, (unsigned long long)r->world.name);
     SIM_COUNTS(X)
@@ -326,6 +337,9 @@ static void add_up(struct run_result *sum, const struct run_result *r)
     sum->decisions += r->decisions;
     for (uint32_t i = 0; i < FAULT_KIND_COUNT; i++) sum->faults[i] += r->faults[i];
     for (uint32_t i = 0; i < ACTION_COUNT; i++) sum->actions[i] += r->actions[i];
+#define X(name) sum->txns.name += r->txns.name;
+    TXN_COUNTS(X)
+#undef X
 #define X(name) sum->world.name += r->world.name;
     SIM_COUNTS(X)
 #undef X
@@ -441,14 +455,17 @@ static int check_faults(const struct many *m)
     const struct {
         const char *name;
         uint64_t count;
-    } world[] = {
+    } events[] = {
 #define X(name) {#name, m->sum.world.name},
         WORLD_FAULTS(X)
 #undef X
+#define X(name) {#name, m->sum.txns.name},
+            TXN_COUNTS(X)
+#undef X
     };
-    for (size_t i = 0; i < sizeof world / sizeof world[0]; i++) {
-        if (world[i].count > 0) continue;
-        (void)printf("a fault effect never occurred: %s\n", world[i].name);
+    for (size_t i = 0; i < sizeof events / sizeof events[0]; i++) {
+        if (events[i].count > 0) continue;
+        (void)printf("an event never occurred: %s\n", events[i].name);
         status = STATUS_VIOLATION;
     }
     for (uint32_t i = 0; i < ACTION_COUNT; i++) {
@@ -572,6 +589,7 @@ static bool take_switch(const char *arg, struct flags *f)
         {"--all-faults", &f->wants_all_faults},
         {"--canaries", &f->runs_canaries},
         {"--protocols", &f->has_protocols},
+        {"--transactions", &f->has_transactions},
         {"--whole", &f->is_canary_disabled},
         {"--table", &f->makes_table},
         {"--same-trace", &f->compares},

@@ -16,7 +16,8 @@ sim_sources = files('admin.c', 'admin_moves.c', 'admin_quorum.c', 'canaries.c', 
   'failure_report.c', 'final_check.c', 'full_disk.c', 'group_history.c', 'group_payload.c',
   'group_requests.c', 'groups_consumer.c', 'groups_member.c', 'handovers.c', 'history.c',
   'leases.c', 'main.c', 'nemesis.c', 'oracles.c', 'oracles_meta.c', 'producer.c', 'replica_scan.c',
-  'rings.c', 'run.c')
+  'rings.c', 'run.c', 'compaction_check.c', 'txn_errors.c', 'txn_filter.c', 'txn_history.c',
+  'txn_observer.c', 'txn_producer.c', 'txn_requests.c', 'txn_writes.c')
 
 # One broker of several shards, with a link that the test plays.
 foreach name : ['answers', 'checkpoint', 'positions', 'pressure', 'sequences', 'shards']

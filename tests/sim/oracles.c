@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "broker/partition/stable.h"
 #include "broker/shard.h"
 #include "common/check.h"
 #include "common/crc32c.h"
@@ -13,7 +14,7 @@
 
 void oracles_open(struct oracles *o, struct cluster *cluster, struct history *history)
 {
-    *o = (struct oracles){.cluster = cluster, .history = history};
+    *o = (struct oracles){.cluster = cluster, .history = history, .txns = {.history = history}};
     o->scratch = (struct arena){.base = malloc(SCRATCH_BYTES), .size = SCRATCH_BYTES};
     CHECK(o->scratch.base != NULL);
 }
@@ -24,6 +25,7 @@ void oracles_close(struct oracles *o)
         free(o->brokers[i].views);
         for (uint32_t k = 0; k < CLUSTER_SHARDS_MAX; k++) free(o->brokers[i].places[k]);
     }
+    txn_history_close(&o->txns);
     meta_image_close(&o->truth);
     decision_log_close(&o->decision_log);
     free(o->terms);
@@ -69,10 +71,12 @@ static void read_committed(struct oracles *o, struct cluster_node *n, const stru
                               .log_start = p->replica.log_start,
                               .is_corrupt =
                                   cluster_is_corrupt(o->cluster, n, p->topic, p->key.partition)};
+    view->log.is_compacted = o->history->parts[part].is_compacted;
     view->log.repair = cluster_repair;
     view->log.repair_arg = n;
     (void)disk_log_read(&view->log, sim_node_fs(n->node), dir, p->replica.high_watermark,
                         visit_batch, &reading);
+    (void)txn_history_update(&o->txns, part);
 }
 
 static struct replica_view *view_of(struct node_view *node, uint32_t part)
@@ -182,6 +186,17 @@ static void check_role(struct oracles *o, struct cluster_node *n, const struct p
                   sim_node_name(n->node), history_part_name(o->history, part), r->leader_epoch);
 }
 
+static void check_stable(struct oracles *o, struct cluster_node *n, const struct partition *p,
+                         uint32_t part, struct replica_view *view)
+{
+    if (p->replica.role != REPLICA_LEADER || p->state != PARTITION_READY) return;
+
+    struct txn_offsets now = {p->replica.log_start, partition_last_stable(p), view->watermark};
+    if (memcmp(&now, &view->checked, sizeof now) == 0) return;
+    view->checked = now;
+    txn_history_check_stable(&o->txns, part, now, sim_node_name(n->node));
+}
+
 static void check_partition(struct oracles *o, struct cluster_node *n, const struct partition *p,
                             struct partition_cache *note)
 {
@@ -221,10 +236,11 @@ static void check_partition(struct oracles *o, struct cluster_node *n, const str
     /* During a truncation the files still hold removed records. A leader that truncates after a
      * full disk does so at its log end, and keeps serving its followers. */
     bool is_as_written = p->state == PARTITION_READY || p->replica.role == REPLICA_LEADER;
-    if (!is_as_written || view->watermark == view->read_up_to) return;
+    if (!is_as_written) return;
     if (topic_is_internal(&o->history->topics[o->history->parts[part].topic])) return;
+    if (view->watermark != view->read_up_to) read_committed(o, n, p, part, view);
     view->read_up_to = view->watermark;
-    read_committed(o, n, p, part, view);
+    check_stable(o, n, p, part, view);
 }
 
 static void check_shard(struct oracles *o, struct cluster_node *n, uint32_t index)

@@ -17,6 +17,7 @@
  *   [ring]      A replay of a node's event ring reproduces its decisions (rings.h).
  *   [lease]     A heartbeat sent after a broker is fenced renews no lease (leases.h).
  *   [committed] All logs are always identical below their high watermarks (history.h).
+ *   [stable]    Every leader's last stable offset matches the committed log (txn_history.h).
  */
 #ifndef TESTS_SIM_ORACLES_H
 #define TESTS_SIM_ORACLES_H

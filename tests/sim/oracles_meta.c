@@ -265,6 +265,14 @@ static bool apply_records(struct oracles *o, uint64_t index, uint64_t term,
     return true;
 }
 
+static void note_deleted(struct oracles *o)
+{
+    for (const struct meta_deleted *x = o->truth.deleted; x != NULL; x = x->hh.next) {
+        struct topic_info *t = history_topic(o->history, x->topic->id);
+        if (t != NULL) t->was_restorable = true;
+    }
+}
+
 static void apply(struct oracles *o, uint64_t index, struct slice entry)
 {
     CHECK(index == o->decision_count + 1);
@@ -289,6 +297,7 @@ static void apply(struct oracles *o, uint64_t index, struct slice entry)
         (struct decision_info){.crc = crc32c(entry.data, entry.size),
                                .size = (uint32_t)entry.size,
                                .image_hash = meta_image_hash(&o->truth)};
+    note_deleted(o);
 }
 
 static void check_committed(struct oracles *o, const struct cluster_node *n, struct node_view *view)

@@ -5,12 +5,13 @@
 
 #include "tests/sim/decision_log.h"
 #include "tests/sim/disk_log.h"
-#include "tests/sim/history.h"
+#include "tests/sim/txn_history.h"
 
 /* The last observed state of a replica. */
 struct replica_view {
     uint32_t life; /* Of the broker's process; 0: never seen. */
     int64_t watermark;
+    struct txn_offsets checked; /* As a leader. */
     int64_t read_up_to; /* The log is compared below it. */
     int32_t leader_epoch;
     bool is_corrupt; /* It found a corrupt or unreadable batch, and may truncate there. */
@@ -59,6 +60,7 @@ struct fencing {
 struct oracles {
     struct cluster *cluster;
     struct history *history;
+    struct txn_history txns;
     uint32_t term_count;
     uint32_t term_capacity;
     struct term_info *terms;

@@ -13,7 +13,6 @@
 
 #define QUEUES_MAX 64
 #define QUEUE_MAX 12 /* Batches of one partition; then nothing new is made for it. */
-#define RECORDS_MAX 12
 #define RETRY_MS 40
 #define SLOWER 10
 #define QUEUE_IS_NEW INT64_MIN
@@ -77,25 +76,17 @@ static struct producer_client *producer_of(struct client *c)
 
 static void build(const struct producer_client *p, struct out_batch *b)
 {
-    uint8_t values[RECORDS_MAX][256];
-    struct record_spec specs[RECORDS_MAX];
-    int64_t now = env_wall_ms(p->c.env);
-    for (uint32_t i = 0; i < b->count; i++) {
-        uint64_t id = b->first_id + i;
-        history_value(id, values[i]);
-        specs[i] = (struct record_spec){.value = slice_of(values[i], history_value_size(id)),
-                                        .timestamp_ms = now};
-        if (id % 3 == 0) specs[i].key = slice_of(values[i], 8);
-    }
-    struct batch_spec spec = batch_spec_of(specs, (int32_t)b->count);
+    struct batch_spec spec = {.partition_leader_epoch = -1,
+                              .producer_id = -1,
+                              .producer_epoch = -1,
+                              .base_sequence = -1,
+                              .record_count = (int32_t)b->count};
     if (b->producer_id >= 0) {
         spec.producer_id = b->producer_id;
         spec.producer_epoch = 0;
         spec.base_sequence = b->sequence;
     }
-    struct writer w = writer_with(64 * 1024);
-    kafka_batch_build(&spec, &w);
-    CHECK(writer_ok(&w));
+    struct writer w = history_build(p->c.history, spec, b->first_id, env_wall_ms(p->c.env));
     free(b->bytes);
     b->bytes = writer_take(&w, &b->size);
 }
@@ -464,7 +455,8 @@ struct client *producer_open(struct cluster *cluster, struct history *history, u
     p->retries = p->acks != 0 && (p->is_idempotent || prng_chance(prng, 1, 2));
     p->in_flight_max = (uint32_t)prng_range(prng, 1, 5);
     p->pause_ms = (uint32_t)prng_range(prng, 20, 120);
+    if (cluster->options.txn_id_count > 0) p->pause_ms += 100; /* Most load is transactional. */
     p->delivery_ms = (uint32_t)prng_range(prng, 3000, 60000);
-    p->records_max = (uint32_t)prng_range(prng, 1, RECORDS_MAX);
+    p->records_max = (uint32_t)prng_range(prng, 1, HISTORY_BATCH_RECORDS_MAX);
     return &p->c;
 }

@@ -54,7 +54,12 @@ static bool visit_batch(void *arg, struct slice batch, const struct record_batch
     if (copy->first < 0) copy->first = header->base_offset;
     copy->end = batch_last_offset(header) + 1;
     copy->epoch = header->partition_leader_epoch;
-    for (int32_t i = 0; first != HISTORY_NO_ID && i < header->record_count; i++) {
+    if (first == HISTORY_NO_ID) return true;
+
+    struct record_cursor cursor = kafka_batch_records(batch);
+    struct record record;
+    while (kafka_record_next(&cursor, &record)) {
+        int32_t i = record.offset_delta;
         uint64_t id = first + (uint64_t)i;
         if (id >= r->copies->history->record_count) break;
         int32_t sequence = header->base_sequence < 0 ? -1 : header->base_sequence + i;

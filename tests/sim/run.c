@@ -19,6 +19,7 @@
 #define DRAIN_MAX_MS 90000u
 #define FULL_MAX_MS 60000u
 #define FULL_BEGINS_MS 2000u
+#define ABORT_MAX_MS 5000u /* From a timeout until a client has seen the abort. */
 #define STEP_MS 50u
 #define HALT_GRACE_US 5000000u /* The longest delay until a node notices a disk error. */
 
@@ -34,11 +35,16 @@ struct run {
     struct client *consumers[CLIENTS_MAX];
     uint32_t member_count;
     struct client *members[CLIENTS_MAX];
+    uint32_t txn_producer_count;
+    struct client *txn_producers[CLIENTS_MAX];
+    struct client *txn_observer;
     struct group_history groups;
     struct rings rings;
     /* Of the liveness phase. */
     struct full_disk full_disk;
     bool is_settled;
+    uint64_t settled_us;
+    uint64_t stopped_us;       /* When the transactional producers had stopped. */
     int64_t settled_ends[256]; /* By part: what was committed when the cluster had converged. */
     char waits_for[256];
 };
@@ -186,6 +192,10 @@ static bool is_progress_made(struct run *r)
         if (p->committed_end <= r->settled_ends[i])
             return waits(r, "%s accepts no records", history_part_name(&r->history, i));
     }
+    for (uint32_t i = 0; i < r->cluster.options.txn_id_count; i++) {
+        if (r->oracles.txns.ids[i].commit_us <= r->settled_us)
+            return waits(r, "x%u commits no transaction", i);
+    }
     if (r->history.acked < r->cluster.options.acked_min)
         return waits(r, "only %llu records are acknowledged", (unsigned long long)r->history.acked);
     return true;
@@ -207,6 +217,7 @@ static bool has_converged(struct run *r)
     if (!r->is_settled) {
         if (!is_structure_valid(r)) return false;
         r->is_settled = true;
+        r->settled_us = sim_now_us(r->cluster.sim);
         for (uint32_t i = 0; i < r->history.part_count && i < 256; i++) {
             r->settled_ends[i] = r->history.parts[i].committed_end;
         }
@@ -249,7 +260,35 @@ static bool is_drained(struct run *r)
     return is_structure_valid(r) && have_readers_arrived(r);
 }
 
-/* Runs until it is so. False: a violation, or it took too long, which is one. */
+static bool have_txn_producers_stopped(struct run *r)
+{
+    for (uint32_t i = 0; i < r->txn_producer_count; i++) {
+        if (!txn_producer_is_idle(r->txn_producers[i]))
+            return waits(r, "%s is not done", r->txn_producers[i]->name);
+    }
+    return is_structure_valid(r);
+}
+
+static bool have_transactions_ended(struct run *r)
+{
+    struct txn_history *t = &r->oracles.txns;
+    for (uint32_t i = 0; i < r->history.part_count; i++) {
+        const struct txn_part *p = txn_history_update(t, i);
+        if (p->first_open == p->span_count || oracles_partition(&r->oracles, i) == NULL) continue;
+        const struct txn_span *span = &p->spans[p->first_open];
+        return waits(r, "transaction %u of x%u is open at %lld of %s", span->txn,
+                     txn_history_find(t, span->txn)->id, (long long)span->first_offset,
+                     history_part_name(&r->history, i));
+    }
+    for (uint32_t i = 0; i < r->cluster.options.txn_id_count; i++) {
+        if (t->ids[i].offset_us <= r->stopped_us)
+            return waits(r, "the offset of x%u is not stable", i);
+    }
+    return true;
+}
+
+/* Runs until it is so. False: a violation, or it took too long, which is one. `what` begins with
+ * the name of the oracle. */
 static bool run_until(struct run *r, bool (*is_so)(struct run *), uint64_t max_ms, const char *what)
 {
     uint64_t end = sim_now_us(r->cluster.sim) + max_ms * 1000;
@@ -257,8 +296,8 @@ static bool run_until(struct run *r, bool (*is_so)(struct run *), uint64_t max_m
         if (!sim_run_for_ms(r->cluster.sim, STEP_MS)) return false;
         if (is_so(r)) return true;
     }
-    sim_violation(r->cluster.sim, "[liveness] %s took more than %llu ms: %s", what,
-                  (unsigned long long)max_ms, r->waits_for);
+    sim_violation(r->cluster.sim, "%s took more than %llu ms: %s", what, (unsigned long long)max_ms,
+                  r->waits_for);
     return false;
 }
 
@@ -272,7 +311,7 @@ static void open_clients(struct run *r)
         r->producers[r->producer_count++] = producer_open(&r->cluster, &r->history, i);
     }
     for (uint32_t i = 0; i < o->consumer_count; i++) {
-        r->consumers[r->consumer_count++] = consumer_open(&r->cluster, &r->history, i);
+        r->consumers[r->consumer_count++] = consumer_open(&r->cluster, &r->oracles.txns, i);
     }
 }
 
@@ -283,6 +322,16 @@ static void open_members(struct run *r)
     for (uint32_t i = 0; i < r->cluster.options.member_count; i++) {
         r->members[r->member_count++] = member_open(&r->cluster, &r->history, &r->groups, i);
     }
+}
+
+static void open_transactions(struct run *r)
+{
+    if (r->cluster.options.txn_id_count == 0) return;
+
+    for (uint32_t i = 0; i < r->cluster.options.txn_producer_count; i++)
+        r->txn_producers[r->txn_producer_count++] =
+            txn_producer_open(&r->cluster, &r->oracles.txns, i);
+    r->txn_observer = txn_observer_open(&r->cluster, &r->oracles.txns);
 }
 
 static bool has_started(struct run *r)
@@ -314,9 +363,24 @@ static bool full_disk(struct run *r)
 
     if (!sim_run_for_ms(r->cluster.sim, FULL_BEGINS_MS)) return false;
     full_disk_record_offsets(&r->full_disk);
-    bool is_healthy = run_until(r, has_failed_over, FULL_MAX_MS, "failover from a full disk");
+    bool is_healthy =
+        run_until(r, has_failed_over, FULL_MAX_MS, "[liveness] failover from a full disk");
     full_disk_end(&r->full_disk);
     return is_healthy;
+}
+
+/* The producers leave their last transactions open. */
+static bool abandon_transactions(struct run *r)
+{
+    if (r->txn_producer_count == 0) return true;
+
+    r->txn_observer->is_quiet = true;
+    for (uint32_t i = 0; i < r->txn_producer_count; i++) r->txn_producers[i]->is_quiet = true;
+    if (!run_until(r, have_txn_producers_stopped, DRAIN_MAX_MS, "[liveness] stopping"))
+        return false;
+    r->stopped_us = sim_now_us(r->cluster.sim);
+    uint64_t max_ms = r->cluster.options.broker.transactions.timeout_max_ms + ABORT_MAX_MS;
+    return run_until(r, have_transactions_ended, max_ms, "[timeout] aborting");
 }
 
 static bool liveness(struct run *r)
@@ -328,18 +392,21 @@ static bool liveness(struct run *r)
     for (uint32_t i = 0; i < r->producer_count; i++) r->producers[i]->is_slow = is_slow;
     for (uint32_t i = 0; i < r->consumer_count; i++) r->consumers[i]->is_slow = true;
     for (uint32_t i = 0; i < r->member_count; i++) r->members[i]->is_slow = true;
-    if (!run_until(r, has_converged, CONVERGE_MAX_MS, "convergence")) return false;
+    for (uint32_t i = 0; i < r->txn_producer_count; i++) r->txn_producers[i]->is_slow = true;
+    if (!run_until(r, has_converged, CONVERGE_MAX_MS, "[liveness] convergence")) return false;
     if (!full_disk(r)) return false;
     for (uint32_t i = 0; i < r->producer_count; i++) r->producers[i]->is_quiet = true;
-    return run_until(r, is_drained, DRAIN_MAX_MS, "draining");
+    if (!abandon_transactions(r)) return false;
+    return run_until(r, is_drained, DRAIN_MAX_MS, "[liveness] draining");
 }
 
 static void run_phases(struct run *r)
 {
     cluster_start_all(&r->cluster);
     open_clients(r);
-    if (!run_until(r, has_started, START_MAX_MS, "startup")) return;
+    if (!run_until(r, has_started, START_MAX_MS, "[liveness] startup")) return;
     open_members(r);
+    open_transactions(r);
     if (!safety(r)) return;
     rings_check(&r->rings, &r->cluster);
     if (!liveness(r)) return;
@@ -362,6 +429,7 @@ static struct run_result result_of(struct run *r)
         .leader_changes = r->history.leader_changes,
         .terms = r->oracles.term_count,
         .decisions = r->oracles.decision_count,
+        .txns = r->oracles.txns.counts,
         .world = *sim_counts(r->cluster.sim),
     };
     memcpy(out.faults, r->nemesis.done, sizeof out.faults);
@@ -378,6 +446,8 @@ static void close_run(struct run *r)
     for (uint32_t i = 0; i < r->producer_count; i++) client_close(r->producers[i]);
     for (uint32_t i = 0; i < r->consumer_count; i++) client_close(r->consumers[i]);
     for (uint32_t i = 0; i < r->member_count; i++) client_close(r->members[i]);
+    for (uint32_t i = 0; i < r->txn_producer_count; i++) client_close(r->txn_producers[i]);
+    client_close(r->txn_observer);
     group_history_close(&r->groups);
     nemesis_close(&r->nemesis);
     oracles_close(&r->oracles);
@@ -389,6 +459,8 @@ static void close_run(struct run *r)
 static void print_clients(const struct run *r, FILE *out)
 {
     for (uint32_t i = 0; i < r->producer_count; i++) producer_print(r->producers[i], out);
+    for (uint32_t i = 0; i < r->txn_producer_count; i++)
+        txn_producer_print(r->txn_producers[i], out);
     for (uint32_t i = 0; i < r->consumer_count; i++) consumer_print(r->consumers[i], out);
     for (uint32_t i = 0; i < r->member_count; i++) member_print(r->members[i], out);
     if (r->member_count > 0) group_history_print(&r->groups, out);

@@ -25,6 +25,7 @@ struct run_result {
     uint64_t decisions;
     uint64_t faults[FAULT_KIND_COUNT];
     uint64_t actions[ACTION_COUNT]; /* Of the admin. */
+    struct txn_counts txns;
     struct sim_counts world;
 };
 

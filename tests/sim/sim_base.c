@@ -95,12 +95,14 @@ static void print_line(FILE *to, const struct sim_node *node, uint64_t time_us,
 static void node_line(struct sim_node *node, enum log_level level, const char *text)
 {
     struct sim *sim = node->sim;
+    if (sim->options.verbose) print_line(stderr, node, sim->now_us, level, text);
+    if (level < sim->options.log_min) return; /* Verbose clients do not change the trace. */
+
     struct sim_line *line = &node->lines[node->line_count++ % SIM_LOG_LINES];
     free(line->text);
     *line = (struct sim_line){
         .time_us = sim->now_us, .serial = ++sim->line_serial, .level = level, .text = strdup(text)};
     for (const char *at = text; *at != '\0'; at++) sim_mix(sim, (uint8_t)*at);
-    if (sim->options.verbose) print_line(stderr, node, sim->now_us, level, text);
 }
 
 void sim_log_op(struct env *env, enum log_level level, const char *text)

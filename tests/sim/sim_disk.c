@@ -4,16 +4,7 @@
 #include <string.h>
 
 #include "common/check.h"
-
-static void *grown(void *at, uint32_t count, uint32_t *capacity, size_t size)
-{
-    if (count < *capacity) return at;
-
-    *capacity = *capacity == 0 ? 8 : *capacity * 2;
-    void *moved = realloc(at, *capacity * size);
-    CHECK(moved != NULL);
-    return moved;
-}
+#include "tests/sim/grown.h"
 
 /* ---- Names of a directory. ---- */
 
@@ -67,7 +58,7 @@ static void names_set(struct sim_disk *disk, struct sim_names *names, const char
     bool found;
     uint32_t place = names_place(names, name, &found);
     CHECK(!found);
-    names->at = grown(names->at, names->count, &names->capacity, sizeof names->at[0]);
+    names->at = grown32(names->at, names->count, &names->capacity, sizeof names->at[0]);
     memmove(&names->at[place + 1], &names->at[place], (names->count - place) * sizeof names->at[0]);
     names->at[place] = (struct sim_name){.name = strdup(name), .inode = inode};
     names->count++;
@@ -157,7 +148,7 @@ static void inode_save(struct sim_inode *inode, uint64_t from, uint64_t to)
         if (found) continue;
 
         inode->undo =
-            grown(inode->undo, inode->undo_count, &inode->undo_capacity, sizeof inode->undo[0]);
+            grown32(inode->undo, inode->undo_count, &inode->undo_capacity, sizeof inode->undo[0]);
         memmove(&inode->undo[low + 1], &inode->undo[low],
                 (inode->undo_count - low) * sizeof inode->undo[0]);
         inode->undo_count++;
@@ -177,7 +168,7 @@ static void inode_dirty(struct sim_disk *disk, struct sim_inode *inode)
 
     inode->is_dirty = true;
     disk->dirty =
-        grown(disk->dirty, disk->dirty_count, &disk->dirty_capacity, sizeof disk->dirty[0]);
+        grown32(disk->dirty, disk->dirty_count, &disk->dirty_capacity, sizeof disk->dirty[0]);
     disk->dirty[disk->dirty_count++] = sim_inode_ref(inode);
     /* Files that were synced long ago or removed are swept out when the list would grow. */
     if (disk->dirty_count < 256 || disk->dirty_count < disk->dirty_capacity) return;
@@ -197,7 +188,7 @@ static void inode_dirty(struct sim_disk *disk, struct sim_inode *inode)
 static void inode_set_size(struct sim_disk *disk, struct sim_inode *inode, uint64_t size)
 {
     if (size > inode->capacity) {
-        uint64_t capacity = inode->capacity == 0 ? 4096 : inode->capacity * 2;
+        uint64_t capacity = inode->capacity * 2;
         if (capacity < size) capacity = size;
         inode->bytes = realloc(inode->bytes, capacity);
         CHECK(inode->bytes != NULL);
@@ -245,7 +236,7 @@ static bool changes_touch(const struct sim_change *a, const struct sim_change *b
 static void disk_change(struct sim_disk *disk, const struct sim_slot *slots, uint32_t count)
 {
     disk->changes =
-        grown(disk->changes, disk->change_count, &disk->change_capacity, sizeof disk->changes[0]);
+        grown32(disk->changes, disk->change_count, &disk->change_capacity, sizeof disk->changes[0]);
     struct sim_change *change = &disk->changes[disk->change_count++];
     *change = (struct sim_change){.slot_count = count};
     for (uint32_t i = 0; i < count; i++) {
@@ -431,22 +422,28 @@ void sim_disk_sync_dir(struct sim_disk *disk, struct sim_inode *dir)
 {
     if (disk->change_count == 0) return;
 
-    bool *is_kept = calloc(disk->change_count, sizeof is_kept[0]);
-    CHECK(is_kept != NULL);
+    uint32_t *kept = malloc(disk->change_count * sizeof kept[0]); /* Indexes, descending. */
+    uint32_t kept_count = 0;
+    bool has_other_dir = false;
+    CHECK(kept != NULL);
     for (uint32_t i = disk->change_count; i-- > 0;) {
         const struct sim_change *change = &disk->changes[i];
-        for (uint32_t s = 0; s < change->slot_count; s++) {
-            if (change->slots[s].dir == dir) is_kept[i] = true;
-        }
+        uint32_t here = 0;
+        for (uint32_t s = 0; s < change->slot_count; s++) here += change->slots[s].dir == dir;
+        bool is_kept = here > 0;
         /* Invariant (3): a change takes along the earlier ones of its names. */
-        for (uint32_t later = i + 1; later < disk->change_count && !is_kept[i]; later++) {
-            is_kept[i] = is_kept[later] && changes_touch(change, &disk->changes[later]);
+        for (uint32_t k = 0; has_other_dir && k < kept_count && !is_kept; k++) {
+            is_kept = changes_touch(change, &disk->changes[kept[k]]);
         }
+        if (!is_kept) continue;
+        kept[kept_count++] = i;
+        has_other_dir |= here < change->slot_count;
     }
-    uint32_t left = 0;
-    for (uint32_t i = 0; i < disk->change_count; i++) {
+    uint32_t left = kept_count == 0 ? disk->change_count : kept[kept_count - 1];
+    for (uint32_t i = left; i < disk->change_count; i++) {
         struct sim_change change = disk->changes[i];
-        if (is_kept[i]) {
+        if (kept_count > 0 && kept[kept_count - 1] == i) {
+            kept_count--;
             change_apply_durable(disk, &change);
             change_close(disk, &change);
         } else {
@@ -454,7 +451,7 @@ void sim_disk_sync_dir(struct sim_disk *disk, struct sim_inode *dir)
         }
     }
     disk->change_count = left;
-    free(is_kept);
+    free(kept);
 }
 
 void sim_disk_sync_all(struct sim_disk *disk)

@@ -309,12 +309,12 @@ static int op_list(struct fs *base, const char *path,
 
     /* The visitor may remove what it is shown: it sees a copy. */
     struct fs_entry *entries = calloc(count + 1u, sizeof entries[0]);
-    char(*names)[SIM_NAME_MAX] = calloc(count + 1u, sizeof names[0]);
+    char(*names)[SIM_NAME_MAX] = malloc((count + 1u) * sizeof names[0]);
     CHECK(entries != NULL);
     CHECK(names != NULL);
     for (uint32_t i = 0; i < count; i++) {
         const struct sim_name *name = &dir->now.at[i];
-        (void)snprintf(names[i], sizeof names[i], "%s", name->name);
+        memcpy(names[i], name->name, strlen(name->name) + 1);
         entries[i] = (struct fs_entry){.name = names[i],
                                        .is_dir = name->inode->is_dir,
                                        .size_bytes = name->inode->size,

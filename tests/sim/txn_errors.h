@@ -1,0 +1,22 @@
+/* txn_errors.h -- checks the errors that a transactional producer cannot retry.
+ *
+ *   [fatal] A producer gets one only if another instance has been initialized, its transaction may
+ *           have timed out, or its transactional ID may have expired.
+ */
+#ifndef TESTS_SIM_TXN_ERRORS_H
+#define TESTS_SIM_TXN_ERRORS_H
+
+#include "tests/sim/txn_history.h"
+#include "tests/sim/txn_requests.h"
+
+struct txn_times {
+    uint32_t timeout_ms; /* transaction.timeout.ms */
+    uint64_t init_us;   /* When it sent its last successful InitProducerId without a producer ID. */
+    uint64_t begin_us;  /* When its last transaction began. */
+    uint64_t active_us; /* The coordinator has changed the ID's state since then. */
+};
+
+void txn_errors_check(struct txn_history *t, const struct txn_sender *who,
+                      const struct txn_times *times, int16_t api, uint32_t broker, int16_t error);
+
+#endif
