@@ -51,6 +51,7 @@ static void fill_transactions(const struct server_config *c, struct transactions
     t->topic_min_isr = default_at_most(c, "transaction.state.log.min.isr", t->topic_replication);
     t->topic_segment_bytes = config_u32_of(c, "transaction.state.log.segment.bytes");
     t->timeout_max_ms = config_u32_of(c, "transaction.max.timeout.ms");
+    t->verifies_partitions = config_flag(c, "transaction.partition.verification.enable");
     t->id_expiry_ms = config_u32_of(c, "transactional.id.expiration.ms");
 }
 
@@ -146,6 +147,7 @@ static int fill_numbers(struct server_config *c, struct broker_options *o)
     o->retention_check_ms = (uint64_t)config_number_of(c, "log.retention.check.interval.ms");
     o->retention_first_ms = (uint64_t)config_number_of(c, "log.initial.task.delay.ms");
     o->producer_expiry_ms = (uint64_t)config_number_of(c, "producer.id.expiration.ms");
+    o->producers_max = config_u32_of(c, "producer.state.cache.entries");
     o->producer_check_ms = config_u32_of(c, "producer.id.expiration.check.interval.ms");
     o->cleaner_enabled = config_flag(c, "log.cleaner.enable");
     o->cleaner_backoff_ms = (uint64_t)config_number_of(c, "log.cleaner.backoff.ms");

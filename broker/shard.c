@@ -126,6 +126,7 @@ static void count_partition(const struct partition *p, struct shard_metrics *n)
     n->partitions++;
     n->corrupt += p->corruption.is_detected;
     if (p->journal != NULL) n->scrubbed_bytes += journal_scrubbed_bytes(p->journal);
+    if (p->state == PARTITION_READY) n->producers += HASH_COUNT(p->producers.by_id);
     n->offline += p->state == PARTITION_FAILED;
     if (!partition_leads(p)) return;
     n->leaders++;
@@ -143,7 +144,7 @@ static void count_partitions(struct shard *s)
     s->count_due_ms = now_ms + HASH_COUNT(s->partitions) / PARTITIONS_PER_MS;
     struct shard_metrics *n = &s->numbers;
     n->partitions = n->leaders = n->under_replicated = n->under_min_isr = n->offline = 0;
-    n->corrupt = n->scrubbed_bytes = 0;
+    n->corrupt = n->producers = n->scrubbed_bytes = 0;
     const struct partition *p;
     for (p = s->partitions; p != NULL; p = p->hh.next) count_partition(p, n);
 }
@@ -160,6 +161,7 @@ static void on_probe(struct shard *s, struct post_probe *post)
     n->transactions_committed = s->transactions.committed;
     n->transactions_aborted = s->transactions.aborted;
     n->transactions_timed_out = s->transactions.timed_out;
+    n->producer_lookups = s->host.produce.lookups;
     n->isr_shrinks = s->host.isr_shrinks;
     n->corruption_found = s->host.corruption.found;
     n->corruption_gone = s->host.corruption.repaired;

@@ -33,6 +33,7 @@ enum canary {
     CANARY_fold_differently,
     CANARY_forget_epochs,
     CANARY_forget_producers,
+    CANARY_forget_evicted,
     CANARY_forget_vote,
     CANARY_forget_watermark,
     CANARY_full_halts,

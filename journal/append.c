@@ -263,6 +263,7 @@ struct journal *journal_open(struct env *env, const struct journal_options *opti
                                     .restore = options->restore,
                                     .save = options->save,
                                     .needs = options->needs,
+                                    .needed_spans = options->needed_spans,
                                     .open_since = options->open_since,
                                     .first_open = options->first_open,
                                     .self = options->observer,
@@ -295,6 +296,7 @@ void journal_close(struct journal *j, bool world_is_gone)
     free(j->spare.items);
     free(j->segments);
     free(j->lookups);
+    free(j->searched);
     free(j->deleted);
     if (j->cleaning != NULL) compact_close(j->cleaning);
     free(j->cleaning);

@@ -307,6 +307,8 @@ bool journal_clean(struct journal *j, const struct journal_cleaning *how)
     }
     if (j->observer.needs != NULL) j->observer.needs(j->observer.self, add_end, &x->ends);
     bases_sort(&x->ends);
+    if (j->observer.needed_spans != NULL)
+        x->spans = spans_copy(j->observer.needed_spans(j->observer.self));
     uint8_t secret[KEYMAP_SECRET_SIZE];
     env_random(j->env, secret, sizeof secret);
     keymap_open(&x->map, how->map_bytes, keys, secret);

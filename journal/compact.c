@@ -324,9 +324,12 @@ static int put_batch(struct compaction *x, const struct record_batch_header *h, 
     return put_retained(x, h, records, horizon_ms);
 }
 
-/* Whether the batch holds a producer's last sequence number. */
-static bool is_needed(const struct compaction *x, int64_t end)
+/* Whether the batch may hold a producer's last sequence number. */
+static bool is_needed(const struct compaction *x, const struct record_batch_header *h)
 {
+    int64_t end = batch_last_offset(h);
+    if (spans_cover(&x->spans, h->producer_id, end)) return true;
+
     uint32_t low = 0;
     uint32_t high = x->ends.count;
     while (low < high) {
@@ -424,7 +427,7 @@ static int copy_source(struct compaction *x, struct fs *fs, bool *must_yield)
         const struct record_batch_header *h = &t.s.header;
         bool ends_group = is_last && t.s.at == t.s.end;
         bool is_first_of_epoch = begins_epoch(x, h);
-        bool must_retain = is_first_of_epoch || ends_group || is_needed(x, batch_last_offset(h));
+        bool must_retain = is_first_of_epoch || ends_group || is_needed(x, h);
         rc = put_batch(x, h, t.s.batch, must_retain);
         if (rc == 0 && x->out.size >= WRITE_BYTES) {
             /* Not checked for the rest at the end of a group: it is small, and the source segments
@@ -595,6 +598,7 @@ int compact_finish(struct fs *fs, const char *dir, const struct bases *swaps, st
 void compact_close(struct compaction *x)
 {
     bases_close(&x->ends);
+    spans_close(&x->spans);
     compact_txns_close(&x->txns);
     free(x->sources);
     keymap_close(&x->map);

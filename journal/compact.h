@@ -33,6 +33,7 @@
 #include <stdint.h>
 
 #include "common/fs.h"
+#include "common/spans.h"
 #include "journal/compact_txns.h"
 #include "journal/contents.h"
 #include "journal/files.h"
@@ -57,6 +58,7 @@ struct compaction {
     uint32_t interval;
     uint64_t group_bytes_max;
     struct bases ends; /* Last offsets of the batches that must be retained, ascending. */
+    struct spans spans; /* Where the last batches of evicted producers are. */
     struct compact_source *sources;
     uint32_t source_count;
 

@@ -27,6 +27,7 @@
 
 #include "common/count.h"
 #include "common/env.h"
+#include "common/spans.h"
 #include "journal/aborted.h"
 #include "journal/descriptors.h"
 #include "journal/epochs.h"
@@ -92,6 +93,8 @@ struct journal_options {
     /* Compaction: calls `add` with the last offset of each batch that must be retained, in any
      * order. Runs on the journal's shard. May be NULL. */
     void (*needs)(void *observer, void (*add)(void *arg, int64_t last_offset), void *arg);
+    /* Compaction also retains the batches whose producer ID and last offset these cover. */
+    const struct spans *(*needed_spans)(const void *observer);
     /* Transactions. These return the first offset of a producer's open transaction, and of the
      * oldest open one, or -1. NULL: the log has no transactions. */
     int64_t (*open_since)(const void *observer, int64_t producer_id);
@@ -137,8 +140,9 @@ enum journal_event {
     JOURNAL_EVENT_FOUND = 128, /* A timestamp lookup is complete (journal_found_time). */
     /* A compaction pass has ended, successfully or not (journal_cleaned). */
     JOURNAL_EVENT_CLEANED = 256,
-    JOURNAL_EVENT_SCRUBBED = 512, /* A scrub job has ended. */
-    JOURNAL_EVENT_CORRUPT = 1024, /* A corrupt batch was found or repaired (journal_corruption). */
+    JOURNAL_EVENT_SCRUBBED = 512,  /* A scrub job has ended. */
+    JOURNAL_EVENT_CORRUPT = 1024,  /* A corrupt batch was found or repaired (journal_corruption). */
+    JOURNAL_EVENT_SEARCHED = 2048, /* A search is complete (search.h). */
 };
 
 /* Processes a finished job and frees it. Returns a set of enum journal_event. */

@@ -8,6 +8,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "common/spans.h"
 #include "journal/ended.h"
 #include "proto/kafka_batch.h"
 
@@ -17,6 +18,7 @@ struct observer {
     bool (*restore)(void *self, struct slice snapshot);
     void (*save)(void *self, struct writer *out);
     void (*needs)(void *self, void (*add)(void *arg, int64_t last_offset), void *arg);
+    const struct spans *(*needed_spans)(const void *self);
     int64_t (*open_since)(const void *self, int64_t producer_id);
     int64_t (*first_open)(const void *self);
     void *self;

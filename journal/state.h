@@ -273,6 +273,7 @@ struct journal {
 
     struct found_node *found_first;
     struct found_node *found_last;
+    struct search_result *searched; /* Allocated at the first use. */
 };
 
 /* ---- append.c ---- */

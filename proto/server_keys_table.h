@@ -25,7 +25,6 @@
 #define NO_STREAMS "streams groups are not supported yet"
 #define NO_TIER "tiered storage is not supported yet"
 #define NO_TLS "TLS is not supported yet; remove the key and use PLAINTEXT on a trusted network"
-#define NO_TXN "transactions are not supported yet"
 #define SEE_ACLS "ACLs are not supported yet"
 #define SEE_METADATA "see metadata.log.max.record.bytes.between.snapshots"
 #define SEE_METRICS "metrics are served at /metrics; see http.listeners"
@@ -389,6 +388,9 @@ X("producer.id.expiration.ms", NUMBER, SUPPORTED, BROKER, "86400000", 1, INT32_M
   "a producer ID is kept while its records are in the log, and for this time afterwards")
 X("producer.purgatory.purge.interval.requests", NUMBER, NO_EFFECT, BOTH, NULL, -1, INT32_MAX,
   NO_PURGATORY)
+X("producer.state.cache.entries", NUMBER, SUPPORTED, BROKER, "50000", 1, INT32_MAX,
+  "maximum number of producers in memory per partition, besides those with an open transaction; "
+  "others are read from the log when they write again")
 X("queued.max.request.bytes", NUMBER, SUPPORTED, BROKER, "268435456", -1, INT64_MAX,
   "maximum bytes of pending requests, at least 1 MiB; above it, connections wait; -1: the default")
 X("queued.max.requests", NUMBER, NO_EFFECT, BOTH, NULL, 1, INT32_MAX,
@@ -591,7 +593,8 @@ X("transaction.abort.timed.out.transaction.cleanup.interval.ms", NUMBER, NO_EFFE
   NULL, 1, INT32_MAX, ON_TIME)
 X("transaction.max.timeout.ms", NUMBER, SUPPORTED, BROKER, "900000", 1, INT32_MAX,
   "maximum transaction.timeout.ms of a producer")
-X("transaction.partition.verification.enable", FLAG, NO_EFFECT, BOTH, NULL, 0, 0, NO_TXN)
+X("transaction.partition.verification.enable", FLAG, SUPPORTED, BROKER, "true", 0, 0,
+  "leaders verify that older clients have added a partition to their transaction")
 X("transaction.remove.expired.transaction.cleanup.interval.ms", NUMBER, NO_EFFECT, BOTH,
   NULL, 1, INT32_MAX, ON_TIME)
 X("transaction.state.log.load.buffer.size", NUMBER, NO_EFFECT, BOTH, NULL, 1, INT32_MAX,

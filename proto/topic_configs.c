@@ -155,6 +155,8 @@ static const struct config_key broker_keys[] = {
      "it has no effect; partitions always recover in parallel"},
     {"num.replica.fetchers", CONFIG_INT, "1", 1, INT32_MAX, NULL, NULL, 1, false,
      "it has no effect; fetchers are created automatically"},
+    {"producer.id.expiration.ms", CONFIG_INT, "86400000", 1, INT32_MAX, NULL, NULL, 1, true,
+     "a producer ID is kept while its records are in the log, and for this time afterwards"},
     {"replica.alter.log.dirs.io.max.bytes.per.second", CONFIG_LONG, MAX_I64, 0, INT64_MAX, NULL,
      NULL, 1, true, "maximum bytes per second for moves between log directories"},
     {"sasl.kerberos.min.time.before.relogin", CONFIG_LONG, "60000", 0, INT64_MAX, NULL, NULL, 1,
@@ -163,6 +165,8 @@ static const struct config_key broker_keys[] = {
      NO_SASL},
     {"sasl.kerberos.ticket.renew.window.factor", CONFIG_DOUBLE, "0.8", 0, 1, NULL, NULL, 1, false,
      NO_SASL},
+    {"transaction.partition.verification.enable", CONFIG_BOOLEAN, "true", 0, 1, NULL, NULL, 1, true,
+     "leaders verify that older clients have added a partition to their transaction"},
 };
 #undef SHARDS
 #undef IN_STEPS
@@ -544,6 +548,17 @@ int64_t broker_config_number(const struct meta_image *image, int32_t broker, con
     struct config_value value;
     broker_config_value(image, broker, key, &value);
     return config_number(key, value.text);
+}
+
+int64_t broker_config_or(const struct meta_image *image, int32_t broker, const char *name,
+                         int64_t static_value)
+{
+    const struct config_key *key = broker_config_find(slice_of_text(name));
+    CHECK(key != NULL);
+
+    struct config_value value;
+    broker_config_value(image, broker, key, &value);
+    return value.source == CONFIG_FROM_DEFAULT ? static_value : config_number(key, value.text);
 }
 
 int64_t topic_config_number(const struct meta_image *image, const char *topic, const char *name)

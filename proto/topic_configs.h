@@ -134,6 +134,10 @@ int64_t topic_config_number(const struct meta_image *image, const char *topic, c
 int64_t cluster_config_number(const struct meta_image *image, const char *name);
 int64_t broker_config_number(const struct meta_image *image, int32_t broker, const char *name);
 
+/* Returns the dynamic value of a broker's key, or else `static_value`, from its properties file. */
+int64_t broker_config_or(const struct meta_image *image, int32_t broker, const char *name,
+                         int64_t static_value);
+
 /* Returns whether a list of throttled replicas ("*", or comma-separated PARTITION:BROKER) contains
  * the replica. */
 bool throttled_replicas_have(const char *list, int32_t partition, int32_t broker);

@@ -24,6 +24,7 @@ void broker_options_default(struct broker_options *o)
     o->replica_lag_max_ms = 30000;
     o->retention_check_ms = 300000;
     o->retention_first_ms = 30000;
+    o->producers_max = 50000;
     o->producer_expiry_ms = (uint64_t)24 * 3600 * 1000;
     o->producer_check_ms = 600000;
     o->cleaner_enabled = true;

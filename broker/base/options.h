@@ -87,6 +87,7 @@ struct broker_options {
     uint32_t replica_hang_ms;       /* 1000 (DESIGN 7) */
     uint64_t retention_check_ms;    /* log.retention.check.interval.ms: 300000 */
     uint64_t producer_expiry_ms;    /* producer.id.expiration.ms: a day */
+    uint32_t producers_max;         /* producer.state.cache.entries: 50000 */
     uint64_t producer_check_ms;     /* producer.id.expiration.check.interval.ms: 600000 */
     bool cleaner_enabled;           /* log.cleaner.enable: true */
     uint64_t cleaner_backoff_ms;    /* log.cleaner.backoff.ms: 15000 */

@@ -99,6 +99,8 @@ struct shard_metrics {
     uint64_t transactions_committed;
     uint64_t transactions_aborted;
     uint64_t transactions_timed_out;
+    uint64_t producers;
+    uint64_t producer_lookups;
     uint64_t isr_shrinks;
     uint64_t corrupt; /* Replicas here that have a corrupt batch. */
     uint64_t corruption_found;

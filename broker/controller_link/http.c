@@ -40,6 +40,8 @@ static struct shard_metrics sum(const struct link *l)
         all.transactions_committed += s->transactions_committed;
         all.transactions_aborted += s->transactions_aborted;
         all.transactions_timed_out += s->transactions_timed_out;
+        all.producers += s->producers;
+        all.producer_lookups += s->producer_lookups;
         all.isr_shrinks += s->isr_shrinks;
         all.corrupt += s->corrupt;
         all.corruption_found += s->corruption_found;
@@ -68,6 +70,8 @@ static struct shard_metrics sum(const struct link *l)
     X(produce_requests, "counter", "Produce requests.")                                   \
     X(fetch_requests, "counter", "Fetch requests of consumers and followers.")            \
     X(duplicate_batches, "counter", "Batches of idempotent producers seen again.")        \
+    X(producers, "gauge", "Producer states in memory, in all replicas here.") \
+    X(producer_lookups, "counter", "Reads of a log for the state of a producer.") \
     X(corrupt, "gauge", "Replicas here that have a corrupt batch.")                       \
     X(corruption_found, "counter", "Corrupt batches found, by the scrub or by a reader.") \
     X(corruption_gone, "counter", "Corrupt batches repaired from a replica, or deleted.") \

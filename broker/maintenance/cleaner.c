@@ -7,10 +7,7 @@
 /* Returns the dynamic configuration, or the value from the start of the broker. */
 static uint64_t setting(const struct shard *s, const char *name, uint64_t started_with)
 {
-    struct config_value value;
-    broker_config_value(&s->image, s->options->id, broker_config_find(slice_of_text(name)), &value);
-    if (value.source == CONFIG_FROM_DEFAULT) return started_with;
-    return (uint64_t)broker_config_number(&s->image, s->options->id, name);
+    return (uint64_t)broker_config_or(&s->image, s->options->id, name, (int64_t)started_with);
 }
 
 static uint64_t backoff_until_ms(const struct shard *s, uint64_t now_ms)

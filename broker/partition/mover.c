@@ -386,6 +386,7 @@ static void on_prepared(struct partition *p, const struct move_job *x)
         .descriptors = &p->host->descriptors,
         .owner = p,
     };
+    m->producers.limit = p->producers.limit;
     partition_observer_options(&m->producers, &options);
     directory_disk_options(p, m->dir, &options);
     partition_journal_options(&p->config, &options);

@@ -65,6 +65,7 @@ struct op {
             int64_t log_start;
             const char *why; /* Text for error_message; NULL: none. Static. */
             int32_t keyless; /* Number of records without a required key. */
+            bool is_old_duplicate;   /* Its offset is unknown; success has its own code. */
             struct op_list *held_in; /* The list where it waits to be appended; NULL: none. */
         } produce;
         struct {

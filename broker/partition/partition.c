@@ -304,6 +304,7 @@ static void on_opened(struct partition *p)
     }
     p->host->opening_count--;
     p->state = PARTITION_READY;
+    producers_set_written(&p->producers, journal_written(p->journal));
     checkpoint_state_on_opened(&p->checkpoint, journal_start(p->journal));
     p->host->health_changed = true;
     const struct broker_options *o = p->host->options;
@@ -359,6 +360,7 @@ struct partition *partition_open(struct partition_host *host, struct uuid topic_
     p->replica.leader = META_NOBODY;
     p->replica.leader_epoch = -1;
     p->replica.partition_epoch = -1;
+    p->producers.limit = host->options->producers_max;
     waiters_init(p);
     host->opening_count++;
     p->waits_for_directory = waits;
@@ -543,6 +545,7 @@ static void on_journal_job(struct partition *p, struct job *job)
     if ((events & JOURNAL_EVENT_CORRUPT) != 0) corruption_check(p);
     if ((events & JOURNAL_EVENT_READ) != 0) waiters_wake(p);
     if ((events & JOURNAL_EVENT_FOUND) != 0) waiters_on_found(p);
+    if ((events & JOURNAL_EVENT_SEARCHED) != 0) partition_on_searched(p);
     if ((events & JOURNAL_EVENT_TRUNCATED) != 0) on_truncated(p);
     if (p->state == PARTITION_READY && (events & JOURNAL_EVENT_OPENED) != 0) mover_resume(p);
     mover_turn(p);

@@ -2,6 +2,7 @@
 
 #include "broker/partition/keys.h"
 #include "broker/partition/markers.h"
+#include "broker/partition/producer_lookup.h"
 #include "broker/partition/recompress.h"
 #include "broker/partition/space.h"
 #include "broker/partition/stable.h"
@@ -175,12 +176,17 @@ static int16_t check_producer(struct partition *p, struct op *op,
     case PRODUCERS_DUPLICATE:
         *is_duplicate = true;
         op->produce.base_offset = found.first_offset;
-        op->produce.end_offset = found.last_offset + 1;
+        op->produce.end_offset = producer_batch_last_offset(&found) + 1;
         if (p->config.is_log_append_time) op->produce.log_append_ms = found.timestamp_ms;
         p->host->produce.duplicates++;
         return KAFKA_NONE;
     case PRODUCERS_OUT_OF_ORDER: return gap_error(p, header);
-    case PRODUCERS_OLD_DUPLICATE: return KAFKA_DUPLICATE_SEQUENCE_NUMBER;
+    case PRODUCERS_OLD_DUPLICATE:
+        /* Clients take the response as success, so it waits like that to any duplicate. */
+        *is_duplicate = op->produce.is_old_duplicate = true;
+        op->produce.end_offset = found.first_offset;
+        p->host->produce.duplicates++;
+        return KAFKA_NONE;
     case PRODUCERS_FENCED: return KAFKA_INVALID_PRODUCER_EPOCH;
     }
     UNREACHABLE();
@@ -420,13 +426,22 @@ static bool await_verification(struct partition *p, struct op *op)
     return true;
 }
 
+static void refuse_for_now(struct partition *p, struct op *op, int16_t error)
+{
+    waiters_note_refusal(p, op);
+    op_refuse(p->host, op, error);
+}
+
 static void produce(struct partition *p, struct op *op, bool is_verified)
 {
     int16_t error = check_leader(p, op);
     if (error != KAFKA_NONE) {
-        waiters_note_refusal(p, op);
-        op_refuse(p->host, op, error);
-    } else if (op->produce.marker != NULL) {
+        refuse_for_now(p, op, error);
+        return;
+    }
+    if (producer_lookup_wait(p, op, is_verified)) return;
+
+    if (op->produce.marker != NULL) {
         produce_marker(p, op);
     } else if (is_verified || !await_verification(p, op)) {
         produce_batch(p, op);
@@ -439,6 +454,24 @@ void partition_produce(struct partition *p, struct op *op)
     op->produce.log_append_ms = -1;
     op->produce.log_start = -1;
     if (!hold(p, op)) produce(p, op, false);
+}
+
+void partition_on_searched(struct partition *p)
+{
+    if (p->state != PARTITION_READY) return;
+
+    struct op_list ops = TAILQ_HEAD_INITIALIZER(ops);
+    int16_t error = producer_lookup_finish(p, &ops);
+    /* If they were held, they would follow later batches of their producer. */
+    if (is_paused(p)) error = KAFKA_NOT_LEADER_OR_FOLLOWER;
+    struct op *op;
+    while ((op = TAILQ_FIRST(&ops)) != NULL) {
+        TAILQ_REMOVE(&ops, op, wait);
+        if (error == KAFKA_NONE)
+            produce(p, op, false);
+        else
+            refuse_for_now(p, op, error);
+    }
 }
 
 /* A coordinator verifies an epoch only after all markers of earlier ones. A transaction that is

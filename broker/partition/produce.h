@@ -13,6 +13,9 @@ void partition_produce(struct partition *p, struct op *op);
 /* Appends or fails the writes that wait for this verification. `error` is the coordinator's. */
 void partition_on_verified(struct verification *v, int16_t error);
 
+/* Continues the writes that wait for the state of their producer (producer_lookup.h). */
+void partition_on_searched(struct partition *p);
+
 /* The partition has changed. Handles the batches that were held during a handover of leadership, if
  * this broker still leads. */
 void partition_resume(struct partition *p);

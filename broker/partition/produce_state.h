@@ -10,7 +10,8 @@ struct partition_produce {
 
 /* Totals for the metrics. */
 struct host_produce {
-    uint64_t records, bytes, duplicates;
+    uint64_t records, bytes, duplicates, lookups;
+    uint64_t lookup_quiet_until_ms; /* No failed look-up is logged before this time. */
 };
 
 #endif

@@ -15,6 +15,11 @@ static int64_t first_open(const void *producers)
     return producers_first_open(producers);
 }
 
+static const struct spans *evicted(const void *producers)
+{
+    return &((const struct producers *)producers)->evicted;
+}
+
 void partition_observer_options(struct producers *producers, struct journal_options *options)
 {
     options->observer = producers;
@@ -22,6 +27,7 @@ void partition_observer_options(struct producers *producers, struct journal_opti
     options->restore = producers_restore;
     options->save = producers_save;
     options->needs = producers_needs;
+    options->needed_spans = evicted;
     options->open_since = open_since;
     options->first_open = first_open;
 }

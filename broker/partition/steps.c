@@ -10,6 +10,7 @@
 #include "broker/partition/waiters.h"
 #include "common/check.h"
 #include "proto/kafka_errors.h"
+#include "proto/topic_configs.h"
 
 void partition_mark_changed(struct partition *p)
 {
@@ -101,6 +102,7 @@ void partition_offsets_changed(struct partition *p)
     event.ends.written = journal_written(p->journal);
     event.ends.durable = journal_durable(p->journal);
     if (event.ends.durable < event.ends.log_start) event.ends.durable = event.ends.log_start;
+    if (p->state == PARTITION_READY) producers_set_written(&p->producers, event.ends.written);
     partition_step(p, &event);
     waiters_on_written(p);
     partition_maybe_sync(p);
@@ -171,11 +173,14 @@ void partition_forget_producers(struct partition *p)
 {
     if (p->state != PARTITION_READY) return;
 
+    const struct broker_options *o = p->host->options;
+    int64_t expiry_ms = broker_config_or(p->host->image, o->id, "producer.id.expiration.ms",
+                                         (int64_t)o->producer_expiry_ms);
     producers_forget(&p->producers, &(struct producers_age){
                                         .log_start = journal_start(p->journal),
                                         .now_ms = env_now_ms(p->host->env),
                                         .wall_ms = env_wall_ms(p->host->env),
-                                        .expiry_ms = p->host->options->producer_expiry_ms,
+                                        .expiry_ms = (uint64_t)expiry_ms,
                                     });
 }
 

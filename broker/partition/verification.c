@@ -5,13 +5,20 @@
 #include "common/check.h"
 #include "common/zeroed.h"
 #include "proto/kafka_errors.h"
+#include "proto/topic_configs.h"
 
 bool verification_is_needed(const struct partition *p, const struct txn_writer *writer)
 {
     struct producer_txn known = producers_transaction(&p->producers, writer->producer_id);
     if (writer->producer_epoch < known.epoch) return false;
     if (writer->producer_epoch == known.epoch && known.first_offset >= 0) return false;
-    return writer->adds_partition || p->host->options->transactions.verifies_partitions;
+    if (writer->adds_partition) return true;
+    /* A writer other than produce.c loads no producer, so the coordinator checks the epoch. */
+    if (producers_may_be_evicted(&p->producers, writer->producer_id) && p->is_internal) return true;
+
+    const struct broker_options *o = p->host->options;
+    return broker_config_or(p->host->image, o->id, "transaction.partition.verification.enable",
+                            o->transactions.verifies_partitions) != 0;
 }
 
 uint64_t verification_guard(const struct partition *p)
@@ -24,6 +31,9 @@ int16_t verification_check(const struct partition *p, int64_t producer_id, int16
 {
     if (producer_epoch < producers_transaction(&p->producers, producer_id).epoch)
         return KAFKA_INVALID_PRODUCER_EPOCH;
+    /* The producer may have been evicted after a marker. The client retries. */
+    if (producers_may_be_evicted(&p->producers, producer_id))
+        return KAFKA_COORDINATOR_NOT_AVAILABLE;
     if (markers_last_of(p, producer_id) > guard && !CANARY(txn_stale_verification))
         return KAFKA_INVALID_TXN_STATE;
     return KAFKA_NONE;
@@ -52,6 +62,7 @@ static struct verification *find_or_add(struct partition *p, const struct txn_wr
     v->guard = verification_guard(p);
     v->writer = *writer;
     v->writer.transactional_id = slice_of(v->id, id.size);
+    if (p->state == PARTITION_READY) producers_pin(&p->producers, writer->producer_id);
     TAILQ_INIT(&v->ops);
     TAILQ_INIT(&v->waiters);
     HASH_ADD(hh, p->verification.pending, key, sizeof v->key, v);
@@ -97,7 +108,11 @@ struct verification *verification_next(struct partition_host *host)
 
 static void detach(struct verification *v)
 {
-    if (v->partition != NULL) HASH_DEL(v->partition->verification.pending, v);
+    struct partition *p = v->partition;
+    if (p == NULL) return;
+
+    if (p->state == PARTITION_READY) producers_unpin(&p->producers, v->writer.producer_id);
+    HASH_DEL(p->verification.pending, v);
     v->partition = NULL;
 }
 

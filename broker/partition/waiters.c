@@ -11,6 +11,8 @@ void op_finish(struct partition_host *host, struct op *op, int16_t error)
     CHECK(!op->is_waiting);
     CHECK(group->pending > 0);
 
+    if (error == KAFKA_NONE && group->kind == OP_PRODUCE && op->produce.is_old_duplicate)
+        error = KAFKA_DUPLICATE_SEQUENCE_NUMBER;
     op->is_done = true;
     op->error = error;
     if (--group->pending > 0 || group->kind == OP_FETCH) return;
@@ -31,6 +33,7 @@ void op_refuse(struct partition_host *host, struct op *op, int16_t error)
 void waiters_init(struct partition *p)
 {
     TAILQ_INIT(&p->waiters.held);
+    TAILQ_INIT(&p->waiters.producer_lookups);
     TAILQ_INIT(&p->waiters.written);
     TAILQ_INIT(&p->waiters.committed);
     TAILQ_INIT(&p->waiters.fetches);
@@ -214,6 +217,7 @@ static void fail_list(struct partition *p, struct op_list *list, int16_t error)
 
 void waiters_fail_all(struct partition *p, int16_t error)
 {
+    fail_list(p, &p->waiters.producer_lookups, error);
     fail_list(p, &p->waiters.held, error);
     fail_list(p, &p->waiters.written, error);
     fail_list(p, &p->waiters.committed, error);
@@ -233,6 +237,7 @@ void waiters_fail_all(struct partition *p, int16_t error)
 void waiters_on_disk_full(struct partition *p, int64_t end)
 {
     p->waiters.refused_ms = env_now_ms(p->host->env);
+    fail_list(p, &p->waiters.producer_lookups, KAFKA_KAFKA_STORAGE_ERROR);
     struct op_list *lists[] = {&p->waiters.written, &p->waiters.committed};
     for (uint32_t i = 0; i < 2; i++) {
         struct op *op, *next;

@@ -12,6 +12,7 @@ fuzzed = {
   'kafka_codec': [proto, common],
   'kafka_compress': [proto, common],
   'meta': [meta, common],
+  'producers': [replica, proto, common],
   'ring': [controller_replay, decide, raft, replica, meta, proto, common],
   'rpc': [meta, common],
 }

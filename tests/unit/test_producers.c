@@ -3,6 +3,7 @@
 
 #include "broker/partition/producers.h"
 #include "common/crc32c.h"
+#include "common/prng.h"
 
 static struct record_batch_header batch(int64_t id, int16_t epoch, int32_t sequence, int32_t count,
                                         int64_t offset)
@@ -33,7 +34,7 @@ Test(producers, a_repeated_batch_is_found_with_its_offsets)
     note(&p, batch(9, 0, 0, 3, 100));
     cr_assert_eq(check(&p, batch(9, 0, 0, 3, 0), &found), PRODUCERS_DUPLICATE);
     cr_assert_eq(found.first_offset, 100);
-    cr_assert_eq(found.last_offset, 102);
+    cr_assert_eq(producer_batch_last_offset(&found), 102);
     producers_close(&p);
 }
 
@@ -369,4 +370,159 @@ Test(producers, an_emptied_batch_keeps_its_sequences_and_opens_no_transaction)
     cr_expect_eq(producers_first_open(&p), -1);
     cr_expect_eq(check(&p, batch(1, 0, 4, 3, 0), &found), PRODUCERS_DUPLICATE);
     producers_close(&p);
+}
+
+Test(producers, a_gap_is_no_old_duplicate_when_the_sequences_wrap)
+{
+    struct producers p = {0};
+    struct producer_batch found;
+    note(&p, batch(9, 0, 0, INT32_MAX - 9, 0));
+    for (int i = 9; i > 0; i--) note(&p, batch(9, 0, INT32_MAX - i, 1, INT32_MAX - i));
+    cr_expect_eq(check(&p, batch(9, 0, 1, 1, 0), &found), PRODUCERS_OUT_OF_ORDER);
+    note(&p, batch(9, 0, INT32_MAX, 1, INT32_MAX));
+    for (int i = 0; i < 6; i++) note(&p, batch(9, 0, i, 1, INT32_MAX + 1ll + i));
+    cr_expect_eq(check(&p, batch(9, 0, INT32_MAX, 1, 0), &found), PRODUCERS_OLD_DUPLICATE);
+    producers_close(&p);
+}
+
+Test(producers, an_old_duplicate_overlaps_no_remembered_batch)
+{
+    struct producers p = {0};
+    struct producer_batch found;
+    for (int i = 0; i < 7; i++) note(&p, batch(9, 0, i, 1, i));
+    note(&p, batch(9, 0, 9, 1, 9)); /* Compaction has removed two. */
+    cr_expect_eq(check(&p, batch(9, 0, 1, 20, 0), &found), PRODUCERS_OUT_OF_ORDER);
+    cr_expect_eq(check(&p, batch(9, 0, 7, 1, 0), &found), PRODUCERS_OLD_DUPLICATE);
+    cr_expect_eq(found.first_offset, 9);
+    producers_close(&p);
+}
+
+/* ---- Eviction ---- */
+
+Test(producers, none_is_evicted_while_it_is_in_use_or_unwritten)
+{
+    struct producers p = {.limit = 1};
+    producers_set_written(&p, 0);
+    note(&p, in_transaction(batch(0, 0, 0, 1, 0)));
+    producers_pin(&p, 1);
+    for (int id = 1; id < 5; id++) note(&p, batch(id, 0, 0, 1, id));
+    producers_set_written(&p, 3);
+    for (int id = 0; id < 5; id++) cr_expect_eq(knows(&p, id), id != 2);
+    producers_set_written(&p, 5);
+    producers_unpin(&p, 1);
+    cr_expect_eq(HASH_COUNT(p.by_id), 2);
+    forget(&p, 4, 0);
+    cr_expect(producers_may_be_evicted(&p, 4));
+    forget(&p, 5, 0);
+    cr_expect_null(p.evicted.items);
+    producers_close(&p);
+}
+
+Test(producers, many_producers_need_little_memory_and_short_searches)
+{
+    enum { COUNT = 10000 };
+    struct producers p = {.limit = 100};
+    struct span span;
+    for (int id = 0; id < COUNT; id++) {
+        struct record_batch_header b = batch(id, 0, 0, 1, id);
+        cr_assert_not(producers_must_load(&p, &b, 0, &span));
+        note(&p, b);
+    }
+    restart(&p);
+    cr_expect_eq(HASH_COUNT(p.by_id), 100);
+    cr_expect_eq(p.evicted.count, 100);
+    for (int id = 0; id < COUNT - 100; id++) {
+        struct record_batch_header b = batch(id, 0, 1, 1, 0);
+        cr_assert(producers_must_load(&p, &b, 0, &span));
+        cr_assert(span.first_offset <= id && id <= span.last_offset);
+        cr_assert_lt(span.last_offset - span.first_offset, COUNT / 40);
+    }
+    producers_close(&p);
+}
+
+#define MODEL_BATCHES 400
+#define MODEL_IDS 8
+
+/* Each batch has one record. The coordinator epoch of a marker is its offset. */
+struct model {
+    struct prng prng;
+    struct producers all, few;
+    struct record_batch_header log[MODEL_BATCHES];
+    int16_t epochs[MODEL_IDS];
+    int32_t sequences[MODEL_IDS];
+    uint32_t load_count;
+};
+
+static void model_append(struct model *m, int32_t offset)
+{
+    int64_t id = (int64_t)prng_range(&m->prng, 0, MODEL_IDS - 1);
+    if (prng_chance(&m->prng, 1, 12)) {
+        m->epochs[id]++;
+        m->sequences[id] = 0;
+    }
+    struct record_batch_header *b = &m->log[offset];
+    *b = batch(id, m->epochs[id], -1, 1, offset);
+    if (id % 2 == 0) *b = in_transaction(*b);
+    if (id % 2 == 0 && prng_chance(&m->prng, 1, 2)) {
+        b->attributes |= BATCH_CONTROL;
+        struct txn_marker marker = {.coordinator_epoch = offset};
+        cr_assert_eq(producers_note_marker(&m->all, b, &marker),
+                     producers_note_marker(&m->few, b, &marker));
+        return;
+    }
+    b->base_sequence = m->sequences[id]++;
+    producers_note(&m->all, b);
+    producers_note(&m->few, b);
+}
+
+static void model_load(struct model *m, const struct record_batch_header *b)
+{
+    for (struct span s; producers_must_load(&m->few, b, 0, &s); m->load_count++) {
+        int64_t from = s.last_offset - (int64_t)prng_range(&m->prng, 0, 20);
+        if (from < s.first_offset) from = s.first_offset;
+        producers_begin_load(&m->few, b->producer_id);
+        for (int64_t i = s.last_offset; i >= from; i--) {
+            if (m->log[i].producer_id == b->producer_id)
+                producers_load(&m->few, &m->log[i], (int32_t)i);
+        }
+        producers_end_load(&m->few, b->producer_id, from);
+    }
+}
+
+static void model_compare(struct model *m, struct record_batch_header b)
+{
+    model_load(m, &b);
+    struct producer_txn all = producers_transaction(&m->all, b.producer_id);
+    struct producer_txn few = producers_transaction(&m->few, b.producer_id);
+    cr_assert_eq(few.epoch, all.epoch);
+    cr_assert_eq(few.first_offset, all.first_offset);
+    if (batch_is_control(&b)) {
+        cr_assert_eq(few.coordinator_epoch, all.coordinator_epoch);
+        return;
+    }
+    struct producer_batch expected, found;
+    enum producers_verdict verdict = check(&m->all, b, &expected);
+    cr_assert_eq(check(&m->few, b, &found), verdict);
+    if (verdict == PRODUCERS_DUPLICATE) cr_assert_eq(found.first_offset, expected.first_offset);
+}
+
+Test(producers, eviction_and_snapshots_change_no_verdict)
+{
+    for (uint32_t seed = 1; seed <= 200; seed++) {
+        struct model m = {.prng = prng_from_seed(seed), .few = {.limit = 1 + seed % 6}};
+        for (int32_t offset = 0; offset < MODEL_BATCHES; offset++) {
+            model_append(&m, offset);
+            cr_assert_leq(m.few.evictable_count, m.few.limit);
+            if (prng_chance(&m.prng, 1, 20)) restart(&m.few);
+            if (prng_chance(&m.prng, 1, 2)) continue;
+
+            int32_t back = (int32_t)prng_range(&m.prng, 0, 80);
+            struct record_batch_header b = m.log[back < offset ? offset - back : 0];
+            b.base_sequence += (int32_t)prng_range(&m.prng, 0, 2);
+            model_compare(&m, b);
+        }
+        cr_assert_gt(m.load_count, 0);
+        producers_close(&m.all);
+        producers_close(&m.few);
+    }
 }
