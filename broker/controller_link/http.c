@@ -76,9 +76,9 @@ static struct shard_metrics sum(const struct link *l)
     X(corruption_found, "counter", "Corrupt batches found, by the scrub or by a reader.") \
     X(corruption_gone, "counter", "Corrupt batches repaired from a replica, or deleted.") \
     X(scrubbed_bytes, "gauge", "Bytes that the scrub has read, of replicas here.")        \
-    X(transactions_committed, "counter", "Transactions that this coordinator has committed.") \
-    X(transactions_aborted, "counter", "Transactions that this coordinator has aborted.") \
-    X(transactions_timed_out, "counter", "Transactions that this coordinator has timed out.") \
+    X(transactions_committed, "counter", "Commits by this coordinator.")                  \
+    X(transactions_aborted, "counter", "Aborts by this coordinator, for any reason.")     \
+    X(transactions_timed_out, "counter", "Aborts after transaction.timeout.ms.")          \
     X(isr_shrinks, "counter", "Times that an ISR became smaller.")                        \
     X(isr_expands, "counter", "Times that an ISR became larger.")
 

@@ -49,6 +49,12 @@ uint64_t markers_last_of(const struct partition *p, int64_t producer_id)
     return recent != NULL ? recent->number : 0;
 }
 
+int32_t markers_coordinator_epoch(const struct partition *p, int64_t producer_id)
+{
+    const struct recent_marker *recent = find(p, producer_id);
+    return recent != NULL && recent->sequence != 0 ? recent->coordinator_epoch : -1;
+}
+
 static void remember(struct partition *p, const struct marker_request *request, int64_t offset)
 {
     uint64_t now_ms = env_now_ms(p->host->env);

@@ -24,6 +24,9 @@ void markers_note(struct partition *p, const struct marker_request *request, int
  * 2. 0: there is no recent one. */
 uint64_t markers_last_of(const struct partition *p, int64_t producer_id);
 
+/* Returns the coordinator epoch of that marker. -1: there is none, or an administrator wrote it. */
+int32_t markers_coordinator_epoch(const struct partition *p, int64_t producer_id);
+
 /* Sets the one observer of the partition's markers. NULL removes it. */
 void markers_observe(struct partition *p, marker_observer *observer, void *arg);
 

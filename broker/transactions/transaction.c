@@ -186,7 +186,7 @@ static bool has_previous_epoch(const struct txn_metadata *m, const struct txn_ev
 {
     if (e->producer_id < 0) return false;
     if (m->epoch > 0) return e->producer_id == m->producer_id && e->epoch == m->epoch - 1;
-    return e->producer_id == m->previous_producer_id && e->epoch >= e->epoch_max;
+    return e->producer_id == m->previous_producer_id && e->epoch == e->epoch_max;
 }
 
 static void on_init(struct transaction *t, const struct txn_event *e, struct txn_effects *out)

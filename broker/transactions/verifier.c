@@ -1,6 +1,7 @@
 #include "broker/transactions/verifier.h"
 
 #include "broker/coordinator/partitioner.h"
+#include "broker/partition/markers.h"
 #include "broker/partition/produce.h"
 #include "broker/partition/verification.h"
 #include "broker/transactions/responses.h"
@@ -60,8 +61,7 @@ static void attempt(struct call *call)
         .verify_only = !writer->adds_partition,
         .topics = {&topic, 1},
         /* An older coordinator may not know that the last marker has ended the transaction. */
-        .coordinator_epoch =
-            producers_transaction(&p->producers, writer->producer_id).coordinator_epoch,
+        .coordinator_epoch = markers_coordinator_epoch(p, writer->producer_id),
     };
     struct add_partitions_to_txn_request request;
     kafka_defaults(&schema_add_partitions_to_txn_request, &request);

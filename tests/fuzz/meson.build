@@ -15,6 +15,7 @@ fuzzed = {
   'producers': [replica, proto, common],
   'ring': [controller_replay, decide, raft, replica, meta, proto, common],
   'rpc': [meta, common],
+  'txn_records': [replica, proto, common],
 }
 foreach what, libraries : fuzzed
   name = 'fuzz_' + what

@@ -44,7 +44,7 @@ foreach name : ['args', 'lines', 'local', 'plan', 'reset_plan', 'times', 'view']
     link_with: [cli, proto, common]))
 endforeach
 
-foreach name : ['assignor', 'consumer', 'consumer_runs', 'group', 'txn_offsets', 'replica', 'producers', 'recompress', 'throttle', 'timestamps']
+foreach name : ['assignor', 'consumer', 'consumer_runs', 'group', 'txn_offsets', 'replica', 'producers', 'recompress', 'throttle', 'timestamps', 'transaction']
   test(name, executable('test_' + name, 'test_@0@.c'.format(name), include_directories: root,
     c_args: unit_args, dependencies: criterion, link_with: [replica, meta, proto, common]))
 endforeach
