@@ -303,7 +303,8 @@ static int16_t verify_and_commit(struct groups *gs, struct group_request *req,
                                  const struct offset_commit_request *q,
                                  const struct txn_writer *writer)
 {
-    if (!meta_has_transactions(gs->image)) return KAFKA_UNSUPPORTED_VERSION;
+    /* The producer retries: its coordinator's metadata are newer than this broker's. */
+    if (!meta_has_transactions(gs->image)) return KAFKA_COORDINATOR_NOT_AVAILABLE;
     if (q->group_id.size == 0) return KAFKA_INVALID_GROUP_ID;
     int16_t error = KAFKA_NONE;
     struct group_coordinator *c = request_coordinator(gs, req, q->group_id, &error);

@@ -158,15 +158,11 @@ static void report_decision(struct rig *r)
     r->decision = NULL;
 }
 
-void rig_decide(struct rig *r, uint64_t index, uint64_t term, const char *name)
+void rig_decide_batch(struct rig *r, uint64_t index, uint64_t term, const struct meta_batch *batch)
 {
-    struct meta_record topic = {.kind = META_TOPIC};
-    topic.topic.id.bytes[0] = 9;
-    topic.topic.name = slice_of_text(name);
-    struct meta_batch batch = {.level = 1, .count = 1, .records = &topic};
     struct writer value = writer_with(OUT_MAX_BYTES);
     struct writer out = writer_with(OUT_MAX_BYTES);
-    meta_batch_encode(&batch, &value);
+    meta_batch_encode(batch, &value);
     struct record_spec record = {.value = writer_slice(&value)};
     struct batch_spec spec = batch_spec_of(&record, 1);
     spec.base_offset = (int64_t)index;
@@ -176,6 +172,15 @@ void rig_decide(struct rig *r, uint64_t index, uint64_t term, const char *name)
     r->decided_index = index;
     writer_close(&value);
     writer_close(&out);
+}
+
+void rig_decide(struct rig *r, uint64_t index, uint64_t term, const char *name)
+{
+    struct meta_record topic = {.kind = META_TOPIC};
+    topic.topic.id.bytes[0] = 9;
+    topic.topic.name = slice_of_text(name);
+    struct meta_batch batch = {.level = 1, .count = 1, .records = &topic};
+    rig_decide_batch(r, index, term, &batch);
 }
 
 static void begin_link(struct rig *r)
@@ -205,6 +210,12 @@ static void on_question(struct rig *r, struct post *question)
 {
     if (question->link.kind == POST_ISR) ((struct post_isr *)(void *)question)->is_lost = true;
     if (question->link.kind == POST_LOG_ENDS) r->log_ends_heard++;
+    if (question->link.kind == POST_PRODUCER_IDS) {
+        struct post_producer_ids *ids = (struct post_producer_ids *)(void *)question;
+        ids->first = r->next_producer_id;
+        ids->count = ids->wanted;
+        r->next_producer_id += ids->count;
+    }
     env_give_back(r->link_env, question);
 }
 

@@ -61,6 +61,7 @@ struct rig {
     struct rig_client client;
     struct arena arena;
     struct writer out;
+    int64_t next_producer_id; /* The first that the link has not allocated. */
 };
 
 /* The world runs until the broker serves and the client is connected. */
@@ -85,6 +86,7 @@ void rig_move_away_and_back(struct rig *r, int32_t partition);
 
 /* A topic `name` is decided, at this index and in this term. */
 void rig_decide(struct rig *r, uint64_t index, uint64_t term, const char *name);
+void rig_decide_batch(struct rig *r, uint64_t index, uint64_t term, const struct meta_batch *batch);
 
 /* Another connection; requests go there from now on. Returns the one until then. */
 uint64_t rig_dial(struct rig *r);

@@ -20,7 +20,7 @@ sim_sources = files('admin.c', 'admin_moves.c', 'admin_quorum.c', 'canaries.c', 
   'txn_observer.c', 'txn_producer.c', 'txn_requests.c', 'txn_writes.c')
 
 # One broker of several shards, with a link that the test plays.
-foreach name : ['answers', 'checkpoint', 'positions', 'pressure', 'producers', 'sequences', 'shards']
+foreach name : ['answers', 'checkpoint', 'positions', 'pressure', 'producers', 'sequences', 'shards', 'txn_offsets']
   test('broker_' + name, executable('test_broker_' + name, 'test_broker_@0@.c'.format(name),
     'broker_rig.c', include_directories: root, c_args: unit_args, dependencies: criterion,
     link_with: [sim_world, broker, replica, journal, meta, proto, common]), timeout: 120)
