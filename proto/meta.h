@@ -184,6 +184,7 @@ struct meta_record {
             struct id_set removing;
             struct id_set successor; /* The target of a handover, or empty. */
             struct id_set offline; /* Their disks have failed or do not respond. */
+            int32_t restored_epoch; /* Only in snapshots; 0: unchanged. */
         } partition;
         struct {
             int8_t type; /* Kafka's: 2 topic, 4 broker ("" is the cluster's default), 32 group. */
@@ -240,6 +241,8 @@ struct meta_partition {
     struct id_set removing;
     struct id_set successor;
     struct id_set offline;
+    /* The first leader epoch after the topic was last restored; 0: never. Level 3. */
+    int32_t restored_epoch;
     uint64_t changed_index; /* The decision that last changed it. */
 };
 

@@ -276,6 +276,7 @@ static void apply_partition(struct meta_image *image, uint64_t index, const stru
     uint32_t number = (uint32_t)r->partition.partition;
     CHECK(number <= topic->partition_count);
 
+    int32_t restored_epoch = r->partition.restored_epoch;
     if (number == topic->partition_count) {
         if (number == topic->partition_capacity) {
             uint32_t capacity = number == 0 ? 1 : number * 2;
@@ -289,8 +290,10 @@ static void apply_partition(struct meta_image *image, uint64_t index, const stru
         image->partition_count++;
     } else {
         update_broker_counts(image, &topic->partitions[number], -1);
+        restored_epoch = topic->partitions[number].restored_epoch;
     }
     topic->partitions[number] = meta_partition_of(r, index);
+    topic->partitions[number].restored_epoch = restored_epoch;
     update_broker_counts(image, &topic->partitions[number], 1);
 }
 
@@ -387,6 +390,8 @@ static void apply_topic_restored(struct meta_image *image, uint64_t index,
         p->last_known_elr = known;
         p->isr = p->elr = p->successor = (struct id_set){0};
         p->leader = META_NOBODY;
+        if (meta_has_transactions(image) && p->leader_epoch < INT32_MAX)
+            p->restored_epoch = p->leader_epoch + 1;
         p->changed_index = index;
     }
     image->topic_count++;

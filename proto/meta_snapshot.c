@@ -90,6 +90,7 @@ static struct meta_record record_of_partition(const struct meta_topic *t, uint32
     r.partition.removing = p->removing;
     r.partition.successor = p->successor;
     r.partition.offline = p->offline;
+    r.partition.restored_epoch = p->restored_epoch;
     return r;
 }
 

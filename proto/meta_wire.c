@@ -66,7 +66,8 @@ RECORD(partition,
     PB_ID_SET(adding),
     PB_ID_SET(removing),
     PB_ID_SET(successor),
-    PB_ID_SET(offline))
+    PB_ID_SET(offline),
+    PB_NUMBER(restored_epoch))
 
 RECORD(config,
     PB_RANGE(type, 0, INT8_MAX),

@@ -123,6 +123,7 @@ void partition_assign(struct partition *p)
     partition_journal_options(&p->config, &options);
     journal_set_options(p->journal, &options);
     partition_maybe_sync(p);
+    p->produce.restored_epoch = state->restored_epoch;
     int32_t epoch_before = p->replica.leader_epoch;
     int32_t leader_before = p->replica.leader;
     uint32_t isr_before = p->replica.isr.count;

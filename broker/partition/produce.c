@@ -272,6 +272,11 @@ static bool is_paused(const struct partition *p)
     return partition_leads(p) && (!replica_is_open(&p->replica) || p->mover.is_swapping);
 }
 
+static bool may_append(const struct partition *p)
+{
+    return partition_leads(p) && p->state == PARTITION_READY && !is_paused(p);
+}
+
 static bool hold(struct partition *p, struct op *op)
 {
     if (!is_paused(p)) return false;
@@ -281,9 +286,62 @@ static bool hold(struct partition *p, struct op *op)
     return true;
 }
 
+static void append_marker(struct partition *p, const struct marker_request *request)
+{
+    struct writer out = writer_with(TXN_MARKER_SIZE);
+    txn_marker_build(&request->marker, env_wall_ms(p->host->env), &out);
+    CHECK(writer_ok(&out));
+    struct buf *batch = buf_of(writer_slice(&out));
+    writer_close(&out);
+    struct record_batch_header header;
+    CHECK(kafka_batch_peek(buf_slice(batch), &header) == BATCH_OK);
+    (void)append_batch(p, batch, 0, batch->size, &header);
+    buf_unref(batch);
+    markers_note(p, request, header.base_offset);
+    partition_appended(p);
+}
+
+/* Returns the offset below which records were appended before the topic was restored. */
+static int64_t restored_offset(const struct partition *p)
+{
+    /* An empty log has no epochs. An abort affects no record there. */
+    int64_t end = journal_assigned(p->journal);
+    if (journal_start(p->journal) == end) return p->replica.epoch_start;
+
+    int32_t epoch;
+    int64_t offset;
+    bool has_older = epochs_end_of(journal_epochs(p->journal), p->produce.restored_epoch - 1, end,
+                                   &epoch, &offset);
+    return has_older ? offset : 0;
+}
+
+/* Coordinators send no markers to a deleted topic, so the transactions that were open in it are
+ * aborted when it is restored. Every leader does this before it appends anything else. The producer
+ * epoch stays, so that a marker from the coordinator is still accepted. */
+static void maybe_abort_restored(struct partition *p)
+{
+    if (p->produce.restored_epoch == 0 || producers_first_open(&p->producers) < 0) return;
+
+    int64_t limit = restored_offset(p), id;
+    while ((id = producers_first_open_id(&p->producers)) >= 0) {
+        struct producer_txn open = producers_transaction(&p->producers, id);
+        if (open.first_offset >= limit) return;
+
+        log_warn(p->host->env,
+                 "%s-%d: aborting the transaction of producer %lld at offset %lld: it was open "
+                 "when the topic was deleted",
+                 p->topic, p->key.partition, (long long)id, (long long)open.first_offset);
+        struct marker_request request = {.marker = {.producer_id = id,
+                                                    .producer_epoch = open.epoch,
+                                                    .coordinator_epoch = open.coordinator_epoch}};
+        append_marker(p, &request);
+    }
+}
+
 void partition_resume(struct partition *p)
 {
     verification_on_changed(p);
+    if (may_append(p) && !p->host->dirs[p->dir].is_full) maybe_abort_restored(p);
     if (TAILQ_EMPTY(&p->waiters.held) || !replica_is_open(&p->replica) || p->mover.is_swapping)
         return;
 
@@ -376,21 +434,6 @@ static void produce_batch(struct partition *p, struct op *op)
     partition_appended(p);
 }
 
-static void append_marker(struct partition *p, const struct marker_request *request)
-{
-    struct writer out = writer_with(TXN_MARKER_SIZE);
-    txn_marker_build(&request->marker, env_wall_ms(p->host->env), &out);
-    CHECK(writer_ok(&out));
-    struct buf *batch = buf_of(writer_slice(&out));
-    writer_close(&out);
-    struct record_batch_header header;
-    CHECK(kafka_batch_peek(buf_slice(batch), &header) == BATCH_OK);
-    (void)append_batch(p, batch, 0, batch->size, &header);
-    buf_unref(batch);
-    markers_note(p, request, header.base_offset);
-    partition_appended(p);
-}
-
 static void produce_marker(struct partition *p, struct op *op)
 {
     int16_t error = markers_check(p, op->produce.marker);
@@ -439,6 +482,7 @@ static void produce(struct partition *p, struct op *op, bool is_verified)
         refuse_for_now(p, op, error);
         return;
     }
+    maybe_abort_restored(p);
     if (producer_lookup_wait(p, op, is_verified)) return;
 
     if (op->produce.marker != NULL) {
@@ -475,7 +519,7 @@ void partition_on_searched(struct partition *p)
 }
 
 /* A coordinator verifies an epoch only after all markers of earlier ones. A transaction that is
- * still open has lost its marker: in an unclean election, or while its topic was deleted. The next
+ * still open has lost its marker, for example in an unclean election. The next
  * marker must not commit its records. */
 static void maybe_abort_hanging(struct partition *p, const struct txn_writer *writer)
 {
@@ -497,8 +541,7 @@ void partition_on_verified(struct verification *v, int16_t error)
     struct partition *p = v->partition;
     if (p == NULL) return;
 
-    bool is_open = partition_leads(p) && p->state == PARTITION_READY && !is_paused(p);
-    if (!is_open || v->leader_epoch != p->replica.leader_epoch)
+    if (!may_append(p) || v->leader_epoch != p->replica.leader_epoch)
         error = KAFKA_NOT_LEADER_OR_FOLLOWER;
     if (error == KAFKA_NONE)
         error = verification_check(p, v->writer.producer_id, v->writer.producer_epoch, v->guard);

@@ -6,6 +6,7 @@
 
 struct partition_produce {
     uint64_t gap_logged_ms; /* When a gap in a producer's sequences was last logged. */
+    int32_t restored_epoch; /* As in the metadata. */
 };
 
 /* Totals for the metrics. */

@@ -172,6 +172,11 @@ int64_t producers_first_open(const struct producers *p)
     return p->open != NULL ? p->open->txn_first_offset : -1;
 }
 
+int64_t producers_first_open_id(const struct producers *p)
+{
+    return p->open != NULL ? p->open->id : -1;
+}
+
 static bool is_expired(struct producer *known, const struct producers_age *age)
 {
     if (producer_is_in_use(known) || known->seen_offset >= age->log_start) return false;

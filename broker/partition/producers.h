@@ -82,6 +82,7 @@ struct producer_txn producers_transaction(const struct producers *p, int64_t id)
 
 /* Returns the first offset of the oldest open transaction, or -1. Takes constant time. */
 int64_t producers_first_open(const struct producers *p);
+int64_t producers_first_open_id(const struct producers *p); /* Its producer ID, or -1. */
 
 /* Returns whether the validation of this batch or marker depends on batches that are only in the
  * log, and where those are. */
