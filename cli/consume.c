@@ -41,6 +41,7 @@ struct consume_options {
     const char *topic;
     const char *offset;
     const char *print;
+    const char *isolation_level; /* NULL: not given. */
     struct strings partitions;
     struct strings extra;
     int64_t count;     /* 0: no end. */
@@ -386,6 +387,31 @@ static bool on_message(struct consumer *c, const rd_kafka_message_t *m, int *sta
     return o->count == 0 || c->got < (uint64_t)o->count;
 }
 
+static bool is_past_end(rd_kafka_t *rk, const rd_kafka_topic_partition_t *p)
+{
+    int64_t first = 0, end = 0;
+    rd_kafka_resp_err_t err = rd_kafka_query_watermark_offsets(rk, p->topic, p->partition, &first,
+                                                               &end, METADATA_TIMEOUT_MS);
+    return err == RD_KAFKA_RESP_ERR_NO_ERROR && p->offset > end;
+}
+
+/* librdkafka reports no end for a position between the last stable offset and the high watermark.
+ */
+static int end_unstable_partitions(struct consumer *c)
+{
+    struct consume_options uncommitted = *c->o;
+    uncommitted.committed = false;
+    rd_kafka_t *rk = new_handle(&uncommitted, RD_KAFKA_PRODUCER);
+    if (rk == NULL) return EXIT_FAILED;
+
+    for (int i = 0; i < c->assigned->cnt; i++) {
+        const rd_kafka_topic_partition_t *p = &c->assigned->elems[i];
+        if (is_past_end(c->offsets_client, p) && !is_past_end(rk, p)) on_end(c, p->partition);
+    }
+    rd_kafka_destroy(rk);
+    return EXIT_OK;
+}
+
 static int poll_loop(struct consumer *c)
 {
     int status = EXIT_OK;
@@ -432,7 +458,9 @@ static int consume(const struct consume_options *o, int64_t offset)
     signal(SIGTERM, on_signal);
     rd_kafka_poll_set_consumer(c.rk);
     int status = assign(&c, offset);
-    if (status == EXIT_OK) status = poll_loop(&c);
+    if (status == EXIT_OK && o->exit_at_end && o->committed && offset > 0)
+        status = end_unstable_partitions(&c);
+    if (status == EXIT_OK && c.end_count < c.assigned->cnt) status = poll_loop(&c);
     rd_kafka_consumer_close(c.rk);
     _exit(after_output(status));
 }
@@ -456,6 +484,20 @@ static int split_partitions(struct consume_options *o)
     return status;
 }
 
+static int parse_isolation_level(struct consume_options *o)
+{
+    if (o->isolation_level == NULL) return EXIT_OK;
+
+    if (strcasecmp(o->isolation_level, "read_committed") == 0) {
+        o->committed = true;
+    } else if (strcasecmp(o->isolation_level, "read_uncommitted") != 0) {
+        return usage_error("consume: --isolation-level must be read_committed or read_uncommitted");
+    } else if (o->committed) {
+        return usage_error("consume: --read-committed contradicts --isolation-level");
+    }
+    return EXIT_OK;
+}
+
 static int run(struct consume_options *o, const char *topic)
 {
     int64_t offset = 0;
@@ -466,6 +508,7 @@ static int run(struct consume_options *o, const char *topic)
     }
     int status = split_partitions(o);
     if (status == EXIT_OK) status = parse_columns(o);
+    if (status == EXIT_OK) status = parse_isolation_level(o);
     return status == EXIT_OK ? consume(o, offset) : status;
 }
 
@@ -484,8 +527,10 @@ int verb_consume(int argc, char **argv)
                    "fail if no record arrives within this time"),
         OPT_TEXT("print", 0, &o.print, "COLUMN,...",
                  "topic, partition, offset, timestamp, headers, key, value (default: value)"),
+        OPT_TEXT("isolation-level", 0, &o.isolation_level, "LEVEL",
+                 "read_committed or read_uncommitted (default)"),
         OPT_FLAG("read-committed", 0, &o.committed,
-                 "skip records of open and aborted transactions"),
+                 "skip aborted records; a partition ends at its first open transaction"),
         OPT_FLAG("json", 0, &o.json, "print one JSON object per record; binary data in base64"),
         OPT_LIST("property", 'X', &o.extra, "KEY=VALUE",
                  "set a librdkafka property; may be repeated"),

@@ -10,9 +10,16 @@
 
 bool groups_open(struct groups_client *c, const struct groups_options *o, const char *bootstrap)
 {
-    static const char *const settings[] = {"group.id", "jackdaw-groups",    "enable.auto.commit",
-                                           "false",    "auto.offset.reset", "earliest",
+    /* As in Kafka's tool, a partition ends at its high watermark: an open transaction must not hide
+     * the lag that it causes. */
+    /* clang-format off */
+    static const char *const settings[] = {"group.id",             "jackdaw-groups",
+                                           "enable.auto.commit",   "false",
+                                           "auto.offset.reset",    "earliest",
+                                           "isolation.level",      "read_uncommitted",
+                                           "enable.partition.eof", "true",
                                            NULL};
+    /* clang-format on */
     *c = (struct groups_client){.timeout_ms = (int)o->timeout_s * 1000, .bootstrap = bootstrap};
     c->end_ms = clock_ms() + (uint64_t)c->timeout_ms;
     rd_kafka_conf_t *conf = client_conf(bootstrap, settings, &o->extra);
@@ -155,13 +162,14 @@ void groups_timestamps(struct groups_client *c, rd_kafka_topic_partition_list_t 
     while (missing > 0 && clock_ms() < end_ms) {
         rd_kafka_message_t *m = rd_kafka_consumer_poll(c->rk, 100);
         if (m == NULL) continue;
+        bool is_end = m->err == RD_KAFKA_RESP_ERR__PARTITION_EOF;
         rd_kafka_topic_partition_t *p =
-            m->err == RD_KAFKA_RESP_ERR_NO_ERROR
+            m->err == RD_KAFKA_RESP_ERR_NO_ERROR || is_end
                 ? rd_kafka_topic_partition_list_find(at, rd_kafka_topic_name(m->rkt), m->partition)
                 : NULL;
         if (p != NULL && p->opaque == NULL) {
             rd_kafka_timestamp_type_t type;
-            int64_t ms = rd_kafka_message_timestamp(m, &type);
+            int64_t ms = is_end ? INTPTR_MAX : rd_kafka_message_timestamp(m, &type);
             p->opaque = (void *)(intptr_t)(ms > 0 ? ms : 1);
             missing--;
         }

@@ -57,7 +57,8 @@ bool groups_log_offsets(struct groups_client *c, const char *topic, int32_t part
                         int64_t *start, int64_t *end);
 
 /* Finds the timestamps of the records at the list's offsets. Sets each element's opaque to
- * milliseconds since 1970, or leaves it NULL if no record arrives in time. */
+ * milliseconds since 1970, or leaves it NULL if no record arrives in time. INTPTR_MAX: only
+ * transaction markers follow. */
 void groups_timestamps(struct groups_client *c, rd_kafka_topic_partition_list_t *at);
 
 #endif

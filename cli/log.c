@@ -36,8 +36,9 @@ int verb_log(int argc, char **argv)
         .summary =
             "Inspects and repairs the files of a partition.\n\n"
             "  dump FILE|DIR...  Print and verify segments (.log), truncated data (.kept),\n"
-            "                    indexes (.index, .timeindex), producer snapshots (.snapshot)\n"
-            "                    and leader-epoch-checkpoint. Read-only; the broker may run.\n"
+            "                    indexes (.index, .timeindex, .txnindex), producer snapshots\n"
+            "                    (.snapshot) and leader-epoch-checkpoint. Read-only; the broker\n"
+            "                    may run.\n"
             "  repair DIR        Repair a partition that is offline because of corrupt batches\n"
             "                    or missing segments. Prints what would be lost; --yes removes\n"
             "                    the corrupt batches. Other records keep their offsets. Stop\n"

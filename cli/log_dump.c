@@ -11,9 +11,11 @@
 #include "cli/text.h"
 #include "common/crc32c.h"
 #include "common/fs_real.h"
+#include "journal/aborted.h"
 #include "journal/index.h"
 #include "journal/kept.h"
 #include "journal/scan.h"
+#include "proto/txn_marker.h"
 
 #define GROWTH_CHECKS 20
 #define GROWTH_US 5000
@@ -67,11 +69,16 @@ static void dump_batch(const struct scan *s)
     printf("baseOffset: %" PRId64 " lastOffset: %" PRId64 " count: %d baseSequence: %d "
            "producerId: %" PRId64 " producerEpoch: %d partitionLeaderEpoch: %d "
            "isTransactional: %s isControl: %s position: %" PRIu64 " maxTimestamp: %" PRId64
-           " size: %" PRIu64 " compresscodec: %s crc: %u\n",
+           " size: %" PRIu64 " compresscodec: %s crc: %u",
            h->base_offset, batch_last_offset(h), h->record_count, h->base_sequence, h->producer_id,
            h->producer_epoch, h->partition_leader_epoch,
            batch_is_transactional(h) ? "true" : "false", batch_is_control(h) ? "true" : "false",
            s->batch_at, h->max_timestamp, s->batch_bytes, codecs[batch_codec(h)], h->crc);
+    struct txn_marker marker;
+    if (txn_marker_read(s->batch, &marker))
+        printf(" endTxnMarker: %s coordinatorEpoch: %d", marker.is_commit ? "COMMIT" : "ABORT",
+               marker.coordinator_epoch);
+    putchar('\n');
 }
 
 static void dump_records(struct log_dump *d, const char *path, const struct scan *s)
@@ -260,20 +267,23 @@ static void dump_index(struct log_dump *d, const char *path, int64_t base, struc
     free(log);
 }
 
+/* Starts a scan of the segment of an index file. False: an error has been printed. */
+static bool begin_indexed_scan(struct log_dump *d, struct scan *s, const char *path, int64_t base)
+{
+    char *log = log_of(path, strrchr(path, '.'));
+    int rc = begin_scan(s, log, base);
+    free(log);
+    if (rc != 0) print_error(d, path, "the log segment cannot be read: %s", err_text(rc));
+    return rc == 0;
+}
+
 /* Each entry has the largest timestamp of the batch with its offset. Errors of the log itself are
  * reported for the log. */
 static void check_times(struct log_dump *d, const char *path, int64_t base, const struct index *x)
 {
     struct scan s;
-    if (index_time_count(x) == 0) return;
-    char *log = log_of(path, ".timeindex");
-    int rc = begin_scan(&s, log, base);
-    free(log);
-    if (rc != 0) {
-        print_error(d, path, "the log segment cannot be read: %s", err_text(rc));
-        return;
-    }
-    rc = scan_next(&s);
+    if (index_time_count(x) == 0 || !begin_indexed_scan(d, &s, path, base)) return;
+    int rc = scan_next(&s);
     for (uint32_t i = 0; i < index_time_count(x); i++) {
         struct time_entry entry = index_time_at(x, i);
         int64_t offset = base + entry.offset;
@@ -308,6 +318,45 @@ static void dump_times(struct log_dump *d, const char *path, int64_t base, struc
     index_close(&x);
 }
 
+/* Each entry ends at an abort marker of its producer. */
+static void check_aborted(struct log_dump *d, const char *path, int64_t base,
+                          const struct aborted *a)
+{
+    struct scan s;
+    if (a->count == 0 || !begin_indexed_scan(d, &s, path, base)) return;
+    s.reads_records = true;
+    int rc = scan_next(&s);
+    for (size_t i = 0; i < a->count; i++) {
+        const struct aborted_txn *t = &a->items[i];
+        struct txn_marker marker;
+        while (rc == 1 && s.header.base_offset < t->last_offset) rc = scan_next(&s);
+        if (rc < 0) break;
+        bool is_marker =
+            rc == 1 && s.header.base_offset == t->last_offset && txn_marker_read(s.batch, &marker);
+        if (!is_marker || marker.is_commit || marker.producer_id != t->producer_id)
+            print_error(d, path,
+                        "entry %zu: offset %" PRId64 " is not an abort marker of producer %" PRId64,
+                        i, t->last_offset, t->producer_id);
+    }
+    end_scan(&s);
+}
+
+static void dump_aborted(struct log_dump *d, const char *path, int64_t base, struct slice bytes)
+{
+    struct aborted a = {0};
+    if (!aborted_load(&a, bytes, base, INT64_MAX))
+        print_error(d, path, "entry %zu is incomplete, invalid or out of order", a.count);
+    for (size_t i = 0; d->prints_batches && i < a.count; i++) {
+        const struct aborted_txn *t = &a.items[i];
+        printf("producerId: %" PRId64 " firstOffset: %" PRId64 " lastOffset: %" PRId64
+               " lastStableOffset: %" PRId64 "\n",
+               t->producer_id, t->first_offset, t->last_offset, t->stable_offset);
+    }
+    check_aborted(d, path, base, &a);
+    printf("%s: %zu aborted transactions\n", path, a.count);
+    aborted_close(&a);
+}
+
 static void dump_snapshot(struct log_dump *d, const char *path, struct slice bytes)
 {
     struct reader in = reader_of(bytes);
@@ -316,10 +365,8 @@ static void dump_snapshot(struct log_dump *d, const char *path, struct slice byt
     struct slice covered = slice_of(in.at, reader_left(&in));
     int32_t count = read_i32(&in);
     size_t size = reader_left(&in), entries = (size_t)count * SNAPSHOT_ENTRY;
-    /* After Kafka's entries, brokers store the first sequence of each. */
-    size_t firsts = (size_t)count * sizeof(int32_t);
-    bool has_all = reader_ok(&in) && version == 1 && count >= 0 &&
-                   (size == entries || size == entries + firsts);
+    /* Brokers store more after Kafka's entries. The checksum covers it. */
+    bool has_all = reader_ok(&in) && version == 1 && count >= 0 && size >= entries;
     if (!has_all) {
         print_error(d, path, "not a version 1 producer snapshot (%zu bytes)", bytes.size);
         return;
@@ -369,7 +416,8 @@ static bool is_kept(const char *name, int64_t *base)
 /* Prints a file according to its name. False: the name is unknown. */
 static bool dump_file(struct log_dump *d, const char *directory, const char *name)
 {
-    static const char *const others[] = {".index", ".timeindex", ".snapshot"};
+    static const char *const others[] = {".index", ".timeindex", ".snapshot", ABORTED_EXTENSION};
+    const size_t count = sizeof others / sizeof others[0];
     char *path = format_text("%s/%s", directory, name);
     int64_t base = 0;
     bool known = true;
@@ -381,10 +429,10 @@ static bool dump_file(struct log_dump *d, const char *directory, const char *nam
         (void)dump_log(d, path, base);
     } else {
         size_t i = 0;
-        while (i < 3 && !(files_parse_as(name, others[i], &base))) i++;
+        while (i < count && !(files_parse_as(name, others[i], &base))) i++;
         uint8_t *bytes = NULL;
         size_t size = 0;
-        known = i < 3;
+        known = i < count;
         int rc = known ? fs_read_file(fs_real(), path, FILE_BYTES_MAX, &bytes, &size) : 0;
         if (rc != 0) {
             print_error(d, path, "%s", err_text(rc));
@@ -393,6 +441,7 @@ static bool dump_file(struct log_dump *d, const char *directory, const char *nam
             if (i == 0) dump_index(d, path, base, content);
             if (i == 1) dump_times(d, path, base, content);
             if (i == 2) dump_snapshot(d, path, content);
+            if (i == 3) dump_aborted(d, path, base, content);
         }
         free(bytes);
     }

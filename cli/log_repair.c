@@ -12,6 +12,7 @@
 #include "cli/clock.h"
 #include "cli/local_layout.h"
 #include "cli/log_range.h"
+#include "cli/repair_txns.h"
 #include "common/check.h"
 #include "common/fs_real.h"
 #include "journal/files.h"
@@ -22,7 +23,6 @@
 #define SMALL_MAX_BYTES 4096
 #define TEMP_EXTENSION ".log.tmp" /* The journal deletes it after a crash. */
 #define CORRUPT_FILES_MAX 1000
-#define HOLE_MAX_BYTES ((size_t)1024 * 1024) /* One header for each epoch in the gap. */
 
 struct repair {
     struct fs *fs;
@@ -31,6 +31,8 @@ struct repair {
     char *name;    /* "orders-0" */
     long long node_id;
     struct bases logs;
+    struct bases txn_indexes;
+    struct repair_txns txns;
     bool is_compacting;
     char *invalid_name; /* A file with a segment's extension but an invalid name; NULL: none. */
     struct epochs epochs;
@@ -124,6 +126,7 @@ static void visit_file(void *arg, const struct fs_entry *entry)
     if (files_parse(entry->name, &base, &extension) == -ERR_INVALID && r->invalid_name == NULL)
         r->invalid_name = copy_text(entry->name);
     if (files_parse_as(entry->name, ".log", &base)) bases_add(&r->logs, base);
+    if (files_parse_as(entry->name, ABORTED_EXTENSION, &base)) bases_add(&r->txn_indexes, base);
     if (files_parse_as(entry->name, ".log.swap", &base)) r->is_compacting = true;
 }
 
@@ -148,6 +151,9 @@ static int load_directory(struct repair *r)
     if (r->is_compacting)
         return leave_to_broker(r, "a compaction was interrupted, and the broker completes it");
     bases_sort(&r->logs);
+    bases_sort(&r->txn_indexes);
+    rc = repair_txns_load(&r->txns, r->fs, r->dir, &r->txn_indexes);
+    if (rc != 0) return fail("%s: a transaction index cannot be read: %s", r->dir, err_text(rc));
     rc = files_load_epochs(r->fs, r->dir, &r->epochs);
     if (rc == -ERR_IO) return fail("%s/%s: %s", r->dir, CHECKPOINT_NAME, err_text(rc));
     MAYBE(r->epochs.count == 0); /* Then the epochs come from the surrounding batches. */
@@ -169,6 +175,14 @@ static void print_gap(const struct salvage_gap *g)
                g->offset_end - 1, count);
 }
 
+/* Reads the valid batches between the last gap and `end`. */
+static int read_transactions(struct repair *r, const struct damage *d, uint64_t end)
+{
+    struct scan_source source = {.fs = r->fs, .file = d->file};
+    uint64_t at = d->count > 0 ? d->gaps[d->count - 1].end : 0;
+    return repair_txns_read(&r->txns, scan_of(source, d->base, at, end, d->base));
+}
+
 /* Finds and prints the gaps of the segment. Returns 0 or -ERR_X. */
 static int find_gaps(struct repair *r, struct salvage *s, struct damage *d)
 {
@@ -178,10 +192,12 @@ static int find_gaps(struct repair *r, struct salvage *s, struct damage *d)
     while (rc == 0 && (rc = salvage_next(s, &gap)) == 1) {
         if (d->count == 0) printf("%s/%020" PRId64 ".log:\n", r->name, d->base);
         print_gap(&gap);
+        rc = read_transactions(r, d, gap.at);
+        repair_txns_on_gap(&r->txns, &gap);
         d->gaps = grow_memory(d->gaps, (d->count + 1) * sizeof gap);
         d->gaps[d->count++] = gap;
-        rc = 0;
     }
+    if (rc == 0) rc = read_transactions(r, d, d->size);
     if (rc == 0 && d->count > 0)
         printf("  kept: %" PRIu64 " records in %" PRIu64 " batches\n", s->records, s->batches);
     salvage_close(s);
@@ -193,6 +209,7 @@ static int find_gaps(struct repair *r, struct salvage *s, struct damage *d)
 /* Epochs that begin in the gap keep their start offsets. */
 static void write_hole(const struct repair *r, const struct salvage_gap *g, struct writer *out)
 {
+    size_t next = 0;
     for (int64_t from = g->offset, to; from < g->offset_end; from = to) {
         int32_t epoch = epochs_of(&r->epochs, from);
         to = g->offset_end;
@@ -201,7 +218,15 @@ static void write_hole(const struct repair *r, const struct salvage_gap *g, stru
             if (start > from && start < to) to = start;
         }
         if (epoch < g->epoch) epoch = g->epoch;
-        kafka_batch_build_hole(from, to, epoch, g->time_ms, out);
+        while (next < r->txns.restored_count && r->txns.restored[next].offset < from) next++;
+        int64_t marker = next < r->txns.restored_count ? r->txns.restored[next].offset : to;
+        if (marker == from) {
+            to = from + 1;
+            log_txns_write_marker(&r->txns.restored[next].marker, from, epoch, g->time_ms, out);
+        } else {
+            if (marker < to) to = marker;
+            kafka_batch_build_hole(from, to, epoch, g->time_ms, out);
+        }
     }
 }
 
@@ -222,7 +247,7 @@ static int write_repaired(const struct repair *r, const struct damage *d, const 
     if (rc == 0) rc = copy_owner(d->file, to);
     for (size_t i = 0; rc == 0 && i < d->count; i++) {
         const struct salvage_gap *g = &d->gaps[i];
-        struct writer hole = writer_with(HOLE_MAX_BYTES);
+        struct writer hole = writer_with(SEGMENT_BYTES_MAX);
         write_hole(r, g, &hole);
         struct iovec part = {.iov_base = hole.base, .iov_len = hole.size};
         rc = writer_ok(&hole) ? files_append(r->fs, d->file, at, g->at, to, &size) : -ERR_LIMIT;
@@ -257,18 +282,29 @@ static int save_original(const struct path *log, struct path *kept)
     return -ERR_LIMIT;
 }
 
+static int remove_index(const struct repair *r, int64_t base, const char *extension)
+{
+    struct path path = files_segment(r->dir, base, extension);
+    int rc = r->fs->ops->unlink(r->fs, path.text);
+    return rc == -ERR_ABSENT ? 0 : rc;
+}
+
 /* The broker rebuilds the indexes when it opens the log. Old ones would point into the middle of
- * batches, so they are deleted first, durably. */
+ * batches, so they are deleted first, durably. The transaction index is deleted last: a repair that
+ * is repeated after a crash needs it. */
 static int replace_segment(struct repair *r, const struct damage *d)
 {
     struct path log = files_segment(r->dir, d->base, ".log");
     struct path temp = files_segment(r->dir, d->base, TEMP_EXTENSION), kept;
     int rc = write_repaired(r, d, &temp);
     if (rc == 0) rc = save_original(&log, &kept);
-    if (rc == 0) rc = files_remove_indexes(r->fs, r->dir, d->base);
+    if (rc == 0) rc = repair_txns_invalidate(&r->txns, r->fs, r->dir, d->base);
+    if (rc == 0) rc = remove_index(r, d->base, ".index");
+    if (rc == 0) rc = remove_index(r, d->base, ".timeindex");
     if (rc == 0) rc = r->fs->ops->sync_dir(r->fs, r->dir);
     if (rc == 0) rc = r->fs->ops->rename(r->fs, temp.text, log.text);
     if (rc == 0) rc = r->fs->ops->sync_dir(r->fs, r->dir);
+    if (rc == 0) rc = remove_index(r, d->base, ABORTED_EXTENSION);
     if (rc == 0) {
         printf("  done; original saved as %s\n", kept.text);
     } else {
@@ -285,6 +321,7 @@ static int create_first_segment(struct repair *r, const struct damage *d)
     struct path log = files_segment(r->dir, d->base, ".log");
     struct path temp = files_segment(r->dir, d->base, TEMP_EXTENSION);
     int rc = write_repaired(r, d, &temp);
+    if (rc == 0) rc = repair_txns_invalidate(&r->txns, r->fs, r->dir, d->base);
     if (rc == 0) rc = r->fs->ops->rename(r->fs, temp.text, log.text);
     if (rc == 0) rc = r->fs->ops->sync_dir(r->fs, r->dir);
     if (rc == 0) {
@@ -432,6 +469,8 @@ int log_repair(const char *directory, bool yes)
     if (status == EXIT_OK) status = print_result(&r);
     epochs_close(&r.epochs);
     bases_close(&r.logs);
+    bases_close(&r.txn_indexes);
+    repair_txns_close(&r.txns);
     free(r.invalid_name);
     free(r.dir);
     free(r.log_dir);

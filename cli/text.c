@@ -1,5 +1,6 @@
 #include "cli/text.h"
 
+#include <ctype.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -33,6 +34,46 @@ char *copy_text(const char *text)
     return memcpy(get_memory(size), text, size);
 }
 
+char *copy_slice(struct slice bytes)
+{
+    char *copy = get_memory(bytes.size + 1);
+    if (bytes.size > 0) memcpy(copy, bytes.data, bytes.size);
+    return copy;
+}
+
+/* False for control characters, invalid UTF-8, and invisible characters that reorder text. */
+static bool is_printable(uint32_t c)
+{
+    if (c < 0xA0) return c >= ' ' && c < 0x7F;
+    return c != 0xFFFD && !(c >= 0x200B && c <= 0x200F) && !(c >= 0x2028 && c <= 0x202E) &&
+           !(c >= 0x2060 && c <= 0x206F);
+}
+
+char *shell_word(struct slice bytes)
+{
+    if (bytes.size == 0) return copy_text("''");
+
+    bool is_plain = true, needs_escapes = false;
+    for (const uint8_t *at = bytes.data, *end = at + bytes.size; at < end;) {
+        uint32_t c = text_next_character(&at, end);
+        if (!is_printable(c) || c == '\'') needs_escapes = true;
+        if (c >= 0x7F || (!isalnum((int)c) && strchr("._-/:@+,", (int)c) == NULL)) is_plain = false;
+    }
+    if (!needs_escapes)
+        return format_text(is_plain ? "%.*s" : "'%.*s'", (int)bytes.size, (const char *)bytes.data);
+
+    char *word = get_memory(bytes.size * strlen("\\000") + sizeof "$''"), *to = word;
+    *to++ = '$';
+    *to++ = '\'';
+    for (size_t i = 0; i < bytes.size; i++) {
+        uint8_t c = bytes.data[i];
+        if (c == '\'' || c == '\\') *to++ = '\\';
+        to += snprintf(to, sizeof "\\000", c >= ' ' && c < 0x7F ? "%c" : "\\%03o", c);
+    }
+    *to = '\'';
+    return word;
+}
+
 char *format_text(const char *format, ...)
 {
     char *text = NULL;
@@ -47,9 +88,7 @@ char *format_text(const char *format, ...)
 void strings_add_sized(struct strings *s, const char *text, size_t size)
 {
     s->items = grow_memory(s->items, (s->count + 1) * sizeof *s->items);
-    char *copy = get_memory(size + 1);
-    memcpy(copy, text, size);
-    s->items[s->count++] = copy;
+    s->items[s->count++] = copy_slice(slice_of(text, size));
 }
 
 void strings_add(struct strings *s, const char *text)
@@ -112,6 +151,17 @@ bool split_pair(char *text, char separator, char **key, char **value)
     *at = 0;
     *key = text;
     *value = at + 1;
+    return true;
+}
+
+bool split_partition(char *text, int32_t *partition)
+{
+    int64_t number = 0;
+    char *at = strpbrk(text, "/:");
+    if (at == NULL || at == text || !number_of(at + 1, 0, INT32_MAX, &number)) return false;
+
+    *at = 0;
+    *partition = (int32_t)number;
     return true;
 }
 

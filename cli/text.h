@@ -6,6 +6,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "common/bytes.h"
+
 /* Exit statuses of every verb. */
 #define EXIT_OK 0
 #define EXIT_FAILED 1
@@ -30,6 +32,11 @@ void strings_close(struct strings *s);
 void *get_memory(size_t size);
 void *grow_memory(void *old, size_t size);
 char *copy_text(const char *text);
+char *copy_slice(struct slice bytes); /* Adds a terminating zero. */
+
+/* Returns the bytes as one word of a shell command, quoted if necessary and without control
+ * characters. The caller frees it. */
+char *shell_word(struct slice bytes);
 
 /* Returns a formatted string, which the caller frees. */
 char *format_text(const char *format, ...) __attribute__((format(printf, 1, 2)));
@@ -42,6 +49,10 @@ char *trim(char *text);
 
 /* Splits "key=value" in place. False: there is no key. Both results point into `text`. */
 bool split_pair(char *text, char separator, char **key, char **value);
+
+/* Cuts the number off "TOPIC/PARTITION" or "TOPIC:PARTITION". False: the text has another form and
+ * is unchanged. */
+bool split_partition(char *text, int32_t *partition);
 
 /* Returns the name that is most similar to `text`. NULL: none is similar. */
 const char *nearest_name(const char *text, const char *const *names, size_t count);

@@ -20,7 +20,8 @@
     X(produce,   "any cluster",       "send lines as records")                                   \
     X(consume,   "any cluster",       "read records")                                            \
     X(groups,    "any cluster",       "list, describe, reset and delete consumer groups")        \
-    X(why,       "any cluster",       "show why a consumer group last rebalanced")               \
+    X(txn,       "any cluster",       "list, describe and abort transactions")                   \
+    X(why,       "any cluster",       "show why a group rebalanced or consumers are blocked")    \
     X(cluster,   "any cluster",       "show the state of controllers and brokers")               \
     X(quorum,    "any cluster",       "show and change the controller quorum")                   \
     X(features,  "any cluster",       "show and raise feature levels after an upgrade")          \

@@ -18,7 +18,7 @@ static json_t *json_text(struct slice s)
     return s.data == NULL ? json_null() : json_readable((const char *)s.data, s.size);
 }
 
-static json_t *json_ids(struct array ids)
+json_t *json_ids(struct array ids)
 {
     json_t *list = json_array();
     for (int32_t i = 0; i < ids.count; i++) {

@@ -6,6 +6,7 @@
 #include "cli/json.h"
 #include "cli/wire.h"
 #include "common/err.h"
+#include "proto/kafka_schema.h"
 
 struct describe_log_dirs_response;
 struct describe_log_dirs_response_result;
@@ -54,6 +55,7 @@ bool is_moving(const json_t *partition);
 long long number_in(const json_t *row, const char *key);
 const char *text_in(const json_t *row, const char *key); /* "" if absent. */
 bool flag_in(const json_t *row, const char *key);
+json_t *json_ids(struct array ids); /* Of int32_t. */
 bool ids_have(const json_t *ids, json_int_t id);
 
 #define IDS_SIZE 128

@@ -1,5 +1,5 @@
 /* `jackdaw why group NAME`: shows the reason of the group's last rebalance, from its
- * coordinator. */
+ * coordinator. `jackdaw why TOPIC/PARTITION` is in txn/show.c. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -8,6 +8,7 @@
 #include "cli/clock.h"
 #include "cli/group_wire.h"
 #include "cli/reach.h"
+#include "cli/txn/commands.h"
 #include "cli/verbs.h"
 #include "cli/where.h"
 #include "cli/wire.h"
@@ -22,6 +23,7 @@
 struct why_options {
     struct where where;
     int64_t timeout_s;
+    bool json;
 };
 
 static void print_rebalance(struct slice why, int64_t age_ms, int64_t took_ms, bool is_rebalancing)
@@ -112,22 +114,41 @@ static int describe(const struct why_options *o, const char *coordinator, const 
     return status;
 }
 
-static int run(const struct why_options *o, const struct strings *operands)
+static int explain_group(const struct why_options *o, const char *bootstrap, const char *group)
 {
-    if (operands->count != 2 || strcmp(operands->items[0], "group") != 0) {
-        return usage_error("why: expected `jackdaw why group NAME`");
-    }
-    char *bootstrap = reach_bootstrap(&o->where, o->timeout_s, REACH_RUNNING);
-    if (bootstrap == NULL) return EXIT_FAILED;
     uint32_t timeout_ms = (uint32_t)o->timeout_s * 1000;
     uint64_t end_ms = clock_ms() + timeout_ms;
-    const char *group = operands->items[1];
     int status;
     do {
         char *coordinator = group_coordinator(bootstrap, timeout_ms, group);
         status = coordinator != NULL ? describe(o, coordinator, group, end_ms) : EXIT_FAILED;
         free(coordinator);
     } while (status == RETRY);
+    return status;
+}
+
+static int explain_partition(const struct why_options *o, const char *bootstrap,
+                             struct open_scope scope)
+{
+    struct session s;
+    session_init(&s, bootstrap, (uint32_t)o->timeout_s * 1000);
+    txn_show_partition(&s, &(struct txn_command){.scope = scope, .json = o->json});
+    return session_finish(&s);
+}
+
+static int run(const struct why_options *o, const struct strings *operands)
+{
+    struct open_scope scope = {.topics = operands->items, .topic_count = 1};
+    bool is_group = operands->count == 2 && strcmp(operands->items[0], "group") == 0;
+    if (!is_group && (operands->count != 1 || !split_partition(scope.topics[0], &scope.partition)))
+        return usage_error(
+            "why: expected `jackdaw why group NAME` or `jackdaw why TOPIC/PARTITION`");
+    if (is_group && o->json) return usage_error("why: --json applies only to TOPIC/PARTITION");
+
+    char *bootstrap = reach_bootstrap(&o->where, o->timeout_s, REACH_RUNNING);
+    if (bootstrap == NULL) return EXIT_FAILED;
+    int status = is_group ? explain_group(o, bootstrap, operands->items[1])
+                          : explain_partition(o, bootstrap, scope);
     free(bootstrap);
     return status;
 }
@@ -139,17 +160,20 @@ int verb_why(int argc, char **argv)
         ROW_BOOTSTRAP(&o.where),
         ROW_WHERE_DIR(&o.where),
         OPT_NUMBER("timeout", 0, &o.timeout_s, "SECONDS", 1, 3600, "request timeout (default: 10)"),
+        OPT_FLAG("json", 0, &o.json, "TOPIC/PARTITION: print JSON"),
     };
     const struct usage usage = {
         .verb = "why",
-        .operands = "group NAME",
+        .operands = "group NAME | TOPIC/PARTITION",
         .operand_max = 2,
         .summary =
             "Shows the last rebalance of a consumer group: the member that caused it, the reason\n"
-            "and the duration. This information is lost when the group's coordinator changes.",
+            "and the duration. This information is lost when the group's coordinator changes.\n\n"
+            "For a partition, shows the open transactions that hold back consumers with\n"
+            "read_committed: their producers, their ages, and how to end them.",
         ROWS(rows),
-        .example = "jackdaw why group billing",
-        .statuses = "0 success, 1 no such group or no response, 2 usage error",
+        .example = "jackdaw why group billing\n  jackdaw why orders/0",
+        .statuses = "0 success, 1 not found or no response, 2 usage error",
     };
     struct strings operands = {0};
     enum args_result result = args_parse(&usage, argc, argv, &operands);

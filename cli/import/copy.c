@@ -11,7 +11,6 @@
 
 #include "cli/import/image.h"
 #include "common/check.h"
-#include "common/crc32c.h"
 #include "common/text.h"
 #include "journal/contents.h"
 #include "journal/files.h"
@@ -19,7 +18,6 @@
 #include "proto/kafka_rebatch.h"
 
 #define COPY_BYTES ((size_t)1 << 20)
-#define SNAPSHOT_MAX_BYTES ((size_t)1 << 30)
 #define INDEX_INTERVAL_BYTES 4096
 #define CHECKPOINT_MAX_BYTES ((size_t)256 * 1024 * 1024)
 
@@ -29,7 +27,7 @@ struct replica_copy {
     struct fs *fs;
     const struct topic_plan *topic;
     const struct replica_plan *r;
-    const struct bases *uncommitted;
+    const struct partition_plan *partition;
     char from[FS_PATH_MAX];
     char to[FS_PATH_MAX];
     int32_t epoch; /* Of the last record that was copied. */
@@ -70,42 +68,6 @@ static int copy_bytes(struct replica_copy *c, struct file *from, struct file *to
         at += got;
     }
     free(buffer);
-    return rc;
-}
-
-/* Turns the batch into a control batch without a producer, which consumers skip. Its position and
- * size do not change. */
-static int disable_batch(struct replica_copy *c, struct file *to, uint64_t at, struct slice batch)
-{
-    enum { CRC_AT = 17, ATTRIBUTES_AT = 21, PRODUCER_AT = 43, PRODUCER_SIZE = 8 + 2 + 4 };
-    uint8_t head[BATCH_HEADER_SIZE];
-    CHECK(batch.size >= sizeof head);
-    memcpy(head, batch.data, sizeof head);
-    head[ATTRIBUTES_AT + 1] =
-        (uint8_t)((head[ATTRIBUTES_AT + 1] & ~BATCH_TRANSACTIONAL) | BATCH_CONTROL);
-    memset(head + PRODUCER_AT, 0xFF, PRODUCER_SIZE); /* Id, epoch and sequence: all -1. */
-    uint32_t crc = crc32c(head + BATCH_CHECKED_FROM, sizeof head - BATCH_CHECKED_FROM);
-    crc = htobe32(crc32c_more(crc, batch.data + sizeof head, batch.size - sizeof head));
-    memcpy(head + CRC_AT, &crc, sizeof crc);
-    struct iovec part = {.iov_base = head, .iov_len = sizeof head};
-    return c->fs->ops->pwritev(c->fs, to, &part, 1, at);
-}
-
-static int disable_batches(struct replica_copy *c, struct file *to, const struct replica_segment *x)
-{
-    struct scan_source source = {.fs = c->fs, .file = to};
-    struct scan s = scan_of(source, x->base, 0, x->size, x->base);
-    s.reads_records = true;
-    uint32_t next = 0; /* Both lists are in ascending order. */
-    int rc;
-    while ((rc = scan_next(&s)) == 1) {
-        int64_t base = s.header.base_offset;
-        while (next < c->uncommitted->count && c->uncommitted->items[next] < base) next++;
-        if (next == c->uncommitted->count || c->uncommitted->items[next] != base) continue;
-        rc = disable_batch(c, to, s.batch_at, s.batch);
-        if (rc != 0) break;
-    }
-    scan_close(&s);
     return rc;
 }
 
@@ -164,7 +126,6 @@ static int copy_segment(struct replica_copy *c, struct replica_segment x, int64_
     if (rc != 0) return fail_at(c->why, rc, "%s", from.text);
     rc = fs->ops->open(fs, to.text, FS_READ | FS_WRITE | FS_CREATE | FS_EXCL, &out);
     if (rc == 0) rc = copy_bytes(c, in, out, x.size);
-    if (rc == 0 && c->uncommitted != NULL) rc = disable_batches(c, out, &x);
     if (rc == 0 && next_base >= 0) rc = fill_hole(c, out, &x, next_base);
     if (rc == 0) rc = check_copy(c, out, &x, next_base < 0);
     fs->ops->close(fs, in);
@@ -174,42 +135,23 @@ static int copy_segment(struct replica_copy *c, struct replica_segment x, int64_
     return 0;
 }
 
-/* ---- Other files of a replica ---- */
-
-static void visit_snapshot(void *arg, const struct fs_entry *entry)
+/* The markers begin a segment, because Kafka's last one may be full. If it is empty, this one
+ * replaces it. */
+static int write_markers(struct replica_copy *c)
 {
-    int64_t at = 0;
-    bool is_snapshot = strlen(entry->name) > 20 && files_parse_as(entry->name, ".snapshot", &at);
-    if (is_snapshot && !entry->is_dir) bases_add(arg, at);
-}
-
-static bool begins_segment(const struct replica *log, int64_t offset)
-{
-    for (uint32_t i = 0; i < log->count; i++) {
-        if (log->segments[i].base == offset) return true;
-    }
-    return offset == log->end;
-}
-
-/* Copies the producer snapshots at segment boundaries. An invalid snapshot is harmless: the broker
- * rebuilds the producer state at startup. */
-static int copy_snapshots(struct replica_copy *c)
-{
-    struct bases all = {0};
-    int rc = c->fs->ops->list(c->fs, c->from, visit_snapshot, &all);
-    for (uint32_t i = 0; rc == 0 && i < all.count; i++) {
-        if (!begins_segment(&c->r->log, all.items[i])) continue;
-        struct path from = files_segment(c->from, all.items[i], ".snapshot");
-        struct path to = files_segment(c->to, all.items[i], ".snapshot");
-        uint8_t *bytes = NULL;
-        size_t size = 0;
-        rc = fs_read_file(c->fs, from.text, SNAPSHOT_MAX_BYTES, &bytes, &size);
-        if (rc == 0) rc = files_store(c->fs, &to, bytes, size, false);
-        free(bytes);
-    }
-    bases_close(&all);
+    const struct partition_plan *x = c->partition;
+    int64_t base = c->r->log.end;
+    struct writer out = writer_with((size_t)x->marker_count * TXN_MARKER_SIZE);
+    for (uint32_t i = 0; i < x->marker_count; i++)
+        log_txns_write_marker(&x->markers[i], base + i, x->leader_epoch, c->p->time_ms, &out);
+    CHECK(writer_ok(&out));
+    struct path path = files_segment(c->to, base, ".log");
+    int rc = files_store(c->fs, &path, out.base, out.size, false);
+    writer_close(&out);
     return rc;
 }
+
+/* ---- Other files of a replica ---- */
 
 static int copy_epochs(struct replica_copy *c)
 {
@@ -220,6 +162,7 @@ static int copy_epochs(struct replica_copy *c)
         return 0; /* The broker rebuilds the epochs from the batches. */
     }
     epochs_truncate_end(&e, c->r->log.end);
+    if (c->r->gets_markers) epochs_note(&e, c->partition->leader_epoch, c->r->log.end);
     struct writer text = writer_with(CHECKPOINT_MAX_BYTES);
     char line[48];
     int size = snprintf(line, sizeof line, "0\n%u\n", e.count);
@@ -248,8 +191,7 @@ static int write_identity(struct replica_copy *c)
 static int copy_replica(struct plan *p, const struct topic_plan *t, const struct partition_plan *x,
                         const struct replica_plan *r, char why[SOURCE_WHY_SIZE])
 {
-    struct replica_copy c = {
-        .p = p, .fs = p->fs, .topic = t, .r = r, .uncommitted = x->uncommitted, .why = why};
+    struct replica_copy c = {.p = p, .fs = p->fs, .topic = t, .r = r, .partition = x, .why = why};
     int a = snprintf(c.from, sizeof c.from, "%s/%s", r->source->path, r->directory->name);
     int b = snprintf(c.to, sizeof c.to, "%s/%s", r->source->to, r->directory->name);
     if (a >= (int)sizeof c.from || b >= (int)sizeof c.to)
@@ -259,10 +201,11 @@ static int copy_replica(struct plan *p, const struct topic_plan *t, const struct
     const struct replica *log = &r->log;
     for (uint32_t i = 0; i < log->count; i++) {
         int64_t next_base = i + 1 < log->count ? log->segments[i + 1].base : -1;
+        if (next_base < 0 && r->gets_markers && log->segments[i].size > 0) next_base = log->end;
         rc = copy_segment(&c, log->segments[i], next_base);
         if (rc != 0) return rc;
     }
-    rc = copy_snapshots(&c);
+    if (r->gets_markers) rc = write_markers(&c);
     if (rc == 0) rc = copy_epochs(&c);
     if (rc == 0) rc = write_identity(&c);
     return rc == 0 ? 0 : fail_at(why, rc, "%s", c.to);

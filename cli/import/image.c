@@ -46,7 +46,7 @@ static void add_partition(struct image_builder *m, const struct topic_plan *t,
     r.partition.topic_id = t->kafka->id;
     r.partition.partition = k->number;
     r.partition.leader = META_NOBODY;
-    r.partition.leader_epoch = k->leader_epoch;
+    r.partition.leader_epoch = x->leader_epoch;
     r.partition.partition_epoch = k->partition_epoch;
     r.partition.replicas = k->replicas;
     r.partition.last_known_elr = x->candidates;

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cli/clock.h"
 #include "common/check.h"
 #include "common/fs_real.h"
 #include "common/text.h"
@@ -224,6 +225,7 @@ void plan_make(struct plan *p, const struct import_options *options)
 {
     p->fs = fs_real();
     p->options = options;
+    p->time_ms = clock_wall_ms();
     open_sources(p);
     if (p->errors.count > 0) return;
     read_metadata(p);
@@ -245,6 +247,7 @@ static void close_topic(struct topic_plan *t)
     for (uint32_t i = 0; i < t->partition_count; i++) {
         for (uint32_t k = 0; k < t->partitions[i].replica_count; k++)
             replica_close(&t->partitions[i].replicas[k].log);
+        free(t->partitions[i].markers);
     }
     free(t->partitions);
 }
@@ -253,6 +256,7 @@ void plan_close(struct plan *p)
 {
     for (uint32_t i = 0; i < p->topic_count; i++) close_topic(&p->topics[i]);
     free(p->topics);
+    txn_log_close(&p->txn_log);
     for (uint32_t i = 0; i < p->setting_count; i++) free(p->settings[i].value);
     free(p->settings);
     for (uint32_t i = 0; i < p->source_count; i++) source_close(&p->sources[i]);

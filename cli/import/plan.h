@@ -15,7 +15,9 @@
 #include "cli/import/metadata.h"
 #include "cli/import/replica.h"
 #include "cli/import/source.h"
+#include "cli/import/txn_log.h"
 #include "cli/text.h"
+#include "proto/txn_marker.h"
 
 struct import_options {
     struct strings dirs;
@@ -35,6 +37,7 @@ struct replica_plan {
     struct replica log;
     bool is_in_sync; /* It is in Kafka's ISR or ELR. */
     bool is_imported;
+    bool gets_markers;          /* The partition's markers are appended to its copy. */
     char why[REPLICA_WHY_SIZE]; /* Why it is not imported, or which part of it is not. */
 };
 
@@ -44,9 +47,9 @@ struct partition_plan {
     uint32_t replica_count;
     struct id_set candidates; /* Eligible leaders. All must report their log end offsets. */
     int64_t watermark;        /* The highest in the checkpoints; SOURCE_NONE: there is none. */
-    /* The base offsets of batches with uncommitted transactional group offsets. They are disabled
-     * in every copy. NULL: there are none. */
-    const struct bases *uncommitted;
+    int32_t leader_epoch;     /* The last one that is used, also by the markers. */
+    struct txn_marker *markers; /* For the open transactions that no coordinator will end. */
+    uint32_t marker_count;
 };
 
 struct topic_plan {
@@ -75,6 +78,8 @@ struct plan {
     const struct source *metadata_source;
     struct topic_plan *topics;
     uint32_t topic_count;
+    struct topic_plan *state_topic; /* __transaction_state; NULL: Kafka has none. */
+    struct txn_log txn_log;
     struct setting_plan *settings;
     uint32_t setting_count;
     struct strings node_sets; /* KEY=VALUE, for every new node, in addition to options->sets. */
@@ -82,6 +87,7 @@ struct plan {
     struct strings left_out;  /* What is not imported. */
     struct strings notes;     /* Notes for the operator. */
     uint64_t bytes;           /* To be copied. */
+    int64_t time_ms;          /* The timestamp of the markers, equal in all replicas. */
     void (*progress)(void *arg, const char *what, uint64_t bytes);
     void *progress_arg;
 };
@@ -104,5 +110,9 @@ void plan_add(struct strings *to, const char *format, ...) __attribute__((format
 void plan_defaults(struct plan *p);
 void plan_topics(struct plan *p);
 void plan_settings(struct plan *p);
+
+/* Steps of plan_topics(), in plan_transactions.c. The state is read before the other topics. */
+void plan_transaction_state(struct plan *p, struct topic_plan *t);
+void plan_transactions(struct plan *p, struct partition_plan *x);
 
 #endif

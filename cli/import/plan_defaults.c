@@ -12,6 +12,8 @@
 #define CLEANER "log.cleaner.enable"
 #define OFFSETS "offsets.retention.minutes"
 #define AUTO_CREATE "auto.create.topics.enable"
+#define TXN_TIMEOUT "transaction.max.timeout.ms"
+#define TXN_EXPIRATION "transactional.id.expiration.ms"
 /* Kafka uses the second key if log.flush.interval.ms is not set. */
 #define FLUSH "log.flush.interval.ms"
 #define FLUSH_OLDER "log.flush.scheduler.interval.ms"
@@ -30,6 +32,8 @@ static const char *canonical_name(const char *name)
     if (strcmp(name, CLEANER) == 0) return CLEANER;
     if (strcmp(name, OFFSETS) == 0) return OFFSETS;
     if (strcmp(name, AUTO_CREATE) == 0) return AUTO_CREATE;
+    if (strcmp(name, TXN_TIMEOUT) == 0) return TXN_TIMEOUT;
+    if (strcmp(name, TXN_EXPIRATION) == 0) return TXN_EXPIRATION;
     if (strcmp(name, FLUSH_OLDER) == 0) name = FLUSH;
     const struct config_key *key = cluster_config_find(slice_of_text(name));
     if (key == NULL) return NULL;

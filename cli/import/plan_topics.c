@@ -208,42 +208,9 @@ static void plan_without_isr(struct plan *p, struct topic_plan *t, struct partit
              t->kafka->name, number, first_fault(x), t->kafka->name);
 }
 
-static void refuse_transactions(struct plan *p, struct topic_plan *t, const struct replica_plan *r)
-{
-    const struct replica *log = &r->log;
-    if (t->is_refused || (log->aborted == 0 && log->open_count == 0)) return;
-    t->is_refused = true;
-    plan_add(&p->errors,
-             "topic %s has %" PRId64 " aborted and %" PRId64
-             " open transactions; transactions are not supported yet, so consumers would see their "
-             "records; skip the topic with --without %s",
-             t->kafka->name, log->aborted, log->open_count, t->kafka->name);
-}
-
-/* Group offsets of committed transactions are ordinary records; those of other transactions are
- * disabled in the copies. All copies must be identical, so the most up-to-date replica determines
- * the outcome of each transaction. */
-static void plan_uncommitted_offsets(struct plan *p, const struct topic_plan *t,
-                                     struct partition_plan *x)
-{
-    const struct replica *best = NULL;
-    for (uint32_t i = 0; i < x->replica_count; i++) {
-        const struct replica *log = &x->replicas[i].log;
-        if (!x->replicas[i].is_imported) continue;
-        bool is_newer = best == NULL || log->epoch > best->epoch ||
-                        (log->epoch == best->epoch && log->end > best->end);
-        if (is_newer) best = log;
-    }
-    if (best == NULL || best->uncommitted.count == 0) return;
-    x->uncommitted = &best->uncommitted;
-    plan_add(&p->notes,
-             "%s-%d: ignoring the offsets of %" PRId64 " aborted and %" PRId64 " open transactions",
-             t->kafka->name, x->kafka->number, best->aborted, best->open_count);
-}
-
 static void plan_partition(struct plan *p, struct topic_plan *t, struct partition_plan *x)
 {
-    bool is_offsets = strcmp(t->kafka->name, "__consumer_offsets") == 0;
+    x->leader_epoch = x->kafka->leader_epoch;
     x->watermark = SOURCE_NONE;
     for (uint32_t i = 0; i < x->kafka->replicas.count; i++) {
         struct replica_plan *r = &x->replicas[x->replica_count++];
@@ -259,11 +226,10 @@ static void plan_partition(struct plan *p, struct topic_plan *t, struct partitio
         const struct replica_plan *r = &x->replicas[i];
         if (!r->is_imported) continue;
         p->bytes += r->log.bytes;
-        if (!is_offsets) refuse_transactions(p, t, r);
         if (r->is_in_sync) (void)id_set_add(&x->candidates, r->broker);
     }
-    if (is_offsets) plan_uncommitted_offsets(p, t, x);
     if (x->candidates.count == 0) plan_without_isr(p, t, x);
+    plan_transactions(p, x);
 }
 
 /* ---- One topic ---- */
@@ -274,7 +240,6 @@ static const char *why_left_out(const struct plan *p, const struct kafka_topic *
         const char *name;
         const char *why;
     } rows[] = {
-        {"__transaction_state", "there are no transactions here yet"},
         {"__share_group_state", "there are no share groups here yet"},
         {"__remote_log_metadata", "there is no tiered storage here yet"},
     };
@@ -373,7 +338,14 @@ void plan_topics(struct plan *p)
         p->topics[p->topic_count++] = (struct topic_plan){.kafka = t};
     CHECK(p->topic_count == count);
     if (count > 0) qsort(p->topics, count, sizeof *p->topics, by_name);
-    for (uint32_t i = 0; i < count; i++) plan_topic(p, &p->topics[i]);
+    for (uint32_t i = 0; i < count; i++) {
+        if (strcmp(p->topics[i].kafka->name, TRANSACTIONS_TOPIC) != 0) continue;
+        plan_topic(p, &p->topics[i]);
+        plan_transaction_state(p, &p->topics[i]);
+    }
+    for (uint32_t i = 0; i < count; i++) {
+        if (&p->topics[i] != p->state_topic) plan_topic(p, &p->topics[i]);
+    }
     for (size_t i = 0; i < p->options->without.count; i++) {
         const char *name = p->options->without.items[i];
         if (kafka_topic_by_name(&p->metadata, name) == NULL)

@@ -9,9 +9,6 @@
 #include "cli/text.h"
 #include "journal/scan.h"
 
-#define MARKER_ABORT 0
-#define MARKER_COMMIT 1
-
 struct replica_scanner {
     struct replica *r;
     struct fs *fs;
@@ -45,64 +42,6 @@ static void visit_entry(void *arg, const struct fs_entry *entry)
         (void)snprintf(l->swap, sizeof l->swap, "%.63s", entry->name);
 }
 
-/* ---- Transactions ---- */
-
-static struct open_producer *find_open(const struct replica *r, int64_t id)
-{
-    struct open_producer *p = NULL;
-    HASH_FIND(hh, r->producers, &id, sizeof id, p);
-    return p;
-}
-
-static void add_uncommitted(struct replica *r, const struct open_producer *p)
-{
-    for (uint32_t i = 0; i < p->batches.count; i++) bases_add(&r->uncommitted, p->batches.items[i]);
-}
-
-static void end_transaction(struct replica *r, struct open_producer *p)
-{
-    HASH_DEL(r->producers, p);
-    bases_close(&p->batches);
-    free(p);
-    r->open_count--;
-}
-
-static void note_marker(struct replica *r, const struct record_batch_header *h, struct slice batch)
-{
-    struct record record;
-    struct record_cursor cursor = kafka_batch_records(batch);
-    if (!kafka_record_next(&cursor, &record)) return; /* Compaction left only the header. */
-    struct reader key = reader_of(record.key);
-    (void)read_i16(&key);
-    int16_t type = read_i16(&key);
-    struct open_producer *p = find_open(r, h->producer_id);
-    if (!reader_ok(&key) || (type != MARKER_ABORT && type != MARKER_COMMIT)) return;
-    /* A marker without an open transaction refers to deleted records or to other partitions. */
-    if (type == MARKER_ABORT && p != NULL) {
-        r->aborted++;
-        add_uncommitted(r, p);
-    }
-    if (p != NULL) end_transaction(r, p);
-}
-
-static void note_transaction(struct replica *r, const struct record_batch_header *h,
-                             struct slice batch)
-{
-    if (batch_is_control(h)) {
-        note_marker(r, h, batch);
-        return;
-    }
-    if (!batch_is_transactional(h) || h->record_count == 0) return;
-    struct open_producer *p = find_open(r, h->producer_id);
-    if (p == NULL) {
-        p = get_memory(sizeof *p);
-        *p = (struct open_producer){.id = h->producer_id};
-        HASH_ADD(hh, r->producers, id, sizeof p->id, p);
-        r->open_count++;
-    }
-    bases_add(&p->batches, h->base_offset);
-}
-
 /* ---- Segments ---- */
 
 /* Records a gap from r->end to `end`. */
@@ -133,7 +72,8 @@ static void note_batch(struct replica *r, struct replica_segment *x, const struc
     note_hole(r, h->base_offset);
     r->bytes += s->batch_bytes;
     if (!batch_is_control(h)) r->records += h->record_count;
-    note_transaction(r, h, s->batch);
+    if (h->producer_id > r->producer_id_max) r->producer_id_max = h->producer_id;
+    log_txns_note(&r->txns, h, s->batch);
     x->size = s->at;
     x->epoch = r->epoch = h->partition_leader_epoch;
     x->end = r->end = batch_last_offset(h) + 1;
@@ -208,6 +148,7 @@ int replica_scan(struct replica *r, struct fs *fs, const char *directory, int64_
 {
     struct replica_scanner l = {.r = r, .fs = fs, .directory = directory};
     r->epoch = -1;
+    r->producer_id_max = -1;
     int rc = fs->ops->list(fs, directory, visit_entry, &l);
     bases_sort(&l.logs);
     if (rc != 0) {
@@ -220,23 +161,13 @@ int replica_scan(struct replica *r, struct fs *fs, const char *directory, int64_
     } else {
         rc = scan_segments(&l, log_start);
     }
-    for (const struct open_producer *p = r->producers; p != NULL; p = p->hh.next)
-        add_uncommitted(r, p);
-    bases_sort(&r->uncommitted);
     bases_close(&l.logs);
     return rc;
 }
 
 void replica_close(struct replica *r)
 {
-    struct open_producer *p, *next;
-    HASH_ITER(hh, r->producers, p, next)
-    {
-        HASH_DEL(r->producers, p);
-        bases_close(&p->batches);
-        free(p);
-    }
-    bases_close(&r->uncommitted);
+    log_txns_close(&r->txns);
     free(r->segments);
     *r = (struct replica){0};
 }

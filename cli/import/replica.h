@@ -6,8 +6,8 @@
 
 #include <stdbool.h>
 #include <stdint.h>
-#include <uthash.h>
 
+#include "cli/log_txns.h"
 #include "common/fs.h"
 #include "journal/files.h"
 
@@ -19,12 +19,6 @@ struct replica_segment {
     int64_t end;         /* The end offset. */
     int32_t epoch;       /* Of the last batch; -1: it has none. */
     uint64_t file_bytes; /* The size of the file. */
-};
-
-struct open_producer {
-    int64_t id;
-    struct bases batches; /* The base offsets of its transaction's batches. */
-    UT_hash_handle hh;
 };
 
 /* Zeroed is empty. */
@@ -39,13 +33,11 @@ struct replica {
     int64_t lost_prefix;        /* Offsets before the first segment that its leader epochs cover. */
     int64_t holes;              /* Missing offsets between its batches. */
     int64_t hole_at;            /* The first missing offset. */
-    int64_t aborted;            /* Abort markers of transactions whose records exist. */
-    int64_t open_count;         /* Open transactions. */
+    int64_t producer_id_max;    /* -1: no batch has one. */
     bool is_torn;               /* The last segment ends with an invalid batch. */
     bool is_corrupt;            /* It is corrupt before the last segment, or has an old format. */
     char why[REPLICA_WHY_SIZE]; /* What is corrupt, and where. */
-    struct open_producer *producers;
-    struct bases uncommitted; /* Base offsets of aborted and open batches, ascending. */
+    struct log_txns txns;
 };
 
 /* Reads the directory. Segments below `log_start` (-1: unknown) are deleted ones and are not read.

@@ -1,0 +1,147 @@
+/* Aborts a transaction through its coordinator, or a hanging one in its partition. */
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "cli/txn/commands.h"
+#include "common/check.h"
+#include "proto/kafka_apis.h"
+#include "proto/kafka_errors.h"
+#include "proto/msg/init_producer_id.h"
+#include "proto/msg/write_txn_markers.h"
+
+#define INIT_VERSION 4
+#define MARKERS_VERSION 1 /* Its markers have the producer's current epoch. */
+
+/* ---- By transactional ID ---- */
+
+/* Acts as a new producer with this ID. Returns whether the coordinator has finished. */
+static bool fence(struct session *s, const struct described_txn *t)
+{
+    struct init_producer_id_request q;
+    struct init_producer_id_response a;
+    kafka_defaults(&schema_init_producer_id_request, &q);
+    q.transactional_id = slice_of(t->id, t->id_size);
+    q.transaction_timeout_ms = t->timeout_ms;
+    while (session_call(s, t->coordinator, KAFKA_API_INIT_PRODUCER_ID, INIT_VERSION, &q, &a)) {
+        if (a.error_code != KAFKA_INVALID_TRANSACTION_TIMEOUT || q.transaction_timeout_ms == 1)
+            return session_check(s, a.error_code, "the abort of %s is not complete", t->word);
+        q.transaction_timeout_ms = 1; /* The maximum was lowered since the producer started. */
+    }
+    return false;
+}
+
+static void print_fenced(const struct txn_command *c, const struct described_txn *t)
+{
+    if (!c->json) {
+        printf("%s: producer %" PRId64 " is fenced, and its uncommitted records are aborted\n",
+               t->word, t->producer_id);
+        return;
+    }
+    json_t *row = json_pack("{s:I}", "producer_id", (json_int_t)t->producer_id);
+    json_set_bytes(row, "transactional_id", t->id, t->id_size);
+    json_print(row);
+    json_decref(row);
+}
+
+void txn_abort_id(struct session *s, const struct txn_command *c)
+{
+    struct described_txns list = {0};
+    bool has_asked = false;
+    while (session_attempt(s)) {
+        /* InitProducerId would create an ID that does not exist. */
+        coordinators_describe(s, c->id, &list);
+        if (s->error != NULL) continue;
+
+        const struct described_txn *t = list.items;
+        if (described_txn_is(t, TXN_PREPARE_COMMIT) || described_txn_is(t, TXN_COMPLETE_COMMIT)) {
+            SESSION_REFUSE(s, "%s: its last transaction is committed and cannot be aborted",
+                           t->word);
+        } else if (t->start_ms < 0 && !has_asked) {
+            SESSION_REFUSE(s, "%s has no open transaction; nothing was changed", t->word);
+        } else {
+            has_asked = true;
+            if (fence(s, t)) print_fenced(c, t);
+        }
+    }
+    described_txns_close(&list);
+}
+
+/* ---- By partition ---- */
+
+static int16_t marker_error(const struct write_txn_markers_response *a)
+{
+    const struct write_txn_marker_result *marker = a->markers.items;
+    if (a->markers.count != 1 || marker->topics.count != 1) return KAFKA_UNKNOWN_SERVER_ERROR;
+    const struct txn_topic_result *topic = marker->topics.items;
+    if (topic->partitions.count != 1) return KAFKA_UNKNOWN_SERVER_ERROR;
+    return ((const struct txn_partition_result *)topic->partitions.items)->error_code;
+}
+
+static bool write_marker(struct session *s, const struct open_txn *t)
+{
+    CHECK(t->status == OPEN_HANGING);
+    int32_t partition = t->partition;
+    struct txn_topic topic = {.name = slice_of_text(t->topic), .partitions = {&partition, 1}};
+    struct write_txn_marker marker;
+    kafka_defaults(&schema_write_txn_marker, &marker);
+    marker.producer_id = t->producer_id;
+    marker.producer_epoch = t->producer_epoch;
+    marker.transaction_result = false;
+    marker.topics = (struct array){&topic, 1};
+    /* A higher epoch would fence the producer's real coordinator. */
+    marker.coordinator_epoch = t->coordinator_epoch > 0 ? t->coordinator_epoch : 0;
+    struct write_txn_markers_request q = {.markers = {&marker, 1}};
+    struct write_txn_markers_response a;
+    return session_call(s, t->leader, KAFKA_API_WRITE_TXN_MARKERS, MARKERS_VERSION, &q, &a) &&
+           session_check(s, marker_error(&a), "%s/%d", t->topic, partition);
+}
+
+static void print_aborted(const struct txn_command *c, const struct open_txn *t)
+{
+    if (!c->json) {
+        printf("%s/%d, offset %" PRId64 ": the transaction of producer %" PRId64 " is aborted\n",
+               t->topic, t->partition, t->start_offset, t->producer_id);
+        return;
+    }
+    json_t *row = json_pack("{s:s, s:i, s:I, s:I}", "topic", t->topic, "partition", t->partition,
+                            "start_offset", (json_int_t)t->start_offset, "producer_id",
+                            (json_int_t)t->producer_id);
+    json_print(row);
+    json_decref(row);
+}
+
+static void abort_if_hanging(struct session *s, const struct txn_command *c,
+                             const struct open_txns *list)
+{
+    const struct open_txn *t = NULL;
+    for (size_t i = 0; i < list->count; i++) {
+        if (list->items[i].start_offset == c->start_offset) t = &list->items[i];
+    }
+    if (t == NULL) {
+        SESSION_REFUSE(
+            s, "%s/%d: no open transaction begins at offset %" PRId64 "; see `jackdaw txn hanging`",
+            c->scope.topics[0], c->scope.partition, c->start_offset);
+    } else if (t->status != OPEN_HANGING) {
+        char *advice = txn_advice(t);
+        SESSION_REFUSE(s,
+                       "%s/%d: the transaction is not hanging, and an abort in one partition "
+                       "would break its atomicity; nothing was changed. %s",
+                       t->topic, t->partition, advice);
+        free(advice);
+    } else if (write_marker(s, t)) {
+        print_aborted(c, t);
+    }
+}
+
+void txn_abort_hanging(struct session *s, const struct txn_command *c)
+{
+    struct open_txns list = {0};
+    while (session_attempt(s)) open_txns_find(s, &c->scope, &list);
+    if (s->error == NULL) {
+        abort_if_hanging(s, c, &list);
+    } else if (!s->is_final) {
+        (void)fail("cannot confirm that the transaction is hanging; nothing was changed");
+    }
+    open_txns_close(&list);
+}

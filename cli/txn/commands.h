@@ -1,0 +1,26 @@
+/* commands.h -- the commands about transactions. Each prints its result and records errors in the
+ * session, which the caller finishes. */
+#ifndef CLI_TXN_COMMANDS_H
+#define CLI_TXN_COMMANDS_H
+
+#include "cli/txn/open.h"
+
+struct txn_command {
+    const char *id;
+    struct open_scope scope;
+    int64_t start_offset;
+    bool json;
+};
+
+void txn_show_list(struct session *s, const struct txn_command *c);
+void txn_show_id(struct session *s, const struct txn_command *c);
+void txn_show_hanging(struct session *s, const struct txn_command *c);
+void txn_show_partition(struct session *s, const struct txn_command *c);
+void txn_abort_id(struct session *s, const struct txn_command *c);
+void txn_abort_hanging(struct session *s, const struct txn_command *c);
+
+/* Returns a sentence that says how the transaction will end, or how to end it. The caller frees
+ * it. */
+char *txn_advice(const struct open_txn *t);
+
+#endif

@@ -1,0 +1,48 @@
+/* open.h -- finds the open transactions of partitions, and which of them are hanging.
+ *
+ * A transaction is hanging if it is open in a partition to which no coordinator will send a marker.
+ * The leaders are asked before and after the coordinators. Only a transaction that was open both
+ * times is called hanging, so one that ends meanwhile is not, and no minimum age is needed. */
+#ifndef CLI_TXN_OPEN_H
+#define CLI_TXN_OPEN_H
+
+#include "cli/txn/coordinators.h"
+
+enum open_status {
+    OPEN_UNKNOWN,     /* A coordinator could not be asked. */
+    OPEN_COORDINATED, /* Its coordinator will end it. */
+    OPEN_HANGING,
+};
+
+struct open_txn {
+    const char *topic;
+    int32_t partition;
+    int32_t leader;
+    int64_t start_offset;
+    int64_t producer_id;
+    int16_t producer_epoch;
+    int32_t coordinator_epoch; /* Of the producer's last marker; -1: none. */
+    int64_t last_timestamp_ms; /* Of its last record; -1: none. */
+    enum open_status status;
+    const struct described_txn *owner; /* The producer's transactional ID; NULL: unknown. */
+};
+
+/* Zeroed is empty. */
+struct open_txns {
+    struct open_txn *items; /* By topic, partition and start offset. */
+    size_t count;
+    struct view view; /* The partitions that were searched. */
+    struct described_txns owners;
+};
+
+struct open_scope {
+    char **topics;
+    size_t topic_count; /* 0: all. */
+    int32_t partition;  /* Of the only topic; -1: all. */
+};
+
+/* Replaces *out. Errors are recorded in the session. */
+void open_txns_find(struct session *s, const struct open_scope *scope, struct open_txns *out);
+void open_txns_close(struct open_txns *list);
+
+#endif
