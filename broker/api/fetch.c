@@ -80,6 +80,7 @@ static void fill_partition(struct shard *s, struct fetch_response_partition *out
     out->high_watermark = op->fetch.high_watermark;
     out->last_stable_offset = op->fetch.last_stable;
     out->log_start_offset = op->fetch.start;
+    out->cleaned_by_all = op->fetch.cleaned_by_all;
     out->aborted_transactions = (struct array){.count = -1};
     if (op->reads_committed && op->error == KAFKA_NONE) {
         uint32_t count = op->fetch.range.size > 0 ? op->fetch.aborted_count : 0;
@@ -250,6 +251,7 @@ static void op_of_request(struct op *op, const struct fetch_request_partition *p
     op->fetch.offset = p->fetch_offset;
     op->fetch.last_epoch = p->last_fetched_epoch;
     op->fetch.log_start = p->log_start_offset;
+    op->fetch.cleaned = p->cleaned;
     op->fetch.max_bytes = p->partition_max_bytes > 0 ? (uint32_t)p->partition_max_bytes : 0;
 }
 
@@ -259,6 +261,7 @@ static void op_of_part(struct op *op, const struct fetch_part *part)
     op->fetch.offset = part->offset;
     op->fetch.last_epoch = part->last_epoch;
     op->fetch.log_start = part->log_start;
+    op->fetch.cleaned = part->cleaned;
     op->fetch.max_bytes = part->max_bytes;
     op->fetch.reported_watermark = part->reported_watermark;
     op->fetch.reported_stable = part->reported_stable;
@@ -292,6 +295,7 @@ static bool update_session(struct shard *s, const struct request *r, struct fetc
             part->last_epoch = parts[j].last_fetched_epoch;
             part->offset = parts[j].fetch_offset;
             part->log_start = parts[j].log_start_offset;
+            part->cleaned = parts[j].cleaned;
             part->max_bytes =
                 parts[j].partition_max_bytes > 0 ? (uint32_t)parts[j].partition_max_bytes : 0;
         }

@@ -24,6 +24,7 @@ struct fetch_part {
     int32_t last_epoch;
     int64_t offset;
     int64_t log_start;
+    int64_t cleaned;
     uint32_t max_bytes;
     int64_t reported_watermark; /* -1: nothing yet. */
     int64_t reported_stable;

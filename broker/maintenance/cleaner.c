@@ -27,6 +27,7 @@ static struct journal_cleaning cleaning_of(const struct shard *s, const struct p
         .min_lag_ms = p->config.compaction_lag_min_ms,
         .max_lag_ms = p->config.compaction_lag_max_ms,
         .limit = partition_last_stable(p),
+        .marker_limit = partition_marker_limit(p),
         .floor_bytes = space_compaction_floor(&s->host, p->dir),
     };
 }

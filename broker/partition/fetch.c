@@ -94,6 +94,15 @@ static void note_follower_space(struct partition *p, const struct op *op)
     }
 }
 
+static void exchange_cleaned(struct partition *p, struct op *op)
+{
+    const struct replica *r = &p->replica;
+    struct cleaned *c = &p->cleaned;
+    cleaned_on_report(c, r->leader_epoch, &r->replicas, r->options.self, partition_cleaned(p));
+    cleaned_on_report(c, r->leader_epoch, &r->replicas, op->group->replica_id, op->fetch.cleaned);
+    op->fetch.cleaned_by_all = cleaned_by_all(c, r->leader_epoch);
+}
+
 static void fill_state(const struct partition *p, struct op *op)
 {
     op->fetch.high_watermark = p->replica.high_watermark;
@@ -151,6 +160,7 @@ void partition_watch(struct partition *p, struct op *op)
     /* A follower with a full disk stays in sync only while there are no new records. */
     bool falls_behind = op_follower_is_full(op) && op->fetch.offset < p->replica.written;
     if (is_follower(op)) note_follower_space(p, op);
+    if (is_follower(op) && p->config.is_compacted) exchange_cleaned(p, op);
     if (is_follower(op) && !falls_behind) note_follower(p, op);
     if (!partition_leads(p) && !op_is_of_debugger(op)) {
         fail_fetch(p, op, KAFKA_NOT_LEADER_OR_FOLLOWER); /* The step has changed the role. */

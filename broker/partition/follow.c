@@ -19,6 +19,7 @@ struct partition_position partition_position(const struct partition *p)
     return (struct partition_position){
         .offset = offset,
         .log_start = journal_start(p->journal),
+        .cleaned = partition_cleaned(p),
         .last_epoch = offset > 0 ? epochs_of(epochs, offset - 1) : -1,
         .leader_epoch = p->replica.leader_epoch,
         .is_for_corruption = corruption >= 0 && corruption == offset,
@@ -252,6 +253,7 @@ bool partition_on_fetch_result(struct partition *p, const struct partition_fetch
             follow_start(p, result->log_start);
         return is_repaired;
     }
+    cleaned_on_response(&p->cleaned, result->leader_epoch, result->cleaned_by_all);
     bool is_valid = append_batches(p, result);
     if (p->state != PARTITION_READY) return is_valid;
     if (result->high_watermark >= 0) {

@@ -72,6 +72,7 @@ struct op {
             int64_t offset;
             int64_t read_from;    /* There are no records between `offset` and this. */
             int64_t log_start;    /* A follower's; -1 for consumers. */
+            int64_t cleaned;      /* A follower's (cleaned.h). */
             int32_t last_epoch;   /* -1: not specified. */
             uint32_t max_bytes;   /* Of a follower: 0 if its disk has no free space. */
             uint64_t ready_bytes; /* Counted in group->all_ready. */
@@ -83,6 +84,7 @@ struct op {
             /* Results. */
             int64_t high_watermark;
             int64_t last_stable;
+            int64_t cleaned_by_all;
             int64_t start;
             int32_t diverging_epoch; /* -1: the logs do not diverge. */
             int64_t diverging_end;

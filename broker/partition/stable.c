@@ -32,6 +32,27 @@ void partition_observer_options(struct producers *producers, struct journal_opti
     options->first_open = first_open;
 }
 
+int64_t partition_cleaned(const struct partition *p)
+{
+    /* The copy on another disk is not compacted. */
+    return p->config.is_compacted && p->mover.move == NULL ? journal_cleaned(p->journal) : 0;
+}
+
+int64_t partition_marker_limit(const struct partition *p)
+{
+    int64_t own = partition_cleaned(p);
+    if (partition_leads(p) && p->replica.replicas.count == 1) return own;
+
+    int64_t by_all = cleaned_by_all(&p->cleaned, p->replica.leader_epoch);
+    return by_all < own ? by_all : own;
+}
+
+static int compare_aborted(const void *a, const void *b)
+{
+    const struct fetch_response_aborted_transaction *x = a, *y = b;
+    return (x->first_offset > y->first_offset) - (x->first_offset < y->first_offset);
+}
+
 static void add_aborted(void *arg, const struct aborted_txn *txn)
 {
     struct op *op = arg;
@@ -53,6 +74,9 @@ void partition_list_aborted(const struct partition *p, struct op *op)
 
     int64_t end = range->end_offset >= 0 ? range->end_offset : op->fetch.last_stable;
     journal_visit_aborted(p->journal, range->first_offset, end, add_aborted, op);
+    if (op->fetch.aborted_count < 2) return;
+    /* Clients use the list in this order, and KafkaJS does not sort it. */
+    qsort(op->fetch.aborted, op->fetch.aborted_count, sizeof *op->fetch.aborted, compare_aborted);
 }
 
 int64_t partition_visible_end(const struct partition *p, const struct op *op)

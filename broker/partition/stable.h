@@ -25,6 +25,12 @@ int64_t partition_visible_end(const struct partition *p, const struct op *op);
 /* Sets op->fetch.aborted for the range that was just read. */
 void partition_list_aborted(const struct partition *p, struct op *op);
 
+/* Returns the offset below which this replica holds no aborted records (cleaned.h). */
+int64_t partition_cleaned(const struct partition *p);
+
+/* Returns the offset below which compaction may remove markers. */
+int64_t partition_marker_limit(const struct partition *p);
+
 /* Makes `producers` the observer of a journal. */
 void partition_observer_options(struct producers *producers, struct journal_options *options);
 

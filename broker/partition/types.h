@@ -20,6 +20,7 @@
 #include "broker/base/options.h"
 #include "broker/log_dirs/dirs.h"
 #include "broker/partition/checkpoint_state.h"
+#include "broker/partition/cleaned.h"
 #include "broker/partition/corruption_state.h"
 #include "broker/partition/fetch_state.h"
 #include "broker/partition/fetcher_state.h"
@@ -146,6 +147,7 @@ struct partition {
     struct partition_corruption corruption;
     struct partition_loss loss;
     struct partition_cleaner cleaner;
+    struct cleaned cleaned;
     struct partition_log_ends log_ends;
     struct checkpoint_state checkpoint;
 
@@ -218,6 +220,7 @@ struct partition_fetch_result {
     int16_t error;
     int64_t high_watermark;
     int64_t log_start;
+    int64_t cleaned_by_all; /* cleaned.h */
     int32_t diverging_epoch;
     int64_t diverging_end;
     struct slice records;

@@ -356,7 +356,7 @@ static bool position_changed(const struct shard *s, const struct partition *p,
     return !p->fetcher.in_session || sent->offset != at->offset ||
            sent->log_start != at->log_start || sent->leader_epoch != at->leader_epoch ||
            sent->last_epoch != at->last_epoch || sent->is_for_corruption != at->is_for_corruption ||
-           p->fetcher.sent_max_bytes != wanted_bytes(s, p);
+           sent->cleaned != at->cleaned || p->fetcher.sent_max_bytes != wanted_bytes(s, p);
 }
 
 static void fill_partition(struct shard *s, struct partition *p,
@@ -369,6 +369,7 @@ static void fill_partition(struct shard *s, struct partition *p,
     out->fetch_offset = at->offset;
     out->last_fetched_epoch = at->last_epoch;
     out->log_start_offset = at->log_start;
+    out->cleaned = at->cleaned;
     out->partition_max_bytes = (int32_t)wanted_bytes(s, p);
     *topic = (struct fetch_request_topic){.topic_id = p->key.topic_id,
                                           .partitions = {.items = out, .count = 1}};
@@ -526,6 +527,7 @@ static void on_partition(struct shard *s, struct fetcher *f, struct uuid topic_i
         .error = a->error_code,
         .high_watermark = a->high_watermark,
         .log_start = a->log_start_offset,
+        .cleaned_by_all = a->cleaned_by_all,
         .diverging_epoch = a->diverging_epoch.epoch,
         .diverging_end = a->diverging_epoch.end_offset,
         .records = slice_of(a->records.data, is_unwanted ? 0 : a->records.size_bytes),

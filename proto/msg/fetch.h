@@ -6,7 +6,10 @@
  * `responses_seen` is Jackdaw's tag, from follower to leader: the number of responses that the
  * follower had received on this connection when it sent the request. It proves that the request is
  * newer than the last of them, however long it waited in a socket (DESIGN 6.13). Kafka's brokers
- * skip unknown tags. */
+ * skip unknown tags.
+ *
+ * `cleaned` and `cleaned_by_all` are Jackdaw's, too: the offsets up to which the follower, and all
+ * replicas, have compacted the partition. */
 #ifndef PROTO_MSG_FETCH_H
 #define PROTO_MSG_FETCH_H
 
@@ -35,7 +38,8 @@ enum fetch_isolation_level {
     F(T, I64,  log_start_offset,     5, ANY, -1, IGNORABLE)                 \
     F(T, I32,  partition_max_bytes,  0, ANY, 0)                             \
     F(T, UUID, replica_directory_id, 17, ANY, 0, TAG(0), IGNORABLE)         \
-    F(T, I64,  high_watermark,       18, ANY, INT64_MAX, TAG(1), IGNORABLE)
+    F(T, I64,  high_watermark,       18, ANY, INT64_MAX, TAG(1), IGNORABLE) \
+    F(T, I64,  cleaned,              17, ANY, 0, TAG(20000), IGNORABLE)
 
 #define FETCH_REQUEST_TOPIC(T, F, A, P, S, N)                        \
     F(T, STR,                     topic,      0, 12, 0, IGNORABLE)   \
@@ -83,6 +87,7 @@ enum fetch_isolation_level {
     S(T, fetch_response_epoch_end_offset, diverging_epoch, 12, ANY, TAG(0))                        \
     S(T, leader_id_and_epoch, current_leader, 12, ANY, TAG(1), IGNORABLE)                          \
     S(T, fetch_response_snapshot_id, snapshot_id, 12, ANY, TAG(2))                                 \
+    F(T, I64,  cleaned_by_all, 17, ANY, 0, TAG(20000), IGNORABLE)                                  \
     A(T, fetch_response_aborted_transaction, aborted_transactions, 4, ANY, IGNORABLE, NULLABLE(0)) \
     F(T, I32,  preferred_read_replica, 11, ANY, -1)                                                \
     F(T, RECORDS, records, 0, ANY, 0)

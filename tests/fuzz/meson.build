@@ -6,6 +6,7 @@
 fuzzed = {
   'frame_in': [common],
   'group_records': [replica, meta, proto, common],
+  'journal_aborted': [journal, common],
   'journal_digest': [journal, common],
   'journal_index': [journal, common],
   'kafka_batch': [proto, common],

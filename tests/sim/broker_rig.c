@@ -551,6 +551,7 @@ uint32_t rig_fetch(struct rig *r, const struct rig_fetch *fetch)
     struct fetch_request q;
     kafka_defaults(&schema_fetch_request, &q);
     if (fetch->is_debugger) q.replica_id = OP_OF_DEBUGGER;
+    if (fetch->reads_committed) q.isolation_level = FETCH_READ_COMMITTED;
     q.max_wait_ms = (int32_t)fetch->wait_ms;
     q.min_bytes = (int32_t)fetch->min_bytes;
     q.max_bytes = (int32_t)fetch->max_bytes;

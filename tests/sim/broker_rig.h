@@ -110,6 +110,7 @@ struct rig_fetch {
     uint32_t count;
     int64_t offset;   /* In each of them. */
     bool is_debugger; /* It asks as kafka-replica-verification does. */
+    bool reads_committed;
     bool has_session; /* Then: of this id, at this epoch; 0 and 0 begin one. */
     int32_t session_id;
     int32_t session_epoch;

@@ -20,7 +20,7 @@ sim_sources = files('admin.c', 'admin_moves.c', 'admin_quorum.c', 'canaries.c', 
   'txn_observer.c', 'txn_producer.c', 'txn_requests.c', 'txn_writes.c')
 
 # One broker of several shards, with a link that the test plays.
-foreach name : ['answers', 'checkpoint', 'positions', 'pressure', 'producers', 'sequences', 'shards', 'txn_offsets']
+foreach name : ['answers', 'checkpoint', 'isolation', 'positions', 'pressure', 'producers', 'sequences', 'shards', 'txn_offsets']
   test('broker_' + name, executable('test_broker_' + name, 'test_broker_@0@.c'.format(name),
     'broker_rig.c', include_directories: root, c_args: unit_args, dependencies: criterion,
     link_with: [sim_world, broker, replica, journal, meta, proto, common]), timeout: 120)
@@ -35,6 +35,11 @@ test('journal_compaction', executable('test_journal_compaction', 'test_journal_c
 test('journal_life', executable('test_journal_life', 'test_journal_life.c',
   include_directories: root, c_args: unit_args, dependencies: criterion,
   link_with: [sim_world, journal, proto, common]), timeout: 120)
+
+# A journal with transactions, under all faults of its disk.
+test('journal_transactions', executable('test_journal_transactions', 'test_journal_transactions.c',
+  include_directories: root, c_args: unit_args, dependencies: criterion,
+  link_with: [sim_world, broker, replica, journal, proto, common]), timeout: 120)
 
 # The size bound of a compacted journal.
 test('compaction_bound', executable('test_compaction_bound', 'test_compaction_bound.c',

@@ -84,6 +84,13 @@ foreach name : ['epochs', 'journal', 'journal_index',
     link_with: [journal_rig, journal, world, proto, common]))
 endforeach
 
+test('journal_aborted', executable('test_journal_aborted', 'test_journal_aborted.c',
+  include_directories: root, c_args: unit_args, dependencies: criterion,
+  link_with: [journal_rig, broker, replica, journal, world, proto, common]))
+
+test('cleaned', executable('test_cleaned', 'test_cleaned.c', include_directories: root,
+  c_args: unit_args, dependencies: criterion, link_with: [replica, meta, common]))
+
 test('controller', executable('test_controller', 'test_controller.c', include_directories: root,
   c_args: unit_args, dependencies: criterion,
   link_with: [controller, meta, proto, world, common]), timeout: 120)
