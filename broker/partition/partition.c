@@ -663,7 +663,7 @@ static void maybe_reopen(struct partition *p)
 
     if (p->journal != NULL) journal_close(p->journal, false);
     p->journal = NULL;
-    producers_close(&p->producers);
+    producers_clear(&p->producers);
     p->failure.is_disk_full = p->failure.is_corrupt = false;
     p->failure.truncates_corruption = may_truncate;
     follow_on_reopen(p);

@@ -9,27 +9,9 @@
 #define NO_PRODUCER (-1)
 #define GONE_MS (10 * 60 * 1000) /* Longer than producers try to have one batch acknowledged. */
 
-/* Returns the index in `refusals`, or PRODUCERS_REFUSALS. */
-static uint32_t find_refusal(const struct producers *p, const struct record_batch_header *batch)
-{
-    for (uint32_t i = 0; i < p->refusal_count && i < PRODUCERS_REFUSALS; i++) {
-        const struct producer_refusal *r = &p->refusals[i];
-        if (r->id == batch->producer_id && r->epoch == batch->producer_epoch) return i;
-    }
-    return PRODUCERS_REFUSALS;
-}
-
 void producers_refused(struct producers *p, const struct record_batch_header *batch)
 {
-    if (batch->producer_id == NO_PRODUCER) return;
-
-    uint32_t i = find_refusal(p, batch);
-    if (i == PRODUCERS_REFUSALS) {
-        p->refusals[p->refusal_count++ % PRODUCERS_REFUSALS] = (struct producer_refusal){
-            batch->producer_id, batch->producer_epoch, batch->base_sequence};
-    } else if (batch->base_sequence < p->refusals[i].sequence) {
-        p->refusals[i].sequence = batch->base_sequence;
-    }
+    if (producers_is_tracked(batch)) refusals_add(&p->refusals, batch);
 }
 
 /* Checks a batch of the producer's current epoch. Sequences are compared by their distance from the
@@ -68,9 +50,7 @@ enum producers_verdict producers_check(const struct producers *p,
 
     const struct producer *known = producers_find(p, batch->producer_id);
     if (known == NULL || known->epoch < 0) {
-        uint32_t i = find_refusal(p, batch);
-        bool is_first = i == PRODUCERS_REFUSALS || batch->base_sequence <= p->refusals[i].sequence;
-        return is_first ? PRODUCERS_NEXT : PRODUCERS_OUT_OF_ORDER;
+        return refusals_precede(&p->refusals, batch) ? PRODUCERS_OUT_OF_ORDER : PRODUCERS_NEXT;
     }
     if (batch->producer_epoch < known->epoch) return PRODUCERS_FENCED;
     if (batch->producer_epoch > known->epoch || known->count == 0) {
@@ -103,6 +83,7 @@ void producers_note(struct producers *p, const struct record_batch_header *batch
 
     struct producer *known = producers_begin_change(p, batch->producer_id);
     apply_batch(known, batch);
+    if (p->is_writing) refusals_resolve(&p->refusals, batch);
     /* Compaction empties only batches of ended transactions, whose markers may be gone. */
     bool opens =
         !batch_is_control(batch) && batch_is_transactional(batch) && batch->record_count > 0;
@@ -196,6 +177,7 @@ void producers_forget(struct producers *p, const struct producers_age *age)
     {
         if (is_expired(known, age)) producers_remove(p, known);
     }
+    refusals_expire(&p->refusals, age->now_ms, GONE_MS);
     spans_remove_below(&p->evicted, age->log_start);
 }
 
@@ -240,11 +222,17 @@ void producers_needs(void *producers, void (*add)(void *arg, int64_t last_offset
     }
 }
 
-void producers_close(struct producers *p)
+void producers_clear(struct producers *p)
 {
     while (p->by_id != NULL) producers_remove(p, p->by_id);
     CHECK(p->evictable_count == 0);
     spans_close(&p->evicted);
     p->open = NULL;
     p->is_writing = false;
+}
+
+void producers_close(struct producers *p)
+{
+    producers_clear(p);
+    refusals_close(&p->refusals);
 }

@@ -149,6 +149,8 @@ void producers_needs(void *producers, void (*add)(void *arg, int64_t last_offset
 bool producers_restore(void *producers, struct slice snapshot);
 
 /* The limit and the refusals stay. */
+void producers_clear(struct producers *p);
+
 void producers_close(struct producers *p);
 
 #endif

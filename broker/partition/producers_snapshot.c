@@ -133,14 +133,14 @@ static int compare(const struct producer *a, const struct producer *b)
 bool producers_restore(void *producers, struct slice snapshot)
 {
     struct producers *p = producers;
-    producers_close(p);
+    producers_clear(p);
     if (snapshot.data == NULL) return true;
 
     struct sections in = {0};
     bool ok = split(snapshot, &in);
     while (ok && reader_left(&in.entries) > 0) ok = restore_one(p, &in);
     if (!ok || !spans_read(&p->evicted, &in.rest)) {
-        producers_close(p);
+        producers_clear(p);
         return false;
     }
     DL_SORT(p->open, compare);

@@ -4,10 +4,10 @@
 
 #include <uthash.h>
 
+#include "broker/partition/refusals.h"
 #include "common/spans.h"
 
 #define PRODUCERS_BATCHES 5
-#define PRODUCERS_REFUSALS 8
 
 struct producer_batch {
     int32_t first_sequence;
@@ -40,13 +40,6 @@ struct producer {
     UT_hash_handle hh;
 };
 
-/* The first batch of a producer that was refused and will be sent again. */
-struct producer_refusal {
-    int64_t id;
-    int16_t epoch;
-    int32_t sequence;
-};
-
 /* A zeroed one is empty. It may be moved. */
 struct producers {
     struct producer *by_id;
@@ -55,10 +48,9 @@ struct producers {
     uint32_t evictable_count;
     uint32_t limit;       /* Of evictable_count; 0: none. The owner sets it. */
     struct spans evicted; /* Where the last batches of evicted producers are. */
-    bool is_writing;      /* False: all batches are written, as during recovery. */
+    bool is_writing;      /* False: all batches are written, and a job may be the caller. */
     int64_t written;
-    struct producer_refusal refusals[PRODUCERS_REFUSALS]; /* The most recent ones, in a ring. */
-    uint32_t refusal_count;                               /* In total. */
+    struct refusals refusals; /* Always owned by the shard, never by a job. */
 };
 
 #endif

@@ -91,11 +91,13 @@ Test(producers, any_sequence_may_be_the_first_unless_an_earlier_one_was_refused)
     cr_assert_eq(check(&p, batch(9, 0, 4, 2, 0), &found), PRODUCERS_OUT_OF_ORDER);
     cr_assert_eq(check(&p, batch(9, 1, 4, 2, 0), &found), PRODUCERS_NEXT, "another epoch");
     cr_assert_eq(check(&p, batch(8, 0, 4, 2, 0), &found), PRODUCERS_NEXT, "another producer");
-    for (int64_t id = 100; id < 100 + PRODUCERS_REFUSALS; id++) {
+    for (int64_t id = 100; id < 100 + REFUSALS_MAX; id++) {
+        cr_assert_eq(check(&p, batch(9, 0, 4, 2, 0), &found), PRODUCERS_OUT_OF_ORDER);
         struct record_batch_header other = batch(id, 0, 1, 1, 0);
         producers_refused(&p, &other);
     }
     cr_assert_eq(check(&p, batch(9, 0, 4, 2, 0), &found), PRODUCERS_NEXT, "long ago");
+    producers_close(&p);
 }
 
 Test(producers, what_came_before_the_first_batch_that_was_seen_is_no_repetition)
@@ -394,6 +396,25 @@ Test(producers, an_old_duplicate_overlaps_no_remembered_batch)
     cr_expect_eq(check(&p, batch(9, 0, 1, 20, 0), &found), PRODUCERS_OUT_OF_ORDER);
     cr_expect_eq(check(&p, batch(9, 0, 7, 1, 0), &found), PRODUCERS_OLD_DUPLICATE);
     cr_expect_eq(found.first_offset, 9);
+    producers_close(&p);
+}
+
+Test(producers, a_refusal_ends_with_its_batch_or_after_some_time)
+{
+    struct producers p = {.limit = 1};
+    struct producer_batch found;
+    struct record_batch_header repeated = batch(1, 0, 0, 1, 0), abandoned = batch(2, 0, 0, 1, 0);
+    producers_refused(&p, &repeated);
+    producers_refused(&p, &abandoned);
+    restart(&p);
+    producers_set_written(&p, 2);
+    note(&p, repeated);
+    note(&p, batch(3, 0, 0, 1, 1));
+    forget(&p, 2, 0);
+    cr_expect_eq(check(&p, batch(1, 0, 1, 1, 0), &found), PRODUCERS_NEXT);
+    cr_expect_eq(check(&p, batch(2, 0, 1, 1, 0), &found), PRODUCERS_OUT_OF_ORDER);
+    forget(&p, 2, 10 * MINUTE_MS);
+    cr_expect_eq(check(&p, batch(2, 0, 1, 1, 0), &found), PRODUCERS_NEXT);
     producers_close(&p);
 }
 
