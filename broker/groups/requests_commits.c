@@ -314,10 +314,11 @@ static int16_t verify_and_commit(struct groups *gs, struct group_request *req,
     if (!partition_leads(p)) return KAFKA_NOT_COORDINATOR;
     if (writer->producer_id < 0) return KAFKA_INVALID_PRODUCER_ID_MAPPING;
     if (writer->producer_epoch < 0) return KAFKA_INVALID_PRODUCER_EPOCH;
-    error =
-        verification_check(p, writer->producer_id, writer->producer_epoch, verification_guard(p));
-    if (error != KAFKA_NONE) return error;
-    if (!verification_is_needed(p, writer)) return write_offsets(gs, req, q, writer);
+    if (!verification_is_needed(p, writer)) {
+        error = verification_check(p, writer->producer_id, writer->producer_epoch,
+                                   verification_guard(p));
+        return error != KAFKA_NONE ? error : write_offsets(gs, req, q, writer);
+    }
 
     struct unverified_commit *u = zeroed(sizeof *u);
     *u = (struct unverified_commit){.waiter.done = on_verified, .coordinator = c, .req = req};
