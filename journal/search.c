@@ -112,8 +112,10 @@ void journal_search(struct journal *j, int64_t producer_id, int64_t first_offset
     static const struct work_kind kind = {.finish = search_finish};
     CHECK(j->state == JOURNAL_OPEN);
     CHECK(first_offset <= last_offset);
-    CHECK(last_offset < j->written);
 
+    /* The offsets may come from a snapshot file, so they are not trusted. */
+    if (last_offset > j->written) last_offset = j->written;
+    if (first_offset > last_offset) first_offset = last_offset;
     const struct segment *s = j->segments[journal_segment_index(j, last_offset)];
     int64_t step = (s->c.end_offset - s->c.base) / (int64_t)(s->c.size / STEP_BYTES + 1);
     if (first_offset < last_offset - step) first_offset = last_offset - step;

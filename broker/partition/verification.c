@@ -14,7 +14,8 @@ bool verification_is_needed(const struct partition *p, const struct txn_writer *
     if (writer->producer_epoch == known.epoch && known.first_offset >= 0) return false;
     if (writer->adds_partition) return true;
     /* A writer other than produce.c loads no producer, so the coordinator checks the epoch. */
-    if (producers_may_be_evicted(&p->producers, writer->producer_id) && p->is_internal) return true;
+    bool may_be_in_log = spans_find(&p->producers.evicted, writer->producer_id) != NULL;
+    if (p->is_internal && known.epoch < 0 && may_be_in_log) return true;
 
     const struct broker_options *o = p->host->options;
     return broker_config_or(p->host->image, o->id, "transaction.partition.verification.enable",

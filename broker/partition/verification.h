@@ -67,7 +67,8 @@ void verification_wait_op(struct partition *p, const struct txn_writer *writer, 
 void verification_cancel(struct verification_waiter *waiter); /* Also if it does not wait. */
 
 /* A verification counts for one transaction. The check returns an error if a marker has ended that
- * transaction since the guard was taken. */
+ * transaction since the guard was taken, and COORDINATOR_NOT_AVAILABLE if the producer was evicted.
+ */
 uint64_t verification_guard(const struct partition *p);
 int16_t verification_check(const struct partition *p, int64_t producer_id, int16_t producer_epoch,
                            uint64_t guard);
