@@ -67,7 +67,7 @@
     X(forget_producers, DEFAULT, \
       5, "followers do not track producer sequences") \
     X(forget_evicted, DEFAULT, \
-      1, "an evicted producer is not looked up in the log") \
+      13, "an evicted producer is not looked up in the log") \
     X(fold_differently, DEFAULT, \
       1, "a broker does not apply one record of a decision to its image") \
     X(isr_fenced, DEFAULT, \
