@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """run.py [--only SECTION,...] -- runs all tests, side by side; scripts/test calls it when everything is installed.
 
-  sections: tidy gcc release clang asan tsan sim e2e clients
+  sections: tidy gcc release clang asan tsan sim e2e clients history
 
 Builds and simulators use every core, at a low priority. Tests of real processes, which mostly wait, run beside them, each with a
 network of its own (as root; else one after the other). What a test prints is shown in one piece when it ends, and in full if it fails.
@@ -23,7 +23,7 @@ import time
 from collections.abc import Iterator
 
 TOP = pathlib.Path(__file__).resolve().parent.parent
-SECTIONS = ("tidy", "gcc", "release", "clang", "tsan", "asan", "sim", "clients", "e2e")  # What takes long begins early.
+SECTIONS = ("tidy", "gcc", "release", "clang", "tsan", "asan", "sim", "clients", "history", "e2e")  # What takes long begins early.
 CORES = os.cpu_count() or 1
 SIDE_BY_SIDE = 2 * CORES  # Tests of real processes at once.
 LIMIT_S = 2700  # For one test or build.
@@ -195,6 +195,13 @@ def section_e2e() -> Iterator[Job]:
         # The ports of containers are the machine's.
         yield Script(f"e2e/{script.name}", (str(script), str(TOP / BUILD)), after, needs_network=script.name == "compose",
                      is_alone=script.name in ALONE)
+
+
+def section_history() -> Iterator[Job]:
+    installed = "the clients of histories are installed"
+    yield Job(installed, ("tests/history/run", BUILD, "--install"), (GCC, INSTALLED), cores=1, needs_network=True, counts=False)
+    yield Script("history/planted", ("tests/history/planted",))
+    yield Script("history/run", ("tests/history/run", BUILD), (installed,))
 
 
 def section_clients() -> Iterator[Job]:

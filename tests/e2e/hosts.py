@@ -77,6 +77,7 @@ class Hosts(Cluster):
     run_timeout_s = 120
 
     def __init__(self, build, settings=(), disk_mebibytes=256):
+        """With disk_mebibytes=0, brokers use plain directories."""
         super().__init__(build, settings=settings)
         self.bin = os.path.abspath(build)
         self.numbers = {node: n for n, node in enumerate([*BROKERS[:3], *CONTROLLERS], 1)}
@@ -122,7 +123,8 @@ class Hosts(Cluster):
         sh("ip", "link", "del", self.id, check=False)
         shutil.rmtree(self.parent, ignore_errors=True)
 
-    def check_tools(self):
+    @staticmethod
+    def check_tools():
         if os.geteuid() != 0:
             raise Missing("it needs root, for network namespaces and loop devices")
         for tool in TOOLS:
@@ -147,7 +149,7 @@ class Hosts(Cluster):
             sh("ip", "-n", space, "addr", "add", f"{self.address(node)}/24", "dev", "eth0")
             sh("ip", "-n", space, "link", "set", "eth0", "up")
             sh("ip", "-n", space, "link", "set", "lo", "up")
-        for node in self.brokers:
+        for node in self.brokers if self.disk_mebibytes else ():
             self.disks[node] = Disk(self.parent, node, self.disk_mebibytes)
         for node in self.nodes:
             self.write_properties(node)
@@ -170,7 +172,7 @@ class Hosts(Cluster):
                  "listener.security.protocol.map=INTERNAL:PLAINTEXT,PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT", *self.settings]
         if kind == "broker":
             lines += [f"node.id={n}", f"listeners=INTERNAL://{at}:{INTERNAL},PLAINTEXT://{at}:{CLIENTS}",
-                      "inter.broker.listener.name=INTERNAL", f"log.dirs={self.disks[node].path}/data"]
+                      "inter.broker.listener.name=INTERNAL", f"log.dirs={self.disks[node].path if self.disks else self.home(node)}/data"]
         else:
             lines += [f"node.id={100 + n}", f"listeners=CONTROLLER://{at}:{RAFT}", f"log.dirs={self.home(node)}/data"]
         with open(os.path.join(self.home(node), "server.properties"), "w") as f:

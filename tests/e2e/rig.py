@@ -16,6 +16,7 @@ import urllib.request
 from kafka_wire import Closed, Connection, Silence
 
 TIMEOUT_S = 60
+POLL_S = 0.005
 # A cluster's ports are within PORTS of its first. Below those that the kernel gives to outgoing connections, one of which could
 # take the place of a node that is down.
 PORT_FIRST, PORTS = 22092, 600
@@ -32,7 +33,7 @@ def until(what, condition, timeout=TIMEOUT_S):
             return value
         if time.monotonic() > end:
             raise AssertionError(f"timed out after {timeout} s waiting until: {what}")
-        time.sleep(0.005)
+        time.sleep(POLL_S)
 
 
 def is_stopped(pid):

@@ -123,8 +123,8 @@ class Client:
 
     # ---- Topics. All brokers must be up.
 
-    def create(self, topic, partitions=2):
-        row = dict(name=topic, num_partitions=partitions, replication_factor=-1, assignments=[], configs=[])
+    def create(self, topic, partitions=2, replication_factor=-1):
+        row = dict(name=topic, num_partitions=partitions, replication_factor=replication_factor, assignments=[], configs=[])
         checked(self.ask(self.any, "CreateTopics", 4, topics=[row], timeout_ms=20000, validate_only=False))
         until(f"all brokers know {topic}", lambda: not any(errors(self.metadata(topic, address)) for address in self.brokers))
         until(f"{topic} is served", lambda: not any(errors(self.fetch(topic, p)) for p in range(partitions)))

@@ -176,3 +176,15 @@ def kafkajs(directory):
 
     home = once(directory / "kafkajs", [manifest], make)
     return ["env", f"NODE_PATH={home / 'node_modules'}", "node", str(HERE / "kafkajs/agent.js")]
+
+
+def current_franz(directory, source):
+    """A program with a franz-go that has transaction protocol 2. Go 1.21 and later fetch the toolchain that it needs."""
+    module = HERE.parent / "history/franz"
+
+    def make(target):
+        go = need("go", "golang-go", "ca-certificates")
+        run(go, "mod", "download", cwd=module)
+        run(go, "build", "-mod=readonly", "-o", str(target / "program"), str(source), cwd=module, problem=Broken)
+
+    return [str(once(directory / f"franz-{source.stem}", [source, module / "go.mod", module / "go.sum"], make) / "program")]
