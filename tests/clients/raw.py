@@ -9,10 +9,11 @@ from lib.cluster import Cluster, free_port, wait_for
 
 NONE, CORRUPT_MESSAGE, UNKNOWN_TOPIC_OR_PARTITION = 0, 2, 3
 LEADER_NOT_AVAILABLE, NOT_LEADER_OR_FOLLOWER, MESSAGE_TOO_LARGE = 5, 6, 10
-INVALID_TOPIC_EXCEPTION = 17
+COORDINATOR_LOAD_IN_PROGRESS, NOT_COORDINATOR, INVALID_TOPIC_EXCEPTION = 14, 16, 17
 INVALID_REQUIRED_ACKS, INVALID_TIMESTAMP, INVALID_REQUEST, UNSUPPORTED_COMPRESSION_TYPE = 21, 32, 42, 76
-TRANSACTIONAL_ID_AUTHORIZATION_FAILED, INVALID_RECORD = 53, 87
+INVALID_RECORD = 87
 RESOURCE_NOT_FOUND, DUPLICATE_RESOURCE, TRANSACTIONAL_ID_NOT_FOUND = 91, 92, 105
+GROUP, TRANSACTION = 0, 1  # The key types of FindCoordinator.
 HOUR_MS = 3_600_000
 
 
@@ -184,9 +185,9 @@ def producer_ids(cluster, work, claims):
     claims.check("an empty transactional id is INVALID_REQUEST", error == INVALID_REQUEST, f"error {error}")
 
 
-def coordinator_of(address, version):
-    """(error, where): the first answer may be that the topic of the offsets is being made."""
-    body = wire.text("group") + (b"" if version == 0 else b"\0")
+def coordinator_of(address, version, key_type, key="key"):
+    """(error, where): the first answer may be that the internal topic is being made."""
+    body = wire.text(key) + (b"" if version == 0 else bytes([key_type]))
     told = wire.Reader(wire.call(address, wire.FIND_COORDINATOR, version, body))
     if version > 0:
         told.take("i")
@@ -198,24 +199,19 @@ def coordinator_of(address, version):
 def coordinators(cluster, work, claims):
     brokers = cluster.bootstrap.split(",")
     address = brokers[0]
-    wait_for("a coordinator", lambda: coordinator_of(address, 0)[0] == NONE)
-    for version in (0, 1, 2):
-        error, where, said = coordinator_of(address, version)
-        claims.check(f"FindCoordinator {version} of a group: a broker of the cluster",
-                     error == NONE and where in brokers, f"{said}, {where}")
-        if version > 0:
-            told = wire.Reader(wire.call(address, wire.FIND_COORDINATOR, version,
-                                         wire.text("transaction") + b"\1"))
-            told.take("i")
-            error, message = told.take("h"), told.text()
-            claims.check(f"FindCoordinator {version} of a transactional id: a fatal error, in words",
-                         error == TRANSACTIONAL_ID_AUTHORIZATION_FAILED and message,
-                         f"{error}, {message}")
+    for key_type, name, versions in ((GROUP, "group", (0, 1, 2)), (TRANSACTION, "transactional id", (1, 2))):
+        wait_for("a coordinator", lambda: coordinator_of(address, 1, key_type)[0] == NONE)
+        for version in versions:
+            error, where, said = coordinator_of(address, version, key_type)
+            claims.check(f"FindCoordinator {version} of a {name}: a broker of the cluster",
+                         error == NONE and where in brokers, f"{said}, {where}")
 
 
 def absent(cluster, work, claims):
     """What Kafka says of quotas, credentials and transactions where there are none."""
-    address = cluster.bootstrap.split(",")[0]
+    first = cluster.bootstrap.split(",")[0]
+    wait_for("a coordinator", lambda: coordinator_of(first, 1, TRANSACTION, "t")[0] == NONE)
+    address = coordinator_of(first, 1, TRANSACTION, "t")[1]
 
     def ask(api, version, body):
         told = wire.Reader(wire.call(address, api, version, body, flexible=True))
@@ -238,6 +234,11 @@ def absent(cluster, work, claims):
     claims.check("credentials of a user who is named twice: DUPLICATE_RESOURCE, once",
                  users == {"ann": RESOURCE_NOT_FOUND, "bob": DUPLICATE_RESOURCE}, str(users))
 
+    def has_loaded():
+        return (ask(wire.DESCRIBE_TRANSACTIONS, 0, b"\2\2t\0").take("bh")[1] not in (COORDINATOR_LOAD_IN_PROGRESS, NOT_COORDINATOR)
+                and ask(wire.LIST_TRANSACTIONS, 0, b"\1\1\0").take("h") != COORDINATOR_LOAD_IN_PROGRESS)
+
+    wait_for("the coordinator has loaded", has_loaded)
     told = ask(wire.DESCRIBE_TRANSACTIONS, 0, b"\3" + b"\1" + b"\2t" + b"\0")
     errors = []
     for _ in range(told.take("b") - 1):

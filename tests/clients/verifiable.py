@@ -4,7 +4,6 @@ is acknowledged is consumed, and no position ever jumps over a record. Each prot
 import collections
 import json
 import signal
-import struct
 import subprocess
 import threading
 
@@ -15,7 +14,7 @@ TOPIC = "verifiable"
 PARTITIONS = 6
 MEMBERS = 2
 TIMEOUT_S = 60
-API_VERSIONS, METADATA, CONSUMER_GROUP_HEARTBEAT = 18, 3, 68
+API_VERSIONS, CONSUMER_GROUP_HEARTBEAT = 18, 68
 
 
 class Tool:
@@ -83,27 +82,6 @@ def offers_consumer_protocol(address):
     return any(told.take("hhh")[0] == CONSUMER_GROUP_HEARTBEAT for _ in range(told.take("i")))
 
 
-def is_in_sync(bootstrap, address):
-    """Every replica of the topic and of the groups' offsets is in sync, by this broker's word."""
-    body = struct.pack(">i", 2) + wire.text(TOPIC) + wire.text("__consumer_offsets")
-    told = wire.Reader(wire.call(address, METADATA, 1, body))
-    for _ in range(told.take("i")):
-        told.take("i"), told.text(), told.take("i"), told.text()
-    told.take("i")
-    healthy = True
-    for _ in range(told.take("i")):
-        healthy &= told.take("h") == 0
-        told.text(), told.take("b")
-        for _ in range(told.take("i")):
-            error, _, leader = told.take("hii")
-            sizes = []
-            for _ in range(2):
-                sizes.append(told.take("i"))
-                told.at += 4 * sizes[-1]
-            healthy &= error == 0 and leader > 0 and sizes[0] == sizes[1]
-    return healthy
-
-
 def missing(producer, group):
     """What was acknowledged and no member of the group has consumed."""
     seen = collections.defaultdict(set)
@@ -157,7 +135,7 @@ def roll(cluster, addresses, producer, groups, claims):
         cluster.kill(f"broker-{number}")
         goes_on(f"while broker {number} is dead")
         cluster.start(f"broker-{number}")
-        wait_for(f"all is in sync with broker {number}", lambda: all(is_in_sync(cluster.bootstrap, a) for a in addresses), TIMEOUT_S)
+        wait_for(f"all is in sync with broker {number}", cluster.is_in_sync, TIMEOUT_S)
     goes_on("afterwards")
     claims.check("work goes on while each broker is killed", True)
 

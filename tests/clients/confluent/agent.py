@@ -5,6 +5,7 @@ import sys
 import time
 
 from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition, TIMESTAMP_CREATE_TIME
+from transactions import Transactions
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parent.parent))
 from lib.agent import pack, unpack  # noqa: E402
@@ -101,4 +102,4 @@ def member(group, topic, out, until, protocol="classic", strategy="range"):
         consumer.close()
 
 
-serve({"produce": produce, "consume": consume, "group": group, "member": member})
+serve({"produce": produce, "consume": consume, "group": group, "member": member}, Transactions(BOOTSTRAP))

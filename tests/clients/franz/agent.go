@@ -48,6 +48,11 @@ type request struct {
 	Out       string             `json:"out"`
 	Until     string             `json:"until"`
 	Strategy  string             `json:"strategy"`
+	ID        string             `json:"id"`
+	Value     string             `json:"value"`
+	Isolation string             `json:"isolation"`
+	To        string             `json:"to"`
+	Commit    bool               `json:"commit"`
 }
 
 var bootstrap []string
@@ -262,14 +267,17 @@ func main() {
 		var q request
 		var answer any
 		if err = json.Unmarshal(line, &q); err == nil {
-			if q.Op == "produce" {
+			switch q.Op {
+			case "produce":
 				answer, err = produce(q)
-			} else if q.Op == "group" {
-				answer, err = group(q)
-			} else if q.Op == "member" {
-				answer, err = member(q)
-			} else {
+			case "consume":
 				answer, err = consume(q)
+			case "group":
+				answer, err = group(q)
+			case "member":
+				answer, err = member(q)
+			default:
+				answer, err = transactional(q)
 			}
 		}
 		if err != nil {

@@ -42,9 +42,11 @@ import org.apache.kafka.common.utils.Utils;
 final class Agent {
     private static final ObjectMapper JSON = new ObjectMapper();
     private final String bootstrap;
+    private final Transactions transactions;
 
     private Agent(String bootstrap) {
         this.bootstrap = bootstrap;
+        this.transactions = new Transactions(bootstrap);
     }
 
     public static void main(String[] args) throws IOException {
@@ -64,7 +66,7 @@ final class Agent {
                 case "group": return group(request);
                 case "member": return member(request);
                 case "partitions": return partitions(request);
-                default: throw new IllegalArgumentException("no such operation");
+                default: return JSON.valueToTree(Map.of("values", transactions.handle(request)));
             }
         } catch (Exception e) { // Told to the one who asked.
             e.printStackTrace();

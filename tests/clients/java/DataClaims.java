@@ -35,7 +35,6 @@ import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.clients.producer.RecordMetadata;
 import org.apache.kafka.common.ElectionType;
-import org.apache.kafka.common.KafkaException;
 import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.acl.AclBindingFilter;
 import org.apache.kafka.common.acl.AclOperation;
@@ -381,17 +380,6 @@ final class DataClaims {
             () -> admin.describeUserScramCredentials(List.of("ann")).description("ann").get());
         claims.refused("delegation tokens are not for a plain listener", UnsupportedByAuthenticationException.class,
             () -> admin.describeDelegationToken().delegationTokens().get());
-        claims.equal("there are no transactions", List.of(), List.copyOf(admin.listTransactions().all().get()));
-        claims.equal("a transactional id is refused for good, and the message tells why", true, whyNoTransactions().contains("does not support transactions"));
-    }
-
-    private String whyNoTransactions() {
-        try (KafkaProducer<String, String> producer = producer(Map.of("transactional.id", "t"))) {
-            producer.initTransactions();
-            return "no error";
-        } catch (KafkaException e) {
-            return e.toString();
-        }
     }
 
     private void offsets() throws Exception {

@@ -6,6 +6,7 @@ import time
 
 from kafka import KafkaConsumer, KafkaProducer, TopicPartition
 from kafka.errors import KafkaError
+from transactions import Transactions
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parent.parent))
 from lib.agent import pack, unpack  # noqa: E402
@@ -93,4 +94,4 @@ def member(group, topic, out, until):
         consumer.close()
 
 
-serve({"produce": produce, "consume": consume, "group": group, "member": member})
+serve({"produce": produce, "consume": consume, "group": group, "member": member}, Transactions(BOOTSTRAP))

@@ -12,6 +12,7 @@ const socketFactory = require('kafkajs/src/network/socketFactory')
 const lz4 = require('lz4js')
 const snappy = require('snappyjs')
 const { ZstdCodec } = require('zstd-codec')
+const transactions = require('./transactions')
 
 const brokers = process.argv[2].split(',')
 const TYPES = {
@@ -210,18 +211,19 @@ async function main() {
     data => zstd.compress(data),
     data => zstd.decompress(data)
   )
-  const operations = { produce, consume, group, member }
+  const operations = { produce, consume, group, member, ...transactions.operations }
   for await (const line of readline.createInterface({ input: process.stdin })) {
     const { op, ...request } = JSON.parse(line)
     let answer
     try {
-      answer = await operations[op](request)
+      answer = (await operations[op](request)) ?? {}
     } catch (error) {
       console.error(error)
       answer = { error: String(error) }
     }
     process.stdout.write(JSON.stringify(answer) + '\n')
   }
+  await transactions.close()
 }
 
 main()

@@ -12,6 +12,16 @@ JSON request a line and answers each with one line of JSON.
       Both with "protocol": "consumer" where the client has it (KIP-848); without it, the classic protocol.
 
 Keys, values and the values of headers are null or base64.
+
+Transactions use plain text, and topics with one partition. An agent has one transactional producer.
+
+  {"op": "init", "id": TRANSACTIONAL_ID}   (replaces the producer)
+  {"op": "begin"}, {"op": "commit"}, {"op": "abort"}
+  {"op": "send", "topic": T, "value": V}   (waits for the acknowledgement)
+  {"op": "read", "topic": T, "isolation": "read_committed"|"read_uncommitted", "count": N}
+      -> {"values": [...]}   (N records from the start, and any others that follow within 200 ms)
+  {"op": "copy", "group": G, "protocol": P, "topic": T, "to": T, "count": N, "commit": true|false}
+      -> {"values": [...]}   (reads as a member, then writes the records and the offset in one transaction)
 """
 import base64
 import json
@@ -28,6 +38,12 @@ class Agent:
         self.answers = queue.Queue()
         threading.Thread(target=self._listen, daemon=True).start()
 
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *_):
+        self.close()
+
     def _listen(self):
         for line in self.process.stdout:
             self.answers.put(line)
@@ -36,7 +52,10 @@ class Agent:
     def ask(self, seconds=60, **request):
         self.process.stdin.write(json.dumps(request) + "\n")
         self.process.stdin.flush()
-        line = self.answers.get(timeout=seconds)
+        try:
+            line = self.answers.get(timeout=seconds)
+        except queue.Empty:
+            raise TimeoutError(f"no answer to {str(request)[:200]} within {seconds} s") from None
         if not line:
             raise RuntimeError(f"the agent ended; see {self.log.name}")
         answer = json.loads(line)

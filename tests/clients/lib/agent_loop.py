@@ -4,11 +4,13 @@ import sys
 import traceback
 
 
-def serve(operations):
+def serve(operations, transactions=None):
+    """Requests that are not in operations go to the method of that name in transactions."""
     for line in sys.stdin:
         request = json.loads(line)
         try:
-            answer = operations[request.pop("op")](**request)
+            name = request.pop("op")
+            answer = (operations.get(name) or getattr(transactions, name))(**request) or {}
         except Exception as error:  # told to the one who asked
             traceback.print_exc()
             answer = {"error": f"{type(error).__name__}: {error}"}

@@ -14,6 +14,9 @@ class Claims:
         with self.lock:
             return self._check(claim, holds, detail)
 
+    def equal(self, claim, expected, found):
+        return self.check(claim, expected == found, f"expected {expected}, found {found}")
+
     def _check(self, claim, holds, detail):
         if holds:
             self.passed += 1
@@ -48,6 +51,15 @@ class Claims:
                 self.check(claim, word == "ok", detail)
                 found += 1
         return found
+
+    @classmethod
+    def total(cls, parts):
+        total = cls("all")
+        for part in parts:
+            total.passed += part.passed
+            total.failed += part.failed
+            total.skipped += part.skipped
+        return total
 
     def summary(self):
         text = f"{self.passed} passed, {self.failed} failed"

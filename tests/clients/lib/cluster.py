@@ -29,6 +29,7 @@ class Cluster:
         self.command = shlex.split(command)
         self.directory = pathlib.Path(directory)
         self.port = port
+        self.spare_port = port + 4  # Checked by free_port(), and not used by three brokers.
         self.sets = [word for pair in sets for word in ("--set", pair)]
         self.bootstrap = ""
 
@@ -39,12 +40,12 @@ class Cluster:
             raise RuntimeError(f"{verb} {' '.join(args)}: {done.stdout}{done.stderr}")
         return done.stdout.strip()
 
-    def up(self):
-        self.do("up", "--port", str(self.port), *self.sets)
+    def up(self, *options):
+        self.do("up", "--port", str(self.port), *self.sets, *options)
         self.bootstrap = self.do("bootstrap")
 
-    def down(self):
-        subprocess.run([*self.command, "down", "--dir", str(self.directory), "--wipe"],
+    def down(self, wipe=True):
+        subprocess.run([*self.command, "down", "--dir", str(self.directory), *(["--wipe"] if wipe else [])],
                        capture_output=True, timeout=180)
 
     def kill(self, name, signal="KILL"):
@@ -56,6 +57,13 @@ class Cluster:
     def create_topic(self, name, partitions, replicas=3, configs=()):
         wire.create_topic(self.bootstrap, name, partitions, replicas, configs)
         time.sleep(int(os.environ.get("SETTLE_MS", "0")) / 1000)
+
+    def nodes(self):
+        """The name, state, pid and address of each node."""
+        return [line.split() for line in self.do("ps").splitlines()]
+
+    def is_in_sync(self):
+        return all(map(wire.is_in_sync, self.bootstrap.split(",")))
 
     def environment(self):
         """How a client written in another language drives the cluster that it talks to."""

@@ -96,19 +96,32 @@ def python(client):
     return install
 
 
-def franz(directory):
-    sources = sorted((HERE / "franz").glob("*.go")) + [HERE / "franz/go.mod", HERE / "franz/go.sum"]
+def go_module(client):
+    def install(directory):
+        module = HERE / client
+        sources = sorted(module.glob("*.go")) + [module / "go.mod", module / "go.sum"]
+
+        def make(target):
+            go = need("go", "golang-go", "ca-certificates")
+            version = re.search(r"go1\.(\d+)", run(go, "version"))
+            if version is None or int(version[1]) < 19:
+                raise Missing("go is older than 1.19")
+            run(go, "mod", "download", cwd=module)
+            run(go, "build", "-mod=readonly", "-o", str(target / "agent"), ".", cwd=module, problem=Broken)
+
+        return [str(once(directory / client, sources, make) / "agent")]
+    return install
+
+
+def librdkafka(directory):
+    """The system's library, which Jackdaw's own build needs, too."""
+    source = HERE / "librdkafka/agent.c"
 
     def make(target):
-        go = need("go", "golang-go", "ca-certificates")
-        version = re.search(r"go1\.(\d+)", run(go, "version"))
-        if version is None or int(version[1]) < 19:
-            raise Missing("go is older than 1.19")
-        run(go, "mod", "download", cwd=HERE / "franz")
-        run(go, "build", "-mod=readonly", "-o", str(target / "agent"), ".", cwd=HERE / "franz",
-            problem=Broken)
+        flags = run(need("pkg-config", "pkg-config"), "--cflags", "--libs", "rdkafka", "jansson").split()
+        run(need("cc", "gcc"), "-Wall", "-Wextra", "-Werror", "-o", str(target / "agent"), str(source), *flags, problem=Broken)
 
-    return [str(once(directory / "franz", sources, make) / "agent")]
+    return [str(once(directory / "librdkafka", [source], make) / "agent")]
 
 
 def jvm(*more):
@@ -116,9 +129,8 @@ def jvm(*more):
             f"-Dlog4j2.configurationFile={HERE / 'java/log4j2.properties'}"]
 
 
-def jars(directory):
-    """What pom.xml names."""
-    pom = HERE / "java/pom.xml"
+def jars(directory, pom=HERE / "java/pom.xml"):
+    """What the manifest names."""
     need("java", "default-jre-headless")
 
     def fetch(target):
@@ -135,12 +147,10 @@ def java_tools(directory):
     return [*jvm(f"-XX:SharedArchiveFile={home / 'tools.jsa'}"), "-cp", f"{home}/*"], home / "tools.jsa"
 
 
-def java(directory):
-    """Our classes, compiled against the jars."""
-    pom = HERE / "java/pom.xml"
-    sources = sorted((HERE / "java").glob("*.java"))
+def compiled(directory, pom, sources):
+    """A command line that takes a class of the sources or of the manifest's jars."""
     need("javac", "default-jdk-headless")
-    home = jars(directory)
+    home = jars(directory, pom)
 
     def compile_all(target):
         run("javac", "-Xlint:all,-classfile,-processing", "-Werror", "-d", str(target),
@@ -148,6 +158,24 @@ def java(directory):
 
     classes = once(directory / "classes", [pom, *sources], compile_all)
     return [*jvm(), "-cp", f"{classes}:{home}/*"]
+
+
+def java(directory):
+    return compiled(directory, HERE / "java/pom.xml", sorted((HERE / "java").glob("*.java")))
+
+
+def flink(directory):
+    return compiled(directory / "flink", HERE / "pipelines/flink.pom.xml", [HERE / "pipelines/FlinkWordCount.java"])
+
+
+def application(name):
+    """The jars of pipelines/NAME.pom.xml."""
+    pom = HERE / f"pipelines/{name}.pom.xml"
+    return lambda directory: [*jvm(), "-cp", f"{jars(directory / name, pom)}/*"]
+
+
+def java_agent(installer):
+    return lambda directory: [*installer(directory), "clients.Agent"]
 
 
 def old_java(version):
@@ -159,7 +187,7 @@ def old_java(version):
 
         newest = java(directory)
         home = once(directory / f"jars-{version}", [], fetch)
-        beside = [str(jar) for jar in jars(directory).glob("*.jar") if re.match("lz4|snappy|zstd|slf4j|log4j", jar.name)]
+        beside = [str(jar) for jar in jars(directory).glob("*.jar") if re.match("lz4|snappy|zstd|slf4j|log4j|jackson", jar.name)]
         return [*newest[:-1], ":".join([newest[-1].split(":")[0], f"{home}/*", *beside])]
     return install
 

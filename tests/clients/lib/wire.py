@@ -6,7 +6,8 @@ import struct
 
 PRODUCE, FETCH, LIST_OFFSETS, METADATA, FIND_COORDINATOR, CREATE_TOPICS, INIT_PRODUCER_ID = 0, 1, 2, 3, 10, 19, 22
 DESCRIBE_CLIENT_QUOTAS, DESCRIBE_USER_SCRAM_CREDENTIALS, DESCRIBE_TRANSACTIONS, LIST_TRANSACTIONS = 48, 50, 65, 66
-DESCRIBE_CLUSTER, DESCRIBE_TOPIC_PARTITIONS = 60, 75
+OFFSET_FETCH, DESCRIBE_CLUSTER, DESCRIBE_TOPIC_PARTITIONS = 9, 60, 75
+TRANSACTIONAL = 0x10  # In the attributes of a batch.
 
 
 class Refused(Exception):
@@ -16,6 +17,12 @@ class Refused(Exception):
 def text(value):
     data = value.encode()
     return struct.pack(">h", len(data)) + data
+
+
+def compact(value):
+    """A short text of a flexible version."""
+    data = value.encode()
+    return bytes([len(data) + 1]) + data
 
 
 def call(address, api, version, body, timeout=30, flexible=False):
@@ -104,8 +111,8 @@ def varint(value):
     return out + bytes([value])
 
 
-def batch(values, time_ms, count=None, keys=None, codec=0):
-    """A batch of plain records, of which `count` are claimed, and of a codec that is claimed."""
+def batch(values, time_ms, count=None, keys=None, codec=0, transaction=None):
+    """A batch of plain records, of which `count` are claimed, and of a codec that is claimed. transaction: (producer id, epoch)."""
     records = b""
     for i, value in enumerate(values):
         key = keys[i] if keys else None
@@ -114,28 +121,32 @@ def batch(values, time_ms, count=None, keys=None, codec=0):
         record += varint(len(value)) + value + varint(0)
         records += varint(len(record)) + record
     count = len(values) if count is None else count
-    body = struct.pack(">hiqqqhii", codec, count - 1, time_ms, time_ms, -1, -1, -1, count) + records
+    attributes, producer = (codec | TRANSACTIONAL, (*transaction, 0)) if transaction else (codec, (-1, -1, -1))
+    body = struct.pack(">hiqqqhii", attributes, count - 1, time_ms, time_ms, *producer, count) + records
     return struct.pack(">qiibI", 0, 9 + len(body), -1, 2, crc32c(body)) + body
 
 
-def produce_body(topic, partition, acks, records, version=3):
-    body = struct.pack(">h", -1) if version >= 3 else b""
+def produce_body(topic, partition, acks, records, version=3, transactional_id=None):
+    body = b""
+    if version >= 3:
+        body = text(transactional_id) if transactional_id else struct.pack(">h", -1)
     body += struct.pack(">hii", acks, 10000, 1) + text(topic) + struct.pack(">ii", 1, partition)
     return body + struct.pack(">i", len(records)) + records
 
 
-def produce(address, topic, partition, acks, records, version=7):
+def produce(address, topic, partition, acks, records, version=7, transactional_id=None):
     """(error, base offset), as one partition's answer says."""
     told = Reader(call(address, PRODUCE, version,
-                       produce_body(topic, partition, acks, records, version)))
+                       produce_body(topic, partition, acks, records, version, transactional_id)))
     told.take("i"), told.text(), told.take("i"), told.take("i")
     return told.take("hq")
 
 
-def log_end(address, topic, partition=0):
-    body = struct.pack(">ii", -1, 1) + text(topic) + struct.pack(">iiq", 1, partition, -1)
-    told = Reader(call(address, LIST_OFFSETS, 1, body))
-    told.take("i"), told.text(), told.take("i"), told.take("i")
+def log_end(address, topic, partition=0, committed=False):
+    """The high watermark or, if committed, the last stable offset."""
+    body = struct.pack(">ibi", -1, committed, 1) + text(topic) + struct.pack(">iiq", 1, partition, -1)
+    told = Reader(call(address, LIST_OFFSETS, 2, body))
+    told.take("ii"), told.text(), told.take("i"), told.take("i")
     return told.take("hqq")[2]
 
 
@@ -155,7 +166,41 @@ def leader(bootstrap, topic, partition=0):
     for _ in range(told.take("i")):
         _, number, node = told.take("hii")
         for _ in range(2):
-            told.at += 4 * told.take("i")
+            count = told.take("i")
+            told.at += 4 * count
         if number == partition:
             found = addresses.get(node)
     return error, found
+
+
+def is_in_sync(address):
+    """Whether every partition has a leader and all its replicas in sync, according to this broker."""
+    told = Reader(call(address, METADATA, 1, struct.pack(">i", -1)))
+    for _ in range(told.take("i")):
+        told.take("i"), told.text(), told.take("i"), told.text()
+    told.take("i")
+    healthy = True
+    for _ in range(told.take("i")):
+        healthy &= told.take("h") == 0
+        told.text(), told.take("b")
+        for _ in range(told.take("i")):
+            error, _, leader = told.take("hii")
+            sizes = []
+            for _ in range(2):
+                sizes.append(told.take("i"))
+                told.at += 4 * sizes[-1]
+            healthy &= error == 0 and leader > 0 and sizes[0] == sizes[1]
+    return healthy
+
+
+def has_stable_offset(bootstrap, group, topic):
+    """Whether the group's coordinator answers OffsetFetch with require_stable for partition 0 without an error."""
+    def is_stable_at(address):
+        body = compact(group) + b"\2" + compact(topic) + b"\2" + struct.pack(">i", 0) + b"\0" + b"\1" + b"\0"
+        told = Reader(call(address, OFFSET_FETCH, 7, body, flexible=True))
+        if told.take("bib")[2] != 2:  # No topic: this broker is not the coordinator.
+            return False
+        told.compact(), told.take("biqi"), told.compact()
+        return told.take("hbbh") == (0, 0, 0, 0)
+
+    return any(map(is_stable_at, bootstrap.split(",")))

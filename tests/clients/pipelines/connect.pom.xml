@@ -1,0 +1,11 @@
+<project xmlns="http://maven.apache.org/POM/4.0.0">
+  <!-- Kafka Connect and its file connector. -->
+  <modelVersion>4.0.0</modelVersion>
+  <groupId>jackdaw</groupId><artifactId>connect</artifactId><version>1</version><packaging>pom</packaging>
+  <properties><kafka>4.2.0</kafka><log4j>2.25.4</log4j></properties>
+  <dependencies>
+    <dependency><groupId>org.apache.kafka</groupId><artifactId>connect-runtime</artifactId><version>${kafka}</version></dependency>
+    <dependency><groupId>org.apache.kafka</groupId><artifactId>connect-file</artifactId><version>${kafka}</version></dependency>
+    <dependency><groupId>org.apache.logging.log4j</groupId><artifactId>log4j-slf4j-impl</artifactId><version>${log4j}</version></dependency>
+  </dependencies>
+</project>
