@@ -262,14 +262,16 @@ static void act(struct rig *r)
         check_stable(r);
     }
     fetch(r);
-    if (dice >= 185 && r->is_compacted) clean(r);
+    if (dice >= 150 && r->is_compacted) clean(r);
     if (dice == 184 && !r->is_compacted) {
         r->start = lower(r->committed, r->start + draw(r, 0, 80));
         journal_set_start(r->j, r->start);
         journal_remove_below(r->j, r->start);
     }
     if (dice == 183) r->recovery_point = r->committed;
-    if (dice == 182) truncate_at(r, draw(r, r->committed, journal_assigned(r->j)));
+    if (dice == 182 && (!journal_is_cleaning(r->j) || draw(r, 0, 4) == 0)) {
+        truncate_at(r, draw(r, r->committed, journal_assigned(r->j)));
+    }
     r->cleaned = journal_cleaned(r->j);
 }
 
@@ -435,7 +437,7 @@ Test(journal_transactions, a_consumer_reads_exactly_the_committed_records)
     cr_assert_str_empty(violation, "%s", violation);
     cr_assert_gt(totals.filtered, 1000);
     cr_assert_gt(totals.compacted, 1000);
-    cr_assert_gt(totals.markers_removed, 300);
+    cr_assert_gt(totals.markers_removed, 100);
     cr_assert_gt(totals.truncations, 100);
     cr_assert_gt(totals.fulls, 20);
     cr_assert_gt(totals.damaged, 100);

@@ -190,6 +190,63 @@ Test(aborted, an_uncommitted_marker_holds_the_stable_offset_after_a_restart)
     }
 }
 
+static void expect_nothing_open(void)
+{
+    journal_set_committed(r->j, journal_assigned(r->j));
+    cr_assert_eq(journal_last_stable(r->j), journal_assigned(r->j));
+}
+
+/* Returns the size of the segment at offset 2 afterwards. */
+static uint64_t compact(int64_t wall_ms)
+{
+    journal_sync(r->j);
+    rig_run_all(r);
+    struct journal_cleaning how = {.wall_ms = wall_ms,
+                                   .delete_retention_ms = 10,
+                                   .limit = INT64_MAX,
+                                   .marker_limit = 3,
+                                   .map_bytes = 1 << 16};
+    cr_assert(journal_clean(r->j, &how));
+    rig_run_all(r);
+    size_t size = 0;
+    free(rig_load(r, "00000000000000000002.log", &size));
+    return size;
+}
+
+Test(aborted, an_old_snapshot_does_not_reopen_a_transaction_whose_marker_was_removed)
+{
+    append("d1 c9 || a1 c9 ||");
+    producers_close(&producers);    /* So that no batch is retained for its sequence. */
+    r->options.segment_bytes = 100; /* Segments are not merged. */
+    journal_set_options(r->j, &r->options);
+    uint64_t size = compact(100);
+    append("c9 ||");
+    cr_assert_eq(compact(109), size);
+    append("c9 ||");
+    cr_assert_lt(compact(110), size);
+
+    rig_kill(r);
+    rig_truncate(r, "00000000000000000005.snapshot", 0);
+    rig_truncate(r, "00000000000000000006.snapshot", 0);
+    rig_truncate(r, SNAPSHOT, 0);
+    rig_open(r);
+    expect_nothing_open();
+}
+
+Test(aborted, a_snapshot_below_the_first_segment_does_not_reopen_a_transaction)
+{
+    append("d1");
+    rig_stop(r); /* Leaves a snapshot inside the segment. */
+    rig_open(r);
+    append("d1 d1 c1 ||");
+    rig_kill(r);
+    rig_truncate(r, SNAPSHOT, 0);
+    r->options.start_offset = 4;
+    rig_open(r);
+    append("d2 c2");
+    expect_nothing_open();
+}
+
 Test(aborted, a_log_that_is_reset_into_a_transaction_lists_its_rest)
 {
     append("d1 d2 || a1 d3");
