@@ -42,7 +42,8 @@ test('sim_protocols', sim, suite: 'sim', timeout: 1200,
   ['--protocols', '--seeds', files('tests/sim/seeds_protocols.txt'), '--seed', '1', '--count', '20', '--jobs', '2'])
 test('sim_transactions', sim, suite: 'sim', timeout: 1200,
   args: is_slow ? ['--transactions', '--seed', '1', '--count', '4'] :
-  ['--transactions', '--seeds', files('tests/sim/seeds_transactions.txt'), '--seed', '1', '--count', '60', '--jobs', '2'])
+  ['--transactions', '--protocols', '--seeds', files('tests/sim/seeds_transactions.txt'),
+   '--seed', '1', '--count', '60', '--jobs', '2'])
 if not is_slow
   test('sim_canaries', sim, suite: 'sim', timeout: 1800, args: ['--canaries', '--jobs', '2'])
   test('sim_stories', find_program('tests/sim/stories'), suite: 'sim', timeout: 300, args: [sim])

@@ -32,6 +32,7 @@ void journal_visit_aborted(const struct journal *j, int64_t from, int64_t to,
         int64_t end = j->segments[journal_segment_index(j, from)]->c.end_offset;
         searched.count = aborted_count_below(&searched, end);
     }
+    if (CANARY(txn_aborted_before)) from = 0;
     aborted_visit(&searched, from, to, visit, arg);
 }
 

@@ -86,7 +86,7 @@ bool markers_is_duplicate(const struct partition *p, const struct marker_request
 {
     const struct txn_marker *marker = &request->marker;
     const struct recent_marker *recent = find(p, marker->producer_id);
-    if (request->sequence == 0 || recent == NULL) return false;
+    if (request->sequence == 0 || recent == NULL || CANARY(txn_late_marker)) return false;
     if (recent->leader_epoch != p->replica.leader_epoch) return false;
     if (recent->coordinator_epoch != marker->coordinator_epoch) return false;
     if (request->sequence != recent->sequence) return request->sequence < recent->sequence;

@@ -266,7 +266,9 @@ static void on_end(struct transaction *t, const struct txn_event *e, struct txn_
     int16_t error = check_producer(&m, e);
     /* A producer of version 2 cannot know whether a failed write has begun the transaction. */
     bool may_be_empty = e->version >= TXN_VERSION_EPOCH_BUMP && !e->is_commit;
-    if (is_repeated_end(&m, e)) {
+    if (CANARY(txn_no_fence) && error == KAFKA_PRODUCER_FENCED && !is_complete(&m)) {
+        respond(out, TXN_RESPOND, &m);
+    } else if (is_repeated_end(&m, e)) {
         if (e->is_commit == (m.state == TXN_COMPLETE_COMMIT)) {
             respond(out, TXN_RESPOND, &m);
         } else {

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "common/check.h"
+#include "proto/group_records.h"
 #include "proto/kafka_errors.h"
 #include "proto/msg/create_partitions.h"
 #include "proto/msg/create_topics.h"
@@ -12,6 +13,7 @@
 #include "proto/msg/incremental_alter_configs.h"
 #include "proto/msg/restore_topics.h"
 #include "proto/topic_configs.h"
+#include "proto/txn_records.h"
 #include "tests/sim/admin_moves.h"
 #include "tests/sim/admin_quorum.h"
 #include "tests/sim/clients.h"
@@ -246,7 +248,14 @@ static void elect(struct admin_client *a)
 
 static void move(struct admin_client *a)
 {
-    a->is_out = admin_move(&a->c, any_topic(a));
+    const struct cluster_options *o = &a->c.cluster->options;
+    const struct client_topic internal[] = {
+        {.name = TRANSACTIONS_TOPIC, .partition_count = o->broker.transactions.topic_partitions},
+        {.name = OFFSETS_TOPIC, .partition_count = o->broker.groups.topic_partitions},
+    };
+    bool is_internal = o->txn_id_count > 0 && prng_chance(&a->c.prng, 1, 3);
+    a->is_out =
+        admin_move(&a->c, is_internal ? &internal[prng_range(&a->c.prng, 0, 1)] : any_topic(a));
 }
 
 static void change_voters(struct admin_client *a)

@@ -150,6 +150,12 @@
       1, "a new group coordinator applies pending offsets") \
     X(txn_offsets_stable, TRANSACTIONS, \
       1, "OffsetFetch ignores require_stable (KIP-447)") \
+    X(txn_aborted_before, TRANSACTIONS, \
+      1, "Fetch lists aborted transactions that ended before its offset") \
+    X(txn_late_marker, TRANSACTIONS, \
+      1, "a late copy of a marker of version 1 is appended") \
+    X(txn_no_fence, TRANSACTIONS, \
+      1, "EndTxn of a fenced producer succeeds") \
     X(vote_blindly, DEFAULT, \
       1, "Raft: votes are given without comparing logs") \
     X(forget_vote, DEFAULT, \

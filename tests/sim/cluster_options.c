@@ -209,6 +209,7 @@ void cluster_options_transactions(struct cluster_options *o)
     o->producer_count = pick32(p, 1, 2);
     o->shard_count = (uint32_t)PICK(p, 1, 1, 2, 2, 3);
     if (o->topic_count > 2) o->topic_count = 2; /* So that transactions meet in a partition. */
+    o->delays_calls = prng_chance(p, 1, 2) && o->fault_pause_ms > 0;
     if (o->group_count == 0) draw_offsets_topic(o, p);
 
     struct transactions_options *t = &b->transactions;

@@ -5,8 +5,12 @@
 #include "broker/shard.h"
 #include "broker/state/state.h"
 #include "common/check.h"
+#include "proto/kafka_apis.h"
 #include "tests/sim/disk_faults.h"
 
+#define VERIFICATION_DELAY_MAX_US 800000
+#define MARKER_DELAY_MIN_US 3000000 /* The coordinator sends a marker again after 3.5 s. */
+#define MARKER_DELAY_MAX_US 5000000
 #define RESTART_MIN_MS 20
 #define SHUTDOWN_MIN_MS 6000
 #define SHUTDOWN_MAX_MS 9000
@@ -612,6 +616,28 @@ void nemesis_after_turn(struct nemesis *n, struct sim_node *node, uint32_t actor
     }
     bool wants_handover = (n->armed & IN_HANDOVER) != 0;
     if (wants_handover && !it->is_broker && it->controller != NULL) maybe_disrupt_handover(n, it);
+}
+
+struct sim_holdup nemesis_on_request(struct nemesis *n, struct sim_node *node, struct slice frame)
+{
+    struct sim_holdup holdup = {0};
+    struct reader in = reader_of(frame);
+    int16_t api = read_i16(&in);
+    bool is_marker = api == KAFKA_API_WRITE_TXN_MARKERS;
+    if (!is_marker && api != KAFKA_API_ADD_PARTITIONS_TO_TXN) return holdup;
+    if (n->is_over || cluster_node_of(n->cluster, node) == NULL) return holdup;
+    if (!prng_chance(&n->prng, 1, is_marker ? 20 : 4)) return holdup;
+
+    if (is_marker) {
+        n->oracles->txns.counts.late_markers++;
+        holdup.requests_us = prng_range(&n->prng, MARKER_DELAY_MIN_US, MARKER_DELAY_MAX_US);
+    } else {
+        n->oracles->txns.counts.late_verifications++;
+        uint64_t *delay_us =
+            prng_chance(&n->prng, 1, 4) ? &holdup.requests_us : &holdup.responses_us;
+        *delay_us = prng_range(&n->prng, 0, VERIFICATION_DELAY_MAX_US);
+    }
+    return holdup;
 }
 
 static void inject(struct nemesis *n)

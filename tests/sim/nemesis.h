@@ -14,6 +14,9 @@ void nemesis_close(struct nemesis *n);
 /* After each turn: injects the faults whose trigger condition holds. */
 void nemesis_after_turn(struct nemesis *n, struct sim_node *node, uint32_t actor);
 
+/* Delays some verifications and markers between brokers, so that later ones overtake them. */
+struct sim_holdup nemesis_on_request(struct nemesis *n, struct sim_node *node, struct slice frame);
+
 /* True if a fault affected this broker or any controller during the interval. */
 bool nemesis_had_fault(const struct nemesis *n, int32_t broker, uint64_t from_us, uint64_t to_us);
 

@@ -60,6 +60,13 @@ static void after_turn(void *arg, struct sim_node *node, uint32_t actor)
     if (r->nemesis.cluster != NULL) nemesis_after_turn(&r->nemesis, node, actor);
 }
 
+static struct sim_holdup on_request(void *arg, struct sim_node *node, struct slice frame)
+{
+    struct run *r = arg;
+    if (r->nemesis.cluster == NULL) return (struct sim_holdup){0};
+    return nemesis_on_request(&r->nemesis, node, frame);
+}
+
 static void on_down(void *arg, struct sim_node *node, const char *why)
 {
     struct run *r = arg;
@@ -484,6 +491,7 @@ struct run_result run_seed(const struct cluster_options *options, const struct r
     o.world.arg = r;
     o.world.after_turn = after_turn;
     o.world.on_down = on_down;
+    if (o.delays_calls) o.world.on_request = on_request;
     if (out != NULL) cluster_options_print(&o, out);
     cluster_open(&r->cluster, &o);
     history_open(&r->history, &r->cluster);

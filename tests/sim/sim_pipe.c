@@ -271,6 +271,22 @@ static bool pipe_begin_frame(struct sim_pipe *pipe, uint64_t left, uint64_t at_u
     return is_sane;
 }
 
+static void pipe_hold_up(struct sim_pipe *pipe, uint64_t for_us)
+{
+    uint64_t until_us = pipe->conn->sim->now_us + for_us;
+    if (pipe->arrived_at_us < until_us) pipe->arrived_at_us = until_us;
+}
+
+static void maybe_hold_up(struct sim_conn *conn, struct slice request)
+{
+    const struct sim_options *o = &conn->sim->options;
+    if (o->on_request == NULL) return;
+
+    struct sim_holdup holdup = o->on_request(o->arg, conn->ends[0].actor->node, request);
+    pipe_hold_up(&conn->pipes[0], holdup.requests_us);
+    pipe_hold_up(&conn->pipes[1], holdup.responses_us);
+}
+
 void sim_pipe_write(struct sim_pipe *pipe, const uint8_t *bytes, uint64_t size, uint64_t at_us)
 {
     if (pipe->is_finished) return;
@@ -299,6 +315,7 @@ void sim_pipe_write(struct sim_pipe *pipe, const uint8_t *bytes, uint64_t size, 
         bytes += part;
         if (body->size < pipe->body_size) break;
 
+        if (pipe->side == 0) maybe_hold_up(pipe->conn, buf_slice(body));
         struct sim_segment *segment =
             pipe_push(pipe, SEGMENT_FRAME, (uint64_t)body->size + SEGMENT_OVERHEAD, at_us);
         segment->buf = body;

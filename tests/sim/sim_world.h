@@ -37,6 +37,12 @@ struct sim_range {
     uint64_t max_us;
 };
 
+/* For how long nothing new arrives on one connection, as after the loss of several packets. */
+struct sim_holdup {
+    uint64_t requests_us; /* From the end that dialled. */
+    uint64_t responses_us;
+};
+
 /* Chances are in parts per million. All times in microseconds. */
 struct sim_options {
     uint64_t seed;
@@ -74,6 +80,8 @@ struct sim_options {
     void *arg;
     void (*after_turn)(void *arg, struct sim_node *node, uint32_t actor);
     void (*on_down)(void *arg, struct sim_node *node, const char *why); /* After close(). */
+    /* The node sends this frame on a connection that it has dialled. */
+    struct sim_holdup (*on_request)(void *arg, struct sim_node *node, struct slice frame);
 };
 
 /* Short delays and no faults. */

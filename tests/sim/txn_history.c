@@ -46,7 +46,12 @@ void txn_history_ended(struct txn_history *t, uint32_t number, bool is_commit, c
     enum txn_outcome outcome = is_commit ? OUTCOME_COMMITTED : OUTCOME_ABORTED;
     if (txn->outcome == outcome) return;
 
-    if (txn->outcome != OUTCOME_OPEN) {
+    if (is_commit && txn->is_zombie) {
+        sim_violation(sim,
+                      "[zombie] %s shows transaction %u of x%u as committed, but a newer instance "
+                      "had fenced its producer",
+                      witness, number, txn->id);
+    } else if (txn->outcome != OUTCOME_OPEN) {
         sim_violation(sim, "[atomic] %s shows transaction %u of x%u as %s, but %s showed it as %s",
                       witness, number, txn->id, outcome_name(outcome), txn->witness,
                       outcome_name(txn->outcome));
@@ -54,11 +59,6 @@ void txn_history_ended(struct txn_history *t, uint32_t number, bool is_commit, c
         sim_violation(sim,
                       "[atomic] %s shows transaction %u of x%u as committed, but its producer has "
                       "not asked for that",
-                      witness, number, txn->id);
-    } else if (is_commit && txn->is_zombie) {
-        sim_violation(sim,
-                      "[zombie] %s shows transaction %u of x%u as committed, but a newer instance "
-                      "had fenced its producer",
                       witness, number, txn->id);
     }
     txn->outcome = outcome;

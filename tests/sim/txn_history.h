@@ -24,7 +24,7 @@
     X(crashes) X(zombies) X(reinits) X(ids_expired) X(epochs_exhausted) X(late_writes)       \
     X(late_ends) X(batches_delivered) X(batches_discarded) X(offsets_stable)                 \
     X(offsets_unstable) X(stable_held) X(stable_at_start) X(compacted_replaced)              \
-    X(compacted_aborted)
+    X(compacted_aborted) X(late_markers) X(late_verifications)
 /* clang-format on */
 
 struct txn_counts {
