@@ -8,7 +8,8 @@
  * (partition/directory.h). Deletions that the broker missed while it was down are handled as soon
  * as its metadata are up to date.
  *
- * The shard calls this module on its own thread; jobs rename and remove directories. Each shard
+ * An open partition renames its own directory (partition/partition.c). This module renames the
+ * others, and removes all of them, in jobs. The shard calls it on its own thread. Each shard
  * removes the replicas that it owned. The first shard also removes those that are left over.
  */
 #ifndef BROKER_MAINTENANCE_DELETED_REPLICAS_H

@@ -18,8 +18,8 @@
  *   (6) It does not move while the committed ISR is smaller than min(replicas, min.insync...).
  *   (7) A follower is proposed for the ISR only if it has fetched in this epoch and its log end
  *       offset is >= the high watermark and >= the start of the epoch.
- *   (9) The lag clock of a follower starts at its first fetch in the epoch, or at the epoch's
- *       start.
+ *   (9) A follower is proposed to leave the ISR if it has not fetched for hang_ms, or has not
+ *       caught up for lag_max_ms. Both timers restart when the leader epoch begins.
  */
 #ifndef BROKER_PARTITION_REPLICA_H
 #define BROKER_PARTITION_REPLICA_H
