@@ -160,7 +160,10 @@ int64_t producers_first_open_id(const struct producers *p)
 
 static bool is_expired(struct producer *known, const struct producers_age *age)
 {
-    if (producer_is_in_use(known) || known->seen_offset >= age->log_start) return false;
+    /* Compaction does not move the log start offset, and keeps the marker of a known producer. */
+    bool has_only_marker = age->is_compacted && known->count == 0;
+    if (producer_is_in_use(known)) return false;
+    if (known->seen_offset >= age->log_start && !has_only_marker) return false;
 
     if (known->gone_ms == 0) known->gone_ms = age->now_ms;
     uint64_t gone_ms = age->now_ms - known->gone_ms;

@@ -106,6 +106,7 @@ bool producers_may_be_evicted(const struct producers *p, int64_t id);
 /* The clocks and limits by which producers are forgotten. */
 struct producers_age {
     int64_t log_start;
+    bool is_compacted;
     uint64_t now_ms; /* Not zero. */
     int64_t wall_ms;
     uint64_t expiry_ms;
@@ -115,7 +116,8 @@ struct producers_age {
  * batch left the log at least expiry_ms ago; or it is older than expiry_ms by its own timestamp,
  * and left the log some time ago. The second rule waits because the batch might be sent again. The
  * first one exists because timestamps can be wrong. A producer with an open transaction stays. An
- * evicted one is forgotten with its last batch. */
+ * evicted one is forgotten with its last batch. In a compacted log, a producer that has no sequence
+ * in its epoch, only a marker, counts as having left the log. */
 void producers_forget(struct producers *p, const struct producers_age *age);
 
 /* Callbacks for struct journal_options: `producers` is a struct producers. */

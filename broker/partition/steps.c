@@ -178,6 +178,7 @@ void partition_forget_producers(struct partition *p)
                                          (int64_t)o->producer_expiry_ms);
     producers_forget(&p->producers, &(struct producers_age){
                                         .log_start = journal_start(p->journal),
+                                        .is_compacted = p->config.is_compacted,
                                         .now_ms = env_now_ms(p->host->env),
                                         .wall_ms = env_wall_ms(p->host->env),
                                         .expiry_ms = (uint64_t)expiry_ms,

@@ -362,6 +362,27 @@ Test(producers, a_producer_with_an_open_transaction_does_not_expire)
     producers_close(&p);
 }
 
+Test(producers, in_a_compacted_log_a_producer_with_only_a_marker_expires)
+{
+    struct producers p = {0};
+    for (int64_t id = 1; id <= 3; id++) note(&p, in_transaction(batch(id, 0, 0, 1, id)));
+    mark(&p, 1, 1, 4);
+    mark(&p, 2, 0, 5);
+    forget(&p, 0, 0);
+    forget(&p, 0, 500 * HOUR_MS);
+    cr_expect(knows(&p, 1), "the log is not compacted");
+
+    struct producers_age age = {.is_compacted = true, .now_ms = 1, .expiry_ms = HOUR_MS};
+    producers_forget(&p, &age);
+    cr_expect(knows(&p, 1));
+    age.now_ms += HOUR_MS;
+    producers_forget(&p, &age);
+    cr_expect_not(knows(&p, 1));
+    cr_expect(knows(&p, 2), "its epoch has a batch");
+    cr_expect(knows(&p, 3), "its transaction is open");
+    producers_close(&p);
+}
+
 Test(producers, an_emptied_batch_keeps_its_sequences_and_opens_no_transaction)
 {
     struct producers p = {0};
