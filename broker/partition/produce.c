@@ -131,10 +131,13 @@ static int16_t check_batch(const struct partition *p, struct op *op, struct batc
  * producer epoch, which creates duplicates. */
 static int16_t gap_error(struct partition *p, const struct record_batch_header *header)
 {
-    uint64_t since_ms =
-        p->steps.role_ms > p->waiters.refused_ms ? p->steps.role_ms : p->waiters.refused_ms;
+    /* The first leader has seen every batch of a producer since the first that it appended. */
+    bool has_seen_all = p->replica.leader_epoch == 0 &&
+                        producers_transaction(&p->producers, header->producer_id).epoch >= 0;
+    uint64_t since_ms = p->waiters.refused_ms;
+    if (!has_seen_all && p->steps.role_ms > since_ms) since_ms = p->steps.role_ms;
     uint64_t now_ms = env_now_ms(p->host->env);
-    bool is_expected = now_ms - since_ms < GAP_GRACE_MS;
+    bool is_expected = since_ms > 0 && now_ms - since_ms < GAP_GRACE_MS;
     if (is_expected && !CANARY(no_gap_grace)) return KAFKA_NOT_LEADER_OR_FOLLOWER;
 
     if (now_ms - p->produce.gap_logged_ms >= GAP_LOGGED_MS) {

@@ -61,6 +61,15 @@ Test(broker_sequences, a_gap_that_nobody_closes_is_reported)
     rig_close(&r);
 }
 
+Test(broker_sequences, the_first_leader_reports_a_gap_immediately)
+{
+    struct rig r;
+    rig_open(&r, 1, 1);
+    cr_assert_eq(send(&r, 0), KAFKA_NONE);
+    cr_expect_eq(send(&r, 2), KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER);
+    rig_close(&r);
+}
+
 Test(broker_sequences, a_repeated_batch_is_answered_with_the_time_of_its_first_append)
 {
     struct rig r;
