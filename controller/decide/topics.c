@@ -10,6 +10,7 @@
 #include "proto/kafka_errors.h"
 #include "proto/topic_configs.h"
 #include "proto/topic_names.h"
+#include "proto/txn_records.h"
 
 /* ---- Shared by CreateTopics and CreatePartitions. ---- */
 
@@ -494,6 +495,11 @@ static struct refusal grow(struct growth *g,
     if (topic == NULL || topic->partition_count == 0)
         return REFUSE(g->d, KAFKA_UNKNOWN_TOPIC_OR_PARTITION, "topic %.*s does not exist",
                       SLICE_TEXT(requested->name));
+    if (slice_equal(requested->name, slice_of_text(TRANSACTIONS_TOPIC)))
+        return REFUSE(g->d, KAFKA_INVALID_PARTITIONS,
+                      "the partition count of %s cannot change: transactional IDs would move to "
+                      "coordinators that do not know their transactions",
+                      topic->name);
 
     int32_t first = (int32_t)topic->partition_count;
     if (requested->count <= first)
