@@ -8,6 +8,7 @@
 #include "broker/maintenance/deleted_replicas.h"
 #include "broker/partition/partition.h"
 #include "broker/state/preferences.h"
+#include "broker/transactions/coordinator.h"
 #include "common/check.h"
 #include "proto/kafka_batch.h"
 
@@ -317,9 +318,11 @@ static void on_record(struct shard *s, const struct meta_record *record)
     case META_TOPIC_SOFT_DELETED: delete_topic_replicas(s, record->topic_soft_deleted.id); return;
     case META_TOPIC_RESTORED:
         topic = meta_topic_by_id(&s->image, record->topic_restored.id);
+        if (topic == NULL) return;
         s->is_restoring = true;
-        if (topic != NULL) sync_topic(s, topic);
+        sync_topic(s, topic);
         s->is_restoring = false;
+        transactions_on_topic_restored(&s->transactions, topic->name);
         return;
     case META_NOOP:
     case META_CLUSTER:

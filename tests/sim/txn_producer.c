@@ -361,11 +361,21 @@ static void on_success(struct txn_producer *p, const void *message)
     }
 }
 
+static bool may_have_restored_topic(const struct txn_producer *p)
+{
+    const struct history *h = p->c.history;
+    for (uint32_t i = 0; i < p->target_count; i++) {
+        if (h->topics[h->parts[p->targets[i].part].topic].was_restorable) return true;
+    }
+    return false;
+}
+
 /* Like an application, it tries an abort, then a new epoch, and then starts a new instance. */
 static void on_refused(struct txn_producer *p, int16_t api, uint32_t broker, int16_t error)
 {
     struct prng *prng = &p->c.prng;
-    if (!p->was_refused) txn_errors_check(p->txns, &p->who, &p->times, api, broker, error);
+    if (!p->was_refused && !may_have_restored_topic(p))
+        txn_errors_check(p->txns, &p->who, &p->times, api, broker, error);
     p->was_refused = true;
     if (p->step == INIT || prng_chance(prng, 1, 3)) {
         restart(p, prng_range(prng, 0, p->is_standby ? STANDBY_MAX_MS : 1000));
