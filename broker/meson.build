@@ -1,6 +1,6 @@
 # The broker's pure modules. Tests and the simulator's oracles link them separately.
 replica = static_library('replica', files(
-  'coordinator/partitioner.c', 'coordinator/timers.c',
+  'coordinator/partitioner.c',
   'groups/consumer/assignor.c', 'groups/consumer/changes.c', 'groups/consumer/classic.c',
   'groups/consumer/convert.c', 'groups/consumer/embedded.c', 'groups/consumer/heartbeat.c',
   'groups/consumer/members.c', 'groups/consumer/part_set.c', 'groups/consumer/patterns.c',
@@ -9,7 +9,7 @@ replica = static_library('replica', files(
   'groups/group_step.c', 'groups/group_value.c', 'groups/members.c', 'groups/offsets.c', 'groups/protocols.c',
   'groups/subscription.c',
   'partition/cleaned.c',
-  'partition/deadlines.c', 'partition/keys.c', 'partition/producers.c', 'partition/recompress.c',
+  'partition/keys.c', 'partition/producers.c', 'partition/recompress.c',
   'partition/producers_load.c', 'partition/producers_snapshot.c', 'partition/producers_table.c',
   'partition/replica.c', 'partition/replica_record.c', 'partition/replica_replay.c',
   'partition/refusals.c', 'partition/throttle.c', 'partition/timestamps.c',

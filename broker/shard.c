@@ -548,9 +548,7 @@ static uint64_t next_deadline(struct shard *s, uint64_t fetchers_ms)
 {
     if (!TAILQ_EMPTY(&s->ready)) return env_now_ms(s->env); /* A connection has a backlog. */
 
-    uint64_t next_ms = fetchers_ms;
-    const struct op_group *first = deadlines_first(&s->deadlines);
-    if (first != NULL) next_ms = earlier(next_ms, first->deadline_ms);
+    uint64_t next_ms = earlier(fetchers_ms, timers_deadline(&s->deadlines));
     if (s->partition_count > 0) next_ms = earlier(next_ms, s->next_tick_ms);
     next_ms = earlier(next_ms, metadata_deadline(s));
     next_ms = earlier(next_ms, conns_deadline(s));
@@ -643,7 +641,7 @@ void shard_close(struct shard *s, bool world_is_gone)
     checkpoint_close(s);
     preferences_close(s);
     deleted_replicas_close(s);
-    deadlines_close(&s->deadlines);
+    timers_close(&s->deadlines);
     close_queue(&s->applied);
     close_queue(&s->incoming);
     meta_image_close(&s->image);

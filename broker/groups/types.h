@@ -10,11 +10,11 @@
 #ifndef BROKER_GROUPS_TYPES_H
 #define BROKER_GROUPS_TYPES_H
 
-#include "broker/coordinator/timers.h"
 #include "broker/coordinator/types.h"
 #include "broker/groups/consumer/consumer.h"
 #include "broker/groups/group.h"
 #include "broker/groups/offsets.h"
+#include "common/timers.h"
 
 /* A cross-shard request for the groups of one shard. The connection's (home) shard owns it. */
 struct group_request {

@@ -239,13 +239,13 @@ void router_start_group(struct shard *s, struct op_group *g)
     if (g->kind == OP_FETCH) {
         bool is_ready = g->pending == 0 || g->must_respond || op_group_has_enough(g) ||
                         g->deadline_ms <= env_now_ms(s->env);
-        deadlines_add(&s->deadlines, g);
+        timers_set(&s->deadlines, &g->timer, g->deadline_ms);
         if (is_ready) recall(s, g);
     } else if (g->count == 0) {
         g->is_finished = true;
         TAILQ_INSERT_TAIL(&s->host.finished, g, link);
     } else if (!g->is_finished && (g->kind != OP_PRODUCE || g->acks != 0)) {
-        deadlines_add(&s->deadlines, g); /* acks=0 has no timeout. */
+        timers_set(&s->deadlines, &g->timer, g->deadline_ms); /* acks=0 has no timeout. */
     }
 }
 
@@ -359,9 +359,10 @@ bool router_turn(struct shard *s)
 {
     bool any = false;
     struct op_group *g;
-    while ((g = deadlines_first(&s->deadlines)) != NULL && g->deadline_ms <= env_now_ms(s->env)) {
-        deadlines_remove(&s->deadlines, g);
-        expire(s, g);
+    struct timer *timer;
+    while ((timer = timers_due(&s->deadlines, env_now_ms(s->env))) != NULL) {
+        timers_cancel(&s->deadlines, timer);
+        expire(s, TIMER_OWNER(timer, struct op_group, timer));
         any = true;
     }
     while ((g = TAILQ_FIRST(&s->host.woken)) != NULL) {
@@ -372,7 +373,7 @@ bool router_turn(struct shard *s)
     }
     while ((g = TAILQ_FIRST(&s->host.finished)) != NULL) {
         TAILQ_REMOVE(&s->host.finished, g, link);
-        deadlines_remove(&s->deadlines, g);
+        timers_cancel(&s->deadlines, &g->timer);
         return_group(s, g);
         any = true;
     }

@@ -18,6 +18,7 @@
 
 #include "common/count.h"
 #include "common/env.h"
+#include "common/timers.h"
 #include "journal/journal.h"
 
 enum op_kind {
@@ -173,9 +174,8 @@ struct op_group {
     struct count ready; /* Bytes. The request's first group counts them for all its groups. */
     struct count *all_ready;
     uint64_t deadline_ms;
-    bool must_respond;   /* The result of an op must not wait. */
-    uint32_t heap_index; /* In the owner's heap of deadlines; 0: not there. */
-    uint64_t heap_order;
+    bool must_respond;  /* The result of an op must not wait. */
+    struct timer timer; /* In the owner's deadlines. */
     TAILQ_ENTRY(op_group) link;
     struct op ops[];
 };

@@ -11,7 +11,6 @@
 #include "broker/base/options.h"
 #include "broker/base/posts.h"
 #include "broker/groups/types.h"
-#include "broker/partition/deadlines.h"
 #include "broker/partition/types.h"
 #include "broker/transactions/types.h"
 #include "common/arena.h"
@@ -216,7 +215,7 @@ struct shard {
     uint64_t files_logged_due_ms; /* When it may be logged again. */
     uint64_t creates;             /* Topic creations that Metadata requests have caused so far. */
     bool metadata_ready;          /* Held Metadata requests must be checked. */
-    struct deadlines deadlines;   /* Waiting groups, of this shard and of others. */
+    struct timers deadlines;      /* Waiting groups, of this shard and of others. */
     uint32_t suspect_count;
     struct suspect suspects[SUSPECTS_MAX];
     uint64_t image_changes; /* Number of turns that changed the image; wakes held requests. */

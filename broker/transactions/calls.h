@@ -16,8 +16,8 @@
 #include <uthash.h>
 
 #include "broker/base/options.h"
-#include "broker/coordinator/timers.h"
 #include "common/arena.h"
+#include "common/timers.h"
 #include "proto/kafka_apis.h"
 
 /* A broker responds to a call within this time, with an error if necessary. */

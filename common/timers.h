@@ -1,7 +1,8 @@
 /* timers.h -- a binary heap of deadlines. Each timer is a member of its owner's struct. Pure
- * except for memory allocation. Zeroed timers and heaps are valid. */
-#ifndef BROKER_COORDINATOR_TIMERS_H
-#define BROKER_COORDINATOR_TIMERS_H
+ * except for memory allocation. Zeroed timers and heaps are valid. Timers with equal deadlines are
+ * due in the order in which they were set. */
+#ifndef COMMON_TIMERS_H
+#define COMMON_TIMERS_H
 
 #include <stddef.h>
 #include <stdint.h>
@@ -10,6 +11,7 @@
 
 struct timer {
     uint64_t deadline_ms;
+    uint64_t order;
     uint32_t index; /* In the heap; 0: not set. */
 };
 
@@ -17,6 +19,7 @@ struct timers {
     struct timer **items; /* From 1. */
     uint32_t count;
     uint32_t capacity;
+    uint64_t next_order;
 };
 
 /* The struct of `type` whose `member` is the timer. */

@@ -1,4 +1,4 @@
-#include "broker/coordinator/timers.h"
+#include "common/timers.h"
 
 #include <stdbool.h>
 #include <stdlib.h>
@@ -13,7 +13,7 @@ static void place(struct timers *heap, uint32_t at, struct timer *t)
 
 static bool is_before(const struct timer *a, const struct timer *b)
 {
-    return a->deadline_ms < b->deadline_ms;
+    return a->deadline_ms != b->deadline_ms ? a->deadline_ms < b->deadline_ms : a->order < b->order;
 }
 
 static void sift_up(struct timers *heap, uint32_t at)
@@ -57,6 +57,7 @@ void timers_set(struct timers *heap, struct timer *t, uint64_t deadline_ms)
     }
     if (t->index != 0 && t->deadline_ms == deadline_ms) return;
     t->deadline_ms = deadline_ms;
+    t->order = heap->next_order++;
     if (t->index == 0) {
         if (heap->count + 1 >= heap->capacity) {
             heap->capacity = heap->capacity == 0 ? 64 : heap->capacity * 2;
