@@ -352,7 +352,7 @@ static bool apply_one(struct shard *s, struct slice bytes, const struct record_b
         halt(s, "an entry", rc);
         return false;
     }
-    if (CANARY(fold_differently) && batch.count > 1 &&
+    if (CANARY(apply_differently) && batch.count > 1 &&
         batch.records[batch.count - 1].kind == META_PARTITION)
         batch.count--;
     before_records(s, &batch);
@@ -406,7 +406,6 @@ void image_on_records(struct shard *s, struct post_records *post)
     note_term(s, term);
     note_self(s);
     copy_voters(s, &post->voters);
-    s->image_changes++;
 }
 
 void image_on_snapshot(struct shard *s, struct post_snapshot *post)
@@ -434,5 +433,4 @@ void image_on_snapshot(struct shard *s, struct post_snapshot *post)
     note_term(s, term);
     note_self(s);
     copy_voters(s, &post->voters);
-    s->image_changes++;
 }

@@ -15,7 +15,6 @@
 #include "cli/clock.h"
 #include "common/check.h"
 
-#define PROGRAM_NAME_SIZE 32
 
 /* The identity of a process, from /proc or from a pid file. */
 struct identity {

@@ -20,6 +20,6 @@ executable('jackdaw', files(
   'quorum.c', 'quorum_recover.c', 'recover.c', 'replay.c', 'topics.c', 'topics_change.c', 'topics_deleted.c',
   'topics_show.c', 'why.c',
   'import/plan_transactions.c', 'import/txn_log.c', 'log_txns.c', 'repair_txns.c',
-  'disks.c', 'txn.c', 'txn/abort.c', 'txn/coordinators.c', 'txn/open.c', 'txn/session.c', 'txn/show.c',
+  'disks.c', 'txn/abort.c', 'txn/coordinators.c', 'txn/open.c', 'txn/session.c', 'txn/show.c', 'txn/verb.c',
 ), include_directories: root, link_with: [cli, kafka_import, controller_replay, decide, raft, replica, journal, config, meta, proto, world, common], dependencies: [rdkafka, jansson],
   install: true)

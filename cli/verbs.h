@@ -4,6 +4,9 @@
 #ifndef CLI_VERBS_H
 #define CLI_VERBS_H
 
+#include <stdbool.h>
+#include <stdint.h>
+
 /* clang-format off */
 #define VERBS(X)                                                                                 \
     X(up,        "the local cluster", "start a local cluster, creating it if necessary")         \
@@ -34,5 +37,9 @@
 VERBS(X)
 #undef X
 /* clang-format on */
+
+/* The part of `why` that txn/ implements. Returns the exit status. */
+int why_partition(const char *bootstrap, uint32_t timeout_ms, char *topic, int32_t partition,
+                  bool json);
 
 #endif

@@ -8,7 +8,6 @@
 #include "cli/clock.h"
 #include "cli/group_wire.h"
 #include "cli/reach.h"
-#include "cli/txn/commands.h"
 #include "cli/verbs.h"
 #include "cli/where.h"
 #include "cli/wire.h"
@@ -127,20 +126,11 @@ static int explain_group(const struct why_options *o, const char *bootstrap, con
     return status;
 }
 
-static int explain_partition(const struct why_options *o, const char *bootstrap,
-                             struct open_scope scope)
-{
-    struct session s;
-    session_init(&s, bootstrap, (uint32_t)o->timeout_s * 1000);
-    txn_show_partition(&s, &(struct txn_command){.scope = scope, .json = o->json});
-    return session_finish(&s);
-}
-
 static int run(const struct why_options *o, const struct strings *operands)
 {
-    struct open_scope scope = {.topics = operands->items, .topic_count = 1};
+    int32_t partition = 0;
     bool is_group = operands->count == 2 && strcmp(operands->items[0], "group") == 0;
-    if (!is_group && (operands->count != 1 || !split_partition(scope.topics[0], &scope.partition)))
+    if (!is_group && (operands->count != 1 || !split_partition(operands->items[0], &partition)))
         return usage_error(
             "why: expected `jackdaw why group NAME` or `jackdaw why TOPIC/PARTITION`");
     if (is_group && o->json) return usage_error("why: --json applies only to TOPIC/PARTITION");
@@ -148,7 +138,8 @@ static int run(const struct why_options *o, const struct strings *operands)
     char *bootstrap = reach_bootstrap(&o->where, o->timeout_s, REACH_RUNNING);
     if (bootstrap == NULL) return EXIT_FAILED;
     int status = is_group ? explain_group(o, bootstrap, operands->items[1])
-                          : explain_partition(o, bootstrap, scope);
+                          : why_partition(bootstrap, (uint32_t)o->timeout_s * 1000,
+                                          operands->items[0], partition, o->json);
     free(bootstrap);
     return status;
 }

@@ -1,5 +1,5 @@
-/* recorder_format.h -- the format of the entries in a controller's ring. recorder.c writes them,
- * and replay.c reads them. */
+/* recorder_format.h -- the format of the entries in a controller's ring. recorder.c writes them
+ * on the controller's thread, and replay.c reads them in `jackdaw replay`. */
 #ifndef CONTROLLER_RECORDER_FORMAT_H
 #define CONTROLLER_RECORDER_FORMAT_H
 

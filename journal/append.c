@@ -690,7 +690,7 @@ int64_t journal_apply_retention(struct journal *j, const struct journal_retentio
     if (j->change_wanted.kind != CHANGE_NONE) return journal_start(j);
 
     int64_t limit = r->limit < j->written ? r->limit : j->written;
-    if (CANARY(retire_past)) limit = j->written;
+    if (CANARY(delete_uncommitted)) limit = j->written;
     uint64_t remaining_bytes = journal_size_bytes(j);
     uint32_t count = 0;
     for (; count < j->segment_count; count++) {

@@ -226,10 +226,7 @@ enum batch_fault kafka_records_walk(struct slice records, struct batch_facts *fa
         if (!reader_ok(&in)) return BATCH_BAD_RECORD;
         if (record.offset_delta != i) return BATCH_BAD_DELTA;
 
-        if (record.timestamp_ms > facts->timestamp_max) {
-            facts->timestamp_max = record.timestamp_ms;
-            facts->timestamp_max_delta = i;
-        }
+        if (record.timestamp_ms > facts->timestamp_max) facts->timestamp_max = record.timestamp_ms;
         bool has_time = record.timestamp_ms != NO_TIMESTAMP;
         if (has_time && record.timestamp_ms < facts->timestamp_min)
             facts->timestamp_min = record.timestamp_ms;

@@ -136,7 +136,6 @@ struct batch_facts {
     int64_t timestamp_max;       /* Of the records if walked; else from the header. */
     int64_t timestamp_min;       /* Of those that have one, if walked (INT64_MAX: none has); else
                                     the base of the header. */
-    int32_t timestamp_max_delta; /* Of the first record with timestamp_max; 0 if not walked. */
 };
 
 /* Check a batch that was received. `batch` must contain exactly one. `facts` is filled in up to the

@@ -133,8 +133,8 @@ static void send_register(struct link *l)
     msg.register_broker.replication_listener = slice_of_text(o->replication_listener);
     /* An empty log is not complete: if the metadata know this broker, it has lost its records. */
     msg.register_broker.is_log_intact =
-        CANARY(always_whole) || (l->is_log_intact && !l->is_log_new);
-    msg.register_broker.is_log_empty = !CANARY(always_whole) && l->is_log_new;
+        CANARY(always_complete) || (l->is_log_intact && !l->is_log_new);
+    msg.register_broker.is_log_empty = !CANARY(always_complete) && l->is_log_new;
     msg.register_broker.applied_index = link_applied(l);
     msg.register_broker.cluster_id = slice_of_text(l->cluster_id);
     msg.register_broker.version = slice_of_text(JACKDAW_VERSION);

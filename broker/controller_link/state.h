@@ -75,7 +75,7 @@ struct pending {
 TAILQ_HEAD(pending_list, pending);
 TAILQ_HEAD(sent_list, sent);
 
-/* More than are sent within one session timeout, including those that are sent early. */
+/* The link remembers this many heartbeats. It sends fewer within one session timeout. */
 #define LINK_HEARTBEATS_MAX 32
 
 /* Controllers that the configuration does not name, but another controller does. */

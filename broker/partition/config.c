@@ -98,7 +98,7 @@ void partition_config_read(const struct meta_image *image, const char *topic, in
     if (out->segment_index_bytes < INDEX_BYTES_MIN) out->segment_index_bytes = INDEX_BYTES_MIN;
     out->is_log_append_time =
         strcmp(text_of(image, topic, "message.timestamp.type", &type), "LogAppendTime") == 0;
-    out->is_deleted = strstr(text_of(image, topic, "cleanup.policy", &policy), "delete") != NULL;
+    out->has_retention = strstr(text_of(image, topic, "cleanup.policy", &policy), "delete") != NULL;
     out->is_compacted = strstr(text_of(image, topic, "cleanup.policy", &policy), "compact") != NULL;
     /* The active segment cannot be compacted, so it must roll within the maximum lag. */
     if (out->is_compacted && out->compaction_lag_max_ms < out->segment_ms) {

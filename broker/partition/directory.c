@@ -119,7 +119,7 @@ static int restore_directory(struct fs *fs, struct prepare_job *prepare)
         if (rc == -ERR_ABSENT || (rc == 0 && !uuid_equal(owner_id, prepare->topic_id))) continue;
         if (rc == 0) rc = fs->ops->rename(fs, names[i], prepare->dir);
         if (rc == 0) rc = sync_parent(fs, prepare->dir);
-        prepare->returned = rc == 0;
+        prepare->is_restored = rc == 0;
         return rc;
     }
     return -ERR_ABSENT;

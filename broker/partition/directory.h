@@ -14,7 +14,7 @@ struct prepare_job {
     struct partition *owner;
     struct uuid topic_id;
     bool created;  /* The directory is new and empty. */
-    bool returned; /* It was kept while its topic was deleted; the topic is restored. */
+    bool is_restored; /* It was kept while its topic was deleted; the topic is restored. */
     bool stray;    /* A directory of another topic was in its place; it was renamed, not deleted. */
     bool is_known; /* The checkpoints show that the partition has been open in this directory. */
     bool corrupt;  /* partition.metadata was corrupt, but the directory is this topic's. */

@@ -90,7 +90,7 @@ void partition_delete_records(struct partition *p, struct op *op)
         return;
     }
     /* DeleteRecords is rejected for cleanup.policy=compact, but allowed for an empty policy. */
-    if (p->config.is_compacted && !p->config.is_deleted) {
+    if (p->config.is_compacted && !p->config.has_retention) {
         op_finish(p->host, op, KAFKA_POLICY_VIOLATION);
         return;
     }

@@ -123,7 +123,7 @@ void partition_assign(struct partition *p)
     partition_journal_options(&p->config, &options);
     journal_set_options(p->journal, &options);
     partition_maybe_sync(p);
-    p->produce.restored_epoch = state->restored_epoch;
+    produce_set_restored_epoch(p, state->restored_epoch);
     int32_t epoch_before = p->replica.leader_epoch;
     int32_t leader_before = p->replica.leader;
     uint32_t isr_before = p->replica.isr.count;
@@ -154,7 +154,6 @@ void partition_fail(struct partition *p, const char *why)
         p->host->opening_count--;
     }
     p->state = PARTITION_FAILED;
-    p->host->failed_count++;
     p->waits_for_directory = false;
     waiters_fail_all(p, KAFKA_KAFKA_STORAGE_ERROR);
     if (p->journal != NULL) journal_set_failed(p->journal, why);
@@ -206,7 +205,6 @@ static void maybe_finish_failed(struct partition *p)
     if (p->state != PARTITION_FAILED || p->prepare != NULL) return;
     if (!p->deletion.is_requested && !p->host->is_stopping) return;
     if (!partition_is_idle(p) || maybe_mark_deleted(p)) return;
-    p->host->failed_count--;
     p->state = PARTITION_GONE;
     partition_mark_changed(p);
 }
@@ -215,7 +213,7 @@ static void maybe_finish_failed(struct partition *p)
  * and may have been damaged by an earlier power failure. */
 static bool is_log_complete(const struct partition *p, const struct prepare_job *prepare)
 {
-    return p->host->log_dirs->dirs[p->dir].is_complete && !prepare->returned;
+    return p->host->log_dirs->dirs[p->dir].is_complete && !prepare->is_restored;
 }
 
 static void log_directory(const struct partition *p, const struct prepare_job *prepare)
@@ -234,7 +232,7 @@ static void log_directory(const struct partition *p, const struct prepare_job *p
         log_warn(env, "%s-%d: renamed a stray directory of another topic with the same name",
                  p->topic, p->key.partition);
     }
-    if (prepare->returned) {
+    if (prepare->is_restored) {
         log_info(env, "%s-%d: restored the directory because the topic's deletion was undone",
                  p->topic, p->key.partition);
     }
@@ -264,7 +262,7 @@ static void on_prepared(struct partition *p)
     partition_config_read(p->host->image, p->topic, p->key.partition, p->host->options->id,
                           &p->config);
     bool is_complete = is_log_complete(p, prepare);
-    bool truncates_corrupt = p->failure.truncates_corruption || CANARY(cut_corruption);
+    bool truncates_corrupt = p->failure.truncates_corruption || CANARY(truncate_corruption);
     loss_set_expected_end(p, is_complete, truncates_corrupt);
     const struct partition_checkpoint *stored = &p->checkpoint.stored;
     struct journal_options options = {
@@ -319,9 +317,7 @@ static void on_opened(struct partition *p)
     };
     replica_init(&p->replica, &options, journal_start(p->journal), journal_written(p->journal),
                  p->checkpoint.stored.watermark);
-    p->replica.durable = journal_durable(p->journal) < p->replica.log_start
-                             ? p->replica.log_start
-                             : journal_durable(p->journal);
+    replica_init_durable(&p->replica, journal_durable(p->journal));
     recorder_on_new_core(p);
     if (p->deletion.is_requested) {
         partition_delete(p);
@@ -610,10 +606,10 @@ void partition_apply_retention(struct partition *p)
     if (!partition_leads(p)) return; /* Followers use the leader's log start offset. */
 
     const struct partition_config *c = &p->config;
-    bool by_size = c->is_deleted && c->retention_bytes >= 0;
+    bool by_size = c->has_retention && c->retention_bytes >= 0;
     struct journal_retention retention = {
         .wall_ms = env_wall_ms(p->host->env),
-        .retention_ms = c->is_deleted ? c->retention_ms : -1,
+        .retention_ms = c->has_retention ? c->retention_ms : -1,
         .retention_bytes = by_size ? (uint64_t)c->retention_bytes : UINT64_MAX,
         .limit = p->replica.high_watermark,
     };
@@ -668,7 +664,6 @@ static void maybe_reopen(struct partition *p)
     p->failure.truncates_corruption = may_truncate;
     follow_on_reopen(p);
     p->state = PARTITION_PREPARING;
-    host->failed_count--;
     host->opening_count++;
     partition_prepare(p);
 }
@@ -740,7 +735,6 @@ void partition_close(struct partition *p, bool world_is_gone)
 {
     struct partition_host *host = p->host;
     if (p->deletion.is_requested) host->deleting_count--;
-    if (p->state == PARTITION_FAILED) host->failed_count--;
     if (p->dir != DIR_NONE && host->log_dirs != NULL && !world_is_gone)
         (void)count_add(&host->log_dirs->dirs[p->dir].replicas, (uint64_t)-1);
     partition_unmark_dirty(p);

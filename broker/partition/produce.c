@@ -341,6 +341,11 @@ static void maybe_abort_restored(struct partition *p)
     }
 }
 
+void produce_set_restored_epoch(struct partition *p, int32_t leader_epoch)
+{
+    p->produce.restored_epoch = leader_epoch;
+}
+
 void partition_resume(struct partition *p)
 {
     verification_on_changed(p);

@@ -20,6 +20,9 @@ void partition_on_searched(struct partition *p);
  * this broker still leads. */
 void partition_resume(struct partition *p);
 
+/* Transactions that began before this leader epoch are aborted; 0: none. */
+void produce_set_restored_epoch(struct partition *p, int32_t leader_epoch);
+
 /* Appends one batch that a coordinator of this shard has built, with acks=all. Returns 0 and the
  * offset that the high watermark must reach, or Kafka's error code. Not allowed during a handover
  * of leadership (replica_is_open). */

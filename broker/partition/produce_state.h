@@ -1,4 +1,5 @@
-/* produce_state.h -- the state that produce.c keeps in a partition and its host. */
+/* produce_state.h -- the state that produce.c and producer_lookup.c keep in a partition and its
+ * host. */
 #ifndef BROKER_PARTITION_PRODUCE_STATE_H
 #define BROKER_PARTITION_PRODUCE_STATE_H
 

@@ -552,3 +552,8 @@ void replica_step(struct replica *r, const struct replica_event *event,
 
     replica_check(r);
 }
+
+void replica_init_durable(struct replica *r, int64_t durable)
+{
+    r->durable = durable < r->log_start ? r->log_start : durable;
+}

@@ -15,7 +15,8 @@
  * Invariants (replica_check), numbered as in the rules of replication:
  *   (1) log_start <= high_watermark <= log end offset: KAFKA-9491.
  *   (5) A leader's high watermark counts the maximal ISR: committed and proposed (KIP-497).
- *   (6) It does not move while the committed ISR is smaller than min(replicas, min.insync...).
+ *   (6) It does not move while the committed ISR is smaller than both the replication factor and
+ *       min.insync.replicas.
  *   (7) A follower is proposed for the ISR only if it has fetched in this epoch and its log end
  *       offset is >= the high watermark and >= the start of the epoch.
  *   (9) A follower is proposed to leave the ISR if it has not fetched for hang_ms, or has not
@@ -162,6 +163,9 @@ struct replica_effects {
 
 void replica_init(struct replica *r, const struct replica_options *options, int64_t log_start,
                   int64_t log_end, int64_t high_watermark);
+
+/* Before the first step, if only a part of the log is synced. */
+void replica_init_durable(struct replica *r, int64_t durable);
 
 void replica_step(struct replica *r, const struct replica_event *event,
                   struct replica_effects *effects);

@@ -78,7 +78,7 @@ struct partition_config {
     int64_t segment_ms;
     int64_t segment_jitter_ms;
     int64_t file_delete_delay_ms;
-    bool is_deleted; /* cleanup.policy includes "delete": retention applies. */
+    bool has_retention; /* cleanup.policy includes "delete". */
     int64_t delete_retention_ms;
     int64_t compaction_lag_min_ms;
     int64_t compaction_lag_max_ms;
@@ -178,7 +178,6 @@ struct partition_host {
     bool is_stopping;
     struct log_dirs *log_dirs; /* NULL before the first POST_SESSION. */
     struct host_dir dirs[BROKER_DIRS_MAX];
-    uint32_t failed_count;   /* Partitions that are FAILED. */
     uint32_t opening_count;  /* Partitions that are PREPARING or OPENING. */
     uint32_t deleting_count; /* Partitions that are being deleted. */
     struct partition_list dirty;

@@ -218,7 +218,6 @@ struct shard {
     struct timers deadlines;      /* Waiting groups, of this shard and of others. */
     uint32_t suspect_count;
     struct suspect suspects[SUSPECTS_MAX];
-    uint64_t image_changes; /* Number of turns that changed the image; wakes held requests. */
 
     struct fetch_session *sessions; /* uthash, by ID; least recently used first. */
     uint32_t session_count;

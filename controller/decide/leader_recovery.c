@@ -228,7 +228,7 @@ void decide_unclean_recovery(const struct meta_image *image, const struct log_en
         return;
     }
     int32_t id = log_ends_best_replica(ends, image, topic, number,
-                                       !CANARY(any_last_hope) ? &p->last_known_elr : NULL);
+                                       !CANARY(any_last_known_elr) ? &p->last_known_elr : NULL);
     if (id == META_NOBODY) return;
     const struct log_end *e = log_ends_find(ends, image, topic->id, number, id);
     d->may_lose_data = !are_log_ends_equal(&c, ends, e);

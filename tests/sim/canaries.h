@@ -60,7 +60,7 @@
       2, "follower fetches are omitted from the event ring") \
     X(join_below_epoch, DEFAULT, \
       34, "a follower joins the ISR below the start offset of the leader epoch") \
-    X(always_whole, DEFAULT, \
+    X(always_complete, DEFAULT, \
       34, "a broker reports its log as complete even after data loss") \
     X(no_divergence, DEFAULT, \
       3, "the leader does not report where a follower's log diverges (KIP-279)") \
@@ -68,13 +68,13 @@
       5, "followers do not track producer sequences") \
     X(forget_evicted, DEFAULT, \
       13, "an evicted producer is not looked up in the log") \
-    X(fold_differently, DEFAULT, \
+    X(apply_differently, DEFAULT, \
       1, "a broker does not apply one record of a decision to its image") \
     X(isr_fenced, DEFAULT, \
       3, "a fenced broker may join an ISR (KIP-841)") \
     X(register_keeps, DEFAULT, \
       5, "a new incarnation keeps its leaderships and ISR memberships") \
-    X(any_last_hope, DEFAULT, \
+    X(any_last_known_elr, DEFAULT, \
       73, "the first member of the last known ELR to return is elected") \
     X(shortest, DEFAULT, \
       24, "leader recovery elects the least up-to-date log") \
@@ -112,7 +112,7 @@
       3, "a full disk halts the broker") \
     X(full_leads_on, DISK_FAULTS, \
       2, "a leader with a full disk does not request a leader change") \
-    X(cut_corruption, DISK_FAULTS, \
+    X(truncate_corruption, DISK_FAULTS, \
       64, "recovery truncates at a corrupt batch and reports a complete log") \
     X(lead_unvoted, DEFAULT, \
       7, "Raft: a candidate leads without being elected") \

@@ -381,7 +381,7 @@ static bool is_caught(uint64_t seed, struct rig *r)
 Test(journal_life, retention_past_the_watermark_is_noticed)
 {
     struct rig r;
-    canary_active = CANARY_retire_past;
+    canary_active = CANARY_delete_uncommitted;
     cr_assert(is_caught(1, &r));
     cr_assert_not_null(strstr(r.broken, "past the watermark"), "%s", r.broken);
 }

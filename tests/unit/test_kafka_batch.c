@@ -68,7 +68,6 @@ Test(kafka_batch, a_batch_of_kafka_is_valid)
     cr_assert(facts.walked);
     cr_assert_eq(facts.timestamp_max, 1700000000123);
     cr_assert_eq(facts.timestamp_min, 1699999999000);
-    cr_assert_eq(facts.timestamp_max_delta, 1);
 }
 
 Test(kafka_batch, its_records_and_headers_are_read)

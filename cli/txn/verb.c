@@ -1,4 +1,4 @@
-/* `jackdaw txn`: parses the options and calls the commands in txn/. */
+/* The entry points: `jackdaw txn` with its options, and `jackdaw why TOPIC/PARTITION`. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -103,4 +103,14 @@ int verb_txn(int argc, char **argv)
     int status = result == ARGS_RUN ? dispatch(&o, &operands) : args_status(result);
     strings_close(&operands);
     return status;
+}
+
+int why_partition(const char *bootstrap, uint32_t timeout_ms, char *topic, int32_t partition,
+                  bool json)
+{
+    struct session s;
+    session_init(&s, bootstrap, timeout_ms);
+    struct open_scope scope = {.topics = &topic, .topic_count = 1, .partition = partition};
+    txn_show_partition(&s, &(struct txn_command){.scope = scope, .json = json});
+    return session_finish(&s);
 }
