@@ -48,7 +48,7 @@ static void try_snapshot(struct slice in)
     meta_image_close(&again);
 }
 
-/* The snapshot of `image` with one byte changed in its rows, and a checksum that fits. */
+/* Returns the snapshot of `image` with one byte of its rows changed, and a valid checksum. */
 static void try_changed_snapshot(const struct meta_image *image, size_t where, uint8_t what)
 {
     struct writer w = writer_with(1 << 24);

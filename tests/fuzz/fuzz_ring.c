@@ -16,7 +16,7 @@
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 /* One value of each serialized type. */
-struct things {
+struct values {
     struct raft raft;
     struct raft_event raft_event;
     struct raft_outcome raft_outcome;
@@ -29,7 +29,7 @@ struct things {
 
 #define KINDS 7
 
-static void serialize_thing(struct serializer *p, struct things *t, uint32_t kind)
+static void serialize_value(struct serializer *p, struct values *t, uint32_t kind)
 {
     switch (kind) {
     case 0: raft_serialize_state(p, &t->raft); return;
@@ -42,26 +42,26 @@ static void serialize_thing(struct serializer *p, struct things *t, uint32_t kin
     }
 }
 
-static void try_thing(struct slice in, uint32_t kind)
+static void try_value(struct slice in, uint32_t kind)
 {
-    static struct things first, second;
+    static struct values first, second;
     struct reader a = reader_of(in);
     struct serializer p = serialize_from(&a);
     memset(&first, 0, sizeof first);
     memset(&second, 0, sizeof second);
-    serialize_thing(&p, &first, kind);
+    serialize_value(&p, &first, kind);
     if (!reader_ok(&a)) return;
 
     struct writer once = writer_with(1 << 20), twice = writer_with(1 << 20);
     p = serialize_to(&once);
-    serialize_thing(&p, &first, kind);
+    serialize_value(&p, &first, kind);
     struct reader b = reader_of(writer_slice(&once));
     p = serialize_from(&b);
-    serialize_thing(&p, &second, kind);
+    serialize_value(&p, &second, kind);
     CHECK(reader_ok(&b));
     CHECK(reader_left(&b) == 0);
     p = serialize_to(&twice);
-    serialize_thing(&p, &second, kind);
+    serialize_value(&p, &second, kind);
     CHECK(slice_equal(writer_slice(&once), writer_slice(&twice)));
     writer_close(&once);
     writer_close(&twice);
@@ -124,7 +124,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     if (size == 0 || size > 16384) return 0;
 
     try_file(slice_of(data, size));
-    for (uint32_t kind = 0; kind < KINDS; kind++) try_thing(slice_of(data, size), kind);
+    for (uint32_t kind = 0; kind < KINDS; kind++) try_value(slice_of(data, size), kind);
     /* Allocating a ring is slow, so only some inputs do it. */
     if (data[0] % 16 == 4) try_entry(data, size, RING_CONTROLLER);
     if (data[0] % 16 == 5) try_entry(data, size, RING_SHARD);

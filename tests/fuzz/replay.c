@@ -1,6 +1,5 @@
-/* Runs a fuzz target without a fuzzer: over the files it is given, then over bytes from a seed. So
- * every target is compiled and run wherever the tests are, and a crash that a fuzzer has found is
- * replayed with any compiler:  fuzz_x crash-0123 */
+/* Runs a fuzz target without a fuzzer: first on the given files, then on seeded random bytes. Every
+ * target therefore runs with the tests, and any compiler can replay a crash: fuzz_x crash-0123 */
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -27,7 +26,7 @@ static int replay_file(const char *path, uint8_t *input)
     return 0;
 }
 
-/* Mostly small numbers, because lengths and counts are; and a few of everything else. */
+/* Mostly small values, like real lengths and counts, and a few arbitrary ones. */
 static uint8_t draw_byte(struct prng *prng)
 {
     return (uint8_t)prng_range(prng, 0, prng_chance(prng, 3, 4) ? 4 : 255);

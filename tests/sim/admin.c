@@ -19,19 +19,19 @@
 #include "tests/sim/clients.h"
 
 #define RETRY_MS 200
-#define VOLATILE_MAX 2 /* Topics v0, v1 come and go. */
+#define VOLATILE_MAX 2 /* Temporary topics: v0 and v1. */
 #define CONFIGS_MAX 8
 #define DELETED_MAX 4
 
 struct admin_client {
     struct client c;  /* First. */
-    uint32_t created; /* Of the run's own topics. */
-    bool is_out;
+    uint32_t created; /* Of the permanent topics. */
+    bool is_in_flight;
     uint64_t next_ms;
     struct admin_voter gone;
-    uint32_t deleted_count; /* So far; the last few of them are in `deleted`. */
+    uint32_t deleted_count; /* The total; the most recent ones are in `deleted`. */
     struct uuid deleted[DELETED_MAX];
-    uint64_t undeleted; /* And it was granted. */
+    uint64_t undeleted; /* Successful restores. */
     uint64_t done[ACTION_COUNT];
 };
 
@@ -78,7 +78,7 @@ static void create_topic(struct admin_client *a, const char *name, uint32_t part
     kafka_defaults(&schema_create_topics_request, &q);
     q.topics = (struct array){&topic, 1};
     q.timeout_ms = 3000;
-    a->is_out =
+    a->is_in_flight =
         client_send(&a->c, client_any_broker(&a->c), KAFKA_API_CREATE_TOPICS, &q, NULL, true);
 }
 
@@ -104,7 +104,7 @@ static void create_own(struct admin_client *a)
                  o->topic_flushes[n], NULL);
 }
 
-static void create_volatile(struct admin_client *a)
+static void create_temporary(struct admin_client *a)
 {
     struct prng *p = &a->c.prng;
     const struct cluster_options *o = &a->c.cluster->options;
@@ -136,11 +136,11 @@ static void delete_topic(struct admin_client *a)
     kafka_defaults(&schema_delete_topics_request, &q);
     q.topics = (struct array){&topic, 1};
     q.timeout_ms = 3000;
-    a->is_out =
+    a->is_in_flight =
         client_send(&a->c, client_any_broker(&a->c), KAFKA_API_DELETE_TOPICS, &q, NULL, true);
 }
 
-/* One of those that went last; or it is too late, or never was asked for. */
+/* Picks a recent deletion. It may have expired, or may never have happened. */
 static void undelete_topic(struct admin_client *a)
 {
     uint32_t count = a->deleted_count < DELETED_MAX ? a->deleted_count : DELETED_MAX;
@@ -154,7 +154,7 @@ static void undelete_topic(struct admin_client *a)
                                                                            : DELETED_REPLACE,
                                        .topics = {&topic, 1},
                                        .timeout_ms = 3000};
-    a->is_out =
+    a->is_in_flight =
         client_send(&a->c, client_any_broker(&a->c), KAFKA_API_RESTORE_TOPICS, &q, NULL, true);
 }
 
@@ -172,7 +172,7 @@ static void grow_topic(struct admin_client *a)
     kafka_defaults(&schema_create_partitions_request, &q);
     q.topics = (struct array){&topic, 1};
     q.timeout_ms = 3000;
-    a->is_out =
+    a->is_in_flight =
         client_send(&a->c, client_any_broker(&a->c), KAFKA_API_CREATE_PARTITIONS, &q, NULL, true);
 }
 
@@ -206,14 +206,14 @@ static void change_config(struct admin_client *a)
         .configs = {&config, 1},
     };
     struct incremental_alter_configs_request q = {.resources = {&resource, 1}};
-    a->is_out = client_send(&a->c, client_any_broker(&a->c), KAFKA_API_INCREMENTAL_ALTER_CONFIGS,
-                            &q, NULL, true);
+    a->is_in_flight = client_send(&a->c, client_any_broker(&a->c),
+                                  KAFKA_API_INCREMENTAL_ALTER_CONFIGS, &q, NULL, true);
 }
 
 static void delete_records(struct admin_client *a)
 {
     const struct client_topic *t = any_topic(a);
-    /* By name: of a topic that comes and goes it could be another one's. */
+    /* The request uses the name, which a temporary topic may share with another. */
     if (t == NULL || t->partition_count == 0 || t->name[0] == 'v') return;
 
     struct history *h = a->c.history;
@@ -232,7 +232,8 @@ static void delete_records(struct admin_client *a)
     struct delete_records_request_topic topic = {.name = slice_of_text(t->name),
                                                  .partitions = {&partition, 1}};
     struct delete_records_request q = {.topics = {&topic, 1}, .timeout_ms = 3000};
-    a->is_out = client_send(&a->c, (uint32_t)leader - 1, KAFKA_API_DELETE_RECORDS, &q, NULL, true);
+    a->is_in_flight =
+        client_send(&a->c, (uint32_t)leader - 1, KAFKA_API_DELETE_RECORDS, &q, NULL, true);
 }
 
 static void elect(struct admin_client *a)
@@ -242,7 +243,7 @@ static void elect(struct admin_client *a)
     q.election_type = ELECTION_PREFERRED;
     q.topic_partitions = (struct array){.count = -1};
     q.timeout_ms = 3000;
-    a->is_out =
+    a->is_in_flight =
         client_send(&a->c, client_any_broker(&a->c), KAFKA_API_ELECT_LEADERS, &q, NULL, true);
 }
 
@@ -254,24 +255,24 @@ static void move(struct admin_client *a)
         {.name = OFFSETS_TOPIC, .partition_count = o->broker.groups.topic_partitions},
     };
     bool is_internal = o->txn_id_count > 0 && prng_chance(&a->c.prng, 1, 3);
-    a->is_out =
+    a->is_in_flight =
         admin_move(&a->c, is_internal ? &internal[prng_range(&a->c.prng, 0, 1)] : any_topic(a));
 }
 
 static void change_voters(struct admin_client *a)
 {
-    a->is_out = admin_change_voters(&a->c, &a->gone, true);
+    a->is_in_flight = admin_change_voters(&a->c, &a->gone, true);
 }
 
 static void drain(struct admin_client *a)
 {
-    a->is_out = admin_drain(&a->c);
+    a->is_in_flight = admin_drain(&a->c);
 }
 
-static void do_something(struct admin_client *a)
+static void run_action(struct admin_client *a)
 {
     static void (*const actions[ACTION_COUNT])(struct admin_client *) = {
-        [ACTION_create] = create_volatile,
+        [ACTION_create] = create_temporary,
         [ACTION_delete] = delete_topic,
         [ACTION_grow] = grow_topic,
         [ACTION_config] = change_config,
@@ -284,7 +285,7 @@ static void do_something(struct admin_client *a)
     };
     enum admin_action action = (enum admin_action)prng_range(&a->c.prng, 0, ACTION_COUNT - 1);
     actions[action](a);
-    a->done[action] += a->is_out;
+    a->done[action] += a->is_in_flight;
 }
 
 /* ---- The turn. ---- */
@@ -300,16 +301,16 @@ static void on_response(struct client *c, uint32_t broker, int16_t api, const vo
         bool is_back = response->topics.count == 1 && topics[0].error_code == KAFKA_NONE;
         admin_of(c)->undeleted += is_back;
     }
-    admin_of(c)->is_out = false;
+    admin_of(c)->is_in_flight = false;
     client_refresh_metadata(c);
 }
 
-/* Whom it took out of the quorum it puts back. */
+/* Adds back the voter that it removed. */
 static uint64_t quiet_turn(struct admin_client *a, uint64_t now)
 {
     if (a->gone.id == 0) return ENV_NEVER;
-    if (!a->is_out && now >= a->next_ms) {
-        a->is_out = admin_change_voters(&a->c, &a->gone, false);
+    if (!a->is_in_flight && now >= a->next_ms) {
+        a->is_in_flight = admin_change_voters(&a->c, &a->gone, false);
         a->next_ms = now + RETRY_MS;
     }
     return a->next_ms > now ? a->next_ms : now + RETRY_MS;
@@ -320,16 +321,16 @@ static uint64_t turn(struct client *c)
     struct admin_client *a = admin_of(c);
     const struct cluster_options *o = &c->cluster->options;
     uint64_t now = env_now_ms(c->env);
-    bool is_making = a->created < o->topic_count;
+    bool is_creating = a->created < o->topic_count;
     if (c->is_quiet) return quiet_turn(a, now);
-    if (!is_making && o->admin_pause_ms == 0) return ENV_NEVER;
-    if (a->is_out || now < a->next_ms) return a->next_ms > now ? a->next_ms : now + RETRY_MS;
+    if (!is_creating && o->admin_pause_ms == 0) return ENV_NEVER;
+    if (a->is_in_flight || now < a->next_ms) return a->next_ms > now ? a->next_ms : now + RETRY_MS;
 
-    if (is_making) {
+    if (is_creating) {
         create_own(a);
         a->next_ms = now + RETRY_MS;
     } else {
-        do_something(a);
+        run_action(a);
         a->next_ms = now + prng_range(&c->prng, o->admin_pause_ms / 2, o->admin_pause_ms * 3 / 2);
     }
     return a->next_ms;

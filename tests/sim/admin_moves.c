@@ -4,7 +4,7 @@
 
 #define CANCEL_ONE_IN 5
 
-/* Any brokers, in any order, dead ones too. */
+/* Any brokers in any order, even stopped ones. */
 static void draw_replicas(struct client *c, uint32_t count, int32_t *out)
 {
     uint32_t brokers = c->cluster->options.broker_count;

@@ -6,7 +6,7 @@
 #include "proto/msg/raft_voters.h"
 #include "proto/topic_configs.h"
 
-#define REMOVAL_MAX_US 20000000u /* What was asked for has come true by then, or never will. */
+#define REMOVAL_MAX_US 20000000u /* By then the request has taken effect, or never will. */
 
 static const struct meta_image_voter *find_voter(const struct meta_image *image, uint32_t id)
 {
@@ -34,7 +34,7 @@ static bool add_voter(struct client *c, uint32_t index, const struct admin_voter
     return client_send(c, client_any_broker(c), KAFKA_API_ADD_RAFT_VOTER, &q, NULL, true);
 }
 
-/* As a careful operator does it: when all others are there, with the disks that the log names. */
+/* Like a careful operator, requires all other voters to be up with their registered disks. */
 static bool may_remove(const struct cluster *c, const struct meta_image *image)
 {
     for (uint32_t i = 0; i < c->options.controller_count; i++) {

@@ -47,7 +47,7 @@ static void apply_move(struct meta_image *image, const struct rig *r, int32_t to
     struct meta_record move = {.kind = META_PARTITION};
     move.partition.topic_id = r->topic_id;
     move.partition.partition = r->moved;
-    bool is_here = to == r->options.id; /* Nobody runs where it is moved to. */
+    bool is_here = to == r->options.id; /* The target broker does not run. */
     move.partition.leader = is_here ? to : META_NOBODY;
     move.partition.leader_epoch = epoch;
     move.partition.partition_epoch = epoch;
@@ -61,7 +61,7 @@ static void apply_move(struct meta_image *image, const struct rig *r, int32_t to
     apply(image, &move, 1);
 }
 
-/* One broker, one topic, whose partition `moved` was moved so many times. */
+/* One broker and one topic. Partition `moved` has been reassigned this many times. */
 static struct buf *make_image(const struct rig *r, uint32_t moves)
 {
     struct meta_image image = {0};
@@ -83,7 +83,7 @@ static struct buf *make_image(const struct rig *r, uint32_t moves)
     broker.broker.replication_listener = slice_of_text("PLAINTEXT");
     broker.broker.version = slice_of_text("test");
     both[0] = both[1] = broker;
-    both[1].broker.id = 2; /* It is not there, and nobody expects it to be. */
+    both[1].broker.id = 2; /* That broker is down, as expected. */
     both[1].broker.incarnation.bytes[0] = 3;
     apply(&image, both, 2);
     struct meta_record state = {.kind = META_BROKER_STATE};
@@ -187,7 +187,7 @@ static void begin_link(struct rig *r)
 {
     r->link_has_begun = true;
     report_session(r);
-    if (!r->is_uninformed) report_metadata(r, 0);
+    if (!r->awaits_metadata) report_metadata(r, 0);
 }
 
 void rig_move_away_and_back(struct rig *r, int32_t partition)
@@ -206,10 +206,10 @@ static void on_home(struct rig *r, struct any_post *p)
     free(p);
 }
 
-static void on_question(struct rig *r, struct post *question)
+static void on_link_request(struct rig *r, struct post *question)
 {
     if (question->link.kind == POST_ISR) ((struct post_isr *)(void *)question)->is_lost = true;
-    if (question->link.kind == POST_LOG_ENDS) r->log_ends_heard++;
+    if (question->link.kind == POST_LOG_ENDS) r->log_end_reports++;
     if (question->link.kind == POST_PRODUCER_IDS) {
         struct post_producer_ids *ids = (struct post_producer_ids *)(void *)question;
         ids->first = r->next_producer_id;
@@ -219,7 +219,7 @@ static void on_question(struct rig *r, struct post *question)
     env_give_back(r->link_env, question);
 }
 
-static void say_all(struct rig *r, enum post_kind kind, uint32_t *out)
+static void post_to_all(struct rig *r, enum post_kind kind, uint32_t *out)
 {
     for (uint32_t n = 1; n <= r->options.shard_count; n++) {
         struct any_post p = {.stop = {.shard = n}};
@@ -240,18 +240,18 @@ static uint64_t link_of_rig(void *actor, const struct env_event *events, uint32_
     for (uint32_t i = 0; i < count; i++) {
         if (events[i].kind == ENV_STOP) {
             r->is_stopping = true;
-            say_all(r, POST_STOP, &r->stops_out);
+            post_to_all(r, POST_STOP, &r->stops_out);
         }
         if (events[i].kind != ENV_POSTED) continue;
         if (events[i].post->is_back) {
             on_home(r, (struct any_post *)(void *)events[i].post);
         } else {
-            on_question(r, events[i].post);
+            on_link_request(r, events[i].post);
         }
     }
     if (r->is_stopping && r->stops_out == 0 && !r->has_ended) {
         r->has_ended = true;
-        say_all(r, POST_END, &r->ends_out);
+        post_to_all(r, POST_END, &r->ends_out);
     } else if (r->has_ended && r->ends_out == 0) {
         env_stop(r->link_env);
         return ENV_NEVER;
@@ -373,7 +373,7 @@ static void open_nodes(struct rig *r, uint32_t shard_count, uint64_t seed)
 static void await_service(struct rig *r)
 {
     bool does = sim_run_while_not(r->sim, serves, r, sim_now_us(r->sim) + LIMIT_US);
-    cr_assert(does, "it does not serve: %s", sim_violated(r->sim));
+    cr_assert(does, "the broker is not ready: %s", sim_violated(r->sim));
 }
 
 static void connect_client(struct rig *r)
@@ -390,17 +390,17 @@ void rig_open(struct rig *r, uint32_t shard_count, uint64_t seed)
     connect_client(r);
 }
 
-void rig_open_uninformed(struct rig *r, uint32_t shard_count, uint64_t seed)
+void rig_open_without_metadata(struct rig *r, uint32_t shard_count, uint64_t seed)
 {
-    *r = (struct rig){.producer_id = -1, .is_uninformed = true};
+    *r = (struct rig){.producer_id = -1, .awaits_metadata = true};
     open_nodes(r, shard_count, seed);
-    rig_run_ms(r, SESSION_EACH_MS); /* It listens from its first session on. */
+    rig_run_ms(r, SESSION_EACH_MS); /* The broker listens once it has a session. */
     connect_client(r);
 }
 
-void rig_inform(struct rig *r)
+void rig_send_metadata(struct rig *r)
 {
-    r->is_uninformed = false;
+    r->awaits_metadata = false;
     report_metadata(r, 0);
     await_service(r);
 }
@@ -415,7 +415,7 @@ void rig_close(struct rig *r)
     if (sim_node_state(r->broker) != SIM_DOWN) {
         sim_node_stop(r->broker);
         bool down = sim_run_while_not(r->sim, is_down, r, sim_now_us(r->sim) + LIMIT_US);
-        cr_assert(down, "it does not stop");
+        cr_assert(down, "the broker does not stop");
     }
     cr_assert_null(sim_violated(r->sim));
     sim_close(r->sim);
@@ -486,7 +486,7 @@ const void *rig_answer(struct rig *r, uint32_t correlation, int16_t key, int16_t
 {
     struct awaited awaited = {.rig = r, .correlation = correlation};
     bool is = sim_run_while_not(r->sim, is_answered, &awaited, sim_now_us(r->sim) + LIMIT_US);
-    cr_assert(is, "request %u has no answer", correlation);
+    cr_assert(is, "request %u has no response", correlation);
     const struct kafka_api *api = kafka_api_find(key);
     static _Alignas(16) uint8_t message[1024];
     cr_assert_leq(api->response->size, sizeof message);
@@ -578,7 +578,7 @@ uint64_t rig_fetched_bytes(const void *answer)
     return bytes;
 }
 
-uint64_t rig_away(const struct rig *r, uint32_t shard)
+uint64_t rig_in_flight(const struct rig *r, uint32_t shard)
 {
     const struct shard *s = r->shards[shard - 1];
     return s->posts_out + !TAILQ_EMPTY(&s->host.loans);

@@ -1,9 +1,8 @@
-/* broker_rig.h -- one broker of several shards in a simulated world, without controllers: a link
- * that the test plays, and clients that send what the test says and keep what they hear.
+/* broker_rig.h -- one broker of several shards in a simulated world, without controllers: the test
+ * simulates the link, and its clients send given requests and record the responses.
  *
- * It leads every partition of one topic, each with one replica. Raw: no client's cleverness lies
- * between the test and the bytes.
- */
+ * The broker leads every partition of one topic, each with one replica. No client library is
+ * involved, so tests see the raw bytes. */
 #ifndef TESTS_SIM_BROKER_RIG_H
 #define TESTS_SIM_BROKER_RIG_H
 
@@ -27,7 +26,7 @@ struct rig_client {
     bool is_connected;
     bool is_closed;
     uint32_t sent;        /* Requests; their correlation ids count from 0. */
-    uint32_t frame_count; /* Answers, in order. */
+    uint32_t frame_count; /* Responses, in order. */
     struct buf *frames[RIG_FRAMES_MAX];
 };
 
@@ -42,21 +41,21 @@ struct rig {
     struct broker_options options;
     struct env *link_env;
     bool link_has_begun;
-    bool is_uninformed; /* The link has told nothing of the metadata yet. */
-    struct buf *decision; /* NULL, or what the link's next turn tells. */
+    bool awaits_metadata; /* The link has not sent any metadata yet. */
+    struct buf *decision; /* Sent in the link's next turn; may be NULL. */
     uint64_t decided_index;
-    bool moves_away_and_back; /* The link's next turn does so, with the partition `moved`. */
+    bool moves_away_and_back; /* Applies to partition `moved` in the link's next turn. */
     int32_t moved;
-    bool stays_here;         /* It does not: only its state changes. */
-    bool comes_back_unled;   /* Then nobody leads it, and this broker is its last hope. */
-    uint32_t log_ends_heard; /* How often the link was told of logs that nobody leads. */
-    int64_t producer_id; /* Of what rig_produce() sends; -1: no producer's. */
+    bool stays_here;          /* Only the partition's state changes. */
+    bool comes_back_unled;    /* Then it has no leader, and this broker is its last known ELR. */
+    uint32_t log_end_reports; /* Reports of leaderless logs that the link received. */
+    int64_t producer_id;      /* For rig_produce(); -1: no producer ID. */
     int32_t sequence;
-    struct any_post_list posts; /* Of the link, away from home. */
+    struct any_post_list posts; /* The link's requests in flight. */
     bool is_stopping;
     uint32_t stops_out, ends_out;
     bool has_ended;
-    struct shard *shards[RIG_SHARDS_MAX]; /* From 0: actor 1's. */
+    struct shard *shards[RIG_SHARDS_MAX]; /* Index 0 is actor 1. */
     struct uuid topic_id;
     struct rig_client client;
     struct arena arena;
@@ -64,15 +63,14 @@ struct rig {
     int64_t next_producer_id; /* The first that the link has not allocated. */
 };
 
-/* The world runs until the broker serves and the client is connected. */
+/* Runs the world until the broker is ready and the client is connected. */
 void rig_open(struct rig *r, uint32_t shard_count, uint64_t seed);
 
-/* The same, but the broker has just started: the client is connected, and the metadata are not here
- * before rig_inform(). */
-void rig_open_uninformed(struct rig *r, uint32_t shard_count, uint64_t seed);
-void rig_inform(struct rig *r);
+/* Like rig_open(), but the broker has no metadata until rig_send_metadata(). */
+void rig_open_without_metadata(struct rig *r, uint32_t shard_count, uint64_t seed);
+void rig_send_metadata(struct rig *r);
 
-/* Stops the broker in order: fails the test if it does not end. Then everything is freed. */
+/* Shuts the broker down and frees everything. Fails the test if the broker does not stop. */
 void rig_close(struct rig *r);
 
 void rig_run_ms(struct rig *r, uint64_t ms);
@@ -81,23 +79,23 @@ void rig_run_ms(struct rig *r, uint64_t ms);
 uint32_t rig_owner(const struct rig *r, int32_t partition);
 int32_t rig_partition_of(const struct rig *r, uint32_t shard);
 
-/* In one turn the metadata say that another broker has the partition now, and that this one has. */
+/* Reassigns the partition to another broker and back, within one turn. */
 void rig_move_away_and_back(struct rig *r, int32_t partition);
 
-/* A topic `name` is decided, at this index and in this term. */
+/* Applies a decision that creates the topic `name`, at this index and term. */
 void rig_decide(struct rig *r, uint64_t index, uint64_t term, const char *name);
 void rig_decide_batch(struct rig *r, uint64_t index, uint64_t term, const struct meta_batch *batch);
 
-/* Another connection; requests go there from now on. Returns the one until then. */
+/* Opens a connection for all later requests. Returns the previous one. */
 uint64_t rig_dial(struct rig *r);
 
-/* A request as it is. Returns its correlation id. */
+/* Sends the request unchanged. Returns its correlation id. */
 uint32_t rig_send(struct rig *r, int16_t api, int16_t version, const void *message);
 
-/* Runs until the answer is there (or fails the test) and decodes it; valid until the next one. */
+/* Waits for the response and decodes it, or fails the test. Valid until the next call. */
 const void *rig_answer(struct rig *r, uint32_t correlation, int16_t api, int16_t version);
 
-/* One batch of `size` bytes of value to each of the partitions. acks=0 has no answer. */
+/* Sends one batch with a value of `size` bytes to each partition. acks=0 has no response. */
 uint32_t rig_produce(struct rig *r, int16_t acks, const int32_t *partitions, uint32_t count,
                      uint32_t size);
 
@@ -108,19 +106,19 @@ struct rig_fetch {
     uint32_t partition_max_bytes;
     const int32_t *partitions;
     uint32_t count;
-    int64_t offset;   /* In each of them. */
-    bool is_debugger; /* It asks as kafka-replica-verification does. */
+    int64_t offset;   /* In each partition. */
+    bool is_debugger; /* Fetches as kafka-replica-verification does. */
     bool reads_committed;
-    bool has_session; /* Then: of this id, at this epoch; 0 and 0 begin one. */
+    bool has_session; /* The session's id and epoch; 0 and 0 create one. */
     int32_t session_id;
     int32_t session_epoch;
 };
 uint32_t rig_fetch(struct rig *r, const struct rig_fetch *fetch);
 
-/* Sums over an answer to Fetch. */
+/* Totals of a Fetch response. */
 uint64_t rig_fetched_bytes(const void *answer);
 
-/* Groups, calls and loans of one shard that are away from home. */
-uint64_t rig_away(const struct rig *r, uint32_t shard);
+/* Counts the groups, calls and loans of one shard that have not returned. */
+uint64_t rig_in_flight(const struct rig *r, uint32_t shard);
 
 #endif

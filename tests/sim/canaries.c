@@ -28,7 +28,7 @@ void canary_set_scenario(enum canary_scenario scenario, struct cluster_options *
 
     options->shutdown_pause_ms = scenario == SCENARIO_SHUTDOWNS ? SHUTDOWN_PAUSE_MS : 0;
     if (scenario == SCENARIO_SHUTDOWNS || scenario == SCENARIO_SLOW_HEARTBEATS)
-        cluster_options_calm(options);
+        cluster_options_no_faults(options);
     if (scenario == SCENARIO_SLOW_HEARTBEATS) cluster_options_slow_brokers(options);
 
     if (scenario == SCENARIO_CLASSIC_GROUPS || scenario == SCENARIO_CONSUMER_GROUPS) {

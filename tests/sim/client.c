@@ -14,7 +14,7 @@
 #define METADATA_PAUSE_MS 50
 #define METADATA_AGE_MS 3000
 
-/* ---- Requests and answers. ---- */
+/* ---- Requests and responses. ---- */
 
 bool client_is_free(const struct client *c, uint32_t broker)
 {
@@ -80,7 +80,7 @@ static void complete_request(struct client *c, uint32_t broker, const struct pen
     c->kind->on_response(c, broker, p->api, message, p->context);
 }
 
-/* The connection is over: nothing that waits on it will be answered. */
+/* The connection is closed: its pending requests fail. */
 static void lose(struct client *c, uint32_t broker, uint32_t pause_ms)
 {
     struct client_conn lost = c->conns[broker];
@@ -168,7 +168,7 @@ static void take_topic(struct client *c, const struct metadata_response_topic *f
                        const struct client_topic *olds, uint32_t old_count)
 {
     if (from->error_code != KAFKA_NONE || c->topic_count == CLIENT_TOPICS_MAX) return;
-    if (from->is_internal) return; /* The brokers' own business. */
+    if (from->is_internal) return; /* Skips internal topics. */
 
     struct client_topic *to = &c->topics[c->topic_count++];
     *to = (struct client_topic){.id = from->topic_id};
@@ -198,7 +198,7 @@ static void on_metadata(struct client *c, const struct metadata_response *m)
     c->metadata_ms = env_now_ms(c->env) + METADATA_AGE_MS;
 }
 
-static void ask_metadata(struct client *c)
+static void request_metadata(struct client *c)
 {
     uint64_t now = env_now_ms(c->env);
     if (!c->wants_metadata || c->metadata_in_flight || now < c->metadata_ms) return;
@@ -249,7 +249,7 @@ static void on_event(struct client *c, const struct env_event *e)
         if (c->conns[e->tag].conn == e->conn) {
             on_frame(c, e->tag, e->buf);
         } else {
-            env_close(c->env, e->conn, false); /* That of a late request. */
+            env_close(c->env, e->conn, false); /* The connection of a late request. */
         }
         buf_unref(e->buf);
         return;
@@ -271,7 +271,7 @@ static uint64_t client_turn(void *actor, const struct env_event *events, uint32_
     struct client *c = actor;
     for (uint32_t i = 0; i < count; i++) on_event(c, &events[i]);
     check_timeouts(c);
-    ask_metadata(c);
+    request_metadata(c);
     uint64_t next = send_late(c, c->kind->turn(c));
     if (c->wants_metadata && !c->metadata_in_flight && c->metadata_ms < next) next = c->metadata_ms;
     for (uint32_t i = 0; i < CLUSTER_BROKERS_MAX; i++) {
@@ -292,14 +292,14 @@ static void open_process(void *arg, struct sim_node *node, struct env *const *en
     *out = (struct sim_process){.turns = {client_turn}, .actors = {c}, .process = c};
 }
 
-/* Old clients and new ones: each speaks one version of each API. Versions before `since` carry
- * what is sent here, but not topic ids. */
+/* Simulates old and new clients: each uses one version of each API. Versions before `since` support
+ * the fields that are sent here, but not topic ids. */
 static int16_t draw_version(struct client *c, const struct kafka_api *api)
 {
     int16_t low = api->version_min;
     if (api->key == KAFKA_API_PRODUCE) low = c->may_use_topic_names ? 3 : 13;
     if (api->key == KAFKA_API_FETCH && !c->may_use_topic_names) low = 13;
-    if (api->key == KAFKA_API_METADATA) low = 10; /* With topic ids: the history goes by them. */
+    if (api->key == KAFKA_API_METADATA) low = 10; /* The history needs topic ids. */
     if (api->key == KAFKA_API_DELETE_TOPICS || api->key == KAFKA_API_ELECT_LEADERS) {
         low = api->version_max;
     }

@@ -71,7 +71,7 @@ struct client {
     struct cluster *cluster;
     struct history *history;
     struct sim_node *node;
-    uint32_t number; /* Among its kind. */
+    uint32_t number; /* Among clients of its type. */
     char name[32];
     struct prng prng;
     bool may_use_topic_names; /* False: uses versions with topic ids where they exist. */

@@ -51,7 +51,7 @@ static const char *dir_of(uint32_t index)
     return index == 0 ? CLUSTER_LOG_DIR : CLUSTER_LOG_DIR_2;
 }
 
-/* ---- Processes: what main.c of each program does, over the simulated world. ---- */
+/* ---- Processes: each program's main.c, in the simulated world. ---- */
 
 static void close_controller(void *process)
 {
@@ -214,10 +214,10 @@ void cluster_directory(const struct cluster_node *n, const char *topic, struct u
 {
     struct fs *fs = sim_node_fs(n->node);
     for (uint32_t i = n->cluster->options.log_dir_count; i-- > 0;) {
-        struct uuid whose = {0};
+        struct uuid stored_id = {0};
         (void)snprintf(out, size, "%s/%s-%d", dir_of(i), topic, number);
         if (i == 0) return;
-        if (dir_read_topic_id(fs, out, &whose) == 0 && uuid_equal(whose, topic_id)) return;
+        if (dir_read_topic_id(fs, out, &stored_id) == 0 && uuid_equal(stored_id, topic_id)) return;
     }
 }
 

@@ -50,9 +50,9 @@ struct run;
     X(wall_jump,        "a wall clock jumps")                                                      \
     X(stop_broker,      "a broker restarts with a controlled shutdown")                            \
     X(power_cut,        "a broker's host loses power while all replicas are complete")             \
-    X(power_cut_any,    "hosts lose their power, some or all, where every topic is flushed")       \
-    X(power_cut_controller, "a controller's host loses its power")                                 \
-    X(power_cut_quorum, "the controllers' disks stall, then all of them lose their power")         \
+    X(power_cut_any,    "some or all hosts lose power; every topic is flushed")       \
+    X(power_cut_controller, "a controller's host loses power")                                 \
+    X(power_cut_quorum, "the controllers' disks stall, then all of them lose power")         \
     X(wipe_broker,      "a broker's disk is wiped while all replicas are complete")                \
     X(wipe_controller,  "a controller is back with an empty disk, when all are voters")            \
     X(stop_controller,  "a controller restarts with a controlled shutdown")                        \
@@ -141,7 +141,7 @@ bool cluster_options_draws_transactions(uint64_t seed);
 /* Replaces a part of the load with transactions. */
 void cluster_options_transactions(struct cluster_options *o);
 /* No faults, and a network that loses nothing. */
-void cluster_options_calm(struct cluster_options *o);
+void cluster_options_no_faults(struct cluster_options *o);
 /* Brokers are configured for longer sessions than the controllers are. */
 void cluster_options_slow_brokers(struct cluster_options *o);
 /* Lowers the thresholds so that partitions change between low and high volume: they move between

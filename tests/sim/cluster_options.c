@@ -1,5 +1,4 @@
-/* What a run is made of, drawn from its seed. Every choice that hides another is absent in many
- * runs. */
+/* Draws the options of a run from its seed. An option that can mask another is off in many runs. */
 #include <string.h>
 
 #include "common/check.h"
@@ -33,14 +32,14 @@ static void draw_controller(struct cluster_options *o, struct prng *p)
     c->node.ring_bytes = RING_MIN_BYTES;
     c->return_wait_ms = 3000;
     c->allocate_bytes = o->seed % 4 == 0 ? 0 : 8192;
-    c->reserve_bytes = 0; /* It would only change what every seed means. */
+    c->reserve_bytes = 0; /* A draw here would change every seed's run. */
 }
 
 static void draw_broker(struct cluster_options *o, struct prng *p)
 {
     struct broker_options *b = &o->broker;
     broker_options_default(b);
-    b->scrub_bytes_per_s = 0; /* It would only change what every seed means. */
+    b->scrub_bytes_per_s = 0; /* A draw here would change every seed's run. */
     b->session_ms = o->controller.broker_session_timeout_ms;
     b->heartbeat_ms = o->controller.broker_heartbeat_interval_ms;
     b->lease_ms = b->session_ms * 2 / 3;
@@ -55,7 +54,7 @@ static void draw_broker(struct cluster_options *o, struct prng *p)
     b->node.ring_bytes = RING_MIN_BYTES;
 }
 
-/* The cluster's defaults at its birth, as every broker's properties file has them. */
+/* The initial cluster defaults, as in every broker's properties file. */
 static void fill_seeds(struct cluster_options *o)
 {
     struct broker_options *b = &o->broker;
@@ -77,7 +76,7 @@ static void draw_topics(struct cluster_options *o, struct prng *p)
     }
 }
 
-void cluster_options_calm(struct cluster_options *o)
+void cluster_options_no_faults(struct cluster_options *o)
 {
     o->fault_pause_ms = 0;
     o->world = sim_options_default(o->seed);
@@ -90,11 +89,11 @@ static void draw_faults(struct cluster_options *o, struct prng *p)
     for (uint32_t k = 0; k < FAULT_DISK_FIRST; k++) {
         o->weights[k] = prng_chance(p, 1, 2) ? 0 : pick32(p, 1, 10);
     }
-    /* One run in sixteen is calm: what happens there has no excuse. */
-    if (prng_chance(p, 1, 16)) cluster_options_calm(o);
+    /* One run in sixteen has no faults, so no fault can explain an anomaly. */
+    if (prng_chance(p, 1, 16)) cluster_options_no_faults(o);
 }
 
-/* Who may lose its power, or its disk, and what the topics are like then. */
+/* Chooses which hosts may lose power or a disk, and the topic settings that this requires. */
 static void draw_power(struct cluster_options *o, struct prng *p)
 {
     o->power = (enum power)PICK(p, POWER_STAYS, POWER_STAYS, POWER_ONE, POWER_ONE, POWER_ANY);
@@ -121,8 +120,8 @@ void cluster_options_scrub(struct cluster_options *o, uint64_t interval_ms)
     o->broker.scrub_interval_ms = interval_ms;
 }
 
-/* A third of the runs have disks that fill up, fail and rot; from a generator of their own, so that
- * the other runs are what they were. */
+/* A third of the runs have full disks, I/O errors and corruption. A separate generator leaves the
+ * other runs unchanged. */
 static void draw_disks(struct cluster_options *o)
 {
     struct prng prng = prng_from_seed(o->seed ^ 0x6469736b73u);
@@ -139,8 +138,8 @@ static void draw_disks(struct cluster_options *o)
     cluster_options_scrub(o, PICK(p, 1000, 5000));
 }
 
-/* In one run of eight, and in half of those that are calm, everything is shut down now and then;
- * from a generator of its own, too. */
+/* One run in eight, and half of the fault-free runs, shut the cluster down periodically. This also
+ * uses a separate generator. */
 static void draw_shutdowns(struct cluster_options *o)
 {
     struct prng p = prng_from_seed(o->seed ^ 0x73687574u);
@@ -155,7 +154,8 @@ void cluster_options_slow_brokers(struct cluster_options *o)
     o->broker.heartbeat_ms = o->broker.session_ms / 4;
 }
 
-/* In one run of sixteen, and in half of those that are calm; from a generator of its own, too. */
+/* Applies to one run in sixteen, and to half of the fault-free runs. This also uses a separate
+ * generator. */
 static void draw_slow_brokers(struct cluster_options *o)
 {
     struct prng p = prng_from_seed(o->seed ^ 0x74696d6573u);
@@ -170,8 +170,8 @@ static void draw_offsets_topic(struct cluster_options *o, struct prng *p)
     g->topic_segment_bytes = (uint32_t)PICK(p, 2000, 20000, 1 << 20);
 }
 
-/* Half of the runs have groups; not where all disks may lose what is not flushed, which the topic
- * of the offsets is not. */
+/* Half of the runs have groups. Runs in which all disks may lose unflushed data have none, because
+ * the offsets topic is not flushed. */
 static void draw_groups(struct cluster_options *o, struct prng *p)
 {
     if (prng_chance(p, 1, 2) || o->power == POWER_ANY) return;
@@ -208,7 +208,7 @@ void cluster_options_transactions(struct cluster_options *o)
     o->txn_producer_count = o->txn_id_count + pick32(p, 0, 1);
     o->producer_count = pick32(p, 1, 2);
     o->shard_count = (uint32_t)PICK(p, 1, 1, 2, 2, 3);
-    if (o->topic_count > 2) o->topic_count = 2; /* So that transactions meet in a partition. */
+    if (o->topic_count > 2) o->topic_count = 2; /* So that transactions share partitions. */
     o->delays_calls = prng_chance(p, 1, 2) && o->fault_pause_ms > 0;
     if (o->group_count == 0) draw_offsets_topic(o, p);
 

@@ -23,20 +23,20 @@
 #define READS_MAX 96
 #define RETRY_MS 50
 #define SESSION_VERSION 7
-#define EPOCH_VERSION 9 /* Of Fetch: it names the leader's epoch. */
-#define CHECK_VERSION 2 /* Of OffsetForLeaderEpoch: it names the leader's epoch, too. */
+#define EPOCH_VERSION 9 /* This Fetch version has the leader epoch. */
+#define CHECK_VERSION 2 /* This OffsetForLeaderEpoch version has the leader epoch. */
 #define COMMIT_TURNS 50
 #define START_TURNS 2000          /* On average. */
-#define CATCH_UP_BYTES (1u << 20) /* When the faults are over. */
+#define CATCH_UP_BYTES (1u << 20) /* After the faults end. */
 
-/* What the session at a broker knows of a partition. */
+/* A partition's state in a broker's fetch session. */
 struct reported {
     bool is_known;
     int64_t position;
     int32_t epoch;
 };
 
-/* A record is known by its offset and its epoch. */
+/* Offset and epoch identify a record. */
 struct place {
     int64_t offset;
     int32_t epoch; /* Of the previous record, or from ListOffsets; -1: unknown. */
@@ -52,24 +52,24 @@ struct read {
     struct place committed;
     int32_t last_epoch;    /* Of the last batch that was read; -1: none. */
     int32_t leader_epoch;  /* The latest in the metadata; -1: none yet. */
-    int32_t checked_epoch; /* The leader's, when the position was checked last; -1: it was not. */
-    int32_t asked_epoch;   /* The leader's, when that was asked. */
-    int64_t seeks;         /* LIST_OFFSETS_EARLIEST or _LATEST: where it goes on; 0: here. */
-    bool is_asking;        /* ListOffsets or OffsetForLeaderEpoch is out. */
+    int32_t checked_epoch; /* Leader epoch of the last position check; -1: none. */
+    int32_t asked_epoch;   /* Leader epoch when the check was sent. */
+    int64_t seeks;         /* LIST_OFFSETS_EARLIEST or _LATEST to reset; 0: no reset. */
+    bool is_offset_pending; /* ListOffsets or OffsetForLeaderEpoch is in flight. */
     uint64_t retry_ms;
     struct reported reported[CLUSTER_BROKERS_MAX];
 };
 
 struct session {
-    bool is_out;
-    bool is_over; /* What is out was asked before the consumer started again. */
+    bool is_in_flight;
+    bool is_over; /* The request in flight predates the consumer's restart. */
     int32_t id;
     int32_t epoch;
     uint64_t next_ms; /* Of the next fetch. */
 };
 
-/* A request that is being made; only what is counted is valid. */
-struct ask {
+/* A request under construction; only the counted entries are valid. */
+struct fetch_draft {
     struct fetch_request q;
     struct fetch_request_topic topics[READS_MAX];
     struct fetch_request_partition parts[READS_MAX];
@@ -95,7 +95,7 @@ struct consumer_client {
     uint64_t assigned_at; /* The metadata_count for which `reads` is complete. */
     uint32_t read_count;
     struct read reads[READS_MAX];
-    struct ask ask;
+    struct fetch_draft fetch_draft;
 };
 
 static struct consumer_client *consumer_of(struct client *c)
@@ -103,11 +103,10 @@ static struct consumer_client *consumer_of(struct client *c)
     return (struct consumer_client *)c;
 }
 
-/* ---- What is read. ---- */
+/* ---- Partitions. ---- */
 
-/* OffsetForLeaderEpoch and ListOffsets name topics: that of one that comes and goes may be
- * another's. */
-static bool is_volatile(const struct read *r)
+/* OffsetForLeaderEpoch and ListOffsets use names, and a temporary topic's name may be reused. */
+static bool is_temporary_topic(const struct read *r)
 {
     return r->topic[0] == 'v';
 }
@@ -140,13 +139,13 @@ static void assign_all(struct consumer_client *s)
                                .leader_epoch = -1,
                                .checked_epoch = -1};
             memcpy(r->topic, topic->name, sizeof r->topic);
-            r->seeks = is_volatile(r) ? 0 : LIST_OFFSETS_EARLIEST;
+            r->seeks = is_temporary_topic(r) ? 0 : LIST_OFFSETS_EARLIEST;
         }
     }
 }
 
-/* The index of the broker that leads it, as far as this client knows; -1: nobody. Metadata that are
- * older than what it knew already come from a broker that is behind (KIP-320). */
+/* Returns the broker index of the last known leader, or -1. Metadata with an older leader epoch
+ * comes from a lagging broker (KIP-320). */
 static int32_t leader_of(struct consumer_client *s, struct read *r, int32_t *epoch)
 {
     const struct client_topic *t = client_topic_of(&s->c, r->topic_id);
@@ -164,24 +163,24 @@ static void session_forget(struct consumer_client *s, uint32_t broker)
     for (uint32_t i = 0; i < s->read_count; i++) s->reads[i].reported[broker].is_known = false;
 }
 
-/* Somebody else leads, or leads again, than when the position was checked. */
+/* The leader or its epoch has changed since the position was checked. */
 static bool must_check(const struct consumer_client *s, const struct read *r, int32_t epoch)
 {
     if (!s->sends_epoch || client_version(&s->c, KAFKA_API_OFFSET_FOR_LEADER_EPOCH) < CHECK_VERSION)
         return false;
-    return !is_volatile(r) && r->position.epoch >= 0 && r->checked_epoch != epoch;
+    return !is_temporary_topic(r) && r->position.epoch >= 0 && r->checked_epoch != epoch;
 }
 
-/* Its leader may be asked for records. */
+/* True if the consumer may fetch from the leader. */
 static bool is_settled(const struct consumer_client *s, const struct read *r, int32_t epoch)
 {
-    return r->seeks == 0 && !r->is_asking && !must_check(s, r, epoch);
+    return r->seeks == 0 && !r->is_offset_pending && !must_check(s, r, epoch);
 }
 
-/* ---- Asking. ---- */
+/* ---- Requests. ---- */
 
-static void ask_for(struct consumer_client *s, struct ask *a, struct read *r, uint32_t broker,
-                    int32_t epoch)
+static void add_to_fetch(struct consumer_client *s, struct fetch_draft *a, struct read *r,
+                         uint32_t broker, int32_t epoch)
 {
     struct fetch_request_partition *p = &a->parts[a->topic_count];
     kafka_defaults(&schema_fetch_request_partition, p);
@@ -204,7 +203,7 @@ static void ask_for(struct consumer_client *s, struct ask *a, struct read *r, ui
     };
 }
 
-static void forget(struct ask *a, struct read *r, uint32_t broker)
+static void forget(struct fetch_draft *a, struct read *r, uint32_t broker)
 {
     a->numbers[a->forgotten_count] = r->number;
     struct fetch_request_forgotten_topic *t = &a->forgotten[a->forgotten_count];
@@ -215,7 +214,7 @@ static void forget(struct ask *a, struct read *r, uint32_t broker)
     r->reported[broker].is_known = false;
 }
 
-static void fill_ask(struct consumer_client *s, uint32_t broker, struct ask *a)
+static void fill_fetch(struct consumer_client *s, uint32_t broker, struct fetch_draft *a)
 {
     uint64_t now = env_now_ms(s->c.env);
     for (uint32_t i = 0; i < s->read_count; i++) {
@@ -230,23 +229,23 @@ static void fill_ask(struct consumer_client *s, uint32_t broker, struct ask *a)
         if (reported->is_known && reported->position == r->position.offset &&
             reported->epoch == epoch)
             continue;
-        ask_for(s, a, r, broker, epoch);
+        add_to_fetch(s, a, r, broker, epoch);
     }
 }
 
 static void fetch(struct consumer_client *s, uint32_t broker)
 {
     struct session *session = &s->sessions[broker];
-    if (session->is_out || !client_is_free(&s->c, broker)) return;
+    if (session->is_in_flight || !client_is_free(&s->c, broker)) return;
     if (!s->c.is_slow && env_now_ms(s->c.env) < session->next_ms) return;
 
     bool has_sessions = client_version(&s->c, KAFKA_API_FETCH) >= SESSION_VERSION;
-    struct ask *a = &s->ask;
+    struct fetch_draft *a = &s->fetch_draft;
     a->topic_count = 0;
     a->forgotten_count = 0;
     a->reads_anything = false;
     kafka_defaults(&schema_fetch_request, &a->q);
-    fill_ask(s, broker, a);
+    fill_fetch(s, broker, a);
     if (!a->reads_anything && a->forgotten_count == 0) return;
 
     a->q.max_wait_ms = (int32_t)s->wait_ms;
@@ -260,11 +259,12 @@ static void fetch(struct consumer_client *s, uint32_t broker)
         a->q.forgotten_topics_data =
             (struct array){a->forgotten, session->id == 0 ? 0 : a->forgotten_count};
     }
-    session->is_out = client_send(&s->c, broker, KAFKA_API_FETCH, &a->q, NULL, true);
-    if (!session->is_out) session_forget(s, broker);
+    session->is_in_flight = client_send(&s->c, broker, KAFKA_API_FETCH, &a->q, NULL, true);
+    if (!session->is_in_flight) session_forget(s, broker);
 }
 
-static void ask_place(struct consumer_client *s, struct read *r, uint32_t broker, int32_t epoch)
+static void request_reset_offset(struct consumer_client *s, struct read *r, uint32_t broker,
+                                 int32_t epoch)
 {
     struct list_offsets_request_partition part;
     kafka_defaults(&schema_list_offsets_request_partition, &part);
@@ -277,10 +277,11 @@ static void ask_place(struct consumer_client *s, struct read *r, uint32_t broker
     kafka_defaults(&schema_list_offsets_request, &q);
     q.replica_id = -1;
     q.topics = (struct array){&topic, 1};
-    r->is_asking = client_send(&s->c, broker, KAFKA_API_LIST_OFFSETS, &q, r, true);
+    r->is_offset_pending = client_send(&s->c, broker, KAFKA_API_LIST_OFFSETS, &q, r, true);
 }
 
-static void ask_end(struct consumer_client *s, struct read *r, uint32_t broker, int32_t epoch)
+static void request_epoch_end(struct consumer_client *s, struct read *r, uint32_t broker,
+                              int32_t epoch)
 {
     struct offset_for_leader_epoch_request_partition part;
     kafka_defaults(&schema_offset_for_leader_epoch_request_partition, &part);
@@ -293,23 +294,24 @@ static void ask_end(struct consumer_client *s, struct read *r, uint32_t broker, 
     kafka_defaults(&schema_offset_for_leader_epoch_request, &q);
     q.topics = (struct array){&topic, 1};
     r->asked_epoch = epoch;
-    r->is_asking = client_send(&s->c, broker, KAFKA_API_OFFSET_FOR_LEADER_EPOCH, &q, r, true);
+    r->is_offset_pending =
+        client_send(&s->c, broker, KAFKA_API_OFFSET_FOR_LEADER_EPOCH, &q, r, true);
 }
 
-/* Where it goes on, and whether it may, before it asks for records. */
+/* Resets or validates the position before fetching. */
 static void settle(struct consumer_client *s, struct read *r)
 {
     int32_t epoch = -1;
     int32_t leader = leader_of(s, r, &epoch);
-    if (leader < 0 || r->is_asking || env_now_ms(s->c.env) < r->retry_ms) return;
+    if (leader < 0 || r->is_offset_pending || env_now_ms(s->c.env) < r->retry_ms) return;
     if (r->seeks != 0) {
-        ask_place(s, r, (uint32_t)leader, epoch);
+        request_reset_offset(s, r, (uint32_t)leader, epoch);
     } else if (must_check(s, r, epoch)) {
-        ask_end(s, r, (uint32_t)leader, epoch);
+        request_epoch_end(s, r, (uint32_t)leader, epoch);
     }
 }
 
-/* ---- Answers. ---- */
+/* ---- Responses. ---- */
 
 /* KIP-320: a fetch that names a leader epoch is answered in that epoch only. */
 static bool is_of_epoch(struct consumer_client *s, const struct read *r, uint32_t broker,
@@ -386,8 +388,8 @@ static void take_partition(struct consumer_client *s, struct read *r, uint32_t b
     }
     r->retry_ms = env_now_ms(c->env) + RETRY_MS;
     client_refresh_metadata(c);
-    if (p->error_code != KAFKA_OFFSET_OUT_OF_RANGE || is_volatile(r)) return;
-    /* Whoever deletes records knows that readers who were slower begin at the start. */
+    if (p->error_code != KAFKA_OFFSET_OUT_OF_RANGE || is_temporary_topic(r)) return;
+    /* After DeleteRecords, slower consumers resume at the log start offset. */
     bool is_deleted = r->position.offset < c->history->parts[r->part].delete_before;
     r->seeks = is_deleted ? LIST_OFFSETS_EARLIEST : LIST_OFFSETS_LATEST;
 }
@@ -411,7 +413,7 @@ static void on_fetched(struct consumer_client *s, uint32_t broker, const struct 
 {
     struct session *session = &s->sessions[broker];
     bool is_over = session->is_over;
-    session->is_out = false;
+    session->is_in_flight = false;
     session->is_over = false;
     if (s->pause_ms > 0)
         session->next_ms = env_now_ms(s->c.env) + prng_range(&s->c.prng, 0, s->pause_ms);
@@ -431,7 +433,7 @@ static void on_fetched(struct consumer_client *s, uint32_t broker, const struct 
         for (int32_t j = 0; j < topics[i].partitions.count; j++) {
             struct read *r = read_of(s, &topics[i], parts[j].partition_index);
             int32_t epoch;
-            /* Not of a leader that was left while it answered. */
+            /* Ignores a response from a previous leader. */
             if (r == NULL || leader_of(s, r, &epoch) != (int32_t)broker) continue;
             if (!is_settled(s, r, epoch)) continue;
             take_partition(s, r, broker, &parts[j]);
@@ -448,7 +450,7 @@ static void take_start(struct consumer_client *s, struct read *r, struct place r
                       history_part_name(s->c.history, r->part), (long long)reported.offset,
                       (long long)note->delete_before);
     }
-    if (reported.offset < r->position.offset) return; /* A leader that is behind, for now. */
+    if (reported.offset < r->position.offset) return; /* The leader lags temporarily. */
     r->position = reported;
     r->last_epoch = -1;
 }
@@ -456,7 +458,7 @@ static void take_start(struct consumer_client *s, struct read *r, struct place r
 static void on_place(struct consumer_client *s, struct read *r,
                      const struct list_offsets_response *m)
 {
-    r->is_asking = false;
+    r->is_offset_pending = false;
     r->retry_ms = env_now_ms(s->c.env) + RETRY_MS;
     client_refresh_metadata(&s->c);
     if (m == NULL) return;
@@ -476,11 +478,11 @@ static void on_place(struct consumer_client *s, struct read *r,
     r->seeks = 0;
 }
 
-/* What it has read is committed, and in the log of every leader. */
+/* The consumed records are committed, so every leader has them. */
 static void on_end(struct consumer_client *s, struct read *r,
                    const struct offset_for_leader_epoch_response *m)
 {
-    r->is_asking = false;
+    r->is_offset_pending = false;
     const struct offset_for_leader_epoch_response_topic *topics =
         m == NULL ? NULL : m->topics.items;
     const struct offset_for_leader_epoch_response_partition *part =
@@ -516,19 +518,19 @@ static void on_response(struct client *c, uint32_t broker, int16_t api, const vo
 
 /* ---- The turn. ---- */
 
-/* It ends, and another one goes on from what it had committed. */
+/* Restarts the consumer from its committed position. */
 static void start_again(struct consumer_client *s)
 {
     for (uint32_t i = 0; i < s->read_count; i++) {
         struct read *r = &s->reads[i];
-        if (is_volatile(r) || r->is_asking || r->seeks != 0) continue;
+        if (is_temporary_topic(r) || r->is_offset_pending || r->seeks != 0) continue;
         r->position = r->committed;
         r->last_epoch = -1;
         r->checked_epoch = -1;
         if (r->position.epoch < 0) r->seeks = LIST_OFFSETS_EARLIEST;
     }
     for (uint32_t i = 0; i < s->c.cluster->options.broker_count; i++) {
-        s->sessions[i].is_over = s->sessions[i].is_out;
+        s->sessions[i].is_over = s->sessions[i].is_in_flight;
         session_forget(s, i);
     }
 }

@@ -18,13 +18,13 @@ bool disk_fault_holds(enum fault_kind kind)
     return kind != FAULT_fill_broker && kind != FAULT_fill_controller && kind != FAULT_corruption;
 }
 
-/* ---- What a replica has ---- */
+/* ---- Replica contents ---- */
 
-/* One batch of it, any. */
+/* A random batch of the segment. */
 struct place {
     struct prng *prng;
     const struct disk_log *log;
-    int64_t closed_below; /* The segment that begins there is written to. */
+    int64_t closed_below; /* The base offset of the active segment. */
     uint64_t seen;
     int64_t segment;
     uint64_t at;
@@ -76,9 +76,9 @@ static uint64_t draw_byte(struct prng *prng, uint64_t batch_at, size_t size)
     return batch_at + at;
 }
 
-/* A place in it, below the watermark and in a segment that nobody writes to. */
-static bool draw_place(struct prng *prng, struct cluster_node *n, const struct partition *p,
-                       struct cluster_corruption *out)
+/* Picks a position below the high watermark, in a closed segment. */
+static bool draw_position(struct prng *prng, struct cluster_node *n, const struct partition *p,
+                          struct cluster_corruption *out)
 {
     char dir[120];
     cluster_directory(n, p->topic, p->key.topic_id, p->key.partition, dir, sizeof dir);
@@ -110,11 +110,11 @@ static bool read_byte(struct cluster_node *n, const struct cluster_corruption *c
     return rc == 0 && got == 1;
 }
 
-/* Its topic is deleted, and can come back with what it had. */
+/* The topic is deleted, and can be restored with its data. */
 static bool may_return(const struct nemesis *n, const struct cluster_corruption *corruption)
 {
     const struct meta_deleted *x;
-    for (x = n->oracles->truth.deleted; x != NULL; x = x->hh.next) {
+    for (x = n->oracles->committed_image.deleted; x != NULL; x = x->hh.next) {
         if (strcmp(x->topic->name, corruption->topic) == 0) return true;
     }
     return false;
@@ -146,7 +146,7 @@ void disk_faults_prune(struct nemesis *n)
     }
 }
 
-/* What is written then would be there only, behind what cannot be read: an operator's case. */
+/* New records would exist only here, after the corrupt batch; that needs an operator. */
 static bool is_alone(const struct meta_image *image, const struct cluster_corruption *corruption)
 {
     const struct meta_partition *p =
@@ -154,7 +154,7 @@ static bool is_alone(const struct meta_image *image, const struct cluster_corrup
     int32_t id = (int32_t)corruption->broker + 1;
     if (p == NULL) return false;
     const struct id_set *last = p->isr.count > 0 ? &p->isr : &p->elr;
-    /* Or nobody is known to have everything: then what each of the last ones has is asked for. */
+    /* Or no replica is known to be complete: then each last known ELR member reports its log. */
     if (last->count == 0) return id_set_has(&p->last_known_elr, id);
     return last->count == 1 && id_set_has(last, id);
 }
@@ -162,13 +162,13 @@ static bool is_alone(const struct meta_image *image, const struct cluster_corrup
 void disk_faults_revert(struct nemesis *n)
 {
     struct cluster *c = n->cluster;
-    if (c->corruption_count == 0 || n->revert_index == n->oracles->truth.index) return;
-    n->revert_index = n->oracles->truth.index;
-    disk_faults_prune(n); /* What is there no more is not turned back. */
+    if (c->corruption_count == 0 || n->revert_index == n->oracles->committed_image.index) return;
+    n->revert_index = n->oracles->committed_image.index;
+    disk_faults_prune(n); /* A corruption that no longer exists is not reverted. */
     for (uint32_t i = 0; i < c->corruption_count; i++) {
         const struct cluster_corruption *corruption = &c->corruptions[i];
         uint32_t bit = (uint32_t)__builtin_ctz((uint32_t)(corruption->was ^ corruption->byte));
-        if (!is_alone(&n->oracles->truth, corruption)) continue;
+        if (!is_alone(&n->oracles->committed_image, corruption)) continue;
         (void)!sim_disk_flip(c->brokers[corruption->broker].node, corruption->path, corruption->at,
                              bit);
     }
@@ -178,12 +178,13 @@ void disk_faults_revert(struct nemesis *n)
 /* True if the registered incarnation is running. A starting broker may be missing records. */
 static bool is_known(const struct nemesis *n, uint32_t index)
 {
-    const struct meta_broker *b = meta_broker_find(&n->oracles->truth, (int32_t)index + 1);
+    const struct meta_broker *b =
+        meta_broker_find(&n->oracles->committed_image, (int32_t)index + 1);
     const struct shard *s = n->cluster->brokers[index].broker.shards[0];
     return b != NULL && s != NULL && s->broker_epoch == b->epoch;
 }
 
-/* Another member of the ISR is up, is what the metadata speak of, and has everything. */
+/* True if another ISR member is up, is the registered incarnation, and has all records. */
 static bool has_valid_copy(struct nemesis *n, const struct meta_topic *t,
                            const struct meta_partition *p, int32_t number, int32_t id)
 {
@@ -211,8 +212,8 @@ static const struct partition *find_replica(const struct cluster_node *n, struct
     return NULL;
 }
 
-/* Somebody has lost something that the metadata do not know of, or may have. */
-static bool is_anything_lost(const struct nemesis *n)
+/* A broker may have lost data that the metadata does not show. */
+static bool has_unreported_loss(const struct nemesis *n)
 {
     for (uint32_t i = 0; i < n->cluster->options.broker_count; i++) {
         const struct cluster_node *node = &n->cluster->brokers[i];
@@ -224,15 +225,15 @@ static bool is_anything_lost(const struct nemesis *n)
 static bool inject_corruption(struct nemesis *n, struct cluster_node *node)
 {
     struct cluster *c = n->cluster;
-    if (is_anything_lost(n) || c->corruption_count == CLUSTER_CORRUPTIONS_MAX) return false;
+    if (has_unreported_loss(n) || c->corruption_count == CLUSTER_CORRUPTIONS_MAX) return false;
 
     const struct meta_topic *chosen = NULL;
     int32_t number = -1;
     uint64_t seen = 0;
     int32_t id = (int32_t)node->index + 1;
-    for (const struct meta_topic *t = n->oracles->truth.topics_by_name; t != NULL;
+    for (const struct meta_topic *t = n->oracles->committed_image.topics_by_name; t != NULL;
          t = t->by_name.next) {
-        if (cluster_compacts(c, t->name)) continue; /* Its bytes move within their files. */
+        if (cluster_compacts(c, t->name)) continue; /* Compaction moves bytes within the files. */
         for (uint32_t i = 0; i < t->partition_count && t->name[0] != '_'; i++) {
             if (!id_set_has(&t->partitions[i].isr, id) || t->partitions[i].isr.count < 2) continue;
             if (prng_range(&n->disk_prng, 0, seen++) > 0) continue;
@@ -245,7 +246,7 @@ static bool inject_corruption(struct nemesis *n, struct cluster_node *node)
     if (p == NULL || !has_valid_copy(n, chosen, &chosen->partitions[number], number, id))
         return false;
     struct cluster_corruption *corruption = &c->corruptions[c->corruption_count];
-    if (!draw_place(&n->disk_prng, node, p, corruption)) return false;
+    if (!draw_position(&n->disk_prng, node, p, corruption)) return false;
     uint32_t bit = (uint32_t)prng_range(&n->disk_prng, 0, 7);
     CHECK(read_byte(node, corruption, &corruption->was));
     CHECK(sim_disk_flip(node->node, corruption->path, corruption->at, bit) == 0);
@@ -259,7 +260,7 @@ static bool inject_corruption(struct nemesis *n, struct cluster_node *node)
 
 /* ---- Corruption in a controller's log ---- */
 
-/* One decision of it, any but the last that is known to be one: there the log might be torn. */
+/* Picks any committed entry but the last, where corruption could look like a torn write. */
 struct decision_place {
     struct prng *prng;
     const struct disk_log *log;
@@ -290,7 +291,7 @@ static void corruption_decisions(struct fault *f)
     struct disk_log log = {0};
     struct decision_place x = {.prng = &n->disk_prng, .log = &log};
     (void)disk_log_read(&log, sim_node_fs(node->node), dir, end, visit_decision, &x);
-    node->is_broken = true; /* It may end by itself now. */
+    node->is_broken = true; /* The process may halt now. */
     if (x.seen > 0) {
         char path[160];
         (void)snprintf(path, sizeof path, "%s/%020" PRId64 ".log", dir, x.segment);
@@ -300,7 +301,7 @@ static void corruption_decisions(struct fault *f)
     cluster_start(node);
 }
 
-/* ---- The others ---- */
+/* ---- Other faults ---- */
 
 static bool is_filling(enum fault_kind kind)
 {
@@ -311,14 +312,14 @@ void disk_fault_begin(struct fault *f)
 {
     struct nemesis *n = f->nemesis;
     struct cluster_node *node = f->a;
-    if (f->kind == FAULT_corruption) return; /* It has happened. */
+    if (f->kind == FAULT_corruption) return; /* The fault is instantaneous. */
     if (f->kind == FAULT_corruption_controller) {
         corruption_decisions(f);
         return;
     }
     if (is_filling(f->kind)) {
-        bool is_quite_full = prng_chance(&n->disk_prng, 1, 2);
-        uint64_t slack = is_quite_full ? 0 : prng_range(&n->disk_prng, 0, FULL_SLACK_BYTES);
+        bool has_no_slack = prng_chance(&n->disk_prng, 1, 2);
+        uint64_t slack = has_no_slack ? 0 : prng_range(&n->disk_prng, 0, FULL_SLACK_BYTES);
         node->is_full = true;
         node->full_until_us = UINT64_MAX / 2;
         sim_disk_limit(node->node, sim_disk_used(node->node) + slack);
@@ -334,7 +335,7 @@ void disk_fault_end(struct fault *f)
 {
     struct cluster_node *node = f->a;
     if (f->kind == FAULT_corruption) {
-        f->is_over = false; /* Until the bytes are others. */
+        f->is_over = false; /* Until the bytes are replaced. */
         f->to_us = UINT64_MAX;
         return;
     }
@@ -342,7 +343,7 @@ void disk_fault_end(struct fault *f)
         node->is_full = false;
         node->full_until_us = nemesis_now_us(f->nemesis);
         sim_disk_limit(node->node, UNLIMITED_BYTES);
-        /* A broker refuses what it cannot write; a controller ends. */
+        /* A broker rejects writes; a controller halts. */
         f->is_harmless = node->is_broker;
         if (node->busy == 0) cluster_start(node);
         return;

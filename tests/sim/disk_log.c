@@ -11,11 +11,11 @@
 #define DIRECTORY_SIZE 512
 #define SEGMENTS_MAX 4096
 
-/* The segment to go on with: the last one that begins at or below `offset`, else the first. */
+/* Finds the next segment to read: the last that begins at or below `offset`, else the first. */
 struct search {
     int64_t offset;
     int64_t found; /* -1: none yet. */
-    int64_t after; /* The next one behind `offset`; -1: none. */
+    int64_t after; /* The next one after `offset`; -1: none. */
 };
 
 static void visit_entry(void *arg, const struct fs_entry *entry)
@@ -52,8 +52,8 @@ static bool has_segment(struct fs *fs, const char *dir, int64_t segment)
     return true;
 }
 
-static size_t read_mended(const struct disk_log *log, struct fs *fs, struct file *file,
-                         const char *path, uint8_t *to, size_t size)
+static size_t read_repaired(const struct disk_log *log, struct fs *fs, struct file *file,
+                            const char *path, uint8_t *to, size_t size)
 {
     size_t got = 0;
     CHECK(fs->ops->pread(fs, file, to, size, log->at, &got) == 0);
@@ -70,14 +70,14 @@ static void place(struct disk_log *log, int64_t segment)
 
 /* Reads the complete batches of one segment. Returns true at the end of its data. */
 static bool read_segment(struct disk_log *log, struct fs *fs, struct file *file, const char *path,
-                         int64_t limit, disk_log_visit *visit, void *arg, bool *goes_on)
+                         int64_t limit, disk_log_visit *visit, void *arg, bool *has_more)
 {
     uint64_t size = 0;
     CHECK(fs->ops->size(fs, file, &size) == 0);
-    *goes_on = true;
+    *has_more = true;
     while (log->at + BATCH_HEADER_SIZE <= size) {
         uint8_t head[BATCH_HEADER_SIZE];
-        size_t got = read_mended(log, fs, file, path, head, sizeof head);
+        size_t got = read_repaired(log, fs, file, path, head, sizeof head);
         struct record_batch_header header;
         if (kafka_batch_peek(slice_of(head, got), &header) != BATCH_OK) return false;
         if (batch_last_offset(&header) + 1 > limit) return false;
@@ -86,12 +86,12 @@ static bool read_segment(struct disk_log *log, struct fs *fs, struct file *file,
 
         uint8_t *batch = malloc(bytes);
         CHECK(batch != NULL);
-        CHECK(read_mended(log, fs, file, path, batch, bytes) == bytes);
+        CHECK(read_repaired(log, fs, file, path, batch, bytes) == bytes);
         log->at += bytes;
         log->next = batch_last_offset(&header) + 1;
-        *goes_on = visit(arg, slice_of(batch, bytes), &header);
+        *has_more = visit(arg, slice_of(batch, bytes), &header);
         free(batch);
-        if (!*goes_on) return false;
+        if (!*has_more) return false;
     }
     return log->at == size;
 }
@@ -101,7 +101,7 @@ static bool is_at_next(const struct disk_log *log, struct fs *fs, struct file *f
                        const char *path)
 {
     uint8_t head[BATCH_HEADER_SIZE];
-    size_t got = read_mended(log, fs, file, path, head, sizeof head);
+    size_t got = read_repaired(log, fs, file, path, head, sizeof head);
     struct record_batch_header header;
     return kafka_batch_peek(slice_of(head, got), &header) == BATCH_OK &&
            header.base_offset == log->next;
@@ -127,10 +127,10 @@ bool disk_log_read(struct disk_log *log, struct fs *fs, const char *dir, int64_t
             continue;
         }
         if (log->is_compacted && !is_at_next(log, fs, file, path)) log->at = 0;
-        bool goes_on;
-        bool at_end = read_segment(log, fs, file, path, limit, visit, arg, &goes_on);
+        bool has_more;
+        bool at_end = read_segment(log, fs, file, path, limit, visit, arg, &has_more);
         fs->ops->close(fs, file);
-        if (!at_end || !goes_on || log->next >= limit) return true;
+        if (!at_end || !has_more || log->next >= limit) return true;
         if (log->next > log->segment && has_segment(fs, dir, log->next)) {
             place(log, log->next);
             continue;

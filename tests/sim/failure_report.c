@@ -7,7 +7,7 @@
 #include "common/check.h"
 #include "tests/sim/replica_scan.h"
 
-/* What fits into a screen or two. */
+/* These limits keep the report within two screens. */
 #define CHANGES_MAX 10u
 #define DECISIONS_MAX 8u
 #define RECORDS_MAX 8u
@@ -33,9 +33,9 @@ const char *failure_report_guarantee(const char *violation)
     return "see tests/sim/README.md";
 }
 
-/* ---- What it is about. ---- */
+/* ---- The subject of the report. ---- */
 
-struct concern {
+struct subject {
     const struct oracles *oracles;
     const struct history *history;
     const struct nemesis *nemesis;
@@ -43,27 +43,27 @@ struct concern {
     bool has_record;
     uint32_t part;
     uint64_t record;
-    bool is_named[SIM_NODES_MAX];    /* In the violation. By place: controllers, then brokers. */
+    bool is_named[SIM_NODES_MAX];    /* In the violation. Controllers, then brokers. */
     bool is_reported[SIM_NODES_MAX]; /* Named, a replica, or a controller that led. */
     uint64_t from_us;                /* Earlier events are not reported. */
 };
 
-static const struct cluster *cluster_in(const struct concern *c)
+static const struct cluster *cluster_in(const struct subject *c)
 {
     return c->oracles->cluster;
 }
 
-static uint32_t place_of(const struct concern *c, const struct cluster_node *n)
+static uint32_t place_of(const struct subject *c, const struct cluster_node *n)
 {
     return n->is_broker ? cluster_in(c)->options.controller_count + n->index : n->index;
 }
 
-static uint32_t broker_place(const struct concern *c, uint32_t index)
+static uint32_t broker_index(const struct subject *c, uint32_t index)
 {
     return cluster_in(c)->options.controller_count + index;
 }
 
-/* The words, not as a part of longer ones; NULL: they are not there. */
+/* Finds `words` at word boundaries. Returns NULL if there is no match. */
 static const char *find_words(const char *text, const char *words)
 {
     size_t size = strlen(words);
@@ -74,11 +74,11 @@ static const char *find_words(const char *text, const char *words)
     return NULL;
 }
 
-static void find_part(struct concern *c, const char *text)
+static void find_part(struct subject *c, const char *text)
 {
     for (uint32_t i = c->history->part_count; i-- > 0;) {
         if (find_words(text, history_part_name(c->history, i)) == NULL) continue;
-        /* Of several topics of one name the one that exists, or else the last one. */
+        /* Among same-name topics, prefers the existing one, else the latest. */
         bool exists = oracles_partition(c->oracles, i) != NULL;
         if (c->has_part && !exists) continue;
         c->has_part = true;
@@ -87,7 +87,7 @@ static void find_part(struct concern *c, const char *text)
     }
 }
 
-static void find_record(struct concern *c, const char *text)
+static void find_record(struct subject *c, const char *text)
 {
     const char *at = strstr(text, "record ");
     if (at == NULL || !isdigit((unsigned char)at[7])) return;
@@ -100,7 +100,7 @@ static void find_record(struct concern *c, const char *text)
     c->part = c->history->records[id].part;
 }
 
-static void find_nodes(struct concern *c, const char *text)
+static void find_nodes(struct subject *c, const char *text)
 {
     char words[32];
     for (uint32_t i = 0; i < cluster_in(c)->options.controller_count; i++) {
@@ -111,11 +111,11 @@ static void find_nodes(struct concern *c, const char *text)
         (void)snprintf(words, sizeof words, "broker-%u", i + 1);
         bool is_host = find_words(text, words) != NULL;
         (void)snprintf(words, sizeof words, "broker %u", i + 1);
-        c->is_named[broker_place(c, i)] = is_host || find_words(text, words) != NULL;
+        c->is_named[broker_index(c, i)] = is_host || find_words(text, words) != NULL;
     }
 }
 
-static void choose_nodes(struct concern *c)
+static void choose_nodes(struct subject *c)
 {
     const struct oracles *o = c->oracles;
     bool any = false;
@@ -129,7 +129,7 @@ static void choose_nodes(struct concern *c)
     if (last != UINT64_MAX) {
         const struct id_set *replicas = &o->decision_log.changes[last].replicas;
         for (uint32_t i = 0; i < replicas->count; i++) {
-            c->is_reported[broker_place(c, (uint32_t)replicas->ids[i] - 1)] = true;
+            c->is_reported[broker_index(c, (uint32_t)replicas->ids[i] - 1)] = true;
         }
     }
     if (o->term_count > 0) c->is_reported[o->terms[o->term_count - 1].leader] = true;
@@ -137,9 +137,9 @@ static void choose_nodes(struct concern *c)
     for (uint32_t i = 0; i < SIM_NODES_MAX; i++) c->is_reported[i] = true;
 }
 
-static struct concern concern_of(const struct failure_report *s, const char *violation)
+static struct subject subject_of(const struct failure_report *s, const char *violation)
 {
-    struct concern c = {
+    struct subject c = {
         .oracles = s->oracles, .history = s->oracles->history, .nemesis = s->nemesis};
     find_part(&c, violation);
     find_record(&c, violation);
@@ -151,7 +151,7 @@ static struct concern concern_of(const struct failure_report *s, const char *vio
     return c;
 }
 
-/* ---- Its parts. ---- */
+/* ---- Sections. ---- */
 
 static void print_time(FILE *to, uint64_t us)
 {
@@ -175,7 +175,7 @@ static void print_decision(FILE *to, const struct decision_log_entry *d)
                   strlen(d->cause) + 1 == sizeof d->cause ? "..." : "");
 }
 
-/* `before`: what it changed; NULL: it is the first. */
+/* `before` is the previous state, or NULL. */
 static void print_change(const struct decision_log *all, const struct decision_log_change *change,
                          const struct decision_log_change *before, FILE *to)
 {
@@ -201,26 +201,26 @@ static void print_change(const struct decision_log *all, const struct decision_l
     (void)fputs("\n", to);
 }
 
-static void report_leaderships(const struct concern *c, FILE *to)
+static void report_leaderships(const struct subject *c, FILE *to)
 {
     const struct decision_log *all = &c->oracles->decision_log;
-    uint64_t places[CHANGES_MAX + 1]; /* The last ones, backwards; one more to compare with. */
+    uint64_t places[CHANGES_MAX + 1]; /* Newest first, plus one to compare with. */
     uint32_t count = 0;
     uint64_t at = all->change_count;
     while (count <= CHANGES_MAX && (at = decision_log_last(all, c->part, at)) != UINT64_MAX) {
         places[count++] = at;
     }
-    bool is_cut = count > CHANGES_MAX;
+    bool is_truncated = count > CHANGES_MAX;
     (void)fprintf(to, "leaders and ISR of %s%s:\n", history_part_name(c->history, c->part),
-                  is_cut ? " (the last changes)" : "");
-    for (uint32_t i = is_cut ? CHANGES_MAX : count; i-- > 0;) {
+                  is_truncated ? " (the last changes)" : "");
+    for (uint32_t i = is_truncated ? CHANGES_MAX : count; i-- > 0;) {
         const struct decision_log_change *before =
             i + 1 < count ? &all->changes[places[i + 1]] : NULL;
         print_change(all, &all->changes[places[i]], before, to);
     }
 }
 
-static void report_decisions(const struct concern *c, FILE *to)
+static void report_decisions(const struct subject *c, FILE *to)
 {
     const struct decision_log *all = &c->oracles->decision_log;
     uint64_t from = all->decision_count > DECISIONS_MAX ? all->decision_count - DECISIONS_MAX : 0;
@@ -245,7 +245,7 @@ static void report_live(const struct replica *r, FILE *to)
                   (long long)r->high_watermark);
 }
 
-static void report_copies(const struct concern *c, const struct replica_scan *copies, FILE *to)
+static void report_copies(const struct subject *c, const struct replica_scan *copies, FILE *to)
 {
     const struct part_info *p = &c->history->parts[c->part];
     (void)fprintf(to, "replicas (committed up to %lld):\n", (long long)p->committed_end);
@@ -270,28 +270,28 @@ static void report_copies(const struct concern *c, const struct replica_scan *co
 }
 
 /* The brokers that have the record at its acknowledged offset, or anywhere if it has none. */
-static void report_places(const struct concern *c, const struct replica_scan *copies, uint64_t id,
-                          FILE *to)
+static void report_locations(const struct subject *c, const struct replica_scan *copies,
+                             uint64_t id, FILE *to)
 {
     const struct record_locations *m = &copies->marks[id];
-    bool has_place = c->history->records[id].offset >= 0;
+    bool has_offset = c->history->records[id].offset >= 0;
     bool any = false;
     (void)fputs("; stored on:", to);
     for (uint32_t i = 0; i < cluster_in(c)->options.broker_count; i++) {
-        bool has = has_place ? replica_scan_has(copies, id, i) : (m->anywhere & 1u << i) != 0;
+        bool has = has_offset ? replica_scan_has(copies, id, i) : (m->anywhere & 1u << i) != 0;
         if (has) (void)fprintf(to, " broker-%u", i + 1);
         any |= has;
     }
     if (!any) (void)fputs(" no disk", to);
     if (m->most > 1) (void)fprintf(to, "; %u times in one log", m->most);
-    if (m->anywhere != 0 && (m->most > 1 || !has_place || !any)) {
+    if (m->anywhere != 0 && (m->most > 1 || !has_offset || !any)) {
         (void)fprintf(to, "; found at offsets %lld to %lld", (long long)m->first_at,
                       (long long)m->last_at);
     }
     (void)fputs("\n", to);
 }
 
-static void report_record(const struct concern *c, const struct replica_scan *copies, uint64_t id,
+static void report_record(const struct subject *c, const struct replica_scan *copies, uint64_t id,
                           FILE *to)
 {
     const struct record_info *r = &c->history->records[id];
@@ -310,17 +310,17 @@ static void report_record(const struct concern *c, const struct replica_scan *co
     } else {
         (void)fputs(r->outcome == OUTCOME_ABANDONED ? ", abandoned" : ", no response", to);
     }
-    report_places(c, copies, id, to);
+    report_locations(c, copies, id, to);
 }
 
 /* True if it is missing on the leader, or on a broker that the violation names. */
-static bool is_missed(const struct concern *c, const struct replica_scan *copies, uint64_t id,
+static bool is_missed(const struct subject *c, const struct replica_scan *copies, uint64_t id,
                       int32_t leader)
 {
     if (!replica_scan_is_required(copies, id)) return false;
     bool any_named = false;
     for (uint32_t i = 0; i < cluster_in(c)->options.broker_count; i++) {
-        if (!c->is_named[broker_place(c, i)] || !copies->of[i].exists) continue;
+        if (!c->is_named[broker_index(c, i)] || !copies->of[i].exists) continue;
         any_named = true;
         if (!replica_scan_has(copies, id, i)) return true;
     }
@@ -328,7 +328,7 @@ static bool is_missed(const struct concern *c, const struct replica_scan *copies
 }
 
 struct reporting {
-    const struct concern *c;
+    const struct subject *c;
     const struct replica_scan *copies;
     int32_t leader;
     uint32_t printed;
@@ -353,7 +353,7 @@ static void maybe_report_record(struct reporting *t, uint64_t id)
 }
 
 /* Committed records come first: no fault permits their loss. */
-static void report_records(const struct concern *c, const struct replica_scan *copies, FILE *to)
+static void report_records(const struct subject *c, const struct replica_scan *copies, FILE *to)
 {
     const struct history *h = c->history;
     const struct meta_partition *state = oracles_partition(c->oracles, c->part);
@@ -376,7 +376,7 @@ static void report_records(const struct concern *c, const struct replica_scan *c
     if (t.printed == 0) (void)fputs("  none\n", to);
 }
 
-static bool hits(const struct concern *c, const struct fault *f)
+static bool hits(const struct subject *c, const struct fault *f)
 {
     if (f->a != NULL && c->is_reported[place_of(c, f->a)]) return true;
     return f->b != NULL && c->is_reported[place_of(c, f->b)];
@@ -394,7 +394,7 @@ static void report_fault(const struct fault *f, FILE *to)
     (void)fprintf(to, " (%s)\n", fault_text(f->kind));
 }
 
-static void report_faults(const struct concern *c, FILE *to)
+static void report_faults(const struct subject *c, FILE *to)
 {
     const struct nemesis *n = c->nemesis;
     const struct sim_options *w = &cluster_in(c)->options.world;
@@ -424,8 +424,8 @@ static void report_faults(const struct concern *c, FILE *to)
     (void)fprintf(to, "frozen turns\n");
 }
 
-/* Does the line speak of another partition only? "t1-0: follows, ..." */
-static bool is_of_another(const struct concern *c, const char *text)
+/* True if the line concerns only another partition: "t1-0: follows, ..." */
+static bool is_other_partition(const struct subject *c, const char *text)
 {
     if (!c->has_part) return false;
     const char *name = history_part_name(c->history, c->part);
@@ -438,9 +438,9 @@ static bool is_of_another(const struct concern *c, const char *text)
 
 static bool wants_line(void *arg, const struct sim_node *node, const char *text)
 {
-    const struct concern *c = arg;
+    const struct subject *c = arg;
     struct cluster_node *n = cluster_node_of(c->oracles->cluster, node);
-    return n != NULL && c->is_reported[place_of(c, n)] && !is_of_another(c, text);
+    return n != NULL && c->is_reported[place_of(c, n)] && !is_other_partition(c, text);
 }
 
 void failure_report_print(const struct failure_report *failure_report, const char *violation,
@@ -448,7 +448,7 @@ void failure_report_print(const struct failure_report *failure_report, const cha
 {
     CHECK(violation != NULL);
 
-    struct concern c = concern_of(failure_report, violation);
+    struct subject c = subject_of(failure_report, violation);
     (void)fprintf(to, "---- failure report at ");
     print_time(to, sim_now_us(c.history->sim));
     (void)fprintf(to, " s ----\nviolation: %s\nguarantee: %s\n", violation,

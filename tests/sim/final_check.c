@@ -17,7 +17,7 @@ struct validate {
     uint32_t part;
     const char *who;
     bool is_leader;
-    int64_t log_start; /* What lies below is deleted, and may still be there. */
+    int64_t log_start; /* Records below it are deleted, but may remain on disk. */
     int64_t next;      /* Offset; -1: the first batch decides. */
     uint64_t last_id[HISTORY_PRODUCERS_MAX];
     bool has_last_id[HISTORY_PRODUCERS_MAX];
@@ -25,13 +25,13 @@ struct validate {
 
 /* ---- Log contents. ---- */
 
-/* One producer's records stand in the order in which it made them, if it is idempotent. */
+/* The records of an idempotent producer are stored in the order of their creation. */
 static void validate_order(struct validate *j, uint64_t id, int64_t offset)
 {
     struct history *h = j->history;
     const struct record_info *r = &h->records[id];
     CHECK(r->producer < HISTORY_PRODUCERS_MAX);
-    /* What was given up may still have been on its way when its successors were written. */
+    /* An abandoned record may have been in flight while later ones were written. */
     if (r->outcome != OUTCOME_ACKED) return;
     if (r->is_idempotent && j->has_last_id[r->producer] && id <= j->last_id[r->producer]) {
         sim_violation(
@@ -52,7 +52,7 @@ static void note_found(struct validate *j, const struct committed_batch *b)
         r->found++;
         r->found_offset = b->base_offset + i;
         validate_order(j, id, r->found_offset);
-        /* The acknowledged place wins over another copy. */
+        /* The acknowledged offset takes precedence over another copy. */
         if (r->offset >= 0 && r->offset == r->found_offset) r->is_at_offset = true;
     }
 }
@@ -80,7 +80,7 @@ static bool visit_batch(void *arg, struct slice batch, const struct record_batch
         return false;
     }
     j->next = batch_last_offset(header) + 1;
-    /* All of it is committed by now. */
+    /* The entire log is committed by now. */
     history_committed(h, j->part, batch, header, j->who);
     if (sim_violated(h->sim) != NULL) return false;
     if (kafka_batch_check_crc(batch) != BATCH_OK) {
@@ -88,7 +88,7 @@ static bool visit_batch(void *arg, struct slice batch, const struct record_batch
                       j->who, (long long)header->base_offset);
         return false;
     }
-    /* What compaction has rightly removed counts as found. */
+    /* A record that compaction removed correctly counts as found. */
     while (j->is_leader && from < j->next) {
         const struct committed_batch *b = history_find(h, j->part, from);
         if (b != NULL) note_found(j, b);
@@ -141,10 +141,10 @@ static void read_part(struct validate *j, uint32_t part)
     }
 }
 
-/* ---- What was promised. ---- */
+/* ---- Guarantees. ---- */
 
-/* Did the leadership end so that what only its leader had may be lost: unplanned, and with a
- * reason, which is that this leader died, or was taken for dead? */
+/* True if the end of this leadership permits the loss of unreplicated records: the change was
+ * unplanned, and the leader failed or was presumed dead. */
 static bool was_deposed(const struct validate *j, const struct leadership *it,
                         const struct leadership *next, uint64_t from_us)
 {
@@ -152,12 +152,12 @@ static bool was_deposed(const struct validate *j, const struct leadership *it,
 
     const struct sim_options *w = &j->cluster->options.world;
     bool is_noisy = w->loss_ppm > 0 || w->reset_ppm > 0 || w->freeze_ppm > 0 || w->tail_ppm > 0;
-    if (from_us > next->since_us) from_us = next->since_us; /* It did not know yet. */
+    if (from_us > next->since_us) from_us = next->since_us; /* It had not learned of it yet. */
     return is_noisy || nemesis_had_fault(j->nemesis, it->leader, from_us, next->since_us);
 }
 
-/* acks=1: the leader had it. Lost, if that leader or one after it was deposed before anything was
- * committed in its place. */
+/* acks=1: the leader had the record. It may be lost if that leader or a later one was deposed
+ * before its offset was committed. */
 static bool may_be_lost(const struct validate *j, const struct part_info *part,
                         const struct record_info *r)
 {
@@ -201,7 +201,7 @@ static void validate_record(struct validate *j, uint64_t id)
     }
     if (r->outcome != OUTCOME_ACKED || r->is_at_offset) return;
     if (r->offset < 0 && r->found > 0) return;
-    if (r->offset < 0 && part->delete_before > 0) return; /* Perhaps among what was deleted. */
+    if (r->offset < 0 && part->delete_before > 0) return; /* It may have been deleted. */
     if (r->offset >= 0 && r->offset < part->delete_before) return;
     if (r->acks == 1 && may_be_lost(j, part, r)) {
         h->lost_explained++;

@@ -4,9 +4,9 @@
 
 #define UNLIMITED_BYTES (1ull << 40)
 
-/* Could another one lead it, with enough in sync without the broker `id`? */
-static bool can_do_without(const struct meta_image *image, const struct meta_topic *t,
-                           const struct meta_partition *p, int32_t id)
+/* True if another replica can lead, with enough in-sync replicas besides broker `id`. */
+static bool can_fail_over(const struct meta_image *image, const struct meta_topic *t,
+                          const struct meta_partition *p, int32_t id)
 {
     uint32_t others = 0;
     bool may_lead = false;
@@ -18,20 +18,20 @@ static bool can_do_without(const struct meta_image *image, const struct meta_top
     return may_lead && others >= topic_min_isr(image, t->name, p->replicas.count);
 }
 
-/* Marks what is promised if that broker's disk is full, and counts it. */
+/* Marks and counts the partitions that must progress if that broker's disk is full. */
 static uint32_t mark(struct full_disk *x, const struct meta_image *image, int32_t id)
 {
     uint32_t count = 0;
     for (uint32_t part = 0; part < FULL_DISK_PARTS_MAX; part++)
-        x->ends[part] = -1; /* New ones, too. */
+        x->ends[part] = -1; /* Includes new partitions. */
     for (uint32_t part = 0; part < x->history->part_count && part < FULL_DISK_PARTS_MAX; part++) {
         const struct part_info *note = &x->history->parts[part];
         const struct topic_info *topic = &x->history->topics[note->topic];
         const struct meta_topic *t = meta_topic_by_id(image, topic->id);
-        /* Those that come and go are sent nothing when all is quiet. */
+        /* Temporary topics get no records in the quiet phase. */
         if (t == NULL || topic_is_internal(topic) || topic->name[0] == 'v') continue;
         const struct meta_partition *p = &t->partitions[note->number];
-        if (p->leader != id || !can_do_without(image, t, p, id)) continue;
+        if (p->leader != id || !can_fail_over(image, t, p, id)) continue;
         x->ends[part] = note->committed_end;
         count++;
     }

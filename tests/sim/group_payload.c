@@ -30,7 +30,7 @@ static struct slice keep(struct group_payload *w, struct writer *out)
     return slice_of(w->bytes, size);
 }
 
-/* ConsumerProtocolSubscription 0; the topic that is not there makes it another one each time. */
+/* ConsumerProtocolSubscription 0. A nonexistent topic makes each subscription distinct. */
 struct slice group_payload_subscription(struct group_payload *w, uint32_t incarnation)
 {
     char number[24];

@@ -29,25 +29,25 @@ struct beat_client {
     uint32_t group;
     char group_id[16];
     char instance[32]; /* "": a dynamic member. */
-    bool has_pattern;  /* Subscribes by an expression. */
+    bool has_pattern;  /* Subscribes by regular expression. */
     enum beat_state state;
-    bool is_out;
+    bool is_in_flight;
     uint64_t next_ms;
     uint32_t coordinator; /* Index of a broker. */
     char id[GROUPS_WHO_SIZE];
     int32_t epoch; /* 0: it has to join. */
     bool sends_all_fields; /* The last response was lost. */
     uint32_t incarnation;
-    int32_t commits_from; /* Not before it is at this epoch: an older commit may be under way. */
+    int32_t commits_from; /* No commit before this epoch: an older one may be in flight. */
     uint32_t assigned_count;
     bool assigned[GROUP_PARTITIONS_MAX];
     bool is_fetched[GROUP_PARTITIONS_MAX];
     int64_t offsets[GROUP_PARTITIONS_MAX];
     int64_t acked_before[GROUP_PARTITIONS_MAX]; /* When the fetch was sent. */
     uint32_t committing;
-    int32_t taken_before; /* The newest epoch in which that share was taken, when it was sent. */
+    int32_t taken_before; /* The share's latest acquisition epoch at send time. */
     bool has_committed;   /* In this epoch. */
-    bool may_retire;
+    bool may_leave;
     bool is_stopped;
     uint64_t joined, hung, moved;
 };
@@ -81,7 +81,7 @@ static void drop_assignment(struct beat_client *m)
     m->has_committed = false;
 }
 
-/* It joins again, under the id that it has; what it has committed last may still be under way. */
+/* Rejoins with the same id. Its last commit may still be in flight. */
 static void abandon(struct beat_client *m)
 {
     if (m->epoch >= m->commits_from) m->commits_from = m->epoch + 1;
@@ -101,10 +101,10 @@ static void begin_from_start(struct beat_client *m)
     (void)snprintf(m->id, sizeof m->id, "%s-%u", m->c.name, m->incarnation);
 }
 
-/* ---- Asking. ---- */
+/* ---- Requests. ---- */
 
-/* It names itself by its instance in heartbeats only. */
-static struct group_sender asker_of(struct beat_client *m)
+/* Only heartbeats carry the instance id. */
+static struct group_sender sender_of(struct beat_client *m)
 {
     return (struct group_sender){.c = &m->c,
                                  .coordinator = m->coordinator,
@@ -114,10 +114,10 @@ static struct group_sender asker_of(struct beat_client *m)
                                  .generation = m->epoch};
 }
 
-static void note_sent(struct beat_client *m, bool is_out)
+static void note_sent(struct beat_client *m, bool is_in_flight)
 {
-    m->is_out = is_out;
-    if (!is_out) go_to(m, m->state, RETRY_MS);
+    m->is_in_flight = is_in_flight;
+    if (!is_in_flight) go_to(m, m->state, RETRY_MS);
 }
 
 static int32_t list_assignment(const struct beat_client *m, int32_t numbers[GROUP_PARTITIONS_MAX])
@@ -163,32 +163,32 @@ static void commit(struct beat_client *m, const struct client_topic *topic)
     int32_t count = list_assignment(m, numbers);
     m->committing = (uint32_t)numbers[prng_range(&m->c.prng, 0, (uint64_t)count - 1)];
     int64_t offset = m->offsets[m->committing] + 1;
-    struct group_sender who = asker_of(m);
+    struct group_sender who = sender_of(m);
     group_history_tried(m->note, m->group, m->committing, offset);
     m->taken_before = m->note->taken[m->group][m->committing];
     m->offsets[m->committing] = offset;
     note_sent(m, group_send_commit(&who, topic, m->committing, offset));
-    if (!m->is_out) m->offsets[m->committing] = offset - 1;
+    if (!m->is_in_flight) m->offsets[m->committing] = offset - 1;
 }
 
 static void fetch(struct beat_client *m, const struct client_topic *topic)
 {
     int32_t numbers[GROUP_PARTITIONS_MAX];
     struct array indexes = {numbers, list_assignment(m, numbers)};
-    struct group_sender who = asker_of(m);
+    struct group_sender who = sender_of(m);
     memcpy(m->acked_before, m->note->acked[m->group], sizeof m->acked_before);
     note_sent(m, group_send_fetch(&who, topic, indexes));
 }
 
-/* ---- Answers. ---- */
+/* ---- Responses. ---- */
 
-/* What an error means for a member, whatever it had asked. */
+/* Handles an error in any response. */
 static void on_error(struct beat_client *m, int16_t error)
 {
     uint64_t pause_ms = prng_range(&m->c.prng, 10, RETRY_MS);
     switch (error) {
     case KAFKA_UNKNOWN_TOPIC_OR_PARTITION:
-    case KAFKA_UNKNOWN_TOPIC_ID: /* Its broker has not heard of it yet. */
+    case KAFKA_UNKNOWN_TOPIC_ID: /* The broker's metadata lags. */
     case KAFKA_COORDINATOR_LOAD_IN_PROGRESS: go_to(m, m->state, pause_ms); return;
     case KAFKA_COORDINATOR_NOT_AVAILABLE:
     case KAFKA_NOT_COORDINATOR: go_to(m, FIND, pause_ms); return;
@@ -273,12 +273,12 @@ static void on_beaten(struct beat_client *m, const struct consumer_group_heartbe
     m->sends_all_fields = false;
     if (a->assignment != NULL) {
         take_assignment(m, a->assignment);
-    } else { /* It has what it had, in this epoch too. */
+    } else { /* The member keeps its partitions in the new epoch. */
         record_assignment(m);
     }
     bool must_fetch = m->assigned_count > 0 && !has_all_fetched(m);
     go_to(m, must_fetch ? FETCH : STABLE, 0);
-    /* It is to be at another epoch before it commits again. */
+    /* The member needs a new epoch before it commits again. */
     if (m->epoch < m->commits_from) m->sends_all_fields = true;
 }
 
@@ -306,7 +306,7 @@ static void on_fetched(struct beat_client *m, const struct offset_fetch_response
     }
 }
 
-/* Nobody knows whether it is committed, or will be: another epoch makes an end of it. */
+/* The commit's outcome is unknown; a new epoch fences it. */
 static void on_commit_lost(struct beat_client *m)
 {
     if (m->epoch >= m->commits_from) m->commits_from = m->epoch + 1;
@@ -349,7 +349,7 @@ static void on_response(struct client *c, uint32_t broker, int16_t api, const vo
     (void)broker;
     (void)context;
     struct beat_client *m = beat_of(c);
-    m->is_out = false;
+    m->is_in_flight = false;
     if (message == NULL) {
         on_lost(m, api);
         return;
@@ -372,17 +372,17 @@ static void on_response(struct client *c, uint32_t broker, int16_t api, const vo
 
 /* ---- The turn. ---- */
 
-/* Things that happen to members. True: something did. */
-static bool maybe_suffer(struct beat_client *m)
+/* Injects a random member fault. Returns true if it did. */
+static bool maybe_inject_fault(struct beat_client *m)
 {
     struct prng *p = &m->c.prng;
     if (m->c.is_slow) return false;
-    if (prng_chance(p, 1, 120)) { /* It hangs, and thinks that it is still a member. */
+    if (prng_chance(p, 1, 120)) { /* Hangs without leaving the group. */
         m->hung++;
         go_to(m, STABLE, prng_range(p, 300, HANG_MAX_MS));
         return true;
     }
-    if (prng_chance(p, 1, 150)) { /* It dies, and starts again. */
+    if (prng_chance(p, 1, 150)) { /* Crashes and restarts. */
         begin_from_start(m);
         go_to(m, FIND, prng_range(p, 0, 3000));
         return true;
@@ -391,11 +391,11 @@ static bool maybe_suffer(struct beat_client *m)
     return m->state == LEAVE;
 }
 
-static void be_stable(struct beat_client *m, const struct client_topic *topic)
+static void step_stable(struct beat_client *m, const struct client_topic *topic)
 {
     struct prng *p = &m->c.prng;
     m->next_ms = env_now_ms(m->c.env) + prng_range(p, 20, PACE_MAX_MS);
-    if (maybe_suffer(m)) return;
+    if (maybe_inject_fault(m)) return;
     bool may_commit = m->assigned_count > 0 && m->epoch >= m->commits_from && !m->sends_all_fields;
     if (!may_commit || prng_chance(p, 1, 3)) {
         go_to(m, BEAT, 0);
@@ -408,12 +408,12 @@ static void be_stable(struct beat_client *m, const struct client_topic *topic)
 
 static void leave(struct beat_client *m, const struct client_topic *topic)
 {
-    bool for_a_while = m->instance[0] != '\0' && prng_chance(&m->c.prng, 1, 2);
-    if (m->epoch <= 0) { /* It is none. */
+    bool is_temporary = m->instance[0] != '\0' && prng_chance(&m->c.prng, 1, 2);
+    if (m->epoch <= 0) { /* It is not a member. */
         go_to(m, BEAT, 0);
         return;
     }
-    beat(m, for_a_while ? STATIC_LEAVE_EPOCH : LEAVE_EPOCH, topic);
+    beat(m, is_temporary ? STATIC_LEAVE_EPOCH : LEAVE_EPOCH, topic);
 }
 
 static uint64_t turn(struct client *c)
@@ -421,9 +421,9 @@ static uint64_t turn(struct client *c)
     struct beat_client *m = beat_of(c);
     uint64_t now = env_now_ms(c->env);
     const struct client_topic *topic = group_topic(c);
-    if (m->is_out || m->is_stopped) return ENV_NEVER;
-    if (c->is_slow && m->may_retire && m->state == STABLE) {
-        m->is_stopped = true; /* Without a word: its session has to run out. */
+    if (m->is_in_flight || m->is_stopped) return ENV_NEVER;
+    if (c->is_slow && m->may_leave && m->state == STABLE) {
+        m->is_stopped = true; /* Does not leave: its session must expire. */
         return ENV_NEVER;
     }
     if (topic == NULL) return now + RETRY_MS;
@@ -432,10 +432,10 @@ static uint64_t turn(struct client *c)
     case FIND: note_sent(m, group_send_coordinator(c, COORDINATOR_GROUP, m->group_id)); break;
     case BEAT: beat(m, m->epoch, topic); break;
     case FETCH: fetch(m, topic); break;
-    case STABLE: be_stable(m, topic); break;
+    case STABLE: step_stable(m, topic); break;
     case LEAVE: leave(m, topic); break;
     }
-    return m->is_out ? ENV_NEVER : m->next_ms > now ? m->next_ms : now + 1;
+    return m->is_in_flight ? ENV_NEVER : m->next_ms > now ? m->next_ms : now + 1;
 }
 
 static void close_member(struct client *c)
@@ -504,7 +504,7 @@ struct client *consumer_member_open(struct cluster *cluster, struct history *his
     for (size_t i = 0; i < sizeof apis / sizeof apis[0]; i++) {
         m->c.versions[apis[i]] = kafka_api_find(apis[i])->version_max;
     }
-    m->may_retire = number >= cluster->options.group_count && prng_chance(&m->c.prng, 1, 3);
+    m->may_leave = number >= cluster->options.group_count && prng_chance(&m->c.prng, 1, 3);
     begin_from_start(m);
     return &m->c;
 }

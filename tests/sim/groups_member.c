@@ -18,7 +18,7 @@
 #define STATIC_SESSION_MS 12000 /* It may hang through a rebalance, and still be a member. */
 #define HANG_MAX_MS 9000
 #define REBALANCE_MS 3000
-#define REQUEST_MS 7000 /* More than a rebalance takes. */
+#define REQUEST_MS 7000 /* Longer than a rebalance. */
 #define RETRY_MS 60
 #define PACE_MAX_MS 300
 #define MEMBERS_OF_ONE_MAX 64
@@ -33,24 +33,24 @@ struct member_client {
     char group_id[16];
     char instance[32]; /* "": a dynamic member. */
     enum member_state state;
-    bool is_out;
+    bool is_in_flight;
     uint64_t next_ms;
     uint32_t coordinator; /* Index of a broker. */
     char id[GROUPS_WHO_SIZE];
     int32_t generation;
     struct group_payload words;
-    uint32_t incarnation;  /* What it joins with: changes when it wants a generation of its own. */
+    uint32_t incarnation;  /* Join metadata; a change forces a new generation. */
     uint32_t member_count; /* Of the generation that it leads; 0: it does not. */
     char members[MEMBERS_OF_ONE_MAX][GROUPS_WHO_SIZE];
     uint32_t assigned_count;
     uint32_t assigned[GROUP_PARTITIONS_MAX];
-    int64_t offsets[GROUP_PARTITIONS_MAX];      /* By share: what it has committed. */
+    int64_t offsets[GROUP_PARTITIONS_MAX];      /* By share: its committed offset. */
     int64_t acked_before[GROUP_PARTITIONS_MAX]; /* When the fetch was sent. */
-    uint32_t committing;                     /* The share of the commit that is out. */
+    uint32_t committing;                        /* The share of the commit in flight. */
     int32_t newest_before;                   /* The newest generation when it was sent, */
-    int32_t taken_before;                    /* and the newest in which that share was taken. */
+    int32_t taken_before;                    /* and the newest in which that share was acquired. */
     bool has_committed;                      /* In this generation. */
-    bool may_retire;                         /* When the faults are over; others are left. */
+    bool may_leave;                          /* After the faults end, if other members remain. */
     bool is_stopped;
     uint64_t joined;
     uint64_t hung;
@@ -84,7 +84,7 @@ static void go_to(struct member_client *m, enum member_state state, uint64_t pau
     m->next_ms = env_now_ms(m->c.env) + pause_ms;
 }
 
-/* It knows nothing of what it was. */
+/* Discards all member state. */
 static void forget(struct member_client *m)
 {
     m->id[0] = '\0';
@@ -92,12 +92,12 @@ static void forget(struct member_client *m)
     m->assigned_count = 0;
 }
 
-/* ---- Asking. ---- */
+/* ---- Requests. ---- */
 
-static void note_sent(struct member_client *m, bool is_out)
+static void note_sent(struct member_client *m, bool is_in_flight)
 {
-    m->is_out = is_out;
-    if (!is_out) go_to(m, m->state, RETRY_MS);
+    m->is_in_flight = is_in_flight;
+    if (!is_in_flight) go_to(m, m->state, RETRY_MS);
 }
 
 static void send(struct member_client *m, uint32_t broker, int16_t api, const void *q)
@@ -105,7 +105,7 @@ static void send(struct member_client *m, uint32_t broker, int16_t api, const vo
     note_sent(m, client_send(&m->c, broker, api, q, NULL, true));
 }
 
-static struct group_sender asker_of(struct member_client *m)
+static struct group_sender sender_of(struct member_client *m)
 {
     return (struct group_sender){.c = &m->c,
                                  .coordinator = m->coordinator,
@@ -133,7 +133,7 @@ static void join(struct member_client *m)
     send(m, m->coordinator, KAFKA_API_JOIN_GROUP, &q);
 }
 
-/* Share s goes to the member s + turn: a leader makes another distribution each time. */
+/* Share s goes to member s + turn, so that each assignment differs. */
 static void sync(struct member_client *m)
 {
     struct sync_group_request_assignment items[MEMBERS_OF_ONE_MAX];
@@ -194,13 +194,13 @@ static void commit(struct member_client *m, const struct client_topic *topic)
 {
     m->committing = m->assigned[prng_range(&m->c.prng, 0, m->assigned_count - 1)];
     int64_t offset = m->offsets[m->committing] + 1;
-    struct group_sender who = asker_of(m);
+    struct group_sender who = sender_of(m);
     group_history_tried(m->note, m->group, m->committing, offset);
     m->newest_before = m->note->newest[m->group];
     m->taken_before = m->note->taken[m->group][m->committing];
     m->offsets[m->committing] = offset;
     note_sent(m, group_send_commit(&who, topic, m->committing, offset));
-    if (!m->is_out) m->offsets[m->committing] = offset - 1;
+    if (!m->is_in_flight) m->offsets[m->committing] = offset - 1;
 }
 
 static void fetch(struct member_client *m, const struct client_topic *topic)
@@ -208,21 +208,21 @@ static void fetch(struct member_client *m, const struct client_topic *topic)
     int32_t numbers[GROUP_PARTITIONS_MAX];
     for (uint32_t i = 0; i < m->assigned_count; i++) numbers[i] = (int32_t)m->assigned[i];
     struct array indexes = {numbers, (int32_t)m->assigned_count};
-    struct group_sender who = asker_of(m);
+    struct group_sender who = sender_of(m);
     who.member_id = NULL; /* Any client may fetch offsets. */
     memcpy(m->acked_before, m->note->acked[m->group], sizeof m->acked_before);
     note_sent(m, group_send_fetch(&who, topic, indexes));
 }
 
-/* ---- Answers. ---- */
+/* ---- Responses. ---- */
 
-/* What an error means for a member, whatever it had asked. */
+/* Handles an error in any response. */
 static void on_error(struct member_client *m, int16_t error)
 {
     uint64_t pause_ms = prng_range(&m->c.prng, 10, RETRY_MS);
     switch (error) {
     case KAFKA_UNKNOWN_TOPIC_OR_PARTITION:
-    case KAFKA_UNKNOWN_TOPIC_ID: /* Its broker has not heard of it yet. */
+    case KAFKA_UNKNOWN_TOPIC_ID: /* The broker's metadata lags. */
     case KAFKA_COORDINATOR_LOAD_IN_PROGRESS: go_to(m, m->state, pause_ms); return;
     case KAFKA_COORDINATOR_NOT_AVAILABLE:
     case KAFKA_NOT_COORDINATOR: go_to(m, FIND, pause_ms); return;
@@ -313,7 +313,7 @@ static void on_fetched(struct member_client *m, const struct offset_fetch_respon
     on_error(m, error);
 }
 
-/* Nobody knows whether it is committed, or will be: another generation makes an end of it. */
+/* The commit's outcome is unknown; a new generation fences it. */
 static void on_commit_lost(struct member_client *m)
 {
     m->incarnation++;
@@ -348,7 +348,7 @@ static void on_response(struct client *c, uint32_t broker, int16_t api, const vo
     (void)broker;
     (void)context;
     struct member_client *m = member_of(c);
-    m->is_out = false;
+    m->is_in_flight = false;
     if (message == NULL) {
         if (api == KAFKA_API_OFFSET_COMMIT) on_commit_lost(m);
         if (api == KAFKA_API_LEAVE_GROUP) forget(m);
@@ -376,17 +376,17 @@ static void on_response(struct client *c, uint32_t broker, int16_t api, const vo
 
 /* ---- The turn. ---- */
 
-/* Things that happen to members. True: something did. */
-static bool maybe_suffer(struct member_client *m)
+/* Injects a random member fault. Returns true if it did. */
+static bool maybe_inject_fault(struct member_client *m)
 {
     struct prng *p = &m->c.prng;
     if (m->c.is_slow) return false;
-    if (prng_chance(p, 1, 120)) { /* It hangs, and thinks that it is still a member. */
+    if (prng_chance(p, 1, 120)) { /* Hangs without leaving the group. */
         m->hung++;
         go_to(m, STABLE, prng_range(p, 300, HANG_MAX_MS));
         return true;
     }
-    if (prng_chance(p, 1, 150)) { /* It dies, and starts again. */
+    if (prng_chance(p, 1, 150)) { /* Crashes and restarts. */
         forget(m);
         go_to(m, JOIN, prng_range(p, 0, 2 * SESSION_MS));
         return true;
@@ -395,11 +395,11 @@ static bool maybe_suffer(struct member_client *m)
     return m->state == LEAVE;
 }
 
-static void be_stable(struct member_client *m, const struct client_topic *topic)
+static void step_stable(struct member_client *m, const struct client_topic *topic)
 {
     struct prng *p = &m->c.prng;
     m->next_ms = env_now_ms(m->c.env) + prng_range(p, 20, PACE_MAX_MS);
-    if (maybe_suffer(m)) return;
+    if (maybe_inject_fault(m)) return;
     if (m->assigned_count == 0 || prng_chance(p, 1, 3)) {
         heartbeat(m);
     } else if (prng_chance(p, 1, 6)) {
@@ -414,9 +414,9 @@ static uint64_t turn(struct client *c)
     struct member_client *m = member_of(c);
     uint64_t now = env_now_ms(c->env);
     const struct client_topic *topic = group_topic(c);
-    if (m->is_out || m->is_stopped) return ENV_NEVER;
-    if (c->is_slow && m->may_retire && m->state == STABLE) {
-        m->is_stopped = true; /* Without a word: its session has to run out. */
+    if (m->is_in_flight || m->is_stopped) return ENV_NEVER;
+    if (c->is_slow && m->may_leave && m->state == STABLE) {
+        m->is_stopped = true; /* Does not leave: its session must expire. */
         return ENV_NEVER;
     }
     if (topic == NULL) return now + RETRY_MS;
@@ -426,10 +426,10 @@ static uint64_t turn(struct client *c)
     case JOIN: join(m); break;
     case SYNC: sync(m); break;
     case FETCH: fetch(m, topic); break;
-    case STABLE: be_stable(m, topic); break;
+    case STABLE: step_stable(m, topic); break;
     case LEAVE: leave(m); break;
     }
-    return m->is_out ? ENV_NEVER : now + RETRY_MS;
+    return m->is_in_flight ? ENV_NEVER : now + RETRY_MS;
 }
 
 static void close_member(struct client *c)
@@ -479,10 +479,10 @@ struct client *member_open(struct cluster *cluster, struct history *history,
                            struct group_history *note, uint32_t number)
 {
     uint32_t its_group = number % cluster->options.group_count;
-    bool is_of_consumers = (cluster->options.consumer_groups >> its_group & 1) != 0;
+    bool uses_consumer_protocol = (cluster->options.consumer_groups >> its_group & 1) != 0;
     bool is_mixed = (cluster->options.mixed_groups >> its_group & 1) != 0;
     bool is_odd = number / cluster->options.group_count % 2 == 1;
-    if (is_of_consumers && !(is_mixed && is_odd)) {
+    if (uses_consumer_protocol && !(is_mixed && is_odd)) {
         return consumer_member_open(cluster, history, note, number);
     }
     struct member_client *m = calloc(1, sizeof *m);
@@ -490,7 +490,7 @@ struct client *member_open(struct cluster *cluster, struct history *history,
     m->c.kind = &kind;
     m->c.number = number;
     m->note = note;
-    m->words.is_kafka_format = is_of_consumers;
+    m->words.is_kafka_format = uses_consumer_protocol;
     char name[32];
     (void)snprintf(name, sizeof name, "member-%u", number + 1);
     client_open(&m->c, cluster, history, name, 8000 + number);
@@ -506,7 +506,7 @@ struct client *member_open(struct cluster *cluster, struct history *history,
             m->c.versions[apis[i]] = kafka_api_find(apis[i])->version_max;
         }
     }
-    m->may_retire = number >= cluster->options.group_count && prng_chance(&m->c.prng, 1, 3);
+    m->may_leave = number >= cluster->options.group_count && prng_chance(&m->c.prng, 1, 3);
     forget(m);
     return &m->c;
 }

@@ -10,7 +10,7 @@ bool handovers_is_cause(struct slice cause)
     return cause.data != NULL && memmem(cause.data, cause.size, words, sizeof words - 1) != NULL;
 }
 
-/* NULL: it is down, or not there yet. */
+/* NULL: the broker is down, or has no replica yet. */
 static const struct partition *find_partition(const struct oracles *o, uint32_t part, int32_t id)
 {
     const struct part_info *note = &o->history->parts[part];
@@ -50,7 +50,7 @@ void handovers_check_ack(struct history *h, uint64_t id, int32_t broker)
 {
     const struct record_info *r = &h->records[id];
     const struct part_info *p = &h->parts[r->part];
-    /* The broker's last reign; what it appends under, or less. */
+    /* The broker's last leadership. It appends in this epoch or an earlier one. */
     uint32_t last = p->leadership_count;
     while (last > 0 && p->leaderships[last - 1].leader != broker) last--;
     if (last == 0 || last == p->leadership_count) return;

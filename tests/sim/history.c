@@ -173,14 +173,14 @@ static bool has_left(const struct history *h, const struct part_info *p, int32_t
     return true;
 }
 
-/* acks=all means: from now on it is there, for ever and at this offset. */
+/* acks=all guarantees that the record stays at this offset permanently. */
 static void check_acked(struct history *h, uint64_t first_id, int64_t base_offset, int32_t broker)
 {
     const struct record_info *r = &h->records[first_id];
     const struct part_info *p = &h->parts[r->part];
     const struct committed_batch *b = history_find(h, r->part, base_offset);
     if (b == NULL && base_offset < p->delete_before) return;
-    if (b == NULL && h->topics[p->topic].is_deleted) return; /* In the same turn, perhaps. */
+    if (b == NULL && h->topics[p->topic].is_deleted) return; /* Possibly in the same turn. */
     if (b == NULL && has_left(h, p, broker)) return;
     if (b != NULL && b->base_offset == base_offset && b->first_id == first_id) return;
     sim_violation(h->sim,
@@ -193,8 +193,8 @@ static void check_acked(struct history *h, uint64_t first_id, int64_t base_offse
 #define HEARD_OF_US 1000000
 
 /* The leader cannot have learned of a second replica, so that replica is not in sync. */
-static bool thinks_it_is_alone(const struct cluster_node *n, const struct topic_info *topic,
-                               int32_t number)
+static bool sees_single_replica(const struct cluster_node *n, const struct topic_info *topic,
+                                int32_t number)
 {
     for (uint32_t i = 0; i < CLUSTER_SHARDS_MAX; i++) {
         const struct shard *s = n->broker.shards[i];
@@ -216,7 +216,7 @@ static void check_early(struct history *h, uint64_t first_id, int32_t broker)
     uint64_t copied_us = h->parts[r->part].copied_since_us;
     const struct part_info *part = &h->parts[r->part];
     if (copied_us == 0 || copied_us + HEARD_OF_US > n->isolated_us) return;
-    if (thinks_it_is_alone(n, &h->topics[part->topic], part->number)) return;
+    if (sees_single_replica(n, &h->topics[part->topic], part->number)) return;
     sim_violation(h->sim,
                   "[lease] broker %d acknowledged record %llu (acks=1) in %s, which was sent %llu "
                   "ms after the broker was isolated",
@@ -340,7 +340,7 @@ void history_committed(struct history *h, uint32_t part, struct slice batch,
     }
     int64_t last = batch_last_offset(header);
     if (header->base_offset < p->committed_end) {
-        /* Below the first one that is known: it was deleted from the log that taught us. */
+        /* Below the first known batch: it was deleted before the history read the log. */
         if (p->batch_count == 0 || last < p->batches[0].base_offset) return;
         sim_violation(h->sim, "[committed] %s holds offsets %lld-%lld in %s, which overlap others",
                       who, (long long)header->base_offset, (long long)last,

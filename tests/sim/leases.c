@@ -7,7 +7,7 @@ void leases_note_decision(struct oracles *o, uint64_t index, const struct meta_b
     for (uint32_t i = 0; i < batch->count; i++) {
         const struct meta_record *r = &batch->records[i];
         if (r->kind != META_BROKER_STATE || !r->broker_state.fenced) continue;
-        const struct meta_broker *b = meta_broker_find(&o->truth, r->broker_state.id);
+        const struct meta_broker *b = meta_broker_find(&o->committed_image, r->broker_state.id);
         if (b == NULL || b->fenced) continue;
         o->fencings[b->id - 1] =
             (struct fencing){.index = index, .at_ms = sim_now_us(o->cluster->sim) / 1000};

@@ -21,7 +21,7 @@
 #define STATUS_VIOLATION 1
 #define STATUS_USAGE 2
 #define KEPT_MAX_BYTES (32 * 1024 * 1024) /* The most that mallopt() takes. */
-#define REPORT_MAX_BYTES 32768            /* Fits into a pipe, behind the result. */
+#define REPORT_MAX_BYTES 32768            /* Fits into a pipe, after the result. */
 
 static const char USAGE[] =
     "usage: sim [--seed N] [--count K] [--seeds FILE] [--until-failure] [--canary NAME] ...\n"
@@ -71,7 +71,7 @@ struct flags {
     uint64_t seconds;
     uint32_t jobs;
     const struct canary_case *canary; /* NULL: none. */
-    bool is_canary_disabled;          /* As with the canary, and nothing is broken. */
+    bool is_canary_disabled;          /* The canary's scenario without its bug. */
 };
 
 /* ---- One seed. ---- */
@@ -209,7 +209,7 @@ static void report(const struct run_result *r, struct reporting *failure_report)
     (void)fflush(stdout);
 }
 
-/* The program under test has failed a CHECK or worse; the story may explain it. */
+/* The program under test failed a CHECK or crashed. The failure report may explain why. */
 static void on_crash(int signal)
 {
     (void)signal;
@@ -238,7 +238,7 @@ static int run_one(const struct flags *f)
     return r.violation[0] == '\0' ? EXIT_SUCCESS : STATUS_VIOLATION;
 }
 
-/* ---- Many seeds, each in a process of its own: a crash is a result. ---- */
+/* ---- Many seeds, each in its own process, so that a crash is a result. ---- */
 
 struct worker {
     pid_t pid;
@@ -312,7 +312,7 @@ static struct run_result worker_wait(struct worker *w, char *failure_report)
     return r;
 }
 
-/* The run that had the least of something. */
+/* The run with the minimum of a counter. */
 struct least {
     uint64_t value;
     uint64_t seed;
@@ -362,7 +362,7 @@ struct many {
     struct tally tallies[TALLIES_MAX];
 };
 
-/* Which oracle spoke. */
+/* Returns the oracle that reported the violation. */
 static void count_tag(struct many *m, const char *violation)
 {
     int size = (int)strcspn(violation, " ");
@@ -376,7 +376,7 @@ static void count_tag(struct many *m, const char *violation)
 }
 
 /* A seed that fails without the canary as well proves nothing. */
-static bool fails_anyway(const struct flags *f, uint64_t seed)
+static bool fails_without_canary(const struct flags *f, uint64_t seed)
 {
     struct flags plain = *f;
     plain.is_canary_disabled = true;
@@ -390,7 +390,7 @@ static void take(struct many *m, struct worker *w)
     static char failure_report[REPORT_MAX_BYTES + 1];
     struct run_result r = worker_wait(w, failure_report);
     m->done++;
-    if (m->f->runs_canaries && r.violation[0] != '\0' && fails_anyway(m->f, r.seed)) return;
+    if (m->f->runs_canaries && r.violation[0] != '\0' && fails_without_canary(m->f, r.seed)) return;
     add_up(&m->sum, &r);
     take_least(&m->simulated_ms, r.simulated_ms, r.seed, m->done == 1);
     take_least(&m->acked, r.acked, r.seed, m->done == 1);
@@ -434,12 +434,12 @@ static void run_many(struct many *m)
     }
 }
 
-/* What comes of faults in the world, or of chance: writes of killed processes and of power cuts
- * that are torn, names that were not synced, full disks met, errors, bits turned over. */
+/* Counters of fault effects and random events: writes torn by kills and power failures, unsynced
+ * names, full disks, I/O errors and flipped bits. */
 /* clang-format off */
 #define WORLD_FAULTS(X)                                                               \
-    X(jobs_torn) X(files_torn) X(names_dropped) X(fulls) X(io_errors) X(bits_flipped) \
-    X(net_resets) X(net_losses) X(heal_resets) X(freezes) X(stalls) X(read_agains)    \
+    X(jobs_torn) X(files_torn) X(names_dropped) X(full_errors) X(io_errors) X(bits_flipped) \
+    X(net_resets) X(net_losses) X(heal_resets) X(freezes) X(stalls) X(cold_reads)    \
     X(wall_jumps)
 /* clang-format on */
 
@@ -526,7 +526,7 @@ static int canaries(const struct flags *f)
         one.until_failure = true;
         struct many m = {.f = &one};
         run_many(&m);
-        /* The seed of the table is the quick way; any change of the program may make it another. */
+        /* Tries the table's seed first. After any change to the program, another may be needed. */
         if (m.failed == 0) {
             one.seed = 1;
             one.count = f->has_count ? f->count : CANARY_SEEDS_MAX;
@@ -637,11 +637,11 @@ static int refuse(const char *arg)
     return STATUS_USAGE;
 }
 
-/* Processes of the world end and begin often, and each of them takes large arenas: what they give
- * back is kept here, for the kernel clears every page that it gives out again. */
+/* Simulated processes restart often and allocate large arenas. Freed memory is retained, because
+ * the kernel clears every page that it hands out again. */
 static void keep_memory(void)
 {
-    /* An allocator of another kind, a sanitizer's, knows nothing of it. */
+    /* Other allocators, such as a sanitizer's, ignore these settings. */
     (void)mallopt(M_MMAP_THRESHOLD, KEPT_MAX_BYTES);
     (void)mallopt(M_TRIM_THRESHOLD, INT_MAX);
 }

@@ -14,14 +14,14 @@
 #define RESTART_MIN_MS 20
 #define SHUTDOWN_MIN_MS 6000
 #define SHUTDOWN_MAX_MS 9000
-#define SHUTDOWN_SPREAD_US 50000 /* Until all have heard of it. */
+#define SHUTDOWN_SPREAD_US 50000 /* Until all nodes have noticed a fault. */
 
 uint64_t nemesis_now_us(const struct nemesis *n)
 {
     return sim_now_us(n->cluster->sim);
 }
 
-/* ---- Whom it hits. ---- */
+/* ---- Choosing targets. ---- */
 
 static struct cluster_node *node_at(struct nemesis *n, uint32_t index)
 {
@@ -35,21 +35,21 @@ static uint32_t node_count(const struct nemesis *n)
     return n->cluster->options.controller_count + n->cluster->options.broker_count;
 }
 
-static bool is_fine(const struct cluster_node *node)
+static bool is_healthy(const struct cluster_node *node)
 {
     return node->busy == 0 && sim_node_state(node->node) == SIM_RUNNING;
 }
 
 enum sort { ANY_NODE, A_BROKER, A_CONTROLLER };
 
-/* One that no fault has in its hands; NULL: the draw fell on one that is not fine. */
+/* Draws a node without an active fault. Returns NULL if the drawn node is not healthy. */
 static struct cluster_node *draw_node(struct nemesis *n, enum sort sort)
 {
     uint32_t controllers = n->cluster->options.controller_count;
     uint32_t low = sort == A_BROKER ? controllers : 0;
     uint32_t high = sort == A_CONTROLLER ? controllers - 1 : node_count(n) - 1;
     struct cluster_node *node = node_at(n, (uint32_t)prng_range(&n->prng, low, high));
-    return is_fine(node) ? node : NULL;
+    return is_healthy(node) ? node : NULL;
 }
 
 static struct cluster_node *leading_broker(struct nemesis *n)
@@ -57,12 +57,13 @@ static struct cluster_node *leading_broker(struct nemesis *n)
     struct cluster_node *best = NULL;
     uint32_t best_count = 0;
     for (uint32_t i = 0; i < n->cluster->options.broker_count; i++) {
-        const struct meta_broker *b = meta_broker_find(&n->oracles->truth, (int32_t)i + 1);
+        const struct meta_broker *b =
+            meta_broker_find(&n->oracles->committed_image, (int32_t)i + 1);
         if (b == NULL || b->leader_count <= best_count) continue;
         best = &n->cluster->brokers[i];
         best_count = b->leader_count;
     }
-    return best != NULL && is_fine(best) ? best : NULL;
+    return best != NULL && is_healthy(best) ? best : NULL;
 }
 
 static struct cluster_node *active_controller(struct nemesis *n)
@@ -70,7 +71,7 @@ static struct cluster_node *active_controller(struct nemesis *n)
     const struct controller *active = cluster_active(n->cluster);
     for (uint32_t i = 0; i < n->cluster->options.controller_count; i++) {
         struct cluster_node *node = &n->cluster->controllers[i];
-        if (active != NULL && node->controller == active) return is_fine(node) ? node : NULL;
+        if (active != NULL && node->controller == active) return is_healthy(node) ? node : NULL;
     }
     return NULL;
 }
@@ -79,31 +80,31 @@ static struct cluster_node *active_controller(struct nemesis *n)
  * may be missing records although the broker is still in an ISR. */
 static bool is_known(const struct nemesis *n, const struct cluster_node *node)
 {
-    const struct meta_broker *b = meta_broker_find(&n->oracles->truth, (int32_t)node->index + 1);
+    const struct meta_broker *b =
+        meta_broker_find(&n->oracles->committed_image, (int32_t)node->index + 1);
     const struct shard *s = node->broker.shards[0];
     return b != NULL && s != NULL && s->broker_epoch == b->epoch;
 }
 
-static bool counts_on(const struct meta_partition *p, int32_t id)
+static bool relies_on(const struct meta_partition *p, int32_t id)
 {
     return id_set_has(&p->isr, id) || id_set_has(&p->elr, id) || id_set_has(&p->last_known_elr, id);
 }
 
-/* A topic that was deleted, and may come back, has what was there when it went: nobody gets a copy
- * again, so each that is lost is lost for good. */
+/* A restorable deleted topic is not replicated, so the loss of one of its replicas is permanent. */
 static bool is_kept_for_undelete(const struct nemesis *n, int32_t id)
 {
-    const struct meta_deleted *r = n->oracles->truth.deleted;
+    const struct meta_deleted *r = n->oracles->committed_image.deleted;
     for (; r != NULL; r = r->hh.next) {
         for (uint32_t i = 0; i < r->topic->partition_count; i++) {
-            if (counts_on(&r->topic->partitions[i], id)) return true;
+            if (relies_on(&r->topic->partitions[i], id)) return true;
         }
     }
     return false;
 }
 
-/* Of each partition that counts on its copy, another one counts as well; and no copy that counts
- * was lost without the metadata knowing. */
+/* True if every partition that relies on this broker's replica has another reliable one, and the
+ * metadata shows every loss of such a replica. */
 static bool may_lose_disk(const struct nemesis *n, const struct cluster_node *node)
 {
     for (uint32_t i = 0; i < n->cluster->options.broker_count; i++) {
@@ -112,21 +113,21 @@ static bool may_lose_disk(const struct nemesis *n, const struct cluster_node *no
         if (other->has_lost) return false;
     }
     if (cluster_is_corrupt(n->cluster, NULL, NULL, 0))
-        return false; /* Perhaps the copy that stays. */
+        return false; /* This may be the remaining replica. */
     int32_t id = (int32_t)node->index + 1;
     if (is_kept_for_undelete(n, id)) return false;
-    const struct meta_image *image = &n->oracles->truth;
+    const struct meta_image *image = &n->oracles->committed_image;
     for (const struct meta_topic *t = image->topics_by_name; t != NULL; t = t->by_name.next) {
         for (uint32_t i = 0; i < t->partition_count; i++) {
             const struct meta_partition *p = &t->partitions[i];
-            if (!counts_on(p, id)) continue;
+            if (!relies_on(p, id)) continue;
             if (p->isr.count - id_set_has(&p->isr, id) < 1) return false;
         }
     }
-    return is_fine(node);
+    return is_healthy(node);
 }
 
-static struct cluster_node *draw_loser(struct nemesis *n)
+static struct cluster_node *draw_data_loss_target(struct nemesis *n)
 {
     struct cluster_node *node = draw_node(n, A_BROKER);
     return node != NULL && may_lose_disk(n, node) ? node : NULL;
@@ -134,7 +135,7 @@ static struct cluster_node *draw_loser(struct nemesis *n)
 
 bool nemesis_may_wipe_controller(const struct nemesis *n)
 {
-    const struct meta_image *image = &n->oracles->truth;
+    const struct meta_image *image = &n->oracles->committed_image;
     uint32_t count = n->cluster->options.controller_count;
     if (count < 3 || image->voter_count != count || n->cluster->is_quorum_changing) return false;
     for (uint32_t i = 0; i < count; i++) {
@@ -143,45 +144,45 @@ bool nemesis_may_wipe_controller(const struct nemesis *n)
         for (uint32_t k = 0; k < image->voter_count; k++) {
             if (image->voters[k].id == CLUSTER_CONTROLLER_ID(i)) v = &image->voters[k];
         }
-        if (v == NULL || v->is_learner || uuid_is_zero(v->disk) || !is_fine(node)) return false;
+        if (v == NULL || v->is_learner || uuid_is_zero(v->disk) || !is_healthy(node)) return false;
         if (uuid_equal(v->disk, node->wiped)) return false;
     }
     return true;
 }
 
-/* ---- Links. Overlapping faults share them: what is left is set again after each end. ---- */
+/* ---- Links. Overlapping faults share them; the end of one reapplies the others. ---- */
 
-static void cut_off(struct nemesis *n, struct cluster_node *a)
+static void block_from_nodes(struct nemesis *n, struct cluster_node *a)
 {
     for (uint32_t i = 0; i < node_count(n); i++) {
         struct cluster_node *other = node_at(n, i);
-        if (other != a) sim_cut_both(a->node, other->node, true);
+        if (other != a) sim_block_both(a->node, other->node, true);
     }
 }
 
-static void cut_from_controllers(struct nemesis *n, struct cluster_node *a)
+static void block_from_controllers(struct nemesis *n, struct cluster_node *a)
 {
     for (uint32_t i = 0; i < n->cluster->options.controller_count; i++) {
-        sim_cut_both(a->node, n->cluster->controllers[i].node, true);
+        sim_block_both(a->node, n->cluster->controllers[i].node, true);
     }
 }
 
-static void cut_again(struct nemesis *n)
+static void block_again(struct nemesis *n)
 {
     for (uint32_t i = 0; i < n->count; i++) {
         const struct fault *f = n->faults[i];
         if (f->is_over) continue;
-        if (f->kind == FAULT_cut_one_way) sim_cut(f->a->node, f->b->node, true);
-        if (f->kind == FAULT_cut_both_ways) sim_cut_both(f->a->node, f->b->node, true);
+        if (f->kind == FAULT_cut_one_way) sim_block(f->a->node, f->b->node, true);
+        if (f->kind == FAULT_cut_both_ways) sim_block_both(f->a->node, f->b->node, true);
         if (f->kind == FAULT_isolate) sim_isolate(f->a->node, true);
-        if (f->kind == FAULT_isolate_leader) cut_off(n, f->a);
-        if (f->kind == FAULT_cut_in_handover && f->has_cut) cut_from_controllers(n, f->a);
+        if (f->kind == FAULT_isolate_leader) block_from_nodes(n, f->a);
+        if (f->kind == FAULT_cut_in_handover && f->has_blocked) block_from_controllers(n, f->a);
     }
 }
 
 /* Restores only the links that no active fault blocks; the others must not heal briefly. */
-static bool is_cut_by_another(const struct nemesis *n, const struct cluster_node *from,
-                              const struct cluster_node *to)
+static bool is_blocked_by_another(const struct nemesis *n, const struct cluster_node *from,
+                                  const struct cluster_node *to)
 {
     for (uint32_t i = 0; i < n->count; i++) {
         const struct fault *f = n->faults[i];
@@ -189,7 +190,7 @@ static bool is_cut_by_another(const struct nemesis *n, const struct cluster_node
         bool has_from = f->a == from || f->a == to;
         if (f->kind == FAULT_isolate && has_from) return true;
         if (f->kind == FAULT_isolate_leader && has_from) return true;
-        if (f->kind == FAULT_cut_in_handover && has_from && f->has_cut &&
+        if (f->kind == FAULT_cut_in_handover && has_from && f->has_blocked &&
             !(from->is_broker && to->is_broker))
             return true;
         if (f->kind == FAULT_cut_both_ways && has_from && (f->b == from || f->b == to)) return true;
@@ -203,8 +204,8 @@ static void heal_links(struct nemesis *n, const struct cluster_node *a)
     for (uint32_t i = 0; i < node_count(n); i++) {
         struct cluster_node *other = node_at(n, i);
         if (other == a) continue;
-        if (!is_cut_by_another(n, a, other)) sim_cut(a->node, other->node, false);
-        if (!is_cut_by_another(n, other, a)) sim_cut(other->node, a->node, false);
+        if (!is_blocked_by_another(n, a, other)) sim_block(a->node, other->node, false);
+        if (!is_blocked_by_another(n, other, a)) sim_block(other->node, a->node, false);
     }
 }
 
@@ -223,7 +224,7 @@ static void delay_to_controllers(struct nemesis *n, const struct cluster_node *a
     }
 }
 
-/* ---- One fault: how it begins and how it ends. ---- */
+/* ---- The start and end of a fault. ---- */
 
 static void end_node(struct cluster_node *node)
 {
@@ -235,7 +236,7 @@ static void end_node(struct cluster_node *node)
 static void end_isolation(struct fault *f)
 {
     sim_isolate(f->a->node, false);
-    cut_again(f->nemesis);
+    block_again(f->nemesis);
 }
 
 static void fault_end(struct fault *f)
@@ -309,7 +310,7 @@ static uint64_t draw_length_us(struct nemesis *n)
 
 void nemesis_wipe(struct nemesis *n, struct cluster_node *node)
 {
-    const struct meta_image *image = &n->oracles->truth;
+    const struct meta_image *image = &n->oracles->committed_image;
     for (uint32_t k = 0; k < image->voter_count && !node->is_broker; k++) {
         const struct meta_image_voter *v = &image->voters[k];
         if (v->id == CLUSTER_CONTROLLER_ID(node->index)) node->wiped = v->disk;
@@ -320,10 +321,10 @@ void nemesis_wipe(struct nemesis *n, struct cluster_node *node)
     oracles_on_wiped(n->oracles, node->node);
 }
 
-static void cut_call(void *fault)
+static void power_fail_call(void *fault)
 {
     const struct fault *f = fault;
-    if (!f->is_over) sim_node_power_cut(f->a->node);
+    if (!f->is_over) sim_node_power_fail(f->a->node);
 }
 
 static void kill_call(void *fault)
@@ -344,17 +345,17 @@ static void start_call(void *fault)
     if (!f->is_over) cluster_start(f->b);
 }
 
-/* What is acknowledged while the disk stands still is acknowledged too early. */
-static void stall_and_cut(struct fault *f, uint64_t length_us)
+/* An acknowledgement during the disk stall is premature. */
+static void stall_and_power_fail(struct fault *f, uint64_t length_us)
 {
     struct nemesis *n = f->nemesis;
-    uint64_t cut_us = prng_range(&n->prng, 1, length_us / 2);
+    uint64_t power_fail_us = prng_range(&n->prng, 1, length_us / 2);
     sim_disk_stall(f->a->node, length_us);
-    sim_at(n->cluster->sim, nemesis_now_us(n) + cut_us, cut_call, f);
+    sim_at(n->cluster->sim, nemesis_now_us(n) + power_fail_us, power_fail_call, f);
 }
 
-/* The follower is back, empty and registered, before the proposal arrives that speaks of its old
- * log: the leader's words to the controllers take as long as the fault does. */
+/* The follower returns empty and registers before the proposal about its old log arrives. The
+ * leader's messages to the controllers are delayed for the duration of the fault. */
 static void wipe_while_proposed(struct fault *f, uint64_t length_us)
 {
     struct nemesis *n = f->nemesis;
@@ -370,11 +371,11 @@ static void lose_controllers_call(void *fault)
     if (f->is_over) return;
 
     const struct cluster *c = f->nemesis->cluster;
-    f->has_cut = true;
+    f->has_blocked = true;
     for (uint32_t i = 0; i < c->options.controller_count; i++) {
         sim_reset_connections(f->a->node, c->controllers[i].node);
     }
-    cut_from_controllers(f->nemesis, f->a);
+    block_from_controllers(f->nemesis, f->a);
 }
 
 /* While the decision is being replicated, or the response is in flight to the broker. */
@@ -399,11 +400,11 @@ static void carry_out(struct fault *f, uint64_t length_us)
     case FAULT_kill_all: sim_node_kill(node); return;
     case FAULT_power_cut:
         f->a->has_lost = true;
-        sim_node_power_cut(node);
+        sim_node_power_fail(node);
         return;
-    case FAULT_power_cut_controller: sim_node_power_cut(node); return;
+    case FAULT_power_cut_controller: sim_node_power_fail(node); return;
     case FAULT_power_cut_any:
-    case FAULT_power_cut_quorum: stall_and_cut(f, length_us); return;
+    case FAULT_power_cut_quorum: stall_and_power_fail(f, length_us); return;
     case FAULT_wipe_broker:
     case FAULT_wipe_controller: nemesis_wipe(n, f->a); return;
     case FAULT_wipe_joining: wipe_while_proposed(f, length_us); return;
@@ -417,11 +418,11 @@ static void carry_out(struct fault *f, uint64_t length_us)
         return;
     case FAULT_pause_broker:
     case FAULT_pause_controller: sim_node_pause(node); return;
-    case FAULT_cut_one_way: sim_cut(node, f->b->node, true); return;
-    case FAULT_cut_both_ways: sim_cut_both(node, f->b->node, true); return;
+    case FAULT_cut_one_way: sim_block(node, f->b->node, true); return;
+    case FAULT_cut_both_ways: sim_block_both(node, f->b->node, true); return;
     case FAULT_isolate: sim_isolate(node, true); return;
     case FAULT_isolate_leader:
-        cut_off(n, f->a);
+        block_from_nodes(n, f->a);
         f->a->isolated_us = nemesis_now_us(n);
         return;
     case FAULT_slow_link: delay_links(n, f->a, prng_range(&n->prng, 1000, 400 * 1000)); return;
@@ -482,14 +483,14 @@ static enum fault_kind draw_kind(struct nemesis *n)
     return FAULT_kill_broker;
 }
 
-static bool hit_many(struct nemesis *n, enum fault_kind kind)
+static bool inject_many(struct nemesis *n, enum fault_kind kind)
 {
     bool any = false;
     for (uint32_t i = 0; i < node_count(n); i++) {
         struct cluster_node *node = node_at(n, i);
         bool is_all = kind == FAULT_kill_all || kind == FAULT_power_cut_quorum;
         bool is_spared = !is_all && prng_chance(&n->prng, 1, 2);
-        if (!is_fine(node) || is_spared) continue;
+        if (!is_healthy(node) || is_spared) continue;
         if (kind == FAULT_power_cut_quorum && node->is_broker) continue;
         nemesis_inject(n, kind, node, NULL, draw_length_us(n));
         any = true;
@@ -511,7 +512,7 @@ static struct cluster_node *draw_target(struct nemesis *n, enum fault_kind kind)
     case FAULT_pause_broker:
     case FAULT_stop_broker: return draw_node(n, A_BROKER);
     case FAULT_power_cut:
-    case FAULT_wipe_broker: return draw_loser(n);
+    case FAULT_wipe_broker: return draw_data_loss_target(n);
     case FAULT_wipe_controller:
         return nemesis_may_wipe_controller(n) ? draw_node(n, A_CONTROLLER) : NULL;
     case FAULT_cut_one_way:
@@ -540,12 +541,12 @@ static struct cluster_node *draw_target(struct nemesis *n, enum fault_kind kind)
     return NULL;
 }
 
-/* ---- What waits for its moment. ---- */
+/* ---- Triggered faults. ---- */
 
 #define IN_HANDOVER (1u << FAULT_kill_in_handover | 1u << FAULT_cut_in_handover)
 #define MOMENTS (1u << FAULT_wipe_joining | IN_HANDOVER)
 
-/* A broker that the leader has proposed to take in; NULL: none. */
+/* Returns a broker that a leader has proposed for the ISR, or NULL. */
 static struct cluster_node *joining(struct nemesis *n, const struct replica *r)
 {
     if (r->role != REPLICA_LEADER || !r->is_proposing || r->is_reverting) return NULL;
@@ -581,7 +582,7 @@ static bool is_handing_over(const struct cluster_node *node)
     return false;
 }
 
-/* It has decided something, and that is not committed yet. */
+/* The controller has an uncommitted decision. */
 static void maybe_disrupt_handover(struct nemesis *n, struct cluster_node *active)
 {
     const struct meta_image *tentative = controller_tentative(active->controller);
@@ -590,7 +591,7 @@ static void maybe_disrupt_handover(struct nemesis *n, struct cluster_node *activ
     struct cluster_node *from = NULL;
     for (uint32_t i = 0; i < n->cluster->options.broker_count && is_deciding; i++) {
         struct cluster_node *node = &n->cluster->brokers[i];
-        if (is_fine(node) && is_handing_over(node)) from = node;
+        if (is_healthy(node) && is_handing_over(node)) from = node;
     }
     if (from == NULL) return;
 
@@ -606,38 +607,37 @@ void nemesis_after_turn(struct nemesis *n, struct sim_node *node, uint32_t actor
     disk_faults_revert(n);
     if (n->armed == 0 || n->is_over) return;
     struct cluster_node *it = cluster_node_of(n->cluster, node);
-    if (it == NULL || !is_fine(it)) return;
+    if (it == NULL || !is_healthy(it)) return;
 
     bool wants_joining = (n->armed & 1u << FAULT_wipe_joining) != 0;
     if (it->is_broker && actor > 0 && wants_joining) {
         const struct shard *s = it->broker.shards[actor - 1];
         const struct partition *p = s == NULL ? NULL : s->partitions;
-        for (; p != NULL && is_fine(it); p = p->hh.next) maybe_wipe_joining(n, it, p);
+        for (; p != NULL && is_healthy(it); p = p->hh.next) maybe_wipe_joining(n, it, p);
     }
     bool wants_handover = (n->armed & IN_HANDOVER) != 0;
     if (wants_handover && !it->is_broker && it->controller != NULL) maybe_disrupt_handover(n, it);
 }
 
-struct sim_holdup nemesis_on_request(struct nemesis *n, struct sim_node *node, struct slice frame)
+struct sim_delay nemesis_on_request(struct nemesis *n, struct sim_node *node, struct slice frame)
 {
-    struct sim_holdup holdup = {0};
+    struct sim_delay delay = {0};
     struct reader in = reader_of(frame);
     int16_t api = read_i16(&in);
     bool is_marker = api == KAFKA_API_WRITE_TXN_MARKERS;
-    if (!is_marker && api != KAFKA_API_ADD_PARTITIONS_TO_TXN) return holdup;
-    if (n->is_over || cluster_node_of(n->cluster, node) == NULL) return holdup;
-    if (!prng_chance(&n->prng, 1, is_marker ? 20 : 4)) return holdup;
+    if (!is_marker && api != KAFKA_API_ADD_PARTITIONS_TO_TXN) return delay;
+    if (n->is_over || cluster_node_of(n->cluster, node) == NULL) return delay;
+    if (!prng_chance(&n->prng, 1, is_marker ? 20 : 4)) return delay;
 
     if (is_marker) {
         n->oracles->txns.counts.late_markers++;
-        holdup.requests_us = prng_range(&n->prng, MARKER_DELAY_MIN_US, MARKER_DELAY_MAX_US);
+        delay.requests_us = prng_range(&n->prng, MARKER_DELAY_MIN_US, MARKER_DELAY_MAX_US);
     } else {
         n->oracles->txns.counts.late_verifications++;
-        uint64_t *delay_us =
-            prng_chance(&n->prng, 1, 4) ? &holdup.requests_us : &holdup.responses_us;
+        uint64_t *delay_us = prng_chance(&n->prng, 1, 4) ? &delay.requests_us : &delay.responses_us;
         *delay_us = prng_range(&n->prng, 0, VERIFICATION_DELAY_MAX_US);
     }
-    return holdup;
+    return delay;
 }
 
 static void inject(struct nemesis *n)
@@ -650,7 +650,7 @@ static void inject(struct nemesis *n)
     bool hits_many = kind == FAULT_kill_several || kind == FAULT_kill_all ||
                      kind == FAULT_power_cut_any || kind == FAULT_power_cut_quorum;
     if (hits_many) {
-        n->done[kind] += hit_many(n, kind);
+        n->done[kind] += inject_many(n, kind);
         return;
     }
     struct cluster_node *a = draw_target(n, kind);
@@ -677,7 +677,7 @@ static void next_injection(void *nemesis)
 
 static void shut_down_later(struct nemesis *n);
 
-/* All of them are back before a broker gives up waiting for another one that was in sync. */
+/* All nodes return before the wait for a former ISR member times out. */
 static void shut_down(void *nemesis)
 {
     struct nemesis *n = nemesis;
@@ -686,7 +686,7 @@ static void shut_down(void *nemesis)
     uint64_t length_us = prng_range(&n->prng, SHUTDOWN_MIN_MS, SHUTDOWN_MAX_MS) * 1000;
     for (uint32_t i = 0; i < node_count(n); i++) {
         struct cluster_node *node = node_at(n, i);
-        if (is_fine(node)) nemesis_inject(n, FAULT_stop_all, node, NULL, length_us);
+        if (is_healthy(node)) nemesis_inject(n, FAULT_stop_all, node, NULL, length_us);
     }
     n->done[FAULT_stop_all]++;
     shut_down_later(n);
@@ -727,19 +727,19 @@ void nemesis_close(struct nemesis *n)
     *n = (struct nemesis){0};
 }
 
-/* A fault's traces outlive it: sessions run out, connections are dialled again. */
-#define AFTERMATH_US 8000000u
+/* A fault's effects outlast it: sessions expire and connections are reopened. */
+#define FAULT_EFFECT_US 8000000u
 
 bool nemesis_had_fault(const struct nemesis *n, int32_t broker, uint64_t from_us, uint64_t to_us)
 {
     for (uint32_t i = 0; i < n->count; i++) {
         const struct fault *f = n->faults[i];
         if (f->kind == FAULT_wall_jump || f->is_harmless) continue;
-        if (f->from_us > to_us || (f->is_over && f->to_us + AFTERMATH_US < from_us)) continue;
+        if (f->from_us > to_us || (f->is_over && f->to_us + FAULT_EFFECT_US < from_us)) continue;
         const struct cluster_node *it = &n->cluster->brokers[broker - 1];
-        bool is_its_own = f->a == it || f->b == it;
-        bool is_a_controllers = !f->a->is_broker || (f->b != NULL && !f->b->is_broker);
-        if (is_its_own || is_a_controllers) return true;
+        bool affects_broker = f->a == it || f->b == it;
+        bool affects_controller = !f->a->is_broker || (f->b != NULL && !f->b->is_broker);
+        if (affects_broker || affects_controller) return true;
     }
     return false;
 }

@@ -15,7 +15,7 @@ void nemesis_close(struct nemesis *n);
 void nemesis_after_turn(struct nemesis *n, struct sim_node *node, uint32_t actor);
 
 /* Delays some verifications and markers between brokers, so that later ones overtake them. */
-struct sim_holdup nemesis_on_request(struct nemesis *n, struct sim_node *node, struct slice frame);
+struct sim_delay nemesis_on_request(struct nemesis *n, struct sim_node *node, struct slice frame);
 
 /* True if a fault affected this broker or any controller during the interval. */
 bool nemesis_had_fault(const struct nemesis *n, int32_t broker, uint64_t from_us, uint64_t to_us);

@@ -15,7 +15,7 @@ struct fault {
     uint64_t to_us;   /* When it is over; UINT64_MAX: not yet. */
     int64_t jump_ms;  /* Of the wall clock. */
     bool is_harmless; /* A controlled shutdown that completed; it loses nothing. */
-    bool has_cut;     /* A triggered fault has blocked its links. */
+    bool has_blocked; /* A triggered fault has blocked its links. */
     bool is_over;
 };
 

@@ -26,7 +26,7 @@ void oracles_close(struct oracles *o)
         for (uint32_t k = 0; k < CLUSTER_SHARDS_MAX; k++) free(o->brokers[i].places[k]);
     }
     txn_history_close(&o->txns);
-    meta_image_close(&o->truth);
+    meta_image_close(&o->committed_image);
     decision_log_close(&o->decision_log);
     free(o->terms);
     free(o->decisions);
@@ -37,7 +37,7 @@ void oracles_close(struct oracles *o)
 const struct meta_partition *oracles_partition(const struct oracles *o, uint32_t part)
 {
     const struct part_info *p = &o->history->parts[part];
-    return meta_partition_find(&o->truth, o->history->topics[p->topic].id, p->number);
+    return meta_partition_find(&o->committed_image, o->history->topics[p->topic].id, p->number);
 }
 
 /* ---- Partitions. ---- */
@@ -53,7 +53,7 @@ struct reading {
 static bool visit_batch(void *arg, struct slice batch, const struct record_batch_header *header)
 {
     struct reading *r = arg;
-    if (batch_last_offset(header) < r->log_start) return true; /* Deleted, and still there. */
+    if (batch_last_offset(header) < r->log_start) return true; /* Deleted, but still open. */
     if (r->is_corrupt && kafka_batch_check_crc(batch) != BATCH_OK) return true;
     history_committed(r->o->history, r->part, batch, header, r->who);
     return sim_violated(r->o->history->sim) == NULL;
@@ -92,9 +92,9 @@ static struct replica_view *view_of(struct node_view *node, uint32_t part)
     return &node->views[part];
 }
 
-/* Brings the note up to date, if it is not. */
-static const struct partition_cache *note_place(struct oracles *o, struct partition_cache *note,
-                                                const struct partition *p)
+/* Refreshes the cached lookups if they are stale. */
+static const struct partition_cache *refresh_cache(struct oracles *o, struct partition_cache *note,
+                                                   const struct partition *p)
 {
     bool is_same = note->decision_count > 0 && note->number == p->key.partition &&
                    uuid_equal(note->topic_id, p->key.topic_id);
@@ -133,7 +133,7 @@ static void check_ends(struct oracles *o, struct cluster_node *n, const struct p
     }
     /* Corrupt batches are truncated and fetched again. */
     if (view->is_corrupt || cluster_is_corrupt(o->cluster, n, p->topic, p->key.partition)) return;
-    /* A copy that is begun again has none. */
+    /* A recreated replica has none. */
     if (r->high_watermark < view->watermark && r->log_start < r->written) {
         sim_violation(
             o->cluster->sim,
@@ -143,7 +143,7 @@ static void check_ends(struct oracles *o, struct cluster_node *n, const struct p
     }
 }
 
-/* Has it all that was ever committed? */
+/* Checks that the replica has every committed record. */
 static void check_complete(struct oracles *o, struct cluster_node *n, const struct partition *p,
                            uint32_t part, const char *what)
 {
@@ -204,23 +204,23 @@ static void check_partition(struct oracles *o, struct cluster_node *n, const str
     bool is_ready = p->state == PARTITION_READY || p->state == PARTITION_TRUNCATING;
     if (!is_ready && p->state != PARTITION_FAILED) return;
 
-    const struct partition_cache *place = note_place(o, note, p);
+    const struct partition_cache *place = refresh_cache(o, note, p);
     uint32_t part = place->part;
     struct replica_view *view = view_of(node, part);
-    /* What it reported before its disk failed, in the same turn. */
-    bool has_just_failed = !is_ready && view->life == node->life && view->leader_epoch >= 0 &&
-                           p->replica.high_watermark > view->read_up_to;
+    /* The state from before its disk failed, in the same turn. */
+    bool has_just_failed = !is_ready && view->incarnation == node->incarnation &&
+                           view->leader_epoch >= 0 && p->replica.high_watermark > view->read_up_to;
     if (has_just_failed) {
         view->read_up_to = p->replica.high_watermark;
         if (!topic_is_internal(&o->history->topics[o->history->parts[part].topic]))
             read_committed(o, n, p, part, view);
     }
     if (!is_ready) {
-        view->watermark = 0; /* If it comes back, it is begun again. */
+        view->watermark = 0; /* If the replica returns, it is recreated. */
         return;
     }
-    if (view->life != node->life) {
-        view->life = node->life;
+    if (view->incarnation != node->incarnation) {
+        view->incarnation = node->incarnation;
         view->watermark = 0;
         view->read_up_to = 0;
         view->leader_epoch = -1;
@@ -228,7 +228,7 @@ static void check_partition(struct oracles *o, struct cluster_node *n, const str
     o->partition_checks++;
     check_ends(o, n, p, part, view);
     check_role(o, n, p, place, view);
-    /* A copy that is begun again: in a directory of its own, or where the leader's log begins. */
+    /* A recreated replica: in a new directory, or reset to the leader's log start offset. */
     if (p->replica.written < view->log.next) view->log = (struct disk_log){0};
     view->watermark = p->replica.high_watermark;
     view->is_corrupt = journal_corruption(p->journal) != NULL;
@@ -272,22 +272,22 @@ void oracles_after_turn(struct oracles *o, struct sim_node *node, uint32_t actor
     }
 }
 
-/* The logs on its disk need not be what they were. */
+/* The logs on its disk may have changed. */
 static void read_again(struct node_view *view)
 {
     for (uint32_t i = 0; i < view->view_count; i++) view->views[i].log = (struct disk_log){0};
 }
 
-void oracles_on_down(struct oracles *o, struct sim_node *node, bool is_power_cut)
+void oracles_on_down(struct oracles *o, struct sim_node *node, bool is_power_failure)
 {
     struct cluster_node *n = cluster_node_of(o->cluster, node);
     if (n == NULL) return;
 
     struct node_view *view = n->is_broker ? &o->brokers[n->index] : &o->controllers[n->index];
-    view->life++;
+    view->incarnation++;
     view->commit_index = 0;
     memset(view->image_index, 0, sizeof view->image_index);
-    if (is_power_cut) read_again(view);
+    if (is_power_failure) read_again(view);
 }
 
 void oracles_on_wiped(struct oracles *o, struct sim_node *node)

@@ -30,8 +30,8 @@ void oracles_close(struct oracles *o);
 /* The world's after_turn hook. */
 void oracles_after_turn(struct oracles *o, struct sim_node *node, uint32_t actor);
 
-/* A process has ended. After a power cut, its unsynced data may be lost. */
-void oracles_on_down(struct oracles *o, struct sim_node *node, bool is_power_cut);
+/* A process has ended. After a power failure, its unsynced data may be lost. */
+void oracles_on_down(struct oracles *o, struct sim_node *node, bool is_power_failure);
 void oracles_on_wiped(struct oracles *o, struct sim_node *node);
 
 /* A partition's state in the committed metadata; NULL: it does not exist. */

@@ -30,7 +30,7 @@ static void check_term(struct oracles *o, const struct cluster_node *n)
     o->terms[o->term_count++] = (struct term_info){.term = term, .leader = n->index};
 }
 
-/* ---- What a decision may do. ---- */
+/* ---- Validating decisions. ---- */
 
 /* Records the decision for the failure report, even if it is invalid. */
 static void note_decision(struct oracles *o, uint64_t index, uint64_t term,
@@ -40,7 +40,8 @@ static void note_decision(struct oracles *o, uint64_t index, uint64_t term,
     for (uint32_t i = 0; i < batch->count; i++) {
         const struct meta_record *r = &batch->records[i];
         const struct meta_topic *t = NULL;
-        if (r->kind == META_PARTITION) t = meta_topic_by_id(&o->truth, r->partition.topic_id);
+        if (r->kind == META_PARTITION)
+            t = meta_topic_by_id(&o->committed_image, r->partition.topic_id);
         if (t == NULL) continue;
         uint32_t part = history_part(o->history, t->id, t->name, r->partition.partition);
         decision_log_change(&o->decision_log, part, r);
@@ -49,7 +50,8 @@ static void note_decision(struct oracles *o, uint64_t index, uint64_t term,
 
 static void note_leadership(struct oracles *o, const struct meta_record *record, bool is_handover)
 {
-    const struct meta_topic *topic = meta_topic_by_id(&o->truth, record->partition.topic_id);
+    const struct meta_topic *topic =
+        meta_topic_by_id(&o->committed_image, record->partition.topic_id);
     uint32_t part = history_part(o->history, topic->id, topic->name, record->partition.partition);
     struct part_info *p = &o->history->parts[part];
     bool is_copied = record->partition.replicas.count > 1;
@@ -96,18 +98,18 @@ static bool log_end(const struct oracles *o, int32_t broker, const struct meta_r
     return false;
 }
 
-/* Is what runs there what the metadata speak of when they name this broker? */
+/* True if the running process is the broker's registered incarnation. */
 static bool is_registered(const struct oracles *o, int32_t id)
 {
-    const struct meta_broker *b = meta_broker_find(&o->truth, id);
+    const struct meta_broker *b = meta_broker_find(&o->committed_image, id);
     const struct shard *s = o->cluster->brokers[id - 1].broker.shards[0];
     return b != NULL && s != NULL && s->broker_epoch == b->epoch;
 }
 
-/* When no replica was known to have everything, the one that leads now has at least what each of
- * those has that last did (DESIGN 6.10). */
-static bool reaches_furthest(const struct oracles *o, const struct meta_partition *from,
-                             const struct meta_record *to)
+/* When no replica is known to be complete, the new leader's log must be at least as up to date as
+ * that of every last known ELR member (DESIGN 6.10). */
+static bool is_most_up_to_date(const struct oracles *o, const struct meta_partition *from,
+                               const struct meta_record *to)
 {
     int32_t epoch = -1, other_epoch = -1;
     int64_t end = 0, other_end = 0;
@@ -133,21 +135,21 @@ static void check_succession(struct oracles *o, const struct meta_partition *fro
     }
     if (leader == META_NOBODY || id_set_has(&from->isr, leader)) return;
     if (id_set_has(&from->elr, leader)) return;
-    bool is_last_hope = from->isr.count == 0 && from->elr.count == 0;
-    if (is_last_hope && reaches_furthest(o, from, to)) return;
+    bool needs_last_known_elr = from->isr.count == 0 && from->elr.count == 0;
+    if (needs_last_known_elr && is_most_up_to_date(o, from, to)) return;
     sim_violation(o->cluster->sim, "[isr] %s-%d: leader %d was neither in sync nor eligible", topic,
                   to->partition.partition, leader);
 }
 
-/* Whoever a leader takes in has everything: the process that is registered now, and not an earlier
- * one of the same broker (DESIGN 6.7 and 6.8). */
+/* A broker that joins the ISR has every committed record. This applies to its registered
+ * incarnation, not to an earlier one (DESIGN 6.7 and 6.8). */
 static void check_joining(struct oracles *o, const struct meta_partition *from,
                           const struct meta_record *to)
 {
     if (from->leader != to->partition.leader) return;
     if (from->leader_epoch != to->partition.leader_epoch) return;
 
-    const struct meta_topic *topic = meta_topic_by_id(&o->truth, to->partition.topic_id);
+    const struct meta_topic *topic = meta_topic_by_id(&o->committed_image, to->partition.topic_id);
     uint32_t part = history_part(o->history, topic->id, topic->name, to->partition.partition);
     int64_t committed = o->history->parts[part].committed_end;
     for (uint32_t i = 0; i < to->partition.isr.count; i++) {
@@ -164,8 +166,8 @@ static void check_joining(struct oracles *o, const struct meta_partition *from,
     }
 }
 
-/* The lag clock of a follower starts in the epoch (DESIGN 6.9): no leader proposes that one leaves
- * before it has led for as long as a follower may be silent, or behind. */
+/* A follower's lag is measured from the start of the leader epoch (DESIGN 6.9). A leader proposes
+ * no removal until it has led for the hang timeout or the lag timeout. */
 static void check_leaving(struct oracles *o, const struct meta_partition *from,
                           const struct meta_record *to, struct slice cause)
 {
@@ -178,7 +180,7 @@ static void check_leaving(struct oracles *o, const struct meta_partition *from,
     const struct broker_options *options = &o->cluster->options.broker;
     uint64_t least_ms = options->replica_hang_ms;
     if (options->replica_lag_max_ms < least_ms) least_ms = options->replica_lag_max_ms;
-    const struct meta_topic *topic = meta_topic_by_id(&o->truth, to->partition.topic_id);
+    const struct meta_topic *topic = meta_topic_by_id(&o->committed_image, to->partition.topic_id);
     uint32_t part = history_part(o->history, topic->id, topic->name, to->partition.partition);
     const struct part_info *note = &o->history->parts[part];
     if (note->leadership_count == 0) return;
@@ -205,7 +207,7 @@ static void check_partition_state(struct oracles *o, const struct meta_topic *t,
     if (!id_set_within(&p->isr, &p->replicas)) wrong = "an ISR member is not a replica";
     if (!id_set_within(&p->elr, &p->replicas)) wrong = "an ELR member is not a replica";
     for (uint32_t i = 0; i < p->isr.count; i++) {
-        const struct meta_broker *b = meta_broker_find(&o->truth, p->isr.ids[i]);
+        const struct meta_broker *b = meta_broker_find(&o->committed_image, p->isr.ids[i]);
         if (id_set_has(&p->elr, p->isr.ids[i])) wrong = "a broker is in both the ISR and the ELR";
         if (b == NULL || b->fenced) wrong = "a fenced broker is in sync";
     }
@@ -214,18 +216,19 @@ static void check_partition_state(struct oracles *o, const struct meta_topic *t,
     }
     if (wrong == NULL) return;
     sim_violation(o->cluster->sim, "[isr] %s-%u at index %llu: %s", t->name, number,
-                  (unsigned long long)o->truth.index, wrong);
+                  (unsigned long long)o->committed_image.index, wrong);
 }
 
 /* ---- Applying committed decisions. ---- */
 
-/* Where nothing fails nobody is silent. */
+/* Without faults, no session expires. */
 static void check_alarm(const struct oracles *o, struct slice cause)
 {
     static const char words[] = "no heartbeat for";
     const struct cluster_options *c = &o->cluster->options;
-    bool is_calm = c->fault_pause_ms == 0 && c->disk_pause_ms == 0 && c->shutdown_pause_ms == 0;
-    if (!is_calm || cause.data == NULL) return;
+    bool is_fault_free =
+        c->fault_pause_ms == 0 && c->disk_pause_ms == 0 && c->shutdown_pause_ms == 0;
+    if (!is_fault_free || cause.data == NULL) return;
     if (memmem(cause.data, cause.size, words, sizeof words - 1) == NULL) return;
     sim_violation(o->cluster->sim, "[alarm] a session expired in a run without faults: %.*s",
                   (int)cause.size, (const char *)cause.data);
@@ -238,7 +241,8 @@ static bool apply_records(struct oracles *o, uint64_t index, uint64_t term,
     for (uint32_t i = 0; i < batch->count; i++) {
         const struct meta_record *r = &batch->records[i];
         const struct meta_topic *topic = NULL;
-        if (r->kind == META_PARTITION) topic = meta_topic_by_id(&o->truth, r->partition.topic_id);
+        if (r->kind == META_PARTITION)
+            topic = meta_topic_by_id(&o->committed_image, r->partition.topic_id);
         if (topic == NULL || (uint32_t)r->partition.partition >= topic->partition_count) continue;
         check_succession(o, &topic->partitions[r->partition.partition], r, topic->name);
         check_joining(o, &topic->partitions[r->partition.partition], r);
@@ -247,7 +251,7 @@ static bool apply_records(struct oracles *o, uint64_t index, uint64_t term,
     leases_note_decision(o, index, batch);
     check_alarm(o, batch->cause);
     const char *why = "";
-    int rc = meta_apply(&o->truth, index, term, batch, &why);
+    int rc = meta_apply(&o->committed_image, index, term, batch, &why);
     note_decision(o, index, term, batch);
     if (rc != 0) {
         sim_violation(o->cluster->sim, "[metadata] the decision at %llu (%.*s) is invalid: %s",
@@ -259,7 +263,8 @@ static bool apply_records(struct oracles *o, uint64_t index, uint64_t term,
         const struct meta_record *r = &batch->records[i];
         if (r->kind == META_PARTITION) note_leadership(o, r, handovers_is_cause(batch->cause));
     }
-    for (const struct meta_topic *t = o->truth.topics_by_name; t != NULL; t = t->by_name.next) {
+    for (const struct meta_topic *t = o->committed_image.topics_by_name; t != NULL;
+         t = t->by_name.next) {
         for (uint32_t i = 0; i < t->partition_count; i++) check_partition_state(o, t, i);
     }
     return true;
@@ -267,7 +272,7 @@ static bool apply_records(struct oracles *o, uint64_t index, uint64_t term,
 
 static void note_deleted(struct oracles *o)
 {
-    for (const struct meta_deleted *x = o->truth.deleted; x != NULL; x = x->hh.next) {
+    for (const struct meta_deleted *x = o->committed_image.deleted; x != NULL; x = x->hh.next) {
         struct topic_info *t = history_topic(o->history, x->topic->id);
         if (t != NULL) t->was_restorable = true;
     }
@@ -296,7 +301,7 @@ static void apply(struct oracles *o, uint64_t index, struct slice entry)
     o->decisions[o->decision_count++] =
         (struct decision_info){.crc = crc32c(entry.data, entry.size),
                                .size = (uint32_t)entry.size,
-                               .image_hash = meta_image_hash(&o->truth)};
+                               .image_hash = meta_image_hash(&o->committed_image)};
     note_deleted(o);
 }
 
@@ -361,7 +366,7 @@ void oracles_check_controller(struct oracles *o, struct cluster_node *n)
                       controller_fault(c));
         return;
     }
-    if (controller_raft(c) == NULL) return; /* Not yet; one that stops counts to the end. */
+    if (controller_raft(c) == NULL) return; /* Not started yet; a stopping one still counts. */
 
     struct node_view *view = &o->controllers[n->index];
     check_kept(o, n, view);

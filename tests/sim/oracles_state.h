@@ -9,7 +9,7 @@
 
 /* The last observed state of a replica. */
 struct replica_view {
-    uint32_t life; /* Of the broker's process; 0: never seen. */
+    uint32_t incarnation; /* Of the broker's process; 0: never seen. */
     int64_t watermark;
     struct txn_offsets checked; /* As a leader. */
     int64_t read_up_to; /* The log is compared below it. */
@@ -30,7 +30,7 @@ struct partition_cache {
 
 /* The last observed state of a process. */
 struct node_view {
-    uint32_t life;
+    uint32_t incarnation;
     uint64_t commit_index; /* Compared so far. */
     uint64_t kept_index;   /* Controller: committed, and durable on this disk. */
     uint64_t image_index[CLUSTER_SHARDS_MAX];
@@ -64,7 +64,7 @@ struct oracles {
     uint32_t term_count;
     uint32_t term_capacity;
     struct term_info *terms;
-    struct meta_image truth; /* The result of applying all committed decisions. */
+    struct meta_image committed_image; /* The result of applying all committed decisions. */
     uint64_t decision_count; /* decisions[i] is that of index i + 1. */
     uint64_t decision_capacity;
     struct decision_info *decisions;
@@ -72,7 +72,7 @@ struct oracles {
     struct node_view controllers[CLUSTER_CONTROLLERS_MAX];
     struct node_view brokers[CLUSTER_BROKERS_MAX];
     struct fencing fencings[CLUSTER_BROKERS_MAX];
-    uint32_t lives[2][CLUSTER_BROKERS_MAX]; /* Incarnation counters. */
+    uint32_t incarnations[2][CLUSTER_BROKERS_MAX];
     struct decision_log decision_log;       /* For the failure report. */
     uint64_t partition_checks;
     uint64_t image_checks;

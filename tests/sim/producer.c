@@ -12,11 +12,11 @@
 #include "tests/sim/handovers.h"
 
 #define QUEUES_MAX 64
-#define QUEUE_MAX 12 /* Batches of one partition; then nothing new is made for it. */
+#define QUEUE_MAX 12 /* Per partition; then no more are created. */
 #define RETRY_MS 40
 #define SLOWER 10
 #define QUEUE_IS_NEW INT64_MIN
-#define GRACE_US 4900000 /* Less than the brokers grant: answers take their time. */
+#define GRACE_US 4900000 /* Shorter than the brokers' grace: responses take time. */
 
 struct queue;
 
@@ -25,7 +25,7 @@ struct out_batch {
     struct queue *queue;
     uint64_t first_id;
     uint32_t count;
-    bool is_out; /* Waits for a response. */
+    bool is_in_flight; /* Waits for a response. */
     uint32_t attempts;
     uint64_t give_up_ms;
     int64_t producer_id; /* -1: none, or not yet. */
@@ -44,12 +44,12 @@ struct queue {
     struct out_list batches;
     uint32_t batch_count;
     uint32_t out_count;
-    int64_t producer_id; /* -1: to be asked for. */
-    bool asks_id;
+    int64_t producer_id; /* -1: to be requested. */
+    bool is_id_requested;
     int32_t next_sequence;
     uint64_t retry_ms;
-    int32_t refused_by;  /* The broker that had too few in sync, the last time; 0: none. */
-    uint64_t refused_us; /* That was not before. */
+    int32_t refused_by;  /* The last broker with too few in-sync replicas; 0: none. */
+    uint64_t refused_us; /* When that request was sent. */
 };
 
 struct producer_client {
@@ -62,7 +62,7 @@ struct producer_client {
     uint32_t delivery_ms;
     uint32_t records_max;
     uint64_t next_ms;
-    uint32_t rounds; /* Batches made since it is slow. */
+    uint32_t rounds; /* Batches created since it slowed down. */
     uint32_t queue_count;
     struct queue queues[QUEUES_MAX];
 };
@@ -100,8 +100,8 @@ static void batch_drop(struct out_batch *b)
     free(b);
 }
 
-/* It may be in the log or not. The sequences behind it are in doubt: a new id, and what was sent
- * with the old one is given up as well. */
+/* The batch's outcome is unknown, and so are later sequences. The producer gets a new id, and
+ * abandons everything that it sent with the old one. */
 static void give_up(struct producer_client *p, struct out_batch *b)
 {
     struct queue *queue = b->queue;
@@ -115,7 +115,7 @@ static void give_up(struct producer_client *p, struct out_batch *b)
     for (b = TAILQ_FIRST(&queue->batches); b != NULL; b = next) {
         next = TAILQ_NEXT(b, link);
         b->producer_id = -1;
-        if (b->attempts == 0 || b->is_out) continue; /* Those end when they are answered. */
+        if (b->attempts == 0 || b->is_in_flight) continue; /* Those end with their responses. */
         history_abandoned(p->c.history, b->first_id, b->count);
         batch_drop(b);
     }
@@ -128,14 +128,14 @@ static struct queue *new_queue(struct producer_client *p)
     if (p->queue_count < QUEUES_MAX) queue = &p->queues[p->queue_count++];
     for (uint32_t i = 0; i < p->queue_count && queue == NULL; i++) {
         struct queue *old = &p->queues[i];
-        bool is_idle = old->batch_count == 0 && !old->asks_id;
+        bool is_idle = old->batch_count == 0 && !old->is_id_requested;
         if (is_idle && client_topic_of(&p->c, old->topic_id) == NULL) queue = old;
     }
     if (queue != NULL) queue->producer_id = QUEUE_IS_NEW;
     return queue;
 }
 
-/* In the end each has its turn, or chance would pass one by. */
+/* Finally uses round robin, so that no partition is missed. */
 static struct client_topic *choose_topic(struct producer_client *p)
 {
     struct client *c = &p->c;
@@ -149,7 +149,7 @@ static void make_batch(struct producer_client *p)
     if (c->topic_count == 0) return;
     struct client_topic *t = choose_topic(p);
     if (t->partition_count == 0) return;
-    /* Topics that come and go under one name are spoken of by id only. */
+    /* Temporary topics share names, so requests use their ids. */
     if (t->name[0] == 'v' && client_version(c, KAFKA_API_PRODUCE) < 13) return;
     int32_t number = c->is_slow ? (int32_t)(p->rounds / c->topic_count % t->partition_count)
                                 : (int32_t)prng_range(&c->prng, 0, t->partition_count - 1);
@@ -215,14 +215,14 @@ static bool send_batch(struct producer_client *p, struct out_batch *b, int32_t l
     return true;
 }
 
-static void ask_producer_id(struct producer_client *p, struct queue *queue)
+static void request_producer_id(struct producer_client *p, struct queue *queue)
 {
-    if (queue->asks_id) return;
+    if (queue->is_id_requested) return;
 
     struct init_producer_id_request q;
     kafka_defaults(&schema_init_producer_id_request, &q);
     q.transactional_id = (struct slice){0};
-    queue->asks_id =
+    queue->is_id_requested =
         client_send(&p->c, client_any_broker(&p->c), KAFKA_API_INIT_PRODUCER_ID, &q, queue, true);
 }
 
@@ -240,12 +240,12 @@ static void send_queue(struct producer_client *p, struct queue *queue)
     struct out_batch *b, *next;
     for (b = TAILQ_FIRST(&queue->batches); b != NULL; b = next) {
         next = TAILQ_NEXT(b, link);
-        if (b->is_out) continue;
+        if (b->is_in_flight) continue;
         if (queue->out_count >= p->in_flight_max) return;
         if (b->attempts > 0 && b != TAILQ_FIRST(&queue->batches)) return;
         if (p->is_idempotent && queue->producer_id < 0) {
-            /* What went out with the old id is to be answered first. */
-            if (queue->out_count == 0) ask_producer_id(p, queue);
+            /* Waits for the responses to requests with the old id. */
+            if (queue->out_count == 0) request_producer_id(p, queue);
             return;
         }
         if (!send_batch(p, b, leader)) return;
@@ -254,12 +254,12 @@ static void send_queue(struct producer_client *p, struct queue *queue)
             batch_drop(b);
             continue;
         }
-        b->is_out = true;
+        b->is_in_flight = true;
         queue->out_count++;
     }
 }
 
-/* ---- Answers. ---- */
+/* ---- Responses. ---- */
 
 static void on_acked(struct producer_client *p, struct out_batch *b, uint32_t broker,
                      int64_t base_offset)
@@ -338,7 +338,7 @@ static void note_error(struct producer_client *p, uint32_t broker, const struct 
 static void on_produced(struct producer_client *p, uint32_t broker,
                         const struct produce_response *m, struct out_batch *b)
 {
-    b->is_out = false;
+    b->is_in_flight = false;
     b->queue->out_count--;
     if (m == NULL) {
         on_failed(p, b, KAFKA_NETWORK_EXCEPTION);
@@ -371,7 +371,7 @@ static void on_response(struct client *c, uint32_t broker, int16_t api, const vo
     CHECK(api == KAFKA_API_INIT_PRODUCER_ID);
     struct queue *queue = context;
     const struct init_producer_id_response *m = message;
-    queue->asks_id = false;
+    queue->is_id_requested = false;
     if (m == NULL || m->error_code != KAFKA_NONE) {
         queue->retry_ms = env_now_ms(c->env) + RETRY_MS;
         return;
@@ -395,7 +395,7 @@ static uint64_t turn(struct client *c)
     for (uint32_t i = 0; i < p->queue_count; i++) {
         struct queue *queue = &p->queues[i];
         struct out_batch *first = TAILQ_FIRST(&queue->batches);
-        if (first != NULL && !first->is_out && now >= first->give_up_ms) give_up(p, first);
+        if (first != NULL && !first->is_in_flight && now >= first->give_up_ms) give_up(p, first);
         send_queue(p, queue);
         waits |= queue->batch_count > queue->out_count;
     }
@@ -446,8 +446,8 @@ struct client *producer_open(struct cluster *cluster, struct history *history, u
     (void)snprintf(name, sizeof name, "producer-%u", number + 1);
     client_open(&p->c, cluster, history, name, 5000 + number);
     struct prng *prng = &p->c.prng;
-    /* The first is always idempotent, as Java's is by default, and the second one leads the acks=1.
-     */
+    /* The first producer is always idempotent, like Java's default. The second is the main source
+     * of acks=1. */
     p->is_idempotent = number == 0 || prng_chance(prng, 1, 3);
     p->acks = number == 1 ? 1 : prng_chance(prng, 1, 4) ? 0 : -1;
     if (number > 1 && prng_chance(prng, 1, 4)) p->acks = 1;

@@ -87,7 +87,7 @@ struct sim {
     bool faults;
     uint32_t node_count;
     struct node nodes[NODES_MAX];
-    bool cut[NODES_MAX][NODES_MAX]; /* [from][to] */
+    bool blocked[NODES_MAX][NODES_MAX]; /* [from][to] */
     struct raft_net net;
 
     uint64_t value_last;
@@ -114,7 +114,7 @@ static void violate(struct sim *s, const char *what)
 
 static uint32_t id_of(uint32_t place)
 {
-    return 7 + 13 * place; /* Ids are not places, so that nobody may take them for such. */
+    return 7 + 13 * place; /* Ids differ from array indexes, so that mixing them up fails. */
 }
 
 static uint32_t place_of(uint32_t id)
@@ -131,7 +131,7 @@ static uint64_t mix(uint64_t state, uint64_t value)
 
 static void send(struct sim *s, const struct flight *f)
 {
-    if (s->cut[f->from][f->to]) return;
+    if (s->blocked[f->from][f->to]) return;
     uint64_t delay_max_ms = s->faults ? s->profile.delay_max_ms : 5;
     if (s->faults && prng_chance(&s->prng, s->profile.loss_percent, 100)) return;
     bool twice = s->faults && prng_chance(&s->prng, s->profile.double_percent, 100);
@@ -179,11 +179,11 @@ static bool has_wiped_voter(const struct sim *s, const struct raft_members *memb
     return false;
 }
 
-/* A commit is a promise that no minority of lost nodes can break. */
+/* A committed entry survives the loss of any minority. */
 static void check_commit_is_durable(struct sim *s, const struct node *n, uint64_t index)
 {
     const struct raft_members *members = raft_members(&n->raft);
-    if (has_wiped_voter(s, members)) return; /* It lost what it had rightly acknowledged. */
+    if (has_wiped_voter(s, members)) return; /* It lost entries that it had validly acknowledged. */
     uint32_t count = 0;
     for (uint32_t i = 0; i < members->count; i++) {
         const struct node *voter = &s->nodes[place_of(members->items[i].id)];
@@ -236,7 +236,7 @@ static struct write *add_write(struct sim *s, struct node *n, const struct raft_
     return w;
 }
 
-/* One write reaches one side, memory or disk. */
+/* Applies one write to the log in memory or on disk. */
 static void write_to(struct log *log, const struct write *w)
 {
     switch (w->kind) {
@@ -264,7 +264,7 @@ static void write_to(struct log *log, const struct write *w)
     UNREACHABLE();
 }
 
-/* Where do an append's bytes come from? */
+/* The source of an append's entries. */
 struct source {
     const struct flight *flight;     /* A message, */
     uint32_t set;                    /* or a proposal, perhaps of a set of members, */
@@ -341,8 +341,8 @@ static void carry_out(struct sim *s, uint32_t place, const struct raft_effects *
         case RAFT_SEND: emit(s, place, e); break;
         case RAFT_COMMIT: apply(s, n, e->last); break;
         case RAFT_WANT_SNAPSHOT:
-            /* The bytes come from the peer, as they are there when they leave. */
-            send(s, &(struct flight){.kind = FLY_FETCH, .from = place_of(e->peer), .to = place});
+            /* The data is read from the peer at the time of sending. */
+            send(s, &(struct flight){.kind = FLIGHT_FETCH, .from = place_of(e->peer), .to = place});
             break;
         case RAFT_ROLE_CHANGED: break;
         default: UNREACHABLE();
@@ -431,12 +431,12 @@ static void start(struct sim *s, uint32_t place)
     raft_init(&n->raft, &config, &restart, s->now_ms);
     for (uint32_t other = 0; other < s->node_count; other++) {
         if (other == place || !s->nodes[other].up) continue;
-        if (!s->cut[other][place]) announce(s, FLY_CONNECT, other, place);
-        if (!s->cut[place][other]) announce(s, FLY_CONNECT, place, other);
+        if (!s->blocked[other][place]) announce(s, FLIGHT_CONNECT, other, place);
+        if (!s->blocked[place][other]) announce(s, FLIGHT_CONNECT, place, other);
     }
 }
 
-/* What was on its way to the disk may have arrived, in order; the rest is lost. */
+/* A prefix of the pending writes reaches the disk; the rest is lost. */
 static void crash(struct sim *s, uint32_t place, bool noticed)
 {
     struct node *n = &s->nodes[place];
@@ -449,7 +449,7 @@ static void crash(struct sim *s, uint32_t place, bool noticed)
     n->restart_ms = s->now_ms + prng_range(&s->prng, 1, 1500);
     s->result.crashes++;
     for (uint32_t other = 0; other < s->node_count && noticed; other++) {
-        if (other != place) announce(s, FLY_DISCONNECT, place, other);
+        if (other != place) announce(s, FLIGHT_DISCONNECT, place, other);
     }
 }
 
@@ -523,14 +523,14 @@ static void maybe_take_snapshot(struct sim *s, uint32_t place)
     step(s, place, &event, &(struct source){0});
 }
 
-static void land(struct sim *s, const struct flight *f)
+static void deliver_flight(struct sim *s, const struct flight *f)
 {
     struct node *n = &s->nodes[f->to];
     struct raft_event event = {.kind = RAFT_RECV, .msg = f->msg};
     struct source source = {.flight = f};
-    if (!n->up || s->cut[f->from][f->to]) return;
+    if (!n->up || s->blocked[f->from][f->to]) return;
     switch (f->kind) {
-    case FLY_MSG:
+    case FLIGHT_MSG:
         if (f->msg.kind == RAFT_MSG_APPEND) {
             event.membership_count =
                 find_sets(s, f->entries, f->msg.prev_index + 1,
@@ -538,7 +538,7 @@ static void land(struct sim *s, const struct flight *f)
         }
         step(s, f->to, &event, &source);
         return;
-    case FLY_FETCH: {
+    case FLIGHT_FETCH: {
         struct snapshot snapshot = s->nodes[f->from].disk.snapshot;
         if (!s->nodes[f->from].up || snapshot.index == 0) return;
         event = (struct raft_event){.kind = RAFT_SNAPSHOT_RECEIVED, .membership_count = 1};
@@ -549,10 +549,10 @@ static void land(struct sim *s, const struct flight *f)
         step(s, f->to, &event, &source);
         return;
     }
-    case FLY_CONNECT:
-    case FLY_DISCONNECT:
+    case FLIGHT_CONNECT:
+    case FLIGHT_DISCONNECT:
         event = (struct raft_event){.kind = RAFT_PEER_CONNECTED, .peer = id_of(f->from)};
-        if (f->kind == FLY_DISCONNECT) event.kind = RAFT_PEER_DISCONNECTED;
+        if (f->kind == FLIGHT_DISCONNECT) event.kind = RAFT_PEER_DISCONNECTED;
         step(s, f->to, &event, &(struct source){0});
         return;
     default: UNREACHABLE();
@@ -586,14 +586,14 @@ static bool has_caught_up(const struct raft *r, uint32_t id)
     return peer != NULL && peer->match_index >= r->commit_index;
 }
 
-/* One change for one node: in as a learner, from learner to voter, or out. */
+/* Changes one node: adds a learner, promotes it, or removes it. */
 static void change_members(struct sim *s, uint32_t leader, uint32_t place)
 {
     struct node *n = &s->nodes[leader];
     struct raft_members next = *raft_members(&n->raft);
     const struct raft_member *old = raft_members_find(&next, id_of(place));
     bool wiped = old != NULL && memcmp(old->disk, s->nodes[place].disk_id, RAFT_DISK_ID_SIZE) != 0;
-    /* First things first, as an operator would: a voter without its disk is none. */
+    /* Like an operator, first handles a voter that has lost its disk. */
     if (!wiped && has_wiped_voter(s, &next)) return;
     struct raft_member member = member_of(s, place, old != NULL);
     if (old == NULL || (!old->voter && !wiped)) {
@@ -636,7 +636,7 @@ static void work(struct sim *s)
     }
 }
 
-/* A wiped disk is one lost copy; the next may go only when the cluster has made up for it. */
+/* A wipe loses one copy. The next wipe waits until the cluster has replaced it. */
 static void maybe_wipe(struct sim *s, uint32_t place)
 {
     uint32_t leader = find_leader(s);
@@ -651,7 +651,7 @@ static void fault(struct sim *s)
 {
     uint32_t a = (uint32_t)prng_range(&s->prng, 0, s->node_count - 1);
     uint32_t b = (uint32_t)prng_range(&s->prng, 0, s->node_count - 1);
-    /* Who leads has the most to lose, and the most to spoil. */
+    /* Faults on the leader have the most effect. */
     uint32_t leader = find_leader(s);
     if (leader != NODES_MAX && prng_chance(&s->prng, 1, 3)) a = leader;
     bool both = prng_chance(&s->prng, 1, 2);
@@ -672,21 +672,21 @@ static void fault(struct sim *s)
         return;
     case 5: /* One link, perhaps in one direction only. */
         if (a == b) return;
-        s->cut[a][b] = true;
-        if (both) s->cut[b][a] = true;
+        s->blocked[a][b] = true;
+        if (both) s->blocked[b][a] = true;
         return;
     case 6: /* One node from all others. */
         for (uint32_t i = 0; i < s->node_count; i++) {
             if (i == a) continue;
-            s->cut[a][i] = true;
-            if (both) s->cut[i][a] = true;
+            s->blocked[a][i] = true;
+            if (both) s->blocked[i][a] = true;
         }
         return;
-    default: memset(s->cut, 0, sizeof s->cut); return;
+    default: memset(s->blocked, 0, sizeof s->blocked); return;
     }
 }
 
-static uint64_t next_moment(const struct sim *s)
+static uint64_t next_event_ms(const struct sim *s)
 {
     uint64_t next_ms = raft_net_next_ms(&s->net);
     for (uint32_t i = 0; i < s->node_count; i++) {
@@ -717,7 +717,7 @@ static void run_until(struct sim *s, uint64_t end_ms)
     uint64_t work_ms = s->now_ms + s->profile.work_every_ms;
     uint64_t fault_ms = s->now_ms + s->profile.fault_every_ms;
     while (s->result.violation == NULL) {
-        uint64_t next_ms = next_moment(s);
+        uint64_t next_ms = next_event_ms(s);
         if (work_ms < next_ms) next_ms = work_ms;
         if (fault_ms < next_ms) next_ms = fault_ms;
         if (next_ms > end_ms) break;
@@ -725,7 +725,7 @@ static void run_until(struct sim *s, uint64_t end_ms)
 
         while (raft_net_next_ms(&s->net) <= s->now_ms && s->result.violation == NULL) {
             struct flight f = raft_net_pop(&s->net);
-            land(s, &f);
+            deliver_flight(s, &f);
         }
         for (uint32_t i = 0; i < s->node_count && s->result.violation == NULL; i++) turn_node(s, i);
         if (s->now_ms >= work_ms && s->result.violation == NULL) {
@@ -740,7 +740,7 @@ static void run_until(struct sim *s, uint64_t end_ms)
     s->now_ms = end_ms;
 }
 
-/* Have all members applied all that their leader has? */
+/* True if all members have applied the leader's entire log. */
 static bool has_converged(const struct sim *s, uint32_t leader)
 {
     const struct raft *r = &s->nodes[leader].raft;
@@ -753,11 +753,11 @@ static bool has_converged(const struct sim *s, uint32_t leader)
     return raft_can_change_members(r);
 }
 
-/* Faults stop; then somebody must lead, and what is proposed must reach every member. */
+/* After the faults end, a leader must be elected and proposals must reach every member. */
 static void run_liveness_phase(struct sim *s)
 {
     s->faults = false;
-    memset(s->cut, 0, sizeof s->cut);
+    memset(s->blocked, 0, sizeof s->blocked);
     uint64_t committed = s->committed_last;
     run_until(s, s->now_ms + 8000);
     s->profile.work_every_ms = 1000 * 1000; /* Nothing new. */
@@ -782,10 +782,11 @@ static void run_stability_phase(struct sim *s)
     uint64_t term = r->vote.term;
     if (raft_members_voter_count(raft_members(r)) < 3) return;
 
-    uint32_t lonely = (leader + 1) % s->node_count;
-    for (uint32_t i = 0; i < s->node_count; i++) s->cut[i][lonely] = s->cut[lonely][i] = true;
+    uint32_t isolated = (leader + 1) % s->node_count;
+    for (uint32_t i = 0; i < s->node_count; i++)
+        s->blocked[i][isolated] = s->blocked[isolated][i] = true;
     run_until(s, s->now_ms + 2000);
-    memset(s->cut, 0, sizeof s->cut);
+    memset(s->blocked, 0, sizeof s->blocked);
     run_until(s, s->now_ms + 2000);
     if (s->result.violation != NULL) return;
     if (find_leader(s) != leader || r->vote.term != term) {
@@ -827,7 +828,7 @@ struct raft_sim_result raft_sim_run(const struct raft_sim_options *options)
     CHECK(s->node_count <= NODES_MAX);
     raft_net_init(&s->net);
 
-    /* Set 0 is none, set 1 that of the birth: spare nodes know of it, and are not in it. */
+    /* Set 0 is empty. Set 1 is the initial one; spare nodes know it but are not members. */
     s->set_count = 2;
     uint32_t spares = s->profile.members_change ? 2 : 0;
     for (uint32_t i = 0; i < s->node_count; i++) {

@@ -16,7 +16,7 @@ struct entry {
     uint32_t set;        /* Which of sim.sets it holds; 0: none. */
 };
 
-enum flight_kind { FLY_MSG, FLY_FETCH, FLY_CONNECT, FLY_DISCONNECT };
+enum flight_kind { FLIGHT_MSG, FLIGHT_FETCH, FLIGHT_CONNECT, FLIGHT_DISCONNECT };
 
 /* A message or connection event in flight. */
 struct flight {

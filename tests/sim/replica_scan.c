@@ -32,7 +32,7 @@ static void note_record(struct reading *r, uint64_t id, int64_t offset, int32_t 
     struct replica_scan *c = r->copies;
     const struct record_info *note = &c->history->records[id];
     struct record_locations *m = &c->marks[id];
-    if (note->part != c->part) return; /* Of a topic of the same name, before. */
+    if (note->part != c->part) return; /* From an earlier same-name topic. */
     if (note->offset == offset) m->at_offset |= (uint16_t)(1u << r->broker);
     if (m->anywhere == 0 || offset < m->first_at) m->first_at = offset;
     if (m->anywhere == 0 || offset > m->last_at) m->last_at = offset;

@@ -60,33 +60,33 @@ static void after_turn(void *arg, struct sim_node *node, uint32_t actor)
     if (r->nemesis.cluster != NULL) nemesis_after_turn(&r->nemesis, node, actor);
 }
 
-static struct sim_holdup on_request(void *arg, struct sim_node *node, struct slice frame)
+static struct sim_delay on_request(void *arg, struct sim_node *node, struct slice frame)
 {
     struct run *r = arg;
-    if (r->nemesis.cluster == NULL) return (struct sim_holdup){0};
+    if (r->nemesis.cluster == NULL) return (struct sim_delay){0};
     return nemesis_on_request(&r->nemesis, node, frame);
 }
 
 static void on_down(void *arg, struct sim_node *node, const char *why)
 {
     struct run *r = arg;
-    bool is_power_cut = strcmp(why, "power cut") == 0;
-    oracles_on_down(&r->oracles, node, is_power_cut);
-    bool is_meant =
-        is_power_cut || strcmp(why, "killed") == 0 || strcmp(why, "stopped in order") == 0;
-    /* A disk that fails ends the node, and a controller that cannot write its log; and a new disk
-     * that is full from the beginning. */
+    bool is_power_failure = strcmp(why, "power cut") == 0;
+    oracles_on_down(&r->oracles, node, is_power_failure);
+    bool is_expected =
+        is_power_failure || strcmp(why, "killed") == 0 || strcmp(why, "stopped in order") == 0;
+    /* A node may halt on a disk failure, on a failed write of the metadata log, or on a new disk
+     * that is already full. */
     const struct cluster_node *n = cluster_node_of(&r->cluster, node);
     bool was_disk_full = n != NULL && strstr(why, "no space left") != NULL &&
                          (!n->is_broker || strstr(why, "the directory cannot be created") != NULL);
-    if (n != NULL && n->is_broken) is_meant = true;
+    if (n != NULL && n->is_broken) is_expected = true;
     if (was_disk_full && sim_now_us(r->cluster.sim) < n->full_until_us + HALT_GRACE_US)
-        is_meant = true;
-    if (is_meant || sim_violated(r->cluster.sim) != NULL) return;
+        is_expected = true;
+    if (is_expected || sim_violated(r->cluster.sim) != NULL) return;
     sim_violation(r->cluster.sim, "[halt] %s halts: %s", sim_node_name(node), why);
 }
 
-/* ---- Has it converged? ---- */
+/* ---- Convergence. ---- */
 
 __attribute__((format(printf, 2, 3))) static bool waits(struct run *r, const char *format, ...)
 {
@@ -147,15 +147,15 @@ static bool is_structure_valid(struct run *r)
     return are_partitions_healthy(r, image) && are_images_equal(r, active);
 }
 
-/* Topics that come and go, and the brokers' own, are not waited for. */
+/* Convergence ignores temporary and internal topics. */
 static bool is_waited_for(const struct history *h, const struct part_info *p)
 {
     const struct topic_info *t = &h->topics[p->topic];
     return t->name[0] != 'v' && !topic_is_internal(t);
 }
 
-/* A group of the consumer protocol has all partitions that its topic has by now; members of the
- * classic one share out those that it was made with. */
+/* A group of the consumer protocol owns all current partitions of its topic. A classic group owns
+ * those that existed when it was created. */
 static uint32_t assignment_of(struct run *r, uint32_t group)
 {
     const struct controller *active = cluster_active(&r->cluster);
@@ -165,7 +165,7 @@ static uint32_t assignment_of(struct run *r, uint32_t group)
     return may_grow ? t->partition_count : r->cluster.options.partition_count[0];
 }
 
-/* Every member of a group is in the same generation, and all shares are given out and committed. */
+/* All members of a group are in one generation, and all shares are assigned and committed. */
 static bool are_groups_stable(struct run *r)
 {
     for (uint32_t g = 0; g < r->cluster.options.group_count; g++) {
@@ -190,7 +190,7 @@ static bool are_groups_stable(struct run *r)
     return true;
 }
 
-/* Partitions of topics that stay take records again. */
+/* Partitions of permanent topics accept records again. */
 static bool is_progress_made(struct run *r)
 {
     for (uint32_t i = 0; i < r->history.part_count && i < 256; i++) {
@@ -214,7 +214,8 @@ static const struct cluster_corruption *find_corruption(const struct run *r)
 {
     for (uint32_t i = 0; i < r->cluster.corruption_count; i++) {
         const struct cluster_corruption *corruption = &r->cluster.corruptions[i];
-        if (meta_topic_by_id(&r->oracles.truth, corruption->topic_id) != NULL) return corruption;
+        if (meta_topic_by_id(&r->oracles.committed_image, corruption->topic_id) != NULL)
+            return corruption;
     }
     return NULL;
 }
@@ -243,7 +244,7 @@ static bool has_failed_over(struct run *r)
            waits(r, "%s accepts no records", history_part_name(&r->history, (uint32_t)part));
 }
 
-static bool have_readers_arrived(struct run *r)
+static bool have_readers_caught_up(struct run *r)
 {
     for (uint32_t i = 0; i < r->history.part_count; i++) {
         const struct part_info *p = &r->history.parts[i];
@@ -264,7 +265,7 @@ static bool is_drained(struct run *r)
     for (uint32_t i = 0; i < r->producer_count; i++) {
         if (!producer_is_idle(r->producers[i])) return waits(r, "producer-%u is not done", i + 1);
     }
-    return is_structure_valid(r) && have_readers_arrived(r);
+    return is_structure_valid(r) && have_readers_caught_up(r);
 }
 
 static bool have_txn_producers_stopped(struct run *r)
@@ -294,14 +295,15 @@ static bool have_transactions_ended(struct run *r)
     return true;
 }
 
-/* Runs until it is so. False: a violation, or it took too long, which is one. `what` begins with
- * the name of the oracle. */
-static bool run_until(struct run *r, bool (*is_so)(struct run *), uint64_t max_ms, const char *what)
+/* Runs until the condition holds. Returns false on a violation; a timeout is one. `what` begins
+ * with the name of the oracle. */
+static bool run_until(struct run *r, bool (*condition)(struct run *), uint64_t max_ms,
+                      const char *what)
 {
     uint64_t end = sim_now_us(r->cluster.sim) + max_ms * 1000;
     while (sim_now_us(r->cluster.sim) < end) {
         if (!sim_run_for_ms(r->cluster.sim, STEP_MS)) return false;
-        if (is_so(r)) return true;
+        if (condition(r)) return true;
     }
     sim_violation(r->cluster.sim, "%s took more than %llu ms: %s", what, (unsigned long long)max_ms,
                   r->waits_for);
@@ -394,7 +396,7 @@ static bool liveness(struct run *r)
 {
     nemesis_end(&r->nemesis);
     r->admin->is_quiet = true;
-    /* Unless the run still owes records. */
+    /* Unless the run needs more acknowledged records. */
     bool is_slow = r->history.acked >= r->cluster.options.acked_min;
     for (uint32_t i = 0; i < r->producer_count; i++) r->producers[i]->is_slow = is_slow;
     for (uint32_t i = 0; i < r->consumer_count; i++) r->consumers[i]->is_slow = true;

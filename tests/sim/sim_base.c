@@ -110,7 +110,7 @@ void sim_log_op(struct env *env, enum log_level level, const char *text)
     node_line(((struct sim_actor *)env)->node, level, text);
 }
 
-/* What the world did to the node. */
+/* Logs an action of the world on the node. */
 void sim_world_line(struct sim_node *node, const char *format, ...)
 {
     char text[512] = "-- ";
@@ -121,7 +121,7 @@ void sim_world_line(struct sim_node *node, const char *format, ...)
     node_line(node, LOG_INFO, text);
 }
 
-/* The line that comes first of those that have not been taken; NULL: none is left. */
+/* Returns the earliest remaining line, or NULL. */
 static const struct sim_line *next_line(const struct sim *sim, uint64_t *next,
                                         const struct sim_node **of)
 {
@@ -254,45 +254,46 @@ void sim_http_drop(struct sim_node *node)
 
 /* ---- Links. ---- */
 
-static void link_set(struct sim *sim, struct sim_host *from, struct sim_host *to, bool is_cut)
+static void link_set(struct sim *sim, struct sim_host *from, struct sim_host *to,
+                     bool is_link_blocked)
 {
     struct sim_link *link = &sim->links[from->index][to->index];
-    if (from == to || link->is_cut == is_cut) return;
+    if (from == to || link->is_link_blocked == is_link_blocked) return;
 
-    link->is_cut = is_cut;
-    sim_mix(sim, (uint64_t)from->index << 32 | to->index << 1 | is_cut);
-    if (is_cut) {
+    link->is_link_blocked = is_link_blocked;
+    sim_mix(sim, (uint64_t)from->index << 32 | to->index << 1 | is_link_blocked);
+    if (is_link_blocked) {
         sim->counts.cuts++;
     } else {
         sim->counts.heals++;
     }
 }
 
-void sim_cut(struct sim_node *from, struct sim_node *to, bool is_cut)
+void sim_block(struct sim_node *from, struct sim_node *to, bool is_link_blocked)
 {
-    link_set(from->sim, from->host, to->host, is_cut);
-    if (!is_cut) sim_net_links_changed(from->sim);
+    link_set(from->sim, from->host, to->host, is_link_blocked);
+    if (!is_link_blocked) sim_net_links_changed(from->sim);
 }
 
-void sim_cut_both(struct sim_node *a, struct sim_node *b, bool is_cut)
+void sim_block_both(struct sim_node *a, struct sim_node *b, bool is_link_blocked)
 {
-    sim_cut(a, b, is_cut);
-    sim_cut(b, a, is_cut);
+    sim_block(a, b, is_link_blocked);
+    sim_block(b, a, is_link_blocked);
 }
 
-bool sim_is_cut(const struct sim_node *from, const struct sim_node *to)
+bool sim_is_blocked(const struct sim_node *from, const struct sim_node *to)
 {
-    return from->sim->links[from->host->index][to->host->index].is_cut;
+    return from->sim->links[from->host->index][to->host->index].is_link_blocked;
 }
 
-void sim_isolate(struct sim_node *node, bool is_cut)
+void sim_isolate(struct sim_node *node, bool is_link_blocked)
 {
     struct sim *sim = node->sim;
     for (uint32_t i = 0; i < sim->host_count; i++) {
-        link_set(sim, node->host, sim->hosts[i], is_cut);
-        link_set(sim, sim->hosts[i], node->host, is_cut);
+        link_set(sim, node->host, sim->hosts[i], is_link_blocked);
+        link_set(sim, sim->hosts[i], node->host, is_link_blocked);
     }
-    if (!is_cut) sim_net_links_changed(sim);
+    if (!is_link_blocked) sim_net_links_changed(sim);
 }
 
 void sim_heal_all(struct sim *sim)

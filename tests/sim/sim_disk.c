@@ -8,7 +8,7 @@
 
 /* ---- Names of a directory. ---- */
 
-/* Where the name is, or where it would be. */
+/* Returns the name's position, or its insertion point. */
 static uint32_t names_place(const struct sim_names *names, const char *name, bool *found)
 {
     uint32_t low = 0;
@@ -51,7 +51,7 @@ static void names_remove(struct sim_disk *disk, struct sim_names *names, const c
 static void names_set(struct sim_disk *disk, struct sim_names *names, const char *name,
                       struct sim_inode *inode)
 {
-    if (inode != NULL) (void)sim_inode_ref(inode); /* First: it may be the one that is there. */
+    if (inode != NULL) (void)sim_inode_ref(inode); /* First: it may replace itself. */
     names_remove(disk, names, name);
     if (inode == NULL) return;
 
@@ -118,7 +118,7 @@ static void inode_unlink(struct sim_disk *disk, struct sim_inode *inode)
     if (--inode->links == 0) disk->used_bytes -= inode->size;
 }
 
-/* Where the sector's old bytes are, or would be. */
+/* Returns the position of the sector's old bytes, or their insertion point. */
 static uint32_t undo_place(const struct sim_inode *inode, uint64_t sector, bool *found)
 {
     uint32_t low = 0;
@@ -170,7 +170,7 @@ static void inode_dirty(struct sim_disk *disk, struct sim_inode *inode)
     disk->dirty =
         grown32(disk->dirty, disk->dirty_count, &disk->dirty_capacity, sizeof disk->dirty[0]);
     disk->dirty[disk->dirty_count++] = sim_inode_ref(inode);
-    /* Files that were synced long ago or removed are swept out when the list would grow. */
+    /* Drops synced and removed files before the list grows. */
     if (disk->dirty_count < 256 || disk->dirty_count < disk->dirty_capacity) return;
     uint32_t kept = 0;
     for (uint32_t i = 0; i < disk->dirty_count; i++) {
@@ -232,7 +232,7 @@ static bool changes_touch(const struct sim_change *a, const struct sim_change *b
     return false;
 }
 
-/* Sets names in the page cache and notes it. */
+/* Sets names in the page cache and records the change. */
 static void disk_change(struct sim_disk *disk, const struct sim_slot *slots, uint32_t count)
 {
     disk->changes =
@@ -245,7 +245,7 @@ static void disk_change(struct sim_disk *disk, const struct sim_slot *slots, uin
             .dir = sim_inode_ref(slot->dir), .name = strdup(slot->name), .inode = slot->inode};
         if (slot->inode != NULL) (void)sim_inode_ref(slot->inode);
     }
-    /* The slots of the change hold everything alive while the names move. */
+    /* The change's slots hold references while the names move. */
     for (uint32_t i = 0; i < count; i++) {
         struct sim_slot *slot = &change->slots[i];
         struct sim_inode *before = names_get(&slot->dir->now, slot->name);
@@ -257,7 +257,7 @@ static void disk_change(struct sim_disk *disk, const struct sim_slot *slots, uin
 
 /* ---- Paths. ---- */
 
-/* Cuts the next name off the path. False at its end. */
+/* Takes the next name from the path. Returns false at its end. */
 static bool path_next(const char **path, char name[SIM_NAME_MAX])
 {
     while (**path == '/') (*path)++;
@@ -296,7 +296,7 @@ struct sim_inode *sim_disk_find_parent(struct sim_disk *disk, const char *path,
     return at;
 }
 
-/* ---- What the world asks for. ---- */
+/* ---- File operations. ---- */
 
 void sim_disk_init(struct sim_disk *disk, uint64_t limit_bytes)
 {
@@ -325,7 +325,7 @@ int sim_disk_create(struct sim_disk *disk, const char *path, bool is_dir, struct
 
     struct sim_inode *inode = inode_new(is_dir);
     disk_change(disk, &(struct sim_slot){.dir = dir, .name = name, .inode = inode}, 1);
-    sim_inode_unref(disk, inode); /* The names hold it now. */
+    sim_inode_unref(disk, inode); /* The directory holds the reference now. */
     *out = inode;
     return 0;
 }
@@ -431,7 +431,7 @@ void sim_disk_sync_dir(struct sim_disk *disk, struct sim_inode *dir)
         uint32_t here = 0;
         for (uint32_t s = 0; s < change->slot_count; s++) here += change->slots[s].dir == dir;
         bool is_kept = here > 0;
-        /* Invariant (3): a change takes along the earlier ones of its names. */
+        /* Invariant (3): earlier changes of the same names become durable, too. */
         for (uint32_t k = 0; has_other_dir && k < kept_count && !is_kept; k++) {
             is_kept = changes_touch(change, &disk->changes[kept[k]]);
         }
@@ -469,14 +469,14 @@ void sim_disk_sync_all(struct sim_disk *disk)
     disk->dirty_count = 0;
 }
 
-/* ---- The power cut. ---- */
+/* ---- The power failure. ---- */
 
-enum cut_mode {
-    CUT_DROPS,   /* Nothing but what was synced. */
-    CUT_KEEPS,   /* The cache had just been written out. */
-    CUT_PREFIX,  /* Up to a point. */
-    CUT_SCATTER, /* Each by itself. */
-    CUT_MODES
+enum loss_mode {
+    LOSS_ALL,    /* Only synced data survives. */
+    LOSS_NONE,   /* All data survives. */
+    LOSS_SUFFIX, /* A prefix survives. */
+    LOSS_RANDOM, /* Random parts survive. */
+    LOSS_MODES
 };
 
 /* The bytes that a sector has if its change did not reach the disk. */
@@ -496,27 +496,28 @@ static void sector_before(const struct sim_inode *inode, uint64_t sector,
     memcpy(out, inode->bytes + start, size < SIM_SECTOR_BYTES ? size : SIM_SECTOR_BYTES);
 }
 
-static uint64_t cut_size(const struct sim_inode *inode, struct prng *prng, enum cut_mode mode)
+static uint64_t surviving_size(const struct sim_inode *inode, struct prng *prng,
+                               enum loss_mode mode)
 {
     uint64_t low = inode->size < inode->durable_size ? inode->size : inode->durable_size;
     uint64_t high = inode->size < inode->durable_size ? inode->durable_size : inode->size;
-    if (mode == CUT_DROPS) return inode->durable_size;
-    if (mode == CUT_KEEPS) return inode->size;
+    if (mode == LOSS_ALL) return inode->durable_size;
+    if (mode == LOSS_NONE) return inode->size;
     if (low == high) return low;
 
-    /* A file that shrank is one or the other; one that grew may have got anywhere. */
+    /* A file that shrank has its old or new size; one that grew has any size between. */
     if (inode->size < inode->durable_size || prng_chance(prng, 1, 2)) {
         return prng_chance(prng, 1, 2) ? low : high;
     }
     return prng_range(prng, low, high);
 }
 
-static bool cut_file(struct sim_disk *disk, struct sim_inode *inode, struct prng *prng,
-                     enum cut_mode mode)
+static bool tear_file(struct sim_disk *disk, struct sim_inode *inode, struct prng *prng,
+                      enum loss_mode mode)
 {
     if (inode->undo_count == 0 && inode->size == inode->durable_size) return false;
 
-    uint64_t size = cut_size(inode, prng, mode);
+    uint64_t size = surviving_size(inode, prng, mode);
     uint8_t *bytes = calloc(1, size == 0 ? 1 : size);
     CHECK(bytes != NULL);
     uint64_t sectors = (size + SIM_SECTOR_BYTES - 1) / SIM_SECTOR_BYTES;
@@ -527,8 +528,8 @@ static bool cut_file(struct sim_disk *disk, struct sim_inode *inode, struct prng
         sector_before(inode, s, before);
         uint8_t after[SIM_SECTOR_BYTES] = {0};
         (void)sim_disk_read(inode, after, SIM_SECTOR_BYTES, start);
-        bool is_new = mode == CUT_KEEPS || (mode == CUT_PREFIX && s < prefix) ||
-                      (mode == CUT_SCATTER && prng_chance(prng, 1, 2));
+        bool is_new = mode == LOSS_NONE || (mode == LOSS_SUFFIX && s < prefix) ||
+                      (mode == LOSS_RANDOM && prng_chance(prng, 1, 2));
         uint64_t part = size - start < SIM_SECTOR_BYTES ? size - start : SIM_SECTOR_BYTES;
         memcpy(bytes + start, is_new ? after : before, part);
     }
@@ -541,7 +542,7 @@ static bool cut_file(struct sim_disk *disk, struct sim_inode *inode, struct prng
     return true;
 }
 
-static uint64_t cut_names(struct sim_disk *disk, struct prng *prng, enum cut_mode mode)
+static uint64_t drop_unsynced_names(struct sim_disk *disk, struct prng *prng, enum loss_mode mode)
 {
     uint64_t dropped = 0;
     uint64_t prefix = prng_range(prng, 0, disk->change_count);
@@ -549,8 +550,8 @@ static uint64_t cut_names(struct sim_disk *disk, struct prng *prng, enum cut_mod
     CHECK(is_dropped != NULL);
     for (uint32_t i = 0; i < disk->change_count; i++) {
         struct sim_change *change = &disk->changes[i];
-        is_dropped[i] = mode == CUT_DROPS || (mode == CUT_PREFIX && i >= prefix) ||
-                        (mode == CUT_SCATTER && prng_chance(prng, 1, 2));
+        is_dropped[i] = mode == LOSS_ALL || (mode == LOSS_SUFFIX && i >= prefix) ||
+                        (mode == LOSS_RANDOM && prng_chance(prng, 1, 2));
         for (uint32_t k = 0; k < i && !is_dropped[i]; k++) {
             is_dropped[i] = is_dropped[k] && changes_touch(change, &disk->changes[k]);
         }
@@ -563,7 +564,7 @@ static uint64_t cut_names(struct sim_disk *disk, struct prng *prng, enum cut_mod
     return dropped;
 }
 
-/* What is seen becomes what is on the disk, from the root down. */
+/* Makes the visible tree the durable one, from the root down. */
 static void reload(struct sim_disk *disk, struct sim_inode *dir)
 {
     names_close(disk, &dir->now);
@@ -578,17 +579,17 @@ static void reload(struct sim_disk *disk, struct sim_inode *dir)
     }
 }
 
-struct sim_cut_result sim_disk_power_cut(struct sim_disk *disk, struct prng *prng)
+struct sim_power_result sim_disk_power_fail(struct sim_disk *disk, struct prng *prng)
 {
-    struct sim_cut_result result = {0};
-    enum cut_mode mode = (enum cut_mode)prng_range(prng, 0, CUT_MODES - 1);
-    result.names_dropped = cut_names(disk, prng, mode);
+    struct sim_power_result result = {0};
+    enum loss_mode mode = (enum loss_mode)prng_range(prng, 0, LOSS_MODES - 1);
+    result.names_dropped = drop_unsynced_names(disk, prng, mode);
     for (uint32_t i = 0; i < disk->dirty_count; i++) {
         struct sim_inode *inode = disk->dirty[i];
-        /* A power cut may leave one file complete and another torn. */
-        enum cut_mode own = mode;
-        if (mode == CUT_SCATTER) own = (enum cut_mode)prng_range(prng, 0, CUT_MODES - 1);
-        result.files_torn += cut_file(disk, inode, prng, own);
+        /* A power failure may leave one file complete and another torn. */
+        enum loss_mode own = mode;
+        if (mode == LOSS_RANDOM) own = (enum loss_mode)prng_range(prng, 0, LOSS_MODES - 1);
+        result.files_torn += tear_file(disk, inode, prng, own);
         inode->is_dirty = false;
         sim_inode_unref(disk, inode);
     }

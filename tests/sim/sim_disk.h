@@ -1,10 +1,9 @@
-/* sim_disk.h -- an in-memory disk with a page cache, which models data loss in a power cut. Each
- * simulated host owns one; sim_fs.c performs file operations on it.
+/* sim_disk.h -- an in-memory disk with a page cache, which models data loss in a power failure.
+ * Each simulated host owns one; sim_fs.c performs file operations on it.
  *
- * Every file has the bytes that a read sees, and enough of the old ones to go back to what was
- * synced last. Every change of a name is in a list until a sync of its directory makes it durable.
- * At a power cut the generator decides, sector by sector and name by name, what had reached the
- * disk.
+ * Every file has its current bytes, and the old ones that restore its last synced state. Every
+ * change of a name is in a list until a sync of its directory makes it durable. At a power failure
+ * the generator decides, sector by sector and name by name, what had reached the disk.
  *
  *   (1) A sector below `durable_size` that is not in `undo` reads as it was synced.
  *   (2) If size < durable_size, every sector of [size, durable_size) is in `undo`.
@@ -88,7 +87,7 @@ struct sim_disk {
     uint64_t limit_bytes;
 };
 
-struct sim_cut_result {
+struct sim_power_result {
     uint64_t files_torn;
     uint64_t names_dropped;
 };
@@ -119,6 +118,6 @@ void sim_disk_sync_file(struct sim_inode *inode);
 void sim_disk_sync_dir(struct sim_disk *disk, struct sim_inode *dir);
 void sim_disk_sync_all(struct sim_disk *disk);
 
-struct sim_cut_result sim_disk_power_cut(struct sim_disk *disk, struct prng *prng);
+struct sim_power_result sim_disk_power_fail(struct sim_disk *disk, struct prng *prng);
 
 #endif

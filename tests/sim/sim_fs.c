@@ -24,8 +24,8 @@ static bool is_broken(const struct sim_host *host, const char *path)
     return strncmp(path, host->broken, size) == 0 && (path[size] == '/' || path[size] == '\0');
 }
 
-/* Every call passes here: the disk may fail, and the process may be dead by now. *is_last: it dies
- * in the middle of this one. */
+/* Every call begins here. It fails if the disk has failed or the process is dead. *is_last: the
+ * process dies during this call. */
 static int gate(struct sim_fs *fs, const char *path, bool *is_last)
 {
     struct sim *sim = fs->node->sim;
@@ -49,7 +49,7 @@ static int gated(struct sim_fs *fs, const char *path)
 
 static int count_full(struct sim_fs *fs, int rc)
 {
-    if (rc == -ERR_FULL) fs->node->sim->counts.fulls++;
+    if (rc == -ERR_FULL) fs->node->sim->counts.full_errors++;
     return rc;
 }
 
@@ -112,7 +112,7 @@ static struct sim_open_file *open_of(struct sim_fs *fs, struct file *file)
     struct sim_open_file *open = file->node;
     CHECK(open != NULL);
     CHECK(IMPLIES(file->loan == NULL, &open->file == file));
-    CHECK(open->fs == fs); /* A file of another process, or of an earlier life. */
+    CHECK(open->fs == fs); /* A file of another process or incarnation. */
     return open;
 }
 
@@ -168,7 +168,7 @@ static int op_size(struct fs *base, struct file *file, uint64_t *size_bytes)
     return 0;
 }
 
-/* The kernel knows it of every file that is open: no disk is asked, and so none fails. */
+/* The kernel caches this for open files, so a disk failure has no effect. */
 static int op_changed(struct fs *base, struct file *file, int64_t *wall_ms)
 {
     *wall_ms = open_of(fs_of(base), file)->inode->changed_ms;
@@ -188,7 +188,7 @@ static int op_truncate(struct fs *base, struct file *file, uint64_t size_bytes)
     return rc;
 }
 
-static void pay_sync(struct sim_fs *fs)
+static void add_sync_cost(struct sim_fs *fs)
 {
     struct sim *sim = fs->node->sim;
     if (!fs->is_outside) fs->cost_us += sim_draw(&sim->disk, sim->options.sync_cost);
@@ -201,12 +201,12 @@ static int op_sync(struct fs *base, struct file *file)
     int rc = gated(fs, open_of(fs, file)->path);
     if (rc != 0) return rc;
 
-    pay_sync(fs);
+    add_sync_cost(fs);
     sim_disk_sync_file(open->inode);
     return 0;
 }
 
-/* There is no page cache to take it off, and what a power cut leaves is drawn as before. */
+/* Does nothing: eviction is not modelled, and this does not affect durability. */
 static int op_write_out(struct fs *base, struct file *file, uint64_t at, uint64_t size)
 {
     (void)at;
@@ -233,7 +233,7 @@ static int op_sync_all(struct fs *base, const char *path)
     if (rc != 0) return rc;
     if (sim_disk_find(disk_of(fs), path) == NULL) return -ERR_ABSENT;
 
-    pay_sync(fs);
+    add_sync_cost(fs);
     sim_disk_sync_all(disk_of(fs));
     return 0;
 }
@@ -281,7 +281,7 @@ static int op_sync_dir(struct fs *base, const char *path)
     if (dir == NULL) return -ERR_ABSENT;
     if (!dir->is_dir) return -ERR_INVALID;
 
-    pay_sync(fs);
+    add_sync_cost(fs);
     sim_disk_sync_dir(disk_of(fs), dir);
     return 0;
 }
@@ -307,7 +307,7 @@ static int op_list(struct fs *base, const char *path,
     }
     if (fs->is_outside) return 0;
 
-    /* The visitor may remove what it is shown: it sees a copy. */
+    /* Iterates over a copy, because the visitor may remove entries. */
     struct fs_entry *entries = calloc(count + 1u, sizeof entries[0]);
     char(*names)[SIM_NAME_MAX] = malloc((count + 1u) * sizeof names[0]);
     CHECK(entries != NULL);
@@ -431,12 +431,12 @@ int sim_read_now_op(struct env *env, struct file *file, void *to, size_t size, u
     struct sim *sim = node->sim;
     if (node->ignores_calls) return -ERR_AGAIN;
     if (sim_chance(&sim->disk, sim->options.read_again_ppm)) {
-        sim->counts.read_agains++;
+        sim->counts.cold_reads++;
         return -ERR_AGAIN;
     }
-    /* What the page cache still has of a broken disk is for a job to find out. */
+    /* On a failed disk, only a job may read. */
     if (is_broken(node->host, open->path)) return -ERR_AGAIN;
-    /* A read behind the end is the caller's mistake; it must not try again for ever. */
+    /* A read past the end is the caller's bug; it must not retry forever. */
     return sim_disk_read(open->inode, to, size, at) == size ? 0 : -ERR_IO;
 }
 

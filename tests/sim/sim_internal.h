@@ -1,7 +1,7 @@
 /* sim_internal.h -- the internal state of the simulated world. Only the sim_*.c files include it.
  *
  * Invariants:
- *   (1) A heap item names the incarnation (`life`) of its process. An item of an earlier
+ *   (1) A heap item names the `incarnation` of its process. An item of an earlier
  *       incarnation is dropped without dereferencing its pointers.
  *   (2) A connection is freed when both ends are closed and no heap item points to it.
  *   (3) A pipe's arrival times never decrease, so frames stay in order.
@@ -36,7 +36,7 @@ struct sim_item {
     uint64_t time_us;
     uint64_t serial; /* Orders items with equal times by insertion. */
     enum sim_item_kind kind;
-    uint32_t life;
+    uint32_t incarnation;
     void *who;
     void *what;
     void (*call)(void *arg);
@@ -82,7 +82,7 @@ struct sim_host {
 };
 
 struct sim_link {
-    bool is_cut;
+    bool is_link_blocked;
     uint64_t extra_us;
 };
 
@@ -162,7 +162,7 @@ struct sim_node {
     char name[64];
     struct prng prng; /* For env_random(). */
     enum sim_state state;
-    uint32_t life;
+    uint32_t incarnation;
     bool ignores_calls; /* Halted or closing: its env calls have no effect. */
     bool is_halted;     /* Ends after this turn. */
     bool is_in_turn;
@@ -198,7 +198,7 @@ struct sim_end {
     struct sim_actor *actor;
     uint32_t tag;
     uint32_t frame_max_bytes;
-    bool pause_after_first; /* It is paused when its first frame has come. */
+    bool pause_after_first; /* It is paused after its first frame. */
     bool is_paused;
     bool is_listed;
     struct sim_end *next; /* Of its node. */
@@ -229,7 +229,7 @@ struct sim_pipe {
     struct sim_segment *first;
     struct sim_segment *last;
     uint64_t bytes;
-    uint64_t arrived_at_us; /* The last arrival that was planned. */
+    uint64_t arrived_at_us; /* The last scheduled arrival. */
     uint64_t busy_until_us; /* Bandwidth. */
     uint64_t not_before_us;
     bool is_held;      /* The connection is not established at the sender. */
@@ -356,7 +356,7 @@ void sim_close_op(struct env *env, uint64_t conn, bool flush_first);
 void sim_on_net_item(struct sim *sim, const struct sim_item *item);
 /* True if a turn may see the event; a closed connection's events are dropped here. */
 bool sim_net_admits(struct sim_actor *actor, const struct env_event *event);
-void sim_net_node_down(struct sim_node *node, bool is_power_cut, bool in_order);
+void sim_net_node_down(struct sim_node *node, bool is_power_failure, bool in_order);
 void sim_net_node_resumed(struct sim_node *node);
 void sim_net_links_changed(struct sim *sim);
 void sim_net_listeners_drop(struct sim_node *node);

@@ -1,4 +1,4 @@
-/* Disk work in its lanes, and messages between the actors of a process. */
+/* Disk jobs in their lanes, and messages between the actors of a process. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -48,7 +48,7 @@ static void lane_schedule(struct sim_node *node, struct sim_lane *lane, uint64_t
     lane->is_scheduled = true;
     sim_put(node->sim, (struct sim_item){.time_us = at_us,
                                          .kind = ITEM_LANE,
-                                         .life = node->life,
+                                         .incarnation = node->incarnation,
                                          .who = node,
                                          .number = lane->lane});
 }
@@ -106,10 +106,11 @@ void sim_on_lane(struct sim_node *node, uint32_t number)
     uint64_t done = lane->free_at_us + sim_draw(&sim->disk, sim->options.job_done_delay);
     if (done < lane->done_at_us) done = lane->done_at_us;
     lane->done_at_us = done;
-    sim_put(
-        sim,
-        (struct sim_item){
-            .time_us = done, .kind = ITEM_JOB_DONE, .life = node->life, .who = actor, .what = job});
+    sim_put(sim, (struct sim_item){.time_us = done,
+                                   .kind = ITEM_JOB_DONE,
+                                   .incarnation = node->incarnation,
+                                   .who = actor,
+                                   .what = job});
     lane_schedule(node, lane, lane->free_at_us + sim_draw(&sim->disk, sim->options.job_delay));
 }
 
@@ -120,8 +121,8 @@ void sim_lanes_kick(struct sim_node *node)
     }
 }
 
-/* The process dies: of each lane, the first job may have been with the kernel, and may get anywhere
- * before the process is gone. Nobody will hear of it. */
+/* The process dies. The first job of each lane may already be in the kernel, and may run partly or
+ * completely. Its completion is never reported. */
 void sim_lanes_drop(struct sim_node *node, bool may_run)
 {
     struct sim *sim = node->sim;
@@ -163,7 +164,7 @@ static void post_to(struct sim_actor *from, uint32_t to, struct post *post)
     *last = at;
     sim_put(node->sim, (struct sim_item){.time_us = at,
                                          .kind = ITEM_POST,
-                                         .life = node->life,
+                                         .incarnation = node->incarnation,
                                          .who = &node->actors[to],
                                          .what = post});
 }

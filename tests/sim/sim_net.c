@@ -73,7 +73,7 @@ int sim_listen_op(struct env *env, const struct env_endpoint *at)
     return 0;
 }
 
-/* One of the actors that listen there; NULL: nobody. */
+/* Returns one of the actors that listen there, or NULL. */
 static const struct sim_listener *find_listener(struct sim *sim, struct sim_host *host,
                                                 uint16_t port, bool may_loopback)
 {
@@ -108,7 +108,7 @@ static struct sim_conn *conn_new(struct sim *sim)
         sim->conns = realloc(sim->conns, sim->conn_capacity * sizeof sim->conns[0]);
         CHECK(sim->conns != NULL);
     }
-    if (sim->conn_count == 0) sim->conns[sim->conn_count++] = NULL; /* 0 is nobody's id. */
+    if (sim->conn_count == 0) sim->conns[sim->conn_count++] = NULL; /* 0 is not a valid id. */
     conn->sim = sim;
     conn->number = sim->conn_count;
     sim->conns[sim->conn_count++] = conn;
@@ -197,11 +197,11 @@ static void on_syn(struct sim_conn *conn)
         conn_put(conn, ITEM_DIAL_FAILED, back, ENV_REASON_REFUSED);
         return;
     }
-    /* What the other side sends must not overtake its consent. */
+    /* The peer's data must not overtake its accept. */
     conn->pipes[1].arrived_at_us = back;
     conn_put(conn, ITEM_SYN_ACK, back, 0);
     if (listener->is_dying) {
-        /* A dying process: its kernel still accepts, and breaks it when it gets there. */
+        /* The kernel of a dying process still accepts the connection, and resets it later. */
         conn->ends[1].state = END_CLOSED;
         sim_pipe_finish(&conn->pipes[1], ENV_REASON_RESET, listener->closes_at_us);
     } else {
@@ -228,7 +228,7 @@ static void on_dial_failed(struct sim_conn *conn, enum env_reason reason)
 
     if (reason == ENV_REASON_REFUSED) conn->sim->counts.refused++;
     if (reason == ENV_REASON_TIMEOUT) conn->sim->counts.silent++;
-    /* If the other side has accepted after all, it learns that nobody is here. */
+    /* If the peer has already accepted, its connection is reset. */
     sim_pipe_clear(&conn->pipes[0]);
     sim_pipe_finish(&conn->pipes[0], ENV_REASON_RESET, conn->sim->now_us);
     sim_end_gone(end, reason);
@@ -263,7 +263,7 @@ void sim_on_net_item(struct sim *sim, const struct sim_item *item)
 
 /* ---- Calls that name a connection. ---- */
 
-/* The caller's end; NULL if it is over, or was never the caller's. */
+/* Returns the caller's end; NULL if it is closed or belongs to another actor. */
 static struct sim_end *end_of(struct sim_actor *actor, uint64_t id)
 {
     struct sim_conn *conn = sim_conn_of(actor->node->sim, id);
@@ -274,7 +274,7 @@ static struct sim_end *end_of(struct sim_actor *actor, uint64_t id)
     return end->actor == actor ? end : NULL;
 }
 
-/* The bytes of a range of a file go out as they are now. */
+/* Sends the current contents of a file range. */
 static void send_file(struct sim_end *end, struct sim_pipe *pipe, const struct env_piece *piece,
                       uint64_t at_us)
 {
@@ -328,7 +328,7 @@ uint64_t sim_queued_op(struct env *env, uint64_t conn)
     return sim_pipe_queued(&end->conn->pipes[conn & 1]);
 }
 
-/* The reader is back: what has waited arrives. */
+/* Reading resumes: delivers the queued frames. */
 static void end_reads_again(struct sim_end *end)
 {
     struct sim_conn *conn = end->conn;
@@ -396,20 +396,20 @@ bool sim_net_admits(struct sim_actor *actor, const struct env_event *event)
 
 /* ---- Nodes and links. ---- */
 
-static void end_dies(struct sim_end *end, bool is_power_cut, bool in_order)
+static void end_dies(struct sim_end *end, bool is_power_failure, bool in_order)
 {
     struct sim_conn *conn = end->conn;
     struct sim *sim = conn->sim;
     uint32_t side = (uint32_t)(end - conn->ends);
     struct sim_pipe *out = &conn->pipes[side];
-    if (is_power_cut) {
-        /* What was on the wire may still get there; no word will ever follow it. */
+    if (is_power_failure) {
+        /* Data in flight may still arrive; nothing follows it. */
         if (prng_chance(&sim->net, 1, 2)) sim_pipe_clear(out);
         sim_pipe_trim(out);
         out->is_dead = true;
         out->is_finished = true;
     } else if (end->state != END_GONE) {
-        /* An orderly end has flushed what it wanted to; a kill leaves it in the process. */
+        /* A clean shutdown has flushed its output; a kill discards it. */
         if (!in_order) sim_pipe_trim(out);
         bool is_reset = !in_order && prng_chance(&sim->net, 1, 2);
         uint64_t at = sim->now_us;
@@ -420,24 +420,24 @@ static void end_dies(struct sim_end *end, bool is_power_cut, bool in_order)
     sim_conn_maybe_free(conn);
 }
 
-void sim_net_node_down(struct sim_node *node, bool is_power_cut, bool in_order)
+void sim_net_node_down(struct sim_node *node, bool is_power_failure, bool in_order)
 {
     struct sim *sim = node->sim;
-    while (node->ends != NULL) end_dies(node->ends, is_power_cut, in_order);
+    while (node->ends != NULL) end_dies(node->ends, is_power_failure, in_order);
     struct sim_host *host = node->host;
     for (uint32_t i = 0; i < host->listener_count; i++) {
         struct sim_listener *l = &host->listeners[i];
         if (l->node != node) continue;
         l->is_dying = true;
         l->closes_at_us = sim->now_us;
-        if (!is_power_cut && !in_order) {
+        if (!is_power_failure && !in_order) {
             l->closes_at_us += sim_draw(&sim->net, sim->options.die_delay);
         }
     }
     listeners_sweep(host, sim->now_us);
 }
 
-/* The process that follows does not start before the one before is gone for good. */
+/* The next process starts only after the previous one has exited. */
 void sim_net_listeners_drop(struct sim_node *node)
 {
     struct sim_host *host = node->host;
@@ -475,7 +475,7 @@ void sim_reset_connections(struct sim_node *a, struct sim_node *b)
     }
 }
 
-/* Every process has ended; what is left was on the wire. */
+/* Every process has ended; only data in flight remains. */
 void sim_net_close(struct sim *sim)
 {
     for (uint64_t i = 0; i < sim->conn_count; i++) {

@@ -38,7 +38,7 @@ struct sim_options sim_options_draw(uint64_t seed)
     struct prng *p = &prng;
     o.latency.min_us = PICK(p, 10, 50, 200, 1000);
     o.latency.max_us = o.latency.min_us + PICK(p, 20, 200, 2000, 20000);
-    /* Every rate is zero in many runs: what one fault hides, its absence shows. */
+    /* Every rate is zero in many runs, because one fault can mask another. */
     o.tail_ppm = (uint32_t)PICK(p, 0, 100, 2000, 20000);
     o.tail.max_us = PICK(p, 5000, 50000, 300000);
     o.loss_ppm = (uint32_t)PICK(p, 0, 0, 100, 2000, 10000);

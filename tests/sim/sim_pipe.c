@@ -6,14 +6,14 @@
 #include "common/check.h"
 #include "tests/sim/sim_internal.h"
 
-/* Above this no frame can be meant; its bytes are not even collected. */
+/* A larger length is invalid; its bytes are not collected. */
 #define FRAME_SANE_MAX (512u * 1024 * 1024)
 #define SEGMENT_OVERHEAD 4u
 
 bool sim_link_works(struct sim *sim, const struct sim_host *from, const struct sim_host *to)
 {
     if (!to->is_up) return false;
-    return !sim->links[from->index][to->index].is_cut;
+    return !sim->links[from->index][to->index].is_link_blocked;
 }
 
 uint64_t sim_latency(struct sim *sim, const struct sim_host *from, const struct sim_host *to)
@@ -130,7 +130,7 @@ void sim_conn_reset(struct sim_conn *conn)
     for (uint32_t i = 0; i < 2; i++) {
         struct sim_pipe *pipe = &conn->pipes[i];
         if (!pipe->is_finished) sim_pipe_clear(pipe);
-        /* It is the network that speaks, and not the host that has lost its power. */
+        /* The reset comes from the network, not from the host that lost power. */
         if (pipe->is_dead) pipe->is_finished = false;
         pipe->is_dead = false;
         sim_pipe_finish(pipe, ENV_REASON_RESET, conn->sim->now_us);
@@ -179,7 +179,7 @@ void sim_pipe_trim(struct sim_pipe *pipe)
     pipe->body = NULL;
 }
 
-/* When it arrives, never before what was sent earlier. */
+/* The arrival time, never before that of earlier data. */
 static void pipe_plan(struct sim_pipe *pipe, struct sim_segment *segment)
 {
     struct sim_conn *conn = pipe->conn;
@@ -255,7 +255,7 @@ void sim_pipe_finish(struct sim_pipe *pipe, enum env_reason reason, uint64_t at_
     sim_pipe_schedule(pipe);
 }
 
-/* A length is complete. False if no frame can follow it. */
+/* Handles a complete length prefix. Returns false if it is invalid. */
 static bool pipe_begin_frame(struct sim_pipe *pipe, uint64_t left, uint64_t at_us)
 {
     uint32_t size = (uint32_t)pipe->head[0] << 24 | (uint32_t)pipe->head[1] << 16 |
@@ -271,20 +271,20 @@ static bool pipe_begin_frame(struct sim_pipe *pipe, uint64_t left, uint64_t at_u
     return is_sane;
 }
 
-static void pipe_hold_up(struct sim_pipe *pipe, uint64_t for_us)
+static void pipe_delay(struct sim_pipe *pipe, uint64_t for_us)
 {
     uint64_t until_us = pipe->conn->sim->now_us + for_us;
     if (pipe->arrived_at_us < until_us) pipe->arrived_at_us = until_us;
 }
 
-static void maybe_hold_up(struct sim_conn *conn, struct slice request)
+static void maybe_delay(struct sim_conn *conn, struct slice request)
 {
     const struct sim_options *o = &conn->sim->options;
     if (o->on_request == NULL) return;
 
-    struct sim_holdup holdup = o->on_request(o->arg, conn->ends[0].actor->node, request);
-    pipe_hold_up(&conn->pipes[0], holdup.requests_us);
-    pipe_hold_up(&conn->pipes[1], holdup.responses_us);
+    struct sim_delay delay = o->on_request(o->arg, conn->ends[0].actor->node, request);
+    pipe_delay(&conn->pipes[0], delay.requests_us);
+    pipe_delay(&conn->pipes[1], delay.responses_us);
 }
 
 void sim_pipe_write(struct sim_pipe *pipe, const uint8_t *bytes, uint64_t size, uint64_t at_us)
@@ -315,7 +315,7 @@ void sim_pipe_write(struct sim_pipe *pipe, const uint8_t *bytes, uint64_t size, 
         bytes += part;
         if (body->size < pipe->body_size) break;
 
-        if (pipe->side == 0) maybe_hold_up(pipe->conn, buf_slice(body));
+        if (pipe->side == 0) maybe_delay(pipe->conn, buf_slice(body));
         struct sim_segment *segment =
             pipe_push(pipe, SEGMENT_FRAME, (uint64_t)body->size + SEGMENT_OVERHEAD, at_us);
         segment->buf = body;
@@ -358,7 +358,7 @@ static void pipe_block(struct sim_pipe *pipe)
                                    .number = pipe->block_serial});
 }
 
-/* The way is open again: TCP sends once more, after a while that has grown. */
+/* The link has healed: TCP retransmits after its backoff. */
 void sim_pipe_unblock(struct sim_pipe *pipe)
 {
     struct sim *sim = pipe->conn->sim;
@@ -371,7 +371,7 @@ void sim_pipe_unblock(struct sim_pipe *pipe)
     sim_pipe_schedule(pipe);
 }
 
-/* Nobody has acknowledged anything for too long. The peer does not learn of it. */
+/* The retransmission timeout has expired. The peer is not notified. */
 void sim_pipe_timeout(struct sim_pipe *pipe)
 {
     struct sim_end *from = &pipe->conn->ends[pipe->side];
@@ -382,7 +382,7 @@ void sim_pipe_timeout(struct sim_pipe *pipe)
     if (end_is_live(from)) sim_end_gone(from, ENV_REASON_RESET);
 }
 
-/* What the first bytes of a connection are, if they are not the length of a frame. */
+/* Identifies a foreign protocol from the first bytes of a connection. */
 static enum env_reason reason_of_head(const struct sim_segment *segment)
 {
     if (segment->is_first) {
@@ -395,7 +395,7 @@ static enum env_reason reason_of_head(const struct sim_segment *segment)
     return ENV_REASON_TOO_LARGE;
 }
 
-/* The receiver's world does not like what it reads. */
+/* The receiver rejects the data. */
 static void end_fail(struct sim_end *end, enum env_reason reason)
 {
     struct sim_conn *conn = end->conn;
@@ -412,8 +412,8 @@ static void pipe_deliver(struct sim_pipe *pipe, struct sim_segment *segment)
     uint32_t size = (uint32_t)segment->head[0] << 24 | (uint32_t)segment->head[1] << 16 |
                     (uint32_t)segment->head[2] << 8 | segment->head[3];
     if (segment->kind == SEGMENT_CLOSE) {
-        /* Nobody is left to read the other direction; unless the network has broken both, and each
-         * has its own end on the way. */
+        /* The other direction has no reader now. If the network reset both, each end gets its own
+         * notification. */
         if (!end_is_live(&conn->ends[pipe->side])) sim_pipe_clear(&conn->pipes[1 - pipe->side]);
         conn->pipes[1 - pipe->side].is_finished = true;
         sim_end_gone(to, segment->reason);
@@ -444,7 +444,7 @@ static void pipe_drained(struct sim_pipe *pipe)
     sim_actor_event(from->actor, &event);
 }
 
-/* What is due arrives, unless something is in the way. */
+/* Delivers the segments that are due, unless the pipe is blocked. */
 void sim_pipe_arrive(struct sim_pipe *pipe)
 {
     struct sim_conn *conn = pipe->conn;

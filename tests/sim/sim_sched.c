@@ -1,4 +1,4 @@
-/* Processes and their turns: when each happens, and how a process ends. */
+/* Schedules the turns of processes, and ends processes. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -63,7 +63,7 @@ void sim_actor_wake(struct sim_actor *actor, uint64_t at_us)
     actor->turn_at_us = at_us;
     sim_put(actor->node->sim, (struct sim_item){.time_us = at_us,
                                                 .kind = ITEM_TURN,
-                                                .life = actor->node->life,
+                                                .incarnation = actor->node->incarnation,
                                                 .who = actor,
                                                 .number = ++actor->turn_serial});
 }
@@ -85,7 +85,7 @@ void sim_actor_event(struct sim_actor *actor, const struct env_event *event)
 
 /* ---- How a process ends. ---- */
 
-enum end_kind { END_KILLED, END_POWER_CUT, END_HALTED, END_IN_ORDER };
+enum end_kind { END_KILLED, END_POWER_FAILURE, END_HALTED, END_IN_ORDER };
 
 static void node_end(struct sim_node *node, enum end_kind kind, const char *why)
 {
@@ -93,14 +93,14 @@ static void node_end(struct sim_node *node, enum end_kind kind, const char *why)
     CHECK(node->state != SIM_DOWN);
     CHECK(!node->is_in_turn);
 
-    bool is_power_cut = kind == END_POWER_CUT;
+    bool is_power_failure = kind == END_POWER_FAILURE;
     sim_world_line(node, "ends: %s", why);
     sim_mix(sim, (uint64_t)kind << 32 | node->index);
     node->ignores_calls = true;
     node->is_halted = false;
     (void)snprintf(node->why, sizeof node->why, "%s", why);
     sim_lanes_drop(node, kind != END_IN_ORDER);
-    sim_net_node_down(node, is_power_cut, kind == END_IN_ORDER);
+    sim_net_node_down(node, is_power_failure, kind == END_IN_ORDER);
     node->state = SIM_DOWN;
     for (uint32_t i = 0; i < node->actor_count; i++) inbox_drop(&node->actors[i]);
     struct sim_process process = node->process;
@@ -108,7 +108,7 @@ static void node_end(struct sim_node *node, enum end_kind kind, const char *why)
     node->process = (struct sim_process){0};
     sim_fs_drop(&node->fs);
     sim_fs_unlock(node);
-    node->life++;
+    node->incarnation++;
     sim_http_drop(node);
     if (sim->options.on_down != NULL) sim->options.on_down(sim->options.arg, node, node->why);
 }
@@ -121,21 +121,21 @@ void sim_node_kill(struct sim_node *node)
     node_end(node, END_KILLED, "killed");
 }
 
-void sim_node_power_cut(struct sim_node *node)
+void sim_node_power_fail(struct sim_node *node)
 {
     struct sim *sim = node->sim;
     struct sim_host *host = node->host;
-    sim->counts.power_cuts++;
+    sim->counts.power_failures++;
     /* This comes first, so that no process on the host sends anything more. */
     host->is_up = false;
     for (uint32_t i = 0; i < sim->node_count; i++) {
         struct sim_node *other = sim->nodes[i];
         if (other->host != host || other->state == SIM_DOWN) continue;
-        node_end(other, END_POWER_CUT, "power cut");
+        node_end(other, END_POWER_FAILURE, "power cut");
     }
     if (host->is_up) return; /* on_down() has started something again. */
     host->boot++;
-    struct sim_cut_result result = sim_disk_power_cut(&host->disk, &sim->disk);
+    struct sim_power_result result = sim_disk_power_fail(&host->disk, &sim->disk);
     sim->counts.files_torn += result.files_torn;
     sim->counts.names_dropped += result.names_dropped;
     sim_mix(sim, result.files_torn << 32 | result.names_dropped);
@@ -219,11 +219,11 @@ static void run_turn(struct sim_actor *actor)
     uint64_t deadline_ms = actor->turn(actor->shell, sim->events, count);
     node->is_in_turn = false;
 
-    uint32_t life = node->life;
+    uint32_t incarnation = node->incarnation;
     if (sim->options.after_turn != NULL) {
         sim->options.after_turn(sim->options.arg, node, actor->env.actor);
     }
-    if (node->life != life || node->state == SIM_DOWN) return;
+    if (node->incarnation != incarnation || node->state == SIM_DOWN) return;
     if (node->is_halted) {
         sim->counts.halts++;
         char why[sizeof node->why];
@@ -283,7 +283,7 @@ static void halt_op(struct env *env, const char *why)
     node->is_halted = true;
     node->ignores_calls = true;
     (void)snprintf(node->why, sizeof node->why, "%s", why);
-    /* Asked for while the harness opens it: there is no turn at whose end it could end. */
+    /* A halt during open: there is no turn to finish first. */
     if (!node->is_in_turn) sim_actor_wake(actor_of(env), node->sim->now_us);
 }
 
@@ -380,7 +380,7 @@ void sim_node_resume(struct sim_node *node)
 
     node->state = SIM_RUNNING;
     sim_world_line(node, "goes on");
-    /* The threads wake one by one; what the kernel has kept for them is there at once. */
+    /* The threads wake one by one; their queued events are available at once. */
     for (uint32_t i = 0; i < node->actor_count; i++) {
         sim_actor_wake(&node->actors[i], draw_turn(node->sim));
     }
@@ -417,18 +417,19 @@ bool sim_step(struct sim *sim)
     struct sim_actor *actor = item.who;
     switch (item.kind) {
     case ITEM_TURN:
-        if (actor->node->life != item.life || actor->turn_serial != item.number) break;
+        if (actor->node->incarnation != item.incarnation || actor->turn_serial != item.number)
+            break;
         run_turn(actor);
         break;
     case ITEM_JOB_DONE:
-        if (actor->node->life == item.life) on_job_done(actor, item.what);
+        if (actor->node->incarnation == item.incarnation) on_job_done(actor, item.what);
         break;
     case ITEM_POST:
-        if (actor->node->life == item.life) on_post(actor, item.what);
+        if (actor->node->incarnation == item.incarnation) on_post(actor, item.what);
         break;
     case ITEM_LANE: {
         struct sim_node *node = item.who;
-        if (node->life == item.life) sim_on_lane(node, (uint32_t)item.number);
+        if (node->incarnation == item.incarnation) sim_on_lane(node, (uint32_t)item.number);
         break;
     }
     case ITEM_CALL: item.call(item.what); break;

@@ -37,8 +37,8 @@ struct sim_range {
     uint64_t max_us;
 };
 
-/* For how long nothing new arrives on one connection, as after the loss of several packets. */
-struct sim_holdup {
+/* A delay of all new data on one connection, as after the loss of several packets. */
+struct sim_delay {
     uint64_t requests_us; /* From the end that dialled. */
     uint64_t responses_us;
 };
@@ -81,7 +81,7 @@ struct sim_options {
     void (*after_turn)(void *arg, struct sim_node *node, uint32_t actor);
     void (*on_down)(void *arg, struct sim_node *node, const char *why); /* After close(). */
     /* The node sends this frame on a connection that it has dialled. */
-    struct sim_holdup (*on_request)(void *arg, struct sim_node *node, struct slice frame);
+    struct sim_delay (*on_request)(void *arg, struct sim_node *node, struct slice frame);
 };
 
 /* Short delays and no faults. */
@@ -94,11 +94,11 @@ void sim_options_print(const struct sim_options *options, FILE *to);
 
 /* Event counters. */
 /* clang-format off */
-#define SIM_COUNTS(X)                                                                   \
-    X(turns) X(events) X(frames) X(dials) X(refused) X(silent) X(accepted)              \
-    X(net_resets) X(net_losses) X(heal_resets) X(tcp_timeouts) X(cuts) X(heals)         \
-    X(starts) X(kills) X(power_cuts) X(halts) X(stops) X(pauses) X(freezes)             \
-    X(jobs) X(jobs_dropped) X(jobs_torn) X(stalls) X(read_agains) X(io_errors) X(fulls) \
+#define SIM_COUNTS(X)                                                                        \
+    X(turns) X(events) X(frames) X(dials) X(refused) X(silent) X(accepted)                   \
+    X(net_resets) X(net_losses) X(heal_resets) X(tcp_timeouts) X(cuts) X(heals)              \
+    X(starts) X(kills) X(power_failures) X(halts) X(stops) X(pauses) X(freezes)              \
+    X(jobs) X(jobs_dropped) X(jobs_torn) X(stalls) X(cold_reads) X(io_errors) X(full_errors) \
     X(files_torn) X(names_dropped) X(bits_flipped) X(wall_jumps)
 /* clang-format on */
 
@@ -173,7 +173,7 @@ void sim_node_kill(struct sim_node *node);
 
 /* The host loses power. Its processes end, its peers are not notified, and unsynced data is lost,
  * kept or torn. The host is down until sim_node_boot() or a start. */
-void sim_node_power_cut(struct sim_node *node);
+void sim_node_power_fail(struct sim_node *node);
 void sim_node_boot(struct sim_node *node); /* Without a process yet: dials are refused. */
 
 void sim_node_pause(struct sim_node *node); /* SIGSTOP */
@@ -198,10 +198,10 @@ void sim_http_get(struct sim_node *node, const char *path,
 
 /* ---- The network. Links lead from a host to a host; each direction is set by itself. ---- */
 
-void sim_cut(struct sim_node *from, struct sim_node *to, bool is_cut);
-void sim_cut_both(struct sim_node *a, struct sim_node *b, bool is_cut);
-bool sim_is_cut(const struct sim_node *from, const struct sim_node *to);
-void sim_isolate(struct sim_node *node, bool is_cut); /* From and to every other host. */
+void sim_block(struct sim_node *from, struct sim_node *to, bool is_link_blocked);
+void sim_block_both(struct sim_node *a, struct sim_node *b, bool is_link_blocked);
+bool sim_is_blocked(const struct sim_node *from, const struct sim_node *to);
+void sim_isolate(struct sim_node *node, bool is_link_blocked); /* From and to every other host. */
 void sim_heal_all(struct sim *sim);
 void sim_link_delay(struct sim_node *from, struct sim_node *to, uint64_t extra_us);
 void sim_reset_connections(struct sim_node *a, struct sim_node *b); /* All between two nodes. */

@@ -1,4 +1,4 @@
-/* What a broker answers, byte for byte, where clients' libraries would hide it. */
+/* A broker's responses, byte for byte, in cases that client libraries hide. */
 #include <criterion/criterion.h>
 
 #include "broker/state/state.h"
@@ -17,20 +17,20 @@
 #include "proto/msg/sasl_handshake.h"
 #include "tests/sim/broker_rig.h"
 
-#define TOPIC "t" /* The rig's, and so is this: */
+#define TOPIC "t" /* These two match the rig's values. */
 #define CLUSTER_ID "0123456789012345678901"
 #define TOPIC_CONFIG 2
 
-/* ---- Before the metadata are here: nothing is answered from nothing. ---- */
+/* ---- Requests wait until the broker has metadata. ---- */
 
-static uint32_t ask_versions(struct rig *r)
+static uint32_t request_versions(struct rig *r)
 {
     struct api_versions_request q = {.client_software_name = slice_of_text("rig"),
                                      .client_software_version = slice_of_text("1")};
     return rig_send(r, KAFKA_API_API_VERSIONS, 3, &q);
 }
 
-static uint32_t ask_partitions(struct rig *r)
+static uint32_t request_partitions(struct rig *r)
 {
     struct describe_topic_partitions_request_topic topic = {.name = slice_of_text(TOPIC)};
     struct describe_topic_partitions_request q;
@@ -39,7 +39,7 @@ static uint32_t ask_partitions(struct rig *r)
     return rig_send(r, KAFKA_API_DESCRIBE_TOPIC_PARTITIONS, 0, &q);
 }
 
-static uint32_t ask_configs(struct rig *r)
+static uint32_t request_configs(struct rig *r)
 {
     struct describe_configs_request_resource resource;
     kafka_defaults(&schema_describe_configs_request_resource, &resource);
@@ -52,14 +52,14 @@ static uint32_t ask_configs(struct rig *r)
     return rig_send(r, KAFKA_API_DESCRIBE_CONFIGS, 4, &q);
 }
 
-static uint32_t ask_cluster(struct rig *r)
+static uint32_t request_cluster(struct rig *r)
 {
     struct describe_cluster_request q;
     kafka_defaults(&schema_describe_cluster_request, &q);
     return rig_send(r, KAFKA_API_DESCRIBE_CLUSTER, 1, &q);
 }
 
-static uint32_t ask_offsets(struct rig *r)
+static uint32_t request_offsets(struct rig *r)
 {
     struct list_offsets_request_partition partition;
     kafka_defaults(&schema_list_offsets_request_partition, &partition);
@@ -72,7 +72,7 @@ static uint32_t ask_offsets(struct rig *r)
     return rig_send(r, KAFKA_API_LIST_OFFSETS, 7, &q);
 }
 
-static uint32_t ask_metadata(struct rig *r)
+static uint32_t request_metadata(struct rig *r)
 {
     struct metadata_request q;
     kafka_defaults(&schema_metadata_request, &q);
@@ -80,7 +80,7 @@ static uint32_t ask_metadata(struct rig *r)
     return rig_send(r, KAFKA_API_METADATA, 12, &q);
 }
 
-/* Each of them would say that there is no such topic, or no cluster. */
+/* An early response would report an unknown topic or cluster. */
 static void check_answers(struct rig *r, uint32_t first)
 {
     const struct describe_topic_partitions_response *partitions =
@@ -105,41 +105,41 @@ static void check_answers(struct rig *r, uint32_t first)
         rig_answer(r, first + 3, KAFKA_API_LIST_OFFSETS, 7);
     const struct list_offsets_response_topic *listed = offsets->topics.items;
     const struct list_offsets_response_partition *end = listed->partitions.items;
-    /* Its log may still be opened: that is another matter, and clients ask again. */
+    /* The log may still be opening; clients retry in that case. */
     if (end->error_code != KAFKA_NOT_LEADER_OR_FOLLOWER) cr_expect_eq(end->error_code, KAFKA_NONE);
 
     const struct metadata_response *metadata = rig_answer(r, first + 4, KAFKA_API_METADATA, 12);
     cr_expect_eq(metadata->topics.count, 1);
 }
 
-Test(broker_answers, what_is_asked_before_the_metadata_are_here_is_answered_from_them)
+Test(broker_answers, early_requests_wait_for_the_metadata)
 {
     struct rig r;
-    rig_open_uninformed(&r, 2, 1);
-    (void)ask_versions(&r);
-    uint32_t first = ask_partitions(&r);
-    (void)ask_configs(&r);
-    (void)ask_cluster(&r);
-    (void)ask_offsets(&r);
-    (void)ask_metadata(&r);
+    rig_open_without_metadata(&r, 2, 1);
+    (void)request_versions(&r);
+    uint32_t first = request_partitions(&r);
+    (void)request_configs(&r);
+    (void)request_cluster(&r);
+    (void)request_offsets(&r);
+    (void)request_metadata(&r);
     rig_run_ms(&r, SHARD_BEHIND_MS / 2);
     cr_expect_eq(r.client.frame_count, 0);
 
-    rig_inform(&r);
+    rig_send_metadata(&r);
     check_answers(&r, first);
     rig_close(&r);
 }
 
-Test(broker_answers, a_client_does_not_wait_for_ever)
+Test(broker_answers, the_wait_for_metadata_times_out)
 {
     struct rig r;
-    rig_open_uninformed(&r, 1, 2);
-    (void)ask_cluster(&r);
+    rig_open_without_metadata(&r, 1, 2);
+    (void)request_cluster(&r);
     rig_run_ms(&r, SHARD_BEHIND_MS);
     cr_expect_eq(r.client.frame_count, 0);
     cr_expect(r.client.is_closed);
 
-    rig_inform(&r);
+    rig_send_metadata(&r);
     rig_close(&r);
 }
 
@@ -160,7 +160,7 @@ Test(broker_answers, produce_0_to_2_are_listed_and_close_the_connection)
     struct rig r;
     rig_open(&r, 1, 3);
     const struct api_versions_response *answer =
-        rig_answer(&r, ask_versions(&r), KAFKA_API_API_VERSIONS, 3);
+        rig_answer(&r, request_versions(&r), KAFKA_API_API_VERSIONS, 3);
     const struct api_versions_response_api_key *listed = find_key(answer, KAFKA_API_PRODUCE);
     cr_assert_not_null(listed);
     cr_expect_eq(listed->min_version, 0);
@@ -176,7 +176,7 @@ Test(broker_answers, produce_0_to_2_are_listed_and_close_the_connection)
     rig_close(&r);
 }
 
-static int16_t greet(struct rig *r, const char *cluster_id, int32_t node_id)
+static int16_t send_api_versions(struct rig *r, const char *cluster_id, int32_t node_id)
 {
     struct api_versions_request q = {.client_software_name = slice_of_text("rig"),
                                      .client_software_version = slice_of_text("1"),
@@ -188,22 +188,22 @@ static int16_t greet(struct rig *r, const char *cluster_id, int32_t node_id)
     return answer->error_code;
 }
 
-Test(broker_answers, a_client_that_wants_another_broker_is_to_bootstrap_again)
+Test(broker_answers, a_client_that_expects_another_broker_must_bootstrap_again)
 {
     struct rig r;
     rig_open(&r, 1, 4);
-    cr_expect_eq(greet(&r, NULL, -1), KAFKA_NONE);
-    cr_expect_eq(greet(&r, CLUSTER_ID, 1), KAFKA_NONE);
-    cr_expect_eq(greet(&r, CLUSTER_ID, 2), KAFKA_REBOOTSTRAP_REQUIRED);
-    cr_expect_eq(greet(&r, "another", 1), KAFKA_REBOOTSTRAP_REQUIRED);
-    cr_expect_eq(greet(&r, CLUSTER_ID, -1), KAFKA_INVALID_REQUEST);
-    cr_expect_eq(greet(&r, NULL, 1), KAFKA_INVALID_REQUEST);
+    cr_expect_eq(send_api_versions(&r, NULL, -1), KAFKA_NONE);
+    cr_expect_eq(send_api_versions(&r, CLUSTER_ID, 1), KAFKA_NONE);
+    cr_expect_eq(send_api_versions(&r, CLUSTER_ID, 2), KAFKA_REBOOTSTRAP_REQUIRED);
+    cr_expect_eq(send_api_versions(&r, "another", 1), KAFKA_REBOOTSTRAP_REQUIRED);
+    cr_expect_eq(send_api_versions(&r, CLUSTER_ID, -1), KAFKA_INVALID_REQUEST);
+    cr_expect_eq(send_api_versions(&r, NULL, 1), KAFKA_INVALID_REQUEST);
     rig_close(&r);
 }
 
 /* ---- SASL. ---- */
 
-Test(broker_answers, who_wants_sasl_learns_that_there_is_none)
+Test(broker_answers, sasl_is_reported_as_unsupported)
 {
     struct rig r;
     rig_open(&r, 1, 8);
@@ -220,7 +220,7 @@ Test(broker_answers, who_wants_sasl_learns_that_there_is_none)
 
 /* ---- kafka-replica-verification. ---- */
 
-/* Of one partition. Returns how many bytes came. */
+/* Fetches one partition. Returns the number of bytes. */
 static uint64_t fetch_one(struct rig *r, int32_t partition, bool is_debugger, int16_t *error)
 {
     struct rig_fetch f = {.min_bytes = 1,
@@ -238,7 +238,7 @@ static uint64_t fetch_one(struct rig *r, int32_t partition, bool is_debugger, in
     return one->records.size_bytes;
 }
 
-Test(broker_answers, who_compares_replicas_reads_each_of_them_whoever_leads)
+Test(broker_answers, replica_verification_reads_any_replica)
 {
     struct rig r;
     int32_t partition = 3;
@@ -250,7 +250,7 @@ Test(broker_answers, who_compares_replicas_reads_each_of_them_whoever_leads)
     cr_assert_gt(size, 100);
     cr_expect_eq(fetch_one(&r, partition, true, &error), size);
 
-    r.stays_here = r.comes_back_unled = true; /* Nobody leads it any more. */
+    r.stays_here = r.comes_back_unled = true; /* The partition has no leader now. */
     rig_move_away_and_back(&r, partition);
     rig_run_ms(&r, 2000);
     cr_expect_eq(fetch_one(&r, partition, false, &error), 0);
@@ -260,7 +260,7 @@ Test(broker_answers, who_compares_replicas_reads_each_of_them_whoever_leads)
     rig_close(&r);
 }
 
-/* ---- Producers whose time is up. ---- */
+/* ---- Producer expiry. ---- */
 
 static uint32_t producers_of(const struct rig *r, int32_t partition)
 {
@@ -278,7 +278,7 @@ static void delete_all(struct rig *r, int32_t partition)
     (void)rig_answer(r, rig_send(r, KAFKA_API_DELETE_RECORDS, 2, &q), KAFKA_API_DELETE_RECORDS, 2);
 }
 
-Test(broker_answers, a_producer_expires_when_its_records_have_gone_and_not_before)
+Test(broker_answers, a_producer_expires_only_after_its_records_are_deleted)
 {
     struct rig r;
     int32_t partition = 0;

@@ -1,4 +1,4 @@
-/* Kafka's checkpoint files go by names. They are read where ours never was, or is damaged. */
+/* Kafka's checkpoint files use topic names. They are read if ours is missing or corrupt. */
 #include <criterion/criterion.h>
 #include <string.h>
 
@@ -10,7 +10,7 @@ static void write_file(struct rig *r, const char *path, const char *text)
     cr_assert_eq(fs_replace_file(sim_node_fs(r->broker), path, text, strlen(text)), 0);
 }
 
-Test(broker_checkpoint, a_topic_that_is_made_again_takes_nothing_from_its_namesake)
+Test(broker_checkpoint, a_recreated_topic_ignores_the_checkpoint_of_a_same_name_topic)
 {
     struct rig r;
     rig_open(&r, 1, 1);

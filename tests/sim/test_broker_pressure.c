@@ -1,5 +1,5 @@
-/* Back-pressure: whatever clients send and do not read, a shard's memory has bounds; and when they
- * go on, nothing is missing. */
+/* Back-pressure: a shard's memory is bounded, whatever clients send or leave unread. No response is
+ * missing when they resume reading. */
 #include <criterion/criterion.h>
 
 #include "broker/net/request.h"
@@ -11,7 +11,7 @@
 
 static const int32_t everything[RIG_PARTITIONS] = {0, 1, 2, 3, 4, 5, 6, 7};
 
-/* Bytes that one shard holds of answers that clients have not taken. */
+/* The bytes of unread responses that one shard holds. */
 static uint64_t queued(const struct rig *r, uint32_t shard)
 {
     const struct shard *s = r->shards[shard - 1];
@@ -31,7 +31,7 @@ static uint64_t frame_bytes(const struct rig *r)
     return bytes;
 }
 
-static void ask_metadata(struct rig *r)
+static void request_metadata(struct rig *r)
 {
     struct metadata_request q;
     kafka_defaults(&schema_metadata_request, &q);
@@ -39,14 +39,14 @@ static void ask_metadata(struct rig *r)
     (void)rig_send(r, KAFKA_API_METADATA, 9, &q);
 }
 
-Test(broker_pressure, a_client_that_does_not_read_is_not_answered_without_end)
+Test(broker_pressure, unread_responses_are_bounded)
 {
     struct rig r;
     rig_open(&r, 1, 1);
     env_pause(r.client.env, r.client.conn, true);
     uint64_t most = 0;
     for (uint32_t i = 0; i < RIG_FRAMES_MAX; i++) {
-        ask_metadata(&r);
+        request_metadata(&r);
         if (i % 256 > 0) continue;
         rig_run_ms(&r, 1);
         if (queued(&r, 1) > most) most = queued(&r, 1);
@@ -63,12 +63,12 @@ Test(broker_pressure, a_client_that_does_not_read_is_not_answered_without_end)
     for (uint32_t i = 0; i < r.client.frame_count; i++) {
         uint32_t raw;
         memcpy(&raw, r.client.frames[i]->data, sizeof raw);
-        cr_assert_eq(be32toh(raw), i); /* And in order. */
+        cr_assert_eq(be32toh(raw), i); /* They arrive in order. */
     }
     rig_close(&r);
 }
 
-/* With acks=0 nobody waits, and so nobody is slowed down by a disk but by us. */
+/* With acks=0 clients do not wait for the disk, so the broker must slow them down. */
 static void flood(int16_t acks)
 {
     struct rig r;
@@ -81,7 +81,7 @@ static void flood(int16_t acks)
         rig_run_ms(&r, 10);
         if (frame_bytes(&r) > most) most = frame_bytes(&r);
     }
-    /* One turn's reading is on top of it: the world's window, and one request. */
+    /* One turn's reads may exceed the limit: the network window plus one request. */
     cr_expect_gt(most, r.options.queued_request_max_bytes / 2);
     cr_expect_lt(most, r.options.queued_request_max_bytes * 2);
     rig_run_ms(&r, 40000);
@@ -115,17 +115,17 @@ Test(broker_pressure, the_bytes_in_flight_on_one_connection_are_limited)
     rig_close(&r);
 }
 
-Test(broker_pressure, what_waits_for_a_slow_disk_has_a_bound)
+Test(broker_pressure, requests_queued_for_a_slow_disk_are_bounded)
 {
     flood(1);
 }
 
-Test(broker_pressure, with_acks_0_too)
+Test(broker_pressure, requests_queued_with_acks_0_are_bounded)
 {
     flood(0);
 }
 
-/* What waits for the followers must not keep the followers' fetches from being read. */
+/* Requests that wait for followers must not block the followers' fetches. */
 Test(broker_pressure, more_connections_are_served_while_one_floods)
 {
     struct rig r;
@@ -136,18 +136,19 @@ Test(broker_pressure, more_connections_are_served_while_one_floods)
     rig_run_ms(&r, 100);
     uint64_t flooder = rig_dial(&r);
     uint32_t sent = r.client.sent;
-    ask_metadata(&r);
+    request_metadata(&r);
     uint64_t began_us = sim_now_us(r.sim);
     (void)rig_answer(&r, sent, KAFKA_API_METADATA, 9);
     cr_expect_lt(sim_now_us(r.sim) - began_us, 1000000);
-    env_close(r.client.env, flooder, false); /* And what was kept back goes with its connection. */
+    env_close(r.client.env, flooder, false); /* Closing the connection frees the queued requests. */
     rig_run_ms(&r, 20000);
     cr_expect_eq(frame_bytes(&r), 0);
     rig_close(&r);
 }
 
-/* What sessions remember is a stranger's to choose, so it has a bound over all of them. */
-Test(broker_pressure, sessions_remember_so_much_and_no_more)
+/* Clients choose how many partitions a session caches, so the total over all sessions is
+ * limited. */
+Test(broker_pressure, partitions_cached_by_sessions_are_bounded)
 {
     struct rig r;
     rig_open(&r, 1, 4);
@@ -167,13 +168,13 @@ Test(broker_pressure, sessions_remember_so_much_and_no_more)
         cr_expect_leq(r.shards[0]->session_count, 3);
     }
     f.count = 0;
-    f.session_id = last; /* The youngest is there. */
+    f.session_id = last; /* The newest session survives. */
     f.session_epoch = 1;
     const struct fetch_response *a =
         rig_answer(&r, rig_fetch(&r, &f), KAFKA_API_FETCH, RIG_FETCH_VERSION);
     cr_expect_eq(a->error_code, 0);
 
-    r.options.fetch_session_parts_max = RIG_PARTITIONS - 1; /* More than all there may be. */
+    r.options.fetch_session_parts_max = RIG_PARTITIONS - 1; /* One request exceeds the limit. */
     f.count = RIG_PARTITIONS;
     f.session_id = f.session_epoch = 0;
     (void)rig_fetch(&r, &f);

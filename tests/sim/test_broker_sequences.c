@@ -1,6 +1,6 @@
-/* What an idempotent producer is told when a batch of its pipeline was refused, and the next ones
- * were not: librdkafka takes OUT_OF_ORDER_SEQUENCE_NUMBER for a reason to send what it has in
- * flight under a new epoch, and what is in the log already is doubled. */
+/* The errors for an idempotent producer's pipeline in which one batch is rejected and later ones
+ * are not. After OUT_OF_ORDER_SEQUENCE_NUMBER, librdkafka resends its in-flight batches under a new
+ * epoch, which duplicates those already in the log. */
 #include <criterion/criterion.h>
 
 #include "broker/state/state.h"
@@ -8,9 +8,9 @@
 #include "proto/msg/produce.h"
 #include "tests/sim/broker_rig.h"
 
-#define LONG_MS 20000 /* Longer than any grace. */
+#define LONG_MS 20000 /* Longer than any grace period. */
 
-static struct produce_response_partition ask(struct rig *r, int32_t sequence)
+static struct produce_response_partition produce_one(struct rig *r, int32_t sequence)
 {
     static const int32_t first = 0;
     r->producer_id = 7;
@@ -23,11 +23,11 @@ static struct produce_response_partition ask(struct rig *r, int32_t sequence)
 
 static int16_t send(struct rig *r, int32_t sequence)
 {
-    return ask(r, sequence).error_code;
+    return produce_one(r, sequence).error_code;
 }
 
 /* Sent while the disk is short of space. */
-static int16_t send_in_vain(struct rig *r, int32_t sequence)
+static int16_t send_on_full_disk(struct rig *r, int32_t sequence)
 {
     r->shards[0]->host.dirs[0].is_full = true;
     int16_t error = send(r, sequence);
@@ -35,29 +35,30 @@ static int16_t send_in_vain(struct rig *r, int32_t sequence)
     return error;
 }
 
-Test(broker_sequences, a_gap_that_a_refusal_has_made_is_sent_again)
+Test(broker_sequences, a_gap_after_a_rejected_batch_is_retriable)
 {
     struct rig r;
     rig_open(&r, 1, 1);
     cr_assert_eq(send(&r, 0), KAFKA_NONE);
     rig_run_ms(&r, LONG_MS);
-    cr_assert_eq(send_in_vain(&r, 1), KAFKA_KAFKA_STORAGE_ERROR);
+    cr_assert_eq(send_on_full_disk(&r, 1), KAFKA_KAFKA_STORAGE_ERROR);
     rig_run_ms(&r, 1000);
-    cr_expect_eq(send(&r, 2), KAFKA_NOT_LEADER_OR_FOLLOWER, "1 is to come first");
+    cr_expect_eq(send(&r, 2), KAFKA_NOT_LEADER_OR_FOLLOWER, "sequence 1 must come first");
     cr_expect_eq(send(&r, 1), KAFKA_NONE);
     cr_expect_eq(send(&r, 2), KAFKA_NONE);
     rig_close(&r);
 }
 
-Test(broker_sequences, a_gap_that_nobody_closes_is_reported)
+Test(broker_sequences, a_persistent_gap_is_reported)
 {
     struct rig r;
     rig_open(&r, 1, 2);
     cr_assert_eq(send(&r, 0), KAFKA_NONE);
-    cr_assert_eq(send_in_vain(&r, 1), KAFKA_KAFKA_STORAGE_ERROR);
+    cr_assert_eq(send_on_full_disk(&r, 1), KAFKA_KAFKA_STORAGE_ERROR);
     rig_run_ms(&r, LONG_MS);
     cr_expect_eq(send(&r, 2), KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER);
-    cr_expect_eq(send(&r, 2), KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER, "its refusal excuses no other");
+    cr_expect_eq(send(&r, 2), KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER,
+                 "its rejection does not cover other gaps");
     rig_close(&r);
 }
 
@@ -74,13 +75,13 @@ Test(broker_sequences, a_repeated_batch_is_answered_with_the_time_of_its_first_a
 {
     struct rig r;
     rig_open(&r, 1, 3);
-    cr_assert_eq(ask(&r, 0).log_append_time_ms, -1);
+    cr_assert_eq(produce_one(&r, 0).log_append_time_ms, -1);
     for (struct partition *p = r.shards[0]->partitions; p != NULL; p = p->hh.next)
         p->config.is_log_append_time = true;
-    struct produce_response_partition first = ask(&r, 1);
+    struct produce_response_partition first = produce_one(&r, 1);
     cr_assert_gt(first.log_append_time_ms, 0);
     rig_run_ms(&r, 1000);
-    struct produce_response_partition again = ask(&r, 1);
+    struct produce_response_partition again = produce_one(&r, 1);
     cr_expect_eq(again.base_offset, first.base_offset);
     cr_expect_eq(again.log_append_time_ms, first.log_append_time_ms);
     rig_close(&r);

@@ -1,5 +1,5 @@
-/* A broker of several shards: requests are split by owner and joined, and what one shard has of
- * another comes home, whatever becomes of the connection. */
+/* A broker of several shards. Requests are split by owner, and the results are joined. Every
+ * cross-shard request returns, whatever happens to the connection. */
 #include <criterion/criterion.h>
 
 #include "broker/partition/partition.h"
@@ -18,7 +18,7 @@ static const struct produce_response *produce(struct rig *r, uint32_t size)
     return rig_answer(r, id, KAFKA_API_PRODUCE, RIG_PRODUCE_VERSION);
 }
 
-static struct rig_fetch of_everything(uint32_t wait_ms, uint32_t max_bytes)
+static struct rig_fetch fetch_of_all(uint32_t wait_ms, uint32_t max_bytes)
 {
     return (struct rig_fetch){.wait_ms = wait_ms,
                               .min_bytes = 1,
@@ -33,13 +33,13 @@ static const struct fetch_response *fetch(struct rig *r, const struct rig_fetch 
     return rig_answer(r, rig_fetch(r, f), KAFKA_API_FETCH, RIG_FETCH_VERSION);
 }
 
-static void expect_all_home(struct rig *r)
+static void expect_all_returned(struct rig *r)
 {
     rig_run_ms(r, 50);
-    for (uint32_t n = 1; n <= r->options.shard_count; n++) cr_expect_eq(rig_away(r, n), 0);
+    for (uint32_t n = 1; n <= r->options.shard_count; n++) cr_expect_eq(rig_in_flight(r, n), 0);
 }
 
-Test(broker_shards, what_is_written_is_durable_after_flush_ms)
+Test(broker_shards, writes_are_durable_after_flush_ms)
 {
     struct rig r;
     rig_open(&r, 1, 1);
@@ -53,7 +53,7 @@ Test(broker_shards, what_is_written_is_durable_after_flush_ms)
     rig_close(&r);
 }
 
-Test(broker_shards, what_is_written_is_durable_after_flush_messages)
+Test(broker_shards, writes_are_durable_after_flush_messages)
 {
     struct rig r;
     rig_open(&r, 1, 1);
@@ -62,13 +62,13 @@ Test(broker_shards, what_is_written_is_durable_after_flush_messages)
     for (int i = 0; i < 3; i++) (void)produce(&r, 100);
     rig_run_ms(&r, 2000);
     cr_assert_eq(journal_written(p->journal), 3);
-    cr_assert_eq(journal_durable(p->journal), 0, "three may wait");
+    cr_assert_eq(journal_durable(p->journal), 0, "three messages may stay unsynced");
     (void)produce(&r, 100);
     rig_run_ms(&r, 1000);
     cr_expect_eq(journal_durable(p->journal), 4);
     (void)produce(&r, 100);
     rig_run_ms(&r, 1000);
-    cr_expect_eq(journal_durable(p->journal), 4, "and of those that follow three, too");
+    cr_expect_eq(journal_durable(p->journal), 4, "so may the next three");
     rig_close(&r);
 }
 
@@ -89,7 +89,7 @@ Test(broker_shards, one_request_reaches_every_owner_and_is_answered_in_its_order
             cr_expect_eq(parts[i].base_offset, round);
         }
     }
-    struct rig_fetch f = of_everything(0, 1000000);
+    struct rig_fetch f = fetch_of_all(0, 1000000);
     const struct fetch_response *a = fetch(&r, &f);
     const struct fetch_response_topic *topic = a->responses.items;
     cr_assert_eq(topic->partitions.count, RIG_PARTITIONS);
@@ -99,7 +99,7 @@ Test(broker_shards, one_request_reaches_every_owner_and_is_answered_in_its_order
         cr_expect_eq(parts[i].high_watermark, 3);
         cr_expect_gt(parts[i].records.size_bytes, 300);
     }
-    expect_all_home(&r);
+    expect_all_returned(&r);
     rig_close(&r);
 }
 
@@ -108,36 +108,36 @@ Test(broker_shards, max_bytes_is_spent_over_all_owners_in_the_order_of_the_reque
     struct rig r;
     rig_open(&r, SHARDS, 2);
     for (int i = 0; i < 3; i++) (void)produce(&r, 40000); /* Too large to be copied: lent. */
-    struct rig_fetch f = of_everything(0, 170000);
+    struct rig_fetch f = fetch_of_all(0, 170000);
     const struct fetch_response *a = fetch(&r, &f);
     cr_expect_leq(rig_fetched_bytes(a), 170000);
     cr_expect_gt(rig_fetched_bytes(a), 120000);
     const struct fetch_response_topic *topic = a->responses.items;
     const struct fetch_response_partition *parts = topic->partitions.items;
-    cr_expect_gt(parts[0].records.size_bytes, 120000); /* The first comes first, and whole. */
+    cr_expect_gt(parts[0].records.size_bytes, 120000); /* The first batch is complete. */
     cr_expect_gt(parts[1].records.size_bytes, 40000);
     for (int32_t i = 2; i < RIG_PARTITIONS; i++) cr_expect_eq(parts[i].records.size_bytes, 0);
 
-    /* The first batch is given whatever its size, and once for the request, not for each owner. */
+    /* The first batch may exceed the limit. This applies once per request, not per owner. */
     f.max_bytes = 10;
     a = fetch(&r, &f);
     cr_expect_gt(rig_fetched_bytes(a), 40000);
     cr_expect_lt(rig_fetched_bytes(a), 45000);
-    expect_all_home(&r);
+    expect_all_returned(&r);
     rig_close(&r);
 }
 
-Test(broker_shards, min_bytes_counts_what_all_owners_have)
+Test(broker_shards, min_bytes_counts_the_data_of_all_owners)
 {
     struct rig r;
     rig_open(&r, SHARDS, 3);
     uint64_t began_us = sim_now_us(r.sim);
-    struct rig_fetch f = of_everything(20000, 1000000);
+    struct rig_fetch f = fetch_of_all(20000, 1000000);
     f.min_bytes = RIG_PARTITIONS * 1000;
     uint32_t id = rig_fetch(&r, &f);
     rig_run_ms(&r, 100);
     cr_assert_eq(r.client.frame_count, 0);
-    /* From another connection, so that the parked fetch is not called home by the next request. */
+    /* Uses another connection, because a request on the same one ends the parked fetch. */
     uint64_t parked = rig_dial(&r);
     (void)rig_produce(&r, 1, everything, RIG_PARTITIONS, 1000);
     r.client.conn = parked;
@@ -147,13 +147,13 @@ Test(broker_shards, min_bytes_counts_what_all_owners_have)
     rig_close(&r);
 }
 
-Test(broker_shards, a_fetch_waits_for_no_more_than_it_may_have)
+Test(broker_shards, a_fetch_does_not_wait_for_more_than_its_limit)
 {
     struct rig r;
     rig_open(&r, SHARDS, 3);
     (void)produce(&r, 1000);
     rig_run_ms(&r, 100);
-    struct rig_fetch f = of_everything(20000, 2000);
+    struct rig_fetch f = fetch_of_all(20000, 2000);
     f.min_bytes = 1000000;
     uint64_t began_us = sim_now_us(r.sim);
     cr_expect_gt(rig_fetched_bytes(fetch(&r, &f)), 1000);
@@ -161,11 +161,11 @@ Test(broker_shards, a_fetch_waits_for_no_more_than_it_may_have)
     rig_close(&r);
 }
 
-Test(broker_shards, a_parked_fetch_is_called_home_by_the_next_request)
+Test(broker_shards, the_next_request_completes_a_parked_fetch)
 {
     struct rig r;
     rig_open(&r, SHARDS, 4);
-    struct rig_fetch f = of_everything(60000, 1000000);
+    struct rig_fetch f = fetch_of_all(60000, 1000000);
     for (int i = 0; i < 20; i++) {
         uint64_t began_us = sim_now_us(r.sim);
         uint32_t id = rig_fetch(&r, &f);
@@ -177,35 +177,35 @@ Test(broker_shards, a_parked_fetch_is_called_home_by_the_next_request)
     rig_close(&r);
 }
 
-Test(broker_shards, what_is_lent_comes_home_from_a_connection_that_closes_half_way)
+Test(broker_shards, loans_return_when_a_connection_closes_during_a_response)
 {
     for (uint64_t seed = 10; seed < 40; seed++) {
         struct rig r;
         rig_open(&r, SHARDS, seed);
         for (int i = 0; i < 4; i++) (void)produce(&r, 100000);
-        struct rig_fetch f = of_everything(1000, 50000000);
+        struct rig_fetch f = fetch_of_all(1000, 50000000);
         for (int i = 0; i < 3; i++) (void)rig_fetch(&r, &f);
-        f.offset = 4; /* And one that is parked. */
+        f.offset = 4; /* Adds a parked fetch. */
         (void)rig_fetch(&r, &f);
         cr_assert(sim_run_until(r.sim, sim_now_us(r.sim) + seed * 50));
         env_close(r.client.env, r.client.conn, false);
-        expect_all_home(&r);
+        expect_all_returned(&r);
         rig_close(&r);
     }
 }
 
-/* So long that much is on its way between shards. */
+/* Long enough for many cross-shard requests to be in flight. */
 static void work_for_us(struct rig *r, uint64_t us)
 {
     (void)produce(r, 100000);
-    struct rig_fetch f = of_everything(1000, 50000000);
+    struct rig_fetch f = fetch_of_all(1000, 50000000);
     (void)rig_fetch(r, &f);
     (void)rig_produce(r, -1, everything, RIG_PARTITIONS, 1000);
     (void)rig_fetch(r, &f);
     cr_assert(sim_run_until(r->sim, sim_now_us(r->sim) + us));
 }
 
-Test(broker_shards, an_orderly_stop_waits_for_what_others_have)
+Test(broker_shards, a_shutdown_waits_for_cross_shard_requests)
 {
     for (uint64_t seed = 50; seed < 90; seed++) {
         struct rig r;
@@ -215,7 +215,7 @@ Test(broker_shards, an_orderly_stop_waits_for_what_others_have)
     }
 }
 
-/* The directory of the copy that goes is still being emptied when the next one is to be there. */
+/* The old replica's directory is still being deleted when the new replica is created. */
 Test(broker_shards, a_partition_that_was_moved_away_and_back_is_served_again)
 {
     struct rig r;
@@ -231,11 +231,11 @@ Test(broker_shards, a_partition_that_was_moved_away_and_back_is_served_again)
         cr_expect_eq(parts[i].error_code, 0);
         cr_expect_eq(parts[i].base_offset, i == 3 ? 0 : 2);
     }
-    expect_all_home(&r);
+    expect_all_returned(&r);
     rig_close(&r);
 }
 
-Test(broker_shards, a_killed_broker_leaves_nothing_behind)
+Test(broker_shards, a_killed_broker_leaks_nothing)
 {
     for (uint64_t seed = 100; seed < 140; seed++) {
         struct rig r;
@@ -247,7 +247,7 @@ Test(broker_shards, a_killed_broker_leaves_nothing_behind)
     }
 }
 
-/* Which partitions an answer has records of: a set. */
+/* Returns the set of partitions that have records in the response. */
 static uint32_t fetched_set(const struct fetch_response *a)
 {
     uint32_t set = 0;
@@ -262,12 +262,12 @@ static uint32_t fetched_set(const struct fetch_response *a)
 }
 
 /* KIP-227: the client of a session cannot choose an order, so the broker must be fair. */
-Test(broker_shards, in_a_session_no_partition_keeps_the_others_from_being_read)
+Test(broker_shards, no_partition_starves_the_others_in_a_session)
 {
     struct rig r;
     rig_open(&r, SHARDS, 5);
     (void)produce(&r, 40000);
-    struct rig_fetch f = of_everything(0, 10); /* One batch in each answer. */
+    struct rig_fetch f = fetch_of_all(0, 10); /* One batch in each response. */
     f.has_session = true;
     const struct fetch_response *a = fetch(&r, &f);
     uint32_t set = fetched_set(a);
@@ -281,19 +281,20 @@ Test(broker_shards, in_a_session_no_partition_keeps_the_others_from_being_read)
     rig_close(&r);
 }
 
-/* A topic whose deletion was undone: its logs are opened after the metadata have said all. */
-Test(broker_shards, a_log_that_nobody_leads_is_told_of_when_it_is_open)
+/* A restored topic: its logs are opened after all metadata is applied. */
+Test(broker_shards, a_leaderless_log_is_reported_once_it_is_open)
 {
     struct rig r;
     rig_open(&r, SHARDS, 6);
     r.comes_back_unled = true;
     rig_move_away_and_back(&r, 3);
     rig_run_ms(&r, 5000);
-    cr_expect_geq(r.log_ends_heard, 3, "again each second: it was %u times", r.log_ends_heard);
+    cr_expect_geq(r.log_end_reports, 3, "expected one report per second, got %u",
+                  r.log_end_reports);
     rig_close(&r);
 }
 
-/* The metadata that the rig tells end at index 4, in term 1, and have a topic t. */
+/* The rig's metadata ends at index 4, in term 1, and has a topic t. */
 static void expect_halt(uint64_t index, uint64_t term, const char *name, bool halts)
 {
     struct rig r;
@@ -305,7 +306,7 @@ static void expect_halt(uint64_t index, uint64_t term, const char *name, bool ha
     rig_close(&r);
 }
 
-Test(broker_shards, decisions_that_do_not_go_on_from_what_is_known_end_the_broker)
+Test(broker_shards, decisions_that_diverge_from_the_image_halt_the_broker)
 {
     expect_halt(5, 1, "other", false);
     expect_halt(4, 1, "other", false);

@@ -128,7 +128,7 @@ static void setup(void)
 
 /* ---- Requests ---- */
 
-static const void *ask(int16_t api, int16_t version, const void *q)
+static const void *round_trip(int16_t api, int16_t version, const void *q)
 {
     return rig_answer(&rig, rig_send(&rig, api, version, q), api, version);
 }
@@ -148,7 +148,7 @@ static struct client init(const char *name, int16_t version)
                                          .transaction_timeout_ms = timeout_ms,
                                          .producer_id = -1,
                                          .producer_epoch = -1};
-    const struct init_producer_id_response *a = ask(KAFKA_API_INIT_PRODUCER_ID, 4, &q);
+    const struct init_producer_id_response *a = round_trip(KAFKA_API_INIT_PRODUCER_ID, 4, &q);
     cr_assert_eq(a->error_code, KAFKA_NONE);
     return (struct client){
         q.transactional_id, a->producer_id, a->producer_epoch, version, slice_of_text(""), -1};
@@ -157,7 +157,7 @@ static struct client init(const char *name, int16_t version)
 static void add_group(const struct client *c)
 {
     struct add_offsets_to_txn_request q = {c->name, c->id, c->epoch, GROUP};
-    const struct add_offsets_to_txn_response *a = ask(KAFKA_API_ADD_OFFSETS_TO_TXN, 3, &q);
+    const struct add_offsets_to_txn_response *a = round_trip(KAFKA_API_ADD_OFFSETS_TO_TXN, 3, &q);
     cr_assert_eq(a->error_code, KAFKA_NONE);
 }
 
@@ -188,7 +188,7 @@ static void write_offset(const struct client *c, int32_t partition, int64_t offs
 static void end(struct client *c, bool is_commit)
 {
     struct end_txn_request q = {c->name, c->id, c->epoch, is_commit};
-    const struct end_txn_response *a = ask(KAFKA_API_END_TXN, c->version < 5 ? 3 : 5, &q);
+    const struct end_txn_response *a = round_trip(KAFKA_API_END_TXN, c->version < 5 ? 3 : 5, &q);
     cr_assert_eq(a->error_code, KAFKA_NONE);
     if (c->version >= 5) c->epoch = a->producer_epoch;
     rig_run_ms(&rig, SETTLE_MS);
@@ -221,7 +221,7 @@ static int64_t fetch_of(struct array topics, bool is_stable)
 {
     struct offset_fetch_request q = {
         .group_id = GROUP, .topics = topics, .require_stable = is_stable};
-    const struct offset_fetch_response *a = ask(KAFKA_API_OFFSET_FETCH, 7, &q);
+    const struct offset_fetch_response *a = round_trip(KAFKA_API_OFFSET_FETCH, 7, &q);
     if (a->error_code != KAFKA_NONE) return -a->error_code;
     if (a->topics.count == 0) return NONE;
     const struct offset_fetch_response_topic *t = a->topics.items;
@@ -487,11 +487,11 @@ Claim(deletions_include_open_transactions)
     write_offset(&c, 1, 5);
     struct offset_delete_request_partition p = {0};
     struct offset_delete_request_topic t = {TOPIC, {&p, 1}};
-    (void)ask(KAFKA_API_OFFSET_DELETE, 0, &(struct offset_delete_request){GROUP, {&t, 1}});
+    (void)round_trip(KAFKA_API_OFFSET_DELETE, 0, &(struct offset_delete_request){GROUP, {&t, 1}});
     EXPECT(0, NONE, NONE);
     EXPECT(1, UNSTABLE, NONE);
     struct slice group = GROUP;
-    (void)ask(KAFKA_API_DELETE_GROUPS, 2, &(struct delete_groups_request){{&group, 1}});
+    (void)round_trip(KAFKA_API_DELETE_GROUPS, 2, &(struct delete_groups_request){{&group, 1}});
     end(&c, true);
     EXPECT(1, NONE, NONE);
     cr_assert_null(coordinator()->entries);

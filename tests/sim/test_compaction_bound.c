@@ -27,15 +27,14 @@
 #define SEGMENT_BYTES (64u * 1024)
 #define DIRTY_PART 3000 /* min.cleanable.dirty.ratio=0.3 */
 
-/* What has been written: the reference. A record's value is its offset. */
+/* The reference model of all writes. A record's value is its offset. */
 struct reference {
     uint16_t *keys; /* Of each offset. */
     int64_t end;
     int64_t newest[KEYS]; /* -1: none. */
     uint32_t size[KEYS];  /* Of that record. */
-    uint16_t *living;     /* Of each batch: records of it that are the newest, no tombstones. */
-    uint64_t
-        live_bytes; /* Of all that compaction has to leave: those, and their batches' headers. */
+    uint16_t *living;     /* Per batch: its live records, excluding tombstones. */
+    uint64_t live_bytes;  /* Size of the live records and their batches' headers. */
 };
 
 struct rig {
@@ -47,9 +46,9 @@ struct rig {
     struct reference ref;
     int64_t updates; /* To be written. */
     uint32_t dirty_part;
-    int64_t cleaned, recovery_point, looked;
+    int64_t cleaned, recovery_point, checked_base;
     bool is_complete, is_stale;         /* A pass has ended: its result needs a check. */
-    uint64_t passes, crashes, most_ppm; /* The largest log so far, in parts of what is allowed. */
+    uint64_t passes, crashes, most_ppm; /* The peak log size, relative to the bound. */
     char broken[256];
 };
 
@@ -80,7 +79,7 @@ static void note(struct reference *f, int64_t offset, uint32_t key, uint32_t siz
     if (f->living[offset / BATCH]++ == 0) f->live_bytes += BATCH_HEADER_SIZE;
 }
 
-/* All is as if nothing had been written from `end` on. */
+/* Discards all writes from `end` on. */
 static void rewind_to(struct reference *f, int64_t end)
 {
     uint32_t size = f->size[0];
@@ -106,7 +105,7 @@ static void append(struct rig *r)
         specs[i].key = slice_of(keys[i], strlen(keys[i]));
         if (!is_tombstone(base + i)) specs[i].value = slice_of(values[i], VALUE_BYTES);
         specs[i].timestamp_ms = env_wall_ms(r->env);
-        /* Length, attributes, deltas, lengths of key and value, no headers; at the most. */
+        /* Upper bound for length, attributes, deltas, key and value lengths, and header count. */
         note(&r->ref, base + i, key, (uint32_t)(specs[i].key.size + VALUE_BYTES + 7));
     }
     struct batch_spec spec = batch_spec_of(specs, BATCH);
@@ -126,7 +125,7 @@ static void append(struct rig *r)
 static void maybe_clean(struct rig *r)
 {
     int64_t base = journal_active_base(r->j);
-    if (journal_is_cleaning(r->j) || base == r->looked) return;
+    if (journal_is_cleaning(r->j) || base == r->checked_base) return;
     if (journal_durable(r->j) < base) {
         journal_sync_sealed(r->j);
         return;
@@ -135,9 +134,9 @@ static void maybe_clean(struct rig *r)
                                    .max_lag_ms = INT64_MAX,
                                    .limit = journal_written(r->j),
                                    .map_bytes = 1 << 20};
-    struct journal_cleanable dirt = journal_cleanable(r->j, &how);
-    r->looked = base;
-    if (journal_clean_priority(&dirt, r->dirty_part) > 0) (void)journal_clean(r->j, &how);
+    struct journal_cleanable cleanable = journal_cleanable(r->j, &how);
+    r->checked_base = base;
+    if (journal_clean_priority(&cleanable, r->dirty_part) > 0) (void)journal_clean(r->j, &how);
 }
 
 static uint64_t turn(void *actor, const struct env_event *events, uint32_t count)
@@ -150,7 +149,7 @@ static uint64_t turn(void *actor, const struct env_event *events, uint32_t count
         if ((flags & JOURNAL_EVENT_CLEANED) == 0) continue;
         r->passes++;
         r->is_stale = true;
-        r->looked = -1;
+        r->checked_base = -1;
     }
     if (journal_state_of(r->j) != JOURNAL_OPEN) return ENV_NEVER;
     if (count == 0 && r->ref.end < r->updates) append(r);
@@ -189,7 +188,7 @@ static void open_process(void *arg, struct sim_node *node, struct env *const *en
         .cleaned = r->cleaned,
         .owner = r,
     };
-    r->looked = -1;
+    r->checked_base = -1;
     r->j = journal_open(r->env, &o);
     *out = (struct sim_process){.process = r, .close = close_process};
     out->turns[0] = turn;
@@ -200,7 +199,7 @@ static void open_process(void *arg, struct sim_node *node, struct env *const *en
 
 struct sizes {
     struct fs *fs;
-    uint64_t all; /* Of all that holds records, whatever it is called now. */
+    uint64_t all; /* Sums all files with records, including renamed ones. */
     int64_t active_base;
     uint64_t active;
     struct bases logs;
@@ -238,14 +237,14 @@ static void check_size(struct rig *r)
 {
     struct sizes z = sizes_now(r);
     bases_close(&z.logs);
-    /* A log of a few segments cannot be a fraction of them. */
+    /* The bound does not apply to a log of few segments. */
     uint64_t live = r->ref.live_bytes > 8 * SEGMENT_BYTES ? r->ref.live_bytes : 8 * SEGMENT_BYTES;
     uint64_t allowed = 2 * live + z.active;
     uint64_t ppm = z.all * 1000000 / allowed;
     if (ppm > r->most_ppm) r->most_ppm = ppm;
     if (z.all <= allowed || r->broken[0] != 0) return;
     (void)snprintf(r->broken, sizeof r->broken,
-                   "at offset %" PRId64 " it has %" PRIu64 " bytes, %" PRIu64
+                   "at offset %" PRId64 " the log has %" PRIu64 " bytes, %" PRIu64
                    " of them active, with %" PRIu64 " live",
                    r->ref.end, z.all, z.active, r->ref.live_bytes);
 }
@@ -276,7 +275,7 @@ static void apply_file(struct rig *r, int64_t base, int64_t *newest)
         struct record record;
         while (kafka_record_next(&cursor, &record)) {
             if (!matches_reference(r, &record))
-                (void)snprintf(r->broken, sizeof r->broken, "%" PRId64 " is not what it was",
+                (void)snprintf(r->broken, sizeof r->broken, "%" PRId64 " has changed",
                                record.offset);
             newest[r->ref.keys[record.offset]] = record.offset;
         }
@@ -326,19 +325,19 @@ static bool is_over(void *arg)
 
 static void crash(struct rig *r)
 {
-    bool is_power_cut = prng_range(&r->prng, 0, 1) == 0;
+    bool is_power_failure = prng_range(&r->prng, 0, 1) == 0;
     r->crashes++;
-    if (is_power_cut) {
-        sim_node_power_cut(r->node);
+    if (is_power_failure) {
+        sim_node_power_fail(r->node);
         sim_node_boot(r->node);
     } else {
         sim_node_kill(r->node);
     }
-    r->is_complete = !is_power_cut;
+    r->is_complete = !is_power_failure;
     r->is_stale = true; /* Checked as soon as it is open. */
 }
 
-/* crash_ms: a crash so often; 0: none. */
+/* crash_ms: the interval between crashes; 0: none. */
 static void live(struct rig *r, uint64_t seed, int64_t updates, uint64_t crash_ms)
 {
     struct sim_options options = sim_options_default(seed);
@@ -370,7 +369,7 @@ static void live(struct rig *r, uint64_t seed, int64_t updates, uint64_t crash_m
     }
     if (r->broken[0] == 0) check_applied(r);
     printf("seed %" PRIu64 ": %" PRIu64 " passes, %" PRIu64 " crashes, at most %" PRIu64
-           ".%02" PRIu64 " %% of what is allowed, %" PRIu64 " live; %s\n",
+           ".%02" PRIu64 " %% of the bound, %" PRIu64 " live; %s\n",
            seed, r->passes, r->crashes, r->most_ppm / 10000, r->most_ppm / 100 % 100,
            r->ref.live_bytes, r->broken);
     sim_close(r->sim);
@@ -384,10 +383,10 @@ Test(compaction_bound, a_million_updates_stay_within_twice_the_live_data_and_the
     live(&r, 1, UPDATES_MAX, 0);
     cr_assert_eq(r.broken[0], 0, "%s", r.broken);
     cr_assert_gt(r.passes, 100);
-    cr_assert_gt(r.most_ppm, 500000, "it was not near it");
+    cr_assert_gt(r.most_ppm, 500000, "the log never approached the bound");
 }
 
-Test(compaction_bound, so_they_do_where_it_crashes_at_any_moment)
+Test(compaction_bound, the_size_bound_holds_across_crashes)
 {
     static struct rig r;
     uint64_t crashes = 0;

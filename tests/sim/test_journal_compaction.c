@@ -1,5 +1,5 @@
-/* Compaction under kills and power cuts at any time: each key in the log must have the value that
- * results from applying all writes. */
+/* Compaction under kills and power failures at any time: each key in the log must have the value
+ * that results from applying all writes. */
 #include <criterion/criterion.h>
 #include <inttypes.h>
 #include <stdarg.h>
@@ -38,13 +38,13 @@ struct rig {
     struct journal *j;
     struct prng prng;
     struct fact *facts;
-    int64_t durable; /* Before the power went. */
+    int64_t durable; /* Before the power failure. */
     int64_t cleaned; /* As stored in a checkpoint file. */
     int64_t recovery_point;
     bool is_complete;
     int64_t producer_ends[PRODUCERS]; /* Last offset of its last batch; -1: none. */
-    uint64_t passes, swaps_seen, power_cuts, opens;
-    char broken[512]; /* Of a check: why. */
+    uint64_t passes, swaps_seen, power_failures, opens;
+    char broken[512]; /* The reason why a check failed. */
 };
 
 /* ---- Writing ---- */
@@ -139,7 +139,8 @@ static void on_opened(struct rig *r)
     if (journal_state_of(r->j) != JOURNAL_OPEN) return;
     int64_t end = journal_assigned(r->j);
     if (end < r->durable) {
-        (void)breaks(r, "it ends at %" PRId64 ", and %" PRId64 " were durable", end, r->durable);
+        (void)breaks(r, "the log ends at %" PRId64 ", and %" PRId64 " were durable", end,
+                     r->durable);
     }
     /* Lost records were never reported as stored. */
     for (int i = 0; i < PRODUCERS; i++) {
@@ -223,7 +224,7 @@ static bool breaks(struct rig *r, const char *format, ...)
 }
 
 struct seen {
-    int64_t at[KEYS]; /* Offset of the newest record of the key that is there; -1: none. */
+    int64_t at[KEYS]; /* Offset of the key's newest stored record; -1: none. */
     bool producer_end[PRODUCERS];
     int64_t end;
 };
@@ -236,7 +237,7 @@ static bool check_record(struct rig *r, struct seen *seen, const struct record *
     bool same = record->key.size == 2 && record->key.data[1] == f->key &&
                 (record->value.data == NULL) == f->is_tombstone &&
                 (f->is_tombstone || value == f->value) && record->timestamp_ms == f->wall_ms;
-    if (!same) return breaks(r, "the record at %" PRId64 " is not what it was", record->offset);
+    if (!same) return breaks(r, "the record at %" PRId64 " has changed", record->offset);
     seen->at[f->key] = record->offset;
     return true;
 }
@@ -250,7 +251,7 @@ static bool check_batch(struct rig *r, struct seen *seen, const struct scan *s, 
     struct slice compressed =
         slice_of(s->batch.data + BATCH_HEADER_SIZE, s->batch.size - BATCH_HEADER_SIZE);
     bool ok = h->record_count == 0 || kafka_decompress(batch_codec(h), compressed, &plain);
-    if (!ok) ok = breaks(r, "a batch does not unpack");
+    if (!ok) ok = breaks(r, "a batch cannot be decompressed");
     struct record_cursor cursor = kafka_records_of(writer_slice(&plain), h);
     struct record record;
     while (ok && kafka_record_next(&cursor, &record)) ok = check_record(r, seen, &record);
@@ -316,14 +317,15 @@ static bool check(struct rig *r)
                           i, seen.at[i], newest[i]);
         }
         if (env_wall_ms(r->env) < f->wall_ms + RETENTION_MS) {
-            return breaks(r, "key %d: its tombstone at %" PRId64 " went too early", i, newest[i]);
+            return breaks(r, "key %d: its tombstone at %" PRId64 " was removed too early", i,
+                          newest[i]);
         }
     }
     for (int i = 0; i < PRODUCERS; i++) {
         bool is_there = r->producer_ends[i] < 0 || r->producer_ends[i] >= end;
         if (!is_there && !seen.producer_end[i]) {
-            return breaks(r, "the last batch of producer %d, which ends at %" PRId64 ", is gone", i,
-                          r->producer_ends[i]);
+            return breaks(r, "the last batch of producer %d, which ends at %" PRId64 ", is missing",
+                          i, r->producer_ends[i]);
         }
     }
     return true;
@@ -342,27 +344,27 @@ static bool start(struct rig *r)
 {
     sim_node_start(r->node, 1, open_process, r);
     bool opened = sim_run_while_not(r->sim, is_open, r, sim_now_us(r->sim) + 60000000);
-    if (!opened) return breaks(r, "it does not open");
+    if (!opened) return breaks(r, "the journal does not open");
     if (r->broken[0] != 0) return false;
     return true;
 }
 
 static void crash(struct rig *r)
 {
-    bool is_power_cut = prng_range(&r->prng, 0, 1) == 0;
-    if (is_power_cut) {
-        r->power_cuts++;
-        sim_node_power_cut(r->node);
+    bool is_power_failure = prng_range(&r->prng, 0, 1) == 0;
+    if (is_power_failure) {
+        r->power_failures++;
+        sim_node_power_fail(r->node);
         sim_node_boot(r->node);
     } else {
-        /* What was written is there, synced or not. */
+        /* Written data survives, synced or not. */
         r->durable = 0;
         sim_node_kill(r->node);
     }
-    r->is_complete = !is_power_cut;
+    r->is_complete = !is_power_failure;
 }
 
-/* True if every promise was kept. */
+/* True if every guarantee held. */
 static bool live(uint64_t seed, int episodes, struct rig *r)
 {
     struct sim_options options = sim_options_default(seed);
@@ -398,14 +400,14 @@ static bool live(uint64_t seed, int episodes, struct rig *r)
 Test(journal_compaction, each_key_keeps_its_latest_value_across_crashes)
 {
     struct rig r;
-    uint64_t passes = 0, power_cuts = 0;
+    uint64_t passes = 0, power_failures = 0;
     for (uint64_t seed = 1; seed <= 30; seed++) {
         cr_assert(live(seed, 12, &r), "seed %" PRIu64 ": %s", seed, r.broken);
         passes += r.passes;
-        power_cuts += r.power_cuts;
+        power_failures += r.power_failures;
     }
     cr_assert_gt(passes, 200);
-    cr_assert_gt(power_cuts, 100);
+    cr_assert_gt(power_failures, 100);
 }
 
 static bool some_seed_breaks(struct rig *r)

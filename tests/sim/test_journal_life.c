@@ -1,7 +1,7 @@
-/* Append, truncation, retention and flush under kills and power cuts at any time. Each offset holds
- * its latest write, no durable record is missing, and nothing at or past the watermark is deleted.
- * The test owns the journal as the broker does: it keeps a recovery point, and after a truncation
- * lowers it to the log end before it appends (broker/partition/partition.c). */
+/* Append, truncation, retention and flush under kills and power failures at any time. Each offset
+ * holds its latest write, no durable record is missing, and nothing at or past the watermark is
+ * deleted. The test owns the journal as the broker does: it keeps a recovery point, and after a
+ * truncation lowers it to the log end before it appends (broker/partition/partition.c). */
 #include <criterion/criterion.h>
 #include <inttypes.h>
 #include <stdarg.h>
@@ -21,8 +21,7 @@
 #define BATCH_MAX 4
 #define SEEDS 200
 
-/* Beside those of the journal: the owner trusts a recovery point that is older than a truncation.
- */
+/* An extra canary: the owner trusts a recovery point that is older than a truncation. */
 static bool keeps_stale_point;
 
 struct rig {
@@ -32,14 +31,14 @@ struct rig {
     struct journal *j;
     struct prng prng;
     uint32_t *ids;   /* Which record was written there last. */
-    bool *is_within; /* And that it does not begin a batch. */
+    bool *is_within; /* True if it does not begin a batch. */
     uint32_t id_last;
     int64_t durable, watermark, start, point;
     int32_t epoch;
     bool is_complete;
-    bool is_changing; /* A truncation to `cut_to` is under way: nothing is appended. */
-    int64_t cut_to;
-    uint64_t power_cuts, truncations, retired;
+    bool is_changing; /* Truncation to `truncate_to` is pending; no appends. */
+    int64_t truncate_to;
+    uint64_t power_failures, truncations, deletions;
     char broken[512];
 };
 
@@ -102,13 +101,13 @@ static void retain(struct rig *r)
     int64_t start = journal_apply_retention(r->j, &retention);
     if (start <= journal_start(r->j)) return;
     if (start > r->watermark) {
-        (void)breaks(r, "it is to begin at %" PRId64 ", past the watermark %" PRId64, start,
-                     r->watermark);
+        (void)breaks(r, "the log start offset moves to %" PRId64 ", past the watermark %" PRId64,
+                     start, r->watermark);
         return;
     }
-    r->retired++;
+    r->deletions++;
     journal_set_start(r->j, start);
-    r->start = start; /* Remembered at once. */
+    r->start = start; /* Stored immediately. */
     journal_remove_below(r->j, start);
 }
 
@@ -120,7 +119,7 @@ static void truncate_somewhere(struct rig *r)
     r->is_changing = true;
     r->epoch++;
     int64_t to = r->watermark + (int64_t)prng_range(&r->prng, 0, (uint64_t)(end - r->watermark));
-    to = r->cut_to = journal_truncate(r->j, boundary(r, to));
+    to = r->truncate_to = journal_truncate(r->j, boundary(r, to));
     if (r->durable > to) r->durable = to;
 }
 
@@ -160,14 +159,15 @@ static void on_opened(struct rig *r)
     int64_t end = journal_assigned(r->j);
     r->is_changing = false;
     if (end < r->durable && r->start < r->durable)
-        (void)breaks(r, "it ends at %" PRId64 ", and %" PRId64 " was durable", end, r->durable);
+        (void)breaks(r, "the log ends at %" PRId64 ", and %" PRId64 " was durable", end,
+                     r->durable);
     if (r->watermark > end) r->watermark = end;
     if (r->watermark < journal_start(r->j)) r->watermark = journal_start(r->j);
     store_recovery_point(r);
     if (r->start <= end) return;
-    /* A power cut took what followed the start. */
+    /* A power failure lost the records after the start. */
     r->is_changing = true;
-    r->watermark = r->durable = r->cut_to = r->start;
+    r->watermark = r->durable = r->truncate_to = r->start;
     journal_reset(r->j, r->start);
 }
 
@@ -182,7 +182,7 @@ static uint64_t turn(void *actor, const struct env_event *events, uint32_t count
         if ((flags & JOURNAL_EVENT_TRUNCATED) != 0) on_truncated(r);
     }
     if (journal_state_of(r->j) == JOURNAL_FAILED) {
-        (void)breaks(r, "it has failed: %s", journal_error(r->j));
+        (void)breaks(r, "the journal has failed: %s", journal_error(r->j));
         return ENV_NEVER;
     }
     if (journal_state_of(r->j) == JOURNAL_OPEN && !r->is_changing) live_on(r);
@@ -234,7 +234,7 @@ static bool check_batch(struct rig *r, const struct scan *s, int64_t end)
     int32_t epoch = epochs_of(journal_epochs(r->j), base > start ? base : start);
     if (!r->is_changing && batch_last_offset(&s->header) >= start &&
         epoch != s->header.partition_leader_epoch)
-        return breaks(r, "the batch at %" PRId64 " has epoch %d, and is taken for one of %d", base,
+        return breaks(r, "the batch at %" PRId64 " has epoch %d, but the epoch cache has %d", base,
                       s->header.partition_leader_epoch, epoch);
     struct record_cursor cursor = kafka_batch_records(s->batch);
     struct record record;
@@ -242,7 +242,7 @@ static bool check_batch(struct rig *r, const struct scan *s, int64_t end)
         uint32_t id = 0;
         if (record.value.size >= sizeof id) memcpy(&id, record.value.data, sizeof id);
         if (id != r->ids[record.offset])
-            return breaks(r, "the record at %" PRId64 " is not what was written last",
+            return breaks(r, "the record at %" PRId64 " differs from its latest write",
                           record.offset);
     }
     return true;
@@ -254,13 +254,13 @@ static void add_log(void *arg, const struct fs_entry *entry)
     if (files_parse_as(entry->name, ".log", &base)) bases_add(arg, base);
 }
 
-/* Every batch up to what is written lies there, none is missing between them. */
+/* Every batch up to the written offset is present, without gaps. */
 static bool check(struct rig *r)
 {
     struct fs *fs = sim_node_fs(r->node);
     struct bases logs = {0};
     int64_t end = journal_written(r->j), seen = -1;
-    if (r->is_changing && end > r->cut_to) end = r->cut_to;
+    if (r->is_changing && end > r->truncate_to) end = r->truncate_to;
     bool ok = fs->ops->list(fs, PARTITION, add_log, &logs) == 0;
     bases_sort(&logs);
     for (uint32_t i = 0; ok && i < logs.count && seen < end; i++) {
@@ -272,11 +272,11 @@ static bool check(struct rig *r)
         struct scan s = scan_of(source, logs.items[i], 0, size, logs.items[i]);
         s.reads_records = true;
         if (seen >= 0 && logs.items[i] != seen)
-            ok = breaks(r, "%s begins where nothing ends", path.text);
+            ok = breaks(r, "%s does not continue the previous segment", path.text);
         int rc = 0;
         seen = logs.items[i];
         while (ok && seen < end && (rc = scan_next(&s)) == 1) {
-            if (s.header.base_offset != seen) ok = breaks(r, "a hole at %" PRId64, seen);
+            if (s.header.base_offset != seen) ok = breaks(r, "a gap at %" PRId64, seen);
             ok = ok && check_batch(r, &s, end);
             seen = s.offset_min;
         }
@@ -286,7 +286,7 @@ static bool check(struct rig *r)
     }
     bases_close(&logs);
     if (ok && seen < end && end > journal_start(r->j))
-        ok = breaks(r, "it ends at %" PRId64 " and not at %" PRId64, seen, end);
+        ok = breaks(r, "the log ends at %" PRId64 " and not at %" PRId64, seen, end);
     return ok;
 }
 
@@ -303,24 +303,24 @@ static bool start(struct rig *r)
 {
     sim_node_start(r->node, 1, open_process, r);
     if (!sim_run_while_not(r->sim, is_open, r, sim_now_us(r->sim) + 60000000))
-        return breaks(r, "it does not open");
+        return breaks(r, "the journal does not open");
     return r->broken[0] == 0;
 }
 
 static void crash(struct rig *r)
 {
-    bool is_power_cut = prng_range(&r->prng, 0, 1) == 0;
-    if (is_power_cut) {
-        r->power_cuts++;
-        sim_node_power_cut(r->node);
+    bool is_power_failure = prng_range(&r->prng, 0, 1) == 0;
+    if (is_power_failure) {
+        r->power_failures++;
+        sim_node_power_fail(r->node);
         sim_node_boot(r->node);
     } else {
         sim_node_kill(r->node);
     }
-    r->is_complete = !is_power_cut;
+    r->is_complete = !is_power_failure;
 }
 
-/* True if every promise was kept. */
+/* True if every guarantee held. */
 static bool live(uint64_t seed, struct rig *r)
 {
     struct sim_options options = sim_options_default(seed);
@@ -351,19 +351,19 @@ static bool live(uint64_t seed, struct rig *r)
     return ok;
 }
 
-Test(journal_life, holds_what_was_written_last_whatever_crashes)
+Test(journal_life, each_offset_keeps_its_latest_write_across_crashes)
 {
     struct rig r;
-    uint64_t power_cuts = 0, truncations = 0, retired = 0;
+    uint64_t power_failures = 0, truncations = 0, deletions = 0;
     for (uint64_t seed = 1; seed <= SEEDS; seed++) {
         cr_assert(live(seed, &r), "seed %" PRIu64 ": %s", seed, r.broken);
-        power_cuts += r.power_cuts;
+        power_failures += r.power_failures;
         truncations += r.truncations;
-        retired += r.retired;
+        deletions += r.deletions;
     }
-    cr_assert_gt(power_cuts, 100);
+    cr_assert_gt(power_failures, 100);
     cr_assert_gt(truncations, 100);
-    cr_assert_gt(retired, 100);
+    cr_assert_gt(deletions, 100);
 }
 
 /* Tries the seed that last detected the canary, then other seeds. */
@@ -386,7 +386,7 @@ Test(journal_life, retention_past_the_watermark_is_noticed)
     cr_assert_not_null(strstr(r.broken, "past the watermark"), "%s", r.broken);
 }
 
-Test(journal_life, an_index_that_is_believed_beyond_its_log_is_noticed)
+Test(journal_life, an_index_that_is_trusted_past_its_log_is_noticed)
 {
     struct rig r;
     canary_active = CANARY_index_beyond;

@@ -34,7 +34,7 @@ struct fact {
 };
 
 struct totals {
-    uint64_t filtered, compacted, markers_removed, truncations, fulls, damaged;
+    uint64_t filtered, compacted, markers_removed, truncations, full_errors, damaged;
 };
 
 struct rig {
@@ -288,7 +288,7 @@ static uint64_t turn(void *actor, const struct env_event *events, uint32_t count
             check_stable(r);
         }
         if ((flags & JOURNAL_EVENT_FULL) != 0 && !r->is_changing) {
-            r->totals->fulls++;
+            r->totals->full_errors++;
             truncate_at(r, journal_assigned(r->j));
         }
     }
@@ -397,7 +397,7 @@ static void run_until_crash(struct rig *r)
     if (r->is_complete) {
         sim_node_kill(r->node);
     } else {
-        sim_node_power_cut(r->node);
+        sim_node_power_fail(r->node);
         sim_node_boot(r->node);
     }
     maybe_damage(r, ABORTED_EXTENSION);
@@ -439,7 +439,7 @@ Test(journal_transactions, a_consumer_reads_exactly_the_committed_records)
     cr_assert_gt(totals.compacted, 1000);
     cr_assert_gt(totals.markers_removed, 100);
     cr_assert_gt(totals.truncations, 100);
-    cr_assert_gt(totals.fulls, 20);
+    cr_assert_gt(totals.full_errors, 20);
     cr_assert_gt(totals.damaged, 100);
 }
 

@@ -6,8 +6,8 @@
 
 #define DURATION_MS (10 * 1000)
 
-/* A thousand random clusters, in which no oracle may find anything. */
-Test(raft_sim, no_fault_breaks_a_promise)
+/* A thousand random clusters must run without a violation. */
+Test(raft_sim, no_fault_violates_a_guarantee)
 {
     struct raft_sim_result sum = {0};
     for (uint64_t seed = 1; seed <= 1000; seed++) {
@@ -37,7 +37,7 @@ Test(raft_sim, no_fault_breaks_a_promise)
     cr_assert_gt(sum.transfers, 300);
 }
 
-/* The oracles are tested too: break a rule, and some seed must notice. */
+/* Tests the oracles: some seed must detect each canary. */
 static void expect_a_violation(struct raft_sim_options options, uint64_t seeds)
 {
     options.duration_ms = DURATION_MS;
@@ -83,7 +83,7 @@ Test(raft_sim, notices_elections_without_pre_vote)
     expect_a_violation((struct raft_sim_options){0}, 20);
 }
 
-Test(raft_sim, notices_entries_taken_whatever_comes_before)
+Test(raft_sim, notices_appends_that_skip_the_consistency_check)
 {
     canary_active = CANARY_ignore_prev;
     expect_a_violation((struct raft_sim_options){0}, 200);

@@ -1,4 +1,4 @@
-/* The simulated world itself: what a process may rely on, and what it may not. */
+/* Tests the simulated world: what it guarantees to a process, and what it does not. */
 #include <criterion/criterion.h>
 #include <stdio.h>
 #include <string.h>
@@ -15,7 +15,7 @@ struct dummy {
     struct env *env;
     struct env_endpoint to; /* Dialled at the first turn if it has a port. */
     bool listens;
-    bool pause_after_first; /* It listens for no more than a number, until there was one. */
+    bool pause_after_first; /* Limits frames to one number until the first arrives. */
     bool spins;
     uint64_t conn;
     uint32_t accepted, connected, closed, jobs_done, posts, posts_back;
@@ -172,7 +172,7 @@ Test(sim_world, the_first_frame_is_delivered_before_the_next_is_validated)
     sim_close(p.sim);
 }
 
-Test(sim_world, what_a_reset_lets_through_is_a_prefix)
+Test(sim_world, a_reset_delivers_only_a_prefix)
 {
     uint64_t resets = 0;
     for (uint64_t seed = 1; seed <= 30; seed++) {
@@ -193,14 +193,14 @@ Test(sim_world, what_a_reset_lets_through_is_a_prefix)
     cr_assert_gt(resets, 0);
 }
 
-Test(sim_world, a_cut_holds_bytes_back_in_one_direction_and_healing_delivers_them)
+Test(sim_world, a_blocked_link_holds_data_in_one_direction_until_it_heals)
 {
     struct sim_options o = sim_options_default(1);
     struct pair p;
     pair_open(&p, &o);
-    sim_cut(p.client, p.server, true);
-    cr_assert(sim_is_cut(p.client, p.server));
-    cr_assert_not(sim_is_cut(p.server, p.client));
+    sim_block(p.client, p.server, true);
+    cr_assert(sim_is_blocked(p.client, p.server));
+    cr_assert_not(sim_is_blocked(p.server, p.client));
     send_number(&p.c, 1);
     send_number(&p.s, 2);
     cr_assert(sim_run_for_ms(p.sim, 5000));
@@ -213,12 +213,12 @@ Test(sim_world, a_cut_holds_bytes_back_in_one_direction_and_healing_delivers_the
     sim_close(p.sim);
 }
 
-Test(sim_world, a_cut_that_lasts_ends_the_connection_at_the_sender_only)
+Test(sim_world, a_long_block_closes_the_connection_at_the_sender_only)
 {
     struct sim_options o = sim_options_default(1);
     struct pair p;
     pair_open(&p, &o);
-    sim_cut_both(p.client, p.server, true);
+    sim_block_both(p.client, p.server, true);
     send_number(&p.c, 1);
     cr_assert(sim_run_for_ms(p.sim, 40 * 1000));
     cr_assert_eq(p.c.closed, 1);
@@ -239,7 +239,7 @@ Test(sim_world, a_dial_is_refused_without_a_listener_and_times_out_without_a_res
     cr_assert_eq(c.reason, ENV_REASON_REFUSED);
 
     sim_node_kill(client);
-    sim_cut(client, server, true);
+    sim_block(client, server, true);
     c = (struct dummy){.to = {.host = "a", .port = PORT}};
     sim_node_start(client, 1, dummy_open, &c);
     cr_assert(sim_run_for_ms(sim, 900));
@@ -252,7 +252,7 @@ Test(sim_world, a_dial_is_refused_without_a_listener_and_times_out_without_a_res
 
 /* ---- Processes. ---- */
 
-Test(sim_world, a_killed_process_is_heard_of_and_a_power_cut_is_not)
+Test(sim_world, peers_notice_a_kill_but_not_a_power_failure)
 {
     struct sim_options o = sim_options_default(1);
     struct pair p;
@@ -264,13 +264,13 @@ Test(sim_world, a_killed_process_is_heard_of_and_a_power_cut_is_not)
     sim_close(p.sim);
 
     pair_open(&p, &o);
-    sim_node_power_cut(p.server);
+    sim_node_power_fail(p.server);
     cr_assert(sim_run_for_ms(p.sim, 100));
     cr_assert_eq(p.c.closed, 0);
     send_number(&p.c, 1);
     cr_assert(sim_run_for_ms(p.sim, 100));
     cr_assert_eq(p.c.closed, 0);
-    /* The host is up again: its kernel knows no such connection. */
+    /* The host has rebooted, so its kernel does not know the connection. */
     sim_node_boot(p.server);
     cr_assert(sim_run_for_ms(p.sim, 1000));
     cr_assert_eq(p.c.closed, 1);
@@ -278,7 +278,7 @@ Test(sim_world, a_killed_process_is_heard_of_and_a_power_cut_is_not)
     sim_close(p.sim);
 }
 
-Test(sim_world, a_paused_process_takes_no_turns_and_finds_everything_later)
+Test(sim_world, a_paused_process_takes_no_turns_and_loses_no_events)
 {
     struct sim_options o = sim_options_default(1);
     struct pair p;
@@ -296,7 +296,7 @@ Test(sim_world, a_paused_process_takes_no_turns_and_finds_everything_later)
     sim_close(p.sim);
 }
 
-Test(sim_world, a_stop_in_order_flushes_and_ends_when_every_actor_has_stopped)
+Test(sim_world, a_shutdown_flushes_and_ends_when_every_actor_has_stopped)
 {
     struct sim_options o = sim_options_default(1);
     struct sim *sim = sim_open(&o);
@@ -312,7 +312,7 @@ Test(sim_world, a_stop_in_order_flushes_and_ends_when_every_actor_has_stopped)
     sim_close(sim);
 }
 
-Test(sim_world, a_node_that_never_rests_is_a_violation)
+Test(sim_world, a_busy_loop_is_a_violation)
 {
     struct sim_options o = sim_options_default(1);
     struct sim *sim = sim_open(&o);
@@ -324,7 +324,7 @@ Test(sim_world, a_node_that_never_rests_is_a_violation)
     sim_close(sim);
 }
 
-Test(sim_world, posts_go_there_and_come_home)
+Test(sim_world, posts_are_delivered_and_returned)
 {
     struct sim_options o = sim_options_default(1);
     struct sim *sim = sim_open(&o);
@@ -382,7 +382,7 @@ static uint32_t complete_records(struct sim_node *node, const char *path)
     return complete;
 }
 
-Test(sim_world, a_kill_keeps_what_was_written_and_a_power_cut_what_was_synced)
+Test(sim_world, a_kill_keeps_written_data_and_a_power_failure_keeps_synced_data)
 {
     uint32_t kept[11] = {0};
     for (uint64_t seed = 1; seed <= 100; seed++) {
@@ -394,13 +394,13 @@ Test(sim_world, a_kill_keeps_what_was_written_and_a_power_cut_what_was_synced)
         write_records(node, "/d/f", 4);
         sim_node_kill(node);
         cr_assert_eq(complete_records(node, "/d/f"), 10);
-        sim_node_power_cut(node);
+        sim_node_power_fail(node);
         uint32_t complete = complete_records(node, "/d/f");
         cr_assert_geq(complete, 4);
         kept[complete]++;
         sim_close(sim);
     }
-    /* All of it, nothing more than was synced, and torn ones in between. */
+    /* Each outcome occurs: all records, only the synced ones, and torn ones. */
     cr_assert_gt(kept[10], 0);
     cr_assert_gt(kept[4], 0);
     uint32_t torn = 0;
@@ -408,7 +408,7 @@ Test(sim_world, a_kill_keeps_what_was_written_and_a_power_cut_what_was_synced)
     cr_assert_gt(torn, 0);
 }
 
-Test(sim_world, a_name_that_was_not_synced_may_be_gone_and_a_rename_is_one_thing)
+Test(sim_world, an_unsynced_name_may_be_lost_and_a_rename_is_atomic)
 {
     uint32_t old_ones = 0, new_ones = 0, absent = 0;
     for (uint64_t seed = 1; seed <= 100; seed++) {
@@ -425,7 +425,7 @@ Test(sim_world, a_name_that_was_not_synced_may_be_gone_and_a_rename_is_one_thing
         cr_assert_eq(fs->ops->rename(fs, "/d/f.tmp", "/d/f"), 0);
         cr_assert_eq(fs->ops->open(fs, "/d/g", FS_WRITE | FS_CREATE, &file), 0);
         fs->ops->close(fs, file);
-        sim_node_power_cut(node);
+        sim_node_power_fail(node);
 
         uint8_t *bytes;
         size_t size;
@@ -468,7 +468,7 @@ static void run_write(struct fs *fs, struct job *job)
     fs->ops->close(fs, file);
 }
 
-Test(sim_world, a_kill_may_catch_a_job_in_the_middle)
+Test(sim_world, a_kill_may_interrupt_a_job)
 {
     uint32_t complete = 0, part = 0, nothing = 0;
     for (uint64_t seed = 1; seed <= 100; seed++) {
@@ -532,7 +532,7 @@ Test(sim_world, calls_below_a_broken_path_fail_until_it_is_restored)
     } steps[] = {{"/g", 0}, {"/f", -ERR_IO}, {"/", -ERR_IO}, {NULL, 0}};
     for (size_t i = 0; i < sizeof steps / sizeof steps[0]; i++) {
         struct write_job w = {.job = {.run = run_write}};
-        (void)sim_node_fs(node)->ops->unlink(sim_node_fs(node), "/f"); /* The harness's own. */
+        (void)sim_node_fs(node)->ops->unlink(sim_node_fs(node), "/f"); /* Opened by the harness. */
         sim_disk_break(node, steps[i].broken);
         env_submit(d.env, &w.job);
         cr_assert(sim_run_for_ms(sim, 200));
@@ -554,7 +554,7 @@ Test(sim_world, a_boot_changes_after_a_power_cut_and_the_device_after_a_wipe)
     sim_node_start(node, 1, dummy_open, &d);
     sim_node_kill(node);
     cr_assert_eq(fs->ops->boot_mark(fs, "/", marks[1], sizeof marks[1]), 0);
-    sim_node_power_cut(node);
+    sim_node_power_fail(node);
     cr_assert_eq(fs->ops->boot_mark(fs, "/", marks[2], sizeof marks[2]), 0);
     sim_disk_wipe(node);
     cr_assert_eq(fs->ops->boot_mark(fs, "/", marks[3], sizeof marks[3]), 0);

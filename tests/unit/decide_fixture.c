@@ -195,7 +195,7 @@ int16_t fixture_alter_config(struct fixture *f, int8_t type, const char *name, i
     const struct altered_resource *r = reply.responses.items;
     int16_t error = r->error_code;
     CHECK(r->resource_type == type);
-    CHECK(IMPLIES(error != 0, f->d.count == 0)); /* What is refused changes nothing. */
+    CHECK(IMPLIES(error != 0, f->d.count == 0)); /* A refused request changes nothing. */
     if (why != NULL)
         (void)snprintf(why, 512, "%.*s", (int)r->error_message.size,
                        (const char *)r->error_message.data);

@@ -15,7 +15,7 @@ struct fixture {
 
 struct fixture *fixture_open(void);
 
-/* With so many brokers, and the topic "t" with one partition on `replicas`. */
+/* Creates this many brokers, and the topic "t" with one partition on `replicas`. */
 struct fixture *fixture_with(int32_t brokers, const char *replicas);
 void fixture_close(struct fixture *f);
 
@@ -26,7 +26,7 @@ uint64_t fixture_commit(struct fixture *f);
 /* Forgets f->d. */
 void fixture_drop(struct fixture *f);
 
-/* A registration of `id` as its `incarnation`th process; not committed. A Kafka code. */
+/* Registers the `incarnation`th process of `id`, without a commit. Returns Kafka's code. */
 int16_t fixture_register(struct fixture *f, int32_t id, uint8_t incarnation, const char *rack,
                          bool is_log_intact);
 
@@ -39,27 +39,27 @@ void fixture_fence(struct fixture *f, int32_t id);
 void fixture_unfence(struct fixture *f, int32_t id);
 void fixture_stop(struct fixture *f, int32_t id);
 
-/* One partition, with `replicas` ("1,2,3") in sync as far as they are alive. The topic's id. */
+/* Creates one partition; the live `replicas` ("1,2,3") are in sync. Returns the topic's id. */
 struct uuid fixture_topic(struct fixture *f, const char *name, const char *replicas);
 void fixture_config(struct fixture *f, int8_t type, const char *name, const char *key,
                     const char *value);
 
-/* IncrementalAlterConfigs of one key; `value` may be NULL. A Kafka code; what is granted is
- * committed, and `why` (512 bytes, or NULL) says why something is not. */
+/* IncrementalAlterConfigs of one key; `value` may be NULL. Returns Kafka's code. An accepted change
+ * is committed; `why` (512 bytes, or NULL) receives the reason for a refusal. */
 int16_t fixture_alter_config(struct fixture *f, int8_t type, const char *name, int8_t operation,
                              const char *key, const char *value, char *why);
 
-/* ElectLeaders of partition 0; the same. */
+/* ElectLeaders for partition 0, with the same results. */
 int16_t fixture_elect(struct fixture *f, const struct log_ends *ends, const char *topic,
                       int8_t type);
 
-/* The handover of partition 0 takes too long. */
+/* Times out the handover of partition 0. */
 void fixture_handover_timeout(struct fixture *f, const char *topic);
 
 const struct meta_partition *fixture_partition(const struct fixture *f, const char *topic,
                                                int32_t number);
 
-/* "leader 2 epoch 1 isr 2,3 elr 1": a partition in one line. The text is good until the next. */
+/* "leader 2 epoch 1 isr 2,3 elr 1": a partition in one line. Valid until the next call. */
 const char *fixture_text(const struct fixture *f, const char *topic);
 #define EXPECT(f, topic, text) cr_expect_str_eq(fixture_text((f), (topic)), (text))
 

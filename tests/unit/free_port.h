@@ -1,4 +1,4 @@
-/* free_port.h -- a port of this machine on which nobody listens. */
+/* free_port.h -- finds an unused local port. */
 #ifndef TESTS_UNIT_FREE_PORT_H
 #define TESTS_UNIT_FREE_PORT_H
 

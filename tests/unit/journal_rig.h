@@ -85,7 +85,7 @@ uint32_t rig_append(struct rig *r, struct rig_batch spec);
 /* Appends `batches` of three records each from the present end on, flushes and runs. */
 void rig_fill(struct rig *r, uint32_t batches, int32_t epoch, uint32_t value_bytes);
 
-/* Reads with as many jobs as it takes; the bytes are malloc'd. */
+/* Reads, and runs jobs as needed. The caller frees the bytes. */
 enum journal_read rig_read(struct rig *r, int64_t offset, int64_t limit, uint32_t max_bytes,
                            bool at_least_one, struct journal_range *range, uint8_t **bytes);
 

@@ -1,4 +1,4 @@
-/* kafka_hex.h -- bytes written down in a test the way a dump shows them. */
+/* kafka_hex.h -- parses hex dumps in tests. */
 #ifndef TESTS_UNIT_KAFKA_HEX_H
 #define TESTS_UNIT_KAFKA_HEX_H
 

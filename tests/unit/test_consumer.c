@@ -37,7 +37,7 @@ static struct part part(int topic, int number)
     return (struct part){topic_id(topic), number};
 }
 
-/* Topics "t1", "t2" ... with so many partitions each; 0: there is none of that name. */
+/* Topics "t1", "t2" ... with these partition counts; 0: the topic does not exist. */
 static void have_topics(int count, const int *sizes)
 {
     uint64_t version = topics.version + 1;
@@ -90,7 +90,7 @@ static void step(struct consumer_event *e)
     consumer_check_all(c, true);
 }
 
-/* A member as it sees itself. */
+/* A member's client-side state. */
 struct client {
     const char *id, *instance, *topic, *pattern, *assignor;
     int32_t epoch;
@@ -234,7 +234,7 @@ Test(consumer, an_assignment_is_resent_after_a_lost_or_failed_response)
     struct client a = {.id = "a"}, b = {.id = "b"};
     cr_assert_eq(beat(&a), KAFKA_NONE);
     cr_assert_eq(beat(&b), KAFKA_NONE);
-    cr_assert_eq(beat(&a), KAFKA_NONE); /* Gives one up, ... */
+    cr_assert_eq(beat(&a), KAFKA_NONE); /* Revokes one, ... */
     cr_assert_eq(beat(&a), KAFKA_NONE);
     cr_assert_eq(beat(&b), KAFKA_NONE); /* ... which is b's now. */
     cr_assert(fx.response.has_assignment);
@@ -346,7 +346,7 @@ Test(consumer, needlessly_revoked_partitions_are_returned_at_once)
 
 /* ---- Epochs. ---- */
 
-Test(consumer, an_epoch_that_is_not_its_own_is_fenced)
+Test(consumer, a_wrong_member_epoch_is_fenced)
 {
     begin(4);
     struct client a = {.id = "a"}, b = {.id = "b"};
@@ -382,7 +382,7 @@ Test(consumer, commits_are_fenced_by_the_epoch)
 {
     begin(4);
     struct consumer_commit q = {.member_id = text(""), .epoch = -1, .version = 9};
-    cr_assert_eq(consumer_check_commit(c, &q), KAFKA_NONE); /* Nobody is there. */
+    cr_assert_eq(consumer_check_commit(c, &q), KAFKA_NONE); /* The group is empty. */
     struct client a = {.id = "a"};
     beat(&a);
     cr_assert_eq(consumer_check_commit(c, &q), KAFKA_UNKNOWN_MEMBER_ID);
@@ -408,7 +408,7 @@ Test(consumer, a_partition_held_since_an_earlier_epoch_may_be_committed_with_it)
     beat(&a);
     beat(&b);
     beat(&a);
-    beat(&a); /* 2, and has given one of them up. */
+    beat(&a); /* At epoch 2, with one of them revoked. */
     cr_assert_eq(a.owned.count, 1);
     struct part kept = a.owned.items[0], given = part(1, 1 - kept.number);
     struct consumer_commit q = {.member_id = text("a"), .epoch = 1, .version = 9};
@@ -470,7 +470,7 @@ Test(consumer, a_member_that_does_not_revoke_in_time_is_fenced)
 
 /* ---- Static members. ---- */
 
-Test(consumer, a_static_member_that_comes_back_finds_what_it_had)
+Test(consumer, a_returning_static_member_keeps_its_assignment)
 {
     begin(4);
     struct client a = {.id = "a", .instance = "one"}, b = {.id = "b"};
@@ -506,7 +506,7 @@ Test(consumer, a_static_member_that_comes_back_finds_what_it_had)
     end();
 }
 
-/* ---- What is refused. ---- */
+/* ---- Refusals. ---- */
 
 Test(consumer, invalid_requests_are_refused_with_kafkas_messages)
 {
@@ -555,7 +555,7 @@ Test(consumer, invalid_requests_are_refused_with_kafkas_messages)
     end();
 }
 
-Test(consumer, a_full_group_takes_nobody_else)
+Test(consumer, a_full_group_refuses_new_members)
 {
     begin(4);
     settings.size_max = 1;
@@ -591,7 +591,7 @@ Test(consumer, a_topic_that_grows_is_assigned_again)
     end();
 }
 
-Test(consumer, an_expression_stands_for_the_topics_that_it_matches_as_a_whole)
+Test(consumer, a_regex_must_match_the_entire_topic_name)
 {
     begin(2);
     int sizes[] = {2, 3, 4};
@@ -679,7 +679,7 @@ Test(consumer, a_classic_member_joins_and_must_rejoin)
     beat(&a);
     beat(&a);
     cr_assert_eq(a.owned.count, 2);
-    /* What it waited for is free now. */
+    /* The partitions that it waited for are free now. */
     cr_assert_eq(beat_classic("k", 2, CONSUMER_CLASSIC_HEARTBEAT), KAFKA_REBALANCE_IN_PROGRESS);
     join_classic("k", NULL, 0, 0);
     cr_assert_eq(beat_classic("k", 2, CONSUMER_SYNC), KAFKA_NONE);
@@ -694,7 +694,7 @@ Test(consumer, a_classic_member_joins_and_must_rejoin)
     end();
 }
 
-Test(consumer, when_only_members_of_the_classic_protocol_are_left_the_group_is_one)
+Test(consumer, a_group_with_only_classic_members_is_downgraded)
 {
     begin(4);
     struct client a = {.id = "a"};
@@ -706,7 +706,7 @@ Test(consumer, when_only_members_of_the_classic_protocol_are_left_the_group_is_o
     cr_assert_not(c->is_alive);
     cr_assert_eq(classic->member_count, 1);
     cr_assert_eq(classic->state, GROUP_STABLE);
-    cr_assert_eq(classic->generation, 2, "its members' own: what they have is not lost");
+    cr_assert_eq(classic->generation, 2, "the members keep their assignments");
 
     /* A member of the consumer protocol upgrades the group again. */
     struct consumer_event e = {.classic = classic, .settings = &settings, .topics = &topics};
@@ -722,7 +722,7 @@ Test(consumer, when_only_members_of_the_classic_protocol_are_left_the_group_is_o
     a.epoch = 0;
     cr_assert_eq(beat(&a), KAFKA_NONE);
     cr_assert_eq(a.epoch, 3);
-    cr_assert_eq(a.owned.count, 2, "the other one had nothing yet, and is to have two");
+    cr_assert_eq(a.owned.count, 2, "the other member has no partitions yet and gets two");
 
     settings.policy = CONSUMER_POLICY_UPGRADE;
     leave(&a, -1);
@@ -744,13 +744,13 @@ Test(consumer, a_static_member_that_changes_its_protocol_stays_in_its_generation
     struct client again = {.id = "k2", .instance = "static"};
     cr_assert_eq(beat(&again), KAFKA_NONE);
     cr_expect_eq(again.epoch, 2);
-    cr_expect_eq(c->epoch, 2, "nobody subscribes to anything else, and the topics are the same");
+    cr_expect_eq(c->epoch, 2, "subscriptions and topics are unchanged");
     part_set_close(&a.owned);
     part_set_close(&again.owned);
     end();
 }
 
-Test(consumer, a_group_whose_assignor_hands_out_data_of_its_own_stays_as_it_is)
+Test(consumer, a_group_with_custom_assignor_data_is_not_upgraded)
 {
     begin(4);
     struct client a = {.id = "a"};
@@ -765,7 +765,7 @@ Test(consumer, a_group_whose_assignor_hands_out_data_of_its_own_stays_as_it_is)
     end();
 }
 
-Test(consumer, the_classic_protocol_is_refused_where_no_group_may_change_its_protocol)
+Test(consumer, the_classic_protocol_is_refused_when_migration_is_disabled)
 {
     begin(4);
     struct client a = {.id = "a"};
@@ -793,7 +793,7 @@ Test(consumer, a_topic_that_comes_later_raises_the_epoch)
     end();
 }
 
-Test(consumer, an_empty_group_that_changes_its_protocol_goes_on_counting)
+Test(consumer, an_empty_group_keeps_its_epoch_across_a_protocol_change)
 {
     begin(4);
     struct client a = {.id = "a"};
@@ -803,7 +803,7 @@ Test(consumer, an_empty_group_that_changes_its_protocol_goes_on_counting)
     cr_assert_gt(epoch, 0);
     consumer_to_classic(c, classic);
     cr_assert_not(c->is_alive);
-    cr_assert_eq(classic->generation, epoch, "no generation is an epoch that was");
+    cr_assert_eq(classic->generation, epoch, "a generation never reuses an epoch");
 
     struct consumer_event e = {.classic = classic, .settings = &settings, .topics = &topics};
     consumer_upgrade(c, &e);
@@ -843,7 +843,7 @@ Test(consumer, a_static_member_changes_its_protocol_by_a_restart)
     beat(&a);
     cr_assert_eq(join_classic("", "one", 0, 0).error, KAFKA_NONE);
     cr_assert(fx.has_downgraded);
-    cr_expect(fx.is_settled, "it has what it had");
+    cr_expect(fx.is_settled, "its assignment is unchanged");
     cr_assert_eq(classic->member_count, 1);
     cr_expect_eq(classic->generation, 1);
     cr_assert(slice_equal(classic->members->instance_id, text("one")));
@@ -852,7 +852,7 @@ Test(consumer, a_static_member_changes_its_protocol_by_a_restart)
     end();
 }
 
-Test(consumer, others_that_are_to_have_something_else_rebalance_when_the_protocol_changes)
+Test(consumer, a_protocol_change_rebalances_members_whose_target_changes)
 {
     begin(4);
     struct client a = {.id = "a", .instance = "one"};
@@ -880,7 +880,7 @@ Test(consumer, another_assignor_causes_a_new_assignment)
     end();
 }
 
-Test(consumer, an_expression_that_matches_nothing_yet_is_no_reason_for_another_epoch)
+Test(consumer, a_regex_without_matches_does_not_raise_the_epoch)
 {
     begin(4);
     struct client a = {.id = "a"}, b = {.id = "b", .pattern = "t2.*"};

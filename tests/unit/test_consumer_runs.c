@@ -29,7 +29,7 @@ struct client {
     char instance[16];
     bool is_there, is_classic, is_static, has_pattern;
     bool sends_full; /* The last response was lost: send a full request. */
-    bool is_joining; /* Of the classic protocol: it has no assignment for what it joined. */
+    bool is_joining; /* Classic protocol: it has joined but has no assignment. */
     int32_t epoch;
     struct part_set owned;
     uint64_t heard_ms; /* Of the coordinator, last. */
@@ -49,7 +49,7 @@ struct run {
     struct client clients[CLIENTS];
     uint64_t now_ms;
     uint32_t next_id;
-    uint32_t handovers; /* Partitions that have got another owner. */
+    uint32_t handovers; /* Partitions that changed owner. */
     uint32_t failed_stores;
 };
 
@@ -334,7 +334,7 @@ static void beat_consumer(struct client *k)
         if (error == KAFKA_FENCED_INSTANCE_ID) k->is_there = false;
         return;
     }
-    /* The response is what it was before anything is stored. */
+    /* The response is built before anything is stored. */
     struct part_set assigned = {0};
     part_set_copy(&assigned, &run.fx.response.member->assigned);
     int32_t epoch = run.fx.response.member->epoch;

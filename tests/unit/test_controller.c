@@ -35,7 +35,7 @@ struct script {
     struct env *env;
     const struct controller_options *voters;
     uint32_t decisions; /* How many blocks of producer ids it asks for. */
-    uint64_t wait_ms;   /* After everything, before the stop. */
+    uint64_t wait_ms;   /* The delay between the last action and the stop. */
 
     enum step step;
     uint32_t at; /* The voter that is asked. */
@@ -109,7 +109,7 @@ static void follow(struct script *s)
     send_msg(s, s->stream, &m);
 }
 
-static void ask_ids(struct script *s)
+static void request_ids(struct script *s)
 {
     struct rpc_msg m = {.kind = RPC_PRODUCER_IDS};
     m.producer_ids.id = 1;
@@ -219,11 +219,11 @@ static void on_msg(struct script *s, uint32_t tag, const struct rpc_msg *m)
         s->epoch = m->registered.epoch;
         s->registered_index = m->registered.index;
         s->step = DECIDING;
-        s->answers = 0; /* On a busy machine another one may lead by now: all are asked again. */
-        ask_ids(s);
+        s->answers = 0; /* On a busy machine the leader may change; try all voters again. */
+        request_ids(s);
         return;
     case RPC_PRODUCER_IDS_REPLY:
-        if (m->producer_ids_reply.error != 0) { /* It leads no more. */
+        if (m->producer_ids_reply.error != 0) { /* It is no longer the leader. */
             redial(s);
             return;
         }
@@ -245,7 +245,7 @@ static void on_msg(struct script *s, uint32_t tag, const struct rpc_msg *m)
         return;
     case RPC_ADMIN_REPLY:
         s->create_error = create_error(m);
-        /* Done means done everywhere: this broker has applied it. */
+        /* A completed request has been applied on this broker, too. */
         CHECK(meta_topic_by_name(&s->image, slice_of_text("t")) != NULL);
         s->step = DONE;
         s->stop_ms = env_now_ms(s->env) + s->wait_ms;
@@ -321,9 +321,8 @@ static void teardown(void)
     CHECK(system(command) == 0);
 }
 
-/* What a run leaves behind. It is a process of its own, since a directory's lock lives as long as
- * one.
- */
+/* The result of a run. Each run is a separate process, because a directory lock lasts as long as
+ * its process. */
 struct run {
     enum step step;
     int16_t create_error;
@@ -392,7 +391,7 @@ static void run_here(struct run *r, uint32_t decisions, uint64_t wait_ms)
     world_close(world);
 }
 
-/* The first `voters` controllers and the broker, which asks for so many decisions. */
+/* Runs the first `voters` controllers and the broker, which requests this many decisions. */
 static struct run run(uint32_t voters, uint32_t decisions, uint64_t wait_ms)
 {
     struct run *shared =
@@ -450,7 +449,7 @@ static uint32_t count_checkpoints(uint32_t voter)
     return count;
 }
 
-/* ---- Claims. ---- */
+/* ---- Tests. ---- */
 
 Test(controller, broker_registers_is_unfenced_and_creates_a_topic, .init = setup, .fini = teardown)
 {
@@ -488,7 +487,7 @@ Test(controller, log_is_compacted_and_brokers_start_from_a_snapshot, .init = set
     cr_expect_geq(first.next_producer_id, 1000000);
     expect_equal_images(&first);
 
-    /* The log's head is gone when this broker begins to follow. */
+    /* The start of the log is deleted before this broker follows it. */
     struct run second = run(3, 10, 200);
     cr_expect_geq(second.snapshot_chunks, 1);
     cr_expect_eq(second.create_error, KAFKA_TOPIC_ALREADY_EXISTS);
@@ -508,7 +507,7 @@ Test(controller, voter_that_was_away_too_long_installs_the_snapshot, .init = set
     cr_expect_geq(count_checkpoints(2), 1);
     expect_equal_images(&second);
 
-    /* And it is one like the others after its own restart. */
+    /* After its own restart, it matches the others. */
     struct run third = run(3, 1, 200);
     cr_expect_gt(third.indexes[2], second.indexes[2]);
     expect_equal_images(&third);
@@ -522,7 +521,7 @@ static void move(const char *from, const char *to)
     CHECK(rename(a, b) == 0);
 }
 
-/* One of three: the two others are right, and go on. */
+/* One of three halts; the other two continue. */
 Test(controller, directory_of_another_cluster_halts_its_controller_with_a_hint, .init = setup,
      .fini = teardown)
 {

@@ -66,7 +66,7 @@ static void beat(struct fixture *f, int32_t id, uint64_t quiet_ms)
     liveness_on_heartbeat(&f->l, id, f->image.index, quiet_ms, false, f->now_ms);
 }
 
-/* "D1 F2 U3": what is to be done now. Fencing is carried out. */
+/* Returns the pending actions as "D1 F2 U3", and carries out fencing. */
 static const char *next_actions(struct fixture *f)
 {
     static char text[256];
@@ -180,7 +180,7 @@ Test(liveness, a_paused_controller_fences_no_broker)
     fixture_close(f);
 }
 
-Test(liveness, what_hangs_is_fenced_until_it_moves_again)
+Test(liveness, a_hung_broker_is_fenced_until_it_makes_progress)
 {
     struct fixture *f = fixture_open(3);
     for (int32_t id = 1; id <= 3; id++) beat(f, id, 0);

@@ -15,7 +15,7 @@ static void push(struct metalog *log, uint64_t from, uint64_t to, uint32_t size)
     }
 }
 
-Test(metalog, finds_what_it_holds_and_nothing_else)
+Test(metalog, finds_only_stored_entries)
 {
     struct metalog log = {.first_index = 1};
     cr_expect_null(metalog_at(&log, 1));

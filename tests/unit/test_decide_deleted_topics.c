@@ -57,7 +57,7 @@ static int16_t act(struct fixture *f, enum deleted_action action, const char *na
     return act_on(f, action, (struct restore_topics_request_topic){.name = slice_of_text(name)});
 }
 
-/* Another process with the same log, which is complete unless it lost its power. */
+/* Restarts the broker with the same log, which is complete unless the power failed. */
 static void register_again(struct fixture *f, int32_t id, bool is_log_intact)
 {
     cr_assert_eq(fixture_register(f, id, 2, NULL, is_log_intact), KAFKA_NONE);
@@ -141,7 +141,7 @@ Test(deleted_topics, last_known_elr_is_kept_until_a_sole_leader_proposes)
     fixture_close(f);
 }
 
-Test(deleted_topics, nobody_leads_until_one_that_has_everything_is_back)
+Test(deleted_topics, no_leader_is_elected_until_a_complete_replica_returns)
 {
     struct fixture *f = open_cluster();
     fixture_topic(f, "a", "1,2,3");
@@ -203,8 +203,8 @@ Test(deleted_topics, a_name_that_is_taken_is_refused_with_a_reason)
     fixture_close(f);
 }
 
-/* A producer makes the topic again within milliseconds of its deletion. */
-Test(deleted_topics, a_topic_takes_its_name_back_and_the_other_can_return)
+/* A producer recreates the topic within milliseconds of its deletion. */
+Test(deleted_topics, a_restored_topic_reclaims_its_name_and_the_other_stays_restorable)
 {
     struct fixture *f = open_cluster();
     struct uuid first = fixture_topic(f, "a", "1,2,3");
@@ -260,7 +260,7 @@ Test(deleted_topics, a_cluster_of_the_first_level_deletes_permanently)
     fixture_close(f);
 }
 
-Test(deleted_topics, what_is_requested_again_by_its_id_is_done_once)
+Test(deleted_topics, a_repeated_request_by_id_is_applied_once)
 {
     struct fixture *f = open_cluster();
     struct restore_topics_request_topic first = {.topic_id = fixture_topic(f, "a", "1,2,3")};

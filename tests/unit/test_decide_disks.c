@@ -56,7 +56,7 @@ Test(disks, a_leader_on_a_full_disk_hands_over_to_one_with_free_space)
     fixture_close(f);
 }
 
-Test(disks, a_lost_one_takes_its_leader_away_and_no_other)
+Test(disks, a_failed_disk_affects_only_its_own_leaders)
 {
     struct fixture *f = three("1,2,3");
     cr_expect_eq(report(f, "t", 1, RPC_DISK_LOST), 1);
@@ -78,7 +78,7 @@ Test(disks, a_node_that_has_lost_its_disk_joins_no_isr)
     fixture_close(f);
 }
 
-Test(disks, the_last_in_sync_that_is_lost_is_in_last_known_elr_and_leads_nothing)
+Test(disks, the_last_isr_member_on_a_failed_disk_moves_to_last_known_elr)
 {
     struct fixture *f = three("1");
     report(f, "t", 1, RPC_DISK_LOST);
@@ -122,7 +122,7 @@ Test(disks, a_new_incarnation_reports_again)
     fixture_close(f);
 }
 
-Test(disks, nobody_waits_for_the_end_of_a_log_on_a_lost_one_to_be_chosen)
+Test(disks, an_election_does_not_wait_for_a_log_on_a_failed_disk)
 {
     struct fixture *f = three("1,2");
     report(f, "t", 1, RPC_DISK_LOST);

@@ -1,4 +1,4 @@
-/* Drained brokers: in sync, and leading only where nobody else can. */
+/* Drained brokers stay in sync, and lead only where no other broker can. */
 #include <criterion/criterion.h>
 #include <stdio.h>
 #include <string.h>
@@ -101,7 +101,7 @@ Test(drain, is_of_one_broker_that_exists)
     fixture_close(f);
 }
 
-Test(drain, of_a_successor_asks_another)
+Test(drain, of_a_successor_selects_another_successor)
 {
     struct fixture *f = fixture_with(3, "1,2,3");
     cr_assert_eq(drain(f, "1", "true"), 0);
@@ -140,7 +140,7 @@ Test(drain, a_handover_that_is_late_is_requested_again)
     fixture_close(f);
 }
 
-Test(drain, nobody_brings_leaders_back_before_it_is_over)
+Test(drain, leaders_do_not_return_until_the_drain_ends)
 {
     struct fixture *f = fixture_with(3, "1,2,3");
     cr_assert_eq(drain(f, "1", "true"), 0);

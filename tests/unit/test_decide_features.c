@@ -1,4 +1,4 @@
-/* Finalized features are raised and lowered, all that is asked for or nothing. */
+/* Finalized features are raised and lowered atomically. */
 #include <criterion/criterion.h>
 #include <stdio.h>
 #include <string.h>
@@ -13,8 +13,8 @@
 static struct feature_node nodes[] = {{101, true, META_LEVEL}, {7, false, META_LEVEL}};
 static char message[512]; /* Of the last response. */
 
-static int16_t ask(struct fixture *f, const struct update_features_request *q, int16_t version,
-                   struct update_features_response *reply)
+static int16_t send_update(struct fixture *f, const struct update_features_request *q,
+                           int16_t version, struct update_features_response *reply)
 {
     cr_assert_eq(decide_update_features(&f->image, (struct array){nodes, COUNT(nodes)}, q, version,
                                         &f->d, reply),
@@ -33,7 +33,7 @@ static int16_t set(struct fixture *f, const char *name, int16_t level, int8_t ty
         .feature = slice_of_text(name), .max_version_level = level, .upgrade_type = type};
     struct update_features_request q = {.feature_updates = {&one, 1}};
     struct update_features_response reply;
-    return ask(f, &q, 2, &reply);
+    return send_update(f, &q, 2, &reply);
 }
 
 static int32_t level(const struct fixture *f)
@@ -47,7 +47,7 @@ Test(features, a_level_rises_and_falls)
     cr_expect_eq(level(f), 1, "a new cluster has it");
     uint64_t index = f->image.index;
     cr_expect_eq(set(f, META_FEATURE_GROUPS, 1, FEATURE_UPGRADE), KAFKA_NONE);
-    cr_expect_eq(f->image.index, index, "nothing is to be decided");
+    cr_expect_eq(f->image.index, index, "no decision is needed");
     cr_expect_eq(set(f, META_FEATURE_GROUPS, 0, FEATURE_SAFE_DOWNGRADE), KAFKA_NONE);
     cr_expect_eq(level(f), 0);
     cr_expect_eq(set(f, META_FEATURE_GROUPS, 1, FEATURE_UPGRADE), KAFKA_NONE);
@@ -55,7 +55,7 @@ Test(features, a_level_rises_and_falls)
     fixture_close(f);
 }
 
-Test(features, what_is_refused_changes_nothing)
+Test(features, a_refused_update_changes_nothing)
 {
     static const struct {
         const char *name;
@@ -84,7 +84,7 @@ Test(features, what_is_refused_changes_nothing)
     fixture_close(f);
 }
 
-Test(features, one_that_is_wrong_refuses_all)
+Test(features, one_invalid_update_refuses_all)
 {
     struct fixture *f = fixture_open();
     struct update_features_request_feature both[2] = {
@@ -92,7 +92,7 @@ Test(features, one_that_is_wrong_refuses_all)
         {.feature = slice_of_text("no.such.feature"), .max_version_level = 0, .upgrade_type = 2}};
     struct update_features_request q = {.feature_updates = {both, 2}};
     struct update_features_response reply;
-    cr_expect_eq(ask(f, &q, 1, &reply), KAFKA_INVALID_UPDATE_VERSION);
+    cr_expect_eq(send_update(f, &q, 1, &reply), KAFKA_INVALID_UPDATE_VERSION);
     cr_expect_eq(reply.results.count, 0);
     cr_expect_eq(level(f), 1);
     fixture_close(f);
@@ -105,7 +105,7 @@ Test(features, validate_only_changes_nothing)
         .feature = slice_of_text(META_FEATURE_GROUPS), .max_version_level = 0, .upgrade_type = 2};
     struct update_features_request q = {.feature_updates = {&one, 1}, .validate_only = true};
     struct update_features_response reply;
-    cr_expect_eq(ask(f, &q, 1, &reply), KAFKA_NONE);
+    cr_expect_eq(send_update(f, &q, 1, &reply), KAFKA_NONE);
     cr_expect_eq(reply.results.count, 1);
     cr_expect_eq(level(f), 1);
     fixture_close(f);
@@ -118,9 +118,9 @@ Test(features, the_first_version_has_a_flag_for_downgrades)
                                                   .upgrade_type = FEATURE_UPGRADE};
     struct update_features_request q = {.feature_updates = {&one, 1}};
     struct update_features_response reply;
-    cr_expect_eq(ask(f, &q, 0, &reply), KAFKA_INVALID_UPDATE_VERSION);
+    cr_expect_eq(send_update(f, &q, 0, &reply), KAFKA_INVALID_UPDATE_VERSION);
     one.allow_downgrade = true;
-    cr_expect_eq(ask(f, &q, 0, &reply), KAFKA_NONE);
+    cr_expect_eq(send_update(f, &q, 0, &reply), KAFKA_NONE);
     cr_expect_eq(level(f), 0);
     fixture_close(f);
 }

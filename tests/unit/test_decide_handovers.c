@@ -31,7 +31,7 @@ Test(handover, of_an_earlier_term_is_refused)
     fixture_close(f);
 }
 
-Test(handover, nobody_may_hand_over_what_was_not_requested)
+Test(handover, an_unrequested_handover_is_refused)
 {
     struct fixture *f = fixture_with(3, "1,2,3");
     cr_expect_eq(fixture_hand_over(f, "t", 1, 2, 0), KAFKA_INELIGIBLE_REPLICA);
@@ -68,7 +68,7 @@ Test(handover, a_leader_that_dies_meanwhile_is_replaced_at_once)
     fixture_close(f);
 }
 
-Test(handover, a_successor_that_leaves_the_isr_is_none)
+Test(handover, a_successor_that_leaves_the_isr_is_dropped)
 {
     struct fixture *f = stopping();
     cr_assert_eq(fixture_alter_isr(f, "t", 1, "1,3"), 0);
@@ -98,7 +98,7 @@ Test(handover, a_timeout_leaves_any_other_leader_unchanged)
     fixture_close(f);
 }
 
-/* Its followers have fallen behind, and one is dead: the other may still come. */
+/* Its followers lag and one is dead; the other may still catch up. */
 static struct fixture *stopping_alone(void)
 {
     struct fixture *f = fixture_with(3, "1,2,3");
@@ -137,7 +137,7 @@ Test(handover, a_node_that_stops_alone_in_sync_leaves_when_its_time_is_up)
     fixture_close(f);
 }
 
-Test(balance, brings_back_only_what_is_out_of_balance_and_in_sync)
+Test(balance, restores_only_unbalanced_leaders_that_are_in_sync)
 {
     struct fixture *f = fixture_with(3, "1,2,3");
     fixture_topic(f, "u", "1,2,3");
@@ -149,7 +149,7 @@ Test(balance, brings_back_only_what_is_out_of_balance_and_in_sync)
     fixture_unfence(f, 1);
     cr_assert_eq(fixture_alter_isr(f, "u", 2, "2,3,1"), 0);
     decide_balance(&f->image, 100, &f->d);
-    cr_expect_eq(f->d.count, 0, "all of them elsewhere is not more than 100 percent");
+    cr_expect_eq(f->d.count, 0, "the imbalance cannot exceed 100 percent");
     fixture_drop(f);
     decide_balance(&f->image, 99, &f->d);
     cr_expect_eq(f->d.count, 1, "t's preferred leader is not in sync");

@@ -20,7 +20,7 @@ Test(alter_isr, shrinks_and_grows)
     fixture_close(f);
 }
 
-Test(alter_isr, of_what_is_already_so_still_gives_a_new_partition_epoch)
+Test(alter_isr, an_unchanged_isr_still_raises_the_partition_epoch)
 {
     struct fixture *f = fixture_with(2, "1,2");
     cr_expect_eq(fixture_alter_isr(f, "t", 1, "1,2"), 0);
@@ -28,7 +28,7 @@ Test(alter_isr, of_what_is_already_so_still_gives_a_new_partition_epoch)
     fixture_close(f);
 }
 
-/* One change of a valid proposal at a time, and what is answered. */
+/* Each case changes one field of a valid proposal and checks the response. */
 struct refusal_case {
     const char *name;
     int32_t leader_epoch;

@@ -35,7 +35,7 @@ static void power_returns(struct fixture *f, int32_t id)
     fixture_unfence(f, id);
 }
 
-/* ---- The last leaders were all gone, and their logs are complete. ---- */
+/* ---- All last leaders were down, and their logs are complete. ---- */
 
 #define WAIT_WARNING_MS 1000
 
@@ -49,7 +49,7 @@ static bool elect_from_elr(struct fixture *f, const struct log_ends *ends, uint6
     return found;
 }
 
-/* 2 and 3 stopped, and 1, which led on, after them. 2 and 3 are back. */
+/* Brokers 2 and 3 stop, then the leader 1 stops. Brokers 2 and 3 return. */
 static struct fixture *stopped(struct log_ends *ends)
 {
     struct fixture *f = fixture_with(3, "1,2,3");
@@ -58,7 +58,7 @@ static struct fixture *stopped(struct log_ends *ends)
     fixture_unfence(f, 2);
     fixture_unfence(f, 3);
     report(ends, f, 2, 0, 100);
-    report(ends, f, 3, 0, 300); /* It left earlier: what it has more is of no use. */
+    report(ends, f, 3, 0, 300); /* It left earlier, so its extra records are not committed. */
     return f;
 }
 
@@ -138,7 +138,7 @@ Test(elect_from_elr, the_wait_for_other_replicas_times_out)
     fixture_close(f);
 }
 
-Test(elect_from_elr, what_was_reported_before_the_last_leader_is_forgotten)
+Test(elect_from_elr, reports_from_before_the_last_leader_are_discarded)
 {
     struct log_ends ends = {0};
     struct fixture *f = stopped(&ends);
@@ -156,7 +156,7 @@ Test(elect_from_elr, what_was_reported_before_the_last_leader_is_forgotten)
 
 /* ---- No replica is known to be complete. ---- */
 
-/* Three replicas, all of which lost their power in the order 1, 2, 3. */
+/* Three replicas, which lose power in the order 1, 2, 3. */
 static struct fixture *after_power_failure(void)
 {
     struct fixture *f = fixture_with(3, "1,2,3");
@@ -187,7 +187,7 @@ Test(recover, is_a_loss_unless_others_report_the_same)
 {
     cr_expect_not(is_warned_of("1,2,3", 3, 0));
     cr_expect(is_warned_of("1,2,3", 3, -1), "all of them are empty");
-    cr_expect(is_warned_of("1", 1, 0), "one has nobody to agree with");
+    cr_expect(is_warned_of("1", 1, 0), "a single replica has none to compare with");
 }
 
 Test(recover, waits_for_all_of_last_known_elr_and_takes_the_most_up_to_date)
@@ -308,7 +308,7 @@ Test(unclean, only_when_requested_and_only_of_those_that_are_alive)
     fixture_close(f);
 }
 
-/* Broker 2 was made to lead while its host had no power, which nobody knew: what it had is on 1. */
+/* Broker 2 was elected before its power failure was noticed. Broker 1 has its records. */
 Test(recover, a_leader_without_a_proposal_does_not_clear_last_known_elr)
 {
     struct fixture *f = fixture_with(2, "1,2");

@@ -69,7 +69,7 @@ Test(recover_quorum, producer_ids_skip_a_range)
     fixture_close(f);
 }
 
-Test(recover_quorum, what_does_not_fit_one_decision_continues_in_the_next)
+Test(recover_quorum, a_large_recovery_spans_several_decisions)
 {
     struct fixture *f = fixture_with(1, "1");
     struct uuid id = meta_topic_by_name(&f->image, slice_of_text("t"))->id;

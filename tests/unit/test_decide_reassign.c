@@ -6,7 +6,7 @@
 #include "proto/msg/elect_leaders.h"
 #include "tests/unit/decide_fixture.h"
 
-/* `replicas` NULL cancels. A Kafka code; what is granted is committed. */
+/* `replicas` NULL cancels. Returns Kafka's code; an accepted change is committed. */
 static int16_t move(struct fixture *f, const char *topic, const char *replicas, bool may_change)
 {
     struct id_set set = replicas == NULL ? (struct id_set){0} : fixture_ids(replicas);
@@ -98,7 +98,7 @@ Test(reassign, another_order_is_done_at_once)
     cr_expect_eq(move(f, "t", "3,2,1", true), 0);
     EXPECT(f, "t", "leader 1 epoch 0 isr 1,2,3 elr -");
     has_replicas(f, "3,2,1");
-    cr_expect_eq(move(f, "t", "3,2,1", true), 0, "and what is so already is fine");
+    cr_expect_eq(move(f, "t", "3,2,1", true), 0, "an unchanged assignment is accepted");
     fixture_close(f);
 }
 
@@ -112,7 +112,7 @@ Test(reassign, fewer_replicas_are_done_at_once)
     fixture_close(f);
 }
 
-Test(reassign, cancelled_goes_back_to_what_it_was)
+Test(reassign, cancellation_restores_the_original_replicas)
 {
     struct fixture *f = fixture_with(4, "1,2,3");
     cr_expect_eq(move(f, "t", NULL, true), KAFKA_NO_REASSIGNMENT_IN_PROGRESS);
@@ -134,7 +134,7 @@ Test(reassign, another_target_replaces_the_first)
     fixture_close(f);
 }
 
-/* 3 has joined and leads; `isr` is what is in sync then. */
+/* Broker 3 has joined and leads; `isr` is the resulting ISR. */
 static struct fixture *led_by_a_new_one(const char *isr)
 {
     struct fixture *f = fixture_with(5, "1,2");
@@ -181,7 +181,7 @@ Test(reassign, keeps_the_only_replicas_with_acknowledged_records)
     cr_assert_eq(fixture_alter_isr(f, "t", 1, "1,2,3,4"), 0);
     fixture_fence(f, 1);
     fixture_fence(f, 2);
-    /* What is acknowledged from now on, only those two have. */
+    /* Only those two have the records that are acknowledged from now on. */
     fixture_fence(f, 3);
     fixture_fence(f, 4);
     fixture_unfence(f, 1);

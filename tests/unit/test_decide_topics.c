@@ -10,8 +10,8 @@
 
 /* ---- Requests. ---- */
 
-static struct create_topics_request_topic ask(const char *name, int32_t partitions,
-                                              int16_t replicas)
+static struct create_topics_request_topic topic_request(const char *name, int32_t partitions,
+                                                        int16_t replicas)
 {
     return (struct create_topics_request_topic){
         .name = slice_of_text(name), .num_partitions = partitions, .replication_factor = replicas};
@@ -74,14 +74,15 @@ Test(create_topics, names_follow_the_rules)
     fixture_topic(f, "there", "1");
     fixture_topic(f, "dots.and_lines", "1");
     for (size_t i = 0; i < sizeof NAMES / sizeof NAMES[0]; i++)
-        cr_expect_eq(create_one(f, ask(NAMES[i].name, 1, 1)), NAMES[i].error, "%s", NAMES[i].name);
+        cr_expect_eq(create_one(f, topic_request(NAMES[i].name, 1, 1)), NAMES[i].error, "%s",
+                     NAMES[i].name);
 
     char longest[META_NAME_MAX + 2];
     memset(longest, 'x', sizeof longest);
     longest[META_NAME_MAX + 1] = 0;
-    cr_expect_eq(create_one(f, ask(longest, 1, 1)), KAFKA_INVALID_TOPIC_EXCEPTION);
+    cr_expect_eq(create_one(f, topic_request(longest, 1, 1)), KAFKA_INVALID_TOPIC_EXCEPTION);
     longest[META_NAME_MAX] = 0;
-    cr_expect_eq(create_one(f, ask(longest, 1, 1)), KAFKA_NONE);
+    cr_expect_eq(create_one(f, topic_request(longest, 1, 1)), KAFKA_NONE);
     fixture_close(f);
 }
 
@@ -112,7 +113,7 @@ Test(create_topics, numbers_are_checked)
     for (size_t i = 0; i < sizeof NUMBERS / sizeof NUMBERS[0]; i++) {
         char name[16];
         snprintf(name, sizeof name, "t%zu", i);
-        cr_expect_eq(create_one(f, ask(name, NUMBERS[i].partitions, NUMBERS[i].replicas)),
+        cr_expect_eq(create_one(f, topic_request(name, NUMBERS[i].partitions, NUMBERS[i].replicas)),
                      NUMBERS[i].error, "case %zu", i);
     }
     fixture_close(f);
@@ -122,25 +123,25 @@ Test(create_topics, defaults_are_the_clusters)
 {
     struct fixture *f = fixture_open();
     fixture_brokers(f, 2);
-    cr_expect_eq(create_one(f, ask("a", -1, -1)), KAFKA_INVALID_REPLICATION_FACTOR);
+    cr_expect_eq(create_one(f, topic_request("a", -1, -1)), KAFKA_INVALID_REPLICATION_FACTOR);
     fixture_config(f, 4, "", "default.replication.factor", "2");
     fixture_config(f, 4, "", "num.partitions", "5");
-    cr_expect_eq(create_one(f, ask("b", -1, -1)), 0);
+    cr_expect_eq(create_one(f, topic_request("b", -1, -1)), 0);
     cr_expect_eq(meta_topic_by_name(&f->image, slice_of_text("b"))->partition_count, 5);
     cr_expect_eq(fixture_partition(f, "b", 0)->replicas.count, 2);
     fixture_close(f);
 }
 
-/* Else a cluster of three could make no topic while one of them restarts. */
-Test(create_topics, brokers_that_are_down_get_what_the_others_cannot_take)
+/* Otherwise a cluster of three could not create a topic while one broker restarts. */
+Test(create_topics, stopped_brokers_get_replicas_only_when_live_ones_are_too_few)
 {
     struct fixture *f = fixture_open();
     fixture_brokers(f, 3);
     fixture_fence(f, 2);
-    cr_expect_eq(create_one(f, ask("a", 4, 2)), 0);
+    cr_expect_eq(create_one(f, topic_request("a", 4, 2)), 0);
     for (int32_t i = 0; i < 4; i++)
         cr_expect(!id_set_has(&fixture_partition(f, "a", i)->replicas, 2));
-    cr_expect_eq(create_one(f, ask("b", 6, 3)), 0);
+    cr_expect_eq(create_one(f, topic_request("b", 6, 3)), 0);
     for (int32_t i = 0; i < 6; i++) {
         const struct meta_partition *p = fixture_partition(f, "b", i);
         cr_expect_eq(p->replicas.ids[2], 2);
@@ -149,7 +150,7 @@ Test(create_topics, brokers_that_are_down_get_what_the_others_cannot_take)
     }
     fixture_fence(f, 1);
     fixture_fence(f, 3);
-    cr_expect_eq(create_one(f, ask("c", 1, 1)), KAFKA_INVALID_REPLICATION_FACTOR);
+    cr_expect_eq(create_one(f, topic_request("c", 1, 1)), KAFKA_INVALID_REPLICATION_FACTOR);
     fixture_close(f);
 }
 
@@ -159,9 +160,9 @@ Test(create_topics, one_refusal_does_not_touch_the_others)
 {
     struct fixture *f = fixture_open();
     fixture_brokers(f, 1);
-    struct create_topics_request_topic topics[] = {ask("good", 2, 1),  ask("bad", 0, 1),
-                                                   ask("twice", 1, 1), ask("twice", 1, 1),
-                                                   ask("x.y", 1, 1),   ask("x_y", 1, 1)};
+    struct create_topics_request_topic topics[] = {
+        topic_request("good", 2, 1),  topic_request("bad", 0, 1), topic_request("twice", 1, 1),
+        topic_request("twice", 1, 1), topic_request("x.y", 1, 1), topic_request("x_y", 1, 1)};
     int32_t count;
     const struct create_topics_response_topic *r = create(f, topics, 6, false, &count);
     cr_assert_eq(count, 5);
@@ -182,7 +183,7 @@ Test(create_topics, validate_only_answers_and_changes_nothing)
 {
     struct fixture *f = fixture_open();
     fixture_brokers(f, 1);
-    struct create_topics_request_topic topic = ask("t", 3, 1);
+    struct create_topics_request_topic topic = topic_request("t", 3, 1);
     const struct create_topics_response_topic *r = create(f, &topic, 1, true, NULL);
     cr_expect_eq(r->error_code, 0);
     cr_expect_eq(r->num_partitions, 3);
@@ -197,7 +198,7 @@ static int16_t create_with(struct fixture *f, const char *name, const char *key,
 {
     struct create_topics_request_config config = {
         slice_of_text(key), value == NULL ? (struct slice){0} : slice_of_text(value)};
-    struct create_topics_request_topic topic = ask(name, 1, 1);
+    struct create_topics_request_topic topic = topic_request(name, 1, 1);
     topic.configs = (struct array){.items = &config, .count = 1};
     return create_one(f, topic);
 }
@@ -219,7 +220,7 @@ Test(create_topics, configurations_are_checked_and_kept)
     fixture_close(f);
 }
 
-Test(create_topics, a_ratio_is_what_java_takes_for_a_double_from_0_to_1)
+Test(create_topics, a_ratio_is_a_java_double_from_0_to_1)
 {
     static const struct {
         const char *text;
@@ -269,7 +270,7 @@ Test(create_topics, lags_that_contradict_each_other_are_refused)
     struct create_topics_request_config configs[] = {
         {slice_of_text("min.compaction.lag.ms"), slice_of_text(" 6")},
         {slice_of_text("max.compaction.lag.ms"), slice_of_text("5")}};
-    struct create_topics_request_topic topic = ask("a", 1, 1);
+    struct create_topics_request_topic topic = topic_request("a", 1, 1);
     topic.configs = (struct array){.items = configs, .count = 2};
     cr_expect_eq(create_one(f, topic), KAFKA_INVALID_CONFIG);
     configs[1].value = slice_of_text("6");
@@ -287,8 +288,8 @@ Test(placement, leaders_and_replicas_are_even)
 {
     struct fixture *f = fixture_open();
     fixture_brokers(f, 5);
-    cr_assert_eq(create_one(f, ask("a", 7, 3)), 0);
-    cr_assert_eq(create_one(f, ask("b", 8, 3)), 0);
+    cr_assert_eq(create_one(f, topic_request("a", 7, 3)), 0);
+    cr_assert_eq(create_one(f, topic_request("b", 8, 3)), 0);
     for (const struct meta_broker *b = f->image.brokers; b != NULL; b = b->hh.next) {
         cr_expect_eq(b->leader_count, 3, "broker %d leads %u", b->id, b->leader_count);
         cr_expect_eq(b->isr_count, 9, "broker %d holds %u", b->id, b->isr_count);
@@ -300,7 +301,7 @@ Test(placement, followers_of_a_leader_are_not_always_the_same)
 {
     struct fixture *f = fixture_open();
     fixture_brokers(f, 6);
-    cr_assert_eq(create_one(f, ask("a", 12, 2)), 0);
+    cr_assert_eq(create_one(f, topic_request("a", 12, 2)), 0);
     const struct meta_topic *t = meta_topic_by_name(&f->image, slice_of_text("a"));
     cr_assert_eq(t->partitions[0].leader, t->partitions[6].leader);
     cr_expect_neq(t->partitions[0].replicas.ids[1], t->partitions[6].replicas.ids[1]);
@@ -312,7 +313,7 @@ Test(placement, replicas_are_spread_over_racks)
     struct fixture *f = fixture_open();
     static const char *const racks[] = {"a", "a", "a", "b", "b", "c"};
     for (int32_t id = 1; id <= 6; id++) fixture_broker(f, id, racks[id - 1]);
-    cr_assert_eq(create_one(f, ask("t", 12, 3)), 0);
+    cr_assert_eq(create_one(f, topic_request("t", 12, 3)), 0);
     const struct meta_topic *t = meta_topic_by_name(&f->image, slice_of_text("t"));
     for (uint32_t i = 0; i < t->partition_count; i++) {
         char seen[3] = {0};
@@ -334,7 +335,7 @@ static int16_t create_assigned(struct fixture *f, const char *name, const char *
         {.partition_index = second_index,
          .broker_ids = {.items = b.ids, .count = (int32_t)b.count}},
     };
-    struct create_topics_request_topic topic = ask(name, -1, -1);
+    struct create_topics_request_topic topic = topic_request(name, -1, -1);
     topic.assignments = (struct array){.items = given, .count = 2};
     return create_one(f, topic);
 }
@@ -364,7 +365,7 @@ Test(assignment, with_numbers_beside_it_is_refused)
     fixture_brokers(f, 1);
     int32_t one = 1;
     struct create_topics_request_assignment given = {.broker_ids = {.items = &one, .count = 1}};
-    struct create_topics_request_topic topic = ask("t", 1, -1);
+    struct create_topics_request_topic topic = topic_request("t", 1, -1);
     topic.assignments = (struct array){.items = &given, .count = 1};
     cr_expect_eq(create_one(f, topic), KAFKA_INVALID_REQUEST);
     topic.num_partitions = -1;
@@ -484,7 +485,7 @@ Test(create_partitions, continue_after_the_old_ones)
 {
     struct fixture *f = fixture_open();
     fixture_brokers(f, 3);
-    cr_assert_eq(create_one(f, ask("t", 1, 2)), 0);
+    cr_assert_eq(create_one(f, topic_request("t", 1, 2)), 0);
     cr_expect_eq(grow(f, "t", 3), 0);
     cr_expect_eq(meta_topic_by_name(&f->image, slice_of_text("t"))->partition_count, 3);
     cr_expect_eq(fixture_partition(f, "t", 2)->replicas.count, 2);
@@ -507,7 +508,7 @@ Test(create_partitions, are_refused_for_the_transaction_state_topic)
 {
     struct fixture *f = fixture_open();
     fixture_brokers(f, 3);
-    cr_assert_eq(create_one(f, ask("__transaction_state", 1, 2)), 0);
+    cr_assert_eq(create_one(f, topic_request("__transaction_state", 1, 2)), 0);
     cr_expect_eq(grow(f, "__transaction_state", 3), KAFKA_INVALID_PARTITIONS);
     fixture_close(f);
 }

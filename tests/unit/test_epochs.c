@@ -73,7 +73,7 @@ Test(epochs, an_unknown_epoch_resolves_to_the_largest_below_it)
     epochs_close(&e);
 }
 
-Test(epochs, truncation_forgets_what_begins_at_or_past_the_end)
+Test(epochs, truncation_removes_epochs_that_begin_at_or_past_the_end)
 {
     struct epochs e = three();
     epochs_truncate_end(&e, 251);

@@ -56,7 +56,7 @@ static void delete (uint8_t id)
     apply((struct meta_record){.kind = META_TOPIC_DELETED, .topic_deleted = {.id = id_of(id)}});
 }
 
-static struct fetch_part *ask(const char *name, struct uuid id, int32_t partition)
+static struct fetch_part *request_part(const char *name, struct uuid id, int32_t partition)
 {
     return fetch_session_part(shard, session, id, slice_of_text(name), partition);
 }
@@ -68,23 +68,23 @@ static void drop(const char *name, struct uuid id, int32_t partition)
 
 Test(fetch_sessions, unknown_topics_are_distinguished_by_name)
 {
-    struct fetch_part *a = ask("a", unknown, 0), *b = ask("b", unknown, 0);
+    struct fetch_part *a = request_part("a", unknown, 0), *b = request_part("b", unknown, 0);
     cr_assert_neq(a, b);
-    cr_assert_eq(ask("a", unknown, 0), a);
+    cr_assert_eq(request_part("a", unknown, 0), a);
 
     drop("b", unknown, 0);
     cr_assert_eq(shard->session_part_count, 1);
-    cr_assert_eq(ask("a", unknown, 0), a, "the other one was forgotten");
+    cr_assert_eq(request_part("a", unknown, 0), a, "the other one was forgotten");
 }
 
 Test(fetch_sessions, a_topic_that_is_created_later_stays_one_part)
 {
-    struct fetch_part *a = ask("a", unknown, 0);
+    struct fetch_part *a = request_part("a", unknown, 0);
     a->leader_epoch = 9;
-    (void)ask("b", unknown, 0);
+    (void)request_part("b", unknown, 0);
     create("a", 1);
     cr_assert(uuid_equal(a->key.topic_id, id_of(1)));
-    cr_assert_eq(ask("a", id_of(1), 0), a);
+    cr_assert_eq(request_part("a", id_of(1), 0), a);
     cr_assert_eq(shard->session_part_count, 2);
 
     drop("a", id_of(1), 0);
@@ -94,13 +94,13 @@ Test(fetch_sessions, a_topic_that_is_created_later_stays_one_part)
 Test(fetch_sessions, a_topic_created_again_under_its_name_stays_one_part)
 {
     create("a", 1);
-    struct fetch_part *a = ask("a", id_of(1), 0);
+    struct fetch_part *a = request_part("a", id_of(1), 0);
     a->reported_watermark = 7;
     delete (1);
     cr_assert(uuid_is_zero(a->key.topic_id));
-    cr_assert_eq(ask("a", unknown, 0), a);
+    cr_assert_eq(request_part("a", unknown, 0), a);
     create("a", 2);
-    cr_assert_eq(ask("a", id_of(2), 0), a);
+    cr_assert_eq(request_part("a", id_of(2), 0), a);
     cr_assert_eq(a->reported_watermark, -1, "of another topic");
     cr_assert_eq(shard->session_part_count, 1);
 }
@@ -126,7 +126,7 @@ static int32_t open_one(bool is_replica, uint64_t now_ms)
     return one != NULL ? one->id : 0;
 }
 
-Test(fetch_sessions, clients_beyond_the_bound_take_none_from_those_that_use_theirs)
+Test(fetch_sessions, clients_over_the_limit_do_not_evict_active_sessions)
 {
     int32_t second = open_one(false, 10);
     for (int i = 2; i < 10; i++) cr_assert_gt(open_one(false, 20), 0);
@@ -140,7 +140,7 @@ Test(fetch_sessions, clients_beyond_the_bound_take_none_from_those_that_use_thei
     cr_expect_not_null(fetch_session_find(shard, session->id, UNUSED_MS + 10));
 }
 
-Test(fetch_sessions, a_follower_has_one_whoever_else_does)
+Test(fetch_sessions, a_follower_always_gets_a_session)
 {
     int32_t client = session->id;
     for (int i = 1; i < 10; i++) cr_assert_gt(open_one(i % 2 == 0, 0), 0);
@@ -148,11 +148,11 @@ Test(fetch_sessions, a_follower_has_one_whoever_else_does)
     cr_expect_null(fetch_session_find(shard, client, 0));
     int32_t follower = open_one(true, 0);
     for (int i = 0; i < 20; i++) cr_expect_gt(open_one(true, 0), 0);
-    cr_expect_not_null(fetch_session_find(shard, follower, 0), "they take none from each other");
-    cr_expect_eq(open_one(false, 0), 0, "all are followers' by now");
+    cr_expect_not_null(fetch_session_find(shard, follower, 0), "they do not evict each other");
+    cr_expect_eq(open_one(false, 0), 0, "all sessions belong to followers now");
 }
 
-Test(fetch_sessions, there_may_be_none_at_all)
+Test(fetch_sessions, sessions_can_be_disabled)
 {
     fetch_session_close(shard, session);
     options.fetch_sessions_max = 0;

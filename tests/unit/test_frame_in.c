@@ -97,7 +97,7 @@ Test(frame_in, any_read_sizes_give_the_same_frames)
     }
 }
 
-Test(frame_in, memory_follows_what_has_arrived)
+Test(frame_in, memory_grows_with_the_bytes_received)
 {
     static uint8_t bytes[64 * 1024];
     uint32_t raw = htobe32(FRAME_MAX);

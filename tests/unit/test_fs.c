@@ -216,7 +216,7 @@ Test(fs, a_lock_lasts_as_long_as_its_process)
     cr_assert_eq(write(go[1], "x", 1), 1);
     cr_assert_eq(waitpid(child, NULL, 0), child);
     cr_expect_eq(fs->ops->lock(fs, root), 0);
-    cr_expect_eq(fs->ops->lock(fs, root), -ERR_BUSY, "not even we have it twice");
+    cr_expect_eq(fs->ops->lock(fs, root), -ERR_BUSY, "the lock holder cannot lock it again");
     cr_expect_eq(fs->ops->lock(fs, in_root("none")), -ERR_ABSENT);
 }
 

@@ -19,7 +19,7 @@ static struct group_options options;
 static struct group *g;
 static struct group_effects fx;
 static uint64_t now_ms;
-static uint64_t next_ask;
+static uint64_t next_request;
 
 /* The responses of all steps so far, by request number. */
 static struct response {
@@ -35,7 +35,7 @@ static void begin(void)
         (struct group_options){.initial_delay_ms = 3000, .new_join_ms = 300000, .size_max = 1000};
     g = group_new(&options, slice_of_text("g"));
     now_ms = 1000;
-    next_ask = 1;
+    next_request = 1;
     for (size_t i = 0; i < 512; i++) response[i].error = NO_ANSWER;
 }
 
@@ -58,7 +58,7 @@ static void step(struct group_event *e)
     for (uint32_t i = 0; i < fx.response_count; i++) {
         const struct group_response *a = &fx.responses[i];
         struct response *t = &response[a->req];
-        cr_assert_eq(t->error, NO_ANSWER, "ask %d is answered twice", (int)a->req);
+        cr_assert_eq(t->error, NO_ANSWER, "request %d is answered twice", (int)a->req);
         t->error = a->error;
         keep(t->member_id, a->member_id);
         keep(t->leader, a->leader);
@@ -86,7 +86,7 @@ static uint64_t join(struct joiner j)
     struct group_protocol protocol = {
         .name = slice_of_text(j.protocol != NULL ? j.protocol : "range"),
         .metadata = slice_of_text(j.metadata != NULL ? j.metadata : "m")};
-    struct group_event e = {.kind = GROUP_JOIN, .req = next_ask++};
+    struct group_event e = {.kind = GROUP_JOIN, .req = next_request++};
     e.join.member_id = slice_of_text(j.id != NULL ? j.id : "");
     e.join.instance_id = text(j.instance);
     e.join.client_id = slice_of_text("c");
@@ -107,7 +107,7 @@ static uint64_t join(struct joiner j)
 static uint64_t sync_with(const char *id, const char *instance, int32_t generation,
                           const struct group_protocol *assignments, uint32_t count)
 {
-    struct group_event e = {.kind = GROUP_SYNC, .req = next_ask++};
+    struct group_event e = {.kind = GROUP_SYNC, .req = next_request++};
     e.sync.member_id = slice_of_text(id);
     e.sync.instance_id = text(instance);
     e.sync.generation = generation;
@@ -124,7 +124,7 @@ static uint64_t sync_as(const char *id)
 
 static int16_t heartbeat(const char *id, const char *instance, int32_t generation)
 {
-    struct group_event e = {.kind = GROUP_HEARTBEAT, .req = next_ask++};
+    struct group_event e = {.kind = GROUP_HEARTBEAT, .req = next_request++};
     e.heartbeat.member_id = slice_of_text(id);
     e.heartbeat.instance_id = text(instance);
     e.heartbeat.generation = generation;
@@ -237,7 +237,7 @@ Claim(without_a_delay_the_first_member_is_alone_at_once)
     cr_assert_eq(g->generation, 1);
 }
 
-Claim(the_first_member_leads_and_only_it_gets_to_know_all)
+Claim(the_first_member_leads_and_alone_receives_the_member_list)
 {
     uint64_t first = join((struct joiner){0});
     uint64_t second = join((struct joiner){0});
@@ -375,7 +375,7 @@ Claim(the_protocol_that_most_members_prefer_is_selected)
     struct group_protocol ba[2] = {ab[1], ab[0]};
     const struct group_protocol *lists[] = {ab, ba, ba};
     for (int i = 0; i < 3; i++) {
-        struct group_event e = {.kind = GROUP_JOIN, .req = next_ask++};
+        struct group_event e = {.kind = GROUP_JOIN, .req = next_request++};
         e.join.client_id = slice_of_text("c");
         e.join.session_timeout_ms = SESSION_MS;
         e.join.rebalance_timeout_ms = REBALANCE_MS;
@@ -421,7 +421,7 @@ Claim(an_assignment_that_cannot_be_stored_starts_another_rebalance)
     cr_assert_eq(g->state, GROUP_PREPARING);
 }
 
-Claim(what_is_stored_of_a_generation_that_is_over_changes_nothing)
+Claim(a_write_for_an_old_generation_changes_nothing)
 {
     uint64_t req = join((struct joiner){0});
     pass(3000);
@@ -433,13 +433,13 @@ Claim(what_is_stored_of_a_generation_that_is_over_changes_nothing)
     cr_assert_eq(g->state, GROUP_PREPARING);
 }
 
-Claim(syncs_are_refused_by_their_names)
+Claim(invalid_syncs_get_specific_errors)
 {
     const char *a = stable_with_one();
     cr_assert_eq(response[sync_with("x", NULL, 1, NULL, 0)].error, KAFKA_UNKNOWN_MEMBER_ID);
     cr_assert_eq(response[sync_with(a, NULL, 7, NULL, 0)].error, KAFKA_ILLEGAL_GENERATION);
     cr_assert_eq(response[sync_with(a, "i", 1, NULL, 0)].error, KAFKA_UNKNOWN_MEMBER_ID);
-    struct group_event e = {.kind = GROUP_SYNC, .req = next_ask++};
+    struct group_event e = {.kind = GROUP_SYNC, .req = next_request++};
     e.sync.member_id = slice_of_text(a);
     e.sync.generation = 1;
     e.sync.protocol = slice_of_text("sticky");
@@ -456,7 +456,7 @@ Claim(in_a_stable_group_a_sync_is_answered_at_once)
     cr_assert_eq(response[sync_as(a)].error, 0);
 }
 
-Claim(a_member_that_never_syncs_is_out_after_the_rebalance_timeout)
+Claim(a_member_that_never_syncs_is_removed_after_the_rebalance_timeout)
 {
     uint64_t first = join((struct joiner){0});
     uint64_t second = join((struct joiner){0});
@@ -476,7 +476,7 @@ Claim(a_member_that_never_syncs_is_out_after_the_rebalance_timeout)
 
 /* ---- Heartbeats, expiry, leaving. ---- */
 
-Claim(heartbeats_are_refused_by_their_names)
+Claim(invalid_heartbeats_get_specific_errors)
 {
     const char *a = stable_with_one();
     cr_assert_eq(heartbeat(a, NULL, 1), 0);
@@ -484,7 +484,7 @@ Claim(heartbeats_are_refused_by_their_names)
     cr_assert_eq(heartbeat(a, NULL, 0), KAFKA_ILLEGAL_GENERATION);
 }
 
-Claim(a_silent_member_is_out_after_its_session)
+Claim(a_silent_member_is_removed_after_its_session_timeout)
 {
     const char *a, *b;
     stable_with_two(&a, &b);
@@ -598,7 +598,7 @@ Claim(a_static_member_comes_back_without_a_rebalance)
     cr_assert(slice_equal(m->assignment, slice_of_text("mine")));
 }
 
-Claim(an_old_client_that_comes_back_takes_itself_for_a_follower)
+Claim(a_returning_old_client_is_treated_as_a_follower)
 {
     const char *a = stable_static();
     uint64_t req = join((struct joiner){.instance = "i"});
@@ -782,7 +782,7 @@ Test(subscription, topics_are_found_in_any_version_and_invalid_input_is_reported
 }
 
 /* What Java's String.hashCode() returns for the same ids. */
-Test(place, a_group_lives_where_kafka_puts_it)
+Test(place, a_group_maps_to_the_same_partition_as_in_kafka)
 {
     cr_assert_eq(coordinator_partition(slice_of_text("g1"), 50), 42);
     cr_assert_eq(coordinator_partition(slice_of_text("orders-consumer"), 50), 40);
@@ -821,7 +821,7 @@ Test(offsets, a_commit_is_not_seen_before_it_is_committed)
     offsets_close(&o);
 }
 
-Test(offsets, a_deletion_under_way_leaves_what_comes_after_it)
+Test(offsets, a_pending_deletion_keeps_later_commits)
 {
     struct offsets o = {0};
     struct slice t = slice_of_text("t");

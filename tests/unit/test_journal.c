@@ -63,7 +63,7 @@ Test(journal, an_empty_one_begins_at_its_first_offset)
     cr_assert_eq(journal_start(r->j), 1);
 }
 
-Test(journal, what_was_appended_is_read_across_segments)
+Test(journal, appended_batches_are_read_across_segments)
 {
     r->options.segment_bytes = 4000;
     r->options.index_interval_bytes = 500;
@@ -281,7 +281,7 @@ Test(journal, a_read_at_the_end_is_empty_and_one_outside_is_refused)
     cr_assert_eq(journal_read(r->j, 2, 6, 100, true, &range), JOURNAL_READ_OUT_OF_RANGE);
 }
 
-Test(journal, what_is_not_written_yet_is_not_read)
+Test(journal, unwritten_batches_are_not_read)
 {
     rig_open(r);
     rig_append(r, (struct rig_batch){.offset = 0, .count = 5, .epoch = 1});
@@ -367,7 +367,7 @@ Test(journal, a_range_stays_readable_when_its_segment_is_removed)
     cr_assert_gt(range.size, 0);
     journal_set_start(r->j, 80);
     rig_run_all(r);
-    cr_assert(rig_exists(r, "00000000000000000000.log"), "nobody remembers the start yet");
+    cr_assert(rig_exists(r, "00000000000000000000.log"), "the start offset is not stored yet");
     journal_remove_below(r->j, 80);
     rig_run_all(r);
     cr_assert_not(rig_exists(r, "00000000000000000000.log"));
@@ -381,7 +381,7 @@ Test(journal, a_range_stays_readable_when_its_segment_is_removed)
     env_file_unref(&r->env, range.file);
 }
 
-Test(journal, bytes_between_offsets_grow_with_what_lies_between)
+Test(journal, bytes_between_offsets_grow_with_the_range)
 {
     r->options.segment_bytes = 3000;
     rig_open(r);
@@ -469,7 +469,7 @@ Test(journal, a_record_is_found_by_its_time_within_a_compressed_batch)
 }
 
 /* A header's timestamp is not trusted if its record is deleted. */
-Test(journal, the_newest_is_found_though_the_newest_of_its_batch_is_deleted)
+Test(journal, the_max_timestamp_is_found_after_its_batch_loses_its_newest_record)
 {
     static const struct {
         int64_t start, offset, timestamp_ms;
@@ -521,7 +521,7 @@ Test(journal, truncated_batches_are_kept_beside_the_log)
     cr_assert_eq(journal_assigned(r->j), 30);
     size_t size = 0;
     uint8_t *bytes = rig_load(r, "00000000000000000030-7.kept", &size);
-    cr_assert_eq(walk(bytes, size, 30), 120, "over all the segments that went");
+    cr_assert_eq(walk(bytes, size, 30), 120, "across all removed segments");
     free(bytes);
 
     (void)journal_truncate(r->j, 30);
@@ -580,7 +580,7 @@ Test(journal, the_number_of_kept_tails_is_limited)
     cr_assert(rig_exists(r, "00000000000000000009-2.kept"));
 }
 
-/* The segments that were kept of a log whose last epoch is 3, from this offset on. */
+/* The kept segments, from this offset on, of a log whose last epoch is 3. */
 static int64_t walk_kept(int64_t offset, int64_t end)
 {
     while (offset < end) {
@@ -613,7 +613,7 @@ Test(journal, a_reset_log_can_be_kept)
     rig_fill(r, 1, 4, 50);
     journal_reset(r->j, 0);
     rig_run_all(r);
-    cr_assert_not(rig_exists(r, "00000000000000000007-4.log.kept"), "nobody asked for it");
+    cr_assert_not(rig_exists(r, "00000000000000000007-4.log.kept"), "it was not requested");
     rig_stop(r);
     rig_open(r);
     cr_assert_eq(journal_state_of(r->j), JOURNAL_OPEN);
@@ -722,7 +722,7 @@ Test(journal, a_full_disk_costs_the_reserve_before_anything_else)
 
     r->disk.write_rc = -ERR_FULL;
     rig_fill(r, 20, 1, 50);
-    cr_assert_neq(rig_events(r) & JOURNAL_EVENT_FULL, 0, "there is nothing left to give up");
+    cr_assert_neq(rig_events(r) & JOURNAL_EVENT_FULL, 0, "no reserve is left");
     r->disk.write_rc = 0;
     rig_kill(r);
     rig_open(r);
@@ -743,7 +743,7 @@ Test(journal, full_segments_become_durable_in_the_background)
     cr_assert_lt(journal_durable(r->j), 120);
 }
 
-Test(journal, a_sync_that_overtakes_the_one_in_the_background_claims_no_more_than_is_true)
+Test(journal, a_sync_that_overtakes_a_background_sync_reports_the_correct_offset)
 {
     r->options.segment_bytes = 1000;
     rig_open(r);

@@ -59,7 +59,7 @@ Test(journal_allocate, a_start_after_a_crash_finds_the_end)
     }
 }
 
-Test(journal_allocate, what_is_stopped_or_closed_has_its_own_size)
+Test(journal_allocate, stopped_and_closed_segments_are_trimmed)
 {
     r->options.segment_bytes = 8 * 1024;
     rig_open(r);
@@ -154,7 +154,7 @@ Test(journal_allocate, a_flipped_bit_in_the_last_batch_is_not_the_log_end)
 }
 
 /* Zeros in place of durable batches are corruption. */
-Test(journal_allocate, zeros_in_the_place_of_what_must_be_there_are_not_the_log_end)
+Test(journal_allocate, zeros_in_place_of_durable_batches_are_not_the_log_end)
 {
     rig_open(r);
     rig_fill(r, 10, 1, 100);

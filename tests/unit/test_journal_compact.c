@@ -80,7 +80,7 @@ static uint64_t left_of(const int32_t deltas[COUNT])
     rig_run_all(r);
     cr_assert_eq(journal_state_of(r->j), JOURNAL_OPEN);
     cr_assert_gt(journal_cleaned(r->j), COUNT);
-    cr_assert_lt(journal_size_bytes(r->j), before, "something went");
+    cr_assert_lt(journal_size_bytes(r->j), before, "something was removed");
 
     struct journal_range range;
     uint8_t *bytes;
@@ -114,7 +114,7 @@ Test(journal_compact, a_batch_whose_offsets_do_not_rise_stays_as_it_is)
     }
 }
 
-/* ---- What was deleted stays deleted ---- */
+/* ---- Deleted keys stay deleted ---- */
 
 static int32_t leader_epoch = 1;
 
@@ -221,7 +221,7 @@ Test(journal_compact, a_tombstone_stays_while_it_is_to_be_kept_however_old_it_is
     cr_expect_not(first_segment_has("mine"));
 }
 
-Test(journal_compact, what_is_found_by_the_time_of_a_whole_batch_is_still_there)
+Test(journal_compact, a_search_by_batch_timestamp_finds_a_remaining_record)
 {
     const struct record_spec records[] = {
         {.key = slice_of_text("a"), .value = slice_of_text("old"), .timestamp_ms = 2000},
@@ -244,7 +244,7 @@ Test(journal_compact, what_is_found_by_the_time_of_a_whole_batch_is_still_there)
     }
 }
 
-Test(journal_compact, an_epoch_begins_where_it_began_though_its_first_records_go)
+Test(journal_compact, an_epoch_keeps_its_start_offset_when_its_first_records_are_removed)
 {
     rig_open(r);
     append_one("a", "old", 0);
@@ -321,7 +321,7 @@ Test(journal_compact, compaction_aborts_before_less_than_the_floor_is_left)
     cr_expect_geq(r->disk.free_bytes, FLOOR);
     cr_expect_leq(r->disk.free_bytes, FLOOR + 2 * MIB, "it has tried");
     cr_expect(journal_clean_was_full(r->j, &space));
-    cr_expect_eq(space, 5 * MIB, "what it wrote is gone again: %zu", (size_t)space);
+    cr_expect_eq(space, 5 * MIB, "its output is removed: %zu", (size_t)space);
     cr_expect(first_segment_has("old"));
 
     cr_expect_not(compact_with(FLOOR, FLOOR - MIB));

@@ -75,7 +75,7 @@ Test(journal_descriptors, a_closed_active_segment_is_opened_by_the_next_write)
     cr_assert_eq(journal_written(r->j), 312, "what a reader has opened can be written");
 }
 
-Test(journal_descriptors, what_is_not_synced_is_synced_before_it_is_closed)
+Test(journal_descriptors, a_dirty_file_is_synced_before_it_is_closed)
 {
     fill_and_sync();
     rig_fill(r, 1, 1, 10);
@@ -153,7 +153,7 @@ static void end_many(void)
 
 TestSuite(journal_descriptors_many, .init = begin_many, .fini = end_many);
 
-/* Turns and jobs, until nothing happens any more. */
+/* Runs turns and jobs until all are idle. */
 static void take_turns(void)
 {
     bool any = true;
@@ -200,7 +200,7 @@ Test(journal_descriptors_many, journals_that_hold_all_files_do_not_wait_for_each
         rig_open(&many[i]);
         rig_fill(&many[i], 1, 1, 10);
     }
-    /* Each write ends a segment, whose file it has, and begins others. */
+    /* Each write closes a segment whose file is open, and starts new ones. */
     for (uint32_t i = 0; i < 2; i++) rig_fill(&many[i], 30, 1, 10);
     cr_assert_lt(journal_written(many[0].j), 93);
     cr_assert_lt(journal_written(many[1].j), 93);
@@ -233,7 +233,7 @@ Test(journal_descriptors_many, a_holder_of_files_learns_that_another_one_must_wa
     cr_assert_neq(journal_must_open(many[0].j, 0), journal_must_open(many[1].j, 0));
 }
 
-Test(journal_descriptors_many, what_waits_when_the_process_ends_is_forgotten)
+Test(journal_descriptors_many, waiters_are_dropped_when_the_process_ends)
 {
     for (uint32_t i = 0; i < 3; i++) rig_open(&many[i]);
     cr_assert(!TAILQ_EMPTY(&files.waiting));

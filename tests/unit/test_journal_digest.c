@@ -116,7 +116,7 @@ Test(journal_digest, the_index_files_are_the_same_as_without)
     free(again);
 }
 
-Test(journal_digest, what_has_changed_since_is_checked)
+Test(journal_digest, changes_after_the_digest_are_checked)
 {
     rig_fill(r, 100, 1, 50);
     rig_stop(r);
@@ -136,7 +136,7 @@ Test(journal_digest, what_has_changed_since_is_checked)
     cr_expect_not_null(strstr(journal_error(r->j), FIRST_LOG), "%s", journal_error(r->j));
 }
 
-Test(journal_digest, a_torn_end_behind_it_is_truncated)
+Test(journal_digest, a_torn_tail_after_the_digest_is_truncated)
 {
     rig_fill(r, 100, 1, 50);
     rig_fill(r, 1, 1, 50);
@@ -227,7 +227,7 @@ Test(journal_digest, a_partial_digest_is_ignored)
     free(bytes);
 }
 
-/* The log grows again to what it was, with something else. */
+/* The log grows to its old size with different records. */
 Test(journal_digest, the_file_is_removed_before_a_truncation)
 {
     rig_fill(r, 100, 1, 50);

@@ -41,7 +41,7 @@ Test(journal_index, a_floor_is_the_last_entry_that_is_not_above)
     index_close(&x);
 }
 
-Test(journal_index, what_is_not_older_lies_past_the_floor_of_its_time)
+Test(journal_index, newer_records_lie_past_the_floor_of_their_timestamp)
 {
     struct index x = {0};
     struct time_entry found = {0};
@@ -121,7 +121,7 @@ static void expect_same(const struct contents *a, const struct contents *b)
     cr_assert(a->times.size == 0 || memcmp(a->times.bytes, b->times.bytes, a->times.size) == 0);
 }
 
-Test(journal_index, rewinding_and_adding_again_is_as_if_it_had_ended_there)
+Test(journal_index, rewinding_and_adding_equals_a_fresh_index)
 {
     for (int64_t end = 0; end <= 300; end += 3) {
         struct contents c = filled(300);

@@ -86,7 +86,7 @@ Test(journal_recovery, everything_is_there_again_after_a_stop)
     cr_assert_eq(epochs_of(journal_epochs(r->j), 90), 4);
 }
 
-Test(journal_recovery, what_was_written_survives_a_kill)
+Test(journal_recovery, written_data_survives_a_kill)
 {
     r->options.segment_bytes = 3000;
     rig_open(r);
@@ -168,7 +168,7 @@ Test(journal_recovery, corruption_that_a_torn_write_cannot_explain_changes_nothi
 }
 
 /* The batch extends past the end like a torn write, but a torn write is last in its file. */
-Test(journal_recovery, a_length_that_is_corrupt_costs_nothing_that_follows_it)
+Test(journal_recovery, a_corrupt_length_loses_no_later_batch)
 {
     rig_open(r);
     rig_fill(r, 100, 1, 50);
@@ -182,7 +182,7 @@ Test(journal_recovery, a_length_that_is_corrupt_costs_nothing_that_follows_it)
 }
 
 /* A torn write is past the recovery point. Missing bytes below it are data loss. */
-Test(journal_recovery, what_is_torn_below_the_recovery_point_is_reported_and_nothing_is_changed)
+Test(journal_recovery, a_torn_batch_below_the_recovery_point_is_reported_and_nothing_is_changed)
 {
     rig_open(r);
     rig_fill(r, 10, 1, 50);
@@ -219,12 +219,12 @@ Test(journal_recovery, zeros_that_a_power_failure_left_are_truncated)
     rig_kill(r);
     rig_store(r, LOG0, bytes + size, 5000);
     rig_open(r);
-    cr_assert_not(journal_dropped_valid(r->j), "nothing that was written is gone");
+    cr_assert_not(journal_dropped_valid(r->j), "no written record is lost");
     expect_end(0);
     free(bytes);
 }
 
-Test(journal_recovery, what_lies_past_a_truncated_segment_is_removed)
+Test(journal_recovery, segments_after_a_truncated_one_are_removed)
 {
     r->options.segment_bytes = 3000;
     write_log(60);
@@ -374,7 +374,7 @@ Test(journal_recovery, a_missing_first_segment_is_reported_and_nothing_is_change
 
     r->options.start_offset = second;
     rig_open(r);
-    cr_assert_eq(journal_start(r->j), second, "none is missing that had gone before");
+    cr_assert_eq(journal_start(r->j), second, "segments that were deleted earlier are not missing");
     expect_end(180);
 }
 
@@ -463,7 +463,7 @@ Test(journal_recovery, a_log_of_an_older_format_is_refused_and_not_truncated)
     cr_assert_eq(still, size);
 }
 
-Test(journal_recovery, what_a_crash_left_half_removed_is_removed)
+Test(journal_recovery, an_interrupted_removal_is_completed)
 {
     write_log(10);
     static const char *const names[] = {

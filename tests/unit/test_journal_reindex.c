@@ -85,7 +85,7 @@ static void scrub(void)
     cr_assert_null(journal_corruption(r->j));
 }
 
-Test(journal_reindex, retention_takes_no_new_record_for_a_wrong_index)
+Test(journal_reindex, a_wrong_index_does_not_make_retention_delete_new_records)
 {
     fill_back();
     for (size_t at = 0; at < INDEX_TIME_SIZE; at++) {
@@ -111,7 +111,7 @@ Test(journal_reindex, a_time_index_that_was_emptied_is_rebuilt)
     cr_expect_not_null(strstr(r->last_log, TIMES), "%s", r->last_log);
 }
 
-Test(journal_reindex, where_it_is_the_log_that_is_corrupt_the_index_is_trusted)
+Test(journal_reindex, the_index_is_trusted_if_the_log_is_corrupt)
 {
     fill_back();
     size_t size = 0;
@@ -119,7 +119,7 @@ Test(journal_reindex, where_it_is_the_log_that_is_corrupt_the_index_is_trusted)
     struct record_batch_header header;
     cr_assert_eq(kafka_batch_peek(slice_of(bytes, size), &header), BATCH_OK);
     free(bytes);
-    flip(LOG, 4 * batch_size(&header) + 40, 1); /* In the newest time of the fifth batch. */
+    flip(LOG, 4 * batch_size(&header) + 40, 1); /* In the maximum timestamp of the fifth batch. */
     rig_open(r);
     cr_expect_eq(journal_state_of(r->j), JOURNAL_OPEN);
     cr_expect_eq(apply_retention(), 0);
@@ -156,7 +156,7 @@ static void expect_answers(const int64_t *answers, const char *name, size_t at)
     cr_expect_eq(find(NEWEST).offset, 59, "%s, byte %zu", name, at);
 }
 
-Test(journal_reindex, whatever_bit_flips_the_results_are_the_same_and_a_scrub_repairs_it)
+Test(journal_reindex, a_flipped_bit_changes_no_result_and_a_scrub_repairs_it)
 {
     int64_t answers[64];
     fill_rising();
@@ -188,8 +188,8 @@ Test(journal_reindex, whatever_bit_flips_the_results_are_the_same_and_a_scrub_re
     }
 }
 
-/* Whatever of the work is done by then. */
-Test(journal_reindex, what_is_truncated_meanwhile_gets_no_index_of_what_was_there)
+/* At any stage of the work. */
+Test(journal_reindex, a_truncation_discards_an_index_rebuild_in_progress)
 {
     for (int steps = 0; steps < 5; steps++) {
         struct journal_found found;

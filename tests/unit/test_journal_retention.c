@@ -29,7 +29,7 @@ static uint32_t count_files(const char *pattern)
     return (uint32_t)atoi(text);
 }
 
-/* Ten segments of ten batches; the record at offset n is of 1000 + 10 n ms. */
+/* Ten segments of ten batches; the record at offset n has the timestamp 1000 + 10 n ms. */
 static void fill_ten(void)
 {
     r->options.segment_bytes = 1200;
@@ -43,7 +43,7 @@ Test(journal_retention, segments_whose_newest_record_is_too_old_are_removed)
     fill_ten();
     struct journal_retention rule = keep(100000, 100000 - 2500, UINT64_MAX);
     int64_t start = journal_apply_retention(r->j, &rule);
-    /* The record at 150 is of 2500 ms. */
+    /* The record at 150 has the timestamp 2500 ms. */
     cr_assert_gt(start, 100);
     cr_assert_leq(start, 150);
     uint32_t before = count_files("*.log");
@@ -56,7 +56,7 @@ Test(journal_retention, segments_whose_newest_record_is_too_old_are_removed)
     cr_assert_eq(journal_apply_retention(r->j, &rule), start);
 }
 
-Test(journal_retention, what_is_more_than_retention_bytes_is_removed_by_whole_segments)
+Test(journal_retention, retention_bytes_removes_entire_segments)
 {
     fill_ten();
     uint64_t size = journal_size_bytes(r->j);

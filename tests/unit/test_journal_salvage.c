@@ -79,7 +79,8 @@ static void expect_only(struct memory *m, int corrupt, int64_t next_base, const 
         cr_assert_eq(gap.offset, m->offset[corrupt], "%s", what);
         bool is_last = corrupt + 1 == BATCHES && next_base == SALVAGE_NO_NEXT;
         if (is_last) {
-            cr_assert_gt(gap.offset_end, gap.offset, "%s: its offset would be given again", what);
+            cr_assert_gt(gap.offset_end, gap.offset, "%s: its offset would be assigned again",
+                         what);
         } else {
             cr_assert_eq(gap.offset_end, m->offset[corrupt + 1], "%s", what);
         }
@@ -90,7 +91,7 @@ static void expect_only(struct memory *m, int corrupt, int64_t next_base, const 
     salvage_close(&s);
 }
 
-Test(journal_salvage, any_bit_costs_its_own_batch_at_the_most)
+Test(journal_salvage, a_flipped_bit_loses_at_most_its_own_batch)
 {
     struct memory m = memory_of(slice_of_text("what a record says"));
     for (int batch = 0; batch < BATCHES; batch++) {
@@ -117,14 +118,14 @@ Test(journal_salvage, a_batch_in_a_value_is_not_salvaged)
     kafka_batch_build(&spec, &inner);
     struct memory m = memory_of(writer_slice(&inner));
     for (int batch = 0; batch + 1 < BATCHES; batch++) {
-        m.bytes[m.at[batch] + 8] ^= 0x40; /* Its length: what follows it is searched for. */
+        m.bytes[m.at[batch] + 8] ^= 0x40; /* Its length: the next batch needs a search. */
         expect_only(&m, batch, SALVAGE_NO_NEXT, "a length");
         m.bytes[m.at[batch] + 8] ^= 0x40;
     }
     writer_close(&inner);
 }
 
-Test(journal_salvage, what_lies_between_two_corrupt_batches_stays)
+Test(journal_salvage, batches_between_two_corrupt_ones_are_kept)
 {
     struct memory m = memory_of(slice_of_text("x"));
     m.bytes[m.at[1] + 9] ^= 1;

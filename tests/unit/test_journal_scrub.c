@@ -136,7 +136,7 @@ Test(journal_scrub, corruption_is_cleared_when_it_is_truncated)
     cr_expect_null(journal_corruption(r->j));
 }
 
-/* The batches of the second segment are of one size: where the fourth begins, and its offset. */
+/* The second segment's batches have equal sizes. Position and offset of the fourth. */
 static size_t fourth_batch(int64_t base, int64_t *offset)
 {
     char name[64];
@@ -150,7 +150,7 @@ static size_t fourth_batch(int64_t base, int64_t *offset)
     return 3 * batch_size(&header);
 }
 
-Test(journal_scrub, what_a_reader_was_given_is_checked_behind_its_first_batch_too)
+Test(journal_scrub, all_batches_of_a_read_are_checked)
 {
     fill();
     int64_t base = second_segment(), offset;
@@ -166,12 +166,11 @@ Test(journal_scrub, what_a_reader_was_given_is_checked_behind_its_first_batch_to
     cr_expect_eq(journal_corruption(r->j)->offset, offset);
 }
 
-Test(journal_scrub,
-     where_a_length_is_corrupt_within_a_segment_the_log_is_truncated_there_all_the_same)
+Test(journal_scrub, a_corrupt_length_within_a_segment_still_allows_truncation_there)
 {
     fill();
     int64_t base = second_segment(), offset = 0;
-    flip(base, fourth_batch(base, &offset) + 9); /* Its length is one of many megabytes. */
+    flip(base, fourth_batch(base, &offset) + 9); /* Its length becomes many megabytes. */
     (void)pass(300);
     cr_assert_not_null(journal_corruption(r->j));
     cr_expect_eq(journal_corruption(r->j)->offset, offset);
@@ -281,7 +280,7 @@ Test(journal_scrub, a_copy_that_cannot_be_synced_ends_the_journal)
     buf_unref(copy);
 }
 
-Test(journal_scrub, a_copy_that_is_not_as_long_as_what_lies_there_does_not_fit)
+Test(journal_scrub, a_copy_of_a_different_length_is_refused)
 {
     int64_t base;
     struct record_batch_header header;
@@ -294,7 +293,7 @@ Test(journal_scrub, a_copy_that_is_not_as_long_as_what_lies_there_does_not_fit)
     buf_unref(copy);
 }
 
-Test(journal_scrub, one_that_is_corrupt_before_it_is_reported_first)
+Test(journal_scrub, earlier_corruption_is_reported_first)
 {
     int64_t base;
     struct record_batch_header header;
@@ -307,7 +306,7 @@ Test(journal_scrub, one_that_is_corrupt_before_it_is_reported_first)
     buf_unref(copy);
 }
 
-Test(journal_scrub, where_an_offset_is_corrupt_it_is_that_batch_that_is_reported)
+Test(journal_scrub, a_corrupt_offset_is_reported_for_its_own_batch)
 {
     fill();
     int64_t base = second_segment(), offset = 0;
@@ -527,7 +526,7 @@ Test(journal_scrub, compaction_reports_an_offset_that_belongs_to_the_next_segmen
     compaction_finds(base + (int64_t)(3 * (size / one - 1)));
 }
 
-Test(journal_scrub, compaction_continues_when_the_log_begins_behind_what_is_corrupt)
+Test(journal_scrub, compaction_continues_when_the_log_starts_after_the_corruption)
 {
     fill();
     int64_t base = second_segment();

@@ -130,7 +130,7 @@ Test(journal_snapshots, after_a_stop_nothing_is_observed_again)
     cr_assert_eq(seen_by_opening(), 0);
 }
 
-Test(journal_snapshots, after_a_kill_only_the_last_segment_is)
+Test(journal_snapshots, after_a_kill_only_the_last_segment_is_observed)
 {
     fill(100, 1);
     kill_without_digest();
@@ -141,7 +141,7 @@ Test(journal_snapshots, after_a_kill_only_the_last_segment_is)
 }
 
 /* A partition that stops at that moment does not rebuild its producer state. */
-Test(journal_snapshots, what_a_full_disk_has_not_taken_is_in_none)
+Test(journal_snapshots, a_snapshot_excludes_batches_lost_to_a_full_disk)
 {
     fill(20, 1);
     r->disk.write_rc = -ERR_FULL;
@@ -154,7 +154,7 @@ Test(journal_snapshots, what_a_full_disk_has_not_taken_is_in_none)
     (void)seen_by_opening();
 }
 
-Test(journal_snapshots, what_the_digest_reports_is_not_observed_again)
+Test(journal_snapshots, batches_in_the_digest_are_not_observed_again)
 {
     for (int i = 0; i < 30; i++) {
         fill(11, 1);
@@ -166,7 +166,7 @@ Test(journal_snapshots, what_the_digest_reports_is_not_observed_again)
     }
 }
 
-Test(journal_snapshots, one_that_is_not_valid_gives_way_to_an_older_one)
+Test(journal_snapshots, an_invalid_snapshot_falls_back_to_an_older_one)
 {
     fill(100, 1);
     kill_without_digest();
@@ -208,14 +208,14 @@ Test(journal_snapshots, a_truncation_restores_the_state_as_of_its_offset)
     }
 }
 
-Test(journal_snapshots, what_is_written_after_a_truncation_is_never_taken_for_what_was)
+Test(journal_snapshots, snapshots_from_before_a_truncation_are_not_reused)
 {
     fill(60, 1);
     rig_stop(r);
     (void)seen_by_opening();
     (void)journal_truncate(r->j, 120);
     rig_run_all(r);
-    fill(20, 2); /* As long as it was; other batches. */
+    fill(20, 2); /* The same length, with different batches. */
     kill_without_digest();
     (void)seen_by_opening();
 }
@@ -255,7 +255,7 @@ Test(journal_snapshots, snapshots_of_a_stop_do_not_pile_up)
     cr_assert_eq(newest, 120);
 }
 
-Test(journal_snapshots, a_full_disk_leaves_none_of_a_segment_that_never_was)
+Test(journal_snapshots, a_full_disk_leaves_no_snapshot_for_an_uncreated_segment)
 {
     fill(30, 1);
     int64_t newest = 0;

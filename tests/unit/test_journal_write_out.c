@@ -42,7 +42,7 @@ Test(journal_write_out, keep_cached_evicts_nothing)
     cr_expect_gt(r->disk.uncached_bytes, size - 64 * 1024 - 3 * PAGE);
 }
 
-Test(journal_write_out, the_file_is_removed_on_from_segment_to_segment)
+Test(journal_write_out, write_out_continues_across_segments)
 {
     r->options.segment_bytes = 16 * 1024;
     rig_open(r);
@@ -53,7 +53,7 @@ Test(journal_write_out, the_file_is_removed_on_from_segment_to_segment)
     cr_expect_leq(r->disk.uncached_bytes, size);
 }
 
-Test(journal_write_out, what_was_written_while_others_read_it_stays)
+Test(journal_write_out, data_written_during_reads_stays_cached)
 {
     rig_open(r);
     follow(100, JOURNAL_KEEP_CACHED);
@@ -77,7 +77,7 @@ Test(journal_write_out, a_start_leaves_old_segments_alone)
     cr_expect_lt(r->disk.out_bytes, 2 * r->options.segment_bytes);
 }
 
-Test(journal_write_out, a_truncation_puts_it_back)
+Test(journal_write_out, a_truncation_rewinds_the_write_out_position)
 {
     rig_open(r);
     follow(100, 0);
@@ -102,7 +102,7 @@ Test(journal_write_out, a_failed_write_out_fails_the_journal)
     cr_expect_neq(journal_error(r->j)[0], 0);
 }
 
-/* Bytes are counted, not time: this is what keeps the queue of the disk short. */
+/* The limit is in bytes, not time, which keeps the disk's queue short. */
 Test(journal_write_out, little_is_dirty_at_any_time)
 {
     struct dirty_budget dirty = {.max_bytes = 256 * 1024};

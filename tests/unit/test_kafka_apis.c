@@ -117,7 +117,7 @@ static void truncate_everywhere(struct bench *b, const struct kafka_api *api,
     for (int i = 0; i < 4; i++) {
         encode_filled(b, schema, version, prng);
         for (size_t size = 0; size < b->out.size; size++) {
-            /* A copy of exactly this size, so that the sanitizer sees one byte too far. */
+            /* An exact-size copy, so that the sanitizer detects a read past the end. */
             uint8_t *exact = malloc(size + 1);
             memcpy(exact + 1, b->out.base, size);
             b->decoded.used = 0;

@@ -1,4 +1,4 @@
-/* Reader, writer and checksum: what everything on the wire is made of. */
+/* The reader, writer and checksum of the wire formats. */
 #include <criterion/criterion.h>
 #include <stdlib.h>
 #include <string.h>
@@ -111,7 +111,7 @@ Test(kafka_bytes, a_writer_stops_at_its_bound_and_stays_bad)
     writer_close(&w);
 }
 
-Test(kafka_bytes, what_was_written_can_be_patched_moved_and_taken)
+Test(kafka_bytes, written_bytes_can_be_patched_moved_and_taken)
 {
     struct writer w = writer_with(64);
     write_i32(&w, 0);

@@ -221,7 +221,7 @@ static int encode(const struct schema *schema, struct kafka_version version, con
     return rc;
 }
 
-Test(kafka_codec, what_a_version_cannot_carry_is_refused_unless_ignorable)
+Test(kafka_codec, unsupported_fields_are_refused_unless_ignorable)
 {
     struct find_coordinator_request m;
     kafka_defaults(&schema_find_coordinator_request, &m);
@@ -389,7 +389,7 @@ Test(kafka_codec, too_many_splices_are_a_limit)
     writer_close(&out);
 }
 
-/* ---- Every kind there is ---- */
+/* ---- All field kinds ---- */
 
 /* clang-format off */
 #define EVERY_KIND(T, F, A, P, S, N)          \

@@ -41,7 +41,7 @@ Test(kafka_frame, a_flexible_request_with_tags_in_its_header)
     cr_assert_eq(body.size, 5);
 }
 
-Test(kafka_frame, unknown_things_are_named_and_not_malformed)
+Test(kafka_frame, unknown_apis_and_versions_have_their_own_faults)
 {
     struct kafka_request_header h;
     struct slice body;

@@ -347,7 +347,7 @@ Test(kafka_groups, unknown_and_malformed_records_are_distinguished)
 {
     struct arena arena = {.base = memory, .size = sizeof memory};
     struct group_record r;
-    /* A share group's record, some day: to be skipped. */
+    /* A future share group record, which is skipped. */
     cr_assert_eq(
         group_record_decode(hex("000b 0001 67", bytes[0]), hex("0000", bytes[1]), &arena, &r), 0);
     cr_assert_eq(r.kind, GROUP_RECORD_OTHER);

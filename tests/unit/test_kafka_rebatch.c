@@ -51,7 +51,7 @@ static struct record_batch_header keep(unsigned bits, enum batch_codec codec, in
     return h;
 }
 
-Test(kafka_rebatch, what_stays_keeps_offsets_times_producer_and_codec)
+Test(kafka_rebatch, remaining_records_keep_offsets_times_producer_and_codec)
 {
     for (int codec = BATCH_CODEC_NONE; codec <= BATCH_CODEC_ZSTD; codec++) {
         struct writer out = writer_with(65536 * 4);

@@ -75,7 +75,7 @@ static int served(const struct peers *all)
     return sum;
 }
 
-/* Without a deadline: what is never noticed hangs the test. */
+/* No deadline: a missed event hangs the test. */
 static void wait_for(struct peers *all, int count)
 {
     while (served(all) < count) loop_wait(all->loop, ENV_NEVER);

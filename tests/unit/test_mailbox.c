@@ -11,7 +11,7 @@
 #define ACTORS 3u
 #define MESSAGES (LANE_SLOTS * 20u) /* Each to each: many times what a lane holds. */
 
-struct parcel {
+struct numbered {
     struct post post;
     uint32_t number;
     uint32_t seen_by;
@@ -35,7 +35,7 @@ static void send_all(struct actor *a)
         if (to == a->env->actor) continue;
         struct buf *bytes = buf_of(slice_of_text("bytes of many"));
         for (uint32_t i = 0; i < MESSAGES; i++) {
-            struct parcel *p = calloc(1, sizeof *p);
+            struct numbered *p = calloc(1, sizeof *p);
             p->post.link.kind = 1;
             p->number = i;
             p->seen_by = to;
@@ -47,7 +47,7 @@ static void send_all(struct actor *a)
     }
 }
 
-static void on_parcel(struct actor *a, struct parcel *p)
+static void on_message(struct actor *a, struct numbered *p)
 {
     if (p->post.is_back) {
         cr_assert_eq(p->number, a->next_back[p->seen_by]++);
@@ -74,7 +74,7 @@ static uint64_t turn(void *actor, const struct env_event *events, uint32_t count
         struct post *post = events[i].post;
         cr_assert_eq(events[i].kind, ENV_POSTED);
         if (post->link.kind == 1) {
-            on_parcel(a, (struct parcel *)(void *)post);
+            on_message(a, (struct numbered *)(void *)post);
         } else if (post->is_back) {
             a->done_out--;
         } else {
@@ -125,12 +125,12 @@ struct lender {
     struct post loan;
     struct file lent;
     struct post carrier;
-    uint32_t homes;
+    uint32_t returns;
 };
 
 struct borrower {
     struct env *env;
-    struct lender *from; /* Only its `lent`, which came with the carrier. */
+    struct lender *from; /* Only its `lent` is valid; it came with the message. */
 };
 
 static uint64_t lend(void *actor, const struct env_event *events, uint32_t count)
@@ -146,9 +146,9 @@ static uint64_t lend(void *actor, const struct env_event *events, uint32_t count
     for (uint32_t i = 0; i < count; i++) {
         cr_assert(events[i].post->is_back);
         if (events[i].post == &l->loan) env_file_unref(l->env, l->file);
-        l->homes++;
+        l->returns++;
     }
-    if (l->homes == 2) env_stop(l->env);
+    if (l->returns == 2) env_stop(l->env);
     return ENV_NEVER;
 }
 
@@ -175,7 +175,7 @@ Test(mailbox, a_lent_file_is_returned_with_its_last_reference)
     env_turn_fn *turns[] = {lend, borrow};
     void *all[] = {&lender, &borrower};
     cr_assert_eq(world_run(w, turns, all), 0);
-    cr_assert_eq(lender.homes, 2);
+    cr_assert_eq(lender.returns, 2);
     cr_assert_eq(lender.file->refs, 1);
     free(lender.file);
     world_close(w);

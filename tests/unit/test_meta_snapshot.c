@@ -1,4 +1,4 @@
-/* Random legal decisions, and what must hold of the image that they make. */
+/* Invariants of the image that random valid decisions produce. */
 #include <criterion/criterion.h>
 #include <stddef.h>
 #include <stdio.h>
@@ -453,7 +453,7 @@ Test(meta_snapshot, of_nothing_reads_back)
     writer_close(&w);
 }
 
-Test(meta_snapshot, of_the_largest_things_reads_back)
+Test(meta_snapshot, of_the_largest_values_reads_back)
 {
     static char value[META_VALUE_MAX], key[META_KEY_MAX], host[META_HOST_MAX];
     memset(value, 'v', sizeof value);
@@ -492,7 +492,7 @@ Test(meta_snapshot, of_the_largest_things_reads_back)
     free(d);
 }
 
-Test(meta_snapshot, keeps_when_things_changed)
+Test(meta_snapshot, keeps_the_times_of_changes)
 {
     struct meta_image image = random_image(5, 300), back = {0};
     struct writer w = snapshot(&image);

@@ -100,7 +100,7 @@ Test(producers, any_sequence_may_be_the_first_unless_an_earlier_one_was_refused)
     producers_close(&p);
 }
 
-Test(producers, what_came_before_the_first_batch_that_was_seen_is_no_repetition)
+Test(producers, a_batch_before_the_first_known_one_is_not_a_duplicate)
 {
     struct producers p = {0};
     struct producer_batch found;
@@ -185,7 +185,7 @@ Test(producers, a_producer_that_writes_again_does_not_expire)
     cr_expect(knows(&p, 1));
     forget(&p, 31, 24 * HOUR_MS);
     forget(&p, 31, 24 * HOUR_MS + 9 * MINUTE_MS);
-    cr_expect(knows(&p, 1), "it has been gone since then, not before");
+    cr_expect(knows(&p, 1), "expiry counts from the deletion");
     producers_close(&p);
 }
 
@@ -229,7 +229,8 @@ Test(producers, a_snapshot_of_kafka_does_not_describe_earlier_batches)
     writer_patch_i32(&out, 2, (int32_t)crc32c(out.base + 6, size - 6));
     cr_assert(producers_restore(&p, slice_of(out.base, size)));
     cr_assert_eq(check(&p, batch(9, 0, 7, 3, 0), &found), PRODUCERS_DUPLICATE);
-    cr_assert_eq(check(&p, batch(9, 0, 4, 3, 0), &found), PRODUCERS_OUT_OF_ORDER, "was it ever?");
+    cr_assert_eq(check(&p, batch(9, 0, 4, 3, 0), &found), PRODUCERS_OUT_OF_ORDER,
+                 "it never existed");
     producers_close(&p);
     writer_close(&out);
 }
@@ -253,7 +254,7 @@ Test(producers, a_snapshot_with_any_byte_wrong_is_refused)
     writer_close(&out);
 }
 
-Test(producers, what_is_reported_of_each_is_its_last_batch)
+Test(producers, each_producer_is_reported_with_its_last_batch)
 {
     struct producers p = {0};
     uint32_t count = 1;

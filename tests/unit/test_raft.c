@@ -145,7 +145,7 @@ static void append_from(uint32_t from, uint64_t term, uint64_t prev_index, uint6
                            .commit_index = commit_index});
 }
 
-static struct raft_msg ask_vote(uint64_t term, uint64_t last_index, uint64_t last_term)
+static struct raft_msg vote_request(uint64_t term, uint64_t last_index, uint64_t last_term)
 {
     return (struct raft_msg){
         .kind = RAFT_MSG_VOTE, .term = term, .last_index = last_index, .last_term = last_term};
@@ -156,7 +156,7 @@ static struct raft_msg ask_vote(uint64_t term, uint64_t last_index, uint64_t las
 Test(raft, grant_waits_for_the_vote_to_be_durable)
 {
     boot(NULL, 0, 0);
-    recv(ask_vote(1, 0, 0));
+    recv(vote_request(1, 0, 0));
 
     const struct raft_effect *grant = find_send(RAFT_MSG_VOTE_REPLY, PEER);
     cr_assert(grant->msg.granted);
@@ -168,12 +168,12 @@ Test(raft, grant_waits_for_the_vote_to_be_durable)
 Test(raft, votes_once_per_term_and_repeats_its_answer)
 {
     boot(NULL, 0, 0);
-    recv(ask_vote(1, 0, 0));
-    recv(ask_vote(1, 0, 0));
+    recv(vote_request(1, 0, 0));
+    recv(vote_request(1, 0, 0));
     cr_assert(find_send(RAFT_MSG_VOTE_REPLY, PEER)->msg.granted);
     cr_assert_null(find(RAFT_PERSIST_VOTE));
 
-    struct raft_msg colliding = ask_vote(1, 5, 0);
+    struct raft_msg colliding = vote_request(1, 5, 0);
     colliding.from = OTHER;
     recv(colliding);
     cr_assert_not(find_send(RAFT_MSG_VOTE_REPLY, OTHER)->msg.granted);
@@ -190,7 +190,7 @@ Test(raft, refuses_a_candidate_with_less_in_its_log)
     } cases[] = {{2, 2, false}, {3, 2, true}, {4, 2, true}, {9, 1, false}, {1, 3, true}};
     for (uint32_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         boot(log, 3, 2);
-        recv(ask_vote(5, cases[i].last_index, cases[i].last_term));
+        recv(vote_request(5, cases[i].last_index, cases[i].last_term));
         cr_assert_eq(find_send(RAFT_MSG_VOTE_REPLY, PEER)->msg.granted, cases[i].granted, "case %u",
                      i);
         cr_assert_eq(r.vote.term, 5);
@@ -198,30 +198,31 @@ Test(raft, refuses_a_candidate_with_less_in_its_log)
 }
 
 /* Thesis §4.2.3, §9.6. */
-Test(raft, a_voter_that_hears_a_leader_protects_it)
+Test(raft, a_voter_with_a_live_leader_refuses_to_vote)
 {
     boot(NULL, 0, 0);
     recv((struct raft_msg){.kind = RAFT_MSG_HEARTBEAT, .from = OTHER, .term = 3});
     now_ms += r.config.election_timeout_min_ms - 1;
 
-    struct raft_msg prevote = ask_vote(4, 9, 3);
+    struct raft_msg prevote = vote_request(4, 9, 3);
     prevote.kind = RAFT_MSG_PREVOTE;
     recv(prevote);
     cr_assert_not(find_send(RAFT_MSG_PREVOTE_REPLY, PEER)->msg.granted);
-    recv(ask_vote(4, 9, 3));
+    recv(vote_request(4, 9, 3));
     cr_assert_eq(out.count, 0);
     cr_assert_eq(r.vote.term, 3);
 
-    struct raft_msg transfer = ask_vote(4, 9, 3);
+    struct raft_msg transfer = vote_request(4, 9, 3);
     transfer.transfer = true;
     recv(transfer);
-    cr_assert(find_send(RAFT_MSG_VOTE_REPLY, PEER)->msg.granted, "the leader wants it so");
+    cr_assert(find_send(RAFT_MSG_VOTE_REPLY, PEER)->msg.granted,
+              "the leader requested the transfer");
 }
 
 Test(raft, a_prevote_changes_nothing)
 {
     boot(NULL, 0, 7);
-    struct raft_msg prevote = ask_vote(9, 0, 0);
+    struct raft_msg prevote = vote_request(9, 0, 0);
     prevote.kind = RAFT_MSG_PREVOTE;
     recv(prevote);
     const struct raft_effect *e = find_send(RAFT_MSG_PREVOTE_REPLY, PEER);
@@ -243,7 +244,7 @@ Test(raft, a_disconnected_node_never_raises_its_term)
 Test(raft, a_candidate_counts_itself_once_its_vote_is_durable)
 {
     boot_with(self_config(), make_members((uint32_t[]){SELF}, 1), NULL, 0, (struct raft_vote){0});
-    cr_assert_eq(raft_deadline_ms(&r), now_ms, "alone, there is nobody to wait for");
+    cr_assert_eq(raft_deadline_ms(&r), now_ms, "a single voter does not wait");
     step((struct raft_event){.kind = RAFT_TICK});
     cr_assert_eq(r.role, RAFT_CANDIDATE);
     persist(r.persist_seq);
@@ -266,7 +267,7 @@ Test(raft, a_fresh_voter_that_reaches_a_majority_campaigns_within_30_ms)
     recv((struct raft_msg){.kind = RAFT_MSG_HEARTBEAT, .term = 3});
     step((struct raft_event){.kind = RAFT_PEER_CONNECTED, .peer = OTHER});
     cr_assert_geq(raft_deadline_ms(&r), now_ms + r.config.election_timeout_min_ms,
-                  "it has heard of a leader");
+                  "it knows a leader");
 }
 
 Test(raft, a_leader_whose_connection_breaks_is_succeeded_soon)
@@ -332,7 +333,7 @@ Test(raft, leadership_is_handed_to_a_follower_that_has_everything)
         tick_at_deadline();
         recv((struct raft_msg){.kind = RAFT_MSG_HEARTBEAT_REPLY, .term = r.vote.term});
     }
-    cr_assert(raft_can_propose(&r), "it did not work: the leader goes on");
+    cr_assert(raft_can_propose(&r), "the transfer failed: the leader continues");
 }
 
 Test(raft, the_target_of_a_transfer_campaigns_at_once)
@@ -433,7 +434,7 @@ Test(raft, one_refusal_passes_over_a_complete_term)
                            .hint_term = 2});
     cr_assert_eq(find_send(RAFT_MSG_APPEND, PEER)->msg.prev_index, 2);
     recv((struct raft_msg){.kind = RAFT_MSG_APPEND_REPLY, .term = 6, .prev_index = 6});
-    cr_assert_null(find_send(RAFT_MSG_APPEND, PEER), "an old answer");
+    cr_assert_null(find_send(RAFT_MSG_APPEND, PEER), "an old response");
 }
 
 Test(raft, retries_to_a_silent_follower_back_off)
@@ -595,7 +596,7 @@ Test(raft, entries_below_the_commit_index_are_assumed_to_match)
     cr_assert_eq(find(RAFT_APPEND)->first, 4);
 }
 
-Test(raft, a_heartbeat_commits_only_the_very_entry)
+Test(raft, a_heartbeat_commits_only_a_matching_entry)
 {
     boot((const uint64_t[]){1, 1, 1}, 3, 2);
     struct raft_msg m = {
@@ -665,7 +666,7 @@ Test(raft, a_snapshot_replaces_a_log_without_its_end)
     cr_assert_eq(raft_members(&r)->count, 4);
     cr_assert_eq(r.commit_index, 12);
     receive_snapshot(11, 3);
-    cr_assert_null(find(RAFT_INSTALL), "an older one is thrown away");
+    cr_assert_null(find(RAFT_INSTALL), "an older one is discarded");
 }
 
 /* Raft §7. */
@@ -719,7 +720,7 @@ Test(raft, a_set_without_a_live_majority_is_known_before_it_is_in_force)
     struct raft_members without_peer = make_members((uint32_t[]){SELF, OTHER}, 2);
     struct raft_members without_other = make_members((uint32_t[]){PEER, SELF}, 2);
     struct raft_members without_self = make_members((uint32_t[]){PEER, OTHER}, 2);
-    cr_expect(raft_would_have_quorum(&r, &without_peer, &without_peer), "all were just heard of");
+    cr_expect(raft_would_have_quorum(&r, &without_peer, &without_peer), "all responded recently");
 
     /* The other one is silent from here on. */
     uint64_t end = now_ms + 2 * r.config.election_timeout_max_ms;
@@ -730,10 +731,11 @@ Test(raft, a_set_without_a_live_majority_is_known_before_it_is_in_force)
     cr_assert_eq(r.role, RAFT_LEADER);
     cr_expect_not(raft_would_have_quorum(&r, &without_peer, &without_peer));
     cr_expect_not(raft_would_have_quorum(&r, &without_self, &without_self));
-    cr_expect(raft_would_have_quorum(&r, &without_other, &without_other), "the dead one may go");
+    cr_expect(raft_would_have_quorum(&r, &without_other, &without_other),
+              "the dead voter may be removed");
 }
 
-Test(raft, a_set_is_in_force_at_once_and_goes_with_its_entry)
+Test(raft, a_set_applies_at_once_and_is_reverted_with_its_entry)
 {
     boot((const uint64_t[]){1}, 1, 1);
     struct raft_event event = {.kind = RAFT_RECV, .membership_count = 1};
@@ -769,7 +771,7 @@ Test(raft, a_removed_leader_steps_down_when_its_removal_is_committed)
     cr_assert_eq(r.commit_index, 2);
     cr_assert_eq(r.role, RAFT_FOLLOWER);
     cr_assert_not(raft_is_voter(&r));
-    cr_assert_not_null(find_send(RAFT_MSG_TIMEOUT_NOW, PEER), "somebody takes over at once");
+    cr_assert_not_null(find_send(RAFT_MSG_TIMEOUT_NOW, PEER), "another voter takes over at once");
 }
 
 Test(raft, a_node_that_is_removed_by_an_uncommitted_entry_may_still_be_needed)
@@ -797,7 +799,7 @@ Test(raft, a_wiped_disk_does_not_vote_until_a_committed_set_names_it)
     config.may_vote = false;
     boot_with(config, make_members((uint32_t[]){PEER, SELF, OTHER}, 3), NULL, 0,
               (struct raft_vote){0});
-    recv(ask_vote(1, 0, 0));
+    recv(vote_request(1, 0, 0));
     cr_assert_not(find_send(RAFT_MSG_VOTE_REPLY, PEER)->msg.granted);
     for (uint32_t i = 0; i < 5; i++) tick_at_deadline();
     cr_assert_eq(r.role, RAFT_FOLLOWER);
@@ -818,7 +820,7 @@ Test(raft, a_wiped_disk_does_not_vote_until_a_committed_set_names_it)
     cr_assert_not(raft_can_vote(&r));
     append_from(PEER, 2, 1, 2, 1, 0, 1);
     cr_assert(raft_is_disk_registered(&r));
-    cr_assert(raft_can_vote(&r), "somebody may know that we are a voter before we do");
+    cr_assert(raft_can_vote(&r), "a candidate may learn of our promotion before we do");
     cr_assert_not(raft_is_voter(&r));
 }
 

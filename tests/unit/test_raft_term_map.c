@@ -143,5 +143,5 @@ Test(raft_members, change_by_one_voter_at_a_time)
 
     struct raft_members one = voters(1);
     struct raft_members none = {0};
-    cr_assert_not(raft_members_one_step(&one, &none), "nobody is left to undo it");
+    cr_assert_not(raft_members_one_step(&one, &none), "no voter would be left to undo it");
 }

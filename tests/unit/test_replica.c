@@ -179,8 +179,8 @@ Test(replica, a_refusal_of_one_copy_does_not_apply_to_another)
     refused.answered.proposal = r.proposal;
     refused.answered.is_final = true;
     (void)step(&r, refused);
-    /* The first copy may be accepted yet: who was proposed still counts, and what is proposed now
-     * brings a new partition epoch in any case. */
+    /* The first copy may still be accepted, so the proposed member still counts. The new proposal
+     * raises the partition epoch in any case. */
     cr_assert(r.is_proposing);
     cr_assert(id_set_has(&r.proposed, 3));
     cr_assert(id_set_equal(replica_proposal(&r), &r.isr));
@@ -219,7 +219,7 @@ Test(replica, a_silent_member_is_proposed_out_after_the_hang_time)
     cr_assert(id_set_has(&r.isr, 2), "the ISR changes only through the metadata");
 }
 
-/* Its fetch is parked at the end, and nothing was there to be fetched. */
+/* Its fetch is parked at the log end, with nothing to fetch. */
 Test(replica, a_follower_that_waits_at_the_end_lags_from_the_next_record_on)
 {
     struct replica r = leader_with(set_of(1, 2, 3), 10);
@@ -288,18 +288,18 @@ Test(replica, a_finally_refused_proposal_no_longer_counts)
     cr_assert(fetched(&r, 3, 10, 1001).propose_isr);
 }
 
-/* Two copies of one may have two answers, and the second may be that it is accepted. */
+/* Two copies of a proposal may get two responses, and the second may accept it. */
 Test(replica, a_proposal_after_a_refused_one_is_sent_once)
 {
     struct replica r = leader_finally_refused();
     cr_assert(fetched(&r, 3, 10, 1001).propose_isr);
     cr_expect_not(tick(&r, 1002).propose_isr);
     refuse(&r, 1003, false);
-    cr_expect(tick(&r, 1003 + r.options.retry_ms).propose_isr, "now the first has its answer");
+    cr_expect(tick(&r, 1003 + r.options.retry_ms).propose_isr, "the first now has its response");
 }
 
-/* A broker that was killed is fenced at once: what it had fetched a moment before is no reason to
- * wait for it, nor to want it back. */
+/* A killed broker is fenced at once. Its recent fetch is no reason to wait for it or to add it to
+ * the ISR. */
 Test(replica, nothing_waits_for_a_follower_that_the_controller_removed)
 {
     struct replica r = leader_with(set_of(1, 2, 3), 10);
@@ -337,7 +337,7 @@ Test(replica, a_leader_without_session_acknowledges_early_only_while_its_isr_fet
     cr_assert_not(replica_may_ack_early(&r, 50, 1101));
 }
 
-/* A leader that was stopped finds fetches in its sockets that are as old as the stop. */
+/* A paused leader resumes with fetches in its sockets that are as old as the pause. */
 Test(replica, a_fetch_prolongs_the_lease_from_when_it_was_sent_and_not_from_when_it_came)
 {
     struct replica r = leader_with(set_of(1, 2, 0), 10);
@@ -385,7 +385,7 @@ Test(replica, a_follower_applies_a_reported_watermark_after_its_write)
     cr_assert(ends(&r, 12).watermark_moved);
     cr_assert_eq(r.high_watermark, 12);
     (void)ends(&r, 20);
-    cr_assert_eq(r.high_watermark, 15, "nobody tells it again");
+    cr_assert_eq(r.high_watermark, 15, "it is not reported again");
 }
 
 Test(replica, role_and_isr_come_from_the_metadata_only)
@@ -488,7 +488,7 @@ Test(replica, is_closed_until_what_is_in_flight_is_written_and_fetched)
     cr_assert_eq(r.handover, HANDOVER_PROPOSED);
 }
 
-Test(replica, reopens_when_the_successor_stays_behind)
+Test(replica, reopens_when_the_successor_still_lags)
 {
     struct replica r = handing_over();
     asked_to_hand_over(&r, 2, 2, 110);
@@ -523,8 +523,8 @@ Test(replica, a_lost_handover_keeps_it_closed_whatever_is_answered_later)
     cr_assert_not(replica_is_open(&r));
 }
 
-/* Two copies are out when the term changes: the first is refused for its term, the second may be
- * accepted. What is appended between the two would be lost. */
+/* Two copies are in flight when the term changes. The first is refused for its term; the second may
+ * be accepted. Records appended between the two would be lost. */
 Test(replica, a_refusal_of_an_earlier_handover_does_not_reopen_a_later_one)
 {
     struct replica r = handing_over();
@@ -537,10 +537,10 @@ Test(replica, a_refusal_of_an_earlier_handover_does_not_reopen_a_later_one)
     cr_assert_eq(r.proposed_term, 5);
     cr_assert_not(step(&r, first).opened);
     cr_assert_eq(r.handover, HANDOVER_PROPOSED);
-    cr_assert(answered(&r, false, true).opened, "its own answer does");
+    cr_assert(answered(&r, false, true).opened, "its own response does");
 }
 
-/* The same with a proposal of in-sync replicas: it counts until its own answer has come. */
+/* Likewise, an ISR proposal counts until its own response arrives. */
 Test(replica, a_refusal_of_an_earlier_proposal_does_not_apply_to_a_later_one)
 {
     struct replica r = leader_with(set_of(1, 2, 0), 10);

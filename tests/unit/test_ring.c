@@ -56,7 +56,7 @@ static uint32_t read_entries(struct slice file, uint32_t *count)
     return first;
 }
 
-Test(ring, keeps_what_it_was_given_until_it_switches_banks)
+Test(ring, keeps_entries_until_it_switches_banks)
 {
     struct ring r;
     uint32_t count;
@@ -278,7 +278,7 @@ Test(ring, a_core_that_was_written_and_read_is_the_same)
     end(&x);
 }
 
-Test(ring, what_was_recorded_correctly_is_decided_again_as_it_was)
+Test(ring, a_correct_recording_replays_identically)
 {
     struct recording x;
     begin(&x);

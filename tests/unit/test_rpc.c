@@ -326,12 +326,12 @@ Test(rpc, invalid_frames_are_refused_by_name)
     cr_assert_eq(rpc_decode(text("\0\0\0"), &none, &m), -ERR_MALFORMED);
     cr_assert_eq(rpc_decode(slice_of(&m, RPC_FRAME_MAX_BYTES), &none, &m), -ERR_LIMIT);
 
-    cr_assert_eq(decode_head("", 0, 1), -ERR_MALFORMED, "the head ends behind the frame");
+    cr_assert_eq(decode_head("", 0, 1), -ERR_MALFORMED, "the head ends past the frame");
     cr_assert_eq(decode_head("", 0, UINT32_MAX), -ERR_MALFORMED);
     cr_assert_eq(decode_head("", 0, 0), -ERR_UNSUPPORTED, "no kind");
     cr_assert_eq(decode_head("\xba\x01\x00", 3, 3), -ERR_UNSUPPORTED, "kind 23");
     cr_assert_eq(decode_head("\x92\x01\x00", 3, 3), 0, "an applied of zeroes");
-    cr_assert_eq(decode_head("\x92\x01\x00!", 4, 3), -ERR_MALFORMED, "a bulk that it has not");
+    cr_assert_eq(decode_head("\x92\x01\x00!", 4, 3), -ERR_MALFORMED, "an unexpected bulk");
     cr_assert_eq(decode_head("\x92\x01\x7f", 3, 3), -ERR_MALFORMED, "a length past the end");
     cr_assert_eq(decode_head("\x22\x02\x2a\x00", 4, 4), -ERR_MALFORMED, "raft without numbers");
     cr_assert_eq(decode_head("\x0a\x02\x08\x09", 4, 4), -ERR_MALFORMED, "role 9");

@@ -144,7 +144,7 @@ Test(space, a_move_leaves_the_reserve_and_needs_a_quarter_more_to_start)
     cr_expect_eq(space_for_moves(&host, 0, true), 0, "the others have none left");
 }
 
-Test(space, compaction_leaves_more_than_what_producers_are_refused_at)
+Test(space, compaction_leaves_more_free_space_than_the_producer_limit)
 {
     cr_expect_eq(space_compaction_floor(&host, 0), 12 * MIB + MIB / 2, "before the first probe");
     probe(0, 100 * MIB, 30 * MIB);

@@ -20,7 +20,7 @@ struct actor {
     uint16_t port;
     bool has_begun;
     uint32_t accepted;
-    uint32_t echoed; /* The first's: answers that came back. */
+    uint32_t echoed; /* First actor: responses received. */
     struct post ends[ACTORS];
     uint32_t ends_out;
     bool is_ending;

@@ -12,7 +12,7 @@ Test(strbuf, text_is_appended)
     cr_assert_eq(w.used, strlen(to));
 }
 
-Test(strbuf, what_does_not_fit_is_truncated_and_the_end_is_a_zero)
+Test(strbuf, overflow_is_truncated_and_null_terminated)
 {
     char to[8 + 1];
     struct strbuf w = {.to = to, .size = 8};

@@ -19,10 +19,10 @@ Test(throttle, without_a_rate_it_is_always_open)
     cr_expect_eq(t.rate, THROTTLE_NONE, "Kafka's default means the same");
 }
 
-Test(throttle, what_was_spent_is_earned_again_at_the_rate)
+Test(throttle, the_budget_refills_at_the_rate)
 {
     struct throttle t = of_rate(500);
-    cr_expect_not(throttle_is_open(&t, 1000), "it begins with nothing saved");
+    cr_expect_not(throttle_is_open(&t, 1000), "the initial budget is empty");
     cr_expect(throttle_is_open(&t, 1002));
     throttle_spend(&t, 1001, 1002);
     cr_expect_eq(throttle_opens_ms(&t, 1002), 1002 + 2001, "a thousand bytes and a bit");
@@ -30,7 +30,7 @@ Test(throttle, what_was_spent_is_earned_again_at_the_rate)
     cr_expect(throttle_is_open(&t, 3003));
 }
 
-Test(throttle, over_time_no_more_goes_than_the_rate_allows)
+Test(throttle, throughput_never_exceeds_the_rate)
 {
     struct throttle t = of_rate(1000);
     uint64_t spent = 0;
@@ -43,7 +43,7 @@ Test(throttle, over_time_no_more_goes_than_the_rate_allows)
     cr_expect_geq(spent, 99 * 1000);
 }
 
-Test(throttle, a_second_is_saved_up_and_not_more)
+Test(throttle, the_budget_accumulates_for_at_most_one_second)
 {
     struct throttle t = of_rate(1000);
     cr_expect(throttle_is_open(&t, 3600 * 1000));
@@ -69,7 +69,7 @@ Test(throttle, a_rate_of_zero_allows_nothing)
     cr_expect_not(throttle_is_open(&t, UINT64_MAX / 2));
 }
 
-Test(throttle, long_debts_are_paid_whatever_their_size)
+Test(throttle, a_deficit_of_any_size_is_repaid)
 {
     struct throttle t = of_rate(3);
     throttle_spend(&t, (uint64_t)1 << 40, 1000);
@@ -78,7 +78,7 @@ Test(throttle, long_debts_are_paid_whatever_their_size)
     cr_expect(throttle_is_open(&t, opens_ms));
 }
 
-Test(throttle, what_is_owed_is_paid_at_the_new_rate)
+Test(throttle, a_deficit_is_repaid_at_the_new_rate)
 {
     struct throttle t = of_rate(10);
     throttle_spend(&t, 1000, 1000);

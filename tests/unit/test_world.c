@@ -187,7 +187,7 @@ Test(world, a_response_counts_however_late_it_is_checked)
 
 Test(world, a_dial_without_a_response_times_out)
 {
-    /* A listener whose backlog is full drops what comes. */
+    /* A listener with a full backlog drops new connections. */
     struct sockaddr_in at = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
     socklen_t size = sizeof at;
     int full = socket(AF_INET, SOCK_STREAM, 0);
@@ -490,8 +490,9 @@ static void on_opened(struct shell *s, const struct env_event *e)
     cr_assert_eq(o->job.rc, 0);
     char back[11] = "";
     names_an_end = true;
-    cr_assert_eq(env_read_now(s->env, o->file, back, 6, 4), -ERR_AGAIN, "it does not end there");
-    cr_assert_eq(env_read_now(s->env, o->file, back, 1, 10), -ERR_IO, "there it does");
+    cr_assert_eq(env_read_now(s->env, o->file, back, 6, 4), -ERR_AGAIN,
+                 "the file does not end there");
+    cr_assert_eq(env_read_now(s->env, o->file, back, 1, 10), -ERR_IO, "the file ends there");
     names_an_end = false;
     int rc = env_read_now(s->env, o->file, back, 6, 4);
     cr_assert(rc == 0 || rc == -ERR_AGAIN);
@@ -520,15 +521,15 @@ Test(world, a_file_is_returned_and_its_last_reference_closes_it)
 
 #define POSTS 2000u
 
-struct ball {
+struct ping {
     struct post post;
     uint32_t number;
 };
 
-static void on_ball(struct shell *s, const struct env_event *e)
+static void on_ping(struct shell *s, const struct env_event *e)
 {
     if (e->kind != ENV_POSTED) return;
-    struct ball *ball = (void *)e->post;
+    struct ping *ping = (void *)e->post;
     if (!e->post->is_back) {
         if (e->post->link.kind == 1) { /* All is done. */
             env_give_back(s->env, e->post);
@@ -536,21 +537,21 @@ static void on_ball(struct shell *s, const struct env_event *e)
             return;
         }
         cr_assert_eq(e->post->home, 0);
-        ball->number += 1000000 * s->env->actor;
+        ping->number += 1000000 * s->env->actor;
         env_give_back(s->env, e->post);
         return;
     }
     cr_assert_eq(s->env->actor, 0);
     if (e->post->link.kind == 1) {
-        free(ball);
+        free(ping);
         if (++s->count2 == 2) env_stop(s->env);
         return;
     }
-    s->sum += ball->number / 1000000;
-    free(ball);
+    s->sum += ping->number / 1000000;
+    free(ping);
     if (++s->count < 3 * POSTS) return;
     for (uint32_t to = 1; to < 3; to++) {
-        struct ball *last = calloc(1, sizeof *last);
+        struct ping *last = calloc(1, sizeof *last);
         last->post.link.kind = 1;
         env_post(s->env, to, &last->post);
     }
@@ -558,13 +559,13 @@ static void on_ball(struct shell *s, const struct env_event *e)
 
 Test(world, posts_return_from_every_actor)
 {
-    struct shell s[3] = {{.on = on_ball}, {.on = on_ball}, {.on = on_ball}};
+    struct shell s[3] = {{.on = on_ping}, {.on = on_ping}, {.on = on_ping}};
     struct world *w = open_world(s, 3);
     for (uint32_t i = 0; i < POSTS; i++) {
         for (uint32_t to = 0; to < 3; to++) { /* To itself too. */
-            struct ball *ball = calloc(1, sizeof *ball);
-            ball->number = i;
-            env_post(s[0].env, to, &ball->post);
+            struct ping *ping = calloc(1, sizeof *ping);
+            ping->number = i;
+            env_post(s[0].env, to, &ping->post);
         }
     }
     run(w, s, 3);

@@ -121,7 +121,7 @@ static void unpause_later(struct shell *s)
     env_pause(s->env, s->server, false);
 }
 
-Test(world_sending, what_a_slow_peer_does_not_take_is_queued_and_drains)
+Test(world_sending, output_to_a_slow_peer_is_queued_and_drains)
 {
     struct shell s = {.on = on_slow, .each_turn = unpause_later};
     struct world *w = open_pair(&s);
@@ -167,7 +167,7 @@ static void on_flushed(struct shell *s, const struct env_event *e)
     if (e->kind == ENV_ACCEPTED) {
         for (uint32_t i = 0; i < 50; i++) send_frame(s, s->server, i, SLOW_SIZE);
         env_close(s->env, s->server, true);
-        cr_assert_eq(env_queued_bytes(s->env, s->server), 0, "it is gone for us");
+        cr_assert_eq(env_queued_bytes(s->env, s->server), 0, "it is closed on this side");
         send_frame(s, s->server, 51, 10);
         return;
     }
