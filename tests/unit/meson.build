@@ -1,7 +1,8 @@
 # One executable per file: a test's name in the log is the file that holds it.
-# Criterion's macros are not -Wconversion clean; our own code is.
+# Criterion's macros are not -Wconversion clean; our own code is. Optimising them would take a third
+# of the whole build's time.
 unit_args = ['-Wno-conversion', '-Wno-sign-conversion', '-Wno-missing-prototypes', '-Wno-pedantic',
-             '-Wno-shadow', '-Wno-cast-qual']
+             '-Wno-shadow', '-Wno-cast-qual', '-O0']
 
 if get_option('b_sanitize') == 'thread'
   # Without Criterion (plain/criterion/criterion.h has the reason), and so without assertion messages.
