@@ -96,16 +96,21 @@ def python(client):
     return install
 
 
+def go_since(minor):
+    go = need("go", "golang-go", "ca-certificates")
+    version = re.search(r"go1\.(\d+)", run(go, "version"))
+    if version is None or int(version[1]) < minor:
+        raise Missing(f"go is older than 1.{minor}")
+    return go
+
+
 def go_module(client):
     def install(directory):
         module = HERE / client
         sources = sorted(module.glob("*.go")) + [module / "go.mod", module / "go.sum"]
 
         def make(target):
-            go = need("go", "golang-go", "ca-certificates")
-            version = re.search(r"go1\.(\d+)", run(go, "version"))
-            if version is None or int(version[1]) < 19:
-                raise Missing("go is older than 1.19")
+            go = go_since(19)
             run(go, "mod", "download", cwd=module)
             run(go, "build", "-mod=readonly", "-o", str(target / "agent"), ".", cwd=module, problem=Broken)
 
@@ -211,7 +216,7 @@ def current_franz(directory, source):
     module = HERE.parent / "history/franz"
 
     def make(target):
-        go = need("go", "golang-go", "ca-certificates")
+        go = go_since(21)
         run(go, "mod", "download", cwd=module)
         run(go, "build", "-mod=readonly", "-o", str(target / "program"), str(source), cwd=module, problem=Broken)
 
