@@ -1,5 +1,5 @@
-/* What a consumer is told that checks its position (KIP-320), by each request that speaks of
- * epochs, when the leader has changed and records have gone. */
+/* The responses to a consumer that validates its position (KIP-320) after the leader has changed
+ * and records were deleted, for each request that has an epoch. */
 #include <criterion/criterion.h>
 
 #include "broker/partition/steps.h"
@@ -15,7 +15,7 @@
 #define LIST_VERSION 5
 #define DELETE_VERSION 1
 
-struct told {
+struct result {
     int16_t error;
     int32_t epoch;
     int64_t offset;
@@ -23,7 +23,7 @@ struct told {
 
 static int32_t replica_id = OP_OF_CONSUMER; /* Of all requests. */
 
-static void expect(const char *what, struct told found, struct told wanted)
+static void expect(const char *what, struct result found, struct result wanted)
 {
     cr_expect(found.error == wanted.error && found.epoch == wanted.epoch &&
                   found.offset == wanted.offset,
@@ -36,7 +36,7 @@ static struct slice topic_name(const struct rig *r)
     return slice_of_text(meta_topic_by_id(&r->shards[0]->image, r->topic_id)->name);
 }
 
-static struct told end_of(struct rig *r, int32_t epoch)
+static struct result end_of(struct rig *r, int32_t epoch)
 {
     struct offset_for_leader_epoch_request_partition part;
     kafka_defaults(&schema_offset_for_leader_epoch_request_partition, &part);
@@ -52,10 +52,10 @@ static struct told end_of(struct rig *r, int32_t epoch)
         rig_answer(r, id, KAFKA_API_OFFSET_FOR_LEADER_EPOCH, END_VERSION);
     const struct offset_for_leader_epoch_response_topic *topics = a->topics.items;
     const struct offset_for_leader_epoch_response_partition *p = topics[0].partitions.items;
-    return (struct told){p->error_code, p->leader_epoch, p->end_offset};
+    return (struct result){p->error_code, p->leader_epoch, p->end_offset};
 }
 
-static struct told place_of(struct rig *r, int64_t timestamp)
+static struct result offset_of(struct rig *r, int64_t timestamp)
 {
     struct list_offsets_request_partition part;
     kafka_defaults(&schema_list_offsets_request_partition, &part);
@@ -69,11 +69,11 @@ static struct told place_of(struct rig *r, int64_t timestamp)
     const struct list_offsets_response *a = rig_answer(r, id, KAFKA_API_LIST_OFFSETS, LIST_VERSION);
     const struct list_offsets_response_topic *topics = a->topics.items;
     const struct list_offsets_response_partition *p = topics[0].partitions.items;
-    return (struct told){p->error_code, p->leader_epoch, p->offset};
+    return (struct result){p->error_code, p->leader_epoch, p->offset};
 }
 
 /* Where the logs part: -1, -1, if they do not. */
-static struct told fetch(struct rig *r, int64_t offset, int32_t last_epoch)
+static struct result fetch(struct rig *r, int64_t offset, int32_t last_epoch)
 {
     struct fetch_request_partition part;
     kafka_defaults(&schema_fetch_request_partition, &part);
@@ -93,7 +93,7 @@ static struct told fetch(struct rig *r, int64_t offset, int32_t last_epoch)
     const struct fetch_response *a = rig_answer(r, id, KAFKA_API_FETCH, RIG_FETCH_VERSION);
     const struct fetch_response_topic *topics = a->responses.items;
     const struct fetch_response_partition *p = topics[0].partitions.items;
-    return (struct told){p->error_code, p->diverging_epoch.epoch, p->diverging_epoch.end_offset};
+    return (struct result){p->error_code, p->diverging_epoch.epoch, p->diverging_epoch.end_offset};
 }
 
 static void write(struct rig *r, uint32_t count)
@@ -142,33 +142,34 @@ Test(broker_positions, an_epoch_ends_where_the_next_one_begins_with_records_or_w
 {
     struct rig r;
     open_with_two_epochs(&r, 1);
-    expect("the epoch of the records", end_of(&r, 0), (struct told){0, 0, 10});
-    expect("one that had none", end_of(&r, 1), (struct told){0, 0, 10});
-    expect("the current one, without records", end_of(&r, 2), (struct told){0, 2, 10});
-    expect("one that is still to come", end_of(&r, 3), (struct told){0, -1, -1});
-    expect("none", end_of(&r, -1), (struct told){0, -1, -1});
-    expect("the end, by ListOffsets", place_of(&r, LIST_OFFSETS_LATEST), (struct told){0, 2, 10});
+    expect("the epoch of the records", end_of(&r, 0), (struct result){0, 0, 10});
+    expect("one that had none", end_of(&r, 1), (struct result){0, 0, 10});
+    expect("the current one, without records", end_of(&r, 2), (struct result){0, 2, 10});
+    expect("one that is still to come", end_of(&r, 3), (struct result){0, -1, -1});
+    expect("none", end_of(&r, -1), (struct result){0, -1, -1});
+    expect("the end, by ListOffsets", offset_of(&r, LIST_OFFSETS_LATEST),
+           (struct result){0, 2, 10});
     rig_close(&r);
 }
 
-Test(broker_positions, a_position_at_the_end_of_deleted_records_is_good)
+Test(broker_positions, a_position_at_the_end_of_deleted_records_is_valid)
 {
     struct rig r;
     open_with_two_epochs(&r, 2);
     delete_below(&r, 10);
-    expect("the start, by ListOffsets", place_of(&r, LIST_OFFSETS_EARLIEST),
-           (struct told){0, 2, 10});
+    expect("the start, by ListOffsets", offset_of(&r, LIST_OFFSETS_EARLIEST),
+           (struct result){0, 2, 10});
     write(&r, 5);
-    expect("the epoch whose records are deleted", end_of(&r, 0), (struct told){0, 0, 10});
-    expect("one that had none", end_of(&r, 1), (struct told){0, 1, 10});
-    expect("the current one", end_of(&r, 2), (struct told){0, 2, 15});
-    expect("Fetch with it as the last epoch", fetch(&r, 10, 0), (struct told){0, -1, -1});
+    expect("the epoch whose records are deleted", end_of(&r, 0), (struct result){0, 0, 10});
+    expect("one that had none", end_of(&r, 1), (struct result){0, 1, 10});
+    expect("the current one", end_of(&r, 2), (struct result){0, 2, 15});
+    expect("Fetch with it as the last epoch", fetch(&r, 10, 0), (struct result){0, -1, -1});
     expect("... below the start", fetch(&r, 9, 0),
-           (struct told){KAFKA_OFFSET_OUT_OF_RANGE, -1, -1});
+           (struct result){KAFKA_OFFSET_OUT_OF_RANGE, -1, -1});
     rig_close(&r);
 }
 
-Test(broker_positions, who_has_read_more_than_a_leader_of_the_past_is_sent_to_another)
+Test(broker_positions, an_outdated_leader_redirects_a_consumer_that_has_read_more)
 {
     struct rig r;
     open_with_two_epochs(&r, 3);
@@ -178,11 +179,11 @@ Test(broker_positions, who_has_read_more_than_a_leader_of_the_past_is_sent_to_an
         /* Another broker could lead, and no word of a controller is younger than the lease. */
         replica->replicas.count = has_lease ? 1 : 2;
         r.shards[0]->host.session_ms = UINT64_MAX / 2; /* The rig's link does not renew that. */
-        expect("an offset beyond the end", fetch(&r, 11, -1), (struct told){error, -1, -1});
-        expect("a later epoch", fetch(&r, 10, 3), (struct told){error, -1, -1});
+        expect("an offset beyond the end", fetch(&r, 11, -1), (struct result){error, -1, -1});
+        expect("a later epoch", fetch(&r, 10, 3), (struct result){error, -1, -1});
         expect("where it ends", end_of(&r, 3),
-               (struct told){has_lease ? KAFKA_NONE : KAFKA_NOT_LEADER_OR_FOLLOWER, -1, -1});
-        expect("an earlier epoch", end_of(&r, 0), (struct told){0, 0, 10});
+               (struct result){has_lease ? KAFKA_NONE : KAFKA_NOT_LEADER_OR_FOLLOWER, -1, -1});
+        expect("an earlier epoch", end_of(&r, 0), (struct result){0, 0, 10});
     }
     replica->replicas.count = 1;
     rig_close(&r);
@@ -200,13 +201,13 @@ Test(broker_positions, a_replica_that_does_not_lead_validates_the_position_of_a_
 
     replica_id = OP_OF_DEBUGGER;
     expect("OffsetForLeaderEpoch", end_of(&r, 0),
-           (struct told){KAFKA_NOT_LEADER_OR_FOLLOWER, -1, -1});
-    expect("earliest", place_of(&r, LIST_OFFSETS_EARLIEST), (struct told){0, 0, 0});
-    expect("latest", place_of(&r, LIST_OFFSETS_LATEST), (struct told){0, 2, 10});
-    expect("by timestamp", place_of(&r, 0), (struct told){0, 0, 0});
-    expect("a valid position", fetch(&r, 5, 0), (struct told){0, -1, -1});
-    expect("past the end of the epoch", fetch(&r, 11, 0), (struct told){0, 0, 10});
-    expect("an epoch without records", fetch(&r, 10, 1), (struct told){0, 0, 10});
+           (struct result){KAFKA_NOT_LEADER_OR_FOLLOWER, -1, -1});
+    expect("earliest", offset_of(&r, LIST_OFFSETS_EARLIEST), (struct result){0, 0, 0});
+    expect("latest", offset_of(&r, LIST_OFFSETS_LATEST), (struct result){0, 2, 10});
+    expect("by timestamp", offset_of(&r, 0), (struct result){0, 0, 0});
+    expect("a valid position", fetch(&r, 5, 0), (struct result){0, -1, -1});
+    expect("past the end of the epoch", fetch(&r, 11, 0), (struct result){0, 0, 10});
+    expect("an epoch without records", fetch(&r, 10, 1), (struct result){0, 0, 10});
     replica_id = OP_OF_CONSUMER;
     rig_close(&r);
 }

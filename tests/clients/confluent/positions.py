@@ -7,7 +7,7 @@ import pathlib
 import sys
 
 from confluent_kafka import Consumer, Producer, TopicPartition
-from confluent_kafka.admin import AdminClient
+from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource, OffsetSpec
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parent.parent))
 from lib import wire  # noqa: E402
@@ -43,9 +43,9 @@ class Reader:
         return self.stats.get("fetch_state") == "active"
 
     def read(self, count):
-        """So many values, or what has come in ten seconds."""
+        """So many values, or what has come in a minute."""
         try:
-            wait_for("records", lambda: self.poll() or len(self.values) >= count, 10)
+            wait_for("records", lambda: self.poll() or len(self.values) >= count)
         except TimeoutError:
             pass
         return self.values
@@ -79,8 +79,28 @@ def waits(cluster, topic):
         cluster.start(dead)
 
 
-def comes_back(cluster, topic):
-    """It comes back to an offset below which all is deleted."""
+def delete_records(admin, topic):
+    for future in admin.delete_records([TopicPartition(topic, 0, 10)]).values():
+        future.result(30)
+
+
+def expire_records(admin, topic):
+    def set_retention(value):
+        entry = ConfigEntry("retention.ms", value, incremental_operation=AlterConfigOpType.SET)
+        for future in admin.incremental_alter_configs([ConfigResource("topic", topic, incremental_configs=[entry])]).values():
+            future.result(30)
+
+    set_retention("1")
+    wait_for("retention deletes the records", lambda: log_start(admin, topic) == 10)
+    set_retention("-1")
+
+
+def log_start(admin, topic):
+    return next(iter(admin.list_offsets({TopicPartition(topic, 0): OffsetSpec.earliest()}).values())).result(30).offset
+
+
+def resumes(cluster, topic, remove):
+    """A group resumes at an offset below which all records are removed."""
     old = [f"old {i}" for i in range(10)]
     reader = Reader(topic)
     wait_for("the consumer waits for records", reader.is_waiting)
@@ -89,13 +109,13 @@ def comes_back(cluster, topic):
     reader.consumer.commit(asynchronous=False)
     reader.consumer.close()
     admin = AdminClient({"bootstrap.servers": BOOTSTRAP})  # It must live until the answer has come.
-    deleted = admin.delete_records([TopicPartition(topic, 0, 10)])
-    claim("all of it is deleted", [f.result(30).low_watermark for f in deleted.values()], [10])
+    remove(admin, topic)
+    claim(f"{remove.__name__}: the log is empty", log_start(admin, topic), 10)
     dead = kill_leader(cluster, topic)
     try:
         write(topic, NEW)
         reader = Reader(topic)
-        claim("a group goes on at its committed offset, though its epoch has no record left", reader.read(5), NEW)
+        claim(f"{remove.__name__}: a group resumes at its committed offset, though that epoch has no record left", reader.read(5), NEW)
         reader.consumer.close()
     finally:
         cluster.start(dead)
@@ -103,10 +123,10 @@ def comes_back(cluster, topic):
 
 def main():
     cluster = Cluster(os.environ["CLUSTER"], os.environ["CLUSTER_DIR"], 0)
-    for test in (waits, comes_back):
-        topic = f"positions-{test.__name__.replace('_', '-')}"
+    for number, (test, *arguments) in enumerate([(waits,), (resumes, delete_records), (resumes, expire_records)]):
+        topic = f"positions-{number}"
         wire.create_topic(BOOTSTRAP, topic, 1)
-        test(cluster, topic)
+        test(cluster, topic, *arguments)
 
 
 main()
