@@ -43,7 +43,7 @@ def produce(bootstrap, topic):
     try:
         admin.list_topics(timeout=10)
     except KafkaException:
-        raise SystemExit(f"no broker at {bootstrap} answers") from None
+        raise SystemExit(f"no broker at {bootstrap} responds") from None
     admin.create_topics([NewTopic(topic, PARTITIONS)])[topic].result(60)
     producer = Producer({"bootstrap.servers": bootstrap, "acks": "all", "enable.idempotence": True})
     for number in range(RECORDS):
@@ -86,11 +86,11 @@ def start(*args):
 def verify(guarantee, lines, loses, duplicates):
     times = collections.Counter(map(int, lines))
     lost = [n for n in range(RECORDS) if times[n] == 0]
-    doubled = [n for n in range(RECORDS) if times[n] > 1]
+    duplicated = [n for n in range(RECORDS) if times[n] > 1]
     print(f"{guarantee}: {RECORDS} records, the worker died after {DIES_AT}, another took over")
     print(f"  lost:    {len(lost)} {lost if lost else ''}")
-    print(f"  doubled: {len(doubled)} {doubled if doubled else ''}")
-    kept = (0 < len(lost) < BATCH if loses else not lost) and (0 < len(doubled) <= BATCH if duplicates else not doubled)
+    print(f"  doubled: {len(duplicated)} {duplicated if duplicated else ''}")
+    kept = (0 < len(lost) < BATCH if loses else not lost) and (0 < len(duplicated) <= BATCH if duplicates else not duplicated)
     print(f"  as promised: {'yes' if kept else 'NO'}")
     return 0 if kept else 1
 

@@ -1,7 +1,7 @@
-/* The floor under heartbeats: what it costs the kernel of this machine to take a small request from
- * one of thousands of connections and to send a small answer, with no protocol at all. As many
- * servers as brokers, each a process with one epoll; each request comes on another connection.
- * One JSON object: the CPU time of all servers together, as a part of one core. */
+/* The baseline for heartbeats: the kernel's cost of reading a small request from one of thousands
+ * of connections and sending a small response, without a protocol. There is one server process with
+ * one epoll for each broker. Each request uses a different connection. Prints one JSON object: the
+ * total CPU time of the servers, as a fraction of one core. */
 #include <arpa/inet.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
@@ -40,7 +40,7 @@ static void watch(int epoll, int fd)
     CHECK(epoll_ctl(epoll, EPOLL_CTL_ADD, fd, &event) == 0);
 }
 
-/* Until it is killed, or its parent dies. */
+/* Runs until it is killed or its parent exits. */
 static void serve(int listener)
 {
     char bytes[REQUEST_BYTES * 4] = {0};
@@ -77,7 +77,7 @@ static pid_t start_server(struct sockaddr_in *at)
     return pid;
 }
 
-/* Nanoseconds on a CPU; of a process with one thread. */
+/* The CPU time of a single-threaded process, in nanoseconds. */
 static double cpu_ns(pid_t pid)
 {
     char path[64];
@@ -96,7 +96,7 @@ static double cpu_of_all(const pid_t *servers)
     return ns;
 }
 
-/* Requests at `rate` a second for so long; how many were sent. */
+/* Sends `rate` requests per second for the given time. Returns the number sent. */
 static uint64_t drive(int epoll, const int *fds, int64_t count, int64_t rate, int64_t seconds)
 {
     char bytes[REQUEST_BYTES] = {0};
@@ -125,7 +125,7 @@ int main(int argc, char **argv)
     };
     const struct usage usage = {
         .verb = "echo",
-        .summary = "What small requests on many connections cost with no protocol at all.",
+        .summary = "Measures the cost of small requests on many connections, without a protocol.",
         .rows = rows,
         .row_count = sizeof rows / sizeof rows[0],
         .example = "echo --connections 10000 --rate 3333",

@@ -1,7 +1,6 @@
-/* keys [KEYS] [MIB] -- compacts a log with so many distinct keys (10,000,000), of which a fifth is
- * written twice, with so many MiB for the map (16): how many passes that takes, how much
- * memory at the most, and whether the log then says of each key what was written last. Exit
- * status 1 if it does not, or if it took more memory than it may. */
+/* keys [KEYS] [MIB] -- compacts a log with KEYS distinct keys (10,000,000), a fifth of them written
+ * twice, with a key map of MIB MiB (16). Prints the number of passes and the peak memory. Exits
+ * with status 1 if a key does not have its latest value, or if the memory limit is exceeded. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -16,10 +15,10 @@
 #define KEY_SIZE 12
 #define MIB ((uint64_t)1024 * 1024)
 #define SEGMENT_BYTES (64 * MIB)
-/* Beside the map: a batch, what is read and written in one go, indexes, and what malloc keeps. */
+/* Memory besides the map: a batch, I/O buffers, indexes, and malloc's overhead. */
 #define BESIDE_BYTES (16 * MIB)
 
-/* Which key the record at an offset has: each once, and then some of them again. */
+/* The key of the record at an offset: each key once, then some of them again. */
 static uint64_t key_at(uint64_t offset, uint64_t keys)
 {
     return offset < keys ? offset * 7919 % keys : offset * 104729 % keys;
@@ -41,7 +40,7 @@ static uint64_t memory_bytes(const char *which)
     return kib * 1024;
 }
 
-/* The most that was resident is counted again. */
+/* Resets the peak resident size. */
 static void forget_peak(void)
 {
     FILE *f = fopen("/proc/self/clear_refs", "w");
@@ -123,7 +122,7 @@ static void add_log(void *arg, const struct fs_entry *entry)
     if (files_parse_as(entry->name, ".log", &base)) bases_add(arg, base);
 }
 
-/* How many keys it says something else of than what was written last. */
+/* Counts the keys that do not have their latest value. */
 static uint64_t differences(struct rig *r, uint64_t records, uint64_t keys, uint64_t *left)
 {
     int64_t *newest = malloc(keys * sizeof *newest);

@@ -1,7 +1,7 @@
-/* Members of many groups, each on a connection of its own, and nothing but members: they join, take
- * an assignment, and send heartbeats. One thread, one epoll, no client library: what is measured is
- * what the brokers make of it. "steady" is printed when every member has its assignment; one JSON
- * object at the end. Exit status 1 if not every heartbeat was answered as it should be. */
+/* Simulates the members of many groups, each on its own connection. They join, get an assignment,
+ * and send heartbeats. The program uses one thread, one epoll and no client library, so that it
+ * measures only the brokers. It prints "steady" when every member has its assignment, and one JSON
+ * object at the end. It exits with status 1 if a heartbeat fails. */
 #include <arpa/inet.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -44,15 +44,15 @@ struct member {
     enum state state;
     int32_t generation;
     char id[ID_MAX];
-    uint64_t due_ns; /* STEADY: the next heartbeat. JOINING: not before; 0: it is on its way. */
+    uint64_t due_ns; /* STEADY: next heartbeat. JOINING: earliest retry; 0: in flight. */
     struct member *next; /* In the same slot of the wheel. */
     uint64_t sent_ns;
     uint8_t in[FRAME_MAX / 16];
     size_t in_size;
 };
 
-/* Who is due, by the millisecond, so that nobody is inspected before: a driver that went through
- * all its members all the time would empty the caches that the brokers work with. */
+/* A timer wheel with one slot per millisecond. Scanning all members instead would evict the
+ * brokers' data from the CPU caches. */
 #define WHEEL_SLOTS 65536u
 
 struct driver {
@@ -96,7 +96,7 @@ static void begin(struct writer *w, int16_t api, int16_t version)
     write_text(w, "members");
 }
 
-/* Requests are small, and a connection has one on its way: the socket takes them whole. */
+/* Requests are small, with one in flight per connection, so writes are never partial. */
 static bool flush(struct writer *w, int fd)
 {
     CHECK(writer_ok(w));
@@ -134,9 +134,9 @@ static bool receive_all(int fd, uint8_t *to, size_t size)
     return true;
 }
 
-/* ---- Where a group is coordinated. ---- */
+/* ---- Finding the coordinator. ---- */
 
-/* True: the host and the port are filled in. */
+/* Returns true if it has set the host and the port. */
 static bool find(struct driver *d, int fd, const char *group, char host[NAME_MAX], int *port)
 {
     static uint8_t frame[FRAME_MAX];
@@ -164,7 +164,7 @@ static void name_group(const struct driver *d, int group, char out[NAME_MAX])
     (void)snprintf(out, NAME_MAX, "%s-%d", d->prefix, group);
 }
 
-/* ---- A member's life. ---- */
+/* ---- Member states. ---- */
 
 static void lose(struct driver *d, struct member *m, const char *why)
 {
@@ -179,7 +179,7 @@ static void send_join(struct driver *d, struct member *m)
 {
     char group[NAME_MAX];
     name_group(d, m->group, group);
-    begin(&d->out, JOIN_GROUP, 3); /* The last version that does not ask for a second request. */
+    begin(&d->out, JOIN_GROUP, 3); /* The last version that needs no second request. */
     write_text(&d->out, group);
     write_i32(&d->out, SESSION_MS);
     write_i32(&d->out, REBALANCE_MS);
@@ -202,7 +202,7 @@ static void join_again(struct driver *d, struct member *m)
     send_join(d, m);
 }
 
-/* At most a minute from now: the wheel's turn. */
+/* The delay is at most one minute, the range of the wheel. */
 static void wait_until(struct driver *d, struct member *m, uint64_t due_ns)
 {
     struct member **slot = &d->wheel[due_ns / NS_PER_MS % WHEEL_SLOTS];
@@ -230,7 +230,7 @@ static void send_beat(struct driver *d, struct member *m)
     if (!flush(&d->out, m->fd)) lose(d, m, "cannot send");
 }
 
-/* The leader gives every member something. */
+/* The leader gives every member an assignment. */
 static void on_joined(struct driver *d, struct member *m, struct reader *r)
 {
     char group[NAME_MAX];
@@ -272,7 +272,7 @@ static void on_synced(struct driver *d, struct member *m, struct reader *r)
         join_again(d, m);
         return;
     }
-    /* Spread over the interval, as members are that came at different times. */
+    /* Spreads heartbeats over the interval, as if members joined at different times. */
     uint64_t interval_ns = (uint64_t)d->interval_ms * NS_PER_MS;
     wait_until(d, m, clock_ns() + interval_ns * (uint64_t)(m - d->all) / d->count);
     m->state = STEADY;
@@ -307,7 +307,7 @@ static void on_answer(struct driver *d, struct member *m, struct slice frame)
     case SYNCING: on_synced(d, m, &r); break;
     case BEATING: on_beaten(d, m, &r); break;
     case STEADY:
-    case LOST: lose(d, m, "an answer to nothing"); break;
+    case LOST: lose(d, m, "an unexpected response"); break;
     }
 }
 
@@ -323,11 +323,11 @@ static void on_bytes(struct driver *d, struct member *m)
     struct reader head = reader_of(slice_of(m->in, m->in_size));
     size_t size = read_u32(&head);
     if (!reader_ok(&head) || m->in_size < size + sizeof(int32_t)) return;
-    m->in_size = 0; /* One request is on its way: one answer is all there is. */
+    m->in_size = 0; /* One request is in flight, so there is at most one response. */
     on_answer(d, m, slice_of(m->in + sizeof(int32_t), size));
 }
 
-/* ---- All of them. ---- */
+/* ---- All members. ---- */
 
 static void open_one(struct driver *d, struct member *m, const char *host, int port)
 {
@@ -396,7 +396,7 @@ static uint32_t percentile(const struct driver *d, double part)
     return d->latencies_us[(size_t)((double)(d->latency_count - 1) * part)];
 }
 
-static int tell(struct driver *d, uint64_t joined_ms)
+static int report(struct driver *d, uint64_t joined_ms)
 {
     qsort(d->latencies_us, d->latency_count, sizeof *d->latencies_us, compare);
     printf("{\"members\": %zu, \"joined_ms\": %llu, \"heartbeats\": %zu, \"per_s\": %.0f, "
@@ -430,7 +430,7 @@ static int drive(struct driver *d)
     run_until(d, clock_ns() + (uint64_t)d->interval_ms * NS_PER_MS, false);
     d->is_measuring = true;
     run_until(d, clock_ns() + (uint64_t)d->seconds * 1000 * NS_PER_MS, false);
-    return tell(d, joined_ms);
+    return report(d, joined_ms);
 }
 
 int main(int argc, char **argv)

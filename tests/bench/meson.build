@@ -6,7 +6,7 @@ executable('members', 'members.c', include_directories: root, link_with: [cli, p
 executable('echo', 'echo.c', include_directories: root, link_with: [cli, common],
   dependencies: [rdkafka, jansson])
 keys = executable('keys', 'keys.c', include_directories: root, link_with: [journal_rig, journal, world, proto, common])
-# Sanitizers have memory of their own.
+# Sanitizers use additional memory.
 if get_option('b_sanitize') == 'none'
   test('keys', keys, args: ['200000', '1'])
 endif

@@ -1,7 +1,7 @@
-/* The witness: numbers every record that it sends, times every acknowledgement, and reads
- * everything back to say which acknowledged records are missing, doubled or out of order, and for
- * how long nothing was acknowledged. It believes nobody: neither the cluster nor the client's own
- * counters. One JSON object is printed. Exit status 1 if an acknowledged record is missing. */
+/* The witness numbers every record that it sends, times every acknowledgement, and reads the topic
+ * back. It reports missing, duplicated and reordered records, and periods without acknowledgements.
+ * It relies neither on the cluster's counters nor on the client's. It prints one JSON object, and
+ * exits with status 1 if an acknowledged record is missing. */
 #include <librdkafka/rdkafka.h>
 #include <signal.h>
 #include <stdio.h>
@@ -15,23 +15,23 @@
 #include "common/check.h"
 
 #define NS_PER_S 1000000000ull
-#define QUIET_MS 2000 /* After which nothing more is on its way. */
+#define QUIET_MS 2000 /* After this time, no more records are in flight. */
 #define READ_LIMIT_MS 600000
 #define METADATA_TRIES 100
 #define PAUSE_US 200
-#define SILENCE_MIN_NS 10000000ull /* From here on a silence is told of by itself. */
+#define SILENCE_MIN_NS 10000000ull /* Longer silences are reported individually. */
 #define SILENCES_MAX 4096
 #define LOSSES_MAX 4096
 
 enum fate { ACKNOWLEDGED = 1, SEEN = 2, SEEN_AGAIN = 4 };
 
-/* What stands at the head of every record. */
+/* The header of every record. */
 struct stamp {
     uint64_t run;
     uint64_t id;
 };
 
-/* Nothing was acknowledged in some partition. By the clock that all processes of a host share. */
+/* A period without acknowledgements in a partition, on the host's monotonic clock. */
 struct silence {
     uint64_t from_ns;
     uint64_t length_ns;
@@ -49,7 +49,7 @@ struct witness {
     uint64_t run;
     uint64_t sent, acknowledged, failed;
     rd_kafka_resp_err_t last_error;
-    char fatal[256]; /* What the client gave up for; empty: it did not. */
+    char fatal[256]; /* The client's fatal error, or empty. */
     uint8_t *fates;  /* By id. */
     uint64_t *acknowledged_ns; /* By id; when. */
     uint32_t *latencies_us;
@@ -120,7 +120,7 @@ static int partitions_of(rd_kafka_t *rk, const char *topic)
 
 static rd_kafka_t *new_producer(struct witness *w)
 {
-    /* So that the stopwatch shows the cluster and not the client's timeout. */
+    /* Makes the measurement reflect the cluster, not the client's timeout. */
     const char *settings[] = {"acks",
                               w->acks,
                               "enable.idempotence",
@@ -206,7 +206,7 @@ static int send_all(struct witness *w, rd_kafka_t *rk)
     return EXIT_OK;
 }
 
-/* Where reading back stands in one partition. */
+/* The state of reading back one partition. */
 struct place {
     int64_t next_offset; /* 0: nothing read yet. */
     uint64_t next_id;
@@ -262,7 +262,7 @@ static rd_kafka_t *new_reader(struct witness *w)
     return rk;
 }
 
-/* The end is where every partition has ended and stayed there: a watermark may be on its way. */
+/* Reading ends when every partition stays at its end. A high watermark may still advance. */
 static int read_back(struct witness *w)
 {
     rd_kafka_t *rk = new_reader(w);

@@ -1,4 +1,4 @@
-"""raw.py -- what no client can be made to send, or shows: error codes, byte for byte (see lib/wire.py)."""
+"""raw.py -- checks exact error codes, for requests that no client sends or errors that none shows (see lib/wire.py)."""
 import concurrent.futures
 import socket
 import struct
@@ -37,7 +37,7 @@ def produce_errors(cluster, work, claims):
     for claim, wanted, acks, partition, records in (
             ("acks=2 is INVALID_REQUIRED_ACKS", INVALID_REQUIRED_ACKS, 2, 0, a_batch()),
             ("a flipped bit is CORRUPT_MESSAGE", CORRUPT_MESSAGE, -1, 0, bytes(flipped)),
-            ("more records claimed than there are is INVALID_RECORD", INVALID_RECORD, -1, 0, a_batch(count=3)),
+            ("a record count that is too high is INVALID_RECORD", INVALID_RECORD, -1, 0, a_batch(count=3)),
             ("a batch too large is MESSAGE_TOO_LARGE", MESSAGE_TOO_LARGE, -1, 0, large),
             ("two hours ahead is INVALID_TIMESTAMP", INVALID_TIMESTAMP, -1, 0, a_batch(2 * HOUR_MS)),
             ("an unknown partition is UNKNOWN_TOPIC_OR_PARTITION", UNKNOWN_TOPIC_OR_PARTITION, 1, 7,
@@ -45,7 +45,7 @@ def produce_errors(cluster, work, claims):
         error, offset = wire.produce(leader, topic, partition, acks, records)
         claims.check(claim, (error, offset) == (wanted, -1), f"error {error}, offset {offset}")
     claims.check("none of them moved the end of the log", wire.log_end(leader, topic) == 0)
-    claims.check("a topic that is not there is UNKNOWN_TOPIC_OR_PARTITION",
+    claims.check("an unknown topic is UNKNOWN_TOPIC_OR_PARTITION",
                  wire.produce(leader, "raw-none", 0, 1, a_batch())[0] == UNKNOWN_TOPIC_OR_PARTITION)
     others = [a for a in cluster.bootstrap.split(",") if a != leader]
     claims.check("a follower is NOT_LEADER_OR_FOLLOWER",
@@ -55,7 +55,7 @@ def produce_errors(cluster, work, claims):
 
 
 def acks_zero(cluster, work, claims):
-    """No response on success; a closed connection is how an error is told."""
+    """A success has no response. An error closes the connection."""
     topic = "raw-zero"
     cluster.create_topic(topic, 1)
     _, leader = wire.leader(cluster.bootstrap, topic)
@@ -72,7 +72,7 @@ def acks_zero(cluster, work, claims):
         header = struct.pack(">hhi", wire.METADATA, 1, 8) + wire.text("tests") + struct.pack(">i", 0)
         s.sendall(struct.pack(">i", len(header)) + header)
         size, correlation = struct.unpack(">ii", wire.exactly(s, 8))
-        claims.check("acks=0 has no answer: the first one is the next request's", correlation == 8)
+        claims.check("acks=0 has no response: the first response belongs to the next request", correlation == 8)
     claims.check("... and is stored",
                  wait_for("two records", lambda: wire.log_end(leader, topic) == 2))
     with send(a_batch(2 * HOUR_MS)) as s:
@@ -83,7 +83,7 @@ def old_produce(cluster, work, claims):
     """Records as KafkaJS and others still send them."""
     cluster.create_topic("raw-old", 1)
     _, leader = wire.leader(cluster.bootstrap, "raw-old")
-    told = [wire.produce(leader, "raw-old", 0, 1, a_batch(), version) for version in (3, 5, 7)]
+    results = [wire.produce(leader, "raw-old", 0, 1, a_batch(), version) for version in (3, 5, 7)]
     zstd = [wire.produce(leader, "raw-old", 0, 1, a_batch(codec=4), version)[0] for version in (3, 6)]
     claims.check("zstd before Produce 7 is UNSUPPORTED_COMPRESSION_TYPE", zstd == [UNSUPPORTED_COMPRESSION_TYPE] * 2,
                  str(zstd))
@@ -91,7 +91,7 @@ def old_produce(cluster, work, claims):
         claims.check("Produce 2 closes the connection", False, str(wire.produce(leader, "raw-old", 0, 1, a_batch(), 2)))
     except ConnectionError:
         claims.check("Produce 2 closes the connection", True)
-    claims.check("Produce 3, 5 and 7", told == [(NONE, 0), (NONE, 2), (NONE, 4)], str(told))
+    claims.check("Produce 3, 5 and 7", results == [(NONE, 0), (NONE, 2), (NONE, 4)], str(results))
 
 
 def named_records(cluster, work, claims):
@@ -99,28 +99,28 @@ def named_records(cluster, work, claims):
     cluster.create_topic("raw-compact", 1, configs=[("cleanup.policy", "compact")])
     _, leader = wire.leader(cluster.bootstrap, "raw-compact")
     records = wire.batch([b"a", b"b", b"c"], int(time.time() * 1000), keys=[None, b"key", None])
-    told = wire.Reader(wire.call(leader, wire.PRODUCE, 8, wire.produce_body("raw-compact", 0, -1, records)))
-    told.take("i"), told.text(), told.take("ii")
-    error = told.take("hqqq")[0]
+    response = wire.Reader(wire.call(leader, wire.PRODUCE, 8, wire.produce_body("raw-compact", 0, -1, records)))
+    response.take("i"), response.text(), response.take("ii")
+    error = response.take("hqqq")[0]
     places = []
-    for _ in range(told.take("i")):
-        places.append(told.take("i"))
-        told.text()
-    claims.check("records without a key are named by their places", (error, places) == (INVALID_RECORD, [0, 2]),
+    for _ in range(response.take("i")):
+        places.append(response.take("i"))
+        response.text()
+    claims.check("records without a key are identified by their index", (error, places) == (INVALID_RECORD, [0, 2]),
                  f"error {error}, {places}")
 
 
 def metadata_by_id(address, version, topic_id, name):
-    """(error, name) of the one topic that was asked for."""
+    """(error, name) of the only requested topic."""
     named = b"\0" if name is None else bytes([len(name) + 1]) + name.encode()
     body = b"\2" + topic_id + named + b"\0" + b"\0" + (b"\0" if version == 10 else b"") + b"\0" + b"\0"
-    told = wire.Reader(wire.call(address, wire.METADATA, version, body, flexible=True))
-    told.take("b"), told.take("i")
-    for _ in range(told.take("b") - 1):
-        told.take("i"), told.compact(), told.take("i"), told.compact(), told.take("b")
-    told.compact(), told.take("i")
-    assert told.take("b") == 2, "one topic"
-    return told.take("h"), told.compact(), told.take("16s")
+    response = wire.Reader(wire.call(address, wire.METADATA, version, body, flexible=True))
+    response.take("b"), response.take("i")
+    for _ in range(response.take("b") - 1):
+        response.take("i"), response.compact(), response.take("i"), response.compact(), response.take("b")
+    response.compact(), response.take("i")
+    assert response.take("b") == 2, "one topic"
+    return response.take("h"), response.compact(), response.take("16s")
 
 
 def topics_by_id(cluster, work, claims):
@@ -128,71 +128,71 @@ def topics_by_id(cluster, work, claims):
     cluster.create_topic("raw-a", 1)
     cluster.create_topic("raw-b", 1)
     _, _, a = metadata_by_id(address, 12, bytes(16), "raw-a")
-    told = metadata_by_id(address, 12, a, "raw-b")
-    claims.check("Metadata 12 goes by the id, whatever name stands beside it", told[:2] == (NONE, "raw-a"), str(told))
-    told = metadata_by_id(address, 10, a, None)
-    claims.check("Metadata 10 with an id is INVALID_REQUEST", told[0] == INVALID_REQUEST, str(told))
+    response = metadata_by_id(address, 12, a, "raw-b")
+    claims.check("Metadata 12 uses the ID and ignores the name", response[:2] == (NONE, "raw-a"), str(response))
+    response = metadata_by_id(address, 10, a, None)
+    claims.check("Metadata 10 with an id is INVALID_REQUEST", response[0] == INVALID_REQUEST, str(response))
 
 
 def pages(cluster, work, claims):
-    """DescribeTopicPartitions, from a partition that cannot be, and from a topic that was not asked for."""
+    """DescribeTopicPartitions with a cursor at an invalid partition, and at a topic that was not requested."""
     address = cluster.bootstrap.split(",")[0]
     for claim, cursor, wanted in (("a cursor of a negative partition is INVALID_REQUEST", b"\6raw-a" + struct.pack(">i", -1), INVALID_REQUEST),
                                   ("a cursor of another topic is INVALID_REQUEST", b"\6raw-0" + struct.pack(">i", 0), INVALID_REQUEST),
-                                  ("one of a topic that is asked for is not", b"\6raw-a" + struct.pack(">i", 0), NONE)):
+                                  ("a cursor of a requested topic is accepted", b"\6raw-a" + struct.pack(">i", 0), NONE)):
         body = b"\2" + b"\6raw-a" + b"\0" + struct.pack(">i", 10) + b"\1" + cursor + b"\0\0"
-        told = wire.Reader(wire.call(address, wire.DESCRIBE_TOPIC_PARTITIONS, 0, body, flexible=True))
-        told.take("b"), told.take("i"), told.take("b")
-        error = told.take("h")
+        response = wire.Reader(wire.call(address, wire.DESCRIBE_TOPIC_PARTITIONS, 0, body, flexible=True))
+        response.take("b"), response.take("i"), response.take("b")
+        error = response.take("h")
         claims.check(claim, error == wanted, f"error {error}")
 
 
 def no_bytes(cluster, work, claims):
-    """KIP-74: the first batch comes whatever its size, so that nobody is stuck."""
+    """KIP-74: the first batch is returned regardless of its size, so that consumers make progress."""
     cluster.create_topic("raw-large", 1)
     _, leader = wire.leader(cluster.bootstrap, "raw-large")
     records = a_batch()
     assert wire.produce(leader, "raw-large", 0, -1, records) == (NONE, 0)
     body = struct.pack(">iiiib", -1, 5000, 1, 0, 0) + struct.pack(">i", 1) + wire.text("raw-large")
     body += struct.pack(">iiqi", 1, 0, 0, 0)
-    told = wire.Reader(wire.call(leader, wire.FETCH, 4, body))
-    told.take("i"), told.take("i"), told.text(), told.take("i")
-    _, error, _, _ = told.take("ihqq")
-    told.take("i")
-    size = told.take("i")
+    response = wire.Reader(wire.call(leader, wire.FETCH, 4, body))
+    response.take("i"), response.take("i"), response.text(), response.take("i")
+    _, error, _, _ = response.take("ihqq")
+    response.take("i")
+    size = response.take("i")
     claims.check("Fetch with max_bytes=0 gets the first batch", (error, size) == (NONE, len(records)),
                  f"error {error}, {size} bytes")
 
 
 def other_codec(cluster, work, claims):
-    """compression.type: what is stored is in the topic's codec, whatever the client sent."""
+    """compression.type: batches are stored in the topic's codec, regardless of the client's."""
     cluster.create_topic("raw-zstd", 1, configs=[("compression.type", "zstd")])
     _, leader = wire.leader(cluster.bootstrap, "raw-zstd")
     assert wire.produce(leader, "raw-zstd", 0, -1, a_batch()) == (NONE, 0)
     body = struct.pack(">iiiib", -1, 5000, 1, 100000, 0) + struct.pack(">i", 1) + wire.text("raw-zstd")
     body += struct.pack(">iiqi", 1, 0, 0, 100000)
-    told = wire.Reader(wire.call(leader, wire.FETCH, 4, body))
-    told.take("i"), told.take("i"), told.text(), told.take("i"), told.take("ihqq"), told.take("i"), told.take("i")
-    codec = struct.unpack_from(">h", told.data, told.at + 21)[0] & 7
+    response = wire.Reader(wire.call(leader, wire.FETCH, 4, body))
+    response.take("i"), response.take("i"), response.text(), response.take("i"), response.take("ihqq"), response.take("i"), response.take("i")
+    codec = struct.unpack_from(">h", response.data, response.at + 21)[0] & 7
     claims.check("compression.type=zstd stores plain batches in zstd", codec == 4, f"codec {codec}")
 
 
 def producer_ids(cluster, work, claims):
     address = cluster.bootstrap.split(",")[0]
-    told = wire.Reader(wire.call(address, wire.INIT_PRODUCER_ID, 0, wire.text("") + struct.pack(">i", 1000)))
-    told.take("i")
-    error = told.take("h")
+    response = wire.Reader(wire.call(address, wire.INIT_PRODUCER_ID, 0, wire.text("") + struct.pack(">i", 1000)))
+    response.take("i")
+    error = response.take("h")
     claims.check("an empty transactional id is INVALID_REQUEST", error == INVALID_REQUEST, f"error {error}")
 
 
 def coordinator_of(address, version, key_type, key="key"):
-    """(error, where): the first answer may be that the internal topic is being made."""
+    """(error, address, detail). The first response may be an error while the internal topic is created."""
     body = wire.text(key) + (b"" if version == 0 else bytes([key_type]))
-    told = wire.Reader(wire.call(address, wire.FIND_COORDINATOR, version, body))
+    response = wire.Reader(wire.call(address, wire.FIND_COORDINATOR, version, body))
     if version > 0:
-        told.take("i")
-    error, message = told.take("h"), told.text() if version > 0 else None
-    node, host, port = told.take("i"), told.text(), told.take("i")
+        response.take("i")
+    error, message = response.take("h"), response.text() if version > 0 else None
+    node, host, port = response.take("i"), response.text(), response.take("i")
     return error, f"{host}:{port}", f"{error}, {message}, {node}"
 
 
@@ -202,35 +202,35 @@ def coordinators(cluster, work, claims):
     for key_type, name, versions in ((GROUP, "group", (0, 1, 2)), (TRANSACTION, "transactional id", (1, 2))):
         wait_for("a coordinator", lambda: coordinator_of(address, 1, key_type)[0] == NONE)
         for version in versions:
-            error, where, said = coordinator_of(address, version, key_type)
+            error, where, detail = coordinator_of(address, version, key_type)
             claims.check(f"FindCoordinator {version} of a {name}: a broker of the cluster",
-                         error == NONE and where in brokers, f"{said}, {where}")
+                         error == NONE and where in brokers, f"{detail}, {where}")
 
 
 def absent(cluster, work, claims):
-    """What Kafka says of quotas, credentials and transactions where there are none."""
+    """Kafka's responses when no quotas, credentials or transactions exist."""
     first = cluster.bootstrap.split(",")[0]
     wait_for("a coordinator", lambda: coordinator_of(first, 1, TRANSACTION, "t")[0] == NONE)
     address = coordinator_of(first, 1, TRANSACTION, "t")[1]
 
     def ask(api, version, body):
-        told = wire.Reader(wire.call(address, api, version, body, flexible=True))
-        told.take("b"), told.take("i")
-        return told
+        response = wire.Reader(wire.call(address, api, version, body, flexible=True))
+        response.take("b"), response.take("i")
+        return response
 
     one = b"\5user" + b"\0" + b"\2a" + b"\0"
-    told = ask(wire.DESCRIBE_CLIENT_QUOTAS, 1, b"\3" + one + one + b"\0\0")
-    error, _, entries = told.take("h"), told.compact(), told.take("b")
+    response = ask(wire.DESCRIBE_CLIENT_QUOTAS, 1, b"\3" + one + one + b"\0\0")
+    error, _, entries = response.take("h"), response.compact(), response.take("b")
     claims.check("quotas by a filter that names users twice: INVALID_REQUEST, and no list",
                  (error, entries) == (INVALID_REQUEST, 0), f"error {error}, {entries}")
 
-    told = ask(wire.DESCRIBE_USER_SCRAM_CREDENTIALS, 0, b"\4" + b"\4bob\0" + b"\4ann\0" + b"\4bob\0" + b"\0")
-    told.take("h"), told.compact()
+    response = ask(wire.DESCRIBE_USER_SCRAM_CREDENTIALS, 0, b"\4" + b"\4bob\0" + b"\4ann\0" + b"\4bob\0" + b"\0")
+    response.take("h"), response.compact()
     users = {}
-    for _ in range(told.take("b") - 1):
-        user, error = told.compact(), told.take("h")
+    for _ in range(response.take("b") - 1):
+        user, error = response.compact(), response.take("h")
         users[user] = error
-        told.compact(), told.take("bb")
+        response.compact(), response.take("bb")
     claims.check("credentials of a user who is named twice: DUPLICATE_RESOURCE, once",
                  users == {"ann": RESOURCE_NOT_FOUND, "bob": DUPLICATE_RESOURCE}, str(users))
 
@@ -239,29 +239,29 @@ def absent(cluster, work, claims):
                 and ask(wire.LIST_TRANSACTIONS, 0, b"\1\1\0").take("h") != COORDINATOR_LOAD_IN_PROGRESS)
 
     wait_for("the coordinator has loaded", has_loaded)
-    told = ask(wire.DESCRIBE_TRANSACTIONS, 0, b"\3" + b"\1" + b"\2t" + b"\0")
+    response = ask(wire.DESCRIBE_TRANSACTIONS, 0, b"\3" + b"\1" + b"\2t" + b"\0")
     errors = []
-    for _ in range(told.take("b") - 1):
-        errors.append(told.take("h"))
-        told.compact(), told.compact(), told.take("iqqhbb")
-    claims.check("transactions by no id, and by one: INVALID_REQUEST, TRANSACTIONAL_ID_NOT_FOUND",
+    for _ in range(response.take("b") - 1):
+        errors.append(response.take("h"))
+        response.compact(), response.compact(), response.take("iqqhbb")
+    claims.check("transactions with an empty and an unknown ID: INVALID_REQUEST, TRANSACTIONAL_ID_NOT_FOUND",
                  errors == [INVALID_REQUEST, TRANSACTIONAL_ID_NOT_FOUND], str(errors))
 
-    told = ask(wire.LIST_TRANSACTIONS, 0, b"\4" + b"\4odd" + b"\5Dead" + b"\4odd" + b"\1" + b"\0")
-    error, unknown = told.take("h"), [told.compact() for _ in range(told.take("b") - 1)]
-    claims.check("transactions by states: which are unknown, each once", (error, unknown) == (NONE, ["odd"]), f"error {error}, {unknown}")
+    response = ask(wire.LIST_TRANSACTIONS, 0, b"\4" + b"\4odd" + b"\5Dead" + b"\4odd" + b"\1" + b"\0")
+    error, unknown = response.take("h"), [response.compact() for _ in range(response.take("b") - 1)]
+    claims.check("transactions by state: each unknown state is reported once", (error, unknown) == (NONE, ["odd"]), f"error {error}, {unknown}")
 
 
 def early(address, api, body):
-    """The answer of a broker that is being started, which is asked from its first moment on."""
+    """The first response of a starting broker, which is polled from the start."""
     def ask():
         try:
             return wire.call(address, api, 0, body, flexible=True)
         except OSError:
             return None
-    told = wire.Reader(wait_for("an answer", ask))
-    told.take("b"), told.take("i")
-    return told
+    response = wire.Reader(wait_for("an answer", ask))
+    response.take("b"), response.take("i")
+    return response
 
 
 def first_answers(cluster, claims):
@@ -272,27 +272,27 @@ def first_answers(cluster, claims):
         cluster.kill("broker-1")
         with concurrent.futures.ThreadPoolExecutor(1) as pool:
             started = pool.submit(cluster.start, "broker-1")
-            told = early(address, api, body)
+            response = early(address, api, body)
             started.result()
         if api == wire.DESCRIBE_TOPIC_PARTITIONS:
-            told.take("b")
-            error = told.take("h")
-            claims.check("the first answer of a broker that starts knows the topics", error == NONE, f"error {error}")
+            response.take("b")
+            error = response.take("h")
+            claims.check("the first response of a starting broker lists the topics", error == NONE, f"error {error}")
             continue
-        told.take("h"), told.compact(), told.compact(), told.take("i")
+        response.take("h"), response.compact(), response.compact(), response.take("i")
         brokers = []
-        for _ in range(told.take("b") - 1):
-            brokers.append(told.take("i"))
-            told.compact(), told.take("i"), told.compact(), told.take("b")
+        for _ in range(response.take("b") - 1):
+            brokers.append(response.take("i"))
+            response.compact(), response.take("i"), response.compact(), response.take("b")
         claims.check("... and the brokers, itself among them", 1 in brokers, str(brokers))
 
 
 def auto_creation(cluster, work, claims):
     wait_for("auto-creation", lambda: wire.leader(cluster.bootstrap, "raw-auto")[1])
     error, leader = wire.leader(cluster.bootstrap, "raw-auto")
-    told = wire.produce(leader, "raw-auto", 0, -1, a_batch())
-    claims.check("Metadata of a topic that is not there makes it", (error, told) == (NONE, (NONE, 0)),
-                 f"error {error}, then produce {told}")
+    response = wire.produce(leader, "raw-auto", 0, -1, a_batch())
+    claims.check("Metadata of an unknown topic creates it", (error, response) == (NONE, (NONE, 0)),
+                 f"error {error}, then produce {response}")
     cluster.create_topic("raw.clash", 1)
     error, leader = wire.leader(cluster.bootstrap, "raw_clash")
     claims.check("... but not of one whose name collides with another's", error == INVALID_TOPIC_EXCEPTION and leader is None,
@@ -309,12 +309,12 @@ def auto_creation(cluster, work, claims):
         first_answers(strict, claims)
     finally:
         strict.down()
-    greedy = Cluster(" ".join(cluster.command), work / "greedy", free_port(cluster.port + 10),
+    undersized = Cluster(" ".join(cluster.command), work / "greedy", free_port(cluster.port + 10),
                      ["default.replication.factor=4"])
     try:
-        greedy.up()
-        error, leader = wire.leader(greedy.bootstrap, "raw-auto")
+        undersized.up()
+        error, leader = wire.leader(undersized.bootstrap, "raw-auto")
         claims.check("more replicas than there are brokers so far is UNKNOWN_TOPIC_OR_PARTITION",
                      error == UNKNOWN_TOPIC_OR_PARTITION and leader is None, f"error {error}")
     finally:
-        greedy.down()
+        undersized.down()

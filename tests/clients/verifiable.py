@@ -1,6 +1,5 @@
-"""verifiable.py -- Apache's VerifiableProducer with acks=all and VerifiableConsumers, while every broker in turn is killed: all that
-is acknowledged is consumed, and no position ever jumps over a record. Each protocol that the brokers offer has a group of its own.
-"""
+"""verifiable.py -- runs Apache's VerifiableProducer (acks=all) and VerifiableConsumers while each broker in turn is killed. Every
+acknowledged record must be consumed, and no position may skip a record. Each supported group protocol has its own group."""
 import collections
 import json
 import signal
@@ -18,7 +17,7 @@ API_VERSIONS, CONSUMER_GROUP_HEARTBEAT = 18, 68
 
 
 class Tool:
-    """One of Apache's programs that prints events, a JSON object a line, until it is ended."""
+    """One of Apache's programs. It prints one JSON event per line until it is stopped."""
 
     def __init__(self, java, name, bootstrap, log, *args):
         self.process = subprocess.Popen([*java, f"org.apache.kafka.tools.{name}", "--bootstrap-server", bootstrap, "--topic", TOPIC, *args],
@@ -57,7 +56,7 @@ class Producer(Tool):
 class Consumer(Tool):
     def __init__(self, *args):
         self.seen = collections.defaultdict(set)
-        self.next = {}  # partition: what comes next, since it was assigned
+        self.next = {}  # partition: the next expected offset since its assignment
         self.jumps = []
         self.assigned = False
         super().__init__(*args)
@@ -77,13 +76,13 @@ class Consumer(Tool):
 
 
 def offers_consumer_protocol(address):
-    told = wire.Reader(wire.call(address, API_VERSIONS, 0, b""))
-    told.take("h")
-    return any(told.take("hhh")[0] == CONSUMER_GROUP_HEARTBEAT for _ in range(told.take("i")))
+    response = wire.Reader(wire.call(address, API_VERSIONS, 0, b""))
+    response.take("h")
+    return any(response.take("hhh")[0] == CONSUMER_GROUP_HEARTBEAT for _ in range(response.take("i")))
 
 
 def missing(producer, group):
-    """What was acknowledged and no member of the group has consumed."""
+    """The acknowledged records that no member of the group has consumed."""
     seen = collections.defaultdict(set)
     for member in group:
         for partition, offsets in list(member.seen.items()):
@@ -120,24 +119,24 @@ def everything(java, cluster, work, claims):
 
 
 def roll(cluster, addresses, producer, groups, claims):
-    """Each broker is killed and comes back; work goes on while it is away, and when it is there again."""
+    """Kills and restarts each broker. The clients must make progress while it is down, and after it returns."""
     members = [m for group in groups.values() for m in group]
     wait_for("every member has partitions", lambda: all(m.assigned for m in members), TIMEOUT_S)
 
-    def goes_on(what):
+    def wait_for_progress(what):
         sent, got = producer.count, {m: sum(map(len, list(m.seen.values()))) for m in members}
         wait_for(f"records are acknowledged, and every group consumes, {what}",
                  lambda: producer.count > sent + 200 and all(any(sum(map(len, list(m.seen.values()))) > got[m] for m in group)
                                                              for group in groups.values()), TIMEOUT_S)
 
-    goes_on("before anything is killed")
+    wait_for_progress("before anything is killed")
     for number, _ in enumerate(addresses, 1):
         cluster.kill(f"broker-{number}")
-        goes_on(f"while broker {number} is dead")
+        wait_for_progress(f"while broker {number} is dead")
         cluster.start(f"broker-{number}")
         wait_for(f"all is in sync with broker {number}", cluster.is_in_sync, TIMEOUT_S)
-    goes_on("afterwards")
-    claims.check("work goes on while each broker is killed", True)
+    wait_for_progress("afterwards")
+    claims.check("the clients make progress while each broker is killed", True)
 
 
 def validate(protocol, group, producer, claims):

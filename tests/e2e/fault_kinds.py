@@ -4,7 +4,7 @@ PARTITIONS = 3  # Of each topic.
 
 
 class Strike:
-    """One fault under way. What it does is undone by `end`."""
+    """One fault in progress. `end` undoes it."""
 
     def __init__(self, cluster, draw, topics):
         self.cluster, self.draw, self.topics = cluster, draw, topics
@@ -14,19 +14,19 @@ class Strike:
         while self.undo:
             self.undo.pop()()
 
-    # ---- Whom it meets.
+    # ---- Targets.
 
     def any_broker(self):
         return self.draw.choice(self.cluster.brokers)
 
     def leader(self):
-        """Of any partition of any of the topics that are written to."""
+        """The leader of a random partition of the topics under load."""
         return self.cluster.leader(self.draw.choice(self.topics), self.draw.randrange(PARTITIONS))
 
     def others(self, *nodes):
         return [n for n in self.cluster.nodes if n not in nodes]
 
-    # ---- What it does.
+    # ---- Faults.
 
     def kill(self, *nodes):
         self.undo.append(lambda: self.cluster.start(*nodes))

@@ -24,8 +24,8 @@ THROTTLE = ("throttle_time_ms", "i32", since(1))
 ERROR = ("error_code", "i16", ALWAYS)
 INSTANCE = ("group_instance_id", "ns")
 
-FETCH_ASKED = [("name", "s", until(9)), ("topic_id", "uuid", since(10)), ("partition_indexes", ["i32"], ALWAYS)]
-FETCH_TOLD = [
+FETCH_REQUEST_TOPIC = [("name", "s", until(9)), ("topic_id", "uuid", since(10)), ("partition_indexes", ["i32"], ALWAYS)]
+FETCH_RESPONSE_PARTITION = [
     ("partition_index", "i32", ALWAYS),
     ("committed_offset", "i64", ALWAYS),
     ("committed_leader_epoch", "i32", since(5)),
@@ -220,23 +220,23 @@ APIS = {
         6,
         [
             ("group_id", "s", until(7)),
-            ("topics", ("?", FETCH_ASKED), until(7)),
+            ("topics", ("?", FETCH_REQUEST_TOPIC), until(7)),
             (
                 "groups",
-                [("group_id", "s", ALWAYS), ("member_id", "ns", since(9)), ("member_epoch", "i32", since(9)), ("topics", ("?", FETCH_ASKED), ALWAYS)],
+                [("group_id", "s", ALWAYS), ("member_id", "ns", since(9)), ("member_epoch", "i32", since(9)), ("topics", ("?", FETCH_REQUEST_TOPIC), ALWAYS)],
                 since(8),
             ),
             ("require_stable", "bool", since(7)),
         ],
         [
             ("throttle_time_ms", "i32", since(3)),
-            ("topics", [("name", "s", ALWAYS), ("partitions", FETCH_TOLD, ALWAYS)], until(7)),
+            ("topics", [("name", "s", ALWAYS), ("partitions", FETCH_RESPONSE_PARTITION, ALWAYS)], until(7)),
             ("error_code", "i16", range(2, 8)),
             (
                 "groups",
                 [
                     ("group_id", "s", ALWAYS),
-                    ("topics", [("name", "s", until(9)), ("topic_id", "uuid", since(10)), ("partitions", FETCH_TOLD, ALWAYS)], ALWAYS),
+                    ("topics", [("name", "s", until(9)), ("topic_id", "uuid", since(10)), ("partitions", FETCH_RESPONSE_PARTITION, ALWAYS)], ALWAYS),
                     ERROR,
                 ],
                 since(8),
@@ -538,7 +538,7 @@ def decode(name, version, frame, correlation):
     api = APIS[name]
     flexible = version >= api.flexible
     c = Cursor(frame)
-    assert c.number("i") == correlation, "an answer to something else"
+    assert c.number("i") == correlation, "the response has the wrong correlation ID"
     if flexible:
         assert c.number("B") == 0, "tagged fields of the header"
     out = get_fields(c, api.response, version, flexible)

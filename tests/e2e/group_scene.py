@@ -58,7 +58,7 @@ class World:
 
     def __init__(self, bootstrap, settle=0):
         self.bootstrap = bootstrap.split(",")
-        self.settle = settle  # Apache Kafka shows a change only when it is committed, some milliseconds after its answer.
+        self.settle = settle  # Apache Kafka shows a change only when it is committed, some milliseconds after its response.
         self.peers = {}
         self.topic_ids = {}
 
@@ -77,21 +77,21 @@ class World:
     def learn_ids(self, *topics):
         end = time.monotonic() + 60
         while True:
-            asked = [dict(topic_id=bytes(16), name=t) for t in topics]
-            told = self.any().ask("Metadata", 12, topics=asked, allow_auto_topic_creation=False, include_topic_authorized_operations=False)
-            if all(t["error_code"] == 0 and all(p["leader_id"] >= 0 for p in t["partitions"]) for t in told["topics"]):
-                self.topic_ids = {t["name"]: t["topic_id"] for t in told["topics"]}
+            requested = [dict(topic_id=bytes(16), name=t) for t in topics]
+            response = self.any().ask("Metadata", 12, topics=requested, allow_auto_topic_creation=False, include_topic_authorized_operations=False)
+            if all(t["error_code"] == 0 and all(p["leader_id"] >= 0 for p in t["partitions"]) for t in response["topics"]):
+                self.topic_ids = {t["name"]: t["topic_id"] for t in response["topics"]}
                 return
-            assert time.monotonic() < end, told
+            assert time.monotonic() < end, response
             time.sleep(0.05)
 
     def coordinator(self, group):
-        """The address of the one that serves the group."""
+        """The address of the group's coordinator."""
         end = time.monotonic() + 60
         while time.monotonic() < end:
-            told = self.any().ask("FindCoordinator", 1, key=group, key_type=0)
-            if told["error_code"] == 0:
-                address = f"{told['host']}:{told['port']}"
+            response = self.any().ask("FindCoordinator", 1, key=group, key_type=0)
+            if response["error_code"] == 0:
+                address = f"{response['host']}:{response['port']}"
                 error = self.peer(address).ask("DescribeGroups", 0, groups=[group])["groups"][0]["error_code"]
                 if error not in MOVED:
                     return address
@@ -103,14 +103,14 @@ class World:
 
 
 class Notes:
-    """The answers of a run: {title: {version: answer}}."""
+    """The responses of a run: {title: {version: response}}."""
 
     def __init__(self, world):
-        self.world, self.said, self.lock = world, {}, threading.Lock()
+        self.world, self.responses, self.lock = world, {}, threading.Lock()
 
     def note(self, title, version, text):
         with self.lock:
-            rows = self.said.setdefault(title, {})
+            rows = self.responses.setdefault(title, {})
             assert version not in rows, f"{title} {version} is asked twice"
             rows[version] = text
 
@@ -163,12 +163,12 @@ class Scene:
             return value.decode("latin-1").encode("unicode_escape").decode()
         return self.label(value) if isinstance(value, str) else value
 
-    def note(self, title, answer):
-        text = answer if isinstance(answer, str) else line_of(self.plain("", answer))
+    def note(self, title, response):
+        text = response if isinstance(response, str) else line_of(self.plain("", response))
         self.notes.note(f"{self.name}: {title}", self.version, text)
-        return answer
+        return response
 
-    # Requests. A title writes the answer down.
+    # Requests. The response is recorded if the request has a title.
 
     def peer_of(self, values):
         """Other groups have other coordinators."""
@@ -183,37 +183,37 @@ class Scene:
         peer = peer or self.peer_of(values)
         version = self.version if version is None else version
         try:
-            answer = peer.ask(api, version, **complete(api, self.group, values))
+            response = peer.ask(api, version, **complete(api, self.group, values))
         except ConnectionError:
-            answer = "the connection is closed"
+            response = "the connection is closed"
             self.world.peers.clear()
             self.first = self.another()
-        return self.note(title, answer) if title else answer
+        return self.note(title, response) if title else response
 
     def send(self, peer, api, version, **values):
         peer.send(api, version, complete(api, self.group, values))
 
     def enter(self, peer=None, version=4, **values):
         """A member that has joined alone: (member, generation)."""
-        told = self.ask(None, "JoinGroup", peer, version, **values)
-        if told["error_code"] == MEMBER_ID_REQUIRED:
-            told = self.ask(None, "JoinGroup", peer, version, **{**values, "member_id": told["member_id"]})
-        assert told["error_code"] == 0, told
-        return told["member_id"], told["generation_id"]
+        response = self.ask(None, "JoinGroup", peer, version, **values)
+        if response["error_code"] == MEMBER_ID_REQUIRED:
+            response = self.ask(None, "JoinGroup", peer, version, **{**values, "member_id": response["member_id"]})
+        assert response["error_code"] == 0, response
+        return response["member_id"], response["generation_id"]
 
     def steady(self, **values):
-        """... and has its assignment."""
+        """A member that has joined alone and has its assignment."""
         member, generation = self.enter(**values)
         row = dict(member_id=member, assignment=b"part of " + self.label(member).encode())
         instance = values.get("group_instance_id")
-        told = self.ask(None, "SyncGroup", version=3, member_id=member, generation_id=generation, group_instance_id=instance, assignments=[row])
-        assert told["error_code"] == 0, told
+        response = self.ask(None, "SyncGroup", version=3, member_id=member, generation_id=generation, group_instance_id=instance, assignments=[row])
+        assert response["error_code"] == 0, response
         return member, generation
 
     def until(self, what, condition):
         end = time.monotonic() + 60
         while not condition():
-            assert time.monotonic() < end, f"{self.group}: it did not come to this: {what}"
+            assert time.monotonic() < end, f"{self.group}: timed out waiting until: {what}"
             time.sleep(0.02)
 
     def state(self):

@@ -38,7 +38,7 @@ def find_coordinator(connection, group):
 
 
 def ask(connection, api, version, **values):
-    """Any message that group_messages knows, in any of its versions: the answer's fields."""
+    """Sends any message of group_messages in any version. Returns the fields of the response."""
     connection.correlation += 1
     connection.send_bytes(messages.encode(api, version, values, connection.correlation))
     size = struct.unpack(">i", connection._read(4))[0]
@@ -46,7 +46,7 @@ def ask(connection, api, version, **values):
 
 
 class Groups:
-    """Requests about one group, to whoever coordinates it."""
+    """Sends requests about one group to its coordinator."""
 
     def __init__(self, cluster, group):
         self.cluster, self.group, self.connection, self.node = cluster, group, None, None
@@ -57,7 +57,7 @@ class Groups:
         self.connection = None
 
     def connect(self, timeout=10.0):
-        """To the coordinator that some broker names."""
+        """Connects to the coordinator that any broker reports."""
         self.close()
         for node in self.cluster.brokers:
             if not self.cluster.pid(node):
@@ -74,15 +74,15 @@ class Groups:
         return False
 
     def until_served(self, ask, timeout=60, every=0.02):
-        """Asks until the response is not that the coordinator is elsewhere, or not ready. Returns (answer, seconds)."""
+        """Retries while the coordinator has moved or is not ready. Returns (response, seconds)."""
         began = time.monotonic()
         while time.monotonic() - began < timeout:
             try:
                 if self.connection is not None or self.connect():
-                    answer = ask()
-                    error = answer[0] if isinstance(answer, tuple) else answer
+                    response = ask()
+                    error = response[0] if isinstance(response, tuple) else response
                     if error not in MOVED:
-                        return answer, time.monotonic() - began
+                        return response, time.monotonic() - began
                     if error == NOT_COORDINATOR:
                         self.close()
             except (OSError, Closed, Silence):
@@ -112,7 +112,7 @@ class Groups:
         return self.receive_joined(timeout)
 
     def enter(self, **more):
-        """Joins as a new member does: with the id it is given."""
+        """Joins as a new member, with the member ID that the coordinator assigns."""
         error, _, _, member, _ = self.join(**more)
         return self.join(member=member, **more) if error == MEMBER_ID_REQUIRED else (error, -1, "", member, [])
 

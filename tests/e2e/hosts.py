@@ -1,5 +1,5 @@
-"""hosts.py -- a cluster in which every process has a host and every broker a disk of its own: network namespaces with an address each
-on one switch, and small file systems on loop devices. So hosts can be cut from each other, and disks filled and stuck. Needs root."""
+"""hosts.py -- a cluster in which every process has its own host (a network namespace on one switch), and every broker its own disk (a small
+file system on a loop device). Tests can partition the network, and fill or freeze disks. Needs root."""
 
 import contextlib
 import os
@@ -11,8 +11,8 @@ import time
 from kafka_wire import Connection
 from rig import BROKERS, CONTROLLERS, Cluster, until
 
-CLIENTS, INTERNAL, RAFT, HTTP = 9092, 9094, 9093, 9644  # Ports; each host has all of them to itself.
-NOWHERE = "02:00:00:00:00:fe"  # An address that no interface has: frames for it reach nobody, and nobody is told.
+CLIENTS, INTERNAL, RAFT, HTTP = 9092, 9094, 9093, 9644  # Ports. Each host has its own.
+NOWHERE = "02:00:00:00:00:fe"  # No interface has this address, so frames for it are dropped silently.
 TOOLS = ("ip", "nsenter", "losetup", "mkfs.ext4", "mount", "umount", "fsfreeze")
 
 
@@ -28,7 +28,7 @@ def sh(*words, check=True, timeout=30):
 
 
 class Disk:
-    """A file system of its own, so that it can be full or hang without anybody else noticing."""
+    """A separate file system, which can fill up or hang without affecting others."""
 
     def __init__(self, parent, name, mebibytes):
         self.image, self.path = os.path.join(parent, f"{name}.img"), os.path.join(parent, name)
@@ -72,7 +72,7 @@ class Disk:
 
 
 class Hosts(Cluster):
-    """As rig.Cluster, of which it keeps the questions; what touches processes and addresses is its own."""
+    """A rig.Cluster with the same queries, but with its own handling of processes and addresses."""
 
     run_timeout_s = 120
 
@@ -87,7 +87,7 @@ class Hosts(Cluster):
         self.disk_mebibytes = disk_mebibytes
         self.processes, self.disks, self.cuts = {}, {}, set()
 
-    # ---- The world.
+    # ---- Hosts and disks.
 
     def __enter__(self):
         try:
@@ -132,7 +132,7 @@ class Hosts(Cluster):
                 raise Missing(f"there is no {tool} here")
 
     def make_world(self):
-        # The switch has a namespace of its own: where Docker has been, this machine's filters let nothing through a bridge.
+        # The switch has its own namespace, because Docker's firewall rules block bridged traffic in the machine's namespace.
         switch = self.space("switch")
         sh("ip", "netns", "add", switch)
         sh("ip", "-n", switch, "link", "add", "switch", "type", "bridge")
@@ -215,7 +215,7 @@ class Hosts(Cluster):
             sh(*words, "del", self.address(to), "dev", "eth0", check=False)
 
     def cut(self, one, other, both=True):
-        """Nothing gets from the one to the other any more, nor back."""
+        """Drops the traffic from `one` to `other` and, with `both`, the reverse traffic."""
         for pair in ((one, other), (other, one))[: 2 if both else 1]:
             self.cuts.add(pair)
             self.route(*pair, True)
@@ -225,7 +225,7 @@ class Hosts(Cluster):
             self.route(*pair, False)
         self.cuts.clear()
 
-    # ---- Questions.
+    # ---- Queries.
 
     @property
     def bootstrap(self):
@@ -245,7 +245,7 @@ class Hosts(Cluster):
         return Connection(CLIENTS, timeout, self.address(node))
 
     def reader(self, topic):
-        """kcat, which follows the topic from its beginning to whatever comes; a line for each record: partition, offset."""
+        """Starts a kcat that follows the topic from its beginning. It prints the partition and offset of each record."""
         words = ["kcat", "-b", self.bootstrap, "-C", "-t", topic, "-o", "beginning", "-u", "-q", "-E", "-f", "%p %o\n",
                  "-X", "reconnect.backoff.max.ms=200"]
         path = os.path.join(self.parent, f"reader-{len(self.witnesses)}")
@@ -256,7 +256,7 @@ class Hosts(Cluster):
 
 
 def within(seconds, condition):
-    """Does it come true by then?"""
+    """Whether the condition becomes true before the timeout."""
     try:
         return until("", condition, seconds)
     except AssertionError:

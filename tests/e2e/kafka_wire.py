@@ -1,7 +1,7 @@
-"""kafka_wire.py -- Kafka's protocol by hand, for tests that must see or say what no client would.
+"""kafka_wire.py -- an independent implementation of Kafka's protocol, for requests and responses that no client exposes.
 
-Only what the tests need: versions without tagged fields, record batches of magic 2 without compression. Every decoder insists
-that the answer ends where it should. The standard library is enough."""
+It supports only versions without tagged fields, and uncompressed record batches of magic 2. Every decoder checks the length of the
+response. It needs only the standard library."""
 
 import socket
 import struct
@@ -72,10 +72,10 @@ def record(value, delta=0, key=None):
 
 
 def batch(values, producer_id=-1, producer_epoch=-1, sequence=-1, count=None, records=None, magic=2, attributes=0, latest=None):
-    """A record batch; `count`, `records` (bytes) and `latest` (ms) say something else than the truth."""
+    """A record batch. `count`, `records` (bytes) and `latest` (ms) override the correct values."""
     body = b"".join(record(v, i) for i, v in enumerate(values)) if records is None else records
     count = len(values) if count is None else count
-    now = int(time.time() * 1000)  # What is older than retention allows would go.
+    now = int(time.time() * 1000)  # Retention would delete older records.
     checked = struct.pack(">hiqqqhii", attributes, count - 1, now, now if latest is None else latest, producer_id, producer_epoch, sequence, count) + body
     head = struct.pack(">ibI", -1, magic, crc32c(checked))
     return struct.pack(">qi", 0, len(head) + len(checked)) + head + checked
@@ -123,7 +123,7 @@ class Reader:
         return [item() for _ in range(max(0, self.take("i")))]
 
     def end(self):
-        assert self.at == len(self.data), f"{len(self.data) - self.at} bytes too many in the answer"
+        assert self.at == len(self.data), f"{len(self.data) - self.at} bytes too many in the response"
 
 
 class Closed(Exception):
@@ -135,7 +135,7 @@ class Silence(Exception):
 
 
 class Connection:
-    """One connection. Requests may be sent ahead of their answers, which come in order."""
+    """One connection. Requests may be pipelined; the responses arrive in order."""
 
     def __init__(self, port, timeout=30.0, host="127.0.0.1"):
         self.socket = socket.create_connection((host, port), timeout)
@@ -182,7 +182,7 @@ class Connection:
             self.socket.settimeout(timeout)
         frame = self._read(struct.unpack(">i", self._read(4))[0])
         correlation = struct.unpack_from(">i", frame)[0]
-        assert correlation == self.waiting.pop(0), "answers come in the order of the requests"
+        assert correlation == self.waiting.pop(0), "responses arrive in the order of the requests"
         return Reader(frame[4:])
 
     def call(self, api, version, body, timeout=None):
@@ -227,7 +227,7 @@ class Connection:
     # ---- Fetch 11.
 
     def send_fetch(self, topic, partitions, offset=0, wait_ms=0, min_bytes=1, max_bytes=1 << 26, replica_id=-1, epoch=-1):
-        """`partitions` are numbers; a number may stand more than once."""
+        """`partitions` are numbers, which may repeat."""
         parts = array(struct.pack(">iiqqi", p, epoch, offset, -1, max_bytes) for p in partitions)
         body = struct.pack(">iiiibii", replica_id, wait_ms, min_bytes, max_bytes, 0, 0, -1)
         self.send(FETCH, 11, body + array([string(topic) + parts]) + array([]) + string(""))
@@ -265,7 +265,7 @@ class Connection:
         return error, offset
 
     def epoch_end(self, topic, partition, epoch, current=-1):
-        """(error, epoch, end offset) of OffsetForLeaderEpoch 3, as a consumer asks it."""
+        """(error, epoch, end offset) of a consumer's OffsetForLeaderEpoch 3."""
         one = struct.pack(">iii", partition, current, epoch)
         r = self.call(OFFSET_FOR_LEADER_EPOCH, 3, struct.pack(">i", -1) + array([string(topic) + array([one])]))
         r.take("i")

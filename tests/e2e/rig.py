@@ -17,8 +17,8 @@ from kafka_wire import Closed, Connection, Silence
 
 TIMEOUT_S = 60
 POLL_S = 0.005
-# A cluster's ports are within PORTS of its first. Below those that the kernel gives to outgoing connections, one of which could
-# take the place of a node that is down.
+# A cluster's ports are within PORTS of its first. They are below the ephemeral range, so that an outgoing connection cannot take the port
+# of a node that is down.
 PORT_FIRST, PORTS = 22092, 600
 CONTROLLERS = [f"controller-{n}" for n in (1, 2, 3)]
 BROKERS = [f"broker-{n}" for n in range(1, 10)]
@@ -92,7 +92,7 @@ class Cluster:
 
     @property
     def where(self):
-        """How a verb, and the witness, are told which cluster it is."""
+        """The options that select this cluster for a command or the witness."""
         return ["--dir", self.dir]
 
     def run(self, *words, check=True, text=None):
@@ -105,7 +105,7 @@ class Cluster:
     def up(self):
         shape = ["--brokers", str(len(self.brokers)), "--controllers", str(len(self.controllers)), "--port", str(self.port)]
         self.run("up", *shape, *[word for s in self.settings for word in ("--set", s)])
-        # A majority is enough to begin; one that came a moment later votes when the log names its disk.
+        # A majority is enough to start. A controller that starts later votes once the log has its directory ID.
         until("every controller may vote", lambda: all(self.may_vote(node) for node in self.controllers))
 
     def may_vote(self, node):
@@ -115,7 +115,7 @@ class Cluster:
     # ---- Processes.
 
     def pid(self, node):
-        """0: it does not run. A zombie has ended when it was the last of its threads."""
+        """Returns 0 if the node is not running. A zombie counts as exited only when no other thread remains."""
         try:
             with open(os.path.join(self.dir, node, "pid")) as f:
                 pid, start = f.read().split()[:2]
@@ -143,7 +143,7 @@ class Cluster:
             self.run("start", node)
 
     def freeze(self, *nodes):
-        """Returns when every thread is stopped: on a busy machine one may go on for a while."""
+        """Returns when every thread is stopped. On a busy machine, a thread may keep running for a while."""
         for node in nodes:
             pid = self.signal(node, signal.SIGSTOP)
             assert pid, f"{node} runs"
@@ -154,7 +154,7 @@ class Cluster:
             assert self.signal(node, signal.SIGCONT), f"{node} runs"
 
     def kib(self, node, name):
-        """A number of the process, as VmRSS."""
+        """A field of /proc/PID/status, such as VmRSS."""
         with open(f"/proc/{self.pid(node)}/status") as f:
             return next(int(line.split()[1]) for line in f if line.startswith(name + ":"))
 
@@ -186,8 +186,8 @@ class Cluster:
     def http(self, node, path, timeout=5):
         """(status, text); status 0: no response."""
         try:
-            with urllib.request.urlopen(f"http://{self.http_address(node)}{path}", timeout=timeout) as answer:
-                return answer.status, answer.read().decode()
+            with urllib.request.urlopen(f"http://{self.http_address(node)}{path}", timeout=timeout) as response:
+                return response.status, response.read().decode()
         except urllib.error.HTTPError as e:
             return e.code, e.read().decode()
         except OSError:
@@ -210,11 +210,11 @@ class Cluster:
         """The controller that reports itself as the leader, and that a majority follows."""
 
         def poll():
-            words = [self.status(n) for n in self.controllers]
-            for node, word in zip(self.controllers, words):
-                followers = sum(w.get("leader_id") == word.get("node_id") for w in words if w)
-                assert not word or word["node_id"] == 100 + int(node[-1]), "whom did we ask?"
-                if word.get("role") == "leader" and followers * 2 > len(self.controllers):
+            statuses = [self.status(n) for n in self.controllers]
+            for node, status in zip(self.controllers, statuses):
+                followers = sum(w.get("leader_id") == status.get("node_id") for w in statuses if w)
+                assert not status or status["node_id"] == 100 + int(node[-1]), "the status is from another node"
+                if status.get("role") == "leader" and followers * 2 > len(self.controllers):
                     return node
             return None
 
@@ -224,7 +224,7 @@ class Cluster:
         return Connection(self.client_port(node), timeout)
 
     def partitions(self, topic):
-        """What the first broker that answers knows: [(partition, error, leader, epoch, isr)], or []."""
+        """The metadata from the first broker that responds: [(partition, error, leader, epoch, isr)], or []."""
         for node in self.brokers:
             try:
                 with self.connect(node, timeout=2) as c:
@@ -236,7 +236,7 @@ class Cluster:
         return []
 
     def leader(self, topic, partition=0, other_than=None):
-        """The node that leads the partition and says so itself."""
+        """The partition's leader, confirmed by that broker's own metadata."""
 
         def poll():
             parts = self.partitions(topic)
@@ -255,16 +255,16 @@ class Cluster:
         return until(f"{topic}-{partition} has a leader", poll)
 
     def wait_until_healthy(self):
-        """Waits until every broker serves, every partition has a leader and every replica is in sync. The active controller is
-        asked: a broker that has just been woken may know less."""
+        """Waits until every broker serves, every partition has a leader and every replica is in sync. Queries the active controller,
+        because a broker that has just resumed may have stale metadata."""
 
         def poll():
-            word = self.status(self.active_controller())
-            brokers = word.get("brokers", [])
+            status = self.status(self.active_controller())
+            brokers = status.get("brokers", [])
             return (
                 len(brokers) == len(self.brokers)
                 and not any(b["fenced"] or b["isr_short"] for b in brokers)
-                and sum(b["leaders"] for b in brokers) == word["partitions"]
+                and sum(b["leaders"] for b in brokers) == status["partitions"]
             )
 
         until("the cluster is healthy", poll)
@@ -279,7 +279,7 @@ class Cluster:
     def witness(self, topic, *words):
         """Starts the witness; `witness_report` waits for its result."""
         words = [self.witness_program, *self.where, "-t", topic, *words]
-        # Its errors go to a file: a pipe that nobody reads would stop it.
+        # Its errors go to a file, because a full pipe would block it.
         with open(os.path.join(self.parent, f"witness-{len(self.witnesses)}"), "w") as f:
             self.witnesses.append(subprocess.Popen(words, stdout=subprocess.PIPE, stderr=f, text=True))
         self.witnesses[-1].error_file = f.name
@@ -309,26 +309,26 @@ def unread(port):
 
 
 class Tally:
-    """Counts claims, and prints the last line that scripts/test wants."""
+    """Counts claims, and prints the summary line for scripts/test."""
 
     def __init__(self):
         self.passed = self.failed = 0
 
-    def ok(self, claim, truth, why=""):
-        if truth:
+    def ok(self, claim, condition, why=""):
+        if condition:
             self.passed += 1
             print(f"ok      {claim}")
         else:
             self.failed += 1
             print(f"FAILED  {claim}{f': {why}' if why != '' else ''}")
         sys.stdout.flush()
-        return truth
+        return condition
 
     def equal(self, claim, got, wanted):
         return self.ok(claim, got == wanted, f"got {got}, wanted {wanted}")
 
     def run(self, *tests):
-        """Each test is a function; one that throws has failed and the others go on."""
+        """Runs each test function. A test that raises an exception fails, and the others still run."""
         began = time.monotonic()
         for test in tests:
             print(f"-- {(test.__doc__ or test.__name__).splitlines()[0]} ({time.monotonic() - began:.0f} s)")

@@ -1,4 +1,4 @@
-"""transcript.py -- writes, reads and compares recorded responses: {title: {version: answer}}."""
+"""transcript.py -- writes, reads and compares recorded responses: {title: {version: response}}."""
 
 
 def ranges(rows):
@@ -12,36 +12,36 @@ def ranges(rows):
     return out
 
 
-def write(said):
-    for title, rows in said.items():
+def write(responses):
+    for title, rows in responses.items():
         print(f"\n{title}")
-        for first, last, answer in ranges(rows):
-            print(f"  {first if first == last else f'{first}-{last}'}  {answer}")
+        for first, last, response in ranges(rows):
+            print(f"  {first if first == last else f'{first}-{last}'}  {response}")
 
 
 def read(path):
-    said, rows = {}, None
+    responses, rows = {}, None
     with open(path) as f:
         for line in f:
             if line.startswith("#") or not line.strip():
                 continue
             if not line.startswith(" "):
-                rows = said.setdefault(line.rstrip("\n"), {})
+                rows = responses.setdefault(line.rstrip("\n"), {})
                 continue
-            versions, answer = line.rstrip("\n").strip().split("  ", 1)
+            versions, response = line.rstrip("\n").strip().split("  ", 1)
             first, _, last = versions.partition("-")
             for version in range(int(first), int(last or first) + 1):
-                rows[version] = answer
-    return said
+                rows[version] = response
+    return responses
 
 
-def compare(tally, said, wanted, different):
-    """`different` has the reason for each title whose answer differs on purpose."""
-    for title in {**wanted, **said}:
-        ours, theirs = said.get(title, {}), wanted.get(title, {})
+def compare(tally, responses, expected, different):
+    """`different` has the reason for each title whose response differs on purpose."""
+    for title in {**expected, **responses}:
+        ours, theirs = responses.get(title, {}), expected.get(title, {})
         reason = different.get(title)
         wrong = [f"{v}: {ours.get(v)}\n        Apache Kafka: {theirs.get(v)}" for v in sorted(ours.keys() | theirs.keys()) if ours.get(v) != theirs.get(v)]
         if reason:
-            tally.ok(f"{title}: other than Apache Kafka's, as {reason}", wrong, "it is the same now")
+            tally.ok(f"{title}: differs from Apache Kafka because {reason}", wrong, "the responses no longer differ")
         else:
             tally.ok(title, not wrong, "\n      ".join(wrong))

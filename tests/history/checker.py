@@ -92,7 +92,7 @@ def lost_writes(h):
                 yield "lost write", f"{value} of {h.name(send.operation)} is missing in {h.name(final)}"
     for group, number in h.groups.items():
         if finals and group not in h.fetched and h.outcome(number) == "committed":
-            yield "lost write", f"group {group} lacks the offset of {h.name(number)}"
+            yield "lost write", f"group {group} is missing the offset of {h.name(number)}"
 
 
 def conflicting_places(h):

@@ -13,7 +13,7 @@ import fault_kinds as kinds
 from hosts import Hosts
 from rig import Tally, until
 from txn_wire import Client, Producer, errors
-from workload import PATIENCE_S, TOPIC, Worker, Workload
+from workload import PROGRESS_TIMEOUT_S, TOPIC, Worker, Workload
 
 # (client, transactional ID). A run without transactions ignores the IDs.
 WORKERS = [("franz", "a"), ("librdkafka", "b"), ("franz", "c"), ("librdkafka", "d"), ("franz", "")]
@@ -103,18 +103,18 @@ class Trial:
             return worker.successes > successes and worker.polled > polled
 
         for index, worker in enumerate(self.workers):
-            until(f"{worker.name} writes and reads", lambda: has_advanced(index), PATIENCE_S)
+            until(f"{worker.name} writes and reads", lambda: has_advanced(index), PROGRESS_TIMEOUT_S)
 
     def check_protocols(self):
         """Only protocol 2 raises the epoch in each transaction."""
         with Client(self.cluster.bootstrap) as client:
             for worker in self.workers[:2]:
-                until(f"{worker.name} commits and aborts", lambda: worker.successes >= 3 and worker.aborts, PATIENCE_S)
+                until(f"{worker.name} commits and aborts", lambda: worker.successes >= 3 and worker.aborts, PROGRESS_TIMEOUT_S)
                 epoch = lambda: Producer(client, worker.transactional_id).describe()["producer_epoch"]
                 if worker.client == "franz":
                     self.tally.ok("franz-go uses protocol 2", worker.successes <= epoch())
                 else:
-                    until("librdkafka uses protocol 1", lambda: epoch() < worker.successes, PATIENCE_S)
+                    until("librdkafka uses protocol 1", lambda: epoch() < worker.successes, PROGRESS_TIMEOUT_S)
 
     def leader_epochs(self):
         return sum(row[3] for topic in self.topics for row in until(f"{topic} exists", lambda: self.cluster.partitions(topic)))

@@ -1,6 +1,6 @@
 """workload.py -- draws operations, lets client processes execute them, and records the history.
 
-An agent is a client process. It reads one JSON command per line, and answers {"result": ...} or {"error": TEXT}. The history is
+An agent is a client process. It reads one JSON command per line, and returns {"result": ...} or {"error": TEXT}. The history is
 recorded here, so it is complete even if an agent is killed."""
 
 import collections
@@ -19,7 +19,7 @@ from rig import until
 
 TOPIC = "history"
 TIMEOUT_MS = 5000  # Of transactions and client calls. The longest faults outlast it.
-PATIENCE_S = 180  # For progress without faults.
+PROGRESS_TIMEOUT_S = 180  # For progress without faults.
 BURST_S = 0.02
 REWIND = 200  # A seek goes back by at most this many offsets.
 
@@ -202,7 +202,7 @@ class Worker(threading.Thread):
             last.difference_update(value for _, _, value in self.poll())
             return not last
 
-        until("the last records are written", lambda: self.attempt(lambda: self.send(range(PARTITIONS))), PATIENCE_S)
+        until("the last records are written", lambda: self.attempt(lambda: self.send(range(PARTITIONS))), PROGRESS_TIMEOUT_S)
         last, self.steps = {step[3] for step in self.steps}, []
-        until(f"{self.name} reads to the end: no transaction hangs", has_all, PATIENCE_S)
+        until(f"{self.name} reads to the end: no transaction hangs", has_all, PROGRESS_TIMEOUT_S)
         self.workload.record(process=self.name, outcome=FINAL, steps=self.steps)

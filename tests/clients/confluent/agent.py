@@ -1,4 +1,4 @@
-"""agent.py -- confluent-kafka (librdkafka), asked over standard input (see lib/agent.py)."""
+"""agent.py -- the agent for confluent-kafka (librdkafka). See lib/agent.py."""
 import os
 import pathlib
 import sys
@@ -20,10 +20,10 @@ def produce(topic, acks, codec, records):
     results = [{"error": "no answer"} for _ in records]
 
     def delivered(index):
-        def tell(error, message):
+        def on_delivery(error, message):
             results[index] = ({"error": error.name()} if error else
                               {"p": message.partition(), "o": message.offset()})
-        return tell
+        return on_delivery
 
     for i, r in enumerate(records):
         where = {} if r["p"] is None else {"partition": r["p"]}
@@ -96,7 +96,7 @@ def member(group, topic, out, until, protocol="classic", strategy="range"):
                 try:
                     consumer.commit(m, asynchronous=False)
                 except KafkaException:
-                    pass  # Somebody else's by now: handled again.
+                    pass  # The partition was reassigned. Its new owner processes the records again.
         return {}
     finally:
         consumer.close()

@@ -1,4 +1,4 @@
-// agent.go -- franz-go, asked over standard input (see lib/agent.py).
+// agent.go -- the agent for franz-go. See lib/agent.py.
 package main
 
 import (
@@ -15,7 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// A []byte is null or base64 in Go's JSON; only an empty one must not turn into null.
+// Go's JSON encodes a []byte as null or base64. An empty one must not become null.
 type header [2]*string
 
 type record struct {
@@ -112,8 +112,8 @@ func produce(q request) (any, error) {
 	return map[string]any{"results": results}, client.Flush(context.Background())
 }
 
-func headersOf(told []header) (headers []kgo.RecordHeader, err error) {
-	for _, h := range told {
+func headersOf(given []header) (headers []kgo.RecordHeader, err error) {
+	for _, h := range given {
 		var value []byte
 		if h[1] != nil {
 			text, _ := json.Marshal(*h[1])
@@ -252,7 +252,7 @@ func member(q request) (any, error) {
 			fmt.Fprintln(handled, r.Partition, r.Offset, string(r.Value))
 		})
 		cancel()
-		_ = client.CommitUncommittedOffsets(context.Background()) // Else somebody handles them again.
+		_ = client.CommitUncommittedOffsets(context.Background()) // On failure, the next owner processes them again.
 	}
 }
 

@@ -1,4 +1,4 @@
-// AdminClaims.java -- what Apache's AdminClient is promised: topics, partitions, configurations.
+// AdminClaims.java -- tests Apache's AdminClient: topics, partitions and configurations.
 
 package clients;
 
@@ -84,15 +84,15 @@ final class AdminClaims {
         CreateTopicsResult made = admin.createTopics(List.of(wanted));
         Claims.settled(made.all().get());
         TopicDescription seen = describe("adm-a");
-        claims.equal("the answer tells the partitions", 4, made.numPartitions("adm-a").get());
+        claims.equal("the response has the partition count", 4, made.numPartitions("adm-a").get());
         claims.equal("... and the replicas", 3, made.replicationFactor("adm-a").get());
-        claims.equal("... and the id by which it is known", seen.topicId(), made.topicId("adm-a").get());
-        ConfigEntry told = made.config("adm-a").get().get("retention.ms");
-        claims.equal("... and what was configured", "1234567", told == null ? null : told.value());
-        claims.equal("... and the rest by default", "delete",
+        claims.equal("... and the topic ID", seen.topicId(), made.topicId("adm-a").get());
+        ConfigEntry retention = made.config("adm-a").get().get("retention.ms");
+        claims.equal("... and the configured values", "1234567", retention == null ? null : retention.value());
+        claims.equal("... and the default values", "delete",
             Optional.ofNullable(made.config("adm-a").get().get("cleanup.policy"))
                 .map(ConfigEntry::value).orElse(null));
-        claims.equal("each replica is another broker", Set.of(Set.of(1, 2, 3)),
+        claims.equal("each replica is on a different broker", Set.of(Set.of(1, 2, 3)),
             replicas(seen).stream().map(Set::copyOf).collect(Collectors.toSet()));
         claims.equal("leaders are spread", Set.of(1, 2, 3),
             seen.partitions().stream().map(p -> p.leader().id()).collect(Collectors.toSet()));
@@ -105,27 +105,27 @@ final class AdminClaims {
         CreateTopicsOptions dry = new CreateTopicsOptions().validateOnly(true);
         CreateTopicsResult tried =
             admin.createTopics(List.of(new NewTopic("adm-dry", 2, THREE)), dry);
-        claims.equal("validateOnly answers as if", 2, tried.numPartitions("adm-dry").get());
+        claims.equal("validateOnly returns the usual response", 2, tried.numPartitions("adm-dry").get());
         claims.holds("... and makes nothing", !admin.listTopics().names().get().contains("adm-dry"), "it");
-        claims.refused("validateOnly refuses what would be", TopicExistsException.class,
+        claims.refused("validateOnly refuses an invalid topic", TopicExistsException.class,
             () -> admin.createTopics(List.of(new NewTopic("adm-a", 2, THREE)), dry).all().get());
         CreateTopicsResult mixed = admin.createTopics(
             List.of(new NewTopic("adm-b", 1, THREE), new NewTopic("adm-a", 1, THREE)));
         mixed.values().get("adm-b").get();
-        claims.refused("one that is there does not stop another", TopicExistsException.class,
+        claims.refused("an existing topic does not block another", TopicExistsException.class,
             () -> mixed.values().get("adm-a").get());
     }
 
     private void assignTopics() throws Exception {
         create(new NewTopic("adm-placed", Map.of(0, List.of(3, 1), 1, List.of(1, 2))));
         TopicDescription placed = describe("adm-placed");
-        claims.equal("replicas are where they were put", List.of(List.of(3, 1), List.of(1, 2)),
+        claims.equal("replicas follow the assignment", List.of(List.of(3, 1), List.of(1, 2)),
             replicas(placed));
         claims.equal("the first leads", List.of(3, 1),
             placed.partitions().stream().map(p -> p.leader().id()).collect(Collectors.toList()));
         claims.refused("a broker twice", InvalidReplicaAssignmentException.class,
             () -> create(new NewTopic("adm-x", Map.of(0, List.of(1, 1, 2)))));
-        claims.refused("a broker that is not there", InvalidReplicaAssignmentException.class,
+        claims.refused("an unknown broker", InvalidReplicaAssignmentException.class,
             () -> create(new NewTopic("adm-x", Map.of(0, List.of(1, 2, 99)))));
         claims.refused("a gap between partitions", InvalidReplicaAssignmentException.class,
             () -> create(new NewTopic("adm-x", Map.of(0, List.of(1), 2, List.of(2)))));
@@ -153,7 +153,7 @@ final class AdminClaims {
             "compression.type", "zip", "cleanup.policy", "keep", "min.insync.replicas", "0"));
         bad.forEach((key, value) -> claims.refused(key + "=" + value, InvalidConfigurationException.class,
             () -> create(new NewTopic("adm-x", 1, THREE).configs(Map.of(key, value)))));
-        claims.holds("what was refused is not there", !admin.listTopics().names().get().contains("adm-x"), "it");
+        claims.holds("refused topics are not created", !admin.listTopics().names().get().contains("adm-x"), "it");
     }
 
     private void describeTopics() throws Exception {
@@ -161,7 +161,7 @@ final class AdminClaims {
         TopicDescription by = admin.describeTopics(List.of("adm-many"),
             new DescribeTopicsOptions().partitionSizeLimitPerResponse(2).includeAuthorizedOperations(true))
             .allTopicNames().get().get("adm-many");
-        claims.equal("pages are put together", Arrays.asList(0, 1, 2, 3, 4, 5, 6),
+        claims.equal("pages are combined", Arrays.asList(0, 1, 2, 3, 4, 5, 6),
             by.partitions().stream().map(p -> p.partition()).collect(Collectors.toList()));
         claims.holds("every replica is in sync", by.partitions().stream()
             .allMatch(p -> Set.copyOf(ids(p.isr())).equals(Set.of(1, 2, 3))), by);
@@ -183,15 +183,15 @@ final class AdminClaims {
             Set.of(AclOperation.READ, AclOperation.WRITE, AclOperation.CREATE, AclOperation.DELETE,
                    AclOperation.ALTER, AclOperation.DESCRIBE, AclOperation.DESCRIBE_CONFIGS,
                    AclOperation.ALTER_CONFIGS);
-        claims.equal("without an authorizer everything may be done to it", may,
+        claims.equal("without an authorizer all topic operations are allowed", may,
                      found.authorizedOperations());
-        claims.equal("whichever way it is asked for", may, by.authorizedOperations());
+        claims.equal("... by name and by ID", may, by.authorizedOperations());
         claims.holds("listTopics knows it", admin.listTopics().listings().get().stream()
             .anyMatch(t -> t.name().equals("adm-many") && t.topicId().equals(id)), "no listing");
         claims.refused("an unknown name", UnknownTopicOrPartitionException.class, () -> describe("adm-no"));
         claims.refused("an unknown id", UnknownTopicIdException.class, () -> admin.describeTopics(
             TopicCollection.ofTopicIds(List.of(Uuid.randomUuid()))).allTopicIds().get());
-        claims.refused("a name that cannot be", InvalidTopicException.class, () -> describe("sl/ash"));
+        claims.refused("an invalid name", InvalidTopicException.class, () -> describe("sl/ash"));
     }
 
     private Void grow(String topic, NewPartitions to, boolean dry) throws Exception {
@@ -205,23 +205,23 @@ final class AdminClaims {
         claims.equal("validateOnly changes nothing", 2, describe("adm-grow").partitions().size());
         grow("adm-grow", NewPartitions.increaseTo(4), false);
         TopicDescription grown = describe("adm-grow");
-        claims.equal("there are as many as asked for", 4, grown.partitions().size());
-        claims.holds("new ones have as many replicas",
+        claims.equal("the partition count is as requested", 4, grown.partitions().size());
+        claims.holds("new partitions have the same replication factor",
             replicas(grown).stream().allMatch(r -> r.size() == 2), replicas(grown));
         grow("adm-grow", NewPartitions.increaseTo(6, List.of(List.of(3, 2), List.of(1, 3))), false);
-        claims.equal("replicas are where they were put", List.of(List.of(3, 2), List.of(1, 3)),
+        claims.equal("replicas follow the assignment", List.of(List.of(3, 2), List.of(1, 3)),
             replicas(describe("adm-grow")).subList(4, 6));
         claims.refused("fewer", InvalidPartitionsException.class,
             () -> grow("adm-grow", NewPartitions.increaseTo(3), false));
-        claims.refused("as many as there are", InvalidPartitionsException.class,
+        claims.refused("the current partition count", InvalidPartitionsException.class,
             () -> grow("adm-grow", NewPartitions.increaseTo(6), false));
         claims.refused("an unknown topic", UnknownTopicOrPartitionException.class,
             () -> grow("adm-no", NewPartitions.increaseTo(6), false));
-        claims.refused("an assignment for too few", InvalidReplicaAssignmentException.class,
+        claims.refused("an assignment for too few partitions", InvalidReplicaAssignmentException.class,
             () -> grow("adm-grow", NewPartitions.increaseTo(8, List.of(List.of(1, 2))), false));
         claims.refused("an assignment of another size", InvalidReplicaAssignmentException.class,
             () -> grow("adm-grow", NewPartitions.increaseTo(7, List.of(List.of(1, 2, 3))), false));
-        claims.refused("a broker that is not there", InvalidReplicaAssignmentException.class,
+        claims.refused("an unknown broker", InvalidReplicaAssignmentException.class,
             () -> grow("adm-grow", NewPartitions.increaseTo(7, List.of(List.of(1, 99))), false));
     }
 
@@ -233,8 +233,8 @@ final class AdminClaims {
             () -> describe("adm-gone"));
         create(new NewTopic("adm-gone", 1, THREE));
         Uuid second = describe("adm-gone").topicId();
-        claims.holds("the same name again is another topic", !first.equals(second), first);
-        claims.refused("the first id is no more", UnknownTopicIdException.class, () -> admin.deleteTopics(
+        claims.holds("a recreated topic has a new ID", !first.equals(second), first);
+        claims.refused("the old ID is unknown", UnknownTopicIdException.class, () -> admin.deleteTopics(
             TopicCollection.ofTopicIds(List.of(first))).all().get());
         Claims.settled(admin.deleteTopics(TopicCollection.ofTopicIds(List.of(second))).all().get());
         claims.holds("by id: it is gone", !admin.listTopics().names().get().contains("adm-gone"), "it");
@@ -263,8 +263,8 @@ final class AdminClaims {
     private void topicConfigs() throws Exception {
         create(new NewTopic("adm-conf", 1, THREE).configs(Map.of("segment.bytes", "2097152")));
         Config seen = configs(topic("adm-conf"));
-        claims.equal("what was set is the topic's", "2097152 DYNAMIC_TOPIC_CONFIG", source(seen, "segment.bytes"));
-        claims.equal("what was not is the default", "604800000 DEFAULT_CONFIG", source(seen, "retention.ms"));
+        claims.equal("a value that is set has the topic as its source", "2097152 DYNAMIC_TOPIC_CONFIG", source(seen, "segment.bytes"));
+        claims.equal("other values are defaults", "604800000 DEFAULT_CONFIG", source(seen, "retention.ms"));
         claims.equal("Kafka's defaults", "delete CreateTime producer 1048588",
             List.of("cleanup.policy", "message.timestamp.type", "compression.type", "max.message.bytes")
                 .stream().map(key -> seen.get(key) == null ? "none" : seen.get(key).value())
@@ -277,9 +277,9 @@ final class AdminClaims {
             .filter(e -> e.type() == null || e.type() == ConfigEntry.ConfigType.UNKNOWN)
             .map(ConfigEntry::name).collect(Collectors.toList());
         claims.holds("each key has a type", untyped.isEmpty(), untyped);
-        claims.holds("synonyms tell what it overrides", seen.get("segment.bytes").synonyms().size() >= 2,
+        claims.holds("synonyms list the overridden values", seen.get("segment.bytes").synonyms().size() >= 2,
             seen.get("segment.bytes").synonyms());
-        claims.holds("none is secret or fixed", seen.entries().stream()
+        claims.holds("no key is sensitive or read-only", seen.entries().stream()
             .noneMatch(e -> e.isSensitive() || e.isReadOnly()), "some");
         claims.refused("an unknown topic", UnknownTopicOrPartitionException.class,
             () -> configs(topic("adm-no")));
@@ -290,7 +290,7 @@ final class AdminClaims {
         claims.equal("its id comes from its file", "1 STATIC_BROKER_CONFIG", source(seen, "node.id"));
         claims.holds("and cannot be changed", seen.get("node.id").isReadOnly(), seen.get("node.id"));
         claims.equal("its listeners are a list", ConfigEntry.ConfigType.LIST, seen.get("listeners").type());
-        claims.holds("it tells the cluster's defaults, too", seen.get("log.retention.hours") != null,
+        claims.holds("it also reports the cluster's defaults", seen.get("log.retention.hours") != null,
             seen.entries().size() + " keys");
         List<String> undocumented = seen.entries().stream()
             .filter(e -> e.documentation() == null || e.documentation().length() < 10)
@@ -327,7 +327,7 @@ final class AdminClaims {
             () -> alter(it, AlterConfigOp.OpType.SET, "retention.ms", "soon"));
         claims.refused("a value out of bounds", InvalidConfigurationException.class,
             () -> alter(it, AlterConfigOp.OpType.SET, "min.insync.replicas", "0"));
-        claims.refused("appending to what is no list", InvalidConfigurationException.class,
+        claims.refused("appending to a value that is not a list", InvalidConfigurationException.class,
             () -> alter(it, AlterConfigOp.OpType.APPEND, "retention.ms", "1"));
         claims.refused("an unknown topic", UnknownTopicOrPartitionException.class,
             () -> alter(topic("adm-no"), AlterConfigOp.OpType.SET, "retention.ms", "1"));
@@ -346,7 +346,7 @@ final class AdminClaims {
             source(configs(all), "log.retention.ms"));
         claims.equal("... is each broker's", "7654321 DYNAMIC_DEFAULT_BROKER_CONFIG",
             source(configs(broker("2")), "log.retention.ms"));
-        claims.equal("... and each topic's that has none of its own",
+        claims.equal("... which applies to topics without an override",
             "7654321 DYNAMIC_DEFAULT_BROKER_CONFIG", source(configs(topic("adm-inherits")), "retention.ms"));
         alter(all, AlterConfigOp.OpType.DELETE, "log.retention.ms", "");
         claims.equal("... until it is deleted", "604800000 DEFAULT_CONFIG",
@@ -360,13 +360,13 @@ final class AdminClaims {
             alter(broker("2"), AlterConfigOp.OpType.DELETE, each[0], "");
             claims.equal("... and goes back", before, source(configs(broker("2")), each[0]));
         }
-        claims.refused("on one broker, what all must agree on", InvalidRequestException.class,
+        claims.refused("a cluster-wide key on a single broker", InvalidRequestException.class,
             () -> alter(broker("2"), AlterConfigOp.OpType.SET, "log.segment.bytes", "3145728"));
         claims.refused("a value of another type", InvalidRequestException.class,
             () -> alter(all, AlterConfigOp.OpType.SET, "log.retention.ms", "soon"));
         claims.refused("a change that would have no effect", InvalidRequestException.class,
             () -> alter(broker("2"), AlterConfigOp.OpType.SET, "num.io.threads", "9"));
-        claims.refused("a key that is fixed at start, and obeyed", InvalidRequestException.class,
+        claims.refused("a static key that the broker uses", InvalidRequestException.class,
             () -> alter(all, AlterConfigOp.OpType.SET, "auto.create.topics.enable", "false"));
         claims.refused("a key that is fixed at start", InvalidRequestException.class,
             () -> alter(broker("1"), AlterConfigOp.OpType.SET, "node.id", "7"));

@@ -1,4 +1,4 @@
-// Agent.java -- Apache's Java client, asked over standard input (see lib/agent.py).
+// Agent.java -- the agent for Apache's Java client. See lib/agent.py.
 
 package clients;
 
@@ -68,7 +68,7 @@ final class Agent {
                 case "partitions": return partitions(request);
                 default: return JSON.valueToTree(Map.of("values", transactions.handle(request)));
             }
-        } catch (Exception e) { // Told to the one who asked.
+        } catch (Exception e) { // Returned to the caller.
             e.printStackTrace();
             return JSON.createObjectNode().put("error", e.toString());
         }
@@ -96,8 +96,8 @@ final class Agent {
             for (Future<RecordMetadata> future : sent) {
                 ObjectNode result = results.addObject();
                 try {
-                    RecordMetadata told = future.get();
-                    result.put("p", told.partition()).put("o", told.offset());
+                    RecordMetadata metadata = future.get();
+                    result.put("p", metadata.partition()).put("o", metadata.offset());
                 } catch (ExecutionException e) {
                     result.put("error", e.getCause().toString());
                 }
@@ -193,8 +193,8 @@ final class Agent {
                 try {
                     consume(settings, request.get("topic").asText(), until, out);
                 } catch (IllegalStateException e) {
-                    // The consumer's background thread gave up a partition while poll() was in it
-                    // (KAFKA-16227 repaired one such place). Applications begin again, with a new one.
+                    // The consumer's background thread revoked a partition during poll() (KAFKA-16227 fixed one such
+                    // case). Applications restart with a new consumer.
                     if (!String.valueOf(e.getMessage()).startsWith("No current assignment")) {
                         throw e;
                     }
@@ -216,7 +216,7 @@ final class Agent {
                 try {
                     consumer.commitSync();
                 } catch (CommitFailedException | RebalanceInProgressException e) {
-                    System.err.println("handled again by somebody: " + e);
+                    System.err.println("the next owner processes them again: " + e);
                 }
             }
         }
@@ -235,7 +235,7 @@ final class Agent {
         }
     }
 
-    /** Where the client's own murmur2 puts each key. */
+    /** The partition of each key, according to the client's murmur2. */
     private ObjectNode partitions(JsonNode request) throws IOException {
         ObjectNode answer = JSON.createObjectNode();
         ArrayNode partitions = answer.putArray("partitions");

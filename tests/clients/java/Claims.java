@@ -17,25 +17,25 @@ final class Claims {
 
     private String place = "";
 
-    /** What goes wrong in the body, beside what it claims, is a failure under its name. */
+    /** An unexpected exception in the body is a failure under the given name. */
     void about(String subject, Body body) {
         place = subject + ": ";
         try {
             body.run();
         } catch (Exception e) {
-            tell("goes through", false, unwrap(e).toString());
+            report("runs without an exception", false, unwrap(e).toString());
         }
     }
 
     void equal(String claim, Object wanted, Object found) {
-        tell(claim, Objects.equals(wanted, found), "wanted " + wanted + ", found " + found);
+        report(claim, Objects.equals(wanted, found), "wanted " + wanted + ", found " + found);
     }
 
     void holds(String claim, boolean holds, Object found) {
-        tell(claim, holds, "found " + found);
+        report(claim, holds, "found " + found);
     }
 
-    /** The claim is that the call fails, with this very kind of error. */
+    /** Claims that the call fails with exactly this exception class. */
     void refused(String claim, Class<? extends Exception> wanted, Value<?> call) {
         String found;
         try {
@@ -43,15 +43,15 @@ final class Claims {
         } catch (Exception e) {
             Throwable error = unwrap(e);
             if (wanted.isInstance(error)) {
-                tell(claim + " (" + wanted.getSimpleName() + ")", true, "");
+                report(claim + " (" + wanted.getSimpleName() + ")", true, "");
                 return;
             }
             found = error.toString();
         }
-        tell(claim + " (" + wanted.getSimpleName() + ")", false, found);
+        report(claim + " (" + wanted.getSimpleName() + ")", false, found);
     }
 
-    /** Gives a cluster time that answers before all its brokers know (see --settle of `run`). */
+    /** Waits for a cluster that responds before all brokers apply a change (see --settle of `run`). */
     static <T> T settled(T answer) throws InterruptedException {
         String milliseconds = System.getenv("SETTLE_MS");
         if (milliseconds != null) Thread.sleep(Long.parseLong(milliseconds));
@@ -62,7 +62,7 @@ final class Claims {
         return e instanceof ExecutionException && e.getCause() != null ? e.getCause() : e;
     }
 
-    private void tell(String claim, boolean holds, String detail) {
+    private void report(String claim, boolean holds, String detail) {
         System.out.println((holds ? "ok " : "FAILED ") + place + claim
             + (holds ? "" : " :: " + detail.replace('\n', ' ')));
     }

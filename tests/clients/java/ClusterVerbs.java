@@ -1,4 +1,4 @@
-// ClusterVerbs.java -- the cluster that the tests were started on, by its verbs (see lib/cluster.py).
+// ClusterVerbs.java -- runs subcommands on the cluster under test (see lib/cluster.py).
 
 package clients;
 
@@ -23,7 +23,7 @@ final class ClusterVerbs {
         words.addAll(List.of(verb, "--dir", System.getenv("CLUSTER_DIR")));
         words.addAll(Arrays.asList(args));
         Process process = new ProcessBuilder(words).redirectErrorStream(true).start();
-        String said = new String(process.getInputStream().readAllBytes());
-        if (process.waitFor() != 0) throw new IOException(String.join(" ", words) + ": " + said);
+        String output = new String(process.getInputStream().readAllBytes());
+        if (process.waitFor() != 0) throw new IOException(String.join(" ", words) + ": " + output);
     }
 }

@@ -1,5 +1,5 @@
-// DataClaims.java -- what Apache's clients are promised of records and of the cluster: offsets, refusals,
-// descriptions, and clear words for what is not there yet.
+// DataClaims.java -- tests records and cluster requests with Apache's clients: offsets, refused records, descriptions,
+// and the errors for unsupported features.
 
 package clients;
 
@@ -56,7 +56,7 @@ import org.apache.kafka.common.serialization.StringDeserializer;
 import org.apache.kafka.common.serialization.StringSerializer;
 
 final class DataClaims {
-    /** Young enough for retention, whose turn may come at any moment. */
+    /** Recent enough that retention, which may run at any time, keeps the records. */
     private static final long BASE_MS = System.currentTimeMillis() - 3_600_000;
     private final Claims claims = new Claims();
     private final String bootstrap;
@@ -82,7 +82,7 @@ final class DataClaims {
             all.claims.about("listConfigResources", all::listConfigResources);
             all.claims.about("electLeaders", all::electLeaders);
             all.claims.about("committed offsets", all::offsets);
-            all.claims.about("what is not there yet", all::notYet);
+            all.claims.about("unsupported features", all::notYet);
         }
     }
 
@@ -138,11 +138,11 @@ final class DataClaims {
         claims.equal("the record with the highest timestamp", "4 at " + (BASE_MS + 1000),
             max.offset() + " at " + max.timestamp());
         ListOffsetsResultInfo by = offset(part, OffsetSpec.forTimestamp(BASE_MS + 25));
-        claims.equal("the first that is not older", "3 at " + (BASE_MS + 30), by.offset() + " at " + by.timestamp());
-        claims.equal("a time before them all", 0L, offset(part, OffsetSpec.forTimestamp(0)).offset());
-        claims.equal("a time after them all", -1L,
+        claims.equal("the first record at or after a time", "3 at " + (BASE_MS + 30), by.offset() + " at " + by.timestamp());
+        claims.equal("a time before all records", 0L, offset(part, OffsetSpec.forTimestamp(0)).offset());
+        claims.equal("a time after all records", -1L,
             offset(part, OffsetSpec.forTimestamp(BASE_MS + 5000)).offset());
-        claims.equal("the leader's epoch is told", true,
+        claims.equal("the response has the leader epoch", true,
             offset(part, OffsetSpec.latest()).leaderEpoch().isPresent());
         create("data-empty", 1, Map.of());
         TopicPartition empty = new TopicPartition("data-empty", 0);
@@ -165,14 +165,14 @@ final class DataClaims {
 
     private void deleteRecords() throws Exception {
         TopicPartition part = tenRecords("data-delete");
-        claims.equal("the response is where the log begins now", 4L, deleteBefore(part, 4));
+        claims.equal("the response has the new log start offset", 4L, deleteBefore(part, 4));
         claims.equal("it begins there", 4L, offset(part, OffsetSpec.earliest()).offset());
-        claims.equal("it ends where it ended", 10L, offset(part, OffsetSpec.latest()).offset());
-        claims.equal("what is gone stays gone", 4L, deleteBefore(part, 2));
+        claims.equal("the end offset is unchanged", 10L, offset(part, OffsetSpec.latest()).offset());
+        claims.equal("deleted records stay deleted", 4L, deleteBefore(part, 2));
         try (KafkaConsumer<String, String> consumer = consumer(Map.of())) {
             consumer.assign(List.of(part));
             consumer.seekToBeginning(List.of(part));
-            claims.equal("reading begins with the first that is left", List.of("v4", "v5", "v6", "v7", "v8", "v9"),
+            claims.equal("reading begins at the first remaining record", List.of("v4", "v5", "v6", "v7", "v8", "v9"),
                 read(consumer, 6).stream().map(ConsumerRecord::value).collect(Collectors.toList()));
             consumer.seek(part, 1);
             claims.refused("a fetch below", OffsetOutOfRangeException.class,
@@ -185,7 +185,7 @@ final class DataClaims {
                        org.apache.kafka.common.errors.PolicyViolationException.class,
                        () -> deleteBefore(new TopicPartition("data-compact", 0), 0));
         create("data-compact-delete", 1, Map.of("cleanup.policy", "compact,delete"));
-        claims.equal("one that is deleted as well", 0L,
+        claims.equal("a topic with both cleanup policies", 0L,
                      deleteBefore(new TopicPartition("data-compact-delete", 0), 0));
         claims.equal("-1 is the high watermark", 10L, deleteBefore(part, -1));
         claims.equal("all are gone", 10L, offset(part, OffsetSpec.earliest()).offset());
@@ -200,7 +200,7 @@ final class DataClaims {
     private void describeProducers() throws Exception {
         TopicPartition part = new TopicPartition("data-producers", 0);
         create(part.topic(), 1, Map.of());
-        claims.equal("nobody has written", 0, producersOf(part, new DescribeProducersOptions()).size());
+        claims.equal("a new partition has no producers", 0, producersOf(part, new DescribeProducersOptions()).size());
         long last = 0;
         try (KafkaProducer<String, String> producer = producer(Map.of("acks", "all"))) {
             for (int i = 0; i < 3; i++) {
@@ -253,12 +253,12 @@ final class DataClaims {
             () -> send("data-times", nowMs + 3_600_000, "v", Map.of()));
         claims.refused("a timestamp too old", InvalidTimestampException.class,
             () -> send("data-times", nowMs - 3_600_000, "v", Map.of()));
-        claims.equal("what was refused took no offset", 0L, send("data-times", nowMs, "v", Map.of()).offset());
+        claims.equal("a refused record uses no offset", 0L, send("data-times", nowMs, "v", Map.of()).offset());
         create("data-plain", 1, Map.of());
         claims.refused("by default: more than an hour ahead", InvalidTimestampException.class,
             () -> send("data-plain", nowMs + 2 * 3_600_000, "v", Map.of()));
-        claims.equal("by default: as old as may be", 0L, send("data-plain", 1L, "v", Map.of()).offset());
-        claims.refused("a partition that is not there", TimeoutException.class, () -> {
+        claims.equal("by default: any age is accepted", 0L, send("data-plain", 1L, "v", Map.of()).offset());
+        claims.refused("an unknown partition", TimeoutException.class, () -> {
             try (KafkaProducer<String, String> producer = producer(Map.of("max.block.ms", 500))) {
                 return producer.send(new ProducerRecord<>("data-plain", 9, null, "v")).get();
             }
@@ -268,29 +268,29 @@ final class DataClaims {
     private void appendTime() throws Exception {
         create("data-append", 1, Map.of("message.timestamp.type", "LogAppendTime"));
         long beforeMs = System.currentTimeMillis();
-        RecordMetadata told = send("data-append", 1L, "v", Map.of("compression.type", "lz4"));
+        RecordMetadata appended = send("data-append", 1L, "v", Map.of("compression.type", "lz4"));
         long afterMs = System.currentTimeMillis();
-        claims.holds("the answer tells the broker's time",
-            told.timestamp() >= beforeMs && told.timestamp() <= afterMs, told.timestamp());
+        claims.holds("the response has the broker's time",
+            appended.timestamp() >= beforeMs && appended.timestamp() <= afterMs, appended.timestamp());
         try (KafkaConsumer<String, String> consumer = consumer(Map.of())) {
             TopicPartition part = new TopicPartition("data-append", 0);
             consumer.assign(List.of(part));
             consumer.seekToBeginning(List.of(part));
             ConsumerRecord<String, String> read = read(consumer, 1).get(0);
-            claims.equal("so does the record", "LogAppendTime " + told.timestamp(),
+            claims.equal("the record has the same time", "LogAppendTime " + appended.timestamp(),
                 read.timestampType() + " " + read.timestamp());
         }
     }
 
     private void autoCreation() throws Exception {
-        claims.equal("a producer makes its topic", 0L, send("data-auto", null, "v", Map.of()).offset());
+        claims.equal("a producer auto-creates its topic", 0L, send("data-auto", null, "v", Map.of()).offset());
         claims.equal("... as the cluster's defaults say", 3, admin.describeTopics(List.of("data-auto"))
             .allTopicNames().get().get("data-auto").partitions().get(0).replicas().size());
         try (KafkaConsumer<String, String> consumer = consumer(Map.of("allow.auto.create.topics", false))) {
             consumer.assign(List.of(new TopicPartition("data-not-made", 0)));
             consumer.seek(new TopicPartition("data-not-made", 0), 0);
             consumer.poll(Duration.ofMillis(300));
-            claims.holds("a consumer that may not makes none",
+            claims.holds("a consumer without auto-creation creates no topic",
                 !admin.listTopics().names().get().contains("data-not-made"), "it");
         }
     }
@@ -303,10 +303,10 @@ final class DataClaims {
             seen.nodes().get().stream().map(n -> n.host() + ":" + n.port()).collect(Collectors.toSet()).size());
         claims.holds("none is fenced", seen.nodes().get().stream().noneMatch(n -> n.isFenced()), "some");
         claims.holds("the cluster has an id", seen.clusterId().get().length() == 22, seen.clusterId().get());
-        claims.holds("one takes what is for the controller",
+        claims.holds("one broker is reported as the controller",
             Set.of(1, 2, 3).contains(seen.controller().get().id()), seen.controller().get());
         claims.equal(
-            "without an authorizer everything may be done to the cluster",
+            "without an authorizer all cluster operations are allowed",
             Set.of(AclOperation.CREATE, AclOperation.ALTER, AclOperation.DESCRIBE,
                    AclOperation.CLUSTER_ACTION, AclOperation.DESCRIBE_CONFIGS,
                    AclOperation.ALTER_CONFIGS, AclOperation.IDEMPOTENT_WRITE),
@@ -320,20 +320,20 @@ final class DataClaims {
         Collection<Integer> voters =
             seen.voters().stream().map(QuorumInfo.ReplicaState::replicaId).collect(Collectors.toSet());
         claims.equal("three voters", Set.of(101, 102, 103), voters);
-        claims.holds("one of them leads", voters.contains(seen.leaderId()), seen.leaderId());
+        claims.holds("one voter is the leader", voters.contains(seen.leaderId()), seen.leaderId());
         claims.holds("in an epoch", seen.leaderEpoch() > 0, seen.leaderEpoch());
-        claims.holds("each voter's log has an end",
+        claims.holds("each voter has a log end offset",
             seen.voters().stream().allMatch(v -> v.logEndOffset() > 0), seen.voters());
         claims.equal("brokers observe", Set.of(1, 2, 3), seen.observers().stream()
             .map(QuorumInfo.ReplicaState::replicaId).collect(Collectors.toSet()));
-        claims.holds("the high watermark is one of the log",
+        claims.holds("the high watermark is within the log",
             seen.highWatermark() > 0, seen.highWatermark());
     }
 
     private void describeFeatures() throws Exception {
         FeatureMetadata seen = admin.describeFeatures().featureMetadata().get();
-        claims.holds("answers with an epoch", seen.finalizedFeaturesEpoch().isPresent(), seen);
-        claims.holds("what is finalized is supported", seen.finalizedFeatures().entrySet().stream()
+        claims.holds("the response has an epoch", seen.finalizedFeaturesEpoch().isPresent(), seen);
+        claims.holds("finalized levels are supported", seen.finalizedFeatures().entrySet().stream()
             .allMatch(f -> seen.supportedFeatures().containsKey(f.getKey())), seen);
     }
 
@@ -349,8 +349,8 @@ final class DataClaims {
             .map(ConfigResource::name).collect(Collectors.toSet()));
         Collection<ConfigResource> groups = admin.listConfigResources(Set.of(ConfigResource.Type.GROUP),
             new ListConfigResourcesOptions()).all().get();
-        claims.equal("a group that has some, once", 1L, groups.stream().filter(group::equals).count());
-        claims.holds("and nothing but groups", groups.stream().allMatch(r -> r.type() == ConfigResource.Type.GROUP), groups);
+        claims.equal("a group with configs is listed once", 1L, groups.stream().filter(group::equals).count());
+        claims.holds("only groups are listed", groups.stream().allMatch(r -> r.type() == ConfigResource.Type.GROUP), groups);
     }
 
     private void electLeaders() throws Exception {
@@ -376,22 +376,22 @@ final class DataClaims {
             () -> admin.alterClientQuotas(List.of(new ClientQuotaAlteration(new ClientQuotaEntity(Map.of("user", "ann")),
                 List.of(new ClientQuotaAlteration.Op("producer_byte_rate", 1.0))))).all().get());
         claims.equal("no user has credentials", List.of(), admin.describeUserScramCredentials().users().get());
-        claims.refused("... whoever is asked for", ResourceNotFoundException.class,
+        claims.refused("... also for a named user", ResourceNotFoundException.class,
             () -> admin.describeUserScramCredentials(List.of("ann")).description("ann").get());
-        claims.refused("delegation tokens are not for a plain listener", UnsupportedByAuthenticationException.class,
+        claims.refused("delegation tokens are refused on a plaintext listener", UnsupportedByAuthenticationException.class,
             () -> admin.describeDelegationToken().delegationTokens().get());
     }
 
     private void offsets() throws Exception {
         TopicPartition p = new TopicPartition("data-elect", 0);
         try (KafkaConsumer<String, String> consumer = consumer(Map.of("group.id", "data-offsets"))) {
-            claims.equal("what was never committed is null", null, consumer.committed(Set.of(p)).get(p));
+            claims.equal("an uncommitted offset is null", null, consumer.committed(Set.of(p)).get(p));
             consumer.assign(Set.of(p));
             OffsetAndMetadata put = new OffsetAndMetadata(7, Optional.of(0), "said with it");
             consumer.commitSync(Map.of(p, put));
-            claims.equal("what was comes back, with epoch and metadata", put, consumer.committed(Set.of(p)).get(p));
+            claims.equal("a committed offset is returned with its epoch and metadata", put, consumer.committed(Set.of(p)).get(p));
         }
-        claims.refused("records of the topic where they lie cannot be deleted",
+        claims.refused("records of the offsets topic cannot be deleted",
                        org.apache.kafka.common.errors.InvalidTopicException.class,
                        () -> deleteBefore(new TopicPartition("__consumer_offsets", 0), 0));
     }

@@ -1,5 +1,5 @@
-// FailureClaims.java -- what Apache's producer is promised while brokers are killed: with its defaults (idempotent,
-// acks=all) nothing is lost, doubled or out of order, and too few in-sync replicas are told.
+// FailureClaims.java -- tests Apache's producer while brokers are killed. With its defaults (idempotent, acks=all), no
+// record is lost, duplicated or reordered. Too few in-sync replicas cause an error.
 
 package clients;
 
@@ -99,10 +99,10 @@ final class FailureClaims {
                     claims.holds("another broker leads meanwhile", moved, describe(topic, 0));
                     ClusterVerbs.start(victim);
                 }
-                // A record to each partition in turn; not so fast that all is sent before the leader dies.
+                // Sends to each partition in turn, slowly enough that the leader is killed before the end.
                 if (i % 300 == 0) Thread.sleep(10);
                 producer.send(new ProducerRecord<>(topic, i % PARTITIONS, null, Integer.toString(i)),
-                    (told, error) -> {
+                    (metadata, error) -> {
                         if (error == null) acknowledged.incrementAndGet();
                         else failure.set(error);
                     });
@@ -111,7 +111,7 @@ final class FailureClaims {
         claims.equal("no record fails", null, failure.get());
         claims.equal("every record is acknowledged", RECORDS, acknowledged.get());
         readBack(topic);
-        claims.holds("the killed one is in sync again", isFull(topic, 0, 3), describe(topic, 0));
+        claims.holds("the killed broker is in sync again", isFull(topic, 0, 3), describe(topic, 0));
     }
 
     private void readBack(String topic) {
@@ -146,7 +146,7 @@ final class FailureClaims {
             }
         }
         claims.equal("nothing is lost", 0, lost);
-        claims.equal("nothing is doubled", 0, doubled);
+        claims.equal("nothing is duplicated", 0, doubled);
         claims.equal("nothing is out of order", 0, disordered);
         claims.holds("offsets are contiguous", contiguous, "a gap");
     }
@@ -165,7 +165,7 @@ final class FailureClaims {
         return values;
     }
 
-    /** KIP-320: it checks its position when the leader has changed, and no record of the epoch is left. */
+    /** KIP-320: the consumer validates its position after a leader change, when no record of its epoch is left. */
     private void waitingConsumer(int deleted) throws Exception {
         String topic = "fail-position-" + deleted;
         create(topic, Map.of(0, List.of(1, 2, 3)), Map.of());
@@ -176,7 +176,7 @@ final class FailureClaims {
             waiting.assign(List.of(part));
             claims.equal("it waits at the end", 0L, waiting.position(part));
             for (int i = 0; i < deleted; i++) producer.send(new ProducerRecord<>(topic, "old " + i)).get();
-            claims.equal("it reads what is there", deleted, read(waiting, deleted).size());
+            claims.equal("it reads the existing records", deleted, read(waiting, deleted).size());
             waiting.commitSync();
             if (deleted > 0) admin.deleteRecords(Map.of(part, RecordsToDelete.beforeOffset(deleted))).all().get();
             ClusterVerbs.kill(victim);
@@ -185,15 +185,15 @@ final class FailureClaims {
                 sent.add("new " + i);
                 producer.send(new ProducerRecord<>(topic, sent.get(i))).get();
             }
-            claims.equal("it reads what comes next", sent, read(waiting, sent.size()));
+            claims.equal("it reads the new records", sent, read(waiting, sent.size()));
             try (KafkaConsumer<String, String> another = reader(topic)) {
                 another.assign(List.of(part));
-                claims.equal("... and so does who goes on at the committed offset", sent, read(another, sent.size()));
+                claims.equal("... and so does a consumer that resumes at the committed offset", sent, read(another, sent.size()));
             }
         } finally {
             ClusterVerbs.start(victim);
         }
-        claims.holds("the killed one is in sync again", isFull(topic, 0, 3), describe(topic, 0));
+        claims.holds("the killed broker is in sync again", isFull(topic, 0, 3), describe(topic, 0));
     }
 
     private void tooFew() throws Exception {
@@ -201,7 +201,7 @@ final class FailureClaims {
         create(topic, Map.of(0, List.of(1, 2, 3)), Map.of("min.insync.replicas", "3"));
         ClusterVerbs.kill(3);
         try {
-            claims.holds("the dead one leaves the ISR", isFull(topic, 0, 2), describe(topic, 0));
+            claims.holds("the killed broker leaves the ISR", isFull(topic, 0, 2), describe(topic, 0));
             Map<String, Object> once = Map.of("retries", 0, "enable.idempotence", false, "acks", "all");
             try (KafkaProducer<String, String> all = producer(once);
                  KafkaProducer<String, String> one = producer(Map.of("acks", "1"))) {
@@ -227,7 +227,7 @@ final class FailureClaims {
             Node leader = describe(topic, 0).leader();
             return leader != null && leader.id() != 2;
         });
-        claims.holds("another leads when the preferred one is dead", moved, describe(topic, 0));
+        claims.holds("another broker leads while the preferred leader is down", moved, describe(topic, 0));
         ClusterVerbs.start(2);
         claims.holds("it comes back in sync", isFull(topic, 0, 3), describe(topic, 0));
         TopicPartition part = new TopicPartition(topic, 0);

@@ -1,5 +1,5 @@
-// GroupClaims.java -- kafka-consumer-groups, all its verbs, as against Apache Kafka: one group's life. The tool's own
-// main is called, in one process: a Java for each of the thirty calls would take a minute.
+// GroupClaims.java -- tests all actions of kafka-consumer-groups over the life of one group. It calls the tool's main
+// in this process, because a JVM for each of the thirty calls would take a minute.
 
 package clients;
 
@@ -62,7 +62,7 @@ final class GroupClaims {
             GroupClaims all = new GroupClaims(admin, args[0]);
             all.claims.about("kafka-consumer-groups", all::begin);
             all.claims.about("kafka-consumer-groups, a member", all::withMember);
-            all.claims.about("kafka-consumer-groups, nobody", all::empty);
+            all.claims.about("kafka-consumer-groups, empty group", all::empty);
             all.claims.about("kafka-consumer-groups --reset-offsets", all::resets);
             all.claims.about("kafka-consumer-groups, the end", all::deletions);
             all.claims.about("an expression", all::withExpression);
@@ -80,23 +80,23 @@ final class GroupClaims {
 
     // ---- The tool.
 
-    /** All that it prints. */
+    /** Returns the tool's output. */
     private String tool(String... words) {
         List<String> all = new ArrayList<>(List.of("--bootstrap-server", bootstrap));
         all.addAll(Arrays.asList(words));
-        ByteArrayOutputStream said = new ByteArrayOutputStream();
+        ByteArrayOutputStream output = new ByteArrayOutputStream();
         PrintStream err = System.err;
-        try (PrintStream to = new PrintStream(said, true, StandardCharsets.UTF_8)) {
+        try (PrintStream to = new PrintStream(output, true, StandardCharsets.UTF_8)) {
             System.setOut(to);
             System.setErr(to);
             ConsumerGroupCommand.main(all.toArray(String[]::new));
         } catch (Ended e) {
-            return said.toString(StandardCharsets.UTF_8) + e.getMessage();
+            return output.toString(StandardCharsets.UTF_8) + e.getMessage();
         } finally {
             System.setOut(out);
             System.setErr(err);
         }
-        return said.toString(StandardCharsets.UTF_8);
+        return output.toString(StandardCharsets.UTF_8);
     }
 
     private static String[] with(String[] head, String... tail) {
@@ -105,7 +105,7 @@ final class GroupClaims {
         return all.toArray(String[]::new);
     }
 
-    /** Of a table: the named columns, row by row. */
+    /** The named columns of a table, row by row. */
     private static List<String> columns(String printed, String... names) {
         List<String> heads = List.of();
         List<String> rows = new ArrayList<>();
@@ -153,10 +153,10 @@ final class GroupClaims {
             }
             for (Future<?> one : sent) one.get();
         }
-        says("--describe of a group that is not", tool("--describe", "--group", "grp-none"), "Error: Executing consumer group command failed", "GroupIdNotFoundException: Group grp-none not found.");
-        says("--delete of a group that is not", tool("--delete", "--group", "grp-none"), "Group 'grp-none' could not be deleted due to:", "GroupIdNotFoundException");
+        says("--describe of an unknown group", tool("--describe", "--group", "grp-none"), "Error: Executing consumer group command failed", "GroupIdNotFoundException: Group grp-none not found.");
+        says("--delete of an unknown group", tool("--delete", "--group", "grp-none"), "Group 'grp-none' could not be deleted due to:", "GroupIdNotFoundException");
         String printed = tool("--reset-offsets", "--group", "grp-new", "--topic", TOPIC, "--to-latest", "--execute");
-        claims.equal("--reset-offsets makes a group", List.of("0 5", "1 5"), columns(printed, "PARTITION", "NEW-OFFSET"));
+        claims.equal("--reset-offsets creates a group", List.of("0 5", "1 5"), columns(printed, "PARTITION", "NEW-OFFSET"));
         says("... which --list shows", tool("--list"), "grp-new\n");
         says("... and --delete deletes", tool("--delete", "--group", "grp-new"), "Deletion of requested consumer groups ('grp-new') was successful.");
     }
@@ -174,9 +174,9 @@ final class GroupClaims {
             claims.holds("--list --state empty", !tool("--list", "--state", "empty").contains(GROUP + "\n"), "it is listed");
             says("--list --type classic", tool("--list", "--type", "classic").toLowerCase(), GROUP + "   ", "classic");
             claims.equal("--describe", List.of("0 3 5 2", "1 1 5 4"), offsets());
-            String told = tool("--describe", "--group", GROUP);
-            claims.equal("... with the owners, and a topic that nobody has", List.of("- -", "/127.0.0.1 gc-member", "/127.0.0.1 gc-member"),
-                columns(told, "HOST", "CLIENT-ID"));
+            String description = tool("--describe", "--group", GROUP);
+            claims.equal("... with the owners, and an unassigned topic", List.of("- -", "/127.0.0.1 gc-member", "/127.0.0.1 gc-member"),
+                columns(description, "HOST", "CLIENT-ID"));
             claims.equal("--describe --members", List.of(GROUP + " /127.0.0.1 gc-member 2"),
                 columns(tool("--describe", "--group", GROUP, "--members"), "GROUP", "HOST", "CLIENT-ID", "#PARTITIONS"));
             says("--describe --members --verbose", tool("--describe", "--group", GROUP, "--members", "--verbose"), TOPIC + ":0,1");
@@ -185,9 +185,9 @@ final class GroupClaims {
             says("--delete is refused", tool("--delete", "--group", GROUP), "GroupNotEmptyException");
             says("--reset-offsets is refused", tool("--reset-offsets", "--group", GROUP, "--all-topics", "--to-earliest", "--execute"),
                 "Error: Assignments can only be reset if the group '" + GROUP + "' is inactive, but the current state is Stable.");
-            says("--delete-offsets of what it reads is refused", tool("--delete-offsets", "--group", GROUP, "--topic", TOPIC),
+            says("--delete-offsets of a subscribed topic is refused", tool("--delete-offsets", "--group", GROUP, "--topic", TOPIC),
                 "Error: Encountered some partition-level error", "GroupSubscribedToTopicException");
-            says("--delete-offsets of what it does not read", tool("--delete-offsets", "--group", GROUP, "--topic", OTHER), "Request succeeded", OTHER);
+            says("--delete-offsets of an unsubscribed topic", tool("--delete-offsets", "--group", GROUP, "--topic", OTHER), "Request succeeded", OTHER);
             claims.equal("... is done", Map.of(0, 3L, 1, 1L), committed());
         } finally {
             enough.countDown();
@@ -196,8 +196,8 @@ final class GroupClaims {
         }
     }
 
-    /** Who leaves tells the coordinator that it knows. If that one has just handed its partition over, the member goes
-     * by its session's end: no client asks again. */
+    /** A leaving member notifies its last known coordinator, and does not retry. If the coordinator has just moved, the
+     * member is removed when its session expires. */
     private void awaitNobody() throws Exception {
         long end = System.currentTimeMillis() + 60_000;
         while (System.currentTimeMillis() < end) {
@@ -239,13 +239,13 @@ final class GroupClaims {
 
     private void resets() throws Exception {
         String printed = tool("--reset-offsets", "--group", GROUP, "--topic", TOPIC, "--to-earliest", "--dry-run");
-        claims.equal("--dry-run tells", List.of("0 0", "1 0"), columns(printed, "PARTITION", "NEW-OFFSET"));
+        claims.equal("--dry-run shows the new offsets", List.of("0 0", "1 0"), columns(printed, "PARTITION", "NEW-OFFSET"));
         claims.equal("--dry-run does nothing", Map.of(0, 3L, 1, 1L), committed());
         reset("--to-earliest", Map.of(0, 0L, 1, 0L), "--topic", TOPIC, "--to-earliest");
         reset("--to-latest of named partitions", Map.of(0, 5L, 1, 5L), "--topic", TOPIC + ":0,1", "--to-latest");
         reset("--to-earliest of all topics", Map.of(0, 0L, 1, 0L), "--all-topics", "--to-earliest");
         printed = tool("--reset-offsets", "--all-groups", "--topic", TOPIC, "--to-latest", "--dry-run");
-        claims.holds("--all-groups tells of this one", columns(printed, "GROUP", "TOPIC", "PARTITION", "NEW-OFFSET")
+        claims.holds("--all-groups includes this group", columns(printed, "GROUP", "TOPIC", "PARTITION", "NEW-OFFSET")
             .containsAll(List.of(GROUP + " " + TOPIC + " 0 5", GROUP + " " + TOPIC + " 1 5")), printed);
         reset("--to-latest of one partition", Map.of(0, 0L, 1, 5L), "--topic", TOPIC + ":1", "--to-latest");
         reset("--to-current", Map.of(0, 0L, 1, 5L), "--all-topics", "--to-current");
@@ -271,7 +271,7 @@ final class GroupClaims {
     private void deletions() throws Exception {
         says("--delete-offsets of one partition", tool("--delete-offsets", "--group", GROUP, "--topic", TOPIC + ":1"), "Request succeeded");
         claims.equal("... is done", Map.of(0, 4L), committed());
-        says("--delete-offsets of a partition that is not", tool("--delete-offsets", "--group", GROUP, "--topic", TOPIC + ":9"),
+        says("--delete-offsets of an unknown partition", tool("--delete-offsets", "--group", GROUP, "--topic", TOPIC + ":9"),
             "Encountered some partition-level error", "UnknownTopicOrPartition");
         says("--delete", tool("--delete", "--group", GROUP), "Deletion of requested consumer groups ('" + GROUP + "') was successful.");
         claims.holds("--list", !tool("--list").contains(GROUP + "\n"), "it is there");
@@ -287,20 +287,20 @@ final class GroupClaims {
         return new KafkaConsumer<>(options, bytes, bytes);
     }
 
-    /** Which topics it has, when they are so many partitions. */
+    /** Waits for this many assigned partitions, and returns the assignment. */
     private static List<String> topicsOf(KafkaConsumer<byte[], byte[]> consumer, int count) {
         long end = System.currentTimeMillis() + 60_000;
         while (consumer.assignment().size() != count && System.currentTimeMillis() < end) consumer.poll(Duration.ofMillis(50));
         return consumer.assignment().stream().map(TopicPartition::toString).sorted().collect(Collectors.toList());
     }
 
-    /** The brokers hold it against the topics: those that there are, and those that will be. */
+    /** The brokers match the pattern against existing and future topics. */
     private void withExpression() throws Exception {
         try (KafkaConsumer<byte[], byte[]> consumer = speaker()) {
             consumer.subscribe(new SubscriptionPattern("grp-(tool|oth.*)"));
-            claims.equal("it stands for what it matches as a whole", List.of(OTHER + "-0", TOPIC + "-0", TOPIC + "-1"), topicsOf(consumer, 3));
+            claims.equal("the pattern must match the complete topic name", List.of(OTHER + "-0", TOPIC + "-0", TOPIC + "-1"), topicsOf(consumer, 3));
             Claims.settled(admin.createTopics(List.of(new NewTopic(OTHER + "s", 1, (short) -1))).all().get());
-            claims.equal("also for a topic that is made later", List.of(OTHER + "-0", OTHER + "s-0", TOPIC + "-0", TOPIC + "-1"),
+            claims.equal("it also matches a topic that is created later", List.of(OTHER + "-0", OTHER + "s-0", TOPIC + "-0", TOPIC + "-1"),
                 topicsOf(consumer, 4));
             says("kafka-consumer-groups --list --type consumer", tool("--list", "--type", "consumer").toLowerCase(), "grp-regex", "consumer");
             claims.equal("--describe --state", List.of("grp-regex uniform Stable 1"),
@@ -310,7 +310,7 @@ final class GroupClaims {
         }
         try (KafkaConsumer<byte[], byte[]> consumer = speaker()) {
             consumer.subscribe(new SubscriptionPattern("grp-("));
-            claims.refused("one that is none", InvalidRegularExpression.class, () -> topicsOf(consumer, 1));
+            claims.refused("an invalid regular expression", InvalidRegularExpression.class, () -> topicsOf(consumer, 1));
         }
     }
 
@@ -319,12 +319,12 @@ final class GroupClaims {
     }
 
     private void withoutFeature() throws Exception {
-        claims.refused("a level that nobody knows", InvalidUpdateVersionException.class, () -> finalizeVersion(2, FeatureUpdate.UpgradeType.UPGRADE));
+        claims.refused("an unknown feature level", InvalidUpdateVersionException.class, () -> finalizeVersion(2, FeatureUpdate.UpgradeType.UPGRADE));
         finalizeVersion(0, FeatureUpdate.UpgradeType.SAFE_DOWNGRADE);
         claims.equal("0 is none", null, admin.describeFeatures().featureMetadata().get().finalizedFeatures().get("group.version"));
         try (KafkaConsumer<byte[], byte[]> consumer = speaker()) {
             consumer.subscribe(List.of(TOPIC));
-            claims.refused("nobody joins by the consumer protocol", UnsupportedVersionException.class, () -> topicsOf(consumer, 2));
+            claims.refused("no member can join with the consumer protocol", UnsupportedVersionException.class, () -> topicsOf(consumer, 2));
         } finally {
             finalizeVersion(1, FeatureUpdate.UpgradeType.UPGRADE);
         }

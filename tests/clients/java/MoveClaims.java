@@ -1,4 +1,4 @@
-// MoveClaims.java -- what Apache's AdminClient is promised of where replicas lie, and of moving them.
+// MoveClaims.java -- tests Apache's AdminClient: replica locations and reassignment.
 
 package clients;
 
@@ -37,7 +37,7 @@ final class MoveClaims {
         }
     }
 
-    /** Every replica has what was acknowledged when this returns. */
+    /** On return, every replica has the acknowledged records. */
     private void write(String topic) throws Exception {
         Map<String, Object> options = Map.of("bootstrap.servers", bootstrap, "acks", "all");
         ByteArraySerializer bytes = new ByteArraySerializer();
@@ -60,17 +60,17 @@ final class MoveClaims {
         for (int broker = 1; broker <= 3; broker++) {
             claims.equal("broker " + broker + " has one directory", 1, all.get(broker).size());
             LogDirDescription dir = all.get(broker).values().iterator().next();
-            claims.equal("... in which nothing is wrong", null, dir.error());
-            claims.holds("... on a disk of some size", dir.totalBytes().orElse(0) > 1 << 20, dir.totalBytes());
-            claims.holds("... of which some is left",
+            claims.equal("... without an error", null, dir.error());
+            claims.holds("... with a total size", dir.totalBytes().orElse(0) > 1 << 20, dir.totalBytes());
+            claims.holds("... with usable space",
                 dir.usableBytes().orElse(0) > 0 && dir.usableBytes().getAsLong() <= dir.totalBytes().getAsLong(),
                 dir.usableBytes());
             ReplicaInfo first = dir.replicaInfos().get(new TopicPartition("mov-dirs", 0));
             claims.holds("... a replica is as large as its records", first != null && first.size() >= least, first);
             claims.equal("... and not behind", 0L, first == null ? null : first.offsetLag());
-            claims.equal("... and is not about to come from another directory", false,
+            claims.equal("... and is not a future replica", false,
                 Optional.ofNullable(first).map(ReplicaInfo::isFuture).orElse(null));
-            claims.equal("... and what is not there is not mentioned", broker != 1,
+            claims.equal("... and unknown partitions are omitted", broker != 1,
                 dir.replicaInfos().containsKey(new TopicPartition("mov-else", 0)));
         }
     }

@@ -1,5 +1,5 @@
-// OldClaims.java -- what applications with an older Java client are promised: it makes a topic, writes with each codec, reads in a
-// group. Compiled against the newest, run with the old one: nothing here is younger than 2.1.
+// OldClaims.java -- tests an older Java client: it creates a topic, writes with each codec, and reads in a group. It is
+// compiled against the newest client and runs with the old one, so it uses only the API of 2.1.
 
 package clients;
 
@@ -38,7 +38,7 @@ final class OldClaims {
         old.claims.about(args[1] + " makes a topic", old::create);
         old.claims.about(args[1] + " writes", old::write);
         old.claims.about(args[1] + " reads in a group", old::read);
-        System.exit(0); // An old client that has met what it does not understand may never close.
+        System.exit(0); // An old client may hang in close() after a response that it does not understand.
     }
 
     private Properties properties() {
@@ -80,7 +80,7 @@ final class OldClaims {
         while (found.size() < sent.size() && System.currentTimeMillis() < end) {
             for (ConsumerRecord<String, String> r : consumer.poll(Duration.ofMillis(100))) found.add(r.value());
         }
-        claims.equal("all that was written", sent, found);
+        claims.equal("all written records are read", sent, found);
         consumer.commitSync();
         consumer.close();
         claims.holds("and leaves", true, "");

@@ -1,5 +1,5 @@
-// Witness.java -- numbered records by Apache's producer with its defaults (idempotent, acks=all), for as long as it is told; then
-// everything is read back, and every acknowledged record accounted for. What tests/bench/witness is to librdkafka. One JSON object.
+// Witness.java -- the Java counterpart of tests/bench/witness. It sends numbered records with the producer's defaults
+// (idempotent, acks=all), reads them back, and checks every acknowledged record. It prints one JSON object.
 
 package clients;
 
@@ -83,7 +83,7 @@ final class Witness {
                 }
                 int id = (int) sent++;
                 byte[] value = ByteBuffer.allocate(RECORD_BYTES).putInt(id).array();
-                producer.send(new ProducerRecord<>(topic, id % partitions, null, value), (told, problem) -> note(id, problem));
+                producer.send(new ProducerRecord<>(topic, id % partitions, null, value), (metadata, problem) -> note(id, problem));
             }
         }
     }

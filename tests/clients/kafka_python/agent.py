@@ -1,4 +1,4 @@
-"""agent.py -- kafka-python, asked over standard input (see lib/agent.py)."""
+"""agent.py -- the agent for kafka-python. See lib/agent.py."""
 import os
 import pathlib
 import sys
@@ -31,8 +31,8 @@ def produce(topic, acks, codec, records):
 
 def outcome(future):
     try:
-        told = future.get(timeout=30)
-        return {"p": told.partition, "o": told.offset}
+        metadata = future.get(timeout=30)
+        return {"p": metadata.partition, "o": metadata.offset}
     except Exception as error:  # a record's error is its result
         return {"error": f"{type(error).__name__}: {error}"}
 
@@ -88,7 +88,7 @@ def member(group, topic, out, until):
                 try:
                     consumer.commit()
                 except KafkaError:
-                    pass  # Somebody else's by now: handled again.
+                    pass  # The partition was reassigned. Its new owner processes the records again.
         return {}
     finally:
         consumer.close()

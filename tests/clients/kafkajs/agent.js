@@ -1,5 +1,5 @@
-// agent.js -- KafkaJS, asked over standard input (see lib/agent.py). Its consumers know groups only, so
-// that reading by assignment goes through its own cluster and broker objects: its protocol, its decoder.
+// agent.js -- the agent for KafkaJS. See lib/agent.py. Its consumers need a group, so reads by assignment use its
+// cluster and broker objects, and still test its protocol code and decoder.
 'use strict'
 
 const fs = require('fs')
@@ -29,8 +29,8 @@ const codec = (compress, decompress) => () => ({
   decompress: async buffer => Buffer.from(decompress(buffer)),
 })
 
-// lz4js says that blocks depend on each other, even of a single block; Java's reader takes independent ones
-// only. With that flag (and blocks of up to 4 MiB) the descriptor's checksum is 0x73.
+// lz4js marks blocks as dependent, even a single block. Java's reader accepts only independent blocks. With that flag
+// (and blocks of up to 4 MiB) the descriptor's checksum is 0x73.
 function lz4Frame(data) {
   const frame = lz4.compress(data)
   frame[4] |= 0x20
@@ -39,9 +39,9 @@ function lz4Frame(data) {
   return frame
 }
 
-function headersOf(told) {
+function headersOf(pairs) {
   const headers = {}
-  for (const [name, value] of told) {
+  for (const [name, value] of pairs) {
     headers[name] = name in headers ? [].concat(headers[name], [unpack(value)]) : unpack(value)
   }
   return headers
@@ -62,14 +62,14 @@ async function produce({ topic, acks, codec: name, records }) {
   })
   await producer.connect()
   try {
-    const told = await producer.send({
+    const response = await producer.send({
       topic,
       acks: acks === 'all' ? -1 : Number(acks),
       compression: TYPES[name],
       messages: records.map(message),
     })
     const next = {}
-    for (const t of told) next[t.partition] = Number(t.baseOffset)
+    for (const t of response) next[t.partition] = Number(t.baseOffset)
     const results = records.map(r => ({ p: r.p, o: r.p === null ? null : next[r.p]++ }))
     return { results }
   } finally {
@@ -139,9 +139,9 @@ function record(partition, m) {
 
 async function endsOf(cluster, topic, count) {
   const partitions = [...Array(count).keys()].map(partition => ({ partition }))
-  const told = await cluster.fetchTopicsOffset([{ topic, partitions, fromBeginning: false }])
+  const response = await cluster.fetchTopicsOffset([{ topic, partitions, fromBeginning: false }])
   const ends = Array(count).fill(-1)
-  for (const p of told[0].partitions) ends[p.partition] = Number(p.offset)
+  for (const p of response[0].partitions) ends[p.partition] = Number(p.offset)
   return ends
 }
 
@@ -166,7 +166,7 @@ async function group({ group: groupId, topic, count, timeout_ms: timeout }) {
   }
 }
 
-// Its own assigner speaks to nobody but itself; this one is everybody's.
+// The built-in assigner is incompatible with other clients. This one is the standard one.
 const range = ({ cluster }) => ({
   name: 'range',
   version: 0,

@@ -6,7 +6,7 @@ const { setTimeout: sleep } = require('timers/promises')
 const { Kafka, Partitioners, logLevel } = require('kafkajs')
 
 const QUIET_MS = 200
-const logCreator = () => ({ log }) => console.error(JSON.stringify(log)) // Standard output is for answers.
+const logCreator = () => ({ log }) => console.error(JSON.stringify(log)) // Standard output is for responses.
 const kafka = new Kafka({ brokers: process.argv[2].split(','), logLevel: logLevel.WARN, logCreator })
 const valuesOf = messages => messages.map(m => m.value.toString())
 let producer, transaction

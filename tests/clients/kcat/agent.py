@@ -1,6 +1,5 @@
-"""agent.py -- kcat, asked over standard input (see lib/agent.py). kcat gives all records of one call the same
-headers, takes no timestamps, and does not tell offsets: records with equal headers share a call.
-"""
+"""agent.py -- the agent for kcat. See lib/agent.py. kcat does not accept timestamps or report offsets. All records of one call get the same
+headers, so records with equal headers share a call."""
 import json
 import os
 import pathlib
@@ -45,8 +44,8 @@ def consume(topics, timeout_ms):
         out = kcat("-C", "-t", topic, "-o", "beginning", "-c", str(sum(counts)), "-J",
                    "-X", "fetch.wait.max.ms=50")
         read[topic] = [record(json.loads(line)) for line in out.splitlines()]
-        told = kcat("-Q", *[w for p in range(len(counts)) for w in ("-t", f"{topic}:{p}:-1")])
-        ends[topic] = [end_offset(told.decode(), topic, p) for p in range(len(counts))]
+        output = kcat("-Q", *[w for p in range(len(counts)) for w in ("-t", f"{topic}:{p}:-1")])
+        ends[topic] = [end_offset(output.decode(), topic, p) for p in range(len(counts))]
     return {"records": read, "ends": ends}
 
 
@@ -59,13 +58,13 @@ def record(m):
             "v": pack(m["payload"].encode()) if m["payload"] is not None else None}
 
 
-def end_offset(told, topic, partition):
+def end_offset(output, topic, partition):
     """kcat -Q prints 'topic [partition] offset N'."""
-    for line in told.splitlines():
+    for line in output.splitlines():
         words = line.split()
         if words[:2] == [topic, f"[{partition}]"]:
             return int(words[-1])
-    raise RuntimeError(f"kcat tells no end of {topic} [{partition}]: {told}")
+    raise RuntimeError(f"kcat reports no end offset for {topic} [{partition}]: {output}")
 
 
 def group(group, topic, count, timeout_ms):

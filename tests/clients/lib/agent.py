@@ -1,5 +1,5 @@
-"""agent.py -- talks to a client's agent: a small program, written with that client, that carries out one
-JSON request a line and answers each with one line of JSON.
+"""agent.py -- drives a client's agent: a small program that uses the client. It reads one
+JSON request per line, and writes one JSON response per line.
 
   {"op": "produce", "topic": T, "acks": "0"|"1"|"all", "codec": C, "records": [{"p", "k", "v", "h", "t"}]}
       -> {"results": [{"p": partition, "o": offset} | {"error": NAME}]}   (p null: the partitioner's choice)
@@ -8,7 +8,7 @@ JSON request a line and answers each with one line of JSON.
   {"op": "group", "group": G, "topic": T, "count": N, "timeout_ms": N}
       -> {"values": [...]}   (joins the group, reads N records, commits, and leaves)
   {"op": "member", "group": G, "topic": T, "out": FILE, "until": FILE}
-      -> {}   (a member until that file is there; appends "partition offset value" to the other one for each record, then commits)
+      -> {}   (a member until the "until" file exists; appends "partition offset value" to "out" for each record, then commits)
       Both with "protocol": "consumer" where the client has it (KIP-848); without it, the classic protocol.
 
 Keys, values and the values of headers are null or base64.
@@ -55,13 +55,13 @@ class Agent:
         try:
             line = self.answers.get(timeout=seconds)
         except queue.Empty:
-            raise TimeoutError(f"no answer to {str(request)[:200]} within {seconds} s") from None
+            raise TimeoutError(f"no response to {str(request)[:200]} within {seconds} s") from None
         if not line:
-            raise RuntimeError(f"the agent ended; see {self.log.name}")
-        answer = json.loads(line)
-        if "error" in answer:
-            raise RuntimeError(answer["error"])
-        return answer
+            raise RuntimeError(f"the agent exited; see {self.log.name}")
+        response = json.loads(line)
+        if "error" in response:
+            raise RuntimeError(response["error"])
+        return response
 
     def close(self):
         if self.process.poll() is None:

@@ -1,4 +1,4 @@
-"""agent_loop.py -- the loop of an agent that is written in Python: see agent.py for what it is asked."""
+"""agent_loop.py -- the request loop of agents in Python. See agent.py for the requests."""
 import json
 import sys
 import traceback
@@ -10,8 +10,8 @@ def serve(operations, transactions=None):
         request = json.loads(line)
         try:
             name = request.pop("op")
-            answer = (operations.get(name) or getattr(transactions, name))(**request) or {}
-        except Exception as error:  # told to the one who asked
+            response = (operations.get(name) or getattr(transactions, name))(**request) or {}
+        except Exception as error:  # Returned to the caller.
             traceback.print_exc()
-            answer = {"error": f"{type(error).__name__}: {error}"}
-        print(json.dumps(answer), flush=True)
+            response = {"error": f"{type(error).__name__}: {error}"}
+        print(json.dumps(response), flush=True)

@@ -33,10 +33,10 @@ class Claims:
         print(f"skipped {self.client}: {claim}: {reason}", flush=True)
 
     def attempt(self, claim, function, *args):
-        """The claim is that the function returns; what it raises is the detail of the failure."""
+        """Claims that the function returns. An exception becomes the detail of the failure."""
         try:
             return function(*args)
-        except Exception as error:  # whatever a client or a cluster throws at us
+        except Exception as error:  # Any error of a client or the cluster.
             trace = traceback.format_exc().strip().splitlines() if self.verbose else []
             self.check(claim, False, "\n        ".join([f"{type(error).__name__}: {error}", *trace]))
             return None

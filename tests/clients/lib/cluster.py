@@ -1,4 +1,4 @@
-"""cluster.py -- a local cluster under test, driven by the verbs that `jackdaw up` and its peers share."""
+"""cluster.py -- a local cluster under test, driven by the subcommands of `jackdaw` or a compatible program."""
 import os
 import pathlib
 import shlex
@@ -66,12 +66,12 @@ class Cluster:
         return all(map(wire.is_in_sync, self.bootstrap.split(",")))
 
     def environment(self):
-        """How a client written in another language drives the cluster that it talks to."""
+        """The command with which a test in another language controls the cluster."""
         return {**os.environ, "CLUSTER": shlex.join(self.command), "CLUSTER_DIR": str(self.directory)}
 
 
 def wait_for(what, condition, seconds=60.0):
-    """Waits until the condition is true; complains by name if it never is."""
+    """Waits until the condition is true. On timeout, raises an error that names the condition."""
     end = time.monotonic() + seconds
     while time.monotonic() < end:
         got = condition()

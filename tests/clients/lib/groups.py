@@ -1,5 +1,5 @@
-"""groups.py -- what each client is promised of groups: every record is handled, from where the group stopped, whoever its
-members are; members of one kind, or of all kinds together, share the partitions, and whoever dies or hangs is replaced."""
+"""groups.py -- consumer group tests for each client. A group processes every record, and resumes at its committed offsets. Members of one
+client or of all clients share the partitions. A member that crashes or hangs is replaced."""
 import json
 import os
 import signal
@@ -10,11 +10,11 @@ from lib.cluster import wait_for
 
 PARTITIONS = 12
 TIMEOUT_MS = 30000
-TIMEOUT_S = 120  # A word of farewell can meet a coordinator that has just moved: then a session has to end.
+TIMEOUT_S = 120  # A leave request may reach a coordinator that has just moved. The session must then expire.
 
 
 def sent(agent, topic, first, count):
-    """So many records with values of their own, spread over the partitions by this client itself."""
+    """Produces `count` records with distinct values. The client chooses the partitions."""
     records = [{"p": n % PARTITIONS, "k": pack(b"k"), "v": pack(f"v{n}".encode()), "h": [], "t": None}
                for n in range(first, first + count)]
     agent.ask(op="produce", topic=topic, acks="all", codec="none", records=records)
@@ -22,8 +22,8 @@ def sent(agent, topic, first, count):
 
 
 def read(agent, group, topic, count, **protocol):
-    answer = agent.ask(op="group", group=group, topic=topic, count=count, timeout_ms=TIMEOUT_MS, **protocol)
-    return sorted(unpack(v) for v in answer["values"])
+    response = agent.ask(op="group", group=group, topic=topic, count=count, timeout_ms=TIMEOUT_MS, **protocol)
+    return sorted(unpack(v) for v in response["values"])
 
 
 def everything(client, agent, cluster, claims):
@@ -34,33 +34,33 @@ def everything(client, agent, cluster, claims):
     claims.check("a group reads every record once", got == sorted(first), f"{len(got)} of {len(first)}")
     second = sent(agent, topic, len(first), 12)
     got = read(agent, group, topic, len(second))
-    claims.check("and goes on where it stopped", got == sorted(second), str(got))
+    claims.check("it resumes at its committed offsets", got == sorted(second), str(got))
     if "consumer protocol" in client.has:
         other_protocol(agent, group, topic, len(first) + len(second), claims)
 
 
 def other_protocol(agent, group, topic, count, claims):
-    """The same group, empty by now, goes on with the consumer protocol, and then with the classic one again."""
+    """The same group, now empty, resumes with the consumer protocol, and then with the classic protocol."""
     third = sent(agent, topic, count, 24)
     got = read(agent, group, topic, len(third), protocol="consumer")
-    claims.check("and goes on with the consumer protocol", got == sorted(third), str(got))
+    claims.check("it resumes with the consumer protocol", got == sorted(third), str(got))
     fourth = sent(agent, topic, count + len(third), 12)
     got = read(agent, group, topic, len(fourth))
-    claims.check("and with the classic one again", got == sorted(fourth), str(got))
+    claims.check("it resumes with the classic protocol again", got == sorted(fourth), str(got))
 
 
 class Speaker(list):
-    """A command of an agent whose member speaks the consumer protocol (KIP-848); without it, the classic one."""
+    """The command of an agent whose member uses the consumer protocol (KIP-848) instead of the classic one."""
     says = {"protocol": "consumer"}
 
 
 class Cooperator(list):
-    """One whose member keeps what it has while it joins again (KIP-429); without it, members share by range."""
+    """The command of an agent whose member rebalances cooperatively (KIP-429) instead of by range."""
     says = {"strategy": "cooperative"}
 
 
 class Member:
-    """An agent that does nothing but be a member: what it has handled stands in a file."""
+    """An agent that is only a group member. It writes the records that it has processed to a file."""
 
     def __init__(self, command, cluster, directory, name, group, topic):
         self.out, self.until = directory / f"{name}.handled", directory / f"{name}.until"
@@ -94,7 +94,7 @@ class Member:
 
 
 class Sharing:
-    """A group, what is sent to it, and who handles it."""
+    """A group, its input records, and its members."""
 
     def __init__(self, name, agent, cluster, directory, claims):
         self.name, self.agent, self.cluster, self.directory, self.claims = name, agent, cluster, directory, claims
@@ -107,7 +107,7 @@ class Sharing:
         return self.members[-1]
 
     def round(self, each):
-        """Sends so many records to each partition and waits until they are handled. {partition: [members]}."""
+        """Sends records to each partition and waits until they are processed. Returns {partition: [members]}."""
         new = {v.decode() for v in sent(self.agent, self.topic, self.count, each * PARTITIONS)}
         self.count += each * PARTITIONS
         self.values |= new
@@ -120,7 +120,7 @@ class Sharing:
         return owners
 
     def steady(self, members):
-        """Until each partition is one member's and each of these members has some; then it has to stay so."""
+        """Waits until each partition has one owner and each member has a partition. The assignment must then stay stable."""
         wanted = sorted(m.name for m in members)
 
         def is_shared(owners):
@@ -136,7 +136,7 @@ class Sharing:
 
 
 def share(name, commands, agent, cluster, directory, claims):
-    """Members of these kinds: one is killed, one hangs and comes back, one leaves, one comes."""
+    """Runs members of these clients: one is killed, one hangs and resumes, one leaves, and one joins."""
     group = Sharing(name, agent, cluster, directory, claims)
     try:
         for command in commands:
@@ -145,17 +145,17 @@ def share(name, commands, agent, cluster, directory, claims):
         killed, hung = group.members[0], group.members[1]
         killed.signal(signal.SIGKILL)
         group.steady(group.members[1:])
-        claims.check("the others take over from one that is killed", True)
+        claims.check("the others take over from a killed member", True)
         hung.signal(signal.SIGSTOP)
         group.steady(group.members[2:])
-        claims.check("and from one that hangs", True)
+        claims.check("the others take over from a hung member", True)
         hung.signal(signal.SIGCONT)
         group.steady(group.members[1:])
-        claims.check("which gets its part back when it wakes", True)
+        claims.check("the hung member gets partitions again when it resumes", True)
         hung.leave()
         new = group.join(commands[0])
         group.steady([*group.members[2:-1], new])
-        claims.check("one that leaves is replaced by one that comes", True)
+        claims.check("a new member replaces one that leaves", True)
         for m in group.members[2:]:
             m.leave()
         late = group.join(commands[-1])
@@ -163,6 +163,6 @@ def share(name, commands, agent, cluster, directory, claims):
         late.leave()
         handled = {v for m in group.members for _, v in m.handled()}
         claims.check("every record is handled", handled == group.values, f"{len(handled)} of {len(group.values)}")
-        claims.check("and few of them again, where the next begins", len(late.handled()) <= 2 * PARTITIONS, str(len(late.handled())))
+        claims.check("only a few records are processed twice, at changes of owner", len(late.handled()) <= 2 * PARTITIONS, str(len(late.handled())))
     finally:
         group.close()

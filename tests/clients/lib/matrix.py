@@ -1,4 +1,4 @@
-"""matrix.py -- every acks level with every codec: what a client writes is what is stored and what is read."""
+"""matrix.py -- tests every acks level with every codec. The written, stored and read records must be equal."""
 import itertools
 import time
 import zlib
@@ -19,8 +19,8 @@ def topic_of(client, acks, codec):
 
 
 def records(client, acks, codec, base_ms):
-    """Null keys, tombstones, headers that repeat or have no value, timestamps of their own."""
-    made = []
+    """Null keys, tombstones, repeated and null headers, and explicit timestamps."""
+    generated = []
     for i in range(RECORDS):
         value = f"{client.name}/{acks}/{codec}/{i} ".encode() + b"the jackdaw hoards " * 40
         if "binary" not in client.lacks and i % 5 == 0:
@@ -33,8 +33,8 @@ def records(client, acks, codec, base_ms):
         if i % 6 in (1, 4):
             none = b"" if "null headers" in client.lacks else None
             headers = [["trace", b"7f"], ["empty", b""], ["none", none], ["trace", b"again"]]
-        made.append({"p": i % PARTITIONS, "k": key, "v": value, "h": headers, "t": base_ms + i})
-    return made
+        generated.append({"p": i % PARTITIONS, "k": key, "v": value, "h": headers, "t": base_ms + i})
+    return generated
 
 
 def wire(record):
@@ -48,7 +48,7 @@ def unwire(record):
 
 
 class Matrix:
-    """One client's 15 topics: written by it, inspected on disk, read by it and by others."""
+    """One client's 15 topics. The client writes them, the test inspects their files, and several clients read them."""
 
     def __init__(self, client, agent, cluster, claims):
         self.client, self.agent, self.cluster, self.claims = client, agent, cluster, claims
@@ -78,15 +78,15 @@ class Matrix:
             claim = f"acks={acks}, {codec}: every record is sent"
         self.claims.check(claim, len(results) == len(sent) and not bad, str(bad[:3]))
         if acks != "0" and "offsets" not in self.client.lacks and not bad:
-            self.claims.check(f"acks={acks}, {codec}: the answers name the offsets 0, 1, 2, ...",
+            self.claims.check(f"acks={acks}, {codec}: the responses have the offsets 0, 1, 2, ...",
                               self.offsets_are_contiguous(sent, results), str(results[:8]))
 
     def offsets_are_contiguous(self, sent, results):
-        told = {p: sorted(r["o"] for r in results if r["p"] == p) for p in range(PARTITIONS)}
-        return all(told[p] == list(range(sum(r["p"] == p for r in sent))) for p in told)
+        offsets = {p: sorted(r["o"] for r in results if r["p"] == p) for p in range(PARTITIONS)}
+        return all(offsets[p] == list(range(sum(r["p"] == p for r in sent))) for p in offsets)
 
     def check_store(self, topic):
-        """The codec of every batch, on every replica: only the attributes tell what was compressed."""
+        """Checks the codec in the attributes of every batch, on every replica."""
         _, _, acks, codec = topic.rsplit("-", 3)
         counts = self.counts(topic)
 
@@ -104,7 +104,7 @@ class Matrix:
                               str({k: v for f in found for k, v in f.items()})[:600])
             return
         stored = {b.codec for f in found for r in f.values() for b in r}
-        self.claims.check(f"acks={acks}, {codec}: the stored batches say {codec}, on three replicas",
+        self.claims.check(f"acks={acks}, {codec}: the stored batches use {codec}, on three replicas",
                           stored == {codec}, f"they say {sorted(stored)}")
 
     def counts(self, topic):
@@ -117,12 +117,12 @@ class Matrix:
         self.read_with(agent, claims, None)
 
     def read_with(self, agent, claims, window_ms):
-        answer = agent.ask(op="consume", timeout_ms=20000,
+        response = agent.ask(op="consume", timeout_ms=20000,
                            topics={t: self.counts(t) for t in self.sent})
         for topic, sent in self.sent.items():
             name = topic.replace("-acks-", ", acks=").removeprefix(f"{claims.client}, ")
-            got = [unwire(r) for r in answer["records"].get(topic, [])]
-            self.compare(claims.check, name, topic, sent, got, answer["ends"].get(topic), window_ms)
+            got = [unwire(r) for r in response["records"].get(topic, [])]
+            self.compare(claims.check, name, topic, sent, got, response["ends"].get(topic), window_ms)
 
     def compare(self, check, name, topic, sent, got, ends, window_ms):
         contiguous = all([r["o"] for r in got if r["p"] == p] == list(range(count))
@@ -160,7 +160,7 @@ def crc32_partition(key, count):
 
 
 def murmur2_partition(key, count):
-    """The Java client's, and of those who follow it."""
+    """The partitioner of the Java client and of compatible clients."""
     mask, m, h = 0xFFFFFFFF, 0x5BD1E995, 0x9747B28C ^ len(key)
     aligned = len(key) // 4 * 4
     for at in range(0, aligned, 4):
@@ -173,7 +173,7 @@ def murmur2_partition(key, count):
 
 
 def partitioner(client, agent, cluster, claims):
-    """Keyed records go where the client's partitioner says; records without a key are spread."""
+    """Keyed records follow the client's partitioner. Records without a key are spread."""
     topic, count = f"{client.name}-keyed", 6
     cluster.create_topic(topic, count)
     keys = [f"user-{i}".encode() for i in range(60)]
@@ -185,10 +185,10 @@ def partitioner(client, agent, cluster, claims):
         counts[client.partition_of(key, count)] += 1
     got = [unwire(r) for r in agent.ask(op="consume", topics={topic: counts},
                                         timeout_ms=5000)["records"][topic]]
-    astray = [(r["k"], r["p"]) for r in got if r["p"] != client.partition_of(r["k"], count)]
-    claims.check(f"a key goes where {client.partition_of.__name__.split('_')[0]} says, each time",
-                 len(got) == len(sent) and not astray and not any("error" in r for r in results),
-                 f"{len(got)} read, astray: {astray[:5]}")
+    misplaced = [(r["k"], r["p"]) for r in got if r["p"] != client.partition_of(r["k"], count)]
+    claims.check(f"a key always goes to the partition that {client.partition_of.__name__.split('_')[0]} selects",
+                 len(got) == len(sent) and not misplaced and not any("error" in r for r in results),
+                 f"{len(got)} read, astray: {misplaced[:5]}")
     if client.names_partitions:
         own = agent.ask(op="partitions", keys=[pack(k) for k in keys], count=count)["partitions"]
         claims.check("the tests' own murmur2 agrees with the client's",

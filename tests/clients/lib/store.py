@@ -1,4 +1,4 @@
-"""store.py -- what the brokers hold on disk: the headers of the record batches, as Kafka lays them out."""
+"""store.py -- reads the record batch headers from the brokers' files, in Kafka's format."""
 import collections
 import struct
 
@@ -10,9 +10,9 @@ Batch = collections.namedtuple("Batch", "base last codec producer_id count time_
 def batches(directory, topic, partition):
     """The batches of each replica: {name of the broker: [Batch, ...]}."""
     replicas = {}
-    for home in sorted(directory.glob(f"broker-*/data/{topic}-{partition}")):
-        found = replicas.setdefault(home.parent.parent.name, [])
-        for segment in sorted(home.glob("*.log")):
+    for replica_dir in sorted(directory.glob(f"broker-*/data/{topic}-{partition}")):
+        found = replicas.setdefault(replica_dir.parent.parent.name, [])
+        for segment in sorted(replica_dir.glob("*.log")):
             found.extend(parse(segment.read_bytes()))
     return replicas
 
@@ -23,7 +23,7 @@ def parse(data):
         (base, size, _, magic, _, attributes, last, _, _, producer, _, _, count) = \
             HEADER.unpack_from(data, at)
         if magic != 2 or size <= 0 or at + 12 + size > len(data):
-            return  # Space that is set aside, or a write under way.
+            return  # Preallocated space, or a write in progress.
         yield Batch(base, base + last, CODECS.get(attributes & 7, "unknown"), producer, count,
                     "append" if attributes & 8 else "create")
         at += 12 + size

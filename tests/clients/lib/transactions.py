@@ -87,9 +87,9 @@ class Transactions:
 
         def copy(claim, expected, commit):
             init(self.second, group)
-            answer = self.second.ask(op="copy", group=group, protocol=protocol, topic=source, to=target,
+            response = self.second.ask(op="copy", group=group, protocol=protocol, topic=source, to=target,
                                      count=len(expected), commit=commit)
-            self.claims.equal(f"{protocol} protocol: {claim}", expected, answer["values"])
+            self.claims.equal(f"{protocol} protocol: {claim}", expected, response["values"])
             # Old clients fetch offsets without require_stable, so they could overtake the marker.
             wait_for("the offsets are stable", lambda: wire.has_stable_offset(self.cluster.bootstrap, group, source))
 

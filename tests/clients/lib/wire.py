@@ -1,6 +1,5 @@
-"""wire.py -- as much of Kafka's protocol as the tests themselves need, written by hand on purpose: what makes
-the topics must not be one of the clients under test, nor share code with the brokers.
-"""
+"""wire.py -- the part of Kafka's protocol that the tests need. It is independent on purpose: topic creation must depend neither on a client
+under test nor on broker code."""
 import socket
 import struct
 
@@ -20,21 +19,21 @@ def text(value):
 
 
 def compact(value):
-    """A short text of a flexible version."""
+    """A compact string of a flexible version."""
     data = value.encode()
     return bytes([len(data) + 1]) + data
 
 
 def call(address, api, version, body, timeout=30, flexible=False):
-    """The body of the answer. Flexible versions: with the tagged fields of its header, which are none."""
+    """Returns the response body. In flexible versions it begins with the header's empty tagged fields."""
     host, port = address.rsplit(":", 1)
     header = struct.pack(">hhi", api, version, 7) + text("tests") + (b"\0" if flexible else b"")
     with socket.create_connection((host, int(port)), timeout=timeout) as s:
         s.sendall(struct.pack(">i", len(header) + len(body)) + header + body)
         size, = struct.unpack(">i", exactly(s, 4))
-        answer = exactly(s, size)
-    assert struct.unpack_from(">i", answer)[0] == 7, "an answer to something else"
-    return answer[4:]
+        response = exactly(s, size)
+    assert struct.unpack_from(">i", response)[0] == 7, "the response has the wrong correlation ID"
+    return response[4:]
 
 
 def exactly(s, size):
@@ -53,15 +52,15 @@ def create_topic(bootstrap, name, partitions, replicas=3, configs=()):
     for key, value in configs:
         body += text(key) + text(value)
     body += struct.pack(">ib", 20000, 0)
-    answer = call(bootstrap.split(",")[0], CREATE_TOPICS, 2, body)
+    response = call(bootstrap.split(",")[0], CREATE_TOPICS, 2, body)
     at = 4 + 4 + 2 + len(name.encode())  # throttle time, count, name
-    error, = struct.unpack_from(">h", answer, at)
+    error, = struct.unpack_from(">h", response, at)
     if error:
-        raise Refused(f"create topic {name}: error {error}: {answer[at + 4:]!r}")
+        raise Refused(f"create topic {name}: error {error}: {response[at + 4:]!r}")
 
 
 class Reader:
-    """Takes the fields of an answer, one after the other."""
+    """Reads the fields of a response in order."""
 
     def __init__(self, data):
         self.data, self.at = data, 0
@@ -80,7 +79,7 @@ class Reader:
         return self.data[self.at - size:self.at].decode()
 
     def compact(self):
-        """A short text of a flexible version."""
+        """A compact string of a flexible version."""
         size = self.take("B") - 1
         if size < 0:
             return None
@@ -112,7 +111,8 @@ def varint(value):
 
 
 def batch(values, time_ms, count=None, keys=None, codec=0, transaction=None):
-    """A batch of plain records, of which `count` are claimed, and of a codec that is claimed. transaction: (producer id, epoch)."""
+    """A batch of uncompressed records. The header has the given `count` and codec, even if they are wrong. transaction: (producer id,
+    epoch)."""
     records = b""
     for i, value in enumerate(values):
         key = keys[i] if keys else None
@@ -135,39 +135,39 @@ def produce_body(topic, partition, acks, records, version=3, transactional_id=No
 
 
 def produce(address, topic, partition, acks, records, version=7, transactional_id=None):
-    """(error, base offset), as one partition's answer says."""
-    told = Reader(call(address, PRODUCE, version,
+    """(error, base offset) from the response for one partition."""
+    response = Reader(call(address, PRODUCE, version,
                        produce_body(topic, partition, acks, records, version, transactional_id)))
-    told.take("i"), told.text(), told.take("i"), told.take("i")
-    return told.take("hq")
+    response.take("i"), response.text(), response.take("i"), response.take("i")
+    return response.take("hq")
 
 
 def log_end(address, topic, partition=0, committed=False):
     """The high watermark or, if committed, the last stable offset."""
     body = struct.pack(">ibi", -1, committed, 1) + text(topic) + struct.pack(">iiq", 1, partition, -1)
-    told = Reader(call(address, LIST_OFFSETS, 2, body))
-    told.take("ii"), told.text(), told.take("i"), told.take("i")
-    return told.take("hqq")[2]
+    response = Reader(call(address, LIST_OFFSETS, 2, body))
+    response.take("ii"), response.text(), response.take("i"), response.take("i")
+    return response.take("hqq")[2]
 
 
 def leader(bootstrap, topic, partition=0):
-    """(error of the topic, address of the partition's leader or None); the topic is made, where that is so."""
-    told = Reader(call(bootstrap.split(",")[0], METADATA, 1, struct.pack(">i", 1) + text(topic)))
+    """(error of the topic, address of the partition's leader or None). Creates the topic if auto-creation is enabled."""
+    response = Reader(call(bootstrap.split(",")[0], METADATA, 1, struct.pack(">i", 1) + text(topic)))
     addresses = {}
-    for _ in range(told.take("i")):
-        node = told.take("i")
-        host = told.text()
-        addresses[node] = f"{host}:{told.take('i')}"
-        told.text()
-    told.take("ii")
-    error = told.take("h")
-    told.text(), told.take("b")
+    for _ in range(response.take("i")):
+        node = response.take("i")
+        host = response.text()
+        addresses[node] = f"{host}:{response.take('i')}"
+        response.text()
+    response.take("ii")
+    error = response.take("h")
+    response.text(), response.take("b")
     found = None
-    for _ in range(told.take("i")):
-        _, number, node = told.take("hii")
+    for _ in range(response.take("i")):
+        _, number, node = response.take("hii")
         for _ in range(2):
-            count = told.take("i")
-            told.at += 4 * count
+            count = response.take("i")
+            response.at += 4 * count
         if number == partition:
             found = addresses.get(node)
     return error, found
@@ -175,20 +175,20 @@ def leader(bootstrap, topic, partition=0):
 
 def is_in_sync(address):
     """Whether every partition has a leader and all its replicas in sync, according to this broker."""
-    told = Reader(call(address, METADATA, 1, struct.pack(">i", -1)))
-    for _ in range(told.take("i")):
-        told.take("i"), told.text(), told.take("i"), told.text()
-    told.take("i")
+    response = Reader(call(address, METADATA, 1, struct.pack(">i", -1)))
+    for _ in range(response.take("i")):
+        response.take("i"), response.text(), response.take("i"), response.text()
+    response.take("i")
     healthy = True
-    for _ in range(told.take("i")):
-        healthy &= told.take("h") == 0
-        told.text(), told.take("b")
-        for _ in range(told.take("i")):
-            error, _, leader = told.take("hii")
+    for _ in range(response.take("i")):
+        healthy &= response.take("h") == 0
+        response.text(), response.take("b")
+        for _ in range(response.take("i")):
+            error, _, leader = response.take("hii")
             sizes = []
             for _ in range(2):
-                sizes.append(told.take("i"))
-                told.at += 4 * sizes[-1]
+                sizes.append(response.take("i"))
+                response.at += 4 * sizes[-1]
             healthy &= error == 0 and leader > 0 and sizes[0] == sizes[1]
     return healthy
 
@@ -197,10 +197,10 @@ def has_stable_offset(bootstrap, group, topic):
     """Whether the group's coordinator answers OffsetFetch with require_stable for partition 0 without an error."""
     def is_stable_at(address):
         body = compact(group) + b"\2" + compact(topic) + b"\2" + struct.pack(">i", 0) + b"\0" + b"\1" + b"\0"
-        told = Reader(call(address, OFFSET_FETCH, 7, body, flexible=True))
-        if told.take("bib")[2] != 2:  # No topic: this broker is not the coordinator.
+        response = Reader(call(address, OFFSET_FETCH, 7, body, flexible=True))
+        if response.take("bib")[2] != 2:  # No topic: this broker is not the coordinator.
             return False
-        told.compact(), told.take("biqi"), told.compact()
-        return told.take("hbbh") == (0, 0, 0, 0)
+        response.compact(), response.take("biqi"), response.compact()
+        return response.take("hbbh") == (0, 0, 0, 0)
 
     return any(map(is_stable_at, bootstrap.split(",")))

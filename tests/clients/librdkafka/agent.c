@@ -1,6 +1,6 @@
 /* agent.c -- the system's librdkafka: the transactional requests of lib/agent.py.
  *
- * A request is a line of JSON on standard input. Its first error becomes the answer's "error". */
+ * A request is a line of JSON on standard input. Its first error becomes the response's "error". */
 #include <jansson.h>
 #include <librdkafka/rdkafka.h>
 #include <stdio.h>
@@ -14,7 +14,7 @@ struct agent {
     rd_kafka_t *producer;
     json_t *request;
     json_t *answer;
-    json_t *values; /* Part of the answer. */
+    json_t *values; /* Part of the response. */
 };
 
 static const char *field(const struct agent *a, const char *name)
