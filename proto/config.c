@@ -23,6 +23,54 @@ int config_refuse(struct server_config *c, const char *format, ...)
     return -ERR_INVALID;
 }
 
+/* Takes ownership of `text`. */
+static void texts_add(struct config_texts *t, char *text)
+{
+    for (uint32_t i = 0; i < t->count; i++) {
+        if (strcmp(t->items[i], text) != 0) continue;
+        free(text);
+        return;
+    }
+    t->items = realloc(t->items, (t->count + 1) * sizeof *t->items);
+    CHECK(t->items != NULL);
+    t->items[t->count++] = text;
+}
+
+static void texts_close(struct config_texts *t)
+{
+    for (uint32_t i = 0; i < t->count; i++) free(t->items[i]);
+    free(t->items);
+    *t = (struct config_texts){0};
+}
+
+void config_note(struct server_config *c, const char *format, ...)
+{
+    char *text;
+    va_list args;
+    va_start(args, format);
+    int size = vasprintf(&text, format, args);
+    va_end(args);
+    CHECK(size >= 0);
+    texts_add(&c->notes, text);
+}
+
+bool config_mentions_security(const char *text)
+{
+    return strcasestr(text, "ssl") != NULL || strcasestr(text, "tls") != NULL ||
+           strcasestr(text, "sasl") != NULL;
+}
+
+static void maybe_keep_pair(struct server_config *c, struct slice name, const char *value)
+{
+    char *pair;
+    int size = asprintf(&pair, "%.*s=%s", (int)name.size, (const char *)name.data, value);
+    CHECK(size > 0);
+    if (value[0] != '\0' && config_mentions_security(pair))
+        texts_add(&c->security_pairs, pair);
+    else
+        free(pair);
+}
+
 /* ---- One key. ---- */
 
 /* A plain decimal number, as 0.5 or 1.7976931348623157E308. */
@@ -163,6 +211,8 @@ static int take_unknown(struct server_config *c, const char *name)
 int config_set(struct server_config *c, const char *name, const char *value)
 {
     const struct server_key *key = config_key_find(name);
+    if (key == NULL || key->verdict == CONFIG_NO_EFFECT)
+        maybe_keep_pair(c, slice_of_text(name), value);
     if (key == NULL) return take_unknown(c, name);
     char *text = normalize(key, value);
     int64_t requested = 0;
@@ -276,6 +326,11 @@ static bool is_ignored_variable(const char *name)
 int config_load_environment(struct server_config *c, char *const *environment, FILE *notes)
 {
     static const char *const prefixes[] = {"KAFKA_", "KAFKA_CFG_", "JACKDAW_"};
+    /* All variables, because the prefix may be misspelt, too. */
+    for (char *const *v = environment; *v != NULL; v++) {
+        const char *equals = strchr(*v, '=');
+        if (equals != NULL) maybe_keep_pair(c, slice_of(*v, (size_t)(equals - *v)), equals + 1);
+    }
     for (size_t p = 0; p < sizeof prefixes / sizeof prefixes[0]; p++) {
         size_t skip = strlen(prefixes[p]);
         for (char *const *v = environment; *v != NULL; v++) {
@@ -459,6 +514,8 @@ void config_close(struct server_config *c)
 {
     for (uint32_t i = 0; i < c->count; i++) free(c->values[i].text);
     for (uint32_t i = 0; i < c->unknown_count; i++) free(c->unknown_keys[i]);
+    texts_close(&c->security_pairs);
+    texts_close(&c->notes);
     c->count = 0;
     c->unknown_count = 0;
 }

@@ -32,12 +32,21 @@ struct server_value {
 
 #define CONFIG_UNKNOWN_KEYS_MAX 256 /* Further unknown keys are ignored silently. */
 
+struct config_texts {
+    uint32_t count;
+    char **items; /* Each text once. */
+};
+
 /* Zeroed is empty. */
 struct server_config {
     uint32_t count;
     struct server_value values[SERVER_CONFIG_MAX];
     uint32_t unknown_count;
     char *unknown_keys[CONFIG_UNKNOWN_KEYS_MAX]; /* Unknown keys, each once. */
+    /* "name=value" of the keys and variables without effect that mention TLS or SASL. They show
+     * that a listener is meant to be secure. A value may be a secret. */
+    struct config_texts security_pairs;
+    struct config_texts notes; /* Lines for the log at startup. */
     char error[CONFIG_ERROR_MAX];          /* The first error, as one line. */
 };
 
@@ -70,6 +79,13 @@ MUST_USE int config_load_command_line(struct server_config *c, int argc, char **
 /* Stores an error message in c->error. Always returns -ERR_INVALID. */
 int config_refuse(struct server_config *c, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
+
+/* Adds a line to c->notes. */
+void config_note(struct server_config *c, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
+
+/* Returns whether the text contains SSL, TLS or SASL, in any letter case. */
+bool config_mentions_security(const char *text);
 
 /* Check the order of the values of two or three keys. Return 0, or -ERR_INVALID with c->error. */
 MUST_USE int config_check_above(struct server_config *c, const char *high, const char *low);

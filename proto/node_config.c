@@ -13,6 +13,7 @@
 
 #define USAGE_STATUS 2
 #define RING_FLUSH_MS 200
+#define PROTOCOL_MAP "listener.security.protocol.map"
 
 /* Kafka compares listeners and protocols without regard to letter case. */
 static bool is_same_word(struct slice word, const char *wanted)
@@ -185,32 +186,104 @@ static bool has_listener(const struct server_config *c, struct slice name)
     return false;
 }
 
-/* Finds the protocol of a listener in the map. Without an entry, a listener that is named after a
- * protocol uses it, and any other uses PLAINTEXT. That default is refused if the map assigns a
- * secure protocol to an unknown listener, because one of the two names may be misspelt. */
-static int protocol_of(struct server_config *c, const char *name, const char **protocol)
+/* Returns whether `pair` contains "NAME:SSL" or the like: the rest of a map whose line was wrapped,
+ * or a map under a misspelt name. */
+static bool assigns_security(const char *pair, const char *name)
 {
-    const char *rest = config_text(c, "listener.security.protocol.map"), *found = NULL,
-               *entry_protocol;
-    struct slice entry, stray = {0};
-    int rc = 0;
-    while (rest != NULL && (rc = next_entry(c, &rest, &entry, &entry_protocol)) == 1) {
+    for (const char *at = pair; (at = strcasestr(at, name)) != NULL; at++) {
+        if (at > pair && (isalnum((unsigned char)at[-1]) || at[-1] == '_')) continue;
+        const char *end = at + strlen(name);
+        const char *protocol = end + strspn(end, ":= \t");
+        if (protocol == end || strcspn(end, ":=") >= (size_t)(protocol - end)) continue;
+        if (strncasecmp(protocol, "SSL", 3) == 0 || strncasecmp(protocol, "TLS", 3) == 0 ||
+            strncasecmp(protocol, "SASL", 4) == 0)
+            return true;
+    }
+    return false;
+}
+
+/* Returns whether `pair` sets a TLS or SASL key of this listener: listener.name.NAME.ssl.*. In the
+ * environment, a "_" of the name may have become a ".". */
+static bool configures_security(const char *pair, const char *name)
+{
+    static const char prefix[] = "listener.name.";
+    if (strncasecmp(pair, prefix, sizeof prefix - 1) != 0) return false;
+    const char *at = pair + sizeof prefix - 1;
+    for (; *name != '\0'; at++, name++) {
+        bool is_same = toupper((unsigned char)*at) == toupper((unsigned char)*name);
+        if (!is_same && !(*at == '.' && *name == '_')) return false;
+    }
+    char key[CONFIG_ERROR_MAX];
+    (void)snprintf(key, sizeof key, "%.*s", (int)strcspn(at, "="), at);
+    return key[0] == '.' && config_mentions_security(key);
+}
+
+/* Returns a key that enables TLS or SASL for all secure listeners; NULL: none is set. */
+static const char *find_security_key(const struct server_config *c)
+{
+    /* Each key, and Kafka's default value. */
+    static const char *const keys[][2] = {
+        {"sasl.enabled.mechanisms", "GSSAPI"}, {"sasl.jaas.config", ""},
+        {"sasl.kerberos.service.name", ""},    {"ssl.client.auth", "none"},
+        {"ssl.keystore.key", ""},              {"ssl.keystore.certificate.chain", ""},
+        {"ssl.keystore.location", ""},         {"ssl.keystore.password", ""},
+    };
+    for (size_t i = 0; i < sizeof keys / sizeof keys[0]; i++) {
+        const char *key = keys[i][0];
+        if (config_is_set(c, key) && strcasecmp(config_text(c, key), keys[i][1]) != 0) return key;
+    }
+    return NULL;
+}
+
+static int refuse_unmapped(struct server_config *c, const char *name, const char *sign)
+{
+    return config_refuse(c,
+                         PROTOCOL_MAP " has no entry for listener %s, and %.*s suggests TLS or "
+                                      "SASL, which are not supported yet; for plain text on a "
+                                      "trusted network, add %s:PLAINTEXT",
+                         name, (int)strcspn(sign, "=\n"), sign, name);
+}
+
+/* Kafka refuses every listener without an entry in the map, except those of controllers. Here such
+ * a listener uses PLAINTEXT, unless something suggests that it is meant to be secure. */
+static int check_unmapped(struct server_config *c, const char *name)
+{
+    if (config_mentions_security(name)) return refuse_unmapped(c, name, "its name");
+    for (uint32_t i = 0; i < c->security_pairs.count; i++) {
+        const char *pair = c->security_pairs.items[i];
+        if (assigns_security(pair, name) || configures_security(pair, name))
+            return refuse_unmapped(c, name, pair);
+    }
+    if (node_is_controller_listener(c, name)) return 0;
+
+    const char *key = find_security_key(c);
+    if (key != NULL) return refuse_unmapped(c, name, key);
+    if (!config_is_set(c, PROTOCOL_MAP)) return 0;
+    return config_refuse(c,
+                         PROTOCOL_MAP " has no entry for listener %s; for plain text on a trusted "
+                                      "network, add %s:PLAINTEXT",
+                         name, name);
+}
+
+/* Finds the protocol of a listener in the map. Without an entry, a listener that is named after a
+ * protocol uses it; otherwise *protocol is NULL. *stray is an unknown listener to which the map
+ * assigns a secure protocol. */
+static int protocol_of(struct server_config *c, const char *name, const char **protocol,
+                       struct slice *stray)
+{
+    const char *rest = config_text(c, PROTOCOL_MAP), *found = NULL, *entry_protocol;
+    struct slice entry;
+    int rc;
+    while ((rc = next_entry(c, &rest, &entry, &entry_protocol)) == 1) {
         bool is_plain = strcmp(entry_protocol, "PLAINTEXT") == 0;
-        if (!is_plain && protocol_named(entry) == NULL && !has_listener(c, entry)) stray = entry;
+        if (!is_plain && protocol_named(entry) == NULL && !has_listener(c, entry)) *stray = entry;
         if (!is_same_word(entry, name)) continue;
         if (found != NULL && strcmp(found, entry_protocol) != 0)
-            return config_refuse(c, "listener.security.protocol.map names %s twice", name);
+            return config_refuse(c, PROTOCOL_MAP " names %s twice", name);
         found = entry_protocol;
     }
-    if (rc != 0) return rc;
     *protocol = found != NULL ? found : protocol_named(slice_of_text(name));
-    if (*protocol != NULL) return 0;
-    *protocol = "PLAINTEXT";
-    if (stray.size == 0) return 0;
-    return config_refuse(c,
-                         "listener.security.protocol.map has an entry for unknown listener %.*s "
-                         "but none for %s; correct the name, or add %s:PLAINTEXT",
-                         SLICE_TEXT(stray), name, name);
+    return rc;
 }
 
 static int refuse_protocol(struct server_config *c, const char *name, const char *protocol)
@@ -223,10 +296,21 @@ static int refuse_protocol(struct server_config *c, const char *name, const char
 
 static int check_protocol(struct server_config *c, const char *name)
 {
-    const char *protocol = "";
-    int rc = protocol_of(c, name, &protocol);
-    if (rc != 0 || strcmp(protocol, "PLAINTEXT") == 0) return rc;
-    return refuse_protocol(c, name, protocol);
+    const char *protocol = NULL;
+    struct slice stray = {0};
+    int rc = protocol_of(c, name, &protocol, &stray);
+    if (rc != 0) return rc;
+    if (protocol != NULL)
+        return strcmp(protocol, "PLAINTEXT") == 0 ? 0 : refuse_protocol(c, name, protocol);
+    /* One of the two names may be misspelt. */
+    if (stray.size > 0)
+        return config_refuse(c,
+                             PROTOCOL_MAP " has an entry for unknown listener %.*s but none for "
+                                          "%s; correct the name, or add %s:PLAINTEXT",
+                             SLICE_TEXT(stray), name, name);
+    if (check_unmapped(c, name) != 0) return -ERR_INVALID;
+    config_note(c, "listener %s uses plain text: it has no entry in " PROTOCOL_MAP, name);
+    return 0;
 }
 
 void node_normalize_listener(char *listener)
@@ -303,16 +387,18 @@ static int add_voter(struct server_config *c, const char *key, struct node_voter
 /* Refuses a secure protocol for the controller listener: nodes would connect in plain text. */
 static int check_controllers(struct server_config *c)
 {
-    const char *rest = config_text(c, "listener.security.protocol.map"), *protocol;
-    struct slice name;
-    int rc;
-    while ((rc = next_entry(c, &rest, &name, &protocol)) == 1) {
-        char text[NODE_NAME_SIZE];
-        (void)snprintf(text, sizeof text, "%.*s", SLICE_TEXT(name));
-        if (strcmp(protocol, "PLAINTEXT") == 0 || !node_is_controller_listener(c, text)) continue;
-        return refuse_protocol(c, text, protocol);
+    const char *rest = config_text(c, "controller.listener.names");
+    struct slice word, stray;
+    while (config_next_word(&rest, &word)) {
+        char name[NODE_NAME_SIZE];
+        const char *protocol = NULL;
+        (void)snprintf(name, sizeof name, "%.*s", SLICE_TEXT(word));
+        if (protocol_of(c, name, &protocol, &stray) != 0) return -ERR_INVALID;
+        if (protocol == NULL && check_unmapped(c, name) != 0) return -ERR_INVALID;
+        if (protocol != NULL && strcmp(protocol, "PLAINTEXT") != 0)
+            return refuse_protocol(c, name, protocol);
     }
-    return rc;
+    return 0;
 }
 
 int node_voters(struct server_config *c, struct node_voter *out, uint32_t max, uint32_t *count)
@@ -452,6 +538,8 @@ bool node_begin(const struct node_program *program, int argc, char **argv, char 
 
 void node_log_ignored_keys(const struct node_program *program, const struct server_config *c)
 {
+    for (uint32_t i = 0; i < c->notes.count; i++)
+        (void)fprintf(stderr, "%s: %s\n", program->name, c->notes.items[i]);
     for (uint32_t i = 0; i < c->count; i++) {
         const struct server_key *key = c->values[i].key;
         if (c->values[i].is_clamped)

@@ -90,7 +90,7 @@ bool node_begin(const struct node_program *program, int argc, char **argv, char 
 /* Prints c->error and returns the exit status. */
 int node_refused(const struct node_program *program, const struct server_config *c);
 
-/* Prints the keys that have no effect, and the values that were changed. */
+/* Prints c->notes, the keys that have no effect, and the values that were changed. */
 void node_log_ignored_keys(const struct node_program *program, const struct server_config *c);
 
 /* Warns that `what` is open to the network at `host`, unless it is a loopback address. */

@@ -645,8 +645,8 @@ Test(config, a_listener_that_does_not_speak_plaintext_is_refused_by_name)
         expect_refusal(load_broker(tls[i]), tls[i], "which is not supported yet");
     /* A broker would speak plain text to its controllers. */
     static const char map[] = "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,controller:SSL";
-    expect_refusal(load_broker(map), map, "listener controller uses SSL");
-    expect_refusal(load_controller(map), map, "listener controller uses SSL");
+    expect_refusal(load_broker(map), map, "listener CONTROLLER uses SSL");
+    expect_refusal(load_controller(map), map, "listener CONTROLLER uses SSL");
     expect_refusal(load_broker("controller.listener.names=SSL"), "SSL", "SSL uses SSL");
     /* Is the listener misspelt, or its entry? */
     expect_refusal(load_broker("listeners=EXTERNAL://127.0.0.1:1\n"
@@ -659,6 +659,65 @@ Test(config, a_listener_that_does_not_speak_plaintext_is_refused_by_name)
     cr_expect_eq(load_broker("listeners=A://127.0.0.1:1\n"
                              "listener.security.protocol.map=A:PLAINTEXT,SSL:SSL"),
                  0, "%s", c.error);
+}
+
+#define UNMAPPED "listeners=INTERNAL://127.0.0.1:1,EXTERNAL://127.0.0.1:2\n"
+#define MAP "listener.security.protocol.map="
+
+Test(config, an_unmapped_listener_that_may_be_meant_as_secure_is_refused)
+{
+    static const char *const wrong[][2] = {
+        {UNMAPPED MAP "INTERNAL:PLAINTEXT,\n  EXTERNAL:SSL", "listener EXTERNAL, and EXTERNAL sug"},
+        {UNMAPPED MAP "\nexternal : sasl_ssl,INTERNAL:PLAINTEXT", "listener EXTERNAL, and"},
+        {UNMAPPED MAP "\nINTERNAL:PLAINTEXT,EXTERNAL:SSL", "listener EXTERNAL, and INTERNAL sug"},
+        {UNMAPPED MAP "INTERNAL:PLAINTEXT", "no entry for listener EXTERNAL; for plain text"},
+        {UNMAPPED "protocol.map=EXTERNAL:SSL", "listener EXTERNAL, and protocol.map suggests"},
+        {UNMAPPED "listener.name.external.ssl.keystore.password=secret\n"
+                  "listener.name.internal.max.connections=5",
+         "EXTERNAL, and listener.name.external.ssl.keystore.password suggests"},
+        {UNMAPPED "listener.name.external.plain.sasl.jaas.config=secret", "listener EXTERNAL, and"},
+        {UNMAPPED "ssl.keystore.location=/k", "and ssl.keystore.location suggests"},
+        {UNMAPPED "sasl.enabled.mechanisms=PLAIN", "and sasl.enabled.mechanisms suggests"},
+        {"listeners=client_tls://127.0.0.1:1", "listener CLIENT_TLS, and its name suggests"},
+        {"listeners=A_B://127.0.0.1:1\nlistener.name.a.b.ssl.client.auth=required", "A_B, and"},
+        /* A broker would connect to its controllers in plain text. */
+        {MAP "PLAINTEXT:PLAINTEXT,\nCONTROLLER:SSL", "listener CONTROLLER, and"},
+        {"controller.listener.names=CONTROLLER_SSL", "its name suggests"},
+    };
+    for (size_t i = 0; i < COUNT(wrong); i++) {
+        expect_refusal(load_broker(wrong[i][0]), wrong[i][0], wrong[i][1]);
+        cr_expect_null(strstr(c.error, "secret"));
+    }
+    char *variables[] = {"KAFKA_LISTENER_SECURITY_PROTOCOL_MAPS=EXTERNAL:SSL",
+                         "KAKFA_LISTENER_SECURITY_PROTOCOL_MAP=INTERNAL:PLAINTEXT,EXTERNAL:SSL",
+                         "KAFKA_LISTENER_NAME_EXTERNAL_SSL_KEYSTORE_LOCATION=/k"};
+    for (size_t i = 0; i < COUNT(variables); i++) {
+        char *environment[] = {variables[i], NULL};
+        cr_assert_eq(load_broker(UNMAPPED), 0, "%s", c.error);
+        cr_assert_eq(config_load_environment(&c, environment, NULL), 0, "%s", c.error);
+        expect_refusal(broker_configure(&c, &broker), variables[i], "listener EXTERNAL, and");
+    }
+}
+
+Test(config, other_unmapped_listeners_use_plain_text_and_are_logged_once)
+{
+    static const struct {
+        const char *text;
+        uint32_t note_count;
+    } rows[] = {
+        {UNMAPPED, 2},
+        {UNMAPPED "ssl.client.auth=none\nsasl.enabled.mechanisms=GSSAPI\nssl.keystore.type=JKS", 2},
+        {UNMAPPED "listener.name.external.max.connections=5\nof.others=MY_EXTERNAL:SSL", 2},
+        {UNMAPPED MAP "INTERNAL:PLAINTEXT,EXTERNAL:PLAINTEXT\nssl.keystore.location=/k", 0},
+        {"listeners=NO_TLS://127.0.0.1:1\n" MAP "NO_TLS:PLAINTEXT", 0},
+        {"listeners=PLAINTEXT://127.0.0.1:1,CONTROLLER://127.0.0.1:2\n" MAP "SSL:SSL", 1},
+    };
+    for (size_t i = 0; i < COUNT(rows); i++) {
+        cr_assert_eq(load_broker(rows[i].text), 0, "%s: %s", rows[i].text, c.error);
+        cr_assert_eq(broker_configure(&c, &broker), 0);
+        cr_expect_eq(c.notes.count, rows[i].note_count, "%s", rows[i].text);
+    }
+    cr_expect(strstr(c.notes.items[0], "listener CONTROLLER uses plain text") != NULL);
 }
 
 Test(config, listeners_are_the_same_in_any_letter_case)
