@@ -282,6 +282,7 @@ static int fill_directories(struct server_config *c, struct broker_options *o)
     const char *rest = config_text(c, key);
     struct slice directory;
     while (config_next_word(&rest, &directory)) {
+        if (node_locate_directory(c, key, "", &directory) != 0) return -ERR_INVALID;
         /* "/a" and "/a/" are the same directory. */
         while (directory.size > 1 && directory.data[directory.size - 1] == '/') directory.size--;
         if (directory.size >= sizeof o->log_dirs[0])

@@ -108,11 +108,14 @@ static int fill_directory(struct server_config *c, struct controller_options *o)
 {
     bool is_own = config_is_set(c, "metadata.log.dir");
     const char *key = is_own ? "metadata.log.dir" : node_directories_key(c);
-    const char *directory = config_text(c, key);
-    if (strcspn(directory, ",") == 0) return config_refuse(c, "%s names no directory", key);
+    const char *suffix = node_is_combined(c) && !is_own ? COMBINED_DIRECTORY : "";
+    const char *rest = config_text(c, key);
+    struct slice directory;
     /* As in Kafka, the first of several directories has the metadata. */
-    int size = snprintf(o->log_dir, sizeof o->log_dir, "%.*s%s", (int)strcspn(directory, ","),
-                        directory, node_is_combined(c) && !is_own ? COMBINED_DIRECTORY : "");
+    if (!config_next_word(&rest, &directory)) return config_refuse(c, "%s names no directory", key);
+    if (node_locate_directory(c, key, suffix, &directory) != 0) return -ERR_INVALID;
+    int size = snprintf(o->log_dir, sizeof o->log_dir, "%.*s%s", (int)directory.size,
+                        (const char *)directory.data, suffix);
     if (size < (int)sizeof o->log_dir) return 0;
     return config_refuse(c, "log.dirs is longer than %zu bytes", sizeof o->log_dir - 1);
 }

@@ -161,7 +161,8 @@ static int check_value(struct server_config *c, const struct server_key *key, co
         return config_refuse(c, "%s=%.100s is refused: %s", name, value, key->text);
     }
     switch (key->kind) {
-    case CONFIG_TEXT: return 0;
+    case CONFIG_TEXT:
+    case CONFIG_WORDS: return 0;
     case CONFIG_NUMBER: return check_number(c, key, value);
     case CONFIG_FLAG:
         if (strcmp(value, "true") == 0 || strcmp(value, "false") == 0) return 0;
@@ -171,6 +172,25 @@ static int check_value(struct server_config *c, const struct server_key *key, co
         return config_refuse(c, "%s=%.100s: a decimal number is expected", key->name, value);
     }
     return 0;
+}
+
+/* Writes the elements of `list` to `to`, which is large enough. As in Kafka, each is trimmed, and a
+ * repeated one counts once. */
+static void normalize_list(const char *list, char *to)
+{
+    size_t size = 0;
+    struct slice word, earlier;
+    to[0] = '\0';
+    while (config_next_word(&list, &word)) {
+        bool is_repeated = false;
+        for (const char *rest = to; !is_repeated && config_next_word(&rest, &earlier);)
+            is_repeated = slice_equal(word, earlier);
+        if (is_repeated) continue;
+        if (size > 0) to[size++] = ',';
+        memcpy(to + size, word.data, word.size);
+        size += word.size;
+        to[size] = '\0';
+    }
 }
 
 /* Returns the stored form of a value: trimmed, a number without a plus sign, a flag in lower case.
@@ -185,6 +205,8 @@ static char *normalize(const struct server_key *key, const char *value)
     if (key->verdict == CONFIG_SEED) {
         const struct config_key *known = cluster_config_find(slice_of_text(key->name));
         copy[config_normalize(known, slice_of_text(copy), copy).size] = '\0';
+    } else if (key->kind == CONFIG_WORDS) {
+        normalize_list(value, copy);
     } else if (key->kind == CONFIG_FLAG) {
         for (char *c = copy; *c != '\0'; c++) *c = (char)tolower((unsigned char)*c);
     }
@@ -235,8 +257,12 @@ int config_set(struct server_config *c, const char *name, const char *value)
     if (at == NULL) {
         CHECK(c->count < SERVER_CONFIG_MAX);
         at = &c->values[c->count++];
+        *at = (struct server_value){0};
     }
     free(at->text);
+    free(at->written);
+    at->written = strdup(value);
+    CHECK(at->written != NULL);
     at->key = key;
     at->text = text;
     at->is_clamped = is_number;
@@ -419,6 +445,12 @@ const char *config_text(const struct server_config *c, const char *key)
     return value != NULL ? value->text : known->default_value;
 }
 
+const char *config_as_written(const struct server_config *c, const char *key)
+{
+    const struct server_value *value = find_value(c, key);
+    return value != NULL ? value->written : config_text(c, key);
+}
+
 int64_t config_number_of(const struct server_config *c, const char *key)
 {
     const char *text = config_text(c, key);
@@ -457,14 +489,21 @@ bool config_flag(const struct server_config *c, const char *key)
     return strcmp(text, "true") == 0;
 }
 
+struct slice config_trim(struct slice text)
+{
+    while (text.size > 0 && text.data[0] <= ' ') text = slice_of(text.data + 1, text.size - 1);
+    while (text.size > 0 && text.data[text.size - 1] <= ' ') text.size--;
+    return text;
+}
+
 bool config_next_word(const char **rest, struct slice *word)
 {
-    const char *at = *rest + strspn(*rest, ", \t");
+    const char *at = *rest;
+    while (*at == ',' || (*at != '\0' && (unsigned char)*at <= ' ')) at++;
     size_t size = strcspn(at, ",");
     *rest = at + size;
-    while (size > 0 && isblank((unsigned char)at[size - 1])) size--;
-    *word = slice_of(at, size);
-    return size > 0;
+    *word = config_trim(slice_of(at, size));
+    return word->size > 0;
 }
 
 /* "host:port", "[address]:port" or ":port", of `size` bytes. */
@@ -491,13 +530,14 @@ static bool take_address(const char *at, size_t size, char *host, size_t host_si
 int config_next_address(const char **rest, const char *separator, char *name, size_t name_size,
                         char *host, size_t host_size, uint16_t *port)
 {
-    const char *at = *rest + strspn(*rest, ", \t");
-    *rest = at;
-    if (*at == '\0') return 0;
+    const char *next = *rest;
+    struct slice word;
+    bool has_word = config_next_word(&next, &word);
+    const char *at = (const char *)word.data;
+    *rest = has_word ? at : next;
+    if (!has_word) return 0;
 
-    size_t size = strcspn(at, ",");
-    const char *next = at + size;
-    while (size > 0 && isblank((unsigned char)at[size - 1])) size--;
+    size_t size = word.size;
     if (separator[0] != '\0') {
         const char *split = memmem(at, size, separator, strlen(separator));
         if (split == NULL || split == at) return -ERR_INVALID;
@@ -512,7 +552,10 @@ int config_next_address(const char **rest, const char *separator, char *name, si
 
 void config_close(struct server_config *c)
 {
-    for (uint32_t i = 0; i < c->count; i++) free(c->values[i].text);
+    for (uint32_t i = 0; i < c->count; i++) {
+        free(c->values[i].text);
+        free(c->values[i].written);
+    }
     for (uint32_t i = 0; i < c->unknown_count; i++) free(c->unknown_keys[i]);
     texts_close(&c->security_pairs);
     texts_close(&c->notes);

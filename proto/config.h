@@ -26,6 +26,7 @@
 struct server_value {
     const struct server_key *key;
     char *text;
+    char *written; /* Before it was normalized. */
     bool is_clamped; /* `requested` was out of range and was replaced by the nearest valid one. */
     int64_t requested;
 };
@@ -94,13 +95,17 @@ MUST_USE int config_check_within(struct server_config *c, const char *key, const
 
 /* Returns the value, or the key's default value, or NULL. The key must exist (CHECKed). */
 const char *config_text(const struct server_config *c, const char *key);
+const char *config_as_written(const struct server_config *c, const char *key); /* Untrimmed. */
 bool config_is_set(const struct server_config *c, const char *key); /* And is not empty. */
 int64_t config_number_of(const struct server_config *c, const char *key);
 uint32_t config_u32_of(const struct server_config *c, const char *key); /* Bounds: 0, INT32_MAX. */
 bool config_flag(const struct server_config *c, const char *key);
 
-/* Returns the next element of a comma-separated list, without surrounding blanks. Skips empty
- * elements. False: there are no more. */
+/* Removes surrounding blanks and control characters, as Java does. */
+struct slice config_trim(struct slice text);
+
+/* Returns the next element of a comma-separated list, trimmed. Skips empty elements. False: there
+ * are no more. */
 bool config_next_word(const char **rest, struct slice *word);
 
 /* Parses the next address of a list: "NAME://host:port", "id@host:port" or "http://host:port".

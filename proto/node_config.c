@@ -4,9 +4,11 @@
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
+#include <unistd.h>
 
 #include "common/check.h"
 #include "common/ring.h"
+#include "common/strbuf.h"
 #include "common/text.h"
 #include "proto/topic_configs.h"
 #include "proto/voter_ids.h"
@@ -90,7 +92,7 @@ static bool is_only_voter(const struct server_config *c, int32_t id)
     const char *voters = config_text(c, has_ids ? "controller.quorum.voters"
                                                 : "controller.quorum.bootstrap.servers");
     if (count_words(voters) != 1) return false;
-    return !has_ids || atoll(voters + strspn(voters, ", \t")) == id;
+    return !has_ids || atoll(voters) == id;
 }
 
 /* If the default session timeout is too short for the heartbeat interval, it is five intervals. */
@@ -149,13 +151,6 @@ static const char *protocol_named(struct slice word)
     return NULL;
 }
 
-static struct slice trimmed(struct slice word)
-{
-    while (word.size > 0 && word.data[0] <= ' ') word = slice_of(word.data + 1, word.size - 1);
-    while (word.size > 0 && word.data[word.size - 1] <= ' ') word.size--;
-    return word;
-}
-
 /* The next entry of the map, "NAME:PROTOCOL". 1, 0: no more, or -ERR_INVALID. */
 static int next_entry(struct server_config *c, const char **rest, struct slice *name,
                       const char **protocol)
@@ -164,9 +159,10 @@ static int next_entry(struct server_config *c, const char **rest, struct slice *
     if (!config_next_word(rest, &word)) return 0;
     const uint8_t *colon = memchr(word.data, ':', word.size);
     size_t size = colon == NULL ? word.size : (size_t)(colon - word.data);
-    *name = trimmed(slice_of(word.data, size));
-    *protocol =
-        colon == NULL ? NULL : protocol_named(trimmed(slice_of(colon + 1, word.size - size - 1)));
+    *name = config_trim(slice_of(word.data, size));
+    *protocol = NULL;
+    if (colon != NULL)
+        *protocol = protocol_named(config_trim(slice_of(colon + 1, word.size - size - 1)));
     if (*protocol != NULL) return 1;
     return config_refuse(c, "listener.security.protocol.map: NAME:PLAINTEXT is expected, got %.*s",
                          SLICE_TEXT(word));
@@ -433,6 +429,66 @@ int node_voters(struct server_config *c, struct node_voter *out, uint32_t max, u
 const char *node_directories_key(const struct server_config *c)
 {
     return config_text(c, "log.dirs") != NULL ? "log.dirs" : "log.dir";
+}
+
+static bool has_data(struct slice directory, const char *suffix)
+{
+    char path[FS_PATH_MAX];
+    int size = snprintf(path, sizeof path, "%.*s%s/meta.properties", (int)directory.size,
+                        (const char *)directory.data, suffix);
+    return size < (int)sizeof path && access(path, F_OK) == 0;
+}
+
+/* Returns a directory with data that is `word` plus some of the white space around it in `element`;
+ * absent: there is none. */
+static struct slice find_untrimmed(struct slice element, struct slice word, const char *suffix)
+{
+    size_t before = (size_t)(word.data - element.data), after = element.size - before - word.size;
+    if (element.size >= FS_PATH_MAX) return (struct slice){0};
+    for (size_t i = 0; i <= before; i++) {
+        for (size_t j = i == 0 ? 1 : 0; j <= after; j++) {
+            struct slice directory = slice_of(word.data - i, i + word.size + j);
+            if (has_data(directory, suffix)) return directory;
+        }
+    }
+    return (struct slice){0};
+}
+
+/* Quotes a path as bash reads it, so that its white space is visible. */
+static void quote_path(struct strbuf *to, struct slice directory, const char *suffix)
+{
+    strbuf_printf(to, "$'");
+    for (size_t i = 0; i < directory.size; i++) {
+        uint8_t byte = directory.data[i];
+        bool is_plain = byte >= ' ' && byte != '\'' && byte != '\\';
+        strbuf_printf(to, is_plain ? "%c" : "\\x%02x", byte);
+    }
+    strbuf_printf(to, "%s'", suffix);
+}
+
+int node_locate_directory(struct server_config *c, const char *key, const char *suffix,
+                          struct slice *directory)
+{
+    struct slice found = {0};
+    for (const char *at = config_as_written(c, key); *at != '\0' && found.size == 0;) {
+        struct slice element = slice_of(at, strcspn(at, ",")), word = config_trim(element);
+        if (slice_equal(word, *directory)) found = find_untrimmed(element, word, suffix);
+        at += element.size + (at[element.size] == ',');
+    }
+    if (found.size == 0) return 0;
+
+    char untrimmed[FS_PATH_MAX], trimmed[FS_PATH_MAX];
+    quote_path(&(struct strbuf){.to = untrimmed, .size = sizeof untrimmed}, found, suffix);
+    quote_path(&(struct strbuf){.to = trimmed, .size = sizeof trimmed}, *directory, suffix);
+    if (has_data(*directory, suffix))
+        return config_refuse(c, "%s: both %s and %s have data; move the outdated one away", key,
+                             untrimmed, trimmed);
+    config_note(c,
+                "%s: using %s, which has this node's data; before you remove the white space from "
+                "the value, stop the node and run: mv -T %s %s",
+                key, untrimmed, untrimmed, trimmed);
+    *directory = found;
+    return 0;
 }
 
 static int64_t seed_number(const struct server_config *c, const char *name)

@@ -72,6 +72,11 @@ bool node_is_controller_listener(const struct server_config *c, const char *list
  * directory. */
 const char *node_directories_key(const struct server_config *c);
 
+/* Earlier versions kept some white space around the elements of `key`. If the node's data is in
+ * such a directory, replaces the element `*directory` with it. The data is at `suffix` below it. */
+MUST_USE int node_locate_directory(struct server_config *c, const char *key, const char *suffix,
+                                   struct slice *directory);
+
 bool node_host_is_loopback(const char *host);
 bool node_host_is_any(const char *host); /* "", 0.0.0.0 or ::. */
 

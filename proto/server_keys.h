@@ -16,7 +16,8 @@ enum config_verdict {
     CONFIG_REFUSED,   /* Refused with a reason and a solution. Only `default_value` is accepted. */
 };
 
-enum config_kind { CONFIG_TEXT, CONFIG_NUMBER, CONFIG_FLAG, CONFIG_RATIO };
+/* WORDS: a comma-separated list. */
+enum config_kind { CONFIG_TEXT, CONFIG_WORDS, CONFIG_NUMBER, CONFIG_FLAG, CONFIG_RATIO };
 
 enum config_who { CONFIG_BOTH, CONFIG_BROKER, CONFIG_CONTROLLER };
 

@@ -36,7 +36,7 @@
 /* ---- Keys of Kafka 4, and Jackdaw's own. ---- */
 X("add.partitions.to.txn.retry.backoff.max.ms", NUMBER, NO_EFFECT, BOTH, NULL, 0, INT32_MAX, HELD)
 X("add.partitions.to.txn.retry.backoff.ms", NUMBER, NO_EFFECT, BOTH, NULL, 1, INT32_MAX, HELD)
-X("advertised.listeners", TEXT, SUPPORTED, BROKER, NULL, 0, 0,
+X("advertised.listeners", WORDS, SUPPORTED, BROKER, NULL, 0, 0,
   "addresses that clients and brokers connect to, NAME://host:port,...; default: the listener's "
   "host or, for a loopback or wildcard host, the address that the client connected to")
 X("alter.config.policy.class.name", TEXT, REFUSED, BOTH, "", 0, 0, NO_PLUGIN)
@@ -75,7 +75,7 @@ X("connections.max.idle.ms", NUMBER, NO_EFFECT, BOTH, NULL, -1, INT64_MAX,
 X("connections.max.reauth.ms", NUMBER, NO_EFFECT, BOTH, NULL, -1, INT64_MAX, SEE_SASL)
 X("controlled.shutdown.enable", FLAG, NO_EFFECT, BOTH, NULL, 0, 0,
   "controlled shutdown is always enabled")
-X("controller.listener.names", TEXT, SUPPORTED, BOTH, "CONTROLLER", 0, 0,
+X("controller.listener.names", WORDS, SUPPORTED, BOTH, "CONTROLLER", 0, 0,
   "name of the controller listener; a broker needs only the name")
 X("controller.performance.always.log.threshold.ms", NUMBER, NO_EFFECT, BOTH, NULL, 0, INT64_MAX,
   KAFKA_INTERNAL)
@@ -84,7 +84,7 @@ X("controller.performance.sample.period.ms", NUMBER, NO_EFFECT, BOTH, NULL, 100,
 X("controller.quorum.append.linger.ms", NUMBER, NO_EFFECT, BOTH, NULL, 0, INT32_MAX, SEE_RAFT)
 X("controller.quorum.auto.join.enable", FLAG, NO_EFFECT, BOTH, NULL, 0, 0,
   "a controller joins a running quorum by command: jackdaw quorum add")
-X("controller.quorum.bootstrap.servers", TEXT, SUPPORTED, BOTH, NULL, 0, 0,
+X("controller.quorum.bootstrap.servers", WORDS, SUPPORTED, BOTH, NULL, 0, 0,
   "controller addresses, host:port,..., for brokers and for a single controller; "
   "controller.quorum.voters takes precedence")
 X("controller.quorum.election.backoff.max.ms", NUMBER, NO_EFFECT, BOTH, NULL, 0, INT32_MAX,
@@ -97,7 +97,7 @@ X("controller.quorum.fetch.snapshot.max.bytes", NUMBER, NO_EFFECT, BOTH, NULL, 1
 X("controller.quorum.fetch.timeout.ms", NUMBER, NO_EFFECT, BOTH, NULL, 0, INT32_MAX, SEE_RAFT)
 X("controller.quorum.request.timeout.ms", NUMBER, NO_EFFECT, BOTH, NULL, 0, INT32_MAX, SEE_RAFT)
 X("controller.quorum.retry.backoff.ms", NUMBER, NO_EFFECT, BOTH, NULL, 0, INT32_MAX, SEE_RAFT)
-X("controller.quorum.voters", TEXT, SUPPORTED, BOTH, NULL, 0, 0,
+X("controller.quorum.voters", WORDS, SUPPORTED, BOTH, NULL, 0, 0,
   "initial voters, id@host:port,...; afterwards the metadata log defines the quorum")
 X("controller.quota.window.num", NUMBER, NO_EFFECT, BOTH, NULL, 1, INT32_MAX, NO_QUOTAS)
 X("controller.quota.window.size.seconds", NUMBER, NO_EFFECT, BOTH, NULL, 1, INT32_MAX, NO_QUOTAS)
@@ -127,7 +127,7 @@ X("follower.fetch.last.tiered.offset.enable", FLAG, NO_EFFECT, BOTH, NULL, 0, 0,
 X("group.consumer.assignment.interval.ms", NUMBER, NO_EFFECT, BOTH, NULL, 0, INT32_MAX,
   AT_ONCE)
 X("group.consumer.assignor.offload.enable", FLAG, NO_EFFECT, BOTH, NULL, 0, 0, AT_ONCE)
-X("group.consumer.assignors", TEXT, SUPPORTED, BROKER, "uniform,range", 0, 0,
+X("group.consumer.assignors", WORDS, SUPPORTED, BROKER, "uniform,range", 0, 0,
   "assignors for groups of the consumer protocol; the first is the default")
 X("group.consumer.heartbeat.interval.ms", NUMBER, SUPPORTED, BROKER, "5000", 1, INT32_MAX,
   "heartbeat interval for members of the consumer protocol")
@@ -156,7 +156,7 @@ X("group.coordinator.append.linger.ms", NUMBER, NO_EFFECT, BOTH, NULL, -1, INT32
 X("group.coordinator.background.threads", NUMBER, NO_EFFECT, BOTH, NULL, 1, INT32_MAX, SEE_GROUPS)
 X("group.coordinator.cached.buffer.max.bytes", NUMBER, NO_EFFECT, BOTH, NULL, 524288, INT32_MAX,
   SEE_GROUPS)
-X("group.coordinator.rebalance.protocols", TEXT, SUPPORTED, BROKER, "classic,consumer", 0, 0,
+X("group.coordinator.rebalance.protocols", WORDS, SUPPORTED, BROKER, "classic,consumer", 0, 0,
   "enabled group protocols; classic is always enabled")
 X("group.coordinator.threads", NUMBER, NO_EFFECT, BOTH, NULL, 1, INT32_MAX, SEE_GROUPS)
 X("group.initial.rebalance.delay.ms", NUMBER, SUPPORTED, BROKER, "3000", 0, INT32_MAX,
@@ -245,7 +245,7 @@ X("leader.lease.ms", NUMBER, SUPPORTED, BROKER, "1000", 10, 3600000,
 X("listener.security.protocol.map", TEXT, SUPPORTED, BOTH,
   "PLAINTEXT:PLAINTEXT,SSL:SSL,SASL_PLAINTEXT:SASL_PLAINTEXT,SASL_SSL:SASL_SSL", 0, 0,
   "NAME:PLAINTEXT,...; another protocol is refused")
-X("listeners", TEXT, SUPPORTED, BOTH, "PLAINTEXT://127.0.0.1:9092", 0, 0,
+X("listeners", WORDS, SUPPORTED, BOTH, "PLAINTEXT://127.0.0.1:9092", 0, 0,
   "NAME://host:port,...; an empty host binds to all interfaces. A controller's default is its "
   "address in controller.quorum.voters")
 X("log.cleaner.backoff.ms", NUMBER, SUPPORTED, BROKER, "15000", 1, INT64_MAX,
@@ -265,7 +265,7 @@ X("log.cleaner.min.compaction.lag.ms", TEXT, SEED, BOTH, NULL, 0, 0, NULL)
 X("log.cleaner.threads", NUMBER, NO_EFFECT, BOTH, NULL, 0, INT32_MAX,
   "each shard compacts one partition at a time")
 X("log.cleanup.policy", TEXT, SEED, BOTH, NULL, 0, 0, NULL)
-X("log.dir", TEXT, SUPPORTED, BOTH, "/tmp/kafka-logs", 0, 0, "used if log.dirs is not set")
+X("log.dir", WORDS, SUPPORTED, BOTH, "/tmp/kafka-logs", 0, 0, "used if log.dirs is not set")
 X("log.dir.failure.timeout.ms", NUMBER, NO_EFFECT, BOTH, NULL, 1, INT64_MAX,
   "a failed disk is reported to the controllers immediately, until they confirm it")
 X("log.dirty.bytes.max", NUMBER, SUPPORTED, BROKER, "0", -1, INT64_MAX,
@@ -274,7 +274,8 @@ X("log.dirty.bytes.max", NUMBER, SUPPORTED, BROKER, "0", -1, INT64_MAX,
 X("log.dirty.bytes.target", NUMBER, SUPPORTED, BROKER, "33554432", -1, INT64_MAX,
   "dirty page cache per log directory above which writes to high-volume partitions are delayed, "
   "while low-volume partitions are written there too; keeps failover fast; -1: no target")
-X("log.dirs", TEXT, SUPPORTED, BOTH, NULL, 0, 0, "comma-separated log directories, one per disk")
+X("log.dirs", WORDS, SUPPORTED, BOTH, NULL, 0, 0,
+  "comma-separated log directories, one per disk")
 X("log.flush.interval.messages", TEXT, SEED, BOTH, NULL, 0, 0, NULL)
 X("log.flush.interval.ms", TEXT, SEED, BOTH, NULL, 0, 0, NULL)
 X("log.flush.offset.checkpoint.interval.ms", NUMBER, NO_EFFECT, BOTH, NULL, 0, INT32_MAX,
@@ -379,7 +380,7 @@ X("offsets.topic.replication.factor", NUMBER, SUPPORTED, BROKER, "3", 1, INT16_M
 X("offsets.topic.segment.bytes", NUMBER, SUPPORTED, BROKER, "104857600", 14, INT32_MAX,
   "segment size with which __consumer_offsets is created")
 X("principal.builder.class", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, SEE_ACLS)
-X("process.roles", TEXT, SUPPORTED, BOTH, NULL, 0, 0,
+X("process.roles", WORDS, SUPPORTED, BOTH, NULL, 0, 0,
   "broker, controller or both; with both, start jackdaw-broker and jackdaw-controller with the "
   "same file")
 X("producer.id.expiration.check.interval.ms", NUMBER, SUPPORTED, BROKER, "600000", 1, INT32_MAX,

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "broker/configure.h"
@@ -529,6 +530,76 @@ Test(config, the_command_line_wins_over_the_environment_over_the_file)
     start();
     expect_refusal(config_load_command_line(&c, 2, bare, environment + 2, NULL), "--set",
                    "requires a value");
+}
+
+/* ---- Lists. ---- */
+
+Test(config, the_elements_of_a_list_are_trimmed_and_count_once)
+{
+    cr_assert_eq(load_alone("log.dirs=/a , /b\\r,\\n/a,/b\n"
+                            "process.roles=broker\\r,controller,broker\n"
+                            "listeners=A://localhost:1\\r,CONTROLLER://:9093,A://localhost:1\n"
+                            "advertised.listeners=A://me:1\\r,\\fCONTROLLER://me:9093\n"
+                            "listener.security.protocol.map=A:PLAINTEXT,\\r,B:PLAINTEXT\n"
+                            "controller.listener.names=CONTROLLER\\r,OTHER\n"
+                            "controller.quorum.voters=1@localhost:9093\\r,1@localhost:9093\n"
+                            "group.consumer.assignors=range\\r,uniform\n"
+                            "group.coordinator.rebalance.protocols=consumer\\r,classic\n"
+                            "log.cleanup.policy=compact\\r, delete"),
+                 0, "%s", c.error);
+    cr_expect_str_eq(config_text(&c, "log.dirs"), "/a,/b");
+    cr_expect_eq(broker.log_dir_count, 2);
+    cr_expect_str_eq(controller.log_dir, "/a/controller");
+    cr_expect_eq(broker.listener_count, 1);
+    cr_expect_eq(controller.voter_count, 1);
+}
+
+static void make_data(const char *directory)
+{
+    char path[64];
+    snprintf(path, sizeof path, "%s/meta.properties", directory);
+    cr_assert_eq(mkdir(directory, 0700), 0);
+    FILE *file = fopen(path, "w");
+    cr_assert_not_null(file);
+    fclose(file);
+}
+
+static void remove_data(const char *directory)
+{
+    char path[64];
+    snprintf(path, sizeof path, "%s/meta.properties", directory);
+    cr_assert_eq(unlink(path), 0);
+    cr_assert_eq(rmdir(directory), 0);
+}
+
+Test(config, data_in_an_untrimmed_directory_stays_in_use)
+{
+    char home[] = "/tmp/jackdaw-config-XXXXXX";
+    cr_assert_not_null(mkdtemp(home));
+    cr_assert_eq(chdir(home), 0);
+    cr_assert_eq(mkdir("a ", 0700), 0);
+    make_data("a /controller");
+    make_data("a");
+    make_data("b\r");
+
+    cr_expect_eq(load_alone("log.dirs=a , b\\r,c"), 0, "%s", c.error);
+    cr_expect_str_eq(controller.log_dir, "a /controller");
+    cr_expect_str_eq(broker.log_dirs[0], "a");
+    cr_expect_str_eq(broker.log_dirs[1], "b\r");
+    cr_expect(strstr(c.notes.items[c.notes.count - 1], "mv -T $'a /controller' $'a/controller'"));
+
+    char *environment[] = {"KAFKA_LOG_DIRS=b\r", NULL};
+    cr_expect_eq(config_load_environment(&c, environment, NULL), 0);
+    cr_expect_eq(broker_configure(&c, &broker), 0, "%s", c.error);
+    cr_expect_str_eq(broker.log_dirs[0], "b\r");
+    make_data("b");
+    expect_refusal(broker_configure(&c, &broker), "both", "both $'b\\x0d' and $'b' have data");
+
+    static const char *const made[] = {"a /controller", "a", "b\r", "b"};
+    for (size_t i = 0; i < COUNT(made); i++) remove_data(made[i]);
+    cr_expect_eq(rmdir("a "), 0);
+    cr_expect_eq(chdir("/"), 0);
+    cr_expect_eq(rmdir(home), 0);
 }
 
 /* ---- Addresses. ---- */
