@@ -106,6 +106,10 @@ static const struct {
 /* Returns `number`, clamped if the key is in the table above. */
 static int64_t clamp(const struct server_key *key, int64_t number)
 {
+    /* In Kafka, every negative retention means no limit. */
+    static const char retention[] = "log.retention.";
+    if (key->verdict == CONFIG_SEED && strncmp(key->name, retention, sizeof retention - 1) == 0)
+        return number < -1 ? -1 : number;
     for (size_t i = 0; i < sizeof kafka_ranges / sizeof kafka_ranges[0]; i++) {
         if (strcmp(kafka_ranges[i].name, key->name) != 0) continue;
         if (number < kafka_ranges[i].min || number > kafka_ranges[i].max) return number;
@@ -230,84 +234,109 @@ static int take_unknown(struct server_config *c, const char *name)
     return 0;
 }
 
-int config_set(struct server_config *c, const char *name, const char *value)
+static struct server_value *slot_of(struct server_config *c, const struct server_key *key)
+{
+    for (uint32_t i = 0; i < c->count; i++) {
+        if (c->values[i].key == key) return &c->values[i];
+    }
+    CHECK(c->count < SERVER_CONFIG_MAX);
+    c->values[c->count] = (struct server_value){.key = key};
+    return &c->values[c->count++];
+}
+
+static void value_close(struct server_value *v)
+{
+    free(v->text);
+    free(v->written);
+    free(v->refusal);
+    *v = (struct server_value){0};
+}
+
+/* With an `origin`, which begins the message, an invalid value is stored and check_refusals()
+ * reports it: a later line or source may still override it. */
+static int set_value(struct server_config *c, const char *origin, const char *name,
+                     const char *value)
 {
     const struct server_key *key = config_key_find(name);
     if (key == NULL || key->verdict == CONFIG_NO_EFFECT)
         maybe_keep_pair(c, slice_of_text(name), value);
     if (key == NULL) return take_unknown(c, name);
-    char *text = normalize(key, value);
-    int64_t requested = 0;
-    bool is_number = key->kind == CONFIG_NUMBER && text_to_i64(slice_of_text(text), &requested);
-    if (is_number && clamp(key, requested) != requested) {
-        free(text);
-        CHECK(asprintf(&text, "%lld", (long long)clamp(key, requested)) > 0);
-    } else {
-        is_number = false;
+
+    struct server_value v = {.key = key, .text = normalize(key, value), .written = strdup(value)};
+    CHECK(v.written != NULL);
+    v.is_clamped = text_to_i64(slice_of_text(v.text), &v.requested) &&
+                   clamp(key, v.requested) != v.requested;
+    if (v.is_clamped) {
+        free(v.text);
+        CHECK(asprintf(&v.text, "%lld", (long long)clamp(key, v.requested)) > 0);
     }
-    int rc = check_value(c, key, name, text);
-    if (rc != 0) {
-        free(text);
+    int rc = check_value(c, key, name, v.text);
+    if (rc != 0 && origin == NULL) {
+        value_close(&v);
         return rc;
     }
-    struct server_value *at = NULL;
-    for (uint32_t i = 0; i < c->count && at == NULL; i++) {
-        if (c->values[i].key == key) at = &c->values[i];
-    }
-    if (at == NULL) {
-        CHECK(c->count < SERVER_CONFIG_MAX);
-        at = &c->values[c->count++];
-        *at = (struct server_value){0};
-    }
-    free(at->text);
-    free(at->written);
-    at->written = strdup(value);
-    CHECK(at->written != NULL);
-    at->key = key;
-    at->text = text;
-    at->is_clamped = is_number;
-    at->requested = requested;
+    if (rc != 0) CHECK(asprintf(&v.refusal, "%s%s", origin, c->error) > 0);
+    struct server_value *slot = slot_of(c, key);
+    value_close(slot);
+    *slot = v;
     return 0;
+}
+
+static int check_refusals(struct server_config *c)
+{
+    for (uint32_t i = 0; i < c->count; i++) {
+        if (c->values[i].refusal != NULL) return config_refuse(c, "%s", c->values[i].refusal);
+    }
+    return 0;
+}
+
+int config_set(struct server_config *c, const char *name, const char *value)
+{
+    return set_value(c, NULL, name, value);
 }
 
 /* ---- A properties file. ---- */
 
 struct reading {
     struct server_config *c;
-    config_pair_fn *take;
+    const char *path;
+    uint32_t line;        /* Of the current pair. */
+    config_pair_fn *take; /* NULL: the pairs are set in `c`. */
     void *arg;
 };
 
 static int give_pair(void *arg, const char *key, const char *value)
 {
     struct reading *r = arg;
-    return r->take(r->c, r->arg, key, value);
+    if (r->take != NULL) return r->take(r->c, r->arg, key, value);
+    char origin[CONFIG_ERROR_MAX];
+    (void)snprintf(origin, sizeof origin, "%.200s:%u: ", r->path, r->line);
+    return set_value(r->c, origin, key, value);
 }
 
 int config_read_file(struct server_config *c, const char *path, config_pair_fn *take, void *arg)
 {
-    struct reading r = {c, take, arg};
+    struct reading r = {.c = c, .path = path, .take = take, .arg = arg};
     char why[PROPERTIES_WHY_SIZE];
-    uint32_t line;
-    int rc = properties_read(path, give_pair, &r, &line, why);
+    int rc = properties_read(path, give_pair, &r, &r.line, why);
     if (rc == 0) return 0;
     if (why[0] == '\0') memcpy(why, c->error, sizeof why);
-    if (line == 0)
+    if (r.line == 0)
         (void)config_refuse(c, "%.200s: %.280s", path, why);
     else
-        (void)config_refuse(c, "%.200s:%u: %.280s", path, line, why);
+        (void)config_refuse(c, "%.200s:%u: %.280s", path, r.line, why);
     return rc;
 }
 
-static int set_read(struct server_config *c, void *arg, const char *key, const char *value)
+static int set_from_file(struct server_config *c, const char *path)
 {
-    (void)arg;
-    return config_set(c, key, value);
+    return config_read_file(c, path, NULL, NULL);
 }
 
 int config_load_file(struct server_config *c, const char *path)
 {
-    return config_read_file(c, path, set_read, NULL);
+    int rc = set_from_file(c, path);
+    return rc == 0 ? check_refusals(c) : rc;
 }
 
 /* ---- The environment and the command line. ---- */
@@ -349,7 +378,7 @@ static bool is_ignored_variable(const char *name)
     return opts != NULL && strchr(name, '=') > opts;
 }
 
-int config_load_environment(struct server_config *c, char *const *environment, FILE *notes)
+static void set_from_environment(struct server_config *c, char *const *environment, FILE *notes)
 {
     static const char *const prefixes[] = {"KAFKA_", "KAFKA_CFG_", "JACKDAW_"};
     /* All variables, because the prefix may be misspelt, too. */
@@ -367,10 +396,9 @@ int config_load_environment(struct server_config *c, char *const *environment, F
             char key[KEY_MAX_BYTES];
             bool fits = key_of_variable(*v + skip, (size_t)(equals - *v) - skip, key, sizeof key);
             if (fits && config_key_find(key) != NULL) {
-                if (config_set(c, key, equals + 1) == 0) continue;
-                char why[CONFIG_ERROR_MAX];
-                memcpy(why, c->error, sizeof why);
-                return config_refuse(c, "the environment: %.400s", why);
+                int rc = set_value(c, "the environment: ", key, equals + 1);
+                CHECK(rc == 0); /* The key is known. */
+                continue;
             }
             if (!fits || notes == NULL) continue;
             const struct server_key *suggestion = config_key_suggest(key);
@@ -380,7 +408,12 @@ int config_load_environment(struct server_config *c, char *const *environment, F
                 suggestion == NULL ? "" : suggestion->name, suggestion == NULL ? "" : "?");
         }
     }
-    return 0;
+}
+
+int config_load_environment(struct server_config *c, char *const *environment, FILE *notes)
+{
+    set_from_environment(c, environment, notes);
+    return check_refusals(c);
 }
 
 static bool take(const char *from, size_t size, char *to, size_t to_size)
@@ -397,7 +430,7 @@ static int set_pair(struct server_config *c, const char *pair)
     const char *equals = strchr(pair, '=');
     if (equals == NULL || !take(pair, (size_t)(equals - pair), key, sizeof key))
         return config_refuse(c, "--set requires KEY=VALUE, not %.200s", pair);
-    return config_set(c, key, equals + 1);
+    return set_value(c, "", key, equals + 1);
 }
 
 /* Each option has a value. The file is read first, regardless of its position. */
@@ -411,14 +444,14 @@ int config_load_command_line(struct server_config *c, int argc, char **argv,
         if (!is_known || i + 1 == argc)
             return config_refuse(c, "option %.100s %s; see --help", argv[i],
                                  is_known ? "requires a value" : "is unknown");
-        if (strcmp(argv[i], "--config") == 0) rc = config_load_file(c, argv[i + 1]);
+        if (strcmp(argv[i], "--config") == 0) rc = set_from_file(c, argv[i + 1]);
     }
-    if (rc == 0) rc = config_load_environment(c, environment, notes);
+    if (rc == 0) set_from_environment(c, environment, notes);
     for (int i = 1; rc == 0 && i < argc; i += 2) {
         if (strcmp(argv[i], "--set") == 0) rc = set_pair(c, argv[i + 1]);
-        if (strcmp(argv[i], "--shards") == 0) rc = config_set(c, "num.shards", argv[i + 1]);
+        if (strcmp(argv[i], "--shards") == 0) rc = set_value(c, "", "num.shards", argv[i + 1]);
     }
-    return rc;
+    return rc == 0 ? check_refusals(c) : rc;
 }
 
 /* ---- Access to values. ---- */
@@ -552,10 +585,7 @@ int config_next_address(const char **rest, const char *separator, char *name, si
 
 void config_close(struct server_config *c)
 {
-    for (uint32_t i = 0; i < c->count; i++) {
-        free(c->values[i].text);
-        free(c->values[i].written);
-    }
+    for (uint32_t i = 0; i < c->count; i++) value_close(&c->values[i]);
     for (uint32_t i = 0; i < c->unknown_count; i++) free(c->unknown_keys[i]);
     texts_close(&c->security_pairs);
     texts_close(&c->notes);

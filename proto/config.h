@@ -7,7 +7,8 @@
  * node_config.h interprets them.
  *
  * Later sources override earlier ones: defaults < file < environment (KAFKA_NODE_ID,
- * KAFKA_CFG_NODE_ID, JACKDAW_NODE_ID: "_" is ".", "__" is "_", "___" is "-") < --set key=value. */
+ * KAFKA_CFG_NODE_ID, JACKDAW_NODE_ID: "_" is ".", "__" is "_", "___" is "-") < --set key=value.
+ * Only the value that wins is validated. */
 #ifndef PROTO_CONFIG_H
 #define PROTO_CONFIG_H
 
@@ -27,6 +28,7 @@ struct server_value {
     const struct server_key *key;
     char *text;
     char *written; /* Before it was normalized. */
+    char *refusal; /* Why the value is invalid; NULL after a successful load. */
     bool is_clamped; /* `requested` was out of range and was replaced by the nearest valid one. */
     int64_t requested;
 };

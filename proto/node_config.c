@@ -373,10 +373,26 @@ static int add_voter(struct server_config *c, const char *key, struct node_voter
         if (out[i].port == v->port && strcmp(out[i].host, v->host) == 0)
             return config_refuse(c, "%s names %.100s:%u twice", key, v->host, v->port);
     }
-    if (node_host_is_any(v->host))
-        return config_refuse(c, "%s: a host that all nodes can reach is expected before :%u", key,
-                             v->port);
     out[(*count)++] = *v;
+    return 0;
+}
+
+/* A connection to 0.0.0.0 or :: reaches this host. The voters' addresses are replicated, so that is
+ * only correct if no voter is on another host. */
+static int replace_wildcards(struct server_config *c, const char *key, struct node_voter *voters,
+                             uint32_t count)
+{
+    bool is_local = true;
+    for (uint32_t i = 0; i < count; i++)
+        is_local &= node_host_is_any(voters[i].host) || node_host_is_loopback(voters[i].host);
+    for (uint32_t i = 0; i < count; i++) {
+        struct node_voter *v = &voters[i];
+        if (!node_host_is_any(v->host)) continue;
+        if (!is_local || v->host[0] == '\0')
+            return config_refuse(c, "%s: a host that all nodes can reach is expected before :%u",
+                                 key, v->port);
+        (void)snprintf(v->host, sizeof v->host, "%s", v->host[0] == ':' ? "::1" : "127.0.0.1");
+    }
     return 0;
 }
 
@@ -420,7 +436,7 @@ int node_voters(struct server_config *c, struct node_voter *out, uint32_t max, u
         v.id = has_ids ? voter_of_node((int32_t)number) : 0;
         if (add_voter(c, key, out, max, count, &v) != 0) return -ERR_INVALID;
     }
-    if (rc == 0 && *count > 0) return 0;
+    if (rc == 0 && *count > 0) return replace_wildcards(c, key, out, *count);
     return config_refuse(c, "%s: %s is expected, got %.200s", key, form, rest);
 }
 

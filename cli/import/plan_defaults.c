@@ -146,6 +146,7 @@ static void import_properties(struct plan *p, struct server_config *c, const str
         if (strcmp(key, FLUSH_OLDER) == 0 && value_in(f, FLUSH) != NULL) continue;
         if (strcmp(key, FLUSH_OLDER) == 0) key = FLUSH;
         if (config_set(c, key, value) == 0) {
+            if (config_key_find(key) != NULL) value = config_text(c, key); /* It may be clamped. */
             set_default(p, key, value);
             plan_add(&p->notes, "default %s=%s is imported from %s", key, value, f->path);
         } else if (affects_retention(key)) {

@@ -177,7 +177,7 @@ Test(config, a_value_outside_its_range_is_refused_with_the_range)
         {"log.cleaner.io.buffer.load.factor", "much", "a decimal number"},
         {"min.insync.replicas", "0", "from 1 to"},
         {"log.cleanup.policy", "shrink", "compact,delete"},
-        {"log.retention.ms", "-2", "from -1 to"},
+        {"log.retention.ms", "never", "from -1 to"},
         {"log.retention.hours", "0", "-1 keeps them forever"},
         {"log.retention.ms", "0", "-1 keeps them forever"},
         {"compression.type", "rar", "zstd"},
@@ -532,6 +532,42 @@ Test(config, the_command_line_wins_over_the_environment_over_the_file)
                    "requires a value");
 }
 
+Test(config, only_the_value_that_wins_is_validated)
+{
+    cr_expect_eq(load_alone("unclean.leader.election.enable=true\n"
+                            "unclean.leader.election.enable=false"),
+                 0, "%s", c.error);
+    expect_refusal(load("num.shards=1\nnum.shards=x\nnode.id=1"), "the last", ":2: num.shards=x");
+
+    char path[] = "/tmp/jackdaw-config-XXXXXX";
+    int fd = mkstemp(path);
+    cr_assert_eq(write(fd, "node.id=x\nnum.shards=x\n", 23), 23);
+    close(fd);
+    char *argv[] = {"jackdaw-broker", "--config", path, "--set", "node.id=z", "--set", "node.id=3"};
+    char *environment[] = {"KAFKA_NODE_ID=y", "KAFKA_NUM_SHARDS=2", NULL};
+    start();
+    cr_expect_eq(config_load_command_line(&c, 7, argv, environment, NULL), 0, "%s", c.error);
+    cr_expect_str_eq(config_text(&c, "node.id"), "3");
+    start();
+    expect_refusal(config_load_command_line(&c, 5, argv, environment, NULL), "--set", "node.id=z");
+    start();
+    expect_refusal(config_load_command_line(&c, 7, argv, environment + 2, NULL), "the file",
+                   ":2: num.shards=x");
+    unlink(path);
+}
+
+Test(config, every_negative_retention_means_no_limit)
+{
+    static const char *const units[] = {"ms", "minutes", "hours", "bytes"};
+    for (size_t i = 0; i < COUNT(units); i++) {
+        char line[64];
+        snprintf(line, sizeof line, "log.retention.%s=-2", units[i]);
+        cr_assert_eq(load_broker(line), 0, "%s", c.error);
+        snprintf(line, sizeof line, "log.retention.%s=-1", units[i]);
+        cr_expect_str_eq(broker.node.seeds[0], line);
+    }
+}
+
 /* ---- Lists. ---- */
 
 Test(config, the_elements_of_a_list_are_trimmed_and_count_once)
@@ -859,6 +895,7 @@ Test(config, controllers_that_contradict_themselves_are_refused)
         {"controller.quorum.voters=-1@h:1", "not a node id"},
         {"controller.quorum.voters=x@h:1", "not a node id"},
         {"controller.quorum.voters=101@:1", "a host that all nodes can reach"},
+        {"controller.quorum.voters=101@0.0.0.0:1,102@h:1", "a host that all nodes can reach"},
         {"controller.quorum.voters=101@h", "id@host:port,... is expected"},
         {"controller.quorum.voters=102@127.0.0.1:1", "does not name this node, node.id=101"},
         {"controller.quorum.voters=101@h:1\nlisteners=CONTROLLER://127.0.0.1:1",
@@ -874,6 +911,14 @@ Test(config, controllers_that_contradict_themselves_are_refused)
     };
     for (size_t i = 0; i < COUNT(wrong); i++)
         expect_refusal(load_controller(wrong[i][0]), wrong[i][0], wrong[i][1]);
+}
+
+Test(config, a_voter_with_a_wildcard_address_is_on_this_host)
+{
+    cr_assert_eq(load_alone("controller.quorum.voters=1@0.0.0.0:9093"), 0, "%s", c.error);
+    cr_expect_str_eq(broker.voters[0].host, "127.0.0.1");
+    cr_assert_eq(load_alone("controller.quorum.voters=1@[::]:9093"), 0, "%s", c.error);
+    cr_expect_str_eq(controller.voters[0].host, "::1");
 }
 
 Test(config, a_broker_finds_controllers_by_address_alone)
