@@ -276,6 +276,17 @@ static int choose_replication_listener(struct server_config *c, struct broker_op
     return 0;
 }
 
+/* As in Kafka, max.connections=0 does not close an inter-broker listener beside other listeners. */
+static void maybe_refuse_clients(struct server_config *c, struct broker_options *o)
+{
+    if (config_u32_of(c, "max.connections") > 0) return;
+
+    o->node.connection_rules.refuses_clients = true;
+    if (o->listener_count > 1)
+        o->node.connection_rules.nodes_port = find_listener(o, o->replication_listener)->port;
+    config_note(c, "max.connections=0: clients cannot connect");
+}
+
 static int fill_directories(struct server_config *c, struct broker_options *o)
 {
     const char *key = node_directories_key(c);
@@ -312,6 +323,7 @@ int broker_configure(struct server_config *c, struct broker_options *o)
     if (rc == 0) rc = node_voters(c, o->voters, BROKER_VOTERS_MAX, &o->voter_count);
     if (rc == 0) rc = advertise(c, o);
     if (rc == 0) rc = choose_replication_listener(c, o);
+    if (rc == 0) maybe_refuse_clients(c, o);
     if (rc == 0) rc = fill_directories(c, o);
     const char *rack = config_text(c, "broker.rack");
     if (rc != 0 || rack == NULL) return rc;

@@ -54,6 +54,7 @@ static int run(const struct broker_options *o)
                                 .log_prefix = prefix,
                                 .log_min = LOG_INFO,
                                 .connection_max = o->node.connection_max,
+                                .connection_rules = o->node.connection_rules,
                                 .connection_max_per_address = o->node.connection_max_per_address});
     env_turn_fn *turns[RPC_SHARDS_MAX + 1];
     void *actors[RPC_SHARDS_MAX + 1];

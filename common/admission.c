@@ -1,14 +1,19 @@
 #include "common/admission.h"
 
+#include <netdb.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "common/check.h"
+#include "common/sock.h"
+#include "common/text.h"
 
 struct admission_peer {
     struct admission_peer *next;
     uint8_t ip[16];
     uint32_t count;
+    bool has_override; /* Then the entry stays without connections, too. */
+    int64_t override_max;
 };
 
 /* Returns the link that points to the entry of the address, or to its position if there is none. */
@@ -23,21 +28,76 @@ static struct admission_peer **find(struct admission *a, const uint8_t ip[16])
     return link;
 }
 
-int admission_enter(struct admission *a, const uint8_t ip[16])
+static struct admission_peer *find_or_add(struct admission *a, const uint8_t ip[16])
 {
-    if (a->max > 0 && a->count >= a->max) return -ERR_LIMIT;
     struct admission_peer **link = find(a, ip);
-    if (*link != NULL && a->max_per_address > 0 && (*link)->count >= a->max_per_address) {
-        return -ERR_LIMIT;
-    }
+    if (*link != NULL) return *link;
 
-    if (*link == NULL) {
-        struct admission_peer *peer = calloc(1, sizeof *peer);
-        CHECK(peer != NULL);
-        memcpy(peer->ip, ip, sizeof peer->ip);
-        *link = peer;
+    *link = calloc(1, sizeof **link);
+    CHECK(*link != NULL);
+    memcpy((*link)->ip, ip, sizeof(*link)->ip);
+    return *link;
+}
+
+/* `entry` is "host:count" without white space. An IPv6 address ends at the last colon. */
+static bool add_override(struct admission *a, const char *entry)
+{
+    const char *colon = strrchr(entry, ':');
+    int64_t max;
+    if (colon == NULL || !text_to_i64(slice_of_text(colon + 1), &max)) return false;
+    char host[ENV_HOST_MAX];
+    (void)snprintf(host, sizeof host, "%.*s", (int)(colon - entry), entry);
+    struct addrinfo hints = {.ai_socktype = SOCK_STREAM}, *list = NULL;
+    if (getaddrinfo(host, NULL, &hints, &list) != 0) return false;
+
+    for (const struct addrinfo *found = list; found != NULL; found = found->ai_next) {
+        struct sockaddr_storage address = {0};
+        uint8_t ip[16];
+        CHECK(found->ai_addrlen <= sizeof address);
+        memcpy(&address, found->ai_addr, found->ai_addrlen);
+        sock_ip_of(&address, ip);
+        struct admission_peer *peer = find_or_add(a, ip);
+        peer->has_override = true;
+        peer->override_max = max;
     }
-    (*link)->count++;
+    freeaddrinfo(list);
+    return true;
+}
+
+void admission_set_rules(struct admission *a, const struct admission_rules *rules, FILE *notes)
+{
+    CHECK(a->count == 0);
+    a->rules = *rules;
+    for (const char *at = rules->overrides; at != NULL && *at != '\0'; at += *at == ',') {
+        char entry[2 * ENV_HOST_MAX];
+        size_t size = 0;
+        for (; *at != '\0' && *at != ','; at++) {
+            bool is_kept = (unsigned char)*at > ' ' && *at != '[' && *at != ']';
+            if (is_kept && size + 1 < sizeof entry) entry[size++] = *at;
+        }
+        entry[size] = '\0';
+        if (size == 0 || add_override(a, entry)) continue;
+        (void)fprintf(notes,
+                      "max.connections.per.ip.overrides: %s has no effect: host:count with a "
+                      "known host is expected\n",
+                      entry);
+    }
+}
+
+static bool is_address_full(const struct admission *a, const struct admission_peer *peer)
+{
+    if (peer != NULL && peer->has_override) return peer->count >= peer->override_max;
+    if (a->rules.is_allow_list) return true;
+    return peer != NULL && a->max_per_address > 0 && peer->count >= a->max_per_address;
+}
+
+int admission_enter(struct admission *a, const uint8_t ip[16], uint16_t port)
+{
+    if (a->rules.refuses_clients && port != a->rules.nodes_port) return -ERR_LIMIT;
+    if (a->max > 0 && a->count >= a->max) return -ERR_LIMIT;
+    if (is_address_full(a, *find(a, ip))) return -ERR_LIMIT;
+
+    find_or_add(a, ip)->count++;
     a->count++;
     return 0;
 }
@@ -49,7 +109,7 @@ void admission_leave(struct admission *a, const uint8_t ip[16])
     CHECK(a->count > 0);
 
     a->count--;
-    if (--(*link)->count == 0) {
+    if (--(*link)->count == 0 && !(*link)->has_override) {
         struct admission_peer *peer = *link;
         *link = peer->next;
         free(peer);

@@ -5,7 +5,9 @@
 #ifndef COMMON_ADMISSION_H
 #define COMMON_ADMISSION_H
 
+#include <stdbool.h>
 #include <stdint.h>
+#include <stdio.h>
 
 #include "common/err.h"
 
@@ -13,7 +15,16 @@
 
 struct admission_peer;
 
+/* Exceptions from the limits. Zeroed: none. */
+struct admission_rules {
+    const char *overrides; /* "host:count,...": the limits of single addresses; may be NULL. */
+    bool is_allow_list;    /* Addresses without an override are refused. */
+    bool refuses_clients;  /* Connections are refused, except at nodes_port. */
+    uint16_t nodes_port;
+};
+
 struct admission {
+    struct admission_rules rules;
     uint32_t max;             /* 0: no limit. */
     uint32_t max_per_address; /* 0: no limit. */
     uint32_t count;
@@ -23,9 +34,13 @@ struct admission {
     struct admission_peer *buckets[ADMISSION_BUCKETS];
 };
 
-/* Counts a connection. Returns 0 or -ERR_LIMIT. After 0, the caller must call admission_leave()
- * when the connection closes. */
-MUST_USE int admission_enter(struct admission *a, const uint8_t ip[16]);
+/* Sets the rules, after the seed and before the first connection. It resolves host names, so it may
+ * block. An override that is invalid or cannot be resolved is skipped, with a line in `notes`. */
+void admission_set_rules(struct admission *a, const struct admission_rules *rules, FILE *notes);
+
+/* Counts a connection from `ip` to the local `port`. Returns 0 or -ERR_LIMIT. After 0, the caller
+ * must call admission_leave() when the connection closes. */
+MUST_USE int admission_enter(struct admission *a, const uint8_t ip[16], uint16_t port);
 void admission_leave(struct admission *a, const uint8_t ip[16]);
 
 void admission_close(struct admission *a);

@@ -36,7 +36,7 @@ struct shared {
 };
 
 struct shared *shared_open(uint32_t connection_max, uint32_t connection_max_per_address,
-                           uint64_t seed)
+                           const struct admission_rules *rules, uint64_t seed)
 {
     struct shared *shared = calloc(1, sizeof *shared);
     CHECK(shared != NULL);
@@ -44,6 +44,7 @@ struct shared *shared_open(uint32_t connection_max, uint32_t connection_max_per_
     shared->admission.max = connection_max;
     shared->admission.max_per_address = connection_max_per_address;
     shared->admission.seed = seed;
+    admission_set_rules(&shared->admission, rules, stderr);
     return shared;
 }
 
@@ -116,7 +117,7 @@ static uint32_t least_busy(const struct shared *shared, const struct listening *
 int shared_enter(struct shared *shared, const struct listening *listening, const uint8_t ip[16])
 {
     CHECK(pthread_mutex_lock(&shared->lock) == 0);
-    int rc = admission_enter(&shared->admission, ip);
+    int rc = admission_enter(&shared->admission, ip, listening->port);
     if (rc == 0) {
         rc = (int)least_busy(shared, listening);
         shared->connections[rc]++;

@@ -11,6 +11,7 @@
 #ifndef COMMON_SHARD_H
 #define COMMON_SHARD_H
 
+#include "common/admission.h"
 #include "common/disk.h"
 #include "common/http_in.h"
 #include "common/sock.h"
@@ -60,7 +61,7 @@ static inline struct mailbox *shard_box(const struct world *w, uint32_t home, ui
 }
 
 struct shared *shared_open(uint32_t connection_max, uint32_t connection_max_per_address,
-                           uint64_t seed);
+                           const struct admission_rules *rules, uint64_t seed);
 void shared_close(struct shared *shared);
 
 /* Returns a descriptor of the socket that listens at `at`. The first actor that asks binds it. An

@@ -381,7 +381,8 @@ struct world *world_open(const struct world_options *options)
     w->actor_count = options->actor_count == 0 ? 1 : options->actor_count;
     uint64_t seed;
     fill_random(&seed, sizeof seed);
-    w->shared = shared_open(options->connection_max, options->connection_max_per_address, seed);
+    w->shared = shared_open(options->connection_max, options->connection_max_per_address,
+                            &options->connection_rules, seed);
     size_t box_count = (size_t)w->actor_count * w->actor_count;
     w->boxes = aligned_alloc(64, box_count * sizeof *w->boxes);
     w->wake_fds = calloc(w->actor_count, sizeof *w->wake_fds);

@@ -14,6 +14,7 @@
 
 #include <stdint.h>
 
+#include "common/admission.h"
 #include "common/env.h"
 
 #define WORLD_HALT_STATUS 70
@@ -30,6 +31,7 @@ struct world_options {
     enum log_level log_min;  /* Default value: LOG_DEBUG (0). */
     uint32_t connection_max; /* Limit on accepted connections of all actors; 0: no limit. */
     uint32_t connection_max_per_address; /* 0: no limit. */
+    struct admission_rules connection_rules;
     uint64_t inbound_bytes_max; /* Limit on memory for incomplete frames, per actor; 0: 1 GiB. */
 };
 

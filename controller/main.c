@@ -43,6 +43,7 @@ static int run(const struct controller_options *o)
                                 .log_prefix = prefix,
                                 .log_min = LOG_INFO,
                                 .connection_max = o->node.connection_max,
+                                .connection_rules = o->node.connection_rules,
                                 .connection_max_per_address = o->node.connection_max_per_address});
     struct controller *c = controller_open(world_env(world, 0), o);
     env_turn_fn *turns[] = {controller_turn};

@@ -361,6 +361,19 @@ static int read_http(struct server_config *c, char host[ENV_HOST_MAX], uint16_t 
                          config_text(c, "http.listeners"));
 }
 
+static int read_connection_limits(struct server_config *c, struct node_options *o)
+{
+    static const char overrides[] = "max.connections.per.ip.overrides";
+    o->connection_max = config_u32_of(c, "max.connections");
+    if (o->connection_max == 0) o->connection_max = INT32_MAX; /* Other nodes still connect. */
+    o->connection_max_per_address = config_u32_of(c, "max.connections.per.ip");
+    o->connection_rules.overrides = config_text(c, overrides);
+    o->connection_rules.is_allow_list = o->connection_max_per_address == 0;
+    if (!o->connection_rules.is_allow_list || config_is_set(c, overrides)) return 0;
+    return config_refuse(c, "max.connections.per.ip=0 allows no connection; list hosts in %s",
+                         overrides);
+}
+
 /* ---- The controllers. ---- */
 
 static int add_voter(struct server_config *c, const char *key, struct node_voter *out, uint32_t max,
@@ -552,8 +565,6 @@ int node_configure(struct server_config *c, const char *role, int32_t *id, struc
     default_session(c);
     default_replication(c, *id);
     *o = (struct node_options){
-        .connection_max = config_u32_of(c, "max.connections"),
-        .connection_max_per_address = config_u32_of(c, "max.connections.per.ip"),
         .ring_bytes = config_u32_of(c, "ring.bytes"),
         .ring_flush_ms = RING_FLUSH_MS,
     };
@@ -562,6 +573,7 @@ int node_configure(struct server_config *c, const char *role, int32_t *id, struc
             c, "ring.bytes=%llu is too small: the minimum is %u; 0 disables the event ring",
             (unsigned long long)o->ring_bytes, RING_MIN_BYTES);
     int rc = config_check_above(c, "broker.session.timeout.ms", "broker.heartbeat.interval.ms");
+    if (rc == 0) rc = read_connection_limits(c, o);
     if (rc == 0) rc = read_http(c, o->http_host, &o->http_port);
     return rc == 0 ? read_seeds(c, o) : rc;
 }

@@ -10,6 +10,7 @@
 #ifndef PROTO_NODE_CONFIG_H
 #define PROTO_NODE_CONFIG_H
 
+#include "common/admission.h"
 #include "common/env.h"
 #include "proto/config.h"
 
@@ -38,6 +39,8 @@ struct node_options {
     uint16_t http_port;                  /* 0: none. */
     uint32_t connection_max;             /* max.connections; not in the simulator. */
     uint32_t connection_max_per_address; /* max.connections.per.ip */
+    /* max.connections.per.ip.overrides, and limits of 0. It points into the configuration. */
+    struct admission_rules connection_rules;
     uint64_t ring_bytes;                 /* ring.bytes: the size of each event ring; 0: none. */
     uint32_t ring_flush_ms;              /* How often a ring is written to its file; 0: never. */
     uint32_t seed_count; /* "key=value": the default values of a new cluster (DESIGN 11). */

@@ -321,13 +321,13 @@ X("log.segment.bytes", TEXT, SEED, BOTH, NULL, 0, 0, NULL)
 X("log.segment.delete.delay.ms", TEXT, SEED, BOTH, NULL, 0, 0, NULL)
 X("max.connection.creation.rate", NUMBER, NO_EFFECT, BOTH, NULL, 0, INT32_MAX,
   "this limit is not supported yet; see max.connections")
-X("max.connections", NUMBER, SUPPORTED, BOTH, "2147483647", 1, INT32_MAX,
+X("max.connections", NUMBER, SUPPORTED, BOTH, "2147483647", 0, INT32_MAX,
   "maximum number of connections; also limited to the file descriptors that logs do not use, which "
-  "is less than half")
-X("max.connections.per.ip", NUMBER, SUPPORTED, BOTH, "2147483647", 1, INT32_MAX,
-  "maximum number of connections from one address")
-X("max.connections.per.ip.overrides", TEXT, NO_EFFECT, BOTH, NULL, 0, 0,
-  "not supported yet; see max.connections.per.ip")
+  "is less than half; 0: only controllers and a separate inter-broker listener accept connections")
+X("max.connections.per.ip", NUMBER, SUPPORTED, BOTH, "2147483647", 0, INT32_MAX,
+  "maximum number of connections from one address; 0: only addresses with an override can connect")
+X("max.connections.per.ip.overrides", TEXT, SUPPORTED, BOTH, "", 0, 0,
+  "host:count,...; replaces max.connections.per.ip for these hosts, which are resolved at startup")
 X("max.decompressed.message.bytes", TEXT, SEED, BOTH, NULL, 0, 0, NULL)
 X("max.incremental.fetch.session.cache.slots", NUMBER, SUPPORTED, BROKER, "1000", 0, 1000000,
   "maximum number of incremental fetch sessions")

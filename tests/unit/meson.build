@@ -99,7 +99,7 @@ test('controller', executable('test_controller', 'test_controller.c', include_di
 # An environment and a command line are made of literals there.
 test('config', executable('test_config', 'test_config.c', include_directories: root,
   c_args: unit_args + ['-Wno-write-strings'], dependencies: criterion,
-  link_with: [broker, controller, config, meta, proto, common]))
+  link_with: [broker, controller, config, meta, proto, world, common]))
 
 test('fetch_sessions', executable('test_fetch_sessions', 'test_fetch_sessions.c',
   include_directories: root, c_args: unit_args, dependencies: criterion,

@@ -275,22 +275,14 @@ Test(config, a_node_starts_with_each_default_of_kafka_written_out)
 
 Test(config, a_number_within_kafkas_bounds_is_taken)
 {
-    static const char *const exceptions[][2] = {
-        {"max.connections", "0 allows no connection"},
-        {"max.connections.per.ip", "0 allows no connection"},
-    };
     for (size_t i = 0; i < COUNT(kafka_keys); i++) {
         const struct kafka_key *k = &kafka_keys[i];
         if (k->min == 0 && k->max == 0) continue;
         for (int end = 0; end < 2; end++) {
             char line[512];
-            bool is_refused = false;
-            for (size_t j = 0; j < COUNT(exceptions) && end == 0; j++)
-                is_refused |= strcmp(exceptions[j][0], k->name) == 0;
             snprintf(line, sizeof line, "%lld", (long long)(end == 0 ? k->min : k->max));
             start();
-            cr_expect_eq(config_set(&c, k->name, line), is_refused ? -ERR_INVALID : 0, "%s=%s: %s",
-                         k->name, line, c.error);
+            cr_expect_eq(config_set(&c, k->name, line), 0, "%s=%s: %s", k->name, line, c.error);
             /* The value may conflict with another key, but must not crash the node. */
             snprintf(line, sizeof line, "%s=%lld", k->name,
                      (long long)(end == 0 ? k->min : k->max));
@@ -870,6 +862,48 @@ Test(config, other_machines_must_be_able_to_find_a_broker)
                  0, "%s", c.error);
     cr_expect_str_eq(broker.listeners[1].advertised_host, "");
     cr_expect_eq(broker.listeners[1].advertised_port, 9092);
+}
+
+static int enter(struct admission *a, uint8_t last_byte, uint16_t port)
+{
+    return admission_enter(a, (uint8_t[16]){[10] = 0xff, 0xff, 127, 0, 0, last_byte}, port);
+}
+
+Test(config, overrides_of_the_limit_per_address_can_be_an_allow_list)
+{
+    expect_refusal(load_broker("max.connections.per.ip=0"), "no overrides", "list hosts in");
+    cr_assert_eq(load_broker("max.connections.per.ip=0\nmax.connections.per.ip.overrides="
+                             "127.0.0.1:2 , nonsense,::1:1,127.0.0.3:0"),
+                 0, "%s", c.error);
+    static struct admission a;
+    char text[256] = "";
+    FILE *notes = fmemopen(text, sizeof text, "w");
+    admission_set_rules(&a, &broker.node.connection_rules, notes);
+    fclose(notes);
+    cr_expect(strstr(text, "nonsense has no effect") != NULL, "%s", text);
+
+    for (int i = 0; i < 3; i++) cr_expect_eq(enter(&a, 1, 1), i < 2 ? 0 : -ERR_LIMIT);
+    cr_expect_eq(enter(&a, 2, 1), -ERR_LIMIT);
+    cr_expect_eq(enter(&a, 3, 1), -ERR_LIMIT);
+    static const uint8_t ipv6[16] = {[15] = 1};
+    for (int i = 0; i < 2; i++) {
+        cr_assert_eq(admission_enter(&a, ipv6, 1), 0, "an override outlives its connections");
+        admission_leave(&a, ipv6);
+    }
+    admission_close(&a);
+}
+
+Test(config, a_connection_limit_of_0_admits_only_other_nodes)
+{
+    cr_assert_eq(load_alone("max.connections=0\ninter.broker.listener.name=B\n"
+                            "listeners=A://localhost:1,B://localhost:2,CONTROLLER://:9093"),
+                 0, "%s", c.error);
+    static struct admission a;
+    admission_set_rules(&a, &broker.node.connection_rules, stderr);
+    cr_expect_eq(enter(&a, 1, 1), -ERR_LIMIT);
+    cr_expect_eq(enter(&a, 1, 2), 0);
+    cr_expect_not(controller.node.connection_rules.refuses_clients);
+    admission_close(&a);
 }
 
 /* ---- Roles and controllers. ---- */
