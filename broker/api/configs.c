@@ -204,8 +204,8 @@ static void add_broker_row(struct rows *rows, const struct config_key *key, bool
         broker_config_value(image, rows->s->options->id, key, value);
     }
     const struct server_config *config = rows->s->options->config;
-    bool is_static = !only_if_set && config != NULL && config_key_find(key->name) != NULL &&
-                     config_is_set(config, key->name);
+    bool is_static = !only_if_set && key->has_effect && config != NULL &&
+                     config_key_find(key->name) != NULL && config_is_set(config, key->name);
     const char *below = is_static ? config_text(config, key->name) : key->default_value;
     bool is_set = value->source != CONFIG_FROM_DEFAULT;
     int8_t source = is_static ? CONFIG_SOURCE_STATIC_BROKER : CONFIG_SOURCE_DEFAULT;
@@ -271,6 +271,7 @@ static void add_static(struct rows *rows, const char *name, const char *value, b
     if (!is_wanted(rows, name) || has_row(rows, name)) return;
     const struct server_key *key = config_key_find(name);
     const char *default_value = key != NULL ? key->default_value : NULL;
+    if (!is_set) default_value = value; /* It may depend on other keys. */
     struct describe_configs_response_config *row =
         add_row(rows, name, value != NULL ? value : "",
                 is_set ? CONFIG_SOURCE_STATIC_BROKER : CONFIG_SOURCE_DEFAULT);
@@ -321,6 +322,32 @@ static void add_listeners(struct rows *rows, const char *name, bool advertised)
     add_derived(rows, name, text, config == NULL || config_is_set(config, "listeners"));
 }
 
+/* Adds the keys whose value in force can differ from the configured one, because it depends on
+ * other keys or on the host. */
+static void add_adjusted_keys(struct rows *rows, const struct broker_options *o)
+{
+    const struct {
+        const char *name;
+        int64_t value;
+    } numbers[] = {
+        {"log.dirty.bytes.max", o->dirty_bytes_max},
+        {"log.open.files.max", o->open_files_max},
+        {"max.connections", o->node.connection_rules.refuses_clients ? 0 : o->node.connection_max},
+        {"queued.max.request.bytes", (int64_t)o->queued_request_max_bytes},
+        {"replica.fetch.wait.max.ms", broker_fetch_wait_ms(o)},
+        {"transaction.state.log.min.isr", o->transactions.topic_min_isr},
+        {"transaction.state.log.replication.factor", o->transactions.topic_replication},
+    };
+    for (size_t i = 0; i < sizeof numbers / sizeof numbers[0]; i++) {
+        char text[24];
+        (void)snprintf(text, sizeof text, "%lld", (long long)numbers[i].value);
+        add_derived(rows, numbers[i].name, text, config_is_set(o->config, numbers[i].name));
+    }
+    static const char protocols[] = "group.coordinator.rebalance.protocols";
+    add_static(rows, protocols, o->groups.consumer.is_off ? "classic" : "classic,consumer",
+               config_is_set(o->config, protocols));
+}
+
 /* Adds the supported broker keys, with their configured or default values. */
 static void add_server_keys(struct rows *rows, const struct server_config *config)
 {
@@ -357,7 +384,9 @@ static void add_static_rows(struct rows *rows)
     add_listeners(rows, "listeners", false);
     add_listeners(rows, "advertised.listeners", true);
     add_derived(rows, "inter.broker.listener.name", o->replication_listener, true);
-    if (o->config != NULL) add_server_keys(rows, o->config);
+    if (o->config == NULL) return;
+    add_adjusted_keys(rows, o);
+    add_server_keys(rows, o->config);
 }
 
 /* The empty name requests the cluster defaults that are set. A broker ID requests all keys. */

@@ -118,4 +118,7 @@ struct broker_options {
 /* Sets every option to its default value, as listed above. */
 void broker_options_default(struct broker_options *o);
 
+/* Returns the maximum time that a follower's fetch waits for records. */
+uint32_t broker_fetch_wait_ms(const struct broker_options *o);
+
 #endif

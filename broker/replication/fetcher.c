@@ -453,13 +453,6 @@ static bool may_fetch(struct shard *s, const struct fetcher *f)
     return any;
 }
 
-/* The leader removes a follower from the ISR if its fetches are too far apart. */
-static uint32_t fetch_wait_ms(const struct shard *s)
-{
-    uint32_t ms = s->options->replica_fetch_wait_ms, max_ms = (s->options->replica_hang_ms + 1) / 2;
-    return ms < max_ms ? ms : max_ms;
-}
-
 static void fetch(struct shard *s, struct fetcher *f)
 {
     struct fetch_request q;
@@ -474,7 +467,7 @@ static void fetch(struct shard *s, struct fetcher *f)
     q.replica_state.replica_epoch = s->broker_epoch;
     /* The fetch that creates the session returns immediately: other partitions may be waiting for
      * it. */
-    q.max_wait_ms = f->session_epoch > 0 ? (int32_t)fetch_wait_ms(s) : 0;
+    q.max_wait_ms = f->session_epoch > 0 ? (int32_t)broker_fetch_wait_ms(s->options) : 0;
     q.min_bytes = 1;
     q.max_bytes = (int32_t)s->options->replica_fetch_response_max_bytes;
     q.session_id = f->session_id;
@@ -663,8 +656,8 @@ void fetchers_on_image(struct shard *s)
 
 static uint64_t timeout_ms(const struct shard *s)
 {
-    uint64_t ms = (uint64_t)fetch_wait_ms(s) * TIMEOUT_FACTOR, min_ms = TIMEOUT_MIN_MS;
-    return ms > min_ms ? ms : min_ms;
+    uint64_t ms = (uint64_t)broker_fetch_wait_ms(s->options) * TIMEOUT_FACTOR;
+    return ms > TIMEOUT_MIN_MS ? ms : TIMEOUT_MIN_MS;
 }
 
 static bool has_timed_out(const struct shard *s, const struct fetcher *f)
