@@ -12,9 +12,9 @@
 /* clang-format off */
 /*    name, type, default, min, max, valid values, synonym, scale, has effect, text */
 static const struct config_key keys[] = {
-    {"consumer.assignment.interval.ms", CONFIG_INT, "0", 0, 0, NULL,
+    {"consumer.assignment.interval.ms", CONFIG_INT, "0", 0, 1000, "0,1000",
      "group.consumer.assignment.interval.ms", 1, true,
-     "partitions are assigned immediately"},
+     "partitions are assigned immediately; Kafka's default of 1000 is accepted without effect"},
     {"consumer.heartbeat.interval.ms", CONFIG_INT, "5000", 1, INT32_MAX, NULL,
      "group.consumer.heartbeat.interval.ms", 1, true,
      "heartbeat interval for members of the consumer protocol, within the broker's limits"},
@@ -57,9 +57,23 @@ static const struct config_key keys[] = {
      "group.streams.rack.aware.assignment.tags", 1, false, NO_STREAMS},
     {"streams.session.timeout.ms", CONFIG_INT, "45000", 45000, 60000, NULL,
      "group.streams.session.timeout.ms", 1, false, NO_STREAMS},
+    /* The last INTERNAL_COUNT keys are internal in Kafka. */
+    {"consumer.assignor.offload.enable", CONFIG_BOOLEAN, "true", 0, 0, NULL,
+     "group.consumer.assignor.offload.enable", 1, false, "partitions are assigned immediately"},
+    {"share.assignor.offload.enable", CONFIG_BOOLEAN, "true", 0, 0, NULL,
+     "group.share.assignor.offload.enable", 1, false, NO_SHARE},
+    {"streams.acceptable.recovery.lag", CONFIG_LONG, "10000", 0, INT64_MAX, NULL,
+     "group.streams.acceptable.recovery.lag", 1, false, NO_STREAMS},
+    {"streams.assignor.offload.enable", CONFIG_BOOLEAN, "true", 0, 0, NULL,
+     "group.streams.assignor.offload.enable", 1, false, NO_STREAMS},
+    {"streams.num.warmup.replicas", CONFIG_INT, "2", 0, INT32_MAX, NULL,
+     "group.streams.num.warmup.replicas", 1, false, NO_STREAMS},
+    {"streams.task.offset.interval.ms", CONFIG_INT, "60000", 1, INT32_MAX, NULL,
+     "group.streams.task.offset.interval.ms", 1, false, NO_STREAMS},
 };
 /* clang-format on */
 
+#define INTERNAL_COUNT 6
 #define COUNT (uint32_t)(sizeof keys / sizeof keys[0])
 
 uint32_t group_config_count(void)
@@ -71,6 +85,11 @@ const struct config_key *group_config_at(uint32_t index)
 {
     CHECK(index < COUNT);
     return &keys[index];
+}
+
+bool group_config_is_internal(const struct config_key *key)
+{
+    return key >= &keys[COUNT - INTERNAL_COUNT];
 }
 
 const struct config_key *group_config_find(struct slice name)

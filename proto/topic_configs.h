@@ -79,6 +79,7 @@ const struct config_key *broker_config_find(struct slice name);
 uint32_t group_config_count(void);
 const struct config_key *group_config_at(uint32_t index);
 const struct config_key *group_config_find(struct slice name); /* NULL: no such key. */
+bool group_config_is_internal(const struct config_key *key);   /* Described only if it is set. */
 
 /* The limits for the values of groups: group.consumer.min.session.timeout.ms and similar keys. */
 struct group_limits {

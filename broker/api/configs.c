@@ -423,6 +423,7 @@ static void add_group_row(struct rows *rows, const char *group, const struct con
     bool is_static = is_of_server && config_is_set(config, key->synonym);
     int8_t source = is_static ? CONFIG_SOURCE_STATIC_BROKER : CONFIG_SOURCE_DEFAULT;
     const char *set = meta_config_find(&rows->s->image, CONFIG_RESOURCE_GROUP, group, key->name);
+    if (set == NULL && group_config_is_internal(key)) return;
     struct describe_configs_response_config *row = add_row(
         rows, key->name, set != NULL ? set : below, set != NULL ? CONFIG_SOURCE_GROUP : source);
     if (row == NULL) return;
