@@ -985,6 +985,15 @@ Test(config, flush_scheduler_is_what_kafka_takes_for_the_flush_interval)
     cr_expect_str_eq(broker.node.seeds[0], "log.flush.interval.ms=5");
 }
 
+Test(config, the_keys_of_producer_expiry_reach_the_broker)
+{
+    cr_assert_eq(load_broker("producer.id.expiration.check.interval.ms=1234\n"
+                             "producer.id.expiration.ms=5678"),
+                 0, "%s", c.error);
+    cr_expect_eq(broker.producer_check_ms, 1234);
+    cr_expect_eq(broker.producer_expiry_ms, 5678);
+}
+
 static bool has_seed(const char *seed)
 {
     for (uint32_t i = 0; i < controller.node.seed_count; i++) {
