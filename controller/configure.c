@@ -17,7 +17,6 @@ static void fill_numbers(const struct server_config *c, struct controller_option
     o->election_timeout_max_ms = 2 * o->election_timeout_min_ms;
     CHECK(o->election_timeout_min_ms >= 2 * o->raft_heartbeat_ms);
     o->broker_session_timeout_ms = config_u32_of(c, "broker.session.timeout.ms");
-    o->broker_heartbeat_interval_ms = config_u32_of(c, "broker.heartbeat.interval.ms");
     o->hang_ms = config_u32_of(c, "broker.hang.timeout.ms");
     o->snapshot_bytes = config_u32_of(c, "metadata.log.max.record.bytes.between.snapshots");
     bool is_balanced = config_flag(c, "auto.leader.rebalance.enable");

@@ -43,7 +43,6 @@ struct controller_options {
     uint32_t election_timeout_min_ms;      /* 300 */
     uint32_t election_timeout_max_ms;      /* 600 */
     uint32_t broker_session_timeout_ms;    /* broker.session.timeout.ms: 1500 */
-    uint32_t broker_heartbeat_interval_ms; /* broker.heartbeat.interval.ms: 300 */
     uint32_t hang_ms;                      /* broker.hang.timeout.ms: 1500 */
     uint32_t reply_max_ms;                 /* Limit for "applied by all brokers": 5000 */
     uint32_t handover_max_ms;              /* A handover times out after this: 8000 */

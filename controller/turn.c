@@ -33,7 +33,6 @@ void controller_options_default(struct controller_options *o)
         .election_timeout_min_ms = 300,
         .election_timeout_max_ms = 600,
         .broker_session_timeout_ms = 1500,
-        .broker_heartbeat_interval_ms = 300,
         .hang_ms = 1500,
         .reply_max_ms = 5000,
         .handover_max_ms = 8000,

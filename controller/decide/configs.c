@@ -298,9 +298,19 @@ struct alteration {
     const struct config_context *context;
     struct decision *d;
     bool replaces_all; /* Keys that it does not name return to their default values. */
-    int32_t count;
-    const struct requested_resource *requested;
+    const struct array *resources; /* In the format of that request. */
 };
+
+static struct requested_resource resource_at(const struct alteration *a, int32_t number)
+{
+    if (a->replaces_all) {
+        const struct alter_configs_request_resource *all = a->resources->items, *r = &all[number];
+        return (struct requested_resource){r->resource_type, r->resource_name, &r->configs};
+    }
+    const struct incremental_alter_configs_request_resource *all = a->resources->items;
+    const struct incremental_alter_configs_request_resource *r = &all[number];
+    return (struct requested_resource){r->resource_type, r->resource_name, &r->configs};
+}
 
 struct config_change {
     struct slice name;
@@ -439,9 +449,9 @@ static struct refusal alter_keys(struct resource *r, const struct array *configs
 /* A resource that the request names twice is not changed, because the intended value is unclear. */
 static struct refusal begin_resource(const struct alteration *a, struct resource *r, int32_t number)
 {
-    for (int32_t i = 0; i < a->count; i++) {
-        if (i != number && a->requested[i].type == r->type &&
-            slice_equal(a->requested[i].name, r->name))
+    for (int32_t i = 0; i < a->resources->count; i++) {
+        struct requested_resource other = resource_at(a, i);
+        if (i != number && other.type == r->type && slice_equal(other.name, r->name))
             return REFUSE(r->d, KAFKA_INVALID_REQUEST, "a resource is in the request twice");
     }
     return check_resource(r);
@@ -465,15 +475,15 @@ static void end_resource(struct resource *r, struct refusal refusal, uint32_t be
 
 static struct refusal alter_resource(const struct alteration *a, int32_t number)
 {
-    const struct requested_resource *requested = &a->requested[number];
+    struct requested_resource requested = resource_at(a, number);
     struct resource r = {.image = a->image,
                          .context = a->context,
                          .d = a->d,
-                         .type = requested->type,
-                         .name = requested->name};
+                         .type = requested.type,
+                         .name = requested.name};
     uint32_t before = a->d->count;
     struct refusal refusal = begin_resource(a, &r, number);
-    if (refusal.error == 0) refusal = alter_keys(&r, requested->configs, a->replaces_all);
+    if (refusal.error == 0) refusal = alter_keys(&r, requested.configs, a->replaces_all);
     end_resource(&r, refusal, before);
     return refusal;
 }
@@ -481,16 +491,17 @@ static struct refusal alter_resource(const struct alteration *a, int32_t number)
 static int alter_all(const struct alteration *a, bool validate_only, struct array *responses)
 {
     CHECK(a->d->count == 0);
-    struct altered_resource *results = decision_alloc(a->d, (uint32_t)a->count, sizeof *results);
+    int32_t count = a->resources->count < 0 ? 0 : a->resources->count;
+    struct altered_resource *results = decision_alloc(a->d, (uint32_t)count, sizeof *results);
     if (results == NULL) return -ERR_LIMIT;
 
-    for (int32_t i = 0; i < a->count; i++) {
+    for (int32_t i = 0; i < count; i++) {
         struct refusal refusal = alter_resource(a, i);
-        results[i] = (struct altered_resource){refusal.error, refusal.text, a->requested[i].type,
-                                               a->requested[i].name};
+        struct requested_resource r = resource_at(a, i);
+        results[i] = (struct altered_resource){refusal.error, refusal.text, r.type, r.name};
     }
     if (validate_only) decision_truncate(a->d, 0);
-    *responses = (struct array){.items = results, .count = a->count};
+    *responses = (struct array){.items = results, .count = count};
     return 0;
 }
 
@@ -500,15 +511,7 @@ int decide_incremental_alter_configs(const struct meta_image *image,
                                      struct decision *d,
                                      struct incremental_alter_configs_response *reply)
 {
-    const struct incremental_alter_configs_request_resource *resources = request->resources.items;
-    int32_t count = request->resources.count < 0 ? 0 : request->resources.count;
-    struct requested_resource *requested = decision_alloc(d, (uint32_t)count, sizeof *requested);
-    if (requested == NULL) return -ERR_LIMIT;
-
-    for (int32_t i = 0; i < count; i++)
-        requested[i] = (struct requested_resource){
-            resources[i].resource_type, resources[i].resource_name, &resources[i].configs};
-    const struct alteration a = {image, context, d, false, count, requested};
+    const struct alteration a = {image, context, d, false, &request->resources};
     *reply = (struct incremental_alter_configs_response){0};
     return alter_all(&a, request->validate_only, &reply->responses);
 }
@@ -517,15 +520,7 @@ int decide_alter_configs(const struct meta_image *image, const struct config_con
                          const struct alter_configs_request *request, struct decision *d,
                          struct alter_configs_response *reply)
 {
-    const struct alter_configs_request_resource *resources = request->resources.items;
-    int32_t count = request->resources.count < 0 ? 0 : request->resources.count;
-    struct requested_resource *requested = decision_alloc(d, (uint32_t)count, sizeof *requested);
-    if (requested == NULL) return -ERR_LIMIT;
-
-    for (int32_t i = 0; i < count; i++)
-        requested[i] = (struct requested_resource){
-            resources[i].resource_type, resources[i].resource_name, &resources[i].configs};
-    const struct alteration a = {image, context, d, true, count, requested};
+    const struct alteration a = {image, context, d, true, &request->resources};
     *reply = (struct alter_configs_response){0};
     return alter_all(&a, request->validate_only, &reply->responses);
 }

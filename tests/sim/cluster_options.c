@@ -25,7 +25,6 @@ static void draw_controller(struct cluster_options *o, struct prng *p)
     c->election_timeout_min_ms = c->raft_heartbeat_ms * (uint32_t)PICK(p, 4, 6, 10);
     c->election_timeout_max_ms = c->election_timeout_min_ms * 2;
     c->broker_session_timeout_ms = (uint32_t)PICK(p, 600, 1500, 1500, 4000);
-    c->broker_heartbeat_interval_ms = c->broker_session_timeout_ms / 5;
     c->hang_ms = (uint32_t)PICK(p, 600, 1500, 3000);
     c->snapshot_entries = PICK(p, 20, 100, 500, 20000);
     c->snapshot_bytes = PICK(p, 4096, 65536, 8u << 20);
@@ -41,7 +40,7 @@ static void draw_broker(struct cluster_options *o, struct prng *p)
     broker_options_default(b);
     b->scrub_bytes_per_s = 0; /* A draw here would change every seed's run. */
     b->session_ms = o->controller.broker_session_timeout_ms;
-    b->heartbeat_ms = o->controller.broker_heartbeat_interval_ms;
+    b->heartbeat_ms = b->session_ms / 5;
     b->lease_ms = b->session_ms * 2 / 3;
     b->replica_hang_ms = (uint32_t)PICK(p, 400, 1000, 1000, 3000);
     b->replica_lag_max_ms = (uint32_t)PICK(p, 1000, 5000, 30000);
