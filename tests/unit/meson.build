@@ -97,9 +97,11 @@ test('controller', executable('test_controller', 'test_controller.c', include_di
   link_with: [controller, meta, proto, world, common]), timeout: 120)
 
 # An environment and a command line are made of literals there.
-test('config', executable('test_config', 'test_config.c', include_directories: root,
-  c_args: unit_args + ['-Wno-write-strings'], dependencies: criterion,
-  link_with: [broker, controller, config, meta, proto, world, common]))
+foreach name : ['config', 'config_listeners']
+  test(name, executable('test_' + name, 'test_@0@.c'.format(name), include_directories: root,
+    c_args: unit_args + ['-Wno-write-strings'], dependencies: criterion,
+    link_with: [broker, controller, config, meta, proto, world, common]))
+endforeach
 
 test('fetch_sessions', executable('test_fetch_sessions', 'test_fetch_sessions.c',
   include_directories: root, c_args: unit_args, dependencies: criterion,
