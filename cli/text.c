@@ -136,6 +136,7 @@ void strings_close(struct strings *s)
 bool number_of(const char *text, int64_t min, int64_t max, int64_t *out)
 {
     int64_t value = 0;
+    if (text[0] == '+' && text[1] != '-') text++;
     if (!text_to_i64(slice_of_text(text), &value)) return false;
     if (value < min || value > max) return false;
 

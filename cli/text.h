@@ -41,7 +41,8 @@ char *shell_word(struct slice bytes);
 /* Returns a formatted string, which the caller frees. */
 char *format_text(const char *format, ...) __attribute__((format(printf, 1, 2)));
 
-/* Parses a number. False: the text is not a number, or the number is out of range. */
+/* Parses a number, which may have a plus sign, as in Java. False: the text is not a number, or the
+ * number is out of range. */
 bool number_of(const char *text, int64_t min, int64_t max, int64_t *out);
 
 /* Removes surrounding white space in place. Returns the new start. */

@@ -23,6 +23,13 @@ static bool parse_digits(const char **at, int count, int64_t *out)
     return true;
 }
 
+/* One or two digits: Kafka's tools do not require a leading zero. */
+static bool parse_field(const char **at, int64_t *out)
+{
+    bool has_two = **at != '\0' && (*at)[1] >= '0' && (*at)[1] <= '9';
+    return parse_digits(at, has_two ? 2 : 1, out);
+}
+
 static bool parse_char(const char **at, const char *any_of)
 {
     if (**at == '\0' || strchr(any_of, **at) == NULL) return false;
@@ -61,9 +68,9 @@ static bool parse_zone(const char **at, int64_t *ms)
 static bool parse_clock(const char **at, int64_t *ms)
 {
     int64_t hours, minutes, seconds = 0, fraction = 0, zone;
-    if (!parse_digits(at, 2, &hours) || !parse_char(at, ":") || !parse_digits(at, 2, &minutes))
+    if (!parse_field(at, &hours) || !parse_char(at, ":") || !parse_field(at, &minutes))
         return false;
-    if (parse_char(at, ":") && (!parse_digits(at, 2, &seconds) || !parse_fraction(at, &fraction)))
+    if (parse_char(at, ":") && (!parse_field(at, &seconds) || !parse_fraction(at, &fraction)))
         return false;
     if (hours > 23 || minutes > 59 || seconds > 59 || !parse_zone(at, &zone)) return false;
     *ms = hours * HOUR_MS + minutes * MINUTE_MS + seconds * SECOND_MS + fraction - zone;
@@ -73,8 +80,8 @@ static bool parse_clock(const char **at, int64_t *ms)
 static bool parse_day(const char **at, int64_t *ms)
 {
     int64_t year, month, day;
-    bool good = parse_digits(at, 4, &year) && parse_char(at, "-") && parse_digits(at, 2, &month) &&
-                parse_char(at, "-") && parse_digits(at, 2, &day);
+    bool good = parse_digits(at, 4, &year) && parse_char(at, "-") && parse_field(at, &month) &&
+                parse_char(at, "-") && parse_field(at, &day);
     if (!good || month < 1 || month > 12 || day < 1) return false;
     struct tm t = {
         .tm_year = (int)year - 1900, .tm_mon = (int)month - 1, .tm_mday = (int)day, .tm_hour = 0};
@@ -87,7 +94,8 @@ bool time_of(const char *text, int64_t *ms)
     char *copy = copy_text(text);
     const char *at = trim(copy);
     int64_t day = 0, clock = 0;
-    if (number_of(at, 0, INT64_MAX, ms)) {
+    /* "+5" looks like a relative time. */
+    if (*at != '+' && number_of(at, 0, INT64_MAX, ms)) {
         free(copy);
         return true;
     }

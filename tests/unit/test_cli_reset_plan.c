@@ -41,6 +41,7 @@ Test(cli_reset_plan, a_plan_is_the_same_however_it_was_saved)
         "offset,topic,partition\n5,orders,0\n3,orders,1\n",
         "group,topic,partition,offset\nbilling,orders,0,5\nother,orders,0,1\nbilling,orders,1,3\n",
         "topic,partition,offset,comment\norders,0,5,first\norders,1,3,\n",
+        "orders,0,+5\norders,+1,3\n",
         "orders;0;5\norders;1;3\n",
         "sep=;\r\norders;0;5\r\norders;1;3\r\n",
         "orders\t0\t5\norders\t1\t3\n",
@@ -67,6 +68,7 @@ Test(cli_reset_plan, an_invalid_plan_is_refused)
         "orders 0 5\n",        "billing,orders,0,5\norders,1,\n",
         "orders,0,5\nTOPIC,PARTITION,OFFSET\n",
         "topic,partition\norders,0\n",
+        "orders,0,+-5\n",      "orders,0,+\n",
     };
     for (size_t i = 0; i < sizeof bad / sizeof bad[0]; i++) {
         char *found = plan_of(bad[i]);
