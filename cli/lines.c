@@ -11,6 +11,7 @@
 
 #define READ_SIZE (64u << 10)
 #define HEAD_SIZE 4 /* The bytes needed to detect UTF-16. */
+#define SAMPLE_SIZE 256
 
 static const char utf8_mark[] = {'\xEF', '\xBB', '\xBF'};
 
@@ -43,6 +44,22 @@ static bool is_utf16(const char *at)
     return is_little || is_big;
 }
 
+/* In UTF-16, most characters of Latin text and the line ends of any text are ASCII with a zero
+ * byte, and no character is zero. `low` is the index of a character's low byte. */
+static bool resembles_utf16(const char *at, size_t size, size_t low)
+{
+    size_t count = (size < SAMPLE_SIZE ? size : SAMPLE_SIZE) / 2, ascii_count = 0;
+    bool has_line_end = false;
+    for (size_t i = 0; i < count; i++) {
+        char c = at[2 * i + low];
+        if (at[2 * i + 1 - low] != 0) continue;
+        if (c == 0) return false;
+        has_line_end |= c == '\n';
+        ascii_count += c >= ' ' && c <= '~';
+    }
+    return count >= 2 && (has_line_end || ascii_count * 2 > count);
+}
+
 /* Checks the start of the text. False: more bytes are needed. */
 static bool begin(struct lines *l, bool is_eof)
 {
@@ -56,6 +73,8 @@ static bool begin(struct lines *l, bool is_eof)
     l->has_begun = true;
     if (may_be_utf8 && marked == sizeof utf8_mark) l->from = l->seen = marked;
     l->is_utf16 = l->size >= HEAD_SIZE && is_utf16(l->data);
+    l->resembles_utf16 =
+        resembles_utf16(l->data, l->size, 0) || resembles_utf16(l->data, l->size, 1);
     return true;
 }
 

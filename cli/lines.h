@@ -17,6 +17,8 @@ struct lines {
     bool has_begun; /* The byte-order mark has been checked. */
     bool is_after_cr;
     bool is_utf16; /* The text is UTF-16, which is not supported: no lines are returned. */
+    /* The first piece of the input is probably UTF-16, but may be binary: lines are returned. */
+    bool resembles_utf16;
 };
 
 /* lines_reserve() returns memory for `size` more bytes; lines_add() adds the bytes that were

@@ -188,8 +188,12 @@ static int send_input(struct producer *p, int fd)
         if (got < 0 && errno == EINTR) continue;
         if (got < 0) return fail("the input cannot be read: %s", strerror(errno));
         lines_add(&p->lines, (size_t)got);
+        bool is_first = !p->lines.has_begun;
         send_lines(p, got == 0);
         if (p->lines.is_utf16) return fail("the input cannot be read: " LINES_UTF16);
+        if (is_first && p->lines.resembles_utf16)
+            fail("warning: the input looks like UTF-16, but is sent as bytes; if it is text, "
+                 "convert it to UTF-8 (iconv -f UTF-16LE -t UTF-8, or -f UTF-16BE)");
         if (got == 0) return EXIT_OK;
     }
 }

@@ -72,6 +72,34 @@ Test(cli_lines, a_line_ends_with_lf_crlf_or_cr)
     }
 }
 
+Test(cli_lines, utf16_without_a_mark_is_detected_but_still_returned)
+{
+    static const struct {
+        const char *text;
+        size_t size;
+        bool resembles;
+    } rows[] = {
+        {"a\0b\0\n\0", 6, true},
+        {"\0a\0b\0\n", 6, true},
+        {"a\0b\0", 4, true},
+        {"\x34\x04\x30\x04\r\0\n\0", 8, true}, /* Cyrillic. */
+        {"ab\ncd\n", 6, false},
+        {"a\0bcde\n", 7, false},
+        {"\0\0\0\n\0a", 6, false},
+        {"\1\0\2\0\3\0", 6, false},
+    };
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        struct lines l = {0};
+        char *line;
+        size_t size;
+        memcpy(lines_reserve(&l, rows[i].size), rows[i].text, rows[i].size);
+        lines_add(&l, rows[i].size);
+        cr_assert(lines_next(&l, true, &line, &size), "row %zu", i);
+        cr_assert_eq(l.resembles_utf16, rows[i].resembles, "row %zu", i);
+        lines_close(&l);
+    }
+}
+
 /* Interactive input must not wait for the next line. */
 Test(cli_lines, a_line_is_returned_as_soon_as_it_ends)
 {
