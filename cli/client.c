@@ -2,7 +2,10 @@
 
 #include <stdlib.h>
 
+#include "cli/clock.h"
+
 #define METADATA_TIMEOUT_MS 1000
+#define RETRY_BACKOFF_US 50000
 
 static bool set(rd_kafka_conf_t *conf, const char *name, const char *value)
 {
@@ -82,6 +85,53 @@ const struct rd_kafka_metadata *client_metadata(rd_kafka_t *rk, const char *topi
     if (err == RD_KAFKA_RESP_ERR_NO_ERROR) return md;
     fail("cannot fetch metadata: %s", rd_kafka_err2str(err));
     return NULL;
+}
+
+static bool is_leaderless(rd_kafka_resp_err_t err)
+{
+    return err == RD_KAFKA_RESP_ERR__UNKNOWN_PARTITION ||
+           err == RD_KAFKA_RESP_ERR_LEADER_NOT_AVAILABLE;
+}
+
+/* A failure is not reported: the next query fails, too. */
+static void refresh_metadata(rd_kafka_t *rk, const char *topic)
+{
+    rd_kafka_topic_t *handle = topic == NULL ? NULL : rd_kafka_topic_new(rk, topic, NULL);
+    const struct rd_kafka_metadata *md = NULL;
+    if (rd_kafka_metadata(rk, handle == NULL, handle, &md, METADATA_TIMEOUT_MS) == 0)
+        rd_kafka_metadata_destroy(md);
+    if (handle != NULL) rd_kafka_topic_destroy(handle);
+}
+
+bool client_may_retry_offsets(rd_kafka_t *rk, const char *topic, rd_kafka_resp_err_t err,
+                              uint64_t end_ms)
+{
+    static const rd_kafka_resp_err_t temporary[] = {
+        RD_KAFKA_RESP_ERR_NOT_LEADER_FOR_PARTITION,
+        RD_KAFKA_RESP_ERR_OFFSET_NOT_AVAILABLE,
+        RD_KAFKA_RESP_ERR_REPLICA_NOT_AVAILABLE,
+        RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART,
+        RD_KAFKA_RESP_ERR_KAFKA_STORAGE_ERROR,
+        RD_KAFKA_RESP_ERR_FENCED_LEADER_EPOCH,
+        RD_KAFKA_RESP_ERR_UNKNOWN_LEADER_EPOCH,
+        RD_KAFKA_RESP_ERR__TRANSPORT,
+        RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN,
+        RD_KAFKA_RESP_ERR__TIMED_OUT,
+    };
+    bool is_temporary = is_leaderless(err);
+    for (size_t i = 0; i < sizeof temporary / sizeof temporary[0]; i++)
+        is_temporary |= err == temporary[i];
+    if (!is_temporary || clock_ms() >= end_ms) return false;
+
+    pause_us(RETRY_BACKOFF_US);
+    refresh_metadata(rk, topic);
+    return true;
+}
+
+const char *client_offsets_error(rd_kafka_resp_err_t err)
+{
+    if (!is_leaderless(err)) return rd_kafka_err2str(err);
+    return "the partition has no leader; see `jackdaw partitions recover`";
 }
 
 void client_report_leaderless(rd_kafka_t *rk, const char *topic)

@@ -26,6 +26,16 @@ rd_kafka_t *client_new(rd_kafka_type_t type, rd_kafka_conf_t *conf);
 const struct rd_kafka_metadata *client_metadata(rd_kafka_t *rk, const char *topic,
                                                 uint32_t timeout_ms);
 
+/* Returns whether a query for offsets that has failed with `err` may be repeated: a leader is
+ * missing or changes, and it is not yet `end_ms`. Then it has waited briefly and refreshed the
+ * metadata of the topic (NULL: of all topics). librdkafka does not: it takes a partition without a
+ * leader in its cache for an unknown one. */
+bool client_may_retry_offsets(rd_kafka_t *rk, const char *topic, rd_kafka_resp_err_t err,
+                              uint64_t end_ms);
+
+/* Returns the description of an error of a query for the offsets of an existing partition. */
+const char *client_offsets_error(rd_kafka_resp_err_t err);
+
 /* Prints on standard error which partition of the topic has no leader, and the command that shows
  * why. Prints nothing if all partitions have leaders. Waits one second at most for a response. */
 void client_report_leaderless(rd_kafka_t *rk, const char *topic);

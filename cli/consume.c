@@ -249,23 +249,31 @@ static int assign(struct consumer *c, int64_t offset)
     return status;
 }
 
+/* Waits for a leader until `until_ms`. */
+static rd_kafka_resp_err_t query_end(rd_kafka_t *rk, const char *topic, int32_t partition,
+                                     uint64_t until_ms, int64_t *end)
+{
+    int64_t first;
+    rd_kafka_resp_err_t err;
+    do {
+        err = rd_kafka_query_watermark_offsets(rk, topic, partition, &first, end,
+                                               METADATA_TIMEOUT_MS);
+    } while (!interrupted && client_may_retry_offsets(rk, topic, err, until_ms));
+    return err;
+}
+
 /* After an election the leader may not know its high watermark yet. Consumers then see an end that
  * is too early; ListOffsets reports this state (KIP-207). */
 static bool is_end(const struct consumer *c, const rd_kafka_message_t *m, int *status)
 {
-    uint64_t until_ms = clock_ms() + METADATA_TIMEOUT_MS;
-    int64_t first, end = 0;
-    rd_kafka_resp_err_t err;
-    while ((err = rd_kafka_query_watermark_offsets(c->offsets_client, c->o->topic, m->partition,
-                                                   &first, &end, METADATA_TIMEOUT_MS)) != 0) {
-        if (interrupted || clock_ms() >= until_ms) {
-            *status = fail("%s-%d: cannot get the end offset: %s", c->o->topic, m->partition,
-                           rd_kafka_err2str(err));
-            return true;
-        }
-        pause_us(POLL_MS * 1000);
-    }
-    return m->offset >= end;
+    int64_t end = 0;
+    rd_kafka_resp_err_t err = query_end(c->offsets_client, c->o->topic, m->partition,
+                                        clock_ms() + METADATA_TIMEOUT_MS, &end);
+    if (err == RD_KAFKA_RESP_ERR_NO_ERROR) return m->offset >= end;
+
+    *status = fail("%s-%d: cannot get the end offset: %s", c->o->topic, m->partition,
+                   client_offsets_error(err));
+    return true;
 }
 
 static void on_end(struct consumer *c, int32_t partition)
@@ -387,11 +395,10 @@ static bool on_message(struct consumer *c, const rd_kafka_message_t *m, int *sta
     return o->count == 0 || c->got < (uint64_t)o->count;
 }
 
-static bool is_past_end(rd_kafka_t *rk, const rd_kafka_topic_partition_t *p)
+static bool is_past_end(rd_kafka_t *rk, const rd_kafka_topic_partition_t *p, uint64_t until_ms)
 {
-    int64_t first = 0, end = 0;
-    rd_kafka_resp_err_t err = rd_kafka_query_watermark_offsets(rk, p->topic, p->partition, &first,
-                                                               &end, METADATA_TIMEOUT_MS);
+    int64_t end = 0;
+    rd_kafka_resp_err_t err = query_end(rk, p->topic, p->partition, until_ms, &end);
     return err == RD_KAFKA_RESP_ERR_NO_ERROR && p->offset > end;
 }
 
@@ -404,9 +411,11 @@ static int end_unstable_partitions(struct consumer *c)
     rd_kafka_t *rk = new_handle(&uncommitted, RD_KAFKA_PRODUCER);
     if (rk == NULL) return EXIT_FAILED;
 
+    uint64_t until_ms = clock_ms() + METADATA_TIMEOUT_MS;
     for (int i = 0; i < c->assigned->cnt; i++) {
         const rd_kafka_topic_partition_t *p = &c->assigned->elems[i];
-        if (is_past_end(c->offsets_client, p) && !is_past_end(rk, p)) on_end(c, p->partition);
+        if (is_past_end(c->offsets_client, p, until_ms) && !is_past_end(rk, p, until_ms))
+            on_end(c, p->partition);
     }
     rd_kafka_destroy(rk);
     return EXIT_OK;

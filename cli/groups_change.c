@@ -92,10 +92,19 @@ static bool all_exist(struct groups_client *c, const struct reset_plan *plan)
  * offset. */
 static bool look_up(struct groups_client *c, int64_t ms, rd_kafka_topic_partition_list_t *plan)
 {
-    for (int i = 0; i < plan->cnt; i++) plan->elems[i].offset = ms;
-    rd_kafka_resp_err_t err = rd_kafka_offsets_for_times(c->rk, plan, c->timeout_ms);
+    rd_kafka_resp_err_t err;
+    do {
+        for (int i = 0; i < plan->cnt; i++) {
+            plan->elems[i].offset = ms;
+            plan->elems[i].err = RD_KAFKA_RESP_ERR_NO_ERROR;
+        }
+        err = rd_kafka_offsets_for_times(c->rk, plan, c->timeout_ms);
+        /* The call succeeds if any partition has a leader. The others keep the time as offset. */
+        for (int i = 0; i < plan->cnt && err == RD_KAFKA_RESP_ERR_NO_ERROR; i++)
+            err = plan->elems[i].err;
+    } while (groups_may_retry_offsets(c, NULL, err));
     if (err == RD_KAFKA_RESP_ERR_NO_ERROR) return true;
-    fail("cannot look up offsets by time: %s", rd_kafka_err2str(err));
+    fail("cannot look up offsets by time: %s", client_offsets_error(err));
     return false;
 }
 

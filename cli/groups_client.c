@@ -22,6 +22,7 @@ bool groups_open(struct groups_client *c, const struct groups_options *o, const 
     /* clang-format on */
     *c = (struct groups_client){.timeout_ms = (int)o->timeout_s * 1000, .bootstrap = bootstrap};
     c->end_ms = clock_ms() + (uint64_t)c->timeout_ms;
+    c->leader_wait_ms = (uint32_t)c->timeout_ms;
     rd_kafka_conf_t *conf = client_conf(bootstrap, settings, &o->extra);
     if (conf != NULL) c->rk = client_new(RD_KAFKA_CONSUMER, conf);
     if (c->rk == NULL) return false;
@@ -78,6 +79,18 @@ bool groups_may_retry(struct groups_client *c, rd_kafka_resp_err_t err)
                         err == RD_KAFKA_RESP_ERR_COORDINATOR_LOAD_IN_PROGRESS;
     if (!is_retriable || clock_ms() >= c->end_ms) return false;
     pause_us(RETRY_BACKOFF_US);
+    return true;
+}
+
+bool groups_may_retry_offsets(struct groups_client *c, const char *topic, rd_kafka_resp_err_t err)
+{
+    /* A query that times out has already waited for the complete timeout. */
+    if (err == RD_KAFKA_RESP_ERR_NO_ERROR || err == RD_KAFKA_RESP_ERR__TIMED_OUT) return false;
+
+    bool is_first = c->leader_end_ms == 0;
+    if (is_first) c->leader_end_ms = clock_ms() + c->leader_wait_ms;
+    if (!client_may_retry_offsets(c->rk, topic, err, c->leader_end_ms)) return false;
+    if (is_first) fail("waiting up to %u s for partition leaders", c->leader_wait_ms / 1000);
     return true;
 }
 
@@ -146,10 +159,12 @@ bool groups_log_offsets(struct groups_client *c, const char *topic, int32_t part
         fail("%s-%d: the partition no longer exists", topic, partition);
         return false;
     }
-    rd_kafka_resp_err_t err =
-        rd_kafka_query_watermark_offsets(c->rk, topic, partition, start, end, c->timeout_ms);
+    rd_kafka_resp_err_t err;
+    do {
+        err = rd_kafka_query_watermark_offsets(c->rk, topic, partition, start, end, c->timeout_ms);
+    } while (groups_may_retry_offsets(c, topic, err));
     if (err == RD_KAFKA_RESP_ERR_NO_ERROR) return true;
-    fail("%s-%d: %s", topic, partition, rd_kafka_err2str(err));
+    fail("%s-%d: %s", topic, partition, client_offsets_error(err));
     return false;
 }
 

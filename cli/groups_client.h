@@ -10,6 +10,8 @@ struct groups_client {
     rd_kafka_queue_t *queue;
     int timeout_ms;
     uint64_t end_ms; /* Requests are retried until then if a coordinator is not ready. */
+    uint32_t leader_wait_ms; /* The time to wait for leaders, for all partitions together. */
+    uint64_t leader_end_ms;  /* The end of that time; 0: it has not begun. */
     const char *bootstrap;
     const struct rd_kafka_metadata *metadata; /* Of all topics; NULL: not available. */
     bool has_requested;                       /* The metadata has been requested. */
@@ -35,6 +37,9 @@ int groups_fail(const struct groups_client *c, const char *group, rd_kafka_resp_
 /* Returns whether the request may be retried, after a short wait: the coordinator is being found or
  * is loading. */
 bool groups_may_retry(struct groups_client *c, rd_kafka_resp_err_t err);
+
+/* The same for a query for offsets in a topic (NULL: in several): a leader is missing. */
+bool groups_may_retry_offsets(struct groups_client *c, const char *topic, rd_kafka_resp_err_t err);
 
 /* Lists all consumer groups by name. *groups is valid until the caller destroys the returned event.
  * NULL: the request failed. */

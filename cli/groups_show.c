@@ -10,6 +10,9 @@
 #include "cli/groups_other.h"
 #include "cli/json.h"
 
+/* Enough for an election. During an outage, the other partitions are shown without much delay. */
+#define LEADER_WAIT_MS 3000
+
 /* ---- list ---- */
 
 int groups_list(const struct groups_options *o, const char *bootstrap, char **names, size_t count)
@@ -105,6 +108,7 @@ static void measure_lag(struct groups_client *c, struct rows *s)
 {
     rd_kafka_topic_partition_list_t *waiting =
         rd_kafka_topic_partition_list_new(s->count > 0 ? (int)s->count : 1);
+    if (c->leader_wait_ms > LEADER_WAIT_MS) c->leader_wait_ms = LEADER_WAIT_MS;
     for (size_t i = 0; i < s->count; i++) {
         struct row *row = &s->items[i];
         int64_t start = 0, end = -1;
