@@ -13,12 +13,19 @@
 #include "cli/clock.h"
 #include "cli/http_get.h"
 #include "cli/local_process.h"
+#include "cli/wire.h"
+#include "proto/kafka_apis.h"
+#include "proto/msg/metadata.h"
 
 #define LOG_TAIL_SIZE 4096
 #define LOG_TAIL_LINES 12
 #define HEALTH_TIMEOUT_MS 500
 #define ELECTION_MS 2000 /* The time for an election after controllers start. */
 #define POLL_US 2000
+#define LEADERS_POLL_US 20000
+#define LEADERS_TIMEOUT_MS 3000 /* Since the last election. */
+#define METADATA_TIMEOUT_MS 1000
+#define METADATA_VERSION 7
 
 struct starting_node {
     const struct node *node;
@@ -196,6 +203,52 @@ static int wait_ready(const struct cluster *c, struct starting_node *all, size_t
         if (clock_ms() >= end || has_no_quorum) return report_not_ready(c, late, timeout_ms);
         pause_us(POLL_US);
     }
+}
+
+/* Returns 0 if the broker does not answer. */
+static uint32_t count_leaderless(struct wire *w)
+{
+    struct metadata_request request = {.topics.count = -1};
+    struct metadata_response response;
+    if (wire_call(w, KAFKA_API_METADATA, METADATA_VERSION, &request, &response) != 0) return 0;
+
+    uint32_t count = 0;
+    const struct metadata_response_topic *topics = response.topics.items;
+    for (int32_t i = 0; i < response.topics.count; i++) {
+        const struct metadata_response_partition *p = topics[i].partitions.items;
+        for (int32_t k = 0; k < topics[i].partitions.count; k++) count += p[k].leader_id < 0;
+    }
+    return count;
+}
+
+/* Returns the number of partitions that are still leaderless. */
+static uint32_t wait_for_leaders_at(const struct node *broker, uint64_t end_ms)
+{
+    struct wire w;
+    uint32_t count, count_min = UINT32_MAX;
+    uint64_t elected_ms = 0;
+    wire_init(&w, broker->address, METADATA_TIMEOUT_MS);
+    while ((count = count_leaderless(&w)) > 0) {
+        uint64_t now_ms = clock_ms();
+        if (count < count_min) {
+            count_min = count;
+            elected_ms = now_ms;
+        }
+        if (now_ms >= end_ms || now_ms - elected_ms >= LEADERS_TIMEOUT_MS) break;
+        pause_us(LEADERS_POLL_US);
+    }
+    wire_close(&w);
+    return count;
+}
+
+void leaders_wait(const struct cluster *c, uint64_t end_ms)
+{
+    uint32_t count = 0;
+    for (int64_t i = 0; i < c->layout.brokers && count == 0; i++)
+        count = wait_for_leaders_at(&c->nodes[i], end_ms);
+    if (count > 0)
+        fail("%u %s no leader yet; see `jackdaw partitions recover`", count,
+             count == 1 ? "partition has" : "partitions have");
 }
 
 int nodes_start(const struct cluster *c, const struct node *const *nodes, size_t count,

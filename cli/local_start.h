@@ -17,4 +17,8 @@ MUST_USE int ports_require_free(const struct cluster *c, const struct node *cons
 MUST_USE int nodes_start(const struct cluster *c, const struct node *const *nodes, size_t count,
                          uint32_t timeout_ms, int lock_fd);
 
+/* Waits until every broker knows a leader for every partition. A partition may need an operator, so
+ * the wait ends with a message when no election has happened for three seconds, or at `end_ms`. */
+void leaders_wait(const struct cluster *c, uint64_t end_ms);
+
 #endif

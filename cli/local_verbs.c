@@ -205,6 +205,14 @@ static void roll_back(const struct cluster *c, const char *dir)
             dir);
 }
 
+static bool is_any_down(const struct cluster *c)
+{
+    for (size_t i = 0; i < c->node_count; i++) {
+        if (process_inspect(&c->nodes[i]).state == PROCESS_DOWN) return true;
+    }
+    return false;
+}
+
 static int up(struct up_options *o)
 {
     struct cluster c = {0};
@@ -219,7 +227,11 @@ static int up(struct up_options *o)
         status = is_complete ? ports_require_free(&c, nodes, c.node_count)
                              : fail("%s: %s", c.dir, strerror(errno));
         if (status == EXIT_OK) {
+            /* A new cluster has no partitions. */
+            bool has_elections = !is_new && is_any_down(&c);
             status = nodes_start(&c, nodes, c.node_count, (uint32_t)o->timeout_s * 1000, lock_fd);
+            if (status == EXIT_OK && has_elections)
+                leaders_wait(&c, began + (uint64_t)o->timeout_s * 1000);
         } else {
             close(lock_fd);
         }
@@ -265,7 +277,8 @@ int verb_up(int argc, char **argv)
         .verb = "up",
         .summary =
             "Creates a local cluster if DIR is missing or empty, starts the nodes that are down,\n"
-            "and waits until all brokers are ready. An existing cluster keeps its layout.",
+            "and waits until all brokers are ready. It then waits for the leaders of partitions,\n"
+            "up to 3 s after the last election. An existing cluster keeps its layout.",
         ROWS(rows),
         .example = "jackdaw up --brokers 3 --set log.retention.hours=1",
     };
