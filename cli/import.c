@@ -109,6 +109,12 @@ static int set_log_dirs(const struct plan *p, const struct node *n)
     return rc;
 }
 
+static int set_rack(const struct plan *p, const struct node *n)
+{
+    const struct kafka_broker *b = n->is_broker ? kafka_broker_find(&p->metadata, n->id) : NULL;
+    return b != NULL && b->rack != NULL ? node_set(n, "broker.rack", b->rack) : 0;
+}
+
 /* The last step: afterwards the cluster can be started. */
 static int create_cluster(struct import *x, const struct plan *p)
 {
@@ -121,11 +127,18 @@ static int create_cluster(struct import *x, const struct plan *p)
                    x->to, 100 + x->options.controllers);
         for (size_t i = 0; i < x->layout.sets.count && !x->json; i++)
             printf("Add to each server.properties: %s\n", x->layout.sets.items[i]);
+        for (const struct kafka_broker *b = p->metadata.brokers; b != NULL; b = b->hh.next) {
+            if (b->rack == NULL || x->json) continue;
+            printf("Add to the server.properties of broker %d: broker.rack=%s\n", b->id, b->rack);
+        }
         return EXIT_OK;
     }
     struct cluster c = {0};
     int rc = cluster_create(&c, x->to, &x->layout);
-    for (size_t i = 0; rc == 0 && i < c.node_count; i++) rc = set_log_dirs(p, &c.nodes[i]);
+    for (size_t i = 0; rc == 0 && i < c.node_count; i++) {
+        rc = set_log_dirs(p, &c.nodes[i]);
+        if (rc == 0) rc = set_rack(p, &c.nodes[i]);
+    }
     cluster_close(&c);
     if (rc != 0)
         return fail("cannot write the server.properties files in %s: %s", x->to, err_text(rc));
@@ -240,14 +253,14 @@ int verb_import(int argc, char **argv)
         OPT_LIST("lost", 0, &x.options.lost, "ID",
                  "accept that some or all log.dirs of this broker are permanently lost"),
         OPT_LIST("properties", 0, &x.options.properties, "FILE",
-                 "import topic defaults from this Kafka broker's server.properties; without it, "
+                 "import the settings in this Kafka broker's server.properties; without it, "
                  "the default retention is unlimited"),
         OPT_NUMBER("controllers", 0, &x.options.controllers, "N", 1, 9,
                    "number of controllers (default: 3)"),
         OPT_NUMBER("port", 0, &x.layout.port, "PORT", 1, 65000,
                    "port of the first broker, for `jackdaw up` (default: 9092)"),
         OPT_LIST("set", 0, &x.layout.sets, "KEY=VALUE",
-                 "set a configuration key on every node, for `jackdaw up`"),
+                 "set a configuration key on every node; overrides Kafka's values"),
         OPT_FLAG("json", 0, &x.json, "print JSON"),
     };
     const struct usage usage = {

@@ -12,6 +12,7 @@
 #define ARENA_BYTES(size) ((size_t)(size)*32 + 4096)
 #define TOPIC_CONFIG 2
 #define BROKER_CONFIG 4
+#define PROTOCOL_PLAINTEXT 0
 
 static int refuse(struct kafka_metadata *m, int rc, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
@@ -100,7 +101,7 @@ const char *kafka_config_find(const struct kafka_metadata *m, int8_t type, const
 
 /* ---- Removal ---- */
 
-static void config_drop(struct kafka_metadata *m, struct kafka_config *c)
+void kafka_config_drop(struct kafka_metadata *m, struct kafka_config *c)
 {
     HASH_DEL(m->configs, c);
     free(c->name);
@@ -127,11 +128,12 @@ void kafka_metadata_close(struct kafka_metadata *m)
     struct kafka_topic *t, *next_topic;
     HASH_ITER(by_id, m->by_id, t, next_topic) topic_drop(m, t);
     struct kafka_config *c, *next_config;
-    HASH_ITER(hh, m->configs, c, next_config) config_drop(m, c);
+    HASH_ITER(hh, m->configs, c, next_config) kafka_config_drop(m, c);
     struct kafka_broker *b, *next_broker;
     HASH_ITER(hh, m->brokers, b, next_broker)
     {
         HASH_DEL(m->brokers, b);
+        free(b->rack);
         free(b);
     }
     writer_close(&m->pending);
@@ -161,6 +163,12 @@ static int apply_register(struct kafka_metadata *m, const struct kraft_register_
     }
     b->dir_count = 0;
     note_dirs(b, &r->log_dirs);
+    free(b->rack);
+    b->rack = r->rack.size > 0 ? text_of(r->rack) : NULL;
+    const struct kraft_end_point *listeners = r->end_points.items;
+    b->has_security = false;
+    for (int32_t i = 0; i < r->end_points.count; i++)
+        b->has_security |= listeners[i].protocol != PROTOCOL_PLAINTEXT;
     return 0;
 }
 
@@ -170,6 +178,7 @@ static int apply_unregister(struct kafka_metadata *m, const struct kraft_unregis
     if (b == NULL)
         return refuse(m, -ERR_INVALID, "cannot unregister unknown broker %d", r->broker_id);
     HASH_DEL(m->brokers, b);
+    free(b->rack);
     free(b);
     return 0;
 }
@@ -218,7 +227,7 @@ static int apply_remove_topic(struct kafka_metadata *m, const struct kraft_remov
     struct kafka_config *c, *next;
     HASH_ITER(hh, m->configs, c, next)
     {
-        if (c->type == TOPIC_CONFIG && strcmp(c->name, t->name) == 0) config_drop(m, c);
+        if (c->type == TOPIC_CONFIG && strcmp(c->name, t->name) == 0) kafka_config_drop(m, c);
     }
     topic_drop(m, t);
     return 0;
@@ -323,7 +332,7 @@ static int apply_config(struct kafka_metadata *m, const struct kraft_config *r)
                       "configuration record has an empty key, or a NUL byte in a name");
     struct kafka_config *fresh = config_new(r->type, r->name, r->key);
     struct kafka_config *old = config_same(m, fresh);
-    if (old != NULL) config_drop(m, old);
+    if (old != NULL) kafka_config_drop(m, old);
     if (r->value.data == NULL) {
         free(fresh);
         return 0;

@@ -55,6 +55,8 @@ struct kafka_config {
 
 struct kafka_broker {
     int32_t id;
+    char *rack;        /* NULL: none. */
+    bool has_security; /* A listener uses TLS or SASL. */
     uint32_t dir_count;
     struct uuid dirs[KAFKA_DIRS_MAX]; /* The ids of its log.dirs, from its registration. */
     UT_hash_handle hh;
@@ -88,6 +90,9 @@ const char *kafka_config_find(const struct kafka_metadata *m, int8_t type, const
 
 /* Sets a default value for all brokers without a value of their own. */
 void kafka_default_set(struct kafka_metadata *m, const char *key, const char *value);
+
+/* Removes and frees one of m->configs. */
+void kafka_config_drop(struct kafka_metadata *m, struct kafka_config *c);
 
 void kafka_metadata_close(struct kafka_metadata *m);
 

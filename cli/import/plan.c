@@ -219,6 +219,39 @@ static void report_unsupported(struct plan *p)
     }
 }
 
+static void report_security(struct plan *p)
+{
+    const int64_t *counts = p->metadata.left_out;
+    bool is_used = p->has_security || counts[KRAFT_ACL] > 0 || counts[KRAFT_SCRAM] > 0 ||
+                   counts[KRAFT_DELEGATION_TOKEN] > 0;
+    for (const struct kafka_broker *b = p->metadata.brokers; b != NULL; b = b->hh.next)
+        is_used |= b->has_security;
+    if (!is_used) return;
+    plan_add(&p->warnings,
+             "Kafka uses TLS, SASL or ACLs, but the new cluster has no authentication, "
+             "authorization or encryption. Anyone who can connect can read, write and delete all "
+             "data. Use a trusted network, and set security.protocol=PLAINTEXT in the clients");
+}
+
+/* Keeps only the racks that are imported. */
+static void plan_racks(struct plan *p)
+{
+    for (struct kafka_broker *b = p->metadata.brokers; b != NULL; b = b->hh.next) {
+        if (b->rack == NULL) continue;
+        const char *why = NULL;
+        if (strlen(b->rack) > META_TEXT_MAX) why = "the name is too long";
+        if (strpbrk(b->rack, "\r\n") != NULL) why = "the name has several lines";
+        if (plan_is_set_by_option(p, "broker.rack")) why = "--set overrides it";
+        if (why == NULL) {
+            plan_add(&p->notes, "broker.rack=%s is imported for broker %d", b->rack, b->id);
+            continue;
+        }
+        plan_add(&p->left_out, "broker.rack of broker %d: %s", b->id, why);
+        free(b->rack);
+        b->rack = NULL;
+    }
+}
+
 /* ---- The plan ---- */
 
 void plan_make(struct plan *p, const struct import_options *options)
@@ -237,6 +270,8 @@ void plan_make(struct plan *p, const struct import_options *options)
     check_brokers(p);
     report_unsupported(p);
     plan_defaults(p);
+    plan_racks(p);
+    report_security(p);
     if (p->errors.count > 0) return;
     plan_topics(p);
     plan_settings(p);
@@ -265,6 +300,7 @@ void plan_close(struct plan *p)
     strings_close(&p->node_sets);
     strings_close(&p->errors);
     strings_close(&p->left_out);
+    strings_close(&p->warnings);
     strings_close(&p->notes);
     *p = (struct plan){0};
 }

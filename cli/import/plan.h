@@ -85,7 +85,9 @@ struct plan {
     struct strings node_sets; /* KEY=VALUE, for every new node, in addition to options->sets. */
     struct strings errors;    /* What prevents the import. If not empty, nothing is changed. */
     struct strings left_out;  /* What is not imported. */
+    struct strings warnings;  /* What the operator must know before clients connect. */
     struct strings notes;     /* Notes for the operator. */
+    bool has_security;        /* A broker's file enables TLS, SASL or an authorizer. */
     uint64_t bytes;           /* To be copied. */
     int64_t time_ms;          /* The timestamp of the markers, equal in all replicas. */
     void (*progress)(void *arg, const char *what, uint64_t bytes);
@@ -110,6 +112,22 @@ void plan_add(struct strings *to, const char *format, ...) __attribute__((format
 void plan_defaults(struct plan *p);
 void plan_topics(struct plan *p);
 void plan_settings(struct plan *p);
+
+/* Steps of plan_defaults(), in plan_properties.c and plan_overrides.c. Until the defaults are
+ * final, only the keys for which every broker has its own value can be decided. */
+void plan_properties(struct plan *p);
+void plan_overrides(struct plan *p, bool are_defaults_final);
+
+/* Return whether --set or a default in the metadata gives a value to the key or to a synonym. */
+bool plan_is_set_by_option(const struct plan *p, const char *key);
+bool plan_has_default(const struct plan *p, const char *key);
+
+/* Sets a default in the new cluster's metadata, or in the configuration of every node. */
+void plan_set_default(struct plan *p, const char *key, const char *value);
+
+/* Returns a value of Kafka's metadata in the form that Jackdaw stores. The caller frees it. */
+struct config_key;
+char *plan_normalize(const struct config_key *key, const char *value);
 
 /* Steps of plan_topics(), in plan_transactions.c. The state is read before the other topics. */
 void plan_transaction_state(struct plan *p, struct topic_plan *t);

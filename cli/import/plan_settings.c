@@ -2,7 +2,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cli/import/keys.h"
 #include "cli/import/plan.h"
+#include "common/check.h"
 #include "proto/server_keys.h"
 #include "proto/topic_configs.h"
 
@@ -48,34 +50,57 @@ static const char *why_unknown(const struct kafka_config *c)
     if (c->type == CONFIG_RESOURCE_BROKER) key = config_key_find(c->key);
     if (key == NULL) return "unknown key";
     if (key->verdict == CONFIG_SUPPORTED) return "not a dynamic key; set it in server.properties";
-    if (key->verdict == CONFIG_SEED) return "the key can only be set for the whole cluster";
+    CHECK(key->verdict != CONFIG_SEED); /* plan_overrides() has removed those of brokers. */
     return key->text;
+}
+
+char *plan_normalize(const struct config_key *key, const char *value)
+{
+    char *text = copy_text(value);
+    text[config_normalize(key, slice_of_text(value), text).size] = '\0';
+    /* Kafka treats every negative limit as none. */
+    int64_t number;
+    bool is_limit = strcmp(key->name, "retention.ms") == 0 ||
+                    strcmp(key->name, "retention.bytes") == 0;
+    if (!is_limit || !number_of(text, INT64_MIN, -1, &number)) return text;
+    free(text);
+    return copy_text("-1");
+}
+
+static void skip_setting(struct plan *p, const struct kafka_config *c, bool is_known,
+                         const char *why)
+{
+    bool is_topic = c->type == CONFIG_RESOURCE_TOPIC;
+    /* A value may be a secret. */
+    char *text = format_text("config %s=%s of %s%s: %s", c->key, is_topic ? c->value : "...",
+                             owner_of(c), c->name, why);
+    if (!is_known || !key_affects_retention(c->key))
+        strings_add(&p->left_out, text);
+    else if (is_topic)
+        plan_add(&p->errors, "%s; correct it in Kafka, or use --without %s", text, c->name);
+    else
+        plan_add(&p->errors, "%s; choose a value with --set %s=VALUE", text, c->key);
+    free(text);
 }
 
 static void plan_setting(struct plan *p, const struct kafka_config *c)
 {
     const struct config_key *key = key_of(c);
+    if (key == NULL) {
+        skip_setting(p, c, false, why_unknown(c));
+        return;
+    }
     char why[CONFIG_WHY_SIZE] = "the name or value is too long";
-    struct slice value = slice_of_text(c->value);
-    char *buffer = get_memory(value.size + 1);
-    /* A value may be a secret. */
-    const char *shown = c->type == CONFIG_RESOURCE_TOPIC ? c->value : "...";
-    if (key != NULL) value = config_normalize(key, value, buffer);
-    bool fits = value.size <= META_VALUE_MAX && strlen(c->key) <= META_KEY_MAX &&
+    char *value = plan_normalize(key, c->value);
+    bool fits = strlen(value) <= META_VALUE_MAX && strlen(c->key) <= META_KEY_MAX &&
                 strlen(c->name) <= META_NAME_MAX;
-    if (key == NULL || !fits || config_check(key, value, why) != 0) {
-        plan_add(&p->left_out, "config %s=%s of %s%s: %s", c->key, shown, owner_of(c), c->name,
-                 key == NULL ? why_unknown(c) : why);
-        free(buffer);
+    if (!fits || config_check(key, slice_of_text(value), why) != 0) {
+        skip_setting(p, c, true, why);
+        free(value);
         return;
     }
     p->settings = grow_memory(p->settings, (p->setting_count + 1) * sizeof *p->settings);
-    struct setting_plan *s = &p->settings[p->setting_count++];
-    s->kafka = c;
-    s->value = get_memory(value.size + 1);
-    memcpy(s->value, value.data, value.size);
-    s->value[value.size] = '\0';
-    free(buffer);
+    p->settings[p->setting_count++] = (struct setting_plan){.kafka = c, .value = value};
 }
 
 void plan_settings(struct plan *p)

@@ -115,6 +115,7 @@ void report_text(const struct plan *p)
     }
     print_list("SKIPPED", &p->left_out);
     print_list("NOTES", &p->notes);
+    print_list("WARNINGS", &p->warnings);
     print_list("ERRORS", &p->errors);
 }
 
@@ -199,6 +200,7 @@ void report_json(const struct plan *p, bool is_done)
     json_object_set_new(out, "settings", json_integer(p->setting_count));
     json_object_set_new(out, "left_out", list_of(&p->left_out));
     json_object_set_new(out, "notes", list_of(&p->notes));
+    json_object_set_new(out, "warnings", list_of(&p->warnings));
     json_object_set_new(out, "in_the_way", list_of(&p->errors));
     json_print(out);
     json_decref(out);

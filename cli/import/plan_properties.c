@@ -1,0 +1,208 @@
+/* Imports the server.properties of Kafka's brokers. Every key is either imported, or listed with
+ * the reason why it is not. */
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+#include "cli/import/keys.h"
+#include "cli/import/plan.h"
+#include "proto/config.h"
+
+#define RACK "broker.rack"
+
+/* A broker's server.properties. */
+struct properties {
+    const char *path;
+    struct strings keys;
+    struct strings values;
+};
+
+static int keep_pair(struct server_config *c, void *arg, const char *key, const char *value)
+{
+    struct properties *f = arg;
+    char *copy = copy_text(value);
+    (void)c;
+    strings_add(&f->keys, key);
+    strings_add(&f->values, trim(copy));
+    free(copy);
+    return 0;
+}
+
+/* As in Java, the last occurrence of a key wins. */
+static const char *value_in(const struct properties *f, const char *key)
+{
+    for (size_t i = f->keys.count; i-- > 0;) {
+        if (strcmp(f->keys.items[i], key) == 0) return f->values.items[i];
+    }
+    return NULL;
+}
+
+static void read_properties(struct plan *p, struct server_config *c, struct properties *f)
+{
+    if (config_read_file(c, f->path, keep_pair, f) != 0) {
+        plan_add(&p->errors, "--properties %s", c->error);
+        return;
+    }
+    /* A missing key implies Kafka's default only in a broker's file. */
+    const char *roles = value_in(f, "process.roles");
+    if (roles == NULL || strstr(roles, "broker") == NULL)
+        plan_add(&p->errors,
+                 "--properties %s: process.roles does not include broker; specify a broker's "
+                 "server.properties",
+                 f->path);
+}
+
+/* ---- Security ---- */
+
+/* A listener that the map does not name has the name of its protocol. */
+static bool is_secure_listener(const struct properties *f, char *listener)
+{
+    const char *map = value_in(f, "listener.security.protocol.map");
+    struct strings pairs = {0};
+    listener[strcspn(listener, ":")] = '\0';
+    const char *protocol = listener;
+    strings_list(&pairs, map == NULL ? "" : map);
+    for (size_t i = 0; i < pairs.count; i++) {
+        char *name = NULL, *mapped = NULL;
+        if (split_pair(pairs.items[i], ':', &name, &mapped) &&
+            strcasecmp(trim(name), listener) == 0)
+            protocol = trim(mapped);
+    }
+    bool is_secure = strcasecmp(protocol, "SSL") == 0 || strncasecmp(protocol, "SASL_", 5) == 0;
+    strings_close(&pairs);
+    return is_secure;
+}
+
+static bool has_security(const struct properties *f)
+{
+    const char *authorizer = value_in(f, "authorizer.class.name");
+    const char *text = value_in(f, "listeners");
+    struct strings listeners = {0};
+    bool found = authorizer != NULL && authorizer[0] != '\0';
+    strings_list(&listeners, text == NULL ? "" : text);
+    for (size_t i = 0; i < listeners.count; i++) found |= is_secure_listener(f, listeners.items[i]);
+    strings_close(&listeners);
+    return found;
+}
+
+/* ---- Racks ---- */
+
+/* The rack in a broker's registration is the one that Kafka used, so it takes precedence. */
+static void import_rack(struct plan *p, const struct properties *f)
+{
+    const char *rack = value_in(f, RACK), *id_text = value_in(f, "node.id");
+    int64_t id = -1;
+    if (rack == NULL || rack[0] == '\0') return;
+
+    if (id_text == NULL) id_text = value_in(f, "broker.id");
+    bool has_id = id_text != NULL && number_of(id_text, 0, INT32_MAX, &id);
+    struct kafka_broker *b = has_id ? kafka_broker_find(&p->metadata, (int32_t)id) : NULL;
+    if (b == NULL)
+        plan_add(&p->left_out, "%s: " RACK ": node.id names no broker of this cluster", f->path);
+    else if (b->rack == NULL)
+        b->rack = copy_text(rack);
+    else if (strcmp(b->rack, rack) != 0)
+        plan_add(&p->left_out, "%s: " RACK ": broker %d is registered with another rack", f->path,
+                 b->id);
+}
+
+/* ---- Keys that all brokers share ---- */
+
+/* NULL: the file's value applies. --set overrides it, and so does a dynamic value, as in Kafka. */
+static const char *why_skipped(const struct plan *p, const struct properties *f, const char *key)
+{
+    const char *why = key_why_skipped(key, value_in(f, key));
+    const char *overrides = value_in(f, "max.connections.per.ip.overrides");
+    if (why != NULL) return why;
+    if (plan_is_set_by_option(p, key)) return "--set overrides it";
+    if (plan_has_default(p, key)) return "a dynamic value in Kafka's metadata overrides it";
+    if (strcmp(key, KEY_FLUSH_OLDER) == 0 && value_in(f, KEY_FLUSH) != NULL)
+        return KEY_FLUSH " overrides it";
+    if (strcmp(key, "max.connections.per.ip") == 0 && overrides != NULL && overrides[0] != '\0')
+        return "it would also limit the addresses in max.connections.per.ip.overrides";
+    return NULL;
+}
+
+/* Lists the keys that are skipped, unless they are in `listed`, and adds the others to `out`. */
+static void select_keys(struct plan *p, const struct properties *f, struct strings *listed,
+                        struct properties *out)
+{
+    out->path = f->path;
+    for (size_t i = 0; i < f->keys.count; i++) {
+        const char *key = f->keys.items[i], *value = f->values.items[i];
+        if (value != value_in(f, key) || strcmp(key, RACK) == 0) continue;
+        const char *why = why_skipped(p, f, key);
+        if (why == NULL) {
+            strings_add(&out->keys, key);
+            strings_add(&out->values, value);
+        } else if (!strings_have(listed, key)) {
+            strings_add(listed, key);
+            plan_add(&p->left_out, "%s: %s: %s", f->path, key, why);
+        }
+    }
+}
+
+/* Reports the keys of a that differ in b; with `only_absent`, only those missing from b. */
+static void compare(struct plan *p, const struct properties *a, const struct properties *b,
+                    bool only_absent)
+{
+    for (size_t i = 0; i < a->keys.count; i++) {
+        const char *key = a->keys.items[i];
+        const char *mine = a->values.items[i], *other = value_in(b, key);
+        if (other != NULL && (only_absent || strcmp(mine, other) == 0)) continue;
+        plan_add(&p->errors,
+                 "%s has %s=%s, but %s has %s; all brokers must use the same value: choose it with "
+                 "--set %s=VALUE",
+                 a->path, key, mine, b->path, other == NULL ? "no value" : other, key);
+    }
+}
+
+static void import_keys(struct plan *p, struct server_config *c, const struct properties *f)
+{
+    for (size_t i = 0; i < f->keys.count; i++) {
+        const char *key = f->keys.items[i];
+        if (strcmp(key, KEY_FLUSH_OLDER) == 0) key = KEY_FLUSH;
+        if (config_set(c, key, f->values.items[i]) == 0) {
+            const char *value = config_text(c, key);
+            plan_set_default(p, key, value);
+            plan_add(&p->notes, "default %s=%s is imported from %s", key, value, f->path);
+        } else if (key_affects_retention(key)) {
+            plan_add(&p->errors, "%s: %s; choose a value with --set %s=VALUE", f->path, c->error,
+                     key);
+        } else {
+            plan_add(&p->left_out, "%s: %s", f->path, c->error);
+        }
+    }
+}
+
+static void close_properties(struct properties *f)
+{
+    strings_close(&f->keys);
+    strings_close(&f->values);
+}
+
+void plan_properties(struct plan *p)
+{
+    const struct strings *paths = &p->options->properties;
+    struct properties *selected = get_memory(paths->count * sizeof *selected);
+    struct server_config *c = get_memory(sizeof *c);
+    struct strings listed = {0};
+    for (size_t i = 0; i < paths->count; i++) {
+        struct properties f = {.path = paths->items[i]};
+        read_properties(p, c, &f);
+        p->has_security |= has_security(&f);
+        import_rack(p, &f);
+        select_keys(p, &f, &listed, &selected[i]);
+        close_properties(&f);
+    }
+    for (size_t i = 1; i < paths->count && p->errors.count == 0; i++) {
+        compare(p, &selected[0], &selected[i], false);
+        compare(p, &selected[i], &selected[0], true);
+    }
+    if (p->errors.count == 0) import_keys(p, c, &selected[0]);
+    for (size_t i = 0; i < paths->count; i++) close_properties(&selected[i]);
+    strings_close(&listed);
+    free(selected);
+    config_close(c);
+    free(c);
+}
