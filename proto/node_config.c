@@ -253,12 +253,7 @@ static int check_unmapped(struct server_config *c, const char *name)
     if (node_is_controller_listener(c, name)) return 0;
 
     const char *key = find_security_key(c);
-    if (key != NULL) return refuse_unmapped(c, name, key);
-    if (!config_is_set(c, PROTOCOL_MAP)) return 0;
-    return config_refuse(c,
-                         PROTOCOL_MAP " has no entry for listener %s; for plain text on a trusted "
-                                      "network, add %s:PLAINTEXT",
-                         name, name);
+    return key != NULL ? refuse_unmapped(c, name, key) : 0;
 }
 
 /* Finds the protocol of a listener in the map. Without an entry, a listener that is named after a

@@ -143,7 +143,6 @@ Test(config, an_unmapped_listener_that_may_be_meant_as_secure_is_refused)
         {UNMAPPED MAP "INTERNAL:PLAINTEXT,\n  EXTERNAL:SSL", "listener EXTERNAL, and EXTERNAL sug"},
         {UNMAPPED MAP "\nexternal : sasl_ssl,INTERNAL:PLAINTEXT", "listener EXTERNAL, and"},
         {UNMAPPED MAP "\nINTERNAL:PLAINTEXT,EXTERNAL:SSL", "listener EXTERNAL, and INTERNAL sug"},
-        {UNMAPPED MAP "INTERNAL:PLAINTEXT", "no entry for listener EXTERNAL; for plain text"},
         {UNMAPPED "protocol.map=EXTERNAL:SSL", "listener EXTERNAL, and protocol.map suggests"},
         {UNMAPPED "listener.name.external.ssl.keystore.password=secret\n"
                   "listener.name.internal.max.connections=5",
@@ -179,6 +178,7 @@ Test(config, other_unmapped_listeners_use_plain_text_and_are_logged_once)
         uint32_t note_count;
     } rows[] = {
         {UNMAPPED, 2},
+        {UNMAPPED MAP "INTERNAL:PLAINTEXT", 1},
         {UNMAPPED "ssl.client.auth=none\nsasl.enabled.mechanisms=GSSAPI\nssl.keystore.type=JKS", 2},
         {UNMAPPED "listener.name.external.max.connections=5\nof.others=MY_EXTERNAL:SSL", 2},
         {UNMAPPED MAP "INTERNAL:PLAINTEXT,EXTERNAL:PLAINTEXT\nssl.keystore.location=/k", 0},
