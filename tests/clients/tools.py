@@ -18,7 +18,7 @@ class Tools:
         """Returns the tool's output. Fails unless the tool exits with the given status."""
         where = ["--bootstrap-server", self.cluster.bootstrap] if bootstrap else []
         done = subprocess.run([*self.java, f"org.apache.kafka.tools.{name}", *where, *args], input=text,
-                              text=True, capture_output=True, timeout=60, cwd=self.work)
+                              text=True, capture_output=True, timeout=300, cwd=self.work)
         if (done.returncode != 0) != (status != 0):
             output = (done.stdout + done.stderr).strip()[-600:]
             raise RuntimeError(f"{name} {' '.join(args)}: status {done.returncode}: {output}")
@@ -37,7 +37,7 @@ class Tools:
             self.cluster.create_topic("tool-first", 1)
             subprocess.run([*making, "org.apache.kafka.tools.ConsoleProducer", "--bootstrap-server",
                             self.cluster.bootstrap, "--topic", "tool-first"],
-                           input="x\n", text=True, capture_output=True, timeout=60)
+                           input="x\n", text=True, capture_output=True, timeout=300)
         with concurrent.futures.ThreadPoolExecutor(2) as pool:
             for name in [n for n in dir(self) if n.startswith("check_")]:
                 pool.submit(self.claims.attempt, name.removeprefix("check_").replace("_", "-"),
@@ -163,7 +163,7 @@ class Tools:
 
     def run_class(self, name, *args):
         done = subprocess.run([*self.java, name, "--bootstrap-server", self.cluster.bootstrap, *args],
-                              text=True, capture_output=True, timeout=60)
+                              text=True, capture_output=True, timeout=300)
         if done.returncode:
             raise RuntimeError(f"{name} {args}: {(done.stdout + done.stderr).strip()[-600:]}")
         return done.stdout

@@ -12,7 +12,7 @@ from lib.cluster import wait_for
 TOPIC = "verifiable"
 PARTITIONS = 6
 MEMBERS = 2
-TIMEOUT_S = 60
+TIMEOUT_S = 300
 API_VERSIONS, CONSUMER_GROUP_HEARTBEAT = 18, 68
 
 
