@@ -17,15 +17,15 @@
     X(truncate_to_watermark, DEFAULT, \
       5, "a new follower truncates to its high watermark (KIP-101)") \
     X(committed_isr, DEFAULT, \
-      73, "the high watermark counts the committed ISR, not the maximal one (KIP-497)") \
+      89, "the high watermark counts the committed ISR, not the maximal one (KIP-497)") \
     X(ack_unwritten, DEFAULT, \
       2, "a produce is acknowledged before its write is done") \
     X(send_before_durable, DEFAULT, \
-      24, "Raft messages are sent before the writes they depend on are durable") \
+      32, "Raft messages are sent before the writes they depend on are durable") \
     X(decide_on_committed, DEFAULT, \
       1, "decisions are made on the committed image, not on the tentative one") \
     X(isr_any_broker_epoch, DEFAULT, \
-      22, "an old incarnation of a broker may join an ISR (KIP-903)") \
+      3, "an old incarnation of a broker may join an ISR (KIP-903)") \
     X(elect_outside_isr, DEFAULT, \
       5, "any live replica may be elected") \
     X(no_leader_epoch_bump, DEFAULT, \
@@ -47,13 +47,13 @@
     X(hand_over_early, DEFAULT, \
       3, "a leader hands over to a successor that is missing the last records") \
     X(reopen_early, DEFAULT, \
-      26, "a leader resumes appending without a response to its handover") \
+      71, "a leader resumes appending without a response to its handover") \
     X(no_epoch_fence, DEFAULT, \
       1, "fetches of another leader epoch are served (KIP-320)") \
     X(no_dedupe, DEFAULT, \
       1, "producer sequences are not checked") \
     X(forget_epochs, DEFAULT, \
-      40, "leader epochs without records are not reported to clients (KIP-320)") \
+      10, "leader epochs without records are not reported to clients (KIP-320)") \
     X(fetch_uncommitted, DEFAULT, \
       2, "consumers read past the high watermark") \
     X(ring_forgets, DEFAULT, \
@@ -71,11 +71,11 @@
     X(apply_differently, DEFAULT, \
       1, "a broker does not apply one record of a decision to its image") \
     X(isr_fenced, DEFAULT, \
-      3, "a fenced broker may join an ISR (KIP-841)") \
+      17, "a fenced broker may join an ISR (KIP-841)") \
     X(register_keeps, DEFAULT, \
       5, "a new incarnation keeps its leaderships and ISR memberships") \
     X(any_last_known_elr, DEFAULT, \
-      73, "the first member of the last known ELR to return is elected") \
+      24, "the first member of the last known ELR to return is elected") \
     X(shortest, DEFAULT, \
       24, "leader recovery elects the least up-to-date log") \
     X(take_any_log, DISK_FAULTS, \
@@ -99,7 +99,7 @@
     X(any_partition, DEFAULT, \
       3, "batches are appended to another partition of their topic") \
     X(any_directory, DEFAULT, \
-      988, "a same-name directory is used without checking its topic id") \
+      49, "a same-name directory is used without checking its topic id") \
     X(no_gap_grace, DEFAULT, \
       5, "a gap after a rejected batch is immediately reported as a sequence error") \
     X(remove_beyond, DEFAULT, \
@@ -107,19 +107,19 @@
     X(early_clock, DEFAULT, \
       2, "a new leader measures follower lag from before its epoch") \
     X(delay_forever, BULK, \
-      1, "a write that the dirty target delays never starts") \
+      3, "a write that the dirty target delays never starts") \
     X(full_halts, DISK_FAULTS, \
       3, "a full disk halts the broker") \
     X(full_leads_on, DISK_FAULTS, \
       2, "a leader with a full disk does not request a leader change") \
     X(truncate_corruption, DISK_FAULTS, \
-      64, "recovery truncates at a corrupt batch and reports a complete log") \
+      10, "recovery truncates at a corrupt batch and reports a complete log") \
     X(lead_unvoted, DEFAULT, \
       7, "Raft: a candidate leads without being elected") \
     X(groups_commit_early, CLASSIC_GROUPS, \
       3, "group records take effect when appended, before they are committed") \
     X(groups_no_fence, CLASSIC_GROUPS, \
-      4, "members of an old generation may commit offsets") \
+      6, "members of an old generation may commit offsets") \
     X(groups_same_generation, CLASSIC_GROUPS, \
       8, "a rebalance does not raise the generation") \
     X(groups_no_expiry, CLASSIC_GROUPS, \
@@ -135,25 +135,25 @@
     X(txn_no_resend, TRANSACTIONS, \
       1, "a new coordinator does not send the markers of prepared transactions") \
     X(txn_markers_early, TRANSACTIONS, \
-      1, "markers are sent before the decision is committed") \
+      2, "markers are sent before the decision is committed") \
     X(txn_stale_verification, TRANSACTIONS, \
-      1, "a verification still counts after a marker (KIP-890)") \
+      6, "a verification still counts after a marker (KIP-890)") \
     X(txn_no_epoch_check, TRANSACTIONS, \
       1, "the coordinator accepts requests of an old producer epoch") \
     X(txn_aborted_one_segment, TRANSACTIONS, \
-      1, "the search for aborted transactions ends with the fetched segment") \
+      2, "the search for aborted transactions ends with the fetched segment") \
     X(txn_stable_ignores_open, TRANSACTIONS, \
       1, "the last stable offset ignores open transactions") \
     X(txn_compact_aborted, TRANSACTIONS, \
-      1, "compaction treats aborted records as committed") \
+      2, "compaction treats aborted records as committed") \
     X(txn_offsets_at_load, TRANSACTIONS, \
       1, "a new group coordinator applies pending offsets") \
     X(txn_offsets_stable, TRANSACTIONS, \
-      1, "OffsetFetch ignores require_stable (KIP-447)") \
+      2, "OffsetFetch ignores require_stable (KIP-447)") \
     X(txn_aborted_before, TRANSACTIONS, \
       1, "Fetch lists aborted transactions that ended before its offset") \
     X(txn_late_marker, TRANSACTIONS, \
-      1, "a late copy of a marker of version 1 is appended") \
+      6, "a late copy of a marker of version 1 is appended") \
     X(txn_no_fence, TRANSACTIONS, \
       1, "EndTxn of a fenced producer succeeds") \
     X(vote_blindly, DEFAULT, \
@@ -163,7 +163,7 @@
     X(never_truncate, DEFAULT, \
       18, "Raft: a follower keeps entries that conflict") \
     X(ignore_prev, DEFAULT, \
-      404, "Raft: a follower accepts entries without checking the previous one") \
+      3, "Raft: a follower accepts entries without checking the previous one") \
     X(commit_old_term, RAFT, \
       570, "Raft: entries of older terms are committed by counting") \
     X(count_undurable, RAFT, \
