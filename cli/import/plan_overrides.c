@@ -102,8 +102,29 @@ static void report_difference(struct plan *p, const char *key, const char *value
                  key);
 }
 
+/* Kafka keeps the settings of a broker that was removed. */
+static void drop_removed_brokers(struct plan *p)
+{
+    uint32_t count;
+    int32_t *ids = plan_brokers(p, &count);
+    struct kafka_config *c, *next;
+    HASH_ITER(hh, p->metadata.configs, c, next)
+    {
+        if (c->type != CONFIG_RESOURCE_BROKER || c->name[0] == '\0') continue;
+        uint32_t i = 0;
+        while (i < count && ids[i] != atoll(c->name)) i++;
+        if (i < count) continue;
+        plan_add(&p->left_out, "config %s=... of broker %s: it is no broker of this cluster",
+                 c->key, c->name);
+        kafka_config_drop(&p->metadata, c);
+    }
+    free(ids);
+}
+
 void plan_overrides(struct plan *p, bool are_defaults_final)
 {
+    drop_removed_brokers(p);
+
     struct strings done = {0};
     for (const struct kafka_config *c; (c = next_override(p, &done)) != NULL;) {
         strings_add(&done, c->key);

@@ -7,6 +7,7 @@
 #include "cli/import/keys.h"
 #include "cli/import/plan.h"
 #include "proto/config.h"
+#include "proto/topic_configs.h"
 
 #define RACK "broker.rack"
 
@@ -112,14 +113,11 @@ static void import_rack(struct plan *p, const struct properties *f)
 static const char *why_skipped(const struct plan *p, const struct properties *f, const char *key)
 {
     const char *why = key_why_skipped(key, value_in(f, key));
-    const char *overrides = value_in(f, "max.connections.per.ip.overrides");
     if (why != NULL) return why;
     if (plan_is_set_by_option(p, key)) return "--set overrides it";
     if (plan_has_default(p, key)) return "a dynamic value in Kafka's metadata overrides it";
     if (strcmp(key, KEY_FLUSH_OLDER) == 0 && value_in(f, KEY_FLUSH) != NULL)
         return KEY_FLUSH " overrides it";
-    if (strcmp(key, "max.connections.per.ip") == 0 && overrides != NULL && overrides[0] != '\0')
-        return "it would also limit the addresses in max.connections.per.ip.overrides";
     return NULL;
 }
 
@@ -142,25 +140,31 @@ static void select_keys(struct plan *p, const struct properties *f, struct strin
     }
 }
 
-/* Reports the keys of a that differ in b; with `only_absent`, only those missing from b. */
+/* Reports the keys of a that differ in b, and adds them to `differing`. A difference blocks the
+ * import if the key is a default of the cluster or affects retention. */
 static void compare(struct plan *p, const struct properties *a, const struct properties *b,
-                    bool only_absent)
+                    struct strings *differing)
 {
     for (size_t i = 0; i < a->keys.count; i++) {
         const char *key = a->keys.items[i];
         const char *mine = a->values.items[i], *other = value_in(b, key);
-        if (other != NULL && (only_absent || strcmp(mine, other) == 0)) continue;
-        plan_add(&p->errors,
+        if ((other != NULL && strcmp(mine, other) == 0) || strings_have(differing, key)) continue;
+        strings_add(differing, key);
+        bool is_default =
+            cluster_config_find(slice_of_text(key)) != NULL || strcmp(key, KEY_FLUSH_OLDER) == 0;
+        plan_add(is_default || key_affects_retention(key) ? &p->errors : &p->left_out,
                  "%s has %s=%s, but %s has %s; all brokers must use the same value: choose it with "
                  "--set %s=VALUE",
                  a->path, key, mine, b->path, other == NULL ? "no value" : other, key);
     }
 }
 
-static void import_keys(struct plan *p, struct server_config *c, const struct properties *f)
+static void import_keys(struct plan *p, struct server_config *c, const struct properties *f,
+                        const struct strings *differing)
 {
     for (size_t i = 0; i < f->keys.count; i++) {
         const char *key = f->keys.items[i];
+        if (strings_have(differing, key)) continue;
         if (strcmp(key, KEY_FLUSH_OLDER) == 0) key = KEY_FLUSH;
         if (config_set(c, key, f->values.items[i]) == 0) {
             const char *value = config_text(c, key);
@@ -186,7 +190,7 @@ void plan_properties(struct plan *p)
     const struct strings *paths = &p->options->properties;
     struct properties *selected = get_memory(paths->count * sizeof *selected);
     struct server_config *c = get_memory(sizeof *c);
-    struct strings listed = {0};
+    struct strings listed = {0}, differing = {0};
     for (size_t i = 0; i < paths->count; i++) {
         struct properties f = {.path = paths->items[i]};
         read_properties(p, c, &f);
@@ -196,12 +200,13 @@ void plan_properties(struct plan *p)
         close_properties(&f);
     }
     for (size_t i = 1; i < paths->count && p->errors.count == 0; i++) {
-        compare(p, &selected[0], &selected[i], false);
-        compare(p, &selected[i], &selected[0], true);
+        compare(p, &selected[0], &selected[i], &differing);
+        compare(p, &selected[i], &selected[0], &differing);
     }
-    if (p->errors.count == 0) import_keys(p, c, &selected[0]);
+    if (p->errors.count == 0) import_keys(p, c, &selected[0], &differing);
     for (size_t i = 0; i < paths->count; i++) close_properties(&selected[i]);
     strings_close(&listed);
+    strings_close(&differing);
     free(selected);
     config_close(c);
     free(c);
