@@ -1,6 +1,7 @@
 #include "tests/sim/txn_errors.h"
 
 #define LOST_REQUEST_MAX_US 40000000 /* A request without a response arrives within this time. */
+#define TAKEOVER_MAX_US 15000000     /* A broker learns of its election within this time. */
 #define ROUNDING_MS 2
 
 static bool is_about_fencing(int16_t error)
@@ -25,7 +26,8 @@ static bool has_new_coordinator(const struct history *h, uint64_t since_us)
     for (uint32_t i = 0; i < h->part_count; i++) {
         const struct part_info *p = &h->parts[i];
         if (!topic_is_internal(&h->topics[p->topic]) || p->leadership_count == 0) continue;
-        if (p->leaderships[p->leadership_count - 1].since_us >= since_us) return true;
+        if (p->leaderships[p->leadership_count - 1].since_us + TAKEOVER_MAX_US >= since_us)
+            return true;
     }
     return false;
 }
