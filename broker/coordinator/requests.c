@@ -19,10 +19,12 @@ bool coordinator_request_owns(const struct coordinators *cs, const struct coordi
     return coordinator_owner(cs->options, cs->ops->topic, key, req->partition_count) == req->owner;
 }
 
-/* Without the lease, another broker may already lead and accept writes (DESIGN 6.13). */
+/* Another broker may already lead and accept writes if this one has proposed a handover or has no
+ * lease (DESIGN 6.12, 6.13). */
 static bool holds_lease(const struct coordinators *cs, const struct coordinator *c)
 {
     const struct partition *p = c->partition;
+    if (p->replica.handover == HANDOVER_PROPOSED) return false;
     return replica_may_ack_early(&p->replica, p->host->session_ms, env_clock_ms(cs->env));
 }
 

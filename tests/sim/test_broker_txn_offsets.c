@@ -2,6 +2,7 @@
  * leader epoch stands for a failover, and a stalled disk keeps writes uncommitted. */
 #include <criterion/criterion.h>
 
+#include "broker/coordinator/requests.h"
 #include "broker/state/state.h"
 #include "proto/kafka_errors.h"
 #include "proto/msg/add_offsets_to_txn.h"
@@ -277,6 +278,18 @@ Claim(only_a_commit_marker_applies_the_offset)
         end(&c, false);
         EXPECT(version, 5, 5);
     }
+}
+
+Claim(a_coordinator_serves_nothing_once_it_has_proposed_a_handover)
+{
+    const struct coordinator *c = &coordinator()->base;
+    struct coordinator_request request = {.topic_id = c->key.topic_id, .partition_count = 1};
+    int16_t error;
+    cr_assert_eq(coordinator_of_key(c->host, &request, GROUP, &error), c);
+    c->partition->replica.handover = HANDOVER_PROPOSED;
+    cr_assert_null(coordinator_of_key(c->host, &request, GROUP, &error));
+    cr_assert_eq(error, KAFKA_NOT_COORDINATOR);
+    c->partition->replica.handover = HANDOVER_NONE;
 }
 
 Claim(an_offset_is_unstable_before_its_record_is_committed)
