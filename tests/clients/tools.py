@@ -24,7 +24,7 @@ class Tools:
             raise RuntimeError(f"{name} {' '.join(args)}: status {done.returncode}: {output}")
         return done.stdout + (done.stderr if status else "")
 
-    def check_output(self, claim, wanted, printed):
+    def expect_output(self, claim, wanted, printed):
         """Claims that the output matches every regular expression."""
         missing = [w for w in wanted if not re.search(w, printed, re.M)]
         self.claims.check(claim, not missing, f"no {missing} in: {printed.strip()[:700]}")
@@ -47,16 +47,16 @@ class Tools:
         self.run("TopicCommand", "--create", "--topic", "tool-t", "--partitions", "3",
                  "--replication-factor", "3", "--config", "retention.ms=3600000")
         printed = self.run("TopicCommand", "--describe", "--topic", "tool-t")
-        self.check_output("kafka-topics --describe shows leaders, replicas and settings",
+        self.expect_output("kafka-topics --describe shows leaders, replicas and settings",
                   [r"PartitionCount: 3\s+ReplicationFactor: 3\s+Configs: .*retention.ms=3600000",
                    r"Partition: 2\s+Leader: [123]\s+Replicas: [123],[123],[123]\s+Isr: [123],[123],[123]"],
                   printed)
         self.run("TopicCommand", "--alter", "--topic", "tool-t", "--partitions", "5")
-        self.check_output("kafka-topics --alter adds partitions", [r"PartitionCount: 5"],
+        self.expect_output("kafka-topics --alter adds partitions", [r"PartitionCount: 5"],
                   self.run("TopicCommand", "--describe", "--topic", "tool-t"))
         printed = self.run("TopicCommand", "--create", "--topic", "tool-t", status=1)
-        self.check_output("kafka-topics --create of an existing topic is refused", ["already exists"], printed)
-        self.check_output("kafka-topics --describe: no partition is under-replicated", [r"\A\s*\Z"],
+        self.expect_output("kafka-topics --create of an existing topic is refused", ["already exists"], printed)
+        self.expect_output("kafka-topics --describe: no partition is under-replicated", [r"\A\s*\Z"],
                   self.run("TopicCommand", "--describe", "--under-replicated-partitions"))
         self.run("TopicCommand", "--delete", "--topic", "tool-t")
         printed = self.run("TopicCommand", "--list")
@@ -68,29 +68,29 @@ class Tools:
         run = lambda *args: self.run_class(name, *args)
         topic = ["--entity-type", "topics", "--entity-name", "tool-c"]
         run("--alter", *topic, "--add-config", "retention.ms=12345,cleanup.policy=[compact,delete]")
-        self.check_output("kafka-configs --add-config; --describe",
+        self.expect_output("kafka-configs --add-config; --describe",
                   [r"retention.ms=12345 .*DYNAMIC_TOPIC_CONFIG", r"cleanup.policy=compact,delete"],
                   run("--describe", *topic))
         run("--alter", *topic, "--delete-config", "retention.ms")
         printed = run("--describe", *topic)
         self.claims.check("kafka-configs --delete-config", "retention.ms" not in printed, printed)
-        self.check_output("kafka-configs --describe --all of a broker",
+        self.expect_output("kafka-configs --describe --all of a broker",
                   [r"node.id=2 sensitive=false synonyms=\{STATIC_BROKER_CONFIG:node.id=2\}",
                    r"num.partitions=\d+"],
                   run("--describe", "--entity-type", "brokers", "--entity-name", "2", "--all"))
 
     def check_absent(self):
         """The tools report empty results, and do not fail."""
-        self.check_output("kafka-configs --describe --entity-type users: no quotas, no credentials", [r"\A\s*\Z"],
+        self.expect_output("kafka-configs --describe --entity-type users: no quotas, no credentials", [r"\A\s*\Z"],
                   self.run_class("org.apache.kafka.tools.ConfigCommand", "--describe", "--entity-type", "users"))
-        self.check_output("kafka-transactions list: only the header is printed", [r"\A\s*TransactionalId[^\n]*\s*\Z"], self.run("TransactionsCommand", "list"))
+        self.expect_output("kafka-transactions list: only the header is printed", [r"\A\s*TransactionalId[^\n]*\s*\Z"], self.run("TransactionsCommand", "list"))
 
     def check_group_configs(self):
         run = lambda *args: self.run_class("org.apache.kafka.tools.ConfigCommand", *args)
         group = ["--entity-type", "groups", "--entity-name", "tool-group"]
         run("--alter", *group, "--add-config", "consumer.session.timeout.ms=4000")
-        self.check_output("kafka-configs --entity-type groups --add-config; --describe", ["consumer.session.timeout.ms=4000"], run("--describe", *group))
-        self.check_output("... of all groups", ["group tool-group are:", "consumer.session.timeout.ms=4000"],
+        self.expect_output("kafka-configs --entity-type groups --add-config; --describe", ["consumer.session.timeout.ms=4000"], run("--describe", *group))
+        self.expect_output("... of all groups", ["group tool-group are:", "consumer.session.timeout.ms=4000"],
                   run("--describe", "--entity-type", "groups"))
         run("--alter", *group, "--delete-config", "consumer.session.timeout.ms")
         printed = run("--describe", *group)
@@ -99,12 +99,12 @@ class Tools:
     def check_features(self):
         """Only commands that change nothing, because concurrent tests need the consumer protocol."""
         run = lambda *args, **more: self.run("FeatureCommand", *args, **more)
-        self.check_output("kafka-features describe",
+        self.expect_output("kafka-features describe",
                   [r"group.version\s+SupportedMinVersion: 0\s+SupportedMaxVersion: 1\s+FinalizedVersionLevel: 1\s"], run("describe"))
-        self.check_output("kafka-features upgrade", ["group.version was upgraded to 1"], run("upgrade", "--feature", "group.version=1"))
-        self.check_output("kafka-features downgrade --dry-run", ["group.version can be downgraded to 0"],
+        self.expect_output("kafka-features upgrade", ["group.version was upgraded to 1"], run("upgrade", "--feature", "group.version=1"))
+        self.expect_output("kafka-features downgrade --dry-run", ["group.version can be downgraded to 0"],
                   run("downgrade", "--feature", "group.version=0", "--dry-run"))
-        self.check_output("kafka-features upgrade to an unknown level", ["Could not upgrade", "Invalid update version 9"],
+        self.expect_output("kafka-features upgrade to an unknown level", ["Could not upgrade", "Invalid update version 9"],
                   run("upgrade", "--feature", "group.version=9", status=1))
 
     def check_offsets_topic(self):
@@ -115,10 +115,10 @@ class Tools:
         wanted = r"tool-offsets-group.*tool-offsets.*"
         printed = self.run("consumer.ConsoleConsumer", "--topic", "__consumer_offsets", "--from-beginning", "--timeout-ms", "8000",
                            "--formatter", "org.apache.kafka.tools.consumer.OffsetsMessageFormatter")
-        self.check_output("the console consumer's formatter of offsets", [wanted + r'"offset":0'], printed)
+        self.expect_output("the console consumer's formatter of offsets", [wanted + r'"offset":0'], printed)
         files = ",".join(str(f) for f in self.cluster.directory.glob("broker-1/data/__consumer_offsets-*/*.log"))
         printed = self.run("DumpLogSegments", "--files", files, "--offsets-decoder", bootstrap=False)
-        self.check_output("kafka-dump-log --offsets-decoder", [wanted + r'"offset":0'], printed)
+        self.expect_output("kafka-dump-log --offsets-decoder", [wanted + r'"offset":0'], printed)
 
     def check_reassignment(self):
         """Each action of the tool, with a throttle. Checks the replica locations before and after."""
@@ -136,23 +136,23 @@ class Tools:
         wanted = {p["partition"]: [({1, 2, 3} - set(p["replicas"])).pop(), p["replicas"][1]] for p in now}
         plan.write_text(json.dumps({"version": 1, "partitions": [
             {"topic": "tool-m", "partition": n, "replicas": ids} for n, ids in wanted.items()]}))
-        self.check_output("kafka-reassign-partitions --execute --throttle begins",
+        self.expect_output("kafka-reassign-partitions --execute --throttle begins",
                   [r"Successfully started partition reassignments? for tool-m-0,tool-m-1", "limit was set to 1000000 B/s"],
                   self.run(name, "--execute", "--throttle", "1000000", "--reassignment-json-file", str(plan)))
         printed = wait_for("the reassignment completes", lambda: (lambda text: text if "still in progress" not in text else None)(
             self.run(name, "--verify", "--reassignment-json-file", str(plan))), seconds=60)
-        self.check_output("kafka-reassign-partitions --verify reports completion and removes the throttle",
+        self.expect_output("kafka-reassign-partitions --verify reports completion and removes the throttle",
                   [r"tool-m-0 is completed", r"tool-m-1 is completed", "Clearing broker-level throttles",
                    "Clearing topic-level throttles on topic tool-m"], printed)
-        self.check_output("kafka-reassign-partitions --list: no reassignment is in progress", ["No partition reassignments found"],
+        self.expect_output("kafka-reassign-partitions --list: no reassignment is in progress", ["No partition reassignments found"],
                   self.run(name, "--list"))
-        self.check_output("kafka-topics shows the new replicas",
+        self.expect_output("kafka-topics shows the new replicas",
                   [rf"Partition: {n}\s+Leader: \d\s+Replicas: {ids[0]},{ids[1]}\s" for n, ids in wanted.items()],
                   self.run("TopicCommand", "--describe", "--topic", "tool-m"))
         entries = self.run_class("org.apache.kafka.tools.ConfigCommand", "--describe", "--entity-type", "topics", "--entity-name", "tool-m")
         self.claims.check("... and no throttle is left", "throttled" not in entries, entries)
         back.write_text(json.dumps({"version": 1, "partitions": now}))
-        self.check_output("kafka-reassign-partitions --cancel without a reassignment",
+        self.expect_output("kafka-reassign-partitions --cancel without a reassignment",
                   ["None of the specified partition moves are active"],
                   self.run(name, "--cancel", "--reassignment-json-file", str(back)))
         held = json.loads(self.run("LogDirsCommand", "--describe", "--topic-list", "tool-m").splitlines()[-1])["brokers"]
@@ -195,10 +195,10 @@ class Tools:
         plan = self.work / "delete-records.json"
         plan.write_text(json.dumps({"version": 1, "partitions": [
             {"topic": "tool-o", "partition": int(full), "offset": 1}]}))
-        self.check_output("kafka-delete-records shows the new log start offset",
+        self.expect_output("kafka-delete-records shows the new log start offset",
                   [rf"partition: tool-o-{full}\s+low_watermark: 1"],
                   self.run("DeleteRecordsCommand", "--offset-json-file", str(plan)))
-        self.check_output("kafka-get-offsets --time earliest agrees", [rf"^tool-o:{full}:1$"],
+        self.expect_output("kafka-get-offsets --time earliest agrees", [rf"^tool-o:{full}:1$"],
                   self.run("GetOffsetShell", "--topic", "tool-o", "--time", "earliest"))
 
     def check_replica_verification(self):
@@ -218,26 +218,26 @@ class Tools:
         watch.cancel()
         tool.kill()
         tool.wait()
-        self.check_output("kafka-replica-verification finds all replicas equal", [r"max lag is 0 for partition tool-same-\d at offset \d+ among 3"],
+        self.expect_output("kafka-replica-verification finds all replicas equal", [r"max lag is 0 for partition tool-same-\d at offset \d+ among 3"],
                   "".join(output))
         self.claims.check("... and reports no differences", not re.search("doesn't match|unmatched|Error", "".join(output)), output)
 
     def check_election_and_quorum(self):
         self.cluster.create_topic("tool-e", 3)
-        self.check_output("kafka-leader-election: the preferred ones lead already", [r"Valid replica already elected|^\s*$"],
+        self.expect_output("kafka-leader-election: the preferred ones lead already", [r"Valid replica already elected|^\s*$"],
                   self.run("LeaderElectionCommand", "--election-type", "preferred", "--topic", "tool-e",
                            "--partition", "0"))
-        self.check_output("kafka-metadata-quorum describe --status",
+        self.expect_output("kafka-metadata-quorum describe --status",
                   [r"^ClusterId:\s+\S{22}$", r"^LeaderId:\s+10[123]$", r"^HighWatermark:\s+[1-9]",
                    r"^CurrentVoters:.*101.*102.*103"],
                   self.run("MetadataQuorumCommand", "describe", "--status"))
-        self.check_output("kafka-metadata-quorum describe --replication",
+        self.expect_output("kafka-metadata-quorum describe --replication",
                   [r"^10[123]\s.*Leader", r"^10[123]\s.*Follower", r"^[123]\s.*Observer"],
                   self.run("MetadataQuorumCommand", "describe", "--replication"))
 
     def check_cluster(self):
         printed = self.run("BrokerApiVersionsCommand")
-        self.check_output("kafka-broker-api-versions asks each broker",
+        self.expect_output("kafka-broker-api-versions asks each broker",
                   [rf"\(id: {i} rack: null isFenced: false\) -> \(" for i in (1, 2, 3)]
                   + [r"Produce\(0\): 0 to 13 \[usable: 13\]", r"Fetch\(1\): 4 to 18 \[usable: 18\]"],
                   printed)
@@ -246,12 +246,12 @@ class Tools:
             if re.search(rf"{key}\(\d+\): UNSUPPORTED", printed):
                 self.claims.skip(tool, f"{key} is not offered yet")
             elif tool == "kafka-log-dirs":
-                self.check_output("kafka-log-dirs --describe", [r'"broker":1', r'"error":null'],
+                self.expect_output("kafka-log-dirs --describe", [r'"broker":1', r'"error":null'],
                           self.run("LogDirsCommand", "--describe"))
             else:
-                self.check_output("kafka-reassign-partitions --list", ["No partition reassignments found"],
+                self.expect_output("kafka-reassign-partitions --list", ["No partition reassignments found"],
                           self.run("reassign.ReassignPartitionsCommand", "--list"))
-        self.check_output("kafka-cluster cluster-id", [r"^Cluster ID: \S{22}$"],
+        self.expect_output("kafka-cluster cluster-id", [r"^Cluster ID: \S{22}$"],
                   self.run("ClusterTool", "cluster-id", "--bootstrap-server", self.cluster.bootstrap,
                            bootstrap=False))
 
@@ -260,7 +260,7 @@ class Tools:
         printed = self.run("ProducerPerformance", "--topic", "tool-perf", "--num-records", "50000",
                            "--record-size", "200", "--throughput", "-1", "--command-property", "acks=all",
                            "--command-property", f"bootstrap.servers={self.cluster.bootstrap}", bootstrap=False)
-        self.check_output("kafka-producer-perf-test sends the requested records", [r"^50000 records sent"], printed)
+        self.expect_output("kafka-producer-perf-test sends the requested records", [r"^50000 records sent"], printed)
         held = [store.batches(self.cluster.directory, "tool-perf", p) for p in range(3)]
         self.claims.check("kafka-producer-perf-test: all of it is stored",
                           sum(b.count for f in held for b in max(f.values(), key=len)) == 50000)
@@ -295,7 +295,7 @@ class Tools:
         self.cluster.create_topic("tool-dump", 1)
         self.run("ConsoleProducer", "--topic", "tool-dump", "--compression-codec", "lz4", text="one\ntwo\n")
         file = next(self.cluster.directory.glob("broker-1/data/tool-dump-0/*.log"))
-        self.check_output("kafka-dump-log reads a segment",
+        self.expect_output("kafka-dump-log reads a segment",
                   [r"baseOffset: 0 lastOffset: 1 count: 2 .*compresscodec: lz4 .*isvalid: true",
                    r"offset: 1 .*payload: two"],
                   self.run("DumpLogSegments", "--files", str(file), "--print-data-log", "--deep-iteration",
@@ -340,7 +340,7 @@ class Tools:
         everything = [str(f) for pattern in ("*.log", "*.index", "*.timeindex", "*.snapshot") for f in sorted(copy.glob(pattern))]
         printed = self.run("DumpLogSegments", "--files", ",".join(everything), "--deep-iteration", "--print-data-log",
                            bootstrap=False)
-        self.check_output("kafka-dump-log reads what compaction wrote", [r"key: key-49 payload: value 2", r"producerId: \d+ producerEpoch: 0"],
+        self.expect_output("kafka-dump-log reads what compaction wrote", [r"key: key-49 payload: value 2", r"producerId: \d+ producerEpoch: 0"],
                   printed)
         wrong = re.findall(r"^.*(?:isvalid: false|mismatch|not found|out of order).*$", printed, re.M | re.I)
         self.claims.check("and finds nothing wrong in segments, indexes and snapshots", not wrong, wrong[:5])
