@@ -114,7 +114,7 @@ def meson_tests(name: str, build: str, *words: str, after: tuple[str, ...], envi
 
 
 BUILD = "build-gcc"
-GCC = "gcc builds it without a warning"
+GCC = "gcc builds a release without a warning"
 INSTALLED = "real clients are installed"
 ALONE = ("planned", "together")  # Of tests/e2e: they check time limits.
 WITH_JAVA = ("faults", "import")  # These use Apache's client.
@@ -135,7 +135,7 @@ def sanitized(name: str, directory: str, sanitizers: str, targets: tuple[str, ..
 
 def shared_jobs() -> Iterator[Job]:
     """What tests of several sections need."""
-    yield build(GCC, BUILD)
+    yield build(GCC, BUILD, "--buildtype=release")
     yield Job(INSTALLED, ("tests/clients/run", BUILD, "--install"), cores=1, needs_network=True, counts=False)
 
 
@@ -149,11 +149,12 @@ def section_gcc() -> Iterator[Job]:
 
 
 def section_release() -> Iterator[Job]:
-    """What people install and package: optimised, and without the tests."""
-    built = "gcc builds a release without a warning"
-    yield build(built, "build-release", "-Dtests=false", "--buildtype=release")
-    yield Job("a release is installed", ("meson", "install", "-C", "build-release", "--no-rebuild"), (built,),
-              (("DESTDIR", str(TOP / "build-release/root")),), cores=1)
+    """What packagers do. The programs are those of the build that all tests use, so they are not compiled again."""
+    check = ("rm -rf build-package && meson setup build-package -Dtests=false --buildtype=release && ninja -C build-package -n"
+             " && ! grep -i -e criterion -e ' ../tests/' build-package/build.ninja")
+    yield Job("a build for a package needs neither Criterion nor the tests", ("sh", "-c", check), cores=1)
+    yield Job("a release is installed", ("meson", "install", "-C", BUILD, "--no-rebuild"), (GCC,),
+              (("DESTDIR", str(TOP / BUILD / "root")),), cores=1)
 
 
 def section_clang() -> Iterator[Job]:

@@ -19,11 +19,15 @@ sim_sources = files('admin.c', 'admin_moves.c', 'admin_quorum.c', 'canaries.c', 
   'rings.c', 'run.c', 'compaction_check.c', 'txn_errors.c', 'txn_filter.c', 'txn_history.c',
   'txn_observer.c', 'txn_producer.c', 'txn_requests.c', 'txn_writes.c')
 
+# meson makes malloc() fill its memory, to expose reads of uninitialised bytes. With a broker's large
+# buffers, that takes most of a test's time, so only some runs of the simulator keep it.
+no_fill = {'MALLOC_PERTURB_': '0'}
+
 # One broker of several shards, with a link that the test plays.
 foreach name : ['answers', 'checkpoint', 'isolation', 'positions', 'pressure', 'producers', 'sequences', 'shards', 'txn_offsets']
   test('broker_' + name, executable('test_broker_' + name, 'test_broker_@0@.c'.format(name),
     'broker_rig.c', include_directories: root, c_args: unit_args, dependencies: criterion,
-    link_with: [sim_world, broker, replica, journal, meta, proto, common]), timeout: 120)
+    link_with: [sim_world, broker, replica, journal, meta, proto, common]), env: no_fill, timeout: 120)
 endforeach
 
 # A journal that is compacted, under power cuts.

@@ -401,13 +401,13 @@ Test(journal_compaction, each_key_keeps_its_latest_value_across_crashes)
 {
     struct rig r;
     uint64_t passes = 0, power_failures = 0;
-    for (uint64_t seed = 1; seed <= 30; seed++) {
+    for (uint64_t seed = 1; seed <= 30; seed += SEED_STEP) {
         cr_assert(live(seed, 12, &r), "seed %" PRIu64 ": %s", seed, r.broken);
         passes += r.passes;
         power_failures += r.power_failures;
     }
-    cr_assert_gt(passes, 200);
-    cr_assert_gt(power_failures, 100);
+    cr_assert_gt(passes, 200 / SEED_STEP);
+    cr_assert_gt(power_failures, 100 / SEED_STEP);
 }
 
 static bool some_seed_breaks(struct rig *r)

@@ -355,15 +355,15 @@ Test(journal_life, each_offset_keeps_its_latest_write_across_crashes)
 {
     struct rig r;
     uint64_t power_failures = 0, truncations = 0, deletions = 0;
-    for (uint64_t seed = 1; seed <= SEEDS; seed++) {
+    for (uint64_t seed = 1; seed <= SEEDS; seed += SEED_STEP) {
         cr_assert(live(seed, &r), "seed %" PRIu64 ": %s", seed, r.broken);
         power_failures += r.power_failures;
         truncations += r.truncations;
         deletions += r.deletions;
     }
-    cr_assert_gt(power_failures, 100);
-    cr_assert_gt(truncations, 100);
-    cr_assert_gt(deletions, 100);
+    cr_assert_gt(power_failures, 100 / SEED_STEP);
+    cr_assert_gt(truncations, 100 / SEED_STEP);
+    cr_assert_gt(deletions, 100 / SEED_STEP);
 }
 
 /* Tries the seed that last detected the canary, then other seeds. */

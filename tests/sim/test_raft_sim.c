@@ -10,7 +10,7 @@
 Test(raft_sim, no_fault_violates_a_guarantee)
 {
     struct raft_sim_result sum = {0};
-    for (uint64_t seed = 1; seed <= 1000; seed++) {
+    for (uint64_t seed = 1; seed <= 1000; seed += SEED_STEP) {
         struct raft_sim_options options = {.seed = seed, .duration_ms = DURATION_MS};
         struct raft_sim_result result = raft_sim_run(&options);
         cr_assert_null(result.violation,
@@ -27,14 +27,14 @@ Test(raft_sim, no_fault_violates_a_guarantee)
         sum.transfers += result.transfers;
     }
     /* A simulator that went idle proves nothing. */
-    cr_assert_gt(sum.leaders, 3000);
-    cr_assert_gt(sum.commits, 100 * 1000);
-    cr_assert_gt(sum.crashes, 5000);
-    cr_assert_gt(sum.wipes, 100);
-    cr_assert_gt(sum.snapshots_installed, 1000);
-    cr_assert_gt(sum.truncations, 300);
-    cr_assert_gt(sum.member_changes, 3000);
-    cr_assert_gt(sum.transfers, 300);
+    cr_assert_gt(sum.leaders, 3000 / SEED_STEP);
+    cr_assert_gt(sum.commits, 100 * 1000 / SEED_STEP);
+    cr_assert_gt(sum.crashes, 5000 / SEED_STEP);
+    cr_assert_gt(sum.wipes, 100 / SEED_STEP);
+    cr_assert_gt(sum.snapshots_installed, 1000 / SEED_STEP);
+    cr_assert_gt(sum.truncations, 300 / SEED_STEP);
+    cr_assert_gt(sum.member_changes, 3000 / SEED_STEP);
+    cr_assert_gt(sum.transfers, 300 / SEED_STEP);
 }
 
 /* Tests the oracles: some seed must detect each canary. */

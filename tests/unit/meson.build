@@ -4,6 +4,9 @@
 unit_args = ['-Wno-conversion', '-Wno-sign-conversion', '-Wno-missing-prototypes', '-Wno-pedantic',
              '-Wno-shadow', '-Wno-cast-qual', '-O0']
 
+# Tests with many seeds run every SEED_STEP-th one. A sanitizer build only repeats them.
+unit_args += '-DSEED_STEP=@0@'.format(get_option('b_sanitize') == 'none' ? 1 : 5)
+
 if get_option('b_sanitize') == 'thread'
   # Without Criterion (plain/criterion/criterion.h has the reason), and so without assertion messages.
   unit_args += ['-Wno-unused-parameter', '-Wno-unused-variable', '-Wno-unused-but-set-variable']
