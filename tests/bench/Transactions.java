@@ -9,6 +9,8 @@ import java.util.concurrent.Executors;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.serialization.ByteArraySerializer;
+import org.apache.logging.log4j.Level;
+import org.apache.logging.log4j.core.config.Configurator;
 
 /** The load of tests/bench/transactions, which describes input and output, with Apache's client. */
 public final class Transactions {
@@ -42,6 +44,7 @@ public final class Transactions {
     }
 
     public static void main(String[] arguments) throws Exception {
+        Configurator.setRootLevel(Level.ERROR); // The client warns of every retry.
         var pool = new ExecutorCompletionService<String>(Executors.newCachedThreadPool(task -> {
             Thread thread = new Thread(task);
             thread.setDaemon(true); // The first failure ends the program.
