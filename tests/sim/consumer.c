@@ -432,7 +432,7 @@ static void on_fetched(struct consumer_client *s, uint32_t broker, const struct 
         const struct fetch_response_partition *parts = topics[i].partitions.items;
         for (int32_t j = 0; j < topics[i].partitions.count; j++) {
             struct read *r = read_of(s, &topics[i], parts[j].partition_index);
-            int32_t epoch;
+            int32_t epoch = -1;
             /* Ignores a response from a previous leader. */
             if (r == NULL || leader_of(s, r, &epoch) != (int32_t)broker) continue;
             if (!is_settled(s, r, epoch)) continue;
