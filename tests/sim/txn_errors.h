@@ -1,7 +1,8 @@
 /* txn_errors.h -- checks the errors that a transactional producer cannot retry.
  *
  *   [fatal] A producer gets one only if another instance has been initialized, its transaction may
- *           have timed out, or its transactional ID may have expired.
+ *           have timed out, or its transactional ID may have expired. The producer skips this check
+ *           if a topic of its transaction may have been restored.
  */
 #ifndef TESTS_SIM_TXN_ERRORS_H
 #define TESTS_SIM_TXN_ERRORS_H
