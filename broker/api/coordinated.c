@@ -34,6 +34,7 @@ static void free_parts(struct shard *s, void *state)
     struct parts *parts = state;
     for (uint32_t i = 0; i < parts->count; i++) {
         buf_unref(part_at(parts, i)->response);
+        free(part_at(parts, i)->read.from);
         if (parts->service->close != NULL) parts->service->close(part_at(parts, i));
     }
     free(parts);

@@ -3,7 +3,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "broker/coordinator/confirmation.h"
 #include "broker/coordinator/load.h"
+#include "broker/coordinator/requests.h"
 #include "broker/coordinator/writes.h"
 #include "broker/partition/markers.h"
 #include "common/check.h"
@@ -19,16 +21,9 @@ void coordinators_init(struct coordinators *cs, const struct coordinator_ops *op
     cs->arena = (struct arena){.base = malloc(ARENA_BYTES), .size = ARENA_BYTES};
     CHECK(cs->arena.base != NULL);
     cs->out = writer_with(RESPONSE_MAX_BYTES);
+    TAILQ_INIT(&cs->unconfirmed);
     TAILQ_INIT(&cs->finished);
     TAILQ_INIT(&cs->busy);
-}
-
-struct coordinator *coordinators_find(const struct coordinators *cs,
-                                      const struct partition_key *key)
-{
-    struct coordinator *c = NULL;
-    HASH_FIND(hh, cs->table, key, sizeof *key, c);
-    return c;
 }
 
 static void become_idle(struct coordinator *c)
@@ -64,6 +59,7 @@ static void end(struct coordinator *c, bool is_closing)
     load_cancel(c);
     become_idle(c);
     HASH_DEL(c->host->table, c);
+    c->host->generation++;
     c->host->ops->destroy(c, is_closing);
 }
 
@@ -125,5 +121,7 @@ uint64_t coordinators_turn(struct coordinators *cs)
         uint64_t deadline_ms = coordinator_writes_deadline(c);
         if (deadline_ms < next_ms) next_ms = deadline_ms;
     }
+    uint64_t confirmations_ms = confirmations_turn(cs);
+    if (confirmations_ms < next_ms) next_ms = confirmations_ms;
     return cs->is_loading ? env_now_ms(cs->env) : next_ms;
 }

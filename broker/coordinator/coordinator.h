@@ -21,10 +21,6 @@ void coordinators_on_moved(struct coordinators *cs, struct partition *p);
 /* Handles a completed COORDINATOR_JOB_LOAD of any service. */
 void coordinators_on_job(struct job *job);
 
-/* Returns the partition's coordinator in either state, or NULL. */
-struct coordinator *coordinators_find(const struct coordinators *cs,
-                                      const struct partition_key *key);
-
 void coordinators_init(struct coordinators *cs, const struct coordinator_ops *ops, struct env *env,
                        const struct broker_options *options);
 void coordinators_close(struct coordinators *cs);

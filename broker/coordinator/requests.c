@@ -1,9 +1,17 @@
 #include "broker/coordinator/requests.h"
 
-#include "broker/coordinator/coordinator.h"
 #include "broker/coordinator/partitioner.h"
 #include "broker/partition/directory.h"
+#include "broker/partition/position.h"
 #include "proto/kafka_errors.h"
+
+struct coordinator *coordinators_find(const struct coordinators *cs,
+                                      const struct partition_key *key)
+{
+    struct coordinator *c = NULL;
+    HASH_FIND(hh, cs->table, key, sizeof *key, c);
+    return c;
+}
 
 uint32_t coordinator_owner(const struct broker_options *o, const char *topic, struct slice key,
                            uint32_t partition_count)
@@ -19,13 +27,10 @@ bool coordinator_request_owns(const struct coordinators *cs, const struct coordi
     return coordinator_owner(cs->options, cs->ops->topic, key, req->partition_count) == req->owner;
 }
 
-/* Another broker may already lead and accept writes if this one has proposed a handover or has no
- * lease (DESIGN 6.12, 6.13). */
-static bool holds_lease(const struct coordinators *cs, const struct coordinator *c)
+bool coordinator_holds_lease(const struct coordinator *c)
 {
     const struct partition *p = c->partition;
-    if (p->replica.handover == HANDOVER_PROPOSED) return false;
-    return replica_may_ack_early(&p->replica, p->host->session_ms, env_clock_ms(cs->env));
+    return p->replica.handover != HANDOVER_PROPOSED && partition_holds_lease(p);
 }
 
 struct coordinator *coordinator_of_key(const struct coordinators *cs,
@@ -37,7 +42,7 @@ struct coordinator *coordinator_of_key(const struct coordinators *cs,
     struct partition_key partition = {
         .topic_id = req->topic_id, .partition = coordinator_partition(key, req->partition_count)};
     struct coordinator *c = coordinators_find(cs, &partition);
-    if (c == NULL || !holds_lease(cs, c)) return NULL;
+    if (c == NULL || !coordinator_holds_lease(c)) return NULL;
     *error = c->state == COORDINATOR_ACTIVE ? KAFKA_NONE : KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
     return *error == KAFKA_NONE ? c : NULL;
 }

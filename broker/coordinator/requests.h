@@ -12,6 +12,13 @@ struct coordinator *coordinator_of_key(const struct coordinators *cs,
                                        const struct coordinator_request *req, struct slice key,
                                        int16_t *error);
 
+/* Returns the partition's coordinator in either state, or NULL. */
+struct coordinator *coordinators_find(const struct coordinators *cs,
+                                      const struct partition_key *key);
+
+/* False: another broker may already lead and accept writes (DESIGN 6.12, 6.13). */
+bool coordinator_holds_lease(const struct coordinator *c);
+
 /* Returns the shard that owns a key of the internal topic. */
 uint32_t coordinator_owner(const struct broker_options *o, const char *topic, struct slice key,
                            uint32_t partition_count);

@@ -20,6 +20,14 @@
 
 struct request;
 
+/* The coordinators whose state a response reports (confirmation.h). */
+struct coordinator_read {
+    const struct coordinator **from; /* Valid in `generation`. The home shard frees the array. */
+    uint32_t count;
+    uint64_t generation;
+    uint64_t done_ms;
+};
+
 /* A cross-shard request for the keys of one shard. The connection's (home) shard owns it. */
 struct coordinator_request {
     struct post post;
@@ -31,6 +39,7 @@ struct coordinator_request {
     uint32_t partition_count; /* 0: there is no such topic. */
     uint32_t owner;           /* The receiving shard. */
     struct buf *response;     /* The body. NULL: none; the connection is closed. */
+    struct coordinator_read read;
     TAILQ_ENTRY(coordinator_request)
     link; /* The service may use it until the request is finished. */
 };
@@ -118,6 +127,8 @@ struct coordinator_ops {
     /* Frees the struct, in either state, after its writes have ended. It answers waiting requests
      * with NOT_COORDINATOR, unless is_closing (see WRITE_CLOSED). */
     void (*destroy)(struct coordinator *c, bool is_closing);
+    /* Starts a request again whose response could not be confirmed. */
+    void (*restart)(struct coordinators *cs, struct coordinator_request *req);
 };
 
 /* All coordinators of a shard for one internal topic. */
@@ -127,6 +138,8 @@ struct coordinators {
     const struct broker_options *options;
     struct coordinator *table;    /* uthash, by key. */
     struct coordinator_list busy; /* Loading, or with pending writes or markers. */
+    uint64_t generation;          /* Rises when a coordinator ends. */
+    struct coordinator_request_list unconfirmed;
     struct coordinator_request_list finished;
     struct arena arena; /* Reset before each request is decoded, and each record is loaded. */
     struct writer out;

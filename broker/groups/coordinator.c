@@ -96,6 +96,11 @@ static void destroy(struct coordinator *base, bool is_closing)
     free(c);
 }
 
+static void restart(struct coordinators *cs, struct coordinator_request *req)
+{
+    groups_start((struct groups *)(void *)cs, (struct group_request *)(void *)req);
+}
+
 static const struct coordinator_ops OPS = {
     .topic = OFFSETS_TOPIC,
     .create = create,
@@ -104,6 +109,7 @@ static const struct coordinator_ops OPS = {
     .on_loaded = on_loaded,
     .on_write = on_write,
     .destroy = destroy,
+    .restart = restart,
 };
 
 void groups_init(struct groups *gs, struct env *env, const struct broker_options *options,

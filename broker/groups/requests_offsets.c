@@ -1,3 +1,4 @@
+#include "broker/coordinator/confirmation.h"
 #include "broker/groups/entries.h"
 #include "broker/groups/requests.h"
 #include "broker/groups/responses.h"
@@ -128,7 +129,7 @@ static int16_t check_fetch(const struct group_entry *e, const struct offset_fetc
     return consumer_check_fetch(e->consumer, q->member_id, q->member_epoch);
 }
 
-static bool fetch_group(struct groups *gs, const struct group_request *req,
+static bool fetch_group(struct groups *gs, struct group_request *req,
                         const struct offset_fetch_request_group *requested, bool requires_stable,
                         struct offset_fetch_response_group *out)
 {
@@ -138,6 +139,7 @@ static bool fetch_group(struct groups *gs, const struct group_request *req,
     const struct group_coordinator *c =
         request_coordinator(gs, req, requested->group_id, &out->error_code);
     if (c == NULL) return true;
+    coordinator_note_read(&req->base, &c->base);
     const struct group_entry *e = entry_find(c, requested->group_id);
     out->error_code = check_fetch(e, requested);
     if (out->error_code != KAFKA_NONE) return true;
@@ -241,7 +243,7 @@ static bool answer_fetch(struct groups *gs, struct group_request *req)
             !fetch_group(gs, req, &requested, q.require_stable, &group))
             return false;
         if (!downgrade(gs, req, &q, &group, &response)) return false;
-        respond(gs, req, &response);
+        coordinator_respond_confirmed(&gs->base, &req->base, &response);
         return true;
     }
     const struct offset_fetch_request_group *requested = q.groups.items;
@@ -254,7 +256,7 @@ static bool answer_fetch(struct groups *gs, struct group_request *req)
         if (!fetch_group(gs, req, &requested[i], q.require_stable, &groups[count++])) return false;
     }
     response.groups = (struct array){groups, count};
-    respond(gs, req, &response);
+    coordinator_respond_confirmed(&gs->base, &req->base, &response);
     return true;
 }
 

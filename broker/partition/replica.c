@@ -513,6 +513,17 @@ bool replica_may_ack_early(const struct replica *r, uint64_t session_ms, uint64_
     return true;
 }
 
+bool replica_led_after(const struct replica *r, uint64_t since_ms)
+{
+    for (uint32_t i = 0; i < r->peer_count; i++) {
+        const struct replica_peer *p = &r->peers[i];
+        bool is_proposed = r->is_proposing && id_set_has(&r->proposed, p->id);
+        if (!is_proposed && !id_set_has(&r->isr, p->id)) continue;
+        if (!p->has_fetched || p->alive_ms <= since_ms) return false;
+    }
+    return true;
+}
+
 void replica_init(struct replica *r, const struct replica_options *options, int64_t log_start,
                   int64_t log_end, int64_t high_watermark)
 {

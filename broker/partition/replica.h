@@ -182,6 +182,9 @@ int64_t replica_fetch_offset(const struct replica *r);
  * session_ms: when the last heartbeat with a reply was sent. now_ms: the current time. */
 bool replica_may_ack_early(const struct replica *r, uint64_t session_ms, uint64_t now_ms);
 
+/* Returns whether every follower that could succeed this leader has fetched after `since_ms`. */
+bool replica_led_after(const struct replica *r, uint64_t since_ms);
+
 /* Returns whether records may be appended. During a handover they may not, and the next leader is
  * not known yet. */
 bool replica_is_open(const struct replica *r);

@@ -312,6 +312,22 @@ void waiters_wake(struct partition *p)
     TAILQ_FOREACH(op, &p->waiters.fetches, wait) waiters_wake_group(p->host, op->group);
 }
 
+bool waiters_release_followers(struct partition *p, uint64_t since_ms)
+{
+    bool any = false;
+    struct op *op;
+    TAILQ_FOREACH(op, &p->waiters.fetches, wait)
+    {
+        struct op_group *group = op->group;
+        if (group->replica_id < 0 || group->replica_alive_ms > since_ms) continue;
+        if (group->must_respond || !id_set_has(&p->replica.isr, group->replica_id)) continue;
+        group->must_respond = true;
+        waiters_wake_group(p->host, group);
+        any = true;
+    }
+    return any;
+}
+
 void waiters_on_log_start(struct partition *p)
 {
     struct op *op;

@@ -44,6 +44,9 @@ void waiters_watch(struct partition *p, struct op *op);
 void waiters_recount(struct partition *p);
 void waiters_wake(struct partition *p);
 void waiters_wake_group(struct partition_host *host, struct op_group *group);
+/* Responds to the fetches that followers may have sent at or before `since_ms`. Returns whether
+ * there were any. */
+bool waiters_release_followers(struct partition *p, uint64_t since_ms);
 /* DeleteRecords has raised the log start offset: responds to the followers immediately. */
 void waiters_on_log_start(struct partition *p);
 

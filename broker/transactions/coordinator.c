@@ -56,6 +56,11 @@ static void on_loaded(struct coordinator *base)
              (unsigned long long)(env_now_ms(env) - base->load_began_ms));
 }
 
+static void restart(struct coordinators *cs, struct coordinator_request *req)
+{
+    transactions_start((struct transactions *)(void *)cs, req);
+}
+
 static const struct coordinator_ops OPS = {
     .topic = TRANSACTIONS_TOPIC,
     .create = create,
@@ -63,6 +68,7 @@ static const struct coordinator_ops OPS = {
     .on_loaded = on_loaded,
     .on_write = txn_entry_on_write,
     .destroy = destroy,
+    .restart = restart,
 };
 
 void transactions_init(struct transactions *ts, struct partition_host *partitions)

@@ -1,5 +1,6 @@
 #include "broker/transactions/requests.h"
 
+#include "broker/coordinator/confirmation.h"
 #include "broker/coordinator/partitioner.h"
 #include "broker/coordinator/requests.h"
 #include "broker/transactions/entries.h"
@@ -63,6 +64,7 @@ static void start_op(struct transactions *ts, struct txn_op *op)
     } else if (c->base.leader_epoch < op->coordinator_epoch) {
         txn_op_finish(ts, op, KAFKA_NOT_COORDINATOR);
     } else {
+        coordinator_note_read(op->request->base, &c->base);
         txn_entry_start_op(txn_entry_find_or_add(c, op->transactional_id), op);
     }
 }

@@ -1,5 +1,6 @@
 #include "broker/transactions/responses.h"
 
+#include "broker/coordinator/confirmation.h"
 #include "broker/coordinator/requests.h"
 #include "common/check.h"
 #include "proto/kafka_errors.h"
@@ -21,6 +22,31 @@ int16_t txn_only_error(struct array topics)
     return partition->error_code;
 }
 
+/* Returns whether the result would do harm if it came from a replaced coordinator: a producer does
+ * not retry these errors, and a leader appends after a verification. */
+static bool needs_confirmation(const struct txn_op *op)
+{
+    switch (op->error) {
+    case KAFKA_NONE: return op->event.kind == TXN_VERIFY;
+    case KAFKA_PRODUCER_FENCED:
+    case KAFKA_INVALID_PRODUCER_EPOCH:
+    case KAFKA_INVALID_PRODUCER_ID_MAPPING:
+    case KAFKA_INVALID_TXN_STATE:
+    case KAFKA_TRANSACTION_ABORTABLE: return true;
+    default: return false;
+    }
+}
+
+static void send_response(struct coordinators *cs, struct txn_request *r, const void *message)
+{
+    for (int32_t i = 0; i < r->op_count; i++) {
+        if (!needs_confirmation(&r->ops[i])) continue;
+        coordinator_respond_confirmed(cs, r->base, message);
+        return;
+    }
+    coordinator_respond(cs, r->base, message);
+}
+
 static void respond_add_partitions(struct coordinators *cs, struct txn_request *r)
 {
     struct add_partitions_to_txn_response response = {0};
@@ -35,7 +61,7 @@ static void respond_add_partitions(struct coordinators *cs, struct txn_request *
                 (struct add_partitions_result){r->ops[i].transactional_id, r->ops[i].topics};
         response.transactions = (struct array){results, r->op_count};
     }
-    coordinator_respond(cs, r->base, &response);
+    send_response(cs, r, &response);
 }
 
 static void respond(struct coordinators *cs, struct txn_request *r)
@@ -48,18 +74,17 @@ static void respond(struct coordinators *cs, struct txn_request *r)
         response.error_code = op->error;
         response.producer_id = op->producer_id;
         response.producer_epoch = op->epoch;
-        coordinator_respond(cs, r->base, &response);
+        send_response(cs, r, &response);
         return;
     }
     case KAFKA_API_END_TXN: {
         struct end_txn_response response = {
             .error_code = op->error, .producer_id = op->producer_id, .producer_epoch = op->epoch};
-        coordinator_respond(cs, r->base, &response);
+        send_response(cs, r, &response);
         return;
     }
     case KAFKA_API_ADD_OFFSETS_TO_TXN:
-        coordinator_respond(cs, r->base,
-                            &(struct add_offsets_to_txn_response){.error_code = op->error});
+        send_response(cs, r, &(struct add_offsets_to_txn_response){.error_code = op->error});
         return;
     case KAFKA_API_ADD_PARTITIONS_TO_TXN: respond_add_partitions(cs, r); return;
     default: UNREACHABLE();

@@ -42,4 +42,12 @@ void canary_set_scenario(enum canary_scenario scenario, struct cluster_options *
         cluster_options_transactions(options);
         options->delays_calls = true;
     }
+    if (scenario == SCENARIO_REPLACED_COORDINATORS) {
+        cluster_options_transactions(options);
+        options->keeps_followers = true;
+        options->fault_pause_ms = 1000;
+        options->fault_length_ms = 5000;
+        for (uint32_t k = 0; k < FAULT_DISK_FIRST; k++)
+            options->weights[k] = k == FAULT_isolate_leader;
+    }
 }

@@ -154,6 +154,8 @@
       1, "Fetch lists aborted transactions that ended before its offset") \
     X(txn_late_marker, TRANSACTIONS, \
       6, "a late copy of a marker of version 1 is appended") \
+    X(coordinator_unconfirmed, REPLACED_COORDINATORS, \
+      2, "a coordinator responds from memory without confirming that it still leads") \
     X(txn_no_fence, TRANSACTIONS, \
       1, "EndTxn of a fenced producer succeeds") \
     X(vote_blindly, DEFAULT, \
@@ -180,6 +182,7 @@ enum canary_scenario {
     SCENARIO_DISK_FAULTS,
     SCENARIO_BULK,
     SCENARIO_TRANSACTIONS,
+    SCENARIO_REPLACED_COORDINATORS, /* Brokers lose the controllers, but not their followers. */
     SCENARIO_SHUTDOWNS,
     SCENARIO_SLOW_HEARTBEATS,
     SCENARIO_RAFT, /* Raft alone (raft_sim.h), where terms change a thousand times faster. */

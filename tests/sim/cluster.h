@@ -126,6 +126,7 @@ struct cluster_options {
     uint32_t weights[FAULT_KIND_COUNT]; /* 0: never in this run. */
     uint32_t disk_pause_ms;             /* Mean time between disk faults; 0: none. */
     bool delays_calls;                  /* Verifications and markers between brokers. */
+    bool keeps_followers;               /* isolate_leader cuts only the controllers' links. */
     uint32_t log_dir_count; /* Of each broker. */
     uint32_t shutdown_pause_ms; /* Between cluster shutdowns; 0: none. */
 

@@ -223,6 +223,7 @@ void cluster_options_transactions(struct cluster_options *o)
     o->topic_compacts[o->topic_count - 1] = prng_chance(p, 1, 2);
     o->delete_retention_ms = (uint32_t)PICK(p, 1000, 5000, 86400000);
     b->cleaner_backoff_ms = PICK(p, 1000, 5000, 15000);
+    o->keeps_followers = prng_chance(p, 1, 3);
     if (o->power == POWER_ANY) { /* For the internal topics. */
         (void)snprintf(b->node.seeds[b->node.seed_count++], sizeof b->node.seeds[0],
                        "log.flush.interval.messages=1");

@@ -152,18 +152,22 @@ bool nemesis_may_wipe_controller(const struct nemesis *n)
 
 /* ---- Links. Overlapping faults share them; the end of one reapplies the others. ---- */
 
-static void block_from_nodes(struct nemesis *n, struct cluster_node *a)
-{
-    for (uint32_t i = 0; i < node_count(n); i++) {
-        struct cluster_node *other = node_at(n, i);
-        if (other != a) sim_block_both(a->node, other->node, true);
-    }
-}
-
 static void block_from_controllers(struct nemesis *n, struct cluster_node *a)
 {
     for (uint32_t i = 0; i < n->cluster->options.controller_count; i++) {
         sim_block_both(a->node, n->cluster->controllers[i].node, true);
+    }
+}
+
+static void block_from_nodes(struct nemesis *n, struct cluster_node *a)
+{
+    if (n->cluster->options.keeps_followers) {
+        block_from_controllers(n, a);
+        return;
+    }
+    for (uint32_t i = 0; i < node_count(n); i++) {
+        struct cluster_node *other = node_at(n, i);
+        if (other != a) sim_block_both(a->node, other->node, true);
     }
 }
 
@@ -189,7 +193,8 @@ static bool is_blocked_by_another(const struct nemesis *n, const struct cluster_
         if (f->is_over) continue;
         bool has_from = f->a == from || f->a == to;
         if (f->kind == FAULT_isolate && has_from) return true;
-        if (f->kind == FAULT_isolate_leader && has_from) return true;
+        bool is_spared = n->cluster->options.keeps_followers && from->is_broker && to->is_broker;
+        if (f->kind == FAULT_isolate_leader && has_from && !is_spared) return true;
         if (f->kind == FAULT_cut_in_handover && has_from && f->has_blocked &&
             !(from->is_broker && to->is_broker))
             return true;
@@ -423,7 +428,7 @@ static void carry_out(struct fault *f, uint64_t length_us)
     case FAULT_isolate: sim_isolate(node, true); return;
     case FAULT_isolate_leader:
         block_from_nodes(n, f->a);
-        f->a->isolated_us = nemesis_now_us(n);
+        if (!n->cluster->options.keeps_followers) f->a->isolated_us = nemesis_now_us(n);
         return;
     case FAULT_slow_link: delay_links(n, f->a, prng_range(&n->prng, 1000, 400 * 1000)); return;
     case FAULT_reset: sim_reset_connections(node, f->b->node); return;

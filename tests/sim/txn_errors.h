@@ -1,8 +1,8 @@
 /* txn_errors.h -- checks the errors that a transactional producer cannot retry.
  *
  *   [fatal] A producer gets one only if another instance has been initialized, its transaction may
- *           have timed out, or its transactional ID may have expired. The producer skips this check
- *           if a topic of its transaction may have been restored.
+ *           have timed out or lost records to the restore of a topic, or its transactional ID may
+ *           have expired.
  */
 #ifndef TESTS_SIM_TXN_ERRORS_H
 #define TESTS_SIM_TXN_ERRORS_H
@@ -15,6 +15,7 @@ struct txn_times {
     uint64_t init_us;   /* When it sent its last successful InitProducerId without a producer ID. */
     uint64_t begin_us;  /* When its last transaction began. */
     uint64_t active_us; /* The coordinator has changed the ID's state since then. */
+    bool may_be_cancelled; /* A topic of its transaction may have been restored. */
 };
 
 void txn_errors_check(struct txn_history *t, const struct txn_sender *who,

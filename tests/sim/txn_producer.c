@@ -374,8 +374,8 @@ static bool may_have_restored_topic(const struct txn_producer *p)
 static void on_refused(struct txn_producer *p, int16_t api, uint32_t broker, int16_t error)
 {
     struct prng *prng = &p->c.prng;
-    if (!p->was_refused && !may_have_restored_topic(p))
-        txn_errors_check(p->txns, &p->who, &p->times, api, broker, error);
+    p->times.may_be_cancelled = may_have_restored_topic(p);
+    if (!p->was_refused) txn_errors_check(p->txns, &p->who, &p->times, api, broker, error);
     p->was_refused = true;
     if (p->step == INIT || prng_chance(prng, 1, 3)) {
         restart(p, prng_range(prng, 0, p->is_standby ? STANDBY_MAX_MS : 1000));
