@@ -12,6 +12,7 @@ threads = dependency('threads')
 
 subdir('common')
 subdir('proto')
+subdir('security')
 subdir('journal')
 subdir('controller')
 subdir('broker')

@@ -6,6 +6,10 @@ common = static_library('common', files(
   'frame_in.c', 'fs.c', 'ring.c', 'ring_file.c', 'spans.c', 'strbuf.c', 'timers.c',
 ), include_directories: root, dependencies: isal)
 
+# Hashes, key derivation and signatures; the wrappers are crypto*.c.
+openssl = dependency('openssl', version: '>=3.0')
+subdir('crypto')
+
 # The real implementation of env.h and fs.h. The simulator has its own and links none of this.
 world = static_library('world', files(
   'admission.c', 'disk.c', 'fs_real.c', 'http_in.c', 'inbox.c', 'loop.c', 'crash_dump.c', 'shard.c', 'sock.c',

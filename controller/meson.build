@@ -12,7 +12,7 @@ decide = static_library('decide', files(
   'decide/leader_recovery.c', 'decide/features.c', 'decide/handovers.c', 'decide/isr.c',
   'decide/leader_election.c', 'decide/partitions.c', 'decide/placement.c',
   'decide/reassign.c', 'decide/deleted_topics.c', 'decide/seeds.c', 'decide/topics.c',
-), include_directories: root, link_with: [meta, proto, common])
+), include_directories: root, link_with: [security, meta, proto, common])
 
 # Replays a controller's event ring with the same cores (replay.h).
 controller_replay = static_library('controller_replay', files('recorder_format.c', 'replay.c'),
@@ -26,7 +26,7 @@ controller = static_library('controller', files(
   'quorum.c', 'recorder.c', 'quorum_recovery.c', 'reserve.c', 'sessions.c', 'shutdown.c',
   'snapshot.c', 'status.c', 'stream.c', 'turn.c', 'voters.c', 'waiters.c',
 ), include_directories: root, dependencies: jansson,
-  link_with: [controller_replay, decide, raft, journal, config, meta, proto, common])
+  link_with: [controller_replay, decide, raft, journal, security, config, meta, proto, common])
 
 executable('jackdaw-controller', 'main.c', include_directories: root,
   link_with: [controller, config, meta, proto, world, common], install: true)

@@ -28,6 +28,7 @@
 #include "common/arena.h"
 #include "common/bytes.h"
 #include "common/err.h"
+#include "proto/meta_security.h"
 
 #define META_REPLICAS_MAX 12
 #define META_LISTENERS_MAX 8
@@ -340,6 +341,7 @@ struct meta_image {
     struct meta_config *configs;
     struct meta_deleted *deleted; /* uthash, by the topic's id. */
     struct meta_feature *features;
+    struct meta_security security;
     int64_t next_producer_id;
     uint32_t voter_count;
     struct meta_image_voter voters[META_VOTERS_MAX];

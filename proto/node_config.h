@@ -33,6 +33,8 @@ struct node_listener {
     bool is_controllers; /* controller.listener.names has it. */
 };
 
+struct security_options;
+
 /* The options that both programs read from the same keys. */
 struct node_options {
     char http_host[ENV_HOST_MAX];        /* http.listeners */
@@ -43,6 +45,7 @@ struct node_options {
     struct admission_rules connection_rules;
     uint64_t ring_bytes;                 /* ring.bytes: the size of each event ring; 0: none. */
     uint32_t ring_flush_ms;              /* How often a ring is written to its file; 0: never. */
+    const struct security_options *security; /* security/options.h; NULL: none. */
     uint32_t seed_count; /* "key=value": the default values of a new cluster (DESIGN 11). */
     char seeds[NODE_SEEDS_MAX][NODE_SEED_SIZE];
 };

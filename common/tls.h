@@ -1,0 +1,50 @@
+/* tls.h -- the certificates, keys and settings of TLS listeners and outgoing connections.
+ *
+ * A context belongs to the process, and any thread may use it. The functions read files and block:
+ * call them at startup or in a job. Connections use a context through struct env_endpoint.
+ */
+#ifndef COMMON_TLS_H
+#define COMMON_TLS_H
+
+#include <stdbool.h>
+#include <stddef.h>
+
+#include "common/err.h"
+
+#define TLS_ERROR_MAX 512
+
+enum tls_client_auth { TLS_CLIENT_AUTH_NONE, TLS_CLIENT_AUTH_REQUESTED, TLS_CLIENT_AUTH_REQUIRED };
+
+/* The values of Kafka's `ssl.*` keys. NULL: not set. */
+struct tls_settings {
+    const char *name; /* For messages: "listener EXTERNAL". */
+    const char *keystore_location;
+    const char *keystore_password;
+    const char *key_password;
+    const char *keystore_key;
+    const char *keystore_certificate_chain;
+    const char *truststore_location; /* Without a trust store, the system's is used. */
+    const char *truststore_password;
+    const char *truststore_certificates;
+    const char *crl_location;
+    const char *denied_certificates; /* SHA-256 fingerprints, separated by commas. */
+    const char *enabled_protocols;
+    const char *cipher_suites; /* IANA names, as in Java. */
+    enum tls_client_auth client_auth;
+    bool verifies_host_name; /* ssl.endpoint.identification.algorithm is https. */
+    bool is_client_only;     /* It accepts no connections, so it needs no certificate. */
+};
+
+struct tls_context;
+
+/* Copies the settings. Returns 0, or -ERR_X with one line that names the key and the solution. */
+MUST_USE int tls_open(const struct tls_settings *settings, struct tls_context **out,
+                      char error[TLS_ERROR_MAX]);
+
+/* Replaces the settings. After an error, the previous ones stay in force. */
+MUST_USE int tls_update(struct tls_context *context, const struct tls_settings *settings,
+                        char error[TLS_ERROR_MAX]);
+
+void tls_close(struct tls_context *context);
+
+#endif

@@ -1,0 +1,5 @@
+subdir('tls')
+subdir('sasl')
+subdir('metadata')
+subdir('config')
+subdir('acl')
