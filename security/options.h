@@ -88,7 +88,8 @@ struct security_options {
     uint32_t node_principal_count;
     struct node_principal *node_principals;
     struct token_options tokens;
-    const char *users_path;        /* sasl.bootstrap.users.file */
+    uint32_t bootstrap_user_count; /* The lines of sasl.bootstrap.users.file. */
+    struct sasl_user *bootstrap_users;
     uint32_t handshake_timeout_ms; /* connection.handshake.timeout.ms */
     uint32_t quota_window_count;   /* quota.window.num */
     uint32_t quota_window_ms;
