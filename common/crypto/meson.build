@@ -1,1 +1,1 @@
-crypto = static_library('crypto', files('../err.c'), include_directories: root, dependencies: openssl)
+crypto = static_library('crypto', files('crypto.c'), include_directories: root, dependencies: openssl)

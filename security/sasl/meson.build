@@ -1,0 +1,1 @@
+security_sources += files('scram_keys.c')

@@ -1,0 +1,37 @@
+#include "security/sasl/scram_keys.h"
+
+#include "common/check.h"
+
+enum crypto_hash scram_hash(enum sasl_mechanism m)
+{
+    CHECK(m == SASL_SCRAM_SHA_256 || m == SASL_SCRAM_SHA_512);
+    return m == SASL_SCRAM_SHA_256 ? CRYPTO_SHA_256 : CRYPTO_SHA_512;
+}
+
+uint32_t scram_key_size(enum sasl_mechanism m)
+{
+    return crypto_hash_size(scram_hash(m));
+}
+
+void scram_client_key(enum sasl_mechanism m, struct slice salted_password,
+                      uint8_t out[SCRAM_KEY_MAX])
+{
+    crypto_hmac(scram_hash(m), salted_password, slice_of_text("Client Key"), out);
+}
+
+void scram_derive_keys(enum sasl_mechanism m, struct slice salted_password, struct scram_keys *out)
+{
+    *out = (struct scram_keys){.size = scram_key_size(m)};
+    uint8_t client_key[SCRAM_KEY_MAX];
+    scram_client_key(m, salted_password, client_key);
+    crypto_digest(scram_hash(m), slice_of(client_key, out->size), out->stored_key);
+    crypto_hmac(scram_hash(m), salted_password, slice_of_text("Server Key"), out->server_key);
+    crypto_wipe(client_key, sizeof client_key);
+}
+
+void scram_salt_password(enum sasl_mechanism m, struct slice password, struct slice salt,
+                         uint32_t iterations, uint8_t out[SCRAM_KEY_MAX])
+{
+    memset(out, 0, SCRAM_KEY_MAX);
+    crypto_pbkdf2(scram_hash(m), password, salt, iterations, out);
+}

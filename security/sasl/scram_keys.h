@@ -1,0 +1,46 @@
+/* scram_keys.h -- derives the keys of SCRAM from a password (RFC 5802, section 3).
+ *
+ * Pure: any thread. `m` is SASL_SCRAM_SHA_256 or SASL_SCRAM_SHA_512. As in Kafka, a password is
+ * used as it is, without SASLprep.
+ */
+#ifndef SECURITY_SASL_SCRAM_KEYS_H
+#define SECURITY_SASL_SCRAM_KEYS_H
+
+#include <stdint.h>
+
+#include "common/bytes.h"
+#include "common/crypto/crypto.h"
+#include "security/options.h"
+
+#define SCRAM_KEY_MAX 64
+_Static_assert(SCRAM_KEY_MAX == CRYPTO_HASH_MAX, "a key is a hash");
+
+/* Kafka's limits for a stored credential. */
+#define SCRAM_ITERATIONS_MIN 4096
+#define SCRAM_ITERATIONS_MAX 16384
+
+/* What a server stores. The bytes after `size` are zero. */
+struct scram_keys {
+    uint8_t stored_key[SCRAM_KEY_MAX];
+    uint8_t server_key[SCRAM_KEY_MAX];
+    uint32_t size;
+};
+
+/* Writes scram_key_size(m) bytes, then zeros. It takes milliseconds: use a job. `iterations` is
+ * from 1 to INT32_MAX. */
+void scram_salt_password(enum sasl_mechanism m, struct slice password, struct slice salt,
+                         uint32_t iterations, uint8_t out[SCRAM_KEY_MAX]);
+
+/* Takes microseconds. */
+void scram_derive_keys(enum sasl_mechanism m, struct slice salted_password, struct scram_keys *out);
+
+/* The key that only the client has. Its hash is the stored key. */
+void scram_client_key(enum sasl_mechanism m, struct slice salted_password,
+                      uint8_t out[SCRAM_KEY_MAX]);
+
+enum crypto_hash scram_hash(enum sasl_mechanism m);
+
+/* Returns the size of a salted password and of each key: 32 or 64. */
+uint32_t scram_key_size(enum sasl_mechanism m);
+
+#endif
