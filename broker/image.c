@@ -332,6 +332,7 @@ static void on_record(struct shard *s, const struct meta_record *record)
     case META_BROKER_REMOVED:
     case META_TOPIC: groups_on_topics_changed(&s->groups); return;
     case META_PRODUCER_IDS:
+    case META_SECURITY_KINDS:
     case META_VOTERS: return;
     }
     UNREACHABLE();

@@ -46,11 +46,17 @@
     X(27, WRITE_TXN_MARKERS, write_txn_markers, "WriteTxnMarkers", 1, 2, 1)                  \
     X(28, TXN_OFFSET_COMMIT, txn_offset_commit, "TxnOffsetCommit", 0, 6, 3)                  \
     X(29, DESCRIBE_ACLS, describe_acls, "DescribeAcls", 1, 3, 2)                             \
+    X(30, CREATE_ACLS, create_acls, "CreateAcls", 1, 3, 2)                                   \
+    X(31, DELETE_ACLS, delete_acls, "DeleteAcls", 1, 3, 2)                                   \
     X(32, DESCRIBE_CONFIGS, describe_configs, "DescribeConfigs", 1, 4, 4)                    \
     X(33, ALTER_CONFIGS, alter_configs, "AlterConfigs", 0, 2, 2)                             \
     X(34, ALTER_REPLICA_LOG_DIRS, alter_log_dirs, "AlterReplicaLogDirs", 1, 2, 2)            \
     X(35, DESCRIBE_LOG_DIRS, describe_log_dirs, "DescribeLogDirs", 1, 5, 2)                  \
+    X(36, SASL_AUTHENTICATE, sasl_authenticate, "SaslAuthenticate", 0, 2, 2)                 \
     X(37, CREATE_PARTITIONS, create_partitions, "CreatePartitions", 0, 3, 2)                 \
+    X(38, CREATE_DELEGATION_TOKEN, create_token, "CreateDelegationToken", 1, 3, 2)           \
+    X(39, RENEW_DELEGATION_TOKEN, renew_token, "RenewDelegationToken", 1, 2, 2)              \
+    X(40, EXPIRE_DELEGATION_TOKEN, expire_token, "ExpireDelegationToken", 1, 2, 2)           \
     X(41, DESCRIBE_DELEGATION_TOKEN, describe_tokens,                                        \
       "DescribeDelegationToken", 1, 3, 2)                                                    \
     X(42, DELETE_GROUPS, delete_groups, "DeleteGroups", 0, 3, 2)                             \
@@ -63,8 +69,11 @@
       "ListPartitionReassignments", 0, 0, 0)                                                 \
     X(47, OFFSET_DELETE, offset_delete, "OffsetDelete", 0, 0, ANY)                           \
     X(48, DESCRIBE_CLIENT_QUOTAS, describe_client_quotas, "DescribeClientQuotas", 0, 1, 1)   \
+    X(49, ALTER_CLIENT_QUOTAS, alter_client_quotas, "AlterClientQuotas", 0, 1, 1)            \
     X(50, DESCRIBE_USER_SCRAM_CREDENTIALS, describe_scram,                                   \
       "DescribeUserScramCredentials", 0, 0, 0)                                               \
+    X(51, ALTER_USER_SCRAM_CREDENTIALS, alter_scram,                                         \
+      "AlterUserScramCredentials", 0, 0, 0)                                                  \
     X(55, DESCRIBE_QUORUM, describe_quorum, "DescribeQuorum", 0, 2, 0)                       \
     X(57, UPDATE_FEATURES, update_features, "UpdateFeatures", 0, 2, 0)                       \
     X(60, DESCRIBE_CLUSTER, describe_cluster, "DescribeCluster", 0, 2, 0)                    \

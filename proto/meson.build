@@ -1,6 +1,6 @@
 proto = static_library('proto', files(
   'group_records.c', 'kraft_records.c', 'kafka_apis.c', 'kafka_batch.c', 'kafka_codec.c', 'kafka_compress.c', 'kafka_errors.c', 'kafka_frame.c', 'kafka_rebatch.c',
-  'msg_admin.c', 'msg_cluster.c', 'msg_data.c', 'msg_groups.c', 'msg_transactions.c',
+  'msg_admin.c', 'msg_cluster.c', 'msg_data.c', 'msg_groups.c', 'msg_security.c', 'msg_transactions.c',
   'txn_marker.c', 'txn_records.c',
 ), include_directories: root, link_with: common,
   dependencies: [dependency('zlib'), dependency('liblz4'), dependency('libzstd'),
@@ -20,6 +20,7 @@ meta_pb = static_library('meta-pb', proto_generated, include_directories: root,
   dependencies: protobuf_c, c_args: '-w', override_options: ['warning_level=0'])
 meta = static_library('meta',
   files('meta_check.c', 'meta_image.c', 'meta_snapshot.c', 'meta_wire.c', 'pb.c', 'rpc.c',
+        'meta_acl_filter.c', 'meta_security.c', 'meta_security_check.c',
         'topic_configs.c', 'group_configs.c', 'topic_names.c'),
   proto_generated[0][1], proto_generated[1][1], include_directories: root,
   dependencies: [protobuf_c, dependency('libxxhash')], link_with: [common, meta_pb])

@@ -49,7 +49,8 @@
                                                          */
 #define META_TRANSACTIONS_LEVEL 2
 #define META_FEATURE_METADATA "metadata.version" /* Its levels are Jackdaw's, not Kafka's. */
-#define META_LEVEL 3              /* The highest metadata.version that this program supports. */
+#define META_LEVEL 4              /* The highest metadata.version that this program supports. */
+#define META_LEVEL_SECURITY 4     /* From this level on: the records of meta_security.h. */
 #define META_LEVEL_TRANSACTIONS 3 /* From this level on logs may contain transactions. */
 #define META_LEVEL_RESTORE 2 /* From this level on deleted topics can be restored. */
 #define META_NOBODY (-1)
@@ -103,6 +104,14 @@ enum meta_kind {
     META_VOTERS = 12,             /* The complete voter set. */
     META_TOPIC_SOFT_DELETED = 13, /* Restorable for some time. Level 2. */
     META_TOPIC_RESTORED = 14,     /* Restored. Level 2. */
+    META_ACL = 15,                /* This and the following kinds: level 4. */
+    META_ACL_REMOVED = 16,
+    META_SCRAM = 17, /* A credential, new or changed. */
+    META_SCRAM_REMOVED = 18,
+    META_TOKEN = 19, /* A delegation token, new or changed. */
+    META_TOKEN_REMOVED = 20,
+    META_QUOTA = 21, /* One value of an entity, new or changed. */
+    META_QUOTA_REMOVED = 22,
 };
 
 struct meta_listener {
@@ -200,8 +209,28 @@ struct meta_record {
             uint32_t count;
             struct meta_voter voters[META_VOTERS_MAX];
         } voters;
+        struct meta_acl_binding acl;
+        struct meta_acl_binding acl_removed;
+        struct meta_scram scram;
+        struct {
+            struct slice user;
+            int8_t mechanism;
+        } scram_removed;
+        struct meta_token token;
+        struct {
+            struct slice id;
+        } token_removed;
+        struct meta_quota_value quota;
+        struct meta_quota_value quota_removed;
     };
 };
+
+/* For a `switch` that treats the records of meta_security.h alike: `case META_SECURITY_KINDS:`. */
+/* clang-format off */
+#define META_SECURITY_KINDS                                                          \
+    META_ACL: case META_ACL_REMOVED: case META_SCRAM: case META_SCRAM_REMOVED:       \
+    case META_TOKEN: case META_TOKEN_REMOVED: case META_QUOTA: case META_QUOTA_REMOVED
+/* clang-format on */
 
 struct meta_batch {
     int32_t level;   /* The feature level that a reader must support (meta_level_of). */
@@ -221,7 +250,7 @@ void meta_batch_encode(const struct meta_batch *batch, struct writer *out);
 
 /* An arena of this size can hold any decoded batch of `size` bytes from meta_batch_encode(). It may
  * be too small for a maliciously large batch. */
-#define META_DECODE_BYTES(size) ((size_t)(size)*64 + 64 * 1024)
+#define META_DECODE_BYTES(size) ((size_t)(size)*80 + 64 * 1024)
 
 /* Decodes a batch into `arena`; nothing points into `in`. Returns 0, -ERR_MALFORMED, -ERR_LIMIT
  * (the arena is full, or a value exceeds its limit), or -ERR_UNSUPPORTED (an unknown level or
@@ -361,6 +390,8 @@ int32_t meta_feature_level(const struct meta_image *image, const char *name);
 /* Whether transactions may begin: every node supports them. It never becomes false again.
  * transaction.version only selects the protocol; its level 0 is a valid one. */
 bool meta_has_transactions(const struct meta_image *image);
+/* Whether ACLs, credentials, tokens and quotas may be written: every node supports them. */
+bool meta_has_security(const struct meta_image *image);
 /* The value set for exactly this resource, or NULL. */
 const char *meta_config_find(const struct meta_image *image, int8_t type, const char *name,
                              const char *key);

@@ -271,6 +271,7 @@ const char *meta_record_fault(const struct meta_record *r)
             return fail("producer id %lld is negative", (long long)r->producer_ids.next);
         return NULL;
     case META_VOTERS: return voters_fault(r);
+    case META_SECURITY_KINDS: return meta_security_record_fault(r);
     }
     return fail("a record of the unknown kind %d", (int)r->kind);
 }
@@ -321,6 +322,7 @@ const char *meta_conflict(const struct meta_image *image, const struct meta_reco
         if (r->config.type != META_CONFIG_TOPIC) return NULL;
         if (meta_topic_by_name(image, r->config.name) != NULL) return NULL;
         return fail("topic %.*s does not exist", TEXT(r->config.name));
+    case META_SECURITY_KINDS: return meta_security_conflict(&image->security, r);
     case META_NOOP:
     case META_CLUSTER:
     case META_FEATURE:
@@ -452,6 +454,7 @@ static const char *check_next(const struct meta_image *image, const struct meta_
     case META_TOPIC_SOFT_DELETED:
     case META_TOPIC_RESTORED:
     case META_CONFIG:
+    case META_SECURITY_KINDS:
     case META_VOTERS: return NULL;
     }
     UNREACHABLE(); /* meta_record_fault() rejects unknown kinds. */
@@ -515,7 +518,9 @@ const char *meta_image_fault(const struct meta_image *image)
         return fail("%u topics are counted as %u", topic_count, image->topic_count);
     if (partition_count != image->partition_count)
         return fail("%u partitions are counted as %u", partition_count, image->partition_count);
-    return counts_fault(image);
+
+    const char *fault = counts_fault(image);
+    return fault != NULL ? fault : meta_security_fault(image);
 }
 
 void meta_image_check(const struct meta_image *image)

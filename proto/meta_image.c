@@ -89,6 +89,11 @@ bool meta_has_transactions(const struct meta_image *image)
     return meta_feature_level(image, META_FEATURE_METADATA) >= META_LEVEL_TRANSACTIONS;
 }
 
+bool meta_has_security(const struct meta_image *image)
+{
+    return meta_feature_level(image, META_FEATURE_METADATA) >= META_LEVEL_SECURITY;
+}
+
 int32_t meta_feature_level(const struct meta_image *image, const char *name)
 {
     struct meta_feature *feature = NULL;
@@ -470,6 +475,7 @@ void meta_apply_record(struct meta_image *image, uint64_t index, const struct me
     case META_CONFIG: apply_config(image, r); return;
     case META_PRODUCER_IDS: image->next_producer_id = r->producer_ids.next; return;
     case META_VOTERS: apply_voters(image, r); return;
+    case META_SECURITY_KINDS: meta_security_apply(&image->security, index, r); return;
     }
     UNREACHABLE();
 }
@@ -521,5 +527,6 @@ void meta_image_close(struct meta_image *image)
         HASH_DELETE(hh, image->features, feature);
         free(feature);
     }
+    meta_security_close(&image->security);
     *image = (struct meta_image){0};
 }

@@ -1,6 +1,6 @@
 /* meta_internal.h -- declarations shared by the files that implement meta.h: meta_image.c (the
- * image), meta_check.c (validation), meta_wire.c (encoding) and meta_snapshot.c (snapshots). No
- * other file includes it. */
+ * image), meta_check.c (validation), meta_wire.c (encoding), meta_snapshot.c (snapshots) and
+ * meta_security*.c. No other file includes it. */
 #ifndef PROTO_META_INTERNAL_H
 #define PROTO_META_INTERNAL_H
 
@@ -34,6 +34,23 @@ const char *meta_conflict(const struct meta_image *image, const struct meta_reco
 
 /* The invariant that the image violates. */
 const char *meta_image_fault(const struct meta_image *image);
+
+/* ---- meta_security.c and meta_security_check.c: the same for META_SECURITY_KINDS ---- */
+
+void meta_security_apply(struct meta_security *security, uint64_t index,
+                         const struct meta_record *record);
+void meta_security_visit(const struct meta_security *security,
+                         void (*visit)(void *context, uint64_t index,
+                                       const struct meta_record *record),
+                         void *context);
+void meta_security_close(struct meta_security *security);
+struct meta_quota_entity meta_quota_entity_of(const struct meta_quota_value *value);
+
+/* These return NULL or a constant text, which contains nothing of the record. */
+const char *meta_security_record_fault(const struct meta_record *record);
+const char *meta_security_conflict(const struct meta_security *security,
+                                   const struct meta_record *record);
+const char *meta_security_fault(const struct meta_image *image);
 
 /* ---- meta_wire.c ---- */
 

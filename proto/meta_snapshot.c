@@ -197,6 +197,7 @@ void meta_visit(const struct meta_image *image,
     visit_deleted_topics(image, &v);
     visit_topics(image, &v);
     visit_configs(image->configs, 0, &v);
+    meta_security_visit(&image->security, visit, context);
 }
 
 /* ---- Copy. ---- */

@@ -96,6 +96,52 @@ RECORD(topic_soft_deleted,
 RECORD(topic_restored,
     PB_UUID(id))
 
+#define ACL_ROWS                            \
+    PB_RANGE(type, 0, INT8_MAX),            \
+    PB_RANGE(pattern, 0, INT8_MAX),         \
+    PB_TEXT(name, META_ACL_NAME_MAX),       \
+    PB_TEXT(principal, META_PRINCIPAL_MAX), \
+    PB_TEXT(host, META_ACL_HOST_MAX),       \
+    PB_RANGE(operation, 0, INT8_MAX),       \
+    PB_RANGE(permission, 0, INT8_MAX)
+
+RECORD(acl, ACL_ROWS)
+RECORD(acl_removed, ACL_ROWS)
+
+RECORD(scram,
+    PB_TEXT(user, META_USER_MAX),
+    PB_RANGE(mechanism, 0, INT8_MAX),
+    PB_NUMBER(iterations),
+    PB_BYTES(salt, META_SCRAM_SALT_MAX),
+    PB_BYTES(stored_key, META_SCRAM_KEY_MAX),
+    PB_BYTES(server_key, META_SCRAM_KEY_MAX))
+
+RECORD(scram_removed,
+    PB_TEXT(user, META_USER_MAX),
+    PB_RANGE(mechanism, 0, INT8_MAX))
+
+RECORD(token,
+    PB_TEXT(id, META_TOKEN_ID_MAX),
+    PB_TEXT(owner, META_PRINCIPAL_MAX),
+    PB_TEXT(requester, META_PRINCIPAL_MAX),
+    PB_TEXTS(renewers, renewer_count, META_PRINCIPAL_MAX),
+    PB_NUMBER(issue_ms),
+    PB_NUMBER(expiry_ms),
+    PB_NUMBER(max_ms))
+
+RECORD(token_removed,
+    PB_TEXT(id, META_TOKEN_ID_MAX))
+
+#define QUOTA_ROWS                                    \
+    PB_OPTIONAL_TEXT(user, META_QUOTA_NAME_MAX),      \
+    PB_OPTIONAL_TEXT(client_id, META_QUOTA_NAME_MAX), \
+    PB_OPTIONAL_TEXT(ip, META_IP_SIZE - 1),           \
+    PB_RANGE(key, 0, INT8_MAX),                       \
+    PB_NUMBER(value)
+
+RECORD(quota, QUOTA_ROWS)
+RECORD(quota_removed, QUOTA_ROWS)
+
 PB_TABLE(batch_head, struct meta_batch, Pb__Batch,
     PB_NUMBER(level),
     PB_NUMBER(wall_ms),
@@ -115,7 +161,15 @@ PB_TABLE(batch_head, struct meta_batch, Pb__Batch,
     X(PRODUCER_IDS,   producer_ids)   \
     X(VOTERS,         voters)         \
     X(TOPIC_SOFT_DELETED,  topic_soft_deleted)  \
-    X(TOPIC_RESTORED, topic_restored)
+    X(TOPIC_RESTORED, topic_restored) \
+    X(ACL,            acl)            \
+    X(ACL_REMOVED,    acl_removed)    \
+    X(SCRAM,          scram)          \
+    X(SCRAM_REMOVED,  scram_removed)  \
+    X(TOKEN,          token)          \
+    X(TOKEN_REMOVED,  token_removed)  \
+    X(QUOTA,          quota)          \
+    X(QUOTA_REMOVED,  quota_removed)
 
 #define X(NAME, m) \
     _Static_assert((int)META_##NAME == (int)PB__RECORD__BODY_##NAME, "a kind is its field number");
@@ -138,6 +192,7 @@ static int32_t level_of_record(const struct meta_record *r)
 {
     if (r->kind == META_TOPIC_SOFT_DELETED || r->kind == META_TOPIC_RESTORED)
         return META_LEVEL_RESTORE;
+    if (r->kind >= META_ACL && r->kind <= META_QUOTA_REMOVED) return META_LEVEL_SECURITY;
 
     /* A node stops at the decision that finalizes a level that it does not support. */
     bool sets_level = r->kind == META_FEATURE &&

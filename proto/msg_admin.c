@@ -1,14 +1,10 @@
-/* The tables of the APIs that change topics and configurations, or describe permissions. */
+/* The tables of the APIs that change topics and configurations, or describe transactions. */
 #include "proto/msg/alter_configs.h"
 #include "proto/msg/create_partitions.h"
 #include "proto/msg/create_topics.h"
 #include "proto/msg/delete_topics.h"
-#include "proto/msg/describe_acls.h"
-#include "proto/msg/describe_client_quotas.h"
 #include "proto/msg/describe_configs.h"
 #include "proto/msg/describe_features.h"
-#include "proto/msg/describe_scram.h"
-#include "proto/msg/describe_tokens.h"
 #include "proto/msg/describe_transactions.h"
 #include "proto/msg/incremental_alter_configs.h"
 #include "proto/msg/list_transactions.h"
@@ -59,30 +55,6 @@ DEFINE(ALTER_CONFIGS_REQUEST_CONFIG, alter_configs_request_config);
 DEFINE(ALTER_CONFIGS_REQUEST_RESOURCE, alter_configs_request_resource);
 DEFINE(ALTER_CONFIGS_REQUEST, alter_configs_request);
 DEFINE(ALTER_CONFIGS_RESPONSE, alter_configs_response);
-
-DEFINE(DESCRIBE_ACLS_REQUEST, describe_acls_request);
-DEFINE(DESCRIBE_ACLS_RESPONSE_ACL, describe_acls_response_acl);
-DEFINE(DESCRIBE_ACLS_RESPONSE_RESOURCE, describe_acls_response_resource);
-DEFINE(DESCRIBE_ACLS_RESPONSE, describe_acls_response);
-
-DEFINE(DESCRIBE_CLIENT_QUOTAS_REQUEST_COMPONENT, describe_client_quotas_request_component);
-DEFINE(DESCRIBE_CLIENT_QUOTAS_REQUEST, describe_client_quotas_request);
-DEFINE(DESCRIBE_CLIENT_QUOTAS_RESPONSE_ENTITY, describe_client_quotas_response_entity);
-DEFINE(DESCRIBE_CLIENT_QUOTAS_RESPONSE_VALUE, describe_client_quotas_response_value);
-DEFINE(DESCRIBE_CLIENT_QUOTAS_RESPONSE_ENTRY, describe_client_quotas_response_entry);
-DEFINE(DESCRIBE_CLIENT_QUOTAS_RESPONSE, describe_client_quotas_response);
-
-DEFINE(DESCRIBE_SCRAM_REQUEST_USER, describe_scram_request_user);
-DEFINE(DESCRIBE_SCRAM_REQUEST, describe_scram_request);
-DEFINE(DESCRIBE_SCRAM_RESPONSE_CREDENTIAL, describe_scram_response_credential);
-DEFINE(DESCRIBE_SCRAM_RESPONSE_RESULT, describe_scram_response_result);
-DEFINE(DESCRIBE_SCRAM_RESPONSE, describe_scram_response);
-
-DEFINE(DESCRIBE_TOKENS_REQUEST_OWNER, describe_tokens_request_owner);
-DEFINE(DESCRIBE_TOKENS_REQUEST, describe_tokens_request);
-DEFINE(DESCRIBE_TOKENS_RESPONSE_RENEWER, describe_tokens_response_renewer);
-DEFINE(DESCRIBE_TOKENS_RESPONSE_TOKEN, describe_tokens_response_token);
-DEFINE(DESCRIBE_TOKENS_RESPONSE, describe_tokens_response);
 
 DEFINE(DESCRIBE_TRANSACTIONS_REQUEST, describe_transactions_request);
 DEFINE(DESCRIBE_TRANSACTIONS_RESPONSE_TOPIC, describe_transactions_response_topic);

@@ -13,7 +13,6 @@
 #include "proto/msg/metadata.h"
 #include "proto/msg/raft_voters.h"
 #include "proto/msg/replica_hello.h"
-#include "proto/msg/sasl_handshake.h"
 #include "proto/msg/unregister_broker.h"
 #include "proto/msg/update_features.h"
 
@@ -22,9 +21,6 @@ DEFINE(API_VERSIONS_RESPONSE_API_KEY, api_versions_response_api_key);
 DEFINE(API_VERSIONS_RESPONSE_SUPPORTED_FEATURE, api_versions_response_supported_feature);
 DEFINE(API_VERSIONS_RESPONSE_FINALIZED_FEATURE, api_versions_response_finalized_feature);
 DEFINE(API_VERSIONS_RESPONSE, api_versions_response);
-
-DEFINE(SASL_HANDSHAKE_REQUEST, sasl_handshake_request);
-DEFINE(SASL_HANDSHAKE_RESPONSE, sasl_handshake_response);
 
 DEFINE(METADATA_REQUEST_TOPIC, metadata_request_topic);
 DEFINE(METADATA_REQUEST, metadata_request);

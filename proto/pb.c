@@ -230,13 +230,14 @@ int pb_decode_ids(const int32_t *ids, size_t count, struct id_set *out)
     return 0;
 }
 
-static int decode_text(const ProtobufCBinaryData *bytes, size_t size_max, struct slice *out)
+static int decode_text(const struct pb_field *f, const ProtobufCBinaryData *bytes,
+                       struct slice *out)
 {
-    if (bytes->len > size_max) return -ERR_LIMIT;
+    if (bytes->len > (size_t)f->max) return -ERR_LIMIT;
 
     /* protobuf-c returns NULL for an empty text. In a slice, NULL means absent. */
     *out = slice_or_empty(slice_of(bytes->data, bytes->len));
-    return memchr(out->data, 0, out->size) == NULL ? 0 : -ERR_MALFORMED;
+    return f->is_binary || memchr(out->data, 0, out->size) == NULL ? 0 : -ERR_MALFORMED;
 }
 
 static int decode_value(const struct pb_field *f, const void *message, const void *from,
@@ -256,7 +257,7 @@ static int decode_value(const struct pb_field *f, const void *message, const voi
         memcpy(to, bytes->data, bytes->len);
         return 0;
     }
-    case PB_KIND_TEXT: return decode_text(from, (size_t)f->max, to);
+    case PB_KIND_TEXT: return decode_text(f, from, to);
     case PB_KIND_ID_SET: {
         size_t count = *(size_t *)member(message, f->generated.count_at);
         return pb_decode_ids(load_pointer(from), count, to);

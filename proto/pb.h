@@ -10,12 +10,13 @@
  *
  * A field has the same name in both structs. A row does not compile if a type does not match.
  *
- *   PB_NUMBER(name)                 an integer of the same type in both structs
+ *   PB_NUMBER(name)                 a number of the same type in both structs
  *   PB_RANGE(name, min, max)        an integer or enum of up to 32 bits, in [min, max]
  *   PB_BOOL(name), PB_UUID(name)
  *   PB_TEXT(name, max)              at most `max` bytes, without NUL; never decoded as absent
  *   PB_TRUNCATED_TEXT(name, max)    the same; the encoder truncates a longer text
  *   PB_OPTIONAL_TEXT(name, max)     may be absent; `oneof maybe_<name>` in the .proto file
+ *   PB_BYTES(name, max)             like PB_TEXT, but any bytes
  *   PB_ID_SET(name)                 distinct, non-negative broker ids
  *   PB_FIXED_U64S(name)             an array of uint64_t, all of it
  *   PB_U64S(name, count)            an array of uint64_t, and the member with its count
@@ -105,6 +106,7 @@ struct pb_field {
     int64_t max; /* Of a number, or of the size of a text. */
     size_t count_max;
     bool truncates;
+    bool is_binary;
     const struct pb_field *(*item_fields)(void);
     void (*encode)(const void *native, void *generated, struct pb_scratch *scratch);
     int (*decode)(const void *generated, void *native);
@@ -164,6 +166,8 @@ struct pb_field {
 #define PB_TEXT(m, limit) {PB_SINGLE(m, TEXT, struct slice, ProtobufCBinaryData), .max = (limit)}
 #define PB_TRUNCATED_TEXT(m, limit) \
     {PB_SINGLE(m, TEXT, struct slice, ProtobufCBinaryData), .max = (limit), .truncates = true}
+#define PB_BYTES(m, limit) \
+    {PB_SINGLE(m, TEXT, struct slice, ProtobufCBinaryData), .max = (limit), .is_binary = true}
 #define PB_OPTIONAL_TEXT(m, limit)                                          \
     {PB_SINGLE(m, TEXT, struct slice, ProtobufCBinaryData), .max = (limit), \
      .shape = PB_SHAPE_OPTIONAL, .generated.count_at = PB_AT(Generated, maybe_##m##_case, uint32_t)}

@@ -179,11 +179,15 @@ MESSAGE(admin,
     PB_RANGE(api_key, INT16_MIN, INT16_MAX),
     PB_RANGE(api_version, INT16_MIN, INT16_MAX),
     PB_TEXT(listener, META_TEXT_MAX),
-    PB_TEXTS(seeds, seed_count, SEED_MAX_BYTES))
+    PB_TEXTS(seeds, seed_count, SEED_MAX_BYTES),
+    PB_RANGE(origin, RPC_ORIGIN_ANONYMOUS, RPC_ORIGIN_BROKER),
+    PB_TEXT(principal, META_PRINCIPAL_MAX),
+    PB_TEXT(address, RPC_ADDRESS_MAX))
 
 MESSAGE(admin_reply,
     PB_NUMBER(correlation),
-    PB_RANGE(error, INT16_MIN, INT16_MAX))
+    PB_RANGE(error, INT16_MIN, INT16_MAX),
+    PB_NUMBER(throttle_ms))
 
 MESSAGE(producer_ids,
     PB_NUMBER(correlation),

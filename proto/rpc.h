@@ -36,6 +36,7 @@
 #define RPC_SEEDS_MAX 40
 #define RPC_RAFT_NUMBERS 8
 #define RPC_TEXT_MAX 1024 /* Of a refusal; longer texts are truncated. */
+#define RPC_ADDRESS_MAX 63
 
 enum rpc_kind {
     RPC_HELLO = 1,
@@ -61,6 +62,14 @@ enum rpc_kind {
 };
 
 enum rpc_role { RPC_ROLE_VOTER = 1, RPC_ROLE_SESSION = 2, RPC_ROLE_STREAM = 3 };
+
+/* Who has made an admin request. */
+enum rpc_origin {
+    RPC_ORIGIN_ANONYMOUS = 0,     /* A client that has not authenticated. */
+    RPC_ORIGIN_AUTHENTICATED = 1, /* A client, with SASL or a certificate. */
+    RPC_ORIGIN_TOKEN = 2,         /* A client, with a delegation token. */
+    RPC_ORIGIN_BROKER = 3,        /* The broker itself. There is no principal and no address. */
+};
 
 /* A proposed ISR member. The broker epoch excludes old incarnations (KIP-903). */
 struct rpc_isr_member {
@@ -220,11 +229,16 @@ struct rpc_msg {
              * again after a default value is deleted. Older brokers send none. */
             uint32_t seed_count;
             struct slice seeds[RPC_SEEDS_MAX];
-            struct slice body;     /* The request without its header. */
+            /* The client. Older brokers send none of these. */
+            enum rpc_origin origin;
+            struct slice principal; /* "User:alice"; empty: anonymous. */
+            struct slice address;   /* "10.0.0.1", "[::1]" */
+            struct slice body;      /* The request without its header. */
         } admin;
         struct {
             uint64_t correlation;
             int16_t error; /* 0, or the error for every part of the request (NOT_CONTROLLER...). */
+            uint32_t throttle_ms; /* How long the client has to pause because of a quota. */
             struct slice body;
         } admin_reply;
         struct {

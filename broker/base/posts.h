@@ -143,11 +143,15 @@ struct post_admin {
     int16_t api_key;
     int16_t api_version;
     char listener[64];
+    enum rpc_origin origin;
+    char principal[META_PRINCIPAL_MAX + 1]; /* Of the client; "" for RPC_ORIGIN_BROKER. */
+    char address[RPC_ADDRESS_MAX + 1];
     struct buf *body;    /* Owned by the shard. */
     uint64_t timeout_ms; /* From now. */
     /* Filled in by the link. */
     int16_t error;        /* Not 0: there is no reply (COORDINATOR/NOT_CONTROLLER/TIMED_OUT). */
     struct buf *response; /* Freed by the shard. */
+    uint32_t throttle_ms;
 };
 
 #define POST_ISR_MAX 64

@@ -37,6 +37,9 @@ static void send_request(struct link *l, struct pending *a)
         msg.admin.api_key = post->api_key;
         msg.admin.api_version = post->api_version;
         msg.admin.listener = slice_of_text(post->listener);
+        msg.admin.origin = post->origin;
+        msg.admin.principal = slice_of_text(post->principal);
+        msg.admin.address = slice_of_text(post->address);
         msg.admin.body = buf_slice(post->body);
         msg.admin.seed_count = l->options->node.seed_count;
         for (uint32_t i = 0; i < l->options->node.seed_count; i++)
@@ -183,6 +186,7 @@ void link_on_admin_reply(struct link *l, const struct rpc_msg *msg)
     if (a == NULL || maybe_requeue(l, a, msg->admin_reply.error)) return;
     struct post_admin *post = (struct post_admin *)(void *)a->post;
     post->error = msg->admin_reply.error;
+    post->throttle_ms = msg->admin_reply.throttle_ms;
     if (post->error == 0) post->response = buf_of(msg->admin_reply.body);
     finish(l, a);
 }

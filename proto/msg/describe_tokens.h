@@ -16,16 +16,16 @@
     F(T, STR, principal_type, 0, ANY, 0)                   \
     F(T, STR, principal_name, 0, ANY, 0)
 
-#define DESCRIBE_TOKENS_RESPONSE_TOKEN(T, F, A, P, S, N)                              \
-    F(T, STR,                              principal_type,                 0, ANY, 0) \
-    F(T, STR,                              principal_name,                 0, ANY, 0) \
-    F(T, STR,                              token_requester_principal_type, 3, ANY, 0) \
-    F(T, STR,                              token_requester_principal_name, 3, ANY, 0) \
-    F(T, I64,                              issue_timestamp,                0, ANY, 0) \
-    F(T, I64,                              expiry_timestamp,               0, ANY, 0) \
-    F(T, I64,                              max_timestamp,                  0, ANY, 0) \
-    F(T, STR,                              token_id,                       0, ANY, 0) \
-    F(T, BYTES,                            hmac,                           0, ANY, 0) \
+#define DESCRIBE_TOKENS_RESPONSE_TOKEN(T, F, A, P, S, N)                                         \
+    F(T, STR,                              principal_type,                 0, ANY, 0)            \
+    F(T, STR,                              principal_name,                 0, ANY, 0)            \
+    F(T, STR,                              token_requester_principal_type, 3, ANY, 0, IGNORABLE) \
+    F(T, STR,                              token_requester_principal_name, 3, ANY, 0, IGNORABLE) \
+    F(T, I64,                              issue_timestamp,                0, ANY, 0)            \
+    F(T, I64,                              expiry_timestamp,               0, ANY, 0)            \
+    F(T, I64,                              max_timestamp,                  0, ANY, 0)            \
+    F(T, STR,                              token_id,                       0, ANY, 0)            \
+    F(T, BYTES,                            hmac,                           0, ANY, 0)            \
     A(T, describe_tokens_response_renewer, renewers,                       0, ANY)
 
 #define DESCRIBE_TOKENS_RESPONSE(T, F, A, P, S, N)                    \
