@@ -1,1 +1,5 @@
-security_sources += files('scram_keys.c')
+sasl_sources = files(
+  'jwks.c', 'jwks_load.c', 'jwks_schedule.c', 'jwt.c', 'sasl.c', 'sasl_client.c', 'sasl_messages.c',
+  'sasl_server.c', 'scram_keys.c',
+)
+security_sources += sasl_sources

@@ -13,6 +13,31 @@ uint32_t scram_key_size(enum sasl_mechanism m)
     return crypto_hash_size(scram_hash(m));
 }
 
+struct slice scram_make_salt(enum sasl_mechanism m, struct slice key, struct slice name,
+                             uint8_t out[SCRAM_MADE_SALT_MAX])
+{
+    /* The first HMAC keeps a salt from showing anything about other uses of the key. */
+    uint8_t salt_key[SCRAM_KEY_MAX];
+    uint8_t number[SCRAM_KEY_MAX];
+    crypto_hmac(scram_hash(m), key, slice_of_text("Salt Key"), salt_key);
+    crypto_hmac(scram_hash(m), slice_of(salt_key, scram_key_size(m)), name, number);
+    crypto_wipe(salt_key, sizeof salt_key);
+
+    number[0] &= 3; /* 130 bits are 2 bits and 16 bytes. */
+    for (size_t digit = SCRAM_MADE_SALT_MAX; digit-- > 0;) {
+        uint32_t rest = 0;
+        for (size_t i = 0; i < 17; i++) {
+            rest = rest << 8 | number[i];
+            number[i] = (uint8_t)(rest / 36);
+            rest %= 36;
+        }
+        out[digit] = (uint8_t)(rest < 10 ? '0' + rest : 'a' + rest - 10);
+    }
+    size_t first = 0;
+    while (first < SCRAM_MADE_SALT_MAX - 1 && out[first] == '0') first++;
+    return slice_of(out + first, SCRAM_MADE_SALT_MAX - first);
+}
+
 void scram_client_key(enum sasl_mechanism m, struct slice salted_password,
                       uint8_t out[SCRAM_KEY_MAX])
 {

@@ -19,6 +19,9 @@ _Static_assert(SCRAM_KEY_MAX == CRYPTO_HASH_MAX, "a key is a hash");
 #define SCRAM_ITERATIONS_MIN 4096
 #define SCRAM_ITERATIONS_MAX 16384
 
+#define SCRAM_SALT_MAX 1024 /* The largest salt that sessions handle. */
+#define SCRAM_MADE_SALT_MAX 26
+
 /* What a server stores. The bytes after `size` are zero. */
 struct scram_keys {
     uint8_t stored_key[SCRAM_KEY_MAX];
@@ -37,6 +40,12 @@ void scram_derive_keys(enum sasl_mechanism m, struct slice salted_password, stru
 /* The key that only the client has. Its hash is the stored key. */
 void scram_client_key(enum sasl_mechanism m, struct slice salted_password,
                       uint8_t out[SCRAM_KEY_MAX]);
+
+/* Derives a salt that looks like those of Kafka's tools: a number of 130 bits in base 36. Returns a
+ * slice of `out`. For a new credential, `key` is random bytes. A server responds to unknown users
+ * with such salts, so stored salts of another form show which users exist. */
+struct slice scram_make_salt(enum sasl_mechanism m, struct slice key, struct slice name,
+                             uint8_t out[SCRAM_MADE_SALT_MAX]);
 
 enum crypto_hash scram_hash(enum sasl_mechanism m);
 

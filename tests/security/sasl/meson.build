@@ -1,0 +1,17 @@
+sasl_signer = static_library('sasl_signer', files('signer.c'), include_directories: root,
+  dependencies: openssl)
+
+test('sasl_mechanisms', executable('test_sasl_mechanisms',
+  'test_crypto.c', 'test_jwks_load.c', 'test_jwt.c', 'test_sasl.c',
+  include_directories: root, c_args: unit_args, dependencies: [criterion, openssl],
+  link_with: [sasl_signer, security, crypto, world, common]))
+
+foreach name : ['fuzz_download_response', 'fuzz_jwks', 'fuzz_jwt', 'fuzz_sasl']
+  if get_option('fuzz')
+    executable(name, name + '.c', include_directories: root,
+      link_with: [sasl_signer, security, crypto, common], link_args: '-fsanitize=fuzzer')
+  else
+    test(name, executable(name, name + '.c', '../../fuzz/replay.c', include_directories: root,
+      link_with: [sasl_signer, security, crypto, common]))
+  endif
+endforeach

@@ -1,0 +1,31 @@
+/* jwks_load.h -- loads a JWKS from a file:, http: or https: URL.
+ *
+ * It blocks: only for jobs, on a lane that no journal uses. The simulator may use only file: URLs.
+ */
+#ifndef SECURITY_SASL_JWKS_LOAD_H
+#define SECURITY_SASL_JWKS_LOAD_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "common/err.h"
+#include "common/fs.h"
+#include "common/strbuf.h"
+#include "security/sasl/jwks.h"
+
+#define JWKS_TIMEOUT_MS 10000
+
+struct jwks_source {
+    const char *url;
+    const char *trust_path; /* https: a PEM file with CA certificates. NULL: the system's. */
+    uint32_t timeout_ms;    /* Of a download. 0: JWKS_TIMEOUT_MS. */
+};
+
+/* Returns 0 and a set with one reference. Otherwise it returns -ERR_X and appends to `cause`.
+ * -ERR_INVALID means that the URL or the trust file is wrong. */
+MUST_USE int jwks_load(struct fs *fs, const struct jwks_source *source, struct jwks **out,
+                       struct strbuf *cause);
+
+bool jwks_url_is_file(const char *url);
+
+#endif
