@@ -27,6 +27,7 @@ broker = static_library('broker', files(
   'api/unsupported.c', 'api/admin.c', 'api/alter_log_dirs.c', 'api/auto_create.c', 'api/cluster.c', 'api/common.c', 'api/config_resources.c', 'api/configs.c', 'api/fetch.c', 'api/fetch_sessions.c', 'api/groups.c',
   'api/handshake.c', 'api/log_dirs.c', 'api/metadata.c', 'api/reassignments.c', 'api/offsets.c', 'api/producer_ids.c', 'api/produce.c', 'api/table.c',
   'api/coordinated.c',
+  'api/acls.c', 'api/credentials.c', 'api/quotas.c', 'api/tokens.c',
   'coordinator/confirmation.c', 'coordinator/coordinator.c', 'coordinator/load.c',
   'coordinator/requests.c', 'coordinator/writes.c',
   'groups/responses.c', 'groups/consumer_responses.c', 'groups/consumer_settings.c', 'groups/coordinator.c', 'groups/entries.c', 'groups/expiry.c', 'groups/replay.c',

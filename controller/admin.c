@@ -4,11 +4,15 @@
 
 #include "common/check.h"
 #include "controller/conns.h"
+#include "controller/decide/acls.h"
 #include "controller/decide/configs.h"
+#include "controller/decide/credentials.h"
 #include "controller/decide/deleted_topics.h"
 #include "controller/decide/elect_leaders_api.h"
 #include "controller/decide/features.h"
+#include "controller/decide/quotas.h"
 #include "controller/decide/reassign.h"
+#include "controller/decide/tokens.h"
 #include "controller/decide/topics.h"
 #include "controller/levels.h"
 #include "controller/members.h"
@@ -27,9 +31,14 @@
 /* Replies are larger than requests: CreateTopics returns every configuration. */
 #define WORK_BYTES(size) ((size_t)(size)*256 + 1024 * 1024)
 
+_Static_assert(ADMIN_BODY_MAX_BYTES <= SECURITY_TEXT_MAX_BYTES, "the texts of CreateAcls fit");
+
 /* One request while it is decoded, decided and answered. */
 struct call {
     struct controller *c;
+    enum rpc_origin origin;
+    struct slice principal; /* Of the client; empty for RPC_ORIGIN_BROKER. */
+    struct slice address;   /* Of the client; empty: unknown. */
     const void *request;
     void *response;
     const struct slice *seeds; /* Cluster defaults in the forwarding broker's file. */
@@ -39,7 +48,22 @@ struct call {
     int32_t timeout_ms; /* The client's; 0: it has none. */
     uint32_t learner;   /* The reply waits until this node is a voter; 0: none. */
     uint32_t successor; /* The active controller after the reply; RAFT_NOBODY: no change. */
+    /* The reply says that every broker enforces the result, even if the request changes nothing. */
+    bool is_strict;
+    uint32_t throttle_ms;
 };
+
+/* Version 4 of RFC 4122, as in Kafka. No id begins with a dash, which a command line would take for
+ * an option. */
+static struct uuid random_id(struct controller *c)
+{
+    struct uuid id;
+    env_random(c->env, id.bytes, sizeof id.bytes);
+    id.bytes[6] = (uint8_t)((id.bytes[6] & 0x0f) | 0x40);
+    id.bytes[8] = (uint8_t)((id.bytes[8] & 0x3f) | 0x80);
+    if (id.bytes[0] >> 2 == 62) id.bytes[0] = 0;
+    return id;
+}
 
 /* ---- One function per API: 0 or -ERR_X. ---- */
 
@@ -49,14 +73,7 @@ static int create_topics(struct call *call)
     uint32_t count = request->topics.count < 0 ? 0 : (uint32_t)request->topics.count;
     struct uuid *ids = decision_alloc(&call->d, count, sizeof *ids);
     if (ids == NULL) return -ERR_LIMIT;
-    for (uint32_t i = 0; i < count; i++) {
-        env_random(call->c->env, ids[i].bytes, sizeof ids[i].bytes);
-        /* Version 4 of RFC 4122, as in Kafka. No id begins with a dash, which a command line would
-         * take for an option. */
-        ids[i].bytes[6] = (uint8_t)((ids[i].bytes[6] & 0x0f) | 0x40);
-        ids[i].bytes[8] = (uint8_t)((ids[i].bytes[8] & 0x3f) | 0x80);
-        if (ids[i].bytes[0] >> 2 == 62) ids[i].bytes[0] = 0;
-    }
+    for (uint32_t i = 0; i < count; i++) ids[i] = random_id(call->c);
     call->timeout_ms = request->timeout_ms;
     return decide_create_topics(decision_image(call->c), request, ids, &call->d, call->response);
 }
@@ -226,6 +243,117 @@ static int remove_raft_voter(struct call *call)
     return 0;
 }
 
+/* ---- ACLs, credentials, quotas and delegation tokens. ---- */
+
+static struct security_context security_of(const struct call *call)
+{
+    return (struct security_context){.options = call->c->options.node.security,
+                                     .origin = call->origin,
+                                     .principal = call->principal,
+                                     .wall_ms = env_wall_ms(call->c->env)};
+}
+
+static bool has_authorizer(const struct controller *c)
+{
+    return c->options.node.security != NULL && c->options.node.security->authorizer.is_enabled;
+}
+
+static int create_acls(struct call *call)
+{
+    struct security_context context = security_of(call);
+    call->is_strict = has_authorizer(call->c) && meta_has_security(decision_image(call->c));
+    return decide_create_acls(decision_image(call->c), &context, call->request, &call->d,
+                              call->response);
+}
+
+static int delete_acls(struct call *call)
+{
+    struct security_context context = security_of(call);
+    call->is_strict = has_authorizer(call->c) && meta_has_security(decision_image(call->c));
+    return decide_delete_acls(decision_image(call->c), &context, call->request, &call->d,
+                              call->response);
+}
+
+static int alter_credentials(struct call *call)
+{
+    struct security_context context = security_of(call);
+    call->is_strict = meta_has_security(decision_image(call->c));
+    return decide_alter_credentials(decision_image(call->c), &context, call->request, &call->d,
+                                    call->response);
+}
+
+static int alter_quotas(struct call *call)
+{
+    struct security_context context = security_of(call);
+    return decide_alter_quotas(decision_image(call->c), &context, call->request, &call->d,
+                               call->response);
+}
+
+/* Whether an ACL gives the client CreateTokens on the user `owner`. Without an authorizer every
+ * operation is allowed. */
+static bool acls_allow_owner(const struct call *call, struct slice owner)
+{
+    (void)owner;
+    return !has_authorizer(call->c);
+}
+
+/* The response has no message, so the log has it. */
+static void log_token_refusal(struct call *call, int16_t error)
+{
+    if (error == KAFKA_UNSUPPORTED_VERSION) {
+        struct refusal refusal =
+            security_check_level(decision_image(call->c), "delegation tokens", &call->d);
+        log_warn(call->c->env, "%.*s", SLICE_TEXT(refusal.text));
+    } else if (error == KAFKA_POLICY_VIOLATION) {
+        log_warn(call->c->env,
+                 "%.*s cannot create a delegation token: the maximum is %d per owner and %d in all",
+                 SLICE_TEXT(call->principal), TOKENS_PER_OWNER_MAX, TOKENS_MAX);
+    }
+}
+
+static int create_token(struct call *call)
+{
+    struct security_context context = security_of(call);
+    struct create_token_response *response = call->response;
+    struct slice owner = token_owner_of(&context, call->request, &call->d);
+    if (owner.data == NULL) return -ERR_LIMIT;
+
+    struct uuid id = random_id(call->c);
+    int rc = decide_create_token(decision_image(call->c), &context, call->request, id,
+                                 acls_allow_owner(call, owner), &call->d, response);
+    log_token_refusal(call, response->error_code);
+    call->is_strict = call->d.count > 0;
+    return rc;
+}
+
+/* Also makes the reply strict: the token may be missing because its removal is in flight. */
+static const struct meta_token *find_token(struct call *call, struct slice hmac)
+{
+    struct security_context context = security_of(call);
+    const struct meta_image *image = decision_image(call->c);
+    if (tokens_check_access(image, &context) != KAFKA_NONE) return NULL;
+
+    call->is_strict = true;
+    return token_hmacs_find(&call->c->token_hmacs, &image->security, context.options->tokens.secret,
+                            hmac);
+}
+
+static int renew_token(struct call *call)
+{
+    struct security_context context = security_of(call);
+    const struct renew_token_request *request = call->request;
+    return decide_renew_token(decision_image(call->c), &context, request,
+                              find_token(call, request->hmac), &call->d, call->response);
+}
+
+static int expire_token(struct call *call)
+{
+    struct security_context context = security_of(call);
+    const struct expire_token_request *request = call->request;
+    return decide_expire_token(decision_image(call->c), &context, request,
+                               find_token(call, request->hmac), &call->d, call->response);
+}
+
 /* ---- DescribeQuorum: reads the state of Raft, and changes nothing. ---- */
 
 static int64_t wall_of(struct controller *c, uint64_t then_ms)
@@ -367,6 +495,13 @@ static const struct {
     {KAFKA_API_ADD_RAFT_VOTER, add_raft_voter},
     {KAFKA_API_REMOVE_RAFT_VOTER, remove_raft_voter},
     {KAFKA_API_DESCRIBE_QUORUM, describe_quorum},
+    {KAFKA_API_CREATE_ACLS, create_acls},
+    {KAFKA_API_DELETE_ACLS, delete_acls},
+    {KAFKA_API_ALTER_USER_SCRAM_CREDENTIALS, alter_credentials},
+    {KAFKA_API_ALTER_CLIENT_QUOTAS, alter_quotas},
+    {KAFKA_API_CREATE_DELEGATION_TOKEN, create_token},
+    {KAFKA_API_RENEW_DELEGATION_TOKEN, renew_token},
+    {KAFKA_API_EXPIRE_DELEGATION_TOKEN, expire_token},
 };
 
 static int (*find_handler(int16_t key))(struct call *call)
@@ -395,6 +530,13 @@ static int16_t decide(struct call *call, const struct rpc_msg *msg, struct write
     call->version = msg->admin.api_version;
     call->seeds = msg->admin.seeds;
     call->seed_count = msg->admin.seed_count;
+    call->origin = msg->admin.origin;
+    call->principal = msg->admin.principal;
+    call->address = msg->admin.address;
+    if (call->origin != RPC_ORIGIN_BROKER && call->principal.size == 0) {
+        call->origin = RPC_ORIGIN_ANONYMOUS;
+        call->principal = slice_of_text(PRINCIPAL_ANONYMOUS);
+    }
 
     int rc = kafka_decode(api->request, version, msg->admin.body, call->d.arena, request);
     if (rc == 0) rc = handler(call);
@@ -422,10 +564,12 @@ void admin_on_request(struct controller *c, struct conn *conn, const struct rpc_
     struct rpc_msg reply = {.kind = RPC_ADMIN_REPLY};
     size_t size =
         msg->admin.body.size > ADMIN_BODY_MAX_BYTES ? 0 : WORK_BYTES(msg->admin.body.size);
+    if (msg->admin.api_key == KAFKA_API_DELETE_ACLS) size += ACLS_DELETE_BYTES;
     struct call call = {.c = c, .d = decision_begin(c, size)};
 
     reply.admin_reply.correlation = msg->admin.correlation;
     reply.admin_reply.error = decide(&call, msg, &body);
+    reply.admin_reply.throttle_ms = call.throttle_ms;
     uint64_t index = 0;
     if (reply.admin_reply.error == KAFKA_NONE && call.d.count > 0) {
         int rc = quorum_propose(c, &call.d, &index);
@@ -435,7 +579,11 @@ void admin_on_request(struct controller *c, struct conn *conn, const struct rpc_
             reply.admin_reply.error = KAFKA_INVALID_REQUEST;
     }
     if (reply.admin_reply.error == KAFKA_NONE) reply.admin_reply.body = writer_slice(&body);
-    if (index != 0 && call.learner != 0)
+    /* Without records, the reply may still depend on a decision in flight. */
+    if (reply.admin_reply.error == KAFKA_NONE && call.is_strict)
+        wait_for_all_brokers_strictly(c, conn, index != 0 ? index : c->tentative.index,
+                                      wait_ms(&call), &reply);
+    else if (index != 0 && call.learner != 0)
         wait_for_learner(c, conn, index, wait_ms(&call), call.learner, &reply);
     else if (index != 0 && msg->admin.api_key == KAFKA_API_ELECT_LEADERS)
         wait_for_handovers(c, conn, index, wait_ms(&call), &reply);

@@ -17,9 +17,11 @@
 #include "common/ring_file.h"
 #include "controller/controller.h"
 #include "controller/decide/leader_recovery.h"
+#include "controller/first_users.h"
 #include "controller/liveness.h"
 #include "controller/metalog.h"
 #include "controller/recorder_format.h"
+#include "controller/token_hmacs.h"
 #include "journal/journal.h"
 #include "proto/rpc.h"
 
@@ -155,6 +157,7 @@ struct waiter {
     uint64_t conn;
     uint64_t deadline_ms; /* everywhere: the reply is sent then at the latest. */
     bool everywhere;
+    bool is_strict;     /* everywhere: the reply is an error unless all brokers have applied it. */
     bool handed_over;   /* It also waits until the requested handovers are completed or given up. */
     uint32_t learner;   /* It also waits until this node is a voter or removed; 0: none. */
     enum rpc_kind kind; /* Of the reply; with `correlation` for the reply to lost leadership. */
@@ -276,6 +279,11 @@ struct controller {
     bool is_leading;
     uint64_t last_turn_ms;         /* When the last turn began. */
     uint64_t unconfirmed_until_ms; /* Set after a pause: another node may lead. */
+
+    /* Security. */
+    struct first_users first_users;
+    struct token_hmacs token_hmacs;
+    uint64_t tokens_due_ms; /* The next check for expired tokens. */
 
     /* Snapshots. */
     uint64_t snapshot_index; /* Index of the last one on the disk. */

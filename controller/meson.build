@@ -12,6 +12,8 @@ decide = static_library('decide', files(
   'decide/leader_recovery.c', 'decide/features.c', 'decide/handovers.c', 'decide/isr.c',
   'decide/leader_election.c', 'decide/partitions.c', 'decide/placement.c',
   'decide/reassign.c', 'decide/deleted_topics.c', 'decide/seeds.c', 'decide/topics.c',
+  'decide/acls.c', 'decide/credentials.c', 'decide/quotas.c', 'decide/security.c',
+  'decide/tokens.c',
 ), include_directories: root, link_with: [security, meta, proto, common])
 
 # Replays a controller's event ring with the same cores (replay.h).
@@ -25,6 +27,7 @@ controller = static_library('controller', files(
   'leader_recovery.c', 'levels.c', 'liveness.c', 'members.c', 'metalog.c', 'peers.c', 'periodic.c',
   'quorum.c', 'recorder.c', 'quorum_recovery.c', 'reserve.c', 'sessions.c', 'shutdown.c',
   'snapshot.c', 'status.c', 'stream.c', 'turn.c', 'voters.c', 'waiters.c',
+  'first_users.c', 'token_hmacs.c',
 ), include_directories: root, dependencies: jansson,
   link_with: [controller_replay, decide, raft, journal, security, config, meta, proto, common])
 

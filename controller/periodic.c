@@ -9,6 +9,7 @@
 #include "controller/decide/deleted_topics.h"
 #include "controller/decide/handovers.h"
 #include "controller/decide/seeds.h"
+#include "controller/decide/tokens.h"
 #include "controller/handovers.h"
 #include "controller/leader_recovery.h"
 #include "controller/quorum.h"
@@ -17,10 +18,12 @@
 /* Delay before a decision is proposed again, if too much was in flight. */
 #define RETRY_MS 10
 #define PURGE_CHECK_MS 1000
+#define TOKEN_CHECK_MS 3600000 /* If the node has no such setting. */
 
 void periodic_begin(struct controller *c)
 {
     handovers_begin(c);
+    c->tokens_due_ms = env_now_ms(c->env);
     c->balance_due_ms = env_now_ms(c->env) + c->options.balance_interval_ms;
     liveness_begin(&c->liveness, c->options.broker_session_timeout_ms, c->options.hang_ms,
                    &c->tentative, env_now_ms(c->env));
@@ -53,6 +56,7 @@ static void create_cluster(struct controller *c)
     struct decision d = decision_begin(c, 0);
     uint64_t index;
     decide_new_cluster(&c->tentative, text, seeds, c->options.node.seed_count, &d);
+    first_users_add(&c->first_users, &d);
     if (quorum_propose(c, &d, &index) == 0) log_info(c->env, "the cluster id is %s", text);
     decision_close(&d);
 }
@@ -157,10 +161,29 @@ static bool maybe_purge(struct controller *c)
     return rc == 0;
 }
 
+static bool maybe_purge_tokens(struct controller *c)
+{
+    uint64_t now_ms = env_now_ms(c->env);
+    if (c->tentative.security.tokens == NULL || now_ms < c->tokens_due_ms) return true;
+
+    struct decision d = decision_begin(c, 0);
+    uint64_t index;
+    decide_purge_tokens(decision_image(c), env_wall_ms(c->env), &d);
+    int rc = d.count == 0 ? 0 : quorum_propose(c, &d, &index);
+    bool is_complete = rc == 0 && d.count < TOKENS_PURGED_MAX;
+    decision_close(&d);
+
+    const struct security_options *o = c->options.node.security;
+    bool is_set = o != NULL && o->tokens.check_interval_ms > 0;
+    uint64_t interval_ms = is_set ? (uint64_t)o->tokens.check_interval_ms : TOKEN_CHECK_MS;
+    c->tokens_due_ms = now_ms + (is_complete ? interval_ms : RETRY_MS);
+    return rc == 0;
+}
+
 void periodic_run(struct controller *c)
 {
     if (c->tentative.cluster_id[0] == 0) create_cluster(c);
-    if (!expire_handovers(c) || !maybe_balance(c) || !maybe_purge(c)) {
+    if (!expire_handovers(c) || !maybe_balance(c) || !maybe_purge(c) || !maybe_purge_tokens(c)) {
         if (c->retry_ms == 0) c->retry_ms = env_now_ms(c->env) + RETRY_MS;
         return;
     }
@@ -181,6 +204,8 @@ uint64_t periodic_deadline_ms(const struct controller *c)
     uint64_t deadline = liveness_deadline_ms(&c->liveness, &c->tentative);
     uint64_t handover = handovers_deadline_ms(c);
     if (handover < deadline) deadline = handover;
+    if (c->tentative.security.tokens != NULL && c->tokens_due_ms < deadline)
+        deadline = c->tokens_due_ms;
     int64_t drop_ms = next_purge_ms(&c->tentative, env_wall_ms(c->env));
     /* Depends on the wall clock, which may be changed, so it is checked periodically. */
     if (drop_ms >= 0 && drop_ms < RETRY_MS) drop_ms = RETRY_MS;

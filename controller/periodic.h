@@ -1,5 +1,5 @@
 /* periodic.h -- the periodic tasks of the active controller: creating the cluster, fencing and
- * unfencing brokers, handover timeouts, balancing leaders, and final deletions.
+ * unfencing brokers, handover timeouts, balancing leaders, final deletions, and expired tokens.
  *
  * They end when leadership is lost and start again with the next leadership.
  *

@@ -71,6 +71,7 @@ struct controller *controller_open(struct env *env, const struct controller_opti
     ring_open(&c->ring, &label, options->node.ring_bytes);
     ring_file_open(&c->ring_file, options->log_dir, 0, options->node.ring_flush_ms, JOB_RING,
                    RING_LANE);
+    first_users_init(&c->first_users, env, options->node.security);
     c->boot = boot_new(c);
     env_submit(env, &c->boot->job);
     return c;
@@ -694,6 +695,8 @@ void controller_close(struct controller *c, bool world_is_gone)
     metalog_close(&c->log);
     meta_image_close(&c->committed);
     meta_image_close(&c->tentative);
+    first_users_close(&c->first_users);
+    token_hmacs_close(&c->token_hmacs);
     scratch_close(c);
     buf_unref(c->deciding_frame);
     ring_file_close(&c->ring_file, c->env);

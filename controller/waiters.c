@@ -47,6 +47,17 @@ void wait_for_all_brokers(struct controller *c, const struct conn *conn, uint64_
     w->deadline_ms = env_now_ms(c->env) + wait_ms;
 }
 
+void wait_for_all_brokers_strictly(struct controller *c, const struct conn *conn, uint64_t index,
+                                   uint64_t wait_ms, const struct rpc_msg *msg)
+{
+    CHECK(msg->kind == RPC_ADMIN_REPLY);
+    struct waiter *w = add(c, conn, index, msg);
+    if (w == NULL) return;
+    w->everywhere = true;
+    w->is_strict = true;
+    w->deadline_ms = env_now_ms(c->env) + wait_ms;
+}
+
 void wait_for_handovers(struct controller *c, const struct conn *conn, uint64_t index,
                         uint64_t wait_ms, const struct rpc_msg *msg)
 {
@@ -137,7 +148,10 @@ void waiters_complete(struct controller *c)
         if (is_late)
             log_warn(c->env, "decision %llu is committed, but broker %d has not applied it yet",
                      (unsigned long long)w->index, laggard);
-        respond(c, w);
+        if (is_late && w->is_strict)
+            respond_timed_out(c, w);
+        else
+            respond(c, w);
     }
 }
 
@@ -158,7 +172,8 @@ void waiters_fail(struct controller *c)
     while ((w = TAILQ_FIRST(&c->waiters)) != NULL) {
         struct rpc_msg msg = {.kind = w->kind};
         bool can_respond = conn_find(c, w->conn) != NULL;
-        bool is_done = w->index <= c->committed.index && !w->handed_over && w->learner == 0;
+        bool is_done =
+            w->index <= c->committed.index && !w->handed_over && w->learner == 0 && !w->is_strict;
         if (is_done) {
             respond(c, w);
             continue;

@@ -17,6 +17,11 @@ void wait_for_commit(struct controller *c, const struct conn *conn, uint64_t ind
 void wait_for_all_brokers(struct controller *c, const struct conn *conn, uint64_t index,
                           uint64_t wait_ms, const struct rpc_msg *msg);
 
+/* Like wait_for_all_brokers(), for a change of access: `msg` is sent only if all unfenced brokers
+ * have applied the decision. After `wait_ms` the reply is REQUEST_TIMED_OUT. */
+void wait_for_all_brokers_strictly(struct controller *c, const struct conn *conn, uint64_t index,
+                                   uint64_t wait_ms, const struct rpc_msg *msg);
+
 /* Like wait_for_all_brokers(), but also waits for the handovers that the decision requests. If they
  * time out, the reply is REQUEST_TIMED_OUT. */
 void wait_for_handovers(struct controller *c, const struct conn *conn, uint64_t index,
@@ -32,7 +37,8 @@ void waiters_complete(struct controller *c);
 uint64_t waiters_deadline_ms(const struct controller *c);
 
 /* Ends all waiting when leadership is lost. Requests whose decision is committed get their reply.
- * The others get an error, because the next leader determines whether their decisions survive. */
+ * The others get an error, because the next leader determines whether their decisions survive. So
+ * do strict ones: the broker repeats them, and the next leader waits. */
 void waiters_fail(struct controller *c);
 void waiters_close(struct controller *c);
 

@@ -35,7 +35,7 @@ const char *meta_conflict(const struct meta_image *image, const struct meta_reco
 /* The invariant that the image violates. */
 const char *meta_image_fault(const struct meta_image *image);
 
-/* ---- meta_security.c and meta_security_check.c: the same for META_SECURITY_KINDS ---- */
+/* ---- meta_security_image.c and meta_security_check.c: the same for META_SECURITY_KINDS ---- */
 
 void meta_security_apply(struct meta_security *security, uint64_t index,
                          const struct meta_record *record);

@@ -3,9 +3,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "broker/api/common.h"
 #include "broker/api/handlers.h"
 #include "common/check.h"
 #include "proto/kafka_errors.h"
+#include "proto/msg/alter_scram.h"
 #include "proto/msg/elect_leaders.h"
 
 #define FORWARD_TIMEOUT_MS 30000
@@ -23,6 +25,10 @@ struct post_admin *forward_to_controllers(struct shard *s, struct request *r, in
     post->api_key = api_key;
     post->api_version = version;
     (void)snprintf(post->listener, sizeof post->listener, "%s", listener);
+    struct client_identity client = identity_of(r);
+    post->origin = client.origin;
+    (void)snprintf(post->principal, sizeof post->principal, "%s", client.principal);
+    (void)snprintf(post->address, sizeof post->address, "%s", client.address);
     post->body = body;
     post->timeout_ms = FORWARD_TIMEOUT_MS;
     shard_post(s, BROKER_LINK_ACTOR, &post->post);
@@ -57,10 +63,9 @@ static const struct {
     const char *name;
     size_t size;
 } KEYS[] = {
-    {"name", sizeof(struct slice)},
-    {"topic_id", sizeof(struct uuid)},
-    {"resource_type", sizeof(int8_t)},
-    {"resource_name", sizeof(struct slice)},
+    {"name", sizeof(struct slice)},    {"topic_id", sizeof(struct uuid)},
+    {"resource_type", sizeof(int8_t)}, {"resource_name", sizeof(struct slice)},
+    {"entity", sizeof(struct array)},
 };
 
 static const struct field *find_field(const struct schema *schema, const char *name)
@@ -178,6 +183,28 @@ static bool answer_elections(struct shard *s, struct request *r, const struct po
     return true;
 }
 
+/* AlterUserScramCredentials names users in two lists. A user without a result may look changed. */
+static bool answer_credentials(struct shard *s, struct request *r, const struct post_admin *post)
+{
+    struct alter_scram_request q;
+    if (request_decode(s, r, buf_slice(post->body), &q) != 0) return false;
+    int32_t count = q.deletions.count + q.upsertions.count;
+    struct alter_scram_response_result *results =
+        arena_take(&s->scratch, (size_t)count, sizeof *results);
+    if (results == NULL) return false;
+
+    const struct alter_scram_request_deletion *deletions = q.deletions.items;
+    const struct alter_scram_request_upsertion *upsertions = q.upsertions.items;
+    for (int32_t i = 0; i < count; i++) {
+        init_with_error(&schema_alter_scram_response_result, (uint8_t *)&results[i], post->error);
+        results[i].user =
+            i < q.deletions.count ? deletions[i].name : upsertions[i - q.deletions.count].name;
+    }
+    struct alter_scram_response response = {.results = {results, count}};
+    request_answer(s, r, &response);
+    return true;
+}
+
 /* Answers any forwarded request with post->error: at the top level if the response has an
  * error_code there, otherwise per topic or resource. Returns false if the version has no error
  * code, the request is malformed, or the scratch arena is full. */
@@ -188,6 +215,8 @@ static bool answer_with_error(struct shard *s, struct request *r, const struct p
     s->scratch.used = 0;
     if (r->api->key == KAFKA_API_ELECT_LEADERS && r->version.number == 0)
         return answer_elections(s, r, post);
+    if (r->api->key == KAFKA_API_ALTER_USER_SCRAM_CREDENTIALS)
+        return answer_credentials(s, r, post);
     uint8_t *response = arena_take(&s->scratch, 1, schema->size);
     if (response == NULL || (code != NULL && r->version.number < code->since)) return false;
 

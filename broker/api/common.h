@@ -1,4 +1,4 @@
-/* common.h -- topic names and broker endpoints from the shard's image.
+/* common.h -- topic names and broker endpoints from the shard's image; the client of a request.
  *
  * Request handlers call these functions on the connection's shard. The results point into the image
  * or the scratch arena.
@@ -8,6 +8,16 @@
 
 #include "broker/state/state.h"
 #include "proto/msg/shared.h"
+
+struct client_identity {
+    enum rpc_origin origin;
+    const char *principal; /* "User:alice" */
+    const char *address;
+};
+
+/* Returns who has sent the request; NULL is the broker itself. The texts belong to its connection,
+ * which must be open. */
+struct client_identity identity_of(const struct request *r);
 
 /* Finds a broker's endpoint for this request's listener. Returns false if it has no such
  * listener. */

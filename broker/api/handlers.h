@@ -38,6 +38,13 @@
     X(DESCRIBE_FEATURES, forward)                                    \
     X(RESTORE_TOPICS, forward)                                       \
     X(UPDATE_FEATURES, forward)                                      \
+    X(CREATE_ACLS, forward)                                          \
+    X(DELETE_ACLS, forward)                                          \
+    X(ALTER_CLIENT_QUOTAS, forward)                                  \
+    X(ALTER_USER_SCRAM_CREDENTIALS, forward)                         \
+    X(CREATE_DELEGATION_TOKEN, forward)                              \
+    X(RENEW_DELEGATION_TOKEN, forward)                               \
+    X(EXPIRE_DELEGATION_TOKEN, forward)                              \
     X(LIST_PARTITION_REASSIGNMENTS, list_reassignments) /* reassignments.c */ \
     X(INIT_PRODUCER_ID, init_producer_id)         /* producer_ids.c */ \
     X(API_VERSIONS, api_versions)                 /* handshake.c */      \
@@ -56,10 +63,10 @@
     X(CONSUMER_GROUP_HEARTBEAT, group)                               \
     X(CONSUMER_GROUP_DESCRIBE, group)                                \
     X(SASL_HANDSHAKE, sasl_handshake)             /* unsupported.c */     \
-    X(DESCRIBE_ACLS, describe_acls)                                  \
-    X(DESCRIBE_CLIENT_QUOTAS, describe_client_quotas)                \
-    X(DESCRIBE_USER_SCRAM_CREDENTIALS, describe_scram)               \
-    X(DESCRIBE_DELEGATION_TOKEN, describe_tokens)                    \
+    X(DESCRIBE_ACLS, describe_acls)               /* acls.c */       \
+    X(DESCRIBE_CLIENT_QUOTAS, describe_client_quotas) /* quotas.c */ \
+    X(DESCRIBE_USER_SCRAM_CREDENTIALS, describe_scram) /* credentials.c */ \
+    X(DESCRIBE_DELEGATION_TOKEN, describe_tokens) /* tokens.c */     \
     X(ADD_PARTITIONS_TO_TXN, transaction)         /* transactions.c */ \
     X(ADD_OFFSETS_TO_TXN, transaction)                               \
     X(END_TXN, transaction)                                          \

@@ -107,14 +107,47 @@ static struct meta_record draw_broker(struct reader *r, const struct meta_image 
     return record;
 }
 
+static struct slice draw_text(struct reader *r)
+{
+    static const char *const texts[] = {"U:a", "U:b", "::1", "", NULL};
+    const char *text = texts[read_u8(r) % 5];
+    return text == NULL ? (struct slice){0} : slice_of_text(text);
+}
+
+static struct meta_record draw_security(struct reader *r, enum meta_kind kind)
+{
+    static const uint8_t key[32];
+    struct meta_record record = {.kind = kind};
+    struct slice a = draw_text(r), b = draw_text(r), c = draw_text(r);
+    int8_t number = (int8_t)(read_u8(r) % 6);
+    struct slice bytes = slice_of(key, sizeof key);
+    struct meta_acl_binding acl = {number, ACL_PATTERN_PREFIXED, a, b, c, 3, ACL_PERMISSION_DENY};
+
+    switch ((int)kind) {
+    case META_ACL: record.acl = acl; break;
+    case META_ACL_REMOVED: record.acl_removed = acl; break;
+    case META_SCRAM: record.scram = (struct meta_scram){a, number, 1, b, bytes, bytes}; break;
+    case META_SCRAM_REMOVED:
+        record.scram_removed.user = a;
+        record.scram_removed.mechanism = number;
+        break;
+    case META_TOKEN: record.token = (struct meta_token){a, b, b, 1, {c}, 0, number, 4}; break;
+    case META_TOKEN_REMOVED: record.token_removed.id = a; break;
+    case META_QUOTA: record.quota = (struct meta_quota_value){a, b, c, number, 1}; break;
+    default: record.quota_removed = (struct meta_quota_value){a, b, c, number, 0}; break;
+    }
+    return record;
+}
+
 static struct meta_record draw(struct reader *r, const struct meta_image *image)
 {
     static const char *const names[] = {"a", "b", "", ".", "a b"};
-    struct meta_record record = {.kind = (enum meta_kind)(read_u8(r) % (META_TOPIC_RESTORED + 2))};
+    struct meta_record record = {.kind = (enum meta_kind)(read_u8(r) % (META_QUOTA_REMOVED + 2))};
     const struct meta_broker *broker;
 
     switch ((int)record.kind) {
     case META_BROKER: return draw_broker(r, image);
+    case META_SECURITY_KINDS: return draw_security(r, record.kind);
     case META_PARTITION: return draw_partition(r, image);
     case META_BROKER_STATE:
         record.broker_state.id = read_u8(r) % 4;

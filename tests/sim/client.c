@@ -306,6 +306,22 @@ static int16_t draw_version(struct client *c, const struct kafka_api *api)
     return (int16_t)prng_range(&c->prng, (uint64_t)low, (uint64_t)api->version_max);
 }
 
+/* Each draw changes what all seeds do, so APIs that no client here sends have none. */
+static bool has_drawn_version(int16_t key)
+{
+    switch (key) {
+    case KAFKA_API_CREATE_ACLS:
+    case KAFKA_API_DELETE_ACLS:
+    case KAFKA_API_SASL_AUTHENTICATE:
+    case KAFKA_API_CREATE_DELEGATION_TOKEN:
+    case KAFKA_API_RENEW_DELEGATION_TOKEN:
+    case KAFKA_API_EXPIRE_DELEGATION_TOKEN:
+    case KAFKA_API_ALTER_CLIENT_QUOTAS:
+    case KAFKA_API_ALTER_USER_SCRAM_CREDENTIALS: return false;
+    default: return true;
+    }
+}
+
 void client_require_version(struct client *c, int16_t api, int16_t version_min)
 {
     c->versions[api] = (int16_t)prng_range(&c->prng, (uint64_t)version_min,
@@ -326,7 +342,9 @@ void client_open(struct client *c, struct cluster *cluster, struct history *hist
     c->out = writer_with(OUT_MAX_BYTES);
     for (size_t i = 0; i < kafka_api_count; i++) {
         const struct kafka_api *api = kafka_api_at(i);
-        if (api->key < CLIENT_APIS_MAX) c->versions[api->key] = draw_version(c, api);
+        if (api->key >= CLIENT_APIS_MAX) continue;
+        c->versions[api->key] = api->version_max;
+        if (has_drawn_version(api->key)) c->versions[api->key] = draw_version(c, api);
     }
     c->wants_metadata = true;
     sim_node_start(sim_node_add(cluster->sim, name, name), 1, open_process, c);

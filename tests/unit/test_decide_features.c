@@ -156,6 +156,19 @@ Test(features, transaction_version_raises_metadata_version_in_the_same_decision)
     fixture_close(f);
 }
 
+Test(features, transactions_need_no_node_with_a_higher_level_than_theirs)
+{
+    for (int32_t level_max = META_LEVEL_TRANSACTIONS; level_max <= META_LEVEL; level_max++) {
+        struct fixture *f = open_old_cluster();
+        nodes[1].level_max = level_max;
+        cr_expect_eq(set(f, META_FEATURE_TRANSACTIONS, 2, FEATURE_UPGRADE), KAFKA_NONE);
+        cr_expect_eq(meta_feature_level(&f->image, META_FEATURE_METADATA), META_LEVEL_TRANSACTIONS);
+        cr_expect_eq(set(f, META_FEATURE_METADATA, META_LEVEL_SECURITY, FEATURE_UPGRADE),
+                     level_max < META_LEVEL_SECURITY ? KAFKA_INVALID_UPDATE_VERSION : KAFKA_NONE);
+        fixture_close(f);
+    }
+}
+
 Test(features, transactions_stay_enabled_at_every_version_also_while_a_node_is_down)
 {
     struct fixture *f = fixture_open();

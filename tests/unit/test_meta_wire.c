@@ -245,7 +245,7 @@ Test(meta_wire, invalid_bytes_are_refused_by_name)
         {"negative level",                  -ERR_MALFORMED,   BYTES("\x08\x01")},
         {"a level from the future",         -ERR_UNSUPPORTED, BYTES("\x08\x7e")},
         {"a record without a body",         -ERR_UNSUPPORTED, BYTES("\x08\x02\x22\x00")},
-        {"kind 15",                         -ERR_UNSUPPORTED, BYTES("\x08\x02\x22\x02\x7a\x00")},
+        {"kind 99",                         -ERR_UNSUPPORTED, BYTES("\x08\x02\x22\x03\x9a\x06\0")},
         {"a length past the end",           -ERR_MALFORMED,   BYTES("\x08\x02\x22\x7f\x0a\x00")},
         {"a truncated varint",              -ERR_MALFORMED,   BYTES("\x08\x82")},
         {"a topic id of 2 bytes",           -ERR_MALFORMED,

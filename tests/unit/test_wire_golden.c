@@ -75,6 +75,11 @@ static const struct { struct rpc_msg msg; const char *hex; } messages[] = {
     {{RPC_ADMIN, .admin = {.correlation = 1, .api_key = 19, .api_version = 7, .listener = TEXT("A"),
       .body = TEXT("bulk"), .seed_count = 2, .seeds = {TEXT("a=1"), TEXT("b=")}}},
      "000000206e6dac2100000014621208011026180e2201412a03613d312a02623d62756c6b"},
+    {{RPC_ADMIN, .admin = {.origin = RPC_ORIGIN_TOKEN, .principal = TEXT("U:p"),
+      .address = TEXT("a")}},
+     "000000140110ec220000000c620a30023a03553a70420161"},
+    {{RPC_ADMIN_REPLY, .admin_reply = {.throttle_ms = 5}},
+     "0000000c81827319000000046a021805"},
     {{RPC_ADMIN_REPLY, .admin_reply = {.correlation = 1, .error = INT16_MIN, .body = TEXT("bulk")}},
      "00000014b1d65b5d000000086a06080110ffff0362756c6b"},
     {{RPC_PRODUCER_IDS, .producer_ids = {.correlation = 1, .id = 2, .epoch = 3, .wanted = 4}},
@@ -143,6 +148,27 @@ static struct { struct meta_record record; const char *hex; } records[] = {
      "080410061a0163221d6a1b0a10010000000000000000000000000000ff100418808080808040"},
     {{META_TOPIC_RESTORED, .topic_restored = {.id = ID(1)}},
      "080410061a0163221472120a10010000000000000000000000000000ff"},
+    {{META_ACL, .acl = {2, 4, TEXT("n"), TEXT("U:p"), TEXT("*"), 5, 3}},
+     "080410061a016322157a13080410081a016e2203553a702a012a300a3806"},
+    {{META_ACL_REMOVED, .acl_removed = {2, 4, TEXT("n"), TEXT("U:p"), TEXT("*"), 5, 3}},
+     "080410061a01632216820113080410081a016e2203553a702a012a300a3806"},
+    {{META_SCRAM, .scram = {TEXT("u"), 1, 4096, TEXT("s\0t"),
+      TEXT("0123456789abcdef0123456789abcdef"), TEXT("0123456789ABCDEF0123456789ABCDEF")}},
+     "080410061a016322548a01510a0175100218804022037300742a203031323334353637383961626364656630"
+     "3132333435363738396162636465663220303132333435363738394142434445463031323334353637383941"
+     "4243444546"},
+    {{META_SCRAM_REMOVED, .scram_removed = {TEXT("u"), 2}},
+     "080410061a016322089201050a01751004"},
+    {{META_TOKEN, .token = {TEXT("i"), TEXT("U:o"), TEXT("U:q"), 2, {TEXT("U:a"), TEXT("U:b")},
+      1, 2, BIG}},
+     "080410061a016322259a01220a01691203553a6f1a03553a712203553a612203553a62280230043880808080"
+     "8040"},
+    {{META_TOKEN_REMOVED, .token_removed = {TEXT("i")}},
+     "080410061a01632206a201030a0169"},
+    {{META_QUOTA, .quota = {.user = TEXT("u"), .client_id = TEXT(""), .key = 2, .value = 1.5}},
+     "080410061a01632213aa01100a01751200200429000000000000f83f"},
+    {{META_QUOTA_REMOVED, .quota_removed = {.ip = TEXT("::1"), .key = 4}},
+     "080410061a0163220ab201071a033a3a312008"},
 };
 
 static const char snapshot_hex[] =

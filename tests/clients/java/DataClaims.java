@@ -40,6 +40,7 @@ import org.apache.kafka.common.acl.AclBindingFilter;
 import org.apache.kafka.common.acl.AclOperation;
 import org.apache.kafka.common.config.ConfigResource;
 import org.apache.kafka.common.errors.ElectionNotNeededException;
+import org.apache.kafka.common.errors.InvalidRequestException;
 import org.apache.kafka.common.errors.InvalidTimestampException;
 import org.apache.kafka.common.errors.RecordTooLargeException;
 import org.apache.kafka.common.errors.ResourceNotFoundException;
@@ -372,9 +373,9 @@ final class DataClaims {
         claims.refused("quotas are of users, clients and addresses", UnsupportedVersionException.class,
             () -> admin.describeClientQuotas(ClientQuotaFilter.containsOnly(
                 List.of(ClientQuotaFilterComponent.ofEntity("group", "g")))).entities().get());
-        claims.refused("... and cannot be altered", UnsupportedVersionException.class,
+        claims.refused("... and must be positive", InvalidRequestException.class,
             () -> admin.alterClientQuotas(List.of(new ClientQuotaAlteration(new ClientQuotaEntity(Map.of("user", "ann")),
-                List.of(new ClientQuotaAlteration.Op("producer_byte_rate", 1.0))))).all().get());
+                List.of(new ClientQuotaAlteration.Op("producer_byte_rate", -1.0))))).all().get());
         claims.equal("no user has credentials", List.of(), admin.describeUserScramCredentials().users().get());
         claims.refused("... also for a named user", ResourceNotFoundException.class,
             () -> admin.describeUserScramCredentials(List.of("ann")).description("ann").get());

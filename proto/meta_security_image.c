@@ -1,8 +1,6 @@
 /* The security objects of an image: lookups, and the changes that records make.
  *
  * Each object is one allocation: the struct, then its hash key and its texts. */
-#include "proto/meta_security.h"
-
 #include <arpa/inet.h>
 #include <stdlib.h>
 #include <string.h>
