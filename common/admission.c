@@ -91,11 +91,21 @@ static bool is_address_full(const struct admission *a, const struct admission_pe
     return peer != NULL && a->max_per_address > 0 && peer->count >= a->max_per_address;
 }
 
+static bool is_allowed(struct admission *a, const uint8_t ip[16], uint16_t port)
+{
+    if (a->rules.refuses_clients && port != a->rules.nodes_port) return false;
+    return !is_address_full(a, *find(a, ip));
+}
+
+bool admission_is_full(struct admission *a, const uint8_t ip[16], uint16_t port)
+{
+    return a->max > 0 && a->count >= a->max && is_allowed(a, ip, port);
+}
+
 int admission_enter(struct admission *a, const uint8_t ip[16], uint16_t port)
 {
-    if (a->rules.refuses_clients && port != a->rules.nodes_port) return -ERR_LIMIT;
     if (a->max > 0 && a->count >= a->max) return -ERR_LIMIT;
-    if (is_address_full(a, *find(a, ip))) return -ERR_LIMIT;
+    if (!is_allowed(a, ip, port)) return -ERR_LIMIT;
 
     find_or_add(a, ip)->count++;
     a->count++;

@@ -43,6 +43,9 @@ void admission_set_rules(struct admission *a, const struct admission_rules *rule
 MUST_USE int admission_enter(struct admission *a, const uint8_t ip[16], uint16_t port);
 void admission_leave(struct admission *a, const uint8_t ip[16]);
 
+/* Whether only the limit of the process refuses such a connection. */
+bool admission_is_full(struct admission *a, const uint8_t ip[16], uint16_t port);
+
 void admission_close(struct admission *a);
 
 #endif

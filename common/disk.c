@@ -40,6 +40,7 @@ struct io_thread {
 };
 
 struct disk {
+    const char *name;
     struct io_thread *threads; /* The last ones run background jobs and miscellaneous jobs. */
     uint32_t thread_count;
     uint32_t background_count;
@@ -201,19 +202,16 @@ static void *thread_main(void *arg)
     }
 }
 
-struct disk *disk_open(uint32_t thread_count, uint32_t background_count, uint32_t private_count,
-                       uint32_t actor_count, const int *wake_fds)
+struct disk *disk_open_workers(const char *name, uint32_t thread_count, uint32_t actor_count,
+                               const int *wake_fds)
 {
-    CHECK(thread_count > 0 && background_count > 0);
-    CHECK(private_count < background_count);
-    CHECK(background_count <= ENV_BACKGROUNDS_MAX);
-    CHECK(thread_count + background_count + 1 <= DISK_THREADS_MAX);
+    CHECK(thread_count > 0 && thread_count <= DISK_THREADS_MAX);
     CHECK(actor_count > 0);
 
     struct disk *d = calloc(1, sizeof *d);
     CHECK(d != NULL);
-    d->thread_count = thread_count + background_count + 1;
-    d->background_count = background_count;
+    d->name = name;
+    d->thread_count = thread_count;
     d->actor_count = actor_count;
     d->wake_fds = wake_fds;
     d->threads = calloc(d->thread_count, sizeof *d->threads);
@@ -221,7 +219,6 @@ struct disk *disk_open(uint32_t thread_count, uint32_t background_count, uint32_
     for (uint32_t i = 0; i < d->thread_count; i++) {
         struct io_thread *t = &d->threads[i];
         t->disk = d;
-        t->is_private = i + 1 + private_count >= d->thread_count && i + 1 < d->thread_count;
         t->wake_fd = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
         CHECK(t->wake_fd >= 0);
         t->boxes = aligned_alloc(64, actor_count * sizeof *t->boxes);
@@ -230,6 +227,20 @@ struct disk *disk_open(uint32_t thread_count, uint32_t background_count, uint32_
         t->held = calloc(actor_count, sizeof *t->held);
         CHECK(t->held != NULL);
     }
+    return d;
+}
+
+struct disk *disk_open(uint32_t thread_count, uint32_t background_count, uint32_t private_count,
+                       uint32_t actor_count, const int *wake_fds)
+{
+    CHECK(thread_count > 0 && background_count > 0);
+    CHECK(private_count < background_count);
+    CHECK(background_count <= ENV_BACKGROUNDS_MAX);
+
+    uint32_t misc = thread_count + background_count;
+    struct disk *d = disk_open_workers("io", misc + 1, actor_count, wake_fds);
+    d->background_count = background_count;
+    for (uint32_t i = misc - private_count; i < misc; i++) d->threads[i].is_private = true;
     return d;
 }
 
@@ -243,7 +254,7 @@ void disk_start(struct disk *d)
         CHECK(!t->is_running);
         CHECK(pthread_create(&t->id, &attr, thread_main, t) == 0);
         char name[24];
-        (void)snprintf(name, sizeof name, "io-%u", i);
+        (void)snprintf(name, sizeof name, "%s-%u", d->name, i);
         (void)pthread_setname_np(t->id, name);
         t->is_running = true;
     }

@@ -35,6 +35,11 @@ struct disk;
 struct disk *disk_open(uint32_t thread_count, uint32_t background_count, uint32_t private_count,
                        uint32_t actor_count, const int *wake_fds);
 
+/* Creates further threads, stopped, that have no lanes: the caller chooses the thread of each job.
+ * They are named `name`-N. */
+struct disk *disk_open_workers(const char *name, uint32_t thread_count, uint32_t actor_count,
+                               const int *wake_fds);
+
 /* Starts the threads. Jobs that were submitted earlier run then. */
 void disk_start(struct disk *d);
 

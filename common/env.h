@@ -89,6 +89,10 @@ enum env_reason {
     ENV_REASON_HTTP,      /* The first bytes are an HTTP request. */
     ENV_REASON_TLS,       /* The first bytes are a TLS ClientHello. */
     ENV_REASON_LOCAL,     /* This node ran out of file descriptors or memory. */
+    /* env_dial(): the TLS handshake failed or timed out; the environment logs the cause. With TLS
+     * 1.3 this can follow ENV_CONNECTED: the server verifies our certificate after that. */
+    ENV_REASON_HANDSHAKE,
+    ENV_REASON_UNTRUSTED, /* The peer's certificate is no longer trusted (tls.h); it is logged. */
 };
 
 struct env_event {
@@ -120,6 +124,8 @@ struct env_piece {
 
 #define ENV_LOW_WATER_BYTES (256u * 1024)
 
+struct tls_context;
+
 /* Options of a listener or an outgoing connection. */
 struct env_endpoint {
     char host[ENV_HOST_MAX]; /* Host name or IP address. */
@@ -131,6 +137,46 @@ struct env_endpoint {
      * limit for the following ones. */
     bool pause_after_first;
     uint32_t dial_timeout_ms; /* env_dial(): ENV_REASON_TIMEOUT follows after this time; 0: 1000. */
+    /* NULL: plaintext. With TLS, ENV_ACCEPTED and ENV_CONNECTED follow the handshake; an accepted
+     * connection whose handshake fails has no event. Not for HTTP listeners. */
+    struct tls_context *tls;
+    uint32_t handshake_timeout_ms; /* From when TCP is connected; 0: 10,000. */
+    /* Listener: it serves the nodes of the cluster. Connection rates do not apply, and its
+     * unfinished handshakes are limited separately from those of clients. */
+    bool is_for_nodes;
+};
+
+enum env_peer {
+    ENV_PEER_CLOSED,    /* The connection is closed or not open yet: nothing is known. */
+    ENV_PEER_ANONYMOUS, /* Plaintext, or TLS without a certificate. */
+    ENV_PEER_CERTIFIED,
+};
+
+/* The verified certificate of a peer. The texts are valid until the turn ends, env_close() or
+ * env_revoke(). */
+struct env_certificate {
+    /* As Java's X500Principal.getName() (RFC 2253), in UTF-8. It can be empty, be thousands of
+     * bytes long, and contain control characters. */
+    const char *subject;
+    const char *fingerprint; /* SHA-256, as keytool prints it: "AB:CD:...". */
+    int64_t expiry_ms;       /* Wall clock. */
+};
+
+struct env_address_rate {
+    char address[ENV_ADDRESS_MAX]; /* An IP address; anything else is ignored. */
+    uint32_t per_second;           /* 0 refuses every connection. */
+};
+
+/* Limits on new connections of the process. Zeroed: none. Above the rate of the process,
+ * connections wait until they are accepted. Above the rate of its address, a connection is held for
+ * up to a second and then closed, without an event. */
+struct env_connection_rates {
+    uint32_t process_per_second; /* 0: no limit. */
+    bool has_address_default;
+    uint32_t address_default_per_second;
+    const struct env_address_rate *addresses;
+    uint32_t address_count;
+    uint32_t burst_ms; /* The connections of this time may come at once; 0: 10,000, as in Kafka. */
 };
 
 enum log_level { LOG_DEBUG, LOG_INFO, LOG_WARN, LOG_ERROR };
@@ -166,6 +212,10 @@ struct env_ops {
     /* May be NULL, if the memory outlives the node. */
     void (*dump_on_crash)(struct env *env, const char *path, const void *base, size_t size);
     void (*unlink_now)(struct env *env, const char *path); /* May be NULL. */
+    /* These may be NULL: peers are anonymous, and rates are not limited. */
+    enum env_peer (*peer_certificate)(struct env *env, uint64_t conn, struct env_certificate *out);
+    bool (*peer_is_host)(struct env *env, uint64_t conn, const char *host);
+    void (*connection_rates)(struct env *env, const struct env_connection_rates *rates);
 };
 
 struct env {
@@ -251,6 +301,29 @@ static inline void env_frame_max(struct env *env, uint64_t conn, uint32_t frame_
 static inline void env_local_address(struct env *env, uint64_t conn, char *host, size_t size)
 {
     env->ops->local_address(env, conn, host, size);
+}
+
+/* Returns who the peer is; `out` is set for ENV_PEER_CERTIFIED. It is for the turn of ENV_ACCEPTED
+ * or ENV_CONNECTED. No frame arrives on a TLS connection that is ENV_PEER_CLOSED in that turn. */
+static inline enum env_peer env_peer_certificate(struct env *env, uint64_t conn,
+                                                 struct env_certificate *out)
+{
+    *out = (struct env_certificate){0};
+    if (env->ops->peer_certificate == NULL) return ENV_PEER_ANONYMOUS;
+    return env->ops->peer_certificate(env, conn, out);
+}
+
+/* Returns whether the peer has a certificate that is valid for a host name or IP address. */
+static inline bool env_peer_is_host(struct env *env, uint64_t conn, const char *host)
+{
+    return env->ops->peer_is_host != NULL && env->ops->peer_is_host(env, conn, host);
+}
+
+/* Replaces the limits on new connections of all actors. Any actor may call it; it copies them. */
+static inline void env_set_connection_rates(struct env *env,
+                                            const struct env_connection_rates *rates)
+{
+    if (env->ops->connection_rates != NULL) env->ops->connection_rates(env, rates);
 }
 
 /* Closes a connection. No event follows. With flush_first, the send queue is sent first. */

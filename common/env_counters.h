@@ -5,6 +5,8 @@
 
 #include <stdint.h>
 
+#include "common/tls_cause.h"
+
 #define ENV_COUNTED_REASONS 16 /* At least the number of values in enum env_reason. */
 
 struct env_counters {
@@ -23,6 +25,15 @@ struct env_counters {
     uint64_t posts;
     uint64_t http_connections; /* All connections to HTTP listeners, whatever they sent. */
     uint64_t http_requests;
+    uint64_t throttled;       /* Connections closed because of the rate of their address. */
+    uint64_t accept_delays;   /* Pauses of a listener because of the rate of the process. */
+    uint64_t handshakes;      /* Completed TLS handshakes, ... */
+    uint64_t kernel_tls;      /* ... and those after which the kernel encrypts. */
+    uint64_t handshakes_open; /* Current unfinished handshakes. */
+    uint64_t tls_failures[TLS_CAUSE_COUNT]; /* Failed handshakes and TLS connections. */
+    uint64_t tls_untrusted;                 /* Connections closed after a change of the trust. */
+    uint64_t tls_reloads;         /* Changed key stores and trust stores that were loaded, ... */
+    uint64_t tls_reload_failures; /* ... and that could not be loaded. */
 };
 
 #endif

@@ -73,6 +73,19 @@ void inbox_remove_conn(struct inbox *in, uint64_t conn)
     forget_in(&in->filling, conn);
 }
 
+static bool list_has_conn(const struct inbox_list *list, uint64_t conn)
+{
+    for (uint32_t i = list->first; i < list->count; i++) {
+        if (list->items[i].conn == conn) return true;
+    }
+    return false;
+}
+
+bool inbox_has_conn(const struct inbox *in, uint64_t conn)
+{
+    return list_has_conn(&in->delivering, conn) || list_has_conn(&in->filling, conn);
+}
+
 bool inbox_is_empty(const struct inbox *in)
 {
     return in->filling.count == 0 && in->delivering.first == in->delivering.count;

@@ -33,6 +33,7 @@ const struct env_event *inbox_take(struct inbox *in, uint32_t *count);
 /* Removes the pending events of a connection that the shell has closed. */
 void inbox_remove_conn(struct inbox *in, uint64_t conn);
 
+bool inbox_has_conn(const struct inbox *in, uint64_t conn);
 bool inbox_is_empty(const struct inbox *in);
 
 /* Whether there are enough events for a full turn. Sources that can wait should then not add

@@ -10,11 +10,18 @@ common = static_library('common', files(
 openssl = dependency('openssl', version: '>=3.0')
 subdir('crypto')
 
+# Certificates, TLS sessions and a blocking client; the wrappers of OpenSSL's libssl.
+tls = static_library('tls', files(
+  'tls_client.c', 'tls_context.c', 'tls_explain.c', 'tls_hello.c', 'tls_identity.c', 'tls_issue.c', 'tls_name.c',
+  'tls_peer.c', 'tls_pem.c', 'tls_session.c', 'tls_store.c', 'tls_suites.c', 'tls_trust.c',
+), include_directories: root, dependencies: openssl, link_with: common)
+
 # The real implementation of env.h and fs.h. The simulator has its own and links none of this.
 world = static_library('world', files(
   'admission.c', 'disk.c', 'fs_real.c', 'http_in.c', 'inbox.c', 'loop.c', 'crash_dump.c', 'shard.c', 'sock.c',
-  'sock_in.c', 'sock_open.c', 'sock_out.c', 'textlog.c', 'world.c',
-), include_directories: root,
+  'admission_rate.c', 'sock_handshake.c', 'sock_in.c', 'sock_open.c', 'sock_out.c', 'sock_tls.c', 'textlog.c',
+  'world.c',
+), include_directories: root, link_with: tls,
   dependencies: [dependency('libevent_core'), dependency('libevent_extra'), threads])
 
 # Regular expressions. The library is C++, and so is its wrapper.

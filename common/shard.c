@@ -10,9 +10,13 @@
 #include <unistd.h>
 
 #include "common/admission.h"
+#include "common/admission_rate.h"
 #include "common/check.h"
+#include "common/sock_handshake.h"
+#include "common/sock_in.h"
 #include "common/sock_open.h"
 #include "common/sock_out.h"
+#include "common/sock_tls.h"
 
 #define FLUSH_MS 1000
 #define RETRY_MS 1 /* The wait after a lane to another actor was full. */
@@ -33,6 +37,8 @@ struct shared {
     struct listening *listening;
     struct admission admission;
     uint32_t connections[ENV_ACTORS_MAX]; /* Accepted connections of each actor. */
+    struct admission_rates rates;
+    struct disk *tls_workers; /* NULL without TLS. */
 };
 
 struct shared *shared_open(uint32_t connection_max, uint32_t connection_max_per_address,
@@ -44,6 +50,7 @@ struct shared *shared_open(uint32_t connection_max, uint32_t connection_max_per_
     shared->admission.max = connection_max;
     shared->admission.max_per_address = connection_max_per_address;
     shared->admission.seed = seed;
+    shared->rates.seed = seed;
     admission_set_rules(&shared->admission, rules, stderr);
     return shared;
 }
@@ -57,6 +64,7 @@ void shared_close(struct shared *shared)
         free(l);
     }
     admission_close(&shared->admission);
+    admission_rates_close(&shared->rates);
     (void)pthread_mutex_destroy(&shared->lock);
     free(shared);
 }
@@ -121,6 +129,8 @@ int shared_enter(struct shared *shared, const struct listening *listening, const
     if (rc == 0) {
         rc = (int)least_busy(shared, listening);
         shared->connections[rc]++;
+    } else if (admission_is_full(&shared->admission, ip, listening->port)) {
+        rc = -ERR_FULL;
     }
     CHECK(pthread_mutex_unlock(&shared->lock) == 0);
     return rc;
@@ -133,6 +143,97 @@ void shared_leave(struct shared *shared, uint32_t actor, const uint8_t ip[16])
     shared->connections[actor]--;
     admission_leave(&shared->admission, ip);
     CHECK(pthread_mutex_unlock(&shared->lock) == 0);
+}
+
+void shared_set_rates(struct shared *shared, const struct env_connection_rates *rates)
+{
+    CHECK(pthread_mutex_lock(&shared->lock) == 0);
+    admission_rates_set(&shared->rates, rates);
+    CHECK(pthread_mutex_unlock(&shared->lock) == 0);
+}
+
+uint32_t shared_accept_delay_ms(struct shared *shared)
+{
+    CHECK(pthread_mutex_lock(&shared->lock) == 0);
+    uint32_t delay_ms = admission_rates_delay_ms(&shared->rates, loop_clock_ms());
+    CHECK(pthread_mutex_unlock(&shared->lock) == 0);
+    return delay_ms;
+}
+
+uint32_t shared_throttle_ms(struct shared *shared, const uint8_t ip[16])
+{
+    CHECK(pthread_mutex_lock(&shared->lock) == 0);
+    uint32_t delay_ms = admission_rates_enter(&shared->rates, ip, loop_clock_ms());
+    CHECK(pthread_mutex_unlock(&shared->lock) == 0);
+    return delay_ms;
+}
+
+/* ---- The threads for TLS. The last one reads files; the others compute. ---- */
+
+static uint32_t tls_compute_count(const struct world *w)
+{
+    return (w->actor_count + 1) / 2;
+}
+
+void shard_submit_tls(struct shard *s, struct job *job, bool reads_files)
+{
+    const struct world *w = s->world;
+    uint32_t count = tls_compute_count(w);
+    if (s->tls_workers == NULL) {
+        CHECK(pthread_mutex_lock(&w->shared->lock) == 0);
+        if (w->shared->tls_workers == NULL) {
+            w->shared->tls_workers =
+                disk_open_workers("tls", count + 1, w->actor_count, w->wake_fds);
+            disk_start(w->shared->tls_workers);
+        }
+        s->tls_workers = w->shared->tls_workers;
+        CHECK(pthread_mutex_unlock(&w->shared->lock) == 0);
+    }
+    uint32_t thread = reads_files ? count : s->tls_worker_next++ % count;
+    disk_put(s->tls_workers, s->env.actor, thread, job);
+    disk_wake(s->tls_workers, thread);
+}
+
+static void on_tls_job(struct shard *s, struct job *job)
+{
+    if (!sock_tls_on_job(&s->socks, job)) sock_handshake_on_job(&s->socks, job);
+}
+
+/* There are few such jobs at a time, so they are taken even if the inbox is full. */
+static void take_tls_jobs(struct shard *s)
+{
+    if (s->tls_workers != NULL) {
+        struct job *job;
+        while ((job = disk_get(s->tls_workers, s->env.actor)) != NULL) on_tls_job(s, job);
+        for (uint64_t rest = disk_flush(s->tls_workers, s->env.actor); rest != 0;
+             rest &= rest - 1) {
+            disk_wake(s->tls_workers, (uint32_t)__builtin_ctzll(rest));
+        }
+    }
+    sock_handshake_dispatch(&s->socks);
+}
+
+void shard_finish_tls(struct world *w)
+{
+    struct disk *workers = w->shared->tls_workers;
+    uint64_t moved = workers != NULL;
+    if (workers != NULL) disk_stop(workers);
+    while (moved != 0) {
+        disk_start(workers);
+        disk_stop(workers);
+        moved = 0;
+        for (uint32_t i = 0; i < w->actor_count; i++) {
+            struct job *job;
+            while ((job = disk_get_stopped(workers, i)) != NULL) on_tls_job(&w->shards[i], job);
+            moved |= disk_flush(workers, i);
+        }
+    }
+    disk_close(workers);
+    w->shared->tls_workers = NULL;
+    for (uint32_t i = 0; i < w->actor_count; i++) {
+        sock_handshakes_close(&w->shards[i].socks);
+        sock_tls_close(&w->shards[i].socks);
+    }
 }
 
 /* ---- A turn. ---- */
@@ -304,6 +405,11 @@ static void wait_for_events(struct shard *s)
     wake_threads(s);
     uint64_t now_ms = s->env.now_ms;
     uint64_t until_ms = earlier(s->deadline_ms, sock_on_time(&s->socks, now_ms));
+    if (s->socks.tls != NULL) {
+        until_ms = earlier(until_ms, sock_tls_on_time(&s->socks, now_ms));
+        until_ms = earlier(until_ms, sock_handshake_next_ms(&s->socks));
+        if (s->socks.ready.count > 0) until_ms = 0;
+    }
     /* The reader of a full lane does not signal when it has read it, so this actor retries. (I/O
      * threads signal, because they return the jobs.) */
     if (is_stuck) until_ms = earlier(until_ms, now_ms + RETRY_MS);
@@ -319,9 +425,16 @@ static void take_turn(struct shard *s)
         s->is_stop_reported = true;
         inbox_add(&s->inbox, ENV_STOP);
     }
+    if (s->socks.tls != NULL) {
+        sock_in_resume(&s->socks);
+        take_tls_jobs(s);
+    }
     drain_mailboxes(s);
     (void)sock_on_time(&s->socks, s->env.now_ms);
-    if (inbox_is_empty(&s->inbox) && s->env.now_ms < s->deadline_ms) return;
+    if (inbox_is_empty(&s->inbox) && s->env.now_ms < s->deadline_ms) {
+        sock_out_flush(&s->socks); /* TLS can have a message of its own. */
+        return;
+    }
 
     uint32_t count = 0;
     const struct env_event *events = inbox_take(&s->inbox, &count);

@@ -5,7 +5,7 @@
  *    a turn:  wait -> drain mailboxes -> deadlines -> the shell's turn() -> send -> wake threads
  *
  * Each actor's data is used only on its own thread. One lock protects what they share: the
- * listening sockets and the number of connections. It is taken once per connection, never per
+ * listening sockets and the number and rate of connections. It is taken per connection, never per
  * request. Everything else is sent through mailboxes.
  */
 #ifndef COMMON_SHARD_H
@@ -29,6 +29,8 @@ struct shard {
     uint64_t deadline_ms;     /* The result of the shell's last turn. */
     uint64_t wake_actors;     /* Actors to wake at the end of the turn (a bit mask). */
     uint64_t wake_io_threads; /* The same for I/O threads. */
+    struct disk *tls_workers; /* NULL until this actor submits a job for TLS. */
+    uint32_t tls_worker_next;
     bool is_more;             /* The mailboxes were not drained completely. */
     bool is_stop_reported;
     bool is_stopped;
@@ -70,10 +72,22 @@ MUST_USE int shared_listener(struct shared *shared, uint32_t actor, const struct
                              int *fd, const struct listening **listening);
 
 /* Counts a connection that was accepted on that socket. Returns the actor that gets it, which is
- * the listening actor with the fewest connections; or -ERR_LIMIT. */
+ * the listening actor with the fewest connections; -ERR_FULL if the process has too many, or
+ * -ERR_LIMIT. */
 MUST_USE int shared_enter(struct shared *shared, const struct listening *listening,
                           const uint8_t ip[16]);
 void shared_leave(struct shared *shared, uint32_t actor, const uint8_t ip[16]);
+
+/* The rates of new connections (admission_rate.h). */
+void shared_set_rates(struct shared *shared, const struct env_connection_rates *rates);
+uint32_t shared_accept_delay_ms(struct shared *shared);
+uint32_t shared_throttle_ms(struct shared *shared, const uint8_t ip[16]);
+
+/* Runs a job on a thread for TLS. The first such job of the process starts these threads. */
+void shard_submit_tls(struct shard *s, struct job *job, bool reads_files);
+
+/* Ends the threads for TLS and frees their jobs, after all connections are closed. */
+void shard_finish_tls(struct world *w);
 
 /* shard_hand_over() passes a connection to another actor. shard_drop_handed() frees those still on
  * their way, after all actors have ended. */

@@ -9,7 +9,7 @@
 
 #include "common/check.h"
 
-_Static_assert(ENV_REASON_LOCAL < ENV_COUNTED_REASONS, "every reason has a counter");
+_Static_assert(ENV_REASON_UNTRUSTED < ENV_COUNTED_REASONS, "every reason has a counter");
 _Static_assert(sizeof(struct conn) <= 512, "an idle connection is small");
 
 enum env_reason sock_reason_of(int error)
@@ -188,6 +188,10 @@ void conn_drop(struct conn *c)
     CHECK(s->in_held >= c->in_held);
     CHECK(s->counters->open > 0);
 
+    if (c->handshake != NULL) s->drop_handshake(c);
+    if (c->state == CONN_THROTTLED) s->throttled_count--;
+    tls_session_close(c->tls);
+    free(c->tls_address);
     watch_close(c->readable);
     watch_close(c->writable);
     if (c->fd >= 0) (void)close(c->fd);
@@ -206,7 +210,7 @@ void conn_fail(struct conn *c, enum env_reason reason)
     CHECK(reason != ENV_REASON_NONE);
 
     struct socks *s = c->socks;
-    if (c->state != CONN_CLOSING) {
+    if (c->state != CONN_CLOSING && !c->is_hidden) {
         struct env_event *event = inbox_add(s->inbox, ENV_CLOSED);
         event->conn = c->id;
         event->tag = c->tag;
@@ -224,7 +228,11 @@ void socks_close(struct socks *s)
     free(s->slots);
     free(s->dirty.ids);
     free(s->timed.ids);
+    free(s->ready.ids);
     free(s->scratch);
+    free(s->encrypted);
+    s->ready = (struct id_list){0};
+    s->encrypted = NULL;
     s->slots = NULL;
     s->slot_count = 0;
     s->dirty = (struct id_list){0};

@@ -2,12 +2,15 @@
  *
  * Each actor owns one `struct socks` and uses it on its own thread. It owns the descriptors,
  * incomplete frames and send queues. Everything that is shared with other actors is behind struct
- * sock_hooks. sock_in reads, sock_out writes, and sock_open listens and connects; all three are
- * based on this file.
+ * sock_hooks. sock_in reads, sock_out writes, sock_open listens and connects, sock_handshake starts
+ * TLS and sock_tls renews it; all are based on this file.
  *
- *    (dial a name) RESOLVING -> DIALING -> OPEN -> CLOSING (env_close with flush_first) -> freed
- *    (dial an address) ---------^           ^
- *    (accept) ------------------------------
+ *    (dial a name) RESOLVING -> DIALING -> [HANDSHAKE] -> OPEN -> [CLOSING] -> freed
+ *    (dial an address) ---------^          ^
+ *    (accept) -----------------------------
+ *    (accept above the rate of the address) THROTTLED -> freed
+ *
+ * HANDSHAKE is for TLS. CLOSING follows env_close() with flush_first, or a failed handshake.
  *
  * A connection id is generation << 32 | slot. The generation of a slot increases with each use, and
  * the slot is disabled before it would wrap. So ids are never reused, and no id is 0. An idle
@@ -27,6 +30,7 @@
 #include "common/frame_in.h"
 #include "common/inbox.h"
 #include "common/loop.h"
+#include "common/tls_session.h"
 
 #define SOCK_SCRATCH_BYTES (128u * 1024)
 #define SOCK_READ_BUDGET_BYTES (1024u * 1024)     /* Maximum read from one connection per turn. */
@@ -55,20 +59,36 @@ struct sock_hooks {
     /* Returns a descriptor of the process's socket that listens at `at`: 0 or -ERR_X. */
     int (*listener)(void *arg, const struct env_endpoint *at, int *fd,
                     const struct listening **listening);
-    /* Returns the actor that gets a connection accepted on that socket, or -ERR_LIMIT. */
+    /* Returns the actor that gets a connection accepted on that socket, -ERR_FULL if the process
+     * has too many connections, or -ERR_LIMIT. */
     int (*enter)(void *arg, const struct listening *listening, const uint8_t ip[16]);
     void (*leave)(void *arg, const uint8_t ip[16]); /* For a connection of this actor. */
     void (*hand_over)(void *arg, uint32_t actor, struct handed *handed);
     void (*submit_misc)(void *arg, struct job *job);
+    /* Runs a job on a thread for TLS. One that reads files has a thread of its own. */
+    void (*submit_tls)(void *arg, struct job *job, bool reads_files);
+    /* Return 0, or how long the rate of the process or of the address delays a connection. The
+     * second one counts the connection if it returns 0. */
+    uint32_t (*accept_delay_ms)(void *arg);
+    uint32_t (*throttle_ms)(void *arg, const uint8_t ip[16]);
 };
 
-enum conn_state { CONN_RESOLVING, CONN_DIALING, CONN_OPEN, CONN_CLOSING };
+enum conn_state {
+    CONN_THROTTLED,
+    CONN_RESOLVING,
+    CONN_DIALING,
+    CONN_HANDSHAKE,
+    CONN_OPEN,
+    CONN_CLOSING
+};
 
 struct dial {
     struct sockaddr_storage addresses[SOCK_DIAL_ADDRESSES];
     uint32_t count;
     uint32_t next; /* Index of the address to try after a failure. */
 };
+
+struct handshake;
 
 struct conn {
     uint64_t id;
@@ -84,6 +104,9 @@ struct conn {
     bool is_broken;          /* A write has failed. Data that has already arrived is still read. */
     bool is_blocked;   /* The socket's send buffer is full; `writable` reports when it is not. */
     bool is_peer_done; /* In state CLOSING: the peer has closed its side, too. */
+    bool is_hidden;    /* The shell does not know it: it has had no ENV_ACCEPTED. */
+    bool is_ready;     /* In socks->ready. */
+    bool is_new;       /* TLS: reading waits until the shell has its first event. */
     uint8_t ip[16];    /* The peer's address, if is_admitted. */
     /* Of an outgoing connection attempt, or of state CLOSING; else ENV_NEVER. */
     uint64_t deadline_ms;
@@ -97,6 +120,9 @@ struct conn {
     struct watch *readable;
     struct watch *writable; /* Created when the socket's send buffer is full for the first time. */
     struct dial *dial;      /* Set while connecting. */
+    struct tls_session *tls;     /* Set after the TLS handshake. */
+    struct handshake *handshake; /* Set before. */
+    char *tls_address;           /* The peer of a TLS connection, for messages. */
 };
 
 struct conn_slot {
@@ -112,6 +138,8 @@ struct id_list {
 };
 
 struct sock_listener;
+struct sock_handshakes;
+struct sock_tls;
 
 struct socks {
     struct env *env;
@@ -131,6 +159,16 @@ struct socks {
     uint64_t in_held;     /* Memory of all incomplete frames, ... */
     uint64_t in_held_max; /* ... and its limit; 0: none. */
     uint8_t *scratch;
+    uint32_t throttled_count; /* Connections in state THROTTLED. */
+
+    /* TLS. Nothing is allocated before a listener or a connection uses it. */
+    struct id_list ready; /* Connections to read, even if the socket has nothing new. */
+    uint8_t *encrypted;   /* TLS_ENCRYPTED_MAX(SOCK_SCRATCH_BYTES) */
+    struct sock_tls *tls;
+    struct sock_handshakes *handshakes;
+    void (*drop_handshake)(struct conn *c);
+    uint32_t handshake_max; /* Accepted connections that wait for their handshake to begin. */
+    uint32_t tls_poll_ms;
 };
 
 void socks_init(struct socks *s, struct env *env, struct loop *loop, struct inbox *inbox,
@@ -151,11 +189,17 @@ void conn_set_deadline(struct conn *c, uint64_t deadline_ms);
 /* The connection's queue is sent at the end of the turn. */
 void conn_make_dirty(struct conn *c);
 
+/* Returns the bytes that wait to be sent, including those that are already encrypted. */
+static inline uint64_t conn_queued_bytes(const struct conn *c)
+{
+    return c->out_bytes + (c->tls == NULL || c->is_broken ? 0 : tls_session_unsent_bytes(c->tls));
+}
+
 /* Discards the send queue. */
 void conn_clear_out(struct conn *c);
 
-/* Close a connection: conn_fail() with an event, unless the shell has closed it; conn_drop()
- * without one. */
+/* Close a connection: conn_fail() with an event, unless the shell has closed it or does not know
+ * it; conn_drop() without one. */
 void conn_fail(struct conn *c, enum env_reason reason);
 void conn_drop(struct conn *c);
 

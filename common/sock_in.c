@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "common/check.h"
+#include "common/sock_tls.h"
 
 /* Counts the memory of the incomplete frame. False if the actor's limit is exceeded: the connection
  * that needs more is closed, so that clients cannot fill the memory with incomplete frames. */
@@ -109,12 +110,103 @@ static void on_readable(void *arg)
     }
 }
 
+/* ---- TLS. ---- */
+
+static void make_ready(struct conn *c)
+{
+    if (c->is_ready) return;
+    c->is_ready = true;
+    id_list_add(&c->socks->ready, c->id);
+}
+
+static void on_tls_failure(struct conn *c, const struct tls_failure *failure)
+{
+    /* With TLS 1.3, a client's handshake is complete before the server has checked it. */
+    bool is_handshake = !c->is_admitted && !c->in.is_started;
+    sock_tls_report(c, tls_session_context(c->tls), is_handshake, failure);
+    conn_fail(c, is_handshake ? ENV_REASON_HANDSHAKE : ENV_REASON_RESET);
+}
+
+/* Creates events from the input of the session. False if the connection is closed. */
+static bool decrypt(struct conn *c)
+{
+    struct socks *s = c->socks;
+    while (!c->is_paused && tls_session_has_input(c->tls)) {
+        size_t space = 0;
+        bool is_rest = true;
+        uint8_t *at = frame_in_buffer(&c->in, &space, &is_rest);
+        if (at == NULL) {
+            space = c->pause_after_first ? sizeof c->in.head - c->in.head_size : SOCK_SCRATCH_BYTES;
+        }
+        size_t got = 0;
+        struct tls_failure failure;
+        enum tls_step step =
+            tls_session_decrypt(c->tls, at != NULL ? at : s->scratch, space, &got, &failure);
+        s->counters->bytes_in += got;
+        if (at != NULL) frame_in_filled(&c->in, got);
+        if (!split_frames(c, slice_of(s->scratch, at != NULL ? 0 : got))) return false;
+        if (step == TLS_END) end(c, 0);
+        if (step == TLS_FAILED) on_tls_failure(c, &failure);
+        if (step != TLS_DONE) return false;
+    }
+    tls_session_keep_input(c->tls);
+    if (!c->is_broken && tls_session_unsent_bytes(c->tls) > 0) conn_make_dirty(c);
+    return true;
+}
+
+static void on_tls_readable(void *arg)
+{
+    struct conn *c = arg;
+    struct socks *s = c->socks;
+    CHECK(c->state == CONN_OPEN);
+    if (tls_session_has_input(c->tls) && !decrypt(c)) return;
+
+    size_t got = 0;
+    bool is_all = false;
+    while (got < SOCK_READ_BUDGET_BYTES && !is_all && !c->is_paused && !inbox_is_full(s->inbox)) {
+        /* What follows the first frame is kept in memory during the pause, so little is read. */
+        size_t wanted = c->pause_after_first ? TLS_RECORD_BYTES : SOCK_SCRATCH_BYTES;
+        ssize_t n = recv(c->fd, s->encrypted, wanted, 0);
+        s->counters->reads++;
+        if (n < 0 && (errno == EAGAIN || errno == EINTR)) return;
+        if (n <= 0) {
+            end(c, n);
+            return;
+        }
+        tls_session_feed(c->tls, slice_of(s->encrypted, (size_t)n));
+        if (!decrypt(c)) return;
+        got += (size_t)n;
+        is_all = (size_t)n < wanted;
+    }
+}
+
+void sock_in_resume(struct socks *s)
+{
+    uint32_t kept = 0;
+    for (uint32_t i = 0; i < s->ready.count; i++) {
+        struct conn *c = sock_find(s, s->ready.ids[i]);
+        if (c == NULL) continue;
+        /* If it were read and closed earlier, the shell would get frames but no certificate. */
+        if (c->is_new && inbox_has_conn(s->inbox, c->id)) {
+            s->ready.ids[kept++] = c->id;
+            continue;
+        }
+        c->is_new = false;
+        c->is_ready = false;
+        watch_set(c->readable, !c->is_paused);
+        if (!c->is_paused && tls_session_has_input(c->tls)) on_tls_readable(c);
+    }
+    s->ready.count = kept;
+}
+
+/* ---- Starting and stopping. ---- */
+
 static void on_discardable(void *arg)
 {
     struct conn *c = arg;
     ssize_t n = read(c->fd, c->socks->scratch, SOCK_SCRATCH_BYTES);
     if (n > 0 || (n < 0 && (errno == EAGAIN || errno == EINTR))) return;
-    if (c->out_count == 0 || n < 0) {
+    if (conn_queued_bytes(c) == 0 || n < 0) {
         conn_drop(c);
     } else {
         c->is_peer_done = true; /* The peer has closed its side; it may still read. */
@@ -122,20 +214,27 @@ static void on_discardable(void *arg)
     }
 }
 
-void sock_in_start(struct conn *c, uint32_t frame_max_bytes)
+void sock_in_start(struct conn *c)
 {
     CHECK(c->state == CONN_OPEN);
     CHECK(c->readable == NULL);
 
-    if (frame_max_bytes > 0) c->in.frame_max = frame_max_bytes;
-    c->readable = watch_open(c->socks->loop, c->fd, WATCH_READ, on_readable, c);
-    watch_set(c->readable, !c->is_paused);
+    c->is_new = c->tls != NULL;
+    c->readable = watch_open(c->socks->loop, c->fd, WATCH_READ,
+                             c->tls != NULL ? on_tls_readable : on_readable, c);
+    if (c->is_new) {
+        make_ready(c);
+    } else {
+        watch_set(c->readable, !c->is_paused);
+    }
 }
 
 void sock_in_pause(struct conn *c, bool pause)
 {
     c->is_paused = pause;
-    if (c->readable != NULL) watch_set(c->readable, !pause);
+    if (c->readable == NULL || c->is_new) return;
+    watch_set(c->readable, !pause);
+    if (!pause && c->tls != NULL && tls_session_has_input(c->tls)) make_ready(c);
 }
 
 void sock_in_discard(struct conn *c)

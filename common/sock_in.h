@@ -5,7 +5,10 @@
 #include "common/sock.h"
 
 /* Starts to read from an open connection. */
-void sock_in_start(struct conn *c, uint32_t frame_max_bytes);
+void sock_in_start(struct conn *c);
+
+/* Reads the TLS connections whose input is not reported by their sockets. Once per turn. */
+void sock_in_resume(struct socks *s);
 
 void sock_in_pause(struct conn *c, bool pause);
 

@@ -10,11 +10,14 @@
 #include <unistd.h>
 
 #include "common/check.h"
+#include "common/sock_handshake.h"
 #include "common/sock_in.h"
+#include "common/sock_tls.h"
 
 #define BACKLOG 1024
 #define ACCEPTS_PER_WAKE 16
 #define ACCEPT_PAUSE_MS 100
+#define THROTTLED_MAX 256 /* Further connections above their rate are closed without a delay. */
 #define WARN_EACH_MS 10000
 #define DIAL_TIMEOUT_MS 1000
 #define FRAME_MAX_BYTES (100u * 1024 * 1024)
@@ -29,10 +32,8 @@ struct sock_listener {
     struct watch *watch;
     const struct listening *listening;
     int fd;
-    uint32_t tag;
-    uint32_t frame_max;
-    bool pause_after_first;
-    uint64_t resume_ms; /* When accepting resumes after descriptors ran out; else ENV_NEVER. */
+    struct env_endpoint at; /* It has a reference to its TLS context. */
+    uint64_t resume_ms;     /* When accepting resumes after a pause; else ENV_NEVER. */
 };
 
 /* A host name lookup, on an I/O thread. */
@@ -145,16 +146,41 @@ static void warn_limit(struct socks *s, const char *what)
 static void begin(struct sock_listener *l, int fd, const struct sockaddr_storage *peer)
 {
     struct socks *s = l->socks;
-    struct conn *c = conn_new(s, fd, CONN_OPEN, l->tag);
+    struct conn *c = conn_new(s, fd, l->at.tls != NULL ? CONN_HANDSHAKE : CONN_OPEN, l->at.tag);
     c->is_admitted = true;
     sock_ip_of(peer, c->ip);
     s->counters->accepted++;
+    c->pause_after_first = l->at.pause_after_first;
+    c->in.frame_max = l->at.frame_max_bytes > 0 ? l->at.frame_max_bytes : FRAME_MAX_BYTES;
+    if (l->at.tls != NULL) {
+        sock_handshake_accept(c, &l->at, peer);
+        return;
+    }
     struct env_event *event = inbox_add(s->inbox, ENV_ACCEPTED);
     event->conn = c->id;
     event->tag = c->tag;
     sock_address_text(peer, true, event->address, sizeof event->address);
-    c->pause_after_first = l->pause_after_first;
-    sock_in_start(c, l->frame_max);
+    sock_in_start(c);
+}
+
+/* The delay keeps a client from connecting again at once (KIP-612). */
+static void throttle(struct socks *s, int fd, const struct sockaddr_storage *peer,
+                     uint32_t delay_ms)
+{
+    char address[ENV_ADDRESS_MAX];
+    char what[2 * ENV_ADDRESS_MAX];
+    sock_address_text(peer, false, address, sizeof address);
+    (void)snprintf(what, sizeof what, "%s exceeds its connection_creation_rate", address);
+    warn_limit(s, what);
+    s->counters->throttled++;
+    if (s->throttled_count == THROTTLED_MAX) {
+        (void)close(fd);
+        return;
+    }
+    struct conn *c = conn_new(s, fd, CONN_THROTTLED, 0);
+    c->is_hidden = true;
+    s->throttled_count++;
+    conn_set_deadline(c, loop_clock_ms() + delay_ms);
 }
 
 static void admit(struct sock_listener *l, int fd, const struct sockaddr_storage *peer)
@@ -162,7 +188,15 @@ static void admit(struct sock_listener *l, int fd, const struct sockaddr_storage
     struct socks *s = l->socks;
     uint8_t ip[16];
     sock_ip_of(peer, ip);
+    uint32_t delay_ms = l->at.is_for_nodes ? 0 : s->hooks.throttle_ms(s->hooks.arg, ip);
+    if (delay_ms > 0) {
+        throttle(s, fd, peer, delay_ms);
+        return;
+    }
     int actor = s->hooks.enter(s->hooks.arg, l->listening, ip);
+    if (actor == -ERR_FULL && sock_handshake_evict(s)) {
+        actor = s->hooks.enter(s->hooks.arg, l->listening, ip);
+    }
     if (actor < 0) {
         s->counters->rejected++;
         warn_limit(s, "the connection limit is reached");
@@ -187,11 +221,25 @@ void sock_take(struct socks *s, const struct handed *handed)
     begin(l, handed->fd, &handed->peer);
 }
 
+static void pause_listener(struct sock_listener *l, uint32_t pause_ms)
+{
+    struct socks *s = l->socks;
+    watch_set(l->watch, false);
+    l->resume_ms = loop_clock_ms() + pause_ms;
+    if (l->resume_ms < s->timed_next_ms) s->timed_next_ms = l->resume_ms;
+}
+
 static void on_acceptable(void *arg)
 {
     struct sock_listener *l = arg;
     struct socks *s = l->socks;
     for (int i = 0; i < ACCEPTS_PER_WAKE && !inbox_is_full(s->inbox); i++) {
+        uint32_t delay_ms = l->at.is_for_nodes ? 0 : s->hooks.accept_delay_ms(s->hooks.arg);
+        if (delay_ms > 0) {
+            s->counters->accept_delays++;
+            pause_listener(l, delay_ms);
+            return;
+        }
         struct sockaddr_storage peer = {0};
         socklen_t size = sizeof peer;
         int fd = accept4(l->fd, (void *)&peer, &size, SOCK_NONBLOCK | SOCK_CLOEXEC);
@@ -200,12 +248,12 @@ static void on_acceptable(void *arg)
             continue;
         }
         if (errno == EINTR || errno == ECONNABORTED) continue;
+        /* Only at first is a connection known to wait: EMFILE is reported before EAGAIN. */
+        if (errno == EMFILE && (i > 0 || sock_handshake_evict(s))) return;
         if (errno == EMFILE || errno == ENFILE || errno == ENOBUFS || errno == ENOMEM) {
             /* The connection stays in the backlog and would wake the thread again at once. */
             warn_limit(s, "this process has no file descriptors left");
-            watch_set(l->watch, false);
-            l->resume_ms = loop_clock_ms() + ACCEPT_PAUSE_MS;
-            if (l->resume_ms < s->timed_next_ms) s->timed_next_ms = l->resume_ms;
+            pause_listener(l, ACCEPT_PAUSE_MS);
         }
         return; /* EAGAIN: no connection is left, or another actor accepted it. */
     }
@@ -224,9 +272,8 @@ int sock_listen(struct socks *s, const struct env_endpoint *at)
     l->socks = s;
     l->fd = fd;
     l->listening = listening;
-    l->tag = at->tag;
-    l->frame_max = at->frame_max_bytes > 0 ? at->frame_max_bytes : FRAME_MAX_BYTES;
-    l->pause_after_first = at->pause_after_first;
+    l->at = *at;
+    if (at->tls != NULL) sock_tls_use(s, tls_context_ref(at->tls));
     l->resume_ms = ENV_NEVER;
     l->watch = watch_open(s->loop, fd, WATCH_READ, on_acceptable, l);
     watch_set(l->watch, true);
@@ -242,6 +289,7 @@ void sock_listeners_close(struct socks *s)
         s->listeners = l->next;
         watch_close(l->watch);
         (void)close(l->fd);
+        tls_context_unref(l->at.tls);
         free(l);
     }
 }
@@ -256,12 +304,16 @@ static void become_open(struct conn *c)
     c->writable = NULL;
     free(c->dial);
     c->dial = NULL;
+    if (c->handshake != NULL) {
+        sock_handshake_connect(c);
+        return;
+    }
     c->state = CONN_OPEN;
     conn_set_deadline(c, ENV_NEVER);
     struct env_event *event = inbox_add(s->inbox, ENV_CONNECTED);
     event->conn = c->id;
     event->tag = c->tag;
-    sock_in_start(c, 0);
+    sock_in_start(c);
     if (c->out_count > 0) conn_make_dirty(c);
 }
 
@@ -369,6 +421,7 @@ uint64_t sock_dial(struct socks *s, const struct env_endpoint *to)
     c->in.frame_max = to->frame_max_bytes > 0 ? to->frame_max_bytes : FRAME_MAX_BYTES;
     c->dial = calloc(1, sizeof *c->dial);
     CHECK(c->dial != NULL);
+    if (to->tls != NULL) sock_handshake_prepare_dial(c, to);
     if (look_up(to->host, to->port, AI_NUMERICHOST, AF_UNSPEC, c->dial)) {
         try_next(c, 0);
         return id;
@@ -389,6 +442,10 @@ static void on_deadline(struct conn *c)
 {
     if (c->state == CONN_CLOSING) {
         conn_drop(c); /* The peer has not read the queued data in time. */
+    } else if (c->state == CONN_THROTTLED) {
+        conn_drop(c);
+    } else if (c->state == CONN_HANDSHAKE) {
+        sock_handshake_on_timeout(c);
     } else {
         CHECK(c->state == CONN_RESOLVING || c->state == CONN_DIALING);
         conn_fail(c, ENV_REASON_TIMEOUT);

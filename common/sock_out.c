@@ -5,6 +5,7 @@
 #include <string.h>
 #include <sys/sendfile.h>
 #include <sys/socket.h>
+#include <unistd.h>
 
 #include "common/check.h"
 #include "common/sock_in.h"
@@ -48,7 +49,7 @@ void sock_out_add(struct socks *s, uint64_t conn, const struct env_piece *pieces
         }
     }
     if (c == NULL || c->out_count == 0) return;
-    if (c->out_bytes >= ENV_LOW_WATER_BYTES) c->is_above_low_water = true;
+    if (conn_queued_bytes(c) >= ENV_LOW_WATER_BYTES) c->is_above_low_water = true;
     if (c->state == CONN_OPEN) conn_make_dirty(c);
 }
 
@@ -147,49 +148,152 @@ static void on_sent(struct conn *c)
     }
 }
 
-static void flush(struct conn *c);
-
-static void on_writable(void *arg)
+/* The file is too short or cannot be read, so the announced bytes cannot be sent. */
+static enum env_reason on_file_error(const struct conn *c, ssize_t n)
 {
-    flush(arg);
+    log_error(c->socks->env, "sending from a file failed: %s",
+              n == 0 ? "unexpected end of file" : strerror(errno));
+    return ENV_REASON_LOCAL;
 }
 
-static void flush(struct conn *c)
+/* Sends the queue as it is. Returns ENV_REASON_NONE unless the connection has failed. */
+static enum env_reason send_plain(struct conn *c)
 {
-    struct socks *s = c->socks;
     uint64_t sent = 0;
-    c->is_blocked = false;
     bool is_slow = false; /* The peer reads slowly, or other connections wait. */
     while (c->out_count > 0 && !is_slow) {
         bool is_file = c->out[c->out_first].file != NULL;
         uint64_t wanted = 0;
         ssize_t n = is_file ? send_file(c, &wanted) : send_memory(c, &wanted);
-        s->counters->sends++;
+        c->socks->counters->sends++;
         if (n < 0 && errno == EINTR) continue;
         if (n < 0 && errno == EAGAIN) break;
         if (n < 0 && (errno == EPIPE || errno == ECONNRESET || !is_file)) {
-            on_send_error(c, sock_reason_of(errno));
-            return;
+            return sock_reason_of(errno);
         }
-        if (n <= 0) {
-            /* The file is too short or cannot be read, so the announced bytes cannot be sent. */
-            log_error(s->env, "sending from a file failed: %s",
-                      n == 0 ? "unexpected end of file" : strerror(errno));
-            on_send_error(c, ENV_REASON_LOCAL);
-            return;
-        }
+        if (n <= 0) return on_file_error(c, n);
         consume(c, (uint64_t)n);
         sent += (uint64_t)n;
         is_slow = (uint64_t)n < wanted || sent >= SOCK_SEND_BUDGET_BYTES;
     }
-    if (c->is_above_low_water && c->out_bytes < ENV_LOW_WATER_BYTES) {
-        c->is_above_low_water = false;
-        if (c->state == CONN_OPEN) inbox_add(s->inbox, ENV_DRAINED)->conn = c->id;
+    return ENV_REASON_NONE;
+}
+
+/* ---- TLS. ---- */
+
+_Static_assert(SOCK_SCRATCH_BYTES % TLS_RECORD_BYTES == 0, "a send consists of full records");
+
+/* Returns the next plaintext: at most `space` bytes, and full records unless the queue ends. Large
+ * pieces in memory are not copied, and stay in the queue: *in_place is their size. */
+static enum env_reason gather(struct conn *c, size_t space, struct slice *plain, size_t *in_place)
+{
+    const struct env_piece *piece = &c->out[c->out_first];
+    size_t size = piece->size < space ? (size_t)piece->size : space;
+    if (piece->buf != NULL && (size >= TLS_RECORD_BYTES || c->out_count == 1)) {
+        *in_place = size == c->out_bytes ? size : size - size % TLS_RECORD_BYTES;
+        *plain = slice_of(piece->buf->data + piece->at, *in_place);
+        return ENV_REASON_NONE;
     }
-    if (c->out_count == 0) {
+    uint8_t *scratch = c->socks->scratch;
+    size_t used = 0;
+    do {
+        piece = &c->out[c->out_first];
+        size = piece->buf != NULL ? TLS_RECORD_BYTES - used % TLS_RECORD_BYTES : space - used;
+        if (size > piece->size) size = (size_t)piece->size;
+        if (piece->buf != NULL) {
+            memcpy(scratch + used, piece->buf->data + piece->at, size);
+        } else {
+            /* Like sendfile(), this relies on the shell, which reads cold pages in a job first. */
+            ssize_t n = pread(piece->file->fd, scratch + used, size, (off_t)piece->at);
+            if (n <= 0) return on_file_error(c, n);
+            size = (size_t)n;
+        }
+        used += size;
+        consume(c, size);
+    } while (c->out_count > 0 && used % TLS_RECORD_BYTES != 0);
+    *plain = slice_of(scratch, used);
+    return ENV_REASON_NONE;
+}
+
+/* Encrypts the front of the queue into the actor's buffer. */
+static enum env_reason encrypt(struct conn *c, size_t *used)
+{
+    for (size_t space = SOCK_SCRATCH_BYTES; space > 0 && c->out_count > 0;) {
+        struct slice plain = {0};
+        size_t in_place = 0;
+        enum env_reason reason = gather(c, space, &plain, &in_place);
+        if (reason != ENV_REASON_NONE) return reason;
+        if (!tls_session_encrypt(c->tls, plain, c->socks->encrypted,
+                                 TLS_ENCRYPTED_MAX(SOCK_SCRATCH_BYTES), used)) {
+            return ENV_REASON_LOCAL;
+        }
+        consume(c, in_place);
+        space -= plain.size;
+    }
+    return ENV_REASON_NONE;
+}
+
+static enum env_reason send_unsent(struct conn *c)
+{
+    if (tls_session_unsent_bytes(c->tls) == 0) return ENV_REASON_NONE;
+    c->socks->counters->sends++;
+    int error = tls_session_flush(c->tls);
+    return error == 0 || error == EAGAIN ? ENV_REASON_NONE : sock_reason_of(error);
+}
+
+static enum env_reason send_encrypted(struct conn *c)
+{
+    struct socks *s = c->socks;
+    enum env_reason reason = send_unsent(c);
+    uint64_t sent = 0;
+    while (reason == ENV_REASON_NONE && c->out_count > 0 && sent < SOCK_SEND_BUDGET_BYTES &&
+           tls_session_unsent_bytes(c->tls) == 0) {
+        size_t used = 0;
+        reason = encrypt(c, &used);
+        if (reason != ENV_REASON_NONE) break;
+        ssize_t n = send(c->fd, s->encrypted, used, MSG_NOSIGNAL | MSG_DONTWAIT);
+        s->counters->sends++;
+        if (n < 0 && errno != EAGAIN && errno != EINTR) return sock_reason_of(errno);
+        size_t taken = n > 0 ? (size_t)n : 0;
+        tls_session_keep_output(c->tls, slice_of(s->encrypted + taken, used - taken));
+        sent += taken;
+    }
+    return reason;
+}
+
+static enum env_reason send_tls(struct conn *c)
+{
+    if (c->is_broken) return ENV_REASON_NONE;
+    enum env_reason reason = tls_session_uses_kernel(c->tls) ? send_plain(c) : send_encrypted(c);
+    /* Encryption adds bytes. */
+    if (conn_queued_bytes(c) >= ENV_LOW_WATER_BYTES) c->is_above_low_water = true;
+    if (reason != ENV_REASON_NONE || c->state != CONN_CLOSING || conn_queued_bytes(c) > 0) {
+        return reason;
+    }
+    tls_session_shutdown(c->tls);
+    return send_unsent(c);
+}
+
+/* ---- Flushing and closing. ---- */
+
+static void flush(void *arg)
+{
+    struct conn *c = arg;
+    c->is_blocked = false;
+    enum env_reason reason = c->tls == NULL ? send_plain(c) : send_tls(c);
+    if (reason != ENV_REASON_NONE) {
+        on_send_error(c, reason);
+        return;
+    }
+    uint64_t queued_bytes = conn_queued_bytes(c);
+    if (c->is_above_low_water && queued_bytes < ENV_LOW_WATER_BYTES) {
+        c->is_above_low_water = false;
+        if (c->state == CONN_OPEN) inbox_add(c->socks->inbox, ENV_DRAINED)->conn = c->id;
+    }
+    if (queued_bytes == 0) {
         on_sent(c);
     } else {
-        wait_writable(c, on_writable);
+        wait_writable(c, flush);
     }
 }
 
@@ -213,6 +317,11 @@ void sock_out_close(struct conn *c, bool flush_first)
     inbox_remove_conn(s->inbox, c->id);
     s->counters->closed[ENV_REASON_NONE]++;
     if (!flush_first || c->state != CONN_OPEN || c->is_broken) {
+        if (c->tls != NULL && !c->is_broken && conn_queued_bytes(c) == 0) {
+            /* Without close_notify, clients log an error. */
+            tls_session_shutdown(c->tls);
+            (void)tls_session_flush(c->tls);
+        }
         conn_drop(c);
         return;
     }
@@ -245,7 +354,7 @@ bool sock_out_is_idle(const struct socks *s)
 {
     for (uint32_t i = 0; i < s->slot_count; i++) {
         const struct conn *c = s->slots[i].conn;
-        if (c != NULL && c->state >= CONN_OPEN && c->out_count > 0) return false;
+        if (c != NULL && c->state >= CONN_OPEN && conn_queued_bytes(c) > 0) return false;
     }
     return true;
 }

@@ -1,7 +1,8 @@
 /* sock_out.h -- the send queues of connections. Runs on the actor's thread.
  *
  * Queued data is sent at the end of the turn, with as few system calls as possible: memory with
- * sendmsg, files with sendfile. */
+ * sendmsg, files with sendfile. With TLS, pieces are gathered into full records and encrypted,
+ * unless the kernel encrypts. */
 #ifndef COMMON_SOCK_OUT_H
 #define COMMON_SOCK_OUT_H
 

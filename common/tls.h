@@ -2,12 +2,20 @@
  *
  * A context belongs to the process, and any thread may use it. The functions read files and block:
  * call them at startup or in a job. Connections use a context through struct env_endpoint.
+ *
+ *   (1) While a listener or env_dial() uses a context, the environment checks its files once a
+ *       second. A file is loaded again when it has changed and then stayed the same for one check.
+ *   (2) Files that cannot be loaded change nothing. The key store and the trust (trust store and
+ *       CRL) are renewed independently, so an invalid key store does not delay a revocation.
+ *   (3) After a change of the trust, connections whose peers are no longer trusted are closed
+ *       within 5 s. The expiry of a certificate does not end a connection.
  */
 #ifndef COMMON_TLS_H
 #define COMMON_TLS_H
 
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
 
 #include "common/err.h"
 
@@ -31,8 +39,9 @@ struct tls_settings {
     const char *enabled_protocols;
     const char *cipher_suites; /* IANA names, as in Java. */
     enum tls_client_auth client_auth;
-    bool verifies_host_name; /* ssl.endpoint.identification.algorithm is https. */
-    bool is_client_only;     /* It accepts no connections, so it needs no certificate. */
+    bool verifies_host_name;  /* ssl.endpoint.identification.algorithm is https. */
+    bool is_client_only;      /* It accepts no connections, so it needs no certificate. */
+    bool disables_kernel_tls; /* OpenSSL encrypts, even if the kernel could. */
 };
 
 struct tls_context;
@@ -45,6 +54,11 @@ MUST_USE int tls_open(const struct tls_settings *settings, struct tls_context **
 MUST_USE int tls_update(struct tls_context *context, const struct tls_settings *settings,
                         char error[TLS_ERROR_MAX]);
 
+/* Returns when the context's own certificate expires, in milliseconds since 1970; 0 if it has none.
+ * It reads no file, so an actor may call it. */
+int64_t tls_expiry_ms(struct tls_context *context);
+
+/* Listeners and connections that use the context continue, without renewal. NULL is allowed. */
 void tls_close(struct tls_context *context);
 
 #endif

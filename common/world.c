@@ -21,6 +21,8 @@
 #include "common/textlog.h"
 
 #define INBOUND_BYTES_MAX (1024ull * 1024 * 1024)
+#define HANDSHAKE_MAX 4096
+#define TLS_POLL_MS 1000
 #define DIRTY_BYTES_MAX (256ll * 1024 * 1024) /* If the kernel's limit is unknown. */
 
 /* ---- The operations of struct env. ---- */
@@ -59,6 +61,7 @@ static int real_listen(struct env *env, const struct env_endpoint *at)
 {
     struct shard *s = shard_of(env);
     if (!at->is_http) return sock_listen(&s->socks, at);
+    CHECK(at->tls == NULL);
     int fd = -1;
     const struct listening *listening;
     int rc = shared_listener(s->world->shared, env->actor, at, &fd, &listening);
@@ -82,7 +85,7 @@ static void real_send(struct env *env, uint64_t conn, const struct env_piece *pi
 static uint64_t real_queued_bytes(struct env *env, uint64_t conn)
 {
     const struct conn *c = sock_find(&shard_of(env)->socks, conn);
-    return c == NULL ? 0 : c->out_bytes;
+    return c == NULL ? 0 : conn_queued_bytes(c);
 }
 
 static void real_pause(struct env *env, uint64_t conn, bool pause)
@@ -252,6 +255,34 @@ static void real_dump_on_crash(struct env *env, const char *path, const void *ba
     crash_dump_register(path, base, size);
 }
 
+static const struct tls_peer *peer_of(const struct conn *c)
+{
+    return c == NULL || c->tls == NULL ? NULL : tls_session_peer(c->tls);
+}
+
+static enum env_peer real_peer_certificate(struct env *env, uint64_t conn,
+                                           struct env_certificate *out)
+{
+    const struct conn *c = sock_find(&shard_of(env)->socks, conn);
+    if (c == NULL || c->state != CONN_OPEN) return ENV_PEER_CLOSED;
+    const struct tls_peer *peer = peer_of(c);
+    if (peer == NULL) return ENV_PEER_ANONYMOUS;
+    *out = (struct env_certificate){
+        .subject = peer->subject, .fingerprint = peer->fingerprint, .expiry_ms = peer->expiry_ms};
+    return ENV_PEER_CERTIFIED;
+}
+
+static bool real_peer_is_host(struct env *env, uint64_t conn, const char *host)
+{
+    const struct tls_peer *peer = peer_of(sock_find(&shard_of(env)->socks, conn));
+    return peer != NULL && tls_peer_is_host(peer, host);
+}
+
+static void real_connection_rates(struct env *env, const struct env_connection_rates *rates)
+{
+    shared_set_rates(shard_of(env)->world->shared, rates);
+}
+
 static const struct env_ops real_ops = {
     .clock_ms = real_clock_ms,
     .wall_ms = real_wall_ms,
@@ -278,6 +309,9 @@ static const struct env_ops real_ops = {
     .counters = real_counters,
     .dump_on_crash = real_dump_on_crash,
     .unlink_now = real_unlink_now,
+    .peer_certificate = real_peer_certificate,
+    .peer_is_host = real_peer_is_host,
+    .connection_rates = real_connection_rates,
 };
 
 /* ---- Callbacks of the connections ---- */
@@ -310,6 +344,23 @@ static void hook_submit_misc(void *arg, struct job *job)
 {
     struct shard *s = arg;
     submit_to(s, disk_misc_thread(s->world->disk), job);
+}
+
+static void hook_submit_tls(void *arg, struct job *job, bool reads_files)
+{
+    shard_submit_tls(arg, job, reads_files);
+}
+
+static uint32_t hook_accept_delay_ms(void *arg)
+{
+    const struct shard *s = arg;
+    return shared_accept_delay_ms(s->world->shared);
+}
+
+static uint32_t hook_throttle_ms(void *arg, const uint8_t ip[16])
+{
+    const struct shard *s = arg;
+    return shared_throttle_ms(s->world->shared, ip);
 }
 
 /* ---- The process. ---- */
@@ -361,10 +412,15 @@ static void open_shard(struct world *w, uint32_t actor, const struct world_optio
                                      .enter = hook_enter,
                                      .leave = hook_leave,
                                      .hand_over = hook_hand_over,
-                                     .submit_misc = hook_submit_misc};
+                                     .submit_misc = hook_submit_misc,
+                                     .submit_tls = hook_submit_tls,
+                                     .accept_delay_ms = hook_accept_delay_ms,
+                                     .throttle_ms = hook_throttle_ms};
     socks_init(&s->socks, &s->env, s->loop, &s->inbox, &s->counters, &hooks);
     s->socks.in_held_max =
         options->inbound_bytes_max > 0 ? options->inbound_bytes_max : INBOUND_BYTES_MAX;
+    s->socks.handshake_max = options->handshake_max > 0 ? options->handshake_max : HANDSHAKE_MAX;
+    s->socks.tls_poll_ms = options->tls_poll_ms > 0 ? options->tls_poll_ms : TLS_POLL_MS;
 }
 
 struct world *world_open(const struct world_options *options)
@@ -421,6 +477,7 @@ void world_close(struct world *world)
         inbox_close(&s->inbox);
         socks_close(&s->socks);
     }
+    shard_finish_tls(world);
     shard_finish_jobs(world);
     for (uint32_t i = 0; i < world->actor_count; i++) loop_close(world->shards[i].loop);
     disk_close(world->disk);

@@ -33,6 +33,9 @@ struct world_options {
     uint32_t connection_max_per_address; /* 0: no limit. */
     struct admission_rules connection_rules;
     uint64_t inbound_bytes_max; /* Limit on memory for incomplete frames, per actor; 0: 1 GiB. */
+    /* Accepted TLS connections that wait for their handshake to begin, per actor; 0: 4,096. */
+    uint32_t handshake_max;
+    uint32_t tls_poll_ms; /* The interval at which the files of TLS are checked; 0: 1,000. */
 };
 
 struct world *world_open(const struct world_options *options);

@@ -221,6 +221,8 @@ static const char *reason_text(enum env_reason reason)
     case ENV_REASON_REFUSED:
     case ENV_REASON_TIMEOUT:
     case ENV_REASON_NAME:
+    case ENV_REASON_HANDSHAKE:
+    case ENV_REASON_UNTRUSTED:
     case ENV_REASON_LOCAL: return NULL;
     }
     UNREACHABLE();

@@ -1,0 +1,45 @@
+/* sock_handshake.h -- the TLS handshakes of an actor's connections, and their limits.
+ *
+ * Runs on the actor's thread, which only waits for the sockets. Each step of a handshake is a job.
+ *
+ *    (accept) HELLO -> QUEUED -> RUNNING -> the connection is open, or has failed
+ *    (connect) --------^  ^        |
+ *                         WAITING <-
+ *
+ * A handshake has *begun* once it has been RUNNING; only then does OpenSSL use memory for it.
+ * Clients, nodes and outgoing connections have separate pools, which share the workers equally. In
+ * a pool of accepted connections:
+ *
+ *   (1) At most socks.handshake_max have not begun, with at most 4 MiB of ClientHellos. For a
+ *       further one, the oldest is closed.
+ *   (2) At most 256 have begun. For a further one, the oldest is closed once it has had a second.
+ *       Without that time, none might finish when thousands of clients connect at once.
+ *   (3) The newest begins first, so stalled connections in the queue do not delay a new client.
+ */
+#ifndef COMMON_SOCK_HANDSHAKE_H
+#define COMMON_SOCK_HANDSHAKE_H
+
+#include "common/sock.h"
+
+/* Starts the handshake of an accepted connection. */
+void sock_handshake_accept(struct conn *c, const struct env_endpoint *at,
+                           const struct sockaddr_storage *peer);
+
+/* The first is called by env_dial(), the second when TCP is connected. */
+void sock_handshake_prepare_dial(struct conn *c, const struct env_endpoint *to);
+void sock_handshake_connect(struct conn *c);
+
+void sock_handshake_on_timeout(struct conn *c);
+void sock_handshake_on_job(struct socks *s, struct job *job);
+
+/* Submits the steps that can run. Once per turn, and at sock_handshake_next_ms(). */
+void sock_handshake_dispatch(struct socks *s);
+uint64_t sock_handshake_next_ms(const struct socks *s);
+
+/* Closes the oldest accepted connection that is in its handshake. False if there is none. */
+bool sock_handshake_evict(struct socks *s);
+
+/* All connections must be closed, and no job may be running. */
+void sock_handshakes_close(struct socks *s);
+
+#endif
