@@ -7,6 +7,7 @@
 #include "common/check.h"
 #include "proto/node_config.h"
 #include "proto/rpc.h"
+#include "security/config/configure.h"
 
 #define QUEUED_MIN_BYTES (1024 * 1024)
 
@@ -249,18 +250,11 @@ static int advertise(struct server_config *c, struct broker_options *o)
 
 /* Without an advertised host, clients get the address to which they connected. That is not enough
  * for the inter-broker listener if other nodes run on other hosts. */
-static int choose_replication_listener(struct server_config *c, struct broker_options *o)
+static int take_replication_listener(struct server_config *c, struct broker_options *o)
 {
-    char name[NODE_NAME_SIZE];
-    (void)snprintf(name, sizeof name, "%s",
-                   config_is_set(c, "inter.broker.listener.name")
-                       ? config_text(c, "inter.broker.listener.name")
-                       : o->listeners[0].name);
-    node_normalize_listener(name);
+    const char *name = o->node.security->inter_broker_listener->name;
     const struct broker_listener *l = find_listener(o, name);
-    if (l == NULL)
-        return config_refuse(c, "inter.broker.listener.name: %.60s is not defined in listeners",
-                             name);
+    CHECK(l != NULL);
     (void)snprintf(o->replication_listener, sizeof o->replication_listener, "%s", name);
     if (l->advertised_host[0] != '\0') return 0;
 
@@ -322,7 +316,8 @@ int broker_configure(struct server_config *c, struct broker_options *o)
     if (rc == 0) rc = fill_listeners(c, o);
     if (rc == 0) rc = node_voters(c, o->voters, BROKER_VOTERS_MAX, &o->voter_count);
     if (rc == 0) rc = advertise(c, o);
-    if (rc == 0) rc = choose_replication_listener(c, o);
+    if (rc == 0) rc = security_configure_broker(c, &o->node.security);
+    if (rc == 0) rc = take_replication_listener(c, o);
     if (rc == 0) maybe_refuse_clients(c, o);
     if (rc == 0) rc = fill_directories(c, o);
     const char *rack = config_text(c, "broker.rack");

@@ -1,7 +1,7 @@
 /* configure.h -- converts configuration properties into the options of a broker.
  *
- * main.c calls it at startup, on the main thread. It does no I/O. The caller owns both arguments;
- * the options keep a pointer to the configuration.
+ * main.c calls it at startup, on the main thread. The caller owns both arguments; the options point
+ * into the configuration.
  */
 #ifndef BROKER_CONFIGURE_H
 #define BROKER_CONFIGURE_H

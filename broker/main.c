@@ -4,11 +4,14 @@
 #include <unistd.h>
 
 #include "broker/configure.h"
-#include "broker/log_dirs/dirs.h"
 #include "broker/controller_link/link.h"
+#include "broker/log_dirs/dirs.h"
 #include "broker/shard.h"
 #include "common/world.h"
 #include "proto/node_config.h"
+#include "security/config/configure.h"
+#include "security/config/private_files.h"
+#include "security/config/providers.h"
 
 #define RESERVED_DESCRIPTORS 512u /* For outgoing connections and temporary files. */
 #define MIN_DESCRIPTORS 240u      /* Startup needs a third; the rest allows for growth. */
@@ -31,11 +34,7 @@ static const struct node_program PROGRAM = {
 static void warn(const struct server_config *c, const struct broker_options *o)
 {
     node_log_ignored_keys(&PROGRAM, c);
-    for (uint32_t i = 0; i < o->listener_count; i++) {
-        char what[NODE_NAME_SIZE + 16];
-        (void)snprintf(what, sizeof what, "listener %s", o->listeners[i].name);
-        node_warn_open(&PROGRAM, what, o->listeners[i].host, "can read and write everything");
-    }
+    security_warn_open(&PROGRAM, o->node.security, "can read and write everything");
     if (o->node.http_port != 0)
         node_warn_open(&PROGRAM, "http.listeners", o->node.http_host, "sees this node's state");
 }
@@ -95,7 +94,7 @@ static bool share_descriptors(struct broker_options *o)
 
 int main(int argc, char **argv)
 {
-    static struct server_config config;
+    static struct server_config config = {.resolve = providers_resolve};
     static struct broker_options options;
     int status;
     if (!node_begin(&PROGRAM, argc, argv, environ, &config, &status)) return status;
@@ -104,6 +103,8 @@ int main(int argc, char **argv)
     if (!share_descriptors(&options)) return EXIT_FAILURE;
     if (options.dirty_bytes_max == 0) options.dirty_bytes_max = world_dirty_bytes_max();
     warn(&config, &options);
+    for (uint32_t i = 0; i < options.log_dir_count; i++)
+        private_files_protect_rings(PROGRAM.name, options.log_dirs[i]);
     status = run(&options);
     config_close(&config);
     return status;

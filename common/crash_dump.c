@@ -24,7 +24,7 @@ void crash_dump_write(void)
     for (size_t i = 0; i < sizeof blocks / sizeof blocks[0]; i++) {
         const struct block *p = &blocks[i];
         if (p->base == NULL) continue;
-        int fd = open(p->path, O_WRONLY | O_CREAT | O_CLOEXEC, 0644);
+        int fd = open(p->path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
         if (fd < 0) continue;
         size_t done = 0;
         while (done < p->size) {

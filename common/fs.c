@@ -65,10 +65,10 @@ out:
 }
 
 static int write_file(struct fs *fs, const char *path, const void *bytes, size_t size,
-                      bool syncs)
+                      unsigned mode, bool syncs)
 {
     struct file *file = NULL;
-    int rc = fs->ops->open(fs, path, FS_WRITE | FS_CREATE | FS_TRUNC, &file);
+    int rc = fs->ops->open(fs, path, FS_WRITE | FS_CREATE | FS_TRUNC | mode, &file);
     if (rc != 0) return rc;
     struct iovec iov = {.iov_len = size};
     memcpy(&iov.iov_base, &bytes, sizeof bytes); /* An iovec has no const; nothing writes to it. */
@@ -78,13 +78,8 @@ static int write_file(struct fs *fs, const char *path, const void *bytes, size_t
     return rc;
 }
 
-int fs_replace_file(struct fs *fs, const char *path, const void *bytes, size_t size)
-{
-    return fs_replace_file_as(fs, path, bytes, size, FS_SYNC_ALL);
-}
-
-int fs_replace_file_as(struct fs *fs, const char *path, const void *bytes, size_t size,
-                       enum fs_sync sync)
+static int replace_file(struct fs *fs, const char *path, const void *bytes, size_t size,
+                        unsigned mode, enum fs_sync sync)
 {
     char directory[FS_PATH_MAX];
     char tmp[FS_PATH_MAX];
@@ -94,10 +89,26 @@ int fs_replace_file_as(struct fs *fs, const char *path, const void *bytes, size_
     if (rc != 0) return rc;
 
     /* The new bytes are durable before the file is renamed. */
-    rc = write_file(fs, tmp, bytes, size, sync != FS_SYNC_NOTHING);
+    rc = write_file(fs, tmp, bytes, size, mode, sync != FS_SYNC_NOTHING);
     if (rc == 0) rc = fs->ops->rename(fs, tmp, path);
     if (rc == 0 && sync == FS_SYNC_ALL) rc = fs->ops->sync_dir(fs, directory);
     return rc;
+}
+
+int fs_replace_file(struct fs *fs, const char *path, const void *bytes, size_t size)
+{
+    return replace_file(fs, path, bytes, size, 0, FS_SYNC_ALL);
+}
+
+int fs_replace_file_as(struct fs *fs, const char *path, const void *bytes, size_t size,
+                       enum fs_sync sync)
+{
+    return replace_file(fs, path, bytes, size, 0, sync);
+}
+
+int fs_replace_private_file(struct fs *fs, const char *path, const void *bytes, size_t size)
+{
+    return replace_file(fs, path, bytes, size, FS_PRIVATE, FS_SYNC_ALL);
 }
 
 int fs_make_directories(struct fs *fs, const char *path)

@@ -42,6 +42,7 @@ enum fs_mode {
     FS_CREATE = 4, /* Creates the file if it does not exist. */
     FS_EXCL = 8,   /* With FS_CREATE: returns -ERR_EXISTS if the file exists. */
     FS_TRUNC = 16,
+    FS_PRIVATE = 32, /* The file holds secrets: only its owner has access (mode 0600). */
 };
 
 struct fs_space {
@@ -129,6 +130,9 @@ enum fs_sync {
 MUST_USE int fs_replace_file(struct fs *fs, const char *path, const void *bytes, size_t size);
 MUST_USE int fs_replace_file_as(struct fs *fs, const char *path, const void *bytes, size_t size,
                                 enum fs_sync sync);
+/* Like fs_replace_file(), with FS_PRIVATE. */
+MUST_USE int fs_replace_private_file(struct fs *fs, const char *path, const void *bytes,
+                                     size_t size);
 
 /* Creates a directory with its parents, like `mkdir -p`, and syncs the parent, so that it survives
  * a power failure. An existing directory is not an error. */

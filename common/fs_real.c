@@ -55,15 +55,29 @@ static int err_now(void)
 /* Opens a file. If the process has no descriptors left, it waits until one is free: another thread
  * closes files some time after their release, and connections end. An error would fail a healthy
  * log. */
-static int open_retrying(const char *path, int flags)
+static int open_with_mode(const char *path, int flags, mode_t mode)
 {
     for (;;) {
-        int fd = open(path, flags | O_CLOEXEC, 0644);
+        int fd = open(path, flags | O_CLOEXEC, mode);
         if (fd >= 0) return fd;
         if (errno == EINTR) continue;
         if (errno != EMFILE && errno != ENFILE) return fd;
         (void)poll(NULL, 0, SHORT_WAIT_MS);
     }
+}
+
+static int open_retrying(const char *path, int flags)
+{
+    return open_with_mode(path, flags, 0644);
+}
+
+/* The file may have existed with another mode. If it belongs to another user, or the file system
+ * has no modes, it remains usable; the warning at startup names it. */
+static void make_private(int fd)
+{
+    struct stat st;
+    if (fstat(fd, &st) == 0 && S_ISREG(st.st_mode) && (st.st_mode & (S_IRWXG | S_IRWXO)) != 0)
+        (void)fchmod(fd, 0600);
 }
 
 static int real_open(struct fs *fs, const char *path, unsigned mode, struct file **out)
@@ -76,8 +90,9 @@ static int real_open(struct fs *fs, const char *path, unsigned mode, struct file
     if (mode & FS_CREATE) flags |= O_CREAT;
     if (mode & FS_EXCL) flags |= O_EXCL;
     if (mode & FS_TRUNC) flags |= O_TRUNC;
-    int fd = open_retrying(path, flags);
+    int fd = open_with_mode(path, flags, mode & FS_PRIVATE ? 0600 : 0644);
     if (fd < 0) return err_now();
+    if (mode & FS_PRIVATE) make_private(fd);
 
     struct file *file = calloc(1, sizeof *file);
     CHECK(file != NULL);

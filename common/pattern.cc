@@ -42,3 +42,33 @@ extern "C" bool pattern_matches(const struct pattern *p, const void *name, size_
 {
     return RE2::FullMatch(piece_of(name, name_size), p->expression);
 }
+
+extern "C" size_t pattern_group_count(const struct pattern *p)
+{
+    return static_cast<size_t>(p->expression.NumberOfCapturingGroups());
+}
+
+extern "C" size_t pattern_group_named(const struct pattern *p, const void *name, size_t name_size)
+{
+    const auto &groups = p->expression.NamedCapturingGroups();
+    auto found = groups.find(std::string(static_cast<const char *>(name), name_size));
+    return found == groups.end() ? 0 : static_cast<size_t>(found->second);
+}
+
+extern "C" bool pattern_find(const struct pattern *p, const void *name, size_t name_size,
+                             size_t from, struct pattern_group groups[PATTERN_GROUPS_MAX])
+{
+    re2::StringPiece all = piece_of(name, name_size), pieces[PATTERN_GROUPS_MAX];
+    size_t count = pattern_group_count(p) + 1;
+    if (count > PATTERN_GROUPS_MAX) count = PATTERN_GROUPS_MAX;
+    if (!p->expression.Match(all, from, name_size, RE2::UNANCHORED, pieces,
+                             static_cast<int>(count)))
+        return false;
+
+    for (size_t i = 0; i < PATTERN_GROUPS_MAX; i++) {
+        const char *at = pieces[i].data();
+        groups[i].at = at == nullptr ? 0 : static_cast<size_t>(at - all.data());
+        groups[i].size = pieces[i].size();
+    }
+    return true;
+}

@@ -79,7 +79,7 @@ static void run_write(struct fs *fs, struct job *job)
     const uint8_t *from = f->bytes;
     if (!f->is_renamed) rotate_files(fs, f);
     f->is_renamed = true;
-    job->rc = fs->ops->open(fs, f->path, FS_WRITE | FS_CREATE, &file);
+    job->rc = fs->ops->open(fs, f->path, FS_WRITE | FS_CREATE | FS_PRIVATE, &file);
     if (job->rc == 0 && !f->is_allocated) job->rc = allocate_file(fs, f, file);
     f->is_allocated = job->rc == 0;
     for (uint32_t i = 0; job->rc == 0 && i < f->range_count; i++) {

@@ -6,7 +6,7 @@
  * halt, nothing is missing, because the env writes the rest (env_dump_on_crash).
  *
  * The previous run's file is kept under another name. The file is never synced. If the disk fails
- * or is full, only this file is affected.
+ * or is full, only this file is affected. Events contain secrets, so only the owner can read it.
  */
 #ifndef COMMON_RING_FILE_H
 #define COMMON_RING_FILE_H

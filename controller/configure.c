@@ -6,6 +6,7 @@
 #include "common/check.h"
 #include "proto/node_config.h"
 #include "proto/voter_ids.h"
+#include "security/config/configure.h"
 
 /* For a properties file of a combined broker and controller: inside the broker's log directory, but
  * not one of its logs. */
@@ -129,5 +130,8 @@ int controller_configure(struct server_config *c, struct controller_options *o)
     o->node_id = voter_of_node(id);
     fill_numbers(c, o);
     rc = fill_voters(c, o);
-    return rc == 0 ? fill_directory(c, o) : rc;
+    if (rc == 0) rc = fill_directory(c, o);
+    if (rc != 0) return rc;
+    return security_configure_controller(c, o->listen_host, o->listen_port, o->log_dir,
+                                         &o->node.security);
 }

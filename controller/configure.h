@@ -1,6 +1,7 @@
 /* configure.h -- converts the properties of a server into a controller's options.
  *
- * main.c calls it at startup, on the main thread. It does no I/O. The caller owns both arguments.
+ * main.c calls it at startup, on the main thread. The caller owns both arguments; the options point
+ * into the configuration.
  */
 #ifndef CONTROLLER_CONFIGURE_H
 #define CONTROLLER_CONFIGURE_H

@@ -251,9 +251,9 @@ static void remove_old_snapshots(struct fs *fs, const char *dir)
 static void run_file(struct fs *fs, struct job *job)
 {
     struct file_job *f = (struct file_job *)job;
-    job->rc = fs_replace_file(fs, f->path, f->bytes->data, f->bytes->size);
+    job->rc = fs_replace_private_file(fs, f->path, f->bytes->data, f->bytes->size);
     if (job->rc == -ERR_FULL && f->reserve != NULL && fs->ops->unlink(fs, f->reserve) == 0)
-        job->rc = fs_replace_file(fs, f->path, f->bytes->data, f->bytes->size);
+        job->rc = fs_replace_private_file(fs, f->path, f->bytes->data, f->bytes->size);
     if (job->rc == 0 && f->dir[0] != 0) remove_old_snapshots(fs, f->dir);
 }
 

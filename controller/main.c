@@ -1,14 +1,22 @@
 /* jackdaw-controller: runs one controller of the quorum in the real environment. */
+#include <libgen.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
+#include "common/check.h"
+#include "common/fs_real.h"
 #include "common/world.h"
 #include "controller/configure.h"
 #include "controller/controller.h"
+#include "controller/files.h"
 #include "proto/node_config.h"
 #include "proto/voter_ids.h"
+#include "security/config/configure.h"
+#include "security/config/private_files.h"
+#include "security/config/providers.h"
 
 static const struct node_program PROGRAM = {
     .name = "jackdaw-controller",
@@ -29,13 +37,15 @@ static const struct node_program PROGRAM = {
 static void warn(const struct server_config *c, const struct controller_options *o)
 {
     node_log_ignored_keys(&PROGRAM, c);
-    node_warn_open(&PROGRAM, "the listener", o->listen_host, "can change the cluster");
+    security_warn_open(&PROGRAM, o->node.security, "can change the cluster");
     if (o->node.http_port != 0)
         node_warn_open(&PROGRAM, "http.listeners", o->node.http_host, "sees this node's state");
 }
 
 static int run(const struct controller_options *o)
 {
+    /* All files of a controller are private, also those that the journal creates. */
+    (void)umask(S_IRWXG | S_IRWXO);
     char prefix[32];
     (void)snprintf(prefix, sizeof prefix, "controller-%u", node_of_voter(o->node_id));
     struct world *world = world_open(
@@ -82,9 +92,21 @@ static bool has_directory(const struct controller_options *o)
     return false;
 }
 
+static void prepare_directory(const struct controller_options *o)
+{
+    /* The parent may be a broker's log directory, so it is created with the usual mode. The
+     * controller reports an error when it creates its own directory. */
+    char parent[sizeof o->log_dir];
+    memcpy(parent, o->log_dir, sizeof parent);
+    int rc = fs_make_directories(fs_real(), dirname(parent));
+    MAYBE(rc != 0);
+    private_files_protect_rings(PROGRAM.name, o->log_dir);
+    private_files_protect_metadata(PROGRAM.name, o->log_dir, JOURNAL_DIRECTORY);
+}
+
 int main(int argc, char **argv)
 {
-    static struct server_config config;
+    static struct server_config config = {.resolve = providers_resolve};
     static struct controller_options options;
     int status;
     bool is_recovery = take_flag(&argc, argv, "--recover-quorum");
@@ -99,6 +121,7 @@ int main(int argc, char **argv)
         return status;
     }
     warn(&config, &options);
+    prepare_directory(&options);
     status = run(&options);
     config_close(&config);
     return status;

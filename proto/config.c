@@ -6,13 +6,77 @@
 #include <string.h>
 
 #include "common/check.h"
+#include "common/strbuf.h"
 #include "common/text.h"
 #include "proto/properties.h"
 #include "proto/topic_configs.h"
 
-#define KEY_MAX_BYTES 128
+#define KEY_MAX_BYTES 256
+#define ENVIRONMENT "the environment: "
+#define PROVIDERS "config.providers"
+#define JAAS_FILE "java.security.auth.login.config"
+#define HIDDEN "[hidden]"
+#define TRUNCATED_MIN 16 /* So many bytes of a secret are hidden even if the rest is missing. */
 
 _Static_assert(CONFIG_ERROR_MAX == PROPERTIES_WHY_SIZE, "one is copied into the other");
+
+struct config_owned {
+    struct config_owned *next;
+    void *object;
+    void (*release)(void *);
+};
+
+static char *copy_of(const char *text)
+{
+    char *copy = strdup(text);
+    CHECK(copy != NULL);
+    return copy;
+}
+
+/* ---- Messages. ---- */
+
+/* Returns how many bytes at `at` quote an element of the list `secret`; 0: none. */
+static size_t quoted_size(const char *at, const char *secret)
+{
+    struct slice word;
+    size_t longest = 0;
+    while (config_next_word(&secret, &word)) {
+        size_t size = 0;
+        while (size < word.size && (uint8_t)at[size] == word.data[size]) size++;
+        bool is_complete = size == word.size && !isalnum((unsigned char)at[size]);
+        if ((is_complete || size >= TRUNCATED_MIN) && size > longest) longest = size;
+    }
+    return longest;
+}
+
+/* A message quotes a value only together with the name of its key. */
+static void maybe_hide(const struct server_value *v, char *message, size_t size)
+{
+    if (!v->is_from_provider || strstr(message, v->name) == NULL) return;
+
+    char *copy = copy_of(message);
+    struct strbuf to = {.to = message, .size = size};
+    for (const char *at = copy; *at != '\0';) {
+        bool is_inside = at > copy && isalnum((unsigned char)at[-1]);
+        size_t quoted = is_inside ? 0 : quoted_size(at, v->text);
+        if (quoted > 0)
+            strbuf_printf(&to, HIDDEN);
+        else
+            strbuf_printf(&to, "%c", *at);
+        at += quoted > 0 ? quoted : 1;
+    }
+    free(copy);
+}
+
+/* Removes the values of config providers, and control characters. */
+static void clean_message(const struct server_config *c, char *message, size_t size)
+{
+    for (uint32_t i = 0; i < c->count; i++) maybe_hide(&c->values[i], message, size);
+    for (uint32_t i = 0; i < c->prefixed_count; i++) maybe_hide(&c->prefixed[i], message, size);
+    for (char *at = message; *at != '\0'; at++) {
+        if (iscntrl((unsigned char)*at)) *at = '?';
+    }
+}
 
 int config_refuse(struct server_config *c, const char *format, ...)
 {
@@ -20,6 +84,7 @@ int config_refuse(struct server_config *c, const char *format, ...)
     va_start(args, format);
     (void)vsnprintf(c->error, sizeof c->error, format, args);
     va_end(args);
+    clean_message(c, c->error, sizeof c->error);
     return -ERR_INVALID;
 }
 
@@ -51,6 +116,10 @@ void config_note(struct server_config *c, const char *format, ...)
     int size = vasprintf(&text, format, args);
     va_end(args);
     CHECK(size >= 0);
+    size_t capacity = (size_t)size + CONFIG_ERROR_MAX; /* HIDDEN may be longer than a value. */
+    text = realloc(text, capacity);
+    CHECK(text != NULL);
+    clean_message(c, text, capacity);
     texts_add(&c->notes, text);
 }
 
@@ -90,12 +159,16 @@ static const struct {
     {"broker.heartbeat.interval.ms", 1, INT32_MAX},
     {"broker.session.timeout.ms", 1, INT32_MAX},
     {"controller.quorum.election.timeout.ms", 0, INT32_MAX},
+    {"controller.quota.window.num", 1, INT32_MAX},
+    {"controller.quota.window.size.seconds", 1, INT32_MAX},
     {"leader.imbalance.check.interval.seconds", 1, INT64_MAX},
     {"log.cleaner.backoff.ms", 0, INT64_MAX},
     {"max.incremental.fetch.session.cache.slots", 0, INT32_MAX},
     {"metadata.log.max.record.bytes.between.snapshots", 1, INT64_MAX},
     {"offsets.retention.check.interval.ms", 1, INT64_MAX},
     {"offsets.topic.segment.bytes", 1, INT32_MAX},
+    {"quota.window.num", 1, INT32_MAX},
+    {"quota.window.size.seconds", 1, INT32_MAX},
     {"replica.fetch.max.bytes", 0, INT32_MAX},
     {"replica.fetch.response.max.bytes", 0, INT32_MAX},
     {"replica.fetch.wait.max.ms", 0, INT32_MAX},
@@ -118,13 +191,14 @@ static int64_t clamp(const struct server_key *key, int64_t number)
     return number;
 }
 
-static int check_number(struct server_config *c, const struct server_key *key, const char *value)
+static int check_number(struct server_config *c, const struct server_key *key, const char *name,
+                        const char *value)
 {
     int64_t number;
     if (!text_to_i64(slice_of_text(value), &number))
-        return config_refuse(c, "%s=%.100s: an integer is expected", key->name, value);
+        return config_refuse(c, "%s=%.100s: an integer is expected", name, value);
     if (number >= key->min && number <= key->max) return 0;
-    return config_refuse(c, "%s=%.100s: a number from %lld to %lld is expected", key->name, value,
+    return config_refuse(c, "%s=%.100s: a number from %lld to %lld is expected", name, value,
                          (long long)key->min, (long long)key->max);
 }
 
@@ -143,22 +217,25 @@ static int check_seed(struct server_config *c, const char *name, const char *val
     return config_refuse(c, "%s=%.100s: %s", name, value, why);
 }
 
-/* ${provider:key}, which Kafka resolves with config.providers. */
-static bool is_reference(const char *value)
+bool config_find_reference(const char *text, struct slice *reference)
 {
-    const char *from = strstr(value, "${");
-    const char *colon = from == NULL ? NULL : strchr(from, ':');
-    return colon != NULL && strchr(colon, '}') != NULL;
+    for (const char *from; (from = strstr(text, "${")) != NULL;) {
+        text = strchr(from, '}');
+        if (text == NULL) return false;
+        *reference = slice_of(from, (size_t)(text + 1 - from));
+        if (memchr(from, ':', reference->size) != NULL) return true;
+    }
+    return false;
 }
 
-static int check_value(struct server_config *c, const struct server_key *key, const char *name,
-                       const char *value)
+static int check_value(struct server_config *c, const struct server_value *v)
 {
-    if (key->verdict != CONFIG_NO_EFFECT && is_reference(value))
-        return config_refuse(c,
-                             "%s=%.100s: config providers are not supported; set the value "
-                             "directly or in the environment (KAFKA_NODE_ID is node.id)",
-                             name, value);
+    const struct server_key *key = v->key;
+    const char *name = v->name, *value = v->text;
+    struct slice reference;
+    if (!v->is_from_provider && config_find_reference(value, &reference))
+        return config_refuse(c, "%s refers to a config provider, which is not available here",
+                             name);
     if (key->verdict == CONFIG_SEED) return check_seed(c, key->name, value);
     if (key->verdict == CONFIG_REFUSED) {
         if (key->default_value != NULL && strcmp(key->default_value, value) == 0) return 0;
@@ -166,14 +243,15 @@ static int check_value(struct server_config *c, const struct server_key *key, co
     }
     switch (key->kind) {
     case CONFIG_TEXT:
+    case CONFIG_SECRET:
     case CONFIG_WORDS: return 0;
-    case CONFIG_NUMBER: return check_number(c, key, value);
+    case CONFIG_NUMBER: return check_number(c, key, name, value);
     case CONFIG_FLAG:
         if (strcmp(value, "true") == 0 || strcmp(value, "false") == 0) return 0;
-        return config_refuse(c, "%s=%.100s: true or false is expected", key->name, value);
+        return config_refuse(c, "%s=%.100s: true or false is expected", name, value);
     case CONFIG_RATIO:
         if (is_decimal(value)) return 0;
-        return config_refuse(c, "%s=%.100s: a decimal number is expected", key->name, value);
+        return config_refuse(c, "%s=%.100s: a decimal number is expected", name, value);
     }
     return 0;
 }
@@ -246,10 +324,68 @@ static struct server_value *slot_of(struct server_config *c, const struct server
 
 static void value_close(struct server_value *v)
 {
+    free(v->name);
+    free(v->origin);
     free(v->text);
     free(v->written);
     free(v->refusal);
     *v = (struct server_value){0};
+}
+
+/* Returns an empty slot after all others. NULL: there are too many. */
+static struct server_value *prefixed_slot_of(struct server_config *c, const char *name)
+{
+    for (uint32_t i = 0; i < c->prefixed_count; i++) {
+        if (strcmp(c->prefixed[i].name, name) != 0) continue;
+        value_close(&c->prefixed[i]);
+        c->prefixed_count--;
+        memmove(&c->prefixed[i], &c->prefixed[i + 1],
+                (c->prefixed_count - i) * sizeof *c->prefixed);
+        break;
+    }
+    if (c->prefixed_count == CONFIG_PREFIXED_MAX) return NULL;
+    c->prefixed = realloc(c->prefixed, (c->prefixed_count + 1) * sizeof *c->prefixed);
+    CHECK(c->prefixed != NULL);
+    c->prefixed[c->prefixed_count] = (struct server_value){0};
+    return &c->prefixed[c->prefixed_count++];
+}
+
+static bool is_prefix(const struct server_key *key)
+{
+    return key->verdict == CONFIG_SECURITY && strchr(key->name, '*') != NULL;
+}
+
+/* A key that may be left over from another setup stops a node only if the node uses it. */
+static bool is_checked_on_use(const struct server_key *key)
+{
+    bool is_text =
+        key->kind == CONFIG_TEXT || key->kind == CONFIG_WORDS || key->kind == CONFIG_SECRET;
+    return is_text && (key->verdict == CONFIG_SECURITY || key->verdict == CONFIG_NO_EFFECT);
+}
+
+static void set_refusal(struct server_config *c, struct server_value *v)
+{
+    maybe_hide(v, c->error, sizeof c->error);
+    free(v->refusal);
+    CHECK(asprintf(&v->refusal, "%s%s", v->origin, c->error) > 0);
+}
+
+/* Takes ownership of `written`. */
+static void set_text(struct server_config *c, struct server_value *v, char *written)
+{
+    free(v->text);
+    free(v->written);
+    free(v->refusal);
+    v->refusal = NULL;
+    v->written = written;
+    v->text = normalize(v->key, written);
+    v->is_clamped = text_to_i64(slice_of_text(v->text), &v->requested) &&
+                    clamp(v->key, v->requested) != v->requested;
+    if (v->is_clamped) {
+        free(v->text);
+        CHECK(asprintf(&v->text, "%lld", (long long)clamp(v->key, v->requested)) > 0);
+    }
+    if (check_value(c, v) != 0) set_refusal(c, v);
 }
 
 /* With an `origin`, which begins the message, an invalid value is stored and check_refusals()
@@ -258,25 +394,25 @@ static int set_value(struct server_config *c, const char *origin, const char *na
                      const char *value)
 {
     const struct server_key *key = config_key_find(name);
-    if (key == NULL || key->verdict == CONFIG_NO_EFFECT)
+    if (key == NULL || key->verdict == CONFIG_NO_EFFECT || key->verdict == CONFIG_SECURITY)
         maybe_keep_pair(c, slice_of_text(name), value);
     if (key == NULL) return take_unknown(c, name);
 
-    struct server_value v = {.key = key, .text = normalize(key, value), .written = strdup(value)};
-    CHECK(v.written != NULL);
-    v.is_clamped = text_to_i64(slice_of_text(v.text), &v.requested) &&
-                   clamp(key, v.requested) != v.requested;
-    if (v.is_clamped) {
-        free(v.text);
-        CHECK(asprintf(&v.text, "%lld", (long long)clamp(key, v.requested)) > 0);
-    }
-    int rc = check_value(c, key, name, v.text);
-    if (rc != 0 && origin == NULL) {
+    const struct server_key *last = config_key_of_listener(name);
+    struct server_value v = {.key = last != NULL && last->verdict == CONFIG_SECURITY ? last : key,
+                             .name = copy_of(name),
+                             .origin = copy_of(origin != NULL ? origin : "")};
+    set_text(c, &v, copy_of(value));
+    if (v.refusal != NULL && origin == NULL && !is_checked_on_use(key)) {
         value_close(&v);
-        return rc;
+        return -ERR_INVALID;
     }
-    if (rc != 0) CHECK(asprintf(&v.refusal, "%s%s", origin, c->error) > 0);
-    struct server_value *slot = slot_of(c, key);
+    struct server_value *slot = is_prefix(key) ? prefixed_slot_of(c, name) : slot_of(c, key);
+    if (slot == NULL) {
+        value_close(&v);
+        return config_refuse(c, "more than %d keys begin with %s or %s", CONFIG_PREFIXED_MAX,
+                             CONFIG_LISTENER_PREFIX, PROVIDERS);
+    }
     value_close(slot);
     *slot = v;
     return 0;
@@ -285,9 +421,35 @@ static int set_value(struct server_config *c, const char *origin, const char *na
 static int check_refusals(struct server_config *c)
 {
     for (uint32_t i = 0; i < c->count; i++) {
-        if (c->values[i].refusal != NULL) return config_refuse(c, "%s", c->values[i].refusal);
+        const struct server_value *v = &c->values[i];
+        if (v->refusal == NULL || is_checked_on_use(v->key)) continue;
+        (void)snprintf(c->error, sizeof c->error, "%s", v->refusal);
+        return -ERR_INVALID;
     }
     return 0;
+}
+
+static void expand_value(struct server_config *c, struct server_value *v, config_expand_fn *expand,
+                         void *arg)
+{
+    struct slice reference;
+    char *text, why[CONFIG_ERROR_MAX];
+    if (v->is_from_provider || !config_find_reference(v->written, &reference)) return;
+    if (strncmp(v->name, PROVIDERS, strlen(PROVIDERS)) == 0) return;
+
+    if (expand(arg, v->written, &text, why) == 0) {
+        v->is_from_provider = true;
+        set_text(c, v, text);
+        return;
+    }
+    (void)config_refuse(c, "%s: %s", v->name, why);
+    set_refusal(c, v);
+}
+
+void config_expand(struct server_config *c, config_expand_fn *expand, void *arg)
+{
+    for (uint32_t i = 0; i < c->count; i++) expand_value(c, &c->values[i], expand, arg);
+    for (uint32_t i = 0; i < c->prefixed_count; i++) expand_value(c, &c->prefixed[i], expand, arg);
 }
 
 int config_set(struct server_config *c, const char *name, const char *value)
@@ -378,13 +540,40 @@ static bool is_ignored_variable(const char *name)
     return opts != NULL && strchr(name, '=') > opts;
 }
 
-static void set_from_environment(struct server_config *c, char *const *environment, FILE *notes)
+static int set_variable(struct server_config *c, const char *key, const char *value,
+                        bool has_escapes)
+{
+    bool is_security = config_key_find(key)->verdict == CONFIG_SECURITY;
+    char *plain = has_escapes && is_security ? properties_unescape(value) : NULL;
+    int rc = set_value(c, ENVIRONMENT, key, plain != NULL ? plain : value);
+    free(plain);
+    return rc;
+}
+
+static void take_java_options(struct server_config *c, const char *options)
+{
+    struct slice value;
+    free(c->java_options);
+    c->java_options = copy_of(options);
+    if (!properties_find_option(options, slice_of_text(JAAS_FILE), &value)) return;
+
+    char *path = strndup((const char *)value.data, value.size);
+    CHECK(path != NULL);
+    /* In Java, a second "=" excludes the JVM's default files. */
+    int rc = set_value(c, "KAFKA_OPTS: ", JAAS_FILE, path + (path[0] == '='));
+    CHECK(rc == 0);
+    free(path);
+}
+
+static int set_from_environment(struct server_config *c, char *const *environment, FILE *notes)
 {
     static const char *const prefixes[] = {"KAFKA_", "KAFKA_CFG_", "JACKDAW_"};
     /* All variables, because the prefix may be misspelt, too. */
     for (char *const *v = environment; *v != NULL; v++) {
         const char *equals = strchr(*v, '=');
         if (equals != NULL) maybe_keep_pair(c, slice_of(*v, (size_t)(equals - *v)), equals + 1);
+        if (strncmp(*v, "KAFKA_OPTS=", strlen("KAFKA_OPTS=")) == 0)
+            take_java_options(c, equals + 1);
     }
     for (size_t p = 0; p < sizeof prefixes / sizeof prefixes[0]; p++) {
         size_t skip = strlen(prefixes[p]);
@@ -396,8 +585,7 @@ static void set_from_environment(struct server_config *c, char *const *environme
             char key[KEY_MAX_BYTES];
             bool fits = key_of_variable(*v + skip, (size_t)(equals - *v) - skip, key, sizeof key);
             if (fits && config_key_find(key) != NULL) {
-                int rc = set_value(c, "the environment: ", key, equals + 1);
-                CHECK(rc == 0); /* The key is known. */
+                if (set_variable(c, key, equals + 1, **v == 'K') != 0) return -ERR_INVALID;
                 continue;
             }
             if (!fits || notes == NULL) continue;
@@ -408,12 +596,13 @@ static void set_from_environment(struct server_config *c, char *const *environme
                 suggestion == NULL ? "" : suggestion->name, suggestion == NULL ? "" : "?");
         }
     }
+    return 0;
 }
 
 int config_load_environment(struct server_config *c, char *const *environment, FILE *notes)
 {
-    set_from_environment(c, environment, notes);
-    return check_refusals(c);
+    int rc = set_from_environment(c, environment, notes);
+    return rc == 0 ? check_refusals(c) : rc;
 }
 
 static bool take(const char *from, size_t size, char *to, size_t to_size)
@@ -429,7 +618,8 @@ static int set_pair(struct server_config *c, const char *pair)
     char key[KEY_MAX_BYTES];
     const char *equals = strchr(pair, '=');
     if (equals == NULL || !take(pair, (size_t)(equals - pair), key, sizeof key))
-        return config_refuse(c, "--set requires KEY=VALUE, not %.200s", pair);
+        return config_refuse(c, "--set requires KEY=VALUE, not %.*s", (int)strcspn(pair, "=: "),
+                             pair);
     return set_value(c, "", key, equals + 1);
 }
 
@@ -442,15 +632,16 @@ int config_load_command_line(struct server_config *c, int argc, char **argv,
         bool is_known = strcmp(argv[i], "--config") == 0 || strcmp(argv[i], "--set") == 0 ||
                         strcmp(argv[i], "--shards") == 0;
         if (!is_known || i + 1 == argc)
-            return config_refuse(c, "option %.100s %s; see --help", argv[i],
-                                 is_known ? "requires a value" : "is unknown");
+            return config_refuse(c, "option %.*s %s; see --help", (int)strcspn(argv[i], "="),
+                                 argv[i], is_known ? "requires a value" : "is unknown");
         if (strcmp(argv[i], "--config") == 0) rc = set_from_file(c, argv[i + 1]);
     }
-    if (rc == 0) set_from_environment(c, environment, notes);
+    if (rc == 0) rc = set_from_environment(c, environment, notes);
     for (int i = 1; rc == 0 && i < argc; i += 2) {
         if (strcmp(argv[i], "--set") == 0) rc = set_pair(c, argv[i + 1]);
         if (strcmp(argv[i], "--shards") == 0) rc = set_value(c, "", "num.shards", argv[i + 1]);
     }
+    if (rc == 0 && c->resolve != NULL) c->resolve(c, environment);
     return rc == 0 ? check_refusals(c) : rc;
 }
 
@@ -522,6 +713,70 @@ bool config_flag(const struct server_config *c, const char *key)
     return strcmp(text, "true") == 0;
 }
 
+/* Steps over `word` and a dot. NULL: `at` does not begin with them. */
+static const char *after_word(const char *at, const char *word, bool is_variable)
+{
+    for (; *word != '\0'; at++, word++) {
+        if (*at == '\0') return NULL;
+        if (is_variable && strchr("._-", *at) != NULL && strchr("._-", *word) != NULL) continue;
+        if (tolower((unsigned char)*at) != tolower((unsigned char)*word)) return NULL;
+    }
+    return *at == '.' ? at + 1 : NULL;
+}
+
+const char *config_after_prefix(const struct server_value *v, const char *listener,
+                                const char *mechanism)
+{
+    bool is_variable = strcmp(v->origin, ENVIRONMENT) == 0;
+    const char *at = after_word(v->name, "listener.name", false);
+    if (at != NULL) at = after_word(at, listener, is_variable);
+    return at != NULL && mechanism != NULL ? after_word(at, mechanism, is_variable) : at;
+}
+
+const struct server_value *config_use(struct server_config *c, const char *listener,
+                                      const char *mechanism, const char *key)
+{
+    const struct server_key *known = config_key_find(key);
+    CHECK(known != NULL && known->verdict == CONFIG_SECURITY);
+    CHECK(listener != NULL || mechanism == NULL);
+
+    struct server_value *all = listener != NULL ? c->prefixed : c->values, *last = NULL;
+    uint32_t count = listener != NULL ? c->prefixed_count : c->count;
+    for (uint32_t i = 0; i < count; i++) {
+        const char *rest =
+            listener != NULL ? config_after_prefix(&all[i], listener, mechanism) : all[i].name;
+        if (all[i].key != known || rest == NULL || strcmp(rest, key) != 0) continue;
+        last = &all[i];
+        last->is_used = true;
+    }
+    return last;
+}
+
+bool config_is_secret(const struct server_config *c, const char *name)
+{
+    const struct server_key *key = config_key_of_listener(name);
+    if (key == NULL) key = config_key_find(name);
+    /* Nothing is known about the parameters of plugins. */
+    if (key != NULL && (key->kind == CONFIG_SECRET || is_prefix(key))) return true;
+    if (c == NULL) return false;
+
+    for (uint32_t i = 0; i < c->prefixed_count; i++) {
+        if (c->prefixed[i].is_from_provider && strcmp(c->prefixed[i].name, name) == 0) return true;
+    }
+    const struct server_value *value = find_value(c, name);
+    return value != NULL && value->is_from_provider;
+}
+
+void *config_own(struct server_config *c, void *object, void (*release)(void *))
+{
+    struct config_owned *owned = malloc(sizeof *owned);
+    CHECK(owned != NULL);
+    CHECK(object != NULL);
+    *owned = (struct config_owned){.next = c->owned, .object = object, .release = release};
+    c->owned = owned;
+    return object;
+}
+
 struct slice config_trim(struct slice text)
 {
     while (text.size > 0 && text.data[0] <= ' ') text = slice_of(text.data + 1, text.size - 1);
@@ -587,6 +842,18 @@ void config_close(struct server_config *c)
 {
     for (uint32_t i = 0; i < c->count; i++) value_close(&c->values[i]);
     for (uint32_t i = 0; i < c->unknown_count; i++) free(c->unknown_keys[i]);
+    for (uint32_t i = 0; i < c->prefixed_count; i++) value_close(&c->prefixed[i]);
+    while (c->owned != NULL) {
+        struct config_owned *owned = c->owned;
+        c->owned = owned->next;
+        owned->release(owned->object);
+        free(owned);
+    }
+    free(c->prefixed);
+    free(c->java_options);
+    c->prefixed = NULL;
+    c->prefixed_count = 0;
+    c->java_options = NULL;
     texts_close(&c->security_pairs);
     texts_close(&c->notes);
     c->count = 0;

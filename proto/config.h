@@ -8,7 +8,10 @@
  *
  * Later sources override earlier ones: defaults < file < environment (KAFKA_NODE_ID,
  * KAFKA_CFG_NODE_ID, JACKDAW_NODE_ID: "_" is ".", "__" is "_", "___" is "-") < --set key=value.
- * Only the value that wins is validated. */
+ * Only the value that wins is validated.
+ *
+ * No message or note contains a secret: the value of a CONFIG_SECRET key, or one that a config
+ * provider has supplied. */
 #ifndef PROTO_CONFIG_H
 #define PROTO_CONFIG_H
 
@@ -26,9 +29,15 @@
 
 struct server_value {
     const struct server_key *key;
+    char *name;   /* As it was set. Only a prefixed value has another name than its key. */
+    char *origin; /* Where it was set, as the beginning of a message. */
     char *text;
     char *written; /* Before it was normalized. */
-    char *refusal; /* Why the value is invalid; NULL after a successful load. */
+    /* Why the value is invalid. After a successful load, only prefixed values and the texts of
+     * security keys can have one: it counts when they are used. */
+    char *refusal;
+    bool is_from_provider;
+    bool is_used;    /* Of security keys: config_use() has found it. */
     bool is_clamped; /* `requested` was out of range and was replaced by the nearest valid one. */
     int64_t requested;
 };
@@ -40,14 +49,29 @@ struct config_texts {
     char **items; /* Each text once. */
 };
 
+#define CONFIG_PREFIXED_MAX 4096
+
+struct server_config;
+struct config_owned;
+
+/* Replaces the references to config providers with config_expand(). */
+typedef void config_resolve_fn(struct server_config *c, char *const *environment);
+
 /* Zeroed is empty. */
 struct server_config {
     uint32_t count;
     struct server_value values[SERVER_CONFIG_MAX];
+    /* The values of listener.name.* and config.providers.*, in the order in which they were set.
+     * If a name ends with a security key, that is its `key`. */
+    uint32_t prefixed_count;
+    struct server_value *prefixed;
+    config_resolve_fn *resolve; /* For config_load_command_line(); NULL: there are no providers. */
+    char *java_options;         /* KAFKA_OPTS, or NULL. */
+    struct config_owned *owned; /* See config_own(). */
     uint32_t unknown_count;
     char *unknown_keys[CONFIG_UNKNOWN_KEYS_MAX]; /* Unknown keys, each once. */
-    /* "name=value" of the keys and variables without effect that mention TLS or SASL. They show
-     * that a listener is meant to be secure. A value may be a secret. */
+    /* "name=value" of the keys and variables that mention TLS or SASL. They show that a listener is
+     * meant to be secure. A value may be a secret. */
     struct config_texts security_pairs;
     struct config_texts notes; /* Lines for the log at startup. */
     char error[CONFIG_ERROR_MAX];          /* The first error, as one line. */
@@ -70,7 +94,10 @@ MUST_USE int config_read_file(struct server_config *c, const char *path, config_
 /* Reads the environment variables that begin with KAFKA_, KAFKA_CFG_ or JACKDAW_ and name a key. If
  * several name the same key, the last of these prefixes wins. Variables that name no key are
  * ignored, because containers set others, too (KAFKA_HEAP_OPTS). They are listed in `notes`, one
- * per line, unless it is NULL. */
+ * per line, unless it is NULL.
+ *
+ * Kafka's images copy KAFKA_ variables into a properties file, so the value of a security key has
+ * the escapes of that format. A JACKDAW_ variable has none. */
 MUST_USE int config_load_environment(struct server_config *c, char *const *environment,
                                      FILE *notes);
 
@@ -102,6 +129,31 @@ bool config_is_set(const struct server_config *c, const char *key); /* And is no
 int64_t config_number_of(const struct server_config *c, const char *key);
 uint32_t config_u32_of(const struct server_config *c, const char *key); /* Bounds: 0, INT32_MAX. */
 bool config_flag(const struct server_config *c, const char *key);
+
+/* Returns the value of a security key and marks it as used; NULL: it is not set. With `listener`,
+ * and perhaps `mechanism`, only the value with exactly that prefix is found. */
+const struct server_value *config_use(struct server_config *c, const char *listener,
+                                      const char *mechanism, const char *key);
+
+/* If the name of `v` begins with the prefix of the listener, and of `mechanism` unless that is
+ * NULL, returns the rest; otherwise NULL. Letter case does not matter. In a name from the
+ * environment, ".", "_" and "-" are equal. */
+const char *config_after_prefix(const struct server_value *v, const char *listener,
+                                const char *mechanism);
+
+/* Returns whether the value of this name must not be shown. `c` may be NULL. */
+bool config_is_secret(const struct server_config *c, const char *name);
+
+/* Finds the first ${provider:key} or ${provider:path:key}, with its braces. */
+bool config_find_reference(const char *text, struct slice *reference);
+
+/* Calls `expand` for each value that has a reference. It returns 0 with the new value, allocated
+ * with malloc, or -ERR_X with the reason, which becomes the value's refusal. */
+typedef int config_expand_fn(void *arg, const char *text, char **out, char why[CONFIG_ERROR_MAX]);
+void config_expand(struct server_config *c, config_expand_fn *expand, void *arg);
+
+/* Returns `object`. config_close() passes it to `release`. */
+void *config_own(struct server_config *c, void *object, void (*release)(void *));
 
 /* Removes surrounding blanks and control characters, as Java does. */
 struct slice config_trim(struct slice text);

@@ -9,6 +9,11 @@
 static const char *const heads[] = {
     [CONFIG_SUPPORTED] = "## Supported\n\n| key | default | range | used by | description |\n"
                          "|---|---|---|---|---|\n",
+    [CONFIG_SECURITY] =
+        "\n## Security\n\n"
+        "A node reads a key only if one of its listeners or its authorizer needs it, and logs the\n"
+        "others at startup. A secret is never logged, and DescribeConfigs does not return it.\n"
+        "\n| key | default | range | used by | description |\n|---|---|---|---|---|\n",
     [CONFIG_SEED] =
         "\n## Cluster defaults\n\n"
         "Brokers must agree on these keys, so they are stored in the replicated metadata. A file\n"
@@ -50,6 +55,7 @@ static void print_supported(FILE *out, const struct server_key *k)
     (void)fputs(" | ", out);
     if (k->kind == CONFIG_NUMBER) print_range(out, k->min, k->max);
     if (k->kind == CONFIG_FLAG) (void)fputs("true, false", out);
+    if (k->kind == CONFIG_SECRET) (void)fputs("secret", out);
     (void)fprintf(out, " | %s | %s |\n", who[k->who], k->text);
 }
 
@@ -82,7 +88,8 @@ static void print_seed(FILE *out, const char *name)
 static void print_key(FILE *out, const struct server_key *k)
 {
     switch (k->verdict) {
-    case CONFIG_SUPPORTED: print_supported(out, k); return;
+    case CONFIG_SUPPORTED:
+    case CONFIG_SECURITY: print_supported(out, k); return;
     case CONFIG_SEED: print_seed(out, k->name); return;
     case CONFIG_NO_EFFECT: (void)fprintf(out, "| `%s` | %s |\n", k->name, k->text); return;
     case CONFIG_REFUSED:

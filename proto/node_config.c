@@ -15,6 +15,7 @@
 
 #define USAGE_STATUS 2
 #define RING_FLUSH_MS 200
+#define PEM_LINE_MIN 60
 #define PROTOCOL_MAP "listener.security.protocol.map"
 
 /* Kafka compares listeners and protocols without regard to letter case. */
@@ -164,7 +165,9 @@ static int next_entry(struct server_config *c, const char **rest, struct slice *
     if (colon != NULL)
         *protocol = protocol_named(config_trim(slice_of(colon + 1, word.size - size - 1)));
     if (*protocol != NULL) return 1;
-    return config_refuse(c, "listener.security.protocol.map: NAME:PLAINTEXT is expected, got %.*s",
+    return config_refuse(c,
+                         PROTOCOL_MAP ": NAME:PROTOCOL is expected, got %.*s; the protocols are "
+                                      "PLAINTEXT, SSL, SASL_PLAINTEXT and SASL_SSL",
                          SLICE_TEXT(word));
 }
 
@@ -235,9 +238,9 @@ static int refuse_unmapped(struct server_config *c, const char *name, const char
 {
     return config_refuse(c,
                          PROTOCOL_MAP " has no entry for listener %s, and %.*s suggests TLS or "
-                                      "SASL, which are not supported yet; for plain text on a "
-                                      "trusted network, add %s:PLAINTEXT",
-                         name, (int)strcspn(sign, "=\n"), sign, name);
+                                      "SASL; add %s:SSL or %s:SASL_SSL, or, for plain text on a "
+                                      "trusted network, %s:PLAINTEXT",
+                         name, (int)strcspn(sign, "=\n"), sign, name, name, name);
 }
 
 /* Kafka refuses every listener without an entry in the map, except those of controllers. Here such
@@ -277,12 +280,11 @@ static int protocol_of(struct server_config *c, const char *name, const char **p
     return rc;
 }
 
-static int refuse_protocol(struct server_config *c, const char *name, const char *protocol)
+const char *node_protocol_of(struct server_config *c, const char *listener)
 {
-    return config_refuse(c,
-                         "listener.security.protocol.map: listener %s uses %s, which is not "
-                         "supported yet; use %s:PLAINTEXT on a trusted network",
-                         name, protocol, name);
+    const char *protocol = NULL;
+    struct slice stray;
+    return protocol_of(c, listener, &protocol, &stray) == 0 ? protocol : NULL;
 }
 
 static int check_protocol(struct server_config *c, const char *name)
@@ -290,9 +292,7 @@ static int check_protocol(struct server_config *c, const char *name)
     const char *protocol = NULL;
     struct slice stray = {0};
     int rc = protocol_of(c, name, &protocol, &stray);
-    if (rc != 0) return rc;
-    if (protocol != NULL)
-        return strcmp(protocol, "PLAINTEXT") == 0 ? 0 : refuse_protocol(c, name, protocol);
+    if (rc != 0 || protocol != NULL) return rc;
     /* One of the two names may be misspelt. */
     if (stray.size > 0)
         return config_refuse(c,
@@ -404,7 +404,7 @@ static int replace_wildcards(struct server_config *c, const char *key, struct no
     return 0;
 }
 
-/* Refuses a secure protocol for the controller listener: nodes would connect in plain text. */
+/* Nodes must not connect in plain text to a controller listener that is meant to be secure. */
 static int check_controllers(struct server_config *c)
 {
     const char *rest = config_text(c, "controller.listener.names");
@@ -415,8 +415,6 @@ static int check_controllers(struct server_config *c)
         (void)snprintf(name, sizeof name, "%.*s", SLICE_TEXT(word));
         if (protocol_of(c, name, &protocol, &stray) != 0) return -ERR_INVALID;
         if (protocol == NULL && check_unmapped(c, name) != 0) return -ERR_INVALID;
-        if (protocol != NULL && strcmp(protocol, "PLAINTEXT") != 0)
-            return refuse_protocol(c, name, protocol);
     }
     return 0;
 }
@@ -615,20 +613,58 @@ bool node_begin(const struct node_program *program, int argc, char **argv, char 
     return !is_roles;
 }
 
+static bool names_mechanism(const char *key)
+{
+    return strcasestr(key, ".plain.") != NULL || strcasestr(key, ".scram") != NULL ||
+           strcasestr(key, ".oauthbearer.") != NULL;
+}
+
+static void log_value(const struct node_program *program, const struct server_value *v)
+{
+    if (v->is_clamped && v->is_from_provider)
+        (void)fprintf(stderr, "%s: %s is outside the supported range; using the nearest value\n",
+                      program->name, v->name);
+    else if (v->is_clamped)
+        (void)fprintf(stderr, "%s: %s=%lld is outside the supported range; using %s\n",
+                      program->name, v->name, (long long)v->requested, v->text);
+    if (v->key->verdict == CONFIG_NO_EFFECT)
+        (void)fprintf(stderr, "%s: %s has no effect: %s\n", program->name, v->key->name,
+                      v->key->text);
+    if (v->key->verdict != CONFIG_SECURITY || v->is_used) return;
+
+    const struct server_key *last = config_key_of_listener(v->name);
+    const char *why = "the listeners and the authorizer of this process do not use it";
+    if (last != NULL && last->verdict == CONFIG_NO_EFFECT)
+        why = last->text;
+    else if (last != NULL && last->verdict != CONFIG_SECURITY)
+        why = "it cannot be set for one listener";
+    else if (strcmp(v->key->name, "sasl.jaas.config") == 0 && !names_mechanism(v->name))
+        why = "it needs the prefix listener.name.NAME.MECHANISM";
+    (void)fprintf(stderr, "%s: %s has no effect: %s\n", program->name, v->name, why);
+}
+
+/* If a private key is pasted without backslashes, each of its lines becomes an unknown key. */
+static bool may_be_pem(const struct server_config *c, const char *key)
+{
+    if (strchr(key, '.') != NULL) return false;
+    for (uint32_t i = 0; i < c->unknown_count; i++) {
+        if (strncmp(c->unknown_keys[i], "-----END", strlen("-----END")) == 0) return true;
+    }
+    return strlen(key) >= PEM_LINE_MIN;
+}
+
 void node_log_ignored_keys(const struct node_program *program, const struct server_config *c)
 {
     for (uint32_t i = 0; i < c->notes.count; i++)
         (void)fprintf(stderr, "%s: %s\n", program->name, c->notes.items[i]);
-    for (uint32_t i = 0; i < c->count; i++) {
-        const struct server_key *key = c->values[i].key;
-        if (c->values[i].is_clamped)
-            (void)fprintf(stderr, "%s: %s=%lld is outside the supported range; using %s\n",
-                          program->name, key->name, (long long)c->values[i].requested,
-                          c->values[i].text);
-        if (key->verdict != CONFIG_NO_EFFECT) continue;
-        (void)fprintf(stderr, "%s: %s has no effect: %s\n", program->name, key->name, key->text);
-    }
+    for (uint32_t i = 0; i < c->count; i++) log_value(program, &c->values[i]);
+    for (uint32_t i = 0; i < c->prefixed_count; i++) log_value(program, &c->prefixed[i]);
+    uint32_t pem_count = 0;
     for (uint32_t i = 0; i < c->unknown_count; i++) {
+        if (may_be_pem(c, c->unknown_keys[i])) {
+            pem_count++;
+            continue;
+        }
         const struct config_key *topics = topic_config_find(slice_of_text(c->unknown_keys[i]));
         if (topics != NULL && topics->synonym != NULL)
             (void)fprintf(
@@ -639,6 +675,11 @@ void node_log_ignored_keys(const struct node_program *program, const struct serv
             (void)fprintf(stderr, "%s: %s has no effect: there is no such key\n", program->name,
                           c->unknown_keys[i]);
     }
+    if (pem_count > 0)
+        (void)fprintf(stderr,
+                      "%s: %u lines have no effect: they look like PEM text; end each line of a "
+                      "value, except the last, with a backslash\n",
+                      program->name, pem_count);
 }
 
 void node_warn_open(const struct node_program *program, const char *what, const char *host,

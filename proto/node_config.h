@@ -59,7 +59,7 @@ MUST_USE int node_configure(struct server_config *c, const char *role, int32_t *
 bool node_is_combined(const struct server_config *c);
 
 /* Reads the listeners. Names are converted to upper case, as in Kafka. Names and addresses must be
- * unique, and the protocol must be PLAINTEXT. */
+ * unique. A listener that may be meant as secure must have a protocol. */
 MUST_USE int node_listeners(struct server_config *c, struct node_listener out[NODE_LISTENERS_MAX],
                             uint32_t *count);
 
@@ -67,6 +67,10 @@ MUST_USE int node_listeners(struct server_config *c, struct node_listener out[NO
  * one. */
 MUST_USE int node_voters(struct server_config *c, struct node_voter *out, uint32_t max,
                          uint32_t *count);
+
+/* Returns the protocol of a listener, such as "SASL_SSL". NULL: it has none, so it uses plain text.
+ * node_listeners() or node_voters() must have accepted the listener. */
+const char *node_protocol_of(struct server_config *c, const char *listener);
 
 /* Converts a name to upper case, in place. */
 void node_normalize_listener(char *listener);

@@ -247,7 +247,7 @@ static int take_escape(const char **at, struct text *out, char why[PROPERTIES_WH
 {
     uint32_t unit, low;
     if (!take_unit(*at, &unit) || unit == 0)
-        return refuse(why, "\\u%.4s: four hexadecimal digits of a character are expected", *at);
+        return refuse(why, "\\u: four hexadecimal digits of a character are expected");
     *at += 4;
     if (is_high(unit) && (*at)[0] == '\\' && (*at)[1] == 'u' && take_unit(*at + 2, &low) &&
         is_low(low)) {
@@ -315,24 +315,78 @@ static int take_pair(char *line, struct text *scratch, properties_pair_fn *take,
     return rc == 0 ? take(arg, scratch->data, properties_trim(scratch->data + split)) : rc;
 }
 
-int properties_read(const char *path, properties_pair_fn *take, void *arg, uint32_t *line,
-                    char why[PROPERTIES_WHY_SIZE])
+char *properties_unescape(const char *text)
 {
-    struct text bytes = {0}, text = {0}, logical_line = {0}, scratch = {0};
-    *line = 0;
+    struct text joined = {0}, out = {0};
+    char why[PROPERTIES_WHY_SIZE];
+    const char *end = text + strlen(text);
+    uint32_t line = 0;
+    reserve(&joined, (size_t)(end - text) + 1);
+    while (text < end) {
+        if (text[0] == '\\' && (text[1] == '\r' || text[1] == '\n')) {
+            text = skip_blanks(next_line(text + 1, end, &line), end);
+            continue;
+        }
+        if (text[0] == '\\' && text[1] != '\0') joined.data[joined.size++] = *text++;
+        joined.data[joined.size++] = *text++;
+    }
+    joined.data[joined.size] = '\0';
+    int rc = unescape(joined.data, &out, why);
+    free(joined.data);
+    if (rc == 0) return out.data;
+    free(out.data);
+    return NULL;
+}
+
+bool properties_find_option(const char *options, struct slice name, struct slice *value)
+{
+    static const char blanks[] = " \t\r\n";
+    bool is_found = false;
+    for (const char *at = options; at != NULL && *at != '\0'; at += strspn(at, blanks)) {
+        at += strspn(at, "\"'"); /* An env file keeps the quotes around a value. */
+        const char *word = at, *end = at + strcspn(at, blanks);
+        at = end;
+        if ((size_t)(end - word) < name.size + 3 || strncmp(word, "-D", 2) != 0) continue;
+        if (!slice_equal(slice_of(word + 2, name.size), name) || word[name.size + 2] != '=')
+            continue;
+        const char *from = word + name.size + 3;
+        from += strspn(from, "\"'");
+        while (end > from && (end[-1] == '"' || end[-1] == '\'')) end--;
+        *value = slice_of(from, (size_t)(end - from));
+        is_found = true;
+    }
+    return is_found;
+}
+
+int properties_read_text(const char *path, char **out, char why[PROPERTIES_WHY_SIZE])
+{
+    struct text bytes = {0}, text = {0};
     why[0] = '\0';
     int rc = read_file(path, &bytes, why);
     if (rc == 0) rc = decode(&bytes, &text, why);
-    if (rc == 0 && text.size > 0) {
-        const char *at = text.data, *end = text.data + text.size;
-        uint32_t next = 1;
-        while (rc == 0 && at < end) {
-            take_line(&at, end, &next, line, &logical_line);
-            if (logical_line.size > 0) rc = take_pair(logical_line.data, &scratch, take, arg, why);
-        }
-    }
+    add_character(&text, 0);
     free(bytes.data);
-    free(text.data);
+    *out = rc == 0 ? text.data : NULL;
+    if (rc != 0) free(text.data);
+    return rc;
+}
+
+int properties_read(const char *path, properties_pair_fn *take, void *arg, uint32_t *line,
+                    char why[PROPERTIES_WHY_SIZE])
+{
+    struct text logical_line = {0}, scratch = {0};
+    char *text;
+    *line = 0;
+    int rc = properties_read_text(path, &text, why);
+    if (rc != 0) return rc;
+
+    const char *at = text, *end = text + strlen(text);
+    uint32_t next = 1;
+    while (rc == 0 && at < end) {
+        take_line(&at, end, &next, line, &logical_line);
+        if (logical_line.size > 0) rc = take_pair(logical_line.data, &scratch, take, arg, why);
+    }
+    free(text);
     free(logical_line.data);
     free(scratch.data);
     return rc;

@@ -8,8 +8,10 @@
 #ifndef PROTO_PROPERTIES_H
 #define PROTO_PROPERTIES_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
+#include "common/bytes.h"
 #include "common/err.h"
 
 #define PROPERTIES_WHY_SIZE 512
@@ -24,6 +26,17 @@ typedef int properties_pair_fn(void *arg, const char *key, const char *value);
  * one line of text without the name of the file. */
 MUST_USE int properties_read(const char *path, properties_pair_fn *take, void *arg, uint32_t *line,
                              char why[PROPERTIES_WHY_SIZE]);
+
+/* Reads a text file of any format, with the same encodings, limit and errors. The caller frees
+ * *text. */
+MUST_USE int properties_read_text(const char *path, char **text, char why[PROPERTIES_WHY_SIZE]);
+
+/* Returns the value that `text` has in a properties file: without escapes and line continuations.
+ * The caller frees it. NULL: an escape is invalid. */
+char *properties_unescape(const char *text);
+
+/* Finds the last -Dname=value in the options of a JVM, such as KAFKA_OPTS, which may be NULL. */
+bool properties_find_option(const char *options, struct slice name, struct slice *value);
 
 /* Removes white space and control characters at both ends, in place, like Java's String.trim(). */
 char *properties_trim(char *text);

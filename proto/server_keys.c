@@ -41,6 +41,18 @@ const struct server_key *config_key_find(const char *name)
     return NULL;
 }
 
+const struct server_key *config_key_of_listener(const char *name)
+{
+    if (strncmp(name, CONFIG_LISTENER_PREFIX, strlen(CONFIG_LISTENER_PREFIX)) != 0) return NULL;
+    if (strlen(name) > 2 * NAME_MAX_BYTES) return NULL;
+
+    for (const char *at = name + strlen(CONFIG_LISTENER_PREFIX); (at = strchr(at, '.')) != NULL;) {
+        const struct server_key *key = config_key_find(++at);
+        if (key != NULL && strcmp(key->name, at) == 0) return key;
+    }
+    return NULL;
+}
+
 /* ---- Suggestions for misspelt keys. ---- */
 
 #define SHORT_NAME 8 /* Names up to this length match with one edit, others with two. */

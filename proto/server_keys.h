@@ -11,13 +11,20 @@
 
 enum config_verdict {
     CONFIG_SUPPORTED,
+    CONFIG_SECURITY,  /* Supported; security/config/ reads it if the node needs it. */
     CONFIG_SEED,      /* An initial cluster default of a new cluster (DESIGN 11). */
     CONFIG_NO_EFFECT, /* Accepted; reported once at startup. */
     CONFIG_REFUSED,   /* Refused with a reason and a solution. Only `default_value` is accepted. */
 };
 
-/* WORDS: a comma-separated list. */
-enum config_kind { CONFIG_TEXT, CONFIG_WORDS, CONFIG_NUMBER, CONFIG_FLAG, CONFIG_RATIO };
+enum config_kind {
+    CONFIG_TEXT,
+    CONFIG_WORDS, /* A comma-separated list. */
+    CONFIG_NUMBER,
+    CONFIG_FLAG,
+    CONFIG_RATIO,
+    CONFIG_SECRET, /* A text that is never shown. */
+};
 
 enum config_who { CONFIG_BOTH, CONFIG_BROKER, CONFIG_CONTROLLER };
 
@@ -36,6 +43,12 @@ struct server_key {
  * cluster_config_find() has the rest. */
 const struct server_key *config_key_at(uint32_t index);
 const struct server_key *config_key_find(const char *name); /* NULL: no such key. */
+
+#define CONFIG_LISTENER_PREFIX "listener.name."
+
+/* Returns KEY of listener.name.NAME.KEY or listener.name.NAME.MECHANISM.KEY. NULL: the name has
+ * another form, or ends with no known key. */
+const struct server_key *config_key_of_listener(const char *name);
 
 /* Returns the key that the unknown key `name` is probably a misspelling of. NULL: it belongs to
  * another program. */

@@ -10,28 +10,28 @@
 
 /* clang-format off */
 #define AT_ONCE "partitions are assigned immediately"
+#define ANY_SUBJECT "a renewed certificate may have other names"
+#define BY_CONTENT "the format of a store is recognized by its content"
+#define BY_OPENSSL "OpenSSL implements TLS"
 #define HELD "the transaction coordinator holds a request until the previous transaction has ended"
 #define ON_TIME "each transactional ID has its own timer"
 #define OLD_LISTENERS "Kafka 4 has listeners and advertised.listeners instead"
 #define OLD_VERSIONS "clients and brokers negotiate versions automatically"
 #define NO_ZOOKEEPER "ZooKeeper is not used; see controller.quorum.voters"
 #define KAFKA_INTERNAL "it is specific to the internals of Apache Kafka"
-#define NO_ACLS "ACLs are not supported yet; remove the key and use a trusted network"
 #define SEE_GROUPS "the group coordinator does not need it"
+#define NO_KERBEROS "Kerberos (GSSAPI) is not supported"
 #define NO_PLUGIN "Java classes cannot be loaded; remove the key"
 #define NO_PURGATORY "delayed requests are removed when they complete"
-#define NO_QUOTAS "quotas are not supported yet"
 #define NO_SHARE "share groups are not supported yet"
 #define NO_STREAMS "streams groups are not supported yet"
 #define NO_TIER "tiered storage is not supported yet"
-#define NO_TLS "TLS is not supported yet; remove the key and use PLAINTEXT on a trusted network"
-#define SEE_ACLS "ACLs are not supported yet"
+#define NO_WINDOWS "replication throttles do not use samples"
+#define OWN_LOGIN "nodes authenticate to each other with a certificate or with a password from JAAS"
 #define SEE_METADATA "see metadata.log.max.record.bytes.between.snapshots"
 #define SEE_METRICS "metrics are served at /metrics; see http.listeners"
 #define SEE_RAFT "see controller.quorum.election.timeout.ms"
-#define SEE_SASL "SASL is not supported yet"
 #define SEE_SHARDS "see num.shards"
-#define SEE_TLS "TLS is not supported yet"
 
 /* ---- Keys of Kafka 4, and Jackdaw's own. ---- */
 X("add.partitions.to.txn.retry.backoff.max.ms", NUMBER, NO_EFFECT, BOTH, NULL, 0, INT32_MAX, HELD)
@@ -39,12 +39,21 @@ X("add.partitions.to.txn.retry.backoff.ms", NUMBER, NO_EFFECT, BOTH, NULL, 1, IN
 X("advertised.listeners", WORDS, SUPPORTED, BROKER, NULL, 0, 0,
   "addresses that clients and brokers connect to, NAME://host:port,...; default: the listener's "
   "host or, for a loopback or wildcard host, the address that the client connected to")
+X("allow.unauthenticated.listeners", TEXT, SECURITY, BOTH, "false", 0, 0,
+  "true, or the names of the listeners that may have neither SASL nor required client "
+  "certificates on an address other than loopback when a cluster is created")
 X("alter.config.policy.class.name", TEXT, REFUSED, BOTH, "", 0, 0, NO_PLUGIN)
 X("alter.log.dirs.replication.quota.window.num", NUMBER, NO_EFFECT, BOTH, NULL, 1, INT32_MAX,
-  NO_QUOTAS)
+  NO_WINDOWS)
 X("alter.log.dirs.replication.quota.window.size.seconds", NUMBER, NO_EFFECT, BOTH,
-  NULL, 1, INT32_MAX, NO_QUOTAS)
-X("authorizer.class.name", TEXT, REFUSED, BOTH, "", 0, 0, NO_ACLS)
+  NULL, 1, INT32_MAX, NO_WINDOWS)
+X("audit.log.file", TEXT, SECURITY, BOTH, NULL, 0, 0,
+  "file of the audit log; default: the text log")
+X("authorizer.class.name", TEXT, SECURITY, BOTH, "", 0, 0,
+  "org.apache.kafka.metadata.authorizer.StandardAuthorizer or "
+  "kafka.security.authorizer.AclAuthorizer enables ACLs; other classes are refused")
+X("authorizer.max.staleness.ms", NUMBER, SECURITY, BROKER, "60000", 0, INT64_MAX,
+  "time for which a broker uses its ACLs without contact to the controllers; 0: no limit")
 X("auto.create.topics.enable", FLAG, SUPPORTED, BROKER, "true", 0, 0,
   "create a topic automatically when a client requests it")
 X("auto.leader.rebalance.enable", FLAG, SUPPORTED, CONTROLLER, "true", 0, 0,
@@ -66,17 +75,21 @@ X("compression.gzip.level", TEXT, SEED, BOTH, NULL, 0, 0, NULL)
 X("compression.lz4.level", TEXT, SEED, BOTH, NULL, 0, 0, NULL)
 X("compression.type", TEXT, SEED, BOTH, NULL, 0, 0, NULL)
 X("compression.zstd.level", TEXT, SEED, BOTH, NULL, 0, 0, NULL)
-X("config.providers", TEXT, NO_EFFECT, BOTH, NULL, 0, 0,
-  "config providers are not supported; a value that refers to one is refused")
-X("connection.failed.authentication.delay.ms", NUMBER, NO_EFFECT, BOTH, NULL, 0, INT32_MAX,
-  SEE_SASL)
+X("config.providers", WORDS, SECURITY, BOTH, NULL, 0, 0,
+  "names of the providers that replace ${name:path:key} or ${name:key} in any value; such a "
+  "value counts as a secret")
+X("connection.failed.authentication.delay.ms", NUMBER, SECURITY, BOTH, "100", 0, INT32_MAX,
+  "delay before a connection is closed after a failed authentication")
+X("connection.handshake.timeout.ms", NUMBER, SECURITY, BOTH, "10000", 1, INT32_MAX,
+  "time in which a connection must complete TLS and SASL")
 X("connections.max.idle.ms", NUMBER, NO_EFFECT, BOTH, NULL, -1, INT64_MAX,
   "idle connections are cheap and stay open")
-X("connections.max.reauth.ms", NUMBER, NO_EFFECT, BOTH, NULL, -1, INT64_MAX, SEE_SASL)
+X("connections.max.reauth.ms", NUMBER, SECURITY, BOTH, "0", -1, INT64_MAX,
+  "a SASL client must authenticate again within this time; 0: never")
 X("controlled.shutdown.enable", FLAG, NO_EFFECT, BOTH, NULL, 0, 0,
   "controlled shutdown is always enabled")
 X("controller.listener.names", WORDS, SUPPORTED, BOTH, "CONTROLLER", 0, 0,
-  "name of the controller listener; a broker needs only the name")
+  "names of the controller listeners; nodes connect with the settings of the first")
 X("controller.performance.always.log.threshold.ms", NUMBER, NO_EFFECT, BOTH, NULL, 0, INT64_MAX,
   KAFKA_INTERNAL)
 X("controller.performance.sample.period.ms", NUMBER, NO_EFFECT, BOTH, NULL, 100, INT64_MAX,
@@ -99,19 +112,24 @@ X("controller.quorum.request.timeout.ms", NUMBER, NO_EFFECT, BOTH, NULL, 0, INT3
 X("controller.quorum.retry.backoff.ms", NUMBER, NO_EFFECT, BOTH, NULL, 0, INT32_MAX, SEE_RAFT)
 X("controller.quorum.voters", WORDS, SUPPORTED, BOTH, NULL, 0, 0,
   "initial voters, id@host:port,...; afterwards the metadata log defines the quorum")
-X("controller.quota.window.num", NUMBER, NO_EFFECT, BOTH, NULL, 1, INT32_MAX, NO_QUOTAS)
-X("controller.quota.window.size.seconds", NUMBER, NO_EFFECT, BOTH, NULL, 1, INT32_MAX, NO_QUOTAS)
+X("controller.quota.window.num", NUMBER, SECURITY, BOTH, "11", 1, 1000,
+  "number of samples for the quota of controller mutations")
+X("controller.quota.window.size.seconds", NUMBER, SECURITY, BOTH, "1", 1, 3600,
+  "duration of a sample for the quota of controller mutations")
 X("controller.socket.timeout.ms", NUMBER, NO_EFFECT, BOTH, NULL, -1, INT32_MAX,
   "broker.session.timeout.ms applies instead")
 X("cordoned.log.dirs", TEXT, REFUSED, BOTH, "", 0, 0,
   "use `jackdaw disks` to move replicas out of a directory")
 X("create.topic.policy.class.name", TEXT, REFUSED, BOTH, "", 0, 0, NO_PLUGIN)
 X("default.replication.factor", TEXT, SEED, BOTH, NULL, 0, 0, NULL)
-X("delegation.token.expiry.check.interval.ms", NUMBER, NO_EFFECT, BOTH, NULL, 1, INT64_MAX,
-  SEE_SASL)
-X("delegation.token.expiry.time.ms", NUMBER, NO_EFFECT, BOTH, NULL, 1, INT64_MAX, SEE_SASL)
-X("delegation.token.max.lifetime.ms", NUMBER, NO_EFFECT, BOTH, NULL, 1, INT64_MAX, SEE_SASL)
-X("delegation.token.secret.key", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, SEE_SASL)
+X("delegation.token.expiry.check.interval.ms", NUMBER, SECURITY, BOTH, "3600000", 1, INT64_MAX,
+  "interval between checks for expired delegation tokens")
+X("delegation.token.expiry.time.ms", NUMBER, SECURITY, BOTH, "86400000", 1, INT64_MAX,
+  "a delegation token expires if it is not renewed within this time")
+X("delegation.token.max.lifetime.ms", NUMBER, SECURITY, BOTH, "604800000", 1, INT64_MAX,
+  "time after which a delegation token cannot be renewed")
+X("delegation.token.secret.key", SECRET, SECURITY, BOTH, NULL, 0, 0,
+  "key that signs delegation tokens, the same on all nodes; default: tokens are disabled")
 X("delete.records.purgatory.purge.interval.requests", NUMBER, NO_EFFECT, BOTH, NULL, -1, INT32_MAX,
   NO_PURGATORY)
 X("delete.topic.enable", TEXT, SEED, BOTH, NULL, 0, 0, NULL)
@@ -227,12 +245,16 @@ X("http.listeners", TEXT, SUPPORTED, BOTH, NULL, 0, 0,
 X("initial.broker.registration.timeout.ms", NUMBER, NO_EFFECT, BOTH, NULL, -1, INT32_MAX,
   "a broker retries until it is registered")
 X("inter.broker.listener.name", TEXT, SUPPORTED, BROKER, NULL, 0, 0,
-  "listener that brokers and controllers connect to; default: the first listener")
+  "listener that brokers and controllers connect to; default: the first listener or, if that "
+  "uses TLS or SASL, a listener named PLAINTEXT")
 X("internal.metadata.delete.delay.millis", NUMBER, NO_EFFECT, BOTH, NULL, -1, INT64_MAX,
   SEE_METADATA)
 X("internal.metadata.log.segment.bytes", NUMBER, NO_EFFECT, BOTH, NULL, -1, INT32_MAX, SEE_METADATA)
 X("internal.metadata.max.batch.size.in.bytes", NUMBER, NO_EFFECT, BOTH, NULL, -1, INT32_MAX,
   SEE_METADATA)
+X("java.security.auth.login.config", TEXT, SECURITY, BOTH, NULL, 0, 0,
+  "JAAS file with a section KafkaServer or listener.KafkaServer; "
+  "-Djava.security.auth.login.config=FILE in KAFKA_OPTS sets it, too")
 X("kafka.metrics.polling.interval.secs", NUMBER, NO_EFFECT, BOTH, NULL, 1, INT32_MAX, SEE_METRICS)
 X("kafka.metrics.reporters", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, SEE_METRICS)
 X("leader.imbalance.check.interval.seconds", NUMBER, SUPPORTED, CONTROLLER, "300", 1, 4000000,
@@ -244,7 +266,7 @@ X("leader.lease.ms", NUMBER, SUPPORTED, BROKER, "1000", 10, 3600000,
   "time for which a leader accepts acks=0 and acks=1 without contact to controllers or followers")
 X("listener.security.protocol.map", TEXT, SUPPORTED, BOTH,
   "PLAINTEXT:PLAINTEXT,SSL:SSL,SASL_PLAINTEXT:SASL_PLAINTEXT,SASL_SSL:SASL_SSL", 0, 0,
-  "NAME:PLAINTEXT,...; another protocol is refused")
+  "NAME:PROTOCOL,...; the protocols are PLAINTEXT, SSL, SASL_PLAINTEXT and SASL_SSL")
 X("listeners", WORDS, SUPPORTED, BOTH, "PLAINTEXT://127.0.0.1:9092", 0, 0,
   "NAME://host:port,...; an empty host binds to all interfaces. A controller's default is its "
   "address in controller.quorum.voters")
@@ -319,8 +341,8 @@ X("log.scrub.interval.ms", NUMBER, SUPPORTED, BROKER, "86400000", 1, INT64_MAX,
   "minimum time between the starts of two scrub passes")
 X("log.segment.bytes", TEXT, SEED, BOTH, NULL, 0, 0, NULL)
 X("log.segment.delete.delay.ms", TEXT, SEED, BOTH, NULL, 0, 0, NULL)
-X("max.connection.creation.rate", NUMBER, NO_EFFECT, BOTH, NULL, 0, INT32_MAX,
-  "this limit is not supported yet; see max.connections")
+X("max.connection.creation.rate", NUMBER, SECURITY, BOTH, "2147483647", 0, INT32_MAX,
+  "new connections per second; a listener's own limit applies in addition")
 X("max.connections", NUMBER, SUPPORTED, BOTH, "2147483647", 0, INT32_MAX,
   "maximum number of connections; also limited to the file descriptors that logs do not use, which "
   "is less than half; 0: only controllers and a separate inter-broker listener accept connections")
@@ -352,6 +374,9 @@ X("metrics.sample.window.ms", NUMBER, NO_EFFECT, BOTH, NULL, 1, INT64_MAX, SEE_M
 X("min.insync.replicas", TEXT, SEED, BOTH, NULL, 0, 0, NULL)
 X("node.id", NUMBER, SUPPORTED, BOTH, NULL, 0, INT32_MAX,
   "ID of this node; required")
+X("node.principals", TEXT, SECURITY, BOTH, NULL, 0, 0,
+  "principals that may act as nodes, id=User:name;...; an id may occur several times, and * "
+  "stands for any id")
 X("num.io.threads", NUMBER, NO_EFFECT, BOTH, NULL, 1, INT32_MAX, SEE_SHARDS)
 X("num.network.threads", NUMBER, NO_EFFECT, BOTH, NULL, 1, INT32_MAX, SEE_SHARDS)
 X("num.partitions", TEXT, SEED, BOTH, NULL, 0, 0, NULL)
@@ -379,7 +404,8 @@ X("offsets.topic.replication.factor", NUMBER, SUPPORTED, BROKER, "3", 1, INT16_M
   "replication factor with which __consumer_offsets is created")
 X("offsets.topic.segment.bytes", NUMBER, SUPPORTED, BROKER, "104857600", 14, INT32_MAX,
   "segment size with which __consumer_offsets is created")
-X("principal.builder.class", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, SEE_ACLS)
+X("principal.builder.class", TEXT, SECURITY, BOTH, NULL, 0, 0,
+  "only Kafka's DefaultKafkaPrincipalBuilder is accepted; see ssl.principal.mapping.rules")
 X("process.roles", WORDS, SUPPORTED, BOTH, NULL, 0, 0,
   "broker, controller or both; with both, start jackdaw-broker and jackdaw-controller with the "
   "same file")
@@ -396,8 +422,9 @@ X("queued.max.request.bytes", NUMBER, SUPPORTED, BROKER, "268435456", -1, INT64_
   "maximum bytes of pending requests, at least 1 MiB; above it, connections wait; -1: the default")
 X("queued.max.requests", NUMBER, NO_EFFECT, BOTH, NULL, 1, INT32_MAX,
   "each connection has its own limit")
-X("quota.window.num", NUMBER, NO_EFFECT, BOTH, NULL, 1, INT32_MAX, NO_QUOTAS)
-X("quota.window.size.seconds", NUMBER, NO_EFFECT, BOTH, NULL, 1, INT32_MAX, NO_QUOTAS)
+X("quota.window.num", NUMBER, SECURITY, BOTH, "11", 1, 1000, "number of samples for client quotas")
+X("quota.window.size.seconds", NUMBER, SECURITY, BOTH, "1", 1, 3600,
+  "duration of a sample for client quotas")
 X("remote.fetch.max.wait.ms", NUMBER, NO_EFFECT, BOTH, NULL, 1, INT32_MAX, NO_TIER)
 X("remote.list.offsets.request.timeout.ms", NUMBER, NO_EFFECT, BOTH, NULL, 1, INT64_MAX, NO_TIER)
 X("remote.log.index.file.cache.total.size.bytes", NUMBER, NO_EFFECT, BOTH, NULL, 1, INT64_MAX,
@@ -465,69 +492,93 @@ X("replica.socket.receive.buffer.bytes", NUMBER, NO_EFFECT, BOTH, NULL, -1, INT3
   "the kernel sizes socket buffers automatically")
 X("replica.socket.timeout.ms", NUMBER, NO_EFFECT, BOTH, NULL, -1, INT32_MAX,
   "an unresponsive leader is detected sooner")
-X("replication.quota.window.num", NUMBER, NO_EFFECT, BOTH, NULL, 1, INT32_MAX, NO_QUOTAS)
-X("replication.quota.window.size.seconds", NUMBER, NO_EFFECT, BOTH, NULL, 1, INT32_MAX, NO_QUOTAS)
+X("replication.quota.window.num", NUMBER, NO_EFFECT, BOTH, NULL, 1, INT32_MAX, NO_WINDOWS)
+X("replication.quota.window.size.seconds", NUMBER, NO_EFFECT, BOTH, NULL, 1, INT32_MAX, NO_WINDOWS)
 X("request.timeout.ms", NUMBER, NO_EFFECT, BOTH, NULL, -1, INT32_MAX,
   "broker.session.timeout.ms applies instead")
 X("ring.bytes", NUMBER, SUPPORTED, BOTH, "1048576", 0, 1073741824,
   "size of the event ring of a controller or of each shard of a broker, saved as events-N.ring in "
   "the log directory for jackdaw replay; 0: disabled")
-X("sasl.client.callback.handler.class", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, SEE_SASL)
-X("sasl.enabled.mechanisms", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, SEE_SASL)
-X("sasl.jaas.config", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, SEE_SASL)
-X("sasl.kerberos.kinit.cmd", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, SEE_SASL)
-X("sasl.kerberos.min.time.before.relogin", NUMBER, NO_EFFECT, BOTH, NULL, -1, INT64_MAX, SEE_SASL)
-X("sasl.kerberos.principal.to.local.rules", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, SEE_SASL)
-X("sasl.kerberos.service.name", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, SEE_SASL)
-X("sasl.kerberos.ticket.renew.jitter", RATIO, NO_EFFECT, BOTH, NULL, 0, 0, SEE_SASL)
-X("sasl.kerberos.ticket.renew.window.factor", RATIO, NO_EFFECT, BOTH, NULL, 0, 0, SEE_SASL)
-X("sasl.login.callback.handler.class", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, SEE_SASL)
-X("sasl.login.class", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, SEE_SASL)
-X("sasl.login.connect.timeout.ms", NUMBER, NO_EFFECT, BOTH, NULL, -1, INT32_MAX, SEE_SASL)
-X("sasl.login.read.timeout.ms", NUMBER, NO_EFFECT, BOTH, NULL, -1, INT32_MAX, SEE_SASL)
-X("sasl.login.refresh.buffer.seconds", NUMBER, NO_EFFECT, BOTH, NULL, -1, INT16_MAX, SEE_SASL)
-X("sasl.login.refresh.min.period.seconds", NUMBER, NO_EFFECT, BOTH, NULL, -1, INT16_MAX, SEE_SASL)
-X("sasl.login.refresh.window.factor", RATIO, NO_EFFECT, BOTH, NULL, 0, 0, SEE_SASL)
-X("sasl.login.refresh.window.jitter", RATIO, NO_EFFECT, BOTH, NULL, 0, 0, SEE_SASL)
-X("sasl.login.retry.backoff.max.ms", NUMBER, NO_EFFECT, BOTH, NULL, -1, INT64_MAX, SEE_SASL)
-X("sasl.login.retry.backoff.ms", NUMBER, NO_EFFECT, BOTH, NULL, -1, INT64_MAX, SEE_SASL)
-X("sasl.mechanism.controller.protocol", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, SEE_SASL)
-X("sasl.mechanism.inter.broker.protocol", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, SEE_SASL)
-X("sasl.oauthbearer.allow.unverified.audience", FLAG, NO_EFFECT, BOTH, NULL, 0, 0, SEE_SASL)
-X("sasl.oauthbearer.allow.unverified.issuer", FLAG, NO_EFFECT, BOTH, NULL, 0, 0, SEE_SASL)
-X("sasl.oauthbearer.assertion.algorithm", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, SEE_SASL)
-X("sasl.oauthbearer.assertion.claim.aud", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, SEE_SASL)
-X("sasl.oauthbearer.assertion.claim.exp.seconds", NUMBER, NO_EFFECT, BOTH, NULL, 0, 86400, SEE_SASL)
-X("sasl.oauthbearer.assertion.claim.iss", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, SEE_SASL)
-X("sasl.oauthbearer.assertion.claim.jti.include", FLAG, NO_EFFECT, BOTH, NULL, 0, 0, SEE_SASL)
-X("sasl.oauthbearer.assertion.claim.nbf.seconds", NUMBER, NO_EFFECT, BOTH, NULL, 0, 3600, SEE_SASL)
-X("sasl.oauthbearer.assertion.claim.sub", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, SEE_SASL)
-X("sasl.oauthbearer.assertion.file", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, SEE_SASL)
-X("sasl.oauthbearer.assertion.private.key.file", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, SEE_SASL)
-X("sasl.oauthbearer.assertion.private.key.passphrase", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, SEE_SASL)
-X("sasl.oauthbearer.assertion.template.file", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, SEE_SASL)
-X("sasl.oauthbearer.client.credentials.client.id", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, SEE_SASL)
-X("sasl.oauthbearer.client.credentials.client.secret", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, SEE_SASL)
-X("sasl.oauthbearer.clock.skew.seconds", NUMBER, NO_EFFECT, BOTH, NULL, -1, INT32_MAX, SEE_SASL)
-X("sasl.oauthbearer.expected.audience", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, SEE_SASL)
-X("sasl.oauthbearer.expected.issuer", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, SEE_SASL)
-X("sasl.oauthbearer.jwks.endpoint.refresh.ms", NUMBER, NO_EFFECT, BOTH, NULL, -1, INT64_MAX,
-  SEE_SASL)
-X("sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms", NUMBER, NO_EFFECT, BOTH,
-  NULL, -1, INT64_MAX, SEE_SASL)
-X("sasl.oauthbearer.jwks.endpoint.retry.backoff.ms", NUMBER, NO_EFFECT, BOTH, NULL, -1, INT64_MAX,
-  SEE_SASL)
-X("sasl.oauthbearer.jwks.endpoint.url", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, SEE_SASL)
-X("sasl.oauthbearer.jwt.retriever.class", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, SEE_SASL)
-X("sasl.oauthbearer.jwt.validator.class", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, SEE_SASL)
-X("sasl.oauthbearer.scope", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, SEE_SASL)
-X("sasl.oauthbearer.scope.claim.name", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, SEE_SASL)
-X("sasl.oauthbearer.sub.claim.name", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, SEE_SASL)
-X("sasl.oauthbearer.token.endpoint.url", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, SEE_SASL)
-X("sasl.server.callback.handler.class", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, SEE_SASL)
-X("sasl.server.max.receive.size", NUMBER, NO_EFFECT, BOTH, NULL, -1, INT32_MAX, SEE_SASL)
-X("security.inter.broker.protocol", TEXT, REFUSED, BOTH, "PLAINTEXT", 0, 0, NO_TLS)
-X("security.providers", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, SEE_TLS)
+X("sasl.bootstrap.users.file", TEXT, SECURITY, CONTROLLER, NULL, 0, 0,
+  "file with lines name=password: the first SCRAM users of a new cluster; it may be removed "
+  "afterwards")
+X("sasl.client.callback.handler.class", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, OWN_LOGIN)
+X("sasl.enabled.mechanisms", WORDS, SECURITY, BOTH, NULL, 0, 0,
+  "PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 or OAUTHBEARER; required for a SASL listener")
+X("sasl.jaas.config", SECRET, SECURITY, BOTH, NULL, 0, 0,
+  "users of PLAIN, and this node's username and password; it counts only with the prefix "
+  "listener.name.NAME.MECHANISM, and takes precedence over a JAAS file")
+X("sasl.kerberos.kinit.cmd", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, NO_KERBEROS)
+X("sasl.kerberos.min.time.before.relogin", NUMBER, NO_EFFECT, BOTH, NULL, -1, INT64_MAX,
+  NO_KERBEROS)
+X("sasl.kerberos.principal.to.local.rules", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, NO_KERBEROS)
+X("sasl.kerberos.service.name", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, NO_KERBEROS)
+X("sasl.kerberos.ticket.renew.jitter", RATIO, NO_EFFECT, BOTH, NULL, 0, 0, NO_KERBEROS)
+X("sasl.kerberos.ticket.renew.window.factor", RATIO, NO_EFFECT, BOTH, NULL, 0, 0, NO_KERBEROS)
+X("sasl.login.callback.handler.class", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, OWN_LOGIN)
+X("sasl.login.class", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, OWN_LOGIN)
+X("sasl.login.connect.timeout.ms", NUMBER, NO_EFFECT, BOTH, NULL, -1, INT32_MAX, OWN_LOGIN)
+X("sasl.login.read.timeout.ms", NUMBER, NO_EFFECT, BOTH, NULL, -1, INT32_MAX, OWN_LOGIN)
+X("sasl.login.refresh.buffer.seconds", NUMBER, NO_EFFECT, BOTH, NULL, -1, INT16_MAX, OWN_LOGIN)
+X("sasl.login.refresh.min.period.seconds", NUMBER, NO_EFFECT, BOTH, NULL, -1, INT16_MAX, OWN_LOGIN)
+X("sasl.login.refresh.window.factor", RATIO, NO_EFFECT, BOTH, NULL, 0, 0, OWN_LOGIN)
+X("sasl.login.refresh.window.jitter", RATIO, NO_EFFECT, BOTH, NULL, 0, 0, OWN_LOGIN)
+X("sasl.login.retry.backoff.max.ms", NUMBER, NO_EFFECT, BOTH, NULL, -1, INT64_MAX, OWN_LOGIN)
+X("sasl.login.retry.backoff.ms", NUMBER, NO_EFFECT, BOTH, NULL, -1, INT64_MAX, OWN_LOGIN)
+X("sasl.mechanism.controller.protocol", TEXT, SECURITY, BOTH, NULL, 0, 0,
+  "PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512, for connections to controllers")
+X("sasl.mechanism.inter.broker.protocol", TEXT, SECURITY, BROKER, NULL, 0, 0,
+  "PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512, for connections between brokers")
+X("sasl.oauthbearer.allow.unverified.audience", FLAG, SECURITY, BOTH, "false", 0, 0,
+  "OAUTHBEARER may be used without sasl.oauthbearer.expected.audience")
+X("sasl.oauthbearer.allow.unverified.issuer", FLAG, SECURITY, BOTH, "false", 0, 0,
+  "OAUTHBEARER may be used without sasl.oauthbearer.expected.issuer")
+X("sasl.oauthbearer.assertion.algorithm", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, OWN_LOGIN)
+X("sasl.oauthbearer.assertion.claim.aud", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, OWN_LOGIN)
+X("sasl.oauthbearer.assertion.claim.exp.seconds", NUMBER, NO_EFFECT, BOTH, NULL, 0, 86400,
+  OWN_LOGIN)
+X("sasl.oauthbearer.assertion.claim.iss", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, OWN_LOGIN)
+X("sasl.oauthbearer.assertion.claim.jti.include", FLAG, NO_EFFECT, BOTH, NULL, 0, 0, OWN_LOGIN)
+X("sasl.oauthbearer.assertion.claim.nbf.seconds", NUMBER, NO_EFFECT, BOTH, NULL, 0, 3600, OWN_LOGIN)
+X("sasl.oauthbearer.assertion.claim.sub", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, OWN_LOGIN)
+X("sasl.oauthbearer.assertion.file", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, OWN_LOGIN)
+X("sasl.oauthbearer.assertion.private.key.file", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, OWN_LOGIN)
+X("sasl.oauthbearer.assertion.private.key.passphrase", SECRET, NO_EFFECT, BOTH, NULL, 0, 0,
+  OWN_LOGIN)
+X("sasl.oauthbearer.assertion.template.file", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, OWN_LOGIN)
+X("sasl.oauthbearer.client.credentials.client.id", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, OWN_LOGIN)
+X("sasl.oauthbearer.client.credentials.client.secret", SECRET, NO_EFFECT, BOTH, NULL, 0, 0,
+  OWN_LOGIN)
+X("sasl.oauthbearer.clock.skew.seconds", NUMBER, SECURITY, BOTH, "30", -1, INT32_MAX,
+  "tolerated difference between this node's clock and the issuer's")
+X("sasl.oauthbearer.expected.audience", WORDS, SECURITY, BOTH, NULL, 0, 0,
+  "the aud claim of a token must have one of these values")
+X("sasl.oauthbearer.expected.issuer", TEXT, SECURITY, BOTH, NULL, 0, 0,
+  "the iss claim of a token must have this value")
+X("sasl.oauthbearer.jwks.endpoint.refresh.ms", NUMBER, SECURITY, BOTH, "3600000", -1, INT64_MAX,
+  "interval between downloads of the issuer's keys")
+X("sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms", NUMBER, SECURITY, BOTH,
+  "10000", -1, INT64_MAX, "maximum wait after a failed download of the keys")
+X("sasl.oauthbearer.jwks.endpoint.retry.backoff.ms", NUMBER, SECURITY, BOTH, "100", -1, INT64_MAX,
+  "first wait after a failed download of the keys")
+X("sasl.oauthbearer.jwks.endpoint.url", TEXT, SECURITY, BOTH, NULL, 0, 0,
+  "file:, http: or https: URL of the issuer's public keys; required for OAUTHBEARER")
+X("sasl.oauthbearer.jwt.retriever.class", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, OWN_LOGIN)
+X("sasl.oauthbearer.jwt.validator.class", TEXT, SECURITY, BOTH, NULL, 0, 0,
+  "only Kafka's DefaultJwtValidator and BrokerJwtValidator are accepted")
+X("sasl.oauthbearer.scope", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, OWN_LOGIN)
+X("sasl.oauthbearer.scope.claim.name", TEXT, SECURITY, BOTH, "scope", 0, 0,
+  "claim that has the scope of a token")
+X("sasl.oauthbearer.sub.claim.name", TEXT, SECURITY, BOTH, "sub", 0, 0,
+  "claim that has the name of the user")
+X("sasl.oauthbearer.token.endpoint.url", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, OWN_LOGIN)
+X("sasl.server.callback.handler.class", TEXT, SECURITY, BOTH, NULL, 0, 0,
+  "only Kafka's handlers for PLAIN, SCRAM and signed tokens are accepted")
+X("sasl.server.max.receive.size", NUMBER, SECURITY, BOTH, "65536", -1, INT32_MAX,
+  "maximum size of a request before authentication; a SASL listener needs at least 1024")
+X("security.inter.broker.protocol", TEXT, SECURITY, BROKER, NULL, 0, 0,
+  "selects the inter-broker listener by its protocol, if inter.broker.listener.name is not set")
+X("security.providers", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, BY_OPENSSL)
 X("server.max.startup.time.ms", NUMBER, NO_EFFECT, BOTH, NULL, 0, INT64_MAX,
   "a broker retries until it is registered")
 X("share.coordinator.append.linger.ms", NUMBER, NO_EFFECT, BOTH, NULL, -1, INT32_MAX, NO_SHARE)
@@ -565,29 +616,57 @@ X("socket.request.max.bytes", NUMBER, SUPPORTED, BROKER, "104857600", 1024, INT3
   "maximum size of a request")
 X("socket.send.buffer.bytes", NUMBER, NO_EFFECT, BOTH, NULL, -1, INT32_MAX,
   "the kernel sizes socket buffers automatically")
-X("ssl.allow.dn.changes", FLAG, NO_EFFECT, BOTH, NULL, 0, 0, SEE_TLS)
-X("ssl.allow.san.changes", FLAG, NO_EFFECT, BOTH, NULL, 0, 0, SEE_TLS)
-X("ssl.cipher.suites", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, SEE_TLS)
-X("ssl.client.auth", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, SEE_TLS)
-X("ssl.enabled.protocols", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, SEE_TLS)
-X("ssl.endpoint.identification.algorithm", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, SEE_TLS)
-X("ssl.engine.factory.class", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, SEE_TLS)
-X("ssl.key.password", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, SEE_TLS)
-X("ssl.keymanager.algorithm", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, SEE_TLS)
-X("ssl.keystore.certificate.chain", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, SEE_TLS)
-X("ssl.keystore.key", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, SEE_TLS)
-X("ssl.keystore.location", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, SEE_TLS)
-X("ssl.keystore.password", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, SEE_TLS)
-X("ssl.keystore.type", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, SEE_TLS)
-X("ssl.principal.mapping.rules", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, SEE_TLS)
-X("ssl.protocol", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, SEE_TLS)
-X("ssl.provider", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, SEE_TLS)
-X("ssl.secure.random.implementation", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, SEE_TLS)
-X("ssl.trustmanager.algorithm", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, SEE_TLS)
-X("ssl.truststore.certificates", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, SEE_TLS)
-X("ssl.truststore.location", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, SEE_TLS)
-X("ssl.truststore.password", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, SEE_TLS)
-X("ssl.truststore.type", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, SEE_TLS)
+X("ssl.allow.dn.changes", FLAG, NO_EFFECT, BOTH, NULL, 0, 0, ANY_SUBJECT)
+X("ssl.allow.san.changes", FLAG, NO_EFFECT, BOTH, NULL, 0, 0, ANY_SUBJECT)
+X("ssl.cipher.suites", WORDS, SECURITY, BOTH, NULL, 0, 0,
+  "allowed cipher suites, by their IANA names; default: OpenSSL's")
+X("ssl.client.auth", TEXT, SECURITY, BOTH, "none", 0, 0,
+  "client certificates are required, requested or not used (none); on a SASL_SSL listener, only "
+  "the key with its prefix counts")
+X("ssl.crl.location", TEXT, SECURITY, BOTH, NULL, 0, 0, "file with certificate revocation lists")
+X("ssl.denied.certificates", WORDS, SECURITY, BOTH, NULL, 0, 0,
+  "SHA-256 fingerprints of certificates that are refused")
+X("ssl.enabled.protocols", WORDS, SECURITY, BOTH, "TLSv1.2,TLSv1.3", 0, 0,
+  "allowed versions of TLS")
+X("ssl.endpoint.identification.algorithm", TEXT, SECURITY, BOTH, "https", 0, 0,
+  "https: this node checks the host name in the certificate of a node to which it connects; "
+  "empty: it does not")
+X("ssl.engine.factory.class", TEXT, SECURITY, BOTH, NULL, 0, 0,
+  "only Kafka's own engine factories are accepted")
+X("ssl.key.credentials", TEXT, SECURITY, BOTH, NULL, 0, 0,
+  "as in Kafka's images: a file in /etc/kafka/secrets with the default of ssl.key.password")
+X("ssl.key.password", SECRET, SECURITY, BOTH, NULL, 0, 0, "password of the private key")
+X("ssl.keymanager.algorithm", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, BY_OPENSSL)
+X("ssl.keystore.certificate.chain", SECRET, SECURITY, BOTH, NULL, 0, 0,
+  "this node's certificate and those of its issuers, as PEM text")
+X("ssl.keystore.credentials", TEXT, SECURITY, BOTH, NULL, 0, 0,
+  "as in Kafka's images: a file in /etc/kafka/secrets with the default of ssl.keystore.password")
+X("ssl.keystore.filename", TEXT, SECURITY, BOTH, NULL, 0, 0,
+  "as in Kafka's images: a file in /etc/kafka/secrets, the default of ssl.keystore.location")
+X("ssl.keystore.key", SECRET, SECURITY, BOTH, NULL, 0, 0, "this node's private key, as PEM text")
+X("ssl.keystore.location", TEXT, SECURITY, BOTH, NULL, 0, 0,
+  "PKCS12 or PEM file with this node's private key and certificates")
+X("ssl.keystore.password", SECRET, SECURITY, BOTH, NULL, 0, 0, "password of the key store")
+X("ssl.keystore.type", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, BY_CONTENT)
+X("ssl.principal.mapping.rules", TEXT, SECURITY, BOTH, "DEFAULT", 0, 0,
+  "RULE:pattern/replacement/[LU] or DEFAULT, separated by commas; the first rule that matches a "
+  "certificate's subject gives the user name; patterns have RE2 syntax")
+X("ssl.protocol", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, "see ssl.enabled.protocols")
+X("ssl.provider", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, BY_OPENSSL)
+X("ssl.secure.random.implementation", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, BY_OPENSSL)
+X("ssl.trustmanager.algorithm", TEXT, SECURITY, BOTH, "PKIX", 0, 0,
+  "only Java's standard algorithms are accepted")
+X("ssl.truststore.certificates", SECRET, SECURITY, BOTH, NULL, 0, 0,
+  "trusted certificates, as PEM text")
+X("ssl.truststore.credentials", TEXT, SECURITY, BOTH, NULL, 0, 0,
+  "as in Kafka's images: a file in /etc/kafka/secrets with the default of "
+  "ssl.truststore.password")
+X("ssl.truststore.filename", TEXT, SECURITY, BOTH, NULL, 0, 0,
+  "as in Kafka's images: a file in /etc/kafka/secrets, the default of ssl.truststore.location")
+X("ssl.truststore.location", TEXT, SECURITY, BOTH, NULL, 0, 0,
+  "PKCS12 or PEM file with trusted certificates; default: the system's")
+X("ssl.truststore.password", SECRET, SECURITY, BOTH, NULL, 0, 0, "password of the trust store")
+X("ssl.truststore.type", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, BY_CONTENT)
 X("telemetry.max.bytes", NUMBER, NO_EFFECT, BOTH, NULL, 1, INT32_MAX,
   "client metrics are not collected")
 X("transaction.abort.timed.out.transaction.cleanup.interval.ms", NUMBER, NO_EFFECT, BOTH,
@@ -621,14 +700,18 @@ X("unstable.api.versions.enable", FLAG, NO_EFFECT, BOTH, NULL, 0, 0, KAFKA_INTER
 X("unstable.feature.versions.enable", FLAG, NO_EFFECT, BOTH, NULL, 0, 0, KAFKA_INTERNAL)
 
 /* ---- Keys of Kafka before version 4, and key prefixes. ---- */
-X("allow.everyone.if.no.acl.found", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, SEE_ACLS)
-X("super.users", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, SEE_ACLS)
+X("allow.everyone.if.no.acl.found", TEXT, SECURITY, BOTH, "false", 0, 0,
+  "true: everyone has access to a resource that has no ACL")
+X("super.users", TEXT, SECURITY, BOTH, NULL, 0, 0,
+  "principals that ACLs do not limit, User:name;...")
 X("advertised.host.name", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, OLD_LISTENERS)
 X("advertised.port", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, OLD_LISTENERS)
 X("auto.include.jmx.reporter", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, SEE_METRICS)
 X("broker.id.generation.enable", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, "node.id must always be set")
-X("config.providers.*", TEXT, NO_EFFECT, BOTH, NULL, 0, 0,
-  "config providers are not supported; a value that refers to one is refused")
+X("config.providers.*", TEXT, SECURITY, BOTH, NULL, 0, 0,
+  "NAME.class: FileConfigProvider, DirectoryConfigProvider or EnvVarConfigProvider of "
+  "org.apache.kafka.common.config.provider; NAME.param.allowed.paths and "
+  "NAME.param.allowlist.pattern limit what it reads")
 X("control.plane.listener.name", TEXT, NO_EFFECT, BOTH, NULL, 0, 0,
   "the controllers have their own connections")
 X("controlled.shutdown.max.retries", TEXT, NO_EFFECT, BOTH, NULL, 0, 0,
@@ -641,8 +724,9 @@ X("group.coordinator.new.enable", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, SEE_GROUPS)
 X("group.share.enable", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, NO_SHARE)
 X("host.name", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, OLD_LISTENERS)
 X("inter.broker.protocol.version", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, OLD_VERSIONS)
-X("listener.name.*", TEXT, NO_EFFECT, BOTH, NULL, 0, 0,
-  "per-listener keys are not supported yet")
+X("listener.name.*", TEXT, SECURITY, BOTH, NULL, 0, 0,
+  "NAME.KEY sets a TLS, SASL or connection key of this table for one listener, and "
+  "NAME.MECHANISM.KEY for one of its mechanisms; other keys have no effect here")
 X("log.message.downconversion.enable", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, OLD_VERSIONS)
 X("log.message.format.version", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, OLD_VERSIONS)
 X("log.message.timestamp.difference.max.ms", TEXT, NO_EFFECT, BOTH, NULL, 0, 0,
@@ -652,8 +736,10 @@ X("offsets.commit.required.acks", TEXT, NO_EFFECT, BOTH, NULL, 0, 0,
 X("password.encoder.*", TEXT, NO_EFFECT, BOTH, NULL, 0, 0,
   "ZooKeeper is not used")
 X("port", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, OLD_LISTENERS)
-X("quota.consumer.default", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, NO_QUOTAS)
-X("quota.producer.default", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, NO_QUOTAS)
+X("quota.consumer.default", TEXT, NO_EFFECT, BOTH, NULL, 0, 0,
+  "quotas are stored in the metadata; set them with kafka-configs")
+X("quota.producer.default", TEXT, NO_EFFECT, BOTH, NULL, 0, 0,
+  "quotas are stored in the metadata; set them with kafka-configs")
 X("reserved.broker.max.id", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, "node.id must always be set")
 X("rlmm.config.*", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, NO_TIER)
 X("rsm.config.*", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, NO_TIER)

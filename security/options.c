@@ -2,6 +2,8 @@
 
 #include <string.h>
 
+#include "common/check.h"
+
 const struct listener_security *security_of_listener(const struct security_options *o,
                                                      const char *name)
 {
@@ -9,4 +11,31 @@ const struct listener_security *security_of_listener(const struct security_optio
         if (strcmp(o->listeners[i].name, name) == 0) return &o->listeners[i];
     }
     return NULL;
+}
+
+enum security_protocol security_protocol_of(const struct listener_security *l)
+{
+    if (l == NULL) return SECURITY_PLAINTEXT;
+    if (l->has_sasl) return l->has_tls ? SECURITY_SASL_SSL : SECURITY_SASL_PLAINTEXT;
+    return l->has_tls ? SECURITY_SSL : SECURITY_PLAINTEXT;
+}
+
+bool security_authenticates(const struct listener_security *l)
+{
+    if (l == NULL) return false;
+    return l->has_sasl || (l->has_tls && l->tls.client_auth == TLS_CLIENT_AUTH_REQUIRED);
+}
+
+const char *security_protocol_name(enum security_protocol protocol)
+{
+    static const char *const names[] = {"PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"};
+    CHECK(protocol < SECURITY_PROTOCOL_COUNT);
+    return names[protocol];
+}
+
+const char *security_mechanism_name(enum sasl_mechanism mechanism)
+{
+    static const char *const names[] = {"PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512", "OAUTHBEARER"};
+    CHECK(mechanism < SASL_MECHANISM_COUNT);
+    return names[mechanism];
 }

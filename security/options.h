@@ -1,7 +1,8 @@
 /* options.h -- the security settings of a node, as its configuration gives them.
  *
  * security/config/ creates them at startup. All actors read them; they do not change afterwards.
- * Zeroed means no security. Texts that are not set are NULL.
+ * Zeroed means no security. Texts that are not set are NULL. The daemons always have them, also
+ * without security; the simulator has none.
  */
 #ifndef SECURITY_OPTIONS_H
 #define SECURITY_OPTIONS_H
@@ -38,9 +39,19 @@ struct oauth_options {
     const char *subject_claim;
     const char *scope_claim;
     uint32_t clock_skew_s;
+    struct tls_settings jwks_tls; /* For an https: URL: the ssl.* options of the JAAS entry. */
 };
 
-struct principal_rules;
+/* The numbers are Kafka's. */
+enum security_protocol {
+    SECURITY_PLAINTEXT,
+    SECURITY_SSL,
+    SECURITY_SASL_PLAINTEXT,
+    SECURITY_SASL_SSL,
+    SECURITY_PROTOCOL_COUNT
+};
+
+struct principal_rules; /* security/config/principal_rules.h */
 
 struct listener_security {
     char name[64];
@@ -56,6 +67,14 @@ struct listener_security {
     uint32_t reauthentication_ms; /* connections.max.reauth.ms; 0: none. */
     uint32_t receive_max_bytes;   /* sasl.server.max.receive.size */
     uint32_t failure_delay_ms;    /* connection.failed.authentication.delay.ms */
+    /* Kafka can set connections.max.reauth.ms per mechanism. `reauthentication_ms` is the shortest
+     * of these that is not 0. */
+    uint32_t mechanism_reauthentication_ms[SASL_MECHANISM_COUNT];
+    enum sasl_mechanism login_mechanism; /* Of `login`, if that has a name. */
+    uint32_t connection_rate_max;        /* Its own max.connection.creation.rate; 0: no limit. */
+    bool is_served;                      /* False: this process only connects to it. */
+    const char *host;                    /* If it is served. "": all addresses. */
+    uint16_t port;
 };
 
 struct authorizer_options {
@@ -69,7 +88,7 @@ struct authorizer_options {
 
 /* An entry of node.principals. */
 struct node_principal {
-    int32_t id;
+    int32_t id; /* -1: any. */
     const char *principal;
 };
 
@@ -81,7 +100,7 @@ struct token_options {
 };
 
 struct security_options {
-    /* Those of `listeners`, and those that the node only connects to. */
+    /* Those of `listeners` that this process serves, and the one that it only connects to. */
     uint32_t listener_count;
     struct listener_security *listeners;
     struct authorizer_options authorizer;
@@ -96,10 +115,27 @@ struct security_options {
     uint32_t mutation_window_count; /* controller.quota.window.num */
     uint32_t mutation_window_ms;
     uint32_t connection_rate_max; /* max.connection.creation.rate; 0: no limit. */
+    /* The settings for connections to other nodes. Both point into `listeners`. */
+    const struct listener_security *controller_listener;
+    const struct listener_security *inter_broker_listener; /* NULL on a controller. */
+    /* The listeners that are open to a network without authentication, and that
+     * allow.unauthenticated.listeners does not cover, separated by commas. NULL: none. Otherwise
+     * the node must not take part in creating a cluster, and `open_refusal` is the message. */
+    const char *open_listeners;
+    const char *open_refusal;
 };
 
 /* Returns NULL if `o` is NULL or has no such listener. */
 const struct listener_security *security_of_listener(const struct security_options *o,
                                                      const char *name);
+
+/* Returns PLAINTEXT for NULL. */
+enum security_protocol security_protocol_of(const struct listener_security *l);
+
+/* Whether every client must authenticate: with SASL or with a certificate. False for NULL. */
+bool security_authenticates(const struct listener_security *l);
+
+const char *security_protocol_name(enum security_protocol protocol); /* "SASL_SSL" */
+const char *security_mechanism_name(enum sasl_mechanism mechanism);  /* "SCRAM-SHA-256" */
 
 #endif

@@ -1,13 +1,16 @@
 /* DescribeConfigs for topics, brokers and groups. */
 #include <stdio.h>
 #include <string.h>
+#include <strings.h>
 
 #include "broker/api/handlers.h"
 #include "common/check.h"
+#include "common/strbuf.h"
 #include "proto/config.h"
 #include "proto/kafka_errors.h"
 #include "proto/msg/describe_configs.h"
 #include "proto/topic_names.h"
+#include "security/options.h"
 
 /* describe_configs.h and topic_configs.h both declare these enums, with the same values. Those of
  * topic_configs.h are renamed here. */
@@ -261,6 +264,7 @@ static int8_t type_of(const struct server_key *key)
     case CONFIG_RATIO: return CONFIG_TYPE_DOUBLE;
     case CONFIG_TEXT: return CONFIG_TYPE_STRING;
     case CONFIG_WORDS: return CONFIG_TYPE_LIST;
+    case CONFIG_SECRET: return CONFIG_TYPE_PASSWORD;
     }
     UNREACHABLE();
 }
@@ -269,7 +273,8 @@ static int8_t type_of(const struct server_key *key)
 static void add_static(struct rows *rows, const char *name, const char *value, bool is_set)
 {
     if (!is_wanted(rows, name) || has_row(rows, name)) return;
-    const struct server_key *key = config_key_find(name);
+    const struct server_key *of_listener = config_key_of_listener(name);
+    const struct server_key *key = of_listener != NULL ? of_listener : config_key_find(name);
     const char *default_value = key != NULL ? key->default_value : NULL;
     if (!is_set) default_value = value; /* It may depend on other keys. */
     struct describe_configs_response_config *row =
@@ -284,6 +289,10 @@ static void add_static(struct rows *rows, const char *name, const char *value, b
     }
     if (!begin_synonyms(rows, row)) return;
     if (is_set) add_synonym(row, name, value, CONFIG_SOURCE_STATIC_BROKER);
+    const struct server_config *config = rows->s->options->config;
+    if (of_listener != NULL) name = of_listener->name;
+    if (of_listener != NULL && config_is_set(config, name))
+        add_synonym(row, name, config_text(config, name), CONFIG_SOURCE_STATIC_BROKER);
     if (default_value != NULL) add_synonym(row, name, default_value, CONFIG_SOURCE_DEFAULT);
 }
 
@@ -348,14 +357,50 @@ static void add_adjusted_keys(struct rows *rows, const struct broker_options *o)
                config_is_set(o->config, protocols));
 }
 
+/* GSSAPI may be in the list, but it is not in force. */
+static void add_mechanisms(struct rows *rows, const struct server_value *v)
+{
+    char text[128] = "";
+    struct strbuf to = {.to = text, .size = sizeof text};
+    struct slice word;
+    for (const char *rest = v->text; config_next_word(&rest, &word);) {
+        if (word.size == 6 && strncasecmp((const char *)word.data, "GSSAPI", 6) == 0) continue;
+        strbuf_printf(&to, "%s%.*s", to.used > 0 ? "," : "", (int)word.size,
+                      (const char *)word.data);
+    }
+    add_derived(rows, v->name, text, true);
+}
+
+static void add_security_keys(struct rows *rows, const struct broker_options *o)
+{
+    static const char key[] = "security.inter.broker.protocol";
+    const struct server_config *config = o->config;
+    enum security_protocol protocol =
+        security_protocol_of(security_of_listener(o->node.security, o->replication_listener));
+    add_static(rows, key, security_protocol_name(protocol), config_is_set(config, key));
+
+    /* An empty value is shown as set: it disables ssl.endpoint.identification.algorithm. */
+    for (uint32_t i = 0; i < config->count + config->prefixed_count; i++) {
+        bool is_prefixed = i >= config->count;
+        const struct server_value *v =
+            is_prefixed ? &config->prefixed[i - config->count] : &config->values[i];
+        if (v->key->verdict != CONFIG_SECURITY || v->key->who == CONFIG_CONTROLLER) continue;
+        if (is_prefixed && !v->is_used) continue;
+        if (strcmp(v->key->name, "sasl.enabled.mechanisms") == 0)
+            add_mechanisms(rows, v);
+        else
+            add_static(rows, v->name, v->text, true);
+    }
+}
+
 /* Adds the supported broker keys, with their configured or default values. */
 static void add_server_keys(struct rows *rows, const struct server_config *config)
 {
     const struct server_key *key;
     for (uint32_t i = 0; (key = config_key_at(i)) != NULL; i++) {
         bool is_prefix = key->name[strlen(key->name) - 1] == '*';
-        if (is_prefix || key->verdict != CONFIG_SUPPORTED || key->who == CONFIG_CONTROLLER)
-            continue;
+        bool is_supported = key->verdict == CONFIG_SUPPORTED || key->verdict == CONFIG_SECURITY;
+        if (is_prefix || !is_supported || key->who == CONFIG_CONTROLLER) continue;
         add_static(rows, key->name, config_text(config, key->name),
                    config_is_set(config, key->name));
     }
@@ -386,7 +431,37 @@ static void add_static_rows(struct rows *rows)
     add_derived(rows, "inter.broker.listener.name", o->replication_listener, true);
     if (o->config == NULL) return;
     add_adjusted_keys(rows, o);
+    add_security_keys(rows, o);
     add_server_keys(rows, o->config);
+}
+
+/* A key that is not set may show the value of another one. */
+static bool is_secret(const struct server_config *config, struct slice name)
+{
+    static const char *const defaults[][2] = {{"advertised.listeners", "listeners"},
+                                              {"log.dirs", "log.dir"}};
+    const char *text = (const char *)name.data; /* Names of rows end with a zero. */
+    for (size_t i = 0; config != NULL && i < sizeof defaults / sizeof defaults[0]; i++) {
+        if (strcmp(text, defaults[i][0]) == 0 && !config_is_set(config, text))
+            return config_is_secret(config, defaults[i][1]);
+    }
+    return config_is_secret(config, text);
+}
+
+/* Runs over the complete result, so that no source of rows can omit it. */
+static void hide_secrets(struct rows *rows)
+{
+    const struct server_config *config = rows->s->options->config;
+    for (int32_t i = 0; i < rows->count; i++) {
+        struct describe_configs_response_config *row = &rows->items[i];
+        struct describe_configs_response_synonym *synonyms = row->synonyms.items;
+        row->is_sensitive = is_secret(config, row->name);
+        if (row->is_sensitive) row->value = (struct slice){0};
+        for (int32_t j = 0; j < row->synonyms.count; j++) {
+            if (row->is_sensitive || is_secret(config, synonyms[j].name))
+                synonyms[j].value = (struct slice){0};
+        }
+    }
 }
 
 /* The empty name requests the cluster defaults that are set. A broker ID requests all keys. */
@@ -402,11 +477,14 @@ static void fill_broker(struct rows *rows, struct describe_configs_response_resu
             "name empty for the cluster's defaults");
         return;
     }
+    const struct server_config *config = rows->s->options->config;
+    uint32_t prefixed_count = config != NULL ? config->prefixed_count : 0;
     if (!rows_begin(rows, topic_config_count() + cluster_config_count() + broker_config_count() +
-                              server_key_count() + DERIVED_MAX))
+                              server_key_count() + prefixed_count + DERIVED_MAX))
         return;
     add_cluster_rows(rows, is_cluster);
     if (!is_cluster) add_static_rows(rows);
+    hide_secrets(rows);
 }
 
 /* ---- Groups ---- */

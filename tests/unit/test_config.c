@@ -28,7 +28,8 @@ Test(config, every_row_of_the_table_is_valid)
             continue;
         }
         cr_expect(k->text != NULL && k->text[0] != '\0', "%s has no description", k->name);
-        if (k->verdict != CONFIG_SUPPORTED || k->default_value == NULL) continue;
+        bool is_supported = k->verdict == CONFIG_SUPPORTED || k->verdict == CONFIG_SECURITY;
+        if (!is_supported || k->default_value == NULL) continue;
         start();
         cr_expect_eq(config_set(&c, k->name, k->default_value), 0, "the default of %s: %s", k->name,
                      c.error);
@@ -134,11 +135,9 @@ Test(config, a_value_outside_its_range_is_refused_with_the_range)
 Test(config, a_refusal_includes_a_hint)
 {
     static const char *const wrong[][3] = {
-        {"authorizer.class.name", "org.Acls", "trusted network"},
         {"create.topic.policy.class.name", "org.Policy", "remove the key"},
-        {"security.inter.broker.protocol", "SSL", "PLAINTEXT"},
-        {"node.id", "${env:ID}", "config providers are not supported"},
-        {"log.retention.ms", "${file:/a:b}", "config providers are not supported"},
+        {"node.id", "${env:ID}", "refers to a config provider"},
+        {"log.retention.ms", "${file:/a:b}", "refers to a config provider"},
         {"remote.log.storage.system.enable", "true", "remove the key"},
     };
     for (size_t i = 0; i < COUNT(wrong); i++) {
@@ -164,7 +163,7 @@ Test(config, a_value_that_needs_no_missing_feature_is_accepted)
         {"sasl.enabled.mechanisms", "GSSAPI"},
         {"principal.builder.class",
          "org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder"},
-        {"listener.name.external.ssl.keystore.location", "/k"}, /* Whose listener is refused. */
+        {"listener.name.external.ssl.keystore.location", "/k"},
     };
     for (size_t i = 0; i < COUNT(right); i++) {
         start();
@@ -285,7 +284,7 @@ Test(config, a_file_can_be_read_whose_keys_are_not_known)
 Test(config, an_error_names_the_file_and_the_line)
 {
     expect_refusal(load("# a comment\n\nnode.id=1\nnode.ids=2\n"), "line 4", ":4: unknown key");
-    expect_refusal(load("node.id=1\nlog.dirs=\\u00g9\n"), "an escape", ":2: \\u00g9");
+    expect_refusal(load("node.id=1\nlog.dirs=\\u00g9\n"), "an escape", ":2: \\u: four hex");
     start();
     cr_expect_eq(config_load_file(&c, "/nonexistent/x.properties"), -ERR_ABSENT);
     cr_expect(strstr(c.error, "/nonexistent/x.properties: ") != NULL);

@@ -2,6 +2,7 @@
 #include <criterion/criterion.h>
 
 #include "common/admission.h"
+#include "security/options.h"
 #include "tests/unit/config_fixture.h"
 
 /* ---- Addresses. ---- */
@@ -95,14 +96,15 @@ Test(config, listeners_that_contradict_themselves_are_refused)
         expect_refusal(load_broker(wrong[i][0]), wrong[i][0], wrong[i][1]);
 }
 
-Test(config, a_listener_that_does_not_speak_plaintext_is_refused_by_name)
+Test(config, a_secure_listener_without_its_settings_is_refused_by_name)
 {
     static const char *const wrong[][2] = {
-        {"listeners=SSL://127.0.0.1:1", "listener SSL uses SSL"},
+        {"listeners=SSL://127.0.0.1:1\nlistener.security.protocol.map=CONTROLLER:PLAINTEXT",
+         "listener SSL uses TLS but has no certificate"},
         {"listeners=A://127.0.0.1:1\nlistener.security.protocol.map=A:SASL_SSL",
-         "listener A uses SASL_SSL, which is not supported yet; use A:PLAINTEXT"},
-        {"listener.security.protocol.map=A:TELNET", "NAME:PLAINTEXT is expected, got A:TELNET"},
-        {"listener.security.protocol.map=A", "NAME:PLAINTEXT is expected"},
+         "CONTROLLER, and this node uses TLS or SASL"},
+        {"listener.security.protocol.map=A:TELNET", "NAME:PROTOCOL is expected, got A:TELNET"},
+        {"listener.security.protocol.map=A", "NAME:PROTOCOL is expected"},
     };
     for (size_t i = 0; i < COUNT(wrong); i++)
         expect_refusal(load_broker(wrong[i][0]), wrong[i][0], wrong[i][1]);
@@ -115,12 +117,13 @@ Test(config, a_listener_that_does_not_speak_plaintext_is_refused_by_name)
         "listeners=Sasl_Plaintext://127.0.0.1:1",
     };
     for (size_t i = 0; i < COUNT(tls); i++)
-        expect_refusal(load_broker(tls[i]), tls[i], "which is not supported yet");
-    /* A broker would speak plain text to its controllers. */
+        expect_refusal(load_broker(tls[i]), tls[i], "this node uses TLS or SASL");
     static const char map[] = "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,controller:SSL";
-    expect_refusal(load_broker(map), map, "listener CONTROLLER uses SSL");
-    expect_refusal(load_controller(map), map, "listener CONTROLLER uses SSL");
-    expect_refusal(load_broker("controller.listener.names=SSL"), "SSL", "SSL uses SSL");
+    cr_assert_eq(load_broker(map), 0, "%s", c.error);
+    cr_expect(broker.node.security->controller_listener->has_tls);
+    expect_refusal(load_controller(map), map, "listener CONTROLLER uses TLS but has no");
+    cr_assert_eq(load_broker("controller.listener.names=SSL"), 0, "%s", c.error);
+    cr_expect(broker.node.security->controller_listener->has_tls);
     /* Is the listener misspelt, or its entry? */
     expect_refusal(load_broker("listeners=EXTERNAL://127.0.0.1:1\n"
                                "listener.security.protocol.map=EXTERNL:SSL"),

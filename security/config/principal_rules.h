@@ -1,0 +1,31 @@
+/* principal_rules.h -- ssl.principal.mapping.rules: maps the subject of a certificate to a user
+ * name, with the same result as in Kafka.
+ *
+ *     RULE:^CN=(.*?),OU=ServiceUsers.*$/$1/L,DEFAULT
+ *
+ * The caller owns the rules. They do not change, so any thread may apply them. Patterns have RE2's
+ * syntax; Java's lookaround, backreferences and operations on character classes are refused. */
+#ifndef SECURITY_CONFIG_PRINCIPAL_RULES_H
+#define SECURITY_CONFIG_PRINCIPAL_RULES_H
+
+#include <stddef.h>
+
+#include "common/err.h"
+
+#define PRINCIPAL_RULES_WHY_SIZE 256
+#define PRINCIPAL_RULES_MAX 256
+#define PRINCIPAL_SUBJECT_MAX 4096
+
+struct principal_rules;
+
+/* Writes the name, without "User:", for a subject in the format of RFC 2253. NULL rules are
+ * DEFAULT. Returns 0, -ERR_ABSENT if no rule matches, or -ERR_LIMIT if the subject or the name is
+ * too long. */
+MUST_USE int principal_rules_apply(const struct principal_rules *rules, const char *subject,
+                                   char *name, size_t name_size);
+
+/* Returns NULL if the text is invalid; `why` then has the number of the rule and the cause. */
+struct principal_rules *principal_rules_new(const char *text, char why[PRINCIPAL_RULES_WHY_SIZE]);
+void principal_rules_free(struct principal_rules *rules);
+
+#endif
