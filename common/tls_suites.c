@@ -121,8 +121,9 @@ int tls_suites_apply(SSL_CTX *ssl, const struct tls_settings *settings, char err
     CHECK(SSL_CTX_set_min_proto_version(ssl, v.has_12 ? TLS1_2_VERSION : TLS1_3_VERSION) == 1);
     CHECK(SSL_CTX_set_max_proto_version(ssl, v.has_13 ? TLS1_3_VERSION : TLS1_2_VERSION) == 1);
     /* No finite-field groups in TLS 1.3: a client could choose one that costs 100 ms. */
-    if (SSL_CTX_set1_groups_list(ssl, "X25519:P-256:P-384:P-521") != 1) {
-        CHECK(SSL_CTX_set1_groups_list(ssl, "P-256:P-384:P-521") == 1); /* In FIPS mode. */
+    char groups[] = "X25519:P-256:P-384:P-521";
+    if (SSL_CTX_set1_groups_list(ssl, groups) != 1) {
+        CHECK(SSL_CTX_set1_groups_list(ssl, groups + strlen("X25519:")) == 1); /* In FIPS mode. */
     }
     CHECK(SSL_CTX_set_dh_auto(ssl, 1) == 1); /* For DHE suites in ssl.cipher.suites. */
     return 0;

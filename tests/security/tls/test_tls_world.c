@@ -257,7 +257,7 @@ Test(tls_world, other_protocols_and_silence_are_logged)
         {"GET / HTTP/1.1", 14, TLS_CAUSE_NOT_TLS, "an HTTP request"},
         {"\x16\3\1\0\4\1\xff\0\0", 9, TLS_CAUSE_LIMIT, "larger than 16 KiB"},
         {"\x16\3\1\0\6\1\0\0\2ab", 11, TLS_CAUSE_PROTOCOL, "TLS error with the client"},
-        {"\x16\3\1\0\5\1\0\0\2a", 10, TLS_CAUSE_TIMEOUT, "the ClientHello is incomplete"},
+        {"\x16\3\1\0\5\1\0\0\2a", 10, TLS_CAUSE_TIMEOUT, "timeout after 100 ms"},
         {"", 0, TLS_CAUSE_TIMEOUT, "the client sent nothing"},
     };
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
