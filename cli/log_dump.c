@@ -15,6 +15,7 @@
 #include "journal/index.h"
 #include "journal/kept.h"
 #include "journal/scan.h"
+#include "proto/meta.h"
 #include "proto/txn_marker.h"
 
 #define GROWTH_CHECKS 20
@@ -62,6 +63,31 @@ static void print_bytes(const char *name, struct slice s)
     if (s.size > SHOWN_BYTES_MAX) printf("... (%zu bytes)", s.size);
 }
 
+/* A decision of the metadata log may contain SCRAM keys or a broker's secret. It is recognized by
+ * its content, because the file may be a copy. */
+static void print_payload(const struct scan *s, const struct record *record)
+{
+    struct arena arena = {0};
+    struct meta_batch batch = {0};
+    if (s->header.record_count == 1 && record->key.data == NULL && record->value.size > 0) {
+        arena.size = META_DECODE_BYTES(record->value.size);
+        arena.base = malloc(arena.size);
+    }
+    bool has_secret = false;
+    if (arena.base != NULL && meta_batch_decode(record->value, &arena, &batch) == 0) {
+        for (uint32_t i = 0; i < batch.count; i++)
+            has_secret |=
+                batch.records[i].kind == META_SCRAM || batch.records[i].kind == META_BROKER;
+    }
+    if (has_secret) {
+        printf(" payload: (%zu bytes with secrets)", record->value.size);
+        print_bytes("cause", batch.cause);
+    } else {
+        print_bytes("payload", record->value);
+    }
+    free(arena.base);
+}
+
 static void dump_batch(const struct scan *s)
 {
     static const char *const codecs[] = {"none", "gzip", "snappy", "lz4", "zstd", "?", "?", "?"};
@@ -91,7 +117,7 @@ static void dump_records(struct log_dump *d, const char *path, const struct scan
         printf("| offset: %" PRId64 " timestamp: %" PRId64 " headers: %d", record.offset,
                record.timestamp_ms, record.header_count);
         print_bytes("key", record.key);
-        print_bytes("payload", record.value);
+        print_payload(s, &record);
         putchar('\n');
     }
     if (!record_cursor_ok(&cursor)) {

@@ -11,6 +11,7 @@
 #include "controller/quorum.h"
 #include "proto/kafka_errors.h"
 #include "proto/voter_ids.h"
+#include "security/options.h"
 
 #define CHECK_INTERVAL_MS 100
 #define WAIT_WARNING_MS 3000 /* Time until a controller logs that it waits. */
@@ -65,6 +66,11 @@ void voters_maybe_enable_voting(struct controller *c)
     bool is_disk_registered = raft_is_disk_registered(&c->raft);
     if (!is_disk_registered && !is_new_cluster(c)) {
         log_wait_reason(c);
+        return;
+    }
+    const struct security_options *security = c->options.node.security;
+    if (!is_disk_registered && security != NULL && security->open_refusal != NULL) {
+        controller_halt(c, "%s", security->open_refusal);
         return;
     }
 

@@ -342,7 +342,7 @@ static int make_controller(struct plan *p, int32_t number, struct slice snapshot
     int rc = fs_make_directories(p->fs, directory);
     (void)snprintf(path, sizeof path, "%s/%020d-%010d.checkpoint", directory, IMPORT_INDEX,
                    IMPORT_TERM);
-    if (rc == 0) rc = fs_replace_file(p->fs, path, snapshot.data, snapshot.size);
+    if (rc == 0) rc = fs_replace_private_file(p->fs, path, snapshot.data, snapshot.size);
     int size = snprintf(vote, sizeof vote, "version=0\nterm=%d\nvoted.id=0\n", IMPORT_TERM);
     (void)snprintf(path, sizeof path, "%s/quorum-state", directory);
     if (rc == 0) rc = fs_replace_file(p->fs, path, vote, (size_t)size);

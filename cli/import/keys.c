@@ -8,6 +8,7 @@
 #define IDENTITY "the new nodes have their own IDs, roles, addresses and directories"
 #define DETECTION "Jackdaw detects failures differently and keeps its own default"
 #define LOOPBACK "all nodes and clients of the new cluster connect from the same address"
+#define SECURITY "security settings are not imported; set them for the new nodes"
 #define TUNING "it tunes the internals of Kafka; Jackdaw keeps its own default"
 
 /* All other supported keys are imported. */
@@ -68,6 +69,7 @@ const char *key_why_skipped(const char *name, const char *value)
 {
     const struct server_key *key = config_key_find(name);
     if (key == NULL) return "unknown key";
+    if (key->verdict == CONFIG_SECURITY) return SECURITY;
     if (key->verdict == CONFIG_REFUSED && strcmp(value, key->default_value) == 0)
         return "Jackdaw always uses this value";
     if (key->verdict == CONFIG_REFUSED || key->verdict == CONFIG_NO_EFFECT) return key->text;

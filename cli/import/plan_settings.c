@@ -49,7 +49,8 @@ static const char *why_unknown(const struct kafka_config *c)
     const struct server_key *key = NULL;
     if (c->type == CONFIG_RESOURCE_BROKER) key = config_key_find(c->key);
     if (key == NULL) return "unknown key";
-    if (key->verdict == CONFIG_SUPPORTED) return "not a dynamic key; set it in server.properties";
+    if (key->verdict == CONFIG_SUPPORTED || key->verdict == CONFIG_SECURITY)
+        return "not a dynamic key; set it in server.properties";
     CHECK(key->verdict != CONFIG_SEED); /* plan_overrides() has removed those of brokers. */
     return key->text;
 }
