@@ -208,13 +208,15 @@ static bool is_progress_made(struct run *r)
     return true;
 }
 
-/* Only existing topics count. Deleted replicas are not scrubbed, even if a same-name topic
- * exists. */
+/* Only assigned replicas count. Deleted replicas are not scrubbed, even if a same-name topic
+ * exists. Nor is the directory of a replica that was reassigned while its broker was down. */
 static const struct cluster_corruption *find_corruption(const struct run *r)
 {
     for (uint32_t i = 0; i < r->cluster.corruption_count; i++) {
         const struct cluster_corruption *corruption = &r->cluster.corruptions[i];
-        if (meta_topic_by_id(&r->oracles.committed_image, corruption->topic_id) != NULL)
+        const struct meta_partition *p = meta_partition_find(
+            &r->oracles.committed_image, corruption->topic_id, corruption->number);
+        if (p != NULL && id_set_has(&p->replicas, (int32_t)corruption->broker + 1))
             return corruption;
     }
     return NULL;
