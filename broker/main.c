@@ -46,11 +46,15 @@ static int run(const struct broker_options *o)
     (void)snprintf(prefix, sizeof prefix, "broker-%d", o->id);
     _Static_assert(RPC_SHARDS_MAX + 1 <= ENV_ACTORS_MAX, "the link is an actor too");
     uint32_t actor_count = o->shard_count + 1;
+    uint64_t small_write_threads = 0;
+    for (uint32_t dir = 0; dir < o->log_dir_count; dir++)
+        small_write_threads |= 1ull << dir_small_lane(o, dir, 0);
     struct world *world = world_open(
         &(struct world_options){.actor_count = actor_count,
                                 .io_thread_count = o->log_dir_count * DIR_LANES,
                                 .background_count = o->log_dir_count * 2, /* dir_write_out() */
                                 .private_count = o->log_dir_count,
+                                .urgent_threads = small_write_threads,
                                 .log_prefix = prefix,
                                 .log_min = LOG_INFO,
                                 .connection_max = o->node.connection_max,

@@ -17,6 +17,7 @@
 
 #define STACK_BYTES (1024 * 1024)
 #define RETRY_MS 1
+#define NICE_STEP 5 /* A third of the CPU share of the other threads. */
 #define HELD_LANES 1024u
 
 /* The held jobs of one actor, in the order of submission. */
@@ -30,6 +31,7 @@ struct io_thread {
     pthread_t id;
     int wake_fd;
     bool is_running;
+    bool has_low_priority;
     bool is_private; /* The thread has its own table of file descriptors. */
     struct mailbox *boxes; /* One per actor. */
     struct held *held;     /* The same. */
@@ -183,10 +185,19 @@ static void take_own_descriptors(const struct io_thread *t)
     (void)close_range(from, ~0u, 0);
 }
 
+/* On Linux, both settings belong to the thread. With SCHED_BATCH, it does not preempt a shard when
+ * it wakes up. A failure only leaves the priority as it is. */
+static void lower_priority(void)
+{
+    (void)sched_setscheduler(0, SCHED_BATCH, &(struct sched_param){0});
+    (void)!nice(NICE_STEP);
+}
+
 static void *thread_main(void *arg)
 {
     struct io_thread *t = arg;
     if (t->is_private) take_own_descriptors(t);
+    if (t->has_low_priority) lower_priority();
     bool stop = false;
     for (;;) {
         while (run_some(t)) MAYBE(stop);
@@ -231,6 +242,14 @@ struct disk *disk_open(uint32_t thread_count, uint32_t background_count, uint32_
         CHECK(t->held != NULL);
     }
     return d;
+}
+
+void disk_lower_priority(struct disk *d, uint64_t threads)
+{
+    for (uint32_t i = 0; i < disk_misc_thread(d); i++) {
+        CHECK(!d->threads[i].is_running);
+        d->threads[i].has_low_priority = (threads >> i & 1) != 0;
+    }
 }
 
 void disk_start(struct disk *d)

@@ -35,6 +35,10 @@ struct disk;
 struct disk *disk_open(uint32_t thread_count, uint32_t background_count, uint32_t private_count,
                        uint32_t actor_count, const int *wake_fds);
 
+/* Bit i: thread i will yield the CPU to the other threads of the process. Call it before
+ * disk_start(). The thread for miscellaneous jobs keeps its priority. */
+void disk_lower_priority(struct disk *d, uint64_t threads);
+
 /* Starts the threads. Jobs that were submitted earlier run then. */
 void disk_start(struct disk *d);
 

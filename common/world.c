@@ -394,6 +394,7 @@ struct world *world_open(const struct world_options *options)
     uint32_t background_count = options->background_count == 0 ? 1 : options->background_count;
     w->disk = disk_open(io_thread_count, background_count, options->private_count, w->actor_count,
                         w->wake_fds);
+    if (options->urgent_threads != 0) disk_lower_priority(w->disk, ~options->urgent_threads);
     return w;
 }
 

@@ -27,6 +27,9 @@ struct world_options {
     uint32_t background_count; /* Threads for the background lanes; 0 means 1. */
     /* How many of them, the last ones, have private file descriptors (disk.h). */
     uint32_t private_count;
+    /* Bit i: I/O thread i serves clients that wait. If any bit is set, the other I/O threads get a
+     * lower CPU priority. */
+    uint64_t urgent_threads;
     const char *log_prefix;  /* NULL means "jackdaw". */
     enum log_level log_min;  /* Default value: LOG_DEBUG (0). */
     uint32_t connection_max; /* Limit on accepted connections of all actors; 0: no limit. */
