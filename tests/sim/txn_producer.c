@@ -365,7 +365,11 @@ static bool may_have_restored_topic(const struct txn_producer *p)
 {
     const struct history *h = p->c.history;
     for (uint32_t i = 0; i < p->target_count; i++) {
-        if (h->topics[h->parts[p->targets[i].part].topic].was_restorable) return true;
+        /* A restore also replaces a newer topic of the same name. */
+        const char *name = h->topics[h->parts[p->targets[i].part].topic].name;
+        for (uint32_t k = 0; k < h->topic_count; k++) {
+            if (h->topics[k].was_restorable && strcmp(h->topics[k].name, name) == 0) return true;
+        }
     }
     return false;
 }
