@@ -12,6 +12,7 @@
 #include "security/config/configure.h"
 #include "security/config/private_files.h"
 #include "security/config/providers.h"
+#include "security/contexts.h"
 
 #define RESERVED_DESCRIPTORS 512u /* For outgoing connections and temporary files. */
 #define MIN_DESCRIPTORS 240u      /* Startup needs a third; the rest allows for growth. */
@@ -41,6 +42,13 @@ static void warn(const struct server_config *c, const struct broker_options *o)
 
 static int run(const struct broker_options *o)
 {
+    char error[TLS_ERROR_MAX];
+    if (security_open_contexts(o->node.security, error) != 0) {
+        security_close_contexts(o->node.security);
+        (void)fprintf(stderr, "%s: %s\n", PROGRAM.name, error);
+        return EXIT_FAILURE;
+    }
+
     char prefix[32];
     (void)snprintf(prefix, sizeof prefix, "broker-%d", o->id);
     _Static_assert(RPC_SHARDS_MAX + 1 <= ENV_ACTORS_MAX, "the link is an actor too");
@@ -71,6 +79,7 @@ static int run(const struct broker_options *o)
     for (uint32_t n = 1; n < actor_count; n++) shard_close(actors[n], false);
     link_close(actors[0], false);
     world_close(world);
+    security_close_contexts(o->node.security);
     return rc == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
 }
 

@@ -16,7 +16,9 @@ replica = static_library('replica', files(
   'transactions/transaction.c', 'transactions/transaction_partitions.c',
 ), include_directories: root, link_with: [meta, proto, pattern, common])
 
-broker = static_library('broker', files(
+subdir('net')
+
+broker = static_library('broker', net_sources, files(
   'configure.c', 'image.c', 'base/options.c', 'base/peers.c', 'shard.c', 'state/state.c',
   'controller_link/boot.c', 'controller_link/directory_files.c', 'controller_link/http.c',
   'controller_link/link.c', 'controller_link/posts.c', 'controller_link/requests.c',
@@ -24,7 +26,7 @@ broker = static_library('broker', files(
   'maintenance/checkpoint.c', 'maintenance/cleaner.c', 'maintenance/deleted_replicas.c',
   'maintenance/disks.c', 'maintenance/log_ends.c', 'maintenance/scrubber.c',
   'api/auto_upgrade.c', 'api/find_coordinator.c',
-  'api/unsupported.c', 'api/admin.c', 'api/alter_log_dirs.c', 'api/auto_create.c', 'api/cluster.c', 'api/common.c', 'api/config_resources.c', 'api/configs.c', 'api/fetch.c', 'api/fetch_sessions.c', 'api/groups.c',
+  'api/sasl.c', 'api/admin.c', 'api/alter_log_dirs.c', 'api/auto_create.c', 'api/cluster.c', 'api/common.c', 'api/config_resources.c', 'api/configs.c', 'api/fetch.c', 'api/fetch_sessions.c', 'api/groups.c',
   'api/handshake.c', 'api/log_dirs.c', 'api/metadata.c', 'api/reassignments.c', 'api/offsets.c', 'api/producer_ids.c', 'api/produce.c', 'api/table.c',
   'api/coordinated.c',
   'api/acls.c', 'api/credentials.c', 'api/quotas.c', 'api/tokens.c',
@@ -34,7 +36,6 @@ broker = static_library('broker', files(
   'groups/results.c', 'groups/requests_commits.c', 'groups/requests_consumers.c', 'groups/requests_groups.c', 'groups/requests_members.c',
   'groups/requests_offsets.c', 'groups/steps.c', 'groups/writes.c',
   'api/markers.c', 'api/transactions.c',
-  'net/request.c', 'net/router.c',
   'partition/checkpoint_state.c', 'partition/config.c', 'partition/corruption.c',
   'partition/directory.c', 'partition/fetch.c', 'partition/follow.c', 'partition/loans.c',
   'partition/lookups.c', 'partition/loss.c', 'partition/mover.c', 'partition/partition.c',

@@ -16,6 +16,9 @@
 #include "broker/maintenance/disks.h"
 #include "broker/maintenance/log_ends.h"
 #include "broker/maintenance/scrubber.h"
+#include "broker/net/authentication/authentication.h"
+#include "broker/net/gate.h"
+#include "broker/net/quotas/quotas.h"
 #include "broker/net/request.h"
 #include "broker/net/router.h"
 #include "broker/partition/loans.h"
@@ -70,6 +73,7 @@ struct shard *shard_open(struct env *env, const struct broker_options *options)
     s->scratch = (struct arena){.base = malloc(SCRATCH_BYTES), .size = SCRATCH_BYTES};
     CHECK(s->scratch.base != NULL);
     s->out = writer_with(RESPONSE_MAX_BYTES);
+    gate_open(s);
     struct ring_label label = {.owner = RING_SHARD,
                                .node_id = (uint32_t)options->id,
                                .actor = env->actor,
@@ -88,6 +92,7 @@ static void listen_all(struct shard *s)
         struct env_endpoint at = {
             .port = l->port, .tag = i, .frame_max_bytes = s->options->request_max_bytes};
         (void)snprintf(at.host, sizeof at.host, "%s", l->host);
+        authentication_endpoint(s, i, &at);
         int rc = env_listen(s->env, &at);
         if (rc == 0) continue;
         char why[ENV_HOST_MAX + 256];
@@ -251,6 +256,7 @@ static void on_post_back(struct shard *s, struct post *post)
     case POST_TXN_REQUEST:
         coordinated_on_back(s, (struct coordinator_request *)(void *)post);
         return;
+    case POST_QUOTAS: quotas_on_post(s, post); return;
     case POST_CANCEL: request_on_cancel_back(s, post); return;
     case POST_LOG_ENDS:
     case POST_REPLICA_DISKS:
@@ -280,6 +286,7 @@ static void on_post(struct shard *s, struct post *post)
     case POST_CANCEL: router_on_cancel(s, post); return;
     case POST_REVOKE: loan_on_revoke(s->env, post); return;
     case POST_SUSPECT: fetcher_on_suspect(s, (struct post_suspect *)(void *)post); return;
+    case POST_QUOTAS: quotas_on_post(s, post); return;
     case POST_END: on_end(s, post); return;
     case POST_OFFLINE_DIR: disks_on_offline(s, (struct post_offline_dir *)(void *)post); return;
     default: UNREACHABLE();
@@ -300,7 +307,7 @@ static void on_job(struct shard *s, struct job *job)
         deleted_replicas_on_job(s, job);
     } else if (job->link.kind == COORDINATOR_JOB_LOAD) {
         coordinators_on_job(job);
-    } else {
+    } else if (!gate_on_job(s, job)) {
         partition_on_job(partition_of_job(job), job);
     }
 }
@@ -606,6 +613,8 @@ uint64_t shard_turn(void *shard, const struct env_event *events, uint32_t count)
     tick(s);
     uint64_t coordinators_ms = run_requests(s);
     metadata_turn(s, image_changed);
+    uint64_t gate_ms = gate_turn(s, image_changed);
+    if (!TAILQ_EMPTY(&s->ready)) gate_ms = env_now_ms(s->env);
     uint64_t reports_ms = earlier(log_ends_turn(s, image_changed), disks_turn(s, image_changed));
     if (!TAILQ_EMPTY(&s->host.changed)) handle_changed(s);
     uint64_t fetchers_ms = fetchers_turn(s);
@@ -617,7 +626,8 @@ uint64_t shard_turn(void *shard, const struct env_event *events, uint32_t count)
     if (!s->host.is_stopping) ring_file_turn(&s->ring_file, s->env, &s->host.ring);
     maybe_finish_stop(s);
     s->is_halted = s->is_halted || s->host.halted != 0;
-    return earlier(next_deadline(s, earlier(fetchers_ms, reports_ms)), coordinators_ms);
+    return earlier(next_deadline(s, earlier(fetchers_ms, reports_ms)),
+                   earlier(coordinators_ms, gate_ms));
 }
 
 static void close_queue(struct post_queue *queue)
@@ -634,6 +644,7 @@ void shard_close(struct shard *s, bool world_is_gone)
     conns_close_all(s);
     CHECK(IMPLIES(!world_is_gone, TAILQ_EMPTY(&s->requests)));
     requests_destroy_all(s);
+    gate_close(s);
     struct partition *p, *next;
     HASH_ITER(hh, s->partitions, p, next) free_partition(s, p, world_is_gone);
     loans_close(&s->host);

@@ -45,6 +45,10 @@
  * several disks, the lanes just below it have the same purpose. */
 #define ENV_LANE_BACKGROUND UINT32_MAX
 #define ENV_BACKGROUNDS_MAX 32
+/* Lanes that use no log directory, each with a thread that starts with its first job: for
+ * computations such as password hashing, and for jobs that wait for the network. */
+#define ENV_LANE_COMPUTE (ENV_LANE_BACKGROUND - ENV_BACKGROUNDS_MAX)
+#define ENV_LANE_NETWORK (ENV_LANE_COMPUTE - 1)
 
 struct job {
     struct message link; /* link.kind is set by the submitter and identifies the type of the job. */
@@ -185,6 +189,7 @@ struct env;
 
 struct env_ops {
     uint64_t (*clock_ms)(struct env *env);
+    uint64_t (*clock_us)(struct env *env); /* May be NULL: clock_ms is used. */
     int64_t (*wall_ms)(struct env *env);
     void (*random)(struct env *env, void *to, size_t size);
     int (*listen)(struct env *env, const struct env_endpoint *at);
@@ -236,6 +241,12 @@ static inline uint64_t env_now_ms(const struct env *env)
 static inline uint64_t env_clock_ms(struct env *env)
 {
     return env->ops->clock_ms(env);
+}
+
+/* Microseconds of a monotonic clock, to measure the duration of work. */
+static inline uint64_t env_clock_us(struct env *env)
+{
+    return env->ops->clock_us != NULL ? env->ops->clock_us(env) : env_clock_ms(env) * 1000;
 }
 
 /* Milliseconds since 1970. The wall clock can jump, so it is only for timestamps and retention. */

@@ -51,11 +51,16 @@ struct loop {
     struct poll_group poll_group;
 };
 
-uint64_t loop_clock_ms(void)
+uint64_t loop_clock_us(void)
 {
     struct timespec t;
     CHECK(clock_gettime(CLOCK_BOOTTIME, &t) == 0);
-    return (uint64_t)t.tv_sec * 1000 + (uint64_t)t.tv_nsec / 1000000;
+    return (uint64_t)t.tv_sec * 1000000 + (uint64_t)t.tv_nsec / 1000;
+}
+
+uint64_t loop_clock_ms(void)
+{
+    return loop_clock_us() / 1000;
 }
 
 int64_t loop_wall_ms(void)

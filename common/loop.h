@@ -56,6 +56,7 @@ void watch_close(struct watch *w); /* NULL is allowed. */
 void watch_set_low_priority(struct watch *w, bool low_priority);
 
 uint64_t loop_clock_ms(void);
+uint64_t loop_clock_us(void);
 int64_t loop_wall_ms(void);
 
 #endif

@@ -33,6 +33,12 @@ static uint64_t real_clock_ms(struct env *env)
     return loop_clock_ms();
 }
 
+static uint64_t real_clock_us(struct env *env)
+{
+    (void)env;
+    return loop_clock_us();
+}
+
 static int64_t real_wall_ms(struct env *env)
 {
     (void)env;
@@ -285,6 +291,7 @@ static void real_connection_rates(struct env *env, const struct env_connection_r
 
 static const struct env_ops real_ops = {
     .clock_ms = real_clock_ms,
+    .clock_us = real_clock_us,
     .wall_ms = real_wall_ms,
     .random = real_random,
     .listen = real_listen,

@@ -17,6 +17,7 @@
 #include "security/config/configure.h"
 #include "security/config/private_files.h"
 #include "security/config/providers.h"
+#include "security/contexts.h"
 
 static const struct node_program PROGRAM = {
     .name = "jackdaw-controller",
@@ -46,6 +47,13 @@ static int run(const struct controller_options *o)
 {
     /* All files of a controller are private, also those that the journal creates. */
     (void)umask(S_IRWXG | S_IRWXO);
+    char error[TLS_ERROR_MAX];
+    if (security_open_contexts(o->node.security, error) != 0) {
+        security_close_contexts(o->node.security);
+        (void)fprintf(stderr, "%s: %s\n", PROGRAM.name, error);
+        return EXIT_FAILURE;
+    }
+
     char prefix[32];
     (void)snprintf(prefix, sizeof prefix, "controller-%u", node_of_voter(o->node_id));
     struct world *world = world_open(
@@ -62,6 +70,7 @@ static int run(const struct controller_options *o)
     (void)fputs(controller_report(c), stdout);
     controller_close(c, false);
     world_close(world);
+    security_close_contexts(o->node.security);
     return rc == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
 }
 

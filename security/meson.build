@@ -1,6 +1,6 @@
-security_sources = files('options.c')
+security_sources = files('contexts.c', 'options.c')
 subdir('acl')
 subdir('sasl')
 subdir('config')
 security = static_library('security', security_sources, include_directories: root,
-  dependencies: dependency('jansson'), link_with: [config, meta, proto, crypto, pattern, common])
+  dependencies: dependency('jansson'), link_with: [config, meta, proto, crypto, tls, pattern, common])

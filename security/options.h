@@ -58,6 +58,7 @@ struct listener_security {
     bool has_tls;
     bool has_sasl;
     struct tls_settings tls;
+    struct tls_context *tls_context; /* contexts.h; NULL without TLS, and in the simulator. */
     struct principal_rules *principal_rules; /* ssl.principal.mapping.rules */
     uint32_t mechanisms;                     /* Bits of enum sasl_mechanism. */
     uint32_t plain_user_count;

@@ -8,7 +8,7 @@ struct client_identity identity_of(const struct request *r)
 {
     if (r == NULL || r->is_local) return (struct client_identity){RPC_ORIGIN_BROKER, "", ""};
 
-    return (struct client_identity){RPC_ORIGIN_ANONYMOUS, PRINCIPAL_ANONYMOUS, r->conn->address};
+    return (struct client_identity){r->conn->origin, r->conn->principal, r->conn->address};
 }
 
 bool broker_endpoint(struct shard *s, const struct request *r, const struct meta_broker *broker,

@@ -62,7 +62,8 @@
     X(DELETE_GROUPS, group)                                          \
     X(CONSUMER_GROUP_HEARTBEAT, group)                               \
     X(CONSUMER_GROUP_DESCRIBE, group)                                \
-    X(SASL_HANDSHAKE, sasl_handshake)             /* unsupported.c */     \
+    X(SASL_HANDSHAKE, sasl_handshake)             /* sasl.c */     \
+    X(SASL_AUTHENTICATE, sasl_authenticate)                          \
     X(DESCRIBE_ACLS, describe_acls)               /* acls.c */       \
     X(DESCRIBE_CLIENT_QUOTAS, describe_client_quotas) /* quotas.c */ \
     X(DESCRIBE_USER_SCRAM_CREDENTIALS, describe_scram) /* credentials.c */ \

@@ -40,6 +40,7 @@ enum post_kind {
     POST_CANCEL,        /* shard -> shard: finish a parked fetch that was sent as POST_OPS. */
     POST_LOAN,    /* owner -> shard, inside POST_OPS: a range of a file. Back: sent (loans.h). */
     POST_REVOKE,  /* owner -> shard: return a loan now. */
+    POST_QUOTAS, /* Between shards (net/quotas/). */
     POST_SUSPECT, /* shard -> shard: lost a connection to a leader, or restored it. */
 };
 

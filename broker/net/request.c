@@ -9,11 +9,12 @@
 #include "common/zeroed.h"
 #include "proto/kafka_errors.h"
 #include "proto/msg/api_versions.h"
+#include "security/options.h"
 
 #define WARNINGS_WINDOW_MS 10000
 #define WARNINGS_MAX 10
 
-static struct conn *find_conn(struct shard *s, uint64_t id)
+struct conn *conn_find(struct shard *s, uint64_t id)
 {
     struct conn *found = NULL;
     HASH_FIND(hh, s->conns, &id, sizeof id, found);
@@ -40,6 +41,9 @@ void conn_on_accepted(struct shard *s, const struct env_event *e)
     TAILQ_INIT(&c->backlog);
     HASH_ADD(hh, s->conns, id, sizeof c->id, c);
     s->conn_count++;
+    c->principal = PRINCIPAL_ANONYMOUS;
+    c->origin = RPC_ORIGIN_ANONYMOUS;
+    if (!s->gate->on_accepted(s, c)) conn_close(s, c, NULL);
 }
 
 /* ---- Back-pressure. ---- */
@@ -57,7 +61,7 @@ static bool is_pipeline_full(const struct shard *s, const struct conn *c)
            c->in_flight_bytes >= CONN_IN_FLIGHT_MAX_BYTES;
 }
 
-static void pause_conn(struct shard *s, struct conn *c, enum conn_pause why)
+void conn_pause(struct shard *s, struct conn *c, enum conn_pause why)
 {
     if ((c->pauses & why) != 0) return;
     if (c->pauses == 0 && TAILQ_EMPTY(&c->backlog)) env_pause(s->env, c->id, true);
@@ -66,7 +70,7 @@ static void pause_conn(struct shard *s, struct conn *c, enum conn_pause why)
 }
 
 /* The backlog is handled later, in conns_turn(): the callers are not reentrant. */
-static void resume_conn(struct shard *s, struct conn *c, enum conn_pause why)
+void conn_resume(struct shard *s, struct conn *c, enum conn_pause why)
 {
     if ((c->pauses & why) == 0) return;
     if (why == CONN_PAUSE_MEMORY) TAILQ_REMOVE(&s->starved, c, starved_link);
@@ -84,7 +88,7 @@ static void release_bytes(struct shard *s, const struct buf *frame)
     s->frame_bytes -= frame->size;
     if (s->frame_bytes > frame_bytes_max(s) / 2) return;
     struct conn *c;
-    while ((c = TAILQ_FIRST(&s->starved)) != NULL) resume_conn(s, c, CONN_PAUSE_MEMORY);
+    while ((c = TAILQ_FIRST(&s->starved)) != NULL) conn_resume(s, c, CONN_PAUSE_MEMORY);
 }
 
 static struct buf *take_waiting(struct shard *s, struct conn *c)
@@ -118,7 +122,7 @@ static void add_to_backlog(struct shard *s, struct conn *c, struct buf *frame)
 static void wait_for_metadata(struct shard *s, struct conn *c, struct buf *frame)
 {
     struct waiting_frame *w = new_waiting(s, frame);
-    pause_conn(s, c, CONN_PAUSE_START);
+    conn_pause(s, c, CONN_PAUSE_START);
     TAILQ_INSERT_HEAD(&c->backlog, w, link);
     s->clients_wait = true;
 }
@@ -134,8 +138,8 @@ static void leave_lists(struct shard *s, struct conn *c)
 
 void conn_on_drained(struct shard *s, uint64_t id)
 {
-    struct conn *c = find_conn(s, id);
-    if (c != NULL) resume_conn(s, c, CONN_PAUSE_QUEUED);
+    struct conn *c = conn_find(s, id);
+    if (c != NULL) conn_resume(s, c, CONN_PAUSE_QUEUED);
 }
 
 /* ---- Finishing requests ---- */
@@ -200,6 +204,7 @@ static void free_conn(struct shard *s, struct conn *c)
         TAILQ_REMOVE(&c->requests, r, link);
         drop_request(s, r);
     }
+    s->gate->on_closed(s, c);
     leave_lists(s, c);
     HASH_DEL(s->conns, c);
     s->conn_count--;
@@ -249,7 +254,7 @@ bool conn_may_log(struct shard *s)
 
 void conn_on_closed(struct shard *s, uint64_t id, enum env_reason reason)
 {
-    struct conn *c = find_conn(s, id);
+    struct conn *c = conn_find(s, id);
     if (c == NULL) return;
 
     const char *text = reason_text(reason);
@@ -261,7 +266,7 @@ void conn_on_closed(struct shard *s, uint64_t id, enum env_reason reason)
     free_conn(s, c);
 }
 
-static void close_conn(struct shard *s, struct conn *c, const char *why)
+void conn_close(struct shard *s, struct conn *c, const char *why)
 {
     s->numbers.requests_refused++;
     if (why != NULL && conn_may_log(s))
@@ -294,7 +299,7 @@ static void flush_conn(struct shard *s, struct conn *c)
         c->in_flight_bytes -= r->size_bytes;
         if (r->close_after) {
             free_request(s, r);
-            close_conn(s, c, NULL);
+            conn_close(s, c, NULL);
             return;
         }
         for (uint32_t i = 0; i < r->piece_count; i++) s->numbers.bytes_out += r->pieces[i].size;
@@ -303,9 +308,9 @@ static void flush_conn(struct shard *s, struct conn *c)
         free_request(s, r);
     }
     if (env_queued_bytes(s->env, c->id) > CONN_QUEUED_MAX_BYTES) {
-        pause_conn(s, c, CONN_PAUSE_QUEUED);
+        conn_pause(s, c, CONN_PAUSE_QUEUED);
     }
-    if (!is_pipeline_full(s, c)) resume_conn(s, c, CONN_PAUSE_IN_FLIGHT);
+    if (!is_pipeline_full(s, c)) conn_resume(s, c, CONN_PAUSE_IN_FLIGHT);
 }
 
 static void finish(struct shard *s, struct request *r)
@@ -323,6 +328,7 @@ static void finish(struct shard *s, struct request *r)
         free_request(s, r);
         return;
     }
+    s->gate->on_response(s, r);
     if (r->conn->is_unordered) {
         TAILQ_REMOVE(&r->conn->requests, r, link);
         TAILQ_INSERT_HEAD(&r->conn->requests, r, link);
@@ -489,7 +495,7 @@ static struct request *admit(struct shard *s, struct conn *c, struct buf *frame,
     s->numbers.requests++;
     c->in_flight++;
     c->in_flight_bytes += r->size_bytes;
-    if (is_pipeline_full(s, c)) pause_conn(s, c, CONN_PAUSE_IN_FLIGHT);
+    if (is_pipeline_full(s, c)) conn_pause(s, c, CONN_PAUSE_IN_FLIGHT);
     return r;
 }
 
@@ -513,6 +519,8 @@ static void expect_heartbeat(struct shard *s, struct conn *c, int16_t api_key)
 static void handle_frame(struct shard *s, struct conn *c, struct buf *frame,
                          handler_finder *handler_of)
 {
+    if (s->gate->on_frame(s, c, frame)) return;
+
     struct kafka_request_header h;
     struct slice body;
     enum frame_fault fault = kafka_request_open(buf_slice(frame), &h, &body);
@@ -531,7 +539,7 @@ static void handle_frame(struct shard *s, struct conn *c, struct buf *frame,
                                        : "the API is not supported on this listener");
         }
         buf_unref(frame);
-        close_conn(s, c, NULL);
+        conn_close(s, c, NULL);
         return;
     }
 
@@ -543,14 +551,14 @@ static void handle_frame(struct shard *s, struct conn *c, struct buf *frame,
     /* Refuse ApiVersions too: otherwise librdkafka keeps using this broker. */
     if (!kafka_api_is_private(h.api) && shard_has_stale_metadata(s)) {
         buf_unref(frame);
-        close_conn(s, c, NULL);
+        conn_close(s, c, NULL);
         return;
     }
 
     expect_heartbeat(s, c, h.api_key);
     struct request *r = admit(s, c, frame, &h);
     s->scratch.used = 0;
-    if (!handler(s, r, body)) {
+    if (!s->gate->on_request(s, r, &h, body, handler)) {
         if (conn_may_log(s)) {
             log_warn(s->env, "connection from %s closed: a %s request of version %d does not parse",
                      c->address, h.api->name, h.version.number);
@@ -588,13 +596,13 @@ bool requests_start_local(struct shard *s, handler_finder *handler_of)
 static void maybe_pause_for_memory(struct shard *s, uint64_t conn)
 {
     if (s->frame_bytes <= frame_bytes_max(s)) return;
-    struct conn *c = find_conn(s, conn);
-    if (c != NULL && c->replica_id < 0) pause_conn(s, c, CONN_PAUSE_MEMORY);
+    struct conn *c = conn_find(s, conn);
+    if (c != NULL && c->replica_id < 0) conn_pause(s, c, CONN_PAUSE_MEMORY);
 }
 
 void request_on_frame(struct shard *s, uint64_t conn, struct buf *frame, handler_finder *handler_of)
 {
-    struct conn *c = find_conn(s, conn);
+    struct conn *c = conn_find(s, conn);
     if (c == NULL) {
         buf_unref(frame);
         return;
@@ -611,7 +619,7 @@ void request_on_frame(struct shard *s, uint64_t conn, struct buf *frame, handler
 static void drain_backlog(struct shard *s, uint64_t conn, handler_finder *handler_of)
 {
     struct conn *c;
-    while ((c = find_conn(s, conn)) != NULL && c->pauses == 0) {
+    while ((c = conn_find(s, conn)) != NULL && c->pauses == 0) {
         struct buf *frame = take_waiting(s, c);
         if (frame == NULL) {
             env_pause(s->env, conn, false);
@@ -627,7 +635,7 @@ static void end_waiting_for_metadata(struct shard *s)
     if (!s->clients_wait || shard_is_starting(s)) return;
 
     s->clients_wait = false;
-    for (struct conn *c = s->conns; c != NULL; c = c->hh.next) resume_conn(s, c, CONN_PAUSE_START);
+    for (struct conn *c = s->conns; c != NULL; c = c->hh.next) conn_resume(s, c, CONN_PAUSE_START);
 }
 
 uint64_t conns_deadline(const struct shard *s)

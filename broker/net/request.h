@@ -16,6 +16,20 @@ typedef bool request_handler(struct shard *s, struct request *r, struct slice bo
 /* NULL: the API is not offered. */
 typedef request_handler *handler_finder(int16_t api_key);
 
+/* What request.c calls in the gate (gate.h). */
+struct gate_ops {
+    /* False: the connection is closed. */
+    bool (*on_accepted)(struct shard *s, struct conn *c);
+    /* Before the header is decoded. True: it has taken the frame, and may have closed `c`. */
+    bool (*on_frame)(struct shard *s, struct conn *c, struct buf *frame);
+    /* Calls the handler or ends the request. Returns false if the body is malformed. */
+    bool (*on_request)(struct shard *s, struct request *r, const struct kafka_request_header *h,
+                       struct slice body, request_handler *handler);
+    /* The request is done and its connection is open. r->pieces are not sent yet. */
+    void (*on_response)(struct shard *s, struct request *r);
+    void (*on_closed)(struct shard *s, struct conn *c);
+};
+
 /* Takes ownership of the frame. */
 void request_on_frame(struct shard *s, uint64_t conn, struct buf *frame,
                       handler_finder *handler_of);
@@ -38,6 +52,16 @@ void conn_on_drained(struct shard *s, uint64_t id);
 
 void conn_on_accepted(struct shard *s, const struct env_event *e);
 void conn_on_closed(struct shard *s, uint64_t id, enum env_reason reason);
+
+/* Returns NULL if the connection is closed. */
+struct conn *conn_find(struct shard *s, uint64_t id);
+
+/* Stop and continue the handling of a connection's frames. Responses are still sent. */
+void conn_pause(struct shard *s, struct conn *c, enum conn_pause why);
+void conn_resume(struct shard *s, struct conn *c, enum conn_pause why);
+
+/* Sends what is queued, and frees the connection. `why` is logged, unless it is NULL. */
+void conn_close(struct shard *s, struct conn *c, const char *why);
 
 /* Limits log lines about invalid client requests to ten in ten seconds, so that they cannot fill
  * the disk. The number of suppressed lines is logged afterwards. */

@@ -40,6 +40,8 @@ enum conn_pause {
     CONN_PAUSE_QUEUED = 2,    /* The client does not read its responses. */
     CONN_PAUSE_MEMORY = 4,    /* The requests in this shard use too much memory. */
     CONN_PAUSE_START = 8,     /* The shard has just started: see shard_is_starting(). */
+    CONN_PAUSE_LOGIN = 16,    /* A step of its authentication is in progress. */
+    CONN_PAUSE_QUOTA = 32,    /* The client has exceeded a quota. */
 };
 
 #define CONN_RESPONSES_KEPT 4 /* More than the fetches that a follower has in flight. */
@@ -49,6 +51,13 @@ struct conn {
     uint64_t id;
     uint32_t listener;             /* Index in options->listeners. */
     char address[ENV_ADDRESS_MAX]; /* Of the peer, without the port. */
+    /* authentication/ sets the next three. The others read them. */
+    const char *principal;         /* "User:alice"; NULL: the client has not authenticated yet. */
+    enum rpc_origin origin;
+    bool has_local_credential;     /* A certificate, or a password of the node's configuration. */
+    struct conn_login *login;      /* Of authentication/. */
+    struct conn_access *access;    /* Of authorization/. */
+    struct conn_quota *quota;      /* Of quotas/. */
     int32_t replica_id;            /* The ID of an authenticated broker; -1: a client. */
     int64_t replica_epoch;
     uint32_t pauses;         /* enum conn_pause; 0: not paused. */
@@ -88,6 +97,8 @@ struct request {
     void (*join)(struct shard *s, struct request *r);
     void (*free_state)(struct shard *s, void *state);
     void *state; /* Owned by the API. */
+    struct request_access *access; /* Of authorization/. */
+    uint32_t throttle_ms; /* That of the controller, for a forwarded request. */
     uint32_t piece_count;
     struct env_piece *pieces; /* The response. */
     struct env_piece one_piece;
@@ -201,6 +212,10 @@ struct shard {
     LIST_HEAD(, deleted_job) deleted_replicas; /* Jobs of deleted_replicas.h. */
     LIST_HEAD(, missed) missed;                /* Deletions that this broker missed. */
 
+    const struct gate_ops *gate; /* net/gate.h, and the data of its steps. */
+    struct authentication *authentication;
+    struct authorization *authorization;
+    struct quotas *quotas;
     struct conn *conns; /* uthash, by id. */
     uint32_t conn_count;
     struct conn_list ready;

@@ -13,3 +13,11 @@ bool handle_sasl_handshake(struct shard *s, struct request *r, struct slice body
     request_answer(s, r, &response);
     return true;
 }
+
+bool handle_sasl_authenticate(struct shard *s, struct request *r, struct slice body)
+{
+    (void)s;
+    (void)r;
+    (void)body;
+    return false;
+}

@@ -1,0 +1,61 @@
+#include "broker/net/gate.h"
+
+#include "broker/net/authentication/authentication.h"
+#include "broker/net/authorization/authorization.h"
+#include "broker/net/quotas/quotas.h"
+
+static void on_closed(struct shard *s, struct conn *c)
+{
+    quotas_on_closed(s, c);
+    authorization_on_closed(s, c);
+    authentication_on_closed(s, c);
+}
+
+static bool on_request(struct shard *s, struct request *r, const struct kafka_request_header *h,
+                       struct slice body, request_handler *handler)
+{
+    if (!authentication_admits(s, r)) return true;
+
+    uint64_t conn = r->conn->id; /* The handler may free the request and the connection. */
+    quotas_before_handler(s, r, h->client_id);
+    bool is_parsed = authorization_handle(s, r, body, handler);
+    quotas_after_handler(s, conn);
+    return is_parsed;
+}
+
+static const struct gate_ops OPS = {
+    .on_accepted = authentication_on_accepted,
+    .on_frame = authentication_on_frame,
+    .on_request = on_request,
+    .on_response = quotas_on_response,
+    .on_closed = on_closed,
+};
+
+void gate_open(struct shard *s)
+{
+    s->gate = &OPS;
+    authentication_open(s);
+    authorization_open(s);
+    quotas_open(s);
+}
+
+uint64_t gate_turn(struct shard *s, bool image_changed)
+{
+    uint64_t next_ms = authentication_turn(s, image_changed);
+    uint64_t quotas_ms = quotas_turn(s, image_changed);
+    uint64_t authorization_ms = authorization_turn(s, image_changed);
+    if (quotas_ms < next_ms) next_ms = quotas_ms;
+    return authorization_ms < next_ms ? authorization_ms : next_ms;
+}
+
+bool gate_on_job(struct shard *s, struct job *job)
+{
+    return authentication_on_job(s, job) || authorization_on_job(s, job);
+}
+
+void gate_close(struct shard *s)
+{
+    quotas_close(s);
+    authorization_close(s);
+    authentication_close(s);
+}

@@ -1,0 +1,4 @@
+net_sources = files('gate.c', 'request.c', 'router.c')
+subdir('authentication')
+subdir('authorization')
+subdir('quotas')
