@@ -5,6 +5,7 @@
 #define PROTO_ACL_OPERATIONS_H
 
 enum acl_operation {
+    ACL_ALL = 1 << 2, /* Only in ACLs. */
     ACL_READ = 1 << 3,
     ACL_WRITE = 1 << 4,
     ACL_CREATE = 1 << 5,
@@ -15,6 +16,9 @@ enum acl_operation {
     ACL_DESCRIBE_CONFIGS = 1 << 10,
     ACL_ALTER_CONFIGS = 1 << 11,
     ACL_IDEMPOTENT_WRITE = 1 << 12,
+    ACL_CREATE_TOKENS = 1 << 13,
+    ACL_DESCRIBE_TOKENS = 1 << 14,
+    ACL_TWO_PHASE_COMMIT = 1 << 15,
 };
 
 #define ACL_OF_TOPIC                                                             \
@@ -25,5 +29,8 @@ enum acl_operation {
 #define ACL_OF_CLUSTER                                                                   \
     (ACL_CREATE | ACL_ALTER | ACL_DESCRIBE | ACL_CLUSTER_ACTION | ACL_DESCRIBE_CONFIGS | \
      ACL_ALTER_CONFIGS | ACL_IDEMPOTENT_WRITE)
+#define ACL_OF_TRANSACTIONAL_ID (ACL_WRITE | ACL_DESCRIBE | ACL_TWO_PHASE_COMMIT)
+#define ACL_OF_DELEGATION_TOKEN ACL_DESCRIBE
+#define ACL_OF_USER (ACL_CREATE_TOKENS | ACL_DESCRIBE_TOKENS)
 
 #endif

@@ -5,11 +5,11 @@
 #include "proto/kafka_schema.h"
 
 /* clang-format off */
-#define ADD_OFFSETS_TO_TXN_REQUEST(T, F, A, P, S, N) \
-    F(T, STR, transactional_id, 0, ANY, 0)           \
-    F(T, I64, producer_id,      0, ANY, 0)           \
-    F(T, I16, producer_epoch,   0, ANY, 0)           \
-    F(T, STR, group_id,         0, ANY, 0)
+#define ADD_OFFSETS_TO_TXN_REQUEST(T, F, A, P, S, N)                   \
+    F(T, STR, transactional_id, 0, ANY, 0, RESOURCE(TRANSACTIONAL_ID)) \
+    F(T, I64, producer_id,      0, ANY, 0)                             \
+    F(T, I16, producer_epoch,   0, ANY, 0)                             \
+    F(T, STR, group_id,         0, ANY, 0, RESOURCE(GROUP))
 
 #define ADD_OFFSETS_TO_TXN_RESPONSE(T, F, A, P, S, N) \
     F(T, I32, throttle_time_ms, 0, ANY, 0)            \

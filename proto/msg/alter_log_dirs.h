@@ -8,8 +8,8 @@
 
 /* clang-format off */
 #define ALTER_LOG_DIRS_REQUEST_TOPIC(T, F, A, P, S, N) \
-    F(T, STR, name,       0, ANY, 0)                   \
-    P(T, I32, partitions, 0, ANY)
+    F(T, STR, name,       0, ANY, 0, RESOURCE(TOPIC))  \
+    P(T, I32, partitions, 0, ANY, ENTRIES)
 
 #define ALTER_LOG_DIRS_REQUEST_DIR(T, F, A, P, S, N)           \
     F(T, STR,                          path,   0, ANY, 0)      \
@@ -19,14 +19,14 @@
     A(T, alter_log_dirs_request_dir, dirs, 0, ANY)
 
 #define ALTER_LOG_DIRS_RESPONSE_PARTITION(T, F, A, P, S, N) \
-    F(T, I32, partition_index, 0, ANY, 0)                   \
+    F(T, I32, partition_index, 0, ANY, 0, ENTRY_KEY)        \
     F(T, I16, error_code,      0, ANY, 0)                   \
     F(T, I64, needs_bytes,     2, ANY, 0, TAG(10000))       \
     F(T, I64, has_bytes,       2, ANY, 0, TAG(10001))
 
-#define ALTER_LOG_DIRS_RESPONSE_TOPIC(T, F, A, P, S, N)            \
-    F(T, STR,                               name,       0, ANY, 0) \
-    A(T, alter_log_dirs_response_partition, partitions, 0, ANY)
+#define ALTER_LOG_DIRS_RESPONSE_TOPIC(T, F, A, P, S, N)                             \
+    F(T, STR,                               name,       0, ANY, 0, RESOURCE(TOPIC)) \
+    A(T, alter_log_dirs_response_partition, partitions, 0, ANY, ENTRIES)
 
 #define ALTER_LOG_DIRS_RESPONSE(T, F, A, P, S, N)                    \
     F(T, I32,                           throttle_time_ms, 0, ANY, 0) \

@@ -12,16 +12,16 @@
     F(T, UUID, topic_id,   0, ANY, 0)                         \
     P(T, I32,  partitions, 0, ANY)
 
-#define CONSUMER_GROUP_HEARTBEAT_REQUEST(T, F, A, P, S, N)             \
-    F(T, STR,  group_id,               0, ANY, 0)                      \
-    F(T, STR,  member_id,              0, ANY, 0)                      \
-    F(T, I32,  member_epoch,           0, ANY, 0)                      \
-    F(T, NSTR, instance_id,            0, ANY, NIL)                    \
-    F(T, NSTR, rack_id,                0, ANY, NIL)                    \
-    F(T, I32,  rebalance_timeout_ms,   0, ANY, -1)                     \
-    P(T, STR,  subscribed_topic_names, 0, ANY, NULLABLE(0), NULL_DEFAULT) \
-    F(T, NSTR, subscribed_topic_regex, 1, ANY, NIL)                    \
-    F(T, NSTR, server_assignor,        0, ANY, NIL)                    \
+#define CONSUMER_GROUP_HEARTBEAT_REQUEST(T, F, A, P, S, N)                                         \
+    F(T, STR,  group_id,               0, ANY, 0, RESOURCE(GROUP))                                 \
+    F(T, STR,  member_id,              0, ANY, 0)                                                  \
+    F(T, I32,  member_epoch,           0, ANY, 0)                                                  \
+    F(T, NSTR, instance_id,            0, ANY, NIL)                                                \
+    F(T, NSTR, rack_id,                0, ANY, NIL)                                                \
+    F(T, I32,  rebalance_timeout_ms,   0, ANY, -1)                                                 \
+    P(T, STR, subscribed_topic_names, 0, ANY, NULLABLE(0), NULL_DEFAULT, ENTRIES, RESOURCE(TOPIC)) \
+    F(T, NSTR, subscribed_topic_regex, 1, ANY, NIL)                                                \
+    F(T, NSTR, server_assignor,        0, ANY, NIL)                                                \
     A(T, consumer_group_heartbeat_partitions, topic_partitions, 0, ANY, NULLABLE(0), NULL_DEFAULT)
 
 #define CONSUMER_GROUP_HEARTBEAT_ASSIGNMENT(T, F, A, P, S, N) \

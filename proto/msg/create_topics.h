@@ -15,16 +15,16 @@
     F(T, STR,  name,  0, ANY, 0)                       \
     F(T, NSTR, value, 0, ANY, 0)
 
-#define CREATE_TOPICS_REQUEST_TOPIC(T, F, A, P, S, N)                     \
-    F(T, STR,                              name,               0, ANY, 0) \
-    F(T, I32,                              num_partitions,     0, ANY, 0) \
-    F(T, I16,                              replication_factor, 0, ANY, 0) \
-    A(T, create_topics_request_assignment, assignments,        0, ANY)    \
+#define CREATE_TOPICS_REQUEST_TOPIC(T, F, A, P, S, N)                                      \
+    F(T, STR,                              name,               0, ANY, 0, RESOURCE(TOPIC)) \
+    F(T, I32,                              num_partitions,     0, ANY, 0)                  \
+    F(T, I16,                              replication_factor, 0, ANY, 0)                  \
+    A(T, create_topics_request_assignment, assignments,        0, ANY)                     \
     A(T, create_topics_request_config,     configs,            0, ANY)
 
-#define CREATE_TOPICS_REQUEST(T, F, A, P, S, N)                     \
-    A(T, create_topics_request_topic, topics,        0, ANY)        \
-    F(T, I32,                         timeout_ms,    0, ANY, 60000) \
+#define CREATE_TOPICS_REQUEST(T, F, A, P, S, N)                       \
+    A(T, create_topics_request_topic, topics,        0, ANY, ENTRIES) \
+    F(T, I32,                         timeout_ms,    0, ANY, 60000)   \
     F(T, BOOL,                        validate_only, 1, ANY, 0)
 
 #define CREATE_TOPICS_RESPONSE_CONFIG(T, F, A, P, S, N) \
@@ -35,7 +35,7 @@
     F(T, BOOL, is_sensitive,  5, ANY, 0)
 
 #define CREATE_TOPICS_RESPONSE_TOPIC(T, F, A, P, S, N)                                           \
-    F(T, STR,                           name,                    0, ANY, 0)                      \
+    F(T, STR,                           name,                    0, ANY, 0, RESOURCE(TOPIC))     \
     F(T, UUID,                          topic_id,                7, ANY, 0, IGNORABLE)           \
     F(T, I16,                           error_code,              0, ANY, 0)                      \
     F(T, NSTR,                          error_message,           1, ANY, 0, IGNORABLE)           \
@@ -46,7 +46,7 @@
 
 #define CREATE_TOPICS_RESPONSE(T, F, A, P, S, N)                               \
     F(T, I32,                          throttle_time_ms, 2, ANY, 0, IGNORABLE) \
-    A(T, create_topics_response_topic, topics,           0, ANY)
+    A(T, create_topics_response_topic, topics,           0, ANY, ENTRIES)
 /* clang-format on */
 
 DECLARE(CREATE_TOPICS_REQUEST_ASSIGNMENT, create_topics_request_assignment);

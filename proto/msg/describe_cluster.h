@@ -24,15 +24,15 @@
     F(T, BOOL, stopping,  2, ANY, 0, TAG(10001))           \
     F(T, BOOL, drained,   2, ANY, 0, TAG(10002))
 
-#define DESCRIBE_CLUSTER_RESPONSE(T, F, A, P, S, N)                                          \
-    F(T, I32,                              throttle_time_ms,              0, ANY, 0)         \
-    F(T, I16,                              error_code,                    0, ANY, 0)         \
-    F(T, NSTR,                             error_message,                 0, ANY, NIL)       \
-    F(T, I8,                               endpoint_type,                 1, ANY, 1)         \
-    F(T, STR,                              cluster_id,                    0, ANY, 0)         \
-    F(T, I32,                              controller_id,                 0, ANY, -1)        \
-    A(T, describe_cluster_response_broker, brokers,                       0, ANY)            \
-    F(T, I32,                              cluster_authorized_operations, 0, ANY, INT32_MIN)
+#define DESCRIBE_CLUSTER_RESPONSE(T, F, A, P, S, N)                          \
+    F(T, I32,  throttle_time_ms,              0, ANY, 0)                     \
+    F(T, I16,  error_code,                    0, ANY, 0)                     \
+    F(T, NSTR, error_message,                 0, ANY, NIL)                   \
+    F(T, I8,   endpoint_type,                 1, ANY, 1)                     \
+    F(T, STR,  cluster_id,                    0, ANY, 0)                     \
+    F(T, I32,  controller_id,                 0, ANY, -1)                    \
+    A(T, describe_cluster_response_broker, brokers, 0, ANY)                  \
+    F(T, I32,  cluster_authorized_operations, 0, ANY, INT32_MIN, OPERATIONS)
 /* clang-format on */
 
 DECLARE(DESCRIBE_CLUSTER_REQUEST, describe_cluster_request);

@@ -43,14 +43,14 @@ enum config_type {
 };
 
 /* clang-format off */
-#define DESCRIBE_CONFIGS_REQUEST_RESOURCE(T, F, A, P, S, N) \
-    F(T, I8,  resource_type,      0, ANY, 0)                \
-    F(T, STR, resource_name,      0, ANY, 0)                \
+#define DESCRIBE_CONFIGS_REQUEST_RESOURCE(T, F, A, P, S, N)    \
+    F(T, I8,  resource_type,      0, ANY, 0, RESOURCE_TYPE)    \
+    F(T, STR, resource_name,      0, ANY, 0, RESOURCE(CONFIG)) \
     P(T, STR, configuration_keys, 0, ANY, NULLABLE(0))
 
-#define DESCRIBE_CONFIGS_REQUEST(T, F, A, P, S, N)                            \
-    A(T, describe_configs_request_resource, resources,             0, ANY)    \
-    F(T, BOOL,                              include_synonyms,      1, ANY, 0) \
+#define DESCRIBE_CONFIGS_REQUEST(T, F, A, P, S, N)                                  \
+    A(T, describe_configs_request_resource, resources,             0, ANY, ENTRIES) \
+    F(T, BOOL,                              include_synonyms,      1, ANY, 0)       \
     F(T, BOOL,                              include_documentation, 3, ANY, 0)
 
 #define DESCRIBE_CONFIGS_RESPONSE_SYNONYM(T, F, A, P, S, N) \
@@ -68,16 +68,16 @@ enum config_type {
     F(T, I8,                                config_type,   3, ANY, 0, IGNORABLE)  \
     F(T, NSTR,                              documentation, 3, ANY, 0, IGNORABLE)
 
-#define DESCRIBE_CONFIGS_RESPONSE_RESULT(T, F, A, P, S, N)           \
-    F(T, I16,                              error_code,    0, ANY, 0) \
-    F(T, NSTR,                             error_message, 0, ANY, 0) \
-    F(T, I8,                               resource_type, 0, ANY, 0) \
-    F(T, STR,                              resource_name, 0, ANY, 0) \
+#define DESCRIBE_CONFIGS_RESPONSE_RESULT(T, F, A, P, S, N)                             \
+    F(T, I16,                              error_code,    0, ANY, 0)                   \
+    F(T, NSTR,                             error_message, 0, ANY, 0)                   \
+    F(T, I8,                               resource_type, 0, ANY, 0, RESOURCE_TYPE)    \
+    F(T, STR,                              resource_name, 0, ANY, 0, RESOURCE(CONFIG)) \
     A(T, describe_configs_response_config, configs,       0, ANY)
 
-#define DESCRIBE_CONFIGS_RESPONSE(T, F, A, P, S, N)                     \
-    F(T, I32,                              throttle_time_ms, 0, ANY, 0) \
-    A(T, describe_configs_response_result, results,          0, ANY)
+#define DESCRIBE_CONFIGS_RESPONSE(T, F, A, P, S, N)                           \
+    F(T, I32,                              throttle_time_ms, 0, ANY, 0)       \
+    A(T, describe_configs_response_result, results,          0, ANY, ENTRIES)
 /* clang-format on */
 
 DECLARE(DESCRIBE_CONFIGS_REQUEST_RESOURCE, describe_configs_request_resource);

@@ -8,15 +8,15 @@
 
 /* clang-format off */
 #define DESCRIBE_TOPIC_PARTITIONS_REQUEST_TOPIC(T, F, A, P, S, N) \
-    F(T, STR, name, 0, ANY, 0)
+    F(T, STR, name, 0, ANY, 0, RESOURCE(TOPIC))
 
 #define DESCRIBE_TOPIC_PARTITIONS_CURSOR(T, F, A, P, S, N) \
     F(T, STR, topic_name,      0, ANY, 0)                  \
     F(T, I32, partition_index, 0, ANY, 0)
 
-#define DESCRIBE_TOPIC_PARTITIONS_REQUEST(T, F, A, P, S, N)                               \
-    A(T, describe_topic_partitions_request_topic, topics,                   0, ANY)       \
-    F(T, I32,                                     response_partition_limit, 0, ANY, 2000) \
+#define DESCRIBE_TOPIC_PARTITIONS_REQUEST(T, F, A, P, S, N)                                  \
+    A(T, describe_topic_partitions_request_topic, topics,                   0, ANY, ENTRIES) \
+    F(T, I32,                                     response_partition_limit, 0, ANY, 2000)    \
     N(T, describe_topic_partitions_cursor,        cursor,                   0, ANY)
 
 #define DESCRIBE_TOPIC_PARTITIONS_RESPONSE_PARTITION(T, F, A, P, S, N)     \
@@ -34,16 +34,16 @@
     P(T, I32, successor,                0, ANY, TAG(10002))
 
 #define DESCRIBE_TOPIC_PARTITIONS_RESPONSE_TOPIC(T, F, A, P, S, N)         \
-    F(T, I16,  error_code, 0, ANY, 0)                                      \
-    F(T, NSTR, name, 0, ANY, 0)                                            \
-    F(T, UUID, topic_id, 0, ANY, 0, IGNORABLE)                             \
-    F(T, BOOL, is_internal, 0, ANY, 0, IGNORABLE)                          \
+    F(T, I16,  error_code,                  0, ANY, 0)                     \
+    F(T, NSTR, name,                        0, ANY, 0, RESOURCE(TOPIC))    \
+    F(T, UUID, topic_id,                    0, ANY, 0, IGNORABLE)          \
+    F(T, BOOL, is_internal,                 0, ANY, 0, IGNORABLE)          \
     A(T, describe_topic_partitions_response_partition, partitions, 0, ANY) \
-    F(T, I32,  topic_authorized_operations, 0, ANY, INT32_MIN)
+    F(T, I32,  topic_authorized_operations, 0, ANY, INT32_MIN, OPERATIONS)
 
 #define DESCRIBE_TOPIC_PARTITIONS_RESPONSE(T, F, A, P, S, N)                               \
     F(T, I32,                                      throttle_time_ms, 0, ANY, 0, IGNORABLE) \
-    A(T, describe_topic_partitions_response_topic, topics,           0, ANY)               \
+    A(T, describe_topic_partitions_response_topic, topics,           0, ANY, ENTRIES)      \
     N(T, describe_topic_partitions_cursor,         next_cursor,      0, ANY)
 /* clang-format on */
 

@@ -7,10 +7,10 @@
 #include "proto/kafka_schema.h"
 
 /* clang-format off */
-#define END_TXN_REQUEST(T, F, A, P, S, N)   \
-    F(T, STR,  transactional_id, 0, ANY, 0) \
-    F(T, I64,  producer_id,      0, ANY, 0) \
-    F(T, I16,  producer_epoch,   0, ANY, 0) \
+#define END_TXN_REQUEST(T, F, A, P, S, N)                               \
+    F(T, STR,  transactional_id, 0, ANY, 0, RESOURCE(TRANSACTIONAL_ID)) \
+    F(T, I64,  producer_id,      0, ANY, 0)                             \
+    F(T, I16,  producer_epoch,   0, ANY, 0)                             \
     F(T, BOOL, committed,        0, ANY, 0)
 
 #define END_TXN_RESPONSE(T, F, A, P, S, N)             \

@@ -5,10 +5,10 @@
 #include "proto/kafka_schema.h"
 
 /* clang-format off */
-#define HEARTBEAT_REQUEST(T, F, A, P, S, N)  \
-    F(T, STR,  group_id,          0, ANY, 0) \
-    F(T, I32,  generation_id,     0, ANY, 0) \
-    F(T, STR,  member_id,         0, ANY, 0) \
+#define HEARTBEAT_REQUEST(T, F, A, P, S, N)                   \
+    F(T, STR,  group_id,          0, ANY, 0, RESOURCE(GROUP)) \
+    F(T, I32,  generation_id,     0, ANY, 0)                  \
+    F(T, STR,  member_id,         0, ANY, 0)                  \
     F(T, NSTR, group_instance_id, 3, ANY, NIL)
 
 #define HEARTBEAT_RESPONSE(T, F, A, P, S, N)          \

@@ -13,14 +13,14 @@
     F(T, STR,   name,     0, ANY, 0)                  \
     F(T, BYTES, metadata, 0, ANY, 0)
 
-#define JOIN_GROUP_REQUEST(T, F, A, P, S, N)                                       \
-    F(T, STR,                         group_id,             0, ANY, 0)             \
-    F(T, I32,                         session_timeout_ms,   0, ANY, 0)             \
-    F(T, I32,                         rebalance_timeout_ms, 1, ANY, -1, IGNORABLE) \
-    F(T, STR,                         member_id,            0, ANY, 0)             \
-    F(T, NSTR,                        group_instance_id,    5, ANY, NIL)           \
-    F(T, STR,                         protocol_type,        0, ANY, 0)             \
-    A(T, join_group_request_protocol, protocols,            0, ANY)                \
+#define JOIN_GROUP_REQUEST(T, F, A, P, S, N)                                            \
+    F(T, STR,                         group_id,             0, ANY, 0, RESOURCE(GROUP)) \
+    F(T, I32,                         session_timeout_ms,   0, ANY, 0)                  \
+    F(T, I32,                         rebalance_timeout_ms, 1, ANY, -1, IGNORABLE)      \
+    F(T, STR,                         member_id,            0, ANY, 0)                  \
+    F(T, NSTR,                        group_instance_id,    5, ANY, NIL)                \
+    F(T, STR,                         protocol_type,        0, ANY, 0)                  \
+    A(T, join_group_request_protocol, protocols,            0, ANY)                     \
     F(T, NSTR,                        reason,               8, ANY, NIL, IGNORABLE)
 
 #define JOIN_GROUP_RESPONSE_MEMBER(T, F, A, P, S, N)       \
@@ -28,15 +28,15 @@
     F(T, NSTR,  group_instance_id, 5, ANY, NIL, IGNORABLE) \
     F(T, BYTES, metadata,          0, ANY, 0)
 
-#define JOIN_GROUP_RESPONSE(T, F, A, P, S, N)                                    \
-    F(T, I32,                        throttle_time_ms, 2, ANY, 0, IGNORABLE)     \
-    F(T, I16,                        error_code,       0, ANY, 0)                \
-    F(T, I32,                        generation_id,    0, ANY, -1)               \
-    F(T, NSTR,                       protocol_type,    7, ANY, NIL, IGNORABLE)   \
-    F(T, NSTR,                       protocol_name,    0, ANY, 0, NULL_SINCE(7)) \
-    F(T, STR,                        leader,           0, ANY, 0)                \
-    F(T, BOOL,                       skip_assignment,  9, ANY, 0)                \
-    F(T, STR,                        member_id,        0, ANY, 0)                \
+#define JOIN_GROUP_RESPONSE(T, F, A, P, S, N)                                                   \
+    F(T, I32,                        throttle_time_ms, 2, ANY, 0, IGNORABLE)                    \
+    F(T, I16,                        error_code,       0, ANY, 0)                               \
+    F(T, I32,                        generation_id,    0, ANY, -1)                              \
+    F(T, NSTR,                       protocol_type,    7, ANY, NIL, IGNORABLE)                  \
+    F(T, NSTR,                       protocol_name,    0, ANY, 0, NULL_SINCE(7), ON_ERROR(NIL)) \
+    F(T, STR,                        leader,           0, ANY, 0)                               \
+    F(T, BOOL,                       skip_assignment,  9, ANY, 0)                               \
+    F(T, STR,                        member_id,        0, ANY, 0)                               \
     A(T, join_group_response_member, members,          0, ANY)
 /* clang-format on */
 

@@ -11,9 +11,9 @@
     F(T, NSTR, group_instance_id, 3, ANY, NIL)       \
     F(T, NSTR, reason,            5, ANY, NIL, IGNORABLE)
 
-#define LEAVE_GROUP_REQUEST(T, F, A, P, S, N)              \
-    F(T, STR,                        group_id,  0, ANY, 0) \
-    F(T, STR,                        member_id, 0, 2, 0)   \
+#define LEAVE_GROUP_REQUEST(T, F, A, P, S, N)                               \
+    F(T, STR,                        group_id,  0, ANY, 0, RESOURCE(GROUP)) \
+    F(T, STR,                        member_id, 0, 2, 0)                    \
     A(T, leave_group_request_member, members,   3, ANY)
 
 #define LEAVE_GROUP_RESPONSE_MEMBER(T, F, A, P, S, N) \

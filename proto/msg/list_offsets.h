@@ -17,34 +17,34 @@
 
 /* clang-format off */
 #define LIST_OFFSETS_REQUEST_PARTITION(T, F, A, P, S, N)   \
-    F(T, I32, partition_index,      0, ANY, 0)             \
+    F(T, I32, partition_index,      0, ANY, 0, ENTRY_KEY)  \
     F(T, I32, current_leader_epoch, 4, ANY, -1, IGNORABLE) \
     F(T, I64, timestamp,            0, ANY, 0)
 
-#define LIST_OFFSETS_REQUEST_TOPIC(T, F, A, P, S, N)            \
-    F(T, STR,                            name,       0, ANY, 0) \
-    A(T, list_offsets_request_partition, partitions, 0, ANY)
+#define LIST_OFFSETS_REQUEST_TOPIC(T, F, A, P, S, N)                             \
+    F(T, STR,                            name,       0, ANY, 0, RESOURCE(TOPIC)) \
+    A(T, list_offsets_request_partition, partitions, 0, ANY, ENTRIES)
 
 #define LIST_OFFSETS_REQUEST(T, F, A, P, S, N)                               \
-    F(T, I32,                        replica_id,      0, ANY, 0)             \
-    F(T, I8,                         isolation_level, 2, ANY, 0)             \
-    A(T, list_offsets_request_topic, topics,          0, ANY)                \
+    F(T, I32,                        replica_id,      0,  ANY, 0)            \
+    F(T, I8,                         isolation_level, 2,  ANY, 0)            \
+    A(T, list_offsets_request_topic, topics,          0,  ANY, ENTRIES)      \
     F(T, I32,                        timeout_ms,      10, ANY, 0, IGNORABLE)
 
 #define LIST_OFFSETS_RESPONSE_PARTITION(T, F, A, P, S, N) \
-    F(T, I32, partition_index, 0, ANY, 0)                 \
+    F(T, I32, partition_index, 0, ANY, 0, ENTRY_KEY)      \
     F(T, I16, error_code,      0, ANY, 0)                 \
     F(T, I64, timestamp,       1, ANY, -1)                \
     F(T, I64, offset,          1, ANY, -1)                \
     F(T, I32, leader_epoch,    4, ANY, -1, IGNORABLE)
 
-#define LIST_OFFSETS_RESPONSE_TOPIC(T, F, A, P, S, N)            \
-    F(T, STR,                             name,       0, ANY, 0) \
-    A(T, list_offsets_response_partition, partitions, 0, ANY)
+#define LIST_OFFSETS_RESPONSE_TOPIC(T, F, A, P, S, N)                             \
+    F(T, STR,                             name,       0, ANY, 0, RESOURCE(TOPIC)) \
+    A(T, list_offsets_response_partition, partitions, 0, ANY, ENTRIES)
 
 #define LIST_OFFSETS_RESPONSE(T, F, A, P, S, N)                               \
     F(T, I32,                         throttle_time_ms, 2, ANY, 0, IGNORABLE) \
-    A(T, list_offsets_response_topic, topics,           0, ANY)
+    A(T, list_offsets_response_topic, topics,           0, ANY, ENTRIES)
 /* clang-format on */
 
 DECLARE(LIST_OFFSETS_REQUEST_PARTITION, list_offsets_request_partition);

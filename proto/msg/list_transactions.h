@@ -14,16 +14,16 @@
     F(T, I64,  duration_filter,          1, ANY, -1) \
     F(T, NSTR, transactional_id_pattern, 2, ANY, NIL)
 
-#define LIST_TRANSACTIONS_RESPONSE_STATE(T, F, A, P, S, N) \
-    F(T, STR, transactional_id,  0, ANY, 0)                \
-    F(T, I64, producer_id,       0, ANY, 0)                \
+#define LIST_TRANSACTIONS_RESPONSE_STATE(T, F, A, P, S, N)              \
+    F(T, STR, transactional_id,  0, ANY, 0, RESOURCE(TRANSACTIONAL_ID)) \
+    F(T, I64, producer_id,       0, ANY, 0)                             \
     F(T, STR, transaction_state, 0, ANY, 0)
 
-#define LIST_TRANSACTIONS_RESPONSE(T, F, A, P, S, N)                         \
-    F(T, I32,                              throttle_time_ms,      0, ANY, 0) \
-    F(T, I16,                              error_code,            0, ANY, 0) \
-    P(T, STR,                              unknown_state_filters, 0, ANY)    \
-    A(T, list_transactions_response_state, transaction_states,    0, ANY)
+#define LIST_TRANSACTIONS_RESPONSE(T, F, A, P, S, N)                               \
+    F(T, I32,                              throttle_time_ms,      0, ANY, 0)       \
+    F(T, I16,                              error_code,            0, ANY, 0)       \
+    P(T, STR,                              unknown_state_filters, 0, ANY)          \
+    A(T, list_transactions_response_state, transaction_states,    0, ANY, ENTRIES)
 /* clang-format on */
 
 DECLARE(LIST_TRANSACTIONS_REQUEST, list_transactions_request);

@@ -9,15 +9,15 @@
 #include "proto/kafka_schema.h"
 
 /* clang-format off */
-#define METADATA_REQUEST_TOPIC(T, F, A, P, S, N)    \
-    F(T, UUID, topic_id, 10, ANY, 0, IGNORABLE)     \
-    F(T, NSTR, name,     0, ANY, 0, NULL_SINCE(10))
+#define METADATA_REQUEST_TOPIC(T, F, A, P, S, N)                      \
+    F(T, UUID, topic_id, 10, ANY, 0, IGNORABLE, RESOURCE(TOPIC))      \
+    F(T, NSTR, name,     0,  ANY, 0, NULL_SINCE(10), RESOURCE(TOPIC))
 
-#define METADATA_REQUEST(T, F, A, P, S, N)                                                   \
-    A(T, metadata_request_topic, topics,                                0, ANY, NULLABLE(1)) \
-    F(T, BOOL,                   allow_auto_topic_creation,             4, ANY, 1)           \
-    F(T, BOOL,                   include_cluster_authorized_operations, 8, 10, 0)            \
-    F(T, BOOL,                   include_topic_authorized_operations,   8, ANY, 0)
+#define METADATA_REQUEST(T, F, A, P, S, N)                             \
+    A(T, metadata_request_topic, topics, 0, ANY, NULLABLE(1), ENTRIES) \
+    F(T, BOOL, allow_auto_topic_creation,             4, ANY, 1)       \
+    F(T, BOOL, include_cluster_authorized_operations, 8, 10, 0)        \
+    F(T, BOOL, include_topic_authorized_operations,   8, ANY, 0)
 
 #define METADATA_RESPONSE_BROKER(T, F, A, P, S, N) \
     F(T, I32,  node_id, 0, ANY, 0)                 \
@@ -34,21 +34,21 @@
     P(T, I32, isr_nodes,        0, ANY)                \
     P(T, I32, offline_replicas, 5, ANY, IGNORABLE)
 
-#define METADATA_RESPONSE_TOPIC(T, F, A, P, S, N)                                             \
-    F(T, I16,                         error_code,                  0, ANY, 0)                 \
-    F(T, NSTR,                        name,                        0, ANY, 0, NULL_SINCE(12)) \
-    F(T, UUID,                        topic_id,                    10, ANY, 0, IGNORABLE)     \
-    F(T, BOOL,                        is_internal,                 1, ANY, 0, IGNORABLE)      \
-    A(T, metadata_response_partition, partitions,                  0, ANY)                    \
-    F(T, I32,                         topic_authorized_operations, 8, ANY, INT32_MIN)
+#define METADATA_RESPONSE_TOPIC(T, F, A, P, S, N)                                        \
+    F(T, I16,  error_code,                  0,  ANY, 0)                                  \
+    F(T, NSTR, name,                        0,  ANY, 0, NULL_SINCE(12), RESOURCE(TOPIC)) \
+    F(T, UUID, topic_id,                    10, ANY, 0, IGNORABLE, RESOURCE(TOPIC))      \
+    F(T, BOOL, is_internal,                 1,  ANY, 0, IGNORABLE)                       \
+    A(T, metadata_response_partition, partitions, 0, ANY)                                \
+    F(T, I32,  topic_authorized_operations, 8,  ANY, INT32_MIN, OPERATIONS)
 
-#define METADATA_RESPONSE(T, F, A, P, S, N)                                               \
-    F(T, I32,                      throttle_time_ms,              3, ANY, 0, IGNORABLE)   \
-    A(T, metadata_response_broker, brokers,                       0, ANY)                 \
-    F(T, NSTR,                     cluster_id,                    2, ANY, NIL, IGNORABLE) \
-    F(T, I32,                      controller_id,                 1, ANY, -1, IGNORABLE)  \
-    A(T, metadata_response_topic,  topics,                        0, ANY)                 \
-    F(T, I32,                      cluster_authorized_operations, 8, 10, INT32_MIN)       \
+#define METADATA_RESPONSE(T, F, A, P, S, N)                                                      \
+    F(T, I32,                      throttle_time_ms,              3,  ANY, 0, IGNORABLE)         \
+    A(T, metadata_response_broker, brokers,                       0,  ANY)                       \
+    F(T, NSTR,                     cluster_id,                    2,  ANY, NIL, IGNORABLE)       \
+    F(T, I32,                      controller_id,                 1,  ANY, -1, IGNORABLE)        \
+    A(T, metadata_response_topic,  topics,                        0,  ANY, ENTRIES)              \
+    F(T, I32,                      cluster_authorized_operations, 8,  10, INT32_MIN, OPERATIONS) \
     F(T, I16,                      error_code,                    13, ANY, 0, IGNORABLE)
 /* clang-format on */
 

@@ -17,28 +17,28 @@ enum deleted_action {
 
 /* clang-format off */
 #define RESTORE_TOPICS_REQUEST_TOPIC(T, F, A, P, S, N) \
-    F(T, NSTR, name,     0, ANY, NIL)                  \
-    F(T, UUID, topic_id, 0, ANY, 0)
+    F(T, NSTR, name,     0, ANY, NIL, RESOURCE(TOPIC)) \
+    F(T, UUID, topic_id, 0, ANY, 0, RESOURCE(TOPIC))
 
-#define RESTORE_TOPICS_REQUEST(T, F, A, P, S, N)          \
-    F(T, I8,                           action, 0, ANY, 0) \
-    A(T, restore_topics_request_topic, topics, 0, ANY)    \
+#define RESTORE_TOPICS_REQUEST(T, F, A, P, S, N)                    \
+    F(T, I8,                           action,     0, ANY, 0)       \
+    A(T, restore_topics_request_topic, topics,     0, ANY, ENTRIES) \
     F(T, I32,                          timeout_ms, 0, ANY, 0)
 
-#define RESTORE_TOPICS_RESPONSE_TOPIC(T, F, A, P, S, N) \
-    F(T, NSTR, name,            0, ANY, 0)              \
-    F(T, UUID, topic_id,        0, ANY, 0)              \
-    F(T, I32,  partition_count, 0, ANY, 0)              \
-    F(T, I64,  deleted_ms,      0, ANY, 0)              \
-    F(T, I64,  left_ms,         0, ANY, 0)              \
-    F(T, I16,  error_code,      0, ANY, 0)              \
+#define RESTORE_TOPICS_RESPONSE_TOPIC(T, F, A, P, S, N)     \
+    F(T, NSTR, name,            0, ANY, 0, RESOURCE(TOPIC)) \
+    F(T, UUID, topic_id,        0, ANY, 0, RESOURCE(TOPIC)) \
+    F(T, I32,  partition_count, 0, ANY, 0)                  \
+    F(T, I64,  deleted_ms,      0, ANY, 0)                  \
+    F(T, I64,  left_ms,         0, ANY, 0)                  \
+    F(T, I16,  error_code,      0, ANY, 0)                  \
     F(T, NSTR, error_message,   0, ANY, NIL)
 
-#define RESTORE_TOPICS_RESPONSE(T, F, A, P, S, N)                   \
-    F(T, I32,                           throttle_time_ms, 0, ANY, 0) \
-    F(T, I16,                           error_code, 0, ANY, 0)      \
-    F(T, NSTR,                          error_message, 0, ANY, NIL) \
-    A(T, restore_topics_response_topic, topics, 0, ANY)
+#define RESTORE_TOPICS_RESPONSE(T, F, A, P, S, N)                          \
+    F(T, I32,                           throttle_time_ms, 0, ANY, 0)       \
+    F(T, I16,                           error_code,       0, ANY, 0)       \
+    F(T, NSTR,                          error_message,    0, ANY, NIL)     \
+    A(T, restore_topics_response_topic, topics,           0, ANY, ENTRIES)
 /* clang-format on */
 
 DECLARE(RESTORE_TOPICS_REQUEST_TOPIC, restore_topics_request_topic);

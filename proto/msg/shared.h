@@ -18,11 +18,11 @@
     F(T, NSTR, rack,    0, ANY, NIL)
 
 /* The result of a configuration change for one resource. */
-#define ALTERED_RESOURCE(T, F, A, P, S, N) \
-    F(T, I16,  error_code,    0, ANY, 0)   \
-    F(T, NSTR, error_message, 0, ANY, 0)   \
-    F(T, I8,   resource_type, 0, ANY, 0)   \
-    F(T, STR,  resource_name, 0, ANY, 0)
+#define ALTERED_RESOURCE(T, F, A, P, S, N)                 \
+    F(T, I16,  error_code,    0, ANY, 0)                   \
+    F(T, NSTR, error_message, 0, ANY, 0)                   \
+    F(T, I8,   resource_type, 0, ANY, 0, RESOURCE_TYPE)    \
+    F(T, STR,  resource_name, 0, ANY, 0, RESOURCE(CONFIG))
 /* clang-format on */
 
 DECLARE(LEADER_ID_AND_EPOCH, leader_id_and_epoch);

@@ -9,13 +9,13 @@
     F(T, STR,   member_id,  0, ANY, 0)                  \
     F(T, BYTES, assignment, 0, ANY, 0)
 
-#define SYNC_GROUP_REQUEST(T, F, A, P, S, N)                                       \
-    F(T, STR,                           group_id,          0, ANY, 0)              \
-    F(T, I32,                           generation_id,     0, ANY, 0)              \
-    F(T, STR,                           member_id,         0, ANY, 0)              \
-    F(T, NSTR,                          group_instance_id, 3, ANY, NIL)            \
-    F(T, NSTR,                          protocol_type,     5, ANY, NIL, IGNORABLE) \
-    F(T, NSTR,                          protocol_name,     5, ANY, NIL, IGNORABLE) \
+#define SYNC_GROUP_REQUEST(T, F, A, P, S, N)                                           \
+    F(T, STR,                           group_id,          0, ANY, 0, RESOURCE(GROUP)) \
+    F(T, I32,                           generation_id,     0, ANY, 0)                  \
+    F(T, STR,                           member_id,         0, ANY, 0)                  \
+    F(T, NSTR,                          group_instance_id, 3, ANY, NIL)                \
+    F(T, NSTR,                          protocol_type,     5, ANY, NIL, IGNORABLE)     \
+    F(T, NSTR,                          protocol_name,     5, ANY, NIL, IGNORABLE)     \
     A(T, sync_group_request_assignment, assignments,       0, ANY)
 
 #define SYNC_GROUP_RESPONSE(T, F, A, P, S, N)             \

@@ -9,24 +9,24 @@
 
 /* clang-format off */
 #define WRITE_TXN_MARKER(T, F, A, P, S, N)                                  \
-    F(T, I64,       producer_id,         0, ANY, 0)                         \
+    F(T, I64,       producer_id,         0, ANY, 0, ENTRY_KEY)              \
     F(T, I16,       producer_epoch,      0, ANY, 0)                         \
     F(T, BOOL,      transaction_result,  0, ANY, 0)                         \
-    A(T, txn_topic, topics,              0, ANY)                            \
+    A(T, txn_topic, topics,              0, ANY, ENTRIES)                   \
     F(T, I32,       coordinator_epoch,   0, ANY, 0)                         \
     F(T, I8,        transaction_version, 2, ANY, 0, IGNORABLE)              \
     F(T, I32,       leader_epoch,        2, ANY, -1, IGNORABLE, TAG(10000)) \
     F(T, I64,       sequence,            2, ANY, 0, IGNORABLE, TAG(10001))
 
-#define WRITE_TXN_MARKERS_REQUEST(T, F, A, P, S, N) \
-    A(T, write_txn_marker, markers, 0, ANY)
+#define WRITE_TXN_MARKERS_REQUEST(T, F, A, P, S, N)  \
+    A(T, write_txn_marker, markers, 0, ANY, ENTRIES)
 
-#define WRITE_TXN_MARKER_RESULT(T, F, A, P, S, N)  \
-    F(T, I64,              producer_id, 0, ANY, 0) \
-    A(T, txn_topic_result, topics,      0, ANY)
+#define WRITE_TXN_MARKER_RESULT(T, F, A, P, S, N)             \
+    F(T, I64,              producer_id, 0, ANY, 0, ENTRY_KEY) \
+    A(T, txn_topic_result, topics,      0, ANY, ENTRIES)
 
-#define WRITE_TXN_MARKERS_RESPONSE(T, F, A, P, S, N) \
-    A(T, write_txn_marker_result, markers, 0, ANY)
+#define WRITE_TXN_MARKERS_RESPONSE(T, F, A, P, S, N)        \
+    A(T, write_txn_marker_result, markers, 0, ANY, ENTRIES)
 /* clang-format on */
 
 DECLARE(WRITE_TXN_MARKER, write_txn_marker);
