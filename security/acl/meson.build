@@ -1,0 +1,2 @@
+security_sources += files('api_rules.c', 'authorizer.c', 'denials.c', 'entries.c', 'error_response.c',
+  'hosts.c', 'requests.c', 'responses.c', 'rule_check.c', 'tokens.c', 'topic_pages.c')
