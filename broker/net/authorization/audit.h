@@ -1,0 +1,16 @@
+/* audit.h -- the broker's audit log: logins, denials and administrative changes.
+ *
+ * Each shard calls these functions on its thread. They never block.
+ */
+#ifndef BROKER_NET_AUTHORIZATION_AUDIT_H
+#define BROKER_NET_AUTHORIZATION_AUDIT_H
+
+#include "broker/state/state.h"
+
+/* Records a login or a failed login. After a login, c->principal must be set. `text` is the cause
+ * of a failure or a detail, and may be NULL. It may contain any bytes of the client, but no secret.
+ */
+void audit_login(struct shard *s, const struct conn *c, bool succeeded, const char *mechanism,
+                 const char *text);
+
+#endif
