@@ -140,6 +140,7 @@ struct env_endpoint {
     /* Listener: a connection is paused after its first frame, so that env_frame_max() can set the
      * limit for the following ones. */
     bool pause_after_first;
+    bool pause_after_each; /* The same after every frame, until env_frame_max() is called. */
     uint32_t dial_timeout_ms; /* env_dial(): ENV_REASON_TIMEOUT follows after this time; 0: 1000. */
     /* NULL: plaintext. With TLS, ENV_ACCEPTED and ENV_CONNECTED follow the handshake; an accepted
      * connection whose handshake fails has no event. Not for HTTP listeners. */

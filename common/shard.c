@@ -39,6 +39,7 @@ struct shared {
     uint32_t connections[ENV_ACTORS_MAX]; /* Accepted connections of each actor. */
     struct admission_rates rates;
     struct disk *tls_workers; /* NULL without TLS. */
+    struct disk *diskless[SHARD_DISKLESS_LANES];
 };
 
 struct shared *shared_open(uint32_t connection_max, uint32_t connection_max_per_address,
@@ -236,6 +237,60 @@ void shard_finish_tls(struct world *w)
     }
 }
 
+/* ---- The threads of the lanes that use no disk. ---- */
+
+void shard_submit_diskless(struct shard *s, struct job *job)
+{
+    static const char *const names[SHARD_DISKLESS_LANES] = {"compute", "network"};
+    const struct world *w = s->world;
+    uint32_t i = ENV_LANE_COMPUTE - job->lane;
+    CHECK(i < SHARD_DISKLESS_LANES);
+
+    if (s->diskless[i] == NULL) {
+        CHECK(pthread_mutex_lock(&w->shared->lock) == 0);
+        if (w->shared->diskless[i] == NULL) {
+            w->shared->diskless[i] = disk_open_workers(names[i], 1, w->actor_count, w->wake_fds);
+            disk_start(w->shared->diskless[i]);
+        }
+        s->diskless[i] = w->shared->diskless[i];
+        CHECK(pthread_mutex_unlock(&w->shared->lock) == 0);
+    }
+    disk_put(s->diskless[i], s->env.actor, 0, job);
+    disk_wake(s->diskless[i], 0);
+}
+
+/* There are few such jobs at a time, so they are taken even if the inbox is full. */
+static void take_diskless_jobs(struct shard *s)
+{
+    for (uint32_t i = 0; i < SHARD_DISKLESS_LANES; i++) {
+        if (s->diskless[i] == NULL) continue;
+        struct job *job;
+        while ((job = disk_get(s->diskless[i], s->env.actor)) != NULL) {
+            s->counters.jobs++;
+            inbox_add(&s->inbox, ENV_JOB_DONE)->job = job;
+        }
+    }
+}
+
+static void flush_diskless_jobs(struct shard *s)
+{
+    for (uint32_t i = 0; i < SHARD_DISKLESS_LANES; i++) {
+        if (s->diskless[i] != NULL && disk_flush(s->diskless[i], s->env.actor) != 0)
+            disk_wake(s->diskless[i], 0);
+    }
+}
+
+/* All actors have ended. They free their jobs when they are closed. */
+static void end_diskless_lanes(struct world *w)
+{
+    for (uint32_t i = 0; i < SHARD_DISKLESS_LANES; i++) {
+        disk_close(w->shared->diskless[i]);
+        w->shared->diskless[i] = NULL;
+        for (uint32_t actor = 0; actor < w->actor_count; actor++)
+            w->shards[actor].diskless[i] = NULL;
+    }
+}
+
 /* ---- A turn. ---- */
 
 struct closing_file {
@@ -327,6 +382,7 @@ static void drain_mailboxes(struct shard *s)
     const struct world *w = s->world;
     uint32_t me = s->env.actor;
     s->is_more = false;
+    take_diskless_jobs(s);
     take_jobs(s);
     for (uint32_t other = 0; other < w->actor_count; other++) {
         if (other == me) continue;
@@ -371,6 +427,7 @@ static bool flush_mailboxes(struct shard *s)
     uint32_t me = s->env.actor;
     bool waiting = false;
     s->wake_io_threads |= disk_flush(w->disk, me);
+    flush_diskless_jobs(s);
     for (uint32_t other = 0; other < w->actor_count; other++) {
         if (other == me) continue;
         bool moved = flush_lane(&shard_box(w, me, other)->there, &waiting);
@@ -523,6 +580,7 @@ int shard_run_all(struct world *w, env_turn_fn *const turns[], void *const actor
     (void)shard_main(&w->shards[0]);
     for (uint32_t i = 1; i < w->actor_count; i++) CHECK(pthread_join(threads[i], NULL) == 0);
     disk_stop(w->disk);
+    end_diskless_lanes(w);
 
     watch_close(watch);
     (void)close(signals.fd);

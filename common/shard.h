@@ -16,6 +16,8 @@
 #include "common/http_in.h"
 #include "common/sock.h"
 
+#define SHARD_DISKLESS_LANES 2 /* ENV_LANE_COMPUTE and ENV_LANE_NETWORK. */
+
 struct shard {
     struct env env; /* Must be first: the env is converted to its shard. */
     struct world *world;
@@ -31,6 +33,7 @@ struct shard {
     uint64_t wake_io_threads; /* The same for I/O threads. */
     struct disk *tls_workers; /* NULL until this actor submits a job for TLS. */
     uint32_t tls_worker_next;
+    struct disk *diskless[SHARD_DISKLESS_LANES]; /* NULL until this actor uses the lane. */
     bool is_more;             /* The mailboxes were not drained completely. */
     bool is_stop_reported;
     bool is_stopped;
@@ -85,6 +88,9 @@ uint32_t shared_throttle_ms(struct shared *shared, const uint8_t ip[16]);
 
 /* Runs a job on a thread for TLS. The first such job of the process starts these threads. */
 void shard_submit_tls(struct shard *s, struct job *job, bool reads_files);
+
+/* Runs a job of ENV_LANE_COMPUTE or ENV_LANE_NETWORK. The first one starts the lane's thread. */
+void shard_submit_diskless(struct shard *s, struct job *job);
 
 /* Ends the threads for TLS and frees their jobs, after all connections are closed. */
 void shard_finish_tls(struct world *w);

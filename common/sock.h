@@ -98,6 +98,7 @@ struct conn {
     enum conn_state state;
     bool is_paused;
     bool pause_after_first;  /* Nothing after the first frame may be read yet. */
+    bool pause_after_each;   /* The same applies to the following frames. */
     bool is_admitted;        /* Counted in the limits of accepted connections. */
     bool is_dirty;           /* In socks->dirty. */
     bool is_above_low_water; /* ENV_DRAINED must be reported later. */

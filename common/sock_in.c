@@ -34,7 +34,7 @@ static bool split_frames(struct conn *c, struct slice bytes)
         event->buf = frame;
         s->counters->frames_in++;
         if (c->pause_after_first) sock_in_pause(c, true);
-        c->pause_after_first = false;
+        c->pause_after_first = c->pause_after_each;
     }
     if (result == FRAME_IN_MORE) {
         if (account(c)) return true;

@@ -150,7 +150,8 @@ static void begin(struct sock_listener *l, int fd, const struct sockaddr_storage
     c->is_admitted = true;
     sock_ip_of(peer, c->ip);
     s->counters->accepted++;
-    c->pause_after_first = l->at.pause_after_first;
+    c->pause_after_first = l->at.pause_after_first || l->at.pause_after_each;
+    c->pause_after_each = l->at.pause_after_each;
     c->in.frame_max = l->at.frame_max_bytes > 0 ? l->at.frame_max_bytes : FRAME_MAX_BYTES;
     if (l->at.tls != NULL) {
         sock_handshake_accept(c, &l->at, peer);

@@ -109,7 +109,10 @@ static void real_set_low_priority(struct env *env, uint64_t conn, bool low_prior
 static void real_frame_max(struct env *env, uint64_t conn, uint32_t frame_max_bytes)
 {
     struct conn *c = sock_find(&shard_of(env)->socks, conn);
-    if (c != NULL) c->in.frame_max = frame_max_bytes;
+    if (c == NULL) return;
+
+    c->in.frame_max = frame_max_bytes;
+    if (c->pause_after_each) c->pause_after_first = c->pause_after_each = false;
 }
 
 static void real_local_address(struct env *env, uint64_t conn, char *host, size_t size)
@@ -147,7 +150,10 @@ static void submit_to(struct shard *s, uint32_t thread, struct job *job)
 static void real_submit(struct env *env, struct job *job)
 {
     struct shard *s = shard_of(env);
-    submit_to(s, disk_thread_of(s->world->disk, job->lane), job);
+    if (job->lane == ENV_LANE_COMPUTE || job->lane == ENV_LANE_NETWORK)
+        shard_submit_diskless(s, job);
+    else
+        submit_to(s, disk_thread_of(s->world->disk, job->lane), job);
 }
 
 /* A read returned nothing. Linux 5.9 and 5.10 also return nothing for data that is not in the page

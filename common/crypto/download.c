@@ -17,6 +17,8 @@
 #include "common/crypto/download_response.h"
 #include "common/text.h"
 
+#define CANCEL_CHECK_MS 100
+
 struct url {
     bool is_https;
     char host[256]; /* An IPv6 address has no brackets here. */
@@ -94,8 +96,12 @@ static const char *parse_url(const char *text, struct url *u)
     return parse_authority(u) ? NULL : "has an invalid host or port";
 }
 
-/* Returns 0, ETIME after the timeout of the download, ETIMEDOUT after `wait_ms`, or an errno. */
-static int wait_for(struct transfer *t, short events, int wait_ms)
+static bool is_cancelled(const struct transfer *t)
+{
+    return t->options->cancel != NULL && count_get(t->options->cancel) != 0;
+}
+
+static int poll_once(struct transfer *t, short events, int wait_ms)
 {
     struct pollfd fds[] = {{.fd = t->timer_fd, .events = POLLIN}, {.fd = t->fd, .events = events}};
     int count;
@@ -103,6 +109,19 @@ static int wait_for(struct transfer *t, short events, int wait_ms)
     while (count < 0 && errno == EINTR);
     if (count <= 0) return count < 0 ? errno : ETIMEDOUT;
     return fds[0].revents != 0 ? ETIME : 0;
+}
+
+/* Returns 0, ETIME after the timeout of the download or its cancellation, ETIMEDOUT after
+ * `wait_ms`, or an errno. */
+static int wait_for(struct transfer *t, short events, int wait_ms)
+{
+    while (!is_cancelled(t)) {
+        bool is_last = wait_ms >= 0 && wait_ms <= CANCEL_CHECK_MS;
+        int error = poll_once(t, events, is_last ? wait_ms : CANCEL_CHECK_MS);
+        if (error != ETIMEDOUT || is_last) return error;
+        if (wait_ms > 0) wait_ms -= CANCEL_CHECK_MS;
+    }
+    return ETIME;
 }
 
 static int start_timer(struct transfer *t)
@@ -132,6 +151,8 @@ static int connect_to(struct transfer *t, const struct addrinfo *address, int wa
 
 static int open_socket(struct transfer *t)
 {
+    if (is_cancelled(t)) return fail(t, "cannot connect", "the download is cancelled");
+
     struct addrinfo hints = {.ai_socktype = SOCK_STREAM, .ai_flags = AI_NUMERICSERV};
     struct addrinfo *addresses = NULL;
     int rc = getaddrinfo(t->url.host, t->url.port, &hints, &addresses);

@@ -12,6 +12,7 @@
 #include <stdint.h>
 
 #include "common/bytes.h"
+#include "common/count.h"
 #include "common/err.h"
 #include "common/strbuf.h"
 
@@ -22,6 +23,7 @@ struct download_options {
     const char *trust_path; /* A PEM file with CA certificates. NULL: those of the system. */
     uint32_t timeout_ms;    /* For everything; but it cannot interrupt the resolver. */
     size_t size_max;
+    const struct count *cancel; /* Optional. Another thread sets it to end the download. */
 };
 
 /* For https:, it verifies the certificate and the host name. Returns 0, and the caller closes

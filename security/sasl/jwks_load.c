@@ -75,6 +75,7 @@ int jwks_load(struct fs *fs, const struct jwks_source *source, struct jwks **out
         .trust_path = source->trust_path,
         .timeout_ms = source->timeout_ms == 0 ? JWKS_TIMEOUT_MS : source->timeout_ms,
         .size_max = JWKS_SIZE_MAX,
+        .cancel = source->cancel,
     };
     struct writer body;
     int rc = download_get(&options, &body, cause);

@@ -1,60 +1,210 @@
 #include "broker/net/authentication/authentication.h"
 
-bool authentication_on_accepted(struct shard *s, struct conn *c)
+#include <stdlib.h>
+#include <string.h>
+
+#include "broker/net/authentication/credentials.h"
+#include "broker/net/authentication/exchange.h"
+#include "broker/net/authentication/failures.h"
+#include "broker/net/authentication/pending.h"
+#include "broker/net/authentication/signing_keys.h"
+#include "broker/net/authorization/audit.h"
+#include "common/check.h"
+#include "common/zeroed.h"
+#include "security/config/principal_rules.h"
+
+#define REAUTHENTICATION_INTERVAL_MS 1000 /* As in Kafka. */
+
+static uint64_t earlier(uint64_t a, uint64_t b)
 {
-    (void)s;
-    (void)c;
+    return a < b ? a : b;
+}
+
+/* Returns NULL for a listener in plain text without SASL. */
+static const struct listener_security *security_of(const struct shard *s, uint32_t listener)
+{
+    const struct listener_security *l =
+        security_of_listener(s->options->node.security, s->options->listeners[listener].name);
+    return security_protocol_of(l) == SECURITY_PLAINTEXT ? NULL : l;
+}
+
+static bool is_inter_broker(const struct shard *s, uint32_t listener)
+{
+    return strcmp(s->options->listeners[listener].name, s->options->replication_listener) == 0;
+}
+
+/* Without TLS and SASL, s->authentication stays NULL. */
+void authentication_open(struct shard *s)
+{
+    for (uint32_t i = 0; i < s->options->listener_count; i++) {
+        if (security_of(s, i) == NULL) continue;
+        if (s->authentication == NULL) s->authentication = zeroed(sizeof *s->authentication);
+        s->authentication->listeners[i].security = security_of(s, i);
+        s->authentication->listeners[i].is_inter_broker = is_inter_broker(s, i);
+    }
+    if (s->authentication == NULL) return;
+
+    pending_open(s);
+    credentials_open(s);
+    signing_keys_open(s);
+}
+
+void authentication_close(struct shard *s)
+{
+    if (s->authentication == NULL) return;
+
+    pending_close(s);
+    signing_keys_close(s);
+    credentials_close(s);
+    free(s->authentication);
+    s->authentication = NULL;
+}
+
+void authentication_endpoint(struct shard *s, uint32_t listener, struct env_endpoint *at)
+{
+    const struct listener_security *l = security_of(s, listener);
+    at->is_for_nodes = s->options->listener_count > 1 && is_inter_broker(s, listener);
+    if (l == NULL) return;
+
+    at->tls = l->tls_context;
+    at->handshake_timeout_ms = s->options->node.security->handshake_timeout_ms;
+    if (!l->has_sasl) return;
+
+    at->frame_max_bytes = l->receive_max_bytes;
+    at->pause_after_each = true;
+}
+
+struct authentication_counters authentication_counters(const struct shard *s)
+{
+    if (s->authentication == NULL) return (struct authentication_counters){0};
+    return s->authentication->counters;
+}
+
+/* ---- Connections. ---- */
+
+/* Returns NULL, or why the subject gives no principal. */
+static const char *map_subject(const struct listener_security *l, const char *subject,
+                               char principal[PRINCIPAL_MAX])
+{
+    size_t prefix = strlen(strcpy(principal, "User:"));
+    /* All such certificates would have the same principal. */
+    if (subject[0] == '\0') return "is empty";
+
+    int rc = principal_rules_apply(l->principal_rules, subject, principal + prefix,
+                                   PRINCIPAL_MAX - prefix);
+    if (rc == -ERR_ABSENT) return "matches none of ssl.principal.mapping.rules";
+    if (rc != 0) return "is too long for a principal";
+    return principal[prefix] == '\0' ? "gives an empty name with ssl.principal.mapping.rules"
+                                     : NULL;
+}
+
+static bool take_certificate(struct shard *s, struct conn *c, const struct listener_security *l)
+{
+    struct env_certificate certificate;
+    enum env_peer peer = env_peer_certificate(s->env, c->id, &certificate);
+    if (peer == ENV_PEER_CLOSED) return false;
+    if (peer == ENV_PEER_ANONYMOUS) return l->tls.client_auth != TLS_CLIENT_AUTH_REQUIRED;
+
+    char principal[PRINCIPAL_MAX];
+    const char *problem = map_subject(l, certificate.subject, principal);
+    if (problem != NULL) {
+        c->principal = NULL;
+        failure_report(s, c, LOGIN_CERTIFICATE, "the subject %s of certificate %s %s",
+                       SASL_QUOTE(slice_of_text(certificate.subject)), certificate.fingerprint,
+                       problem);
+        return false;
+    }
+    c->login = zeroed(sizeof *c->login);
+    c->login->expiry_ms = ENV_NEVER;
+    c->principal = c->login->principal = strdup(principal);
+    CHECK(c->principal != NULL);
+    c->origin = RPC_ORIGIN_AUTHENTICATED;
+    c->has_local_credential = true;
+    s->authentication->counters.logins++;
+    audit_login(s, c, true, "SSL", certificate.fingerprint);
     return true;
 }
 
+bool authentication_on_accepted(struct shard *s, struct conn *c)
+{
+    if (s->authentication == NULL) return true;
+    const struct listener_security *l = s->authentication->listeners[c->listener].security;
+    if (l == NULL) return true;
+    if (!l->has_sasl) return take_certificate(s, c, l);
+
+    c->principal = NULL;
+    c->login = zeroed(sizeof *c->login);
+    c->login->expiry_ms = ENV_NEVER;
+    (void)pending_begin(s, c);
+    return true;
+}
+
+void authentication_on_closed(struct shard *s, struct conn *c)
+{
+    if (c->login == NULL) return;
+
+    struct exchange *x = c->login->exchange;
+    if (x != NULL && x->has_begun && !s->host.is_stopping && !s->world_is_gone) {
+        failure_report(s, c, LOGIN_ABANDONED,
+                       "the client has disconnected, or has sent more than "
+                       "sasl.server.max.receive.size");
+    }
+    if (x != NULL) pending_end(s, x);
+    free(c->login->principal);
+    free(c->login);
+    c->login = NULL;
+    c->principal = NULL;
+}
+
+/* ---- Frames. ---- */
+
 bool authentication_on_frame(struct shard *s, struct conn *c, struct buf *frame)
 {
-    (void)s;
-    (void)c;
-    (void)frame;
-    return false;
+    struct conn_login *login = c->login;
+    if (login == NULL) return false;
+    if (login->exchange != NULL) return exchange_on_frame(s, login->exchange, frame);
+    if (login->expiry_ms == ENV_NEVER) return false;
+
+    uint64_t now_ms = env_now_ms(s->env);
+    if (exchange_is_request(frame, KAFKA_API_SASL_HANDSHAKE) &&
+        now_ms >= login->reauthentication_allowed_ms) {
+        login->reauthentication_allowed_ms = now_ms + REAUTHENTICATION_INTERVAL_MS;
+        return exchange_on_frame(s, pending_begin(s, c), frame);
+    }
+    /* A broker's credential cannot change while this process runs. */
+    if (now_ms <= login->expiry_ms || (c->replica_id >= 0 && c->has_local_credential)) return false;
+
+    failure_report(s, c, LOGIN_EXPIRED,
+                   "the session has expired, and the client did not re-authenticate");
+    buf_unref(frame);
+    conn_close(s, c, NULL);
+    return true;
 }
 
 bool authentication_admits(struct shard *s, struct request *r)
 {
     (void)s;
-    (void)r;
+    CHECK(r->conn->principal != NULL || r->api->key == KAFKA_API_API_VERSIONS);
     return true;
 }
 
+/* ---- Jobs and time. ---- */
+
 bool authentication_on_job(struct shard *s, struct job *job)
 {
-    (void)s;
-    (void)job;
-    return false;
-}
-
-void authentication_endpoint(struct shard *s, uint32_t listener, struct env_endpoint *at)
-{
-    (void)s;
-    (void)listener;
-    (void)at;
-}
-
-void authentication_open(struct shard *s)
-{
-    (void)s;
+    switch (job->link.kind) {
+    case LOGIN_JOB_KIND: exchange_on_job(s, job); return true;
+    case SIGNING_KEYS_JOB_KIND: exchanges_on_keys(s, signing_keys_on_job(s, job)); return true;
+    default: return false;
+    }
 }
 
 uint64_t authentication_turn(struct shard *s, bool image_changed)
 {
-    (void)s;
+    if (s->authentication == NULL) return ENV_NEVER;
+
     (void)image_changed;
-    return ENV_NEVER;
-}
-
-void authentication_on_closed(struct shard *s, struct conn *c)
-{
-    (void)s;
-    (void)c;
-}
-
-void authentication_close(struct shard *s)
-{
-    (void)s;
+    uint64_t next_ms = exchanges_turn(s);
+    next_ms = earlier(next_ms, signing_keys_turn(s));
+    return earlier(next_ms, failures_turn(s));
 }

@@ -1,1 +1,3 @@
-net_sources += files('authentication.c')
+net_sources += files(
+  'authentication.c', 'credentials.c', 'exchange.c', 'failures.c', 'pending.c', 'signing_keys.c',
+)

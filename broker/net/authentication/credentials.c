@@ -1,0 +1,224 @@
+#include "broker/net/authentication/credentials.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "broker/net/authentication/signing_keys.h"
+#include "common/check.h"
+#include "common/zeroed.h"
+
+#define USER_PREFIX "User:"
+#define TOKEN_HMAC_SIZE 64
+#define SALT_KEY_SIZE 32
+
+/* One step. The slices of a credential point into it. */
+struct lookup {
+    struct shard *s;
+    struct exchange *x;
+    uint8_t salt[SCRAM_MADE_SALT_MAX];
+    char password[BASE64_TEXT_SIZE(TOKEN_HMAC_SIZE)];
+};
+
+static uint32_t scram_index(enum sasl_mechanism m)
+{
+    CHECK(m == SASL_SCRAM_SHA_256 || m == SASL_SCRAM_SHA_512);
+    return m == SASL_SCRAM_SHA_512;
+}
+
+/* ---- Users of the configuration. ---- */
+
+void credentials_open(struct shard *s)
+{
+    struct authentication *a = s->authentication;
+    for (uint32_t i = 0; i < s->options->listener_count; i++) {
+        const struct listener_security *l = a->listeners[i].security;
+        if (!a->listeners[i].is_inter_broker || l == NULL || !l->has_sasl) continue;
+
+        a->local_users = zeroed((l->plain_user_count + 1) * sizeof *a->local_users);
+        if (l->login.name != NULL) a->local_users[a->local_user_count++].user = &l->login;
+        for (uint32_t j = 0; j < l->plain_user_count; j++)
+            a->local_users[a->local_user_count++].user = &l->plain_users[j];
+        a->own_login = *l;
+        a->own_login.plain_users = &a->own_login.login;
+        a->own_login.plain_user_count = l->login.name != NULL;
+    }
+}
+
+void credentials_close(struct shard *s)
+{
+    struct authentication *a = s->authentication;
+    if (a->local_users == NULL) return;
+
+    crypto_wipe(a->local_users, a->local_user_count * sizeof *a->local_users);
+    free(a->local_users);
+}
+
+/* It depends only on the name, so that other nodes can hash their password in advance. */
+static struct slice local_salt(enum sasl_mechanism m, const struct sasl_user *user,
+                               uint8_t out[SCRAM_MADE_SALT_MAX])
+{
+    return scram_make_salt(m, (struct slice){0}, slice_of_text(user->name), out);
+}
+
+static bool find_local(struct lookup *l, enum sasl_mechanism m, struct slice name,
+                       struct sasl_credential *out)
+{
+    const struct authentication *a = l->s->authentication;
+    for (uint32_t i = 0; i < a->local_user_count; i++) {
+        struct local_user *local = &a->local_users[i];
+        if (!slice_equal(name, slice_of_text(local->user->name))) continue;
+
+        out->salt = local_salt(m, local->user, l->salt);
+        out->iterations = SCRAM_ITERATIONS_MIN;
+        out->keys = local->keys[scram_index(m)];
+        if (out->keys.size == 0) l->x->underived = local;
+        /* The first step uses only the salt, and the keys are derived before the second. */
+        CHECK(IMPLIES(out->keys.size == 0, !l->x->session.has_responded));
+        out->keys.size = scram_key_size(m);
+        return true;
+    }
+    return false;
+}
+
+static void derive_keys(struct exchange *x)
+{
+    const struct sasl_user *user = x->underived->user;
+    uint8_t salt[SCRAM_MADE_SALT_MAX], salted[SCRAM_KEY_MAX];
+    scram_salt_password(x->mechanism, slice_of_text(user->password),
+                        local_salt(x->mechanism, user, salt), SCRAM_ITERATIONS_MIN, salted);
+    scram_derive_keys(x->mechanism, slice_of(salted, scram_key_size(x->mechanism)), &x->derived);
+    crypto_wipe(salted, sizeof salted);
+}
+
+void credentials_run(struct fs *fs, struct job *job)
+{
+    (void)fs;
+    struct exchange *x = (struct exchange *)(void *)job;
+    if (x->underived != NULL)
+        derive_keys(x);
+    else
+        (void)sasl_server_work(&x->session);
+}
+
+void credentials_on_job(struct exchange *x)
+{
+    if (x->underived != NULL) x->underived->keys[scram_index(x->mechanism)] = x->derived;
+    x->underived = NULL;
+}
+
+/* ---- The image. ---- */
+
+static bool find_user(const struct lookup *l, enum sasl_mechanism m, struct slice name,
+                      struct sasl_credential *out)
+{
+    int8_t number = m == SASL_SCRAM_SHA_256 ? META_SCRAM_SHA_256 : META_SCRAM_SHA_512;
+    const struct meta_scram *stored = meta_scram_find(&l->s->image.security, name, number);
+    uint32_t size = scram_key_size(m);
+    if (stored == NULL || stored->stored_key.size != size || stored->server_key.size != size)
+        return false;
+
+    out->salt = stored->salt;
+    out->iterations = (uint32_t)stored->iterations;
+    out->keys.size = size;
+    memcpy(out->keys.stored_key, stored->stored_key.data, size);
+    memcpy(out->keys.server_key, stored->server_key.data, size);
+    return true;
+}
+
+static bool find_token(struct lookup *l, struct slice id, struct sasl_credential *out)
+{
+    const char *secret = l->s->options->node.security->tokens.secret;
+    const struct meta_token *token = meta_token_find(&l->s->image.security, id);
+    if (secret == NULL || token == NULL) return false;
+
+    uint8_t hmac[TOKEN_HMAC_SIZE];
+    crypto_hmac(CRYPTO_SHA_512, slice_of_text(secret), id, hmac);
+    size_t size = base64_encode(BASE64_STANDARD, slice_of(hmac, sizeof hmac), l->password);
+    crypto_wipe(hmac, sizeof hmac);
+    out->password = slice_of(l->password, size);
+    out->expiry_ms = token->expiry_ms < token->max_ms ? token->expiry_ms : token->max_ms;
+    if (out->expiry_ms == 0) out->expiry_ms = -1; /* 0 would mean never. */
+
+    /* An owner of another type must not become the user of that name. */
+    size_t prefix = strlen(USER_PREFIX);
+    if (token->owner.size > prefix && memcmp(token->owner.data, USER_PREFIX, prefix) == 0)
+        out->owner = slice_of(token->owner.data + prefix, token->owner.size - prefix);
+    return true;
+}
+
+static bool look_up(void *arg, enum sasl_mechanism m, struct slice name, bool is_token,
+                    struct sasl_credential *out)
+{
+    struct lookup *l = arg;
+    struct exchange *x = l->x;
+    x->is_local = x->listener->is_inter_broker && !is_token && find_local(l, m, name, out);
+    if (x->is_local) return true;
+
+    x->needs_image = !l->s->is_current;
+    if (x->needs_image) return false;
+    return is_token ? find_token(l, name, out) : find_user(l, m, name, out);
+}
+
+/* Its inputs are the same on all brokers, outlast restarts, and are not sent before authentication.
+ * The directory ID of a controller is random. No password is among them, because the salts would
+ * then allow a dictionary attack on it. */
+static void make_salt_key(const struct shard *s, uint8_t out[SALT_KEY_SIZE])
+{
+    const struct meta_image_voter *lowest = NULL;
+    for (uint32_t i = 0; i < s->image.voter_count; i++) {
+        const struct meta_image_voter *voter = &s->image.voters[i];
+        if (!uuid_is_zero(voter->disk) && (lowest == NULL || voter->id < lowest->id))
+            lowest = voter;
+    }
+    struct slice disk = {0};
+    if (lowest != NULL) disk = slice_of(lowest->disk.bytes, sizeof lowest->disk.bytes);
+    crypto_hmac(CRYPTO_SHA_256, disk, slice_of_text(s->image.cluster_id), out);
+}
+
+/* ---- A step. ---- */
+
+static void begin_with(struct shard *s, struct exchange *x, const struct listener_security *l)
+{
+    uint8_t random[SASL_RANDOM_SIZE];
+    env_random(s->env, random, sizeof random);
+    sasl_server_close(&x->session);
+    sasl_server_init(&x->session, x->mechanism, l, x->is_reauthentication, random);
+}
+
+void credentials_begin(struct shard *s, struct exchange *x)
+{
+    begin_with(s, x, x->listener->security);
+}
+
+/* The node's own login need not be among the users of its JAAS entry. */
+static void maybe_try_own_login(struct shard *s, struct exchange *x,
+                                const struct sasl_server_context *context, struct slice token)
+{
+    const struct listener_security *own = &s->authentication->own_login;
+    if (x->session.state != SASL_FAILED || own->login.name == NULL) return;
+    if (strcmp(x->session.name, own->login.name) != 0) return;
+
+    begin_with(s, x, own);
+    (void)sasl_server_step(&x->session, context, token);
+}
+
+void credentials_step(struct shard *s, struct exchange *x, struct slice token)
+{
+    CHECK(x->underived == NULL);
+
+    uint8_t salt_key[SALT_KEY_SIZE];
+    make_salt_key(s, salt_key);
+    struct lookup lookup = {.s = s, .x = x};
+    struct sasl_server_context context = {.wall_ms = env_wall_ms(s->env),
+                                          .lookup = look_up,
+                                          .arg = &lookup,
+                                          .salt_key = slice_of(salt_key, sizeof salt_key),
+                                          .keys = signing_keys_of(x->listener)};
+    x->needs_image = false;
+    if (sasl_server_step(&x->session, &context, token) == SASL_FAILED) x->underived = NULL;
+    if (x->mechanism == SASL_PLAIN && x->listener->is_inter_broker) {
+        maybe_try_own_login(s, x, &context, token);
+        x->is_local = true;
+    }
+    crypto_wipe(lookup.password, sizeof lookup.password);
+}

@@ -1,0 +1,85 @@
+#include "broker/net/authentication/failures.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+
+#include "broker/net/authorization/audit.h"
+#include "common/strbuf.h"
+
+/* Each kind has its own limit, so that a flood of one does not hide the others. */
+#define WINDOW_MS 10000
+#define LINES_MAX 20
+
+static const char *const LABELS[LOGIN_FAILURE_COUNT] = {
+#define X(name, label, doc) label,
+    LOGIN_FAILURES(X)
+#undef X
+};
+
+static void maybe_end_window(struct shard *s, enum login_failure kind)
+{
+    struct log_limit *limit = &s->authentication->log_limits[kind];
+    uint64_t now_ms = env_now_ms(s->env);
+    if (limit->logged > 0 && now_ms - limit->since_ms < WINDOW_MS) return;
+
+    if (limit->suppressed > 0) {
+        log_warn(s->env, "%u more failed authentications (%s) were not logged", limit->suppressed,
+                 LABELS[kind]);
+    }
+    *limit = (struct log_limit){.since_ms = now_ms};
+}
+
+static bool may_log(struct shard *s, enum login_failure kind)
+{
+    struct log_limit *limit = &s->authentication->log_limits[kind];
+    maybe_end_window(s, kind);
+    bool may = limit->logged < LINES_MAX;
+    limit->logged += may;
+    limit->suppressed += !may;
+    return may;
+}
+
+uint64_t failures_turn(struct shard *s)
+{
+    uint64_t next_ms = ENV_NEVER;
+    for (enum login_failure kind = 0; kind < LOGIN_FAILURE_COUNT; kind++) {
+        const struct log_limit *limit = &s->authentication->log_limits[kind];
+        if (limit->suppressed > 0) maybe_end_window(s, kind);
+        if (limit->suppressed > 0 && limit->since_ms + WINDOW_MS < next_ms)
+            next_ms = limit->since_ms + WINDOW_MS;
+    }
+    return next_ms;
+}
+
+static const char *mechanism_of(const struct conn *c, enum login_failure kind)
+{
+    if (kind == LOGIN_CERTIFICATE) return "SSL";
+    if (c->principal != NULL) return sasl_name_of(c->login->mechanism);
+    return c->login->exchange->has_begun ? sasl_name_of(c->login->exchange->mechanism) : "none";
+}
+
+void failure_report(struct shard *s, struct conn *c, enum login_failure kind, const char *format,
+                    ...)
+{
+    struct exchange *x = c->login != NULL ? c->login->exchange : NULL;
+    if (x != NULL && x->is_reported) return;
+    if (x != NULL) x->is_reported = true;
+    s->authentication->counters.failures[kind]++;
+
+    char text[SASL_CAUSE_SIZE + 256];
+    struct strbuf line = {.to = text, .size = sizeof text};
+    /* A running job may write to the session. */
+    bool has_name = x != NULL && x->queue != &s->authentication->running && *x->session.name != 0;
+    const char *user = has_name ? x->session.name : c->principal;
+    if (user != NULL) strbuf_printf(&line, "user %s: ", SASL_QUOTE(slice_of_text(user)));
+    va_list args;
+    va_start(args, format);
+    (void)vsnprintf(text + line.used, sizeof text - line.used, format, args);
+    va_end(args);
+
+    const char *mechanism = mechanism_of(c, kind);
+    audit_login(s, c, false, mechanism, text);
+    if (!may_log(s, kind)) return;
+    log_warn(s->env, "authentication of %s on listener %s failed (mechanism %s): %s", c->address,
+             s->options->listeners[c->listener].name, mechanism, text);
+}

@@ -1,0 +1,102 @@
+/* types.h -- the data of authentication. Only this directory uses it, on the shard's thread. */
+#ifndef BROKER_NET_AUTHENTICATION_TYPES_H
+#define BROKER_NET_AUTHENTICATION_TYPES_H
+
+#include "broker/net/authentication/counters.h"
+#include "broker/net/request.h"
+#include "common/timers.h"
+#include "security/sasl/sasl_server.h"
+
+#define LOGIN_JOB_KIND 0x4c470000u
+#define SIGNING_KEYS_JOB_KIND 0x4c470001u
+#define RENEWAL_JOB_KIND 0x4c470002u
+
+#define LOGIN_ADDRESS_QUEUES 32
+#define LOGIN_JOB_QUEUES (LOGIN_ADDRESS_QUEUES + 1) /* The last one is for re-authentication. */
+
+TAILQ_HEAD(exchange_list, exchange);
+
+/* A user of the inter-broker listener's configuration. */
+struct local_user {
+    const struct sasl_user *user;
+    struct scram_keys keys[META_SCRAM_MECHANISM_COUNT]; /* Size 0: not derived yet. */
+};
+
+/* The connections that have not authenticated, the oldest first. */
+struct pending_pool {
+    struct exchange_list exchanges;
+    uint32_t count;
+    uint32_t count_max;
+};
+
+struct login_listener {
+    const struct listener_security *security; /* NULL: plain text. */
+    bool is_inter_broker;
+    struct pending_pool pool;
+    struct signing_keys *signing_keys; /* NULL without OAUTHBEARER. */
+};
+
+enum exchange_phase {
+    EXCHANGE_HANDSHAKE, /* ApiVersions or SaslHandshake is expected. */
+    EXCHANGE_TOKENS,    /* SaslAuthenticate is expected, or a raw token. */
+    EXCHANGE_REFUSED,   /* The failure delay runs. */
+};
+
+/* One authentication or re-authentication with SASL. Its connection owns it. If that is closed
+ * while the job runs, it is freed when the job returns. */
+struct exchange {
+    struct job job;
+    struct conn *conn; /* NULL: closed. */
+    struct login_listener *listener;
+    enum exchange_phase phase;
+    bool is_reauthentication;
+    bool is_raw;      /* After SaslHandshake version 0, tokens have no Kafka header. */
+    bool has_begun;   /* The client has named a mechanism of the listener. */
+    bool is_local;    /* The credential is one of the configuration. */
+    bool needs_image; /* The last step did not find current metadata. */
+    bool has_waited;  /* For new signing keys. */
+    bool is_reported; /* Its failure is logged and counted. */
+    bool is_queued;   /* Its job waits to be submitted. */
+    enum sasl_mechanism mechanism;
+    struct sasl_server session;
+    struct kafka_request_header header; /* Of the request that is answered next; no client ID. */
+    struct buf *held;                   /* A frame that cannot be handled yet. */
+    struct buf *refusal;                /* The response after the failure delay; or NULL. */
+    struct local_user *underived;       /* The job derives this user's keys, ... */
+    struct scram_keys derived;          /* ... to here. */
+    struct timer timer;
+    struct exchange_list *queue; /* The list that has `queue_link`; NULL: none. */
+    TAILQ_ENTRY(exchange) queue_link;
+    TAILQ_ENTRY(exchange) pool_link; /* Unless it is a re-authentication. */
+};
+
+/* A connection with SASL or a certificate. */
+struct conn_login {
+    char *principal;
+    struct exchange *exchange; /* NULL: none is in progress. */
+    enum sasl_mechanism mechanism;
+    uint64_t expiry_ms; /* Of the session; ENV_NEVER: it cannot be renewed and need not be. */
+    uint64_t reauthentication_allowed_ms;
+};
+
+struct authentication {
+    struct login_listener listeners[META_LISTENERS_MAX]; /* As in the broker's options. */
+    struct listener_security own_login; /* Its only PLAIN user is this node's own. */
+    struct local_user *local_users;
+    uint32_t local_user_count;
+
+    struct timers timers;
+    struct exchange_list holding; /* They have a held frame. */
+    struct exchange_list job_queues[LOGIN_JOB_QUEUES];
+    uint32_t job_queue_next;
+    uint32_t queued_count;
+    struct exchange_list running;
+    uint32_t running_count;
+    uint64_t address_seed;
+
+    struct renewal *renewal; /* NULL except on the first shard. */
+    struct log_limit log_limits[LOGIN_FAILURE_COUNT];
+    struct authentication_counters counters;
+};
+
+#endif
