@@ -17,6 +17,14 @@ DEFINE(KRAFT_CONFIG, kraft_config);
 DEFINE(KRAFT_FEATURE, kraft_feature);
 DEFINE(KRAFT_PRODUCER_IDS, kraft_producer_ids);
 DEFINE(KRAFT_CLEAR_ELR, kraft_clear_elr);
+DEFINE(KRAFT_ACL, kraft_acl);
+DEFINE(KRAFT_REMOVE_ACL, kraft_remove_acl);
+DEFINE(KRAFT_SCRAM, kraft_scram);
+DEFINE(KRAFT_REMOVE_SCRAM, kraft_remove_scram);
+DEFINE(KRAFT_TOKEN, kraft_token);
+DEFINE(KRAFT_REMOVE_TOKEN, kraft_remove_token);
+DEFINE(KRAFT_ENTITY, kraft_entity);
+DEFINE(KRAFT_QUOTA, kraft_quota);
 
 struct row {
     const char *name;            /* NULL: Kafka has no such kind. */

@@ -14,33 +14,33 @@
 
 /* The record type, the highest version, and whether the import decodes it (READ). */
 /* clang-format off */
-#define KRAFT_RECORDS(READ, SKIP)                                       \
-    READ(REGISTER_BROKER,   0, 4, register_broker,   "RegisterBroker")   \
-    READ(UNREGISTER_BROKER, 1, 0, unregister_broker, "UnregisterBroker") \
-    READ(TOPIC,             2, 0, topic,             "Topic")            \
-    READ(PARTITION,         3, 2, partition,         "Partition")        \
-    READ(CONFIG,            4, 0, config,            "Config")           \
-    READ(PARTITION_CHANGE,  5, 2, partition_change,  "PartitionChange")  \
-    SKIP(FENCE_BROKER,      7, 0, "FenceBroker")                         \
-    SKIP(UNFENCE_BROKER,    8, 0, "UnfenceBroker")                       \
-    READ(REMOVE_TOPIC,      9, 0, remove_topic,      "RemoveTopic")      \
-    SKIP(DELEGATION_TOKEN, 10, 0, "DelegationToken")                     \
-    SKIP(SCRAM,            11, 0, "UserScramCredential")                 \
-    READ(FEATURE,          12, 0, feature,           "FeatureLevel")     \
-    SKIP(CLIENT_QUOTA,     14, 0, "ClientQuota")                         \
-    READ(PRODUCER_IDS,     15, 0, producer_ids,      "ProducerIds")      \
-    READ(BROKER_CHANGE,    17, 3, broker_change,     "BrokerRegistrationChange") \
-    SKIP(ACL,              18, 0, "AccessControlEntry")                  \
-    SKIP(REMOVE_ACL,       19, 0, "RemoveAccessControlEntry")            \
-    SKIP(NO_OP,            20, 0, "NoOp")                                \
-    SKIP(ZK_MIGRATION,     21, 0, "ZkMigrationState")                    \
-    SKIP(REMOVE_SCRAM,     22, 0, "RemoveUserScramCredential")           \
-    SKIP(BEGIN,            23, 0, "BeginTransaction")                    \
-    SKIP(END,              24, 0, "EndTransaction")                      \
-    SKIP(ABORT,            25, 0, "AbortTransaction")                    \
-    SKIP(REMOVE_TOKEN,     26, 0, "RemoveDelegationToken")               \
-    SKIP(CONTROLLER,       27, 0, "RegisterController")                  \
-    READ(CLEAR_ELR,        28, 0, clear_elr,         "ClearElr")            \
+#define KRAFT_RECORDS(READ, SKIP)                                                 \
+    READ(REGISTER_BROKER,   0, 4, register_broker,   "RegisterBroker")            \
+    READ(UNREGISTER_BROKER, 1, 0, unregister_broker, "UnregisterBroker")          \
+    READ(TOPIC,             2, 0, topic,             "Topic")                     \
+    READ(PARTITION,         3, 2, partition,         "Partition")                 \
+    READ(CONFIG,            4, 0, config,            "Config")                    \
+    READ(PARTITION_CHANGE,  5, 2, partition_change,  "PartitionChange")           \
+    SKIP(FENCE_BROKER,      7, 0, "FenceBroker")                                  \
+    SKIP(UNFENCE_BROKER,    8, 0, "UnfenceBroker")                                \
+    READ(REMOVE_TOPIC,      9, 0, remove_topic,      "RemoveTopic")               \
+    READ(DELEGATION_TOKEN, 10, 0, token,             "DelegationToken")           \
+    READ(SCRAM,            11, 0, scram,             "UserScramCredential")       \
+    READ(FEATURE,          12, 0, feature,           "FeatureLevel")              \
+    READ(CLIENT_QUOTA,     14, 0, quota,             "ClientQuota")               \
+    READ(PRODUCER_IDS,     15, 0, producer_ids,      "ProducerIds")               \
+    READ(BROKER_CHANGE,    17, 3, broker_change,     "BrokerRegistrationChange")  \
+    READ(ACL,              18, 0, acl,               "AccessControlEntry")        \
+    READ(REMOVE_ACL,       19, 0, remove_acl,        "RemoveAccessControlEntry")  \
+    SKIP(NO_OP,            20, 0, "NoOp")                                         \
+    SKIP(ZK_MIGRATION,     21, 0, "ZkMigrationState")                             \
+    READ(REMOVE_SCRAM,     22, 0, remove_scram,      "RemoveUserScramCredential") \
+    SKIP(BEGIN,            23, 0, "BeginTransaction")                             \
+    SKIP(END,              24, 0, "EndTransaction")                               \
+    SKIP(ABORT,            25, 0, "AbortTransaction")                             \
+    READ(REMOVE_TOKEN,     26, 0, remove_token,      "RemoveDelegationToken")     \
+    SKIP(CONTROLLER,       27, 0, "RegisterController")                           \
+    READ(CLEAR_ELR,        28, 0, clear_elr,         "ClearElr")                  \
     SKIP(REMOVE_CONTROLLER, 29, 0, "UnregisterController")
 
 enum kraft_kind {

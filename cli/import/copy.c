@@ -18,6 +18,7 @@
 #include "proto/kafka_rebatch.h"
 
 #define COPY_BYTES ((size_t)1 << 20)
+#define SAVED_MAX_BYTES ((size_t)64 * 1024 * 1024)
 #define INDEX_INTERVAL_BYTES 4096
 #define CHECKPOINT_MAX_BYTES ((size_t)256 * 1024 * 1024)
 
@@ -308,6 +309,48 @@ static int finish_directory(struct plan *p, const struct source *s, char why[SOU
     return rc == 0 ? 0 : fail_at(why, rc, "%s", s->to);
 }
 
+/* Writes text of a properties file, with a backslash before each of `special`. */
+static void write_escaped(struct writer *out, const char *text, const char *special)
+{
+    for (const char *at = text; *at != '\0'; at++) {
+        char escape[sizeof "\\u0000"] = {*at};
+        if (*at == '\n')
+            (void)snprintf(escape, sizeof escape, "\\n");
+        else if ((uint8_t)*at < ' ')
+            (void)snprintf(escape, sizeof escape, "\\u%04x", (uint8_t)*at);
+        else if (strchr(special, *at) != NULL)
+            (void)snprintf(escape, sizeof escape, "\\%c", *at);
+        write_slice(out, slice_of_text(escape));
+    }
+}
+
+static int save_settings(struct plan *p, const struct saved_settings *s, char why[SOURCE_WHY_SIZE])
+{
+    const struct properties *f = &s->properties;
+    if (f->keys.count == 0) return 0;
+
+    struct writer out = writer_with(SAVED_MAX_BYTES);
+    write_slice(&out, slice_of_text("# The listeners and security settings of this broker in Kafka."
+                                    " No node reads this file.\n"));
+    for (size_t i = 0; i < f->keys.count; i++) {
+        if (properties_get(f, f->keys.items[i]) != f->values.items[i]) continue;
+        write_escaped(&out, f->keys.items[i], "\\ =:");
+        write_i8(&out, '=');
+        write_escaped(&out, f->values.items[i], "\\");
+        write_i8(&out, '\n');
+    }
+    char *directory = format_text("%s/broker-%d", p->options->to, s->broker);
+    char *path = format_text("%s/" SAVED_FILE, directory);
+    struct slice text = writer_slice(&out);
+    int rc = writer_ok(&out) ? fs_make_directories(p->fs, directory) : -ERR_LIMIT;
+    if (rc == 0) rc = fs_replace_private_file(p->fs, path, text.data, text.size);
+    if (rc != 0) rc = fail_at(why, rc, "%s", path);
+    free(path);
+    free(directory);
+    writer_close(&out);
+    return rc;
+}
+
 int copy_brokers(struct plan *p, char why[SOURCE_WHY_SIZE])
 {
     int rc = 0;
@@ -325,6 +368,8 @@ int copy_brokers(struct plan *p, char why[SOURCE_WHY_SIZE])
             }
         }
     }
+    for (uint32_t i = 0; rc == 0 && i < p->security.saved_count; i++)
+        rc = save_settings(p, &p->security.saved[i], why);
     for (uint32_t i = 0; rc == 0 && i < p->source_count; i++) {
         if (p->sources[i].is_broker) rc = finish_directory(p, &p->sources[i], why);
     }

@@ -10,8 +10,8 @@
 
 #include "cli/import/plan.h"
 
-/* Copies all replicas and their checkpoints, and writes meta.properties last. Returns 0, or an
- * error with a description in `why`. */
+/* Copies all replicas and their checkpoints, saves the security settings, and writes
+ * meta.properties last. Returns 0, or an error with a description in `why`. */
 MUST_USE int copy_brokers(struct plan *p, char why[SOURCE_WHY_SIZE]);
 
 /* Creates the directories of the new controllers, each with the snapshot. */

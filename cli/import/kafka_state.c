@@ -13,6 +13,7 @@
 #define TOPIC_CONFIG 2
 #define BROKER_CONFIG 4
 #define PROTOCOL_PLAINTEXT 0
+#define IDENTITY_EXTRA_BYTES 64 /* An identity exceeds its record by at most this. */
 
 static int refuse(struct kafka_metadata *m, int rc, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
@@ -123,6 +124,20 @@ static void topic_drop(struct kafka_metadata *m, struct kafka_topic *t)
     free(t);
 }
 
+static void object_drop(struct kafka_metadata *m, struct kafka_object *o)
+{
+    HASH_DEL(m->objects, o);
+    free(o);
+}
+
+static void broker_drop(struct kafka_metadata *m, struct kafka_broker *b)
+{
+    HASH_DEL(m->brokers, b);
+    free(b->rack);
+    free(b->secure_listeners);
+    free(b);
+}
+
 void kafka_metadata_close(struct kafka_metadata *m)
 {
     struct kafka_topic *t, *next_topic;
@@ -130,12 +145,9 @@ void kafka_metadata_close(struct kafka_metadata *m)
     struct kafka_config *c, *next_config;
     HASH_ITER(hh, m->configs, c, next_config) kafka_config_drop(m, c);
     struct kafka_broker *b, *next_broker;
-    HASH_ITER(hh, m->brokers, b, next_broker)
-    {
-        HASH_DEL(m->brokers, b);
-        free(b->rack);
-        free(b);
-    }
+    HASH_ITER(hh, m->brokers, b, next_broker) broker_drop(m, b);
+    struct kafka_object *o, *next_object;
+    HASH_ITER(hh, m->objects, o, next_object) object_drop(m, o);
     writer_close(&m->pending);
     *m = (struct kafka_metadata){0};
 }
@@ -149,6 +161,25 @@ static void note_dirs(struct kafka_broker *b, const struct array *dirs)
     b->dir_count = 0;
     for (int32_t i = 0; i < dirs->count && b->dir_count < KAFKA_DIRS_MAX; i++)
         b->dirs[b->dir_count++] = ids[i];
+}
+
+static char *secure_listeners_of(struct array end_points)
+{
+    static const char *const protocols[] = {"PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"};
+    const struct kraft_end_point *listeners = end_points.items;
+    struct writer list = writer_with(PENDING_MAX);
+    for (int32_t i = 0; i < end_points.count; i++) {
+        uint16_t protocol = (uint16_t)listeners[i].protocol;
+        if (protocol == PROTOCOL_PLAINTEXT) continue;
+        if (writer_slice(&list).size > 0) write_i8(&list, ',');
+        write_slice(&list, listeners[i].name);
+        write_i8(&list, ':');
+        bool is_known = protocol < sizeof protocols / sizeof protocols[0];
+        write_slice(&list, slice_of_text(is_known ? protocols[protocol] : "unknown"));
+    }
+    char *text = writer_slice(&list).size > 0 ? text_of(writer_slice(&list)) : NULL;
+    writer_close(&list);
+    return text;
 }
 
 static int apply_register(struct kafka_metadata *m, const struct kraft_register_broker *r)
@@ -165,10 +196,8 @@ static int apply_register(struct kafka_metadata *m, const struct kraft_register_
     note_dirs(b, &r->log_dirs);
     free(b->rack);
     b->rack = r->rack.size > 0 ? text_of(r->rack) : NULL;
-    const struct kraft_end_point *listeners = r->end_points.items;
-    b->has_security = false;
-    for (int32_t i = 0; i < r->end_points.count; i++)
-        b->has_security |= listeners[i].protocol != PROTOCOL_PLAINTEXT;
+    free(b->secure_listeners);
+    b->secure_listeners = secure_listeners_of(r->end_points);
     return 0;
 }
 
@@ -177,9 +206,7 @@ static int apply_unregister(struct kafka_metadata *m, const struct kraft_unregis
     struct kafka_broker *b = kafka_broker_find(m, r->broker_id);
     if (b == NULL)
         return refuse(m, -ERR_INVALID, "cannot unregister unknown broker %d", r->broker_id);
-    HASH_DEL(m->brokers, b);
-    free(b->rack);
-    free(b);
+    broker_drop(m, b);
     return 0;
 }
 
@@ -370,22 +397,160 @@ static int apply_producer_ids(struct kafka_metadata *m, const struct kraft_produ
     return 0;
 }
 
-static void count_left_out(struct kafka_metadata *m, uint32_t kind)
+/* ---- ACLs, credentials, tokens and quotas ---- */
+
+static void write_sized(struct writer *out, struct slice s)
 {
-    static const uint32_t pairs[][2] = {{KRAFT_REMOVE_ACL, KRAFT_ACL},
-                                        {KRAFT_REMOVE_SCRAM, KRAFT_SCRAM},
-                                        {KRAFT_REMOVE_TOKEN, KRAFT_DELEGATION_TOKEN}};
-    for (size_t i = 0; i < sizeof pairs / sizeof pairs[0]; i++) {
-        if (kind != pairs[i][0]) continue;
-        m->left_out[pairs[i][1]]--;
-        return;
+    write_i32(out, s.data == NULL ? -1 : (int32_t)s.size);
+    if (s.size > 0) write_slice(out, s);
+}
+
+/* Returns the last part of the entity that has this type, or NULL. */
+static const struct kraft_entity *entity_part(const struct kraft_quota *r,
+                                              enum meta_quota_type type)
+{
+    const struct kraft_entity *parts = r->entity.items;
+    for (int32_t i = r->entity.count; i-- > 0;) {
+        if (meta_quota_type_of(parts[i].type) == type) return &parts[i];
     }
-    m->left_out[kind]++;
+    return NULL;
+}
+
+/* The order of an entity's parts does not matter. Unknown types count as one. */
+static void write_quota_identity(const struct kraft_quota *r, struct writer *out)
+{
+    write_i8(out, META_QUOTA);
+    for (enum meta_quota_type type = 0; type <= META_QUOTA_TYPE_COUNT; type++) {
+        const struct kraft_entity *part = entity_part(r, type);
+        write_i8(out, part != NULL);
+        if (part != NULL) write_sized(out, part->name);
+    }
+    write_sized(out, r->key);
+}
+
+/* Writes what identifies the object that the record adds, replaces or removes. */
+static void write_identity(const struct kraft_record *r, struct writer *out)
+{
+    bool is_removal = r->kind == KRAFT_REMOVE_ACL || r->kind == KRAFT_REMOVE_SCRAM ||
+                      r->kind == KRAFT_REMOVE_TOKEN;
+    if (r->kind == KRAFT_ACL || r->kind == KRAFT_REMOVE_ACL) {
+        write_i8(out, META_ACL);
+        write_slice(out, slice_of(is_removal ? &r->remove_acl.id : &r->acl.id, sizeof r->acl.id));
+    } else if (r->kind == KRAFT_SCRAM || r->kind == KRAFT_REMOVE_SCRAM) {
+        write_i8(out, META_SCRAM);
+        write_i8(out, is_removal ? r->remove_scram.mechanism : r->scram.mechanism);
+        write_sized(out, is_removal ? r->remove_scram.user : r->scram.user);
+    } else if (r->kind == KRAFT_CLIENT_QUOTA) {
+        write_quota_identity(&r->quota, out);
+    } else {
+        write_i8(out, META_TOKEN);
+        write_sized(out, is_removal ? r->remove_token.id : r->token.id);
+    }
+}
+
+/* Copies a part of the record. The object has room for each part once. */
+static struct slice keep(struct kafka_object *o, struct slice s)
+{
+    uint8_t *at = o->bytes + o->used_bytes;
+    if (s.size > 0) memcpy(at, s.data, s.size);
+    o->used_bytes += s.size;
+    return slice_of(at, s.size);
+}
+
+static void keep_acl(struct kafka_object *o, const struct kraft_acl *r)
+{
+    o->kind = META_ACL;
+    o->acl.type = r->type;
+    o->acl.pattern = r->pattern;
+    o->acl.name = keep(o, r->name);
+    o->acl.principal = keep(o, r->principal);
+    o->acl.host = keep(o, r->host);
+    o->acl.operation = r->operation;
+    o->acl.permission = r->permission;
+}
+
+static void keep_scram(struct kafka_object *o, const struct kraft_scram *r)
+{
+    o->kind = META_SCRAM;
+    o->scram.user = keep(o, r->user);
+    o->scram.mechanism = r->mechanism;
+    o->scram.iterations = r->iterations;
+    o->scram.salt = keep(o, r->salt);
+    o->scram.stored_key = keep(o, r->stored_key);
+    o->scram.server_key = keep(o, r->server_key);
+}
+
+static void keep_token(struct kafka_object *o, const struct kraft_token *r)
+{
+    o->kind = META_TOKEN;
+    o->token.id = keep(o, r->id);
+    o->token.owner = keep(o, r->owner);
+    o->token.requester = keep(o, r->requester);
+    o->token.issue_ms = r->issue_ms;
+    o->token.expiry_ms = r->expiry_ms;
+    o->token.max_ms = r->max_ms;
+    if (r->renewers.count > META_TOKEN_RENEWERS_MAX) o->fault = "a token has too many renewers";
+    const struct slice *renewers = r->renewers.items;
+    for (int32_t i = 0; i < r->renewers.count && o->fault == NULL; i++)
+        o->token.renewers[o->token.renewer_count++] = keep(o, renewers[i]);
+}
+
+static void keep_quota(struct kafka_object *o, const struct kraft_quota *r)
+{
+    struct slice *names[] = {[META_QUOTA_USER] = &o->quota.user,
+                             [META_QUOTA_CLIENT_ID] = &o->quota.client_id,
+                             [META_QUOTA_IP] = &o->quota.ip};
+    o->kind = META_QUOTA;
+    o->quota_key = keep(o, r->key);
+    o->quota.key = (int8_t)meta_quota_key_of(r->key);
+    o->quota.value = r->value;
+    for (enum meta_quota_type type = 0; type < META_QUOTA_TYPE_COUNT; type++) {
+        const struct kraft_entity *part = entity_part(r, type);
+        if (part == NULL) continue;
+        *names[type] = keep(o, part->name);
+        /* In Jackdaw's metadata, an empty name is the default. */
+        if (part->name.data != NULL && part->name.size == 0) o->fault = "a quota has an empty name";
+    }
+    if (entity_part(r, META_QUOTA_TYPE_COUNT) != NULL)
+        o->fault = "a quota has an unknown entity type";
+}
+
+static void add_object(struct kafka_metadata *m, const struct kraft_record *r,
+                       struct slice identity, size_t record_size)
+{
+    struct kafka_object *o = allocate(sizeof *o + identity.size + record_size);
+    (void)keep(o, identity);
+    if (r->kind == KRAFT_ACL) keep_acl(o, &r->acl);
+    if (r->kind == KRAFT_SCRAM) keep_scram(o, &r->scram);
+    if (r->kind == KRAFT_DELEGATION_TOKEN) keep_token(o, &r->token);
+    if (r->kind == KRAFT_CLIENT_QUOTA) keep_quota(o, &r->quota);
+    CHECK(o->used_bytes <= identity.size + record_size);
+    HASH_ADD_KEYPTR(hh, m->objects, o->bytes, identity.size, o);
+}
+
+/* The removal of an unknown object changes nothing. */
+static int apply_object(struct kafka_metadata *m, const struct kraft_record *r, size_t record_size,
+                        bool is_removal)
+{
+    struct writer out = writer_with(record_size + IDENTITY_EXTRA_BYTES);
+    write_identity(r, &out);
+    CHECK(writer_ok(&out));
+    struct slice identity = writer_slice(&out);
+    struct kafka_object *old = NULL;
+    HASH_FIND(hh, m->objects, identity.data, identity.size, old);
+
+    /* Kafka never changes an ACL. The one that would be replaced may be a DENY. */
+    int rc = 0;
+    if (old != NULL && r->kind == KRAFT_ACL) rc = refuse(m, -ERR_INVALID, "duplicate ACL id");
+    if (rc == 0 && old != NULL) object_drop(m, old);
+    if (rc == 0 && !is_removal) add_object(m, r, identity, record_size);
+    writer_close(&out);
+    return rc;
 }
 
 /* ---- Dispatch ---- */
 
-static int apply(struct kafka_metadata *m, const struct kraft_record *r)
+static int apply(struct kafka_metadata *m, const struct kraft_record *r, size_t size)
 {
     switch (r->kind) {
     case KRAFT_REGISTER_BROKER: return apply_register(m, &r->register_broker);
@@ -399,7 +564,14 @@ static int apply(struct kafka_metadata *m, const struct kraft_record *r)
     case KRAFT_FEATURE: return apply_feature(m, &r->feature);
     case KRAFT_PRODUCER_IDS: return apply_producer_ids(m, &r->producer_ids);
     case KRAFT_CLEAR_ELR: return apply_clear_elr(m, &r->clear_elr);
-    default: count_left_out(m, r->kind); return 0;
+    case KRAFT_ACL:
+    case KRAFT_SCRAM:
+    case KRAFT_DELEGATION_TOKEN: return apply_object(m, r, size, false);
+    case KRAFT_REMOVE_ACL:
+    case KRAFT_REMOVE_SCRAM:
+    case KRAFT_REMOVE_TOKEN: return apply_object(m, r, size, true);
+    case KRAFT_CLIENT_QUOTA: return apply_object(m, r, size, r->quota.is_removal);
+    default: return 0;
     }
 }
 
@@ -429,7 +601,7 @@ static int apply_one(struct kafka_metadata *m, struct slice value, bool may_defe
         if (!writer_ok(&m->pending))
             rc = refuse(m, -ERR_INVALID, "metadata transaction is too large");
     } else if (r.kind != KRAFT_BEGIN && r.kind != KRAFT_END && r.kind != KRAFT_ABORT) {
-        rc = apply(m, &r);
+        rc = apply(m, &r, value.size);
     }
     free(arena.base);
     if (rc != 0) return rc;

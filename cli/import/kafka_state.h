@@ -1,6 +1,6 @@
 /* kafka_state.h -- builds the state of a Kafka cluster (brokers, topics, partitions,
- * configurations) from its KRaft metadata records. metadata.c reads the records and calls this
- * module on the main thread.
+ * configurations, security objects) from its KRaft metadata records. metadata.c reads the records
+ * and calls this module on the main thread.
  *
  * It owns all of its memory, which is bounded by the size of the records, and does no I/O. Records
  * are not trusted: an invalid one is refused with a description.
@@ -55,11 +55,29 @@ struct kafka_config {
 
 struct kafka_broker {
     int32_t id;
-    char *rack;        /* NULL: none. */
-    bool has_security; /* A listener uses TLS or SASL. */
+    char *rack;             /* NULL: none. */
+    char *secure_listeners; /* Those with TLS or SASL, as NAME:PROTOCOL,...; NULL: none. */
     uint32_t dir_count;
     struct uuid dirs[KAFKA_DIRS_MAX]; /* The ids of its log.dirs, from its registration. */
     UT_hash_handle hh;
+};
+
+/* An ACL, a SCRAM credential, a delegation token, or one value of a quota. It is not validated, and
+ * the same ACL may exist with several ids. */
+struct kafka_object {
+    enum meta_kind kind; /* META_ACL, META_SCRAM, META_TOKEN or META_QUOTA. */
+    union {
+        struct meta_acl_binding acl;
+        struct meta_scram scram;
+        struct meta_token token;
+        struct meta_quota_value quota; /* The ip is as Kafka has it. An unknown key is _COUNT. */
+    };
+    struct slice quota_key;
+    const char *fault; /* What the fields above cannot express, or NULL. */
+    bool is_imported;  /* The plan sets it. */
+    UT_hash_handle hh;
+    size_t used_bytes;
+    uint8_t bytes[]; /* The hash key, then the contents of the slices. */
 };
 
 /* Zeroed is empty. */
@@ -68,9 +86,9 @@ struct kafka_metadata {
     struct kafka_topic *by_id;
     struct kafka_topic *by_name;
     struct kafka_config *configs;
+    struct kafka_object *objects; /* uthash, by their identity in Kafka. */
     int64_t next_producer_id;
-    int32_t metadata_version;      /* 0: unknown. */
-    int64_t left_out[KRAFT_KINDS]; /* Existing objects of each kind that is not imported. */
+    int32_t metadata_version; /* 0: unknown. */
     bool is_in_transaction;
     struct writer pending; /* Its records so far, each as a size of four bytes and the value. */
     char why[512];         /* The description of an error. */

@@ -8,7 +8,6 @@
 #define IDENTITY "the new nodes have their own IDs, roles, addresses and directories"
 #define DETECTION "Jackdaw detects failures differently and keeps its own default"
 #define LOOPBACK "all nodes and clients of the new cluster connect from the same address"
-#define SECURITY "security settings are not imported; set them for the new nodes"
 #define TUNING "it tunes the internals of Kafka; Jackdaw keeps its own default"
 
 /* All other supported keys are imported. */
@@ -65,11 +64,38 @@ static bool are_builtin_assignors(const char *list)
     return is_builtin;
 }
 
+static bool is_one_of(const char *name, const char *const *names)
+{
+    while (*names != NULL && strcmp(name, *names) != 0) names++;
+    return *names != NULL;
+}
+
+bool key_is_saved(const char *name)
+{
+    /* These do not depend on a listener, and apply to the imported quotas. */
+    static const char *const limits[] = {
+        "controller.quota.window.num", "controller.quota.window.size.seconds", "quota.window.num",
+        "quota.window.size.seconds",   "max.connection.creation.rate",         NULL};
+    const struct server_key *key = config_key_find(name);
+    return key != NULL && key->verdict == CONFIG_SECURITY && !is_one_of(name, limits);
+}
+
+bool key_defines_listeners(const char *name)
+{
+    static const char *const names[] = {"listeners",
+                                        "advertised.listeners",
+                                        KEY_PROTOCOL_MAP,
+                                        "inter.broker.listener.name",
+                                        "controller.listener.names",
+                                        NULL};
+    return is_one_of(name, names);
+}
+
 const char *key_why_skipped(const char *name, const char *value)
 {
     const struct server_key *key = config_key_find(name);
     if (key == NULL) return "unknown key";
-    if (key->verdict == CONFIG_SECURITY) return SECURITY;
+    if (key_is_saved(name)) return KEY_SAVED;
     if (key->verdict == CONFIG_REFUSED && strcmp(value, key->default_value) == 0)
         return "Jackdaw always uses this value";
     if (key->verdict == CONFIG_REFUSED || key->verdict == CONFIG_NO_EFFECT) return key->text;

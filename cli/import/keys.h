@@ -9,6 +9,19 @@
 #define KEY_FLUSH "log.flush.interval.ms"
 #define KEY_FLUSH_OLDER "log.flush.scheduler.interval.ms"
 
+#define KEY_AUTHORIZER "authorizer.class.name"
+#define KEY_ALLOW_EVERYONE "allow.everyone.if.no.acl.found"
+#define KEY_PROTOCOL_MAP "listener.security.protocol.map"
+
+#define KEY_SAVED "not in effect; it is saved in the brokers' security.properties"
+
+/* Returns whether a key is about TLS, SASL or authorization. The new nodes have other listeners
+ * than Kafka's, so such a key is saved for the operator and not applied. */
+bool key_is_saved(const char *name);
+
+/* The saved keys refer to Kafka's listeners, so these are saved with them. */
+bool key_defines_listeners(const char *name);
+
 /* Returns why a key of a broker's server.properties is not imported. NULL: it is imported. The
  * reason never contains the value, which may be a secret. */
 const char *key_why_skipped(const char *name, const char *value);

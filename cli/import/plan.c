@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "cli/clock.h"
+#include "cli/import/keys.h"
 #include "common/check.h"
 #include "common/fs_real.h"
 #include "common/text.h"
@@ -202,36 +203,105 @@ static void check_brokers(struct plan *p)
     }
 }
 
-static void report_unsupported(struct plan *p)
+/* ---- Security ---- */
+
+void plan_note_listener(struct plan *p, const char *listener)
 {
-    static const struct {
-        uint32_t kind;
-        const char *what;
-    } kinds[] = {
-        {KRAFT_ACL, "ACLs: authorization is not supported yet"},
-        {KRAFT_SCRAM, "SCRAM credentials: SASL is not supported yet"},
-        {KRAFT_DELEGATION_TOKEN, "delegation tokens: not supported yet"},
-        {KRAFT_CLIENT_QUOTA, "client quota changes: quotas are not supported yet"},
-    };
-    for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++) {
-        int64_t count = p->metadata.left_out[kinds[i].kind];
-        if (count > 0) plan_add(&p->left_out, "%lld %s", (long long)count, kinds[i].what);
+    char *word = shell_word(slice_of_text(listener));
+    if (!strings_have(&p->security.secure_listeners, word))
+        strings_add(&p->security.secure_listeners, word);
+    free(word);
+}
+
+static void begin_security(struct plan *p)
+{
+    struct security_plan *s = &p->security;
+    int32_t *ids = plan_brokers(p, &s->saved_count);
+    s->saved = get_memory((s->saved_count + 1) * sizeof *s->saved);
+    for (uint32_t i = 0; i < s->saved_count; i++) {
+        s->saved[i].broker = ids[i];
+        const char *text = kafka_broker_find(&p->metadata, ids[i])->secure_listeners;
+        struct strings listeners = {0};
+        strings_list(&listeners, text == NULL ? "" : text);
+        for (size_t k = 0; k < listeners.count; k++) plan_note_listener(p, listeners.items[k]);
+        strings_close(&listeners);
     }
+    free(ids);
+}
+
+static bool has_option(const struct plan *p, const char *key)
+{
+    char *value = plan_option_value(p, key);
+    bool is_set = value != NULL && value[0] != '\0';
+    free(value);
+    return is_set;
+}
+
+/* Appends an item to a comma-separated text. */
+static void append_item(char **text, const char *item)
+{
+    char *more = format_text("%s%s%s", *text, (*text)[0] != '\0' ? ", " : "", item);
+    free(*text);
+    *text = more;
+}
+
+static void warn_of_open_listeners(struct plan *p)
+{
+    static const char *const listeners[] = {"PLAINTEXT", "INTERNAL", "CONTROLLER"};
+    const struct strings *secure = &p->security.secure_listeners;
+    char *map = plan_option_value(p, KEY_PROTOCOL_MAP);
+    char *open = copy_text(""), *former = copy_text("");
+    for (size_t i = 0; i < sizeof listeners / sizeof listeners[0]; i++) {
+        if (plan_secure_protocol(map, listeners[i]) == NULL) append_item(&open, listeners[i]);
+    }
+    for (size_t i = 0; i < secure->count; i++) append_item(&former, secure->items[i]);
+    if (open[0] != '\0')
+        plan_add(&p->warnings,
+                 "Kafka uses %s%s, but these listeners of the new cluster have no authentication "
+                 "or encryption: %s. They are on loopback. Configure TLS or SASL before you move "
+                 "them to a network",
+                 secure->count > 0 ? "the listeners " : "credentials or ACLs", former, open);
+    free(map);
+    free(open);
+    free(former);
+}
+
+static void report_saved(struct plan *p, const struct saved_settings *s)
+{
+    if (s->properties.keys.count == 0) return;
+    bool is_borrowed = s->properties.path != NULL && !s->has_own_file;
+    plan_add(&p->notes,
+             "broker %d: Kafka's listeners and security settings are saved in "
+             "%s/broker-%d/" SAVED_FILE "%s%s",
+             s->broker, p->options->to, s->broker,
+             is_borrowed ? "; correct its addresses and key store, which are from " : "",
+             is_borrowed ? s->properties.path : "");
 }
 
 static void report_security(struct plan *p)
 {
-    const int64_t *counts = p->metadata.left_out;
-    bool is_used = p->has_security || counts[KRAFT_ACL] > 0 || counts[KRAFT_SCRAM] > 0 ||
-                   counts[KRAFT_DELEGATION_TOKEN] > 0;
-    for (const struct kafka_broker *b = p->metadata.brokers; b != NULL; b = b->hh.next)
-        is_used |= b->has_security;
-    if (!is_used) return;
-    plan_add(&p->warnings,
-             "Kafka uses TLS, SASL or ACLs, but the new cluster has no authentication, "
-             "authorization or encryption. Anyone who can connect can read, write and delete all "
-             "data. Use a trusted network, and set security.protocol=PLAINTEXT in the clients");
+    const struct security_plan *s = &p->security;
+    bool has_acls = s->has_authorizer, has_users = false;
+    for (const struct kafka_object *o = p->metadata.objects; o != NULL; o = o->hh.next) {
+        has_acls |= o->kind == META_ACL;
+        has_users |= o->kind == META_SCRAM || o->kind == META_TOKEN;
+    }
+    if (has_acls || has_users || s->secure_listeners.count > 0) warn_of_open_listeners(p);
+    if (has_acls && !has_option(p, KEY_AUTHORIZER))
+        plan_add(&p->warnings,
+                 "no ACL is enforced: anyone who can connect can read, write and delete all data. "
+                 "Set " KEY_AUTHORIZER "=org.apache.kafka.metadata.authorizer.StandardAuthorizer "
+                 "on all nodes, also the controllers, with Kafka's super.users "
+                 "and " KEY_ALLOW_EVERYONE);
+    else if (has_acls)
+        plan_add(&p->notes, "ACLs are enforced only while " KEY_AUTHORIZER " is set on all nodes");
+    if (s->token_count > 0 && !has_option(p, "delegation.token.secret.key"))
+        plan_add(&p->warnings, "the delegation tokens are valid only if all nodes have Kafka's "
+                               "delegation.token.secret.key");
+    for (uint32_t i = 0; i < s->saved_count; i++) report_saved(p, &s->saved[i]);
 }
+
+/* ---- Racks ---- */
 
 /* Keeps only the racks that are imported. */
 static void plan_racks(struct plan *p)
@@ -268,9 +338,10 @@ void plan_make(struct plan *p, const struct import_options *options)
                  "the metadata log in %s ends with an incomplete batch, which is ignored",
                  p->metadata_source->path);
     check_brokers(p);
-    report_unsupported(p);
+    begin_security(p);
     plan_defaults(p);
     plan_racks(p);
+    plan_security_objects(p);
     report_security(p);
     if (p->errors.count > 0) return;
     plan_topics(p);
@@ -294,6 +365,10 @@ void plan_close(struct plan *p)
     txn_log_close(&p->txn_log);
     for (uint32_t i = 0; i < p->setting_count; i++) free(p->settings[i].value);
     free(p->settings);
+    for (uint32_t i = 0; i < p->security.saved_count; i++)
+        properties_close(&p->security.saved[i].properties);
+    free(p->security.saved);
+    strings_close(&p->security.secure_listeners);
     for (uint32_t i = 0; i < p->source_count; i++) source_close(&p->sources[i]);
     free(p->sources);
     kafka_metadata_close(&p->metadata);

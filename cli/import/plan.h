@@ -27,6 +27,7 @@ struct import_options {
     const struct strings *sets; /* KEY=VALUE, for every new node. */
     const char *to;
     int64_t controllers;
+    bool may_drop_restrictions;
 };
 
 struct replica_plan {
@@ -45,9 +46,9 @@ struct partition_plan {
     const struct kafka_partition *kafka;
     struct replica_plan replicas[META_REPLICAS_MAX];
     uint32_t replica_count;
-    struct id_set candidates; /* Eligible leaders. All must report their log end offsets. */
-    int64_t watermark;        /* The highest in the checkpoints; SOURCE_NONE: there is none. */
-    int32_t leader_epoch;     /* The last one that is used, also by the markers. */
+    struct id_set candidates;   /* Eligible leaders. All must report their log end offsets. */
+    int64_t watermark;          /* The highest in the checkpoints; SOURCE_NONE: there is none. */
+    int32_t leader_epoch;       /* The last one that is used, also by the markers. */
     struct txn_marker *markers; /* For the open transactions that no coordinator will end. */
     uint32_t marker_count;
 };
@@ -67,6 +68,34 @@ struct setting_plan {
     char *value; /* The value in the new cluster. */
 };
 
+/* Keys and values of a broker. Of several values of a key, the last one applies. */
+struct properties {
+    const char *path; /* Of the server.properties that they are from, or NULL. */
+    struct strings keys;
+    struct strings values;
+};
+
+/* The security settings that a broker had in Kafka. They are saved, and no node reads them. */
+struct saved_settings {
+    int32_t broker;
+    bool has_own_file; /* Otherwise the values of the file are those of another broker. */
+    struct properties properties;
+};
+
+#define SAVED_FILE "security.properties"
+
+struct security_plan {
+    uint32_t acl_count; /* Of what is imported. */
+    uint32_t credential_count;
+    uint32_t token_count;
+    uint32_t quota_count;            /* Values, not entities. */
+    struct strings secure_listeners; /* Kafka's, as NAME:PROTOCOL. */
+    bool has_authorizer;             /* In a broker's file. */
+    bool allows_everyone;            /* A broker's file has allow.everyone.if.no.acl.found. */
+    struct saved_settings *saved;    /* One for each broker. */
+    uint32_t saved_count;
+};
+
 /* Zeroed is empty. */
 struct plan {
     struct fs *fs;
@@ -82,12 +111,12 @@ struct plan {
     struct txn_log txn_log;
     struct setting_plan *settings;
     uint32_t setting_count;
+    struct security_plan security;
     struct strings node_sets; /* KEY=VALUE, for every new node, in addition to options->sets. */
     struct strings errors;    /* What prevents the import. If not empty, nothing is changed. */
     struct strings left_out;  /* What is not imported. */
     struct strings warnings;  /* What the operator must know before clients connect. */
     struct strings notes;     /* Notes for the operator. */
-    bool has_security;        /* A broker's file enables TLS, SASL or an authorizer. */
     uint64_t bytes;           /* To be copied. */
     int64_t time_ms;          /* The timestamp of the markers, equal in all replicas. */
     void (*progress)(void *arg, const char *what, uint64_t bytes);
@@ -113,10 +142,33 @@ void plan_defaults(struct plan *p);
 void plan_topics(struct plan *p);
 void plan_settings(struct plan *p);
 
+/* A step after plan_defaults(), in image.c: marks and counts the ACLs, credentials, tokens and
+ * quotas that an image can hold, and names the others. Those that restrict a client prevent the
+ * import. */
+void plan_security_objects(struct plan *p);
+
 /* Steps of plan_defaults(), in plan_properties.c and plan_overrides.c. Until the defaults are
  * final, only the keys for which every broker has its own value can be decided. */
 void plan_properties(struct plan *p);
 void plan_overrides(struct plan *p, bool are_defaults_final);
+
+/* A later step of plan_defaults(), in plan_overrides.c: moves the dynamic security settings from
+ * the metadata to the saved settings. */
+void plan_dynamic_security(struct plan *p);
+
+void properties_add(struct properties *f, const char *key, const char *value);
+const char *properties_get(const struct properties *f, const char *key); /* NULL: not set. */
+void properties_close(struct properties *f);
+
+/* Returns the protocol of a listener by a listener.security.protocol.map, which may be NULL, if it
+ * has TLS or SASL; otherwise NULL. */
+const char *plan_secure_protocol(const char *map, const char *listener);
+
+/* Adds NAME:PROTOCOL to p->security.secure_listeners, once. */
+void plan_note_listener(struct plan *p, const char *listener);
+
+/* Returns the value that --set gives to exactly this key, which the caller frees, or NULL. */
+char *plan_option_value(const struct plan *p, const char *key);
 
 /* Return whether --set or a default in the metadata gives a value to the key or to a synonym. */
 bool plan_is_set_by_option(const struct plan *p, const char *key);

@@ -21,6 +21,18 @@ bool plan_is_set_by_option(const struct plan *p, const char *key)
     return is_set;
 }
 
+char *plan_option_value(const struct plan *p, const char *key)
+{
+    char *found = NULL;
+    for (size_t i = p->options->sets->count; i-- > 0 && found == NULL;) {
+        char *text = copy_text(p->options->sets->items[i]), *name = NULL, *value = NULL;
+        if (split_pair(text, '=', &name, &value) && strcmp(trim(name), key) == 0)
+            found = copy_text(trim(value));
+        free(text);
+    }
+    return found;
+}
+
 bool plan_has_default(const struct plan *p, const char *key)
 {
     for (const struct kafka_config *c = p->metadata.configs; c != NULL; c = c->hh.next) {
@@ -154,6 +166,7 @@ void plan_defaults(struct plan *p)
     if (has_files) plan_properties(p);
     if (p->errors.count > 0) return;
 
+    plan_dynamic_security(p);
     keep_kafka_defaults(p);
     plan_overrides(p, true);
     if (!has_files && p->errors.count == 0) disable_retention(p);

@@ -1,6 +1,6 @@
 /* Plans the topic defaults that were set dynamically for single brokers. In Kafka, such a value
  * takes precedence over the dynamic default and the broker's file. Jackdaw has one value for the
- * cluster. */
+ * cluster. Dynamic security settings have the same precedence. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -144,4 +144,44 @@ void plan_overrides(struct plan *p, bool are_defaults_final)
         free(values);
     }
     strings_close(&done);
+}
+
+/* ---- Security settings ---- */
+
+static void save_dynamic(struct plan *p, const struct kafka_config *c)
+{
+    for (uint32_t i = 0; i < p->security.saved_count; i++) {
+        struct saved_settings *s = &p->security.saved[i];
+        if (c->name[0] == '\0' || atoll(c->name) == s->broker)
+            properties_add(&s->properties, c->key, c->value);
+    }
+}
+
+static void save_all_dynamic(struct plan *p, bool of_cluster)
+{
+    struct kafka_config *c, *next;
+    HASH_ITER(hh, p->metadata.configs, c, next)
+    {
+        if (c->type != CONFIG_RESOURCE_BROKER || (c->name[0] == '\0') != of_cluster) continue;
+        if (key_defines_listeners(c->key)) save_dynamic(p, c);
+        if (!key_is_saved(c->key)) continue;
+        save_dynamic(p, c);
+        plan_add(&p->left_out, "config %s=... of %s%s: " KEY_SAVED, c->key,
+                 of_cluster ? "the cluster" : "broker ", c->name);
+        kafka_config_drop(&p->metadata, c);
+    }
+}
+
+void plan_dynamic_security(struct plan *p)
+{
+    save_all_dynamic(p, true);
+    save_all_dynamic(p, false);
+
+    /* Listeners alone are not worth a file, unless they are secure. */
+    for (uint32_t i = 0; i < p->security.saved_count; i++) {
+        struct properties *f = &p->security.saved[i].properties;
+        bool is_wanted = p->security.secure_listeners.count > 0;
+        for (size_t k = 0; k < f->keys.count; k++) is_wanted |= key_is_saved(f->keys.items[k]);
+        if (!is_wanted) properties_close(f);
+    }
 }

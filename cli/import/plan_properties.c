@@ -11,26 +11,30 @@
 
 #define RACK "broker.rack"
 
-/* A broker's server.properties. */
-struct properties {
-    const char *path;
-    struct strings keys;
-    struct strings values;
-};
+void properties_add(struct properties *f, const char *key, const char *value)
+{
+    strings_add(&f->keys, key);
+    strings_add(&f->values, value);
+}
+
+void properties_close(struct properties *f)
+{
+    strings_close(&f->keys);
+    strings_close(&f->values);
+}
 
 static int keep_pair(struct server_config *c, void *arg, const char *key, const char *value)
 {
     struct properties *f = arg;
     char *copy = copy_text(value);
     (void)c;
-    strings_add(&f->keys, key);
-    strings_add(&f->values, trim(copy));
+    properties_add(f, key, trim(copy));
     free(copy);
     return 0;
 }
 
 /* As in Java, the last occurrence of a key wins. */
-static const char *value_in(const struct properties *f, const char *key)
+const char *properties_get(const struct properties *f, const char *key)
 {
     for (size_t i = f->keys.count; i-- > 0;) {
         if (strcmp(f->keys.items[i], key) == 0) return f->values.items[i];
@@ -45,7 +49,7 @@ static void read_properties(struct plan *p, struct server_config *c, struct prop
         return;
     }
     /* A missing key implies Kafka's default only in a broker's file. */
-    const char *roles = value_in(f, "process.roles");
+    const char *roles = properties_get(f, "process.roles");
     if (roles == NULL || strstr(roles, "broker") == NULL)
         plan_add(&p->errors,
                  "--properties %s: process.roles does not include broker; specify a broker's "
@@ -53,15 +57,24 @@ static void read_properties(struct plan *p, struct server_config *c, struct prop
                  f->path);
 }
 
+/* NULL: the file names no broker of this cluster. */
+static struct kafka_broker *broker_of(const struct plan *p, const struct properties *f)
+{
+    const char *text = properties_get(f, "node.id");
+    int64_t id = -1;
+    if (text == NULL) text = properties_get(f, "broker.id");
+    bool has_id = text != NULL && number_of(text, 0, INT32_MAX, &id);
+    return has_id ? kafka_broker_find(&p->metadata, (int32_t)id) : NULL;
+}
+
 /* ---- Security ---- */
 
 /* A listener that the map does not name has the name of its protocol. */
-static bool is_secure_listener(const struct properties *f, char *listener)
+const char *plan_secure_protocol(const char *map, const char *listener)
 {
-    const char *map = value_in(f, "listener.security.protocol.map");
+    static const char *const secure[] = {"SSL", "SASL_PLAINTEXT", "SASL_SSL"};
     struct strings pairs = {0};
-    listener[strcspn(listener, ":")] = '\0';
-    const char *protocol = listener;
+    const char *protocol = listener, *found = NULL;
     strings_list(&pairs, map == NULL ? "" : map);
     for (size_t i = 0; i < pairs.count; i++) {
         char *name = NULL, *mapped = NULL;
@@ -69,21 +82,61 @@ static bool is_secure_listener(const struct properties *f, char *listener)
             strcasecmp(trim(name), listener) == 0)
             protocol = trim(mapped);
     }
-    bool is_secure = strcasecmp(protocol, "SSL") == 0 || strncasecmp(protocol, "SASL_", 5) == 0;
+    for (size_t i = 0; i < sizeof secure / sizeof secure[0]; i++) {
+        if (strcasecmp(protocol, secure[i]) == 0) found = secure[i];
+    }
     strings_close(&pairs);
-    return is_secure;
+    return found;
 }
 
-static bool has_security(const struct properties *f)
+static void note_security(struct plan *p, const struct properties *f)
 {
-    const char *authorizer = value_in(f, "authorizer.class.name");
-    const char *text = value_in(f, "listeners");
+    const char *authorizer = properties_get(f, KEY_AUTHORIZER);
+    const char *everyone = properties_get(f, KEY_ALLOW_EVERYONE);
+    p->security.has_authorizer |= authorizer != NULL && authorizer[0] != '\0';
+    /* A config provider may supply any value. */
+    p->security.allows_everyone |= everyone != NULL && strcasecmp(everyone, "false") != 0;
+
+    const char *text = properties_get(f, "listeners");
     struct strings listeners = {0};
-    bool found = authorizer != NULL && authorizer[0] != '\0';
     strings_list(&listeners, text == NULL ? "" : text);
-    for (size_t i = 0; i < listeners.count; i++) found |= is_secure_listener(f, listeners.items[i]);
+    for (size_t i = 0; i < listeners.count; i++) {
+        char *name = listeners.items[i];
+        name[strcspn(name, ":")] = '\0';
+        const char *protocol = plan_secure_protocol(properties_get(f, KEY_PROTOCOL_MAP), name);
+        if (protocol == NULL) continue;
+        char *pair = format_text("%s:%s", name, protocol);
+        plan_note_listener(p, pair);
+        free(pair);
+    }
     strings_close(&listeners);
-    return found;
+}
+
+/* A broker gets the values of its own file, or else those of the first. */
+static void save_security(struct plan *p, const struct properties *f)
+{
+    const struct kafka_broker *owner = broker_of(p, f);
+    for (uint32_t i = 0; i < p->security.saved_count; i++) {
+        struct saved_settings *s = &p->security.saved[i];
+        bool is_own = owner != NULL && owner->id == s->broker && !s->has_own_file;
+        if (!is_own && s->properties.path != NULL) continue;
+        properties_close(&s->properties);
+        s->properties.path = f->path;
+        s->has_own_file = is_own;
+        for (size_t k = 0; k < f->keys.count; k++) {
+            const char *key = f->keys.items[k];
+            if (key_is_saved(key) || key_defines_listeners(key))
+                properties_add(&s->properties, key, f->values.items[k]);
+        }
+    }
+}
+
+static bool is_saved_from(const struct plan *p, const char *path)
+{
+    for (uint32_t i = 0; i < p->security.saved_count; i++) {
+        if (p->security.saved[i].properties.path == path) return true;
+    }
+    return false;
 }
 
 /* ---- Racks ---- */
@@ -91,13 +144,10 @@ static bool has_security(const struct properties *f)
 /* The rack in a broker's registration is the one that Kafka used, so it takes precedence. */
 static void import_rack(struct plan *p, const struct properties *f)
 {
-    const char *rack = value_in(f, RACK), *id_text = value_in(f, "node.id");
-    int64_t id = -1;
+    const char *rack = properties_get(f, RACK);
     if (rack == NULL || rack[0] == '\0') return;
 
-    if (id_text == NULL) id_text = value_in(f, "broker.id");
-    bool has_id = id_text != NULL && number_of(id_text, 0, INT32_MAX, &id);
-    struct kafka_broker *b = has_id ? kafka_broker_find(&p->metadata, (int32_t)id) : NULL;
+    struct kafka_broker *b = broker_of(p, f);
     if (b == NULL)
         plan_add(&p->left_out, "%s: " RACK ": node.id names no broker of this cluster", f->path);
     else if (b->rack == NULL)
@@ -112,11 +162,14 @@ static void import_rack(struct plan *p, const struct properties *f)
 /* NULL: the file's value applies. --set overrides it, and so does a dynamic value, as in Kafka. */
 static const char *why_skipped(const struct plan *p, const struct properties *f, const char *key)
 {
-    const char *why = key_why_skipped(key, value_in(f, key));
+    const char *why = key_why_skipped(key, properties_get(f, key));
+    if (key_is_saved(key) && plan_is_set_by_option(p, key)) why = NULL;
+    if (key_is_saved(key) && why != NULL && !is_saved_from(p, f->path))
+        return "not in effect, and not saved: each broker has the values of another file";
     if (why != NULL) return why;
     if (plan_is_set_by_option(p, key)) return "--set overrides it";
     if (plan_has_default(p, key)) return "a dynamic value in Kafka's metadata overrides it";
-    if (strcmp(key, KEY_FLUSH_OLDER) == 0 && value_in(f, KEY_FLUSH) != NULL)
+    if (strcmp(key, KEY_FLUSH_OLDER) == 0 && properties_get(f, KEY_FLUSH) != NULL)
         return KEY_FLUSH " overrides it";
     return NULL;
 }
@@ -128,11 +181,10 @@ static void select_keys(struct plan *p, const struct properties *f, struct strin
     out->path = f->path;
     for (size_t i = 0; i < f->keys.count; i++) {
         const char *key = f->keys.items[i], *value = f->values.items[i];
-        if (value != value_in(f, key) || strcmp(key, RACK) == 0) continue;
+        if (value != properties_get(f, key) || strcmp(key, RACK) == 0) continue;
         const char *why = why_skipped(p, f, key);
         if (why == NULL) {
-            strings_add(&out->keys, key);
-            strings_add(&out->values, value);
+            properties_add(out, key, value);
         } else if (!strings_have(listed, key)) {
             strings_add(listed, key);
             plan_add(&p->left_out, "%s: %s: %s", f->path, key, why);
@@ -147,7 +199,7 @@ static void compare(struct plan *p, const struct properties *a, const struct pro
 {
     for (size_t i = 0; i < a->keys.count; i++) {
         const char *key = a->keys.items[i];
-        const char *mine = a->values.items[i], *other = value_in(b, key);
+        const char *mine = a->values.items[i], *other = properties_get(b, key);
         if ((other != NULL && strcmp(mine, other) == 0) || strings_have(differing, key)) continue;
         strings_add(differing, key);
         bool is_default =
@@ -179,35 +231,34 @@ static void import_keys(struct plan *p, struct server_config *c, const struct pr
     }
 }
 
-static void close_properties(struct properties *f)
-{
-    strings_close(&f->keys);
-    strings_close(&f->values);
-}
-
 void plan_properties(struct plan *p)
 {
     const struct strings *paths = &p->options->properties;
+    struct properties *files = get_memory(paths->count * sizeof *files);
     struct properties *selected = get_memory(paths->count * sizeof *selected);
     struct server_config *c = get_memory(sizeof *c);
     struct strings listed = {0}, differing = {0};
     for (size_t i = 0; i < paths->count; i++) {
-        struct properties f = {.path = paths->items[i]};
-        read_properties(p, c, &f);
-        p->has_security |= has_security(&f);
-        import_rack(p, &f);
-        select_keys(p, &f, &listed, &selected[i]);
-        close_properties(&f);
+        files[i].path = paths->items[i];
+        read_properties(p, c, &files[i]);
+        note_security(p, &files[i]);
+        save_security(p, &files[i]);
+    }
+    for (size_t i = 0; i < paths->count; i++) {
+        import_rack(p, &files[i]);
+        select_keys(p, &files[i], &listed, &selected[i]);
+        properties_close(&files[i]);
     }
     for (size_t i = 1; i < paths->count && p->errors.count == 0; i++) {
         compare(p, &selected[0], &selected[i], &differing);
         compare(p, &selected[i], &selected[0], &differing);
     }
     if (p->errors.count == 0) import_keys(p, c, &selected[0], &differing);
-    for (size_t i = 0; i < paths->count; i++) close_properties(&selected[i]);
+    for (size_t i = 0; i < paths->count; i++) properties_close(&selected[i]);
     strings_close(&listed);
     strings_close(&differing);
     free(selected);
+    free(files);
     config_close(c);
     free(c);
 }

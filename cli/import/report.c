@@ -113,6 +113,10 @@ void report_text(const struct plan *p)
     for (uint32_t i = 0; i < p->topic_count; i++) {
         if (p->topics[i].left_out == NULL) print_topic(p, &p->topics[i]);
     }
+    const struct security_plan *s = &p->security;
+    if (p->metadata.objects != NULL)
+        printf("SECURITY\n  %u ACLs, %u SCRAM credentials, %u delegation tokens, %u quotas\n",
+               s->acl_count, s->credential_count, s->token_count, s->quota_count);
     print_list("SKIPPED", &p->left_out);
     print_list("NOTES", &p->notes);
     print_list("WARNINGS", &p->warnings);
@@ -198,6 +202,10 @@ void report_json(const struct plan *p, bool is_done)
     json_object_set_new(out, "brokers", brokers);
     json_object_set_new(out, "topics", topics);
     json_object_set_new(out, "settings", json_integer(p->setting_count));
+    json_object_set_new(out, "acls", json_integer(p->security.acl_count));
+    json_object_set_new(out, "scram_credentials", json_integer(p->security.credential_count));
+    json_object_set_new(out, "delegation_tokens", json_integer(p->security.token_count));
+    json_object_set_new(out, "quotas", json_integer(p->security.quota_count));
     json_object_set_new(out, "left_out", list_of(&p->left_out));
     json_object_set_new(out, "notes", list_of(&p->notes));
     json_object_set_new(out, "warnings", list_of(&p->warnings));

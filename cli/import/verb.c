@@ -16,6 +16,7 @@
 #include "cli/import/report.h"
 #include "cli/local_layout.h"
 #include "cli/verbs.h"
+#include "proto/config.h"
 
 #define IMAGE_MAX_BYTES ((size_t)1 << 30)
 #define PROGRESS_MS 2000
@@ -115,6 +116,34 @@ static int set_rack(const struct plan *p, const struct node *n)
     return b != NULL && b->rack != NULL ? node_set(n, "broker.rack", b->rack) : 0;
 }
 
+/* Returns the key of KEY=VALUE if the value is a secret, or NULL. The caller frees it. */
+static char *secret_key_of(const char *set)
+{
+    char *text = copy_text(set), *key = NULL, *value = NULL;
+    bool is_secret = split_pair(text, '=', &key, &value) && config_is_secret(NULL, trim(key));
+    char *found = is_secret ? copy_text(trim(key)) : NULL;
+    free(text);
+    return found;
+}
+
+static void print_set(const char *set)
+{
+    char *key = secret_key_of(set);
+    printf("Add to each server.properties: %s%s\n", key != NULL ? key : set,
+           key != NULL ? "=..." : "");
+    free(key);
+}
+
+/* The files of the nodes and cluster.properties contain the values of --set. */
+static void protect_secrets(const struct strings *sets)
+{
+    for (size_t i = 0; i < sets->count; i++) {
+        char *key = secret_key_of(sets->items[i]);
+        if (key != NULL) (void)umask(S_IRWXG | S_IRWXO);
+        free(key);
+    }
+}
+
 /* The last step: afterwards the cluster can be started. */
 static int create_cluster(struct import *x, const struct plan *p)
 {
@@ -126,7 +155,7 @@ static int create_cluster(struct import *x, const struct plan *p)
                    "for each broker and for controllers 101 to %" PRId64 ".\n",
                    x->to, 100 + x->options.controllers);
         for (size_t i = 0; i < x->layout.sets.count && !x->json; i++)
-            printf("Add to each server.properties: %s\n", x->layout.sets.items[i]);
+            print_set(x->layout.sets.items[i]);
         for (const struct kafka_broker *b = p->metadata.brokers; b != NULL; b = b->hh.next) {
             if (b->rack == NULL || x->json) continue;
             printf("Add to the server.properties of broker %d: broker.rack=%s\n", b->id, b->rack);
@@ -134,6 +163,7 @@ static int create_cluster(struct import *x, const struct plan *p)
         return EXIT_OK;
     }
     struct cluster c = {0};
+    protect_secrets(&x->layout.sets);
     int rc = cluster_create(&c, x->to, &x->layout);
     for (size_t i = 0; rc == 0 && i < c.node_count; i++) {
         rc = set_log_dirs(p, &c.nodes[i]);
@@ -228,6 +258,9 @@ static int run(struct import *x)
     }
     int status = is_possible ? EXIT_OK : EXIT_FAILED;
     if (executes) status = execute_plan(x, &p);
+    /* After a long copy, the plan is no longer in view. */
+    for (size_t i = 0; executes && status == EXIT_OK && i < p.warnings.count; i++)
+        fprintf(stderr, "jackdaw: warning: %s\n", p.warnings.items[i]);
     if (x->json) report_json(&p, executes && status == EXIT_OK);
     if (!is_possible) {
         fail("%s%s", p.errors.items[0],
@@ -255,6 +288,8 @@ int verb_import(int argc, char **argv)
         OPT_LIST("properties", 0, &x.options.properties, "FILE",
                  "import the settings in this Kafka broker's server.properties; without it, "
                  "the default retention is unlimited"),
+        OPT_FLAG("drop-restrictions", 0, &x.options.may_drop_restrictions,
+                 "skip the ACLs and quotas that cannot be imported, even if they restrict clients"),
         OPT_NUMBER("controllers", 0, &x.options.controllers, "N", 1, 9,
                    "number of controllers (default: 3)"),
         OPT_NUMBER("port", 0, &x.layout.port, "PORT", 1, 65000,
@@ -272,7 +307,8 @@ int verb_import(int argc, char **argv)
             "Creates a cluster from the data of Apache Kafka (3.3 to 4.4, KRaft). Specify the\n"
             "log.dirs of all brokers and of at least one controller. The import preserves the\n"
             "cluster id, topics and their ids, partitions, replicas, leader epochs,\n"
-            "configurations, records, idempotent producer state and consumer group offsets.\n"
+            "configurations, records, idempotent producer state, consumer group offsets,\n"
+            "ACLs, SCRAM credentials, delegation tokens and quotas.\n"
             "Stop all Kafka nodes first. Their directories are copied and never modified.",
         ROWS(rows),
         .example =

@@ -93,6 +93,54 @@
 
 #define KRAFT_CLEAR_ELR(T, F, A, P, S, N) \
     F(T, STR, topic, 0, ANY, 0)
+
+#define KRAFT_ACL(T, F, A, P, S, N)   \
+    F(T, UUID, id,         0, ANY, 0) \
+    F(T, I8,   type,       0, ANY, 0) \
+    F(T, STR,  name,       0, ANY, 0) \
+    F(T, I8,   pattern,    0, ANY, 0) \
+    F(T, STR,  principal,  0, ANY, 0) \
+    F(T, STR,  host,       0, ANY, 0) \
+    F(T, I8,   operation,  0, ANY, 0) \
+    F(T, I8,   permission, 0, ANY, 0)
+
+#define KRAFT_REMOVE_ACL(T, F, A, P, S, N) \
+    F(T, UUID, id, 0, ANY, 0)
+
+#define KRAFT_SCRAM(T, F, A, P, S, N)  \
+    F(T, STR,   user,       0, ANY, 0) \
+    F(T, I8,    mechanism,  0, ANY, 0) \
+    F(T, BYTES, salt,       0, ANY, 0) \
+    F(T, BYTES, stored_key, 0, ANY, 0) \
+    F(T, BYTES, server_key, 0, ANY, 0) \
+    F(T, I32,   iterations, 0, ANY, 0)
+
+#define KRAFT_REMOVE_SCRAM(T, F, A, P, S, N) \
+    F(T, STR, user,      0, ANY, 0)          \
+    F(T, I8,  mechanism, 0, ANY, 0)
+
+#define KRAFT_TOKEN(T, F, A, P, S, N) \
+    F(T, STR, owner,     0, ANY, 0)   \
+    F(T, STR, requester, 0, ANY, 0)   \
+    P(T, STR, renewers,  0, ANY)      \
+    F(T, I64, issue_ms,  0, ANY, 0)   \
+    F(T, I64, max_ms,    0, ANY, 0)   \
+    F(T, I64, expiry_ms, 0, ANY, 0)   \
+    F(T, STR, id,        0, ANY, 0)
+
+#define KRAFT_REMOVE_TOKEN(T, F, A, P, S, N) \
+    F(T, STR, id, 0, ANY, 0)
+
+/* A null name is the default of its type. */
+#define KRAFT_ENTITY(T, F, A, P, S, N) \
+    F(T, STR,  type, 0, ANY, 0)        \
+    F(T, NSTR, name, 0, ANY, NIL)
+
+#define KRAFT_QUOTA(T, F, A, P, S, N)         \
+    A(T, kraft_entity, entity,     0, ANY)    \
+    F(T, STR,          key,        0, ANY, 0) \
+    F(T, F64,          value,      0, ANY, 0) \
+    F(T, BOOL,         is_removal, 0, ANY, 0)
 /* clang-format on */
 
 DECLARE(KRAFT_END_POINT, kraft_end_point);
@@ -108,5 +156,13 @@ DECLARE(KRAFT_CONFIG, kraft_config);
 DECLARE(KRAFT_FEATURE, kraft_feature);
 DECLARE(KRAFT_PRODUCER_IDS, kraft_producer_ids);
 DECLARE(KRAFT_CLEAR_ELR, kraft_clear_elr);
+DECLARE(KRAFT_ACL, kraft_acl);
+DECLARE(KRAFT_REMOVE_ACL, kraft_remove_acl);
+DECLARE(KRAFT_SCRAM, kraft_scram);
+DECLARE(KRAFT_REMOVE_SCRAM, kraft_remove_scram);
+DECLARE(KRAFT_TOKEN, kraft_token);
+DECLARE(KRAFT_REMOVE_TOKEN, kraft_remove_token);
+DECLARE(KRAFT_ENTITY, kraft_entity);
+DECLARE(KRAFT_QUOTA, kraft_quota);
 
 #endif

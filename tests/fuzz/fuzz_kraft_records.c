@@ -1,5 +1,6 @@
 /* Fuzzes the records of Kafka's metadata log. A record is applied, or refused with a message. The
- * result is valid: every partition has a topic, and no set has a duplicate id. */
+ * result is valid: every partition has a topic, no set has a duplicate id, and a security object
+ * refers only to its own memory. */
 #include <stdint.h>
 
 #include "cli/import/kafka_state.h"
@@ -32,6 +33,21 @@ static void check_topics(const struct kafka_metadata *m)
     }
 }
 
+static void check_owned(const struct kafka_object *o, struct slice s)
+{
+    CHECK(s.data == NULL || (s.data >= o->bytes && s.data + s.size <= o->bytes + o->used_bytes));
+}
+
+static void check_object(const struct kafka_object *o)
+{
+    if (o->kind == META_ACL) check_owned(o, o->acl.host);
+    if (o->kind == META_SCRAM) check_owned(o, o->scram.server_key);
+    if (o->kind == META_QUOTA) check_owned(o, o->quota.user);
+    if (o->kind != META_TOKEN) return;
+    CHECK(o->token.renewer_count <= META_TOKEN_RENEWERS_MAX);
+    for (uint32_t i = 0; i < o->token.renewer_count; i++) check_owned(o, o->token.renewers[i]);
+}
+
 /* Each record has a byte in front that is its size. */
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
@@ -44,6 +60,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         rc = kafka_metadata_apply(&m, value);
         if (rc == 0) check_topics(&m);
     }
+    for (const struct kafka_object *o = m.objects; o != NULL; o = o->hh.next) check_object(o);
     CHECK((rc == 0) == (m.why[0] == '\0'));
     kafka_metadata_close(&m);
     return 0;

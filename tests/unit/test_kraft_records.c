@@ -22,6 +22,20 @@
 #define END     "01 18 00 00"
 #define ABORT   "01 19 00 01 00 04 04 776879"
 #define REMOVE  "01 09 00" ID "00"
+
+/* These follow the schemas of Kafka 4.4. tests/e2e/import reads records that it has written. */
+#define ACL(id)            "01 12 00" id "02 0274 04 04553a61 022a 03 02 00"
+#define NO_ACL(id)         "01 13 00" id "00"
+#define SCRAM(kind, count) "01 0b 00 0261" kind "0273 026b 026c" count "00"
+#define NO_SCRAM(kind)     "01 16 00 0261" kind "00"
+#define TOKEN(renewers, expiry) "01 0a 00 04553a6f 04553a71" renewers \
+                           "0000000000000001 0000000000000009 00000000000000" expiry "0269 00"
+#define NO_TOKEN           "01 1a 00 0269 00"
+#define USER(name)         "05 75736572" name "00"
+#define CLIENT(name)       "0a 636c69656e742d6964" name "00"
+#define RATE               "13 70726f64756365725f627974655f72617465"
+#define QUOTA(entity, top) "01 0e 00" entity RATE top "000000000000 00 00"
+#define NO_QUOTA(entity)   "01 0e 00" entity RATE "0000000000000000 01 00"
 /* clang-format on */
 
 static struct kafka_metadata m;
@@ -104,7 +118,7 @@ Test(kraft_records, what_kafka_writes_is_read_in_every_version)
     for (size_t i = 0; i < sizeof all / sizeof all[0]; i++) must(all[i]);
     cr_assert_eq(m.next_producer_id, 5000);
     cr_assert_eq(m.metadata_version, 33);
-    cr_assert_eq(m.left_out[KRAFT_CLIENT_QUOTA], 1);
+    cr_assert_eq(HASH_COUNT(m.objects), 1);
     cr_assert_null(m.by_id);
     cr_assert_null(m.configs);
     cr_assert_null(m.brokers);
@@ -178,6 +192,119 @@ Test(kraft_records, a_broker_reports_its_log_dir_count)
     cr_assert_not_null(b);
     cr_assert_eq(b->dir_count, 2);
     cr_assert_eq(b->dirs[1].bytes[15], 4);
+}
+
+static bool is_text(struct slice s, const char *text)
+{
+    return s.data != NULL && slice_equal(s, slice_of_text(text));
+}
+
+static const struct kafka_object *only_object(enum meta_kind kind)
+{
+    cr_assert_eq(HASH_COUNT(m.objects), 1);
+    cr_assert_eq(m.objects->kind, kind);
+    return m.objects;
+}
+
+Test(kraft_records, an_acl_stays_until_all_its_ids_are_removed)
+{
+    must(ACL(DIR_1));
+    must(ACL(DIR_2));
+    must(NO_ACL(DIR_1));
+    must(NO_ACL(DIR_1));
+    const struct meta_acl_binding *b = &only_object(META_ACL)->acl;
+    cr_assert(b->type == ACL_RESOURCE_TOPIC && b->pattern == ACL_PATTERN_PREFIXED);
+    cr_assert(is_text(b->name, "t") && is_text(b->principal, "U:a") && is_text(b->host, "*"));
+    cr_assert(b->operation == 3 && b->permission == ACL_PERMISSION_DENY);
+    must(NO_ACL(DIR_2));
+    cr_assert_null(m.objects);
+}
+
+Test(kraft_records, an_acl_is_never_replaced)
+{
+    must(ACL(ID));
+    cr_assert_eq(apply_hex(ACL(ID)), -ERR_INVALID);
+}
+
+Test(kraft_records, a_user_has_the_last_credential_of_each_mechanism)
+{
+    must(SCRAM("01", "00001000"));
+    must(SCRAM("02", "00001000"));
+    must(SCRAM("02", "00002000"));
+    must(NO_SCRAM("01"));
+    const struct meta_scram *c = &only_object(META_SCRAM)->scram;
+    cr_assert(is_text(c->user, "a") && c->mechanism == 2 && c->iterations == 8192);
+    cr_assert(is_text(c->salt, "s") && is_text(c->stored_key, "k") && is_text(c->server_key, "l"));
+}
+
+Test(kraft_records, a_renewal_replaces_its_token)
+{
+    must(TOKEN("02 04553a72", "02"));
+    must(TOKEN("02 04553a72", "05"));
+    const struct meta_token *t = &only_object(META_TOKEN)->token;
+    cr_assert(is_text(t->id, "i") && is_text(t->owner, "U:o") && is_text(t->requester, "U:q"));
+    cr_assert(t->renewer_count == 1 && is_text(t->renewers[0], "U:r"));
+    cr_assert(t->issue_ms == 1 && t->expiry_ms == 5 && t->max_ms == 9);
+    cr_assert_null(m.objects->fault);
+    must(TOKEN("12 0101010101010101 0101010101010101 01", "05"));
+    cr_assert_not_null(only_object(META_TOKEN)->fault);
+    must(NO_TOKEN);
+    cr_assert_null(m.objects);
+}
+
+Test(kraft_records, the_parts_of_a_quota_entity_have_no_order)
+{
+    must(QUOTA("03" USER("00") CLIENT("0263"), "3ff0"));
+    must(QUOTA("03" CLIENT("0263") USER("00"), "4000"));
+    must(NO_QUOTA("02" CLIENT("0263")));
+    const struct meta_quota_value *v = &only_object(META_QUOTA)->quota;
+    cr_assert(is_text(v->user, "") && is_text(v->client_id, "c") && v->ip.data == NULL);
+    cr_assert(v->key == META_QUOTA_PRODUCER_BYTE_RATE && (int)v->value == 2);
+    must(NO_QUOTA("03" USER("00") CLIENT("0263")));
+    cr_assert_null(m.objects);
+}
+
+Test(kraft_records, an_empty_name_is_not_the_default_entity)
+{
+    must(QUOTA("02" USER("00"), "3ff0"));
+    cr_assert_null(only_object(META_QUOTA)->fault);
+    must(QUOTA("02" USER("01"), "3ff0"));
+    must(NO_QUOTA("02" USER("00")));
+    cr_assert_not_null(only_object(META_QUOTA)->fault);
+}
+
+Test(kraft_records, an_aborted_transaction_removes_no_acl)
+{
+    must(ACL(ID));
+    must(BEGIN);
+    must(NO_ACL(ID));
+    must(ABORT);
+    (void)only_object(META_ACL);
+    must(BEGIN);
+    must(NO_ACL(ID));
+    must(SCRAM("01", "00001000"));
+    must(END);
+    cr_assert(is_text(only_object(META_SCRAM)->scram.user, "a"));
+}
+
+/* Each byte of each record gets each value. */
+Test(kraft_records, a_changed_security_record_is_applied_or_refused)
+{
+    static const char *const all[] = {ACL(ID), SCRAM("01", "00001000"), TOKEN("02 04553a72", "02"),
+                                      QUOTA("03" USER("00") CLIENT("0263"), "3ff0")};
+    uint32_t applied_count = 0;
+    for (size_t i = 0; i < sizeof all / sizeof all[0]; i++) {
+        uint8_t bytes[1024];
+        size_t size = hex_bytes(all[i], bytes);
+        for (size_t n = 0; n < size * 256; n++) {
+            bytes[n / 256]++;
+            int rc = kafka_metadata_apply(&m, slice_of(bytes, size));
+            if ((rc == 0) != (m.why[0] == 0)) cr_assert_fail("record %zu, change %zu", i, n);
+            applied_count += m.objects != NULL;
+            kafka_metadata_close(&m);
+        }
+    }
+    cr_assert_gt(applied_count, 10000);
 }
 
 static void is_refused(const char *hex, int rc, const char *why)
