@@ -17,6 +17,7 @@
 #include "broker/maintenance/log_ends.h"
 #include "broker/maintenance/scrubber.h"
 #include "broker/net/authentication/authentication.h"
+#include "broker/net/authorization/authorization.h"
 #include "broker/net/gate.h"
 #include "broker/net/quotas/quotas.h"
 #include "broker/net/request.h"
@@ -55,6 +56,7 @@ struct shard *shard_open(struct env *env, const struct broker_options *options)
     s->broker_epoch = -1;
     s->is_fenced = true;
     s->opened_ms = env_now_ms(env);
+    s->waits_since_ms = s->opened_ms;
     partition_host_init(&s->host, env, options, &s->image);
     groups_init(&s->groups, env, options, &s->image);
     transactions_init(&s->transactions, &s->host);
@@ -123,6 +125,7 @@ static void on_session(struct shard *s, struct post_session *post)
     s->is_fenced = post->fenced;
     s->has_served |= !post->fenced;
     s->metadata_ready = true; /* Held requests are checked again. */
+    if (s->authorization != NULL) authorization_on_session(s, post);
     env_give_back(s->env, &post->post);
 }
 
@@ -609,6 +612,7 @@ uint64_t shard_turn(void *shard, const struct env_event *events, uint32_t count)
         cleaner_on_image(s);
         fetchers_on_image(s);
         calls_on_image(&s->transactions.calls);
+        if (s->authorization != NULL) authorization_on_image(s);
     }
     tick(s);
     uint64_t coordinators_ms = run_requests(s);

@@ -24,6 +24,7 @@
 #include "proto/msg/describe_quorum.h"
 #include "proto/msg/raft_voters.h"
 #include "proto/voter_ids.h"
+#include "security/acl/audit_request.h"
 
 #define METADATA_TOPIC "__cluster_metadata"
 #define LEARNER_WAIT_MAX_MS 28000 /* Brokers wait for 30 s. */
@@ -39,6 +40,12 @@ struct call {
     enum rpc_origin origin;
     struct slice principal; /* Of the client; empty for RPC_ORIGIN_BROKER. */
     struct slice address;   /* Of the client; empty: unknown. */
+    char principal_text[PRINCIPAL_MAX + 1];
+    char address_text[RPC_ADDRESS_MAX + 1];
+    struct acl_client client;
+    struct audit_source audit;
+    struct acl_request access; /* Its `audit` is NULL if the request is not audited. */
+    struct writer denials;
     const void *request;
     void *response;
     const struct slice *seeds; /* Cluster defaults in the forwarding broker's file. */
@@ -293,8 +300,13 @@ static int alter_quotas(struct call *call)
  * operation is allowed. */
 static bool acls_allow_owner(const struct call *call, struct slice owner)
 {
-    (void)owner;
-    return !has_authorizer(call->c);
+    struct acl_action action = {ACL_CREATE_TOKENS, ACL_RESOURCE_USER, owner};
+    return acl_decide(&decision_image(call->c)->security, &call->client, action).is_allowed;
+}
+
+static void audit_token_result(const struct call *call, struct slice id, int16_t error)
+{
+    if (call->access.audit != NULL) audit_token(&call->access, id, error);
 }
 
 /* The response has no message, so the log has it. */
@@ -322,6 +334,7 @@ static int create_token(struct call *call)
     int rc = decide_create_token(decision_image(call->c), &context, call->request, id,
                                  acls_allow_owner(call, owner), &call->d, response);
     log_token_refusal(call, response->error_code);
+    if (rc == 0) audit_token_result(call, response->token_id, response->error_code);
     call->is_strict = call->d.count > 0;
     return rc;
 }
@@ -342,16 +355,28 @@ static int renew_token(struct call *call)
 {
     struct security_context context = security_of(call);
     const struct renew_token_request *request = call->request;
-    return decide_renew_token(decision_image(call->c), &context, request,
-                              find_token(call, request->hmac), &call->d, call->response);
+    struct renew_token_response *response = call->response;
+    const struct meta_token *token = find_token(call, request->hmac);
+    int rc =
+        decide_renew_token(decision_image(call->c), &context, request, token, &call->d, response);
+    if (rc == 0)
+        audit_token_result(call, token != NULL ? token->id : (struct slice){0},
+                           response->error_code);
+    return rc;
 }
 
 static int expire_token(struct call *call)
 {
     struct security_context context = security_of(call);
     const struct expire_token_request *request = call->request;
-    return decide_expire_token(decision_image(call->c), &context, request,
-                               find_token(call, request->hmac), &call->d, call->response);
+    struct expire_token_response *response = call->response;
+    const struct meta_token *token = find_token(call, request->hmac);
+    int rc =
+        decide_expire_token(decision_image(call->c), &context, request, token, &call->d, response);
+    if (rc == 0)
+        audit_token_result(call, token != NULL ? token->id : (struct slice){0},
+                           response->error_code);
+    return rc;
 }
 
 /* ---- DescribeQuorum: reads the state of Raft, and changes nothing. ---- */
@@ -512,6 +537,53 @@ static int (*find_handler(int16_t key))(struct call *call)
     return NULL;
 }
 
+static void copy_text(struct slice text, char *out, size_t out_size)
+{
+    (void)snprintf(out, out_size, "%.*s", (int)text.size, (const char *)slice_or_empty(text).data);
+}
+
+static void init_access(struct call *call, const struct kafka_api *api, void *request)
+{
+    static const struct authorizer_options NO_AUTHORIZER = {0};
+    const struct security_options *o = call->c->options.node.security;
+    copy_text(call->principal, call->principal_text, sizeof call->principal_text);
+    copy_text(call->address, call->address_text, sizeof call->address_text);
+    acl_client_init(&call->client, o != NULL ? &o->authorizer : &NO_AUTHORIZER,
+                    call->principal_text, call->address_text);
+    bool is_audited = call->origin != RPC_ORIGIN_BROKER &&
+                      (has_authorizer(call->c) || call->origin != RPC_ORIGIN_ANONYMOUS);
+    call->access = (struct acl_request){.image = decision_image(call->c),
+                                        .client = &call->client,
+                                        .api = api,
+                                        .version = call->version,
+                                        .message = request,
+                                        .audit = is_audited ? audit_on_decision : NULL,
+                                        .audit_context = &call->audit};
+}
+
+/* Calls the handler with what the client may do. Returns 0 or -ERR_X. */
+static int authorize_and_handle(struct call *call, int (*handler)(struct call *))
+{
+    const struct acl_request *q = &call->access;
+    /* The handler refuses it, with an error of its own that takes precedence. */
+    bool is_forbidden = q->api->key == KAFKA_API_CREATE_DELEGATION_TOKEN &&
+                        call->origin != RPC_ORIGIN_AUTHENTICATED;
+    if (call->origin == RPC_ORIGIN_BROKER || is_forbidden) return handler(call);
+    if (!has_authorizer(call->c)) {
+        if (q->audit != NULL) audit_without_authorizer(q);
+        return handler(call);
+    }
+    if (!acl_request_is_allowed(q)) {
+        void *refusal;
+        int rc = acl_request_restrict(q, call->d.arena, &call->denials, &refusal);
+        if (refusal != NULL) call->response = refusal;
+        if (rc != 0 || refusal != NULL) return rc;
+    }
+    int rc = handler(call);
+    if (rc != 0) return rc;
+    return acl_response_complete(q, call->response, writer_slice(&call->denials), call->d.arena);
+}
+
 /* Decodes the request, makes the decision, and encodes the reply, which is sent when the decision
  * is complete. Returns a Kafka error code. */
 static int16_t decide(struct call *call, const struct rpc_msg *msg, struct writer *body)
@@ -539,7 +611,8 @@ static int16_t decide(struct call *call, const struct rpc_msg *msg, struct write
     }
 
     int rc = kafka_decode(api->request, version, msg->admin.body, call->d.arena, request);
-    if (rc == 0) rc = handler(call);
+    init_access(call, api, request);
+    if (rc == 0) rc = authorize_and_handle(call, handler);
     if (rc != 0) {
         log_warn(call->c->env, "%s request refused: %s", api->name, err_text(rc));
         return KAFKA_INVALID_REQUEST;
@@ -565,7 +638,13 @@ void admin_on_request(struct controller *c, struct conn *conn, const struct rpc_
     size_t size =
         msg->admin.body.size > ADMIN_BODY_MAX_BYTES ? 0 : WORK_BYTES(msg->admin.body.size);
     if (msg->admin.api_key == KAFKA_API_DELETE_ACLS) size += ACLS_DELETE_BYTES;
-    struct call call = {.c = c, .d = decision_begin(c, size)};
+    struct audit_log audit;
+    audit_log_init(&audit, c->env,
+                   (struct audit_node){"controller", node_of_voter(c->options.node_id)}, NULL);
+    struct call call = {.c = c,
+                        .d = decision_begin(c, size),
+                        .audit = {.log = &audit, .listener = msg->admin.listener},
+                        .denials = writer_with(REPLY_MAX_BYTES)};
 
     reply.admin_reply.correlation = msg->admin.correlation;
     reply.admin_reply.error = decide(&call, msg, &body);
@@ -593,5 +672,6 @@ void admin_on_request(struct controller *c, struct conn *conn, const struct rpc_
         send_msg(c, conn->id, &reply);
     if (call.successor != RAFT_NOBODY) quorum_hand_over(c, call.successor);
     decision_close(&call.d);
+    writer_close(&call.denials);
     writer_close(&body);
 }

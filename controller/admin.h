@@ -7,7 +7,8 @@
 
 #include "controller/internal.h"
 
-/* Makes the decision, and sends the reply when all brokers have applied it (waiters.h). */
+/* Authorizes the client, makes the decision, and sends the reply when all brokers have applied it
+ * (waiters.h). */
 void admin_on_request(struct controller *c, struct conn *conn, const struct rpc_msg *msg);
 
 #endif

@@ -4,6 +4,7 @@
 #include "broker/api/common.h"
 #include "broker/api/fetch_sessions.h"
 #include "broker/api/handlers.h"
+#include "broker/net/authorization/authorization.h"
 #include "broker/net/router.h"
 #include "common/check.h"
 #include "proto/kafka_errors.h"
@@ -35,6 +36,75 @@ static void free_fetch_state(struct shard *s, void *state)
 static bool has_ids(const struct request *r)
 {
     return r->version.number >= FIRST_VERSION_WITH_IDS;
+}
+
+/* ---- Access. ---- */
+
+static bool same_topic(const struct fetch_state *state, const struct op *a, const struct op *b)
+{
+    if (!uuid_equal(a->topic_id, b->topic_id)) return false;
+    const char *x = state->names[a->slot], *y = state->names[b->slot];
+    return x == NULL || y == NULL ? x == y : strcmp(x, y) == 0;
+}
+
+/* A denied name takes precedence over an unknown one. An unknown ID has no name to check. */
+static int16_t authorize_topic(struct shard *s, const struct request *r, struct fetch_request *q,
+                               const struct op *op)
+{
+    const struct fetch_state *state = r->state;
+    const struct meta_topic *topic = meta_topic_by_id(&s->image, op->topic_id);
+    const char *name = topic != NULL ? topic->name : state->names[op->slot];
+    if (name != NULL) return authorization_topic_error(s, r, q, slice_of_text(name));
+    if (op->error != KAFKA_NONE) return KAFKA_NONE;
+    /* The topic was deleted while the fetch waited. */
+    return has_ids(r) ? KAFKA_UNKNOWN_TOPIC_ID : KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
+}
+
+/* The ops are those of the whole session. A denied partition stays in it. */
+static void authorize_ops(struct shard *s, const struct request *r, struct fetch_request *q,
+                          struct route *route, int16_t request_error)
+{
+    int16_t error = request_error;
+    for (uint32_t i = 0; i < route->count; i++) {
+        struct op *op = &route->ops[i];
+        bool is_next_topic = i == 0 || !same_topic(r->state, op - 1, op);
+        if (request_error == KAFKA_NONE && is_next_topic) error = authorize_topic(s, r, q, op);
+        if (error != KAFKA_NONE) op->error = error;
+    }
+}
+
+static void withhold(struct shard *s, struct op *op, int16_t error)
+{
+    op->error = error;
+    op->leader_id = META_NOBODY;
+    env_file_unref(s->env, op->fetch.range.file);
+    op->fetch.range = (struct journal_range){0};
+    op->fetch.high_watermark = -1;
+    op->fetch.last_stable = -1;
+    op->fetch.start = -1;
+    op->fetch.diverging_end = -1;
+}
+
+/* Removes the results that the client has lost the right to while its fetch waited. Returns false
+ * if the ACLs are outdated. */
+static bool authorize_results(struct shard *s, const struct request *r, uint32_t total)
+{
+    enum authorization_age age = authorization_age(s, r);
+    if (age != AUTHORIZATION_CHANGED) return age == AUTHORIZATION_CURRENT;
+
+    struct fetch_request consumer;
+    kafka_defaults(&schema_fetch_request, &consumer);
+    const struct op *last = NULL;
+    int16_t error = KAFKA_NONE;
+    for (uint32_t slot = 0; slot < total; slot++) {
+        struct op *op = route_op(r, slot);
+        if (op->error == KAFKA_TOPIC_AUTHORIZATION_FAILED) continue;
+        if (last == NULL || !same_topic(r->state, last, op) || last->error != KAFKA_NONE)
+            error = authorize_topic(s, r, &consumer, op);
+        if (error != KAFKA_NONE) withhold(s, op, error);
+        last = op;
+    }
+    return true;
 }
 
 /* ---- The response. ---- */
@@ -113,13 +183,6 @@ static void remember_reported(struct shard *s, const struct fetch_state *state, 
     if (op->fetch.range.size > 0) fetch_session_move_to_end(session, part);
 }
 
-static bool same_topic(const struct fetch_state *state, const struct op *a, const struct op *b)
-{
-    if (!uuid_equal(a->topic_id, b->topic_id)) return false;
-    const char *x = state->names[a->slot], *y = state->names[b->slot];
-    return x == NULL || y == NULL ? x == y : strcmp(x, y) == 0;
-}
-
 /* The ops are in request order. Adjacent ops of one topic share its entry. */
 static bool fill_topics(struct shard *s, struct request *r, struct fetch_response *response,
                         uint32_t total, uint32_t *included)
@@ -189,8 +252,10 @@ static void join_fetch(struct shard *s, struct request *r)
     response.session_id = state->session_id;
     uint32_t included = 0;
     s->scratch.used = 0;
-    if (r->conn != NULL) apply_max_bytes(s, r, count_ops(r));
-    if (r->conn == NULL || !fill_topics(s, r, &response, count_ops(r), &included)) {
+    uint32_t total = count_ops(r);
+    bool may_answer = r->conn != NULL && (r->access == NULL || authorize_results(s, r, total));
+    if (may_answer) apply_max_bytes(s, r, total);
+    if (!may_answer || !fill_topics(s, r, &response, total, &included)) {
         route_drop_ranges(s, r);
         request_answer_nothing(s, r, true);
         return;
@@ -358,24 +423,47 @@ static bool add_all_of_request(struct shard *s, struct request *r, const struct 
     return true;
 }
 
+static struct fetch_session *find_own_session(struct shard *s, const struct conn *c, int32_t id)
+{
+    struct fetch_session *session = NULL;
+    HASH_FIND_INT(s->sessions, &id, session);
+    bool is_own = session != NULL && session->is_replica == (c->replica_id >= 0) &&
+                  strcmp(session->principal, c->principal) == 0;
+    return is_own ? fetch_session_find(s, id, env_now_ms(s->env)) : NULL;
+}
+
+static struct fetch_session *new_session(struct shard *s, const struct request *r)
+{
+    struct fetch_session *session =
+        fetch_session_new(s, r->conn->replica_id >= 0, env_now_ms(s->env));
+    if (session == NULL) return NULL;
+
+    session->has_ids = has_ids(r);
+    session->principal = strdup(r->conn->principal);
+    CHECK(session->principal != NULL);
+    return session;
+}
+
 /* Finds or creates the fetch session (KIP-227). Sets *error for an unknown ID or a wrong epoch.
  * NULL without an error means a sessionless fetch. */
 static struct fetch_session *find_session(struct shard *s, struct request *r,
                                           const struct fetch_request *q, int16_t *error)
 {
-    uint64_t now_ms = env_now_ms(s->env);
     *error = KAFKA_NONE;
     if (q->session_epoch == FETCH_EPOCH_INITIAL || q->session_epoch == FETCH_EPOCH_FINAL) {
-        struct fetch_session *old = fetch_session_find(s, q->session_id, now_ms);
+        struct fetch_session *old = find_own_session(s, r->conn, q->session_id);
         if (old != NULL) fetch_session_close(s, old);
         if (q->session_epoch == FETCH_EPOCH_FINAL) return NULL;
-        return fetch_session_new(s, r->conn->replica_id >= 0, now_ms);
+        return new_session(s, r);
     }
-    struct fetch_session *session = fetch_session_find(s, q->session_id, now_ms);
+    struct fetch_session *session = find_own_session(s, r->conn, q->session_id);
     if (session == NULL) {
         *error = KAFKA_FETCH_SESSION_ID_NOT_FOUND;
     } else if (session->epoch != q->session_epoch) {
         *error = KAFKA_INVALID_FETCH_SESSION_EPOCH;
+    } else if (r->access != NULL && session->has_ids != has_ids(r)) {
+        /* The response would show the name or the ID of a denied topic. */
+        *error = KAFKA_FETCH_SESSION_TOPIC_ID_ERROR;
     } else {
         session->epoch = session->epoch == INT32_MAX ? 1 : session->epoch + 1;
     }
@@ -421,7 +509,9 @@ bool handle_fetch(struct shard *s, struct request *r, struct slice body)
     if (request_decode(s, r, body, &q) != 0) return false;
     s->numbers.fetch_requests++;
     int32_t claimed = q.replica_id >= 0 ? q.replica_id : q.replica_state.replica_id;
-    if (claimed >= 0 && claimed != r->conn->replica_id) {
+    int16_t denied = KAFKA_NONE;
+    if (r->access != NULL) denied = authorization_request_error(s, r, &q);
+    if (denied == KAFKA_NONE && claimed >= 0 && claimed != r->conn->replica_id) {
         /* A client must not pose as a replica: it would move the high watermark. */
         if (conn_may_log(s)) {
             log_warn(s->env,
@@ -452,6 +542,7 @@ bool handle_fetch(struct shard *s, struct request *r, struct slice body)
         struct fetch_state *state = r->state;
         state->is_incremental = q.session_epoch != FETCH_EPOCH_INITIAL;
     }
+    if (r->access != NULL) authorize_ops(s, r, &q, &route, denied);
     start_fetch(s, r, &q, &route);
     return true;
 }

@@ -37,6 +37,7 @@ void fetch_session_close(struct shard *s, struct fetch_session *session)
     HASH_ITER(hh, session->parts, part, next) free_part(s, session, part);
     HASH_DEL(s->sessions, session);
     s->session_count--;
+    free(session->principal);
     free(session);
 }
 

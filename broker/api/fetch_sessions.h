@@ -36,6 +36,8 @@ struct fetch_session {
     int32_t id;
     int32_t epoch; /* The next expected epoch. */
     bool is_replica;
+    bool has_ids;    /* Its requests name topics by ID. */
+    char *principal; /* Owned. Nobody else can use or close the session. */
     uint64_t used_ms;
     uint64_t image_index; /* The metadata index at which the topic IDs were resolved. */
     struct fetch_part *parts;

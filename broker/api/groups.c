@@ -6,6 +6,7 @@
 #include "broker/api/coordinated.h"
 #include "broker/api/handlers.h"
 #include "broker/groups/coordinator.h"
+#include "broker/net/authorization/authorization.h"
 #include "common/check.h"
 #include "proto/kafka_errors.h"
 #include "proto/msg/consumer_group_describe.h"
@@ -105,6 +106,7 @@ static void init_request(struct coordinator_request *base)
     bool is_open = kafka_request_open(buf_slice(base->request->frame), &h, &body) == FRAME_OK;
     CHECK(is_open); /* The header has selected the handler. */
     req->client_id = h.client_id;
+    if (base->request->access != NULL) req->client = authorization_client(base->request);
     write_host(base->request->conn, req->client_host);
 }
 

@@ -1,6 +1,7 @@
 #include "proto/msg/produce.h"
 #include "broker/api/common.h"
 #include "broker/api/handlers.h"
+#include "broker/net/authorization/authorization.h"
 #include "broker/net/router.h"
 #include "broker/partition/keys.h"
 #include "proto/kafka_errors.h"
@@ -186,6 +187,16 @@ static int16_t check_partition(const struct request *r, const struct meta_topic 
     return KAFKA_NONE;
 }
 
+/* A denied name takes precedence over an unknown one. An unknown ID has no name to check. */
+static int16_t authorize_topic(struct shard *s, const struct request *r,
+                               struct produce_request *request, const struct meta_topic *topic,
+                               struct slice name)
+{
+    if (topic == NULL && r->version.number >= FIRST_VERSION_WITH_IDS) return KAFKA_NONE;
+    return authorization_topic_error(s, r, request,
+                                     topic != NULL ? slice_of_text(topic->name) : name);
+}
+
 bool handle_produce(struct shard *s, struct request *r, struct slice body)
 {
     struct produce_request request;
@@ -194,10 +205,15 @@ bool handle_produce(struct shard *s, struct request *r, struct slice body)
     struct route route;
     if (!route_begin(s, r, OP_PRODUCE, count_partitions(&request), &route)) return false;
 
-    int16_t error = check_request(s, &request);
+    int16_t invalid = check_request(s, &request), denied = KAFKA_NONE;
+    if (r->access != NULL) denied = authorization_request_error(s, r, &request);
     const struct produce_request_topic *topics = request.topic_data.items;
     for (int32_t i = 0; i < request.topic_data.count; i++) {
         const struct meta_topic *topic = find_topic(s, r, &topics[i]);
+        int16_t error = denied;
+        if (r->access != NULL && error == KAFKA_NONE)
+            error = authorize_topic(s, r, &request, topic, topics[i].name);
+        if (error == KAFKA_NONE) error = invalid;
         const struct produce_request_partition *parts = topics[i].partition_data.items;
         for (int32_t j = 0; j < topics[i].partition_data.count; j++) {
             struct uuid id = topic != NULL ? topic->id : topics[i].topic_id;

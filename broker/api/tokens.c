@@ -4,6 +4,7 @@
 
 #include "broker/api/common.h"
 #include "broker/api/handlers.h"
+#include "broker/net/authorization/authorization.h"
 #include "common/check.h"
 #include "common/crypto/crypto.h"
 #include "proto/kafka_errors.h"
@@ -49,10 +50,13 @@ static bool involves(const struct meta_token *token, struct array sorted)
 static bool acls_allow_token(const struct shard *s, const struct request *r,
                              const struct meta_token *token)
 {
-    (void)s;
-    (void)r;
-    (void)token;
-    return false;
+    if (r->access == NULL) return false;
+
+    const struct acl_client *client = authorization_client(r);
+    struct acl_action on_token = {ACL_DESCRIBE, ACL_RESOURCE_DELEGATION_TOKEN, token->id};
+    struct acl_action on_owner = {ACL_DESCRIBE_TOKENS, ACL_RESOURCE_USER, token->owner};
+    return acl_decide(&s->image.security, client, on_token).is_allowed ||
+           acl_decide(&s->image.security, client, on_owner).is_allowed;
 }
 
 static bool fill_token(struct shard *s, const struct meta_token *token,

@@ -9,6 +9,7 @@
 #include "broker/groups/writes.h"
 #include "common/check.h"
 #include "proto/kafka_errors.h"
+#include "security/acl/authorizer.h"
 
 /* Adds the tombstones of a former consumer protocol group to the write. */
 static void add_consumer_tombstones(struct group_write *w)
@@ -94,6 +95,23 @@ void entry_fill_event(struct group_entry *e, struct consumer_event *event)
     event->settings = &gs->settings;
     event->topics = topics_now(gs);
     event->classic = e->group;
+    const struct security_options *security = gs->options->node.security;
+    event->has_acls = security != NULL && security->authorizer.is_enabled;
+}
+
+/* Returns, per topic of the table, whether the client may describe it. The caller frees it. */
+static bool *find_visible(const struct groups *gs, const struct topic_table *t,
+                          const struct acl_client *client)
+{
+    CHECK(client != NULL);
+
+    bool *is_visible = calloc((size_t)t->count + 1, sizeof *is_visible);
+    CHECK(is_visible != NULL);
+    for (uint32_t i = 0; i < t->count; i++) {
+        struct acl_action action = {ACL_DESCRIBE, ACL_RESOURCE_TOPIC, t->topics[i].name};
+        is_visible[i] = acl_decide(&gs->image->security, client, action).is_allowed;
+    }
+    return is_visible;
 }
 
 /* Answers immediately, or holds the response until the group's last change is committed. */
@@ -156,7 +174,12 @@ void entry_consumer_step(struct group_entry *e, struct group_request *req,
     struct consumer_group *c = e->consumer;
     struct consumer_effects fx;
     entry_fill_event(e, event);
+    if (event->has_acls) event->due_pattern = consumer_due_pattern(c, event);
+    bool *is_visible = NULL;
+    if (event->due_pattern.size > 0) is_visible = find_visible(gs, event->topics, req->client);
+    event->is_visible = is_visible;
     consumer_step(c, event, &fx);
+    free(is_visible);
     if (req != NULL) consumer_prepare_response(gs, req, e, event, &fx);
     if (fx.has_rebalanced) {
         log_info(gs->env, "group %.*s: rebalances, epoch %d: %s", (int)c->id.size,

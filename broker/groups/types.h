@@ -16,11 +16,14 @@
 #include "broker/groups/offsets.h"
 #include "common/timers.h"
 
+struct acl_client;
+
 /* A cross-shard request for the groups of one shard. The connection's (home) shard owns it. */
 struct group_request {
     struct coordinator_request base;
     struct slice client_id;
     char client_host[ENV_ADDRESS_MAX];
+    const struct acl_client *client; /* NULL: there is no authorizer. */
     /* Used by the owner. */
     uint64_t number;  /* Its number in the core. 0: not waiting. */
     uint32_t pending; /* Writes that must be done before it is answered. */

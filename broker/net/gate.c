@@ -7,7 +7,7 @@
 static void on_closed(struct shard *s, struct conn *c)
 {
     quotas_on_closed(s, c);
-    authorization_on_closed(s, c);
+    authorization_on_closed(c);
     authentication_on_closed(s, c);
 }
 
@@ -18,7 +18,8 @@ static bool on_request(struct shard *s, struct request *r, const struct kafka_re
 
     uint64_t conn = r->conn->id; /* The handler may free the request and the connection. */
     quotas_before_handler(s, r, h->client_id);
-    bool is_parsed = authorization_handle(s, r, body, handler);
+    bool is_parsed = s->authorization == NULL ? handler(s, r, body)
+                                              : authorization_handle(s, r, h, body, handler);
     quotas_after_handler(s, conn);
     return is_parsed;
 }
@@ -27,6 +28,8 @@ static const struct gate_ops OPS = {
     .on_accepted = authentication_on_accepted,
     .on_frame = authentication_on_frame,
     .on_request = on_request,
+    .on_answer = authorization_on_answer,
+    .on_freed = authorization_on_freed,
     .on_response = quotas_on_response,
     .on_closed = on_closed,
 };
@@ -43,7 +46,7 @@ uint64_t gate_turn(struct shard *s, bool image_changed)
 {
     uint64_t next_ms = authentication_turn(s, image_changed);
     uint64_t quotas_ms = quotas_turn(s, image_changed);
-    uint64_t authorization_ms = authorization_turn(s, image_changed);
+    uint64_t authorization_ms = authorization_turn(s);
     if (quotas_ms < next_ms) next_ms = quotas_ms;
     return authorization_ms < next_ms ? authorization_ms : next_ms;
 }

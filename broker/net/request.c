@@ -81,11 +81,11 @@ void conn_resume(struct shard *s, struct conn *c, enum conn_pause why)
 }
 
 /* Releases the memory quota of a finished request. */
-static void release_bytes(struct shard *s, const struct buf *frame)
+static void release_bytes(struct shard *s, uint32_t size_bytes)
 {
-    CHECK(s->frame_bytes >= frame->size);
+    CHECK(s->frame_bytes >= size_bytes);
 
-    s->frame_bytes -= frame->size;
+    s->frame_bytes -= size_bytes;
     if (s->frame_bytes > frame_bytes_max(s) / 2) return;
     struct conn *c;
     while ((c = TAILQ_FIRST(&s->starved)) != NULL) conn_resume(s, c, CONN_PAUSE_MEMORY);
@@ -146,9 +146,10 @@ void conn_on_drained(struct shard *s, uint64_t id)
 
 static void destroy_request(struct shard *s, struct request *r)
 {
-    release_bytes(s, r->frame);
+    release_bytes(s, r->quota_bytes);
     TAILQ_REMOVE(&s->requests, r, all_link);
     if (r->free_state != NULL) r->free_state(s, r->state);
+    if (r->access != NULL) s->gate->on_freed(r);
     route_free(r);
     buf_unref(r->frame);
     buf_unref(r->created);
@@ -219,7 +220,9 @@ static const char *reason_text(enum env_reason reason)
     case ENV_REASON_HTTP:
         return "an HTTP request; metrics and health have a listener of their own (http.listeners)";
     case ENV_REASON_TLS:
-        return "a TLS hello; this listener speaks plaintext: set security.protocol=PLAINTEXT";
+        return "a TLS hello; this listener speaks plaintext: set security.protocol=PLAINTEXT or "
+               "SASL_PLAINTEXT in the client, or give the listener SSL or SASL_SSL in "
+               "listener.security.protocol.map";
     case ENV_REASON_NONE:
     case ENV_REASON_EOF:
     case ENV_REASON_RESET:
@@ -358,8 +361,35 @@ static void fail_response(struct shard *s, struct request *r, int rc)
     finish(s, r);
 }
 
-static void answer_bytes(struct shard *s, struct request *r)
+/* Begins the response in s->out. Returns where its body starts. */
+static size_t begin_response(struct shard *s, const struct request *r)
 {
+    writer_reset(&s->out);
+    size_t start = kafka_response_begin(&s->out, r->api, r->version.number, r->correlation);
+    CHECK(start == 0);
+    return s->out.size;
+}
+
+/* Sends the response in s->out, as far as the client may see it. `rc` is that of its encoding. */
+static void end_response(struct shard *s, struct request *r, size_t body_at, int rc)
+{
+    if (r->access != NULL && rc == 0 && writer_ok(&s->out)) {
+        struct slice body = slice_of(s->out.base + body_at, s->out.size - body_at);
+        const void *replacement = NULL;
+        if (!s->gate->on_answer(s, r, body, &replacement)) {
+            request_answer_nothing(s, r, true);
+            return;
+        }
+        if (replacement != NULL) {
+            (void)begin_response(s, r);
+            rc = kafka_encode(r->api->response, r->version, replacement, &s->out);
+        }
+    }
+    if (rc == 0) rc = kafka_frame_end(&s->out, 0, NULL, 0);
+    if (rc != 0) {
+        fail_response(s, r, rc);
+        return;
+    }
     struct buf *bytes = buf_of(writer_slice(&s->out));
     r->pieces = &r->one_piece;
     r->piece_count = 1;
@@ -369,28 +399,15 @@ static void answer_bytes(struct shard *s, struct request *r)
 
 void request_answer(struct shard *s, struct request *r, const void *message)
 {
-    writer_reset(&s->out);
-    size_t start = kafka_response_begin(&s->out, r->api, r->version.number, r->correlation);
-    int rc = kafka_encode(r->api->response, r->version, message, &s->out);
-    if (rc == 0) rc = kafka_frame_end(&s->out, start, NULL, 0);
-    if (rc != 0) {
-        fail_response(s, r, rc);
-        return;
-    }
-    answer_bytes(s, r);
+    size_t body_at = begin_response(s, r);
+    end_response(s, r, body_at, kafka_encode(r->api->response, r->version, message, &s->out));
 }
 
 void request_answer_body(struct shard *s, struct request *r, struct slice body)
 {
-    writer_reset(&s->out);
-    size_t start = kafka_response_begin(&s->out, r->api, r->version.number, r->correlation);
+    size_t body_at = begin_response(s, r);
     write_slice(&s->out, body);
-    int rc = kafka_frame_end(&s->out, start, NULL, 0);
-    if (rc != 0) {
-        fail_response(s, r, rc);
-        return;
-    }
-    answer_bytes(s, r);
+    end_response(s, r, body_at, 0);
 }
 
 /* Builds alternating pieces of memory and files. Takes over the file reference of each splice. */
@@ -469,7 +486,7 @@ static void recall_parked(struct shard *s, struct conn *c)
 }
 
 static struct request *new_request(struct shard *s, struct buf *frame,
-                                   const struct kafka_request_header *h)
+                                   const struct kafka_request_header *h, bool uses_quota)
 {
     struct request *r = zeroed(sizeof *r);
     r->api = h->api;
@@ -477,7 +494,8 @@ static struct request *new_request(struct shard *s, struct buf *frame,
     r->correlation = h->correlation_id;
     r->frame = frame;
     r->size_bytes = frame->size;
-    s->frame_bytes += frame->size;
+    r->quota_bytes = uses_quota ? frame->size : 0;
+    s->frame_bytes += r->quota_bytes;
     TAILQ_INSERT_TAIL(&s->requests, r, all_link);
     return r;
 }
@@ -489,7 +507,8 @@ static struct request *admit(struct shard *s, struct conn *c, struct buf *frame,
         h->api_key == KAFKA_API_ADD_PARTITIONS_TO_TXN || h->api_key == KAFKA_API_WRITE_TXN_MARKERS;
     c->is_unordered |= is_call && c->replica_id >= 0;
     if (!c->is_unordered) recall_parked(s, c);
-    struct request *r = new_request(s, frame, h);
+    /* Strangers must not pause the other clients. Their frames have a small limit instead. */
+    struct request *r = new_request(s, frame, h, c->principal != NULL);
     r->conn = c;
     TAILQ_INSERT_TAIL(&c->requests, r, link);
     s->numbers.requests++;
@@ -499,11 +518,41 @@ static struct request *admit(struct shard *s, struct conn *c, struct buf *frame,
     return r;
 }
 
+static bool is_inter_broker(const struct shard *s, const struct conn *c)
+{
+    return strcmp(s->options->listeners[c->listener].name, s->options->replication_listener) == 0;
+}
+
+/* While inter.broker.listener.name is being changed, brokers also use another listener. */
 static bool may_use(const struct shard *s, const struct conn *c, const struct kafka_api *api)
 {
-    if (!kafka_api_is_private(api)) return true;
+    if (!kafka_api_is_private(api) || is_inter_broker(s, c)) return true;
 
-    return strcmp(s->options->listeners[c->listener].name, s->options->replication_listener) == 0;
+    return api->key == KAFKA_API_REPLICA_HELLO && c->has_local_credential;
+}
+
+/* A follower logs in before it sends ReplicaHello. The gate handles the SASL requests. */
+static bool may_be_follower_login(const struct shard *s, const struct conn *c, int16_t api_key)
+{
+    return api_key == KAFKA_API_API_VERSIONS && c->principal == NULL && is_inter_broker(s, c);
+}
+
+/* Returns true if it has taken the frame: the request waits, or the connection is closed. */
+static bool lacks_metadata(struct shard *s, struct conn *c, struct buf *frame,
+                           const struct kafka_api *api)
+{
+    bool is_starting = shard_is_starting(s);
+    if (!is_starting && !shard_has_stale_metadata(s)) return false;
+    if (kafka_api_is_private(api) || may_be_follower_login(s, c, api->key)) return false;
+
+    if (is_starting) {
+        wait_for_metadata(s, c, frame);
+        return true;
+    }
+    /* Refuse ApiVersions too: otherwise librdkafka keeps using this broker. */
+    buf_unref(frame);
+    conn_close(s, c, NULL);
+    return true;
 }
 
 /* A connection that sends a heartbeat probably sends another one next, and there may be thousands
@@ -543,17 +592,7 @@ static void handle_frame(struct shard *s, struct conn *c, struct buf *frame,
         return;
     }
 
-    if (!kafka_api_is_private(h.api) && shard_is_starting(s)) {
-        wait_for_metadata(s, c, frame);
-        return;
-    }
-
-    /* Refuse ApiVersions too: otherwise librdkafka keeps using this broker. */
-    if (!kafka_api_is_private(h.api) && shard_has_stale_metadata(s)) {
-        buf_unref(frame);
-        conn_close(s, c, NULL);
-        return;
-    }
+    if (lacks_metadata(s, c, frame, h.api)) return;
 
     expect_heartbeat(s, c, h.api_key);
     struct request *r = admit(s, c, frame, &h);
@@ -575,7 +614,7 @@ static void handle_local(struct shard *s, struct buf *frame, handler_finder *han
     enum frame_fault fault = kafka_request_open(buf_slice(frame), &h, &body);
     CHECK(fault == FRAME_OK);
 
-    struct request *r = new_request(s, frame, &h);
+    struct request *r = new_request(s, frame, &h, true);
     r->is_local = true;
     s->scratch.used = 0;
     if (s->host.is_stopping || !handler_of(h.api_key)(s, r, body)) finish(s, r);
@@ -592,12 +631,14 @@ bool requests_start_local(struct shard *s, handler_finder *handler_of)
     return any;
 }
 
-/* Followers are never paused for memory: pending requests may wait for their fetches. */
+/* Followers are never paused for memory: pending requests may wait for their fetches. Nor are
+ * connections that log in, which may be followers. */
 static void maybe_pause_for_memory(struct shard *s, uint64_t conn)
 {
     if (s->frame_bytes <= frame_bytes_max(s)) return;
     struct conn *c = conn_find(s, conn);
-    if (c != NULL && c->replica_id < 0) conn_pause(s, c, CONN_PAUSE_MEMORY);
+    bool is_client = c != NULL && c->replica_id < 0 && c->principal != NULL;
+    if (is_client) conn_pause(s, c, CONN_PAUSE_MEMORY);
 }
 
 void request_on_frame(struct shard *s, uint64_t conn, struct buf *frame, handler_finder *handler_of)
@@ -640,7 +681,7 @@ static void end_waiting_for_metadata(struct shard *s)
 
 uint64_t conns_deadline(const struct shard *s)
 {
-    return s->clients_wait ? s->opened_ms + SHARD_BEHIND_MS + 1 : ENV_NEVER;
+    return s->clients_wait ? s->waits_since_ms + SHARD_BEHIND_MS + 1 : ENV_NEVER;
 }
 
 bool conns_turn(struct shard *s, handler_finder *handler_of)

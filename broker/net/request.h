@@ -25,6 +25,11 @@ struct gate_ops {
     /* Calls the handler or ends the request. Returns false if the body is malformed. */
     bool (*on_request)(struct shard *s, struct request *r, const struct kafka_request_header *h,
                        struct slice body, request_handler *handler);
+    /* Only if r->access is set: `body` is the encoded response. It may set *replacement to another
+     * response struct. False: the connection is closed instead. */
+    bool (*on_answer)(struct shard *s, struct request *r, struct slice body,
+                      const void **replacement);
+    void (*on_freed)(struct request *r); /* Only if r->access is set. */
     /* The request is done and its connection is open. r->pieces are not sent yet. */
     void (*on_response)(struct shard *s, struct request *r);
     void (*on_closed)(struct shard *s, struct conn *c);

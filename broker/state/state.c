@@ -20,8 +20,8 @@ bool shard_has_stale_metadata(const struct shard *s)
 
 bool shard_is_starting(const struct shard *s)
 {
-    bool is_ready = s->is_current && s->has_served;
-    return !is_ready && env_now_ms(s->env) - s->opened_ms <= SHARD_BEHIND_MS;
+    bool is_ready = s->is_current && s->has_served && !s->awaits_unfencing;
+    return !is_ready && env_now_ms(s->env) - s->waits_since_ms <= SHARD_BEHIND_MS;
 }
 
 struct partition *shard_partition(const struct shard *s, struct uuid topic_id, int32_t number)

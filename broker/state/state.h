@@ -82,7 +82,8 @@ struct request {
     const struct kafka_api *api;
     struct kafka_version version;
     int32_t correlation;
-    uint32_t size_bytes; /* Of its frame. */
+    uint32_t size_bytes;  /* Of its frame. */
+    uint32_t quota_bytes; /* Its share of shard->frame_bytes. */
     struct buf *frame;
     bool is_local; /* A call of this shard; it has no connection. */
     bool is_done;
@@ -195,8 +196,10 @@ struct shard {
     struct prng prng;
 
     uint64_t opened_ms;
+    uint64_t waits_since_ms; /* For shard_is_starting(). */
     int64_t broker_epoch; /* -1: not registered yet. */
     bool is_fenced;
+    bool awaits_unfencing;      /* With an authorizer: the image shows this broker as fenced. */
     bool has_served;            /* It has been unfenced since the start. */
     bool has_lost_contact;      /* No controller replies, and that was logged. */
     bool has_session;           /* After the first POST_SESSION: the log directories are ours. */
@@ -275,7 +278,7 @@ void shard_post(struct shard *s, uint32_t to, struct post *post);
 
 /* Returns whether the broker has just started and either has outdated metadata or was not unfenced
  * yet. Responses would then miss topics, leaders or brokers. As in Kafka, all client requests wait,
- * for at most two seconds. */
+ * for at most two seconds. With an authorizer, they also wait after the broker was fenced. */
 bool shard_is_starting(const struct shard *s);
 
 /* Returns whether the metadata are still not current after that time. Clients should use another

@@ -3,9 +3,9 @@
 #include <stdlib.h>
 
 #include "common/check.h"
-#include "common/text.h"
 #include "proto/kafka_errors.h"
 #include "proto/meta_acl_filter.h"
+#include "security/acl/hosts.h"
 
 _Static_assert(ACLS_INSPECTED_MAX >= 2 * ACLS_MAX, "one filter can inspect everything");
 _Static_assert(ACLS_DELETE_BYTES > SECURITY_TEXT_MAX_BYTES + SECURITY_RECORDS_MAX * 320,
@@ -74,17 +74,8 @@ static const char *numbers_fault(const struct meta_acl_binding *b)
 
 static bool is_invalid_range(struct slice host)
 {
-    const uint8_t *slash = memchr(host.data, '/', host.size);
-    if (slash == NULL) return false;
-
-    struct slice address = slice_of(host.data, (size_t)(slash - host.data));
-    struct slice digits = slice_of(slash + 1, host.size - address.size - 1);
-    char ip[META_IP_SIZE];
-    int64_t bit_count;
-    if (!meta_ip_text(address, ip) || digits.size > 3 || !text_to_i64(digits, &bit_count))
-        return true;
-    bool is_ipv6 = memchr(address.data, ':', address.size) != NULL;
-    return digits.data[0] == '-' || bit_count > (is_ipv6 ? 128 : 32);
+    struct acl_range range;
+    return memchr(host.data, '/', host.size) != NULL && !acl_range_parse(host, &range);
 }
 
 static struct refusal check_acl(const struct meta_acl_binding *b, struct decision *d)

@@ -92,16 +92,8 @@ static void print_acl(const struct acl_decision *d, struct strbuf *out)
     print_quoted(out, " ", slice_of_text(d->pattern->name));
 }
 
-void acl_decision_print(const struct acl_decision *d, const struct acl_client *client,
-                        struct strbuf *out)
+void acl_reason_print(const struct acl_decision *d, struct strbuf *out)
 {
-    print_quoted(out, "", slice_of_text(client->principal));
-    print_quoted(out, " from ", slice_of_text(client->host));
-    strbuf_printf(out, " is %s %s on %s%s", d->is_allowed ? "allowed" : "denied",
-                  acl_operation_text(d->action.operation), d->action.name.data ? "" : "any ",
-                  acl_resource_type_text(d->action.type));
-    if (d->action.name.data != NULL) print_quoted(out, " ", d->action.name);
-    strbuf_printf(out, ": ");
     switch (d->reason) {
     case ACL_REASON_NO_MATCH: strbuf_printf(out, "no ACL allows it"); return;
     case ACL_REASON_NO_ACL:
@@ -113,6 +105,19 @@ void acl_decision_print(const struct acl_decision *d, const struct acl_client *c
     case ACL_REASON_DISABLED: strbuf_printf(out, "there is no authorizer"); return;
     }
     UNREACHABLE();
+}
+
+void acl_decision_print(const struct acl_decision *d, const struct acl_client *client,
+                        struct strbuf *out)
+{
+    print_quoted(out, "", slice_of_text(client->principal));
+    print_quoted(out, " from ", slice_of_text(client->host));
+    strbuf_printf(out, " is %s %s on %s%s", d->is_allowed ? "allowed" : "denied",
+                  acl_operation_text(d->action.operation), d->action.name.data ? "" : "any ",
+                  acl_resource_type_text(d->action.type));
+    if (d->action.name.data != NULL) print_quoted(out, " ", d->action.name);
+    strbuf_printf(out, ": ");
+    acl_reason_print(d, out);
 }
 
 /* ---- Matching ---- */

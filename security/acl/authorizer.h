@@ -23,7 +23,7 @@ struct acl_client {
     const char *principal; /* "User:alice" */
     const char *host;      /* Its address, without a port. */
     struct acl_range address;
-    bool is_super; /* The caller also sets it for an authenticated node of the cluster. */
+    bool is_super;
 };
 
 struct acl_action {
@@ -72,6 +72,9 @@ void acl_client_init(struct acl_client *client, const struct authorizer_options 
 void acl_decision_print(const struct acl_decision *decision, const struct acl_client *client,
                         struct strbuf *out);
 #define ACL_DECISION_TEXT_MAX 2048
+
+/* Appends only the end of that line: the rule that has decided. */
+void acl_reason_print(const struct acl_decision *decision, struct strbuf *out);
 
 /* The names that kafka-acls uses: "DescribeConfigs", "TransactionalId". */
 const char *acl_operation_text(enum acl_operation operation);

@@ -37,10 +37,12 @@ void consumer_bump_epoch(struct consumer_group *c, const struct consumer_event *
 
 static bool has_new_topics(struct consumer_group *c, const struct consumer_event *e)
 {
-    consumer_patterns_refresh(c, e);
+    /* An ACL can add a topic to an expression that the group subscribes to anyway. The hash does
+     * not show that. */
+    bool has_new_matches = consumer_patterns_refresh(c, e) && e->has_acls;
     uint64_t hash = consumer_metadata_hash(c, e->topics);
     c->topics_version = e->topics->version;
-    if (hash == c->metadata_hash) return false;
+    if (hash == c->metadata_hash && !has_new_matches) return false;
 
     c->metadata_hash = hash;
     consumer_mark_group(c, CONSUMER_MARK_EPOCH);
@@ -50,7 +52,7 @@ static bool has_new_topics(struct consumer_group *c, const struct consumer_event
 void consumer_update_target(struct consumer_group *c, const struct consumer_event *e,
                             struct consumer_effects *fx, bool has_changed)
 {
-    if (has_changed || c->topics_version != e->topics->version) {
+    if (has_changed || c->topics_version != e->topics->version || e->due_pattern.size > 0) {
         bool has_others = has_new_topics(c, e);
         if (has_others && !has_changed) {
             consumer_set_reason(c, e, "the topics that it subscribes to have changed");

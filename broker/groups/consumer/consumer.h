@@ -203,6 +203,11 @@ struct consumer_event {
     int64_t wall_ms;
     const struct consumer_settings *settings;
     const struct topic_table *topics;
+    /* With ACLs, an expression is matched only in a heartbeat of one of its subscribers, and only
+     * against the topics that this client may describe. */
+    bool has_acls;
+    struct slice due_pattern; /* From consumer_due_pattern(). */
+    const bool *is_visible;   /* With due_pattern: per topic of the table. */
     struct group *classic; /* Source of an upgrade, target of a downgrade. */
     union {
         struct {
@@ -274,6 +279,9 @@ void consumer_free(struct consumer_group *c);
 /* Validates a heartbeat; the group need not exist. If false, fx has the error response. */
 bool consumer_is_valid(struct slice group_id, const struct consumer_event *e,
                        struct consumer_effects *fx);
+
+/* Returns the expression of the heartbeat's sender if it must be matched; otherwise it is empty. */
+struct slice consumer_due_pattern(const struct consumer_group *c, const struct consumer_event *e);
 
 void consumer_step(struct consumer_group *c, const struct consumer_event *e,
                    struct consumer_effects *fx);

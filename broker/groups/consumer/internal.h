@@ -45,7 +45,8 @@ struct consumer_pattern *consumer_pattern_add(struct consumer_group *c, struct s
 void consumer_pattern_set(struct consumer_pattern *p, const struct slice *topics, uint32_t count);
 void consumer_pattern_drop(struct consumer_group *c, struct slice text); /* One user less. */
 void consumer_patterns_free(struct consumer_group *c);
-void consumer_patterns_refresh(struct consumer_group *c, const struct consumer_event *e);
+/* Returns whether an expression matches other topics now. */
+bool consumer_patterns_refresh(struct consumer_group *c, const struct consumer_event *e);
 
 /* ---- target.c ---- */
 

@@ -63,8 +63,27 @@ void consumer_pattern_set(struct consumer_pattern *p, const struct slice *topics
     p->topic_count = count;
 }
 
-/* Matches the pattern against all topics. */
-static void resolve(struct consumer_group *c, struct consumer_pattern *p,
+struct slice consumer_due_pattern(const struct consumer_group *c, const struct consumer_event *e)
+{
+    if (e->kind != CONSUMER_HEARTBEAT || e->heartbeat.member_epoch < 0) return (struct slice){0};
+
+    struct slice text = e->heartbeat.pattern;
+    if (text.data == NULL && c->patterns != NULL) {
+        const struct consumer_member *m = consumer_member_find(c, e->heartbeat.member_id);
+        if (m != NULL) text = m->pattern;
+    }
+    const struct consumer_pattern *p = consumer_pattern_find(c, text);
+    return p != NULL && p->version == e->topics->version ? (struct slice){0} : text;
+}
+
+static bool is_due(const struct consumer_pattern *p, const struct consumer_event *e)
+{
+    if (p->version == e->topics->version) return false;
+    return !e->has_acls || (e->due_pattern.size > 0 && slice_equal(p->text, e->due_pattern));
+}
+
+/* Matches the pattern against all visible topics. Returns whether the result has changed. */
+static bool resolve(struct consumer_group *c, struct consumer_pattern *p,
                     const struct consumer_event *e)
 {
     char why[64];
@@ -75,6 +94,7 @@ static void resolve(struct consumer_group *c, struct consumer_pattern *p,
     uint32_t count = 0;
     bool is_same = true;
     for (uint32_t i = 0; compiled != NULL && i < t->count; i++) {
+        if (e->has_acls && !e->is_visible[i]) continue;
         if (!pattern_matches(compiled, t->topics[i].name.data, t->topics[i].name.size)) continue;
         is_same &= count < p->topic_count && slice_equal(p->topics[count], t->topics[i].name);
         names[count++] = t->topics[i].name;
@@ -82,23 +102,27 @@ static void resolve(struct consumer_group *c, struct consumer_pattern *p,
     pattern_free(compiled);
     bool is_first = p->version == 0 && p->wall_ms == 0;
     p->version = t->version;
-    if (is_same && count == p->topic_count && !is_first) {
+    is_same &= count == p->topic_count;
+    if (is_same && !is_first) {
         free(names);
-        return;
+        return false;
     }
     consumer_pattern_set(p, names, count);
     free(names);
     p->wall_ms = e->wall_ms;
     p->is_marked = true;
     consumer_mark_group(c, 0);
+    return !is_same;
 }
 
-void consumer_patterns_refresh(struct consumer_group *c, const struct consumer_event *e)
+bool consumer_patterns_refresh(struct consumer_group *c, const struct consumer_event *e)
 {
+    bool has_changed = false;
     struct consumer_pattern *p;
     for (p = c->patterns; p != NULL; p = p->hh.next) {
-        if (p->version != e->topics->version) resolve(c, p, e);
+        if (is_due(p, e)) has_changed |= resolve(c, p, e);
     }
+    return has_changed;
 }
 
 void consumer_set_pattern(struct consumer_group *c, struct consumer_member *m, struct slice text,
@@ -109,7 +133,7 @@ void consumer_set_pattern(struct consumer_group *c, struct consumer_member *m, s
     if (text.size > 0) {
         struct consumer_pattern *p = consumer_pattern_add(c, text);
         p->users++;
-        if (p->version != e->topics->version) resolve(c, p, e);
+        if (is_due(p, e)) (void)resolve(c, p, e);
     }
     if (before.size > 0) consumer_pattern_drop(c, before);
     owned_free(&before);

@@ -13,4 +13,16 @@
 void audit_login(struct shard *s, const struct conn *c, bool succeeded, const char *mechanism,
                  const char *text);
 
+/* Of one shard, since its start. */
+struct audit_counters {
+    uint64_t logins;
+    uint64_t failed_logins;
+    uint64_t changes;           /* Allowed administrative changes, per resource. */
+    uint64_t denials;           /* Per resource. */
+    uint64_t dropped;           /* Events that are missing in audit.log.file. */
+    uint64_t outdated_requests; /* Refused because the ACLs were not current (staleness.h). */
+};
+
+struct audit_counters audit_counters(const struct shard *s);
+
 #endif

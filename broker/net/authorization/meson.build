@@ -1,1 +1,1 @@
-net_sources += files('audit.c', 'authorization.c')
+net_sources += files('audit.c', 'authorization.c', 'staleness.c')

@@ -1,0 +1,296 @@
+#include "security/acl/audit_request.h"
+
+#include "common/check.h"
+#include "proto/kafka_errors.h"
+#include "proto/msg/alter_client_quotas.h"
+#include "proto/msg/alter_scram.h"
+#include "proto/msg/create_acls.h"
+#include "proto/msg/delete_acls.h"
+#include "proto/msg/update_features.h"
+#include "security/acl/entries.h"
+
+#define DETAIL_MAX_BYTES 2048
+#define CHANGING_OPERATIONS                                                         \
+    (ACL_CREATE | ACL_DELETE | ACL_ALTER | ACL_ALTER_CONFIGS | ACL_CLUSTER_ACTION | \
+     ACL_CREATE_TOKENS)
+
+/* ---- What a request changes, where its resource is only the cluster ---- */
+
+/* Describes one item of the request. Returns false if there is no such item. */
+typedef bool item_printer(const struct acl_request *q, int32_t index, struct strbuf *out);
+
+static const char *name_of(const char *const *names, size_t count, int8_t number)
+{
+    bool is_known = number >= 0 && (size_t)number < count && names[number] != NULL;
+    return is_known ? names[number] : "invalid";
+}
+#define NAME_OF(names, number) name_of(names, sizeof names / sizeof names[0], number)
+
+static void print_or_any(const char *name, struct slice text, struct strbuf *out)
+{
+    if (text.data != NULL) strbuf_printf(out, " %s=%.*s", name, SLICE_TEXT(text));
+}
+
+/* The numbers are not validated yet. In a filter, 1 matches any. */
+static void print_binding(const struct meta_acl_binding *b, struct strbuf *out)
+{
+    static const char *const PERMISSIONS[] = {NULL, "any", "deny", "allow"};
+    static const char *const PATTERNS[] = {NULL, "any", "match", "literal", "prefixed"};
+    const char *operation = b->operation == 1 ? "any" : "invalid";
+    const char *type = b->type == 1 ? "any" : "invalid";
+    if (b->operation >= META_ACL_OPERATION_ALL && b->operation <= META_ACL_OPERATION_LAST)
+        operation = acl_operation_text((enum acl_operation)(1 << b->operation));
+    if (b->type >= ACL_RESOURCE_TOPIC && b->type <= ACL_RESOURCE_USER)
+        type = acl_resource_type_text((enum acl_resource_type)b->type);
+    strbuf_printf(out, "permission=%s operation=%s type=%s pattern=%s",
+                  NAME_OF(PERMISSIONS, b->permission), operation, type,
+                  NAME_OF(PATTERNS, b->pattern));
+    print_or_any("principal", b->principal, out);
+    print_or_any("host", b->host, out);
+    print_or_any("name", b->name, out);
+}
+
+static bool print_creation(const struct acl_request *q, int32_t index, struct strbuf *out)
+{
+    const struct create_acls_request *request = q->message;
+    const struct create_acls_request_creation *c = request->creations.items;
+    if (index >= request->creations.count) return false;
+
+    c += index;
+    print_binding(&(struct meta_acl_binding){.type = c->resource_type,
+                                             .pattern = c->resource_pattern_type,
+                                             .name = c->resource_name,
+                                             .principal = c->principal,
+                                             .host = c->host,
+                                             .operation = c->operation,
+                                             .permission = c->permission_type},
+                  out);
+    return true;
+}
+
+static bool print_filter(const struct acl_request *q, int32_t index, struct strbuf *out)
+{
+    const struct delete_acls_request *request = q->message;
+    const struct delete_acls_request_filter *f = request->filters.items;
+    if (index >= request->filters.count) return false;
+
+    f += index;
+    print_binding(&(struct meta_acl_binding){.type = f->resource_type_filter,
+                                             .pattern = f->pattern_type_filter,
+                                             .name = f->resource_name_filter,
+                                             .principal = f->principal_filter,
+                                             .host = f->host_filter,
+                                             .operation = f->operation,
+                                             .permission = f->permission_type},
+                  out);
+    return true;
+}
+
+static bool print_credential(const struct acl_request *q, int32_t index, struct strbuf *out)
+{
+    static const char *const MECHANISMS[] = {NULL, "SCRAM-SHA-256", "SCRAM-SHA-512"};
+    const struct alter_scram_request *request = q->message;
+    const struct alter_scram_request_deletion *deleted = request->deletions.items;
+    const struct alter_scram_request_upsertion *set = request->upsertions.items;
+    if (index < request->deletions.count) {
+        strbuf_printf(out, "delete %s user=%.*s", NAME_OF(MECHANISMS, deleted[index].mechanism),
+                      SLICE_TEXT(deleted[index].name));
+        return true;
+    }
+    if (request->deletions.count > 0) index -= request->deletions.count;
+    if (index >= request->upsertions.count) return false;
+
+    strbuf_printf(out, "set %s user=%.*s", NAME_OF(MECHANISMS, set[index].mechanism),
+                  SLICE_TEXT(set[index].name));
+    return true;
+}
+
+static bool print_quota(const struct acl_request *q, int32_t index, struct strbuf *out)
+{
+    const struct alter_client_quotas_request *request = q->message;
+    const struct alter_client_quotas_request_entry *entry = request->entries.items;
+    if (index >= request->entries.count) return false;
+
+    entry += index;
+    strbuf_printf(out, "%s", request->validate_only ? "validate" : "set");
+    const struct alter_client_quotas_request_op *ops = entry->ops.items;
+    for (int32_t i = 0; i < entry->ops.count; i++) {
+        strbuf_printf(out, " %.*s=", SLICE_TEXT(ops[i].key));
+        if (ops[i].remove) {
+            strbuf_printf(out, "<none>");
+        } else {
+            strbuf_printf(out, "%.15g", ops[i].value);
+        }
+    }
+    strbuf_printf(out, " for");
+    const struct alter_client_quotas_entity *parts = entry->entity.items;
+    for (int32_t i = 0; i < entry->entity.count; i++) {
+        struct slice name = parts[i].entity_name;
+        if (name.data == NULL) name = slice_of_text("<default>");
+        strbuf_printf(out, " %.*s=%.*s", SLICE_TEXT(parts[i].entity_type), SLICE_TEXT(name));
+    }
+    return true;
+}
+
+static bool print_feature(const struct acl_request *q, int32_t index, struct strbuf *out)
+{
+    const struct update_features_request *request = q->message;
+    const struct update_features_request_feature *f = request->feature_updates.items;
+    if (index >= request->feature_updates.count) return false;
+
+    strbuf_printf(out, "%s %.*s=%d", request->validate_only ? "validate" : "set",
+                  SLICE_TEXT(f[index].feature), f[index].max_version_level);
+    return true;
+}
+
+static bool print_node(const struct acl_request *q, int32_t index, struct strbuf *out)
+{
+    if (index > 0) return false;
+
+    struct entry top = entry_of_message(q->api->request, q->version, q->message);
+    bool is_broker = q->api->key == KAFKA_API_UNREGISTER_BROKER;
+    const struct field *f = entry_field(top, is_broker ? "broker_id" : "voter_id");
+    CHECK(f != NULL);
+    strbuf_printf(out, "node=%d", *(const int32_t *)entry_value(top, f));
+    return true;
+}
+
+static bool print_topic(const struct acl_request *q, int32_t index, struct strbuf *out)
+{
+    struct entries topics = entries_of(entry_of_message(q->api->request, q->version, q->message));
+    if (index >= topics.count) return false;
+
+    struct slice name = entry_resource(entry_at(&topics, index), RESOURCE_TOPIC).name;
+    strbuf_printf(out, "topic=%.*s", SLICE_TEXT(slice_or_empty(name)));
+    return true;
+}
+
+/* The values of configurations may be secrets, so only their resources are recorded. */
+/* clang-format off */
+static const struct change {
+    int16_t api_key;
+    item_printer *print; /* NULL: the resource says what changes. */
+} CHANGES[] = {
+    {KAFKA_API_CREATE_TOPICS,                 NULL},
+    {KAFKA_API_DELETE_TOPICS,                 NULL},
+    {KAFKA_API_RESTORE_TOPICS,                NULL},
+    {KAFKA_API_CREATE_PARTITIONS,             NULL},
+    {KAFKA_API_DELETE_RECORDS,                NULL},
+    {KAFKA_API_ALTER_CONFIGS,                 NULL},
+    {KAFKA_API_INCREMENTAL_ALTER_CONFIGS,     NULL},
+    {KAFKA_API_DELETE_GROUPS,                 NULL},
+    {KAFKA_API_OFFSET_DELETE,                 NULL},
+    {KAFKA_API_WRITE_TXN_MARKERS,             NULL},
+    {KAFKA_API_ALTER_REPLICA_LOG_DIRS,        NULL},
+    {KAFKA_API_ELECT_LEADERS,                 print_topic},
+    {KAFKA_API_ALTER_PARTITION_REASSIGNMENTS, print_topic},
+    {KAFKA_API_UNREGISTER_BROKER,             print_node},
+    {KAFKA_API_ADD_RAFT_VOTER,                print_node},
+    {KAFKA_API_REMOVE_RAFT_VOTER,             print_node},
+    {KAFKA_API_UPDATE_FEATURES,               print_feature},
+    {KAFKA_API_CREATE_ACLS,                   print_creation},
+    {KAFKA_API_DELETE_ACLS,                   print_filter},
+    {KAFKA_API_ALTER_USER_SCRAM_CREDENTIALS,  print_credential},
+    {KAFKA_API_ALTER_CLIENT_QUOTAS,           print_quota},
+    {KAFKA_API_CREATE_DELEGATION_TOKEN,       NULL},
+    {KAFKA_API_RENEW_DELEGATION_TOKEN,        NULL},
+    {KAFKA_API_EXPIRE_DELEGATION_TOKEN,       NULL},
+};
+/* clang-format on */
+
+static const struct change *find_change(int16_t api_key)
+{
+    for (size_t i = 0; i < sizeof CHANGES / sizeof CHANGES[0]; i++) {
+        if (CHANGES[i].api_key == api_key) return &CHANGES[i];
+    }
+    return NULL;
+}
+
+bool audit_is_change(int16_t api_key)
+{
+    return find_change(api_key) != NULL;
+}
+
+/* ---- Events ---- */
+
+static struct audit_event event_of(const struct acl_request *q, bool is_allowed)
+{
+    const struct audit_source *source = q->audit_context;
+    return (struct audit_event){.kind = is_allowed ? AUDIT_CHANGE : AUDIT_DENIAL,
+                                .principal = slice_of_text(q->client->principal),
+                                .address = slice_of_text(q->client->host),
+                                .listener = source->listener,
+                                .client_id = source->client_id,
+                                .api = slice_of_text(q->api->name)};
+}
+
+static void write_decision(const struct acl_request *q, const struct acl_decision *d,
+                           struct slice detail)
+{
+    const struct audit_source *source = q->audit_context;
+    struct audit_event e = event_of(q, d->is_allowed);
+    e.operation = slice_of_text(acl_operation_text(d->action.operation));
+    e.resource_type = slice_of_text(acl_resource_type_text(d->action.type));
+    e.resource = d->action.name;
+    if (!audit_log_admits(source->log, &e)) return;
+
+    char text[ACL_DECISION_TEXT_MAX];
+    struct strbuf rule = {.to = text, .size = sizeof text};
+    acl_reason_print(d, &rule);
+    e.rule = slice_of(text, rule.used);
+    e.detail = detail;
+    audit_log_write(source->log, &e);
+}
+
+void audit_on_decision(const struct acl_request *q, const struct acl_decision *d)
+{
+    if (!d->is_allowed) {
+        write_decision(q, d, (struct slice){0});
+        return;
+    }
+    if ((d->action.operation & CHANGING_OPERATIONS) == 0) return;
+    const struct change *change = find_change(q->api->key);
+    /* Metadata needs Create only if it creates a topic. */
+    if (change == NULL && q->api->key != KAFKA_API_METADATA) return;
+
+    int32_t count = 0;
+    for (; change != NULL && change->print != NULL; count++) {
+        char text[DETAIL_MAX_BYTES];
+        struct strbuf detail = {.to = text, .size = sizeof text};
+        if (!change->print(q, count, &detail)) break;
+        write_decision(q, d, slice_of(text, detail.used));
+    }
+    if (count == 0) write_decision(q, d, (struct slice){0});
+}
+
+static void on_unchecked(const struct acl_request *q, const struct acl_decision *d)
+{
+    audit_on_decision(q, &(struct acl_decision){.is_allowed = true,
+                                                .reason = ACL_REASON_DISABLED,
+                                                .action = d->action});
+}
+
+/* The walker finds the resources, as for a super user. */
+void audit_without_authorizer(const struct acl_request *q)
+{
+    static const struct authorizer_options ENABLED = {.is_enabled = true};
+    CHECK(!q->client->options->is_enabled);
+
+    struct acl_client client = *q->client;
+    client.options = &ENABLED;
+    client.is_super = true;
+    struct acl_request walked = *q;
+    walked.client = &client;
+    walked.audit = on_unchecked;
+    (void)acl_request_is_allowed(&walked);
+}
+
+void audit_token(const struct acl_request *q, struct slice token_id, int16_t error)
+{
+    const struct audit_source *source = q->audit_context;
+    struct audit_event e = event_of(q, error == KAFKA_NONE);
+    e.resource_type = slice_of_text(acl_resource_type_text(ACL_RESOURCE_DELEGATION_TOKEN));
+    if (token_id.size > 0) e.resource = token_id;
+    if (error != KAFKA_NONE) e.detail = slice_of_text(kafka_error_name(error));
+    if (audit_log_admits(source->log, &e)) audit_log_write(source->log, &e);
+}
