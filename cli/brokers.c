@@ -342,6 +342,7 @@ int verb_brokers(int argc, char **argv)
     const struct option_row rows[] = {
         ROW_BOOTSTRAP(&o.where),
         ROW_WHERE_DIR(&o.where),
+        ROW_COMMAND_CONFIG(&o.where),
         OPT_FLAG("plan", 0, &o.plan, "remove: only print the reassignment plan"),
         OPT_FLAG("wait", 0, &o.wait, "remove: wait until the broker has been stopped"),
         OPT_NUMBER("timeout", 0, &o.timeout_s, "SECONDS", 1, 1000000,

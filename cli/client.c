@@ -3,9 +3,12 @@
 #include <stdlib.h>
 
 #include "cli/clock.h"
+#include "cli/command_config.h"
+#include "cli/store_pem.h"
 
 #define METADATA_TIMEOUT_MS 1000
 #define RETRY_BACKOFF_US 50000
+#define TOKEN_LIFETIME_MS 60000 /* librdkafka asks for the token again before this time. */
 
 static bool set(rd_kafka_conf_t *conf, const char *name, const char *value)
 {
@@ -19,7 +22,7 @@ static bool set(rd_kafka_conf_t *conf, const char *name, const char *value)
 static void on_error(rd_kafka_t *rk, int error, const char *reason, void *opaque)
 {
     (void)opaque;
-    static bool has_logged;
+    static bool has_logged, has_logged_refusal;
     char why[512];
     rd_kafka_resp_err_t code = error;
     if (code == RD_KAFKA_RESP_ERR__FATAL) {
@@ -28,7 +31,79 @@ static void on_error(rd_kafka_t *rk, int error, const char *reason, void *opaque
     } else if (code == RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN && !has_logged) {
         has_logged = true;
         fail("no broker can be reached; retrying (%s)", reason);
+    } else if ((code == RD_KAFKA_RESP_ERR__AUTHENTICATION || code == RD_KAFKA_RESP_ERR__SSL) &&
+               !has_logged_refusal) {
+        has_logged_refusal = true;
+        fail("%s; retrying", reason);
     }
+}
+
+static bool uses_token(void)
+{
+    return command_config()->token_path != NULL && command_config()->unsupported == NULL;
+}
+
+/* Runs on librdkafka's background thread. */
+static void on_token_needed(rd_kafka_t *rk, const char *settings, void *opaque)
+{
+    (void)settings, (void)opaque;
+    char error[TLS_ERROR_MAX], *token = command_config_token(error);
+    if (token == NULL ||
+        rd_kafka_oauthbearer_set_token(rk, token, clock_wall_ms() + TOKEN_LIFETIME_MS, "jackdaw",
+                                       NULL, 0, error, sizeof error) != RD_KAFKA_RESP_ERR_NO_ERROR)
+        rd_kafka_oauthbearer_set_token_failure(rk, error);
+    free(token);
+}
+
+static bool set_if_given(rd_kafka_conf_t *conf, const char *name, const char *value)
+{
+    return value == NULL || set(conf, name, value);
+}
+
+static bool set_tls(rd_kafka_conf_t *conf, const struct command_config *c)
+{
+    static char *trust, *identity; /* For all clients of the process. */
+    const struct tls_settings *t = &c->tls;
+    bool has_trust = t->truststore_location != NULL || t->truststore_certificates != NULL;
+    bool has_identity = t->keystore_location != NULL || t->keystore_key != NULL;
+    if (has_trust && trust == NULL && (trust = store_pem_trust(t)) == NULL) return false;
+    if (has_identity && identity == NULL && (identity = store_pem_identity(t)) == NULL)
+        return false;
+
+    return set_if_given(conf, "ssl.ca.location", trust) &&
+           set_if_given(conf, "ssl.certificate.location", identity) &&
+           set_if_given(conf, "ssl.key.location", identity) &&
+           set_if_given(conf, "ssl.crl.location", t->crl_location) &&
+           set_if_given(conf, "ssl.cipher.suites", c->openssl_ciphers) &&
+           set(conf, "ssl.endpoint.identification.algorithm",
+               t->verifies_host_name ? "https" : "none");
+}
+
+static bool set_sasl(rd_kafka_conf_t *conf, const struct command_config *c)
+{
+    if (c->is_delegation_token) {
+        fail("this command uses librdkafka, which cannot log in with a delegation token; use a "
+             "password or a certificate");
+        return false;
+    }
+    if (uses_token()) {
+        rd_kafka_conf_set_oauthbearer_token_refresh_cb(conf, on_token_needed);
+        rd_kafka_conf_enable_sasl_queue(conf, 1);
+    }
+    return set(conf, "sasl.mechanisms", security_mechanism_name(c->mechanism)) &&
+           set_if_given(conf, "sasl.username", c->username) &&
+           set_if_given(conf, "sasl.password", c->password);
+}
+
+static bool set_security(rd_kafka_conf_t *conf)
+{
+    const struct command_config *c = command_config();
+    const char *with_tls = c->has_sasl ? "sasl_ssl" : "ssl";
+    const char *without_tls = c->has_sasl ? "sasl_plaintext" : "plaintext";
+    bool good = set_if_given(conf, "client.id", c->client_id) &&
+                set(conf, "security.protocol", c->has_tls ? with_tls : without_tls);
+    if (c->unsupported != NULL) return good;
+    return good && (!c->has_tls || set_tls(conf, c)) && (!c->has_sasl || set_sasl(conf, c));
 }
 
 rd_kafka_conf_t *client_conf(const char *bootstrap, const char *const *settings,
@@ -36,14 +111,14 @@ rd_kafka_conf_t *client_conf(const char *bootstrap, const char *const *settings,
 {
     rd_kafka_conf_t *conf = rd_kafka_conf_new();
     bool good = set(conf, "bootstrap.servers", bootstrap) && set(conf, "client.id", "jackdaw") &&
-                set(conf, "log_level", "0");
+                set(conf, "log_level", "0") && set_security(conf);
     for (size_t i = 0; good && settings[i] != NULL; i += 2) {
         good = set(conf, settings[i], settings[i + 1]);
     }
     for (size_t i = 0; good && i < extra->count; i++) {
         char *text = copy_text(extra->items[i]), *key = NULL, *value = NULL;
         if (split_pair(text, '=', &key, &value)) {
-            good = set(conf, key, value);
+            good = command_config_has_key(key) || set(conf, key, value);
         } else {
             usage_error("-X expects key=value, not %s", text);
             good = false;
@@ -65,6 +140,12 @@ rd_kafka_t *client_new(rd_kafka_type_t type, rd_kafka_conf_t *conf)
 {
     char why[512];
     rd_kafka_t *rk = rd_kafka_new(type, conf, why, sizeof why);
+    rd_kafka_error_t *error =
+        rk != NULL && uses_token() ? rd_kafka_sasl_background_callbacks_enable(rk) : NULL;
+    if (error != NULL) {
+        fail("librdkafka: %s", rd_kafka_error_string(error));
+        rd_kafka_error_destroy(error);
+    }
     if (rk != NULL) return rk;
     rd_kafka_conf_destroy(conf);
     fail("%s", why);
@@ -107,16 +188,11 @@ bool client_may_retry_offsets(rd_kafka_t *rk, const char *topic, rd_kafka_resp_e
                               uint64_t end_ms)
 {
     static const rd_kafka_resp_err_t temporary[] = {
-        RD_KAFKA_RESP_ERR_NOT_LEADER_FOR_PARTITION,
-        RD_KAFKA_RESP_ERR_OFFSET_NOT_AVAILABLE,
-        RD_KAFKA_RESP_ERR_REPLICA_NOT_AVAILABLE,
-        RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART,
-        RD_KAFKA_RESP_ERR_KAFKA_STORAGE_ERROR,
-        RD_KAFKA_RESP_ERR_FENCED_LEADER_EPOCH,
-        RD_KAFKA_RESP_ERR_UNKNOWN_LEADER_EPOCH,
-        RD_KAFKA_RESP_ERR__TRANSPORT,
-        RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN,
-        RD_KAFKA_RESP_ERR__TIMED_OUT,
+        RD_KAFKA_RESP_ERR_NOT_LEADER_FOR_PARTITION, RD_KAFKA_RESP_ERR_OFFSET_NOT_AVAILABLE,
+        RD_KAFKA_RESP_ERR_REPLICA_NOT_AVAILABLE,    RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART,
+        RD_KAFKA_RESP_ERR_KAFKA_STORAGE_ERROR,      RD_KAFKA_RESP_ERR_FENCED_LEADER_EPOCH,
+        RD_KAFKA_RESP_ERR_UNKNOWN_LEADER_EPOCH,     RD_KAFKA_RESP_ERR__TRANSPORT,
+        RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN,        RD_KAFKA_RESP_ERR__TIMED_OUT,
     };
     bool is_temporary = is_leaderless(err);
     for (size_t i = 0; i < sizeof temporary / sizeof temporary[0]; i++)

@@ -7,9 +7,9 @@
 
 #include "cli/text.h"
 
-/* Returns a configuration with the brokers' addresses, the verb's own settings (pairs of name and
- * value, ended by NULL) and the user's "key=value" settings, which take precedence. NULL: a setting
- * is invalid. */
+/* Returns a configuration with the brokers' addresses, command_config(), the verb's own settings
+ * (pairs of name and value, ended by NULL) and the user's "key=value" settings, which take
+ * precedence. NULL: a setting is invalid. */
 rd_kafka_conf_t *client_conf(const char *bootstrap, const char *const *settings,
                              const struct strings *extra);
 

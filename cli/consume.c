@@ -285,12 +285,14 @@ static void on_end(struct consumer *c, int32_t partition)
     }
 }
 
-/* librdkafka retries temporary errors. */
+/* librdkafka retries temporary errors. It also looks for the coordinator of a group that the verb
+ * does not use, and for which the user needs no ACL. */
 static bool is_transient(rd_kafka_resp_err_t err)
 {
     return err == RD_KAFKA_RESP_ERR__TRANSPORT || err == RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN ||
            err == RD_KAFKA_RESP_ERR__RESOLVE || err == RD_KAFKA_RESP_ERR__TIMED_OUT ||
-           err == RD_KAFKA_RESP_ERR__MAX_POLL_EXCEEDED;
+           err == RD_KAFKA_RESP_ERR__MAX_POLL_EXCEEDED ||
+           err == RD_KAFKA_RESP_ERR_GROUP_AUTHORIZATION_FAILED;
 }
 
 static rd_kafka_t *new_handle(const struct consume_options *o, rd_kafka_type_t type)
@@ -524,9 +526,11 @@ static int run(struct consume_options *o, const char *topic)
 int verb_consume(int argc, char **argv)
 {
     struct consume_options o = {.offset = "beginning", .print = "value"};
+    o.where.properties = &o.extra;
     const struct option_row rows[] = {
         ROW_BOOTSTRAP(&o.where),
         ROW_WHERE_DIR(&o.where),
+        ROW_COMMAND_CONFIG(&o.where),
         OPT_LIST("partition", 'p', &o.partitions, "N,...", "partitions to read (default: all)"),
         OPT_TEXT("offset", 'o', &o.offset, "OFFSET",
                  "beginning, end, a number, or -N for the last N (default: beginning)"),

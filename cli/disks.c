@@ -39,8 +39,9 @@ static bool add_broker(const json_t *broker, json_t *rows)
     broker_wire_init(&w, broker, BROKER_TIMEOUT_MS);
     int rc = view_log_dirs(&w, &response);
     if (rc != 0) {
-        fail("broker %lld at %s:%lld does not answer: %s", number_in(broker, "id"),
-             text_in(broker, "host"), number_in(broker, "port"), wire_error_text(rc));
+        fail("broker %lld at %s:%lld %s: %s", number_in(broker, "id"), text_in(broker, "host"),
+             number_in(broker, "port"),
+             rc == -ERR_INVALID ? "refuses the request" : "does not answer", wire_error_text(rc));
     } else {
         const struct describe_log_dirs_response_result *dirs = response.results.items;
         for (int32_t i = 0; i < response.results.count; i++)
@@ -310,6 +311,7 @@ int verb_disks(int argc, char **argv)
     const struct option_row rows[] = {
         ROW_BOOTSTRAP(&o.where),
         ROW_WHERE_DIR(&o.where),
+        ROW_COMMAND_CONFIG(&o.where),
         OPT_NUMBER("broker", 0, &o.broker, "ID", 0, INT32_MAX,
                    "list: show only this broker; move: the replica's broker"),
         OPT_TEXT("to", 0, &o.to, "DIR", "move: destination, one of the broker's log.dirs"),

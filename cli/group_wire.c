@@ -35,6 +35,8 @@ char *group_coordinator(const char *bootstrap, uint32_t timeout_ms, const char *
     char *address = NULL;
     if (rc != 0) {
         fail("no broker at %s answers: %s", bootstrap, wire_error_text(rc));
+    } else if (a.error_code == KAFKA_GROUP_AUTHORIZATION_FAILED) {
+        fail("%s: %s", group, kafka_error_text(a.error_code));
     } else if (a.error_code != KAFKA_NONE) {
         fail("%s has no coordinator at the moment: %s", group, kafka_error_text(a.error_code));
     } else {

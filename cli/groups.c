@@ -38,9 +38,11 @@ static int dispatch(const struct groups_options *o, const struct strings *operan
 int verb_groups(int argc, char **argv)
 {
     struct groups_options o = {.timeout_s = 30};
+    o.where.properties = &o.extra;
     const struct option_row rows[] = {
         ROW_BOOTSTRAP(&o.where),
         ROW_WHERE_DIR(&o.where),
+        ROW_COMMAND_CONFIG(&o.where),
         OPT_FLAG("to-earliest", 0, &o.to_earliest, "reset: to the log start offset"),
         OPT_FLAG("to-latest", 0, &o.to_latest,
                  "reset: to the log end offset, skipping unread records"),

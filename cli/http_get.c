@@ -18,7 +18,7 @@
 
 #define BODY_SIZE_MAX (64u << 20)
 
-static bool split_address(const char *address, char *host, size_t host_size, const char **port)
+bool tcp_split_address(const char *address, char *host, size_t host_size, const char **port)
 {
     const char *scheme = strstr(address, "://");
     if (scheme != NULL) address = scheme + 3;
@@ -78,7 +78,7 @@ int tcp_dial(const char *address, uint32_t timeout_ms)
 {
     char host[256];
     const char *port = NULL;
-    if (!split_address(address, host, sizeof host, &port)) return -ERR_ABSENT;
+    if (!tcp_split_address(address, host, sizeof host, &port)) return -ERR_ABSENT;
 
     struct addrinfo want = {.ai_socktype = SOCK_STREAM}, *found = NULL;
     if (getaddrinfo(host, port, &want, &found) != 0) return -ERR_ABSENT;

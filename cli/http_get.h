@@ -3,6 +3,8 @@
 #ifndef CLI_HTTP_GET_H
 #define CLI_HTTP_GET_H
 
+#include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
 
 #include "common/err.h"
@@ -12,6 +14,9 @@
  * -ERR_MALFORMED. *body, if requested, is zero-terminated; the caller frees it. It is NULL on
  * error. */
 MUST_USE int http_get(const char *address, const char *path, uint32_t timeout_ms, char **body);
+
+/* Copies the host of "host:port" or "[host]:port", and points *port to the port. */
+bool tcp_split_address(const char *address, char *host, size_t host_size, const char **port);
 
 /* Connects to "host:port". Returns a blocking descriptor whose reads and writes have the same
  * timeout, or -ERR_ABSENT, -ERR_AGAIN. */

@@ -117,11 +117,15 @@ static void print_value(FILE *f, const char *value)
 }
 
 /* Writes the file atomically: a temporary file is renamed when it is complete. */
-static int pairs_write(const struct pairs *p, const char *path, const char *comment)
+static int pairs_write(const struct pairs *p, const char *path, bool is_private,
+                       const char *comment)
 {
     char temp[LOCAL_PATH_SIZE];
     path_of(temp, "%s.new", path);
+    mode_t mask = umask(077);
+    if (!is_private) umask(mask);
     FILE *f = fopen(temp, "we");
+    umask(mask);
     if (f == NULL) return -ERR_IO;
 
     fprintf(f, "# %s\n", comment);
@@ -230,7 +234,8 @@ static bool read_layout(struct layout *s, const char *path)
                              .controllers = values[1],
                              .port = values[2],
                              .first_id = values[3],
-                             .made_dir = values[4] != 0};
+                             .made_dir = values[4] != 0,
+                             .is_secure = pairs_get(&p, "secure") != NULL};
         for (size_t i = 0; i < p.keys.count; i++) {
             if (strcmp(p.keys.items[i], "set") == 0) strings_add(&s->sets, p.values.items[i]);
         }
@@ -267,13 +272,14 @@ static int write_layout(const struct cluster *c)
     pairs_setf(&p, "port", "%lld", (long long)s->port);
     pairs_setf(&p, "first.id", "%lld", (long long)s->first_id);
     pairs_setf(&p, "made.dir", "%d", s->made_dir);
+    if (s->is_secure) pairs_set(&p, "secure", "1");
     for (size_t i = 0; i < s->sets.count; i++) {
         strings_add(&p.keys, "set");
         strings_add(&p.values, s->sets.items[i]);
     }
     path_of(path, "%s/cluster.properties", c->dir);
-    int rc =
-        pairs_write(&p, path, "What `jackdaw up` was asked for. `jackdaw down --wipe` removes it.");
+    int rc = pairs_write(&p, path, s->is_secure,
+                         "What `jackdaw up` was asked for. `jackdaw down --wipe` removes it.");
     pairs_close(&p);
     return rc;
 }
@@ -302,6 +308,37 @@ static void set_replication(struct pairs *p, const struct layout *s)
     if (s->brokers < 2) pairs_set(p, "min.insync.replicas", "1");
 }
 
+static void set_principals(struct pairs *p, const struct cluster *c)
+{
+    char *all = copy_text("");
+    for (size_t i = 0; i < c->node_count; i++) {
+        char *more = format_text("%s%s" SECRETS_NODE_PRINCIPAL, all, *all ? ";" : "",
+                                 c->nodes[i].id, c->nodes[i].id);
+        free(all);
+        all = more;
+    }
+    pairs_set(p, "node.principals", all);
+    free(all);
+}
+
+/* Clients log in with SCRAM; nodes show their certificates. */
+static void set_security(struct pairs *p, const struct cluster *c, const struct node *n)
+{
+    pairs_set(p, "listener.security.protocol.map",
+              n->is_broker ? "INTERNAL:SSL,SASL_SSL:SASL_SSL,CONTROLLER:SSL" : "CONTROLLER:SSL");
+    pairs_setf(p, "ssl.keystore.location", "%s/" LOCAL_SECRETS "/" SECRETS_NODE, c->dir, n->id);
+    pairs_setf(p, "ssl.truststore.location", "%s/" LOCAL_SECRETS "/" SECRETS_CA, c->dir);
+    pairs_set(p, "ssl.client.auth", "required");
+    set_principals(p, c);
+    pairs_set(p, "authorizer.class.name",
+              "org.apache.kafka.metadata.authorizer.StandardAuthorizer");
+    pairs_set(p, "super.users", "User:" SECRETS_ADMIN);
+    if (n->is_broker)
+        pairs_set(p, "sasl.enabled.mechanisms", "SCRAM-SHA-512,SCRAM-SHA-256");
+    else
+        pairs_setf(p, "sasl.bootstrap.users.file", "%s/" LOCAL_SECRETS "/" SECRETS_USERS, c->dir);
+}
+
 static int write_node(const struct cluster *c, const struct node *n)
 {
     struct pairs p = {0};
@@ -309,8 +346,9 @@ static int write_node(const struct cluster *c, const struct node *n)
     pairs_set(&p, "process.roles", n->is_broker ? "broker" : "controller");
     pairs_setf(&p, "node.id", "%d", n->id);
     if (n->is_broker) {
-        pairs_setf(&p, "listeners", "INTERNAL://" HOST ":%lld,PLAINTEXT://%s",
-                   (long long)port_of(&c->layout, PORT_INTERNAL, n->id), n->address);
+        pairs_setf(&p, "listeners", "INTERNAL://" HOST ":%lld,%s://%s",
+                   (long long)port_of(&c->layout, PORT_INTERNAL, n->id),
+                   c->layout.is_secure ? "SASL_SSL" : "PLAINTEXT", n->address);
         pairs_set(&p, "listener.security.protocol.map",
                   "INTERNAL:PLAINTEXT,PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT");
         pairs_set(&p, "inter.broker.listener.name", "INTERNAL");
@@ -323,13 +361,16 @@ static int write_node(const struct cluster *c, const struct node *n)
     pairs_setf(&p, "log.dirs", "%s/data", n->home);
     pairs_setf(&p, "http.listeners", "http://%s", n->http_address);
     set_replication(&p, &c->layout);
+    if (c->layout.is_secure) set_security(&p, c, n);
     for (size_t i = 0; i < c->layout.sets.count; i++) {
         char *text = copy_text(c->layout.sets.items[i]), *key = NULL, *value = NULL;
         if (split_pair(text, '=', &key, &value)) pairs_set(&p, trim(key), trim(value));
         free(text);
     }
     path_of(path, "%s/server.properties", n->home);
-    int rc = access(path, F_OK) == 0 ? 0 : pairs_write(&p, path, "Written by `jackdaw up`.");
+    int rc = access(path, F_OK) == 0
+                 ? 0
+                 : pairs_write(&p, path, c->layout.is_secure, "Written by `jackdaw up`.");
     pairs_close(&p);
     return rc;
 }
@@ -341,7 +382,7 @@ int node_set(const struct node *n, const char *key, const char *value)
     path_of(path, "%s/server.properties", n->home);
     int rc = pairs_read(&p, path, false);
     pairs_set(&p, key, value);
-    if (rc == 0) rc = pairs_write(&p, path, "Written by `jackdaw import`.");
+    if (rc == 0) rc = pairs_write(&p, path, false, "Written by `jackdaw import`.");
     pairs_close(&p);
     return rc;
 }
@@ -356,18 +397,17 @@ void node_dirs(const struct node *n, struct strings *out)
     pairs_close(&p);
 }
 
-/* Like `mkdir -p`. */
-static int make_dirs(const char *dir)
+int make_dirs(const char *dir, unsigned mode)
 {
     char path[LOCAL_PATH_SIZE];
     path_of(path, "%s", dir);
     for (char *at = path + 1; *at != 0; at++) {
-        if (*at != '/') continue;
+        if (*at != '/' || at[strspn(at, "/")] == 0) continue;
         *at = 0;
         if (mkdir(path, 0755) != 0 && errno != EEXIST) return -ERR_IO;
         *at = '/';
     }
-    return mkdir(path, 0755) != 0 && errno != EEXIST ? -ERR_IO : 0;
+    return mkdir(path, mode) != 0 && errno != EEXIST ? -ERR_IO : 0;
 }
 
 int cluster_repair(struct cluster *c)
@@ -383,7 +423,7 @@ int cluster_repair(struct cluster *c)
 
 int cluster_create(struct cluster *c, const char *dir, const struct layout *layout)
 {
-    int rc = make_dirs(dir);
+    int rc = make_dirs(dir, 0755);
     if (rc != 0) return rc;
 
     cluster_plan(c, dir, layout);

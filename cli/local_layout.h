@@ -2,6 +2,8 @@
  * it on the main thread. A cluster owns its nodes until cluster_close().
  *
  *     DIR/cluster.properties       the options of `up`; marks a directory of jackdaw
+ *     DIR/secrets/                 with --secure: the files of secrets.h
+ *     DIR/client.properties        with --secure: the login of the administrator; kcat.conf, too
  *     DIR/NAME/server.properties   the configuration of a node
  *     DIR/NAME/log                 its standard output and error
  *     DIR/NAME/pid                 its process (local_process.h)
@@ -20,9 +22,19 @@
 #include "common/err.h"
 
 #define LOCAL_DIR_DEFAULT "jackdaw-data"
+#define LOCAL_SECRETS "secrets"
+#define LOCAL_CLIENT_FILE "client.properties"
+#define LOCAL_KCAT_FILE "kcat.conf"
 #define LOCAL_NODES_MAX 90 /* Of each kind: the port ranges are 100 apart. */
 #define LOCAL_PATH_SIZE 2048
 #define LOCAL_ADDRESS_SIZE 288
+
+/* The names in the directory of secrets.h. */
+#define SECRETS_CA "ca.pem"
+#define SECRETS_NODE "node-%d.pem"
+#define SECRETS_USERS "users.txt"
+#define SECRETS_ADMIN "admin"
+#define SECRETS_NODE_PRINCIPAL "%d=User:CN=node-%d" /* An entry of node.principals. */
 
 struct layout {
     int64_t brokers;
@@ -30,6 +42,7 @@ struct layout {
     int64_t port;
     int64_t first_id;
     bool made_dir; /* `up` created the directory, so --wipe may remove it. */
+    bool is_secure;
     struct strings sets;
 };
 
@@ -85,6 +98,9 @@ void cluster_plan(struct cluster *c, const char *dir, const struct layout *layou
 
 /* Writes the TCP ports that the node listens on (3 at most) to `out`, and returns their number. */
 size_t node_ports(const struct cluster *c, const struct node *n, uint16_t out[3]);
+
+/* Like `mkdir -p`. `mode` is that of the last directory. */
+MUST_USE int make_dirs(const char *dir, unsigned mode);
 
 /* Formats a path. If it is too long, the program exits with an error message: names of directories
  * come from the user. */

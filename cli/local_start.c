@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "cli/clock.h"
+#include "cli/command_config.h"
 #include "cli/http_get.h"
 #include "cli/local_process.h"
 #include "cli/wire.h"
@@ -243,6 +244,10 @@ static uint32_t wait_for_leaders_at(const struct node *broker, uint64_t end_ms)
 
 void leaders_wait(const struct cluster *c, uint64_t end_ms)
 {
+    char path[LOCAL_PATH_SIZE];
+    path_of(path, "%s/" LOCAL_CLIENT_FILE, c->dir);
+    if (c->layout.is_secure && command_config_load(path, NULL) != EXIT_OK) return;
+
     uint32_t count = 0;
     for (int64_t i = 0; i < c->layout.brokers && count == 0; i++)
         count = wait_for_leaders_at(&c->nodes[i], end_ms);

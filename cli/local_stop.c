@@ -12,6 +12,7 @@
 
 #include "cli/clock.h"
 #include "cli/local_process.h"
+#include "cli/secrets.h"
 
 #define KILLED_WAIT_MS 10000
 #define TREE_DESCRIPTORS_MAX 16
@@ -203,12 +204,26 @@ static int wipe_node(const struct node *n)
     return EXIT_OK;
 }
 
+static int wipe_secrets(const struct cluster *c)
+{
+    static const char *const files[] = {LOCAL_CLIENT_FILE, LOCAL_KCAT_FILE};
+    char path[LOCAL_PATH_SIZE];
+    for (size_t i = 0; i < sizeof files / sizeof files[0]; i++) {
+        path_of(path, "%s/%s", c->dir, files[i]);
+        if (unlink(path) != 0 && errno != ENOENT) return fail("%s: %s", path, strerror(errno));
+    }
+    path_of(path, "%s/" LOCAL_SECRETS, c->dir);
+    return secrets_remove(path);
+}
+
 int cluster_wipe(const struct cluster *c)
 {
     for (size_t i = 0; i < c->node_count; i++) {
         int status = wipe_node(&c->nodes[i]);
         if (status != EXIT_OK) return status;
     }
+    if (c->layout.is_secure && wipe_secrets(c) != EXIT_OK) return EXIT_FAILED;
+
     /* cluster.properties is removed last: an interrupted wipe can be repeated. */
     char path[LOCAL_PATH_SIZE];
     path_of(path, "%s/cluster.properties", c->dir);

@@ -13,6 +13,7 @@
 #include "cli/local_process.h"
 #include "cli/local_start.h"
 #include "cli/local_stop.h"
+#include "cli/secrets.h"
 #include "cli/verbs.h"
 #include "proto/config.h"
 #include "proto/rpc.h"
@@ -89,6 +90,10 @@ static int check_same_layout(const struct up_options *o, const struct cluster *c
             "--dir, or delete the cluster and all its records with `jackdaw down --wipe`",
             o->dir, rows[i].name, (long long)rows[i].is, (long long)rows[i].requested);
     }
+    if (requested->is_secure && !is->is_secure)
+        return fail("the cluster in %s was created without --secure; use another --dir, or delete "
+                    "the cluster and all its records with `jackdaw down --wipe`",
+                    o->dir);
     if (requested->sets.count > 0 && !same_sets(&requested->sets, &is->sets)) {
         return fail("the cluster in %s was created with different --set options; edit its "
                     "*/server.properties, use another --dir, or delete the cluster and all its "
@@ -213,6 +218,17 @@ static bool is_any_down(const struct cluster *c)
     return false;
 }
 
+static void print_clients(const struct cluster *c, const char *given_dir)
+{
+    char *dir = shell_word(slice_of_text(given_dir));
+    printf("clients need TLS and a password; jackdaw logs in as admin, and so do these:\n"
+           "  kcat -F %s/" LOCAL_KCAT_FILE " -L\n"
+           "  kafka-topics.sh --bootstrap-server %s --command-config %s/" LOCAL_CLIENT_FILE
+           " --list\n",
+           dir, c->nodes[0].address, dir);
+    free(dir);
+}
+
 static int up(struct up_options *o)
 {
     struct cluster c = {0};
@@ -226,6 +242,7 @@ static int up(struct up_options *o)
         bool is_complete = cluster_repair(&c) == 0;
         status = is_complete ? ports_require_free(&c, nodes, c.node_count)
                              : fail("%s: %s", c.dir, strerror(errno));
+        if (status == EXIT_OK && c.layout.is_secure) status = secrets_prepare_cluster(&c);
         if (status == EXIT_OK) {
             /* A new cluster has no partitions. */
             bool has_elections = !is_new && is_any_down(&c);
@@ -240,6 +257,7 @@ static int up(struct up_options *o)
     if (status == EXIT_OK) {
         char *bootstrap = cluster_bootstrap(&c);
         printf("bootstrap %s (start took %.3f s)\n", bootstrap, (double)(clock_ms() - began) / 1e3);
+        if (c.layout.is_secure) print_clients(&c, o->dir);
         free(bootstrap);
     } else if (is_new) {
         roll_back(&c, o->dir);
@@ -270,6 +288,8 @@ int verb_up(int argc, char **argv)
                   "node id of the first broker (default: 1)"),
         OPT_GIVEN("shards", &shards, "N", 1, RPC_SHARDS_MAX, &shards_given,
                   "partition threads per broker; same as --set num.shards=N (default: 1)"),
+        OPT_FLAG("secure", 0, &s->is_secure,
+                 "use TLS, SCRAM and ACLs; creates a CA and the user admin"),
         OPT_LIST("set", 0, &s->sets, "KEY=VALUE", "set a Kafka configuration key on every node"),
         ROW_TIMEOUT(&o.timeout_s, "time to wait for the brokers to be ready (default: 60)"),
     };
@@ -280,7 +300,8 @@ int verb_up(int argc, char **argv)
             "and waits until all brokers are ready. It then waits for the leaders of partitions,\n"
             "up to 3 s after the last election. An existing cluster keeps its layout.",
         ROWS(rows),
-        .example = "jackdaw up --brokers 3 --set log.retention.hours=1",
+        .example = "jackdaw up --brokers 3 --set log.retention.hours=1\n"
+                   "  jackdaw up --secure",
     };
     struct strings operands = {0};
     enum args_result result = args_parse(&usage, argc, argv, &operands);

@@ -1,18 +1,23 @@
-rdkafka = dependency('rdkafka')
+# librdkafka calls sasl_client_init() and sasl_client_step() of libsasl2. A program must not export
+# our functions of the same names.
+rdkafka = declare_dependency(dependencies: dependency('rdkafka'),
+  link_args: '-Wl,--exclude-libs=libsecurity.a')
 jansson = dependency('jansson')
 
 # Shared by the command line and the tools in tests/.
 cli = static_library('cli', files(
   'args.c', 'client.c', 'clock.c', 'http_get.c', 'json.c', 'lines.c', 'local_process.c', 'local_layout.c',
   'local_start.c', 'local_stop.c', 'moves.c', 'plan.c', 'reach.c', 'reset_plan.c', 'text.c', 'times.c', 'view.c', 'where.c', 'wire.c',
-), include_directories: root, link_with: [config, meta, proto, common], dependencies: [rdkafka, jansson])
+  'amounts.c', 'command_config.c', 'diagnose.c', 'secrets.c', 'store_pem.c',
+), include_directories: root, link_with: [security, config, meta, proto, common],
+  dependencies: [rdkafka, jansson, openssl])
 
 # Reads Apache Kafka's metadata log, for the import and its tests.
 kafka_import = static_library('kafka_import', files('import/kafka_state.c', 'import/metadata.c'), include_directories: root,
   link_with: [journal, meta, proto, common])
 
 executable('jackdaw', files(
-  'features.c',
+  'acls.c', 'admin.c', 'certificates.c', 'features.c', 'password.c', 'quotas.c', 'users.c',
   'brokers.c', 'cluster.c', 'consume.c', 'group_wire.c', 'groups.c', 'groups_client.c', 'groups_change.c',
   'groups_other.c',
   'groups_show.c', 'import/copy.c', 'import/image.c', 'import/plan.c', 'import/plan_defaults.c', 'import/plan_settings.c',

@@ -227,6 +227,7 @@ int verb_partitions(int argc, char **argv)
     const struct option_row rows[] = {
         ROW_BOOTSTRAP(&o.where),
         ROW_WHERE_DIR(&o.where),
+        ROW_COMMAND_CONFIG(&o.where),
         OPT_TEXT("to", 0, &o.to, "1,2,3", "move: the new replicas, the preferred leader first"),
         OPT_FLAG("fewer", 0, &o.fewer, "move: allow a lower replication factor"),
         OPT_FLAG("wait", 0, &o.wait, "move: wait for completion and show progress"),

@@ -11,6 +11,7 @@
 #include "cli/clock.h"
 #include "cli/json.h"
 #include "cli/lines.h"
+#include "cli/reach.h"
 #include "cli/verbs.h"
 #include "cli/where.h"
 #include "common/check.h"
@@ -235,7 +236,7 @@ static void print_summary(const struct producer *p)
 
 static rd_kafka_t *new_producer(const struct produce_options *o, struct producer *p)
 {
-    char *bootstrap = where_bootstrap(&o->where);
+    char *bootstrap = reach_bootstrap(&o->where, o->timeout_s, REACH_LATER);
     if (bootstrap == NULL) return NULL;
 
     char timeout_ms[24];
@@ -331,9 +332,11 @@ int verb_produce(int argc, char **argv)
 {
     struct produce_options o = {
         .acks = "all", .compression = "none", .partition = -1, .timeout_s = 300};
+    o.where.properties = &o.extra;
     const struct option_row rows[] = {
         ROW_BOOTSTRAP(&o.where),
         ROW_WHERE_DIR(&o.where),
+        ROW_COMMAND_CONFIG(&o.where),
         OPT_TEXT("file", 'f', &o.file, "FILE", "read this file instead of standard input"),
         OPT_TEXT("key-separator", 'K', &o.key_separator, "TEXT",
                  "separator between key and value; without it, the key is null"),

@@ -352,6 +352,7 @@ int verb_quorum(int argc, char **argv)
     const struct option_row rows[] = {
         ROW_BOOTSTRAP(&o.where),
         ROW_WHERE_DIR(&o.where),
+        ROW_COMMAND_CONFIG(&o.where),
         OPT_TEXT("directory-id", 0, &o.directory, "ID",
                  "add, remove: directory.id from meta.properties in its log.dirs"),
         OPT_TEXT("from", 0, &o.from, "DIR", "add: read the directory ID from this log directory"),

@@ -8,6 +8,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "cli/diagnose.h"
 #include "cli/http_get.h"
 #include "cli/local_process.h"
 #include "cli/wire.h"
@@ -15,6 +16,7 @@
 #include "proto/kafka_apis.h"
 #include "proto/msg/describe_cluster.h"
 #include "proto/msg/describe_quorum.h"
+#include "proto/node_config.h"
 #include "proto/rpc.h"
 
 #define RESPONSE_MS 5000
@@ -98,12 +100,37 @@ static enum liveness probe(int fd, const char *cluster)
     return is_same_cluster ? ALIVE : ABSENT;
 }
 
-static size_t probe_controller(unsigned id, const char *address, const char *cluster)
+/* Whether controllers use TLS or SASL, according to the configuration of one of them. */
+static bool are_controllers_secure(const char *file)
+{
+    struct server_config *c = get_memory(sizeof *c);
+    struct slice first = slice_of_text("CONTROLLER");
+    char name[NODE_NAME_SIZE];
+    bool is_read = config_load_file(c, file) == 0 && config_load_environment(c, environ, NULL) == 0;
+    const char *names = config_text(c, "controller.listener.names");
+    (void)config_next_word(&names, &first);
+    snprintf(name, sizeof name, "%.*s", SLICE_TEXT(first));
+    node_normalize_listener(name);
+    const char *protocol = is_read ? node_protocol_of(c, name) : NULL;
+    bool is_secure = protocol != NULL && strcmp(protocol, "PLAINTEXT") != 0;
+    config_close(c);
+    free(c);
+    return is_secure;
+}
+
+/* A secure controller tells a stranger nothing, so it counts as running if it has a listener. */
+static size_t probe_controller(unsigned id, const char *address, const char *cluster,
+                               bool is_secure)
 {
     int fd = tcp_dial(address, RESPONSE_MS);
     if (fd < 0) return 0;
-    enum liveness liveness = probe(fd, cluster);
+    enum liveness liveness = is_secure ? ABSENT : probe(fd, cluster);
     (void)close(fd);
+    if (liveness == ABSENT && (is_secure || diagnose_uses_tls(address))) {
+        fail("controller %u at %s is running; stop it first, even if it has lost its metadata", id,
+             address);
+        return 1;
+    }
     if (liveness == ALIVE)
         fail("controller %u at %s is running and has the cluster's metadata", id, address);
     if (liveness == UNRESPONSIVE)
@@ -128,8 +155,8 @@ static bool is_brokers_cluster(struct wire *w, const char *cluster)
 static size_t probe_broker(unsigned id, const char *address, const char *cluster)
 {
     struct describe_quorum_request_partition partition = {0};
-    struct describe_quorum_request_topic topic = {
-        .topic_name = slice_of_text("__cluster_metadata"), .partitions = {&partition, 1}};
+    struct describe_quorum_request_topic topic = {.topic_name = slice_of_text("__cluster_metadata"),
+                                                  .partitions = {&partition, 1}};
     struct describe_quorum_request request;
     struct describe_quorum_response response;
     struct wire w;
@@ -155,7 +182,7 @@ static size_t probe_broker(unsigned id, const char *address, const char *cluster
 
 /* Asks the other voters and the brokers. The plan (controller/quorum_recovery.c) lists them, one
  * per line. */
-static int refuse_if_any_alive(const char *plan)
+static int refuse_if_any_alive(const char *plan, bool is_secure)
 {
     struct strings lines = {0};
     size_t alive_count = 0;
@@ -169,7 +196,7 @@ static int refuse_if_any_alive(const char *plan)
         bool is_other = strstr(line, "(this one)") == NULL && strstr(line, "(learns)") == NULL;
         if (at == NULL) continue;
         if (is_other && sscanf(line, "    controller %u", &id) == 1)
-            alive_count += probe_controller(id, at + 4, cluster);
+            alive_count += probe_controller(id, at + 4, cluster, is_secure);
         if (sscanf(line, "    broker %u", &id) == 1)
             alive_count += probe_broker(id, at + 4, cluster);
     }
@@ -187,7 +214,7 @@ int quorum_recover(const char *file, bool yes)
     int status = run_daemon(file, false, &plan);
     if (!yes && plan != NULL) (void)fputs(plan, stdout);
     (void)fflush(stdout);
-    if (status == EXIT_OK) status = refuse_if_any_alive(plan);
+    if (status == EXIT_OK) status = refuse_if_any_alive(plan, are_controllers_secure(file));
     if (status == EXIT_OK && yes) status = run_daemon(file, true, &done);
     if (done != NULL) (void)fputs(done, stdout);
     if (status == EXIT_OK && !yes)

@@ -307,15 +307,19 @@ static int execute(const struct recover_options *o, struct wire *w, const json_t
     return EXIT_OK;
 }
 
-/* Returns whether there is a leading controller. Without one, brokers only know old metadata, and
- * no election is possible. */
-static bool has_controller(struct wire *w)
+/* Checks that there is a leading controller. Without one, brokers only know old metadata, and no
+ * election is possible. */
+static int require_controller(struct wire *w)
 {
     struct describe_quorum_request request; /* Without topics: only a response matters. */
     struct describe_quorum_response response;
     kafka_defaults(&schema_describe_quorum_request, &request);
     int rc = wire_call(w, KAFKA_API_DESCRIBE_QUORUM, 2, &request, &response);
-    return rc != 0 || response.error_code == KAFKA_NONE;
+    if (rc != 0 || response.error_code == KAFKA_NONE) return EXIT_OK;
+    if (response.error_code == KAFKA_CLUSTER_AUTHORIZATION_FAILED)
+        return fail("partitions recover: %s", kafka_error_text(response.error_code));
+    return fail("no active controller: leaders cannot be elected, and broker metadata may be "
+                "stale; restore a majority of the controllers first (`jackdaw quorum`)");
 }
 
 /* Adds the plan's id to each row. The id does not cover itself. */
@@ -333,9 +337,7 @@ static void print_json(const json_t *found)
 int recover(const struct recover_options *o, struct wire *w, const struct view *v, char **names,
             size_t count)
 {
-    if (!has_controller(w))
-        return fail("no active controller: leaders cannot be elected, and broker metadata may be "
-                    "stale; restore a majority of the controllers first (`jackdaw quorum`)");
+    if (require_controller(w) != EXIT_OK) return EXIT_FAILED;
     json_t *found = find_leaderless(v, names, count), *brokers = NULL;
     if (found == NULL) return EXIT_FAILED;
 

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/random.h>
 
 #include "common/check.h"
 #include "common/text.h"
@@ -72,6 +73,37 @@ char *shell_word(struct slice bytes)
     }
     *to = '\'';
     return word;
+}
+
+char *join_slices(const struct slice *slices, int32_t count)
+{
+    char *all = NULL;
+    size_t size = 0;
+    FILE *f = open_memstream(&all, &size);
+    CHECK(f != NULL);
+    for (int32_t i = 0; i < count; i++) {
+        char *word = shell_word(slices[i]);
+        fprintf(f, "%s%s", i > 0 ? ", " : "", word);
+        free(word);
+    }
+    int rc = fclose(f);
+    CHECK(rc == 0);
+    return all;
+}
+
+char *without_controls(char *text)
+{
+    for (char *at = text; *at != 0; at++) {
+        if ((uint8_t)*at < ' ' || *at == 0x7F) *at = ' ';
+    }
+    return text;
+}
+
+void fill_random(void *to, size_t size)
+{
+    CHECK(size <= 256); /* No signal interrupts a request of this size. */
+    ssize_t got = getrandom(to, size, 0);
+    CHECK(got == (ssize_t)size);
 }
 
 char *format_text(const char *format, ...)
@@ -214,11 +246,25 @@ const char *nearest_name(const char *text, const char *const *names, size_t coun
     return best_distance <= 1 + strlen(text) / 3 ? best : NULL;
 }
 
+static bool is_denied;
+
+/* Verbs print Kafka's errors by name, with our text or with librdkafka's. */
 static void print_error(const char *format, va_list args)
 {
-    fputs("jackdaw: ", stderr);
-    vfprintf(stderr, format, args);
-    fputc('\n', stderr);
+    static const char *const denials[] = {"_AUTHORIZATION_FAILED", "not authorized for",
+                                          "authorization failed"};
+    char *text = NULL;
+    int size = vasprintf(&text, format, args);
+    CHECK(size >= 0);
+    for (size_t i = 0; i < sizeof denials / sizeof denials[0]; i++)
+        is_denied |= strcasestr(text, denials[i]) != NULL;
+    fprintf(stderr, "jackdaw: %s\n", text);
+    free(text);
+}
+
+bool has_reported_denial(void)
+{
+    return is_denied;
 }
 
 int fail(const char *format, ...)

@@ -38,6 +38,15 @@ char *copy_slice(struct slice bytes); /* Adds a terminating zero. */
  * characters. The caller frees it. */
 char *shell_word(struct slice bytes);
 
+/* Returns the slices as shell words, separated by ", ". The caller frees the text. */
+char *join_slices(const struct slice *slices, int32_t count);
+
+/* Replaces control characters with blanks, in place, and returns the text. */
+char *without_controls(char *text);
+
+/* Fills memory from the kernel's random generator. */
+void fill_random(void *to, size_t size);
+
 /* Returns a formatted string, which the caller frees. */
 char *format_text(const char *format, ...) __attribute__((format(printf, 1, 2)));
 
@@ -61,6 +70,9 @@ const char *nearest_name(const char *text, const char *const *names, size_t coun
 /* Print "jackdaw: ..." on standard error. fail() returns EXIT_FAILED, usage_error() EXIT_USAGE. */
 int fail(const char *format, ...) __attribute__((format(printf, 1, 2)));
 int usage_error(const char *format, ...) __attribute__((format(printf, 1, 2)));
+
+/* Whether an error message has reported one of Kafka's authorization errors. */
+bool has_reported_denial(void);
 
 /* Returns the exit status of the process: `status`, or EXIT_FAILED with a message if standard
  * output could not be written. */

@@ -57,9 +57,11 @@ int verb_topics(int argc, char **argv)
 {
     struct topics_options o = {
         .partitions = -1, .replication_factor = -1, .partition = -1, .timeout_s = 30};
+    o.where.properties = &o.extra;
     const struct option_row rows[] = {
         ROW_BOOTSTRAP(&o.where),
         ROW_WHERE_DIR(&o.where),
+        ROW_COMMAND_CONFIG(&o.where),
         OPT_NUMBER("partitions", 'p', &o.partitions, "N", 1, 100000,
                    "create: partition count (default: the cluster's); partitions: the new total"),
         OPT_NUMBER("replication-factor", 'r', &o.replication_factor, "N", 1, 1000,

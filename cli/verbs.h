@@ -24,12 +24,16 @@
     X(consume,   "any cluster",       "read records")                                            \
     X(groups,    "any cluster",       "list, describe, reset and delete consumer groups")        \
     X(txn,       "any cluster",       "list, describe and abort transactions")                   \
+    X(users,     "any cluster",       "list, set and delete SCRAM users")                        \
+    X(acls,      "any cluster",       "list, add and remove access rules")                       \
+    X(quotas,    "any cluster",       "list, set and delete client quotas")                      \
     X(why,       "any cluster",       "show why a group rebalanced or consumers are blocked")    \
     X(cluster,   "any cluster",       "show the state of controllers and brokers")               \
     X(quorum,    "any cluster",       "show and change the controller quorum")                   \
     X(features,  "any cluster",       "show and raise feature levels after an upgrade")          \
     X(health,    "any cluster",       "check the health of nodes")                               \
     X(log,       "files",             "inspect and repair a partition's files")                  \
+    X(certificates, "files",          "create and renew a CA's certificates for a cluster")      \
     X(import,    "files",             "import the data of an Apache Kafka cluster")              \
     X(replay,    "files",             "replay a node's event ring, step by step")
 

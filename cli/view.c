@@ -258,7 +258,9 @@ int view_log_dirs(struct wire *w, struct describe_log_dirs_response *out)
     struct describe_log_dirs_request request;
     kafka_defaults(&schema_describe_log_dirs_request, &request);
     request.topics.count = -1;
-    return wire_call(w, KAFKA_API_DESCRIBE_LOG_DIRS, 4, &request, out);
+    int rc = wire_call(w, KAFKA_API_DESCRIBE_LOG_DIRS, 4, &request, out);
+    bool is_denied = rc == 0 && out->error_code == KAFKA_CLUSTER_AUTHORIZATION_FAILED;
+    return is_denied ? wire_refuse(kafka_error_text(out->error_code)) : rc;
 }
 
 json_t *log_dir_row(json_int_t broker, const struct describe_log_dirs_response_result *d)
@@ -302,7 +304,10 @@ static char *partition_name(struct slice topic, long long partition)
 static json_t *sizes_of_broker(struct wire *w)
 {
     struct describe_log_dirs_response response;
-    if (view_log_dirs(w, &response) != 0) return NULL;
+    int rc = view_log_dirs(w, &response);
+    if (rc == -ERR_INVALID && !has_reported_denial())
+        fail("the sizes of replicas are unknown: %s", wire_error_text(rc));
+    if (rc != 0) return NULL;
 
     json_t *sizes = json_object();
     const struct describe_log_dirs_response_result *dirs = response.results.items;

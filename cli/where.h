@@ -8,6 +8,8 @@
 struct where {
     const char *bootstrap; /* --bootstrap-server */
     const char *dir;       /* --dir */
+    const char *command_config;
+    const struct strings *properties; /* -X; NULL if the verb has no such option. */
 };
 
 #define ROW_BOOTSTRAP(w)                                                \
@@ -16,10 +18,17 @@ struct where {
 #define ROW_WHERE_DIR(w)                 \
     OPT_TEXT("dir", 0, &(w)->dir, "DIR", \
              "directory of a local cluster (default: jackdaw-data, if it exists)")
+#define ROW_COMMAND_CONFIG(w)                                   \
+    OPT_TEXT("command-config", 0, &(w)->command_config, "FILE", \
+             "client.properties for TLS and SASL (default: $JACKDAW_COMMAND_CONFIG)")
 
-/* Returns the brokers' addresses: from --bootstrap-server, else from the local cluster in --dir or
- * ./jackdaw-data, else from JACKDAW_BOOTSTRAP, else 127.0.0.1:9092. The caller frees them. NULL:
- * --dir has no cluster, and an error has been printed. */
+/* Returns the brokers' addresses, which the caller frees. NULL: an error has been printed. They are
+ * the first of: --bootstrap-server, the cluster in --dir, bootstrap.servers of --command-config,
+ * the cluster in ./jackdaw-data, JACKDAW_BOOTSTRAP, bootstrap.servers of JACKDAW_COMMAND_CONFIG,
+ * 127.0.0.1:9092.
+ *
+ * The first call loads command_config(): from --command-config, else JACKDAW_COMMAND_CONFIG, else
+ * from the local cluster, if that is secure and all addresses are those of its brokers. */
 char *where_bootstrap(const struct where *w);
 
 /* A node with an HTTP address. */

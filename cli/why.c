@@ -150,6 +150,7 @@ int verb_why(int argc, char **argv)
     const struct option_row rows[] = {
         ROW_BOOTSTRAP(&o.where),
         ROW_WHERE_DIR(&o.where),
+        ROW_COMMAND_CONFIG(&o.where),
         OPT_NUMBER("timeout", 0, &o.timeout_s, "SECONDS", 1, 3600, "request timeout (default: 10)"),
         OPT_FLAG("json", 0, &o.json, "TOPIC/PARTITION: print JSON"),
     };

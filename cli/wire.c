@@ -1,22 +1,33 @@
 #include "cli/wire.h"
 
 #include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "cli/command_config.h"
 #include "cli/http_get.h"
 #include "common/check.h"
+#include "common/tls_client.h"
+#include "proto/kafka_errors.h"
 #include "proto/kafka_frame.h"
 #include "proto/msg/api_versions.h"
+#include "proto/msg/sasl_authenticate.h"
+#include "proto/msg/sasl_handshake.h"
+#include "security/sasl/sasl_client.h"
 
 #define ARENA_SIZE (32u << 20)
 #define FRAME_SIZE_MAX (64u << 20)
 #define HANDSHAKE_MS 500u
+#define LOGIN_MS 5000u /* A broker delays its response to a wrong password. */
+
+static char *refusal;
 
 void wire_init(struct wire *w, const char *bootstrap, uint32_t timeout_ms)
 {
-    *w = (struct wire){.timeout_ms = timeout_ms};
+    *w = (struct wire){.config = command_config(), .timeout_ms = timeout_ms};
     strings_list(&w->servers, bootstrap);
     w->arena.base = grow_memory(NULL, ARENA_SIZE);
     w->arena.size = ARENA_SIZE;
@@ -24,6 +35,8 @@ void wire_init(struct wire *w, const char *bootstrap, uint32_t timeout_ms)
 
 static void disconnect(struct wire *w)
 {
+    tls_client_close(w->tls);
+    w->tls = NULL;
     if (w->fd != 0) close(w->fd - 1);
     w->fd = 0;
 }
@@ -43,13 +56,57 @@ const char *wire_error_text(int rc)
     if (rc == -ERR_AGAIN) return "request timed out";
     if (rc == -ERR_DENIED)
         return "connection closed by the broker, which may not have reached a controller yet";
-    return err_text(rc);
+    return rc == -ERR_INVALID && refusal != NULL ? refusal : err_text(rc);
 }
 
-static int receive(int fd, void *to, size_t size)
+/* Takes ownership of the cause, which may contain text from the broker. */
+static int refuse(char *cause)
 {
+    free(refusal);
+    refusal = without_controls(cause);
+    return -ERR_INVALID;
+}
+
+int wire_refuse(const char *cause)
+{
+    return refuse(copy_text(cause));
+}
+
+static const char *origin(const struct wire *w)
+{
+    return w->config->path != NULL ? w->config->path : "the -X options";
+}
+
+static int after_tls(const struct wire *w, int rc, const char *error)
+{
+    if (rc == -ERR_DENIED)
+        return refuse(format_text("TLS failed: %s (the settings are in %s)", error, origin(w)));
+    return rc == -ERR_IO ? -ERR_ABSENT : rc;
+}
+
+static void set_timeout(struct wire *w, uint32_t timeout_ms)
+{
+    tcp_set_timeout(w->fd - 1, timeout_ms);
+    if (w->tls != NULL) tls_client_set_timeout(w->tls, (int)timeout_ms);
+}
+
+static int receive_tls(struct wire *w, void *to, size_t size)
+{
+    char error[TLS_ERROR_MAX];
+    for (size_t done = 0, got = 0; done < size; done += got) {
+        int rc = tls_client_read(w->tls, (uint8_t *)to + done, size - done, &got, error);
+        if (rc != 0) return after_tls(w, rc, error);
+        if (got == 0) return -ERR_ABSENT;
+    }
+    return 0;
+}
+
+static int receive(struct wire *w, void *to, size_t size)
+{
+    if (w->tls != NULL) return receive_tls(w, to, size);
+
     for (size_t done = 0; done < size;) {
-        ssize_t got = recv(fd, (uint8_t *)to + done, size - done, 0);
+        ssize_t got = recv(w->fd - 1, (uint8_t *)to + done, size - done, 0);
         if (got < 0 && errno == EINTR) continue;
         if (got < 0 && (errno == EAGAIN || errno == EWOULDBLOCK)) return -ERR_AGAIN;
         if (got <= 0) return -ERR_ABSENT;
@@ -58,10 +115,14 @@ static int receive(int fd, void *to, size_t size)
     return 0;
 }
 
-static int send_all(int fd, struct slice bytes)
+static int send_all(struct wire *w, struct slice bytes)
 {
+    char error[TLS_ERROR_MAX];
+    if (w->tls != NULL)
+        return after_tls(w, tls_client_write(w->tls, bytes.data, bytes.size, error), error);
+
     while (bytes.size > 0) {
-        ssize_t put = send(fd, bytes.data, bytes.size, MSG_NOSIGNAL);
+        ssize_t put = send(w->fd - 1, bytes.data, bytes.size, MSG_NOSIGNAL);
         if (put < 0 && errno == EINTR) continue;
         if (put < 0) return errno == EAGAIN || errno == EWOULDBLOCK ? -ERR_AGAIN : -ERR_ABSENT;
         bytes = slice_of(bytes.data + put, bytes.size - (size_t)put);
@@ -73,9 +134,8 @@ static int send_all(int fd, struct slice bytes)
 static int exchange(struct wire *w, struct slice request, struct slice *frame)
 {
     uint8_t length_bytes[4];
-    int fd = w->fd - 1;
-    int rc = send_all(fd, request);
-    rc = rc != 0 ? rc : receive(fd, length_bytes, sizeof length_bytes);
+    int rc = send_all(w, request);
+    rc = rc != 0 ? rc : receive(w, length_bytes, sizeof length_bytes);
     if (rc != 0) return rc;
 
     struct reader r = reader_of(slice_of(length_bytes, sizeof length_bytes));
@@ -84,83 +144,192 @@ static int exchange(struct wire *w, struct slice request, struct slice *frame)
 
     w->response = grow_memory(w->response, length);
     *frame = slice_of(w->response, length);
-    return receive(fd, w->response, length);
+    return receive(w, w->response, length);
 }
 
-/* The kernel accepts connections for a broker that hangs. Brokers that do not answer ApiVersions in
- * time are skipped. */
-static int handshake(struct wire *w)
+static int encode(const struct wire *w, const struct kafka_api *api, int16_t version, int32_t id,
+                  const void *request, struct writer *out)
 {
-    const struct kafka_api *api = kafka_api_find(KAFKA_API_API_VERSIONS);
-    struct api_versions_request request = {0};
+    const char *client_id = w->config->client_id != NULL ? w->config->client_id : "jackdaw";
+    size_t start = kafka_request_begin(out, api, version, id, slice_of_text(client_id));
+    int rc = kafka_encode(api->request, kafka_api_version(api, version), request, out);
+    return rc == 0 ? kafka_frame_end(out, start, NULL, 0) : rc;
+}
+
+static int decode(struct wire *w, const struct kafka_api *api, int16_t version, int32_t id,
+                  struct slice frame, void *response)
+{
+    int32_t correlation_id = 0;
+    struct slice body = {0};
+    int rc = kafka_response_open(frame, api, version, &correlation_id, &body);
+    if (rc != 0 || correlation_id != id) return -ERR_MALFORMED;
+
+    w->arena.used = 0;
+    return kafka_decode(api->response, kafka_api_version(api, version), body, &w->arena, response);
+}
+
+/* One request on a new connection. Without `response`, its response is not decoded. */
+static int call_once(struct wire *w, int16_t api_key, int16_t version, const void *request,
+                     void *response)
+{
+    const struct kafka_api *api = kafka_api_find(api_key);
     struct writer out = writer_with(FRAME_SIZE_MAX);
-    struct slice frame;
-    size_t start = kafka_request_begin(&out, api, 0, 0, slice_of_text("jackdaw"));
-    int rc = kafka_encode(api->request, kafka_api_version(api, 0), &request, &out);
-    if (rc == 0) rc = kafka_frame_end(&out, start, NULL, 0);
+    struct slice frame = {0};
+    int rc = encode(w, api, version, 0, request, &out);
     if (rc == 0) rc = exchange(w, writer_slice(&out), &frame);
-    writer_close(&out);
+    sasl_wipe(&out);
+    return rc == 0 && response != NULL ? decode(w, api, version, 0, frame, response) : rc;
+}
+
+/* ---- SASL. ---- */
+
+static int choose_mechanism(struct wire *w)
+{
+    const char *name = sasl_name_of(w->config->mechanism);
+    struct sasl_handshake_request request = {.mechanism = slice_of_text(name)};
+    struct sasl_handshake_response response;
+    int rc = call_once(w, KAFKA_API_SASL_HANDSHAKE, 1, &request, &response);
+    if (rc != 0 || response.error_code == KAFKA_NONE) return rc;
+    if (response.error_code != KAFKA_UNSUPPORTED_SASL_MECHANISM)
+        return refuse(format_text("the listener does not use SASL; set security.protocol=%s in %s",
+                                  w->tls != NULL ? "SSL" : "PLAINTEXT", origin(w)));
+
+    char *list = join_slices(response.mechanisms.items, response.mechanisms.count);
+    rc = refuse(format_text("the listener does not offer %s; set sasl.mechanism in %s to one of %s",
+                            name, origin(w), list));
+    free(list);
     return rc;
 }
 
-static int dial(struct wire *w, uint32_t connect_ms)
+static int refuse_login(const struct wire *w, struct slice cause)
+{
+    const struct command_config *c = w->config;
+    if (c->mechanism == SASL_OAUTHBEARER)
+        return refuse(format_text("the login failed: %.*s; check the token in %s",
+                                  SLICE_TEXT(cause), c->token_path));
+    return refuse(format_text("the login as %s failed: %.*s; check the user name and the password "
+                              "in %s",
+                              c->username, SLICE_TEXT(cause), origin(w)));
+}
+
+static int authenticate(struct wire *w, struct sasl_client *session)
+{
+    while (session->state == SASL_CONTINUE) {
+        struct sasl_authenticate_request request = {
+            .auth_bytes = slice_or_empty(writer_slice(&session->output))};
+        struct sasl_authenticate_response response;
+        int rc = call_once(w, KAFKA_API_SASL_AUTHENTICATE, 1, &request, &response);
+        if (rc != 0) return rc;
+        if (response.error_code != KAFKA_NONE)
+            return refuse_login(w, response.error_message.size > 0
+                                       ? response.error_message
+                                       : slice_of_text(kafka_error_text(response.error_code)));
+        if (sasl_client_step(session, response.auth_bytes) == SASL_NEEDS_JOB)
+            sasl_client_work(session);
+    }
+    return session->state == SASL_DONE ? 0 : refuse_login(w, slice_of_text(session->cause));
+}
+
+static int log_in(struct wire *w)
+{
+    static struct scram_cache cache; /* A command may connect to many brokers. */
+    const struct command_config *c = w->config;
+    char error[TLS_ERROR_MAX], *token = NULL;
+    int rc = choose_mechanism(w);
+    if (rc != 0) return rc;
+    if (c->mechanism == SASL_OAUTHBEARER && (token = command_config_token(error)) == NULL)
+        return wire_refuse(error);
+
+    const struct sasl_login login = {
+        .mechanism = c->mechanism,
+        .name = slice_of_text(token != NULL ? "" : c->username),
+        .password = slice_of_text(token != NULL ? token : c->password),
+        .is_token = c->is_delegation_token,
+        .cache = &cache,
+    };
+    uint8_t nonce[SASL_RANDOM_SIZE];
+    struct sasl_client session = {0};
+    fill_random(nonce, sizeof nonce);
+    sasl_client_init(&session, &login, nonce);
+    rc = authenticate(w, &session);
+    if (rc == 0) cache = session.cache;
+    sasl_client_close(&session);
+    free(token);
+    return rc;
+}
+
+/* ---- Connections. ---- */
+
+static int start_tls(struct wire *w, const char *server, uint32_t timeout_ms)
+{
+    char host[256], error[TLS_ERROR_MAX];
+    const char *port = NULL;
+    bool is_valid = tcp_split_address(server, host, sizeof host, &port);
+    CHECK(is_valid); /* tcp_dial() has accepted it. */
+    int rc = tls_client_open(w->config->context, w->fd - 1, host, (int)timeout_ms, &w->tls, error);
+    return after_tls(w, rc, error);
+}
+
+/* The kernel accepts connections for a broker that hangs. Brokers that do not answer ApiVersions in
+ * time are skipped. *has_responded: this one has answered. */
+static int dial(struct wire *w, uint32_t connect_ms, bool *has_responded)
 {
     const char *server = w->servers.items[w->next];
     w->next = (w->next + 1) % w->servers.count;
     int fd = tcp_dial(server, connect_ms);
     if (fd < 0) return fd;
+
     w->fd = fd + 1;
-    int rc = handshake(w);
-    if (rc == 0) tcp_set_timeout(fd, w->timeout_ms);
+    struct api_versions_request request = {0};
+    int rc = w->config->has_tls ? start_tls(w, server, connect_ms) : 0;
+    if (rc == 0) rc = call_once(w, KAFKA_API_API_VERSIONS, 0, &request, NULL);
+    *has_responded = rc == 0;
+    if (rc == 0 && w->config->has_sasl) {
+        set_timeout(w, LOGIN_MS);
+        rc = log_in(w);
+    }
+    if (rc == 0) set_timeout(w, w->timeout_ms);
     return rc;
 }
 
 /* Tries the brokers in turn until one answers. *was_sent: a broker may have executed the request.
  * -ERR_AGAIN: a broker did not answer. -ERR_DENIED: a broker accepted the connection and closed
- * it. */
+ * it. Another broker may have a better certificate, but all know the same users. */
 static int try_all(struct wire *w, struct slice request, uint32_t connect_ms, bool *was_sent,
                    struct slice *frame)
 {
-    bool timed_out = false, was_closed = false;
+    bool timed_out = false, was_closed = false, was_refused = false;
     int rc = -ERR_ABSENT;
     for (size_t i = 0; i <= w->servers.count; i++) {
         bool is_new = w->fd == 0; /* An existing connection may end with its broker. */
-        rc = w->fd != 0 ? 0 : dial(w, connect_ms);
+        bool has_responded = false;
+        rc = w->fd != 0 ? 0 : dial(w, connect_ms, &has_responded);
         bool is_sent = rc == 0;
         *was_sent = *was_sent || is_sent;
         if (is_sent) rc = exchange(w, request, frame);
         if (rc == 0) return 0;
         was_closed = was_closed || (is_new && w->fd != 0 && rc == -ERR_ABSENT);
+        was_refused = was_refused || rc == -ERR_INVALID;
         timed_out = timed_out || rc == -ERR_AGAIN;
         disconnect(w);
+        if (rc == -ERR_INVALID && has_responded) return rc;
     }
     if (timed_out) return -ERR_AGAIN;
+    if (was_refused) return -ERR_INVALID;
     return was_closed ? -ERR_DENIED : rc;
-}
-
-static int decode(struct wire *w, const struct kafka_api *api, int16_t version, struct slice frame,
-                  void *response)
-{
-    int32_t correlation_id = 0;
-    struct slice body = {0};
-    int rc = kafka_response_open(frame, api, version, &correlation_id, &body);
-    if (rc != 0 || correlation_id != w->correlation_id) return -ERR_MALFORMED;
-
-    w->arena.used = 0;
-    return kafka_decode(api->response, kafka_api_version(api, version), body, &w->arena, response);
 }
 
 int wire_call(struct wire *w, int16_t api_key, int16_t version, const void *request, void *response)
 {
     const struct kafka_api *api = kafka_api_find(api_key);
     CHECK(api != NULL);
+    if (w->config == NULL) return -ERR_ABSENT; /* It is closed. */
+    if (w->config->unsupported != NULL) return wire_refuse(w->config->unsupported);
+
     struct writer out = writer_with(FRAME_SIZE_MAX);
     struct slice frame = {0};
     w->correlation_id++;
-    size_t start =
-        kafka_request_begin(&out, api, version, w->correlation_id, slice_of_text("jackdaw"));
-    int rc = kafka_encode(api->request, kafka_api_version(api, version), request, &out);
-    if (rc == 0) rc = kafka_frame_end(&out, start, NULL, 0);
+    int rc = encode(w, api, version, w->correlation_id, request, &out);
     if (rc == 0 && w->servers.count == 0) rc = -ERR_ABSENT;
 
     bool was_sent = false;
@@ -168,8 +337,8 @@ int wire_call(struct wire *w, int16_t api_key, int16_t version, const void *requ
     if (rc == 0) rc = try_all(w, writer_slice(&out), connect_ms, &was_sent, &frame);
     if (rc == -ERR_AGAIN && !was_sent && connect_ms < w->timeout_ms)
         rc = try_all(w, writer_slice(&out), w->timeout_ms, &was_sent, &frame);
-    writer_close(&out);
-    if (rc == 0) rc = decode(w, api, version, frame, response);
+    sasl_wipe(&out);
+    if (rc == 0) rc = decode(w, api, version, w->correlation_id, frame, response);
     if (rc != 0) disconnect(w);
     return rc;
 }

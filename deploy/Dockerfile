@@ -20,7 +20,7 @@ RUN /tmp/install-deps --runtime \
  && rm -rf /tmp/* /var/lib/apt/lists/* /var/cache/* /var/log/* /usr/share/info /usr/share/locale /usr/share/man \
  && find /usr/share/doc -type f ! -name copyright -delete
 COPY --from=build /out/usr/local /usr/local
-COPY deploy/entrypoint /usr/local/libexec/jackdaw/entrypoint
+COPY deploy/entrypoint deploy/create-secrets /usr/local/libexec/jackdaw/
 COPY deploy/image.properties /etc/jackdaw/server.properties
 
 FROM scratch

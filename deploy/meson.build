@@ -12,6 +12,8 @@ install_data('systemd/jackdaw.sysusers.conf', rename: 'jackdaw.conf',
   install_dir: prefix / 'lib' / 'sysusers.d')
 install_data('../README.md', '../DESIGN.md', 'examples/broker.properties',
   'examples/controller.properties', install_dir: docdir)
+install_data('examples/secure/broker.properties', 'examples/secure/controller.properties',
+  install_dir: docdir / 'secure')
 install_subdir('../docs', install_dir: docdir)
 # Earlier versions installed the reference under this name.
 install_data('../docs/configuration-reference.md', rename: 'CONFIG.md', install_dir: docdir)

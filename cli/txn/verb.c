@@ -75,6 +75,7 @@ int verb_txn(int argc, char **argv)
     const struct option_row rows[] = {
         ROW_BOOTSTRAP(&o.where),
         ROW_WHERE_DIR(&o.where),
+        ROW_COMMAND_CONFIG(&o.where),
         OPT_GIVEN("start-offset", &o.command.start_offset, "N", 0, INT64_MAX, &o.has_start_offset,
                   "abort: the first offset of the hanging transaction"),
         OPT_NUMBER("timeout", 0, &o.timeout_s, "SECONDS", 1, 3600, "request timeout (default: 10)"),

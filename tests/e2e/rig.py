@@ -49,7 +49,7 @@ class Cluster:
 
     run_timeout_s = None
 
-    def __init__(self, build, port=PORT_FIRST, settings=(), brokers=3, controllers=3):
+    def __init__(self, build, port=PORT_FIRST, settings=(), brokers=3, controllers=3, is_secure=False):
         self.jackdaw = os.path.join(os.path.abspath(build), "cli", "jackdaw")
         self.witness_program = os.path.join(os.path.abspath(build), "tests", "bench", "witness")
         self.port = port
@@ -58,6 +58,7 @@ class Cluster:
         self.settings = list(settings)
         self.brokers, self.controllers = BROKERS[:brokers], [f"controller-{n}" for n in range(1, controllers + 1)]
         self.witnesses = []
+        self.is_secure = is_secure
 
     def __enter__(self):
         for self.port in range(self.port, self.port + 4 * PORTS, PORTS):
@@ -104,6 +105,7 @@ class Cluster:
 
     def up(self):
         shape = ["--brokers", str(len(self.brokers)), "--controllers", str(len(self.controllers)), "--port", str(self.port)]
+        shape += ["--secure"] if self.is_secure else []
         self.run("up", *shape, *[word for s in self.settings for word in ("--set", s)])
         # A majority is enough to start. A controller that starts later votes once the log has its directory ID.
         until("every controller may vote", lambda: all(self.may_vote(node) for node in self.controllers))
