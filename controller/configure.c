@@ -131,7 +131,15 @@ int controller_configure(struct server_config *c, struct controller_options *o)
     fill_numbers(c, o);
     rc = fill_voters(c, o);
     if (rc == 0) rc = fill_directory(c, o);
+    if (rc == 0)
+        rc = security_configure_controller(c, o->listen_host, o->listen_port, o->log_dir,
+                                           &o->node.security);
     if (rc != 0) return rc;
-    return security_configure_controller(c, o->listen_host, o->listen_port, o->log_dir,
-                                         &o->node.security);
+
+    /* Of several listeners, the first of controller.listener.names is the main one. */
+    const struct listener_security *first = o->node.security->controller_listener;
+    if (!first->is_served) return 0;
+    (void)snprintf(o->listen_host, sizeof o->listen_host, "%s", first->host);
+    o->listen_port = first->port;
+    return 0;
 }

@@ -36,8 +36,27 @@ struct conn *conn_of(struct controller *c, enum conn_kind kind, uint32_t node_id
     return NULL;
 }
 
+void conn_set_stranger(struct controller *c, struct conn *conn, bool is_stranger)
+{
+    if (conn->is_stranger == is_stranger) return;
+
+    conn->is_stranger = is_stranger;
+    if (is_stranger) {
+        conn->stranger_until_ms = env_now_ms(c->env) + c->auth.options->handshake_timeout_ms;
+        TAILQ_INSERT_TAIL(&c->strangers, conn, stranger_link);
+        c->stranger_count++;
+    } else {
+        TAILQ_REMOVE(&c->strangers, conn, stranger_link);
+        c->stranger_count--;
+    }
+}
+
 void conn_free(struct controller *c, struct conn *conn)
 {
+    conn_set_stranger(c, conn, false);
+    node_dial_close(&conn->dial);
+    rpc_login_free(conn->login);
+    free(conn->principal);
     HASH_DEL(c->conns, conn);
     buf_unref(conn->registration);
     buf_unref(conn->cursor.snapshot);
@@ -79,8 +98,8 @@ void send_not_leader(struct controller *c, struct conn *conn)
     msg.not_leader.leader_id = is_self ? RAFT_NOBODY : known_leader(c);
     msg.not_leader.term = c->raft.vote.term;
     /* The address, because the controller may have joined after the broker was configured. */
-    const struct node_voter *at = members_address(c, msg.not_leader.leader_id);
-    if (at != NULL) {
+    const struct node_voter *at = members_dial_address(c, msg.not_leader.leader_id);
+    if (at != NULL && members_have_listener(c, conn->listener)) {
         msg.not_leader.host = slice_of_text(at->host);
         msg.not_leader.port = at->port;
     }

@@ -24,6 +24,7 @@
 #include "controller/token_hmacs.h"
 #include "journal/journal.h"
 #include "proto/rpc.h"
+#include "security/nodes/rpc_login.h"
 
 #define ADDRESSES_MAX 32                          /* Of current and former members. */
 #define STREAM_QUEUE_MAX_BYTES (2u * 1024 * 1024) /* Queued on a stream, before it has to wait. */
@@ -45,7 +46,8 @@ enum phase {
     PHASE_HALTED, /* env_halt() was called: events are ignored. */
 };
 
-enum tag { TAG_LISTENER = 1, TAG_HTTP, TAG_PEER, TAG_PROBE };
+/* The tag of a listener of the security options is TAG_NAMED_LISTENERS plus its index. */
+enum tag { TAG_LISTENER = 1, TAG_HTTP, TAG_PEER, TAG_PROBE, TAG_NAMED_LISTENERS };
 
 /* Kinds of jobs that are not the journal's. */
 enum job_kind {
@@ -95,7 +97,16 @@ struct conn {
     uint32_t pending_heartbeats; /* Sessions. */
     struct cursor cursor;        /* Streams. */
     UT_hash_handle hh;
+
+    const struct listener_security *listener; /* That accepted it; NULL: none, or no options. */
+    char *principal;                          /* NULL: the peer has not authenticated. */
+    struct sasl_server *login;                /* While the peer authenticates. */
+    struct node_dial dial;                    /* CONN_VOTER_OUT. */
+    bool is_stranger;                         /* It is secure, and its peer is not known yet. */
+    uint64_t stranger_until_ms;
+    TAILQ_ENTRY(conn) stranger_link;
 };
+TAILQ_HEAD(conn_list, conn);
 
 struct peer {
     uint32_t id;
@@ -281,6 +292,9 @@ struct controller {
     uint64_t unconfirmed_until_ms; /* Set after a pause: another node may lead. */
 
     /* Security. */
+    struct node_auth auth;
+    struct conn_list strangers; /* The oldest first. */
+    uint32_t stranger_count;
     struct first_users first_users;
     struct token_hmacs token_hmacs;
     uint64_t tokens_due_ms; /* The next check for expired tokens. */

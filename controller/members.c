@@ -23,10 +23,39 @@ const struct node_voter *members_address(const struct controller *c, uint32_t id
     for (uint32_t i = 0; i < c->address_count; i++) {
         if (c->addresses[i].id == id) return &c->addresses[i];
     }
+    return members_configured_address(c, id);
+}
+
+const struct node_voter *members_configured_address(const struct controller *c, uint32_t id)
+{
     for (uint32_t i = 0; i < c->options.voter_count; i++) {
         if (c->options.voters[i].id == id) return &c->options.voters[i];
     }
     return NULL;
+}
+
+bool members_may_change_listener(const struct controller *c)
+{
+    const struct security_options *o = c->options.node.security;
+    uint32_t served_count = 0;
+    bool is_secure = false;
+    for (uint32_t i = 0; o != NULL && i < o->listener_count; i++) {
+        served_count += o->listeners[i].is_served;
+        is_secure |= security_protocol_of(&o->listeners[i]) != SECURITY_PLAINTEXT;
+    }
+    return served_count > 1 && is_secure;
+}
+
+const struct node_voter *members_dial_address(const struct controller *c, uint32_t id)
+{
+    const struct node_voter *at =
+        members_may_change_listener(c) ? members_configured_address(c, id) : NULL;
+    return at != NULL ? at : members_address(c, id);
+}
+
+bool members_have_listener(const struct controller *c, const struct listener_security *l)
+{
+    return !members_may_change_listener(c) || l == c->options.node.security->controller_listener;
 }
 
 void members_set_address(struct controller *c, uint32_t id, struct slice host, uint16_t port)

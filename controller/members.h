@@ -33,6 +33,20 @@ struct raft_members members_of_record(const struct meta_record *record);
 const struct node_voter *members_address(const struct controller *c, uint32_t id);
 void members_set_address(struct controller *c, uint32_t id, struct slice host, uint16_t port);
 
+/* Whether the controller has several listeners and one is secure, as while security is turned on.
+ * The addresses in the log may then be those of another listener than the one that it connects to.
+ */
+bool members_may_change_listener(const struct controller *c);
+
+/* The address in controller.quorum.voters; NULL: none. */
+const struct node_voter *members_configured_address(const struct controller *c, uint32_t id);
+
+/* The address to connect to; NULL: unknown. */
+const struct node_voter *members_dial_address(const struct controller *c, uint32_t id);
+
+/* Whether those addresses belong to listener `l` of the members. */
+bool members_have_listener(const struct controller *c, const struct listener_security *l);
+
 /* Handles the hello of a voter, which states whether it knows of an existing cluster. */
 void members_on_hello(struct controller *c, uint32_t id, bool knows_a_cluster);
 

@@ -73,7 +73,7 @@ static void sync_with_members(struct controller *c)
     c->peer_count = 0;
     for (uint32_t i = 0; i < set.count; i++) {
         uint32_t id = set.items[i].id;
-        const struct node_voter *at = members_address(c, id);
+        const struct node_voter *at = members_dial_address(c, id);
         if (id == c->options.node_id || at == NULL) continue;
         struct peer *p = &c->peers[c->peer_count++];
         *p = (struct peer){.id = id, .dial_ms = env_now_ms(c->env), .pause_ms = PAUSE_MIN_MS};
@@ -115,8 +115,13 @@ void peers_dial(struct controller *c)
         struct env_endpoint to = {
             .port = p->address.port, .tag = TAG_PEER, .frame_max_bytes = RPC_FRAME_MAX_BYTES};
         (void)snprintf(to.host, sizeof to.host, "%s", p->address.host);
-        p->conn = env_dial(c->env, &to);
+        const struct security_options *security = c->options.node.security;
+        struct node_dial dial = {0};
+        p->conn =
+            node_dial_open(&c->auth, &dial, security != NULL ? security->controller_listener : NULL,
+                           NODE_CONTROLLER, node_of_voter(p->id), to);
         struct conn *conn = conn_add(c, p->conn, CONN_VOTER_OUT, p->address.host);
+        conn->dial = dial;
         conn->node_id = p->id;
     }
 }
@@ -167,7 +172,7 @@ static void send_hello(struct controller *c, uint64_t conn)
     hello.hello.version = slice_of_text(JACKDAW_VERSION);
     hello.hello.level_max = META_LEVEL;
     hello.hello.term = c->raft.vote.term;
-    const struct node_voter *own = members_address(c, c->options.node_id);
+    const struct node_voter *own = members_dial_address(c, c->options.node_id);
     if (own != NULL && raft_members_find(&last_set(c)->members, c->options.node_id) != NULL) {
         hello.hello.set_index = last_set(c)->index;
         hello.hello.host = slice_of_text(own->host);
@@ -184,7 +189,8 @@ uint32_t peers_on_connected(struct controller *c, struct conn *conn)
 
     p->is_connected = true;
     p->pause_ms = PAUSE_MIN_MS;
-    members_set_address(c, p->id, slice_of_text(p->address.host), p->address.port);
+    if (!members_may_change_listener(c))
+        members_set_address(c, p->id, slice_of_text(p->address.host), p->address.port);
     send_hello(c, conn->id);
     return p->id;
 }
@@ -194,10 +200,8 @@ uint32_t peers_on_connected(struct controller *c, struct conn *conn)
  * to change it. */
 static void try_other_address(struct controller *c, struct peer *p)
 {
-    const struct node_voter *logged = members_address(c, p->id), *other = NULL;
-    for (uint32_t i = 0; i < c->options.voter_count; i++) {
-        if (c->options.voters[i].id == p->id) other = &c->options.voters[i];
-    }
+    const struct node_voter *logged = members_dial_address(c, p->id);
+    const struct node_voter *other = members_configured_address(c, p->id);
     if (logged == NULL || other == NULL) return;
     if (logged->port == other->port && strcmp(logged->host, other->host) == 0) return;
 
@@ -222,6 +226,8 @@ uint32_t peers_on_closed(struct controller *c, struct conn *conn, enum env_reaso
         log_warn(c->env, "voter %u: cannot resolve host name %s", node_of_voter(p->id),
                  p->address.host);
     if (!was_connected) try_other_address(c, p);
+    /* With TLS 1.3 a server refuses a certificate after the client's handshake has ended. */
+    if (reason == ENV_REASON_HANDSHAKE && was_connected) p->pause_ms = PAUSE_MAX_MS;
     p->conn = 0;
     p->is_connected = false;
     uint64_t dial_ms = env_now_ms(c->env) + p->pause_ms;
@@ -344,6 +350,10 @@ void peers_on_refused(struct controller *c, struct conn *conn, const struct rpc_
                    (const char *)msg->refused.text.data);
     p->dial_ms = now_ms + PAUSE_REFUSED_MS;
     p->foreign_ms = msg->refused.error == KAFKA_INCONSISTENT_CLUSTER_ID ? now_ms : 0;
+    if (rpc_login_is_refusal(msg)) {
+        (void)node_dial_on_refused(&c->auth, &conn->dial, msg->refused.text);
+        return;
+    }
     if (p->foreign_ms != 0 && is_majority_foreign(c)) {
         controller_halt(
             c,

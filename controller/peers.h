@@ -17,7 +17,7 @@ struct peer *peers_find(struct controller *c, uint32_t id);
 void peers_dial(struct controller *c);
 uint64_t peers_deadline_ms(const struct controller *c);
 
-/* A connection that we dialled is established; sends the hello. Returns the peer's id. */
+/* A connection that we dialled is authenticated; sends the hello. Returns the peer's id. */
 uint32_t peers_on_connected(struct controller *c, struct conn *conn);
 
 /* A connection that we dialled is closed. Returns the peer's id if it was established, else 0.

@@ -1,6 +1,7 @@
 #include "controller/periodic.h"
 
 #include <stdio.h>
+#include <string.h>
 
 #include "common/check.h"
 #include "common/text.h"
@@ -61,6 +62,8 @@ static void create_cluster(struct controller *c)
     decision_close(&d);
 }
 
+/* Only TCP connects, whatever the protocol of the listener: a refusal shows that the process is
+ * gone. */
 static void dial(struct controller *c, int32_t id)
 {
     const struct meta_broker *b = meta_broker_find(&c->tentative, id);
@@ -78,6 +81,16 @@ static void dial(struct controller *c, int32_t id)
     if (old != NULL) conn_close(c, old, false);
     struct conn *conn = conn_add(c, env_dial(c->env, &to), CONN_PROBE, to.host);
     conn->node_id = (uint32_t)id;
+}
+
+/* A secure listener would log the silent connection as a client that fails to authenticate. */
+static void maybe_close_probe(struct controller *c, int32_t id)
+{
+    const struct meta_broker *b = meta_broker_find(&c->tentative, id);
+    const struct meta_image_listener *at = meta_listener_find(b, b->replication_listener);
+    struct conn *probe = conn_of(c, CONN_PROBE, (uint32_t)id);
+    if (probe != NULL && at != NULL && strcmp(at->protocol, "PLAINTEXT") != 0)
+        conn_close(c, probe, false);
 }
 
 static bool act(struct controller *c, const struct liveness_verdict *verdict)
@@ -104,7 +117,10 @@ static bool act(struct controller *c, const struct liveness_verdict *verdict)
     int rc = quorum_propose(c, &d, &index);
     decision_close(&d);
     if (rc != 0) return false;
-    if (verdict->action == LIVENESS_FENCE) liveness_on_fenced(&c->liveness, verdict->id, index);
+    if (verdict->action == LIVENESS_FENCE) {
+        liveness_on_fenced(&c->liveness, verdict->id, index);
+        maybe_close_probe(c, verdict->id);
+    }
     if (verdict->action == LIVENESS_UNFENCE) leader_recovery_on_unfenced(c);
     return true;
 }

@@ -8,6 +8,7 @@
 #include "common/check.h"
 #include "proto/topic_configs.h"
 #include "proto/voter_ids.h"
+#include "security/nodes/metrics.h"
 
 #define METRICS_MAX_BYTES (1024u * 1024)
 
@@ -186,6 +187,15 @@ static uint32_t count_fenced(const struct meta_image *image)
     return count;
 }
 
+static void write_security(struct writer *out, const struct controller *c)
+{
+    char text[NODE_METRICS_TEXT_MAX];
+    struct strbuf w = {.to = text, .size = sizeof text};
+    struct node_metrics numbers = node_metrics_of(&c->auth);
+    node_metrics_print(&w, "jackdaw_controller_", "_total", &numbers, c->options.node.security);
+    write_bytes(out, text, w.used);
+}
+
 static void serve_metrics(struct controller *c, uint64_t http_id)
 {
     struct partition_counts n = count_partitions(&c->committed);
@@ -235,6 +245,7 @@ static void serve_metrics(struct controller *c, uint64_t http_id)
         write_text(&out, "jackdaw_controller_%s%s %llu\n", g->name, suffix,
                    (unsigned long long)g->value);
     }
+    write_security(&out, c);
     env_http_respond(c->env, http_id, 200, "text/plain; version=0.0.4", writer_slice(&out));
     writer_close(&out);
 }

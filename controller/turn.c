@@ -18,6 +18,7 @@
 #include "controller/shutdown.h"
 #include "controller/snapshot.h"
 #include "controller/status.h"
+#include "controller/strangers.h"
 #include "controller/stream.h"
 #include "controller/voters.h"
 #include "controller/waiters.h"
@@ -61,6 +62,7 @@ struct controller *controller_open(struct env *env, const struct controller_opti
     STAILQ_INIT(&c->held);
     TAILQ_INIT(&c->waiters);
     TAILQ_INIT(&c->handovers);
+    TAILQ_INIT(&c->strangers);
     LIST_INIT(&c->jobs);
     reserve_open(c);
     c->log.first_index = 1;
@@ -71,6 +73,8 @@ struct controller *controller_open(struct env *env, const struct controller_opti
     ring_open(&c->ring, &label, options->node.ring_bytes);
     ring_file_open(&c->ring_file, options->log_dir, 0, options->node.ring_flush_ms, JOB_RING,
                    RING_LANE);
+    node_auth_open(&c->auth, env, options->node.security, NODE_CONTROLLER);
+    node_auth_derive_users(&c->auth);
     first_users_init(&c->first_users, env, options->node.security);
     c->boot = boot_new(c);
     env_submit(env, &c->boot->job);
@@ -114,22 +118,12 @@ static void start_serving(struct controller *c)
         start_quorum_recovery(c, vote);
         return;
     }
-    if (!quorum_start(c, &vote, NULL)) return;
+    if (!quorum_start(c, &vote, NULL) || !strangers_listen(c)) return;
 
-    struct env_endpoint at = {.port = c->options.listen_port,
-                              .tag = TAG_LISTENER,
-                              .frame_max_bytes = HELLO_FRAME_MAX_BYTES,
-                              .pause_after_first = true};
-    (void)snprintf(at.host, sizeof at.host, "%s", c->options.listen_host);
-    int rc = env_listen(c->env, &at);
-    if (rc != 0) {
-        controller_halt(c, "cannot listen on %s:%u: %s", at.host, at.port, err_text(rc));
-        return;
-    }
     struct env_endpoint http = {
         .port = c->options.node.http_port, .tag = TAG_HTTP, .is_http = true};
     (void)snprintf(http.host, sizeof http.host, "%s", c->options.node.http_host);
-    rc = http.port == 0 ? 0 : env_listen(c->env, &http);
+    int rc = http.port == 0 ? 0 : env_listen(c->env, &http);
     if (rc != 0) {
         controller_halt(c, "cannot listen for HTTP on %s:%u: %s", http.host, http.port,
                         err_text(rc));
@@ -138,7 +132,7 @@ static void start_serving(struct controller *c)
     c->phase = PHASE_UP;
     peers_open(c);
     log_info(c->env, "controller %u listens on %s:%u; metadata up to %llu, snapshot at %llu",
-             node_of_voter(c->options.node_id), at.host, at.port,
+             node_of_voter(c->options.node_id), c->options.listen_host, c->options.listen_port,
              (unsigned long long)(metalog_next(&c->log) - 1),
              (unsigned long long)c->snapshot_index);
 }
@@ -381,9 +375,33 @@ static void on_voter_frame(struct controller *c, struct conn *conn, const struct
     conn_close(c, conn, false);
 }
 
+static void on_closed(struct controller *c, struct conn *conn, enum env_reason reason);
+
+static void drop(struct controller *c, struct conn *conn)
+{
+    env_close(c->env, conn->id, false);
+    on_closed(c, conn, ENV_REASON_RESET);
+}
+
+/* Continues after a step of the authentication of a connection that we dialled. */
+static void on_login_step(struct controller *c, struct conn *conn, enum node_step step)
+{
+    conn_set_stranger(c, conn, step == NODE_CONTINUE);
+    if (step == NODE_FAILED) drop(c, conn);
+    if (step != NODE_DONE) return;
+    struct raft_event event = {.kind = RAFT_PEER_CONNECTED, .peer = peers_on_connected(c, conn)};
+    quorum_step(c, &event);
+}
+
 static void on_message(struct controller *c, struct conn *conn, const struct rpc_msg *msg,
                        struct buf *frame)
 {
+    if (conn->dial.is_pending) {
+        on_login_step(c, conn, rpc_login_on_response(&c->auth, &conn->dial, msg));
+        return;
+    }
+    if (!strangers_admit(c, conn, msg)) return;
+
     switch (conn->kind) {
     case CONN_UNIDENTIFIED: on_hello(c, conn, msg); return;
     case CONN_VOTER_IN: on_voter_frame(c, conn, msg); return;
@@ -397,8 +415,6 @@ static void on_message(struct controller *c, struct conn *conn, const struct rpc
     }
 }
 
-static void on_closed(struct controller *c, struct conn *conn, enum env_reason reason);
-
 static void on_frame(struct controller *c, struct conn *conn, struct buf *frame)
 {
     struct rpc_msg msg;
@@ -408,9 +424,15 @@ static void on_frame(struct controller *c, struct conn *conn, struct buf *frame)
     if (rc == 0) return;
 
     c->malformed_count++;
-    log_warn(c->env, "invalid frame from %s: %s", conn->address, err_text(rc));
-    env_close(c->env, conn->id, false);
-    on_closed(c, conn, ENV_REASON_RESET);
+    if (!strangers_note_invalid(c, conn, "it sent an invalid frame"))
+        log_warn(c->env, "invalid frame from %s: %s", conn->address, err_text(rc));
+    drop(c, conn);
+}
+
+static void on_other_protocol(struct controller *c, const struct conn *conn)
+{
+    if (!strangers_note_invalid(c, conn, "it sent TLS, HTTP or a frame of more than 64 KiB"))
+        log_warn(c->env, "%s does not use the controller protocol", conn->address);
 }
 
 static void on_closed(struct controller *c, struct conn *conn, enum env_reason reason)
@@ -425,7 +447,7 @@ static void on_closed(struct controller *c, struct conn *conn, enum env_reason r
         break;
     case CONN_UNIDENTIFIED:
         if (reason == ENV_REASON_TOO_LARGE || reason == ENV_REASON_HTTP || reason == ENV_REASON_TLS)
-            log_warn(c->env, "%s does not use the controller protocol", conn->address);
+            on_other_protocol(c, conn);
         conn_free(c, conn);
         break;
     case CONN_VOTER_IN:
@@ -439,9 +461,8 @@ static void on_closed(struct controller *c, struct conn *conn, enum env_reason r
 static void on_connected(struct controller *c, struct conn *conn)
 {
     if (conn->kind == CONN_PROBE) periodic_on_probe_connected(c, conn);
-    if (conn->kind != CONN_VOTER_OUT) return;
-    struct raft_event event = {.kind = RAFT_PEER_CONNECTED, .peer = peers_on_connected(c, conn)};
-    quorum_step(c, &event);
+    if (conn->kind == CONN_VOTER_OUT)
+        on_login_step(c, conn, rpc_login_on_connected(&c->auth, &conn->dial));
 }
 
 /* ---- The file log-reached. ---- */
@@ -524,7 +545,7 @@ static void on_event(struct controller *c, const struct env_event *e)
     }
     if (e->kind == ENV_STOP) on_stop(c);
     if (e->kind == ENV_HTTP && !is_halted(c)) status_on_request(c, e);
-    if (is_up && e->kind == ENV_ACCEPTED) (void)conn_add(c, e->conn, CONN_UNIDENTIFIED, e->address);
+    if (is_up && e->kind == ENV_ACCEPTED) strangers_on_accepted(c, e);
     bool is_of_conn = e->kind == ENV_CONNECTED || e->kind == ENV_FRAME || e->kind == ENV_CLOSED ||
                       e->kind == ENV_DRAINED;
     if (is_up && is_of_conn) conn = conn_find(c, e->conn);
@@ -599,6 +620,8 @@ static void report_connected(struct controller *c)
 /* Runs the tasks that depend on the events of the turn, or on time. */
 static void work(struct controller *c)
 {
+    struct conn *expired;
+    while ((expired = strangers_next_expired(c)) != NULL) drop(c, expired);
     peers_dial(c);
     report_connected(c);
     if (env_now_ms(c->env) >= raft_deadline_ms(&c->raft)) {
@@ -644,6 +667,7 @@ static uint64_t next_deadline(const struct controller *c)
     if (reached_index_to_write(c) > 0 && !c->reached.is_being_written)
         deadline = sooner(deadline, c->reached.due_ms);
     deadline = sooner(deadline, reserve_deadline_ms(c));
+    deadline = sooner(deadline, strangers_deadline_ms(c));
     if (!c->is_leading) return deadline;
     deadline = sooner(deadline, waiters_deadline_ms(c));
     if (c->phase == PHASE_STOPPING) return deadline; /* The remaining tasks have ended. */
@@ -695,6 +719,7 @@ void controller_close(struct controller *c, bool world_is_gone)
     metalog_close(&c->log);
     meta_image_close(&c->committed);
     meta_image_close(&c->tentative);
+    node_auth_close(&c->auth);
     first_users_close(&c->first_users);
     token_hmacs_close(&c->token_hmacs);
     scratch_close(c);

@@ -186,6 +186,39 @@ static bool promote_learner(struct controller *c, struct raft_members *set, stru
     return false;
 }
 
+/* Whether all members connect to each other with this controller's first listener. */
+static bool have_same_listener(struct controller *c, const struct raft_members *set)
+{
+    for (uint32_t i = 0; i < set->count; i++) {
+        uint32_t id = set->items[i].id;
+        if (id == c->options.node_id) continue;
+        const struct conn *in = conn_of(c, CONN_VOTER_IN, id);
+        const struct peer *out = peers_find(c, id);
+        if (in == NULL || out == NULL || !out->is_connected) return false;
+        if (!members_have_listener(c, in->listener)) return false;
+    }
+    return true;
+}
+
+/* Writes the addresses of a new listener into the log, once no member uses the old one. */
+static bool move_addresses(struct controller *c, const struct raft_members *set, struct decision *d)
+{
+    if (!members_may_change_listener(c) || !have_same_listener(c, set)) return false;
+
+    bool any = false;
+    for (uint32_t i = 0; i < c->tentative.voter_count; i++) {
+        const struct meta_image_voter *v = &c->tentative.voters[i];
+        const struct node_voter *at = members_configured_address(c, v->id);
+        if (at == NULL || (at->port == v->port && strcmp(at->host, v->host) == 0)) continue;
+        members_set_address(c, v->id, slice_of_text(at->host), at->port);
+        any = true;
+    }
+    if (any)
+        decision_cause(d, "the controllers now use listener %s",
+                       c->options.node.security->controller_listener->name);
+    return any;
+}
+
 void voters_reconcile(struct controller *c)
 {
     uint64_t now_ms = env_now_ms(c->env);
@@ -199,8 +232,8 @@ void voters_reconcile(struct controller *c)
     struct raft_members set = *raft_members(&c->raft);
     struct decision d = decision_begin(c, 0);
     uint64_t index;
-    bool is_new =
-        add_disk_ids(c, &set, &d) || replace_wiped(c, &set, &d) || promote_learner(c, &set, &d);
+    bool is_new = add_disk_ids(c, &set, &d) || replace_wiped(c, &set, &d) ||
+                  promote_learner(c, &set, &d) || move_addresses(c, &set, &d);
     if (is_new) {
         write_set(c, &set, &d);
         /* If it cannot be proposed now, a later turn tries again. */

@@ -120,6 +120,7 @@ MESSAGE(register_broker,
     PB_TEXT(replication_listener, META_TEXT_MAX),
     PB_BOOL(is_log_intact),
     PB_BOOL(is_log_empty),
+    PB_BOOL(refuses_new_cluster),
     PB_NUMBER(applied_index),
     PB_TEXT(cluster_id, META_CLUSTER_ID_SIZE),
     PB_TEXT(version, META_WORD_MAX),
@@ -240,6 +241,9 @@ MESSAGE(disks,
     PB_NUMBER(epoch),
     PB_LIST(replicas, count, replica_disk))
 
+MESSAGE(authenticate,
+    PB_BYTES(bytes, RPC_SASL_MAX_BYTES))
+
 /* ---- The kinds of messages ---- */
 
 #define BULK(m, max_bytes) PB_AT(struct rpc_msg, m, struct slice), max_bytes
@@ -265,7 +269,8 @@ MESSAGE(disks,
     X(RECORDS,            records,            BULK(records.batches, RPC_FRAME_MAX_BYTES))      \
     X(APPLIED,            applied,            NO_BULK)                                         \
     X(LOG_ENDS,           log_ends,           NO_BULK)                                         \
-    X(DISKS,              disks,              NO_BULK)
+    X(DISKS,              disks,              NO_BULK)                                         \
+    X(AUTHENTICATE,       authenticate,       NO_BULK)
 
 static const struct kind {
     const char *name;

@@ -17,7 +17,9 @@
  *                          RPC_ADMIN, RPC_PRODUCER_IDS and responses, RPC_LOG_ENDS, RPC_DISKS.
  *                          Any controller accepts it; a follower responds with RPC_NOT_LEADER.
  *   broker -> controller   stream: RPC_HELLO, RPC_FOLLOW, then RPC_SNAPSHOT_CHUNK and RPC_RECORDS
- *                          to the broker, and RPC_APPLIED to the controller. */
+ *                          to the broker, and RPC_APPLIED to the controller.
+ *
+ * On a listener with SASL, an exchange of RPC_AUTHENTICATE precedes RPC_HELLO. */
 #ifndef PROTO_RPC_H
 #define PROTO_RPC_H
 
@@ -37,6 +39,7 @@
 #define RPC_RAFT_NUMBERS 8
 #define RPC_TEXT_MAX 1024 /* Of a refusal; longer texts are truncated. */
 #define RPC_ADDRESS_MAX 63
+#define RPC_SASL_MAX_BYTES (32u * 1024)
 
 enum rpc_kind {
     RPC_HELLO = 1,
@@ -57,8 +60,9 @@ enum rpc_kind {
     RPC_FOLLOW,
     RPC_RECORDS,
     RPC_APPLIED,
-    RPC_LOG_ENDS, /* Log end offsets of partitions without a leader. No response. */
-    RPC_DISKS,    /* Replicas whose disk has failed, hangs or is healthy again. No response. */
+    RPC_LOG_ENDS,     /* Log end offsets of partitions without a leader. No response. */
+    RPC_DISKS,        /* Replicas whose disk has failed, hangs or is healthy again. No response. */
+    RPC_AUTHENTICATE, /* A message of SCRAM, in both directions (security/nodes/rpc_login.h). */
 };
 
 enum rpc_role { RPC_ROLE_VOTER = 1, RPC_ROLE_SESSION = 2, RPC_ROLE_STREAM = 3 };
@@ -178,6 +182,7 @@ struct rpc_msg {
             struct slice replication_listener;
             bool is_log_intact; /* Same boot and device as when it was written (DESIGN 6.10). */
             bool is_log_empty; /* All of its log directories are empty. */
+            bool refuses_new_cluster; /* It has an open listener, and belongs to no cluster yet. */
             uint64_t applied_index;
             struct slice cluster_id;
             struct slice version;
@@ -282,6 +287,9 @@ struct rpc_msg {
             uint32_t count;
             struct rpc_replica_disk *replicas; /* In the arena. */
         } disks;
+        struct {
+            struct slice bytes;
+        } authenticate;
     };
 };
 

@@ -2,5 +2,6 @@ security_sources = files('contexts.c', 'options.c')
 subdir('acl')
 subdir('sasl')
 subdir('config')
+subdir('nodes')
 security = static_library('security', security_sources, include_directories: root,
   dependencies: dependency('jansson'), link_with: [config, meta, proto, crypto, tls, pattern, common])

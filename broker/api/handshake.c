@@ -1,10 +1,12 @@
 /* The first requests on a connection: ApiVersions, and ReplicaHello from a follower. */
+#include <stdio.h>
 #include <string.h>
 
 #include "broker/api/handlers.h"
 #include "proto/kafka_errors.h"
 #include "proto/msg/api_versions.h"
 #include "proto/msg/replica_hello.h"
+#include "security/nodes/identity.h"
 
 #define FIRST_VERSION_WITH_SOFTWARE 3
 #define FIRST_VERSION_WITH_ZERO 4
@@ -120,18 +122,49 @@ static bool is_authentic(const struct meta_broker *broker, const struct replica_
     return difference == 0 && uuid_equal(broker->incarnation, q->incarnation);
 }
 
+/* Every broker knows the secrets of all others, so only the principal tells them apart. */
+static bool may_be_broker(const struct node_auth *auth, const struct listener_security *l,
+                          const struct conn *c, int32_t id, char why[NODE_WHY_SIZE])
+{
+    if (!security_authenticates(l)) return true;
+    if (c->has_local_credential)
+        return node_identity_allows(auth, l, c->principal, NODE_BROKER, id, why);
+
+    (void)snprintf(why, NODE_WHY_SIZE,
+                   "%.500s has neither a certificate nor a password of the listener's JAAS entry",
+                   c->principal != NULL ? c->principal : PRINCIPAL_ANONYMOUS);
+    return false;
+}
+
+static int16_t check_hello(struct shard *s, const struct conn *c,
+                           const struct replica_hello_request *q)
+{
+    struct node_auth *auth = &s->transactions.calls.auth;
+    const char *listener = s->options->listeners[c->listener].name;
+    char why[NODE_WHY_SIZE];
+    if (!may_be_broker(auth, security_of_listener(auth->options, listener), c, q->broker_id, why)) {
+        node_auth_refuse(auth, NODE_REFUSAL_PRINCIPAL, "refused %s on listener %s: %s", c->address,
+                         listener, why);
+        return KAFKA_CLUSTER_AUTHORIZATION_FAILED;
+    }
+    const struct meta_broker *broker = meta_broker_find(&s->image, q->broker_id);
+    /* It is not in the image yet, and retries. */
+    if (broker == NULL || broker->epoch < q->broker_epoch) return KAFKA_BROKER_NOT_AVAILABLE;
+    if (is_authentic(broker, q)) return KAFKA_NONE;
+
+    node_auth_refuse(auth, NODE_REFUSAL_SECRET,
+                     "refused %s on listener %s: it does not have the current secret of broker %d",
+                     c->address, listener, q->broker_id);
+    return KAFKA_STALE_BROKER_EPOCH;
+}
+
 bool handle_replica_hello(struct shard *s, struct request *r, struct slice body)
 {
     struct replica_hello_request q;
     if (request_decode(s, r, body, &q) != 0) return false;
 
-    const struct meta_broker *broker = meta_broker_find(&s->image, q.broker_id);
-    struct replica_hello_response response = {.error_code = KAFKA_NONE};
-    if (broker == NULL || broker->epoch < q.broker_epoch) {
-        response.error_code = KAFKA_BROKER_NOT_AVAILABLE; /* Not in the image yet; it retries. */
-    } else if (!is_authentic(broker, &q)) {
-        response.error_code = KAFKA_STALE_BROKER_EPOCH;
-    } else {
+    struct replica_hello_response response = {.error_code = check_hello(s, r->conn, &q)};
+    if (response.error_code == KAFKA_NONE) {
         r->conn->replica_id = q.broker_id;
         r->conn->replica_epoch = q.broker_epoch;
     }

@@ -420,3 +420,27 @@ struct boot_job *boot_begin(struct env *env, const struct broker_options *option
     env_submit(env, &b->job);
     return b;
 }
+
+void boot_log_findings(struct env *env, const struct boot_job *b)
+{
+    if (b->duplicates.aside_count > 0) {
+        log_warn(env,
+                 "found %u duplicate replicas in log.dirs: the copies that are older, or on a disk "
+                 "that had failed, are kept as *" DUPLICATE_OLDER_SUFFIX
+                 " and *" DUPLICATE_FAILED_SUFFIX ", and may be deleted; one is %s",
+                 b->duplicates.aside_count, b->duplicates.aside);
+    }
+    if (b->lost[0] != '\0') {
+        log_warn(env,
+                 "the directory of replica %s is missing, but it had records: this broker "
+                 "registers with possible data loss",
+                 b->lost);
+    }
+    if (b->unnamed[0] != '\0') {
+        log_warn(env,
+                 "log.dirs no longer lists %s: its replicas are missing, partitions without "
+                 "another replica restart empty, and this broker registers with possible data "
+                 "loss; if this is unintended, stop the broker now and add the directory again",
+                 b->unnamed);
+    }
+}

@@ -175,3 +175,22 @@ void link_files_close(struct link *l)
         for (uint32_t i = 0; i < BROKER_DIRS_MAX; i++) free(l->files[kind][i]);
     }
 }
+
+void link_fail_dir(struct link *l, uint32_t dir, const char *why)
+{
+    if (l->is_dir_offline[dir]) return;
+
+    l->is_dir_offline[dir] = true;
+    uint32_t alive = 0;
+    for (uint32_t i = 0; i < l->dirs->count; i++) alive += !l->is_dir_offline[i];
+    if (alive == 0) {
+        for (uint32_t i = 0; i < l->dirs->count; i++)
+            boot_mark_remove(l->env, l->dirs->dirs[i].path);
+        link_halt(l, why);
+        return;
+    }
+    log_error(l->env, "%s: log directory %s is offline; %u directories remain online", why,
+              l->dirs->dirs[dir].path, alive);
+    link_write_files(l, DIR_FILE_KNOWN);
+    link_report_offline_dir(l, dir);
+}

@@ -4,8 +4,9 @@
 #include "broker/controller_link/state.h"
 #include "common/strbuf.h"
 #include "proto/voter_ids.h"
+#include "security/nodes/metrics.h"
 
-#define TEXT_MAX (32 * 1024)
+#define TEXT_MAX (32 * 1024 + NODE_METRICS_TEXT_MAX)
 
 static const char *not_serving(const struct link *l)
 {
@@ -105,6 +106,12 @@ static void add_by_shard(struct strbuf *w, const struct link *l)
 #undef X
 }
 
+static void add_security(struct strbuf *w, const struct link *l)
+{
+    struct node_metrics all = node_metrics_of(&l->auth);
+    node_metrics_print(w, "jackdaw_broker_", "", &all, l->options->node.security);
+}
+
 static void answer_metrics(struct link *l, uint64_t http_id)
 {
     struct shard_metrics all = sum(l);
@@ -126,6 +133,7 @@ static void answer_metrics(struct link *l, uint64_t http_id)
     OLD_METRICS(X)
 #undef X
     add_by_shard(&w, l);
+    add_security(&w, l);
     strbuf_printf(&w, "# TYPE jackdaw_broker_fenced gauge\njackdaw_broker_fenced %d\n",
                   l->is_fenced);
     strbuf_printf(

@@ -6,7 +6,6 @@
 #include <string.h>
 
 #include "broker/controller_link/state.h"
-#include "broker/log_dirs/boot_mark.h"
 #include "common/check.h"
 #include "proto/kafka_batch.h"
 #include "proto/kafka_errors.h"
@@ -60,11 +59,12 @@ struct link *link_open(struct env *env, const struct broker_options *options)
     CHECK(l->shards != NULL && l->scratch.base != NULL);
     TAILQ_INIT(&l->pending);
     TAILQ_INIT(&l->sent);
+    node_auth_open(&l->auth, env, options->node.security, NODE_CONTROLLER);
     l->boot = boot_begin(env, options);
     return l;
 }
 
-static void halt(struct link *l, const char *why)
+void link_halt(struct link *l, const char *why)
 {
     l->is_halted = true;
     env_halt(l->env, why);
@@ -96,7 +96,10 @@ static uint64_t dial(struct link *l, uint32_t tag)
                               .frame_max_bytes = RPC_FRAME_MAX_BYTES,
                               .dial_timeout_ms = l->options->session_ms};
     (void)snprintf(to.host, sizeof to.host, "%s", voter->host);
-    return env_dial(l->env, &to);
+    const struct security_options *security = l->options->node.security;
+    return node_dial_open(&l->auth, tag == TAG_SESSION ? &l->session_dial : &l->stream_dial,
+                          security != NULL ? security->controller_listener : NULL, NODE_CONTROLLER,
+                          voter->id != 0 ? (int64_t)node_of_voter(voter->id) : NODE_ID_UNKNOWN, to);
 }
 
 static void send_hello(struct link *l, uint64_t conn, enum rpc_role role)
@@ -111,6 +114,12 @@ static void send_hello(struct link *l, uint64_t conn, enum rpc_role role)
     send(l, conn, &msg);
 }
 
+static bool refuses_new_cluster(const struct link *l)
+{
+    const struct security_options *security = l->options->node.security;
+    return security != NULL && security->open_refusal != NULL && l->cluster_id[0] == '\0';
+}
+
 static void send_register(struct link *l)
 {
     const struct broker_options *o = l->options;
@@ -123,11 +132,12 @@ static void send_register(struct link *l)
     msg.register_broker.listener_count = o->listener_count;
     for (uint32_t i = 0; i < o->listener_count; i++) {
         const struct broker_listener *from = &o->listeners[i];
+        const struct listener_security *own = security_of_listener(o->node.security, from->name);
         msg.register_broker.listeners[i] = (struct meta_listener){
             .name = slice_of_text(from->name),
             .host = slice_of_text(from->advertised_host),
             .port = from->advertised_port != 0 ? from->advertised_port : from->port,
-            .protocol = slice_of_text("PLAINTEXT"),
+            .protocol = slice_of_text(security_protocol_name(security_protocol_of(own))),
         };
     }
     msg.register_broker.replication_listener = slice_of_text(o->replication_listener);
@@ -135,6 +145,7 @@ static void send_register(struct link *l)
     msg.register_broker.is_log_intact =
         CANARY(always_complete) || (l->is_log_intact && !l->is_log_new);
     msg.register_broker.is_log_empty = !CANARY(always_complete) && l->is_log_new;
+    msg.register_broker.refuses_new_cluster = refuses_new_cluster(l);
     msg.register_broker.applied_index = link_applied(l);
     msg.register_broker.cluster_id = slice_of_text(l->cluster_id);
     msg.register_broker.version = slice_of_text(JACKDAW_VERSION);
@@ -182,6 +193,7 @@ static void send_applied(struct link *l)
 {
     uint64_t applied = link_applied(l);
     if (l->stream == 0 || l->phase != LINK_SERVING || applied <= l->reported_index) return;
+    if (l->stream_dial.is_pending) return;
 
     struct rpc_msg msg = {.kind = RPC_APPLIED};
     msg.applied.id = l->options->id;
@@ -384,6 +396,15 @@ static bool is_foreign_broker(struct link *l)
 
 static void on_refused(struct link *l, const struct rpc_msg *msg)
 {
+    if (rpc_login_is_refusal(msg)) {
+        (void)node_dial_on_refused(&l->auth, &l->session_dial, msg->refused.text);
+        try_next_voter(l); /* The configurations of the controllers may differ. */
+        return;
+    }
+    if (msg->refused.error == KAFKA_POLICY_VIOLATION && refuses_new_cluster(l)) {
+        link_halt(l, l->options->node.security->open_refusal);
+        return;
+    }
     char why[512];
     (void)snprintf(why, sizeof why, "the controllers refuse this broker: %.*s",
                    (int)msg->refused.text.size, (const char *)msg->refused.text.data);
@@ -391,7 +412,7 @@ static void on_refused(struct link *l, const struct rpc_msg *msg)
     bool is_other_cluster = error == KAFKA_INCONSISTENT_CLUSTER_ID;
     if (error == KAFKA_DUPLICATE_BROKER_REGISTRATION || error == KAFKA_UNSUPPORTED_VERSION ||
         (is_other_cluster && is_foreign_broker(l))) {
-        halt(l, why);
+        link_halt(l, why);
         return;
     }
     uint64_t now_ms = env_now_ms(l->env);
@@ -554,19 +575,52 @@ static void on_message(struct link *l, uint64_t conn, const struct rpc_msg *msg)
     case RPC_FOLLOW:
     case RPC_APPLIED:
     case RPC_LOG_ENDS:
-    case RPC_DISKS: break;
+    case RPC_DISKS:
+    case RPC_AUTHENTICATE: break;
     }
     log_warn(l->env, "unexpected %s message from a controller", rpc_kind_name(msg->kind));
     disconnect(l, false);
 }
 
+/* Returns NULL if the connection is closed. */
+static struct node_dial *dial_of(struct link *l, uint64_t conn)
+{
+    if (conn == l->session) return &l->session_dial;
+    return conn == l->stream ? &l->stream_dial : NULL;
+}
+
+static void on_login_step(struct link *l, uint64_t conn, enum node_step step)
+{
+    if (conn == l->session) l->dialed_ms = env_now_ms(l->env);
+    if (step == NODE_FAILED) try_next_voter(l);
+    if (step != NODE_DONE) return;
+
+    if (conn == l->stream) {
+        send_follow(l);
+        send_applied(l);
+        return;
+    }
+    send_hello(l, l->session, RPC_ROLE_SESSION);
+    /* Keep the broker epoch: with a new one, this broker would be removed from every ISR. */
+    if (l->epoch < 0) {
+        send_register(l);
+    } else {
+        send_heartbeat(l);
+    }
+}
+
 static void on_frame(struct link *l, const struct env_event *e)
 {
-    if (e->conn == l->session || e->conn == l->stream) {
+    struct node_dial *d = dial_of(l, e->conn);
+    if (d != NULL) {
         struct rpc_msg msg;
         l->scratch.used = 0;
         int rc = rpc_decode(buf_slice(e->buf), &l->scratch, &msg);
-        if (rc == 0) {
+        if (d->is_pending) {
+            on_login_step(l, e->conn,
+                          rc == 0 ? rpc_login_on_response(&l->auth, d, &msg)
+                                  : node_dial_fail(&l->auth, d, "it sent an invalid frame"));
+        } else if (rc == 0) {
             on_message(l, e->conn, &msg);
         } else {
             log_warn(l->env, "a controller's message cannot be read: %s", err_text(rc));
@@ -578,19 +632,8 @@ static void on_frame(struct link *l, const struct env_event *e)
 
 static void on_connected(struct link *l, const struct env_event *e)
 {
-    if (e->conn == l->session) {
-        send_hello(l, l->session, RPC_ROLE_SESSION);
-        /* Keep the broker epoch: with a new one, this broker would be removed from every ISR. */
-        if (l->epoch < 0) {
-            send_register(l);
-        } else {
-            send_heartbeat(l);
-        }
-        l->dialed_ms = env_now_ms(l->env);
-    } else if (e->conn == l->stream) {
-        send_follow(l);
-        send_applied(l);
-    }
+    struct node_dial *d = dial_of(l, e->conn);
+    if (d != NULL) on_login_step(l, e->conn, rpc_login_on_connected(&l->auth, d));
 }
 
 static void on_closed(struct link *l, const struct env_event *e)
@@ -613,7 +656,7 @@ static void on_booted(struct link *l, struct boot_job *b)
     l->boot = NULL;
     l->dirs = b->dirs;
     if (b->job.rc != 0) {
-        halt(l, b->why);
+        link_halt(l, b->why);
         free(b);
         return;
     }
@@ -622,26 +665,8 @@ static void on_booted(struct link *l, struct boot_job *b)
         if (l->is_dir_offline[i])
             log_error(l->env, "%s: its replicas are offline", l->dirs->dirs[i].why);
     }
-    if (b->duplicates.aside_count > 0) {
-        log_warn(l->env,
-                 "found %u duplicate replicas in log.dirs: the copies that are older, or on a disk "
-                 "that had failed, are kept as *" DUPLICATE_OLDER_SUFFIX
-                 " and *" DUPLICATE_FAILED_SUFFIX ", and may be deleted; one is %s",
-                 b->duplicates.aside_count, b->duplicates.aside);
-    }
-    if (b->lost[0] != '\0') {
-        log_warn(l->env,
-                 "the directory of replica %s is missing, but it had records: this broker "
-                 "registers with possible data loss",
-                 b->lost);
-    }
-    if (b->unnamed[0] != '\0') {
-        log_warn(l->env,
-                 "log.dirs no longer lists %s: its replicas are missing, partitions without "
-                 "another replica restart empty, and this broker registers with possible data "
-                 "loss; if this is unintended, stop the broker now and add the directory again",
-                 b->unnamed);
-    }
+    boot_log_findings(l->env, b);
+    node_identity_warn(&l->auth);
     memcpy(l->cluster_id, b->cluster_id, sizeof l->cluster_id);
     l->is_log_intact = b->is_log_intact;
     l->is_log_new = b->is_log_new;
@@ -655,7 +680,7 @@ static void on_booted(struct link *l, struct boot_job *b)
             char why[ENV_HOST_MAX + 128];
             (void)snprintf(why, sizeof why, "http.listeners: cannot listen on %s:%u: %s", at.host,
                            at.port, err_text(rc));
-            halt(l, why);
+            link_halt(l, why);
             return;
         }
     }
@@ -676,52 +701,6 @@ static void on_job(struct link *l, struct job *job)
     }
 }
 
-/* Without a session the message is dropped. The shard sends it again. */
-static void send_report(struct link *l, const struct rpc_msg *msg, struct post *post)
-{
-    if (l->phase == LINK_SERVING) send(l, l->session, msg);
-    env_give_back(l->env, post);
-}
-
-static void send_log_ends(struct link *l, struct post_log_ends *post)
-{
-    struct rpc_msg msg = {.kind = RPC_LOG_ENDS};
-    msg.log_ends.id = l->options->id;
-    msg.log_ends.epoch = l->epoch;
-    msg.log_ends.count = post->count;
-    msg.log_ends.ends = post->ends;
-    send_report(l, &msg, &post->post);
-}
-
-static void send_disks(struct link *l, struct post_replica_disks *post)
-{
-    struct rpc_msg msg = {.kind = RPC_DISKS};
-    msg.disks.id = l->options->id;
-    msg.disks.epoch = l->epoch;
-    msg.disks.count = post->count;
-    msg.disks.replicas = post->replicas;
-    send_report(l, &msg, &post->post);
-}
-
-void link_fail_dir(struct link *l, uint32_t dir, const char *why)
-{
-    if (l->is_dir_offline[dir]) return;
-
-    l->is_dir_offline[dir] = true;
-    uint32_t alive = 0;
-    for (uint32_t i = 0; i < l->dirs->count; i++) alive += !l->is_dir_offline[i];
-    if (alive == 0) {
-        for (uint32_t i = 0; i < l->dirs->count; i++)
-            boot_mark_remove(l->env, l->dirs->dirs[i].path);
-        halt(l, why);
-        return;
-    }
-    log_error(l->env, "%s: log directory %s is offline; %u directories remain online", why,
-              l->dirs->dirs[dir].path, alive);
-    link_write_files(l, DIR_FILE_KNOWN);
-    link_report_offline_dir(l, dir);
-}
-
 static void on_offline_dir(struct link *l, struct post_offline_dir *post)
 {
     link_fail_dir(l, post->dir, post->why);
@@ -733,9 +712,9 @@ static void on_post(struct link *l, struct post *post)
     if (post->is_back) {
         if (link_on_post_back(l, post)) send_applied(l);
     } else if (post->link.kind == POST_LOG_ENDS) {
-        send_log_ends(l, (struct post_log_ends *)(void *)post);
+        link_send_log_ends(l, (struct post_log_ends *)(void *)post);
     } else if (post->link.kind == POST_REPLICA_DISKS) {
-        send_disks(l, (struct post_replica_disks *)(void *)post);
+        link_send_disks(l, (struct post_replica_disks *)(void *)post);
     } else if (post->link.kind == POST_OFFLINE_DIR) {
         on_offline_dir(l, (struct post_offline_dir *)(void *)post);
     } else {
@@ -850,7 +829,7 @@ static void run_timers(struct link *l)
     }
     if (silence_deadline(l) <= now_ms) on_timeout(l);
     if (l->phase == LINK_SERVING && l->heartbeat_due_ms <= now_ms) send_heartbeat(l);
-    if (l->stream != 0 && l->stream_is_paused == link_can_post(l)) {
+    if (l->stream != 0 && !l->stream_dial.is_pending && l->stream_is_paused == link_can_post(l)) {
         l->stream_is_paused = !l->stream_is_paused;
         env_pause(l->env, l->stream, l->stream_is_paused);
     }
@@ -889,6 +868,9 @@ void link_close(struct link *l, bool world_is_gone)
     CHECK(IMPLIES(l->boot != NULL, world_is_gone));
     link_requests_close(l);
     link_posts_close(l);
+    node_dial_close(&l->session_dial);
+    node_dial_close(&l->stream_dial);
+    node_auth_close(&l->auth);
     buf_unref(l->chunks);
     if (l->boot != NULL) log_dirs_close(l->boot->dirs);
     free(l->boot);

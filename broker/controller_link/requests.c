@@ -157,6 +157,35 @@ void link_requests_close(struct link *l)
     }
 }
 
+/* ---- Reports ---- */
+
+/* Without a session the message is dropped. The shard sends it again. */
+static void send_report(struct link *l, const struct rpc_msg *msg, struct post *post)
+{
+    if (l->phase == LINK_SERVING) CHECK(link_send(l, l->session, msg));
+    env_give_back(l->env, post);
+}
+
+void link_send_log_ends(struct link *l, struct post_log_ends *post)
+{
+    struct rpc_msg msg = {.kind = RPC_LOG_ENDS};
+    msg.log_ends.id = l->options->id;
+    msg.log_ends.epoch = l->epoch;
+    msg.log_ends.count = post->count;
+    msg.log_ends.ends = post->ends;
+    send_report(l, &msg, &post->post);
+}
+
+void link_send_disks(struct link *l, struct post_replica_disks *post)
+{
+    struct rpc_msg msg = {.kind = RPC_DISKS};
+    msg.disks.id = l->options->id;
+    msg.disks.epoch = l->epoch;
+    msg.disks.count = post->count;
+    msg.disks.replicas = post->replicas;
+    send_report(l, &msg, &post->post);
+}
+
 /* ---- Replies ---- */
 
 /* Returns NULL if the request no longer waits. */

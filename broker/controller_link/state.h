@@ -15,6 +15,7 @@
 #include "common/arena.h"
 #include "common/env.h"
 #include "common/prng.h"
+#include "security/nodes/rpc_login.h"
 
 enum link_phase {
     LINK_BOOTING,  /* The boot job is reading the log directories. */
@@ -120,6 +121,9 @@ struct link {
     uint64_t foreign_ms;  /* Since when all active controllers are of another cluster; 0: no. */
     uint64_t session;     /* Connections; 0: none. */
     uint64_t stream;
+    struct node_auth auth;
+    struct node_dial session_dial; /* Their authentication. */
+    struct node_dial stream_dial;
     bool stream_is_paused;
     uint64_t leader_term;
     uint64_t dialed_ms;
@@ -164,12 +168,15 @@ struct link {
 #define LINK_JOB_DIR_FILE 0x4c4b0002u
 
 struct boot_job *boot_begin(struct env *env, const struct broker_options *options);
+void boot_log_findings(struct env *env, const struct boot_job *b);
 
 /* ---- directory_files.c ---- */
 
 /* Writes the file of that kind into every healthy directory. */
 void link_write_files(struct link *l, enum dir_file_kind kind);
 void link_on_file_written(struct link *l, struct dir_file_job *n);
+/* Takes a failed directory offline. If it is the last one, the node halts. */
+void link_fail_dir(struct link *l, uint32_t dir, const char *why);
 bool link_is_writing(const struct link *l);
 void link_files_close(struct link *l);
 
@@ -183,8 +190,7 @@ MUST_USE int directory_write_meta(struct fs *fs, const char *dir, int32_t node_i
 /* Returns false if the message is larger than a frame may be. */
 bool link_send(struct link *l, uint64_t conn, const struct rpc_msg *msg);
 uint64_t link_applied(const struct link *l);
-/* Takes a failed directory offline. If it is the last one, the node halts. */
-void link_fail_dir(struct link *l, uint32_t dir, const char *why);
+void link_halt(struct link *l, const char *why);
 
 /* ---- posts.c: messages to the shards ---- */
 
@@ -204,6 +210,8 @@ void link_posts_close(struct link *l);
 /* ---- requests.c: requests of the shards to the controllers ---- */
 
 void link_on_request(struct link *l, struct post *post);
+void link_send_log_ends(struct link *l, struct post_log_ends *post);
+void link_send_disks(struct link *l, struct post_replica_disks *post);
 void link_send_waiting(struct link *l);
 void link_requeue_requests(struct link *l);
 void link_refuse_requests(struct link *l); /* The shards are about to stop. */

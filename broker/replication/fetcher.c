@@ -26,11 +26,12 @@ struct fetcher {
     int64_t leader_epoch; /* The broker epoch of the leader when we connected. */
     enum fetcher_state state;
     uint64_t conn;
+    struct peer_conn login;
     int32_t correlation;
     int32_t session_id;
     int32_t session_epoch;
     uint32_t in_flight;
-    int32_t responses_seen; /* Responses on this connection, including that to ReplicaHello. */
+    int32_t responses_seen; /* Responses on this connection, from that to ReplicaHello on. */
     uint64_t sent_ms;
     uint64_t answered_ms;
     bool is_urgent; /* A partition was added or its epoch changed since the last fetch. */
@@ -241,6 +242,11 @@ static void regroup(struct shard *s, struct fetcher *f)
 
 /* ---- Connection ---- */
 
+static struct node_auth *auth_of(struct shard *s)
+{
+    return &s->transactions.calls.auth;
+}
+
 static void pause_fetcher(struct shard *s, struct fetcher *f)
 {
     uint64_t wait_ms = (uint64_t)RETRY_MIN_MS << (f->failures < 5 ? f->failures : 5);
@@ -253,6 +259,7 @@ static void reset(struct fetcher *f)
 {
     f->state = FETCHER_IDLE;
     f->conn = 0;
+    peer_close(&f->login);
     f->session_id = 0;
     f->session_epoch = 0;
     f->in_flight = 0;
@@ -273,7 +280,7 @@ static void drop_conn(struct shard *s, struct fetcher *f)
 static void dial(struct shard *s, struct fetcher *f)
 {
     const struct meta_broker *broker = meta_broker_find(&s->image, f->leader);
-    f->conn = peer_dial(s->env, s->options, broker, FETCHER_DIAL_TAG);
+    f->conn = peer_dial(auth_of(s), &f->login, s->options, broker, FETCHER_DIAL_TAG);
     if (f->conn == 0) {
         pause_fetcher(s, f);
         return;
@@ -314,6 +321,13 @@ static void send_hello(struct shard *s, struct fetcher *f)
     }
     struct replica_hello_request hello = peer_hello(self);
     send_frame(s, f, KAFKA_API_REPLICA_HELLO, 0, &hello);
+}
+
+static void on_login_step(struct shard *s, struct fetcher *f, enum node_step step)
+{
+    f->sent_ms = env_now_ms(s->env);
+    if (step == NODE_DONE) send_hello(s, f);
+    if (step == NODE_FAILED) drop_conn(s, f);
 }
 
 /* ---- Fetch requests ---- */
@@ -566,6 +580,7 @@ static bool on_hello_response(struct shard *s, struct fetcher *f, struct slice b
     struct replica_hello_response a;
     int rc = kafka_decode(api->response, kafka_api_version(api, 0), body, &s->scratch, &a);
     if (rc != 0 || a.error_code != KAFKA_NONE) {
+        if (rc == 0) peer_on_hello_error(auth_of(s), &f->login, a.error_code);
         log_debug(s->env, "broker %d has not accepted this broker as a follower yet: %s", f->leader,
                   rc != 0 ? err_text(rc) : kafka_error_name(a.error_code));
         return false;
@@ -619,7 +634,10 @@ bool fetcher_on_event(struct shard *s, const struct env_event *e)
         return true;
     }
     if (e->kind == ENV_CONNECTED) {
-        send_hello(s, f);
+        on_login_step(s, f, peer_on_connected(auth_of(s), &f->login));
+    } else if (e->kind == ENV_FRAME && peer_is_pending(&f->login)) {
+        on_login_step(s, f, peer_on_frame(auth_of(s), &f->login, buf_slice(e->buf)));
+        buf_unref(e->buf);
     } else if (e->kind == ENV_FRAME) {
         on_frame(s, f, e->buf);
     } else if (e->kind == ENV_CLOSED) {
@@ -742,6 +760,7 @@ void fetchers_close_all(struct shard *s)
             p->fetcher.leader = META_NOBODY;
         }
         HASH_DEL(s->fetchers, f);
+        peer_close(&f->login);
         free(f->forgotten);
         free(f);
     }

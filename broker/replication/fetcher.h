@@ -4,7 +4,7 @@
  * owns one connection to the leader's inter-broker listener and one fetch session. The shard that
  * owns the partitions calls this module on its own thread.
  *
- *   IDLE --connect--> HELLO (ReplicaHello proves our identity) --> READY <--> 1 or 2 fetches
+ *   IDLE --connect--> HELLO (TLS, SASL, then ReplicaHello) ----> READY <--> 1 or 2 fetches
  *    ^                  |                                            |
  *    +------------------+------ connection lost or refused ----------+   (retry after a pause)
  *

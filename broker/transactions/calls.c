@@ -11,6 +11,7 @@
 #define TIMEOUT_MS (CALL_RESPONSE_MS + 1500)
 #define RETRY_DOUBLINGS_MAX 7        /* From 1 to 128 ms. */
 #define REQUEST_MAX_BYTES (1u << 20) /* A call names one ID and one partition. */
+#define HELD_MAX_BYTES (64u << 20)
 #define RESPONSE_ARENA_BYTES 1024
 
 /* A connection to another broker. */
@@ -18,6 +19,8 @@ struct peer {
     int32_t broker_id;
     int64_t broker_epoch;
     uint64_t conn;
+    struct peer_conn login;
+    struct writer held; /* Requests that wait until the connection is authenticated. */
     LIST_ENTRY(peer) link;
 };
 
@@ -30,6 +33,7 @@ void calls_init(struct calls *cs, struct env *env, const struct broker_options *
                 const struct meta_image *image)
 {
     *cs = (struct calls){.env = env, .options = options, .image = image};
+    node_auth_open(&cs->auth, env, options->node.security, NODE_BROKER);
     LIST_INIT(&cs->peers);
     STAILQ_INIT(&cs->local);
     cs->out = writer_with(REQUEST_MAX_BYTES);
@@ -73,6 +77,8 @@ static void remove_peer(struct calls *cs, struct peer *peer)
         if (call->broker_id == peer->broker_id) call_retry(call);
     }
     LIST_REMOVE(peer, link);
+    peer_close(&peer->login);
+    writer_close(&peer->held);
     free(peer);
 }
 
@@ -109,6 +115,7 @@ void calls_close(struct calls *cs)
     while ((frame = calls_next_local(cs)) != NULL) buf_unref(frame);
     timers_close(&cs->timers);
     writer_close(&cs->out);
+    node_auth_close(&cs->auth);
 }
 
 /* ---- Requests ---- */
@@ -124,10 +131,28 @@ static bool encode(struct calls *cs, int16_t api_key, int16_t version, int32_t c
            kafka_frame_end(&cs->out, start, NULL, 0) == 0;
 }
 
-static void send_encoded(struct calls *cs, const struct peer *peer)
+static void send_frames(struct calls *cs, const struct peer *peer, const struct writer *frames)
 {
-    struct buf *bytes = buf_of(writer_slice(&cs->out));
+    struct buf *bytes = buf_of(writer_slice(frames));
     env_send(cs->env, peer->conn, &(struct env_piece){.buf = bytes, .size = bytes->size}, 1);
+}
+
+static void send_encoded(struct calls *cs, struct peer *peer)
+{
+    if (peer_is_pending(&peer->login))
+        write_slice(&peer->held, writer_slice(&cs->out));
+    else
+        send_frames(cs, peer, &cs->out);
+}
+
+static void on_login_step(struct calls *cs, struct peer *peer, enum node_step step)
+{
+    if (step == NODE_FAILED || !writer_ok(&peer->held)) {
+        close_peer(cs, peer);
+    } else if (step == NODE_DONE) {
+        send_frames(cs, peer, &peer->held);
+        writer_close(&peer->held);
+    }
 }
 
 static struct peer *find_or_dial(struct calls *cs, int32_t broker_id)
@@ -136,11 +161,16 @@ static struct peer *find_or_dial(struct calls *cs, int32_t broker_id)
     if (peer != NULL) return peer;
     const struct meta_broker *self = meta_broker_find(cs->image, cs->options->id);
     const struct meta_broker *broker = meta_broker_find(cs->image, broker_id);
-    uint64_t conn = self != NULL ? peer_dial(cs->env, cs->options, broker, DIAL_TAG) : 0;
+    struct peer_conn login = {0};
+    uint64_t conn = self != NULL ? peer_dial(&cs->auth, &login, cs->options, broker, DIAL_TAG) : 0;
     if (conn == 0) return NULL;
 
     peer = zeroed(sizeof *peer);
-    *peer = (struct peer){.broker_id = broker_id, .broker_epoch = broker->epoch, .conn = conn};
+    *peer = (struct peer){.broker_id = broker_id,
+                          .broker_epoch = broker->epoch,
+                          .conn = conn,
+                          .login = login,
+                          .held = writer_with(HELD_MAX_BYTES)};
     LIST_INSERT_HEAD(&cs->peers, peer, link);
     struct replica_hello_request hello = peer_hello(self);
     bool is_encoded = encode(cs, KAFKA_API_REPLICA_HELLO, 0, HELLO_CORRELATION, &hello);
@@ -155,7 +185,7 @@ void call_send(struct call *call, int32_t broker_id, const void *request)
 
     struct calls *cs = call->calls;
     bool is_local = broker_id == cs->options->id;
-    const struct peer *peer = is_local ? NULL : find_or_dial(cs, broker_id);
+    struct peer *peer = is_local ? NULL : find_or_dial(cs, broker_id);
     cs->last_correlation = cs->last_correlation % INT32_MAX + 1;
     if ((!is_local && peer == NULL) ||
         !encode(cs, call->ops->api_key, call->ops->version, cs->last_correlation, request)) {
@@ -229,6 +259,10 @@ void calls_on_response(struct calls *cs, struct slice frame)
 
 static void on_frame(struct calls *cs, struct peer *peer, struct slice frame)
 {
+    if (peer_is_pending(&peer->login)) {
+        on_login_step(cs, peer, peer_on_frame(&cs->auth, &peer->login, frame));
+        return;
+    }
     if (correlation_of(frame) != HELLO_CORRELATION) {
         calls_on_response(cs, frame);
         return;
@@ -236,6 +270,7 @@ static void on_frame(struct calls *cs, struct peer *peer, struct slice frame)
     _Alignas(max_align_t) uint8_t bytes[RESPONSE_ARENA_BYTES];
     struct arena arena = {.base = bytes, .size = sizeof bytes};
     const struct replica_hello_response *hello = decode(KAFKA_API_REPLICA_HELLO, 0, frame, &arena);
+    if (hello != NULL) peer_on_hello_error(&cs->auth, &peer->login, hello->error_code);
     if (hello == NULL || hello->error_code != KAFKA_NONE) close_peer(cs, peer);
 }
 
@@ -250,6 +285,8 @@ bool calls_on_event(struct calls *cs, const struct env_event *e)
         buf_unref(e->buf);
     } else if (e->kind == ENV_CLOSED && peer != NULL) {
         remove_peer(cs, peer);
+    } else if (e->kind == ENV_CONNECTED && peer != NULL && peer_is_pending(&peer->login)) {
+        on_login_step(cs, peer, peer_on_connected(&cs->auth, &peer->login));
     }
     return true;
 }

@@ -19,6 +19,7 @@
 #include "common/arena.h"
 #include "common/timers.h"
 #include "proto/kafka_apis.h"
+#include "security/nodes/node_auth.h"
 
 /* A broker responds to a call within this time, with an error if necessary. */
 #define CALL_RESPONSE_MS 2000
@@ -48,6 +49,7 @@ struct calls {
     struct env *env;
     const struct broker_options *options;
     const struct meta_image *image;
+    struct node_auth auth; /* For all of the shard's connections with other brokers. */
     struct call *sent; /* uthash, by correlation ID. */
     int32_t last_correlation;
     struct timers timers;

@@ -113,6 +113,13 @@ int16_t decide_register(const struct meta_image *image, const struct rpc_msg *re
          * another, it would keep its listeners open without any metadata. */
         return level_max == 0 ? KAFKA_DUPLICATE_BROKER_REGISTRATION : KAFKA_UNSUPPORTED_VERSION;
     }
+    /* Brokers can be unregistered, but a cluster that had topics is not new. */
+    bool is_new_cluster = image->brokers == NULL && image->topic_count == 0;
+    if (request->register_broker.refuses_new_cluster && is_new_cluster) {
+        *text = decision_text(
+            d, "broker %d has an open listener without authentication, and the cluster is new", id);
+        return KAFKA_POLICY_VIOLATION;
+    }
     struct departure before = {.id = id,
                                .keep = request->register_broker.is_log_intact,
                                .is_new = true,

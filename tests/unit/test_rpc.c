@@ -17,7 +17,7 @@ static struct slice text(const char *s)
     return slice_of_text(s);
 }
 
-#define KINDS RPC_DISKS
+#define KINDS RPC_AUTHENTICATE
 
 static struct rpc_isr_change changes[2];
 static struct rpc_isr_result results[2];
@@ -70,6 +70,7 @@ static void session_kinds(struct rpc_msg m[KINDS + 1])
     m[RPC_REGISTER].register_broker.replication_listener = text("INTERNAL");
     m[RPC_REGISTER].register_broker.is_log_intact = true;
     m[RPC_REGISTER].register_broker.is_log_empty = true;
+    m[RPC_REGISTER].register_broker.refuses_new_cluster = true;
     m[RPC_REGISTER].register_broker.applied_index = 77;
     m[RPC_REGISTER].register_broker.seed_count = RPC_SEEDS_MAX;
     for (int i = 0; i < RPC_SEEDS_MAX; i++)
@@ -143,6 +144,7 @@ static void request_kinds(struct rpc_msg m[KINDS + 1])
     m[RPC_DISKS].disks.epoch = 12;
     m[RPC_DISKS].disks.count = 2;
     m[RPC_DISKS].disks.replicas = disks;
+    m[RPC_AUTHENTICATE].authenticate.bytes = text("n,,n=broker,r=nonce");
     m[RPC_FOLLOW].follow.id = 3;
     m[RPC_FOLLOW].follow.epoch = 12;
     m[RPC_FOLLOW].follow.applied_index = 17;

@@ -54,6 +54,9 @@ static const struct { struct rpc_msg msg; const char *hex; } messages[] = {
     {{RPC_REGISTER, .register_broker = {.shard_count = 1, .level_max = 3}},
      "00000032ad98e2320000002a32281210000000000000000000000000000000001a1000000000000000000000"
      "00000000000028017003"},
+    {{RPC_REGISTER, .register_broker = {.shard_count = 1, .refuses_new_cluster = true}},
+     "00000032d1b7517d0000002a32281210000000000000000000000000000000001a1000000000000000000000"
+     "00000000000028017801"},
     {{RPC_REGISTERED, .registered = {.epoch = BIG, .index = 2, .cluster_id = TEXT("c")}},
      "0000001636c2a3ba0000000e3a0c0880808080804010021a0163"},
     {{RPC_HEARTBEAT, .heartbeat = {.id = 1, .epoch = 2, .applied_index = 3, .wants_stop = true,
@@ -100,6 +103,8 @@ static const struct { struct rpc_msg msg; const char *hex; } messages[] = {
     {{RPC_DISKS, .disks = {.id = 1, .epoch = 3, .count = 2, .replicas = disks}},
      "00000049bb8acedf00000041a2013e080210061a160a10010000000000000000000000000000ff100618021a"
      "200a10020000000000000000000000000000ff10feffffff0f180120feffffff0f"},
+    {{RPC_AUTHENTICATE, .authenticate = {.bytes = TEXT("n,,")}},
+     "0000001096dad48200000008aa01050a036e2c2c"},
 };
 
 static struct { struct meta_record record; const char *hex; } records[] = {

@@ -1,0 +1,3 @@
+security_sources += files(
+  'dial.c', 'identity.c', 'metrics.c', 'node_auth.c', 'rpc_login.c',
+)

@@ -1,0 +1,33 @@
+/* metrics.h -- the metrics of TLS and of refused nodes, in Prometheus's text format. Any actor. */
+#ifndef SECURITY_NODES_METRICS_H
+#define SECURITY_NODES_METRICS_H
+
+#include "common/strbuf.h"
+#include "security/nodes/node_auth.h"
+
+#define NODE_METRICS_TEXT_MAX (12 * 1024)
+
+/* The counters of one actor, or the sum of several. */
+struct node_metrics {
+    uint64_t refusals[NODE_REFUSAL_COUNT];
+    uint64_t tls_failures[TLS_CAUSE_COUNT];
+    uint64_t handshakes;
+    uint64_t handshakes_open;
+    uint64_t kernel_tls;
+    uint64_t tls_untrusted;
+    uint64_t tls_reloads;
+    uint64_t tls_reload_failures;
+    uint64_t throttled;
+    uint64_t accept_delays;
+};
+
+/* Returns the counters of the actor that owns `a`. */
+struct node_metrics node_metrics_of(const struct node_auth *a);
+
+void node_metrics_add(struct node_metrics *sum, const struct node_metrics *m);
+
+/* Each name begins with `prefix`, and that of a counter ends with `counter_suffix`. */
+void node_metrics_print(struct strbuf *w, const char *prefix, const char *counter_suffix,
+                        const struct node_metrics *m, const struct security_options *options);
+
+#endif
