@@ -1,0 +1,1 @@
+security_sources += files('buckets.c', 'mutations.c', 'rate.c')
