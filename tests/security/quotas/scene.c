@@ -3,6 +3,7 @@
 #include <criterion/criterion.h>
 #include <stdlib.h>
 
+#include "broker/state/state.h"
 #include "proto/msg/fetch.h"
 #include "proto/msg/metadata.h"
 #include "proto/msg/produce.h"
@@ -30,6 +31,8 @@ struct scene *scene_open(void)
     struct scene *scene = calloc(1, sizeof *scene);
     rig_open(&scene->rig, SCENE_SHARDS, 1);
     scene->index = FIRST_INDEX - 1;
+    /* The records of the rig are older than the retention time. */
+    for (uint32_t i = 0; i < SCENE_SHARDS; i++) scene->rig.shards[i]->next_retention_ms = ENV_NEVER;
     return scene;
 }
 
