@@ -6,15 +6,15 @@ common = static_library('common', files(
   'frame_in.c', 'fs.c', 'ring.c', 'ring_file.c', 'spans.c', 'strbuf.c', 'timers.c',
 ), include_directories: root, dependencies: isal)
 
-# Hashes, key derivation and signatures; the wrappers are crypto*.c.
+# For TLS, and for the hashes, key derivation and signatures of crypto/.
 openssl = dependency('openssl', version: '>=3.0')
-subdir('crypto')
 
 # Certificates, TLS sessions and a blocking client; the wrappers of OpenSSL's libssl.
 tls = static_library('tls', files(
   'tls_client.c', 'tls_context.c', 'tls_explain.c', 'tls_hello.c', 'tls_identity.c', 'tls_issue.c', 'tls_name.c',
   'tls_peer.c', 'tls_pem.c', 'tls_session.c', 'tls_store.c', 'tls_suites.c', 'tls_trust.c',
 ), include_directories: root, dependencies: openssl, link_with: common)
+subdir('crypto')
 
 # The real implementation of env.h and fs.h. The simulator has its own and links none of this.
 world = static_library('world', files(

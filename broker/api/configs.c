@@ -10,6 +10,7 @@
 #include "proto/kafka_errors.h"
 #include "proto/msg/describe_configs.h"
 #include "proto/topic_names.h"
+#include "security/config/renewable_keys.h"
 #include "security/options.h"
 
 /* describe_configs.h and topic_configs.h both declare these enums, with the same values. Those of
@@ -282,7 +283,7 @@ static void add_static(struct rows *rows, const char *name, const char *value, b
                 is_set ? CONFIG_SOURCE_STATIC_BROKER : CONFIG_SOURCE_DEFAULT);
     if (row == NULL) return;
     if (value == NULL) row->value = (struct slice){0};
-    row->read_only = true;
+    row->read_only = renewable_key_find(row->name) == NULL;
     row->config_type = key != NULL ? type_of(key) : CONFIG_TYPE_STRING;
     if (key != NULL && rows->request->include_documentation) {
         row->documentation = slice_of_text(key->text);
@@ -435,6 +436,42 @@ static void add_static_rows(struct rows *rows)
     add_server_keys(rows, o->config);
 }
 
+/* ---- TLS settings in the metadata ---- */
+
+static bool is_tls_setting(const struct meta_config *c, const char *broker)
+{
+    return c->type == CONFIG_RESOURCE_BROKER && strcmp(c->name, broker) == 0 &&
+           renewable_key_find(slice_of_text(c->key)) != NULL;
+}
+
+static uint32_t tls_setting_count(const struct meta_image *image, const char *broker)
+{
+    uint32_t count = 0;
+    for (const struct meta_config *c = image->configs; c != NULL; c = c->hh.next)
+        count += is_tls_setting(c, broker) || is_tls_setting(c, "");
+    return count;
+}
+
+/* `broker` is an ID, or empty for all brokers. */
+static void add_tls_rows(struct rows *rows, const char *broker)
+{
+    int8_t source =
+        broker[0] != '\0' ? CONFIG_SOURCE_DYNAMIC_BROKER : CONFIG_SOURCE_DYNAMIC_DEFAULT_BROKER;
+    for (const struct meta_config *c = rows->s->image.configs; c != NULL; c = c->hh.next) {
+        if (!is_tls_setting(c, broker) || !is_wanted(rows, c->key) || has_row(rows, c->key))
+            continue;
+        /* A string of the response has at most 32,767 bytes. */
+        const char *value = strlen(c->value) <= INT16_MAX ? c->value : "(too long to show)";
+        struct describe_configs_response_config *row = add_row(rows, c->key, value, source);
+        if (row == NULL) return;
+        const struct server_key *key = config_key_of_listener(c->key);
+        row->config_type = key != NULL ? type_of(key) : CONFIG_TYPE_STRING;
+        if (key != NULL && rows->request->include_documentation)
+            row->documentation = slice_of_text(key->text);
+        if (begin_synonyms(rows, row)) add_synonym(row, c->key, value, source);
+    }
+}
+
 /* A key that is not set may show the value of another one. */
 static bool is_secret(const struct server_config *config, struct slice name)
 {
@@ -480,9 +517,12 @@ static void fill_broker(struct rows *rows, struct describe_configs_response_resu
     const struct server_config *config = rows->s->options->config;
     uint32_t prefixed_count = config != NULL ? config->prefixed_count : 0;
     if (!rows_begin(rows, topic_config_count() + cluster_config_count() + broker_config_count() +
-                              server_key_count() + prefixed_count + DERIVED_MAX))
+                              server_key_count() + prefixed_count + DERIVED_MAX +
+                              tls_setting_count(&rows->s->image, own)))
         return;
     add_cluster_rows(rows, is_cluster);
+    if (!is_cluster) add_tls_rows(rows, own);
+    add_tls_rows(rows, "");
     if (!is_cluster) add_static_rows(rows);
     hide_secrets(rows);
 }

@@ -16,6 +16,7 @@
 #include "common/check.h"
 #include "common/crypto/download_response.h"
 #include "common/text.h"
+#include "common/tls_store.h"
 
 #define CANCEL_CHECK_MS 100
 
@@ -173,6 +174,29 @@ static const char *openssl_reason(void)
     return reason != NULL ? reason : "the connection was closed";
 }
 
+static int load_trust_store(struct transfer *t, const struct tls_settings *settings)
+{
+    bool is_file = settings->truststore_location != NULL;
+    const struct tls_source source = {.key = is_file ? "ssl.truststore.location"
+                                                     : "ssl.truststore.certificates",
+                                      .path = settings->truststore_location,
+                                      .text = is_file ? NULL : settings->truststore_certificates,
+                                      .password_key = "ssl.truststore.password",
+                                      .password = settings->truststore_password,
+                                      .is_for_trust = true};
+    struct tls_store store = {0};
+    char error[TLS_ERROR_MAX];
+    int rc = tls_store_read(&store, &source, error);
+    for (int i = 0; rc == 0 && i < sk_X509_num(store.certificates); i++) {
+        X509 *anchor = sk_X509_value(store.certificates, i);
+        if (X509_STORE_add_cert(SSL_CTX_get_cert_store(t->context), anchor) != 1)
+            rc = tls_store_error(&source, error, "certificate %d is invalid", i + 1);
+    }
+    tls_store_close(&store);
+    if (rc != 0) strbuf_printf(t->cause, "%s", error);
+    return rc == 0 ? 0 : -ERR_INVALID;
+}
+
 static int open_context(struct transfer *t)
 {
     t->context = SSL_CTX_new(TLS_client_method());
@@ -187,6 +211,11 @@ static int open_context(struct transfer *t)
     X509_VERIFY_PARAM *rules = SSL_CTX_get0_param(t->context);
     CHECK(X509_VERIFY_PARAM_set_flags(rules, X509_V_FLAG_PARTIAL_CHAIN) == 1);
     X509_VERIFY_PARAM_set_hostflags(rules, X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS);
+
+    const struct tls_settings *trust = t->options->trust;
+    if (trust != NULL &&
+        (trust->truststore_location != NULL || trust->truststore_certificates != NULL))
+        return load_trust_store(t, trust);
 
     const char *path = t->options->trust_path;
     if (path == NULL ? SSL_CTX_set_default_verify_paths(t->context) == 1

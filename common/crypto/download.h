@@ -15,13 +15,15 @@
 #include "common/count.h"
 #include "common/err.h"
 #include "common/strbuf.h"
+#include "common/tls.h"
 
 #define DOWNLOAD_URL_MAX 2048
 
 struct download_options {
     const char *url;
     const char *trust_path; /* A PEM file with CA certificates. NULL: those of the system. */
-    uint32_t timeout_ms;    /* For everything; but it cannot interrupt the resolver. */
+    const struct tls_settings *trust; /* Optional. Its trust store replaces `trust_path`. */
+    uint32_t timeout_ms;              /* For everything; but it cannot interrupt the resolver. */
     size_t size_max;
     const struct count *cancel; /* Optional. Another thread sets it to end the download. */
 };

@@ -7,9 +7,11 @@
 #include "controller/decide/drain.h"
 #include "controller/decide/partitions.h"
 #include "controller/decide/refusal.h"
+#include "controller/decide/security.h"
 #include "controller/decide/seeds.h"
 #include "proto/kafka_errors.h"
 #include "proto/topic_names.h"
+#include "security/config/renewable_keys.h"
 
 #define MIN_ISR "min.insync.replicas"
 
@@ -94,6 +96,11 @@ static struct refusal find_key(const struct resource *r, int8_t operation, struc
                       (*out)->doc);
     if (*out != NULL) return check_broker_name(r, operation);
     *out = cluster_config_find(name);
+    if (*out == NULL &&
+        renewable_key_find(decision_text(r->d, "listener.name.x.%.*s", SLICE_TEXT(name))) != NULL)
+        return REFUSE(r->d, config_error_code(r),
+                      "%.*s needs the prefix listener.name.NAME., with the name in lower case",
+                      SLICE_TEXT(name));
     if (*out == NULL)
         return REFUSE(r->d, config_error_code(r), "%.*s cannot be changed while brokers run",
                       SLICE_TEXT(name));
@@ -220,9 +227,48 @@ static struct refusal maybe_drain(const struct resource *r, const struct config_
     return decide_drain(r->image, (int32_t)id, r->d);
 }
 
+static struct slice without_blanks(struct slice text)
+{
+    while (text.size > 0 && text.data[0] <= ' ') text = slice_of(text.data + 1, text.size - 1);
+    while (text.size > 0 && text.data[text.size - 1] <= ' ') text.size--;
+    return text;
+}
+
+/* Only the broker can tell whether the value loads. No message has it: it may be a secret. */
+static struct refusal change_tls(const struct resource *r, const struct renewable_key *key,
+                                 int8_t operation, struct slice name, struct slice value)
+{
+    struct refusal refusal = check_broker_name(r, operation);
+    if (refusal.error != 0) return refusal;
+    if (operation == CONFIG_OP_DELETE) {
+        add_config(r, name, (struct slice){0});
+        return GRANTED;
+    }
+    if (operation != CONFIG_OP_SET)
+        return REFUSE(r->d, KAFKA_INVALID_REQUEST, "%.*s can only be set or deleted",
+                      SLICE_TEXT(name));
+    if (r->name.size == 0 && !key->may_be_shared)
+        return REFUSE(r->d, KAFKA_INVALID_REQUEST,
+                      "%.*s cannot be set for all brokers: specify a broker id", SLICE_TEXT(name));
+    if (value.data == NULL)
+        return REFUSE(r->d, KAFKA_INVALID_REQUEST, "Null value not supported for %.*s",
+                      SLICE_TEXT(name));
+    if (value.size > META_VALUE_MAX || memchr(value.data, 0, value.size) != NULL)
+        return REFUSE(r->d, KAFKA_INVALID_REQUEST,
+                      "the value of %.*s has a zero byte or more than %d bytes", SLICE_TEXT(name),
+                      META_VALUE_MAX);
+    refusal = security_check_level(r->image, "TLS settings in the metadata", r->d);
+    if (refusal.error == 0) add_config(r, name, without_blanks(value));
+    return refusal;
+}
+
 static struct refusal change(struct resource *r, int8_t operation, struct slice name,
                              struct slice value)
 {
+    const struct renewable_key *tls_key = renewable_key_find(name);
+    if (r->type == CONFIG_RESOURCE_BROKER && tls_key != NULL)
+        return change_tls(r, tls_key, operation, name, value);
+
     const struct config_key *key;
     struct refusal refusal = find_key(r, operation, name, &key);
     /* As Kafka does: deleting an unknown key of a topic has no effect. */
@@ -297,7 +343,7 @@ struct alteration {
     const struct meta_image *image;
     const struct config_context *context;
     struct decision *d;
-    bool replaces_all; /* Keys that it does not name return to their default values. */
+    bool replaces_all;             /* Keys that it does not name return to their default values. */
     const struct array *resources; /* In the format of that request. */
 };
 

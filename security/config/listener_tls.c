@@ -130,6 +130,7 @@ void listener_tls_read(struct settings *s, struct listener_security *l)
     read_stores(s, t);
     t->enabled_protocols = settings_text(s, "ssl.enabled.protocols");
     t->cipher_suites = settings_text(s, "ssl.cipher.suites");
+    t->disables_kernel_tls = !settings_flag(s, "ssl.kernel.offload.enable");
     t->verifies_host_name = read_host_check(s);
     l->principal_rules = read_rules(s);
     if (!l->is_served) return;

@@ -1,4 +1,4 @@
 security_sources += files(
   'configure.c', 'jaas.c', 'listener_sasl.c', 'listener_tls.c', 'principal_rules.c',
-  'principals.c', 'private_files.c', 'providers.c', 'settings.c',
+  'principals.c', 'private_files.c', 'providers.c', 'renewable_keys.c', 'settings.c',
 )

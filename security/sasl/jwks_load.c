@@ -74,6 +74,7 @@ int jwks_load(struct fs *fs, const struct jwks_source *source, struct jwks **out
         .url = source->url,
         .trust_path = source->trust_path,
         .timeout_ms = source->timeout_ms == 0 ? JWKS_TIMEOUT_MS : source->timeout_ms,
+        .trust = source->trust,
         .size_max = JWKS_SIZE_MAX,
         .cancel = source->cancel,
     };

@@ -94,7 +94,7 @@ class Issuer:
         self.jwk = {"kty": "EC", "crv": "P-256", "kid": kid, "x": base64url(point[:32]), "y": base64url(point[32:])}
 
     def token(self, subject, lifetime_s=600, **claims):
-        claims = {"sub": subject, "iss": "issuer", "aud": "kafka", "exp": int(time.time()) + lifetime_s, **claims}
+        claims = {"sub": subject, "iss": "issuer", "aud": "kafka", "iat": int(time.time()), "exp": int(time.time()) + lifetime_s, **claims}
         text = ".".join(base64url(json.dumps(part).encode()) for part in ({"alg": "ES256", "kid": self.kid}, claims))
         der = openssl("dgst", "-sha256", "-sign", self.key, data=text.encode())
         r, s = der[4 : 4 + der[3]], der[6 + der[3] :]
@@ -160,7 +160,7 @@ class Nodes:
         return until(f"{name} logs {parts}", poll, timeout)
 
 
-class Refused(Exception):
+class Refused(AssertionError):
     """args: the error code, and the message or the mechanisms."""
 
 

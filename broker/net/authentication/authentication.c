@@ -7,6 +7,7 @@
 #include "broker/net/authentication/exchange.h"
 #include "broker/net/authentication/failures.h"
 #include "broker/net/authentication/pending.h"
+#include "broker/net/authentication/renewal.h"
 #include "broker/net/authentication/signing_keys.h"
 #include "broker/net/authorization/audit.h"
 #include "common/check.h"
@@ -42,11 +43,17 @@ void authentication_open(struct shard *s)
         s->authentication->listeners[i].security = security_of(s, i);
         s->authentication->listeners[i].is_inter_broker = is_inter_broker(s, i);
     }
+    const struct security_options *o = s->options->node.security;
+    bool has_tls_link =
+        o != NULL && o->controller_listener != NULL && o->controller_listener->has_tls;
+    if (s->authentication == NULL && has_tls_link)
+        s->authentication = zeroed(sizeof *s->authentication);
     if (s->authentication == NULL) return;
 
     pending_open(s);
     credentials_open(s);
     signing_keys_open(s);
+    renewal_open(s);
 }
 
 void authentication_close(struct shard *s)
@@ -54,6 +61,7 @@ void authentication_close(struct shard *s)
     if (s->authentication == NULL) return;
 
     pending_close(s);
+    renewal_close(s);
     signing_keys_close(s);
     credentials_close(s);
     free(s->authentication);
@@ -195,6 +203,7 @@ bool authentication_on_job(struct shard *s, struct job *job)
     switch (job->link.kind) {
     case LOGIN_JOB_KIND: exchange_on_job(s, job); return true;
     case SIGNING_KEYS_JOB_KIND: exchanges_on_keys(s, signing_keys_on_job(s, job)); return true;
+    case RENEWAL_JOB_KIND: renewal_on_job(s, job); return true;
     default: return false;
     }
 }
@@ -203,8 +212,8 @@ uint64_t authentication_turn(struct shard *s, bool image_changed)
 {
     if (s->authentication == NULL) return ENV_NEVER;
 
-    (void)image_changed;
     uint64_t next_ms = exchanges_turn(s);
     next_ms = earlier(next_ms, signing_keys_turn(s));
+    next_ms = earlier(next_ms, renewal_turn(s, image_changed));
     return earlier(next_ms, failures_turn(s));
 }

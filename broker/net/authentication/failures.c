@@ -78,7 +78,9 @@ void failure_report(struct shard *s, struct conn *c, enum login_failure kind, co
     va_end(args);
 
     const char *mechanism = mechanism_of(c, kind);
-    audit_login(s, c, false, mechanism, text);
+    /* A connection that has only waited did not try to log in. */
+    bool is_idle = (kind == LOGIN_TIMEOUT || kind == LOGIN_EVICTED) && x != NULL && !x->has_begun;
+    if (!is_idle) audit_login(s, c, false, mechanism, text);
     if (!may_log(s, kind)) return;
     log_warn(s->env, "authentication of %s on listener %s failed (mechanism %s): %s", c->address,
              s->options->listeners[c->listener].name, mechanism, text);

@@ -1,0 +1,150 @@
+#include "broker/net/authentication/renewal.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/check.h"
+#include "common/zeroed.h"
+#include "security/config/renewable_keys.h"
+
+#define RETRY_FIRST_MS 1000
+#define RETRY_MAX_MS 8000
+
+/* One listener. */
+struct renewal {
+    struct job job;
+    struct renewal *next;
+    const struct listener_security *listener;
+    struct tls_settings wanted; /* It owns the renewable texts. */
+    bool is_running;
+    bool may_differ; /* The image has changed since `wanted` was compared with it. */
+    uint64_t due_ms; /* ENV_NEVER: `wanted` is in force. */
+    uint32_t retry_ms;
+    char error[TLS_ERROR_MAX];
+    char logged_error[TLS_ERROR_MAX];
+};
+
+static void free_texts(struct tls_settings *settings)
+{
+    const char **text;
+    for (uint32_t i = 0; (text = renewable_text_at(settings, i)) != NULL; i++) {
+        char *own = (char *)(uintptr_t)*text;
+        if (own != NULL) crypto_wipe(own, strlen(own));
+        free(own);
+        *text = NULL;
+    }
+}
+
+static void set_wanted(struct renewal *r, const struct tls_settings *settings)
+{
+    free_texts(&r->wanted);
+    r->wanted = *settings;
+    const char **text;
+    for (uint32_t i = 0; (text = renewable_text_at(&r->wanted, i)) != NULL; i++) {
+        if (*text == NULL) continue;
+        *text = strdup(*text);
+        CHECK(*text != NULL);
+    }
+}
+
+static bool is_same(struct tls_settings *a, struct tls_settings *b)
+{
+    for (uint32_t i = 0; renewable_text_at(a, i) != NULL; i++) {
+        const char *x = *renewable_text_at(a, i), *y = *renewable_text_at(b, i);
+        if (x == NULL || y == NULL ? x != y : strcmp(x, y) != 0) return false;
+    }
+    return true;
+}
+
+void renewal_open(struct shard *s)
+{
+    const struct security_options *o = s->options->node.security;
+    for (uint32_t i = 0; s->number == 1 && i < o->listener_count; i++) {
+        if (o->listeners[i].tls_context == NULL) continue;
+        struct renewal *r = zeroed(sizeof *r);
+        r->listener = &o->listeners[i];
+        r->due_ms = ENV_NEVER;
+        set_wanted(r, &r->listener->tls);
+        r->next = s->authentication->renewal;
+        s->authentication->renewal = r;
+    }
+}
+
+void renewal_close(struct shard *s)
+{
+    struct renewal *r;
+    while ((r = s->authentication->renewal) != NULL) {
+        s->authentication->renewal = r->next;
+        free_texts(&r->wanted);
+        free(r);
+    }
+}
+
+static void run_update(struct fs *fs, struct job *job)
+{
+    (void)fs;
+    struct renewal *r = (struct renewal *)(void *)job;
+    job->rc = tls_update(r->listener->tls_context, &r->wanted, r->error);
+}
+
+void renewal_on_job(struct shard *s, struct job *job)
+{
+    struct renewal *r = (struct renewal *)(void *)job;
+    CHECK(r->is_running);
+    CHECK(s->jobs_out > 0);
+
+    r->is_running = false;
+    s->jobs_out--;
+    if (job->rc == 0) {
+        r->due_ms = ENV_NEVER;
+        s->authentication->counters.renewals++;
+        log_info(s->env, "listener %s uses its changed TLS settings", r->listener->name);
+        return;
+    }
+    r->due_ms = env_now_ms(s->env) + r->retry_ms;
+    if (r->retry_ms < RETRY_MAX_MS) r->retry_ms *= 2;
+    s->authentication->counters.renewal_failures++;
+    if (strcmp(r->error, r->logged_error) == 0) return;
+
+    memcpy(r->logged_error, r->error, sizeof r->error);
+    for (char *at = r->error; *at != '\0'; at++) {
+        if ((uint8_t)*at < ' ' || *at == 0x7f) *at = '?'; /* A client has chosen the path. */
+    }
+    log_error(s->env, "changed TLS settings cannot be loaded, so the previous ones stay in use: %s",
+              r->error);
+}
+
+static void compare_with_image(struct shard *s, struct renewal *r)
+{
+    struct tls_settings settings = r->listener->tls;
+    renewable_keys_apply(&s->image, s->options->id, r->listener->name, &settings);
+    r->may_differ = false;
+    if (is_same(&settings, &r->wanted)) return;
+
+    set_wanted(r, &settings);
+    r->due_ms = 0;
+    r->retry_ms = RETRY_FIRST_MS;
+    r->logged_error[0] = '\0';
+}
+
+uint64_t renewal_turn(struct shard *s, bool image_changed)
+{
+    uint64_t next_ms = ENV_NEVER;
+    for (struct renewal *r = s->authentication->renewal; r != NULL; r = r->next) {
+        r->may_differ |= image_changed;
+        if (r->is_running || s->host.is_stopping) continue;
+        /* An image that is still catching up has settings that were replaced since. */
+        if (r->may_differ && s->is_current) compare_with_image(s, r);
+        if (r->due_ms > env_now_ms(s->env)) {
+            if (r->due_ms < next_ms) next_ms = r->due_ms;
+            continue;
+        }
+        /* On the network lane, a slow JWKS server would delay a revocation. */
+        r->job = (struct job){
+            .link.kind = RENEWAL_JOB_KIND, .run = run_update, .lane = ENV_LANE_COMPUTE};
+        r->is_running = true;
+        s->jobs_out++;
+        env_submit(s->env, &r->job);
+    }
+    return next_ms;
+}
