@@ -2,6 +2,7 @@
 
 #include <stdarg.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "broker/net/authorization/audit.h"
 #include "common/strbuf.h"
@@ -66,16 +67,20 @@ void failure_report(struct shard *s, struct conn *c, enum login_failure kind, co
     if (x != NULL) x->is_reported = true;
     s->authentication->counters.failures[kind]++;
 
-    char text[SASL_CAUSE_SIZE + 256];
-    struct strbuf line = {.to = text, .size = sizeof text};
+    char cause[SASL_CAUSE_SIZE], text[SASL_CAUSE_SIZE + 128];
+    va_list args;
+    va_start(args, format);
+    (void)vsnprintf(cause, sizeof cause, format, args);
+    va_end(args);
+
     /* A running job may write to the session. */
     bool has_name = x != NULL && x->queue != &s->authentication->running && *x->session.name != 0;
     const char *user = has_name ? x->session.name : c->principal;
-    if (user != NULL) strbuf_printf(&line, "user %s: ", SASL_QUOTE(slice_of_text(user)));
-    va_list args;
-    va_start(args, format);
-    (void)vsnprintf(text + line.used, sizeof text - line.used, format, args);
-    va_end(args);
+    struct sasl_quoted quoted = sasl_quote(slice_of_text(user != NULL ? user : ""));
+    struct strbuf line = {.to = text, .size = sizeof text};
+    if (user != NULL && strstr(cause, quoted.text) == NULL)
+        strbuf_printf(&line, "user %s: ", quoted.text);
+    strbuf_printf(&line, "%s", cause);
 
     const char *mechanism = mechanism_of(c, kind);
     /* A connection that has only waited did not try to log in. */
