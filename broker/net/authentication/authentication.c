@@ -94,7 +94,8 @@ struct authentication_counters authentication_counters(const struct shard *s)
 static const char *map_subject(const struct listener_security *l, const char *subject,
                                char principal[PRINCIPAL_MAX])
 {
-    size_t prefix = strlen(strcpy(principal, "User:"));
+    size_t prefix = strlen("User:");
+    memcpy(principal, "User:", prefix);
     /* All such certificates would have the same principal. */
     if (subject[0] == '\0') return "is empty";
 
