@@ -43,8 +43,7 @@ int admin_check(const struct admin_client *a, int16_t error, struct slice messag
                     "create a cluster with `jackdaw up --secure`",
                     a->verb);
 
-    bool is_own = message.size == 0 || error == KAFKA_CLUSTER_AUTHORIZATION_FAILED;
-    char *text = is_own ? copy_text(kafka_error_text(error)) : copy_slice(message);
+    char *text = message.size == 0 ? copy_text(kafka_error_text(error)) : copy_slice(message);
     fail("%s: %s", a->verb, without_controls(text));
     free(text);
     return EXIT_FAILED;

@@ -368,6 +368,7 @@ const struct command_config *command_config(void)
 
 void command_config_close(void)
 {
+    set_denied_user(NULL);
     tls_close(config.context);
     config = (struct command_config){0};
     for (size_t i = 0; i < texts.count; i++) crypto_wipe(texts.items[i], strlen(texts.items[i]));
@@ -383,6 +384,7 @@ int command_config_load(const char *path, const struct strings *overrides)
     for (size_t i = 0; overrides != NULL && i < overrides->count; i++)
         override(&r, overrides->items[i]);
     if (status == EXIT_OK) status = interpret(&r);
+    if (!config.is_delegation_token) set_denied_user(config.username);
     if (status != EXIT_OK) command_config_close();
     return status;
 }

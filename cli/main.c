@@ -1,8 +1,6 @@
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
-#include "cli/command_config.h"
 #include "cli/text.h"
 #include "cli/verbs.h"
 
@@ -45,17 +43,6 @@ static int unknown(const char *name)
     return usage_error("no such verb: %s; did you mean `jackdaw %s`?", name, near);
 }
 
-static void explain_denial(void)
-{
-    const struct command_config *c = command_config();
-    bool has_name = c->username != NULL && !c->is_delegation_token;
-    char *name = has_name ? shell_word(slice_of_text(c->username)) : copy_text("NAME");
-    fail("no ACL allows this, or one denies it; an administrator can check with `jackdaw acls "
-         "list --principal User:%s` and add one with `jackdaw acls allow`",
-         name);
-    free(name);
-}
-
 int main(int argc, char **argv)
 {
     const char *name = argc > 1 ? argv[1] : "--help";
@@ -70,9 +57,7 @@ int main(int argc, char **argv)
     }
     for (size_t i = 0; i < VERB_COUNT; i++) {
         if (strcmp(name, verbs[i].name) != 0) continue;
-        int status = verbs[i].run(argc - 1, argv + 1);
-        if (has_reported_denial()) explain_denial();
-        return after_output(status);
+        return after_output(verbs[i].run(argc - 1, argv + 1));
     }
     return unknown(name);
 }

@@ -247,19 +247,37 @@ const char *nearest_name(const char *text, const char *const *names, size_t coun
 }
 
 static bool is_denied;
+static const char *denied_user;
 
-/* Verbs print Kafka's errors by name, with our text or with librdkafka's. */
+static void explain_denial(void)
+{
+    char *name = shell_word(slice_of_text(denied_user != NULL ? denied_user : "NAME"));
+    fprintf(stderr,
+            "jackdaw: no ACL allows this, or one denies it; an administrator can check with "
+            "`jackdaw acls list --principal User:%s` and add one with `jackdaw acls allow`\n",
+            name);
+    free(name);
+    is_denied = true;
+}
+
+/* Verbs print Kafka's errors by name, or with our text, the broker's or librdkafka's. */
 static void print_error(const char *format, va_list args)
 {
     static const char *const denials[] = {"_AUTHORIZATION_FAILED", "not authorized for",
-                                          "authorization failed"};
+                                          "needs the permission", "authorization failed"};
     char *text = NULL;
     int size = vasprintf(&text, format, args);
     CHECK(size >= 0);
-    for (size_t i = 0; i < sizeof denials / sizeof denials[0]; i++)
-        is_denied |= strcasestr(text, denials[i]) != NULL;
     fprintf(stderr, "jackdaw: %s\n", text);
+    for (size_t i = 0; i < sizeof denials / sizeof denials[0] && !is_denied; i++) {
+        if (strcasestr(text, denials[i]) != NULL) explain_denial();
+    }
     free(text);
+}
+
+void set_denied_user(const char *name)
+{
+    denied_user = name;
 }
 
 bool has_reported_denial(void)

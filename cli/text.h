@@ -71,7 +71,9 @@ const char *nearest_name(const char *text, const char *const *names, size_t coun
 int fail(const char *format, ...) __attribute__((format(printf, 1, 2)));
 int usage_error(const char *format, ...) __attribute__((format(printf, 1, 2)));
 
-/* Whether an error message has reported one of Kafka's authorization errors. */
+/* The first message with one of Kafka's authorization errors is followed by advice that names this
+ * user. The text must stay valid; NULL: the user is not known. */
+void set_denied_user(const char *name);
 bool has_reported_denial(void);
 
 /* Returns the exit status of the process: `status`, or EXIT_FAILED with a message if standard
