@@ -328,7 +328,8 @@ static void set_security(struct pairs *p, const struct cluster *c, const struct 
               n->is_broker ? "INTERNAL:SSL,SASL_SSL:SASL_SSL,CONTROLLER:SSL" : "CONTROLLER:SSL");
     pairs_setf(p, "ssl.keystore.location", "%s/" LOCAL_SECRETS "/" SECRETS_NODE, c->dir, n->id);
     pairs_setf(p, "ssl.truststore.location", "%s/" LOCAL_SECRETS "/" SECRETS_CA, c->dir);
-    pairs_set(p, "ssl.client.auth", "required");
+    pairs_set(p, n->is_broker ? "listener.name.internal.ssl.client.auth" : "ssl.client.auth",
+              "required");
     set_principals(p, c);
     pairs_set(p, "authorizer.class.name",
               "org.apache.kafka.metadata.authorizer.StandardAuthorizer");

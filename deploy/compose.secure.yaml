@@ -29,7 +29,6 @@ x-node-keys: &node-keys
   KAFKA_CONTROLLER_QUORUM_VOTERS: 101@controller-1:9093,102@controller-2:9093,103@controller-3:9093
   KAFKA_SSL_KEYSTORE_LOCATION: /etc/jackdaw/secrets/node.pem
   KAFKA_SSL_TRUSTSTORE_LOCATION: /etc/jackdaw/secrets/ca.pem
-  KAFKA_SSL_CLIENT_AUTH: required # On the listeners with the protocol SSL.
   KAFKA_NODE_PRINCIPALS: >-
     1=User:CN=node-1; 2=User:CN=node-2; 3=User:CN=node-3;
     101=User:CN=node-101; 102=User:CN=node-102; 103=User:CN=node-103
@@ -41,6 +40,7 @@ x-controller-keys: &controller-keys
   KAFKA_PROCESS_ROLES: controller
   KAFKA_LISTENERS: CONTROLLER://0.0.0.0:9093
   KAFKA_LISTENER_SECURITY_PROTOCOL_MAP: CONTROLLER:SSL
+  KAFKA_SSL_CLIENT_AUTH: required
   KAFKA_SASL_BOOTSTRAP_USERS_FILE: /etc/jackdaw/secrets/users.txt
 
 x-broker-keys: &broker-keys
@@ -49,6 +49,7 @@ x-broker-keys: &broker-keys
   KAFKA_LISTENERS: INTERNAL://0.0.0.0:29092,NETWORK://0.0.0.0:19092,EXTERNAL://0.0.0.0:9092
   KAFKA_LISTENER_SECURITY_PROTOCOL_MAP: INTERNAL:SSL,NETWORK:SASL_SSL,EXTERNAL:SASL_SSL,CONTROLLER:SSL
   KAFKA_INTER_BROKER_LISTENER_NAME: INTERNAL
+  KAFKA_LISTENER_NAME_INTERNAL_SSL_CLIENT_AUTH: required
   KAFKA_SASL_ENABLED_MECHANISMS: SCRAM-SHA-512,SCRAM-SHA-256
 
 services:
