@@ -10,7 +10,7 @@
 struct conn *conn_add(struct controller *c, uint64_t id, enum conn_kind kind, const char *address)
 {
     CHECK(id != 0);
-    CHECK(conn_find(c, id) == NULL);
+    CHECK(conn_by_id(c, id) == NULL);
 
     struct conn *conn = calloc(1, sizeof *conn);
     CHECK(conn != NULL);
@@ -21,7 +21,7 @@ struct conn *conn_add(struct controller *c, uint64_t id, enum conn_kind kind, co
     return conn;
 }
 
-struct conn *conn_find(struct controller *c, uint64_t id)
+struct conn *conn_by_id(struct controller *c, uint64_t id)
 {
     struct conn *conn;
     HASH_FIND(hh, c->conns, &id, sizeof id, conn);
@@ -63,7 +63,7 @@ void conn_free(struct controller *c, struct conn *conn)
     free(conn);
 }
 
-void conn_close(struct controller *c, struct conn *conn, bool flush_first)
+void conn_end(struct controller *c, struct conn *conn, bool flush_first)
 {
     env_close(c->env, conn->id, flush_first);
     conn_free(c, conn);
@@ -104,7 +104,7 @@ void send_not_leader(struct controller *c, struct conn *conn)
         msg.not_leader.port = at->port;
     }
     send_msg(c, conn->id, &msg);
-    conn_close(c, conn, true);
+    conn_end(c, conn, true);
 }
 
 /* Is the refusal new? A refused node reconnects every second, and the same refusal is not logged
@@ -138,5 +138,5 @@ void send_refused(struct controller *c, struct conn *conn, int16_t error, const 
     msg.refused.error = error;
     msg.refused.text = slice_of_text(text);
     send_msg(c, conn->id, &msg);
-    conn_close(c, conn, true);
+    conn_end(c, conn, true);
 }

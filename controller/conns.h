@@ -9,7 +9,7 @@
 #include "controller/internal.h"
 
 struct conn *conn_add(struct controller *c, uint64_t id, enum conn_kind kind, const char *address);
-struct conn *conn_find(struct controller *c, uint64_t id);
+struct conn *conn_by_id(struct controller *c, uint64_t id);
 
 /* Finds the connection of that kind and node; of several, the oldest. NULL: there is none. */
 struct conn *conn_of(struct controller *c, enum conn_kind kind, uint32_t node_id);
@@ -21,7 +21,7 @@ void conn_set_stranger(struct controller *c, struct conn *conn, bool is_stranger
 void conn_free(struct controller *c, struct conn *conn);
 
 /* Closes the connection and frees the struct. */
-void conn_close(struct controller *c, struct conn *conn, bool flush_first);
+void conn_end(struct controller *c, struct conn *conn, bool flush_first);
 
 void conns_close(struct controller *c);
 

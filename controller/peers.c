@@ -85,8 +85,8 @@ static void sync_with_members(struct controller *c)
         p->address = *at;
     }
     for (uint32_t k = 0; k < old_count; k++) {
-        struct conn *conn = old[k].conn == 0 ? NULL : conn_find(c, old[k].conn);
-        if (conn != NULL) conn_close(c, conn, false);
+        struct conn *conn = old[k].conn == 0 ? NULL : conn_by_id(c, old[k].conn);
+        if (conn != NULL) conn_end(c, conn, false);
     }
 }
 
@@ -254,7 +254,7 @@ static bool close_old_connections(struct controller *c, struct conn *conn,
                          node_of_voter(id), old->address, conn->address);
             return false;
         }
-        conn_close(c, old, false);
+        conn_end(c, old, false);
     }
     return true;
 }
@@ -316,7 +316,7 @@ void peers_on_cluster(struct controller *c)
     HASH_ITER(hh, c->conns, conn, next)
     {
         bool is_other = conn->cluster_crc != 0 && conn->cluster_crc != ours;
-        if (conn->kind == CONN_VOTER_IN && is_other) conn_close(c, conn, false);
+        if (conn->kind == CONN_VOTER_IN && is_other) conn_end(c, conn, false);
     }
 }
 

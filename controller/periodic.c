@@ -35,7 +35,7 @@ void periodic_end(struct controller *c)
     struct conn *conn, *next;
     for (conn = c->conns; conn != NULL; conn = next) {
         next = conn->hh.next;
-        if (conn->kind == CONN_PROBE) conn_close(c, conn, false);
+        if (conn->kind == CONN_PROBE) conn_end(c, conn, false);
     }
     liveness_close(&c->liveness);
     handovers_end(c);
@@ -78,7 +78,7 @@ static void dial(struct controller *c, int32_t id)
                               .dial_timeout_ms = c->options.broker_session_timeout_ms};
     (void)snprintf(to.host, sizeof to.host, "%s", at->host[0] == 0 ? "127.0.0.1" : at->host);
     struct conn *old = conn_of(c, CONN_PROBE, (uint32_t)id);
-    if (old != NULL) conn_close(c, old, false);
+    if (old != NULL) conn_end(c, old, false);
     struct conn *conn = conn_add(c, env_dial(c->env, &to), CONN_PROBE, to.host);
     conn->node_id = (uint32_t)id;
 }
@@ -90,7 +90,7 @@ static void maybe_close_probe(struct controller *c, int32_t id)
     const struct meta_image_listener *at = meta_listener_find(b, b->replication_listener);
     struct conn *probe = conn_of(c, CONN_PROBE, (uint32_t)id);
     if (probe != NULL && at != NULL && strcmp(at->protocol, "PLAINTEXT") != 0)
-        conn_close(c, probe, false);
+        conn_end(c, probe, false);
 }
 
 static bool act(struct controller *c, const struct liveness_verdict *verdict)

@@ -30,9 +30,9 @@ static struct conn *session_of(struct controller *c, uint32_t id)
 static void bind(struct controller *c, struct conn *conn, int64_t epoch)
 {
     struct conn *old = session_of(c, conn->node_id);
-    if (old != NULL && old != conn) conn_close(c, old, false);
+    if (old != NULL && old != conn) conn_end(c, old, false);
     struct conn *probe = conn_of(c, CONN_PROBE, conn->node_id);
-    if (probe != NULL) conn_close(c, probe, false);
+    if (probe != NULL) conn_end(c, probe, false);
 
     conn->epoch = epoch;
     liveness_on_session(&c->liveness, (int32_t)conn->node_id, env_now_ms(c->env));
@@ -199,7 +199,7 @@ static void on_register(struct controller *c, struct conn *conn, const struct rp
     uint64_t id = conn->id;
     conn->registration_ms = env_now_ms(c->env);
     if (try_register(c, conn, msg)) return;
-    CHECK(conn_find(c, id) == conn);
+    CHECK(conn_by_id(c, id) == conn);
     buf_unref(conn->registration);
     conn->registration = buf_ref(frame);
     c->retry_ms = env_now_ms(c->env) + RETRY_MS;
@@ -222,7 +222,7 @@ static bool retry_one(struct controller *c)
             c->retry_ms = env_now_ms(c->env) + RETRY_MS;
             continue;
         }
-        s = conn_find(c, id);
+        s = conn_by_id(c, id);
         if (s != NULL) {
             buf_unref(s->registration);
             s->registration = NULL;
@@ -404,7 +404,7 @@ void sessions_on_frame(struct controller *c, struct conn *conn, const struct rpc
         log_warn(c->env, "broker %u sent an unexpected %s message on its session", conn->node_id,
                  rpc_kind_name(msg->kind));
         sessions_on_closed(c, conn);
-        conn_close(c, conn, false);
+        conn_end(c, conn, false);
     }
 }
 

@@ -61,7 +61,7 @@ static bool send_refusal(struct controller *c, struct conn *conn, int16_t error,
     msg.refused.error = error;
     msg.refused.text = slice_of_text(text);
     send_msg(c, conn->id, &msg);
-    conn_close(c, conn, true);
+    conn_end(c, conn, true);
     return false;
 }
 
@@ -108,7 +108,7 @@ static void maybe_evict(struct controller *c, const char *address)
     conn = host_count >= STRANGERS_PER_HOST ? oldest_of_host : oldest;
     if (conn == NULL) return;
     note(c, conn, NODE_REFUSAL_LIMIT, "too many connections have not authenticated yet");
-    conn_close(c, conn, false);
+    conn_end(c, conn, false);
 }
 
 struct conn *strangers_next_expired(struct controller *c)
@@ -144,7 +144,7 @@ static void take_certificate(struct controller *c, struct conn *conn)
     struct env_certificate certificate;
     char principal[PRINCIPAL_MAX], why[NODE_WHY_SIZE];
     if (env_peer_certificate(c->env, conn->id, &certificate) != ENV_PEER_CERTIFIED) {
-        conn_close(c, conn, false); /* TLS has required one, so the connection has ended. */
+        conn_end(c, conn, false); /* TLS has required one, so the connection has ended. */
     } else if (node_auth_map_subject(conn->listener, certificate.subject, principal)) {
         set_principal(conn, principal);
     } else {

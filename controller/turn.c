@@ -338,7 +338,7 @@ static void on_hello(struct controller *c, struct conn *conn, const struct rpc_m
     if (msg->kind != RPC_HELLO) {
         log_warn(c->env, "%s sent %s instead of a handshake", conn->address,
                  rpc_kind_name(msg->kind));
-        conn_close(c, conn, false);
+        conn_end(c, conn, false);
         return;
     }
     conn->claimed_id = msg->hello.node_id;
@@ -347,7 +347,7 @@ static void on_hello(struct controller *c, struct conn *conn, const struct rpc_m
         (void)peers_on_hello(c, conn, msg);
     else
         sessions_on_hello(c, conn, msg);
-    if (conn_find(c, id) == NULL) return;
+    if (conn_by_id(c, id) == NULL) return;
     /* Data after the hello has waited: it may be large frames, up to a whole metadata log. */
     env_frame_max(c->env, id, RPC_FRAME_MAX_BYTES);
     env_pause(c->env, id, false);
@@ -372,7 +372,7 @@ static void on_voter_frame(struct controller *c, struct conn *conn, const struct
         snapshot_on_request(c, conn, msg);
     if (is_valid || is_halted(c)) return;
     log_warn(c->env, "controller %u sent a malformed message", node_of_voter(conn->node_id));
-    conn_close(c, conn, false);
+    conn_end(c, conn, false);
 }
 
 static void on_closed(struct controller *c, struct conn *conn, enum env_reason reason);
@@ -548,7 +548,7 @@ static void on_event(struct controller *c, const struct env_event *e)
     if (is_up && e->kind == ENV_ACCEPTED) strangers_on_accepted(c, e);
     bool is_of_conn = e->kind == ENV_CONNECTED || e->kind == ENV_FRAME || e->kind == ENV_CLOSED ||
                       e->kind == ENV_DRAINED;
-    if (is_up && is_of_conn) conn = conn_find(c, e->conn);
+    if (is_up && is_of_conn) conn = conn_by_id(c, e->conn);
     if (conn != NULL) {
         if (e->kind == ENV_CONNECTED) on_connected(c, conn);
         if (e->kind == ENV_FRAME) on_frame(c, conn, e->buf);

@@ -376,7 +376,7 @@ X("node.id", NUMBER, SUPPORTED, BOTH, NULL, 0, INT32_MAX,
   "ID of this node; required")
 X("node.principals", TEXT, SECURITY, BOTH, NULL, 0, 0,
   "principals that may act as nodes, id=User:name;...; an id may occur several times, and * "
-  "stands for any id")
+  "stands for any id except controllers with an entry of their own")
 X("num.io.threads", NUMBER, NO_EFFECT, BOTH, NULL, 1, INT32_MAX, SEE_SHARDS)
 X("num.network.threads", NUMBER, NO_EFFECT, BOTH, NULL, 1, INT32_MAX, SEE_SHARDS)
 X("num.partitions", TEXT, SEED, BOTH, NULL, 0, 0, NULL)

@@ -13,6 +13,7 @@
 #include "broker/base/options.h"
 #include "common/env.h"
 #include "proto/rpc.h"
+#include "security/nodes/metrics.h"
 
 struct log_dirs;
 
@@ -82,6 +83,7 @@ struct post_session {
 
 /* The metrics of a shard, for /status and /metrics. */
 struct shard_metrics {
+    struct node_metrics nodes;
     uint64_t partitions;
     uint64_t leaders;
     uint64_t under_replicated;

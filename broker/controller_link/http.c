@@ -109,6 +109,8 @@ static void add_by_shard(struct strbuf *w, const struct link *l)
 static void add_security(struct strbuf *w, const struct link *l)
 {
     struct node_metrics all = node_metrics_of(&l->auth);
+    for (uint32_t n = 1; n <= l->options->shard_count; n++)
+        node_metrics_add(&all, &l->shards[n].numbers.nodes);
     node_metrics_print(w, "jackdaw_broker_", "", &all, l->options->node.security);
 }
 

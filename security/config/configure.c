@@ -307,6 +307,9 @@ static int read_all(struct settings *s, struct security_options *o,
     for (uint32_t i = 0; s->rc == 0 && i < o->listener_count; i++)
         read_listener(s, o, &o->listeners[i]);
     principals_read_nodes(s, o);
+    /* Without node.principals, super users are nodes, with or without an authorizer. */
+    if (is_secure && !o->authorizer.is_enabled && o->node_principal_count == 0)
+        principals_read_super_users(s, &o->authorizer);
     read_tokens(s, &o->tokens, is_secure || o->authorizer.is_enabled);
     read_limits(s, o);
     find_open(s, o);

@@ -133,9 +133,10 @@ void listener_tls_read(struct settings *s, struct listener_security *l)
     t->disables_kernel_tls = !settings_flag(s, "ssl.kernel.offload.enable");
     t->verifies_host_name = read_host_check(s);
     l->principal_rules = read_rules(s);
+    /* If the controllers require certificates, a broker checks their principals too. */
+    if (l->is_served || !l->has_sasl) t->client_auth = read_client_auth(s, l);
     if (!l->is_served) return;
 
-    t->client_auth = read_client_auth(s, l);
     bool has_trust = t->truststore_location != NULL || t->truststore_certificates != NULL;
     if (t->client_auth != TLS_CLIENT_AUTH_NONE && !has_trust)
         config_note(s->c,
