@@ -43,6 +43,7 @@ enum fs_mode {
     FS_EXCL = 8,   /* With FS_CREATE: returns -ERR_EXISTS if the file exists. */
     FS_TRUNC = 16,
     FS_PRIVATE = 32, /* The file holds secrets: only its owner has access (mode 0600). */
+    FS_APPEND = 64,  /* Writes go to the end, also if another process has appended meanwhile. */
 };
 
 struct fs_space {

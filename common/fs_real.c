@@ -90,6 +90,7 @@ static int real_open(struct fs *fs, const char *path, unsigned mode, struct file
     if (mode & FS_CREATE) flags |= O_CREAT;
     if (mode & FS_EXCL) flags |= O_EXCL;
     if (mode & FS_TRUNC) flags |= O_TRUNC;
+    if (mode & FS_APPEND) flags |= O_APPEND; /* On Linux, pwritev() then ignores its position. */
     int fd = open_with_mode(path, flags, mode & FS_PRIVATE ? 0600 : 0644);
     if (fd < 0) return err_now();
     if (mode & FS_PRIVATE) make_private(fd);

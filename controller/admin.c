@@ -638,12 +638,9 @@ void admin_on_request(struct controller *c, struct conn *conn, const struct rpc_
     size_t size =
         msg->admin.body.size > ADMIN_BODY_MAX_BYTES ? 0 : WORK_BYTES(msg->admin.body.size);
     if (msg->admin.api_key == KAFKA_API_DELETE_ACLS) size += ACLS_DELETE_BYTES;
-    struct audit_log audit;
-    audit_log_init(&audit, c->env,
-                   (struct audit_node){"controller", node_of_voter(c->options.node_id)}, NULL);
     struct call call = {.c = c,
                         .d = decision_begin(c, size),
-                        .audit = {.log = &audit, .listener = msg->admin.listener},
+                        .audit = {.log = &c->audit, .listener = msg->admin.listener},
                         .denials = writer_with(REPLY_MAX_BYTES)};
 
     reply.admin_reply.correlation = msg->admin.correlation;

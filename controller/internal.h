@@ -24,6 +24,7 @@
 #include "controller/token_hmacs.h"
 #include "journal/journal.h"
 #include "proto/rpc.h"
+#include "security/acl/audit_log.h"
 #include "security/nodes/rpc_login.h"
 
 #define ADDRESSES_MAX 32                          /* Of current and former members. */
@@ -297,6 +298,7 @@ struct controller {
     uint32_t stranger_count;
     struct first_users first_users;
     struct token_hmacs token_hmacs;
+    struct audit_log audit;
     uint64_t tokens_due_ms; /* The next check for expired tokens. */
 
     /* Snapshots. */

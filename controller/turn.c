@@ -65,6 +65,10 @@ struct controller *controller_open(struct env *env, const struct controller_opti
     TAILQ_INIT(&c->strangers);
     LIST_INIT(&c->jobs);
     reserve_open(c);
+    const struct security_options *security = options->node.security;
+    audit_log_init(&c->audit, env,
+                   (struct audit_node){"controller", node_of_voter(options->node_id)},
+                   security != NULL ? security->authorizer.audit_path : NULL);
     c->log.first_index = 1;
     struct ring_label label = {.owner = RING_CONTROLLER,
                                .node_id = options->node_id,
@@ -260,7 +264,7 @@ static void maybe_stop(struct controller *c)
     if (c->phase != PHASE_CLOSING || !LIST_EMPTY(&c->jobs)) return;
     if (!ring_file_finish(&c->ring_file, c->env, &c->ring)) return;
     if (state != JOURNAL_STOPPED && state != JOURNAL_FAILED) return;
-    if (!journal_is_idle(c->journal)) return;
+    if (!journal_is_idle(c->journal) || !audit_log_is_idle(&c->audit)) return;
     c->phase = PHASE_STOPPED;
     env_stop(c->env);
 }
@@ -322,6 +326,9 @@ static void on_job(struct controller *c, struct job *job)
     } else if (job->link.kind == JOB_RESERVE) {
         reserve_on_job(c, job);
         maybe_stop(c);
+    } else if (job->link.kind == AUDIT_JOB_KIND) {
+        audit_log_on_job(&c->audit);
+        if (c->phase == PHASE_CLOSING) maybe_stop(c);
     } else if (job->link.kind == JOB_BOOT) {
         CHECK(&c->boot->job == job);
         if (!is_halted(c)) on_boot_read(c);
@@ -700,7 +707,9 @@ uint64_t controller_turn(void *controller, const struct env_event *events, uint3
     if (c->phase == PHASE_UP || c->phase == PHASE_STOPPING) work(c);
     if (c->phase == PHASE_UP || c->phase == PHASE_STOPPING)
         ring_file_turn(&c->ring_file, c->env, &c->ring);
-    return next_deadline(c);
+    bool is_over = c->phase == PHASE_STOPPED || is_halted(c) ||
+                   (c->phase == PHASE_CLOSING && audit_log_is_idle(&c->audit));
+    return sooner(next_deadline(c), is_over ? ENV_NEVER : audit_log_turn(&c->audit));
 }
 
 void controller_close(struct controller *c, bool world_is_gone)
@@ -722,6 +731,7 @@ void controller_close(struct controller *c, bool world_is_gone)
     node_auth_close(&c->auth);
     first_users_close(&c->first_users);
     token_hmacs_close(&c->token_hmacs);
+    audit_log_close(&c->audit);
     scratch_close(c);
     buf_unref(c->deciding_frame);
     ring_file_close(&c->ring_file, c->env);

@@ -73,6 +73,7 @@ struct post_session {
     struct post post;
     int64_t broker_epoch; /* -1: not registered. */
     uint64_t answered_ms; /* When the last heartbeat with a reply was sent. */
+    uint64_t answered_index; /* The committed metadata, according to that reply. */
     uint64_t term;        /* Of the controller that replied. */
     /* The metadata index of this broker's registration. Earlier metadata are outdated: they name
      * topics that were deleted long ago and whose directories may belong to other topics now. */

@@ -475,6 +475,7 @@ static void on_heartbeat_reply(struct link *l, const struct rpc_msg *msg)
     /* A fenced broker leads nothing, but it may not know that yet. The reply does not renew its
      * lease. */
     if (!msg->heartbeat_reply.fenced || CANARY(fenced_lease)) l->answered_ms = sent_ms;
+    if (!msg->heartbeat_reply.fenced) l->answered_index = msg->heartbeat_reply.commit_index;
     l->leader_term = msg->heartbeat_reply.term;
     take_session(l, msg->heartbeat_reply.session_ms);
     if (l->is_fenced && !msg->heartbeat_reply.fenced) log_info(l->env, "serving");

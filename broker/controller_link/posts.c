@@ -58,6 +58,7 @@ void link_report_session(struct link *l)
         struct post_session *post = make_post(l, POST_SESSION, sizeof *post);
         post->broker_epoch = l->epoch;
         post->answered_ms = l->answered_ms;
+        post->answered_index = l->answered_index;
         post->term = l->leader_term;
         post->registered_index = l->registered_index;
         post->fenced = l->is_fenced;

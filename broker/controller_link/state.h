@@ -137,6 +137,7 @@ struct link {
     uint64_t heartbeat_due_ms;
     uint32_t session_ms;  /* Session timeout: the controllers', or ours until it is known. */
     uint64_t answered_ms; /* When the last heartbeat with a reply was sent. */
+    uint64_t answered_index; /* The committed metadata, according to that reply. */
     uint64_t probe_due_ms;
 
     uint64_t received_index; /* Index and term of the last record sent to the shards. */

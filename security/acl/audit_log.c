@@ -89,7 +89,8 @@ static void run_append(struct fs *fs, struct job *base)
 {
     struct audit_job *job = (struct audit_job *)(void *)base;
     struct file *file = NULL;
-    base->rc = fs->ops->open(fs, job->path, FS_READ | FS_WRITE | FS_CREATE | FS_PRIVATE, &file);
+    unsigned mode = FS_READ | FS_WRITE | FS_CREATE | FS_PRIVATE | FS_APPEND;
+    base->rc = fs->ops->open(fs, job->path, mode, &file);
     if (base->rc != 0) return;
 
     uint64_t size_bytes = 0;

@@ -32,7 +32,7 @@ void staleness_on_session(struct shard *s, const struct post_session *post)
     struct authorization *a = s->authorization;
     CHECK(a->options->is_enabled);
 
-    a->newest = (struct confirmation){post->answered_ms, post->registered_index};
+    a->newest = (struct confirmation){post->answered_ms, post->answered_index};
     staleness_update(s);
 }
 
