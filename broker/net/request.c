@@ -261,6 +261,10 @@ void conn_on_closed(struct shard *s, uint64_t id, enum env_reason reason)
     if (c == NULL) return;
 
     const char *text = reason_text(reason);
+    if (c->principal == NULL && reason == ENV_REASON_TOO_LARGE)
+        text = "more than sasl.server.max.receive.size before it has authenticated";
+    if (c->principal == NULL && reason == ENV_REASON_TLS)
+        text = "a TLS hello; this listener speaks plaintext: set security.protocol=SASL_PLAINTEXT";
     if (text != NULL) {
         s->numbers.connections_closed_invalid++;
         if (conn_may_log(s))
