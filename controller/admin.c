@@ -16,6 +16,7 @@
 #include "controller/decide/topics.h"
 #include "controller/levels.h"
 #include "controller/members.h"
+#include "controller/mutations.h"
 #include "controller/quorum.h"
 #include "controller/voters.h"
 #include "controller/waiters.h"
@@ -57,7 +58,7 @@ struct call {
     uint32_t successor; /* The active controller after the reply; RAFT_NOBODY: no change. */
     /* The reply says that every broker enforces the result, even if the request changes nothing. */
     bool is_strict;
-    uint32_t throttle_ms;
+    struct mutation_quota mutations;
 };
 
 /* Version 4 of RFC 4122, as in Kafka. No id begins with a dash, which a command line would take for
@@ -610,6 +611,8 @@ static int16_t decide(struct call *call, const struct rpc_msg *msg, struct write
         call->principal = slice_of_text(PRINCIPAL_ANONYMOUS);
     }
 
+    call->mutations = mutations_of(call->c, msg, call->principal);
+    call->d.mutations = &call->mutations;
     int rc = kafka_decode(api->request, version, msg->admin.body, call->d.arena, request);
     init_access(call, api, request);
     if (rc == 0) rc = authorize_and_handle(call, handler);
@@ -645,7 +648,7 @@ void admin_on_request(struct controller *c, struct conn *conn, const struct rpc_
 
     reply.admin_reply.correlation = msg->admin.correlation;
     reply.admin_reply.error = decide(&call, msg, &body);
-    reply.admin_reply.throttle_ms = call.throttle_ms;
+    reply.admin_reply.throttle_ms = call.mutations.throttle_ms;
     uint64_t index = 0;
     if (reply.admin_reply.error == KAFKA_NONE && call.d.count > 0) {
         int rc = quorum_propose(c, &call.d, &index);

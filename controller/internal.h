@@ -298,7 +298,11 @@ struct controller {
     uint32_t stranger_count;
     struct first_users first_users;
     struct token_hmacs token_hmacs;
+<<<<<<< ours
     struct audit_log audit;
+=======
+    struct quota_buckets *quota_buckets; /* mutations.h; NULL until a quota applies. */
+>>>>>>> theirs
     uint64_t tokens_due_ms; /* The next check for expired tokens. */
 
     /* Snapshots. */

@@ -23,6 +23,7 @@
 #include "controller/voters.h"
 #include "controller/waiters.h"
 #include "proto/voter_ids.h"
+#include "security/quota/buckets.h"
 
 #define JOURNAL_SEGMENT_BYTES (16u * 1024 * 1024)
 #define JOURNAL_SEGMENT_MS ((int64_t)7 * 24 * 3600 * 1000)
@@ -731,7 +732,11 @@ void controller_close(struct controller *c, bool world_is_gone)
     node_auth_close(&c->auth);
     first_users_close(&c->first_users);
     token_hmacs_close(&c->token_hmacs);
+<<<<<<< ours
     audit_log_close(&c->audit);
+=======
+    quota_buckets_unref(c->quota_buckets);
+>>>>>>> theirs
     scratch_close(c);
     buf_unref(c->deciding_frame);
     ring_file_close(&c->ring_file, c->env);

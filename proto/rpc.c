@@ -183,6 +183,7 @@ MESSAGE(admin,
     PB_TEXTS(seeds, seed_count, SEED_MAX_BYTES),
     PB_RANGE(origin, RPC_ORIGIN_ANONYMOUS, RPC_ORIGIN_BROKER),
     PB_TEXT(principal, META_PRINCIPAL_MAX),
+    PB_BYTES(client_id, RPC_CLIENT_ID_MAX),
     PB_TEXT(address, RPC_ADDRESS_MAX))
 
 MESSAGE(admin_reply,

@@ -40,6 +40,7 @@
 #define RPC_TEXT_MAX 1024 /* Of a refusal; longer texts are truncated. */
 #define RPC_ADDRESS_MAX 63
 #define RPC_SASL_MAX_BYTES (32u * 1024)
+#define RPC_CLIENT_ID_MAX (META_QUOTA_NAME_MAX + 1) /* No quota names an ID that is cut to this. */
 
 enum rpc_kind {
     RPC_HELLO = 1,
@@ -238,6 +239,7 @@ struct rpc_msg {
             enum rpc_origin origin;
             struct slice principal; /* "User:alice"; empty: anonymous. */
             struct slice address;   /* "10.0.0.1", "[::1]" */
+            struct slice client_id; /* For its quota. */
             struct slice body;      /* The request without its header. */
         } admin;
         struct {

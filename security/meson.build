@@ -1,5 +1,6 @@
 security_sources = files('contexts.c', 'options.c')
 subdir('acl')
+subdir('quota')
 subdir('sasl')
 subdir('config')
 subdir('nodes')

@@ -12,9 +12,21 @@
 #define OWN_REQUEST_MAX_BYTES (1024u * 1024)
 #define NO_CONTROLLER "no active controller is reachable: is a majority of the controllers up?"
 
-/* The request and the response are passed on unchanged, in Kafka's wire format. */
-struct post_admin *forward_to_controllers(struct shard *s, struct request *r, int16_t api_key,
-                                          int16_t version, const char *listener, struct buf *body)
+static void set_client_id(struct post_admin *post, const struct request *r)
+{
+    struct kafka_request_header h;
+    struct slice body;
+    if (r == NULL || kafka_request_open(buf_slice(r->frame), &h, &body) != FRAME_OK) return;
+
+    size_t size = h.client_id.size < RPC_CLIENT_ID_MAX ? h.client_id.size : RPC_CLIENT_ID_MAX;
+    if (size > 0) memcpy(post->client_id, h.client_id.data, size);
+    post->client_id_size = (uint32_t)size;
+}
+
+/* `r` gets the response. The controller sees the client of `cause`. Both may be NULL. */
+static struct post_admin *forward(struct shard *s, struct request *r, const struct request *cause,
+                                  int16_t api_key, int16_t version, const char *listener,
+                                  struct buf *body)
 {
     struct post_admin *post = calloc(1, sizeof *post);
     CHECK(post != NULL);
@@ -23,7 +35,8 @@ struct post_admin *forward_to_controllers(struct shard *s, struct request *r, in
     post->api_key = api_key;
     post->api_version = version;
     (void)snprintf(post->listener, sizeof post->listener, "%s", listener);
-    struct client_identity client = identity_of(r);
+    struct client_identity client = identity_of(cause);
+    set_client_id(post, cause);
     post->origin = client.origin;
     (void)snprintf(post->principal, sizeof post->principal, "%s", client.principal);
     (void)snprintf(post->address, sizeof post->address, "%s", client.address);
@@ -33,15 +46,22 @@ struct post_admin *forward_to_controllers(struct shard *s, struct request *r, in
     return post;
 }
 
-struct post_admin *request_from_controllers(struct shard *s, int16_t api_key, int16_t version,
-                                            const void *request)
+/* The request and the response are passed on unchanged, in Kafka's wire format. */
+struct post_admin *forward_to_controllers(struct shard *s, struct request *r, int16_t api_key,
+                                          int16_t version, const char *listener, struct buf *body)
+{
+    return forward(s, r, r, api_key, version, listener, body);
+}
+
+struct post_admin *request_from_controllers(struct shard *s, const struct request *cause,
+                                            int16_t api_key, int16_t version, const void *request)
 {
     struct post_admin *post = NULL;
     const struct kafka_api *api = kafka_api_find(api_key);
     struct writer out = writer_with(OWN_REQUEST_MAX_BYTES);
     if (kafka_encode(api->request, kafka_api_version(api, version), request, &out) == 0) {
-        post = forward_to_controllers(s, NULL, api_key, version, s->options->listeners[0].name,
-                                      buf_of(writer_slice(&out)));
+        post = forward(s, NULL, cause, api_key, version, s->options->listeners[0].name,
+                       buf_of(writer_slice(&out)));
     }
     writer_close(&out);
     return post;
@@ -75,6 +95,7 @@ void forward_on_back(struct shard *s, struct post_admin *post)
     struct request *r = post->request;
     if (r != NULL) r->throttle_ms = post->throttle_ms;
     if (r != NULL && post->response != NULL) {
+        r->throttle_ms = post->throttle_ms;
         request_answer_body(s, r, buf_slice(post->response));
     } else if (r != NULL) {
         log_warn(s->env, "%s cannot be answered: %s. Is a majority of the controllers up?",

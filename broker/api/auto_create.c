@@ -56,7 +56,8 @@ static void set_transactions(struct create_topics_request_topic *t,
 }
 
 /* An internal topic gets its own settings, whoever names it first. */
-static struct post_admin *request_topics(struct shard *s, const struct slice *names, uint32_t count)
+static struct post_admin *request_topics(struct shard *s, const struct request *cause,
+                                         const struct slice *names, uint32_t count)
 {
     struct create_topics_request_topic *topics = arena_take(&s->scratch, count, sizeof *topics);
     if (topics == NULL) return NULL;
@@ -75,12 +76,13 @@ static struct post_admin *request_topics(struct shard *s, const struct slice *na
     struct create_topics_request q;
     kafka_defaults(&schema_create_topics_request, &q);
     q.topics = (struct array){topics, (int32_t)count};
-    return request_from_controllers(s, KAFKA_API_CREATE_TOPICS, CREATE_VERSION, &q);
+    return request_from_controllers(s, cause, KAFKA_API_CREATE_TOPICS, CREATE_VERSION, &q);
 }
 
-uint64_t auto_create_topics(struct shard *s, const struct slice *names, uint32_t count)
+uint64_t auto_create_topics(struct shard *s, const struct request *r, const struct slice *names,
+                            uint32_t count)
 {
-    struct post_admin *post = request_topics(s, names, count);
+    struct post_admin *post = request_topics(s, r, names, count);
     if (post == NULL) return 0;
     post->create = ++s->creates;
     return post->create;
@@ -103,7 +105,7 @@ static void create_internal(struct shard *s, const char *topic, uint64_t *asked_
 
     *asked_ms = now_ms;
     struct slice name = slice_of_text(topic);
-    (void)request_topics(s, &name, 1);
+    (void)request_topics(s, NULL, &name, 1);
 }
 
 void auto_create_offsets_topic(struct shard *s)

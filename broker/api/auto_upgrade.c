@@ -25,7 +25,7 @@ const char *auto_upgrade_request(struct shard *s)
             .upgrade_type = FEATURE_UPGRADE};
         struct update_features_request q = {.feature_updates = {&feature, 1}};
         u->retry_due_ms = ENV_NEVER;
-        (void)request_from_controllers(s, KAFKA_API_UPDATE_FEATURES, UPDATE_VERSION, &q);
+        (void)request_from_controllers(s, NULL, KAFKA_API_UPDATE_FEATURES, UPDATE_VERSION, &q);
     }
     return u->refusal[0] != '\0' ? u->refusal : "transactions are being enabled";
 }

@@ -5,6 +5,7 @@
 #include "broker/api/fetch_sessions.h"
 #include "broker/api/handlers.h"
 #include "broker/net/authorization/authorization.h"
+#include "broker/net/quotas/quotas.h"
 #include "broker/net/router.h"
 #include "common/check.h"
 #include "proto/kafka_errors.h"
@@ -487,6 +488,7 @@ static void start_fetch(struct shard *s, struct request *r, const struct fetch_r
     uint64_t min_bytes = q->min_bytes > 0 ? (uint64_t)q->min_bytes : 0;
     uint64_t max_bytes = q->max_bytes > 0 ? (uint64_t)q->max_bytes : 0;
     if (!is_replica && max_bytes > CONSUMER_MAX_BYTES) max_bytes = CONSUMER_MAX_BYTES;
+    max_bytes = quotas_fetch_max_bytes(s, r, max_bytes);
     if (min_bytes > max_bytes) min_bytes = max_bytes; /* Waiting cannot return more. */
     if (q->isolation_level == FETCH_READ_COMMITTED) {
         for (uint32_t i = 0; i < route->count; i++) route->ops[i].reads_committed = true;

@@ -102,9 +102,10 @@ void producer_ids_on_back(struct shard *s, struct post_producer_ids *post);
 struct post_admin *forward_to_controllers(struct shard *s, struct request *r, int16_t api_key,
                                           int16_t version, const char *listener, struct buf *body);
 
-/* The same for a request of the broker itself. Returns NULL if it is too large. */
-struct post_admin *request_from_controllers(struct shard *s, int16_t api_key, int16_t version,
-                                            const void *request);
+/* The same for a request that the broker creates, for the client of `cause` or, with NULL, for
+ * itself. Returns NULL if it is too large. */
+struct post_admin *request_from_controllers(struct shard *s, const struct request *cause,
+                                            int16_t api_key, int16_t version, const void *request);
 
 /* Requests the feature levels that transactions need, unless that was tried a moment ago
  * (auto_upgrade.c). Returns the error message for the client, who retries. */
@@ -114,7 +115,8 @@ void auto_upgrade_on_back(struct shard *s, const struct post_admin *post);
 /* Creates the topics that a Metadata request names and that do not exist (auto_create.c). The
  * request is held until the response comes: then every broker knows the topics. Returns the number
  * of this creation; 0: nothing was sent. */
-uint64_t auto_create_topics(struct shard *s, const struct slice *names, uint32_t count);
+uint64_t auto_create_topics(struct shard *s, const struct request *r, const struct slice *names,
+                            uint32_t count);
 void metadata_on_created(struct shard *s, uint64_t create, struct buf *response);
 
 /* The topics of that response, in the scratch memory. Empty: there is no response, or no memory. */

@@ -123,6 +123,7 @@ static int16_t reported_as(int16_t error)
     /* Brokers of a starting cluster are still registering. Clients retry this error for 30 s, as
      * with Kafka. librdkafka would fail immediately on INVALID_REPLICATION_FACTOR. */
     if (error == KAFKA_INVALID_REPLICATION_FACTOR) return KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
+    if (error == KAFKA_THROTTLING_QUOTA_EXCEEDED) return KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
     bool is_final = error == KAFKA_INVALID_TOPIC_EXCEPTION || error == KAFKA_INVALID_PARTITIONS ||
                     error == KAFKA_INVALID_CONFIG || error == KAFKA_POLICY_VIOLATION;
     return is_final ? error : KAFKA_NONE;
@@ -295,7 +296,7 @@ bool handle_metadata(struct shard *s, struct request *r, struct slice body)
     struct slice names[AUTO_CREATE_MAX];
     uint32_t unknown = may_create(s, &q) ? unknown_names(s, &q, names) : 0;
     if (unknown > 0) {
-        r->waits_for_create = auto_create_topics(s, names, unknown);
+        r->waits_for_create = auto_create_topics(s, r, names, unknown);
         hold(s, r, HOLD_CREATE_MS);
         return true;
     }

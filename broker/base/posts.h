@@ -150,6 +150,8 @@ struct post_admin {
     enum rpc_origin origin;
     char principal[META_PRINCIPAL_MAX + 1]; /* Of the client; "" for RPC_ORIGIN_BROKER. */
     char address[RPC_ADDRESS_MAX + 1];
+    uint8_t client_id[RPC_CLIENT_ID_MAX];
+    uint32_t client_id_size;
     struct buf *body;    /* Owned by the shard. */
     uint64_t timeout_ms; /* From now. */
     /* Filled in by the link. */

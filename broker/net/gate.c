@@ -11,6 +11,11 @@ static void on_closed(struct shard *s, struct conn *c)
     authentication_on_closed(s, c);
 }
 
+static bool on_frame(struct shard *s, struct conn *c, struct buf *frame)
+{
+    return authentication_on_frame(s, c, frame) || quotas_on_frame(s, c, frame);
+}
+
 static bool on_request(struct shard *s, struct request *r, const struct kafka_request_header *h,
                        struct slice body, request_handler *handler)
 {
@@ -26,7 +31,7 @@ static bool on_request(struct shard *s, struct request *r, const struct kafka_re
 
 static const struct gate_ops OPS = {
     .on_accepted = authentication_on_accepted,
-    .on_frame = authentication_on_frame,
+    .on_frame = on_frame,
     .on_request = on_request,
     .on_answer = authorization_on_answer,
     .on_freed = authorization_on_freed,

@@ -20,6 +20,7 @@ struct decision {
     uint32_t capacity;
     struct meta_record *records; /* Owned; grows. */
     char cause[512];
+    struct mutation_quota *mutations; /* Of the client; NULL: no limit. */
     bool may_lose_data; /* Acknowledged records may be lost: operators must see it. */
 };
 

@@ -11,6 +11,16 @@
 #include "proto/topic_configs.h"
 #include "proto/topic_names.h"
 #include "proto/txn_records.h"
+#include "security/quota/mutations.h"
+
+/* The last check of a topic: one that is refused costs nothing. */
+static struct refusal charge(struct decision *d, uint32_t partition_count)
+{
+    if (mutation_quota_take(d->mutations, partition_count)) return GRANTED;
+    return REFUSE(d, KAFKA_THROTTLING_QUOTA_EXCEEDED,
+                  "the client has exceeded its controller_mutation_rate; try again in %u ms",
+                  d->mutations->throttle_ms);
+}
 
 /* ---- Shared by CreateTopics and CreatePartitions. ---- */
 
@@ -292,6 +302,8 @@ static struct refusal create_topic(struct creation *c, int32_t index, struct uui
     r->topic.name = topic->name;
     refusal = topic->assignments.count > 0 ? place_manually(c, topic, id, out)
                                            : place_by_load(c, topic, id, out);
+    if (refusal.error == 0 && !c->request->validate_only)
+        refusal = charge(c->d, (uint32_t)out->num_partitions);
     if (refusal.error == 0) add_configs(c, topic);
     return refusal;
 }
@@ -395,6 +407,8 @@ static struct refusal delete_topic(const struct meta_image *image, const struct 
 
     out->name = decision_text(d, "%s", x->topic->name);
     out->topic_id = x->topic->id;
+    struct refusal refusal = charge(d, x->topic->partition_count);
+    if (refusal.error != 0) return refusal;
     decide_topic_deletion(image, x->topic, wall_ms, d);
     decision_cause(d, "topic %s deleted", x->topic->name);
     return GRANTED;
@@ -551,6 +565,7 @@ int decide_create_partitions(const struct meta_image *image,
                 ? REFUSE(d, KAFKA_INVALID_REQUEST, "topic %.*s is in the request twice",
                          SLICE_TEXT(topics[i].name))
                 : grow(&g, &topics[i]);
+        if (refusal.error == 0 && !request->validate_only) refusal = charge(d, d->count - before);
         if (refusal.error != 0) decision_truncate(d, before);
         results[i] = (struct create_partitions_response_topic){
             .name = topics[i].name, .error_code = refusal.error, .error_message = refusal.text};

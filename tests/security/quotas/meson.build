@@ -4,7 +4,7 @@ test('quota_arithmetic', executable('test_quota_arithmetic', 'test_buckets.c', '
 
 quota_scene = static_library('quota_scene', 'scene.c', '../../sim/broker_rig.c',
   include_directories: root, c_args: unit_args, dependencies: criterion)
-foreach name : ['pauses']
+foreach name : ['admission', 'pauses']
   test('quota_' + name, executable('test_quota_' + name, 'test_@0@.c'.format(name),
     include_directories: root, c_args: unit_args, dependencies: criterion,
     link_with: [quota_scene, sim_world, broker, replica, journal, meta, proto, common]),
