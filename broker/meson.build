@@ -35,7 +35,7 @@ broker = static_library('broker', files(
   'api/markers.c', 'api/transactions.c',
   'net/request.c', 'net/router.c',
   'partition/checkpoint_state.c', 'partition/config.c', 'partition/corruption.c',
-  'partition/directory.c', 'partition/fetch.c', 'partition/follow.c', 'partition/loans.c',
+  'partition/directory.c', 'partition/early_batches.c', 'partition/fetch.c', 'partition/follow.c', 'partition/loans.c',
   'partition/lookups.c', 'partition/loss.c', 'partition/mover.c', 'partition/partition.c',
   'partition/position.c', 'partition/produce.c', 'partition/producer_lookup.c', 'partition/proposal.c', 'partition/recorder.c',
   'partition/markers.c', 'partition/verification.c',

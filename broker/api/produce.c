@@ -186,6 +186,16 @@ static int16_t check_partition(const struct request *r, const struct meta_topic 
     return KAFKA_NONE;
 }
 
+static void check_early(struct shard *s, const struct request *r,
+                        const struct produce_request_topic *t, struct op *op)
+{
+    bool is_by_id = r->version.number >= FIRST_VERSION_WITH_IDS;
+    struct slice key = is_by_id ? slice_of(t->topic_id.bytes, sizeof t->topic_id.bytes) : t->name;
+    bool is_missing =
+        op->error == KAFKA_UNKNOWN_TOPIC_OR_PARTITION || op->error == KAFKA_UNKNOWN_TOPIC_ID;
+    early_batches_check(&s->unknown_topics, key, op, is_missing, env_now_ms(s->env));
+}
+
 bool handle_produce(struct shard *s, struct request *r, struct slice body)
 {
     struct produce_request request;
@@ -207,9 +217,11 @@ bool handle_produce(struct shard *s, struct request *r, struct slice body)
             op->produce.log_append_ms = -1;
             op->produce.log_start = -1;
             op->produce.keyless = 0;
+            op->produce.follows_refusal = false;
             op->produce.transactional_id = request.transactional_id;
             op->produce.adds_partition = r->version.number >= FIRST_VERSION_ADDING_PARTITIONS;
             op->error = error != 0 ? error : check_partition(r, topic, op);
+            check_early(s, r, &topics[i], op);
         }
     }
     r->join = join_produce;

@@ -58,6 +58,8 @@ struct op {
             struct slice records; /* Inside group->frame. Modified in place when appended. */
             const struct marker_request *marker; /* Instead of records; the request owns it. */
             struct slice transactional_id;       /* Inside group->frame. */
+            bool follows_refusal;                /* Of an earlier batch (early_batches.h), ... */
+            int32_t refused_sequence;            /* ... which has this sequence. */
             bool adds_partition;                 /* To the transaction (verification.h). */
             /* Results. */
             int64_t base_offset;

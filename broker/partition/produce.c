@@ -505,6 +505,7 @@ void partition_produce(struct partition *p, struct op *op)
     op->produce.base_offset = -1;
     op->produce.log_append_ms = -1;
     op->produce.log_start = -1;
+    if (op->produce.follows_refusal) waiters_note_refusal(p, op);
     if (!hold(p, op)) produce(p, op, false);
 }
 

@@ -119,8 +119,9 @@ void waiters_note_refusal(struct partition *p, const struct op *op)
     struct record_batch_header header;
     p->waiters.refused_ms = env_now_ms(p->host->env);
     maybe_report_full_disk(p);
-    if (kafka_batch_peek(op->produce.records, &header) == BATCH_OK)
-        producers_refused(&p->producers, &header);
+    if (kafka_batch_peek(op->produce.records, &header) != BATCH_OK) return;
+    if (op->produce.follows_refusal) header.base_sequence = op->produce.refused_sequence;
+    producers_refused(&p->producers, &header);
 }
 
 static void finish(struct partition *p, struct op *op, int16_t error)

@@ -11,6 +11,7 @@
 #include "broker/base/options.h"
 #include "broker/base/posts.h"
 #include "broker/groups/types.h"
+#include "broker/partition/early_batches.h"
 #include "broker/partition/types.h"
 #include "broker/transactions/types.h"
 #include "common/arena.h"
@@ -230,6 +231,8 @@ struct shard {
     uint64_t transactions_topic_asked_ms;
     struct auto_upgrade auto_upgrade;
 
+    struct early_batches unknown_topics;  /* Not in the image of the connection's shard. */
+    struct early_batches missing_replicas; /* Not at the owner. */
     bool producer_ids_asked;
     struct request_list wanting_producer_ids;
 

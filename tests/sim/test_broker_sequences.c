@@ -10,12 +10,13 @@
 
 #define LONG_MS 20000 /* Longer than any grace period. */
 
+static int32_t partition;
+
 static struct produce_response_partition produce_one(struct rig *r, int32_t sequence)
 {
-    static const int32_t first = 0;
     r->producer_id = 7;
     r->sequence = sequence;
-    uint32_t id = rig_produce(r, 1, &first, 1, 100);
+    uint32_t id = rig_produce(r, 1, &partition, 1, 100);
     const struct produce_response *a = rig_answer(r, id, KAFKA_API_PRODUCE, RIG_PRODUCE_VERSION);
     const struct produce_response_topic *topic = a->responses.items;
     return *(const struct produce_response_partition *)topic->partition_responses.items;
@@ -68,6 +69,29 @@ Test(broker_sequences, the_first_leader_reports_a_gap_immediately)
     rig_open(&r, 1, 1);
     cr_assert_eq(send(&r, 0), KAFKA_NONE);
     cr_expect_eq(send(&r, 2), KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER);
+    rig_close(&r);
+}
+
+Test(broker_sequences, no_batch_overtakes_one_that_came_before_its_partition)
+{
+    struct rig r;
+    rig_open(&r, 2, 1);
+    partition = RIG_PARTITIONS;
+    cr_assert_eq(send(&r, 0), KAFKA_UNKNOWN_TOPIC_OR_PARTITION);
+
+    struct meta_record added = {.kind = META_PARTITION};
+    added.partition.topic_id = r.topic_id;
+    added.partition.partition = partition;
+    added.partition.leader = 1;
+    added.partition.replicas = added.partition.isr = (struct id_set){.count = 1, .ids = {1}};
+    struct meta_batch batch = {.level = 1, .count = 1, .records = &added};
+    rig_decide_batch(&r, r.shards[0]->image.index + 1, 1, &batch);
+    rig_run_ms(&r, 500);
+
+    cr_expect_eq(send(&r, 1), KAFKA_NOT_LEADER_OR_FOLLOWER, "sequence 0 must come first");
+    cr_expect_eq(send(&r, 0), KAFKA_NONE);
+    cr_expect_eq(send(&r, 1), KAFKA_NONE);
+    partition = 0;
     rig_close(&r);
 }
 
