@@ -37,7 +37,7 @@ broker = static_library('broker', net_sources, files(
   'groups/requests_offsets.c', 'groups/steps.c', 'groups/writes.c',
   'api/markers.c', 'api/transactions.c',
   'partition/checkpoint_state.c', 'partition/config.c', 'partition/corruption.c',
-  'partition/directory.c', 'partition/fetch.c', 'partition/follow.c', 'partition/loans.c',
+  'partition/directory.c', 'partition/early_batches.c', 'partition/fetch.c', 'partition/follow.c', 'partition/loans.c',
   'partition/lookups.c', 'partition/loss.c', 'partition/mover.c', 'partition/partition.c',
   'partition/position.c', 'partition/produce.c', 'partition/producer_lookup.c', 'partition/proposal.c', 'partition/recorder.c',
   'partition/markers.c', 'partition/verification.c',

@@ -5,12 +5,11 @@
 #include "common/check.h"
 #include "security/sasl/scram_keys.h"
 
-#define SALT_SIZE 32
-
 struct first_credential {
     struct slice user;
     enum sasl_mechanism mechanism;
-    uint8_t salt[SALT_SIZE];
+    uint8_t salt[SCRAM_MADE_SALT_MAX];
+    size_t salt_size;
     struct scram_keys keys;
 };
 
@@ -19,10 +18,12 @@ static void derive(struct first_credential *c, struct env *env, const struct sas
 {
     c->user = slice_of_text(user->name);
     c->mechanism = mechanism;
-    env_random(env, c->salt, sizeof c->salt);
+    uint8_t key[32];
+    env_random(env, key, sizeof key);
+    c->salt_size = scram_make_salt(mechanism, slice_of(key, sizeof key), c->user, c->salt).size;
 
     uint8_t salted[SCRAM_KEY_MAX];
-    scram_salt_password(mechanism, slice_of_text(user->password), slice_of(c->salt, sizeof c->salt),
+    scram_salt_password(mechanism, slice_of_text(user->password), slice_of(c->salt, c->salt_size),
                         SCRAM_ITERATIONS_MIN, salted);
     scram_derive_keys(mechanism, slice_of(salted, scram_key_size(mechanism)), &c->keys);
     crypto_wipe(salted, sizeof salted);
@@ -58,7 +59,7 @@ void first_users_add(const struct first_users *users, struct decision *d)
             (struct meta_scram){.user = c->user,
                                 .mechanism = (int8_t)c->mechanism,
                                 .iterations = SCRAM_ITERATIONS_MIN,
-                                .salt = slice_of(c->salt, sizeof c->salt),
+                                .salt = slice_of(c->salt, c->salt_size),
                                 .stored_key = slice_of(c->keys.stored_key, c->keys.size),
                                 .server_key = slice_of(c->keys.server_key, c->keys.size)};
     }

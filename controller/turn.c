@@ -732,11 +732,8 @@ void controller_close(struct controller *c, bool world_is_gone)
     node_auth_close(&c->auth);
     first_users_close(&c->first_users);
     token_hmacs_close(&c->token_hmacs);
-<<<<<<< ours
     audit_log_close(&c->audit);
-=======
     quota_buckets_unref(c->quota_buckets);
->>>>>>> theirs
     scratch_close(c);
     buf_unref(c->deciding_frame);
     ring_file_close(&c->ring_file, c->env);
