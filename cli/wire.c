@@ -224,7 +224,7 @@ static int authenticate(struct wire *w, struct sasl_client *session)
             return refuse_login(w, response.error_message.size > 0
                                        ? response.error_message
                                        : slice_of_text(kafka_error_text(response.error_code)));
-        if (sasl_client_step(session, response.auth_bytes) == SASL_NEEDS_JOB)
+        if (sasl_client_next(session, response.auth_bytes) == SASL_NEEDS_JOB)
             sasl_client_work(session);
     }
     return session->state == SASL_DONE ? 0 : refuse_login(w, slice_of_text(session->cause));
@@ -250,7 +250,7 @@ static int log_in(struct wire *w)
     uint8_t nonce[SASL_RANDOM_SIZE];
     struct sasl_client session = {0};
     fill_random(nonce, sizeof nonce);
-    sasl_client_init(&session, &login, nonce);
+    sasl_client_begin(&session, &login, nonce);
     rc = authenticate(w, &session);
     if (rc == 0) cache = session.cache;
     sasl_client_close(&session);

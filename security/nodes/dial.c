@@ -88,7 +88,7 @@ static enum node_step begin_sasl(struct node_auth *a, struct node_dial *d)
     uint8_t nonce[SASL_RANDOM_SIZE];
     env_random(a->env, nonce, sizeof nonce);
     d->sasl = zeroed(sizeof *d->sasl);
-    if (sasl_client_init(d->sasl, &login, nonce) == SASL_CONTINUE) return NODE_CONTINUE;
+    if (sasl_client_begin(d->sasl, &login, nonce) == SASL_CONTINUE) return NODE_CONTINUE;
     return node_dial_fail(a, d, d->sasl->cause);
 }
 
@@ -106,7 +106,7 @@ enum node_step node_dial_on_sasl(struct node_auth *a, struct node_dial *d, struc
     CHECK(d->is_pending);
     if (d->sasl == NULL) return node_dial_fail(a, d, "it sent an unexpected SASL message");
 
-    switch (sasl_client_step(d->sasl, input)) {
+    switch (sasl_client_next(d->sasl, input)) {
     case SASL_CONTINUE: return NODE_CONTINUE;
     case SASL_DONE: return become_done(a, d);
     case SASL_FAILED: return node_dial_fail(a, d, d->sasl->cause);

@@ -74,7 +74,7 @@ struct sasl_server *rpc_login_new(const struct node_auth *a, const struct listen
     uint8_t nonce[SASL_RANDOM_SIZE];
     env_random(a->env, nonce, sizeof nonce);
     struct sasl_server *s = zeroed(sizeof *s);
-    sasl_server_init(s, NODE_RPC_MECHANISM, l, false, nonce);
+    sasl_server_begin(s, NODE_RPC_MECHANISM, l, false, nonce);
     return s;
 }
 
@@ -84,7 +84,7 @@ enum node_step rpc_login_on_request(struct node_auth *a, struct sasl_server *s, 
     /* Without a salt key, unknown users get the salts of node_auth_salt(), as known ones do. */
     struct user_search search = {node_auth_credentials(a, s->listener)};
     struct sasl_server_context context = {.lookup = find_user, .arg = &search};
-    enum sasl_state state = sasl_server_step(s, &context, input);
+    enum sasl_state state = sasl_server_next(s, &context, input);
     CHECK(state != SASL_NEEDS_JOB);
     if (state == SASL_FAILED) return NODE_FAILED;
 

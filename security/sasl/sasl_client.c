@@ -164,7 +164,7 @@ void sasl_client_close(struct sasl_client *c)
     crypto_wipe(c, sizeof *c);
 }
 
-enum sasl_state sasl_client_init(struct sasl_client *c, const struct sasl_login *login,
+enum sasl_state sasl_client_begin(struct sasl_client *c, const struct sasl_login *login,
                                  const uint8_t random[SASL_RANDOM_SIZE])
 {
     CHECK(login->mechanism < SASL_MECHANISM_COUNT);
@@ -186,7 +186,7 @@ enum sasl_state sasl_client_work(struct sasl_client *c)
     return c->state;
 }
 
-enum sasl_state sasl_client_step(struct sasl_client *c, struct slice input)
+enum sasl_state sasl_client_next(struct sasl_client *c, struct slice input)
 {
     CHECK(c->state == SASL_CONTINUE);
     CHECK(c->mechanism < SASL_MECHANISM_COUNT);

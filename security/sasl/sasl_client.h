@@ -56,11 +56,11 @@ struct sasl_client {
 
 /* Starts a session. `random` comes from env_random(). Returns SASL_CONTINUE, or SASL_FAILED if the
  * login cannot be sent. Close the session in both cases. */
-enum sasl_state sasl_client_init(struct sasl_client *c, const struct sasl_login *login,
+enum sasl_state sasl_client_begin(struct sasl_client *c, const struct sasl_login *login,
                                  const uint8_t random[SASL_RANDOM_SIZE]);
 
 /* Handles a response of the server, an empty one too. The state must be SASL_CONTINUE. */
-enum sasl_state sasl_client_step(struct sasl_client *c, struct slice input);
+enum sasl_state sasl_client_next(struct sasl_client *c, struct slice input);
 
 /* Finishes a step that returned SASL_NEEDS_JOB, on any thread. Returns SASL_CONTINUE. */
 enum sasl_state sasl_client_work(struct sasl_client *c);

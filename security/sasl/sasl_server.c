@@ -368,7 +368,7 @@ static enum sasl_state become(struct sasl_server *s, enum sasl_state state)
     return state;
 }
 
-void sasl_server_init(struct sasl_server *s, enum sasl_mechanism m,
+void sasl_server_begin(struct sasl_server *s, enum sasl_mechanism m,
                       const struct listener_security *listener, bool is_reauthentication,
                       const uint8_t random[SASL_RANDOM_SIZE])
 {
@@ -407,7 +407,7 @@ enum sasl_state sasl_server_work(struct sasl_server *s)
     return become(s, s->mechanism == SASL_OAUTHBEARER ? verify_token(s) : verify_with_password(s));
 }
 
-enum sasl_state sasl_server_step(struct sasl_server *s, const struct sasl_server_context *context,
+enum sasl_state sasl_server_next(struct sasl_server *s, const struct sasl_server_context *context,
                                  struct slice input)
 {
     CHECK(s->listener != NULL);

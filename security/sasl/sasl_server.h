@@ -7,7 +7,7 @@
  *                +----step--> NEEDS_JOB --work (in a job)
  *
  * Invariants:
- *   (1) sasl_server_step() takes microseconds. Signatures and PBKDF2 are in sasl_server_work().
+ *   (1) sasl_server_next() takes microseconds. Signatures and PBKDF2 are in sasl_server_work().
  *   (2) A client cannot tell an unknown user from a wrong password.
  *   (3) `message` and `cause` contain no secret and no control character.
  */
@@ -83,12 +83,12 @@ struct sasl_server {
 
 /* `listener` must outlive the session. The caller has checked that it allows `m`. `random` comes
  * from env_random(). */
-void sasl_server_init(struct sasl_server *s, enum sasl_mechanism m,
+void sasl_server_begin(struct sasl_server *s, enum sasl_mechanism m,
                       const struct listener_security *listener, bool is_reauthentication,
                       const uint8_t random[SASL_RANDOM_SIZE]);
 
 /* Handles a message of the client. The state must be SASL_CONTINUE. Returns the new state. */
-enum sasl_state sasl_server_step(struct sasl_server *s, const struct sasl_server_context *context,
+enum sasl_state sasl_server_next(struct sasl_server *s, const struct sasl_server_context *context,
                                  struct slice input);
 
 /* Finishes a step that returned SASL_NEEDS_JOB, on any thread. It uses only the session and the

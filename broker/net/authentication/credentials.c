@@ -182,7 +182,7 @@ static void begin_with(struct shard *s, struct exchange *x, const struct listene
     uint8_t random[SASL_RANDOM_SIZE];
     env_random(s->env, random, sizeof random);
     sasl_server_close(&x->session);
-    sasl_server_init(&x->session, x->mechanism, l, x->is_reauthentication, random);
+    sasl_server_begin(&x->session, x->mechanism, l, x->is_reauthentication, random);
 }
 
 void credentials_begin(struct shard *s, struct exchange *x)
@@ -199,7 +199,7 @@ static void maybe_try_own_login(struct shard *s, struct exchange *x,
     if (strcmp(x->session.name, own->login.name) != 0) return;
 
     begin_with(s, x, own);
-    (void)sasl_server_step(&x->session, context, token);
+    (void)sasl_server_next(&x->session, context, token);
 }
 
 void credentials_step(struct shard *s, struct exchange *x, struct slice token)
@@ -215,7 +215,7 @@ void credentials_step(struct shard *s, struct exchange *x, struct slice token)
                                           .salt_key = slice_of(salt_key, sizeof salt_key),
                                           .keys = signing_keys_of(x->listener)};
     x->needs_image = false;
-    if (sasl_server_step(&x->session, &context, token) == SASL_FAILED) x->underived = NULL;
+    if (sasl_server_next(&x->session, &context, token) == SASL_FAILED) x->underived = NULL;
     if (x->mechanism == SASL_PLAIN && x->listener->is_inter_broker) {
         maybe_try_own_login(s, x, &context, token);
         x->is_local = true;

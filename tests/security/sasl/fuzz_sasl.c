@@ -30,17 +30,17 @@ static void exchange(struct prng *p, enum sasl_mechanism m, uint64_t changed,
     struct sasl_login login = {m, slice_of_text("a,n"), slice_of_text("secret"), false, &cache};
     struct sasl_server s;
     struct sasl_client c;
-    sasl_server_init(&s, m, &listener, false, random);
-    (void)sasl_client_init(&c, &login, random);
+    sasl_server_begin(&s, m, &listener, false, random);
+    (void)sasl_client_begin(&c, &login, random);
     for (uint64_t i = 0; (i % 2 == 0 ? s.state : c.state) == SASL_CONTINUE; i++) {
         struct slice sent = writer_slice(i % 2 == 0 ? &c.output : &s.output);
         struct slice got = sent;
         if (i == changed) got = replacement.data != NULL ? replacement : edited(p, sent);
         if (i % 2 == 1) {
-            if (sasl_client_step(&c, got) != SASL_CONTINUE) break;
+            if (sasl_client_next(&c, got) != SASL_CONTINUE) break;
             continue;
         }
-        if (sasl_server_step(&s, &context, got) == SASL_NEEDS_JOB) (void)sasl_server_work(&s);
+        if (sasl_server_next(&s, &context, got) == SASL_NEEDS_JOB) (void)sasl_server_work(&s);
         if (s.state == SASL_FAILED) break;
         /* The padding of the proof is optional. */
         if (s.state == SASL_DONE && m != SASL_PLAIN)

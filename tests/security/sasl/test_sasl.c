@@ -66,7 +66,7 @@ static void start_server(enum sasl_mechanism m)
     static uint8_t random[SASL_RANDOM_SIZE];
     random[0]++;
     sasl_server_close(&s);
-    sasl_server_init(&s, m, &listener, false, random);
+    sasl_server_begin(&s, m, &listener, false, random);
     server_job_count = 0;
 }
 
@@ -75,19 +75,19 @@ static enum sasl_state start(struct sasl_login login)
     start_server(login.mechanism);
     sasl_client_close(&c);
     client_job_count = 0;
-    return sasl_client_init(&c, &login, (const uint8_t *)"abcdefghijklmnopqrstuvwx");
+    return sasl_client_begin(&c, &login, (const uint8_t *)"abcdefghijklmnopqrstuvwx");
 }
 
 static enum sasl_state to_server(struct slice input)
 {
-    if (sasl_server_step(&s, &context, input) != SASL_NEEDS_JOB) return s.state;
+    if (sasl_server_next(&s, &context, input) != SASL_NEEDS_JOB) return s.state;
     server_job_count++;
     return sasl_server_work(&s);
 }
 
 static enum sasl_state to_client(struct slice input)
 {
-    if (sasl_client_step(&c, input) != SASL_NEEDS_JOB) return c.state;
+    if (sasl_client_next(&c, input) != SASL_NEEDS_JOB) return c.state;
     client_job_count++;
     return sasl_client_work(&c);
 }
