@@ -1,7 +1,4 @@
-# librdkafka calls sasl_client_begin() and sasl_client_next() of libsasl2. A program must not export
-# our functions of the same names.
-rdkafka = declare_dependency(dependencies: dependency('rdkafka'),
-  link_args: '-Wl,--exclude-libs=libsecurity.a')
+rdkafka = dependency('rdkafka')
 jansson = dependency('jansson')
 
 # Shared by the command line and the tools in tests/.

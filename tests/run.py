@@ -120,10 +120,9 @@ ALONE = ("planned", "together")  # Of tests/e2e: they check time limits.
 WITH_JAVA = ("faults", "import")  # These use Apache's client.
 
 
-def build(name: str, directory: str, *options: str, compiler: str = "") -> Job:
+def build(name: str, directory: str, *options: str) -> Job:
     """Warnings are errors here, and in no other build."""
-    environment = (("CC", compiler), ("CXX", f"{compiler}++")) if compiler else ()
-    return Job(name, ("scripts/build", directory, "-Dwerror=true", *options), environment=environment, cores=CORES)
+    return Job(name, ("scripts/build", directory, "-Dwerror=true", *options), cores=CORES)
 
 
 def sanitized(name: str, directory: str, sanitizers: str, targets: tuple[str, ...]) -> Job:
@@ -158,8 +157,7 @@ def section_release() -> Iterator[Job]:
 
 
 def section_clang() -> Iterator[Job]:
-    """Its warnings are what counts: it does not optimise."""
-    yield build("clang builds it without a warning", "build-clang", "-Doptimization=0", "-Ddebug=false", compiler="clang")
+    yield Job("clang compiles it without a warning", ("python3", "tests/clang_warnings.py", "build-clang"), cores=CORES)
 
 
 def section_asan() -> Iterator[Job]:
@@ -173,13 +171,15 @@ def section_tsan() -> Iterator[Job]:
     client that talks to them is not (librdkafka's threads are unknown to it)."""
     built = "gcc builds it with ThreadSanitizer"
     tests = ("world", "world_sending", "mailbox", "spread", "fs", "controller")
-    programs = ("cli/jackdaw", "broker/jackdaw-broker", "controller/jackdaw-controller")
+    programs = ("broker/jackdaw-broker", "controller/jackdaw-controller")
     yield sanitized(built, "build-tsan", "thread", (*programs, *(f"tests/unit/test_{test}" for test in tests)))
     options = f"exitcode=66:suppressions={TOP}/tests/tsan.supp"
     yield meson_tests("tests, TSan", "build-tsan", "--wrapper", "setarch -R", *tests, after=(built,),
                       environment=(("TSAN_OPTIONS", options),))
+    copied = "the command line is beside those daemons, which it starts"
+    yield Job(copied, ("cp", f"{BUILD}/cli/jackdaw", "build-tsan/cli/jackdaw"), (GCC, built), cores=1, counts=False)
     for name in ("shards", "scrub"):
-        yield Script(f"e2e/{name}/tsan", (f"tests/e2e/{name}", str(TOP / BUILD), str(TOP / "build-tsan")), (GCC, built))
+        yield Script(f"e2e/{name}/tsan", (f"tests/e2e/{name}", str(TOP / BUILD), str(TOP / "build-tsan")), (copied,))
 
 
 def section_sim() -> Iterator[Job]:
