@@ -162,6 +162,7 @@ static void on_probe(struct shard *s, struct post_probe *post)
     struct shard_metrics *n = &s->numbers;
     count_partitions(s);
     n->nodes = node_metrics_of(&s->transactions.calls.auth);
+    gate_count(s, n);
     n->connections = s->conn_count;
     n->memory_frames_bytes = s->frame_bytes + s->kept_bytes;
     n->records_in = s->host.produce.records;

@@ -94,6 +94,12 @@ struct shard_metrics {
     uint64_t requests;
     uint64_t requests_refused;           /* Malformed, unknown or unsupported. */
     uint64_t connections_closed_invalid; /* TLS, HTTP, too large. */
+    uint64_t logins;
+    uint64_t login_failures;
+    uint64_t access_denials;
+    uint64_t audit_events_dropped;
+    uint64_t throttled_requests;
+    uint64_t throttled_ms;
     uint64_t records_in;
     uint64_t bytes_in;
     uint64_t bytes_out;

@@ -32,6 +32,12 @@ static struct shard_metrics sum(const struct link *l)
         all.requests += s->requests;
         all.requests_refused += s->requests_refused;
         all.connections_closed_invalid += s->connections_closed_invalid;
+        all.logins += s->logins;
+        all.login_failures += s->login_failures;
+        all.access_denials += s->access_denials;
+        all.audit_events_dropped += s->audit_events_dropped;
+        all.throttled_requests += s->throttled_requests;
+        all.throttled_ms += s->throttled_ms;
         all.records_in += s->records_in;
         all.bytes_in += s->bytes_in;
         all.bytes_out += s->bytes_out;
@@ -65,6 +71,12 @@ static struct shard_metrics sum(const struct link *l)
     X(requests, "counter", "Requests admitted.")                                          \
     X(requests_refused, "counter", "Requests that were malformed, unknown, not allowed.") \
     X(connections_closed_invalid, "counter", "Connections closed: TLS, HTTP, too large.") \
+    X(logins, "counter", "Logins with SASL or a certificate.")                            \
+    X(login_failures, "counter", "Failed or unfinished logins.")                          \
+    X(access_denials, "counter", "Resources that the authorizer has denied.")             \
+    X(audit_events_dropped, "counter", "Events missing in audit.log.file.")               \
+    X(throttled_requests, "counter", "Requests of clients over a quota.")                 \
+    X(throttled_ms, "counter", "Time for which quotas have paused clients.")              \
     X(records_in, "counter", "Records written by producers.")                             \
     X(bytes_in, "counter", "Bytes of record batches written by producers.")               \
     X(bytes_out, "counter", "Bytes of responses.")                                        \

@@ -1,6 +1,7 @@
 #include "broker/net/gate.h"
 
 #include "broker/net/authentication/authentication.h"
+#include "broker/net/authorization/audit.h"
 #include "broker/net/authorization/authorization.h"
 #include "broker/net/quotas/quotas.h"
 
@@ -54,6 +55,25 @@ uint64_t gate_turn(struct shard *s, bool image_changed)
     uint64_t authorization_ms = authorization_turn(s);
     if (quotas_ms < next_ms) next_ms = quotas_ms;
     return authorization_ms < next_ms ? authorization_ms : next_ms;
+}
+
+void gate_count(const struct shard *s, struct shard_metrics *out)
+{
+    struct authentication_counters logins = authentication_counters(s);
+    out->logins = logins.logins;
+    out->login_failures = 0;
+    for (uint32_t i = 0; i < LOGIN_FAILURE_COUNT; i++) out->login_failures += logins.failures[i];
+
+    struct audit_counters audit = audit_counters(s);
+    out->access_denials = audit.denials;
+    out->audit_events_dropped = audit.dropped;
+
+    const struct quota_counters *quotas = quotas_counters(s);
+    out->throttled_requests = out->throttled_ms = 0;
+    for (uint32_t i = 0; i < QUOTA_KIND_COUNT; i++) {
+        out->throttled_requests += quotas->throttled_requests[i];
+        out->throttled_ms += quotas->throttled_ms[i];
+    }
 }
 
 bool gate_on_job(struct shard *s, struct job *job)

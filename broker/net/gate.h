@@ -13,6 +13,9 @@ void gate_open(struct shard *s);
 /* Returns the time of the next turn. */
 uint64_t gate_turn(struct shard *s, bool image_changed);
 
+/* Sets the metrics of the steps. */
+void gate_count(const struct shard *s, struct shard_metrics *out);
+
 /* Returns false if the job is not one of the gate's. */
 bool gate_on_job(struct shard *s, struct job *job);
 
