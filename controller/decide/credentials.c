@@ -15,12 +15,14 @@ struct change {
     struct slice user;
     int8_t mechanism;
     const struct alter_scram_request_upsertion *upsertion; /* NULL: a deletion. */
+    uint32_t index;                                        /* Deletions come first. */
 };
 
-/* The order of equal users is irrelevant: they are refused together. */
-static int compare_changes(const void *a, const void *b)
+static int compare_changes(const void *left, const void *right)
 {
-    return slice_compare(((const struct change *)a)->user, ((const struct change *)b)->user);
+    const struct change *a = left, *b = right;
+    int order = slice_compare(a->user, b->user);
+    return order != 0 ? order : (a->index > b->index) - (a->index < b->index);
 }
 
 /* A request that is refused for its size is not sorted. NULL: the arena is full. */
@@ -30,14 +32,14 @@ static struct change *sorted_changes(const struct alter_scram_request *request, 
     struct change *changes = decision_alloc(d, count, sizeof *changes);
     if (changes == NULL) return NULL;
 
-    struct change *next = changes;
+    uint32_t n = 0;
     const struct alter_scram_request_deletion *x = request->deletions.items;
-    for (int32_t i = 0; i < request->deletions.count; i++, x++)
-        *next++ = (struct change){x->name, x->mechanism, NULL};
+    for (int32_t i = 0; i < request->deletions.count; i++, x++, n++)
+        changes[n] = (struct change){x->name, x->mechanism, NULL, n};
     const struct alter_scram_request_upsertion *u = request->upsertions.items;
-    for (int32_t i = 0; i < request->upsertions.count; i++, u++)
-        *next++ = (struct change){u->name, u->mechanism, u};
-    CHECK(next == changes + count);
+    for (int32_t i = 0; i < request->upsertions.count; i++, u++, n++)
+        changes[n] = (struct change){u->name, u->mechanism, u, n};
+    CHECK(n == count);
     if (count <= CREDENTIAL_CHANGES_MAX) qsort(changes, count, sizeof *changes, compare_changes);
     return changes;
 }
@@ -147,11 +149,11 @@ int decide_alter_credentials(const struct meta_image *image, const struct securi
         next = i + 1;
         while (next < count && slice_equal(changes[next].user, c->user)) next++;
 
-        struct refusal r = all;
+        /* As in Kafka, an error of the user's first change takes precedence over a repetition. */
+        struct refusal r = all.error != KAFKA_NONE ? all : check_change(image, c, d);
         if (r.error == KAFKA_NONE && next > i + 1)
             r = REFUSE(d, KAFKA_DUPLICATE_RESOURCE,
                        "a request can change only one credential of a user");
-        if (r.error == KAFKA_NONE) r = check_change(image, c, d);
         if (r.error == KAFKA_NONE) r = check_space(image, c, &user_count, d);
         if (r.error == KAFKA_NONE && add_record(c, d) != 0) return -ERR_LIMIT;
         results[reply->results.count++] =

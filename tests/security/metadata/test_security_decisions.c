@@ -203,9 +203,11 @@ Test(security_decisions, credentials_have_kafkas_errors)
     expect_keys(meta_scram_find(stored, text("u"), 2), u[0].salted_password);
 
     struct alter_scram_request_deletion x = {text("u"), 1};
-    cr_expect_eq(alter_user(&x, &u[0]), KAFKA_DUPLICATE_RESOURCE);
+    cr_expect_eq(alter_user(&x, &u[0]), KAFKA_RESOURCE_NOT_FOUND);
     cr_expect_eq(alter_user(&x, NULL), KAFKA_RESOURCE_NOT_FOUND);
     x.mechanism = 2;
+    cr_expect_eq(alter_user(&x, &u[0]), KAFKA_DUPLICATE_RESOURCE);
+    cr_expect_eq(alter_user(&x, &u[1]), KAFKA_DUPLICATE_RESOURCE);
     cr_expect_eq(alter_user(&x, NULL), 0);
     cr_expect_null(stored->users);
 }
