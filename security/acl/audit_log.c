@@ -37,8 +37,31 @@ static void maybe_end_window(struct audit_log *log)
                  "all of them",
                  (unsigned long long)log->unreported_count);
     }
+    if (log->omitted_change_count > 0) {
+        log_warn(log->env, "audit: %llu more changes were omitted",
+                 (unsigned long long)log->omitted_change_count);
+    }
     log->unreported_count = 0;
     log->refusal_count = 0;
+    log->omitted_change_count = 0;
+    log->change_count = 0;
+}
+
+static void maybe_begin_window(struct audit_log *log)
+{
+    if (log->refusal_count == 0 && log->change_count == 0)
+        log->window_end_ms = env_now_ms(log->env) + AUDIT_WINDOW_MS;
+}
+
+/* One request may name a million resources, and each line is a system call. */
+static bool admits_change(struct audit_log *log)
+{
+    maybe_end_window(log);
+    maybe_begin_window(log);
+    bool admits = log->change_count < AUDIT_CHANGES_MAX;
+    log->change_count += admits;
+    log->omitted_change_count += !admits;
+    return admits;
 }
 
 static bool is_new_refusal(struct audit_log *log, const struct audit_event *e)
@@ -55,7 +78,7 @@ static bool is_new_refusal(struct audit_log *log, const struct audit_event *e)
     for (uint32_t i = 0; i < log->refusal_count; i++) {
         if (log->refusals[i] == crc) return false;
     }
-    if (log->refusal_count == 0) log->window_end_ms = env_now_ms(log->env) + AUDIT_WINDOW_MS;
+    maybe_begin_window(log);
     log->refusals[log->refusal_count++] = crc;
     return true;
 }
@@ -155,6 +178,8 @@ bool audit_log_admits(struct audit_log *log, const struct audit_event *e)
 
     bool is_refusal = e->kind == AUDIT_DENIAL || e->kind == AUDIT_FAILED_LOGIN;
     log->counts[e->kind]++;
+    if (log->path == NULL && e->kind == AUDIT_CHANGE) return admits_change(log);
+
     bool admits;
     if (log->path == NULL) {
         admits = !is_refusal || is_new_refusal(log, e);
@@ -177,12 +202,17 @@ void audit_log_write(struct audit_log *log, const struct audit_event *e)
     log->queued_count++;
 }
 
+static bool has_unreported(const struct audit_log *log)
+{
+    return log->unreported_count > 0 || log->omitted_change_count > 0;
+}
+
 uint64_t audit_log_turn(struct audit_log *log)
 {
-    if (log->queued_count == 0 && log->unreported_count == 0) return ENV_NEVER;
+    if (log->queued_count == 0 && !has_unreported(log)) return ENV_NEVER;
     if (log->path == NULL) {
         maybe_end_window(log);
-        return log->unreported_count > 0 ? log->window_end_ms : ENV_NEVER;
+        return has_unreported(log) ? log->window_end_ms : ENV_NEVER;
     }
     if (log->is_writing) return ENV_NEVER;
     if (log->queued_count == 0 && env_now_ms(log->env) < log->retry_ms) return log->retry_ms;

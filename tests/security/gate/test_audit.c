@@ -172,6 +172,20 @@ Test(audit, the_text_log_summarises_a_flood_of_denials)
     cr_expect(add(AUDIT_DENIAL, "same"));
 }
 
+Test(audit, the_text_log_summarises_a_flood_of_changes)
+{
+    begin(NULL);
+    const struct audit_event change = {.kind = AUDIT_CHANGE};
+    for (int i = 0; i < AUDIT_CHANGES_MAX + 5; i++) {
+        if (audit_log_admits(&audit, &change) != (i < AUDIT_CHANGES_MAX)) cr_assert_fail("%d", i);
+    }
+    cr_expect(add(AUDIT_DENIAL, "kept"));
+    env.now_ms = audit_log_turn(&audit);
+    cr_expect_eq(audit_log_turn(&audit), ENV_NEVER);
+    cr_expect_eq(count_in(&logged, "audit: 5 more changes"), 1);
+    cr_expect(add(AUDIT_CHANGE, "kept"));
+}
+
 Test(audit, a_full_queue_drops_denials_first_and_reports_them)
 {
     begin("audit.log");
