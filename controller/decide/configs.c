@@ -376,12 +376,10 @@ static struct config_change config_change_at(const struct array *configs, bool r
     return (struct config_change){c->name, c->value, c->config_operation};
 }
 
-/* Is the key among the first `count`? */
-static bool is_requested(const struct array *configs, bool replaces_all, int32_t count,
-                         struct slice name)
+static bool is_requested(const struct array *configs, struct slice name)
 {
-    for (int32_t i = 0; i < count; i++) {
-        if (slice_equal(config_change_at(configs, replaces_all, i).name, name)) return true;
+    for (int32_t i = 0; i < configs->count; i++) {
+        if (slice_equal(config_change_at(configs, true, i).name, name)) return true;
     }
     return false;
 }
@@ -390,7 +388,7 @@ static void delete_other_keys(const struct resource *r, const struct array *conf
 {
     for (const struct meta_config *old = r->image->configs; old != NULL; old = old->hh.next) {
         if (old->type != r->type || strcmp(old->name, r->text) != 0) continue;
-        if (is_requested(configs, true, configs->count, slice_of_text(old->key))) continue;
+        if (is_requested(configs, slice_of_text(old->key))) continue;
         /* A copy, because the image frees its own text when the decision is applied to it. */
         add_config(r, decision_text(r->d, "%s", old->key), (struct slice){0});
     }
@@ -478,10 +476,16 @@ static struct refusal check_units(const struct resource *r, uint32_t from)
 
 static struct refusal alter_keys(struct resource *r, const struct array *configs, bool replaces_all)
 {
-    uint32_t from = r->d->count;
+    uint32_t from = r->d->count, count = security_count_of(*configs);
+    struct decision_key *keys = decision_alloc(r->d, count, sizeof *keys);
+    for (uint32_t i = 0; keys != NULL && i < count; i++)
+        keys[i].name = config_change_at(configs, replaces_all, (int32_t)i).name;
+    if (keys == NULL || !decision_find_repeats(r->d, keys, count))
+        return REFUSE(r->d, KAFKA_INVALID_REQUEST, "the request is too large");
+
     for (int32_t i = 0; i < configs->count; i++) {
         struct config_change w = config_change_at(configs, replaces_all, i);
-        if (is_requested(configs, replaces_all, i, w.name))
+        if (keys[i].first != (uint32_t)i)
             return REFUSE(r->d, KAFKA_INVALID_REQUEST, "%.*s is in the request twice",
                           SLICE_TEXT(w.name));
         struct refusal refusal = change(r, w.operation, w.name, w.value);
@@ -490,17 +494,6 @@ static struct refusal alter_keys(struct resource *r, const struct array *configs
     if (replaces_all) delete_other_keys(r, configs);
     struct refusal refusal = check_units(r, from);
     return refusal.error != 0 ? refusal : check_lags(r, from);
-}
-
-/* A resource that the request names twice is not changed, because the intended value is unclear. */
-static struct refusal begin_resource(const struct alteration *a, struct resource *r, int32_t number)
-{
-    for (int32_t i = 0; i < a->resources->count; i++) {
-        struct requested_resource other = resource_at(a, i);
-        if (i != number && other.type == r->type && slice_equal(other.name, r->name))
-            return REFUSE(r->d, KAFKA_INVALID_REQUEST, "a resource is in the request twice");
-    }
-    return check_resource(r);
 }
 
 static void end_resource(struct resource *r, struct refusal refusal, uint32_t before)
@@ -519,7 +512,8 @@ static void end_resource(struct resource *r, struct refusal refusal, uint32_t be
         decision_cause(r->d, "cluster defaults changed");
 }
 
-static struct refusal alter_resource(const struct alteration *a, int32_t number)
+/* A resource that the request names twice is not changed, because the intended value is unclear. */
+static struct refusal alter_resource(const struct alteration *a, int32_t number, bool is_repeated)
 {
     struct requested_resource requested = resource_at(a, number);
     struct resource r = {.image = a->image,
@@ -528,7 +522,9 @@ static struct refusal alter_resource(const struct alteration *a, int32_t number)
                          .type = requested.type,
                          .name = requested.name};
     uint32_t before = a->d->count;
-    struct refusal refusal = begin_resource(a, &r, number);
+    struct refusal refusal =
+        is_repeated ? REFUSE(a->d, KAFKA_INVALID_REQUEST, "a resource is in the request twice")
+                    : check_resource(&r);
     if (refusal.error == 0) refusal = alter_keys(&r, requested.configs, a->replaces_all);
     end_resource(&r, refusal, before);
     return refusal;
@@ -539,10 +535,16 @@ static int alter_all(const struct alteration *a, bool validate_only, struct arra
     CHECK(a->d->count == 0);
     int32_t count = a->resources->count < 0 ? 0 : a->resources->count;
     struct altered_resource *results = decision_alloc(a->d, (uint32_t)count, sizeof *results);
-    if (results == NULL) return -ERR_LIMIT;
+    struct decision_key *keys = decision_alloc(a->d, (uint32_t)count, sizeof *keys);
+    if (results == NULL || keys == NULL) return -ERR_LIMIT;
+    for (int32_t i = 0; i < count; i++) {
+        struct requested_resource r = resource_at(a, i);
+        keys[i] = (struct decision_key){.type = r.type, .name = r.name};
+    }
+    if (!decision_find_repeats(a->d, keys, (uint32_t)count)) return -ERR_LIMIT;
 
     for (int32_t i = 0; i < count; i++) {
-        struct refusal refusal = alter_resource(a, i);
+        struct refusal refusal = alter_resource(a, i, keys[i].is_repeated);
         struct requested_resource r = resource_at(a, i);
         results[i] = (struct altered_resource){refusal.error, refusal.text, r.type, r.name};
     }

@@ -72,6 +72,39 @@ struct slice decision_text(struct decision *d, const char *format, ...)
     return slice_of(to, kept);
 }
 
+static int compare_keys(const struct decision_key *a, const struct decision_key *b)
+{
+    int order = a->type - b->type;
+    if (order == 0) order = memcmp(a->id.bytes, b->id.bytes, sizeof a->id.bytes);
+    return order != 0 ? order : slice_compare(slice_or_empty(a->name), slice_or_empty(b->name));
+}
+
+static int compare_entries(const void *left, const void *right)
+{
+    const struct decision_key *const *a = left, *const *b = right;
+    int order = compare_keys(*a, *b);
+    return order != 0 ? order : ((*a)->first > (*b)->first) - ((*a)->first < (*b)->first);
+}
+
+bool decision_find_repeats(struct decision *d, struct decision_key *keys, uint32_t count)
+{
+    struct decision_key **sorted = decision_alloc(d, count, sizeof *sorted);
+    if (sorted == NULL) return false;
+
+    for (uint32_t i = 0; i < count; i++) {
+        keys[i].first = i;
+        keys[i].is_repeated = false;
+        sorted[i] = &keys[i];
+    }
+    qsort(sorted, count, sizeof *sorted, compare_entries);
+    for (uint32_t i = 1; i < count; i++) {
+        if (compare_keys(sorted[i - 1], sorted[i]) != 0) continue;
+        sorted[i]->first = sorted[i - 1]->first;
+        sorted[i]->is_repeated = sorted[i - 1]->is_repeated = true;
+    }
+    return true;
+}
+
 void decision_close(struct decision *d)
 {
     free(d->records);

@@ -21,7 +21,7 @@ struct decision {
     struct meta_record *records; /* Owned; grows. */
     char cause[512];
     struct mutation_quota *mutations; /* Of the client; NULL: no limit. */
-    bool may_lose_data; /* Acknowledged records may be lost: operators must see it. */
+    bool may_lose_data;               /* Acknowledged records may be lost: operators must see it. */
 };
 
 /* Appends a zeroed record of that kind. The pointer is valid until the next record is added. */
@@ -44,6 +44,19 @@ struct slice decision_text(struct decision *d, const char *format, ...)
 
 /* Allocates a zeroed array in the arena. NULL: the arena is full. */
 void *decision_alloc(struct decision *d, uint32_t count, size_t item_size);
+
+/* What an entry of a request names. */
+struct decision_key {
+    int8_t type;
+    struct uuid id;
+    struct slice name;
+    uint32_t first;   /* The index of the first entry with this key. */
+    bool is_repeated; /* Another entry has this key. */
+};
+
+/* Sets `first` and `is_repeated` of each key. It sorts, because a request may have a million
+ * entries, and the controller's thread also sends heartbeats. False: the arena is full. */
+bool decision_find_repeats(struct decision *d, struct decision_key *keys, uint32_t count);
 
 void decision_close(struct decision *d);
 

@@ -152,6 +152,7 @@ static const struct meta_deleted *find(const struct meta_image *image,
                                        const struct restore_topics_request_topic *requested)
 {
     if (!uuid_is_zero(requested->topic_id)) return meta_deleted_find(image, requested->topic_id);
+    if (requested->name.data == NULL) return NULL; /* No ACL is needed to get here. */
 
     const struct meta_deleted *last = NULL;
     for (const struct meta_deleted *x = image->deleted; x != NULL; x = x->hh.next) {

@@ -71,7 +71,9 @@ struct creation {
     const struct create_topics_request *request;
     struct decision *d;
     struct placement placement;
-    uint32_t partition_count; /* Of the request so far. */
+    uint32_t partition_count;    /* Of the request so far. */
+    struct decision_key *names;  /* Per topic of the request. */
+    struct decision_key *folded; /* The same, with '_' instead of '.'. */
 };
 
 static struct refusal check_name(struct creation *c, int32_t index)
@@ -91,15 +93,14 @@ static struct refusal check_name(struct creation *c, int32_t index)
         return REFUSE(c->d, KAFKA_INVALID_TOPIC_EXCEPTION,
                       "topic %.*s collides with %s: they differ in '.' and '_' only",
                       SLICE_TEXT(name), colliding->name);
-    for (int32_t i = 0; i < c->request->topics.count; i++) {
-        if (i != index && slice_equal(name, topics[i].name))
-            return REFUSE(c->d, KAFKA_INVALID_REQUEST, "topic %.*s is in the request twice",
-                          SLICE_TEXT(name));
-        if (i < index && topic_names_collide(name, topics[i].name))
-            return REFUSE(c->d, KAFKA_INVALID_TOPIC_EXCEPTION,
-                          "topic %.*s collides with %.*s: they differ in '.' and '_' only",
-                          SLICE_TEXT(name), SLICE_TEXT(topics[i].name));
-    }
+    uint32_t first = c->folded[index].first;
+    if (first != (uint32_t)index)
+        return REFUSE(c->d, KAFKA_INVALID_TOPIC_EXCEPTION,
+                      "topic %.*s collides with %.*s: they differ in '.' and '_' only",
+                      SLICE_TEXT(name), SLICE_TEXT(topics[first].name));
+    if (c->names[index].is_repeated)
+        return REFUSE(c->d, KAFKA_INVALID_REQUEST, "topic %.*s is in the request twice",
+                      SLICE_TEXT(name));
     return GRANTED;
 }
 
@@ -308,13 +309,24 @@ static struct refusal create_topic(struct creation *c, int32_t index, struct uui
     return refusal;
 }
 
-/* A name that occurs several times in the request gets one result. */
-static bool is_repeated(const struct create_topics_request_topic *topics, int32_t index)
+/* False: the arena is full. */
+static bool find_repeated_names(struct creation *c, uint32_t count)
 {
-    for (int32_t i = 0; i < index; i++) {
-        if (slice_equal(topics[i].name, topics[index].name)) return true;
+    const struct create_topics_request_topic *topics = c->request->topics.items;
+    c->names = decision_alloc(c->d, count, sizeof *c->names);
+    c->folded = decision_alloc(c->d, count, sizeof *c->folded);
+    if (c->names == NULL || c->folded == NULL) return false;
+
+    for (uint32_t i = 0; i < count; i++) {
+        struct slice name = topics[i].name;
+        uint8_t *folded = decision_alloc(c->d, (uint32_t)name.size, 1);
+        if (folded == NULL) return false;
+        for (size_t j = 0; j < name.size; j++) folded[j] = name.data[j] == '.' ? '_' : name.data[j];
+        c->names[i].name = name;
+        c->folded[i].name = slice_of(folded, name.size);
     }
-    return false;
+    return decision_find_repeats(c->d, c->names, count) &&
+           decision_find_repeats(c->d, c->folded, count);
 }
 
 /* True: a topic was created. */
@@ -347,11 +359,12 @@ int decide_create_topics(const struct meta_image *image,
     struct create_topics_response_topic *results =
         decision_alloc(d, (uint32_t)count, sizeof *results);
     if (results == NULL || !placement_begin(&c.placement, image, d)) return -ERR_LIMIT;
+    if (!find_repeated_names(&c, (uint32_t)count)) return -ERR_LIMIT;
 
     *reply = (struct create_topics_response){.topics = {.items = results}};
     uint32_t created = 0;
     for (int32_t i = 0; i < count; i++) {
-        if (is_repeated(topics, i)) continue;
+        if (c.names[i].first != (uint32_t)i) continue; /* A name gets one result. */
         struct create_topics_response_topic *out = &results[reply->topics.count++];
         *out = (struct create_topics_response_topic){
             .name = topics[i].name, .num_partitions = -1, .replication_factor = -1};
@@ -373,19 +386,19 @@ struct deletion {
     const struct meta_topic *topic; /* NULL: there is none. */
 };
 
-static bool is_same(const struct deletion *a, const struct deletion *b)
+/* An existing topic is the same by name and by id. NULL: the arena is full. */
+static const struct decision_key *keys_of_deletions(const struct deletion *all, uint32_t count,
+                                                    struct decision *d)
 {
-    if (a->topic != NULL || b->topic != NULL) return a->topic == b->topic;
-    return uuid_equal(a->id, b->id) && slice_equal(a->name, b->name);
-}
+    struct decision_key *keys = decision_alloc(d, count, sizeof *keys);
+    if (keys == NULL) return NULL;
 
-/* Is the topic at `index` also elsewhere among the first `count`? */
-static bool is_among(const struct deletion *all, uint32_t count, uint32_t index)
-{
     for (uint32_t i = 0; i < count; i++) {
-        if (i != index && is_same(&all[i], &all[index])) return true;
+        keys[i] = all[i].topic != NULL
+                      ? (struct decision_key){.type = 1, .id = all[i].topic->id}
+                      : (struct decision_key){.id = all[i].id, .name = all[i].name};
     }
-    return false;
+    return decision_find_repeats(d, keys, count) ? keys : NULL;
 }
 
 static struct refusal delete_topic(const struct meta_image *image, const struct deletion *x,
@@ -448,15 +461,16 @@ int decide_delete_topics(const struct meta_image *image,
     uint32_t count = 0;
     const struct deletion *all = parse_deletions(image, request, d, &count);
     struct delete_topics_response_topic *results = decision_alloc(d, count, sizeof *results);
-    if (all == NULL || results == NULL) return -ERR_LIMIT;
+    const struct decision_key *keys = all != NULL ? keys_of_deletions(all, count, d) : NULL;
+    if (keys == NULL || results == NULL) return -ERR_LIMIT;
 
     *reply = (struct delete_topics_response){.responses = {.items = results}};
     for (uint32_t i = 0; i < count; i++) {
-        if (is_among(all, i, i)) continue;
+        if (keys[i].first != i) continue;
         struct delete_topics_response_topic *out = &results[reply->responses.count++];
         *out = (struct delete_topics_response_topic){.name = all[i].name, .topic_id = all[i].id};
         struct refusal refusal =
-            is_among(all, count, i)
+            keys[i].is_repeated
                 ? REFUSE(d, KAFKA_INVALID_REQUEST, "a topic is in the request twice")
                 : delete_topic(image, &all[i], wall_ms, d, out);
         out->error_code = refusal.error;
@@ -537,15 +551,6 @@ static struct refusal grow(struct growth *g,
     return GRANTED;
 }
 
-static bool is_named_twice(const struct array *requested, int32_t index)
-{
-    const struct create_partitions_request_topic *topics = requested->items;
-    for (int32_t j = 0; j < requested->count; j++) {
-        if (j != index && slice_equal(topics[index].name, topics[j].name)) return true;
-    }
-    return false;
-}
-
 int decide_create_partitions(const struct meta_image *image,
                              const struct create_partitions_request *request, struct decision *d,
                              struct create_partitions_response *reply)
@@ -556,15 +561,18 @@ int decide_create_partitions(const struct meta_image *image,
     struct growth g = {.image = image, .d = d};
     struct create_partitions_response_topic *results =
         decision_alloc(d, (uint32_t)count, sizeof *results);
-    if (results == NULL || !placement_begin(&g.placement, image, d)) return -ERR_LIMIT;
+    struct decision_key *keys = decision_alloc(d, (uint32_t)count, sizeof *keys);
+    if (results == NULL || keys == NULL || !placement_begin(&g.placement, image, d))
+        return -ERR_LIMIT;
+    for (int32_t i = 0; i < count; i++) keys[i].name = topics[i].name;
+    if (!decision_find_repeats(d, keys, (uint32_t)count)) return -ERR_LIMIT;
 
     for (int32_t i = 0; i < count; i++) {
         uint32_t before = d->count;
-        struct refusal refusal =
-            is_named_twice(&request->topics, i)
-                ? REFUSE(d, KAFKA_INVALID_REQUEST, "topic %.*s is in the request twice",
-                         SLICE_TEXT(topics[i].name))
-                : grow(&g, &topics[i]);
+        struct refusal refusal = keys[i].is_repeated ? REFUSE(d, KAFKA_INVALID_REQUEST,
+                                                              "topic %.*s is in the request twice",
+                                                              SLICE_TEXT(topics[i].name))
+                                                     : grow(&g, &topics[i]);
         if (refusal.error == 0 && !request->validate_only) refusal = charge(d, d->count - before);
         if (refusal.error != 0) decision_truncate(d, before);
         results[i] = (struct create_partitions_response_topic){
