@@ -20,8 +20,10 @@ bool node_auth_map_subject(const struct listener_security *l, const char *subjec
     memcpy(principal, USER, prefix);
     int rc = principal_rules_apply(l->principal_rules, subject, principal + prefix,
                                    PRINCIPAL_MAX - prefix);
-    if (rc != 0) principal[0] = '\0';
-    return rc == 0;
+    /* All certificates without a subject or name would have the same principal. */
+    bool is_mapped = rc == 0 && subject[0] != '\0' && principal[prefix] != '\0';
+    if (!is_mapped) principal[0] = '\0';
+    return is_mapped;
 }
 
 struct slice node_auth_salt(enum sasl_mechanism m, const char *name,

@@ -87,7 +87,8 @@ const struct node_credentials *node_auth_credentials(const struct node_auth *a,
 void node_auth_refuse(struct node_auth *a, enum node_refusal cause, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 
-/* Maps the subject of a certificate. Returns false if no rule matches or the name is too long. */
+/* Maps the subject of a certificate. Returns false if no rule matches, if the subject or the name
+ * is empty, or if the name is too long. */
 bool node_auth_map_subject(const struct listener_security *l, const char *subject,
                            char principal[PRINCIPAL_MAX]);
 

@@ -1,6 +1,7 @@
 /* Which principal may act as which node. tests/e2e/node_links has the connections. */
 #include <criterion/criterion.h>
 
+#include "security/config/principal_rules.h"
 #include "security/nodes/identity.h"
 #include "security/nodes/metrics.h"
 
@@ -72,6 +73,18 @@ Test(node_identity, without_the_key_only_super_users_and_the_own_principal_are_n
         {PRINCIPAL_ANONYMOUS, NODE_BROKER, NODE_ID_UNKNOWN, false},
     };
     check_rows(NULL, 0, rows, sizeof rows / sizeof rows[0]);
+}
+
+Test(node_identity, an_empty_subject_or_name_gives_no_principal)
+{
+    char principal[PRINCIPAL_MAX], why[PRINCIPAL_RULES_WHY_SIZE];
+    struct listener_security l = {0};
+    cr_expect_not(node_auth_map_subject(&l, "", principal));
+    cr_expect_str_empty(principal);
+    l.principal_rules = principal_rules_new("RULE:^OU=(.*),O=x$/$1/", why);
+    cr_expect(node_auth_map_subject(&l, "OU=a,O=x", principal));
+    cr_expect_not(node_auth_map_subject(&l, "OU=,O=x", principal));
+    principal_rules_free(l.principal_rules);
 }
 
 Test(node_identity, the_largest_metrics_leave_room_for_the_certificates)
