@@ -126,7 +126,10 @@ static bool is_authentic(const struct meta_broker *broker, const struct replica_
 static bool may_be_broker(const struct node_auth *auth, const struct listener_security *l,
                           const struct conn *c, int32_t id, char why[NODE_WHY_SIZE])
 {
-    if (!security_authenticates(l)) return true;
+    if (auth->options == NULL) return true;
+    /* A listener with optional certificates is no way around the inter-broker listener. */
+    if (!security_authenticates(l) && !security_authenticates(auth->options->inter_broker_listener))
+        return true;
     if (c->has_local_credential)
         return node_identity_allows(auth, l, c->principal, NODE_BROKER, id, why);
 
