@@ -85,6 +85,7 @@ void socks_init(struct socks *s, struct env *env, struct loop *loop, struct inbo
                         .counters = counters,
                         .hooks = *hooks,
                         .timed_next_ms = ENV_NEVER};
+    TAILQ_INIT(&s->lingering);
     s->scratch = malloc(SOCK_SCRATCH_BYTES);
     CHECK(s->scratch != NULL);
 }
@@ -190,6 +191,8 @@ void conn_drop(struct conn *c)
 
     if (c->handshake != NULL) s->drop_handshake(c);
     if (c->state == CONN_THROTTLED) s->throttled_count--;
+    if (c->is_lingering) TAILQ_REMOVE(&s->lingering, c, lingering_link);
+    s->lingering_count -= c->is_lingering;
     tls_session_close(c->tls);
     free(c->tls_address);
     watch_close(c->readable);
@@ -218,6 +221,28 @@ void conn_fail(struct conn *c, enum env_reason reason)
         s->counters->closed[reason]++;
     }
     conn_drop(c);
+}
+
+bool sock_evict_lingering(struct socks *s)
+{
+    if (TAILQ_EMPTY(&s->lingering)) return false;
+
+    conn_drop(TAILQ_FIRST(&s->lingering));
+    return true;
+}
+
+void conn_linger(struct conn *c)
+{
+    CHECK(c->state == CONN_CLOSING);
+
+    struct socks *s = c->socks;
+    (void)shutdown(c->fd, SHUT_WR);
+    if (c->is_lingering || !c->is_admitted) return;
+
+    if (s->lingering_count == SOCK_LINGERING_MAX) (void)sock_evict_lingering(s);
+    c->is_lingering = true;
+    s->lingering_count++;
+    TAILQ_INSERT_TAIL(&s->lingering, c, lingering_link);
 }
 
 void socks_close(struct socks *s)

@@ -36,6 +36,7 @@
 #define SOCK_READ_BUDGET_BYTES (1024u * 1024)     /* Maximum read from one connection per turn. */
 #define SOCK_SEND_BUDGET_BYTES (4u * 1024 * 1024) /* Maximum sent to one connection per turn. */
 #define SOCK_LINGER_MS 5000                       /* Time limit for env_close() with flush_first. */
+#define SOCK_LINGERING_MAX 256
 #define SOCK_DIAL_ADDRESSES 4
 
 /* A listening socket, which all actors of the process share. */
@@ -108,6 +109,7 @@ struct conn {
     bool is_hidden;    /* The shell does not know it: it has had no ENV_ACCEPTED. */
     bool is_ready;     /* In socks->ready. */
     bool is_new;       /* TLS: reading waits until the shell has its first event. */
+    bool is_lingering; /* In socks->lingering. */
     uint8_t ip[16];    /* The peer's address, if is_admitted. */
     /* Of an outgoing connection attempt, or of state CLOSING; else ENV_NEVER. */
     uint64_t deadline_ms;
@@ -121,6 +123,7 @@ struct conn {
     struct watch *readable;
     struct watch *writable; /* Created when the socket's send buffer is full for the first time. */
     struct dial *dial;      /* Set while connecting. */
+    TAILQ_ENTRY(conn) lingering_link;
     struct tls_session *tls;     /* Set after the TLS handshake. */
     struct handshake *handshake; /* Set before. */
     char *tls_address;           /* The peer of a TLS connection, for messages. */
@@ -161,6 +164,9 @@ struct socks {
     uint64_t in_held_max; /* ... and its limit; 0: none. */
     uint8_t *scratch;
     uint32_t throttled_count; /* Connections in state THROTTLED. */
+    /* Accepted connections that only wait for the peer to close its side; the oldest first. */
+    TAILQ_HEAD(lingering_list, conn) lingering;
+    uint32_t lingering_count;
 
     /* TLS. Nothing is allocated before a listener or a connection uses it. */
     struct id_list ready; /* Connections to read, even if the socket has nothing new. */
@@ -203,6 +209,12 @@ void conn_clear_out(struct conn *c);
  * it; conn_drop() without one. */
 void conn_fail(struct conn *c, enum env_reason reason);
 void conn_drop(struct conn *c);
+
+/* Closes our side of a connection in state CLOSING that has sent everything. Refused clients may
+ * never close theirs, so the oldest such connection is dropped above SOCK_LINGERING_MAX. */
+void conn_linger(struct conn *c);
+/* Drops the oldest lingering connection. False if there is none. */
+bool sock_evict_lingering(struct socks *s);
 
 void id_list_add(struct id_list *list, uint64_t id);
 

@@ -167,7 +167,7 @@ static void on_failed(struct conn *c)
     /* Closing with unread data causes a reset, and the client would see that, not the alert. */
     drop_handshake(c);
     c->state = CONN_CLOSING;
-    (void)shutdown(c->fd, SHUT_WR);
+    conn_linger(c);
     conn_set_deadline(c, c->socks->env->now_ms + ALERT_LINGER_MS);
     sock_in_discard(c);
 }

@@ -184,6 +184,12 @@ static void throttle(struct socks *s, int fd, const struct sockaddr_storage *pee
     conn_set_deadline(c, loop_clock_ms() + delay_ms);
 }
 
+/* Makes room for a new connection. False if all connections are in use. */
+static bool evict(struct socks *s)
+{
+    return sock_evict_lingering(s) || sock_handshake_evict(s);
+}
+
 static void admit(struct sock_listener *l, int fd, const struct sockaddr_storage *peer)
 {
     struct socks *s = l->socks;
@@ -195,7 +201,7 @@ static void admit(struct sock_listener *l, int fd, const struct sockaddr_storage
         return;
     }
     int actor = s->hooks.enter(s->hooks.arg, l->listening, ip);
-    if (actor == -ERR_FULL && sock_handshake_evict(s)) {
+    if (actor == -ERR_FULL && evict(s)) {
         actor = s->hooks.enter(s->hooks.arg, l->listening, ip);
     }
     if (actor < 0) {
@@ -250,7 +256,7 @@ static void on_acceptable(void *arg)
         }
         if (errno == EINTR || errno == ECONNABORTED) continue;
         /* Only at first is a connection known to wait: EMFILE is reported before EAGAIN. */
-        if (errno == EMFILE && (i > 0 || sock_handshake_evict(s))) return;
+        if (errno == EMFILE && (i > 0 || evict(s))) return;
         if (errno == EMFILE || errno == ENFILE || errno == ENOBUFS || errno == ENOMEM) {
             /* The connection stays in the backlog and would wake the thread again at once. */
             warn_limit(s, "this process has no file descriptors left");

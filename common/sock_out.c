@@ -144,7 +144,7 @@ static void on_sent(struct conn *c)
     if (c->is_peer_done) {
         conn_drop(c);
     } else {
-        (void)shutdown(c->fd, SHUT_WR);
+        conn_linger(c);
     }
 }
 

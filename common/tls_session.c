@@ -18,6 +18,10 @@
 #define UNSENT_MAX_BYTES (512u * 1024)
 /* One AES-GCM key is safe for 2^24.5 records (RFC 8446, 5.5); OpenSSL does not count them. */
 #define RECORDS_PER_KEY (1u << 23)
+/* A KeyUpdate has 27 bytes, but the actor's thread derives keys for it. A peer may send a few, and
+ * one more for each such amount of data in either direction. */
+#define KEY_UPDATES_FREE 32
+#define BYTES_PER_KEY_UPDATE (64u * 1024)
 
 struct tls_session {
     SSL *ssl;
@@ -30,7 +34,9 @@ struct tls_session {
     struct buf *unsent; /* NULL if there is nothing. */
     uint32_t unsent_at;
     uint32_t handshake_bytes;
-    uint32_t record_count; /* With the current key. */
+    uint32_t record_count;     /* With the current key. */
+    uint64_t key_update_count; /* From the peer. */
+    uint64_t plain_bytes;
     bool uses_kernel;
     bool is_ended; /* After close_notify or a failure, OpenSSL must not write any more. */
     /* These are set only during a call. */
@@ -45,10 +51,28 @@ static bool has_kernel_tls;
 
 /* ---- OpenSSL's reads and writes. ---- */
 
+static bool has_too_many_key_updates(const struct tls_session *s)
+{
+    return s->key_update_count > KEY_UPDATES_FREE + s->plain_bytes / BYTES_PER_KEY_UPDATE;
+}
+
+static void on_message(int is_sent, int version, int type, const void *bytes, size_t size, SSL *ssl,
+                       void *arg)
+{
+    (void)version;
+    (void)arg;
+    if (is_sent || type != SSL3_RT_HANDSHAKE || size == 0) return;
+    struct tls_session *s = SSL_get_app_data(ssl);
+    s->key_update_count += *(const uint8_t *)bytes == SSL3_MT_KEY_UPDATE;
+}
+
 static int on_read(BIO *bio, char *to, size_t size, size_t *got)
 {
     struct tls_session *s = BIO_get_data(bio);
     BIO_clear_retry_flags(bio);
+    *got = 0;
+    if (has_too_many_key_updates(s)) return 0;
+
     *got = size < s->input.size ? size : s->input.size;
     if (*got == 0) {
         BIO_set_retry_read(bio);
@@ -194,11 +218,14 @@ enum tls_step tls_session_decrypt(struct tls_session *s, uint8_t *to, size_t siz
         size_t n = 0;
         int rc = SSL_read_ex(s->ssl, to + *got, size - *got, &n);
         *got += n;
+        s->plain_bytes += n;
         if (rc == 1) continue;
         int error = SSL_get_error(s->ssl, rc);
         if (error == SSL_ERROR_WANT_READ) break;
         if (error == SSL_ERROR_ZERO_RETURN) return TLS_END;
         failure->text[0] = '\0';
+        if (has_too_many_key_updates(s))
+            tls_explain_as(failure, TLS_CAUSE_LIMIT, "the peer sent too many key updates");
         return fail(s, failure);
     }
     return TLS_DONE;
@@ -217,6 +244,7 @@ bool tls_session_encrypt(struct tls_session *s, struct slice plain, uint8_t *to,
         SSL_key_update(s->ssl, SSL_KEY_UPDATE_NOT_REQUESTED) == 1) {
         s->record_count = 0;
     }
+    s->plain_bytes += plain.size;
     size_t written = 0;
     s->out = to + *used;
     s->out_space = capacity - *used;
@@ -383,6 +411,7 @@ struct tls_session *tls_session_open(struct tls_context *context, int fd, const 
     s->fd = fd;
     s->ssl = tls_context_new_ssl(context, &settings);
     CHECK(SSL_set_app_data(s->ssl, s) == 1);
+    SSL_set_msg_callback(s->ssl, on_message);
     BIO *memory = BIO_new(memory_method);
     CHECK(memory != NULL);
     BIO_set_data(memory, s);

@@ -3,6 +3,7 @@
 #include <openssl/ssl.h>
 
 #include "common/admission_rate.h"
+#include "common/sock.h"
 #include "tests/security/tls/tls_rig.h"
 
 TestSuite(tls_limits, .init = tls_rig_open, .fini = tls_rig_close);
@@ -196,6 +197,91 @@ Test(tls_limits, unfinished_handshakes_yield_at_the_connection_limit)
     struct env_counters c = run_flood(&f, (struct world_options){.connection_max = 5});
     cr_expect_eq(c.tls_failures[TLS_CAUSE_LIMIT], 16);
     cr_expect_eq(c.rejected, 0);
+}
+
+/* The clients are refused one after the other, and never close their side. */
+static void refuse_in_turn(struct shell *s)
+{
+    struct flood *f = s->own;
+    char byte;
+    s->wake_ms = 1;
+    if (s->count > 0 && recv(f->fds[s->count - 1], &byte, 1, MSG_DONTWAIT) < 0) return;
+    if (s->count == f->count) {
+        env_stop(s->env);
+        return;
+    }
+    f->fds[s->count++] = connect_raw(((struct node *)s)->at.port, NULL, 0);
+}
+
+static void on_refused(struct shell *s, const struct env_event *e)
+{
+    if (e->kind == ENV_ACCEPTED) env_close(s->env, e->conn, true);
+}
+
+static struct env_counters run_refusals(uint32_t count, uint32_t connection_max)
+{
+    static struct flood f;
+    f.count = count;
+    struct node n = {.s = {.on = on_refused, .each_turn = refuse_in_turn, .own = &f}};
+    n.world =
+        world_open(&(struct world_options){.log_min = LOG_ERROR, .connection_max = connection_max});
+    n.s.env = world_env(n.world, 0);
+    listen_on_free_port(n.s.env, &n.at);
+    run(n.world, &n.s, 1);
+    struct env_counters c = counters_of(&n.s);
+    close_node(&n);
+    for (uint32_t i = 0; i < count; i++) close(f.fds[i]);
+    return c;
+}
+
+Test(tls_limits, refused_clients_that_stay_connected_keep_no_client_out)
+{
+    cr_expect_eq(run_refusals(20, 5).rejected, 0);
+    cr_expect_leq(run_refusals(SOCK_LINGERING_MAX + 50, 0).open, SOCK_LINGERING_MAX);
+}
+
+/* Returns how many key updates the server accepts, if `size` bytes of data follow each. */
+static uint32_t count_key_updates(size_t size, uint32_t count_max)
+{
+    static uint8_t plain[128 * 1024], encrypted[4096];
+    int fds[2];
+    CHECK(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, fds) == 0);
+    struct tls_settings settings = settings_of(&rig.server);
+    settings.client_auth = TLS_CLIENT_AUTH_NONE;
+    struct tls_context *context = context_of(settings);
+    struct tls_session *server = tls_session_open(context, fds[0], NULL, false);
+    SSL_CTX *client_context = SSL_CTX_new(TLS_client_method());
+    SSL *client = SSL_new(client_context);
+    CHECK(SSL_set_fd(client, fds[1]) == 1);
+    struct tls_failure failure;
+    do MAYBE(SSL_connect(client) == 1);
+    while (tls_session_handshake(server, &failure) == TLS_WANTS_READ);
+
+    uint32_t count = 0;
+    enum tls_step step = TLS_DONE;
+    for (; count < count_max && step == TLS_DONE; count += step == TLS_DONE) {
+        CHECK(SSL_key_update(client, SSL_KEY_UPDATE_NOT_REQUESTED) == 1);
+        CHECK(SSL_write(client, plain, (int)size) == (int)size);
+        for (ssize_t n; step == TLS_DONE && (n = read(fds[0], encrypted, sizeof encrypted)) > 0;) {
+            size_t got;
+            tls_session_feed(server, slice_of(encrypted, (size_t)n));
+            step = tls_session_decrypt(server, plain, sizeof plain, &got, &failure);
+        }
+    }
+    if (step != TLS_DONE) cr_expect_eq(failure.cause, TLS_CAUSE_LIMIT, "%s", failure.text);
+    SSL_free(client);
+    SSL_CTX_free(client_context);
+    tls_session_close(server);
+    tls_close(context);
+    close(fds[0]);
+    close(fds[1]);
+    return count;
+}
+
+Test(tls_limits, key_updates_are_limited_by_the_amount_of_data)
+{
+    cr_expect_eq(count_key_updates(1, 100), 32);
+    cr_expect_eq(count_key_updates(64 * 1024, 100), 100);
 }
 
 #define IDLE_COUNT 40
