@@ -25,7 +25,7 @@ subdir('tests')
 
 sim = executable('sim', sim_sources, include_directories: root,
   link_with: [sim_world, raft_sim, raft, broker, replica, journal, controller, controller_replay, meta, proto,
-    common])
+    security, common])
 
 # Required seeds, seeds derived from the commit (reported only), determinism, and canaries.
 # Sanitizer builds are ten times slower, so they run few seeds (more: scripts/soak --sanitizers).
@@ -45,6 +45,8 @@ test('sim_transactions', sim, suite: 'sim', env: no_fill, timeout: 1200,
   args: is_slow ? ['--transactions', '--seed', '1', '--count', '4'] :
   ['--transactions', '--protocols', '--seeds', files('tests/sim/seeds_transactions.txt'),
    '--seed', '1', '--count', '60', '--jobs', '2'])
+test('sim_security', sim, suite: 'sim', env: no_fill, timeout: 600,
+  args: ['--security', '--seed', '1', '--count', is_slow ? '2' : '8', '--jobs', '2'])
 if not is_slow
   test('sim_canaries', sim, suite: 'sim', env: no_fill, timeout: 1800, args: ['--canaries', '--jobs', '2'])
   test('sim_stories', find_program('tests/sim/stories'), suite: 'sim', timeout: 300, args: [sim])

@@ -18,6 +18,13 @@ const struct canary_case *canary_find(const char *name)
     return NULL;
 }
 
+static void only_isolate_leaders(struct cluster_options *options)
+{
+    options->fault_pause_ms = 1000;
+    options->fault_length_ms = 5000;
+    for (uint32_t k = 0; k < FAULT_DISK_FIRST; k++) options->weights[k] = k == FAULT_isolate_leader;
+}
+
 void canary_set_scenario(enum canary_scenario scenario, struct cluster_options *options)
 {
     options->disk_pause_ms = scenario == SCENARIO_DISK_FAULTS ? DISK_PAUSE_MS : 0;
@@ -45,9 +52,9 @@ void canary_set_scenario(enum canary_scenario scenario, struct cluster_options *
     if (scenario == SCENARIO_REPLACED_COORDINATORS) {
         cluster_options_transactions(options);
         options->keeps_followers = true;
-        options->fault_pause_ms = 1000;
-        options->fault_length_ms = 5000;
-        for (uint32_t k = 0; k < FAULT_DISK_FIRST; k++)
-            options->weights[k] = k == FAULT_isolate_leader;
+        only_isolate_leaders(options);
     }
+    if (scenario == SCENARIO_SECURITY || scenario == SCENARIO_ISOLATED_ACLS)
+        cluster_options_security(options);
+    if (scenario == SCENARIO_ISOLATED_ACLS) only_isolate_leaders(options);
 }

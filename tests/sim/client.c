@@ -26,7 +26,7 @@ bool client_is_free(const struct client *c, uint32_t broker)
 static uint64_t dial(struct client *c, uint32_t broker)
 {
     struct env_endpoint at = {
-        .port = CLUSTER_KAFKA_PORT, .tag = broker, .frame_max_bytes = FRAME_MAX_BYTES};
+        .port = c->port, .tag = broker, .frame_max_bytes = FRAME_MAX_BYTES};
     (void)snprintf(at.host, sizeof at.host, "%s", cluster_broker_host(broker));
     return env_dial(c->env, &at);
 }
@@ -89,6 +89,14 @@ static void lose(struct client *c, uint32_t broker, uint32_t pause_ms)
     c->conns[broker].retry_ms = env_now_ms(c->env) + pause_ms;
     if (lost.count > 0) client_refresh_metadata(c);
     for (uint32_t i = 0; i < lost.count; i++) complete_request(c, broker, &lost.pending[i], NULL);
+}
+
+void client_disconnect(struct client *c, uint32_t broker)
+{
+    if (c->conns[broker].conn == 0) return;
+
+    env_close(c->env, c->conns[broker].conn, false);
+    lose(c, broker, 0);
 }
 
 static void on_frame(struct client *c, uint32_t broker, struct buf *frame)
@@ -219,8 +227,7 @@ static void check_timeouts(struct client *c)
     for (uint32_t i = 0; i < CLUSTER_BROKERS_MAX; i++) {
         struct client_conn *to = &c->conns[i];
         if (to->count == 0 || env_now_ms(c->env) < to->pending[0].deadline_ms) continue;
-        env_close(c->env, to->conn, false);
-        lose(c, i, 0);
+        client_disconnect(c, i);
     }
 }
 
@@ -306,7 +313,7 @@ static int16_t draw_version(struct client *c, const struct kafka_api *api)
     return (int16_t)prng_range(&c->prng, (uint64_t)low, (uint64_t)api->version_max);
 }
 
-/* Each draw changes what all seeds do, so APIs that no client here sends have none. */
+/* Each draw changes what all seeds do, so the APIs of security have none here. */
 static bool has_drawn_version(int16_t key)
 {
     switch (key) {
@@ -333,6 +340,7 @@ void client_open(struct client *c, struct cluster *cluster, struct history *hist
 {
     c->cluster = cluster;
     c->history = history;
+    c->port = CLUSTER_KAFKA_PORT;
     (void)snprintf(c->name, sizeof c->name, "%s", name);
     c->prng = sim_prng(cluster->sim, salt);
     c->may_use_topic_names = prng_chance(&c->prng, 1, 2);

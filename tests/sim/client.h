@@ -73,6 +73,7 @@ struct client {
     struct sim_node *node;
     uint32_t number; /* Among clients of its type. */
     char name[32];
+    uint16_t port;
     struct prng prng;
     bool may_use_topic_names; /* False: uses versions with topic ids where they exist. */
     uint32_t request_timeout_ms;
@@ -107,6 +108,7 @@ void client_close(struct client *c); /* The process must have ended. */
 bool client_send(struct client *c, uint32_t broker, int16_t api, const void *message, void *context,
                  bool needs_response);
 bool client_is_free(const struct client *c, uint32_t broker);
+void client_disconnect(struct client *c, uint32_t broker); /* Pending requests fail. */
 
 /* Marks the metadata as stale and schedules a refresh. */
 void client_refresh_metadata(struct client *c);

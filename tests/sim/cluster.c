@@ -113,6 +113,12 @@ static void open_broker(void *arg, struct sim_node *node, struct env *const *env
     l->advertised_port = CLUSTER_KAFKA_PORT;
     (void)snprintf(options->replication_listener, sizeof options->replication_listener, "%s",
                    l->name);
+    if (o->access_pause_ms > 0) {
+        struct broker_listener *sasl = &options->listeners[options->listener_count++];
+        *sasl = *l;
+        (void)snprintf(sasl->name, sizeof sasl->name, NODE_SASL_LISTENER);
+        sasl->port = sasl->advertised_port = CLUSTER_SASL_PORT;
+    }
     options->log_dir_count = o->log_dir_count;
     for (uint32_t i = 0; i < o->log_dir_count; i++) {
         (void)snprintf(options->log_dirs[i], sizeof options->log_dirs[i], "%s", dir_of(i));
@@ -163,6 +169,11 @@ void cluster_open(struct cluster *c, const struct cluster_options *options)
 {
     *c = (struct cluster){.options = *options};
     fill_voters(&c->options);
+    if (options->access_pause_ms > 0) {
+        node_security_init(&c->security, CLUSTER_RAFT_PORT, options->staleness_max_ms);
+        c->options.controller.node.security = &c->security.controller;
+        c->options.broker.node.security = &c->security.broker;
+    }
     c->sim = sim_open(&c->options.world);
     for (uint32_t i = 0; i < options->controller_count; i++) {
         const char *host = controller_host(i);

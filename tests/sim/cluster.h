@@ -12,6 +12,7 @@
 
 #include "broker/base/options.h"
 #include "controller/controller.h"
+#include "tests/sim/security/node_security.h"
 #include "tests/sim/sim_world.h"
 
 #define CLUSTER_BROKERS_MAX 5
@@ -25,6 +26,7 @@
 #define CLUSTER_CORRUPTIONS_MAX 64
 #define CLUSTER_KAFKA_PORT 9092
 #define CLUSTER_RAFT_PORT 9093
+#define CLUSTER_SASL_PORT 9094
 #define CLUSTER_CONTROLLER_ID(index) (101 + (index))
 
 struct run;
@@ -119,6 +121,8 @@ struct cluster_options {
     uint32_t admin_pause_ms;  /* Between admin actions; 0: none. */
     uint32_t txn_id_count;    /* Transactional IDs; 0: the run has no transactions. */
     uint32_t txn_producer_count; /* More than IDs: some have a second instance. */
+    uint32_t access_pause_ms;    /* Between changes of access; 0: the run has no security. */
+    uint32_t staleness_max_ms;   /* authorizer.max.staleness.ms */
 
     enum power power;
     uint32_t fault_pause_ms;            /* Between two faults, on average; 0: there are none. */
@@ -141,6 +145,10 @@ struct cluster_options cluster_options_draw(uint64_t seed);
 bool cluster_options_draws_transactions(uint64_t seed);
 /* Replaces a part of the load with transactions. */
 void cluster_options_transactions(struct cluster_options *o);
+/* True for the fifth of the seeds that has security by default. */
+bool cluster_options_draws_security(uint64_t seed);
+/* Adds an authorizer and users. Call it after cluster_options_transactions(). */
+void cluster_options_security(struct cluster_options *o);
 /* No faults, and a network that loses nothing. */
 void cluster_options_no_faults(struct cluster_options *o);
 /* Brokers are configured for longer sessions than the controllers are. */
@@ -194,6 +202,7 @@ struct cluster {
     struct sim *sim;
     struct cluster_node controllers[CLUSTER_CONTROLLERS_MAX];
     struct cluster_node brokers[CLUSTER_BROKERS_MAX];
+    struct node_security security;
     bool is_quorum_changing;   /* A voter is being removed: no other disk may be wiped. */
     uint32_t corruption_count; /* Corruptions that may still exist. */
     struct cluster_corruption corruptions[CLUSTER_CORRUPTIONS_MAX];

@@ -193,6 +193,13 @@ static void draw_groups(struct cluster_options *o, struct prng *p)
     g->consumer.assignors[1] = 1 - g->consumer.assignors[0];
 }
 
+/* For the topics that the admin client does not create. */
+static void flush_all_topics(struct broker_options *b)
+{
+    (void)snprintf(b->node.seeds[b->node.seed_count++], sizeof b->node.seeds[0],
+                   "log.flush.interval.messages=1");
+}
+
 bool cluster_options_draws_transactions(uint64_t seed)
 {
     return seed % 3 == 0;
@@ -224,10 +231,24 @@ void cluster_options_transactions(struct cluster_options *o)
     o->delete_retention_ms = (uint32_t)PICK(p, 1000, 5000, 86400000);
     b->cleaner_backoff_ms = PICK(p, 1000, 5000, 15000);
     o->keeps_followers = prng_chance(p, 1, 3);
-    if (o->power == POWER_ANY) { /* For the internal topics. */
-        (void)snprintf(b->node.seeds[b->node.seed_count++], sizeof b->node.seeds[0],
-                       "log.flush.interval.messages=1");
-    }
+    if (o->power == POWER_ANY) flush_all_topics(b);
+}
+
+bool cluster_options_draws_security(uint64_t seed)
+{
+    struct prng p = prng_from_seed(seed ^ 0x7365637572u);
+    return prng_chance(&p, 1, 5);
+}
+
+void cluster_options_security(struct cluster_options *o)
+{
+    struct prng p = prng_from_seed(o->seed ^ 0x61636c73u);
+    o->access_pause_ms = (uint32_t)PICK(&p, 100, 300, 1000);
+    o->staleness_max_ms = o->controller.broker_session_timeout_ms * (uint32_t)PICK(&p, 1, 2, 4) / 2;
+    if (o->txn_id_count > 0) return;
+
+    if (o->group_count == 0) draw_offsets_topic(o, &p);
+    if (o->power == POWER_ANY) flush_all_topics(&o->broker);
 }
 
 void cluster_options_bulk(struct cluster_options *o, bool is_on)
@@ -324,6 +345,10 @@ void cluster_options_print(const struct cluster_options *o, FILE *to)
                       b->groups.topic_segment_bytes, b->groups.commit_timeout_ms);
     }
     if (o->txn_id_count > 0) print_transactions(o, to);
+    if (o->access_pause_ms > 0) {
+        (void)fprintf(to, "security: a change each %u ms, staleness <= %u ms\n", o->access_pause_ms,
+                      o->staleness_max_ms);
+    }
     if (o->disk_pause_ms > 0) {
         (void)fprintf(to, "disks: a fault each %u ms, %u log.dirs\n", o->disk_pause_ms,
                       o->log_dir_count);

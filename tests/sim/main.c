@@ -34,11 +34,12 @@ static const char USAGE[] =
     "  --seeds FILE      run the seeds in FILE first (one per line; # starts a comment)\n"
     "  --until-failure   run until a seed fails, or until --count is reached\n"
     "  --report          report failed seeds without failing\n"
-    "  --all-faults      fail if a fault type or a transaction event never occurred\n"
+    "  --all-faults      fail if a fault type or a counted event never occurred\n"
     "  --canary NAME     enable a deliberate bug (see --list-canaries)\n"
     "  --protocols       let the seed choose the classic or the consumer group protocol\n"
     "                    (default: classic only)\n"
     "  --transactions    run transactions with every seed (default: with every third)\n"
+    "  --security        run ACLs and SCRAM with every seed (default: with one in five)\n"
     "  --whole           with --canary: run its scenario without the bug\n"
     "  --canaries        run each canary; fail if one is not detected\n"
     "  --table           with --count: show how many seeds detect each canary, by oracle\n"
@@ -64,6 +65,7 @@ struct flags {
     bool runs_canaries;
     bool has_protocols;
     bool has_transactions;
+    bool has_security;
     bool makes_table;
     bool compares;
     bool verbose;
@@ -85,9 +87,11 @@ static struct cluster_options options_of(const struct flags *f, uint64_t seed)
     if (o.duration_max_ms < o.duration_ms) o.duration_max_ms = o.duration_ms;
     if (f->canary != NULL) {
         canary_set_scenario(f->canary->scenario, &o);
-    } else if (f->has_transactions || cluster_options_draws_transactions(seed)) {
-        cluster_options_transactions(&o);
+        return o;
     }
+    if (f->has_transactions || cluster_options_draws_transactions(seed))
+        cluster_options_transactions(&o);
+    if (f->has_security || cluster_options_draws_security(seed)) cluster_options_security(&o);
     return o;
 }
 
@@ -123,6 +127,7 @@ static void print_replay(const struct flags *f, uint64_t seed, FILE *to)
                   f->has_protocols ? " --protocols" : "", f->canary != NULL ? " --canary " : "",
                   f->canary != NULL ? f->canary->name : "");
     if (f->has_transactions) (void)fprintf(to, " --transactions");
+    if (f->has_security) (void)fprintf(to, " --security");
     if (f->seconds > 0) (void)fprintf(to, " --seconds %llu", (unsigned long long)f->seconds);
     (void)fprintf(to, "\n");
 }
@@ -155,6 +160,10 @@ static void print_result(const struct run_result *r, FILE *to)
     (void)fprintf(to, "\ntransactions:");
 #define X(name) (void)fprintf(to, " %s %llu", #name, (unsigned long long)r->txns.name);
     TXN_COUNTS(X)
+#undef X
+    (void)fprintf(to, "\nsecurity:");
+#define X(name) (void)fprintf(to, " %s %llu", #name, (unsigned long long)r->access.name);
+    ACCESS_COUNTS(X)
 #undef X
     (void)fprintf(to, "\nworld:");
 #define X(name) (void)fprintf(to, " %s %llu", #name, (unsigned long long)r->world.name);
@@ -340,6 +349,9 @@ static void add_up(struct run_result *sum, const struct run_result *r)
 #define X(name) sum->txns.name += r->txns.name;
     TXN_COUNTS(X)
 #undef X
+#define X(name) sum->access.name += r->access.name;
+    ACCESS_COUNTS(X)
+#undef X
 #define X(name) sum->world.name += r->world.name;
     SIM_COUNTS(X)
 #undef X
@@ -461,6 +473,9 @@ static int check_faults(const struct many *m)
 #undef X
 #define X(name) {#name, m->sum.txns.name},
             TXN_COUNTS(X)
+#undef X
+#define X(name) {#name, m->sum.access.name},
+                ACCESS_COUNTS(X)
 #undef X
     };
     for (size_t i = 0; i < sizeof events / sizeof events[0]; i++) {
@@ -590,6 +605,7 @@ static bool take_switch(const char *arg, struct flags *f)
         {"--canaries", &f->runs_canaries},
         {"--protocols", &f->has_protocols},
         {"--transactions", &f->has_transactions},
+        {"--security", &f->has_security},
         {"--whole", &f->is_canary_disabled},
         {"--table", &f->makes_table},
         {"--same-trace", &f->compares},

@@ -249,6 +249,7 @@ static bool apply_records(struct oracles *o, uint64_t index, uint64_t term,
         check_leaving(o, &topic->partitions[r->partition.partition], r, batch->cause);
     }
     leases_note_decision(o, index, batch);
+    if (o->cluster->options.access_pause_ms > 0) access_note_decision(&o->access, batch);
     check_alarm(o, batch->cause);
     const char *why = "";
     int rc = meta_apply(&o->committed_image, index, term, batch, &why);

@@ -5,6 +5,7 @@
 
 #include "tests/sim/decision_log.h"
 #include "tests/sim/disk_log.h"
+#include "tests/sim/security/access_history.h"
 #include "tests/sim/txn_history.h"
 
 /* The last observed state of a replica. */
@@ -61,6 +62,7 @@ struct oracles {
     struct cluster *cluster;
     struct history *history;
     struct txn_history txns;
+    struct access_history access; /* Zeroed in a run without security. */
     uint32_t term_count;
     uint32_t term_capacity;
     struct term_info *terms;

@@ -12,6 +12,7 @@
 #include "tests/sim/full_disk.h"
 #include "tests/sim/nemesis.h"
 #include "tests/sim/rings.h"
+#include "tests/sim/security/access_clients.h"
 
 #define CLIENTS_MAX 16
 #define START_MAX_MS 60000u
@@ -38,6 +39,9 @@ struct run {
     uint32_t txn_producer_count;
     struct client *txn_producers[CLIENTS_MAX];
     struct client *txn_observer;
+    struct client *access_admin; /* NULL: the run has no security. */
+    uint32_t user_count;
+    struct client *users[USER_CLIENTS];
     struct group_history groups;
     struct rings rings;
     /* Of the liveness phase. */
@@ -222,6 +226,18 @@ static const struct cluster_corruption *find_corruption(const struct run *r)
     return NULL;
 }
 
+static bool are_users_served(struct run *r)
+{
+    for (uint32_t user = 0; r->user_count > 0 && user < ACCESS_USERS; user++) {
+        for (enum access_action action = 0; action < ACCESS_ACTIONS; action++) {
+            if (r->oracles.access.served_us[user][action] > r->settled_us) continue;
+            return waits(r, "no %s of %s is served", access_action_name(action),
+                         access_user_name(user));
+        }
+    }
+    return true;
+}
+
 static bool has_converged(struct run *r)
 {
     if (!r->is_settled) {
@@ -236,7 +252,7 @@ static bool has_converged(struct run *r)
     if (corruption != NULL)
         return waits(r, "%s on %s is still corrupt", corruption->path,
                      sim_node_name(r->cluster.brokers[corruption->broker].node));
-    return is_progress_made(r) && are_groups_stable(r);
+    return is_progress_made(r) && are_groups_stable(r) && are_users_served(r);
 }
 
 static bool has_failed_over(struct run *r)
@@ -266,6 +282,9 @@ static bool is_drained(struct run *r)
 {
     for (uint32_t i = 0; i < r->producer_count; i++) {
         if (!producer_is_idle(r->producers[i])) return waits(r, "producer-%u is not done", i + 1);
+    }
+    for (uint32_t i = 0; i < r->user_count; i++) {
+        if (!user_is_idle(r->users[i])) return waits(r, "%s is not done", r->users[i]->name);
     }
     return is_structure_valid(r) && have_readers_caught_up(r);
 }
@@ -345,6 +364,15 @@ static void open_transactions(struct run *r)
     r->txn_observer = txn_observer_open(&r->cluster, &r->oracles.txns);
 }
 
+static void open_users(struct run *r)
+{
+    if (r->cluster.options.access_pause_ms == 0) return;
+
+    r->access_admin = access_admin_open(&r->oracles.access);
+    for (uint32_t i = 0; i < USER_CLIENTS; i++)
+        r->users[r->user_count++] = user_open(&r->oracles.access, i);
+}
+
 static bool has_started(struct run *r)
 {
     if (!admin_is_ready(r->admin)) return waits(r, "the topics have not been created");
@@ -404,7 +432,10 @@ static bool liveness(struct run *r)
     for (uint32_t i = 0; i < r->consumer_count; i++) r->consumers[i]->is_slow = true;
     for (uint32_t i = 0; i < r->member_count; i++) r->members[i]->is_slow = true;
     for (uint32_t i = 0; i < r->txn_producer_count; i++) r->txn_producers[i]->is_slow = true;
+    if (r->access_admin != NULL) r->access_admin->is_slow = true;
     if (!run_until(r, has_converged, CONVERGE_MAX_MS, "[liveness] convergence")) return false;
+    if (r->access_admin != NULL) r->access_admin->is_quiet = true;
+    for (uint32_t i = 0; i < r->user_count; i++) r->users[i]->is_quiet = true;
     if (!full_disk(r)) return false;
     for (uint32_t i = 0; i < r->producer_count; i++) r->producers[i]->is_quiet = true;
     if (!abandon_transactions(r)) return false;
@@ -418,6 +449,7 @@ static void run_phases(struct run *r)
     if (!run_until(r, has_started, START_MAX_MS, "[liveness] startup")) return;
     open_members(r);
     open_transactions(r);
+    open_users(r);
     if (!safety(r)) return;
     rings_check(&r->rings, &r->cluster);
     if (!liveness(r)) return;
@@ -441,6 +473,7 @@ static struct run_result result_of(struct run *r)
         .terms = r->oracles.term_count,
         .decisions = r->oracles.decision_count,
         .txns = r->oracles.txns.counts,
+        .access = r->oracles.access.counts,
         .world = *sim_counts(r->cluster.sim),
     };
     memcpy(out.faults, r->nemesis.done, sizeof out.faults);
@@ -459,6 +492,9 @@ static void close_run(struct run *r)
     for (uint32_t i = 0; i < r->member_count; i++) client_close(r->members[i]);
     for (uint32_t i = 0; i < r->txn_producer_count; i++) client_close(r->txn_producers[i]);
     client_close(r->txn_observer);
+    client_close(r->access_admin);
+    for (uint32_t i = 0; i < r->user_count; i++) client_close(r->users[i]);
+    access_history_close(&r->oracles.access);
     group_history_close(&r->groups);
     nemesis_close(&r->nemesis);
     oracles_close(&r->oracles);
@@ -500,6 +536,8 @@ struct run_result run_seed(const struct cluster_options *options, const struct r
     cluster_open(&r->cluster, &o);
     history_open(&r->history, &r->cluster);
     oracles_open(&r->oracles, &r->cluster, &r->history);
+    if (o.access_pause_ms > 0)
+        access_history_open(&r->oracles.access, &r->history, &r->oracles.committed_image);
     run_phases(r);
     struct run_result result = result_of(r);
     if (out != NULL) print_clients(r, out);

@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "tests/sim/clients.h"
+#include "tests/sim/security/access_history.h"
 
 #define RUN_VIOLATION_SIZE 1024
 
@@ -26,6 +27,7 @@ struct run_result {
     uint64_t faults[FAULT_KIND_COUNT];
     uint64_t actions[ACTION_COUNT]; /* Of the admin. */
     struct txn_counts txns;
+    struct access_counts access;
     struct sim_counts world;
 };
 

@@ -52,6 +52,7 @@ struct sim_listener {
     uint32_t frame_max_bytes;
     uint16_t port;
     bool pause_after_first;
+    bool pause_after_each;
     bool is_http;
     bool is_loopback;
     bool is_dying; /* Its process was killed; the kernel closes it at closes_at_us. */
@@ -199,6 +200,7 @@ struct sim_end {
     uint32_t tag;
     uint32_t frame_max_bytes;
     bool pause_after_first; /* It is paused after its first frame. */
+    bool pause_after_each;  /* And after every other, until env_frame_max(). */
     bool is_paused;
     bool is_listed;
     struct sim_end *next; /* Of its node. */

@@ -67,6 +67,7 @@ int sim_listen_op(struct env *env, const struct env_endpoint *at)
                               .tag = at->tag,
                               .frame_max_bytes = at->frame_max_bytes,
                               .pause_after_first = at->pause_after_first,
+                              .pause_after_each = at->pause_after_each,
                               .port = at->port,
                               .is_http = at->is_http,
                               .is_loopback = !is_any && is_loopback(at->host)};
@@ -169,7 +170,8 @@ static void conn_accepted(struct sim_conn *conn, const struct sim_listener *list
                                      .actor = actor,
                                      .tag = listener->tag,
                                      .frame_max_bytes = listener->frame_max_bytes,
-                                     .pause_after_first = listener->pause_after_first};
+                                     .pause_after_first = listener->pause_after_first,
+                                     .pause_after_each = listener->pause_after_each};
     sim_end_list(&conn->ends[1]);
     sim->counts.accepted++;
     struct env_event event = {
@@ -351,7 +353,10 @@ void sim_pause_op(struct env *env, uint64_t conn, bool pause)
 void sim_frame_max_op(struct env *env, uint64_t conn, uint32_t frame_max_bytes)
 {
     struct sim_end *end = end_of(actor_of(env), conn);
-    if (end != NULL) end->frame_max_bytes = frame_max_bytes;
+    if (end == NULL) return;
+
+    end->frame_max_bytes = frame_max_bytes;
+    end->pause_after_each = false;
 }
 
 void sim_local_address_op(struct env *env, uint64_t conn, char *host, size_t size)

@@ -425,7 +425,7 @@ static void pipe_deliver(struct sim_pipe *pipe, struct sim_segment *segment)
                                         .tag = to->tag,
                                         .buf = segment->buf};
         segment->buf = NULL;
-        if (to->pause_after_first) to->is_paused = true;
+        if (to->pause_after_first || to->pause_after_each) to->is_paused = true;
         to->pause_after_first = false;
         conn->sim->counts.frames++;
         sim_actor_event(to->actor, &event);
