@@ -17,6 +17,7 @@
 #define OUT_MAX_BYTES (64u * 1024 * 1024)
 #define FRAME_MAX_BYTES (64u * 1024 * 1024)
 #define SESSION_EACH_MS 100
+#define POLL_MS 1 /* The link looks for the requests of the test this often. */
 #define LIMIT_US (60ull * 1000 * 1000)
 #define TOPIC "t"
 #define CLUSTER_ID "0123456789012345678901"
@@ -124,6 +125,7 @@ static void post(struct rig *r, uint32_t to, const struct any_post *what)
 
 static void report_session(struct rig *r)
 {
+    r->session_due_ms = env_now_ms(r->link_env) + SESSION_EACH_MS;
     for (uint32_t n = 1; n <= r->options.shard_count; n++) {
         struct any_post p = {.session = {.broker_epoch = 2,
                                          .answered_ms = env_now_ms(r->link_env),
@@ -257,8 +259,8 @@ static uint64_t link_of_rig(void *actor, const struct env_event *events, uint32_
         return ENV_NEVER;
     }
     if (r->is_stopping) return ENV_NEVER;
-    report_session(r);
-    return env_now_ms(r->link_env) + SESSION_EACH_MS;
+    if (env_now_ms(r->link_env) >= r->session_due_ms) report_session(r);
+    return env_now_ms(r->link_env) + POLL_MS;
 }
 
 /* ---- The processes. ---- */

@@ -41,6 +41,7 @@ struct rig {
     struct broker_options options;
     struct env *link_env;
     bool link_has_begun;
+    uint64_t session_due_ms;
     bool awaits_metadata; /* The link has not sent any metadata yet. */
     struct buf *decision; /* Sent in the link's next turn; may be NULL. */
     uint64_t decided_index;

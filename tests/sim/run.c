@@ -337,6 +337,7 @@ static void open_clients(struct run *r)
 {
     const struct cluster_options *o = &r->cluster.options;
     r->admin = admin_open(&r->cluster, &r->history);
+    if (o->access_pause_ms > 0) r->access_admin = access_admin_open(&r->oracles.access);
     for (uint32_t i = 0; i < o->producer_count; i++) {
         r->producers[r->producer_count++] = producer_open(&r->cluster, &r->history, i);
     }
@@ -366,9 +367,8 @@ static void open_transactions(struct run *r)
 
 static void open_users(struct run *r)
 {
-    if (r->cluster.options.access_pause_ms == 0) return;
+    if (r->access_admin == NULL) return;
 
-    r->access_admin = access_admin_open(&r->oracles.access);
     for (uint32_t i = 0; i < USER_CLIENTS; i++)
         r->users[r->user_count++] = user_open(&r->oracles.access, i);
 }
@@ -376,6 +376,8 @@ static void open_users(struct run *r)
 static bool has_started(struct run *r)
 {
     if (!admin_is_ready(r->admin)) return waits(r, "the topics have not been created");
+    if (r->access_admin != NULL && !access_admin_is_ready(r->access_admin))
+        return waits(r, "the users have no rights");
     return r->history.acked > 0 || waits(r, "nothing was acknowledged");
 }
 

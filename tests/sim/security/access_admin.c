@@ -152,6 +152,11 @@ static void close_admin(struct client *c)
 static const struct client_kind kind = {
     .on_response = on_response, .turn = turn, .close = close_admin};
 
+bool access_admin_is_ready(const struct client *c)
+{
+    return ((const struct access_admin *)(const void *)c)->has_granted_all;
+}
+
 struct client *access_admin_open(struct access_history *access)
 {
     struct access_admin *a = calloc(1, sizeof *a);

@@ -13,5 +13,6 @@ bool user_is_idle(const struct client *c);
 
 /* Changes ACLs and passwords. Once slow, it only grants what is missing. */
 struct client *access_admin_open(struct access_history *access);
+bool access_admin_is_ready(const struct client *c); /* It has granted all rights once. */
 
 #endif
