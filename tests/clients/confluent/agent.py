@@ -5,6 +5,7 @@ import sys
 import time
 
 from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition, TIMESTAMP_CREATE_TIME
+from logins import OPERATIONS
 from transactions import Transactions
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parent.parent))
@@ -102,4 +103,4 @@ def member(group, topic, out, until, protocol="classic", strategy="range"):
         consumer.close()
 
 
-serve({"produce": produce, "consume": consume, "group": group, "member": member}, Transactions(BOOTSTRAP))
+serve({"produce": produce, "consume": consume, "group": group, "member": member, **OPERATIONS}, Transactions(BOOTSTRAP))

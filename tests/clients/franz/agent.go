@@ -53,6 +53,9 @@ type request struct {
 	Isolation string             `json:"isolation"`
 	To        string             `json:"to"`
 	Commit    bool               `json:"commit"`
+	Login     login              `json:"login"`
+	Values    []string           `json:"values"`
+	PauseMs   int64              `json:"pause_ms"`
 }
 
 var bootstrap []string
@@ -276,6 +279,10 @@ func main() {
 				answer, err = group(q)
 			case "member":
 				answer, err = member(q)
+			case "secure_send":
+				answer, err = secureSend(q)
+			case "secure_read":
+				answer, err = secureRead(q)
 			default:
 				answer, err = transactional(q)
 			}

@@ -83,7 +83,7 @@ final class DataClaims {
             all.claims.about("listConfigResources", all::listConfigResources);
             all.claims.about("electLeaders", all::electLeaders);
             all.claims.about("committed offsets", all::offsets);
-            all.claims.about("unsupported features", all::notYet);
+            all.claims.about("unsupported features", all::withoutSecurity);
         }
     }
 
@@ -366,7 +366,7 @@ final class DataClaims {
         claims.holds("an unknown topic", unknown instanceof UnknownTopicOrPartitionException, unknown);
     }
 
-    private void notYet() throws Exception {
+    private void withoutSecurity() throws Exception {
         claims.refused("without an authorizer there are no ACLs", SecurityDisabledException.class,
             () -> admin.describeAcls(AclBindingFilter.ANY).values().get());
         claims.equal("no client has quotas", Map.of(), admin.describeClientQuotas(ClientQuotaFilter.all()).entities().get());

@@ -6,6 +6,7 @@ import time
 
 from kafka import KafkaConsumer, KafkaProducer, TopicPartition
 from kafka.errors import KafkaError
+from logins import OPERATIONS
 from transactions import Transactions
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parent.parent))
@@ -94,4 +95,4 @@ def member(group, topic, out, until):
         consumer.close()
 
 
-serve({"produce": produce, "consume": consume, "group": group, "member": member}, Transactions(BOOTSTRAP))
+serve({"produce": produce, "consume": consume, "group": group, "member": member, **OPERATIONS}, Transactions(BOOTSTRAP))

@@ -12,6 +12,7 @@ const socketFactory = require('kafkajs/src/network/socketFactory')
 const lz4 = require('lz4js')
 const snappy = require('snappyjs')
 const { ZstdCodec } = require('zstd-codec')
+const logins = require('./logins')
 const transactions = require('./transactions')
 
 const brokers = process.argv[2].split(',')
@@ -211,7 +212,7 @@ async function main() {
     data => zstd.compress(data),
     data => zstd.decompress(data)
   )
-  const operations = { produce, consume, group, member, ...transactions.operations }
+  const operations = { produce, consume, group, member, ...logins, ...transactions.operations }
   for await (const line of readline.createInterface({ input: process.stdin })) {
     const { op, ...request } = JSON.parse(line)
     let answer

@@ -85,4 +85,29 @@ def member(group, topic, out, until):
     return {}
 
 
-serve({"produce": produce, "consume": consume, "group": group, "member": member})
+def with_login(login, *args, text=""):
+    """kcat cannot be given a token. It makes an unsigned one."""
+    settings = {"security.protocol": "SASL_SSL", "sasl.mechanism": login["mechanism"], "sasl.username": login["user"],
+                "sasl.password": login["password"]}
+    if login["mechanism"] == "OAUTHBEARER":
+        settings |= {"enable.sasl.oauthbearer.unsecure.jwt": "true", "sasl.oauthbearer.config": f"principal={login['user']}"}
+    if not login["mechanism"]:
+        settings = {"security.protocol": "SSL", "ssl.key.location": login["identity"], "ssl.certificate.location": login["identity"]}
+    options = [word for key, value in {**settings, "ssl.ca.location": login["ca"]}.items() for word in ("-X", f"{key}={value}")]
+    done = subprocess.run(["kcat", "-b", login["bootstrap"], *options, *args], input=text, text=True, capture_output=True, timeout=25)
+    if done.returncode:
+        raise RuntimeError(done.stderr)
+    return done.stdout
+
+
+def secure_send(login, topic, values, pause_ms):
+    for partition in range(min(3, len(values))):
+        with_login(login, "-P", "-t", topic, "-p", str(partition), text="".join(f"{value}\n" for value in values[partition::3]))
+
+
+def secure_read(login, topic, group, count):
+    output = with_login(login, "-G", group, "-c", str(count), "-X", "auto.offset.reset=earliest", "-X", "fetch.wait.max.ms=50", topic)
+    return {"values": output.splitlines()}
+
+
+serve({"produce": produce, "consume": consume, "group": group, "member": member, "secure_send": secure_send, "secure_read": secure_read})

@@ -22,6 +22,17 @@ Transactions use plain text, and topics with one partition. An agent has one tra
       -> {"values": [...]}   (N records from the start, and any others that follow within 200 ms)
   {"op": "copy", "group": G, "protocol": P, "topic": T, "to": T, "count": N, "commit": true|false}
       -> {"values": [...]}   (reads as a member, then writes the records and the offset in one transaction)
+
+Requests with a login use plain text, and topics with three partitions. They make a new client, and fail with its first error.
+
+  {"op": "secure_send", "login": L, "topic": T, "values": [...], "pause_ms": N}
+      (value i goes to partition i % 3, after the acknowledgement of the one before and the pause)
+  {"op": "secure_read", "login": L, "topic": T, "group": G, "count": N}
+      -> {"values": [...]}   (joins the group, reads N records, commits, and leaves)
+
+A login has "bootstrap", "ca" (a PEM file) and "mechanism". Passwords are in "user" and "password"; "delegated" says that they are a
+delegation token. OAUTHBEARER uses "token", which expires at "token_end_ms". The mechanism "" is mutual TLS, with the key and the
+certificate in the PEM file "identity". "properties" has the same as Java's client.properties.
 """
 import base64
 import json

@@ -1,8 +1,11 @@
-/* agent.c -- the system's librdkafka: the transactional requests of lib/agent.py.
+/* agent.c -- the system's librdkafka: the transactional requests of lib/agent.py, and those
+ * with a login.
  *
  * A request is a line of JSON on standard input. Its first error becomes the response's "error". */
 #include <jansson.h>
 #include <librdkafka/rdkafka.h>
+#include <poll.h>
+#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -62,14 +65,64 @@ static void set(rd_kafka_conf_t *conf, const char *key, const char *value)
     if (rd_kafka_conf_set(conf, key, value, reason, sizeof reason) != RD_KAFKA_CONF_OK) die(reason);
 }
 
+static const char *login_field(const struct agent *a, const char *name)
+{
+    return json_string_value(json_object_get(json_object_get(a->request, "login"), name));
+}
+
+static bool has_failed(const struct agent *a)
+{
+    return json_object_get(a->answer, "error") != NULL;
+}
+
+static void on_error(rd_kafka_t *client, int code, const char *reason, void *agent)
+{
+    (void)client;
+    if (code == RD_KAFKA_RESP_ERR__AUTHENTICATION) fail(agent, reason);
+}
+
+static void set_login(struct agent *a, rd_kafka_conf_t *conf)
+{
+    const char *mechanism = login_field(a, "mechanism");
+
+    rd_kafka_conf_set_error_cb(conf, on_error);
+    set(conf, "bootstrap.servers", login_field(a, "bootstrap"));
+    set(conf, "ssl.ca.location", login_field(a, "ca"));
+    set(conf, "security.protocol", *mechanism ? "SASL_SSL" : "SSL");
+    if (*mechanism) {
+        set(conf, "sasl.mechanism", mechanism);
+        set(conf, "sasl.username", login_field(a, "user"));
+        set(conf, "sasl.password", login_field(a, "password"));
+    } else {
+        set(conf, "ssl.key.location", login_field(a, "identity"));
+        set(conf, "ssl.certificate.location", login_field(a, "identity"));
+    }
+}
+
+static void set_token(struct agent *a, rd_kafka_t *client)
+{
+    const char *token = login_field(a, "token");
+    json_t *login = json_object_get(a->request, "login");
+    int64_t end_ms = json_integer_value(json_object_get(login, "token_end_ms"));
+    char reason[TEXT_SIZE];
+
+    if (!token || !*token) return;
+
+    if (rd_kafka_oauthbearer_set_token(client, token, end_ms, login_field(a, "user"), NULL, 0,
+                                       reason, sizeof reason))
+        die(reason);
+}
+
 static rd_kafka_t *open_client(struct agent *a, rd_kafka_type_t type, rd_kafka_conf_t *conf)
 {
     char reason[TEXT_SIZE];
 
     set(conf, "bootstrap.servers", a->bootstrap);
+    if (login_field(a, "bootstrap")) set_login(a, conf);
     rd_kafka_conf_set_opaque(conf, a);
     rd_kafka_t *client = rd_kafka_new(type, conf, reason, sizeof reason);
     if (!client) die(reason);
+    set_token(a, client);
     return client;
 }
 
@@ -136,6 +189,7 @@ static rd_kafka_t *consume(struct agent *a, const char *group, const char *isola
         note_code(a, message->err);
         json_array_append_new(a->values, json_stringn(message->payload, message->len));
         rd_kafka_message_destroy(message);
+        if (has_failed(a)) break;
     }
     return consumer;
 }
@@ -178,14 +232,50 @@ static void on_copy(struct agent *a)
     close_consumer(a, consumer);
 }
 
+static void on_secure_send(struct agent *a)
+{
+    json_t *values = json_object_get(a->request, "values");
+    int pause_ms = (int)json_integer_value(json_object_get(a->request, "pause_ms"));
+    rd_kafka_conf_t *conf = rd_kafka_conf_new();
+
+    rd_kafka_conf_set_dr_msg_cb(conf, on_delivery);
+    rd_kafka_t *producer = open_client(a, RD_KAFKA_PRODUCER, conf);
+    for (size_t i = 0; i < json_array_size(values) && !has_failed(a); i++) {
+        const char *value = json_string_value(json_array_get(values, i));
+
+        if (i > 0) (void)poll(NULL, 0, pause_ms);
+        note_code(a, rd_kafka_producev(producer, RD_KAFKA_V_TOPIC(field(a, "topic")),
+                                       RD_KAFKA_V_PARTITION((int32_t)(i % 3)),
+                                       RD_KAFKA_V_VALUE((void *)value, strlen(value)),
+                                       RD_KAFKA_V_END));
+        while (rd_kafka_outq_len(producer) > 0 && !has_failed(a)) rd_kafka_poll(producer, 10);
+    }
+    rd_kafka_destroy(producer);
+}
+
+static void on_secure_read(struct agent *a)
+{
+    rd_kafka_t *consumer = consume(a, field(a, "group"), "read_committed");
+
+    if (!has_failed(a)) note_code(a, rd_kafka_commit(consumer, NULL, 0));
+    close_consumer(a, consumer);
+}
+
 static void handle(struct agent *a)
 {
     static const struct {
         const char *name;
         void (*run)(struct agent *);
     } operations[] = {
-        {"init", on_init},   {"begin", on_begin}, {"send", on_send}, {"commit", on_commit},
-        {"abort", on_abort}, {"read", on_read},   {"copy", on_copy},
+        {"init", on_init},
+        {"begin", on_begin},
+        {"send", on_send},
+        {"commit", on_commit},
+        {"abort", on_abort},
+        {"read", on_read},
+        {"copy", on_copy},
+        {"secure_send", on_secure_send},
+        {"secure_read", on_secure_read},
     };
 
     for (size_t i = 0; i < sizeof operations / sizeof *operations; i++) {

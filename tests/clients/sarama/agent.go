@@ -1,4 +1,4 @@
-// agent.go -- sarama: the transactional requests of lib/agent.py, over standard input.
+// agent.go -- sarama: the transactional requests of lib/agent.py and those with a login, over standard input.
 package main
 
 import (
@@ -19,6 +19,9 @@ type request struct {
 	Op, ID, Topic, Value, Isolation, Group, To string
 	Count                                      int
 	Commit                                     bool
+	Login                                      login
+	Values                                     []string
+	PauseMs                                    int `json:"pause_ms"`
 }
 
 var (
@@ -152,6 +155,10 @@ func handle(q request) ([]string, error) {
 		return readValues(q)
 	case "copy":
 		return copyValues(q)
+	case "secure_send":
+		return nil, secureSend(q)
+	case "secure_read":
+		return secureRead(q)
 	}
 	return nil, fmt.Errorf("no operation %q", q.Op)
 }

@@ -1,0 +1,131 @@
+"""secure_cluster.py -- three nodes with TLS, SASL and an authorizer, started from a server.properties as a user of Kafka has it."""
+import json
+import pathlib
+import ssl
+import sys
+import time
+import urllib.request
+
+from lib.cluster import wait_for
+
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / "e2e"))
+from secure import PLAIN_MODULE, SCRAM_MODULE, Authority, Issuer, Nodes, free_ports, openssl, pkcs12  # noqa: E402
+
+NODES = (1, 2, 3)
+MECHANISMS = ["PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512", "OAUTHBEARER"]
+OAUTH = "org.apache.kafka.common.security.oauthbearer"
+STORE_PASSWORD = "store-secret"
+SESSION_MS = 2200  # On the listener SHORT.
+
+
+class SecureCluster(Nodes):
+    """`java` is the agent that runs keytool and Kafka's tools."""
+
+    def __init__(self, build, java, settings):
+        super().__init__(build)
+        self.java, self.settings = java, dict(pair.split("=", 1) for pair in settings)
+        uses = [(node, use) for node in NODES for use in ("SASL_SSL", "SSL", "SHORT", "CONTROLLER", "http")]
+        self.ports = dict(zip(uses, free_ports(len(uses))))
+        self.trust_store = self.dir / "truststore.p12"
+
+    def up(self):
+        self.ca, self.issuer = Authority(self.dir), Issuer(self.dir, "key-1")
+        (self.dir / "jwks.json").write_text(json.dumps({"keys": [self.issuer.jwk]}))
+        self.keytool(self.trust_store, "-importcert", "-alias", "ca", "-file", self.ca.certificate)
+        self.identity = self.ca.issue("alice")
+        self.key_store = pkcs12(self.identity, STORE_PASSWORD)
+        key_store, _ = self.make_key_store("node")
+        for node in NODES:
+            properties = self.server_properties(node, key_store)
+            self.start(f"controller-{node}", properties)
+            self.start(f"broker-{node}", {**properties, "http.listeners": f"http://127.0.0.1:{self.ports[node, 'http']}"})
+        wait_for("the brokers are healthy", self.is_healthy, 30)
+
+    def is_healthy(self):
+        if ended := [name for name, process in self.processes.items() if process.poll() is not None]:
+            raise RuntimeError(f"{', '.join(ended)} ended")
+        return all(self.http(node, "/health") for node in NODES)
+
+    def keytool(self, store, *words):
+        words = [*words, "-keystore", store, "-storetype", "PKCS12", "-storepass", STORE_PASSWORD, "-noprompt"]
+        self.java.ask(op="tool", name="sun.security.tools.keytool.Main", args=list(map(str, words)))
+
+    def make_key_store(self, name):
+        """The steps of Kafka's manual. Returns the store and its certificate in DER."""
+        store, request, signed = (self.dir / f"{name}.{ending}" for ending in ("p12", "csr", "crt"))
+        self.keytool(store, "-genkeypair", "-alias", "node", "-keyalg", "EC", "-dname", "CN=node,O=company")
+        self.keytool(store, "-certreq", "-alias", "node", "-file", request, "-ext", "SAN=DNS:localhost,IP:127.0.0.1")
+        signed.write_bytes(openssl("ca", "-config", self.ca.config, "-batch", "-notext", "-preserveDN", "-days", 2, "-in", request))
+        self.keytool(store, "-importcert", "-alias", "ca", "-file", self.ca.certificate)
+        self.keytool(store, "-importcert", "-alias", "node", "-file", signed)
+        return store, ssl.PEM_cert_to_DER_cert(signed.read_text())
+
+    def server_properties(self, node, key_store):
+        """All keys are Kafka's."""
+        def listeners(host, *names):
+            return ",".join(f"{name}://{host}:{self.ports[node, name]}" for name in names)
+
+        plain = f'{PLAIN_MODULE} required username="admin" password="admin-secret" user_admin="admin-secret" user_alice="alice-secret";'
+        return {
+            "process.roles": "broker,controller", "node.id": node, "log.dirs": self.dir / f"data-{node}",
+            "controller.quorum.voters": ",".join(f"{n}@localhost:{self.ports[n, 'CONTROLLER']}" for n in NODES),
+            "listeners": listeners("127.0.0.1", "SASL_SSL", "SSL", "SHORT", "CONTROLLER"),
+            "advertised.listeners": listeners("localhost", "SASL_SSL", "SSL", "SHORT"),
+            "listener.security.protocol.map": "SASL_SSL:SASL_SSL,SSL:SSL,SHORT:SASL_SSL,CONTROLLER:SSL",
+            "controller.listener.names": "CONTROLLER",
+            "security.inter.broker.protocol": "SASL_SSL", "sasl.mechanism.inter.broker.protocol": "PLAIN",
+            "ssl.keystore.type": "PKCS12", "ssl.keystore.location": key_store,
+            "ssl.keystore.password": STORE_PASSWORD, "ssl.key.password": STORE_PASSWORD,
+            "ssl.truststore.type": "PKCS12", "ssl.truststore.location": self.trust_store, "ssl.truststore.password": STORE_PASSWORD,
+            "ssl.client.auth": "required", "ssl.principal.mapping.rules": "RULE:^CN=([^,]*).*$/$1/,DEFAULT",
+            "sasl.enabled.mechanisms": ",".join(MECHANISMS),
+            "listener.name.sasl_ssl.plain.sasl.jaas.config": plain,
+            "listener.name.sasl_ssl.scram-sha-256.sasl.jaas.config": f"{SCRAM_MODULE} required;",
+            "listener.name.sasl_ssl.scram-sha-512.sasl.jaas.config": f"{SCRAM_MODULE} required;",
+            "listener.name.sasl_ssl.oauthbearer.sasl.jaas.config": f"{OAUTH}.OAuthBearerLoginModule required;",
+            "listener.name.sasl_ssl.oauthbearer.sasl.server.callback.handler.class": f"{OAUTH}.OAuthBearerValidatorCallbackHandler",
+            "sasl.oauthbearer.jwks.endpoint.url": (self.dir / "jwks.json").as_uri(),
+            "sasl.oauthbearer.expected.issuer": "issuer", "sasl.oauthbearer.expected.audience": "kafka",
+            "listener.name.short.sasl.enabled.mechanisms": "SCRAM-SHA-256",
+            "listener.name.short.scram-sha-256.sasl.jaas.config": f"{SCRAM_MODULE} required;",
+            "listener.name.short.scram-sha-256.connections.max.reauth.ms": SESSION_MS,
+            "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+            "super.users": "User:admin;User:node",
+            "delegation.token.secret.key": "token-secret",
+            "offsets.topic.num.partitions": 3, "group.initial.rebalance.delay.ms": 0, **self.settings}
+
+    def bootstrap(self, listener):
+        return ",".join(f"localhost:{self.ports[node, listener]}" for node in NODES)
+
+    def login(self, mechanism, user="alice", password=None, listener="SASL_SSL", is_delegated=False):
+        """A login of lib/agent.py. The mechanism "" is mutual TLS."""
+        login = {"bootstrap": self.bootstrap(listener if mechanism else "SSL"), "mechanism": mechanism, "user": user,
+                 "password": password or f"{user}-secret", "delegated": is_delegated, "ca": str(self.ca.certificate),
+                 "identity": str(self.identity), "token": self.issuer.token(user) if mechanism == "OAUTHBEARER" else "",
+                 "token_end_ms": int(time.time() + 600) * 1000}
+        return {**login, "properties": self.client_properties(login)}
+
+    def client_properties(self, login):
+        mechanism = login["mechanism"]
+        common = {"ssl.truststore.type": "PEM", "ssl.truststore.location": login["ca"]}  # Java is slow to open PKCS12.
+        if not mechanism:
+            return {**common, "security.protocol": "SSL", "ssl.keystore.location": str(self.key_store),
+                    "ssl.keystore.password": STORE_PASSWORD}
+        common |= {"security.protocol": "SASL_SSL", "sasl.mechanism": mechanism}
+        if mechanism == "OAUTHBEARER":
+            (self.dir / "token").write_text(login["token"])
+            return {**common, "sasl.jaas.config": f"{OAUTH}.OAuthBearerLoginModule required;",
+                    "sasl.login.callback.handler.class": f"{OAUTH}.OAuthBearerLoginCallbackHandler",
+                    "sasl.oauthbearer.token.endpoint.url": (self.dir / "token").as_uri()}
+        options = f'username="{login["user"]}" password="{login["password"]}"' + (' tokenauth="true"' if login["delegated"] else "")
+        return {**common, "sasl.jaas.config": f"{PLAIN_MODULE if mechanism == 'PLAIN' else SCRAM_MODULE} required {options};"}
+
+    def http(self, node, path):
+        try:
+            with urllib.request.urlopen(f"http://127.0.0.1:{self.ports[node, 'http']}{path}", timeout=5) as response:
+                return response.read().decode()
+        except OSError:
+            return ""
+
+    def expired_sessions(self):
+        return sum(self.log(f"broker-{node}").count("did not re-authenticate") for node in NODES)
