@@ -46,9 +46,10 @@ test('sim_transactions', sim, suite: 'sim', env: no_fill, timeout: 1200,
   ['--transactions', '--protocols', '--seeds', files('tests/sim/seeds_transactions.txt'),
    '--seed', '1', '--count', '60', '--jobs', '2'])
 test('sim_security', sim, suite: 'sim', env: no_fill, timeout: 600,
-  args: ['--security', '--seed', '1', '--count', is_slow ? '2' : '8', '--jobs', '2'])
+  args: ['--security', '--seed', '1', '--count', is_slow ? '2' : '8', '--seconds', '20', '--jobs', '2'])
 test('sim_security_isolated', sim, suite: 'sim', env: no_fill, timeout: 600,
-  args: ['--canary', 'acl_no_staleness', '--whole', '--seed', '1', '--count', is_slow ? '1' : '4', '--jobs', '2'])
+  args: ['--canary', 'acl_no_staleness', '--whole', '--seed', '1', '--count', is_slow ? '1' : '4',
+    '--seconds', '30', '--jobs', '2'])
 if not is_slow
   test('sim_canaries', sim, suite: 'sim', env: no_fill, timeout: 1800, args: ['--canaries', '--jobs', '2'])
   test('sim_stories', find_program('tests/sim/stories'), suite: 'sim', timeout: 300, args: [sim])

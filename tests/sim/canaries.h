@@ -169,9 +169,9 @@
     X(commit_old_term, RAFT, \
       570, "Raft: entries of older terms are committed by counting") \
     X(acl_no_wait, ISOLATED_ACLS, \
-      1, "the response to a change of access does not wait for the brokers") \
+      2, "the response to a change of access does not wait for the brokers") \
     X(acl_no_staleness, ISOLATED_ACLS, \
-      1, "a broker without controllers uses its ACLs for ever") \
+      4, "a broker without controllers uses its ACLs for ever") \
     X(acl_session_unchecked, SECURITY, \
       1, "only the first request of a fetch session is authorized") \
     X(acl_waiting_unchecked, SECURITY, \
@@ -179,7 +179,7 @@
     X(acl_any_principal, SECURITY, \
       1, "a DENY ACL applies to every user") \
     X(scram_keeps_old, SECURITY, \
-      1, "a replaced SCRAM credential still works") \
+      3, "a replaced SCRAM credential still works") \
     X(count_undurable, RAFT, \
       1, "Raft: a leader counts its own entries before they are durable") \
     X(skip_prevote, RAFT, \
