@@ -144,6 +144,7 @@ void waiters_complete(struct controller *c)
             continue;
         }
         bool is_late = w->everywhere && w->index > everywhere;
+        if (CANARY(acl_no_wait) && w->is_strict) is_late = false;
         if (is_late && now_ms < w->deadline_ms) continue;
         if (is_late)
             log_warn(c->env, "decision %llu is committed, but broker %d has not applied it yet",

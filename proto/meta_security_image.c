@@ -391,6 +391,8 @@ static void apply_scram(struct meta_security *security, const struct meta_scram 
         user->name = memcpy(user + 1, from->user.data, from->user.size);
         HASH_ADD_KEYPTR(hh, security->users, user->name, from->user.size, user);
     }
+    if (CANARY(scram_keeps_old) && user->credentials[from->mechanism - 1] != NULL) return;
+
     struct meta_scram *c = allocate(scram_size(from));
     char *next = (char *)(c + 1);
     *c = *from;

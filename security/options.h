@@ -2,7 +2,7 @@
  *
  * security/config/ creates them at startup. All actors read them; they do not change afterwards.
  * Zeroed means no security. Texts that are not set are NULL. The daemons always have them, also
- * without security; the simulator has none.
+ * without security; most runs of the simulator have none.
  */
 #ifndef SECURITY_OPTIONS_H
 #define SECURITY_OPTIONS_H

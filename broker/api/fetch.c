@@ -92,6 +92,7 @@ static bool authorize_results(struct shard *s, const struct request *r, uint32_t
 {
     enum authorization_age age = authorization_age(s, r);
     if (age != AUTHORIZATION_CHANGED) return age == AUTHORIZATION_CURRENT;
+    if (CANARY(acl_waiting_unchecked)) return true;
 
     struct fetch_request consumer;
     kafka_defaults(&schema_fetch_request, &consumer);
@@ -544,7 +545,8 @@ bool handle_fetch(struct shard *s, struct request *r, struct slice body)
         struct fetch_state *state = r->state;
         state->is_incremental = q.session_epoch != FETCH_EPOCH_INITIAL;
     }
-    if (r->access != NULL) authorize_ops(s, r, &q, &route, denied);
+    bool is_unchecked = CANARY(acl_session_unchecked) && q.session_epoch > FETCH_EPOCH_INITIAL;
+    if (r->access != NULL && !is_unchecked) authorize_ops(s, r, &q, &route, denied);
     start_fetch(s, r, &q, &route);
     return true;
 }

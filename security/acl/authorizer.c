@@ -137,6 +137,7 @@ void acl_client_init(struct acl_client *client, const struct authorizer_options 
 
 static bool is_for_client(const struct meta_acl *acl, const struct acl_client *client)
 {
+    if (CANARY(acl_any_principal) && acl->permission == ACL_PERMISSION_DENY) return true;
     if (strcmp(acl->principal, client->principal) != 0 && strcmp(acl->principal, EVERY_USER) != 0)
         return false;
     if (strcmp(acl->host, WILDCARD) == 0 || strcmp(acl->host, client->host) == 0) return true;

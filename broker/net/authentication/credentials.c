@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "broker/net/authentication/signing_keys.h"
+#include "broker/net/authorization/staleness.h"
 #include "common/check.h"
 #include "common/zeroed.h"
 
@@ -146,6 +147,12 @@ static bool find_token(struct lookup *l, struct slice id, struct sasl_credential
     return true;
 }
 
+bool credentials_are_current(const struct shard *s)
+{
+    bool has_authorizer = s->options->node.security->authorizer.is_enabled;
+    return has_authorizer ? staleness_allows_acls(s) : s->is_current;
+}
+
 static bool look_up(void *arg, enum sasl_mechanism m, struct slice name, bool is_token,
                     struct sasl_credential *out)
 {
@@ -154,7 +161,7 @@ static bool look_up(void *arg, enum sasl_mechanism m, struct slice name, bool is
     x->is_local = x->listener->is_inter_broker && !is_token && find_local(l, m, name, out);
     if (x->is_local) return true;
 
-    x->needs_image = !l->s->is_current;
+    x->needs_image = !credentials_are_current(l->s);
     if (x->needs_image) return false;
     return is_token ? find_token(l, name, out) : find_user(l, m, name, out);
 }

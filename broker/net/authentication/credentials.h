@@ -12,6 +12,10 @@ void credentials_begin(struct shard *s, struct exchange *x);
  * nothing. If it sets x->underived, credentials_run() must run before the next step. */
 void credentials_step(struct shard *s, struct exchange *x, struct slice token);
 
+/* Whether the credentials of the image may be used. With an authorizer they expire with the ACLs:
+ * otherwise a login with a replaced password would outlast the fencing of this broker. */
+bool credentials_are_current(const struct shard *s);
+
 /* The job of an exchange, and what follows it on the shard. */
 void credentials_run(struct fs *fs, struct job *job);
 void credentials_on_job(struct exchange *x);

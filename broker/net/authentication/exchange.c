@@ -378,7 +378,7 @@ static void retry_held(struct shard *s)
     struct exchange *x, *next;
     for (x = TAILQ_FIRST(&s->authentication->holding); x != NULL; x = next) {
         next = TAILQ_NEXT(x, queue_link);
-        bool needs_image = x->needs_image && !s->is_current && shard_is_starting(s);
+        bool needs_image = x->needs_image && !credentials_are_current(s) && shard_is_starting(s);
         if (x->conn->in_flight > 0 || needs_image) continue;
 
         struct buf *frame = x->held;
@@ -412,7 +412,7 @@ uint64_t exchanges_turn(struct shard *s)
     pending_submit_jobs(s);
 
     uint64_t next_ms = timers_deadline(&a->timers);
-    uint64_t started_ms = s->opened_ms + SHARD_BEHIND_MS + 1;
+    uint64_t started_ms = s->waits_since_ms + SHARD_BEHIND_MS + 1;
     bool is_waiting = !TAILQ_EMPTY(&a->holding) && shard_is_starting(s);
     return is_waiting && started_ms < next_ms ? started_ms : next_ms;
 }

@@ -5,7 +5,7 @@
 
 static uint64_t stale_from_ms(const struct authorization *a)
 {
-    uint64_t max_ms = a->options->staleness_max_ms;
+    uint64_t max_ms = CANARY(acl_no_staleness) ? 0 : a->options->staleness_max_ms;
     return max_ms == 0 ? ENV_NEVER : a->confirmed_ms + max_ms;
 }
 
