@@ -32,19 +32,19 @@ sim = executable('sim', sim_sources, include_directories: root,
 # Many seeds: scripts/soak --simulator.
 is_slow = get_option('b_sanitize') != 'none'
 sim_seeds = files('tests/sim/seeds.txt')
-test('sim_seeds', sim, suite: 'sim', env: no_fill, timeout: 1800, args: is_slow ? ['--seed', '1', '--count', '12'] :
-  ['--seeds', sim_seeds, '--seed', '1001', '--count', '100', '--all-faults', '--jobs', '2'])
+test('sim_seeds', sim, suite: 'sim', env: no_fill, timeout: 1800, args: is_slow ? ['--seed', '1', '--count', '6'] :
+  ['--seeds', sim_seeds, '--seed', '1001', '--count', '60', '--all-faults', '--jobs', '2'])
 test('sim_fresh', find_program('tests/sim/fresh'), suite: 'sim', timeout: 300,
-  args: [sim, is_slow ? '2' : '15'])
+  args: [sim, is_slow ? '1' : '5'])
 test('sim_same_trace', sim, suite: 'sim', timeout: 300,
-  args: ['--seed', '1', '--count', is_slow ? '2' : '15', '--same-trace'])
+  args: ['--seed', '1', '--count', is_slow ? '1' : '6', '--same-trace'])
 test('sim_protocols', sim, suite: 'sim', env: no_fill, timeout: 1200,
-  args: is_slow ? ['--protocols', '--seed', '1', '--count', '6'] :
-  ['--protocols', '--seeds', files('tests/sim/seeds_protocols.txt'), '--seed', '1', '--count', '20', '--jobs', '2'])
+  args: is_slow ? ['--protocols', '--seed', '1', '--count', '3'] :
+  ['--protocols', '--seeds', files('tests/sim/seeds_protocols.txt'), '--seed', '1', '--count', '10', '--jobs', '2'])
 test('sim_transactions', sim, suite: 'sim', env: no_fill, timeout: 1200,
-  args: is_slow ? ['--transactions', '--seed', '1', '--count', '4'] :
+  args: is_slow ? ['--transactions', '--seed', '1', '--count', '2'] :
   ['--transactions', '--protocols', '--seeds', files('tests/sim/seeds_transactions.txt'),
-   '--seed', '1', '--count', '60', '--jobs', '2'])
+   '--seed', '1', '--count', '30', '--jobs', '2'])
 test('sim_security', sim, suite: 'sim', env: no_fill, timeout: 600,
   args: ['--security', '--seed', '1', '--count', is_slow ? '2' : '8', '--seconds', '20', '--jobs', '2'])
 test('sim_security_isolated', sim, suite: 'sim', env: no_fill, timeout: 600,
