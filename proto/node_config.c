@@ -688,7 +688,7 @@ void node_warn_open(const struct node_program *program, const char *what, const 
     if (node_host_is_loopback(host)) return;
     (void)fprintf(
         stderr,
-        "%s: %s is open to %s: there is no authentication yet, so anyone who can connect %s\n",
+        "%s: %s is open to %s: it has no authentication, so anyone who can connect %s\n",
         program->name, what, node_host_is_any(host) ? "every network of this machine" : host,
         danger);
 }

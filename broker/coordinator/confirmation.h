@@ -3,7 +3,8 @@
  * A response that follows a committed write is current. One that comes from memory alone is not: a
  * broker can be replaced before it learns of it, and a lease only limits that time. So the response
  * waits until each in-sync follower has sent a fetch after the state was read. A successor would be
- * one of them. This is the ReadIndex of Raft, and costs one round trip.
+ * one of them. This is the ReadIndex of Raft, and costs one round trip. A leader that is the
+ * only ISR member has only its lease.
  */
 #ifndef BROKER_COORDINATOR_CONFIRMATION_H
 #define BROKER_COORDINATOR_CONFIRMATION_H

@@ -214,12 +214,28 @@ static bool is_allowed(const char *list, const char *name)
     return false;
 }
 
+/* Kafka's own server.properties for one node binds all addresses, but advertises localhost. It is
+ * for trying things out, and starts with the warning only. */
+static bool is_as_in_kafkas_file(const struct server_config *c, const struct listener_security *l)
+{
+    if (l->host[0] != '\0' || !node_is_combined(c)) return false;
+
+    const char *rest = config_text(c, "advertised.listeners");
+    char name[NODE_NAME_SIZE], host[ENV_HOST_MAX];
+    uint16_t port;
+    while (rest != NULL &&
+           config_next_address(&rest, "://", name, sizeof name, host, sizeof host, &port) == 1) {
+        if (strcasecmp(name, l->name) == 0) return strcmp(host, "localhost") == 0;
+    }
+    return false;
+}
+
 static void find_open(struct settings *s, struct security_options *o)
 {
     const char *allowed = settings_text(s, ALLOW_OPEN), *names = NULL;
     for (uint32_t i = 0; i < o->listener_count; i++) {
         const struct listener_security *l = &o->listeners[i];
-        if (!is_open(l) || is_allowed(allowed, l->name)) continue;
+        if (!is_open(l) || is_allowed(allowed, l->name) || is_as_in_kafkas_file(s->c, l)) continue;
         names = names == NULL ? l->name : settings_format(s, "%s,%s", names, l->name);
     }
     if (names == NULL) return;

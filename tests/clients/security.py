@@ -1,5 +1,6 @@
 """security.py -- each client produces and consumes with each kind of login that it has, and reports refusals with its own errors."""
 import re
+import subprocess
 
 from lib import install
 from lib.secure_cluster import MECHANISMS, SESSION_MS
@@ -21,6 +22,7 @@ def java(directory):
 
 EVERYTHING = ("signed tokens", "re-authentication", "delegation tokens")
 LIBRDKAFKA = ("Authentication fail", "Topic authorization failed", "Group authorization failed")
+LIBRDKAFKA_RENEWS = subprocess.run(["pkg-config", "--atleast-version=2.2", "rdkafka"]).returncode == 0  # KIP-368
 CLIENTS = {
     "secure_java": Client(java, ("SaslAuthenticationException", "TopicAuthorizationException", "GroupAuthorizationException"), EVERYTHING),
     "secure_kcat": Client(install.kcat, LIBRDKAFKA, []),
@@ -34,7 +36,7 @@ CLIENTS = {
     # KafkaJS discards the errors of FindCoordinator.
     "secure_kafkajs": Client(install.kafkajs, ("SASLAuthenticationError", "Topic authorization failed", "GroupCoordinatorNotFound")),
     # The last, because brokers limit the log lines about the sessions that it lets expire.
-    "secure_librdkafka": Client(install.librdkafka, LIBRDKAFKA, ["signed tokens", "pauses"]),
+    "secure_librdkafka": Client(install.librdkafka, LIBRDKAFKA, ["signed tokens", "re-authentication" if LIBRDKAFKA_RENEWS else "pauses"]),
 }
 
 

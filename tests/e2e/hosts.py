@@ -78,7 +78,7 @@ class Hosts(Cluster):
 
     def __init__(self, build, settings=(), disk_mebibytes=256):
         """With disk_mebibytes=0, brokers use plain directories."""
-        super().__init__(build, settings=settings)
+        super().__init__(build, settings=["allow.unauthenticated.listeners=true", *settings])
         self.bin = os.path.abspath(build)
         self.numbers = {node: n for n, node in enumerate([*BROKERS[:3], *CONTROLLERS], 1)}
         self.id = f"jf{os.getpid()}"

@@ -11,6 +11,7 @@
 #include "proto/node_config.h"
 #include "proto/topic_configs.h"
 #include "proto/voter_ids.h"
+#include "security/options.h"
 #include "tests/unit/config_fixture.h"
 
 /* ---- The table. ---- */
@@ -725,6 +726,7 @@ Test(config, kafkas_server_properties_starts_both_programs)
     cr_expect_str_eq(broker.listeners[0].host, "");
     cr_expect_str_eq(broker.listeners[0].advertised_host, "localhost");
     cr_expect_str_eq(broker.log_dirs[0], "/tmp/kraft-combined-logs");
+    cr_expect_null(broker.node.security->open_refusal);
     cr_expect_eq(broker.voters[0].port, 9093);
 
     cr_assert_eq(controller_configure(&c, &controller), 0, "%s", c.error);
@@ -733,6 +735,7 @@ Test(config, kafkas_server_properties_starts_both_programs)
     cr_expect_eq(controller.voters[0].id, 1);
     cr_expect_eq(controller.listen_port, 9093);
     cr_expect_str_eq(controller.log_dir, "/tmp/kraft-combined-logs/controller");
+    cr_expect_null(controller.node.security->open_refusal);
 }
 
 Test(config, kafkas_broker_properties_starts_a_broker)
