@@ -31,5 +31,5 @@ controller = static_library('controller', files(
 ), include_directories: root, dependencies: jansson,
   link_with: [controller_replay, decide, raft, journal, security, config, meta, proto, common])
 
-executable('jackdaw-controller', 'main.c', include_directories: root,
+jackdaw_controller = executable('jackdaw-controller', 'main.c', include_directories: root,
   link_with: [controller, config, meta, proto, world, common], install: true)

@@ -105,7 +105,7 @@ Test(journal_write_out, a_failed_write_out_fails_the_journal)
 /* The limit is in bytes, not time, which keeps the disk's queue short. */
 Test(journal_write_out, little_is_dirty_at_any_time)
 {
-    struct dirty_budget dirty = {.max_bytes = 256 * 1024};
+    static struct dirty_budget dirty = {.max_bytes = 256 * 1024};
     r->options.dirty = &dirty;
     r->options.write_out_step = 64 * 1024;
     r->options.segment_bytes = 1024 * 1024;
@@ -129,7 +129,7 @@ Test(journal_write_out, little_is_dirty_at_any_time)
 /* Write-back falls behind (here it does not run), so the write itself waits for the disk. */
 Test(journal_write_out, past_the_bound_a_write_waits_for_the_disk)
 {
-    struct dirty_budget dirty = {.max_bytes = 256 * 1024};
+    static struct dirty_budget dirty = {.max_bytes = 256 * 1024};
     r->options.dirty = &dirty;
     r->options.write_out_step = 64 * 1024;
     rig_open(r);
@@ -144,7 +144,7 @@ Test(journal_write_out, past_the_bound_a_write_waits_for_the_disk)
 /* Its own write-out may be late, too: it waits behind those of others. */
 Test(journal_write_out, a_small_write_never_waits_for_the_disk)
 {
-    struct dirty_budget dirty = {.bytes = 1024 * 1024, .max_bytes = 256 * 1024};
+    static struct dirty_budget dirty = {.bytes = 1024 * 1024, .max_bytes = 256 * 1024};
     r->options.dirty = &dirty;
     r->options.write_out_step = 64 * 1024;
     r->options.has_small_lane = true;
@@ -158,7 +158,7 @@ Test(journal_write_out, a_small_write_never_waits_for_the_disk)
 /* Other logs have exhausted the budget; a log with few dirty bytes does not wait. */
 Test(journal_write_out, a_small_log_never_waits_for_the_disk)
 {
-    struct dirty_budget dirty = {.bytes = 1024 * 1024, .max_bytes = 256 * 1024};
+    static struct dirty_budget dirty = {.bytes = 1024 * 1024, .max_bytes = 256 * 1024};
     r->options.dirty = &dirty;
     r->options.write_out_step = 64 * 1024;
     rig_open(r);

@@ -15,4 +15,4 @@ foreach name : ['fuzz_jaas', 'fuzz_principal_rules', 'fuzz_providers']
 endforeach
 
 test('security_config_secrets', find_program('secrets'), args: meson.project_build_root(),
-  timeout: 120)
+  depends: [jackdaw_broker, jackdaw_controller], timeout: 120)
