@@ -40,6 +40,7 @@ static const char USAGE[] =
     "                    (default: classic only)\n"
     "  --transactions    run transactions with every seed (default: with every third)\n"
     "  --security        run ACLs and SCRAM with every seed (default: with one in five)\n"
+    "  --no-security     do not draw them; the seeds of --seeds never do\n"
     "  --whole           with --canary: run its scenario without the bug\n"
     "  --canaries        run each canary; fail if one is not detected\n"
     "  --table           with --count: show how many seeds detect each canary, by oracle\n"
@@ -66,6 +67,7 @@ struct flags {
     bool has_protocols;
     bool has_transactions;
     bool has_security;
+    bool draws_no_security;
     bool makes_table;
     bool compares;
     bool verbose;
@@ -77,6 +79,15 @@ struct flags {
 };
 
 /* ---- One seed. ---- */
+
+/* A listed seed reproduces a failure that was found without the further clients. */
+static bool draws_security(const struct flags *f, uint64_t seed)
+{
+    for (uint32_t i = 0; i < f->listed_count; i++) {
+        if (f->listed[i] == seed) return false;
+    }
+    return !f->draws_no_security && cluster_options_draws_security(seed);
+}
 
 static struct cluster_options options_of(const struct flags *f, uint64_t seed)
 {
@@ -91,7 +102,7 @@ static struct cluster_options options_of(const struct flags *f, uint64_t seed)
     }
     if (f->has_transactions || cluster_options_draws_transactions(seed))
         cluster_options_transactions(&o);
-    if (f->has_security || cluster_options_draws_security(seed)) cluster_options_security(&o);
+    if (f->has_security || draws_security(f, seed)) cluster_options_security(&o);
     return o;
 }
 
@@ -128,6 +139,8 @@ static void print_replay(const struct flags *f, uint64_t seed, FILE *to)
                   f->canary != NULL ? f->canary->name : "");
     if (f->has_transactions) (void)fprintf(to, " --transactions");
     if (f->has_security) (void)fprintf(to, " --security");
+    if (draws_security(f, seed) != cluster_options_draws_security(seed))
+        (void)fprintf(to, " --no-security");
     if (f->seconds > 0) (void)fprintf(to, " --seconds %llu", (unsigned long long)f->seconds);
     (void)fprintf(to, "\n");
 }
@@ -606,6 +619,7 @@ static bool take_switch(const char *arg, struct flags *f)
         {"--protocols", &f->has_protocols},
         {"--transactions", &f->has_transactions},
         {"--security", &f->has_security},
+        {"--no-security", &f->draws_no_security},
         {"--whole", &f->is_canary_disabled},
         {"--table", &f->makes_table},
         {"--same-trace", &f->compares},
