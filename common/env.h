@@ -46,9 +46,11 @@
 #define ENV_LANE_BACKGROUND UINT32_MAX
 #define ENV_BACKGROUNDS_MAX 32
 /* Lanes that use no log directory, each with a thread that starts with its first job: for
- * computations such as password hashing, and for jobs that wait for the network. */
+ * computations such as password hashing, for jobs that wait for the network, and for the audit
+ * file. */
 #define ENV_LANE_COMPUTE (ENV_LANE_BACKGROUND - ENV_BACKGROUNDS_MAX)
 #define ENV_LANE_NETWORK (ENV_LANE_COMPUTE - 1)
+#define ENV_LANE_AUDIT (ENV_LANE_COMPUTE - 2)
 
 struct job {
     struct message link; /* link.kind is set by the submitter and identifies the type of the job. */

@@ -241,7 +241,7 @@ void shard_finish_tls(struct world *w)
 
 void shard_submit_diskless(struct shard *s, struct job *job)
 {
-    static const char *const names[SHARD_DISKLESS_LANES] = {"compute", "network"};
+    static const char *const names[SHARD_DISKLESS_LANES] = {"compute", "network", "audit"};
     const struct world *w = s->world;
     uint32_t i = ENV_LANE_COMPUTE - job->lane;
     CHECK(i < SHARD_DISKLESS_LANES);

@@ -16,7 +16,7 @@
 #include "common/http_in.h"
 #include "common/sock.h"
 
-#define SHARD_DISKLESS_LANES 2 /* ENV_LANE_COMPUTE and ENV_LANE_NETWORK. */
+#define SHARD_DISKLESS_LANES 3 /* From ENV_LANE_COMPUTE down to ENV_LANE_AUDIT. */
 
 struct shard {
     struct env env; /* Must be first: the env is converted to its shard. */
@@ -89,7 +89,7 @@ uint32_t shared_throttle_ms(struct shared *shared, const uint8_t ip[16]);
 /* Runs a job on a thread for TLS. The first such job of the process starts these threads. */
 void shard_submit_tls(struct shard *s, struct job *job, bool reads_files);
 
-/* Runs a job of ENV_LANE_COMPUTE or ENV_LANE_NETWORK. The first one starts the lane's thread. */
+/* Runs a job of one of the SHARD_DISKLESS_LANES. The first one starts the lane's thread. */
 void shard_submit_diskless(struct shard *s, struct job *job);
 
 /* Ends the threads for TLS and frees their jobs, after all connections are closed. */

@@ -150,7 +150,7 @@ static void submit_to(struct shard *s, uint32_t thread, struct job *job)
 static void real_submit(struct env *env, struct job *job)
 {
     struct shard *s = shard_of(env);
-    if (job->lane == ENV_LANE_COMPUTE || job->lane == ENV_LANE_NETWORK)
+    if (job->lane <= ENV_LANE_COMPUTE && job->lane >= ENV_LANE_AUDIT)
         shard_submit_diskless(s, job);
     else
         submit_to(s, disk_thread_of(s->world->disk, job->lane), job);

@@ -136,7 +136,7 @@ static void start_job(struct audit_log *log)
     if (log->unreported_count > 0)
         enqueue(log, &(struct audit_event){.kind = AUDIT_DROPPED, .count = log->unreported_count});
     /* Not a lane of a log directory: a slow audit file must not delay partitions. */
-    log->job = (struct audit_job){.job = {.run = run_append, .lane = ENV_LANE_NETWORK},
+    log->job = (struct audit_job){.job = {.run = run_append, .lane = ENV_LANE_AUDIT},
                                   .path = log->path,
                                   .lines = log->queue,
                                   .event_count = log->queued_count,
