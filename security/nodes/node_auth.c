@@ -13,15 +13,26 @@
 #define LOG_WINDOW_MS 10000
 #define LOG_LINES_MAX 3 /* Per cause and window. */
 
-bool node_auth_map_subject(const struct listener_security *l, const char *subject,
-                           char principal[PRINCIPAL_MAX])
+const char *node_auth_subject_problem(const struct listener_security *l, const char *subject,
+                                      char principal[PRINCIPAL_MAX])
 {
     size_t prefix = sizeof USER - 1;
     memcpy(principal, USER, prefix);
+    /* All certificates without a subject or name would have the same principal. */
+    if (subject[0] == '\0') return "is empty";
+
     int rc = principal_rules_apply(l->principal_rules, subject, principal + prefix,
                                    PRINCIPAL_MAX - prefix);
-    /* All certificates without a subject or name would have the same principal. */
-    bool is_mapped = rc == 0 && subject[0] != '\0' && principal[prefix] != '\0';
+    if (rc == -ERR_ABSENT) return "matches none of ssl.principal.mapping.rules";
+    if (rc != 0) return "is too long for a principal";
+    if (principal[prefix] == '\0') return "gives an empty name with ssl.principal.mapping.rules";
+    return NULL;
+}
+
+bool node_auth_map_subject(const struct listener_security *l, const char *subject,
+                           char principal[PRINCIPAL_MAX])
+{
+    bool is_mapped = node_auth_subject_problem(l, subject, principal) == NULL;
     if (!is_mapped) principal[0] = '\0';
     return is_mapped;
 }

@@ -92,6 +92,10 @@ void node_auth_refuse(struct node_auth *a, enum node_refusal cause, const char *
 bool node_auth_map_subject(const struct listener_security *l, const char *subject,
                            char principal[PRINCIPAL_MAX]);
 
+/* The same, for clients too. Returns NULL, or why the subject gives no principal. */
+const char *node_auth_subject_problem(const struct listener_security *l, const char *subject,
+                                      char principal[PRINCIPAL_MAX]);
+
 /* The salt of a user of the configuration depends only on the name, so that clients can hash the
  * password at startup. Returns a slice of `out`. */
 struct slice node_auth_salt(enum sasl_mechanism m, const char *name,

@@ -12,7 +12,7 @@
 #include "broker/net/authorization/audit.h"
 #include "common/check.h"
 #include "common/zeroed.h"
-#include "security/config/principal_rules.h"
+#include "security/nodes/node_auth.h"
 
 #define REAUTHENTICATION_INTERVAL_MS 1000 /* As in Kafka. */
 
@@ -90,23 +90,6 @@ struct authentication_counters authentication_counters(const struct shard *s)
 
 /* ---- Connections. ---- */
 
-/* Returns NULL, or why the subject gives no principal. */
-static const char *map_subject(const struct listener_security *l, const char *subject,
-                               char principal[PRINCIPAL_MAX])
-{
-    size_t prefix = strlen("User:");
-    memcpy(principal, "User:", prefix);
-    /* All such certificates would have the same principal. */
-    if (subject[0] == '\0') return "is empty";
-
-    int rc = principal_rules_apply(l->principal_rules, subject, principal + prefix,
-                                   PRINCIPAL_MAX - prefix);
-    if (rc == -ERR_ABSENT) return "matches none of ssl.principal.mapping.rules";
-    if (rc != 0) return "is too long for a principal";
-    return principal[prefix] == '\0' ? "gives an empty name with ssl.principal.mapping.rules"
-                                     : NULL;
-}
-
 static bool take_certificate(struct shard *s, struct conn *c, const struct listener_security *l)
 {
     struct env_certificate certificate;
@@ -115,7 +98,7 @@ static bool take_certificate(struct shard *s, struct conn *c, const struct liste
     if (peer == ENV_PEER_ANONYMOUS) return l->tls.client_auth != TLS_CLIENT_AUTH_REQUIRED;
 
     char principal[PRINCIPAL_MAX];
-    const char *problem = map_subject(l, certificate.subject, principal);
+    const char *problem = node_auth_subject_problem(l, certificate.subject, principal);
     if (problem != NULL) {
         c->principal = NULL;
         failure_report(s, c, LOGIN_CERTIFICATE, "the subject %s of certificate %s %s",
