@@ -222,7 +222,6 @@ struct env_ops {
     void (*unlink_now)(struct env *env, const char *path); /* May be NULL. */
     /* These may be NULL: peers are anonymous, and rates are not limited. */
     enum env_peer (*peer_certificate)(struct env *env, uint64_t conn, struct env_certificate *out);
-    bool (*peer_is_host)(struct env *env, uint64_t conn, const char *host);
     void (*connection_rates)(struct env *env, const struct env_connection_rates *rates);
 };
 
@@ -325,12 +324,6 @@ static inline enum env_peer env_peer_certificate(struct env *env, uint64_t conn,
     *out = (struct env_certificate){0};
     if (env->ops->peer_certificate == NULL) return ENV_PEER_ANONYMOUS;
     return env->ops->peer_certificate(env, conn, out);
-}
-
-/* Returns whether the peer has a certificate that is valid for a host name or IP address. */
-static inline bool env_peer_is_host(struct env *env, uint64_t conn, const char *host)
-{
-    return env->ops->peer_is_host != NULL && env->ops->peer_is_host(env, conn, host);
 }
 
 /* Replaces the limits on new connections of all actors. Any actor may call it; it copies them. */

@@ -121,11 +121,6 @@ void tls_client_set_timeout(struct tls_client *c, int timeout_ms)
     c->timeout_ms = timeout_ms;
 }
 
-bool tls_client_has_input(const struct tls_client *c)
-{
-    return c->is_at_end || c->has_failed || tls_session_has_input(c->session);
-}
-
 void tls_client_close(struct tls_client *c)
 {
     if (c == NULL) return;

@@ -29,9 +29,6 @@ MUST_USE int tls_client_write(struct tls_client *client, const void *from, size_
 
 void tls_client_set_timeout(struct tls_client *client, int timeout_ms);
 
-/* Whether received bytes are buffered. poll() on the socket does not report them. */
-bool tls_client_has_input(const struct tls_client *client);
-
 /* Sends close_notify without waiting. NULL is allowed. */
 void tls_client_close(struct tls_client *client);
 

@@ -25,11 +25,6 @@ void tls_peer_unref(struct tls_peer *peer)
     free(peer);
 }
 
-bool tls_peer_is_host(const struct tls_peer *peer, const char *host)
-{
-    return tls_name_is_host(sk_X509_value(peer->chain, 0), host);
-}
-
 bool tls_peer_is_trusted(const struct tls_peer *peer, struct tls_context *context,
                          struct tls_failure *failure)
 {

@@ -32,8 +32,6 @@ struct tls_peer *tls_peer_verify(struct tls_context *context, struct x509_store_
 bool tls_peer_is_trusted(const struct tls_peer *peer, struct tls_context *context,
                          struct tls_failure *failure);
 
-bool tls_peer_is_host(const struct tls_peer *peer, const char *host);
-
 struct tls_peer *tls_peer_ref(struct tls_peer *peer);
 void tls_peer_unref(struct tls_peer *peer); /* NULL is allowed. */
 

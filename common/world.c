@@ -284,12 +284,6 @@ static enum env_peer real_peer_certificate(struct env *env, uint64_t conn,
     return ENV_PEER_CERTIFIED;
 }
 
-static bool real_peer_is_host(struct env *env, uint64_t conn, const char *host)
-{
-    const struct tls_peer *peer = peer_of(sock_find(&shard_of(env)->socks, conn));
-    return peer != NULL && tls_peer_is_host(peer, host);
-}
-
 static void real_connection_rates(struct env *env, const struct env_connection_rates *rates)
 {
     shared_set_rates(shard_of(env)->world->shared, rates);
@@ -323,7 +317,6 @@ static const struct env_ops real_ops = {
     .dump_on_crash = real_dump_on_crash,
     .unlink_now = real_unlink_now,
     .peer_certificate = real_peer_certificate,
-    .peer_is_host = real_peer_is_host,
     .connection_rates = real_connection_rates,
 };
 

@@ -567,8 +567,8 @@ X("sasl.oauthbearer.jwt.retriever.class", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, OWN
 X("sasl.oauthbearer.jwt.validator.class", TEXT, SECURITY, BOTH, NULL, 0, 0,
   "only Kafka's DefaultJwtValidator and BrokerJwtValidator are accepted")
 X("sasl.oauthbearer.scope", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, OWN_LOGIN)
-X("sasl.oauthbearer.scope.claim.name", TEXT, SECURITY, BOTH, "scope", 0, 0,
-  "claim that has the scope of a token")
+X("sasl.oauthbearer.scope.claim.name", TEXT, NO_EFFECT, BOTH, NULL, 0, 0,
+  "the scope of a token is not used")
 X("sasl.oauthbearer.sub.claim.name", TEXT, SECURITY, BOTH, "sub", 0, 0,
   "claim that has the name of the user")
 X("sasl.oauthbearer.token.endpoint.url", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, OWN_LOGIN)

@@ -37,7 +37,6 @@ struct oauth_options {
     const char *issuer;
     const char *audiences; /* Separated by commas. */
     const char *subject_claim;
-    const char *scope_claim;
     uint32_t clock_skew_s;
     struct tls_settings jwks_tls; /* For an https: URL: the ssl.* options of the JAAS entry. */
 };

@@ -4,6 +4,7 @@
 #include "broker/net/authorization/audit.h"
 #include "broker/net/authorization/authorization.h"
 #include "broker/net/quotas/quotas.h"
+#include "common/check.h"
 
 static void on_closed(struct shard *s, struct conn *c)
 {
@@ -20,7 +21,8 @@ static bool on_frame(struct shard *s, struct conn *c, struct buf *frame)
 static bool on_request(struct shard *s, struct request *r, const struct kafka_request_header *h,
                        struct slice body, request_handler *handler)
 {
-    if (!authentication_admits(s, r)) return true;
+    /* authentication_on_frame() passes no other request before a login. */
+    CHECK(r->conn->principal != NULL || r->api->key == KAFKA_API_API_VERSIONS);
 
     uint64_t conn = r->conn->id; /* The handler may free the request and the connection. */
     quotas_before_handler(s, r, h->client_id);

@@ -187,7 +187,6 @@ static void read_oauth(struct settings *s, struct oauth_options *o, struct entri
     o->audiences = read_expected(s, "audience");
     o->issuer = read_expected(s, "issuer");
     o->subject_claim = read_claim(s, OAUTH "sub.claim.name");
-    o->scope_claim = read_claim(s, OAUTH "scope.claim.name");
     o->clock_skew_s = settings_u32(s, OAUTH "clock.skew.seconds", 0);
     o->jwks_tls = (struct tls_settings){
         .name = settings_format(s, "the JWKS URL of listener %s", s->listener),

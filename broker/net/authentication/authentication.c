@@ -173,13 +173,6 @@ bool authentication_on_frame(struct shard *s, struct conn *c, struct buf *frame)
     return true;
 }
 
-bool authentication_admits(struct shard *s, struct request *r)
-{
-    (void)s;
-    CHECK(r->conn->principal != NULL || r->api->key == KAFKA_API_API_VERSIONS);
-    return true;
-}
-
 /* ---- Jobs and time. ---- */
 
 bool authentication_on_job(struct shard *s, struct job *job)

@@ -18,9 +18,6 @@ bool authentication_on_accepted(struct shard *s, struct conn *c);
 /* Returns true if it has taken the frame. It may then have closed the connection. */
 bool authentication_on_frame(struct shard *s, struct conn *c, struct buf *frame);
 
-/* Returns false if it has ended the request. */
-bool authentication_admits(struct shard *s, struct request *r);
-
 /* Returns false if the job is not its own. */
 bool authentication_on_job(struct shard *s, struct job *job);
 

@@ -9,7 +9,6 @@
 #include "proto/msg/produce.h"
 
 #define STEP_MS 10
-#define SESSION_EACH_MS 90
 #define METADATA_VERSION 12
 #define FIRST_INDEX 5
 
@@ -27,21 +26,6 @@ struct run {
     struct outcome outcome;
 };
 
-static struct env_ops link_ops;
-static const struct env_ops *sim_ops;
-static uint64_t session_due_ms[SCENE_SHARDS + 1];
-
-/* The link of the rig answers each returned post with new ones, which makes simulated minutes
- * expensive. The rig frees the posts that are dropped here. */
-static void post_rarely(struct env *env, uint32_t to, struct post *post)
-{
-    if (post->link.kind == POST_SESSION) {
-        if (env_now_ms(env) < session_due_ms[to]) return;
-        session_due_ms[to] = env_now_ms(env) + SESSION_EACH_MS;
-    }
-    sim_ops->post(env, to, post);
-}
-
 struct scene *scene_open(void)
 {
     struct scene *scene = calloc(1, sizeof *scene);
@@ -49,10 +33,6 @@ struct scene *scene_open(void)
     scene->index = FIRST_INDEX - 1;
     /* The records of the rig are older than the retention time. */
     for (uint32_t i = 0; i < SCENE_SHARDS; i++) scene->rig.shards[i]->next_retention_ms = ENV_NEVER;
-    sim_ops = scene->rig.link_env->ops;
-    link_ops = *sim_ops;
-    link_ops.post = post_rarely;
-    scene->rig.link_env->ops = &link_ops;
     return scene;
 }
 

@@ -30,7 +30,6 @@ static void check_peer(struct shell *s, const struct env_event *e)
     cr_assert_eq(env_peer_certificate(s->env, e->conn, &peer), ENV_PEER_CERTIFIED);
     cr_expect_str_eq(peer.subject, is_server ? "CN=broker" : "CN=alice,OU=Sales,O=Example");
     cr_expect_str_eq(peer.fingerprint, is_server ? rig.server.fingerprint : rig.client.fingerprint);
-    cr_expect_eq(env_peer_is_host(s->env, e->conn, "broker.localhost"), is_server);
     cr_expect(is_server || strncmp(e->address, "127.0.0.1:", 10) == 0);
     s->sum++;
 }
@@ -158,7 +157,6 @@ static void on_anonymous(struct shell *s, const struct env_event *e)
     CHECK(e->kind != ENV_CLOSED);
     if (e->kind != ENV_ACCEPTED) return;
     cr_expect_eq(env_peer_certificate(s->env, e->conn, &peer), ENV_PEER_ANONYMOUS);
-    cr_expect_not(env_peer_is_host(s->env, e->conn, "127.0.0.1"));
     env_close(s->env, e->conn, false);
     cr_expect_eq(env_peer_certificate(s->env, e->conn, &peer), ENV_PEER_CLOSED);
     env_stop(s->env);
