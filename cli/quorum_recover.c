@@ -118,7 +118,7 @@ static bool are_controllers_secure(const char *file)
     return is_secure;
 }
 
-/* A secure controller tells a stranger nothing, so it counts as running if it has a listener. */
+/* A secure controller responds only to nodes, so it counts as running if it has a listener. */
 static size_t probe_controller(unsigned id, const char *address, const char *cluster,
                                bool is_secure)
 {

@@ -36,24 +36,24 @@ struct conn *conn_of(struct controller *c, enum conn_kind kind, uint32_t node_id
     return NULL;
 }
 
-void conn_set_stranger(struct controller *c, struct conn *conn, bool is_stranger)
+void conn_set_pending(struct controller *c, struct conn *conn, bool is_pending)
 {
-    if (conn->is_stranger == is_stranger) return;
+    if (conn->is_pending == is_pending) return;
 
-    conn->is_stranger = is_stranger;
-    if (is_stranger) {
-        conn->stranger_until_ms = env_now_ms(c->env) + c->auth.options->handshake_timeout_ms;
-        TAILQ_INSERT_TAIL(&c->strangers, conn, stranger_link);
-        c->stranger_count++;
+    conn->is_pending = is_pending;
+    if (is_pending) {
+        conn->pending_until_ms = env_now_ms(c->env) + c->auth.options->handshake_timeout_ms;
+        TAILQ_INSERT_TAIL(&c->pending, conn, pending_link);
+        c->pending_count++;
     } else {
-        TAILQ_REMOVE(&c->strangers, conn, stranger_link);
-        c->stranger_count--;
+        TAILQ_REMOVE(&c->pending, conn, pending_link);
+        c->pending_count--;
     }
 }
 
 void conn_free(struct controller *c, struct conn *conn)
 {
-    conn_set_stranger(c, conn, false);
+    conn_set_pending(c, conn, false);
     node_dial_close(&conn->dial);
     rpc_login_free(conn->login);
     free(conn->principal);

@@ -14,8 +14,8 @@ struct conn *conn_by_id(struct controller *c, uint64_t id);
 /* Finds the connection of that kind and node; of several, the oldest. NULL: there is none. */
 struct conn *conn_of(struct controller *c, enum conn_kind kind, uint32_t node_id);
 
-/* A stranger has the handshake timeout to authenticate (strangers.h). */
-void conn_set_stranger(struct controller *c, struct conn *conn, bool is_stranger);
+/* A pending connection has the handshake timeout to authenticate (listeners.h). */
+void conn_set_pending(struct controller *c, struct conn *conn, bool is_pending);
 
 /* Frees the struct without closing the connection. */
 void conn_free(struct controller *c, struct conn *conn);

@@ -103,9 +103,9 @@ struct conn {
     char *principal;                          /* NULL: the peer has not authenticated. */
     struct sasl_server *login;                /* While the peer authenticates. */
     struct node_dial dial;                    /* CONN_VOTER_OUT. */
-    bool is_stranger;                         /* It is secure, and its peer is not known yet. */
-    uint64_t stranger_until_ms;
-    TAILQ_ENTRY(conn) stranger_link;
+    bool is_pending;                         /* It is secure, and its peer is not known yet. */
+    uint64_t pending_until_ms;
+    TAILQ_ENTRY(conn) pending_link;
 };
 TAILQ_HEAD(conn_list, conn);
 
@@ -294,8 +294,8 @@ struct controller {
 
     /* Security. */
     struct node_auth auth;
-    struct conn_list strangers; /* The oldest first. */
-    uint32_t stranger_count;
+    struct conn_list pending; /* The oldest first. */
+    uint32_t pending_count;
     struct first_users first_users;
     struct token_hmacs token_hmacs;
     struct audit_log audit;

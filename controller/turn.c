@@ -18,7 +18,7 @@
 #include "controller/shutdown.h"
 #include "controller/snapshot.h"
 #include "controller/status.h"
-#include "controller/strangers.h"
+#include "controller/listeners.h"
 #include "controller/stream.h"
 #include "controller/voters.h"
 #include "controller/waiters.h"
@@ -63,7 +63,7 @@ struct controller *controller_open(struct env *env, const struct controller_opti
     STAILQ_INIT(&c->held);
     TAILQ_INIT(&c->waiters);
     TAILQ_INIT(&c->handovers);
-    TAILQ_INIT(&c->strangers);
+    TAILQ_INIT(&c->pending);
     LIST_INIT(&c->jobs);
     reserve_open(c);
     const struct security_options *security = options->node.security;
@@ -123,7 +123,7 @@ static void start_serving(struct controller *c)
         start_quorum_recovery(c, vote);
         return;
     }
-    if (!quorum_start(c, &vote, NULL) || !strangers_listen(c)) return;
+    if (!quorum_start(c, &vote, NULL) || !listeners_open(c)) return;
 
     struct env_endpoint http = {
         .port = c->options.node.http_port, .tag = TAG_HTTP, .is_http = true};
@@ -394,7 +394,7 @@ static void drop(struct controller *c, struct conn *conn)
 /* Continues after a step of the authentication of a connection that we dialled. */
 static void on_login_step(struct controller *c, struct conn *conn, enum node_step step)
 {
-    conn_set_stranger(c, conn, step == NODE_CONTINUE);
+    conn_set_pending(c, conn, step == NODE_CONTINUE);
     if (step == NODE_FAILED) drop(c, conn);
     if (step != NODE_DONE) return;
     struct raft_event event = {.kind = RAFT_PEER_CONNECTED, .peer = peers_on_connected(c, conn)};
@@ -408,7 +408,7 @@ static void on_message(struct controller *c, struct conn *conn, const struct rpc
         on_login_step(c, conn, rpc_login_on_response(&c->auth, &conn->dial, msg));
         return;
     }
-    if (!strangers_admit(c, conn, msg)) return;
+    if (!listeners_admit(c, conn, msg)) return;
 
     switch (conn->kind) {
     case CONN_UNIDENTIFIED: on_hello(c, conn, msg); return;
@@ -432,14 +432,14 @@ static void on_frame(struct controller *c, struct conn *conn, struct buf *frame)
     if (rc == 0) return;
 
     c->malformed_count++;
-    if (!strangers_note_invalid(c, conn, "it sent an invalid frame"))
+    if (!listeners_note_invalid(c, conn, "it sent an invalid frame"))
         log_warn(c->env, "invalid frame from %s: %s", conn->address, err_text(rc));
     drop(c, conn);
 }
 
 static void on_other_protocol(struct controller *c, const struct conn *conn)
 {
-    if (!strangers_note_invalid(c, conn, "it sent TLS, HTTP or a frame of more than 64 KiB"))
+    if (!listeners_note_invalid(c, conn, "it sent TLS, HTTP or a frame of more than 64 KiB"))
         log_warn(c->env, "%s does not use the controller protocol", conn->address);
 }
 
@@ -553,7 +553,7 @@ static void on_event(struct controller *c, const struct env_event *e)
     }
     if (e->kind == ENV_STOP) on_stop(c);
     if (e->kind == ENV_HTTP && !is_halted(c)) status_on_request(c, e);
-    if (is_up && e->kind == ENV_ACCEPTED) strangers_on_accepted(c, e);
+    if (is_up && e->kind == ENV_ACCEPTED) listeners_on_accepted(c, e);
     bool is_of_conn = e->kind == ENV_CONNECTED || e->kind == ENV_FRAME || e->kind == ENV_CLOSED ||
                       e->kind == ENV_DRAINED;
     if (is_up && is_of_conn) conn = conn_by_id(c, e->conn);
@@ -629,7 +629,7 @@ static void report_connected(struct controller *c)
 static void work(struct controller *c)
 {
     struct conn *expired;
-    while ((expired = strangers_next_expired(c)) != NULL) drop(c, expired);
+    while ((expired = listeners_next_expired(c)) != NULL) drop(c, expired);
     peers_dial(c);
     report_connected(c);
     if (env_now_ms(c->env) >= raft_deadline_ms(&c->raft)) {
@@ -675,7 +675,7 @@ static uint64_t next_deadline(const struct controller *c)
     if (reached_index_to_write(c) > 0 && !c->reached.is_being_written)
         deadline = sooner(deadline, c->reached.due_ms);
     deadline = sooner(deadline, reserve_deadline_ms(c));
-    deadline = sooner(deadline, strangers_deadline_ms(c));
+    deadline = sooner(deadline, listeners_deadline_ms(c));
     if (!c->is_leading) return deadline;
     deadline = sooner(deadline, waiters_deadline_ms(c));
     if (c->phase == PHASE_STOPPING) return deadline; /* The remaining tasks have ended. */

@@ -146,7 +146,7 @@ void conn_on_drained(struct shard *s, uint64_t id)
 
 static void destroy_request(struct shard *s, struct request *r)
 {
-    release_bytes(s, r->quota_bytes);
+    release_bytes(s, r->counted_bytes);
     TAILQ_REMOVE(&s->requests, r, all_link);
     if (r->free_state != NULL) r->free_state(s, r->state);
     if (r->access != NULL) s->gate->on_freed(r);
@@ -490,7 +490,7 @@ static void recall_parked(struct shard *s, struct conn *c)
 }
 
 static struct request *new_request(struct shard *s, struct buf *frame,
-                                   const struct kafka_request_header *h, bool uses_quota)
+                                   const struct kafka_request_header *h, bool counts_memory)
 {
     struct request *r = zeroed(sizeof *r);
     r->api = h->api;
@@ -498,8 +498,8 @@ static struct request *new_request(struct shard *s, struct buf *frame,
     r->correlation = h->correlation_id;
     r->frame = frame;
     r->size_bytes = frame->size;
-    r->quota_bytes = uses_quota ? frame->size : 0;
-    s->frame_bytes += r->quota_bytes;
+    r->counted_bytes = counts_memory ? frame->size : 0;
+    s->frame_bytes += r->counted_bytes;
     TAILQ_INSERT_TAIL(&s->requests, r, all_link);
     return r;
 }
@@ -511,7 +511,7 @@ static struct request *admit(struct shard *s, struct conn *c, struct buf *frame,
         h->api_key == KAFKA_API_ADD_PARTITIONS_TO_TXN || h->api_key == KAFKA_API_WRITE_TXN_MARKERS;
     c->is_unordered |= is_call && c->replica_id >= 0;
     if (!c->is_unordered) recall_parked(s, c);
-    /* Strangers must not pause the other clients. Their frames have a small limit instead. */
+    /* A client that has not logged in must not pause others. Its frames have a small limit. */
     struct request *r = new_request(s, frame, h, c->principal != NULL);
     r->conn = c;
     TAILQ_INSERT_TAIL(&c->requests, r, link);

@@ -84,7 +84,7 @@ struct request {
     struct kafka_version version;
     int32_t correlation;
     uint32_t size_bytes;  /* Of its frame. */
-    uint32_t quota_bytes; /* Its share of shard->frame_bytes. */
+    uint32_t counted_bytes; /* Its share of shard->frame_bytes. */
     struct buf *frame;
     bool is_local; /* A call of this shard; it has no connection. */
     bool is_done;

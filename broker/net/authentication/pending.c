@@ -18,7 +18,7 @@ static uint32_t pool_count_max(const struct broker_options *o, const struct list
     uint32_t count = PENDING_MAX;
     if (l->receive_max_bytes > PENDING_MAX_BYTES / count)
         count = PENDING_MAX_BYTES / l->receive_max_bytes;
-    /* Otherwise strangers could use up max.connections. */
+    /* Otherwise unauthenticated clients could use up max.connections. */
     if (o->node.connection_max > 0 && count > o->node.connection_max / 2)
         count = o->node.connection_max / 2;
     count /= o->shard_count;

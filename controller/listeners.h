@@ -1,4 +1,4 @@
-/* strangers.h -- the controller's listeners, and connections that have not authenticated yet.
+/* listeners.h -- the controller's listeners, and connections that have not authenticated yet.
  *
  *   accepted --RPC_AUTHENTICATE twice, with SASL--> has a principal --hello--> is node N
  *
@@ -9,26 +9,26 @@
  *   (2) On a secure listener, a connection without a hello has frames of at most 64 KiB and ends
  *       after the handshake timeout. If there are too many, a new one replaces an old one.
  */
-#ifndef CONTROLLER_STRANGERS_H
-#define CONTROLLER_STRANGERS_H
+#ifndef CONTROLLER_LISTENERS_H
+#define CONTROLLER_LISTENERS_H
 
 #include "controller/internal.h"
 
 /* Opens the listeners. False: the controller has halted. */
-bool strangers_listen(struct controller *c);
+bool listeners_open(struct controller *c);
 
-void strangers_on_accepted(struct controller *c, const struct env_event *e);
+void listeners_on_accepted(struct controller *c, const struct env_event *e);
 
 /* Checks a frame of an accepted connection. False: it has been handled, and `conn` may be freed. */
-bool strangers_admit(struct controller *c, struct conn *conn, const struct rpc_msg *msg);
+bool listeners_admit(struct controller *c, struct conn *conn, const struct rpc_msg *msg);
 
 /* Counts and logs a connection on a secure listener that is closed because of its bytes. False: it
  * is not such a connection. */
-bool strangers_note_invalid(struct controller *c, const struct conn *conn, const char *what);
+bool listeners_note_invalid(struct controller *c, const struct conn *conn, const char *what);
 
 /* Returns a connection, accepted or dialled, that has timed out; NULL: none. It is counted and
  * logged, and the caller must close it. */
-struct conn *strangers_next_expired(struct controller *c);
-uint64_t strangers_deadline_ms(const struct controller *c);
+struct conn *listeners_next_expired(struct controller *c);
+uint64_t listeners_deadline_ms(const struct controller *c);
 
 #endif

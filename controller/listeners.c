@@ -1,4 +1,4 @@
-#include "controller/strangers.h"
+#include "controller/listeners.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -9,8 +9,8 @@
 #include "proto/kafka_errors.h"
 #include "proto/voter_ids.h"
 
-#define STRANGERS_MAX 256
-#define STRANGERS_PER_HOST 8 /* At the limit, a host with this many replaces one of its own. */
+#define PENDING_MAX 256
+#define PENDING_PER_HOST 8 /* At the limit, a host with this many replaces one of its own. */
 
 /* ---- Listeners. ---- */
 
@@ -25,7 +25,7 @@ static bool listen_at(struct controller *c, const char *host, struct env_endpoin
     return rc == 0;
 }
 
-bool strangers_listen(struct controller *c)
+bool listeners_open(struct controller *c)
 {
     const struct security_options *o = c->options.node.security;
     if (o == NULL) {
@@ -75,9 +75,9 @@ static bool refuse(struct controller *c, struct conn *conn, enum node_refusal ca
         why);
 }
 
-bool strangers_note_invalid(struct controller *c, const struct conn *conn, const char *what)
+bool listeners_note_invalid(struct controller *c, const struct conn *conn, const char *what)
 {
-    if (conn->kind != CONN_UNIDENTIFIED || !conn->is_stranger) return false;
+    if (conn->kind != CONN_UNIDENTIFIED || !conn->is_pending) return false;
 
     note(c, conn, NODE_REFUSAL_PROTOCOL, what);
     return true;
@@ -95,27 +95,27 @@ static bool is_same_host(const char *a, const char *b)
 static void maybe_evict(struct controller *c, const char *address)
 {
     uint32_t half = c->options.node.connection_max / 2;
-    if (c->stranger_count < (half > 0 && half < STRANGERS_MAX ? half : STRANGERS_MAX)) return;
+    if (c->pending_count < (half > 0 && half < PENDING_MAX ? half : PENDING_MAX)) return;
 
     struct conn *oldest = NULL, *oldest_of_host = NULL, *conn;
     uint32_t host_count = 0;
-    TAILQ_FOREACH(conn, &c->strangers, stranger_link)
+    TAILQ_FOREACH(conn, &c->pending, pending_link)
     {
         if (conn->kind != CONN_UNIDENTIFIED) continue;
         if (oldest == NULL) oldest = conn;
         if (is_same_host(address, conn->address) && host_count++ == 0) oldest_of_host = conn;
     }
-    conn = host_count >= STRANGERS_PER_HOST ? oldest_of_host : oldest;
+    conn = host_count >= PENDING_PER_HOST ? oldest_of_host : oldest;
     if (conn == NULL) return;
     note(c, conn, NODE_REFUSAL_LIMIT, "too many connections have not authenticated yet");
     conn_end(c, conn, false);
 }
 
-struct conn *strangers_next_expired(struct controller *c)
+struct conn *listeners_next_expired(struct controller *c)
 {
-    if (strangers_deadline_ms(c) > env_now_ms(c->env)) return NULL;
+    if (listeners_deadline_ms(c) > env_now_ms(c->env)) return NULL;
 
-    struct conn *conn = TAILQ_FIRST(&c->strangers);
+    struct conn *conn = TAILQ_FIRST(&c->pending);
     const char *why = "authentication has not finished within connection.handshake.timeout.ms";
     if (conn->kind == CONN_UNIDENTIFIED)
         note(c, conn, NODE_REFUSAL_TIMEOUT, why);
@@ -124,10 +124,10 @@ struct conn *strangers_next_expired(struct controller *c)
     return conn;
 }
 
-uint64_t strangers_deadline_ms(const struct controller *c)
+uint64_t listeners_deadline_ms(const struct controller *c)
 {
-    const struct conn *oldest = TAILQ_FIRST(&c->strangers);
-    return oldest != NULL ? oldest->stranger_until_ms : ENV_NEVER;
+    const struct conn *oldest = TAILQ_FIRST(&c->pending);
+    return oldest != NULL ? oldest->pending_until_ms : ENV_NEVER;
 }
 
 /* ---- The principal. ---- */
@@ -154,7 +154,7 @@ static void take_certificate(struct controller *c, struct conn *conn)
     }
 }
 
-void strangers_on_accepted(struct controller *c, const struct env_event *e)
+void listeners_on_accepted(struct controller *c, const struct env_event *e)
 {
     const struct security_options *o = c->options.node.security;
     struct conn *conn = conn_add(c, e->conn, CONN_UNIDENTIFIED, e->address);
@@ -165,7 +165,7 @@ void strangers_on_accepted(struct controller *c, const struct env_event *e)
     if (security_protocol_of(conn->listener) == SECURITY_PLAINTEXT) return;
 
     maybe_evict(c, e->address);
-    conn_set_stranger(c, conn, true);
+    conn_set_pending(c, conn, true);
     if (security_authenticates(conn->listener) && !conn->listener->has_sasl)
         take_certificate(c, conn);
 }
@@ -238,7 +238,7 @@ static bool admit_hello(struct controller *c, struct conn *conn, const struct rp
                                                   NODE_BROKER, id, why));
     if (!is_allowed) return refuse(c, conn, NODE_REFUSAL_PRINCIPAL, why);
 
-    conn_set_stranger(c, conn, false);
+    conn_set_pending(c, conn, false);
     return true;
 }
 
@@ -283,7 +283,7 @@ static bool admit_node_frame(struct controller *c, struct conn *conn, const stru
     return refuse(c, conn, NODE_REFUSAL_NODE_ID, why);
 }
 
-bool strangers_admit(struct controller *c, struct conn *conn, const struct rpc_msg *msg)
+bool listeners_admit(struct controller *c, struct conn *conn, const struct rpc_msg *msg)
 {
     const struct listener_security *l = conn->listener;
     if (l == NULL) return true;
@@ -293,7 +293,7 @@ bool strangers_admit(struct controller *c, struct conn *conn, const struct rpc_m
     if (msg->kind == RPC_AUTHENTICATE && !l->has_sasl)
         return refuse(c, conn, NODE_REFUSAL_CREDENTIALS,
                       "the listener does not use SASL; check listener.security.protocol.map");
-    if (!conn->is_stranger) return true;
+    if (!conn->is_pending) return true;
     if (msg->kind == RPC_HELLO) return admit_hello(c, conn, msg);
     return refuse(c, conn, NODE_REFUSAL_PROTOCOL, "the first message is not a hello");
 }
