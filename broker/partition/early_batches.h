@@ -2,8 +2,8 @@
  *
  * The partition may appear before the producer's next batch arrives. It accepts any sequence from
  * an unknown producer, so that batch would overtake the refused one. The refusal is therefore kept
- * for some seconds and passed to the partition with the next batch (refusals.h). Pure; each shard
- * has one table.
+ * for some seconds and passed to the partition with the next batch (refusals.h). Pure. Each shard
+ * has a table for its connections and one for its partitions.
  */
 #ifndef BROKER_PARTITION_EARLY_BATCHES_H
 #define BROKER_PARTITION_EARLY_BATCHES_H

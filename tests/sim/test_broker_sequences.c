@@ -72,27 +72,49 @@ Test(broker_sequences, the_first_leader_reports_a_gap_immediately)
     rig_close(&r);
 }
 
+/* Sets the only replica of `partition`. Broker 1 is the rig's. */
+static void set_replica(struct rig *r, int32_t broker, int32_t epoch)
+{
+    struct meta_record record = {.kind = META_PARTITION};
+    record.partition.topic_id = r->topic_id;
+    record.partition.partition = partition;
+    record.partition.leader = broker == 1 ? 1 : META_NOBODY;
+    record.partition.leader_epoch = record.partition.partition_epoch = epoch;
+    record.partition.replicas = (struct id_set){.count = 1, .ids = {broker}};
+    if (broker == 1) record.partition.isr = record.partition.replicas;
+    struct meta_batch batch = {.level = 1, .count = 1, .records = &record};
+    rig_decide_batch(r, r->shards[0]->image.index + 1, 1, &batch);
+    rig_run_ms(r, 500);
+}
+
+static void expect_order_and_close(struct rig *r)
+{
+    cr_expect_eq(send(r, 1), KAFKA_NOT_LEADER_OR_FOLLOWER, "sequence 0 must come first");
+    cr_expect_eq(send(r, 0), KAFKA_NONE);
+    cr_expect_eq(send(r, 1), KAFKA_NONE);
+    partition = 0;
+    rig_close(r);
+}
+
 Test(broker_sequences, no_batch_overtakes_one_that_came_before_its_partition)
 {
     struct rig r;
     rig_open(&r, 2, 1);
     partition = RIG_PARTITIONS;
     cr_assert_eq(send(&r, 0), KAFKA_UNKNOWN_TOPIC_OR_PARTITION);
+    set_replica(&r, 1, 0);
+    expect_order_and_close(&r);
+}
 
-    struct meta_record added = {.kind = META_PARTITION};
-    added.partition.topic_id = r.topic_id;
-    added.partition.partition = partition;
-    added.partition.leader = 1;
-    added.partition.replicas = added.partition.isr = (struct id_set){.count = 1, .ids = {1}};
-    struct meta_batch batch = {.level = 1, .count = 1, .records = &added};
-    rig_decide_batch(&r, r.shards[0]->image.index + 1, 1, &batch);
-    rig_run_ms(&r, 500);
-
-    cr_expect_eq(send(&r, 1), KAFKA_NOT_LEADER_OR_FOLLOWER, "sequence 0 must come first");
-    cr_expect_eq(send(&r, 0), KAFKA_NONE);
-    cr_expect_eq(send(&r, 1), KAFKA_NONE);
-    partition = 0;
-    rig_close(&r);
+Test(broker_sequences, no_batch_overtakes_one_that_came_before_its_replica)
+{
+    struct rig r;
+    rig_open(&r, 2, 1);
+    partition = RIG_PARTITIONS;
+    set_replica(&r, 2, 0);
+    cr_assert_eq(send(&r, 0), KAFKA_NOT_LEADER_OR_FOLLOWER);
+    set_replica(&r, 1, 1);
+    expect_order_and_close(&r);
 }
 
 Test(broker_sequences, a_repeated_batch_is_answered_with_the_time_of_its_first_append)
