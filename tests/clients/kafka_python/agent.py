@@ -69,7 +69,7 @@ def group(group, topic, count, timeout_ms):
     try:
         values, end = [], time.monotonic() + timeout_ms / 1000
         while len(values) < count and time.monotonic() < end:
-            for batch in consumer.poll(timeout_ms=100, max_records=count - len(values)).values():
+            for batch in consumer.poll(timeout_ms=timeout_ms, max_records=count - len(values)).values():
                 values += [pack(r.value) for r in batch]
         consumer.commit()
         return {"values": values}

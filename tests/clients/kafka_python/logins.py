@@ -65,7 +65,8 @@ def secure_read(login, topic, group, count):
     try:
         values = []
         while len(values) < count:
-            values += [r.value.decode() for batch in consumer.poll(timeout_ms=100).values() for r in batch]
+            # A long timeout: the client never applies an assignment that arrives between two polls.
+            values += [r.value.decode() for batch in consumer.poll(timeout_ms=20000).values() for r in batch]
         consumer.commit()
         return {"values": values}
     finally:
