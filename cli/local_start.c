@@ -119,7 +119,10 @@ static bool has_died(struct starting_node *w)
 {
     int status = 0;
     if (maybe_restart(w)) return false;
-    if (w->child != 0 && waitpid(w->child, &status, WNOHANG) == w->child) {
+    pid_t exited = w->child != 0 ? waitpid(w->child, &status, WNOHANG) : -1;
+    if (exited == 0) return false; /* If it exits right now, the next call gets its status. */
+
+    if (exited > 0) {
         if (WIFSIGNALED(status)) {
             fail("%s was killed by signal %d (%s)", w->node->name, WTERMSIG(status),
                  strsignal(WTERMSIG(status)));
