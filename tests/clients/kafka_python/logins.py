@@ -30,9 +30,9 @@ def connect(kind, login, *topics, **more):
     refusals = Refusals()
     logging.getLogger("kafka").addHandler(refusals)
     try:
-        for _ in range(20):
+        for seconds in (1, 2, 4, 8, 16):
             try:
-                return kind(*topics, **settings(login), bootstrap_timeout_ms=1000, **more)
+                return kind(*topics, **settings(login), bootstrap_timeout_ms=1000 * seconds, **more)
             except KafkaTimeoutError:
                 if refusals.found:
                     raise refusals.found[0] from None
