@@ -184,6 +184,8 @@ struct meta_security {
     /* The last decision that changed any of this. A snapshot without any such object restores 0, so
      * compare it for equality only. */
     uint64_t changed_index;
+    uint64_t acls_index; /* The same for ACLs only. */
+    uint64_t quotas_index;
     struct meta_acl_resource *resources;
     uint32_t acl_count;
     struct meta_acl *acls;                    /* Those of all resources, by binding. */

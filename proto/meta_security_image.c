@@ -481,6 +481,8 @@ void meta_security_apply(struct meta_security *security, uint64_t index,
                          const struct meta_record *r)
 {
     if (index > security->changed_index) security->changed_index = index;
+    if (r->kind == META_ACL || r->kind == META_ACL_REMOVED) security->acls_index = index;
+    if (r->kind == META_QUOTA || r->kind == META_QUOTA_REMOVED) security->quotas_index = index;
 
     switch ((int)r->kind) {
     case META_ACL: apply_acl(security, &r->acl); return;

@@ -152,7 +152,7 @@ enum authorization_age authorization_age(struct shard *s, const struct request *
         s->authorization->outdated_count++;
         return AUTHORIZATION_OUTDATED;
     }
-    bool is_same = r->access->security_index == s->image.security.changed_index;
+    bool is_same = r->access->security_index == s->image.security.acls_index;
     return is_same ? AUTHORIZATION_CURRENT : AUTHORIZATION_CHANGED;
 }
 
@@ -295,7 +295,7 @@ bool authorization_handle(struct shard *s, struct request *r, const struct kafka
     r->access = zeroed(sizeof *r->access);
     *r->access = (struct request_access){.sender = sender_of(s, r->conn),
                                          .client_id = h->client_id,
-                                         .security_index = s->image.security.changed_index,
+                                         .security_index = s->image.security.acls_index,
                                          .denials = writer_with(ARENA_BYTES)};
     r->access->sender->refs++;
     /* Clients give up after an authorization error. After this they retry, at any broker. */
@@ -322,8 +322,8 @@ void authorization_on_image(struct shard *s)
 
     staleness_update(s);
     /* Regular expressions of groups may match other topics now. */
-    if (a->security_index != s->image.security.changed_index) groups_on_topics_changed(&s->groups);
-    a->security_index = s->image.security.changed_index;
+    if (a->security_index != s->image.security.acls_index) groups_on_topics_changed(&s->groups);
+    a->security_index = s->image.security.acls_index;
     if (s->number != 1 || s->awaits_unfencing || a->has_logged_level) return;
 
     a->has_logged_level = true;

@@ -21,7 +21,7 @@ struct authorization {
     uint64_t confirmed_ms;       /* The image has all metadata that were committed by then. */
     struct confirmation awaited; /* The oldest one that the image has not reached. */
     struct confirmation newest;
-    uint64_t security_index; /* The changed_index of the last turn. */
+    uint64_t security_index; /* The acls_index of the last turn. */
     uint64_t outdated_count;
     bool has_logged_stale;
     bool has_logged_level;
@@ -39,7 +39,7 @@ struct conn_access {
 struct request_access {
     struct conn_access *sender;
     struct slice client_id;
-    uint64_t security_index; /* The changed_index when the request was checked. */
+    uint64_t security_index; /* The acls_index when the request was checked. */
     bool only_reads;         /* It is checked again before its response. */
     bool is_filtered;
     struct writer denials;

@@ -400,10 +400,10 @@ static void on_image(struct shard *s)
 {
     struct quotas *q = s->quotas;
     const struct meta_security *security = &s->image.security;
-    if (q->changed_index == security->changed_index) return;
+    if (q->changed_index == security->quotas_index) return;
 
     bool had_ip_quotas = q->has_ip_quotas;
-    q->changed_index = security->changed_index;
+    q->changed_index = security->quotas_index;
     q->has_client_quotas = q->has_ip_quotas = false;
     for (const struct meta_quota *m = security->quotas; m != NULL; m = m->hh.next) {
         bool is_ip = m->entity.names[META_QUOTA_IP].data != NULL;

@@ -201,6 +201,8 @@ Test(security_image, snapshots_and_copies_have_every_object)
     cr_assert_eq(apply((struct meta_record){META_SCRAM, .scram = scram}), 0);
     cr_assert_eq(apply((struct meta_record){META_TOKEN, .token = token}), 0);
     cr_assert_eq(set_quota("", "", NULL, META_QUOTA_REQUEST_PERCENTAGE, 0.5), 0);
+    cr_expect_eq(image.security.acls_index, image.index - 3);
+    cr_expect_eq(image.security.quotas_index, image.index);
 
     struct meta_image copy = {0}, read = {0};
     struct writer w = writer_with(4096);
