@@ -28,7 +28,7 @@ broker = static_library('broker', net_sources, files(
   'api/auto_upgrade.c', 'api/find_coordinator.c',
   'api/sasl.c', 'api/admin.c', 'api/alter_log_dirs.c', 'api/auto_create.c', 'api/cluster.c', 'api/common.c', 'api/config_resources.c', 'api/configs.c', 'api/fetch.c', 'api/fetch_sessions.c', 'api/groups.c',
   'api/handshake.c', 'api/log_dirs.c', 'api/metadata.c', 'api/reassignments.c', 'api/offsets.c', 'api/producer_ids.c', 'api/produce.c', 'api/table.c',
-  'api/coordinated.c',
+  'api/alter_configs.c', 'api/coordinated.c',
   'api/acls.c', 'api/credentials.c', 'api/quotas.c', 'api/tokens.c',
   'coordinator/confirmation.c', 'coordinator/coordinator.c', 'coordinator/load.c',
   'coordinator/requests.c', 'coordinator/writes.c',

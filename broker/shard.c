@@ -312,6 +312,8 @@ static void on_job(struct shard *s, struct job *job)
         deleted_replicas_on_job(s, job);
     } else if (job->link.kind == COORDINATOR_JOB_LOAD) {
         coordinators_on_job(job);
+    } else if (job->link.kind == TLS_CHECK_JOB_KIND) {
+        alter_configs_on_job(s, job);
     } else if (!gate_on_job(s, job)) {
         partition_on_job(partition_of_job(job), job);
     }

@@ -54,6 +54,10 @@ MUST_USE int tls_open(const struct tls_settings *settings, struct tls_context **
 MUST_USE int tls_update(struct tls_context *context, const struct tls_settings *settings,
                         char error[TLS_ERROR_MAX]);
 
+/* Returns what tls_update() would return, and changes nothing. */
+MUST_USE int tls_validate_update(struct tls_context *context, const struct tls_settings *settings,
+                                 char error[TLS_ERROR_MAX]);
+
 /* Returns when the context's own certificate expires, in milliseconds since 1970; 0 if it has none.
  * It reads no file, so an actor may call it. */
 int64_t tls_expiry_ms(struct tls_context *context);

@@ -18,9 +18,11 @@
 #define UNSTABLE_POLLS_MAX 2 /* A file that changes all the time is loaded after this many. */
 
 /* clang-format off */
+#define IDENTITY_TEXTS(X)                                                     \
+    X(keystore_location) X(keystore_password) X(key_password) X(keystore_key) \
+    X(keystore_certificate_chain)
 #define SETTINGS_TEXTS(X)                                                                  \
-    X(name) X(keystore_location) X(keystore_password) X(key_password) X(keystore_key)      \
-    X(keystore_certificate_chain) X(truststore_location) X(truststore_password)            \
+    IDENTITY_TEXTS(X) X(name) X(truststore_location) X(truststore_password)                \
     X(truststore_certificates) X(crl_location) X(denied_certificates) X(enabled_protocols) \
     X(cipher_suites)
 /* clang-format on */
@@ -86,6 +88,22 @@ static char *copy_settings(struct tls_settings *to, const struct tls_settings *f
     SETTINGS_TEXTS(X)
 #undef X
     return texts;
+}
+
+static bool is_same_text(const char *a, const char *b)
+{
+    return strcmp(a == NULL ? "" : a, b == NULL ? "" : b) == 0;
+}
+
+/* The key store is then not loaded again, so an invalid file does not delay a revocation. The
+ * caller holds load_lock. */
+static bool keeps_identity(const struct tls_context *c, const struct tls_settings *settings)
+{
+    bool is_same = c->ssl != NULL;
+#define X(member) is_same = is_same && is_same_text(c->settings.member, settings->member);
+    IDENTITY_TEXTS(X)
+#undef X
+    return is_same;
 }
 
 static void digest_status(const char *path, EVP_MD_CTX *digest)
@@ -343,7 +361,9 @@ int tls_update(struct tls_context *c, const struct tls_settings *settings,
     for (int part = 0; part < TLS_PART_COUNT; part++) {
         files[part].content = digest_files(&copy, (enum tls_part)part, tls_store_digest);
     }
-    int rc = load(c, &copy, true, true, why);
+    bool loads_identity = !keeps_identity(c, &copy);
+    if (!loads_identity) files[TLS_PART_IDENTITY] = c->files[TLS_PART_IDENTITY];
+    int rc = load(c, &copy, loads_identity, true, why);
     if (rc == 0) {
         OPENSSL_clear_free(c->texts, c->texts_size);
         c->settings = copy;
@@ -381,5 +401,24 @@ int tls_open(const struct tls_settings *settings, struct tls_context **out,
     } else {
         tls_context_unref(c);
     }
+    return rc;
+}
+
+int tls_validate_update(struct tls_context *c, const struct tls_settings *settings,
+                        char error[TLS_ERROR_MAX])
+{
+    struct tls_settings trial = *settings;
+    CHECK(CRYPTO_THREAD_read_lock(c->load_lock) == 1);
+    if (keeps_identity(c, settings)) {
+#define X(member) trial.member = NULL;
+        IDENTITY_TEXTS(X)
+#undef X
+        trial.is_client_only = true;
+    }
+    CHECK(CRYPTO_THREAD_unlock(c->load_lock) == 1);
+
+    struct tls_context *other = NULL;
+    int rc = tls_open(&trial, &other, error);
+    tls_close(other);
     return rc;
 }

@@ -201,31 +201,73 @@ static void describe(const struct tls_trust *trust, X509_STORE_CTX *run, bool is
     }
 }
 
+struct verification {
+    X509_STORE *store;
+    X509 *certificate;
+    STACK_OF(X509) * others;
+    bool is_server;
+    unsigned long flags;
+};
+
+/* `anchor` replaces the store, unless it is NULL. The result has the error, and the chain. */
+static X509_STORE_CTX *run_verification(const struct verification *v, X509 *anchor)
+{
+    X509_STORE_CTX *run = X509_STORE_CTX_new();
+    STACK_OF(X509) *anchors = sk_X509_new_null();
+    CHECK(run != NULL && anchors != NULL);
+    CHECK(X509_STORE_CTX_init(run, v->store, v->certificate, v->others) == 1);
+    CHECK(X509_STORE_CTX_set_default(run, v->is_server ? "ssl_server" : "ssl_client") == 1);
+    X509_STORE_CTX_set_flags(run, v->flags | X509_V_FLAG_PARTIAL_CHAIN | X509_V_FLAG_TRUSTED_FIRST);
+    X509_STORE_CTX_set_depth(run, DEPTH_MAX);
+    X509_VERIFY_PARAM_set_auth_level(X509_STORE_CTX_get0_param(run), SECURITY_LEVEL);
+    if (anchor != NULL) {
+        CHECK(sk_X509_push(anchors, anchor) > 0);
+        X509_STORE_CTX_set0_trusted_stack(run, anchors);
+    }
+    if (X509_verify_cert(run) != 1 && X509_STORE_CTX_get_error(run) == X509_V_OK)
+        X509_STORE_CTX_set_error(run, X509_V_ERR_UNSPECIFIED);
+    sk_X509_free(anchors);
+    return run;
+}
+
+/* Of several CAs with one name, OpenSSL tries only the first, unless the certificate has an
+ * authority key identifier. A trust store has two such CAs while one replaces the other. */
+static X509_STORE_CTX *try_other_anchors(const struct tls_trust *trust,
+                                         const struct verification *v, X509_STORE_CTX *failed)
+{
+    const STACK_OF(X509) *chain = X509_STORE_CTX_get0_chain(failed);
+    const X509 *tried = sk_X509_value(chain, sk_X509_num(chain) - 1);
+    for (int i = 0; tried != NULL && i < sk_X509_num(trust->anchors.certificates); i++) {
+        X509 *anchor = sk_X509_value(trust->anchors.certificates, i);
+        if (X509_subject_name_cmp(anchor, tried) != 0 || X509_cmp(anchor, tried) == 0) continue;
+        X509_STORE_CTX *run = run_verification(v, anchor);
+        if (X509_STORE_CTX_get_error(run) == X509_V_OK) {
+            X509_STORE_CTX_free(failed);
+            return run;
+        }
+        X509_STORE_CTX_free(run);
+    }
+    return failed;
+}
+
 static int verify(const struct tls_trust *trust, X509 *certificate, STACK_OF(X509) * others,
                   bool is_server, unsigned long flags, STACK_OF(X509) * *chain,
                   struct tls_failure *failure)
 {
-    X509_STORE *store = trust->store;
-    if (store == NULL) {
+    struct verification v = {trust->store, certificate, others, is_server, flags};
+    if (v.store == NULL) {
         CHECK(CRYPTO_THREAD_run_once(&system_once, open_system_store) == 1);
-        store = system_store;
+        v.store = system_store;
     }
-    X509_STORE_CTX *run = X509_STORE_CTX_new();
-    CHECK(run != NULL);
-    CHECK(X509_STORE_CTX_init(run, store, certificate, others) == 1);
-    CHECK(X509_STORE_CTX_set_default(run, is_server ? "ssl_server" : "ssl_client") == 1);
-    X509_STORE_CTX_set_flags(run, flags | X509_V_FLAG_PARTIAL_CHAIN | X509_V_FLAG_TRUSTED_FIRST);
-    X509_STORE_CTX_set_depth(run, DEPTH_MAX);
-    X509_VERIFY_PARAM_set_auth_level(X509_STORE_CTX_get0_param(run), SECURITY_LEVEL);
+    X509_STORE_CTX *run = run_verification(&v, NULL);
+    if (X509_STORE_CTX_get_error(run) == X509_V_ERR_CERT_SIGNATURE_FAILURE)
+        run = try_other_anchors(trust, &v, run);
 
-    int result;
-    if (X509_verify_cert(run) == 1) {
+    int result = X509_STORE_CTX_get_error(run);
+    if (result == X509_V_OK)
         result = check_revocation(trust, X509_STORE_CTX_get0_chain(run), is_server, failure);
-    } else {
-        result = X509_STORE_CTX_get_error(run);
-        if (result == X509_V_OK) result = X509_V_ERR_UNSPECIFIED;
+    else
         describe(trust, run, is_server, failure);
-    }
     if (result == X509_V_OK && chain != NULL) {
         *chain = X509_STORE_CTX_get1_chain(run);
         CHECK(*chain != NULL);

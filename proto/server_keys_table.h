@@ -619,7 +619,7 @@ X("socket.send.buffer.bytes", NUMBER, NO_EFFECT, BOTH, NULL, -1, INT32_MAX,
 X("ssl.allow.dn.changes", FLAG, NO_EFFECT, BOTH, NULL, 0, 0, ANY_SUBJECT)
 X("ssl.allow.san.changes", FLAG, NO_EFFECT, BOTH, NULL, 0, 0, ANY_SUBJECT)
 X("ssl.cipher.suites", WORDS, SECURITY, BOTH, NULL, 0, 0,
-  "allowed cipher suites, by their IANA names; default: OpenSSL's")
+  "allowed cipher suites, by their IANA names; default: AES-GCM and ChaCha20 with forward secrecy")
 X("ssl.client.auth", TEXT, SECURITY, BOTH, "none", 0, 0,
   "client certificates are required, requested or not used (none); on a SASL_SSL listener, only "
   "the key with its prefix counts")
@@ -727,7 +727,7 @@ X("group.share.enable", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, NO_SHARE)
 X("host.name", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, OLD_LISTENERS)
 X("inter.broker.protocol.version", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, OLD_VERSIONS)
 X("listener.name.*", TEXT, SECURITY, BOTH, NULL, 0, 0,
-  "NAME.KEY sets a TLS, SASL or connection key of this table for one listener, and "
+  "NAME.KEY sets a TLS or SASL key, or max.connection.creation.rate, for one listener, and "
   "NAME.MECHANISM.KEY for one of its mechanisms; other keys have no effect here")
 X("log.message.downconversion.enable", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, OLD_VERSIONS)
 X("log.message.format.version", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, OLD_VERSIONS)

@@ -74,20 +74,21 @@ bool handle_forward(struct shard *s, struct request *r, struct slice body)
     return true;
 }
 
-/* Returns false if the request is malformed, or the scratch arena is full. */
-static bool answer_with_error(struct shard *s, struct request *r, const struct post_admin *post)
+void forward_refuse(struct shard *s, struct request *r, struct slice body, int16_t code,
+                    const char *message)
 {
     s->scratch.used = 0;
     void *request = arena_take(&s->scratch, 1, r->api->request->size);
-    if (request == NULL || request_decode(s, r, buf_slice(post->body), request) != 0) return false;
-
-    const char *text =
-        post->error == KAFKA_NOT_CONTROLLER ? NO_CONTROLLER : kafka_error_text(post->error);
     struct error_report error = {
-        .code = post->error, .message = slice_of_text(text), .image = &s->image};
-    const void *response = error_response(r->api, r->version.number, request, &error, &s->scratch);
-    if (response != NULL) request_answer(s, r, response);
-    return response != NULL;
+        .code = code, .message = slice_of_text(message), .image = &s->image};
+    const void *response = NULL;
+    if (code != KAFKA_NONE && request != NULL && request_decode(s, r, body, request) == 0)
+        response = error_response(r->api, r->version.number, request, &error, &s->scratch);
+    /* If no error response is possible, the connection is closed and the client retries. */
+    if (response != NULL)
+        request_answer(s, r, response);
+    else
+        request_answer_nothing(s, r, true);
 }
 
 void forward_on_back(struct shard *s, struct post_admin *post)
@@ -95,14 +96,13 @@ void forward_on_back(struct shard *s, struct post_admin *post)
     struct request *r = post->request;
     if (r != NULL) r->throttle_ms = post->throttle_ms;
     if (r != NULL && post->response != NULL) {
-        r->throttle_ms = post->throttle_ms;
         request_answer_body(s, r, buf_slice(post->response));
     } else if (r != NULL) {
         log_warn(s->env, "%s cannot be answered: %s. Is a majority of the controllers up?",
                  r->api->name, kafka_error_name(post->error));
-        /* If no error response is possible, the connection is closed and the client retries. */
-        bool is_answered = post->error != KAFKA_NONE && answer_with_error(s, r, post);
-        if (!is_answered) request_answer_nothing(s, r, true);
+        const char *message =
+            post->error == KAFKA_NOT_CONTROLLER ? NO_CONTROLLER : kafka_error_text(post->error);
+        forward_refuse(s, r, buf_slice(post->body), post->error, message);
     }
     buf_unref(post->body);
     buf_unref(post->response);

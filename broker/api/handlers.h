@@ -22,13 +22,13 @@
     X(DESCRIBE_TOPIC_PARTITIONS, describe_topic_partitions)          \
     X(DESCRIBE_CONFIGS, describe_configs)         /* configs.c */    \
     X(LIST_CONFIG_RESOURCES, list_config_resources) /* config_resources.c */ \
+    X(INCREMENTAL_ALTER_CONFIGS, alter_configs)   /* alter_configs.c */ \
+    X(ALTER_CONFIGS, alter_configs)                                  \
     X(DESCRIBE_LOG_DIRS, describe_log_dirs)       /* log_dirs.c */   \
     X(ALTER_REPLICA_LOG_DIRS, alter_log_dirs)     /* alter_log_dirs.c */ \
     X(CREATE_TOPICS, forward)                     /* admin.c: to the controller */ \
     X(DELETE_TOPICS, forward)                                        \
     X(CREATE_PARTITIONS, forward)                                    \
-    X(INCREMENTAL_ALTER_CONFIGS, forward)                            \
-    X(ALTER_CONFIGS, forward)                                        \
     X(ELECT_LEADERS, forward)                                        \
     X(DESCRIBE_QUORUM, forward)                                      \
     X(ALTER_PARTITION_REASSIGNMENTS, forward)                        \
@@ -96,6 +96,13 @@ void producer_ids_turn(struct shard *s);
 /* Messages that come back from the controller link. */
 void forward_on_back(struct shard *s, struct post_admin *post);
 void producer_ids_on_back(struct shard *s, struct post_producer_ids *post);
+
+#define TLS_CHECK_JOB_KIND 0x54430000u
+void alter_configs_on_job(struct shard *s, struct job *job);
+
+/* Answers a request that would be forwarded with one error for all its entries (admin.c). */
+void forward_refuse(struct shard *s, struct request *r, struct slice body, int16_t code,
+                    const char *message);
 
 /* Sends a request to the active controller (admin.c). `r` gets the response; it may be NULL. Takes
  * ownership of `body`. */

@@ -16,6 +16,7 @@
 #include "common/check.h"
 #include "common/crypto/download_response.h"
 #include "common/text.h"
+#include "common/tls_identity.h"
 #include "common/tls_store.h"
 
 #define CANCEL_CHECK_MS 100
@@ -197,6 +198,19 @@ static int load_trust_store(struct transfer *t, const struct tls_settings *setti
     return rc == 0 ? 0 : -ERR_INVALID;
 }
 
+static int load_key_store(struct transfer *t, const struct tls_settings *settings)
+{
+    struct tls_identity own = {0};
+    char error[TLS_ERROR_MAX];
+    int rc = tls_identity_open(&own, settings, error);
+    if (rc != 0) strbuf_printf(t->cause, "%s", error);
+    if (rc == 0 && own.key != NULL &&
+        SSL_CTX_use_cert_and_key(t->context, own.certificate, own.key, own.chain, 1) != 1)
+        rc = fail(t, "the client certificate cannot be used", openssl_reason());
+    tls_identity_close(&own);
+    return rc == 0 ? 0 : -ERR_INVALID;
+}
+
 static int open_context(struct transfer *t)
 {
     t->context = SSL_CTX_new(TLS_client_method());
@@ -212,18 +226,14 @@ static int open_context(struct transfer *t)
     CHECK(X509_VERIFY_PARAM_set_flags(rules, X509_V_FLAG_PARTIAL_CHAIN) == 1);
     X509_VERIFY_PARAM_set_hostflags(rules, X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS);
 
-    const struct tls_settings *trust = t->options->trust;
-    if (trust != NULL &&
-        (trust->truststore_location != NULL || trust->truststore_certificates != NULL))
-        return load_trust_store(t, trust);
+    const struct tls_settings *tls = t->options->tls;
+    int rc = tls == NULL ? 0 : load_key_store(t, tls);
+    if (rc != 0) return rc;
+    if (tls != NULL && (tls->truststore_location != NULL || tls->truststore_certificates != NULL))
+        return load_trust_store(t, tls);
+    if (SSL_CTX_set_default_verify_paths(t->context) == 1) return 0;
 
-    const char *path = t->options->trust_path;
-    if (path == NULL ? SSL_CTX_set_default_verify_paths(t->context) == 1
-                     : SSL_CTX_load_verify_file(t->context, path) == 1)
-        return 0;
-
-    strbuf_printf(t->cause, "cannot read PEM certificates from %s",
-                  path == NULL ? "the system's trust store" : path);
+    strbuf_printf(t->cause, "cannot read the system's trust store");
     return -ERR_INVALID;
 }
 

@@ -21,15 +21,14 @@
 
 struct download_options {
     const char *url;
-    const char *trust_path; /* A PEM file with CA certificates. NULL: those of the system. */
-    const struct tls_settings *trust; /* Optional. Its trust store replaces `trust_path`. */
-    uint32_t timeout_ms;              /* For everything; but it cannot interrupt the resolver. */
+    const struct tls_settings *tls; /* Optional: a trust store, and a client certificate. */
+    uint32_t timeout_ms;            /* For everything; but it cannot interrupt the resolver. */
     size_t size_max;
     const struct count *cancel; /* Optional. Another thread sets it to end the download. */
 };
 
 /* For https:, it verifies the certificate and the host name. Returns 0, and the caller closes
- * `body`. Otherwise it returns -ERR_INVALID for the URL or the trust file, or -ERR_IO, and appends
+ * `body`. Otherwise it returns -ERR_INVALID for the URL or a store, or -ERR_IO, and appends
  * to `cause`. That text has no part of the URL, which may contain a secret. */
 MUST_USE int download_get(const struct download_options *o, struct writer *body,
                           struct strbuf *cause);

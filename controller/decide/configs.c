@@ -234,6 +234,16 @@ static struct slice without_blanks(struct slice text)
     return text;
 }
 
+/* ${provider:key} */
+static bool has_provider_variable(struct slice value)
+{
+    const uint8_t *begin = value.size > 0 ? memmem(value.data, value.size, "${", 2) : NULL;
+    if (begin == NULL) return false;
+
+    const uint8_t *end = memchr(begin, '}', value.size - (size_t)(begin - value.data));
+    return end != NULL && memchr(begin, ':', (size_t)(end - begin)) != NULL;
+}
+
 /* Only the broker can tell whether the value loads. No message has it: it may be a secret. */
 static struct refusal change_tls(const struct resource *r, const struct renewable_key *key,
                                  int8_t operation, struct slice name, struct slice value)
@@ -257,8 +267,14 @@ static struct refusal change_tls(const struct resource *r, const struct renewabl
         return REFUSE(r->d, KAFKA_INVALID_REQUEST,
                       "the value of %.*s has a zero byte or more than %d bytes", SLICE_TEXT(name),
                       META_VALUE_MAX);
+    value = without_blanks(value);
+    if (has_provider_variable(value))
+        return REFUSE(r->d, KAFKA_INVALID_REQUEST,
+                      "%.*s: variables of config.providers work only in the properties file; "
+                      "set the value itself",
+                      SLICE_TEXT(name));
     refusal = security_check_level(r->image, "TLS settings in the metadata", r->d);
-    if (refusal.error == 0) add_config(r, name, without_blanks(value));
+    if (refusal.error == 0) add_config(r, name, value);
     return refusal;
 }
 

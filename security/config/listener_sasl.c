@@ -113,13 +113,8 @@ static struct sasl_user login_of(struct entries e, enum sasl_mechanism mechanism
 
 /* ---- The mechanisms. ---- */
 
-static void read_plain(struct settings *s, struct listener_security *l, struct entries e)
+static void read_users(struct settings *s, struct listener_security *l, struct entries e)
 {
-    if (e.count == 0)
-        settings_refuse(s,
-                        "listener %s has PLAIN but no users; set %s" JAAS_VALUE "=" JAAS_PLAIN
-                        " required user_NAME=\"password\"; or use a JAAS file with KafkaServer",
-                        l->name, settings_prefix(s));
     size_t capacity = 0;
     for (uint32_t i = 0; i < e.count; i++) capacity += HASH_COUNT(e.first[i].options);
     l->plain_users = settings_allocate(s, capacity, sizeof *l->plain_users);
@@ -132,6 +127,16 @@ static void read_plain(struct settings *s, struct listener_security *l, struct e
                 l->plain_users[l->plain_user_count++] = user;
         }
     }
+}
+
+static void read_plain(struct settings *s, struct listener_security *l, struct entries e)
+{
+    if (e.count == 0)
+        settings_refuse(s,
+                        "listener %s has PLAIN but no users; set %s" JAAS_VALUE "=" JAAS_PLAIN
+                        " required user_NAME=\"password\"; or use a JAAS file with KafkaServer",
+                        l->name, settings_prefix(s));
+    read_users(s, l, e);
     if (l->plain_user_count == 0)
         config_note(s->c, "listener %s has PLAIN, but its PlainLoginModule has no user_NAME option",
                     l->name);
@@ -193,6 +198,9 @@ static void read_oauth(struct settings *s, struct oauth_options *o, struct entri
         .keystore_location = option_of(e, JAAS_OAUTHBEARER, "ssl.keystore.location"),
         .keystore_password = option_of(e, JAAS_OAUTHBEARER, "ssl.keystore.password"),
         .key_password = option_of(e, JAAS_OAUTHBEARER, "ssl.key.password"),
+        .keystore_key = option_of(e, JAAS_OAUTHBEARER, "ssl.keystore.key"),
+        .keystore_certificate_chain =
+            option_of(e, JAAS_OAUTHBEARER, "ssl.keystore.certificate.chain"),
         .truststore_location = option_of(e, JAAS_OAUTHBEARER, "ssl.truststore.location"),
         .truststore_password = option_of(e, JAAS_OAUTHBEARER, "ssl.truststore.password"),
         .truststore_certificates = option_of(e, JAAS_OAUTHBEARER, "ssl.truststore.certificates"),
@@ -285,6 +293,11 @@ static void read_link(struct settings *s, struct listener_security *l, const cha
         settings_refuse(s, "%s=%s is missing from %s of listener %s", key, text,
                         settings_name(s, MECHANISMS), l->name);
 
+    if (l->is_served && (l->mechanisms & 1u << SASL_PLAIN) == 0) {
+        /* The passwords of the other nodes. */
+        s->mechanism = security_mechanism_name(SASL_PLAIN);
+        read_users(s, l, read_entries(s));
+    }
     s->mechanism = security_mechanism_name(m);
     l->login = login_of(read_entries(s), m);
     l->login_mechanism = m;

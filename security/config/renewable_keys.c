@@ -2,8 +2,11 @@
 
 #include <ctype.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
+#include "common/check.h"
+#include "common/crypto/crypto.h"
 #include "proto/server_keys.h"
 #include "proto/topic_configs.h"
 
@@ -54,21 +57,53 @@ const struct renewable_key *renewable_key_find(struct slice name)
     return NULL;
 }
 
-const char **renewable_text_at(struct tls_settings *settings, uint32_t index)
+/* Returns the place of the text of key number `index`; NULL after the last one. */
+static const char **text_at(struct tls_settings *settings, uint32_t index)
 {
     if (index >= KEY_COUNT || KEYS[index].member == 0) return NULL;
     return (const char **)(void *)((char *)settings + KEYS[index].member);
 }
 
-static const char *find_value(const struct meta_image *image, const char *broker,
+void renewable_texts_copy(struct tls_settings *to, const struct tls_settings *from)
+{
+    *to = *from;
+    const char **text;
+    for (uint32_t i = 0; (text = text_at(to, i)) != NULL; i++) {
+        if (*text == NULL) continue;
+        *text = strdup(*text);
+        CHECK(*text != NULL);
+    }
+}
+
+void renewable_texts_free(struct tls_settings *settings)
+{
+    const char **text;
+    for (uint32_t i = 0; (text = text_at(settings, i)) != NULL; i++) {
+        char *own = (char *)(uintptr_t)*text;
+        if (own != NULL) crypto_wipe(own, strlen(own));
+        free(own);
+        *text = NULL;
+    }
+}
+
+bool renewable_texts_equal(struct tls_settings *a, struct tls_settings *b)
+{
+    for (uint32_t i = 0; text_at(a, i) != NULL; i++) {
+        const char *x = *text_at(a, i), *y = *text_at(b, i);
+        if (x == NULL || y == NULL ? x != y : strcmp(x, y) != 0) return false;
+    }
+    return true;
+}
+
+static const char *find_value(renewable_lookup *lookup, const void *context, const char *broker,
                               const char *listener, const struct renewable_key *key)
 {
     char name[META_KEY_MAX + 1];
     (void)snprintf(name, sizeof name, CONFIG_LISTENER_PREFIX "%.63s.%s", listener, key->name);
     for (char *at = name; *at != '\0'; at++) *at = (char)tolower((uint8_t)*at);
-    const char *own = meta_config_find(image, CONFIG_RESOURCE_BROKER, broker, name);
+    const char *own = lookup(context, broker, name);
     if (own != NULL || !key->may_be_shared) return own;
-    return meta_config_find(image, CONFIG_RESOURCE_BROKER, "", name);
+    return lookup(context, "", name);
 }
 
 static bool is_set(const char *text)
@@ -76,15 +111,15 @@ static bool is_set(const char *text)
     return text != NULL && text[0] != '\0';
 }
 
-void renewable_keys_apply(const struct meta_image *image, int32_t broker, const char *listener,
-                          struct tls_settings *settings)
+void renewable_keys_apply_from(renewable_lookup *lookup, const void *context, int32_t broker,
+                               const char *listener, struct tls_settings *settings)
 {
     char id[16];
     (void)snprintf(id, sizeof id, "%d", broker);
     struct tls_settings found = {0};
     const char **text;
-    for (uint32_t i = 0; (text = renewable_text_at(&found, i)) != NULL; i++)
-        *text = find_value(image, id, listener, &KEYS[i]);
+    for (uint32_t i = 0; (text = text_at(&found, i)) != NULL; i++)
+        *text = find_value(lookup, context, id, listener, &KEYS[i]);
 
     /* A store is a file or PEM text. One in the metadata replaces either form. */
     if (is_set(found.keystore_key)) settings->keystore_location = NULL;
@@ -92,7 +127,18 @@ void renewable_keys_apply(const struct meta_image *image, int32_t broker, const 
         settings->keystore_key = settings->keystore_certificate_chain = NULL;
     if (is_set(found.truststore_certificates)) settings->truststore_location = NULL;
     if (is_set(found.truststore_location)) settings->truststore_certificates = NULL;
-    for (uint32_t i = 0; (text = renewable_text_at(&found, i)) != NULL; i++) {
-        if (*text != NULL) *renewable_text_at(settings, i) = is_set(*text) ? *text : NULL;
+    for (uint32_t i = 0; (text = text_at(&found, i)) != NULL; i++) {
+        if (*text != NULL) *text_at(settings, i) = is_set(*text) ? *text : NULL;
     }
+}
+
+static const char *find_in_image(const void *image, const char *broker, const char *key)
+{
+    return meta_config_find(image, CONFIG_RESOURCE_BROKER, broker, key);
+}
+
+void renewable_keys_apply(const struct meta_image *image, int32_t broker, const char *listener,
+                          struct tls_settings *settings)
+{
+    renewable_keys_apply_from(find_in_image, image, broker, listener, settings);
 }

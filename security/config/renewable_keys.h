@@ -22,7 +22,17 @@ const struct renewable_key *renewable_key_find(struct slice name);
 void renewable_keys_apply(const struct meta_image *image, int32_t broker, const char *listener,
                           struct tls_settings *settings);
 
-/* Returns the place of the text of key number `index` in `settings`; NULL after the last one. */
-const char **renewable_text_at(struct tls_settings *settings, uint32_t index);
+/* Returns the value of a key of a broker ("": of all brokers), or NULL. */
+typedef const char *renewable_lookup(const void *context, const char *broker, const char *key);
+
+/* The same with values from another source than an image. */
+void renewable_keys_apply_from(renewable_lookup *lookup, const void *context, int32_t broker,
+                               const char *listener, struct tls_settings *settings);
+
+/* Copies the settings. The copy owns its renewable texts until they are freed. */
+void renewable_texts_copy(struct tls_settings *to, const struct tls_settings *from);
+void renewable_texts_free(struct tls_settings *settings);
+
+bool renewable_texts_equal(struct tls_settings *a, struct tls_settings *b);
 
 #endif

@@ -21,6 +21,13 @@ static bool is_listed(const struct security_options *o, const char *principal, e
     return is_listed_for_any && !(role == NODE_CONTROLLER && has_own_entry);
 }
 
+bool node_identity_lists_user(const struct security_options *o, const char *name)
+{
+    char principal[PRINCIPAL_MAX + 1];
+    (void)snprintf(principal, sizeof principal, "User:%s", name);
+    return is_listed(o, principal, NODE_BROKER, NODE_ID_UNKNOWN);
+}
+
 static bool is_super_user(const struct security_options *o, const char *principal)
 {
     for (uint32_t i = 0; i < o->authorizer.super_user_count; i++) {

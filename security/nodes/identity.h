@@ -18,6 +18,9 @@ bool node_identity_allows(const struct node_auth *a, const struct listener_secur
                           const char *principal, enum node_role role, int64_t id,
                           char why[NODE_WHY_SIZE]);
 
+/* Whether node.principals lists the principal of this SASL user for any node. */
+bool node_identity_lists_user(const struct security_options *o, const char *name);
+
 /* Logs at startup what is weak about the listeners that this node uses for other nodes. */
 void node_identity_warn(const struct node_auth *a);
 

@@ -72,9 +72,8 @@ int jwks_load(struct fs *fs, const struct jwks_source *source, struct jwks **out
     }
     struct download_options options = {
         .url = source->url,
-        .trust_path = source->trust_path,
         .timeout_ms = source->timeout_ms == 0 ? JWKS_TIMEOUT_MS : source->timeout_ms,
-        .trust = source->trust,
+        .tls = source->tls,
         .size_max = JWKS_SIZE_MAX,
         .cancel = source->cancel,
     };

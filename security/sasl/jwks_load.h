@@ -17,10 +17,9 @@
 
 struct jwks_source {
     const char *url;
-    const char *trust_path; /* https: a PEM file with CA certificates. NULL: the system's. */
-    const struct tls_settings *trust; /* Optional. Its trust store replaces `trust_path`. */
-    uint32_t timeout_ms;              /* Of a download. 0: JWKS_TIMEOUT_MS. */
-    const struct count *cancel;       /* Optional. Another thread sets it to end a download. */
+    const struct tls_settings *tls; /* Optional: a trust store, and a client certificate. */
+    uint32_t timeout_ms;            /* Of a download. 0: JWKS_TIMEOUT_MS. */
+    const struct count *cancel;     /* Optional. Another thread sets it to end a download. */
 };
 
 /* Returns 0 and a set with one reference. Otherwise it returns -ERR_X and appends to `cause`.

@@ -7,6 +7,7 @@
 #include "broker/net/authorization/staleness.h"
 #include "common/check.h"
 #include "common/zeroed.h"
+#include "security/nodes/identity.h"
 
 #define USER_PREFIX "User:"
 #define TOKEN_HMAC_SIZE 64
@@ -37,8 +38,11 @@ void credentials_open(struct shard *s)
 
         a->local_users = zeroed((l->plain_user_count + 1) * sizeof *a->local_users);
         if (l->login.name != NULL) a->local_users[a->local_user_count++].user = &l->login;
-        for (uint32_t j = 0; j < l->plain_user_count; j++)
-            a->local_users[a->local_user_count++].user = &l->plain_users[j];
+        /* For SCRAM, all other users have the credentials of the metadata, as in Kafka. */
+        for (uint32_t j = 0; j < l->plain_user_count; j++) {
+            if (node_identity_lists_user(s->options->node.security, l->plain_users[j].name))
+                a->local_users[a->local_user_count++].user = &l->plain_users[j];
+        }
         a->own_login = *l;
         a->own_login.plain_users = &a->own_login.login;
         a->own_login.plain_user_count = l->login.name != NULL;

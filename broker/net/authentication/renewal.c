@@ -24,38 +24,6 @@ struct renewal {
     char logged_error[TLS_ERROR_MAX];
 };
 
-static void free_texts(struct tls_settings *settings)
-{
-    const char **text;
-    for (uint32_t i = 0; (text = renewable_text_at(settings, i)) != NULL; i++) {
-        char *own = (char *)(uintptr_t)*text;
-        if (own != NULL) crypto_wipe(own, strlen(own));
-        free(own);
-        *text = NULL;
-    }
-}
-
-static void set_wanted(struct renewal *r, const struct tls_settings *settings)
-{
-    free_texts(&r->wanted);
-    r->wanted = *settings;
-    const char **text;
-    for (uint32_t i = 0; (text = renewable_text_at(&r->wanted, i)) != NULL; i++) {
-        if (*text == NULL) continue;
-        *text = strdup(*text);
-        CHECK(*text != NULL);
-    }
-}
-
-static bool is_same(struct tls_settings *a, struct tls_settings *b)
-{
-    for (uint32_t i = 0; renewable_text_at(a, i) != NULL; i++) {
-        const char *x = *renewable_text_at(a, i), *y = *renewable_text_at(b, i);
-        if (x == NULL || y == NULL ? x != y : strcmp(x, y) != 0) return false;
-    }
-    return true;
-}
-
 void renewal_open(struct shard *s)
 {
     const struct security_options *o = s->options->node.security;
@@ -64,7 +32,7 @@ void renewal_open(struct shard *s)
         struct renewal *r = zeroed(sizeof *r);
         r->listener = &o->listeners[i];
         r->due_ms = ENV_NEVER;
-        set_wanted(r, &r->listener->tls);
+        renewable_texts_copy(&r->wanted, &r->listener->tls);
         r->next = s->authentication->renewal;
         s->authentication->renewal = r;
     }
@@ -75,7 +43,7 @@ void renewal_close(struct shard *s)
     struct renewal *r;
     while ((r = s->authentication->renewal) != NULL) {
         s->authentication->renewal = r->next;
-        free_texts(&r->wanted);
+        renewable_texts_free(&r->wanted);
         free(r);
     }
 }
@@ -119,9 +87,10 @@ static void compare_with_image(struct shard *s, struct renewal *r)
     struct tls_settings settings = r->listener->tls;
     renewable_keys_apply(&s->image, s->options->id, r->listener->name, &settings);
     r->may_differ = false;
-    if (is_same(&settings, &r->wanted)) return;
+    if (renewable_texts_equal(&settings, &r->wanted)) return;
 
-    set_wanted(r, &settings);
+    renewable_texts_free(&r->wanted);
+    renewable_texts_copy(&r->wanted, &settings);
     r->due_ms = 0;
     r->retry_ms = RETRY_FIRST_MS;
     r->logged_error[0] = '\0';

@@ -65,7 +65,7 @@ static void run_load(struct fs *fs, struct job *job)
 {
     struct signing_keys *k = (struct signing_keys *)(void *)job;
     const struct oauth_options *o = &k->listener->oauth;
-    struct jwks_source source = {.url = o->jwks_url, .trust = &o->jwks_tls, .cancel = &k->cancel};
+    struct jwks_source source = {.url = o->jwks_url, .tls = &o->jwks_tls, .cancel = &k->cancel};
     struct strbuf cause = {.to = k->cause, .size = sizeof k->cause};
     job->rc = jwks_load(fs, &source, &k->loaded, &cause);
 }

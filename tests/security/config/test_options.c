@@ -167,6 +167,21 @@ CASE(variables_in_the_style_of_bitnami_match_names_with_any_separator)
     }
 }
 
+CASE(the_passwords_of_other_nodes_are_read_without_the_mechanism_plain)
+{
+    static const char text[] =
+        "node.id=1\nprocess.roles=broker\ncontroller.quorum.voters=9@localhost:3\n"
+        "listeners=N://localhost:1\ncontroller.listener.names=C\ninter.broker.listener.name=N\n" MAP
+        "N:SASL_PLAINTEXT,C:PLAINTEXT\nsasl.enabled.mechanisms=SCRAM-SHA-512\n"
+        "sasl.mechanism.inter.broker.protocol=SCRAM-SHA-512\n"
+        "listener.name.n.scram-sha-512.sasl.jaas.config=" JAAS_SCRAM
+        " required username=\"one\" password=\"1\";\n"
+        "listener.name.n.plain.sasl.jaas.config=" JAAS_PLAIN " required user_two=\"2\";\n";
+    cr_assert_eq(load_as(text, no_variables, AS_IS), 0, "%s", c.error);
+    cr_expect_eq(b->inter_broker_listener->mechanisms, 1u << SASL_SCRAM_SHA_512);
+    cr_expect_eq(b->inter_broker_listener->plain_user_count, 1);
+}
+
 CASE(variables_in_the_style_of_confluent_name_a_jaas_file_and_secret_files)
 {
     char credentials[128];

@@ -11,6 +11,7 @@
 
 #include "common/crypto/download_response.h"
 #include "common/fs_real.h"
+#include "common/tls.h"
 #include "security/sasl/jwks_load.h"
 #include "tests/security/sasl/signer.h"
 
@@ -21,6 +22,7 @@
 
 static char directory[64];
 static char path[96];
+static const struct tls_settings trust = {.truststore_location = path, .is_client_only = true};
 static int listener;
 static int port;
 
@@ -209,12 +211,12 @@ Test(jwks_load, https_verifies_the_certificate_and_the_host_name)
     for (size_t i = 0; i < COUNT(cases); i++) {
         struct server server = {.response = OK "\r\n" BODY,
                                 .certificate = make_certificate(cases[i].names, cases[i].valid_s)};
-        struct jwks_source source = {.trust_path = cases[i].is_trusted ? path : NULL};
+        struct jwks_source source = {.tls = cases[i].is_trusted ? &trust : NULL};
         expect_download(server, cases[i].origin, source, cases[i].cause);
         X509_free(server.certificate);
     }
     expect_download((struct server){.response = ""}, "https://127.0.0.1",
-                    (struct jwks_source){.trust_path = path}, "TLS handshake failed");
+                    (struct jwks_source){.tls = &trust}, "TLS handshake failed");
 }
 
 Test(jwks_load, a_silent_server_an_invalid_url_and_a_closed_port_have_their_causes)
@@ -238,5 +240,5 @@ Test(jwks_load, a_silent_server_an_invalid_url_and_a_closed_port_have_their_caus
         (void)snprintf(url, sizeof url, "http%s://127.0.0.1:%d", is_https ? "s" : "", port);
         expect_load((struct jwks_source){.url = url, .timeout_ms = 30}, "timeout after 30 ms");
     }
-    expect_load((struct jwks_source){.url = url, .trust_path = path}, "cannot read PEM");
+    expect_load((struct jwks_source){.url = url, .tls = &trust}, "ssl.truststore.location");
 }

@@ -199,6 +199,20 @@ Test(tls_stores, a_failed_update_changes_nothing)
     tls_close(context);
 }
 
+Test(tls_stores, an_invalid_key_store_does_not_delay_a_revocation)
+{
+    char *own = text_of("%s%s", rig.server.key, rig.server.certificate);
+    struct tls_settings settings = {.keystore_location = write_text("own", own)};
+    struct tls_context *context = context_of(settings);
+    char error[TLS_ERROR_MAX] = "";
+    write_text("own", "invalid");
+    settings.denied_certificates = rig.client.fingerprint;
+    cr_expect_eq(tls_update(context, &settings, error), 0, "%s", error);
+    settings.keystore_password = "another";
+    cr_expect_neq(tls_update(context, &settings, error), 0);
+    tls_close(context);
+}
+
 /* Returns the cause, or -1 if the first certificate of the text is trusted. */
 static int cause_of(struct tls_settings settings, const char *text)
 {
@@ -230,6 +244,35 @@ Test(tls_stores, trust_stores_have_the_anchors_that_java_finds)
     cr_expect_eq(cause_of(SETTINGS(.truststore_location = write_file("a", der, size)), client), -1);
     OPENSSL_free(der);
     tls_store_close(&ca);
+}
+
+/* As `openssl x509 -req` issues it: only the name of the issuer identifies its CA. */
+static char *issue_without_key_id(const struct tls_issued *ca)
+{
+    struct tls_store s =
+        store_of(text_of("%s%s", ISSUE(ca, .subject = "CN=a").certificate, ca->key));
+    X509 *certificate = sk_X509_value(s.certificates, 0);
+    int at = X509_get_ext_by_NID(certificate, NID_authority_key_identifier, -1);
+    X509_EXTENSION_free(X509_delete_ext(certificate, at));
+    CHECK(X509_sign(certificate, s.keys[0], EVP_sha256()) > 0);
+    BIO *bio = BIO_new(BIO_s_mem());
+    CHECK(PEM_write_bio_X509(bio, certificate) == 1);
+    tls_store_close(&s);
+    return take_text(bio);
+}
+
+Test(tls_stores, an_old_and_a_new_ca_may_have_the_same_name)
+{
+    struct tls_issued next = ISSUE(NULL, .subject = "CN=Test CA", .is_ca = true);
+    struct tls_issued foreign = ISSUE(NULL, .subject = "CN=Test CA", .is_ca = true);
+    struct tls_settings s = {.truststore_certificates =
+                                 text_of("%s%s", rig.ca.certificate, next.certificate)};
+    cr_expect_eq(cause_of(s, issue_without_key_id(&rig.ca)), -1);
+    cr_expect_eq(cause_of(s, issue_without_key_id(&next)), -1);
+    cr_expect_eq(cause_of(s, issue_without_key_id(&foreign)), TLS_CAUSE_UNTRUSTED);
+    s.denied_certificates = next.fingerprint;
+    cr_expect_eq(cause_of(s, issue_without_key_id(&rig.ca)), -1);
+    cr_expect_eq(cause_of(s, issue_without_key_id(&next)), TLS_CAUSE_REVOKED);
 }
 
 /* Returns the certificate with the signature (r, n - s). */
