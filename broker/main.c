@@ -101,6 +101,7 @@ static bool share_descriptors(struct broker_options *o)
     uint32_t kept = o->open_files_limit - o->open_files_limit / 4;
     if (o->open_files_max > kept) o->open_files_max = kept;
     uint32_t rest = all - o->open_files_limit - reserved;
+    o->connection_limit = rest;
     if (o->node.connection_max > rest) o->node.connection_max = rest;
     return true;
 }

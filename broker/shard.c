@@ -17,6 +17,7 @@
 #include "broker/maintenance/log_ends.h"
 #include "broker/maintenance/scrubber.h"
 #include "broker/net/authentication/authentication.h"
+#include "broker/net/authorization/audit.h"
 #include "broker/net/authorization/authorization.h"
 #include "broker/net/gate.h"
 #include "broker/net/quotas/quotas.h"
@@ -59,7 +60,8 @@ struct shard *shard_open(struct env *env, const struct broker_options *options)
     s->waits_since_ms = s->opened_ms;
     partition_host_init(&s->host, env, options, &s->image);
     groups_init(&s->groups, env, options, &s->image);
-    transactions_init(&s->transactions, &s->host);
+    node_auth_open(&s->node_auth, env, options->node.security, NODE_BROKER);
+    transactions_init(&s->transactions, &s->host, &s->node_auth);
     TAILQ_INIT(&s->applied);
     TAILQ_INIT(&s->incoming);
     TAILQ_INIT(&s->ready);
@@ -161,7 +163,7 @@ static void on_probe(struct shard *s, struct post_probe *post)
 {
     struct shard_metrics *n = &s->numbers;
     count_partitions(s);
-    n->nodes = node_metrics_of(&s->transactions.calls.auth);
+    n->nodes = node_metrics_of(&s->node_auth);
     gate_count(s, n);
     n->connections = s->conn_count;
     n->memory_frames_bytes = s->frame_bytes + s->kept_bytes;
@@ -338,6 +340,7 @@ static void on_event(struct shard *s, const struct env_event *e)
         return;
     case ENV_JOB_DONE: on_job(s, e->job); return;
     case ENV_POSTED: on_post(s, e->post); return;
+    case ENV_UNTRUSTED: audit_untrusted(s, e); return;
     case ENV_DRAINED: conn_on_drained(s, e->conn); return;
     case ENV_HTTP:
     case ENV_STOP: return; /* The link handles it and sends POST_STOP. */
@@ -653,6 +656,7 @@ void shard_close(struct shard *s, bool world_is_gone)
     CHECK(IMPLIES(!world_is_gone, TAILQ_EMPTY(&s->requests)));
     requests_destroy_all(s);
     gate_close(s);
+    node_auth_close(&s->node_auth);
     struct partition *p, *next;
     HASH_ITER(hh, s->partitions, p, next) free_partition(s, p, world_is_gone);
     loans_close(&s->host);

@@ -87,25 +87,33 @@ void admission_set_rules(struct admission *a, const struct admission_rules *rule
 static bool is_address_full(const struct admission *a, const struct admission_peer *peer)
 {
     if (peer != NULL && peer->has_override) return peer->count >= peer->override_max;
+    if (a->changed_max_per_address > 0)
+        return peer != NULL && peer->count >= a->changed_max_per_address;
     if (a->rules.is_allow_list) return true;
     return peer != NULL && a->max_per_address > 0 && peer->count >= a->max_per_address;
 }
 
 static bool is_allowed(struct admission *a, const uint8_t ip[16], uint16_t port)
 {
-    if (a->rules.refuses_clients && port != a->rules.nodes_port) return false;
+    if (a->rules.refuses_clients && a->changed_max == 0 && port != a->rules.nodes_port)
+        return false;
     return !is_address_full(a, *find(a, ip));
+}
+
+static bool is_process_full(const struct admission *a)
+{
+    uint32_t max = a->changed_max > 0 ? a->changed_max : a->max;
+    return max > 0 && a->count >= max;
 }
 
 bool admission_is_full(struct admission *a, const uint8_t ip[16], uint16_t port)
 {
-    return a->max > 0 && a->count >= a->max && is_allowed(a, ip, port);
+    return is_process_full(a) && is_allowed(a, ip, port);
 }
 
 int admission_enter(struct admission *a, const uint8_t ip[16], uint16_t port)
 {
-    if (a->max > 0 && a->count >= a->max) return -ERR_LIMIT;
-    if (!is_allowed(a, ip, port)) return -ERR_LIMIT;
+    if (is_process_full(a) || !is_allowed(a, ip, port)) return -ERR_LIMIT;
 
     find_or_add(a, ip)->count++;
     a->count++;

@@ -27,6 +27,9 @@ struct admission {
     struct admission_rules rules;
     uint32_t max;             /* 0: no limit. */
     uint32_t max_per_address; /* 0: no limit. */
+    /* Unless they are 0, they replace the two limits, refuses_clients and is_allow_list. */
+    uint32_t changed_max;
+    uint32_t changed_max_per_address;
     uint32_t count;
     /* Random seed of the hash: clients choose their addresses, and must not be able to choose the
      * bucket. */

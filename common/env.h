@@ -82,6 +82,9 @@ enum env_event_kind {
     ENV_POSTED,   /* post */
     ENV_HTTP,     /* http_id, tag, address: the requested path, without the query string */
     ENV_STOP,     /* Orderly shutdown requested. Each actor gets this event. */
+    /* tag (of the listener), address, buf: why the certificate of a client was refused. The
+     * receiver owns the reference. */
+    ENV_UNTRUSTED,
 };
 
 enum env_reason {
@@ -184,6 +187,10 @@ struct env_connection_rates {
     const struct env_address_rate *addresses;
     uint32_t address_count;
     uint32_t burst_ms; /* The connections of this time may come at once; 0: 10,000, as in Kafka. */
+    /* Unless they are 0, these replace the limits on open connections that the process began with.
+     */
+    uint32_t count_max;
+    uint32_t count_max_per_address;
 };
 
 enum log_level { LOG_DEBUG, LOG_INFO, LOG_WARN, LOG_ERROR };

@@ -10,7 +10,7 @@
 
 static void release(struct env_event *event)
 {
-    if (event->kind == ENV_FRAME) buf_unref(event->buf);
+    if (event->kind == ENV_FRAME || event->kind == ENV_UNTRUSTED) buf_unref(event->buf);
 }
 
 struct env_event *inbox_add(struct inbox *in, enum env_event_kind kind)

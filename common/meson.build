@@ -3,7 +3,7 @@ isal = dependency('libisal')
 
 common = static_library('common', files(
   'arena.c', 'buf.c', 'bytes.c', 'canary.c', 'check.c', 'crc32c.c', 'env.c', 'err.c', 'mailbox.c', 'prng.c', 'text.c',
-  'frame_in.c', 'fs.c', 'ring.c', 'ring_file.c', 'spans.c', 'strbuf.c', 'timers.c',
+  'frame_in.c', 'fs.c', 'handshake_pool.c', 'ring.c', 'ring_file.c', 'spans.c', 'strbuf.c', 'timers.c',
 ), include_directories: root, dependencies: isal)
 
 # For TLS, and for the hashes, key derivation and signatures of crypto/.

@@ -150,6 +150,8 @@ void shared_set_rates(struct shared *shared, const struct env_connection_rates *
 {
     CHECK(pthread_mutex_lock(&shared->lock) == 0);
     admission_rates_set(&shared->rates, rates);
+    shared->admission.changed_max = rates->count_max;
+    shared->admission.changed_max_per_address = rates->count_max_per_address;
     CHECK(pthread_mutex_unlock(&shared->lock) == 0);
 }
 

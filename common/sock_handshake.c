@@ -1,10 +1,12 @@
 #include "common/sock_handshake.h"
 
 #include <errno.h>
+#include <stddef.h>
 #include <stdio.h>
 #include <unistd.h>
 
 #include "common/check.h"
+#include "common/handshake_pool.h"
 #include "common/sock_in.h"
 #include "common/sock_tls.h"
 #include "common/tls_explain.h"
@@ -14,12 +16,11 @@
 #define TIMEOUT_MS 10000
 #define TIMEOUT_STEP_MS 64 /* Deadlines are rounded up, because each one scans all of them. */
 #define HELLOS_MAX_BYTES (4u * 1024 * 1024)
-#define BEGUN_MAX 256
-#define BEGUN_GRACE_MS 1000
 #define RUNNING_MAX 16
 #define ALERT_LINGER_MS 1000
 
 _Static_assert(TLS_HELLO_MAX_BYTES <= SOCK_SCRATCH_BYTES, "a ClientHello is read at once");
+_Static_assert(HANDSHAKE_NEVER == ENV_NEVER, "the deadline of a pool is that of the turn");
 
 enum phase { PHASE_CONNECTING, PHASE_HELLO, PHASE_QUEUED, PHASE_RUNNING, PHASE_WAITING };
 enum pool_kind { POOL_CLIENTS, POOL_NODES, POOL_DIALS, POOL_COUNT };
@@ -36,41 +37,24 @@ struct handshake {
     struct tls_failure *failure; /* Set after TLS_FAILED. */
 
     struct conn *conn; /* NULL if it was closed while the job ran. */
-    struct pool *pool;
+    struct handshake_pool *pool;
+    struct pool_member member;
     enum phase phase;
     uint32_t timeout_ms;
-    uint32_t hello_bytes; /* Its part of pool->hello_bytes. */
-    uint64_t begun_ms;    /* ENV_NEVER before it has begun. */
-    struct watch *watch;  /* Only in the phases HELLO and WAITING. */
-    TAILQ_ENTRY(handshake) by_age;
-    TAILQ_ENTRY(handshake) in_queue;
-};
-
-TAILQ_HEAD(handshake_list, handshake);
-
-struct pool {
-    struct handshake_list fresh; /* Those that have not begun, the oldest first. */
-    struct handshake_list begun;
-    uint32_t fresh_count;
-    uint32_t begun_count;
-    uint64_t hello_bytes;
-    struct handshake_list first_steps; /* QUEUED. */
-    struct handshake_list next_steps;
-    bool prefers_first; /* The two queues alternate. */
-    bool is_limited;
+    struct watch *watch; /* Only in the phases HELLO and WAITING. */
 };
 
 struct sock_handshakes {
-    struct pool pools[POOL_COUNT];
+    struct handshake_pool pools[POOL_COUNT];
     uint32_t next_pool;
     uint32_t running_count;
 };
 
 /* ---- Ending. ---- */
 
-static bool has_begun(const struct handshake *h)
+static struct handshake *handshake_of(struct pool_member *m)
 {
-    return h->begun_ms != ENV_NEVER;
+    return (struct handshake *)(void *)((char *)m - offsetof(struct handshake, member));
 }
 
 static void free_handshake(struct handshake *h)
@@ -83,24 +67,12 @@ static void free_handshake(struct handshake *h)
     free(h);
 }
 
-static void leave_pool(struct handshake *h)
-{
-    struct pool *p = h->pool;
-    if (h->phase == PHASE_QUEUED) {
-        TAILQ_REMOVE(has_begun(h) ? &p->next_steps : &p->first_steps, h, in_queue);
-    }
-    TAILQ_REMOVE(has_begun(h) ? &p->begun : &p->fresh, h, by_age);
-    (*(has_begun(h) ? &p->begun_count : &p->fresh_count))--;
-    p->hello_bytes -= h->hello_bytes;
-    h->hello_bytes = 0;
-}
-
 static void drop_handshake(struct conn *c)
 {
     struct handshake *h = c->handshake;
     CHECK(h->conn == c);
 
-    leave_pool(h);
+    pool_remove(h->pool, &h->member);
     watch_close(h->watch);
     c->handshake = NULL;
     c->socks->counters->handshakes_open--;
@@ -122,21 +94,18 @@ static void fail(struct conn *c, enum tls_cause cause, const char *text)
     conn_fail(c, ENV_REASON_HANDSHAKE);
 }
 
-static void evict(struct handshake *h)
+static void evict(struct pool_member *m)
 {
-    fail(h->conn, TLS_CAUSE_LIMIT,
+    fail(handshake_of(m)->conn, TLS_CAUSE_LIMIT,
          "there are too many connections with unfinished handshakes, and this is the oldest");
 }
 
 bool sock_handshake_evict(struct socks *s)
 {
     for (int kind = POOL_CLIENTS; s->handshakes != NULL && kind <= POOL_NODES; kind++) {
-        struct pool *p = &s->handshakes->pools[kind];
-        struct handshake *h = TAILQ_FIRST(&p->begun);
-        bool is_stalled = h != NULL && h->begun_ms + BEGUN_GRACE_MS <= s->env->now_ms;
-        if (!is_stalled) h = TAILQ_FIRST(&p->fresh);
-        if (h == NULL) continue;
-        evict(h);
+        struct pool_member *m = pool_victim(&s->handshakes->pools[kind], s->env->now_ms);
+        if (m == NULL) continue;
+        evict(m);
         return true;
     }
     return false;
@@ -156,10 +125,24 @@ void sock_handshake_on_timeout(struct conn *c)
     fail(c, TLS_CAUSE_TIMEOUT, text);
 }
 
+static void maybe_report_refusal(const struct conn *c, const struct tls_failure *failure)
+{
+    enum tls_cause cause = failure->cause;
+    bool is_of_certificate = cause == TLS_CAUSE_NO_CERTIFICATE || cause == TLS_CAUSE_EXPIRED ||
+                             cause == TLS_CAUSE_UNTRUSTED || cause == TLS_CAUSE_REVOKED;
+    if (!c->is_hidden || !is_of_certificate) return;
+
+    struct env_event *event = inbox_add(c->socks->inbox, ENV_UNTRUSTED);
+    event->tag = c->tag;
+    event->buf = buf_of(slice_of_text(failure->text));
+    (void)snprintf(event->address, sizeof event->address, "%s", c->tls_address);
+}
+
 static void on_failed(struct conn *c)
 {
     const struct handshake *h = c->handshake;
     sock_tls_report(c, h->context, true, h->failure);
+    maybe_report_refusal(c, h->failure);
     if (!c->is_hidden || h->failure->cause == TLS_CAUSE_CLOSED) {
         conn_fail(c, ENV_REASON_HANDSHAKE);
         return;
@@ -177,6 +160,7 @@ static void become_open(struct conn *c)
     struct socks *s = c->socks;
     c->tls = c->handshake->session;
     c->handshake->session = NULL;
+    pool_on_finished(c->handshake->pool);
     drop_handshake(c);
     c->state = CONN_OPEN;
     conn_set_deadline(c, ENV_NEVER);
@@ -216,7 +200,7 @@ static void enqueue(void *arg)
     watch_close(h->watch);
     h->watch = NULL;
     h->phase = PHASE_QUEUED;
-    TAILQ_INSERT_TAIL(has_begun(h) ? &h->pool->next_steps : &h->pool->first_steps, h, in_queue);
+    pool_queue(h->pool, &h->member);
 }
 
 void sock_handshake_on_job(struct socks *s, struct job *job)
@@ -241,40 +225,19 @@ void sock_handshake_on_job(struct socks *s, struct job *job)
     }
 }
 
-/* Returns when a queued handshake of the pool can begin. */
-static uint64_t begin_ms(const struct pool *p)
-{
-    if (TAILQ_EMPTY(&p->first_steps)) return ENV_NEVER;
-    if (!p->is_limited || p->begun_count < BEGUN_MAX) return 0;
-    return TAILQ_FIRST(&p->begun)->begun_ms + BEGUN_GRACE_MS;
-}
-
-static struct handshake *take_step(struct pool *p, uint64_t now_ms)
-{
-    struct handshake *h = TAILQ_FIRST(&p->next_steps);
-    p->prefers_first = !p->prefers_first;
-    if (begin_ms(p) > now_ms || (h != NULL && !p->prefers_first)) {
-        if (h != NULL) TAILQ_REMOVE(&p->next_steps, h, in_queue);
-        return h;
-    }
-    if (p->is_limited && p->begun_count == BEGUN_MAX) evict(TAILQ_FIRST(&p->begun));
-    h = TAILQ_LAST(&p->first_steps, handshake_list);
-    leave_pool(h);
-    h->begun_ms = now_ms;
-    TAILQ_INSERT_TAIL(&p->begun, h, by_age);
-    p->begun_count++;
-    return h;
-}
-
 void sock_handshake_dispatch(struct socks *s)
 {
     struct sock_handshakes *all = s->handshakes;
     for (int idle_count = 0; all != NULL && idle_count < POOL_COUNT;) {
         if (all->running_count == RUNNING_MAX) return;
         all->next_pool = (all->next_pool + 1) % POOL_COUNT;
-        struct handshake *h = take_step(&all->pools[all->next_pool], s->env->now_ms);
-        idle_count = h == NULL ? idle_count + 1 : 0;
-        if (h == NULL) continue;
+        struct pool_member *victim;
+        struct pool_member *m =
+            pool_take_step(&all->pools[all->next_pool], s->env->now_ms, &victim);
+        idle_count = m == NULL ? idle_count + 1 : 0;
+        if (m == NULL) continue;
+        if (victim != NULL) evict(victim);
+        struct handshake *h = handshake_of(m);
         h->phase = PHASE_RUNNING;
         all->running_count++;
         s->hooks.submit_tls(s->hooks.arg, &h->job, false);
@@ -286,7 +249,7 @@ uint64_t sock_handshake_next_ms(const struct socks *s)
     uint64_t next_ms = ENV_NEVER;
     if (s->handshakes == NULL || s->handshakes->running_count == RUNNING_MAX) return next_ms;
     for (int kind = 0; kind < POOL_COUNT; kind++) {
-        uint64_t at_ms = begin_ms(&s->handshakes->pools[kind]);
+        uint64_t at_ms = pool_begin_ms(&s->handshakes->pools[kind]);
         if (at_ms < next_ms) next_ms = at_ms;
     }
     return next_ms;
@@ -322,11 +285,12 @@ static void on_hello_readable(void *arg)
 {
     struct handshake *h = arg;
     struct conn *c = h->conn;
-    struct pool *p = h->pool;
-    CHECK(h->hello_bytes < TLS_HELLO_MAX_BYTES);
+    struct handshake_pool *p = h->pool;
+    uint32_t old_size = h->member.hello_bytes;
+    CHECK(old_size < TLS_HELLO_MAX_BYTES);
 
     uint8_t *scratch = c->socks->scratch;
-    ssize_t n = recv(c->fd, scratch, TLS_HELLO_MAX_BYTES - h->hello_bytes, 0);
+    ssize_t n = recv(c->fd, scratch, TLS_HELLO_MAX_BYTES - old_size, 0);
     c->socks->counters->reads++;
     if (n < 0 && (errno == EAGAIN || errno == EINTR)) return;
     if (n <= 0 && h->hello == NULL) {
@@ -337,14 +301,13 @@ static void on_hello_readable(void *arg)
         fail(c, TLS_CAUSE_CLOSED, "the client closed the connection within its ClientHello");
         return;
     }
-    uint32_t size = h->hello_bytes + (uint32_t)n;
+    uint32_t size = old_size + (uint32_t)n;
     h->hello = h->hello == NULL ? buf_new(size) : buf_grow(h->hello, size);
-    memcpy(h->hello->data + h->hello_bytes, scratch, (size_t)n);
+    memcpy(h->hello->data + old_size, scratch, (size_t)n);
     h->hello->size = size;
-    h->hello_bytes = size;
-    p->hello_bytes += (uint64_t)n;
+    pool_on_hello_bytes(p, &h->member, (uint32_t)n);
     on_hello(h);
-    while (p->hello_bytes > HELLOS_MAX_BYTES) evict(TAILQ_FIRST(&p->fresh));
+    while (p->hello_bytes > HELLOS_MAX_BYTES) evict(pool_victim_by_bytes(p));
 }
 
 /* ---- Starting. ---- */
@@ -354,12 +317,9 @@ static void open_pools(struct socks *s)
     s->handshakes = zeroed(sizeof *s->handshakes);
     s->drop_handshake = drop_handshake;
     for (int kind = 0; kind < POOL_COUNT; kind++) {
-        struct pool *p = &s->handshakes->pools[kind];
-        TAILQ_INIT(&p->fresh);
-        TAILQ_INIT(&p->begun);
-        TAILQ_INIT(&p->first_steps);
-        TAILQ_INIT(&p->next_steps);
-        p->is_limited = kind != POOL_DIALS;
+        uint64_t seed;
+        env_random(s->env, &seed, sizeof seed);
+        pool_init(&s->handshakes->pools[kind], kind != POOL_DIALS, seed);
     }
 }
 
@@ -386,9 +346,7 @@ static struct handshake *new_handshake(struct conn *c, const struct env_endpoint
     h->pool = &s->handshakes->pools[kind];
     h->timeout_ms =
         endpoint->handshake_timeout_ms > 0 ? endpoint->handshake_timeout_ms : TIMEOUT_MS;
-    h->begun_ms = ENV_NEVER;
-    TAILQ_INSERT_TAIL(&h->pool->fresh, h, by_age);
-    h->pool->fresh_count++;
+    pool_add(h->pool, &h->member, c->ip);
     s->counters->handshakes_open++;
     c->handshake = h;
     c->tls_address = strdup(address);
@@ -434,5 +392,5 @@ void sock_handshake_accept(struct conn *c, const struct env_endpoint *at,
     h->phase = PHASE_HELLO;
     h->watch = watch_open(c->socks->loop, c->fd, WATCH_READ, on_hello_readable, h);
     watch_set(h->watch, true);
-    if (h->pool->fresh_count > c->socks->handshake_max) evict(TAILQ_FIRST(&h->pool->fresh));
+    if (h->pool->fresh_count > c->socks->handshake_max) evict(pool_victim_by_count(h->pool));
 }

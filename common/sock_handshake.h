@@ -6,15 +6,9 @@
  *    (connect) --------^  ^        |
  *                         WAITING <-
  *
- * A handshake has *begun* once it has been RUNNING; only then does OpenSSL use memory for it.
- * Clients, nodes and outgoing connections have separate pools, which share the workers equally. In
- * a pool of accepted connections:
- *
- *   (1) At most socks.handshake_max have not begun, with at most 4 MiB of ClientHellos. For a
- *       further one, the oldest is closed.
- *   (2) At most 256 have begun. For a further one, the oldest is closed once it has had a second.
- *       Without that time, none might finish when thousands of clients connect at once.
- *   (3) The newest begins first, so stalled connections in the queue do not delay a new client.
+ * Clients, nodes and outgoing connections have separate pools (handshake_pool.h), which share the
+ * workers equally. In a pool of accepted connections, at most socks.handshake_max have not begun,
+ * with at most 4 MiB of ClientHellos.
  */
 #ifndef COMMON_SOCK_HANDSHAKE_H
 #define COMMON_SOCK_HANDSHAKE_H
@@ -36,7 +30,7 @@ void sock_handshake_on_job(struct socks *s, struct job *job);
 void sock_handshake_dispatch(struct socks *s);
 uint64_t sock_handshake_next_ms(const struct socks *s);
 
-/* Closes the oldest accepted connection that is in its handshake. False if there is none. */
+/* Closes an old accepted connection that is in its handshake. False if there is none. */
 bool sock_handshake_evict(struct socks *s);
 
 /* All connections must be closed, and no job may be running. */

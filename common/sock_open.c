@@ -143,6 +143,15 @@ static void warn_limit(struct socks *s, const char *what)
     log_warn(s->env, "connections are refused: %s", what);
 }
 
+static void warn_address_limit(struct socks *s, const struct sockaddr_storage *peer,
+                               const char *what)
+{
+    char address[ENV_ADDRESS_MAX], text[ENV_ADDRESS_MAX + 128];
+    sock_address_text(peer, false, address, sizeof address);
+    (void)snprintf(text, sizeof text, "%s %s", address, what);
+    warn_limit(s, text);
+}
+
 static void begin(struct sock_listener *l, int fd, const struct sockaddr_storage *peer)
 {
     struct socks *s = l->socks;
@@ -168,11 +177,7 @@ static void begin(struct sock_listener *l, int fd, const struct sockaddr_storage
 static void throttle(struct socks *s, int fd, const struct sockaddr_storage *peer,
                      uint32_t delay_ms)
 {
-    char address[ENV_ADDRESS_MAX];
-    char what[2 * ENV_ADDRESS_MAX];
-    sock_address_text(peer, false, address, sizeof address);
-    (void)snprintf(what, sizeof what, "%s exceeds its connection_creation_rate", address);
-    warn_limit(s, what);
+    warn_address_limit(s, peer, "exceeds its connection_creation_rate");
     s->counters->throttled++;
     if (s->throttled_count == THROTTLED_MAX) {
         (void)close(fd);
@@ -206,7 +211,10 @@ static void admit(struct sock_listener *l, int fd, const struct sockaddr_storage
     }
     if (actor < 0) {
         s->counters->rejected++;
-        warn_limit(s, "the connection limit is reached");
+        if (actor == -ERR_FULL)
+            warn_limit(s, "max.connections is reached, or its share of the open file limit");
+        else
+            warn_address_limit(s, peer, "exceeds max.connections.per.ip, or max.connections is 0");
         (void)close(fd);
     } else if ((uint32_t)actor == s->env->actor) {
         begin(l, fd, peer);

@@ -1,33 +1,27 @@
 #include "common/sock_tls.h"
 
 #include "common/check.h"
+#include "common/log_limit.h"
 #include "common/zeroed.h"
 
-#define LOG_WINDOW_MS 10000
 #define FAILURE_LINES_MAX 3    /* Per cause and window. */
 #define UNTRUSTED_LINES_MAX 20 /* Per window. */
 
-struct log_window {
-    uint64_t until_ms;
-    uint32_t logged;
-    uint32_t suppressed;
-};
-
-struct suspect {
+struct peer_check {
     uint64_t conn;
     struct tls_peer *peer;
     char *why; /* Set by the job if the peer is no longer trusted. */
 };
 
 /* A context in use. */
-struct used {
-    struct used *next;
+struct watched_context {
+    struct watched_context *next;
     struct tls_context *context;
     uint64_t generation; /* The connections are checked against it; 0: some may not be. */
 
     struct poll_job {
         struct job job;
-        struct used *used;
+        struct watched_context *watched;
         bool is_running;
         uint32_t interval_ms;
         struct tls_reload reloads[TLS_PART_COUNT];
@@ -35,29 +29,26 @@ struct used {
 
     struct check_job {
         struct job job;
-        struct used *used;
-        struct suspect *suspects; /* NULL unless the job is running. */
+        struct watched_context *watched;
+        struct peer_check *peers; /* NULL unless the job is running. */
         uint32_t count;
     } check;
 };
 
 struct sock_tls {
-    struct used *used;
+    struct watched_context *watched;
     uint64_t poll_ms;
-    struct log_window failures[TLS_CAUSE_COUNT];
-    struct log_window untrusted;
+    struct log_limit failures[TLS_CAUSE_COUNT];
+    struct log_limit untrusted;
 };
 
 /* ---- Log lines. ---- */
 
-static void maybe_end_window(struct env *env, struct log_window *w, const char *label)
+static void maybe_end_window(struct env *env, struct log_limit *w, const char *label)
 {
-    if (env->now_ms < w->until_ms) return;
-    if (w->suppressed > 0) {
-        log_warn(env, "%u more messages about TLS connections (%s) were suppressed", w->suppressed,
-                 label);
-    }
-    *w = (struct log_window){0};
+    uint32_t count = log_limit_expire(w, env->now_ms);
+    if (count > 0)
+        log_warn(env, "%u more messages about TLS connections (%s) were suppressed", count, label);
 }
 
 static void maybe_end_windows(struct socks *s)
@@ -73,15 +64,6 @@ static void maybe_end_windows(struct socks *s)
     maybe_end_window(s->env, &s->tls->untrusted, "no longer trusted");
 }
 
-static bool may_log(const struct env *env, struct log_window *w, uint32_t line_count_max)
-{
-    if (w->logged == 0) w->until_ms = env->now_ms + LOG_WINDOW_MS;
-    bool may = w->logged < line_count_max;
-    w->logged += may;
-    w->suppressed += !may;
-    return may;
-}
-
 void sock_tls_report(const struct conn *c, const struct tls_context *context, bool is_handshake,
                      const struct tls_failure *failure)
 {
@@ -89,7 +71,8 @@ void sock_tls_report(const struct conn *c, const struct tls_context *context, bo
     CHECK(failure->cause < TLS_CAUSE_COUNT);
 
     s->counters->tls_failures[failure->cause]++;
-    if (!may_log(s->env, &s->tls->failures[failure->cause], FAILURE_LINES_MAX)) return;
+    if (!log_limit_allows(&s->tls->failures[failure->cause], s->env->now_ms, FAILURE_LINES_MAX))
+        return;
     log_warn(s->env,
              is_handshake ? "%s: TLS handshake with %s failed: %s"
                           : "%s: TLS connection with %s failed: %s",
@@ -103,29 +86,29 @@ static void run_check(struct fs *fs, struct job *job)
     (void)fs;
     struct check_job *check = (struct check_job *)(void *)job;
     for (uint32_t i = 0; i < check->count; i++) {
-        struct suspect *suspect = &check->suspects[i];
+        struct peer_check *one = &check->peers[i];
         struct tls_failure failure;
-        if (tls_peer_is_trusted(suspect->peer, check->used->context, &failure)) continue;
-        suspect->why = strdup(failure.text);
-        CHECK(suspect->why != NULL);
+        if (tls_peer_is_trusted(one->peer, check->watched->context, &failure)) continue;
+        one->why = strdup(failure.text);
+        CHECK(one->why != NULL);
     }
 }
 
-static void maybe_check(struct socks *s, struct used *u)
+static void maybe_check(struct socks *s, struct watched_context *u)
 {
     uint64_t generation = tls_context_generation(u->context);
-    if (generation == u->generation || u->check.suspects != NULL || s->slot_count == 0) return;
+    if (generation == u->generation || u->check.peers != NULL || s->slot_count == 0) return;
 
     u->generation = generation;
-    u->check = (struct check_job){.job.run = run_check, .used = u};
-    u->check.suspects = zeroed(s->slot_count * sizeof *u->check.suspects);
+    u->check = (struct check_job){.job.run = run_check, .watched = u};
+    u->check.peers = zeroed(s->slot_count * sizeof *u->check.peers);
     for (uint32_t i = 0; i < s->slot_count; i++) {
         const struct conn *c = s->slots[i].conn;
         if (c == NULL || c->tls == NULL || tls_session_context(c->tls) != u->context) continue;
         struct tls_peer *peer = tls_session_peer(c->tls);
         if (peer == NULL || peer->generation == generation) continue;
-        u->check.suspects[u->check.count++] =
-            (struct suspect){.conn = c->id, .peer = tls_peer_ref(peer)};
+        u->check.peers[u->check.count++] =
+            (struct peer_check){.conn = c->id, .peer = tls_peer_ref(peer)};
     }
     s->hooks.submit_tls(s->hooks.arg, &u->check.job, false);
 }
@@ -133,21 +116,21 @@ static void maybe_check(struct socks *s, struct used *u)
 static void on_checked(struct socks *s, struct check_job *check)
 {
     for (uint32_t i = 0; i < check->count; i++) {
-        struct suspect *suspect = &check->suspects[i];
-        struct conn *c = conn_any(s, suspect->conn);
-        if (c != NULL && suspect->why != NULL) {
+        struct peer_check *one = &check->peers[i];
+        struct conn *c = conn_any(s, one->conn);
+        if (c != NULL && one->why != NULL) {
             s->counters->tls_untrusted++;
-            if (may_log(s->env, &s->tls->untrusted, UNTRUSTED_LINES_MAX)) {
+            if (log_limit_allows(&s->tls->untrusted, s->env->now_ms, UNTRUSTED_LINES_MAX)) {
                 log_warn(s->env, "%s: TLS connection with %s is closed: %s",
-                         tls_context_name(check->used->context), c->tls_address, suspect->why);
+                         tls_context_name(check->watched->context), c->tls_address, one->why);
             }
             conn_fail(c, ENV_REASON_UNTRUSTED);
         }
-        tls_peer_unref(suspect->peer);
-        free(suspect->why);
+        tls_peer_unref(one->peer);
+        free(one->why);
     }
-    free(check->suspects);
-    check->suspects = NULL;
+    free(check->peers);
+    check->peers = NULL;
 }
 
 /* ---- Files. ---- */
@@ -156,14 +139,14 @@ static void run_poll(struct fs *fs, struct job *job)
 {
     (void)fs;
     struct poll_job *poll = (struct poll_job *)(void *)job;
-    tls_context_poll(poll->used->context, loop_clock_ms(), poll->interval_ms, poll->reloads);
+    tls_context_poll(poll->watched->context, loop_clock_ms(), poll->interval_ms, poll->reloads);
 }
 
-static void maybe_poll(struct socks *s, struct used *u)
+static void maybe_poll(struct socks *s, struct watched_context *u)
 {
     if (u->poll.is_running) return;
     u->poll = (struct poll_job){
-        .job.run = run_poll, .used = u, .is_running = true, .interval_ms = s->tls_poll_ms};
+        .job.run = run_poll, .watched = u, .is_running = true, .interval_ms = s->tls_poll_ms};
     s->hooks.submit_tls(s->hooks.arg, &u->poll.job, true);
 }
 
@@ -171,7 +154,7 @@ static void on_polled(struct socks *s, struct poll_job *poll)
 {
     static const char *const parts[] = {
         [TLS_PART_IDENTITY] = "key store", [TLS_PART_TRUST] = "trust store or CRL"};
-    const char *name = tls_context_name(poll->used->context);
+    const char *name = tls_context_name(poll->watched->context);
     poll->is_running = false;
     for (int part = 0; part < TLS_PART_COUNT; part++) {
         const struct tls_reload *reload = &poll->reloads[part];
@@ -185,23 +168,24 @@ static void on_polled(struct socks *s, struct poll_job *poll)
                      parts[part], reload->error);
         }
     }
-    maybe_check(s, poll->used);
+    maybe_check(s, poll->watched);
 }
 
 /* ---- The contexts. ---- */
 
-static struct used *find_used(const struct socks *s, const struct tls_context *context)
+static struct watched_context *find_watched(const struct socks *s,
+                                            const struct tls_context *context)
 {
-    struct used *u = s->tls->used;
+    struct watched_context *u = s->tls->watched;
     while (u != NULL && u->context != context) u = u->next;
     return u;
 }
 
-static void remove_used(struct used **link)
+static void remove_watched(struct watched_context **link)
 {
-    struct used *u = *link;
+    struct watched_context *u = *link;
     CHECK(!u->poll.is_running);
-    CHECK(u->check.suspects == NULL);
+    CHECK(u->check.peers == NULL);
 
     *link = u->next;
     tls_context_unref(u->context);
@@ -215,20 +199,20 @@ void sock_tls_use(struct socks *s, struct tls_context *context)
         s->encrypted = malloc(TLS_ENCRYPTED_MAX(SOCK_SCRATCH_BYTES));
         CHECK(s->encrypted != NULL);
     }
-    if (find_used(s, context) != NULL) return;
+    if (find_watched(s, context) != NULL) return;
 
-    struct used *u = zeroed(sizeof *u);
+    struct watched_context *u = zeroed(sizeof *u);
     u->context = tls_context_ref(context);
     u->generation = tls_context_generation(context);
-    u->next = s->tls->used;
-    s->tls->used = u;
+    u->next = s->tls->watched;
+    s->tls->watched = u;
 }
 
 void sock_tls_on_open(struct conn *c)
 {
     /* The trust may have changed, and the others been checked, during this handshake. */
     const struct tls_peer *peer = tls_session_peer(c->tls);
-    struct used *u = find_used(c->socks, tls_session_context(c->tls));
+    struct watched_context *u = find_watched(c->socks, tls_session_context(c->tls));
     if (u != NULL && peer != NULL && peer->generation < u->generation) u->generation = 0;
 }
 
@@ -247,7 +231,7 @@ bool sock_tls_on_job(struct socks *s, struct job *job)
 void sock_tls_close(struct socks *s)
 {
     if (s->tls == NULL) return;
-    while (s->tls->used != NULL) remove_used(&s->tls->used);
+    while (s->tls->watched != NULL) remove_watched(&s->tls->watched);
     free(s->tls);
     s->tls = NULL;
 }
@@ -259,11 +243,11 @@ uint64_t sock_tls_on_time(struct socks *s, uint64_t now_ms)
 
     t->poll_ms = now_ms + s->tls_poll_ms;
     maybe_end_windows(s);
-    for (struct used **link = &t->used; *link != NULL;) {
-        struct used *u = *link;
+    for (struct watched_context **link = &t->watched; *link != NULL;) {
+        struct watched_context *u = *link;
         bool is_closed = tls_context_is_closed(u->context);
-        if (is_closed && !u->poll.is_running && u->check.suspects == NULL) {
-            remove_used(link);
+        if (is_closed && !u->poll.is_running && u->check.peers == NULL) {
+            remove_watched(link);
             continue;
         }
         if (!is_closed) {

@@ -30,9 +30,13 @@ struct parser {
 int tls_store_error(const struct tls_source *source, char error[TLS_ERROR_MAX], const char *format,
                     ...)
 {
-    int used = source->path != NULL
-                   ? snprintf(error, TLS_ERROR_MAX, "%s: %.200s: ", source->key, source->path)
-                   : snprintf(error, TLS_ERROR_MAX, "%s: ", source->key);
+    const char *path = source->path;
+    if (path != NULL && strstr(path, "-----BEGIN") != NULL)
+        path = "(PEM text instead of a file name)";
+    else if (path != NULL && strstr(path, "password=") != NULL)
+        path = "(a value with a password in it; does its line end with a backslash?)";
+    int used = path != NULL ? snprintf(error, TLS_ERROR_MAX, "%s: %.200s: ", source->key, path)
+                            : snprintf(error, TLS_ERROR_MAX, "%s: ", source->key);
     CHECK(used > 0 && used < TLS_ERROR_MAX);
     va_list args;
     va_start(args, format);

@@ -114,8 +114,8 @@ int tls_suites_apply(SSL_CTX *ssl, const struct tls_settings *settings, char err
     v.has_12 = v.has_12 && for_12.used > 0 && SSL_CTX_set_cipher_list(ssl, suites_12) == 1;
     v.has_13 = v.has_13 && for_13.used > 0 && SSL_CTX_set_ciphersuites(ssl, suites_13) == 1;
     if (!v.has_12 && !v.has_13) {
-        strbuf_printf(&w, "ssl.cipher.suites: no suite is usable with ssl.enabled.protocols; add "
-                          "one, or remove this key");
+        strbuf_printf(&w, "ssl.cipher.suites: this OpenSSL has none of the suites for the versions "
+                          "of ssl.enabled.protocols; add one, or remove this key");
         return -ERR_INVALID;
     }
     CHECK(SSL_CTX_set_min_proto_version(ssl, v.has_12 ? TLS1_2_VERSION : TLS1_3_VERSION) == 1);

@@ -552,7 +552,8 @@ static void init_access(struct call *call, const struct kafka_api *api, void *re
     acl_client_init(&call->client, o != NULL ? &o->authorizer : &NO_AUTHORIZER,
                     call->principal_text, call->address_text);
     bool is_audited = call->origin != RPC_ORIGIN_BROKER &&
-                      (has_authorizer(call->c) || call->origin != RPC_ORIGIN_ANONYMOUS);
+                      (has_authorizer(call->c) || call->origin != RPC_ORIGIN_ANONYMOUS ||
+                       call->c->audit.path != NULL);
     call->access = (struct acl_request){.image = decision_image(call->c),
                                         .client = &call->client,
                                         .api = api,

@@ -52,6 +52,22 @@ static void note(struct controller *c, const struct conn *conn, enum node_refusa
 {
     node_auth_refuse(&c->auth, cause, "refused %s on listener %s: %s", conn->address,
                      conn->listener->name, why);
+    bool is_login = cause == NODE_REFUSAL_CREDENTIALS;
+    if (!is_login && cause != NODE_REFUSAL_PRINCIPAL && cause != NODE_REFUSAL_NODE_ID) return;
+
+    struct audit_event e = {.kind = is_login ? AUDIT_FAILED_LOGIN : AUDIT_DENIAL,
+                            .address = audit_host_of(conn->address),
+                            .listener = slice_of_text(conn->listener->name),
+                            .detail = slice_of_text(why)};
+    if (conn->principal != NULL) e.principal = slice_of_text(conn->principal);
+    audit_log_add(&c->audit, &e);
+}
+
+void listeners_on_untrusted(struct controller *c, const struct env_event *e)
+{
+    const struct security_options *o = c->options.node.security;
+    CHECK(e->tag - TAG_NAMED_LISTENERS < o->listener_count);
+    audit_log_untrusted(&c->audit, e, o->listeners[e->tag - TAG_NAMED_LISTENERS].name);
 }
 
 /* The peer gets `text`. Returns false. */

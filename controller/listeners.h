@@ -18,6 +18,7 @@
 bool listeners_open(struct controller *c);
 
 void listeners_on_accepted(struct controller *c, const struct env_event *e);
+void listeners_on_untrusted(struct controller *c, const struct env_event *e);
 
 /* Checks a frame of an accepted connection. False: it has been handled, and `conn` may be freed. */
 bool listeners_admit(struct controller *c, struct conn *conn, const struct rpc_msg *msg);

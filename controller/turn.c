@@ -432,7 +432,8 @@ static void on_frame(struct controller *c, struct conn *conn, struct buf *frame)
     if (rc == 0) return;
 
     c->malformed_count++;
-    if (!listeners_note_invalid(c, conn, "it sent an invalid frame"))
+    const char *why = "it sent an invalid frame; Kafka's tools must connect to a broker";
+    if (!listeners_note_invalid(c, conn, why))
         log_warn(c->env, "invalid frame from %s: %s", conn->address, err_text(rc));
     drop(c, conn);
 }
@@ -554,6 +555,7 @@ static void on_event(struct controller *c, const struct env_event *e)
     if (e->kind == ENV_STOP) on_stop(c);
     if (e->kind == ENV_HTTP && !is_halted(c)) status_on_request(c, e);
     if (is_up && e->kind == ENV_ACCEPTED) listeners_on_accepted(c, e);
+    if (e->kind == ENV_UNTRUSTED) listeners_on_untrusted(c, e);
     bool is_of_conn = e->kind == ENV_CONNECTED || e->kind == ENV_FRAME || e->kind == ENV_CLOSED ||
                       e->kind == ENV_DRAINED;
     if (is_up && is_of_conn) conn = conn_by_id(c, e->conn);

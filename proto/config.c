@@ -396,8 +396,14 @@ static int set_value(struct server_config *c, const char *origin, const char *na
     const struct server_key *key = config_key_find(name);
     if (key == NULL || key->verdict == CONFIG_NO_EFFECT || key->verdict == CONFIG_SECURITY)
         maybe_keep_pair(c, slice_of_text(name), value);
+    /* A value that is wrapped without a backslash becomes a key. */
+    if (key == NULL && c->follows_secret && (strchr(name, '.') == NULL || value[0] == '\0')) {
+        c->hidden_count++;
+        return 0;
+    }
     if (key == NULL) return take_unknown(c, name);
 
+    c->follows_secret = config_is_secret(NULL, name);
     const struct server_key *last = config_key_of_listener(name);
     struct server_value v = {.key = last != NULL && last->verdict == CONFIG_SECURITY ? last : key,
                              .name = copy_of(name),
@@ -752,6 +758,14 @@ const struct server_value *config_use(struct server_config *c, const char *liste
     return last;
 }
 
+/* The user and the query of a URL may be credentials. */
+static bool is_secret_value(const struct server_value *v)
+{
+    const char *url = v->text != NULL ? strstr(v->text, "://") : NULL;
+    return v->is_from_provider ||
+           (url != NULL && strpbrk(url, "@?") != NULL && v->key->verdict != CONFIG_SUPPORTED);
+}
+
 bool config_is_secret(const struct server_config *c, const char *name)
 {
     const struct server_key *key = config_key_of_listener(name);
@@ -761,10 +775,10 @@ bool config_is_secret(const struct server_config *c, const char *name)
     if (c == NULL) return false;
 
     for (uint32_t i = 0; i < c->prefixed_count; i++) {
-        if (c->prefixed[i].is_from_provider && strcmp(c->prefixed[i].name, name) == 0) return true;
+        if (strcmp(c->prefixed[i].name, name) == 0 && is_secret_value(&c->prefixed[i])) return true;
     }
     const struct server_value *value = find_value(c, name);
-    return value != NULL && value->is_from_provider;
+    return value != NULL && is_secret_value(value);
 }
 
 void *config_own(struct server_config *c, void *object, void (*release)(void *))

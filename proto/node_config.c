@@ -659,7 +659,7 @@ void node_log_ignored_keys(const struct node_program *program, const struct serv
         (void)fprintf(stderr, "%s: %s\n", program->name, c->notes.items[i]);
     for (uint32_t i = 0; i < c->count; i++) log_value(program, &c->values[i]);
     for (uint32_t i = 0; i < c->prefixed_count; i++) log_value(program, &c->prefixed[i]);
-    uint32_t pem_count = 0;
+    uint32_t pem_count = c->hidden_count;
     for (uint32_t i = 0; i < c->unknown_count; i++) {
         if (may_be_pem(c, c->unknown_keys[i])) {
             pem_count++;
@@ -677,8 +677,8 @@ void node_log_ignored_keys(const struct node_program *program, const struct serv
     }
     if (pem_count > 0)
         (void)fprintf(stderr,
-                      "%s: %u lines have no effect: they look like PEM text; end each line of a "
-                      "value, except the last, with a backslash\n",
+                      "%s: %u lines have no effect: they look like PEM text or part of a secret; "
+                      "end each line of a value, except the last, with a backslash\n",
                       program->name, pem_count);
 }
 

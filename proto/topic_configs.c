@@ -128,7 +128,7 @@ static const struct config_key cluster_keys[] = {
 
 #define SHARDS "it has no effect; see num.shards"
 #define IN_STEPS "it has no effect; compaction runs in small steps at low priority"
-#define NO_SASL "it has no effect; SASL is not supported yet"
+#define NO_KERBEROS "it has no effect; Kerberos is not supported"
 static const struct config_key broker_keys[] = {
     {"background.threads", CONFIG_INT, "10", 1, INT32_MAX, NULL, NULL, 1, false, SHARDS},
     {BROKER_DRAINED, CONFIG_BOOLEAN, "false", 0, 1, NULL, NULL, 1, true,
@@ -149,6 +149,12 @@ static const struct config_key broker_keys[] = {
      NULL, NULL, 1, false, IN_STEPS},
     {"log.cleaner.threads", CONFIG_INT, "1", 1, INT32_MAX, NULL, NULL, 1, false,
      "it has no effect; each shard compacts one partition at a time"},
+    {"max.connection.creation.rate", CONFIG_INT, "2147483647", 1, INT32_MAX, NULL, NULL, 1, true,
+     "new connections per second"},
+    {"max.connections", CONFIG_INT, "2147483647", 1, INT32_MAX, NULL, NULL, 1, true,
+     "maximum number of connections; also limited by the open file limit"},
+    {"max.connections.per.ip", CONFIG_INT, "2147483647", 1, INT32_MAX, NULL, NULL, 1, true,
+     "maximum number of connections from one address without an override"},
     {"num.io.threads", CONFIG_INT, "8", 1, INT32_MAX, NULL, NULL, 1, false, SHARDS},
     {"num.network.threads", CONFIG_INT, "3", 1, INT32_MAX, NULL, NULL, 1, false, SHARDS},
     {"num.recovery.threads.per.data.dir", CONFIG_INT, "2", 1, INT32_MAX, NULL, NULL, 1, false,
@@ -160,17 +166,17 @@ static const struct config_key broker_keys[] = {
     {"replica.alter.log.dirs.io.max.bytes.per.second", CONFIG_LONG, MAX_I64, 0, INT64_MAX, NULL,
      NULL, 1, true, "maximum bytes per second for moves between log directories"},
     {"sasl.kerberos.min.time.before.relogin", CONFIG_LONG, "60000", 0, INT64_MAX, NULL, NULL, 1,
-     false, NO_SASL},
+     false, NO_KERBEROS},
     {"sasl.kerberos.ticket.renew.jitter", CONFIG_DOUBLE, "0.05", 0, 1, NULL, NULL, 1, false,
-     NO_SASL},
+     NO_KERBEROS},
     {"sasl.kerberos.ticket.renew.window.factor", CONFIG_DOUBLE, "0.8", 0, 1, NULL, NULL, 1, false,
-     NO_SASL},
+     NO_KERBEROS},
     {"transaction.partition.verification.enable", CONFIG_BOOLEAN, "true", 0, 1, NULL, NULL, 1, true,
      "leaders verify that older clients have added a partition to their transaction"},
 };
 #undef SHARDS
 #undef IN_STEPS
-#undef NO_SASL
+#undef NO_KERBEROS
 
 /* clang-format on */
 

@@ -208,6 +208,9 @@ static void add_broker_row(struct rows *rows, const struct config_key *key, bool
         broker_config_value(image, rows->s->options->id, key, value);
     }
     const struct server_config *config = rows->s->options->config;
+    /* add_adjusted_keys() has the value in force. */
+    bool is_adjusted = config != NULL && strcmp(key->name, "max.connections") == 0;
+    if (is_adjusted && value->source == CONFIG_FROM_DEFAULT) return;
     bool is_static = !only_if_set && key->has_effect && config != NULL &&
                      config_key_find(key->name) != NULL && config_is_set(config, key->name);
     const char *below = is_static ? config_text(config, key->name) : key->default_value;
@@ -283,7 +286,7 @@ static void add_static(struct rows *rows, const char *name, const char *value, b
                 is_set ? CONFIG_SOURCE_STATIC_BROKER : CONFIG_SOURCE_DEFAULT);
     if (row == NULL) return;
     if (value == NULL) row->value = (struct slice){0};
-    row->read_only = renewable_key_find(row->name) == NULL;
+    row->read_only = renewable_key_find(row->name) == NULL && broker_config_find(row->name) == NULL;
     row->config_type = key != NULL ? type_of(key) : CONFIG_TYPE_STRING;
     if (key != NULL && rows->request->include_documentation) {
         row->documentation = slice_of_text(key->text);

@@ -4,6 +4,7 @@
 #include "broker/api/common.h"
 #include "broker/api/fetch_sessions.h"
 #include "broker/api/handlers.h"
+#include "broker/net/authorization/audit.h"
 #include "broker/net/authorization/authorization.h"
 #include "broker/net/quotas/quotas.h"
 #include "broker/net/router.h"
@@ -516,11 +517,10 @@ bool handle_fetch(struct shard *s, struct request *r, struct slice body)
     if (r->access != NULL) denied = authorization_request_error(s, r, &q);
     if (denied == KAFKA_NONE && claimed >= 0 && claimed != r->conn->replica_id) {
         /* A client must not pose as a replica: it would move the high watermark. */
-        if (conn_may_log(s)) {
-            log_warn(s->env,
-                     "Fetch request refused: the connection is not authenticated as broker %d",
-                     claimed);
-        }
+        char why[80];
+        (void)snprintf(why, sizeof why, "it fetches as broker %d, but is not authenticated as it",
+                       claimed);
+        audit_node_refusal(s, r, NODE_REFUSAL_NODE_ID, why);
         s->numbers.requests_refused++;
         answer_error(s, r, KAFKA_CLUSTER_AUTHORIZATION_FAILED);
         return true;

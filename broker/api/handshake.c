@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "broker/api/handlers.h"
+#include "broker/net/authorization/audit.h"
 #include "proto/kafka_errors.h"
 #include "proto/msg/api_versions.h"
 #include "proto/msg/replica_hello.h"
@@ -139,15 +140,15 @@ static bool may_be_broker(const struct node_auth *auth, const struct listener_se
     return false;
 }
 
-static int16_t check_hello(struct shard *s, const struct conn *c,
+static int16_t check_hello(struct shard *s, const struct request *r,
                            const struct replica_hello_request *q)
 {
-    struct node_auth *auth = &s->transactions.calls.auth;
+    const struct conn *c = r->conn;
+    const struct node_auth *auth = &s->node_auth;
     const char *listener = s->options->listeners[c->listener].name;
     char why[NODE_WHY_SIZE];
     if (!may_be_broker(auth, security_of_listener(auth->options, listener), c, q->broker_id, why)) {
-        node_auth_refuse(auth, NODE_REFUSAL_PRINCIPAL, "refused %s on listener %s: %s", c->address,
-                         listener, why);
+        audit_node_refusal(s, r, NODE_REFUSAL_PRINCIPAL, why);
         return KAFKA_CLUSTER_AUTHORIZATION_FAILED;
     }
     const struct meta_broker *broker = meta_broker_find(&s->image, q->broker_id);
@@ -155,9 +156,9 @@ static int16_t check_hello(struct shard *s, const struct conn *c,
     if (broker == NULL || broker->epoch < q->broker_epoch) return KAFKA_BROKER_NOT_AVAILABLE;
     if (is_authentic(broker, q)) return KAFKA_NONE;
 
-    node_auth_refuse(auth, NODE_REFUSAL_SECRET,
-                     "refused %s on listener %s: it does not have the current secret of broker %d",
-                     c->address, listener, q->broker_id);
+    (void)snprintf(why, sizeof why, "it does not have the current secret of broker %d",
+                   q->broker_id);
+    audit_node_refusal(s, r, NODE_REFUSAL_SECRET, why);
     return KAFKA_STALE_BROKER_EPOCH;
 }
 
@@ -166,7 +167,7 @@ bool handle_replica_hello(struct shard *s, struct request *r, struct slice body)
     struct replica_hello_request q;
     if (request_decode(s, r, body, &q) != 0) return false;
 
-    struct replica_hello_response response = {.error_code = check_hello(s, r->conn, &q)};
+    struct replica_hello_response response = {.error_code = check_hello(s, r, &q)};
     if (response.error_code == KAFKA_NONE) {
         r->conn->replica_id = q.broker_id;
         r->conn->replica_epoch = q.broker_epoch;

@@ -745,6 +745,7 @@ static void on_event(struct link *l, const struct env_event *e)
     case ENV_HTTP: link_on_http(l, e); return;
     case ENV_STOP: on_stop(l); return;
     case ENV_ACCEPTED:
+    case ENV_UNTRUSTED:
     case ENV_DRAINED: return;
     }
     UNREACHABLE();

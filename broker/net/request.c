@@ -11,7 +11,6 @@
 #include "proto/msg/api_versions.h"
 #include "security/options.h"
 
-#define WARNINGS_WINDOW_MS 10000
 #define WARNINGS_MAX 10
 
 struct conn *conn_find(struct shard *s, uint64_t id)
@@ -238,21 +237,14 @@ static const char *reason_text(enum env_reason reason)
 
 bool conn_may_log(struct shard *s)
 {
-    struct log_limit *c = &s->log_limit;
-    uint64_t now_ms = env_now_ms(s->env);
-    if (now_ms - c->since_ms >= WARNINGS_WINDOW_MS) {
-        if (c->suppressed > 0) {
-            log_warn(s->env,
-                     "%u more messages about invalid client requests were suppressed; /metrics "
-                     "counts them",
-                     c->suppressed);
-        }
-        *c = (struct log_limit){.since_ms = now_ms};
+    uint32_t count = log_limit_expire(&s->log_limit, env_now_ms(s->env));
+    if (count > 0) {
+        log_warn(s->env,
+                 "%u more messages about invalid client requests were suppressed; /metrics counts "
+                 "them",
+                 count);
     }
-    bool may = c->logged < WARNINGS_MAX;
-    c->logged += may;
-    c->suppressed += !may;
-    return may;
+    return log_limit_allows(&s->log_limit, env_now_ms(s->env), WARNINGS_MAX);
 }
 
 void conn_on_closed(struct shard *s, uint64_t id, enum env_reason reason)

@@ -242,11 +242,6 @@ static void regroup(struct shard *s, struct fetcher *f)
 
 /* ---- Connection ---- */
 
-static struct node_auth *auth_of(struct shard *s)
-{
-    return &s->transactions.calls.auth;
-}
-
 static void pause_fetcher(struct shard *s, struct fetcher *f)
 {
     uint64_t wait_ms = (uint64_t)RETRY_MIN_MS << (f->failures < 5 ? f->failures : 5);
@@ -280,7 +275,7 @@ static void drop_conn(struct shard *s, struct fetcher *f)
 static void dial(struct shard *s, struct fetcher *f)
 {
     const struct meta_broker *broker = meta_broker_find(&s->image, f->leader);
-    f->conn = peer_dial(auth_of(s), &f->login, s->options, broker, FETCHER_DIAL_TAG);
+    f->conn = peer_dial(&s->node_auth, &f->login, s->options, broker, FETCHER_DIAL_TAG);
     if (f->conn == 0) {
         pause_fetcher(s, f);
         return;
@@ -580,7 +575,7 @@ static bool on_hello_response(struct shard *s, struct fetcher *f, struct slice b
     struct replica_hello_response a;
     int rc = kafka_decode(api->response, kafka_api_version(api, 0), body, &s->scratch, &a);
     if (rc != 0 || a.error_code != KAFKA_NONE) {
-        if (rc == 0) peer_on_hello_error(auth_of(s), &f->login, a.error_code);
+        if (rc == 0) peer_on_hello_error(&s->node_auth, &f->login, a.error_code);
         log_debug(s->env, "broker %d has not accepted this broker as a follower yet: %s", f->leader,
                   rc != 0 ? err_text(rc) : kafka_error_name(a.error_code));
         return false;
@@ -634,9 +629,9 @@ bool fetcher_on_event(struct shard *s, const struct env_event *e)
         return true;
     }
     if (e->kind == ENV_CONNECTED) {
-        on_login_step(s, f, peer_on_connected(auth_of(s), &f->login));
+        on_login_step(s, f, peer_on_connected(&s->node_auth, &f->login));
     } else if (e->kind == ENV_FRAME && peer_is_pending(&f->login)) {
-        on_login_step(s, f, peer_on_frame(auth_of(s), &f->login, buf_slice(e->buf)));
+        on_login_step(s, f, peer_on_frame(&s->node_auth, &f->login, buf_slice(e->buf)));
         buf_unref(e->buf);
     } else if (e->kind == ENV_FRAME) {
         on_frame(s, f, e->buf);

@@ -15,6 +15,7 @@
 #include "broker/partition/types.h"
 #include "broker/transactions/types.h"
 #include "common/arena.h"
+#include "common/log_limit.h"
 #include "common/prng.h"
 #include "common/ring_file.h"
 #include "proto/kafka_apis.h"
@@ -160,13 +161,6 @@ struct held_post {
     TAILQ_ENTRY(held_post) link;
 };
 
-/* Limits the log lines about invalid client requests. Further ones are only counted. */
-struct log_limit {
-    uint64_t since_ms;
-    uint32_t logged;
-    uint32_t suppressed;
-};
-
 /* The request to enable transactions (api/auto_upgrade.c). */
 struct auto_upgrade {
     uint64_t retry_due_ms; /* ENV_NEVER while a request is in flight. */
@@ -266,7 +260,8 @@ struct shard {
     struct writer out;    /* Responses are encoded here. */
     struct shard_metrics numbers;
     uint64_t count_due_ms; /* For metrics that need a loop over all partitions. */
-    struct log_limit log_limit;
+    struct node_auth node_auth; /* For all connections with other brokers. */
+    struct log_limit log_limit; /* For invalid client requests. */
     struct disk_probe disk_probes[BROKER_DIRS_MAX][DIR_LANES];
     struct ring_file ring_file; /* Of host.ring. */
     bool is_halted;

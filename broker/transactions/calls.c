@@ -30,10 +30,9 @@ struct local_frame {
 };
 
 void calls_init(struct calls *cs, struct env *env, const struct broker_options *options,
-                const struct meta_image *image)
+                const struct meta_image *image, struct node_auth *auth)
 {
-    *cs = (struct calls){.env = env, .options = options, .image = image};
-    node_auth_open(&cs->auth, env, options->node.security, NODE_BROKER);
+    *cs = (struct calls){.env = env, .options = options, .image = image, .auth = auth};
     LIST_INIT(&cs->peers);
     STAILQ_INIT(&cs->local);
     cs->out = writer_with(REQUEST_MAX_BYTES);
@@ -115,7 +114,6 @@ void calls_close(struct calls *cs)
     while ((frame = calls_next_local(cs)) != NULL) buf_unref(frame);
     timers_close(&cs->timers);
     writer_close(&cs->out);
-    node_auth_close(&cs->auth);
 }
 
 /* ---- Requests ---- */
@@ -162,7 +160,7 @@ static struct peer *find_or_dial(struct calls *cs, int32_t broker_id)
     const struct meta_broker *self = meta_broker_find(cs->image, cs->options->id);
     const struct meta_broker *broker = meta_broker_find(cs->image, broker_id);
     struct peer_conn login = {0};
-    uint64_t conn = self != NULL ? peer_dial(&cs->auth, &login, cs->options, broker, DIAL_TAG) : 0;
+    uint64_t conn = self != NULL ? peer_dial(cs->auth, &login, cs->options, broker, DIAL_TAG) : 0;
     if (conn == 0) return NULL;
 
     peer = zeroed(sizeof *peer);
@@ -260,7 +258,7 @@ void calls_on_response(struct calls *cs, struct slice frame)
 static void on_frame(struct calls *cs, struct peer *peer, struct slice frame)
 {
     if (peer_is_pending(&peer->login)) {
-        on_login_step(cs, peer, peer_on_frame(&cs->auth, &peer->login, frame));
+        on_login_step(cs, peer, peer_on_frame(cs->auth, &peer->login, frame));
         return;
     }
     if (correlation_of(frame) != HELLO_CORRELATION) {
@@ -270,7 +268,7 @@ static void on_frame(struct calls *cs, struct peer *peer, struct slice frame)
     _Alignas(max_align_t) uint8_t bytes[RESPONSE_ARENA_BYTES];
     struct arena arena = {.base = bytes, .size = sizeof bytes};
     const struct replica_hello_response *hello = decode(KAFKA_API_REPLICA_HELLO, 0, frame, &arena);
-    if (hello != NULL) peer_on_hello_error(&cs->auth, &peer->login, hello->error_code);
+    if (hello != NULL) peer_on_hello_error(cs->auth, &peer->login, hello->error_code);
     if (hello == NULL || hello->error_code != KAFKA_NONE) close_peer(cs, peer);
 }
 
@@ -286,7 +284,7 @@ bool calls_on_event(struct calls *cs, const struct env_event *e)
     } else if (e->kind == ENV_CLOSED && peer != NULL) {
         remove_peer(cs, peer);
     } else if (e->kind == ENV_CONNECTED && peer != NULL && peer_is_pending(&peer->login)) {
-        on_login_step(cs, peer, peer_on_connected(&cs->auth, &peer->login));
+        on_login_step(cs, peer, peer_on_connected(cs->auth, &peer->login));
     }
     return true;
 }

@@ -49,7 +49,7 @@ struct calls {
     struct env *env;
     const struct broker_options *options;
     const struct meta_image *image;
-    struct node_auth auth; /* For all of the shard's connections with other brokers. */
+    struct node_auth *auth; /* The shard's. */
     struct call *sent; /* uthash, by correlation ID. */
     int32_t last_correlation;
     struct timers timers;
@@ -77,7 +77,7 @@ struct buf *calls_next_local(struct calls *cs);
 void calls_on_response(struct calls *cs, struct slice frame);
 
 void calls_init(struct calls *cs, struct env *env, const struct broker_options *options,
-                const struct meta_image *image);
+                const struct meta_image *image, struct node_auth *auth);
 void calls_disconnect(struct calls *cs);
 void calls_close(struct calls *cs); /* After all calls have ended. */
 

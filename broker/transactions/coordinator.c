@@ -71,11 +71,12 @@ static const struct coordinator_ops OPS = {
     .restart = restart,
 };
 
-void transactions_init(struct transactions *ts, struct partition_host *partitions)
+void transactions_init(struct transactions *ts, struct partition_host *partitions,
+                       struct node_auth *auth)
 {
     *ts = (struct transactions){.partitions = partitions, .image = partitions->image};
     coordinators_init(&ts->base, &OPS, partitions->env, partitions->options);
-    calls_init(&ts->calls, partitions->env, partitions->options, ts->image);
+    calls_init(&ts->calls, partitions->env, partitions->options, ts->image, auth);
     TAILQ_INIT(&ts->planned);
 }
 

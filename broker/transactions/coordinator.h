@@ -15,7 +15,8 @@ void transactions_on_topic_restored(struct transactions *ts, const char *topic);
 /* Runs timers, writes and calls. Returns the time of the next turn. */
 uint64_t transactions_turn(struct transactions *ts);
 
-void transactions_init(struct transactions *ts, struct partition_host *partitions);
+void transactions_init(struct transactions *ts, struct partition_host *partitions,
+                       struct node_auth *auth);
 void transactions_close(struct transactions *ts); /* Before the partitions. */
 
 #endif

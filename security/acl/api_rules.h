@@ -37,6 +37,7 @@ struct acl_resource {
     enum acl_resource_type type;
     struct slice name; /* Absent: an unknown topic ID, or a null name. */
     bool is_by_id;
+    const void *entry; /* The struct of the request that names it, or NULL. */
 };
 
 struct acl_rule {

@@ -119,3 +119,9 @@ void audit_event_print(const struct audit_event *e, struct audit_node node, int6
     }
     strbuf_printf(out, "}");
 }
+
+struct slice audit_host_of(const char *address)
+{
+    const char *port = strrchr(address, ':');
+    return port != NULL ? slice_of(address, (size_t)(port - address)) : slice_of_text(address);
+}

@@ -31,6 +31,9 @@ struct audit_event {
     uint64_t count; /* AUDIT_DROPPED only. */
 };
 
+/* Returns the host of "host:port". */
+struct slice audit_host_of(const char *address);
+
 struct audit_node {
     const char *role; /* "broker" or "controller" */
     uint32_t id;

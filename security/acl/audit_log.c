@@ -220,3 +220,20 @@ uint64_t audit_log_turn(struct audit_log *log)
     start_job(log);
     return ENV_NEVER;
 }
+
+void audit_log_add(struct audit_log *log, const struct audit_event *e)
+{
+    if (audit_log_admits(log, e)) audit_log_write(log, e);
+}
+
+void audit_log_untrusted(struct audit_log *log, const struct env_event *e, const char *listener)
+{
+    CHECK(e->kind == ENV_UNTRUSTED);
+
+    audit_log_add(log, &(struct audit_event){.kind = AUDIT_FAILED_LOGIN,
+                                             .address = audit_host_of(e->address),
+                                             .listener = slice_of_text(listener),
+                                             .mechanism = slice_of_text("SSL"),
+                                             .detail = buf_slice(e->buf)});
+    buf_unref(e->buf);
+}

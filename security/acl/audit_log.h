@@ -54,6 +54,12 @@ struct audit_log {
 bool audit_log_admits(struct audit_log *log, const struct audit_event *e);
 void audit_log_write(struct audit_log *log, const struct audit_event *e);
 
+/* Both, for an event that is complete. */
+void audit_log_add(struct audit_log *log, const struct audit_event *e);
+
+/* Records the event ENV_UNTRUSTED, and releases its buffer. */
+void audit_log_untrusted(struct audit_log *log, const struct env_event *e, const char *listener);
+
 /* Starts a write if one is due. Returns the time of the next call. */
 uint64_t audit_log_turn(struct audit_log *log);
 

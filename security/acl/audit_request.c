@@ -3,10 +3,13 @@
 #include "common/check.h"
 #include "proto/kafka_errors.h"
 #include "proto/msg/alter_client_quotas.h"
+#include "proto/msg/alter_configs.h"
 #include "proto/msg/alter_scram.h"
 #include "proto/msg/create_acls.h"
 #include "proto/msg/delete_acls.h"
+#include "proto/msg/incremental_alter_configs.h"
 #include "proto/msg/update_features.h"
+#include "proto/topic_configs.h"
 #include "security/acl/entries.h"
 
 #define DETAIL_MAX_BYTES 2048
@@ -165,36 +168,96 @@ static bool print_topic(const struct acl_request *q, int32_t index, struct strbu
     return true;
 }
 
-/* The values of configurations may be secrets, so only their resources are recorded. */
+/* ---- What a request changes of one resource ---- */
+
+/* `entry` is the struct that names the resource. */
+typedef void entry_printer(const struct acl_request *q, const void *entry, struct strbuf *out);
+
+/* The value of an unknown key may be a secret, too. */
+static void print_config(int8_t type, struct slice key, struct slice value, struct strbuf *out)
+{
+    const struct config_key *known = type == CONFIG_RESOURCE_TOPIC   ? topic_config_find(key)
+                                     : type == CONFIG_RESOURCE_GROUP ? group_config_find(key)
+                                                                     : broker_config_find(key);
+    if (known == NULL && type == CONFIG_RESOURCE_BROKER) known = cluster_config_find(key);
+    if (value.data == NULL)
+        value = slice_of_text("<none>");
+    else if (known == NULL)
+        value = slice_of_text("<hidden>");
+    strbuf_printf(out, " %.*s=%.*s", SLICE_TEXT(key), SLICE_TEXT(value));
+}
+
+static void print_broker(int8_t type, struct slice name, struct strbuf *out)
+{
+    if (type != CONFIG_RESOURCE_BROKER) return;
+    if (name.size == 0) name = slice_of_text("<default>");
+    strbuf_printf(out, " for broker=%.*s", SLICE_TEXT(name));
+}
+
+static void print_configs(const struct acl_request *q, const void *entry, struct strbuf *out)
+{
+    const struct alter_configs_request *request = q->message;
+    const struct alter_configs_request_resource *r = entry;
+    const struct alter_configs_request_config *configs = r->configs.items;
+    strbuf_printf(out, "%s", request->validate_only ? "validate" : "replace all with");
+    for (int32_t i = 0; i < r->configs.count; i++)
+        print_config(r->resource_type, configs[i].name, configs[i].value, out);
+    print_broker(r->resource_type, r->resource_name, out);
+}
+
+static void print_config_changes(const struct acl_request *q, const void *entry, struct strbuf *out)
+{
+    static const char *const VERBS[] = {"set", "delete", "append", "subtract"};
+    const struct incremental_alter_configs_request *request = q->message;
+    const struct incremental_alter_configs_request_resource *r = entry;
+    const struct incremental_alter_configs_request_config *configs = r->configs.items;
+    if (request->validate_only) strbuf_printf(out, "validate");
+    for (int32_t i = 0; i < r->configs.count; i++) {
+        strbuf_printf(out, "%s%s", out->used > 0 ? " " : "",
+                      NAME_OF(VERBS, configs[i].config_operation));
+        print_config(r->resource_type, configs[i].name, configs[i].value, out);
+    }
+    print_broker(r->resource_type, r->resource_name, out);
+}
+
+static void print_validation(const struct acl_request *q, const void *entry, struct strbuf *out)
+{
+    (void)entry;
+    struct entry top = entry_of_message(q->api->request, q->version, q->message);
+    const struct field *f = entry_field(top, "validate_only");
+    if (f != NULL && *(const bool *)entry_value(top, f)) strbuf_printf(out, "validate");
+}
+
 /* clang-format off */
 static const struct change {
     int16_t api_key;
-    item_printer *print; /* NULL: the resource says what changes. */
+    item_printer *print; /* NULL: the resource says what changes, ... */
+    entry_printer *print_entry; /* ... and this may add to it. */
 } CHANGES[] = {
-    {KAFKA_API_CREATE_TOPICS,                 NULL},
-    {KAFKA_API_DELETE_TOPICS,                 NULL},
-    {KAFKA_API_RESTORE_TOPICS,                NULL},
-    {KAFKA_API_CREATE_PARTITIONS,             NULL},
-    {KAFKA_API_DELETE_RECORDS,                NULL},
-    {KAFKA_API_ALTER_CONFIGS,                 NULL},
-    {KAFKA_API_INCREMENTAL_ALTER_CONFIGS,     NULL},
-    {KAFKA_API_DELETE_GROUPS,                 NULL},
-    {KAFKA_API_OFFSET_DELETE,                 NULL},
-    {KAFKA_API_WRITE_TXN_MARKERS,             NULL},
-    {KAFKA_API_ALTER_REPLICA_LOG_DIRS,        NULL},
-    {KAFKA_API_ELECT_LEADERS,                 print_topic},
-    {KAFKA_API_ALTER_PARTITION_REASSIGNMENTS, print_topic},
-    {KAFKA_API_UNREGISTER_BROKER,             print_node},
-    {KAFKA_API_ADD_RAFT_VOTER,                print_node},
-    {KAFKA_API_REMOVE_RAFT_VOTER,             print_node},
-    {KAFKA_API_UPDATE_FEATURES,               print_feature},
-    {KAFKA_API_CREATE_ACLS,                   print_creation},
-    {KAFKA_API_DELETE_ACLS,                   print_filter},
-    {KAFKA_API_ALTER_USER_SCRAM_CREDENTIALS,  print_credential},
-    {KAFKA_API_ALTER_CLIENT_QUOTAS,           print_quota},
-    {KAFKA_API_CREATE_DELEGATION_TOKEN,       NULL},
-    {KAFKA_API_RENEW_DELEGATION_TOKEN,        NULL},
-    {KAFKA_API_EXPIRE_DELEGATION_TOKEN,       NULL},
+    {KAFKA_API_CREATE_TOPICS,                 NULL,             print_validation},
+    {KAFKA_API_DELETE_TOPICS,                 NULL,             NULL},
+    {KAFKA_API_RESTORE_TOPICS,                NULL,             NULL},
+    {KAFKA_API_CREATE_PARTITIONS,             NULL,             print_validation},
+    {KAFKA_API_DELETE_RECORDS,                NULL,             NULL},
+    {KAFKA_API_ALTER_CONFIGS,                 NULL,             print_configs},
+    {KAFKA_API_INCREMENTAL_ALTER_CONFIGS,     NULL,             print_config_changes},
+    {KAFKA_API_DELETE_GROUPS,                 NULL,             NULL},
+    {KAFKA_API_OFFSET_DELETE,                 NULL,             NULL},
+    {KAFKA_API_WRITE_TXN_MARKERS,             NULL,             NULL},
+    {KAFKA_API_ALTER_REPLICA_LOG_DIRS,        NULL,             NULL},
+    {KAFKA_API_ELECT_LEADERS,                 print_topic,      NULL},
+    {KAFKA_API_ALTER_PARTITION_REASSIGNMENTS, print_topic,      NULL},
+    {KAFKA_API_UNREGISTER_BROKER,             print_node,       NULL},
+    {KAFKA_API_ADD_RAFT_VOTER,                print_node,       NULL},
+    {KAFKA_API_REMOVE_RAFT_VOTER,             print_node,       NULL},
+    {KAFKA_API_UPDATE_FEATURES,               print_feature,    NULL},
+    {KAFKA_API_CREATE_ACLS,                   print_creation,   NULL},
+    {KAFKA_API_DELETE_ACLS,                   print_filter,     NULL},
+    {KAFKA_API_ALTER_USER_SCRAM_CREDENTIALS,  print_credential, NULL},
+    {KAFKA_API_ALTER_CLIENT_QUOTAS,           print_quota,      NULL},
+    {KAFKA_API_CREATE_DELEGATION_TOKEN,       NULL,             NULL},
+    {KAFKA_API_RENEW_DELEGATION_TOKEN,        NULL,             NULL},
+    {KAFKA_API_EXPIRE_DELEGATION_TOKEN,       NULL,             NULL},
 };
 /* clang-format on */
 
@@ -254,20 +317,26 @@ void audit_on_decision(const struct acl_request *q, const struct acl_decision *d
     if (change == NULL && q->api->key != KAFKA_API_METADATA) return;
 
     int32_t count = 0;
+    char text[DETAIL_MAX_BYTES];
     for (; change != NULL && change->print != NULL; count++) {
-        char text[DETAIL_MAX_BYTES];
         struct strbuf detail = {.to = text, .size = sizeof text};
         if (!change->print(q, count, &detail)) break;
         write_decision(q, d, slice_of(text, detail.used));
     }
-    if (count == 0) write_decision(q, d, (struct slice){0});
+    if (count > 0) return;
+
+    struct strbuf detail = {.to = text, .size = sizeof text};
+    if (change != NULL && change->print_entry != NULL && d->entry != NULL)
+        change->print_entry(q, d->entry, &detail);
+    write_decision(q, d, detail.used > 0 ? slice_of(text, detail.used) : (struct slice){0});
 }
 
 static void on_unchecked(const struct acl_request *q, const struct acl_decision *d)
 {
     audit_on_decision(q, &(struct acl_decision){.is_allowed = true,
                                                 .reason = ACL_REASON_DISABLED,
-                                                .action = d->action});
+                                                .action = d->action,
+                                                .entry = d->entry});
 }
 
 /* The walker finds the resources, as for a super user. */
@@ -292,5 +361,5 @@ void audit_token(const struct acl_request *q, struct slice token_id, int16_t err
     e.resource_type = slice_of_text(acl_resource_type_text(ACL_RESOURCE_DELEGATION_TOKEN));
     if (token_id.size > 0) e.resource = token_id;
     if (error != KAFKA_NONE) e.detail = slice_of_text(kafka_error_name(error));
-    if (audit_log_admits(source->log, &e)) audit_log_write(source->log, &e);
+    audit_log_add(source->log, &e);
 }

@@ -97,7 +97,8 @@ void acl_reason_print(const struct acl_decision *d, struct strbuf *out)
     switch (d->reason) {
     case ACL_REASON_NO_MATCH: strbuf_printf(out, "no ACL allows it"); return;
     case ACL_REASON_NO_ACL:
-        strbuf_printf(out, "the resource has no ACL, and allow.everyone.if.no.acl.found is %s",
+        strbuf_printf(out, "the %s has no ACL, and allow.everyone.if.no.acl.found is %s",
+                      d->is_of_cluster ? "cluster resource" : "resource",
                       d->is_allowed ? "true" : "false");
         return;
     case ACL_REASON_ACL: print_acl(d, out); return;
@@ -168,7 +169,11 @@ static void search_pattern(struct search *s, const struct meta_acl_resource *pat
         if ((bit_of(acl) & (allows ? s->allowing : s->denying)) == 0) continue;
         if (!is_for_client(acl, s->client)) continue;
 
-        *d = (struct acl_decision){allows, ACL_REASON_ACL, d->action, pattern, acl};
+        *d = (struct acl_decision){.is_allowed = allows,
+                                   .reason = ACL_REASON_ACL,
+                                   .action = d->action,
+                                   .pattern = pattern,
+                                   .acl = acl};
         if (!allows) return;
     }
 }

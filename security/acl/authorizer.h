@@ -47,6 +47,8 @@ struct acl_decision {
     struct acl_action action;
     const struct meta_acl_resource *pattern; /* ACL_REASON_ACL only. */
     const struct meta_acl *acl;              /* ACL_REASON_ACL only. */
+    bool is_of_cluster;                      /* A right on the cluster includes the action. */
+    const void *entry; /* The struct of the request that names the resource, or NULL. */
 };
 
 struct acl_decision acl_decide(const struct meta_security *security,

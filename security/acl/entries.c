@@ -90,5 +90,6 @@ struct entry_resource entry_resource(struct entry entry, enum resource_kind kind
         }
     }
     r.type = resource_type_of(entry, r.kind);
+    r.entry = entry.at;
     return r;
 }

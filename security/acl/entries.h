@@ -29,6 +29,7 @@ struct entry_resource {
     int8_t type;             /* Its RESOURCE_TYPE. */
     struct slice name;       /* Absent if it is null or not in the version. */
     struct uuid id;
+    const void *entry; /* The struct that names it; NULL: a string does. */
 };
 
 struct entry entry_of_message(const struct schema *schema, int16_t version, const void *message);

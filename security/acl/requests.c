@@ -65,7 +65,8 @@ static struct acl_denial check_target(const struct acl_request *q, const struct 
         return rule_check(q, rule, &(struct acl_resource){.type = ACL_RESOURCE_TOPIC});
     if (rule->target != ACL_ON_CLUSTER) return check_named(q, rule);
 
-    struct acl_resource cluster = {ACL_RESOURCE_CLUSTER, slice_of_text(ACL_CLUSTER_NAME), false};
+    struct acl_resource cluster = {.type = ACL_RESOURCE_CLUSTER,
+                                   .name = slice_of_text(ACL_CLUSTER_NAME)};
     return rule_check(q, rule, &cluster);
 }
 

@@ -95,7 +95,7 @@ static void fail_groups(const struct acl_request *q, const struct acl_rule *rule
 static int32_t allowed_operations(const struct acl_request *q, struct entry result)
 {
     struct entry_resource named = entry_resource(result, RESOURCE_NONE);
-    struct acl_resource r = {ACL_RESOURCE_CLUSTER, slice_of_text(ACL_CLUSTER_NAME), false};
+    struct acl_resource r = {.type = ACL_RESOURCE_CLUSTER, .name = slice_of_text(ACL_CLUSTER_NAME)};
     if (named.kind != RESOURCE_NONE) {
         r = resource_of(q, named);
     } else if (!rule_allows(q, ACL_DESCRIBE, r.type, r.name)) {

@@ -45,7 +45,7 @@ static enum acl_resource_type type_of(const struct entry_resource *named)
 
 struct acl_resource rule_resource(const struct acl_request *q, const struct entry_resource *named)
 {
-    struct acl_resource r = {.type = type_of(named), .name = named->name};
+    struct acl_resource r = {.type = type_of(named), .name = named->name, .entry = named->entry};
     if (r.type == ACL_RESOURCE_CLUSTER) r.name = slice_of_text(ACL_CLUSTER_NAME);
     r.is_by_id =
         named->kind == RESOURCE_TOPIC && (named->name.data == NULL || !uuid_is_zero(named->id));
@@ -70,6 +70,7 @@ static struct acl_decision decide(const struct acl_request *q, const struct acl_
                                    slice_of_text(ACL_CLUSTER_NAME)};
         struct acl_decision decision = acl_decide(security, q->client, other);
         decision.action = action; /* The audit log names the resource that is used. */
+        decision.is_of_cluster = true;
         if (decision.is_allowed) return decision;
     }
     if (rule->target == ACL_ON_ANY_TOPIC)
@@ -90,6 +91,7 @@ struct acl_denial rule_check(const struct acl_request *q, const struct acl_rule 
     if (rule->when_resource != NULL && !rule->when_resource(q, resource))
         return (struct acl_denial){0};
     struct acl_decision decision = decide(q, rule, resource);
+    decision.entry = resource->entry;
     if (q->audit != NULL) q->audit(q, &decision);
     if (decision.is_allowed) return (struct acl_denial){0};
 

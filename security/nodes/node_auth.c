@@ -10,7 +10,6 @@
 #include "security/config/principal_rules.h"
 
 #define USER "User:"
-#define LOG_WINDOW_MS 10000
 #define LOG_LINES_MAX 3 /* Per cause and window. */
 
 const char *node_auth_subject_problem(const struct listener_security *l, const char *subject,
@@ -57,26 +56,18 @@ void node_auth_refuse(struct node_auth *a, enum node_refusal cause, const char *
     a->refusals[cause]++;
     if (a->options == NULL) return;
 
-    struct node_log_window *w = &a->windows[cause];
-    if (env_now_ms(a->env) >= w->until_ms) {
-        w->until_ms = env_now_ms(a->env) + LOG_WINDOW_MS;
-        w->line_count = 0;
-    }
-    if (w->line_count == LOG_LINES_MAX) {
-        w->suppressed_count++;
-        return;
-    }
+    uint32_t suppressed_count = log_limit_expire(&a->log_limits[cause], env_now_ms(a->env));
+    if (!log_limit_allows(&a->log_limits[cause], env_now_ms(a->env), LOG_LINES_MAX)) return;
+
     char text[NODE_WHY_SIZE + ENV_HOST_MAX];
     va_list args;
     va_start(args, format);
     (void)vsnprintf(text, sizeof text, format, args);
     va_end(args);
-    if (w->suppressed_count == 0)
+    if (suppressed_count == 0)
         log_warn(a->env, "%s", text);
     else
-        log_warn(a->env, "%s (%u similar messages were suppressed)", text, w->suppressed_count);
-    w->line_count++;
-    w->suppressed_count = 0;
+        log_warn(a->env, "%s (%u similar messages were suppressed)", text, suppressed_count);
 }
 
 /* ---- Startup. ---- */

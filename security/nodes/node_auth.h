@@ -10,6 +10,7 @@
 #define SECURITY_NODES_NODE_AUTH_H
 
 #include "common/env.h"
+#include "common/log_limit.h"
 #include "security/options.h"
 #include "security/sasl/sasl_client.h"
 
@@ -56,18 +57,12 @@ struct node_credentials {
     struct node_user *users;
 };
 
-struct node_log_window {
-    uint64_t until_ms;
-    uint32_t line_count;
-    uint32_t suppressed_count;
-};
-
 struct node_auth {
     struct env *env;
     const struct security_options *options;
     struct node_credentials *credentials; /* In the order of options->listeners. */
     uint64_t refusals[NODE_REFUSAL_COUNT];
-    struct node_log_window windows[NODE_REFUSAL_COUNT];
+    struct log_limit log_limits[NODE_REFUSAL_COUNT];
 };
 
 /* Prepares for connections with nodes of the role `peers`. It blocks: call it at startup. */

@@ -266,6 +266,7 @@ static void on_event(struct client *c, const struct env_event *e)
     case ENV_STOP: env_stop(c->env); return;
     case ENV_ACCEPTED:
     case ENV_CONNECTED:
+    case ENV_UNTRUSTED:
     case ENV_DRAINED:
     case ENV_JOB_DONE:
     case ENV_POSTED:

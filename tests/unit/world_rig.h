@@ -41,7 +41,8 @@ static inline uint64_t turn(void *actor, const struct env_event *events, uint32_
     for (uint32_t i = 0; i < count; i++) {
         if (events[i].kind == ENV_ACCEPTED) s->server = events[i].conn;
         if (s->on != NULL) s->on(s, &events[i]);
-        if (events[i].kind == ENV_FRAME) buf_unref(events[i].buf);
+        if (events[i].kind == ENV_FRAME || events[i].kind == ENV_UNTRUSTED)
+            buf_unref(events[i].buf);
     }
     if (s->each_turn != NULL) s->each_turn(s);
     return s->wake_ms != 0 && s->wake_ms < s->give_up_ms ? s->wake_ms : s->give_up_ms;

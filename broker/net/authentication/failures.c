@@ -8,7 +8,6 @@
 #include "common/strbuf.h"
 
 /* Each kind has its own limit, so that a flood of one does not hide the others. */
-#define WINDOW_MS 10000
 #define LINES_MAX 20
 
 static const char *const LABELS[LOGIN_FAILURE_COUNT] = {
@@ -19,25 +18,16 @@ static const char *const LABELS[LOGIN_FAILURE_COUNT] = {
 
 static void maybe_end_window(struct shard *s, enum login_failure kind)
 {
-    struct log_limit *limit = &s->authentication->log_limits[kind];
-    uint64_t now_ms = env_now_ms(s->env);
-    if (limit->logged > 0 && now_ms - limit->since_ms < WINDOW_MS) return;
-
-    if (limit->suppressed > 0) {
-        log_warn(s->env, "%u more failed authentications (%s) were not logged", limit->suppressed,
+    uint32_t count = log_limit_expire(&s->authentication->log_limits[kind], env_now_ms(s->env));
+    if (count > 0)
+        log_warn(s->env, "%u more failed authentications (%s) were not logged", count,
                  LABELS[kind]);
-    }
-    *limit = (struct log_limit){.since_ms = now_ms};
 }
 
 static bool may_log(struct shard *s, enum login_failure kind)
 {
-    struct log_limit *limit = &s->authentication->log_limits[kind];
     maybe_end_window(s, kind);
-    bool may = limit->logged < LINES_MAX;
-    limit->logged += may;
-    limit->suppressed += !may;
-    return may;
+    return log_limit_allows(&s->authentication->log_limits[kind], env_now_ms(s->env), LINES_MAX);
 }
 
 uint64_t failures_turn(struct shard *s)
@@ -45,9 +35,8 @@ uint64_t failures_turn(struct shard *s)
     uint64_t next_ms = ENV_NEVER;
     for (enum login_failure kind = 0; kind < LOGIN_FAILURE_COUNT; kind++) {
         const struct log_limit *limit = &s->authentication->log_limits[kind];
-        if (limit->suppressed > 0) maybe_end_window(s, kind);
-        if (limit->suppressed > 0 && limit->since_ms + WINDOW_MS < next_ms)
-            next_ms = limit->since_ms + WINDOW_MS;
+        if (limit->suppressed_count > 0) maybe_end_window(s, kind);
+        if (limit->suppressed_count > 0 && limit->until_ms < next_ms) next_ms = limit->until_ms;
     }
     return next_ms;
 }

@@ -34,7 +34,7 @@ void pending_open(struct shard *s)
     env_random(s->env, &a->address_seed, sizeof a->address_seed);
     for (uint32_t i = 0; i < s->options->listener_count; i++) {
         struct login_listener *l = &a->listeners[i];
-        TAILQ_INIT(&l->pool.exchanges);
+        for (uint32_t j = 0; j < LOGIN_ADDRESS_QUEUES; j++) TAILQ_INIT(&l->pool.exchanges[j]);
         if (l->security != NULL) l->pool.count_max = pool_count_max(s->options, l->security);
     }
 }
@@ -148,16 +148,28 @@ void pending_end(struct shard *s, struct exchange *x)
     struct authentication *a = s->authentication;
     CHECK(x->conn->login->exchange == x);
 
+    uint32_t index = queue_of(a, x->conn->address);
     x->conn->login->exchange = NULL;
     x->conn = NULL;
     timers_cancel(&a->timers, &x->timer);
     if (!x->is_reauthentication) {
-        TAILQ_REMOVE(&x->listener->pool.exchanges, x, pool_link);
+        TAILQ_REMOVE(&x->listener->pool.exchanges[index], x, pool_link);
+        x->listener->pool.counts[index]--;
         x->listener->pool.count--;
         a->counters.pending--;
     }
     a->queued_count -= x->is_queued;
     if (x->queue != &a->running) free_exchange(x);
+}
+
+/* A flood from a few addresses closes its own connections. */
+static struct conn *oldest_of_largest(const struct pending_pool *pool)
+{
+    uint32_t largest = 0;
+    for (uint32_t i = 1; i < LOGIN_ADDRESS_QUEUES; i++) {
+        if (pool->counts[i] > pool->counts[largest]) largest = i;
+    }
+    return TAILQ_FIRST(&pool->exchanges[largest])->conn;
 }
 
 struct exchange *pending_begin(struct shard *s, struct conn *c)
@@ -173,13 +185,15 @@ struct exchange *pending_begin(struct shard *s, struct conn *c)
 
     struct pending_pool *pool = &x->listener->pool;
     if (pool->count == pool->count_max) {
-        struct conn *oldest = TAILQ_FIRST(&pool->exchanges)->conn;
+        struct conn *oldest = oldest_of_largest(pool);
         failure_report(s, oldest, LOGIN_EVICTED,
                        "it is the oldest of %u connections that have not authenticated",
                        pool->count);
         pending_drop(s, oldest);
     }
-    TAILQ_INSERT_TAIL(&pool->exchanges, x, pool_link);
+    uint32_t index = queue_of(s->authentication, c->address);
+    TAILQ_INSERT_TAIL(&pool->exchanges[index], x, pool_link);
+    pool->counts[index]++;
     pool->count++;
     s->authentication->counters.pending++;
     pending_start_timer(s, x);

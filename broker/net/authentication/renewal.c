@@ -15,7 +15,8 @@ struct renewal {
     struct job job;
     struct renewal *next;
     const struct listener_security *listener;
-    struct tls_settings wanted; /* It owns the renewable texts. */
+    struct tls_settings wanted; /* These two own their renewable texts. */
+    struct tls_settings loaded; /* The last ones that were loaded completely. */
     bool is_running;
     bool may_differ; /* The image has changed since `wanted` was compared with it. */
     uint64_t due_ms; /* ENV_NEVER: `wanted` is in force. */
@@ -33,6 +34,7 @@ void renewal_open(struct shard *s)
         r->listener = &o->listeners[i];
         r->due_ms = ENV_NEVER;
         renewable_texts_copy(&r->wanted, &r->listener->tls);
+        renewable_texts_copy(&r->loaded, &r->listener->tls);
         r->next = s->authentication->renewal;
         s->authentication->renewal = r;
     }
@@ -44,6 +46,7 @@ void renewal_close(struct shard *s)
     while ((r = s->authentication->renewal) != NULL) {
         s->authentication->renewal = r->next;
         renewable_texts_free(&r->wanted);
+        renewable_texts_free(&r->loaded);
         free(r);
     }
 }
@@ -53,6 +56,17 @@ static void run_update(struct fs *fs, struct job *job)
     (void)fs;
     struct renewal *r = (struct renewal *)(void *)job;
     job->rc = tls_update(r->listener->tls_context, &r->wanted, r->error);
+    if (job->rc == 0) return;
+
+    /* A store that has disappeared must not keep a revocation from applying. */
+    char error[TLS_ERROR_MAX];
+    struct tls_settings part = r->loaded;
+    part.denied_certificates = r->wanted.denied_certificates;
+    part.crl_location = r->wanted.crl_location;
+    if (tls_update(r->listener->tls_context, &part, error) == 0) return;
+
+    part.crl_location = r->loaded.crl_location;
+    MAYBE(tls_update(r->listener->tls_context, &part, error) == 0);
 }
 
 void renewal_on_job(struct shard *s, struct job *job)
@@ -65,6 +79,8 @@ void renewal_on_job(struct shard *s, struct job *job)
     s->jobs_out--;
     if (job->rc == 0) {
         r->due_ms = ENV_NEVER;
+        renewable_texts_free(&r->loaded);
+        renewable_texts_copy(&r->loaded, &r->wanted);
         s->authentication->counters.renewals++;
         log_info(s->env, "listener %s uses its changed TLS settings", r->listener->name);
         return;

@@ -1,8 +1,8 @@
 /* renewal.h -- applies the TLS settings in the metadata (security/config/renewable_keys.h) to the
  * contexts of the process. Only the first shard does this.
  *
- * Settings that cannot be loaded change nothing. They are tried again until they are replaced,
- * because the file may come later. */
+ * Settings that cannot be loaded change only the revocations. They are tried again until they are
+ * replaced, because the file may come later. */
 #ifndef BROKER_NET_AUTHENTICATION_RENEWAL_H
 #define BROKER_NET_AUTHENTICATION_RENEWAL_H
 

@@ -22,9 +22,10 @@ struct local_user {
     struct scram_keys keys[META_SCRAM_MECHANISM_COUNT]; /* Size 0: not derived yet. */
 };
 
-/* The connections that have not authenticated, the oldest first. */
+/* The connections that have not authenticated, by the hash of their address; the oldest first. */
 struct pending_pool {
-    struct exchange_list exchanges;
+    struct exchange_list exchanges[LOGIN_ADDRESS_QUEUES];
+    uint32_t counts[LOGIN_ADDRESS_QUEUES];
     uint32_t count;
     uint32_t count_max;
 };

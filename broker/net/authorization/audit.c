@@ -1,6 +1,7 @@
 #include "broker/net/authorization/audit.h"
 
 #include "broker/net/authorization/types.h"
+#include "common/check.h"
 
 static struct slice optional(const char *text)
 {
@@ -18,8 +19,30 @@ void audit_login(struct shard *s, const struct conn *c, bool succeeded, const ch
                             .listener = slice_of_text(s->options->listeners[c->listener].name),
                             .mechanism = optional(mechanism),
                             .detail = optional(text)};
-    struct audit_log *log = &s->authorization->audit;
-    if (audit_log_admits(log, &e)) audit_log_write(log, &e);
+    audit_log_add(&s->authorization->audit, &e);
+}
+
+void audit_untrusted(struct shard *s, const struct env_event *e)
+{
+    CHECK(e->tag < s->options->listener_count);
+    audit_log_untrusted(&s->authorization->audit, e, s->options->listeners[e->tag].name);
+}
+
+void audit_node_refusal(struct shard *s, const struct request *r, enum node_refusal cause,
+                        const char *why)
+{
+    const char *listener = s->options->listeners[r->conn->listener].name;
+    node_auth_refuse(&s->node_auth, cause, "refused %s on listener %s: %s", r->conn->address,
+                     listener, why);
+    if (s->authorization == NULL) return;
+
+    audit_log_add(&s->authorization->audit,
+                  &(struct audit_event){.kind = AUDIT_DENIAL,
+                                        .principal = optional(r->conn->principal),
+                                        .address = slice_of_text(r->conn->address),
+                                        .listener = slice_of_text(listener),
+                                        .api = slice_of_text(r->api->name),
+                                        .detail = slice_of_text(why)});
 }
 
 struct audit_counters audit_counters(const struct shard *s)

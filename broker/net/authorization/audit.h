@@ -6,12 +6,20 @@
 #define BROKER_NET_AUTHORIZATION_AUDIT_H
 
 #include "broker/state/state.h"
+#include "security/nodes/node_auth.h"
 
 /* Records a login or a failed login. After a login, c->principal must be set. `text` is the cause
  * of a failure or a detail, and may be NULL. It may contain any bytes of the client, but no secret.
  */
 void audit_login(struct shard *s, const struct conn *c, bool succeeded, const char *mechanism,
                  const char *text);
+
+/* Handles the event ENV_UNTRUSTED. */
+void audit_untrusted(struct shard *s, const struct env_event *e);
+
+/* Records, counts and logs a request whose client is not the node that it claims to be. */
+void audit_node_refusal(struct shard *s, const struct request *r, enum node_refusal cause,
+                        const char *why);
 
 /* Of one shard, since its start. */
 struct audit_counters {

@@ -367,11 +367,13 @@ void authorization_open(struct shard *s)
         authenticates |= o->listeners[i].is_served && security_authenticates(&o->listeners[i]);
         has_tls |= o->listeners[i].is_served && o->listeners[i].has_tls;
     }
-    if (!o->authorizer.is_enabled && !authenticates && !has_tls) return;
+    bool audits_anonymous =
+        o->authorizer.is_enabled || authenticates || o->authorizer.audit_path != NULL;
+    if (!audits_anonymous && !has_tls) return;
 
     struct authorization *a = zeroed(sizeof *a);
     a->options = &o->authorizer;
-    a->audits_anonymous = o->authorizer.is_enabled || authenticates;
+    a->audits_anonymous = audits_anonymous;
     a->arena = (struct arena){.base = malloc(ARENA_BYTES), .size = ARENA_BYTES};
     CHECK(a->arena.base != NULL);
     a->confirmed_ms = s->opened_ms; /* The registration follows, and the image must reach it. */

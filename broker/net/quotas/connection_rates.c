@@ -1,6 +1,7 @@
 #include "broker/net/quotas/connection_rates.h"
 
 #include "common/zeroed.h"
+#include "proto/topic_configs.h"
 #include "security/quota/rate.h"
 
 struct listener_rates {
@@ -26,9 +27,9 @@ static struct listener_rates listener_rates_of(const struct broker_options *o)
 }
 
 /* The environment has one rate for all listeners. */
-static uint32_t process_rate(const struct broker_options *o)
+static uint32_t process_rate(const struct broker_options *o, uint32_t rate)
 {
-    uint32_t rate = o->node.security != NULL ? o->node.security->connection_rate_max : 0;
+    if (rate == 0 && o->node.security != NULL) rate = o->node.security->connection_rate_max;
     struct listener_rates listeners = listener_rates_of(o);
     if (listeners.limited_count < listeners.count || listeners.sum > UINT32_MAX) return rate;
     if (listeners.sum == 0 || (rate != 0 && rate < listeners.sum)) return rate;
@@ -46,13 +47,31 @@ void connection_rates_warn(struct shard *s)
                  : "this has no effect unless every listener for clients has a rate");
 }
 
+static uint32_t limit_of(const struct shard *s, const char *key)
+{
+    return (uint32_t)broker_config_or(&s->image, s->options->id, key, 0);
+}
+
+struct connection_limits connection_limits_of(const struct shard *s)
+{
+    struct connection_limits limits = {.rate = limit_of(s, "max.connection.creation.rate"),
+                                       .count = limit_of(s, "max.connections"),
+                                       .count_per_address = limit_of(s, "max.connections.per.ip")};
+    uint32_t most = s->options->connection_limit;
+    if (most > 0 && limits.count > most) limits.count = most;
+    return limits;
+}
+
 void connection_rates_set(struct shard *s)
 {
+    struct connection_limits limits = connection_limits_of(s);
     const struct meta_quota *quotas = s->image.security.quotas;
     struct env_address_rate *addresses = zeroed((HASH_COUNT(quotas) + 1) * sizeof *addresses);
     uint64_t burst_ms = quota_burst_ms(s->options->node.security);
     struct env_connection_rates rates = {
-        .process_per_second = process_rate(s->options),
+        .process_per_second = process_rate(s->options, limits.rate),
+        .count_max = limits.count,
+        .count_max_per_address = limits.count_per_address,
         .addresses = addresses,
         .burst_ms = burst_ms < UINT32_MAX ? (uint32_t)burst_ms : UINT32_MAX,
     };

@@ -8,6 +8,15 @@
 /* Sets the limits of the configuration and of the image. */
 void connection_rates_set(struct shard *s);
 
+/* The broker's keys that the image sets; 0: it does not. */
+struct connection_limits {
+    uint32_t rate;
+    uint32_t count;
+    uint32_t count_per_address;
+};
+
+struct connection_limits connection_limits_of(const struct shard *s);
+
 /* Logs the limits of listeners that cannot be enforced as they are configured. */
 void connection_rates_warn(struct shard *s);
 

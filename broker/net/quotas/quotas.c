@@ -56,6 +56,7 @@ struct quotas {
     bool has_ip_quotas;
     bool has_asked;
     uint64_t changed_index;
+    struct connection_limits limits; /* Those that the first shard has set. */
     uint64_t generation; /* Rises when the limits of a connection may have changed. */
     struct quota_buckets *buckets;
     struct post_quotas post; /* It owns the reference. */
@@ -415,6 +416,15 @@ static void on_image(struct shard *s)
     renew_limits(s);
 }
 
+static void maybe_change_limits(struct shard *s)
+{
+    struct connection_limits old = s->quotas->limits, new = connection_limits_of(s);
+    s->quotas->limits = new;
+    if (new.rate != old.rate || new.count != old.count ||
+        new.count_per_address != old.count_per_address)
+        connection_rates_set(s);
+}
+
 void quotas_open(struct shard *s)
 {
     s->quotas = zeroed(sizeof *s->quotas);
@@ -441,6 +451,7 @@ uint64_t quotas_turn(struct shard *s, bool image_changed)
 {
     struct quotas *q = s->quotas;
     if (image_changed) on_image(s);
+    if (image_changed && s->number == FIRST_SHARD) maybe_change_limits(s);
     if (TAILQ_EMPTY(&q->paused)) return ENV_NEVER;
 
     struct timer *due;

@@ -3,6 +3,7 @@
 #include <openssl/ssl.h>
 
 #include "common/admission_rate.h"
+#include "common/handshake_pool.h"
 #include "common/sock.h"
 #include "tests/security/tls/tls_rig.h"
 
@@ -184,7 +185,7 @@ Test(tls_limits, silent_connections_cost_little_and_keep_no_client_out)
 
 Test(tls_limits, stalled_handshakes_keep_no_client_out)
 {
-    static struct flood f = {.count = 400};
+    static struct flood f = {.count = HANDSHAKES_BEGUN_MAX + 150};
     make_hello(&f);
     struct env_counters c = run_flood(&f, (struct world_options){0});
     cr_expect_eq(c.tls_failures[TLS_CAUSE_TIMEOUT], 0);

@@ -178,8 +178,14 @@ Test(tls_stores, errors_name_the_key_and_the_cause)
     EXPECT_CLIENT_ERROR("TLSV1.4 is unknown", .enabled_protocols = "TLSv1.2,TLSv1.4");
     EXPECT_CLIENT_ERROR("older versions", .enabled_protocols = "TLSv1.1, TLSv1");
     EXPECT_CLIENT_ERROR("AES128-SHA is unknown", .cipher_suites = "AES128-SHA");
-    EXPECT_CLIENT_ERROR("no suite is usable", .cipher_suites = "TLS_AES_128_GCM_SHA256",
+    EXPECT_CLIENT_ERROR("none of the suites", .cipher_suites = "TLS_AES_128_GCM_SHA256",
                         .enabled_protocols = "TLSv1.2");
+}
+
+Test(tls_stores, a_secret_in_place_of_a_path_is_not_shown)
+{
+    EXPECT_ERROR("a backslash", .keystore_location = "/a.p12 ssl.keystore.password=secret");
+    EXPECT_ERROR("PEM text", .keystore_location = "-----BEGIN PRIVATE KEY----- secret");
 }
 
 Test(tls_stores, a_failed_update_changes_nothing)

@@ -178,7 +178,8 @@ Test(tls_world, a_certificate_and_the_host_name_can_be_optional)
 
 static void on_refused(struct shell *s, const struct env_event *e)
 {
-    cr_assert(e->tag == DIALER && e->kind != ENV_FRAME, "the listener reports nothing");
+    if (e->kind == ENV_UNTRUSTED) return;
+    cr_assert(e->tag == DIALER && e->kind != ENV_FRAME, "the listener reports no connection");
     if (e->kind == ENV_CLOSED) s->reason = e->reason;
 }
 
