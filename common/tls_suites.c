@@ -1,6 +1,7 @@
 #include "common/tls_suites.h"
 
 #include <ctype.h>
+#include <openssl/err.h>
 #include <string.h>
 
 #include "common/check.h"
@@ -99,6 +100,58 @@ static int read_suites(const char *list, struct strbuf *for_12, struct strbuf *f
     return 0;
 }
 
+/* ---- Key exchange. ----
+ *
+ * A client could choose a finite-field group that costs 100 ms, so there are none. P-384 costs ten
+ * times as much as X25519 or P-256. A client that sends a key for it, but supports one of those, is
+ * therefore asked for another key (HelloRetryRequest). */
+
+#if OPENSSL_VERSION_PREREQ(3, 5)
+
+static void set_groups(SSL_CTX *ssl)
+{
+    char groups[] = "?*X25519MLKEM768/?*X25519:P-256/P-384:P-521";
+    CHECK(SSL_CTX_set1_groups_list(ssl, groups) == 1);
+}
+
+#else
+
+#define GROUP_P256 23
+#define GROUP_X25519 29
+
+static int on_client_hello(SSL *ssl, int *alert, void *arg)
+{
+    (void)alert;
+    (void)arg;
+    const uint8_t *list;
+    size_t size;
+    /* In TLS 1.2, the groups also limit the keys of certificates. */
+    bool is_13 = SSL_get_max_proto_version(ssl) == TLS1_3_VERSION &&
+                 SSL_client_hello_get0_ext(ssl, TLSEXT_TYPE_key_share, &list, &size) == 1;
+    if (!is_13 || SSL_client_hello_get0_ext(ssl, TLSEXT_TYPE_supported_groups, &list, &size) != 1)
+        return SSL_CLIENT_HELLO_SUCCESS;
+
+    for (size_t at = 2; at + 2 <= size; at += 2) { /* After the length of the list. */
+        int group = list[at] << 8 | list[at + 1];
+        if (group != GROUP_X25519 && group != GROUP_P256) continue;
+        char groups[] = "X25519:P-256";
+        if (SSL_set1_groups_list(ssl, groups) != 1) ERR_clear_error(); /* In FIPS mode. */
+        break;
+    }
+    return SSL_CLIENT_HELLO_SUCCESS;
+}
+
+static void set_groups(SSL_CTX *ssl)
+{
+    char groups[] = "X25519:P-256:P-384:P-521";
+    if (SSL_CTX_set1_groups_list(ssl, groups) != 1) {
+        CHECK(SSL_CTX_set1_groups_list(ssl, groups + strlen("X25519:")) == 1); /* In FIPS mode. */
+    }
+    SSL_CTX_set_client_hello_cb(ssl, on_client_hello, NULL);
+}
+
+#endif
+
 int tls_suites_apply(SSL_CTX *ssl, const struct tls_settings *settings, char error[TLS_ERROR_MAX])
 {
     char suites_12[LIST_MAX_BYTES] = "";
@@ -120,11 +173,7 @@ int tls_suites_apply(SSL_CTX *ssl, const struct tls_settings *settings, char err
     }
     CHECK(SSL_CTX_set_min_proto_version(ssl, v.has_12 ? TLS1_2_VERSION : TLS1_3_VERSION) == 1);
     CHECK(SSL_CTX_set_max_proto_version(ssl, v.has_13 ? TLS1_3_VERSION : TLS1_2_VERSION) == 1);
-    /* No finite-field groups in TLS 1.3: a client could choose one that costs 100 ms. */
-    char groups[] = "X25519:P-256:P-384:P-521";
-    if (SSL_CTX_set1_groups_list(ssl, groups) != 1) {
-        CHECK(SSL_CTX_set1_groups_list(ssl, groups + strlen("X25519:")) == 1); /* In FIPS mode. */
-    }
+    set_groups(ssl);
     CHECK(SSL_CTX_set_dh_auto(ssl, 1) == 1); /* For DHE suites in ssl.cipher.suites. */
     return 0;
 }
