@@ -15,6 +15,7 @@ import json
 import os
 import pathlib
 import re
+import shutil
 import signal
 import subprocess
 import sys
@@ -116,20 +117,20 @@ def meson_tests(name: str, build: str, *words: str, after: tuple[str, ...], envi
 BUILD = "build-gcc"
 GCC = "gcc builds a release without a warning"
 INSTALLED = "real clients are installed"
+LINKER = (("LDFLAGS", "-fuse-ld=mold"),) if shutil.which("mold") else ()  # A build links 170 programs.
 ALONE = ("planned", "together")  # Of tests/e2e: they check time limits.
 WITH_JAVA = ("faults", "import")  # These use Apache's client.
 
 
 def build(name: str, directory: str, *options: str) -> Job:
     """Warnings are errors here, and in no other build."""
-    return Job(name, ("scripts/build", directory, "-Dwerror=true", *options), cores=CORES)
+    return Job(name, ("scripts/build", directory, "-Dwerror=true", *options), environment=LINKER, cores=CORES)
 
 
-def sanitized(name: str, directory: str, sanitizers: str, targets: tuple[str, ...]) -> Job:
-    """Half as long to build as one that is optimised like others, and its reports name the same lines. Its warnings are not counted: gcc
-    gives wrong ones with sanitizers."""
-    options = (f"-Db_sanitize={sanitizers}", "-Db_lundef=false", "-Doptimization=1", "-Dc_args=-g1")
-    return Job(name, ("scripts/build", directory, *options, "--", *targets), cores=CORES)
+def sanitized(name: str, directory: str, sanitizers: str, level: int, targets: tuple[str, ...]) -> Job:
+    """Each level of optimization doubles the time to build. Warnings are not counted: gcc gives wrong ones with sanitizers."""
+    options = (f"-Db_sanitize={sanitizers}", "-Db_lundef=false", f"-Doptimization={level}", "-Dc_args=-g1")
+    return Job(name, ("scripts/build", directory, *options, "--", *targets), environment=LINKER, cores=CORES)
 
 
 def shared_jobs() -> Iterator[Job]:
@@ -162,7 +163,7 @@ def section_clang() -> Iterator[Job]:
 
 def section_asan() -> Iterator[Job]:
     built = "gcc builds it with sanitizers"
-    yield sanitized(built, "build-asan", "address,undefined", ("meson-test-prereq",))
+    yield sanitized(built, "build-asan", "address,undefined", 1, ("meson-test-prereq",))
     yield meson_tests("tests, ASan + UBSan", "build-asan", after=(built,))
 
 
@@ -172,7 +173,7 @@ def section_tsan() -> Iterator[Job]:
     built = "gcc builds it with ThreadSanitizer"
     tests = ("world", "world_sending", "mailbox", "spread", "fs", "controller")
     programs = ("broker/jackdaw-broker", "controller/jackdaw-controller")
-    yield sanitized(built, "build-tsan", "thread", (*programs, *(f"tests/unit/test_{test}" for test in tests)))
+    yield sanitized(built, "build-tsan", "thread", 0, (*programs, *(f"tests/unit/test_{test}" for test in tests)))
     options = f"exitcode=66:suppressions={TOP}/tests/tsan.supp"
     yield meson_tests("tests, TSan", "build-tsan", "--wrapper", "setarch -R", *tests, after=(built,),
                       environment=(("TSAN_OPTIONS", options),))

@@ -135,9 +135,9 @@
     X(txn_no_resend, TRANSACTIONS, \
       1, "a new coordinator does not send the markers of prepared transactions") \
     X(txn_markers_early, TRANSACTIONS, \
-      2, "markers are sent before the decision is committed") \
+      5, "markers are sent before the decision is committed") \
     X(txn_stale_verification, TRANSACTIONS, \
-      6, "a verification still counts after a marker (KIP-890)") \
+      31, "a verification still counts after a marker (KIP-890)") \
     X(txn_no_epoch_check, TRANSACTIONS, \
       1, "the coordinator accepts requests of an old producer epoch") \
     X(txn_aborted_one_segment, TRANSACTIONS, \
@@ -155,7 +155,7 @@
     X(txn_late_marker, TRANSACTIONS, \
       6, "a late copy of a marker of version 1 is appended") \
     X(coordinator_unconfirmed, REPLACED_COORDINATORS, \
-      2, "a coordinator responds from memory without confirming that it still leads") \
+      23, "a coordinator responds from memory without confirming that it still leads") \
     X(txn_no_fence, TRANSACTIONS, \
       1, "EndTxn of a fenced producer succeeds") \
     X(vote_blindly, DEFAULT, \
