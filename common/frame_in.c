@@ -9,10 +9,10 @@ static uint32_t min_u32(uint64_t a, uint32_t b)
     return a < b ? (uint32_t)a : b;
 }
 
-/* Returns the buffer capacity: twice the bytes that have arrived, but no more than the frame. */
+/* Returns the buffer capacity, which follows the bytes that have arrived, up to the frame. */
 static uint32_t capacity_for(const struct frame_in *f, uint64_t arrived)
 {
-    uint64_t wanted = arrived * 2;
+    uint64_t wanted = arrived * 2 + f->earlier_bytes;
     if (wanted < FRAME_IN_FLOOR_BYTES) wanted = FRAME_IN_FLOOR_BYTES;
     return min_u32(wanted, f->frame_size);
 }
@@ -79,6 +79,8 @@ enum frame_in_result frame_in_next(struct frame_in *f, struct slice *bytes, stru
     if (f->partial->size < f->frame_size) return FRAME_IN_MORE;
 
     CHECK(f->partial->capacity == f->frame_size);
+    f->earlier_bytes =
+        min_u32((uint64_t)f->earlier_bytes + f->frame_size, FRAME_IN_EARLIER_MAX_BYTES);
     *frame = f->partial;
     f->partial = NULL;
     return FRAME_IN_COMPLETE;

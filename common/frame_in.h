@@ -2,9 +2,9 @@
  * bytes.
  *
  * sock_in.c uses one per connection, on the connection's shard. Pure: no sockets. An incomplete
- * frame uses at most twice the memory of the bytes that have arrived, plus a small minimum. The
- * announced length does not matter, so a client cannot reserve memory by sending large lengths. A
- * complete frame has exactly its size.
+ * frame uses at most twice the memory of the bytes that have arrived on the connection, plus a
+ * small minimum. So a client cannot reserve memory by sending large lengths, and yet a stream of
+ * large frames is read without growing buffers. A complete frame has exactly its size.
  *
  *    frame_in_buffer() -> read into it -> frame_in_filled()   reads large frames without a copy
  *    frame_in_next() until FRAME_IN_MORE                    splits everything else from a read
@@ -20,6 +20,7 @@
 #include "common/buf.h"
 
 #define FRAME_IN_FLOOR_BYTES 1024u /* An incomplete frame may always use this much memory. */
+#define FRAME_IN_EARLIER_MAX_BYTES (16u * 1024 * 1024)
 
 enum frame_in_result {
     FRAME_IN_MORE,      /* All bytes are consumed; more are needed. */
@@ -33,6 +34,7 @@ struct frame_in {
     /* The incomplete frame; NULL if none has begun, or if its length is incomplete. */
     struct buf *partial;
     uint32_t frame_size; /* Length of the incomplete frame; valid while `partial` is set. */
+    uint32_t earlier_bytes; /* Of the complete frames, up to FRAME_IN_EARLIER_MAX_BYTES. */
     /* Maximum length. A change applies to frames whose length is not read yet. */
     uint32_t frame_max;
     uint8_t head[4];   /* The bytes of an incomplete length. */

@@ -160,3 +160,18 @@ Test(frame_in, only_the_first_bytes_can_be_a_foreign_protocol)
     cr_assert_eq(frame_in_next(&f, &bytes, &frame), FRAME_IN_TOO_LARGE);
     cr_assert_eq(frame_in_next(&f, &bytes, &frame), FRAME_IN_TOO_LARGE, "and it stays so");
 }
+
+Test(frame_in, a_frame_no_larger_than_the_earlier_ones_is_allocated_once)
+{
+    static uint8_t stream[4 + 60000];
+    uint32_t raw = htobe32(sizeof stream - 4);
+    memcpy(stream, &raw, sizeof raw);
+    struct frame_in f = {.frame_max = FRAME_MAX};
+    struct slice first = slice_of(stream, sizeof stream), second = slice_of(stream, 5);
+    struct buf *frame;
+    cr_assert_eq(frame_in_next(&f, &first, &frame), FRAME_IN_COMPLETE);
+    buf_unref(frame);
+    cr_assert_eq(frame_in_next(&f, &second, &frame), FRAME_IN_MORE);
+    cr_assert_eq(frame_in_held(&f), sizeof stream - 4);
+    frame_in_close(&f);
+}
