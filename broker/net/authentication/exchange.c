@@ -17,6 +17,7 @@
 
 /* A client repeats ApiVersions with a lower version. The limit bounds the unsent responses. */
 #define API_VERSIONS_MAX 4
+#define CLOSE_DELAY_MS 300
 
 /* ---- Responses. ---- */
 
@@ -397,9 +398,14 @@ static void on_timer(struct shard *s, struct exchange *x)
         pending_drop(s, c);
         return;
     }
-    if (x->refusal != NULL) send_bytes(s, c, x->refusal);
+    if (x->refusal == NULL) {
+        conn_close(s, c, NULL);
+        return;
+    }
+    /* kafka-python discards a response that it reads together with the end of the stream. */
+    send_bytes(s, c, x->refusal);
     x->refusal = NULL;
-    conn_close(s, c, NULL);
+    timers_set(&s->authentication->timers, &x->timer, env_now_ms(s->env) + CLOSE_DELAY_MS);
 }
 
 uint64_t exchanges_turn(struct shard *s)

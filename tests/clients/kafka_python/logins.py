@@ -30,7 +30,7 @@ def connect(kind, login, *topics, **more):
     refusals = Refusals()
     logging.getLogger("kafka").addHandler(refusals)
     try:
-        for seconds in (1, 2, 4, 8, 16):
+        for seconds in (1, 1, 2, 2, 4, 4, 8):
             try:
                 return kind(*topics, **settings(login), bootstrap_timeout_ms=1000 * seconds, **more)
             except KafkaTimeoutError:
