@@ -84,10 +84,11 @@ void admission_set_rules(struct admission *a, const struct admission_rules *rule
     }
 }
 
-static bool is_address_full(const struct admission *a, const struct admission_peer *peer)
+static bool is_address_full(const struct admission *a, const struct admission_peer *peer,
+                            uint16_t port)
 {
     if (peer != NULL && peer->has_override) return peer->count >= peer->override_max;
-    if (a->changed_max_per_address > 0)
+    if (a->changed_max_per_address > 0 && port != a->unchanged_port)
         return peer != NULL && peer->count >= a->changed_max_per_address;
     if (a->rules.is_allow_list) return true;
     return peer != NULL && a->max_per_address > 0 && peer->count >= a->max_per_address;
@@ -97,23 +98,23 @@ static bool is_allowed(struct admission *a, const uint8_t ip[16], uint16_t port)
 {
     if (a->rules.refuses_clients && a->changed_max == 0 && port != a->rules.nodes_port)
         return false;
-    return !is_address_full(a, *find(a, ip));
+    return !is_address_full(a, *find(a, ip), port);
 }
 
-static bool is_process_full(const struct admission *a)
+static bool is_process_full(const struct admission *a, uint16_t port)
 {
-    uint32_t max = a->changed_max > 0 ? a->changed_max : a->max;
+    uint32_t max = a->changed_max > 0 && port != a->unchanged_port ? a->changed_max : a->max;
     return max > 0 && a->count >= max;
 }
 
 bool admission_is_full(struct admission *a, const uint8_t ip[16], uint16_t port)
 {
-    return is_process_full(a) && is_allowed(a, ip, port);
+    return is_process_full(a, port) && is_allowed(a, ip, port);
 }
 
 int admission_enter(struct admission *a, const uint8_t ip[16], uint16_t port)
 {
-    if (is_process_full(a) || !is_allowed(a, ip, port)) return -ERR_LIMIT;
+    if (is_process_full(a, port) || !is_allowed(a, ip, port)) return -ERR_LIMIT;
 
     find_or_add(a, ip)->count++;
     a->count++;

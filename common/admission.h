@@ -30,6 +30,7 @@ struct admission {
     /* Unless they are 0, they replace the two limits, refuses_clients and is_allow_list. */
     uint32_t changed_max;
     uint32_t changed_max_per_address;
+    uint16_t unchanged_port; /* They do not apply there. */
     uint32_t count;
     /* Random seed of the hash: clients choose their addresses, and must not be able to choose the
      * bucket. */

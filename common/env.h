@@ -191,6 +191,7 @@ struct env_connection_rates {
      */
     uint32_t count_max;
     uint32_t count_max_per_address;
+    uint16_t nodes_port; /* These two do not apply there; 0: none. */
 };
 
 enum log_level { LOG_DEBUG, LOG_INFO, LOG_WARN, LOG_ERROR };

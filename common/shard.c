@@ -152,6 +152,7 @@ void shared_set_rates(struct shared *shared, const struct env_connection_rates *
     admission_rates_set(&shared->rates, rates);
     shared->admission.changed_max = rates->count_max;
     shared->admission.changed_max_per_address = rates->count_max_per_address;
+    shared->admission.unchanged_port = rates->nodes_port;
     CHECK(pthread_mutex_unlock(&shared->lock) == 0);
 }
 
@@ -513,7 +514,8 @@ static void flush_before_exit(struct shard *s)
         while (count > 0) { /* The shell has stopped: drop the events. */
             const struct env_event *events = inbox_take(&s->inbox, &count);
             for (uint32_t i = 0; i < count; i++) {
-                if (events[i].kind == ENV_FRAME) buf_unref(events[i].buf);
+                if (events[i].kind == ENV_FRAME || events[i].kind == ENV_UNTRUSTED)
+                    buf_unref(events[i].buf);
             }
         }
         if (sock_out_is_idle(&s->socks)) break;

@@ -110,7 +110,8 @@ static int read_suites(const char *list, struct strbuf *for_12, struct strbuf *f
 
 static void set_groups(SSL_CTX *ssl)
 {
-    char groups[] = "?*X25519MLKEM768/?*X25519:P-256/P-384:P-521";
+    /* Without X25519MLKEM768: OpenSSL keeps its keys for as long as the connection is open. */
+    char groups[] = "?*X25519:P-256/P-384:P-521";
     CHECK(SSL_CTX_set1_groups_list(ssl, groups) == 1);
 }
 

@@ -403,7 +403,6 @@ static int set_value(struct server_config *c, const char *origin, const char *na
     }
     if (key == NULL) return take_unknown(c, name);
 
-    c->follows_secret = config_is_secret(NULL, name);
     const struct server_key *last = config_key_of_listener(name);
     struct server_value v = {.key = last != NULL && last->verdict == CONFIG_SECURITY ? last : key,
                              .name = copy_of(name),
@@ -479,7 +478,9 @@ static int give_pair(void *arg, const char *key, const char *value)
     if (r->take != NULL) return r->take(r->c, r->arg, key, value);
     char origin[CONFIG_ERROR_MAX];
     (void)snprintf(origin, sizeof origin, "%.200s:%u: ", r->path, r->line);
-    return set_value(r->c, origin, key, value);
+    int rc = set_value(r->c, origin, key, value);
+    if (config_key_find(key) != NULL) r->c->follows_secret = config_is_secret(NULL, key);
+    return rc;
 }
 
 int config_read_file(struct server_config *c, const char *path, config_pair_fn *take, void *arg)
@@ -487,6 +488,7 @@ int config_read_file(struct server_config *c, const char *path, config_pair_fn *
     struct reading r = {.c = c, .path = path, .take = take, .arg = arg};
     char why[PROPERTIES_WHY_SIZE];
     int rc = properties_read(path, give_pair, &r, &r.line, why);
+    c->follows_secret = false;
     if (rc == 0) return 0;
     if (why[0] == '\0') memcpy(why, c->error, sizeof why);
     if (r.line == 0)

@@ -70,7 +70,7 @@ struct server_config {
     struct config_owned *owned; /* See config_own(). */
     uint32_t unknown_count;
     char *unknown_keys[CONFIG_UNKNOWN_KEYS_MAX]; /* Unknown keys, each once. */
-    bool follows_secret;                         /* The last known key was a secret. */
+    bool follows_secret;                         /* The file's last known key is a secret. */
     uint32_t hidden_count; /* Unknown keys that may be the rest of that secret. */
     /* "name=value" of the keys and variables that mention TLS or SASL. They show that a listener is
      * meant to be secure. A value may be a secret. */

@@ -151,7 +151,7 @@ static const struct config_key broker_keys[] = {
      "it has no effect; each shard compacts one partition at a time"},
     {"max.connection.creation.rate", CONFIG_INT, "2147483647", 1, INT32_MAX, NULL, NULL, 1, true,
      "new connections per second"},
-    {"max.connections", CONFIG_INT, "2147483647", 1, INT32_MAX, NULL, NULL, 1, true,
+    {"max.connections", CONFIG_INT, "2147483647", 100, INT32_MAX, NULL, NULL, 1, true,
      "maximum number of connections; also limited by the open file limit"},
     {"max.connections.per.ip", CONFIG_INT, "2147483647", 1, INT32_MAX, NULL, NULL, 1, true,
      "maximum number of connections from one address without an override"},

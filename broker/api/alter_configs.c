@@ -148,6 +148,7 @@ bool handle_alter_configs(struct shard *s, struct request *r, struct slice body)
         (struct job){.link.kind = TLS_CHECK_JOB_KIND, .run = run_check, .lane = ENV_LANE_COMPUTE};
     check->request = r;
     check->body = buf_of(body);
+    conn_pause(s, r->conn, CONN_PAUSE_CHECK);
     s->jobs_out++;
     env_submit(s->env, &check->job);
     return true;
@@ -160,6 +161,7 @@ void alter_configs_on_job(struct shard *s, struct job *job)
     CHECK(s->jobs_out > 0);
 
     s->jobs_out--;
+    if (r->conn != NULL) conn_resume(s, r->conn, CONN_PAUSE_CHECK);
     char message[TLS_ERROR_MAX + 64];
     (void)snprintf(message, sizeof message, "nothing was changed: %s", check->error);
     if (r->conn == NULL)

@@ -44,6 +44,7 @@ enum conn_pause {
     CONN_PAUSE_START = 8,     /* The shard has just started: see shard_is_starting(). */
     CONN_PAUSE_LOGIN = 16,    /* A step of its authentication is in progress. */
     CONN_PAUSE_QUOTA = 32,    /* The client has exceeded a quota. */
+    CONN_PAUSE_CHECK = 64,    /* A job checks a request, which later ones must not overtake. */
 };
 
 #define CONN_RESPONSES_KEPT 4 /* More than the fetches that a follower has in flight. */

@@ -7,7 +7,6 @@
 
 #define IDENTITY "the new nodes have their own IDs, roles, addresses and directories"
 #define DETECTION "Jackdaw detects failures differently and keeps its own default"
-#define LOOPBACK "all nodes and clients of the new cluster connect from the same address"
 #define TUNING "it tunes the internals of Kafka; Jackdaw keeps its own default"
 
 /* All other supported keys are imported. */
@@ -30,8 +29,8 @@ static const struct {
     {"metadata.log.dir",                                IDENTITY},
     {"node.id",                                         IDENTITY},
     {"process.roles",                                   IDENTITY},
-    {"max.connections.per.ip",                          LOOPBACK},
-    {"max.connections.per.ip.overrides",                LOOPBACK},
+    {"max.connections.per.ip",                          KEY_LOOPBACK},
+    {"max.connections.per.ip.overrides",                KEY_LOOPBACK},
     {"broker.heartbeat.interval.ms",                    DETECTION},
     {"broker.session.timeout.ms",                       DETECTION},
     {"controller.quorum.election.timeout.ms",           DETECTION},

@@ -35,4 +35,7 @@ bool key_is_synonym(const char *name, const char *other);
  * never skipped. */
 bool key_affects_retention(const char *name);
 
+/* Why limits per address are not imported. */
+#define KEY_LOOPBACK "all nodes and clients of the new cluster connect from the same address"
+
 #endif

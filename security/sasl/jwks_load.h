@@ -23,7 +23,7 @@ struct jwks_source {
 };
 
 /* Returns 0 and a set with one reference. Otherwise it returns -ERR_X and appends to `cause`.
- * -ERR_INVALID means that the URL or the trust file is wrong. */
+ * -ERR_INVALID means that the URL or a store is wrong. */
 MUST_USE int jwks_load(struct fs *fs, const struct jwks_source *source, struct jwks **out,
                        struct strbuf *cause);
 

@@ -117,9 +117,11 @@ class SecurityTools:
 
         prefix, old = "listener.name.ssl.ssl.keystore", served("SSL")
         store, new = self.cluster.make_key_store("renewed")
-        change(self.cluster.dir / "absent.p12")
-        self.cluster.wait_for_log("broker-1", "cannot be loaded", "absent.p12")
-        claims.check("kafka-configs: if the new key store does not exist, the old one stays in use", served("SSL") == old)
+        try:
+            refusal = change(self.cluster.dir / "absent.p12")
+        except RuntimeError as error:
+            refusal = str(error)
+        claims.check("kafka-configs: a key store that does not exist is refused", "status 1" in refusal and served("SSL") == old, refusal)
         change(store)
         wait_for("the listener has the new certificate", lambda: served("SSL") == new, 20)
         claims.check("kafka-configs renews the key store of one listener", served("SASL_SSL") == old)

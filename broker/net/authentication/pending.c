@@ -5,6 +5,7 @@
 #include "broker/net/authentication/failures.h"
 #include "common/check.h"
 #include "common/zeroed.h"
+#include "proto/topic_configs.h"
 
 /* Of one listener, on all shards: the connections, and the sum of their largest frames. */
 #define PENDING_MAX 4096u
@@ -13,14 +14,15 @@
 #define RUNNING_MAX 2 /* One runs while the other returns. */
 #define TIMEOUT_DEFAULT_MS 10000
 
-static uint32_t pool_count_max(const struct broker_options *o, const struct listener_security *l)
+static uint32_t pool_count_max(const struct shard *s, const struct listener_security *l)
 {
+    const struct broker_options *o = s->options;
     uint32_t count = PENDING_MAX;
     if (l->receive_max_bytes > PENDING_MAX_BYTES / count)
         count = PENDING_MAX_BYTES / l->receive_max_bytes;
     /* Otherwise unauthenticated clients could use up max.connections. */
-    if (o->node.connection_max > 0 && count > o->node.connection_max / 2)
-        count = o->node.connection_max / 2;
+    int64_t all = broker_config_or(&s->image, o->id, "max.connections", o->node.connection_max);
+    if (all > 0 && count > all / 2) count = (uint32_t)(all / 2);
     count /= o->shard_count;
     return count > PENDING_MIN_PER_SHARD ? count : PENDING_MIN_PER_SHARD;
 }
@@ -35,7 +37,6 @@ void pending_open(struct shard *s)
     for (uint32_t i = 0; i < s->options->listener_count; i++) {
         struct login_listener *l = &a->listeners[i];
         for (uint32_t j = 0; j < LOGIN_ADDRESS_QUEUES; j++) TAILQ_INIT(&l->pool.exchanges[j]);
-        if (l->security != NULL) l->pool.count_max = pool_count_max(s->options, l->security);
     }
 }
 
@@ -184,7 +185,7 @@ struct exchange *pending_begin(struct shard *s, struct conn *c)
     if (x->is_reauthentication) return x;
 
     struct pending_pool *pool = &x->listener->pool;
-    if (pool->count == pool->count_max) {
+    if (pool->count >= pool_count_max(s, x->listener->security)) {
         struct conn *oldest = oldest_of_largest(pool);
         failure_report(s, oldest, LOGIN_EVICTED,
                        "it is the oldest of %u connections that have not authenticated",

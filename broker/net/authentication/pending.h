@@ -1,7 +1,7 @@
 /* pending.h -- the SASL exchanges in progress on a shard: their memory, number, time and jobs.
  *
  *   (1) A listener has a bounded number of connections that have not authenticated. For a further
- *       one, the oldest is closed.
+ *       one, the oldest of the largest group of addresses is closed.
  *   (2) Few jobs are submitted at a time. The others wait here, and end with their connection.
  *   (3) Addresses take turns at the jobs, and re-authentications have a turn of their own.
  */

@@ -16,7 +16,7 @@ struct renewal {
     struct renewal *next;
     const struct listener_security *listener;
     struct tls_settings wanted; /* These two own their renewable texts. */
-    struct tls_settings loaded; /* The last ones that were loaded completely. */
+    struct tls_settings loaded; /* Those in force. A running job owns them. */
     bool is_running;
     bool may_differ; /* The image has changed since `wanted` was compared with it. */
     uint64_t due_ms; /* ENV_NEVER: `wanted` is in force. */
@@ -51,22 +51,33 @@ void renewal_close(struct shard *s)
     }
 }
 
+/* Returns false if the settings cannot be loaded. They may point into r->loaded. */
+static bool try_settings(struct renewal *r, const struct tls_settings *settings, char *error)
+{
+    if (tls_update(r->listener->tls_context, settings, error) != 0) return false;
+
+    struct tls_settings old = r->loaded;
+    renewable_texts_copy(&r->loaded, settings);
+    renewable_texts_free(&old);
+    return true;
+}
+
 static void run_update(struct fs *fs, struct job *job)
 {
     (void)fs;
     struct renewal *r = (struct renewal *)(void *)job;
-    job->rc = tls_update(r->listener->tls_context, &r->wanted, r->error);
+    job->rc = try_settings(r, &r->wanted, r->error) ? 0 : -ERR_INVALID;
     if (job->rc == 0) return;
 
-    /* A store that has disappeared must not keep a revocation from applying. */
+    /* A new store that cannot be loaded must not keep a revocation from applying. */
     char error[TLS_ERROR_MAX];
     struct tls_settings part = r->loaded;
     part.denied_certificates = r->wanted.denied_certificates;
     part.crl_location = r->wanted.crl_location;
-    if (tls_update(r->listener->tls_context, &part, error) == 0) return;
+    if (renewable_texts_equal(&part, &r->loaded) || try_settings(r, &part, error)) return;
 
     part.crl_location = r->loaded.crl_location;
-    MAYBE(tls_update(r->listener->tls_context, &part, error) == 0);
+    if (!renewable_texts_equal(&part, &r->loaded)) MAYBE(try_settings(r, &part, error));
 }
 
 void renewal_on_job(struct shard *s, struct job *job)
@@ -79,8 +90,6 @@ void renewal_on_job(struct shard *s, struct job *job)
     s->jobs_out--;
     if (job->rc == 0) {
         r->due_ms = ENV_NEVER;
-        renewable_texts_free(&r->loaded);
-        renewable_texts_copy(&r->loaded, &r->wanted);
         s->authentication->counters.renewals++;
         log_info(s->env, "listener %s uses its changed TLS settings", r->listener->name);
         return;
@@ -94,7 +103,8 @@ void renewal_on_job(struct shard *s, struct job *job)
     for (char *at = r->error; *at != '\0'; at++) {
         if ((uint8_t)*at < ' ' || *at == 0x7f) *at = '?'; /* A client has chosen the path. */
     }
-    log_error(s->env, "changed TLS settings cannot be loaded, so the previous ones stay in use: %s",
+    log_error(s->env,
+              "changed TLS settings cannot be loaded, so the previous stores stay in use: %s",
               r->error);
 }
 

@@ -27,7 +27,6 @@ struct pending_pool {
     struct exchange_list exchanges[LOGIN_ADDRESS_QUEUES];
     uint32_t counts[LOGIN_ADDRESS_QUEUES];
     uint32_t count;
-    uint32_t count_max;
 };
 
 struct login_listener {
@@ -40,7 +39,7 @@ struct login_listener {
 enum exchange_phase {
     EXCHANGE_HANDSHAKE, /* ApiVersions or SaslHandshake is expected. */
     EXCHANGE_TOKENS,    /* SaslAuthenticate is expected, or a raw token. */
-    EXCHANGE_REFUSED,   /* The failure delay runs. */
+    EXCHANGE_REFUSED,   /* The failure delay runs, and then that before the close. */
 };
 
 /* One authentication or re-authentication with SASL. Its connection owns it. If that is closed

@@ -8,6 +8,7 @@ struct listener_rates {
     uint32_t count; /* Of the listeners for clients. */
     uint32_t limited_count;
     uint64_t sum;
+    uint16_t nodes_port; /* 0: clients and nodes share one listener. */
 };
 
 static struct listener_rates listener_rates_of(const struct broker_options *o)
@@ -15,8 +16,10 @@ static struct listener_rates listener_rates_of(const struct broker_options *o)
     struct listener_rates rates = {0};
     for (uint32_t i = 0; i < o->listener_count; i++) {
         const char *name = o->listeners[i].name;
-        if (o->listener_count > 1 && strcmp(name, o->replication_listener) == 0) continue;
-
+        if (o->listener_count > 1 && strcmp(name, o->replication_listener) == 0) {
+            rates.nodes_port = o->listeners[i].port;
+            continue;
+        }
         const struct listener_security *l = security_of_listener(o->node.security, name);
         uint32_t rate = l != NULL ? l->connection_rate_max : 0;
         rates.count++;
@@ -72,6 +75,7 @@ void connection_rates_set(struct shard *s)
         .process_per_second = process_rate(s->options, limits.rate),
         .count_max = limits.count,
         .count_max_per_address = limits.count_per_address,
+        .nodes_port = listener_rates_of(s->options).nodes_port,
         .addresses = addresses,
         .burst_ms = burst_ms < UINT32_MAX ? (uint32_t)burst_ms : UINT32_MAX,
     };
