@@ -129,7 +129,9 @@ def build(name: str, directory: str, *options: str) -> Job:
 
 def sanitized(name: str, directory: str, sanitizers: str, level: int, targets: tuple[str, ...]) -> Job:
     """Each level of optimization doubles the time to build. Warnings are not counted: gcc gives wrong ones with sanitizers."""
-    options = (f"-Db_sanitize={sanitizers}", "-Db_lundef=false", f"-Doptimization={level}", "-Dc_args=-g1")
+    # The first report ends a test anyway, and ASan checks the sizes of objects. Without that code, the build takes a quarter less.
+    flags = "-g1 -fno-sanitize-recover=all -fno-sanitize=object-size"
+    options = (f"-Db_sanitize={sanitizers}", "-Db_lundef=false", f"-Doptimization={level}", f"-Dc_args={flags}")
     return Job(name, ("scripts/build", directory, *options, "--", *targets), environment=LINKER, cores=CORES)
 
 
