@@ -256,6 +256,22 @@ static void on_msg(struct script *s, uint32_t tag, const struct rpc_msg *m)
     }
 }
 
+static uint32_t count_checkpoints(const struct controller_options *voter)
+{
+    uint32_t count = 0;
+    DIR *dir = opendir(voter->log_dir);
+    if (dir == NULL) return 0;
+    for (struct dirent *e; (e = readdir(dir)) != NULL;) {
+        const char *suffix = strrchr(e->d_name, '.');
+        count += suffix != NULL && strcmp(suffix, ".checkpoint") == 0;
+    }
+    closedir(dir);
+    return count;
+}
+
+/* The delay before the stop begins when this many voters have a snapshot. */
+static uint32_t awaited_snapshots;
+
 static uint64_t script_turn(void *actor, const struct env_event *events, uint32_t count)
 {
     struct script *s = actor;
@@ -280,6 +296,10 @@ static uint64_t script_turn(void *actor, const struct env_event *events, uint32_
     }
     if (s->session == 0 && now_ms >= s->dial_ms) dial(s, TAG_SESSION);
     if (s->epoch != 0 && s->session != 0 && now_ms >= s->beat_ms) beat(s);
+    for (uint32_t i = 0; s->step == DONE && s->stop_ms != UINT64_MAX && i < awaited_snapshots;
+         i++) {
+        if (count_checkpoints(&s->voters[i]) == 0) s->stop_ms = now_ms + s->wait_ms;
+    }
     if (s->step == DONE && now_ms >= s->stop_ms) {
         s->stop_ms = UINT64_MAX;
         kill(getpid(), SIGTERM);
@@ -438,17 +458,6 @@ static void expect_equal_images(const struct run *r)
     }
 }
 
-static uint32_t count_checkpoints(uint32_t voter)
-{
-    uint32_t count = 0;
-    DIR *dir = opendir(options[voter].log_dir);
-    CHECK(dir != NULL);
-    for (struct dirent *e; (e = readdir(dir)) != NULL;)
-        count += strstr(e->d_name, ".checkpoint") != NULL;
-    closedir(dir);
-    return count;
-}
-
 /* ---- Tests. ---- */
 
 Test(controller, broker_registers_is_unfenced_and_creates_a_topic, .init = setup, .fini = teardown)
@@ -477,12 +486,13 @@ Test(controller, log_is_compacted_and_brokers_start_from_a_snapshot, .init = set
      .fini = teardown)
 {
     for (uint32_t i = 0; i < VOTERS; i++) options[i].snapshot_entries = 100;
-    struct run first = run(3, 1000, 200);
+    awaited_snapshots = VOTERS;
+    struct run first = run(3, 1000, 500);
     cr_expect_eq(first.create_error, 0);
     for (uint32_t i = 0; i < VOTERS; i++) {
         cr_expect_gt(first.first_entries[i], 1, "controller %u keeps everything", i);
-        cr_expect_geq(count_checkpoints(i), 1);
-        cr_expect_leq(count_checkpoints(i), 2);
+        cr_expect_geq(count_checkpoints(&options[i]), 1);
+        cr_expect_leq(count_checkpoints(&options[i]), 2);
     }
     cr_expect_geq(first.next_producer_id, 1000000);
     expect_equal_images(&first);
@@ -500,11 +510,13 @@ Test(controller, voter_that_was_away_too_long_installs_the_snapshot, .init = set
 {
     for (uint32_t i = 0; i < VOTERS; i++) options[i].snapshot_entries = 100;
     (void)run(3, 1, 0); /* The cluster is created when all voters are connected. */
-    (void)run(2, 1000, 200);
+    awaited_snapshots = 2;
+    (void)run(2, 1000, 500);
+    awaited_snapshots = VOTERS;
     struct run second = run(3, 1, 1000);
     cr_expect_gt(second.indexes[2], 1000);
     cr_expect_gt(second.first_entries[2], 800);
-    cr_expect_geq(count_checkpoints(2), 1);
+    cr_expect_geq(count_checkpoints(&options[2]), 1);
     expect_equal_images(&second);
 
     /* After its own restart, it matches the others. */
