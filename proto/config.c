@@ -397,7 +397,8 @@ static int set_value(struct server_config *c, const char *origin, const char *na
     if (key == NULL || key->verdict == CONFIG_NO_EFFECT || key->verdict == CONFIG_SECURITY)
         maybe_keep_pair(c, slice_of_text(name), value);
     /* A value that is wrapped without a backslash becomes a key. */
-    if (key == NULL && c->follows_secret && (strchr(name, '.') == NULL || value[0] == '\0')) {
+    bool may_be_secret = c->follows_secret && (strchr(name, '.') == NULL || value[0] == '\0');
+    if (key == NULL && may_be_secret && config_key_suggest(name) == NULL) {
         c->hidden_count++;
         return 0;
     }
