@@ -6,6 +6,7 @@
 #include "broker/api/handlers.h"
 #include "common/check.h"
 #include "common/zeroed.h"
+#include "proto/config.h"
 #include "proto/kafka_errors.h"
 #include "proto/msg/alter_configs.h"
 #include "proto/msg/incremental_alter_configs.h"
@@ -30,19 +31,12 @@ struct preview {
     struct array resources;
 };
 
-static struct slice without_blanks(struct slice text)
-{
-    while (text.size > 0 && text.data[0] <= ' ') text = slice_of(text.data + 1, text.size - 1);
-    while (text.size > 0 && text.data[text.size - 1] <= ' ') text.size--;
-    return text;
-}
-
 /* Returns NULL for a null value. */
 static const char *text_of(struct shard *s, struct slice value)
 {
     if (value.data == NULL) return NULL;
 
-    value = without_blanks(value);
+    value = config_trim(value);
     char *text = arena_take(&s->scratch, value.size + 1, 1);
     if (text == NULL) return NULL;
     memcpy(text, value.data, value.size);

@@ -9,6 +9,7 @@
 #include "controller/decide/refusal.h"
 #include "controller/decide/security.h"
 #include "controller/decide/seeds.h"
+#include "proto/config.h"
 #include "proto/kafka_errors.h"
 #include "proto/topic_names.h"
 #include "security/config/renewable_keys.h"
@@ -227,13 +228,6 @@ static struct refusal maybe_drain(const struct resource *r, const struct config_
     return decide_drain(r->image, (int32_t)id, r->d);
 }
 
-static struct slice without_blanks(struct slice text)
-{
-    while (text.size > 0 && text.data[0] <= ' ') text = slice_of(text.data + 1, text.size - 1);
-    while (text.size > 0 && text.data[text.size - 1] <= ' ') text.size--;
-    return text;
-}
-
 /* ${provider:key} */
 static bool has_provider_variable(struct slice value)
 {
@@ -267,7 +261,7 @@ static struct refusal change_tls(const struct resource *r, const struct renewabl
         return REFUSE(r->d, KAFKA_INVALID_REQUEST,
                       "the value of %.*s has a zero byte or more than %d bytes", SLICE_TEXT(name),
                       META_VALUE_MAX);
-    value = without_blanks(value);
+    value = config_trim(value);
     if (has_provider_variable(value))
         return REFUSE(r->d, KAFKA_INVALID_REQUEST,
                       "%.*s: variables of config.providers work only in the properties file; "
