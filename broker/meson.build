@@ -16,9 +16,11 @@ replica = static_library('replica', files(
   'transactions/transaction.c', 'transactions/transaction_partitions.c',
 ), include_directories: root, link_with: [meta, proto, pattern, common])
 
+subdir('lag')
+subdir('metrics')
 subdir('net')
 
-broker = static_library('broker', net_sources, files(
+broker = static_library('broker', net_sources, metrics_sources, lag_sources, files(
   'configure.c', 'image.c', 'base/options.c', 'base/peers.c', 'shard.c', 'state/state.c',
   'controller_link/boot.c', 'controller_link/directory_files.c', 'controller_link/http.c',
   'controller_link/link.c', 'controller_link/posts.c', 'controller_link/requests.c',
@@ -28,7 +30,7 @@ broker = static_library('broker', net_sources, files(
   'api/auto_upgrade.c', 'api/find_coordinator.c',
   'api/sasl.c', 'api/admin.c', 'api/alter_log_dirs.c', 'api/auto_create.c', 'api/cluster.c', 'api/common.c', 'api/config_resources.c', 'api/configs.c', 'api/fetch.c', 'api/fetch_sessions.c', 'api/groups.c',
   'api/handshake.c', 'api/log_dirs.c', 'api/metadata.c', 'api/reassignments.c', 'api/offsets.c', 'api/producer_ids.c', 'api/produce.c', 'api/table.c',
-  'api/alter_configs.c', 'api/coordinated.c',
+  'api/activity.c', 'api/node.c', 'api/alter_configs.c', 'api/coordinated.c',
   'api/acls.c', 'api/credentials.c', 'api/quotas.c', 'api/tokens.c',
   'coordinator/confirmation.c', 'coordinator/coordinator.c', 'coordinator/load.c',
   'coordinator/requests.c', 'coordinator/writes.c',
@@ -49,4 +51,4 @@ broker = static_library('broker', net_sources, files(
 ), include_directories: root, link_with: [replica, journal, security, config, meta, proto, common])
 
 jackdaw_broker = executable('jackdaw-broker', 'main.c', include_directories: root,
-  link_with: [broker, replica, journal, config, meta, proto, world, common], install: true)
+  link_with: [broker, web, replica, journal, config, meta, proto, world, common], install: true)

@@ -13,14 +13,18 @@ cli = static_library('cli', files(
 kafka_import = static_library('kafka_import', files('import/kafka_state.c', 'import/metadata.c'), include_directories: root,
   link_with: [journal, meta, proto, common])
 
-executable('jackdaw', files(
+subdir('doctor')
+subdir('manual')
+subdir('why')
+
+jackdaw_cli = executable('jackdaw', doctor_sources, manual_sources, why_sources, files(
   'acls.c', 'admin.c', 'certificates.c', 'features.c', 'password.c', 'quotas.c', 'users.c',
   'brokers.c', 'cluster.c', 'consume.c', 'group_wire.c', 'groups.c', 'groups_client.c', 'groups_change.c',
   'groups_other.c',
   'groups_show.c', 'import/copy.c', 'import/image.c', 'import/plan.c', 'import/plan_defaults.c', 'import/plan_settings.c',
   'import/plan_topics.c', 'import/replica.c', 'import/report.c', 'import/source.c', 'local_verbs.c', 'log.c', 'log_dump.c', 'log_repair.c', 'log_range.c', 'main.c', 'partitions.c', 'produce.c',
   'quorum.c', 'quorum_recover.c', 'recover.c', 'replay.c', 'topics.c', 'topics_change.c', 'topics_deleted.c',
-  'topics_show.c', 'why.c',
+  'topics_show.c',
   'import/keys.c', 'import/verb.c', 'import/plan_overrides.c', 'import/plan_properties.c',
   'import/plan_transactions.c', 'import/txn_log.c', 'log_txns.c', 'repair_txns.c',
   'disks.c', 'txn/abort.c', 'txn/coordinators.c', 'txn/open.c', 'txn/session.c', 'txn/show.c', 'txn/verb.c',

@@ -22,7 +22,9 @@ controller_replay = static_library('controller_replay', files('recorder_format.c
 
 # The shell: everything but main.c, so that the simulator can hold several.
 jansson = dependency('jansson')
-controller = static_library('controller', files(
+subdir('clients')
+subdir('history')
+controller = static_library('controller', clients_sources, history_sources, files(
   'admin.c', 'configure.c', 'conns.c', 'files.c', 'handovers.c', 'internal.c',
   'leader_recovery.c', 'levels.c', 'liveness.c', 'members.c', 'metalog.c', 'peers.c', 'periodic.c',
   'quorum.c', 'recorder.c', 'quorum_recovery.c', 'reserve.c', 'sessions.c', 'shutdown.c',
@@ -32,4 +34,4 @@ controller = static_library('controller', files(
   link_with: [controller_replay, decide, raft, journal, security, config, meta, proto, common])
 
 jackdaw_controller = executable('jackdaw-controller', 'main.c', include_directories: root,
-  link_with: [controller, config, meta, proto, world, common], install: true)
+  link_with: [controller, web, config, meta, proto, world, common], install: true)

@@ -93,6 +93,9 @@
     X(81, REMOVE_RAFT_VOTER, remove_raft_voter, "RemoveRaftVoter", 0, 0, 0)                  \
     X(10000, RESTORE_TOPICS, restore_topics, "RestoreTopics", 0, 0, 0)                         \
     X(10001, DESCRIBE_FEATURES, describe_features, "DescribeFeatures", 0, 0, 0)              \
+    X(10002, DESCRIBE_EVENTS, describe_events, "DescribeEvents", 0, 0, 0)                    \
+    X(10003, DESCRIBE_NODE, describe_node, "DescribeNode", 0, 0, 0)                          \
+    X(10004, DESCRIBE_ACTIVITY, describe_activity, "DescribeActivity", 0, 0, 0)              \
     X(20000, REPLICA_HELLO, replica_hello, "ReplicaHello", 0, 0, 0)
 
 enum kafka_api_key {

@@ -36,6 +36,7 @@
     X(ADD_RAFT_VOTER, forward)                                       \
     X(REMOVE_RAFT_VOTER, forward)                                    \
     X(DESCRIBE_FEATURES, forward)                                    \
+    X(DESCRIBE_EVENTS, forward)                                      \
     X(RESTORE_TOPICS, forward)                                       \
     X(UPDATE_FEATURES, forward)                                      \
     X(CREATE_ACLS, forward)                                          \
@@ -74,6 +75,8 @@
     X(DESCRIBE_TRANSACTIONS, transaction)                            \
     X(LIST_TRANSACTIONS, transaction)                                \
     X(WRITE_TXN_MARKERS, write_txn_markers)       /* markers.c */    \
+    X(DESCRIBE_NODE, describe_node)               /* node.c */       \
+    X(DESCRIBE_ACTIVITY, describe_activity)       /* activity.c */   \
     X(REPLICA_HELLO, replica_hello)               /* handshake.c */
 /* clang-format on */
 

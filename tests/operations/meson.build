@@ -1,0 +1,6 @@
+subdir('clients')
+subdir('doctor')
+subdir('history')
+subdir('lag')
+subdir('metrics')
+subdir('web')
