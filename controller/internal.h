@@ -330,6 +330,10 @@ struct controller {
 
     struct arena scratch[SCRATCH_COUNT];
 
+    struct controller_metrics *metrics;
+    struct history *history; /* history/history.h */
+    struct clients *clients; /* clients/clients.h */
+
     /* The last events (recorder.h). */
     struct ring ring;
     struct ring_file ring_file;
