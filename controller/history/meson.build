@@ -1,1 +1,1 @@
-history_sources = []
+history_sources = files('history.c')

@@ -1,0 +1,47 @@
+/* history.h -- the recent changes of the cluster with their causes, and DescribeEvents.
+ *
+ * Every controller builds its history from the decisions that it applies. The shell calls:
+ *
+ *   controller_open()    c->history = history_open()
+ *   on_boot_read()       history_on_boot(c), after c->committed has become the snapshot
+ *   quorum_step()        history_on_raft_event(c, event), before raft_step(), with now_ms set
+ *   encode_noop()        history_election_cause(c, cause), for the cause of the batch
+ *   propose()            history_on_proposed(c, index), after a decision was passed to Raft
+ *   apply_entry()        history_on_batch(c, term, &batch), before meta_apply(), and only if the
+ *                        image is c->committed
+ *   admin.c              history_describe(), for KAFKA_API_DESCRIBE_EVENTS
+ *   controller_close()   history_close(c->history) */
+#ifndef CONTROLLER_HISTORY_HISTORY_H
+#define CONTROLLER_HISTORY_HISTORY_H
+
+#include "common/arena.h"
+#include "common/err.h"
+#include "controller/raft/raft.h"
+#include "proto/meta.h"
+#include "proto/msg/describe_events.h"
+
+#define HISTORY_CAUSE_SIZE 192
+
+struct acl_request;
+struct controller;
+struct history;
+
+/* Fills the response in `arena`, and leaves out what does not fit. `access` is the client's; NULL:
+ * it may describe every topic (there is no authorizer, or a broker asks for itself). Returns 0 or
+ * -ERR_LIMIT. */
+MUST_USE int history_describe(struct controller *c, const struct acl_request *access,
+                              const struct describe_events_request *request, struct arena *arena,
+                              struct describe_events_response *response);
+
+struct history *history_open(void);
+void history_close(struct history *h); /* NULL is allowed. */
+
+void history_on_boot(struct controller *c);
+void history_on_raft_event(struct controller *c, const struct raft_event *event);
+void history_on_proposed(struct controller *c, uint64_t index);
+void history_on_batch(struct controller *c, uint64_t term, const struct meta_batch *batch);
+
+/* Says why this controller has become the active one. */
+void history_election_cause(const struct controller *c, char cause[HISTORY_CAUSE_SIZE]);
+
+#endif
