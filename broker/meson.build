@@ -23,7 +23,8 @@ subdir('net')
 broker = static_library('broker', net_sources, metrics_sources, lag_sources, files(
   'configure.c', 'image.c', 'base/options.c', 'base/peers.c', 'shard.c', 'state/state.c',
   'controller_link/boot.c', 'controller_link/directory_files.c', 'controller_link/http.c',
-  'controller_link/link.c', 'controller_link/posts.c', 'controller_link/requests.c',
+  'controller_link/link.c', 'controller_link/metrics.c',
+  'controller_link/posts.c', 'controller_link/requests.c',
   'log_dirs/boot_mark.c', 'log_dirs/dirs.c', 'log_dirs/duplicates.c', 'state/preferences.c',
   'maintenance/checkpoint.c', 'maintenance/cleaner.c', 'maintenance/deleted_replicas.c',
   'maintenance/disks.c', 'maintenance/log_ends.c', 'maintenance/scrubber.c',

@@ -10,9 +10,7 @@
 #include "proto/voter_ids.h"
 #include "security/nodes/metrics.h"
 
-#define METRICS_MAX_BYTES (1024u * 1024)
-
-static bool is_healthy(const struct controller *c)
+bool status_is_healthy(const struct controller *c)
 {
     return c->phase == PHASE_UP && known_leader(c) != RAFT_NOBODY;
 }
@@ -113,7 +111,7 @@ static json_t *brokers_json(const struct controller *c)
     return brokers;
 }
 
-static void serve_status(struct controller *c, uint64_t http_id)
+void status_write_status(struct controller *c, struct writer *out)
 {
     json_t *o = json_object();
     (void)json_object_set_new(o, "node_id", number(node_of_voter(c->options.node_id)));
@@ -134,7 +132,7 @@ static void serve_status(struct controller *c, uint64_t http_id)
     char *text = json_dumps(o, JSON_COMPACT | JSON_PRESERVE_ORDER);
     json_decref(o);
     CHECK(text != NULL);
-    env_http_respond(c->env, http_id, 200, "application/json", slice_of_text(text));
+    write_slice(out, slice_of_text(text));
     free(text);
 }
 
@@ -196,7 +194,7 @@ static void write_security(struct writer *out, const struct controller *c)
     write_bytes(out, text, w.used);
 }
 
-static void serve_metrics(struct controller *c, uint64_t http_id)
+void status_write_metrics(struct controller *c, struct writer *out)
 {
     struct partition_counts n = count_partitions(&c->committed);
     struct env_counters world;
@@ -236,32 +234,34 @@ static void serve_metrics(struct controller *c, uint64_t http_id)
         {"sent_bytes", "counter", "bytes sent", world.bytes_out},
     };
     /* clang-format on */
-    struct writer out = writer_with(METRICS_MAX_BYTES);
     for (size_t i = 0; i < sizeof gauges / sizeof gauges[0]; i++) {
         const struct gauge *g = &gauges[i];
         const char *suffix = strcmp(g->type, "counter") == 0 ? "_total" : "";
-        write_text(&out, "# HELP jackdaw_controller_%s%s %s\n# TYPE jackdaw_controller_%s%s %s\n",
+        write_text(out, "# HELP jackdaw_controller_%s%s %s\n# TYPE jackdaw_controller_%s%s %s\n",
                    g->name, suffix, g->help, g->name, suffix, g->type);
-        write_text(&out, "jackdaw_controller_%s%s %llu\n", g->name, suffix,
+        write_text(out, "jackdaw_controller_%s%s %llu\n", g->name, suffix,
                    (unsigned long long)g->value);
     }
-    write_security(&out, c);
-    env_http_respond(c->env, http_id, 200, "text/plain; version=0.0.4", writer_slice(&out));
-    writer_close(&out);
+    write_security(out, c);
 }
 
 void status_on_request(struct controller *c, const struct env_event *event)
 {
+    struct writer out = writer_with(STATUS_MAX_BYTES);
     if (strcmp(event->address, "/health") == 0) {
-        const char *text = is_healthy(c) ? "ok\n" : "no leader is known\n";
-        env_http_respond(c->env, event->http_id, is_healthy(c) ? 200 : 503, "text/plain",
+        const char *text = status_is_healthy(c) ? "ok\n" : "no leader is known\n";
+        env_http_respond(c->env, event->http_id, status_is_healthy(c) ? 200 : 503, "text/plain",
                          slice_of_text(text));
     } else if (strcmp(event->address, "/status") == 0) {
-        serve_status(c, event->http_id);
+        status_write_status(c, &out);
+        env_http_respond(c->env, event->http_id, 200, "application/json", writer_slice(&out));
     } else if (strcmp(event->address, "/metrics") == 0) {
-        serve_metrics(c, event->http_id);
+        status_write_metrics(c, &out);
+        env_http_respond(c->env, event->http_id, 200, "text/plain; version=0.0.4",
+                         writer_slice(&out));
     } else {
         env_http_respond(c->env, event->http_id, 404, "text/plain",
                          slice_of_text("/health, /metrics or /status\n"));
     }
+    writer_close(&out);
 }
