@@ -14,6 +14,7 @@
 #include "controller/decide/reassign.h"
 #include "controller/decide/tokens.h"
 #include "controller/decide/topics.h"
+#include "controller/history/history.h"
 #include "controller/levels.h"
 #include "controller/members.h"
 #include "controller/mutations.h"
@@ -501,6 +502,13 @@ static int describe_quorum(struct call *call)
     return describe_nodes(call, response);
 }
 
+static int describe_events(struct call *call)
+{
+    bool is_checked = call->origin != RPC_ORIGIN_BROKER && has_authorizer(call->c);
+    return history_describe(call->c, is_checked ? &call->access : NULL, call->request,
+                            call->d.arena, call->response);
+}
+
 /* ---- Shared by all requests. ---- */
 
 static const struct {
@@ -518,6 +526,7 @@ static const struct {
     {KAFKA_API_UNREGISTER_BROKER, unregister_broker},
     {KAFKA_API_UPDATE_FEATURES, update_features},
     {KAFKA_API_DESCRIBE_FEATURES, describe_features},
+    {KAFKA_API_DESCRIBE_EVENTS, describe_events},
     {KAFKA_API_ADD_RAFT_VOTER, add_raft_voter},
     {KAFKA_API_REMOVE_RAFT_VOTER, remove_raft_voter},
     {KAFKA_API_DESCRIBE_QUORUM, describe_quorum},

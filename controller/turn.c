@@ -8,6 +8,7 @@
 #include "controller/conns.h"
 #include "controller/files.h"
 #include "controller/handovers.h"
+#include "controller/history/history.h"
 #include "controller/internal.h"
 #include "controller/peers.h"
 #include "controller/periodic.h"
@@ -81,6 +82,7 @@ struct controller *controller_open(struct env *env, const struct controller_opti
     node_auth_open(&c->auth, env, options->node.security, NODE_CONTROLLER);
     node_auth_derive_users(&c->auth);
     first_users_init(&c->first_users, env, options->node.security);
+    c->history = history_open();
     c->boot = boot_new(c);
     env_submit(env, &c->boot->job);
     return c;
@@ -227,6 +229,7 @@ static void on_boot_read(struct controller *c)
     c->may_vote = b->may_vote;
     (void)snprintf(c->cluster_id, sizeof c->cluster_id, "%s", b->cluster_id);
     c->committed = b->image;
+    history_on_boot(c);
     c->reached = b->reached;
     /* boot_observe() needs the index and the term of the snapshot. */
     b->image = (struct meta_image){.index = c->committed.index, .term = c->committed.term};
@@ -736,6 +739,7 @@ void controller_close(struct controller *c, bool world_is_gone)
     token_hmacs_close(&c->token_hmacs);
     audit_log_close(&c->audit);
     quota_buckets_unref(c->quota_buckets);
+    history_close(c->history);
     scratch_close(c);
     buf_unref(c->deciding_frame);
     ring_file_close(&c->ring_file, c->env);
