@@ -316,6 +316,8 @@ static void on_job(struct shard *s, struct job *job)
         coordinators_on_job(job);
     } else if (job->link.kind == TLS_CHECK_JOB_KIND) {
         alter_configs_on_job(s, job);
+    } else if (job->link.kind == DESCRIBE_NODE_JOB_KIND) {
+        describe_node_on_job(s, job);
     } else if (!gate_on_job(s, job)) {
         partition_on_job(partition_of_job(job), job);
     }

@@ -52,6 +52,15 @@ struct fs_space {
     bool is_out_of_inodes;
 };
 
+/* The file system that holds a path. */
+struct fs_volume {
+    int64_t mount_id; /* As in /proc/self/mountinfo; -1: the kernel does not tell. */
+    uint32_t device_major;
+    uint32_t device_minor;
+    uint64_t inode_count; /* 0: there is no such limit. */
+    uint64_t free_inode_count;
+};
+
 /* A directory entry. `name` is valid until `visit` returns. */
 struct fs_entry {
     const char *name;
@@ -104,6 +113,10 @@ struct fs_ops {
      * same, all written data is still there, because the page cache has survived. The text differs
      * for a restored copy and for a disk snapshot. */
     int (*boot_mark)(struct fs *fs, const char *path, char *out, size_t out_size);
+    /* These may be NULL: there is no real host. */
+    int (*volume)(struct fs *fs, const char *path, struct fs_volume *out);
+    /* Counts the open descriptors of the process, and the sockets among them. */
+    int (*count_descriptors)(struct fs *fs, int64_t *count, int64_t *socket_count);
 };
 
 struct fs {

@@ -478,6 +478,44 @@ static int real_boot_mark(struct fs *fs, const char *path, char *out, size_t out
     return printed > 0 && (size_t)printed < out_size ? 0 : -ERR_LIMIT;
 }
 
+static int real_volume(struct fs *fs, const char *path, struct fs_volume *out)
+{
+    (void)fs;
+    struct statx st;
+    struct statvfs vfs;
+    if (statx(AT_FDCWD, path, 0, STATX_MNT_ID, &st) != 0) return err_now();
+    if (statvfs(path, &vfs) != 0) return err_now();
+
+    *out = (struct fs_volume){
+        .mount_id = (st.stx_mask & STATX_MNT_ID) != 0 ? (int64_t)st.stx_mnt_id : -1,
+        .device_major = st.stx_dev_major,
+        .device_minor = st.stx_dev_minor,
+        .inode_count = vfs.f_files,
+        .free_inode_count = vfs.f_favail,
+    };
+    return 0;
+}
+
+static int real_count_descriptors(struct fs *fs, int64_t *count, int64_t *socket_count)
+{
+    (void)fs;
+    static const char socket_prefix[] = "socket:";
+    int fd = open_retrying("/proc/self/fd", O_RDONLY | O_DIRECTORY);
+    if (fd < 0) return err_now();
+    DIR *dir = fdopendir(fd);
+    CHECK(dir != NULL);
+
+    *count = *socket_count = 0;
+    for (const struct dirent *entry; (entry = readdir(dir)) != NULL;) {
+        char target[sizeof socket_prefix] = {0};
+        if (readlinkat(fd, entry->d_name, target, sizeof target - 1) < 0) continue;
+        *count += 1;
+        *socket_count += strcmp(target, socket_prefix) == 0;
+    }
+    (void)closedir(dir);
+    return 0;
+}
+
 struct fs *fs_real(void)
 {
     static const struct fs_ops ops = {
@@ -502,6 +540,8 @@ struct fs *fs_real(void)
         .space = real_space,
         .lock = real_lock,
         .boot_mark = real_boot_mark,
+        .volume = real_volume,
+        .count_descriptors = real_count_descriptors,
     };
     static struct fs real = {.ops = &ops}; /* Never written. */
     return &real;

@@ -103,6 +103,9 @@ void producer_ids_on_back(struct shard *s, struct post_producer_ids *post);
 #define TLS_CHECK_JOB_KIND 0x54430000u
 void alter_configs_on_job(struct shard *s, struct job *job);
 
+#define DESCRIBE_NODE_JOB_KIND 0x444e0000u
+void describe_node_on_job(struct shard *s, struct job *job);
+
 /* Answers a request that would be forwarded with one error for all its entries (admin.c). */
 void forward_refuse(struct shard *s, struct request *r, struct slice body, int16_t code,
                     const char *message);

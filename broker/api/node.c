@@ -1,14 +1,129 @@
+/* DescribeNode: this broker's version, clock, host and log directories.
+ *
+ * One job reads the host, and then each directory on a lane of that directory. A stalled disk
+ * therefore delays no other work; the job leaves out those that are known to be stalled. */
+#include <stdlib.h>
+
 #include "broker/api/handlers.h"
+#include "broker/log_dirs/dirs.h"
+#include "common/check.h"
+#include "common/tls.h"
+#include "common/zeroed.h"
 #include "proto/kafka_errors.h"
-#include "proto/msg/describe_node.h"
+#include "proto/node_facts.h"
+#include "security/options.h"
+
+struct node_job {
+    struct job job;
+    struct request *request;
+    uint32_t next_dir;
+    struct host_facts host;
+    struct directory_facts facts[BROKER_DIRS_MAX];
+    struct describe_node_directory directories[BROKER_DIRS_MAX];
+};
+
+static int32_t list_certificates(const struct security_options *o,
+                                 struct describe_node_certificate out[NODE_LISTENERS_MAX])
+{
+    int32_t count = 0;
+    for (uint32_t i = 0; o != NULL && i < o->listener_count && count < NODE_LISTENERS_MAX; i++) {
+        const struct listener_security *l = &o->listeners[i];
+        int64_t expiry_ms = l->tls_context != NULL ? tls_expiry_ms(l->tls_context) : 0;
+        if (expiry_ms == 0) continue;
+        out[count++] = (struct describe_node_certificate){slice_of_text(l->name), expiry_ms};
+    }
+    return count;
+}
+
+/* `x` is NULL if the request does not ask for the host. */
+static void answer(struct shard *s, struct request *r, struct node_job *x)
+{
+    const struct broker_options *o = s->options;
+    struct describe_node_certificate certificates[NODE_LISTENERS_MAX];
+    struct describe_node_response response = {
+        .node_id = o->id,
+        .version = slice_of_text(JACKDAW_VERSION),
+        .wall_ms = env_wall_ms(s->env),
+        .uptime_ms = (int64_t)(env_now_ms(s->env) - s->opened_ms),
+        .cluster_id = slice_of_text(s->image.cluster_id),
+        .shard_count = (int32_t)o->shard_count,
+        .connection_limit = o->node.connection_max > 0 ? (int64_t)o->node.connection_max : -1,
+        .certificates = {certificates, list_certificates(o->node.security, certificates)},
+    };
+    if (x != NULL) {
+        response.host = &x->host.host;
+        response.directories = (struct array){x->directories, (int32_t)o->log_dir_count};
+    }
+    request_answer(s, r, &response);
+}
+
+static void read_host(struct fs *fs, struct job *job)
+{
+    host_facts_read(&((struct node_job *)(void *)job)->host, fs);
+}
+
+static void read_directory(struct fs *fs, struct job *job)
+{
+    struct node_job *x = (struct node_job *)(void *)job;
+    directory_facts_read(&x->facts[x->next_dir - 1], fs, &x->directories[x->next_dir - 1]);
+}
+
+static void submit(struct shard *s, struct node_job *x, void (*run)(struct fs *, struct job *),
+                   uint32_t lane)
+{
+    x->job = (struct job){.link.kind = DESCRIBE_NODE_JOB_KIND, .run = run, .lane = lane};
+    s->jobs_out++;
+    env_submit(s->env, &x->job);
+}
+
+/* Returns false if no directory is left to read. */
+static bool submit_next_directory(struct shard *s, struct node_job *x)
+{
+    while (x->next_dir < s->options->log_dir_count) {
+        uint32_t i = x->next_dir++;
+        const struct host_dir *d = &s->host.dirs[i];
+        struct describe_node_directory *out = &x->directories[i];
+        directory_facts_init(&x->facts[i], s->options->log_dirs[i], out);
+        out->is_offline = d->is_offline;
+        out->is_stalled = d->is_slow && !d->is_offline;
+        if (d->is_offline) out->offline_cause = slice_of_text(d->why);
+        if (d->is_offline || d->is_slow || s->stop_post != NULL) continue;
+
+        submit(s, x, read_directory, dir_small_lane(s->options, i, 0));
+        return true;
+    }
+    return false;
+}
+
+void describe_node_on_job(struct shard *s, struct job *job)
+{
+    struct node_job *x = (struct node_job *)(void *)job;
+    struct request *r = x->request;
+    CHECK(s->jobs_out > 0);
+
+    s->jobs_out--;
+    if (r->conn == NULL) {
+        request_answer_nothing(s, r, false);
+    } else if (submit_next_directory(s, x)) {
+        return;
+    } else {
+        conn_resume(s, r->conn, CONN_PAUSE_CHECK);
+        answer(s, r, x);
+    }
+    free(x);
+}
 
 bool handle_describe_node(struct shard *s, struct request *r, struct slice body)
 {
     struct describe_node_request q;
     if (request_decode(s, r, body, &q) != 0) return false;
-    struct describe_node_response response;
-    kafka_defaults(&schema_describe_node_response, &response);
-    response.error_code = KAFKA_UNSUPPORTED_VERSION;
-    request_answer(s, r, &response);
+    if (!q.include_disks) {
+        answer(s, r, NULL);
+        return true;
+    }
+    struct node_job *x = zeroed(sizeof *x);
+    x->request = r;
+    conn_pause(s, r->conn, CONN_PAUSE_CHECK); /* A connection has one job at a time. */
+    submit(s, x, read_host, ENV_LANE_NETWORK);
     return true;
 }

@@ -1,0 +1,38 @@
+/* node_facts.h -- reads the facts of DescribeNode from /proc, /sys and the file systems.
+ *
+ * The functions that take a `struct fs` block, so only jobs call them. They cannot fail: a fact
+ * that cannot be read stays unknown, as all of them do in the simulator. The texts of the results
+ * point into the struct that holds them, which therefore must not be moved. */
+#ifndef PROTO_NODE_FACTS_H
+#define PROTO_NODE_FACTS_H
+
+#include "common/fs.h"
+#include "proto/msg/describe_node.h"
+
+struct host_facts {
+    struct describe_node_host host;
+    char name[72];
+    char boot_id[40];
+    char kernel[72];
+};
+
+struct directory_facts {
+    char path[FS_PATH_MAX];
+    char file_system[32];
+    char mount_point[256];
+    char mount_options[256];
+    char device[24];
+};
+
+/* Uses no log directory. */
+void host_facts_read(struct host_facts *f, struct fs *fs);
+
+/* Sets the path; all else is unknown. `out` points into `f`. */
+void directory_facts_init(struct directory_facts *f, const char *path,
+                          struct describe_node_directory *out);
+
+/* Blocks while the disk of the directory does. */
+void directory_facts_read(struct directory_facts *f, struct fs *fs,
+                          struct describe_node_directory *out);
+
+#endif
