@@ -19,6 +19,12 @@ uint32_t entry_member_count(const struct group_entry *e)
     return entry_is_consumer(e) ? e->consumer->member_count : e->group->member_count;
 }
 
+const char *entry_state_text(const struct group_entry *e)
+{
+    return entry_is_consumer(e) ? consumer_state_text(consumer_state_of(e->consumer))
+                                : group_state_text(e->group->state);
+}
+
 static uint64_t deadline_of(const struct group_entry *e)
 {
     return entry_is_consumer(e) ? e->consumer->deadline_ms : e->group->deadline_ms;
@@ -54,7 +60,9 @@ void entry_remove(struct group_entry *e)
 {
     CHECK(e->write_count == 0);
 
-    timers_cancel(&e->coordinator->host->timers, &e->timer);
+    struct groups *gs = e->coordinator->host;
+    if (gs->cursor == e) gs->cursor = e->hh.next;
+    timers_cancel(&gs->timers, &e->timer);
     HASH_DEL(e->coordinator->entries, e);
     offsets_close(&e->offsets);
     group_free(e->group);

@@ -14,6 +14,7 @@ void entry_remove(struct group_entry *e);
 bool entry_is_consumer(const struct group_entry *e);
 bool entry_is_empty(const struct group_entry *e); /* No members: it may be deleted. */
 uint32_t entry_member_count(const struct group_entry *e);
+const char *entry_state_text(const struct group_entry *e);
 
 /* Frees the group if it has no members, offsets or records in the log. */
 void entry_drop_if_unused(struct group_entry *e);

@@ -56,6 +56,13 @@ static struct offset_entry *find_or_add(struct offsets *o, struct slice topic, i
     return e;
 }
 
+bool offset_is_of_topic(const struct offset_entry *e, const struct uuid *topic_id)
+{
+    if (!e->has_value) return false;
+    if (uuid_is_zero(e->value.topic_id)) return true;
+    return topic_id != NULL && uuid_equal(*topic_id, e->value.topic_id);
+}
+
 bool offset_is_idle(const struct offset_entry *e)
 {
     return e->pending == 0 && e->undecided == NULL;

@@ -99,6 +99,11 @@ struct offsets *offsets_decide_next(struct offset_txns *txns, int64_t producer_i
 /* Returns whether an open transaction has an offset for this entry and topic (KIP-447). */
 bool offset_is_unstable(const struct offset_entry *e, struct uuid topic_id);
 
+/* Returns whether the entry has a committed offset of this topic. topic_id is NULL if no topic has
+ * the name. A recreated topic does not inherit offsets. Offsets of a deleted topic are hidden, but
+ * kept while it is restorable. */
+bool offset_is_of_topic(const struct offset_entry *e, const struct uuid *topic_id);
+
 /* Returns whether no write or transaction can change the entry. */
 bool offset_is_idle(const struct offset_entry *e);
 

@@ -38,12 +38,6 @@ static size_t count_groups(const struct groups *gs)
     return count;
 }
 
-static const char *state_of(const struct group_entry *e)
-{
-    return entry_is_consumer(e) ? consumer_state_text(consumer_state_of(e->consumer))
-                                : group_state_text(e->group->state);
-}
-
 static const char *type_of(const struct group_entry *e)
 {
     return entry_is_consumer(e) ? "consumer" : "classic";
@@ -69,7 +63,7 @@ void request_list_groups(struct groups *gs, struct group_request *req)
         }
         const struct group_entry *e;
         for (e = c->entries; e != NULL; e = e->hh.next) {
-            const char *state = state_of(e), *type = type_of(e);
+            const char *state = entry_state_text(e), *type = type_of(e);
             if (!passes(&q.states_filter, state) || !passes(&q.types_filter, type)) continue;
             items[count++] = (struct list_groups_response_group){
                 .group_id = e->group->id,

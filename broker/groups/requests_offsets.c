@@ -20,13 +20,9 @@ struct fetch_mode {
     bool requires_stable;
 };
 
-/* A recreated topic does not inherit offsets. Offsets of a deleted topic are hidden, but kept while
- * it is restorable. */
 static bool is_current(const struct offset_entry *e, const struct meta_topic *topic)
 {
-    if (e == NULL || !e->has_value) return false;
-    if (uuid_is_zero(e->value.topic_id)) return true;
-    return topic != NULL && uuid_equal(topic->id, e->value.topic_id);
+    return e != NULL && offset_is_of_topic(e, topic != NULL ? &topic->id : NULL);
 }
 
 static bool must_wait(const struct offset_entry *e, const struct meta_topic *topic,

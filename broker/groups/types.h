@@ -104,6 +104,7 @@ struct groups {
     struct waiting_request *waiting; /* uthash, by number; excludes `newest`. */
     struct group_request *newest;    /* Most are answered before the next one. Or NULL. */
     uint64_t last_number;
+    struct group_entry *cursor; /* The next group of a walk that takes several turns; or NULL. */
     struct timers timers;
     struct group_effects effects;
     struct consumer_settings settings; /* For the current step. */

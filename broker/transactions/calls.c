@@ -10,7 +10,7 @@
 #define HELLO_CORRELATION 0
 #define TIMEOUT_MS (CALL_RESPONSE_MS + 1500)
 #define RETRY_DOUBLINGS_MAX 7        /* From 1 to 128 ms. */
-#define REQUEST_MAX_BYTES (1u << 20) /* A call names one ID and one partition. */
+#define REQUEST_MAX_BYTES (1u << 20) /* A call names at most a few hundred partitions. */
 #define HELD_MAX_BYTES (64u << 20)
 #define RESPONSE_ARENA_BYTES 1024
 
@@ -246,6 +246,9 @@ void calls_on_response(struct calls *cs, struct slice frame)
 
     _Alignas(max_align_t) uint8_t bytes[RESPONSE_ARENA_BYTES];
     struct arena arena = {.base = bytes, .size = sizeof bytes};
+    size_t large_size = call->ops->arena_bytes;
+    uint8_t *large = large_size > 0 ? zeroed(large_size) : NULL;
+    if (large != NULL) arena = (struct arena){.base = large, .size = large_size};
     const void *response = decode(call->ops->api_key, call->ops->version, frame, &arena);
     call_end(call);
     if (response != NULL) {
@@ -253,6 +256,7 @@ void calls_on_response(struct calls *cs, struct slice frame)
     } else {
         call_retry(call);
     }
+    free(large);
 }
 
 static void on_frame(struct calls *cs, struct peer *peer, struct slice frame)

@@ -31,6 +31,7 @@ struct call_ops {
     int16_t version;
     void (*attempt)(struct call *call);
     void (*on_response)(struct call *call, const void *response);
+    size_t arena_bytes; /* To decode a response; 0: it has one partition. */
 };
 
 /* The first member of its owner's struct. */

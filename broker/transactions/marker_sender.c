@@ -102,7 +102,10 @@ static void on_response(struct call *call, const void *message)
 
 void marker_sender_start(struct txn_entry *e, marker_done *done)
 {
-    static const struct call_ops ops = {KAFKA_API_WRITE_TXN_MARKERS, 2, attempt, on_response};
+    static const struct call_ops ops = {.api_key = KAFKA_API_WRITE_TXN_MARKERS,
+                                        .version = 2,
+                                        .attempt = attempt,
+                                        .on_response = on_response};
     CHECK(LIST_EMPTY(&e->markers));
 
     struct txn_coordinator *c = e->coordinator;

@@ -90,7 +90,10 @@ static void on_response(struct call *call, const void *message)
 
 void verifier_turn(struct transactions *ts)
 {
-    static const struct call_ops ops = {KAFKA_API_ADD_PARTITIONS_TO_TXN, 5, attempt, on_response};
+    static const struct call_ops ops = {.api_key = KAFKA_API_ADD_PARTITIONS_TO_TXN,
+                                        .version = 5,
+                                        .attempt = attempt,
+                                        .on_response = on_response};
     struct verification *v;
     while ((v = verification_next(ts->partitions)) != NULL) {
         struct verifier_call *c = zeroed(sizeof *c);

@@ -24,7 +24,8 @@ static bool is_of_broker(const struct request *r)
     if (r->conn->replica_id < 0) return false;
     if (r->api->key == KAFKA_API_ADD_PARTITIONS_TO_TXN)
         return r->version.number >= ADD_PARTITIONS_BATCHED_SINCE;
-    return r->api->key == KAFKA_API_FETCH || r->api->key == KAFKA_API_WRITE_TXN_MARKERS;
+    return r->api->key == KAFKA_API_FETCH || r->api->key == KAFKA_API_WRITE_TXN_MARKERS ||
+           r->api->key == KAFKA_API_LIST_OFFSETS;
 }
 
 /* The controller refuses it, with an error of its own that takes precedence. */

@@ -1,0 +1,45 @@
+/* end_offsets.h -- asks the leaders for the high watermarks of all partitions of some topics.
+ *
+ * Each leader gets one ListOffsets request at a time. Nothing is repeated: a partition without a
+ * leader, or whose request fails, stays unknown. The shard's thread uses it.
+ *
+ *   end_offsets_want()... -> end_offsets_step()... -> end_offsets_find()... -> end_offsets_clear()
+ */
+#ifndef BROKER_LAG_END_OFFSETS_H
+#define BROKER_LAG_END_OFFSETS_H
+
+#include "broker/transactions/calls.h"
+
+struct topic_ends {
+    struct uuid id;
+    UT_hash_handle hh;
+    uint32_t count;
+    int64_t offsets[]; /* By partition; -1: unknown. */
+};
+
+/* Zeroed except for `calls` is empty. */
+struct end_offsets {
+    struct calls *calls;
+    struct topic_ends *topics;     /* uthash, by ID. */
+    struct topic_ends *unassigned; /* The first topic whose leaders were not looked up yet. */
+    struct leader_call *leaders;   /* uthash, by broker ID. */
+    uint32_t pending_count;        /* Leaders that have not answered everything. */
+    bool is_started;
+    struct denial *denials; /* utlist. They outlast end_offsets_clear(). */
+};
+
+enum end_offsets_state { END_OFFSETS_BUSY, END_OFFSETS_WAITING, END_OFFSETS_DONE };
+
+/* Handles about `budget` partitions. BUSY: the next step can follow immediately. */
+enum end_offsets_state end_offsets_step(struct end_offsets *ends, uint32_t budget);
+
+/* Returns the number of partitions that it has added. */
+uint32_t end_offsets_want(struct end_offsets *ends, const struct meta_topic *topic);
+
+/* Returns NULL if the topic was not wanted. */
+const struct topic_ends *end_offsets_find(const struct end_offsets *ends, struct uuid topic_id);
+
+void end_offsets_clear(struct end_offsets *ends); /* In any state. */
+void end_offsets_close(struct end_offsets *ends);
+
+#endif

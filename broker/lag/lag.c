@@ -1,0 +1,217 @@
+#include "broker/lag/lag.h"
+
+#include "broker/groups/entries.h"
+#include "broker/lag/end_offsets.h"
+#include "common/zeroed.h"
+
+#define STEP_ITEMS 2000 /* Groups, topics and offsets that one turn visits. */
+#define STEP_PAUSE_MS 1
+#define GROUP_ITEMS 4          /* A group or a row costs about as much as this many offsets. */
+#define PAUSE_MIN_MS 500       /* After a measurement, however often /metrics is scraped. */
+#define ITEMS_PER_PAUSE_MS 100 /* A large measurement is repeated less often. */
+
+enum phase { IDLE, LISTING, ASKING, SUMMING };
+
+struct lag {
+    struct shard *shard;
+    uint64_t wanted_until_ms; /* 0: nobody scrapes. */
+    enum phase phase;
+    uint64_t due_ms;                      /* The next measurement, or the next step of this one. */
+    uint64_t earliest_ms;                 /* A scrape starts no measurement before this time. */
+    uint64_t generation;                  /* Of the coordinators, when the measurement began. */
+    uint64_t item_count;                  /* Visited by this measurement. */
+    struct coordinator *next_coordinator; /* Valid in `generation`. */
+    struct end_offsets ends;
+    struct lag_selection selection;
+    struct lag_report *report;
+};
+
+/* ---- Groups ---- */
+
+static void rewind_groups(struct lag *l)
+{
+    l->next_coordinator = l->shard->groups.base.table;
+    l->shard->groups.cursor = NULL;
+}
+
+/* Returns NULL after the last one. Groups may come and go between two calls. */
+static const struct group_entry *next_group(struct lag *l)
+{
+    struct groups *gs = &l->shard->groups;
+    while (gs->cursor == NULL && l->next_coordinator != NULL) {
+        struct coordinator *c = l->next_coordinator;
+        l->next_coordinator = c->hh.next;
+        if (c->state == COORDINATOR_ACTIVE) gs->cursor = group_coordinator_of(c)->entries;
+    }
+    const struct group_entry *e = gs->cursor;
+    if (e != NULL) gs->cursor = e->hh.next;
+    return e;
+}
+
+static void list_topics(struct lag *l, const struct group_entry *e)
+{
+    for (const struct offset_topic *t = e->offsets.topics; t != NULL; t = t->hh.next) {
+        const struct meta_topic *topic = meta_topic_by_name(&l->shard->image, t->name);
+        l->item_count += 1 + (topic != NULL ? end_offsets_want(&l->ends, topic) : 0);
+    }
+}
+
+/* Returns false if the group has no offset in this topic that OffsetFetch would return. */
+static bool sum_topic(struct lag *l, const struct offset_topic *t, struct lag_row *row)
+{
+    const struct meta_topic *topic = meta_topic_by_name(&l->shard->image, t->name);
+    if (topic == NULL) return false;
+
+    const struct topic_ends *ends = end_offsets_find(&l->ends, topic->id);
+    bool has_offset = false;
+    for (const struct offset_entry *o = t->partitions; o != NULL; o = o->hh.next) {
+        l->item_count++;
+        uint32_t partition = (uint32_t)o->partition;
+        if (!offset_is_of_topic(o, &topic->id) || o->value.offset < 0) continue;
+        if (partition >= topic->partition_count) continue;
+
+        has_offset = true;
+        int64_t end = ends != NULL && partition < ends->count ? ends->offsets[partition] : -1;
+        row->unknown_partitions += end < 0;
+        /* A commit may be newer than the end offset. */
+        uint64_t lag = end > o->value.offset ? (uint64_t)(end - o->value.offset) : 0;
+        row->lag_records += lag;
+        if (lag > row->max_lag_records) row->max_lag_records = lag;
+    }
+    return has_offset;
+}
+
+static void sum_group(struct lag *l, const struct group_entry *e)
+{
+    const struct lag_row group = {
+        .group = e->group->id, .members = entry_member_count(e), .state = entry_state_text(e)};
+    bool has_row = false;
+    for (const struct offset_topic *t = e->offsets.topics; t != NULL; t = t->hh.next) {
+        struct lag_row row = group;
+        row.topic = t->name;
+        l->item_count += GROUP_ITEMS;
+        if (!sum_topic(l, t, &row)) continue;
+
+        lag_selection_add(&l->selection, &row);
+        has_row = true;
+    }
+    if (!has_row) lag_selection_add(&l->selection, &group);
+}
+
+/* Returns true after the last group. */
+static bool visit_groups(struct lag *l, void (*visit)(struct lag *, const struct group_entry *))
+{
+    for (uint64_t limit = l->item_count + STEP_ITEMS; l->item_count < limit;) {
+        const struct group_entry *e = next_group(l);
+        if (e == NULL) return true;
+
+        l->item_count += GROUP_ITEMS;
+        visit(l, e);
+    }
+    return false;
+}
+
+/* ---- Measurements ---- */
+
+static void set_report(struct lag *l, struct lag_report *report)
+{
+    lag_report_unref(l->report);
+    l->report = report;
+}
+
+static void become_idle(struct lag *l)
+{
+    end_offsets_clear(&l->ends);
+    lag_selection_clear(&l->selection);
+    l->phase = IDLE;
+}
+
+static void begin(struct lag *l)
+{
+    l->generation = l->shard->groups.base.generation;
+    l->item_count = 0;
+    l->phase = LISTING;
+    rewind_groups(l);
+}
+
+static void finish(struct lag *l, uint64_t now_ms)
+{
+    set_report(l, lag_selection_finish(&l->selection));
+    become_idle(l);
+    l->earliest_ms = now_ms + PAUSE_MIN_MS + l->item_count / ITEMS_PER_PAUSE_MS;
+    l->due_ms = now_ms + LAG_INTERVAL_MS;
+    if (l->due_ms < l->earliest_ms) l->due_ms = l->earliest_ms;
+}
+
+/* Returns false if it waits for responses. */
+static bool step(struct lag *l, uint64_t now_ms)
+{
+    if (l->phase == IDLE) begin(l);
+    if (l->phase == ASKING) {
+        enum end_offsets_state state = end_offsets_step(&l->ends, STEP_ITEMS);
+        if (state == END_OFFSETS_WAITING) return false;
+        if (state == END_OFFSETS_DONE) {
+            l->phase = SUMMING;
+            rewind_groups(l);
+        }
+    }
+    l->due_ms = now_ms + STEP_PAUSE_MS;
+    if (l->phase == LISTING && visit_groups(l, list_topics)) l->phase = ASKING;
+    if (l->phase == SUMMING && visit_groups(l, sum_group)) finish(l, now_ms);
+    return true;
+}
+
+struct lag *lag_open(struct shard *s, uint32_t rows_max)
+{
+    struct lag *l = zeroed(sizeof *l);
+    l->shard = s;
+    l->ends.calls = &s->transactions.calls;
+    l->selection.rows_max = rows_max;
+    return l;
+}
+
+void lag_close(struct lag *l)
+{
+    if (l == NULL) return;
+
+    become_idle(l);
+    end_offsets_close(&l->ends);
+    set_report(l, NULL);
+    free(l);
+}
+
+struct lag_report *lag_report(const struct lag *l)
+{
+    return lag_report_ref(l->report);
+}
+
+void lag_on_scrape(struct lag *l)
+{
+    if (l->selection.rows_max == 0) return;
+
+    l->wanted_until_ms = env_now_ms(l->shard->env) + LAG_WANTED_MS;
+    if (l->phase == IDLE) l->due_ms = l->earliest_ms;
+}
+
+uint64_t lag_turn(struct lag *l)
+{
+    if (l->wanted_until_ms == 0) return ENV_NEVER;
+
+    uint64_t now_ms = env_now_ms(l->shard->env);
+    if (now_ms >= l->wanted_until_ms || l->shard->host.is_stopping) {
+        become_idle(l);
+        set_report(l, NULL);
+        l->wanted_until_ms = 0;
+        return ENV_NEVER;
+    }
+    /* A coordinator has ended: its groups must leave the report, and its memory is freed. */
+    if (l->generation != l->shard->groups.base.generation) {
+        become_idle(l);
+        begin(l);
+        l->due_ms = now_ms + STEP_PAUSE_MS;
+    }
+    if (now_ms < l->due_ms) return l->due_ms;
+
+    /* A response, or the timeout of its call, causes the next turn. */
+    return step(l, now_ms) ? l->due_ms : ENV_NEVER;
+}
