@@ -2,6 +2,7 @@ proto = static_library('proto', files(
   'group_records.c', 'kraft_records.c', 'kafka_apis.c', 'kafka_batch.c', 'kafka_codec.c', 'kafka_compress.c', 'kafka_errors.c', 'kafka_frame.c', 'kafka_rebatch.c',
   'msg_admin.c', 'msg_cluster.c', 'msg_data.c', 'msg_groups.c', 'msg_security.c', 'msg_transactions.c',
   'msg_activity.c', 'msg_events.c', 'msg_node.c', 'node_facts.c',
+  'histogram.c', 'metrics.c', 'metrics_process.c',
   'txn_marker.c', 'txn_records.c',
 ), include_directories: root, link_with: common,
   dependencies: [dependency('zlib'), dependency('liblz4'), dependency('libzstd'),

@@ -1,0 +1,171 @@
+/* names.h -- the metrics of a broker. proto/metrics.h explains the columns. */
+#ifndef BROKER_METRICS_NAMES_H
+#define BROKER_METRICS_NAMES_H
+
+#include "proto/metrics.h"
+
+/* clang-format off */
+#define BROKER_METRICS(X)                                                                          \
+    X(REQUESTS, COUNTER, "requests_total", "api", "",                                              \
+      "Requests received. The API FetchFollower is the Fetch of followers.")                       \
+    X(ERRORS, COUNTER, "request_errors_total", "api,error", "",                                    \
+      "Error codes in responses. Each partition or other entry that has one counts.")              \
+    X(DURATION, HISTOGRAM, "request_duration_seconds", "api", "",                                  \
+      "From the arrival of a request until its response is passed to the socket.")                 \
+    X(PHASES, HISTOGRAM, "request_phase_duration_seconds", "api,phase", "",                        \
+      "The parts of that time: queue, disk, replication and wait.")                                \
+    X(REFUSED, COUNTER, "requests_refused_total", "", "requests_refused",                          \
+      "Requests that were malformed, unknown or not allowed.")                                     \
+    X(RESPONSE_BYTES, COUNTER, "response_bytes_total", "", "bytes_out", "Bytes of responses.")     \
+    X(RECORDS_IN, COUNTER, "produced_records_total", "", "records_in",                             \
+      "Records appended to partitions led here.")                                                  \
+    X(BYTES_IN, COUNTER, "produced_bytes_total", "", "bytes_in", "Bytes of their batches.")        \
+    X(REPLICATION_BYTES, COUNTER, "replication_sent_bytes_total", "", "",                          \
+      "Bytes of batches sent to followers.")                                                       \
+    X(TOPIC_RECORDS_IN, COUNTER, "topic_produced_records_total", "topic", "",                      \
+      "Records appended to partitions led here.")                                                  \
+    X(TOPIC_BYTES_IN, COUNTER, "topic_produced_bytes_total", "topic", "",                          \
+      "Bytes of their batches.")                                                                   \
+    X(TOPIC_RECORDS_OUT, COUNTER, "topic_consumed_records_total", "topic", "",                     \
+      "Records sent to consumers, counted as offsets.")                                            \
+    X(TOPIC_BYTES_OUT, COUNTER, "topic_consumed_bytes_total", "topic", "",                         \
+      "Bytes of batches sent to consumers.")                                                       \
+    X(PARTITIONS, GAUGE, "partitions", "", "", "Replicas on this broker.")                         \
+    X(LEADERS, GAUGE, "leaders", "", "", "Partitions that this broker leads.")                     \
+    X(UNDER_REPLICATED, GAUGE, "under_replicated", "", "",                                         \
+      "Led partitions with replicas out of sync.")                                                 \
+    X(UNDER_MIN_ISR, GAUGE, "under_min_isr", "", "", "Led partitions below min.insync.replicas.")  \
+    X(OFFLINE, GAUGE, "offline", "", "", "Offline replicas on this broker.")                       \
+    X(FOLLOWER_RECORDS, GAUGE, "follower_lag_records", "follower", "",                             \
+      "Records that a follower lacks, in all partitions led here.")                                \
+    X(FOLLOWER_SECONDS, GAUGE, "follower_lag_seconds", "follower", "",                             \
+      "The longest time since a follower had all records of a partition led here.")                \
+    X(ISR_SHRINKS, COUNTER, "isr_shrinks_total", "", "isr_shrinks",                                \
+      "Times that an ISR became smaller.")                                                         \
+    X(ISR_EXPANDS, COUNTER, "isr_expands_total", "", "isr_expands",                                \
+      "Times that an ISR became larger.")                                                          \
+    X(GROUP_LAG, GAUGE, "group_lag_records", "group,topic", "",                                    \
+      "Records after the committed offsets of a group, in all partitions of a topic.")             \
+    X(GROUP_MAX_LAG, GAUGE, "group_max_lag_records", "group,topic", "",                            \
+      "The same in the partition with the largest lag.")                                           \
+    X(GROUP_UNKNOWN, GAUGE, "group_lag_unknown_partitions", "group,topic", "",                     \
+      "Partitions whose end offset is unknown. It is served instead of the lag.")                  \
+    X(GROUP_MEMBERS, GAUGE, "group_members", "group", "", "Members of a group.")                   \
+    X(GROUP_STATE, GAUGE, "group_state", "group,state", "", "Always 1.")                           \
+    X(GROUP_OMITTED, GAUGE, "group_series_omitted", "", "",                                        \
+      "Pairs of a group and a topic beyond metrics.groups.max.")                                   \
+    X(DUPLICATES, COUNTER, "duplicate_batches_total", "", "duplicate_batches",                     \
+      "Batches of idempotent producers seen again.")                                               \
+    X(PRODUCERS, GAUGE, "producers", "", "", "Producer states in memory, in all replicas here.")   \
+    X(PRODUCER_LOOKUPS, COUNTER, "producer_lookups_total", "", "producer_lookups",                 \
+      "Reads of a log for the state of a producer.")                                               \
+    X(COMMITTED, COUNTER, "transactions_committed_total", "", "transactions_committed",            \
+      "Commits by this coordinator.")                                                              \
+    X(ABORTED, COUNTER, "transactions_aborted_total", "", "transactions_aborted",                  \
+      "Aborts by this coordinator, for any reason.")                                               \
+    X(TIMED_OUT, COUNTER, "transactions_timed_out_total", "", "transactions_timed_out",            \
+      "Aborts after transaction.timeout.ms.")                                                      \
+    X(TRANSACTION_AGE, GAUGE, "oldest_transaction_age_seconds", "", "",                            \
+      "For how long this broker has known the oldest open transaction in the partitions that "     \
+      "it leads.")                                                                                 \
+    X(FSYNC, HISTOGRAM, "fsync_duration_seconds", "dir", "",                                       \
+      "Syncs of logs, and flushes of the disk's cache.")                                           \
+    X(DISK, HISTOGRAM, "disk_duration_seconds", "dir,operation", "",                               \
+      "Operations on logs: write (to the page cache), write_out (from there to the disk) and "     \
+      "read (of batches that are not cached).")                                                    \
+    X(DIR_FREE, GAUGE, "log_dir_free_bytes", "dir", "",                                            \
+      "Free space of the file system. 0 if it has no free inodes.")                                \
+    X(DIR_SIZE, GAUGE, "log_dir_size_bytes", "dir", "", "Size of the file system.")                \
+    X(DIR_FULL, GAUGE, "log_dir_full", "dir", "",                                                  \
+      "1 if the directory refuses records for lack of space.")                                     \
+    X(DIR_OFFLINE, GAUGE, "log_dir_offline", "dir", "", "1 if the directory is offline.")          \
+    X(DIR_STALLED, GAUGE, "log_dir_stalled_seconds", "dir", "",                                    \
+      "For how long an I/O thread of the directory has not responded.")                            \
+    X(CORRUPT, GAUGE, "corrupt", "", "rotten", "Replicas here that have a corrupt batch.")         \
+    X(CORRUPTION_FOUND, COUNTER, "corruption_found_total", "", "corruption_found rot_found",       \
+      "Corrupt batches found, by the scrub or by a reader.")                                       \
+    X(CORRUPTION_GONE, COUNTER, "corruption_gone_total", "", "corruption_gone rot_gone",           \
+      "Corrupt batches repaired from a replica, or deleted.")                                      \
+    X(SCRUBBED, GAUGE, "scrubbed_bytes", "", "",                                                   \
+      "Bytes that the scrub has read, of replicas here.")                                          \
+    X(MEMORY, GAUGE, "memory_bytes", "class", "", "Memory by its use.")                            \
+    X(FRAMES, GAUGE, "memory_frames_bytes", "", "",                                                \
+      "Bytes of requests that are not answered yet.")                                              \
+    X(SEND_QUEUE, GAUGE, "send_queue_bytes", "", "",                                               \
+      "Responses that wait for room in their sockets, including ranges of files.")                 \
+    X(FENCED, GAUGE, "fenced", "", "", "1 if the controllers have fenced this broker.")            \
+    X(APPLIED_INDEX, GAUGE, "applied_index", "", "",                                               \
+      "The last decision of the controllers that is in effect here.")                              \
+    X(METADATA_LAG, GAUGE, "metadata_lag_decisions", "", "",                                       \
+      "Committed decisions that are not in effect here, as of the last heartbeat.")                \
+    X(CONTACT, GAUGE, "controller_contact_age_seconds", "", "",                                    \
+      "Time since the last heartbeat that a controller accepted while this broker was not "        \
+      "fenced.")                                                                                   \
+    X(CONNECTIONS, GAUGE, "connections", "", "", "Open client and replica connections.")           \
+    X(CLOSED_INVALID, COUNTER, "connections_closed_invalid_total", "",                             \
+      "connections_closed_invalid connections_closed_hostile",                                     \
+      "Connections closed because they sent TLS, HTTP or too large a request.")                    \
+    X(REJECTED, COUNTER, "connections_rejected_total", "", "",                                     \
+      "Connections closed because of a limit on their number.")                                    \
+    X(HTTP_CONNECTIONS, COUNTER, "http_connections_total", "", "http_connections",                 \
+      "Connections to http.listeners.")                                                            \
+    X(HTTP_REQUESTS, COUNTER, "http_requests_total", "", "http_requests", "Valid HTTP requests.")  \
+    X(LOGINS, COUNTER, "logins_total", "", "logins", "Logins with SASL or a certificate.")         \
+    X(LOGIN_FAILURES, COUNTER, "login_failures_total", "cause", "",                                \
+      "Failed or unfinished logins.")                                                              \
+    X(LOGINS_PENDING, GAUGE, "logins_pending", "", "",                                             \
+      "Connections that have not authenticated yet.")                                              \
+    X(REAUTHENTICATIONS, COUNTER, "reauthentications_total", "", "",                               \
+      "Repeated logins on a connection.")                                                          \
+    X(KEY_LOADS, COUNTER, "jwks_loads_total", "", "",                                              \
+      "Loads of the signing keys for OAUTHBEARER.")                                                \
+    X(KEY_LOAD_FAILURES, COUNTER, "jwks_load_failures_total", "", "",                              \
+      "Failed loads of those keys.")                                                               \
+    X(RENEWALS, COUNTER, "tls_reconfigurations_total", "", "",                                     \
+      "Changes of TLS settings through the dynamic configuration.")                                \
+    X(RENEWAL_FAILURES, COUNTER, "tls_reconfiguration_failures_total", "", "",                     \
+      "Such changes that failed.")                                                                 \
+    X(DENIALS, COUNTER, "access_denials_total", "", "access_denials",                              \
+      "Resources that the authorizer has denied.")                                                 \
+    X(OUTDATED, COUNTER, "access_outdated_requests_total", "", "",                                 \
+      "Requests refused because the ACLs were not current.")                                       \
+    X(CHANGES, COUNTER, "audit_changes_total", "", "",                                             \
+      "Allowed administrative changes, per resource.")                                             \
+    X(AUDIT_DROPPED, COUNTER, "audit_events_dropped_total", "", "audit_events_dropped",            \
+      "Events missing in audit.log.file.")                                                         \
+    X(THROTTLED, COUNTER, "throttled_requests_total", "quota", "",                                 \
+      "Requests of clients over a quota.")                                                         \
+    X(THROTTLED_TIME, COUNTER, "throttled_seconds_total", "quota", "",                             \
+      "Time for which quotas have paused clients.")                                                \
+    X(QUOTA_CLOSED, COUNTER, "quota_connections_closed_total", "", "",                             \
+      "Connections closed because a quota would have delayed their first request too long.")       \
+    X(SHARD_PARTITIONS, GAUGE, "shard_partitions", "shard", "", "Replicas of a shard.")            \
+    X(SHARD_CONNECTIONS, GAUGE, "shard_connections", "shard", "", "Open connections of a shard.")  \
+    X(SHARD_REQUESTS, COUNTER, "shard_requests_total", "shard", "shard_requests",                  \
+      "Requests that a shard has received.")                                                       \
+    X(LINK_TURNS, COUNTER, "link_turns_total", "", "jackdaw_link_turns",                           \
+      "Passes of the event loop that talks to the controllers.")                                   \
+    X(OLD_REQUESTS, UNTYPED, "requests", "", "",                                                   \
+      "Old name of the sum of jackdaw_broker_requests_total.")                                     \
+    X(OLD_PRODUCE, UNTYPED, "produce_requests", "", "",                                            \
+      "Old name of jackdaw_broker_requests_total for Produce.")                                    \
+    X(OLD_FETCH, UNTYPED, "fetch_requests", "", "",                                                \
+      "Old name of jackdaw_broker_requests_total for Fetch and FetchFollower.")                    \
+    X(OLD_LOGIN_FAILURES, UNTYPED, "login_failures", "", "",                                       \
+      "Old name of the sum of jackdaw_broker_login_failures_total.")                               \
+    X(OLD_THROTTLED, UNTYPED, "throttled_requests", "", "",                                        \
+      "Old name of the sum of jackdaw_broker_throttled_requests_total.")                           \
+    X(OLD_THROTTLED_MS, UNTYPED, "throttled_ms", "", "",                                           \
+      "Old name of the sum of jackdaw_broker_throttled_seconds_total, in milliseconds. Absent "    \
+      "while it is 0.")
+/* clang-format on */
+
+enum broker_metric {
+#define X(id, ...) BROKER_METRIC_##id,
+    BROKER_METRICS(X)
+#undef X
+};
+
+extern const struct metric_table BROKER_METRIC_TABLE;
+
+#endif
