@@ -1,0 +1,174 @@
+// cluster.js -- brokers, controllers, topics and partitions, with the definitions of `jackdaw brokers`, `jackdaw quorum`
+// and `jackdaw topics describe`.
+
+const PARTITIONS_PER_REQUEST = 500;
+const CONTROLLER_SILENT_MS = 3000;
+const LATEST = -1, EARLIEST = -2;
+
+function partitionKey(topic, partition) {
+  return `${topic}/${partition}`;
+}
+
+function brokerState(broker) {
+  return broker.is_fenced ? "fenced" : broker.stopping ? "stopping" : broker.drained ? "drained" : "serving";
+}
+
+function readTopic(topic, before) {
+  const partitions = topic.partitions.map(p => {
+    const key = partitionKey(topic.name, p.partition_index), old = before?.partitionsByKey.get(key);
+    const isSame = old?.topicId === topic.topic_id;
+    return {
+      key, topic: topic.name, topicId: topic.topic_id, partition: p.partition_index, leader: p.leader_id,
+      epoch: p.leader_epoch, replicas: p.replica_nodes, isr: p.isr_nodes,
+      isUnderReplicated: p.leader_id >= 0 && p.isr_nodes.length < p.replica_nodes.length,
+      move: !isSame ? null : old.leader === p.leader_id ? old.move : { from: old.leader, at: now() },
+    };
+  }).sort((a, b) => a.partition - b.partition);
+  return {
+    name: topic.name, id: topic.topic_id, isInternal: topic.is_internal, partitions,
+    leaderless: sum(partitions, p => p.leader < 0), underReplicated: sum(partitions, p => p.isUnderReplicated),
+  };
+}
+
+async function loadCluster(before) {
+  const description = checked(await askAnyBroker("DescribeCluster", { include_fenced_brokers: true, include_brokers_elsewhere: true }));
+  const metadata = checked(await askAnyBroker("Metadata", { topics: null, allow_auto_topic_creation: false }));
+  const topics = metadata.topics.map(topic => readTopic(topic, before)).sort((a, b) => compareNames(a.name, b.name));
+  const partitions = topics.flatMap(topic => topic.partitions);
+  const brokers = new Map(description.brokers.sort((a, b) => a.broker_id - b.broker_id).map(b => [b.broker_id, {
+    id: b.broker_id, address: b.host ? address(b) : UNKNOWN, rack: b.rack, state: brokerState(b),
+    leaders: 0, replicas: 0, underReplicated: 0,
+  }]));
+  for (const p of partitions) {
+    for (const broker of p.replicas.map(id => brokers.get(id)).filter(Boolean)) {
+      broker.replicas++;
+      broker.leaders += broker.id === p.leader;
+      broker.underReplicated += broker.id === p.leader && p.isUnderReplicated;
+    }
+  }
+  for (const id of [...brokers.keys(), ...silentBrokers.keys()]) {
+    if (brokers.has(id) && brokers.get(id).state !== "fenced") continue;
+    if (id !== session.node_id) abandonBroker(id);
+    silentBrokers.delete(id);
+  }
+  return {
+    id: description.cluster_id, brokers, topics, partitions,
+    topicsByName: new Map(topics.map(topic => [topic.name, topic])), partitionsByKey: new Map(partitions.map(p => [p.key, p])),
+  };
+}
+
+function address({ host, port }) {
+  return host.includes(":") ? `[${host}]:${port}` : `${host}:${port}`;
+}
+
+function useCluster() {
+  return use("cluster", loadCluster, { everyMs: 15000, followsMetadata: true });
+}
+
+// The last known state. Views that load other data are drawn only once there is one.
+function currentCluster() {
+  return resources.get("cluster")?.data;
+}
+
+function servingBrokers() {
+  return [...(currentCluster()?.brokers.values() ?? [])].filter(broker => broker.state !== "fenced").map(broker => broker.id);
+}
+
+// ---- Controllers.
+
+async function loadQuorum() {
+  const topics = [{ topic_name: "__cluster_metadata", partitions: [{ partition_index: 0 }] }];
+  const response = checked(await askController("DescribeQuorum", { topics }));
+  const quorum = checked(response.topics[0].partitions[0]);
+  const listenerOf = id => response.nodes.find(node => node.node_id === id)?.listeners[0];
+  const leaderTime = quorum.current_voters.find(voter => voter.replica_id === quorum.leader_id)?.last_fetch_timestamp;
+  const learners = quorum.observers.filter(observer => listenerOf(observer.replica_id));
+  const controllers = [...quorum.current_voters, ...learners].map(c => {
+    const silentMs = c.last_fetch_timestamp < 0 ? null : Math.max(0, leaderTime - c.last_fetch_timestamp);
+    return {
+      id: c.replica_id, address: listenerOf(c.replica_id) ? address(listenerOf(c.replica_id)) : UNKNOWN,
+      role: c.replica_id === quorum.leader_id ? "leader" : learners.includes(c) ? "learner" : "voter",
+      lag: Math.max(0, quorum.high_watermark - c.log_end_offset),
+      silentMs, isSilent: silentMs == null || silentMs > CONTROLLER_SILENT_MS,
+    };
+  });
+  return { term: quorum.leader_epoch, controllers: controllers.sort((a, b) => a.id - b.id) };
+}
+
+function useQuorum() {
+  return use("quorum", loadQuorum, { followsMetadata: true });
+}
+
+// ---- Requests about partitions.
+
+// Calls job(leader, partitions) for the partitions that have a leader, in requests of bounded size.
+function askLeaders(partitions, problems, job, size = PARTITIONS_PER_REQUEST) {
+  const requests = [...groupBy(partitions.filter(p => p.leader >= 0), p => p.leader)]
+    .flatMap(([leader, led]) => chunks(led, size).map(chunk => [leader, chunk]));
+  return gather(requests, problems, ([leader, chunk]) => job(leader, chunk));
+}
+
+function byTopic(partitions) {
+  return [...groupBy(partitions, p => p.topic)];
+}
+
+// Offsets by partition key, for a timestamp, LATEST or EARLIEST. `isStable`: as a read_committed consumer sees them.
+async function listOffsets(partitions, timestamp, problems, isStable = false) {
+  const offsets = new Map();
+  await askLeaders(partitions, problems, async (leader, led) => {
+    const topics = byTopic(led).map(([name, list]) => ({ name, partitions: list.map(p => ({ partition_index: p.partition, timestamp })) }));
+    const request = { replica_id: -1, isolation_level: Number(isStable), timeout_ms: REQUEST_TIMEOUT_MS, topics };
+    for (const topic of (await askBroker(leader, "ListOffsets", request)).topics) {
+      for (const p of topic.partitions) {
+        if (p.error_code) problems.push(kafkaFailure(p.error_code, { resource: `the topic ${topic.name}` }));
+        else offsets.set(partitionKey(topic.name, p.partition_index), p.offset);
+      }
+    }
+  });
+  return offsets;
+}
+
+// The log directories of the brokers that serve, with the replicas of `partitions`; null: with all replicas.
+async function describeLogDirs(partitions, problems) {
+  const topics = partitions && byTopic(partitions).map(([topic, list]) => ({ topic, partitions: list.map(p => p.partition) }));
+  const lists = await gather(servingBrokers(), problems, async broker =>
+    checked(await askBroker(broker, "DescribeLogDirs", { topics })).results.map(directory => ({ broker, ...directory })));
+  return lists.flat();
+}
+
+// The size of each leader's replica, by partition key.
+function leaderSizes(directories) {
+  const sizes = new Map(), cluster = currentCluster();
+  for (const directory of directories) {
+    for (const topic of directory.topics) {
+      for (const p of topic.partitions) {
+        const key = partitionKey(topic.name, p.partition_index);
+        if (!p.is_future_key && cluster?.partitionsByKey.get(key)?.leader === directory.broker) sizes.set(key, p.partition_size);
+      }
+    }
+  }
+  return sizes;
+}
+
+async function describeTopicConfigs(names, keys = null) {
+  const wanted = names.map(name => ({ resource_type: 2, resource_name: name, configuration_keys: keys }));
+  return (await askAnyBroker("DescribeConfigs", { resources: wanted })).results;
+}
+
+// min.insync.replicas by name, for topics with under-replicated partitions.
+function useMinimumIsr() {
+  return use("minimum ISR", async () => {
+    const names = currentCluster().topics.filter(topic => topic.underReplicated > 0).map(topic => topic.name);
+    const minimum = new Map();
+    for (const chunk of chunks(names, 200)) {
+      for (const result of await describeTopicConfigs(chunk, ["min.insync.replicas"])) {
+        if (result.configs.length > 0) minimum.set(result.resource_name, Number(result.configs[0].value));
+      }
+    }
+    return minimum;
+  }, { everyMs: 30000, followsMetadata: true });
+}
+
+function isBelowMinimum(partition, minimum) {
+  return partition.isUnderReplicated && partition.isr.length < minimum?.get(partition.topic);
+}

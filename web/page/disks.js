@@ -1,0 +1,68 @@
+// disks.js -- the log directories of all brokers, as in `jackdaw disks`.
+
+const DISK_STATES = {
+  healthy: ["good"],
+  full: ["bad", "Writes are rejected. Add space, reduce retention, or use jackdaw disks move."],
+  offline: ["bad", "The broker's log has the cause. Repair the disk, then restart the broker."],
+  unknown: ["info", "The broker is fenced."],
+};
+
+function diskHealth(directory) {
+  return directory.error_code ? "offline" : directory.is_full ? "full" : "healthy";
+}
+
+async function loadDisks() {
+  const problems = [];
+  const disks = (await describeLogDirs(null, problems)).map(directory => {
+    const replicas = directory.topics.flatMap(topic => topic.partitions.map(p => ({ ...p, topic: topic.name })));
+    const moves = replicas.filter(p => p.is_future_key), { total_bytes: total, usable_bytes: free } = directory;
+    return {
+      broker: directory.broker, path: directory.log_dir, health: diskHealth(directory), total, free, moves,
+      used: total > 0 ? 1 - free / total : null, replicas: replicas.length - moves.length, size: sum(replicas, p => p.partition_size),
+    };
+  });
+  if (disks.length === 0 && problems.length > 0) throw problems[0];
+  return { disks, problems };
+}
+
+function usageBar(disk) {
+  if (disk.used == null) return UNKNOWN;
+  const percent = Math.round(100 * disk.used);
+  return h("span.usage", h("svg", { viewBox: "0 0 100 6", preserveAspectRatio: "none", "aria-hidden": "true" },
+    h("rect", { width: percent, height: 6, class: disk.health === "full" ? "bad" : percent >= 85 ? "warn" : null })), `${percent}\u00a0%`);
+}
+
+function diskMovesCard(disks) {
+  const rows = disks.flatMap(disk => disk.moves.map(move => ({ ...move, disk })));
+  return rows.length > 0 && card("Replicas that move between disks", null, table({
+    label: "Moves", rows, keyOf: m => `${m.disk.broker} ${partitionKey(m.topic, m.partition_index)}`, prefix: "moves-",
+    columns: [
+      { title: "Partition", class: "name", cell: m => partitionLink(m.topic, m.partition_index) },
+      { title: "To", class: "name", cell: m => [brokerLink(m.disk.broker), " ", h("code", named(m.disk.path))] },
+      { title: "State", cell: m => (m.waits_for_space ? state("warn", "Waits for free space") : state("info", "Copying")) },
+      numberColumn("Copied", m => m.partition_size, bytes), numberColumn("Records behind", m => m.offset_lag),
+    ],
+  }));
+}
+
+function disksView(cluster) {
+  const resource = use("disks", loadDisks, { everyMs: 5000, followsMetadata: true });
+  const fenced = [...cluster.brokers.values()].filter(b => b.state === "fenced").map(b => ({ broker: b.id, path: UNKNOWN, health: "unknown" }));
+  return [
+    heading("Disks"),
+    card("Log directories", null, loaded(resource, ({ disks }) => table({
+      label: "Log directories", rows: [...disks.filter(d => !fenced.some(f => f.broker === d.broker)), ...fenced],
+      keyOf: d => `${d.broker} ${d.path}`, order: "Broker", none: "No broker is registered.",
+      columns: [
+        { title: "Broker", cell: d => brokerLink(d.broker), sortBy: d => d.broker },
+        { title: "Directory", class: "name", cell: d => h("code", named(d.path)) },
+        { title: "State", class: "text", sortBy: d => -SEVERITY[DISK_STATES[d.health][0]],
+          cell: d => [state(DISK_STATES[d.health][0], capitalized(d.health)), h("div.muted", DISK_STATES[d.health][1])] },
+        { title: "Used", isNumber: true, cell: usageBar, sortBy: d => d.used, help: "Of the file system" },
+        numberColumn("Free", d => d.free, bytes), numberColumn("Total", d => d.total, bytes),
+        numberColumn("Replicas", d => d.replicas), numberColumn("Size of replicas", d => d.size, bytes),
+      ],
+    }))),
+    diskMovesCard(resource.data?.disks ?? []),
+  ];
+}

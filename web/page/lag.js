@@ -1,0 +1,183 @@
+// lag.js -- loads groups with their members and lag, as `jackdaw groups describe` defines them: the lag in records is
+// the high watermark minus the committed offset, and the lag in time is the age of the oldest unread record.
+
+const GROUPS_PER_REQUEST = 100;
+// Each timestamp costs a broker a read. The largest lags come first, and the others follow in later loads.
+const TIMESTAMPS_PER_LOAD = 600, TIMESTAMPS_PER_REQUEST = 50, TIMESTAMPS_KEPT = 50000;
+const timestampCache = new Map();
+
+// The assignment of a member of the classic consumer protocol: [{topic, partitions}].
+function decodeAssignment(base64) {
+  const data = fromBase64(base64 ?? ""), view = new DataView(data.buffer), topics = [];
+  let at = 2; // After the version.
+  const take = size => (at += size) - size;
+  try {
+    for (let count = view.getInt32(take(4)); count > 0; count--) {
+      const size = view.getUint16(take(2)), partitions = [];
+      const topic = new TextDecoder().decode(data.subarray(take(size), at));
+      for (let left = view.getInt32(take(4)); left > 0; left--) partitions.push(view.getInt32(take(4)));
+      topics.push({ topic, partitions });
+    }
+  } catch {
+    return []; // A client may send any bytes.
+  }
+  return topics;
+}
+
+function readDescription(group, d) {
+  const isClassic = "protocol_type" in d;
+  const assignmentOf = m => (!isClassic ? m.assignment.topic_partitions.map(t => ({ topic: t.topic_name, partitions: t.partitions }))
+    : d.protocol_type === "consumer" ? decodeAssignment(m.member_assignment) : []);
+  Object.assign(group, {
+    type: isClassic ? "classic" : "consumer", protocolType: d.protocol_type ?? "consumer", state: d.group_state,
+    assignor: d.protocol_data ?? d.assignor_name,
+    rebalance: d.why ? { cause: d.why, at: now() - d.why_age_ms, tookMs: d.rebalance_took_ms } : null,
+    members: d.members.map(m => ({
+      id: m.member_id, instance: m.group_instance_id ?? m.instance_id, client: m.client_id, host: m.client_host,
+      assignment: assignmentOf(m),
+    })),
+  });
+}
+
+function describeGroups(broker, type, ids) {
+  return type === "consumer" ? askBroker(broker, "ConsumerGroupDescribe", { group_ids: ids, include_why: true })
+    : askBroker(broker, "DescribeGroups", { groups: ids, include_why: true });
+}
+
+function groupFailure(response) {
+  const resource = response.error_code === KAFKA.TOPIC_DENIED ? "all topics of the group" : "the group";
+  return kafkaFailure(response.error_code, { resource: `${resource} ${response.group_id}` });
+}
+
+// Calls job(coordinator, groups by ID) for groups of one coordinator and type.
+function askCoordinators(groups, problems, job) {
+  const batches = [...groupBy(groups, g => `${g.coordinator} ${g.type}`).values()].flatMap(list => chunks(list, GROUPS_PER_REQUEST));
+  return gather(batches, problems, batch => job(batch[0], new Map(batch.map(group => [group.id, group]))));
+}
+
+// Sets `rows`: the partitions with a committed offset or an assigned member.
+function readOffsets(group, topics) {
+  const rows = new Map();
+  const rowOf = (topic, partition) => {
+    const key = partitionKey(topic, partition);
+    if (!rows.has(key)) rows.set(key, { key, topic, partition, offset: null, member: null });
+    return rows.get(key);
+  };
+  for (const topic of topics) {
+    for (const p of topic.partitions.filter(each => each.committed_offset >= 0)) rowOf(topic.name, p.partition_index).offset = p.committed_offset;
+  }
+  for (const member of group.members ?? []) {
+    for (const { topic, partitions } of member.assignment) partitions.forEach(partition => (rowOf(topic, partition).member = member));
+  }
+  group.rows = [...rows.values()].sort((a, b) => compareNames(a.topic, b.topic) || a.partition - b.partition);
+}
+
+function timestampKey(row) {
+  return `${row.live.topicId}/${row.partition}/${Math.max(row.offset, row.start ?? 0)}`;
+}
+
+async function loadTimestamps(rows, problems) {
+  if (timestampCache.size > TIMESTAMPS_KEPT) timestampCache.clear();
+  const missing = rows.filter(row => !timestampCache.has(timestampKey(row))).sort((a, b) => b.lag - a.lag);
+  const wanted = [...groupBy(missing, timestampKey)].slice(0, TIMESTAMPS_PER_LOAD)
+    .map(([cacheKey, [row]]) => ({ ...row.live, cacheKey, offset: Math.max(row.offset, row.start ?? 0) }));
+  // A response names only the partition, so a request has each partition once.
+  const rounds = [];
+  for (const list of groupBy(wanted, p => p.key).values()) list.forEach((p, i) => (rounds[i] ??= []).push(p));
+  const withoutRecord = new Set();
+  await Promise.all(rounds.map(round => askLeaders(round, problems, async (leader, led) => {
+    const partitions = led.map(p => ({ topic_id: p.topicId, topic: p.topic, partition: p.partition, offset: p.offset }));
+    for (const p of (await callBroker(leader, "api/timestamps", { partitions })).partitions) {
+      const { cacheKey } = led.find(each => each.topic === p.topic && each.partition === p.partition);
+      if (p.error_code) problems.push(kafkaFailure(p.error_code, { right: "Read", resource: `the topic ${p.topic} for the lag in time` }));
+      else if (p.timestamp >= 0) timestampCache.set(cacheKey, p.timestamp);
+      else withoutRecord.add(cacheKey);
+    }
+  }, TIMESTAMPS_PER_REQUEST)));
+  for (const row of rows) {
+    const timestamp = timestampCache.get(timestampKey(row));
+    row.lagMs = timestamp != null ? Math.max(0, now() - timestamp) : withoutRecord.has(timestampKey(row)) ? 0 : null;
+  }
+}
+
+async function measureLag(groups, problems) {
+  await askCoordinators(groups, problems, async ({ coordinator }, batch) => {
+    const request = { groups: [...batch.keys()].map(id => ({ group_id: id, topics: null })) };
+    // Version 10 has only the IDs of topics.
+    for (const response of (await askBroker(coordinator, "OffsetFetch", request, 9)).groups) {
+      if (response.error_code) problems.push(groupFailure(response));
+      else if (batch.has(response.group_id)) readOffsets(batch.get(response.group_id), response.topics);
+    }
+  });
+  const rows = groups.flatMap(group => group.rows ?? []), cluster = currentCluster();
+  const partitionsOf = list => distinct(list.map(row => row.live).filter(Boolean));
+  for (const row of rows) row.live = cluster?.partitionsByKey.get(row.key);
+  const ends = await listOffsets(partitionsOf(rows), LATEST, problems);
+  for (const row of rows) {
+    row.end = ends.get(row.key) ?? null;
+    row.lag = row.offset == null || row.end == null ? null : Math.max(0, row.end - row.offset);
+    row.lagMs = row.lag === 0 ? 0 : null;
+  }
+  const behind = rows.filter(row => row.lag > 0);
+  const [starts, stables] = await Promise.all([
+    listOffsets(partitionsOf(behind), EARLIEST, problems), listOffsets(partitionsOf(behind), LATEST, problems, true),
+  ]);
+  for (const row of behind) Object.assign(row, { start: starts.get(row.key), stable: stables.get(row.key) });
+  await loadTimestamps(behind, problems);
+  for (const group of groups) {
+    const known = group.rows?.filter(row => row.lag != null) ?? [];
+    group.lag = known.length > 0 ? sum(known, row => row.lag) : null;
+    group.lagMs = greatest(known.filter(row => row.lag > 0 || group.lag === 0), row => row.lagMs);
+    group.isLagPartial = group.rows?.some(row => row.offset != null && row.live && row.end == null);
+    group.isTimePartial = group.isLagPartial || known.some(row => row.lagMs == null);
+    group.causes = explainLag(group);
+  }
+}
+
+// A coordinator without a leader is on no broker's list.
+function coordinatorProblems(topic, what) {
+  const leaderless = currentCluster()?.topicsByName.get(topic)?.leaderless;
+  return leaderless ? [new Failure(`${plural(leaderless, "partition")} of ${topic} without a leader; their ${what} are missing`)] : [];
+}
+
+async function loadGroups() {
+  const problems = coordinatorProblems("__consumer_offsets", "groups");
+  const lists = await gather(servingBrokers(), problems, async coordinator =>
+    checked(await askBroker(coordinator, "ListGroups", {})).groups.map(g => ({
+      id: g.group_id, coordinator, type: g.group_type.toLowerCase(), protocolType: g.protocol_type, state: g.group_state,
+    })));
+  const groups = [...new Map(lists.flat().map(group => [group.id, group])).values()].sort((a, b) => compareNames(a.id, b.id));
+  await askCoordinators(groups, problems, async ({ coordinator, type }, batch) => {
+    for (const description of (await describeGroups(coordinator, type, [...batch.keys()])).groups) {
+      if (description.error_code) problems.push(groupFailure(description));
+      else if (batch.has(description.group_id)) readDescription(batch.get(description.group_id), description);
+    }
+  });
+  await measureLag(groups, problems);
+  return { groups, problems };
+}
+
+// Only the coordinator knows the group. `group` is null if there is no such group.
+async function loadGroup(id, before) {
+  const failures = [], problems = [];
+  const ask = async coordinator => {
+    let [description] = (await describeGroups(coordinator, "classic", [id])).groups;
+    if (description.error_code === KAFKA.GROUP_NOT_FOUND) [description] = (await describeGroups(coordinator, "consumer", [id])).groups;
+    if ([KAFKA.NOT_COORDINATOR, KAFKA.COORDINATOR_NOT_AVAILABLE].includes(description.error_code)) return null;
+    if (description.error_code && description.error_code !== KAFKA.GROUP_NOT_FOUND) throw groupFailure(description);
+    return { coordinator, description };
+  };
+  const find = async brokers => (await gather(brokers, failures, ask)).find(Boolean);
+  const found = await find(servingBrokers().filter(broker => broker === before?.group?.coordinator)) ?? await find(servingBrokers());
+  if (!found) throw failures[0] ?? new Failure("no broker coordinates this group");
+  if (found.description.error_code) return { group: null };
+
+  const group = { id, coordinator: found.coordinator };
+  readDescription(group, found.description);
+  await measureLag([group], problems);
+  return { group, problems };
+}
+
+function useGroups(everyMs) {
+  return use("groups", loadGroups, { everyMs });
+}

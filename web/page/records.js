@@ -1,0 +1,147 @@
+// records.js -- the records of a partition. They are read once, not polled, and no offset is committed.
+
+const RECORDS_SHOWN = 25, VALUE_BYTES = 1024, ONE_VALUE_BYTES = 1 << 20;
+const FORMATS = [["", "Text"], ["json", "JSON"], ["hex", "Hex"]];
+
+function hexDump(data) {
+  const lines = [];
+  for (let at = 0; at < data.length; at += 16) {
+    const line = [...data.subarray(at, at + 16)];
+    const text = line.map(byte => (byte >= 32 && byte < 127 ? String.fromCharCode(byte) : ".")).join("");
+    lines.push(`${line.map(byte => byte.toString(16).padStart(2, "0")).join(" ").padEnd(data.length > 16 ? 47 : 0)}  ${text}`);
+  }
+  return lines.join("\n");
+}
+
+// Indents the tokens as they are: JSON.stringify() would round large numbers and drop repeated keys.
+function indentJson(text) {
+  try {
+    JSON.parse(text);
+  } catch {
+    return text;
+  }
+  let depth = 0;
+  const line = () => `\n${"  ".repeat(Math.min(depth, 20))}`;
+  return text.replace(/"[^"\\]*(?:\\.[^"\\]*)*"|\{\s*\}|\[\s*\]|[{}[\],:]|\s+/g, token => {
+    if (token === "{" || token === "[") return depth++, token + line();
+    if (token === "}" || token === "]") return depth--, line() + token;
+    return token === "," ? token + line() : token === ":" ? ": " : token.trim();
+  });
+}
+
+// Bytes that are not UTF-8 are shown in hex in every format.
+function decodeField(base64, size, format) {
+  const data = fromBase64(base64), isCut = data.length < size;
+  try {
+    if (format !== "hex") {
+      // A cut may be inside a character.
+      const text = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true }).decode(data, { stream: isCut });
+      return { text: format === "json" ? indentJson(text) : text, isCut };
+    }
+  } catch {
+    // Not text.
+  }
+  return { text: hexDump(data), isCut, isHex: true };
+}
+
+const decodedFields = new WeakMap(); // By record or header, so that a drawing does not decode them again.
+
+function recordField(owner, name, format) {
+  if (owner[name] == null) return muted("null");
+  if (owner[name] === "" && !owner[`${name}_size`]) return muted("empty");
+  if (!decodedFields.has(owner)) decodedFields.set(owner, new Map());
+  const decoded = decodedFields.get(owner), key = `${name} ${format}`;
+  if (!decoded.has(key)) decoded.set(key, decodeField(owner[name], owner[`${name}_size`], format));
+  const { text, isCut, isHex } = decoded.get(key);
+  return h("pre", { class: isHex && "hex" }, text, isCut && muted(" \u2026"));
+}
+
+function valueCell(record, format, isAlone) {
+  if (record.control) {
+    // The key of a control record is a version and a type.
+    const type = fromBase64(record.key ?? "")[3];
+    return muted(`${["Abort marker", "Commit marker"][type] ?? "Control record"} of producer ${record.producer_id}`);
+  }
+  const shown = record.value == null ? 0 : record.value.replace(/=+$/, "").length * 3 >> 2;
+  return [
+    recordField(record, "value", format),
+    shown < record.value_size && (isAlone ? muted(`The first ${bytes(shown)} are shown.`)
+      : anchor(route.path, { ...route.query, offset: record.offset, time: null, one: 1 }, "Show the whole value")),
+    record.headers?.length > 0 && h("dl.headers", { "aria-label": "Headers" }, record.headers.map(header =>
+      h("div", h("dt", named(header.key)), h("dd", recordField(header, "value", format))))),
+  ];
+}
+
+// Without an offset or a time, the newest records.
+async function loadRecords(key, { offset, time, isAlone }) {
+  const p = currentCluster().partitionsByKey.get(key), problems = [];
+  if (!p || p.leader < 0) throw new Failure("the partition has no leader");
+  const offsetAt = async timestamp => {
+    const found = (await listOffsets([p], timestamp, problems)).get(key);
+    if (found == null) throw problems[0];
+    return found;
+  };
+  const start = await offsetAt(EARLIEST), end = await offsetAt(LATEST);
+  const wanted = time != null ? await offsetAt(time) : offset ?? Math.max(0, end - RECORDS_SHOWN);
+  const from = wanted < 0 ? end : Math.min(Math.max(wanted, start), end);
+  const response = await callBroker(p.leader, "api/records", {
+    topic_id: p.topicId, topic: p.topic, partition: p.partition, offset: from,
+    limit: isAlone ? 1 : RECORDS_SHOWN, max_value_bytes: isAlone ? ONE_VALUE_BYTES : VALUE_BYTES,
+  });
+  return { ...checked(response, { right: "Read", resource: `the topic ${p.topic}` }), from };
+}
+
+function seekForm(topic, partition) {
+  const onsubmit = event => {
+    event.preventDefault();
+    const { partition: number, offset, time } = Object.fromEntries(new FormData(event.target));
+    const ms = new Date(time).getTime();
+    location.hash = href(route.path, { partition: number, format: route.query.format, offset, time: offset === "" && ms >= 0 ? ms : null });
+  };
+  const clear = other => event => (event.target.form.elements[other].value = "");
+  const time = naturalNumber(route.query.time);
+  return h("form.tools.seek", { onsubmit, "aria-label": "Position" },
+    h("label.field", h("span", `Partition (0\u2013${topic.partitions.length - 1})`),
+      h("input", { type: "number", name: "partition", min: 0, max: topic.partitions.length - 1, required: true, value: partition })),
+    h("label.field", h("span", "From offset"),
+      h("input", { type: "number", name: "offset", min: 0, value: route.query.offset ?? "", oninput: clear("time") })),
+    h("label.field", h("span", "or from time"), h("input", { type: "datetime-local", name: "time", step: 1, oninput: clear("offset"),
+      value: time == null ? "" : dateTime(time).slice(0, 19).replace(" ", "T") })),
+    h("button.primary", "Go"));
+}
+
+function recordsPager(data, resource) {
+  const go = offset => () => {
+    const target = href(route.path, { partition: route.query.partition, format: route.query.format, offset });
+    if (target === location.hash || offset == null) reload(resource);
+    location.hash = target;
+  };
+  const isFirst = !data || data.from <= data.log_start_offset;
+  return h("nav.pager", { "aria-label": "Pages of records" },
+    muted(data && `The log starts at offset ${number(data.log_start_offset)} and ends at ${number(data.high_watermark)}.`),
+    button("Oldest", go(data?.log_start_offset), { isOff: isFirst }),
+    button("Older", go(data && Math.max(data.log_start_offset, data.from - RECORDS_SHOWN)), { isOff: isFirst }),
+    button("Newer", go(data?.next_offset), { isOff: !data || data.next_offset >= data.high_watermark }),
+    button("Newest", go(null)));
+}
+
+function recordsCard(topic) {
+  const partition = naturalNumber(route.query.partition) ?? 0, key = partitionKey(topic.name, partition), format = route.query.format ?? "";
+  const tools = choice("Format", "format", FORMATS, {});
+  if (partition >= topic.partitions.length) return card("Records", tools, seekForm(topic, 0), notice("warn", `There is no partition ${partition}.`));
+  const position = { offset: naturalNumber(route.query.offset), time: naturalNumber(route.query.time), isAlone: "one" in route.query };
+  const resource = use(`records ${topic.id} ${partition} ${JSON.stringify(position)}`, () => loadRecords(key, position), { everyMs: Infinity });
+  const tag = (record, data) => (record.control ? null : record.aborted ? "aborted"
+    : record.transactional && record.offset >= data.last_stable_offset ? "not yet stable" : null);
+  return card("Records", tools, seekForm(topic, partition), recordsPager(resource.data, resource), loaded(resource, data => table({
+    label: `Records of ${key}`, rows: data.records, keyOf: record => record.offset, size: RECORDS_SHOWN,
+    none: data.high_watermark > data.log_start_offset ? "There are no records from this position on." : "This partition has no records.",
+    columns: [
+      { title: "Offset", class: "labelled", cell: r => [number(r.offset), tag(r, data) && [" ", h("span.tag", tag(r, data))]] },
+      { title: "Time", cell: r => dateTime(r.timestamp) },
+      { title: "Key", class: "key", cell: r => (r.control ? muted(UNKNOWN) : recordField(r, "key", format)) },
+      { title: "Value", class: "value", cell: r => valueCell(r, format, position.isAlone) },
+      unsorted(numberColumn("Size", r => r.value_size, bytes)),
+    ],
+  })));
+}

@@ -1,0 +1,171 @@
+// requests.js -- requests to the node that serves the page, which passes them on to the brokers.
+//
+// A browser opens six connections to a host. One is for the session, one for metadata, one for requests that the
+// active controller answers, and three for brokers. Each queue sends one request at a time, so a hung broker holds
+// one connection. After a timeout, the requests to that broker fail at once until it answers a probe.
+
+const REQUEST_TIMEOUT_MS = 4000;
+const BROKER_CONNECTIONS = 3;
+const METADATA_QUEUE = "metadata", CONTROLLER_QUEUE = "controller";
+
+// `status` is that of HTTP; 0: no response. `isDenied`: the user lacks a right.
+class Failure extends Error {
+  constructor(message, { status = 0, isDenied = false, isTimeout = false } = {}) {
+    super(message);
+    Object.assign(this, { status, isDenied, isTimeout });
+  }
+}
+
+const KAFKA = {
+  OFFSET_OUT_OF_RANGE: 1, UNKNOWN_TOPIC: 3, NOT_COORDINATOR: 16, COORDINATOR_NOT_AVAILABLE: 15,
+  TOPIC_DENIED: 29, GROUP_DENIED: 30, CLUSTER_DENIED: 31, TRANSACTION_DENIED: 53, GROUP_NOT_FOUND: 69,
+};
+const DENIED_RESOURCES = { 29: "the topic", 30: "the group", 31: "the cluster", 53: "the transactional ID" };
+const ERROR_TEXTS = {
+  1: "the offset is outside the log", 2: "the records are corrupt", 3: "the topic or partition does not exist",
+  5: "the partition has no leader", 6: "the leader has changed", 7: "the request timed out",
+  14: "the coordinator is loading", 15: "the coordinator is not available", 16: "the coordinator has changed",
+  35: "the broker's version does not support the request", 41: "no controller is active",
+  56: "the log directory is offline", 69: "the group does not exist", 78: "the new leader is catching up",
+  100: "the topic does not exist",
+};
+
+// `right` and `resource` name what the request needs, in case it is denied.
+function kafkaFailure(code, { right = "Describe", resource = DENIED_RESOURCES[code], message } = {}) {
+  if (code in DENIED_RESOURCES) return new Failure(`you need ${right} on ${resource}`, { isDenied: true });
+  return new Failure(message || ERROR_TEXTS[code] || `the broker responds with error ${code}`);
+}
+
+function checked(response, needs = {}) {
+  if (response.error_code) throw kafkaFailure(response.error_code, { ...needs, message: response.error_message });
+  return response;
+}
+
+// A GET if there is no body.
+async function http(path, body, { timeoutMs = REQUEST_TIMEOUT_MS, abort = new AbortController() } = {}) {
+  const timer = setTimeout(() => abort.abort(), timeoutMs);
+  const post = body && { method: "POST", headers: { "Content-Type": "application/json" }, body: JSON.stringify(body) };
+  let response, text;
+  try {
+    response = await fetch(path, { cache: "no-store", signal: abort.signal, ...post });
+    text = await response.text();
+  } catch {
+    const isTimeout = abort.signal.aborted;
+    throw new Failure(isTimeout ? "the request timed out" : "the connection failed", { isTimeout });
+  } finally {
+    clearTimeout(timer);
+  }
+  let json = null;
+  try {
+    json = JSON.parse(text || "{}");
+  } catch {
+    // A proxy may respond with HTML.
+  }
+  if (response.ok && json) return json;
+  const { status } = response;
+  throw new Failure(json?.error ?? `unexpected response with HTTP status ${status}`, { status, isTimeout: status === 504 });
+}
+
+let waitingRequests = [];
+const runningRequests = new Map(); // By queue: a broker's ID, or one of the two names.
+const silentBrokers = new Map(); // The time of the last timeout, by ID.
+
+function sendWaiting() {
+  for (const request of [...waitingRequests]) {
+    const toBrokers = [...runningRequests.keys()].filter(Number.isInteger).length;
+    if (runningRequests.has(request.queue)) continue;
+    if (Number.isInteger(request.queue) && toBrokers >= BROKER_CONNECTIONS) continue;
+    waitingRequests.splice(waitingRequests.indexOf(request), 1);
+    runningRequests.set(request.queue, request);
+    http(request.path, request.body, request).then(request.resolve, request.reject).finally(() => {
+      runningRequests.delete(request.queue);
+      sendWaiting();
+    });
+  }
+}
+
+function enqueue(queue, path, body, timeoutMs) {
+  return new Promise((resolve, reject) => {
+    waitingRequests.push({ queue, path, body, timeoutMs, resolve, reject, abort: new AbortController() });
+    sendWaiting();
+  });
+}
+
+// Ends the requests to a broker that is fenced or silent.
+function abandonBroker(id) {
+  const abandoned = waitingRequests.filter(request => request.queue === id);
+  waitingRequests = waitingRequests.filter(request => request.queue !== id);
+  for (const request of abandoned) request.reject(new Failure("no response", { isTimeout: true }));
+  for (const request of runningRequests.values()) {
+    if (request.body.node === id) request.abort.abort();
+  }
+}
+
+let isProbing = false;
+
+// One probe at a time, so that any number of silent brokers hold one connection.
+async function probeSilentBrokers() {
+  const [id, since] = silentBrokers.entries().next().value ?? [];
+  if (isProbing || id == null || performance.now() - since < 1000) return;
+  isProbing = true;
+  const probe = { node: id, api: "Metadata", request: { topics: [] } };
+  const answers = await enqueue(id, "api/kafka", probe, 2000).then(() => true, failure => !failure.isTimeout);
+  if (silentBrokers.delete(id) && !answers) silentBrokers.set(id, performance.now());
+  isProbing = false;
+}
+
+async function callBroker(id, path, body) {
+  if (silentBrokers.has(id)) throw new Failure(`broker ${id} does not respond`);
+  try {
+    return await enqueue(id, path, { node: id, ...body });
+  } catch (failure) {
+    if (!failure.isTimeout) throw failure;
+    if (!silentBrokers.has(id)) {
+      silentBrokers.set(id, performance.now());
+      abandonBroker(id);
+    }
+    throw new Failure(`broker ${id} does not respond`);
+  }
+}
+
+function askBroker(id, api, request, version) {
+  return callBroker(id, "api/kafka", { api, version, request });
+}
+
+let lastMetadataBroker = null;
+
+// The broker for requests that any broker answers. null lets the node choose.
+function anyBroker() {
+  const usable = servingBrokers().filter(id => !silentBrokers.has(id));
+  if (session.role === "broker") return session.node_id;
+  return usable.includes(lastMetadataBroker) ? lastMetadataBroker : (lastMetadataBroker = usable[0] ?? null);
+}
+
+// Tries a second broker if the first one fails: metadata matters most just when a broker has died.
+async function askAnyBroker(api, request) {
+  const first = anyBroker();
+  const others = servingBrokers().filter(id => id !== first && !silentBrokers.has(id));
+  try {
+    return await enqueue(METADATA_QUEUE, "api/kafka", { node: first, api, request });
+  } catch (failure) {
+    if (others.length === 0 || (failure.status < 500 && !failure.isTimeout)) throw failure;
+    lastMetadataBroker = others[Math.floor(Math.random() * others.length)];
+    return enqueue(METADATA_QUEUE, "api/kafka", { node: lastMetadataBroker, api, request });
+  }
+}
+
+// Without a quorum, these requests wait for their timeout. That says nothing about the broker that passes them on.
+function askController(api, request) {
+  return enqueue(CONTROLLER_QUEUE, "api/kafka", { node: anyBroker(), api, request });
+}
+
+// Runs `job` for all items at once. Returns the results, and adds the failures to `problems`.
+async function gather(items, problems, job) {
+  const results = [];
+  for (const outcome of await Promise.allSettled([...items].map(job))) {
+    if (outcome.status === "fulfilled") results.push(outcome.value);
+    else if (outcome.reason instanceof Failure) problems.push(outcome.reason);
+    else throw outcome.reason;
+  }
+  return results;
+}
