@@ -152,6 +152,8 @@ static int fill_numbers(struct server_config *c, struct broker_options *o)
     o->producer_check_ms = config_u32_of(c, "producer.id.expiration.check.interval.ms");
     o->cleaner_enabled = config_flag(c, "log.cleaner.enable");
     o->cleaner_backoff_ms = (uint64_t)config_number_of(c, "log.cleaner.backoff.ms");
+    o->metrics_topics_max = (uint32_t)config_number_of(c, "metrics.topics.max");
+    o->metrics_groups_max = (uint32_t)config_number_of(c, "metrics.groups.max");
     o->scrub_bytes_per_s = (uint64_t)config_number_of(c, "log.scrub.bytes.per.second");
     o->replica_cache_bytes = config_number_of(c, "replica.page.cache.bytes");
     o->dirty_bytes_max = config_number_of(c, "log.dirty.bytes.max");

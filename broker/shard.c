@@ -10,16 +10,20 @@
 #include "broker/coordinator/coordinator.h"
 #include "broker/groups/coordinator.h"
 #include "broker/image.h"
+#include "broker/lag/lag.h"
 #include "broker/maintenance/checkpoint.h"
 #include "broker/maintenance/cleaner.h"
 #include "broker/maintenance/deleted_replicas.h"
 #include "broker/maintenance/disks.h"
 #include "broker/maintenance/log_ends.h"
 #include "broker/maintenance/scrubber.h"
+#include "broker/metrics/collect.h"
+#include "broker/metrics/record.h"
 #include "broker/net/authentication/authentication.h"
 #include "broker/net/authorization/audit.h"
 #include "broker/net/authorization/authorization.h"
 #include "broker/net/gate.h"
+#include "broker/net/gate_metrics.h"
 #include "broker/net/quotas/quotas.h"
 #include "broker/net/request.h"
 #include "broker/net/router.h"
@@ -37,7 +41,6 @@
 #define SCRATCH_BYTES (16u * 1024 * 1024) /* Touched only as far as it is used. */
 #define RESPONSE_MAX_BYTES (128u * 1024 * 1024)
 #define TICK_MS 100
-#define PARTITIONS_PER_MS 10u /* Limits the cost of count_partitions(). */
 #define PROGRESS_MS 2000
 #define FILES_SHORT_LOGGED_MS (10u * 60 * 1000)
 /* Each tick visits only a share of the partitions, so that 10,000 idle ones cost little. */
@@ -62,6 +65,10 @@ struct shard *shard_open(struct env *env, const struct broker_options *options)
     groups_init(&s->groups, env, options, &s->image);
     node_auth_open(&s->node_auth, env, options->node.security, NODE_BROKER);
     transactions_init(&s->transactions, &s->host, &s->node_auth);
+    s->metrics = metrics_open();
+    s->lag = lag_open(s, options->metrics_groups_max);
+    for (uint32_t i = 0; i < options->log_dir_count; i++)
+        latencies_init(&s->host.dirs[i].latencies, env);
     TAILQ_INIT(&s->applied);
     TAILQ_INIT(&s->incoming);
     TAILQ_INIT(&s->ready);
@@ -131,55 +138,16 @@ static void on_session(struct shard *s, struct post_session *post)
     env_give_back(s->env, &post->post);
 }
 
-static void count_partition(const struct partition *p, struct shard_metrics *n)
-{
-    n->partitions++;
-    n->corrupt += p->corruption.is_detected;
-    if (p->journal != NULL) n->scrubbed_bytes += journal_scrubbed_bytes(p->journal);
-    if (p->state == PARTITION_READY) n->producers += HASH_COUNT(p->producers.by_id);
-    n->offline += p->state == PARTITION_FAILED;
-    if (!partition_leads(p)) return;
-    n->leaders++;
-    n->under_replicated += p->replica.isr.count < p->replica.replicas.count;
-    n->under_min_isr += !replica_has_min_isr(&p->replica);
-}
-
-/* Counts less often when there are many partitions. Probes arrive several times per second;
- * counting 10,000 partitions for each would take a third of an idle broker's CPU time. */
-static void count_partitions(struct shard *s)
-{
-    uint64_t now_ms = env_now_ms(s->env);
-    if (now_ms < s->count_due_ms) return;
-
-    s->count_due_ms = now_ms + HASH_COUNT(s->partitions) / PARTITIONS_PER_MS;
-    struct shard_metrics *n = &s->numbers;
-    n->partitions = n->leaders = n->under_replicated = n->under_min_isr = n->offline = 0;
-    n->corrupt = n->producers = n->scrubbed_bytes = 0;
-    const struct partition *p;
-    for (p = s->partitions; p != NULL; p = p->hh.next) count_partition(p, n);
-}
-
 static void on_probe(struct shard *s, struct post_probe *post)
 {
-    struct shard_metrics *n = &s->numbers;
-    count_partitions(s);
-    n->nodes = node_metrics_of(&s->node_auth);
-    gate_count(s, n);
-    n->connections = s->conn_count;
-    n->memory_frames_bytes = s->frame_bytes + s->kept_bytes;
-    n->records_in = s->host.produce.records;
-    n->bytes_in = s->host.produce.bytes;
-    n->duplicate_batches = s->host.produce.duplicates;
-    n->transactions_committed = s->transactions.committed;
-    n->transactions_aborted = s->transactions.aborted;
-    n->transactions_timed_out = s->transactions.timed_out;
-    n->producer_lookups = s->host.produce.lookups;
-    n->isr_shrinks = s->host.isr_shrinks;
-    n->corruption_found = s->host.corruption.found;
-    n->corruption_gone = s->host.corruption.repaired;
-    n->isr_expands = s->host.isr_expands;
-    n->disk_oldest_job_ms = disks_probe(s);
-    post->numbers = *n;
+    gate_count(s, &s->numbers);
+    gate_count_causes(s, &s->numbers);
+    s->numbers.disk_oldest_job_ms = disks_probe(s);
+    metrics_collect(s, post->report);
+    post->report->gauges.memory_bytes[MEMORY_FETCH_SESSIONS] =
+        s->session_count * sizeof(struct fetch_session) +
+        s->session_part_count * sizeof(struct fetch_part);
+    post->numbers = s->numbers;
     env_give_back(s->env, &post->post);
 }
 
@@ -319,6 +287,7 @@ static void on_job(struct shard *s, struct job *job)
     } else if (job->link.kind == DESCRIBE_NODE_JOB_KIND) {
         describe_node_on_job(s, job);
     } else if (!gate_on_job(s, job)) {
+        s->changes++;
         partition_on_job(partition_of_job(job), job);
     }
 }
@@ -614,9 +583,11 @@ uint64_t shard_turn(void *shard, const struct env_event *events, uint32_t count)
     struct shard *s = shard;
     if (s->is_halted) return ENV_NEVER;
 
+    metrics_begin_turn(s);
     for (uint32_t i = 0; i < count && !s->is_halted; i++) on_event(s, &events[i]);
     bool image_changed = apply_incoming(s);
     if (image_changed) {
+        s->changes++;
         throttles_on_image(s);
         cleaner_on_image(s);
         fetchers_on_image(s);
@@ -625,6 +596,7 @@ uint64_t shard_turn(void *shard, const struct env_event *events, uint32_t count)
     }
     tick(s);
     uint64_t coordinators_ms = run_requests(s);
+    coordinators_ms = earlier(coordinators_ms, lag_turn(s->lag));
     metadata_turn(s, image_changed);
     uint64_t gate_ms = gate_turn(s, image_changed);
     if (!TAILQ_EMPTY(&s->ready)) gate_ms = env_now_ms(s->env);
@@ -651,6 +623,7 @@ static void close_queue(struct post_queue *queue)
 void shard_close(struct shard *s, bool world_is_gone)
 {
     s->world_is_gone = world_is_gone;
+    lag_close(s->lag);
     groups_close(&s->groups);
     transactions_close(&s->transactions);
     fetchers_close_all(s);
@@ -672,6 +645,8 @@ void shard_close(struct shard *s, bool world_is_gone)
     meta_image_close(&s->image);
     ring_file_close(&s->ring_file, s->env);
     ring_close(&s->host.ring);
+    traffic_close(&s->host.traffic);
+    metrics_close(s->metrics);
     writer_close(&s->out);
     free(s->scratch.base);
     free(s);

@@ -29,7 +29,7 @@ controller = static_library('controller', clients_sources, history_sources, file
   'leader_recovery.c', 'levels.c', 'liveness.c', 'members.c', 'metalog.c', 'peers.c', 'periodic.c',
   'quorum.c', 'recorder.c', 'quorum_recovery.c', 'reserve.c', 'sessions.c', 'shutdown.c',
   'snapshot.c', 'status.c', 'stream.c', 'turn.c', 'voters.c', 'waiters.c',
-  'first_users.c', 'mutations.c', 'listeners.c', 'token_hmacs.c',
+  'first_users.c', 'mutations.c', 'listeners.c', 'token_hmacs.c', 'metric_names.c', 'metrics.c',
 ), include_directories: root, dependencies: jansson,
   link_with: [controller_replay, decide, raft, journal, security, config, meta, proto, common])
 

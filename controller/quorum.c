@@ -6,7 +6,9 @@
 #include "common/check.h"
 #include "controller/files.h"
 #include "controller/handovers.h"
+#include "controller/history/history.h"
 #include "controller/members.h"
+#include "controller/metrics.h"
 #include "controller/peers.h"
 #include "controller/recorder.h"
 #include "proto/voter_ids.h"
@@ -36,9 +38,9 @@ static struct buf *encode_entry(const struct meta_batch *batch, uint64_t index, 
 
 static struct buf *encode_noop(struct controller *c, uint64_t index, uint64_t term)
 {
-    char cause[64];
+    char cause[HISTORY_CAUSE_SIZE];
     struct meta_record noop = {.kind = META_NOOP};
-    (void)snprintf(cause, sizeof cause, "controller %u leads", node_of_voter(c->options.node_id));
+    history_election_cause(c, cause);
     struct meta_batch batch = {.level = meta_level_of(&noop, 1),
                                .wall_ms = env_wall_ms(c->env),
                                .cause = slice_of_text(cause),
@@ -65,6 +67,7 @@ static bool apply_entry(struct controller *c, struct meta_image *image)
                         rc == -ERR_UNSUPPORTED ? " (written by a newer program: upgrade)" : "");
         return false;
     }
+    if (image == &c->committed) history_on_batch(c, e->term, &batch);
     rc = meta_apply(image, index, e->term, &batch, &why);
     if (rc == 0) return true;
     /* Entries were checked before they were proposed; only a canary can cause this. */
@@ -350,6 +353,7 @@ static void on_role(struct controller *c, const struct raft_effect *e)
 
 static void execute_effect(struct controller *c, const struct raft_effect *e)
 {
+    controller_metrics_on_effect(c, e);
     switch (e->kind) {
     case RAFT_PERSIST_VOTE: add_write(c, WRITE_VOTE, e->seq)->vote = e->vote; return;
     case RAFT_TRUNCATE:
@@ -375,6 +379,7 @@ void quorum_step(struct controller *c, struct raft_event *event)
     c->is_stepping = true;
     c->effects.count = 0;
     event->now_ms = env_now_ms(c->env);
+    history_on_raft_event(c, event);
     recorder_prepare_step(c);
     raft_step(&c->raft, event, &c->effects);
     recorder_add_step(c, event);
@@ -476,6 +481,7 @@ static int propose(struct controller *c, const struct decision *d, uint64_t *ind
                                .cause = slice_of_text(d->cause),
                                .count = d->count,
                                .records = d->records};
+    uint32_t elections = controller_metrics_count_elections(&c->tentative, &batch);
     if (meta_apply(&c->tentative, next, term, &batch, &why) != 0) return refuse(c, d, why);
 
     struct buf *buf = encode_entry(&batch, next, term);
@@ -485,6 +491,7 @@ static int propose(struct controller *c, const struct decision *d, uint64_t *ind
         return -ERR_LIMIT;
     }
     recorder_add_decision(c, next, term, buf);
+    controller_metrics_on_decision(c, next, elections, d->may_lose_data);
     struct metalog_entry entry = {.buf = buf, .term = term};
     c->arriving = &entry;
     c->arriving_first = next;
@@ -499,6 +506,7 @@ static int propose(struct controller *c, const struct decision *d, uint64_t *ind
 
     CHECK(raft_last_index(&c->raft) == next);
     c->decision_count++;
+    history_on_proposed(c, next);
     handovers_track(c, d, next);
     env_log(c->env, d->may_lose_data ? LOG_WARN : LOG_INFO, "decision %llu: %s (%u change%s)",
             (unsigned long long)next, d->cause, d->count, d->count == 1 ? "" : "s");
@@ -592,6 +600,7 @@ bool quorum_start(struct controller *c, const struct raft_vote *vote,
     struct raft_config config = raft_settings(c);
     raft_init(&c->raft, &config, &restart, env_now_ms(c->env));
     recorder_begin(c);
+    controller_metrics_start(c);
     c->commit_target = c->committed.index;
     c->snapshot_index = c->committed.index;
     return true;
@@ -631,4 +640,5 @@ void quorum_close(struct controller *c)
         STAILQ_REMOVE_HEAD(&c->held, link);
         free(h);
     }
+    controller_metrics_close(c);
 }

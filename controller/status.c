@@ -1,14 +1,12 @@
 #include "controller/status.h"
 
 #include <jansson.h>
-#include <stdarg.h>
-#include <stdio.h>
 #include <stdlib.h>
 
 #include "common/check.h"
+#include "controller/metrics.h"
 #include "proto/topic_configs.h"
 #include "proto/voter_ids.h"
-#include "security/nodes/metrics.h"
 
 bool status_is_healthy(const struct controller *c)
 {
@@ -136,113 +134,9 @@ void status_write_status(struct controller *c, struct writer *out)
     free(text);
 }
 
-/* ---- Prometheus. ---- */
-
-struct gauge {
-    const char *name;
-    const char *type;
-    const char *help;
-    uint64_t value;
-};
-
-static void write_text(struct writer *out, const char *format, ...)
-    __attribute__((format(printf, 2, 3)));
-
-static void write_text(struct writer *out, const char *format, ...)
-{
-    char line[512];
-    va_list args;
-    va_start(args, format);
-    int size = vsnprintf(line, sizeof line, format, args);
-    va_end(args);
-    CHECK(size >= 0 && (size_t)size < sizeof line);
-    write_bytes(out, line, (size_t)size);
-}
-
-struct partition_counts {
-    uint64_t offline;
-    uint64_t isr_short;
-};
-
-static struct partition_counts count_partitions(const struct meta_image *image)
-{
-    struct partition_counts n = {0};
-    for (const struct meta_topic *t = image->topics_by_name; t != NULL; t = t->by_name.next) {
-        for (uint32_t i = 0; i < t->partition_count; i++) {
-            const struct meta_partition *p = &t->partitions[i];
-            if (p->leader == META_NOBODY) n.offline++;
-            if (p->isr.count < p->replicas.count) n.isr_short++;
-        }
-    }
-    return n;
-}
-
-static uint32_t count_fenced(const struct meta_image *image)
-{
-    uint32_t count = 0;
-    for (const struct meta_broker *b = image->brokers; b != NULL; b = b->hh.next)
-        count += b->fenced;
-    return count;
-}
-
-static void write_security(struct writer *out, const struct controller *c)
-{
-    char text[NODE_METRICS_TEXT_MAX];
-    struct strbuf w = {.to = text, .size = sizeof text};
-    struct node_metrics numbers = node_metrics_of(&c->auth);
-    node_metrics_print(&w, "jackdaw_controller_", "_total", &numbers, c->options.node.security);
-    write_bytes(out, text, w.used);
-}
-
 void status_write_metrics(struct controller *c, struct writer *out)
 {
-    struct partition_counts n = count_partitions(&c->committed);
-    struct env_counters world;
-    env_counters(c->env, &world);
-    /* clang-format off */
-    const struct gauge gauges[] = {
-        {"leader", "gauge", "1 if this controller leads the quorum", c->is_leading},
-        {"term", "counter", "current Raft term", c->raft.vote.term},
-        {"commit_index", "counter", "the last committed decision", c->commit_target},
-        {"last_index", "counter", "the last entry of the log", raft_last_index(&c->raft)},
-        {"applied_index", "counter", "the last decision in the image", c->committed.index},
-        {"snapshot_index", "counter", "the last decision in a snapshot", c->snapshot_index},
-        {"log_bytes", "gauge", "size of the metadata log in memory", c->log.bytes},
-        {"brokers", "gauge", "registered brokers", HASH_COUNT(c->committed.brokers)},
-        {"brokers_fenced", "gauge", "fenced brokers", count_fenced(&c->committed)},
-        {"topics", "gauge", "topics", c->committed.topic_count},
-        {"partitions", "gauge", "partitions", c->committed.partition_count},
-        {"partitions_offline", "gauge", "partitions without a leader", n.offline},
-        {"partitions_under_replicated", "gauge", "under-replicated partitions", n.isr_short},
-        {"partitions_isr_short", "gauge", "the same as partitions_under_replicated", n.isr_short},
-        {"disk_full", "gauge", "1 if the disk is full", c->reserve.is_disk_full},
-        {"connections", "gauge", "open connections", HASH_COUNT(c->conns)},
-        {"decisions", "counter", "decisions made by this controller", c->decision_count},
-        {"decisions_refused", "counter", "invalid decisions (a bug)", c->refused_count},
-        {"connections_accepted", "counter", "accepted connections", world.accepted},
-        {"connections_rejected", "counter", "connections beyond a limit", world.rejected},
-        {"connections_too_large", "counter", "connections closed for an oversized frame",
-         world.closed[ENV_REASON_TOO_LARGE]},
-        {"connections_http", "counter", "connections closed for sending HTTP",
-         world.closed[ENV_REASON_HTTP]},
-        {"connections_tls", "counter", "connections closed for sending TLS",
-         world.closed[ENV_REASON_TLS]},
-        {"frames_malformed", "counter", "malformed frames received", c->malformed_count},
-        {"http_connections", "counter", "connections to http.listeners", world.http_connections},
-        {"http_requests", "counter", "valid HTTP requests", world.http_requests},
-        {"received_bytes", "counter", "bytes received", world.bytes_in},
-        {"sent_bytes", "counter", "bytes sent", world.bytes_out},
-    };
-    /* clang-format on */
-    for (size_t i = 0; i < sizeof gauges / sizeof gauges[0]; i++) {
-        const struct gauge *g = &gauges[i];
-        const char *suffix = strcmp(g->type, "counter") == 0 ? "_total" : "";
-        write_text(out, "# HELP jackdaw_controller_%s%s %s\n# TYPE jackdaw_controller_%s%s %s\n",
-                   g->name, suffix, g->help, g->name, suffix, g->type);
-        write_text(out, "jackdaw_controller_%s%s %llu\n", g->name, suffix,
-                   (unsigned long long)g->value);
-    }
-    write_security(out, c);
+    controller_metrics_write(c, out);
 }
 
 void status_on_request(struct controller *c, const struct env_event *event)

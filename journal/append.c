@@ -25,6 +25,7 @@ void *work_new(struct journal *j, const struct work_kind *kind, size_t size,
     w->kind = kind;
     w->journal = j;
     w->dir = j->dir;
+    w->latencies = j->latencies;
     w->generation = j->generation;
     w->layout = j->layout;
     return w;
@@ -258,6 +259,7 @@ struct journal *journal_open(struct env *env, const struct journal_options *opti
     j->owner = options->owner;
     j->descriptors = options->descriptors;
     j->reserve = options->reserve;
+    j->latencies = options->latencies;
     CHECK((options->restore == NULL) == (options->save == NULL));
     j->observer = (struct observer){.observe = options->observe,
                                     .restore = options->restore,
@@ -392,6 +394,23 @@ unsigned journal_on_job(struct journal *j, struct job *job)
 enum journal_state journal_state_of(const struct journal *j)
 {
     return j->state;
+}
+
+struct journal_memory journal_memory(const struct journal *j)
+{
+    struct journal_memory m = {.fixed_bytes = sizeof *j, .segment_count = j->segment_count};
+    m.index_bytes = j->tail.capacity * sizeof *j->tail.items;
+    if (j->lookups != NULL) m.index_bytes += LOOKUPS_MAX * sizeof *j->lookups;
+    for (uint32_t i = 0; i < j->segment_count; i++) {
+        const struct segment *s = j->segments[i];
+        m.index_bytes += sizeof *s + s->c.offsets.capacity + s->c.times.capacity;
+    }
+    return m;
+}
+
+void journal_set_latencies(struct journal *j, struct latencies *latencies)
+{
+    j->latencies = latencies;
 }
 
 int journal_fail_rc(const struct journal *j)

@@ -31,6 +31,7 @@
 #include "journal/aborted.h"
 #include "journal/descriptors.h"
 #include "journal/epochs.h"
+#include "journal/latency.h"
 #include "proto/kafka_batch.h"
 
 /* The link.kind of every journal job, by which the owner's event loop recognizes them. */
@@ -102,6 +103,7 @@ struct journal_options {
     int64_t committed; /* The last known journal_set_committed() offset. */
     int64_t cleaned; /* The last journal_cleaned() value; 0: nothing is compacted. */
     struct descriptors *descriptors; /* Limit on open files; NULL: no limit. */
+    struct latencies *latencies;     /* Must outlive all jobs. NULL: nothing is timed. */
     /* Path of a placeholder file. When a write finds the disk full, the journal removes this file
      * and tries again. The string belongs to the owner and must outlive the journal. NULL: none. */
     const char *reserve;
@@ -159,6 +161,16 @@ int64_t journal_written(const struct journal *j);
 int64_t journal_durable(const struct journal *j);
 uint64_t journal_size_bytes(const struct journal *j);
 const struct epochs *journal_epochs(const struct journal *j);
+
+struct journal_memory {
+    uint64_t fixed_bytes;
+    uint64_t index_bytes; /* Segments, their loaded indexes, and cached positions of batches. */
+    uint32_t segment_count;
+};
+struct journal_memory journal_memory(const struct journal *j); /* Visits every segment. */
+
+/* Replaces journal_options.latencies, for later jobs. */
+void journal_set_latencies(struct journal *j, struct latencies *latencies);
 
 /* Appends one complete batch: the bytes buf->data[at, at + size), with base offset and leader epoch
  * already set. Takes a reference to `buf`. Requires header->base_offset >= assigned (CHECKed).

@@ -200,7 +200,9 @@ static void read_run(struct fs *fs, struct job *job)
         x->from = entry.at;
     }
     x->found.at = x->from;
+    uint64_t began_us = latency_begin(x->w.latencies);
     job->rc = walk(x, fs);
+    latency_end(x->w.latencies, LATENCY_READ, began_us);
 }
 
 static unsigned read_finish(struct journal *j, struct work *w)

@@ -54,6 +54,7 @@ struct work {
     struct work *next;
     struct work *previous;
     const char *dir;
+    struct latencies *latencies;
     uint32_t generation; /* The journal's generation and layout at submission. */
     uint32_t layout;
     bool is_in_lane; /* It runs in the journal's own lane, in order with the others. */
@@ -173,6 +174,7 @@ struct journal {
     int64_t committed;               /* journal_set_committed() */
     struct descriptors *descriptors; /* NULL: no limit. */
     const char *reserve;             /* NULL: none. */
+    struct latencies *latencies;     /* NULL: none. */
 
     enum journal_state state;
     char *why;

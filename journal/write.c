@@ -91,7 +91,9 @@ static int write_part(struct write_work *x, struct fs *fs, struct part *p)
         uint32_t count = p->iov_count - done;
         if (count > IOV_MAX) count = IOV_MAX;
         const struct iovec *iov = x->iov + p->iov_first + done;
+        uint64_t began_us = latency_begin(x->w.latencies);
         rc = fs->ops->pwritev(fs, p->file, iov, (int)count, at);
+        latency_end(x->w.latencies, LATENCY_WRITE, began_us);
         if (rc < 0) return work_fail(&x->w, rc, "cannot write %s at byte %" PRIu64, path.text, at);
         for (uint32_t i = 0; i < count; i++) at += iov[i].iov_len;
         done += count;
@@ -99,12 +101,16 @@ static int write_part(struct write_work *x, struct fs *fs, struct part *p)
     rc = allocate(x, fs, p, at);
     if (rc < 0) return work_fail(&x->w, rc, "cannot change the size of %s", path.text);
     if (x->waits_for_disk && !x->sync && at > p->at) {
+        uint64_t began_us = latency_begin(x->w.latencies);
         rc = fs->ops->write_out(fs, p->file, p->at, at - p->at);
+        latency_end(x->w.latencies, LATENCY_WRITE_OUT, began_us);
         x->must_fail = rc < 0;
         if (rc < 0) return work_fail(&x->w, rc, "cannot write dirty pages of %s", path.text);
     }
     if (x->sync && p->iov_count > 0) {
+        uint64_t began_us = latency_begin(x->w.latencies);
         rc = fs->ops->sync(fs, p->file);
+        latency_end(x->w.latencies, LATENCY_SYNC, began_us);
         x->must_fail = rc < 0;
         if (rc < 0) return work_fail(&x->w, rc, "cannot sync %s", path.text);
     }
@@ -389,7 +395,9 @@ static int sync_item(struct sync_work *x, struct fs *fs, const struct sync_item 
     struct path path = files_segment(x->w.dir, item->base, ".log");
     int rc = 0;
     if (item->log) {
+        uint64_t began_us = latency_begin(x->w.latencies);
         rc = item->file != NULL ? fs->ops->sync(fs, item->file) : files_sync(fs, &path);
+        latency_end(x->w.latencies, LATENCY_SYNC, began_us);
     }
     if (rc == 0 && item->index) {
         path = files_segment(x->w.dir, item->base, ".index");

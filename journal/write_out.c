@@ -35,7 +35,9 @@ static int flush_disk(const struct out_work *x, struct fs *fs)
 {
     char path[FS_PATH_MAX];
     (void)snprintf(path, sizeof path, "%s/" UNCHANGED_FILE, x->w.dir);
+    uint64_t began_us = latency_begin(x->w.latencies);
     int rc = fs->ops->flush_disk(fs, path);
+    latency_end(x->w.latencies, LATENCY_SYNC, began_us);
     return rc == -ERR_ABSENT ? 0 : rc;
 }
 
@@ -47,8 +49,11 @@ static void out_run(struct fs *fs, struct job *job)
     struct file *file = NULL;
     job->rc = fs->ops->open(fs, path.text, FS_READ, &file);
     if (job->rc == -ERR_ABSENT) job->rc = 0; /* Retention has removed the segment. */
-    if (file != NULL && x->to > x->from)
+    if (file != NULL && x->to > x->from) {
+        uint64_t began_us = latency_begin(x->w.latencies);
         job->rc = fs->ops->write_out(fs, file, x->from, x->to - x->from);
+        latency_end(x->w.latencies, LATENCY_WRITE_OUT, began_us);
+    }
     if (job->rc == 0 && x->flushes) job->rc = flush_disk(x, fs);
     if (job->rc < 0) (void)work_fail(&x->w, job->rc, "cannot write dirty pages of %s", path.text);
     if (file != NULL && job->rc == 0 && x->cached_to > x->cached_from)

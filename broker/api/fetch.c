@@ -4,6 +4,7 @@
 #include "broker/api/common.h"
 #include "broker/api/fetch_sessions.h"
 #include "broker/api/handlers.h"
+#include "broker/metrics/record.h"
 #include "broker/net/authorization/audit.h"
 #include "broker/net/authorization/authorization.h"
 #include "broker/net/quotas/quotas.h"
@@ -209,6 +210,8 @@ static bool fill_topics(struct shard *s, struct request *r, struct fetch_respons
             };
         }
         topics[topic_count - 1].partitions.count++;
+        if (op->error != 0) metrics_on_error(s, r, op->error);
+        if (op->fetch.range.size > 0) metrics_on_fetched(s, op);
         fill_partition(s, &parts[used++], op);
         remember_reported(s, state, op);
         last = op;
@@ -229,7 +232,11 @@ static void apply_max_bytes(struct shard *s, const struct request *r, uint32_t t
         struct journal_range *range = &route_op(r, slot)->fetch.range;
         if (range->size == 0) continue;
         if (!is_first && range->size > left) {
-            range->size = left >= range->first_size ? (uint32_t)left : 0;
+            uint32_t size = left >= range->first_size ? (uint32_t)left : 0;
+            /* Only the metrics use the end offset, so an estimate is enough. */
+            uint64_t offsets = (uint32_t)(range->end_offset - range->first_offset);
+            range->end_offset = range->first_offset + (int64_t)(offsets * size / range->size);
+            range->size = size;
             if (range->size == 0) {
                 env_file_unref(s->env, range->file);
                 range->file = NULL;

@@ -1,6 +1,7 @@
 #include "proto/msg/produce.h"
 #include "broker/api/common.h"
 #include "broker/api/handlers.h"
+#include "broker/metrics/record.h"
 #include "broker/net/authorization/authorization.h"
 #include "broker/net/router.h"
 #include "broker/partition/keys.h"
@@ -94,7 +95,9 @@ static bool fill_response(struct shard *s, struct request *r, struct produce_res
             if (op->error == KAFKA_TRANSACTION_ABORTABLE &&
                 r->version.number < FIRST_VERSION_WITH_ABORTABLE)
                 parts[j].error_code = KAFKA_INVALID_TXN_STATE;
-            *any_error |= op->error != 0;
+            if (op->error == 0) continue;
+            *any_error = true;
+            metrics_on_error(s, r, parts[j].error_code);
         }
         topics[i] = (struct produce_response_topic){.name = requested[i].name,
                                                     .topic_id = requested[i].topic_id,
@@ -113,7 +116,9 @@ static void join_produce(struct shard *s, struct request *r)
         bool wrong = false;
         for (uint32_t i = 0; i < r->group_count; i++) {
             for (uint32_t j = 0; j < r->groups[i]->count; j++) {
-                wrong |= r->groups[i]->ops[j].error != 0;
+                int16_t error = r->groups[i]->ops[j].error;
+                if (error != 0) metrics_on_error(s, r, error);
+                wrong |= error != 0;
             }
         }
         request_answer_nothing(s, r, wrong);
@@ -241,6 +246,7 @@ bool handle_produce(struct shard *s, struct request *r, struct slice body)
         }
     }
     r->join = join_produce;
+    r->has_counted_errors = true;
     r->has_no_response = request.acks == 0;
     route_start(s, &route,
                 &(struct route_limits){

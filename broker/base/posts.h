@@ -16,6 +16,7 @@
 #include "security/nodes/metrics.h"
 
 struct log_dirs;
+struct metrics_report;
 
 #define BROKER_LINK_ACTOR 0
 
@@ -82,6 +83,8 @@ struct post_session {
     struct log_dirs *dirs; /* The results of the boot job (dirs.h); owned by the link. */
 };
 
+#define METRICS_CAUSES_MAX 12
+
 /* The metrics of a shard, for /status and /metrics. */
 struct shard_metrics {
     struct node_metrics nodes;
@@ -118,6 +121,20 @@ struct shard_metrics {
     uint64_t scrubbed_bytes;
     uint64_t isr_expands;
     uint64_t memory_frames_bytes;
+    uint64_t replication_bytes;
+    uint64_t connections_rejected;
+    uint64_t logins_pending;
+    uint64_t reauthentications;
+    uint64_t key_loads;
+    uint64_t key_load_failures;
+    uint64_t renewals;
+    uint64_t renewal_failures;
+    uint64_t audit_changes;
+    uint64_t outdated_requests;
+    uint64_t quota_connections_closed;
+    uint64_t login_failures_by_cause[METRICS_CAUSES_MAX];
+    uint64_t throttled_by_quota[METRICS_CAUSES_MAX];
+    uint64_t throttled_ms_by_quota[METRICS_CAUSES_MAX];
     uint64_t disk_oldest_job_ms; /* Age of the oldest unfinished job; 0: none. */
 };
 
@@ -125,7 +142,8 @@ struct post_probe {
     struct post post;
     uint32_t shard;
     uint64_t sent_ms;
-    struct shard_metrics numbers; /* Filled in by the shard. */
+    struct shard_metrics numbers;  /* Filled in by the shard. */
+    struct metrics_report *report; /* The link owns it (metrics/report.h). */
 };
 
 struct post_stop {

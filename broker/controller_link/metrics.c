@@ -1,162 +1,360 @@
 #include "broker/controller_link/metrics.h"
 
 #include <inttypes.h>
-#include <string.h>
 
 #include "broker/controller_link/state.h"
+#include "broker/metrics/names.h"
+#include "broker/metrics/totals.h"
+#include "broker/net/authentication/counters.h"
+#include "broker/net/quotas/quotas.h"
 #include "common/strbuf.h"
+#include "proto/kafka_errors.h"
+#include "proto/metrics_process.h"
 #include "proto/voter_ids.h"
-#include "security/nodes/metrics.h"
 
-#define TEXT_MAX (32 * 1024 + NODE_METRICS_TEXT_MAX)
+#define STATUS_SIZE 4096
+
+#define BEGIN(out, id) metric_begin(out, &BROKER_METRIC_TABLE, BROKER_METRIC_##id)
+#define WRITE(out, id, value) metric_write(out, &BROKER_METRIC_TABLE, BROKER_METRIC_##id, value)
+
+/* clang-format off */
+/* The fields of struct shard_metrics that /status has, and their metrics. */
+#define STATUS_NUMBERS(X)                           \
+    X(partitions, PARTITIONS)                       \
+    X(leaders, LEADERS)                             \
+    X(under_replicated, UNDER_REPLICATED)           \
+    X(under_min_isr, UNDER_MIN_ISR)                 \
+    X(offline, OFFLINE)                             \
+    X(connections, CONNECTIONS)                     \
+    X(memory_frames_bytes, FRAMES)                  \
+    X(requests, OLD_REQUESTS)                       \
+    X(requests_refused, REFUSED)                    \
+    X(connections_closed_invalid, CLOSED_INVALID)   \
+    X(logins, LOGINS)                               \
+    X(login_failures, OLD_LOGIN_FAILURES)           \
+    X(access_denials, DENIALS)                      \
+    X(audit_events_dropped, AUDIT_DROPPED)          \
+    X(throttled_requests, OLD_THROTTLED)            \
+    X(throttled_ms, OLD_THROTTLED_MS)               \
+    X(records_in, RECORDS_IN)                       \
+    X(bytes_in, BYTES_IN)                           \
+    X(bytes_out, RESPONSE_BYTES)                    \
+    X(produce_requests, OLD_PRODUCE)                \
+    X(fetch_requests, OLD_FETCH)                    \
+    X(duplicate_batches, DUPLICATES)                \
+    X(producers, PRODUCERS)                         \
+    X(producer_lookups, PRODUCER_LOOKUPS)           \
+    X(corrupt, CORRUPT)                             \
+    X(corruption_found, CORRUPTION_FOUND)           \
+    X(corruption_gone, CORRUPTION_GONE)             \
+    X(scrubbed_bytes, SCRUBBED)                     \
+    X(transactions_committed, COMMITTED)            \
+    X(transactions_aborted, ABORTED)                \
+    X(transactions_timed_out, TIMED_OUT)            \
+    X(isr_shrinks, ISR_SHRINKS)                     \
+    X(isr_expands, ISR_EXPANDS)
+
+#define OTHER_NUMBERS(X)                            \
+    X(replication_bytes, REPLICATION_BYTES)         \
+    X(connections_rejected, REJECTED)               \
+    X(logins_pending, LOGINS_PENDING)               \
+    X(reauthentications, REAUTHENTICATIONS)         \
+    X(key_loads, KEY_LOADS)                         \
+    X(key_load_failures, KEY_LOAD_FAILURES)         \
+    X(renewals, RENEWALS)                           \
+    X(renewal_failures, RENEWAL_FAILURES)           \
+    X(audit_changes, CHANGES)                       \
+    X(outdated_requests, OUTDATED)                  \
+    X(quota_connections_closed, QUOTA_CLOSED)
+
+/* Keys of /status that monitoring configurations may still use. */
+#define OLD_STATUS_KEYS(X)                                    \
+    X(connections_closed_hostile, connections_closed_invalid) \
+    X(rotten, corrupt)                                        \
+    X(rot_found, corruption_found)                            \
+    X(rot_gone, corruption_gone)
+/* clang-format on */
 
 static struct shard_metrics sum(const struct link *l)
 {
-    struct shard_metrics all = {0};
+    struct shard_metrics all = {.nodes = node_metrics_of(&l->auth)};
     for (uint32_t n = 1; n <= l->options->shard_count; n++) {
         const struct shard_metrics *s = &l->shards[n].numbers;
-        all.partitions += s->partitions;
-        all.leaders += s->leaders;
-        all.under_replicated += s->under_replicated;
-        all.under_min_isr += s->under_min_isr;
-        all.offline += s->offline;
-        all.connections += s->connections;
-        all.memory_frames_bytes += s->memory_frames_bytes;
-        all.requests += s->requests;
-        all.requests_refused += s->requests_refused;
-        all.connections_closed_invalid += s->connections_closed_invalid;
-        all.logins += s->logins;
-        all.login_failures += s->login_failures;
-        all.access_denials += s->access_denials;
-        all.audit_events_dropped += s->audit_events_dropped;
-        all.throttled_requests += s->throttled_requests;
-        all.throttled_ms += s->throttled_ms;
-        all.records_in += s->records_in;
-        all.bytes_in += s->bytes_in;
-        all.bytes_out += s->bytes_out;
-        all.produce_requests += s->produce_requests;
-        all.fetch_requests += s->fetch_requests;
-        all.duplicate_batches += s->duplicate_batches;
-        all.transactions_committed += s->transactions_committed;
-        all.transactions_aborted += s->transactions_aborted;
-        all.transactions_timed_out += s->transactions_timed_out;
-        all.producers += s->producers;
-        all.producer_lookups += s->producer_lookups;
-        all.isr_shrinks += s->isr_shrinks;
-        all.corrupt += s->corrupt;
-        all.corruption_found += s->corruption_found;
-        all.corruption_gone += s->corruption_gone;
-        all.scrubbed_bytes += s->scrubbed_bytes;
-        all.isr_expands += s->isr_expands;
+#define X(field, id) all.field += s->field;
+        STATUS_NUMBERS(X)
+        OTHER_NUMBERS(X)
+#undef X
+        node_metrics_add(&all.nodes, &s->nodes);
+        for (uint32_t i = 0; i < METRICS_CAUSES_MAX; i++) {
+            all.login_failures_by_cause[i] += s->login_failures_by_cause[i];
+            all.throttled_by_quota[i] += s->throttled_by_quota[i];
+            all.throttled_ms_by_quota[i] += s->throttled_ms_by_quota[i];
+        }
     }
     return all;
 }
 
-/* clang-format off */
-#define METRICS(X)                                                                        \
-    X(partitions, "gauge", "Replicas on this broker.")                                    \
-    X(leaders, "gauge", "Partitions that this broker leads.")                             \
-    X(under_replicated, "gauge", "Led partitions with replicas out of sync.")             \
-    X(under_min_isr, "gauge", "Led partitions below min.insync.replicas.")                \
-    X(offline, "gauge", "Offline replicas on this broker.")                               \
-    X(connections, "gauge", "Open client and replica connections.")                       \
-    X(memory_frames_bytes, "gauge", "Bytes of requests that are not answered yet.")       \
-    X(requests, "counter", "Requests admitted.")                                          \
-    X(requests_refused, "counter", "Requests that were malformed, unknown, not allowed.") \
-    X(connections_closed_invalid, "counter", "Connections closed: TLS, HTTP, too large.") \
-    X(logins, "counter", "Logins with SASL or a certificate.")                            \
-    X(login_failures, "counter", "Failed or unfinished logins.")                          \
-    X(access_denials, "counter", "Resources that the authorizer has denied.")             \
-    X(audit_events_dropped, "counter", "Events missing in audit.log.file.")               \
-    X(throttled_requests, "counter", "Requests of clients over a quota.")                 \
-    X(throttled_ms, "counter", "Time for which quotas have paused clients.")              \
-    X(records_in, "counter", "Records written by producers.")                             \
-    X(bytes_in, "counter", "Bytes of record batches written by producers.")               \
-    X(bytes_out, "counter", "Bytes of responses.")                                        \
-    X(produce_requests, "counter", "Produce requests.")                                   \
-    X(fetch_requests, "counter", "Fetch requests of consumers and followers.")            \
-    X(duplicate_batches, "counter", "Batches of idempotent producers seen again.")        \
-    X(producers, "gauge", "Producer states in memory, in all replicas here.") \
-    X(producer_lookups, "counter", "Reads of a log for the state of a producer.") \
-    X(corrupt, "gauge", "Replicas here that have a corrupt batch.")                       \
-    X(corruption_found, "counter", "Corrupt batches found, by the scrub or by a reader.") \
-    X(corruption_gone, "counter", "Corrupt batches repaired from a replica, or deleted.") \
-    X(scrubbed_bytes, "gauge", "Bytes that the scrub has read, of replicas here.")        \
-    X(transactions_committed, "counter", "Commits by this coordinator.")                  \
-    X(transactions_aborted, "counter", "Aborts by this coordinator, for any reason.")     \
-    X(transactions_timed_out, "counter", "Aborts after transaction.timeout.ms.")          \
-    X(isr_shrinks, "counter", "Times that an ISR became smaller.")                        \
-    X(isr_expands, "counter", "Times that an ISR became larger.")
-
-/* Names that monitoring configurations may still use. */
-#define OLD_METRICS(X)                                                   \
-    X(connections_closed_hostile, connections_closed_invalid, "counter") \
-    X(rotten, corrupt, "gauge")                                          \
-    X(rot_found, corruption_found, "counter")                            \
-    X(rot_gone, corruption_gone, "counter")
-/* clang-format on */
-
-/* Metrics per shard. They show how evenly the load is distributed. */
-static void add_by_shard(struct strbuf *w, const struct link *l)
+static void write_number(struct writer *out, enum broker_metric id, uint64_t value)
 {
-#define X(name, type)                                                                     \
-    strbuf_printf(w, "# TYPE jackdaw_broker_shard_" #name " " type "\n");                 \
-    for (uint32_t n = 1; n <= l->options->shard_count; n++) {                             \
-        strbuf_printf(w, "jackdaw_broker_shard_" #name "{shard=\"%u\"} %" PRIu64 "\n", n, \
-                      l->shards[n].numbers.name);                                         \
-    }
-    X(partitions, "gauge")
-    X(connections, "gauge")
-    X(requests, "counter")
+    /* promtool rejects the unit in this name, whatever its type. */
+    if (id == BROKER_METRIC_OLD_THROTTLED_MS && value == 0) return;
+    metric_write(out, &BROKER_METRIC_TABLE, id, value);
+}
+
+static void write_numbers(struct writer *out, const struct shard_metrics *all)
+{
+#define X(field, id) write_number(out, BROKER_METRIC_##id, all->field);
+    STATUS_NUMBERS(X)
+    OTHER_NUMBERS(X)
+#undef X
+    struct metric_out o = BEGIN(out, LOGIN_FAILURES);
+#define X(name, label, doc) metric_put_named(&o, label, all->login_failures_by_cause[LOGIN_##name]);
+    LOGIN_FAILURES(X)
+#undef X
+    metric_end(&o);
+    o = BEGIN(out, THROTTLED);
+    for (uint32_t i = 0; i < QUOTA_KIND_COUNT; i++)
+        metric_put_named(&o, META_QUOTA_KEYS[i], all->throttled_by_quota[i]);
+    metric_end(&o);
+    o = BEGIN(out, THROTTLED_TIME);
+    for (uint32_t i = 0; i < QUOTA_KIND_COUNT; i++)
+        metric_put_named(&o, META_QUOTA_KEYS[i], all->throttled_ms_by_quota[i] * 1000);
+    metric_end(&o);
+}
+
+static void write_shards(struct writer *out, const struct link *l)
+{
+    struct metric_out o;
+#define X(field, id)                                            \
+    o = BEGIN(out, id);                                         \
+    for (uint32_t n = 1; n <= l->options->shard_count; n++)     \
+        metric_put_numbered(&o, n, l->shards[n].numbers.field); \
+    metric_end(&o);
+    X(partitions, SHARD_PARTITIONS)
+    X(connections, SHARD_CONNECTIONS)
+    X(requests, SHARD_REQUESTS)
 #undef X
 }
 
-static void add_security(struct strbuf *w, const struct link *l)
+/* ---- Requests ---- */
+
+static void write_phases(struct metric_out *o, struct slice name, const struct api_metrics *api)
 {
-    struct node_metrics all = node_metrics_of(&l->auth);
-    for (uint32_t n = 1; n <= l->options->shard_count; n++)
-        node_metrics_add(&all, &l->shards[n].numbers.nodes);
-    node_metrics_print(w, "jackdaw_broker_", "", &all, l->options->node.security);
+#define X(phase, label)                                                    \
+    if (histogram_count(&api->phases[PHASE_##phase]) > 0)                  \
+        metric_put_histogram(o, METRIC_LABELS(name, slice_of_text(label)), \
+                             &api->phases[PHASE_##phase]);
+    REQUEST_PHASES(X)
+#undef X
+}
+
+static void write_apis(struct writer *out, const struct metrics_totals *t, enum broker_metric id)
+{
+    struct metric_out o = metric_begin(out, &BROKER_METRIC_TABLE, id);
+    for (uint32_t row = 0; row < metrics_api_rows(); row++) {
+        const struct api_metrics *api = t->apis[row];
+        if (api == NULL) continue;
+        struct slice name = slice_of_text(metrics_api_name(row));
+        if (id == BROKER_METRIC_REQUESTS) metric_put(&o, &name, api->requests);
+        if (id == BROKER_METRIC_DURATION) metric_put_histogram(&o, &name, &api->duration);
+        if (id == BROKER_METRIC_PHASES) write_phases(&o, name, api);
+    }
+    metric_end(&o);
+}
+
+static void write_errors(struct writer *out, const struct metrics_totals *t)
+{
+    struct metric_out o = BEGIN(out, ERRORS);
+    for (size_t i = 0; i < ITEM_COUNT(&t->errors, struct error_metrics); i++) {
+        const struct error_metrics *e = &ITEMS(&t->errors, struct error_metrics)[i];
+        char number[8]; /* A newer controller may respond with codes that have no name here. */
+        (void)snprintf(number, sizeof number, "%d", e->error);
+        const char *name = kafka_error_name(e->error);
+        if (strcmp(name, "UNKNOWN_CODE") == 0) name = number;
+        metric_put(&o, METRIC_LABELS(slice_of_text(metrics_api_name(e->row)), slice_of_text(name)),
+                   e->count);
+    }
+    metric_end(&o);
+}
+
+/* ---- Topics and groups ---- */
+
+static void write_topics(struct writer *out, const struct topic_series_table *t)
+{
+    static const enum broker_metric ids[TRAFFIC_KINDS] = {
+        [TRAFFIC_RECORDS_IN] = BROKER_METRIC_TOPIC_RECORDS_IN,
+        [TRAFFIC_BYTES_IN] = BROKER_METRIC_TOPIC_BYTES_IN,
+        [TRAFFIC_RECORDS_OUT] = BROKER_METRIC_TOPIC_RECORDS_OUT,
+        [TRAFFIC_BYTES_OUT] = BROKER_METRIC_TOPIC_BYTES_OUT,
+    };
+    for (uint32_t kind = 0; kind < TRAFFIC_KINDS; kind++) {
+        struct metric_out o = metric_begin(out, &BROKER_METRIC_TABLE, ids[kind]);
+        for (const struct topic_series *x = t->by_name; x != NULL; x = x->hh.next)
+            metric_put_named(&o, x->name, x->counts[kind]);
+        if (t->has_other) metric_put_named(&o, TOPIC_SERIES_OTHER, t->other[kind]);
+        metric_end(&o);
+    }
+}
+
+static void write_lag_rows(struct writer *out, const struct lag_report *lag, enum broker_metric id)
+{
+    struct metric_out o = metric_begin(out, &BROKER_METRIC_TABLE, id);
+    for (uint32_t i = 0; i < lag->count; i++) {
+        const struct lag_row *row = &lag->rows[i];
+        const struct slice pair[] = {row->group, row->topic};
+        bool is_first = i == 0 || !slice_equal(row->group, row[-1].group);
+        bool is_known = row->topic.size > 0 && row->unknown_partitions == 0;
+        if (id == BROKER_METRIC_GROUP_LAG && is_known) metric_put(&o, pair, row->lag_records);
+        if (id == BROKER_METRIC_GROUP_MAX_LAG && is_known)
+            metric_put(&o, pair, row->max_lag_records);
+        if (id == BROKER_METRIC_GROUP_UNKNOWN && row->unknown_partitions > 0)
+            metric_put(&o, pair, row->unknown_partitions);
+        if (id == BROKER_METRIC_GROUP_MEMBERS && is_first) metric_put(&o, pair, row->members);
+        if (id == BROKER_METRIC_GROUP_STATE && is_first)
+            metric_put(&o, METRIC_LABELS(row->group, slice_of_text(row->state)), 1);
+    }
+    metric_end(&o);
+}
+
+static void write_groups(struct writer *out, struct metrics_totals *t, uint32_t rows_max)
+{
+    struct lag_report *reports[RPC_SHARDS_MAX];
+    for (uint32_t n = 1; n <= t->shard_count; n++) {
+        reports[n - 1] = t->shards[n].gauges.lag;
+        t->shards[n].is_scraped = true;
+    }
+    struct lag_report *lag = lag_report_merge(reports, t->shard_count, rows_max);
+    write_lag_rows(out, lag, BROKER_METRIC_GROUP_LAG);
+    write_lag_rows(out, lag, BROKER_METRIC_GROUP_MAX_LAG);
+    write_lag_rows(out, lag, BROKER_METRIC_GROUP_UNKNOWN);
+    write_lag_rows(out, lag, BROKER_METRIC_GROUP_MEMBERS);
+    write_lag_rows(out, lag, BROKER_METRIC_GROUP_STATE);
+    WRITE(out, GROUP_OMITTED, lag->omitted);
+    lag_report_unref(lag);
+}
+
+/* ---- Gauges ---- */
+
+static void write_followers(struct writer *out, const struct writer *followers)
+{
+    const struct follower_metrics *items = ITEMS(followers, struct follower_metrics);
+    size_t count = ITEM_COUNT(followers, struct follower_metrics);
+    struct metric_out o = BEGIN(out, FOLLOWER_RECORDS);
+    for (size_t i = 0; i < count; i++) metric_put_numbered(&o, items[i].id, items[i].lag_records);
+    metric_end(&o);
+    o = BEGIN(out, FOLLOWER_SECONDS);
+    for (size_t i = 0; i < count; i++) metric_put_numbered(&o, items[i].id, items[i].lag_ms * 1000);
+    metric_end(&o);
+}
+
+static void write_gauges(struct writer *out, const struct metrics_totals *t)
+{
+    struct shard_gauges all;
+    shard_gauges_init(&all);
+    for (uint32_t n = 1; n <= t->shard_count; n++) {
+        const struct shard_gauges *g = &t->shards[n].gauges;
+        for (uint32_t i = 0; i < MEMORY_CLASS_COUNT; i++) all.memory_bytes[i] += g->memory_bytes[i];
+        all.send_queue_bytes += g->send_queue_bytes;
+        if (g->transaction_age_ms > all.transaction_age_ms)
+            all.transaction_age_ms = g->transaction_age_ms;
+        for (size_t i = 0; i < ITEM_COUNT(&g->followers, struct follower_metrics); i++)
+            follower_metrics_add(&all.followers, ITEMS(&g->followers, struct follower_metrics)[i]);
+    }
+    write_followers(out, &all.followers);
+    WRITE(out, TRANSACTION_AGE, all.transaction_age_ms * 1000);
+    WRITE(out, SEND_QUEUE, all.send_queue_bytes);
+    struct metric_out o = BEGIN(out, MEMORY);
+#define X(name, label, doc) metric_put_named(&o, label, all.memory_bytes[MEMORY_##name]);
+    MEMORY_CLASSES(X)
+#undef X
+    metric_end(&o);
+    shard_gauges_close(&all);
+}
+
+static struct dir_metrics sum_dir(const struct metrics_totals *t, uint32_t dir)
+{
+    struct dir_metrics all = {0};
+    for (uint32_t n = 1; n <= t->shard_count; n++) {
+        const struct writer *dirs = &t->shards[n].gauges.dirs;
+        if (dir >= ITEM_COUNT(dirs, struct dir_metrics)) continue;
+        const struct dir_metrics *d = &ITEMS(dirs, struct dir_metrics)[dir];
+        if (all.space.total_bytes == 0) all.space = d->space;
+        all.is_full |= d->is_full;
+        if (d->stalled_ms > all.stalled_ms) all.stalled_ms = d->stalled_ms;
+        for (uint32_t i = 0; i < LATENCY_KINDS; i++)
+            histogram_merge(&all.latencies[i], &d->latencies[i]);
+    }
+    return all;
+}
+
+static void write_operation(struct metric_out *o, struct slice dir, const char *operation,
+                            const struct histogram *h)
+{
+    metric_put_histogram(o, METRIC_LABELS(dir, slice_of_text(operation)), h);
+}
+
+static void write_dirs(struct writer *out, const struct link *l, enum broker_metric id)
+{
+    struct metric_out o = metric_begin(out, &BROKER_METRIC_TABLE, id);
+    for (uint32_t i = 0; i < l->options->log_dir_count; i++) {
+        struct dir_metrics d = sum_dir(l->totals, i);
+        struct slice dir = slice_of_text(l->options->log_dirs[i]);
+        bool is_offline = l->is_dir_offline[i] || (l->dirs != NULL && l->dirs->dirs[i].is_offline);
+        if (id == BROKER_METRIC_DIR_OFFLINE) metric_put(&o, &dir, is_offline);
+        if (is_offline || d.space.total_bytes == 0) continue;
+
+        if (id == BROKER_METRIC_DIR_FREE) metric_put(&o, &dir, d.space.free_bytes);
+        if (id == BROKER_METRIC_DIR_SIZE) metric_put(&o, &dir, d.space.total_bytes);
+        if (id == BROKER_METRIC_DIR_FULL) metric_put(&o, &dir, d.is_full);
+        if (id == BROKER_METRIC_DIR_STALLED) metric_put(&o, &dir, d.stalled_ms * 1000);
+        if (id == BROKER_METRIC_FSYNC) metric_put_histogram(&o, &dir, &d.latencies[LATENCY_SYNC]);
+        if (id != BROKER_METRIC_DISK) continue;
+        write_operation(&o, dir, "write", &d.latencies[LATENCY_WRITE]);
+        write_operation(&o, dir, "write_out", &d.latencies[LATENCY_WRITE_OUT]);
+        write_operation(&o, dir, "read", &d.latencies[LATENCY_READ]);
+    }
+    metric_end(&o);
+}
+
+static void write_link(struct writer *out, const struct link *l)
+{
+    struct env_counters counters;
+    env_counters(l->env, &counters);
+    uint64_t applied = link_applied(l), now_ms = env_clock_ms(l->env);
+    uint64_t contact_ms = l->answered_ms != 0 ? l->answered_ms : l->totals->opened_ms;
+    WRITE(out, FENCED, l->is_fenced);
+    WRITE(out, APPLIED_INDEX, applied);
+    WRITE(out, METADATA_LAG, l->answered_index > applied ? l->answered_index - applied : 0);
+    WRITE(out, CONTACT, (now_ms - contact_ms) * 1000);
+    WRITE(out, HTTP_CONNECTIONS, counters.http_connections);
+    WRITE(out, HTTP_REQUESTS, counters.http_requests);
+    WRITE(out, LINK_TURNS, counters.turns);
 }
 
 void link_write_metrics(struct link *l, bool with_names, struct writer *out)
 {
-    (void)with_names;
+    static const enum broker_metric dir_ids[] = {
+        BROKER_METRIC_DIR_OFFLINE, BROKER_METRIC_DIR_FREE,    BROKER_METRIC_DIR_SIZE,
+        BROKER_METRIC_DIR_FULL,    BROKER_METRIC_DIR_STALLED, BROKER_METRIC_FSYNC,
+        BROKER_METRIC_DISK,
+    };
+    struct metrics_totals *t = link_totals(l);
     struct shard_metrics all = sum(l);
-    char text[TEXT_MAX];
-    struct strbuf w = {.to = text, .size = sizeof text};
-#define X(name, type, text)                                                                \
-    strbuf_printf(&w,                                                                      \
-                  "# HELP jackdaw_broker_" #name " " text "\n# TYPE jackdaw_broker_" #name \
-                  " " type "\njackdaw_broker_" #name " %" PRIu64 "\n",                     \
-                  all.name);
-    METRICS(X)
-#undef X
-#define X(name, now, type)                                                                         \
-    strbuf_printf(&w,                                                                              \
-                  "# HELP jackdaw_broker_" #name " Old name of jackdaw_broker_" #now               \
-                  ".\n# TYPE jackdaw_broker_" #name " " type "\njackdaw_broker_" #name " %" PRIu64 \
-                  "\n",                                                                            \
-                  all.now);
-    OLD_METRICS(X)
-#undef X
-    add_by_shard(&w, l);
-    add_security(&w, l);
-    strbuf_printf(&w, "# TYPE jackdaw_broker_fenced gauge\njackdaw_broker_fenced %d\n",
-                  l->is_fenced);
-    strbuf_printf(
-        &w, "# TYPE jackdaw_broker_applied_index gauge\njackdaw_broker_applied_index %" PRIu64 "\n",
-        link_applied(l));
-    struct env_counters c;
-    env_counters(l->env, &c);
-    strbuf_printf(&w, "# TYPE jackdaw_link_turns counter\njackdaw_link_turns %" PRIu64 "\n",
-                  c.turns);
-    strbuf_printf(
-        &w,
-        "# TYPE jackdaw_broker_http_connections counter\njackdaw_broker_http_connections %" PRIu64
-        "\n# TYPE jackdaw_broker_http_requests counter\njackdaw_broker_http_requests %" PRIu64 "\n",
-        c.http_connections, c.http_requests);
-    write_bytes(out, text, w.used);
+    write_numbers(out, &all);
+    write_shards(out, l);
+    write_link(out, l);
+    write_gauges(out, t);
+    for (size_t i = 0; i < sizeof dir_ids / sizeof dir_ids[0]; i++) write_dirs(out, l, dir_ids[i]);
+    write_apis(out, t, BROKER_METRIC_REQUESTS);
+    write_errors(out, t);
+    write_apis(out, t, BROKER_METRIC_DURATION);
+    write_apis(out, t, BROKER_METRIC_PHASES);
+    node_metrics_write(out, &NODE_METRICS_OF_BROKER, &all.nodes, l->options->node.security);
+    metrics_write_process(out, "broker", t->opened_wall_ms);
+    if (!with_names) return;
+
+    write_topics(out, &t->topics);
+    write_groups(out, t, l->options->metrics_groups_max);
 }
 
 /* The text holds only numbers and fixed words, so nothing needs escaping. */
@@ -164,18 +362,18 @@ void link_write_status(struct link *l, struct writer *out)
 {
     struct shard_metrics all = sum(l);
     uint32_t id = l->voters[l->voter].id; /* 0: only its address is known. */
-    char text[TEXT_MAX];
+    char text[STATUS_SIZE];
     struct strbuf w = {.to = text, .size = sizeof text};
     strbuf_printf(
         &w, "{\"node_id\": %d, \"epoch\": %" PRId64 ", \"fenced\": %s, \"applied_index\": %" PRIu64,
         l->options->id, l->epoch, l->is_fenced ? "true" : "false", link_applied(l));
     strbuf_printf(&w, ", \"controller_id\": %" PRId64,
                   l->phase == LINK_SERVING && id != 0 ? (int64_t)node_of_voter(id) : -1);
-#define X(name, type, text) strbuf_printf(&w, ", \"" #name "\": %" PRIu64, all.name);
-    METRICS(X)
+#define X(field, id) strbuf_printf(&w, ", \"" #field "\": %" PRIu64, all.field);
+    STATUS_NUMBERS(X)
 #undef X
-#define X(name, now, type) strbuf_printf(&w, ", \"" #name "\": %" PRIu64, all.now);
-    OLD_METRICS(X)
+#define X(key, field) strbuf_printf(&w, ", \"" #key "\": %" PRIu64, all.field);
+    OLD_STATUS_KEYS(X)
 #undef X
     strbuf_printf(&w, "}\n");
     write_bytes(out, text, w.used);

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "broker/controller_link/state.h"
+#include "broker/metrics/totals.h"
 #include "common/check.h"
 
 #define OUTSTANDING_MAX 64
@@ -48,6 +49,17 @@ void link_posts_close(struct link *l)
     while ((sent = TAILQ_FIRST(&l->sent)) != NULL) {
         free_post(l, (struct post *)(void *)sent->post);
     }
+    totals_close(l->totals);
+    l->totals = NULL;
+}
+
+struct metrics_totals *link_totals(struct link *l)
+{
+    if (l->totals == NULL) {
+        l->totals = totals_open(l->options->shard_count, l->options->metrics_topics_max,
+                                env_now_ms(l->env), env_wall_ms(l->env));
+    }
+    return l->totals;
 }
 
 /* ---- To the shards. ---- */
@@ -111,6 +123,7 @@ void link_send_probes(struct link *l)
         struct post_probe *post = make_post(l, POST_PROBE, sizeof *post);
         post->sent_ms = env_now_ms(l->env);
         post->shard = n;
+        post->report = totals_begin_report(link_totals(l), n);
         l->shards[n].probe_is_out = true;
         env_post(l->env, n, &post->post);
     }
@@ -178,6 +191,7 @@ bool link_on_post_back(struct link *l, struct post *post)
         s->probe_is_out = false;
         s->heard_ms = env_now_ms(l->env);
         s->numbers = p->numbers;
+        totals_end_report(l->totals, p->shard, env_now_ms(l->env), env_wall_ms(l->env));
     } else if (post->link.kind == POST_STOP) {
         l->shards[((struct post_stop *)(void *)post)->shard].is_stopped = true;
     } else if (post->link.kind == POST_END) {

@@ -152,6 +152,7 @@ struct link {
     struct pending_list pending;
     struct sent_list sent;     /* Our posts that have not returned. */
     struct link_shard *shards; /* By actor number, from 1. */
+    struct metrics_totals *totals; /* See link_totals(). */
     bool is_stopping;
     bool stop_was_sent;
     bool end_was_sent;
@@ -207,6 +208,8 @@ bool link_can_post(const struct link *l); /* False: a shard has too much to appl
 void link_set_voters(struct link *l, const struct post_voters *voters);
 bool link_on_post_back(struct link *l, struct post *post); /* True: metadata were applied. */
 void link_posts_close(struct link *l);
+/* Returns what the shards have reported with the probes (metrics/totals.h). */
+struct metrics_totals *link_totals(struct link *l);
 
 /* ---- requests.c: requests of the shards to the controllers ---- */
 

@@ -1,1 +1,3 @@
-metrics_sources = []
+metrics_sources = files(
+  'activity.c', 'collect.c', 'gauges.c', 'names.c', 'record.c', 'report.c', 'topics.c', 'totals.c',
+)

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "broker/metrics/record.h"
 #include "broker/net/router.h"
 #include "common/check.h"
 #include "common/zeroed.h"
@@ -96,6 +97,7 @@ static struct buf *take_waiting(struct shard *s, struct conn *c)
     if (w == NULL) return NULL;
 
     struct buf *frame = w->frame;
+    s->arrived_us = w->arrived_us;
     TAILQ_REMOVE(&c->backlog, w, link);
     free(w);
     s->kept_bytes -= frame->size;
@@ -107,6 +109,7 @@ static struct waiting_frame *new_waiting(struct shard *s, struct buf *frame)
     struct waiting_frame *w = calloc(1, sizeof *w);
     CHECK(w != NULL);
     w->frame = frame;
+    w->arrived_us = s->arrived_us;
     s->kept_bytes += frame->size;
     return w;
 }
@@ -208,6 +211,7 @@ static void free_conn(struct shard *s, struct conn *c)
     leave_lists(s, c);
     HASH_DEL(s->conns, c);
     s->conn_count--;
+    s->changes++;
     free(c);
 }
 
@@ -296,6 +300,7 @@ static void flush_conn(struct shard *s, struct conn *c)
         TAILQ_REMOVE(&c->requests, r, link);
         c->in_flight--;
         c->in_flight_bytes -= r->size_bytes;
+        metrics_on_response(s, r);
         if (r->close_after) {
             free_request(s, r);
             conn_close(s, c, NULL);
@@ -317,6 +322,7 @@ static void finish(struct shard *s, struct request *r)
     CHECK(!r->is_done);
 
     r->is_done = true;
+    r->done_us = s->host.turn_us;
     if (r->is_local && r->piece_count == 1) {
         const struct buf *bytes = r->pieces[0].buf;
         calls_on_response(&s->transactions.calls,
@@ -366,8 +372,10 @@ static size_t begin_response(struct shard *s, const struct request *r)
     return s->out.size;
 }
 
-/* Sends the response in s->out, as far as the client may see it. `rc` is that of its encoding. */
-static void end_response(struct shard *s, struct request *r, size_t body_at, int rc)
+/* Sends the response in s->out, as far as the client may see it. `rc` is that of its encoding, and
+ * `message` what was encoded, or NULL. */
+static void end_response(struct shard *s, struct request *r, size_t body_at, int rc,
+                         const void *message)
 {
     if (r->access != NULL && rc == 0 && writer_ok(&s->out)) {
         struct slice body = slice_of(s->out.base + body_at, s->out.size - body_at);
@@ -379,6 +387,7 @@ static void end_response(struct shard *s, struct request *r, size_t body_at, int
         if (replacement != NULL) {
             (void)begin_response(s, r);
             rc = kafka_encode(r->api->response, r->version, replacement, &s->out);
+            message = replacement;
         }
     }
     if (rc == 0) rc = kafka_frame_end(&s->out, 0, NULL, 0);
@@ -386,6 +395,10 @@ static void end_response(struct shard *s, struct request *r, size_t body_at, int
         fail_response(s, r, rc);
         return;
     }
+    if (message != NULL)
+        metrics_on_answer(s, r, message);
+    else
+        metrics_on_answer_body(s, r, slice_of(s->out.base + body_at, s->out.size - body_at));
     struct buf *bytes = buf_of(writer_slice(&s->out));
     r->pieces = &r->one_piece;
     r->piece_count = 1;
@@ -396,14 +409,15 @@ static void end_response(struct shard *s, struct request *r, size_t body_at, int
 void request_answer(struct shard *s, struct request *r, const void *message)
 {
     size_t body_at = begin_response(s, r);
-    end_response(s, r, body_at, kafka_encode(r->api->response, r->version, message, &s->out));
+    int rc = kafka_encode(r->api->response, r->version, message, &s->out);
+    end_response(s, r, body_at, rc, message);
 }
 
 void request_answer_body(struct shard *s, struct request *r, struct slice body)
 {
     size_t body_at = begin_response(s, r);
     write_slice(&s->out, body);
-    end_response(s, r, body_at, 0);
+    end_response(s, r, body_at, 0, NULL);
 }
 
 /* Builds alternating pieces of memory and files. Takes over the file reference of each splice. */
@@ -508,6 +522,7 @@ static struct request *admit(struct shard *s, struct conn *c, struct buf *frame,
     r->conn = c;
     TAILQ_INSERT_TAIL(&c->requests, r, link);
     s->numbers.requests++;
+    metrics_on_request(s, r, s->arrived_us);
     c->in_flight++;
     c->in_flight_bytes += r->size_bytes;
     if (is_pipeline_full(s, c)) conn_pause(s, c, CONN_PAUSE_IN_FLIGHT);
@@ -644,6 +659,7 @@ void request_on_frame(struct shard *s, uint64_t conn, struct buf *frame, handler
         buf_unref(frame);
         return;
     }
+    s->arrived_us = s->host.turn_us;
     if (c->pauses != 0 || c->is_ready) {
         add_to_backlog(s, c, frame); /* It arrived before the pause. */
         return;

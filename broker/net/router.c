@@ -240,6 +240,7 @@ void router_start_group(struct shard *s, struct op_group *g)
 {
     g->pending = g->count;
     g->is_parked = g->kind == OP_FETCH;
+    if (g->is_parked) g->began_us = s->host.turn_us;
     for (uint32_t i = 0; i < g->count; i++) start_op(s, &g->ops[i]);
     if (g->kind == OP_FETCH) {
         bool is_ready = g->pending == 0 || g->must_respond || op_group_has_enough(g) ||
@@ -308,6 +309,7 @@ static void complete_fetch(struct shard *s, struct op_group *g)
     if (!is_due) return;
 
     g->is_due = true;
+    if (g->ready_us == 0) g->ready_us = s->host.turn_us;
     uint64_t used = 0;
     for (uint32_t i = 0; i < g->count; i++) {
         if (g->ops[i].is_done) used += g->ops[i].fetch.range.size;
@@ -379,6 +381,7 @@ bool router_turn(struct shard *s)
     while ((g = TAILQ_FIRST(&s->host.finished)) != NULL) {
         TAILQ_REMOVE(&s->host.finished, g, link);
         timers_cancel(&s->deadlines, &g->timer);
+        g->finished_us = s->host.turn_us;
         return_group(s, g);
         any = true;
     }

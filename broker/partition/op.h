@@ -69,6 +69,7 @@ struct op {
             const char *why; /* Text for error_message; NULL: none. Static. */
             int32_t keyless; /* Number of records without a required key. */
             bool is_old_duplicate;   /* Its offset is unknown; success has its own code. */
+            bool is_written;         /* With acks=all: it only waits for followers. */
             struct op_list *held_in; /* The list where it waits to be appended; NULL: none. */
         } produce;
         struct {
@@ -176,6 +177,11 @@ struct op_group {
     struct count ready; /* Bytes. The request's first group counts them for all its groups. */
     struct count *all_ready;
     uint64_t deadline_ms;
+    /* For the metrics; 0: not yet. Produce: the first batch was appended, the last one was written.
+     * Fetch: it began to wait, it began to read. */
+    uint64_t began_us;
+    uint64_t ready_us;
+    uint64_t finished_us;
     bool must_respond;  /* The result of an op must not wait. */
     struct timer timer; /* In the owner's deadlines. */
     TAILQ_ENTRY(op_group) link;

@@ -216,6 +216,9 @@ static int64_t append_batch(struct partition *p, struct buf *buf, size_t at, siz
     partition_note_batch(p, header, slice_of(batch, size));
     p->host->produce.records += (uint64_t)header->record_count;
     p->host->produce.bytes += size;
+    uint64_t *traffic = traffic_of(&p->host->traffic, &p->key.topic_id);
+    traffic[TRAFFIC_RECORDS_IN] += (uint64_t)header->record_count;
+    traffic[TRAFFIC_BYTES_IN] += size;
     space_consume(p->host, p->dir, size);
     return log_append_ms;
 }
@@ -251,6 +254,8 @@ static void append(struct partition *p, struct op *op, struct buf *buf, size_t a
                    struct record_batch_header *header)
 {
     op->produce.log_append_ms = append_batch(p, buf, at, size, header);
+    p->host->produce.second_records += (uint64_t)header->record_count;
+    p->host->produce.second_bytes += size;
     op->produce.base_offset = header->base_offset;
     op->produce.end_offset = batch_last_offset(header) + 1;
 }
@@ -265,6 +270,7 @@ static void await_duplicate(struct partition *p, struct op *op)
         return;
     }
     waiters_add_duplicate(p, op);
+    if (op->produce.end_offset <= journal_written(p->journal)) waiters_note_written(p, op);
 }
 
 /* Appends pause during a handover of leadership (DESIGN 6.12), which takes one fetch and one
@@ -409,6 +415,7 @@ static void produce_batch(struct partition *p, struct op *op)
         op_finish(p->host, op, error);
         return;
     }
+    if (op->group->began_us == 0) op->group->began_us = host_clock_us(p->host);
     if (is_duplicate) {
         await_duplicate(p, op);
         return;

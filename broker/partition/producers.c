@@ -153,6 +153,18 @@ int64_t producers_first_open(const struct producers *p)
     return p->open != NULL ? p->open->txn_first_offset : -1;
 }
 
+uint64_t producers_note_open(struct producers *p, uint64_t now_ms)
+{
+    CHECK(p->open != NULL);
+
+    for (struct producer *x = p->open; x != NULL; x = x->next) {
+        if (x->noted_ms != 0 && x->noted_offset == x->txn_first_offset) continue;
+        x->noted_offset = x->txn_first_offset;
+        x->noted_ms = now_ms;
+    }
+    return now_ms - p->open->noted_ms;
+}
+
 int64_t producers_first_open_id(const struct producers *p)
 {
     return p->open != NULL ? p->open->id : -1;

@@ -84,6 +84,10 @@ struct producer_txn producers_transaction(const struct producers *p, int64_t id)
 int64_t producers_first_open(const struct producers *p);
 int64_t producers_first_open_id(const struct producers *p); /* Its producer ID, or -1. */
 
+/* Notes the time for the transactions that were opened since the last call. Returns for how long
+ * the oldest one has been noted. There must be one. */
+uint64_t producers_note_open(struct producers *p, uint64_t now_ms);
+
 /* Returns whether the validation of this batch or marker depends on batches that are only in the
  * log, and where those are. */
 bool producers_must_load(const struct producers *p, const struct record_batch_header *batch,

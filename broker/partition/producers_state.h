@@ -30,6 +30,8 @@ struct producer {
     int32_t coordinator_epoch; /* Of its last marker; -1: none. */
     uint32_t pin_count;
     int64_t txn_first_offset; /* -1: no transaction is open. */
+    int64_t noted_offset;     /* producers_note_open() first saw this txn_first_offset ... */
+    uint64_t noted_ms;        /* ... at this time; 0: never. */
     int64_t last_offset; /* Of the last of `batches`, or else of its epoch's marker; -1: unknown. */
     int64_t seen_offset; /* Of its last batch or marker. */
     int64_t timestamp_ms;  /* Of the same. */

@@ -18,6 +18,7 @@
 #include <uthash.h>
 
 #include "broker/base/options.h"
+#include "broker/base/traffic.h"
 #include "broker/log_dirs/dirs.h"
 #include "broker/partition/checkpoint_state.h"
 #include "broker/partition/cleaned.h"
@@ -167,6 +168,7 @@ struct host_dir {
     uint64_t appended_bytes;   /* Total bytes that this shard has appended here. */
     uint64_t known_bytes;      /* Its value at the last probe. */
     char why[DIR_WHY_SIZE];    /* Why it is offline. */
+    struct latencies latencies;
 };
 
 /* The data that a shard shares with its partitions. */
@@ -192,6 +194,8 @@ struct partition_host {
     struct throttle moving;         /* For moves between disks. This shard's part. */
     struct ring ring;               /* The recent events of the replicas (recorder.h). */
     uint64_t isr_shrinks, isr_expands;
+    struct traffic_table traffic;
+    uint64_t turn_us; /* host_clock_us() at the start of the turn. */
     uint32_t halted; /* The node is halting; log nothing more. */
 
     /* Any partition sets these flags. The named module acts on them and clears them. */
@@ -206,6 +210,13 @@ struct partition_host {
     struct host_corruption corruption;
     struct host_recorder recorder;
 };
+
+/* For the metrics. It is never 0. In the simulator, no time passes within a turn. */
+static inline uint64_t host_clock_us(const struct partition_host *host)
+{
+    struct env *env = host->env;
+    return env->ops->clock_us != NULL ? env->ops->clock_us(env) : env_now_ms(env) * 1000 + 1;
+}
 
 static inline bool partition_leads(const struct partition *p)
 {

@@ -149,8 +149,24 @@ static void finish_produced(struct partition *p, struct op_list *list, int64_t e
     while ((op = TAILQ_FIRST(list)) != NULL && op->produce.end_offset <= end) finish(p, op, error);
 }
 
+void waiters_note_written(const struct partition *p, struct op *op)
+{
+    op->produce.is_written = true;
+    op->group->ready_us = p->host->turn_us;
+}
+
+/* Goes backwards, so that it skips the ops that wait for a slow follower. */
+static void note_newly_written(const struct partition *p)
+{
+    struct op *op = TAILQ_LAST(&p->waiters.committed, op_list);
+    for (; op != NULL && !op->produce.is_written; op = TAILQ_PREV(op, op_list, wait)) {
+        if (op->produce.end_offset <= p->replica.written) waiters_note_written(p, op);
+    }
+}
+
 void waiters_on_written(struct partition *p)
 {
+    note_newly_written(p);
     waiters_recount(p);
     if (TAILQ_EMPTY(&p->waiters.written)) return;
 

@@ -54,4 +54,7 @@ void waiters_on_log_start(struct partition *p);
  * (KIP-73). */
 bool waiters_is_throttled(const struct partition *p, const struct op *op);
 
+/* For the metrics: the batch of a produce op no longer waits for the disk. */
+void waiters_note_written(const struct partition *p, struct op *op);
+
 #endif

@@ -33,6 +33,7 @@ TAILQ_HEAD(conn_list, conn);
 /* A frame that arrived after reading from its connection was paused. */
 struct waiting_frame {
     struct buf *frame;
+    uint64_t arrived_us;
     TAILQ_ENTRY(waiting_frame) link;
 };
 
@@ -106,6 +107,12 @@ struct request {
     uint32_t piece_count;
     struct env_piece *pieces; /* The response. */
     struct env_piece one_piece;
+    /* For metrics/record.h. The times are those of turns. */
+    struct api_metrics *metrics; /* NULL: a local request. */
+    uint64_t arrived_us;
+    uint64_t admitted_us;
+    uint64_t done_us;
+    bool has_counted_errors; /* Its handler counts them. */
     /* A Metadata request that waits for a new leader. */
     bool is_held;
     uint64_t held_until_ms;
@@ -260,6 +267,10 @@ struct shard {
     struct arena scratch; /* Reset before each request. */
     struct writer out;    /* Responses are encoded here. */
     struct shard_metrics numbers;
+    struct metrics *metrics; /* metrics/record.h */
+    struct lag *lag;         /* lag/lag.h */
+    uint64_t changes;        /* Counts the events that may change the use of memory. */
+    uint64_t arrived_us;     /* Of the frame that is being handled. */
     uint64_t count_due_ms; /* For metrics that need a loop over all partitions. */
     struct node_auth node_auth; /* For all connections with other brokers. */
     struct log_limit log_limit; /* For invalid client requests. */

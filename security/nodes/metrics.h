@@ -2,10 +2,11 @@
 #ifndef SECURITY_NODES_METRICS_H
 #define SECURITY_NODES_METRICS_H
 
-#include "common/strbuf.h"
+#include "proto/metrics.h"
 #include "security/nodes/node_auth.h"
 
-#define NODE_METRICS_TEXT_MAX (12 * 1024)
+extern const struct metric_table NODE_METRICS_OF_BROKER;
+extern const struct metric_table NODE_METRICS_OF_CONTROLLER;
 
 /* The counters of one actor, or the sum of several. */
 struct node_metrics {
@@ -26,8 +27,8 @@ struct node_metrics node_metrics_of(const struct node_auth *a);
 
 void node_metrics_add(struct node_metrics *sum, const struct node_metrics *m);
 
-/* Each name begins with `prefix`, and that of a counter ends with `counter_suffix`. */
-void node_metrics_print(struct strbuf *w, const char *prefix, const char *counter_suffix,
+/* `table` is one of the two above. */
+void node_metrics_write(struct writer *to, const struct metric_table *table,
                         const struct node_metrics *m, const struct security_options *options);
 
 #endif

@@ -87,13 +87,15 @@ Test(node_identity, an_empty_subject_or_name_gives_no_principal)
     principal_rules_free(l.principal_rules);
 }
 
-Test(node_identity, the_largest_metrics_leave_room_for_the_certificates)
+Test(node_identity, the_largest_metrics_are_written_in_full)
 {
     struct node_metrics m;
     memset(&m, 0xff, sizeof m);
-    char text[NODE_METRICS_TEXT_MAX];
-    struct strbuf w = {.to = text, .size = sizeof text};
-    node_metrics_print(&w, "jackdaw_controller_", "_total", &m, NULL);
-    cr_assert_not_null(strstr(text, "jackdaw_controller_node_refusals_total{cause=\"secret\"} 18"));
-    cr_assert_lt(w.used, sizeof text / 2);
+    struct writer w = writer_with(64 * 1024);
+    node_metrics_write(&w, &NODE_METRICS_OF_CONTROLLER, &m, NULL);
+    write_u8(&w, 0);
+    cr_assert(writer_ok(&w));
+    cr_assert_not_null(strstr((const char *)w.base, "jackdaw_controller_node_refusals_total"
+                                                    "{cause=\"secret\"} 18446744073709551615\n"));
+    writer_close(&w);
 }

@@ -1,0 +1,148 @@
+#include "broker/metrics/gauges.h"
+
+#include "broker/metrics/record.h"
+#include "proto/metrics_process.h"
+
+#define OBJECTS_PER_MS 10u
+#define MEMORY_UNCHANGED_MS 30000 /* Expiry frees memory without any event. */
+
+/* ---- Partitions ---- */
+
+/* A follower that has not fetched in this leader epoch lacks at least the epoch's records. */
+static void count_followers(const struct partition *p, uint64_t now_ms, struct writer *followers)
+{
+    const struct replica *r = &p->replica;
+    for (uint32_t i = 0; i < r->peer_count; i++) {
+        const struct replica_peer *peer = &r->peers[i];
+        int64_t end = peer->has_fetched ? peer->end : r->epoch_start;
+        struct follower_metrics f = {.id = peer->id};
+        if (end < r->written) {
+            uint64_t since_ms = peer->caught_up_ms != 0 ? peer->caught_up_ms : p->steps.role_ms;
+            f.lag_records = (uint64_t)(r->written - end);
+            f.lag_ms = now_ms > since_ms ? now_ms - since_ms : 0;
+        }
+        follower_metrics_add(followers, f);
+    }
+}
+
+static void count_partition(struct shard *s, struct partition *p, uint64_t now_ms)
+{
+    struct shard_metrics *n = &s->numbers;
+    struct shard_gauges *g = &s->metrics->gauges;
+    uint64_t open_ms = 0;
+    n->partitions++;
+    n->corrupt += p->corruption.is_detected;
+    n->offline += p->state == PARTITION_FAILED;
+    if (p->journal != NULL) n->scrubbed_bytes += journal_scrubbed_bytes(p->journal);
+    if (p->state == PARTITION_READY) {
+        n->producers += HASH_COUNT(p->producers.by_id);
+        /* Also on followers, which may lead later. */
+        if (p->producers.open != NULL) open_ms = producers_note_open(&p->producers, now_ms);
+    }
+    if (!partition_leads(p)) return;
+
+    n->leaders++;
+    n->under_replicated += p->replica.isr.count < p->replica.replicas.count;
+    n->under_min_isr += !replica_has_min_isr(&p->replica);
+    if (open_ms > g->transaction_age_ms) g->transaction_age_ms = open_ms;
+    count_followers(p, now_ms, &g->followers);
+}
+
+static void count_partitions(struct shard *s, uint64_t now_ms)
+{
+    struct shard_metrics *n = &s->numbers;
+    s->count_due_ms = now_ms + HASH_COUNT(s->partitions) / OBJECTS_PER_MS;
+    n->partitions = n->leaders = n->under_replicated = n->under_min_isr = n->offline = 0;
+    n->corrupt = n->producers = n->scrubbed_bytes = 0;
+    s->metrics->gauges.transaction_age_ms = 0;
+    writer_reset(&s->metrics->gauges.followers);
+    for (struct partition *p = s->partitions; p != NULL; p = p->hh.next)
+        count_partition(s, p, now_ms);
+}
+
+/* ---- Memory. Each function returns the number of objects that it has visited. ---- */
+
+static uint64_t count_logs(const struct shard *s, uint64_t *bytes)
+{
+    uint64_t visited = 0;
+    for (const struct partition *p = s->partitions; p != NULL; p = p->hh.next) {
+        bytes[MEMORY_PARTITIONS] += sizeof *p;
+        if (p->state != PARTITION_READY) continue;
+        struct journal_memory memory = journal_memory(p->journal);
+        bytes[MEMORY_PARTITIONS] += memory.fixed_bytes;
+        bytes[MEMORY_INDEXES] += memory.index_bytes;
+        bytes[MEMORY_PRODUCERS] += HASH_COUNT(p->producers.by_id) * sizeof(struct producer) +
+                                   p->producers.evicted.count * sizeof(struct span);
+        visited += memory.segment_count;
+    }
+    return visited;
+}
+
+static uint64_t group_bytes(const struct group_entry *e)
+{
+    uint64_t bytes = sizeof *e + e->offsets.count * sizeof(struct offset_entry) +
+                     HASH_COUNT(e->offsets.topics) * sizeof(struct offset_topic);
+    if (e->group != NULL)
+        bytes += sizeof *e->group + e->group->member_count * sizeof(struct group_member);
+    if (e->consumer != NULL)
+        bytes += sizeof *e->consumer + e->consumer->member_count * sizeof(struct consumer_member);
+    return bytes;
+}
+
+static uint64_t count_coordinators(const struct shard *s, uint64_t *bytes)
+{
+    uint64_t visited = 0;
+    for (struct coordinator *c = s->groups.base.table; c != NULL; c = c->hh.next) {
+        const struct group_entry *e = group_coordinator_of(c)->entries;
+        for (; e != NULL; e = e->hh.next, visited++) bytes[MEMORY_GROUPS] += group_bytes(e);
+    }
+    for (const struct coordinator *c = s->transactions.base.table; c != NULL; c = c->hh.next) {
+        const struct txn_coordinator *t = (const void *)c;
+        bytes[MEMORY_TRANSACTIONS] += HASH_COUNT(t->entries) * sizeof(struct txn_entry);
+    }
+    return visited;
+}
+
+static uint64_t count_connections(struct shard *s, struct shard_gauges *g)
+{
+    uint64_t visited = s->conn_count;
+    g->send_queue_bytes = 0;
+    g->memory_bytes[MEMORY_CONNECTIONS] = s->conn_count * sizeof(struct conn);
+    g->memory_bytes[MEMORY_RESPONSES] = s->out.capacity;
+    for (const struct conn *c = s->conns; c != NULL; c = c->hh.next)
+        g->send_queue_bytes += env_queued_bytes(s->env, c->id);
+    for (const struct request *r = TAILQ_FIRST(&s->requests); r != NULL;
+         r = TAILQ_NEXT(r, all_link), visited++) {
+        for (uint32_t i = 0; i < r->piece_count; i++) {
+            if (r->pieces[i].buf != NULL) g->memory_bytes[MEMORY_RESPONSES] += r->pieces[i].size;
+        }
+    }
+    return visited;
+}
+
+static void count_memory(struct shard *s, uint64_t now_ms)
+{
+    struct metrics *m = s->metrics;
+    uint64_t *bytes = m->gauges.memory_bytes;
+    bool is_changed = s->changes != m->memory_changes || m->gauges.send_queue_bytes > 0;
+    if (!is_changed && now_ms < m->memory_counted_ms + MEMORY_UNCHANGED_MS) return;
+
+    memset(bytes, 0, sizeof m->gauges.memory_bytes);
+    uint64_t visited = count_logs(s, bytes) + count_coordinators(s, bytes);
+    visited += count_connections(s, &m->gauges);
+    m->memory_changes = s->changes;
+    m->memory_counted_ms = now_ms;
+    m->memory_due_ms = now_ms + visited / OBJECTS_PER_MS;
+}
+
+void gauges_update(struct shard *s)
+{
+    uint64_t now_ms = env_now_ms(s->env);
+    if (now_ms >= s->count_due_ms) count_partitions(s, now_ms);
+    if (now_ms >= s->metrics->memory_due_ms) count_memory(s, now_ms);
+
+    uint64_t *bytes = s->metrics->gauges.memory_bytes;
+    bytes[MEMORY_REQUESTS] = s->frame_bytes + s->kept_bytes;
+    bytes[MEMORY_METADATA] = metrics_image_bytes(&s->image);
+    bytes[MEMORY_EVENT_RINGS] = s->host.ring.size;
+}
