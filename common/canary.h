@@ -51,6 +51,7 @@ enum canary {
     CANARY_groups_no_wait,
     CANARY_groups_same_generation,
     CANARY_hand_over_early,
+    CANARY_history_misses_leader,
     CANARY_ignore_follower,
     CANARY_ignore_prev,
     CANARY_index_beyond,

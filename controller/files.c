@@ -6,12 +6,19 @@
 
 #include "common/check.h"
 #include "common/text.h"
+#include "controller/history/file.h"
 #include "proto/voter_ids.h"
 
 #define SMALL_FILE_MAX_BYTES 4096
 #define SNAPSHOT_MAX_BYTES ((size_t)1 << 30)
 #define SNAPSHOT_NAME_SIZE 64
 #define SNAPSHOTS_KEPT 2
+
+/* Every struct file_job is the first member of one of these. */
+struct write_job {
+    struct file_job file;
+    struct buf *history; /* Is written after a snapshot; may be NULL. */
+};
 
 /* ---- Texts. ---- */
 
@@ -185,6 +192,15 @@ static int read_snapshot(struct fs *fs, struct boot *b)
     return rc == 0 ? 0 : fail(b, rc, name);
 }
 
+/* A node starts without its history, too. */
+static void read_history(struct fs *fs, struct boot *b)
+{
+    char path[FS_PATH_MAX];
+    (void)snprintf(path, sizeof path, "%s/" HISTORY_FILE_NAME, b->dir);
+    if (fs_read_file(fs, path, HISTORY_FILE_MAX_BYTES, &b->history, &b->history_size) != 0)
+        b->history = NULL;
+}
+
 static void run_boot(struct fs *fs, struct job *job)
 {
     struct boot *b = (struct boot *)job;
@@ -198,6 +214,7 @@ static void run_boot(struct fs *fs, struct job *job)
     if (rc == 0) rc = read_vote(fs, b);
     if (rc == 0) rc = read_reached(fs, b);
     if (rc == 0) rc = read_snapshot(fs, b);
+    if (rc == 0 && b->image.index > 0) read_history(fs, b);
     job->rc = rc;
 }
 
@@ -217,6 +234,7 @@ void boot_free(struct boot *boot)
     if (boot == NULL) return;
     meta_image_close(&boot->image);
     metalog_close(&boot->log);
+    free(boot->history);
     free(boot);
 }
 
@@ -248,19 +266,32 @@ static void remove_old_snapshots(struct fs *fs, const char *dir)
     }
 }
 
+/* A failure only shortens the history after the next start. */
+static void write_history(struct fs *fs, const char *dir, const struct buf *bytes)
+{
+    char path[FS_PATH_MAX];
+    (void)snprintf(path, sizeof path, "%s/" HISTORY_FILE_NAME, dir);
+    if (fs_replace_private_file(fs, path, bytes->data, bytes->size) == 0) return;
+    (void)snprintf(path, sizeof path, "%s/" HISTORY_FILE_NAME ".tmp", dir);
+    (void)fs->ops->unlink(fs, path);
+}
+
 static void run_file(struct fs *fs, struct job *job)
 {
     struct file_job *f = (struct file_job *)job;
+    const struct buf *history = ((struct write_job *)job)->history;
     job->rc = fs_replace_private_file(fs, f->path, f->bytes->data, f->bytes->size);
+    bool has_space = job->rc == 0;
     if (job->rc == -ERR_FULL && f->reserve != NULL && fs->ops->unlink(fs, f->reserve) == 0)
         job->rc = fs_replace_private_file(fs, f->path, f->bytes->data, f->bytes->size);
     if (job->rc == 0 && f->dir[0] != 0) remove_old_snapshots(fs, f->dir);
+    if (has_space && history != NULL) write_history(fs, f->dir, history);
 }
 
 static struct file_job *new_job(struct controller *c, enum job_kind kind, uint32_t lane,
                                 const char *name, struct buf *bytes)
 {
-    struct file_job *f = calloc(1, sizeof *f);
+    struct file_job *f = calloc(1, sizeof(struct write_job));
     CHECK(f != NULL);
     f->job = (struct job){.link.kind = kind, .run = run_file, .lane = lane};
     (void)snprintf(f->path, sizeof f->path, "%s/%s", c->options.log_dir, name);
@@ -301,12 +332,13 @@ void files_write_reached(struct controller *c)
 }
 
 void files_write_snapshot(struct controller *c, enum job_kind kind, struct buf *bytes,
-                          uint64_t index, uint64_t term)
+                          struct buf *history, uint64_t index, uint64_t term)
 {
     char name[SNAPSHOT_NAME_SIZE];
     (void)snprintf(name, sizeof name, "%020" PRIu64 "-%010" PRIu64 ".checkpoint", index, term);
     struct file_job *f = new_job(c, kind, SNAPSHOT_LANE, name, bytes);
     (void)snprintf(f->dir, sizeof f->dir, "%s", c->options.log_dir);
+    ((struct write_job *)f)->history = history;
     f->index = index;
     f->term = term;
     env_submit(c->env, &f->job);
@@ -316,5 +348,6 @@ void file_job_free(struct file_job *job)
 {
     LIST_REMOVE(job, link);
     buf_unref(job->bytes);
+    buf_unref(((struct write_job *)job)->history);
     free(job);
 }

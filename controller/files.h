@@ -6,6 +6,7 @@
  *                                durable, and the boot of the host; if an entry up to that index
  *                                is missing, the log is corrupt or a file was removed
  *   INDEX-TERM.checkpoint        the newest two snapshots
+ *   history                      the events up to the newest snapshot (history/file.h); optional
  *   reserve                      no data: reserves space for decisions on a full disk (reserve.h)
  *   __cluster_metadata-0/        the journal of the metadata log
  *
@@ -36,6 +37,8 @@ struct boot {
     struct raft_vote vote;
     struct reached reached;
     struct meta_image image; /* The newest snapshot; zeroed: there is none. */
+    uint8_t *history;        /* The bytes of that file; NULL: there is none. */
+    size_t history_size;
     char why[512];           /* The reason if job.rc is not 0. */
     /* Filled by the journal's recovery: */
     struct metalog log;
@@ -54,9 +57,9 @@ void boot_observe(void *observer, const struct record_batch_header *header, stru
 void files_write_vote(struct controller *c, const struct raft_vote *vote);
 void files_write_properties(struct controller *c);
 void files_write_reached(struct controller *c);
-/* Takes the reference of `bytes`. */
+/* Takes the references of `bytes` and of `history`, which may be NULL. */
 void files_write_snapshot(struct controller *c, enum job_kind kind, struct buf *bytes,
-                          uint64_t index, uint64_t term);
+                          struct buf *history, uint64_t index, uint64_t term);
 
 /* Frees a completed job. */
 void file_job_free(struct file_job *job);

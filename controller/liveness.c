@@ -28,7 +28,7 @@ static struct liveness_broker *place(struct liveness *l, int32_t id, uint64_t no
     }
     memmove(&l->brokers[at + 1], &l->brokers[at], (l->count - at) * sizeof *l->brokers);
     l->count++;
-    l->brokers[at] = (struct liveness_broker){.id = id, .heard_ms = now_ms};
+    l->brokers[at] = (struct liveness_broker){.id = id, .lost_ms = now_ms, .heard_ms = now_ms};
     return &l->brokers[at];
 }
 
@@ -93,6 +93,7 @@ void liveness_on_session_end(struct liveness *l, int32_t id, uint64_t now_ms)
     struct liveness_broker *b = liveness_find(l, id);
     if (b == NULL || !b->has_session) return;
     b->has_session = false;
+    b->lost_ms = now_ms;
     b->probe = PROBE_DUE;
     b->probe_at_ms = now_ms;
 }
@@ -173,6 +174,7 @@ static bool check_unfenced(const struct liveness *l, struct liveness_broker *b,
     uint64_t silence_ms = now_ms > b->heard_ms ? now_ms - b->heard_ms : 0;
     out->action = LIVENESS_FENCE;
     if (b->is_refused && !b->has_session) {
+        out->detected_ms = b->lost_ms;
         (void)snprintf(out->why, sizeof out->why,
                        "its session ended and its listener refuses connections");
         return true;
@@ -226,7 +228,7 @@ bool liveness_next_action(struct liveness *l, const struct meta_image *image, ui
         const struct meta_broker *broker = meta_broker_find(image, b->id);
         if (broker == NULL) continue;
 
-        *out = (struct liveness_verdict){.id = b->id};
+        *out = (struct liveness_verdict){.id = b->id, .detected_ms = now_ms};
         bool has_action = broker->fenced ? check_fenced(l, b, now_ms, out)
                                          : check_unfenced(l, b, image, now_ms, out);
         if (has_action) return true;

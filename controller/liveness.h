@@ -37,6 +37,7 @@ struct liveness_broker {
     enum liveness_probe probe;
     uint32_t probe_count; /* Consecutive dials without a session in between. */
     uint64_t probe_at_ms;
+    uint64_t lost_ms;  /* When its session ended, or this leadership began. */
     uint64_t heard_ms; /* When its timeout was last reset: a heartbeat, or the start of this
                         * leadership. */
     uint64_t quiet_ms; /* The longest pause that its last heartbeat reported. */
@@ -60,6 +61,7 @@ enum liveness_action { LIVENESS_DIAL, LIVENESS_FENCE, LIVENESS_UNFENCE };
 struct liveness_verdict {
     enum liveness_action action;
     int32_t id;
+    uint64_t detected_ms; /* When the controller first saw the cause. */
     char why[LIVENESS_WHY_SIZE];
 };
 

@@ -6,6 +6,7 @@
 #include "common/check.h"
 #include "common/crc32c.h"
 #include "controller/conns.h"
+#include "controller/history/history.h"
 #include "controller/levels.h"
 #include "controller/members.h"
 #include "proto/kafka_errors.h"
@@ -22,6 +23,7 @@
 #define FLAG_GRANTED 1u
 #define FLAG_TRANSFER 2u
 #define FLAG_MAY_VOTE 4u /* The sender may vote (voters.h). */
+#define FLAG_STOPPING 8u /* The sender shuts down. Older versions ignore it. */
 
 static const struct raft_membership *last_set(const struct controller *c)
 {
@@ -420,7 +422,7 @@ static void send_one(struct controller *c, uint64_t conn, const struct raft_msg 
     msg.raft.to = m->to;
     msg.raft.term = m->term;
     msg.raft.flags = (m->granted ? FLAG_GRANTED : 0) | (m->transfer ? FLAG_TRANSFER : 0) |
-                     (c->may_vote ? FLAG_MAY_VOTE : 0);
+                     (c->may_vote ? FLAG_MAY_VOTE : 0) | (c->is_stop_requested ? FLAG_STOPPING : 0);
     encode_numbers(m, msg.raft.numbers);
     if (m->kind == RAFT_MSG_APPEND && m->last_index > m->prev_index) {
         entries = metalog_join(&c->log, m->prev_index + 1, m->last_index);
@@ -474,5 +476,7 @@ bool peers_decode(struct controller *c, const struct rpc_msg *from, struct raft_
     decode_numbers(from->raft.numbers, out);
     struct peer *p = peers_find(c, from->raft.from);
     if (p != NULL) p->may_vote = (from->raft.flags & FLAG_MAY_VOTE) != 0;
+    if (out->kind == RAFT_MSG_TIMEOUT_NOW)
+        history_on_transfer(c, out->from, (from->raft.flags & FLAG_STOPPING) != 0);
     return out->to == c->options.node_id && raft_msg_is_valid(out);
 }

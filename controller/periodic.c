@@ -12,6 +12,7 @@
 #include "controller/decide/seeds.h"
 #include "controller/decide/tokens.h"
 #include "controller/handovers.h"
+#include "controller/history/history.h"
 #include "controller/leader_recovery.h"
 #include "controller/quorum.h"
 #include "controller/recorder.h"
@@ -38,6 +39,7 @@ void periodic_end(struct controller *c)
         if (conn->kind == CONN_PROBE) conn_end(c, conn, false);
     }
     liveness_close(&c->liveness);
+    history_on_resigned(c);
     handovers_end(c);
     log_ends_close(&c->ends);
 }
@@ -118,6 +120,7 @@ static bool act(struct controller *c, const struct liveness_verdict *verdict)
     decision_close(&d);
     if (rc != 0) return false;
     if (verdict->action == LIVENESS_FENCE) {
+        history_on_detected(c, index, verdict->detected_ms);
         liveness_on_fenced(&c->liveness, verdict->id, index);
         maybe_close_probe(c, verdict->id);
     }
@@ -198,6 +201,7 @@ static bool maybe_purge_tokens(struct controller *c)
 
 void periodic_run(struct controller *c)
 {
+    history_measure(c);
     if (c->tentative.cluster_id[0] == 0) create_cluster(c);
     if (!expire_handovers(c) || !maybe_balance(c) || !maybe_purge(c) || !maybe_purge_tokens(c)) {
         if (c->retry_ms == 0) c->retry_ms = env_now_ms(c->env) + RETRY_MS;

@@ -5,6 +5,7 @@
 #include "common/check.h"
 #include "controller/conns.h"
 #include "controller/files.h"
+#include "controller/history/history.h"
 #include "controller/peers.h"
 #include "controller/quorum.h"
 #include "proto/voter_ids.h"
@@ -89,7 +90,10 @@ void snapshot_take(struct controller *c)
     if (!is_due || entries == 0) return;
     c->is_snapshotting = true;
     c->bytes_since_snapshot = 0;
-    files_write_snapshot(c, JOB_SNAPSHOT, image_bytes(c), c->committed.index, c->committed.term);
+    /* On a full disk, the remaining space is for decisions. */
+    struct buf *history = c->reserve.is_disk_full ? NULL : history_encode(c);
+    files_write_snapshot(c, JOB_SNAPSHOT, image_bytes(c), history, c->committed.index,
+                         c->committed.term);
 }
 
 void snapshot_on_written(struct controller *c, const struct file_job *job)
@@ -179,7 +183,7 @@ static void store_pulled(struct controller *c)
         return;
     }
     c->pull.is_stored = true;
-    files_write_snapshot(c, JOB_SNAPSHOT_PULLED, bytes, c->pull.index, c->pull.term);
+    files_write_snapshot(c, JOB_SNAPSHOT_PULLED, bytes, NULL, c->pull.index, c->pull.term);
 }
 
 void snapshot_pull(struct controller *c)

@@ -155,7 +155,10 @@ PB_TABLE(isr_change, struct rpc_isr_change, Pb__IsrChange,
     PB_NUMBER(partition_epoch),
     PB_CUSTOM(isr),
     PB_ID_SET(successor),
-    PB_NUMBER(term))
+    PB_NUMBER(term),
+    PB_ID_SET(silent),
+    PB_NUMBER(silent_ms),
+    PB_NUMBER(lag_ms))
 
 MESSAGE(alter_isr,
     PB_NUMBER(id),
@@ -235,7 +238,8 @@ PB_TABLE(replica_disk, struct rpc_replica_disk, Pb__ReplicaDisk,
     PB_UUID(topic_id),
     PB_RANGE(partition, 0, INT32_MAX),
     PB_RANGE(disk, RPC_DISK_HEALTHY, RPC_DISK_LOST),
-    PB_CUSTOM(successor))
+    PB_CUSTOM(successor),
+    PB_BOOL(is_corrupt))
 
 MESSAGE(disks,
     PB_NUMBER(id),

@@ -94,6 +94,10 @@ struct rpc_isr_change {
      * 6.12). */
     struct id_set successor;
     uint64_t term;
+    /* Why members leave, for the cause of the decision. Earlier versions send none of these. */
+    struct id_set silent; /* They have not fetched, */
+    uint32_t silent_ms;   /* each for at least this time. */
+    uint32_t lag_ms;      /* The others have not caught up for at least this time; 0: unknown. */
 };
 
 struct rpc_isr_result {
@@ -124,6 +128,7 @@ struct rpc_replica_disk {
     int32_t partition;
     enum rpc_disk disk;
     int32_t successor; /* The new leader, if this leader's disk is full. META_NOBODY: none. */
+    bool is_corrupt;   /* RPC_DISK_LOST is due to a corrupt batch. Only for the cause. */
 };
 
 struct rpc_msg {

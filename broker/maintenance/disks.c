@@ -194,7 +194,8 @@ static bool needs_report(const struct shard *s, const struct partition *p,
     *out = (struct rpc_replica_disk){.topic_id = p->key.topic_id,
                                      .partition = p->key.partition,
                                      .disk = replica_health(s, p),
-                                     .successor = better_leader(s, p, state)};
+                                     .successor = better_leader(s, p, state),
+                                     .is_corrupt = corruption_must_report(p)};
     if (out->successor != META_NOBODY) return true;
     return (out->disk != RPC_DISK_HEALTHY) != id_set_has(&state->offline, s->options->id);
 }

@@ -38,6 +38,29 @@ void proposal_dequeue(struct partition *p)
     p->proposal.is_queued = false;
 }
 
+static void keep_least(uint32_t *least_ms, uint64_t ms)
+{
+    if (ms > UINT32_MAX) ms = UINT32_MAX;
+    if (*least_ms == 0 || ms < *least_ms) *least_ms = (uint32_t)ms;
+}
+
+/* Says why followers leave. The reason may have ended since the proposal was made. */
+static void fill_reasons(const struct partition *p, struct rpc_isr_change *out)
+{
+    const struct replica *r = &p->replica;
+    uint64_t now_ms = env_now_ms(p->host->env);
+    for (uint32_t i = 0; i < r->isr.count; i++) {
+        const struct replica_peer *peer = replica_peer_find(r, r->isr.ids[i]);
+        if (peer == NULL || id_set_has(replica_proposal(r), peer->id)) continue;
+        if (now_ms - peer->fetch_ms > r->options.hang_ms) {
+            (void)id_set_add(&out->silent, peer->id);
+            keep_least(&out->silent_ms, now_ms - peer->fetch_ms);
+        } else if (now_ms - peer->caught_up_ms > r->options.lag_max_ms) {
+            keep_least(&out->lag_ms, now_ms - peer->caught_up_ms);
+        }
+    }
+}
+
 void proposal_fill(const struct partition *p, struct rpc_isr_change *out)
 {
     const struct replica *r = &p->replica;
@@ -54,6 +77,7 @@ void proposal_fill(const struct partition *p, struct rpc_isr_change *out)
         out->term = r->proposed_term;
         return;
     }
+    fill_reasons(p, out);
     const struct id_set *isr = replica_proposal(r);
     for (uint32_t i = 0; i < isr->count; i++) {
         int32_t id = isr->ids[i];

@@ -506,16 +506,31 @@ static struct refusal alter_keys(struct resource *r, const struct array *configs
     return refusal.error != 0 ? refusal : check_lags(r, from);
 }
 
+/* Returns the record from `first` on that sets or removes BROKER_DRAINED, or NULL. */
+static const struct meta_record *find_drain(const struct decision *d, uint32_t first)
+{
+    for (uint32_t i = first; i < d->count; i++) {
+        const struct meta_record *r = &d->records[i];
+        if (r->kind == META_CONFIG && slice_equal(r->config.key, slice_of_text(BROKER_DRAINED)))
+            return r;
+    }
+    return NULL;
+}
+
 static void end_resource(struct resource *r, struct refusal refusal, uint32_t before)
 {
     if (refusal.error != 0) decision_truncate(r->d, before);
     if (r->d->count == before) return;
 
     if (touches_min_isr(r->d, before)) clear_elrs(r);
+    const struct meta_record *drain = find_drain(r->d, before);
     if (r->type == CONFIG_RESOURCE_TOPIC)
         decision_cause(r->d, "configuration of topic %s changed", r->text);
     else if (r->type == CONFIG_RESOURCE_GROUP)
         decision_cause(r->d, "configuration of group %s changed", r->text);
+    else if (r->name.size > 0 && drain != NULL)
+        decision_cause(r->d, "configuration of broker %s changed: it is %sdrained", r->text,
+                       slice_equal(drain->config.value, slice_of_text("true")) ? "" : "no longer ");
     else if (r->name.size > 0)
         decision_cause(r->d, "configuration of broker %s changed", r->text);
     else

@@ -1,6 +1,7 @@
 #include "controller/decide/disks.h"
 
 #include "common/check.h"
+#include "common/strbuf.h"
 #include "controller/decide/leader_election.h"
 #include "controller/decide/partitions.h"
 #include "proto/topic_configs.h"
@@ -22,8 +23,7 @@ static void hand_over_from_full_disk(struct partition_change *c, int32_t id, int
     uint32_t min = topic_min_isr(c->image, c->topic->name, meta_replication_factor(p));
     if (p->isr.count <= min) return;
     bool is_fit = id_set_has(&p->isr, successor) && !id_set_has(&p->offline, successor) &&
-                  broker_is_usable(c->image, successor) &&
-                  !broker_is_drained(c->image, successor);
+                  broker_is_usable(c->image, successor) && !broker_is_drained(c->image, successor);
     if (p->leader == id && successor != id && p->successor.count == 0 && is_fit)
         (void)partition_hand_over(c, successor);
 }
@@ -53,26 +53,42 @@ static void decide_one(const struct meta_image *image, int32_t id,
     partition_change_end(d, &c, false);
 }
 
+enum finding { FOUND_CORRUPT, FOUND_LOST, FOUND_STALLED, FOUND_HEALTHY, FOUND_FULL, FOUND_COUNT };
+
+static const char *const FINDING_TEXTS[FOUND_COUNT] = {
+    [FOUND_CORRUPT] = "lost (corrupt batch)",
+    [FOUND_LOST] = "lost (offline log directory or missing records)",
+    [FOUND_STALLED] = "stalled (the disk hangs or has no space)",
+    [FOUND_HEALTHY] = "healthy again",
+    [FOUND_FULL] = "handing over from a full disk"};
+
+static enum finding finding_of(const struct rpc_replica_disk *report)
+{
+    if (report->disk == RPC_DISK_LOST) return report->is_corrupt ? FOUND_CORRUPT : FOUND_LOST;
+    if (report->disk == RPC_DISK_SLOW) return FOUND_STALLED;
+    return report->successor != META_NOBODY ? FOUND_FULL : FOUND_HEALTHY;
+}
+
 void decide_disks(const struct meta_image *image, const struct rpc_msg *request, struct decision *d)
 {
     CHECK(request->kind == RPC_DISKS);
     CHECK(d->count == 0);
 
     int32_t id = request->disks.id;
-    uint32_t counts[RPC_DISK_LOST + 1] = {0}, full = 0;
+    uint32_t counts[FOUND_COUNT] = {0};
     for (uint32_t i = 0; i < request->disks.count; i++) {
         const struct rpc_replica_disk *report = &request->disks.replicas[i];
         uint32_t before = d->count;
         decide_one(image, id, report, d);
-        if (d->count == before) continue;
-        if (report->successor != META_NOBODY)
-            full++;
-        else
-            counts[report->disk]++;
+        if (d->count > before) counts[finding_of(report)]++;
     }
-    decision_cause(d,
-                   "broker %d reported disk states: %u replicas lost, %u stalled, %u healthy, %u "
-                   "handing over from a full disk",
-                   id, counts[RPC_DISK_LOST], counts[RPC_DISK_SLOW], counts[RPC_DISK_HEALTHY],
-                   full);
+    struct strbuf cause = {.to = d->cause, .size = sizeof d->cause};
+    const char *separator = ":";
+    strbuf_printf(&cause, "broker %d reported disk states", id);
+    for (int i = 0; i < FOUND_COUNT; i++) {
+        if (counts[i] == 0) continue;
+        strbuf_printf(&cause, "%s %u replica%s %s", separator, counts[i], counts[i] == 1 ? "" : "s",
+                      FINDING_TEXTS[i]);
+        separator = ",";
+    }
 }

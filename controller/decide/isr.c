@@ -1,8 +1,7 @@
 #include "controller/decide/isr.h"
 
-#include <stdio.h>
-
 #include "common/check.h"
+#include "common/strbuf.h"
 #include "controller/decide/partitions.h"
 #include "proto/kafka_errors.h"
 
@@ -101,34 +100,99 @@ static void accept(const struct meta_image *image, const struct rpc_isr_change *
     partition_change_end(d, &c, true);
 }
 
-/* "orders-0: ISR set to 1,2,3 (proposed by broker 1)". The simulator's oracles recognize these
- * decisions by "propose" and "has handed over". */
-static void set_cause(const struct meta_image *image, int32_t sender, struct decision *d)
+/* ---- The cause. ---- */
+
+#define REASONS_MAX 8
+
+enum reason_kind { REASON_SILENT, REASON_LAGGING, REASON_CAUGHT_UP };
+
+/* Why followers leave or join, for all partitions of a decision. */
+struct reasons {
+    uint32_t count;
+    struct reason {
+        enum reason_kind kind;
+        int32_t id;
+        uint32_t least_ms;
+    } items[REASONS_MAX];
+};
+
+static void add_reason(struct reasons *reasons, struct reason reason)
 {
-    if (d->count != 1) {
-        uint32_t handed_over = 0;
-        for (uint32_t i = 0; i < d->count; i++)
-            handed_over += d->records[i].partition.leader != sender;
-        decision_cause(d,
-                       "broker %d has handed over %u partitions, and proposed ISR changes for %u",
-                       sender, handed_over, d->count - handed_over);
+    for (uint32_t i = 0; i < reasons->count; i++) {
+        struct reason *known = &reasons->items[i];
+        if (known->kind != reason.kind || known->id != reason.id) continue;
+        if (reason.least_ms < known->least_ms) known->least_ms = reason.least_ms;
         return;
     }
-    const struct meta_record *r = &d->records[0];
+    if (reasons->count < REASONS_MAX) reasons->items[reasons->count++] = reason;
+}
+
+static void add_reasons(struct reasons *reasons, const struct id_set *old,
+                        const struct rpc_isr_change *change)
+{
+    struct id_set leaving = *old;
+    for (uint32_t i = 0; i < change->isr_count; i++) {
+        if (!id_set_remove(&leaving, change->isr[i].id))
+            add_reason(reasons, (struct reason){REASON_CAUGHT_UP, change->isr[i].id, 0});
+    }
+    for (uint32_t i = 0; i < leaving.count; i++) {
+        int32_t id = leaving.ids[i];
+        if (id_set_has(&change->silent, id))
+            add_reason(reasons, (struct reason){REASON_SILENT, id, change->silent_ms});
+        else if (change->lag_ms > 0)
+            add_reason(reasons, (struct reason){REASON_LAGGING, id, change->lag_ms});
+    }
+}
+
+static void print_reasons(const struct reasons *reasons, struct strbuf *out)
+{
+    for (uint32_t i = 0; i < reasons->count; i++) {
+        const struct reason *r = &reasons->items[i];
+        strbuf_printf(out, "%s broker %d ", i == 0 ? ":" : ",", r->id);
+        if (r->kind == REASON_CAUGHT_UP)
+            strbuf_printf(out, "has caught up");
+        else if (r->kind == REASON_SILENT)
+            strbuf_printf(out, "has not fetched for %u ms", r->least_ms);
+        else
+            strbuf_printf(out, "fetches but has lagged for %u ms", r->least_ms);
+    }
+}
+
+static void print_one(const struct meta_image *image, int32_t sender, const struct meta_record *r,
+                      struct strbuf *out)
+{
     const struct meta_topic *topic = meta_topic_by_id(image, r->partition.topic_id);
     if (r->partition.leader != sender) {
-        decision_cause(d, "%s-%d: broker %d has handed over to broker %d", topic->name,
-                       r->partition.partition, sender, r->partition.leader);
+        strbuf_printf(out, "%s-%d: broker %d has handed over to broker %d", topic->name,
+                      r->partition.partition, sender, r->partition.leader);
         return;
     }
-    char ids[META_REPLICAS_MAX * 12 + 1] = "";
-    for (uint32_t i = 0; i < r->partition.isr.count; i++) {
-        size_t used = strlen(ids);
-        (void)snprintf(ids + used, sizeof ids - used, "%s%d", i == 0 ? "" : ",",
-                       r->partition.isr.ids[i]);
-    }
-    decision_cause(d, "%s-%d: ISR set to %s (proposed by broker %d)", topic->name,
-                   r->partition.partition, ids, sender);
+    strbuf_printf(out, "%s-%d: ISR set to ", topic->name, r->partition.partition);
+    for (uint32_t i = 0; i < r->partition.isr.count; i++)
+        strbuf_printf(out, "%s%d", i == 0 ? "" : ",", r->partition.isr.ids[i]);
+    strbuf_printf(out, " (proposed by broker %d)", sender);
+}
+
+/* "orders-0: ISR set to 1,2,3 (proposed by broker 1): broker 3 has caught up". The simulator's
+ * oracles recognize these decisions by "propose" and "has handed over". */
+static void set_cause(const struct meta_image *image, int32_t sender, const struct reasons *reasons,
+                      struct decision *d)
+{
+    struct strbuf out = {.to = d->cause, .size = sizeof d->cause};
+    uint32_t handed_over = 0;
+    for (uint32_t i = 0; i < d->count; i++) handed_over += d->records[i].partition.leader != sender;
+
+    if (d->count == 1)
+        print_one(image, sender, &d->records[0], &out);
+    else if (handed_over == 0)
+        strbuf_printf(&out, "broker %d proposed ISR changes for %u partitions", sender, d->count);
+    else if (handed_over == d->count)
+        strbuf_printf(&out, "broker %d has handed over %u partitions", sender, d->count);
+    else
+        strbuf_printf(&out,
+                      "broker %d has handed over %u partitions, and proposed ISR changes for %u",
+                      sender, handed_over, d->count - handed_over);
+    print_reasons(reasons, &out);
 }
 
 void decide_alter_isr(const struct meta_image *image, const struct rpc_msg *request,
@@ -140,6 +204,7 @@ void decide_alter_isr(const struct meta_image *image, const struct rpc_msg *requ
     int32_t sender = request->alter_isr.id;
     const struct meta_broker *broker = meta_broker_find(image, sender);
     bool is_present = broker != NULL && broker->epoch == request->alter_isr.epoch;
+    struct reasons reasons = {0};
 
     for (uint32_t i = 0; i < request->alter_isr.count; i++) {
         const struct rpc_isr_change *change = &request->alter_isr.changes[i];
@@ -153,11 +218,13 @@ void decide_alter_isr(const struct meta_image *image, const struct rpc_msg *requ
             meta_partition_find(image, change->topic_id, change->partition);
         result->partition_epoch = p == NULL ? -1 : p->partition_epoch;
         if (result->error != KAFKA_NONE) continue;
-        if (change->successor.count > 0)
+        if (change->successor.count > 0) {
             accept_successor(image, change, d);
-        else
+        } else {
+            add_reasons(&reasons, &p->isr, change);
             accept(image, change, d);
+        }
         result->partition_epoch++;
     }
-    set_cause(image, sender, d);
+    set_cause(image, sender, &reasons, d);
 }

@@ -1,16 +1,13 @@
 /* history.h -- the recent changes of the cluster with their causes, and DescribeEvents.
  *
- * Every controller builds its history from the decisions that it applies. The shell calls:
+ * Every controller builds its history from the decisions that it applies (store.h). Only the
+ * controller that made a decision knows its duration. quorum.c calls:
  *
- *   controller_open()    c->history = history_open()
- *   on_boot_read()       history_on_boot(c), after c->committed has become the snapshot
- *   quorum_step()        history_on_raft_event(c, event), before raft_step(), with now_ms set
- *   encode_noop()        history_election_cause(c, cause), for the cause of the batch
- *   propose()            history_on_proposed(c, index), after a decision was passed to Raft
- *   apply_entry()        history_on_batch(c, term, &batch), before meta_apply(), and only if the
- *                        image is c->committed
- *   admin.c              history_describe(), for KAFKA_API_DESCRIBE_EVENTS
- *   controller_close()   history_close(c->history) */
+ *   quorum_step()   history_on_raft_event(c, event), before raft_step(), with now_ms set
+ *   encode_noop()   history_election_cause(c, cause), for the cause of the batch
+ *   propose()       history_on_proposed(c, index), after a decision was passed to Raft
+ *   apply_entry()   history_on_batch(c, term, &batch), before meta_apply(), and only if the image
+ *                   is c->committed */
 #ifndef CONTROLLER_HISTORY_HISTORY_H
 #define CONTROLLER_HISTORY_HISTORY_H
 
@@ -23,8 +20,10 @@
 #define HISTORY_CAUSE_SIZE 192
 
 struct acl_request;
+struct buf;
 struct controller;
 struct history;
+struct history_store;
 
 /* Fills the response in `arena`, and leaves out what does not fit. `access` is the client's; NULL:
  * it may describe every topic (there is no authorizer, or a broker asks for itself). Returns 0 or
@@ -36,12 +35,28 @@ MUST_USE int history_describe(struct controller *c, const struct acl_request *ac
 struct history *history_open(void);
 void history_close(struct history *h); /* NULL is allowed. */
 
+/* Reads the file of the boot job, after c->committed has become the snapshot. */
 void history_on_boot(struct controller *c);
-void history_on_raft_event(struct controller *c, const struct raft_event *event);
-void history_on_proposed(struct controller *c, uint64_t index);
+/* Returns the file that belongs to a snapshot of c->committed; NULL: it is too large. */
+struct buf *history_encode(struct controller *c);
+
+/* Before the batch is applied to c->committed. */
 void history_on_batch(struct controller *c, uint64_t term, const struct meta_batch *batch);
 
-/* Says why this controller has become the active one. */
+/* Says why this controller has become the active one. It knows that from each Raft event, before
+ * raft_step(), and from each message that transfers leadership. */
 void history_election_cause(const struct controller *c, char cause[HISTORY_CAUSE_SIZE]);
+void history_on_raft_event(struct controller *c, const struct raft_event *event);
+void history_on_transfer(struct controller *c, uint32_t from, bool is_stopping);
+
+/* A duration begins with the proposal, or with the earlier detection of its cause. It ends in the
+ * turn in which history_measure() finds that all unfenced brokers have applied the decision. */
+void history_on_proposed(struct controller *c, uint64_t index);
+void history_on_detected(struct controller *c, uint64_t index, uint64_t detected_ms);
+void history_measure(struct controller *c);
+void history_on_resigned(struct controller *c);
+
+/* For tests. */
+const struct history_store *history_store_of(const struct controller *c);
 
 #endif

@@ -1,1 +1,1 @@
-history_sources = files('history.c')
+history_sources = files('batch.c', 'file.c', 'history.c', 'query.c', 'store.c', 'summary.c')

@@ -32,6 +32,8 @@
       1, "the leader epoch does not rise with a new leader") \
     X(snapshot_forgets_elr, DEFAULT, \
       2, "snapshots of the metadata carry no eligible leader replicas (KIP-966)") \
+    X(history_misses_leader, DEFAULT, \
+      1, "the history of events misses changes of partitions that have a leader") \
     X(join_early, DEFAULT, \
       2, "a follower joins the ISR below the high watermark") \
     X(under_min_isr, DEFAULT, \

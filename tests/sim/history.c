@@ -9,12 +9,12 @@
 #include "proto/txn_marker.h"
 #include "tests/sim/grown.h"
 
-void history_open(struct history *h, struct cluster *cluster)
+void history_init(struct history *h, struct cluster *cluster)
 {
     *h = (struct history){.sim = cluster->sim, .cluster = cluster};
 }
 
-void history_close(struct history *h)
+void history_free(struct history *h)
 {
     for (uint32_t i = 0; i < h->part_count; i++) {
         free(h->parts[i].batches);

@@ -125,8 +125,8 @@ struct history {
     uint64_t acked_us;       /* Time of the last acknowledgement. */
 };
 
-void history_open(struct history *h, struct cluster *cluster);
-void history_close(struct history *h);
+void history_init(struct history *h, struct cluster *cluster);
+void history_free(struct history *h);
 
 /* Returns the partition's index in `parts`, and adds it if it is new. `name` is the topic's. */
 uint32_t history_part(struct history *h, struct uuid topic_id, const char *name, int32_t number);

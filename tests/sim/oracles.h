@@ -4,6 +4,8 @@
  *   [term]      Each term has at most one Raft leader.
  *   [metadata]  A committed entry is the same on every controller and never changes.
  *   [kept]      A voter retains every committed entry that it has made durable.
+ *   [events]    The last leader and ISR of a partition in a controller's events are those of its
+ *               image.
  *   [image]     Every controller's and shard's image equals the log applied up to its index.
  *   [isr]       ISR and ELR are disjoint subsets of the replicas. The leader is in the ISR, and
  *               no fenced broker is. A new leader was in sync or eligible. Every leader change

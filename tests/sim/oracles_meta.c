@@ -6,6 +6,8 @@
 #include "broker/state/state.h"
 #include "common/check.h"
 #include "common/crc32c.h"
+#include "controller/history/history.h"
+#include "controller/history/store.h"
 #include "tests/sim/handovers.h"
 #include "tests/sim/leases.h"
 
@@ -358,6 +360,39 @@ static void check_kept(struct oracles *o, const struct cluster_node *n, struct n
     if (has > view->kept_index) view->kept_index = has;
 }
 
+/* A history that began with the log knows every partition. One that began later knows those that
+ * have changed since. */
+static bool matches_events(const struct history_topic *events, int32_t number,
+                           const struct meta_partition *p, bool is_complete)
+{
+    const struct history_change *leader = history_last_change(events, number, HISTORY_SETS_LEADER);
+    const struct history_change *isr = history_last_change(events, number, HISTORY_SETS_ISR);
+    struct history_step step = {.isr = p->isr};
+    if (is_complete && (leader == NULL || isr == NULL)) return false;
+    if (isr != NULL) history_change_step(isr, &step);
+    return (leader == NULL || leader->leader == p->leader) && id_set_equal(&step.isr, &p->isr);
+}
+
+static void check_events(struct oracles *o, const struct cluster_node *n)
+{
+    const struct meta_image *image = controller_image(n->controller);
+    const struct history_store *store = history_store_of(n->controller);
+    if (store->index != image->index) return; /* It has just installed a snapshot. */
+
+    bool is_complete = store->event_count > 0 && TAILQ_FIRST(&store->events)->facts.index == 1;
+    for (const struct meta_topic *t = image->topics_by_name; t != NULL; t = t->by_name.next) {
+        const struct history_topic *events = history_store_topic(store, slice_of_text(t->name));
+        for (uint32_t i = 0; i < t->partition_count; i++) {
+            if (matches_events(events, (int32_t)i, &t->partitions[i], is_complete)) continue;
+            sim_violation(o->cluster->sim,
+                          "[events] the last leader or ISR of %s-%u in the events of %s is not "
+                          "that of its image at index %llu",
+                          t->name, i, sim_node_name(n->node), (unsigned long long)image->index);
+            return;
+        }
+    }
+}
+
 void oracles_check_controller(struct oracles *o, struct cluster_node *n)
 {
     const struct controller *c = n->controller;
@@ -373,5 +408,6 @@ void oracles_check_controller(struct oracles *o, struct cluster_node *n)
     check_kept(o, n, view);
     if (controller_is_leader(c)) check_term(o, n);
     check_committed(o, n, view);
+    if (view->image_index[0] != controller_image(c)->index) check_events(o, n);
     oracles_check_image(o, controller_image(c), &view->image_index[0], sim_node_name(n->node));
 }

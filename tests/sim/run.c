@@ -500,7 +500,7 @@ static void close_run(struct run *r)
     group_history_close(&r->groups);
     nemesis_close(&r->nemesis);
     oracles_close(&r->oracles);
-    history_close(&r->history);
+    history_free(&r->history);
     free(r);
     current = NULL;
 }
@@ -536,7 +536,7 @@ struct run_result run_seed(const struct cluster_options *options, const struct r
     if (o.delays_calls) o.world.on_request = on_request;
     if (out != NULL) cluster_options_print(&o, out);
     cluster_open(&r->cluster, &o);
-    history_open(&r->history, &r->cluster);
+    history_init(&r->history, &r->cluster);
     oracles_open(&r->oracles, &r->cluster, &r->history);
     if (o.access_pause_ms > 0)
         access_history_open(&r->oracles.access, &r->history, &r->oracles.committed_image);

@@ -1,0 +1,331 @@
+/* Turns a decision into an event with changes. The decision is not validated yet. */
+#include "common/canary.h"
+#include "common/text.h"
+#include "controller/history/store.h"
+#include "proto/topic_configs.h"
+
+struct reading {
+    struct history_store *store;
+    const struct meta_image *image;
+    const struct meta_batch *batch;
+    struct history_event *event;
+    uint32_t depth;
+    uint32_t kinds;  /* A bit for each kind that a record suggests. */
+    bool has_others; /* A record is of interest, and does not concern a topic. */
+    /* The topic of the last record. `known` is NULL if the image does not have it. */
+    struct uuid topic_id;
+    struct history_topic *topic;
+    const struct meta_topic *known;
+};
+
+/* If records suggest several kinds, the first one counts. */
+static const enum history_kind KINDS_BY_RANK[] = {
+    HISTORY_OTHER,    HISTORY_BROKER, HISTORY_CONTROLLER, HISTORY_TOPIC,
+    HISTORY_SECURITY, HISTORY_CONFIG, HISTORY_LEADER,     HISTORY_ISR};
+
+static bool starts_with(const char *text, const char *prefix)
+{
+    return strncmp(text, prefix, strlen(prefix)) == 0;
+}
+
+static int32_t id_of(struct slice digits)
+{
+    int64_t id;
+    return text_to_i64(digits, &id) && id >= 0 && id <= INT32_MAX ? (int32_t)id : META_NOBODY;
+}
+
+/* Reads the id of a cause like "controller 2 leads". */
+static int32_t id_after(const char *cause, const char *prefix)
+{
+    if (!starts_with(cause, prefix)) return META_NOBODY;
+    const char *at = cause + strlen(prefix);
+    return id_of(slice_of(at, strspn(at, "0123456789")));
+}
+
+static void note_kind(struct reading *r, enum history_kind kind)
+{
+    r->kinds |= 1u << kind;
+}
+
+static void note_other(struct reading *r, enum history_kind kind)
+{
+    note_kind(r, kind);
+    r->has_others = true;
+}
+
+static void note_node(struct reading *r, enum history_kind kind, int32_t id,
+                      enum history_state state)
+{
+    note_other(r, kind);
+    r->event->facts.node_id = id;
+    r->event->facts.state = (uint8_t)(id == META_NOBODY ? HISTORY_STATE_NONE : state);
+}
+
+/* ---- Topics. ---- */
+
+static struct history_topic *note_topic(struct reading *r, struct slice name)
+{
+    struct history_step step = {
+        .partition = HISTORY_WHOLE_TOPIC, .leader_before = META_NOBODY, .leader = META_NOBODY};
+    struct history_topic *topic = history_topic_add(r->store, name);
+    history_change_add(r->store, r->event, topic, &step, r->depth);
+    return topic;
+}
+
+static void on_created(struct reading *r, struct uuid id, struct slice name)
+{
+    if (name.size == 0) return;
+    note_kind(r, HISTORY_TOPIC);
+    r->topic = note_topic(r, name);
+    r->topic->is_deleted = false;
+    r->topic_id = id;
+    r->known = NULL;
+}
+
+static void on_deleted(struct reading *r, struct uuid id)
+{
+    const struct meta_topic *live = meta_topic_by_id(r->image, id);
+    const struct meta_deleted *deleted = meta_deleted_find(r->image, id);
+    if (live == NULL && deleted == NULL) return;
+
+    struct slice name = slice_of_text(live != NULL ? live->name : deleted->topic->name);
+    struct history_topic *topic = note_topic(r, name);
+    note_kind(r, HISTORY_TOPIC);
+    /* When a deletion becomes final, a newer topic may have the name. */
+    if (live == NULL && meta_topic_by_name(r->image, name) != NULL) return;
+    topic->is_deleted = true;
+    history_topic_drop_partitions(r->store, topic);
+    r->topic = NULL;
+}
+
+/* The partitions of a restored topic begin without a leader. */
+static void on_restored(struct reading *r, struct uuid id)
+{
+    const struct meta_deleted *deleted = meta_deleted_find(r->image, id);
+    if (deleted == NULL) return;
+
+    on_created(r, id, slice_of_text(deleted->topic->name));
+    for (uint32_t i = 0; i < deleted->topic->partition_count; i++) {
+        struct history_step step = {.partition = (int32_t)i,
+                                    .leader_before = META_NOBODY,
+                                    .leader = META_NOBODY,
+                                    .flags = HISTORY_SETS_LEADER | HISTORY_SETS_ISR};
+        history_change_add(r->store, r->event, r->topic, &step, r->depth);
+    }
+}
+
+/* Finds a topic that the image has, or that one of the first `count` records adds. */
+static bool select_topic(struct reading *r, struct uuid id, uint32_t count)
+{
+    if (r->topic != NULL && uuid_equal(r->topic_id, id)) return true;
+
+    const struct meta_deleted *deleted = meta_deleted_find(r->image, id);
+    struct slice name = {0};
+    r->known = meta_topic_by_id(r->image, id);
+    if (deleted != NULL) name = slice_of_text(deleted->topic->name);
+    if (r->known != NULL) name = slice_of_text(r->known->name);
+    while (name.size == 0 && count-- > 0) {
+        const struct meta_record *earlier = &r->batch->records[count];
+        if (earlier->kind == META_TOPIC && uuid_equal(earlier->topic.id, id))
+            name = earlier->topic.name;
+    }
+    r->topic_id = id;
+    r->topic = name.size == 0 ? NULL : history_topic_add(r->store, name);
+    return r->topic != NULL;
+}
+
+/* ---- Partitions. ---- */
+
+static enum history_handover requested_for(const struct reading *r)
+{
+    const char *cause = r->event->cause;
+    if (starts_with(cause, "preferred leader election")) return HISTORY_FOR_ELECTION;
+    if (starts_with(cause, "leader rebalance")) return HISTORY_FOR_BALANCE;
+    if (starts_with(cause, "broker ") && strstr(cause, "full disk") != NULL)
+        return HISTORY_FOR_FULL_DISK;
+    return HISTORY_HANDOVER_NONE;
+}
+
+static enum history_handover completed_for(const struct reading *r,
+                                           const struct meta_partition *from, int32_t partition)
+{
+    const struct meta_broker *old = meta_broker_find(r->image, from->leader);
+    if (old != NULL && old->stopping) return HISTORY_FOR_SHUTDOWN;
+    if (id_set_has(&from->removing, from->leader)) return HISTORY_FOR_REASSIGNMENT;
+    if (broker_is_drained(r->image, from->leader)) return HISTORY_FOR_DRAIN;
+
+    const struct history_change *last =
+        history_last_change(r->topic, partition, HISTORY_REQUESTS_HANDOVER | HISTORY_SETS_LEADER);
+    bool is_request = last != NULL && (last->flags & HISTORY_SETS_LEADER) == 0;
+    return is_request ? (enum history_handover)last->handover : HISTORY_HANDOVER_NONE;
+}
+
+static bool is_reassigned(const struct meta_partition *from, const struct meta_record *to)
+{
+    return !id_set_equal(&from->replicas, &to->partition.replicas) ||
+           !id_set_equal(&from->removing, &to->partition.removing) ||
+           from->replicas.ids[0] != to->partition.replicas.ids[0];
+}
+
+/* Fills the step of an existing partition. False: nothing of interest changes. */
+static bool compare(struct reading *r, const struct meta_partition *from,
+                    const struct meta_record *to, struct history_step *step)
+{
+    step->leader_before = from->leader;
+    step->isr_before = from->isr;
+    step->flags = from->leader != step->leader ? HISTORY_SETS_LEADER : 0;
+    if (!id_set_equal(&from->isr, &step->isr)) step->flags |= HISTORY_SETS_ISR;
+
+    bool has_other_successor = !id_set_equal(&from->successor, &to->partition.successor);
+    if (has_other_successor && to->partition.successor.count > 0) {
+        step->flags |= HISTORY_REQUESTS_HANDOVER;
+        step->handover = (uint8_t)requested_for(r);
+    }
+    if (id_set_has(&from->successor, step->leader))
+        step->handover = (uint8_t)completed_for(r, from, step->partition);
+
+    bool is_recovering = step->leader == META_NOBODY &&
+                         !id_set_equal(&from->last_known_elr, &to->partition.last_known_elr);
+    if (from->leader != step->leader || has_other_successor || is_recovering)
+        note_kind(r, HISTORY_LEADER);
+    else if (step->flags != 0 || !id_set_equal(&from->offline, &to->partition.offline))
+        note_kind(r, HISTORY_ISR);
+    else if (is_reassigned(from, to))
+        note_kind(r, HISTORY_TOPIC);
+    else
+        return false;
+    return true;
+}
+
+static void on_partition(struct reading *r, uint32_t position)
+{
+    const struct meta_record *to = &r->batch->records[position];
+    if (to->partition.partition < 0 || !select_topic(r, to->partition.topic_id, position)) return;
+
+    struct history_step step = {.partition = to->partition.partition,
+                                .leader_before = META_NOBODY,
+                                .leader = to->partition.leader,
+                                .flags = HISTORY_SETS_LEADER | HISTORY_SETS_ISR,
+                                .isr = to->partition.isr};
+    if (r->known == NULL || (uint32_t)step.partition >= r->known->partition_count)
+        note_kind(r, HISTORY_TOPIC);
+    else if (!compare(r, &r->known->partitions[step.partition], to, &step))
+        return;
+    if (CANARY(history_misses_leader) && step.leader_before != META_NOBODY) return;
+    history_change_add(r->store, r->event, r->topic, &step, r->depth);
+}
+
+/* ---- Other records. ---- */
+
+static void on_broker_state(struct reading *r, const struct meta_record *to)
+{
+    const struct meta_broker *b = meta_broker_find(r->image, to->broker_state.id);
+    enum history_state state = HISTORY_STATE_NONE;
+    if (b != NULL && b->fenced != to->broker_state.fenced)
+        state = b->fenced ? HISTORY_UNFENCED : HISTORY_FENCED;
+    else if (b != NULL && !b->stopping && to->broker_state.stopping)
+        state = HISTORY_STOPPING;
+    note_node(r, HISTORY_BROKER, to->broker_state.id, state);
+}
+
+static void on_config(struct reading *r, const struct meta_record *to)
+{
+    struct slice name = to->config.name;
+    note_kind(r, HISTORY_CONFIG);
+    if (to->config.type == CONFIG_RESOURCE_TOPIC && name.size > 0) {
+        (void)note_topic(r, name);
+        return;
+    }
+    r->has_others = true;
+    int32_t id = to->config.type == CONFIG_RESOURCE_BROKER ? id_of(name) : META_NOBODY;
+    if (id == META_NOBODY) return;
+
+    bool is_drained = slice_equal(to->config.value, slice_of_text("true"));
+    if (slice_equal(to->config.key, slice_of_text(BROKER_DRAINED)))
+        note_node(r, HISTORY_BROKER, id, is_drained ? HISTORY_DRAINED : HISTORY_UNDRAINED);
+    else if (r->event->facts.node_id == META_NOBODY)
+        r->event->facts.node_id = id;
+}
+
+static void on_record(struct reading *r, uint32_t position)
+{
+    const struct meta_record *to = &r->batch->records[position];
+    int32_t controller = META_NOBODY;
+    if (to->kind == META_NOOP || to->kind == META_VOTERS)
+        controller = id_after(r->event->cause, "controller ");
+
+    switch (to->kind) {
+    case META_NOOP: note_node(r, HISTORY_CONTROLLER, controller, HISTORY_ACTIVE); return;
+    case META_VOTERS: note_node(r, HISTORY_CONTROLLER, controller, HISTORY_STATE_NONE); return;
+    case META_CLUSTER: note_other(r, HISTORY_OTHER); return;
+    case META_FEATURE: note_other(r, HISTORY_CONFIG); return;
+    case META_BROKER: note_node(r, HISTORY_BROKER, to->broker.id, HISTORY_REGISTERED); return;
+    case META_BROKER_STATE: on_broker_state(r, to); return;
+    case META_BROKER_REMOVED:
+        note_node(r, HISTORY_BROKER, to->broker_removed.id, HISTORY_REMOVED);
+        return;
+    case META_TOPIC: on_created(r, to->topic.id, to->topic.name); return;
+    case META_TOPIC_DELETED: on_deleted(r, to->topic_deleted.id); return;
+    case META_TOPIC_SOFT_DELETED: on_deleted(r, to->topic_soft_deleted.id); return;
+    case META_TOPIC_RESTORED: on_restored(r, to->topic_restored.id); return;
+    case META_PARTITION: on_partition(r, position); return;
+    case META_CONFIG: on_config(r, to); return;
+    case META_PRODUCER_IDS: return;
+    case META_SECURITY_KINDS: note_other(r, HISTORY_SECURITY); return;
+    }
+}
+
+/* ---- The event. ---- */
+
+static void count_changes(struct history_event *e)
+{
+    struct history_facts *f = &e->facts;
+    const struct history_change *c;
+    TAILQ_FOREACH(c, &e->changes, link)
+    {
+        if ((c->flags & (HISTORY_SETS_LEADER | HISTORY_SETS_ISR)) == 0) continue;
+        f->change_count++;
+        if (c->leader == c->leader_before) {
+            f->shrunk_count += c->isr_count < c->before_count;
+        } else if (c->leader == META_NOBODY) {
+            f->lost_count++;
+        } else if (c->leader_before == META_NOBODY) {
+            f->elected_count += f->kind != HISTORY_TOPIC;
+        } else {
+            bool is_same = f->moved_count++ == 0 || f->handover == c->handover;
+            f->handover = is_same ? c->handover : HISTORY_HANDOVER_NONE;
+        }
+    }
+}
+
+static uint32_t depth_of(const struct meta_image *image)
+{
+    uint32_t depth = HISTORY_CHANGES_SHARED / (image->partition_count + image->topic_count + 1);
+    if (depth < HISTORY_DEPTH_MIN) return HISTORY_DEPTH_MIN;
+    return depth < HISTORY_DEPTH_MAX ? depth : HISTORY_DEPTH_MAX;
+}
+
+void history_store_add(struct history_store *s, const struct meta_image *image, uint64_t term,
+                       const struct meta_batch *batch)
+{
+    history_store_seek(s, image->index);
+    if (s->oldest_ms == 0) s->oldest_ms = batch->wall_ms;
+    struct history_facts facts = {.index = ++s->index,
+                                  .term = term,
+                                  .wall_ms = batch->wall_ms,
+                                  .node_id = META_NOBODY,
+                                  .duration_ms = -1};
+    struct history_event *e = history_event_begin(s, &facts, batch->cause);
+    struct reading r = {
+        .store = s, .image = image, .batch = batch, .event = e, .depth = depth_of(image)};
+    for (uint32_t i = 0; i < batch->count; i++) on_record(&r, i);
+
+    for (size_t i = sizeof KINDS_BY_RANK / sizeof KINDS_BY_RANK[0]; i-- > 0;) {
+        if (r.kinds & 1u << KINDS_BY_RANK[i]) e->facts.kind = (uint8_t)KINDS_BY_RANK[i];
+    }
+    if (strstr(e->cause, " reported disk states") != NULL && !r.has_others)
+        e->facts.node_id = id_after(e->cause, "broker ");
+    e->facts.is_of_topics = !r.has_others;
+    count_changes(e);
+    history_event_end(s, e, r.kinds != 0);
+}

@@ -1,0 +1,61 @@
+#include "controller/history/summary.h"
+
+#define NAME_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"
+
+static const char *const HANDOVER_TEXTS[HISTORY_HANDOVER_COUNT] = {
+    [HISTORY_HANDOVER_NONE] = "",
+    [HISTORY_FOR_SHUTDOWN] = "the old leader shuts down",
+    [HISTORY_FOR_DRAIN] = "the old leader is drained",
+    [HISTORY_FOR_REASSIGNMENT] = "a reassignment removes the old leader",
+    [HISTORY_FOR_ELECTION] = "a client requested the preferred leader",
+    [HISTORY_FOR_BALANCE] = "the leader rebalance chose the preferred leader",
+    [HISTORY_FOR_FULL_DISK] = "the disk of the old leader is full"};
+
+void history_print_handover(uint8_t handover, struct strbuf *out)
+{
+    strbuf_printf(out, "%s", HANDOVER_TEXTS[handover]);
+}
+
+static void print_count(uint32_t count, const char *of_one, const char *of_many, struct strbuf *out)
+{
+    if (count == 1) strbuf_printf(out, "; 1 %s", of_one);
+    if (count > 1) strbuf_printf(out, "; %u %s", count, of_many);
+}
+
+void history_print_effects(const struct history_facts *f, struct strbuf *out)
+{
+    if (f->handover != HISTORY_HANDOVER_NONE && f->kind == HISTORY_LEADER)
+        strbuf_printf(out, " (%s)", HANDOVER_TEXTS[f->handover]);
+    print_count(f->moved_count, "partition moved", "partitions moved", out);
+    if (f->moved_count > 0 && f->duration_ms >= 0) strbuf_printf(out, " in %d ms", f->duration_ms);
+    print_count(f->lost_count, "partition lost its leader", "partitions lost their leader", out);
+    print_count(f->elected_count, "partition got a leader", "partitions got a leader", out);
+    if (f->kind == HISTORY_BROKER) print_count(f->shrunk_count, "ISR shrank", "ISRs shrank", out);
+    if (f->state == HISTORY_ACTIVE && f->duration_ms >= 0)
+        strbuf_printf(out, "; the change took %d ms", f->duration_ms);
+}
+
+struct slice history_name_in_cause(const struct history_event *e, bool *is_group)
+{
+    static const char group[] = "configuration of group ", changed[] = " changed";
+    static const char topic[] = "topic ";
+    *is_group = strncmp(e->cause, group, strlen(group)) == 0;
+    if (*is_group) {
+        const char *name = e->cause + strlen(group);
+        size_t size = strlen(name);
+        bool is_complete =
+            size > strlen(changed) && strcmp(name + size - strlen(changed), changed) == 0;
+        return slice_of(name, is_complete ? size - strlen(changed) : size);
+    }
+    /* These causes have names of users, which may contain anything. */
+    if (e->facts.kind == HISTORY_SECURITY) return (struct slice){0};
+
+    size_t size = strspn(e->cause, NAME_CHARACTERS);
+    const char *hyphen = memrchr(e->cause, '-', size);
+    if (hyphen != NULL && e->cause[size] == ':')
+        return slice_of(e->cause, (size_t)(hyphen - e->cause));
+
+    const char *word = strstr(e->cause, topic);
+    if (word == NULL) return (struct slice){0};
+    return slice_of(word + strlen(topic), strspn(word + strlen(topic), NAME_CHARACTERS));
+}

@@ -1,0 +1,21 @@
+/* summary.h -- the texts of an event. Pure. */
+#ifndef CONTROLLER_HISTORY_SUMMARY_H
+#define CONTROLLER_HISTORY_SUMMARY_H
+
+#include "common/strbuf.h"
+#include "controller/history/store.h"
+
+#define HISTORY_HANDOVER_TEXT_SIZE 64
+
+/* Appends what follows the cause in the summary: "; 14 partitions moved in 11 ms". */
+void history_print_effects(const struct history_facts *facts, struct strbuf *out);
+
+/* Appends the text of an enum history_handover. */
+void history_print_handover(uint8_t handover, struct strbuf *out);
+
+/* Returns the part of the cause that is the name of a topic or group; empty: there is none. A cause
+ * has at most one name, in one of the forms "NAME-7: ", "topic NAME" and "configuration of group
+ * NAME changed". */
+struct slice history_name_in_cause(const struct history_event *event, bool *is_group);
+
+#endif
