@@ -32,13 +32,18 @@ static void end_attempt(struct session *s)
     s->error_count = 0;
 }
 
+void session_close(struct session *s)
+{
+    end_attempt(s);
+    wire_close(&s->any);
+    *s = (struct session){0};
+}
+
 int session_finish(struct session *s)
 {
     (void)fflush(stdout); /* The error follows the partial result. */
     int status = s->error == NULL ? EXIT_OK : fail("%s", s->error);
-    end_attempt(s);
-    wire_close(&s->any);
-    *s = (struct session){0};
+    session_close(s);
     return status;
 }
 

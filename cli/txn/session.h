@@ -32,6 +32,7 @@ bool session_attempt(struct session *s);
 
 /* Prints the error, if any, closes the session and returns the exit status. */
 int session_finish(struct session *s);
+void session_close(struct session *s); /* Prints nothing. */
 
 /* Record an error that is temporary, or final. */
 void session_fail(struct session *s, const char *format, ...) __attribute__((format(printf, 2, 3)));

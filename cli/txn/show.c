@@ -216,42 +216,45 @@ void txn_show_hanging(struct session *s, const struct txn_command *c)
     open_txns_close(&list);
 }
 
-static void print_partition(const struct txn_command *c, const struct open_txns *list,
-                            int64_t stable, int64_t watermark)
+/* ---- One partition ---- */
+
+void txn_partition_find(struct session *s, char *topic, int32_t partition,
+                        struct txn_partition *out)
 {
-    const char *topic = c->scope.topics[0];
-    if (c->json) {
-        print_and_free(json_pack("{s:s, s:i, s:I, s:I, s:o}", "topic", topic, "partition",
-                                 c->scope.partition, "last_stable_offset", (json_int_t)stable,
-                                 "high_watermark", (json_int_t)watermark, "transactions",
-                                 open_list_json(list)));
-        return;
+    struct open_scope scope = {.topics = &topic, .topic_count = 1, .partition = partition};
+    out->stable = out->watermark = -1;
+    while (session_attempt(s)) {
+        open_txns_find(s, &scope, &out->open);
+        const json_t *row = json_array_get(out->open.view.partitions, 0);
+        /* In this order, records that arrive meanwhile do not look unstable. */
+        out->watermark = row != NULL ? session_end_offset(s, row, false) : -1;
+        out->stable = out->watermark >= 0 ? session_end_offset(s, row, true) : -1;
     }
-    printf("%s/%d: last stable offset %" PRId64 ", high watermark %" PRId64 "\n", topic,
-           c->scope.partition, stable, watermark);
-    if (list->count > 0) {
+    if (out->watermark < out->stable) out->watermark = out->stable;
+    out->is_known = out->stable >= 0 && (s->error == NULL || out->open.count > 0);
+}
+
+void txn_partition_json(const struct txn_partition *p, json_t *object)
+{
+    json_object_set_new(object, "last_stable_offset", json_known(p->stable));
+    json_object_set_new(object, "high_watermark", json_known(p->watermark));
+    json_object_set_new(object, "transactions",
+                        p->is_known ? open_list_json(&p->open) : json_null());
+}
+
+void txn_partition_print(const char *topic, int32_t partition, const struct txn_partition *p)
+{
+    if (!p->is_known) return;
+
+    printf("%s/%d: last stable offset %" PRId64 ", high watermark %" PRId64 "\n", topic, partition,
+           p->stable, p->watermark);
+    if (p->open.count > 0) {
         puts("Consumers with read_committed cannot read past the first open transaction:");
-    } else if (stable < watermark) {
+    } else if (p->stable < p->watermark) {
         puts("The transaction at the last stable offset has ended. Consumers with read_committed "
              "continue when its marker is replicated.");
     } else {
         puts("No transaction holds back consumers.");
     }
-    for (size_t i = 0; i < list->count; i++) print_open(&list->items[i]);
-}
-
-void txn_show_partition(struct session *s, const struct txn_command *c)
-{
-    struct open_txns list = {0};
-    int64_t stable = -1, watermark = -1;
-    while (session_attempt(s)) {
-        open_txns_find(s, &c->scope, &list);
-        const json_t *row = json_array_get(list.view.partitions, 0);
-        /* In this order, records that arrive meanwhile do not look unstable. */
-        watermark = row != NULL ? session_end_offset(s, row, false) : -1;
-        stable = watermark >= 0 ? session_end_offset(s, row, true) : -1;
-    }
-    if (stable >= 0 && (s->error == NULL || list.count > 0))
-        print_partition(c, &list, stable, watermark > stable ? watermark : stable);
-    open_txns_close(&list);
+    for (size_t i = 0; i < p->open.count; i++) print_open(&p->open.items[i]);
 }

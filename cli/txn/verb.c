@@ -105,13 +105,3 @@ int verb_txn(int argc, char **argv)
     strings_close(&operands);
     return status;
 }
-
-int why_partition(const char *bootstrap, uint32_t timeout_ms, char *topic, int32_t partition,
-                  bool json)
-{
-    struct session s;
-    session_init(&s, bootstrap, timeout_ms);
-    struct open_scope scope = {.topics = &topic, .topic_count = 1, .partition = partition};
-    txn_show_partition(&s, &(struct txn_command){.scope = scope, .json = json});
-    return session_finish(&s);
-}

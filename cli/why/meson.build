@@ -1,1 +1,1 @@
-why_sources = files('verb.c')
+why_sources = files('events.c', 'group.c', 'nodes.c', 'replicas.c', 'report.c', 'topics.c', 'verb.c')

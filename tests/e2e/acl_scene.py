@@ -231,7 +231,13 @@ RestoreTopics: list all
 """ + "".join(f"""RestoreTopics: {title}
   none,Describe  0  x=29[error_message="Topic authorization failed."]
   exact  0  x=3
-""" for title in ("restore", "purge", "replace"))
+""" for title in ("restore", "purge", "replace")) + "".join(f"""{api}
+  none,deny-1  0  =31[error_message=<text>]
+  exact  0  =0
+""" for api in ("DescribeEvents", "DescribeNode", "DescribeActivity")) + """DescribeEvents: of a topic
+  some  0  =29
+  exact  0  =0
+"""
 
 
 def expected():

@@ -1,0 +1,110 @@
+#include "cli/why/events.h"
+
+#include "proto/kafka_apis.h"
+#include "proto/kafka_errors.h"
+#include "proto/msg/describe_events.h"
+
+#define CHANGES_MAX 100 /* Of one event. */
+#define NO_CONTROLLER "no active controller answers; is a majority of the controllers up?"
+
+static json_t *json_slice(struct slice text)
+{
+    return text.size == 0 ? json_null() : json_readable((const char *)text.data, text.size);
+}
+
+static json_t *json_known(int64_t value)
+{
+    return value < 0 ? json_null() : json_integer(value);
+}
+
+static json_t *event_json(const struct cluster_event *e, int64_t now_ms)
+{
+    json_t *changes = json_array();
+    const struct event_change *c = e->changes.items;
+    for (int32_t i = 0; i < e->changes.count; i++) {
+        json_array_append_new(changes,
+                              json_pack("{s:o, s:i, s:i, s:i, s:o, s:o, s:o}", "topic",
+                                        json_slice(c[i].topic), "partition", c[i].partition,
+                                        "leader_before", c[i].leader_before, "leader", c[i].leader,
+                                        "isr_before", json_ids(c[i].isr_before), "isr",
+                                        json_ids(c[i].isr), "handover", json_slice(c[i].handover)));
+    }
+    json_int_t age_ms = e->wall_ms >= 0 && now_ms > e->wall_ms ? now_ms - e->wall_ms : 0;
+    return json_pack("{s:I, s:I, s:I, s:I, s:o, s:o, s:o, s:o, s:o, s:o, s:i, s:o}", "index",
+                     (json_int_t)e->index, "term", (json_int_t)e->term, "wall_ms",
+                     (json_int_t)e->wall_ms, "age_ms", age_ms, "kind", json_slice(e->kind),
+                     "node_id", json_known(e->node_id), "node_state", json_slice(e->node_state),
+                     "cause", json_slice(e->cause), "summary", json_slice(e->summary),
+                     "duration_ms", json_known(e->duration_ms), "change_count", e->change_count,
+                     "changes", changes);
+}
+
+static void set_unknown(struct why_report *r, enum events_state state, const char *why)
+{
+    r->events_state = state;
+    r->events_error = copy_text(why);
+}
+
+static void note_failure(struct why_report *r, int rc, int16_t error)
+{
+    /* A broker closes the connection after a request that it does not know. */
+    if (rc == -ERR_DENIED)
+        set_unknown(r, EVENTS_UNSUPPORTED,
+                    "the broker closed the connection; it may run an earlier version, which does "
+                    "not serve events");
+    else if (rc == -ERR_AGAIN || (rc == 0 && error == KAFKA_NOT_CONTROLLER) ||
+             (rc == 0 && error == KAFKA_REQUEST_TIMED_OUT))
+        set_unknown(r, EVENTS_NO_CONTROLLER, NO_CONTROLLER);
+    else if (rc != 0)
+        set_unknown(r, EVENTS_NO_CONTROLLER, wire_error_text(rc));
+    else if (error == KAFKA_UNSUPPORTED_VERSION)
+        set_unknown(r, EVENTS_UNSUPPORTED,
+                    "the active controller runs an earlier version, which keeps no events");
+    else if (error == KAFKA_CLUSTER_AUTHORIZATION_FAILED)
+        set_unknown(r, EVENTS_DENIED, "events need the operation Describe on the cluster");
+    else
+        set_unknown(r, EVENTS_DENIED, kafka_error_text(error));
+}
+
+static struct slice slice_or_absent(const char *text)
+{
+    return text != NULL ? slice_of_text(text) : (struct slice){0};
+}
+
+json_t *events_request(struct why_report *r, struct events_filter filter)
+{
+    if (r->events_state != EVENTS_AVAILABLE) return NULL;
+
+    struct describe_events_request q = {.limit = filter.limit > 0 ? (int32_t)filter.limit : 1,
+                                        .change_limit = CHANGES_MAX,
+                                        .topic = slice_or_absent(filter.topic),
+                                        .partition = filter.partition,
+                                        .node_id = filter.node_id,
+                                        .kind = slice_or_absent(filter.kind)};
+    struct describe_events_response a = {0};
+    struct wire wire;
+    json_t *events = NULL;
+    why_wire_init(r, NULL, &wire);
+    int rc = wire_call(&wire, KAFKA_API_DESCRIBE_EVENTS, 0, &q, &a);
+    if (rc == 0 && a.error_code == KAFKA_NONE) {
+        const struct cluster_event *items = a.events.items;
+        r->now_ms = a.wall_ms;
+        r->oldest_ms = a.oldest_ms;
+        events = json_array();
+        for (int32_t i = 0; i < a.events.count; i++)
+            json_array_append_new(events, event_json(&items[i], a.wall_ms));
+    } else {
+        note_failure(r, rc, a.error_code);
+    }
+    wire_close(&wire);
+    return events;
+}
+
+const json_t *events_with_state(const json_t *events, const char *state)
+{
+    for (size_t i = 0; i < json_array_size(events); i++) {
+        const json_t *event = json_array_get(events, i);
+        if (strcmp(text_in(event, "node_state"), state) == 0) return event;
+    }
+    return NULL;
+}

@@ -1,0 +1,25 @@
+/* events.h -- asks the active controller for events (DescribeEvents), through a broker. */
+#ifndef CLI_WHY_EVENTS_H
+#define CLI_WHY_EVENTS_H
+
+#include "cli/why/report.h"
+
+#define EVENTS_ALL 1000
+#define ANY_NUMBER (-1)
+
+struct events_filter {
+    const char *topic; /* NULL: any. */
+    const char *kind;  /* NULL: any. */
+    int32_t partition;
+    int32_t node_id;
+    int64_t limit;
+};
+
+/* Returns events with the keys of the response, and age_ms; the caller owns them. NULL: the report
+ * has the reason, and later calls do not ask again. */
+json_t *events_request(struct why_report *r, struct events_filter filter);
+
+/* Returns the newest event with that node_state, or NULL. */
+const json_t *events_with_state(const json_t *events, const char *state);
+
+#endif

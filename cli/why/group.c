@@ -1,0 +1,157 @@
+/* `jackdaw why group NAME`: the reason of the group's last rebalance, from its coordinator. */
+#include <stdlib.h>
+
+#include "cli/clock.h"
+#include "cli/group_wire.h"
+#include "cli/why/subjects.h"
+#include "proto/kafka_apis.h"
+#include "proto/kafka_errors.h"
+#include "proto/msg/describe_groups.h"
+
+#define DESCRIBE_VERSION 5
+#define RETRY (-1)
+#define SAME_STATE(s, text) slice_equal((s), slice_of_text(text))
+#define TEXT(s) (int)(s).size, (const char *)slice_or_empty(s).data
+
+struct rebalance {
+    struct slice why;
+    int64_t age_ms;  /* -1: there was none. */
+    int64_t took_ms; /* -1: unknown. */
+    bool is_in_progress;
+};
+
+static json_t *json_slice(struct slice text)
+{
+    return json_readable((const char *)slice_or_empty(text).data, text.size);
+}
+
+static void explain_rebalance(struct why_report *r, struct rebalance last)
+{
+    char when[WHEN_SIZE];
+    json_object_set_new(r->facts, "rebalancing", json_boolean(last.is_in_progress));
+    if (last.age_ms < 0) {
+        why_say(r, "No rebalance since this broker became the coordinator.");
+        json_object_set_new(r->facts, "last_rebalance", json_null());
+        return;
+    }
+    bool has_duration = !last.is_in_progress && last.took_ms >= 0;
+    json_int_t wall_ms = r->now_ms - last.age_ms;
+    why_say(r, "Last rebalance %.1f s ago: %.*s", (double)last.age_ms / 1000, TEXT(last.why));
+    if (last.is_in_progress) why_say(r, "The rebalance is still in progress.");
+    if (has_duration) why_say(r, "The rebalance took %.1f s.", (double)last.took_ms / 1000);
+    why_say(r, "It began at %s.", why_when(r, wall_ms, when));
+    json_object_set_new(r->facts, "last_rebalance",
+                        json_pack("{s:o, s:I, s:I, s:o}", "cause", json_slice(last.why), "wall_ms",
+                                  wall_ms, "age_ms", (json_int_t)last.age_ms, "duration_ms",
+                                  has_duration ? json_integer(last.took_ms) : json_null()));
+}
+
+static void set_facts(struct why_report *r, const char *type, struct slice state, int32_t epoch,
+                      int32_t member_count)
+{
+    json_set_text(r->facts, "type", type);
+    json_object_set_new(r->facts, "state", json_slice(state));
+    json_object_set_new(r->facts, "epoch", json_integer(epoch));
+    json_object_set_new(r->facts, "member_count", json_integer(member_count));
+    json_object_set_new(r->facts, "waiting_for", json_array());
+}
+
+static void explain_classic(struct why_report *r, const char *group, const char *coordinator,
+                            const struct describe_groups_response_group *g)
+{
+    bool is_rebalancing = SAME_STATE(g->group_state, "PreparingRebalance") ||
+                          SAME_STATE(g->group_state, "CompletingRebalance");
+    why_say(r, "%s: %.*s, generation %d, %d members, coordinator %s", group, TEXT(g->group_state),
+            g->generation, g->members.count, coordinator);
+    set_facts(r, "classic", g->group_state, g->generation, g->members.count);
+    explain_rebalance(r, (struct rebalance){g->why, g->why_age_ms,
+                                            g->members.count > 0 ? g->rebalance_took_ms : -1,
+                                            is_rebalancing});
+}
+
+/* A group of the consumer protocol. Names the members that have not completed the rebalance. */
+static void explain_consumers(struct why_report *r, const char *group, const char *coordinator,
+                              const struct consumer_group_describe_group *g)
+{
+    bool is_rebalancing =
+        SAME_STATE(g->group_state, "Assigning") || SAME_STATE(g->group_state, "Reconciling");
+    why_say(r, "%s: %.*s, epoch %d, %d members, consumer protocol, coordinator %s", group,
+            TEXT(g->group_state), g->group_epoch, g->members.count, coordinator);
+    set_facts(r, "consumer", g->group_state, g->group_epoch, g->members.count);
+    explain_rebalance(r, (struct rebalance){g->why, g->why_age_ms,
+                                            g->members.count > 0 ? g->rebalance_took_ms : -1,
+                                            is_rebalancing});
+    const struct consumer_group_describe_member *m = g->members.items;
+    for (int32_t i = 0; is_rebalancing && i < g->members.count; i++) {
+        if (m[i].member_epoch == g->group_epoch) continue;
+        why_say(r, "  waiting for member %.*s (client %.*s at %.*s), which is at epoch %d",
+                TEXT(m[i].member_id), TEXT(m[i].client_id), TEXT(m[i].client_host),
+                m[i].member_epoch);
+        json_array_append_new(json_object_get(r->facts, "waiting_for"),
+                              json_pack("{s:o, s:o, s:o, s:i}", "member_id",
+                                        json_slice(m[i].member_id), "client_id",
+                                        json_slice(m[i].client_id), "host",
+                                        json_slice(m[i].client_host), "epoch", m[i].member_epoch));
+    }
+}
+
+static int describe_consumers(struct why_report *r, const char *coordinator, const char *group)
+{
+    struct wire wire;
+    struct consumer_group_describe_group g;
+    bool ok = group_consumer_describe(&wire, coordinator, r->o->timeout_ms, group, &g);
+    r->now_ms = clock_wall_ms();
+    if (ok) explain_consumers(r, group, coordinator, &g);
+    wire_close(&wire);
+    return ok ? EXIT_OK : EXIT_FAILED;
+}
+
+static int describe(struct why_report *r, const char *coordinator, const char *group,
+                    uint64_t end_ms)
+{
+    struct describe_groups_request q;
+    struct describe_groups_response a;
+    struct slice name = slice_of_text(group);
+    kafka_defaults(&schema_describe_groups_request, &q);
+    q.groups = (struct array){.items = &name, .count = 1};
+    q.include_why = true;
+    struct wire wire;
+    wire_init(&wire, coordinator, r->o->timeout_ms);
+    int rc = wire_call(&wire, KAFKA_API_DESCRIBE_GROUPS, DESCRIBE_VERSION, &q, &a);
+    int status = EXIT_OK;
+    r->now_ms = clock_wall_ms();
+    const struct describe_groups_response_group *g = a.groups.items;
+    if (rc == 0 && a.groups.count != 1) rc = -ERR_MALFORMED;
+    if (rc != 0) {
+        status = fail("%s does not answer: %s", coordinator, wire_error_text(rc));
+    } else if (group_may_retry(g->error_code, end_ms)) {
+        status = RETRY;
+    } else if (g->error_code != KAFKA_NONE) {
+        status = fail("%s: %s", group, kafka_error_text(g->error_code));
+    } else if (SAME_STATE(g->group_state, "Dead")) {
+        status = describe_consumers(r, coordinator, group);
+    } else {
+        explain_classic(r, group, coordinator, g);
+    }
+    wire_close(&wire);
+    return status;
+}
+
+int explain_group(struct why_report *r, const char *group)
+{
+    uint64_t end_ms = clock_ms() + r->o->timeout_ms;
+    int status;
+    json_set_text(r->facts, "group", group);
+    do {
+        char *coordinator = group_coordinator(r->o->bootstrap, r->o->timeout_ms, group);
+        json_set_text(r->facts, "coordinator", coordinator);
+        status = coordinator != NULL ? describe(r, coordinator, group, end_ms) : EXIT_FAILED;
+        free(coordinator);
+    } while (status == RETRY);
+    if (status != EXIT_OK) return status;
+
+    why_print_answer(r);
+    json_object_set(r->facts, "answer", r->answer);
+    if (r->o->json) json_print(r->facts);
+    return EXIT_OK;
+}

@@ -1,0 +1,265 @@
+#include "cli/why/report.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <time.h>
+
+#include "cli/clock.h"
+#include "common/check.h"
+#include "common/strbuf.h"
+#include "common/text.h"
+
+#define AGE_SIZE 24
+#define TIME_SIZE 48
+#define OPTIONAL_SHARE 4 /* Of the timeout. A wire tries a request twice. */
+
+void why_init(struct why_report *r, const struct why_options *o)
+{
+    *r = (struct why_report){
+        .o = o, .facts = json_object(), .answer = json_array(), .now_ms = clock_wall_ms()};
+    wire_init(&r->wire, o->bootstrap, o->timeout_ms);
+}
+
+void why_close(struct why_report *r)
+{
+    wire_close(&r->wire);
+    view_close(&r->view);
+    json_decref(r->brokers);
+    json_decref(r->facts);
+    json_decref(r->answer);
+    json_decref(r->events);
+    free(r->events_error);
+    *r = (struct why_report){0};
+}
+
+bool why_view(struct why_report *r, char *topic)
+{
+    view_close(&r->view);
+    json_decref(r->brokers);
+    r->brokers = NULL;
+    int rc = view_open(&r->view, &r->wire, &topic, topic != NULL);
+    if (rc == 0) rc = view_brokers(&r->view, &r->wire, &r->brokers);
+    if (rc != 0) (void)fail("no broker at %s answers: %s", r->o->bootstrap, wire_error_text(rc));
+    return rc == 0;
+}
+
+void why_wire_init(const struct why_report *r, const json_t *broker, struct wire *w)
+{
+    const struct strings *servers = &r->wire.servers;
+    uint32_t timeout_ms = r->o->timeout_ms / OPTIONAL_SHARE;
+    if (broker != NULL)
+        broker_wire_init(w, broker, timeout_ms);
+    else
+        wire_init(w, servers->items[(r->wire.next + servers->count - 1) % servers->count],
+                  timeout_ms);
+}
+
+/* ---- Texts. ---- */
+
+static char *format_list(const char *format, va_list args) __attribute__((format(printf, 1, 0)));
+
+static char *format_list(const char *format, va_list args)
+{
+    char *text = NULL;
+    int size = vasprintf(&text, format, args);
+    CHECK(size >= 0);
+    return text;
+}
+
+/* Controls, and the characters that are invisible or change the direction of text. */
+static bool needs_escape(uint32_t c)
+{
+    return c < ' ' || (c >= 0x7F && c <= 0x9F) || c == 0x61C || (c >= 0x200B && c <= 0x200F) ||
+           (c >= 0x2028 && c <= 0x202E) || (c >= 0x2060 && c <= 0x206F) || c == 0xFEFF ||
+           c == 0xFFFD;
+}
+
+void why_print_line(const char *format, ...)
+{
+    va_list args;
+    va_start(args, format);
+    char *text = format_list(format, args);
+    va_end(args);
+
+    const uint8_t *at = (const uint8_t *)text, *end = at + strlen(text);
+    while (at < end) {
+        const uint8_t *first = at;
+        uint32_t c = text_next_character(&at, end);
+        if (needs_escape(c))
+            printf("\\u%04x", c);
+        else
+            (void)fwrite(first, 1, (size_t)(at - first), stdout);
+    }
+    putchar('\n');
+    free(text);
+}
+
+void why_say(struct why_report *r, const char *format, ...)
+{
+    va_list args;
+    va_start(args, format);
+    char *text = format_list(format, args);
+    va_end(args);
+    json_array_append_new(r->answer, json_readable(text, strlen(text)));
+    free(text);
+}
+
+void why_cause(struct why_report *r, const json_t *event)
+{
+    if (event != NULL) why_say(r, "  Cause: %s", text_in(event, "summary"));
+}
+
+static const char *time_text(int64_t wall_ms, char out[TIME_SIZE])
+{
+    time_t seconds = (time_t)(wall_ms / 1000);
+    struct tm local;
+    char day[24], zone[16];
+    tzset();
+    if (wall_ms < 0 || localtime_r(&seconds, &local) == NULL ||
+        strftime(day, sizeof day, "%Y-%m-%d %H:%M:%S", &local) == 0)
+        return "an unknown time";
+    if (strftime(zone, sizeof zone, "%Z", &local) == 0) zone[0] = 0;
+    (void)snprintf(out, TIME_SIZE, "%s.%03d %s", day, (int)(wall_ms % 1000), zone);
+    return out;
+}
+
+static const char *age_text(const struct why_report *r, int64_t wall_ms, char out[AGE_SIZE])
+{
+    long long ms = wall_ms >= 0 && r->now_ms > wall_ms ? r->now_ms - wall_ms : 0, s = ms / 1000;
+    if (s < 10)
+        (void)snprintf(out, AGE_SIZE, "%lld.%lld s", s, ms % 1000 / 100);
+    else if (s < 120)
+        (void)snprintf(out, AGE_SIZE, "%lld s", s);
+    else if (s < 2 * 3600)
+        (void)snprintf(out, AGE_SIZE, "%lld min", s / 60);
+    else if (s < 48 * 3600)
+        (void)snprintf(out, AGE_SIZE, "%lld h", s / 3600);
+    else
+        (void)snprintf(out, AGE_SIZE, "%lld days", s / 86400);
+    return out;
+}
+
+static const char *when_after(const struct why_report *r, const char *words, int64_t wall_ms,
+                              char out[WHEN_SIZE])
+{
+    char time[TIME_SIZE], age[AGE_SIZE];
+    struct strbuf text = {.to = out, .size = WHEN_SIZE};
+    strbuf_printf(&text, "%s%s (%s ago)", words, time_text(wall_ms, time),
+                  age_text(r, wall_ms, age));
+    return out;
+}
+
+const char *why_when(const struct why_report *r, int64_t wall_ms, char out[WHEN_SIZE])
+{
+    return when_after(r, "", wall_ms, out);
+}
+
+const char *why_since(const struct why_report *r, const json_t *event, char out[WHEN_SIZE])
+{
+    if (event != NULL) return when_after(r, " since ", number_in(event, "wall_ms"), out);
+    if (r->events_state != EVENTS_AVAILABLE) return "";
+    return when_after(r, ", unchanged since before ", r->oldest_ms, out);
+}
+
+size_t why_partitions(struct why_report *r, const char *key, const char *of_one,
+                      const char *of_many, bool (*test)(const json_t *row, const void *argument),
+                      const void *argument)
+{
+    char names[LIST_SHOWN_MAX * 300] = "";
+    struct strbuf text = {.to = names, .size = sizeof names};
+    json_t *found = json_array();
+    size_t count = 0;
+    for (size_t i = 0; i < json_array_size(r->view.partitions); i++) {
+        const json_t *row = json_array_get(r->view.partitions, i);
+        if (!test(row, argument)) continue;
+        const char *topic = text_in(row, "topic");
+        json_int_t number = number_in(row, "partition");
+        json_array_append_new(found, json_pack("{s:s, s:I}", "topic", topic, "partition", number));
+        if (count++ < LIST_SHOWN_MAX)
+            strbuf_printf(&text, "%s%s/%lld", count == 1 ? "" : ", ", topic, (long long)number);
+    }
+    json_object_set_new(r->facts, key, found);
+    if (count > LIST_SHOWN_MAX) strbuf_printf(&text, " and %zu more", count - LIST_SHOWN_MAX);
+    if (count > 0)
+        why_say(r, "%zu partition%s %s: %s.", count, plural(count), count == 1 ? of_one : of_many,
+                names);
+    return count;
+}
+
+/* ---- Output. ---- */
+
+void why_print_answer(const struct why_report *r)
+{
+    for (size_t i = 0; i < json_array_size(r->answer) && !r->o->json; i++)
+        why_print_line("%s", json_string_value(json_array_get(r->answer, i)));
+}
+
+static void print_leader(struct strbuf *out, const char *words, long long id)
+{
+    if (id < 0)
+        strbuf_printf(out, "%snone", words);
+    else
+        strbuf_printf(out, "%s%lld", words, id);
+}
+
+static void print_change(const json_t *change)
+{
+    char line[512], before[IDS_SIZE], after[IDS_SIZE];
+    struct strbuf out = {.to = line, .size = sizeof line};
+    bool has_other_leader = number_in(change, "leader_before") != number_in(change, "leader");
+    print_leader(&out, "leader ", number_in(change, "leader_before"));
+    if (has_other_leader) print_leader(&out, " -> ", number_in(change, "leader"));
+    strbuf_printf(&out, ", ISR %s", ids_text(change, "isr_before", before));
+    if (strcmp(before, ids_text(change, "isr", after)) != 0) strbuf_printf(&out, " -> %s", after);
+    why_print_line("      %s/%lld: %s", text_in(change, "topic"), number_in(change, "partition"),
+                   line);
+}
+
+static void print_event(const struct why_report *r, const json_t *event, bool with_changes)
+{
+    char time[TIME_SIZE], age[AGE_SIZE];
+    int64_t wall_ms = number_in(event, "wall_ms");
+    why_print_line("  %s  %7s ago  %s", time_text(wall_ms, time), age_text(r, wall_ms, age),
+                   text_in(event, "summary"));
+    size_t count = with_changes ? count_in(event, "changes") : 0;
+    if (count > LIST_SHOWN_MAX) count = LIST_SHOWN_MAX;
+    for (size_t i = 0; i < count; i++)
+        print_change(json_array_get(json_object_get(event, "changes"), i));
+    if (count > 0 && number_in(event, "change_count") > (long long)count)
+        why_print_line("      and %lld more", number_in(event, "change_count") - (long long)count);
+}
+
+static void print_json(const struct why_report *r, size_t event_count)
+{
+    bool is_known = r->events_state == EVENTS_AVAILABLE;
+    json_t *events = is_known ? json_array() : json_null();
+    for (size_t i = 0; i < event_count; i++)
+        json_array_append(events, json_array_get(r->events, i));
+    json_object_set(r->facts, "answer", r->answer);
+    json_object_set_new(r->facts, "events", events);
+    json_set_text(r->facts, "events_error", r->events_error);
+    json_object_set_new(r->facts, "oldest_ms", is_known ? json_integer(r->oldest_ms) : json_null());
+    json_print(r->facts);
+}
+
+void why_print_events(const struct why_report *r, bool with_changes)
+{
+    char when[WHEN_SIZE];
+    size_t count = r->events_state == EVENTS_AVAILABLE ? json_array_size(r->events) : 0;
+    if (count > (size_t)r->o->limit) count = (size_t)r->o->limit;
+    if (r->o->json) {
+        print_json(r, count);
+        return;
+    }
+    if (r->events_error == NULL && r->o->limit == 0) return;
+
+    putchar('\n');
+    if (r->events_error != NULL)
+        why_print_line("Causes and times are unknown: %s.", r->events_error);
+    else if (count == 0)
+        why_print_line("No events since %s.", why_when(r, r->oldest_ms, when));
+    else
+        puts("Events, newest first:");
+    for (size_t i = 0; i < count; i++) print_event(r, json_array_get(r->events, i), with_changes);
+}

@@ -1,0 +1,87 @@
+/* report.h -- the result of `jackdaw why`: sentences that answer, facts for --json, and the events
+ * behind them. The files of this directory fill one report and print it. */
+#ifndef CLI_WHY_REPORT_H
+#define CLI_WHY_REPORT_H
+
+#include "cli/view.h"
+
+#define WHEN_SIZE 96
+#define LIST_SHOWN_MAX 8 /* Partitions that one sentence names. */
+
+struct why_options {
+    const char *bootstrap;
+    uint32_t timeout_ms;
+    int64_t limit; /* Of the events that are shown. */
+    bool json;
+};
+
+enum events_state { EVENTS_AVAILABLE, EVENTS_DENIED, EVENTS_UNSUPPORTED, EVENTS_NO_CONTROLLER };
+
+struct why_report {
+    const struct why_options *o;
+    struct wire wire; /* To one of the bootstrap servers. */
+    struct view view;
+    json_t *brokers; /* As from view_brokers(). */
+    json_t *facts;   /* The object that --json prints. */
+    json_t *answer;  /* Lines. */
+    json_t *events;  /* Newest first (events.h); NULL: unknown. */
+    enum events_state events_state;
+    char *events_error; /* Why events are unknown; NULL: they are not. */
+    int64_t now_ms;     /* By the active controller's clock. */
+    int64_t oldest_ms;  /* No earlier event is known. */
+};
+
+void why_init(struct why_report *r, const struct why_options *o);
+void why_close(struct why_report *r);
+
+/* Reads the brokers, and the topic, or all topics if it is NULL. False: the error is printed. */
+bool why_view(struct why_report *r, char *topic);
+
+/* Returns a wire for requests that a report can do without, with a short timeout. `broker` is a
+ * row of `brokers`; NULL: the bootstrap server that has answered. */
+void why_wire_init(const struct why_report *r, const json_t *broker, struct wire *w);
+
+/* Add a line to the answer; one with the summary of an event, which may be NULL. */
+void why_say(struct why_report *r, const char *format, ...) __attribute__((format(printf, 2, 3)));
+void why_cause(struct why_report *r, const json_t *event);
+
+/* "2026-12-24 09:00:00.000 CET (12 s ago)" */
+const char *why_when(const struct why_report *r, int64_t wall_ms, char out[WHEN_SIZE]);
+
+/* " since " and the time of the event. Without an event: how long at least; or "". */
+const char *why_since(const struct why_report *r, const json_t *event, char out[WHEN_SIZE]);
+
+/* Adds "3 partitions TEXT: a/0, a/1, b/0." for the rows of the view that pass the test, if any do,
+ * and lists them all under `key` of the facts. Returns their number. */
+size_t why_partitions(struct why_report *r, const char *key, const char *of_one,
+                      const char *of_many, bool (*test)(const json_t *row, const void *argument),
+                      const void *argument);
+
+/* Without --json, these print the answer and the events. With it, the second one prints all. */
+void why_print_answer(const struct why_report *r);
+void why_print_events(const struct why_report *r, bool with_changes);
+
+/* Prints a line. Characters that control a terminal are escaped. */
+void why_print_line(const char *format, ...) __attribute__((format(printf, 1, 2)));
+
+static inline const char *plural(size_t count)
+{
+    return count == 1 ? "" : "s";
+}
+
+static inline size_t count_in(const json_t *row, const char *key)
+{
+    return json_array_size(json_object_get(row, key));
+}
+
+static inline bool is_among(const json_t *row, const char *key, json_int_t id)
+{
+    return ids_have(json_object_get(row, key), id);
+}
+
+static inline json_int_t id_at(const json_t *row, const char *key, size_t index)
+{
+    return json_integer_value(json_array_get(json_object_get(row, key), index));
+}
+
+#endif
