@@ -14,6 +14,14 @@ struct parser {
     int next;
 };
 
+/* Not NULL: args_inspect() waits for the usage of a verb. */
+static void (*inspector)(const struct usage *);
+
+const char *usage_statuses(const struct usage *u)
+{
+    return u->statuses ? u->statuses : "0 success, 1 failure (see standard error), 2 usage error";
+}
+
 static void print_help(const struct usage *u)
 {
     printf("usage: jackdaw %s%s%s [options]\n\n%s\n\noptions:\n", u->verb, u->operands ? " " : "",
@@ -27,8 +35,7 @@ static void print_help(const struct usage *u)
         printf("  %-34s %s\n", left, row->help);
     }
     printf("  %-34s %s\n\nexample:\n  %s\n\nexit status: %s\n", "-h, --help", "show this help",
-           u->example,
-           u->statuses ? u->statuses : "0 success, 1 failure (see standard error), 2 usage error");
+           u->example, usage_statuses(u));
 }
 
 static enum args_result reject(const struct usage *u, const char *what, const char *name,
@@ -92,7 +99,8 @@ static enum args_result parse_option(struct parser *p, char *arg)
     char *equals = is_long ? strchr(arg, '=') : NULL;
     size_t size = equals ? (size_t)(equals - arg) : strlen(arg);
     if (strcmp(arg, "--help") == 0 || strcmp(arg, "-h") == 0) {
-        print_help(p->usage);
+        (inspector != NULL ? inspector : print_help)(p->usage);
+        inspector = NULL;
         return ARGS_HELP;
     }
     const struct option_row *row = find_row(p->usage, arg, size);
@@ -141,6 +149,17 @@ enum args_result args_parse_alone(const struct usage *u, int argc, char **argv)
     enum args_result result = args_parse(u, argc, argv, &operands);
     strings_close(&operands);
     return result;
+}
+
+void args_inspect(int (*verb)(int argc, char **argv), void (*visit)(const struct usage *))
+{
+    CHECK(inspector == NULL);
+    char name[] = "verb", help[] = "--help";
+    char *argv[] = {name, help, NULL};
+
+    inspector = visit;
+    CHECK(verb(2, argv) == EXIT_OK);
+    CHECK(inspector == NULL);
 }
 
 int args_status(enum args_result result)

@@ -64,6 +64,13 @@ const void *subcommand_find(const char *verb, const char *name, const void *subc
 #define SUBCOMMAND_OF(verb, name, table) \
     subcommand_find((verb), (name), (table), sizeof(table)[0], sizeof(table) / sizeof(table)[0])
 
+/* Runs a verb with --help, and passes its usage to `visit` instead of printing it. The usage is
+ * valid only during that call. */
+void args_inspect(int (*verb)(int argc, char **argv), void (*visit)(const struct usage *));
+
+/* The text of `statuses`, or of the usual ones. */
+const char *usage_statuses(const struct usage *usage);
+
 /* The exit status after ARGS_HELP or ARGS_INVALID. */
 int args_status(enum args_result result);
 

@@ -1,20 +1,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "cli/manual/manual.h"
 #include "cli/text.h"
-#include "cli/verbs.h"
-
-struct verb {
-    const char *name;
-    const char *group;
-    const char *summary;
-    int (*run)(int argc, char **argv);
-};
-
-#define X(name, group, summary) {#name, group, summary, verb_##name},
-static const struct verb verbs[] = {VERBS(X)};
-#undef X
-#define VERB_COUNT (sizeof verbs / sizeof verbs[0])
 
 static void print_help(void)
 {
@@ -30,7 +18,7 @@ static void print_help(void)
          "  jackdaw up && jackdaw topics create greetings && echo hello | jackdaw produce "
          "greetings\n"
          "  jackdaw consume greetings --exit-at-end\n\n"
-         "Run `jackdaw VERB --help` for details.\n"
+         "Run `jackdaw VERB --help` for details; `jackdaw --help-reference` prints all of them.\n"
          "Exit status: 0 success, 1 failure, 2 usage error.");
 }
 
@@ -54,6 +42,10 @@ int main(int argc, char **argv)
     if (strcmp(name, "--version") == 0 || strcmp(name, "version") == 0) {
         puts("jackdaw " JACKDAW_VERSION);
         return EXIT_OK;
+    }
+    if (strcmp(name, "--help-reference") == 0) {
+        reference_print();
+        return after_output(EXIT_OK);
     }
     for (size_t i = 0; i < VERB_COUNT; i++) {
         if (strcmp(name, verbs[i].name) != 0) continue;

@@ -1,4 +1,4 @@
-# Installs the systemd units, the system user, the sample properties and the manual.
+# Installs the systemd units, the system user, the sample properties, the documentation, manual pages and shell completion.
 prefix = get_option('prefix')
 docdir = prefix / get_option('datadir') / 'doc' / 'jackdaw'
 foreach daemon : ['broker', 'controller']
@@ -17,3 +17,41 @@ install_data('examples/secure/broker.properties', 'examples/secure/controller.pr
 install_subdir('../docs', install_dir: docdir)
 # Earlier versions installed the reference under this name.
 install_data('../docs/configuration-reference.md', rename: 'CONFIG.md', install_dir: docdir)
+if import('fs').is_dir('monitoring')
+  install_subdir('monitoring', install_dir: prefix / get_option('datadir') / 'jackdaw')
+endif
+
+# The programs print their own manual pages and completion scripts.
+if not meson.can_run_host_binaries()
+  warning('Manual pages and shell completion are left out: the cross file has no exe_wrapper.')
+  subdir_done()
+endif
+man = find_program('../cli/manual/man.py')
+foreach page, command : {
+  'jackdaw.1': [jackdaw_cli, '--help-reference'],
+  'jackdaw.properties.5': [jackdaw_broker, '--help-config'],
+  'jackdaw-broker.8': [jackdaw_broker, '--help'],
+  'jackdaw-controller.8': [jackdaw_controller, '--help'],
+}
+  text = custom_target(page + '.txt', output: page + '.txt', command: command, capture: true)
+  custom_target(page, input: text, output: page, capture: true,
+    command: [man, page, meson.project_version(), '@INPUT@'],
+    install: true, install_tag: 'man', install_dir: get_option('mandir') / 'man' + page.split('.')[-1])
+endforeach
+
+# Debian's zsh searches vendor-completions under /usr, and site-functions under /usr/local.
+is_debian_usr = prefix == '/usr' and import('fs').exists('/etc/debian_version')
+foreach shell, path : {
+  'bash': ['bash-completion/completions', 'jackdaw'],
+  'zsh': [is_debian_usr ? 'zsh/vendor-completions' : 'zsh/site-functions', '_jackdaw'],
+  'fish': ['fish/vendor_completions.d', 'jackdaw.fish'],
+}
+  custom_target(shell + '-completion', output: path[1], command: [jackdaw_cli, 'completion', shell], capture: true,
+    install: true, install_tag: 'completion', install_dir: get_option('datadir') / path[0])
+endforeach
+
+if get_option('tests')
+  # The page must match the tables: jackdaw --help-reference >docs/command-reference.md
+  test('command_page', find_program('sh'), args: ['-c', '"$1" --help-reference | diff -u "$2" -', 'sh',
+    jackdaw_cli, files('../docs/command-reference.md')])
+endif

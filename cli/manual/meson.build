@@ -1,1 +1,1 @@
-manual_sources = []
+manual_sources = files('completion.c', 'manual.c', 'reference.c')
