@@ -5,26 +5,28 @@
 ARG BASE=debian:13
 FROM ${BASE} AS build
 COPY scripts/install-deps /src/scripts/install-deps
-RUN /src/scripts/install-deps --build
+RUN dpkg-query -W -f '${db:Status-Status} ${Package}\n' | sed -n 's/^installed //p' >/base-packages \
+ && /src/scripts/install-deps --build \
+ && /src/scripts/install-deps --runtime
+COPY deploy/image/build-librdkafka /src/deploy/image/
+RUN /src/deploy/image/build-librdkafka /own
 COPY . /src
-RUN meson setup /build /src -Dtests=false \
+ARG MESON_OPTIONS=
+RUN CFLAGS='-ffunction-sections -fdata-sections -fstack-protector-strong -D_FORTIFY_SOURCE=2' \
+    LDFLAGS='-Wl,--gc-sections,-z,pack-relative-relocs,-z,relro,-z,now' \
+    meson setup /build /src -Dtests=false -Ddebug=false ${MESON_OPTIONS} \
  && ninja -C /build \
  && DESTDIR=/out meson install -C /build --no-rebuild --strip --tags runtime
+RUN /src/deploy/image/collect /out /base-packages /own \
+ && install -D -t /out/usr/local/libexec/jackdaw /src/deploy/entrypoint /src/deploy/create-secrets \
+ && install -D -m 0644 /src/deploy/image.properties /out/etc/jackdaw/server.properties
 
-# Caches, documentation and translations are removed; the final image is a copy of this stage.
-FROM ${BASE} AS root
-COPY scripts/install-deps /tmp/install-deps
-RUN /tmp/install-deps --runtime \
- && useradd --system --uid 9092 --home-dir /var/lib/jackdaw --create-home jackdaw \
- && mkdir -p /var/lib/jackdaw/data && chown -R jackdaw: /var/lib/jackdaw \
- && rm -rf /tmp/* /var/lib/apt/lists/* /var/cache/* /var/log/* /usr/share/info /usr/share/locale /usr/share/man \
- && find /usr/share/doc -type f ! -name copyright -delete
-COPY --from=build /out/usr/local /usr/local
-COPY deploy/entrypoint deploy/create-secrets /usr/local/libexec/jackdaw/
-COPY deploy/image.properties /etc/jackdaw/server.properties
-
-FROM scratch
-COPY --from=root / /
+FROM ${BASE}
+COPY --from=build /out /
+# The build fails here if a library or a symbol is missing.
+RUN useradd --system --no-log-init --uid 9092 --home-dir /var/lib/jackdaw jackdaw \
+ && install -d -o jackdaw -g jackdaw /var/lib/jackdaw /var/lib/jackdaw/data \
+ && for program in /usr/local/bin/jackdaw*; do LD_BIND_NOW=1 $program --version || exit 1; done
 ENV PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
 USER jackdaw
 WORKDIR /var/lib/jackdaw
