@@ -57,35 +57,40 @@ static char *find_mechanisms(const char *address)
     return list;
 }
 
-static bool report(const char *address, const char *cause, const char *settings)
+char *diagnose_mismatch(const char *address, const char **settings)
 {
-    const char *path = command_config()->path;
-    if (path != NULL)
-        fail("the broker at %s %s; set %s in %s", address, cause, settings, path);
-    else
-        fail("the broker at %s %s; pass --command-config FILE with %s", address, cause, settings);
-    return true;
+    const struct command_config *c = command_config();
+    if (c->has_tls && uses_plaintext(address)) {
+        *settings =
+            c->has_sasl ? "security.protocol=SASL_PLAINTEXT" : "security.protocol=PLAINTEXT";
+        return copy_text("does not use TLS on this port");
+    }
+    if (!c->has_tls && !uses_plaintext(address)) {
+        *settings = "security.protocol=SASL_SSL or SSL";
+        return diagnose_uses_tls(address) ? copy_text("expects TLS") : NULL;
+    }
+    char *mechanisms = c->has_sasl ? NULL : find_mechanisms(address);
+    if (mechanisms == NULL) return NULL;
+
+    char *cause = format_text("expects a SASL login (%s)", mechanisms);
+    *settings = c->has_tls
+                    ? "security.protocol=SASL_SSL, sasl.mechanism and sasl.jaas.config"
+                    : "security.protocol=SASL_PLAINTEXT, sasl.mechanism and sasl.jaas.config";
+    free(mechanisms);
+    return cause;
 }
 
 static bool diagnose(const char *address)
 {
-    const struct command_config *c = command_config();
-    if (c->has_tls && uses_plaintext(address))
-        return report(address, "does not use TLS on this port",
-                      c->has_sasl ? "security.protocol=SASL_PLAINTEXT"
-                                  : "security.protocol=PLAINTEXT");
-    if (!c->has_tls && !uses_plaintext(address))
-        return diagnose_uses_tls(address) &&
-               report(address, "expects TLS", "security.protocol=SASL_SSL or SSL");
+    const char *path = command_config()->path, *settings = NULL;
+    char *cause = diagnose_mismatch(address, &settings);
+    if (cause == NULL) return false;
 
-    char *mechanisms = c->has_sasl ? NULL : find_mechanisms(address);
-    if (mechanisms == NULL) return false;
-    char *cause = format_text("expects a SASL login (%s)", mechanisms);
-    report(address, cause,
-           c->has_tls ? "security.protocol=SASL_SSL, sasl.mechanism and sasl.jaas.config"
-                      : "security.protocol=SASL_PLAINTEXT, sasl.mechanism and sasl.jaas.config");
+    if (path != NULL)
+        fail("the broker at %s %s; set %s in %s", address, cause, settings, path);
+    else
+        fail("the broker at %s %s; pass --command-config FILE with %s", address, cause, settings);
     free(cause);
-    free(mechanisms);
     return true;
 }
 

@@ -9,6 +9,10 @@
  * accepts a connection does not match command_config(). */
 bool diagnose_protocol(const char *bootstrap);
 
+/* Returns the cause, such as "expects TLS", which the caller frees, and the settings that the
+ * client needs. NULL: no mismatch was found. */
+char *diagnose_mismatch(const char *address, const char **settings);
+
 bool diagnose_uses_tls(const char *address);
 
 #endif

@@ -32,6 +32,8 @@
     X(quorum,    "any cluster",       "show and change the controller quorum")                   \
     X(features,  "any cluster",       "show and raise feature levels after an upgrade")          \
     X(health,    "any cluster",       "check the health of nodes")                               \
+    X(doctor,    "any cluster",       "find mistakes in a cluster and name their solutions")     \
+    X(bundle,    "any cluster",       "collect the state and logs for a bug report")             \
     X(log,       "files",             "inspect and repair a partition's files")                  \
     X(certificates, "files",          "create and renew a CA's certificates for a cluster")      \
     X(import,    "files",             "import the data of an Apache Kafka cluster")              \

@@ -1,0 +1,517 @@
+/* `jackdaw bundle`: collects what a bug report needs in one archive.
+ *
+ * It opens no data directory, and every file passes redact_text(). */
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "cli/clock.h"
+#include "cli/command_config.h"
+#include "cli/doctor/archive.h"
+#include "cli/doctor/checks.h"
+#include "cli/doctor/facts.h"
+#include "cli/doctor/redact.h"
+#include "cli/doctor/tasks.h"
+#include "cli/http_get.h"
+#include "cli/local_layout.h"
+#include "cli/verbs.h"
+#include "cli/where.h"
+
+#define ROOT "jackdaw-bundle/"
+#define ARCHIVE_MAX_BYTES (1u << 30)
+#define LOG_TAIL_BYTES (2 * MIB)
+#define COMMAND_TIMEOUTS 3 /* A command sends several requests. */
+#define WORDS_MAX 16
+
+struct bundle_options {
+    struct where where;
+    const char *http;
+    const char *output;
+    struct strings configs;
+    struct strings logs;
+    int64_t timeout_s;
+    bool json;
+};
+
+struct bundle {
+    const struct bundle_options *o;
+    struct cluster local; /* Zeroed: the cluster is not a local one. */
+    struct writer tar;
+    int64_t wall_ms;
+    json_t *secrets; /* For redact_text(). */
+    json_t *files;   /* [{name, bytes}] */
+    json_t *missing; /* [{name, cause}] */
+    struct report texts;
+};
+
+/* ---- The archive. ---- */
+
+static void add_missing(struct bundle *b, const char *name, const char *cause)
+{
+    json_array_append_new(b->missing, json_pack("{s:s, s:s}", "name", say(&b->texts, "%s", name),
+                                                "cause", say(&b->texts, "%s", cause)));
+}
+
+static void add_file(struct bundle *b, const char *name, struct slice content)
+{
+    struct writer clean = writer_with(ARCHIVE_MAX_BYTES);
+    redact_text(content, b->secrets, &clean);
+    archive_add(&b->tar, say(&b->texts, ROOT "%s", name), writer_slice(&clean), b->wall_ms);
+    json_array_append_new(b->files,
+                          json_pack("{s:s, s:I}", "name", name, "bytes", (json_int_t)clean.size));
+    writer_close(&clean);
+}
+
+static void add_json(struct bundle *b, const char *name, const json_t *value)
+{
+    char *text = json_dumps(value, JSON_INDENT(1));
+    if (text != NULL) add_file(b, name, slice_of_text(text));
+    free(text);
+}
+
+/* Returns a short file name of letters, digits, dots and hyphens. */
+static const char *safe_name(struct bundle *b, size_t number, const char *text)
+{
+    static const char kept[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.-";
+    const char *last = strrchr(text, '/');
+    char name[48];
+    (void)snprintf(name, sizeof name, "%s", last != NULL ? last + 1 : text);
+    for (char *at = name; *at != '\0'; at++) {
+        if (strchr(kept, *at) == NULL) *at = '-';
+    }
+    return say(&b->texts, "%zu-%s", number, name);
+}
+
+/* ---- Files. ---- */
+
+/* Returns -1 and reports the cause unless it is a regular file: a pipe would block. */
+static int open_regular(struct bundle *b, const char *name, const char *path, off_t *size)
+{
+    struct stat st;
+    int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+    if (fd >= 0 && fstat(fd, &st) == 0 && S_ISREG(st.st_mode)) {
+        *size = st.st_size;
+        return fd;
+    }
+    add_missing(b, name,
+                say(&b->texts, "%s: %s", path, fd < 0 ? strerror(errno) : "not a regular file"));
+    if (fd >= 0) (void)close(fd);
+    return -1;
+}
+
+static void add_properties(struct bundle *b, const char *name, const char *path)
+{
+    char why[PROPERTIES_WHY_SIZE];
+    off_t size = 0;
+    int fd = open_regular(b, name, path, &size);
+    if (fd < 0) return;
+    (void)close(fd);
+
+    /* The parser's message may quote the file. */
+    struct writer text = writer_with(ARCHIVE_MAX_BYTES);
+    if (redact_properties(path, &text, b->secrets, why) == 0)
+        add_file(b, name, writer_slice(&text));
+    else
+        add_missing(b, name, say(&b->texts, "%s: not a valid properties file", path));
+    writer_close(&text);
+}
+
+/* Segments, event rings and key stores have zero bytes and other control characters. A log has
+ * zero bytes only after a power failure, so those alone are accepted. */
+static bool is_text(const uint8_t *bytes, size_t size)
+{
+    for (size_t i = 0; i < size; i++) {
+        if (bytes[i] > 0 && bytes[i] < '\a') return false;
+    }
+    return true;
+}
+
+/* Returns whether a line has a level or the name of a daemon, as those of a log do. A file
+ * of passwords or settings has neither. */
+static bool is_log(const uint8_t *bytes, size_t size)
+{
+    static const char *const marks[] = {" INFO ",  " WARN ",         " ERROR ",
+                                        " DEBUG ", "jackdaw-broker", "jackdaw-controller"};
+    for (size_t i = 0; i < sizeof marks / sizeof marks[0]; i++) {
+        if (memmem(bytes, size, marks[i], strlen(marks[i])) != NULL) return is_text(bytes, size);
+    }
+    return size == 0;
+}
+
+static void add_log(struct bundle *b, const char *name, const char *path)
+{
+    off_t size = 0;
+    int fd = open_regular(b, name, path, &size);
+    if (fd < 0) return;
+
+    /* The start of the file tells a segment, whose last record may be one long text. */
+    uint8_t head[64], *bytes = get_memory(LOG_TAIL_BYTES);
+    off_t start = size > LOG_TAIL_BYTES ? size - LOG_TAIL_BYTES : 0;
+    ssize_t head_size = pread(fd, head, sizeof head, 0);
+    ssize_t got = pread(fd, bytes, LOG_TAIL_BYTES, start);
+    if (got < 0 || head_size < 0) {
+        add_missing(b, name, say(&b->texts, "%s: %s", path, strerror(errno)));
+    } else if (!is_text(head, (size_t)head_size) || !is_log(bytes, (size_t)got)) {
+        add_missing(b, name, say(&b->texts, "%s: not the text log of a node", path));
+    } else {
+        const uint8_t *end = start > 0 ? memchr(bytes, '\n', (size_t)got) : NULL;
+        size_t skipped = end != NULL ? (size_t)(end + 1 - bytes) : 0;
+        add_file(b, name, slice_of(bytes + skipped, (size_t)got - skipped));
+    }
+    free(bytes);
+    (void)close(fd);
+}
+
+/* The properties come first: they name the secrets to remove from all other files. */
+static void add_local_files(struct bundle *b)
+{
+    const struct bundle_options *o = b->o;
+    struct report *t = &b->texts;
+    char path[LOCAL_PATH_SIZE];
+    for (size_t i = 0; i < b->local.node_count; i++) {
+        path_of(path, "%s/server.properties", b->local.nodes[i].home);
+        add_properties(b, say(t, "config/%s.properties", b->local.nodes[i].name), path);
+    }
+    for (size_t i = 0; i < o->configs.count; i++)
+        add_properties(b, say(t, "config/%s", safe_name(b, i + 1, o->configs.items[i])),
+                       o->configs.items[i]);
+    for (size_t i = 0; i < b->local.node_count; i++) {
+        path_of(path, "%s/log", b->local.nodes[i].home);
+        add_log(b, say(t, "logs/%s.log", b->local.nodes[i].name), path);
+    }
+    for (size_t i = 0; i < o->logs.count; i++)
+        add_log(b, say(t, "logs/%s", safe_name(b, i + 1, o->logs.items[i])), o->logs.items[i]);
+
+    if (b->local.node_count + o->configs.count == 0)
+        add_missing(b, "config/", "name the nodes' properties files with --config");
+    if (b->local.node_count + o->logs.count == 0)
+        add_missing(b, "logs/", "name the nodes' logs with --log");
+}
+
+/* ---- The facts of `doctor`. ---- */
+
+static void add_node(struct bundle *b, const json_t *node)
+{
+    const json_t *probe = member(node, "probe");
+    const char *name =
+        say(&b->texts, "nodes/%s-%lld", flag_in(node, "is_controller") ? "controller" : "broker",
+            number_in(node, "id"));
+    if (description_of(node) != NULL)
+        add_json(b, say(&b->texts, "%s.json", name), description_of(node));
+    else
+        add_missing(b, say(&b->texts, "%s.json", name), why_unknown(node));
+    if (flag_in(node, "is_controller")) return;
+
+    name = say(&b->texts, "%s-configs.json", name);
+    redact_configs(member(probe, "configs"));
+    if (member(probe, "configs") != NULL)
+        add_json(b, name, member(probe, "configs"));
+    else
+        add_missing(b, name, probe != NULL ? text_in(probe, "configs_error") : why_unknown(node));
+}
+
+static void add_facts(struct bundle *b, const json_t *facts)
+{
+    const json_t *topics = member(facts, "topics");
+    struct report report = {0};
+    checks_run(&report, facts);
+    json_t *result = report_json(&report);
+    add_json(b, "doctor.json", result);
+    json_decref(result);
+    report_close(&report);
+
+    FOR_EACH(node, member(facts, "nodes")) add_node(b, node);
+    if (member(topics, "configs") != NULL)
+        add_json(b, "topic-configs.json", member(topics, "configs"));
+    if (!has_text(topics, "error", ""))
+        add_missing(b, "topic-configs.json", text_in(topics, "error"));
+    else if (!has_text(topics, "configs_error", ""))
+        add_missing(b, "topic-configs.json", text_in(topics, "configs_error"));
+}
+
+/* ---- Commands and HTTP. ---- */
+
+static const struct {
+    const char *name;
+    const char *verb, *subcommand;
+} commands[] = {
+    {"brokers.json", "brokers", "list"},   {"quorum.json", "quorum", "show"},
+    {"features.json", "features", "list"}, {"topics.json", "topics", "describe"},
+    {"moves.json", "partitions", "moves"}, {"groups.json", "groups", "describe"},
+    {"disks.json", "disks", "list"},       {"transactions.json", "txn", "list"},
+    {"events.json", "why", NULL},
+};
+#define COMMAND_COUNT (sizeof commands / sizeof commands[0])
+
+/* A file that a child process produces. */
+struct source {
+    const char *name;
+    const char *words[WORDS_MAX]; /* A command line; for HTTP, the address and the path. */
+    uint32_t timeout_ms;
+};
+
+struct sources {
+    struct source *items;
+    struct task *tasks;
+    size_t count;
+};
+
+static int run_command(const void *arg)
+{
+    const struct source *s = arg;
+    char *words[WORDS_MAX] = {0};
+    for (size_t i = 0; s->words[i] != NULL; i++) words[i] = copy_text(s->words[i]);
+    execv("/proc/self/exe", words);
+    return fail("cannot run jackdaw: %s", strerror(errno));
+}
+
+static int run_get(const void *arg)
+{
+    const struct source *s = arg;
+    char *body = NULL;
+    int status = http_get(s->words[0], s->words[1], s->timeout_ms, &body);
+    if (status == 200) (void)fputs(body, stdout);
+    free(body);
+    if (status < 0) return fail("%s: %s", s->words[0], wire_error_text(status));
+    return status == 200 ? EXIT_OK : fail("%s: HTTP status %d", s->words[0], status);
+}
+
+static void add_source(const struct bundle *b, struct sources *all, int (*run)(const void *),
+                       struct source source)
+{
+    source.timeout_ms = (uint32_t)b->o->timeout_s * 1000;
+    all->items[all->count] = source;
+    all->tasks[all->count] = (struct task){
+        .run = run,
+        .arg = &all->items[all->count],
+        .timeout_ms = source.timeout_ms * (run == run_command ? COMMAND_TIMEOUTS : 1)};
+    all->count++;
+}
+
+/* The commands use the broker that `doctor` has chosen, and the same credentials. */
+static void plan_commands(struct bundle *b, struct sources *all, const json_t *facts)
+{
+    const json_t *cluster = member(facts, "cluster");
+    const char *path = command_config()->path;
+    for (size_t i = 0; i < COMMAND_COUNT; i++) {
+        if (cluster == NULL) {
+            add_missing(b, commands[i].name, "no broker can be reached");
+            continue;
+        }
+        struct source s = {.name = commands[i].name,
+                           .words = {"jackdaw", commands[i].verb, "--json", "--bootstrap-server",
+                                     text_in(cluster, "address"), "--timeout",
+                                     say(&b->texts, "%lld", (long long)b->o->timeout_s)}};
+        size_t count = 0;
+        while (s.words[count] != NULL) count++;
+        if (path != NULL) s.words[count++] = "--command-config";
+        if (path != NULL) s.words[count++] = path;
+        s.words[count] = commands[i].subcommand;
+        add_source(b, all, run_command, s);
+    }
+}
+
+static void plan_http(struct bundle *b, struct sources *all, const struct http_node *nodes,
+                      size_t count)
+{
+    struct report *t = &b->texts;
+    const char *list = "";
+    for (size_t i = 0; i < count; i++) {
+        const char *address = nodes[i].address;
+        const char *name = safe_name(b, i + 1, nodes[i].name);
+        if (b->o->http == NULL && b->local.node_count > 0) name = nodes[i].name;
+        add_source(b, all, run_get,
+                   (struct source){.name = say(t, "http/%s-status.json", name),
+                                   .words = {address, "/status"}});
+        add_source(b, all, run_get,
+                   (struct source){.name = say(t, "http/%s-metrics.txt", name),
+                                   .words = {address, "/metrics"}});
+        list = say(t, "%s%s%s", list, i > 0 ? "," : "", address);
+    }
+    if (count == 0)
+        add_missing(b, "http/", "name the nodes' http.listeners with --http");
+    else
+        add_source(b, all, run_command,
+                   (struct source){.name = "cluster.json",
+                                   .words = {"jackdaw", "cluster", "--json", "--http", list}});
+}
+
+/* A command that fails may still print a part of its result. */
+static void add_output(struct bundle *b, const char *name, const struct task *t)
+{
+    bool has_output = t->output.size > 0 && t->status >= 0;
+    if (has_output || t->status == EXIT_OK) add_file(b, name, writer_slice(&t->output));
+    if (t->status == EXIT_OK || (has_output && t->errors.size == 0)) return;
+
+    char *text = copy_slice(slice_or_empty(writer_slice(&t->errors)));
+    const char *cause = trim(text);
+    if (strncmp(cause, "jackdaw: ", strlen("jackdaw: ")) == 0) cause += strlen("jackdaw: ");
+    if (t->has_timed_out || *cause == '\0') cause = t->has_timed_out ? "timed out" : "failed";
+    add_missing(b, name, say(&b->texts, "%s%.300s", has_output ? "incomplete: " : "", cause));
+    free(text);
+}
+
+static void add_sources(struct bundle *b, const json_t *facts)
+{
+    const char *list = b->o->http;
+    size_t node_count = 0;
+    if (list == NULL && b->local.node_count == 0) list = getenv("JACKDAW_HTTP");
+    struct http_node *nodes = list != NULL || b->local.node_count > 0
+                                  ? where_http(list, b->local.dir, &node_count)
+                                  : NULL;
+    size_t max = COMMAND_COUNT + 1 + 2 * node_count;
+    struct sources all = {.items = get_memory(max * sizeof *all.items),
+                          .tasks = get_memory(max * sizeof *all.tasks)};
+    plan_commands(b, &all, facts);
+    plan_http(b, &all, nodes, node_count);
+    tasks_run(all.tasks, all.count);
+    for (size_t i = 0; i < all.count; i++) {
+        add_output(b, all.items[i].name, &all.tasks[i]);
+        task_close(&all.tasks[i]);
+    }
+    free(all.items);
+    free(all.tasks);
+    free(nodes);
+}
+
+/* ---- The verb. ---- */
+
+/* ./jackdaw-data is left out if the options name another cluster. */
+static void open_local(struct bundle *b, const char *bootstrap)
+{
+    const struct where *w = &b->o->where;
+    if (cluster_open(&b->local, w->dir != NULL ? w->dir : LOCAL_DIR_DEFAULT) != 0) return;
+
+    char *own = cluster_bootstrap(&b->local);
+    bool is_other = bootstrap != NULL ? strcmp(own, bootstrap) != 0 : w->bootstrap != NULL;
+    if (w->dir == NULL && is_other) cluster_close(&b->local);
+    free(own);
+}
+
+static void collect(struct bundle *b)
+{
+    char *bootstrap = where_bootstrap(&b->o->where);
+    json_t *facts = NULL;
+    open_local(b, bootstrap);
+    add_local_files(b);
+    if (bootstrap != NULL) {
+        facts = facts_collect(bootstrap, (uint32_t)b->o->timeout_s * 1000);
+        add_facts(b, facts);
+    } else {
+        add_missing(b, "doctor.json", "the client's settings cannot be loaded");
+    }
+    add_sources(b, facts);
+    json_decref(facts);
+    free(bootstrap);
+}
+
+static void print_contents(struct bundle *b, const char *path)
+{
+    FOR_EACH(file, b->files)
+        printf("%10s  %s\n", say_bytes(&b->texts, number_in(file, "bytes")), text_in(file, "name"));
+    FOR_EACH(entry, b->missing)
+        printf("Not collected: %s: %s\n", text_in(entry, "name"), text_in(entry, "cause"));
+    printf("Wrote %s. It has no records or credentials, but the names of hosts, topics, groups and "
+           "users.\n",
+           path);
+}
+
+static int write_archive(struct bundle *b, int fd, const char *path)
+{
+    struct writer out = writer_with(ARCHIVE_MAX_BYTES);
+    int error = archive_finish(&b->tar, &out) ? 0 : EFBIG;
+    for (size_t done = 0; error == 0 && done < out.size;) {
+        ssize_t put = write(fd, writer_slice(&out).data + done, out.size - done);
+        if (put < 0 && errno != EINTR) error = errno;
+        if (put > 0) done += (size_t)put;
+    }
+    if (close(fd) != 0 && error == 0) error = errno;
+    writer_close(&out);
+    if (error == 0) return EXIT_OK;
+
+    (void)unlink(path);
+    return fail("bundle: cannot write %s: %s", path, strerror(error));
+}
+
+static int run(const struct bundle_options *o)
+{
+    char name[64];
+    struct bundle b = {.o = o, .tar = writer_with(ARCHIVE_MAX_BYTES), .wall_ms = clock_wall_ms()};
+    time_t now = (time_t)(b.wall_ms / 1000);
+    (void)strftime(name, sizeof name, "jackdaw-bundle-%Y%m%dT%H%M%SZ.tar.gz", gmtime(&now));
+    const char *path = o->output != NULL ? o->output : name;
+    int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    if (fd < 0)
+        return fail("bundle: cannot create %s: %s; name another file with --output", path,
+                    strerror(errno));
+
+    b.secrets = json_array();
+    b.files = json_array();
+    b.missing = json_array();
+    collect(&b);
+    json_t *contents =
+        json_pack("{s:s, s:I, s:O, s:O}", "version", JACKDAW_VERSION, "created_ms",
+                  (json_int_t)b.wall_ms, "files", b.files, "not_collected", b.missing);
+    add_json(&b, "contents.json", contents);
+    int status = write_archive(&b, fd, path);
+    json_set_text(contents, "path", path);
+    if (status == EXIT_OK && o->json) json_print(contents);
+    if (status == EXIT_OK && !o->json) print_contents(&b, path);
+
+    json_decref(contents);
+    json_decref(b.secrets);
+    json_decref(b.files);
+    json_decref(b.missing);
+    report_close(&b.texts);
+    cluster_close(&b.local);
+    writer_close(&b.tar);
+    return status;
+}
+
+int verb_bundle(int argc, char **argv)
+{
+    struct bundle_options o = {.timeout_s = 3};
+    const struct option_row rows[] = {
+        ROW_BOOTSTRAP(&o.where),
+        ROW_WHERE_DIR(&o.where),
+        ROW_COMMAND_CONFIG(&o.where),
+        OPT_TEXT("http", 0, &o.http, "HOST:PORT,...",
+                 "the nodes' http.listeners (default: --dir, $JACKDAW_HTTP)"),
+        OPT_LIST("config", 0, &o.configs, "FILE", "a node's properties file; may be repeated"),
+        OPT_LIST("log", 0, &o.logs, "FILE", "a node's text log; may be repeated"),
+        OPT_TEXT("output", 'o', &o.output, "FILE",
+                 "the new archive (default: jackdaw-bundle-TIME.tar.gz)"),
+        OPT_NUMBER("timeout", 0, &o.timeout_s, "SECONDS", 1, 3600,
+                   "timeout of each connection and request (default: 3)"),
+        OPT_FLAG("json", 0, &o.json, "print the contents as JSON"),
+    };
+    const struct usage usage = {
+        .verb = "bundle",
+        .summary =
+            "Writes one archive for a bug report: the result of `jackdaw doctor`, the state of\n"
+            "the cluster, its settings, events and metrics, and the last 2 MiB of each log. It\n"
+            "contains no records, passwords or keys. It lists what it could not collect, and also\n"
+            "works while the cluster is down. A local cluster needs no --http, --config or --log.",
+        ROWS(rows),
+        .example = "journalctl -u jackdaw-broker > broker.log\n"
+                   "  jackdaw bundle -b host-1:9092 --config /etc/jackdaw/broker.properties --log "
+                   "broker.log",
+        .statuses = "0 the archive is written, even if parts are missing; 1 it is not; 2 usage "
+                    "error",
+    };
+    enum args_result result = args_parse_alone(&usage, argc, argv);
+    int status = result == ARGS_RUN ? EXIT_OK : args_status(result);
+    if (result == ARGS_RUN && o.where.dir != NULL) {
+        struct cluster c = {0};
+        status = cluster_require(&c, o.where.dir);
+        cluster_close(&c);
+    }
+    if (result == ARGS_RUN && status == EXIT_OK) status = run(&o);
+    strings_close(&o.configs);
+    strings_close(&o.logs);
+    return status;
+}

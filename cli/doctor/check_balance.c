@@ -1,0 +1,216 @@
+/* Checks of how leaders and replicas are spread over brokers, racks and hosts. */
+#include <stdlib.h>
+
+#include "cli/doctor/checks.h"
+
+#define DISPLACED_PERCENT 10 /* The default of leader.imbalance.per.broker.percentage. */
+#define DIFFERENCE_MIN 4     /* Between two brokers; below it, the ratio means little. */
+#define TOPIC_PARTITIONS_MIN 3
+
+struct load {
+    json_int_t id;
+    bool is_serving;
+    const char *rack, *host; /* "": unknown. */
+    long long preferred;     /* Partitions whose first replica it has, ... */
+    long long displaced;     /* ... and those of them that it could lead but does not. */
+    long long leaders;       /* As `preferred`, without internal topics. */
+    long long replicas;
+    long long topic_leaders; /* In the current topic. */
+};
+
+struct loads {
+    struct load *items; /* By id. */
+    size_t count;
+    long long serving_count;
+    bool has_racks, has_hosts; /* More than one. */
+    bool has_skewed_topic;
+};
+
+static int by_id(const void *a, const void *b)
+{
+    const struct load *x = a, *y = b;
+    return (x->id > y->id) - (x->id < y->id);
+}
+
+static struct load *load_of(const struct loads *all, const json_t *id)
+{
+    struct load key = {.id = json_integer_value(id)};
+    return id != NULL ? bsearch(&key, all->items, all->count, sizeof key, by_id) : NULL;
+}
+
+static bool are_different(const char *a, const char *b)
+{
+    return *a != '\0' && *b != '\0' && strcmp(a, b) != 0;
+}
+
+static void loads_init(struct loads *all, const json_t *facts)
+{
+    const char *rack = "", *host = "";
+    *all = (struct loads){
+        .items = get_memory(((size_t)count_in(facts, "brokers") + 1) * sizeof *all->items)};
+    FOR_EACH(b, member(facts, "brokers")) {
+        struct load *l = &all->items[all->count++];
+        l->id = number_in(b, "id");
+        l->is_serving = strcmp(broker_state_name(b), "serving") == 0;
+        l->rack = text_in(b, "rack");
+        l->host = text_in(host_of(find_node(facts, l->id, false)), "boot_id");
+        all->serving_count += l->is_serving;
+        all->has_racks |= are_different(rack, l->rack);
+        all->has_hosts |= are_different(host, l->host);
+        if (*rack == '\0') rack = l->rack;
+        if (*host == '\0') host = l->host;
+    }
+    qsort(all->items, all->count, sizeof *all->items, by_id);
+}
+
+/* ---- Racks and hosts. ---- */
+
+static bool is_in_one_place(const struct loads *all, const json_t *partition, bool is_rack)
+{
+    const char *first = NULL;
+    FOR_EACH(id, member(partition, "replicas")) {
+        const struct load *l = load_of(all, id);
+        const char *place = l == NULL ? "" : is_rack ? l->rack : l->host;
+        if (first == NULL) first = place;
+        if (*place == '\0' || strcmp(place, first) != 0) return false;
+    }
+    return count_in(partition, "replicas") > 1;
+}
+
+static void check_places(struct report *r, const struct loads *all, const struct topic_rows *t,
+                         bool is_rack)
+{
+    json_t *rows = json_array();
+    for (size_t i = t->first; i < t->end; i++) {
+        json_t *p = json_array_get(t->partitions, i);
+        if (is_in_one_place(all, p, is_rack)) json_array_append(rows, p);
+    }
+    if (json_array_size(rows) > 0)
+        report_finding(r, is_rack ? DOCTOR_RACKS : DOCTOR_SHARED_HOST, say(r, "topic %s", t->name),
+                       say(r, "partitions with all replicas %s: %s",
+                           is_rack ? "in one rack" : "on one host", say_partitions(r, rows)),
+                       is_rack ? "Move a replica of each to another rack: jackdaw partitions move "
+                                 "TOPIC:NUMBER --to ID,ID,ID"
+                               : "Give the brokers of each host the same broker.rack, and move a "
+                                 "replica to another host: jackdaw partitions move TOPIC:NUMBER "
+                                 "--to ID,ID,ID");
+    json_decref(rows);
+}
+
+static void check_missing_racks(struct report *r, const struct loads *all)
+{
+    bool has_rack = false;
+    for (size_t i = 0; i < all->count; i++) has_rack |= *all->items[i].rack != '\0';
+    for (size_t i = 0; has_rack && i < all->count; i++) {
+        if (*all->items[i].rack != '\0') continue;
+        report_finding(
+            r, DOCTOR_RACKS, say(r, "broker %lld", (long long)all->items[i].id),
+            "it has no rack, but other brokers do, so replicas may be placed in one rack",
+            "Set broker.rack in its file, and restart it.");
+    }
+}
+
+/* ---- Leaders and replicas. ---- */
+
+#define REORDER                                                                         \
+    "Make other brokers the first replica of some partitions (jackdaw partitions move " \
+    "TOPIC:NUMBER --to ID,ID,ID), and run: jackdaw topics elect"
+
+static void count_partition(struct loads *all, const json_t *p, bool is_internal)
+{
+    struct load *first = load_of(all, json_array_get(member(p, "replicas"), 0));
+    FOR_EACH(id, member(p, "replicas")) {
+        struct load *l = load_of(all, id);
+        if (l != NULL) l->replicas++;
+    }
+    if (first == NULL || is_moving(p)) return;
+
+    long long leader = number_in(p, "leader");
+    first->preferred++;
+    first->topic_leaders++;
+    first->leaders += !is_internal;
+    first->displaced += leader >= 0 && leader != first->id && ids_have(member(p, "isr"), first->id);
+}
+
+static void count_topic(struct report *r, struct loads *all, const struct topic_rows *t)
+{
+    long long count = (long long)(t->end - t->first);
+    for (size_t i = 0; i < all->count; i++) all->items[i].topic_leaders = 0;
+    for (size_t i = t->first; i < t->end; i++)
+        count_partition(all, json_array_get(t->partitions, i), is_internal_topic(t->name));
+    if (count < TOPIC_PARTITIONS_MIN || all->serving_count < 2) return;
+
+    long long share = (count + all->serving_count - 1) / all->serving_count;
+    for (size_t i = 0; i < all->count; i++) {
+        const struct load *l = &all->items[i];
+        if (l->topic_leaders < count && l->topic_leaders <= 2 * share) continue;
+        all->has_skewed_topic = true;
+        report_finding(r, DOCTOR_LEADER_BALANCE, say(r, "topic %s", t->name),
+                       say(r,
+                           "its leaders are unbalanced: broker %lld is the preferred leader of "
+                           "%lld of its %lld partitions",
+                           (long long)l->id, l->topic_leaders, count),
+                       REORDER);
+    }
+}
+
+static long long amount_of(const struct load *l, bool of_leaders)
+{
+    return of_leaders ? l->leaders : l->replicas;
+}
+
+static void check_spread(struct report *r, const struct loads *all, bool of_leaders)
+{
+    const struct load *most = NULL, *least = NULL;
+    for (size_t i = 0; i < all->count; i++) {
+        const struct load *l = &all->items[i];
+        if (!l->is_serving) continue;
+        if (most == NULL || amount_of(l, of_leaders) > amount_of(most, of_leaders)) most = l;
+        if (least == NULL || amount_of(l, of_leaders) < amount_of(least, of_leaders)) least = l;
+    }
+    if (most == NULL || least == NULL) return;
+    long long high = amount_of(most, of_leaders), low = amount_of(least, of_leaders);
+    if (high - low < DIFFERENCE_MIN || high <= 2 * low) return;
+    /* Each rack gets a replica of a partition, however few brokers it has. */
+    if (!of_leaders && low > 0 && are_different(most->rack, least->rack)) return;
+
+    report_finding(r, of_leaders ? DOCTOR_LEADER_BALANCE : DOCTOR_REPLICA_BALANCE,
+                   say(r, "brokers %lld and %lld", (long long)most->id, (long long)least->id),
+                   say(r, "their %s are unbalanced: broker %lld has %lld, and broker %lld has %lld",
+                       of_leaders ? "preferred leaders" : "replicas", (long long)most->id, high,
+                       (long long)least->id, low),
+                   of_leaders ? REORDER
+                              : say(r,
+                                    "Move replicas to broker %lld: jackdaw partitions move "
+                                    "TOPIC:NUMBER --to ID,ID,ID",
+                                    (long long)least->id));
+}
+
+static void check_preferred(struct report *r, const struct load *l)
+{
+    if (!l->is_serving || l->displaced * 100 <= l->preferred * DISPLACED_PERCENT) return;
+
+    report_finding(r, DOCTOR_PREFERRED_LEADERS, say(r, "broker %lld", (long long)l->id),
+                   say(r,
+                       "leaders are unbalanced: other brokers lead %lld of the %s of which it is "
+                       "the preferred leader",
+                       l->displaced, say_count(r, l->preferred, "partition")),
+                   "Run `jackdaw topics elect`. With auto.leader.rebalance.enable, the controller "
+                   "does that within leader.imbalance.check.interval.seconds.");
+}
+
+void check_balance(struct report *r, const json_t *facts)
+{
+    struct loads all;
+    loads_init(&all, facts);
+    for (struct topic_rows t = {0}; next_topic(facts, &t);) {
+        count_topic(r, &all, &t);
+        if (all.has_racks) check_places(r, &all, &t, true);
+        if (all.has_hosts) check_places(r, &all, &t, false);
+    }
+    for (size_t i = 0; i < all.count; i++) check_preferred(r, &all.items[i]);
+    if (!all.has_skewed_topic) check_spread(r, &all, true);
+    check_spread(r, &all, false);
+    check_missing_racks(r, &all);
+    free(all.items);
+}

@@ -1,0 +1,117 @@
+/* Checks of clocks, and of the time that certificates have left. */
+#include <stdlib.h>
+
+#include "cli/doctor/checks.h"
+
+#define SKEW_MAX_MS 1000
+#define EXPIRY_WARNING_MS (30LL * 86400 * 1000)
+#define OFFSET_LIMIT_MS (INT64_MAX / 8)
+
+struct clock {
+    const char *name;
+    long long offset_ms; /* From this client's clock. */
+    long long error_ms;
+};
+
+static struct clock clock_of(const char *name, const json_t *sample)
+{
+    long long offset_ms = number_in(sample, "offset_ms");
+    if (offset_ms > OFFSET_LIMIT_MS) offset_ms = OFFSET_LIMIT_MS;
+    if (offset_ms < -OFFSET_LIMIT_MS) offset_ms = -OFFSET_LIMIT_MS;
+    return (struct clock){name, offset_ms, amount_in(sample, "error_ms")};
+}
+
+static bool differ(const struct clock *a, const struct clock *b)
+{
+    return llabs(a->offset_ms - b->offset_ms) > SKEW_MAX_MS + a->error_ms + b->error_ms;
+}
+
+/* Returns the first clock with which the most others agree. A clock that was measured with a long
+ * round trip agrees with all, so only the precise ones are candidates; the client's is. */
+static const struct clock *choose_reference(const struct clock *clocks, size_t count)
+{
+    size_t best = 0, best_votes = 0;
+    for (size_t i = 0; i < count; i++) {
+        size_t votes = 0;
+        if (clocks[i].error_ms > SKEW_MAX_MS / 4) continue;
+        for (size_t k = 0; k < count; k++) votes += !differ(&clocks[i], &clocks[k]);
+        if (votes <= best_votes) continue;
+        best = i;
+        best_votes = votes;
+    }
+    return &clocks[best];
+}
+
+static const json_t *sample_of(const json_t *facts, const json_t *node)
+{
+    const json_t *quorum = member(member(facts, "cluster"), "quorum");
+    const json_t *sample = member(member(node, "probe"), "clock");
+    bool is_leader =
+        flag_in(node, "is_controller") && number_in(node, "id") == number_in(quorum, "leader_id");
+    if (!json_is_object(sample) && is_leader) sample = member(quorum, "clock");
+    return json_is_object(sample) ? sample : NULL;
+}
+
+void check_clocks(struct report *r, const json_t *facts)
+{
+    struct clock *clocks = get_memory(((size_t)count_in(facts, "nodes") + 1) * sizeof *clocks);
+    size_t count = 0;
+    clocks[count++] = (struct clock){.name = "this client"};
+    FOR_EACH(node, member(facts, "nodes")) {
+        const json_t *sample = sample_of(facts, node);
+        if (sample != NULL) clocks[count++] = clock_of(text_in(node, "name"), sample);
+    }
+    const struct clock *reference = choose_reference(clocks, count);
+    for (size_t i = 0; i < count; i++) {
+        if (!differ(&clocks[i], reference)) continue;
+        long long skew_ms = clocks[i].offset_ms - reference->offset_ms;
+        report_finding(r, DOCTOR_CLOCK, clocks[i].name,
+                       say(r,
+                           "its clock is %s %s that of %s; timestamps, retention, certificates "
+                           "and tokens depend on the clocks",
+                           say_duration(r, llabs(skew_ms)), skew_ms > 0 ? "ahead of" : "behind",
+                           reference->name),
+                       "Synchronize the clocks of both hosts with NTP: timedatectl set-ntp true");
+    }
+    free(clocks);
+}
+
+/* ---- Certificates. ---- */
+
+static void check_expiry(struct report *r, const json_t *facts, const char *object,
+                         long long expiry_ms, const char *option)
+{
+    long long left_ms = expiry_ms - amount_in(member(facts, "client"), "wall_ms");
+    if (expiry_ms <= 0 || left_ms >= EXPIRY_WARNING_MS) return;
+
+    report_finding(
+        r, left_ms > 0 ? DOCTOR_CERTIFICATE_EXPIRY : DOCTOR_CERTIFICATE_EXPIRED, object,
+        say(r, left_ms > 0 ? "its certificate expires in %s" : "its certificate expired %s ago",
+            say_duration(r, llabs(left_ms))),
+        say(r,
+            "Replace the file of ssl.keystore.location; no restart is needed. With "
+            "Jackdaw's own CA: jackdaw certificates renew --dir DIR %s",
+            option));
+}
+
+/* Listeners with the same expiry usually share the certificate. */
+static void check_node_certificates(struct report *r, const json_t *facts, const json_t *node)
+{
+    long long previous_ms = 0;
+    FOR_EACH(certificate, member(description_of(node), "certificates")) {
+        long long expiry_ms = amount_in(certificate, "expiry_ms");
+        if (expiry_ms == previous_ms) continue;
+        previous_ms = expiry_ms;
+        check_expiry(
+            r, facts,
+            say(r, "%s, listener %s", text_in(node, "name"), text_in(certificate, "listener")),
+            expiry_ms, say(r, "--node %lld=HOST", number_in(node, "id")));
+    }
+}
+
+void check_certificates(struct report *r, const json_t *facts)
+{
+    check_expiry(r, facts, "this client",
+                 amount_in(member(facts, "client"), "certificate_expiry_ms"), "--client NAME");
+    FOR_EACH(node, member(facts, "nodes")) check_node_certificates(r, facts, node);
+}

@@ -1,0 +1,230 @@
+/* Checks of log directories: their state, space and file systems. */
+#include "cli/doctor/checks.h"
+
+#define INODES_FREE_PERCENT 5
+
+/* A disk is nearly full if its free space is below both numbers of a row. */
+static const struct {
+    long long percent;
+    long long bytes;
+} space_limits[] = {{20, 2 * GIB}, {10, 20 * GIB}, {5, INT64_MAX}};
+
+#define IN_MEMORY "which is in memory: a reboot loses all data, also what was synced"
+#define REMOTE                                                                         \
+    "a network or shared file system: its delays stall the node, and syncs and locks " \
+    "may be unreliable"
+
+static const struct {
+    const char *prefix;
+    enum doctor_check check;
+    const char *danger;
+} file_systems[] = {
+    {"tmpfs", DOCTOR_VOLATILE_STORAGE, IN_MEMORY},
+    {"ramfs", DOCTOR_VOLATILE_STORAGE, IN_MEMORY},
+    {"devtmpfs", DOCTOR_VOLATILE_STORAGE, IN_MEMORY},
+    {"overlay", DOCTOR_VOLATILE_STORAGE, "the writable layer of a container, and is lost with it"},
+    {"nfs", DOCTOR_FILE_SYSTEM, REMOTE},
+    {"cifs", DOCTOR_FILE_SYSTEM, REMOTE},
+    {"smb", DOCTOR_FILE_SYSTEM, REMOTE},
+    {"ceph", DOCTOR_FILE_SYSTEM, REMOTE},
+    {"lustre", DOCTOR_FILE_SYSTEM, REMOTE},
+    {"9p", DOCTOR_FILE_SYSTEM, REMOTE},
+    {"virtiofs", DOCTOR_FILE_SYSTEM, REMOTE},
+    {"vboxsf", DOCTOR_FILE_SYSTEM, REMOTE},
+    {"fuse", DOCTOR_FILE_SYSTEM, "which a user process serves: syncs and locks may be unreliable"},
+    {"vfat", DOCTOR_FILE_SYSTEM, "which has no journal: a power failure can damage it"},
+    {"exfat", DOCTOR_FILE_SYSTEM, "which has no journal: a power failure can damage it"},
+    {"ext2", DOCTOR_FILE_SYSTEM, "which has no journal: a power failure can damage it"},
+};
+
+#define NO_SYNC "so a power failure can lose data that was synced"
+
+static const struct {
+    const char *name;
+    const char *effect;
+} mount_options[] = {
+    {"nobarrier", NO_SYNC},
+    {"barrier=0", NO_SYNC},
+    {"volatile", NO_SYNC},
+    {"fsync=volatile", NO_SYNC},
+    {"sync", "so every write waits for the disk"},
+    {"ro", "so nothing can be written"},
+};
+
+/* ---- Space. ---- */
+
+static bool is_nearly_full(long long free_bytes, long long total_bytes)
+{
+    for (size_t i = 0; i < sizeof space_limits / sizeof space_limits[0]; i++) {
+        if (free_bytes * 100 < total_bytes * space_limits[i].percent &&
+            free_bytes < space_limits[i].bytes)
+            return true;
+    }
+    return false;
+}
+
+static void check_space(struct report *r, const char *object, long long free_bytes,
+                        long long total_bytes, bool is_full)
+{
+    if (free_bytes < 0 || total_bytes <= 0) return;
+    is_full = is_full || free_bytes == 0;
+    if (!is_full && !is_nearly_full(free_bytes, total_bytes)) return;
+
+    report_finding(r, is_full ? DOCTOR_DISK_FULL : DOCTOR_DISK_SPACE, object,
+                   say(r, "the disk is %s: %s of %s are free", is_full ? "full" : "nearly full",
+                       say_bytes(r, free_bytes), say_bytes(r, total_bytes)),
+                   "Enlarge the disk, lower retention.ms or retention.bytes of large topics, or "
+                   "move replicas with `jackdaw disks move` or `jackdaw partitions move`.");
+}
+
+/* Returns whether there is a finding. */
+static bool check_inodes(struct report *r, const char *object, const json_t *d)
+{
+    long long count = amount_in(d, "inode_count"), free_count = amount_in(d, "free_inode_count");
+    if (count <= 0 || free_count < 0) return false;
+    /* A node counts the space as 0 when a few inodes are left. */
+    bool is_out = free_count < 100 && amount_in(d, "free_bytes") == 0;
+    if (!is_out && free_count * 100 >= count * INODES_FREE_PERCENT) return false;
+
+    report_finding(r, DOCTOR_DISK_INODES, object,
+                   say(r, "only %lld of %lld inodes are free; without them, no file can be created",
+                       free_count, count),
+                   "Delete other files there, raise segment.bytes and segment.ms, or use a file "
+                   "system with more inodes.");
+    return is_out;
+}
+
+static void report_offline(struct report *r, const char *object, const char *cause)
+{
+    report_finding(
+        r, DOCTOR_DISK_OFFLINE, object,
+        say(r, "it is offline%s%s", *cause != '\0' ? ": " : "", cause),
+        "Repair or mount the disk, and restart the broker. For a new, empty disk, create "
+        "the file jackdaw-new-disk in the directory first.");
+}
+
+/* ---- File systems. ---- */
+
+static bool has_option(const char *list, const char *name)
+{
+    struct strings options = {0};
+    strings_split(&options, list, ',');
+    bool has_it = strings_have(&options, name);
+    strings_close(&options);
+    return has_it;
+}
+
+/* A cluster on one host is a trial. Its user has not chosen the file system of / or /tmp. */
+static bool is_trial(const json_t *facts, const json_t *d)
+{
+    return (has_text(d, "mount_point", "/") || has_text(d, "mount_point", "/tmp")) &&
+           hosts_agree(facts, "name") && hosts_agree(facts, "boot_id");
+}
+
+static void check_file_system(struct report *r, const json_t *facts, const char *object,
+                              const json_t *d)
+{
+    static const char solution[] = "Set log.dirs to a directory on a local disk with ext4 or XFS; "
+                                   "in a container, on a volume.";
+    const char *type = text_in(d, "file_system"), *point = text_in(d, "mount_point");
+    for (size_t i = 0; i < sizeof file_systems / sizeof file_systems[0]; i++) {
+        if (strncmp(type, file_systems[i].prefix, strlen(file_systems[i].prefix)) != 0) continue;
+        if (is_trial(facts, d))
+            report_note(r, say(r,
+                               "this cluster runs on one host and keeps data on %s (%s), which "
+                               "suits only a trial",
+                               point, type));
+        else
+            report_finding(r, file_systems[i].check, object,
+                           say(r, "it is on %s, %s", type, file_systems[i].danger), solution);
+        return;
+    }
+    if (is_trial(facts, d)) return;
+
+    if (strncmp(text_in(d, "path"), "/tmp/", 5) == 0 && !hosts_agree(facts, "boot_id") &&
+        (strcmp(point, "/") == 0 || strcmp(point, "/tmp") == 0))
+        report_finding(r, DOCTOR_VOLATILE_STORAGE, object,
+                       "it is under /tmp, where the system deletes files", solution);
+    for (size_t i = 0; i < sizeof mount_options / sizeof mount_options[0]; i++) {
+        if (!has_option(text_in(d, "mount_options"), mount_options[i].name)) continue;
+        report_finding(r, DOCTOR_MOUNT_OPTIONS, object,
+                       say(r, "%s is mounted with %s, %s", point, mount_options[i].name,
+                           mount_options[i].effect),
+                       "Remove the option in /etc/fstab, and mount the file system again.");
+    }
+}
+
+static void check_device(struct report *r, const char *object, const json_t *all, const json_t *d)
+{
+    FOR_EACH(other, all) {
+        if (other == d || has_text(d, "device", "")) return;
+        if (!is_same_text(other, d, "device")) continue;
+        report_finding(r, DOCTOR_SHARED_DEVICE, object,
+                       say(r,
+                           "it is on the same device (%s) as %s, so both fill up and fail "
+                           "together; a disk may not be mounted",
+                           text_in(d, "device"), text_in(other, "path")),
+                       "List one directory for each disk in log.dirs. Empty the other one with "
+                       "`jackdaw disks move` first.");
+        return;
+    }
+}
+
+/* ---- Nodes. ---- */
+
+static bool is_reported_full(const json_t *node, const char *path)
+{
+    FOR_EACH(d, member(member(node, "probe"), "log_dirs")) {
+        if (has_text(d, "log_dir", path)) return flag_in(d, "is_full");
+    }
+    return false;
+}
+
+static void check_directory(struct report *r, const json_t *facts, const json_t *node,
+                            const json_t *d)
+{
+    const char *path = text_in(d, "path");
+    const char *object = say(r, "%s, log directory %s", text_in(node, "name"), path);
+    if (flag_in(d, "is_offline")) {
+        report_offline(r, object, text_in(d, "offline_cause"));
+    } else if (flag_in(d, "is_stalled")) {
+        report_finding(r, DOCTOR_DISK_OFFLINE, object, "its disk has stalled: it completes no I/O",
+                       "See the kernel's log (dmesg). The broker continues when the disk does.");
+    } else if (amount_in(d, "total_bytes") < 0) {
+        report_finding(r, DOCTOR_DISK_OFFLINE, object, "the node cannot access it",
+                       "Check that it exists, that its disk is mounted, and its permissions.");
+    } else {
+        if (!check_inodes(r, object, d))
+            check_space(r, object, amount_in(d, "free_bytes"), amount_in(d, "total_bytes"),
+                        is_reported_full(node, path));
+        if (has_text(d, "file_system", ""))
+            report_not_checked(r, "the file system", object, "the node cannot find its mount");
+        check_file_system(r, facts, object, d);
+        check_device(r, object, member(description_of(node), "directories"), d);
+    }
+}
+
+/* DescribeLogDirs tells less than DescribeNode, but every broker has it. */
+static void check_log_dirs(struct report *r, const json_t *node)
+{
+    const json_t *probe = member(node, "probe");
+    if (probe != NULL && member(probe, "log_dirs") == NULL)
+        report_not_checked(r, "the disks", text_in(node, "name"), text_in(probe, "log_dirs_error"));
+    FOR_EACH(d, member(probe, "log_dirs")) {
+        const char *object =
+            say(r, "%s, log directory %s", text_in(node, "name"), text_in(d, "log_dir"));
+        if (number_in(d, "error_code") != 0)
+            report_offline(r, object, "");
+        else
+            check_space(r, object, amount_in(d, "usable_bytes"), amount_in(d, "total_bytes"),
+                        flag_in(d, "is_full"));
+    }
+}
+
+void check_disks(struct report *r, const json_t *facts)
+{
+    FOR_EACH(node, member(facts, "nodes")) {
+        if (host_of(node) == NULL) check_log_dirs(r, node);
+        FOR_EACH(d, member(description_of(node), "directories")) check_directory(r, facts, node, d);
+    }
+}

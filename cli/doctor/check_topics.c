@@ -1,0 +1,302 @@
+/* Checks of replication: the state of partitions, settings, throttles and transactions. */
+#include "cli/doctor/checks.h"
+
+#define SAFE_FACTOR 3
+#define ALTER_TOPIC "kafka-configs --alter --entity-type topics --entity-name"
+#define ALTER_DEFAULT "kafka-configs --alter --entity-type brokers --entity-default"
+
+/* Without the replicas that a reassignment adds. */
+static long long factor_of(const json_t *partition)
+{
+    return count_in(partition, "replicas") - count_in(partition, "adding");
+}
+
+/* Returns -1 if the setting is unknown. */
+static long long setting_in(const json_t *configs, const char *key)
+{
+    int64_t value = -1;
+    return number_of(text_in(configs, key), 0, INT64_MAX, &value) ? value : -1;
+}
+
+/* ---- The state of partitions. ---- */
+
+/* Returns the first replica that should be in the ISR and is not; -1: none. */
+static long long missing_replica(const json_t *partition)
+{
+    FOR_EACH(replica, member(partition, "replicas")) {
+        json_int_t id = json_integer_value(replica);
+        if (!ids_have(member(partition, "isr"), id) && !ids_have(member(partition, "adding"), id))
+            return id;
+    }
+    return -1;
+}
+
+static void report_replicas(struct report *r, enum doctor_check check, const char *object,
+                            const json_t *rows, const char *state)
+{
+    const json_t *first = json_array_get(rows, 0);
+    if (first == NULL) return;
+
+    report_finding(r, check, object, say(r, "%s: %s", state, say_partitions(r, rows)),
+                   say(r,
+                       "Bring back the replica on broker %lld. If that broker runs, check its "
+                       "disks, and that the brokers reach each other at their advertised "
+                       "inter-broker addresses. See: jackdaw why %s/%lld",
+                       missing_replica(first), text_in(first, "topic"),
+                       number_in(first, "partition")));
+}
+
+static void check_partitions(struct report *r, const struct topic_rows *t, long long min_isr)
+{
+    json_t *offline = json_array(), *below_min = json_array(), *incomplete = json_array();
+    const char *object = say(r, "topic %s", t->name);
+    for (size_t i = t->first; i < t->end; i++) {
+        json_t *p = json_array_get(t->partitions, i);
+        if (number_in(p, "leader") < 0)
+            json_array_append(offline, p);
+        else if (missing_replica(p) >= 0)
+            json_array_append(count_in(p, "isr") < min_isr ? below_min : incomplete, p);
+    }
+    if (json_array_size(offline) > 0)
+        report_finding(r, DOCTOR_PARTITION_OFFLINE, object,
+                       say(r, "partitions without a leader: %s", say_partitions(r, offline)),
+                       say(r,
+                           "Start the brokers of their replicas. If those are lost, this shows "
+                           "what can be saved: jackdaw partitions recover %s",
+                           t->name));
+    report_replicas(r, DOCTOR_UNDER_MIN_ISR, object, below_min,
+                    "partitions with fewer in-sync replicas than min.insync.replicas, where "
+                    "acks=all fails");
+    report_replicas(r, DOCTOR_UNDER_REPLICATED, object, incomplete, "under-replicated partitions");
+    json_decref(offline);
+    json_decref(below_min);
+    json_decref(incomplete);
+}
+
+/* ---- Settings. ---- */
+
+/* With fewer than three brokers, no setting gives both durability and availability. */
+static void check_min_isr(struct report *r, const json_t *facts, const char *object,
+                          long long factor, long long min_isr, const char *command)
+{
+    bool is_large = count_in(facts, "brokers") >= SAFE_FACTOR;
+    if (min_isr > factor || (min_isr == factor && factor > 1 && is_large))
+        report_finding(r, DOCTOR_MIN_ISR, object,
+                       say(r,
+                           "min.insync.replicas is %lld and the replication factor is %lld, so "
+                           "acks=all fails while any replica is down%s",
+                           min_isr, factor,
+                           min_isr > factor ? ", and gets fewer copies than requested" : ""),
+                       factor >= SAFE_FACTOR || !is_large
+                           ? say(r, "Lower it: %s --add-config min.insync.replicas=%lld", command,
+                                 factor > 1 ? factor - 1 : 1)
+                           : "Use three replicas (`jackdaw partitions move`, "
+                             "default.replication.factor) with min.insync.replicas=2.");
+    else if (min_isr == 1 && factor >= SAFE_FACTOR)
+        report_finding(r, DOCTOR_MIN_ISR, object,
+                       "min.insync.replicas is 1, so acks=all can acknowledge a record that only "
+                       "one broker has",
+                       say(r, "Raise it: %s --add-config min.insync.replicas=2", command));
+}
+
+static long long wanted_factor(const json_t *facts, bool is_internal)
+{
+    long long wanted = is_internal ? SAFE_FACTOR : 2, brokers = count_in(facts, "brokers");
+    return brokers < wanted ? brokers : wanted;
+}
+
+static const char *say_brokers(struct report *r, const json_t *facts, const json_t *partition)
+{
+    char ids[IDS_SIZE];
+    const char *text = say(r, "%s", ids_text(partition, "replicas", ids));
+    long long count = count_in(partition, "replicas");
+    FOR_EACH(broker, member(facts, "brokers")) {
+        long long id = number_in(broker, "id");
+        if (count >= SAFE_FACTOR || ids_have(member(partition, "replicas"), id)) continue;
+        text = say(r, "%s,%lld", text, id);
+        count++;
+    }
+    return text;
+}
+
+static void check_settings(struct report *r, const json_t *facts, const struct topic_rows *t,
+                           const json_t *configs)
+{
+    const json_t *least = NULL;
+    for (size_t i = t->first; i < t->end; i++) {
+        const json_t *p = json_array_get(t->partitions, i);
+        if (!is_moving(p) && (least == NULL || factor_of(p) < factor_of(least))) least = p;
+    }
+    if (least == NULL) return;
+
+    const char *object = say(r, "topic %s", t->name);
+    long long factor = factor_of(least), min_isr = amount_in(configs, "min_isr");
+    bool is_own = member(member(configs, "own"), "min.insync.replicas") != NULL;
+    if (factor < wanted_factor(facts, is_internal_topic(t->name)))
+        report_finding(r, DOCTOR_REPLICATION_FACTOR, object,
+                       say(r, "its replication factor is %lld, so %s", factor,
+                           factor == 1 ? "a failed broker takes it offline, and a failed disk "
+                                         "loses records"
+                                       : "one failed broker can stop groups or transactions"),
+                       say(r,
+                           "Add replicas to each partition, for example: jackdaw partitions "
+                           "move %s:%lld --to %s",
+                           t->name, number_in(least, "partition"), say_brokers(r, facts, least)));
+    else if (min_isr > 0 && (factor > 1 || is_own))
+        check_min_isr(r, facts, object, factor, min_isr, say(r, ALTER_TOPIC " %s", t->name));
+}
+
+/* ---- Defaults. ---- */
+
+static bool has_topic(const json_t *facts, const char *name)
+{
+    for (struct topic_rows t = {0}; next_topic(facts, &t);) {
+        if (strcmp(t.name, name) == 0) return true;
+    }
+    return false;
+}
+
+/* `topic` is the internal topic that is created with the key; NULL: any other. */
+static void check_default_factor(struct report *r, const json_t *facts, const char *object,
+                                 const json_t *configs, const char *key, const char *topic)
+{
+    long long factor = setting_in(configs, key), brokers = count_in(facts, "brokers");
+    long long safe = brokers < SAFE_FACTOR ? brokers : SAFE_FACTOR;
+    if (factor < 0 || (factor <= brokers && factor >= wanted_factor(facts, topic != NULL))) return;
+    if (topic != NULL && has_topic(facts, topic)) return;
+
+    const char *what = topic != NULL ? topic : "a topic with the default settings";
+    const char *solution =
+        topic != NULL ? say(r, "Set %s=%lld in the broker's file, and restart it.", key, safe)
+                      : say(r, "Run: " ALTER_DEFAULT " --add-config %s=%lld", key, safe);
+    if (factor > brokers)
+        report_finding(r, DOCTOR_TOO_FEW_BROKERS, object,
+                       say(r, "%s is %lld, but the cluster has %s, so %s cannot be created", key,
+                           factor, say_count(r, brokers, "broker"), what),
+                       say(r, "Start more brokers, or lower it. %s", solution));
+    else
+        report_finding(r, DOCTOR_REPLICATION_FACTOR, object,
+                       say(r, "%s is %lld, so %s gets too few replicas", key, factor, what),
+                       solution);
+}
+
+static void check_cluster_defaults(struct report *r, const json_t *facts, const json_t *configs)
+{
+    static const char object[] = "the cluster's defaults", key[] = "default.replication.factor";
+    long long factor = setting_in(configs, key),
+              min_isr = setting_in(configs, "min.insync.replicas");
+    check_default_factor(r, facts, object, configs, key, NULL);
+    if (factor > 1 && min_isr > 0) check_min_isr(r, facts, object, factor, min_isr, ALTER_DEFAULT);
+}
+
+/* ---- Throttles. ---- */
+
+static bool has_reassignment(const json_t *partitions, size_t first, size_t end)
+{
+    for (size_t i = first; i < end; i++) {
+        if (is_moving(json_array_get(partitions, i))) return true;
+    }
+    return false;
+}
+
+#define THROTTLED                                                                   \
+    "replication is throttled (%s), but no reassignment is in progress; a replica " \
+    "that falls behind catches up slowly"
+
+static void check_topic_throttle(struct report *r, const struct topic_rows *t, const json_t *own)
+{
+    static const char leader[] = "leader.replication.throttled.replicas";
+    static const char follower[] = "follower.replication.throttled.replicas";
+    bool has_leader = !has_text(own, leader, ""), has_follower = !has_text(own, follower, "");
+    if ((!has_leader && !has_follower) || has_reassignment(t->partitions, t->first, t->end)) return;
+
+    const char *keys = say(r, "%s%s%s", has_leader ? leader : "",
+                           has_leader && has_follower ? "," : "", has_follower ? follower : "");
+    report_finding(r, DOCTOR_THROTTLE, say(r, "topic %s", t->name), say(r, THROTTLED, keys),
+                   say(r, "Run: " ALTER_TOPIC " %s --delete-config %s", t->name, keys));
+}
+
+static void check_broker_throttle(struct report *r, const json_t *node, const json_t *configs)
+{
+    static const char *const rates[] = {"leader.replication.throttled.rate",
+                                        "follower.replication.throttled.rate"};
+    const char *keys = "";
+    for (size_t i = 0; i < 2; i++) {
+        long long rate = setting_in(configs, rates[i]);
+        if (rate >= 0 && rate < INT64_MAX)
+            keys = say(r, "%s%s%s", keys, *keys != '\0' ? "," : "", rates[i]);
+    }
+    if (*keys == '\0') return;
+
+    report_finding(r, DOCTOR_THROTTLE, text_in(node, "name"), say(r, THROTTLED, keys),
+                   say(r,
+                       "Run: kafka-configs --alter --entity-type brokers --entity-name %lld "
+                       "--delete-config %s",
+                       number_in(node, "id"), keys));
+}
+
+/* ---- The cluster. ---- */
+
+static void check_broker_settings(struct report *r, const json_t *facts, const json_t *partitions)
+{
+    bool is_idle = !has_reassignment(partitions, 0, json_array_size(partitions)), is_first = true;
+    FOR_EACH(node, member(facts, "nodes")) {
+        const json_t *probe = member(node, "probe"), *configs = member(probe, "configs");
+        const char *name = text_in(node, "name");
+        if (flag_in(node, "is_controller")) continue;
+        if (configs == NULL) {
+            report_not_checked(r, "the settings", name,
+                               probe != NULL ? text_in(probe, "configs_error") : why_unknown(node));
+            continue;
+        }
+        if (is_first) check_cluster_defaults(r, facts, configs);
+        is_first = false;
+        check_default_factor(r, facts, name, configs, "offsets.topic.replication.factor",
+                             "__consumer_offsets");
+        check_default_factor(r, facts, name, configs, "transaction.state.log.replication.factor",
+                             "__transaction_state");
+        if (is_idle) check_broker_throttle(r, node, configs);
+    }
+}
+
+static void check_transactions(struct report *r, const json_t *transactions)
+{
+    if (!has_text(transactions, "error", ""))
+        report_not_checked(r, "hanging transactions", "the cluster",
+                           text_in(transactions, "error"));
+    FOR_EACH(t, member(transactions, "hanging")) {
+        const char *topic = text_in(t, "topic");
+        const char *name = say(r, "%s/%lld", topic, number_in(t, "partition"));
+        long long offset = number_in(t, "start_offset");
+        report_finding(r, DOCTOR_HANGING_TRANSACTION, say(r, "partition %s", name),
+                       say(r,
+                           "no coordinator will end the transaction of producer %lld at offset "
+                           "%lld, so consumers with read_committed stop there",
+                           number_in(t, "producer_id"), offset),
+                       say(r, "Abort it: jackdaw txn abort --start-offset %lld %s%s", offset,
+                           *topic == '-' ? "-- " : "", name));
+    }
+}
+
+void check_topics(struct report *r, const json_t *facts)
+{
+    const json_t *topics = member(facts, "topics"), *cluster = member(facts, "cluster");
+    check_transactions(r, member(facts, "transactions"));
+    if (!has_text(topics, "error", ""))
+        report_not_checked(r, "replication and balance", "the topics", text_in(topics, "error"));
+    if (member(topics, "partitions") == NULL) return;
+
+    if (!has_text(topics, "configs_error", ""))
+        report_not_checked(r, "the settings", "some topics", text_in(topics, "configs_error"));
+    /* Such topics are missing from the list without an error. */
+    if (member(cluster, "configs") == NULL && member(cluster, "node") == NULL)
+        report_not_checked(r, "replication and balance", "topics that this user may not describe",
+                           "brokers do not list them");
+    for (struct topic_rows t = {0}; next_topic(facts, &t);) {
+        const json_t *configs = member(member(topics, "configs"), t.name);
+        check_partitions(r, &t, amount_in(configs, "min_isr"));
+        check_settings(r, facts, &t, configs);
+        check_topic_throttle(r, &t, member(configs, "own"));
+    }
+    check_broker_settings(r, facts, member(topics, "partitions"));
+}

@@ -1,0 +1,94 @@
+/* checks.h -- the checks of `doctor`: pure functions of the facts (facts.h).
+ *
+ * The facts come from the network, so any part may be missing or have any value. */
+#ifndef CLI_DOCTOR_CHECKS_H
+#define CLI_DOCTOR_CHECKS_H
+
+#include <string.h>
+
+#include "cli/doctor/report.h"
+#include "cli/view.h"
+
+void checks_run(struct report *r, const json_t *facts);
+
+void check_connections(struct report *r, const json_t *facts);
+void check_clocks(struct report *r, const json_t *facts);
+void check_certificates(struct report *r, const json_t *facts);
+void check_disks(struct report *r, const json_t *facts);
+void check_hosts(struct report *r, const json_t *facts);
+void check_quorum(struct report *r, const json_t *facts);
+void check_versions(struct report *r, const json_t *facts);
+void check_topics(struct report *r, const json_t *facts);
+void check_balance(struct report *r, const json_t *facts);
+
+/* ---- Reading the facts. NULL is an empty object or array. ---- */
+
+#define KIB (1LL << 10)
+#define MIB (1LL << 20)
+#define GIB (1LL << 30)
+
+#define FOR_EACH(item, list)                                                            \
+    for (size_t item##_index = 0; item##_index < json_array_size(list); item##_index++) \
+        for (json_t *item = json_array_get((list), item##_index); item != NULL; item = NULL)
+
+static inline json_t *member(const json_t *object, const char *key)
+{
+    return json_object_get(object, key);
+}
+
+static inline long long count_in(const json_t *object, const char *key)
+{
+    return (long long)json_array_size(member(object, key));
+}
+
+static inline bool has_text(const json_t *object, const char *key, const char *text)
+{
+    return strcmp(text_in(object, key), text) == 0;
+}
+
+static inline bool is_same_text(const json_t *a, const json_t *b, const char *key)
+{
+    return has_text(a, key, text_in(b, key));
+}
+
+static inline bool has_problem(const json_t *probe, const char *problem)
+{
+    return has_text(probe, "problem", problem);
+}
+
+static inline bool probe_is_good(const json_t *probe)
+{
+    return probe != NULL && has_problem(probe, "");
+}
+
+/* Returns -1 if the number is missing or negative. The result is small enough to be multiplied by
+ * 100. */
+long long amount_in(const json_t *object, const char *key);
+
+/* For a row of `nodes`: its DescribeNode response, and the host in it. NULL: unknown. */
+const json_t *description_of(const json_t *node);
+const json_t *host_of(const json_t *node);
+
+/* Returns why the description or the host is unknown. */
+const char *why_unknown(const json_t *node);
+
+const json_t *find_node(const json_t *facts, json_int_t id, bool is_controller);
+
+/* Returns whether the known hosts have the same text under `key`. */
+bool hosts_agree(const json_t *facts, const char *key);
+
+/* The partitions of one topic. */
+struct topic_rows {
+    const json_t *partitions; /* Of all topics. */
+    size_t first, end;
+    const char *name;
+};
+
+/* Starts with a zeroed struct. False: there are no more. */
+bool next_topic(const json_t *facts, struct topic_rows *t);
+bool is_internal_topic(const char *name);
+
+/* Returns "orders:0 orders:3", with at most ten partitions. */
+const char *say_partitions(struct report *r, const json_t *rows);
+
+#endif

@@ -1,0 +1,28 @@
+/* facts.h -- what `doctor` and `bundle` learn about a cluster, as one JSON object.
+ *
+ *   client         {wall_ms, command_config, certificate_expiry_ms}
+ *   bootstrap      [probe], one for each bootstrap address (probe.h)
+ *
+ * These are missing if no broker describes the cluster:
+ *
+ *   cluster        the probe of the broker whose metadata are used
+ *   brokers        [{id, host, port, rack, fenced, stopping, drained, probe}]; `probe` is that of
+ *                  the advertised address
+ *   nodes          [{name, id, is_controller, probe}]; `probe` is one that has reached this node,
+ *                  at any address. Without it, `is_refused` tells that no connection was accepted
+ *   topics         the result of survey_topics() (survey.h)
+ *   transactions   the result of survey_transactions()
+ *
+ * Where a part could not be read, it has a text `error`. */
+#ifndef CLI_DOCTOR_FACTS_H
+#define CLI_DOCTOR_FACTS_H
+
+#include <stdint.h>
+
+#include "cli/json.h"
+
+/* Uses the settings of command_config(). `timeout_ms` limits each step. The caller owns the
+ * result. */
+json_t *facts_collect(const char *bootstrap, uint32_t timeout_ms);
+
+#endif

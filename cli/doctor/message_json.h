@@ -1,0 +1,14 @@
+/* message_json.h -- converts a decoded Kafka message to JSON, with the names of its fields. */
+#ifndef CLI_DOCTOR_MESSAGE_JSON_H
+#define CLI_DOCTOR_MESSAGE_JSON_H
+
+#include "cli/json.h"
+#include "proto/kafka_schema.h"
+
+/* Bytes, records, floating-point numbers and arrays of scalars become null. */
+json_t *message_json(const struct schema *schema, const void *message);
+
+json_t *slice_json(struct slice text); /* null if it is absent. */
+json_t *text_json(const char *text);
+
+#endif

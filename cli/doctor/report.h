@@ -1,0 +1,102 @@
+/* report.h -- the table of checks, and what they have found. Pure, except for report_print(). */
+#ifndef CLI_DOCTOR_REPORT_H
+#define CLI_DOCTOR_REPORT_H
+
+#include <stdint.h>
+
+#include "cli/json.h"
+#include "cli/text.h"
+
+/* An error makes requests fail now, or loses data in normal operation. Scripts rely on the
+ * names. */
+/* clang-format off */
+#define DOCTOR_CHECKS(X)                                           \
+    X(BOOTSTRAP_ADDRESS,    "bootstrap-address",    "error")       \
+    X(ADVERTISED_ADDRESS,   "advertised-address",   "error")       \
+    X(ADVERTISED_LOOPBACK,  "advertised-loopback",  "error")       \
+    X(WRONG_BROKER,         "wrong-broker",         "error")       \
+    X(WRONG_CLUSTER,        "wrong-cluster",        "error")       \
+    X(WRONG_PORT,           "wrong-port",           "error")       \
+    X(SECURITY_PROTOCOL,    "security-protocol",    "error")       \
+    X(TLS,                  "tls",                  "error")       \
+    X(LOGIN,                "login",                "error")       \
+    X(NO_QUORUM,            "no-quorum",            "error")       \
+    X(BROKER_FENCED,        "broker-fenced",        "error")       \
+    X(DISK_OFFLINE,         "disk-offline",         "error")       \
+    X(DISK_FULL,            "disk-full",            "error")       \
+    X(VOLATILE_STORAGE,     "volatile-storage",     "error")       \
+    X(PARTITION_OFFLINE,    "partition-offline",    "error")       \
+    X(UNDER_MIN_ISR,        "under-min-isr",        "error")       \
+    X(TOO_FEW_BROKERS,      "too-few-brokers",      "error")       \
+    X(HANGING_TRANSACTION,  "hanging-transaction",  "error")       \
+    X(CERTIFICATE_EXPIRED,  "certificate-expired",  "error")       \
+    X(CERTIFICATE_EXPIRY,   "certificate-expiry",   "warning")     \
+    X(CLOCK,                "clock",                "warning")     \
+    X(DISK_SPACE,           "disk-space",           "warning")     \
+    X(DISK_INODES,          "disk-inodes",          "warning")     \
+    X(FILE_SYSTEM,          "file-system",          "warning")     \
+    X(MOUNT_OPTIONS,        "mount-options",        "warning")     \
+    X(SHARED_DEVICE,        "shared-device",        "warning")     \
+    X(OPEN_FILES,           "open-files",           "warning")     \
+    X(CONNECTIONS,          "connections",          "warning")     \
+    X(KERNEL_LIMIT,         "kernel-limit",         "warning")     \
+    X(MEMORY,               "memory",               "warning")     \
+    X(SWAP,                 "swap",                 "warning")     \
+    X(CPUS,                 "cpus",                 "warning")     \
+    X(BROKER_DRAINED,       "broker-drained",       "warning")     \
+    X(VOTER_DOWN,           "voter-down",           "warning")     \
+    X(VOTER_LAG,            "voter-lag",            "warning")     \
+    X(VOTER_COUNT,          "voter-count",          "warning")     \
+    X(MIXED_VERSIONS,       "mixed-versions",       "warning")     \
+    X(FEATURE_LEVEL,        "feature-level",        "warning")     \
+    X(UNDER_REPLICATED,     "under-replicated",     "warning")     \
+    X(REPLICATION_FACTOR,   "replication-factor",   "warning")     \
+    X(MIN_ISR,              "min-insync-replicas",  "warning")     \
+    X(THROTTLE,             "throttle",             "warning")     \
+    X(RACKS,                "racks",                "warning")     \
+    X(SHARED_HOST,          "shared-host",          "warning")     \
+    X(PREFERRED_LEADERS,    "preferred-leaders",    "warning")     \
+    X(LEADER_BALANCE,       "leader-balance",       "warning")     \
+    X(REPLICA_BALANCE,      "replica-balance",      "warning")
+
+enum doctor_check {
+#define X(id, name, severity) DOCTOR_##id,
+    DOCTOR_CHECKS(X)
+#undef X
+    DOCTOR_CHECK_COUNT
+};
+/* clang-format on */
+
+/* Zeroed is empty. */
+struct report {
+    json_t *findings[DOCTOR_CHECK_COUNT]; /* Arrays; NULL: none. */
+    json_t *not_checked;
+    json_t *notes;
+    json_t *texts; /* Those of say(). */
+};
+
+void report_finding(struct report *r, enum doctor_check check, const char *object,
+                    const char *cause, const char *solution);
+
+/* Objects with the same subject and cause share an entry. */
+void report_not_checked(struct report *r, const char *subject, const char *object,
+                        const char *cause);
+
+/* Something that would be a finding in production, but is normal on a single host. */
+void report_note(struct report *r, const char *text);
+
+size_t report_count(const struct report *r);
+
+/* Returns {findings: [{check, severity, object, cause, solution}], not_checked: [{subject,
+ * objects, cause}], notes}, which the caller owns. */
+json_t *report_json(const struct report *r);
+void report_print(const struct report *r);
+void report_close(struct report *r);
+
+/* These return a text that is valid until the report is closed. */
+const char *say(struct report *r, const char *format, ...) __attribute__((format(printf, 2, 3)));
+const char *say_bytes(struct report *r, long long bytes);
+const char *say_duration(struct report *r, long long duration_ms);
+const char *say_count(struct report *r, long long count, const char *noun); /* "2 replicas" */
+
+#endif

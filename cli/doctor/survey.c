@@ -1,0 +1,104 @@
+#include "cli/doctor/survey.h"
+
+#include <stdlib.h>
+
+#include "cli/doctor/message_json.h"
+#include "cli/doctor/tasks.h"
+#include "cli/txn/open.h"
+#include "common/text.h"
+#include "proto/kafka_apis.h"
+#include "proto/kafka_errors.h"
+#include "proto/msg/describe_configs.h"
+
+#define TOPICS_PER_REQUEST 100
+
+static json_t *configs_json(const struct describe_configs_response_result *r)
+{
+    const struct describe_configs_response_config *c = r->configs.items;
+    json_t *own = json_object();
+    int64_t min_isr = 0;
+    for (int32_t i = 0; i < r->configs.count; i++) {
+        if (slice_equal(c[i].name, slice_of_text("min.insync.replicas")))
+            (void)!text_to_i64(slice_or_empty(c[i].value), &min_isr);
+        if (c[i].config_source != CONFIG_SOURCE_TOPIC || c[i].is_sensitive) continue;
+        char *key = copy_slice(c[i].name);
+        json_object_set_new(own, key, slice_json(c[i].value));
+        free(key);
+    }
+    return json_pack("{s:o, s:I}", "own", own, "min_isr", (json_int_t)min_isr);
+}
+
+/* Adds the topics from index `first` on. Sets *error if one is missing. */
+static int add_configs(struct wire *w, const json_t *topics, size_t first, json_t *configs,
+                       const char **error)
+{
+    struct describe_configs_request_resource resources[TOPICS_PER_REQUEST];
+    int32_t count = 0;
+    for (size_t i = first; i < json_array_size(topics) && count < TOPICS_PER_REQUEST; i++) {
+        resources[count++] = (struct describe_configs_request_resource){
+            CONFIG_RESOURCE_TOPIC,
+            slice_of_text(text_in(json_array_get(topics, i), "topic")),
+            {.count = -1}};
+    }
+    struct describe_configs_request q = {.resources = {resources, count}};
+    struct describe_configs_response a;
+    int rc = wire_call(w, KAFKA_API_DESCRIBE_CONFIGS, 1, &q, &a);
+    if (rc != 0) {
+        *error = wire_error_text(rc);
+        return rc;
+    }
+    const struct describe_configs_response_result *r = a.results.items;
+    for (int32_t i = 0; i < a.results.count; i++) {
+        char *name = copy_slice(r[i].resource_name);
+        if (r[i].error_code == KAFKA_NONE)
+            json_object_set_new(configs, name, configs_json(&r[i]));
+        else if (r[i].error_code != KAFKA_UNKNOWN_TOPIC_OR_PARTITION) /* Deleted meanwhile. */
+            *error = kafka_error_text(r[i].error_code);
+        free(name);
+    }
+    return 0;
+}
+
+int survey_topics(const void *target)
+{
+    const struct survey_target *t = target;
+    const char *error = NULL;
+    struct view view;
+    struct wire w;
+    wire_init(&w, t->address, t->timeout_ms);
+    int rc = view_open(&view, &w, NULL, 0);
+    if (rc != 0) task_emit(json_pack("{s:o}", "error", text_json(wire_error_text(rc))));
+    if (rc == 0) task_emit(json_pack("{s:O}", "partitions", view.partitions));
+
+    json_t *configs = json_object();
+    for (size_t i = 0; rc == 0 && i < json_array_size(view.topics); i += TOPICS_PER_REQUEST)
+        rc = add_configs(&w, view.topics, i, configs, &error);
+    task_emit(json_pack("{s:o, s:o}", "configs", configs, "configs_error",
+                        error != NULL ? text_json(error) : json_null()));
+    view_close(&view);
+    wire_close(&w);
+    return EXIT_OK;
+}
+
+int survey_transactions(const void *target)
+{
+    const struct survey_target *t = target;
+    struct open_txns list = {0};
+    struct session s;
+    json_t *hanging = json_array();
+    session_init(&s, t->address, t->timeout_ms);
+    if (session_attempt(&s)) open_txns_find(&s, &(struct open_scope){.partition = -1}, &list);
+    for (size_t i = 0; i < list.count; i++) {
+        const struct open_txn *x = &list.items[i];
+        if (x->status != OPEN_HANGING) continue;
+        json_array_append_new(hanging,
+                              json_pack("{s:s, s:i, s:I, s:I}", "topic", x->topic, "partition",
+                                        x->partition, "start_offset", (json_int_t)x->start_offset,
+                                        "producer_id", (json_int_t)x->producer_id));
+    }
+    task_emit(json_pack("{s:o, s:o}", "hanging", hanging, "error",
+                        s.error != NULL ? text_json(s.error) : json_null()));
+    open_txns_close(&list);
+    (void)session_finish(&s);
+    return EXIT_OK;
+}

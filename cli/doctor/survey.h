@@ -1,0 +1,19 @@
+/* survey.h -- tasks (tasks.h) that read the topics and transactions of the whole cluster. */
+#ifndef CLI_DOCTOR_SURVEY_H
+#define CLI_DOCTOR_SURVEY_H
+
+#include <stdint.h>
+
+struct survey_target {
+    const char *address; /* Of any broker. */
+    uint32_t timeout_ms;
+};
+
+/* Emits {partitions, error} with the rows of view.h, and {configs, configs_error}. `configs` is
+ * {topic: {own: {key: value}, min_isr}}; `own` has the settings of the topic itself. */
+int survey_topics(const void *target);
+
+/* Emits {hanging: [{topic, partition, start_offset, producer_id}], error}. */
+int survey_transactions(const void *target);
+
+#endif

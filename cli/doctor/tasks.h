@@ -1,0 +1,37 @@
+/* tasks.h -- runs functions at the same time, each in a child process, and collects their output.
+ *
+ * A child can be ended wherever it blocks, even in a name lookup. The process must have no other
+ * threads. */
+#ifndef CLI_DOCTOR_TASKS_H
+#define CLI_DOCTOR_TASKS_H
+
+#include <sys/types.h>
+
+#include "cli/json.h"
+#include "common/bytes.h"
+
+struct task {
+    int (*run)(const void *arg); /* Returns the exit status. */
+    const void *arg;
+    uint32_t timeout_ms; /* It is ended after this time without output. */
+
+    struct writer output, errors; /* Standard output and standard error. */
+    int status;                   /* The exit status; -1: it was ended, or could not start. */
+    bool has_timed_out;
+
+    pid_t pid;  /* 0: not running. */
+    int fds[2]; /* -1: closed. */
+    uint64_t due_ms;
+};
+
+/* Returns when all tasks have ended. */
+void tasks_run(struct task *tasks, size_t count);
+void task_close(struct task *t);
+
+/* In a task: prints an object and releases it. */
+void task_emit(json_t *object);
+
+/* Returns the union of the emitted objects; later values replace earlier ones. */
+json_t *task_result(const struct task *t);
+
+#endif

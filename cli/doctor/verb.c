@@ -1,0 +1,58 @@
+/* `jackdaw doctor`: checks a cluster as a client sees it. */
+#include <stdlib.h>
+
+#include "cli/doctor/checks.h"
+#include "cli/doctor/facts.h"
+#include "cli/verbs.h"
+#include "cli/where.h"
+
+static int run(const struct where *where, int64_t timeout_s, bool json)
+{
+    char *bootstrap = where_bootstrap(where);
+    if (bootstrap == NULL) return EXIT_FAILED;
+
+    struct report report = {0};
+    json_t *facts = facts_collect(bootstrap, (uint32_t)timeout_s * 1000);
+    checks_run(&report, facts);
+    if (json) {
+        json_t *all = report_json(&report);
+        json_print(all);
+        json_decref(all);
+    } else {
+        report_print(&report);
+    }
+    int status = report_count(&report) == 0 ? EXIT_OK : EXIT_FAILED;
+    report_close(&report);
+    json_decref(facts);
+    free(bootstrap);
+    return status;
+}
+
+int verb_doctor(int argc, char **argv)
+{
+    struct where where = {0};
+    int64_t timeout_s = 3;
+    bool json = false;
+    const struct option_row rows[] = {
+        ROW_BOOTSTRAP(&where),
+        ROW_WHERE_DIR(&where),
+        ROW_COMMAND_CONFIG(&where),
+        OPT_NUMBER("timeout", 0, &timeout_s, "SECONDS", 1, 3600,
+                   "timeout of each connection and request (default: 3)"),
+        OPT_FLAG("json", 0, &json, "print JSON"),
+    };
+    const struct usage usage = {
+        .verb = "doctor",
+        .summary =
+            "Checks a cluster from this host, and prints the cause and the solution of each\n"
+            "problem. It changes nothing. It checks addresses, TLS and logins; clocks; disks and\n"
+            "file systems; kernel limits and memory; the quorum and versions; replication,\n"
+            "balance and hanging transactions. A check that cannot run is listed as not checked.",
+        ROWS(rows),
+        .example =
+            "jackdaw doctor --bootstrap-server host-1:9092 --command-config admin.properties",
+        .statuses = "0 no problem found, 1 problems found or failure, 2 usage error",
+    };
+    enum args_result result = args_parse_alone(&usage, argc, argv);
+    return result == ARGS_RUN ? run(&where, timeout_s, json) : args_status(result);
+}
