@@ -219,7 +219,7 @@ static void add_facts(struct bundle *b, const json_t *facts)
     const json_t *topics = member(facts, "topics");
     struct report report = {0};
     checks_run(&report, facts);
-    json_t *result = report_json(&report);
+    json_t *result = report_result(&report);
     add_json(b, "doctor.json", result);
     json_decref(result);
     report_close(&report);

@@ -4,10 +4,8 @@
 #ifndef CLI_DOCTOR_CHECKS_H
 #define CLI_DOCTOR_CHECKS_H
 
-#include <string.h>
-
+#include "cli/doctor/members.h"
 #include "cli/doctor/report.h"
-#include "cli/view.h"
 
 void checks_run(struct report *r, const json_t *facts);
 
@@ -21,35 +19,11 @@ void check_versions(struct report *r, const json_t *facts);
 void check_topics(struct report *r, const json_t *facts);
 void check_balance(struct report *r, const json_t *facts);
 
-/* ---- Reading the facts. NULL is an empty object or array. ---- */
+/* ---- Reading the facts. ---- */
 
 #define KIB (1LL << 10)
 #define MIB (1LL << 20)
 #define GIB (1LL << 30)
-
-#define FOR_EACH(item, list)                                                            \
-    for (size_t item##_index = 0; item##_index < json_array_size(list); item##_index++) \
-        for (json_t *item = json_array_get((list), item##_index); item != NULL; item = NULL)
-
-static inline json_t *member(const json_t *object, const char *key)
-{
-    return json_object_get(object, key);
-}
-
-static inline long long count_in(const json_t *object, const char *key)
-{
-    return (long long)json_array_size(member(object, key));
-}
-
-static inline bool has_text(const json_t *object, const char *key, const char *text)
-{
-    return strcmp(text_in(object, key), text) == 0;
-}
-
-static inline bool is_same_text(const json_t *a, const json_t *b, const char *key)
-{
-    return has_text(a, key, text_in(b, key));
-}
 
 static inline bool has_problem(const json_t *probe, const char *problem)
 {

@@ -190,7 +190,7 @@ static bool read_clock(struct probe *p)
 {
     int64_t shortest_ms = INT64_MAX;
     for (int i = 0; i < CLOCK_SAMPLES; i++) {
-        struct describe_node_response a;
+        struct describe_node_response a = {0};
         int64_t sent_ms = clock_wall_ms();
         if (!ask_node(p, false, &a)) return false;
 
@@ -205,7 +205,7 @@ static bool read_clock(struct probe *p)
 static void read_log_dirs(struct probe *p)
 {
     struct describe_log_dirs_request q = {0};
-    struct describe_log_dirs_response a;
+    struct describe_log_dirs_response a = {0};
     if (!ask(p, "log_dirs_error", KAFKA_API_DESCRIBE_LOG_DIRS, 4, &q, &a, &a.error_code)) return;
 
     json_t *all = message_json(&schema_describe_log_dirs_response, &a);
@@ -222,7 +222,7 @@ static bool read_cluster(struct probe *p, json_t **brokers)
     struct describe_cluster_request q = {.endpoint_type = 1,
                                          .include_fenced_brokers = is_recent,
                                          .include_brokers_elsewhere = is_recent};
-    struct describe_cluster_response a;
+    struct describe_cluster_response a = {0};
     int rc = wire_call(&p->wire, KAFKA_API_DESCRIBE_CLUSTER, p->cluster_version, &q, &a);
     if (rc != 0) return explain(p, rc, "login");
     if (a.error_code != KAFKA_NONE) return emit_problem("failed", kafka_error_text(a.error_code));
@@ -249,7 +249,7 @@ static void read_configs(struct probe *p, json_int_t id)
     struct describe_configs_request_resource resource = {
         CONFIG_RESOURCE_BROKER, slice_of_text(name), {.count = -1}};
     struct describe_configs_request q = {.resources = {&resource, 1}};
-    struct describe_configs_response a;
+    struct describe_configs_response a = {0};
     if (!ask(p, "configs_error", KAFKA_API_DESCRIBE_CONFIGS, 1, &q, &a, &no_error)) return;
 
     const struct describe_configs_response_result *r = a.results.items;
@@ -295,7 +295,7 @@ static bool read_quorum(struct probe *p)
     struct describe_quorum_request_topic topic = {slice_of_text("__cluster_metadata"),
                                                   {&partition, 1}};
     struct describe_quorum_request q = {.topics = {&topic, 1}};
-    struct describe_quorum_response a;
+    struct describe_quorum_response a = {0};
     task_emit(json_pack("{s:s, s:b}", "quorum_error", TIMED_OUT, "has_no_controller", true));
     int64_t sent_ms = clock_wall_ms();
     int rc = wire_call(&p->wire, KAFKA_API_DESCRIBE_QUORUM, p->quorum_version, &q, &a);
@@ -322,7 +322,7 @@ static bool read_quorum(struct probe *p)
 static void read_features(struct probe *p)
 {
     struct describe_features_request q = {.include_nodes = true};
-    struct describe_features_response a;
+    struct describe_features_response a = {0};
     if (ask(p, "features_error", KAFKA_API_DESCRIBE_FEATURES, 0, &q, &a, &a.error_code))
         emit("features", message_json(&schema_describe_features_response, &a));
 }
@@ -344,7 +344,7 @@ static json_int_t advertised_id(const json_t *brokers, const char *address)
 
 static void examine_broker(struct probe *p)
 {
-    struct describe_node_response node;
+    struct describe_node_response node = {0};
     json_t *brokers = NULL;
     (void)emit_problem("silent", "");
     if (!read_cluster(p, &brokers)) return;
@@ -360,7 +360,7 @@ static void examine_broker(struct probe *p)
 int probe_run(const void *target)
 {
     struct probe p = {.target = target};
-    struct describe_node_response node;
+    struct describe_node_response node = {0};
     if (!resolve(p.target->address) || !connect_and_greet(&p)) return EXIT_OK;
 
     wire_init(&p.wire, p.target->address, p.target->timeout_ms);

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <strings.h>
 
-#include "cli/doctor/checks.h"
+#include "cli/doctor/members.h"
 #include "proto/config.h"
 
 /* Shorter secrets would match ordinary words and numbers, which would reveal them. */

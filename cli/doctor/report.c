@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "cli/doctor/checks.h"
+#include "cli/doctor/members.h"
 #include "common/check.h"
 
 #define PRINTED_MAX 10 /* Findings of one check, and objects of an entry. */
@@ -130,7 +130,7 @@ void report_close(struct report *r)
 
 /* ---- Output. ---- */
 
-json_t *report_json(const struct report *r)
+json_t *report_result(const struct report *r)
 {
     json_t *all = json_pack("{s:[], s:[], s:[]}", "findings", "not_checked", "notes");
     for (size_t i = 0; i < DOCTOR_CHECK_COUNT; i++)

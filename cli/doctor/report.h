@@ -89,7 +89,7 @@ size_t report_count(const struct report *r);
 
 /* Returns {findings: [{check, severity, object, cause, solution}], not_checked: [{subject,
  * objects, cause}], notes}, which the caller owns. */
-json_t *report_json(const struct report *r);
+json_t *report_result(const struct report *r);
 void report_print(const struct report *r);
 void report_close(struct report *r);
 

@@ -15,7 +15,7 @@ static int run(const struct where *where, int64_t timeout_s, bool json)
     json_t *facts = facts_collect(bootstrap, (uint32_t)timeout_s * 1000);
     checks_run(&report, facts);
     if (json) {
-        json_t *all = report_json(&report);
+        json_t *all = report_result(&report);
         json_print(all);
         json_decref(all);
     } else {
