@@ -1,0 +1,211 @@
+# Alert rules for Jackdaw. They need the job names and the label `cluster` of prometheus.yml.
+# critical: clients fail now, or data is at risk. warning: one more fault causes that, or it can wait for the day.
+groups:
+  - name: jackdaw-nodes
+    rules:
+      - alert: JackdawNodeDown
+        expr: up{job=~"jackdaw-(broker|controller)"} == 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }} at {{ $labels.instance }} cannot be scraped"
+          action: >-
+            Run `jackdaw cluster`. If the node is down, read the end of its log and start it. If it runs,
+            Prometheus' list of targets shows why the scrape fails.
+          manual: docs/operations.md#crash-or-power-failure
+
+      - alert: JackdawNoActiveController
+        expr: >-
+          count by (cluster) (up{job="jackdaw-controller"})
+          unless max by (cluster) (jackdaw_controller_leader) == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "No controller is active, so no partition can get a new leader"
+          action: >-
+            Start the controllers that are down; a majority must run and reach each other. Do not restart brokers
+            meanwhile. Use `jackdaw quorum recover` only if the majority is lost for good.
+          manual: docs/operations.md#lost-quorum
+
+      - alert: JackdawQuorumWithoutSpare
+        expr: >-
+          max by (cluster) (
+            jackdaw_controller_voters - count without (voter) (jackdaw_controller_voter_contact_age_seconds > 2)
+            <= floor(jackdaw_controller_voters / 2) + 1
+          )
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Only {{ $value }} voters respond; the loss of another one stops the quorum"
+          action: "`jackdaw quorum` shows the missing controller. Start or replace it, and restart no other until then."
+          manual: docs/operations.md#controller-quorum
+
+      - alert: JackdawBrokerFenced
+        expr: >-
+          max by (cluster, broker) (jackdaw_controller_broker_fenced and ignoring (broker) jackdaw_controller_leader == 1) == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Broker {{ $labels.broker }} is fenced and serves no partition"
+          action: >-
+            `jackdaw why broker {{ $labels.broker }}` shows the cause. Start the broker. If it is gone for good, run
+            `jackdaw brokers remove {{ $labels.broker }}`.
+          manual: docs/operations.md#maintenance
+
+  - name: jackdaw-partitions
+    rules:
+      - alert: JackdawPartitionsOffline
+        expr: max by (cluster) (jackdaw_controller_partitions_offline and jackdaw_controller_leader == 1) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Partitions without a leader: {{ $value }}"
+          action: >-
+            `jackdaw topics describe` lists them, and `jackdaw why TOPIC/PARTITION` names the replicas that they wait for.
+            Start those brokers. `jackdaw partitions recover` elects another replica and may lose records.
+          manual: docs/operations.md#partition-without-a-leader
+
+      - alert: JackdawUnderMinIsr
+        expr: sum by (cluster) (jackdaw_broker_under_min_isr) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Partitions below min.insync.replicas, which refuse acks=all: {{ $value }}"
+          action: >-
+            `jackdaw topics describe` lists them, and `jackdaw why TOPIC/PARTITION` shows why a replica is not in sync.
+            Bring its broker or disk back.
+          manual: docs/operations.md#monitoring
+
+      - alert: JackdawUnderReplicated
+        expr: sum by (cluster) (jackdaw_broker_under_replicated) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Partitions with a replica that is not in sync: {{ $value }}"
+          action: >-
+            `jackdaw why TOPIC/PARTITION` shows the cause. It is expected while `jackdaw partitions moves` lists the
+            partition. Restart no other broker until the replicas have caught up.
+          manual: docs/operations.md#maintenance
+
+  - name: jackdaw-disks
+    rules:
+      - alert: JackdawLogDirOffline
+        expr: jackdaw_broker_log_dir_offline == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "The log directory {{ $labels.dir }} of {{ $labels.instance }} is offline"
+          action: "Run `jackdaw disks`; the broker's log has the error. Mount, repair or replace the disk, and restart the broker."
+          manual: docs/operations.md#disk-failures
+
+      - alert: JackdawDiskNearlyFull
+        expr: >-
+          jackdaw_broker_log_dir_free_bytes / jackdaw_broker_log_dir_size_bytes < 0.15
+          unless jackdaw_broker_log_dir_offline == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.dir }} of {{ $labels.instance }} has {{ $value | humanizePercentage }} free space"
+          action: >-
+            Lower retention.ms or retention.bytes of the largest topics, or move replicas with `jackdaw disks move` or
+            `jackdaw partitions move`.
+          manual: docs/operations.md#full-disks
+
+      - alert: JackdawDiskFull
+        expr: jackdaw_broker_log_dir_full == 1 or jackdaw_controller_disk_full == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "The disk of {{ $labels.job }} at {{ $labels.instance }} is full{{ with $labels.dir }}: {{ . }}{{ end }}"
+          action: >-
+            Free space: lower a retention, or run `jackdaw topics delete` and `jackdaw topics purge`. Do not delete files in
+            a log directory. Writes resume by themselves.
+          manual: docs/operations.md#full-disks
+
+      - alert: JackdawCorruptReplica
+        expr: jackdaw_broker_corrupt > 0
+        for: 10m
+        labels: {severity: critical}
+        annotations:
+          summary: "Replicas on {{ $labels.instance }} with a corrupt batch that is not repaired: {{ $value }}"
+          action: >-
+            The broker's log names the file. The repair begins when enough other replicas are in sync. Without another
+            copy, use `jackdaw log repair`. Check the disk.
+          manual: docs/operations.md#corruption
+
+  - name: jackdaw-clients
+    rules:
+      # The excluded errors are part of a change of leader or of a transaction. Clients retry them.
+      - alert: JackdawProduceErrors
+        expr: >-
+          sum by (cluster, error) (rate(jackdaw_broker_request_errors_total{api="Produce",
+            error!~"NOT_LEADER_OR_FOLLOWER|CONCURRENT_TRANSACTIONS"}[2m])) > 0.1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Producers get {{ $labels.error }} {{ $value | humanize }} times per second"
+          action: "Run `jackdaw doctor`. If it finds nothing, the producers' logs name the topic."
+          manual: docs/operations.md#monitoring
+
+      - alert: JackdawProduceSlow
+        expr: >-
+          histogram_quantile(0.99, rate(jackdaw_broker_request_duration_seconds_bucket{api="Produce"}[2m])) > 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "1 % of the produce requests at {{ $labels.instance }} take {{ $value | humanizeDuration }} or more"
+          action: >-
+            The dashboard's panel "Produce time by phase" shows whether the queue, the disk or a follower is slow.
+            `jackdaw brokers drain ID` moves leadership away from a slow broker.
+          manual: docs/operations.md#stalled-disks
+
+      # A group that is catching up does not count.
+      - alert: JackdawGroupLag
+        expr: >-
+          max by (cluster, group, topic) (
+            jackdaw_broker_group_lag_records > 10000 and delta(jackdaw_broker_group_lag_records[5m]) >= 0
+          )
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The group {{ $labels.group }} is {{ $value | humanize }} records behind in {{ $labels.topic }} and does not catch up"
+          action: >-
+            `jackdaw groups describe GROUP` shows the members and the lag of each partition, and `jackdaw why group GROUP`
+            the last rebalance. Delete a group that is no longer used.
+          manual: docs/operations.md#monitoring
+
+      # The age falls whenever the oldest transaction ends. No transaction outlasts transaction.max.timeout.ms (15 minutes)
+      # unless it hangs.
+      - alert: JackdawTransactionOpenTooLong
+        expr: >-
+          jackdaw_broker_oldest_transaction_age_seconds > 0
+          and resets(jackdaw_broker_oldest_transaction_age_seconds[2m]) == 0
+          and changes(jackdaw_broker_oldest_transaction_age_seconds[2m]) > 0
+        for: 20m
+        labels: {severity: warning}
+        annotations:
+          summary: "A transaction at {{ $labels.instance }} holds read_committed consumers back for {{ $value | humanizeDuration }}"
+          action: "`jackdaw txn list` and `jackdaw txn hanging` find it. `jackdaw txn abort` ends it."
+          manual: docs/operations.md#transactions
+
+  - name: jackdaw-security
+    rules:
+      - alert: JackdawCertificateExpiring
+        expr: >-
+          (jackdaw_broker_tls_certificate_expiry_timestamp_seconds or jackdaw_controller_tls_certificate_expiry_timestamp_seconds)
+          - time() < 14 * 86400
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The certificate of {{ $labels.listener }} at {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
+          action: "Replace the key store, for example with `jackdaw certificates renew`. The node loads it without a restart."
+          manual: docs/security.md#renewal-and-revocation
+
+      - alert: JackdawLoginFailures
+        expr: sum by (cluster, cause) (rate(jackdaw_broker_login_failures_total[2m])) > 0.1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value | humanize }} logins per second fail: {{ $labels.cause }}"
+          action: "The brokers' logs name the user and the address. Correct that client's credentials, or block the address."
+          manual: docs/security.md#sasl
