@@ -1,6 +1,7 @@
 /* jackdaw-broker: reads the configuration, and runs the controller link and the shards. */
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "broker/configure.h"
@@ -13,6 +14,8 @@
 #include "security/config/private_files.h"
 #include "security/config/providers.h"
 #include "security/contexts.h"
+#include "web/host.h"
+#include "web/web.h"
 
 #define RESERVED_DESCRIPTORS 512u /* For outgoing connections and temporary files. */
 #define MIN_DESCRIPTORS 240u      /* Startup needs a third; the rest allows for growth. */
@@ -32,18 +35,52 @@ static const struct node_program PROGRAM = {
              "  jackdaw-broker --config server.properties --set node.id=1\n",
 };
 
-static void warn(const struct server_config *c, const struct broker_options *o)
+static void warn(const struct server_config *c, const struct broker_options *o,
+                 const struct web_options *web)
 {
     node_log_ignored_keys(&PROGRAM, c);
     security_warn_open(&PROGRAM, o->node.security, "can read and write everything");
-    if (o->node.http_port != 0)
-        node_warn_open(&PROGRAM, "http.listeners", o->node.http_host, "sees this node's state");
+    web_warn_open(&PROGRAM, web);
 }
 
-static int run(const struct broker_options *o)
+static bool shard_answer_web(void *shard, struct web_question *q)
+{
+    web_answer_brokers(q, &((const struct shard *)shard)->image);
+    return true;
+}
+
+static int run_actors(struct world *world, const struct broker_options *o,
+                      const struct web_options *web_options, struct web **web)
+{
+    env_turn_fn *turns[ENV_ACTORS_MAX];
+    void *actors[ENV_ACTORS_MAX];
+    struct shard *shards[RPC_SHARDS_MAX + 1] = {0};
+    struct link *link = link_open(world_env(world, 0), o);
+    turns[0] = link_turn;
+    actors[0] = link;
+    for (uint32_t n = 1; n <= o->shard_count; n++) {
+        turns[n] = shard_turn;
+        actors[n] = shards[n] = shard_open(world_env(world, n), o);
+    }
+    struct web_host hosts[2] = {0};
+    if (o->node.http_count > 0) {
+        web_host_wrap(&hosts[0], world_env(world, 0), link_answer_web, &turns[0], &actors[0]);
+        web_host_wrap(&hosts[1], world_env(world, 1), shard_answer_web, &turns[1], &actors[1]);
+        uint32_t n = o->shard_count + 1;
+        turns[n] = web_turn;
+        actors[n] = *web = web_open(world_env(world, n), web_options, 1);
+    }
+    int rc = world_run(world, turns, actors);
+    for (uint32_t n = 1; n <= o->shard_count; n++) shard_close(shards[n], false);
+    link_close(link, false);
+    return rc;
+}
+
+static int run(const struct broker_options *o, struct web_options *web_options)
 {
     char error[TLS_ERROR_MAX];
-    if (security_open_contexts(o->node.security, error) != 0) {
+    if (security_open_contexts(o->node.security, error) != 0 ||
+        web_open_context(web_options, error) != 0) {
         security_close_contexts(o->node.security);
         (void)fprintf(stderr, "%s: %s\n", PROGRAM.name, error);
         return EXIT_FAILURE;
@@ -52,12 +89,13 @@ static int run(const struct broker_options *o)
     char prefix[32];
     (void)snprintf(prefix, sizeof prefix, "broker-%d", o->id);
     _Static_assert(RPC_SHARDS_MAX + 1 <= ENV_ACTORS_MAX, "the link is an actor too");
-    uint32_t actor_count = o->shard_count + 1;
+    bool has_web = o->node.http_count > 0;
     uint64_t small_write_threads = 0;
     for (uint32_t dir = 0; dir < o->log_dir_count; dir++)
         small_write_threads |= 1ull << dir_small_lane(o, dir, 0);
     struct world *world = world_open(
-        &(struct world_options){.actor_count = actor_count,
+        &(struct world_options){.actor_count = o->shard_count + 1 + has_web,
+                                .has_web_actor = has_web,
                                 .io_thread_count = o->log_dir_count * DIR_LANES,
                                 .background_count = o->log_dir_count * 2, /* dir_write_out() */
                                 .private_count = o->log_dir_count,
@@ -67,18 +105,11 @@ static int run(const struct broker_options *o)
                                 .connection_max = o->node.connection_max,
                                 .connection_rules = o->node.connection_rules,
                                 .connection_max_per_address = o->node.connection_max_per_address});
-    env_turn_fn *turns[RPC_SHARDS_MAX + 1];
-    void *actors[RPC_SHARDS_MAX + 1];
-    turns[0] = link_turn;
-    actors[0] = link_open(world_env(world, 0), o);
-    for (uint32_t n = 1; n < actor_count; n++) {
-        turns[n] = shard_turn;
-        actors[n] = shard_open(world_env(world, n), o);
-    }
-    int rc = world_run(world, turns, actors);
-    for (uint32_t n = 1; n < actor_count; n++) shard_close(actors[n], false);
-    link_close(actors[0], false);
+    struct web *web = NULL;
+    int rc = run_actors(world, o, web_options, &web);
     world_close(world);
+    web_close(web);
+    web_close_context(web_options);
     security_close_contexts(o->node.security);
     return rc == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
 }
@@ -106,20 +137,37 @@ static bool share_descriptors(struct broker_options *o)
     return true;
 }
 
+static int configure_web(struct server_config *c, struct broker_options *o, struct web_options *web)
+{
+    if (o->node.http_count > 0 && o->shard_count + 2 > ENV_ACTORS_MAX) {
+        o->shard_count = ENV_ACTORS_MAX - 2;
+        config_note(c, "with http.listeners, num.shards is at most %u", o->shard_count);
+    }
+    int rc = web_configure(c, &o->node, o->id, true, web);
+    for (uint32_t i = 0; i < o->listener_count; i++) {
+        const struct broker_listener *l = &o->listeners[i];
+        web_add_own_listener(web, l->name, l->advertised_host,
+                             strcmp(l->name, o->replication_listener) == 0);
+    }
+    return rc;
+}
+
 int main(int argc, char **argv)
 {
     static struct server_config config = {.resolve = providers_resolve};
     static struct broker_options options;
+    static struct web_options web;
     int status;
     if (!node_begin(&PROGRAM, argc, argv, environ, &config, &status)) return status;
-    if (broker_configure(&config, &options) != 0) return node_refused(&PROGRAM, &config);
+    if (broker_configure(&config, &options) != 0 || configure_web(&config, &options, &web) != 0)
+        return node_refused(&PROGRAM, &config);
 
     if (!share_descriptors(&options)) return EXIT_FAILURE;
     if (options.dirty_bytes_max == 0) options.dirty_bytes_max = world_dirty_bytes_max();
-    warn(&config, &options);
+    warn(&config, &options, &web);
     for (uint32_t i = 0; i < options.log_dir_count; i++)
         private_files_protect_rings(PROGRAM.name, options.log_dirs[i]);
-    status = run(&options);
+    status = run(&options, &web);
     config_close(&config);
     return status;
 }

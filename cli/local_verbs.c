@@ -229,6 +229,16 @@ static void print_clients(const struct cluster *c, const char *given_dir)
     free(dir);
 }
 
+static void print_page(const struct cluster *c, const char *given_dir)
+{
+    if (c->nodes[0].http_address[0] == 0) return;
+
+    printf("page http://%s/", c->nodes[0].http_address);
+    if (c->layout.is_secure)
+        printf(" (user " SECRETS_ADMIN "; the password is in %s/" LOCAL_CLIENT_FILE ")", given_dir);
+    printf("\n");
+}
+
 static int up(struct up_options *o)
 {
     struct cluster c = {0};
@@ -257,6 +267,7 @@ static int up(struct up_options *o)
     if (status == EXIT_OK) {
         char *bootstrap = cluster_bootstrap(&c);
         printf("bootstrap %s (start took %.3f s)\n", bootstrap, (double)(clock_ms() - began) / 1e3);
+        print_page(&c, o->dir);
         if (c.layout.is_secure) print_clients(&c, o->dir);
         free(bootstrap);
     } else if (is_new) {

@@ -141,14 +141,15 @@ struct env_endpoint {
     uint16_t port;
     uint32_t tag;             /* Returned in the events of its connections. */
     uint32_t frame_max_bytes; /* A longer frame closes the connection (ENV_REASON_TOO_LARGE). */
-    bool is_http;             /* Listener: serves HTTP; only ENV_HTTP events follow. */
+    /* Listener: its connections have no frames. Each ENV_FRAME has the bytes that have arrived. */
+    bool is_http;
     /* Listener: a connection is paused after its first frame, so that env_frame_max() can set the
      * limit for the following ones. */
     bool pause_after_first;
     bool pause_after_each; /* The same after every frame, until env_frame_max() is called. */
     uint32_t dial_timeout_ms; /* env_dial(): ENV_REASON_TIMEOUT follows after this time; 0: 1000. */
     /* NULL: plaintext. With TLS, ENV_ACCEPTED and ENV_CONNECTED follow the handshake; an accepted
-     * connection whose handshake fails has no event. Not for HTTP listeners. */
+     * connection whose handshake fails has no event. */
     struct tls_context *tls;
     uint32_t handshake_timeout_ms; /* From when TCP is connected; 0: 10,000. */
     /* Listener: it serves the nodes of the cluster. Connection rates do not apply, and its
@@ -225,6 +226,7 @@ struct env_ops {
     void (*halt)(struct env *env, const char *why);
     void (*stop)(struct env *env);
     void (*counters)(struct env *env, struct env_counters *out); /* May be NULL: no counters. */
+    void (*count_http)(struct env *env, uint32_t requests);      /* May be NULL. */
     /* May be NULL, if the memory outlives the node. */
     void (*dump_on_crash)(struct env *env, const char *path, const void *base, size_t size);
     void (*unlink_now)(struct env *env, const char *path); /* May be NULL. */
@@ -435,6 +437,12 @@ static inline void env_counters(struct env *env, struct env_counters *out)
 {
     *out = (struct env_counters){0};
     if (env->ops->counters != NULL) env->ops->counters(env, out);
+}
+
+/* Counts a valid HTTP request. The counters of HTTP are the same for all actors of a process. */
+static inline void env_count_http_request(struct env *env)
+{
+    if (env->ops->count_http != NULL) env->ops->count_http(env, 1);
 }
 
 /* Removes a file immediately, and blocks: for a node that is about to halt and cannot wait for a

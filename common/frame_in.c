@@ -59,9 +59,20 @@ static bool begin_frame(struct frame_in *f, struct slice *bytes)
     return true;
 }
 
+static enum frame_in_result take_all(struct slice *bytes, struct buf **frame)
+{
+    if (bytes->size == 0) return FRAME_IN_MORE;
+
+    *frame = buf_of(*bytes);
+    bytes->data += bytes->size;
+    bytes->size = 0;
+    return FRAME_IN_COMPLETE;
+}
+
 enum frame_in_result frame_in_next(struct frame_in *f, struct slice *bytes, struct buf **frame)
 {
     if (f->bad != 0) return (enum frame_in_result)f->bad;
+    if (f->frame_max == FRAME_IN_STREAM) return take_all(bytes, frame);
     if (f->partial == NULL && !begin_frame(f, bytes)) {
         return f->bad != 0 ? (enum frame_in_result)f->bad : FRAME_IN_MORE;
     }

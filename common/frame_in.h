@@ -21,6 +21,8 @@
 
 #define FRAME_IN_FLOOR_BYTES 1024u /* An incomplete frame may always use this much memory. */
 #define FRAME_IN_EARLIER_MAX_BYTES (16u * 1024 * 1024)
+/* As frame_max: the stream has no lengths, and the bytes of each read are one frame. */
+#define FRAME_IN_STREAM UINT32_MAX
 
 enum frame_in_result {
     FRAME_IN_MORE,      /* All bytes are consumed; more are needed. */

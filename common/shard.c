@@ -20,6 +20,8 @@
 
 #define FLUSH_MS 1000
 #define RETRY_MS 1 /* The wait after a lane to another actor was full. */
+#define WEB_NICE_STEP 5
+#define WEB_WAITING_THREADS 3 /* Several, because the lookup of one name can hang. */
 #define HANDED_KIND UINT32_MAX /* Messages between the actors' worlds, not their shells. */
 
 /* ---- What the actors share. ---- */
@@ -176,7 +178,7 @@ uint32_t shared_throttle_ms(struct shared *shared, const uint8_t ip[16])
 
 static uint32_t tls_compute_count(const struct world *w)
 {
-    return (w->actor_count + 1) / 2;
+    return (w->main_count + 1) / 2;
 }
 
 void shard_submit_tls(struct shard *s, struct job *job, bool reads_files)
@@ -217,9 +219,43 @@ static void take_tls_jobs(struct shard *s)
     sock_handshake_dispatch(&s->socks);
 }
 
-void shard_finish_tls(struct world *w)
+/* ---- The threads of the web actor. They inherit its priority. The first one computes. ---- */
+
+void shard_submit_web(struct shard *s, struct job *job, bool may_wait)
 {
-    struct disk *workers = w->shared->tls_workers;
+    CHECK(s->is_web);
+
+    const struct world *w = s->world;
+    if (s->web_workers == NULL) {
+        s->web_workers =
+            disk_open_workers("web", 1 + WEB_WAITING_THREADS, w->actor_count, w->wake_fds);
+        disk_start(s->web_workers);
+    }
+    uint32_t thread = may_wait ? 1 + s->web_worker_next++ % WEB_WAITING_THREADS : 0;
+    disk_put(s->web_workers, s->env.actor, thread, job);
+    disk_wake(s->web_workers, thread);
+}
+
+static void on_web_job(struct shard *s, struct job *job)
+{
+    if (job->lane == ENV_LANE_COMPUTE) {
+        inbox_add(&s->inbox, ENV_JOB_DONE)->job = job;
+    } else if (!sock_on_job(&s->socks, job)) {
+        on_tls_job(s, job);
+    }
+}
+
+static void take_web_jobs(struct shard *s)
+{
+    struct job *job;
+    while ((job = disk_get(s->web_workers, s->env.actor)) != NULL) on_web_job(s, job);
+    for (uint64_t rest = disk_flush(s->web_workers, s->env.actor); rest != 0; rest &= rest - 1)
+        disk_wake(s->web_workers, (uint32_t)__builtin_ctzll(rest));
+}
+
+/* The shells free their own jobs. */
+static void finish_workers(struct world *w, struct disk *workers)
+{
     uint64_t moved = workers != NULL;
     if (workers != NULL) disk_stop(workers);
     while (moved != 0) {
@@ -228,13 +264,22 @@ void shard_finish_tls(struct world *w)
         moved = 0;
         for (uint32_t i = 0; i < w->actor_count; i++) {
             struct job *job;
-            while ((job = disk_get_stopped(workers, i)) != NULL) on_tls_job(&w->shards[i], job);
+            while ((job = disk_get_stopped(workers, i)) != NULL) {
+                if (job->lane != ENV_LANE_COMPUTE) on_web_job(&w->shards[i], job);
+            }
             moved |= disk_flush(workers, i);
         }
     }
     disk_close(workers);
+}
+
+void shard_finish_tls(struct world *w)
+{
+    finish_workers(w, w->shared->tls_workers);
     w->shared->tls_workers = NULL;
     for (uint32_t i = 0; i < w->actor_count; i++) {
+        finish_workers(w, w->shards[i].web_workers);
+        w->shards[i].web_workers = NULL;
         sock_handshakes_close(&w->shards[i].socks);
         sock_tls_close(&w->shards[i].socks);
     }
@@ -485,6 +530,7 @@ static void take_turn(struct shard *s)
         s->is_stop_reported = true;
         inbox_add(&s->inbox, ENV_STOP);
     }
+    if (s->web_workers != NULL) take_web_jobs(s);
     if (s->socks.tls != NULL) {
         sock_in_resume(&s->socks);
         take_tls_jobs(s);
@@ -529,6 +575,7 @@ static void flush_before_exit(struct shard *s)
 static void *shard_main(void *arg)
 {
     struct shard *s = arg;
+    if (s->is_web) (void)!nice(WEB_NICE_STEP); /* On Linux, this changes only the thread. */
     /* The first turn starts at once. Its deadlines wait until the sockets have been polled:
      * connections that were opened before may be established already. */
     s->deadline_ms = 0;
@@ -550,7 +597,7 @@ static void on_signal(void *arg)
     struct signalfd_siginfo info;
     ssize_t n = read(signals->fd, &info, sizeof info);
     if (n != sizeof info) return;
-    for (uint32_t i = 0; i < signals->world->actor_count; i++) {
+    for (uint32_t i = 0; i < signals->world->main_count; i++) {
         loop_wake(signals->world->wake_fds[i], LOOP_WAKE_STOP);
     }
 }
@@ -582,7 +629,10 @@ int shard_run_all(struct world *w, env_turn_fn *const turns[], void *const actor
         (void)pthread_setname_np(threads[i], name);
     }
     (void)shard_main(&w->shards[0]);
-    for (uint32_t i = 1; i < w->actor_count; i++) CHECK(pthread_join(threads[i], NULL) == 0);
+    for (uint32_t i = 1; i < w->actor_count; i++) {
+        if (w->shards[i].is_web) loop_wake(w->wake_fds[i], LOOP_WAKE_STOP);
+        CHECK(pthread_join(threads[i], NULL) == 0);
+    }
     disk_stop(w->disk);
     end_diskless_lanes(w);
 

@@ -13,7 +13,6 @@
 
 #include "common/admission.h"
 #include "common/disk.h"
-#include "common/http_in.h"
 #include "common/sock.h"
 
 #define SHARD_DISKLESS_LANES 3 /* From ENV_LANE_COMPUTE down to ENV_LANE_AUDIT. */
@@ -24,7 +23,6 @@ struct shard {
     struct loop *loop;
     struct inbox inbox;
     struct socks socks;
-    struct http_in *http;
     struct env_counters counters;
     /* Accepted connections that are being passed to other actors, or returned. */
     struct handed_list handed;
@@ -34,6 +32,10 @@ struct shard {
     struct disk *tls_workers; /* NULL until this actor submits a job for TLS. */
     uint32_t tls_worker_next;
     struct disk *diskless[SHARD_DISKLESS_LANES]; /* NULL until this actor uses the lane. */
+    struct disk *web_workers; /* The web actor's threads; NULL until it submits a job. */
+    uint32_t web_worker_next;
+    uint32_t web_connection_count;
+    bool is_web;              /* See world_options.has_web_actor. */
     bool is_more;             /* The mailboxes were not drained completely. */
     bool is_stop_reported;
     bool is_stopped;
@@ -48,6 +50,9 @@ struct shared;
 struct world {
     char log_prefix[64];
     uint32_t actor_count;
+    uint32_t main_count; /* The actors without the web actor. */
+    struct count http_connections;
+    struct count http_requests;
     struct shard *shards;
     int *wake_fds;
     struct mailbox *boxes; /* boxes[home * actor_count + owner] */
@@ -91,6 +96,9 @@ void shard_submit_tls(struct shard *s, struct job *job, bool reads_files);
 
 /* Runs a job of one of the SHARD_DISKLESS_LANES. The first one starts the lane's thread. */
 void shard_submit_diskless(struct shard *s, struct job *job);
+
+/* Runs a job of the web actor. `may_wait`: for files or for a name server. */
+void shard_submit_web(struct shard *s, struct job *job, bool may_wait);
 
 /* Ends the threads for TLS and frees their jobs, after all connections are closed. */
 void shard_finish_tls(struct world *w);

@@ -21,6 +21,7 @@
 #include "common/textlog.h"
 
 #define INBOUND_BYTES_MAX (1024ull * 1024 * 1024)
+#define WEB_INBOUND_BYTES_MAX (64ull * 1024 * 1024)
 #define HANDSHAKE_MAX 4096
 #define TLS_POLL_MS 1000
 #define DIRTY_BYTES_MAX (256ll * 1024 * 1024) /* If the kernel's limit is unknown. */
@@ -65,16 +66,9 @@ static void real_random(struct env *env, void *to, size_t size)
 
 static int real_listen(struct env *env, const struct env_endpoint *at)
 {
-    struct shard *s = shard_of(env);
-    if (!at->is_http) return sock_listen(&s->socks, at);
-    CHECK(at->tls == NULL);
-    int fd = -1;
-    const struct listening *listening;
-    int rc = shared_listener(s->world->shared, env->actor, at, &fd, &listening);
-    if (rc != 0) return rc;
-    if (s->http == NULL) s->http = http_in_open(s->loop, &s->inbox, &s->counters);
-    http_in_listen(s->http, fd, at->tag);
-    return 0;
+    struct env_endpoint own = *at;
+    if (at->is_http) own.frame_max_bytes = FRAME_IN_STREAM;
+    return sock_listen(&shard_of(env)->socks, &own);
 }
 
 static uint64_t real_dial(struct env *env, const struct env_endpoint *to)
@@ -134,13 +128,6 @@ static void real_close(struct env *env, uint64_t conn, bool flush_first)
     if (c != NULL) sock_out_close(c, flush_first);
 }
 
-static void real_http_respond(struct env *env, uint64_t http_id, int status,
-                              const char *content_type, struct slice body)
-{
-    struct shard *s = shard_of(env);
-    if (s->http != NULL) http_in_respond(s->http, http_id, status, content_type, body);
-}
-
 static void submit_to(struct shard *s, uint32_t thread, struct job *job)
 {
     disk_put(s->world->disk, s->env.actor, thread, job);
@@ -150,7 +137,9 @@ static void submit_to(struct shard *s, uint32_t thread, struct job *job)
 static void real_submit(struct env *env, struct job *job)
 {
     struct shard *s = shard_of(env);
-    if (job->lane <= ENV_LANE_COMPUTE && job->lane >= ENV_LANE_AUDIT)
+    if (job->lane == ENV_LANE_COMPUTE && s->is_web)
+        shard_submit_web(s, job, false);
+    else if (job->lane <= ENV_LANE_COMPUTE && job->lane >= ENV_LANE_AUDIT)
         shard_submit_diskless(s, job);
     else
         submit_to(s, disk_thread_of(s->world->disk, job->lane), job);
@@ -252,7 +241,15 @@ static void real_stop(struct env *env)
 
 static void real_counters(struct env *env, struct env_counters *out)
 {
-    *out = shard_of(env)->counters;
+    const struct shard *s = shard_of(env);
+    *out = s->counters;
+    out->http_connections = count_get(&s->world->http_connections);
+    out->http_requests = count_get(&s->world->http_requests);
+}
+
+static void real_count_http(struct env *env, uint32_t requests)
+{
+    (void)count_add(&shard_of(env)->world->http_requests, requests);
 }
 
 static void real_unlink_now(struct env *env, const char *path)
@@ -303,7 +300,6 @@ static const struct env_ops real_ops = {
     .frame_max = real_frame_max,
     .local_address = real_local_address,
     .close = real_close,
-    .http_answer = real_http_respond,
     .submit = real_submit,
     .read_now = real_read_now,
     .file_unref = real_file_unref,
@@ -314,6 +310,7 @@ static const struct env_ops real_ops = {
     .halt = real_halt,
     .stop = real_stop,
     .counters = real_counters,
+    .count_http = real_count_http,
     .dump_on_crash = real_dump_on_crash,
     .unlink_now = real_unlink_now,
     .peer_certificate = real_peer_certificate,
@@ -369,6 +366,51 @@ static uint32_t hook_throttle_ms(void *arg, const uint8_t ip[16])
     return shared_throttle_ms(s->world->shared, ip);
 }
 
+/* The limits and rates of Kafka's connections do not apply to the web actor. */
+
+static int web_hook_enter(void *arg, const struct listening *listening, const uint8_t ip[16])
+{
+    (void)listening;
+    (void)ip;
+    struct shard *s = arg;
+    if (s->web_connection_count == WORLD_WEB_CONNECTIONS_MAX) return -ERR_FULL;
+
+    s->web_connection_count++;
+    (void)count_add(&s->world->http_connections, 1);
+    return (int)s->env.actor;
+}
+
+static void web_hook_leave(void *arg, const uint8_t ip[16])
+{
+    (void)ip;
+    struct shard *s = arg;
+    CHECK(s->web_connection_count > 0);
+    s->web_connection_count--;
+}
+
+static void web_hook_submit_misc(void *arg, struct job *job)
+{
+    shard_submit_web(arg, job, true);
+}
+
+static void web_hook_submit_tls(void *arg, struct job *job, bool reads_files)
+{
+    shard_submit_web(arg, job, reads_files);
+}
+
+static uint32_t web_hook_accept_delay_ms(void *arg)
+{
+    (void)arg;
+    return 0;
+}
+
+static uint32_t web_hook_throttle_ms(void *arg, const uint8_t ip[16])
+{
+    (void)arg;
+    (void)ip;
+    return 0;
+}
+
 /* ---- The process. ---- */
 
 /* Raises the limit of open files: each connection and each open segment needs a descriptor. */
@@ -422,9 +464,20 @@ static void open_shard(struct world *w, uint32_t actor, const struct world_optio
                                      .submit_tls = hook_submit_tls,
                                      .accept_delay_ms = hook_accept_delay_ms,
                                      .throttle_ms = hook_throttle_ms};
-    socks_init(&s->socks, &s->env, s->loop, &s->inbox, &s->counters, &hooks);
+    const struct sock_hooks web_hooks = {.arg = s,
+                                         .listener = hook_listener,
+                                         .enter = web_hook_enter,
+                                         .leave = web_hook_leave,
+                                         .submit_misc = web_hook_submit_misc,
+                                         .submit_tls = web_hook_submit_tls,
+                                         .accept_delay_ms = web_hook_accept_delay_ms,
+                                         .throttle_ms = web_hook_throttle_ms};
+    s->is_web = actor == w->main_count;
+    socks_init(&s->socks, &s->env, s->loop, &s->inbox, &s->counters,
+               s->is_web ? &web_hooks : &hooks);
     s->socks.in_held_max =
         options->inbound_bytes_max > 0 ? options->inbound_bytes_max : INBOUND_BYTES_MAX;
+    if (s->is_web) s->socks.in_held_max = WEB_INBOUND_BYTES_MAX;
     s->socks.handshake_max = options->handshake_max > 0 ? options->handshake_max : HANDSHAKE_MAX;
     s->socks.tls_poll_ms = options->tls_poll_ms > 0 ? options->tls_poll_ms : TLS_POLL_MS;
 }
@@ -441,6 +494,8 @@ struct world *world_open(const struct world_options *options)
     (void)snprintf(w->log_prefix, sizeof w->log_prefix, "%s",
                    options->log_prefix == NULL ? "jackdaw" : options->log_prefix);
     w->actor_count = options->actor_count == 0 ? 1 : options->actor_count;
+    w->main_count = w->actor_count - options->has_web_actor;
+    CHECK(w->main_count > 0);
     uint64_t seed;
     fill_random(&seed, sizeof seed);
     w->shared = shared_open(options->connection_max, options->connection_max_per_address,
@@ -479,7 +534,6 @@ void world_close(struct world *world)
     for (uint32_t i = 0; i < world->actor_count; i++) {
         struct shard *s = &world->shards[i];
         shard_drop_handed(s);
-        http_in_close(s->http);
         sock_listeners_close(&s->socks);
         inbox_close(&s->inbox);
         socks_close(&s->socks);

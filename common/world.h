@@ -18,11 +18,16 @@
 #include "common/env.h"
 
 #define WORLD_HALT_STATUS 70
+#define WORLD_WEB_CONNECTIONS_MAX 192 /* Accepted ones, including handshakes. */
 
 struct world;
 
 struct world_options {
     uint32_t actor_count;      /* 0 means 1; at most ENV_ACTORS_MAX. */
+    /* The last actor serves HTTP, and delays no other one. It has a lower CPU priority, threads of
+     * its own for TLS, DNS and ENV_LANE_COMPUTE, and its own limit on connections. It gets ENV_STOP
+     * when all other actors have ended. Close its shell after the world. */
+    bool has_web_actor;
     uint32_t io_thread_count;  /* 0 means 2. There is one more for miscellaneous jobs (disk.h). */
     uint32_t background_count; /* Threads for the background lanes; 0 means 1. */
     /* How many of them, the last ones, have private file descriptors (disk.h). */

@@ -12,12 +12,15 @@
 #include "controller/configure.h"
 #include "controller/controller.h"
 #include "controller/files.h"
+#include "controller/status.h"
 #include "proto/node_config.h"
 #include "proto/voter_ids.h"
 #include "security/config/configure.h"
 #include "security/config/private_files.h"
 #include "security/config/providers.h"
 #include "security/contexts.h"
+#include "web/host.h"
+#include "web/web.h"
 
 static const struct node_program PROGRAM = {
     .name = "jackdaw-controller",
@@ -35,20 +38,39 @@ static const struct node_program PROGRAM = {
              "  jackdaw-controller --config controller.properties --set node.id=101\n",
 };
 
-static void warn(const struct server_config *c, const struct controller_options *o)
+static void warn(const struct server_config *c, const struct controller_options *o,
+                 const struct web_options *web)
 {
     node_log_ignored_keys(&PROGRAM, c);
     security_warn_open(&PROGRAM, o->node.security, "can change the cluster");
-    if (o->node.http_port != 0)
-        node_warn_open(&PROGRAM, "http.listeners", o->node.http_host, "sees this node's state");
+    web_warn_open(&PROGRAM, web);
 }
 
-static int run(const struct controller_options *o)
+static bool answer_web(void *controller, struct web_question *q)
+{
+    struct controller *c = controller;
+    switch (q->kind) {
+    case WEB_STARTED: return controller_is_up(c);
+    case WEB_HEALTH:
+        q->is_healthy = status_is_healthy(c);
+        write_slice(&q->text, slice_of_text(q->is_healthy ? "ok\n" : "no leader is known\n"));
+        return true;
+    case WEB_STATUS: status_write_status(c, &q->text); return true;
+    case WEB_METRICS:
+    case WEB_METRICS_WITH_NAMES: status_write_metrics(c, &q->text); return true;
+    case WEB_BROKERS: web_answer_brokers(q, controller_image(c)); return true;
+    }
+    UNREACHABLE();
+}
+
+/* `web_options` is NULL if the process does not serve HTTP. */
+static int run(const struct controller_options *o, struct web_options *web_options)
 {
     /* All files of a controller are private, also those that the journal creates. */
     (void)umask(S_IRWXG | S_IRWXO);
     char error[TLS_ERROR_MAX];
-    if (security_open_contexts(o->node.security, error) != 0) {
+    if (security_open_contexts(o->node.security, error) != 0 ||
+        (web_options != NULL && web_open_context(web_options, error) != 0)) {
         security_close_contexts(o->node.security);
         (void)fprintf(stderr, "%s: %s\n", PROGRAM.name, error);
         return EXIT_FAILURE;
@@ -57,19 +79,27 @@ static int run(const struct controller_options *o)
     char prefix[32];
     (void)snprintf(prefix, sizeof prefix, "controller-%u", node_of_voter(o->node_id));
     struct world *world = world_open(
-        &(struct world_options){.actor_count = 1,
+        &(struct world_options){.actor_count = web_options != NULL ? 2 : 1,
+                                .has_web_actor = web_options != NULL,
                                 .log_prefix = prefix,
                                 .log_min = LOG_INFO,
                                 .connection_max = o->node.connection_max,
                                 .connection_rules = o->node.connection_rules,
                                 .connection_max_per_address = o->node.connection_max_per_address});
     struct controller *c = controller_open(world_env(world, 0), o);
-    env_turn_fn *turns[] = {controller_turn};
-    void *actors[] = {c};
+    env_turn_fn *turns[] = {controller_turn, web_turn};
+    void *actors[] = {c, NULL};
+    struct web_host host;
+    if (web_options != NULL) {
+        web_host_wrap(&host, world_env(world, 0), answer_web, &turns[0], &actors[0]);
+        actors[1] = web_open(world_env(world, 1), web_options, 0);
+    }
     int rc = world_run(world, turns, actors);
     (void)fputs(controller_report(c), stdout);
     controller_close(c, false);
     world_close(world);
+    web_close(actors[1]);
+    if (web_options != NULL) web_close_context(web_options);
     security_close_contexts(o->node.security);
     return rc == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
 }
@@ -117,6 +147,7 @@ int main(int argc, char **argv)
 {
     static struct server_config config = {.resolve = providers_resolve};
     static struct controller_options options;
+    static struct web_options web;
     int status;
     bool is_recovery = take_flag(&argc, argv, "--recover-quorum");
     bool is_confirmed = is_recovery && take_flag(&argc, argv, "--yes");
@@ -125,13 +156,16 @@ int main(int argc, char **argv)
 
     if (is_recovery) {
         options.recover = is_confirmed ? CONTROLLER_RECOVER_DO : CONTROLLER_RECOVER_PLAN;
-        status = has_directory(&options) ? run(&options) : EXIT_FAILURE;
+        status = has_directory(&options) ? run(&options, NULL) : EXIT_FAILURE;
         config_close(&config);
         return status;
     }
-    warn(&config, &options);
+    if (web_configure(&config, &options.node, (int32_t)node_of_voter(options.node_id), false,
+                      &web) != 0)
+        return node_refused(&PROGRAM, &config);
+    warn(&config, &options, &web);
     prepare_directory(&options);
-    status = run(&options);
+    status = run(&options, options.node.http_count > 0 ? &web : NULL);
     config_close(&config);
     return status;
 }

@@ -344,16 +344,30 @@ int node_listeners(struct server_config *c, struct node_listener out[NODE_LISTEN
                          rest[0] == '\0' ? "nothing" : rest);
 }
 
-static int read_http(struct server_config *c, char host[ENV_HOST_MAX], uint16_t *port)
+static int read_http(struct server_config *c, struct node_options *o)
 {
-    const char *rest = config_text(c, "http.listeners");
-    char scheme[16] = "";
-    *port = 0;
-    if (rest == NULL || rest[0] == '\0') return 0;
-    int rc = config_next_address(&rest, "://", scheme, sizeof scheme, host, ENV_HOST_MAX, port);
-    if (rc == 1 && strcmp(scheme, "http") == 0 && rest[0] == '\0') return 0;
-    return config_refuse(c, "http.listeners=%.200s: one http://host:port is expected",
-                         config_text(c, "http.listeners"));
+    static const char key[] = "http.listeners";
+    const char *rest = config_text(c, key);
+    o->http_count = 0;
+    while (rest != NULL) {
+        struct node_http_listener l = {0};
+        char scheme[16] = "";
+        int rc = config_next_address(&rest, "://", scheme, sizeof scheme, l.host, sizeof l.host,
+                                     &l.port);
+        if (rc == 0) break;
+        l.has_tls = strcasecmp(scheme, "https") == 0;
+        if (rc != 1 || (!l.has_tls && strcasecmp(scheme, "http") != 0))
+            return config_refuse(c, "%s=%.200s: http://host:port or https://host:port is expected",
+                                 key, config_text(c, key));
+        if (o->http_count == NODE_HTTP_MAX)
+            return config_refuse(c, "%s: at most %u listeners are allowed", key, NODE_HTTP_MAX);
+        for (uint32_t i = 0; i < o->http_count; i++) {
+            if (o->http[i].port == l.port && strcmp(o->http[i].host, l.host) == 0)
+                return config_refuse(c, "%s has port %u twice", key, l.port);
+        }
+        if (l.port != 0) o->http[o->http_count++] = l;
+    }
+    return 0;
 }
 
 static int read_connection_limits(struct server_config *c, struct node_options *o)
@@ -567,7 +581,7 @@ int node_configure(struct server_config *c, const char *role, int32_t *id, struc
             (unsigned long long)o->ring_bytes, RING_MIN_BYTES);
     int rc = config_check_above(c, "broker.session.timeout.ms", "broker.heartbeat.interval.ms");
     if (rc == 0) rc = read_connection_limits(c, o);
-    if (rc == 0) rc = read_http(c, o->http_host, &o->http_port);
+    if (rc == 0) rc = read_http(c, o);
     return rc == 0 ? read_seeds(c, o) : rc;
 }
 

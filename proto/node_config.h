@@ -16,6 +16,7 @@
 
 #define NODE_NAME_SIZE 64 /* META_TEXT_MAX and the zero. */
 #define NODE_LISTENERS_MAX 16
+#define NODE_HTTP_MAX 4
 #define NODE_SEEDS_MAX 40
 #define NODE_SEED_SIZE 160
 
@@ -33,12 +34,20 @@ struct node_listener {
     bool is_controllers; /* controller.listener.names has it. */
 };
 
+struct node_http_listener {
+    char host[ENV_HOST_MAX];
+    uint16_t port;
+    bool has_tls;
+};
+
 struct security_options;
 
 /* The options that both programs read from the same keys. */
 struct node_options {
     char http_host[ENV_HOST_MAX];        /* http.listeners */
     uint16_t http_port;                  /* 0: none. */
+    uint32_t http_count;
+    struct node_http_listener http[NODE_HTTP_MAX]; /* http.listeners */
     uint32_t connection_max;             /* max.connections; not in the simulator. */
     uint32_t connection_max_per_address; /* max.connections.per.ip */
     /* max.connections.per.ip.overrides, and limits of 0. It points into the configuration. */

@@ -240,8 +240,17 @@ X("group.streams.rack.aware.assignment.tags", TEXT, NO_EFFECT, BOTH, NULL, 0, 0,
 X("group.streams.session.timeout.ms", NUMBER, NO_EFFECT, BOTH, NULL, 1, INT32_MAX, NO_STREAMS)
 X("group.streams.task.offset.interval.ms", NUMBER, NO_EFFECT, BOTH, NULL, 1, INT32_MAX, NO_STREAMS)
 X("group.streams.topology.description.plugin.class", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, NO_STREAMS)
+X("http.allow.plaintext.login", FLAG, SUPPORTED, BOTH, "false", 0, 0,
+  "accept passwords over http:// from other hosts, for example behind a proxy that ends TLS")
+X("http.allowed.hosts", TEXT, SUPPORTED, BOTH, NULL, 0, 0,
+  "further host names by which browsers and Prometheus reach http.listeners; *: any")
+X("http.broker.listener.name", TEXT, SUPPORTED, BOTH, NULL, 0, 0,
+  "listener of the brokers that the page connects to; default: a client listener that answers")
 X("http.listeners", TEXT, SUPPORTED, BOTH, NULL, 0, 0,
-  "http://host:port for /health, /metrics and /status; default: disabled")
+  "list of http://host:port and https://host:port for the page, /health, /metrics and /status; "
+  "default: disabled")
+X("http.metrics.login.required", FLAG, SUPPORTED, BOTH, "false", 0, 0,
+  "/metrics and /status need the password of a user who may describe the cluster")
 X("initial.broker.registration.timeout.ms", NUMBER, NO_EFFECT, BOTH, NULL, -1, INT32_MAX,
   "a broker retries until it is registered")
 X("inter.broker.listener.name", TEXT, SUPPORTED, BROKER, NULL, 0, 0,

@@ -1,1 +1,12 @@
-web = []
+subdir('page')
+
+# Without a python3 in the path, meson uses its own.
+web_page_data = custom_target('page-data', input: ['embed.py', web_page], output: 'page_data.c',
+  command: [find_program('python3'), '@INPUT@', '@OUTPUT@'])
+
+web = static_library('web', web_page_data, files(
+  'api.c', 'calls.c', 'configure.c', 'fetches.c', 'host.c', 'http.c', 'json_request.c',
+  'json_response.c', 'json_text.c', 'listeners.c', 'monitoring.c', 'peers.c', 'questions.c',
+  'records.c', 'server.c', 'sessions.c', 'web.c',
+), include_directories: root, dependencies: dependency('jansson'),
+  link_with: [security, config, meta, proto, crypto, tls, common])

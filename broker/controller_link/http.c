@@ -1,7 +1,9 @@
-#include <string.h>
-
+/* The link's answers to the web actor: /health, /status and /metrics. */
+#include "broker/controller_link/link.h"
 #include "broker/controller_link/metrics.h"
 #include "broker/controller_link/state.h"
+#include "common/check.h"
+#include "web/host.h"
 
 static const char *not_serving(const struct link *l)
 {
@@ -12,29 +14,20 @@ static const char *not_serving(const struct link *l)
     return NULL;
 }
 
-static void answer(struct link *l, uint64_t http_id, const char *type, struct writer *out)
+bool link_answer_web(void *link, struct web_question *q)
 {
-    env_http_respond(l->env, http_id, 200, type, writer_slice(out));
-    writer_close(out);
-}
-
-void link_on_http(struct link *l, const struct env_event *e)
-{
-    if (strcmp(e->address, "/metrics") == 0) {
-        struct writer out = writer_with(LINK_METRICS_MAX_BYTES);
-        link_write_metrics(l, true, &out);
-        answer(l, e->http_id, "text/plain; version=0.0.4", &out);
-    } else if (strcmp(e->address, "/status") == 0) {
-        struct writer out = writer_with(LINK_METRICS_MAX_BYTES);
-        link_write_status(l, &out);
-        answer(l, e->http_id, "application/json", &out);
-    } else if (strcmp(e->address, "/health") == 0) {
-        const char *why = not_serving(l);
-        env_http_respond(l->env, e->http_id, why == NULL ? 200 : 503, "text/plain",
-                         slice_of_text(why == NULL ? "serving\n" : why));
-    } else {
-        env_http_respond(
-            l->env, e->http_id, 404, "text/plain",
-            slice_of_text("not found; the routes are /health, /metrics and /status\n"));
+    struct link *l = link;
+    const char *why = not_serving(l);
+    switch (q->kind) {
+    case WEB_STARTED: return l->phase != LINK_BOOTING;
+    case WEB_HEALTH:
+        q->is_healthy = why == NULL;
+        write_slice(&q->text, slice_of_text(why == NULL ? "serving\n" : why));
+        return true;
+    case WEB_STATUS: link_write_status(l, &q->text); return true;
+    case WEB_METRICS: link_write_metrics(l, false, &q->text); return true;
+    case WEB_METRICS_WITH_NAMES: link_write_metrics(l, true, &q->text); return true;
+    case WEB_BROKERS: break;
     }
+    UNREACHABLE();
 }

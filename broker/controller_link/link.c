@@ -14,7 +14,6 @@
 #define SCRATCH_BYTES (8u * 1024 * 1024)
 #define TAG_SESSION 1u
 #define TAG_STREAM 2u
-#define TAG_HTTP 3u
 #define RETRY_MIN_MS 10
 #define RETRY_MAX_MS 200
 #define STOP_WITHOUT_SESSION_MS 5000
@@ -672,19 +671,6 @@ static void on_booted(struct link *l, struct boot_job *b)
     l->is_log_intact = b->is_log_intact;
     l->is_log_new = b->is_log_new;
     free(b);
-    if (l->options->node.http_port != 0) {
-        struct env_endpoint at = {
-            .port = l->options->node.http_port, .tag = TAG_HTTP, .is_http = true};
-        (void)snprintf(at.host, sizeof at.host, "%s", l->options->node.http_host);
-        int rc = env_listen(l->env, &at);
-        if (rc != 0) {
-            char why[ENV_HOST_MAX + 128];
-            (void)snprintf(why, sizeof why, "http.listeners: cannot listen on %s:%u: %s", at.host,
-                           at.port, err_text(rc));
-            link_halt(l, why);
-            return;
-        }
-    }
     for (uint32_t n = 1; n <= l->options->shard_count; n++) {
         l->shards[n].heard_ms = env_now_ms(l->env);
     }
@@ -742,8 +728,8 @@ static void on_event(struct link *l, const struct env_event *e)
     case ENV_CLOSED: on_closed(l, e); return;
     case ENV_JOB_DONE: on_job(l, e->job); return;
     case ENV_POSTED: on_post(l, e->post); return;
-    case ENV_HTTP: link_on_http(l, e); return;
     case ENV_STOP: on_stop(l); return;
+    case ENV_HTTP:
     case ENV_ACCEPTED:
     case ENV_UNTRUSTED:
     case ENV_DRAINED: return;

@@ -1,9 +1,9 @@
 /* link.h -- the broker's connection to the controllers.
  *
  * The link registers the broker, sends heartbeats, receives the metadata stream, and forwards
- * requests of the shards to the active controller. It also serves HTTP. It owns two connections to
- * the active controller (session and stream) and the HTTP listener. It knows which metadata index
- * each shard has applied, but it has no metadata image and no partitions.
+ * requests of the shards to the active controller. It also answers the web actor. It owns two
+ * connections to the active controller (session and stream). It knows which metadata index each
+ * shard has applied, but it has no metadata image and no partitions.
  *
  * The link is actor 0 of a broker (posts.h) and runs on a thread of its own, so that no partition
  * can delay a heartbeat.
@@ -28,6 +28,10 @@ struct link *link_open(struct env *env, const struct broker_options *options);
 
 /* Handles the events of actor 0. Returns the time of the next turn. */
 uint64_t link_turn(void *link, const struct env_event *events, uint32_t count);
+
+/* A web_answer_fn (web/host.h). */
+struct web_question;
+bool link_answer_web(void *link, struct web_question *q);
 
 void link_close(struct link *link, bool world_is_gone);
 

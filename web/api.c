@@ -1,0 +1,320 @@
+/* The page and its routes below /api. README.md describes them. */
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "common/check.h"
+#include "proto/msg/list_offsets.h"
+#include "proto/msg/metadata.h"
+#include "web/json_request.h"
+#include "web/json_response.h"
+#include "web/json_text.h"
+#include "web/page_data.h"
+#include "web/state.h"
+
+#define METADATA_AGE_MS 200
+#define LOGIN_MAX_BYTES (64u * 1024)
+#define ARENA_MIN_BYTES 4096
+#define ARENA_BYTES_PER_BYTE 16
+
+/* ---- Sessions. ---- */
+
+/* Returns why nobody can use the page through this connection, or NULL. */
+static const char *login_problem(const struct web *w, const struct exchange *x)
+{
+    bool is_refused = w->access == ACCESS_TLS && env_now_ms(w->env) < w->certificate_until_ms;
+    if (w->access == ACCESS_CERTIFICATE || is_refused)
+        return "the brokers accept clients only with a certificate (mutual TLS), which the page "
+               "cannot use; add a listener with SASL";
+    if (w->access == ACCESS_SASL) return exchange_is_private(w, x) ? NULL : WEB_NOT_PRIVATE;
+    if (w->broker_count == 0 && !w->options->is_broker &&
+        security_authenticates(w->options->node->security->controller_listener))
+        return "no broker is registered yet, so no login can be checked";
+    return NULL;
+}
+
+static void write_session(struct web *w, struct exchange *x, const struct session *s)
+{
+    const char *problem = login_problem(w, x);
+    bool needs_login = w->access == ACCESS_SASL;
+    struct writer *out = &x->out;
+    put_format(out,
+               "{\"node_id\":%d,\"role\":\"%s\",\"version\":\"%s\",\"applied_index\":%" PRIu64
+               ",\"wall_ms\":%" PRId64 ",\"login\":\"%s\",\"login_problem\":",
+               w->options->node_id, w->options->is_broker ? "broker" : "controller",
+               JACKDAW_VERSION, w->index, env_wall_ms(w->env),
+               problem != NULL ? "unavailable"
+               : needs_login   ? "required"
+                               : "none");
+    put_string(out, problem != NULL ? slice_of_text(problem) : (struct slice){0});
+    put_text(out, ",\"mechanisms\":[");
+    const char *comma = "";
+    for (enum sasl_mechanism m = 0; needs_login && m < SASL_MECHANISM_COUNT; m++) {
+        if (w->mechanisms != 0 && (w->mechanisms >> m & 1) == 0) continue;
+        put_format(out, "%s\"%s\"", comma, sasl_name_of(m));
+        comma = ",";
+    }
+    put_text(out, "],\"user\":");
+    put_string(out, s == NULL ? (struct slice){0} : writer_slice(&s->user));
+    put_text(out, "}");
+    exchange_respond_json(w, x);
+}
+
+static void on_session(struct web *w, struct exchange *x)
+{
+    write_session(w, x, w->access == ACCESS_SASL ? web_session_of_cookie(w, x) : NULL);
+}
+
+static void on_logged_in(struct web *w, struct exchange *x, void *response)
+{
+    struct session *earlier = web_session_of_cookie(w, x);
+    if (earlier != NULL) web_session_end(w, earlier, "the user has logged in again");
+    web_session_on_checked(w, x->session, response);
+    web_session_set_cookie(x, x->session);
+    write_session(w, x, x->session);
+}
+
+static struct slice string_of(json_t *object, const char *name)
+{
+    json_t *value = json_object_get(object, name);
+    return slice_of(json_string_value(value), json_string_length(value));
+}
+
+/* Returns the subject of a JSON Web Token, for display. The broker verifies the token. */
+static void write_subject(struct slice token, struct writer *out)
+{
+    const uint8_t *end = token.data + token.size, *first = memchr(token.data, '.', token.size);
+    const uint8_t *second =
+        first == NULL ? NULL : memchr(first + 1, '.', (size_t)(end - first - 1));
+    uint8_t text[8192];
+    size_t size;
+    json_t *claims = NULL;
+    if (second != NULL &&
+        base64_decode(BASE64_URL, slice_of(first + 1, (size_t)(second - first - 1)), text,
+                      sizeof text, &size))
+        claims = json_loadb((const char *)text, size, 0, NULL);
+    struct slice subject = string_of(claims, "sub");
+    bool is_usable = subject.size > 0 && subject.size <= SASL_NAME_MAX;
+    write_slice(out, is_usable ? subject : slice_of_text("token"));
+    json_decref(claims);
+}
+
+static void begin_login(struct web *w, struct exchange *x, struct slice user, struct slice secret,
+                        uint32_t mechanisms)
+{
+    struct slice name = string_of(x->json, "mechanism");
+    enum sasl_mechanism m;
+    if (name.data != NULL) mechanisms &= sasl_mechanism_of(name, &m) ? 1u << m : 0;
+    if (mechanisms == 0) {
+        exchange_fail(w, x, 400,
+                      "mechanism: PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512 is expected "
+                      "with a password, and OAUTHBEARER with a token");
+    } else if (user.size == 0 || user.size > SASL_NAME_MAX || secret.size == 0) {
+        exchange_fail(w, x, 400, "user and password, or token, are expected");
+    } else if ((x->session = web_session_open(w, SESSION_COOKIE, user, secret, mechanisms)) ==
+               NULL) {
+        exchange_fail(w, x, 503, "too many logins are in progress");
+    } else {
+        web_session_check(w, x, on_logged_in, NULL);
+    }
+}
+
+static void on_login(struct web *w, struct exchange *x)
+{
+    struct slice token = string_of(x->json, "token"), password = string_of(x->json, "password");
+    struct writer subject = writer_with(PRINCIPAL_MAX);
+    if (token.size > 0) write_subject(token, &subject);
+    if (w->access != ACCESS_SASL) {
+        exchange_fail(w, x, 400, "the brokers need no login");
+    } else if (token.size > 0) {
+        begin_login(w, x, writer_slice(&subject), token, 1u << SASL_OAUTHBEARER);
+    } else {
+        begin_login(w, x, string_of(x->json, "user"), password, WEB_PASSWORD_MECHANISMS);
+    }
+    writer_close(&subject);
+    if (token.size > 0) crypto_wipe((void *)(uintptr_t)token.data, token.size);
+    if (password.size > 0) crypto_wipe((void *)(uintptr_t)password.data, password.size);
+}
+
+static void on_logout(struct web *w, struct exchange *x)
+{
+    struct session *s = web_session_of_cookie(w, x);
+    if (s != NULL) web_session_end(w, s, "the user has logged out");
+    web_session_set_cookie(x, NULL);
+    write_session(w, x, NULL);
+}
+
+/* ---- Kafka's requests. ---- */
+
+void *api_read(struct web *w, struct exchange *x, const struct schema *schema, json_t *json)
+{
+    if (x->arena.base == NULL) {
+        x->arena.size = ARENA_MIN_BYTES + ARENA_BYTES_PER_BYTE * x->body.size;
+        x->arena.base = malloc(x->arena.size);
+        CHECK(x->arena.base != NULL);
+    }
+    char why[JSON_WHY_SIZE];
+    void *message = arena_take(&x->arena, 1, schema->size);
+    CHECK(message != NULL);
+    int rc = json_read_message(schema, json, &x->arena, message, why);
+    if (rc != 0) exchange_fail(w, x, rc == -ERR_LIMIT ? 413 : 400, "%s", why);
+    return rc == 0 ? message : NULL;
+}
+
+static const struct kafka_api *find_api(struct slice name)
+{
+    /* clang-format off */
+    static const int16_t read_only[] = {
+        KAFKA_API_METADATA,           KAFKA_API_DESCRIBE_CLUSTER,
+        KAFKA_API_DESCRIBE_QUORUM,    KAFKA_API_DESCRIBE_FEATURES,
+        KAFKA_API_DESCRIBE_CONFIGS,   KAFKA_API_DESCRIBE_LOG_DIRS,
+        KAFKA_API_LIST_OFFSETS,       KAFKA_API_LIST_GROUPS,
+        KAFKA_API_DESCRIBE_GROUPS,    KAFKA_API_CONSUMER_GROUP_DESCRIBE,
+        KAFKA_API_OFFSET_FETCH,       KAFKA_API_DESCRIBE_PRODUCERS,
+        KAFKA_API_LIST_TRANSACTIONS,  KAFKA_API_DESCRIBE_TRANSACTIONS,
+        KAFKA_API_DESCRIBE_EVENTS,    KAFKA_API_LIST_PARTITION_REASSIGNMENTS,
+        KAFKA_API_DESCRIBE_NODE,      KAFKA_API_DESCRIBE_ACTIVITY,
+    };
+    /* clang-format on */
+    for (size_t i = 0; i < sizeof read_only / sizeof read_only[0]; i++) {
+        const struct kafka_api *api = kafka_api_find(read_only[i]);
+        if (slice_equal(name, slice_of_text(api->name))) return api;
+    }
+    return NULL;
+}
+
+static void on_kafka_response(struct web *w, struct exchange *x, void *response)
+{
+    json_write_message(x->schema, response, &x->out);
+    exchange_respond_json(w, x);
+}
+
+static void on_kafka(struct web *w, struct exchange *x)
+{
+    struct slice name = string_of(x->json, "api");
+    const struct kafka_api *api = find_api(name);
+    if (api == NULL) {
+        exchange_fail(w, x, 400, "api: %s is not one of the read-only APIs", SASL_QUOTE(name));
+        return;
+    }
+    json_t *version = json_object_get(x->json, "version");
+    json_int_t number = json_is_integer(version) ? json_integer_value(version) : -1;
+    bool is_given = version != NULL && !json_is_null(version);
+    if (is_given && (number < api->version_min || number > api->version_max)) {
+        exchange_fail(w, x, 400, "version: %s has the versions %d to %d", api->name,
+                      api->version_min, api->version_max);
+        return;
+    }
+    void *request = api_read(w, x, api->request, json_object_get(x->json, "request"));
+    if (request == NULL) return;
+
+    /* A version without this field cannot be encoded then, so it creates no topic either. */
+    if (api->key == KAFKA_API_METADATA)
+        ((struct metadata_request *)request)->allow_auto_topic_creation = false;
+    if (api->key == KAFKA_API_LIST_OFFSETS)
+        ((struct list_offsets_request *)request)->replica_id = -1;
+    x->schema = api->response;
+    web_call_start(w, x,
+                   (struct call){.api = api,
+                                 .request = request,
+                                 .version = (int16_t)number,
+                                 .node = x->node,
+                                 .on_response = on_kafka_response});
+}
+
+/* ---- Routing. ---- */
+
+enum route_kind { ROUTE_STATE, ROUTE_LOGOUT, ROUTE_LOGIN, ROUTE_DATA };
+
+static const struct route {
+    const char *path;
+    enum route_kind kind;
+    exchange_fn *handle;
+} routes[] = {
+    {"/api/session", ROUTE_STATE, on_session},
+    {"/api/login", ROUTE_LOGIN, on_login},
+    {"/api/logout", ROUTE_LOGOUT, on_logout},
+    {"/api/kafka", ROUTE_DATA, on_kafka},
+    {"/api/records", ROUTE_DATA, fetches_on_records},
+    {"/api/timestamps", ROUTE_DATA, fetches_on_timestamps},
+};
+
+static const struct route *route_of(const struct exchange *x)
+{
+    for (size_t i = 0; i < sizeof routes / sizeof routes[0]; i++) {
+        if (slice_equal(x->request.path, slice_of_text(routes[i].path))) return &routes[i];
+    }
+    return NULL;
+}
+
+/* Sets x->json and x->node. False: the exchange has failed. */
+static bool read_body(struct web *w, struct exchange *x)
+{
+    json_error_t error;
+    x->json = json_loadb((const char *)x->body.data, x->body.size,
+                         JSON_ALLOW_NUL | JSON_REJECT_DUPLICATES, &error);
+    if (!json_is_object(x->json)) {
+        /* The parser's message would quote the body, which may have a password. */
+        exchange_fail(w, x, 400, "the body is not a JSON object (at byte %d)",
+                      x->json == NULL ? error.position : 0);
+        return false;
+    }
+    json_t *node = json_object_get(x->json, "node");
+    json_int_t id = json_is_integer(node) ? json_integer_value(node) : -1;
+    if (node != NULL && !json_is_null(node) && (id < 0 || id > INT32_MAX)) {
+        exchange_fail(w, x, 400, "node: the ID of a broker, or null, is expected");
+        return false;
+    }
+    x->node = id < 0 ? WEB_ANY_NODE : (int32_t)id;
+    (void)json_object_del(x->json, "node");
+    return true;
+}
+
+static void on_brokers_known(struct web *w, struct exchange *x)
+{
+    const struct route *route = route_of(x);
+    const char *problem = login_problem(w, x);
+    if (route->kind == ROUTE_DATA)
+        x->session = w->access == ACCESS_SASL ? web_session_of_cookie(w, x) : &w->anonymous;
+
+    if (route->kind == ROUTE_STATE || route->kind == ROUTE_LOGOUT) {
+        route->handle(w, x);
+    } else if (problem != NULL) {
+        exchange_fail(w, x, 401, "%s", problem);
+    } else if (route->kind == ROUTE_DATA && x->session == NULL) {
+        exchange_fail(w, x, 401, "a login is required");
+    } else if (route->kind == ROUTE_LOGIN && x->body.size > LOGIN_MAX_BYTES) {
+        exchange_fail(w, x, 413, "the body exceeds %u bytes", LOGIN_MAX_BYTES);
+    } else if (read_body(w, x)) {
+        route->handle(w, x);
+    }
+}
+
+void api_on_request(struct web *w, struct exchange *x)
+{
+    const struct http_request *r = &x->request;
+    const struct route *route = route_of(x);
+    bool is_get = r->method == HTTP_GET || r->method == HTTP_HEAD;
+    bool wants_get = route == NULL || route->kind == ROUTE_STATE;
+    x->is_api = r->path.size >= 5 && memcmp(r->path.data, "/api/", 5) == 0;
+    if (route == NULL && !slice_equal(r->path, slice_of_text("/"))) {
+        exchange_fail(w, x, 404, "not found; the routes are /, /health, /metrics and /status");
+    } else if (!http_host_is_allowed(r->host, w->options->host_names)) {
+        exchange_fail(w, x, 403,
+                      "this node does not know the host name %s; add it to http.allowed.hosts",
+                      SASL_QUOTE(r->host));
+    } else if (wants_get ? !is_get : r->method != HTTP_POST) {
+        (void)snprintf(x->header, sizeof x->header, "Allow: %s\r\n",
+                       wants_get ? "GET, HEAD" : "POST");
+        exchange_fail(w, x, 405, "the method must be %s", wants_get ? "GET" : "POST");
+    } else if (!http_origin_is_own(r, x->listener->has_tls)) {
+        exchange_fail(w, x, 403, "the Origin header does not match the Host header");
+    } else if (!wants_get && !http_is_json(r->content_type)) {
+        exchange_fail(w, x, 400, "Content-Type must be application/json");
+    } else if (route == NULL) {
+        x->policy = web_page_policy;
+        exchange_respond(w, x, 200, "text/html; charset=utf-8", slice_of(web_page, web_page_size));
+    } else {
+        questions_renew_brokers(w, x, wants_get ? 0 : METADATA_AGE_MS, on_brokers_known);
+    }
+}

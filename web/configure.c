@@ -1,0 +1,158 @@
+#include "web/configure.h"
+
+#include <stdio.h>
+#include <string.h>
+#include <strings.h>
+#include <unistd.h>
+
+#include "common/check.h"
+#include "security/config/listener_tls.h"
+
+#define LISTENER_NAME "HTTP" /* For keys such as listener.name.http.ssl.keystore.location. */
+#define CHOICE_KEY "http.broker.listener.name"
+
+/* Appends the hosts of a list of addresses. With `name`, only those of that entry. */
+static const char *add_hosts(struct settings *s, const char *names, const char *key,
+                             const char *separator, const char *name)
+{
+    const char *rest = config_text(s->c, key);
+    struct node_listener l;
+    while (rest != NULL && config_next_address(&rest, separator, l.name, sizeof l.name, l.host,
+                                               sizeof l.host, &l.port) == 1) {
+        if (name == NULL || strcmp(name, l.name) == 0)
+            names = settings_format(s, "%s,%s", names, l.host);
+    }
+    return names;
+}
+
+static const char *read_host_names(struct settings *s, int32_t id)
+{
+    char own[ENV_HOST_MAX] = "";
+    if (gethostname(own, sizeof own - 1) != 0) own[0] = '\0';
+    const char *allowed = config_text(s->c, "http.allowed.hosts");
+    const char *names = settings_format(s, "%s,%s", own, allowed != NULL ? allowed : "");
+    names = add_hosts(s, names, "http.listeners", "://", NULL);
+    names = add_hosts(s, names, "listeners", "://", NULL);
+    names = add_hosts(s, names, "advertised.listeners", "://", NULL);
+    return add_hosts(s, names, "controller.quorum.voters", "@", settings_format(s, "%d", id));
+}
+
+static void read_server_tls(struct settings *s, struct web_options *o)
+{
+    struct listener_security l = {.name = LISTENER_NAME, .has_tls = true, .is_served = true};
+    listener_tls_read(s, &l);
+    o->server_tls = l.tls;
+    o->server_tls.name = "http.listeners";
+    /* The general key is meant for Kafka's clients; a browser seldom has a certificate. */
+    if (config_use(s->c, LISTENER_NAME, NULL, "ssl.client.auth") == NULL)
+        o->server_tls.client_auth = TLS_CLIENT_AUTH_NONE;
+}
+
+static bool has_trust(const struct tls_settings *t)
+{
+    return t->truststore_location != NULL || t->truststore_certificates != NULL;
+}
+
+/* Uses the general trust store, or else that of a listener, or else the system's. An invalid value
+ * counts as absent: a node without TLS has never needed these keys. */
+static void read_client_tls(struct server_config *c, struct web_options *o)
+{
+    struct settings s = {.c = c, .listener = LISTENER_NAME};
+    const char *check = settings_text(&s, "ssl.endpoint.identification.algorithm");
+    struct tls_settings *t = &o->client_tls;
+    *t = (struct tls_settings){.name = "the page",
+                               .is_client_only = true,
+                               .verifies_host_name =
+                                   s.rc != 0 || (check != NULL && strcasecmp(check, "none") != 0)};
+    t->truststore_location = settings_text(&s, "ssl.truststore.location");
+    t->truststore_password = settings_text(&s, "ssl.truststore.password");
+    t->truststore_certificates = settings_text(&s, "ssl.truststore.certificates");
+    t->crl_location = settings_text(&s, "ssl.crl.location");
+    t->denied_certificates = settings_text(&s, "ssl.denied.certificates");
+    t->enabled_protocols = settings_text(&s, "ssl.enabled.protocols");
+    t->cipher_suites = settings_text(&s, "ssl.cipher.suites");
+    c->error[0] = '\0';
+
+    const struct security_options *security = o->node->security;
+    for (uint32_t i = 0; !has_trust(t) && i < security->listener_count; i++) {
+        const struct tls_settings *own = &security->listeners[i].tls;
+        if (!has_trust(own)) continue;
+        t->truststore_location = own->truststore_location;
+        t->truststore_password = own->truststore_password;
+        t->truststore_certificates = own->truststore_certificates;
+        t->crl_location = own->crl_location;
+        t->denied_certificates = own->denied_certificates;
+    }
+}
+
+static void read_choice(struct settings *s, struct web_options *o)
+{
+    if (!config_is_set(s->c, CHOICE_KEY)) return;
+
+    char *name = o->rules.only;
+    (void)snprintf(name, sizeof o->rules.only, "%s", config_text(s->c, CHOICE_KEY));
+    node_normalize_listener(name);
+    const struct listener_security *own = security_of_listener(o->node->security, name);
+    if (o->is_broker && (own == NULL || !own->is_served))
+        settings_refuse(s, CHOICE_KEY ": %s is not one of this broker's listeners", name);
+}
+
+int web_configure(struct server_config *c, const struct node_options *node, int32_t id,
+                  bool is_broker, struct web_options *o)
+{
+    CHECK(node->security != NULL);
+
+    *o = (struct web_options){.node = node, .node_id = id, .is_broker = is_broker};
+    o->rules.security = node->security;
+    o->rules.self.id = id;
+    if (node->http_count == 0) return 0;
+
+    struct settings s = {.c = c, .listener = LISTENER_NAME};
+    o->allows_plaintext_login = config_flag(c, "http.allow.plaintext.login");
+    o->metrics_need_login = config_flag(c, "http.metrics.login.required");
+    o->host_names = read_host_names(&s, id);
+    read_client_tls(c, o);
+    read_choice(&s, o);
+    for (uint32_t i = 0; i < node->http_count; i++) {
+        if (node->http[i].has_tls && o->server_tls.name == NULL) read_server_tls(&s, o);
+    }
+    return s.rc;
+}
+
+void web_add_own_listener(struct web_options *o, const char *name, const char *advertised_host,
+                          bool is_internal)
+{
+    struct web_broker *self = &o->rules.self;
+    CHECK(self->listener_count < META_LISTENERS_MAX);
+
+    const struct listener_security *own = security_of_listener(o->rules.security, name);
+    struct meta_image_listener *l = &self->listeners[self->listener_count++];
+    (void)snprintf(l->name, sizeof l->name, "%s", name);
+    (void)snprintf(l->host, sizeof l->host, "%s", advertised_host);
+    (void)snprintf(l->protocol, sizeof l->protocol, "%s",
+                   security_protocol_name(security_protocol_of(own)));
+    if (is_internal) memcpy(self->internal, l->name, sizeof self->internal);
+}
+
+void web_warn_open(const struct node_program *program, const struct web_options *o)
+{
+    if (o->metrics_need_login) return;
+
+    bool is_open = o->is_broker ? listeners_access(&o->rules, NULL, 0) == ACCESS_OPEN
+                                : !security_authenticates(o->node->security->controller_listener);
+    for (uint32_t i = 0; i < o->node->http_count; i++)
+        node_warn_open(program, "http.listeners", o->node->http[i].host,
+                       is_open ? "sees this node's state, and all records that need no login"
+                               : "sees this node's state");
+}
+
+int web_open_context(struct web_options *o, char error[TLS_ERROR_MAX])
+{
+    return o->server_tls.name == NULL ? 0 : tls_open(&o->server_tls, &o->server_context, error);
+}
+
+void web_close_context(struct web_options *o)
+{
+    tls_close(o->server_context);
+    o->server_context = NULL;
+}

@@ -1,0 +1,36 @@
+/* configure.h -- reads the http.* keys. The main programs call it at startup. */
+#ifndef WEB_CONFIGURE_H
+#define WEB_CONFIGURE_H
+
+#include "proto/node_config.h"
+#include "web/listeners.h"
+
+/* Texts point into the configuration. */
+struct web_options {
+    const struct node_options *node;
+    int32_t node_id;
+    bool is_broker;
+    bool allows_plaintext_login;
+    bool metrics_need_login;
+    const char *host_names; /* Those of this node and http.allowed.hosts, separated by commas. */
+    struct web_rules rules;
+    struct tls_settings client_tls; /* For connections to brokers. It has no certificate. */
+    struct tls_settings server_tls; /* Without an https:// listener, it has no name. */
+    struct tls_context *server_context;
+};
+
+/* Returns 0, or -ERR_INVALID with c->error. `node` must outlive `o`. */
+MUST_USE int web_configure(struct server_config *c, const struct node_options *node, int32_t id,
+                           bool is_broker, struct web_options *o);
+
+/* A broker adds each of its listeners. */
+void web_add_own_listener(struct web_options *o, const char *name, const char *advertised_host,
+                          bool is_internal);
+
+void web_warn_open(const struct node_program *program, const struct web_options *o);
+
+/* Loads the certificate of the https:// listeners. Returns 0, or -ERR_X with a message. */
+MUST_USE int web_open_context(struct web_options *o, char error[TLS_ERROR_MAX]);
+void web_close_context(struct web_options *o);
+
+#endif

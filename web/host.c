@@ -1,0 +1,84 @@
+#include "web/host.h"
+
+#include "common/check.h"
+#include "common/zeroed.h"
+
+void web_answer_brokers(struct web_question *q, const struct meta_image *image)
+{
+    CHECK(q->kind == WEB_BROKERS);
+    CHECK(q->brokers == NULL);
+    if (q->index == image->index) return;
+
+    q->index = image->index;
+    memcpy(q->cluster_id, image->cluster_id, sizeof q->cluster_id);
+    q->broker_count = 0;
+    q->brokers = zeroed((HASH_COUNT(image->brokers) + 1) * sizeof *q->brokers);
+    for (const struct meta_broker *from = image->brokers; from != NULL; from = from->hh.next) {
+        struct web_broker *to = &q->brokers[q->broker_count++];
+        to->id = from->id;
+        to->epoch = from->epoch;
+        to->is_fenced = from->fenced;
+        to->listener_count = from->listener_count;
+        memcpy(to->listeners, from->listeners, from->listener_count * sizeof to->listeners[0]);
+        memcpy(to->internal, from->replication_listener, sizeof to->internal);
+    }
+}
+
+static bool is_question(const struct env_event *e)
+{
+    return e->kind == ENV_POSTED && e->post->link.kind == WEB_POST_KIND;
+}
+
+static void turn_without_questions(struct web_host *h, const struct env_event *events,
+                                   uint32_t count)
+{
+    struct env_event *others = zeroed(count * sizeof *others);
+    uint32_t other_count = 0;
+    for (uint32_t i = 0; i < count; i++) {
+        if (!is_question(&events[i])) {
+            others[other_count++] = events[i];
+            continue;
+        }
+        CHECK(h->question_count < WEB_QUESTION_KINDS);
+        h->questions[h->question_count++] = (struct web_question *)(void *)events[i].post;
+    }
+    if (other_count > 0 || env_now_ms(h->env) >= h->deadline_ms)
+        h->deadline_ms = h->turn(h->actor, others, other_count);
+    free(others);
+}
+
+static void answer_questions(struct web_host *h)
+{
+    uint32_t kept = 0;
+    for (uint32_t i = 0; i < h->question_count; i++) {
+        struct web_question *q = h->questions[i];
+        if (h->answer(h->actor, q)) {
+            env_give_back(h->env, &q->post);
+        } else {
+            h->questions[kept++] = q;
+        }
+    }
+    h->question_count = kept;
+}
+
+static uint64_t host_turn(void *host, const struct env_event *events, uint32_t count)
+{
+    struct web_host *h = host;
+    uint32_t first = 0;
+    while (first < count && !is_question(&events[first])) first++;
+    if (first == count) {
+        h->deadline_ms = h->turn(h->actor, events, count);
+    } else {
+        turn_without_questions(h, events, count);
+    }
+    if (h->question_count > 0) answer_questions(h);
+    return h->deadline_ms;
+}
+
+void web_host_wrap(struct web_host *host, struct env *env, web_answer_fn *answer,
+                   env_turn_fn **turn, void **actor)
+{
+    *host = (struct web_host){.env = env, .turn = *turn, .actor = *actor, .answer = answer};
+    *turn = host_turn;
+    *actor = host;
+}

@@ -1,0 +1,57 @@
+/* host.h -- the questions of the web actor to the other actors of its node.
+ *
+ * A main program wraps the turn of each actor that answers. That actor's shell does not see these
+ * posts. At most one question of each kind is on its way, however many HTTP requests wait for it.
+ */
+#ifndef WEB_HOST_H
+#define WEB_HOST_H
+
+#include "common/env.h"
+#include "web/listeners.h"
+
+#define WEB_POST_KIND 0x57450001u
+
+enum web_question_kind {
+    WEB_STARTED, /* Back: when the node owns its directories. */
+    WEB_HEALTH,
+    WEB_STATUS,
+    WEB_METRICS,
+    WEB_METRICS_WITH_NAMES,
+    WEB_BROKERS, /* To the actor that has the metadata; all others go to actor 0. */
+};
+
+#define WEB_QUESTION_KINDS (WEB_BROKERS + 1)
+
+/* web -> actor. The web actor frees what the answer has allocated. */
+struct web_question {
+    struct post post;
+    enum web_question_kind kind;
+    struct writer text;
+    bool is_healthy;
+    uint64_t index;             /* Of the metadata that are known; back: of the current ones. */
+    struct web_broker *brokers; /* NULL: no change. */
+    uint32_t broker_count;
+    char cluster_id[META_CLUSTER_ID_SIZE + 1];
+};
+
+/* Fills in the answer. False: not yet; the function is called again after the next turn. */
+typedef bool web_answer_fn(void *actor, struct web_question *q);
+
+struct web_host {
+    struct env *env;
+    env_turn_fn *turn;
+    void *actor;
+    web_answer_fn *answer;
+    uint64_t deadline_ms;
+    uint32_t question_count;
+    struct web_question *questions[WEB_QUESTION_KINDS];
+};
+
+/* Replaces *turn and *actor. `host` must stay in place while the world runs. */
+void web_host_wrap(struct web_host *host, struct env *env, web_answer_fn *answer,
+                   env_turn_fn **turn, void **actor);
+
+/* Answers WEB_BROKERS. */
+void web_answer_brokers(struct web_question *q, const struct meta_image *image);
+
+#endif

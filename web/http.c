@@ -1,0 +1,282 @@
+#include "web/http.h"
+
+#include <strings.h>
+
+#include "common/crypto/crypto.h"
+#include "common/text.h"
+#include "proto/config.h"
+
+#define METHOD_MAX 16
+
+/* ---- Text. ---- */
+
+static bool is_same(struct slice a, struct slice b)
+{
+    if (a.size != b.size) return false;
+    return a.size == 0 || strncasecmp((const char *)a.data, (const char *)b.data, a.size) == 0;
+}
+
+static bool is_word(struct slice s, const char *word)
+{
+    return is_same(s, slice_of_text(word));
+}
+
+static bool take_prefix(struct slice *s, const char *prefix)
+{
+    size_t size = strlen(prefix);
+    if (s->size < size || !is_word(slice_of(s->data, size), prefix)) return false;
+
+    *s = slice_of(s->data + size, s->size - size);
+    return true;
+}
+
+/* Removes and returns what precedes the separator. If there is none, `rest` becomes absent. */
+static struct slice take_until(struct slice *rest, char separator)
+{
+    struct slice all = *rest;
+    const uint8_t *at = all.size == 0 ? NULL : memchr(all.data, separator, all.size);
+    *rest = (struct slice){0};
+    if (at == NULL) return all;
+
+    size_t size = (size_t)(at - all.data);
+    *rest = slice_of(at + 1, all.size - size - 1);
+    return slice_of(all.data, size);
+}
+
+static struct slice trim(struct slice s)
+{
+    while (s.size > 0 && (s.data[0] == ' ' || s.data[0] == '\t'))
+        s = slice_of(s.data + 1, s.size - 1);
+    while (s.size > 0 && (s.data[s.size - 1] == ' ' || s.data[s.size - 1] == '\t')) s.size--;
+    return s;
+}
+
+static bool has_only(struct slice s, const char *characters)
+{
+    for (size_t i = 0; i < s.size; i++) {
+        if (s.data[i] == 0 || strchr(characters, s.data[i]) == NULL) return false;
+    }
+    return true;
+}
+
+static bool is_token(struct slice s)
+{
+    return s.size > 0 && has_only(s, "abcdefghijklmnopqrstuvwxyz-ABCDEFGHIJKLMNOPQRSTUVWXYZ"
+                                     "0123456789!#$%&'*+.^_`|~");
+}
+
+static bool has_control(struct slice s)
+{
+    for (size_t i = 0; i < s.size; i++) {
+        if ((s.data[i] < ' ' && s.data[i] != '\t') || s.data[i] == 0x7f) return true;
+    }
+    return false;
+}
+
+/* ---- Requests. ---- */
+
+/* False: the line is incomplete. */
+static bool take_line(struct slice *rest, struct slice *line)
+{
+    *line = take_until(rest, '\n');
+    if (line->size > 0 && line->data[line->size - 1] == '\r') line->size--;
+    return rest->data != NULL;
+}
+
+/* Recognizes another protocol by its first bytes, without waiting for the end of a line. */
+static bool may_be_request(struct slice line)
+{
+    struct slice method = take_until(&line, ' ');
+    return method.size <= METHOD_MAX && has_only(method, "ABCDEFGHIJKLMNOPQRSTUVWXYZ");
+}
+
+static int parse_request_line(struct slice line, struct http_request *out)
+{
+    if (has_control(line)) return 400;
+    struct slice method = take_until(&line, ' ');
+    struct slice target = take_until(&line, ' ');
+    if (method.size == 0 || target.size == 0) return 400;
+    out->keeps_alive = is_word(line, "HTTP/1.1");
+    if (!out->keeps_alive && !is_word(line, "HTTP/1.0")) return 400;
+
+    out->method = is_word(method, "GET")    ? HTTP_GET
+                  : is_word(method, "HEAD") ? HTTP_HEAD
+                  : is_word(method, "POST") ? HTTP_POST
+                                            : HTTP_OTHER;
+    out->path = take_until(&target, '?');
+    /* The absolute form replaces Host (RFC 9112, 3.2.2). */
+    if (take_prefix(&out->path, "http://") || take_prefix(&out->path, "https://")) {
+        struct slice path = out->path;
+        out->host = take_until(&path, '/');
+        out->path = path.data != NULL ? slice_of(path.data - 1, path.size + 1) : slice_of_text("/");
+    }
+    return HTTP_PARSED;
+}
+
+struct other_headers {
+    struct slice host;
+    struct slice length;
+};
+
+static int set_once(struct slice *header, struct slice value)
+{
+    if (header->data != NULL) return 400;
+    *header = value;
+    return HTTP_PARSED;
+}
+
+static int parse_header(struct slice line, struct http_request *out, struct other_headers *other)
+{
+    if (has_control(line)) return 400;
+    struct slice name = take_until(&line, ':');
+    if (line.data == NULL || !is_token(name)) return 400;
+
+    struct slice value = trim(line);
+    if (is_word(name, "Host")) return set_once(&other->host, value);
+    if (is_word(name, "Content-Length")) return set_once(&other->length, value);
+    if (is_word(name, "Origin")) return set_once(&out->origin, value);
+    if (is_word(name, "Authorization")) return set_once(&out->authorization, value);
+    if (is_word(name, "Content-Type")) return set_once(&out->content_type, value);
+    if (is_word(name, "Transfer-Encoding")) return 411;
+    if (is_word(name, "Cookie") && out->cookie.data == NULL) out->cookie = value;
+    if (is_word(name, "Expect")) out->expects_continue = is_word(value, "100-continue");
+    while (is_word(name, "Connection") && value.data != NULL) {
+        if (is_word(trim(take_until(&value, ',')), "close")) out->keeps_alive = false;
+    }
+    return HTTP_PARSED;
+}
+
+static int parse_length(struct slice text, struct http_request *out)
+{
+    if (text.data == NULL) return HTTP_PARSED;
+    if (text.size == 0 || !has_only(text, "0123456789")) return 400;
+
+    int64_t size;
+    if (!text_to_i64(text, &size) || size > HTTP_BODY_MAX_BYTES) return 413;
+    out->body_size = (size_t)size;
+    return HTTP_PARSED;
+}
+
+int http_parse(struct slice input, struct http_request *out)
+{
+    *out = (struct http_request){0};
+    int unfinished = input.size >= HTTP_HEAD_MAX_BYTES ? 431 : HTTP_INCOMPLETE;
+    if (input.size > HTTP_HEAD_MAX_BYTES) input.size = HTTP_HEAD_MAX_BYTES;
+
+    struct slice rest = input, line;
+    bool has_line = take_line(&rest, &line);
+    if (has_line && line.size == 0) has_line = take_line(&rest, &line); /* RFC 9112, 2.2 */
+    if (!may_be_request(line)) return 400;
+    if (!has_line) return unfinished;
+
+    struct other_headers other = {0};
+    int status = parse_request_line(line, out);
+    while (status == HTTP_PARSED) {
+        if (!take_line(&rest, &line)) return unfinished;
+        if (line.size == 0) break;
+        status = parse_header(line, out, &other);
+    }
+    if (status != HTTP_PARSED) return status;
+
+    if (out->host.data == NULL) out->host = other.host;
+    out->head_size = input.size - rest.size;
+    return parse_length(other.length, out);
+}
+
+/* ---- Headers. ---- */
+
+/* Returns the name without the port, which stays in `host`. */
+static struct slice take_name(struct slice *host)
+{
+    if (host->size == 0 || host->data[0] != '[') return take_until(host, ':');
+
+    struct slice name = take_until(host, ']');
+    (void)take_prefix(host, ":");
+    return name;
+}
+
+static struct slice without_last_dot(struct slice name)
+{
+    if (name.size > 0 && name.data[name.size - 1] == '.') name.size--;
+    return name;
+}
+
+bool http_host_is_allowed(struct slice host, const char *names)
+{
+    if (host.data == NULL) return true; /* A browser always sends it. */
+
+    struct slice name = without_last_dot(take_name(&host));
+    if (name.size == 0 || !has_only(host, "0123456789")) return false;
+    if (take_prefix(&name, "[")) return has_only(name, "0123456789abcdefABCDEF:.");
+    if (has_only(name, "0123456789.") || is_word(name, "localhost")) return true;
+
+    struct slice word;
+    while (config_next_word(&names, &word)) {
+        if (is_word(word, "*") || is_same(without_last_dot(take_name(&word)), name)) return true;
+    }
+    return false;
+}
+
+uint16_t http_host_port(struct slice host)
+{
+    int64_t port;
+    (void)take_name(&host);
+    bool is_valid = host.size > 0 && text_to_i64(host, &port) && port > 0 && port <= UINT16_MAX;
+    return is_valid ? (uint16_t)port : 0;
+}
+
+bool http_origin_is_own(const struct http_request *r, bool has_tls)
+{
+    struct slice origin = r->origin;
+    if (origin.data == NULL) return true;
+
+    /* Behind a proxy that ends TLS, the origin of a plain listener is https. */
+    bool has_scheme =
+        take_prefix(&origin, "https://") || (!has_tls && take_prefix(&origin, "http://"));
+    return has_scheme && origin.size > 0 && is_same(origin, r->host);
+}
+
+bool http_is_json(struct slice content_type)
+{
+    return is_word(trim(take_until(&content_type, ';')), "application/json");
+}
+
+struct slice http_cookie(struct slice header, const char *name)
+{
+    while (header.data != NULL) {
+        struct slice value = trim(take_until(&header, ';'));
+        if (slice_equal(take_until(&value, '='), slice_of_text(name))) return value;
+    }
+    return (struct slice){0};
+}
+
+bool http_basic(struct slice header, uint8_t *buffer, size_t capacity, struct slice *user,
+                struct slice *password)
+{
+    size_t size;
+    if (!take_prefix(&header, "Basic ")) return false;
+    if (!base64_decode(BASE64_STANDARD, trim(header), buffer, capacity, &size)) return false;
+
+    *password = slice_of(buffer, size);
+    *user = take_until(password, ':');
+    return user->size > 0 && password->size > 0;
+}
+
+const char *http_status_text(int status)
+{
+    switch (status) {
+    case 200: return "OK";
+    case 400: return "Bad Request";
+    case 401: return "Unauthorized";
+    case 403: return "Forbidden";
+    case 404: return "Not Found";
+    case 405: return "Method Not Allowed";
+    case 411: return "Length Required";
+    case 413: return "Content Too Large";
+    case 431: return "Request Header Fields Too Large";
+    case 502: return "Bad Gateway";
+    case 503: return "Service Unavailable";
+    case 504: return "Gateway Timeout";
+    default: return "Error";
+    }
+}

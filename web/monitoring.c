@@ -1,0 +1,157 @@
+/* /health, /status and /metrics. Actor 0 writes their text; this file decides who gets it. */
+#include <stdio.h>
+
+#include "web/json_text.h"
+#include "web/state.h"
+
+#define CHECK_MS 30000         /* A broker's decision about a user counts for this time, ... */
+#define CHECK_STALE_MS 600000  /* ... and for this time while no broker answers. */
+#define CHECK_PATIENCE_MS 4000 /* Less than the timeout of a scrape. */
+#define METADATA_AGE_MS 1000
+#define CREDENTIALS_MAX_BYTES 4096
+
+#define NO_PASSWORD "send the name and password of a user who may describe the cluster"
+
+static bool has_path(const struct exchange *x, const char *path)
+{
+    return slice_equal(x->request.path, slice_of_text(path));
+}
+
+static void on_text(struct web *w, struct exchange *x)
+{
+    const struct web_question *q = &w->asked[x->question].question;
+    struct slice text = writer_slice(&q->text);
+    if (q->kind == WEB_HEALTH) {
+        exchange_respond(w, x, q->is_healthy ? 200 : 503, "text/plain", text);
+        return;
+    }
+    if (x->out.size > 0) {
+        write_slice(&x->out, text);
+        if (writer_ok(&x->out)) text = writer_slice(&x->out);
+    }
+    exchange_respond(
+        w, x, 200, q->kind == WEB_STATUS ? "application/json" : "text/plain; version=0.0.4", text);
+}
+
+static void omit_names(struct web *w, struct exchange *x, const char *why)
+{
+    put_text(&x->out, "# Series that name topics or groups are omitted: ");
+    put_text(&x->out, why);
+    put_text(&x->out, "\n");
+    questions_ask(w, x, WEB_METRICS, on_text);
+}
+
+static void allow(struct web *w, struct exchange *x)
+{
+    if (has_path(x, "/status")) {
+        questions_ask(w, x, WEB_STATUS, on_text);
+    } else if (!w->options->is_broker) {
+        questions_ask(w, x, WEB_METRICS, on_text);
+    } else if (!http_host_is_allowed(x->request.host, w->options->host_names)) {
+        omit_names(w, x, "the name in the Host header is not in http.allowed.hosts");
+    } else {
+        questions_ask(w, x, WEB_METRICS_WITH_NAMES, on_text);
+    }
+}
+
+static void deny(struct web *w, struct exchange *x, int status, const char *why)
+{
+    if (!w->options->metrics_need_login) {
+        omit_names(w, x, why);
+        return;
+    }
+    if (status == 401)
+        (void)snprintf(x->header, sizeof x->header,
+                       "WWW-Authenticate: Basic realm=\"jackdaw\", charset=\"UTF-8\"\r\n");
+    exchange_fail(w, x, status, "http.metrics.login.required is set: %s", why);
+}
+
+static void decide(struct web *w, struct exchange *x)
+{
+    if (x->session->may_describe) {
+        allow(w, x);
+    } else if (x->session->kind == SESSION_ANONYMOUS) {
+        deny(w, x, 403, "User:ANONYMOUS may not describe the cluster");
+    } else {
+        deny(w, x, 403, "this user may not describe the cluster");
+    }
+}
+
+static void on_checked(struct web *w, struct exchange *x, void *response)
+{
+    web_session_on_checked(w, x->session, response);
+    decide(w, x);
+}
+
+/* Metrics matter most when brokers fail, so an earlier decision lasts for a while. */
+static void on_check_failed(struct web *w, struct exchange *x, int status, const char *text)
+{
+    (void)text; /* It names addresses, and the client is not authenticated. */
+    const struct session *s = x->session;
+    x->deadline_ms = env_now_ms(w->env) + CHECK_PATIENCE_MS;
+    if (status == 401) {
+        deny(w, x, 401, "the brokers have refused the user name or the password");
+    } else if (s->checked_ms != 0 && env_now_ms(w->env) < s->checked_ms + CHECK_STALE_MS) {
+        decide(w, x);
+    } else {
+        deny(w, x, 503, "no broker can check the user now");
+    }
+}
+
+/* Returns false after a refusal. */
+static bool find_user(struct web *w, struct exchange *x)
+{
+    uint8_t buffer[CREDENTIALS_MAX_BYTES];
+    struct slice user, password;
+    if (!http_basic(x->request.authorization, buffer, sizeof buffer, &user, &password)) {
+        x->session = web_session_of_cookie(w, x);
+        if (x->session == NULL) deny(w, x, 401, NO_PASSWORD);
+    } else if (!exchange_is_private(w, x)) {
+        deny(w, x, 403, WEB_NOT_PRIVATE);
+    } else {
+        x->session = web_session_of_basic(w, user, password);
+        if (x->session == NULL) deny(w, x, 503, "too many logins are in progress");
+    }
+    crypto_wipe(buffer, sizeof buffer);
+    return x->session != NULL;
+}
+
+static void check(struct web *w, struct exchange *x)
+{
+    if (w->access == ACCESS_SASL) {
+        if (!find_user(w, x)) return;
+    } else if (w->access == ACCESS_CERTIFICATE || w->options->metrics_need_login) {
+        deny(w, x, w->broker_count == 0 ? 503 : 403, "no broker has a listener with SASL");
+        return;
+    } else {
+        x->session = &w->anonymous;
+    }
+    uint64_t now_ms = env_now_ms(w->env);
+    if (x->session->checked_ms != 0 && now_ms < x->session->checked_ms + CHECK_MS) {
+        decide(w, x);
+        return;
+    }
+    x->deadline_ms = now_ms + CHECK_PATIENCE_MS;
+    web_session_check(w, x, on_checked, on_check_failed);
+}
+
+bool monitoring_on_request(struct web *w, struct exchange *x)
+{
+    const struct web_options *o = w->options;
+    bool is_health = has_path(x, "/health"), is_metrics = has_path(x, "/metrics");
+    if (!is_health && !is_metrics && !has_path(x, "/status")) return false;
+
+    bool is_open = w->access == ACCESS_OPEN && !o->node->security->authorizer.is_enabled;
+    bool has_private_names = is_metrics && o->is_broker && !is_open;
+    if (x->request.method != HTTP_GET && x->request.method != HTTP_HEAD) {
+        (void)snprintf(x->header, sizeof x->header, "Allow: GET, HEAD\r\n");
+        exchange_fail(w, x, 405, "the method must be GET");
+    } else if (is_health) {
+        questions_ask(w, x, WEB_HEALTH, on_text);
+    } else if (o->metrics_need_login || has_private_names) {
+        questions_renew_brokers(w, x, METADATA_AGE_MS, check);
+    } else {
+        allow(w, x);
+    }
+    return true;
+}

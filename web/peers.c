@@ -1,0 +1,532 @@
+/* Peers: connections to brokers. Each belongs to one session and has one request at a time.
+ *
+ *   [TRUSTING] -> VERSIONS -> [HANDSHAKE -> LOGIN] -> IDLE <-> BUSY
+ *                    ^-- the next address, or the next mechanism
+ *
+ * ApiVersions names the cluster and the broker (KIP-1242), so credentials are not sent to another
+ * broker that has the advertised address here. */
+#include <stdio.h>
+
+#include "common/check.h"
+#include "common/zeroed.h"
+#include "proto/kafka_errors.h"
+#include "proto/kafka_frame.h"
+#include "proto/msg/api_versions.h"
+#include "proto/msg/sasl_authenticate.h"
+#include "proto/msg/sasl_handshake.h"
+#include "web/state.h"
+
+#define PEERS_MAX 128
+#define PEERS_PER_BROKER_MAX 3 /* Of one session. */
+#define DIAL_MS 1500
+#define OPEN_MS 3000 /* Until the response to ApiVersions. */
+#define RESPONSE_MS 10000
+#define IDLE_MS 20000
+#define LIFETIME_MS (5u * 60 * 1000) /* A broker checks the credentials again after this time. */
+#define CERTIFICATE_MS 10000
+#define ARENA_MAX_BYTES (128u * 1024 * 1024)
+#define CLIENT_ID "jackdaw-page"
+
+static bool is_opening(const struct peer *p)
+{
+    return p->phase < PEER_IDLE;
+}
+
+static void disconnect(struct web *w, struct peer *p)
+{
+    if (p->conn != 0) env_close(w->env, p->conn, false);
+    p->conn = 0;
+    p->is_connected = false;
+}
+
+void web_peer_end(struct web *w, struct peer *p)
+{
+    disconnect(w, p);
+    p->phase = PEER_ENDED;
+    p->session = NULL;
+    p->exchange = NULL;
+    w->is_dirty = true;
+}
+
+static int send_request(struct web *w, struct peer *p, const struct kafka_api *api, int16_t version,
+                        const void *request)
+{
+    struct writer out = writer_with(2 * HTTP_BODY_MAX_BYTES);
+    size_t start =
+        kafka_request_begin(&out, api, version, ++p->correlation, slice_of_text(CLIENT_ID));
+    int rc = kafka_encode(api->request, kafka_api_version(api, version), request, &out);
+    if (rc == 0) rc = kafka_frame_end(&out, start, NULL, 0);
+    if (rc == 0) {
+        struct env_piece piece = {.buf = buf_of(writer_slice(&out)), .size = out.size};
+        env_send(w->env, p->conn, &piece, 1);
+        p->api = api;
+        p->version = version;
+    }
+    sasl_wipe(&out);
+    return rc;
+}
+
+/* For the requests of the login, which always can be encoded. */
+static void send_own(struct web *w, struct peer *p, int16_t key, int16_t version,
+                     const void *request)
+{
+    int rc = send_request(w, p, kafka_api_find(key), version, request);
+    CHECK(rc == 0);
+}
+
+/* ---- Connecting. ---- */
+
+static void run_trust(struct fs *fs, struct job *job)
+{
+    (void)fs;
+    struct trust_job *t = (struct trust_job *)(void *)job;
+    job->rc = tls_open(t->settings, &t->context, t->error);
+}
+
+/* Returns whether the trust store is loaded. Otherwise web_peers_on_job() follows. */
+static bool load_trust(struct web *w)
+{
+    if (w->is_loading_trust) return false;
+    if (w->trust.context != NULL) return true;
+
+    w->is_loading_trust = true;
+    w->trust = (struct trust_job){.job = {.run = run_trust, .lane = ENV_LANE_COMPUTE},
+                                  .settings = &w->options->client_tls};
+    env_submit(w->env, &w->trust.job);
+    return false;
+}
+
+static void ask_versions(struct web *w, struct peer *p)
+{
+    const struct kafka_api *api = kafka_api_find(KAFKA_API_API_VERSIONS);
+    struct api_versions_request request = {.client_software_name = slice_of_text(CLIENT_ID),
+                                           .client_software_version =
+                                               slice_of_text(JACKDAW_VERSION),
+                                           .cluster_id = slice_of_text(w->cluster_id),
+                                           .node_id = p->node};
+    p->phase = PEER_VERSIONS;
+    send_own(w, p, api->key, api->version_max, &request);
+}
+
+static void give_up(struct web *w, struct peer *p, const char *why)
+{
+    web_calls_on_unreachable(w, p->node, why);
+    web_peer_end(w, p);
+}
+
+static void dial(struct web *w, struct peer *p)
+{
+    CHECK(!p->has_job);
+
+    disconnect(w, p);
+    const struct web_broker *b = web_broker_of(w, p->node);
+    struct web_address all[WEB_ADDRESSES_MAX];
+    uint32_t count = b == NULL ? 0 : listeners_addresses(&w->options->rules, w->access, b, all);
+    if (p->failure_count >= count) {
+        give_up(w, p,
+                count > 0 ? p->failure
+                          : "it has no listener with the same security as the other brokers");
+        return;
+    }
+    p->address %= count;
+    p->address_count = count;
+    const struct web_address *a = &all[p->address];
+    p->has_sasl = a->has_sasl;
+    p->phase = PEER_TRUSTING;
+    p->deadline_ms = env_now_ms(w->env) + OPEN_MS;
+    (void)snprintf(p->name, sizeof p->name, "listener %s at %s:%u", a->listener, a->host, a->port);
+    if (a->has_tls && !load_trust(w)) return;
+
+    struct env_endpoint to = {.port = a->port,
+                              .frame_max_bytes = WEB_FRAME_MAX_BYTES,
+                              .dial_timeout_ms = DIAL_MS,
+                              .tls = a->has_tls ? w->trust.context : NULL};
+    (void)snprintf(to.host, sizeof to.host, "%s", a->host);
+    p->conn = env_dial(w->env, &to);
+    ask_versions(w, p);
+}
+
+static void try_next_address(struct web *w, struct peer *p, const char *why)
+{
+    if (p->failure_count++ == 0)
+        (void)snprintf(p->failure, sizeof p->failure, "%.150s: %.140s", p->name, why);
+    p->address++;
+    if (p->has_job) {
+        give_up(w, p, p->failure);
+    } else {
+        dial(w, p);
+    }
+}
+
+static void become_idle(struct web *w, struct peer *p)
+{
+    p->phase = PEER_IDLE;
+    p->api = NULL;
+    p->deadline_ms = earlier_of(env_now_ms(w->env) + IDLE_MS, p->expiry_ms);
+}
+
+static void on_opened(struct web *w, struct peer *p)
+{
+    struct web_broker *b = web_broker_of(w, p->node);
+    if (b != NULL) b->address_first = p->address;
+    become_idle(w, p);
+}
+
+/* ---- The login. ---- */
+
+static enum sasl_mechanism best_mechanism(const struct web *w, const struct session *s)
+{
+    static const enum sasl_mechanism order[] = {SASL_SCRAM_SHA_512, SASL_SCRAM_SHA_256, SASL_PLAIN,
+                                                SASL_OAUTHBEARER};
+    CHECK(s->mechanisms != 0);
+
+    uint32_t offered = s->mechanisms & w->mechanisms;
+    uint32_t i = 0;
+    while (((offered != 0 ? offered : s->mechanisms) >> order[i] & 1) == 0) i++;
+    return order[i];
+}
+
+/* A user can have a password for one mechanism only, so a new session tries each of them. */
+static void on_refused(struct web *w, struct peer *p, const char *why)
+{
+    struct session *s = p->session;
+    uint32_t rest = s->mechanisms & ~(1u << p->mechanism);
+    if (rest == 0) {
+        web_session_end(w, s, why);
+        return;
+    }
+    s->mechanisms = rest;
+    dial(w, p);
+}
+
+static void on_versions(struct web *w, struct peer *p, const struct api_versions_response *r)
+{
+    if (r->error_code != KAFKA_NONE) {
+        try_next_address(w, p, "another broker answers there");
+        return;
+    }
+    size_t size = (size_t)r->api_keys.count * sizeof(struct api_versions_response_api_key);
+    free(p->versions.items);
+    p->versions = (struct array){.items = zeroed(size + 1), .count = r->api_keys.count};
+    if (size > 0) memcpy(p->versions.items, r->api_keys.items, size);
+    p->expiry_ms = env_now_ms(w->env) + LIFETIME_MS;
+    if (p->has_sasl != (p->session->kind != SESSION_ANONYMOUS)) {
+        web_session_end(w, p->session, "the listeners of the brokers have changed");
+    } else if (p->has_sasl) {
+        p->mechanism = best_mechanism(w, p->session);
+        p->phase = PEER_HANDSHAKE;
+        p->deadline_ms = env_now_ms(w->env) + RESPONSE_MS;
+        send_own(w, p, KAFKA_API_SASL_HANDSHAKE, 1,
+                 &(struct sasl_handshake_request){slice_of_text(sasl_name_of(p->mechanism))});
+    } else {
+        on_opened(w, p);
+    }
+}
+
+static void run_hash(struct fs *fs, struct job *job)
+{
+    (void)fs;
+    (void)sasl_client_work(&((struct peer *)(void *)job)->sasl);
+}
+
+static void continue_login(struct web *w, struct peer *p)
+{
+    struct session *s = p->session;
+    switch (p->sasl.state) {
+    case SASL_CONTINUE:
+        send_own(w, p, KAFKA_API_SASL_AUTHENTICATE, 2,
+                 &(struct sasl_authenticate_request){writer_slice(&p->sasl.output)});
+        return;
+    case SASL_NEEDS_JOB:
+        p->has_job = true;
+        p->job = (struct job){.run = run_hash, .lane = ENV_LANE_COMPUTE};
+        env_submit(w->env, &p->job);
+        return;
+    case SASL_DONE:
+        s->is_verified = true;
+        s->mechanisms = 1u << p->mechanism;
+        s->cache = p->sasl.cache;
+        sasl_client_close(&p->sasl);
+        on_opened(w, p);
+        return;
+    case SASL_FAILED: web_session_end(w, s, p->sasl.cause); return;
+    }
+}
+
+static void on_handshake(struct web *w, struct peer *p, const struct sasl_handshake_response *r)
+{
+    struct session *s = p->session;
+    uint32_t offered = 0;
+    for (int32_t i = 0; i < r->mechanisms.count; i++) {
+        enum sasl_mechanism m;
+        if (sasl_mechanism_of(((const struct slice *)r->mechanisms.items)[i], &m))
+            offered |= 1u << m;
+    }
+    w->mechanisms |= offered;
+    if ((s->mechanisms & offered) != 0) s->mechanisms &= offered;
+    if (r->error_code != KAFKA_NONE) {
+        static const char why[] = "the brokers do not offer a SASL mechanism for this login";
+        if ((s->mechanisms & offered) != 0) {
+            on_refused(w, p, why);
+        } else if (p->failure_count + 1 < p->address_count) {
+            try_next_address(w, p, why);
+        } else {
+            web_session_end(w, s, why);
+        }
+        return;
+    }
+    uint8_t random[SASL_RANDOM_SIZE];
+    env_random(w->env, random, sizeof random);
+    struct sasl_login login = {.mechanism = p->mechanism,
+                               .name = writer_slice(&s->user),
+                               .password = writer_slice(&s->secret),
+                               .cache = &s->cache};
+    sasl_client_close(&p->sasl);
+    (void)sasl_client_begin(&p->sasl, &login, random);
+    p->phase = PEER_LOGIN;
+    continue_login(w, p);
+}
+
+static void on_authenticate(struct web *w, struct peer *p,
+                            const struct sasl_authenticate_response *r)
+{
+    if (r->error_code == KAFKA_SASL_AUTHENTICATION_FAILED) {
+        on_refused(w, p,
+                   p->mechanism == SASL_OAUTHBEARER ? "the token is not valid"
+                                                    : "the user name or the password is wrong");
+        return;
+    }
+    if (r->error_code != KAFKA_NONE) {
+        try_next_address(w, p, "it cannot check a login now");
+        return;
+    }
+    /* The broker closes a connection that is used after its lifetime (KIP-368). */
+    if (r->session_lifetime_ms > 0 && r->session_lifetime_ms < LIFETIME_MS)
+        p->expiry_ms = env_now_ms(w->env) + 1 + (uint64_t)r->session_lifetime_ms * 3 / 4;
+    (void)sasl_client_next(&p->sasl, r->auth_bytes);
+    continue_login(w, p);
+}
+
+void web_peers_on_job(struct web *w, struct job *job)
+{
+    if (job->run == run_hash) {
+        struct peer *p = (struct peer *)(void *)job;
+        p->has_job = false;
+        if (p->phase != PEER_ENDED) continue_login(w, p);
+        return;
+    }
+    CHECK(job == &w->trust.job);
+    w->is_loading_trust = false;
+    if (job->rc != 0) w->trust.context = NULL;
+    for (struct peer *p = TAILQ_FIRST(&w->peers); p != NULL; p = TAILQ_NEXT(p, link)) {
+        if (p->phase != PEER_TRUSTING) continue;
+        if (job->rc == 0) {
+            dial(w, p);
+        } else {
+            give_up(w, p, "this node cannot load its trust store; see its log");
+            log_warn(w->env, "%s", w->trust.error);
+        }
+    }
+}
+
+/* ---- Requests and responses. ---- */
+
+/* Returns the version for the call, or -1. Jackdaw's own APIs are not listed. */
+static int16_t version_for(const struct peer *p, const struct call *c)
+{
+    const struct api_versions_response_api_key *keys = p->versions.items;
+    int16_t wanted = c->version >= 0 ? c->version : c->api->version_max;
+    if (!kafka_api_is_listed(c->api)) return wanted;
+
+    for (int32_t i = 0; i < p->versions.count; i++) {
+        if (keys[i].api_key != c->api->key) continue;
+        if (c->version < 0 && wanted > keys[i].max_version) wanted = keys[i].max_version;
+        bool is_offered = wanted >= keys[i].min_version && wanted <= keys[i].max_version;
+        return is_offered && kafka_api_offers(c->api, wanted) ? wanted : -1;
+    }
+    return -1;
+}
+
+static void send_call(struct web *w, struct peer *p, struct exchange *x)
+{
+    struct call *c = &x->call;
+    char text[WEB_TEXT_SIZE];
+    int16_t version = version_for(p, c);
+    if (version < 0) {
+        (void)snprintf(text, sizeof text, "broker %d does not support this version of %s", p->node,
+                       c->api->name);
+        web_call_fail(w, x, 502, text);
+        return;
+    }
+    int rc = send_request(w, p, c->api, version, c->request);
+    if (rc != 0) {
+        (void)snprintf(text, sizeof text, "the request cannot be sent as version %d of %s: %s",
+                       version, c->api->name, err_text(rc));
+        web_call_fail(w, x, 400, text);
+        return;
+    }
+    c->is_sent = true;
+    p->exchange = x;
+    p->phase = PEER_BUSY;
+    p->deadline_ms = env_now_ms(w->env) + RESPONSE_MS;
+}
+
+void web_peers_send(struct web *w, struct exchange *x, int32_t node)
+{
+    struct peer *spare = NULL;
+    uint32_t count = 0, own_count = 0;
+    bool is_one_opening = false;
+    for (struct peer *p = TAILQ_FIRST(&w->peers); p != NULL; p = TAILQ_NEXT(p, link)) {
+        bool is_own = p->session == x->session && p->node == node;
+        if (is_own && p->phase == PEER_IDLE) {
+            send_call(w, p, x);
+            return;
+        }
+        count += p->phase != PEER_ENDED;
+        own_count += is_own;
+        is_one_opening |= is_own && is_opening(p);
+        bool is_spare = p->phase == PEER_IDLE || (p->phase == PEER_BUSY && p->exchange == NULL);
+        if (is_spare && (spare == NULL || p->deadline_ms < spare->deadline_ms)) spare = p;
+    }
+    if (is_one_opening || own_count >= PEERS_PER_BROKER_MAX) return;
+    if (count >= PEERS_MAX && spare == NULL) return;
+    if (count >= PEERS_MAX) web_peer_end(w, spare);
+
+    struct peer *p = zeroed(sizeof *p);
+    p->session = x->session;
+    p->node = node;
+    p->address = web_broker_of(w, node)->address_first;
+    TAILQ_INSERT_TAIL(&w->peers, p, link);
+    dial(w, p);
+}
+
+static void on_call_response(struct web *w, struct peer *p, void *response)
+{
+    struct exchange *x = p->exchange;
+    p->exchange = NULL;
+    p->is_reused = true;
+    become_idle(w, p);
+    if (x == NULL) return;
+
+    web_call_end(w, x);
+    x->call.on_response(w, x, response);
+}
+
+static void on_failure(struct web *w, struct peer *p, const char *why)
+{
+    struct exchange *x = p->exchange;
+    if (is_opening(p)) {
+        try_next_address(w, p, why);
+        return;
+    }
+    web_peer_end(w, p);
+    if (x != NULL) web_call_on_lost(w, x, p, why);
+}
+
+/* Returns the response in `arena`, whose memory the caller frees; NULL if it is not valid. */
+static void *decode(const struct peer *p, struct slice frame, struct arena *arena)
+{
+    int32_t correlation;
+    struct slice body;
+    if (p->api == NULL || p->has_job) return NULL;
+    if (kafka_response_open(frame, p->api, p->version, &correlation, &body) != 0) return NULL;
+    if (correlation != p->correlation) return NULL;
+
+    for (size_t size = 4096 + 4 * body.size; size <= ARENA_MAX_BYTES; size *= 2) {
+        free(arena->base);
+        *arena = (struct arena){.base = malloc(size), .size = size};
+        void *response = arena->base == NULL ? NULL : arena_take(arena, 1, p->api->response->size);
+        if (response == NULL) return NULL;
+        int rc = kafka_decode(p->api->response, kafka_api_version(p->api, p->version), body, arena,
+                              response);
+        if (rc != -ERR_LIMIT) return rc == 0 ? response : NULL;
+    }
+    return NULL;
+}
+
+static void on_frame(struct web *w, struct peer *p, struct slice frame)
+{
+    struct arena arena = {0};
+    void *response = decode(p, frame, &arena);
+    if (response == NULL) {
+        on_failure(w, p, "its response cannot be decoded");
+    } else if (p->phase == PEER_VERSIONS) {
+        on_versions(w, p, response);
+    } else if (p->phase == PEER_HANDSHAKE) {
+        on_handshake(w, p, response);
+    } else if (p->phase == PEER_LOGIN) {
+        on_authenticate(w, p, response);
+    } else {
+        on_call_response(w, p, response);
+    }
+    free(arena.base);
+}
+
+static void on_closed(struct web *w, struct peer *p, enum env_reason reason)
+{
+    static const char *const texts[] = {
+        [ENV_REASON_REFUSED] = "connection refused",
+        [ENV_REASON_TIMEOUT] = "connection timed out",
+        [ENV_REASON_NAME] = "unknown host name",
+        [ENV_REASON_TOO_LARGE] = "its response is too large",
+        [ENV_REASON_LOCAL] = "this node has no memory or file descriptors left",
+        [ENV_REASON_HANDSHAKE] = "the TLS handshake failed; see this node's log",
+        [ENV_REASON_UNTRUSTED] = "its certificate is no longer trusted"};
+    /* With TLS 1.3, a server refuses a client without a certificate after the handshake. */
+    if (reason == ENV_REASON_HANDSHAKE && p->is_connected &&
+        p->failure_count + 1 >= p->address_count)
+        w->certificate_until_ms = env_now_ms(w->env) + CERTIFICATE_MS;
+    if (reason == ENV_REASON_TOO_LARGE) p->is_reused = false; /* A repetition does not help. */
+    p->conn = 0;
+    on_failure(w, p, texts[reason] != NULL ? texts[reason] : "it closed the connection");
+}
+
+void web_peers_on_event(struct web *w, const struct env_event *e)
+{
+    struct peer *p = TAILQ_FIRST(&w->peers);
+    while (p != NULL && p->conn != e->conn) p = TAILQ_NEXT(p, link);
+    if (p == NULL) return;
+
+    if (e->kind == ENV_CONNECTED) p->is_connected = true;
+    if (e->kind == ENV_FRAME) on_frame(w, p, buf_slice(e->buf));
+    if (e->kind == ENV_CLOSED) on_closed(w, p, e->reason);
+}
+
+void web_peers_run(struct web *w)
+{
+    for (struct peer *p = TAILQ_FIRST(&w->peers); p != NULL; p = TAILQ_NEXT(p, link)) {
+        if (p->phase != PEER_ENDED && p->deadline_ms <= env_now_ms(w->env))
+            on_failure(w, p, "no response in time");
+    }
+}
+
+static void free_peer(struct web *w, struct peer *p)
+{
+    TAILQ_REMOVE(&w->peers, p, link);
+    sasl_client_close(&p->sasl);
+    free(p->versions.items);
+    free(p);
+}
+
+uint64_t web_peers_sweep(struct web *w)
+{
+    uint64_t next_ms = ENV_NEVER;
+    for (struct peer *p = TAILQ_FIRST(&w->peers), *next; p != NULL; p = next) {
+        next = TAILQ_NEXT(p, link);
+        if (p->phase != PEER_ENDED) {
+            next_ms = earlier_of(next_ms, p->deadline_ms);
+        } else if (!p->has_job) {
+            free_peer(w, p);
+        }
+    }
+    return next_ms;
+}
+
+void web_peers_close(struct web *w)
+{
+    for (struct peer *p = TAILQ_FIRST(&w->peers), *next; p != NULL; p = next) {
+        next = TAILQ_NEXT(p, link);
+        free_peer(w, p);
+    }
+    tls_close(w->trust.context);
+}

@@ -1,0 +1,289 @@
+/* state.h -- the internal state of the web actor. Only this directory includes it.
+ *
+ *   http_conn --request--> exchange --question--> another actor of this node
+ *                                   --call------> peer: a connection to a broker, of one session
+ *
+ * An exchange is one HTTP request until its response. It waits for one question or one call at a
+ * time. Objects that have ended are only marked, and freed at the end of the turn, so that any
+ * function may end any of them.
+ */
+#ifndef WEB_STATE_H
+#define WEB_STATE_H
+
+#include <jansson.h>
+#include <sys/queue.h>
+
+#include "proto/kafka_apis.h"
+#include "security/sasl/sasl_client.h"
+#include "web/configure.h"
+#include "web/host.h"
+#include "web/http.h"
+
+#define WEB_RESPONSE_MAX_BYTES (32u * 1024 * 1024) /* Of JSON. */
+#define WEB_FRAME_MAX_BYTES (16u * 1024 * 1024)    /* Of a broker's response. */
+#define WEB_ANY_NODE (-1)
+#define WEB_TRIES_MAX 4 /* Brokers that are asked if any may answer. */
+#define WEB_TOKEN_SIZE 32
+#define WEB_TEXT_SIZE 512
+
+#define WEB_PASSWORD_MECHANISMS \
+    (1u << SASL_PLAIN | 1u << SASL_SCRAM_SHA_256 | 1u << SASL_SCRAM_SHA_512)
+
+struct web;
+struct exchange;
+
+enum conn_phase { CONN_READING, CONN_ANSWERING, CONN_SENDING, CONN_ENDED };
+
+struct http_conn {
+    TAILQ_ENTRY(http_conn) link;
+    uint64_t id;
+    const struct node_http_listener *listener;
+    enum conn_phase phase;
+    bool is_local; /* The client has a loopback address. */
+    bool has_news; /* `input` may hold a request. */
+    bool closes;   /* After the response. */
+    struct writer input;
+    size_t request_size; /* 0 until the headers are complete. */
+    uint64_t deadline_ms;
+};
+
+enum session_kind {
+    SESSION_ANONYMOUS,
+    SESSION_COOKIE, /* `token` is random. */
+    SESSION_BASIC,  /* `token` is a keyed hash of the credentials. */
+};
+
+struct session {
+    TAILQ_ENTRY(session) link;
+    enum session_kind kind;
+    uint8_t token[WEB_TOKEN_SIZE];
+    struct writer user;
+    struct writer secret;
+    uint32_t mechanisms; /* Those that have not failed; after a login, the one that worked. */
+    bool is_verified;    /* A broker has accepted the credentials. */
+    bool is_ended;
+    struct scram_cache cache;
+    bool may_describe;   /* The cluster, ... */
+    uint64_t checked_ms; /* ... as a broker said at this time; 0: never. */
+    uint64_t used_ms;
+    uint64_t created_ms;
+};
+
+typedef void call_response_fn(struct web *w, struct exchange *x, void *response);
+typedef void call_failure_fn(struct web *w, struct exchange *x, int status, const char *text);
+
+struct call {
+    const struct kafka_api *api; /* NULL: no call is active. */
+    const void *request;
+    int16_t version; /* -1: the highest one. */
+    int32_t node;    /* Or WEB_ANY_NODE. */
+    call_response_fn *on_response;
+    call_failure_fn *on_failure; /* NULL: exchange_fail(). */
+
+    /* Private to calls.c and peers.c. */
+    uint32_t try_count;
+    int32_t tried[WEB_TRIES_MAX]; /* The last one is the current broker. */
+    bool is_sent;
+    bool was_repeated;
+    uint64_t tried_ms;
+};
+
+typedef void exchange_fn(struct web *w, struct exchange *x);
+
+struct exchange {
+    TAILQ_ENTRY(exchange) link;
+    uint64_t conn;
+    const struct node_http_listener *listener;
+    bool is_local;
+    bool is_ended;
+    bool is_api; /* Errors are JSON. */
+    uint64_t deadline_ms;
+    struct buf *bytes; /* The request. */
+    struct http_request request;
+    struct slice body;
+    char header[160];   /* A further header of the response, with its line end. */
+    const char *policy; /* Content-Security-Policy; NULL: nothing is allowed. */
+    struct session *session;
+
+    exchange_fn *on_answer; /* NULL: it waits for no question. */
+    enum web_question_kind question;
+    uint64_t round;
+    uint64_t patience_ms; /* After this time, on_answer() is called without an answer. */
+
+    struct call call;
+    json_t *json;
+    int32_t node;                /* Of the body. */
+    const struct schema *schema; /* Of the response. */
+    struct arena arena;
+    void *state; /* In the arena. */
+    struct writer out;
+};
+
+enum peer_phase {
+    PEER_TRUSTING, /* The trust store is being loaded. */
+    PEER_VERSIONS,
+    PEER_HANDSHAKE,
+    PEER_LOGIN,
+    PEER_IDLE,
+    PEER_BUSY,
+    PEER_ENDED,
+};
+
+struct peer {
+    struct job job; /* Hashes the password. */
+    TAILQ_ENTRY(peer) link;
+    uint64_t conn;
+    struct session *session;
+    int32_t node;
+    enum peer_phase phase;
+    bool has_job;
+    bool is_connected;
+    bool is_reused;
+    uint32_t address; /* An index of listeners_addresses(). */
+    uint32_t address_count;
+    uint32_t failure_count;
+    char failure[300]; /* Of the first address. */
+    char name[ENV_HOST_MAX + 96];
+    bool has_sasl;
+    enum sasl_mechanism mechanism;
+    struct sasl_client sasl;
+    struct array versions; /* Of struct api_versions_response_api_key; owned. */
+    const struct kafka_api *api;
+    int16_t version;
+    int32_t correlation;
+    struct exchange *exchange; /* NULL: nobody waits for the response. */
+    uint64_t deadline_ms;
+    uint64_t expiry_ms; /* It takes no request after this time. */
+};
+
+struct trust_job {
+    struct job job;
+    const struct tls_settings *settings;
+    struct tls_context *context;
+    char error[TLS_ERROR_MAX];
+};
+
+struct asked {
+    struct web_question question;
+    bool is_out;
+    bool is_wanted;
+    uint64_t round; /* How often it was sent. */
+};
+
+struct web {
+    struct env *env;
+    const struct web_options *options;
+    uint32_t metadata_actor;
+    bool is_stopped;
+    bool is_dirty; /* Another pass over connections and calls may make progress. */
+    uint8_t key[WEB_TOKEN_SIZE];
+    TAILQ_HEAD(, http_conn) conns;
+    TAILQ_HEAD(, exchange) exchanges;
+    TAILQ_HEAD(, session) sessions;
+    TAILQ_HEAD(, peer) peers;
+    struct session anonymous;
+    struct asked asked[WEB_QUESTION_KINDS];
+
+    /* A copy of the metadata. It is renewed only while there are requests. */
+    uint64_t index;
+    uint64_t viewed_ms;
+    char cluster_id[META_CLUSTER_ID_SIZE + 1];
+    struct web_broker *brokers;
+    uint32_t broker_count;
+    enum web_access access;
+
+    uint32_t mechanisms;           /* Those that the brokers offer; 0: unknown. */
+    uint64_t certificate_until_ms; /* A listener with ACCESS_TLS has asked for a certificate. */
+    bool is_loading_trust;
+    struct trust_job trust;
+};
+
+static inline uint64_t earlier_of(uint64_t a_ms, uint64_t b_ms)
+{
+    return a_ms < b_ms ? a_ms : b_ms;
+}
+
+/* ---- server.c: HTTP connections and exchanges ---- */
+
+void server_listen(struct web *w);
+void server_on_accepted(struct web *w, const struct env_event *e);
+bool server_on_event(struct web *w, const struct env_event *e); /* False: not its connection. */
+void server_run(struct web *w);
+uint64_t server_sweep(struct web *w); /* Frees what has ended. Returns the next deadline. */
+void server_end_all(struct web *w);
+void server_close(struct web *w);
+
+/* These end the exchange. */
+void exchange_respond(struct web *w, struct exchange *x, int status, const char *type,
+                      struct slice body);
+void exchange_respond_json(struct web *w, struct exchange *x); /* With x->out. */
+void exchange_fail(struct web *w, struct exchange *x, int status, const char *format, ...)
+    __attribute__((format(printf, 4, 5)));
+
+/* Whether a password may arrive on its connection. */
+bool exchange_is_private(const struct web *w, const struct exchange *x);
+#define WEB_NOT_PRIVATE                                                              \
+    "a password is not accepted over plain HTTP from another host; add an https:// " \
+    "listener to http.listeners, or set http.allow.plaintext.login=true"
+
+/* ---- api.c, monitoring.c and fetches.c: the routes ---- */
+
+void api_on_request(struct web *w, struct exchange *x);
+bool monitoring_on_request(struct web *w, struct exchange *x); /* False: another path. */
+
+/* Reads `json` into a new message in the arena. NULL: the exchange has failed. */
+void *api_read(struct web *w, struct exchange *x, const struct schema *schema, json_t *json);
+
+void fetches_on_records(struct web *w, struct exchange *x);
+void fetches_on_timestamps(struct web *w, struct exchange *x);
+
+/* ---- questions.c ---- */
+
+void questions_ask(struct web *w, struct exchange *x, enum web_question_kind kind,
+                   exchange_fn *on_answer);
+/* Calls `then` when the copy of the metadata is younger than `age_ms`, or cannot be renewed. */
+void questions_renew_brokers(struct web *w, struct exchange *x, uint32_t age_ms, exchange_fn *then);
+void questions_on_answer(struct web *w, struct web_question *q);
+void questions_send(struct web *w);
+void questions_close(struct web *w);
+struct web_broker *web_broker_of(const struct web *w, int32_t id);
+
+/* ---- sessions.c ---- */
+
+/* NULL: too many logins are in progress. */
+struct session *web_session_open(struct web *w, enum session_kind kind, struct slice user,
+                                 struct slice secret, uint32_t mechanisms);
+struct session *web_session_of_cookie(struct web *w, const struct exchange *x);
+struct session *web_session_of_basic(struct web *w, struct slice user, struct slice password);
+void web_session_set_cookie(struct exchange *x, const struct session *s); /* NULL removes it. */
+/* Asks a broker whether x->session may describe the cluster. That also verifies the login. */
+void web_session_check(struct web *w, struct exchange *x, call_response_fn *on_response,
+                       call_failure_fn *on_failure);
+void web_session_on_checked(struct web *w, struct session *s, const void *response);
+void web_session_end(struct web *w, struct session *s, const char *why);
+void web_sessions_run(struct web *w);
+uint64_t web_sessions_sweep(struct web *w);
+void web_sessions_close(struct web *w);
+
+/* ---- calls.c: a Kafka request of an exchange ---- */
+
+void web_call_start(struct web *w, struct exchange *x, struct call call);
+void web_call_end(struct web *w, struct exchange *x);
+void web_call_fail(struct web *w, struct exchange *x, int status, const char *text);
+/* The broker could not be reached, or the connection with the request has closed. */
+void web_calls_on_unreachable(struct web *w, int32_t node, const char *why);
+void web_call_on_lost(struct web *w, struct exchange *x, const struct peer *p, const char *why);
+uint64_t web_calls_run(struct web *w);
+
+/* ---- peers.c: connections to brokers ---- */
+
+/* Sends the call on an idle connection, or opens one. The call may fail meanwhile. */
+void web_peers_send(struct web *w, struct exchange *x, int32_t node);
+void web_peer_end(struct web *w, struct peer *p);
+void web_peers_on_event(struct web *w, const struct env_event *e);
+void web_peers_on_job(struct web *w, struct job *job);
+void web_peers_run(struct web *w);
+uint64_t web_peers_sweep(struct web *w);
+void web_peers_close(struct web *w);
+
+#endif

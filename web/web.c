@@ -1,0 +1,87 @@
+#include "web/web.h"
+
+#include "common/check.h"
+#include "common/zeroed.h"
+#include "web/state.h"
+
+struct web *web_open(struct env *env, const struct web_options *options, uint32_t metadata_actor)
+{
+    CHECK(options->node->http_count > 0);
+    CHECK(metadata_actor < env->actor);
+
+    struct web *w = zeroed(sizeof *w);
+    w->env = env;
+    w->options = options;
+    w->metadata_actor = metadata_actor;
+    env_random(env, w->key, sizeof w->key);
+    TAILQ_INIT(&w->conns);
+    TAILQ_INIT(&w->exchanges);
+    TAILQ_INIT(&w->sessions);
+    TAILQ_INIT(&w->peers);
+    w->anonymous.is_verified = true;
+    w->access = listeners_access(&options->rules, NULL, 0);
+    const struct security_options *security = options->node->security;
+    for (uint32_t i = 0; options->is_broker && i < security->listener_count; i++) {
+        if (security->listeners[i].is_served) w->mechanisms |= security->listeners[i].mechanisms;
+    }
+    w->asked[WEB_STARTED].is_wanted = true;
+    return w;
+}
+
+static void on_stop(struct web *w)
+{
+    server_end_all(w);
+    for (struct peer *p = TAILQ_FIRST(&w->peers); p != NULL; p = TAILQ_NEXT(p, link))
+        web_peer_end(w, p);
+    w->is_stopped = true;
+    env_stop(w->env);
+}
+
+static void on_event(struct web *w, const struct env_event *e)
+{
+    if (e->kind == ENV_STOP) {
+        on_stop(w);
+    } else if (e->kind == ENV_ACCEPTED) {
+        server_on_accepted(w, e);
+    } else if (e->kind == ENV_POSTED) {
+        questions_on_answer(w, (struct web_question *)(void *)e->post);
+    } else if (e->kind == ENV_JOB_DONE) {
+        web_peers_on_job(w, e->job);
+    } else if (e->kind != ENV_UNTRUSTED && !server_on_event(w, e)) {
+        web_peers_on_event(w, e);
+    }
+}
+
+uint64_t web_turn(void *web, const struct env_event *events, uint32_t count)
+{
+    struct web *w = web;
+    for (uint32_t i = 0; i < count; i++) {
+        const struct env_event *e = &events[i];
+        if (!w->is_stopped) on_event(w, e);
+        if (e->kind == ENV_FRAME || e->kind == ENV_UNTRUSTED) buf_unref(e->buf);
+    }
+    if (w->is_stopped) return ENV_NEVER;
+
+    w->is_dirty = false;
+    web_sessions_run(w);
+    web_peers_run(w);
+    server_run(w);
+    uint64_t next_ms = web_calls_run(w);
+    questions_send(w);
+    next_ms = earlier_of(next_ms, server_sweep(w));
+    next_ms = earlier_of(next_ms, web_peers_sweep(w));
+    next_ms = earlier_of(next_ms, web_sessions_sweep(w));
+    return w->is_dirty ? env_now_ms(w->env) : next_ms;
+}
+
+void web_close(struct web *w)
+{
+    if (w == NULL) return;
+
+    server_close(w);
+    web_peers_close(w);
+    web_sessions_close(w);
+    questions_close(w);
+    crypto_wipe(w->key, sizeof w->key);
+    free(w);
+}

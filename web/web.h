@@ -1,0 +1,25 @@
+/* web.h -- the web actor: serves http.listeners on a thread of its own. Main programs use it.
+ *
+ *   (1) It is a Kafka client of the brokers, with the credentials of the browser's user. It never
+ *       uses the node's certificate or password there, and it decides no access to Kafka's data.
+ *   (2) It connects only to listeners that brokers have registered.
+ *   (3) It sends only requests that change nothing.
+ */
+#ifndef WEB_WEB_H
+#define WEB_WEB_H
+
+#include "common/env.h"
+#include "web/configure.h"
+
+struct web;
+
+/* Actor 0 and `metadata_actor` answer questions (host.h). `options` must outlive the result. */
+struct web *web_open(struct env *env, const struct web_options *options, uint32_t metadata_actor);
+
+/* An env_turn_fn. */
+uint64_t web_turn(void *web, const struct env_event *events, uint32_t count);
+
+/* Call it after the world has closed: jobs and questions may be unfinished. NULL is allowed. */
+void web_close(struct web *w);
+
+#endif
