@@ -48,7 +48,7 @@ async function loadCluster(before) {
   }
   for (const id of [...brokers.keys(), ...silentBrokers.keys()]) {
     if (brokers.has(id) && brokers.get(id).state !== "fenced") continue;
-    if (id !== session.node_id) abandonBroker(id);
+    abandon(id);
     silentBrokers.delete(id);
   }
   return {

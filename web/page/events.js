@@ -2,7 +2,7 @@
 
 const EVENT_KINDS = [["", "All"], ["broker", "Brokers"], ["controller", "Controllers"], ["leader", "Leaders"],
   ["isr", "In-sync replicas"], ["topic", "Topics"], ["config", "Configuration"], ["security", "Security"], ["other", "Other"]];
-const EVENTS_MAX = 500, CHANGES_SHOWN = 100;
+const EVENTS_MAX = 500, EVENTS_IN_DIGEST = 7, CHANGES_SHOWN = 100;
 const openEvents = new Set();
 
 // `filter` has fields of DescribeEvents.
@@ -41,7 +41,10 @@ function eventChanges(event, filter) {
   ]);
 }
 
+const NODE_STATE_LEVELS = { fenced: "bad", stopping: "warn", unfenced: "good" };
+
 function eventItem(event, filter) {
+  const text = h("bdi", event.summary), level = NODE_STATE_LEVELS[event.node_state];
   const key = `${event.index} ${event.kind} ${event.node_id}`;
   const ontoggle = ({ target }) => {
     if (target.open) openEvents.add(key);
@@ -51,7 +54,8 @@ function eventItem(event, filter) {
   return h("li", { key },
     h("div.when", h("time", { title: dateTime(event.wall_ms) }, clock(event.wall_ms)), muted(`${duration(now() - event.wall_ms)} ago`)),
     h("span.tag", event.kind === "isr" ? "ISR" : event.kind),
-    h("div.what", h("bdi", event.summary || event.cause),
+    h("div.what", level ? h("span.marked", icon(level), text) : text,
+      event.similar > 0 && muted(` (and ${plural(event.similar, "similar event")} before it)`),
       event.change_count > 0 && h("details", { open: openEvents.has(key), ontoggle },
         h("summary", plural(event.change_count, "partition")), openEvents.has(key) && eventChanges(event, filter))));
 }
@@ -60,8 +64,32 @@ function eventList(events, filter, none = "No events.") {
   return events.length === 0 ? empty(none) : h("ol.events", events.map(event => eventItem(event, filter)));
 }
 
-function eventsCard(title, filter, query) {
-  return card(title, anchor(["events"], query, "All events"), loaded(useEvents({ ...filter, limit: 8 }), ({ events }) => eventList(events, filter)));
+function useBrokerEvents() {
+  return useEvents({ kind: "broker", limit: 100 });
+}
+
+// The event that has fenced a broker that is fenced now.
+function fencingOf(id) {
+  return useBrokerEvents().data?.events.find(event => event.node_id === id && event.node_state === "fenced");
+}
+
+// When a broker returns, many partitions change one by one. Those events must not hide why it was away.
+function digest(events, brokerEvents) {
+  const older = brokerEvents.filter(event => event.index < events.at(-1)?.index), kept = [];
+  for (const event of [...events, ...older]) {
+    const last = kept.at(-1);
+    if (["isr", "leader"].includes(event.kind) && last?.kind === event.kind) last.similar++;
+    else kept.push({ ...event, similar: 0 });
+  }
+  return kept.slice(0, EVENTS_IN_DIGEST);
+}
+
+// `node` is null for the whole cluster.
+function eventsCard(title, node = null) {
+  const filter = node == null ? {} : { node_id: node };
+  const brokerEvents = useBrokerEvents().data?.events.filter(event => node == null || event.node_id === node) ?? [];
+  return card(title, anchor(["events"], { node }, "All events"),
+    loaded(useEvents({ ...filter, limit: 100 }), ({ events }) => eventList(digest(events, brokerEvents), filter)));
 }
 
 function eventsView() {
@@ -91,7 +119,7 @@ let announcedIndex = null;
 
 // Tells a screen reader of brokers and controllers that come and go, in every view.
 function announceEvents() {
-  const { data } = useEvents({ limit: 8 });
+  const { data } = useEvents({ limit: 100 });
   if (!data) return;
   const fresh = data.events.filter(event => event.index > (announcedIndex ?? Infinity) && ["broker", "controller"].includes(event.kind));
   announcedIndex = data.last_index;

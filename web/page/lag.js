@@ -3,7 +3,7 @@
 
 const GROUPS_PER_REQUEST = 100;
 // Each timestamp costs a broker a read. The largest lags come first, and the others follow in later loads.
-const TIMESTAMPS_PER_LOAD = 600, TIMESTAMPS_PER_REQUEST = 50, TIMESTAMPS_KEPT = 50000;
+const TIMESTAMPS_PER_LOAD = 600, TIMESTAMPS_PER_REQUEST = 25, TIMESTAMPS_KEPT = 50000;
 const timestampCache = new Map();
 
 // The assignment of a member of the classic consumer protocol: [{topic, partitions}].
@@ -81,19 +81,15 @@ async function loadTimestamps(rows, problems) {
   const missing = rows.filter(row => !timestampCache.has(timestampKey(row))).sort((a, b) => b.lag - a.lag);
   const wanted = [...groupBy(missing, timestampKey)].slice(0, TIMESTAMPS_PER_LOAD)
     .map(([cacheKey, [row]]) => ({ ...row.live, cacheKey, offset: Math.max(row.offset, row.start ?? 0) }));
-  // A response names only the partition, so a request has each partition once.
-  const rounds = [];
-  for (const list of groupBy(wanted, p => p.key).values()) list.forEach((p, i) => (rounds[i] ??= []).push(p));
   const withoutRecord = new Set();
-  await Promise.all(rounds.map(round => askLeaders(round, problems, async (leader, led) => {
+  await askLeaders(wanted, problems, async (leader, led) => {
     const partitions = led.map(p => ({ topic_id: p.topicId, topic: p.topic, partition: p.partition, offset: p.offset }));
-    for (const p of (await callBroker(leader, "api/timestamps", { partitions })).partitions) {
-      const { cacheKey } = led.find(each => each.topic === p.topic && each.partition === p.partition);
+    for (const [i, p] of (await callBroker(leader, "api/timestamps", { partitions })).partitions.entries()) {
       if (p.error_code) problems.push(kafkaFailure(p.error_code, { right: "Read", resource: `the topic ${p.topic} for the lag in time` }));
-      else if (p.timestamp >= 0) timestampCache.set(cacheKey, p.timestamp);
-      else withoutRecord.add(cacheKey);
+      else if (p.timestamp >= 0) timestampCache.set(led[i].cacheKey, p.timestamp);
+      else withoutRecord.add(led[i].cacheKey);
     }
-  }, TIMESTAMPS_PER_REQUEST)));
+  }, TIMESTAMPS_PER_REQUEST);
   for (const row of rows) {
     const timestamp = timestampCache.get(timestampKey(row));
     row.lagMs = timestamp != null ? Math.max(0, now() - timestamp) : withoutRecord.has(timestampKey(row)) ? 0 : null;

@@ -91,6 +91,7 @@ async function pollSession() {
 addEventListener("hashchange", () => {
   const before = route.path.slice(0, 2).join("/");
   route = parseRoute();
+  link.isPaused = false;
   if (route.path.slice(0, 2).join("/") !== before) {
     openEvents.clear();
     document.getElementById("main").focus({ preventScroll: true });

@@ -108,22 +108,23 @@ function overviewView(cluster) {
     verdict(cluster, quorum),
     h("div.pair", brokersCard(cluster), controllersCard(quorum)),
     activityCard(),
-    h("div.pair", eventsCard("Last events", {}, {}), laggingCard()),
+    h("div.pair", eventsCard("Last events"), laggingCard()),
   ];
 }
 
 function brokerView(cluster, name) {
   const broker = cluster.brokers.get(naturalNumber(name));
   if (!broker) return [heading(`Broker ${name}`, ["", "Overview"]), notice("warn", "No broker with this ID is registered.")];
-  const { id } = broker, isFenced = broker.state === "fenced";
+  const { id } = broker, isFenced = broker.state === "fenced", fencing = fencingOf(id);
   const node = isFenced ? null : use(`node ${id}`, async () => checked(await askBroker(id, "DescribeNode", {})), { everyMs: 5000 }).data;
   return [
     heading(`Broker ${id}`, ["", "Overview"], brokerStatus(broker)),
-    isFenced && verdictBox("warn", "This broker is fenced.", "It is down, starting, or unable to reach the controllers. The events have the cause."),
+    isFenced && (fencing ? verdictBox("warn", `Fenced since ${clock(fencing.wall_ms)}.`, sentence(fencing.summary))
+      : verdictBox("warn", "This broker is fenced.", "It is down, starting, or unable to reach the controllers.")),
     facts([["Address", named(broker.address)], broker.rack && ["Rack", named(broker.rack)], ["Leaders", number(broker.leaders)],
       ["Under-replicated", number(broker.underReplicated)], ["Replicas", number(broker.replicas)],
       node && ["Version", node.version], node && ["Up for", duration(node.uptime_ms)]]),
-    eventsCard("Events of this broker", { node_id: id }, { node: id }),
+    eventsCard("Events of this broker", id),
     activityCard(id),
     partitionsCard("Partitions with a replica here", cluster.partitions.filter(p => p.replicas.includes(id))),
   ];

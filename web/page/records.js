@@ -57,18 +57,15 @@ function recordField(owner, name, format) {
 }
 
 function valueCell(record, format, isAlone) {
-  if (record.control) {
-    // The key of a control record is a version and a type.
-    const type = fromBase64(record.key ?? "")[3];
-    return muted(`${["Abort marker", "Commit marker"][type] ?? "Control record"} of producer ${record.producer_id}`);
-  }
+  if (record.control) return muted(`${capitalized(record.control)} marker of producer ${record.producer_id}`);
   const shown = record.value == null ? 0 : record.value.replace(/=+$/, "").length * 3 >> 2;
   return [
     recordField(record, "value", format),
     shown < record.value_size && (isAlone ? muted(`The first ${bytes(shown)} are shown.`)
       : anchor(route.path, { ...route.query, offset: record.offset, time: null, one: 1 }, "Show the whole value")),
-    record.headers?.length > 0 && h("dl.headers", { "aria-label": "Headers" }, record.headers.map(header =>
+    record.headers.length > 0 && h("dl.headers", { "aria-label": "Headers" }, record.headers.map(header =>
       h("div", h("dt", named(header.key)), h("dd", recordField(header, "value", format))))),
+    record.header_count > record.headers.length && muted(`and ${plural(record.header_count - record.headers.length, "more header")}`),
   ];
 }
 

@@ -4,7 +4,7 @@
 // active controller answers, and three for brokers. Each queue sends one request at a time, so a hung broker holds
 // one connection. After a timeout, the requests to that broker fail at once until it answers a probe.
 
-const REQUEST_TIMEOUT_MS = 4000;
+const REQUEST_TIMEOUT_MS = 4000, CONTROLLER_PAUSE_MS = 6000;
 const BROKER_CONNECTIONS = 3;
 const METADATA_QUEUE = "metadata", CONTROLLER_QUEUE = "controller";
 
@@ -16,10 +16,7 @@ class Failure extends Error {
   }
 }
 
-const KAFKA = {
-  OFFSET_OUT_OF_RANGE: 1, UNKNOWN_TOPIC: 3, NOT_COORDINATOR: 16, COORDINATOR_NOT_AVAILABLE: 15,
-  TOPIC_DENIED: 29, GROUP_DENIED: 30, CLUSTER_DENIED: 31, TRANSACTION_DENIED: 53, GROUP_NOT_FOUND: 69,
-};
+const KAFKA = { COORDINATOR_NOT_AVAILABLE: 15, NOT_COORDINATOR: 16, TOPIC_DENIED: 29, GROUP_NOT_FOUND: 69 };
 const DENIED_RESOURCES = { 29: "the topic", 30: "the group", 31: "the cluster", 53: "the transactional ID" };
 const ERROR_TEXTS = {
   1: "the offset is outside the log", 2: "the records are corrupt", 3: "the topic or partition does not exist",
@@ -91,14 +88,12 @@ function enqueue(queue, path, body, timeoutMs) {
   });
 }
 
-// Ends the requests to a broker that is fenced or silent.
-function abandonBroker(id) {
-  const abandoned = waitingRequests.filter(request => request.queue === id);
-  waitingRequests = waitingRequests.filter(request => request.queue !== id);
+// Ends the requests of a queue as if they had timed out.
+function abandon(queue) {
+  const abandoned = waitingRequests.filter(request => request.queue === queue);
+  waitingRequests = waitingRequests.filter(request => request.queue !== queue);
   for (const request of abandoned) request.reject(new Failure("no response", { isTimeout: true }));
-  for (const request of runningRequests.values()) {
-    if (request.body.node === id) request.abort.abort();
-  }
+  runningRequests.get(queue)?.abort.abort();
 }
 
 let isProbing = false;
@@ -120,9 +115,9 @@ async function callBroker(id, path, body) {
     return await enqueue(id, path, { node: id, ...body });
   } catch (failure) {
     if (!failure.isTimeout) throw failure;
-    if (!silentBrokers.has(id)) {
+    if (servingBrokers().includes(id) && !silentBrokers.has(id)) {
       silentBrokers.set(id, performance.now());
-      abandonBroker(id);
+      abandon(id);
     }
     throw new Failure(`broker ${id} does not respond`);
   }
@@ -132,31 +127,26 @@ function askBroker(id, api, request, version) {
   return callBroker(id, "api/kafka", { api, version, request });
 }
 
-let lastMetadataBroker = null;
-
-// The broker for requests that any broker answers. null lets the node choose.
-function anyBroker() {
-  const usable = servingBrokers().filter(id => !silentBrokers.has(id));
-  if (session.role === "broker") return session.node_id;
-  return usable.includes(lastMetadataBroker) ? lastMetadataBroker : (lastMetadataBroker = usable[0] ?? null);
+// The node chooses the broker, and asks the next one if it is slow.
+function askAnyBroker(api, request) {
+  return enqueue(METADATA_QUEUE, "api/kafka", { node: null, api, request });
 }
 
-// Tries a second broker if the first one fails: metadata matters most just when a broker has died.
-async function askAnyBroker(api, request) {
-  const first = anyBroker();
-  const others = servingBrokers().filter(id => id !== first && !silentBrokers.has(id));
+let controllerSilentAt = -Infinity;
+
+// Without a quorum, each of these requests would hold one of the node's few connections to a broker. So after a
+// timeout they fail at once, for a while or until the metadata changes.
+async function askController(api, request) {
+  const message = "no active controller responds";
+  if (controllerSilentAt > link.changedAt && performance.now() - controllerSilentAt < CONTROLLER_PAUSE_MS) throw new Failure(message);
   try {
-    return await enqueue(METADATA_QUEUE, "api/kafka", { node: first, api, request });
+    return await enqueue(CONTROLLER_QUEUE, "api/kafka", { node: null, api, request });
   } catch (failure) {
-    if (others.length === 0 || (failure.status < 500 && !failure.isTimeout)) throw failure;
-    lastMetadataBroker = others[Math.floor(Math.random() * others.length)];
-    return enqueue(METADATA_QUEUE, "api/kafka", { node: lastMetadataBroker, api, request });
+    if (!failure.isTimeout) throw failure;
+    controllerSilentAt = performance.now();
+    abandon(CONTROLLER_QUEUE);
+    throw new Failure(message);
   }
-}
-
-// Without a quorum, these requests wait for their timeout. That says nothing about the broker that passes them on.
-function askController(api, request) {
-  return enqueue(CONTROLLER_QUEUE, "api/kafka", { node: anyBroker(), api, request });
 }
 
 // Runs `job` for all items at once. Returns the results, and adds the failures to `problems`.

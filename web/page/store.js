@@ -40,7 +40,7 @@ function isDue(resource, time) {
   if (resource.endedAt === -Infinity) return true;
   if (link.isPaused) return false;
   const idleMs = time - resource.endedAt;
-  if (resource.followsMetadata && resource.startedAt < link.changedAt) return idleMs >= Math.min(resource.tookMs, 200);
+  if (resource.followsMetadata && resource.startedAt < link.changedAt) return idleMs >= Math.min(resource.tookMs, 2000);
   const settledAt = link.changedAt + SETTLE_MS;
   if (resource.followsMetadata && resource.startedAt < settledAt && time >= settledAt) return true;
   if (resource.failure && !resource.failure.isDenied) return idleMs >= 1000;

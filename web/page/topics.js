@@ -81,7 +81,7 @@ function movesOf(events = []) {
 function leaderCell(p, move) {
   return [
     p.leader < 0 ? state("bad", "No leader") : brokerLink(p.leader),
-    move && now() - move.at < MOVE_SHOWN_MS && [" ", h("span.move", move.from < 0 ? "elected " : `moved from ${move.from}, `, ago(move.at))],
+    move && now() - move.at < MOVE_SHOWN_MS && [" ", h("span.move", { title: move.cause }, move.from < 0 ? "elected " : `moved from ${move.from}, `, ago(move.at))],
   ];
 }
 
