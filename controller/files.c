@@ -14,10 +14,10 @@
 #define SNAPSHOT_NAME_SIZE 64
 #define SNAPSHOTS_KEPT 2
 
-/* Every struct file_job is the first member of one of these. */
+/* A job of this file. Other files embed struct file_job in their own structs. */
 struct write_job {
-    struct file_job file;
-    struct buf *history; /* Is written after a snapshot; may be NULL. */
+    struct file_job file; /* First. */
+    struct buf *history;  /* Is written after a snapshot; may be NULL. */
 };
 
 /* ---- Texts. ---- */
@@ -338,6 +338,7 @@ void files_write_snapshot(struct controller *c, enum job_kind kind, struct buf *
     (void)snprintf(name, sizeof name, "%020" PRIu64 "-%010" PRIu64 ".checkpoint", index, term);
     struct file_job *f = new_job(c, kind, SNAPSHOT_LANE, name, bytes);
     (void)snprintf(f->dir, sizeof f->dir, "%s", c->options.log_dir);
+    CHECK(IMPLIES(history != NULL, kind == JOB_SNAPSHOT));
     ((struct write_job *)f)->history = history;
     f->index = index;
     f->term = term;
@@ -348,6 +349,6 @@ void file_job_free(struct file_job *job)
 {
     LIST_REMOVE(job, link);
     buf_unref(job->bytes);
-    buf_unref(((struct write_job *)job)->history);
+    if (job->job.link.kind == JOB_SNAPSHOT) buf_unref(((struct write_job *)job)->history);
     free(job);
 }

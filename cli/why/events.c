@@ -5,7 +5,7 @@
 #include "proto/msg/describe_events.h"
 
 #define CHANGES_MAX 100 /* Of one event. */
-#define NO_CONTROLLER "no active controller answers; is a majority of the controllers up?"
+#define NO_CONTROLLER "no active controller answers"
 
 static json_t *json_slice(struct slice text)
 {

@@ -203,6 +203,11 @@ static void print_leader(struct strbuf *out, const char *words, long long id)
         strbuf_printf(out, "%s%lld", words, id);
 }
 
+static const char *isr_text(const json_t *change, const char *key, char out[IDS_SIZE])
+{
+    return count_in(change, key) == 0 ? "empty" : ids_text(change, key, out);
+}
+
 static void print_change(const json_t *change)
 {
     char line[512], before[IDS_SIZE], after[IDS_SIZE];
@@ -210,8 +215,9 @@ static void print_change(const json_t *change)
     bool has_other_leader = number_in(change, "leader_before") != number_in(change, "leader");
     print_leader(&out, "leader ", number_in(change, "leader_before"));
     if (has_other_leader) print_leader(&out, " -> ", number_in(change, "leader"));
-    strbuf_printf(&out, ", ISR %s", ids_text(change, "isr_before", before));
-    if (strcmp(before, ids_text(change, "isr", after)) != 0) strbuf_printf(&out, " -> %s", after);
+    strbuf_printf(&out, ", ISR %s", isr_text(change, "isr_before", before));
+    if (!json_equal(json_object_get(change, "isr_before"), json_object_get(change, "isr")))
+        strbuf_printf(&out, " -> %s", isr_text(change, "isr", after));
     why_print_line("      %s/%lld: %s", text_in(change, "topic"), number_in(change, "partition"),
                    line);
 }

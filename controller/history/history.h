@@ -1,13 +1,7 @@
 /* history.h -- the recent changes of the cluster with their causes, and DescribeEvents.
  *
  * Every controller builds its history from the decisions that it applies (store.h). Only the
- * controller that made a decision knows its duration. quorum.c calls:
- *
- *   quorum_step()   history_on_raft_event(c, event), before raft_step(), with now_ms set
- *   encode_noop()   history_election_cause(c, cause), for the cause of the batch
- *   propose()       history_on_proposed(c, index), after a decision was passed to Raft
- *   apply_entry()   history_on_batch(c, term, &batch), before meta_apply(), and only if the image
- *                   is c->committed */
+ * controller that made a decision knows its duration. */
 #ifndef CONTROLLER_HISTORY_HISTORY_H
 #define CONTROLLER_HISTORY_HISTORY_H
 
