@@ -167,10 +167,12 @@ static void print_one(const struct meta_image *image, int32_t sender, const stru
                       r->partition.partition, sender, r->partition.leader);
         return;
     }
-    strbuf_printf(out, "%s-%d: ISR set to ", topic->name, r->partition.partition);
+    char ids[META_REPLICAS_MAX * 12 + 1] = "";
+    struct strbuf list = {.to = ids, .size = sizeof ids};
     for (uint32_t i = 0; i < r->partition.isr.count; i++)
-        strbuf_printf(out, "%s%d", i == 0 ? "" : ",", r->partition.isr.ids[i]);
-    strbuf_printf(out, " (proposed by broker %d)", sender);
+        strbuf_printf(&list, "%s%d", i == 0 ? "" : ",", r->partition.isr.ids[i]);
+    strbuf_printf(out, "%s-%d: ISR set to %s (proposed by broker %d)", topic->name,
+                  r->partition.partition, ids, sender);
 }
 
 /* "orders-0: ISR set to 1,2,3 (proposed by broker 1): broker 3 has caught up". The simulator's
