@@ -12,11 +12,12 @@
 #define BIG (1ll << 40)
 
 static struct rpc_isr_change changes[] = {
-    {ID(1), 2, 3, 4, 2, {{5, BIG}, {6, -1}}, {1, {7}}, 8}, {.topic_id = ID(2)}};
+    {ID(1), 2, 3, 4, 2, {{5, BIG}, {6, -1}}, {1, {7}}, 8, {0}, 0, 0}, {.topic_id = ID(2)}};
 static struct rpc_isr_result results[] = {{ID(1), 2, -1, BIG, 3}};
 static struct rpc_log_end log_ends[] = {{ID(1), 2, -1, BIG, true}};
 static struct rpc_replica_disk disks[] = {
-    {ID(1), 3, RPC_DISK_LOST, META_NOBODY}, {ID(2), INT32_MAX, RPC_DISK_SLOW, INT32_MAX - 1}};
+    {ID(1), 3, RPC_DISK_LOST, META_NOBODY, false},
+    {ID(2), INT32_MAX, RPC_DISK_SLOW, INT32_MAX - 1, false}};
 
 static const struct { struct rpc_msg msg; const char *hex; } messages[] = {
     {{RPC_HELLO, .hello = {.role = RPC_ROLE_STREAM, .node_id = 7, .disk = ID(1),
