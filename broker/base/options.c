@@ -13,6 +13,30 @@ static const struct transactions_options TRANSACTIONS_DEFAULT = {
     .epoch_max = INT16_MAX - 1,
 };
 
+static const struct groups_options GROUPS_DEFAULT = {
+    .topic_partitions = 50,
+    .topic_replication = 3,
+    .topic_segment_bytes = 100 * 1024 * 1024,
+    .metadata_max_bytes = 4096,
+    .commit_timeout_ms = 5000,
+    .retention_minutes = 7 * 24 * 60,
+    .retention_check_ms = 600000,
+    .initial_delay_ms = 3000,
+    .session_min_ms = 6000,
+    .session_max_ms = 1800000,
+    .size_max = INT32_MAX,
+    .consumer = {.session_ms = 45000,
+                 .session_min_ms = 45000,
+                 .session_max_ms = 60000,
+                 .heartbeat_ms = 5000,
+                 .heartbeat_min_ms = 5000,
+                 .heartbeat_max_ms = 15000,
+                 .size_max = INT32_MAX,
+                 .policy = 3,
+                 .assignor_count = 2,
+                 .assignors = {0, 1}},
+};
+
 void broker_options_default(struct broker_options *o)
 {
     memset(o, 0, sizeof *o);
@@ -52,29 +76,7 @@ void broker_options_default(struct broker_options *o)
     o->open_files_limit = INT32_MAX;
     o->reserve_bytes = 64ull * 1024 * 1024;
     o->transactions = TRANSACTIONS_DEFAULT;
-    o->groups = (struct groups_options){
-        .topic_partitions = 50,
-        .topic_replication = 3,
-        .topic_segment_bytes = 100 * 1024 * 1024,
-        .metadata_max_bytes = 4096,
-        .commit_timeout_ms = 5000,
-        .retention_minutes = 7 * 24 * 60,
-        .retention_check_ms = 600000,
-        .initial_delay_ms = 3000,
-        .session_min_ms = 6000,
-        .session_max_ms = 1800000,
-        .size_max = INT32_MAX,
-        .consumer = {.session_ms = 45000,
-                     .session_min_ms = 45000,
-                     .session_max_ms = 60000,
-                     .heartbeat_ms = 5000,
-                     .heartbeat_min_ms = 5000,
-                     .heartbeat_max_ms = 15000,
-                     .size_max = INT32_MAX,
-                     .policy = 3,
-                     .assignor_count = 2,
-                     .assignors = {0, 1}},
-    };
+    o->groups = GROUPS_DEFAULT;
 }
 
 uint32_t broker_fetch_wait_ms(const struct broker_options *o)

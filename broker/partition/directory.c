@@ -271,8 +271,8 @@ struct prepare_job *directory_mark_deleted(struct partition *p)
 
 void directory_disk_options(const struct partition *p, uint32_t dir, struct journal_options *out)
 {
-    out->latencies = &p->host->dirs[dir].latencies;
     const struct broker_options *o = p->host->options;
+    out->latencies = &p->host->dirs[dir].latencies;
     out->has_small_lane = true;
     out->small_lane = dir_small_lane(o, dir, directory_hash(p->topic, p->key.partition));
     out->background = dir;
