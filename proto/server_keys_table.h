@@ -377,12 +377,12 @@ X("metadata.max.idle.interval.ms", NUMBER, NO_EFFECT, BOTH, NULL, 0, INT32_MAX, 
 X("metadata.max.retention.bytes", NUMBER, NO_EFFECT, BOTH, NULL, -1, INT64_MAX, SEE_METADATA)
 X("metadata.max.retention.ms", NUMBER, NO_EFFECT, BOTH, NULL, -1, INT64_MAX, SEE_METADATA)
 X("metric.reporters", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, SEE_METRICS)
-X("metrics.groups.max", NUMBER, SUPPORTED, BROKER, "1000", 0, 100000,
+X("metrics.groups.max", NUMBER, SUPPORTED, BROKER, "1000", 0, 10000,
   "pairs of a group and a topic that have their own series in /metrics")
 X("metrics.num.samples", NUMBER, NO_EFFECT, BOTH, NULL, 1, INT32_MAX, SEE_METRICS)
 X("metrics.recording.level", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, SEE_METRICS)
 X("metrics.sample.window.ms", NUMBER, NO_EFFECT, BOTH, NULL, 1, INT64_MAX, SEE_METRICS)
-X("metrics.topics.max", NUMBER, SUPPORTED, BROKER, "500", 0, 100000,
+X("metrics.topics.max", NUMBER, SUPPORTED, BROKER, "500", 0, 10000,
   "topics that have their own series in /metrics")
 X("min.insync.replicas", TEXT, SEED, BOTH, NULL, 0, 0, NULL)
 X("node.id", NUMBER, SUPPORTED, BOTH, NULL, 0, INT32_MAX,

@@ -331,7 +331,7 @@ static void write_link(struct writer *out, const struct link *l)
     WRITE(out, LINK_TURNS, counters.turns);
 }
 
-void link_write_metrics(struct link *l, bool with_names, struct writer *out)
+static void write_all(struct link *l, bool with_names, struct writer *out)
 {
     static const enum broker_metric dir_ids[] = {
         BROKER_METRIC_DIR_OFFLINE, BROKER_METRIC_DIR_FREE,    BROKER_METRIC_DIR_SIZE,
@@ -355,6 +355,25 @@ void link_write_metrics(struct link *l, bool with_names, struct writer *out)
 
     write_topics(out, &t->topics);
     write_groups(out, t, l->options->metrics_groups_max);
+}
+
+/* A turn writes each text at most twice, so that a flood of scrapes does not delay a heartbeat. */
+void link_write_metrics(struct link *l, bool with_names, struct writer *out)
+{
+    struct env_counters counters;
+    env_counters(l->env, &counters);
+    struct scrape_cache *cache = &link_totals(l)->scrapes[with_names];
+    if (cache->turn != counters.turns || counters.turns == 0) {
+        cache->turn = counters.turns;
+        writer_close(&cache->text);
+        write_all(l, with_names, out);
+        return;
+    }
+    if (cache->text.size == 0) {
+        cache->text = writer_with(LINK_METRICS_MAX_BYTES);
+        write_all(l, with_names, &cache->text);
+    }
+    write_slice(out, writer_slice(&cache->text));
 }
 
 /* The text holds only numbers and fixed words, so nothing needs escaping. */

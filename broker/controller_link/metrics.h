@@ -5,7 +5,7 @@
 #include "common/bytes.h"
 
 /* A limit for the writer that holds the largest text. */
-#define LINK_METRICS_MAX_BYTES (256u * 1024 * 1024)
+#define LINK_METRICS_MAX_BYTES (64u * 1024 * 1024)
 
 struct link;
 

@@ -26,6 +26,12 @@ struct metrics_totals *totals_open(uint32_t shard_count, uint32_t topics_max, ui
     return t;
 }
 
+static void free_scrapes(struct metrics_totals *t)
+{
+    writer_close(&t->scrapes[false].text);
+    writer_close(&t->scrapes[true].text);
+}
+
 void totals_close(struct metrics_totals *t)
 {
     if (t == NULL) return;
@@ -37,6 +43,7 @@ void totals_close(struct metrics_totals *t)
     }
     for (uint32_t row = 0; row < metrics_api_rows(); row++) free(t->apis[row]);
     free(t->apis);
+    free_scrapes(t);
     writer_close(&t->errors);
     topic_series_close(&t->topics);
     free(t);
@@ -47,6 +54,7 @@ struct metrics_report *totals_begin_report(struct metrics_totals *t, uint32_t sh
     CHECK(shard >= 1 && shard <= t->shard_count);
 
     struct shard_totals *s = &t->shards[shard];
+    free_scrapes(t);
     metrics_report_clear(&s->report);
     s->report.is_scraped = s->is_scraped;
     s->is_scraped = false;

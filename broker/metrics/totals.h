@@ -16,6 +16,12 @@ struct shard_totals {
     uint64_t image_index;
 };
 
+/* The text for repeated scrapes within one turn of the link. It is freed with the next probe. */
+struct scrape_cache {
+    uint64_t turn;
+    struct writer text;
+};
+
 struct metrics_totals {
     uint64_t opened_ms;
     int64_t opened_wall_ms;
@@ -24,6 +30,7 @@ struct metrics_totals {
     struct topic_series_table topics;
     uint64_t checked_index; /* The metadata in which the topics were last looked up. */
     struct activity_merger activity;
+    struct scrape_cache scrapes[2]; /* Without and with names. */
     uint32_t shard_count;
     struct shard_totals shards[];
 };
