@@ -39,6 +39,7 @@ static int32_t list_certificates(const struct security_options *o,
 static void answer(struct shard *s, struct request *r, struct node_job *x)
 {
     const struct broker_options *o = s->options;
+    const struct security_options *security = o->node.security;
     struct describe_node_certificate certificates[NODE_LISTENERS_MAX];
     struct describe_node_response response = {
         .node_id = o->id,
@@ -46,9 +47,11 @@ static void answer(struct shard *s, struct request *r, struct node_job *x)
         .wall_ms = env_wall_ms(s->env),
         .uptime_ms = (int64_t)(env_now_ms(s->env) - s->opened_ms),
         .cluster_id = slice_of_text(s->image.cluster_id),
+        .controller_protocol = slice_of_text(security_protocol_name(
+            security_protocol_of(security != NULL ? security->controller_listener : NULL))),
         .shard_count = (int32_t)o->shard_count,
         .connection_limit = o->node.connection_max > 0 ? (int64_t)o->node.connection_max : -1,
-        .certificates = {certificates, list_certificates(o->node.security, certificates)},
+        .certificates = {certificates, list_certificates(security, certificates)},
     };
     if (x != NULL) {
         response.host = &x->host.host;

@@ -237,13 +237,13 @@ static void add_facts(struct bundle *b, const json_t *facts)
 
 static const struct {
     const char *name;
-    const char *verb, *subcommand;
+    const char *verb, *argument;
 } commands[] = {
-    {"brokers.json", "brokers", "list"},   {"quorum.json", "quorum", "show"},
-    {"features.json", "features", "list"}, {"topics.json", "topics", "describe"},
-    {"moves.json", "partitions", "moves"}, {"groups.json", "groups", "describe"},
-    {"disks.json", "disks", "list"},       {"transactions.json", "txn", "list"},
-    {"events.json", "why", NULL},
+    {"brokers.json", "brokers", "list"},    {"quorum.json", "quorum", "show"},
+    {"features.json", "features", "list"},  {"topics.json", "topics", "describe"},
+    {"moves.json", "partitions", "moves"},  {"groups.json", "groups", "describe"},
+    {"disks.json", "disks", "list"},        {"transactions.json", "txn", "list"},
+    {"events.json", "why", "--limit=1000"},
 };
 #define COMMAND_COUNT (sizeof commands / sizeof commands[0])
 
@@ -310,7 +310,7 @@ static void plan_commands(struct bundle *b, struct sources *all, const json_t *f
         while (s.words[count] != NULL) count++;
         if (path != NULL) s.words[count++] = "--command-config";
         if (path != NULL) s.words[count++] = path;
-        s.words[count] = commands[i].subcommand;
+        s.words[count] = commands[i].argument;
         add_source(b, all, run_command, s);
     }
 }

@@ -91,8 +91,14 @@ static json_t *want_endpoint(json_t *by_address, const json_t *endpoint)
     return probe;
 }
 
-static json_t *want_controller(struct probes *all, const json_t *node)
+/* With another protocol, the controller would log and count a failed login. */
+static json_t *want_controller(struct probes *all, const json_t *source, const json_t *node)
 {
+    const struct command_config *c = command_config();
+    const struct listener_security ours = {.has_tls = c->has_tls, .has_sasl = c->has_sasl};
+    if (!has_text(member(source, "node"), "controller_protocol",
+                  security_protocol_name(security_protocol_of(&ours))))
+        return NULL;
     return want_endpoint(all->of_controllers, json_array_get(member(node, "listeners"), 0));
 }
 
@@ -120,7 +126,8 @@ static json_t *choose_source(json_t *probes, json_t *best)
 static void probe_members(struct probes *all, const json_t *source)
 {
     FOR_EACH(broker, member(source, "brokers")) (void)want_endpoint(all->of_brokers, broker);
-    FOR_EACH(node, member(member(source, "quorum"), "nodes")) (void)want_controller(all, node);
+    FOR_EACH(node, member(member(source, "quorum"), "nodes"))
+        (void)want_controller(all, source, node);
     run_probes(all);
 }
 
@@ -164,7 +171,7 @@ static void add_members(json_t *facts, struct probes *all, const json_t *source)
                  probe);
     }
     FOR_EACH(node, member(member(source, "quorum"), "nodes")) {
-        json_t *probe = want_controller(all, node);
+        json_t *probe = want_controller(all, source, node);
         json_int_t id = number_in(node, "node_id");
         add_node(nodes, id, true, is_node(probe, source, id, true) ? probe : NULL, probe);
     }

@@ -1,7 +1,8 @@
 /* describe_node.h -- Jackdaw's API 10003: the version, host and limits of the node that responds.
  *
  * Without include_disks, the node responds at once and omits `host` and `directories`. Numbers are
- * -1 and texts are empty if they are unknown. A limit that is not set is -1, too. */
+ * -1 and texts are empty if they are unknown. A limit that is not set is -1, too.
+ * controller_protocol is the security protocol by which a broker reaches the controllers. */
 #ifndef PROTO_MSG_DESCRIBE_NODE_H
 #define PROTO_MSG_DESCRIBE_NODE_H
 
@@ -55,20 +56,21 @@
     F(T, STR, listener,  0, ANY, 0)                 \
     F(T, I64, expiry_ms, 0, ANY, 0)
 
-#define DESCRIBE_NODE_RESPONSE(T, F, A, P, S, N)                  \
-    F(T, I16,                       error_code,       0, ANY, 0)   \
-    F(T, NSTR,                      error_message,    0, ANY, NIL) \
-    F(T, I32,                       node_id,          0, ANY, 0)   \
-    F(T, STR,                       version,          0, ANY, 0)   \
-    F(T, I64,                       wall_ms,          0, ANY, 0)   \
-    F(T, I64,                       uptime_ms,        0, ANY, 0)   \
-    F(T, STR,                       cluster_id,       0, ANY, 0)   \
-    F(T, BOOL,                      is_controller,    0, ANY, 0)   \
-    F(T, I32,                       shard_count,      0, ANY, -1)  \
-    F(T, I64,                       connection_limit, 0, ANY, -1)  \
-    A(T, describe_node_certificate, certificates,     0, ANY)      \
-    N(T, describe_node_host,        host,             0, ANY)      \
-    A(T, describe_node_directory,   directories,      0, ANY)
+#define DESCRIBE_NODE_RESPONSE(T, F, A, P, S, N)                      \
+    F(T, I16,                       error_code,          0, ANY, 0)   \
+    F(T, NSTR,                      error_message,       0, ANY, NIL) \
+    F(T, I32,                       node_id,             0, ANY, 0)   \
+    F(T, STR,                       version,             0, ANY, 0)   \
+    F(T, I64,                       wall_ms,             0, ANY, 0)   \
+    F(T, I64,                       uptime_ms,           0, ANY, 0)   \
+    F(T, STR,                       cluster_id,          0, ANY, 0)   \
+    F(T, BOOL,                      is_controller,       0, ANY, 0)   \
+    F(T, STR,                       controller_protocol, 0, ANY, 0)   \
+    F(T, I32,                       shard_count,         0, ANY, -1)  \
+    F(T, I64,                       connection_limit,    0, ANY, -1)  \
+    A(T, describe_node_certificate, certificates,        0, ANY)      \
+    N(T, describe_node_host,        host,                0, ANY)      \
+    A(T, describe_node_directory,   directories,         0, ANY)
 /* clang-format on */
 
 DECLARE(DESCRIBE_NODE_REQUEST, describe_node_request);

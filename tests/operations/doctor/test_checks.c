@@ -139,7 +139,7 @@ static const struct {
     {PROBE "is_loopback=true;bootstrap/0/is_loopback=true", "", ""},
     {PROBE "cluster_id='d'", "wrong-cluster", ""},
     {PROBE "node/node_id=3", "wrong-broker", "leads to broker 3"},
-    {PROBE "node=;" PROBE "address='h1:9092'", "wrong-broker ?", "leads to broker 1"},
+    {PROBE "node=;" PROBE "address='h1:9092'", "wrong-broker ? ?", "leads to broker 1"},
     {"brokers/1/probe=", "advertised-address", "no listener"},
     {"brokers/1/fenced=true", "broker-fenced", "runs but is fenced"},
     {"brokers/1/drained=true", "broker-drained", "undrain 2"},
