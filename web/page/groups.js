@@ -33,8 +33,9 @@ function groupsView() {
   const tools = h("div.tools", searchBox("Filter by name"), choice("Show", "show", [["", "All"], ["lagging", "With lag"]]));
   return [
     heading("Consumer groups"),
-    card("Groups", tools, loaded(useGroups(2000), ({ groups }) => table({
-      label: "Groups", keyOf: g => g.id, order: "-Lag", none: groups.length > 0 ? "No group matches." : "There are no groups.",
+    card("Groups", tools, loaded(useGroups(2000), ({ groups, problems }) => table({
+      label: "Groups", keyOf: g => g.id, order: "-Lag",
+      none: groups.length > 0 ? "No group matches." : problems.length > 0 ? "No group was found." : "There are no groups.",
       rows: groups.filter(g => matchesSearch(g.id) && (route.query.show !== "lagging" || g.lag > 0)),
       columns: [
         { title: "Group", class: "name", cell: g => groupLink(g.id), sortBy: g => g.id },

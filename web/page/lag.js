@@ -175,5 +175,5 @@ async function loadGroup(id, before) {
 }
 
 function useGroups(everyMs) {
-  return use("groups", loadGroups, { everyMs });
+  return use("groups", loadGroups, { everyMs, followsMetadata: true });
 }

@@ -91,9 +91,10 @@ function controllersCard(quorum) {
 }
 
 function laggingCard() {
-  return card("Groups that lag most", anchor(["groups"], {}, "All groups"), loaded(useGroups(5000), ({ groups }) => {
+  return card("Groups that lag most", anchor(["groups"], {}, "All groups"), loaded(useGroups(5000), ({ groups, problems }) => {
     const rows = groups.filter(g => g.lag > 0 || g.causes[0].level === "bad").sort((a, b) => b.lag - a.lag).slice(0, 5);
-    const none = groups.length === 0 ? `There are no groups${session.login === "none" ? "" : " on which you have Describe"}.` : "No group lags.";
+    const none = problems.length > 0 ? "No lag was found."
+      : groups.length === 0 ? `There are no groups${session.login === "none" ? "" : " on which you have Describe"}.` : "No group lags.";
     return table({ label: "Groups that lag most", rows, keyOf: g => g.id, prefix: "lagging-", none, columns: [
       { title: "Group", cell: g => groupLink(g.id), class: "name" }, ...lagColumns().map(unsorted),
     ] });

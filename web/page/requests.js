@@ -96,6 +96,10 @@ function abandon(queue) {
   runningRequests.get(queue)?.abort.abort();
 }
 
+function isSilence(failure) {
+  return failure.isTimeout || (failure.status === 502 && failure.message.includes("cannot be reached"));
+}
+
 let isProbing = false;
 
 // One probe at a time, so that any number of silent brokers hold one connection.
@@ -104,7 +108,7 @@ async function probeSilentBrokers() {
   if (isProbing || id == null || performance.now() - since < 1000) return;
   isProbing = true;
   const probe = { node: id, api: "Metadata", request: { topics: [] } };
-  const answers = await enqueue(id, "api/kafka", probe, 2000).then(() => true, failure => !failure.isTimeout);
+  const answers = await enqueue(id, "api/kafka", probe, 2000).then(() => true, failure => !isSilence(failure));
   if (silentBrokers.delete(id) && !answers) silentBrokers.set(id, performance.now());
   isProbing = false;
 }
@@ -114,12 +118,12 @@ async function callBroker(id, path, body) {
   try {
     return await enqueue(id, path, { node: id, ...body });
   } catch (failure) {
-    if (!failure.isTimeout) throw failure;
+    if (!isSilence(failure)) throw failure;
     if (servingBrokers().includes(id) && !silentBrokers.has(id)) {
       silentBrokers.set(id, performance.now());
       abandon(id);
     }
-    throw new Failure(`broker ${id} does not respond`);
+    throw failure.isTimeout ? new Failure(`broker ${id} does not respond`) : failure;
   }
 }
 

@@ -43,7 +43,8 @@ function isDue(resource, time) {
   if (resource.followsMetadata && resource.startedAt < link.changedAt) return idleMs >= Math.min(resource.tookMs, 2000);
   const settledAt = link.changedAt + SETTLE_MS;
   if (resource.followsMetadata && resource.startedAt < settledAt && time >= settledAt) return true;
-  if (resource.failure && !resource.failure.isDenied) return idleMs >= 1000;
+  // Each denied request is an entry of the audit log.
+  if (resource.failure) return idleMs >= (resource.failure.isDenied ? 60000 : 1000);
   // Data that takes long to load is polled less often.
   return idleMs >= Math.max(resource.everyMs, Math.min(2 * resource.tookMs, 10000));
 }

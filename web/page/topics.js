@@ -160,14 +160,15 @@ function configCard(topic) {
 }
 
 function topicGroupsCard(topic) {
-  return card("Groups of this topic", null, loaded(useGroups(5000), ({ groups }) => {
+  return card("Groups of this topic", null, loaded(useGroups(5000), ({ groups, problems }) => {
     const rows = groups.flatMap(group => {
       const own = group.rows?.filter(row => row.topic === topic.name) ?? [];
       const lag = own.some(row => row.lag != null) ? sum(own, row => row.lag) : null;
       return own.length > 0 ? [{ ...group, lag, lagMs: greatest(own.filter(row => row.lag > 0 || lag === 0), row => row.lagMs) }] : [];
     });
     return table({
-      label: "Groups of this topic", rows, keyOf: g => g.id, prefix: "groups-", size: 10, order: "-Lag", none: "No group reads this topic.",
+      label: "Groups of this topic", rows, keyOf: g => g.id, prefix: "groups-", size: 10, order: "-Lag",
+      none: problems.length > 0 ? "No group was found." : "No group reads this topic.",
       columns: [{ title: "Group", cell: g => groupLink(g.id), class: "name" }, ...lagColumns()],
     });
   }));
