@@ -18,6 +18,7 @@
 
 struct features_options {
     struct where where;
+    const char *controllers;
     int64_t timeout_s;
     bool json;
     bool dry_run;
@@ -129,7 +130,7 @@ static int run(const struct features_options *o, const struct strings *operands)
         return usage_error("features %s: %s does not apply", what,
                            is_list ? "--dry-run" : "--json");
 
-    char *bootstrap = reach_bootstrap(&o->where, o->timeout_s, REACH_RUNNING);
+    char *bootstrap = reach_controller(&o->where, o->controllers, o->timeout_s);
     if (bootstrap == NULL) return EXIT_FAILED;
 
     struct describe_features_request q = {.include_nodes = is_list};
@@ -154,6 +155,7 @@ int verb_features(int argc, char **argv)
     struct features_options o = {.timeout_s = 30};
     const struct option_row rows[] = {
         ROW_BOOTSTRAP(&o.where),
+        ROW_BOOTSTRAP_CONTROLLER(&o.controllers),
         ROW_WHERE_DIR(&o.where),
         ROW_COMMAND_CONFIG(&o.where),
         OPT_NUMBER("timeout", 0, &o.timeout_s, "SECONDS", 1, 3600,

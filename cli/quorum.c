@@ -23,6 +23,7 @@
 
 struct quorum_options {
     struct where where;
+    const char *controllers;
     const char *directory;
     const char *from;
     int64_t timeout_s;
@@ -37,7 +38,7 @@ struct quorum_options {
 static int call(const struct quorum_options *o, int16_t key, int16_t version, const void *request,
                 void *response, int (*then)(const void *response, const struct quorum_options *o))
 {
-    char *bootstrap = reach_bootstrap(&o->where, o->timeout_s, REACH_RUNNING);
+    char *bootstrap = reach_controller(&o->where, o->controllers, o->timeout_s);
     if (bootstrap == NULL) return EXIT_FAILED;
     struct wire wire;
     wire_init(&wire, bootstrap, (uint32_t)o->timeout_s * 1000);
@@ -289,6 +290,17 @@ static int note_leader(const void *response, const struct quorum_options *o)
     return EXIT_OK;
 }
 
+/* A controller that is asked directly may have just resigned. */
+static int note_successor(const void *response, const struct quorum_options *o)
+{
+    const struct describe_quorum_response *r = response;
+    const struct describe_quorum_response_topic *topic = r->topics.items;
+    const struct describe_quorum_response_partition *p =
+        r->topics.count == 1 && topic->partitions.count == 1 ? topic->partitions.items : NULL;
+    if (p != NULL && p->error_code == KAFKA_NOT_LEADER_OR_FOLLOWER) return EXIT_OK;
+    return note_leader(response, o);
+}
+
 static int transferred(const void *response, const struct quorum_options *o)
 {
     const struct elect_leaders_response *r = response;
@@ -316,9 +328,10 @@ static int transfer(const struct quorum_options *o)
     if (status == EXIT_OK)
         status = call(o, KAFKA_API_ELECT_LEADERS, 2, &request, &response, transferred);
     uint64_t end_ms = clock_ms() + (uint64_t)o->timeout_s * 1000;
+    now = before;
     copy.leader = &now;
     while (status == EXIT_OK) {
-        status = describe(&copy, note_leader);
+        status = describe(&copy, note_successor);
         if (status != EXIT_OK || now != before) break;
         if (clock_ms() >= end_ms)
             return fail("quorum: controller %d still leads after %lld s", now,
@@ -351,6 +364,7 @@ int verb_quorum(int argc, char **argv)
     struct quorum_options o = {.timeout_s = 30};
     const struct option_row rows[] = {
         ROW_BOOTSTRAP(&o.where),
+        ROW_BOOTSTRAP_CONTROLLER(&o.controllers),
         ROW_WHERE_DIR(&o.where),
         ROW_COMMAND_CONFIG(&o.where),
         OPT_TEXT("directory-id", 0, &o.directory, "ID",

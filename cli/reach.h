@@ -20,4 +20,12 @@ enum reach_mode {
  * has another security protocol. */
 char *reach_bootstrap(const struct where *where, int64_t timeout_s, enum reach_mode mode);
 
+#define ROW_BOOTSTRAP_CONTROLLER(text)                         \
+    OPT_TEXT("bootstrap-controller", 0, text, "HOST:PORT,...", \
+             "controller addresses, instead of a broker")
+
+/* With `controllers`, returns the address of the active one among them, and waits a few seconds for
+ * an election. With NULL, it is reach_bootstrap() for a running cluster. */
+char *reach_controller(const struct where *where, const char *controllers, int64_t timeout_s);
+
 #endif

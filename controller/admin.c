@@ -3,6 +3,8 @@
 #include <stdio.h>
 
 #include "common/check.h"
+#include "controller/clients/client.h"
+#include "controller/clients/describe.h"
 #include "controller/conns.h"
 #include "controller/decide/acls.h"
 #include "controller/decide/configs.h"
@@ -27,6 +29,8 @@
 #include "proto/msg/raft_voters.h"
 #include "proto/voter_ids.h"
 #include "security/acl/audit_request.h"
+#include "security/acl/error_response.h"
+#include "security/describe/loggers.h"
 
 #define METADATA_TOPIC "__cluster_metadata"
 #define LEARNER_WAIT_MAX_MS 28000 /* Brokers wait for 30 s. */
@@ -39,6 +43,7 @@ _Static_assert(ADMIN_BODY_MAX_BYTES <= SECURITY_TEXT_MAX_BYTES, "the texts of Cr
 /* One request while it is decoded, decided and answered. */
 struct call {
     struct controller *c;
+    const struct conn *conn; /* A broker's session, or a client. */
     enum rpc_origin origin;
     struct slice principal; /* Of the client; empty for RPC_ORIGIN_BROKER. */
     struct slice address;   /* Of the client; empty: unknown. */
@@ -124,13 +129,36 @@ static int find_context(struct call *call, struct config_context *out)
     return 0;
 }
 
+static int refuse_configs_on_standby(struct call *call)
+{
+    char *text = decision_alloc(&call->d, CLIENT_MESSAGE_SIZE, 1);
+    if (text == NULL) return -ERR_LIMIT;
+    struct error_report error = {.code = KAFKA_NOT_CONTROLLER,
+                                 .message = client_not_active(call->c, text)};
+    call->response =
+        error_response(call->access.api, call->version, call->request, &error, call->d.arena);
+    return call->response != NULL ? 0 : -ERR_LIMIT;
+}
+
+/* Log levels belong to the node that the client is connected to. A broker has applied them before
+ * it forwards the request. */
 static int incremental_alter_configs(struct call *call)
 {
+    struct controller *c = call->c;
     struct config_context context;
-    int rc = find_context(call, &context);
+    int rc = c->is_leading ? find_context(call, &context) : refuse_configs_on_standby(call);
+    if (rc == 0 && c->is_leading)
+        rc = decide_incremental_alter_configs(decision_image(c), &context, call->request, &call->d,
+                                              call->response);
     if (rc != 0) return rc;
-    return decide_incremental_alter_configs(decision_image(call->c), &context, call->request,
-                                            &call->d, call->response);
+
+    struct incremental_alter_configs_response *response = call->response;
+    bool is_own = call->conn->client != NULL;
+    uint32_t id = is_own ? node_of_voter(c->options.node_id) : call->conn->node_id;
+    struct described_node node = {.id = (int32_t)id, .arena = call->d.arena};
+    loggers_alter(&node, is_own ? c->env : NULL, call->request, response->responses.items);
+    if (is_own) describe_read_only_nodes(c, response->responses);
+    return 0;
 }
 
 static int alter_configs(struct call *call)
@@ -138,8 +166,11 @@ static int alter_configs(struct call *call)
     struct config_context context;
     int rc = find_context(call, &context);
     if (rc != 0) return rc;
-    return decide_alter_configs(decision_image(call->c), &context, call->request, &call->d,
-                                call->response);
+    struct alter_configs_response *response = call->response;
+    rc = decide_alter_configs(decision_image(call->c), &context, call->request, &call->d, response);
+    if (rc == 0 && call->conn->client != NULL)
+        describe_read_only_nodes(call->c, response->responses);
+    return rc;
 }
 
 /* The partition is the controllers' own log: the active controller resigns. */
@@ -415,6 +446,13 @@ static void describe_member(struct controller *c, const struct raft_member *memb
 static int describe_replicas(struct call *call, struct describe_quorum_response_partition *out)
 {
     struct controller *c = call->c;
+    if (!c->is_leading) {
+        char text[CLIENT_MESSAGE_SIZE];
+        out->error_code = KAFKA_NOT_LEADER_OR_FOLLOWER;
+        out->error_message =
+            decision_text(&call->d, "%s", (const char *)client_not_active(c, text).data);
+        return 0;
+    }
     const struct raft_members *set = raft_members(&c->raft);
     struct describe_quorum_response_replica *voters =
         decision_alloc(&call->d, set->count, sizeof *voters);
@@ -509,6 +547,11 @@ static int describe_events(struct call *call)
                             call->d.arena, call->response);
 }
 
+static int describe_own_state(struct call *call)
+{
+    return describe_for_client(call->c, call->conn, &call->access, call->d.arena, call->response);
+}
+
 /* ---- Shared by all requests. ---- */
 
 static const struct {
@@ -547,6 +590,17 @@ static int (*find_handler(int16_t key))(struct call *call)
     return NULL;
 }
 
+bool admin_serves_clients(int16_t api_key)
+{
+    return find_handler(api_key) != NULL || describe_is_served(api_key);
+}
+
+bool admin_serves_on_standby(int16_t api_key)
+{
+    return describe_is_served(api_key) || api_key == KAFKA_API_INCREMENTAL_ALTER_CONFIGS ||
+           api_key == KAFKA_API_DESCRIBE_QUORUM || api_key == KAFKA_API_DESCRIBE_EVENTS;
+}
+
 static void copy_text(struct slice text, char *out, size_t out_size)
 {
     (void)snprintf(out, out_size, "%.*s", (int)text.size, (const char *)slice_or_empty(text).data);
@@ -563,7 +617,8 @@ static void init_access(struct call *call, const struct kafka_api *api, void *re
     bool is_audited = call->origin != RPC_ORIGIN_BROKER &&
                       (has_authorizer(call->c) || call->origin != RPC_ORIGIN_ANONYMOUS ||
                        call->c->audit.path != NULL);
-    call->access = (struct acl_request){.image = decision_image(call->c),
+    call->access = (struct acl_request){.image = client_image(call->c),
+                                        .is_on_controller = call->conn->client != NULL,
                                         .client = &call->client,
                                         .api = api,
                                         .version = call->version,
@@ -595,12 +650,22 @@ static int authorize_and_handle(struct call *call, int (*handler)(struct call *)
     return acl_response_complete(q, call->response, writer_slice(&call->denials), call->d.arena);
 }
 
+/* A broker sets this field in the responses that it forwards. */
+static void set_throttle_time(const struct call *call)
+{
+    struct entry top = entry_of_message(call->access.api->response, call->version, call->response);
+    const struct field *f = entry_field(top, "throttle_time_ms");
+    if (f != NULL) *(int32_t *)entry_value(top, f) = (int32_t)call->mutations.throttle_ms;
+}
+
 /* Decodes the request, makes the decision, and encodes the reply, which is sent when the decision
  * is complete. Returns a Kafka error code. */
 static int16_t decide(struct call *call, const struct rpc_msg *msg, struct writer *body)
 {
     const struct kafka_api *api = kafka_api_find(msg->admin.api_key);
     int (*handler)(struct call *) = find_handler(msg->admin.api_key);
+    bool is_own = call->conn->client != NULL;
+    if (is_own && describe_is_served(msg->admin.api_key)) handler = describe_own_state;
     if (api == NULL || handler == NULL || !kafka_api_offers(api, msg->admin.api_version))
         return KAFKA_UNSUPPORTED_VERSION;
     if (msg->admin.body.size > ADMIN_BODY_MAX_BYTES) return KAFKA_INVALID_REQUEST;
@@ -627,11 +692,19 @@ static int16_t decide(struct call *call, const struct rpc_msg *msg, struct write
     init_access(call, api, request);
     if (rc == 0) rc = authorize_and_handle(call, handler);
     if (rc != 0) {
-        log_warn(call->c->env, "%s request refused: %s", api->name, err_text(rc));
+        if (is_own)
+            client_warn(call->c, call->conn, "%s request refused: %s", api->name, err_text(rc));
+        else
+            log_warn(call->c->env, "%s request refused: %s", api->name, err_text(rc));
         return KAFKA_INVALID_REQUEST;
     }
+    if (is_own) set_throttle_time(call);
     rc = kafka_encode(api->response, version, call->response, body);
     if (rc == 0 && writer_ok(body)) return KAFKA_NONE;
+    if (is_own && !writer_ok(body)) {
+        client_warn(call->c, call->conn, "the response to %s is too large", api->name);
+        return KAFKA_INVALID_REQUEST;
+    }
     log_error(call->c->env, "cannot encode the response to %s version %d: %s", api->name,
               version.number, err_text(rc));
     return KAFKA_UNKNOWN_SERVER_ERROR;
@@ -651,11 +724,15 @@ void admin_on_request(struct controller *c, struct conn *conn, const struct rpc_
     size_t size =
         msg->admin.body.size > ADMIN_BODY_MAX_BYTES ? 0 : WORK_BYTES(msg->admin.body.size);
     if (msg->admin.api_key == KAFKA_API_DELETE_ACLS) size += ACLS_DELETE_BYTES;
+    if (describe_is_served(msg->admin.api_key)) size += DESCRIBE_ARENA_BYTES;
+    CHECK(c->is_leading || admin_serves_on_standby(msg->admin.api_key));
     struct call call = {.c = c,
+                        .conn = conn,
                         .d = decision_begin(c, size),
                         .audit = {.log = &c->audit, .listener = msg->admin.listener},
                         .denials = writer_with(REPLY_MAX_BYTES)};
 
+    if (conn->client != NULL) call.audit.client_id = msg->admin.client_id;
     reply.admin_reply.correlation = msg->admin.correlation;
     reply.admin_reply.error = decide(&call, msg, &body);
     reply.admin_reply.throttle_ms = call.mutations.throttle_ms;
@@ -679,7 +756,7 @@ void admin_on_request(struct controller *c, struct conn *conn, const struct rpc_
     else if (index != 0)
         wait_for_all_brokers(c, conn, index, wait_ms(&call), &reply);
     else
-        send_msg(c, conn->id, &reply);
+        send_reply(c, conn->id, rpc_encode(&reply));
     if (call.successor != RAFT_NOBODY) quorum_hand_over(c, call.successor);
     decision_close(&call.d);
     writer_close(&call.denials);

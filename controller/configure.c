@@ -128,6 +128,7 @@ int controller_configure(struct server_config *c, struct controller_options *o)
     if (rc != 0) return rc;
 
     o->node_id = voter_of_node(id);
+    o->config = c;
     fill_numbers(c, o);
     rc = fill_voters(c, o);
     if (rc == 0) rc = fill_directory(c, o);

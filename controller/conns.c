@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "common/check.h"
+#include "controller/clients/client.h"
 #include "controller/members.h"
 
 struct conn *conn_add(struct controller *c, uint64_t id, enum conn_kind kind, const char *address)
@@ -56,6 +57,8 @@ void conn_free(struct controller *c, struct conn *conn)
     conn_set_pending(c, conn, false);
     node_dial_close(&conn->dial);
     rpc_login_free(conn->login);
+    client_release(c, conn);
+    free(conn->fingerprint);
     free(conn->principal);
     HASH_DEL(c->conns, conn);
     buf_unref(conn->registration);
@@ -88,6 +91,18 @@ void send_msg(struct controller *c, uint64_t conn, const struct rpc_msg *msg)
         return;
     }
     send_frame(c, conn, frame);
+}
+
+void send_reply(struct controller *c, uint64_t id, struct buf *frame)
+{
+    const struct conn *conn = conn_by_id(c, id);
+    CHECK(frame != NULL);
+    if (conn != NULL && conn->client == NULL) {
+        send_frame(c, id, frame);
+        return;
+    }
+    if (conn != NULL) client_on_reply(c, conn->client, buf_slice(frame));
+    buf_unref(frame);
 }
 
 void send_not_leader(struct controller *c, struct conn *conn)

@@ -29,6 +29,10 @@ void conns_close(struct controller *c);
 void send_msg(struct controller *c, uint64_t conn, const struct rpc_msg *msg);
 void send_frame(struct controller *c, uint64_t conn, struct buf *frame); /* Takes the reference. */
 
+/* Sends a reply, unless the connection has ended. A Kafka client gets it in its own protocol. Takes
+ * the reference. */
+void send_reply(struct controller *c, uint64_t conn, struct buf *frame);
+
 /* Refers the sender to the active controller and closes the connection. */
 void send_not_leader(struct controller *c, struct conn *conn);
 

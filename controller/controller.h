@@ -30,6 +30,8 @@
 /* Recovery of a quorum that has permanently lost its majority (quorum_recovery.h). */
 enum controller_recover { CONTROLLER_RECOVER_NO, CONTROLLER_RECOVER_PLAN, CONTROLLER_RECOVER_DO };
 
+struct server_config;
+
 struct controller_options {
     uint32_t node_id;
     uint32_t voter_count;
@@ -38,6 +40,7 @@ struct controller_options {
     uint16_t listen_port;
     struct node_options node;
     char log_dir[FS_PATH_MAX / 2];
+    const struct server_config *config; /* Their source, for DescribeConfigs; NULL: none. */
 
     uint32_t raft_heartbeat_ms;            /* 50 */
     uint32_t election_timeout_min_ms;      /* 300 */

@@ -59,7 +59,9 @@ enum job_kind {
     JOB_SNAPSHOT_PULLED,
     JOB_REACHED,
     JOB_RESERVE,
-    JOB_RING
+    JOB_RING,
+    JOB_LOGIN,
+    JOB_SIGNING_KEYS
 };
 
 /* ---- Connections. ---- */
@@ -70,7 +72,8 @@ enum conn_kind {
     CONN_VOTER_OUT,    /* Dialled by us to a voter: we send. */
     CONN_SESSION,
     CONN_STREAM,
-    CONN_PROBE, /* Dialled by us to a broker's listener, to check whether it is alive. */
+    CONN_PROBE,  /* Dialled by us to a broker's listener, to check whether it is alive. */
+    CONN_CLIENT, /* It uses Kafka's protocol (clients/). */
 };
 
 /* The position at which a broker reads the log, or a snapshot if the log starts later. */
@@ -106,6 +109,10 @@ struct conn {
     bool is_pending;                         /* It is secure, and its peer is not known yet. */
     uint64_t pending_until_ms;
     TAILQ_ENTRY(conn) pending_link;
+
+    char *fingerprint;     /* Of its certificate, on a listener without SASL; or NULL. */
+    bool has_sent;         /* A frame has arrived, so its protocol is decided. */
+    struct client *client; /* CONN_CLIENT. */
 };
 TAILQ_HEAD(conn_list, conn);
 

@@ -17,7 +17,7 @@
 static bool listen_at(struct controller *c, const char *host, struct env_endpoint at)
 {
     at.frame_max_bytes = HELLO_FRAME_MAX_BYTES;
-    at.pause_after_first = true;
+    at.pause_after_each = true;
     at.is_for_nodes = true;
     (void)snprintf(at.host, sizeof at.host, "%s", host);
     int rc = env_listen(c->env, &at);
@@ -117,7 +117,7 @@ static void maybe_evict(struct controller *c, const char *address)
     uint32_t host_count = 0;
     TAILQ_FOREACH(conn, &c->pending, pending_link)
     {
-        if (conn->kind != CONN_UNIDENTIFIED) continue;
+        if (conn->kind == CONN_VOTER_OUT) continue;
         if (oldest == NULL) oldest = conn;
         if (is_same_host(address, conn->address) && host_count++ == 0) oldest_of_host = conn;
     }
@@ -133,7 +133,7 @@ struct conn *listeners_next_expired(struct controller *c)
 
     struct conn *conn = TAILQ_FIRST(&c->pending);
     const char *why = "authentication has not finished within connection.handshake.timeout.ms";
-    if (conn->kind == CONN_UNIDENTIFIED)
+    if (conn->kind != CONN_VOTER_OUT)
         note(c, conn, NODE_REFUSAL_TIMEOUT, why);
     else
         (void)node_dial_fail(&c->auth, &conn->dial, why);
@@ -159,11 +159,18 @@ static void take_certificate(struct controller *c, struct conn *conn)
 {
     struct env_certificate certificate;
     char principal[PRINCIPAL_MAX], why[NODE_WHY_SIZE];
-    if (env_peer_certificate(c->env, conn->id, &certificate) != ENV_PEER_CERTIFIED) {
-        conn_end(c, conn, false); /* TLS has required one, so the connection has ended. */
-    } else if (node_auth_map_subject(conn->listener, certificate.subject, principal)) {
+    enum env_peer peer = env_peer_certificate(c->env, conn->id, &certificate);
+    bool is_required = security_authenticates(conn->listener);
+    if (peer == ENV_PEER_ANONYMOUS && !is_required) return;
+    if (peer != ENV_PEER_CERTIFIED) {
+        conn_end(c, conn, false); /* The connection has ended. */
+        return;
+    }
+    conn->fingerprint = strdup(certificate.fingerprint);
+    CHECK(conn->fingerprint != NULL);
+    if (node_auth_map_subject(conn->listener, certificate.subject, principal)) {
         set_principal(conn, principal);
-    } else {
+    } else if (is_required) {
         (void)snprintf(why, sizeof why, "ssl.principal.mapping.rules gives no name for %.500s",
                        certificate.subject);
         (void)refuse(c, conn, NODE_REFUSAL_PRINCIPAL, why);
@@ -182,8 +189,7 @@ void listeners_on_accepted(struct controller *c, const struct env_event *e)
 
     maybe_evict(c, e->address);
     conn_set_pending(c, conn, true);
-    if (security_authenticates(conn->listener) && !conn->listener->has_sasl)
-        take_certificate(c, conn);
+    if (!conn->listener->has_sasl) take_certificate(c, conn);
 }
 
 static void on_authenticated(struct controller *c, struct conn *conn)
@@ -197,8 +203,9 @@ static void on_authenticated(struct controller *c, struct conn *conn)
         (void)refuse(c, conn, NODE_REFUSAL_PRINCIPAL, why);
         return;
     }
-    /* Large frames may follow the hello at once, and only the first frame pauses a connection. */
+    /* Large frames may follow the hello at once. */
     env_frame_max(c->env, conn->id, RPC_FRAME_MAX_BYTES);
+    env_pause(c->env, conn->id, false);
 }
 
 static bool on_login_frame(struct controller *c, struct conn *conn, const struct rpc_msg *msg)
@@ -290,7 +297,7 @@ static int64_t sender_of(const struct rpc_msg *msg, int64_t otherwise)
 static bool admit_node_frame(struct controller *c, struct conn *conn, const struct rpc_msg *msg)
 {
     int64_t sender = sender_of(msg, conn->node_id);
-    if (conn->principal == NULL || sender == conn->node_id) return true;
+    if (!security_authenticates(conn->listener) || sender == conn->node_id) return true;
 
     char why[NODE_WHY_SIZE];
     (void)snprintf(why, sizeof why, "%.500s connected as node %u, but sent %s as node %lld",

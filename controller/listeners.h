@@ -2,6 +2,9 @@
  *
  *   accepted --RPC_AUTHENTICATE twice, with SASL--> has a principal --hello--> is node N
  *
+ * A Kafka client leaves this path with its first frame (clients/), but stays pending until its
+ * login.
+ *
  * turn.c calls it on the controller's thread. On a PLAINTEXT listener it admits everything.
  *
  *   (1) On a listener that authenticates, no frame reaches a handler before the hello has named an

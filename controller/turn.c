@@ -5,11 +5,13 @@
 #include <stdlib.h>
 
 #include "common/check.h"
+#include "controller/clients/clients.h"
 #include "controller/conns.h"
 #include "controller/files.h"
 #include "controller/handovers.h"
 #include "controller/history/history.h"
 #include "controller/internal.h"
+#include "controller/listeners.h"
 #include "controller/peers.h"
 #include "controller/periodic.h"
 #include "controller/quorum.h"
@@ -19,7 +21,6 @@
 #include "controller/shutdown.h"
 #include "controller/snapshot.h"
 #include "controller/status.h"
-#include "controller/listeners.h"
 #include "controller/stream.h"
 #include "controller/voters.h"
 #include "controller/waiters.h"
@@ -66,6 +67,7 @@ struct controller *controller_open(struct env *env, const struct controller_opti
     TAILQ_INIT(&c->handovers);
     TAILQ_INIT(&c->pending);
     LIST_INIT(&c->jobs);
+    clients_open(c);
     reserve_open(c);
     const struct security_options *security = options->node.security;
     audit_log_init(&c->audit, env,
@@ -266,6 +268,7 @@ static void maybe_stop(struct controller *c)
 {
     enum journal_state state = journal_state_of(c->journal);
     if (c->phase != PHASE_CLOSING || !LIST_EMPTY(&c->jobs)) return;
+    if (!clients_finish(c)) return;
     if (!ring_file_finish(&c->ring_file, c->env, &c->ring)) return;
     if (state != JOURNAL_STOPPED && state != JOURNAL_FAILED) return;
     if (!journal_is_idle(c->journal) || !audit_log_is_idle(&c->audit)) return;
@@ -333,6 +336,9 @@ static void on_job(struct controller *c, struct job *job)
     } else if (job->link.kind == AUDIT_JOB_KIND) {
         audit_log_on_job(&c->audit);
         if (c->phase == PHASE_CLOSING) maybe_stop(c);
+    } else if (job->link.kind == JOB_LOGIN || job->link.kind == JOB_SIGNING_KEYS) {
+        clients_on_job(c, job);
+        maybe_stop(c);
     } else if (job->link.kind == JOB_BOOT) {
         CHECK(&c->boot->job == job);
         if (!is_halted(c)) on_boot_read(c);
@@ -423,11 +429,14 @@ static void on_message(struct controller *c, struct conn *conn, const struct rpc
     case CONN_SESSION: sessions_on_frame(c, conn, msg, frame); return;
     case CONN_STREAM: on_stream_frame(c, conn, msg); return;
     case CONN_PROBE: return; /* Data from a broker's listener is ignored. */
+    case CONN_CLIENT: UNREACHABLE();
     }
 }
 
 static void on_frame(struct controller *c, struct conn *conn, struct buf *frame)
 {
+    if (clients_on_frame(c, conn, frame)) return;
+
     struct rpc_msg msg;
     struct arena *arena = scratch(c, SCRATCH_FRAME, RPC_DECODE_BYTES(frame->size));
     int rc = conn->kind == CONN_PROBE ? 0 : rpc_decode(buf_slice(frame), arena, &msg);
@@ -435,7 +444,7 @@ static void on_frame(struct controller *c, struct conn *conn, struct buf *frame)
     if (rc == 0) return;
 
     c->malformed_count++;
-    const char *why = "it sent an invalid frame; Kafka's tools must connect to a broker";
+    const char *why = "it sent an invalid frame";
     if (!listeners_note_invalid(c, conn, why))
         log_warn(c->env, "invalid frame from %s: %s", conn->address, err_text(rc));
     drop(c, conn);
@@ -460,6 +469,10 @@ static void on_closed(struct controller *c, struct conn *conn, enum env_reason r
     case CONN_UNIDENTIFIED:
         if (reason == ENV_REASON_TOO_LARGE || reason == ENV_REASON_HTTP || reason == ENV_REASON_TLS)
             on_other_protocol(c, conn);
+        conn_free(c, conn);
+        break;
+    case CONN_CLIENT:
+        clients_on_closed(c, conn, reason);
         conn_free(c, conn);
         break;
     case CONN_VOTER_IN:
@@ -650,6 +663,7 @@ static void work(struct controller *c)
         periodic_run(c);
         voters_reconcile(c);
     }
+    clients_run(c);
     maybe_begin_shutdown(c);
     quorum_flush(c);
     if (is_halted(c)) return;
@@ -681,6 +695,7 @@ static uint64_t next_deadline(const struct controller *c)
         deadline = sooner(deadline, c->reached.due_ms);
     deadline = sooner(deadline, reserve_deadline_ms(c));
     deadline = sooner(deadline, listeners_deadline_ms(c));
+    deadline = sooner(deadline, clients_deadline_ms(c));
     if (!c->is_leading) return deadline;
     deadline = sooner(deadline, waiters_deadline_ms(c));
     if (c->phase == PHASE_STOPPING) return deadline; /* The remaining tasks have ended. */
@@ -725,6 +740,7 @@ void controller_close(struct controller *c, bool world_is_gone)
     handovers_end(c);
     log_ends_close(&c->ends);
     conns_close(c);
+    clients_close(c);
     snapshot_close(c);
     quorum_close(c);
     liveness_close(&c->liveness);

@@ -88,7 +88,7 @@ static void drop(struct controller *c, struct waiter *w)
 
 static void respond(struct controller *c, struct waiter *w)
 {
-    if (conn_by_id(c, w->conn) != NULL) send_frame(c, w->conn, buf_ref(w->frame));
+    send_reply(c, w->conn, buf_ref(w->frame));
     drop(c, w);
 }
 
@@ -112,7 +112,7 @@ static void respond_timed_out(struct controller *c, struct waiter *w)
     struct rpc_msg msg = {.kind = RPC_ADMIN_REPLY};
     msg.admin_reply.correlation = w->correlation;
     msg.admin_reply.error = KAFKA_REQUEST_TIMED_OUT;
-    if (conn_by_id(c, w->conn) != NULL) send_msg(c, w->conn, &msg);
+    send_reply(c, w->conn, rpc_encode(&msg));
     drop(c, w);
 }
 
@@ -172,7 +172,7 @@ void waiters_fail(struct controller *c)
     struct waiter *w;
     while ((w = TAILQ_FIRST(&c->waiters)) != NULL) {
         struct rpc_msg msg = {.kind = w->kind};
-        bool can_respond = conn_by_id(c, w->conn) != NULL;
+        bool can_respond = true;
         bool is_done =
             w->index <= c->committed.index && !w->handed_over && w->learner == 0 && !w->is_strict;
         if (is_done) {
@@ -188,7 +188,7 @@ void waiters_fail(struct controller *c)
         } else {
             can_respond = false; /* The closed session reports it. */
         }
-        if (can_respond) send_msg(c, w->conn, &msg);
+        if (can_respond) send_reply(c, w->conn, rpc_encode(&msg));
         drop(c, w);
     }
 }

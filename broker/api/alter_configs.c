@@ -1,8 +1,9 @@
 /* AlterConfigs and IncrementalAlterConfigs. Only this broker can tell whether its new TLS settings
- * load, so a job tries them before the request is forwarded. */
+ * load, so a job tries them before the request is forwarded. Log levels change here. */
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "broker/api/described.h"
 #include "broker/api/handlers.h"
 #include "common/check.h"
 #include "common/zeroed.h"
@@ -13,6 +14,7 @@
 #include "proto/topic_configs.h"
 #include "security/acl/error_response.h"
 #include "security/config/renewable_keys.h"
+#include "security/describe/loggers.h"
 
 struct tls_check {
     struct job job;
@@ -29,6 +31,7 @@ struct preview {
     struct shard *s;
     bool is_incremental;
     struct array resources;
+    bool validate_only;
 };
 
 /* Returns NULL for a null value. */
@@ -94,11 +97,12 @@ static bool decode(struct shard *s, struct request *r, struct slice body, struct
 {
     struct incremental_alter_configs_request incremental;
     struct alter_configs_request complete;
-    *out = (struct preview){s, r->api->key == KAFKA_API_INCREMENTAL_ALTER_CONFIGS, {0}};
+    *out = (struct preview){s, r->api->key == KAFKA_API_INCREMENTAL_ALTER_CONFIGS, {0}, false};
     if (request_decode(s, r, body, out->is_incremental ? (void *)&incremental : &complete) != 0)
         return false;
 
     out->resources = out->is_incremental ? incremental.resources : complete.resources;
+    out->validate_only = out->is_incremental ? incremental.validate_only : complete.validate_only;
     return true;
 }
 
@@ -132,11 +136,34 @@ static void run_check(struct fs *fs, struct job *job)
         job->rc = tls_validate_update(check->contexts[i], &check->settings[i], check->error);
 }
 
+/* A request for loggers only needs no controller. For any other, the controller validates the
+ * loggers in the same way, and reports their results with the rest. */
+static bool alter_loggers_or_forward(struct shard *s, struct request *r, struct slice body,
+                                     const struct preview *p)
+{
+    struct incremental_alter_configs_request q = {p->resources, p->validate_only};
+    int32_t count = p->is_incremental ? loggers_count(&q) : 0;
+    if (count == 0) return handle_forward(s, r, body);
+
+    struct described_node node = described_broker(s);
+    struct altered_resource *results =
+        arena_take(&s->scratch, (size_t)q.resources.count, sizeof *results);
+    if (results == NULL) return false;
+    loggers_alter(&node, s->env, &q, results);
+    if (count < q.resources.count) return handle_forward(s, r, body);
+
+    request_answer(s, r,
+                   &(struct incremental_alter_configs_response){.responses = {results, count}});
+    return true;
+}
+
 bool handle_alter_configs(struct shard *s, struct request *r, struct slice body)
 {
     struct preview preview;
-    struct tls_check *check = decode(s, r, body, &preview) ? check_of(s, &preview) : NULL;
-    if (check == NULL) return handle_forward(s, r, body);
+    if (!decode(s, r, body, &preview)) return handle_forward(s, r, body);
+
+    struct tls_check *check = check_of(s, &preview);
+    if (check == NULL) return alter_loggers_or_forward(s, r, body, &preview);
 
     check->job =
         (struct job){.link.kind = TLS_CHECK_JOB_KIND, .run = run_check, .lane = ENV_LANE_COMPUTE};
@@ -158,12 +185,15 @@ void alter_configs_on_job(struct shard *s, struct job *job)
     if (r->conn != NULL) conn_resume(s, r->conn, CONN_PAUSE_CHECK);
     char message[TLS_ERROR_MAX + 64];
     (void)snprintf(message, sizeof message, "nothing was changed: %s", check->error);
+    struct slice body = buf_slice(check->body);
+    struct preview preview;
+    s->scratch.used = 0;
     if (r->conn == NULL)
         request_answer_nothing(s, r, false);
-    else if (job->rc == 0)
-        MAYBE(handle_forward(s, r, buf_slice(check->body)));
-    else
-        forward_refuse(s, r, buf_slice(check->body), KAFKA_INVALID_REQUEST, message);
+    else if (job->rc != 0)
+        forward_refuse(s, r, body, KAFKA_INVALID_REQUEST, message);
+    else if (!decode(s, r, body, &preview) || !alter_loggers_or_forward(s, r, body, &preview))
+        request_answer_nothing(s, r, true);
     for (uint32_t i = 0; i < check->count; i++) renewable_texts_free(&check->settings[i]);
     buf_unref(check->body);
     free(check);

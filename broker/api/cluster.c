@@ -2,6 +2,7 @@
 #include <stdlib.h>
 
 #include "broker/api/common.h"
+#include "broker/api/described.h"
 #include "broker/api/handlers.h"
 #include "proto/acl_operations.h"
 #include "proto/kafka_errors.h"
@@ -10,8 +11,6 @@
 #include "proto/topic_configs.h"
 #include "proto/topic_names.h"
 
-#define ENDPOINTS_OF_BROKERS 1
-#define ENDPOINTS_OF_CONTROLLERS 2
 #define PARTITIONS_MAX 2000 /* Per response, whatever the client requests. */
 
 static void fill_state(const struct shard *s, const struct meta_broker *broker,
@@ -57,20 +56,15 @@ bool handle_describe_cluster(struct shard *s, struct request *r, struct slice bo
     if (request_decode(s, r, body, &q) != 0) return false;
 
     struct describe_cluster_response response;
-    kafka_defaults(&schema_describe_cluster_response, &response);
-    response.cluster_id = slice_of_text(s->image.cluster_id);
-    if (q.include_cluster_authorized_operations)
-        response.cluster_authorized_operations = ACL_OF_CLUSTER;
-    if (q.endpoint_type != ENDPOINTS_OF_BROKERS) {
-        response.error_code = q.endpoint_type == ENDPOINTS_OF_CONTROLLERS
-                                  ? KAFKA_MISMATCHED_ENDPOINT_TYPE
-                                  : KAFKA_UNSUPPORTED_ENDPOINT_TYPE;
-        response.error_message = slice_of_text(
-            "only broker endpoints can be described; controllers do not serve clients");
-        response.endpoint_type = q.endpoint_type;
-    } else if (!fill_brokers(s, r, &q, &response)) {
+    struct described_node node = described_broker(s);
+    if (describe_cluster_begin(&node, r->version.number, &q, &response) &&
+        !fill_brokers(s, r, &q, &response))
         return false;
-    }
+    if (response.error_code == KAFKA_MISMATCHED_ENDPOINT_TYPE && conn_may_log(s))
+        log_warn(s->env,
+                 "connection from %s: the client expects a controller, but this is a broker; "
+                 "--bootstrap-controller needs the address of a controller",
+                 r->conn->address);
     request_answer(s, r, &response);
     return true;
 }

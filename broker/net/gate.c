@@ -5,6 +5,8 @@
 #include "broker/net/authorization/authorization.h"
 #include "broker/net/quotas/quotas.h"
 #include "common/check.h"
+#include "common/loggers.h"
+#include "security/describe/loggers.h"
 
 static void on_closed(struct shard *s, struct conn *c)
 {
@@ -23,6 +25,10 @@ static bool on_request(struct shard *s, struct request *r, const struct kafka_re
 {
     /* authentication_on_frame() passes no other request before a login. */
     CHECK(r->conn->principal != NULL || r->api->key == KAFKA_API_API_VERSIONS);
+
+    /* The fetches of followers would crowd out the requests of clients. */
+    if (logger_level_of(LOGGER_REQUESTS) <= (r->conn->replica_id < 0 ? LOGGER_DEBUG : LOGGER_TRACE))
+        loggers_log_request(s->env, h, body.size, r->conn->address, r->conn->principal);
 
     uint64_t conn = r->conn->id; /* The handler may free the request and the connection. */
     quotas_before_handler(s, r, h->client_id);

@@ -1,1 +1,3 @@
-clients_sources = []
+clients_sources = files(
+  'client.c', 'clients.c', 'describe.c', 'first_frame.c', 'login.c', 'signing_keys.c',
+)

@@ -22,6 +22,7 @@ struct acl_request {
     int16_t version;
     void *message;            /* The API's request struct. */
     bool auto_creates_topics; /* auto.create.topics.enable */
+    bool is_on_controller;    /* The client is connected to a controller, not to a broker. */
     /* Gets each decision on a resource that the request names, but none on those that a response
      * lists. May be NULL. */
     void (*audit)(const struct acl_request *q, const struct acl_decision *decision);

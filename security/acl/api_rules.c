@@ -2,8 +2,10 @@
 
 #include "proto/kafka_batch.h"
 #include "proto/kafka_errors.h"
+#include "proto/msg/describe_configs.h"
 #include "proto/msg/describe_features.h"
 #include "proto/msg/fetch.h"
+#include "proto/msg/incremental_alter_configs.h"
 #include "proto/msg/init_producer_id.h"
 #include "proto/msg/metadata.h"
 #include "proto/msg/offset_fetch.h"
@@ -133,6 +135,11 @@ static bool lists_all_deleted(const struct acl_request *q)
     return request->topics.count <= 0;
 }
 
+static bool is_on_controller(const struct acl_request *q)
+{
+    return q->is_on_controller;
+}
+
 /* ---- Conditions on a resource ---- */
 
 static bool exists(const struct acl_request *q, const struct acl_resource *topic)
@@ -162,6 +169,19 @@ static bool is_not_cluster(const struct acl_request *q, const struct acl_resourc
     return !is_cluster(q, resource);
 }
 
+static bool is_controller_logger(const struct acl_request *q, const struct acl_resource *resource)
+{
+    if (!q->is_on_controller || q->api->key != KAFKA_API_INCREMENTAL_ALTER_CONFIGS) return false;
+
+    const struct incremental_alter_configs_request_resource *entry = resource->entry;
+    return entry != NULL && entry->resource_type == CONFIG_RESOURCE_BROKER_LOGGER;
+}
+
+static bool is_cluster_config(const struct acl_request *q, const struct acl_resource *resource)
+{
+    return is_cluster(q, resource) && !is_controller_logger(q, resource);
+}
+
 /* ---- The table ---- */
 
 /* clang-format off */
@@ -182,7 +202,9 @@ static bool is_not_cluster(const struct acl_request *q, const struct acl_resourc
 #define CLUSTER_DESCRIBE RULES({DO(FAILS_REQUEST, DESCRIBE, CLUSTER), NEEDS("Describe")})
 #define GROUP_MEMBER     RULES({DO(FAILS_REQUEST, READ, GROUP)})
 #define CONFIGS_ALTER                                                                      \
-    RULES({DO(FAILS_ENTRY, ALTER_CONFIGS, CONFIG), .when_resource = is_cluster},           \
+    RULES({DO(FAILS_ENTRY, ALTER_CONFIGS, CONFIG), .when_resource = is_cluster_config},    \
+          {DO(FAILS_ENTRY, CLUSTER_ACTION, CONFIG), .when_resource = is_controller_logger, \
+           STANDARD},                                                                      \
           {DO(FAILS_ENTRY, ALTER_CONFIGS, CONFIG), .when_resource = is_not_cluster, STANDARD})
 
 static const struct acl_api APIS[] = {
@@ -298,7 +320,9 @@ static const struct acl_api APIS[] = {
     API(LIST_CONFIG_RESOURCES) = {RULES({DO(FAILS_REQUEST, DESCRIBE_CONFIGS, CLUSTER)})},
 
     /* The cluster. */
-    API(DESCRIBE_CLUSTER) = {RULES({LIMITS_OPERATIONS})},
+    API(DESCRIBE_CLUSTER) = {RULES(
+        {DO(FAILS_REQUEST, ALTER, CLUSTER), .when = is_on_controller, NEEDS("Alter")},
+        {LIMITS_OPERATIONS})},
     API(DESCRIBE_LOG_DIRS) = {CLUSTER_DESCRIBE},
     API(ALTER_REPLICA_LOG_DIRS) = {CLUSTER_ALTER},
     API(ELECT_LEADERS) = {CLUSTER_ALTER, .place = ERROR_EVERYWHERE},

@@ -2,6 +2,7 @@
 
 #include "common/check.h"
 #include "common/crc32c.h"
+#include "common/loggers.h"
 
 #define FILE_TEXT_MAX_BYTES 2048
 #define FILE_LINE_BYTES AUDIT_LINE_BYTES(FILE_TEXT_MAX_BYTES)
@@ -93,7 +94,7 @@ static void write_text(struct audit_log *log, const struct audit_event *e)
         audit_event_print(e, log->node, env_wall_ms(log->env), text_max_bytes, &out);
         text_max_bytes /= 2;
     } while (out.used > LOG_LINE_MAX_BYTES);
-    log_info(log->env, "audit: %s", line);
+    log_audit(log->env, "audit: %s", line);
 }
 
 /* ---- The file ---- */

@@ -12,6 +12,7 @@
 #include "proto/topic_configs.h"
 #include "security/acl/entries.h"
 
+#define CONFIG_RESOURCE_LOGGER 8
 #define DETAIL_MAX_BYTES 2048
 #define CHANGING_OPERATIONS                                                         \
     (ACL_CREATE | ACL_DELETE | ACL_ALTER | ACL_ALTER_CONFIGS | ACL_CLUSTER_ACTION | \
@@ -182,14 +183,14 @@ static void print_config(int8_t type, struct slice key, struct slice value, stru
     if (known == NULL && type == CONFIG_RESOURCE_BROKER) known = cluster_config_find(key);
     if (value.data == NULL)
         value = slice_of_text("<none>");
-    else if (known == NULL)
+    else if (known == NULL && type != CONFIG_RESOURCE_LOGGER)
         value = slice_of_text("<hidden>");
     strbuf_printf(out, " %.*s=%.*s", SLICE_TEXT(key), SLICE_TEXT(value));
 }
 
 static void print_broker(int8_t type, struct slice name, struct strbuf *out)
 {
-    if (type != CONFIG_RESOURCE_BROKER) return;
+    if (type != CONFIG_RESOURCE_BROKER && type != CONFIG_RESOURCE_LOGGER) return;
     if (name.size == 0) name = slice_of_text("<default>");
     strbuf_printf(out, " for broker=%.*s", SLICE_TEXT(name));
 }

@@ -8,17 +8,14 @@
 #include "common/check.h"
 #include "common/zeroed.h"
 #include "security/nodes/identity.h"
-
-#define USER_PREFIX "User:"
-#define TOKEN_HMAC_SIZE 64
-#define SALT_KEY_SIZE 32
+#include "security/sasl/stored_users.h"
 
 /* One step. The slices of a credential point into it. */
 struct lookup {
     struct shard *s;
     struct exchange *x;
     uint8_t salt[SCRAM_MADE_SALT_MAX];
-    char password[BASE64_TEXT_SIZE(TOKEN_HMAC_SIZE)];
+    char password[STORED_PASSWORD_SIZE];
 };
 
 static uint32_t scram_index(enum sasl_mechanism m)
@@ -113,44 +110,6 @@ void credentials_on_job(struct exchange *x)
 
 /* ---- The image. ---- */
 
-static bool find_user(const struct lookup *l, enum sasl_mechanism m, struct slice name,
-                      struct sasl_credential *out)
-{
-    int8_t number = m == SASL_SCRAM_SHA_256 ? META_SCRAM_SHA_256 : META_SCRAM_SHA_512;
-    const struct meta_scram *stored = meta_scram_find(&l->s->image.security, name, number);
-    uint32_t size = scram_key_size(m);
-    if (stored == NULL || stored->stored_key.size != size || stored->server_key.size != size)
-        return false;
-
-    out->salt = stored->salt;
-    out->iterations = (uint32_t)stored->iterations;
-    out->keys.size = size;
-    memcpy(out->keys.stored_key, stored->stored_key.data, size);
-    memcpy(out->keys.server_key, stored->server_key.data, size);
-    return true;
-}
-
-static bool find_token(struct lookup *l, struct slice id, struct sasl_credential *out)
-{
-    const char *secret = l->s->options->node.security->tokens.secret;
-    const struct meta_token *token = meta_token_find(&l->s->image.security, id);
-    if (secret == NULL || token == NULL) return false;
-
-    uint8_t hmac[TOKEN_HMAC_SIZE];
-    crypto_hmac(CRYPTO_SHA_512, slice_of_text(secret), id, hmac);
-    size_t size = base64_encode(BASE64_STANDARD, slice_of(hmac, sizeof hmac), l->password);
-    crypto_wipe(hmac, sizeof hmac);
-    out->password = slice_of(l->password, size);
-    out->expiry_ms = token->expiry_ms < token->max_ms ? token->expiry_ms : token->max_ms;
-    if (out->expiry_ms == 0) out->expiry_ms = -1; /* 0 would mean never. */
-
-    /* An owner of another type must not become the user of that name. */
-    size_t prefix = strlen(USER_PREFIX);
-    if (token->owner.size > prefix && memcmp(token->owner.data, USER_PREFIX, prefix) == 0)
-        out->owner = slice_of(token->owner.data + prefix, token->owner.size - prefix);
-    return true;
-}
-
 bool credentials_are_current(const struct shard *s)
 {
     bool has_authorizer = s->options->node.security->authorizer.is_enabled;
@@ -167,23 +126,9 @@ static bool look_up(void *arg, enum sasl_mechanism m, struct slice name, bool is
 
     x->needs_image = !credentials_are_current(l->s);
     if (x->needs_image) return false;
-    return is_token ? find_token(l, name, out) : find_user(l, m, name, out);
-}
-
-/* Its inputs are the same on all brokers, outlast restarts, and are not sent before authentication.
- * The directory ID of a controller is random. No password is among them, because the salts would
- * then allow a dictionary attack on it. */
-static void make_salt_key(const struct shard *s, uint8_t out[SALT_KEY_SIZE])
-{
-    const struct meta_image_voter *lowest = NULL;
-    for (uint32_t i = 0; i < s->image.voter_count; i++) {
-        const struct meta_image_voter *voter = &s->image.voters[i];
-        if (!uuid_is_zero(voter->disk) && (lowest == NULL || voter->id < lowest->id))
-            lowest = voter;
-    }
-    struct slice disk = {0};
-    if (lowest != NULL) disk = slice_of(lowest->disk.bytes, sizeof lowest->disk.bytes);
-    crypto_hmac(CRYPTO_SHA_256, disk, slice_of_text(s->image.cluster_id), out);
+    if (!is_token) return stored_user_find(&l->s->image, m, name, out);
+    const char *secret = l->s->options->node.security->tokens.secret;
+    return stored_token_find(&l->s->image, secret, name, l->password, out);
 }
 
 /* ---- A step. ---- */
@@ -217,8 +162,8 @@ void credentials_step(struct shard *s, struct exchange *x, struct slice token)
 {
     CHECK(x->underived == NULL);
 
-    uint8_t salt_key[SALT_KEY_SIZE];
-    make_salt_key(s, salt_key);
+    uint8_t salt_key[STORED_SALT_KEY_SIZE];
+    stored_salt_key(&s->image, salt_key);
     struct lookup lookup = {.s = s, .x = x};
     struct sasl_server_context context = {.wall_ms = env_wall_ms(s->env),
                                           .lookup = look_up,

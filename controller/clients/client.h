@@ -1,0 +1,117 @@
+/* client.h -- a connection that uses Kafka's protocol, and the responses to it.
+ *
+ * All functions run on the controller's thread. None of them frees a connection.
+ *
+ *   READY --a request that waits for a decision, a job or keys--> WAITING --its response--> READY
+ *   READY or WAITING --client_close()--> CLOSING
+ *
+ *   (1) A client has at most one request in progress, so its responses are in order.
+ *   (2) Its connection is not read while it has one, or while frames are queued.
+ */
+#ifndef CONTROLLER_CLIENTS_CLIENT_H
+#define CONTROLLER_CLIENTS_CLIENT_H
+
+#include "controller/internal.h"
+#include "proto/kafka_frame.h"
+
+#define CLIENT_LOGIN_JOBS_MAX 2
+
+enum client_state { CLIENT_READY, CLIENT_WAITING, CLIENT_CLOSING };
+
+enum login_wait { LOGIN_NOT_WAITING, LOGIN_WAITS_FOR_JOB, LOGIN_IN_JOB, LOGIN_WAITS_FOR_KEYS };
+
+/* A SASL exchange, from its handshake on. */
+struct login {
+    struct job job;        /* First. */
+    struct client *client; /* NULL: it was closed during the job. */
+    struct sasl_server session;
+    enum sasl_mechanism mechanism;
+    enum login_wait wait;
+    bool is_raw; /* After SaslHandshake version 0, the frames are tokens without a header. */
+    bool has_waited_for_keys;
+    bool is_reported; /* Its failure is in the log. */
+};
+
+struct queued_frame {
+    STAILQ_ENTRY(queued_frame) link;
+    struct buf *frame;
+};
+
+struct client {
+    TAILQ_ENTRY(client) link;
+    struct conn *conn;
+    enum client_state state;
+    uint64_t resume_ms; /* Nothing happens before this. */
+    bool is_paused;
+    bool is_admitted; /* It has logged in, or need not; it counts against the limit on clients. */
+
+    STAILQ_HEAD(, queued_frame) queue;
+    uint64_t queued_bytes;
+    struct buf *frame; /* The request in progress; `header` and `body` point into it. */
+    struct kafka_request_header header;
+    struct slice body;
+    struct buf *last_response; /* CLIENT_CLOSING: sent at `resume_ms`. */
+    uint64_t versions_count;   /* ApiVersions requests in a supported version. */
+    uint64_t request_count;    /* All requests but those and the ones of SASL. */
+    uint32_t early_count;      /* ApiVersions requests before the login. */
+
+    struct login *login;
+    enum rpc_origin origin;
+    enum sasl_mechanism mechanism;
+    uint64_t expiry_ms; /* Of the session; ENV_NEVER: it does not end. */
+    uint64_t reauthentication_allowed_ms;
+};
+
+struct clients {
+    TAILQ_HEAD(, client) all; /* The one that was served longest ago is first. */
+    bool has_grown;           /* A frame or a response was queued since the memory was checked. */
+    bool was_current;         /* The image has been current since the start, ... */
+    uint64_t current_ms;      /* ... and last at this time. */
+    struct login *jobs[CLIENT_LOGIN_JOBS_MAX];
+    struct signing_keys *signing_keys;
+    struct log_limit log_limit;
+};
+
+void client_open(struct controller *c, struct conn *conn);
+
+/* Frees conn->client. NULL is allowed. */
+void client_release(struct controller *c, struct conn *conn);
+
+/* Takes an RPC_ADMIN_REPLY, with its length, and responds to the request in progress. */
+void client_on_reply(struct controller *c, struct client *client, struct slice reply);
+
+/* Encodes the response to the request in progress. */
+struct buf *client_encode(const struct client *client, const void *response);
+
+/* Ends the request in progress with `frame`, and takes its reference. */
+void client_send(struct controller *c, struct client *client, struct buf *frame);
+
+/* Ends the request in progress with an error for all of it. */
+void client_fail(struct controller *c, struct client *client, int16_t error);
+
+/* Closes the connection after `delay_ms` and `response`, which may be NULL. */
+void client_close(struct controller *c, struct client *client, struct buf *response,
+                  uint32_t delay_ms);
+
+/* Wipes and frees client->login, or leaves that to its job. */
+void client_end_login(struct client *client);
+void client_free_login(struct login *login);
+
+/* Logs a line about the connection, unless there are too many. */
+void client_warn(struct controller *c, const struct conn *conn, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
+
+/* The message of NOT_CONTROLLER. */
+#define CLIENT_MESSAGE_SIZE 128
+struct slice client_not_active(const struct controller *c, char out[CLIENT_MESSAGE_SIZE]);
+
+/* The image for ACLs and credentials. */
+static inline const struct meta_image *client_image(const struct controller *c)
+{
+    return c->is_leading ? decision_image(c) : &c->committed;
+}
+
+/* Returns false if that image may be too old for them. */
+bool client_image_is_recent(const struct controller *c);
+
+#endif

@@ -1,0 +1,34 @@
+/* login.h -- authenticates a Kafka client on a controller's listener, on the controller's thread.
+ *
+ *   ApiVersions --> SaslHandshake --> SaslAuthenticate, until it is done --> other requests
+ *
+ * The mechanisms and their users are those of a broker's listener: PLAIN has the users of the JAAS
+ * entry, and SCRAM those of the metadata. A login here never makes a connection a node's.
+ *
+ *   (1) On a listener with SASL, no other request is served before a login or after its expiry.
+ *   (2) Hashes of passwords and signatures are computed in jobs, two at a time.
+ */
+#ifndef CONTROLLER_CLIENTS_LOGIN_H
+#define CONTROLLER_CLIENTS_LOGIN_H
+
+#include "controller/clients/client.h"
+
+/* Audits the certificate of a new client, or refuses it. */
+void login_on_opened(struct controller *c, struct client *client);
+
+/* Takes the frame in progress if it is a token without a header. */
+bool login_takes_token(struct controller *c, struct client *client);
+
+/* Takes the request in progress if it belongs to SASL, or if the client may not send it. */
+bool login_takes_request(struct controller *c, struct client *client);
+
+/* Returns true if the client has logged in, or need not. */
+bool login_is_done(const struct client *client);
+
+/* Submits the jobs that wait. */
+void logins_run(struct controller *c);
+
+/* For JOB_LOGIN and JOB_SIGNING_KEYS. */
+void logins_on_job(struct controller *c, struct job *job);
+
+#endif

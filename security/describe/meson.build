@@ -1,0 +1,3 @@
+security_sources += files(
+  'acls.c', 'cluster.c', 'configs.c', 'credentials.c', 'loggers.c', 'reassignments.c', 'tokens.c',
+)

@@ -1,0 +1,59 @@
+#include "security/sasl/stored_users.h"
+
+#include <string.h>
+
+#define USER_PREFIX "User:"
+
+bool stored_user_find(const struct meta_image *image, enum sasl_mechanism m, struct slice name,
+                      struct sasl_credential *out)
+{
+    int8_t number = m == SASL_SCRAM_SHA_256 ? META_SCRAM_SHA_256 : META_SCRAM_SHA_512;
+    const struct meta_scram *stored = meta_scram_find(&image->security, name, number);
+    uint32_t size = scram_key_size(m);
+    if (stored == NULL || stored->stored_key.size != size || stored->server_key.size != size)
+        return false;
+
+    out->salt = stored->salt;
+    out->iterations = (uint32_t)stored->iterations;
+    out->keys.size = size;
+    memcpy(out->keys.stored_key, stored->stored_key.data, size);
+    memcpy(out->keys.server_key, stored->server_key.data, size);
+    return true;
+}
+
+bool stored_token_find(const struct meta_image *image, const char *secret, struct slice id,
+                       char password[STORED_PASSWORD_SIZE], struct sasl_credential *out)
+{
+    const struct meta_token *token = meta_token_find(&image->security, id);
+    if (secret == NULL || token == NULL) return false;
+
+    uint8_t hmac[STORED_HMAC_SIZE];
+    crypto_hmac(CRYPTO_SHA_512, slice_of_text(secret), id, hmac);
+    size_t size = base64_encode(BASE64_STANDARD, slice_of(hmac, sizeof hmac), password);
+    crypto_wipe(hmac, sizeof hmac);
+    out->password = slice_of(password, size);
+    out->expiry_ms = token->expiry_ms < token->max_ms ? token->expiry_ms : token->max_ms;
+    if (out->expiry_ms == 0) out->expiry_ms = -1; /* 0 would mean never. */
+
+    /* An owner of another type must not become the user of that name. */
+    size_t prefix = strlen(USER_PREFIX);
+    if (token->owner.size > prefix && memcmp(token->owner.data, USER_PREFIX, prefix) == 0)
+        out->owner = slice_of(token->owner.data + prefix, token->owner.size - prefix);
+    return true;
+}
+
+/* Its inputs are the same on all nodes, outlast restarts, and are not sent before authentication.
+ * The directory ID of a controller is random. No password is among them, because the salts would
+ * then allow a dictionary attack on it. */
+void stored_salt_key(const struct meta_image *image, uint8_t out[STORED_SALT_KEY_SIZE])
+{
+    const struct meta_image_voter *lowest = NULL;
+    for (uint32_t i = 0; i < image->voter_count; i++) {
+        const struct meta_image_voter *voter = &image->voters[i];
+        if (!uuid_is_zero(voter->disk) && (lowest == NULL || voter->id < lowest->id))
+            lowest = voter;
+    }
+    struct slice disk = {0};
+    if (lowest != NULL) disk = slice_of(lowest->disk.bytes, sizeof lowest->disk.bytes);
+    crypto_hmac(CRYPTO_SHA_256, disk, slice_of_text(image->cluster_id), out);
+}
