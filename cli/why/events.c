@@ -100,6 +100,19 @@ json_t *events_request(struct why_report *r, struct events_filter filter)
     return events;
 }
 
+json_t *events_of_node(struct why_report *r, const char *kind, int32_t node_id)
+{
+    json_t *events = events_request(
+        r, (struct events_filter){
+               .kind = kind, .partition = ANY_NUMBER, .node_id = node_id, .limit = EVENTS_ALL});
+    /* The filter also matches events of other nodes that affect this one. */
+    for (size_t i = json_array_size(events); i-- > 0;) {
+        if (number_in(json_array_get(events, i), "node_id") != node_id)
+            json_array_remove(events, i);
+    }
+    return events;
+}
+
 const json_t *events_with_state(const json_t *events, const char *state)
 {
     for (size_t i = 0; i < json_array_size(events); i++) {

@@ -19,6 +19,9 @@ struct events_filter {
  * has the reason, and later calls do not ask again. */
 json_t *events_request(struct why_report *r, struct events_filter filter);
 
+/* Requests the events in which the node itself changed its state; as events_request(). */
+json_t *events_of_node(struct why_report *r, const char *kind, int32_t node_id);
+
 /* Returns the newest event with that node_state, or NULL. */
 const json_t *events_with_state(const json_t *events, const char *state);
 

@@ -41,7 +41,7 @@ static const json_t *state_event(const json_t *broker, const json_t *events)
 static json_t *explain_state(struct why_report *r, const json_t *broker)
 {
     char since[WHEN_SIZE];
-    json_t *events = request_events(r, "broker", (int32_t)number_in(broker, "id"), EVENTS_ALL);
+    json_t *events = events_of_node(r, "broker", (int32_t)number_in(broker, "id"));
     const json_t *event = state_event(broker, events);
     const json_t *stop = events_with_state(events, "stopping");
     why_say(r, "Broker %lld is %s%s.", number_in(broker, "id"), broker_state_name(broker),
@@ -149,7 +149,7 @@ static void explain_quorum(struct why_report *r,
                            const struct describe_quorum_response_partition *quorum)
 {
     char since[WHEN_SIZE];
-    json_t *events = request_events(r, "controller", quorum->leader_id, EVENTS_ALL);
+    json_t *events = events_of_node(r, "controller", quorum->leader_id);
     const json_t *event = events_with_state(events, "active");
     if (number_in(event, "term") != quorum->leader_epoch) event = NULL;
     why_say(r, "Controller %d is active%s, in term %d.", quorum->leader_id,

@@ -139,6 +139,16 @@ static const json_t *find_election(const struct subject *s)
     return NULL;
 }
 
+/* A leader is not called unchanged if the events know of another one. */
+static const char *leader_since(const struct subject *s, const json_t *event, char out[WHEN_SIZE])
+{
+    for (size_t i = 0; i < json_array_size(s->events) && event == NULL; i++) {
+        const json_t *c = change_of(json_array_get(s->events, i));
+        if (c != NULL && number_in(c, "leader") != s->leader) return "";
+    }
+    return why_since(s->r, event, out);
+}
+
 static const json_t *find_departure(const struct subject *s, json_int_t id)
 {
     for (size_t i = 0; i < json_array_size(s->events); i++) {
@@ -172,7 +182,7 @@ static void explain_leaderless(struct subject *s, const json_t *event)
 {
     char since[WHEN_SIZE], ids[IDS_SIZE];
     struct why_report *r = s->r;
-    why_say(r, "%s/%lld has no leader%s.", s->topic, s->number, why_since(r, event, since));
+    why_say(r, "%s/%lld has no leader%s.", s->topic, s->number, leader_since(s, event, since));
     why_cause(r, event);
     if (count_in(s->row, "isr") > 0) {
         why_say(r, "Its leader is a broker without the listener that this command uses.");
@@ -198,7 +208,7 @@ static void explain_election(struct subject *s, const json_t *event)
     char since[WHEN_SIZE];
     const json_t *c = change_of(event);
     why_say(s->r, "Broker %lld leads %s/%lld%s.", s->leader, s->topic, s->number,
-            why_since(s->r, event, since));
+            leader_since(s, event, since));
     why_cause(s->r, event);
     if (c == NULL || number_in(c, "leader_before") < 0) return;
 
@@ -241,10 +251,7 @@ static void explain_preference(struct subject *s)
 static void explain_fence(struct subject *s, json_int_t id, const json_t *departure)
 {
     char when[WHEN_SIZE];
-    json_t *events = events_request(s->r, (struct events_filter){.kind = "broker",
-                                                                 .partition = ANY_NUMBER,
-                                                                 .node_id = (int32_t)id,
-                                                                 .limit = EVENTS_ALL});
+    json_t *events = events_of_node(s->r, "broker", (int32_t)id);
     const json_t *fence = events_with_state(events, "fenced");
     if (fence != NULL && number_in(fence, "index") > number_in(departure, "index"))
         why_say(s->r, "  At %s: %s", why_when(s->r, number_in(fence, "wall_ms"), when),

@@ -259,10 +259,7 @@ int history_query(struct history_store *s, const struct acl_request *access,
                       .arena = arena,
                       .kind = -1,
                       .limit = request->limit <= 0 ? HISTORY_LIMIT_DEFAULT : request->limit};
-    *response =
-        (struct describe_events_response){.last_index = (int64_t)s->index,
-                                          .wall_ms = wall_ms,
-                                          .oldest_ms = s->oldest_ms != 0 ? s->oldest_ms : wall_ms};
+    *response = (struct describe_events_response){0};
     const char *mistake = find_mistake(&q);
     if (mistake != NULL) {
         response->error_code = KAFKA_INVALID_REQUEST;
@@ -283,6 +280,9 @@ int history_query(struct history_store *s, const struct acl_request *access,
     else
         search_all(&q);
     free(q.found);
+    response->last_index = (int64_t)s->index;
+    response->wall_ms = wall_ms;
+    response->oldest_ms = s->oldest_ms != 0 ? s->oldest_ms : wall_ms;
     response->events = (struct array){.items = q.events, .count = q.count};
     return 0;
 }
