@@ -53,7 +53,7 @@ function groupPartitionsCard(group) {
     : row.live.leader < 0 ? state("bad", "No leader")
     : row.start > row.offset ? state("bad", "Unread records deleted")
     : isHeldBack(row) ? state("warn", `Transaction open at ${number(row.stable)}`)
-    : row.lag > 0 && row.stillMs >= COMMIT_PAUSE_MS ? state("warn", `No commit for ${duration(row.stillMs)}`)
+    : row.lag > 0 && !row.hasOnlyMarkers && row.stillMs >= COMMIT_PAUSE_MS ? state("warn", `No commit for ${duration(row.stillMs)}`)
     : row.offset == null ? muted("No committed offset") : null);
   const rows = group.rows ?? [];
   return card("Partitions", h("div.tools", searchBox("Filter by topic/partition")), table({

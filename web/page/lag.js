@@ -92,7 +92,8 @@ async function loadTimestamps(rows, problems) {
   }, TIMESTAMPS_PER_REQUEST);
   for (const row of rows) {
     const timestamp = timestampCache.get(timestampKey(row));
-    row.lagMs = timestamp != null ? Math.max(0, now() - timestamp) : withoutRecord.has(timestampKey(row)) ? 0 : null;
+    row.hasOnlyMarkers = withoutRecord.has(timestampKey(row));
+    row.lagMs = timestamp != null ? Math.max(0, now() - timestamp) : row.hasOnlyMarkers ? 0 : null;
   }
 }
 

@@ -76,7 +76,7 @@ function memberCauses(group, rates) {
     const { rebalance } = group;
     return [lagCause("warn", "Rebalancing", rebalance ? `It began ${duration(now() - rebalance.at)} ago: ${rebalance.cause}.` : "Partitions are being assigned.")];
   }
-  const behind = group.rows.filter(row => row.lag > 0);
+  const behind = group.rows.filter(row => row.lag > 0 && !row.hasOnlyMarkers);
   if (behind.length === 0) return [];
   // Consumers that assign partitions to themselves commit without being members.
   if (group.state === "Empty" && !rates?.committed) {
@@ -103,5 +103,5 @@ function explainLag(group) {
   if (causes.length > 0) return problems.length > 0 ? problems : causes;
   if (group.isLagPartial) return [lagCause("info", "Unknown", "The end offsets of some partitions are not available.")];
   if (group.lag == null) return [lagCause("info", "No committed offsets", "The lag is known once the group commits an offset.")];
-  return [lagCause("good", "Up to date", "The group has committed all records.")];
+  return [lagCause("good", "Up to date", `The group has committed all records.${group.lag > 0 ? " The lag consists of transaction markers." : ""}`)];
 }

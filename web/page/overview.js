@@ -92,7 +92,8 @@ function controllersCard(quorum) {
 
 function laggingCard() {
   return card("Groups that lag most", anchor(["groups"], {}, "All groups"), loaded(useGroups(5000), ({ groups, problems }) => {
-    const rows = groups.filter(g => g.lag > 0 || g.causes[0].level === "bad").sort((a, b) => b.lag - a.lag).slice(0, 5);
+    const isBlocked = g => g.causes[0].level === "bad"; // Its lag may be unknown.
+    const rows = groups.filter(g => g.lag > 0 || isBlocked(g)).sort((a, b) => isBlocked(b) - isBlocked(a) || b.lag - a.lag).slice(0, 5);
     const none = problems.length > 0 ? "No lag was found."
       : groups.length === 0 ? `There are no groups${session.login === "none" ? "" : " on which you have Describe"}.` : "No group lags.";
     return table({ label: "Groups that lag most", rows, keyOf: g => g.id, prefix: "lagging-", none, columns: [

@@ -1,6 +1,6 @@
 // records.js -- the records of a partition. They are read once, not polled, and no offset is committed.
 
-const RECORDS_SHOWN = 25, VALUE_BYTES = 1024, ONE_VALUE_BYTES = 1 << 20;
+const RECORDS_SHOWN = 25, VALUE_BYTES = 512, ONE_VALUE_BYTES = 1 << 20;
 const FORMATS = [["", "Text"], ["json", "JSON"], ["hex", "Hex"]];
 
 function hexDump(data) {
@@ -41,7 +41,7 @@ function decodeField(base64, size, format) {
   } catch {
     // Not text.
   }
-  return { text: hexDump(data), isCut, isHex: true };
+  return { text: hexDump(data), isCut };
 }
 
 const decodedFields = new WeakMap(); // By record or header, so that a drawing does not decode them again.
@@ -52,8 +52,8 @@ function recordField(owner, name, format) {
   if (!decodedFields.has(owner)) decodedFields.set(owner, new Map());
   const decoded = decodedFields.get(owner), key = `${name} ${format}`;
   if (!decoded.has(key)) decoded.set(key, decodeField(owner[name], owner[`${name}_size`], format));
-  const { text, isCut, isHex } = decoded.get(key);
-  return h("pre", { class: isHex && "hex" }, text, isCut && muted(" \u2026"));
+  const { text, isCut } = decoded.get(key);
+  return h("pre", text, isCut && muted(" \u2026"));
 }
 
 function valueCell(record, format, isAlone) {
@@ -98,7 +98,7 @@ function seekForm(topic, partition) {
   const clear = other => event => (event.target.form.elements[other].value = "");
   const time = naturalNumber(route.query.time);
   return h("form.tools.seek", { onsubmit, "aria-label": "Position" },
-    h("label.field", h("span", `Partition (0\u2013${topic.partitions.length - 1})`),
+    h("label.field", h("span", "Partition", topic.partitions.length > 1 && ` (0\u2013${topic.partitions.length - 1})`),
       h("input", { type: "number", name: "partition", min: 0, max: topic.partitions.length - 1, required: true, value: partition })),
     h("label.field", h("span", "From offset"),
       h("input", { type: "number", name: "offset", min: 0, value: route.query.offset ?? "", oninput: clear("time") })),
@@ -138,7 +138,7 @@ function recordsCard(topic) {
       { title: "Time", cell: r => dateTime(r.timestamp) },
       { title: "Key", class: "key", cell: r => (r.control ? muted(UNKNOWN) : recordField(r, "key", format)) },
       { title: "Value", class: "value", cell: r => valueCell(r, format, position.isAlone) },
-      unsorted(numberColumn("Size", r => r.value_size, bytes)),
+      unsorted(numberColumn("Size", r => (r.value == null ? null : r.value_size), bytes)),
     ],
   })));
 }

@@ -39,6 +39,8 @@ function use(key, load, { everyMs = 2000, followsMetadata = false } = {}) {
 function isDue(resource, time) {
   if (resource.endedAt === -Infinity) return true;
   if (link.isPaused) return false;
+  // Otherwise the requests would go to the leaders that the change has just replaced.
+  if (resource.followsMetadata && resources.get("cluster")?.isLoading) return false;
   const idleMs = time - resource.endedAt;
   if (resource.followsMetadata && resource.startedAt < link.changedAt) return idleMs >= Math.min(resource.tookMs, 2000);
   const settledAt = link.changedAt + SETTLE_MS;
