@@ -101,7 +101,8 @@ function eventsView() {
   return [
     heading("Events"),
     card("Changes of the cluster, newest first", h("div.tools", searchBox("Filter by text"), choice("Kind", "kind", EVENT_KINDS)),
-      scope.length > 0 && notice("info", "Only events of ", scope.map((part, i) => [i > 0 && " and ", part]), ". ", anchor(["events"], {}, "Show all")),
+      scope.length > 0 && notice("info", "Only events of ", scope.map((part, i) => [i > 0 && " and ", part]), ". ",
+        anchor(["events"], {}, "Show all")),
       loaded(resource, ({ events, oldest_ms: oldest }) => {
         const matching = events.filter(event => matchesSearch(`${event.summary} ${event.cause}`));
         const end = events.length >= EVENTS_MAX ? `The page has the newest ${EVENTS_MAX} events. Choose a kind, a topic or a broker for older ones.`

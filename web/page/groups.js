@@ -65,7 +65,8 @@ function groupPartitionsCard(group) {
       numberColumn("Lag", row => row.lag, number, LAG_HELP),
       numberColumn("Behind by", row => row.lagMs, duration, BEHIND_HELP),
       { title: "Committed", isNumber: true, cell: row => (row.lag > 0
-        ? h("a", { href: href(["topics", row.topic, "records"], { partition: row.partition, offset: row.offset }), title: "Show the first unread records" }, number(row.offset))
+        ? h("a", { href: href(["topics", row.topic, "records"], { partition: row.partition, offset: row.offset }),
+          title: "Show the first unread records" }, number(row.offset))
         : number(row.offset)) },
       unsorted(numberColumn("End offset", row => row.end)),
       { title: "Client", class: "name", cell: row => (row.member ? h("span", { title: row.member.id }, named(row.member.client)) : muted("none")) },
@@ -81,7 +82,8 @@ function membersCard(group) {
     columns: [
       { title: "Client", class: "name", cell: m => named(m.client), sortBy: m => `${m.client} ${m.id}` },
       { title: "Host", cell: m => named(m.host) },
-      { title: "Member ID", class: "name", cell: m => [h("code", named(m.id)), m.instance != null && h("div.muted", "instance ", named(m.instance))] },
+      { title: "Member ID", class: "name", cell: m => [h("code", named(m.id)),
+        m.instance != null && h("div.muted", "instance ", named(m.instance))] },
       { title: "Assignment", class: "name", cell: m => (m.assignment.length === 0 ? muted("none")
         : m.assignment.map(({ topic, partitions }) => h("div", topicLink(topic), ` ${ranges(partitions)}`))) },
       numberColumn("Lag", m => (lags.get(m)?.some(row => row.lag != null) ? sum(lags.get(m), row => row.lag) : null)),

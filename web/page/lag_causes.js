@@ -74,7 +74,8 @@ function speedCause(group, rates) {
 function memberCauses(group, rates) {
   if (REBALANCING.includes(group.state)) {
     const { rebalance } = group;
-    return [lagCause("warn", "Rebalancing", rebalance ? `It began ${duration(now() - rebalance.at)} ago: ${rebalance.cause}.` : "Partitions are being assigned.")];
+    return [lagCause("warn", "Rebalancing",
+      rebalance ? `It began ${duration(now() - rebalance.at)} ago: ${rebalance.cause}.` : "Partitions are being assigned.")];
   }
   const behind = group.rows.filter(row => row.lag > 0 && !row.hasOnlyMarkers);
   if (behind.length === 0) return [];

@@ -41,7 +41,8 @@ function loginForm(key, action, ...fields) {
 
 function loginView() {
   if (session.login === "unavailable") {
-    return h("section.card.login", h("h1", "No login is possible here"), notice("warn", sentence(session.login_problem ?? "the cluster needs a login")));
+    return h("section.card.login", h("h1", "No login is possible here"),
+      notice("warn", sentence(session.login_problem ?? "the cluster needs a login")));
   }
   const mechanisms = session.mechanisms ?? [];
   const hasTokens = mechanisms.includes("OAUTHBEARER"), hasPasswords = !hasTokens || mechanisms.length > 1;

@@ -33,7 +33,8 @@ function findings(cluster, quorum, directories) {
   return [
     hasLostQuorum(quorum) && ["bad", "No active controller responds: partitions cannot fail over, and the states below may be out of date"],
     partitions("bad", sum(cluster.topics, t => t.leaderless), "has no leader", "have no leader", "leaderless"),
-    partitions("bad", sum(cluster.partitions, p => isBelowMinimum(p, minimum)), "is below min.insync.replicas", "are below min.insync.replicas", "under-replicated"),
+    partitions("bad", sum(cluster.partitions, p => isBelowMinimum(p, minimum)),
+      "is below min.insync.replicas", "are below min.insync.replicas", "under-replicated"),
     disks("offline"), disks("full"), ...brokerFindings(cluster),
     silent.length > 0 && ["warn", `${silent.length === 1 ? "Controller" : "Controllers"} ${some(silent.map(c => c.id))} `
       + `${silent.length === 1 ? "does" : "do"} not respond`],

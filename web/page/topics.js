@@ -81,7 +81,8 @@ function movesOf(events = []) {
 function leaderCell(p, move) {
   return [
     p.leader < 0 ? state("bad", "No leader") : brokerLink(p.leader),
-    move && now() - move.at < MOVE_SHOWN_MS && [" ", h("span.move", { title: move.cause }, move.from < 0 ? "elected " : `moved from ${move.from}, `, ago(move.at))],
+    move && now() - move.at < MOVE_SHOWN_MS && [" ", h("span.move", { title: move.cause },
+      move.from < 0 ? "elected " : `${p.leader < 0 ? "was" : "moved from"} ${move.from}, `, ago(move.at))],
   ];
 }
 
@@ -103,7 +104,8 @@ function partitionsCard(title, partitions, { topic, moves, reassignments } = {})
   const content = table({
     label: "Partitions", rows, keyOf: p => p.key, none: "No partition matches.",
     classOf: p => now() - moveOf(p)?.at < MOVE_MARKED_MS && "moved",
-    sortKeys: { Partition: p => (topic ? p.partition : p.key), Leader: p => p.leader, State: p => (p.leader < 0 ? -1e6 : p.isr.length - p.replicas.length) },
+    sortKeys: { Partition: p => (topic ? p.partition : p.key), Leader: p => p.leader,
+      State: p => (p.leader < 0 ? -1e6 : p.isr.length - p.replicas.length) },
     columns: shown => {
       details = usePartitionDetails(shown);
       const column = (name, valueOf, format, help) => ({ title: name, isNumber: true, help, cell: p => format(valueOf(p)) });

@@ -75,7 +75,9 @@ function transactionAdvice(t) {
   if (t.status === "hanging" && !t.owner && session.login !== "none") {
     return [state("warn", "It is hanging, or you need Describe on its transactional ID. To check:"), h("code.command", "jackdaw txn hanging")];
   }
-  if (t.status === "hanging") return [state("bad", "Hanging: no coordinator will end it. To abort it:"), abortCommand(`--start-offset ${t.start} `, t.key)];
+  if (t.status === "hanging") {
+    return [state("bad", "Hanging: no coordinator will end it. To abort it:"), abortCommand(`--start-offset ${t.start} `, t.key)];
+  }
   if (t.owner.transaction_state !== "Ongoing") return state("info", `${t.owner.transaction_state}: it ends when the partition accepts the marker.`);
   const left = duration(t.since + t.owner.transaction_timeout_ms - now()), command = abortCommand("", t.owner.transactional_id);
   return [state("info", `Times out in ${left}.`, command && " To abort it now and fence its producer:"), command];

@@ -91,7 +91,8 @@ function problemNotices(problems = [], prefix = "Incomplete") {
 function loaded(resource, content) {
   const { data, failure } = resource;
   if (data === undefined && !failure) return h("p.empty.loading", "Loading\u2026");
-  if (data === undefined) return failure.isDenied ? notice("info", sentence(failure.message)) : notice("warn", sentence(`not available: ${failure.message}`));
+  if (failure?.isDenied) return notice("info", sentence(failure.message));
+  if (data === undefined) return notice("warn", sentence(`not available: ${failure.message}`));
   return [
     failure && !link.failure && notice("warn", `Not updated since ${clock(resource.loadedAt)}: ${failure.message}.`),
     !link.failure && problemNotices(data.problems),
