@@ -43,8 +43,9 @@ class Prometheus:
             print("-- the end of the log of Prometheus", *(self.dir / "log").read_text().splitlines()[-20:], sep="\n")
 
     def get(self, path, **parameters):
+        url = f"http://{self.address}/api/v1/{path}?{urllib.parse.urlencode(parameters)}"
         try:
-            with urllib.request.urlopen(f"http://{self.address}/api/v1/{path}?{urllib.parse.urlencode(parameters)}", timeout=30) as response:
+            with urllib.request.urlopen(url, timeout=30) as response:
                 return json.load(response)["data"]
         except urllib.error.HTTPError as e:
             raise AssertionError(f"{path} {parameters}: {e.read().decode()}") from None
