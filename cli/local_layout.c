@@ -156,6 +156,7 @@ static void listener_address(const char *listeners, char out[LOCAL_ADDRESS_SIZE]
     for (size_t i = 0; i < parts.count; i++) {
         const char *at = strstr(parts.items[i], "://");
         if (at == NULL || strncmp(parts.items[i], "INTERNAL:", 9) == 0) continue;
+        if (strncmp(parts.items[i], "https:", 6) == 0) continue; /* Health checks use HTTP. */
         snprintf(out, LOCAL_ADDRESS_SIZE, "%.*s", LOCAL_ADDRESS_SIZE - 1, at + 3);
         break;
     }

@@ -6,8 +6,11 @@
 #
 # The service "secrets" creates the CA, the certificates and the password of admin at the first start. They exist only in volumes.
 # A client on the host uses 127.0.0.1:9092 (EXTERNAL), a client in the network broker-1:19092 (NETWORK).
+# The page is at https://127.0.0.1:9640/, with a certificate of that CA. This prints the password of admin:
 #
-# JACKDAW_PORT_1, _2 and _3 set the host ports. JACKDAW_NETWORK sets the network name.
+#   docker compose run --rm admin grep password /secrets/admin/client.properties
+#
+# JACKDAW_PORT_1, _2, _3 and JACKDAW_PORT_PAGE set the host ports. JACKDAW_NETWORK sets the network name.
 
 x-node: &node
   image: jackdaw:local
@@ -120,9 +123,11 @@ services:
     <<: *node
     ports:
       - "127.0.0.1:${JACKDAW_PORT_1:-9092}:9092"
+      - "127.0.0.1:${JACKDAW_PORT_PAGE:-9640}:9643"
     environment:
       <<: *broker-keys
       KAFKA_NODE_ID: 1
+      KAFKA_HTTP_LISTENERS: http://0.0.0.0:9640,https://0.0.0.0:9643
       KAFKA_ADVERTISED_LISTENERS: INTERNAL://broker-1:29092,NETWORK://broker-1:19092,EXTERNAL://127.0.0.1:${JACKDAW_PORT_1:-9092}
     volumes:
       - broker-1-data:/var/lib/jackdaw/data

@@ -3,8 +3,9 @@
 #   docker compose -f deploy/compose.yaml up -d --build --wait
 #   kcat -b 127.0.0.1:9092,127.0.0.1:9093,127.0.0.1:9094 -L        a client on the host: EXTERNAL
 #   a client in the network "jackdaw": broker-1:29092,...          INTERNAL
+#   http://127.0.0.1:9640/                                         the page
 #
-# JACKDAW_PORT_1, _2 and _3 set the host ports. JACKDAW_NETWORK sets the network name.
+# JACKDAW_PORT_1, _2, _3 and JACKDAW_PORT_PAGE set the host ports. JACKDAW_NETWORK sets the network name.
 
 x-node: &node
   image: jackdaw:local
@@ -80,6 +81,7 @@ services:
     <<: *broker
     ports:
       - "127.0.0.1:${JACKDAW_PORT_1:-9092}:9092"
+      - "127.0.0.1:${JACKDAW_PORT_PAGE:-9640}:9640"
     environment:
       <<: *broker-keys
       KAFKA_NODE_ID: 1

@@ -49,6 +49,7 @@ static void aim(struct web *w, struct call *c, int32_t node)
     c->tried[c->try_count++] = node;
     c->tried_ms = env_now_ms(w->env);
     c->is_sent = false;
+    c->was_repeated = false;
     w->is_dirty = true;
 }
 
@@ -146,6 +147,17 @@ void web_call_on_lost(struct web *w, struct exchange *x, const struct peer *p, c
     give_up_target(w, x, 502, text);
 }
 
+static void send_or_wait(struct web *w, struct exchange *x, const struct web_broker *b)
+{
+    if (web_peers_send_idle(w, x, b->id)) return;
+
+    if (b->failed_until_ms > env_now_ms(w->env)) {
+        give_up_target(w, x, 502, b->failure);
+    } else {
+        web_peers_add(w, x, b->id);
+    }
+}
+
 static void run_call(struct web *w, struct exchange *x)
 {
     struct call *c = &x->call;
@@ -153,24 +165,22 @@ static void run_call(struct web *w, struct exchange *x)
     int32_t node = target_of(c);
     const struct web_broker *b = web_broker_of(w, node);
     bool is_login = !x->session->is_verified;
-    bool is_given_up = b != NULL && b->is_fenced && !is_login && waited_ms >= FENCED_MS;
     char text[WEB_TEXT_SIZE];
-    if (b == NULL) {
+    if (x->deadline_ms <= now_ms) {
+        (void)snprintf(text, sizeof text, "broker %d does not answer", node);
+        web_call_fail(w, x, 504, text);
+    } else if (b == NULL) {
         (void)snprintf(text, sizeof text, "broker %d is not registered", node);
         give_up_target(w, x, 404, text);
-    } else if (x->deadline_ms <= now_ms || is_given_up) {
-        (void)snprintf(text, sizeof text, "broker %d %sdoes not answer", node,
-                       b->is_fenced ? "is fenced and " : "");
-        if (x->deadline_ms > now_ms) give_up_target(w, x, 504, text);
-    } else if (!c->is_sent && b->failed_until_ms > now_ms) {
-        give_up_target(w, x, 502, b->failure);
+    } else if (b->is_fenced && !is_login && waited_ms >= FENCED_MS) {
+        (void)snprintf(text, sizeof text, "broker %d is fenced and does not answer", node);
+        give_up_target(w, x, 504, text);
     } else if (waited_ms >= (is_login ? NEXT_BROKER_LOGIN_MS : NEXT_BROKER_MS) &&
                aim_at_next(w, c, false)) {
         avoid(w, node);
     } else if (!c->is_sent) {
-        web_peers_send(w, x, node);
+        send_or_wait(w, x, b);
     }
-    if (c->api != NULL && x->deadline_ms <= now_ms) web_call_fail(w, x, 504, text);
 }
 
 uint64_t web_calls_run(struct web *w)

@@ -52,6 +52,8 @@ static void answer_questions(struct web_host *h)
     uint32_t kept = 0;
     for (uint32_t i = 0; i < h->question_count; i++) {
         struct web_question *q = h->questions[i];
+        /* Writing the metrics may start timers, which only a turn reports. */
+        if (q->kind == WEB_METRICS || q->kind == WEB_METRICS_WITH_NAMES) h->deadline_ms = 0;
         if (h->answer(h->actor, q)) {
             env_give_back(h->env, &q->post);
         } else {

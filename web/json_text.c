@@ -32,6 +32,13 @@ static bool is_valid(uint32_t c, size_t size)
     return size == shortest && c <= 0x10ffff && (c < 0xd800 || c > 0xdfff);
 }
 
+static void put_escape(struct writer *out, uint32_t c)
+{
+    char text[6] = {'\\', 'u'};
+    for (int i = 0; i < 4; i++) text[5 - i] = "0123456789abcdef"[c >> (4 * i) & 0xf];
+    write_bytes(out, text, sizeof text);
+}
+
 void put_string(struct writer *out, struct slice text)
 {
     if (text.data == NULL) {
@@ -46,7 +53,7 @@ void put_string(struct writer *out, struct slice text)
         if (!is_valid(c, (size_t)(at - start))) c = REPLACEMENT;
         if (c >= ' ' && c != '"' && c != '\\' && c != REPLACEMENT) continue;
         write_bytes(out, unwritten, (size_t)(start - unwritten));
-        put_format(out, "\\u%04x", c);
+        put_escape(out, c);
         unwritten = at;
     }
     write_bytes(out, unwritten, (size_t)(end - unwritten));

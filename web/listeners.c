@@ -5,6 +5,8 @@
 #include "common/check.h"
 #include "proto/node_config.h"
 
+static const char LOOPBACK[] = "127.0.0.1";
+
 static bool is_internal(const struct web_broker *b, const struct meta_image_listener *l)
 {
     return strcmp(l->name, b->internal) == 0;
@@ -21,13 +23,21 @@ static enum web_access access_of(const struct web_rules *r, const struct meta_im
     return security_authenticates(own) ? ACCESS_CERTIFICATE : ACCESS_OPEN;
 }
 
+/* A listener at a loopback address advertises no host by default. */
+static bool is_local(const struct web_rules *r, const struct meta_image_listener *l)
+{
+    const struct listener_security *own = security_of_listener(r->security, l->name);
+    bool is_bound_here = l->host[0] == '\0' && own != NULL && own->is_served;
+    return node_host_is_loopback(is_bound_here ? own->host : l->host);
+}
+
 /* Clients use the inter-broker listener if no other one reaches as far. */
-static bool serves_clients(const struct web_broker *b, const struct meta_image_listener *l)
+static bool serves_clients(const struct web_rules *r, const struct web_broker *b,
+                           const struct meta_image_listener *l)
 {
     for (uint32_t i = 0; is_internal(b, l) && i < b->listener_count; i++) {
         const struct meta_image_listener *other = &b->listeners[i];
-        if (other == l) continue;
-        if (node_host_is_loopback(l->host) || !node_host_is_loopback(other->host)) return false;
+        if (other != l && (is_local(r, l) || !is_local(r, other))) return false;
     }
     return true;
 }
@@ -37,7 +47,7 @@ static enum web_access strictest(const struct web_rules *r, const struct web_bro
     enum web_access most = ACCESS_OPEN;
     for (uint32_t i = 0; i < b->listener_count; i++) {
         enum web_access access = access_of(r, &b->listeners[i]);
-        if (access > most && (access == ACCESS_SASL || serves_clients(b, &b->listeners[i])))
+        if (access > most && (access == ACCESS_SASL || serves_clients(r, b, &b->listeners[i])))
             most = access;
     }
     return most;
@@ -82,7 +92,7 @@ static const char *host_of(const struct web_broker *b, const struct meta_image_l
         if (other->host[0] != '\0' && (host[0] == '\0' || is_internal(b, other)))
             host = other->host;
     }
-    return host[0] != '\0' ? host : "localhost";
+    return host[0] != '\0' ? host : LOOPBACK;
 }
 
 /* Lower is better. Another broker's loopback address is usually meant for a container's host. */
@@ -101,8 +111,8 @@ static struct web_address address_of(const struct web_broker *b,
                                 .has_sasl = strstr(l->protocol, "SASL") != NULL};
 }
 
-/* This broker also reaches itself where it listens. With TLS, only the port changes: the
- * certificate has the advertised name. */
+/* This broker also reaches itself where it listens. With TLS, that comes last: the certificate
+ * may have only the advertised name. */
 static uint32_t add_own_address(const struct web_rules *r, struct web_address *out, uint32_t count)
 {
     const struct listener_security *own = security_of_listener(r->security, out[0].listener);
@@ -110,7 +120,8 @@ static uint32_t add_own_address(const struct web_rules *r, struct web_address *o
 
     struct web_address bound = out[0];
     bound.port = own->port;
-    if (!bound.has_tls) bound.host = node_host_is_any(own->host) ? "127.0.0.1" : own->host;
+    if (!bound.has_tls || node_host_is_loopback(own->host))
+        bound.host = node_host_is_any(own->host) ? LOOPBACK : own->host;
     if (bound.port == out[0].port && strcmp(bound.host, out[0].host) == 0) return count;
 
     if (bound.has_tls) {
@@ -133,7 +144,11 @@ uint32_t listeners_addresses(const struct web_rules *r, enum web_access access,
         for (uint32_t i = 0; i < b->listener_count; i++) {
             const struct meta_image_listener *l = &b->listeners[i];
             if (rank_of(b, l) != rank || access_of(r, l) != access) continue;
-            if (only == NULL || only == l) out[count++] = address_of(b, l);
+            if (only != NULL && only != l) continue;
+            struct web_address a = out[count++] = address_of(b, l);
+            if (!a.has_tls || a.host != LOOPBACK) continue;
+            a.host = "localhost"; /* A certificate may have either name. */
+            out[count++] = a;
         }
     }
     bool is_self = r->self.listener_count > 0 && b->id == r->self.id;

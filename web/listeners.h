@@ -9,7 +9,7 @@
 #include "proto/meta.h"
 #include "security/options.h"
 
-#define WEB_ADDRESSES_MAX (META_LISTENERS_MAX + 1)
+#define WEB_ADDRESSES_MAX (2 * META_LISTENERS_MAX + 1)
 
 /* What a listener asks of a client, from the least to the most. */
 enum web_access {

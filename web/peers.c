@@ -17,7 +17,7 @@
 #include "web/state.h"
 
 #define PEERS_MAX 128
-#define PEERS_PER_BROKER_MAX 3 /* Of one session. */
+#define PEERS_PER_BROKER_MAX 16 /* Of one session. Without a login, all browsers share one. */
 #define DIAL_MS 1500
 #define OPEN_MS 3000 /* Until the response to ApiVersions. */
 #define RESPONSE_MS 10000
@@ -25,6 +25,8 @@
 #define LIFETIME_MS (5u * 60 * 1000) /* A broker checks the credentials again after this time. */
 #define CERTIFICATE_MS 10000
 #define ARENA_MAX_BYTES (128u * 1024 * 1024)
+#define WARN_EACH_MS 60000
+#define NO_MECHANISM "the brokers do not offer a SASL mechanism for this login"
 #define CLIENT_ID "jackdaw-page"
 
 static bool is_opening(const struct peer *p)
@@ -122,6 +124,10 @@ static void dial(struct web *w, struct peer *p)
     const struct web_broker *b = web_broker_of(w, p->node);
     struct web_address all[WEB_ADDRESSES_MAX];
     uint32_t count = b == NULL ? 0 : listeners_addresses(&w->options->rules, w->access, b, all);
+    if (p->failure_count >= count && p->lacks_mechanism) {
+        web_session_end(w, p->session, NO_MECHANISM);
+        return;
+    }
     if (p->failure_count >= count) {
         give_up(w, p,
                 count > 0 ? p->failure
@@ -265,13 +271,11 @@ static void on_handshake(struct web *w, struct peer *p, const struct sasl_handsh
     w->mechanisms |= offered;
     if ((s->mechanisms & offered) != 0) s->mechanisms &= offered;
     if (r->error_code != KAFKA_NONE) {
-        static const char why[] = "the brokers do not offer a SASL mechanism for this login";
         if ((s->mechanisms & offered) != 0) {
-            on_refused(w, p, why);
-        } else if (p->failure_count + 1 < p->address_count) {
-            try_next_address(w, p, why);
+            on_refused(w, p, NO_MECHANISM);
         } else {
-            web_session_end(w, s, why);
+            p->lacks_mechanism = !s->is_verified; /* Another listener may offer it. */
+            try_next_address(w, p, NO_MECHANISM);
         }
         return;
     }
@@ -324,9 +328,11 @@ void web_peers_on_job(struct web *w, struct job *job)
             dial(w, p);
         } else {
             give_up(w, p, "this node cannot load its trust store; see its log");
-            log_warn(w->env, "%s", w->trust.error);
         }
     }
+    if (job->rc == 0 || env_now_ms(w->env) < w->trust_warn_ms) return;
+    w->trust_warn_ms = env_now_ms(w->env) + WARN_EACH_MS;
+    log_warn(w->env, "%s", w->trust.error);
 }
 
 /* ---- Requests and responses. ---- */
@@ -371,17 +377,22 @@ static void send_call(struct web *w, struct peer *p, struct exchange *x)
     p->deadline_ms = env_now_ms(w->env) + RESPONSE_MS;
 }
 
-void web_peers_send(struct web *w, struct exchange *x, int32_t node)
+bool web_peers_send_idle(struct web *w, struct exchange *x, int32_t node)
+{
+    struct peer *p = TAILQ_FIRST(&w->peers);
+    while (p != NULL && (p->session != x->session || p->node != node || p->phase != PEER_IDLE))
+        p = TAILQ_NEXT(p, link);
+    if (p != NULL) send_call(w, p, x);
+    return p != NULL;
+}
+
+void web_peers_add(struct web *w, struct exchange *x, int32_t node)
 {
     struct peer *spare = NULL;
     uint32_t count = 0, own_count = 0;
     bool is_one_opening = false;
     for (struct peer *p = TAILQ_FIRST(&w->peers); p != NULL; p = TAILQ_NEXT(p, link)) {
         bool is_own = p->session == x->session && p->node == node;
-        if (is_own && p->phase == PEER_IDLE) {
-            send_call(w, p, x);
-            return;
-        }
         count += p->phase != PEER_ENDED;
         own_count += is_own;
         is_one_opening |= is_own && is_opening(p);

@@ -6,6 +6,7 @@
 
 #define TEXT_MAX_BYTES (256u * 1024 * 1024)
 #define BROKERS_PATIENCE_MS 300 /* A busy shard does not hold up the page for longer. */
+#define FIRST_PATIENCE_MS 2000
 
 struct web_broker *web_broker_of(const struct web *w, int32_t id)
 {
@@ -36,7 +37,7 @@ void questions_renew_brokers(struct web *w, struct exchange *x, uint32_t age_ms,
         return;
     }
     questions_ask(w, x, WEB_BROKERS, then);
-    if (w->broker_count > 0) x->patience_ms = now_ms + BROKERS_PATIENCE_MS;
+    x->patience_ms = now_ms + (w->broker_count > 0 ? BROKERS_PATIENCE_MS : FIRST_PATIENCE_MS);
 }
 
 void questions_send(struct web *w)

@@ -263,6 +263,8 @@ static void begin_exchange(struct web *w, struct http_conn *c)
     }
     int status = http_parse(buf_slice(x->bytes), &x->request);
     CHECK(status == HTTP_PARSED);
+    /* Moving the rest after each of many pipelined requests would take quadratic time. */
+    if (input->size > HTTP_HEAD_MAX_BYTES) x->request.keeps_alive = false;
     x->body = slice_of(x->bytes->data + x->request.head_size, x->request.body_size);
     env_count_http_request(w->env);
     if (!monitoring_on_request(w, x)) api_on_request(w, x);

@@ -145,6 +145,7 @@ struct peer {
     char failure[300]; /* Of the first address. */
     char name[ENV_HOST_MAX + 96];
     bool has_sasl;
+    bool lacks_mechanism; /* An address has none that the session can use. */
     enum sasl_mechanism mechanism;
     struct sasl_client sasl;
     struct array versions; /* Of struct api_versions_response_api_key; owned. */
@@ -195,6 +196,7 @@ struct web {
     uint32_t mechanisms;           /* Those that the brokers offer; 0: unknown. */
     uint64_t certificate_until_ms; /* A listener with ACCESS_TLS has asked for a certificate. */
     bool is_loading_trust;
+    uint64_t trust_warn_ms; /* No warning before this time. */
     struct trust_job trust;
 };
 
@@ -277,8 +279,10 @@ uint64_t web_calls_run(struct web *w);
 
 /* ---- peers.c: connections to brokers ---- */
 
-/* Sends the call on an idle connection, or opens one. The call may fail meanwhile. */
-void web_peers_send(struct web *w, struct exchange *x, int32_t node);
+/* Sends the call on an idle connection, or fails it. False: there is none. */
+bool web_peers_send_idle(struct web *w, struct exchange *x, int32_t node);
+/* Opens another connection for the exchange's session, if the limits allow it. */
+void web_peers_add(struct web *w, struct exchange *x, int32_t node);
 void web_peer_end(struct web *w, struct peer *p);
 void web_peers_on_event(struct web *w, const struct env_event *e);
 void web_peers_on_job(struct web *w, struct job *job);
