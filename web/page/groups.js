@@ -84,7 +84,7 @@ function membersCard(group) {
       { title: "Host", cell: m => named(m.host) },
       { title: "Member ID", class: "name", cell: m => [h("code", named(m.id)),
         m.instance != null && h("div.muted", "instance ", named(m.instance))] },
-      { title: "Assignment", class: "name", cell: m => (m.assignment.length === 0 ? muted("none")
+      { title: "Assignment", class: "name assignment", cell: m => (m.assignment.length === 0 ? muted("none")
         : m.assignment.map(({ topic, partitions }) => h("div", topicLink(topic), ` ${ranges(partitions)}`))) },
       numberColumn("Lag", m => (lags.get(m)?.some(row => row.lag != null) ? sum(lags.get(m), row => row.lag) : null)),
     ],

@@ -69,6 +69,12 @@ async function loadResource(resource) {
   redraw();
 }
 
+// A view that the user returns to shows its last data until the new data is there.
+function isWorthKeeping(resource, time) {
+  const isOutdated = resource.followsMetadata && resource.startedAt < link.changedAt;
+  return !isOutdated && resource.everyMs !== Infinity && time - resource.usedAt < UNUSED_KEPT_MS;
+}
+
 function loadDue() {
   if (document.hidden || link.failure) return;
   const time = performance.now();
@@ -76,7 +82,7 @@ function loadDue() {
     if (resource.isLoading) continue;
     if (resource.drawing === drawing) {
       if (isDue(resource, time)) loadResource(resource);
-    } else if (resource.everyMs === Infinity || time - resource.usedAt > UNUSED_KEPT_MS) {
+    } else if (!isWorthKeeping(resource, time)) {
       resources.delete(key);
     }
   }
