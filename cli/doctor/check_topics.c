@@ -148,14 +148,6 @@ static void check_settings(struct report *r, const json_t *facts, const struct t
 
 /* ---- Defaults. ---- */
 
-static bool has_topic(const json_t *facts, const char *name)
-{
-    for (struct topic_rows t = {0}; next_topic(facts, &t);) {
-        if (strcmp(t.name, name) == 0) return true;
-    }
-    return false;
-}
-
 /* `topic` is the internal topic that is created with the key; NULL: any other. */
 static void check_default_factor(struct report *r, const json_t *facts, const char *object,
                                  const json_t *configs, const char *key, const char *topic)

@@ -58,6 +58,14 @@ bool next_topic(const json_t *facts, struct topic_rows *t)
     return t->end > t->first;
 }
 
+bool has_topic(const json_t *facts, const char *name)
+{
+    for (struct topic_rows t = {0}; next_topic(facts, &t);) {
+        if (strcmp(t.name, name) == 0) return true;
+    }
+    return false;
+}
+
 bool is_internal_topic(const char *name)
 {
     return strcmp(name, "__consumer_offsets") == 0 || strcmp(name, "__transaction_state") == 0;

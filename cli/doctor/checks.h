@@ -60,6 +60,7 @@ struct topic_rows {
 
 /* Starts with a zeroed struct. False: there are no more. */
 bool next_topic(const json_t *facts, struct topic_rows *t);
+bool has_topic(const json_t *facts, const char *name);
 bool is_internal_topic(const char *name);
 
 /* Returns "orders:0 orders:3", with at most ten partitions. */

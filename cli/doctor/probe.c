@@ -140,7 +140,6 @@ static bool explain(const struct probe *p, int rc, const char *refusal)
     if (rc == -ERR_AGAIN) return emit_problem("silent", "");
 
     (void)emit_problem(rc == -ERR_INVALID ? refusal : "closed", wire_error_text(rc));
-    if (p->target->is_controller) return false;
     char *cause = diagnose_mismatch(p->target->address, &settings);
     if (cause == NULL) return false;
 
@@ -157,13 +156,16 @@ static bool connect_and_greet(struct probe *p)
     if (fd < 0) return emit_problem(fd == -ERR_AGAIN ? "timeout" : "refused", "");
     (void)close(fd);
 
+    /* A controller logs a client that leaves after ApiVersions. */
+    if (p->target->is_controller) return true;
+
     /* An HTTP server may wait for the end of a line, so the first attempt is short. */
     (void)emit_problem("silent", "");
     int rc = greet(p, GREETING_MS);
-    if (rc != 0 && !p->target->is_controller && is_http(p)) return emit_problem("http", "");
+    if (rc != 0 && is_http(p)) return emit_problem("http", "");
     if (rc == -ERR_AGAIN) rc = greet(p, p->target->timeout_ms);
     if (rc != 0) return explain(p, rc, "tls");
-    return !p->is_controller || p->target->is_controller || emit_problem("controller", "");
+    return !p->is_controller || emit_problem("controller", "");
 }
 
 /* ---- The node. ---- */
