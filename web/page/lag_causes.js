@@ -15,7 +15,7 @@ function trackProgress(group) {
     if (time - old.samples.at(-1).time < RATE_WINDOW_MS) break; // The oldest come first.
     progressOfGroups.delete(id);
   }
-  const before = progressOfGroups.get(group.id), offsets = new Map();
+  const before = progressOfGroups.get(group.id), offsets = new Map(before?.offsets);
   const sample = { committed: 0, produced: 0, ...before?.samples.at(-1), time };
   for (const row of rows) {
     const old = before?.offsets.get(row.key);

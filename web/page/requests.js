@@ -10,9 +10,9 @@ const METADATA_QUEUE = "metadata", CONTROLLER_QUEUE = "controller";
 
 // `status` is that of HTTP; 0: no response. `isDenied`: the user lacks a right.
 class Failure extends Error {
-  constructor(message, { status = 0, isDenied = false, isTimeout = false } = {}) {
+  constructor(message, { status = 0, isDenied = false, isTimeout = false, isDisconnected = false } = {}) {
     super(message);
-    Object.assign(this, { status, isDenied, isTimeout });
+    Object.assign(this, { status, isDenied, isTimeout, isDisconnected });
   }
 }
 
@@ -48,7 +48,7 @@ async function http(path, body, { timeoutMs = REQUEST_TIMEOUT_MS, abort = new Ab
     text = await response.text();
   } catch {
     const isTimeout = abort.signal.aborted;
-    throw new Failure(isTimeout ? "the request timed out" : "the connection failed", { isTimeout });
+    throw new Failure(isTimeout ? "the request timed out" : "the connection failed", { isTimeout, isDisconnected: !isTimeout });
   } finally {
     clearTimeout(timer);
   }
@@ -154,11 +154,12 @@ async function askController(api, request) {
 }
 
 // Runs `job` for all items at once. Returns the results, and adds the failures to `problems`.
+// If the node of the page is gone, the whole load fails, so that the previous data stays.
 async function gather(items, problems, job) {
   const results = [];
   for (const outcome of await Promise.allSettled([...items].map(job))) {
     if (outcome.status === "fulfilled") results.push(outcome.value);
-    else if (outcome.reason instanceof Failure) problems.push(outcome.reason);
+    else if (outcome.reason instanceof Failure && !outcome.reason.isDisconnected) problems.push(outcome.reason);
     else throw outcome.reason;
   }
   return results;

@@ -94,7 +94,7 @@ function loaded(resource, content) {
   if (failure?.isDenied) return notice("info", sentence(failure.message));
   if (data === undefined) return notice("warn", sentence(`not available: ${failure.message}`));
   return [
-    failure && !link.failure && notice("warn", `Not updated since ${clock(resource.loadedAt)}: ${failure.message}.`),
+    failure && !link.failure && notice("warn", sentence(`not updated since ${clock(resource.loadedAt)}: ${failure.message}`)),
     !link.failure && problemNotices(data.problems),
     content(data),
   ];
