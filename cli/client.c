@@ -1,6 +1,7 @@
 #include "cli/client.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 #include "cli/clock.h"
 #include "cli/command_config.h"
@@ -129,6 +130,15 @@ rd_kafka_conf_t *client_conf(const char *bootstrap, const char *const *settings,
     if (good) return conf;
     rd_kafka_conf_destroy(conf);
     return NULL;
+}
+
+bool client_is_codec(const char *name)
+{
+    static const char *const codecs[] = {"none", "gzip", "snappy", "lz4", "zstd"};
+    for (size_t i = 0; i < sizeof codecs / sizeof codecs[0]; i++) {
+        if (strcmp(name, codecs[i]) == 0) return true;
+    }
+    return false;
 }
 
 int client_admin_ms(int64_t timeout_ms)

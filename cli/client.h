@@ -13,6 +13,9 @@
 rd_kafka_conf_t *client_conf(const char *bootstrap, const char *const *settings,
                              const struct strings *extra);
 
+/* Is `name` a value of compression.type? */
+bool client_is_codec(const char *name);
+
 /* The longest timeout that librdkafka allows for an admin request. client_admin_ms() limits a
  * timeout to it. */
 #define CLIENT_ADMIN_MS_MAX 3600000

@@ -22,6 +22,7 @@
     X(disks,     "any cluster",       "show log directories, move replicas between them")        \
     X(produce,   "any cluster",       "send lines as records")                                   \
     X(consume,   "any cluster",       "read records")                                            \
+    X(bench,     "any cluster",       "measure throughput, latency, CPU and memory")             \
     X(groups,    "any cluster",       "list, describe, reset and delete consumer groups")        \
     X(txn,       "any cluster",       "list, describe and abort transactions")                   \
     X(users,     "any cluster",       "list, set and delete SCRAM users")                        \

@@ -116,6 +116,9 @@ test('space', executable('test_space', 'test_space.c', include_directories: root
 test('corruption', executable('test_corruption', 'test_corruption.c', include_directories: root, c_args: unit_args,
   dependencies: criterion, link_with: [broker, meta, proto, common]))
 
+test('bench', executable('test_bench', 'test_bench.c', bench_counts, include_directories: root,
+  c_args: unit_args, dependencies: [criterion, rdkafka, jansson], link_with: [cli, common]))
+
 # The reference page must match the table: jackdaw-broker --help-config >docs/configuration-reference.md
 test('config_page', find_program('sh'), args: ['-c', '"$1" --help-config | diff -u "$2" -', 'sh',
   jackdaw_broker, files('../../docs/configuration-reference.md')])

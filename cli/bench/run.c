@@ -1,0 +1,180 @@
+/* Starts the producers and consumers of `jackdaw bench`, watches them, and ends them. */
+#include "cli/bench/run.h"
+
+#include <signal.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "cli/bench/report.h"
+#include "cli/bench/topic.h"
+#include "cli/clock.h"
+
+#define TICK_US 20000
+#define SAMPLE_NS (NS_PER_S / 5)
+
+static volatile sig_atomic_t is_interrupted;
+
+static void on_signal(int number)
+{
+    (void)number;
+    is_interrupted = 1;
+}
+
+static struct worker *workers_new(struct run *run, uint32_t count)
+{
+    struct worker *workers = get_memory((count + 1) * sizeof *workers);
+    memset(workers, 0, count * sizeof *workers);
+    for (uint32_t i = 0; i < count; i++) {
+        workers[i].run = run;
+        workers[i].index = i;
+    }
+    return workers;
+}
+
+/* Fetches the metadata, so that the measurement does not begin with that. */
+static bool workers_open(struct worker *workers, uint32_t count, bool (*open)(struct worker *))
+{
+    for (uint32_t i = 0; i < count; i++) {
+        if (!open(&workers[i])) return false;
+    }
+    for (uint32_t i = 0; i < count; i++) {
+        const struct run *run = workers[i].run;
+        const struct rd_kafka_metadata *md =
+            client_metadata(workers[i].rk, run->topic, (uint32_t)run->options->timeout_s * 1000);
+        if (md == NULL) return false;
+        rd_kafka_metadata_destroy(md);
+    }
+    return true;
+}
+
+static bool workers_start(struct worker *workers, uint32_t count, void *(*function)(void *))
+{
+    for (uint32_t i = 0; i < count; i++) {
+        int rc = pthread_create(&workers[i].thread, NULL, function, &workers[i]);
+        workers[i].has_thread = rc == 0;
+        if (rc == 0) continue;
+        fail("cannot start a thread: %s", strerror(rc));
+        return false;
+    }
+    return true;
+}
+
+static void workers_join(struct worker *workers, uint32_t count)
+{
+    for (uint32_t i = 0; i < count; i++) {
+        if (workers[i].has_thread) pthread_join(workers[i].thread, NULL);
+    }
+}
+
+static void workers_close(struct worker *workers, uint32_t count)
+{
+    for (uint32_t i = 0; i < count; i++) {
+        if (workers[i].rk != NULL) rd_kafka_destroy(workers[i].rk);
+        numbers_close(&workers[i].numbers);
+        free(workers[i].acked_ns);
+    }
+    free(workers);
+}
+
+static bool is_complete(const struct run *run, const struct reading *now)
+{
+    const struct bench_options *o = run->options;
+    if (now->produced.running > 0) return false;
+    if (now->consumed.running == 0) return true;
+    if (run->producer_count > 0)
+        return now->consumed.records >= now->produced.sent * (uint64_t)o->groups;
+    if (is_interrupted) return true;
+    if (o->records > 0) return now->consumed.records >= (uint64_t)(o->records * o->groups);
+    return o->seconds > 0 && now->at_ns >= run->measure_ns + (uint64_t)o->seconds * NS_PER_S;
+}
+
+/* Returns false if the consumers have received nothing for the timeout. `first` is the reading at
+ * the end of the warm-up. */
+static bool watch(struct run *run, struct processes *processes, struct reading *first)
+{
+    bool shows_progress = run->options->progress || isatty(STDERR_FILENO);
+    struct reading shown = *first, active = *first;
+    uint64_t sampled_ns = 0;
+    for (;;) {
+        struct reading now = reading_of(run);
+        if (first->at_ns < run->measure_ns && now.at_ns >= run->measure_ns) {
+            *first = now;
+            processes_start(processes);
+        }
+        if (is_complete(run, &now)) return true;
+        if (is_interrupted) count_set(&run->stop_producers, 1);
+        if (now.produced.running > 0 || now.consumed.records != active.consumed.records)
+            active = now;
+        if (now.at_ns - active.at_ns > (uint64_t)run->options->timeout_s * NS_PER_S) return false;
+        if (now.at_ns - sampled_ns >= SAMPLE_NS) {
+            processes_sample(processes);
+            sampled_ns = now.at_ns;
+        }
+        if (shows_progress && now.at_ns - shown.at_ns >= NS_PER_S) {
+            report_progress(run, &shown, &now);
+            shown = now;
+        }
+        pause_us(TICK_US);
+    }
+}
+
+static int measure(struct run *run, struct processes *processes)
+{
+    if (!workers_open(run->producers, run->producer_count, producer_open) ||
+        !workers_open(run->consumers, run->consumer_count, consumer_open))
+        return EXIT_FAILED;
+
+    struct reading first = reading_of(run);
+    run->start_ns = first.at_ns;
+    run->measure_ns = run->start_ns + (uint64_t)run->options->warm_up_s * NS_PER_S;
+    processes_start(processes);
+    bool is_started = workers_start(run->consumers, run->consumer_count, consumer_run) &&
+                      workers_start(run->producers, run->producer_count, producer_run);
+    bool has_ended = is_started && watch(run, processes, &first);
+    processes_sample(processes);
+    count_set(&run->stop_producers, 1);
+    count_set(&run->stop_consumers, 1);
+    workers_join(run->producers, run->producer_count);
+    workers_join(run->consumers, run->consumer_count);
+    if (!is_started) return EXIT_FAILED;
+    if (first.at_ns < run->measure_ns && reading_of(run).produced.failed == 0 &&
+        run->producers[0].error[0] == '\0')
+        return fail("the run ended during the warm-up; use more --records or less --warm-up");
+
+    int status = report_result(run, &first, processes);
+    if (has_ended || status != EXIT_OK) return status;
+    return fail("%s: no record has arrived within --timeout", run->topic);
+}
+
+int bench_run(const struct bench_options *o, const char *bootstrap)
+{
+    static const char *const settings[] = {"allow.auto.create.topics", "false", NULL};
+    rd_kafka_conf_t *conf = client_conf(bootstrap, settings, &o->extra);
+    if (conf == NULL) return EXIT_USAGE;
+    rd_kafka_t *admin = client_new(RD_KAFKA_PRODUCER, conf);
+    if (admin == NULL) return EXIT_FAILED;
+
+    /* The first signal ends the run with its report; a second one ends the process. */
+    struct sigaction action = {.sa_handler = on_signal, .sa_flags = (int)SA_RESETHAND};
+    sigaction(SIGINT, &action, NULL);
+    sigaction(SIGTERM, &action, NULL);
+    struct run run = {.options = o,
+                      .bootstrap = bootstrap,
+                      .producer_count = (uint32_t)o->producers,
+                      .consumer_count = (uint32_t)(o->consumers * o->groups)};
+    fill_random(&run.id, sizeof run.id);
+    run.producers = workers_new(&run, run.producer_count);
+    run.consumers = workers_new(&run, run.consumer_count);
+    struct processes processes = {0};
+    bool is_ready = processes_open(&processes, &o->pids, o->where.dir, bootstrap) &&
+                    bench_topic_open(&run, admin);
+    int status = is_ready ? measure(&run, &processes) : EXIT_FAILED;
+
+    workers_close(run.producers, run.producer_count);
+    workers_close(run.consumers, run.consumer_count);
+    bench_topic_close(&run, admin);
+    processes_close(&processes);
+    rd_kafka_destroy(admin);
+    return status;
+}

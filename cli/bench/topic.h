@@ -1,0 +1,14 @@
+/* topic.h -- the topic of a run of `jackdaw bench`. Functions that fail have printed the error. */
+#ifndef CLI_BENCH_TOPIC_H
+#define CLI_BENCH_TOPIC_H
+
+#include "cli/bench/run.h"
+
+/* Creates the topic if it is missing and there are producers, and waits for its leaders. Sets the
+ * run's partition_count and starts. `admin` is any client. */
+bool bench_topic_open(struct run *run, rd_kafka_t *admin);
+
+/* Deletes the topic if it is temporary. */
+void bench_topic_close(struct run *run, rd_kafka_t *admin);
+
+#endif
