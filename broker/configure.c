@@ -255,8 +255,7 @@ static int advertise(struct server_config *c, struct broker_options *o)
 static int take_replication_listener(struct server_config *c, struct broker_options *o)
 {
     const char *name = o->node.security->inter_broker_listener->name;
-    const struct broker_listener *l = find_listener(o, name);
-    CHECK(l != NULL);
+    struct broker_listener *l = &o->listeners[find_listener(o, name) - o->listeners];
     (void)snprintf(o->replication_listener, sizeof o->replication_listener, "%s", name);
     if (l->advertised_host[0] != '\0') return 0;
 
@@ -269,6 +268,9 @@ static int take_replication_listener(struct server_config *c, struct broker_opti
             o->voters[i].host, name, node_host_is_any(l->host) ? "all interfaces" : l->host, name,
             l->port);
     }
+    /* Without a host, other nodes connect to 127.0.0.1. */
+    if (strncmp(l->host, "127.", 4) == 0 && strcmp(l->host, "127.0.0.1") != 0)
+        memcpy(l->advertised_host, l->host, sizeof l->host);
     return 0;
 }
 
