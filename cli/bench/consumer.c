@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "cli/bench/run.h"
+#include "cli/bench/types.h"
 #include "cli/clock.h"
 
 #define POLL_MS 20

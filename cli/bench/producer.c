@@ -9,7 +9,7 @@
 #include <sys/prctl.h>
 #include <unistd.h>
 
-#include "cli/bench/run.h"
+#include "cli/bench/types.h"
 #include "cli/clock.h"
 #include "common/check.h"
 #include "common/prng.h"

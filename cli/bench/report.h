@@ -3,7 +3,7 @@
 #define CLI_BENCH_REPORT_H
 
 #include "cli/bench/processes.h"
-#include "cli/bench/run.h"
+#include "cli/bench/types.h"
 
 /* The counters of all producers, or of all consumers. */
 struct totals {

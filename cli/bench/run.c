@@ -1,4 +1,3 @@
-/* Starts the producers and consumers of `jackdaw bench`, watches them, and ends them. */
 #include "cli/bench/run.h"
 
 #include <signal.h>

@@ -2,7 +2,7 @@
 #ifndef CLI_BENCH_TOPIC_H
 #define CLI_BENCH_TOPIC_H
 
-#include "cli/bench/run.h"
+#include "cli/bench/types.h"
 
 /* Creates the topic if it is missing and there are producers, and waits for its leaders. Sets the
  * run's partition_count and starts. `admin` is any client. */

@@ -1,9 +1,9 @@
-/* run.h -- the state of one run of `jackdaw bench`.
+/* types.h -- the state of one run of `jackdaw bench`.
  *
  * Each producer and each consumer has a thread and a client of its own. While they run, other
  * threads access only their `struct count` fields; the rest is read after they have ended. */
-#ifndef CLI_BENCH_RUN_H
-#define CLI_BENCH_RUN_H
+#ifndef CLI_BENCH_TYPES_H
+#define CLI_BENCH_TYPES_H
 
 #include <pthread.h>
 
@@ -91,9 +91,6 @@ struct run {
     struct count stop_producers;
     struct count stop_consumers;
 };
-
-/* Runs the load, prints the result and returns the exit status. */
-int bench_run(const struct bench_options *o, const char *bootstrap);
 
 /* Create the worker's client. False: an error has been printed. */
 bool producer_open(struct worker *w);
