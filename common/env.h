@@ -460,14 +460,12 @@ static inline void env_dump_on_crash(struct env *env, const char *path, const vo
     if (env->ops->dump_on_crash != NULL) env->ops->dump_on_crash(env, path, base, size);
 }
 
-/* Writes one log line, without a line feed. Levels below env->log_min are skipped. */
+/* Writes one log line, without a line feed. Levels below env->log_min are skipped, unless an
+ * operator has set another level (loggers.h). */
 void env_log(struct env *env, enum log_level level, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 
-#define log_debug(env, ...)                                                      \
-    do {                                                                         \
-        if ((env)->log_min <= LOG_DEBUG) env_log((env), LOG_DEBUG, __VA_ARGS__); \
-    } while (0)
+#define log_debug(env, ...) env_log((env), LOG_DEBUG, __VA_ARGS__)
 #define log_info(env, ...) env_log((env), LOG_INFO, __VA_ARGS__)
 #define log_warn(env, ...) env_log((env), LOG_WARN, __VA_ARGS__)
 #define log_error(env, ...) env_log((env), LOG_ERROR, __VA_ARGS__)
