@@ -28,7 +28,7 @@
     X(users,     "any cluster",       "list, set and delete SCRAM users")                        \
     X(acls,      "any cluster",       "list, add and remove access rules")                       \
     X(quotas,    "any cluster",       "list, set and delete client quotas")                      \
-    X(why,       "any cluster",       "show why a group rebalanced or consumers are blocked")    \
+    X(why,       "any cluster",       "explain a topic, partition, broker, controller or group") \
     X(cluster,   "any cluster",       "show the state of controllers and brokers")               \
     X(quorum,    "any cluster",       "show and change the controller quorum")                   \
     X(features,  "any cluster",       "show and raise feature levels after an upgrade")          \
@@ -44,9 +44,5 @@
 VERBS(X)
 #undef X
 /* clang-format on */
-
-/* The part of `why` that txn/ implements. Returns the exit status. */
-int why_partition(const char *bootstrap, uint32_t timeout_ms, char *topic, int32_t partition,
-                  bool json);
 
 #endif

@@ -16,7 +16,6 @@
 
 struct check {
     struct file_job file; /* First. */
-    struct buf *history;  /* Second, and NULL: file_job_free() releases it. */
     uint64_t bytes;
     struct fs_space space;
     bool exists;
