@@ -313,7 +313,6 @@ static void on_event(struct shard *s, const struct env_event *e)
     case ENV_POSTED: on_post(s, e->post); return;
     case ENV_UNTRUSTED: audit_untrusted(s, e); return;
     case ENV_DRAINED: conn_on_drained(s, e->conn); return;
-    case ENV_HTTP:
     case ENV_STOP: return; /* The link handles it and sends POST_STOP. */
     }
     UNREACHABLE();

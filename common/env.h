@@ -80,7 +80,6 @@ enum env_event_kind {
     ENV_DRAINED,  /* conn: fewer than ENV_LOW_WATER_BYTES are left in its send queue */
     ENV_JOB_DONE, /* job */
     ENV_POSTED,   /* post */
-    ENV_HTTP,     /* http_id, tag, address: the requested path, without the query string */
     ENV_STOP,     /* Orderly shutdown requested. Each actor gets this event. */
     /* tag (of the listener), address, buf: why the certificate of a client was refused. The
      * receiver owns the reference. */
@@ -108,9 +107,8 @@ struct env_event {
     enum env_event_kind kind;
     enum env_reason reason;
     uint64_t conn;
-    uint64_t http_id;
     uint32_t tag;
-    char address[ENV_ADDRESS_MAX]; /* "127.0.0.1:40312", or the path of an ENV_HTTP event. */
+    char address[ENV_ADDRESS_MAX]; /* "127.0.0.1:40312" */
     union {
         struct buf *buf;
         struct job *job;
@@ -213,8 +211,6 @@ struct env_ops {
     void (*frame_max)(struct env *env, uint64_t conn, uint32_t frame_max_bytes);
     void (*local_address)(struct env *env, uint64_t conn, char *host, size_t size);
     void (*close)(struct env *env, uint64_t conn, bool flush_first);
-    void (*http_answer)(struct env *env, uint64_t http_id, int status, const char *content_type,
-                        struct slice body);
     void (*submit)(struct env *env, struct job *job);
     int (*read_now)(struct env *env, struct file *file, void *to, size_t size, uint64_t at);
     void (*file_unref)(struct env *env, struct file *file);
@@ -347,12 +343,6 @@ static inline void env_set_connection_rates(struct env *env,
 static inline void env_close(struct env *env, uint64_t conn, bool flush_first)
 {
     env->ops->close(env, conn, flush_first);
-}
-
-static inline void env_http_respond(struct env *env, uint64_t http_id, int status,
-                                    const char *content_type, struct slice body)
-{
-    env->ops->http_answer(env, http_id, status, content_type, body);
 }
 
 /* Runs a job on an I/O thread. ENV_JOB_DONE returns it. The job must not be moved or freed until

@@ -48,7 +48,7 @@ enum phase {
 };
 
 /* The tag of a listener of the security options is TAG_NAMED_LISTENERS plus its index. */
-enum tag { TAG_LISTENER = 1, TAG_HTTP, TAG_PEER, TAG_PROBE, TAG_NAMED_LISTENERS };
+enum tag { TAG_LISTENER = 1, TAG_PEER, TAG_PROBE, TAG_NAMED_LISTENERS };
 
 /* Kinds of jobs that are not the journal's. */
 enum job_kind {

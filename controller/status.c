@@ -138,24 +138,3 @@ void status_write_metrics(struct controller *c, struct writer *out)
 {
     controller_metrics_write(c, out);
 }
-
-void status_on_request(struct controller *c, const struct env_event *event)
-{
-    struct writer out = writer_with(STATUS_MAX_BYTES);
-    if (strcmp(event->address, "/health") == 0) {
-        const char *text = status_is_healthy(c) ? "ok\n" : "no leader is known\n";
-        env_http_respond(c->env, event->http_id, status_is_healthy(c) ? 200 : 503, "text/plain",
-                         slice_of_text(text));
-    } else if (strcmp(event->address, "/status") == 0) {
-        status_write_status(c, &out);
-        env_http_respond(c->env, event->http_id, 200, "application/json", writer_slice(&out));
-    } else if (strcmp(event->address, "/metrics") == 0) {
-        status_write_metrics(c, &out);
-        env_http_respond(c->env, event->http_id, 200, "text/plain; version=0.0.4",
-                         writer_slice(&out));
-    } else {
-        env_http_respond(c->env, event->http_id, 404, "text/plain",
-                         slice_of_text("/health, /metrics or /status\n"));
-    }
-    writer_close(&out);
-}

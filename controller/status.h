@@ -1,15 +1,10 @@
-/* status.h -- serves the controller's status over HTTP: /health, /metrics, /status.
+/* status.h -- the controller's /health, /metrics and /status.
  *
- * turn.c calls it on the controller's thread. */
+ * main.c calls it on the controller's thread, when the web actor asks. */
 #ifndef CONTROLLER_STATUS_H
 #define CONTROLLER_STATUS_H
 
 #include "controller/internal.h"
-
-/* A limit for the writer that holds the largest text. */
-#define STATUS_MAX_BYTES (16u * 1024 * 1024)
-
-void status_on_request(struct controller *c, const struct env_event *event);
 
 /* Appends the metrics in Prometheus's text format. No series names a topic or a group. */
 void status_write_metrics(struct controller *c, struct writer *out);

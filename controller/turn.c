@@ -129,15 +129,6 @@ static void start_serving(struct controller *c)
     }
     if (!quorum_start(c, &vote, NULL) || !listeners_open(c)) return;
 
-    struct env_endpoint http = {
-        .port = c->options.node.http_port, .tag = TAG_HTTP, .is_http = true};
-    (void)snprintf(http.host, sizeof http.host, "%s", c->options.node.http_host);
-    int rc = http.port == 0 ? 0 : env_listen(c->env, &http);
-    if (rc != 0) {
-        controller_halt(c, "cannot listen for HTTP on %s:%u: %s", http.host, http.port,
-                        err_text(rc));
-        return;
-    }
     c->phase = PHASE_UP;
     peers_open(c);
     log_info(c->env, "controller %u listens on %s:%u; metadata up to %llu, snapshot at %llu",
@@ -569,7 +560,6 @@ static void on_event(struct controller *c, const struct env_event *e)
         return;
     }
     if (e->kind == ENV_STOP) on_stop(c);
-    if (e->kind == ENV_HTTP && !is_halted(c)) status_on_request(c, e);
     if (is_up && e->kind == ENV_ACCEPTED) listeners_on_accepted(c, e);
     if (e->kind == ENV_UNTRUSTED) listeners_on_untrusted(c, e);
     bool is_of_conn = e->kind == ENV_CONNECTED || e->kind == ENV_FRAME || e->kind == ENV_CLOSED ||

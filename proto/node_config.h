@@ -44,8 +44,6 @@ struct security_options;
 
 /* The options that both programs read from the same keys. */
 struct node_options {
-    char http_host[ENV_HOST_MAX];        /* http.listeners */
-    uint16_t http_port;                  /* 0: none. */
     uint32_t http_count;
     struct node_http_listener http[NODE_HTTP_MAX]; /* http.listeners */
     uint32_t connection_max;             /* max.connections; not in the simulator. */

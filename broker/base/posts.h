@@ -1,6 +1,6 @@
 /* posts.h -- the messages ("posts") between the actors of one broker.
  *
- * Actor 0 is the controller link. It talks to the controllers, serves HTTP and owns no partitions,
+ * Actor 0 is the controller link. It talks to the controllers and owns no partitions,
  * so that no partition can delay a heartbeat. Actors 1 to N are the shards. Each actor has a
  * thread.
  *

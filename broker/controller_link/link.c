@@ -729,7 +729,6 @@ static void on_event(struct link *l, const struct env_event *e)
     case ENV_JOB_DONE: on_job(l, e->job); return;
     case ENV_POSTED: on_post(l, e->post); return;
     case ENV_STOP: on_stop(l); return;
-    case ENV_HTTP:
     case ENV_ACCEPTED:
     case ENV_UNTRUSTED:
     case ENV_DRAINED: return;

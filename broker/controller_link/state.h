@@ -226,8 +226,4 @@ void link_on_isr_reply(struct link *l, const struct rpc_msg *msg);
 void link_on_producer_ids_reply(struct link *l, const struct rpc_msg *msg);
 void link_requests_close(struct link *l);
 
-/* ---- http.c ---- */
-
-void link_on_http(struct link *l, const struct env_event *e);
-
 #endif

@@ -269,8 +269,7 @@ static void on_event(struct client *c, const struct env_event *e)
     case ENV_UNTRUSTED:
     case ENV_DRAINED:
     case ENV_JOB_DONE:
-    case ENV_POSTED:
-    case ENV_HTTP: return;
+    case ENV_POSTED: return;
     }
 }
 

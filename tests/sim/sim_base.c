@@ -205,53 +205,6 @@ const char *sim_violated(const struct sim *sim)
     return sim->violation[0] == '\0' ? NULL : sim->violation;
 }
 
-/* ---- HTTP. ---- */
-
-void sim_http_get(struct sim_node *node, const char *path,
-                  void (*done)(void *arg, int status, struct slice body), void *arg)
-{
-    struct sim *sim = node->sim;
-    const struct sim_listener *listener = NULL;
-    for (uint32_t i = 0; i < node->host->listener_count && listener == NULL; i++) {
-        const struct sim_listener *l = &node->host->listeners[i];
-        if (l->node == node && l->is_http && !l->is_dying) listener = l;
-    }
-    uint32_t capacity = sizeof node->https / sizeof node->https[0];
-    if (node->state == SIM_DOWN || listener == NULL || node->http_count == capacity) {
-        done(arg, 0, (struct slice){0});
-        return;
-    }
-    node->https[node->http_count++] =
-        (struct sim_http){.id = ++sim->http_id, .done = done, .arg = arg};
-    struct env_event event = {.kind = ENV_HTTP, .http_id = sim->http_id, .tag = listener->tag};
-    (void)snprintf(event.address, sizeof event.address, "%s", path);
-    sim_actor_event(&node->actors[listener->actor], &event);
-}
-
-void sim_http_respond_op(struct env *env, uint64_t http_id, int status, const char *content_type,
-                         struct slice body)
-{
-    struct sim_node *node = ((struct sim_actor *)env)->node;
-    CHECK(content_type != NULL);
-    if (node->ignores_calls) return;
-
-    for (uint32_t i = 0; i < node->http_count; i++) {
-        if (node->https[i].id != http_id) continue;
-        struct sim_http http = node->https[i];
-        node->https[i] = node->https[--node->http_count];
-        http.done(http.arg, status, body);
-        return;
-    }
-}
-
-void sim_http_drop(struct sim_node *node)
-{
-    while (node->http_count > 0) {
-        struct sim_http http = node->https[--node->http_count];
-        http.done(http.arg, 0, (struct slice){0});
-    }
-}
-
 /* ---- Links. ---- */
 
 static void link_set(struct sim *sim, struct sim_host *from, struct sim_host *to,

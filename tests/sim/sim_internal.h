@@ -53,7 +53,6 @@ struct sim_listener {
     uint16_t port;
     bool pause_after_first;
     bool pause_after_each;
-    bool is_http;
     bool is_loopback;
     bool is_dying; /* Its process was killed; the kernel closes it at closes_at_us. */
     uint64_t closes_at_us;
@@ -143,12 +142,6 @@ struct sim_lane {
     bool is_scheduled;   /* An ITEM_LANE is in the heap. */
 };
 
-struct sim_http {
-    uint64_t id;
-    void (*done)(void *arg, int status, struct slice body);
-    void *arg;
-};
-
 struct sim_line {
     uint64_t time_us;
     uint64_t serial;
@@ -179,8 +172,6 @@ struct sim_node {
     struct sim_fs fs;
     struct sim_fs outside;
     struct sim_end *ends; /* Of its connections that are open. */
-    struct sim_http https[16];
-    uint32_t http_count;
     struct sim_line lines[SIM_LOG_LINES];
     uint64_t line_count;
 };
@@ -276,7 +267,6 @@ struct sim {
     uint32_t heap_capacity;
     uint64_t serial;
     uint64_t hash;
-    uint64_t http_id;
     uint64_t line_serial;
     struct prng sched; /* Separate generators keep the subsystems independent. */
     struct prng net;
@@ -324,9 +314,6 @@ void sim_mix(struct sim *sim, uint64_t fact);
 void sim_log_op(struct env *env, enum log_level level, const char *text);
 void sim_world_line(struct sim_node *node, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
-void sim_http_respond_op(struct env *env, uint64_t http_id, int status, const char *content_type,
-                         struct slice body);
-void sim_http_drop(struct sim_node *node);
 
 /* sim_sched.c */
 void sim_actor_event(struct sim_actor *actor, const struct env_event *event);

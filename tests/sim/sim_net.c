@@ -69,7 +69,6 @@ int sim_listen_op(struct env *env, const struct env_endpoint *at)
                               .pause_after_first = at->pause_after_first,
                               .pause_after_each = at->pause_after_each,
                               .port = at->port,
-                              .is_http = at->is_http,
                               .is_loopback = !is_any && is_loopback(at->host)};
     return 0;
 }
@@ -83,7 +82,7 @@ static const struct sim_listener *find_listener(struct sim *sim, struct sim_host
     uint32_t count = 0;
     for (uint32_t i = 0; i < host->listener_count; i++) {
         const struct sim_listener *l = &host->listeners[i];
-        if (l->port != port || l->is_http || (l->is_loopback && !may_loopback)) continue;
+        if (l->port != port || (l->is_loopback && !may_loopback)) continue;
         found[count++] = l;
     }
     if (count == 0) return NULL;

@@ -109,7 +109,6 @@ static void node_end(struct sim_node *node, enum end_kind kind, const char *why)
     sim_fs_drop(&node->fs);
     sim_fs_unlock(node);
     node->incarnation++;
-    sim_http_drop(node);
     if (sim->options.on_down != NULL) sim->options.on_down(sim->options.arg, node, node->why);
 }
 
@@ -304,7 +303,6 @@ static const struct env_ops ops = {
     .frame_max = sim_frame_max_op,
     .local_address = sim_local_address_op,
     .close = sim_close_op,
-    .http_answer = sim_http_respond_op,
     .submit = sim_submit_op,
     .read_now = sim_read_now_op,
     .file_unref = sim_file_unref_op,

@@ -191,11 +191,6 @@ void *sim_node_process(const struct sim_node *node); /* sim_process.process, NUL
 
 void sim_node_wall_jump(struct sim_node *node, int64_t ms);
 
-/* Sends an HTTP request to the node. done() is called once: with the response, or with status 0 if
- * the process ends first or has no listener. `body` is valid during the call. */
-void sim_http_get(struct sim_node *node, const char *path,
-                  void (*done)(void *arg, int status, struct slice body), void *arg);
-
 /* ---- The network. Links lead from a host to a host; each direction is set by itself. ---- */
 
 void sim_block(struct sim_node *from, struct sim_node *to, bool is_link_blocked);

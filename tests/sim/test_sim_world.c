@@ -57,8 +57,7 @@ static void on_event(struct dummy *d, const struct env_event *e)
         return;
     case ENV_STOP: env_stop(d->env); return;
     case ENV_UNTRUSTED:
-    case ENV_DRAINED:
-    case ENV_HTTP: return;
+    case ENV_DRAINED: return;
     }
 }
 
