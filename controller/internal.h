@@ -61,7 +61,8 @@ enum job_kind {
     JOB_RESERVE,
     JOB_RING,
     JOB_LOGIN,
-    JOB_SIGNING_KEYS
+    JOB_SIGNING_KEYS,
+    JOB_DESCRIBE_NODE
 };
 
 /* ---- Connections. ---- */

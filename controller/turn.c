@@ -327,7 +327,8 @@ static void on_job(struct controller *c, struct job *job)
     } else if (job->link.kind == AUDIT_JOB_KIND) {
         audit_log_on_job(&c->audit);
         if (c->phase == PHASE_CLOSING) maybe_stop(c);
-    } else if (job->link.kind == JOB_LOGIN || job->link.kind == JOB_SIGNING_KEYS) {
+    } else if (job->link.kind == JOB_LOGIN || job->link.kind == JOB_SIGNING_KEYS ||
+               job->link.kind == JOB_DESCRIBE_NODE) {
         clients_on_job(c, job);
         maybe_stop(c);
     } else if (job->link.kind == JOB_BOOT) {

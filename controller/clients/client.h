@@ -43,6 +43,7 @@ struct client {
     enum client_state state;
     uint64_t resume_ms; /* Nothing happens before this. */
     bool is_paused;
+    bool waits_for_node; /* For the job of node.h. */
     bool is_admitted; /* It has logged in, or need not; it counts against the limit on clients. */
 
     STAILQ_HEAD(, queued_frame) queue;
@@ -69,6 +70,9 @@ struct clients {
     uint64_t current_ms;      /* ... and last at this time. */
     struct login *jobs[CLIENT_LOGIN_JOBS_MAX];
     struct signing_keys *signing_keys;
+    struct node_job *node_job;   /* Of node.h: the one that runs, ... */
+    struct node_job *node_facts; /* ... and the last one. */
+    uint64_t opened_ms;
     struct log_limit log_limit;
 };
 

@@ -8,6 +8,7 @@
 #include "controller/admin.h"
 #include "controller/clients/first_frame.h"
 #include "controller/clients/login.h"
+#include "controller/clients/node.h"
 #include "controller/clients/signing_keys.h"
 #include "controller/conns.h"
 #include "proto/kafka_errors.h"
@@ -33,6 +34,7 @@ void clients_open(struct controller *c)
 {
     c->clients = zeroed(sizeof *c->clients);
     TAILQ_INIT(&c->clients->all);
+    c->clients->opened_ms = env_now_ms(c->env);
 }
 
 void clients_close(struct controller *c)
@@ -41,20 +43,26 @@ void clients_close(struct controller *c)
 
     for (uint32_t i = 0; i < CLIENT_LOGIN_JOBS_MAX; i++) client_free_login(c->clients->jobs[i]);
     signing_keys_free(c);
+    free(c->clients->node_job);
+    free(c->clients->node_facts);
     free(c->clients);
     c->clients = NULL;
 }
 
 bool clients_finish(struct controller *c)
 {
-    bool is_idle = signing_keys_cancel(c);
+    bool is_idle = signing_keys_cancel(c) && c->clients->node_job == NULL;
     for (uint32_t i = 0; i < CLIENT_LOGIN_JOBS_MAX; i++) is_idle &= c->clients->jobs[i] == NULL;
     return is_idle;
 }
 
 void clients_on_job(struct controller *c, struct job *job)
 {
-    logins_on_job(c, job);
+    if (job->link.kind != JOB_DESCRIBE_NODE) {
+        logins_on_job(c, job);
+        return;
+    }
+    node_on_job(c, job);
 }
 
 /* ---- Limits. ---- */
@@ -222,7 +230,7 @@ static void on_request(struct controller *c, struct client *client)
         on_unsupported_versions(c, client);
     else if (is_versions)
         on_versions(c, client);
-    else
+    else if (!node_holds_request(c, client))
         on_admin_request(c, client);
 }
 
@@ -276,6 +284,12 @@ static void step_closing(struct controller *c, struct client *client)
 
 static void step(struct controller *c, struct client *client)
 {
+    if (client->state == CLIENT_WAITING) {
+        CHECK(client->waits_for_node);
+        client->waits_for_node = false;
+        on_admin_request(c, client);
+        return;
+    }
     CHECK(client->frame == NULL);
     if (client->state == CLIENT_CLOSING) {
         step_closing(c, client);
@@ -299,8 +313,11 @@ static void step(struct controller *c, struct client *client)
     }
 }
 
-static uint64_t due_ms_of(const struct client *client)
+static uint64_t due_ms_of(const struct controller *c, const struct client *client)
 {
+    if (client->state == CLIENT_WAITING && client->waits_for_node && c->clients->node_job == NULL)
+        return 0;
+
     bool has_work =
         client->state == CLIENT_READY ? client->is_paused : client->state == CLIENT_CLOSING;
     return has_work ? client->resume_ms : ENV_NEVER;
@@ -317,7 +334,7 @@ void clients_run(struct controller *c)
     uint64_t end_us = 0;
     for (uint32_t i = 0; i < STEPS_PER_TURN && !is_halted(c); i++) {
         struct client *client = TAILQ_FIRST(&all->all);
-        while (client != NULL && due_ms_of(client) > now_ms) client = TAILQ_NEXT(client, link);
+        while (client != NULL && due_ms_of(c, client) > now_ms) client = TAILQ_NEXT(client, link);
         if (client == NULL) break;
         if (i == 0) end_us = env_clock_us(c->env) + TURN_MAX_US;
 
@@ -336,7 +353,7 @@ uint64_t clients_deadline_ms(const struct controller *c)
     const struct client *client;
     TAILQ_FOREACH(client, &c->clients->all, link)
     {
-        if (due_ms_of(client) < deadline) deadline = due_ms_of(client);
+        if (due_ms_of(c, client) < deadline) deadline = due_ms_of(c, client);
     }
     return deadline < env_now_ms(c->env) ? env_now_ms(c->env) : deadline;
 }

@@ -3,6 +3,7 @@
 #include "common/check.h"
 #include "common/text.h"
 #include "controller/clients/client.h"
+#include "controller/clients/node.h"
 #include "controller/members.h"
 #include "proto/config.h"
 #include "proto/kafka_errors.h"
@@ -111,8 +112,8 @@ void describe_read_only_nodes(const struct controller *c, struct array results)
 
 bool describe_is_served(int16_t api_key)
 {
-    return api_key == KAFKA_API_DESCRIBE_CLUSTER || api_key == KAFKA_API_DESCRIBE_CONFIGS ||
-           api_key == KAFKA_API_DESCRIBE_ACLS ||
+    return api_key == KAFKA_API_DESCRIBE_CLUSTER || api_key == KAFKA_API_DESCRIBE_NODE ||
+           api_key == KAFKA_API_DESCRIBE_CONFIGS || api_key == KAFKA_API_DESCRIBE_ACLS ||
            api_key == KAFKA_API_DESCRIBE_USER_SCRAM_CREDENTIALS ||
            api_key == KAFKA_API_DESCRIBE_DELEGATION_TOKEN ||
            api_key == KAFKA_API_LIST_PARTITION_REASSIGNMENTS;
@@ -127,6 +128,7 @@ static bool fill(struct controller *c, const struct conn *conn, const struct des
     case KAFKA_API_DESCRIBE_CLUSTER: return describe_controllers(c, conn, node, q, response);
     case KAFKA_API_DESCRIBE_CONFIGS:
         return is_bounded(q->message) && describe_configs(node, extras, q->message, response);
+    case KAFKA_API_DESCRIBE_NODE: return node_describe(c, q->message, node->arena, response);
     case KAFKA_API_DESCRIBE_ACLS: return describe_acls(node, q->message, response);
     case KAFKA_API_DESCRIBE_USER_SCRAM_CREDENTIALS:
         return describe_scram(node, q->message, response);
