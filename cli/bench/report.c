@@ -53,7 +53,8 @@ static void print_rates(const char *what, struct totals from, struct totals to, 
             per_second(to.bytes - from.bytes, seconds) / 1e6);
 }
 
-void report_progress(const struct run *run, const struct reading *from, const struct reading *to)
+void bench_print_progress(const struct run *run, const struct reading *from,
+                          const struct reading *to)
 {
     double seconds = seconds_between(from->at_ns, to->at_ns);
     fprintf(stderr, "%4.0f s", seconds_between(run->start_ns, to->at_ns));
@@ -266,7 +267,8 @@ static int status_of(const struct run *run, const json_t *result)
     return EXIT_OK;
 }
 
-int report_result(const struct run *run, const struct reading *first, const struct processes *p)
+int bench_print_result(const struct run *run, const struct reading *first,
+                       const struct processes *p)
 {
     json_t *result = json_object();
     json_set_text(result, "topic", run->topic);

@@ -25,10 +25,12 @@ struct reading {
 struct reading reading_of(const struct run *run);
 
 /* Prints the rates between two readings on standard error. */
-void report_progress(const struct run *run, const struct reading *from, const struct reading *to);
+void bench_print_progress(const struct run *run, const struct reading *from,
+                          const struct reading *to);
 
 /* Prints the result after all threads have ended, and returns the exit status. `first` is the
  * reading at the end of the warm-up. */
-int report_result(const struct run *run, const struct reading *first, const struct processes *p);
+int bench_print_result(const struct run *run, const struct reading *first,
+                       const struct processes *p);
 
 #endif

@@ -111,7 +111,7 @@ static bool watch(struct run *run, struct processes *processes, struct reading *
             sampled_ns = now.at_ns;
         }
         if (shows_progress && now.at_ns - shown.at_ns >= NS_PER_S) {
-            report_progress(run, &shown, &now);
+            bench_print_progress(run, &shown, &now);
             shown = now;
         }
         pause_us(TICK_US);
@@ -141,7 +141,7 @@ static int measure(struct run *run, struct processes *processes)
         run->producers[0].error[0] == '\0')
         return fail("the run ended during the warm-up; use more --records or less --warm-up");
 
-    int status = report_result(run, &first, processes);
+    int status = bench_print_result(run, &first, processes);
     if (has_ended || status != EXIT_OK) return status;
     return fail("%s: no record has arrived within --timeout", run->topic);
 }

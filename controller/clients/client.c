@@ -14,7 +14,7 @@
 #define REPLY_HEAD_BYTES 64 /* The bulk of a reply is not copied. */
 #define ERROR_BYTES(size) ((size_t)(size)*128 + 64 * 1024)
 
-void client_open(struct controller *c, struct conn *conn)
+void kafka_client_open(struct controller *c, struct conn *conn)
 {
     CHECK(conn->kind == CONN_UNIDENTIFIED);
     CHECK(conn->login == NULL);
@@ -124,8 +124,8 @@ struct buf *client_encode(const struct client *client, const void *response)
     return frame_of(client, response, (struct slice){0});
 }
 
-void client_close(struct controller *c, struct client *client, struct buf *response,
-                  uint32_t delay_ms)
+void kafka_client_close(struct controller *c, struct client *client, struct buf *response,
+                        uint32_t delay_ms)
 {
     CHECK(client->state != CLIENT_CLOSING);
 
@@ -136,11 +136,11 @@ void client_close(struct controller *c, struct client *client, struct buf *respo
     client->resume_ms = env_now_ms(c->env) + delay_ms;
 }
 
-void client_send(struct controller *c, struct client *client, struct buf *frame)
+void kafka_client_send(struct controller *c, struct client *client, struct buf *frame)
 {
     CHECK(client->state == CLIENT_WAITING);
     if (frame == NULL) {
-        client_close(c, client, NULL, 0);
+        kafka_client_close(c, client, NULL, 0);
         return;
     }
     env_send(c->env, client->conn->id, &(struct env_piece){.buf = frame, .size = frame->size}, 1);
@@ -180,7 +180,7 @@ void client_fail(struct controller *c, struct client *client, int16_t error)
         response = error_response(h->api, h->version.number, request, &report, &arena);
     if (response == NULL)
         client_warn(c, client->conn, "closed: the %s request does not parse", h->api->name);
-    client_send(c, client, response != NULL ? client_encode(client, response) : NULL);
+    kafka_client_send(c, client, response != NULL ? client_encode(client, response) : NULL);
     free(arena.base);
 }
 
@@ -200,5 +200,5 @@ void client_on_reply(struct controller *c, struct client *client, struct slice r
     if (msg.admin_reply.error != KAFKA_NONE)
         client_fail(c, client, msg.admin_reply.error);
     else
-        client_send(c, client, frame_of(client, NULL, msg.admin_reply.body));
+        kafka_client_send(c, client, frame_of(client, NULL, msg.admin_reply.body));
 }

@@ -3,7 +3,7 @@
  * All functions run on the controller's thread. None of them frees a connection.
  *
  *   READY --a request that waits for a decision, a job or keys--> WAITING --its response--> READY
- *   READY or WAITING --client_close()--> CLOSING
+ *   READY or WAITING --kafka_client_close()--> CLOSING
  *
  *   (1) A client has at most one request in progress, so its responses are in order.
  *   (2) Its connection is not read while it has one, or while frames are queued.
@@ -76,7 +76,7 @@ struct clients {
     struct log_limit log_limit;
 };
 
-void client_open(struct controller *c, struct conn *conn);
+void kafka_client_open(struct controller *c, struct conn *conn);
 
 /* Frees conn->client. NULL is allowed. */
 void client_release(struct controller *c, struct conn *conn);
@@ -88,14 +88,14 @@ void client_on_reply(struct controller *c, struct client *client, struct slice r
 struct buf *client_encode(const struct client *client, const void *response);
 
 /* Ends the request in progress with `frame`, and takes its reference. */
-void client_send(struct controller *c, struct client *client, struct buf *frame);
+void kafka_client_send(struct controller *c, struct client *client, struct buf *frame);
 
 /* Ends the request in progress with an error for all of it. */
 void client_fail(struct controller *c, struct client *client, int16_t error);
 
 /* Closes the connection after `delay_ms` and `response`, which may be NULL. */
-void client_close(struct controller *c, struct client *client, struct buf *response,
-                  uint32_t delay_ms);
+void kafka_client_close(struct controller *c, struct client *client, struct buf *response,
+                        uint32_t delay_ms);
 
 /* Wipes and frees client->login, or leaves that to its job. */
 void client_end_login(struct client *client);

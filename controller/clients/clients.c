@@ -136,7 +136,7 @@ static void on_unsupported_versions(struct controller *c, struct client *client)
     response.error_code = KAFKA_UNSUPPORTED_VERSION;
     response.api_keys = (struct array){&only, 1};
     client->header.version = kafka_api_version(api, 0);
-    client_send(c, client, client_encode(client, &response));
+    kafka_client_send(c, client, client_encode(client, &response));
 }
 
 static void on_versions(struct controller *c, struct client *client)
@@ -151,7 +151,7 @@ static void on_versions(struct controller *c, struct client *client)
     client->versions_count++;
     if (kafka_decode(h->api->request, h->version, client->body, node.arena, &q) == 0 &&
         describe_versions(&node, h->version.number, &q, is_served, &response))
-        client_send(c, client, client_encode(client, &response));
+        kafka_client_send(c, client, client_encode(client, &response));
     else
         client_fail(c, client, KAFKA_INVALID_REQUEST);
 }
@@ -185,7 +185,7 @@ static void on_admin_request(struct controller *c, struct client *client)
     if (!client_image_is_recent(c) && needs_acls(c, principal)) {
         client_warn(c, conn,
                     "closed: this controller has no current ACLs, so it serves super users only");
-        client_close(c, client, NULL, 0);
+        kafka_client_close(c, client, NULL, 0);
         return;
     }
     struct rpc_msg msg = {.kind = RPC_ADMIN};
@@ -218,7 +218,7 @@ static void on_request(struct controller *c, struct client *client)
                         h->api->name);
         else
             client_warn(c, client->conn, "closed: %s", frame_fault_text(fault));
-        client_close(c, client, NULL, 0);
+        kafka_client_close(c, client, NULL, 0);
         return;
     }
     if (fault == FRAME_OK && logger_level_of(LOGGER_REQUESTS) <= LOGGER_DEBUG)
@@ -241,7 +241,7 @@ bool clients_on_frame(struct controller *c, struct conn *conn, struct buf *frame
     bool is_first = conn->kind == CONN_UNIDENTIFIED && !conn->has_sent;
     conn->has_sent = true;
     if (is_first && first_frame_of(buf_slice(frame)) == FIRST_FRAME_OF_CLIENT) {
-        client_open(c, conn);
+        kafka_client_open(c, conn);
         login_on_opened(c, conn->client);
     }
     struct client *client = conn->client;

@@ -67,7 +67,7 @@ report(struct controller *c, struct client *client, const char *format, ...)
 /* `response` may be NULL: a client then tries again, whereas an error ends it. */
 static void refuse(struct controller *c, struct client *client, struct buf *response)
 {
-    client_close(c, client, response, client->conn->listener->failure_delay_ms);
+    kafka_client_close(c, client, response, client->conn->listener->failure_delay_ms);
 }
 
 static struct buf *encode_handshake(const struct client *client, int16_t error)
@@ -99,14 +99,14 @@ static void send_output(struct controller *c, struct client *client, int64_t lif
         struct sasl_authenticate_response response = {.error_message = slice_of("", 0),
                                                       .auth_bytes = token,
                                                       .session_lifetime_ms = lifetime_ms};
-        client_send(c, client, client_encode(client, &response));
+        kafka_client_send(c, client, client_encode(client, &response));
         return;
     }
     struct writer out = writer_with(token.size + sizeof(int32_t));
     write_i32(&out, (int32_t)token.size);
     write_slice(&out, token);
     CHECK(writer_ok(&out));
-    client_send(c, client, buf_of(writer_slice(&out)));
+    kafka_client_send(c, client, buf_of(writer_slice(&out)));
     writer_close(&out);
 }
 
@@ -322,7 +322,7 @@ static void on_handshake(struct controller *c, struct client *client, struct sli
     if (conn->principal != NULL)
         client->reauthentication_allowed_ms = env_now_ms(c->env) + REAUTHENTICATION_INTERVAL_MS;
     conn_set_pending(c, conn, true);
-    client_send(c, client, encode_handshake(client, KAFKA_NONE));
+    kafka_client_send(c, client, encode_handshake(client, KAFKA_NONE));
 }
 
 static void on_expected_request(struct controller *c, struct client *client)
@@ -351,10 +351,10 @@ static void on_needless_request(struct controller *c, struct client *client)
                     "the listener does not use SASL; the client needs security.protocol=%s",
                     security_protocol_name(security_protocol_of(client->conn->listener)));
     if (client->header.api_key == KAFKA_API_SASL_HANDSHAKE)
-        client_send(c, client, client_encode(client, &handshake));
+        kafka_client_send(c, client, client_encode(client, &handshake));
     else
-        client_send(c, client,
-                    encode_error(client, KAFKA_ILLEGAL_SASL_STATE, "no login is in progress"));
+        kafka_client_send(
+            c, client, encode_error(client, KAFKA_ILLEGAL_SASL_STATE, "no login is in progress"));
 }
 
 static void on_unexpected_request(struct controller *c, struct client *client)
