@@ -17,9 +17,7 @@ install_data('examples/secure/broker.properties', 'examples/secure/controller.pr
 install_subdir('../docs', install_dir: docdir)
 # Earlier versions installed the reference under this name.
 install_data('../docs/configuration-reference.md', rename: 'CONFIG.md', install_dir: docdir)
-if import('fs').is_dir('monitoring')
-  install_subdir('monitoring', install_dir: prefix / get_option('datadir') / 'jackdaw')
-endif
+install_subdir('monitoring', install_dir: prefix / get_option('datadir') / 'jackdaw')
 
 # The programs print their own manual pages and completion scripts.
 if not meson.can_run_host_binaries()

@@ -119,6 +119,7 @@ GCC = "gcc builds a release without a warning"
 INSTALLED = "real clients are installed"
 LINKER = (("LDFLAGS", "-fuse-ld=mold"),) if shutil.which("mold") else ()  # A build links 170 programs.
 ALONE = ("planned", "together")  # Of tests/e2e: they check time limits.
+WITH_PROMETHEUS = ("alerts", "metrics")
 WITH_JAVA = ("faults", "import")  # These use Apache's client.
 
 
@@ -192,10 +193,12 @@ def section_sim() -> Iterator[Job]:
 
 def section_e2e() -> Iterator[Job]:
     """Every executable in tests/e2e. Each is given the build's directory, and cleans up after itself."""
+    fetched = "Prometheus is fetched"
+    yield Job(fetched, ("scripts/fetch-prometheus",), needs_network=True, counts=False)
     for script in sorted((TOP / "tests/e2e").iterdir(), key=lambda script: (script.name not in WITH_JAVA, script.name)):
         if not script.is_file() or not os.access(script, os.X_OK):
             continue
-        after = (GCC, INSTALLED) if script.name in WITH_JAVA else (GCC,)
+        after = (GCC, INSTALLED) if script.name in WITH_JAVA else (GCC, fetched) if script.name in WITH_PROMETHEUS else (GCC,)
         # The ports of containers are the machine's.
         yield Script(f"e2e/{script.name}", (str(script), str(TOP / BUILD)), after, needs_network=script.name == "compose",
                      is_alone=script.name in ALONE)

@@ -2,8 +2,9 @@
  * responds, in the last minutes.
  *
  * The response has the samples that end after `after_ms` on the broker's wall clock, oldest first.
- * A sample counts the `duration_ms` before `end_ms`. Bytes and records are those of clients, without
- * replication. A time without traffic may have no sample. A percentile of -1 has no requests. */
+ * A sample counts the `duration_ms` before `end_ms`. Bytes and records are those of clients,
+ * without replication. A time without traffic may have no sample. A percentile of -1 has no
+ * requests. */
 #ifndef PROTO_MSG_DESCRIBE_ACTIVITY_H
 #define PROTO_MSG_DESCRIBE_ACTIVITY_H
 
