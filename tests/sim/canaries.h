@@ -17,7 +17,7 @@
     X(truncate_to_watermark, DEFAULT, \
       5, "a new follower truncates to its high watermark (KIP-101)") \
     X(committed_isr, DEFAULT, \
-      89, "the high watermark counts the committed ISR, not the maximal one (KIP-497)") \
+      14, "the high watermark counts the committed ISR, not the maximal one (KIP-497)") \
     X(ack_unwritten, DEFAULT, \
       2, "a produce is acknowledged before its write is done") \
     X(send_before_durable, DEFAULT, \
@@ -49,13 +49,13 @@
     X(hand_over_early, DEFAULT, \
       3, "a leader hands over to a successor that is missing the last records") \
     X(reopen_early, DEFAULT, \
-      71, "a leader resumes appending without a response to its handover") \
+      27, "a leader resumes appending without a response to its handover") \
     X(no_epoch_fence, DEFAULT, \
       1, "fetches of another leader epoch are served (KIP-320)") \
     X(no_dedupe, DEFAULT, \
       1, "producer sequences are not checked") \
     X(forget_epochs, DEFAULT, \
-      10, "leader epochs without records are not reported to clients (KIP-320)") \
+      12, "leader epochs without records are not reported to clients (KIP-320)") \
     X(fetch_uncommitted, DEFAULT, \
       2, "consumers read past the high watermark") \
     X(ring_forgets, DEFAULT, \
@@ -63,7 +63,7 @@
     X(join_below_epoch, DEFAULT, \
       34, "a follower joins the ISR below the start offset of the leader epoch") \
     X(always_complete, DEFAULT, \
-      34, "a broker reports its log as complete even after data loss") \
+      31, "a broker reports its log as complete even after data loss") \
     X(no_divergence, DEFAULT, \
       3, "the leader does not report where a follower's log diverges (KIP-279)") \
     X(forget_producers, DEFAULT, \
@@ -101,7 +101,7 @@
     X(any_partition, DEFAULT, \
       3, "batches are appended to another partition of their topic") \
     X(any_directory, DEFAULT, \
-      49, "a same-name directory is used without checking its topic id") \
+      180, "a same-name directory is used without checking its topic id") \
     X(no_gap_grace, DEFAULT, \
       5, "a gap after a rejected batch is immediately reported as a sequence error") \
     X(remove_beyond, DEFAULT, \
@@ -159,7 +159,7 @@
     X(coordinator_unconfirmed, REPLACED_COORDINATORS, \
       23, "a coordinator responds from memory without confirming that it still leads") \
     X(txn_no_fence, TRANSACTIONS, \
-      1, "EndTxn of a fenced producer succeeds") \
+      4, "EndTxn of a fenced producer succeeds") \
     X(vote_blindly, DEFAULT, \
       1, "Raft: votes are given without comparing logs") \
     X(forget_vote, DEFAULT, \
@@ -167,7 +167,7 @@
     X(never_truncate, DEFAULT, \
       18, "Raft: a follower keeps entries that conflict") \
     X(ignore_prev, DEFAULT, \
-      3, "Raft: a follower accepts entries without checking the previous one") \
+      49, "Raft: a follower accepts entries without checking the previous one") \
     X(commit_old_term, RAFT, \
       570, "Raft: entries of older terms are committed by counting") \
     X(acl_no_wait, ISOLATED_ACLS, \
