@@ -1,11 +1,12 @@
 /* env.h -- the interface to everything non-deterministic: time, network, disk, randomness.
  *
- * There are two implementations: the real one (world.h), and a simulated one for tests.
+ * There are two implementations: the real one (world.h), and a simulated one for tests. Only the
+ * process_* metrics bypass it (proto/metrics_process.h); no decision depends on them.
  *
  * An *actor* is an event loop with its own state. In a real process it is a thread; in the
  * simulator, actors run one at a time. Each actor owns one `struct env`, which no other actor may
- * use. A process has one or more actors, numbered from 0. A broker has one for the connection to
- * the controllers and one per shard.
+ * use; its jobs may call clock_us only. A process has one or more actors, numbered from 0. A broker
+ * has one for the connection to the controllers, one per shard, and one for HTTP if it serves that.
  *
  * The event handler of an actor is called its *shell*. It has one entry point, turn(x, events,
  * count), which returns the time of its next call. One call is a *turn*. The shell uses the
@@ -199,7 +200,9 @@ struct env;
 
 struct env_ops {
     uint64_t (*clock_ms)(struct env *env);
-    uint64_t (*clock_us)(struct env *env); /* May be NULL: clock_ms is used. */
+    /* May be NULL: clock_ms is used. It is the only function that jobs may call, too, on I/O
+     * threads. So it must be thread-safe, and must not use the state of the actor. */
+    uint64_t (*clock_us)(struct env *env);
     int64_t (*wall_ms)(struct env *env);
     void (*random)(struct env *env, void *to, size_t size);
     int (*listen)(struct env *env, const struct env_endpoint *at);
@@ -236,6 +239,7 @@ struct env {
     uint32_t actor;       /* The number of this actor in its process. */
     uint32_t actor_count; /* Actors in this process. */
     uint64_t now_ms;      /* Start time of the current turn. */
+    uint64_t now_us;      /* The same, on the clock of clock_us; 0: unknown. */
     enum log_level log_min;
 };
 

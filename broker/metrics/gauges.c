@@ -3,7 +3,10 @@
 #include "broker/metrics/record.h"
 #include "proto/metrics_process.h"
 
-#define OBJECTS_PER_MS 10u
+/* These make the loops rarer on a large shard. Counting 10,000 partitions for each probe would take
+ * a third of an idle broker's CPU time. */
+#define PARTITIONS_PER_MS 10u
+#define MEMORY_OBJECTS_PER_MS 1u
 #define MEMORY_UNCHANGED_MS 30000 /* Expiry frees memory without any event. */
 
 /* ---- Partitions ---- */
@@ -51,7 +54,7 @@ static void count_partition(struct shard *s, struct partition *p, uint64_t now_m
 static void count_partitions(struct shard *s, uint64_t now_ms)
 {
     struct shard_metrics *n = &s->numbers;
-    s->count_due_ms = now_ms + HASH_COUNT(s->partitions) / OBJECTS_PER_MS;
+    s->count_due_ms = now_ms + HASH_COUNT(s->partitions) / PARTITIONS_PER_MS;
     n->partitions = n->leaders = n->under_replicated = n->under_min_isr = n->offline = 0;
     n->corrupt = n->producers = n->scrubbed_bytes = 0;
     s->metrics->gauges.transaction_age_ms = 0;
@@ -132,7 +135,7 @@ static void count_memory(struct shard *s, uint64_t now_ms)
     visited += count_connections(s, &m->gauges);
     m->memory_changes = s->changes;
     m->memory_counted_ms = now_ms;
-    m->memory_due_ms = now_ms + visited / OBJECTS_PER_MS;
+    m->memory_due_ms = now_ms + visited / MEMORY_OBJECTS_PER_MS;
 }
 
 void gauges_update(struct shard *s)

@@ -89,9 +89,10 @@ static uint64_t between(uint64_t from_us, uint64_t to_us)
     return to_us > from_us ? to_us - from_us : 0;
 }
 
-/* Returns the time of both phases. A produce request waits for its slowest shard. A fetch ends
- * when its first shard is ready. */
-static uint64_t add_op_phases(struct api_metrics *api, const struct request *r)
+/* Returns the time of both phases, as the last shard has measured them. Its turn may have begun
+ * before the request arrived. */
+static uint64_t add_op_phases(struct api_metrics *api, const struct request *r,
+                              uint64_t duration_us)
 {
     const struct op_group *g = r->groups[0];
     bool is_produce = g->kind == OP_PRODUCE;
@@ -99,6 +100,7 @@ static uint64_t add_op_phases(struct api_metrics *api, const struct request *r)
         if (r->groups[i]->finished_us > g->finished_us) g = r->groups[i];
     }
     uint64_t all_us = g->began_us == 0 ? 0 : between(g->began_us, g->finished_us);
+    if (all_us > duration_us) all_us = duration_us;
     uint64_t first_us = g->ready_us == 0 ? all_us : between(g->began_us, g->ready_us);
     if (first_us > all_us) first_us = all_us;
     histogram_add(&api->phases[is_produce ? PHASE_DISK : PHASE_WAIT], first_us);
@@ -109,11 +111,14 @@ static uint64_t add_op_phases(struct api_metrics *api, const struct request *r)
 void metrics_on_response(struct shard *s, const struct request *r)
 {
     struct api_metrics *api = r->metrics;
-    uint64_t duration_us = host_clock_us(&s->host) - r->arrived_us, waited_us;
     int16_t key = r->api->key;
+    bool has_ops = key == KAFKA_API_PRODUCE || key == KAFKA_API_FETCH;
+    bool has_waited = has_ops && r->admitted_us != s->host.turn_us;
+    uint64_t end_us = has_waited ? s->host.turn_us : host_clock_us(&s->host);
+    uint64_t duration_us = end_us - r->arrived_us, waited_us;
     if (key == KAFKA_API_PRODUCE) activity_add_produce(&s->metrics->second, duration_us);
-    if (key == KAFKA_API_PRODUCE || key == KAFKA_API_FETCH) {
-        waited_us = r->group_count > 0 ? add_op_phases(api, r) : 0;
+    if (has_ops) {
+        waited_us = r->group_count > 0 ? add_op_phases(api, r, duration_us) : 0;
     } else {
         waited_us = r->done_us - r->admitted_us;
         histogram_add(&api->phases[api->deferred_phase], waited_us);
@@ -144,9 +149,9 @@ void metrics_on_error(struct shard *s, const struct request *r, int16_t error)
 {
     if (r->metrics == NULL) return;
 
-    uint32_t row = r->metrics->row;
-    error_metrics_add(&s->metrics->errors, (struct error_metrics){row, error, 1});
-    if (row != kafka_api_count) s->metrics->second.errors++;
+    error_metrics_add(&s->metrics->errors, (struct error_metrics){r->metrics->row, error, 1});
+    /* The activity is that of clients. */
+    if (r->conn != NULL && r->conn->replica_id < 0) s->metrics->second.errors++;
 }
 
 static void count_errors(struct shard *s, const struct request *r, const struct schema *schema,

@@ -2,7 +2,8 @@
  * not count.
  *
  * The phases of a request add up to its duration. Disk, replication and wait are measured between
- * the starts of turns. The queue is the rest. So a request costs one or two reads of the clock. */
+ * the starts of turns. The queue is the rest. A Produce or Fetch request that takes several turns
+ * ends at the start of its last one. That saves a read of the clock. */
 #ifndef BROKER_METRICS_RECORD_H
 #define BROKER_METRICS_RECORD_H
 
@@ -34,7 +35,7 @@ void metrics_flush_second(struct shard *s);
 /* First in each turn. */
 static inline void metrics_begin_turn(struct shard *s)
 {
-    s->host.turn_us = host_clock_us(&s->host);
+    s->host.turn_us = s->env->now_us != 0 ? s->env->now_us : host_clock_us(&s->host);
     if (env_now_ms(s->env) >= s->metrics->second_end_ms) metrics_flush_second(s);
 }
 

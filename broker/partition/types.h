@@ -195,7 +195,7 @@ struct partition_host {
     struct ring ring;               /* The recent events of the replicas (recorder.h). */
     uint64_t isr_shrinks, isr_expands;
     struct traffic_table traffic;
-    uint64_t turn_us; /* host_clock_us() at the start of the turn. */
+    uint64_t turn_us; /* The start of the turn, on the clock of host_clock_us(). */
     uint32_t halted; /* The node is halting; log nothing more. */
 
     /* Any partition sets these flags. The named module acts on them and clears them. */
