@@ -368,11 +368,25 @@ static uint32_t hook_throttle_ms(void *arg, const uint8_t ip[16])
 
 /* The limits and rates of Kafka's connections do not apply to the web actor. */
 
+/* Clients that do not read their last response must not keep new connections out. */
+static void drop_oldest_closing(struct socks *socks)
+{
+    struct conn *oldest = NULL;
+    for (uint32_t i = 0; i < socks->slot_count; i++) {
+        struct conn *c = socks->slots[i].conn;
+        if (c == NULL || c->state != CONN_CLOSING || !c->is_admitted) continue;
+        if (oldest == NULL || c->deadline_ms < oldest->deadline_ms) oldest = c;
+    }
+    if (oldest != NULL) conn_drop(oldest);
+}
+
 static int web_hook_enter(void *arg, const struct listening *listening, const uint8_t ip[16])
 {
     (void)listening;
     (void)ip;
     struct shard *s = arg;
+    if (s->web_connection_count == WORLD_WEB_CONNECTIONS_MAX && !sock_evict_lingering(&s->socks))
+        drop_oldest_closing(&s->socks);
     if (s->web_connection_count == WORLD_WEB_CONNECTIONS_MAX) return -ERR_FULL;
 
     s->web_connection_count++;

@@ -41,7 +41,8 @@ X("advertised.listeners", WORDS, SUPPORTED, BROKER, NULL, 0, 0,
   "host or, for a loopback or wildcard host, the address that the client connected to")
 X("allow.unauthenticated.listeners", TEXT, SECURITY, BOTH, "false", 0, 0,
   "true, or the names of the listeners that may have neither SASL nor required client "
-  "certificates on an address other than loopback when a cluster is created")
+  "certificates on an address other than loopback when a cluster is created; with true or HTTP, "
+  "the page of a cluster without a login shows records to other hosts")
 X("alter.config.policy.class.name", TEXT, REFUSED, BOTH, "", 0, 0, NO_PLUGIN)
 X("alter.log.dirs.replication.quota.window.num", NUMBER, NO_EFFECT, BOTH, NULL, 1, INT32_MAX,
   NO_WINDOWS)
@@ -251,6 +252,9 @@ X("http.listeners", TEXT, SUPPORTED, BOTH, NULL, 0, 0,
   "default: disabled")
 X("http.metrics.login.required", FLAG, SUPPORTED, BOTH, "false", 0, 0,
   "/metrics and /status need the password of a user who may describe the cluster")
+X("http.metrics.names.login.required", FLAG, SUPPORTED, BOTH, "true", 0, 0,
+  "with authentication or an authorizer, the series of topics and groups in /metrics need a user "
+  "who may describe the cluster; false: they are as open as the other series")
 X("initial.broker.registration.timeout.ms", NUMBER, NO_EFFECT, BOTH, NULL, -1, INT32_MAX,
   "a broker retries until it is registered")
 X("inter.broker.listener.name", TEXT, SUPPORTED, BROKER, NULL, 0, 0,

@@ -14,6 +14,8 @@
 
 #define METADATA_AGE_MS 200
 #define LOGIN_MAX_BYTES (64u * 1024)
+#define SMALL_BODY_BYTES 4096
+#define BODIES_MAX_BYTES (2 * HTTP_BODY_MAX_BYTES)
 #define ARENA_MIN_BYTES 4096
 #define ARENA_BYTES_PER_BYTE 16
 
@@ -247,10 +249,21 @@ static const struct route *route_of(const struct exchange *x)
     return NULL;
 }
 
+/* Parsed JSON can take 80 times the memory of its text, and is kept until its exchange is freed. */
+static bool has_room_to_parse(const struct web *w, size_t size)
+{
+    if (size <= SMALL_BODY_BYTES) return true;
+
+    const struct exchange *x;
+    TAILQ_FOREACH(x, &w->exchanges, link) size += x->is_parsed ? x->body.size : 0;
+    return size <= BODIES_MAX_BYTES;
+}
+
 /* Sets x->json and x->node. False: the exchange has failed. */
 static bool read_body(struct web *w, struct exchange *x)
 {
     json_error_t error;
+    x->is_parsed = true;
     x->json = json_loadb((const char *)x->body.data, x->body.size,
                          JSON_ALLOW_NUL | JSON_REJECT_DUPLICATES, &error);
     if (!json_is_object(x->json)) {
@@ -270,6 +283,12 @@ static bool read_body(struct web *w, struct exchange *x)
     return true;
 }
 
+/* A firewall may admit more hosts to this port, for monitoring, than to the brokers' listeners. */
+static bool may_see_records(const struct web *w, const struct exchange *x)
+{
+    return x->session->kind != SESSION_ANONYMOUS || x->is_local || w->options->allows_open_records;
+}
+
 static void on_brokers_known(struct web *w, struct exchange *x)
 {
     const struct route *route = route_of(x);
@@ -285,6 +304,12 @@ static void on_brokers_known(struct web *w, struct exchange *x)
         exchange_fail(w, x, 401, "a login is required");
     } else if (route->kind == ROUTE_LOGIN && x->body.size > LOGIN_MAX_BYTES) {
         exchange_fail(w, x, 413, "the body exceeds %u bytes", LOGIN_MAX_BYTES);
+    } else if (route->handle == fetches_on_records && !may_see_records(w, x)) {
+        exchange_fail(w, x, 403,
+                      "without a login, this node shows records only on a loopback address; on a "
+                      "trusted network, add HTTP to allow.unauthenticated.listeners");
+    } else if (!has_room_to_parse(w, x->body.size)) {
+        exchange_fail(w, x, 503, "too many large requests are in progress");
     } else if (read_body(w, x)) {
         route->handle(w, x);
     }

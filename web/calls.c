@@ -8,7 +8,6 @@
 #include "common/check.h"
 #include "web/state.h"
 
-#define CALLS_MAX 96 /* Fewer than there are connections: /health still gets one. */
 #define NEXT_BROKER_MS 250
 #define NEXT_BROKER_LOGIN_MS 1500 /* Each attempt of a wrong password is a failed login. */
 #define FENCED_MS 250             /* How long a fenced broker may take. */
@@ -85,7 +84,7 @@ void web_call_start(struct web *w, struct exchange *x, struct call call)
     const struct exchange *other;
     TAILQ_FOREACH(other, &w->exchanges, link) count += other->call.api != NULL;
     x->call = call;
-    if (count >= CALLS_MAX) {
+    if (count >= WEB_CALLS_MAX) {
         web_call_fail(w, x, 503, "too many requests are in progress");
     } else if (call.node != WEB_ANY_NODE) {
         aim(w, &x->call, call.node);

@@ -97,6 +97,16 @@ static void read_choice(struct settings *s, struct web_options *o)
         settings_refuse(s, CHOICE_KEY ": %s is not one of this broker's listeners", name);
 }
 
+static bool allows_open_listener(struct server_config *c)
+{
+    const char *list = settings_text(&(struct settings){.c = c}, "allow.unauthenticated.listeners");
+    struct slice word;
+    while (list != NULL && config_next_word(&list, &word)) {
+        if (settings_is_word(word, "true") || settings_is_word(word, LISTENER_NAME)) return true;
+    }
+    return false;
+}
+
 int web_configure(struct server_config *c, const struct node_options *node, int32_t id,
                   bool is_broker, struct web_options *o)
 {
@@ -110,6 +120,8 @@ int web_configure(struct server_config *c, const struct node_options *node, int3
     struct settings s = {.c = c, .listener = LISTENER_NAME};
     o->allows_plaintext_login = config_flag(c, "http.allow.plaintext.login");
     o->metrics_need_login = config_flag(c, "http.metrics.login.required");
+    o->names_need_login = config_flag(c, "http.metrics.names.login.required");
+    o->allows_open_records = allows_open_listener(c);
     o->host_names = read_host_names(&s, id);
     read_client_tls(c, o);
     read_choice(&s, o);
@@ -134,16 +146,24 @@ void web_add_own_listener(struct web_options *o, const char *name, const char *a
     if (is_internal) memcpy(self->internal, l->name, sizeof self->internal);
 }
 
-void web_warn_open(const struct node_program *program, const struct web_options *o)
+/* Returns what anyone can do through http.listeners, or NULL. */
+static const char *danger_of(const struct web_options *o)
 {
-    if (o->metrics_need_login) return;
-
     bool is_open = o->is_broker ? listeners_access(&o->rules, NULL, 0) == ACCESS_OPEN
                                 : !security_authenticates(o->node->security->controller_listener);
-    for (uint32_t i = 0; i < o->node->http_count; i++)
-        node_warn_open(program, "http.listeners", o->node->http[i].host,
-                       is_open ? "sees this node's state, and all records that need no login"
-                               : "sees this node's state");
+    if (is_open && o->allows_open_records)
+        return "sees the cluster's state, and all records that need no login";
+    if (is_open) return "sees the cluster's state, but no records";
+    if (o->metrics_need_login) return NULL;
+    return o->is_broker && !o->names_need_login
+               ? "sees this node's state, and the names of topics and groups"
+               : "sees this node's state";
+}
+
+void web_warn_open(const struct node_program *program, const struct web_options *o)
+{
+    for (uint32_t i = 0; i < o->node->http_count && danger_of(o) != NULL; i++)
+        node_warn_open(program, "http.listeners", o->node->http[i].host, danger_of(o));
 }
 
 int web_open_context(struct web_options *o, char error[TLS_ERROR_MAX])

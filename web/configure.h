@@ -11,7 +11,9 @@ struct web_options {
     int32_t node_id;
     bool is_broker;
     bool allows_plaintext_login;
+    bool allows_open_records; /* Without a login, to other hosts. */
     bool metrics_need_login;
+    bool names_need_login;  /* Those of topics and groups, in /metrics. */
     const char *host_names; /* Those of this node and http.allowed.hosts, separated by commas. */
     struct web_rules rules;
     struct tls_settings client_tls; /* For connections to brokers. It has no certificate. */

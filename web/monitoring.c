@@ -142,7 +142,7 @@ bool monitoring_on_request(struct web *w, struct exchange *x)
     if (!is_health && !is_metrics && !has_path(x, "/status")) return false;
 
     bool is_open = w->access == ACCESS_OPEN && !o->node->security->authorizer.is_enabled;
-    bool has_private_names = is_metrics && o->is_broker && !is_open;
+    bool has_private_names = is_metrics && o->is_broker && o->names_need_login && !is_open;
     if (x->request.method != HTTP_GET && x->request.method != HTTP_HEAD) {
         (void)snprintf(x->header, sizeof x->header, "Allow: GET, HEAD\r\n");
         exchange_fail(w, x, 405, "the method must be GET");

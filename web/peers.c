@@ -116,6 +116,19 @@ static void give_up(struct web *w, struct peer *p, const char *why)
     web_peer_end(w, p);
 }
 
+/* Whether `a` lacks the TLS that another address has. This broker's own loopback port needs none.
+ */
+static bool is_downgrade(const struct web *w, const struct peer *p, const struct web_address *a,
+                         const struct web_address *all)
+{
+    bool is_self = w->options->is_broker && p->node == w->options->node_id;
+    if (a->has_tls || (is_self && node_host_is_loopback(a->host))) return false;
+
+    uint32_t i = 0;
+    while (i < p->address_count && !all[i].has_tls) i++;
+    return i < p->address_count;
+}
+
 static void dial(struct web *w, struct peer *p)
 {
     CHECK(!p->has_job);
@@ -138,6 +151,7 @@ static void dial(struct web *w, struct peer *p)
     p->address_count = count;
     const struct web_address *a = &all[p->address];
     p->has_sasl = a->has_sasl;
+    p->is_downgrade = is_downgrade(w, p, a, all);
     p->phase = PEER_TRUSTING;
     p->deadline_ms = env_now_ms(w->env) + OPEN_MS;
     (void)snprintf(p->name, sizeof p->name, "listener %s at %s:%u", a->listener, a->host, a->port);
@@ -277,6 +291,13 @@ static void on_handshake(struct web *w, struct peer *p, const struct sasl_handsh
             p->lacks_mechanism = !s->is_verified; /* Another listener may offer it. */
             try_next_address(w, p, NO_MECHANISM);
         }
+        return;
+    }
+    /* These send the secret itself. Whoever can make TLS fail must not get it in plain text. */
+    if (p->is_downgrade && (p->mechanism == SASL_PLAIN || p->mechanism == SASL_OAUTHBEARER)) {
+        try_next_address(w, p,
+                         "it has no TLS, and the listener with TLS fails; check ssl.truststore.*, "
+                         "or set http.broker.listener.name");
         return;
     }
     uint8_t random[SASL_RANDOM_SIZE];

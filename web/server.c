@@ -8,6 +8,7 @@
 #include "web/state.h"
 
 #define CONNS_MAX 128
+_Static_assert(WEB_CALLS_MAX < CONNS_MAX, "/health must get a connection");
 #define INPUT_MAX_BYTES (4u * 1024 * 1024)   /* A request, and what one turn reads after it. */
 #define QUEUED_MAX_BYTES (64u * 1024 * 1024) /* Of all responses that clients have not read. */
 #define IDLE_MS 30000
@@ -56,28 +57,37 @@ static void end_conn(struct web *w, struct http_conn *c, bool flush_first)
     c->phase = CONN_ENDED;
 }
 
-/* Closes the connection that would time out first. False: all wait for an answer. */
-static bool make_room(struct web *w)
+static bool is_idle(struct web *w, const struct http_conn *c)
 {
-    struct http_conn *oldest = NULL;
+    return c->phase == CONN_READING && c->was_answered && c->input.size == 0 &&
+           env_queued_bytes(w->env, c->id) == 0;
+}
+
+/* Closes an idle connection, or else the oldest one that does not wait for a broker. There is one,
+ * because there are fewer calls than connections. So no client can keep a new connection out. */
+static void make_room(struct web *w)
+{
+    struct http_conn *idle = NULL, *oldest = NULL;
     uint32_t count = 0;
     for (struct http_conn *c = TAILQ_FIRST(&w->conns); c != NULL; c = TAILQ_NEXT(c, link)) {
         if (c->phase == CONN_ENDED) continue;
         count++;
-        if (c->phase == CONN_ANSWERING) continue;
-        if (oldest == NULL || c->deadline_ms < oldest->deadline_ms) oldest = c;
+        if (idle == NULL && is_idle(w, c)) idle = c;
+        if (oldest == NULL && (c->exchange == NULL || c->exchange->call.api == NULL)) oldest = c;
     }
-    if (count >= CONNS_MAX && oldest != NULL) end_conn(w, oldest, false);
-    return count < CONNS_MAX || oldest != NULL;
+    if (count < CONNS_MAX) return;
+
+    struct http_conn *victim = idle != NULL ? idle : oldest;
+    CHECK(victim != NULL);
+    struct exchange *x = victim->exchange;
+    end_conn(w, victim, false);
+    if (x != NULL) exchange_fail(w, x, 503, "there are too many connections");
 }
 
 void server_on_accepted(struct web *w, const struct env_event *e)
 {
     CHECK(e->tag < w->options->node->http_count);
-    if (!make_room(w)) {
-        env_close(w->env, e->conn, false);
-        return;
-    }
+    make_room(w);
     struct http_conn *c = zeroed(sizeof *c);
     c->id = e->conn;
     c->listener = &w->options->node->http[e->tag];
@@ -158,6 +168,8 @@ static void send_response(struct web *w, struct http_conn *c, const struct excha
     writer_close(&head);
     if (x->request.method != HTTP_HEAD) send_bytes(w, c, body);
 
+    c->exchange = NULL;
+    c->was_answered = true;
     c->closes = !x->request.keeps_alive;
     c->phase = CONN_SENDING;
     c->deadline_ms = env_now_ms(w->env) + SEND_MS;
@@ -228,6 +240,7 @@ static struct exchange *new_exchange(struct web *w, struct http_conn *c)
     x->deadline_ms = env_now_ms(w->env) + ANSWER_MS;
     x->out = writer_with(WEB_RESPONSE_MAX_BYTES);
     TAILQ_INSERT_TAIL(&w->exchanges, x, link);
+    c->exchange = x;
     c->phase = CONN_ANSWERING;
     c->deadline_ms = ENV_NEVER;
     env_pause(w->env, c->id, true);

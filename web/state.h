@@ -23,6 +23,7 @@
 #define WEB_FRAME_MAX_BYTES (16u * 1024 * 1024)    /* Of a broker's response. */
 #define WEB_ANY_NODE (-1)
 #define WEB_TRIES_MAX 4 /* Brokers that are asked if any may answer. */
+#define WEB_CALLS_MAX 96
 #define WEB_TOKEN_SIZE 32
 #define WEB_TEXT_SIZE 512
 
@@ -42,6 +43,8 @@ struct http_conn {
     bool is_local; /* The client has a loopback address. */
     bool has_news; /* `input` may hold a request. */
     bool closes;   /* After the response. */
+    bool was_answered;
+    struct exchange *exchange; /* While it is CONN_ANSWERING. */
     struct writer input;
     size_t request_size; /* 0 until the headers are complete. */
     uint64_t deadline_ms;
@@ -111,6 +114,7 @@ struct exchange {
     uint64_t patience_ms; /* After this time, on_answer() is called without an answer. */
 
     struct call call;
+    bool is_parsed; /* The body; perhaps without success. */
     json_t *json;
     int32_t node;                /* Of the body. */
     const struct schema *schema; /* Of the response. */
@@ -145,6 +149,7 @@ struct peer {
     char failure[300]; /* Of the first address. */
     char name[ENV_HOST_MAX + 96];
     bool has_sasl;
+    bool is_downgrade;    /* The address has no TLS, but another one has. */
     bool lacks_mechanism; /* An address has none that the session can use. */
     enum sasl_mechanism mechanism;
     struct sasl_client sasl;
