@@ -73,6 +73,7 @@ static bool is_file_of_node(const char *name)
     static const char *const words[] = {"meta.properties",
                                         "quorum-state",
                                         "log-reached",
+                                        "history",
                                         "reserve",
                                         ".lock",
                                         "partition.metadata",
