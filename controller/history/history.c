@@ -99,6 +99,8 @@ void history_election_cause(const struct controller *c, char cause[HISTORY_CAUSE
 
     if (metalog_next(&c->log) == 1)
         strbuf_printf(&out, "first election of a new cluster");
+    else if (c->options.recover == CONTROLLER_RECOVER_DO)
+        strbuf_printf(&out, "an operator recovered the quorum");
     else if (p->id == RAFT_NOBODY)
         strbuf_printf(&out, "no controller was active when it started");
     else if (p->id == c->options.node_id)

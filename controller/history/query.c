@@ -78,10 +78,9 @@ static struct slice keep_text(struct query *q, const struct strbuf *text)
 
 static void print_cause(const struct query *q, const struct history_event *e, struct strbuf *out)
 {
-    bool is_group = false;
-    struct slice name = q->access != NULL ? history_name_in_cause(e, &is_group) : (struct slice){0};
-    if (name.size == 0 ||
-        may_describe(q, is_group ? ACL_RESOURCE_GROUP : ACL_RESOURCE_TOPIC, name)) {
+    enum acl_resource_type type = ACL_RESOURCE_TOPIC;
+    struct slice name = q->access != NULL ? history_name_in_cause(e, &type) : (struct slice){0};
+    if (name.size == 0 || may_describe(q, type, name)) {
         strbuf_printf(out, "%s", e->cause);
         return;
     }

@@ -35,21 +35,32 @@ void history_print_effects(const struct history_facts *f, struct strbuf *out)
         strbuf_printf(out, "; the change took %d ms", f->duration_ms);
 }
 
-struct slice history_name_in_cause(const struct history_event *e, bool *is_group)
+/* Other causes of security events have names of users, which may contain anything. */
+static struct slice token_in(const char *cause)
+{
+    static const char renewal[] = "expiry time of ", token[] = "delegation token ";
+    if (strncmp(cause, renewal, strlen(renewal)) == 0) cause += strlen(renewal);
+    if (strncmp(cause, token, strlen(token)) != 0) return (struct slice){0};
+    return slice_of(cause + strlen(token), strcspn(cause + strlen(token), " "));
+}
+
+struct slice history_name_in_cause(const struct history_event *e, enum acl_resource_type *type)
 {
     static const char group[] = "configuration of group ", changed[] = " changed";
     static const char topic[] = "topic ";
-    *is_group = strncmp(e->cause, group, strlen(group)) == 0;
-    if (*is_group) {
+    if (strncmp(e->cause, group, strlen(group)) == 0) {
+        *type = ACL_RESOURCE_GROUP;
         const char *name = e->cause + strlen(group);
         size_t size = strlen(name);
         bool is_complete =
             size > strlen(changed) && strcmp(name + size - strlen(changed), changed) == 0;
         return slice_of(name, is_complete ? size - strlen(changed) : size);
     }
-    /* These causes have names of users, which may contain anything. */
-    if (e->facts.kind == HISTORY_SECURITY) return (struct slice){0};
-
+    if (e->facts.kind == HISTORY_SECURITY) {
+        *type = ACL_RESOURCE_DELEGATION_TOKEN;
+        return token_in(e->cause);
+    }
+    *type = ACL_RESOURCE_TOPIC;
     size_t size = strspn(e->cause, NAME_CHARACTERS);
     const char *hyphen = memrchr(e->cause, '-', size);
     if (hyphen != NULL && e->cause[size] == ':')

@@ -13,9 +13,9 @@ void history_print_effects(const struct history_facts *facts, struct strbuf *out
 /* Appends the text of an enum history_handover. */
 void history_print_handover(uint8_t handover, struct strbuf *out);
 
-/* Returns the part of the cause that is the name of a topic or group; empty: there is none. A cause
- * has at most one name, in one of the forms "NAME-7: ", "topic NAME" and "configuration of group
- * NAME changed". */
-struct slice history_name_in_cause(const struct history_event *event, bool *is_group);
+/* Returns the part of the cause that names a topic, group or delegation token; empty: there is
+ * none. A cause has at most one name, in one of the forms "NAME-7: ", "topic NAME", "configuration
+ * of group NAME changed" and "[expiry time of ]delegation token NAME ". */
+struct slice history_name_in_cause(const struct history_event *event, enum acl_resource_type *type);
 
 #endif

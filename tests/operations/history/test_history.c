@@ -383,6 +383,28 @@ Test(history, a_client_sees_no_name_that_it_may_not_describe)
     writer_close(&bytes);
 }
 
+static void add_security_event(const char *cause)
+{
+    struct history_facts facts = {.index = ++store.index, .kind = HISTORY_SECURITY};
+    history_event_end(&store, history_event_begin(&store, &facts, TEXT(cause)), true);
+}
+
+Test(history, a_client_sees_only_the_tokens_that_it_may_describe)
+{
+    struct authorizer_options options = {.is_enabled = true};
+    struct acl_client client;
+    acl_client_init(&client, &options, "User:u", "127.0.0.1");
+    access = &(struct acl_request){.image = &image, .client = &client};
+    allow(ACL_RESOURCE_DELEGATION_TOKEN, "open");
+    add_security_event("delegation token open created for User:a by User:a");
+    add_security_event("delegation token secret created for User:a by User:a");
+    add_security_event("expiry time of delegation token secret changed by User:a");
+    add_security_event("delegation token secret removed by User:a");
+    ASK();
+    cr_expect(has_cause("token open created") && has_cause("token (hidden) changed by User:a"));
+    cr_expect_not(has_cause("secret"));
+}
+
 static struct writer file_of_a_busy_cluster(int unrelated_count)
 {
     struct writer file = writer_with(HISTORY_FILE_MAX_BYTES);
