@@ -15,6 +15,7 @@
 
 #include "common/canary.h"
 #include "common/ring_file.h"
+#include "controller/commit_reports.h"
 #include "controller/controller.h"
 #include "controller/decide/leader_recovery.h"
 #include "controller/first_users.h"
@@ -273,6 +274,7 @@ struct controller {
     struct write_list writes;
     struct held_list held;
     uint64_t commit_target; /* Committed, but perhaps not yet applied. */
+    struct commit_reports commit_reports;
     uint64_t
         shell_term; /* The term of this node's leadership, as the shell knows it; 0: not leading. */
     uint32_t wanted_from;     /* The Raft core wants a snapshot from this peer; 0: it does not. */

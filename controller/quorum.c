@@ -434,6 +434,9 @@ bool quorum_on_frame(struct controller *c, const struct rpc_msg *msg)
         event.membership_count = members_of_entries(c, c->arriving, c->arriving_count,
                                                     c->arriving_first, event.memberships);
     if (is_valid) quorum_step(c, &event);
+    bool has_commit = event.msg.kind == RAFT_MSG_APPEND || event.msg.kind == RAFT_MSG_HEARTBEAT;
+    if (is_valid && has_commit && event.msg.term == c->raft.vote.term)
+        commit_reports_add(&c->commit_reports, event.msg.commit_index);
     free_arriving(c);
     return is_valid;
 }

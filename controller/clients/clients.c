@@ -323,11 +323,17 @@ static uint64_t due_ms_of(const struct controller *c, const struct client *clien
     return has_work ? client->resume_ms : ENV_NEVER;
 }
 
+static bool is_current(const struct controller *c)
+{
+    if (known_leader(c) == RAFT_NOBODY || c->committed.term != c->raft.vote.term) return false;
+    return c->is_leading || commit_reports_confirm(&c->commit_reports, c->committed.index);
+}
+
 void clients_run(struct controller *c)
 {
     struct clients *all = c->clients;
     uint64_t now_ms = env_now_ms(c->env);
-    if (known_leader(c) != RAFT_NOBODY && c->committed.term == c->raft.vote.term) {
+    if (is_current(c)) {
         all->was_current = true;
         all->current_ms = now_ms;
     }

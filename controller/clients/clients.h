@@ -23,7 +23,7 @@ uint64_t clients_deadline_ms(const struct controller *c);
 /* The peer has closed the connection. The caller frees it afterwards. */
 void clients_on_closed(struct controller *c, const struct conn *conn, enum env_reason reason);
 
-/* For JOB_LOGIN and JOB_SIGNING_KEYS. */
+/* For JOB_LOGIN, JOB_SIGNING_KEYS and JOB_DESCRIBE_NODE. */
 void clients_on_job(struct controller *c, struct job *job);
 
 /* For a controller that stops: cancels jobs, and returns true if none is left. */

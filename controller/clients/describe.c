@@ -24,6 +24,8 @@
 /* A request can name only this node and the cluster, and no more keys exist. */
 #define NODE_RESOURCES_MAX 8
 #define KEYS_MAX 1024
+/* A topic takes up to 4 KB of the response, and heartbeats wait until the response is complete. */
+#define RESOURCES_MAX 200
 
 /* ---- DescribeCluster. ---- */
 
@@ -87,6 +89,8 @@ static bool is_bounded(const struct describe_configs_request *q)
 {
     const struct describe_configs_request_resource *all = q->resources.items;
     uint32_t node_count = 0;
+    if (q->resources.count > RESOURCES_MAX) return false;
+
     for (int32_t i = 0; i < q->resources.count; i++) {
         node_count += all[i].resource_type == CONFIG_RESOURCE_BROKER;
         if (all[i].configuration_keys.count > KEYS_MAX) return false;
