@@ -155,7 +155,8 @@ int http_get(const char *address, const char *path, uint32_t timeout_ms, char **
     /* HTTP 1.0: the response ends with the connection, and is never chunked. */
     char request[512];
     int size = snprintf(request, sizeof request,
-                        "GET %s HTTP/1.0\r\nHost: jackdaw\r\nConnection: close\r\n\r\n", path);
+                        "GET %s HTTP/1.0\r\nHost: %s\r\nConnection: close\r\n\r\n", path,
+                        address);
     int rc = -ERR_ABSENT;
     if (size > 0 && (size_t)size < sizeof request &&
         send(fd, request, (size_t)size, MSG_NOSIGNAL) == size) {

@@ -520,7 +520,8 @@ static void wait_for_events(struct shard *s)
     if (is_stuck) until_ms = earlier(until_ms, now_ms + RETRY_MS);
     if (s->is_more || !inbox_is_empty(&s->inbox) || until_ms <= now_ms) until_ms = 0;
     loop_wait(s->loop, until_ms);
-    s->env.now_ms = loop_clock_ms();
+    s->env.now_us = loop_clock_us();
+    s->env.now_ms = s->env.now_us / 1000;
 }
 
 static void take_turn(struct shard *s)

@@ -102,6 +102,21 @@ static const struct env_ops OPS = {.clock_ms = clock_ms,
                                    .submit = submit,
                                    .log = ignore_line};
 
+static int open_nothing(struct fs *fs, const char *path, unsigned mode, struct file **out)
+{
+    (void)fs, (void)path, (void)mode, (void)out;
+    return -ERR_ABSENT;
+}
+
+static int no_space(struct fs *fs, const char *path, struct fs_space *out)
+{
+    (void)fs, (void)path, (void)out;
+    return -ERR_ABSENT;
+}
+
+static const struct fs_ops EMPTY_FS_OPS = {.open = open_nothing, .space = no_space};
+static struct fs empty_fs = {&EMPTY_FS_OPS};
+
 /* ---- The client. ---- */
 
 static const struct kafka_api *served_api(uint8_t number)
@@ -147,7 +162,7 @@ static void serve(struct controller *c)
         CHECK(i < TURNS_MAX);
         struct job *job = run.job;
         run.job = NULL;
-        if (job != NULL) job->run(NULL, job);
+        if (job != NULL) job->run(&empty_fs, job);
         if (job != NULL) clients_on_job(c, job);
         c->env->now_ms += STEP_MS;
         clients_run(c);

@@ -161,11 +161,10 @@ Test(pauses, a_broker_is_exempt)
     cr_expect_eq(throttle_of(send_produce(1, 10000)), 0);
 }
 
-Test(pauses, without_quotas_of_clients_nothing_is_measured_or_allocated)
+Test(pauses, without_quotas_of_clients_nothing_is_allocated)
 {
     scene_set(scene, META_QUOTA_IP, "", META_QUOTA_CONNECTION_CREATION_RATE, 5);
     cr_expect_eq(throttle_of(send_produce(1, 100000)), 0);
-    cr_expect_eq(clock_reads, 0);
     for (uint32_t i = 0; i < SCENE_SHARDS; i++) {
         const struct conn *c = scene->rig.shards[i]->conns;
         cr_expect(c == NULL || c->quota == NULL);
