@@ -200,22 +200,48 @@ static bool have_same_listener(struct controller *c, const struct raft_members *
     return true;
 }
 
-/* Writes the addresses of a new listener into the log, once no member uses the old one. */
+static bool is_at(const struct node_voter *at, const char *host, uint16_t port)
+{
+    return at->port == port && strcmp(at->host, host) == 0;
+}
+
+/* Whether all other members respond at their configured address instead of that in the log. One
+ * such member would not be enough: this controller's own configuration may be outdated. */
+static bool have_all_moved(struct controller *c)
+{
+    for (uint32_t i = 0; i < c->tentative.voter_count; i++) {
+        const struct meta_image_voter *v = &c->tentative.voters[i];
+        const struct node_voter *at = members_configured_address(c, v->id);
+        if (at == NULL || node_host_is_any(at->host)) return false;
+        if (v->id == c->options.node_id) continue;
+        const struct peer *p = peers_find(c, v->id);
+        if (p == NULL || !p->is_connected || is_at(at, v->host, v->port)) return false;
+        if (!is_at(at, p->address.host, p->address.port)) return false;
+    }
+    return true;
+}
+
+/* Writes the addresses of a new listener or of new hosts into the log, once no member uses the old
+ * ones. */
 static bool move_addresses(struct controller *c, const struct raft_members *set, struct decision *d)
 {
-    if (!members_may_change_listener(c) || !have_same_listener(c, set)) return false;
+    bool is_new_listener = members_may_change_listener(c);
+    if (is_new_listener ? !have_same_listener(c, set) : !have_all_moved(c)) return false;
 
     bool any = false;
     for (uint32_t i = 0; i < c->tentative.voter_count; i++) {
         const struct meta_image_voter *v = &c->tentative.voters[i];
         const struct node_voter *at = members_configured_address(c, v->id);
-        if (at == NULL || (at->port == v->port && strcmp(at->host, v->host) == 0)) continue;
+        if (at == NULL || is_at(at, v->host, v->port)) continue;
         members_set_address(c, v->id, slice_of_text(at->host), at->port);
         any = true;
     }
-    if (any)
+    if (any && is_new_listener) {
         decision_cause(d, "the controllers now use listener %s",
                        c->options.node.security->controller_listener->name);
+    } else if (any) {
+        decision_cause(d, "the controllers have moved to new addresses");
+    }
     return any;
 }
 
