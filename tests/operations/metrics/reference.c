@@ -40,8 +40,8 @@ static const char *const INTRODUCTION[] = {
     "| `disk` | Produce | until the batches are written, and synced with `flush.messages=1` |",
     "| | Fetch, FetchFollower, ListOffsets | until batches that are not cached are found |",
     "| `replication` | Produce | from then until all in-sync replicas have the batches |",
-    "| | commits and deletions of offsets, DeleteGroups, DeleteRecords, changes of a transaction"
-        " | until all in-sync replicas have the change, including the local write |",
+    ("| | commits and deletions of offsets, DeleteGroups, DeleteRecords, changes of a transaction"
+     " | until all in-sync replicas have the change, including the local write |"),
     "| `wait` | Fetch, FetchFollower | for `min_bytes` of records, up to `max_wait_ms` |",
     "| | all others | for a coordinator, other group members, or the controllers |",
     "| `queue` | all | the rest: paused connections, earlier responses, busy shards, processing |",

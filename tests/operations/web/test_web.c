@@ -197,7 +197,7 @@ Test(web, records_and_times_are_read_with_every_codec)
     for (enum batch_codec codec = 0; codec <= BATCH_CODEC_ZSTD; codec++) {
         struct writer batch = writer_with(MIB), out = writer_with(MIB);
         add_batch(&batch, codec, TEXT("abcdef"));
-        struct fetch_response_partition p = {.records = {batch.base, batch.size}};
+        struct fetch_response_partition p = {.records = {batch.base, batch.size, NULL}};
         struct records_reader r = {.count_max = 1, .value_max_bytes = 3};
         cr_assert_eq(records_write(&r, &p, true, &out), 0);
         json_t *record = parse(&out);
@@ -220,7 +220,7 @@ Test(web, decompression_is_bounded)
     struct writer batch = writer_with(64 * MIB), out = writer_with(MIB);
     uint8_t *zeros = calloc(RECORDS_BATCH_MAX_BYTES, 1);
     add_batch(&batch, BATCH_CODEC_ZSTD, slice_of(zeros, RECORDS_BATCH_MAX_BYTES));
-    struct fetch_response_partition p = {.records = {batch.base, batch.size}};
+    struct fetch_response_partition p = {.records = {batch.base, batch.size, NULL}};
     struct records_reader r = {.count_max = 1};
     cr_assert_eq(records_write(&r, &p, true, &out), -ERR_MALFORMED);
     free(zeros);
