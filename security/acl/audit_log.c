@@ -44,6 +44,7 @@ static void maybe_end_window(struct audit_log *log)
     }
     log->unreported_count = 0;
     log->refusal_count = 0;
+    log->principal_count = 0;
     log->omitted_change_count = 0;
     log->change_count = 0;
 }
@@ -65,10 +66,23 @@ static bool admits_change(struct audit_log *log)
     return admits;
 }
 
+/* One user's flood must not hide the refusals of the others. */
+static bool is_new_principal(struct audit_log *log, struct slice principal)
+{
+    uint32_t crc = principal.size > 0 ? crc32c_more(0, principal.data, principal.size) : 0;
+    for (uint32_t i = 0; i < log->principal_count; i++) {
+        if (log->principals[i] == crc) return false;
+    }
+    if (log->principal_count == AUDIT_PRINCIPALS_MAX) return false;
+    log->principals[log->principal_count++] = crc;
+    return true;
+}
+
 static bool is_new_refusal(struct audit_log *log, const struct audit_event *e)
 {
     maybe_end_window(log);
-    if (log->refusal_count == AUDIT_REFUSALS_MAX) return false;
+    bool is_first = is_new_principal(log, e->principal);
+    if (log->refusal_count == AUDIT_REFUSALS_MAX) return is_first;
 
     const struct slice parts[] = {e->principal, e->address, e->operation, e->resource_type,
                                   e->resource};

@@ -6,6 +6,7 @@
  *       rotated at any time. The jobs of all actors use one lane.
  *   (2) An event is dropped if the queue is full or its write fails. A later line has the count.
  *   (3) The text log gets a refusal once per window, and only AUDIT_REFUSALS_MAX different ones.
+ *       Beyond those, it gets the first one of each of AUDIT_PRINCIPALS_MAX principals.
  *       It gets AUDIT_CHANGES_MAX changes per window. A later line has the count of the others. */
 #ifndef SECURITY_ACL_AUDIT_LOG_H
 #define SECURITY_ACL_AUDIT_LOG_H
@@ -17,6 +18,7 @@
 #define AUDIT_QUEUE_MAX_BYTES (8u * 1024 * 1024)
 #define AUDIT_WINDOW_MS 10000
 #define AUDIT_REFUSALS_MAX 20
+#define AUDIT_PRINCIPALS_MAX 100
 #define AUDIT_CHANGES_MAX 20000 /* Twice those of the largest CreateAcls. */
 #define AUDIT_RETRY_MS 1000
 
@@ -47,6 +49,8 @@ struct audit_log {
     uint64_t omitted_change_count;
     uint32_t refusal_count;
     uint32_t refusals[AUDIT_REFUSALS_MAX]; /* Their checksums. */
+    uint32_t principal_count;
+    uint32_t principals[AUDIT_PRINCIPALS_MAX]; /* The same, of those that were refused. */
 };
 
 /* Counts the event. If it returns true, the caller completes the event and calls audit_log_write().

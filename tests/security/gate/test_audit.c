@@ -164,11 +164,14 @@ Test(audit, the_text_log_summarises_a_flood_of_denials)
         (void)snprintf(name, sizeof name, "t%d", i);
         cr_assert_eq(add(AUDIT_DENIAL, name), i < AUDIT_REFUSALS_MAX);
     }
+    struct audit_event other = {.kind = AUDIT_DENIAL, .principal = slice_of_text("User:other")};
+    cr_expect(audit_log_admits(&audit, &other));
+    cr_expect_not(audit_log_admits(&audit, &other));
     cr_expect(add(AUDIT_CHANGE, "same"));
     env.now_ms = audit_log_turn(&audit);
     cr_expect_eq(env.now_ms, AUDIT_WINDOW_MS);
     cr_expect_eq(audit_log_turn(&audit), ENV_NEVER);
-    cr_expect_eq(count_in(&logged, "audit: 1079 more denials"), 1);
+    cr_expect_eq(count_in(&logged, "audit: 1080 more denials"), 1);
     cr_expect(add(AUDIT_DENIAL, "same"));
 }
 
