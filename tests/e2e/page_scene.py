@@ -69,12 +69,18 @@ def set_up(cluster, client):
     write(client, "notes", 0, [HOSTILE.encode(), b'{"id":%s,"tags":[]}' % LARGE_NUMBER.encode(), b"\xff\x00binary", None, b"long " * 400 + b"end"],
           key=HOSTILE.encode())
     commit(cluster, "billing", "orders", [10, 20, 30, 63, 64, 65])
+    commit(cluster, "ahead", "orders", [500])
     commit(cluster, "archive", "single", [0, 0, 0])
     consumer_group(cluster, client, "search", "orders", [60, 61, 62, 63, 64, 65])
     classic_group(cluster, client, HOSTILE, HOSTILE, "notes", [1])
 
     write(client, "payments", 0, [b"one", b"two"])
     Producer(client, "checkout-7").start().write("payments", 0, "open", "still open")
+    for name, is_committed in (("undone", False), ("done", True)):
+        producer = Producer(client, name).start()
+        producer.write("payments", 0, name)
+        producer.finish(is_committed)
+    write(client, "payments", 0, [b"plain"])
     checked(Producer(client, "refunds", protocol=1).start().produce("payments", 1, "never added to the transaction"))
     classic_group(cluster, client, "ledger", "ledger-1", "payments", [2])
 

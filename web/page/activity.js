@@ -94,7 +94,8 @@ function activityCard(broker = null) {
     const steps = activitySteps(activity, broker);
     return h("div.charts",
       chart("Throughput", steps, [["In", "bytes_in"], ["Out", "bytes_out"]], value => `${bytes(value)}/s`, 1024),
-      chart("Records and errors", steps, [["Records in", "records_in"], ["Errors", "errors"]], value => `${rounded(value)}/s`),
+      chart("Records", steps, [["In", "records_in"]], value => `${rounded(value)}/s`),
+      chart("Errors", steps, [["All", "errors"]], value => `${rounded(value)}/s`),
       chart(broker == null ? "Produce latency, slowest broker" : "Produce latency", steps, [["p99", "p99"], ["Median", "p50"]], latency));
   }));
 }

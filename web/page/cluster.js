@@ -2,7 +2,9 @@
 // and `jackdaw topics describe`.
 
 const PARTITIONS_PER_REQUEST = 500;
-const CONTROLLER_SILENT_MS = 3000;
+// The active controller sends a heartbeat every 50 ms. The first limit is that of `jackdaw why`; the second is for a
+// controller that has not responded since the election.
+const CONTROLLER_SILENT_MS = 1000, CONTROLLER_UNHEARD_MS = 200;
 const LATEST = -1, EARLIEST = -2;
 
 function partitionKey(topic, partition) {
@@ -74,6 +76,11 @@ function servingBrokers() {
   return [...(currentCluster()?.brokers.values() ?? [])].filter(broker => broker.state !== "fenced").map(broker => broker.id);
 }
 
+// The controller has not yet removed these from the ISR. Without a quorum, it cannot.
+function silentReplicas(partition) {
+  return partition.leader < 0 ? [] : partition.isr.filter(id => silentBrokers.has(id));
+}
+
 // ---- Controllers.
 
 async function loadQuorum() {
@@ -85,18 +92,19 @@ async function loadQuorum() {
   const learners = quorum.observers.filter(observer => listenerOf(observer.replica_id));
   const controllers = [...quorum.current_voters, ...learners].map(c => {
     const silentMs = c.last_fetch_timestamp < 0 ? null : Math.max(0, leaderTime - c.last_fetch_timestamp);
+    const isUnheard = c.log_end_offset <= 1 && silentMs > CONTROLLER_UNHEARD_MS;
     return {
       id: c.replica_id, address: listenerOf(c.replica_id) ? address(listenerOf(c.replica_id)) : UNKNOWN,
       role: c.replica_id === quorum.leader_id ? "leader" : learners.includes(c) ? "learner" : "voter",
       lag: Math.max(0, quorum.high_watermark - c.log_end_offset),
-      silentMs, isSilent: silentMs == null || silentMs > CONTROLLER_SILENT_MS,
+      silentMs: isUnheard ? null : silentMs, isSilent: isUnheard || silentMs == null || silentMs > CONTROLLER_SILENT_MS,
     };
   });
   return { term: quorum.leader_epoch, controllers: controllers.sort((a, b) => a.id - b.id) };
 }
 
 function useQuorum() {
-  return use("quorum", loadQuorum, { followsMetadata: true });
+  return use("quorum", loadQuorum, { everyMs: 400, followsMetadata: true, needsController: true });
 }
 
 // ---- Requests about partitions.

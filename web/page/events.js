@@ -9,7 +9,7 @@ const openEvents = new Set();
 function useEvents(filter) {
   const request = { after_index: 0, limit: 10, change_limit: 0, ...filter };
   return use(`events ${JSON.stringify(request)}`, async () => checked(await askController("DescribeEvents", request)),
-    { everyMs: 30000, followsMetadata: true });
+    { everyMs: 30000, followsMetadata: true, needsController: true });
 }
 
 function leaderName(id) {
@@ -26,7 +26,7 @@ function eventChanges(event, filter) {
     const { events } = checked(await askController("DescribeEvents",
       { ...filter, after_index: event.index - 1, limit: EVENTS_MAX, change_limit: CHANGES_SHOWN }));
     return events.find(each => each.index === event.index && each.kind === event.kind)?.changes ?? [];
-  }, { everyMs: Infinity });
+  }, { everyMs: Infinity, needsController: true });
   return loaded(found, changes => [
     table({
       label: `Partitions of event ${event.index}`, rows: changes, size: CHANGES_SHOWN, prefix: "changes-",

@@ -52,6 +52,7 @@ function groupPartitionsCard(group) {
   const note = row => (!row.live ? state("info", session.login === "none" ? "Does not exist" : "Not visible")
     : row.live.leader < 0 ? state("bad", "No leader")
     : row.start > row.offset ? state("bad", "Unread records deleted")
+    : isBeyondEnd(row) ? state("warn", "Committed beyond the end")
     : isHeldBack(row) ? state("warn", `Transaction open at ${number(row.stable)}`)
     : row.lag > 0 && !row.hasOnlyMarkers && row.stillMs >= COMMIT_PAUSE_MS ? state("warn", `No commit for ${duration(row.stillMs)}`)
     : row.offset == null ? muted("No committed offset") : null);

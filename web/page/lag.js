@@ -109,6 +109,7 @@ async function measureLag(groups, problems) {
   const rows = groups.flatMap(group => group.rows ?? []), cluster = currentCluster();
   const partitionsOf = list => distinct(list.map(row => row.live).filter(Boolean));
   for (const row of rows) row.live = cluster?.partitionsByKey.get(row.key);
+  // The ends are read after the committed offsets, so a commit in between does not look beyond the end.
   const ends = await listOffsets(partitionsOf(rows), LATEST, problems);
   for (const row of rows) {
     row.end = ends.get(row.key) ?? null;

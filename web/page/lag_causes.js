@@ -39,6 +39,10 @@ function isHeldBack(row) {
   return row.lag > 0 && row.stable < row.end && row.offset >= row.stable - 1;
 }
 
+function isBeyondEnd(row) {
+  return row.end != null && row.offset > row.end;
+}
+
 function lagCause(level, title, text, more = null) {
   return { level, title, text, more };
 }
@@ -51,12 +55,15 @@ function keysOf(rows) {
 function partitionCauses(rows) {
   const leaderless = rows.filter(row => row.live?.leader < 0);
   const deleted = rows.filter(row => row.lag > 0 && row.start > row.offset);
+  const beyond = rows.filter(isBeyondEnd);
   const held = rows.filter(row => isHeldBack(row) && (row.lagMs ?? row.stillMs) >= 1000);
   return [
     leaderless.length > 0 && lagCause("bad", "Partition without a leader", `Nobody can read ${keysOf(leaderless)} until a leader is elected.`,
       ["Partitions without a leader", ["partitions"], { show: "leaderless" }]),
     deleted.length > 0 && lagCause("bad", "Unread records were deleted",
       `In ${keysOf(deleted)}, the log starts ${plural(sum(deleted, row => row.start - row.offset), "offset")} after the committed offset.`),
+    beyond.length > 0 && lagCause("warn", "Committed beyond the end", `In ${keysOf(beyond)}, the committed offset is greater than the end offset. `
+      + "A consumer that starts now follows auto.offset.reset. One that starts after the log has passed that offset skips the records before it."),
     held.length > 0 && lagCause("warn", "Held back by a transaction",
       `The group has reached an open transaction in ${keysOf(held)}. Consumers with read_committed wait until it ends.`,
       ["Open transactions", ["transactions"], {}]),

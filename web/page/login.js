@@ -1,6 +1,6 @@
 // login.js -- the login with the credentials of a Kafka client. The page keeps neither a password nor a token.
 
-const login = { isBusy: false, failure: null };
+const login = { isBusy: false, failure: null, firstField: null };
 
 function needsLogin() {
   return session.login !== "none" && !session.user;
@@ -37,6 +37,13 @@ function loginForm(key, action, ...fields) {
   return h("form", { key, method: "post", onsubmit: submitLogin },
     fields.map(([label, attributes]) => h("label", h("span", label), h("input", { required: true, ...attributes }))),
     h("button.primary", { "aria-disabled": login.isBusy && "true" }, action));
+}
+
+// Browsers obey the autofocus attribute only once for a document, so not after a logout.
+function focusNewLogin() {
+  const field = document.querySelector(".login input");
+  if (field !== login.firstField) field?.focus();
+  login.firstField = field;
 }
 
 function loginView() {

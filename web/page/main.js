@@ -78,6 +78,7 @@ function draw() {
   show("alert", link.failure && notice("bad", h("strong", `No response from ${nodeName()}, which serves this page.`),
     session && ` The data is stale since ${clock(session.wall_ms)}.`, " The page keeps trying. Every other node serves it, too."));
   show("main", h("div.view", { key: route.path.slice(0, 2).join("/") }, currentView()));
+  focusNewLogin();
   const title = [document.querySelector("h1")?.textContent, "Jackdaw"].filter(Boolean).join(" \u00b7 ");
   if (document.title !== title) document.title = title;
 }

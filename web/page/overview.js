@@ -54,7 +54,7 @@ function verdict(cluster, quorum) {
     return verdictBox(found[0][0], found[0][0] === "bad" ? "Needs attention." : "Degraded.",
       found.map(([, text, path, query]) => [path ? anchor(path, query, text) : text, ". "]));
   }
-  if (!quorum.data && !quorum.failure) return verdictBox("info", "Checking.", "Waiting for the active controller.");
+  if (!quorum.failure && (!quorum.data || isControllerLate())) return verdictBox("info", "Checking.", "Waiting for the active controller.");
   const text = `${plural(servingBrokers().length, "broker", "is", "are")} up`
     + (cluster.partitions.length > 0 ? `, and all replicas of ${plural(cluster.partitions.length, "partition")} are in sync.` : ".");
   if (quorum.failure) return verdictBox("info", "No problem in what you may see.", text, " You need Describe on the cluster for the rest.");
@@ -73,11 +73,12 @@ function brokersCard(cluster) {
       unsorted(numberColumn("Leaders", b => b.leaders, number, "Partitions that the broker leads")),
       unsorted(numberColumn("Replicas", b => b.replicas)),
     ],
-  }));
+  }), countsNote());
 }
 
 function controllersCard(quorum) {
   const status = c => (quorum.failure ? state("info", "Unknown")
+    : c.role === "leader" && isControllerLate() ? state("warn", "Slow to respond")
     : c.isSilent ? state("bad", c.silentMs == null ? "No response" : `Silent for ${duration(c.silentMs)}`)
     : state("good", { leader: "Active", voter: "Standby", learner: "Learner" }[c.role]));
   return card("Controllers", quorum.data && muted(`Term ${quorum.data.term}`), loaded(quorum, ({ controllers }) => table({
@@ -94,7 +95,8 @@ function controllersCard(quorum) {
 function laggingCard() {
   return card("Groups that lag most", anchor(["groups"], {}, "All groups"), loaded(useGroups(5000), ({ groups, problems }) => {
     const isBlocked = g => g.causes[0].level === "bad"; // Its lag may be unknown.
-    const rows = groups.filter(g => g.lag > 0 || isBlocked(g)).sort((a, b) => isBlocked(b) - isBlocked(a) || b.lag - a.lag).slice(0, 5);
+    const rows = groups.filter(g => g.lag > 0 || isBlocked(g) || g.rows?.some(isBeyondEnd))
+      .sort((a, b) => isBlocked(b) - isBlocked(a) || b.lag - a.lag).slice(0, 5);
     const none = problems.length > 0 ? "No lag was found."
       : groups.length === 0 ? `There are no groups${session.login === "none" ? "" : " on which you have Describe"}.` : "No group lags.";
     return table({ label: "Groups that lag most", rows, keyOf: g => g.id, prefix: "lagging-", none, columns: [
@@ -127,6 +129,7 @@ function brokerView(cluster, name) {
     facts([["Address", named(broker.address)], broker.rack && ["Rack", named(broker.rack)], ["Leaders", number(broker.leaders)],
       ["Under-replicated", number(broker.underReplicated)], ["Replicas", number(broker.replicas)],
       node && ["Version", node.version], node && ["Up for", duration(node.uptime_ms)]]),
+    countsNote(),
     eventsCard("Events of this broker", id),
     activityCard(id),
     partitionsCard("Partitions with a replica here", cluster.partitions.filter(p => p.replicas.includes(id))),

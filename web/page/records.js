@@ -63,9 +63,24 @@ function valueCell(record, format, isAlone) {
     recordField(record, "value", format),
     shown < record.value_size && (isAlone ? muted(`The first ${bytes(shown)} are shown.`)
       : anchor(route.path, { ...route.query, offset: record.offset, time: null, one: 1 }, "Show the whole value")),
-    record.headers.length > 0 && h("dl.headers", { "aria-label": "Headers" }, record.headers.map(header =>
-      h("div", h("dt", named(header.key)), h("dd", recordField(header, "value", format))))),
+    record.headers.length > 0 && h("div.headers", muted("Headers"), h("dl", record.headers.map(header =>
+      h("div", h("dt", named(header.key)), h("dd", recordField(header, "value", format)))))),
     record.header_count > record.headers.length && muted(`and ${plural(record.header_count - record.headers.length, "more header")}`),
+  ];
+}
+
+// A broker lists aborted transactions only up to the last stable offset. After it, the producer's next marker has the
+// outcome, if that marker is among the loaded records.
+function recordTags(record, data) {
+  if (record.control) return null;
+  const tag = (text, title) => [" ", h("span.tag", { title }, text)];
+  const isUndecided = record.aborted == null;
+  const marker = isUndecided && data.records.find(r => r.control && r.producer_id === record.producer_id && r.offset > record.offset);
+  if (record.aborted || marker?.control === "abort") return tag("aborted", "Consumers with read_committed skip it");
+  return [
+    isUndecided && (marker ? tag("committed") : data.next_offset >= data.high_watermark ? tag("open", "Its transaction has not ended")
+      : tag("outcome unknown", "No marker of its transaction is on this page")),
+    record.offset >= data.last_stable_offset && tag("held back", "Consumers with read_committed wait for an open transaction"),
   ];
 }
 
@@ -128,14 +143,14 @@ function recordsCard(topic) {
   if (partition >= topic.partitions.length) return card("Records", tools, seekForm(topic, 0), notice("warn", `There is no partition ${partition}.`));
   const position = { offset: naturalNumber(route.query.offset), time: naturalNumber(route.query.time), isAlone: "one" in route.query };
   const resource = use(`records ${topic.id} ${partition} ${JSON.stringify(position)}`, () => loadRecords(key, position), { everyMs: Infinity });
-  const tag = (record, data) => (record.control ? null : record.aborted ? "aborted"
-    : record.transactional && record.offset >= data.last_stable_offset ? "not yet stable" : null);
   return card("Records", tools, seekForm(topic, partition), recordsPager(resource.data, resource), loaded(resource, data => table({
     label: `Records of ${key}`, rows: data.records, keyOf: record => record.offset, size: RECORDS_SHOWN,
     none: data.high_watermark > data.log_start_offset ? "There are no records from this position on." : "This partition has no records.",
     columns: [
-      { title: "Offset", class: "labelled", cell: r => [number(r.offset), tag(r, data) && [" ", h("span.tag", tag(r, data))]] },
+      { title: "Offset", class: "labelled", cell: r => [number(r.offset), recordTags(r, data)] },
       { title: "Time", cell: r => dateTime(r.timestamp) },
+      data.records.some(r => r.transactional) && { title: "Producer", help: "The producer ID of a transaction",
+        cell: r => r.transactional && r.producer_id },
       { title: "Key", class: "key", cell: r => (r.control ? muted(UNKNOWN) : recordField(r, "key", format)) },
       { title: "Value", class: "value", cell: r => valueCell(r, format, position.isAlone) },
       unsorted(numberColumn("Size", r => (r.value == null ? null : r.value_size), bytes)),

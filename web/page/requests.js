@@ -4,7 +4,7 @@
 // active controller answers, and three for brokers. Each queue sends one request at a time, so a hung broker holds
 // one connection. After a timeout, the requests to that broker fail at once until it answers a probe.
 
-const REQUEST_TIMEOUT_MS = 4000, CONTROLLER_PAUSE_MS = 6000;
+const REQUEST_TIMEOUT_MS = 4000, CONTROLLER_PAUSE_MS = 6000, CONTROLLER_LATE_MS = 700;
 const BROKER_CONNECTIONS = 3;
 const METADATA_QUEUE = "metadata", CONTROLLER_QUEUE = "controller";
 
@@ -74,6 +74,7 @@ function sendWaiting() {
     if (Number.isInteger(request.queue) && toBrokers >= BROKER_CONNECTIONS) continue;
     waitingRequests.splice(waitingRequests.indexOf(request), 1);
     runningRequests.set(request.queue, request);
+    request.sentAt = performance.now();
     http(request.path, request.body, request).then(request.resolve, request.reject).finally(() => {
       runningRequests.delete(request.queue);
       sendWaiting();
@@ -138,11 +139,16 @@ function askAnyBroker(api, request) {
 
 let controllerSilentAt = -Infinity;
 
+function isControllerLate() {
+  return performance.now() - runningRequests.get(CONTROLLER_QUEUE)?.sentAt >= CONTROLLER_LATE_MS;
+}
+
 // Without a quorum, each of these requests would hold one of the node's few connections to a broker. So after a
 // timeout they fail at once, for a while or until the metadata changes.
 async function askController(api, request) {
   const message = "no active controller responds";
   if (controllerSilentAt > link.changedAt && performance.now() - controllerSilentAt < CONTROLLER_PAUSE_MS) throw new Failure(message);
+  const timer = setTimeout(redraw, CONTROLLER_LATE_MS);
   try {
     return await enqueue(CONTROLLER_QUEUE, "api/kafka", { node: null, api, request });
   } catch (failure) {
@@ -150,6 +156,8 @@ async function askController(api, request) {
     controllerSilentAt = performance.now();
     abandon(CONTROLLER_QUEUE);
     throw new Failure(message);
+  } finally {
+    clearTimeout(timer);
   }
 }
 

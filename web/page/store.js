@@ -31,9 +31,10 @@ function redraw() {
 
 // Returns {data, failure, loadedAt}. `data` is undefined before the first success, and stays after a failure.
 // `load` gets the previous data. `followsMetadata`: also load when the metadata changes.
-function use(key, load, { everyMs = 2000, followsMetadata = false } = {}) {
+// `needsController`: the active controller answers.
+function use(key, load, { everyMs = 2000, followsMetadata = false, needsController = false } = {}) {
   if (!resources.has(key)) resources.set(key, { startedAt: -Infinity, endedAt: -Infinity, tookMs: 0 });
-  return Object.assign(resources.get(key), { load, everyMs, followsMetadata, drawing, usedAt: performance.now() });
+  return Object.assign(resources.get(key), { load, everyMs, followsMetadata, needsController, drawing, usedAt: performance.now() });
 }
 
 function isDue(resource, time) {

@@ -9,8 +9,16 @@ const PARTITION_FILTERS = new Map([
   ["not-preferred", ["Not on the preferred leader", p => p.leader >= 0 && p.leader !== p.replicas[0]]],
 ]);
 
+function lastKnown(silent, text) {
+  return state("warn", `No response from ${silent.length === 1 ? "broker" : "brokers"} ${some(silent)}; last known: ${text}`);
+}
+
 function topicStatus(topic) {
   if (topic.leaderless > 0) return state("bad", `${number(topic.leaderless)} without a leader`);
+  const silent = distinct(topic.partitions.flatMap(silentReplicas)).sort((a, b) => a - b);
+  if (silent.length > 0) {
+    return lastKnown(silent, topic.underReplicated > 0 ? `${number(topic.underReplicated)} under-replicated` : "in sync");
+  }
   return topic.underReplicated > 0 ? state("warn", `${number(topic.underReplicated)} under-replicated`) : state("good", "In sync");
 }
 
@@ -38,7 +46,7 @@ function topicsView(cluster) {
       none: cluster.topics.length > 0 ? "No topic matches." : ["There are no topics. To create one: ", h("code", "jackdaw topics create NAME")],
       columns: [
         { title: "Topic", class: "name", cell: t => [topicLink(t.name), t.isInternal && [" ", h("span.tag", "internal")]], sortBy: t => t.name },
-        { title: "State", cell: topicStatus, sortBy: t => -(t.leaderless * 1e6 + t.underReplicated) },
+        { title: "State", class: "text", cell: topicStatus, sortBy: t => -(t.leaderless * 1e6 + t.underReplicated) },
         { title: "Leaders", cell: leaderCounts },
         numberColumn("Partitions", t => t.partitions.length),
         numberColumn("Replicas", t => t.partitions[0]?.replicas.length),
@@ -81,6 +89,7 @@ function movesOf(events = []) {
 function leaderCell(p, move) {
   return [
     p.leader < 0 ? state("bad", "No leader") : brokerLink(p.leader),
+    silentBrokers.has(p.leader) && [" ", state("warn", "No response")],
     move && now() - move.at < MOVE_SHOWN_MS && [" ", h("span.move", { title: move.cause },
       move.from < 0 ? "elected " : `${p.leader < 0 ? "was" : "moved from"} ${move.from}, `, ago(move.at))],
   ];
@@ -88,8 +97,9 @@ function leaderCell(p, move) {
 
 function partitionStatus(p, minimum) {
   if (p.leader < 0) return state("bad", "Offline");
+  const missing = `${some(p.replicas.filter(id => !p.isr.includes(id)))} out of sync`, silent = silentReplicas(p);
+  if (silent.length > 0 && !isBelowMinimum(p, minimum)) return lastKnown(silent, p.isUnderReplicated ? `replica ${missing}` : "in sync");
   if (!p.isUnderReplicated) return state("good", "In sync");
-  const missing = `${some(p.replicas.filter(id => !p.isr.includes(id)))} out of sync`;
   return isBelowMinimum(p, minimum) ? state("bad", `${missing}; rejects acks=all`) : state("warn", `Replica ${missing}`);
 }
 
@@ -112,7 +122,7 @@ function partitionsCard(title, partitions, { topic, moves, reassignments } = {})
       return [
         { title: "Partition", class: topic ? "labelled" : "name", cell: p => (topic ? p.partition : partitionLink(p.topic, p.partition)) },
         { title: "Leader", cell: p => leaderCell(p, moveOf(p)) },
-        { title: "State", cell: p => partitionStatus(p, minimum) },
+        { title: "State", class: "text", cell: p => partitionStatus(p, minimum) },
         { title: "Replicas", cell: p => [p.replicas.join(", "), reassignments?.has(p.key) && [" ", h("span.move", reassignments.get(p.key))]] },
         { title: "ISR", help: "In-sync replicas", cell: p => p.isr.join(", ") || "none" },
         column("Start offset", p => details?.starts.get(p.key), number),

@@ -92,8 +92,8 @@ function transactionsView() {
       none: problems.length > 0 ? "None was found in the partitions that respond." : "No transaction holds readers back.",
       columns: [
         { title: "Partition", class: "name", cell: t => partitionLink(t.topic, t.partition), sortBy: t => t.key },
-        { title: "Transactional ID", class: "name", cell: t => [t.owner ? named(t.owner.transactional_id) : UNKNOWN,
-          t.producer != null && h("div.muted", `producer ${t.producer}`)] },
+        { title: "Transactional ID", class: "name", cell: t => (t.owner ? named(t.owner.transactional_id) : UNKNOWN) },
+        { title: "Producer", cell: t => t.producer ?? UNKNOWN },
         { title: "Open for", isNumber: true, sortBy: t => (t.since < 0 ? null : now() - t.since),
           cell: t => (t.since < 0 ? UNKNOWN : (t.status === "coordinated" ? "" : "\u2265\u00a0") + duration(now() - t.since)) },
         { title: "From offset", isNumber: true,

@@ -90,7 +90,10 @@ function problemNotices(problems = [], prefix = "Incomplete") {
 // The content for a resource of use(), or the reason why there is none.
 function loaded(resource, content) {
   const { data, failure } = resource;
-  if (data === undefined && !failure) return h("p.empty.loading", "Loading\u2026");
+  if (data === undefined && !failure) {
+    const isLate = isControllerLate() || (resource.isLoading && performance.now() - resource.startedAt >= CONTROLLER_LATE_MS);
+    return h("p.empty.loading", resource.needsController && isLate ? "Waiting for the active controller\u2026" : "Loading\u2026");
+  }
   if (failure?.isDenied) return notice("info", sentence(failure.message));
   if (data === undefined) return notice("warn", sentence(`not available: ${failure.message}`));
   return [
@@ -103,6 +106,10 @@ function loaded(resource, content) {
 // The brokers omit what the user may not describe, and do not say so.
 function rightsNote(what) {
   return session.login !== "none" && h("p.note", `This shows only ${what} on which you have Describe.`);
+}
+
+function countsNote() {
+  return session.login !== "none" && h("p.note", "The counts of leaders and replicas cover only topics on which you have Describe.");
 }
 
 function tabs(label, entries) {
