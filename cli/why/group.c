@@ -1,8 +1,9 @@
-/* `jackdaw why group NAME`: the reason of the group's last rebalance, from its coordinator. */
+/* `jackdaw why group NAME`: the reason of the group's last rebalance, and its lag. */
 #include <stdlib.h>
 
 #include "cli/clock.h"
 #include "cli/group_wire.h"
+#include "cli/why/lag.h"
 #include "cli/why/subjects.h"
 #include "proto/kafka_apis.h"
 #include "proto/kafka_errors.h"
@@ -146,6 +147,7 @@ int explain_group(struct why_report *r, const char *group)
         char *coordinator = group_coordinator(r->o->bootstrap, r->o->timeout_ms, group);
         json_set_text(r->facts, "coordinator", coordinator);
         status = coordinator != NULL ? describe(r, coordinator, group, end_ms) : EXIT_FAILED;
+        if (status == EXIT_OK) lag_explain(r, coordinator, group);
         free(coordinator);
     } while (status == RETRY);
     if (status != EXIT_OK) return status;

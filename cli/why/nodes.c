@@ -44,8 +44,12 @@ static json_t *explain_state(struct why_report *r, const json_t *broker)
     json_t *events = events_of_node(r, "broker", (int32_t)number_in(broker, "id"));
     const json_t *event = state_event(broker, events);
     const json_t *stop = events_with_state(events, "stopping");
-    why_say(r, "Broker %lld is %s%s.", number_in(broker, "id"), broker_state_name(broker),
-            why_since(r, event, since));
+    if (r->is_last_known)
+        why_say(r, "When last known, broker %lld was %s.", number_in(broker, "id"),
+                broker_state_name(broker));
+    else
+        why_say(r, "Broker %lld is %s%s.", number_in(broker, "id"), broker_state_name(broker),
+                why_since(r, event, since));
     why_cause(r, event);
     if (flag_in(broker, "fenced") && flag_in(broker, "stopping") && stop != NULL)
         why_say(r, "  It had requested a controlled shutdown at %s.",
@@ -80,8 +84,11 @@ static void explain_registered(struct why_report *r, json_t *broker, int32_t id)
     }
     if (flag_in(broker, "drained"))
         why_say(r, "To let it lead again: jackdaw brokers undrain %d", id);
-    why_say(r, "It has %lld replica%s and leads %lld.", number_in(broker, "replicas"),
-            plural((size_t)number_in(broker, "replicas")), number_in(broker, "leaders"));
+    why_say(r,
+            r->is_last_known ? "It had %lld replica%s and led %lld."
+                             : "It has %lld replica%s and leads %lld.",
+            number_in(broker, "replicas"), plural((size_t)number_in(broker, "replicas")),
+            number_in(broker, "leaders"));
     (void)why_partitions(r, "leaderless", "with a replica on it has no leader",
                          "with a replica on it have no leader", waits_for, &id);
     (void)why_partitions(r, "out_of_sync", "does not have it in the ISR",
@@ -112,6 +119,9 @@ int explain_broker(struct why_report *r, int32_t id)
     r->events = request_events(r, NULL, id, r->o->limit);
     drop_controller_events(r->events);
     json_object_set_new(r->facts, "id", json_integer(id));
+    json_t *ids = json_pack("[i]", id);
+    why_check_brokers(r, ids);
+    json_decref(ids);
     if (broker != NULL) explain_registered(r, broker, id);
     if (broker == NULL) why_say(r, "Broker %d is not registered.", id);
     if (broker != NULL || json_array_size(r->events) > 0) {

@@ -207,8 +207,10 @@ static void explain_election(struct subject *s, const json_t *event)
 {
     char since[WHEN_SIZE];
     const json_t *c = change_of(event);
-    why_say(s->r, "Broker %lld leads %s/%lld%s.", s->leader, s->topic, s->number,
-            leader_since(s, event, since));
+    why_say(s->r,
+            s->r->is_last_known ? "When last known, broker %lld led %s/%lld%s."
+                                : "Broker %lld leads %s/%lld%s.",
+            s->leader, s->topic, s->number, leader_since(s, event, since));
     why_cause(s->r, event);
     if (c == NULL || number_in(c, "leader_before") < 0) return;
 
@@ -255,7 +257,7 @@ static void explain_fence(struct subject *s, json_int_t id, const json_t *depart
     const json_t *fence = events_with_state(events, "fenced");
     if (fence != NULL && number_in(fence, "index") > number_in(departure, "index"))
         why_say(s->r, "  At %s: %s", why_when(s->r, number_in(fence, "wall_ms"), when),
-                text_in(fence, "cause"));
+                text_in(fence, "summary"));
     json_decref(events);
 }
 
@@ -299,7 +301,10 @@ static void explain_followers(struct subject *s)
         if (!is_among(s->row, "isr", id)) json_array_append_new(missing, explain_missing(s, id));
     }
     if (json_array_size(missing) == 0)
-        why_say(s->r, "All replicas are in sync: %s.", ids_text(s->row, "replicas", ids));
+        why_say(s->r,
+                s->r->is_last_known ? "When last known, all replicas were in sync: %s."
+                                    : "All replicas are in sync: %s.",
+                ids_text(s->row, "replicas", ids));
     json_object_set_new(s->facts, "out_of_sync", missing);
     if (is_moving(s->row))
         why_say(s->r,

@@ -9,10 +9,11 @@
 #include "common/check.h"
 #include "common/strbuf.h"
 #include "common/text.h"
+#include "proto/kafka_apis.h"
+#include "proto/msg/api_versions.h"
 
 #define AGE_SIZE 24
 #define TIME_SIZE 48
-#define OPTIONAL_SHARE 4 /* Of the timeout. A wire tries a request twice. */
 
 void why_init(struct why_report *r, const struct why_options *o)
 {
@@ -53,6 +54,41 @@ void why_wire_init(const struct why_report *r, const json_t *broker, struct wire
     else
         wire_init(w, servers->items[(r->wire.next + servers->count - 1) % servers->count],
                   timeout_ms);
+}
+
+/* A broker that refuses the login responds. One without this listener cannot be asked. */
+static bool is_unreachable(const struct why_report *r, const json_t *broker)
+{
+    if (text_in(broker, "host")[0] == 0 || number_in(broker, "port") <= 0) return false;
+
+    struct api_versions_request q = {0};
+    struct api_versions_response a;
+    struct wire wire;
+    why_wire_init(r, broker, &wire);
+    int rc = wire_call(&wire, KAFKA_API_API_VERSIONS, 0, &q, &a);
+    wire_close(&wire);
+    return rc == -ERR_ABSENT || rc == -ERR_AGAIN || rc == -ERR_DENIED;
+}
+
+void why_check_brokers(struct why_report *r, const json_t *ids)
+{
+    json_t *unreachable = json_array();
+    uint64_t end_ms = clock_ms() + r->o->timeout_ms;
+    r->is_last_known = r->events_state == EVENTS_NO_CONTROLLER;
+    for (size_t i = 0; r->is_last_known && i < json_array_size(ids) && clock_ms() < end_ms; i++) {
+        json_int_t id = json_integer_value(json_array_get(ids, i));
+        if (is_down(r->brokers, id) || !is_unreachable(r, node_row(r->brokers, id))) continue;
+        json_array_append_new(unreachable, json_integer(id));
+        why_say(r,
+                "Broker %lld does not respond from here, and no controller is active to move its "
+                "partitions.",
+                (long long)id);
+    }
+    if (r->is_last_known)
+        why_say(r, "%sThe rest is the last known state; see `jackdaw why controller`.",
+                json_array_size(unreachable) == 0 ? "No active controller answers. " : "");
+    json_object_set_new(r->facts, "last_known", json_boolean(r->is_last_known));
+    json_object_set_new(r->facts, "unreachable_brokers", unreachable);
 }
 
 /* ---- Texts. ---- */

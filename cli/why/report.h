@@ -7,6 +7,7 @@
 
 #define WHEN_SIZE 96
 #define LIST_SHOWN_MAX 8 /* Partitions that one sentence names. */
+#define OPTIONAL_SHARE 4 /* Of the timeout. A wire tries a request twice. */
 
 struct why_options {
     const char *bootstrap;
@@ -27,6 +28,7 @@ struct why_report {
     json_t *events;  /* Newest first (events.h); NULL: unknown. */
     enum events_state events_state;
     char *events_error; /* Why events are unknown; NULL: they are not. */
+    bool is_last_known; /* why_check_brokers() has found no active controller. */
     int64_t now_ms;     /* By the active controller's clock. */
     int64_t oldest_ms;  /* No earlier event is known. */
 };
@@ -40,6 +42,10 @@ bool why_view(struct why_report *r, char *topic);
 /* Returns a wire for requests that a report can do without, with a short timeout. `broker` is a
  * row of `brokers`; NULL: the bootstrap server that has answered. */
 void why_wire_init(const struct why_report *r, const json_t *broker, struct wire *w);
+
+/* Call it after the first request for events, and before the first sentence. Without an active
+ * controller, it tries to reach the brokers with these ids, and says which do not respond. */
+void why_check_brokers(struct why_report *r, const json_t *ids);
 
 /* Add a line to the answer; one with the summary of an event, which may be NULL. */
 void why_say(struct why_report *r, const char *format, ...) __attribute__((format(printf, 2, 3)));

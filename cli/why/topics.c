@@ -39,6 +39,7 @@ int explain_partition(struct why_report *r, char *topic, int32_t partition)
     if (row != NULL) row = why_view(r, topic) ? view_partition(&r->view, topic, partition) : NULL;
     if (row != NULL) {
         r->events = request_events(r, topic, partition, EVENTS_ALL);
+        why_check_brokers(r, json_object_get(row, "replicas"));
         replicas_explain(r, row, r->events, replicas_min_isr(r, topic), r->facts);
         txn_partition_json(&txns, r->facts);
         why_print_answer(r);
@@ -72,7 +73,7 @@ static void explain_transactions(struct why_report *r, char *topic)
     struct session s;
     struct open_txns list = {0};
     struct open_scope scope = {.topics = &topic, .topic_count = 1, .partition = -1};
-    session_init(&s, r->o->bootstrap, r->o->timeout_ms / 4);
+    session_init(&s, r->o->bootstrap, r->o->timeout_ms / OPTIONAL_SHARE);
     (void)session_attempt(&s);
     open_txns_find(&s, &scope, &list);
     size_t count =
@@ -96,8 +97,8 @@ static void explain_leaders(struct why_report *r, const char *topic)
         char id[24];
         (void)snprintf(id, sizeof id, "%lld", number_in(b, "id"));
         json_object_set_new(counts, id, json_integer(number_in(b, "leaders")));
-        strbuf_printf(&text, "%s broker %s leads %lld", text.used == 0 ? ":" : ",", id,
-                      number_in(b, "leaders"));
+        strbuf_printf(&text, "%s broker %s %s %lld", text.used == 0 ? ":" : ",", id,
+                      r->is_last_known ? "led" : "leads", number_in(b, "leaders"));
     }
     size_t count = json_array_size(r->view.partitions);
     why_say(r, "Topic %s has %zu partition%s%s.", topic, count, plural(count), leaders);
@@ -119,10 +120,23 @@ static const json_t *find_worst(const struct why_report *r, int64_t min_isr)
     return NULL;
 }
 
+static void check_brokers(struct why_report *r)
+{
+    json_t *ids = json_array();
+    for (size_t i = 0; i < json_array_size(r->brokers); i++) {
+        const json_t *broker = json_array_get(r->brokers, i);
+        if (number_in(broker, "replicas") > 0)
+            json_array_append(ids, json_object_get(broker, "id"));
+    }
+    why_check_brokers(r, ids);
+    json_decref(ids);
+}
+
 static void explain_partitions(struct why_report *r, char *topic)
 {
     int64_t min_isr = replicas_min_isr(r, topic);
     const json_t *worst = find_worst(r, min_isr);
+    check_brokers(r);
     explain_leaders(r, topic);
     (void)why_partitions(r, "leaderless", "has no leader", "have no leader", is_leaderless, NULL);
     (void)why_partitions(r, "under_min_isr", "is below min.insync.replicas",
@@ -133,7 +147,11 @@ static void explain_partitions(struct why_report *r, char *topic)
                          is_reassigned, NULL);
     (void)why_partitions(r, "not_preferred", "is not led by its preferred leader",
                          "are not led by their preferred leader", has_other_than_preferred, NULL);
-    if (worst == NULL) why_say(r, "All replicas are in sync, and the preferred leaders lead.");
+    if (worst == NULL)
+        why_say(r,
+                r->is_last_known
+                    ? "When last known, all replicas were in sync, and the preferred leaders led."
+                    : "All replicas are in sync, and the preferred leaders lead.");
     explain_transactions(r, topic);
 
     json_t *facts = worst != NULL ? json_object() : json_null();
@@ -150,11 +168,33 @@ static void explain_partitions(struct why_report *r, char *topic)
     json_object_set_new(r->facts, "worst_partition", facts);
 }
 
+/* Logs and directories name a partition "TOPIC-7". If `name` has this form and that topic exists,
+ * cuts `name` after the topic. */
+static bool split_at_hyphen(struct why_report *r, char *name, int32_t *partition)
+{
+    char *hyphen = strrchr(name, '-');
+    int64_t number;
+    if (hyphen == NULL || hyphen == name || hyphen[1 + strspn(hyphen + 1, "0123456789")] != 0 ||
+        !number_of(hyphen + 1, 0, INT32_MAX, &number))
+        return false;
+
+    struct view view;
+    *hyphen = 0;
+    *partition = (int32_t)number;
+    bool exists = view_open(&view, &r->wire, &name, 1) == 0 && json_array_size(view.partitions) > 0;
+    view_close(&view);
+    if (!exists) *hyphen = '-';
+    return exists;
+}
+
 int explain_topic(struct why_report *r, char *topic)
 {
     if (!why_view(r, topic)) return EXIT_FAILED;
 
     const char *error = text_in(json_array_get(r->view.topics, 0), "error");
+    int32_t partition;
+    if (error[0] != 0 && split_at_hyphen(r, topic, &partition))
+        return explain_partition(r, topic, partition);
     if (strcmp(error, "TOPIC_AUTHORIZATION_FAILED") == 0)
         return fail("%s: %s", topic, kafka_error_text(KAFKA_TOPIC_AUTHORIZATION_FAILED));
 

@@ -226,6 +226,7 @@ static void on_broker_state(struct reading *r, const struct meta_record *to)
     else if (b != NULL && !b->stopping && to->broker_state.stopping)
         state = HISTORY_STOPPING;
     note_node(r, HISTORY_BROKER, to->broker_state.id, state);
+    r->event->facts.was_stopping = b != NULL && b->stopping;
 }
 
 static void on_config(struct reading *r, const struct meta_record *to)

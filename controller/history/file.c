@@ -7,6 +7,8 @@
 #define VERSION 1
 #define CRC_SIZE 4
 
+enum event_flag { OF_TOPICS = 1, WAS_STOPPING = 2, EVENT_FLAGS_ALL = 3 };
+
 static void write_text(struct writer *out, const char *text)
 {
     write_uvarint(out, (uint32_t)strlen(text));
@@ -87,7 +89,8 @@ static void write_event(const struct history_event *e, struct writer *out)
     write_uvarint(out, f->lost_count);
     write_uvarint(out, f->elected_count);
     write_uvarint(out, f->shrunk_count);
-    uint8_t bytes[] = {f->kind, f->state, f->handover, f->is_of_topics};
+    int flags = (f->is_of_topics ? OF_TOPICS : 0) | (f->was_stopping ? WAS_STOPPING : 0);
+    uint8_t bytes[] = {f->kind, f->state, f->handover, (uint8_t)flags};
     write_bytes(out, bytes, sizeof bytes);
     write_text(out, e->cause);
 
@@ -121,7 +124,9 @@ static void read_event(struct reader *r, struct history_store *s, const struct m
     f.kind = read_below(r, HISTORY_KIND_COUNT);
     f.state = read_below(r, HISTORY_STATE_COUNT);
     f.handover = read_below(r, HISTORY_HANDOVER_COUNT);
-    f.is_of_topics = read_below(r, 2) != 0;
+    uint8_t flags = read_below(r, EVENT_FLAGS_ALL + 1);
+    f.is_of_topics = (flags & OF_TOPICS) != 0;
+    f.was_stopping = (flags & WAS_STOPPING) != 0;
     struct slice cause = read_text(r, META_CAUSE_MAX);
     if (f.index <= s->index || f.index > image->index) reader_fail(r);
     if (!reader_ok(r)) return;

@@ -128,26 +128,27 @@ static void add_event(struct query *q, const struct history_event *e,
     struct strbuf line = {.to = text, .size = sizeof text};
     print_cause(q, e, &line);
     size_t cause_size = line.used;
-    history_print_effects(&e->facts, &line);
-    struct slice summary = keep_text(q, &line);
-    if (summary.data == NULL) {
+    size_t summary_at = history_print_fencing(e, &line) ? cause_size : 0;
+    if (summary_at == 0) history_print_effects(&e->facts, &line);
+    struct slice texts = keep_text(q, &line);
+    if (texts.data == NULL) {
         q->limit = q->count;
         return;
     }
     uint32_t listed_count = 0;
     for (size_t i = 0; i < count; i++) listed_count += is_listed(found[i]);
     struct cluster_event *out = &q->events[q->count++];
-    *out = (struct cluster_event){.index = (int64_t)e->facts.index,
-                                  .wall_ms = e->facts.wall_ms,
-                                  .kind = slice_of_text(KIND_NAMES[e->facts.kind]),
-                                  .node_id = e->facts.node_id,
-                                  .cause = slice_of(summary.data, cause_size),
-                                  .summary = summary,
-                                  .duration_ms = e->facts.duration_ms,
-                                  .change_count =
-                                      (int32_t)(is_filtered ? listed_count : e->facts.change_count),
-                                  .term = (int64_t)e->facts.term,
-                                  .node_state = slice_of_text(STATE_NAMES[e->facts.state])};
+    *out = (struct cluster_event){
+        .index = (int64_t)e->facts.index,
+        .wall_ms = e->facts.wall_ms,
+        .kind = slice_of_text(KIND_NAMES[e->facts.kind]),
+        .node_id = e->facts.node_id,
+        .cause = slice_of(texts.data, cause_size),
+        .summary = slice_of(texts.data + summary_at, texts.size - summary_at),
+        .duration_ms = e->facts.duration_ms,
+        .change_count = (int32_t)(is_filtered ? listed_count : e->facts.change_count),
+        .term = (int64_t)e->facts.term,
+        .node_state = slice_of_text(STATE_NAMES[e->facts.state])};
     out->changes = list_changes(q, found, count);
 }
 

@@ -107,6 +107,7 @@ struct history_facts {
     uint8_t kind;
     uint8_t state;
     uint8_t handover;  /* If all moved partitions have the same. */
+    bool was_stopping; /* The broker had requested a controlled shutdown. */
     bool is_of_topics; /* It concerns nothing but the topics of its changes. */
 };
 

@@ -35,6 +35,33 @@ void history_print_effects(const struct history_facts *f, struct strbuf *out)
         strbuf_printf(out, "; the change took %d ms", f->duration_ms);
 }
 
+bool history_print_fencing(const struct history_event *e, struct strbuf *out)
+{
+    static const char fenced[] = " fenced: ", ended[] = "its session ended",
+                      silent[] = "no heartbeat";
+    const struct history_facts *f = &e->facts;
+    const char *reason = f->state == HISTORY_FENCED ? strstr(e->cause, fenced) : NULL;
+    if (reason == NULL) return false;
+
+    reason += strlen(fenced);
+    bool has_ended = strncmp(reason, ended, strlen(ended)) == 0;
+    if (!has_ended && strncmp(reason, silent, strlen(silent)) != 0) return false;
+
+    /* A broker that completes a controlled shutdown leads nothing. */
+    bool was_leader = f->moved_count > 0 || f->lost_count > 0;
+    if (!has_ended)
+        strbuf_printf(out, "broker %d stopped responding: %s", f->node_id, reason);
+    else if (!f->was_stopping)
+        strbuf_printf(out, "broker %d died: %s", f->node_id, reason);
+    else if (was_leader)
+        strbuf_printf(out, "broker %d ended during a controlled shutdown: %s", f->node_id, reason);
+    else
+        strbuf_printf(out, "broker %d stopped after a controlled shutdown", f->node_id);
+    history_print_effects(f, out);
+    if (has_ended && !f->was_stopping) strbuf_printf(out, "; broker %d fenced", f->node_id);
+    return true;
+}
+
 /* Other causes of security events have names of users, which may contain anything. */
 static struct slice token_in(const char *cause)
 {

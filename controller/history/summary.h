@@ -7,6 +7,10 @@
 
 #define HISTORY_HANDOVER_TEXT_SIZE 64
 
+/* Appends the whole summary of an event that fences a broker, which says what happened to the
+ * broker. False: it is another event, and its summary is the cause followed by the effects. */
+bool history_print_fencing(const struct history_event *event, struct strbuf *out);
+
 /* Appends what follows the cause in the summary: "; 14 partitions moved in 11 ms". */
 void history_print_effects(const struct history_facts *facts, struct strbuf *out);
 

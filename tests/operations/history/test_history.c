@@ -202,6 +202,38 @@ Test(history, a_failover_has_its_cause_effect_and_duration)
               c->isr.count == 2);
 }
 
+Test(history, a_summary_says_what_happened_to_a_fenced_broker)
+{
+    static const char ended[] = "its session ended";
+    create("t", 2);
+    decide_fence(&image, 1, ended, &d);
+    commit();
+    cr_expect_str_eq(text_of(ASK()->summary),
+                     "broker 1 died: its session ended; 2 partitions moved; broker 1 fenced");
+    cr_expect_str_eq(text_of(ASK()->cause), "broker 1 fenced: its session ended");
+
+    unfence(1);
+    decide_fence(&image, 1, "no heartbeat for 9 ms", &d);
+    commit();
+    cr_expect_str_eq(text_of(ASK()->summary), "broker 1 stopped responding: no heartbeat for 9 ms");
+
+    unfence(1);
+    for (int32_t id = 1; id <= 2; id++) {
+        decide_stop(&image, id, &d);
+        commit();
+        decide_fence(&image, id, ended, &d);
+        commit();
+    }
+    struct writer file = writer_with(4096);
+    history_file_write(&store, &image, &file);
+    history_store_close(&store);
+    cr_assert(history_file_read(&store, &image, writer_slice(&file)));
+    writer_close(&file);
+    (void)ASK();
+    cr_expect(has_cause("broker 1 stopped after a controlled shutdown"));
+    cr_expect(has_cause("broker 2 ended during a controlled shutdown: its session ended; 2 part"));
+}
+
 Test(history, an_isr_change_says_which_follower_and_why)
 {
     create("t", 1);
