@@ -77,8 +77,8 @@ X("compression.lz4.level", TEXT, SEED, BOTH, NULL, 0, 0, NULL)
 X("compression.type", TEXT, SEED, BOTH, NULL, 0, 0, NULL)
 X("compression.zstd.level", TEXT, SEED, BOTH, NULL, 0, 0, NULL)
 X("config.providers", WORDS, SECURITY, BOTH, NULL, 0, 0,
-  "names of the providers that replace ${name:path:key} or ${name:key} in any value; such a "
-  "value counts as a secret")
+  "names of the providers that replace ${name:path:key} or ${name:key} in any value; "
+  "DescribeConfigs hides such a value")
 X("connection.failed.authentication.delay.ms", NUMBER, SECURITY, BOTH, "100", 0, INT32_MAX,
   "delay before a connection is closed after a failed authentication")
 X("connection.handshake.timeout.ms", NUMBER, SECURITY, BOTH, "10000", 1, INT32_MAX,
