@@ -138,7 +138,9 @@ static int run(const struct features_options *o, const struct strings *operands)
     struct wire wire;
     wire_init(&wire, bootstrap, (uint32_t)o->timeout_s * 1000);
     int rc = wire_call(&wire, KAFKA_API_DESCRIBE_FEATURES, 0, &q, &state);
-    int status = status_of(bootstrap, rc, state.error_code, state.error_message);
+    int status = rc != 0 && o->controllers != NULL
+                     ? reach_fail("features", o->controllers, bootstrap, rc)
+                     : status_of(bootstrap, rc, state.error_code, state.error_message);
     if (status == EXIT_OK && !is_list)
         status = upgrade(o, bootstrap, state.features);
     else if (status == EXIT_OK && o->json)

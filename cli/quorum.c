@@ -43,9 +43,7 @@ static int call(const struct quorum_options *o, int16_t key, int16_t version, co
     struct wire wire;
     wire_init(&wire, bootstrap, (uint32_t)o->timeout_s * 1000);
     int rc = wire_call(&wire, key, version, request, response);
-    int status = rc == 0
-                     ? then(response, o)
-                     : fail("quorum: no broker at %s answers: %s", bootstrap, wire_error_text(rc));
+    int status = rc == 0 ? then(response, o) : reach_fail("quorum", o->controllers, bootstrap, rc);
     wire_close(&wire);
     free(bootstrap);
     return status;

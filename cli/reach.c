@@ -178,3 +178,14 @@ char *reach_controller(const struct where *where, const char *controllers, int64
     free(list);
     return active;
 }
+
+int reach_fail(const char *verb, const char *controllers, const char *address, int rc)
+{
+    if (controllers == NULL)
+        return fail("%s: no broker at %s answers: %s", verb, address, wire_error_text(rc));
+    return fail("%s: the active controller at %s does not answer: %s. Check that this host reaches "
+                "that address. A controller of an earlier release does not serve "
+                "--bootstrap-controller; use --bootstrap-server",
+                verb, address,
+                rc == -ERR_DENIED ? "it closes the connection" : wire_error_text(rc));
+}

@@ -28,4 +28,7 @@ char *reach_bootstrap(const struct where *where, int64_t timeout_s, enum reach_m
  * an election. With NULL, it is reach_bootstrap() for a running cluster. */
 char *reach_controller(const struct where *where, const char *controllers, int64_t timeout_s);
 
+/* Prints why a request to the result of reach_controller() has failed. Returns EXIT_FAILED. */
+int reach_fail(const char *verb, const char *controllers, const char *address, int rc);
+
 #endif

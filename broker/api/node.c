@@ -3,6 +3,7 @@
  * One job reads the host, and then each directory on a lane of that directory. A stalled disk
  * therefore delays no other work; the job leaves out those that are known to be stalled. */
 #include <stdlib.h>
+#include <string.h>
 
 #include "broker/api/handlers.h"
 #include "broker/log_dirs/dirs.h"
@@ -35,12 +36,49 @@ static int32_t list_certificates(const struct security_options *o,
     return count;
 }
 
+/* Returns the address as other brokers use it (peer_dial). NULL: it is not registered yet. */
+static struct describe_node_listener *describe_inter_broker(const struct shard *s,
+                                                            struct describe_node_listener *out)
+{
+    const struct broker_options *o = s->options;
+    const struct meta_broker *self = meta_broker_find(&s->image, o->id);
+    if (self == NULL || self->epoch != s->broker_epoch) return NULL;
+    const struct meta_image_listener *l = meta_listener_find(self, self->replication_listener);
+    if (l == NULL) return NULL;
+
+    *out = (struct describe_node_listener){
+        .name = slice_of_text(l->name),
+        .host = slice_of_text(l->host[0] != '\0' ? l->host : "127.0.0.1"),
+        .port = l->port,
+    };
+    for (uint32_t i = 0; i < o->listener_count; i++) {
+        if (strcmp(o->listeners[i].name, l->name) == 0) out->bound_port = o->listeners[i].port;
+    }
+    return out;
+}
+
+static int32_t list_lost_leaders(const struct shard *s,
+                                 struct describe_node_leader out[SUSPECTS_MAX])
+{
+    int32_t count = 0;
+    for (uint32_t i = 0; i < s->suspect_count; i++) {
+        const struct suspect *x = &s->suspects[i];
+        const struct meta_broker *broker = meta_broker_find(&s->image, x->broker_id);
+        if (broker == NULL || broker->fenced || broker->epoch != x->broker_epoch) continue;
+        out[count++] = (struct describe_node_leader){x->broker_id,
+                                                     (int64_t)(env_now_ms(s->env) - x->since_ms)};
+    }
+    return count;
+}
+
 /* `x` is NULL if the request does not ask for the host. */
 static void answer(struct shard *s, struct request *r, struct node_job *x)
 {
     const struct broker_options *o = s->options;
     const struct security_options *security = o->node.security;
     struct describe_node_certificate certificates[NODE_LISTENERS_MAX];
+    struct describe_node_listener inter_broker;
+    struct describe_node_leader leaders[SUSPECTS_MAX];
     struct describe_node_response response = {
         .node_id = o->id,
         .version = slice_of_text(JACKDAW_VERSION),
@@ -52,6 +90,8 @@ static void answer(struct shard *s, struct request *r, struct node_job *x)
         .shard_count = (int32_t)o->shard_count,
         .connection_limit = o->node.connection_max > 0 ? (int64_t)o->node.connection_max : -1,
         .certificates = {certificates, list_certificates(security, certificates)},
+        .inter_broker = describe_inter_broker(s, &inter_broker),
+        .lost_leaders = {leaders, list_lost_leaders(s, leaders)},
     };
     if (x != NULL) {
         response.host = &x->host.host;

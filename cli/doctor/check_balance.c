@@ -195,8 +195,9 @@ static void check_preferred(struct report *r, const struct load *l)
                        "leaders are unbalanced: other brokers lead %lld of the %s of which it is "
                        "the preferred leader",
                        l->displaced, say_count(r, l->preferred, "partition")),
-                   "Run `jackdaw topics elect`. With auto.leader.rebalance.enable, the controller "
-                   "does that within leader.imbalance.check.interval.seconds.");
+                   "This is normal after a restart. Run `jackdaw topics elect`, or wait: with "
+                   "auto.leader.rebalance.enable (the default), the controller ends it within "
+                   "leader.imbalance.check.interval.seconds (300 by default).");
 }
 
 void check_balance(struct report *r, const json_t *facts)

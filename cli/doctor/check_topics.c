@@ -1,7 +1,10 @@
 /* Checks of replication: the state of partitions, settings, throttles and transactions. */
+#include <stdio.h>
+
 #include "cli/doctor/checks.h"
 
 #define SAFE_FACTOR 3
+#define TOPICS_NAMED_MAX 10
 #define ALTER_TOPIC "kafka-configs --alter --entity-type topics --entity-name"
 #define ALTER_DEFAULT "kafka-configs --alter --entity-type brokers --entity-default"
 
@@ -20,42 +23,112 @@ static long long setting_in(const json_t *configs, const char *key)
 
 /* ---- The state of partitions. ---- */
 
-/* Returns the first replica that should be in the ISR and is not; -1: none. */
-static long long missing_replica(const json_t *partition)
+enum replica_cause { REPLICA_IN_SYNC, REPLICA_BEHIND, LEADER_UNREACHABLE, REPLICA_DOWN };
+
+/* Returns the most serious cause of a missing replica, and sets the broker to look at. */
+static enum replica_cause cause_of(const json_t *facts, const json_t *p, long long *broker)
 {
-    FOR_EACH(replica, member(partition, "replicas")) {
+    enum replica_cause worst = REPLICA_IN_SYNC;
+    long long leader = number_in(p, "leader");
+    FOR_EACH(replica, member(p, "replicas")) {
         json_int_t id = json_integer_value(replica);
-        if (!ids_have(member(partition, "isr"), id) && !ids_have(member(partition, "adding"), id))
-            return id;
+        if (ids_have(member(p, "isr"), id) || ids_have(member(p, "adding"), id)) continue;
+
+        enum replica_cause cause = REPLICA_BEHIND;
+        if (is_down(member(facts, "brokers"), id) || ids_have(member(p, "offline"), id) ||
+            member(find_node(facts, id, false), "probe") == NULL)
+            cause = REPLICA_DOWN;
+        else if (leader_lost_ms(facts, id, leader) >= 0)
+            cause = LEADER_UNREACHABLE;
+        if (cause <= worst) continue;
+        worst = cause;
+        *broker = cause == LEADER_UNREACHABLE ? leader : id;
     }
-    return -1;
+    return worst;
 }
 
-static void report_replicas(struct report *r, enum doctor_check check, const char *object,
-                            const json_t *rows, const char *state)
+/* `groups` is {key: {cause, broker, is_below_min, partitions, topics}}; each becomes a finding. */
+static void add_to_group(json_t *groups, const json_t *facts, json_t *p, long long min_isr)
 {
-    const json_t *first = json_array_get(rows, 0);
-    if (first == NULL) return;
+    long long broker = -1;
+    enum replica_cause cause = cause_of(facts, p, &broker);
+    if (cause == REPLICA_IN_SYNC) return;
 
-    report_finding(r, check, object, say(r, "%s: %s", state, say_partitions(r, rows)),
-                   say(r,
-                       "Bring back the replica on broker %lld. If that broker runs, check its "
-                       "disks, and that the brokers reach each other at their advertised "
-                       "inter-broker addresses. See: jackdaw why %s/%lld",
-                       missing_replica(first), text_in(first, "topic"),
-                       number_in(first, "partition")));
+    char key[48];
+    bool is_below_min = count_in(p, "isr") < min_isr;
+    (void)snprintf(key, sizeof key, "%d %d %lld", (int)cause, is_below_min, broker);
+    if (member(groups, key) == NULL)
+        json_object_set_new(groups, key,
+                            json_pack("{s:i, s:I, s:b, s:[], s:{}}", "cause", (int)cause, "broker",
+                                      (json_int_t)broker, "is_below_min", is_below_min,
+                                      "partitions", "topics"));
+    json_array_append(member(member(groups, key), "partitions"), p);
+    json_object_set_new(member(member(groups, key), "topics"), text_in(p, "topic"), json_true());
 }
 
-static void check_partitions(struct report *r, const struct topic_rows *t, long long min_isr)
+static const char *say_topics(struct report *r, json_t *topics)
 {
-    json_t *offline = json_array(), *below_min = json_array(), *incomplete = json_array();
+    size_t count = json_object_size(topics), named = 0;
+    const char *text = count > 1 ? "topics" : "topic", *name;
+    json_t *value;
+    json_object_foreach(topics, name, value) {
+        if (named == TOPICS_NAMED_MAX) return say(r, "%s and %zu more", text, count - named);
+        text = say(r, "%s%s %s", text, named++ > 0 ? "," : "", name);
+    }
+    return text;
+}
+
+static const char *say_remedy(struct report *r, long long cause, long long broker)
+{
+    if (cause == REPLICA_DOWN)
+        return say(r,
+                   "Bring back the replica on broker %lld: start the broker, or check its disks "
+                   "and its log.",
+                   broker);
+    if (cause == LEADER_UNREACHABLE)
+        return say(r,
+                   "Followers cannot reach the leader, broker %lld. Check its inter-broker address "
+                   "in advertised.listeners, and the firewall.",
+                   broker);
+    return say(r,
+               "Broker %lld runs and is catching up. If this does not end, check its disks, "
+               "throttles, and the advertised inter-broker addresses.",
+               broker);
+}
+
+static void report_groups(struct report *r, json_t *groups)
+{
+    const char *key;
+    json_t *g;
+    json_object_foreach(groups, key, g) {
+        const json_t *rows = member(g, "partitions"), *first = json_array_get(rows, 0);
+        long long count = count_in(g, "partitions");
+        bool is_below_min = flag_in(g, "is_below_min");
+        const char *state = is_below_min ? say(r,
+                                               "%s with fewer in-sync replicas than "
+                                               "min.insync.replicas, where acks=all fails",
+                                               say_count(r, count, "partition"))
+                                         : say_count(r, count, "under-replicated partition");
+        report_finding(r, is_below_min ? DOCTOR_UNDER_MIN_ISR : DOCTOR_UNDER_REPLICATED,
+                       say_topics(r, member(g, "topics")),
+                       say(r, "%s: %s", state, say_partitions(r, rows)),
+                       say(r, "%s See: jackdaw why %s/%lld",
+                           say_remedy(r, number_in(g, "cause"), number_in(g, "broker")),
+                           text_in(first, "topic"), number_in(first, "partition")));
+    }
+}
+
+static void check_partitions(struct report *r, const json_t *facts, const struct topic_rows *t,
+                             long long min_isr, json_t *groups)
+{
+    json_t *offline = json_array();
     const char *object = say(r, "topic %s", t->name);
     for (size_t i = t->first; i < t->end; i++) {
         json_t *p = json_array_get(t->partitions, i);
         if (number_in(p, "leader") < 0)
             json_array_append(offline, p);
-        else if (missing_replica(p) >= 0)
-            json_array_append(count_in(p, "isr") < min_isr ? below_min : incomplete, p);
+        else
+            add_to_group(groups, facts, p, min_isr);
     }
     if (json_array_size(offline) > 0)
         report_finding(r, DOCTOR_PARTITION_OFFLINE, object,
@@ -64,13 +137,7 @@ static void check_partitions(struct report *r, const struct topic_rows *t, long 
                            "Start the brokers of their replicas. If those are lost, this shows "
                            "what can be saved: jackdaw partitions recover %s",
                            t->name));
-    report_replicas(r, DOCTOR_UNDER_MIN_ISR, object, below_min,
-                    "partitions with fewer in-sync replicas than min.insync.replicas, where "
-                    "acks=all fails");
-    report_replicas(r, DOCTOR_UNDER_REPLICATED, object, incomplete, "under-replicated partitions");
     json_decref(offline);
-    json_decref(below_min);
-    json_decref(incomplete);
 }
 
 /* ---- Settings. ---- */
@@ -284,11 +351,14 @@ void check_topics(struct report *r, const json_t *facts)
     if (member(cluster, "configs") == NULL && member(cluster, "node") == NULL)
         report_not_checked(r, "replication and balance", "topics that this user may not describe",
                            "brokers do not list them");
+    json_t *groups = json_object();
     for (struct topic_rows t = {0}; next_topic(facts, &t);) {
         const json_t *configs = member(member(topics, "configs"), t.name);
-        check_partitions(r, &t, amount_in(configs, "min_isr"));
+        check_partitions(r, facts, &t, amount_in(configs, "min_isr"), groups);
         check_settings(r, facts, &t, configs);
         check_topic_throttle(r, &t, member(configs, "own"));
     }
+    report_groups(r, groups);
+    json_decref(groups);
     check_broker_settings(r, facts, member(topics, "partitions"));
 }

@@ -37,6 +37,15 @@ const json_t *find_node(const json_t *facts, json_int_t id, bool is_controller)
     return NULL;
 }
 
+long long leader_lost_ms(const json_t *facts, json_int_t follower, json_int_t leader)
+{
+    const json_t *lost = member(description_of(find_node(facts, follower, false)), "lost_leaders");
+    FOR_EACH(row, lost) {
+        if (number_in(row, "id") == leader) return amount_in(row, "lost_ms");
+    }
+    return -1;
+}
+
 bool hosts_agree(const json_t *facts, const char *key)
 {
     const json_t *first = NULL;
@@ -92,6 +101,7 @@ void checks_run(struct report *r, const json_t *facts)
                            "no bootstrap address leads to a broker");
         return;
     }
+    check_inter_broker(r, facts);
     check_clocks(r, facts);
     check_disks(r, facts);
     check_hosts(r, facts);

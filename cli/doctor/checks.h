@@ -10,6 +10,7 @@
 void checks_run(struct report *r, const json_t *facts);
 
 void check_connections(struct report *r, const json_t *facts);
+void check_inter_broker(struct report *r, const json_t *facts);
 void check_clocks(struct report *r, const json_t *facts);
 void check_certificates(struct report *r, const json_t *facts);
 void check_disks(struct report *r, const json_t *facts);
@@ -47,6 +48,9 @@ const json_t *host_of(const json_t *node);
 const char *why_unknown(const json_t *node);
 
 const json_t *find_node(const json_t *facts, json_int_t id, bool is_controller);
+
+/* Returns for how long the follower has had no connection to the leader; -1: no loss is known. */
+long long leader_lost_ms(const json_t *facts, json_int_t follower, json_int_t leader);
 
 /* Returns whether the known hosts have the same text under `key`. */
 bool hosts_agree(const json_t *facts, const char *key);

@@ -17,6 +17,7 @@
 struct probes {
     json_t *of_brokers;
     json_t *of_controllers;
+    json_t *of_inter_broker;
     uint32_t timeout_ms;
 };
 
@@ -30,12 +31,17 @@ static json_t *failure_of(const struct task *t)
                               : json_string("the child process failed");
 }
 
+static json_t *probes_like(const struct probes *all, const struct probe_target *target)
+{
+    if (target->is_inter_broker) return all->of_inter_broker;
+    return target->is_controller ? all->of_controllers : all->of_brokers;
+}
+
 static void finish_probe(struct probes *all, struct task *t)
 {
     const struct probe_target *target = t->arg;
     json_t *result = task_result(t);
-    json_t *probe =
-        member(target->is_controller ? all->of_controllers : all->of_brokers, target->address);
+    json_t *probe = member(probes_like(all, target), target->address);
     json_object_update(probe, result);
     if (json_object_size(result) == 0 || (t->status != EXIT_OK && !t->has_timed_out)) {
         json_object_set_new(probe, "problem", json_string("failed"));
@@ -48,19 +54,26 @@ static void finish_probe(struct probes *all, struct task *t)
 /* Probes the addresses that have no result yet. */
 static void run_probes(struct probes *all)
 {
-    size_t max = json_object_size(all->of_brokers) + json_object_size(all->of_controllers);
+    size_t max = json_object_size(all->of_brokers) + json_object_size(all->of_controllers) +
+                 json_object_size(all->of_inter_broker);
+    uint32_t short_ms = all->timeout_ms / CONTROLLER_TIMEOUT_DIVISOR;
+    const struct probe_target kinds[] = {
+        {.timeout_ms = all->timeout_ms},
+        {.timeout_ms = short_ms, .is_controller = true},
+        {.timeout_ms = short_ms, .is_inter_broker = true},
+    };
     struct probe_target *targets = get_memory((max + 1) * sizeof *targets);
     struct task *tasks = get_memory((max + 1) * sizeof *tasks);
     size_t count = 0;
-    for (int is_controller = 0; is_controller < 2; is_controller++) {
-        uint32_t timeout_ms = all->timeout_ms / (is_controller ? CONTROLLER_TIMEOUT_DIVISOR : 1);
+    for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++) {
         const char *address;
         json_t *probe;
-        json_object_foreach(is_controller ? all->of_controllers : all->of_brokers, address, probe) {
+        json_object_foreach(probes_like(all, &kinds[i]), address, probe) {
             if (member(probe, "problem") != NULL) continue;
-            targets[count] = (struct probe_target){address, is_controller, timeout_ms};
-            tasks[count] =
-                (struct task){.run = probe_run, .arg = &targets[count], .timeout_ms = timeout_ms};
+            targets[count] = kinds[i];
+            targets[count].address = address;
+            tasks[count] = (struct task){
+                .run = probe_run, .arg = &targets[count], .timeout_ms = kinds[i].timeout_ms};
             count++;
         }
     }
@@ -179,6 +192,18 @@ static void add_members(json_t *facts, struct probes *all, const json_t *source)
     json_object_set_new(facts, "nodes", nodes);
 }
 
+static void probe_inter_broker(struct probes *all, const json_t *facts)
+{
+    if (count_in(facts, "brokers") < 2) return;
+
+    FOR_EACH(node, member(facts, "nodes")) {
+        json_t *probe =
+            want_endpoint(all->of_inter_broker, member(description_of(node), "inter_broker"));
+        if (probe != NULL) json_object_set(node, "inter_broker_probe", probe);
+    }
+    run_probes(all);
+}
+
 /* ---- Topics and transactions. ---- */
 
 /* The search for transactions would wait for such a broker, or ask the wrong one. */
@@ -224,7 +249,7 @@ static json_t *client_json(void)
 
 json_t *facts_collect(const char *bootstrap, uint32_t timeout_ms)
 {
-    struct probes all = {json_object(), json_object(), timeout_ms};
+    struct probes all = {json_object(), json_object(), json_object(), timeout_ms};
     struct strings servers = {0};
     json_t *first = json_array();
     json_t *facts = json_pack("{s:o, s:o}", "client", client_json(), "bootstrap", first);
@@ -244,10 +269,12 @@ json_t *facts_collect(const char *bootstrap, uint32_t timeout_ms)
     if (source != NULL) {
         json_object_set(facts, "cluster", source);
         add_members(facts, &all, source);
+        probe_inter_broker(&all, facts);
         add_surveys(facts, timeout_ms);
     }
     strings_close(&servers);
     json_decref(all.of_brokers);
     json_decref(all.of_controllers);
+    json_decref(all.of_inter_broker);
     return facts;
 }

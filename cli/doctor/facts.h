@@ -9,7 +9,8 @@
  *   brokers        [{id, host, port, rack, fenced, stopping, drained, probe}]; `probe` is that of
  *                  the advertised address
  *   nodes          [{name, id, is_controller, probe}]; `probe` is one that has reached this node,
- *                  at any address. Without it, `is_refused` tells that no connection was accepted
+ *                  at any address. Without it, `is_refused` tells that no connection was accepted.
+ *                  `inter_broker_probe` is that of a broker's advertised inter-broker address
  *   topics         the result of survey_topics() (survey.h)
  *   transactions   the result of survey_transactions()
  *

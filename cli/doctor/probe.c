@@ -156,6 +156,8 @@ static bool connect_and_greet(struct probe *p)
     if (fd < 0) return emit_problem(fd == -ERR_AGAIN ? "timeout" : "refused", "");
     (void)close(fd);
 
+    if (p->target->is_inter_broker) return true;
+
     /* A controller logs a client that leaves after ApiVersions. */
     if (p->target->is_controller) return true;
 
@@ -366,7 +368,9 @@ int probe_run(const void *target)
     if (!resolve(p.target->address) || !connect_and_greet(&p)) return EXIT_OK;
 
     wire_init(&p.wire, p.target->address, p.target->timeout_ms);
-    if (p.target->is_controller) {
+    if (p.target->is_inter_broker) {
+        emit("problem", json_null());
+    } else if (p.target->is_controller) {
         emit("problem", json_null());
         if (read_clock(&p)) (void)ask_node(&p, true, &node);
     } else {

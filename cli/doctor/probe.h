@@ -27,6 +27,7 @@ struct probe_target {
     const char *address;
     bool is_controller; /* Only DescribeNode is sent, and failures are not examined. */
     uint32_t timeout_ms;
+    bool is_inter_broker; /* Only a connection is opened. */
 };
 
 int probe_run(const void *target);

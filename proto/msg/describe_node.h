@@ -2,7 +2,10 @@
  *
  * Without include_disks, the node responds at once and omits `host` and `directories`. Numbers are
  * -1 and texts are empty if they are unknown. A limit that is not set is -1, too.
- * controller_protocol is the security protocol by which a broker reaches the controllers. */
+ * controller_protocol is the security protocol by which a broker reaches the controllers.
+ * inter_broker is a broker's inter-broker listener: the advertised address, and the bound port.
+ * lost_leaders are the live brokers to which a fetcher has lost its connection, and for how long.
+ * An entry can remain after the node has stopped following that broker. */
 #ifndef PROTO_MSG_DESCRIBE_NODE_H
 #define PROTO_MSG_DESCRIBE_NODE_H
 
@@ -56,6 +59,16 @@
     F(T, STR, listener,  0, ANY, 0)                 \
     F(T, I64, expiry_ms, 0, ANY, 0)
 
+#define DESCRIBE_NODE_LISTENER(T, F, A, P, S, N) \
+    F(T, STR, name,       0, ANY, 0)             \
+    F(T, STR, host,       0, ANY, 0)             \
+    F(T, I32, port,       0, ANY, 0)             \
+    F(T, I32, bound_port, 0, ANY, 0)
+
+#define DESCRIBE_NODE_LEADER(T, F, A, P, S, N) \
+    F(T, I32, id,      0, ANY, 0)              \
+    F(T, I64, lost_ms, 0, ANY, 0)
+
 #define DESCRIBE_NODE_RESPONSE(T, F, A, P, S, N)                      \
     F(T, I16,                       error_code,          0, ANY, 0)   \
     F(T, NSTR,                      error_message,       0, ANY, NIL) \
@@ -70,13 +83,17 @@
     F(T, I64,                       connection_limit,    0, ANY, -1)  \
     A(T, describe_node_certificate, certificates,        0, ANY)      \
     N(T, describe_node_host,        host,                0, ANY)      \
-    A(T, describe_node_directory,   directories,         0, ANY)
+    A(T, describe_node_directory,   directories,         0, ANY)      \
+    N(T, describe_node_listener,    inter_broker,        0, ANY)      \
+    A(T, describe_node_leader,      lost_leaders,        0, ANY)
 /* clang-format on */
 
 DECLARE(DESCRIBE_NODE_REQUEST, describe_node_request);
 DECLARE(DESCRIBE_NODE_HOST, describe_node_host);
 DECLARE(DESCRIBE_NODE_DIRECTORY, describe_node_directory);
 DECLARE(DESCRIBE_NODE_CERTIFICATE, describe_node_certificate);
+DECLARE(DESCRIBE_NODE_LISTENER, describe_node_listener);
+DECLARE(DESCRIBE_NODE_LEADER, describe_node_leader);
 DECLARE(DESCRIBE_NODE_RESPONSE, describe_node_response);
 
 #endif

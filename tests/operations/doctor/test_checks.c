@@ -118,6 +118,10 @@ static char *examine(const char *changes, char **dump)
 #define DISK PROBE "node/directories/0/"
 #define VOTERS "cluster/quorum/current_voters/"
 #define P0 "topics/partitions/0/"
+#define INTER(node, address) "nodes/" #node "/inter_broker_probe={'address': '" address "'};"
+#define INTERS INTER(0, "i1:1") INTER(1, "i2:1") INTER(2, "i3:1")
+#define REFUSED(node) "nodes/" #node "/inter_broker_probe/problem='refused';"
+#define LOST(ms) PROBE "node/lost_leaders=[{'id': 1, 'lost_ms': " #ms "}];"
 #define ONE_HOST                                                              \
     "nodes/5=;nodes/4=;nodes/3=;nodes/0/probe/node/host/name='h2';"           \
     "nodes/2/probe/node/host/name='h2';nodes/0/probe/node/host/boot_id='b2';" \
@@ -143,6 +147,16 @@ static const struct {
     {"brokers/1/probe=", "advertised-address", "no listener"},
     {"brokers/1/fenced=true", "broker-fenced", "runs but is fenced"},
     {"brokers/1/drained=true", "broker-drained", "undrain 2"},
+
+    {INTERS LOST(5000) P0 "leader=1", "advertised-address", "broker 2 cannot fetch"},
+    {INTERS LOST(10) P0 "leader=1", "", ""},
+    {INTERS LOST(10) REFUSED(0) P0 "leader=1", "advertised-address", "brokers as i1:1"},
+    {INTERS LOST(5000) "topics/partitions/0=", "", ""},
+    {INTERS REFUSED(0) "topics/partitions/0=", "advertised-address", "accepts no connection"},
+    {INTERS REFUSED(0) P0 "leader=1", "", ""},
+    {INTERS REFUSED(0) REFUSED(1) REFUSED(2) "topics/partitions/0=", "", ""},
+    {INTERS INTER(1, "i1:1") PROBE "node/inter_broker={'port': 1, 'bound_port': 2}",
+     "advertised-address", "broker 1 advertises the same address; the listener is bound to port 2"},
 
     {PROBE "clock/offset_ms=-1500", "clock", "node 2"},
     {PROBE "clock={'offset_ms': 1500, 'error_ms': 800}", "", ""},
@@ -197,7 +211,12 @@ static const struct {
 
     {P0 "leader=-1", "partition-offline", "t:0"},
     {P0 "isr=[1]", "under-min-isr", ""},
-    {P0 "isr=[1,2]", "under-replicated", "broker 3"},
+    {P0 "isr=[1,2]", "under-replicated", "Broker 3 runs and is catching up"},
+    {P0 "isr=[1,2];" P0 "offline=[3]", "under-replicated", "Bring back the replica on broker 3"},
+    {LOST(5000) P0 "isr=[1]", "under-min-isr", "cannot reach the leader, broker 1"},
+    {P0 "isr=[1,2];" P0 "topic='a';topics/partitions/1/isr=[1,2]", "under-replicated",
+     "topics a, t\", \"cause\": \"2 under-replicated partitions: a:0 t:1"},
+    {P0 "isr=[1,2];topics/partitions/1/isr=[2,3]", "under-replicated under-replicated", ""},
     {P0 "isr=[1,2];" P0 "adding=[3]", "", ""},
     {P0 "replicas=[1]", "replication-factor", "move t:0 --to 1,2,3"},
     {P0 "replicas=[1,2]", "min-insync-replicas", "three replicas"},
@@ -209,7 +228,7 @@ static const struct {
     {PROBE "configs/leader.replication.throttled.rate='9';" P0 "removing=[3]", "", ""},
     {"transactions/error='no leader'", "?", "no leader"},
 
-    {P0 "leader=2", "preferred-leaders", "topics elect"},
+    {P0 "leader=2", "preferred-leaders", "topics elect`, or wait"},
     {"brokers/0/rack='a'", "racks racks", "no rack"},
     {"brokers/0/rack='a';brokers/1/rack='a';brokers/2/rack='b';" P0 "replicas=[1,2];"
      "topics/configs/t/min_isr=1", "racks", "one rack: t:0"},
