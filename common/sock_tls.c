@@ -113,19 +113,33 @@ static void maybe_check(struct socks *s, struct watched_context *u)
     s->hooks.submit_tls(s->hooks.arg, &u->check.job, false);
 }
 
+static void close_untrusted(struct conn *c, const struct tls_context *context, const char *why)
+{
+    struct socks *s = c->socks;
+    s->counters->tls_untrusted++;
+    if (log_limit_allows(&s->tls->untrusted, s->env->now_ms, UNTRUSTED_LINES_MAX)) {
+        log_warn(s->env, "%s: TLS connection with %s is closed: %s", tls_context_name(context),
+                 c->tls_address, why);
+    }
+    conn_fail(c, ENV_REASON_UNTRUSTED);
+}
+
+bool sock_tls_recheck(struct conn *c)
+{
+    struct tls_context *context = tls_session_context(c->tls);
+    struct tls_failure failure;
+    if (tls_peer_is_trusted(tls_session_peer(c->tls), context, &failure)) return true;
+
+    close_untrusted(c, context, failure.text);
+    return false;
+}
+
 static void on_checked(struct socks *s, struct check_job *check)
 {
     for (uint32_t i = 0; i < check->count; i++) {
         struct peer_check *one = &check->peers[i];
         struct conn *c = conn_any(s, one->conn);
-        if (c != NULL && one->why != NULL) {
-            s->counters->tls_untrusted++;
-            if (log_limit_allows(&s->tls->untrusted, s->env->now_ms, UNTRUSTED_LINES_MAX)) {
-                log_warn(s->env, "%s: TLS connection with %s is closed: %s",
-                         tls_context_name(check->watched->context), c->tls_address, one->why);
-            }
-            conn_fail(c, ENV_REASON_UNTRUSTED);
-        }
+        if (c != NULL && one->why != NULL) close_untrusted(c, check->watched->context, one->why);
         tls_peer_unref(one->peer);
         free(one->why);
     }

@@ -43,6 +43,7 @@ struct files {
 struct tls_context {
     struct count refs;
     struct count is_closed;
+    struct count is_current;
     struct count generation;
     struct count expiry_ms;
     char name[128];
@@ -307,6 +308,16 @@ bool tls_context_is_closed(const struct tls_context *c)
     return count_get(&c->is_closed) != 0;
 }
 
+void tls_context_set_current(struct tls_context *c)
+{
+    count_set(&c->is_current, 1);
+}
+
+bool tls_context_is_current(const struct tls_context *c)
+{
+    return count_get(&c->is_current) != 0;
+}
+
 const char *tls_context_name(const struct tls_context *c)
 {
     return c->name;
@@ -421,4 +432,115 @@ int tls_validate_update(struct tls_context *c, const struct tls_settings *settin
     int rc = tls_open(&trial, &other, error);
     tls_close(other);
     return rc;
+}
+
+/* ---- Links between nodes. ---- */
+
+struct stores {
+    struct tls_identity identity;
+    struct tls_trust *trust;
+};
+
+static bool has_same_stores(const struct tls_settings *a, const struct tls_settings *b)
+{
+    bool is_same = true;
+#define X(member) is_same = is_same && is_same_text(a->member, b->member);
+    IDENTITY_TEXTS(X)
+    X(truststore_location)
+    X(truststore_certificates)
+#undef X
+    return is_same;
+}
+
+/* What cannot be loaded is taken from the context, as it stays in use. The key is left out then. */
+static void open_stores(struct tls_context *c, const struct tls_settings *settings,
+                        struct stores *out)
+{
+    char error[TLS_ERROR_MAX];
+    uint64_t generation;
+    *out = (struct stores){0};
+    if (tls_trust_open(settings, &out->trust, error) != 0)
+        out->trust = tls_context_trust(c, &generation);
+    if (tls_identity_open(&out->identity, settings, error) == 0) return;
+
+    tls_identity_close(&out->identity);
+    out->identity = (struct tls_identity){0};
+    CHECK(CRYPTO_THREAD_read_lock(c->load_lock) == 1);
+    if (c->identity.certificate != NULL)
+        out->identity.certificate = X509_dup(c->identity.certificate);
+    if (c->identity.chain != NULL) out->identity.chain = X509_chain_up_ref(c->identity.chain);
+    CHECK(CRYPTO_THREAD_unlock(c->load_lock) == 1);
+}
+
+static void close_stores(struct stores *stores)
+{
+    tls_identity_close(&stores->identity);
+    tls_trust_unref(stores->trust);
+}
+
+/* A revocation is deliberate, so it counts only for the certificate that is being installed. */
+static bool accepts(const struct stores *verifier, const struct stores *peer, bool is_mutual,
+                    bool may_be_revoked, struct tls_failure *failure)
+{
+    const struct tls_identity *id = &peer->identity;
+    int result = tls_trust_verify(verifier->trust, id->certificate, id->chain, true, NULL, failure);
+    if (result == X509_V_OK && is_mutual)
+        result =
+            tls_trust_verify(verifier->trust, id->certificate, id->chain, false, NULL, failure);
+    return result == X509_V_OK || (may_be_revoked && result == X509_V_ERR_CERT_REVOKED);
+}
+
+/* Returns NULL, or what is wrong; `failure` then has the details. */
+static const char *link_problem(const struct tls_link_change *change, const struct stores *old,
+                                const struct stores *new, struct tls_failure *failure)
+{
+    X509 *before = old->identity.certificate, *after = new->identity.certificate;
+    bool is_mutual = change->after->client_auth != TLS_CLIENT_AUTH_NONE;
+    if (!accepts(new, new, is_mutual, X509_cmp(before, after) == 0, failure))
+        return "the trust store would not accept this node's certificate";
+
+    if (change->after->verifies_host_name && tls_name_is_host(before, change->host) &&
+        !tls_name_is_host(after, change->host)) {
+        struct strbuf w = {.to = failure->text, .size = sizeof failure->text};
+        strbuf_printf(&w, "it needs the subject alternative name %s", change->host);
+        return "the new certificate is not valid for the advertised host";
+    }
+    /* Stores that do not work must not prevent their repair. */
+    if (!accepts(old, old, is_mutual, true, failure)) return NULL;
+    if (!accepts(old, new, is_mutual, true, failure))
+        return "the previous trust store does not accept the new certificate; trust both CAs first";
+    if (!accepts(new, old, is_mutual, true, failure))
+        return "the new trust store does not accept the previous certificate; trust both CAs first";
+    return NULL;
+}
+
+int tls_context_validate_link(struct tls_context *c, struct tls_link_change *change,
+                              char error[TLS_ERROR_MAX])
+{
+    if (has_same_stores(change->before, change->after)) return 0;
+
+    struct stores old, new;
+    struct tls_failure failure;
+    const char *problem = NULL;
+    open_stores(c, change->before, &old);
+    open_stores(c, change->after, &new);
+    const X509 *before = old.identity.certificate, *after = new.identity.certificate;
+    if (before != NULL && after != NULL) {
+        problem = link_problem(change, &old, &new, &failure);
+        char *old_subject = tls_name_text(X509_get_subject_name(before));
+        char *subject = tls_name_text(X509_get_subject_name(after));
+        if (strcmp(subject, old_subject) != 0)
+            change->new_subject = subject;
+        else
+            free(subject);
+        free(old_subject);
+    }
+    close_stores(&old);
+    close_stores(&new);
+    ERR_clear_error();
+    if (problem == NULL) return 0;
+
+    struct strbuf w = {.to = error, .size = TLS_ERROR_MAX};
+    strbuf_printf(&w, "%s links the brokers, and %s: %s", c->name, problem, failure.text);
+    return -ERR_INVALID;
 }

@@ -28,6 +28,23 @@ void tls_context_unref(struct tls_context *context); /* NULL is allowed. */
 /* Whether tls_close() was called. */
 bool tls_context_is_closed(const struct tls_context *context);
 
+/* A mark for the owner: the settings of the start have been replaced, or need not be. */
+void tls_context_set_current(struct tls_context *context);
+bool tls_context_is_current(const struct tls_context *context);
+
+/* A change of a context with which nodes connect to each other. */
+struct tls_link_change {
+    const struct tls_settings *before;
+    const struct tls_settings *after;
+    const char *host;  /* By which the others reach this node. */
+    char *new_subject; /* Set if the own certificate gets another subject. The caller frees it. */
+};
+
+/* Returns -ERR_X and the cause if a node with the new stores could not connect with one that has
+ * the old or the new ones. It blocks. */
+MUST_USE int tls_context_validate_link(struct tls_context *context, struct tls_link_change *change,
+                                       char error[TLS_ERROR_MAX]);
+
 const char *tls_context_name(const struct tls_context *context);
 
 /* Returns a number that increases with each change of the trust. */

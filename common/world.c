@@ -18,6 +18,7 @@
 #include "common/sock_in.h"
 #include "common/sock_open.h"
 #include "common/sock_out.h"
+#include "common/sock_tls.h"
 #include "common/textlog.h"
 
 #define INBOUND_BYTES_MAX (1024ull * 1024 * 1024)
@@ -272,10 +273,11 @@ static const struct tls_peer *peer_of(const struct conn *c)
 static enum env_peer real_peer_certificate(struct env *env, uint64_t conn,
                                            struct env_certificate *out)
 {
-    const struct conn *c = sock_find(&shard_of(env)->socks, conn);
+    struct conn *c = sock_find(&shard_of(env)->socks, conn);
     if (c == NULL || c->state != CONN_OPEN) return ENV_PEER_CLOSED;
     const struct tls_peer *peer = peer_of(c);
     if (peer == NULL) return ENV_PEER_ANONYMOUS;
+    if (!sock_tls_recheck(c)) return ENV_PEER_CLOSED;
     *out = (struct env_certificate){
         .subject = peer->subject, .fingerprint = peer->fingerprint, .expiry_ms = peer->expiry_ms};
     return ENV_PEER_CERTIFIED;

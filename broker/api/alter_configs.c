@@ -1,11 +1,13 @@
 /* AlterConfigs and IncrementalAlterConfigs. Only this broker can tell whether its new TLS settings
  * load, so a job tries them before the request is forwarded. Log levels change here. */
+#include <ctype.h>
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "broker/api/described.h"
 #include "broker/api/handlers.h"
 #include "common/check.h"
+#include "common/tls_context.h"
 #include "common/zeroed.h"
 #include "proto/config.h"
 #include "proto/kafka_errors.h"
@@ -15,6 +17,7 @@
 #include "security/acl/error_response.h"
 #include "security/config/renewable_keys.h"
 #include "security/describe/loggers.h"
+#include "security/nodes/identity.h"
 
 struct tls_check {
     struct job job;
@@ -23,6 +26,9 @@ struct tls_check {
     uint32_t count;
     struct tls_context *contexts[META_LISTENERS_MAX];
     struct tls_settings settings[META_LISTENERS_MAX]; /* They own their renewable texts. */
+    const struct listener_security *inter_broker;     /* NULL unless its settings change. */
+    struct tls_settings link_before;                  /* It owns its renewable texts. */
+    struct tls_link_change link;
     char error[TLS_ERROR_MAX];
 };
 
@@ -106,6 +112,82 @@ static bool decode(struct shard *s, struct request *r, struct slice body, struct
     return true;
 }
 
+/* Whether the request gives a broker's key a value that is neither empty nor stored already. */
+static bool is_new_value(const struct preview *p, struct slice broker, const char *key,
+                         struct slice value)
+{
+    const char *name = text_of(p->s, broker), *text = text_of(p->s, value);
+    if (name == NULL || text == NULL || text[0] == '\0') return false;
+
+    const char *stored = meta_config_find(&p->s->image, CONFIG_RESOURCE_BROKER, name, key);
+    return stored == NULL || strcmp(stored, text) != 0;
+}
+
+static bool sets_incremental(const struct preview *p, const char *key)
+{
+    const struct incremental_alter_configs_request_resource *all = p->resources.items;
+    for (int32_t i = 0; i < p->resources.count; i++) {
+        if (all[i].resource_type != CONFIG_RESOURCE_BROKER) continue;
+        const struct incremental_alter_configs_request_config *configs = all[i].configs.items;
+        for (int32_t j = 0; j < all[i].configs.count; j++) {
+            if (configs[j].config_operation == CONFIG_OP_SET &&
+                slice_equal(configs[j].name, slice_of_text(key)) &&
+                is_new_value(p, all[i].resource_name, key, configs[j].value))
+                return true;
+        }
+    }
+    return false;
+}
+
+static bool sets_complete(const struct preview *p, const char *key)
+{
+    const struct alter_configs_request_resource *all = p->resources.items;
+    for (int32_t i = 0; i < p->resources.count; i++) {
+        if (all[i].resource_type != CONFIG_RESOURCE_BROKER) continue;
+        const struct alter_configs_request_config *configs = all[i].configs.items;
+        for (int32_t j = 0; j < all[i].configs.count; j++) {
+            if (slice_equal(configs[j].name, slice_of_text(key)) &&
+                is_new_value(p, all[i].resource_name, key, configs[j].value))
+                return true;
+        }
+    }
+    return false;
+}
+
+/* Controllers take no TLS settings from the metadata. Returns true if it has refused. */
+static bool refuse_controller_rule(struct shard *s, struct request *r, struct slice body,
+                                   const struct preview *p)
+{
+    const struct security_options *o = s->options->node.security;
+    if (o == NULL || o->controller_listener == NULL || o->controller_listener->is_served)
+        return false;
+
+    char key[128], message[384];
+    (void)snprintf(key, sizeof key, "listener.name.%s.ssl.denied.certificates",
+                   o->controller_listener->name);
+    for (char *at = key; *at != '\0'; at++) *at = (char)tolower((uint8_t)*at);
+    if (!(p->is_incremental ? sets_incremental(p, key) : sets_complete(p, key))) return false;
+
+    (void)snprintf(message, sizeof message,
+                   "nothing was changed: %s would not protect the controllers, which read TLS "
+                   "settings only from files; revoke the certificate in a CRL, and name that with "
+                   "ssl.crl.location in the controllers' properties files",
+                   key);
+    forward_refuse(s, r, body, KAFKA_INVALID_REQUEST, message);
+    return true;
+}
+
+/* Without an advertised host, other brokers connect to the loopback address. */
+static const char *advertised_host(const struct shard *s, const char *listener)
+{
+    for (uint32_t i = 0; i < s->options->listener_count; i++) {
+        const struct broker_listener *l = &s->options->listeners[i];
+        if (strcmp(l->name, listener) == 0 && l->advertised_host[0] != '\0')
+            return l->advertised_host;
+    }
+    return "127.0.0.1";
+}
+
 /* Returns NULL if the settings of no listener change. */
 static struct tls_check *check_of(struct shard *s, const struct preview *preview)
 {
@@ -124,6 +206,13 @@ static struct tls_check *check_of(struct shard *s, const struct preview *preview
         CHECK(check->count < META_LISTENERS_MAX);
         check->contexts[check->count] = l->tls_context;
         renewable_texts_copy(&check->settings[check->count++], &after);
+        if (l != o->inter_broker_listener) continue;
+
+        check->inter_broker = l;
+        renewable_texts_copy(&check->link_before, &before);
+        check->link = (struct tls_link_change){.before = &check->link_before,
+                                               .after = &check->settings[check->count - 1],
+                                               .host = advertised_host(s, l->name)};
     }
     return check;
 }
@@ -134,6 +223,28 @@ static void run_check(struct fs *fs, struct job *job)
     struct tls_check *check = (struct tls_check *)(void *)job;
     for (uint32_t i = 0; job->rc == 0 && i < check->count; i++)
         job->rc = tls_validate_update(check->contexts[i], &check->settings[i], check->error);
+    if (job->rc == 0 && check->inter_broker != NULL)
+        job->rc =
+            tls_context_validate_link(check->inter_broker->tls_context, &check->link, check->error);
+}
+
+/* Whether the other brokers would know this one by its new certificate. Sets check->error. */
+static bool keeps_node_id(const struct shard *s, struct tls_check *check)
+{
+    const struct listener_security *l = check->inter_broker;
+    if (check->link.new_subject == NULL || l->has_sasl || !security_authenticates(l)) return true;
+
+    char principal[PRINCIPAL_MAX], why[NODE_WHY_SIZE];
+    const char *problem = node_auth_subject_problem(l, check->link.new_subject, principal);
+    if (problem != NULL)
+        (void)snprintf(why, sizeof why, "its subject %s", problem);
+    else if (node_identity_allows(&s->node_auth, l, principal, NODE_BROKER, s->options->id, why))
+        return true;
+    (void)snprintf(
+        check->error, sizeof check->error,
+        "listener %s links the brokers, and they would refuse the new certificate: %.360s", l->name,
+        why);
+    return false;
 }
 
 /* A request for loggers only needs no controller. For any other, the controller validates the
@@ -161,6 +272,7 @@ bool handle_alter_configs(struct shard *s, struct request *r, struct slice body)
 {
     struct preview preview;
     if (!decode(s, r, body, &preview)) return handle_forward(s, r, body);
+    if (refuse_controller_rule(s, r, body, &preview)) return true;
 
     struct tls_check *check = check_of(s, &preview);
     if (check == NULL) return alter_loggers_or_forward(s, r, body, &preview);
@@ -183,6 +295,7 @@ void alter_configs_on_job(struct shard *s, struct job *job)
 
     s->jobs_out--;
     if (r->conn != NULL) conn_resume(s, r->conn, CONN_PAUSE_CHECK);
+    if (job->rc == 0 && !keeps_node_id(s, check)) job->rc = -ERR_INVALID;
     char message[TLS_ERROR_MAX + 64];
     (void)snprintf(message, sizeof message, "nothing was changed: %s", check->error);
     struct slice body = buf_slice(check->body);
@@ -195,6 +308,8 @@ void alter_configs_on_job(struct shard *s, struct job *job)
     else if (!decode(s, r, body, &preview) || !alter_loggers_or_forward(s, r, body, &preview))
         request_answer_nothing(s, r, true);
     for (uint32_t i = 0; i < check->count; i++) renewable_texts_free(&check->settings[i]);
+    renewable_texts_free(&check->link_before);
+    free(check->link.new_subject);
     buf_unref(check->body);
     free(check);
 }

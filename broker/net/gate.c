@@ -41,6 +41,7 @@ static bool on_request(struct shard *s, struct request *r, const struct kafka_re
 static const struct gate_ops OPS = {
     .on_accepted = authentication_on_accepted,
     .on_frame = on_frame,
+    .awaits_trust = authentication_awaits_trust,
     .on_request = on_request,
     .on_answer = authorization_on_answer,
     .on_freed = authorization_on_freed,

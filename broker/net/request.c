@@ -13,6 +13,7 @@
 #include "security/options.h"
 
 #define WARNINGS_MAX 10
+#define TRUST_POLL_MS 10
 
 struct conn *conn_find(struct shard *s, uint64_t id)
 {
@@ -552,11 +553,12 @@ static bool may_be_follower_login(const struct shard *s, const struct conn *c, i
 static bool lacks_metadata(struct shard *s, struct conn *c, struct buf *frame,
                            const struct kafka_api *api)
 {
-    bool is_starting = shard_is_starting(s);
-    if (!is_starting && !shard_has_stale_metadata(s)) return false;
+    bool is_stale = shard_has_stale_metadata(s);
+    bool must_wait = shard_is_starting(s) || (!is_stale && s->gate->awaits_trust(s, c));
+    if (!must_wait && !is_stale) return false;
     if (kafka_api_is_private(api) || may_be_follower_login(s, c, api->key)) return false;
 
-    if (is_starting) {
+    if (must_wait) {
         wait_for_metadata(s, c, frame);
         return true;
     }
@@ -688,12 +690,20 @@ static void end_waiting_for_metadata(struct shard *s)
     if (!s->clients_wait || shard_is_starting(s)) return;
 
     s->clients_wait = false;
-    for (struct conn *c = s->conns; c != NULL; c = c->hh.next) conn_resume(s, c, CONN_PAUSE_START);
+    for (struct conn *c = s->conns; c != NULL; c = c->hh.next) {
+        if ((c->pauses & CONN_PAUSE_START) == 0) continue;
+        if (!shard_has_stale_metadata(s) && s->gate->awaits_trust(s, c))
+            s->clients_wait = true;
+        else
+            conn_resume(s, c, CONN_PAUSE_START);
+    }
 }
 
 uint64_t conns_deadline(const struct shard *s)
 {
-    return s->clients_wait ? s->waits_since_ms + SHARD_BEHIND_MS + 1 : ENV_NEVER;
+    if (!s->clients_wait) return ENV_NEVER;
+    if (shard_is_starting(s)) return s->waits_since_ms + SHARD_BEHIND_MS + 1;
+    return env_now_ms(s->env) + TRUST_POLL_MS;
 }
 
 bool conns_turn(struct shard *s, handler_finder *handler_of)

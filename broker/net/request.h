@@ -22,6 +22,8 @@ struct gate_ops {
     bool (*on_accepted)(struct shard *s, struct conn *c);
     /* Before the header is decoded. True: it has taken the frame, and may have closed `c`. */
     bool (*on_frame)(struct shard *s, struct conn *c, struct buf *frame);
+    /* True: requests that need the metadata wait, also if the image is current. */
+    bool (*awaits_trust)(const struct shard *s, const struct conn *c);
     /* Calls the handler or ends the request. Returns false if the body is malformed. */
     bool (*on_request)(struct shard *s, struct request *r, const struct kafka_request_header *h,
                        struct slice body, request_handler *handler);

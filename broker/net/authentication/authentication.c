@@ -11,6 +11,7 @@
 #include "broker/net/authentication/signing_keys.h"
 #include "broker/net/authorization/audit.h"
 #include "common/check.h"
+#include "common/tls_context.h"
 #include "common/zeroed.h"
 #include "security/nodes/node_auth.h"
 
@@ -40,8 +41,11 @@ void authentication_open(struct shard *s)
     for (uint32_t i = 0; i < s->options->listener_count; i++) {
         if (security_of(s, i) == NULL) continue;
         if (s->authentication == NULL) s->authentication = zeroed(sizeof *s->authentication);
-        s->authentication->listeners[i].security = security_of(s, i);
-        s->authentication->listeners[i].is_inter_broker = is_inter_broker(s, i);
+        struct login_listener *l = &s->authentication->listeners[i];
+        l->security = security_of(s, i);
+        l->is_inter_broker = is_inter_broker(s, i);
+        l->has_initial_trust = l->security->tls_context != NULL &&
+                               l->security->tls.client_auth != TLS_CLIENT_AUTH_NONE;
     }
     const struct security_options *o = s->options->node.security;
     bool has_tls_link =
@@ -90,6 +94,28 @@ struct authentication_counters authentication_counters(const struct shard *s)
 
 /* ---- Connections. ---- */
 
+/* The shard keeps a copy of the context's mark, so that all steps of a frame see one value. */
+static bool has_initial_trust(struct shard *s, uint32_t listener)
+{
+    struct login_listener *l = &s->authentication->listeners[listener];
+    if (l->has_initial_trust)
+        l->has_initial_trust = !tls_context_is_current(l->security->tls_context);
+    return l->has_initial_trust;
+}
+
+/* The environment checks the certificate against the current trust whenever it is asked for it. */
+static enum env_peer check_peer(struct shard *s, const struct conn *c)
+{
+    struct env_certificate certificate;
+    return env_peer_certificate(s->env, c->id, &certificate);
+}
+
+bool authentication_awaits_trust(const struct shard *s, const struct conn *c)
+{
+    return c->login != NULL && c->login->needs_recheck && c->replica_id < 0 &&
+           s->authentication->listeners[c->listener].has_initial_trust;
+}
+
 static bool take_certificate(struct shard *s, struct conn *c, const struct listener_security *l)
 {
     struct env_certificate certificate;
@@ -122,10 +148,21 @@ bool authentication_on_accepted(struct shard *s, struct conn *c)
     if (s->authentication == NULL) return true;
     const struct listener_security *l = s->authentication->listeners[c->listener].security;
     if (l == NULL) return true;
-    if (!l->has_sasl) return take_certificate(s, c, l);
 
+    bool is_early = has_initial_trust(s, c->listener);
+    if (!l->has_sasl) {
+        bool is_accepted = take_certificate(s, c, l);
+        if (c->login != NULL) c->login->needs_recheck = is_early;
+        return is_accepted;
+    }
     c->principal = NULL;
+    enum env_peer peer = ENV_PEER_ANONYMOUS;
+    if (l->tls_context != NULL && l->tls.client_auth != TLS_CLIENT_AUTH_NONE)
+        peer = check_peer(s, c);
+    if (peer == ENV_PEER_CLOSED) return false;
+
     c->login = zeroed(sizeof *c->login);
+    c->login->needs_recheck = is_early && peer == ENV_PEER_CERTIFIED;
     c->login->expiry_ms = ENV_NEVER;
     (void)pending_begin(s, c);
     return true;
@@ -154,6 +191,14 @@ bool authentication_on_frame(struct shard *s, struct conn *c, struct buf *frame)
 {
     struct conn_login *login = c->login;
     if (login == NULL) return false;
+    if (login->needs_recheck && !has_initial_trust(s, c->listener)) {
+        login->needs_recheck = false;
+        if (check_peer(s, c) == ENV_PEER_CLOSED) {
+            buf_unref(frame);
+            conn_close(s, c, NULL);
+            return true;
+        }
+    }
     if (login->exchange != NULL) return exchange_on_frame(s, login->exchange, frame);
     if (login->expiry_ms == ENV_NEVER) return false;
 
@@ -192,5 +237,6 @@ uint64_t authentication_turn(struct shard *s, bool image_changed)
     uint64_t next_ms = exchanges_turn(s);
     next_ms = earlier(next_ms, signing_keys_turn(s));
     next_ms = earlier(next_ms, renewal_turn(s, image_changed));
+    for (uint32_t i = 0; i < s->options->listener_count; i++) MAYBE(has_initial_trust(s, i));
     return earlier(next_ms, failures_turn(s));
 }

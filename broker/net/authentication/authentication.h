@@ -18,6 +18,10 @@ bool authentication_on_accepted(struct shard *s, struct conn *c);
 /* Returns true if it has taken the frame. It may then have closed the connection. */
 bool authentication_on_frame(struct shard *s, struct conn *c, struct buf *frame);
 
+/* Whether the requests of a client must wait, because the TLS settings of the metadata do not apply
+ * to its certificate yet. No event reports the end of that. */
+bool authentication_awaits_trust(const struct shard *s, const struct conn *c);
+
 /* Returns false if the job is not its own. */
 bool authentication_on_job(struct shard *s, struct job *job);
 

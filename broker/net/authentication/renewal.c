@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "common/check.h"
+#include "common/tls_context.h"
 #include "common/zeroed.h"
 #include "security/config/renewable_keys.h"
 
@@ -33,6 +34,7 @@ void renewal_open(struct shard *s)
         struct renewal *r = zeroed(sizeof *r);
         r->listener = &o->listeners[i];
         r->due_ms = ENV_NEVER;
+        r->may_differ = true;
         renewable_texts_copy(&r->wanted, &r->listener->tls);
         renewable_texts_copy(&r->loaded, &r->listener->tls);
         r->next = s->authentication->renewal;
@@ -88,6 +90,7 @@ void renewal_on_job(struct shard *s, struct job *job)
 
     r->is_running = false;
     s->jobs_out--;
+    tls_context_set_current(r->listener->tls_context);
     if (job->rc == 0) {
         r->due_ms = ENV_NEVER;
         s->authentication->counters.renewals++;
@@ -113,8 +116,10 @@ static void compare_with_image(struct shard *s, struct renewal *r)
     struct tls_settings settings = r->listener->tls;
     renewable_keys_apply(&s->image, s->options->id, r->listener->name, &settings);
     r->may_differ = false;
-    if (renewable_texts_equal(&settings, &r->wanted)) return;
-
+    if (renewable_texts_equal(&settings, &r->wanted)) {
+        tls_context_set_current(r->listener->tls_context);
+        return;
+    }
     renewable_texts_free(&r->wanted);
     renewable_texts_copy(&r->wanted, &settings);
     r->due_ms = 0;

@@ -2,7 +2,8 @@
  * contexts of the process. Only the first shard does this.
  *
  * Settings that cannot be loaded change only the revocations. They are tried again until they are
- * replaced, because the file may come later. */
+ * replaced, because the file may come later. After the first attempt, the context is marked as
+ * current, which the other shards wait for. */
 #ifndef BROKER_NET_AUTHENTICATION_RENEWAL_H
 #define BROKER_NET_AUTHENTICATION_RENEWAL_H
 

@@ -32,6 +32,7 @@ struct pending_pool {
 struct login_listener {
     const struct listener_security *security; /* NULL: plain text. */
     bool is_inter_broker;
+    bool has_initial_trust; /* It verifies certificates, still without the metadata's settings. */
     struct pending_pool pool;
     struct signing_keys *signing_keys; /* NULL without OAUTHBEARER. */
 };
@@ -77,6 +78,7 @@ struct conn_login {
     enum sasl_mechanism mechanism;
     uint64_t expiry_ms; /* Of the session; ENV_NEVER: it cannot be renewed and need not be. */
     uint64_t reauthentication_allowed_ms;
+    bool needs_recheck; /* Its certificate was verified with the initial trust. */
 };
 
 struct authentication {
