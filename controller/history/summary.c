@@ -58,7 +58,6 @@ bool history_print_fencing(const struct history_event *e, struct strbuf *out)
     else
         strbuf_printf(out, "broker %d stopped after a controlled shutdown", f->node_id);
     history_print_effects(f, out);
-    if (has_ended && !f->was_stopping) strbuf_printf(out, "; broker %d fenced", f->node_id);
     return true;
 }
 

@@ -209,7 +209,7 @@ Test(history, a_summary_says_what_happened_to_a_fenced_broker)
     decide_fence(&image, 1, ended, &d);
     commit();
     cr_expect_str_eq(text_of(ASK()->summary),
-                     "broker 1 died: its session ended; 2 partitions moved; broker 1 fenced");
+                     "broker 1 died: its session ended; 2 partitions moved");
     cr_expect_str_eq(text_of(ASK()->cause), "broker 1 fenced: its session ended");
 
     unfence(1);
