@@ -161,6 +161,20 @@ Test(pauses, a_broker_is_exempt)
     cr_expect_eq(throttle_of(send_produce(1, 10000)), 0);
 }
 
+/* The metrics read the clock in both cases. */
+Test(pauses, only_a_request_quota_measures_the_handler)
+{
+    cr_expect_eq(throttle_of(send_produce(1, 100)), 0);
+    uint64_t first = clock_reads;
+    cr_expect_eq(throttle_of(send_produce(1, 100)), 0);
+    uint64_t without = clock_reads - first;
+
+    scene_set(scene, META_QUOTA_USER, "", META_QUOTA_REQUEST_PERCENTAGE, 100);
+    first = clock_reads;
+    cr_expect_eq(throttle_of(send_produce(1, 100)), 0);
+    cr_expect_geq(clock_reads - first, without + 2);
+}
+
 Test(pauses, without_quotas_of_clients_nothing_is_allocated)
 {
     scene_set(scene, META_QUOTA_IP, "", META_QUOTA_CONNECTION_CREATION_RATE, 5);
