@@ -68,6 +68,11 @@ static bool create_if_missing(struct run *run, rd_kafka_t *admin)
     for (int i = 0; i < md->topic_cnt; i++) exists |= strcmp(md->topics[i].topic, run->topic) == 0;
     rd_kafka_metadata_destroy(md);
 
+    const struct bench_options *o = run->options;
+    if (exists && (o->has_partitions || o->replication_factor > 0 || o->configs.count > 0))
+        fail("topic %s exists, so --partitions, --replication-factor and --config have no effect; "
+             "omit --topic to use a new one",
+             run->topic);
     if (exists) return true;
     if (run->options->producers == 0) {
         fail("topic %s does not exist", run->topic);

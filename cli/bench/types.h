@@ -36,6 +36,7 @@ struct bench_options {
     int64_t batch_bytes;
     int64_t transaction_records; /* 0: no transactions. */
     int64_t timeout_s;
+    bool has_partitions;
     bool idempotent;
     bool json;
     bool progress;

@@ -61,7 +61,8 @@ static int start(struct bench_options *o)
 #define BENCH_ROWS(o)                                                                              \
     ROW_BOOTSTRAP(&(o).where), ROW_WHERE_DIR(&(o).where), ROW_COMMAND_CONFIG(&(o).where),          \
     OPT_TEXT("topic", 't', &(o).topic, "NAME", "use this topic; create it if it is missing"),      \
-    OPT_NUMBER("partitions", 0, &(o).partitions, "N", 1, 100000, "of a new topic (default: 6)"),   \
+    OPT_GIVEN("partitions", &(o).partitions, "N", 1, 100000, &(o).has_partitions,                  \
+              "of a new topic (default: 6)"),                                                      \
     OPT_NUMBER("replication-factor", 0, &(o).replication_factor, "N", 1, 64,                       \
                "of a new topic (default: 3, or the number of brokers)"),                           \
     OPT_LIST("config", 0, &(o).configs, "KEY=VALUE", "of a new topic; may be repeated"),           \
