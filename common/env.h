@@ -326,8 +326,9 @@ static inline void env_local_address(struct env *env, uint64_t conn, char *host,
     env->ops->local_address(env, conn, host, size);
 }
 
-/* Returns who the peer is; `out` is set for ENV_PEER_CERTIFIED. It is for the turn of ENV_ACCEPTED
- * or ENV_CONNECTED. No frame arrives on a TLS connection that is ENV_PEER_CLOSED in that turn. */
+/* Returns who the peer is; `out` is set for ENV_PEER_CERTIFIED. It closes a connection whose
+ * certificate the current trust refuses. No frame arrives on a TLS connection that is
+ * ENV_PEER_CLOSED in the turn of its ENV_ACCEPTED or ENV_CONNECTED. */
 static inline enum env_peer env_peer_certificate(struct env *env, uint64_t conn,
                                                  struct env_certificate *out)
 {
