@@ -12,7 +12,7 @@ replica = static_library('replica', files(
   'partition/keys.c', 'partition/producers.c', 'partition/recompress.c',
   'partition/producers_load.c', 'partition/producers_snapshot.c', 'partition/producers_table.c',
   'partition/replica.c', 'partition/replica_record.c', 'partition/replica_replay.c',
-  'partition/refusals.c', 'partition/throttle.c', 'partition/timestamps.c',
+  'partition/refusals.c', 'partition/throttle.c', 'partition/timestamps.c', 'partition/validate.c',
   'transactions/transaction.c', 'transactions/transaction_partitions.c',
 ), include_directories: root, link_with: [meta, proto, pattern, common])
 

@@ -27,6 +27,7 @@
 #include "broker/net/quotas/quotas.h"
 #include "broker/net/request.h"
 #include "broker/net/router.h"
+#include "broker/net/validator.h"
 #include "broker/partition/loans.h"
 #include "broker/partition/partition.h"
 #include "broker/partition/produce.h"
@@ -305,6 +306,8 @@ static void on_job(struct shard *s, struct job *job)
 {
     if (job->link.kind == CHECKPOINT_JOB_KIND) {
         checkpoint_on_job(s, job);
+    } else if (job->link.kind == VALIDATOR_JOB_KIND) {
+        router_on_validated(s, job);
     } else if (job->link.kind == DISK_PROBE_JOB_KIND) {
         disks_on_probe(s, job);
     } else if (job->link.kind == RING_JOB_KIND) {
@@ -672,6 +675,7 @@ void shard_close(struct shard *s, bool world_is_gone)
     conns_close_all(s);
     CHECK(IMPLIES(!world_is_gone, TAILQ_EMPTY(&s->requests)));
     requests_destroy_all(s);
+    validator_close(s);
     gate_close(s);
     node_auth_close(&s->node_auth);
     struct partition *p, *next;

@@ -70,6 +70,7 @@ enum canary {
     CANARY_no_gap_grace,
     CANARY_no_leader_epoch_bump,
     CANARY_no_lease,
+    CANARY_overtake_validation,
     CANARY_own_pace,
     CANARY_push_skips,
     CANARY_push_uncommitted,

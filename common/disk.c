@@ -276,6 +276,12 @@ void disk_lower_priority(struct disk *d, uint64_t threads)
     }
 }
 
+void disk_lower_all_priorities(struct disk *d)
+{
+    disk_lower_priority(d, UINT64_MAX);
+    d->threads[disk_misc_thread(d)].has_low_priority = true;
+}
+
 void disk_start(struct disk *d)
 {
     pthread_attr_t attr;

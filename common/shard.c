@@ -297,12 +297,17 @@ void shard_finish_tls(struct world *w)
 
 void shard_submit_diskless(struct shard *s, struct job *job)
 {
-    static const char *const names[SHARD_DISKLESS_LANES] = {"compute", "network", "audit"};
+    static const char *const names[SHARD_DISKLESS_LANES] = {"compute", "network", "audit",
+                                                            "batches"};
     const struct world *w = s->world;
     uint32_t i = ENV_LANE_COMPUTE - job->lane;
     CHECK(i < SHARD_DISKLESS_LANES);
 
-    if (s->diskless[i] == NULL) {
+    if (s->diskless[i] == NULL && job->lane == ENV_LANE_BATCHES) {
+        s->diskless[i] = disk_open_workers(names[i], 1, w->actor_count, w->wake_fds);
+        disk_lower_all_priorities(s->diskless[i]);
+        disk_start(s->diskless[i]);
+    } else if (s->diskless[i] == NULL) {
         CHECK(pthread_mutex_lock(&w->shared->lock) == 0);
         if (w->shared->diskless[i] == NULL) {
             w->shared->diskless[i] = disk_open_workers(names[i], 1, w->actor_count, w->wake_fds);
@@ -315,7 +320,7 @@ void shard_submit_diskless(struct shard *s, struct job *job)
     disk_wake(s->diskless[i], 0);
 }
 
-/* There are few such jobs at a time, so they are taken even if the inbox is full. */
+/* The actors limit the number of these jobs, so they are taken even if the inbox is full. */
 static void take_diskless_jobs(struct shard *s)
 {
     for (uint32_t i = 0; i < SHARD_DISKLESS_LANES; i++) {
@@ -340,10 +345,13 @@ static void flush_diskless_jobs(struct shard *s)
 static void end_diskless_lanes(struct world *w)
 {
     for (uint32_t i = 0; i < SHARD_DISKLESS_LANES; i++) {
+        for (uint32_t actor = 0; actor < w->actor_count; actor++) {
+            struct disk **own = &w->shards[actor].diskless[i];
+            if (*own != w->shared->diskless[i]) disk_close(*own);
+            *own = NULL;
+        }
         disk_close(w->shared->diskless[i]);
         w->shared->diskless[i] = NULL;
-        for (uint32_t actor = 0; actor < w->actor_count; actor++)
-            w->shards[actor].diskless[i] = NULL;
     }
 }
 

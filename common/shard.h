@@ -18,7 +18,7 @@
 #include "common/sock.h"
 #include "common/standby.h"
 
-#define SHARD_DISKLESS_LANES 3 /* From ENV_LANE_COMPUTE down to ENV_LANE_AUDIT. */
+#define SHARD_DISKLESS_LANES 4 /* From ENV_LANE_COMPUTE down to ENV_LANE_BATCHES. */
 /* If a turn has more short jobs, the I/O threads run them, beside the next turn. */
 #define SHARD_SHORT_JOBS_MAX 16
 

@@ -134,7 +134,7 @@ static void real_submit(struct env *env, struct job *job)
     struct shard *s = shard_of(env);
     if (job->lane == ENV_LANE_COMPUTE && s->is_web)
         shard_submit_web(s, job, false);
-    else if (job->lane <= ENV_LANE_COMPUTE && job->lane >= ENV_LANE_AUDIT)
+    else if (job->lane <= ENV_LANE_COMPUTE && job->lane >= ENV_LANE_BATCHES)
         shard_submit_diskless(s, job);
     else
         shard_submit(s, job);

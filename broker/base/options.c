@@ -68,6 +68,7 @@ void broker_options_default(struct broker_options *o)
     o->replica_fetch_response_max_bytes = 2 * 1024 * 1024;
     o->request_max_bytes = 100 * 1024 * 1024;
     o->requests_in_flight_max = 64;
+    o->validate_inline_bytes = 2u << 20; /* A quarter of a millisecond. */
     o->queued_request_max_bytes = 256ull * 1024 * 1024;
     o->fetch_sessions_max = 1000;
     o->fetch_session_parts_max = 1000 * 1000;

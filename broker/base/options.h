@@ -107,6 +107,7 @@ struct broker_options {
     uint32_t replica_fetch_max_bytes;          /* replica.fetch.max.bytes, per partition: 1 MiB */
     uint32_t replica_fetch_response_max_bytes; /* 2 MiB */
     uint32_t request_max_bytes;                /* socket.request.max.bytes: 100 MiB */
+    uint32_t validate_inline_bytes;            /* A shard validates more of one request in a job. */
     uint32_t requests_in_flight_max;           /* Per connection. */
     uint64_t queued_request_max_bytes; /* queued.max.request.bytes: 256 MiB, of all shards */
     uint32_t fetch_sessions_max;       /* max.incremental.fetch.session.cache.slots: 1000 */

@@ -3,6 +3,7 @@
 #include <stddef.h>
 #include <stdlib.h>
 
+#include "broker/net/validator.h"
 #include "broker/partition/fetch.h"
 #include "broker/partition/loans.h"
 #include "broker/partition/partition.h"
@@ -51,6 +52,7 @@ static struct op_group *new_group(struct shard *s, const struct route *route, ui
     g->kind = route->kind;
     g->request = route->request;
     g->frame = buf_ref(route->request->frame);
+    g->conn = route->request->conn != NULL ? route->request->conn->id : 0;
     g->acks = limits->acks;
     g->replica_id = limits->replica_id;
     g->replica_epoch = limits->replica_epoch;
@@ -146,6 +148,7 @@ void route_free(struct request *r)
             free(g->ops[j].producers.states);
         for (uint32_t j = 0; j < g->count && g->kind == OP_FETCH; j++)
             free(g->ops[j].fetch.aborted);
+        validator_free(g);
         buf_unref(g->frame);
         free(g);
     }
@@ -238,7 +241,7 @@ static void start_op(struct shard *s, struct op *op)
     op_refuse(&s->host, op, KAFKA_NOT_LEADER_OR_FOLLOWER);
 }
 
-void router_start_group(struct shard *s, struct op_group *g)
+static void start_ops(struct shard *s, struct op_group *g)
 {
     g->pending = g->count;
     g->is_parked = g->kind == OP_FETCH;
@@ -255,6 +258,16 @@ void router_start_group(struct shard *s, struct op_group *g)
     } else if (!g->is_finished && (g->kind != OP_PRODUCE || g->acks != 0)) {
         timers_set(&s->deadlines, &g->timer, g->deadline_ms); /* acks=0 has no timeout. */
     }
+}
+
+void router_start_group(struct shard *s, struct op_group *g)
+{
+    if (g->kind != OP_PRODUCE || !validator_submit(s, g)) start_ops(s, g);
+}
+
+void router_on_validated(struct shard *s, struct job *job)
+{
+    start_ops(s, validator_on_job(s, job));
 }
 
 /* False: it must wait for the disk. */

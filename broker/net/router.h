@@ -56,6 +56,9 @@ void route_cancel(struct shard *s, struct request *r);
 /* Runs a group from any shard on this shard's partitions. */
 void router_start_group(struct shard *s, struct op_group *group);
 
+/* Starts the group of a VALIDATOR_JOB_KIND. */
+void router_on_validated(struct shard *s, struct job *job);
+
 /* Runs last in a turn: expires groups, completes woken fetches, and returns finished groups.
  * Returns true if it did anything. */
 bool router_turn(struct shard *s);

@@ -4,6 +4,7 @@
 #define BROKER_PARTITION_CONFIG_H
 
 #include "broker/partition/types.h"
+#include "broker/partition/validate.h"
 
 /* Returns the current configuration of the topic: its own values, else those of the cluster, else
  * the default values. Options that list single replicas are evaluated for this broker. */
@@ -12,5 +13,16 @@ void partition_config_read(const struct meta_image *image, const char *topic, in
 
 /* Sets the journal options that depend on the topic's configuration. */
 void partition_journal_options(const struct partition_config *c, struct journal_options *out);
+
+static inline struct batch_rules partition_batch_rules(const struct partition_config *c)
+{
+    return (struct batch_rules){.max_message_bytes = c->max_message_bytes,
+                                .max_record_bytes = c->max_record_bytes,
+                                .compression_level = c->compression_level,
+                                .codec = c->codec,
+                                .is_compacted = c->is_compacted,
+                                .is_log_append_time = c->is_log_append_time,
+                                .needs_oldest = c->timestamp_before_max_ms < INT64_MAX};
+}
 
 #endif

@@ -37,6 +37,8 @@ struct fetch_response_aborted_transaction;
 struct op_group;
 struct partition;
 struct producer_state; /* producers.h */
+struct validation;     /* validate.h */
+struct validator_job;  /* net/validator.h */
 
 struct op {
     struct op_group *group;
@@ -61,6 +63,7 @@ struct op {
             bool follows_refusal;                /* Of an earlier batch (early_batches.h), ... */
             int32_t refused_sequence;            /* ... which has this sequence. */
             bool adds_partition;                 /* To the transaction (verification.h). */
+            struct validation *validation;       /* The result of a job; NULL: there was none. */
             /* Results. */
             int64_t base_offset;
             int64_t end_offset; /* Acknowledged when the log has reached this offset. */
@@ -158,9 +161,12 @@ struct op_group {
     struct post post;
     struct post cancel; /* Ends the wait of a parked fetch; sent separately. */
     enum op_kind kind;
-    uint32_t owner;          /* The shard that processes it. */
-    struct request *request; /* For the home shard; the owner does not access it. */
-    struct buf *frame;       /* The buffer of produce.records. One reference. */
+    uint32_t owner;                  /* The shard that processes it. */
+    struct request *request;         /* For the home shard; the owner does not access it. */
+    struct buf *frame;               /* The buffer of produce.records. One reference. */
+    uint64_t conn;                   /* The ID of the connection on the home shard; 0: none. */
+    struct validator_job *validator; /* NULL: the batches were validated by the shard. */
+    uint64_t validated_us;           /* The duration of that job. */
     uint32_t count;
     uint32_t pending; /* Number of ops that are not done. */
     bool is_finished;
@@ -192,6 +198,13 @@ struct op_group {
 };
 
 TAILQ_HEAD(op_group_list, op_group);
+
+/* Returns produce.records for changes in place. */
+static inline uint8_t *op_batch(const struct op *op)
+{
+    uint8_t *frame = op->group->frame->data;
+    return op->produce.records.data == NULL ? NULL : frame + (op->produce.records.data - frame);
+}
 
 static inline bool op_is_of_debugger(const struct op *op)
 {

@@ -1,13 +1,12 @@
 #include "broker/partition/produce.h"
 
-#include "broker/partition/keys.h"
+#include "broker/partition/config.h"
 #include "broker/partition/markers.h"
 #include "broker/partition/producer_lookup.h"
-#include "broker/partition/recompress.h"
 #include "broker/partition/space.h"
 #include "broker/partition/stable.h"
 #include "broker/partition/steps.h"
-#include "broker/partition/timestamps.h"
+#include "broker/partition/validate.h"
 #include "broker/partition/verification.h"
 #include "broker/partition/waiters.h"
 #include "common/check.h"
@@ -15,7 +14,6 @@
 #include "proto/txn_records.h"
 
 #define ACKS_ALL (-1)
-#define RECORD_BYTES_UNLIMITED (INT32_MAX - 8) /* max.decompressed.message.bytes */
 #define GAP_LOGGED_MS 10000
 #define GAP_GRACE_MS 5000 /* Clients wait a second before they send again. */
 
@@ -42,23 +40,16 @@ static int16_t refuse(struct op *op, int16_t error, const char *why)
     return error;
 }
 
-static int16_t check_time(const struct partition *p, struct op *op, struct batch_facts *facts)
+static int16_t check_time(const struct partition *p, struct op *op, const struct validation *v)
 {
     if (p->config.is_log_append_time) return KAFKA_NONE;
-    /* The header has the maximum timestamp, but not the minimum. */
-    bool has_oldest = p->config.timestamp_before_max_ms < INT64_MAX;
-    bool must_scan = batch_needs_timestamp_scan(facts) || (has_oldest && !facts->walked);
-    if (must_scan && !batch_scan_timestamps(op->produce.records, facts)) {
-        return refuse(op, KAFKA_INVALID_RECORD,
-                      "the batch header has no usable timestamps, and the records cannot be "
-                      "decompressed or do not match the header");
-    }
 
+    const struct batch_facts *facts = &v->facts;
     int64_t now_ms = env_wall_ms(p->host->env);
     bool too_late = facts->timestamp_max > now_ms &&
                     facts->timestamp_max - now_ms > p->config.timestamp_after_max_ms;
     /* The timestamp can have any value, so the difference needs 64 unsigned bits. */
-    bool too_early = has_oldest && facts->timestamp_min < now_ms &&
+    bool too_early = v->rules.needs_oldest && facts->timestamp_min < now_ms &&
                      (uint64_t)now_ms - (uint64_t)facts->timestamp_min >
                          (uint64_t)p->config.timestamp_before_max_ms;
     if (too_late) {
@@ -72,57 +63,20 @@ static int16_t check_time(const struct partition *p, struct op *op, struct batch
     return KAFKA_NONE;
 }
 
-static int16_t check_keys(struct op *op)
+/* Takes the result of the op's job if it still applies. The caller owns out->converted. */
+static void validate(const struct partition *p, struct op *op, struct validation *out)
 {
-    op->produce.keyless = batch_keyless(op->produce.records, NULL, 0);
-    if (op->produce.keyless == 0) return KAFKA_NONE;
-
-    const char *why = op->produce.keyless == KEYS_UNREADABLE
-                          ? "the records of a batch for a compacted topic cannot be decompressed "
-                            "or do not match the header"
-                          : "a compacted topic does not accept records without a key";
-    return refuse(op, KAFKA_INVALID_RECORD, why);
-}
-
-/* The decompressed size of a batch has its own limit (keys.c), so the default needs no check. */
-static int16_t check_decompressed(const struct partition *p, struct op *op)
-{
-    if (p->config.max_record_bytes >= RECORD_BYTES_UNLIMITED) return KAFKA_NONE;
-
-    int32_t largest = batch_largest_record(op->produce.records);
-    if (largest >= 0 && (uint32_t)largest <= p->config.max_record_bytes) return KAFKA_NONE;
-    return refuse(op, KAFKA_INVALID_RECORD,
-                  "a record of the batch cannot be decompressed or exceeds "
-                  "max.decompressed.message.bytes of the topic");
-}
-
-static int16_t check_batch(const struct partition *p, struct op *op, struct batch_facts *facts)
-{
-    struct slice batch = op->produce.records;
-    if (batch.data == NULL || batch.size == 0) {
-        return refuse(op, KAFKA_INVALID_RECORD, "the request holds no record batch");
+    *out = (struct validation){.rules = partition_batch_rules(&p->config)};
+    struct validation *earlier = op->produce.validation;
+    op->produce.validation = NULL;
+    if (earlier != NULL && batch_rules_equal(&earlier->rules, &out->rules)) {
+        CHECK(earlier->is_done);
+        *out = *earlier;
+        earlier->converted = NULL;
+    } else {
+        batch_validate(op_batch(op), op->produce.records.size, out);
     }
-    struct record_batch_header first;
-    if (kafka_batch_peek(batch, &first) == BATCH_OK && batch_size(&first) < batch.size) {
-        return refuse(op, KAFKA_INVALID_RECORD,
-                      "a request must contain exactly one batch per partition");
-    }
-    if (batch.size > p->config.max_message_bytes) {
-        return refuse(op, KAFKA_MESSAGE_TOO_LARGE,
-                      "the batch is larger than max.message.bytes of the topic");
-    }
-    enum batch_fault fault = kafka_batch_check(batch, facts);
-    if (fault != BATCH_OK) return refuse(op, batch_fault_error(fault), batch_fault_text(fault));
-    if (facts->header.base_offset != 0) {
-        return refuse(op, KAFKA_INVALID_RECORD, "the base offset of a produced batch must be 0");
-    }
-    if (batch_is_control(&facts->header)) {
-        return refuse(op, KAFKA_INVALID_RECORD, "clients may not write control batches");
-    }
-    bool is_compressed = batch_codec(&facts->header) != BATCH_CODEC_NONE;
-    int16_t error = is_compressed ? check_decompressed(p, op) : KAFKA_NONE;
-    if (error == KAFKA_NONE && p->config.is_compacted) error = check_keys(op);
-    return error != KAFKA_NONE ? error : check_time(p, op, facts);
+    op->produce.keyless = out->keyless;
 }
 
 /* A sequence gap is expected after a refused batch: after a leader change, with too few in-sync
@@ -221,32 +175,6 @@ static int64_t append_batch(struct partition *p, struct buf *buf, size_t at, siz
     traffic[TRAFFIC_BYTES_IN] += size;
     space_consume(p->host, p->dir, size);
     return log_append_ms;
-}
-
-/* Converts the batch to the topic's compression.type. The caller owns *recompressed, which is NULL
- * if no conversion is needed. */
-static int16_t recompress(const struct partition *p, struct op *op,
-                          struct record_batch_header *header, struct buf **recompressed)
-{
-    *recompressed = NULL;
-    if (p->config.codec < 0 || (enum batch_codec)p->config.codec == batch_codec(header))
-        return KAFKA_NONE;
-
-    *recompressed = batch_recompress(op->produce.records, header, (enum batch_codec)p->config.codec,
-                                     p->config.compression_level);
-    if (*recompressed == NULL) {
-        return refuse(op, KAFKA_INVALID_RECORD,
-                      "the batch cannot be converted to compression.type: its records cannot be "
-                      "decompressed or do not match the header");
-    }
-    if ((*recompressed)->size > p->config.max_message_bytes) {
-        buf_unref(*recompressed);
-        return refuse(op, KAFKA_MESSAGE_TOO_LARGE,
-                      "after conversion to compression.type, the batch is larger than "
-                      "max.message.bytes of the topic");
-    }
-    CHECK(kafka_batch_peek(buf_slice(*recompressed), header) == BATCH_OK);
-    return KAFKA_NONE;
 }
 
 /* `buf` is the op's frame, which is valid as long as the op, or the recompressed batch. */
@@ -386,27 +314,14 @@ static void append_twice(struct partition *p, const struct op *op,
     buf_unref(copy);
 }
 
-/* Retention and look-ups by time use the timestamp in the header. As in Kafka, it is corrected if
- * the records were scanned. */
-static void correct_time(const struct partition *p, struct op *op, struct batch_facts *facts)
-{
-    if (p->config.is_log_append_time) return;
-    struct record_batch_header *h = &facts->header;
-    int64_t latest = facts->walked ? facts->timestamp_max : h->max_timestamp;
-    if (latest == h->max_timestamp && (h->attributes & BATCH_LOG_APPEND_TIME) == 0) return;
-
-    uint8_t *batch = op->group->frame->data + (op->produce.records.data - op->group->frame->data);
-    kafka_batch_set_create_time(batch, op->produce.records.size, latest);
-    CHECK(kafka_batch_peek(op->produce.records, h) == BATCH_OK);
-}
-
-static void produce_batch(struct partition *p, struct op *op)
+static void produce_validated(struct partition *p, struct op *op, struct validation *v)
 {
     op->produce.log_start = journal_start(p->journal);
-    struct batch_facts facts;
-    int16_t error = check_batch(p, op, &facts);
+    struct record_batch_header *header = &v->facts.header;
+    int16_t error = refuse(op, v->error.code, v->error.why);
+    if (error == KAFKA_NONE) error = check_time(p, op, v);
     bool is_duplicate = false;
-    if (error == KAFKA_NONE) error = check_producer(p, op, &facts.header, &is_duplicate);
+    if (error == KAFKA_NONE) error = check_producer(p, op, header, &is_duplicate);
     if (error == KAFKA_NOT_LEADER_OR_FOLLOWER) {
         op_refuse(p->host, op, error);
         return;
@@ -426,27 +341,32 @@ static void produce_batch(struct partition *p, struct op *op)
         op_finish(p->host, op, KAFKA_NONE);
         return;
     }
-    correct_time(p, op, &facts);
-    struct buf *recompressed;
-    error = recompress(p, op, &facts.header, &recompressed);
-    if (error != KAFKA_NONE) {
-        op_finish(p->host, op, error);
+    if (v->conversion_error.code != KAFKA_NONE) {
+        op_finish(p->host, op, refuse(op, v->conversion_error.code, v->conversion_error.why));
         return;
     }
     struct buf *frame = op->group->frame;
-    if (recompressed != NULL)
-        append(p, op, recompressed, 0, recompressed->size, &facts.header);
-    else
-        append(p, op, frame, (size_t)(op->produce.records.data - frame->data),
-               op->produce.records.size, &facts.header);
-    if (CANARY(append_twice) && recompressed == NULL && is_canary_offset(p) &&
-        facts.header.producer_id < 0)
-        append_twice(p, op, &facts.header);
-    buf_unref(recompressed);
+    if (v->converted != NULL) {
+        CHECK(kafka_batch_peek(buf_slice(v->converted), header) == BATCH_OK);
+        append(p, op, v->converted, 0, v->converted->size, header);
+    } else {
+        append(p, op, frame, (size_t)(op_batch(op) - frame->data), op->produce.records.size,
+               header);
+        if (CANARY(append_twice) && is_canary_offset(p) && header->producer_id < 0)
+            append_twice(p, op, header);
+    }
     /* Also with acks=0: the request counts against the memory limit until it is written, so
      * requests cannot pile up before a slow disk. */
     waiters_add(p, op);
     partition_appended(p);
+}
+
+static void produce_batch(struct partition *p, struct op *op)
+{
+    struct validation v;
+    validate(p, op, &v);
+    produce_validated(p, op, &v);
+    buf_unref(v.converted);
 }
 
 static void produce_marker(struct partition *p, struct op *op)

@@ -236,6 +236,7 @@ struct shard {
     bool clients_wait;            /* A connection has CONN_PAUSE_START. */
     struct request_list requests; /* All requests. */
     struct request_list held;
+    struct validating_conn *validating; /* uthash (net/validator.h). */
     uint64_t create_refused_logged_ms;
     uint64_t files_short_count;   /* Of host.descriptors, when it was last logged. */
     uint64_t files_logged_due_ms; /* When it may be logged again. */
@@ -272,10 +273,10 @@ struct shard {
     struct arena scratch; /* Reset before each request. */
     struct writer out;    /* Responses are encoded here. */
     struct shard_metrics numbers;
-    struct metrics *metrics; /* metrics/record.h */
-    struct lag *lag;         /* lag/lag.h */
-    uint64_t changes;        /* Counts the events that may change the use of memory. */
-    uint64_t changed_ms;     /* The last such event, or the last tick that a partition needed. */
+    struct metrics *metrics;    /* metrics/record.h */
+    struct lag *lag;            /* lag/lag.h */
+    uint64_t changes;           /* Counts the events that may change the use of memory. */
+    uint64_t changed_ms;        /* The last such event, or the last tick that a partition needed. */
     uint64_t arrived_us;        /* Of the frame that is being handled. */
     uint64_t count_due_ms;      /* For metrics that need a loop over all partitions. */
     struct node_auth node_auth; /* For all connections with other brokers. */

@@ -3,6 +3,7 @@
 import contextlib
 import functools
 import os
+import random
 import socket
 import statistics
 import subprocess
@@ -207,16 +208,29 @@ def huge_batch() -> bytes:
     return batch([bytes(16_000_000)])
 
 
+@functools.cache
+def text_batch() -> bytes:
+    return batch([random.Random(n).randbytes(500).hex().encode() for n in range(900)])
+
+
 @contextlib.contextmanager
-def huge_requests(s: Subject) -> Iterator[Figures]:
-    """One batch of 16 MB each second."""
-    records = huge_batch()
-    with s.topic(("max.message.bytes", "20000000")) as topic, Connection(s.port(s.leader(topic))) as c:
+def sending(s: Subject, records: bytes, config: tuple[str, str], pause_s: float) -> Iterator[Figures]:
+    with s.topic(config) as topic, Connection(s.port(s.leader(topic))) as c:
         def send() -> None:
             assert c.produce(topic, 0, records)[0] == 0
 
-        with repeating(send, 1) as figures:
+        with repeating(send, pause_s) as figures:
             yield figures
+
+
+def huge_requests(s: Subject) -> contextlib.AbstractContextManager[Figures]:
+    """One batch of 16 MB each second."""
+    return sending(s, huge_batch(), ("max.message.bytes", "20000000"), 1)
+
+
+def gzip_requests(s: Subject) -> contextlib.AbstractContextManager[Figures]:
+    """About four batches of 900 KB each second, which the broker compresses."""
+    return sending(s, text_batch(), ("compression.type", "gzip"), 0.2)
 
 
 def connection_bursts(s: Subject) -> contextlib.AbstractContextManager[Figures]:
@@ -308,7 +322,8 @@ GROUPS: list[dict[str, Scenario]] = [
     {
         BASELINE: beside(lambda _: contextlib.nullcontext({})),
         **{f.__name__.replace("_", "-"): beside(f)
-           for f in (idle_connections, idle_groups, cold_reader, slow_reader, huge_requests, connection_bursts, compaction, snapshots)},
+           for f in (idle_connections, idle_groups, cold_reader, slow_reader, huge_requests, gzip_requests, connection_bursts, compaction,
+                     snapshots)},
         **{f.__name__.replace("_", "-") + "-of-neighbour": beside(of_neighbour(f)) for f in (cold_reader, huge_requests, compaction)},
     },
     {"leader-killed": leader_killed},

@@ -54,6 +54,8 @@
       1, "fetches of another leader epoch are served (KIP-320)") \
     X(idle_unnoticed, DEFAULT, \
       1, "a fetch session gets no notice when an idle partition changes") \
+    X(overtake_validation, DEFAULT, \
+      2, "a produce request overtakes an earlier one that is validated in a job") \
     X(no_dedupe, DEFAULT, \
       1, "producer sequences are not checked") \
     X(forget_epochs, DEFAULT, \

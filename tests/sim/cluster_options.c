@@ -287,6 +287,8 @@ struct cluster_options cluster_options_draw(uint64_t seed)
     /* A long replica.fetch.wait.max.ms must not make idle followers look hung. */
     if (seed % 16 == 14) o.broker.replica_fetch_wait_ms = o.broker.replica_hang_ms * 5;
     if (seed % 5 == 3) o.broker.producers_max = 1 + (uint32_t)(seed / 5 % 2);
+    /* Some requests of each connection are validated in jobs. */
+    if (seed % 3 == 2) o.broker.validate_inline_bytes = 100u << (seed / 3 % 4);
     o.duration_ms = 60 * 1000;
     o.duration_max_ms = 240 * 1000;
     o.acked_min = 1000;

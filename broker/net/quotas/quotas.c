@@ -57,7 +57,7 @@ struct quotas {
     bool has_asked;
     uint64_t changed_index;
     struct connection_limits limits; /* Those that the first shard has set. */
-    uint64_t generation; /* Rises when the limits of a connection may have changed. */
+    uint64_t generation;             /* Rises when the limits of a connection may have changed. */
     struct quota_buckets *buckets;
     struct post_quotas post; /* It owns the reference. */
     struct measurement measurement;
@@ -320,6 +320,10 @@ void quotas_on_response(struct shard *s, struct request *r)
         uint64_t size = 0;
         for (uint32_t i = 0; i < r->piece_count; i++) size += r->pieces[i].size;
         throttle(s, cq, FETCH, charge(s, &cq->usages[FETCH], size));
+    }
+    for (uint32_t i = 0; i < r->group_count; i++) {
+        uint64_t took_us = r->groups[i]->validated_us;
+        if (took_us > 0) throttle(s, cq, REQUEST, charge(s, &cq->usages[REQUEST], took_us));
     }
     throttle(s, cq, MUTATION, r->throttle_ms);
     uint32_t throttle_ms = pause_left_ms(s, cq);
