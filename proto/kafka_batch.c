@@ -120,16 +120,17 @@ static int64_t add_wrapping(int64_t a, int64_t b)
     return (int64_t)((uint64_t)a + (uint64_t)b);
 }
 
-/* Fails the reader unless the record fills its length exactly. */
-INLINED void read_record(struct reader *in, const struct record_batch_header *h,
+/* Fails the reader and returns false unless the record fills its length exactly. *record may then
+ * be unset. */
+INLINED bool read_record(struct reader *in, const struct record_batch_header *h,
                          struct record *record)
 {
     int32_t length = read_varint(in);
     if (length < 0) reader_fail(in);
-    if (!reader_ok(in)) return;
+    if (!reader_ok(in)) return false;
 
     struct slice bytes = read_slice(in, (size_t)length);
-    if (!reader_ok(in)) return;
+    if (!reader_ok(in)) return false;
 
     struct reader body = reader_of(bytes);
     (void)read_i8(&body); /* No attribute of a single record is in use. */
@@ -149,6 +150,7 @@ INLINED void read_record(struct reader *in, const struct record_batch_header *h,
         (void)read_header(&body);
     }
     if (!reader_ok(&body) || reader_left(&body) != 0) reader_fail(in);
+    return reader_ok(in);
 }
 
 struct record_cursor kafka_records_of(struct slice records, const struct record_batch_header *h)
@@ -174,8 +176,7 @@ bool kafka_record_next(struct record_cursor *cursor, struct record *record)
 
     cursor->left--;
     *record = (struct record){0};
-    read_record(&cursor->in, &cursor->header, record);
-    return reader_ok(&cursor->in);
+    return read_record(&cursor->in, &cursor->header, record);
 }
 
 bool kafka_record_header_next(struct record *record, struct record_header *header)
@@ -225,8 +226,7 @@ enum batch_fault kafka_records_walk(struct slice records, struct batch_facts *fa
         if (reader_left(&in) == 0) return BATCH_BAD_COUNT;
 
         struct record record;
-        read_record(&in, h, &record);
-        if (!reader_ok(&in)) return BATCH_BAD_RECORD;
+        if (!read_record(&in, h, &record)) return BATCH_BAD_RECORD;
         if (record.offset_delta != i) return BATCH_BAD_DELTA;
 
         if (record.timestamp_ms > facts->timestamp_max) facts->timestamp_max = record.timestamp_ms;
