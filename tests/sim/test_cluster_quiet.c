@@ -7,7 +7,7 @@
 #define RING_FLUSH_MS 200
 #define COMMIT_MS 50 /* From an ISR proposal until the leader has applied it. */
 
-static struct {
+static struct counts {
     uint32_t turns;
     uint32_t ring_writes;
     uint64_t ring_due_ms;
@@ -41,17 +41,27 @@ static void open_quiet(struct cluster_rig *r, uint32_t broker_count, uint32_t pa
     cluster_rig_run_ms(r, 2 * QUIET_AFTER_MS);
 }
 
+/* Counts for quiet_ms, and again from a write until the shard is quiet. */
+static void count_around_write(uint32_t broker_count, uint64_t quiet_ms, struct counts *before,
+                               struct counts *after)
+{
+    struct cluster_rig r;
+    open_quiet(&r, broker_count, 1);
+    count_for_ms(&r, quiet_ms);
+    *before = counts;
+    cluster_rig_write(&r, 0);
+    count_for_ms(&r, QUIET_AFTER_MS);
+    *after = counts;
+    cluster_rig_close(&r);
+}
+
 /* Undelayed ticks alone would be ten turns each second. */
 Test(cluster_quiet, a_quiet_shard_has_fewer_turns_until_a_write)
 {
-    struct cluster_rig r;
-    open_quiet(&r, 1, 1);
-    count_for_ms(&r, 10000);
-    cr_expect_leq(counts.turns, 85, "%u turns", counts.turns);
-    cluster_rig_write(&r, 0);
-    count_for_ms(&r, QUIET_AFTER_MS);
-    cr_expect_geq(counts.turns, 19, "%u turns", counts.turns);
-    cluster_rig_close(&r);
+    struct counts before, after;
+    count_around_write(1, 10000, &before, &after);
+    cr_expect_leq(before.turns, 85, "%u turns", before.turns);
+    cr_expect_geq(after.turns, 19, "%u turns", after.turns);
 }
 
 Test(cluster_quiet, new_metadata_end_the_quiet)
@@ -82,14 +92,10 @@ Test(cluster_quiet, a_shard_with_many_partitions_delays_no_tick)
 /* Each fetch of the follower adds an event. */
 Test(cluster_quiet, a_quiet_shard_stores_its_ring_every_ten_seconds_until_a_write)
 {
-    struct cluster_rig r;
-    open_quiet(&r, 2, 1);
-    count_for_ms(&r, 33000);
-    cr_expect_eq(counts.ring_writes, 3, "%u writes", counts.ring_writes);
-    cluster_rig_write(&r, 0);
-    count_for_ms(&r, QUIET_AFTER_MS);
-    cr_expect_geq(counts.ring_writes, 3, "%u writes", counts.ring_writes);
-    cluster_rig_close(&r);
+    struct counts before, after;
+    count_around_write(2, 33000, &before, &after);
+    cr_expect_eq(before.ring_writes, 3, "%u writes", before.ring_writes);
+    cr_expect_geq(after.ring_writes, 3, "%u writes", after.ring_writes);
 }
 
 static bool is_proposing(void *arg)
