@@ -6,6 +6,8 @@
 #define QUIET_AFTER_MS 2000
 #define RING_FLUSH_MS 200
 #define COMMIT_MS 50 /* From an ISR proposal until the leader has applied it. */
+#define TICK_MS 100
+#define SYNC_MS 5
 
 static struct counts {
     uint32_t turns;
@@ -96,6 +98,29 @@ Test(cluster_quiet, a_quiet_shard_stores_its_ring_every_ten_seconds_until_a_writ
     count_around_write(2, 33000, &before, &after);
     cr_expect_eq(before.ring_writes, 3, "%u writes", before.ring_writes);
     cr_expect_geq(after.ring_writes, 3, "%u writes", after.ring_writes);
+}
+
+static bool is_durable(void *journal)
+{
+    return journal_durable(journal) == journal_written(journal);
+}
+
+/* The sync is due long after the write, at each phase between two events that wake the shard. */
+Test(cluster_quiet, a_shard_without_further_writes_syncs_within_a_tick_after_flush_ms)
+{
+    for (uint64_t flush_ms = 3000; flush_ms < 4000; flush_ms += TICK_MS) {
+        struct cluster_rig r;
+        open_quiet(&r, 1, 1);
+        struct partition *p = cluster_rig_partition(&r, 0);
+        p->config.flush_ms = (int64_t)flush_ms;
+        cluster_rig_write(&r, 0);
+        uint64_t written_ms = cluster_rig_now_ms(&r);
+        cr_assert(sim_run_while_not(r.cluster.sim, is_durable, p->journal, 30000000));
+        uint64_t took_ms = cluster_rig_now_ms(&r) - written_ms;
+        cr_expect(took_ms >= flush_ms && took_ms <= flush_ms + TICK_MS + SYNC_MS,
+                  "%d ms with flush.ms=%d", (int)took_ms, (int)flush_ms);
+        cluster_rig_close(&r);
+    }
 }
 
 static bool is_proposing(void *arg)
