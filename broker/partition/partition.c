@@ -634,7 +634,10 @@ void partition_apply_retention(struct partition *p)
 /* The precision is one tick. */
 static void apply_flush_ms(struct partition *p)
 {
-    if (p->state != PARTITION_READY || p->config.flush_ms == INT64_MAX) return;
+    if (p->state != PARTITION_READY || p->config.flush_ms == INT64_MAX) {
+        p->unsynced_ms = 0; /* Otherwise the shard would never be quiet again. */
+        return;
+    }
 
     bool is_durable = journal_durable(p->journal) >= journal_written(p->journal);
     uint64_t now_ms = env_now_ms(p->host->env);

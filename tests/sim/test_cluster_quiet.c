@@ -123,6 +123,24 @@ Test(cluster_quiet, a_shard_without_further_writes_syncs_within_a_tick_after_flu
     }
 }
 
+Test(cluster_quiet, a_shard_is_quiet_again_after_the_sync_or_the_removal_of_flush_ms)
+{
+    for (int is_removed = 0; is_removed < 2; is_removed++) {
+        struct cluster_rig r;
+        open_quiet(&r, 1, 1);
+        struct partition *p = cluster_rig_partition(&r, 0);
+        p->config.flush_ms = 1000;
+        cluster_rig_write(&r, 0);
+        cluster_rig_run_ms(&r, 500);
+        if (is_removed) p->config.flush_ms = INT64_MAX;
+        cluster_rig_run_ms(&r, 2 * QUIET_AFTER_MS);
+        cr_expect_eq(is_durable(p->journal), !is_removed);
+        count_for_ms(&r, 10000);
+        cr_expect_leq(counts.turns, 85, "%u turns, removed: %d", counts.turns, is_removed);
+        cluster_rig_close(&r);
+    }
+}
+
 static bool is_proposing(void *arg)
 {
     return cluster_rig_partition(arg, 0)->replica.is_proposing;
