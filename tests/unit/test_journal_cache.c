@@ -1,6 +1,7 @@
 /* Which writes bypass the page cache, and which reads wait for a job. */
 #include <criterion/criterion.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 #include "tests/unit/journal_rig.h"
 
@@ -157,6 +158,52 @@ Test(journal_cache, jobs_serve_a_cold_reader_for_some_megabytes)
     cr_expect_eq(r->inline_reads, inline_reads);
     for (; offset < 3 * 35; offset += 3) (void)must_wait(offset);
     cr_expect(!must_wait(offset));
+}
+
+Test(journal_cache, one_job_serves_a_batch_whose_pages_never_stay_cached)
+{
+    (void)write_batches(3, LARGE);
+    r->env.now_ms += 4000;
+    evict_middle_of_first_batch();
+    for (int i = 0; i < 3; i++) cr_expect(must_wait(0));
+    r->is_cold = true;
+    for (int64_t offset = 0; offset < 9; offset += 3) cr_expect(must_wait(offset));
+}
+
+/* A follower of a compacted log has gaps, and begins a segment after one that is this large. */
+#define AFTER_GAP ((int64_t)1 << 32)
+
+/* The indexes of a closed segment stay in memory if the disk is too full to store them. */
+static void reopen_with_indexes_in_memory(void)
+{
+    rig_kill(r);
+    rig_remove_digest(r);
+    cr_assert_eq(unlink(rig_path(r, "00000000000000000000.index")), 0);
+    r->disk.write_rc = -ERR_FULL;
+    rig_open(r);
+    r->disk.write_rc = 0;
+}
+
+/* The index gives a position, so the first job is that of a cold read. It finds no batch. */
+Test(journal_cache, a_cold_read_in_a_gap_at_the_end_of_a_segment_gets_the_next_batch)
+{
+    (void)write_batches(1, 10);
+    (void)rig_append(r, (struct rig_batch){.offset = AFTER_GAP, .count = 3, .epoch = 1});
+    journal_flush(r->j);
+    rig_run_all(r);
+    reopen_with_indexes_in_memory();
+    cr_assert(journal_spans_segments(r->j, 5, AFTER_GAP));
+    r->is_cold = true;
+    cr_assert(must_wait(0)); /* This opens the file. */
+
+    struct journal_range range;
+    for (int jobs = 0; journal_read(r->j, 5, INT64_MAX, MIB, true, &range) == JOURNAL_READ_WAIT;) {
+        cr_assert_leq(++jobs, 2, "each segment needs one job");
+        rig_run_all(r);
+    }
+    cr_expect_eq(range.first_offset, AFTER_GAP);
+    cr_expect_eq(range.end_offset, AFTER_GAP + 3);
+    env_file_unref(&r->env, range.file);
 }
 
 Test(journal_cache, compaction_writes_its_result_out_before_the_sync)
