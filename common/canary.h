@@ -32,6 +32,8 @@ enum canary {
     CANARY_delay_forever,
     CANARY_delete_early,
     CANARY_delete_uncommitted,
+    CANARY_direct_never_pauses,
+    CANARY_direct_never_resumes,
     CANARY_drop_early,
     CANARY_early_clock,
     CANARY_elect_outside_isr,

@@ -5,11 +5,12 @@
  * after it. So only large writes of a bulk journal are direct, and only while the disk keeps up.
  * A slow or busy disk leaves the page cache to absorb a burst.
  */
+#include "common/check.h"
 #include "journal/state.h"
 
 #define ALLOWED_US_PER_MIB 4000u /* About 250 MB/s for each I/O thread. */
 #define LATE_MAX_US 100000u      /* Single writes are late on a busy CPU, too. */
-#define PAUSE_FACTOR 300u /* So a slow disk delays writes for a 300th of the time. */
+#define PAUSE_FACTOR 300u        /* So a slow disk delays writes for a 300th of the time. */
 #define PAUSE_MAX_MS 3600000u
 #define SIZE_PART 4u /* A direct write has at least 256 KiB. */
 
@@ -22,6 +23,7 @@ bool direct_is_wanted(const struct journal *j, uint64_t size_bytes)
 {
     if (!j->is_direct_allowed || j->dirty == NULL || j->lane != j->bulk_lane) return false;
     if (size_bytes < j->volume.bulk_bytes / SIZE_PART || !journal_is_bulk(j)) return false;
+    if (CANARY(direct_never_resumes) && j->dirty->direct_from_ms > 0) return false;
     return env_now_ms(j->env) >= j->dirty->direct_from_ms;
 }
 
@@ -32,7 +34,7 @@ void direct_on_written(struct journal *j, uint64_t size_bytes, uint64_t waited_u
     uint64_t allowed_us = size_bytes * ALLOWED_US_PER_MIB / (1024 * 1024);
     uint64_t late_us = disk->direct_late_us + waited_us;
     disk->direct_late_us = late_us > allowed_us ? late_us - allowed_us : 0;
-    if (disk->direct_late_us <= LATE_MAX_US) return;
+    if (disk->direct_late_us <= LATE_MAX_US || CANARY(direct_never_pauses)) return;
 
     uint64_t pause_ms = disk->direct_late_us / 1000 * PAUSE_FACTOR;
     if (pause_ms > PAUSE_MAX_MS) pause_ms = PAUSE_MAX_MS;

@@ -99,9 +99,9 @@ int16_t cluster_rig_await(struct cluster_rig *r)
 
 void cluster_rig_produce(struct cluster_rig *r, int32_t partition)
 {
-    struct record_spec record = {.value = slice_of_text("value")};
+    struct record_spec record = {.value = r->value};
     struct batch_spec spec = batch_spec_of(&record, 1);
-    struct writer batch = writer_with(1000);
+    struct writer batch = writer_with(r->value.size + 1000);
     kafka_batch_build(&spec, &batch);
     struct produce_request_partition part = {
         .index = partition, .records = {.data = batch.base, .size_bytes = batch.size}};
@@ -215,7 +215,7 @@ static bool is_ready(void *arg)
 
 void cluster_rig_open(struct cluster_rig *r, const struct cluster_options *options)
 {
-    *r = (struct cluster_rig){.client.kind = &kind};
+    *r = (struct cluster_rig){.client.kind = &kind, .value = slice_of_text("value")};
     struct cluster_options o = *options;
     o.world.arg = r;
     o.world.after_turn = after_turn;

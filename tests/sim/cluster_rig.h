@@ -15,6 +15,7 @@ struct cluster_rig {
     struct cluster cluster;
     uint32_t leader; /* Index of the broker that gets all requests. */
     struct uuid topic_id;
+    struct slice value;  /* Of each record that it produces. */
     uint32_t pending;    /* Requests without a response. */
     int16_t error;       /* The first one since cluster_rig_await(). */
     int32_t coordinator; /* From the last FindCoordinator response. */

@@ -144,11 +144,31 @@ static int op_pwritev(struct fs *base, struct file *file, const struct iovec *io
     return is_last ? -ERR_IO : count_full(fs, rc);
 }
 
-/* A direct write is as durable as any other. One in 64 is slow enough to end them for a while. */
+/* The job waits until the device has taken the bytes. Returns how long that is. */
+static uint64_t wait_for_device(struct sim_fs *fs, uint64_t size)
+{
+    const struct sim_host *host = fs->node->host;
+    if (fs->is_outside || host->device_bytes_per_ms == 0) return 0;
+
+    uint64_t now_us = fs->node->sim->now_us + fs->cost_us;
+    uint64_t wait_us = size * 1000 / host->device_bytes_per_ms;
+    if (host->device_stalled_until_us > now_us) wait_us += host->device_stalled_until_us - now_us;
+    fs->cost_us += wait_us;
+    return wait_us;
+}
+
+/* A direct write is as durable as any other. If the device has no speed, one in 64 reports a time
+ * that ends them for a while. */
 static int op_pwritev_direct(struct fs *base, struct file *file, const struct iovec *iov,
                              int iov_count, uint64_t at, uint64_t *waited_us)
 {
-    *waited_us = at % 64 == 1 ? 1000000 : 0;
+    struct sim_fs *fs = fs_of(base);
+    struct sim_host *host = fs->node->host;
+    uint64_t size = 0;
+    for (int i = 0; i < iov_count; i++) size += iov[i].iov_len;
+    host->direct_writes++;
+    *waited_us = wait_for_device(fs, size);
+    if (host->device_bytes_per_ms == 0 && at % 64 == 1) *waited_us = 1000000;
     return op_pwritev(base, file, iov, iov_count, at);
 }
 
@@ -214,12 +234,13 @@ static int op_sync(struct fs *base, struct file *file)
     return 0;
 }
 
-/* Does nothing: eviction is not modelled, and this does not affect durability. */
+/* Only takes time: eviction is not modelled, and this does not affect durability. */
 static int op_write_out(struct fs *base, struct file *file, uint64_t at, uint64_t size)
 {
     (void)at;
     CHECK(size > 0);
     struct sim_fs *fs = fs_of(base);
+    (void)wait_for_device(fs, size);
     return gated(fs, open_of(fs, file)->path);
 }
 
@@ -469,6 +490,18 @@ void sim_disk_stall(struct sim_node *node, uint64_t for_us)
     uint64_t until = node->sim->now_us + for_us;
     if (node->host->stalled_until_us < until) node->host->stalled_until_us = until;
     node->sim->counts.stalls++;
+}
+
+void sim_disk_device(struct sim_node *node, uint32_t bytes_per_ms, uint64_t stall_us)
+{
+    CHECK(bytes_per_ms > 0);
+    node->host->device_bytes_per_ms = bytes_per_ms;
+    node->host->device_stalled_until_us = node->sim->now_us + stall_us;
+}
+
+uint64_t sim_disk_direct_writes(const struct sim_node *node)
+{
+    return node->host->direct_writes;
 }
 
 void sim_disk_limit(struct sim_node *node, uint64_t bytes)

@@ -75,6 +75,9 @@ struct sim_host {
     uint32_t io_error_ppm;
     char *broken; /* Everything below this path fails; NULL: nothing does. */
     uint64_t stalled_until_us;
+    uint32_t device_bytes_per_ms; /* 0: transfers to the device take no time. */
+    uint64_t device_stalled_until_us;
+    uint64_t direct_writes;
     struct sim_lock locks[SIM_NODES_MAX];
     uint32_t lock_count;
     struct sim_listener listeners[SIM_LISTENERS_MAX];

@@ -214,6 +214,10 @@ void sim_disk_stall(struct sim_node *node, uint64_t for_us); /* No job runs unti
 void sim_disk_limit(struct sim_node *node, uint64_t bytes);  /* Sets the capacity. */
 uint64_t sim_disk_used(const struct sim_node *node);
 void sim_disk_errors(struct sim_node *node, uint32_t io_error_ppm);
+/* Direct writes and write-outs take the time of this speed, after a stall of `stall_us` from now.
+ * Writes to the page cache wait for neither. */
+void sim_disk_device(struct sim_node *node, uint32_t bytes_per_ms, uint64_t stall_us);
+uint64_t sim_disk_direct_writes(const struct sim_node *node);
 /* Every call at or below the path fails with EIO. NULL ends the fault. */
 void sim_disk_break(struct sim_node *node, const char *path);
 void sim_disk_wipe(struct sim_node *node); /* A new disk; the process must be down. */
