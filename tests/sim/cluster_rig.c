@@ -106,7 +106,7 @@ void cluster_rig_produce(struct cluster_rig *r, int32_t partition)
     struct produce_request_partition part = {
         .index = partition, .records = {.data = batch.base, .size_bytes = batch.size}};
     struct produce_request_topic topic = {.topic_id = r->topic_id, .partition_data = {&part, 1}};
-    struct produce_request q = {.acks = -1, .timeout_ms = LIMIT_MS, .topic_data = {&topic, 1}};
+    struct produce_request q = {.acks = r->acks, .timeout_ms = LIMIT_MS, .topic_data = {&topic, 1}};
     cluster_rig_send(r, KAFKA_API_PRODUCE, &q);
     writer_close(&batch);
 }
@@ -215,7 +215,7 @@ static bool is_ready(void *arg)
 
 void cluster_rig_open(struct cluster_rig *r, const struct cluster_options *options)
 {
-    *r = (struct cluster_rig){.client.kind = &kind, .value = slice_of_text("value")};
+    *r = (struct cluster_rig){.client.kind = &kind, .value = slice_of_text("value"), .acks = -1};
     struct cluster_options o = *options;
     o.world.arg = r;
     o.world.after_turn = after_turn;

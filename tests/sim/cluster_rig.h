@@ -16,6 +16,7 @@ struct cluster_rig {
     uint32_t leader; /* Index of the broker that gets all requests. */
     struct uuid topic_id;
     struct slice value;  /* Of each record that it produces. */
+    int16_t acks;        /* -1, unless the test sets 1. */
     uint32_t pending;    /* Requests without a response. */
     int16_t error;       /* The first one since cluster_rig_await(). */
     int32_t coordinator; /* From the last FindCoordinator response. */
@@ -39,7 +40,7 @@ uint64_t cluster_rig_now_ms(const struct cluster_rig *r);
 /* Sends a request in its latest version: CreateTopics, Produce, DeleteRecords, FindCoordinator or
  * OffsetFetch, with one entry. */
 void cluster_rig_send(struct cluster_rig *r, int16_t api, const void *message);
-/* Sends one record with acks=all. */
+/* Sends one record with r->acks. */
 void cluster_rig_produce(struct cluster_rig *r, int32_t partition);
 /* The same, and runs until it is acknowledged. */
 void cluster_rig_write(struct cluster_rig *r, int32_t partition);

@@ -12,6 +12,7 @@
 #define BROKERS 3u
 #define FETCH_WAIT_MS 500
 #define SOON_MS 50
+#define GROUP "group"
 #define BUSY 0 /* The partition that gets the writes. */
 
 /* Returns the number of a partition that shares its fetch sessions with BUSY. */
@@ -140,31 +141,70 @@ Test(cluster_idle, only_an_urgent_notice_ends_a_fetch_and_it_ends_one)
     cr_expect_eq(fetches_after_notice(true, true), 2);
 }
 
+/* The coordinator of the group also leads the topic. Returns the group's partition, which shares
+ * its fetch sessions with BUSY. */
+static const struct partition *open_with_group(struct cluster_rig *r,
+                                               const struct cluster_options *o)
+{
+    cluster_rig_open(r, o);
+    struct slice name = slice_of_text(GROUP);
+    struct find_coordinator_request find = {.coordinator_keys = {&name, 1}};
+    for (uint32_t tries = 0; r->coordinator < 1; tries++) {
+        cr_assert_lt(tries, 10);
+        cluster_rig_send(r, KAFKA_API_FIND_COORDINATOR, &find);
+        (void)cluster_rig_await(r);
+        cluster_rig_run_ms(r, 500);
+    }
+    r->leader = (uint32_t)r->coordinator - 1;
+    cluster_rig_create_topic(r, 1);
+    const struct partition *offsets = cluster_rig_owner(r, BUSY)->partitions;
+    cr_assert_str_eq(offsets->topic, "__consumer_offsets");
+    return offsets;
+}
+
+static void expect_prompt_offsets(struct cluster_rig *r)
+{
+    struct offset_fetch_request_group group = {
+        .group_id = slice_of_text(GROUP), .member_epoch = -1, .topics = {.count = -1}};
+    expect_prompt_response(r, KAFKA_API_OFFSET_FETCH,
+                           &(struct offset_fetch_request){.groups = {&group, 1}});
+}
+
 /* DESIGN 6.17: before a coordinator returns offsets, it needs a new fetch of each follower. */
 Test(cluster_idle, offset_fetch_ends_the_waiting_fetches_of_followers)
 {
     struct cluster_rig r;
     struct cluster_options o = cluster_rig_options(BROKERS, 1);
-    cluster_rig_open(&r, &o);
-    struct slice name = slice_of_text("group");
-    struct find_coordinator_request find = {.coordinator_keys = {&name, 1}};
-    for (uint32_t tries = 0; r.coordinator < 1; tries++) {
-        cr_assert_lt(tries, 10);
-        cluster_rig_send(&r, KAFKA_API_FIND_COORDINATOR, &find);
-        (void)cluster_rig_await(&r);
-        cluster_rig_run_ms(&r, 500);
-    }
-    r.leader = (uint32_t)r.coordinator - 1;
-    cluster_rig_create_topic(&r, 1);
-    const struct partition *offsets = cluster_rig_owner(&r, BUSY)->partitions;
-    cr_assert_str_eq(offsets->topic, "__consumer_offsets");
-
-    make_idle(&r, offsets);
-    struct offset_fetch_request_group group = {
-        .group_id = name, .member_epoch = -1, .topics = {.count = -1}};
-    expect_prompt_response(&r, KAFKA_API_OFFSET_FETCH,
-                           &(struct offset_fetch_request){.groups = {&group, 1}});
+    make_idle(&r, open_with_group(&r, &o));
+    expect_prompt_offsets(&r);
     cluster_rig_close(&r);
+}
+
+static uint32_t shard_of(const struct cluster_options *o, const char *topic)
+{
+    return shard_of_partition(&(struct broker_options){.shard_count = o->shard_count}, topic, 0);
+}
+
+/* A fetch that is sent after the read may overtake the notice from another shard. The coordinator
+ * does not end such a fetch, and its repetition does not count. Only an urgent notice helps. */
+Test(cluster_idle, offset_fetch_ends_a_fetch_that_has_overtaken_the_notice)
+{
+    struct cluster_options o = cluster_rig_options(BROKERS, 2);
+    while (shard_of(&o, CLUSTER_RIG_TOPIC) != shard_of(&o, "__consumer_offsets")) o.shard_count++;
+    o.world.post_delay.max_us = 2000;
+    /* The seed decides which shards get the connections. */
+    for (o.world.seed = 1; o.world.seed <= 12; o.world.seed++) {
+        struct cluster_rig r;
+        const struct partition *offsets = open_with_group(&r, &o);
+        for (uint32_t round = 0; round < 100; round++) {
+            make_idle(&r, offsets);
+            r.acks = 1; /* So the read begins while the followers fetch the record. */
+            cluster_rig_produce(&r, BUSY);
+            r.acks = -1;
+            expect_prompt_offsets(&r);
+        }
+        cluster_rig_close(&r);
+    }
 }
 
 /* DESIGN 6.9: otherwise a follower that hangs would stay in the ISR for longer. */
