@@ -29,6 +29,7 @@ class Subject:
     scale: float
     seconds: int
     burst_gb: float
+    is_yielding: bool = False  # The clients of disturbances have the policy SCHED_IDLE.
     round: int = 0
     runs: list[subprocess.Popen[str]] = dataclasses.field(default_factory=list)
     kept: dict[str, str] = dataclasses.field(default_factory=dict)
@@ -73,7 +74,7 @@ class Subject:
         """A second cluster on this host, always of Jackdaw."""
         command = shlex.quote(str(self.build / "cli/jackdaw"))
         cluster = Cluster(command, self.cluster.directory.with_name("neighbour"), free_port(self.cluster.port + 1000), self.SETTINGS)
-        with contextlib.closing(Subject(cluster, self.build, self.scale, self.seconds, self.burst_gb)) as other:
+        with contextlib.closing(Subject(cluster, self.build, self.scale, self.seconds, self.burst_gb, self.is_yielding)) as other:
             cluster.up()
             yield other
 
@@ -114,6 +115,9 @@ class Subject:
                 self.bench(f"--topic {self.kept[key]} --records {records} --keys 1000000")
             os.sync()
         return self.kept[key]
+
+    def has_kept(self, purpose: str, partitions: int) -> bool:
+        return f"{purpose} {partitions}" in self.kept
 
     def delete_kept(self) -> None:
         while self.kept:

@@ -2,22 +2,26 @@
 
 import contextlib
 import functools
+import mmap
 import os
 import random
 import socket
 import statistics
+import struct
 import subprocess
 import threading
 import time
 from collections.abc import Callable, Iterator
 
-from kafka_wire import API_VERSIONS, Connection, batch
+import scenario_turns
+from kafka_wire import API_VERSIONS, PRODUCE, Connection, array, batch, octets, string
 from lib.cluster import wait_for
 from scenario_subject import Subject
 
 Figures = dict[str, float]
 Scenario = Callable[[Subject], Figures]
 Disturbance = Callable[[Subject], contextlib.AbstractContextManager[Figures]]
+MADV_POPULATE_WRITE = 23
 ONE_BY_ONE = "--linger-ms 0 --consumers 1"
 
 
@@ -63,13 +67,16 @@ def many_partitions(count: int) -> Scenario:
 def same_rate(partitions: int, options: str) -> Scenario:
     """Keys spread each linger's records over all partitions. Without keys, the client fills one batch after the other."""
     def run(s: Subject) -> Figures:
+        if not s.has_kept("load", partitions):
+            s.delete_kept()
+            s.settle()
         result = s.bench(f"--topic {s.kept_topic('load', partitions)} --rate 20000 --seconds {s.seconds} {options}")
         return {"CPU, s/GB": result["cluster"]["cpu_s_per_gb"]}
 
     return run
 
 
-def steady(s: Subject, rate: int = 1000, warm_up_s: int = 0) -> Figures:
+def steady(s: Subject, rate: int, warm_up_s: int) -> Figures:
     result = s.bench(f"--topic {s.kept_topic('steady')} --rate {rate} --seconds {s.seconds} --warm-up {warm_up_s} {ONE_BY_ONE}")
     return {f"{name}, ms": result["consume"]["latency_ms"][name] for name in ("p50", "p99", "p99.9")}
 
@@ -123,11 +130,13 @@ def leader_killed(s: Subject) -> Figures:
 
 
 @contextlib.contextmanager
-def repeating(action: Callable[[], object], pause_s: float) -> Iterator[Figures]:
+def repeating(s: Subject, action: Callable[[], object], pause_s: float) -> Iterator[Figures]:
     stop, errors = threading.Event(), list[Exception]()
 
     def loop() -> None:
         try:
+            if s.is_yielding:
+                os.sched_setscheduler(0, os.SCHED_IDLE, os.sched_param(0))  # For this thread and its children.
             while not stop.wait(pause_s):
                 action()
         except Exception as error:
@@ -157,9 +166,11 @@ def idle_connections(s: Subject) -> Iterator[Figures]:
 
 
 def connection_memory(s: Subject) -> Figures:
-    """It needs a new cluster and has one round: memory that anything else has freed would be reused."""
+    """Each round has a new cluster: memory that anything else has freed would be reused."""
     if s.round > 0:
-        return {}
+        s.close()
+        s.cluster.up()
+        time.sleep(s.seconds)  # As after `idle`, the start is over.
     before = s.resident_bytes()
     with idle_connections(s):
         return {"memory per connection, KiB": (s.resident_bytes() - before) / s.scaled(10000) / 1024}
@@ -187,7 +198,7 @@ def cold_reader(s: Subject) -> Iterator[Figures]:
         rates_mb.append(s.bench(f"--topic {backlog(s, is_cold=True)} --producers 0")["consume"]["mb_per_s"])
 
     backlog(s, is_cold=False)
-    with repeating(drain, 0.01) as figures:
+    with repeating(s, drain, 0.01) as figures:
         yield figures
     figures["backlog throughput, MB/s"] = statistics.median(rates_mb)
 
@@ -199,7 +210,7 @@ def slow_reader(s: Subject) -> Iterator[Figures]:
     with Connection(s.port(s.leader(topic))) as c:
         for _ in range(5):
             c.send_fetch(topic, [0])
-        with repeating(lambda: c.socket.recv(4096, socket.MSG_DONTWAIT), 0.01) as figures:
+        with repeating(s, lambda: c.socket.recv(4096, socket.MSG_DONTWAIT), 0.01) as figures:
             yield figures
 
 
@@ -216,10 +227,16 @@ def text_batch() -> bytes:
 @contextlib.contextmanager
 def sending(s: Subject, records: bytes, config: tuple[str, str], pause_s: float) -> Iterator[Figures]:
     with s.topic(config) as topic, Connection(s.port(s.leader(topic))) as c:
-        def send() -> None:
-            assert c.produce(topic, 0, records)[0] == 0
+        # The request is encoded once, because that takes longer than sending it.
+        head = struct.pack(">hhi", PRODUCE, 8, 0) + string("wire") + string(None) + struct.pack(">hi", -1, 30000)
+        frame = octets(head + array([string(topic) + array([struct.pack(">i", 0) + octets(records)])]))
 
-        with repeating(send, pause_s) as figures:
+        def send() -> None:
+            c.waiting.append(0)
+            c.send_bytes(frame)
+            assert c.receive_produced()[0] == 0
+
+        with repeating(s, send, pause_s) as figures:
             yield figures
 
 
@@ -239,14 +256,14 @@ def connection_bursts(s: Subject) -> contextlib.AbstractContextManager[Figures]:
         with contextlib.ExitStack() as stack:
             connect(s, s.scaled(1000), stack)
 
-    return repeating(burst, 1)
+    return repeating(s, burst, 1)
 
 
 @contextlib.contextmanager
 def compaction(s: Subject) -> Iterator[Figures]:
-    """The topic becomes compacted, and the measurement starts when the cleaner has begun."""
-    with s.topic(("segment.bytes", str(4 << 20))) as topic, Connection(s.port("broker-1")) as c:
-        s.bench(f"--topic {topic} --records {max(s.records(1024), 100000)} --keys 10000")
+    """A topic of 100 MB is compacted again and again, because 2,000 of its keys get new values each second."""
+    with s.topic(("segment.bytes", str(1 << 20)), ("min.cleanable.dirty.ratio", "0.01")) as topic, Connection(s.port("broker-1")) as c:
+        s.bench(f"--topic {topic} --records 100000 --keys 100000")
 
         def segments() -> set[str]:
             return s.files(f"{topic}-*/*.log*")
@@ -254,7 +271,8 @@ def compaction(s: Subject) -> Iterator[Figures]:
         before = segments()
         assert c.alter_configs(2, topic, [("cleanup.policy", "compact")]) == 0
         wait_for("the cleaner begins", lambda: segments() != before, 120)
-        yield {}
+        with repeating(s, lambda: s.bench(f"--topic {topic} --rate 2000 --seconds {s.seconds + 2} --warm-up 0 --keys 100000"), 0.01) as figures:
+            yield figures
 
 
 @contextlib.contextmanager
@@ -265,7 +283,7 @@ def snapshots(s: Subject) -> Iterator[Figures]:
             replicas = ",".join(f"{n}:{time.time_ns() % 1000}" for n in range(300))
             assert c.alter_configs(2, topic, [("leader.replication.throttled.replicas", replicas)]) == 0
 
-        with repeating(change, 0.02) as figures:
+        with repeating(s, change, 0.02) as figures:
             yield figures
 
 
@@ -279,12 +297,21 @@ def of_neighbour(disturbance: Disturbance) -> Disturbance:
     return run
 
 
+def touch_free_memory() -> None:
+    """A virtual machine may pay for the first use of memory. The kernel allocates first what was freed last."""
+    with mmap.mmap(-1, 512 << 20, flags=mmap.MAP_PRIVATE) as memory, contextlib.suppress(OSError):
+        memory.madvise(mmap.MADV_HUGEPAGE)
+        memory.madvise(MADV_POPULATE_WRITE)
+
+
 def beside(disturbance: Disturbance) -> Scenario:
     def run(s: Subject) -> Figures:
         s.kept_topic("steady")
         with disturbance(s) as more:
-            disturbed = steady(s)
-        return {"p99 beside it, ms": disturbed["p99, ms"], **more}
+            touch_free_memory()
+            with scenario_turns.measured(s.pids()) as turns:
+                disturbed = steady(s, 1000, 1)
+        return {"p99 beside it, ms": disturbed["p99, ms"], **turns, **more}
 
     return run
 
@@ -314,8 +341,8 @@ GROUPS: list[dict[str, Scenario]] = [
         "partitions-1": throughput("--partitions 1"),
     },
     {"partitions-100": many_partitions(100)},
-    {"partitions-1000": many_partitions(1000), **same_rates(1000)},
-    same_rates(6),
+    {"partitions-1000": many_partitions(1000)},
+    {**same_rates(6), **same_rates(1000)},
     {f"one-by-one-{rate}": functools.partial(beside_echo, rate=rate, warm_up_s=1) for rate in (1000, 10000)},
     {"after-burst": after_burst},
     {"transactions": throughput("--producers 10 --transaction-records 100", share=0.05)},
