@@ -7,6 +7,7 @@
 #include "common/check.h"
 #include "proto/node_config.h"
 #include "proto/rpc.h"
+#include "proto/topic_configs.h"
 #include "security/config/configure.h"
 
 #define QUEUED_MIN_BYTES (1024 * 1024)
@@ -137,6 +138,19 @@ static int fill_consumers(struct server_config *c, struct groups_options *g)
     return rc == 0 ? check_consumer_times(c) : rc;
 }
 
+/* As in Kafka, a file may also have a negative number, NaN or Infinity, which limit nothing. */
+static uint64_t cleaner_rate_of(struct server_config *c)
+{
+    static const char name[] = "log.cleaner.io.max.bytes.per.second";
+    const struct config_key *key = broker_config_find(slice_of_text(name));
+    const char *text = config_text(c, name);
+    char why[CONFIG_WHY_SIZE];
+    if (config_check(key, slice_of_text(text), why) == 0) return (uint64_t)config_number(key, text);
+
+    config_note(c, "%s sets no limit: its value is negative or not a decimal number", name);
+    return INT64_MAX;
+}
+
 static int fill_numbers(struct server_config *c, struct broker_options *o)
 {
     o->shard_count = config_u32_of(c, "num.shards");
@@ -152,6 +166,7 @@ static int fill_numbers(struct server_config *c, struct broker_options *o)
     o->producer_check_ms = config_u32_of(c, "producer.id.expiration.check.interval.ms");
     o->cleaner_enabled = config_flag(c, "log.cleaner.enable");
     o->cleaner_backoff_ms = (uint64_t)config_number_of(c, "log.cleaner.backoff.ms");
+    o->cleaner_bytes_per_s = cleaner_rate_of(c);
     o->metrics_topics_max = (uint32_t)config_number_of(c, "metrics.topics.max");
     o->metrics_groups_max = (uint32_t)config_number_of(c, "metrics.groups.max");
     o->scrub_bytes_per_s = (uint64_t)config_number_of(c, "log.scrub.bytes.per.second");

@@ -328,6 +328,7 @@ static bool is_quiet(const struct journal *j)
  * one. */
 static void advance(struct journal *j)
 {
+    if (j->is_clean_held) clean_maybe_interrupt(j);
     if (j->state == JOURNAL_FAILED) {
         /* A failed partition can still be deleted. */
         if (j->delete_wanted && !j->is_ending && j->work_count == 0) delete_begin(j);
@@ -761,6 +762,7 @@ void journal_set_failed(struct journal *j, const char *why)
     if (j->state == JOURNAL_STOPPED) return;
     (void)journal_fail(j, "%s", why);
     j->delete_wanted = j->stop_wanted = false;
+    journal_clean_interrupt(j);
 }
 
 void journal_delete(struct journal *j, bool retains_kept)

@@ -69,11 +69,11 @@ static void free_compaction(struct journal *j)
     j->cleaning = NULL;
 }
 
-/* Whether the segments are unchanged since the job was created. */
-static bool is_same(const struct journal *j, const struct work *w)
+/* Whether the journal is open, no change is pending, and the group's segments exist. */
+static bool may_continue(const struct journal *j)
 {
     const struct compaction *x = j->cleaning;
-    if (j->state != JOURNAL_OPEN || w->generation != j->generation) return false;
+    if (j->state != JOURNAL_OPEN) return false;
     if (j->changing.kind != CHANGE_NONE || j->change_wanted.kind != CHANGE_NONE) return false;
     if (x->group_count == 0) return true;
 
@@ -84,6 +84,26 @@ static bool is_same(const struct journal *j, const struct work *w)
         if (j->segments[at + i]->c.base != first[i].base) return false;
     }
     return true;
+}
+
+/* Whether the segments are unchanged since the job was created. */
+static bool is_same(const struct journal *j, const struct work *w)
+{
+    return w->generation == j->generation && may_continue(j);
+}
+
+static bool is_limited(const struct journal *j)
+{
+    return j->clean_budget != NULL && j->clean_budget->is_limited;
+}
+
+/* Submits the next job that maps or copies, or leaves that to journal_clean_resume(). */
+static void submit_or_hold(struct journal *j, enum clean_phase phase)
+{
+    CHECK(!j->is_clean_held);
+    CHECK(phase == (j->cleaning->group_count == 0 ? CLEAN_MAP : CLEAN_COPY));
+    j->is_clean_held = is_limited(j);
+    if (!j->is_clean_held) submit(j, phase);
 }
 
 /* Ends the pass. Groups that are already swapped in stay. */
@@ -165,8 +185,10 @@ static void install(struct journal *j)
 static unsigned submit_next(struct journal *j)
 {
     struct compaction *x = j->cleaning;
+    /* Otherwise retention would interrupt every pass that is slow enough. */
+    if (is_limited(j)) compact_skip_below(x, j->segments[0]->c.base);
     if (compact_next_group(x)) {
-        submit(j, CLEAN_COPY);
+        submit_or_hold(j, CLEAN_COPY);
         return 0;
     }
     if (x->map_end > j->cleaned) j->cleaned = x->map_end;
@@ -180,6 +202,7 @@ static unsigned clean_finish(struct journal *j, struct work *w)
     struct clean_work *c = (struct clean_work *)w;
     struct compaction *x = j->cleaning;
     CHECK(x == c->x);
+    if (x->is_limited) j->clean_budget->spent_bytes += x->read_bytes + x->written_bytes;
     if (c->phase == CLEAN_SWAP) j->is_swapping = false;
     if (c->phase == CLEAN_DROP) {
         free_compaction(j);
@@ -197,7 +220,7 @@ static unsigned clean_finish(struct journal *j, struct work *w)
     if (!is_same(j, w)) return abort_pass(j, "interrupted");
     if (w->job.rc < 0) return on_failed(j, c);
     if (!c->done) {
-        submit(j, c->phase);
+        submit_or_hold(j, c->phase);
         return 0;
     }
     if (c->phase == CLEAN_MAP || !x->has_changed) return submit_next(j);
@@ -212,9 +235,40 @@ static void submit(struct journal *j, enum clean_phase phase)
     struct clean_work *c = work_new(j, &kind, sizeof *c, clean_run);
     c->phase = phase;
     c->x = j->cleaning;
+    c->x->is_limited = is_limited(j);
+    c->x->read_bytes = c->x->written_bytes = 0;
     /* Files are renamed in the journal's own lane, because jobs in that lane open files by name. */
     if (phase != CLEAN_SWAP) c->w.job.lane = j->background_lane;
     work_submit(j, &c->w);
+}
+
+/* ---- A held pass ---- */
+
+bool journal_clean_is_held(const struct journal *j)
+{
+    return j->is_clean_held;
+}
+
+void journal_clean_interrupt(struct journal *j)
+{
+    if (!j->is_clean_held) return;
+
+    j->is_clean_held = false;
+    (void)abort_pass(j, "interrupted");
+}
+
+void clean_maybe_interrupt(struct journal *j)
+{
+    if (j->is_clean_held && !may_continue(j)) journal_clean_interrupt(j);
+}
+
+void journal_clean_resume(struct journal *j)
+{
+    clean_maybe_interrupt(j);
+    if (!j->is_clean_held) return;
+
+    j->is_clean_held = false;
+    submit(j, j->cleaning->group_count == 0 ? CLEAN_MAP : CLEAN_COPY);
 }
 
 /* ---- What can be compacted ---- */
@@ -313,6 +367,7 @@ bool journal_clean(struct journal *j, const struct journal_cleaning *how)
     env_random(j->env, secret, sizeof secret);
     keymap_open(&x->map, how->map_bytes, keys, secret);
     j->cleaning = x;
+    j->clean_budget = how->budget;
     j->clean_was_full = false;
     submit(j, CLEAN_MAP);
     return true;

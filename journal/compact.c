@@ -11,6 +11,7 @@
 #include "proto/txn_marker.h"
 
 #define CHUNK_BYTES (8u * 1024 * 1024) /* Bytes that one job reads. */
+#define LIMITED_BYTES (1024u * 1024)   /* The same if the rate is limited: one read of a scan. */
 #define WRITE_BYTES (1024u * 1024)
 #define DECOMPRESSED_MAX ((size_t)256 * 1024 * 1024)
 
@@ -22,15 +23,14 @@ struct chunk {
     struct file *file;
     struct scan s;
     uint64_t begin;
-    int64_t before; /* Minimum base offset of the previous batch. */
 };
 
 static int chunk_open(struct chunk *t, struct compaction *x, struct fs *fs)
 {
     const struct compact_source *source = &x->sources[x->source];
     struct path path = files_segment(x->dir, source->base, ".log");
-    if (x->at == 0) x->offset_min = source->base;
-    *t = (struct chunk){.fs = fs, .begin = x->at, .before = x->offset_min};
+    if (x->at == 0) x->offset_min = x->before = source->base;
+    *t = (struct chunk){.fs = fs, .begin = x->at};
     int rc = fs->ops->open(fs, path.text, FS_READ, &t->file);
     if (rc < 0) return rc;
     struct scan_source from = {.fs = fs, .file = t->file};
@@ -54,21 +54,25 @@ static int chunk_next(struct chunk *t, struct compaction *x)
     int rc = scan_next(&t->s);
     /* The checksum does not cover offsets: the previous batch's may be the corrupt one. */
     bool is_early = rc == 0 && x->offset_min < end;
-    if (is_early || t->s.fault == BATCH_BAD_DELTA) return note_corruption(x, t->before, t->before);
+    if (is_early || t->s.fault == BATCH_BAD_DELTA) return note_corruption(x, x->before, x->before);
     if (rc == -ERR_CORRUPT || t->s.offset_min > end)
         return note_corruption(x, x->offset_min, x->offset_min);
     if (rc == 1 && kafka_batch_check_crc(t->s.batch) != BATCH_OK)
         return note_corruption(x, x->offset_min, INT64_MAX);
     if (rc < 0) return rc;
-    t->before = x->offset_min;
+    x->read_bytes += t->s.at - x->at;
+    x->before = x->offset_min;
     x->at = t->s.at;
     x->offset_min = t->s.offset_min;
     return rc;
 }
 
-static bool chunk_is_complete(const struct chunk *t)
+static bool chunk_is_complete(const struct chunk *t, const struct compaction *x)
 {
-    return t->s.at - t->begin >= CHUNK_BYTES;
+    uint64_t size = t->s.at - t->begin;
+    if (!x->is_limited) return size >= CHUNK_BYTES;
+    /* Stops before the next segment, or a similar batch, would need another read. */
+    return t->s.at == t->s.end || size + t->s.batch_bytes > LIMITED_BYTES;
 }
 
 static void chunk_close(struct chunk *t)
@@ -143,7 +147,7 @@ static int map_source(struct compaction *x, struct fs *fs, bool *is_full, bool *
             break;
         }
         if (end > x->map_end) x->map_end = end;
-        *must_yield = chunk_is_complete(&t);
+        *must_yield = chunk_is_complete(&t, x);
     }
     chunk_close(&t);
     return rc < 0 ? rc : 0;
@@ -179,6 +183,13 @@ static bool has_next_group(const struct compaction *x)
 {
     uint32_t first = x->group_first + x->group_count;
     return first < x->source_count && x->sources[first].base < x->map_end;
+}
+
+void compact_skip_below(struct compaction *x, int64_t base)
+{
+    x->group_first += x->group_count;
+    x->group_count = 0;
+    while (has_next_group(x) && x->sources[x->group_first].base < base) x->group_first++;
 }
 
 bool compact_next_group(struct compaction *x)
@@ -404,6 +415,7 @@ static int write_out(struct compaction *x, struct fs *fs, bool sync)
     /* Otherwise the sync would queue a whole segment before all other writes on this disk. */
     if (rc == 0 && !sync) rc = fs->ops->write_out(fs, file, at, part.iov_len);
     fs->ops->close(fs, file);
+    x->written_bytes += x->out.size;
     writer_reset(&x->out);
     return rc;
 }
@@ -411,6 +423,7 @@ static int write_out(struct compaction *x, struct fs *fs, bool sync)
 static int store_index(struct compaction *x, struct fs *fs, size_t i, const struct index *index)
 {
     struct path path = named(x->dir, x->c.base, i, ".cleaned");
+    x->written_bytes += index->size;
     return files_store(fs, &path, index->bytes, index->size, !CANARY(swap_unsynced));
 }
 
@@ -444,7 +457,7 @@ static int copy_source(struct compaction *x, struct fs *fs, bool *must_yield)
             rc = check_free_space(x, fs);
             if (rc == 0) rc = write_out(x, fs, false);
         }
-        *must_yield = chunk_is_complete(&t);
+        *must_yield = chunk_is_complete(&t, x);
     }
     chunk_close(&t);
     return rc < 0 ? rc : 0;

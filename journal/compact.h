@@ -70,6 +70,12 @@ struct compaction {
     uint32_t source;
     uint64_t at;
     int64_t offset_min;
+    int64_t before; /* Minimum base offset of the previous batch. */
+
+    /* Of the current job. clean.c sets them before it starts. */
+    bool is_limited; /* Its rate is limited, so it reads less. */
+    uint64_t read_bytes;
+    uint64_t written_bytes;
 
     /* Set after -ERR_CORRUPT, for journal_note_corruption(). */
     int64_t corruption;
@@ -97,6 +103,9 @@ struct compaction {
 /* Selects the source segments of the next group. Returns false if there is none. Runs on the
  * journal's shard. */
 bool compact_next_group(struct compaction *x);
+
+/* Before compact_next_group(): leaves out the source segments below `base`. */
+void compact_skip_below(struct compaction *x, int64_t base);
 
 /* Each returns 0 or -ERR_X. *done is false if another job must continue. */
 MUST_USE int compact_map(struct compaction *x, struct fs *fs, bool *done);

@@ -302,6 +302,13 @@ void journal_purge_deleted(struct journal *j);
 
 /* ---- Compaction (compact.h): retains the newest record of each key. ---- */
 
+/* Lets the owner limit the I/O of compaction. It may change is_limited during a pass. */
+struct clean_budget {
+    /* Jobs are small, and the pass is held before each one that reads, except for its first. */
+    bool is_limited;
+    uint64_t spent_bytes; /* Read and written by such jobs. The owner resets it. */
+};
+
 struct journal_cleaning {
     int64_t wall_ms;
     int64_t delete_retention_ms; /* delete.retention.ms */
@@ -313,7 +320,8 @@ struct journal_cleaning {
     uint64_t map_bytes;   /* Memory for the key map. More keys need more passes. */
     /* Tombstones of any age are retained, because a reader is in the middle of the log. */
     bool keeps_tombstones;
-    uint64_t floor_bytes; /* Disk space that must stay free; 0: no check. */
+    uint64_t floor_bytes;        /* Disk space that must stay free; 0: no check. */
+    struct clean_budget *budget; /* Must outlive the pass. NULL: no limit. */
 };
 
 /* The amount of compacted and not yet compacted data. */
@@ -337,6 +345,13 @@ void journal_sync_sealed(struct journal *j);
  * there is nothing to do, or if compaction is not possible now. */
 bool journal_clean(struct journal *j, const struct journal_cleaning *how);
 bool journal_is_cleaning(const struct journal *j);
+
+/* A held pass has no job. It waits until the owner resumes or interrupts it; both calls do nothing
+ * if no pass is held. A stop, a deletion, a failure or a change of its segments interrupts it, too.
+ * JOURNAL_EVENT_CLEANED follows an interruption only if journal_is_cleaning() is still true. */
+bool journal_clean_is_held(const struct journal *j);
+void journal_clean_resume(struct journal *j);
+void journal_clean_interrupt(struct journal *j);
 
 /* Everything below this offset is compacted. */
 int64_t journal_cleaned(const struct journal *j);

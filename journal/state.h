@@ -229,8 +229,10 @@ struct journal {
     uint32_t generation; /* Incremented by each truncation and reset. */
     uint32_t layout;     /* Incremented when compaction replaces segments. */
 
-    struct compaction *cleaning; /* NULL: no compaction is running. */
-    int64_t cleaned;             /* Everything below this offset is compacted. */
+    struct compaction *cleaning;       /* NULL: no compaction is running. */
+    int64_t cleaned;                   /* Everything below this offset is compacted. */
+    struct clean_budget *clean_budget; /* Of the running compaction; NULL: no limit. */
+    bool is_clean_held;                /* journal_clean_is_held(). */
     bool is_swapping;
     int fail_rc;         /* journal_fail_rc(). */
     bool dropped_valid;  /* journal_dropped_valid(). */
@@ -379,6 +381,8 @@ void purge_begin(struct journal *j);
 void purge_reschedule(struct journal *j);
 /* Removes renamed files immediately. Takes ownership of `bases`. */
 void purge_now(struct journal *j, int64_t *bases, uint32_t count);
+/* Interrupts a held compaction pass that cannot continue. */
+void clean_maybe_interrupt(struct journal *j);
 void stop_begin(struct journal *j);
 void delete_begin(struct journal *j);
 /* Advances cached_from past old batches. Called before each write and read. */

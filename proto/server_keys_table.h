@@ -292,8 +292,9 @@ X("log.cleaner.enable", FLAG, SUPPORTED, BROKER, "true", 0, 0,
   "topics with cleanup.policy=compact are compacted")
 X("log.cleaner.io.buffer.load.factor", RATIO, NO_EFFECT, BOTH, NULL, 0, 0, KAFKA_INTERNAL)
 X("log.cleaner.io.buffer.size", NUMBER, NO_EFFECT, BOTH, NULL, 0, INT32_MAX, KAFKA_INTERNAL)
-X("log.cleaner.io.max.bytes.per.second", RATIO, NO_EFFECT, BOTH, NULL, 0, 0,
-  "compaction runs in small steps at low priority")
+X("log.cleaner.io.max.bytes.per.second", RATIO, SUPPORTED, BROKER, "1.7976931348623157E308", 0, 0,
+  "average bytes per second that compaction reads and writes, divided among the shards; 0 pauses "
+  "compaction; default: no limit")
 X("log.cleaner.max.compaction.lag.ms", TEXT, SEED, BOTH, NULL, 0, 0, NULL)
 X("log.cleaner.min.cleanable.ratio", TEXT, SEED, BOTH, NULL, 0, 0, NULL)
 X("log.cleaner.min.compaction.lag.ms", TEXT, SEED, BOTH, NULL, 0, 0, NULL)

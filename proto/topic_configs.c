@@ -146,7 +146,7 @@ static const struct config_key broker_keys[] = {
     {"log.cleaner.io.buffer.size", CONFIG_INT, "524288", 0, INT32_MAX, NULL, NULL, 1, false,
      IN_STEPS},
     {"log.cleaner.io.max.bytes.per.second", CONFIG_DOUBLE, "1.7976931348623157E308", 0, INT64_MAX,
-     NULL, NULL, 1, false, IN_STEPS},
+     NULL, NULL, 1, true, "average bytes per second that compaction reads and writes"},
     {"log.cleaner.threads", CONFIG_INT, "1", 1, INT32_MAX, NULL, NULL, 1, false,
      "it has no effect; each shard compacts one partition at a time"},
     {"max.connection.creation.rate", CONFIG_INT, "2147483647", 1, INT32_MAX, NULL, NULL, 1, true,
@@ -385,6 +385,22 @@ bool config_ratio(struct slice text, uint32_t *basis_points)
     return true;
 }
 
+/* Rounds up, so that only zero gives 0. */
+static int64_t decimal_ceiling(struct decimal d)
+{
+    if (d.digits == 0) return 0;
+
+    for (; d.power > 0; d.power--) {
+        if (d.digits > INT64_MAX / 10) return INT64_MAX;
+        d.digits *= 10;
+    }
+    for (; d.power < 0 && d.digits > 0; d.power++) {
+        d.is_truncated = d.is_truncated || d.digits % 10 != 0;
+        d.digits /= 10;
+    }
+    return (int64_t)d.digits + d.is_truncated;
+}
+
 static bool value_fits(const struct config_key *key, struct slice value)
 {
     int64_t number;
@@ -471,6 +487,12 @@ int config_check_lags(int64_t min_ms, int64_t max_ms, char why[CONFIG_WHY_SIZE])
 int64_t config_number(const struct config_key *key, const char *text)
 {
     if (key->type == CONFIG_BOOLEAN) return strcmp(text, "true") == 0;
+    if (key->type == CONFIG_DOUBLE) {
+        struct decimal d;
+        CHECK(key->max > 1);
+        CHECK(decimal_of(slice_of_text(text), &d));
+        return decimal_ceiling(d);
+    }
     CHECK(key->type == CONFIG_INT || key->type == CONFIG_LONG);
 
     int64_t number = 0;

@@ -143,7 +143,8 @@ int64_t broker_config_or(const struct meta_image *image, int32_t broker, const c
  * the replica. */
 bool throttled_replicas_have(const char *list, int32_t partition, int32_t broker);
 
-/* Returns the number in a value that config_check() has accepted. */
+/* Returns the number in a value that config_check() has accepted. A double must not be a ratio; it
+ * is rounded up, to at most INT64_MAX. */
 int64_t config_number(const struct config_key *key, const char *text);
 
 /* Returns the number of in-sync replicas that the partition needs to commit records (DESIGN 6.6):

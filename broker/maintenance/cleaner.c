@@ -2,6 +2,7 @@
 
 #include "broker/partition/space.h"
 #include "broker/partition/stable.h"
+#include "broker/partition/throttle.h"
 #include "proto/topic_configs.h"
 
 /* Returns the dynamic configuration, or the value from the start of the broker. */
@@ -68,6 +69,7 @@ static bool begin(struct shard *s)
     struct journal_cleaning how = cleaning_of(s, best);
     how.map_bytes = setting(s, "log.cleaner.dedupe.buffer.size", s->options->cleaner_map_bytes) /
                     s->options->shard_count;
+    how.budget = &s->clean_budget;
     if (!journal_clean(best->journal, &how)) return false;
     s->cleaning = best;
     s->cleaning_from = journal_cleaned(best->journal);
@@ -103,12 +105,25 @@ static bool end(struct shard *s)
     return has_progress;
 }
 
+/* Counts the bytes of finished jobs. Returns the time from which the next job may start. */
+static uint64_t spend(struct shard *s, uint64_t now_ms)
+{
+    throttle_spend(&s->clean_throttle, s->clean_budget.spent_bytes, now_ms);
+    s->clean_budget.spent_bytes = 0;
+    return throttle_opens_ms(&s->clean_throttle, now_ms);
+}
+
 uint64_t cleaner_turn(struct shard *s)
 {
     uint64_t now_ms = env_now_ms(s->env);
     if (!s->options->cleaner_enabled || s->host.is_stopping) return ENV_NEVER;
+    uint64_t opens_ms = spend(s, now_ms);
     if (s->cleaning != NULL) {
-        if (journal_is_cleaning(s->cleaning->journal)) return ENV_NEVER; /* A job is running. */
+        struct journal *j = s->cleaning->journal;
+        if (!s->cleaning->config.is_compacted) journal_clean_interrupt(j);
+        if (opens_ms <= now_ms) journal_clean_resume(j);
+        if (journal_clean_is_held(j)) return opens_ms;
+        if (journal_is_cleaning(j)) return ENV_NEVER; /* A job is running. */
         /* After a pass without progress, wait before the next one. */
         s->next_clean_ms = end(s) ? now_ms : backoff_until_ms(s, now_ms);
     }
@@ -116,14 +131,30 @@ uint64_t cleaner_turn(struct shard *s)
     if (s->host.clean_is_due) s->next_clean_ms = now_ms;
     s->host.clean_is_due = false;
     if (s->next_clean_ms <= now_ms) {
+        if (opens_ms > now_ms) return opens_ms;
         s->next_clean_ms = backoff_until_ms(s, now_ms);
         if (begin(s)) return ENV_NEVER;
     }
     return s->next_clean_ms;
 }
 
+static void set_rate(struct shard *s)
+{
+    uint64_t rate =
+        setting(s, "log.cleaner.io.max.bytes.per.second", s->options->cleaner_bytes_per_s);
+    bool was_paused = s->clean_budget.is_limited && s->clean_throttle.rate == 0;
+    if (rate == 0 && !was_paused && s->number == 1)
+        env_log(s->env, LOG_WARN,
+                "compaction is paused, because log.cleaner.io.max.bytes.per.second is 0");
+
+    uint32_t count = s->options->shard_count;
+    throttle_set(&s->clean_throttle, (rate + count - 1) / count, env_now_ms(s->env));
+    s->clean_budget.is_limited = s->clean_throttle.rate != THROTTLE_NONE;
+}
+
 void cleaner_on_image(struct shard *s)
 {
+    set_rate(s);
     uint64_t latest = backoff_until_ms(s, env_now_ms(s->env));
     if (s->next_clean_ms > latest) s->next_clean_ms = latest;
 }

@@ -11,16 +11,20 @@
  *
  * Compaction leaves free space for producers (space_compaction_floor()). A partition for which
  * there is too little space is skipped until there is more, or until it has much more dirty data.
+ *
+ * Each shard has an equal part of log.cleaner.io.max.bytes.per.second. The bytes of a job are
+ * counted when it ends. The next job, of the same pass or of another, waits until the rate has
+ * covered them.
  */
 #ifndef BROKER_MAINTENANCE_CLEANER_H
 #define BROKER_MAINTENANCE_CLEANER_H
 
 #include "broker/state/state.h"
 
-/* Starts and ends compaction passes. Returns the time of the next call. */
+/* Starts, resumes and ends compaction passes. Returns the time of the next call. */
 uint64_t cleaner_turn(struct shard *s);
 
-/* The metadata have changed, and with them possibly log.cleaner.backoff.ms. */
+/* The metadata have changed, and with them possibly the log.cleaner.* values. */
 void cleaner_on_image(struct shard *s);
 
 /* The partition is about to be freed. */

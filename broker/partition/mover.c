@@ -541,6 +541,8 @@ void mover_turn(struct partition *p)
     if (m == NULL || m->is_cancelled || m->job != NULL || p->state != PARTITION_READY) return;
     if (m->phase != MOVE_COPYING && m->phase != MOVE_HOLDING) return;
     struct journal *copy = m->journal;
+    /* A move does not wait for the rate limit of compaction, here and before the swap. */
+    if (m->awaits_cleaning) journal_clean_interrupt(p->journal);
     if (m->awaits_cleaning && journal_is_cleaning(p->journal)) return;
     m->awaits_cleaning = false;
     if (journal_written(copy) < journal_assigned(copy)) return;
@@ -564,6 +566,7 @@ void mover_turn(struct partition *p)
         return;
     }
     if (!p->mover.is_swapping) {
+        journal_clean_interrupt(p->journal);
         if (!may_hold(p)) return;
         p->mover.is_swapping = true;
         m->phase = MOVE_HOLDING;

@@ -197,6 +197,8 @@ struct shard {
     struct partition *cleaning; /* The partition that is being compacted (cleaner.h). */
     int64_t cleaning_from;
     uint64_t next_clean_ms;
+    struct throttle clean_throttle; /* This shard's part of log.cleaner.io.max.bytes.per.second. */
+    struct clean_budget clean_budget;
     struct partition *scrubbing; /* The partition that is read next (scrubber.h); NULL: none. */
     uint64_t next_scrub_ms;
     uint64_t scrub_pass_ms; /* When the next pass may begin. */

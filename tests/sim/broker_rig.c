@@ -364,7 +364,7 @@ static bool is_connected(void *arg)
     return ((const struct rig *)arg)->client.is_connected;
 }
 
-static void open_nodes(struct rig *r, uint32_t shard_count, uint64_t seed)
+static void open_nodes(struct rig *r, uint32_t shard_count, uint32_t dir_count, uint64_t seed)
 {
     TAILQ_INIT(&r->posts);
     struct sim_options options = sim_options_default(seed);
@@ -378,15 +378,17 @@ static void open_nodes(struct rig *r, uint32_t shard_count, uint64_t seed)
     (void)snprintf(o->listeners[0].host, sizeof o->listeners[0].host, "broker");
     o->listeners[0].port = PORT;
     (void)snprintf(o->replication_listener, sizeof o->replication_listener, "INTERNAL");
-    o->log_dir_count = 1;
+    o->log_dir_count = dir_count;
     (void)snprintf(o->log_dirs[0], sizeof o->log_dirs[0], "/log");
+    if (dir_count > 1) (void)snprintf(o->log_dirs[1], sizeof o->log_dirs[1], "/log2");
     r->dirs = log_dirs_open(o);
     r->topic_id.bytes[15] = 1;
     r->arena = (struct arena){.base = malloc(ARENA_BYTES), .size = ARENA_BYTES};
     r->out = writer_with(OUT_MAX_BYTES);
     r->broker = sim_node_add(r->sim, "broker", "broker");
     r->client_node = sim_node_add(r->sim, "client", "client");
-    cr_assert_eq(sim_node_fs(r->broker)->ops->mkdir(sim_node_fs(r->broker), "/log"), 0);
+    struct fs *fs = sim_node_fs(r->broker);
+    for (uint32_t i = 0; i < dir_count; i++) cr_assert_eq(fs->ops->mkdir(fs, o->log_dirs[i]), 0);
     sim_node_start(r->broker, shard_count + 1, open_broker, r);
 }
 
@@ -405,7 +407,15 @@ static void connect_client(struct rig *r)
 void rig_open(struct rig *r, uint32_t shard_count, uint64_t seed)
 {
     *r = (struct rig){.producer_id = -1};
-    open_nodes(r, shard_count, seed);
+    open_nodes(r, shard_count, 1, seed);
+    await_service(r);
+    connect_client(r);
+}
+
+void rig_open_with_two_dirs(struct rig *r, uint32_t shard_count, uint64_t seed)
+{
+    *r = (struct rig){.producer_id = -1};
+    open_nodes(r, shard_count, 2, seed);
     await_service(r);
     connect_client(r);
 }
@@ -413,7 +423,7 @@ void rig_open(struct rig *r, uint32_t shard_count, uint64_t seed)
 void rig_open_without_metadata(struct rig *r, uint32_t shard_count, uint64_t seed)
 {
     *r = (struct rig){.producer_id = -1, .awaits_metadata = true};
-    open_nodes(r, shard_count, seed);
+    open_nodes(r, shard_count, 1, seed);
     rig_run_ms(r, SESSION_EACH_MS); /* The broker listens once it has a session. */
     connect_client(r);
 }

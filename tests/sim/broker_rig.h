@@ -72,6 +72,9 @@ struct rig {
 /* Runs the world until the broker is ready and the client is connected. */
 void rig_open(struct rig *r, uint32_t shard_count, uint64_t seed);
 
+/* Like rig_open(), with a second log directory, /log2. */
+void rig_open_with_two_dirs(struct rig *r, uint32_t shard_count, uint64_t seed);
+
 /* Like rig_open(), but the broker has no metadata until rig_send_metadata(). */
 void rig_open_without_metadata(struct rig *r, uint32_t shard_count, uint64_t seed);
 void rig_send_metadata(struct rig *r);

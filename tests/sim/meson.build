@@ -26,7 +26,7 @@ sim_sources = files('admin.c', 'admin_moves.c', 'admin_quorum.c', 'canaries.c', 
 no_fill = {'MALLOC_PERTURB_': '0'}
 
 # One broker of several shards, with a link that the test plays.
-foreach name : ['answers', 'checkpoint', 'idle', 'isolation', 'positions', 'pressure', 'producers', 'sequences', 'shards', 'txn_offsets']
+foreach name : ['answers', 'checkpoint', 'cleaner', 'idle', 'isolation', 'positions', 'pressure', 'producers', 'sequences', 'shards', 'txn_offsets']
   test('broker_' + name, executable('test_broker_' + name, 'test_broker_@0@.c'.format(name),
     'broker_rig.c', include_directories: root, c_args: unit_args, dependencies: criterion,
     link_with: [sim_world, broker, replica, journal, meta, proto, common]), env: no_fill, timeout: 120)

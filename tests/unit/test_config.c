@@ -646,6 +646,44 @@ Test(config, the_keys_of_producer_expiry_reach_the_broker)
     cr_expect_eq(broker.producer_expiry_ms, 5678);
 }
 
+Test(config, the_rate_of_the_cleaner_is_a_double_that_is_rounded_up)
+{
+    static const struct {
+        const char *text;
+        uint64_t rate;
+        bool is_noted;
+    } rows[] = {
+        {"1048576", 1048576, false},
+        {"1.048576E6", 1048576, false},
+        {"+5e7", 50000000, false},
+        {"100.00", 100, false},
+        {"100.000000000000000000001", 101, false},
+        {"0", 0, false},
+        {"0.0e400", 0, false},
+        {"0.5", 1, false},
+        {"1e-2000000000", 1, false},
+        {"9223372036854775808000", INT64_MAX, false},
+        {"1e308", INT64_MAX, false},
+        {"1e2000000000", INT64_MAX, false},
+        {"1.7976931348623157E308", INT64_MAX, false},
+        {"-1", INT64_MAX, true},
+        {"NaN", INT64_MAX, true},
+        {"Infinity", INT64_MAX, true},
+    };
+    cr_assert_eq(load_broker(""), 0, "%s", c.error);
+    cr_expect_eq(broker.cleaner_bytes_per_s, INT64_MAX);
+    uint32_t note_count = c.notes.count;
+    for (size_t i = 0; i < COUNT(rows); i++) {
+        char line[100];
+        snprintf(line, sizeof line, "log.cleaner.io.max.bytes.per.second=%s", rows[i].text);
+        cr_assert_eq(load_controller(line), 0, "%s", c.error);
+        cr_assert_eq(load_broker(line), 0, "%s", c.error);
+        cr_expect_eq(broker.cleaner_bytes_per_s, rows[i].rate, "%s", line);
+        cr_expect_eq(c.notes.count, note_count + rows[i].is_noted, "%s", line);
+    }
+    expect_refusal(load_broker("log.cleaner.io.max.bytes.per.second=fast"), "a word", "decimal");
+}
+
 static bool has_seed(const char *seed)
 {
     for (uint32_t i = 0; i < controller.node.seed_count; i++) {

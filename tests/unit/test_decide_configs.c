@@ -24,6 +24,7 @@ struct config_case {
 };
 
 #define LEADER_RATE "leader.replication.throttled.rate"
+#define CLEANER_RATE "log.cleaner.io.max.bytes.per.second"
 #define DIRECTORIES_RATE "replica.alter.log.dirs.io.max.bytes.per.second"
 #define LEADERS "leader.replication.throttled.replicas"
 #define FOLLOWERS "follower.replication.throttled.replicas"
@@ -59,6 +60,10 @@ static const struct config_case CASES[] = {
     {4, "one",  CONFIG_OP_SET,    LEADER_RATE, "5",  KAFKA_INVALID_REQUEST},
     {4, "1",    CONFIG_OP_SET,    LEADER_RATE, "-1", KAFKA_INVALID_REQUEST},
     {4, "1",    CONFIG_OP_SET,    DIRECTORIES_RATE, "5", KAFKA_NONE},
+    {4, "1",    CONFIG_OP_SET,    CLEANER_RATE, "0.5",   KAFKA_NONE},
+    {4, "",     CONFIG_OP_SET,    CLEANER_RATE, "1e308", KAFKA_NONE},
+    {4, "1",    CONFIG_OP_SET,    CLEANER_RATE, "NaN",   KAFKA_INVALID_REQUEST},
+    {4, "1",    CONFIG_OP_SET,    CLEANER_RATE, "-1",    KAFKA_INVALID_REQUEST},
     {2, "t",    CONFIG_OP_SET,    LEADERS, "0:1,1:2", KAFKA_NONE},
     {2, "t",    CONFIG_OP_SET,    FOLLOWERS, "*",  KAFKA_NONE},
     {2, "t",    CONFIG_OP_SET,    FOLLOWERS, "",   KAFKA_NONE},

@@ -514,6 +514,34 @@ Test(journal_scrub, compaction_reports_a_corrupt_offset)
     compaction_finds(offset);
 }
 
+Test(journal_scrub, compaction_reports_a_corrupt_offset_that_the_previous_job_has_read)
+{
+    r->options.segment_bytes = 8 << 20;
+    rig_open(r);
+    rig_fill(r, 1, 1, 200000);
+    int64_t offset = journal_assigned(r->j);
+    size_t at = journal_size_bytes(r->j);
+    rig_fill(r, 3, 1, 200000);
+    journal_roll(r->j);
+    rig_run_all(r);
+    journal_sync(r->j);
+    rig_run_all(r);
+    flip_mask(0, at + 7, (uint8_t)(~offset & (offset + 1)));
+
+    struct clean_budget budget = {.is_limited = true};
+    struct journal_cleaning limited = how;
+    limited.budget = &budget;
+    cr_assert(journal_clean(r->j, &limited));
+    for (uint64_t jobs = 1; jobs <= 2; jobs++) {
+        rig_run_all(r);
+        cr_assert_eq(budget.spent_bytes, jobs * at, "each job reads one batch");
+        journal_clean_resume(r->j);
+    }
+    rig_run_all(r);
+    cr_assert_not_null(journal_corruption(r->j));
+    cr_expect_eq(journal_corruption(r->j)->offset, offset);
+}
+
 Test(journal_scrub, compaction_reports_an_offset_that_belongs_to_the_next_segment)
 {
     fill();
