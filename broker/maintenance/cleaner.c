@@ -118,6 +118,9 @@ uint64_t cleaner_turn(struct shard *s)
     uint64_t now_ms = env_now_ms(s->env);
     if (!s->options->cleaner_enabled || s->host.is_stopping) return ENV_NEVER;
     uint64_t opens_ms = spend(s, now_ms);
+    /* A failed journal ignores the results of its jobs, so its pass would never end. */
+    if (s->cleaning != NULL && journal_state_of(s->cleaning->journal) == JOURNAL_FAILED)
+        s->cleaning = NULL;
     if (s->cleaning != NULL) {
         struct journal *j = s->cleaning->journal;
         if (!s->cleaning->config.is_compacted) journal_clean_interrupt(j);

@@ -436,3 +436,17 @@ Test(broker_cleaner, a_failed_disk_ends_a_held_pass)
     cr_expect(is_compacted(other));
     rig_close(&r);
 }
+
+Test(broker_cleaner, a_disk_that_fails_during_a_job_does_not_end_compaction_on_other_disks)
+{
+    struct rig r;
+    open_broker(&r, 1, "100000000");
+    struct partition *p = fill(&r, 0, 6), *other = fill_other_dir(&r);
+    hold(&r, p);
+    sim_disk_break(r.broker, r.options.log_dirs[p->dir]);
+    set_rate(&r, "", NULL);
+    rig_run_ms(&r, SOON_MS);
+    cr_assert_eq(p->state, PARTITION_FAILED);
+    cr_expect(is_compacted(other));
+    rig_close(&r);
+}
