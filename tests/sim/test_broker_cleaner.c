@@ -252,6 +252,23 @@ static bool has_read(void *arg)
     return io_bytes > 0;
 }
 
+Test(broker_cleaner, the_shard_wakes_up_when_the_next_job_is_due)
+{
+    struct rig r;
+    open_broker(&r, 1, "100000000");
+    (void)fill(&r, 0, 6);
+    set_rate(&r, "", "30e6");
+    set_policy(&r, "compact");
+    cr_assert(sim_run_while_not(r.sim, has_read, NULL, sim_now_us(r.sim) + 1000000));
+    for (uint32_t job = 0; job < 4; job++) {
+        uint64_t began_us = sim_now_us(r.sim);
+        io_bytes = 0;
+        cr_assert(sim_run_while_not(r.sim, has_read, NULL, began_us + 1000000));
+        cr_expect_leq(sim_now_us(r.sim) - began_us, 37000, "a job reads 34 ms of the rate");
+    }
+    rig_close(&r);
+}
+
 Test(broker_cleaner, a_limit_applies_to_a_pass_that_began_without_one)
 {
     struct rig r;
@@ -429,6 +446,7 @@ Test(broker_cleaner, a_failed_disk_ends_a_held_pass)
     host_fail_dir(p->host, p->dir, "a test");
     rig_run_ms(&r, SOON_MS);
     cr_assert_eq(p->state, PARTITION_FAILED);
+    cr_expect_not(journal_is_cleaning(p->journal), "its memory is freed");
     cr_expect_null(r.shards[0]->cleaning);
     cr_expect_not(is_compacted(other));
     set_rate(&r, "", NULL);
