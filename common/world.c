@@ -1,6 +1,7 @@
 #include "common/world.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -25,6 +26,7 @@
 #define WEB_INBOUND_BYTES_MAX (64ull * 1024 * 1024)
 #define HANDSHAKE_MAX 4096
 #define TLS_POLL_MS 1000
+#define RESERVED_DESCRIPTORS 65536u           /* The kernel needs 8 bytes for each. */
 #define DIRTY_BYTES_MAX (256ll * 1024 * 1024) /* If the kernel's limit is unknown. */
 
 /* ---- The operations of struct env. ---- */
@@ -456,6 +458,16 @@ uint32_t world_descriptors_max(void)
     return limit.rlim_cur > UINT32_MAX ? UINT32_MAX : (uint32_t)limit.rlim_cur;
 }
 
+/* When the table of descriptors grows in a process with threads, Linux makes the caller wait for an
+ * RCU grace period, about 10 ms (expand_fdtable()). So it grows now. It never shrinks. */
+static void reserve_descriptors(void)
+{
+    uint32_t count = world_descriptors_max();
+    if (count > RESERVED_DESCRIPTORS) count = RESERVED_DESCRIPTORS;
+    int last = fcntl(STDERR_FILENO, F_DUPFD_CLOEXEC, (int)count - 1);
+    if (last >= 0) (void)close(last);
+}
+
 static void open_shard(struct world *w, uint32_t actor, const struct world_options *options)
 {
     struct shard *s = &w->shards[actor];
@@ -501,7 +513,7 @@ struct world *world_open(const struct world_options *options)
 
     struct sigaction ignore = {.sa_handler = SIG_IGN};
     CHECK(sigaction(SIGPIPE, &ignore, NULL) == 0);
-    raise_descriptor_limit();
+    reserve_descriptors();
     struct world *w = calloc(1, sizeof *w);
     CHECK(w != NULL);
     (void)snprintf(w->log_prefix, sizeof w->log_prefix, "%s",

@@ -141,10 +141,8 @@ Test(world, a_dial_reports_how_it_ended)
         const char *host;
         enum env_reason reason;
     } cases[] = {
-        {"127.0.0.1", ENV_REASON_REFUSED},
-        {"localhost", ENV_REASON_REFUSED},
-        {"Broker-1.LocalHost", ENV_REASON_REFUSED},
-        {"notlocalhost", ENV_REASON_NAME},
+        {"127.0.0.1", ENV_REASON_REFUSED},          {"localhost", ENV_REASON_REFUSED},
+        {"Broker-1.LocalHost", ENV_REASON_REFUSED}, {"notlocalhost", ENV_REASON_NAME},
         {"no-such-host.invalid", ENV_REASON_NAME},
     };
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
@@ -656,4 +654,21 @@ Test(world, a_halt_ends_the_process_and_reports_why)
     cr_assert_eq(text[10], 'T');
     cr_assert_eq(text[23], 'Z');
     cr_assert_str_eq(strchr(line, '\n') + 1, "FATAL: the disk is gone\n");
+}
+
+/* Linux makes a thread wait for milliseconds when the table of a process with threads grows. */
+Test(world, the_table_of_descriptors_has_space_for_a_burst_of_connections)
+{
+    struct world *w = world_open(&(struct world_options){.actor_count = 1});
+    FILE *status = fopen("/proc/self/status", "re");
+    cr_assert_not_null(status);
+    char line[256];
+    long size = 0;
+    while (fgets(line, sizeof line, status) != NULL) {
+        if (strncmp(line, "FDSize:", 7) == 0) size = strtol(line + 7, NULL, 10);
+    }
+    (void)fclose(status);
+    uint32_t limit = world_descriptors_max();
+    cr_expect_geq(size, limit < 20000 ? limit : 20000);
+    world_close(w);
 }
