@@ -13,6 +13,8 @@
 #define ASAN_UNPOISON_MEMORY_REGION(memory, size) ((void)(memory), (void)(size))
 #endif
 
+#define FREED_AT_ONCE_BYTES (1024u * 1024) /* The kernel takes 0.1 ms to unmap them. */
+
 static _Thread_local struct buf_cache *selected;
 
 void buf_cache_select(struct buf_cache *cache)
@@ -35,7 +37,11 @@ static void *remove_block(struct buf_cache *c, uint32_t i)
 uint64_t buf_cache_expire(struct buf_cache *c, uint64_t now_ms)
 {
     if (now_ms >= c->expiry_ms) {
-        while (c->old_count > 0) free(remove_block(c, 0));
+        size_t before = c->bytes;
+        while (c->old_count > 0 && before - c->bytes < FREED_AT_ONCE_BYTES)
+            free(remove_block(c, 0));
+        if (c->old_count > 0) return c->expiry_ms = now_ms + 1;
+
         c->old_count = c->count;
         c->expiry_ms = now_ms + BUF_CACHE_MS;
     }

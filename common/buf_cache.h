@@ -3,7 +3,7 @@
  * malloc() returns large blocks to the kernel, so each large frame would cost a page fault and
  * zeroing for each page. buf_new() and buf_unref() use the cache that their thread has selected.
  *
- *   (1) A cache holds at most BUF_CACHE_BYTES, and a buffer for less than 2 * BUF_CACHE_MS.
+ *   (1) A cache holds at most BUF_CACHE_BYTES, and a buffer for about 2 * BUF_CACHE_MS at most.
  *   (2) A reused buffer is at most twice as large as requested.
  */
 #ifndef COMMON_BUF_CACHE_H
@@ -31,7 +31,8 @@ struct buf_cache {
 /* For the calling thread. NULL: none. */
 void buf_cache_select(struct buf_cache *cache);
 
-/* Frees unused buffers. Returns when it must be called again; UINT64_MAX: the cache is empty. */
+/* Frees unused buffers, a few at a time. Returns when it must be called again; UINT64_MAX: the
+ * cache is empty. */
 uint64_t buf_cache_expire(struct buf_cache *cache, uint64_t now_ms);
 
 void buf_cache_close(struct buf_cache *cache);

@@ -68,3 +68,18 @@ Test(buf_cache, only_buffers_in_use_outlast_two_periods)
     cr_assert_eq(buf_cache_expire(&cache, due_ms), UINT64_MAX);
     cr_assert_eq(cache.bytes, 0);
 }
+
+Test(buf_cache, a_full_cache_expires_in_short_steps)
+{
+    struct buf *all[16];
+    for (uint32_t i = 0; i < 16; i++) all[i] = buf_new(LARGE);
+    for (uint32_t i = 0; i < 16; i++) buf_unref(all[i]);
+    uint64_t due_ms = buf_cache_expire(&cache, 1);
+    while (due_ms != UINT64_MAX) {
+        size_t before = cache.bytes;
+        cr_assert_lt(due_ms, BUF_CACHE_MS + 100);
+        due_ms = buf_cache_expire(&cache, due_ms);
+        cr_assert_leq(before - cache.bytes, 3 * LARGE);
+    }
+    cr_expect_eq(cache.bytes, 0);
+}
