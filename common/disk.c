@@ -226,8 +226,9 @@ static void *thread_main(void *arg)
     }
 }
 
-struct disk *disk_open_workers(const char *name, uint32_t thread_count, uint32_t actor_count,
-                               const int *wake_fds)
+/* The threads have no eventfd yet. */
+static struct disk *new_disk(const char *name, uint32_t thread_count, uint32_t actor_count,
+                             const int *wake_fds)
 {
     CHECK(thread_count > 0 && thread_count <= DISK_THREADS_MAX);
     CHECK(actor_count > 0);
@@ -243,13 +244,22 @@ struct disk *disk_open_workers(const char *name, uint32_t thread_count, uint32_t
     for (uint32_t i = 0; i < d->thread_count; i++) {
         struct io_thread *t = &d->threads[i];
         t->disk = d;
-        t->wake_fd = eventfd(0, EFD_CLOEXEC);
-        CHECK(t->wake_fd >= 0);
         t->boxes = aligned_alloc(64, actor_count * sizeof *t->boxes);
         CHECK(t->boxes != NULL);
         memset(t->boxes, 0, actor_count * sizeof *t->boxes);
         t->held = calloc(actor_count, sizeof *t->held);
         CHECK(t->held != NULL);
+    }
+    return d;
+}
+
+struct disk *disk_open_workers(const char *name, uint32_t thread_count, uint32_t actor_count,
+                               const int *wake_fds)
+{
+    struct disk *d = new_disk(name, thread_count, actor_count, wake_fds);
+    for (uint32_t i = 0; i < thread_count; i++) {
+        d->threads[i].wake_fd = eventfd(0, EFD_CLOEXEC);
+        CHECK(d->threads[i].wake_fd >= 0);
     }
     return d;
 }
@@ -276,27 +286,38 @@ void disk_lower_priority(struct disk *d, uint64_t threads)
     }
 }
 
-void disk_lower_all_priorities(struct disk *d)
+static bool start_thread(struct disk *d, uint32_t i)
 {
-    disk_lower_priority(d, UINT64_MAX);
-    d->threads[disk_misc_thread(d)].has_low_priority = true;
+    struct io_thread *t = &d->threads[i];
+    CHECK(!t->is_running);
+
+    pthread_attr_t attr;
+    CHECK(pthread_attr_init(&attr) == 0);
+    CHECK(pthread_attr_setstacksize(&attr, STACK_BYTES) == 0);
+    t->is_running = pthread_create(&t->id, &attr, thread_main, t) == 0;
+    (void)pthread_attr_destroy(&attr);
+    char name[24];
+    (void)snprintf(name, sizeof name, "%s-%u", d->name, i);
+    if (t->is_running) (void)pthread_setname_np(t->id, name);
+    return t->is_running;
 }
 
 void disk_start(struct disk *d)
 {
-    pthread_attr_t attr;
-    CHECK(pthread_attr_init(&attr) == 0);
-    CHECK(pthread_attr_setstacksize(&attr, STACK_BYTES) == 0);
-    for (uint32_t i = 0; i < d->thread_count; i++) {
-        struct io_thread *t = &d->threads[i];
-        CHECK(!t->is_running);
-        CHECK(pthread_create(&t->id, &attr, thread_main, t) == 0);
-        char name[24];
-        (void)snprintf(name, sizeof name, "%s-%u", d->name, i);
-        (void)pthread_setname_np(t->id, name);
-        t->is_running = true;
-    }
-    (void)pthread_attr_destroy(&attr);
+    for (uint32_t i = 0; i < d->thread_count; i++) CHECK(start_thread(d, i));
+}
+
+struct disk *disk_start_worker(const char *name, uint32_t actor_count, const int *wake_fds)
+{
+    int wake_fd = eventfd(0, EFD_CLOEXEC);
+    if (wake_fd < 0) return NULL;
+
+    struct disk *d = new_disk(name, 1, actor_count, wake_fds);
+    d->threads[0].wake_fd = wake_fd;
+    d->threads[0].has_low_priority = true;
+    if (start_thread(d, 0)) return d;
+    disk_close(d);
+    return NULL;
 }
 
 void disk_stop(struct disk *d)

@@ -43,7 +43,10 @@ struct disk *disk_open_workers(const char *name, uint32_t thread_count, uint32_t
 /* Bit i: thread i will yield the CPU to the other threads of the process. Call it before
  * disk_start(). The thread for miscellaneous jobs keeps its priority. */
 void disk_lower_priority(struct disk *d, uint64_t threads);
-void disk_lower_all_priorities(struct disk *d);
+
+/* Creates and starts one such thread with a low priority. Returns NULL if the process has no
+ * descriptor or thread left. */
+struct disk *disk_start_worker(const char *name, uint32_t actor_count, const int *wake_fds);
 
 /* Starts the threads. Jobs that were submitted earlier run then. */
 void disk_start(struct disk *d);

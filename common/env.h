@@ -53,7 +53,8 @@
 #define ENV_LANE_COMPUTE (ENV_LANE_BACKGROUND - ENV_BACKGROUNDS_MAX)
 #define ENV_LANE_NETWORK (ENV_LANE_COMPUTE - 1)
 #define ENV_LANE_AUDIT (ENV_LANE_COMPUTE - 2)
-/* For computations on record batches. Each actor has its own thread for it, with a low priority. */
+/* For computations on record batches. Each actor has its own thread for it, with a low priority.
+ * Its jobs must not use `fs`. */
 #define ENV_LANE_BATCHES (ENV_LANE_COMPUTE - 3)
 
 struct job {

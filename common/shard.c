@@ -304,9 +304,13 @@ void shard_submit_diskless(struct shard *s, struct job *job)
     CHECK(i < SHARD_DISKLESS_LANES);
 
     if (s->diskless[i] == NULL && job->lane == ENV_LANE_BATCHES) {
-        s->diskless[i] = disk_open_workers(names[i], 1, w->actor_count, w->wake_fds);
-        disk_lower_all_priorities(s->diskless[i]);
-        disk_start(s->diskless[i]);
+        s->diskless[i] = disk_start_worker(names[i], w->actor_count, w->wake_fds);
+        if (s->diskless[i] == NULL) {
+            /* Clients can use up the descriptors. The job does not block, so it may run here. */
+            job->run(NULL, job);
+            inbox_add(&s->inbox, ENV_JOB_DONE)->job = job;
+            return;
+        }
     } else if (s->diskless[i] == NULL) {
         CHECK(pthread_mutex_lock(&w->shared->lock) == 0);
         if (w->shared->diskless[i] == NULL) {

@@ -61,6 +61,7 @@ static bool begin(struct shard *s)
     uint32_t most = 0;
     for (struct partition *p = s->partitions; p != NULL; p = p->hh.next) {
         uint32_t need = need_of(s, p);
+        if (p == s->clean_failed && need > 0) need = 1;
         if (need <= most) continue;
         best = p;
         most = need;
@@ -95,6 +96,7 @@ static bool end(struct shard *s)
     struct partition *p = s->cleaning;
     s->cleaning = NULL;
     bool has_progress = journal_cleaned(p->journal) > s->cleaning_from;
+    s->clean_failed = has_progress ? NULL : p;
     p->cleaner.ran_out_of_space = journal_clean_was_full(p->journal, &p->cleaner.free_bytes);
     if (p->cleaner.ran_out_of_space) {
         note_out_of_space(s, p);
@@ -165,4 +167,5 @@ void cleaner_on_image(struct shard *s)
 void cleaner_forget(struct shard *s, const struct partition *p)
 {
     if (s->cleaning == p) s->cleaning = NULL;
+    if (s->clean_failed == p) s->clean_failed = NULL;
 }

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "broker/partition/config.h"
-#include "broker/partition/steps.h"
+#include "broker/partition/produce.h"
 #include "broker/partition/validate.h"
 #include "common/check.h"
 #include "common/zeroed.h"
@@ -24,6 +24,7 @@ struct validator_job {
     struct job job;
     struct env *env;
     struct op_group *group;
+    uint64_t submitted_ms;
     struct validation results[]; /* One per op. */
 };
 
@@ -45,7 +46,7 @@ static bool read_rules(const struct shard *s, const struct op *op, struct batch_
 {
     if (op->error != 0 || op->produce.marker != NULL) return false;
     const struct partition *p = shard_partition(s, op->topic_id, op->partition);
-    if (p == NULL || !partition_leads(p)) return false;
+    if (p == NULL || !partition_can_produce(p, op)) return false;
     *out = partition_batch_rules(&p->config);
     return true;
 }
@@ -96,6 +97,7 @@ bool validator_submit(struct shard *s, struct op_group *g)
     v->job = (struct job){.link.kind = VALIDATOR_JOB_KIND, .run = run, .lane = ENV_LANE_BATCHES};
     v->env = s->env;
     v->group = g;
+    v->submitted_ms = env_now_ms(s->env);
     for (uint32_t i = 0; i < g->count; i++) {
         if (read_rules(s, &g->ops[i], &v->results[i].rules))
             g->ops[i].produce.validation = &v->results[i];
@@ -108,12 +110,14 @@ bool validator_submit(struct shard *s, struct op_group *g)
 
 struct op_group *validator_on_job(struct shard *s, struct job *job)
 {
-    struct op_group *g = ((struct validator_job *)(void *)job)->group;
+    const struct validator_job *v = (const struct validator_job *)(void *)job;
+    struct op_group *g = v->group;
     struct validating_conn *c = find_conn(s, g);
     CHECK(c != NULL && c->job_count > 0);
     CHECK(s->jobs_out > 0);
 
     s->jobs_out--;
+    g->deadline_ms += env_now_ms(s->env) - v->submitted_ms;
     if (--c->job_count == 0) {
         HASH_DEL(s->validating, c);
         free(c);

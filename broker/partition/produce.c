@@ -17,16 +17,27 @@
 #define GAP_LOGGED_MS 10000
 #define GAP_GRACE_MS 5000 /* Clients wait a second before they send again. */
 
-/* Checks that this replica may accept records. */
-static int16_t check_leader(struct partition *p, const struct op *op)
+static int16_t check_replica(const struct partition *p, const struct op *op)
 {
     if (!partition_leads(p) || p->state != PARTITION_READY) return KAFKA_NOT_LEADER_OR_FOLLOWER;
 
     bool may_use_reserve = p->is_internal || op->produce.marker != NULL;
     if (p->host->dirs[p->dir].is_full && !may_use_reserve) return KAFKA_KAFKA_STORAGE_ERROR;
     bool is_all = op->group->acks == ACKS_ALL;
-    if (is_all && !replica_has_min_isr(&p->replica)) return KAFKA_NOT_ENOUGH_REPLICAS;
-    if (is_all && p->replica.isr.count < 2) return KAFKA_NONE;
+    return is_all && !replica_has_min_isr(&p->replica) ? KAFKA_NOT_ENOUGH_REPLICAS : KAFKA_NONE;
+}
+
+bool partition_can_produce(const struct partition *p, const struct op *op)
+{
+    return check_replica(p, op) == KAFKA_NONE;
+}
+
+/* Checks that this replica may accept records. */
+static int16_t check_leader(struct partition *p, const struct op *op)
+{
+    int16_t error = check_replica(p, op);
+    if (error != KAFKA_NONE) return error;
+    if (op->group->acks == ACKS_ALL && p->replica.isr.count < 2) return KAFKA_NONE;
     /* acks=all is safe without a lease, but no follower would acknowledge the batch. An immediate
      * error makes the producer find the new leader. It also keeps a stale leader from reporting a
      * sequence gap, which is fatal for librdkafka. */

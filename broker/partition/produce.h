@@ -10,6 +10,9 @@
  * (acks=all). An op may have a transaction marker instead of a batch. */
 void partition_produce(struct partition *p, struct op *op);
 
+/* Returns whether this replica leads, has disk space and enough in-sync replicas for the op. */
+bool partition_can_produce(const struct partition *p, const struct op *op);
+
 /* Appends or fails the writes that wait for this verification. `error` is the coordinator's. */
 void partition_on_verified(struct verification *v, int16_t error);
 

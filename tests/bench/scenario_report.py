@@ -20,6 +20,8 @@ COLOURS = ("#8a8f98", "#1f6feb", "#d97706", "#15803d")
 PLOTTED = ("throughput, MB/s", "CPU, s/GB", "p99 beside it, ms")
 OTHERS = ("CPU, floors", "CPU of the floor, s/GB", "p50, ms", "p50 of the echo, ms", "p99, ms", "p99 of the echo, ms")
 WITH_MEMORY = ("idle", "acks-all", "producers-50", "partitions-1000")  # The JSON file has all.
+# One table per cluster has these, with a row per disturbance.
+FAIRNESS = ("p99 beside it, ms", "p99 of the wait for a turn, ms", "longest turn, ms")
 TITLES = {"p99 beside it, ms": "p99 of 1,000 records/s beside a disturbance, ms"}
 CAUTION = """Clients and nodes share the host, so a faster cluster leaves less CPU to its clients, and there is no network. Data that fits in
 the page cache is acknowledged faster than the disk takes it. JVMs get faster for minutes. Compare a difference with the ranges.
@@ -62,7 +64,7 @@ class Report:
         return {scenario: rows[scenario] for scenario in SCENARIOS if scenario in rows}
 
     def other_rows(self) -> Rows:
-        measures = [m for m in dict.fromkeys([*OTHERS, *self.measures]) if m in self.measures and m not in PLOTTED]
+        measures = [m for m in dict.fromkeys([*OTHERS, *self.measures]) if m in self.measures and m not in PLOTTED + FAIRNESS]
         return {f"{scenario}: {m}": self.measures[m][scenario] for scenario in SCENARIOS for m in measures
                 if scenario in self.measures[m] and (m != "memory, MB" or scenario in WITH_MEMORY)}
 
@@ -93,6 +95,13 @@ def table(title: str, rows: Rows, names: list[str]) -> list[str]:
         cells += [number(float(f"{medians[n] / medians[names[0]]:.2g}")) if n in medians and has_ratio else "" for n in names[1:]]
         lines.append("| " + " | ".join([row, *cells]) + " |")
     return lines
+
+
+def fairness_table(report: Report, name: str) -> list[str]:
+    columns = [report.rows(measure) for measure in FAIRNESS]
+    lines = [f"| {scenario} | " + " | ".join(cell(rows[scenario][name]) for rows in columns) + " |"
+             for scenario, values in columns[-1].items() if name in values]
+    return ["", "| " + " | ".join([name, *FAIRNESS]) + " |", "|---" * (1 + len(FAIRNESS)) + "|", *lines] if lines else []
 
 
 def plot(title: str, rows: Rows, names: list[str]) -> str:
@@ -130,6 +139,8 @@ def markdown(report: Report, plots: pathlib.Path | None = None) -> str:
                       *table(title, rows, report.names), "", "</details>"]
         elif rows:
             lines += ["", *table(title, rows, report.names)]
+    for name in report.names:
+        lines += fairness_table(report, name)
     if rows := report.other_rows():
         lines += ["", *table("scenario: measure", rows, report.names)]
     return "\n".join(lines)

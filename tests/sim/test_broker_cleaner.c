@@ -327,6 +327,22 @@ Test(broker_cleaner, a_slow_pass_continues_after_retention_has_removed_its_first
     rig_close(&r);
 }
 
+Test(broker_cleaner, a_partition_whose_pass_was_interrupted_lets_another_one_go_first)
+{
+    struct rig r;
+    open_broker(&r, 1, "100000000");
+    struct partition *p = fill(&r, 0, 6), *other = fill(&r, 1, 6);
+    hold(&r, p);
+    journal_clean_interrupt(p->journal);
+    set_rate(&r, "", "1048576");
+    rig_run_ms(&r, 3000);
+    cr_expect_eq(r.shards[0]->cleaning, other);
+    set_rate(&r, "", NULL);
+    rig_run_ms(&r, 2 * SOON_MS);
+    cr_expect(is_compacted(p) && is_compacted(other));
+    rig_close(&r);
+}
+
 /* ---- The end of a held pass. ---- */
 
 Test(broker_cleaner, a_stop_does_not_wait_for_a_held_pass)

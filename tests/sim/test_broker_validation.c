@@ -180,6 +180,32 @@ Test(broker_validation, the_error_of_a_job_names_the_record)
     rig_close(&r);
 }
 
+Test(broker_validation, the_timeout_of_a_request_begins_after_its_job)
+{
+    struct rig r;
+    open_holding(&r, 1);
+    uint32_t id = send(&r, LARGE);
+    rig_run_ms(&r, 70000);
+    release(&r);
+    cr_expect_eq(result(&r, id)->error_code, KAFKA_NONE);
+    rig_close(&r);
+}
+
+Test(broker_validation, a_batch_that_is_refused_in_any_case_is_not_converted)
+{
+    struct rig r;
+    open_holding(&r, 1);
+    struct partition *p = first_partition(&r);
+    p->config.codec = BATCH_CODEC_GZIP;
+    p->replica.min_isr = 2;
+    uint32_t id = rig_produce(&r, -1, rig_partitions, 1, SMALL);
+    rig_run_ms(&r, 200);
+    cr_expect_eq(held.count, 0);
+    release(&r);
+    cr_expect_eq(result(&r, id)->error_code, KAFKA_NOT_ENOUGH_REPLICAS);
+    rig_close(&r);
+}
+
 Test(broker_validation, a_batch_is_appended_after_its_connection_has_closed)
 {
     struct rig r;

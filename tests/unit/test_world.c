@@ -8,6 +8,7 @@
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/resource.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -670,5 +671,41 @@ Test(world, the_table_of_descriptors_has_space_for_a_burst_of_connections)
     (void)fclose(status);
     uint32_t limit = world_descriptors_max();
     cr_expect_geq(size, limit < 20000 ? limit : 20000);
+    world_close(w);
+}
+
+static void note_thread(struct fs *fs, struct job *job)
+{
+    (void)fs;
+    job->rc = gettid();
+}
+
+/* The first job is submitted when no descriptor is left for the thread of its lane. */
+static void submit_batch_jobs(struct shell *s)
+{
+    struct job *jobs = s->own;
+    if (s->count2 > s->count || s->count == 2) return;
+
+    struct rlimit limit;
+    cr_assert_eq(getrlimit(RLIMIT_NOFILE, &limit), 0);
+    if (s->count == 0) setrlimit(RLIMIT_NOFILE, &(struct rlimit){0, limit.rlim_max});
+    jobs[s->count2] = (struct job){.run = note_thread, .lane = ENV_LANE_BATCHES};
+    env_submit(s->env, &jobs[s->count2++]);
+    cr_assert_eq(setrlimit(RLIMIT_NOFILE, &limit), 0);
+}
+
+static void on_batch_job(struct shell *s, const struct env_event *e)
+{
+    if (e->kind == ENV_JOB_DONE && ++s->count == 2) env_stop(s->env);
+}
+
+Test(world, an_actor_runs_the_job_itself_if_it_cannot_start_a_thread_for_batches)
+{
+    struct job jobs[2];
+    struct shell s = {.on = on_batch_job, .each_turn = submit_batch_jobs, .own = jobs};
+    struct world *w = open_world(&s, 1);
+    run(w, &s, 1);
+    cr_expect_eq(jobs[0].rc, gettid());
+    cr_expect_neq(jobs[1].rc, gettid());
     world_close(w);
 }

@@ -135,6 +135,15 @@ Test(pauses, request_time_is_limited_with_pauses_of_at_most_one_window)
     cr_expect_eq(metadata_throttle(), 1000);
 }
 
+Test(pauses, request_time_includes_the_job_that_validates_a_batch)
+{
+    scene->rig.options.validate_inline_bytes = 0;
+    scene_set(scene, META_QUOTA_USER, "", META_QUOTA_REQUEST_PERCENTAGE, 1);
+    struct load load = {KAFKA_API_PRODUCE, 1, 1, 100, false, 30};
+    struct outcome o = scene_run(scene, &load);
+    scene_expect_rate(o.responses * 2 * TICK_US, 10000, load.seconds);
+}
+
 Test(pauses, raising_or_deleting_the_quota_ends_the_pause_and_other_changes_do_not)
 {
     static const double values[] = {1e9, 0};
