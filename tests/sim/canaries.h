@@ -55,7 +55,7 @@
     X(idle_unnoticed, DEFAULT, \
       1, "a fetch session gets no notice when an idle partition changes") \
     X(overtake_validation, DEFAULT, \
-      2, "a produce request overtakes an earlier one that is validated in a job") \
+      8, "a produce request overtakes an earlier one that is validated in a job") \
     X(no_dedupe, DEFAULT, \
       1, "producer sequences are not checked") \
     X(forget_epochs, DEFAULT, \
@@ -113,7 +113,7 @@
     X(early_clock, DEFAULT, \
       2, "a new leader measures follower lag from before its epoch") \
     X(delay_forever, BULK, \
-      20, "a write that the dirty target delays never starts") \
+      1, "a write that the dirty target delays never starts") \
     X(full_halts, DISK_FAULTS, \
       3, "a full disk halts the broker") \
     X(full_leads_on, DISK_FAULTS, \
