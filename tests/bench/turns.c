@@ -2,10 +2,12 @@
  * their sockets. It adds these turns to a histogram in the file $TURNS_DIR/PID.
  *
  * A turn counts with its CPU time, so other programs on the host change it little. A turn that has
- * blocked, for example on the disk, counts with its real time. */
+ * blocked, for example on the disk, or that another thread has continued, counts with its real
+ * time. */
 #include <dlfcn.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -19,6 +21,7 @@
 /* scenario_turns.py has the same. The last bucket includes all longer turns. */
 #define BUCKET_US 20
 #define BUCKET_COUNT 16384
+#define EPOLLS_MAX 1024
 #define FILE_BYTES (BUCKET_COUNT * sizeof(uint64_t))
 
 typedef int wait_fn(int, struct epoll_event *, int, int);
@@ -27,11 +30,13 @@ struct moment {
     uint64_t cpu_us;
     uint64_t real_us;
     long sleep_count;
+    pid_t thread;
 };
 
 static wait_fn *real_wait;
 static uint64_t *buckets; /* NULL: this is no broker. */
-static _Thread_local struct moment began;
+static struct moment
+    turn_began[EPOLLS_MAX]; /* By descriptor; only for those that a loop sleeps in. */
 
 static uint64_t clock_us(clockid_t clock)
 {
@@ -46,14 +51,15 @@ static struct moment now(void)
     if (getrusage(RUSAGE_THREAD, &usage) != 0) abort();
     return (struct moment){.cpu_us = clock_us(CLOCK_THREAD_CPUTIME_ID),
                            .real_us = clock_us(CLOCK_MONOTONIC),
-                           .sleep_count = usage.ru_nvcsw};
+                           .sleep_count = usage.ru_nvcsw,
+                           .thread = gettid()};
 }
 
-static void count_turn(void)
+static void count_turn(const struct moment *began)
 {
     struct moment end = now();
-    uint64_t took_us = end.sleep_count == began.sleep_count ? end.cpu_us - began.cpu_us
-                                                            : end.real_us - began.real_us;
+    bool has_blocked = end.thread != began->thread || end.sleep_count != began->sleep_count;
+    uint64_t took_us = has_blocked ? end.real_us - began->real_us : end.cpu_us - began->cpu_us;
     uint64_t i = took_us / BUCKET_US;
     (void)__atomic_fetch_add(&buckets[i < BUCKET_COUNT ? i : BUCKET_COUNT - 1], 1,
                              __ATOMIC_RELAXED);
@@ -61,12 +67,14 @@ static void count_turn(void)
 
 int epoll_wait(int epfd, struct epoll_event *events, int maxevents, int timeout)
 {
-    if (buckets == NULL) return real_wait(epfd, events, maxevents, timeout);
+    struct moment *began = buckets != NULL && epfd < EPOLLS_MAX ? &turn_began[epfd] : NULL;
+    if (began == NULL || (began->thread == 0 && timeout == 0))
+        return real_wait(epfd, events, maxevents, timeout);
 
-    if (began.real_us != 0) count_turn();
+    if (began->thread != 0) count_turn(began);
     int count = real_wait(epfd, events, maxevents, timeout);
     int error = errno;
-    began = now();
+    *began = now();
     errno = error;
     return count;
 }
