@@ -351,7 +351,8 @@ GROUPS: list[dict[str, Scenario]] = [
         **{f.__name__.replace("_", "-"): beside(f)
            for f in (idle_connections, idle_groups, cold_reader, slow_reader, huge_requests, gzip_requests, connection_bursts, compaction,
                      snapshots)},
-        **{f.__name__.replace("_", "-") + "-of-neighbour": beside(of_neighbour(f)) for f in (cold_reader, huge_requests, compaction)},
+        **{f.__name__.replace("_", "-") + "-of-neighbour": beside(of_neighbour(f))
+           for f in (cold_reader, huge_requests, connection_bursts, compaction)},
     },
     {"leader-killed": leader_killed},
 ]
