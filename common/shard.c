@@ -570,6 +570,7 @@ static void wait_for_events(struct shard *s)
     wake_threads(s);
     uint64_t now_ms = s->env.now_ms;
     uint64_t until_ms = earlier(s->deadline_ms, sock_on_time(&s->socks, now_ms));
+    until_ms = earlier(until_ms, sock_close_some(&s->socks, now_ms));
     until_ms = earlier(until_ms, buf_cache_expire(&s->buffers, now_ms));
     if (s->socks.tls != NULL) {
         until_ms = earlier(until_ms, sock_tls_on_time(&s->socks, now_ms));

@@ -181,6 +181,30 @@ void conn_clear_out(struct conn *c)
     c->out_bytes = 0;
 }
 
+static bool may_close(struct socks *s, uint64_t now_ms)
+{
+    if (now_ms != s->closed_ms) s->closed_count = 0;
+    s->closed_ms = now_ms;
+    if (s->closed_count == SOCK_CLOSES_PER_MS) return false;
+    s->closed_count++;
+    return true;
+}
+
+uint64_t sock_close_some(struct socks *s, uint64_t now_ms)
+{
+    while (s->unclosed.count > 0 && may_close(s, now_ms))
+        (void)close((int)s->unclosed.ids[--s->unclosed.count]);
+    return s->unclosed.count > 0 ? now_ms + 1 : ENV_NEVER;
+}
+
+static void maybe_close_later(struct conn *c)
+{
+    struct socks *s = c->socks;
+    if (may_close(s, s->env->now_ms) || s->unclosed.count == SOCK_UNCLOSED_MAX) return;
+    id_list_add(&s->unclosed, (uint64_t)c->fd);
+    c->fd = -1;
+}
+
 void conn_drop(struct conn *c)
 {
     struct socks *s = c->socks;
@@ -220,6 +244,7 @@ void conn_fail(struct conn *c, enum env_reason reason)
         event->reason = reason;
         s->counters->closed[reason]++;
     }
+    if (reason == ENV_REASON_EOF && c->is_admitted && c->state == CONN_OPEN) maybe_close_later(c);
     conn_drop(c);
 }
 
@@ -250,6 +275,9 @@ void socks_close(struct socks *s)
     for (uint32_t i = 0; i < s->slot_count; i++) {
         if (s->slots[i].conn != NULL) conn_drop(s->slots[i].conn);
     }
+    for (uint32_t i = 0; i < s->unclosed.count; i++) (void)close((int)s->unclosed.ids[i]);
+    free(s->unclosed.ids);
+    s->unclosed = (struct id_list){0};
     free(s->slots);
     free(s->dirty.ids);
     free(s->timed.ids);

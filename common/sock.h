@@ -38,6 +38,9 @@
 #define SOCK_LINGER_MS 5000                  /* Time limit for env_close() with flush_first. */
 #define SOCK_LINGERING_MAX 256
 #define SOCK_DIAL_ADDRESSES 4
+/* close() takes about 15 us. If many clients leave at once, their sockets are closed in steps. */
+#define SOCK_CLOSES_PER_MS 16
+#define SOCK_UNCLOSED_MAX 1024
 
 /* A listening socket, which all actors of the process share. */
 struct listening;
@@ -171,6 +174,9 @@ struct socks {
     /* Accepted connections that only wait for the peer to close its side; the oldest first. */
     TAILQ_HEAD(lingering_list, conn) lingering;
     uint32_t lingering_count;
+    struct id_list unclosed; /* Descriptors of connections that their clients have closed. */
+    uint64_t closed_ms;      /* When the last one was closed, ... */
+    uint32_t closed_count;   /* ... and how many were in that millisecond. */
 
     /* TLS. Nothing is allocated before a listener or a connection uses it. */
     struct id_list ready; /* Connections to read, even if the socket has nothing new. */
@@ -213,6 +219,9 @@ void conn_clear_out(struct conn *c);
  * it; conn_drop() without one. */
 void conn_fail(struct conn *c, enum env_reason reason);
 void conn_drop(struct conn *c);
+
+/* Closes the next descriptors of s->unclosed. Returns when it must be called again. */
+uint64_t sock_close_some(struct socks *s, uint64_t now_ms);
 
 /* Closes our side of a connection in state CLOSING that has sent everything. Refused clients may
  * never close theirs, so the oldest such connection is dropped above SOCK_LINGERING_MAX. */

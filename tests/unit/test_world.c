@@ -709,3 +709,46 @@ Test(world, an_actor_runs_the_job_itself_if_it_cannot_start_a_thread_for_batches
     cr_expect_neq(jobs[1].rc, gettid());
     world_close(w);
 }
+
+#define LEAVING 100
+
+/* All clients close their side at once, and wait for the other side to close. */
+static void on_leaving(struct shell *s, const struct env_event *e)
+{
+    const int *fds = s->own;
+    if (e->kind == ENV_CLOSED) s->count2++;
+    if (e->kind != ENV_ACCEPTED || ++s->count < LEAVING) return;
+    for (int i = 0; i < LEAVING; i++) cr_assert_eq(shutdown(fds[i], SHUT_WR), 0);
+}
+
+static void count_closed(struct shell *s)
+{
+    const int *fds = s->own;
+    if (s->count2 == 0) return;
+
+    uint32_t closed = 0;
+    char byte;
+    for (int i = 0; i < LEAVING; i++) closed += recv(fds[i], &byte, 1, MSG_DONTWAIT) == 0;
+    if (s->wake_ms == 0) s->sum = closed;
+    s->wake_ms = env_now_ms(s->env) + 1;
+    if (closed == LEAVING) env_stop(s->env);
+}
+
+Test(world, the_sockets_of_many_clients_that_leave_are_closed_in_steps)
+{
+    int fds[LEAVING];
+    struct shell s = {.on = on_leaving, .each_turn = count_closed, .own = fds};
+    struct env_endpoint at;
+    struct world *w = open_listening(&s, &at);
+    struct sockaddr_in to = {.sin_family = AF_INET,
+                             .sin_port = htons(at.port),
+                             .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+    for (int i = 0; i < LEAVING; i++) {
+        fds[i] = socket(AF_INET, SOCK_STREAM, 0);
+        cr_assert_eq(connect(fds[i], (const void *)&to, sizeof to), 0);
+    }
+    run(w, &s, 1);
+    cr_expect_leq(s.sum, 16, "in the first turn");
+    for (int i = 0; i < LEAVING; i++) close(fds[i]);
+    world_close(w);
+}
