@@ -150,7 +150,8 @@ static void set_rate(struct shard *s)
     bool was_paused = s->clean_budget.is_limited && s->clean_throttle.rate == 0;
     if (rate == 0 && !was_paused && s->number == 1)
         env_log(s->env, LOG_WARN,
-                "compaction is paused, because log.cleaner.io.max.bytes.per.second is 0");
+                "compaction is paused, because log.cleaner.io.max.bytes.per.second is 0: raise or "
+                "delete it");
 
     uint32_t count = s->options->shard_count;
     throttle_set(&s->clean_throttle, (rate + count - 1) / count, env_now_ms(s->env));
