@@ -19,9 +19,9 @@ subdir('crypto')
 
 # The real implementation of env.h and fs.h. The simulator has its own and links none of this.
 world = static_library('world', files(
-  'admission.c', 'disk.c', 'fs_direct.c', 'fs_real.c', 'inbox.c', 'loop.c', 'crash_dump.c', 'shard.c', 'sock.c',
+  'admission.c', 'disk.c', 'fs_direct.c', 'fs_real.c', 'inbox.c', 'loop.c', 'crash_dump.c', 'sock.c',
   'admission_rate.c', 'sock_handshake.c', 'sock_in.c', 'sock_open.c', 'sock_out.c', 'sock_tls.c', 'textlog.c',
-  'resident.c', 'standby.c', 'world.c',
+  'resident.c', 'shard.c', 'shard_shared.c', 'shard_workers.c', 'standby.c', 'world.c',
 ), include_directories: root, link_with: tls,
   dependencies: [dependency('libevent_core'), threads])
 

@@ -1,16 +1,12 @@
 #include "common/shard.h"
 
-#include <fcntl.h>
 #include <pthread.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 #include <sys/signalfd.h>
 #include <unistd.h>
 
-#include "common/admission.h"
-#include "common/admission_rate.h"
 #include "common/check.h"
 #include "common/sock_handshake.h"
 #include "common/sock_in.h"
@@ -21,343 +17,7 @@
 #define FLUSH_MS 1000
 #define RETRY_MS 1 /* The wait after a lane to another actor was full. */
 #define WEB_NICE_STEP 5
-#define WEB_WAITING_THREADS 3  /* Several, because the lookup of one name can hang. */
 #define HANDED_KIND UINT32_MAX /* Messages between the actors' worlds, not their shells. */
-
-/* ---- What the actors share. ---- */
-
-struct listening {
-    struct listening *next;
-    char host[ENV_HOST_MAX];
-    uint16_t port;
-    int fd;
-    uint64_t actors; /* Bit i: actor i listens there. */
-};
-
-struct shared {
-    pthread_mutex_t lock;
-    struct listening *listening;
-    struct admission admission;
-    uint32_t connections[ENV_ACTORS_MAX]; /* Accepted connections of each actor. */
-    struct admission_rates rates;
-    struct disk *tls_workers; /* NULL without TLS. */
-    struct disk *diskless[SHARD_DISKLESS_LANES];
-};
-
-struct shared *shared_open(uint32_t connection_max, uint32_t connection_max_per_address,
-                           const struct admission_rules *rules, uint64_t seed)
-{
-    struct shared *shared = calloc(1, sizeof *shared);
-    CHECK(shared != NULL);
-    CHECK(pthread_mutex_init(&shared->lock, NULL) == 0);
-    shared->admission.max = connection_max;
-    shared->admission.max_per_address = connection_max_per_address;
-    shared->admission.seed = seed;
-    shared->rates.seed = seed;
-    admission_set_rules(&shared->admission, rules, stderr);
-    return shared;
-}
-
-void shared_close(struct shared *shared)
-{
-    while (shared->listening != NULL) {
-        struct listening *l = shared->listening;
-        shared->listening = l->next;
-        (void)close(l->fd);
-        free(l);
-    }
-    admission_close(&shared->admission);
-    admission_rates_close(&shared->rates);
-    (void)pthread_mutex_destroy(&shared->lock);
-    free(shared);
-}
-
-static struct listening *find_listening(const struct shared *shared, const struct env_endpoint *at)
-{
-    struct listening *l = shared->listening;
-    while (l != NULL && (l->port != at->port || strcmp(l->host, at->host) != 0)) l = l->next;
-    return l;
-}
-
-static int share_listener(struct shared *shared, uint32_t actor, const struct env_endpoint *at,
-                          int *fd, const struct listening **listening)
-{
-    struct listening *l = find_listening(shared, at);
-    if (l != NULL && (l->actors & 1ull << actor) != 0) return -ERR_BUSY;
-    if (l == NULL) {
-        int bound = -1;
-        int rc = sock_bind(at, &bound);
-        if (rc != 0) return rc;
-        l = calloc(1, sizeof *l);
-        CHECK(l != NULL);
-        memcpy(l->host, at->host, sizeof l->host);
-        l->port = at->port;
-        l->fd = bound;
-        l->next = shared->listening;
-        shared->listening = l;
-    }
-    *fd = fcntl(l->fd, F_DUPFD_CLOEXEC, 0);
-    if (*fd < 0) return -ERR_LIMIT;
-    l->actors |= 1ull << actor;
-    *listening = l;
-    return 0;
-}
-
-int shared_listener(struct shared *shared, uint32_t actor, const struct env_endpoint *at, int *fd,
-                    const struct listening **listening)
-{
-    CHECK(pthread_mutex_lock(&shared->lock) == 0);
-    int rc = share_listener(shared, actor, at, fd, listening);
-    CHECK(pthread_mutex_unlock(&shared->lock) == 0);
-    return rc;
-}
-
-static uint32_t least_busy(const struct shared *shared, const struct listening *listening)
-{
-    uint32_t least = ENV_ACTORS_MAX;
-    for (uint64_t rest = listening->actors; rest != 0; rest &= rest - 1) {
-        uint32_t actor = (uint32_t)__builtin_ctzll(rest);
-        if (least == ENV_ACTORS_MAX || shared->connections[actor] < shared->connections[least]) {
-            least = actor;
-        }
-    }
-    CHECK(least < ENV_ACTORS_MAX);
-    return least;
-}
-
-static uint32_t chosen(const struct listening *listening, int choice)
-{
-    uint64_t rest = listening->actors;
-    for (int i = choice % __builtin_popcountll(rest); i > 0; i--) rest &= rest - 1;
-    return (uint32_t)__builtin_ctzll(rest);
-}
-
-int shared_enter(struct shared *shared, const struct listening *listening, const uint8_t ip[16],
-                 int choice)
-{
-    CHECK(pthread_mutex_lock(&shared->lock) == 0);
-    int rc = admission_enter(&shared->admission, ip, listening->port);
-    if (rc == 0) {
-        rc = (int)(choice < 0 ? least_busy(shared, listening) : chosen(listening, choice));
-        shared->connections[rc]++;
-    } else if (admission_is_full(&shared->admission, ip, listening->port)) {
-        rc = -ERR_FULL;
-    }
-    CHECK(pthread_mutex_unlock(&shared->lock) == 0);
-    return rc;
-}
-
-void shared_leave(struct shared *shared, uint32_t actor, const uint8_t ip[16])
-{
-    CHECK(pthread_mutex_lock(&shared->lock) == 0);
-    CHECK(shared->connections[actor] > 0);
-    shared->connections[actor]--;
-    admission_leave(&shared->admission, ip);
-    CHECK(pthread_mutex_unlock(&shared->lock) == 0);
-}
-
-void shared_set_rates(struct shared *shared, const struct env_connection_rates *rates)
-{
-    CHECK(pthread_mutex_lock(&shared->lock) == 0);
-    admission_rates_set(&shared->rates, rates);
-    shared->admission.changed_max = rates->count_max;
-    shared->admission.changed_max_per_address = rates->count_max_per_address;
-    shared->admission.unchanged_port = rates->nodes_port;
-    CHECK(pthread_mutex_unlock(&shared->lock) == 0);
-}
-
-uint32_t shared_accept_delay_ms(struct shared *shared)
-{
-    CHECK(pthread_mutex_lock(&shared->lock) == 0);
-    uint32_t delay_ms = admission_rates_delay_ms(&shared->rates, loop_clock_ms());
-    CHECK(pthread_mutex_unlock(&shared->lock) == 0);
-    return delay_ms;
-}
-
-uint32_t shared_throttle_ms(struct shared *shared, const uint8_t ip[16])
-{
-    CHECK(pthread_mutex_lock(&shared->lock) == 0);
-    uint32_t delay_ms = admission_rates_enter(&shared->rates, ip, loop_clock_ms());
-    CHECK(pthread_mutex_unlock(&shared->lock) == 0);
-    return delay_ms;
-}
-
-/* ---- The threads for TLS. The last one reads files; the others compute. ---- */
-
-static uint32_t tls_compute_count(const struct world *w)
-{
-    return (w->main_count + 1) / 2;
-}
-
-void shard_submit_tls(struct shard *s, struct job *job, bool reads_files)
-{
-    const struct world *w = s->world;
-    uint32_t count = tls_compute_count(w);
-    if (s->tls_workers == NULL) {
-        CHECK(pthread_mutex_lock(&w->shared->lock) == 0);
-        if (w->shared->tls_workers == NULL) {
-            w->shared->tls_workers =
-                disk_open_workers("tls", count + 1, w->actor_count, w->wake_fds);
-            disk_start(w->shared->tls_workers);
-        }
-        s->tls_workers = w->shared->tls_workers;
-        CHECK(pthread_mutex_unlock(&w->shared->lock) == 0);
-    }
-    uint32_t thread = reads_files ? count : s->tls_worker_next++ % count;
-    disk_put(s->tls_workers, s->env.actor, thread, job);
-    disk_wake(s->tls_workers, thread);
-}
-
-static void on_tls_job(struct shard *s, struct job *job)
-{
-    if (!sock_tls_on_job(&s->socks, job)) sock_handshake_on_job(&s->socks, job);
-}
-
-/* There are few such jobs at a time, so they are taken even if the inbox is full. */
-static void take_tls_jobs(struct shard *s)
-{
-    if (s->tls_workers != NULL) {
-        struct job *job;
-        while ((job = disk_get(s->tls_workers, s->env.actor)) != NULL) on_tls_job(s, job);
-        for (uint64_t rest = disk_flush(s->tls_workers, s->env.actor); rest != 0;
-             rest &= rest - 1) {
-            disk_wake(s->tls_workers, (uint32_t)__builtin_ctzll(rest));
-        }
-    }
-    sock_handshake_dispatch(&s->socks);
-}
-
-/* ---- The threads of the web actor. They inherit its priority. The first one computes. ---- */
-
-void shard_submit_web(struct shard *s, struct job *job, bool may_wait)
-{
-    CHECK(s->is_web);
-
-    const struct world *w = s->world;
-    if (s->web_workers == NULL) {
-        s->web_workers =
-            disk_open_workers("web", 1 + WEB_WAITING_THREADS, w->actor_count, w->wake_fds);
-        disk_start(s->web_workers);
-    }
-    uint32_t thread = may_wait ? 1 + s->web_worker_next++ % WEB_WAITING_THREADS : 0;
-    disk_put(s->web_workers, s->env.actor, thread, job);
-    disk_wake(s->web_workers, thread);
-}
-
-static void on_web_job(struct shard *s, struct job *job)
-{
-    if (job->lane == ENV_LANE_COMPUTE) {
-        inbox_add(&s->inbox, ENV_JOB_DONE)->job = job;
-    } else if (!sock_on_job(&s->socks, job)) {
-        on_tls_job(s, job);
-    }
-}
-
-static void take_web_jobs(struct shard *s)
-{
-    struct job *job;
-    while ((job = disk_get(s->web_workers, s->env.actor)) != NULL) on_web_job(s, job);
-    for (uint64_t rest = disk_flush(s->web_workers, s->env.actor); rest != 0; rest &= rest - 1)
-        disk_wake(s->web_workers, (uint32_t)__builtin_ctzll(rest));
-}
-
-/* The shells free their own jobs. */
-static void finish_workers(struct world *w, struct disk *workers)
-{
-    uint64_t moved = workers != NULL;
-    if (workers != NULL) disk_stop(workers);
-    while (moved != 0) {
-        disk_start(workers);
-        disk_stop(workers);
-        moved = 0;
-        for (uint32_t i = 0; i < w->actor_count; i++) {
-            struct job *job;
-            while ((job = disk_get_stopped(workers, i)) != NULL) {
-                if (job->lane != ENV_LANE_COMPUTE) on_web_job(&w->shards[i], job);
-            }
-            moved |= disk_flush(workers, i);
-        }
-    }
-    disk_close(workers);
-}
-
-void shard_finish_tls(struct world *w)
-{
-    finish_workers(w, w->shared->tls_workers);
-    w->shared->tls_workers = NULL;
-    for (uint32_t i = 0; i < w->actor_count; i++) {
-        finish_workers(w, w->shards[i].web_workers);
-        w->shards[i].web_workers = NULL;
-        sock_handshakes_close(&w->shards[i].socks);
-        sock_tls_close(&w->shards[i].socks);
-    }
-}
-
-/* ---- The threads of the lanes that use no disk. ---- */
-
-void shard_submit_diskless(struct shard *s, struct job *job)
-{
-    static const char *const names[SHARD_DISKLESS_LANES] = {"compute", "network", "audit",
-                                                            "batches"};
-    const struct world *w = s->world;
-    uint32_t i = ENV_LANE_COMPUTE - job->lane;
-    CHECK(i < SHARD_DISKLESS_LANES);
-
-    if (s->diskless[i] == NULL && job->lane == ENV_LANE_BATCHES) {
-        s->diskless[i] = disk_start_worker(names[i], w->actor_count, w->wake_fds);
-        if (s->diskless[i] == NULL) {
-            /* Clients can use up the descriptors. The job does not block, so it may run here. */
-            job->run(NULL, job);
-            inbox_add(&s->inbox, ENV_JOB_DONE)->job = job;
-            return;
-        }
-    } else if (s->diskless[i] == NULL) {
-        CHECK(pthread_mutex_lock(&w->shared->lock) == 0);
-        if (w->shared->diskless[i] == NULL) {
-            w->shared->diskless[i] = disk_open_workers(names[i], 1, w->actor_count, w->wake_fds);
-            disk_start(w->shared->diskless[i]);
-        }
-        s->diskless[i] = w->shared->diskless[i];
-        CHECK(pthread_mutex_unlock(&w->shared->lock) == 0);
-    }
-    disk_put(s->diskless[i], s->env.actor, 0, job);
-    disk_wake(s->diskless[i], 0);
-}
-
-/* The actors limit the number of these jobs, so they are taken even if the inbox is full. */
-static void take_diskless_jobs(struct shard *s)
-{
-    for (uint32_t i = 0; i < SHARD_DISKLESS_LANES; i++) {
-        if (s->diskless[i] == NULL) continue;
-        struct job *job;
-        while ((job = disk_get(s->diskless[i], s->env.actor)) != NULL) {
-            s->counters.jobs++;
-            inbox_add(&s->inbox, ENV_JOB_DONE)->job = job;
-        }
-    }
-}
-
-static void flush_diskless_jobs(struct shard *s)
-{
-    for (uint32_t i = 0; i < SHARD_DISKLESS_LANES; i++) {
-        if (s->diskless[i] != NULL && disk_flush(s->diskless[i], s->env.actor) != 0)
-            disk_wake(s->diskless[i], 0);
-    }
-}
-
-/* All actors have ended. They free their jobs when they are closed. */
-static void end_diskless_lanes(struct world *w)
-{
-    for (uint32_t i = 0; i < SHARD_DISKLESS_LANES; i++) {
-        for (uint32_t actor = 0; actor < w->actor_count; actor++) {
-            struct disk **own = &w->shards[actor].diskless[i];
-            if (*own != w->shared->diskless[i]) disk_close(*own);
-            *own = NULL;
-        }
-        disk_close(w->shared->diskless[i]);
-        w->shared->diskless[i] = NULL;
-    }
-}
 
 /* ---- Jobs for the disks. ---- */
 
@@ -490,7 +150,7 @@ static void drain_mailboxes(struct shard *s)
     const struct world *w = s->world;
     uint32_t me = s->env.actor;
     s->is_more = false;
-    take_diskless_jobs(s);
+    shard_take_diskless_jobs(s);
     take_jobs(s);
     for (uint32_t other = 0; other < w->actor_count; other++) {
         if (other == me) continue;
@@ -535,7 +195,7 @@ static bool flush_mailboxes(struct shard *s)
     uint32_t me = s->env.actor;
     bool waiting = false;
     s->wake_io_threads |= disk_flush(w->disk, me);
-    flush_diskless_jobs(s);
+    shard_flush_diskless_jobs(s);
     for (uint32_t other = 0; other < w->actor_count; other++) {
         if (other == me) continue;
         bool moved = flush_lane(&shard_box(w, me, other)->there, &waiting);
@@ -593,10 +253,10 @@ static void take_turn(struct shard *s)
         s->is_stop_reported = true;
         inbox_add(&s->inbox, ENV_STOP);
     }
-    if (s->web_workers != NULL) take_web_jobs(s);
+    if (s->web_workers != NULL) shard_take_web_jobs(s);
     if (s->socks.tls != NULL) {
         sock_in_resume(&s->socks);
-        take_tls_jobs(s);
+        shard_take_tls_jobs(s);
     }
     drain_mailboxes(s);
     (void)sock_on_time(&s->socks, s->env.now_ms);
@@ -747,7 +407,7 @@ int shard_run_all(struct world *w, env_turn_fn *const turns[], void *const actor
         CHECK(pthread_join(threads[i], NULL) == 0);
     }
     disk_stop(w->disk);
-    end_diskless_lanes(w);
+    shard_end_diskless_lanes(w);
 
     watch_close(watch);
     (void)close(signals.fd);

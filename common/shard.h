@@ -69,6 +69,8 @@ struct world {
     struct mailbox *boxes; /* boxes[home * actor_count + owner] */
     struct disk *disk;
     struct shared *shared;
+    struct disk *tls_workers; /* NULL without TLS. These threads start under shared_lock(). */
+    struct disk *diskless[SHARD_DISKLESS_LANES];
 };
 
 static inline struct shard *shard_of(struct env *env)
@@ -84,6 +86,10 @@ static inline struct mailbox *shard_box(const struct world *w, uint32_t home, ui
 struct shared *shared_open(uint32_t connection_max, uint32_t connection_max_per_address,
                            const struct admission_rules *rules, uint64_t seed);
 void shared_close(struct shared *shared);
+
+/* The other functions take the lock themselves. */
+void shared_lock(struct shared *shared);
+void shared_unlock(struct shared *shared);
 
 /* Returns a descriptor of the socket that listens at `at`. The first actor that asks binds it. An
  * actor can get it only once. Returns 0 or -ERR_X. */
@@ -113,6 +119,17 @@ void shard_submit_diskless(struct shard *s, struct job *job);
 
 /* Runs a job of the web actor. `may_wait`: for files or for a name server. */
 void shard_submit_web(struct shard *s, struct job *job, bool may_wait);
+
+/* Take the finished jobs of these threads. */
+void shard_take_tls_jobs(struct shard *s);
+void shard_take_diskless_jobs(struct shard *s);
+void shard_take_web_jobs(struct shard *s);
+
+/* Submits the jobs that did not fit into the diskless lanes. */
+void shard_flush_diskless_jobs(struct shard *s);
+
+/* After all actors have ended. They free their jobs when they are closed. */
+void shard_end_diskless_lanes(struct world *w);
 
 /* Ends the threads for TLS and frees their jobs, after all connections are closed. */
 void shard_finish_tls(struct world *w);
