@@ -33,13 +33,20 @@ static void note_error(struct worker *w, const char *text)
     if (w->error[0] == '\0') snprintf(w->error, sizeof w->error, "%s", text);
 }
 
-static void note_gap(struct worker *w, int32_t partition, uint64_t due_ns, uint64_t now_ns)
+static void note_gap(struct worker *w, const rd_kafka_message_t *m, uint64_t due_ns,
+                     uint64_t now_ns)
 {
-    if (partition < 0 || (uint32_t)partition >= w->run->partition_count) return;
-    uint64_t since_ns = w->acked_ns[partition] > due_ns ? w->acked_ns[partition] : due_ns;
-    if (due_ns >= w->run->measure_ns && now_ns - since_ns > w->gap_ns)
-        w->gap_ns = now_ns - since_ns;
-    w->acked_ns[partition] = now_ns;
+    if (m->partition < 0 || (uint32_t)m->partition >= w->run->partition_count) return;
+
+    struct last_ack last = w->acks[m->partition];
+    struct last_ack ack = {.at_ns = now_ns, .broker_id = rd_kafka_message_broker_id(m)};
+    w->acks[m->partition] = ack;
+    if (due_ns < w->run->measure_ns) return;
+
+    uint64_t gap_ns = now_ns - (last.at_ns > due_ns ? last.at_ns : due_ns);
+    if (gap_ns > w->gap_ns) w->gap_ns = gap_ns;
+    bool has_new_leader = last.at_ns != 0 && last.broker_id != ack.broker_id;
+    if (has_new_leader && gap_ns > w->change_gap_ns) w->change_gap_ns = gap_ns;
 }
 
 static void on_delivery(rd_kafka_t *rk, const rd_kafka_message_t *m, void *opaque)
@@ -61,7 +68,7 @@ static void on_delivery(rd_kafka_t *rk, const rd_kafka_message_t *m, void *opaqu
     w->last_ns = clock_ns();
     if (stamp.due_ns >= w->run->measure_ns)
         latencies_add(&w->latencies, (w->last_ns - stamp.due_ns) / 1000);
-    note_gap(w, m->partition, stamp.due_ns, w->last_ns);
+    note_gap(w, m, stamp.due_ns, w->last_ns);
     if (w->run->consumer_count > 0) (void)numbers_add(&w->numbers, stamp.number);
     count_set(&w->records, count_get(&w->records) + 1);
     count_set(&w->bytes, count_get(&w->bytes) + m->len);
@@ -105,8 +112,8 @@ bool producer_open(struct worker *w)
     w->rk = client_new(RD_KAFKA_PRODUCER, conf);
     if (w->rk == NULL) return false;
 
-    w->acked_ns = get_memory(w->run->partition_count * sizeof *w->acked_ns);
-    memset(w->acked_ns, 0, w->run->partition_count * sizeof *w->acked_ns);
+    w->acks = get_memory(w->run->partition_count * sizeof *w->acks);
+    memset(w->acks, 0, w->run->partition_count * sizeof *w->acks);
     if (is_transactional &&
         !succeeded(w, rd_kafka_init_transactions(w->rk, (int)o->timeout_s * 1000))) {
         fail("cannot start transactions: %s", w->error);

@@ -117,12 +117,15 @@ static json_t *flow_json(const struct worker *workers, uint32_t count, struct to
 static json_t *produce_json(const struct run *run, const struct reading *first)
 {
     json_t *o = flow_json(run->producers, run->producer_count, first->produced, first->at_ns);
-    uint64_t gap_ns = 0;
+    uint64_t gap_ns = 0, change_gap_ns = 0;
     for (uint32_t i = 0; i < run->producer_count; i++) {
-        if (run->producers[i].gap_ns > gap_ns) gap_ns = run->producers[i].gap_ns;
+        const struct worker *w = &run->producers[i];
+        if (w->gap_ns > gap_ns) gap_ns = w->gap_ns;
+        if (w->change_gap_ns > change_gap_ns) change_gap_ns = w->change_gap_ns;
     }
     set_latencies(o, "commit_ms", run->producers, run->producer_count, true);
     set_real(o, "longest_gap_ms", (double)gap_ns / 1e6);
+    if (change_gap_ns > 0) set_real(o, "leader_change_gap_ms", (double)change_gap_ns / 1e6);
     set_count(o, "failed", totals_of(run->producers, run->producer_count).failed);
     return o;
 }
@@ -229,8 +232,12 @@ static void print_text(const json_t *result)
         printf("%.0f missing, %.0f duplicates\n", number_in(consume, "missing"),
                number_in(consume, "duplicates"));
     if (produce != NULL) {
-        printf("longest wait of a partition for an acknowledgement: %.1f ms\n\n%-16s",
-               number_in(produce, "longest_gap_ms"), "LATENCY-MS");
+        printf("longest wait of a partition for an acknowledgement: %.1f ms\n",
+               number_in(produce, "longest_gap_ms"));
+        if (json_object_get(produce, "leader_change_gap_ms") != NULL)
+            printf("longest such wait at a change of the leader: %.1f ms\n",
+                   number_in(produce, "leader_change_gap_ms"));
+        printf("\n%-16s", "LATENCY-MS");
         for (size_t i = 0; i < QUANTILE_COUNT; i++) printf("%10s", QUANTILES[i].name);
         putchar('\n');
         print_latencies("acknowledgement", json_object_get(produce, "latency_ms"));

@@ -71,7 +71,7 @@ static void workers_close(struct worker *workers, uint32_t count)
     for (uint32_t i = 0; i < count; i++) {
         if (workers[i].rk != NULL) rd_kafka_destroy(workers[i].rk);
         numbers_close(&workers[i].numbers);
-        free(workers[i].acked_ns);
+        free(workers[i].acks);
     }
     free(workers);
 }

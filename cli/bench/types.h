@@ -54,6 +54,11 @@ struct stamp {
 
 struct run;
 
+struct last_ack {
+    uint64_t at_ns; /* 0: none. */
+    int32_t broker_id;
+};
+
 struct worker {
     struct run *run;
     uint32_t index;
@@ -65,10 +70,11 @@ struct worker {
     struct count bytes;
     struct count failed; /* Producers only. */
     struct count is_done;
-    uint64_t duplicates; /* Consumers only. */
-    uint64_t last_ns;    /* Of the last acknowledgement or record. */
-    uint64_t gap_ns;     /* Producers: the longest wait of a partition for an acknowledgement. */
-    uint64_t *acked_ns;  /* Producers: the last acknowledgement of each partition. */
+    uint64_t duplicates;    /* Consumers only. */
+    uint64_t last_ns;       /* Of the last acknowledgement or record. */
+    uint64_t gap_ns;        /* Producers: the longest wait of a partition for an acknowledgement. */
+    uint64_t change_gap_ns; /* Producers: the longest such wait that a new leader has ended. */
+    struct last_ack *acks;  /* Producers: the last acknowledgement of each partition. */
     struct numbers numbers;
     struct latencies latencies;
     struct latencies commits;

@@ -113,17 +113,22 @@ def after_burst(s: Subject) -> Figures:
 
 
 def leader_killed(s: Subject) -> Figures:
+    """The load saturates the host, so it has gaps without a kill, too."""
     records = max(s.records(1024), 300000)  # The run must outlast the kill.
+    options = f"--records {records} --consumers 1 --idempotent"
+    undisturbed = s.bench(options)["produce"]
+    s.settle()
     with s.topic() as topic:
         leader = s.leader(topic)
-        run = s.start_bench(f"--topic {topic} --records {records} --consumers 1 --idempotent")
+        run = s.start_bench(f"--topic {topic} {options}")
         wait_for("a third is written", lambda: (s.committed(topic) or 0) > records // 3, 300)
         assert s.committed(topic) != records, "the run has ended before the kill"
         s.cluster.kill(leader)
         result = s.finish(run, may_fail=True)
         s.cluster.start(leader)
         wait_for("all replicas are in sync", s.cluster.is_in_sync, 300)
-    return {"longest gap, ms": result["produce"]["longest_gap_ms"], "lost, records": result["consume"]["missing"]}
+    return {"gap at the kill, ms": result["produce"]["leader_change_gap_ms"], "longest gap, ms": result["produce"]["longest_gap_ms"],
+            "longest gap without a kill, ms": undisturbed["longest_gap_ms"], "lost, records": result["consume"]["missing"]}
 
 
 # ---- Disturbances: each is a context in which the steady load is measured, and yields further figures.
