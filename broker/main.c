@@ -101,6 +101,7 @@ static int run(const struct broker_options *o, struct web_options *web_options)
                                 .background_count = o->log_dir_count * 2, /* dir_write_out() */
                                 .private_count = o->log_dir_count,
                                 .urgent_threads = small_write_threads,
+                                .inline_actors = ((1ull << o->shard_count) - 1) << 1,
                                 .log_prefix = prefix,
                                 .log_min = LOG_INFO,
                                 .connection_max = o->node.connection_max,

@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <event2/event.h>
 #include <event2/event_struct.h>
+#include <semaphore.h>
 #include <stdlib.h>
 #include <sys/epoll.h>
 #include <sys/eventfd.h>
@@ -11,8 +12,10 @@
 #include <unistd.h>
 
 #include "common/check.h"
+#include "common/count.h"
 #include "common/env.h"
 #include "common/textlog.h"
+#include "common/zeroed.h"
 
 #define POLL_MAX 128
 #define BUSY_MS 100 /* Polling continues this long after a poll that found several events. */
@@ -24,6 +27,15 @@ struct watch {
     void *arg;
     bool is_on;
     bool is_low_priority; /* Polled by loop->poll_group, not by libevent. */
+    bool is_added;        /* To libevent. */
+    bool is_closed;
+    bool is_changed; /* It is in loop->changed. */
+    struct watch *next_changed;
+};
+
+struct unclosed_fd {
+    struct unclosed_fd *next;
+    int fd;
 };
 
 /* The low-priority watches use their own epoll. Either its gate is open, and the first ready watch
@@ -49,6 +61,17 @@ struct loop {
     struct watch *wake_watch;
     struct watch *timer_watch;
     struct poll_group poll_group;
+
+    bool is_shared;
+    sem_t enterable;        /* 1 while the owner sleeps and no thread has entered. */
+    struct count is_asleep; /* So that threads which keep entering do not starve the owner. */
+    bool is_entered;
+    /* What a thread that has entered leaves to the owner. */
+    struct watch *changed;
+    struct unclosed_fd *unclosed;
+    /* Only the owner uses these. */
+    uint64_t sleep_began_us; /* 0: it is awake. */
+    uint64_t slept_us;
 };
 
 uint64_t loop_clock_us(void)
@@ -80,12 +103,79 @@ void loop_wake(int wake_fd, uint64_t what)
     CHECK(rc == sizeof what || errno == EAGAIN);
 }
 
+static bool is_for_libevent(const struct watch *w)
+{
+    return w->is_on && !w->is_low_priority;
+}
+
+/* Makes libevent agree with the watch, and frees a closed one. */
+static void apply_watch(struct watch *w)
+{
+    if (w->is_added != is_for_libevent(w)) {
+        w->is_added = !w->is_added;
+        CHECK((w->is_added ? event_add(&w->event, NULL) : event_del(&w->event)) == 0);
+    }
+    if (w->is_closed) free(w);
+}
+
+static void on_watch_changed(struct watch *w)
+{
+    struct loop *loop = w->loop;
+    if (!loop->is_entered) {
+        apply_watch(w);
+    } else if (!w->is_changed) {
+        w->is_changed = true;
+        w->next_changed = loop->changed;
+        loop->changed = w;
+    }
+}
+
+/* The descriptors are closed last: libevent needs them to remove their watches. */
+static void apply_changes(struct loop *loop)
+{
+    CHECK(!loop->is_entered);
+
+    while (loop->changed != NULL) {
+        struct watch *w = loop->changed;
+        loop->changed = w->next_changed;
+        w->is_changed = false;
+        apply_watch(w);
+    }
+    while (loop->unclosed != NULL) {
+        struct unclosed_fd *u = loop->unclosed;
+        loop->unclosed = u->next;
+        (void)close(u->fd);
+        free(u);
+    }
+}
+
+static void begin_sleep(struct loop *loop)
+{
+    loop->sleep_began_us = loop_clock_us();
+    count_set(&loop->is_asleep, 1);
+    CHECK(sem_post(&loop->enterable) == 0);
+}
+
+static void maybe_end_sleep(struct loop *loop)
+{
+    if (loop->sleep_began_us == 0) return;
+
+    loop->slept_us += loop_clock_us() - loop->sleep_began_us;
+    loop->sleep_began_us = 0;
+    count_set(&loop->is_asleep, 0);
+    while (sem_wait(&loop->enterable) != 0) CHECK(errno == EINTR);
+}
+
 static void on_event(evutil_socket_t fd, short what, void *arg)
 {
     (void)fd;
     (void)what;
     struct watch *w = arg;
-    w->fn(w->arg);
+    struct loop *loop = w->loop;
+    maybe_end_sleep(loop);
+    bool is_wanted = is_for_libevent(w); /* Otherwise, apply_changes() may free it. */
+    apply_changes(loop);
+    if (is_wanted) w->fn(w->arg);
 }
 
 struct watch *watch_open(struct loop *loop, int fd, enum watch_kind kind, watch_fn *fn, void *arg)
@@ -121,7 +211,7 @@ void watch_set(struct watch *w, bool on)
     if (w->is_low_priority) {
         set_in_poll_group(w, on);
     } else {
-        CHECK((on ? event_add(&w->event, NULL) : event_del(&w->event)) == 0);
+        on_watch_changed(w);
     }
 }
 
@@ -138,8 +228,19 @@ void watch_close(struct watch *w)
 {
     if (w == NULL) return;
     watch_set(w, false);
-    (void)event_del(&w->event); /* The event may be active even if it is not pending. */
-    free(w);
+    w->is_closed = true;
+    on_watch_changed(w);
+}
+
+void loop_close_fd(struct loop *loop, int fd)
+{
+    if (!loop->is_entered) {
+        (void)close(fd);
+        return;
+    }
+    struct unclosed_fd *u = zeroed(sizeof *u);
+    *u = (struct unclosed_fd){.next = loop->unclosed, .fd = fd};
+    loop->unclosed = u;
 }
 
 static void on_wake(void *arg)
@@ -227,6 +328,7 @@ struct loop *loop_open(void)
     loop->timer = timerfd_create(CLOCK_BOOTTIME, TFD_NONBLOCK | TFD_CLOEXEC);
     CHECK(loop->timer >= 0);
     loop->armed_ms = ENV_NEVER;
+    CHECK(sem_init(&loop->enterable, 0, 0) == 0);
     loop->wake_watch = watch_open(loop, loop->wake_fd, WATCH_READ, on_wake, loop);
     loop->timer_watch = watch_open(loop, loop->timer, WATCH_READ, on_timer, loop);
     watch_set(loop->wake_watch, true);
@@ -253,6 +355,7 @@ void loop_close(struct loop *loop)
     (void)close(loop->timer);
     (void)close(loop->poll_group.gate);
     (void)close(loop->poll_group.epoll);
+    (void)sem_destroy(&loop->enterable);
     free(loop);
 }
 
@@ -261,9 +364,44 @@ void loop_wait(struct loop *loop, uint64_t until_ms)
     uint64_t poll_ms = loop->poll_group.poll_ms;
     if (until_ms > poll_ms) until_ms = poll_ms;
     if (until_ms != 0 && until_ms < loop->armed_ms) arm(loop, until_ms);
+    if (until_ms != 0 && loop->is_shared) begin_sleep(loop);
     int rc = event_base_loop(loop->base, EVLOOP_ONCE | (until_ms == 0 ? EVLOOP_NONBLOCK : 0));
     CHECK(rc == 0);
+    maybe_end_sleep(loop);
+    apply_changes(loop);
     if (poll_ms != ENV_NEVER && poll_ms <= loop_clock_ms()) poll_watches(loop);
+}
+
+void loop_share(struct loop *loop)
+{
+    loop->is_shared = true;
+}
+
+uint64_t loop_take_slept_us(struct loop *loop)
+{
+    uint64_t slept_us = loop->slept_us;
+    loop->slept_us = 0;
+    return slept_us;
+}
+
+bool loop_try_enter(struct loop *loop)
+{
+    if (count_get(&loop->is_asleep) == 0 || sem_trywait(&loop->enterable) != 0) return false;
+    CHECK(!loop->is_entered);
+
+    loop->is_entered = true;
+    return true;
+}
+
+void loop_leave(struct loop *loop, uint64_t until_ms)
+{
+    CHECK(loop->is_entered);
+
+    bool must_wake = until_ms == 0 || loop->changed != NULL || loop->unclosed != NULL;
+    if (!must_wake && until_ms < loop->armed_ms) arm(loop, until_ms);
+    loop->is_entered = false;
+    CHECK(sem_post(&loop->enterable) == 0);
+    if (must_wake) loop_wake(loop->wake_fd, LOOP_WAKE_WORK);
 }
 
 bool loop_take_stop(struct loop *loop)
@@ -276,9 +414,4 @@ bool loop_take_stop(struct loop *loop)
 int loop_wake_fd(const struct loop *loop)
 {
     return loop->wake_fd;
-}
-
-struct event_base *loop_base(struct loop *loop)
-{
-    return loop->base;
 }

@@ -1,7 +1,7 @@
 /* loop.h -- an event loop, based on libevent: waits for descriptors, a deadline and a wake-up call.
  *
  * Each actor owns one and uses it on its own thread. Other threads may call only loop_wake() and
- * the clock functions. A loop knows nothing of connections.
+ * the clock functions, unless the loop is shared. A loop knows nothing of connections.
  *
  * Other threads wake a loop through its eventfd after they have put a message into a mailbox.
  * The deadline is a timerfd on the clock of env_now_ms(), so it never expires early. It is set
@@ -11,6 +11,10 @@
  * marked low-priority share wake-ups when many of them are busy. The first one that is ready is
  * handled immediately. If others follow within LOOP_BATCH_MS, all of them are checked together at
  * intervals, as long as some are ready each time.
+ *
+ * While the owner of a shared loop sleeps in loop_wait(), one other thread at a time may enter the
+ * loop. It may then use the watches and all other data of the owner. If the owner wakes up, it
+ * waits until that thread has left. Only the owner calls libevent and the functions of watches.
  */
 #ifndef COMMON_LOOP_H
 #define COMMON_LOOP_H
@@ -18,7 +22,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-struct event_base;
+#include "common/err.h"
+
 struct loop;
 struct watch;
 
@@ -37,11 +42,25 @@ void loop_close(struct loop *loop);
  * the functions of the ready watches. With 0, it does not wait. It may return early. */
 void loop_wait(struct loop *loop, uint64_t until_ms);
 
+/* Call it before the first loop_wait(). */
+void loop_share(struct loop *loop);
+
+/* For a shared loop: returns how long its owner has slept since the last call. */
+uint64_t loop_take_slept_us(struct loop *loop);
+
+/* Returns false unless the loop is shared, its owner sleeps, and no other thread has entered. */
+MUST_USE bool loop_try_enter(struct loop *loop);
+
+/* The owner's loop_wait() returns at `until_ms` at the latest; with 0, at once. */
+void loop_leave(struct loop *loop, uint64_t until_ms);
+
+/* Closes a descriptor whose watches are closed. In an entered loop, the owner does it later. */
+void loop_close_fd(struct loop *loop, int fd);
+
 /* Returns true once after LOOP_WAKE_STOP. */
 bool loop_take_stop(struct loop *loop);
 
 int loop_wake_fd(const struct loop *loop);
-struct event_base *loop_base(struct loop *loop);
 
 /* Wakes a thread through the descriptor of loop_wake_fd(), or another eventfd. */
 void loop_wake(int wake_fd, uint64_t what);

@@ -17,6 +17,9 @@
 #define FLUSH_MS 1000
 #define RETRY_MS 1 /* The wait after a lane to another actor was full. */
 #define WEB_NICE_STEP 5
+#define INLINE_ACTORS_MAX 4 /* After one turn. More actors are faster on their own threads. */
+#define INLINE_SLEEP_FACTOR 2
+#define INLINE_BUDGET_MAX_US 1000
 #define HANDED_KIND UINT32_MAX /* Messages between the actors' worlds, not their shells. */
 
 /* ---- Jobs for the disks. ---- */
@@ -86,7 +89,7 @@ static void take_jobs(struct shard *s)
     while (!inbox_is_full(&s->inbox)) {
         struct job *job = disk_get(s->world->disk, s->env.actor);
         if (job == NULL) return;
-        job = standby_on_job(s->standby, job);
+        job = standby_on_job(job);
         if (job->run == run_close) {
             free(job);
         } else if (!sock_on_job(&s->socks, job)) {
@@ -224,10 +227,9 @@ static uint64_t earlier(uint64_t a, uint64_t b)
     return a < b ? a : b;
 }
 
-static void wait_for_events(struct shard *s)
+/* Returns when the actor needs its next turn, if nothing wakes it; 0: at once. */
+static uint64_t next_turn_ms(struct shard *s, bool has_full_lane)
 {
-    bool is_stuck = flush_mailboxes(s);
-    wake_threads(s);
     uint64_t now_ms = s->env.now_ms;
     uint64_t until_ms = earlier(s->deadline_ms, sock_on_time(&s->socks, now_ms));
     until_ms = earlier(until_ms, sock_close_some(&s->socks, now_ms));
@@ -239,16 +241,41 @@ static void wait_for_events(struct shard *s)
     }
     /* The reader of a full lane does not signal when it has read it, so this actor retries. (I/O
      * threads signal, because they return the jobs.) */
-    if (is_stuck) until_ms = earlier(until_ms, now_ms + RETRY_MS);
-    if (s->is_more || !inbox_is_empty(&s->inbox) || until_ms <= now_ms) until_ms = 0;
+    if (has_full_lane) until_ms = earlier(until_ms, now_ms + RETRY_MS);
+    return s->is_more || !inbox_is_empty(&s->inbox) || until_ms <= now_ms ? 0 : until_ms;
+}
+
+static void set_time(struct shard *s, uint64_t now_us)
+{
+    s->env.now_us = now_us;
+    s->env.now_ms = now_us / 1000;
+}
+
+static void wait_for_events(struct shard *s)
+{
+    bool has_full_lane = flush_mailboxes(s);
+    wake_threads(s);
+    uint64_t until_ms = next_turn_ms(s, has_full_lane);
     if (!s->has_run_jobs) loop_wait(s->loop, until_ms);
-    s->env.now_us = loop_clock_us();
-    s->env.now_ms = s->env.now_us / 1000;
+    set_time(s, loop_clock_us());
+}
+
+static void deliver_events(struct shard *s)
+{
+    if (!inbox_is_empty(&s->inbox) || s->env.now_ms >= s->deadline_ms) {
+        uint32_t count = 0;
+        const struct env_event *events = inbox_take(&s->inbox, &count);
+        CHECK(count <= ENV_EVENTS_MAX);
+        s->counters.turns++;
+        s->deadline_ms = s->turn(s->actor, events, count);
+    }
+    sock_out_flush(&s->socks); /* TLS can have a message of its own. */
 }
 
 static void take_turn(struct shard *s)
 {
     wait_for_events(s);
+    if (s->is_stopped) return; /* In an inline turn. */
     if (loop_take_stop(s->loop) && !s->is_stop_reported) {
         s->is_stop_reported = true;
         inbox_add(&s->inbox, ENV_STOP);
@@ -260,17 +287,7 @@ static void take_turn(struct shard *s)
     }
     drain_mailboxes(s);
     (void)sock_on_time(&s->socks, s->env.now_ms);
-    if (inbox_is_empty(&s->inbox) && s->env.now_ms < s->deadline_ms) {
-        sock_out_flush(&s->socks); /* TLS can have a message of its own. */
-        return;
-    }
-
-    uint32_t count = 0;
-    const struct env_event *events = inbox_take(&s->inbox, &count);
-    CHECK(count <= ENV_EVENTS_MAX);
-    s->counters.turns++;
-    s->deadline_ms = s->turn(s->actor, events, count);
-    sock_out_flush(&s->socks);
+    deliver_events(s);
 }
 
 /* Sends the last messages of the shell before the thread ends. */
@@ -297,35 +314,114 @@ static void flush_before_exit(struct shard *s)
 
 static void *standby_main(void *arg);
 
-/* Returns false if a job has blocked, and this thread is no longer the actor. */
-static bool run_short_jobs(struct shard *s)
+/* Runs the short jobs of `s` on the thread of `runner`, which is the same actor or runs its turn.
+ * Returns false if a job has blocked, and this thread is no longer `runner`. */
+static bool run_short_jobs(struct shard *runner, struct shard *s)
 {
-    bool has_polled = !s->has_run_jobs;
-    s->has_run_jobs = false;
     if (s->short_count == 0) return true;
 
-    bool has_standby = s->standby != NULL || standby_open(&s->standby, standby_main, s);
+    bool has_standby =
+        runner->standby != NULL || standby_open(&runner->standby, standby_main, runner);
     wake_threads(s);
     while (s->short_next < s->short_count && has_standby && !s->is_stopped &&
-           standby_is_ready(s->standby, loop_clock_us())) {
+           standby_is_ready(runner->standby, loop_clock_us())) {
         struct job *job = s->short_jobs[s->short_next++];
-        if (!standby_run(s->standby, job)) return false;
+        if (!standby_run(runner->standby, job)) return false;
         s->counters.jobs++;
         inbox_add(&s->inbox, ENV_JOB_DONE)->job = job;
-        s->has_run_jobs = has_polled;
+        s->has_run_jobs = true;
     }
     submit_short_jobs(s);
     return true;
 }
 
+/* ---- Inline turns. ---- */
+
+/* Deadlines wait for the actor's own thread, which first reads what has arrived. Returns false if
+ * there was no turn. */
+static bool take_inline_turn(struct shard *s)
+{
+    uint64_t now_us = loop_clock_us();
+    if (s->is_stopped || now_us / 1000 >= earlier(s->deadline_ms, s->socks.timed_next_ms)) {
+        s->is_more = true;
+        return false;
+    }
+    set_time(s, now_us);
+    buf_cache_select(&s->buffers);
+    drain_mailboxes(s);
+    deliver_events(s);
+    buf_cache_select(NULL);
+    return true;
+}
+
+/* The runner takes over the wake-ups that further inline turns may replace. */
+static void leave_actor(struct shard *runner)
+{
+    struct shard *s = runner->entered;
+    bool has_full_lane = flush_mailboxes(s);
+    uint64_t self = 1ull << runner->env.actor;
+    if ((s->wake_actors & self) != 0) runner->is_more = true;
+    runner->wake_actors |= s->wake_actors & runner->inline_actors;
+    s->wake_actors &= ~(runner->inline_actors | self);
+    wake_threads(s);
+    s->has_run_jobs = false;
+    runner->entered = NULL;
+    loop_leave(s->loop, s->is_stopped ? 0 : next_turn_ms(s, has_full_lane));
+}
+
+/* A second turn delivers the results of the short jobs. Returns false as run_short_jobs() does. */
+static bool run_entered_actor(struct shard *runner)
+{
+    struct shard *s = runner->entered;
+    if (take_inline_turn(s)) {
+        if (!run_short_jobs(runner, s)) return false;
+        if (s->has_run_jobs && take_inline_turn(s) && !run_short_jobs(runner, s)) return false;
+    }
+    leave_actor(runner);
+    return true;
+}
+
+/* Replaces wake-ups at the end of a turn. Returns false as run_short_jobs() does. */
+static bool run_inline_turns(struct shard *s)
+{
+    s->inline_budget_us += (int64_t)loop_take_slept_us(s->loop) / INLINE_SLEEP_FACTOR;
+    if (s->inline_budget_us > INLINE_BUDGET_MAX_US) s->inline_budget_us = INLINE_BUDGET_MAX_US;
+    if (s->is_stopped || s->is_more || !inbox_is_empty(&s->inbox)) return true;
+
+    for (int left = INLINE_ACTORS_MAX; left > 0 && s->inline_budget_us > 0; left--) {
+        uint64_t waiting = s->wake_actors & s->inline_actors;
+        if (waiting == 0 || __builtin_popcountll(waiting) > left) break;
+        s->wake_actors &= ~waiting;
+        wake_threads(s);
+        s->wake_actors = waiting & (waiting - 1);
+
+        struct shard *other = &s->world->shards[__builtin_ctzll(waiting)];
+        if (!loop_try_enter(other->loop)) {
+            loop_wake(loop_wake_fd(other->loop), LOOP_WAKE_WORK);
+            continue;
+        }
+        uint64_t began_us = loop_clock_us();
+        s->entered = other;
+        if (!run_entered_actor(s)) return false;
+        s->inline_budget_us -= (int64_t)(loop_clock_us() - began_us);
+    }
+    return true;
+}
+
+/* ---- The threads of an actor. ---- */
+
 /* Returns true when the actor has stopped, false if this thread is no longer the actor. */
 static bool take_turns(struct shard *s)
 {
     while (!s->is_stopped) {
+        bool polls = !s->has_run_jobs;
         buf_cache_select(&s->buffers);
         take_turn(s);
         buf_cache_select(NULL); /* A job may still run when another thread is the actor. */
-        if (!run_short_jobs(s)) return false;
+        s->has_run_jobs = false;
+        if (!run_short_jobs(s, s)) return false;
+        if (!polls) s->has_run_jobs = false; /* At least every second turn polls. */
+        if (s->inline_actors != 0 && !run_inline_turns(s)) return false;
     }
     flush_before_exit(s);
     buf_cache_close(&s->buffers);
@@ -337,9 +433,12 @@ static void *standby_main(void *arg)
 {
     struct shard *s = arg;
     while (standby_wait(s->standby)) {
+        struct shard *blocked = s->entered != NULL ? s->entered : s;
         struct job *proxy = standby_proxy(s->standby);
-        shard_submit_to(s, disk_thread_of(s->world->disk, proxy->lane), proxy);
-        submit_short_jobs(s);
+        shard_submit_to(blocked, disk_thread_of(s->world->disk, proxy->lane), proxy);
+        submit_short_jobs(blocked);
+        if (s->entered != NULL) leave_actor(s);
+        s->has_run_jobs = false;
         if (take_turns(s)) break;
     }
     return NULL;

@@ -5,7 +5,12 @@
  *    a turn:  wait -> drain mailboxes -> deadlines -> the shell's turn() -> send -> wake threads
  *             -> short jobs
  *
- * Each actor's data is used only on its own thread. One lock protects what they share: the
+ * Waking a thread takes longer than a small turn. So a thread that has sent a message to a sleeping
+ * actor, and has nothing else to do, runs that actor's turn itself: an *inline turn*. It has no
+ * network events and no deadlines. Inline turns take at most half as long as the thread sleeps, so
+ * busy actors run in parallel.
+ *
+ * Each actor's data is used by one thread at a time. One lock protects what they share: the
  * listening sockets and the number and rate of connections. It is taken per connection, never per
  * request. Everything else is sent through mailboxes.
  */
@@ -38,8 +43,11 @@ struct shard {
     struct job *short_jobs[SHARD_SHORT_JOBS_MAX]; /* To run on this thread after the turn, ... */
     uint32_t short_next;                          /* ... from this index ... */
     uint32_t short_count;                         /* ... to this one. */
-    bool has_run_jobs;        /* After the last turn. Their events do not wait for a poll. */
-    struct standby *standby;  /* NULL until the first short job. */
+    bool has_run_jobs;       /* After the last turn. Their events do not wait for a poll. */
+    struct standby *standby; /* NULL until the first short job. */
+    uint64_t inline_actors;  /* Those whose turns this actor's thread may run. */
+    int64_t inline_budget_us;
+    struct shard *entered;    /* The actor whose turn this thread runs inline; or NULL. */
     struct disk *tls_workers; /* NULL until this actor submits a job for TLS. */
     uint32_t tls_worker_next;
     struct disk *diskless[SHARD_DISKLESS_LANES]; /* NULL until this actor uses the lane. */

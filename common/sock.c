@@ -193,7 +193,7 @@ static bool may_close(struct socks *s, uint64_t now_ms)
 uint64_t sock_close_some(struct socks *s, uint64_t now_ms)
 {
     while (s->unclosed.count > 0 && may_close(s, now_ms))
-        (void)close((int)s->unclosed.ids[--s->unclosed.count]);
+        loop_close_fd(s->loop, (int)s->unclosed.ids[--s->unclosed.count]);
     return s->unclosed.count > 0 ? now_ms + 1 : ENV_NEVER;
 }
 
@@ -221,7 +221,7 @@ void conn_drop(struct conn *c)
     free(c->tls_address);
     watch_close(c->readable);
     watch_close(c->writable);
-    if (c->fd >= 0) (void)close(c->fd);
+    if (c->fd >= 0) loop_close_fd(s->loop, c->fd);
     if (c->is_admitted) s->hooks.leave(s->hooks.arg, c->ip);
     conn_clear_out(c);
     frame_in_close(&c->in);

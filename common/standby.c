@@ -26,9 +26,9 @@ struct standby {
     pthread_t thread;
     sem_t unblocked;
 
-    /* These belong to the thread that is the actor. */
+    /* These belong to the thread that is the actor; while a job is blocked, to the job's actor. */
+    atomic_bool is_blocked;
     struct job *job;
-    bool is_blocked;
     uint64_t began_us;
     uint64_t timer_us; /* When the timer expires. */
     uint64_t ready_us;
@@ -68,14 +68,16 @@ struct job *standby_proxy(struct standby *s)
     return &s->proxy;
 }
 
-struct job *standby_on_job(struct standby *s, struct job *done)
+struct job *standby_on_job(struct job *done)
 {
-    if (s == NULL || done != &s->proxy) return done;
+    if (done->run != run_proxy) return done;
+    struct standby *s = (struct standby *)(void *)done;
     CHECK(s->is_blocked);
 
-    s->is_blocked = false;
+    struct job *job = s->job;
     on_job_end(s);
-    return s->job;
+    s->is_blocked = false;
+    return job;
 }
 
 bool standby_is_ready(const struct standby *s, uint64_t now_us)

@@ -10,9 +10,10 @@
  *
  * The proxy is a job that waits for the blocked one. In its lane, it keeps later jobs in order.
  *
- *   (1) One thread at a time is the actor. It calls all functions but standby_wait().
- *   (2) A job stops the actor for at most STANDBY_MAX_US, plus the time to wake a thread.
- *   (3) Jobs that are slow but not slow enough for the timer take 5 % of the actor's time at most.
+ *   (1) One thread at a time is the actor. It calls all functions but standby_wait(). The job may
+ * be that of another actor (shard.h), which then gets the proxy and calls standby_on_job(). (2) A
+ * job stops the actor for at most STANDBY_MAX_US, plus the time to wake a thread. (3) Jobs that are
+ * slow but not slow enough for the timer take 5 % of the actor's time at most.
  *
  * Private to the real implementation of env.h (world.h).
  */
@@ -47,7 +48,7 @@ void standby_stop(struct standby *s);
 /* After standby_wait(): returns the job to submit in place of the blocked one, in the same lane. */
 struct job *standby_proxy(struct standby *s);
 
-/* Returns the blocked job if `done` is its proxy, otherwise `done`. `s` may be NULL. */
-struct job *standby_on_job(struct standby *s, struct job *done);
+/* Returns the blocked job if `done` is its proxy, otherwise `done`. */
+struct job *standby_on_job(struct job *done);
 
 #endif

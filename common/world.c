@@ -498,6 +498,9 @@ static void open_shard(struct world *w, uint32_t actor, const struct world_optio
                                          .accept_delay_ms = web_hook_accept_delay_ms,
                                          .throttle_ms = web_hook_throttle_ms};
     s->is_web = actor == w->main_count;
+    if ((options->inline_actors >> actor & 1) != 0)
+        s->inline_actors = options->inline_actors & ~(1ull << actor);
+    if (s->inline_actors != 0) loop_share(s->loop);
     socks_init(&s->socks, &s->env, s->loop, &s->inbox, &s->counters,
                s->is_web ? &web_hooks : &hooks);
     s->socks.in_held_max =

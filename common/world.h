@@ -23,7 +23,7 @@
 struct world;
 
 struct world_options {
-    uint32_t actor_count;      /* 0 means 1; at most ENV_ACTORS_MAX. */
+    uint32_t actor_count; /* 0 means 1; at most ENV_ACTORS_MAX. */
     /* The last actor serves HTTP, and delays no other one. It has a lower CPU priority, threads of
      * its own for TLS, DNS and ENV_LANE_COMPUTE, and its own limit on connections. It gets ENV_STOP
      * when all other actors have ended. Close its shell after the world. */
@@ -35,6 +35,8 @@ struct world_options {
     /* Bit i: I/O thread i serves clients that wait. If any bit is set, the other I/O threads get a
      * lower CPU priority. */
     uint64_t urgent_threads;
+    /* Bit i: actor i may run the turns of these other actors while they sleep, and vice versa. */
+    uint64_t inline_actors;
     const char *log_prefix;  /* NULL means "jackdaw". */
     enum log_level log_min;  /* Default value: LOG_DEBUG (0). */
     uint32_t connection_max; /* Limit on accepted connections of all actors; 0: no limit. */
