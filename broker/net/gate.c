@@ -46,6 +46,7 @@ static const struct gate_ops OPS = {
     .on_answer = authorization_on_answer,
     .on_freed = authorization_on_freed,
     .on_response = quotas_on_response,
+    .on_abandoned = quotas_on_abandoned,
     .on_closed = on_closed,
 };
 

@@ -330,6 +330,7 @@ static void finish(struct shard *s, struct request *r)
                           slice_of(bytes->data + sizeof(int32_t), bytes->size - sizeof(int32_t)));
     }
     if (r->conn == NULL) {
+        s->gate->on_abandoned(s, r);
         drop_pieces(s, r);
         free_request(s, r);
         return;

@@ -34,6 +34,8 @@ struct gate_ops {
     void (*on_freed)(struct request *r); /* Only if r->access is set. */
     /* The request is done and its connection is open. r->pieces are not sent yet. */
     void (*on_response)(struct shard *s, struct request *r);
+    /* The request is done and has no connection. */
+    void (*on_abandoned)(struct shard *s, struct request *r);
     void (*on_closed)(struct shard *s, struct conn *c);
 };
 

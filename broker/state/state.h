@@ -20,6 +20,7 @@
 #include "common/ring_file.h"
 #include "proto/kafka_apis.h"
 #include "proto/kafka_frame.h"
+#include "security/quota/buckets.h"
 
 struct shard;
 struct request;
@@ -107,6 +108,9 @@ struct request {
     void *state;                   /* Owned by the API. */
     struct request_access *access; /* Of authorization/. */
     uint32_t throttle_ms;          /* That of the controller, for a forwarded request. */
+    /* For quotas/: the jobs of a request are charged even if its connection has closed. */
+    struct quota_limit time_limit;
+    bool is_first; /* Of its connection. */
     uint32_t piece_count;
     struct env_piece *pieces; /* The response. */
     struct env_piece one_piece;

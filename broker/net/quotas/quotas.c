@@ -264,6 +264,8 @@ void quotas_before_handler(struct shard *s, struct request *r, struct slice clie
     struct usage *u = &cq->usages[REQUEST];
     if (u->limit.bucket == 0) return;
 
+    r->time_limit = u->limit;
+    r->is_first = u->owes_first;
     q->measurement =
         (struct measurement){.request = r, .since_us = env_clock_us(s->env), .usage = *u};
     u->owes_first = false;
@@ -307,6 +309,23 @@ uint64_t quotas_fetch_max_bytes(struct shard *s, const struct request *r, uint64
     return bytes < max_bytes ? bytes : max_bytes;
 }
 
+/* Charges the jobs that have validated the batches of a request. Returns the delay. */
+static uint32_t charge_validation(struct shard *s, const struct request *r)
+{
+    uint64_t took_us = 0;
+    for (uint32_t i = 0; i < r->group_count; i++) took_us += r->groups[i]->validated_us;
+    if (took_us == 0) return 0;
+
+    struct usage u = {.limit = r->time_limit, .owes_first = r->is_first};
+    return charge(s, &u, took_us);
+}
+
+void quotas_on_abandoned(struct shard *s, struct request *r)
+{
+    CHECK(r->conn == NULL);
+    (void)charge_validation(s, r);
+}
+
 void quotas_on_response(struct shard *s, struct request *r)
 {
     struct quotas *q = s->quotas;
@@ -321,10 +340,9 @@ void quotas_on_response(struct shard *s, struct request *r)
         for (uint32_t i = 0; i < r->piece_count; i++) size += r->pieces[i].size;
         throttle(s, cq, FETCH, charge(s, &cq->usages[FETCH], size));
     }
-    for (uint32_t i = 0; i < r->group_count; i++) {
-        uint64_t took_us = r->groups[i]->validated_us;
-        if (took_us > 0) throttle(s, cq, REQUEST, charge(s, &cq->usages[REQUEST], took_us));
-    }
+    /* The quota may have changed since the handler. */
+    if (r->time_limit.bucket == cq->usages[REQUEST].limit.bucket)
+        throttle(s, cq, REQUEST, charge_validation(s, r));
     throttle(s, cq, MUTATION, r->throttle_ms);
     uint32_t throttle_ms = pause_left_ms(s, cq);
     if (throttle_ms > 0 && r->piece_count > 0)

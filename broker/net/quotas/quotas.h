@@ -32,6 +32,9 @@ void quotas_after_handler(struct shard *s, uint64_t conn);
 /* Sets throttle_time_ms in r->pieces. */
 void quotas_on_response(struct shard *s, struct request *r);
 
+/* In place of quotas_on_response(), if the request has no connection. */
+void quotas_on_abandoned(struct shard *s, struct request *r);
+
 /* Returns `max_bytes`, or less if a response of that size would cause a long pause. */
 uint64_t quotas_fetch_max_bytes(struct shard *s, const struct request *r, uint64_t max_bytes);
 

@@ -13,6 +13,8 @@
 static struct scene *scene;
 static struct env_ops ops;
 static uint64_t clock_reads;
+static uint64_t ticks;
+static uint64_t ticks_per_read = 1;
 static struct env_connection_rates rates;
 static struct env_address_rate first_address;
 static uint32_t rate_changes;
@@ -21,7 +23,9 @@ static uint32_t rate_changes;
 static uint64_t clock_us(struct env *env)
 {
     (void)env;
-    return ++clock_reads * TICK_US;
+    clock_reads++;
+    ticks += ticks_per_read;
+    return ticks * TICK_US;
 }
 
 static void connection_rates(struct env *env, const struct env_connection_rates *new_rates)
@@ -142,6 +146,77 @@ Test(pauses, request_time_includes_the_job_that_validates_a_batch)
     struct load load = {KAFKA_API_PRODUCE, 1, 1, 100, false, 30};
     struct outcome o = scene_run(scene, &load);
     scene_expect_rate(o.responses * 2 * TICK_US, 10000, load.seconds);
+}
+
+/* The job that validates a batch waits for the test, and takes more than the burst of 1 %. */
+#define SLOW_JOB_TICKS 150u
+
+static struct {
+    void (*submit)(struct env *env, struct job *job);
+    void (*run)(struct fs *fs, struct job *job);
+    struct env *env;
+    struct job *job;
+} slow;
+
+static void run_slowly(struct fs *fs, struct job *job)
+{
+    ticks_per_read = SLOW_JOB_TICKS;
+    slow.run(fs, job);
+    ticks_per_read = 1;
+}
+
+static void submit_or_hold(struct env *env, struct job *job)
+{
+    if (job->lane != ENV_LANE_BATCHES) {
+        slow.submit(env, job);
+        return;
+    }
+    slow.env = env;
+    slow.job = job;
+    slow.run = job->run;
+    job->run = run_slowly;
+}
+
+/* A new connection sends one batch. The rig then uses its earlier connection again. */
+static void validate_slowly(bool closes_first)
+{
+    struct rig *r = &scene->rig;
+    r->options.validate_inline_bytes = 0;
+    slow.submit = ops.submit;
+    ops.submit = submit_or_hold;
+    scene_set(scene, META_QUOTA_USER, "", META_QUOTA_REQUEST_PERCENTAGE, 1);
+    cr_assert_eq(metadata_throttle(), 0);
+
+    uint64_t earlier = rig_dial(r);
+    (void)send_produce(1, 100);
+    rig_run_ms(r, 50);
+    cr_assert_not_null(slow.job);
+    if (closes_first) env_close(r->client.env, r->client.conn, false);
+    rig_run_ms(r, 50);
+    slow.submit(slow.env, slow.job);
+    rig_run_ms(r, 50);
+    r->client.conn = earlier;
+}
+
+static void expect_a_new_connection_to_wait(void)
+{
+    (void)rig_dial(&scene->rig);
+    uint64_t start_ms = now_ms();
+    (void)metadata_throttle();
+    cr_expect_geq(now_ms() - start_ms, 1000);
+}
+
+Test(pauses, a_validation_is_charged_after_its_connection_has_closed)
+{
+    validate_slowly(true);
+    cr_expect_eq(metadata_throttle(), 1000);
+    expect_a_new_connection_to_wait();
+}
+
+Test(pauses, the_validation_of_a_first_request_delays_the_next_connection)
+{
+    validate_slowly(false);
+    expect_a_new_connection_to_wait();
 }
 
 Test(pauses, raising_or_deleting_the_quota_ends_the_pause_and_other_changes_do_not)
