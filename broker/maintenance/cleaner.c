@@ -55,23 +55,35 @@ static uint32_t need_of(const struct shard *s, const struct partition *p)
     return journal_clean_priority(&cleanable, p->config.dirty_part_min);
 }
 
-static bool begin(struct shard *s)
+/* Returns NULL if no partition needs compaction. */
+static struct partition *choose(const struct shard *s)
 {
-    struct partition *best = NULL;
+    struct partition *dirtiest = NULL, *oldest = NULL;
     uint32_t most = 0;
+    bool has_any_failed = false;
     for (struct partition *p = s->partitions; p != NULL; p = p->hh.next) {
         uint32_t need = need_of(s, p);
-        if (p == s->clean_failed && need > 0) need = 1;
+        if (need == 0) continue;
+        has_any_failed |= p->cleaner.has_failed;
+        if (oldest == NULL || p->cleaner.last_pass < oldest->cleaner.last_pass) oldest = p;
         if (need <= most) continue;
-        best = p;
+        dirtiest = p;
         most = need;
     }
+    /* A partition whose passes fail stays the dirtiest, and would be chosen every time. */
+    return has_any_failed ? oldest : dirtiest;
+}
+
+static bool begin(struct shard *s)
+{
+    struct partition *best = choose(s);
     if (best == NULL) return false;
     struct journal_cleaning how = cleaning_of(s, best);
     how.map_bytes = setting(s, "log.cleaner.dedupe.buffer.size", s->options->cleaner_map_bytes) /
                     s->options->shard_count;
     how.budget = &s->clean_budget;
     if (!journal_clean(best->journal, &how)) return false;
+    best->cleaner.last_pass = ++s->clean_pass_count;
     s->cleaning = best;
     s->cleaning_from = journal_cleaned(best->journal);
     return true;
@@ -96,7 +108,7 @@ static bool end(struct shard *s)
     struct partition *p = s->cleaning;
     s->cleaning = NULL;
     bool has_progress = journal_cleaned(p->journal) > s->cleaning_from;
-    s->clean_failed = has_progress ? NULL : p;
+    p->cleaner.has_failed = !has_progress;
     p->cleaner.ran_out_of_space = journal_clean_was_full(p->journal, &p->cleaner.free_bytes);
     if (p->cleaner.ran_out_of_space) {
         note_out_of_space(s, p);
@@ -115,6 +127,11 @@ static uint64_t spend(struct shard *s, uint64_t now_ms)
     return throttle_opens_ms(&s->clean_throttle, now_ms);
 }
 
+static bool is_paused(const struct shard *s)
+{
+    return s->clean_budget.is_limited && s->clean_throttle.rate == 0;
+}
+
 uint64_t cleaner_turn(struct shard *s)
 {
     uint64_t now_ms = env_now_ms(s->env);
@@ -125,7 +142,8 @@ uint64_t cleaner_turn(struct shard *s)
         s->cleaning = NULL;
     if (s->cleaning != NULL) {
         struct journal *j = s->cleaning->journal;
-        if (!s->cleaning->config.is_compacted) journal_clean_interrupt(j);
+        /* A paused pass would keep its temporary file and its memory for any length of time. */
+        if (!s->cleaning->config.is_compacted || is_paused(s)) journal_clean_interrupt(j);
         if (opens_ms <= now_ms) journal_clean_resume(j);
         if (journal_clean_is_held(j)) return opens_ms;
         if (journal_is_cleaning(j)) return ENV_NEVER; /* A job is running. */
@@ -147,8 +165,7 @@ static void set_rate(struct shard *s)
 {
     uint64_t rate =
         setting(s, "log.cleaner.io.max.bytes.per.second", s->options->cleaner_bytes_per_s);
-    bool was_paused = s->clean_budget.is_limited && s->clean_throttle.rate == 0;
-    if (rate == 0 && !was_paused && s->number == 1)
+    if (rate == 0 && !is_paused(s) && s->number == 1)
         env_log(s->env, LOG_WARN,
                 "compaction is paused, because log.cleaner.io.max.bytes.per.second is 0: raise or "
                 "delete it");
@@ -168,5 +185,4 @@ void cleaner_on_image(struct shard *s)
 void cleaner_forget(struct shard *s, const struct partition *p)
 {
     if (s->cleaning == p) s->cleaning = NULL;
-    if (s->clean_failed == p) s->clean_failed = NULL;
 }

@@ -6,6 +6,9 @@
  * max.compaction.lag.ms. Leaders and followers compact their own logs, below their own high
  * watermark.
  *
+ * A pass may end without progress, for example if retention removes the segment that it is copying.
+ * While such a partition qualifies, the one whose last pass is the oldest is chosen instead.
+ *
  * All partitions are checked every log.cleaner.backoff.ms, and also when a closed segment has
  * become durable and committed.
  *
@@ -14,7 +17,7 @@
  *
  * Each shard has an equal part of log.cleaner.io.max.bytes.per.second. The bytes of a job are
  * counted when it ends. The next job, of the same pass or of another, waits until the rate has
- * covered them.
+ * covered them. A rate of 0 ends the pass.
  */
 #ifndef BROKER_MAINTENANCE_CLEANER_H
 #define BROKER_MAINTENANCE_CLEANER_H

@@ -6,6 +6,8 @@
 #include <stdint.h>
 
 struct partition_cleaner {
+    uint64_t last_pass;    /* Its number among the passes of the shard; 0: none. */
+    bool has_failed;       /* That pass made no progress. */
     bool ran_out_of_space; /* In the last pass. The other fields are from that time. */
     uint64_t free_bytes;   /* Beyond the space that compaction must leave. */
     uint64_t dirty_bytes;

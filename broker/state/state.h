@@ -200,7 +200,7 @@ struct shard {
     uint64_t next_expiry_ms;    /* For producer IDs. */
     struct partition *cleaning; /* The partition that is being compacted (cleaner.h). */
     int64_t cleaning_from;
-    struct partition *clean_failed; /* The last pass made no progress here; others go first. */
+    uint64_t clean_pass_count;
     uint64_t next_clean_ms;
     struct throttle clean_throttle; /* This shard's part of log.cleaner.io.max.bytes.per.second. */
     struct clean_budget clean_budget;

@@ -138,7 +138,7 @@ static bool has_cleaned_file(struct rig *r, const struct partition *p)
     return true;
 }
 
-/* Pauses a pass of `p` after it has written a part of its result. */
+/* Holds a pass of `p` after it has written a part of its result. */
 static void hold(struct rig *r, struct partition *p)
 {
     set_rate(r, "", "1e7");
@@ -147,7 +147,7 @@ static void hold(struct rig *r, struct partition *p)
         cr_assert_lt(ms, 2000);
         rig_run_ms(r, 1);
     }
-    set_rate(r, "", "0");
+    set_rate(r, "", "1");
     rig_run_ms(r, SOON_MS);
     cr_assert(journal_clean_is_held(p->journal));
 }
@@ -327,19 +327,36 @@ Test(broker_cleaner, a_slow_pass_continues_after_retention_has_removed_its_first
     rig_close(&r);
 }
 
-Test(broker_cleaner, a_partition_whose_pass_was_interrupted_lets_another_one_go_first)
+static bool is_any_held(void *arg)
 {
+    const struct shard *s = arg;
+    return s->cleaning != NULL && journal_clean_is_held(s->cleaning->journal);
+}
+
+static bool has_ended(void *arg)
+{
+    const struct partition *p = arg;
+    return !journal_is_cleaning(p->journal);
+}
+
+/* Partitions 0 and 1 are as dirty as the others, and would be chosen before them. */
+Test(broker_cleaner, partitions_whose_passes_are_interrupted_wait_for_all_others)
+{
+    static const int32_t order[] = {0, 1, 2, 3, 0, 1, 0, 1};
     struct rig r;
     open_broker(&r, 1, "100000000");
-    struct partition *p = fill(&r, 0, 6), *other = fill(&r, 1, 6);
-    hold(&r, p);
-    journal_clean_interrupt(p->journal);
+    for (int32_t number = 0; number < 4; number++) (void)fill(&r, number, 3);
     set_rate(&r, "", "1048576");
-    rig_run_ms(&r, 3000);
-    cr_expect_eq(r.shards[0]->cleaning, other);
-    set_rate(&r, "", NULL);
-    rig_run_ms(&r, 2 * SOON_MS);
-    cr_expect(is_compacted(p) && is_compacted(other));
+    set_policy(&r, "compact");
+    for (size_t i = 0; i < sizeof order / sizeof order[0]; i++) {
+        uint64_t until_us = sim_now_us(r.sim) + 20000000;
+        cr_assert(sim_run_while_not(r.sim, is_any_held, r.shards[0], until_us));
+        struct partition *p = r.shards[0]->cleaning;
+        cr_assert_eq(p->key.partition, order[i], "pass %zu is of %d", i, p->key.partition);
+        if (order[i] < 2) journal_clean_interrupt(p->journal);
+        cr_assert(sim_run_while_not(r.sim, has_ended, p, until_us));
+        cr_expect_eq(is_compacted(p), order[i] >= 2);
+    }
     rig_close(&r);
 }
 
@@ -352,6 +369,20 @@ Test(broker_cleaner, a_stop_does_not_wait_for_a_held_pass)
     sim_node_stop(r.broker);
     rig_run_ms(&r, SOON_MS);
     cr_expect_eq(sim_node_state(r.broker), SIM_DOWN);
+    rig_close(&r);
+}
+
+Test(broker_cleaner, a_rate_of_zero_ends_a_held_pass)
+{
+    struct rig r;
+    struct partition *p = open_held(&r);
+    set_rate(&r, "", "0");
+    rig_run_ms(&r, SOON_MS);
+    cr_expect_not(journal_is_cleaning(p->journal));
+    cr_expect_not(has_cleaned_file(&r, p));
+    set_rate(&r, "", NULL);
+    rig_run_ms(&r, SOON_MS);
+    cr_expect(is_compacted(p));
     rig_close(&r);
 }
 
