@@ -13,7 +13,8 @@
 #define MIB ((uint64_t)1024 * 1024)
 #define VALUE_BYTES 32000
 #define KEYS_PER_MIB 32
-#define SOON_MS 200 /* Enough for all jobs, if none waits for the limit. */
+#define ONE_SEGMENT "100000000" /* A segment.bytes that no test reaches. */
+#define SOON_MS 200             /* Enough for all jobs, if none waits for the limit. */
 
 /* ---- The bytes that the broker reads from logs and writes to .cleaned files. ---- */
 
@@ -50,14 +51,21 @@ static void decide(struct rig *r, struct meta_record *record)
     cr_assert_eq(r->shards[0]->image.index, index);
 }
 
-static void configure(struct rig *r, int8_t type, const char *name, const char *key,
-                      const char *value)
+static struct meta_record config_record(int8_t type, const char *name, const char *key,
+                                        const char *value)
 {
     struct meta_record record = {.kind = META_CONFIG};
     record.config.type = type;
     record.config.name = slice_of_text(name);
     record.config.key = slice_of_text(key);
     if (value != NULL) record.config.value = slice_of_text(value);
+    return record;
+}
+
+static void configure(struct rig *r, int8_t type, const char *name, const char *key,
+                      const char *value)
+{
+    struct meta_record record = config_record(type, name, key, value);
     decide(r, &record);
 }
 
@@ -70,6 +78,12 @@ static void set_rate(struct rig *r, const char *broker, const char *rate)
 static void set_policy(struct rig *r, const char *policy)
 {
     configure(r, CONFIG_RESOURCE_TOPIC, "t", "cleanup.policy", policy);
+}
+
+static void compact_at(struct rig *r, const char *rate)
+{
+    set_rate(r, "", rate);
+    set_policy(r, "compact");
 }
 
 static void open_broker(struct rig *r, uint32_t shard_count, const char *segment_bytes)
@@ -141,8 +155,7 @@ static bool has_cleaned_file(struct rig *r, const struct partition *p)
 /* Holds a pass of `p` after it has written a part of its result. */
 static void hold(struct rig *r, struct partition *p)
 {
-    set_rate(r, "", "1e7");
-    set_policy(r, "compact");
+    compact_at(r, "1e7");
     for (uint32_t ms = 0; !has_cleaned_file(r, p); ms++) {
         cr_assert_lt(ms, 2000);
         rig_run_ms(r, 1);
@@ -154,10 +167,24 @@ static void hold(struct rig *r, struct partition *p)
 
 static struct partition *open_held(struct rig *r)
 {
-    open_broker(r, 1, "100000000");
+    open_broker(r, 1, ONE_SEGMENT);
     struct partition *p = fill(r, 0, 6);
     hold(r, p);
     return p;
+}
+
+static void expect_pass_dropped(struct rig *r, const struct partition *p)
+{
+    rig_run_ms(r, SOON_MS);
+    cr_expect_not(journal_is_cleaning(p->journal));
+    cr_expect_not(has_cleaned_file(r, p));
+}
+
+static void expect_compacted_without_limit(struct rig *r, const struct partition *p)
+{
+    set_rate(r, "", NULL);
+    rig_run_ms(r, SOON_MS);
+    cr_expect(is_compacted(p));
 }
 
 /* A job of each shard may be ahead of the rate. A scan reads a little more than it uses. */
@@ -176,14 +203,13 @@ static void expect_rate(struct rig *r, uint64_t rate, uint64_t seconds)
 
 Test(broker_cleaner, reads_and_writes_keep_the_rate_whatever_the_size_of_segments)
 {
-    static const char *const sizes[] = {"100000000", "3000000", "300000"};
+    static const char *const sizes[] = {ONE_SEGMENT, "3000000", "300000"};
     for (size_t i = 0; i < sizeof sizes / sizeof sizes[0]; i++) {
         struct rig r;
         open_broker(&r, 1, sizes[i]);
         struct partition *p = fill(&r, 0, 24);
         uint64_t size = journal_size_bytes(p->journal);
-        set_rate(&r, "", "2.097152E6");
-        set_policy(&r, "compact");
+        compact_at(&r, "2.097152E6");
         expect_rate(&r, 2 * MIB, 28);
         cr_expect_not(is_compacted(p));
         rig_run_ms(&r, 2000);
@@ -196,7 +222,7 @@ Test(broker_cleaner, reads_and_writes_keep_the_rate_whatever_the_size_of_segment
 Test(broker_cleaner, shards_share_the_rate)
 {
     struct rig r;
-    open_broker(&r, 2, "100000000");
+    open_broker(&r, 2, ONE_SEGMENT);
     for (uint32_t shard = 1; shard <= 2; shard++) (void)fill(&r, rig_partition_of(&r, shard), 12);
     set_rate(&r, "1", "2097152");
     set_policy(&r, "compact");
@@ -207,10 +233,9 @@ Test(broker_cleaner, shards_share_the_rate)
 Test(broker_cleaner, the_next_pass_waits_for_the_bytes_of_the_last)
 {
     struct rig r;
-    open_broker(&r, 1, "100000000");
+    open_broker(&r, 1, ONE_SEGMENT);
     struct partition *first = fill(&r, 0, 1), *second = fill(&r, 1, 1);
-    set_rate(&r, "", "100000");
-    set_policy(&r, "compact");
+    compact_at(&r, "100000");
     for (uint32_t ms = 0; !is_compacted(first); ms += 10) {
         cr_assert_lt(ms, 60000);
         rig_run_ms(&r, 10);
@@ -226,7 +251,7 @@ Test(broker_cleaner, the_next_pass_waits_for_the_bytes_of_the_last)
 Test(broker_cleaner, a_new_rate_applies_at_once)
 {
     struct rig r;
-    open_broker(&r, 1, "100000000");
+    open_broker(&r, 1, ONE_SEGMENT);
     struct partition *p = fill(&r, 0, 40);
     r.options.cleaner_bytes_per_s = MIB;
     set_policy(&r, "compact");
@@ -255,10 +280,9 @@ static bool has_read(void *arg)
 Test(broker_cleaner, the_shard_wakes_up_when_the_next_job_is_due)
 {
     struct rig r;
-    open_broker(&r, 1, "100000000");
+    open_broker(&r, 1, ONE_SEGMENT);
     (void)fill(&r, 0, 6);
-    set_rate(&r, "", "30e6");
-    set_policy(&r, "compact");
+    compact_at(&r, "30e6");
     cr_assert(sim_run_while_not(r.sim, has_read, NULL, sim_now_us(r.sim) + 1000000));
     for (uint32_t job = 0; job < 4; job++) {
         uint64_t began_us = sim_now_us(r.sim);
@@ -272,14 +296,11 @@ Test(broker_cleaner, the_shard_wakes_up_when_the_next_job_is_due)
 Test(broker_cleaner, a_limit_applies_to_a_pass_that_began_without_one)
 {
     struct rig r;
-    open_broker(&r, 1, "100000000");
+    open_broker(&r, 1, ONE_SEGMENT);
     struct partition *p = fill(&r, 0, 24);
     r.options.cleaner_backoff_ms = 15000;
-    struct meta_record record = {.kind = META_CONFIG};
-    record.config.type = CONFIG_RESOURCE_TOPIC;
-    record.config.name = slice_of_text("t");
-    record.config.key = slice_of_text("cleanup.policy");
-    record.config.value = slice_of_text("compact");
+    struct meta_record record =
+        config_record(CONFIG_RESOURCE_TOPIC, "t", "cleanup.policy", "compact");
     struct meta_batch batch = {.level = 1, .count = 1, .records = &record};
     rig_decide_batch(&r, r.shards[0]->image.index + 1, 1, &batch);
     cr_assert(sim_run_while_not(r.sim, has_read, NULL, sim_now_us(r.sim) + 20000000));
@@ -294,18 +315,15 @@ Test(broker_cleaner, a_limit_applies_to_a_pass_that_began_without_one)
 Test(broker_cleaner, zero_pauses_compaction)
 {
     struct rig r;
-    open_broker(&r, 2, "100000000");
+    open_broker(&r, 2, ONE_SEGMENT);
     struct partition *p = fill(&r, 0, 1);
-    set_rate(&r, "", "0");
-    set_policy(&r, "compact");
+    compact_at(&r, "0");
     rig_run_ms(&r, 10000);
     cr_expect_eq(io_bytes, 0);
     set_rate(&r, "", "0.5");
     rig_run_ms(&r, SOON_MS);
     cr_expect_gt(io_bytes, 0, "only zero pauses");
-    set_rate(&r, "", NULL);
-    rig_run_ms(&r, SOON_MS);
-    cr_expect(is_compacted(p));
+    expect_compacted_without_limit(&r, p);
     rig_close(&r);
 }
 
@@ -344,10 +362,9 @@ Test(broker_cleaner, partitions_whose_passes_are_interrupted_wait_for_all_others
 {
     static const int32_t order[] = {0, 1, 2, 3, 0, 1, 0, 1};
     struct rig r;
-    open_broker(&r, 1, "100000000");
+    open_broker(&r, 1, ONE_SEGMENT);
     for (int32_t number = 0; number < 4; number++) (void)fill(&r, number, 3);
-    set_rate(&r, "", "1048576");
-    set_policy(&r, "compact");
+    compact_at(&r, "1048576");
     for (size_t i = 0; i < sizeof order / sizeof order[0]; i++) {
         uint64_t until_us = sim_now_us(r.sim) + 20000000;
         cr_assert(sim_run_while_not(r.sim, is_any_held, r.shards[0], until_us));
@@ -377,12 +394,8 @@ Test(broker_cleaner, a_rate_of_zero_ends_a_held_pass)
     struct rig r;
     struct partition *p = open_held(&r);
     set_rate(&r, "", "0");
-    rig_run_ms(&r, SOON_MS);
-    cr_expect_not(journal_is_cleaning(p->journal));
-    cr_expect_not(has_cleaned_file(&r, p));
-    set_rate(&r, "", NULL);
-    rig_run_ms(&r, SOON_MS);
-    cr_expect(is_compacted(p));
+    expect_pass_dropped(&r, p);
+    expect_compacted_without_limit(&r, p);
     rig_close(&r);
 }
 
@@ -392,13 +405,9 @@ Test(broker_cleaner, a_truncation_ends_a_held_pass)
     struct partition *p = open_held(&r);
     partition_truncate(p, journal_assigned(p->journal));
     cr_expect_not(journal_clean_is_held(p->journal));
-    rig_run_ms(&r, SOON_MS);
+    expect_pass_dropped(&r, p);
     cr_expect_eq(p->state, PARTITION_READY);
-    cr_expect_not(journal_is_cleaning(p->journal));
-    cr_expect_not(has_cleaned_file(&r, p));
-    set_rate(&r, "", NULL);
-    rig_run_ms(&r, SOON_MS);
-    cr_expect(is_compacted(p));
+    expect_compacted_without_limit(&r, p);
     rig_close(&r);
 }
 
@@ -408,9 +417,7 @@ Test(broker_cleaner, the_removal_of_its_segment_ends_a_held_pass)
     struct partition *p = open_held(&r);
     journal_set_start(p->journal, journal_written(p->journal));
     journal_remove_below(p->journal, journal_written(p->journal));
-    rig_run_ms(&r, SOON_MS);
-    cr_expect_not(journal_is_cleaning(p->journal));
-    cr_expect_not(has_cleaned_file(&r, p));
+    expect_pass_dropped(&r, p);
     rig_close(&r);
 }
 
@@ -433,9 +440,7 @@ Test(broker_cleaner, a_held_pass_ends_if_the_topic_is_no_longer_compacted)
     struct rig r;
     struct partition *p = open_held(&r);
     set_policy(&r, "delete");
-    rig_run_ms(&r, SOON_MS);
-    cr_expect_not(journal_is_cleaning(p->journal));
-    cr_expect_not(has_cleaned_file(&r, p));
+    expect_pass_dropped(&r, p);
     rig_close(&r);
 }
 
@@ -454,9 +459,7 @@ Test(broker_cleaner, a_move_does_not_wait_for_a_held_pass)
     uint32_t to = begin_move(p);
     rig_run_ms(&r, SOON_MS);
     cr_expect_eq(p->dir, to);
-    set_rate(&r, "", NULL);
-    rig_run_ms(&r, SOON_MS);
-    cr_expect(is_compacted(p));
+    expect_compacted_without_limit(&r, p);
     rig_close(&r);
 }
 
@@ -464,7 +467,7 @@ Test(broker_cleaner, a_move_does_not_wait_for_a_pass_that_began_after_it)
 {
     static const char key[] = "replica.alter.log.dirs.io.max.bytes.per.second";
     struct rig r;
-    open_broker(&r, 1, "100000000");
+    open_broker(&r, 1, ONE_SEGMENT);
     struct partition *p = fill(&r, 0, 6);
     configure(&r, CONFIG_RESOURCE_BROKER, "1", key, "0");
     uint32_t to = begin_move(p);
@@ -487,7 +490,7 @@ static struct partition *fill_other_dir(struct rig *r)
 Test(broker_cleaner, a_failed_disk_ends_a_held_pass)
 {
     struct rig r;
-    open_broker(&r, 1, "100000000");
+    open_broker(&r, 1, ONE_SEGMENT);
     struct partition *p = fill(&r, 0, 6), *other = fill_other_dir(&r);
     hold(&r, p);
     host_fail_dir(p->host, p->dir, "a test");
@@ -496,22 +499,18 @@ Test(broker_cleaner, a_failed_disk_ends_a_held_pass)
     cr_expect_not(journal_is_cleaning(p->journal), "its memory is freed");
     cr_expect_null(r.shards[0]->cleaning);
     cr_expect_not(is_compacted(other));
-    set_rate(&r, "", NULL);
-    rig_run_ms(&r, SOON_MS);
-    cr_expect(is_compacted(other));
+    expect_compacted_without_limit(&r, other);
     rig_close(&r);
 }
 
 Test(broker_cleaner, a_disk_that_fails_during_a_job_does_not_end_compaction_on_other_disks)
 {
     struct rig r;
-    open_broker(&r, 1, "100000000");
+    open_broker(&r, 1, ONE_SEGMENT);
     struct partition *p = fill(&r, 0, 6), *other = fill_other_dir(&r);
     hold(&r, p);
     sim_disk_break(r.broker, r.options.log_dirs[p->dir]);
-    set_rate(&r, "", NULL);
-    rig_run_ms(&r, SOON_MS);
-    cr_assert_eq(p->state, PARTITION_FAILED);
-    cr_expect(is_compacted(other));
+    expect_compacted_without_limit(&r, other);
+    cr_expect_eq(p->state, PARTITION_FAILED);
     rig_close(&r);
 }

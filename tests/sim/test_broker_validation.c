@@ -55,11 +55,16 @@ static struct partition *first_partition(const struct rig *r)
     return shard_partition(r->shards[rig_owner(r, 0) - 1], r->topic_id, 0);
 }
 
-static uint32_t send(struct rig *r, uint32_t size)
+static uint32_t send_to(struct rig *r, int16_t acks, uint32_t partition_count, uint32_t size)
 {
-    uint32_t id = rig_produce(r, 1, rig_partitions, 1, size);
+    uint32_t id = rig_produce(r, acks, rig_partitions, partition_count, size);
     rig_run_ms(r, 200);
     return id;
+}
+
+static uint32_t send(struct rig *r, uint32_t size)
+{
+    return send_to(r, 1, 1, size);
 }
 
 static const struct produce_response_partition *result(struct rig *r, uint32_t id)
@@ -67,6 +72,12 @@ static const struct produce_response_partition *result(struct rig *r, uint32_t i
     const struct produce_response *a = rig_answer(r, id, KAFKA_API_PRODUCE, RIG_PRODUCE_VERSION);
     const struct produce_response_topic *topic = a->responses.items;
     return topic->partition_responses.items;
+}
+
+static int16_t error_after_jobs(struct rig *r, uint32_t id)
+{
+    release(r);
+    return result(r, id)->error_code;
 }
 
 static enum batch_codec stored_codec(struct rig *r)
@@ -116,8 +127,7 @@ Test(broker_validation, the_batches_of_a_request_count_together)
 {
     struct rig r;
     open_holding(&r, 1);
-    (void)rig_produce(&r, 1, rig_partitions, RIG_PARTITIONS, INLINE_BYTES / 4);
-    rig_run_ms(&r, 200);
+    (void)send_to(&r, 1, RIG_PARTITIONS, INLINE_BYTES / 4);
     cr_expect_eq(held.count, 1);
     release(&r);
     rig_close(&r);
@@ -141,8 +151,7 @@ Test(broker_validation, the_shard_compresses_nothing)
     held.jobs[0].job->run = do_nothing;
     struct op *op = &TAILQ_FIRST(&r.shards[0]->requests)->groups[0]->ops[0];
     op_batch(op)[op->produce.records.size - 2] ^= 1;
-    release(&r);
-    cr_expect_eq(result(&r, id)->error_code, KAFKA_NONE);
+    cr_expect_eq(error_after_jobs(&r, id), KAFKA_NONE);
     cr_expect_eq(stored_codec(&r), BATCH_CODEC_GZIP);
     rig_close(&r);
 }
@@ -155,14 +164,12 @@ Test(broker_validation, a_result_of_an_earlier_configuration_is_not_used)
     config->codec = BATCH_CODEC_GZIP;
     uint32_t id = send(&r, SMALL);
     config->codec = BATCH_CODEC_LZ4;
-    release(&r);
-    cr_expect_eq(result(&r, id)->error_code, KAFKA_NONE);
+    cr_expect_eq(error_after_jobs(&r, id), KAFKA_NONE);
     cr_expect_eq(stored_codec(&r), BATCH_CODEC_LZ4);
 
     id = send(&r, SMALL);
     config->is_compacted = true;
-    release(&r);
-    cr_expect_eq(result(&r, id)->error_code, KAFKA_INVALID_RECORD, "the record has no key");
+    cr_expect_eq(error_after_jobs(&r, id), KAFKA_INVALID_RECORD, "the record has no key");
     rig_close(&r);
 }
 
@@ -186,8 +193,7 @@ Test(broker_validation, the_timeout_of_a_request_begins_after_its_job)
     open_holding(&r, 1);
     uint32_t id = send(&r, LARGE);
     rig_run_ms(&r, 70000);
-    release(&r);
-    cr_expect_eq(result(&r, id)->error_code, KAFKA_NONE);
+    cr_expect_eq(error_after_jobs(&r, id), KAFKA_NONE);
     rig_close(&r);
 }
 
@@ -198,11 +204,9 @@ Test(broker_validation, a_batch_that_is_refused_in_any_case_is_not_converted)
     struct partition *p = first_partition(&r);
     p->config.codec = BATCH_CODEC_GZIP;
     p->replica.min_isr = 2;
-    uint32_t id = rig_produce(&r, -1, rig_partitions, 1, SMALL);
-    rig_run_ms(&r, 200);
+    uint32_t id = send_to(&r, -1, 1, SMALL);
     cr_expect_eq(held.count, 0);
-    release(&r);
-    cr_expect_eq(result(&r, id)->error_code, KAFKA_NOT_ENOUGH_REPLICAS);
+    cr_expect_eq(error_after_jobs(&r, id), KAFKA_NOT_ENOUGH_REPLICAS);
     rig_close(&r);
 }
 
