@@ -20,6 +20,7 @@
 #include "common/ring_file.h"
 #include "proto/kafka_apis.h"
 #include "proto/kafka_frame.h"
+#include "security/quota/buckets.h"
 
 struct shard;
 struct request;
@@ -107,6 +108,9 @@ struct request {
     void *state;                   /* Owned by the API. */
     struct request_access *access; /* Of authorization/. */
     uint32_t throttle_ms;          /* That of the controller, for a forwarded request. */
+    /* For quotas/: the jobs of a request are charged even if its connection has closed. */
+    struct quota_limit time_limit;
+    bool is_first; /* Of its connection. */
     uint32_t piece_count;
     struct env_piece *pieces; /* The response. */
     struct env_piece one_piece;
@@ -196,7 +200,7 @@ struct shard {
     uint64_t next_expiry_ms;    /* For producer IDs. */
     struct partition *cleaning; /* The partition that is being compacted (cleaner.h). */
     int64_t cleaning_from;
-    struct partition *clean_failed; /* The last pass made no progress here; others go first. */
+    uint64_t clean_pass_count;
     uint64_t next_clean_ms;
     struct throttle clean_throttle; /* This shard's part of log.cleaner.io.max.bytes.per.second. */
     struct clean_budget clean_budget;
