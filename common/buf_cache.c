@@ -34,12 +34,29 @@ static void *remove_block(struct buf_cache *c, uint32_t i)
     return memory;
 }
 
+/* Returns the end of the oldest block to the kernel. glibc shrinks a block in place. */
+static void shrink_oldest(struct buf_cache *c)
+{
+    CHECK(c->blocks[0].size > 2 * FREED_AT_ONCE_BYTES);
+
+    ASAN_UNPOISON_MEMORY_REGION(c->blocks[0].memory, c->blocks[0].size);
+    c->blocks[0].size -= FREED_AT_ONCE_BYTES;
+    c->bytes -= FREED_AT_ONCE_BYTES;
+    c->blocks[0].memory = realloc(c->blocks[0].memory, c->blocks[0].size);
+    CHECK(c->blocks[0].memory != NULL);
+    ASAN_POISON_MEMORY_REGION(c->blocks[0].memory, c->blocks[0].size);
+}
+
 uint64_t buf_cache_expire(struct buf_cache *c, uint64_t now_ms)
 {
     if (now_ms >= c->expiry_ms) {
         size_t before = c->bytes;
-        while (c->old_count > 0 && before - c->bytes < FREED_AT_ONCE_BYTES)
-            free(remove_block(c, 0));
+        while (c->old_count > 0 && before - c->bytes < FREED_AT_ONCE_BYTES) {
+            if (c->blocks[0].size > 2 * FREED_AT_ONCE_BYTES)
+                shrink_oldest(c);
+            else
+                free(remove_block(c, 0));
+        }
         if (c->old_count > 0) return c->expiry_ms = now_ms + 1;
 
         c->old_count = c->count;

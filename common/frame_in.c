@@ -4,6 +4,8 @@
 
 #include "common/check.h"
 
+#define DOUBLING_FROM_BYTES (1024u * 1024)
+
 static uint32_t min_u32(uint64_t a, uint32_t b)
 {
     return a < b ? (uint32_t)a : b;
@@ -14,7 +16,14 @@ static uint32_t capacity_for(const struct frame_in *f, uint64_t arrived)
 {
     uint64_t wanted = arrived * 2 + f->earlier_bytes;
     if (wanted < FRAME_IN_FLOOR_BYTES) wanted = FRAME_IN_FLOOR_BYTES;
-    return min_u32(wanted, f->frame_size);
+    if (wanted < DOUBLING_FROM_BYTES) return min_u32(wanted, f->frame_size);
+
+    /* Growing may copy the buffer. So a large one only doubles, the last time from half of the
+     * frame. */
+    uint32_t capacity = f->frame_size;
+    while (capacity > wanted) capacity -= capacity / 2;
+    CHECK(capacity > arrived || capacity == f->frame_size);
+    return capacity;
 }
 
 /* Identifies another protocol, such as TLS or HTTP, by the first bytes of the stream. */
@@ -102,7 +111,6 @@ uint8_t *frame_in_buffer(struct frame_in *f, size_t *size, bool *is_rest)
     if (f->partial == NULL) return NULL;
     CHECK(f->partial->size < f->frame_size); /* A complete frame would have been returned. */
 
-    /* The buffer grows when half of it is used, so that each read can be large. */
     uint32_t capacity = capacity_for(f, f->partial->size);
     f->partial = buf_grow(f->partial, capacity);
     *size = f->partial->capacity - f->partial->size;

@@ -62,18 +62,15 @@ Test(buf_cache, only_buffers_in_use_outlast_two_periods)
     uint64_t due_ms = buf_cache_expire(&cache, 1);
     cr_assert_eq(due_ms, 1 + BUF_CACHE_MS);
     buf_unref(buf_new(LARGE));
-    due_ms = buf_cache_expire(&cache, due_ms);
+    while (due_ms < 2 * BUF_CACHE_MS) due_ms = buf_cache_expire(&cache, due_ms);
     cr_assert_eq(cache.count, 1);
     cr_assert_lt(cache.bytes, 2 * LARGE);
     cr_assert_eq(buf_cache_expire(&cache, due_ms), UINT64_MAX);
     cr_assert_eq(cache.bytes, 0);
 }
 
-Test(buf_cache, a_full_cache_expires_in_short_steps)
+static void expect_short_steps(void)
 {
-    struct buf *all[16];
-    for (uint32_t i = 0; i < 16; i++) all[i] = buf_new(LARGE);
-    for (uint32_t i = 0; i < 16; i++) buf_unref(all[i]);
     uint64_t due_ms = buf_cache_expire(&cache, 1);
     while (due_ms != UINT64_MAX) {
         size_t before = cache.bytes;
@@ -82,4 +79,19 @@ Test(buf_cache, a_full_cache_expires_in_short_steps)
         cr_assert_leq(before - cache.bytes, 3 * LARGE);
     }
     cr_expect_eq(cache.bytes, 0);
+}
+
+Test(buf_cache, a_full_cache_expires_in_short_steps)
+{
+    struct buf *all[16];
+    for (uint32_t i = 0; i < 16; i++) all[i] = buf_new(LARGE);
+    for (uint32_t i = 0; i < 16; i++) buf_unref(all[i]);
+    expect_short_steps();
+}
+
+Test(buf_cache, a_huge_buffer_expires_in_short_steps)
+{
+    buf_unref(buf_new(BUF_CACHE_BYTES / 2 - LARGE));
+    cr_assert_eq(cache.count, 1);
+    expect_short_steps();
 }

@@ -125,6 +125,31 @@ Test(frame_in, memory_grows_with_the_bytes_received)
     buf_unref(frame);
 }
 
+/* realloc() may copy all of a buffer, on the thread of the shard. */
+Test(frame_in, the_buffer_of_a_huge_frame_grows_seldom)
+{
+    const uint32_t size = 16000001, read_bytes = 256 * 1024;
+    uint32_t raw = htobe32(size);
+    struct frame_in f = {.frame_max = size};
+    struct slice head = slice_of(&raw, sizeof raw);
+    struct buf *frame;
+    cr_assert_eq(frame_in_next(&f, &head, &frame), FRAME_IN_MORE);
+    size_t copied = 0, largest = 0;
+    for (size_t arrived = 0; arrived < size;) {
+        size_t before = frame_in_held(&f), space = 0;
+        bool is_rest = false;
+        cr_assert_not_null(frame_in_buffer(&f, &space, &is_rest));
+        cr_assert_gt(space, 0);
+        if (frame_in_held(&f) > before) copied += largest = before;
+        size_t n = space < read_bytes ? space : read_bytes;
+        frame_in_filled(&f, n);
+        arrived += n;
+    }
+    cr_assert_leq(largest, size / 2 + 1);
+    cr_assert_leq(copied, size + size / 4);
+    frame_in_close(&f);
+}
+
 static enum frame_in_result first_of(const char *text, size_t size)
 {
     struct frame_in f = {.frame_max = FRAME_MAX};
