@@ -190,17 +190,27 @@ static bool may_close(struct socks *s, uint64_t now_ms)
     return true;
 }
 
+bool sock_close_oldest(struct socks *s)
+{
+    struct id_list *list = &s->unclosed;
+    if (list->count == 0) return false;
+
+    loop_close_fd(s->loop, (int)list->ids[0]);
+    memmove(list->ids, list->ids + 1, --list->count * sizeof *list->ids);
+    return true;
+}
+
 uint64_t sock_close_some(struct socks *s, uint64_t now_ms)
 {
-    while (s->unclosed.count > 0 && may_close(s, now_ms))
-        loop_close_fd(s->loop, (int)s->unclosed.ids[--s->unclosed.count]);
+    while (s->unclosed.count > 0 && may_close(s, now_ms)) (void)sock_close_oldest(s);
     return s->unclosed.count > 0 ? now_ms + 1 : ENV_NEVER;
 }
 
 static void maybe_close_later(struct conn *c)
 {
     struct socks *s = c->socks;
-    if (may_close(s, s->env->now_ms) || s->unclosed.count == SOCK_UNCLOSED_MAX) return;
+    if (s->unclosed.count == 0 && may_close(s, s->env->now_ms)) return;
+    if (s->unclosed.count == SOCK_UNCLOSED_MAX) (void)sock_close_oldest(s);
     id_list_add(&s->unclosed, (uint64_t)c->fd);
     c->fd = -1;
 }

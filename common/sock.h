@@ -223,6 +223,9 @@ void conn_drop(struct conn *c);
 /* Closes the next descriptors of s->unclosed. Returns when it must be called again. */
 uint64_t sock_close_some(struct socks *s, uint64_t now_ms);
 
+/* Closes one of them now. Returns false if there is none. */
+bool sock_close_oldest(struct socks *s);
+
 /* Closes our side of a connection in state CLOSING that has sent everything. Refused clients may
  * never close theirs, so the oldest such connection is dropped above SOCK_LINGERING_MAX. */
 void conn_linger(struct conn *c);

@@ -179,6 +179,7 @@ static void warn_address_limit(struct socks *s, const struct sockaddr_storage *p
 static void begin(struct sock_listener *l, int fd, const struct sockaddr_storage *peer)
 {
     struct socks *s = l->socks;
+    (void)sock_close_oldest(s); /* These sockets no longer count towards max.connections. */
     struct conn *c = conn_new(s, fd, l->at.tls != NULL ? CONN_HANDSHAKE : CONN_OPEN, l->at.tag);
     c->is_admitted = true;
     sock_ip_of(peer, c->ip);
@@ -290,7 +291,7 @@ static void on_acceptable(void *arg)
         }
         if (errno == EINTR || errno == ECONNABORTED) continue;
         /* Only at first is a connection known to wait: EMFILE is reported before EAGAIN. */
-        if (errno == EMFILE && (i > 0 || evict(s))) return;
+        if (errno == EMFILE && (i > 0 || sock_close_oldest(s) || evict(s))) return;
         if (errno == EMFILE || errno == ENFILE || errno == ENOBUFS || errno == ENOMEM) {
             /* The connection stays in the backlog and would wake the thread again at once. */
             warn_limit(s, "this process has no file descriptors left");

@@ -57,7 +57,7 @@ endforeach
 kernel = {'fs': ['-Wl,--wrap=uname', '-Wl,--wrap=fsync'],
           'world': ['-Wl,--wrap=preadv64v2']}
 foreach name : ['buf_cache', 'frame_in', 'fs', 'fs_cache', 'loop', 'mailbox', 'spread', 'textlog', 'strbuf', 'world',
-                'world_inline_turns', 'world_sending', 'world_short_jobs']
+                'world_closing', 'world_inline_turns', 'world_sending', 'world_short_jobs']
   test(name, executable('test_' + name, 'test_@0@.c'.format(name), include_directories: root,
     c_args: unit_args, dependencies: criterion, link_with: [world, common],
     link_args: kernel.get(name, [])))
