@@ -72,6 +72,7 @@ struct loop {
     /* Only the owner uses these. */
     uint64_t sleep_began_us; /* 0: it is awake. */
     uint64_t slept_us;
+    bool must_poll_again; /* The last poll is old, or has missed a watch. */
 };
 
 uint64_t loop_clock_us(void)
@@ -139,6 +140,7 @@ static void apply_changes(struct loop *loop)
         struct watch *w = loop->changed;
         loop->changed = w->next_changed;
         w->is_changed = false;
+        loop->must_poll_again = true;
         apply_watch(w);
     }
     while (loop->unclosed != NULL) {
@@ -163,6 +165,9 @@ static void maybe_end_sleep(struct loop *loop)
     loop->slept_us += loop_clock_us() - loop->sleep_began_us;
     loop->sleep_began_us = 0;
     count_set(&loop->is_asleep, 0);
+    if (sem_trywait(&loop->enterable) == 0) return;
+
+    loop->must_poll_again = true;
     while (sem_wait(&loop->enterable) != 0) CHECK(errno == EINTR);
 }
 
@@ -369,6 +374,9 @@ void loop_wait(struct loop *loop, uint64_t until_ms)
     CHECK(rc == 0);
     maybe_end_sleep(loop);
     apply_changes(loop);
+    if (loop->must_poll_again)
+        CHECK(event_base_loop(loop->base, EVLOOP_ONCE | EVLOOP_NONBLOCK) == 0);
+    loop->must_poll_again = false;
     if (poll_ms != ENV_NEVER && poll_ms <= loop_clock_ms()) poll_watches(loop);
 }
 

@@ -323,10 +323,11 @@ static bool run_short_jobs(struct shard *runner, struct shard *s)
     bool has_standby =
         runner->standby != NULL || standby_open(&runner->standby, standby_main, runner);
     wake_threads(s);
-    while (s->short_next < s->short_count && has_standby && !s->is_stopped &&
-           standby_is_ready(runner->standby, loop_clock_us())) {
+    while (s->short_next < s->short_count && has_standby && !s->is_stopped) {
+        uint64_t now_us = loop_clock_us();
+        if (now_us < s->short_ready_us || !standby_is_ready(runner->standby, now_us)) break;
         struct job *job = s->short_jobs[s->short_next++];
-        if (!standby_run(runner->standby, job)) return false;
+        if (!standby_run(runner->standby, job, &s->short_ready_us)) return false;
         s->counters.jobs++;
         inbox_add(&s->inbox, ENV_JOB_DONE)->job = job;
         s->has_run_jobs = true;
@@ -387,6 +388,7 @@ static bool run_inline_turns(struct shard *s)
     s->inline_budget_us += (int64_t)loop_take_slept_us(s->loop) / INLINE_SLEEP_FACTOR;
     if (s->inline_budget_us > INLINE_BUDGET_MAX_US) s->inline_budget_us = INLINE_BUDGET_MAX_US;
     if (s->is_stopped || s->is_more || !inbox_is_empty(&s->inbox)) return true;
+    if (s->deadline_ms <= s->env.now_ms || s->socks.ready.count > 0) return true;
 
     for (int left = INLINE_ACTORS_MAX; left > 0 && s->inline_budget_us > 0; left--) {
         uint64_t waiting = s->wake_actors & s->inline_actors;

@@ -38,8 +38,9 @@ void standby_close(struct standby *s);
 bool standby_is_ready(const struct standby *s, uint64_t now_us);
 
 /* Runs the job. Returns false if the other thread has become the actor meanwhile. The caller must
- * then leave the actor's data alone and call standby_wait(). */
-MUST_USE bool standby_run(struct standby *s, struct job *job);
+ * then leave the actor's data alone and call standby_wait(). After a slow job, *ready_us is the
+ * time until which no thread should run another one for the job's actor. */
+MUST_USE bool standby_run(struct standby *s, struct job *job, uint64_t *ready_us);
 
 /* Returns true when this thread has become the actor, false after standby_stop(). */
 MUST_USE bool standby_wait(struct standby *s);

@@ -1,7 +1,11 @@
 /* Low-priority watches share wake-ups. Every ready watch is still served, and one that is disabled
  * or closed meanwhile is not called. */
 #include <criterion/criterion.h>
+#include <pthread.h>
+#include <sched.h>
+#include <stdio.h>
 #include <sys/socket.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #include "common/env.h"
@@ -131,5 +135,46 @@ Test(loop, one_that_is_ended_while_all_are_polled_is_not_called, .timeout = 60)
     wait_for(&all, 1);
     let_pass(&all, 2 * LOOP_BATCH_MS);
     cr_assert_eq(served(&all), 1);
+    close_all(&all);
+}
+
+static pid_t owner;
+
+static bool owner_waits_for_futex(void)
+{
+    char path[64];
+    long number = -1;
+    snprintf(path, sizeof path, "/proc/self/task/%d/syscall", (int)owner);
+    FILE *file = fopen(path, "re");
+    if (file == NULL) return true; /* The test is then less strict. */
+    bool is_in_call = fscanf(file, "%ld", &number) == 1;
+    fclose(file);
+    return is_in_call && number == SYS_futex;
+}
+
+static void *enter_and_stay(void *arg)
+{
+    struct peers *all = arg;
+    while (!loop_try_enter(all->loop)) sched_yield();
+    make_readable(all, 0, 0);
+    while (!owner_waits_for_futex()) sched_yield();
+    make_readable(all, 1, 1);
+    loop_leave(all->loop, ENV_NEVER);
+    return NULL;
+}
+
+/* Otherwise a deadline could expire although its response has arrived. */
+Test(loop, an_owner_that_has_waited_for_another_thread_polls_again, .timeout = 60)
+{
+    struct peers all;
+    open_all(&all);
+    for (int i = 0; i < PEERS; i++) watch_set_low_priority(all.of[i].watch, false);
+    loop_share(all.loop);
+    owner = gettid();
+    pthread_t thread;
+    cr_assert_eq(pthread_create(&thread, NULL, enter_and_stay, &all), 0);
+    loop_wait(all.loop, ENV_NEVER);
+    cr_expect_eq(served(&all), 2);
+    cr_assert_eq(pthread_join(thread, NULL), 0);
     close_all(&all);
 }

@@ -114,11 +114,19 @@ static void stop_after_all_pings(struct shell *s, const struct env_event *e)
     if (s->count == NO_INLINE_POSTS) env_stop(s->env);
 }
 
+static void stop(struct shell *s)
+{
+    env_stop(s->env);
+}
+
 Test(inline_turns, an_actor_outside_the_option_has_no_inline_turn)
 {
     struct shell shells[] = {{.on = stop_after_all_pings, .each_turn = ping_after_sleep},
-                             {.on = stop_after_all_pings}};
-    run_pair(shells, 1);
+                             {.on = stop_after_all_pings},
+                             {.each_turn = stop}};
+    struct world *w = open_actors(shells, 3, 1 | 4);
+    run(w, shells, 3);
+    world_close(w);
     cr_assert_eq(shells[0].count, NO_INLINE_POSTS);
     cr_assert_eq(shells[0].sum, 0);
 }
@@ -161,6 +169,7 @@ Test(inline_turns, a_deadline_from_an_inline_turn_wakes_the_actor)
 static void dial_self(struct shell *s)
 {
     struct env_endpoint to = endpoint("127.0.0.1", s->port, DIALER);
+    to.dial_timeout_ms = WATCHDOG_MS;
     s->client = env_dial(s->env, &to);
 }
 
