@@ -20,46 +20,70 @@
 
 #include "common/check.h"
 #include "common/loop.h"
+#include "common/zeroed.h"
 
 /* One huge page, if the kernel has one: a write then pins one page and is one disk request. */
 #define BUFFER_BYTES (2u * 1024 * 1024)
 #define EARLIER_BYTES (2u * 1024 * 1024) /* More than the write-out of a journal leaves dirty. */
 
-static pthread_once_t buffer_once = PTHREAD_ONCE_INIT;
-static pthread_key_t buffer_key;
+/* What a thread keeps between its writes. A path in /proc is slow to look up. */
+struct writer {
+    uint8_t *buffer;
+    int descriptors; /* The directory /proc/thread-self/fd. */
+    int schedstat;   /* -1 if the kernel does not have this file. */
+};
 
-static void unmap_buffer(void *buffer)
+static pthread_once_t writer_once = PTHREAD_ONCE_INIT;
+static pthread_key_t writer_key;
+
+static void close_writer(void *writer)
 {
-    CHECK(munmap(buffer, BUFFER_BYTES) == 0);
+    struct writer *w = writer;
+    if (w->buffer != NULL) CHECK(munmap(w->buffer, BUFFER_BYTES) == 0);
+    if (w->descriptors >= 0) (void)close(w->descriptors);
+    if (w->schedstat >= 0) (void)close(w->schedstat);
+    free(w);
 }
 
 static void create_key(void)
 {
-    CHECK(pthread_key_create(&buffer_key, unmap_buffer) == 0);
+    CHECK(pthread_key_create(&writer_key, close_writer) == 0);
 }
 
-/* Returns the buffer of this thread; NULL if there is no memory. */
-static uint8_t *thread_buffer(void)
+/* Returns NULL if there is no memory. */
+static uint8_t *map_buffer(void)
 {
-    CHECK(pthread_once(&buffer_once, create_key) == 0);
-    uint8_t *buffer = pthread_getspecific(buffer_key);
-    if (buffer != NULL) return buffer;
-
     uint8_t *area =
         mmap(NULL, 2 * BUFFER_BYTES, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
     if (area == MAP_FAILED) return NULL;
     size_t before = -(uintptr_t)area % BUFFER_BYTES;
-    buffer = area + before;
+    uint8_t *buffer = area + before;
     if (before > 0) (void)munmap(area, before);
     (void)munmap(buffer + BUFFER_BYTES, BUFFER_BYTES - before);
     (void)madvise(buffer, BUFFER_BYTES, MADV_HUGEPAGE);
-    CHECK(pthread_setspecific(buffer_key, buffer) == 0);
     return buffer;
+}
+
+/* Returns NULL if this thread cannot write directly now. */
+static struct writer *thread_writer(void)
+{
+    CHECK(pthread_once(&writer_once, create_key) == 0);
+    struct writer *w = pthread_getspecific(writer_key);
+    if (w == NULL) {
+        w = zeroed(sizeof *w);
+        w->descriptors = w->schedstat = -1;
+        CHECK(pthread_setspecific(writer_key, w) == 0);
+    }
+    if (w->buffer == NULL) w->buffer = map_buffer();
+    if (w->descriptors < 0)
+        w->descriptors = open("/proc/thread-self/fd", O_PATH | O_DIRECTORY | O_CLOEXEC);
+    if (w->schedstat < 0) w->schedstat = open("/proc/thread-self/schedstat", O_RDONLY | O_CLOEXEC);
+    return w->buffer != NULL && w->descriptors >= 0 ? w : NULL;
 }
 
 /* Opens the file again, because other threads read through its descriptor. Returns -1 unless the
  * file system is known to keep direct writes and the page cache coherent. */
-static int open_direct(const struct file *file, uint64_t *block_bytes)
+static int open_direct(const struct writer *w, const struct file *file, uint64_t *block_bytes)
 {
     struct statfs st;
     if (fstatfs(file->fd, &st) != 0) return -1;
@@ -68,9 +92,9 @@ static int open_direct(const struct file *file, uint64_t *block_bytes)
     long page_bytes = sysconf(_SC_PAGESIZE);
     *block_bytes = (uint64_t)(st.f_bsize > page_bytes ? st.f_bsize : page_bytes);
     if (BUFFER_BYTES % *block_bytes != 0) return -1;
-    char path[48];
-    (void)snprintf(path, sizeof path, "/proc/thread-self/fd/%d", file->fd);
-    return open(path, O_WRONLY | O_DIRECT | O_CLOEXEC);
+    char name[16];
+    (void)snprintf(name, sizeof name, "%d", file->fd);
+    return openat(w->descriptors, name, O_WRONLY | O_DIRECT | O_CLOEXEC);
 }
 
 /* A clock that stops while this thread waits for a CPU, so that a busy host does not look like a
@@ -135,16 +159,15 @@ int fs_direct_pwritev(struct fs *fs, struct file *file, const struct iovec *iov,
 {
     *waited_us = 0;
     uint64_t block_bytes = 0;
-    int direct = open_direct(file, &block_bytes);
-    uint8_t *buffer = direct < 0 ? NULL : thread_buffer();
-    if (buffer == NULL) {
-        if (direct >= 0) (void)close(direct);
-        return fs->ops->pwritev(fs, file, iov, iov_count, at);
-    }
+    const struct writer *w = thread_writer();
+    int direct = w == NULL ? -1 : open_direct(w, file, &block_bytes);
+    if (direct < 0) return fs->ops->pwritev(fs, file, iov, iov_count, at);
+
+    uint8_t *buffer = w->buffer;
     struct source s = {.iov = iov, .at = at, .end = at};
     for (int i = 0; i < iov_count; i++) s.end += iov[i].iov_len;
 
-    int rc = 0, schedstat = open("/proc/thread-self/schedstat", O_RDONLY | O_CLOEXEC);
+    int rc = 0;
     while (rc == 0 && s.at < s.end) {
         uint64_t from = s.at, left = s.end - from, in_block = block_bytes - from % block_bytes;
         bool is_whole = in_block == block_bytes && left >= block_bytes;
@@ -155,13 +178,12 @@ int fs_direct_pwritev(struct fs *fs, struct file *file, const struct iovec *iov,
             rc = write_cached(fs, file, buffer, size, from);
             continue;
         }
-        int64_t began_us = disk_clock_us(schedstat);
+        int64_t began_us = disk_clock_us(w->schedstat);
         start_earlier_pages(file, from);
         rc = write_blocks(fs, file, direct, buffer, size, from);
-        int64_t duration_us = disk_clock_us(schedstat) - began_us;
+        int64_t duration_us = disk_clock_us(w->schedstat) - began_us;
         *waited_us += duration_us > 0 ? (uint64_t)duration_us : 1;
     }
-    if (schedstat >= 0) (void)close(schedstat);
     (void)close(direct);
     return rc;
 }
