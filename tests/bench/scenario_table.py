@@ -13,6 +13,7 @@ import threading
 import time
 from collections.abc import Callable, Iterator
 
+import scenario_discard
 import scenario_turns
 from kafka_wire import API_VERSIONS, PRODUCE, Connection, array, batch, octets, string
 from lib.cluster import wait_for
@@ -127,6 +128,7 @@ def leader_killed(s: Subject) -> Figures:
         result = s.finish(run, may_fail=True)
         s.cluster.start(leader)
         wait_for("all replicas are in sync", s.cluster.is_in_sync, 300)
+    assert "leader_change_gap_ms" in result["produce"], "no new leader has acknowledged a record"
     return {"gap at the kill, ms": result["produce"]["leader_change_gap_ms"], "longest gap, ms": result["produce"]["longest_gap_ms"],
             "longest gap without a kill, ms": undisturbed["longest_gap_ms"], "lost, records": result["consume"]["missing"]}
 
@@ -195,17 +197,34 @@ def idle_groups(s: Subject) -> Iterator[Figures]:
 
 
 @contextlib.contextmanager
-def cold_reader(s: Subject) -> Iterator[Figures]:
-    """Reads a backlog from the disk, again and again."""
+def reading(s: Subject, read: Callable[[str], float], is_cold: bool) -> Iterator[Figures]:
+    """Reads a backlog again and again. `read` returns MB/s."""
     rates_mb: list[float] = []
-
-    def drain() -> None:
-        rates_mb.append(s.bench(f"--topic {backlog(s, is_cold=True)} --producers 0")["consume"]["mb_per_s"])
-
     backlog(s, is_cold=False)
-    with repeating(s, drain, 0.01) as figures:
+    with repeating(s, lambda: rates_mb.append(read(backlog(s, is_cold))), 0.01) as figures:
         yield figures
     figures["backlog throughput, MB/s"] = statistics.median(rates_mb)
+
+
+def read_with_librdkafka(s: Subject, topic: str) -> float:
+    return float(s.bench(f"--topic {topic} --producers 0")["consume"]["mb_per_s"])
+
+
+def read_and_discard(s: Subject, topic: str) -> float:
+    began = time.monotonic()
+    return scenario_discard.read_all(s, topic) / 1e6 / (time.monotonic() - began)
+
+
+def cold_reader(s: Subject) -> contextlib.AbstractContextManager[Figures]:
+    return reading(s, functools.partial(read_with_librdkafka, s), is_cold=True)
+
+
+def cached_reader(s: Subject) -> contextlib.AbstractContextManager[Figures]:
+    return reading(s, functools.partial(read_with_librdkafka, s), is_cold=False)
+
+
+def cold_reader_discarding(s: Subject) -> contextlib.AbstractContextManager[Figures]:
+    return reading(s, functools.partial(read_and_discard, s), is_cold=True)
 
 
 @contextlib.contextmanager
@@ -354,8 +373,8 @@ GROUPS: list[dict[str, Scenario]] = [
     {
         BASELINE: beside(lambda _: contextlib.nullcontext({})),
         **{f.__name__.replace("_", "-"): beside(f)
-           for f in (idle_connections, idle_groups, cold_reader, slow_reader, huge_requests, gzip_requests, connection_bursts, compaction,
-                     snapshots)},
+           for f in (idle_connections, idle_groups, cold_reader, cached_reader, cold_reader_discarding, slow_reader, huge_requests,
+                     gzip_requests, connection_bursts, compaction, snapshots)},
         **{f.__name__.replace("_", "-") + "-of-neighbour": beside(of_neighbour(f))
            for f in (cold_reader, huge_requests, connection_bursts, compaction)},
     },
