@@ -55,7 +55,7 @@ def beside_floor(acks: str) -> Scenario:
             figures["CPU, s/GB"] = (s.cpu_s() - before) / (records * 1024 / 1e9)
         s.settle()
         # A virtual machine may pay for the first use of memory, which only a repetition avoids.
-        floor = min(s.floor(f"--records {records}")["cpu_s_per_gb"] for _ in range(2))
+        floor = min(s.floor(f"--records {records}")["cpu_s_per_gb"] for _ in range(5))
         return {**figures, "CPU, floors": figures["CPU, s/GB"] / floor, "CPU of the floor, s/GB": floor}
 
     return run
