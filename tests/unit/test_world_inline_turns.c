@@ -8,6 +8,7 @@
 #include "tests/unit/world_rig.h"
 
 #define NO_INLINE_POSTS 200
+#define LONG_TURN_MS 50
 
 struct ping {
     struct post post;
@@ -137,13 +138,42 @@ static void ping_without_sleep(struct shell *s)
     if (s->count == s->count2 && s->count < NO_INLINE_POSTS) send_ping(s, 1);
 }
 
-Test(inline_turns, a_thread_that_never_sleeps_runs_no_inline_turn)
+Test(inline_turns, an_actor_that_always_has_work_runs_no_inline_turn)
 {
     struct shell shells[] = {{.on = stop_after_all_pings, .each_turn = ping_without_sleep},
                              {.on = stop_after_all_pings}};
     run_pair(shells, 3);
     cr_assert_eq(shells[0].count, NO_INLINE_POSTS);
     cr_assert_eq(shells[0].sum, 0);
+}
+
+/* The first inline turn is long. sum: its end, then the time from there to the second one. */
+static void take_long_then_stop(struct shell *s, const struct env_event *e)
+{
+    if (!on_ping(s, e)) return;
+    uint64_t began_ms = env_clock_ms(s->env);
+    if (s->sum > 0) {
+        s->sum = began_ms - s->sum;
+        env_stop(s->env);
+        return;
+    }
+    while ((s->sum = env_clock_ms(s->env)) <= began_ms + LONG_TURN_MS) continue;
+}
+
+static void ping_until_inline_twice(struct shell *s)
+{
+    if (s->sum == 2)
+        env_stop(s->env);
+    else
+        ping_after_sleep(s);
+}
+
+Test(inline_turns, after_a_long_inline_turn_the_thread_first_sleeps_twice_as_long)
+{
+    struct shell shells[] = {{.on = only_ping, .each_turn = ping_until_inline_twice},
+                             {.on = take_long_then_stop}};
+    run_pair(shells, 3);
+    cr_assert_geq(shells[1].sum, 2 * (LONG_TURN_MS - 2)); /* It may have saved a millisecond. */
 }
 
 /* ---- What an inline turn leaves to the actor's own thread. Nothing else wakes that. ---- */
