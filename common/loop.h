@@ -14,7 +14,7 @@
  *
  * While the owner of a shared loop sleeps in loop_wait(), one other thread at a time may enter the
  * loop. It may then use the watches and all other data of the owner. If the owner wakes up, it
- * waits until that thread has left. Only the owner calls libevent and the functions of watches.
+ * waits until that thread has left. Only the owner runs libevent and the watches' functions.
  */
 #ifndef COMMON_LOOP_H
 #define COMMON_LOOP_H

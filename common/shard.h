@@ -43,7 +43,7 @@ struct shard {
     struct job *short_jobs[SHARD_SHORT_JOBS_MAX]; /* To run on this thread after the turn, ... */
     uint32_t short_next;                          /* ... from this index ... */
     uint32_t short_count;                         /* ... to this one. */
-    uint64_t short_ready_us;                      /* Until then, I/O threads run them. */
+    uint64_t short_ready_us;                      /* Before this, I/O threads run short jobs. */
     bool has_run_jobs;       /* After the last turn. Their events do not wait for a poll. */
     struct standby *standby; /* NULL until the first short job. */
     uint64_t inline_actors;  /* Those whose turns this actor's thread may run. */

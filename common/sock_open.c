@@ -179,7 +179,8 @@ static void warn_address_limit(struct socks *s, const struct sockaddr_storage *p
 static void begin(struct sock_listener *l, int fd, const struct sockaddr_storage *peer)
 {
     struct socks *s = l->socks;
-    (void)sock_close_oldest(s); /* These sockets no longer count towards max.connections. */
+    /* Unclosed sockets do not count towards max.connections, so each new one replaces one. */
+    (void)sock_close_oldest(s);
     struct conn *c = conn_new(s, fd, l->at.tls != NULL ? CONN_HANDSHAKE : CONN_OPEN, l->at.tag);
     c->is_admitted = true;
     sock_ip_of(peer, c->ip);

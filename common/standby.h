@@ -10,10 +10,12 @@
  *
  * The proxy is a job that waits for the blocked one. In its lane, it keeps later jobs in order.
  *
- *   (1) One thread at a time is the actor. It calls all functions but standby_wait(). The job may
- * be that of another actor (shard.h), which then gets the proxy and calls standby_on_job(). (2) A
- * job stops the actor for at most STANDBY_MAX_US, plus the time to wake a thread. (3) Jobs that are
- * slow but not slow enough for the timer take 5 % of the actor's time at most.
+ *   (1) One thread at a time is the actor. It calls all functions but standby_wait().
+ *   (2) A job stops the actor for at most STANDBY_MAX_US, plus the time to wake a thread.
+ *   (3) Jobs that are slow but not slow enough for the timer take 5 % of the actor's time at most.
+ *
+ * In an inline turn (shard.h), the job belongs to another actor. That actor gets the proxy, and
+ * calls standby_on_job().
  *
  * Private to the real implementation of env.h (world.h).
  */
