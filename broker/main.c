@@ -28,7 +28,7 @@ static const struct node_program PROGRAM = {
              "\n"
              "  --config FILE      a properties file with Kafka's keys (server.properties)\n"
              "  --set KEY=VALUE    set a key; overrides the file and the environment\n"
-             "  --shards N         threads that own partitions (num.shards)\n"
+             "  --shards N         event loops that own partitions (num.shards)\n"
              "  --roles            print process.roles as it is configured and exit\n"
              "  --help-config      print the reference page of all keys and exit\n"
              "  --version          print the version and exit\n"
@@ -101,7 +101,9 @@ static int run(const struct broker_options *o, struct web_options *web_options)
                                 .background_count = o->log_dir_count * 2, /* dir_write_out() */
                                 .private_count = o->log_dir_count,
                                 .urgent_threads = small_write_threads,
-                                .inline_actors = ((1ull << o->shard_count) - 1) << 1,
+                                .shared_actors = ((1ull << o->shard_count) - 1) << 1,
+                                .shared_thread_min = o->shard_thread_min,
+                                .shared_thread_max = world_cpu_count(),
                                 .log_prefix = prefix,
                                 .log_min = LOG_INFO,
                                 .connection_max = o->node.connection_max,

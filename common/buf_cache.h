@@ -1,4 +1,4 @@
-/* buf_cache.h -- keeps an actor's large buffers (buf.h) for reuse.
+/* buf_cache.h -- keeps a thread's large buffers (buf.h) for reuse.
  *
  * malloc() returns large blocks to the kernel, so each large frame would cost a page fault and
  * zeroing for each page. buf_new() and buf_unref() use the cache that their thread has selected.

@@ -35,6 +35,17 @@ static inline uint64_t count_add(struct count *c, uint64_t difference)
     return atomic_fetch_add_explicit(&c->n, difference, memory_order_acq_rel) + difference;
 }
 
+/* For a counter that is a set of bits: adds some, and takes all. */
+static inline void count_add_bits(struct count *c, uint64_t bits)
+{
+    (void)atomic_fetch_or_explicit(&c->n, bits, memory_order_release);
+}
+
+static inline uint64_t count_take_bits(struct count *c)
+{
+    return count_get(c) == 0 ? 0 : atomic_exchange_explicit(&c->n, 0, memory_order_acquire);
+}
+
 /* Adds a reference. The caller must already hold one. */
 static inline void count_up(struct count *c)
 {

@@ -1,46 +1,41 @@
 #include "common/loop.h"
 
 #include <errno.h>
-#include <event2/event.h>
-#include <event2/event_struct.h>
-#include <semaphore.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/epoll.h>
 #include <sys/eventfd.h>
+#include <sys/queue.h>
 #include <sys/timerfd.h>
 #include <time.h>
 #include <unistd.h>
 
 #include "common/check.h"
-#include "common/count.h"
 #include "common/env.h"
-#include "common/textlog.h"
 #include "common/zeroed.h"
 
-#define POLL_MAX 128
-#define BUSY_MS 100 /* Polling continues this long after a poll that found several events. */
+#define EVENTS_MAX 512
+#define POLL_MAX 128 /* Of the low-priority watches. */
+#define BUSY_MS 100  /* Polling continues this long after a poll that found several events. */
 
 struct watch {
-    struct event event;
     struct loop *loop;
     watch_fn *fn;
     void *arg;
+    struct watch *next_of_fd;
+    TAILQ_ENTRY(watch) ready_link;
+    int fd;
+    uint8_t events; /* EPOLLIN or EPOLLOUT. */
     bool is_on;
-    bool is_low_priority; /* Polled by loop->poll_group, not by libevent. */
-    bool is_added;        /* To libevent. */
-    bool is_closed;
-    bool is_changed; /* It is in loop->changed. */
-    struct watch *next_changed;
+    bool is_ready;
+    bool is_low_priority; /* It is in loop->poll_group. */
 };
 
-struct unclosed_fd {
-    struct unclosed_fd *next;
-    int fd;
-};
+TAILQ_HEAD(watch_list, watch);
 
 /* The low-priority watches use their own epoll. Either its gate is open, and the first ready watch
  * wakes the thread, or all are polled at poll_ms. (The gate is an epoll, too: if the watches' epoll
- * were added to libevent's each time, the kernel would scan all of them.) */
+ * were added to the loop's each time, the kernel would scan all of them.) */
 struct poll_group {
     int epoll;
     int gate;
@@ -48,12 +43,10 @@ struct poll_group {
     uint64_t poll_ms;    /* ENV_NEVER while the gate is open. */
     uint64_t busy_ms;    /* The time of the last poll that found several ready watches. */
     uint64_t polled_ms;  /* The time of the last poll. */
-    struct epoll_event ready[POLL_MAX];
-    int ready_count; /* Of the current poll. */
 };
 
 struct loop {
-    struct event_base *base;
+    int epoll;
     int wake_fd;
     int timer;
     uint64_t armed_ms; /* When the timer fires; ENV_NEVER: not set. */
@@ -61,19 +54,14 @@ struct loop {
     struct watch *wake_watch;
     struct watch *timer_watch;
     struct poll_group poll_group;
-
-    bool is_shared;
-    sem_t enterable;        /* 1 while the owner sleeps and no thread has entered. */
-    struct count is_asleep; /* So that threads which keep entering do not starve the owner. */
-    bool is_entered;
-    /* What a thread that has entered leaves to the owner. */
-    struct watch *changed;
-    struct unclosed_fd *unclosed;
-    /* Only the owner uses these. */
-    uint64_t sleep_began_us; /* 0: it is awake. */
-    uint64_t slept_us;
-    bool must_poll_again; /* The last poll is old, or has missed a watch. */
+    /* By descriptor: its watches that are on, without the low-priority one. An epoll has one entry
+     * for them all. */
+    struct watch **watches;
+    size_t fd_count;
+    struct watch_list ready; /* Their functions have not been called yet. */
 };
+
+/* ---- Clocks and wake-ups. ---- */
 
 uint64_t loop_clock_us(void)
 {
@@ -85,6 +73,13 @@ uint64_t loop_clock_us(void)
 uint64_t loop_clock_ms(void)
 {
     return loop_clock_us() / 1000;
+}
+
+uint64_t loop_thread_cpu_us(void)
+{
+    struct timespec t;
+    CHECK(clock_gettime(CLOCK_THREAD_CPUTIME_ID, &t) == 0);
+    return (uint64_t)t.tv_sec * 1000000 + (uint64_t)t.tv_nsec / 1000;
 }
 
 int64_t loop_wall_ms(void)
@@ -104,108 +99,65 @@ void loop_wake(int wake_fd, uint64_t what)
     CHECK(rc == sizeof what || errno == EAGAIN);
 }
 
-static bool is_for_libevent(const struct watch *w)
-{
-    return w->is_on && !w->is_low_priority;
-}
-
-/* Makes libevent agree with the watch, and frees a closed one. */
-static void apply_watch(struct watch *w)
-{
-    if (w->is_added != is_for_libevent(w)) {
-        w->is_added = !w->is_added;
-        CHECK((w->is_added ? event_add(&w->event, NULL) : event_del(&w->event)) == 0);
-    }
-    if (w->is_closed) free(w);
-}
-
-static void on_watch_changed(struct watch *w)
-{
-    struct loop *loop = w->loop;
-    if (!loop->is_entered) {
-        apply_watch(w);
-    } else if (!w->is_changed) {
-        w->is_changed = true;
-        w->next_changed = loop->changed;
-        loop->changed = w;
-    }
-}
-
-/* The descriptors are closed last: libevent needs them to remove their watches. */
-static void apply_changes(struct loop *loop)
-{
-    CHECK(!loop->is_entered);
-
-    while (loop->changed != NULL) {
-        struct watch *w = loop->changed;
-        loop->changed = w->next_changed;
-        w->is_changed = false;
-        loop->must_poll_again = true;
-        apply_watch(w);
-    }
-    while (loop->unclosed != NULL) {
-        struct unclosed_fd *u = loop->unclosed;
-        loop->unclosed = u->next;
-        (void)close(u->fd);
-        free(u);
-    }
-}
-
-static void begin_sleep(struct loop *loop)
-{
-    loop->sleep_began_us = loop_clock_us();
-    count_set(&loop->is_asleep, 1);
-    CHECK(sem_post(&loop->enterable) == 0);
-}
-
-static void maybe_end_sleep(struct loop *loop)
-{
-    if (loop->sleep_began_us == 0) return;
-
-    loop->slept_us += loop_clock_us() - loop->sleep_began_us;
-    loop->sleep_began_us = 0;
-    count_set(&loop->is_asleep, 0);
-    if (sem_trywait(&loop->enterable) == 0) return;
-
-    loop->must_poll_again = true;
-    while (sem_wait(&loop->enterable) != 0) CHECK(errno == EINTR);
-}
-
-static void on_event(evutil_socket_t fd, short what, void *arg)
-{
-    (void)fd;
-    (void)what;
-    struct watch *w = arg;
-    struct loop *loop = w->loop;
-    maybe_end_sleep(loop);
-    bool is_wanted = is_for_libevent(w); /* Otherwise, apply_changes() may free it. */
-    apply_changes(loop);
-    if (is_wanted) w->fn(w->arg);
-}
+/* ---- Watches. ---- */
 
 struct watch *watch_open(struct loop *loop, int fd, enum watch_kind kind, watch_fn *fn, void *arg)
 {
     CHECK(fd >= 0);
     CHECK(fn != NULL);
 
-    struct watch *w = calloc(1, sizeof *w);
-    CHECK(w != NULL);
-    w->loop = loop;
-    w->fn = fn;
-    w->arg = arg;
-    short what = (short)((kind == WATCH_READ ? EV_READ : EV_WRITE) | EV_PERSIST);
-    CHECK(event_assign(&w->event, loop->base, fd, what, on_event, w) == 0);
+    if ((size_t)fd >= loop->fd_count) {
+        size_t count = (size_t)fd + (size_t)fd / 2 + 16;
+        loop->watches = realloc(loop->watches, count * sizeof *loop->watches);
+        CHECK(loop->watches != NULL);
+        memset(loop->watches + loop->fd_count, 0, (count - loop->fd_count) * sizeof *loop->watches);
+        loop->fd_count = count;
+    }
+    struct watch *w = zeroed(sizeof *w);
+    *w = (struct watch){.loop = loop,
+                        .fn = fn,
+                        .arg = arg,
+                        .fd = fd,
+                        .events = kind == WATCH_READ ? EPOLLIN : EPOLLOUT};
     return w;
+}
+
+static uint32_t events_of(const struct watch *first)
+{
+    uint32_t events = 0;
+    for (const struct watch *w = first; w != NULL; w = w->next_of_fd) events |= w->events;
+    return events;
+}
+
+static void set_in_epoll(struct watch *w, bool on)
+{
+    struct watch **first = &w->loop->watches[w->fd], **at = first;
+    uint32_t before = events_of(*first);
+    while (*at != (on ? NULL : w)) at = &(*at)->next_of_fd;
+    *at = on ? w : w->next_of_fd;
+    w->next_of_fd = NULL;
+
+    /* An entry without events would still report errors, so it is deleted. */
+    struct epoll_event event = {.events = events_of(*first), .data.fd = w->fd};
+    int how = before == 0 ? EPOLL_CTL_ADD : event.events == 0 ? EPOLL_CTL_DEL : EPOLL_CTL_MOD;
+    CHECK(epoll_ctl(w->loop->epoll, how, w->fd, &event) == 0);
 }
 
 static void set_in_poll_group(struct watch *w, bool on)
 {
-    struct poll_group *p = &w->loop->poll_group;
     struct epoll_event event = {.events = EPOLLIN, .data.ptr = w};
-    int fd = event_get_fd(&w->event);
-    CHECK(epoll_ctl(p->epoll, on ? EPOLL_CTL_ADD : EPOLL_CTL_DEL, fd, &event) == 0);
-    for (int i = 0; i < p->ready_count; i++) {
-        if (p->ready[i].data.ptr == w) p->ready[i].data.ptr = NULL;
+    int how = on ? EPOLL_CTL_ADD : EPOLL_CTL_DEL;
+    CHECK(epoll_ctl(w->loop->poll_group.epoll, how, w->fd, &event) == 0);
+}
+
+static void set_ready(struct watch *w, bool is_ready)
+{
+    if (w->is_ready == is_ready) return;
+    w->is_ready = is_ready;
+    if (is_ready) {
+        TAILQ_INSERT_TAIL(&w->loop->ready, w, ready_link);
+    } else {
+        TAILQ_REMOVE(&w->loop->ready, w, ready_link);
     }
 }
 
@@ -213,10 +165,11 @@ void watch_set(struct watch *w, bool on)
 {
     if (w->is_on == on) return;
     w->is_on = on;
+    set_ready(w, false);
     if (w->is_low_priority) {
         set_in_poll_group(w, on);
     } else {
-        on_watch_changed(w);
+        set_in_epoll(w, on);
     }
 }
 
@@ -233,20 +186,10 @@ void watch_close(struct watch *w)
 {
     if (w == NULL) return;
     watch_set(w, false);
-    w->is_closed = true;
-    on_watch_changed(w);
+    free(w);
 }
 
-void loop_close_fd(struct loop *loop, int fd)
-{
-    if (!loop->is_entered) {
-        (void)close(fd);
-        return;
-    }
-    struct unclosed_fd *u = zeroed(sizeof *u);
-    *u = (struct unclosed_fd){.next = loop->unclosed, .fd = fd};
-    loop->unclosed = u;
-}
+/* ---- The loop. ---- */
 
 static void on_wake(void *arg)
 {
@@ -275,14 +218,10 @@ static void set_gate(struct poll_group *p, int how, bool open)
 static void poll_watches(struct loop *loop)
 {
     struct poll_group *p = &loop->poll_group;
-    int count = epoll_wait(p->epoll, p->ready, POLL_MAX, 0);
+    struct epoll_event events[POLL_MAX];
+    int count = epoll_wait(p->epoll, events, POLL_MAX, 0);
     CHECK(count >= 0 || errno == EINTR);
-    p->ready_count = count > 0 ? count : 0;
-    for (int i = 0; i < p->ready_count; i++) {
-        struct watch *w = p->ready[i].data.ptr; /* NULL: an earlier callback has disabled it. */
-        if (w != NULL) w->fn(w->arg);
-    }
-    p->ready_count = 0;
+    for (int i = 0; i < count; i++) set_ready(events[i].data.ptr, true);
 
     uint64_t now_ms = loop_clock_ms();
     bool was_open = p->poll_ms == ENV_NEVER;
@@ -308,32 +247,17 @@ static void arm(struct loop *loop, uint64_t until_ms)
     CHECK(timerfd_settime(loop->timer, TFD_TIMER_ABSTIME, &when, NULL) == 0);
 }
 
-/* Writes the messages of libevent to the log. */
-static void on_libevent_log(int severity, const char *text)
-{
-    if (severity == EVENT_LOG_DEBUG) return;
-    textlog_write(severity == EVENT_LOG_ERR ? LOG_ERROR : LOG_WARN, "libevent", loop_wall_ms(),
-                  text);
-}
-
 struct loop *loop_open(void)
 {
-    event_set_log_callback(on_libevent_log);
-    struct loop *loop = calloc(1, sizeof *loop);
-    CHECK(loop != NULL);
-    struct event_config *config = event_config_new();
-    CHECK(config != NULL);
-    /* One thread per base, so no locks. */
-    CHECK(event_config_set_flag(config, EVENT_BASE_FLAG_NOLOCK) == 0);
-    loop->base = event_base_new_with_config(config);
-    event_config_free(config);
-    CHECK(loop->base != NULL);
+    struct loop *loop = zeroed(sizeof *loop);
+    TAILQ_INIT(&loop->ready);
+    loop->epoll = epoll_create1(EPOLL_CLOEXEC);
+    CHECK(loop->epoll >= 0);
     loop->wake_fd = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
     CHECK(loop->wake_fd >= 0);
     loop->timer = timerfd_create(CLOCK_BOOTTIME, TFD_NONBLOCK | TFD_CLOEXEC);
     CHECK(loop->timer >= 0);
     loop->armed_ms = ENV_NEVER;
-    CHECK(sem_init(&loop->enterable, 0, 0) == 0);
     loop->wake_watch = watch_open(loop, loop->wake_fd, WATCH_READ, on_wake, loop);
     loop->timer_watch = watch_open(loop, loop->timer, WATCH_READ, on_timer, loop);
     watch_set(loop->wake_watch, true);
@@ -355,61 +279,58 @@ void loop_close(struct loop *loop)
     watch_close(loop->wake_watch);
     watch_close(loop->timer_watch);
     watch_close(loop->poll_group.watch);
-    event_base_free(loop->base);
+    (void)close(loop->epoll);
     (void)close(loop->wake_fd);
     (void)close(loop->timer);
     (void)close(loop->poll_group.gate);
     (void)close(loop->poll_group.epoll);
-    (void)sem_destroy(&loop->enterable);
+    free(loop->watches);
     free(loop);
 }
 
-void loop_wait(struct loop *loop, uint64_t until_ms)
+/* After SIGSTOP and SIGCONT, epoll_wait() fails with EINTR (signal(7)). The caller must still see
+ * what has arrived before it looks at its deadlines. */
+static void find_ready_watches(struct loop *loop, bool may_sleep)
 {
+    struct epoll_event events[EVENTS_MAX];
+    int count = epoll_wait(loop->epoll, events, EVENTS_MAX, may_sleep ? -1 : 0);
+    while (count < 0) {
+        CHECK(errno == EINTR);
+        count = epoll_wait(loop->epoll, events, EVENTS_MAX, 0);
+    }
+    for (int i = 0; i < count; i++) {
+        for (struct watch *w = loop->watches[events[i].data.fd]; w != NULL; w = w->next_of_fd) {
+            if ((events[i].events & (w->events | EPOLLERR | EPOLLHUP)) != 0) set_ready(w, true);
+        }
+    }
+}
+
+uint32_t loop_wait(struct loop *loop, uint64_t until_ms)
+{
+    CHECK(TAILQ_EMPTY(&loop->ready));
+
     uint64_t poll_ms = loop->poll_group.poll_ms;
     if (until_ms > poll_ms) until_ms = poll_ms;
     if (until_ms != 0 && until_ms < loop->armed_ms) arm(loop, until_ms);
-    if (until_ms != 0 && loop->is_shared) begin_sleep(loop);
-    int rc = event_base_loop(loop->base, EVLOOP_ONCE | (until_ms == 0 ? EVLOOP_NONBLOCK : 0));
-    CHECK(rc == 0);
-    maybe_end_sleep(loop);
-    apply_changes(loop);
-    if (loop->must_poll_again)
-        CHECK(event_base_loop(loop->base, EVLOOP_ONCE | EVLOOP_NONBLOCK) == 0);
-    loop->must_poll_again = false;
+    find_ready_watches(loop, until_ms != 0);
     if (poll_ms != ENV_NEVER && poll_ms <= loop_clock_ms()) poll_watches(loop);
+
+    uint32_t count = 0;
+    for (struct watch *w; (w = TAILQ_FIRST(&loop->ready)) != NULL; count++) {
+        set_ready(w, false);
+        w->fn(w->arg);
+    }
+    return count;
 }
 
-void loop_share(struct loop *loop)
+int loop_fd(const struct loop *loop)
 {
-    loop->is_shared = true;
+    return loop->epoll;
 }
 
-uint64_t loop_take_slept_us(struct loop *loop)
+uint64_t loop_poll_ms(const struct loop *loop)
 {
-    uint64_t slept_us = loop->slept_us;
-    loop->slept_us = 0;
-    return slept_us;
-}
-
-bool loop_try_enter(struct loop *loop)
-{
-    if (count_get(&loop->is_asleep) == 0 || sem_trywait(&loop->enterable) != 0) return false;
-    CHECK(!loop->is_entered);
-
-    loop->is_entered = true;
-    return true;
-}
-
-void loop_leave(struct loop *loop, uint64_t until_ms)
-{
-    CHECK(loop->is_entered);
-
-    bool must_wake = until_ms == 0 || loop->changed != NULL || loop->unclosed != NULL;
-    if (!must_wake && until_ms < loop->armed_ms) arm(loop, until_ms);
-    loop->is_entered = false;
-    CHECK(sem_post(&loop->enterable) == 0);
-    if (must_wake) loop_wake(loop->wake_fd, LOOP_WAKE_WORK);
+    return loop->poll_group.poll_ms;
 }
 
 bool loop_take_stop(struct loop *loop)

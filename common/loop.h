@@ -1,7 +1,7 @@
-/* loop.h -- an event loop, based on libevent: waits for descriptors, a deadline and a wake-up call.
+/* loop.h -- an event loop, based on epoll: waits for descriptors, a deadline and a wake-up call.
  *
- * Each actor owns one and uses it on its own thread. Other threads may call only loop_wake() and
- * the clock functions, unless the loop is shared. A loop knows nothing of connections.
+ * Each actor owns one, which only the thread that runs the actor uses. Other threads may call
+ * loop_wake() and the clock functions. A loop knows nothing of connections.
  *
  * Other threads wake a loop through its eventfd after they have put a message into a mailbox.
  * The deadline is a timerfd on the clock of env_now_ms(), so it never expires early. It is set
@@ -11,18 +11,12 @@
  * marked low-priority share wake-ups when many of them are busy. The first one that is ready is
  * handled immediately. If others follow within LOOP_BATCH_MS, all of them are checked together at
  * intervals, as long as some are ready each time.
- *
- * While the owner of a shared loop sleeps in loop_wait(), one other thread at a time may enter the
- * loop. It may then use the watches and all other data of the owner. If the owner wakes up, it
- * waits until that thread has left. Only the owner runs libevent and the watches' functions.
  */
 #ifndef COMMON_LOOP_H
 #define COMMON_LOOP_H
 
 #include <stdbool.h>
 #include <stdint.h>
-
-#include "common/err.h"
 
 struct loop;
 struct watch;
@@ -39,23 +33,14 @@ struct loop *loop_open(void);
 void loop_close(struct loop *loop);
 
 /* Waits until a watched descriptor is ready, the loop is woken, or `until_ms` is reached, and calls
- * the functions of the ready watches. With 0, it does not wait. It may return early. */
-void loop_wait(struct loop *loop, uint64_t until_ms);
+ * the functions of the ready watches. With 0, it does not wait. It may return early. Returns the
+ * number of calls, including those for a wake-up and for the timer. */
+uint32_t loop_wait(struct loop *loop, uint64_t until_ms);
 
-/* Call it before the first loop_wait(). */
-void loop_share(struct loop *loop);
-
-/* For a shared loop: returns how long its owner has slept since the last call. */
-uint64_t loop_take_slept_us(struct loop *loop);
-
-/* Returns false unless the loop is shared, its owner sleeps, and no other thread has entered. */
-MUST_USE bool loop_try_enter(struct loop *loop);
-
-/* The owner's loop_wait() returns at `until_ms` at the latest; with 0, at once. */
-void loop_leave(struct loop *loop, uint64_t until_ms);
-
-/* Closes a descriptor whose watches are closed. In an entered loop, the owner does it later. */
-void loop_close_fd(struct loop *loop, int fd);
+/* One thread can wait for several loops. It watches their loop_fd() in one of them, and calls
+ * loop_wait() for a loop when that is readable, and at loop_poll_ms(). */
+int loop_fd(const struct loop *loop);
+uint64_t loop_poll_ms(const struct loop *loop);
 
 /* Returns true once after LOOP_WAKE_STOP. */
 bool loop_take_stop(struct loop *loop);
@@ -66,7 +51,7 @@ int loop_wake_fd(const struct loop *loop);
 void loop_wake(int wake_fd, uint64_t what);
 
 /* Creates a watch, initially off. While it is on, loop_wait() calls `fn` whenever the descriptor is
- * ready. `fn` may close the watch. */
+ * ready. `fn` may close any watch. A watch must be off before its descriptor is closed. */
 struct watch *watch_open(struct loop *loop, int fd, enum watch_kind kind, watch_fn *fn, void *arg);
 void watch_set(struct watch *w, bool on);
 void watch_close(struct watch *w); /* NULL is allowed. */
@@ -76,6 +61,7 @@ void watch_set_low_priority(struct watch *w, bool low_priority);
 
 uint64_t loop_clock_ms(void);
 uint64_t loop_clock_us(void);
+uint64_t loop_thread_cpu_us(void);
 int64_t loop_wall_ms(void);
 
 #endif

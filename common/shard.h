@@ -5,10 +5,9 @@
  *    a turn:  wait -> drain mailboxes -> deadlines -> the shell's turn() -> send -> wake threads
  *             -> short jobs
  *
- * Waking a thread takes longer than a small turn. So a thread that has sent a message to a sleeping
- * actor, and has nothing else to do, runs that actor's turn itself: an *inline turn*. It has no
- * network events and no deadlines. Inline turns take at most half as long as the thread sleeps, so
- * busy actors run in parallel.
+ * Each actor has a thread. But waking a thread takes longer than a small turn. So the actors of
+ * world_options.shared_actors share as few threads as their load allows (thread_load.h), and the
+ * other threads sleep. An actor moves between two turns, with its loop (shard_thread.c).
  *
  * Each actor's data is used by one thread at a time. One lock protects what they share: the
  * listening sockets and the number and rate of connections. It is taken per connection, never per
@@ -18,7 +17,6 @@
 #define COMMON_SHARD_H
 
 #include "common/admission.h"
-#include "common/buf_cache.h"
 #include "common/disk.h"
 #include "common/sock.h"
 #include "common/standby.h"
@@ -27,6 +25,8 @@
 /* If a turn has more short jobs, the I/O threads run them, beside the next turn. */
 #define SHARD_SHORT_JOBS_MAX 16
 
+struct shard_thread;
+
 struct shard {
     struct env env; /* Must be first: the env is converted to its shard. */
     struct world *world;
@@ -34,22 +34,22 @@ struct shard {
     struct inbox inbox;
     struct socks socks;
     struct env_counters counters;
-    struct buf_cache buffers;
+    struct shard_thread *thread; /* Its own, ... */
+    struct shard_thread *runner; /* ... and the one that runs it now. */
+    struct watch *loop_watch;    /* If these differ: of `loop`, in the loop of the runner. */
     /* Accepted connections that are being passed to other actors, or returned. */
     struct handed_list handed;
     uint64_t deadline_ms;     /* The result of the shell's last turn. */
+    uint64_t next_turn_ms;    /* If nothing wakes it before; 0: at once. */
     uint64_t wake_actors;     /* Actors to wake at the end of the turn (a bit mask). */
     uint64_t wake_io_threads; /* The same for I/O threads. */
+    uint64_t full_lanes;      /* Actors for which messages still wait on this side. */
+    uint64_t undrained;       /* Senders whose lanes may have further messages. */
     struct job *short_jobs[SHARD_SHORT_JOBS_MAX]; /* To run on this thread after the turn, ... */
     uint32_t short_next;                          /* ... from this index ... */
     uint32_t short_count;                         /* ... to this one. */
     uint64_t short_ready_us;                      /* Before this, I/O threads run short jobs. */
-    bool has_run_jobs;       /* After the last turn. Their events do not wait for a poll. */
-    struct standby *standby; /* NULL until the first short job. */
-    uint64_t inline_actors;  /* Those whose turns this actor's thread may run. */
-    int64_t inline_budget_us;
-    struct shard *entered;    /* The actor whose turn this thread runs inline; or NULL. */
-    struct disk *tls_workers; /* NULL until this actor submits a job for TLS. */
+    struct disk *tls_workers;                     /* NULL until this actor submits a job for TLS. */
     uint32_t tls_worker_next;
     struct disk *diskless[SHARD_DISKLESS_LANES]; /* NULL until this actor uses the lane. */
     struct disk *web_workers; /* The web actor's threads; NULL until it submits a job. */
@@ -63,9 +63,12 @@ struct shard {
     bool is_buffered_only;
     env_turn_fn *turn;
     void *actor;
+    /* Other actors add themselves when they have sent messages. */
+    alignas(64) struct count senders;
 };
 
 struct shared;
+struct sharing;
 
 struct world {
     char log_prefix[64];
@@ -73,6 +76,8 @@ struct world {
     uint32_t main_count; /* The actors without the web actor. */
     struct count http_connections;
     struct count http_requests;
+    struct count shared_thread_count;
+    struct sharing *sharing; /* NULL: each actor keeps its own thread. */
     struct shard *shards;
     int *wake_fds;
     struct mailbox *boxes; /* boxes[home * actor_count + owner] */
@@ -120,6 +125,9 @@ uint32_t shared_throttle_ms(struct shared *shared, const uint8_t ip[16]);
 void shard_submit(struct shard *s, struct job *job);
 void shard_submit_to(struct shard *s, uint32_t thread, struct job *job);
 
+/* Passes the short jobs that have not begun to the I/O threads. */
+void shard_submit_short_jobs(struct shard *s);
+
 /* Runs a job on a thread for TLS. The first such job of the process starts these threads. */
 void shard_submit_tls(struct shard *s, struct job *job, bool reads_files);
 
@@ -155,6 +163,21 @@ void shard_close_file(struct shard *s, struct file *file);
  * and frees those that env functions have created. The shells free their own jobs. */
 void shard_finish_jobs(struct world *w);
 
+/* The caller has polled the actor's loop. It then runs the short jobs, and ends the turn. */
+void shard_take_turn(struct shard *s, uint64_t now_us);
+
+/* Wakes the receivers of the actor's messages and jobs, except the actors in `awake`. Returns those
+ * of them that have a message. shard_end_turn() also sets next_turn_ms. */
+MUST_USE uint64_t shard_wake_threads(struct shard *s, uint64_t awake);
+MUST_USE uint64_t shard_end_turn(struct shard *s, uint64_t awake);
+
+/* Sends the last messages of an actor that has stopped. */
+void shard_flush_before_exit(struct shard *s);
+
+/* Open the threads after the actors' loops, and close them before. shard_run_all() starts them. The
+ * arguments are those of world_options. */
+void shard_open_threads(struct world *w, uint64_t shared, uint32_t count_min, uint32_t count_max);
+void shard_close_threads(struct world *w);
 int shard_run_all(struct world *w, env_turn_fn *const turns[], void *const actors[]);
 
 #endif

@@ -195,7 +195,7 @@ bool sock_close_oldest(struct socks *s)
     struct id_list *list = &s->unclosed;
     if (list->count == 0) return false;
 
-    loop_close_fd(s->loop, (int)list->ids[0]);
+    (void)close((int)list->ids[0]);
     memmove(list->ids, list->ids + 1, --list->count * sizeof *list->ids);
     return true;
 }
@@ -231,7 +231,7 @@ void conn_drop(struct conn *c)
     free(c->tls_address);
     watch_close(c->readable);
     watch_close(c->writable);
-    if (c->fd >= 0) loop_close_fd(s->loop, c->fd);
+    if (c->fd >= 0) (void)close(c->fd);
     if (c->is_admitted) s->hooks.leave(s->hooks.arg, c->ip);
     conn_clear_out(c);
     frame_in_close(&c->in);

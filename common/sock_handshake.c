@@ -212,7 +212,7 @@ void sock_handshake_on_job(struct socks *s, struct job *job)
     s->handshakes->running_count--;
     h->phase = PHASE_WAITING;
     if (h->conn == NULL) {
-        loop_close_fd(s->loop, h->fd);
+        (void)close(h->fd);
         free_handshake(h);
     } else if (h->step == TLS_DONE) {
         become_open(h->conn);

@@ -432,7 +432,7 @@ static void try_next(struct conn *c, int last_error)
 
     watch_close(c->writable);
     c->writable = NULL;
-    if (c->fd >= 0) loop_close_fd(c->socks->loop, c->fd);
+    if (c->fd >= 0) (void)close(c->fd);
     c->fd = -1;
     c->state = CONN_DIALING;
     while (c->dial->next < c->dial->count) {

@@ -14,8 +14,8 @@
  *   (2) A job stops the actor for at most STANDBY_MAX_US, plus the time to wake a thread.
  *   (3) Jobs that are slow but not slow enough for the timer take 5 % of the actor's time at most.
  *
- * In an inline turn (shard.h), the job belongs to another actor. That actor gets the proxy, and
- * calls standby_on_job().
+ * Actors that share a thread (shard.h) share its standby thread. The job's actor gets the proxy,
+ * and calls standby_on_job(), possibly after it has moved to another thread.
  *
  * Private to the real implementation of env.h (world.h).
  */

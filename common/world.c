@@ -2,6 +2,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <sched.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -240,6 +241,7 @@ static void real_counters(struct env *env, struct env_counters *out)
 {
     const struct shard *s = shard_of(env);
     *out = s->counters;
+    out->shared_threads = count_get(&s->world->shared_thread_count);
     out->http_connections = count_get(&s->world->http_connections);
     out->http_requests = count_get(&s->world->http_requests);
 }
@@ -458,6 +460,13 @@ uint32_t world_descriptors_max(void)
     return limit.rlim_cur > UINT32_MAX ? UINT32_MAX : (uint32_t)limit.rlim_cur;
 }
 
+uint32_t world_cpu_count(void)
+{
+    cpu_set_t cpus;
+    if (sched_getaffinity(0, sizeof cpus, &cpus) != 0) return CPU_SETSIZE; /* The host has more. */
+    return (uint32_t)CPU_COUNT(&cpus);
+}
+
 /* When the table of descriptors grows in a process with threads, Linux makes the caller wait for an
  * RCU grace period, about 10 ms (expand_fdtable()). So it grows now. It never shrinks. */
 static void reserve_descriptors(void)
@@ -498,9 +507,6 @@ static void open_shard(struct world *w, uint32_t actor, const struct world_optio
                                          .accept_delay_ms = web_hook_accept_delay_ms,
                                          .throttle_ms = web_hook_throttle_ms};
     s->is_web = actor == w->main_count;
-    if ((options->inline_actors >> actor & 1) != 0)
-        s->inline_actors = options->inline_actors & ~(1ull << actor);
-    if (s->inline_actors != 0) loop_share(s->loop);
     socks_init(&s->socks, &s->env, s->loop, &s->inbox, &s->counters,
                s->is_web ? &web_hooks : &hooks);
     s->socks.in_held_max =
@@ -531,10 +537,14 @@ struct world *world_open(const struct world_options *options)
     size_t box_count = (size_t)w->actor_count * w->actor_count;
     w->boxes = aligned_alloc(64, box_count * sizeof *w->boxes);
     w->wake_fds = calloc(w->actor_count, sizeof *w->wake_fds);
-    w->shards = calloc(w->actor_count, sizeof *w->shards);
+    w->shards = aligned_alloc(64, w->actor_count * sizeof *w->shards);
     CHECK(w->boxes != NULL && w->wake_fds != NULL && w->shards != NULL);
+    memset(w->shards, 0, w->actor_count * sizeof *w->shards);
     memset(w->boxes, 0, box_count * sizeof *w->boxes);
     for (uint32_t i = 0; i < w->actor_count; i++) open_shard(w, i, options);
+    shard_open_threads(w, options->shared_actors,
+                       options->shared_thread_min > 0 ? options->shared_thread_min : 1,
+                       options->shared_thread_max);
     uint32_t io_thread_count = options->io_thread_count == 0 ? 2 : options->io_thread_count;
     uint32_t background_count = options->background_count == 0 ? 1 : options->background_count;
     w->disk = disk_open(io_thread_count, background_count, options->private_count, w->actor_count,
@@ -568,10 +578,8 @@ void world_close(struct world *world)
     }
     shard_finish_tls(world);
     shard_finish_jobs(world);
-    for (uint32_t i = 0; i < world->actor_count; i++) {
-        loop_close(world->shards[i].loop);
-        standby_close(world->shards[i].standby);
-    }
+    shard_close_threads(world);
+    for (uint32_t i = 0; i < world->actor_count; i++) loop_close(world->shards[i].loop);
     disk_close(world->disk);
     shared_close(world->shared);
     free(world->wake_fds);

@@ -35,11 +35,13 @@ struct world_options {
     /* Bit i: I/O thread i serves clients that wait. If any bit is set, the other I/O threads get a
      * lower CPU priority. */
     uint64_t urgent_threads;
-    /* Bit i: actor i may run the turns of these other actors while they sleep, and vice versa. */
-    uint64_t inline_actors;
-    const char *log_prefix;  /* NULL means "jackdaw". */
-    enum log_level log_min;  /* Default value: LOG_DEBUG (0). */
-    uint32_t connection_max; /* Limit on accepted connections of all actors; 0: no limit. */
+    /* Bit i: actor i shares threads with these other actors. The load decides how many. */
+    uint64_t shared_actors;
+    uint32_t shared_thread_min; /* 0 means 1. */
+    uint32_t shared_thread_max; /* The minimum applies if it is higher. */
+    const char *log_prefix;     /* NULL means "jackdaw". */
+    enum log_level log_min;     /* Default value: LOG_DEBUG (0). */
+    uint32_t connection_max;    /* Limit on accepted connections of all actors; 0: no limit. */
     uint32_t connection_max_per_address; /* 0: no limit. */
     struct admission_rules connection_rules;
     uint64_t inbound_bytes_max; /* Limit on memory for incomplete frames, per actor; 0: 1 GiB. */
@@ -57,9 +59,12 @@ int64_t world_dirty_bytes_max(void);
 /* Returns the limit on open file descriptors of this process. */
 uint32_t world_descriptors_max(void);
 
+/* Returns the number of CPUs on which this thread may run. */
+uint32_t world_cpu_count(void);
+
 struct env *world_env(struct world *world, uint32_t actor);
 
-/* Runs the event loops until every actor has called env_stop(). Actor 0 runs on the calling thread.
+/* Runs the event loops until every actor has called env_stop(). Actor 0 has the calling thread.
  * Each actor's first turn has no events; it returns the first deadline. An actor that has stopped
  * has no more turns; its send queues are still sent, for up to one second. */
 int world_run(struct world *world, env_turn_fn *const turns[], void *const actors[]);

@@ -404,8 +404,10 @@ X("num.replica.alter.log.dirs.threads", NUMBER, NO_EFFECT, BOTH, NULL, -1, INT32
   "replicas always move in parallel")
 X("num.replica.fetchers", NUMBER, NO_EFFECT, BOTH, NULL, 1, INT32_MAX,
   "fetchers are created automatically; see num.shards")
+X("num.shard.threads.min", NUMBER, SUPPORTED, BROKER, "1", 1, 63,
+  "number of threads that run the shards at low load; more are used when these are busy")
 X("num.shards", NUMBER, SUPPORTED, BROKER, "1", 1, 63,
-  "number of threads that own partitions; use about one per core")
+  "number of event loops that own partitions; use about one per core")
 X("offset.metadata.max.bytes", NUMBER, SUPPORTED, BROKER, "4096", 0, INT32_MAX,
   "maximum size of the metadata of a committed offset")
 X("offsets.commit.timeout.ms", NUMBER, SUPPORTED, BROKER, "5000", 1, INT32_MAX,

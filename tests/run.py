@@ -172,15 +172,14 @@ def section_asan() -> Iterator[Job]:
 
 
 def section_tsan() -> Iterator[Job]:
-    """ThreadSanitizer: what threads share, alone (tests/unit) and in brokers of two shards each (tests/e2e). The daemons are its own; the
+    """ThreadSanitizer: what threads share, alone (tests/unit) and in brokers of several shards (tests/e2e). The daemons are its own; the
     client that talks to them is not (librdkafka's threads are unknown to it)."""
     built = "gcc builds it with ThreadSanitizer"
-    tests = ("world", "world_inline_turns", "world_sending", "world_short_jobs", "mailbox", "spread", "fs", "controller")
+    tests = ("world", "world_sending", "world_shared_threads", "world_short_jobs", "mailbox", "spread", "fs", "controller")
     programs = ("broker/jackdaw-broker", "controller/jackdaw-controller")
     yield sanitized(built, "build-tsan", "thread", 0, (*programs, *(f"tests/unit/test_{test}" for test in tests)))
-    options = f"exitcode=66:suppressions={TOP}/tests/tsan.supp"
     yield meson_tests("tests, TSan", "build-tsan", "--wrapper", "setarch -R", *tests, after=(built,),
-                      environment=(("TSAN_OPTIONS", options),))
+                      environment=(("TSAN_OPTIONS", "exitcode=66"),))
     copied = "the command line is beside those daemons, which it starts"
     yield Job(copied, ("cp", f"{BUILD}/cli/jackdaw", "build-tsan/cli/jackdaw"), (GCC, built), cores=1, counts=False)
     for name in ("shards", "scrub"):

@@ -139,6 +139,7 @@
       "Time for which quotas have paused clients.")                                                \
     X(QUOTA_CLOSED, COUNTER, "quota_connections_closed_total", "", "",                             \
       "Connections closed because a quota would have delayed their first request too long.")       \
+    X(SHARD_THREADS, GAUGE, "shard_threads", "", "", "Threads that now run the shards.")           \
     X(SHARD_PARTITIONS, GAUGE, "shard_partitions", "shard", "", "Replicas of a shard.")            \
     X(SHARD_CONNECTIONS, GAUGE, "shard_connections", "shard", "", "Open connections of a shard.")  \
     X(SHARD_REQUESTS, COUNTER, "shard_requests_total", "shard", "shard_requests",                  \

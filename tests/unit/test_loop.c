@@ -1,11 +1,10 @@
-/* Low-priority watches share wake-ups. Every ready watch is still served, and one that is disabled
- * or closed meanwhile is not called. */
+/* Every ready watch is served, also a low-priority one, and one that is disabled or closed
+ * meanwhile is not called. */
 #include <criterion/criterion.h>
-#include <pthread.h>
-#include <sched.h>
-#include <stdio.h>
+#include <errno.h>
+#include <poll.h>
+#include <sys/epoll.h>
 #include <sys/socket.h>
-#include <sys/syscall.h>
 #include <unistd.h>
 
 #include "common/env.h"
@@ -138,43 +137,114 @@ Test(loop, one_that_is_ended_while_all_are_polled_is_not_called, .timeout = 60)
     close_all(&all);
 }
 
-static pid_t owner;
-
-static bool owner_waits_for_futex(void)
+static void open_ordinary(struct peers *all)
 {
-    char path[64];
-    long number = -1;
-    snprintf(path, sizeof path, "/proc/self/task/%d/syscall", (int)owner);
-    FILE *file = fopen(path, "re");
-    if (file == NULL) return true; /* The test is then less strict. */
-    bool is_in_call = fscanf(file, "%ld", &number) == 1;
-    fclose(file);
-    return is_in_call && number == SYS_futex;
+    open_all(all);
+    for (int i = 0; i < PEERS; i++) watch_set_low_priority(all->of[i].watch, false);
 }
 
-static void *enter_and_stay(void *arg)
+Test(loop, an_ordinary_watch_that_another_one_ends_is_not_called, .timeout = 60)
 {
-    struct peers *all = arg;
-    while (!loop_try_enter(all->loop)) sched_yield();
-    make_readable(all, 0, 0);
-    while (!owner_waits_for_futex()) sched_yield();
-    make_readable(all, 1, 1);
-    loop_leave(all->loop, ENV_NEVER);
-    return NULL;
+    struct peers all;
+    open_ordinary(&all);
+    all.first_ends_others = true;
+    make_readable(&all, 0, 2);
+    cr_assert_eq(loop_wait(all.loop, ENV_NEVER), 1);
+    cr_assert_eq(loop_wait(all.loop, 0), 0);
+    cr_assert_eq(served(&all), 1);
+    close_all(&all);
 }
 
-/* Otherwise a deadline could expire although its response has arrived. */
-Test(loop, an_owner_that_has_waited_for_another_thread_polls_again, .timeout = 60)
+static void count_call(void *arg)
+{
+    ++*(int *)arg;
+}
+
+Test(loop, the_two_watches_of_a_descriptor_are_independent, .timeout = 60)
+{
+    struct peers all;
+    open_ordinary(&all);
+    int writable = 0;
+    struct watch *w = watch_open(all.loop, all.of[0].here, WATCH_WRITE, count_call, &writable);
+    static const struct {
+        bool reads, writes;
+    } steps[] = {{1, 1}, {1, 0}, {0, 0}, {0, 1}, {1, 1}, {0, 1}, {0, 0}, {1, 0}};
+    for (size_t i = 0; i < sizeof steps / sizeof steps[0]; i++) {
+        all.of[0].served = writable = 0;
+        watch_set(all.of[0].watch, steps[i].reads);
+        watch_set(w, steps[i].writes);
+        make_readable(&all, 0, 0);
+        (void)loop_wait(all.loop, 0);
+        cr_expect_eq(all.of[0].served, steps[i].reads, "step %zu", i);
+        cr_expect_eq(writable, steps[i].writes, "step %zu", i);
+    }
+    watch_close(w);
+    close_all(&all);
+}
+
+/* An empty pipe without a writer reports only EPOLLHUP. */
+Test(loop, a_hang_up_calls_a_watch_that_is_on, .timeout = 60)
+{
+    struct loop *loop = loop_open();
+    int ends[2], calls = 0;
+    cr_assert_eq(pipe(ends), 0);
+    struct watch *w = watch_open(loop, ends[0], WATCH_READ, count_call, &calls);
+    watch_set(w, true);
+    (void)close(ends[1]);
+    cr_expect_eq(loop_wait(loop, 0), 1);
+    watch_set(w, false);
+    cr_expect_eq(loop_wait(loop, 0), 0);
+    cr_expect_eq(calls, 1);
+    watch_close(w);
+    (void)close(ends[0]);
+    loop_close(loop);
+}
+
+static bool is_readable(int fd)
+{
+    return poll(&(struct pollfd){.fd = fd, .events = POLLIN}, 1, 0) == 1;
+}
+
+Test(loop, its_descriptor_or_its_poll_time_announces_every_event, .timeout = 60)
 {
     struct peers all;
     open_all(&all);
-    for (int i = 0; i < PEERS; i++) watch_set_low_priority(all.of[i].watch, false);
-    loop_share(all.loop);
-    owner = gettid();
-    pthread_t thread;
-    cr_assert_eq(pthread_create(&thread, NULL, enter_and_stay, &all), 0);
-    loop_wait(all.loop, ENV_NEVER);
+    cr_expect(!is_readable(loop_fd(all.loop)));
+    cr_expect_eq(loop_poll_ms(all.loop), ENV_NEVER);
+    make_readable(&all, 0, 2);
+    cr_expect(is_readable(loop_fd(all.loop)));
+    (void)loop_wait(all.loop, 0);
+    cr_expect_eq(served(&all), 3);
+
+    make_readable(&all, 0, 0);
+    cr_expect(!is_readable(loop_fd(all.loop)));
+    cr_assert_leq(loop_poll_ms(all.loop), loop_clock_ms() + LOOP_BATCH_MS);
+    while (loop_clock_ms() < loop_poll_ms(all.loop)) continue;
+    (void)loop_wait(all.loop, 0);
+    cr_expect_eq(served(&all), 4);
+    close_all(&all);
+}
+
+static int interruptions;
+
+int __real_epoll_wait(int epoll, struct epoll_event *events, int count, int timeout);
+int __wrap_epoll_wait(int epoll, struct epoll_event *events, int count, int timeout);
+int __wrap_epoll_wait(int epoll, struct epoll_event *events, int count, int timeout)
+{
+    if (interruptions == 0) return __real_epoll_wait(epoll, events, count, timeout);
+    interruptions--;
+    errno = EINTR;
+    return -1;
+}
+
+/* Otherwise a deadline could expire although its response has arrived. */
+Test(loop, a_process_that_was_stopped_sees_what_has_arrived, .timeout = 60)
+{
+    struct peers all;
+    open_ordinary(&all);
+    make_readable(&all, 0, 1);
+    interruptions = 2;
+    (void)loop_wait(all.loop, ENV_NEVER);
     cr_expect_eq(served(&all), 2);
-    cr_assert_eq(pthread_join(thread, NULL), 0);
     close_all(&all);
 }

@@ -11,7 +11,7 @@
 #include "tests/unit/free_port.h"
 
 #define WATCHDOG_MS 90000
-#define ACTORS_MAX 3
+#define ACTORS_MAX 4
 #define LISTENER 7 /* Tags. */
 #define DIALER 8
 
