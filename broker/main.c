@@ -103,7 +103,7 @@ static int run(const struct broker_options *o, struct web_options *web_options)
                                 .urgent_threads = small_write_threads,
                                 .shared_actors = ((1ull << o->shard_count) - 1) << 1,
                                 .shared_thread_min = o->shard_thread_min,
-                                .shared_thread_max = world_cpu_count(),
+                                .cpu_count = world_cpu_count(),
                                 .log_prefix = prefix,
                                 .log_min = LOG_INFO,
                                 .connection_max = o->node.connection_max,

@@ -3,7 +3,7 @@
  * Private to the real implementation of env.h (world.h).
  *
  *    a turn:  wait -> drain mailboxes -> deadlines -> the shell's turn() -> send -> wake threads
- *             -> short jobs
+ *             -> short jobs -> the next deadline
  *
  * Each actor has a thread. But waking a thread takes longer than a small turn. So the actors of
  * world_options.shared_actors share as few threads as their load allows (thread_load.h), and the
@@ -176,7 +176,7 @@ void shard_flush_before_exit(struct shard *s);
 
 /* Open the threads after the actors' loops, and close them before. shard_run_all() starts them. The
  * arguments are those of world_options. */
-void shard_open_threads(struct world *w, uint64_t shared, uint32_t count_min, uint32_t count_max);
+void shard_open_threads(struct world *w, uint64_t shared, uint32_t count_min, uint32_t cpu_count);
 void shard_close_threads(struct world *w);
 int shard_run_all(struct world *w, env_turn_fn *const turns[], void *const actors[]);
 

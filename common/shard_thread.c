@@ -158,8 +158,7 @@ static void report_load(struct shard_thread *t)
     int to = thread_load_maybe_merge(loads, me);
     if (to >= 0) {
         give(t, t->actors | count_take_bits(&t->incoming), (uint32_t)to);
-    } else if (load > THREAD_LOAD_SPLIT && t->actors != bit_of(t->own) &&
-               thread_load_spare(loads) > 0) {
+    } else if (t->actors != bit_of(t->own) && thread_load_should_split(loads, load)) {
         start_thread(t, thread_load_split(t->actors, me, t->busy_us));
     }
     unlock(t->sharing);
@@ -255,10 +254,17 @@ static void poll_actors(struct shard_thread *t)
 }
 
 /* An actor reads what has arrived before it acts on a deadline. */
+static bool needs_poll(const struct shard_thread *t, const struct shard *s)
+{
+    uint64_t now_ms = t->now_us / 1000;
+    return s->deadline_ms <= now_ms || s->socks.timed_next_ms <= now_ms ||
+           loop_poll_ms(s->loop) <= now_ms;
+}
+
 static void maybe_poll_actor(struct shard_thread *t, struct shard *s)
 {
     if (s == t->own) return;
-    if ((t->ready & bit_of(s)) == 0 && next_ms(s) > t->now_us / 1000) return;
+    if ((t->ready & bit_of(s)) == 0 && !needs_poll(t, s)) return;
 
     t->ready &= ~bit_of(s);
     (void)loop_wait(s->loop, 0);
@@ -292,7 +298,8 @@ static bool run_actor(struct shard_thread *t, struct shard *s)
 /* Returns false as run_short_jobs() does. */
 static bool run_pass(struct shard_thread *t)
 {
-    t->has_polled = t->pending == 0 || !t->has_polled; /* At least every second pass polls. */
+    /* At least every second pass polls. */
+    t->has_polled = t->pending == 0 || !t->has_polled || needs_poll(t, t->own);
     if (t->has_polled) {
         buf_cache_select(&t->buffers);
         poll_actors(t);
@@ -300,6 +307,7 @@ static bool run_pass(struct shard_thread *t)
     }
     t->waiting |= t->pending;
 
+    /* After the first turn, this thread keeps one actor for itself. */
     bool may_spread = bit_set_count(t->waiting) > 2;
     uint64_t long_us = t->now_us + LONG_PASS_US;
     uint64_t long_cpu_us = may_spread ? loop_thread_cpu_us() + LONG_PASS_US : 0;
@@ -357,7 +365,7 @@ static void *thread_main(void *arg)
 
 /* Returns NULL if each actor keeps its own thread. */
 static struct sharing *open_sharing(struct world *w, uint64_t shared, uint32_t count_min,
-                                    uint32_t count_max)
+                                    uint32_t cpu_count)
 {
     uint32_t actor_count = bit_set_count(shared);
     count_set(&w->shared_thread_count, count_min < actor_count ? count_min : actor_count);
@@ -367,7 +375,7 @@ static struct sharing *open_sharing(struct world *w, uint64_t shared, uint32_t c
     CHECK(pthread_mutex_init(&sharing->lock, NULL) == 0);
     sharing->world = w;
     sharing->loads.count_min = count_min;
-    sharing->loads.count_max = count_max;
+    sharing->loads.cpu_count = cpu_count;
     for (uint32_t i = 0; i < count_min; i++) {
         uint64_t part = thread_load_part(shared, i, count_min);
         sharing->loads.running |= 1ull << bit_set_first(part);
@@ -376,7 +384,7 @@ static struct sharing *open_sharing(struct world *w, uint64_t shared, uint32_t c
     return sharing;
 }
 
-void shard_open_threads(struct world *w, uint64_t shared, uint32_t count_min, uint32_t count_max)
+void shard_open_threads(struct world *w, uint64_t shared, uint32_t count_min, uint32_t cpu_count)
 {
     CHECK(shared >> (w->main_count - 1) <= 1);
     CHECK(count_min > 0);
@@ -386,7 +394,7 @@ void shard_open_threads(struct world *w, uint64_t shared, uint32_t count_min, ui
         t->own = &w->shards[i];
         CHECK(pthread_cond_init(&t->given, NULL) == 0);
     }
-    w->sharing = open_sharing(w, shared, count_min, count_max);
+    w->sharing = open_sharing(w, shared, count_min, cpu_count);
     for (uint32_t i = 0; i < w->actor_count; i++) {
         struct shard_thread *t = w->shards[i].thread;
         if ((shared >> i & 1) != 0) t->sharing = w->sharing;

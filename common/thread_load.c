@@ -19,7 +19,18 @@ uint32_t thread_load_report(struct thread_loads *l, uint32_t thread, uint64_t cp
 uint32_t thread_load_spare(const struct thread_loads *l)
 {
     uint32_t count = bit_set_count(l->running);
-    return count < l->count_max ? l->count_max - count : 0;
+    return count < l->cpu_count ? l->cpu_count - count : 0;
+}
+
+/* Actors do not move between running threads. If their loads are uneven, a further thread lets the
+ * kernel balance them. */
+bool thread_load_should_split(const struct thread_loads *l, uint32_t load)
+{
+    if (thread_load_spare(l) > 0) return load > THREAD_LOAD_SPLIT;
+
+    uint32_t sum = 0;
+    BIT_SET_EACH (thread, l->running) sum += l->peaks[thread];
+    return load > THREAD_LOAD_HIGH && sum < l->cpu_count * THREAD_LOAD_HIGH;
 }
 
 void thread_load_start(struct thread_loads *l, uint32_t thread)

@@ -4,12 +4,14 @@
  * second or two become one. The caller (shard_thread.c) measures the loads, moves the actors and
  * holds a lock. Sets of threads and of actors are bit masks; thread i always runs actor i.
  *
- *   (1) The number of threads stays between count_min and count_max, until actors stop.
- *   (2) A thread only merges into one with a lower number.
+ *   (1) There are at least count_min threads, until actors stop.
+ *   (2) There are more threads than CPUs only if one was fully loaded while the CPUs were not.
+ *   (3) A thread only merges into one with a lower number.
  */
 #ifndef COMMON_THREAD_LOAD_H
 #define COMMON_THREAD_LOAD_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 #include "common/env.h"
@@ -18,12 +20,13 @@
  * the limits are far apart. */
 #define THREAD_LOAD_FULL 1000
 #define THREAD_LOAD_SPLIT 500     /* A thread with more divides its actors. */
+#define THREAD_LOAD_HIGH 800      /* Nearly full. */
 #define THREAD_LOAD_MERGE 300     /* Two threads whose peaks add up to less become one. */
 #define THREAD_LOAD_DECAY_MS 2000 /* A peak falls from THREAD_LOAD_FULL to 0 in this time. */
 
 struct thread_loads {
     uint32_t count_min;
-    uint32_t count_max;
+    uint32_t cpu_count;
     uint64_t running; /* The threads that run actors which have not stopped. */
     uint32_t peaks[ENV_ACTORS_MAX];
 };
@@ -32,7 +35,10 @@ struct thread_loads {
 uint32_t thread_load_report(struct thread_loads *l, uint32_t thread, uint64_t cpu_us,
                             uint64_t interval_us);
 
-/* Returns how many more threads may start. */
+/* Returns whether a thread with this load should divide its actors. */
+bool thread_load_should_split(const struct thread_loads *l, uint32_t load);
+
+/* Returns how many CPUs have no thread. */
 uint32_t thread_load_spare(const struct thread_loads *l);
 
 /* A new thread counts as fully loaded, so it lasts for some time. */

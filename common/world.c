@@ -544,7 +544,7 @@ struct world *world_open(const struct world_options *options)
     for (uint32_t i = 0; i < w->actor_count; i++) open_shard(w, i, options);
     shard_open_threads(w, options->shared_actors,
                        options->shared_thread_min > 0 ? options->shared_thread_min : 1,
-                       options->shared_thread_max);
+                       options->cpu_count);
     uint32_t io_thread_count = options->io_thread_count == 0 ? 2 : options->io_thread_count;
     uint32_t background_count = options->background_count == 0 ? 1 : options->background_count;
     w->disk = disk_open(io_thread_count, background_count, options->private_count, w->actor_count,

@@ -38,7 +38,7 @@ struct world_options {
     /* Bit i: actor i shares threads with these other actors. The load decides how many. */
     uint64_t shared_actors;
     uint32_t shared_thread_min; /* 0 means 1. */
-    uint32_t shared_thread_max; /* The minimum applies if it is higher. */
+    uint32_t cpu_count;         /* For these threads; see world_cpu_count(). */
     const char *log_prefix;     /* NULL means "jackdaw". */
     enum log_level log_min;     /* Default value: LOG_DEBUG (0). */
     uint32_t connection_max;    /* Limit on accepted connections of all actors; 0: no limit. */

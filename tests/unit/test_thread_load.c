@@ -21,7 +21,7 @@ static uint64_t merge_ms(struct thread_loads *l, uint64_t first, uint64_t second
 
 static struct thread_loads after_split(uint32_t count_min)
 {
-    struct thread_loads l = {.count_min = count_min, .count_max = 2, .running = 1 << 1};
+    struct thread_loads l = {.count_min = count_min, .cpu_count = 2, .running = 1 << 1};
     cr_assert_eq(thread_load_spare(&l), 1);
     cr_assert_eq(thread_load_report(&l, 1, 2 * INTERVAL_US, INTERVAL_US), THREAD_LOAD_FULL);
     thread_load_start(&l, 2);
@@ -48,6 +48,21 @@ Test(thread_load, the_sum_of_their_loads_decides)
     cr_expect_neq(merge_ms(&l, 0, 200), 0);
 }
 
+Test(thread_load, a_thread_splits_if_it_is_busy_and_a_cpu_has_time)
+{
+    static const struct {
+        uint32_t cpu_count, load, other_load;
+        bool splits;
+    } cases[] = {{3, 400, 900, false}, {3, 600, 900, true},  {2, 600, 100, false},
+                 {2, 950, 330, true},  {2, 950, 900, false}, {1, 900, 0, false}};
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        struct thread_loads l = {.cpu_count = cases[i].cpu_count,
+                                 .running = 3,
+                                 .peaks = {cases[i].load, cases[i].other_load}};
+        cr_expect_eq(thread_load_should_split(&l, cases[i].load), cases[i].splits, "case %zu", i);
+    }
+}
+
 Test(thread_load, the_minimum_number_of_threads_stays)
 {
     struct thread_loads l = after_split(2);
@@ -56,7 +71,7 @@ Test(thread_load, the_minimum_number_of_threads_stays)
 
 Test(thread_load, a_thread_that_does_not_run_gets_no_actors)
 {
-    struct thread_loads l = {.count_min = 1, .count_max = 4, .running = 1 << 3 | 1ull << 63};
+    struct thread_loads l = {.count_min = 1, .cpu_count = 4, .running = 1 << 3 | 1ull << 63};
     cr_expect_eq(thread_load_maybe_merge(&l, 63), 3);
 }
 

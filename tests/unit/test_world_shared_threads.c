@@ -1,15 +1,19 @@
 /* Actors share as few threads as their load allows (common/shard.h). The tests set the CPU time of
  * the threads, so the speed of the machine does not matter. */
+#include <poll.h>
 #include <semaphore.h>
 #include <stdlib.h>
+#include <sys/ioctl.h>
 #include <unistd.h>
 
 #include "common/count.h"
 #include "common/env_counters.h"
 #include "common/prng.h"
+#include "common/standby.h"
 #include "common/thread_load.h"
 #include "tests/unit/world_rig.h"
 
+#define SLOW_JOB_EACH 200 /* Such a job makes the standby thread take over. */
 #define HOUR_US 3600000000ull
 
 static _Thread_local uint64_t cpu_us;
@@ -34,7 +38,7 @@ static struct world *open_actors(struct shell *shells, uint32_t count, struct wo
     options.actor_count = count;
     options.log_min = LOG_ERROR;
     if (options.shared_actors == 0) options.shared_actors = (1ull << count) - 1;
-    if (options.shared_thread_max == 0) options.shared_thread_max = count;
+    if (options.cpu_count == 0) options.cpu_count = count;
     struct world *w = world_open(&options);
     for (uint32_t i = 0; i < count; i++) shells[i].env = world_env(w, i);
     return w;
@@ -55,6 +59,8 @@ static uint64_t thread_count(const struct shell *s)
 }
 
 /* ---- Messages. ---- */
+
+static uint64_t most_threads[ACTORS_MAX]; /* That the receiver of a message has seen. */
 
 struct ping {
     struct post post;
@@ -85,6 +91,8 @@ static void on_ping(struct shell *s, const struct env_event *e)
         env_stop(s->env);
     } else {
         p->receiver = gettid();
+        if (thread_count(s) > most_threads[s->env->actor])
+            most_threads[s->env->actor] = thread_count(s);
         env_give_back(s->env, &p->post);
     }
 }
@@ -146,7 +154,6 @@ static void work_then_rest(struct shell *s)
         cpu_us += HOUR_US;
         send_ping(s, 1, false);
     } else if (s->port == 0) {
-        CHECK(thread_count(s) == 2);
         s->port = 1;
     } else if (s->port == 1 && thread_count(s) == 1) {
         s->port = 2;
@@ -163,6 +170,7 @@ Test(shared_threads, a_busy_thread_gives_an_actor_away_and_an_idle_one_returns_i
     struct shell shells[] = {{.on = on_ping, .each_turn = work_then_rest}, {.on = on_ping}};
     run_actors(shells, 2, (struct world_options){0});
     cr_assert_eq(shells[0].port, 2);
+    cr_assert_eq(most_threads[1], 2);
 }
 
 /* `port` is the CPU time of each round trip, in hours. It stops after 300 ms and 1,000 of them. */
@@ -184,11 +192,11 @@ Test(shared_threads, a_thread_that_gets_little_cpu_time_keeps_its_actors)
     cr_assert_geq(shells[0].count, 1000);
 }
 
-Test(shared_threads, a_busy_thread_keeps_its_actors_at_the_maximum)
+Test(shared_threads, a_busy_thread_keeps_its_actors_on_a_single_cpu)
 {
     struct shell shells[] = {{.on = on_ping, .each_turn = ping_on_one_thread, .port = 1},
                              {.on = on_ping}};
-    run_actors(shells, 2, (struct world_options){.shared_thread_max = 1});
+    run_actors(shells, 2, (struct world_options){.cpu_count = 1});
     cr_assert_geq(shells[0].count, 1000);
 }
 
@@ -292,6 +300,51 @@ Test(shared_threads, its_connections_wake_the_thread_also_at_low_priority)
     cr_assert_eq(shells[1].count, 10);
 }
 
+/* The other actor makes the response arrive and the deadline pass in one turn, and sends a message.
+ * count: frames. */
+static int response_fd;
+static struct count response_due_ms;
+
+static void expect_response(struct shell *s, const struct env_event *e)
+{
+    if (e->kind == ENV_ACCEPTED) count_set(&response_due_ms, s->wake_ms = env_now_ms(s->env) + 50);
+    s->count += e->kind == ENV_FRAME;
+    if (e->kind == ENV_POSTED) on_ping(s, e);
+}
+
+static void respond_late(struct shell *s)
+{
+    uint64_t due_ms = count_get(&response_due_ms);
+    s->wake_ms = env_now_ms(s->env) + 1;
+    if (s->count2 > 0) env_stop(s->env);
+    if (due_ms == 0 || s->count2 > 0) return;
+    CHECK(write(response_fd, "\0\0\0\1x", 5) == 5);
+    for (int unsent = 1; unsent > 0;) CHECK(ioctl(response_fd, TIOCOUTQ, &unsent) == 0);
+    while (env_clock_ms(s->env) <= due_ms) continue;
+    send_ping(s, 1 - s->env->actor, true);
+}
+
+Test(shared_threads, it_reads_what_has_arrived_before_a_deadline_passes)
+{
+    for (int reader = 0; reader < 2; reader++) {
+        count_set(&response_due_ms, 0);
+        struct shell shells[] = {{.each_turn = respond_late}, {.each_turn = respond_late}};
+        shells[reader] = (struct shell){.on = expect_response};
+        struct world *w = open_actors(shells, 2, (struct world_options){0});
+        struct env_endpoint at = endpoint("127.0.0.1", free_port(), LISTENER);
+        cr_assert_eq(env_listen(shells[reader].env, &at), 0);
+        struct sockaddr_in to = {.sin_family = AF_INET,
+                                 .sin_port = htons(at.port),
+                                 .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+        response_fd = socket(AF_INET, SOCK_STREAM, 0);
+        cr_assert_eq(connect(response_fd, (void *)&to, sizeof to), 0);
+        run(w, shells, 2);
+        world_close(w);
+        (void)close(response_fd);
+        cr_expect_eq(shells[reader].count, 1, "actor %d", reader);
+    }
+}
+
 /* ---- Short jobs. ---- */
 
 struct test_job {
@@ -308,6 +361,8 @@ static void run_job(struct fs *fs, struct job *job)
     (void)fs;
     struct test_job *t = (void *)job;
     while (t->waits_for != NULL && sem_wait(t->waits_for) != 0) continue;
+    if (t->number % SLOW_JOB_EACH == SLOW_JOB_EACH - 1)
+        (void)poll(NULL, 0, 2 * STANDBY_MAX_US / 1000);
     CHECK((*t->next)++ == t->number);
 }
 
