@@ -38,8 +38,9 @@
 #define SOCK_LINGER_MS 5000                  /* Time limit for env_close() with flush_first. */
 #define SOCK_LINGERING_MAX 256
 #define SOCK_DIAL_ADDRESSES 4
-/* close() takes about 15 us. If many clients leave at once, their sockets are closed in steps. */
-#define SOCK_CLOSES_PER_MS 16
+/* close() takes 15 to 40 us. If many clients leave at once, their sockets are closed in steps,
+ * which take about a tenth of the thread's time. */
+#define SOCK_CLOSES_PER_MS 4
 #define SOCK_UNCLOSED_MAX 1024
 
 /* A listening socket, which all actors of the process share. */
