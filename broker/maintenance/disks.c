@@ -18,7 +18,7 @@
 #define REFUSES_MS 5000 /* Clients retry sooner than that. */
 #define IDLE_MS 1000
 #define WRITE_DELAY_MAX_MS 400
-#define SLOW_MS 1500    /* As for a hanging broker (broker.hang.timeout.ms of the controllers). */
+#define SLOW_MS 1500 /* As for a hanging broker (broker.hang.timeout.ms of the controllers). */
 
 /* ---- Probes ---- */
 
@@ -192,12 +192,11 @@ static bool may_lead(const struct shard *s, int32_t id)
 
 /* If a leader refuses produce requests because its disk is full, an in-sync replica with free space
  * should lead instead. If no producer is refused, the leader stays: leader balancing would move the
- * leadership back again and again. The brokers' own topics may use the reserve. */
+ * leadership back again and again. */
 static int32_t better_leader(const struct shard *s, const struct partition *p,
                              const struct meta_partition *state)
 {
-    bool leads = p->state == PARTITION_READY && partition_leads(p);
-    bool is_full = leads && s->host.dirs[p->dir].is_full && !p->is_internal;
+    bool is_full = partition_leads(p) && space_is_lacking(p);
     bool refuses =
         p->waiters.refused_ms != 0 && env_now_ms(s->env) - p->waiters.refused_ms < REFUSES_MS;
     if (!is_full || !refuses || state->successor.count > 0) return META_NOBODY;

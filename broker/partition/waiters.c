@@ -256,6 +256,7 @@ void waiters_fail_all(struct partition *p, int16_t error)
 void waiters_on_disk_full(struct partition *p, int64_t end)
 {
     p->waiters.refused_ms = env_now_ms(p->host->env);
+    maybe_report_full_disk(p);
     fail_list(p, &p->waiters.producer_lookups, KAFKA_KAFKA_STORAGE_ERROR);
     struct op_list *lists[] = {&p->waiters.written, &p->waiters.committed};
     for (uint32_t i = 0; i < 2; i++) {

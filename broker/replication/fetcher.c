@@ -6,6 +6,7 @@
 
 #include "broker/base/peers.h"
 #include "broker/partition/follow.h"
+#include "broker/partition/space.h"
 #include "common/check.h"
 #include "proto/kafka_errors.h"
 #include "proto/msg/fetch.h"
@@ -391,8 +392,7 @@ static bool is_written(const struct partition *p)
  * to delete segments. */
 static uint32_t wanted_bytes(const struct shard *s, const struct partition *p)
 {
-    bool has_space = p->is_internal || !p->host->dirs[p->dir].is_full;
-    return has_space ? s->options->replica_fetch_max_bytes : 0;
+    return space_is_lacking(p) ? 0 : s->options->replica_fetch_max_bytes;
 }
 
 static bool position_changed(const struct shard *s, const struct partition *p,

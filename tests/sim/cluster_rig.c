@@ -7,6 +7,7 @@
 #include "proto/msg/create_topics.h"
 #include "proto/msg/delete_records.h"
 #include "proto/msg/find_coordinator.h"
+#include "proto/msg/offset_commit.h"
 #include "proto/msg/offset_fetch.h"
 #include "proto/msg/produce.h"
 
@@ -40,6 +41,12 @@ static int16_t take_response(struct cluster_rig *r, int16_t api, const void *mes
         const struct find_coordinator_response_coordinator *found = a->coordinators.items;
         r->coordinator = found->node_id;
         return found->error_code;
+    }
+    if (api == KAFKA_API_OFFSET_COMMIT) {
+        const struct offset_commit_response *a = message;
+        const struct offset_commit_response_topic *topic = a->topics.items;
+        const struct offset_commit_response_partition *part = topic->partitions.items;
+        return part->error_code;
     }
     cr_assert_eq(api, KAFKA_API_OFFSET_FETCH);
     const struct offset_fetch_response *a = message;

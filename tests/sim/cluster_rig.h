@@ -37,8 +37,8 @@ void cluster_rig_run_us(struct cluster_rig *r, uint64_t us);
 void cluster_rig_run_ms(struct cluster_rig *r, uint64_t ms);
 uint64_t cluster_rig_now_ms(const struct cluster_rig *r);
 
-/* Sends a request in its latest version: CreateTopics, Produce, DeleteRecords, FindCoordinator or
- * OffsetFetch, with one entry. */
+/* Sends a request in its latest version: CreateTopics, Produce, DeleteRecords, FindCoordinator,
+ * OffsetCommit or OffsetFetch, with one entry. */
 void cluster_rig_send(struct cluster_rig *r, int16_t api, const void *message);
 /* Sends one record with r->acks. */
 void cluster_rig_produce(struct cluster_rig *r, int32_t partition);
