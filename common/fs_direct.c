@@ -20,6 +20,7 @@
 
 #include "common/check.h"
 #include "common/loop.h"
+#include "common/yield.h"
 #include "common/zeroed.h"
 
 /* One huge page, if the kernel has one: a write then pins one page and is one disk request. */
@@ -174,6 +175,7 @@ int fs_direct_pwritev(struct fs *fs, struct file *file, const struct iovec *iov,
         uint64_t size = is_whole ? left - left % block_bytes : left < in_block ? left : in_block;
         if (size > BUFFER_BYTES) size = BUFFER_BYTES;
         take(&s, buffer, size);
+        yield_point();
         if (!is_whole) {
             rc = write_cached(fs, file, buffer, size, from);
             continue;

@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
+#include <sys/sendfile.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <sys/sysmacros.h>
@@ -17,8 +18,11 @@
 
 #include "common/check.h"
 #include "common/fs_direct.h"
+#include "common/yield.h"
 
 #define IOV_STEP 64
+#define COPY_STEP_BYTES (256u * 1024) /* Between two yield points. */
+#define UNUSED_BYTES 16384
 #define SHORT_WAIT_MS 2
 #define WRITE_OUT_STEP (1024u * 1024) /* Bytes per request to the disk. */
 #define FOLIO_MAX_BYTES (2u * 1024 * 1024)
@@ -87,6 +91,7 @@ static int real_open(struct fs *fs, const char *path, unsigned mode, struct file
     (void)fs;
     CHECK((mode & (FS_READ | FS_WRITE)) != 0);
 
+    yield_point();
     int flags = O_RDONLY;
     if (mode & FS_WRITE) flags = mode & FS_READ ? O_RDWR : O_WRONLY;
     if (mode & FS_CREATE) flags |= O_CREAT;
@@ -128,25 +133,27 @@ static int real_pwritev(struct fs *fs, struct file *file, const struct iovec *io
     size_t done = 0; /* Of iov[index]. */
     while (index < iov_count) {
         struct iovec step[IOV_STEP];
-        step[0].iov_base = (uint8_t *)iov[index].iov_base + done;
-        step[0].iov_len = iov[index].iov_len - done;
-        int count = 1;
-        while (index + count < iov_count && count < IOV_STEP) {
-            step[count] = iov[index + count];
-            count++;
+        int count = 0;
+        size_t wanted = 0;
+        /* A write that ends at a multiple of the step leaves room for large folios. */
+        size_t most = 2 * COPY_STEP_BYTES - at % COPY_STEP_BYTES;
+        for (; index + count < iov_count && count < IOV_STEP && wanted < most; count++) {
+            size_t skipped = count == 0 ? done : 0, size = iov[index + count].iov_len - skipped;
+            step[count].iov_base = (uint8_t *)iov[index + count].iov_base + skipped;
+            step[count].iov_len = size < most - wanted ? size : most - wanted;
+            wanted += step[count].iov_len;
         }
         ssize_t n = pwritev(file->fd, step, count, (off_t)at);
         if (n < 0 && errno == EINTR) continue;
         if (n < 0) return err_now();
 
-        size_t wanted = 0;
-        for (int i = 0; i < count; i++) wanted += step[i].iov_len;
         if (n == 0 && wanted > 0) return -ERR_IO;
         at += (uint64_t)n;
         size_t left = done + (size_t)n;
         int last = index + count;
         while (index < last && left >= iov[index].iov_len) left -= iov[index++].iov_len;
         done = left;
+        if (index < iov_count) yield_point();
     }
     return 0;
 }
@@ -157,11 +164,40 @@ static int real_pread(struct fs *fs, struct file *file, void *to, size_t size, u
     (void)fs;
     *got = 0;
     while (*got < size) {
-        ssize_t n = pread(file->fd, (uint8_t *)to + *got, size - *got, (off_t)(at + *got));
+        yield_point();
+        size_t step = size - *got < COPY_STEP_BYTES ? size - *got : COPY_STEP_BYTES;
+        ssize_t n = pread(file->fd, (uint8_t *)to + *got, step, (off_t)(at + *got));
         if (n < 0 && errno == EINTR) continue;
         if (n < 0) return err_now();
         if (n == 0) break;
         *got += (size_t)n;
+    }
+    return 0;
+}
+
+/* sendfile() to /dev/null waits for the pages without copying them. If it is not possible or fails,
+ * pread() does the rest and finds the error. */
+static int real_load(struct fs *fs, struct file *file, size_t size, uint64_t at, size_t *got)
+{
+    *got = 0;
+    int null = open("/dev/null", O_WRONLY | O_CLOEXEC);
+    struct stat st;
+    bool is_device = null >= 0 && fstat(null, &st) == 0 && S_ISCHR(st.st_mode);
+    while (is_device && *got < size) {
+        yield_point();
+        size_t step = size - *got < COPY_STEP_BYTES ? size - *got : COPY_STEP_BYTES;
+        ssize_t n = sendfile(null, file->fd, &(off_t){(off_t)(at + *got)}, step);
+        if (n <= 0) break;
+        *got += (size_t)n;
+    }
+    if (null >= 0) (void)close(null);
+
+    uint8_t unused[UNUSED_BYTES];
+    while (*got < size) {
+        size_t step = size - *got < sizeof unused ? size - *got : sizeof unused, n = 0;
+        int rc = real_pread(fs, file, unused, step, at + *got, &n);
+        *got += n;
+        if (rc < 0 || n < step) return rc;
     }
     return 0;
 }
@@ -202,6 +238,7 @@ static int real_truncate(struct fs *fs, struct file *file, uint64_t size_bytes)
 static int real_sync(struct fs *fs, struct file *file)
 {
     (void)fs;
+    yield_point();
     /* No retry: after a failed sync the kernel has forgotten what it could not write, and the next
      * one would report success. */
     return fdatasync(file->fd) == 0 ? 0 : err_now();
@@ -211,6 +248,7 @@ static int real_write_out(struct fs *fs, struct file *file, uint64_t at, uint64_
 {
     (void)fs;
     while (size > 0) {
+        yield_point();
         uint64_t step = size < WRITE_OUT_STEP ? size : WRITE_OUT_STEP;
         int rc = sync_file_range(file->fd, (off_t)at, (off_t)step,
                                  SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE |
@@ -248,12 +286,14 @@ static void real_uncache(struct fs *fs, struct file *file, uint64_t at, uint64_t
 static int real_rename(struct fs *fs, const char *from, const char *to)
 {
     (void)fs;
+    yield_point();
     return rename(from, to) == 0 ? 0 : err_now();
 }
 
 static int real_unlink(struct fs *fs, const char *path)
 {
     (void)fs;
+    yield_point();
     return unlink(path) == 0 ? 0 : err_now();
 }
 
@@ -531,6 +571,7 @@ struct fs *fs_real(void)
         .pwritev = real_pwritev,
         .pwritev_direct = fs_direct_pwritev,
         .pread = real_pread,
+        .load = real_load,
         .size = real_size,
         .changed = real_changed,
         .truncate = real_truncate,

@@ -88,6 +88,7 @@ struct read_work {
     int64_t log_end; /* A batch that ends after this offset is corrupt. */
     uint64_t from;   /* A position at or before what is wanted. */
     bool use_index;  /* `from` may be improved by the index file. */
+    uint64_t loaded_end;
     struct lookup found;
     int64_t corruption; /* Batches that end at or below it are valid. */
 };
@@ -134,7 +135,21 @@ static bool entry_matches_log(struct read_work *x, struct fs *fs, struct offset_
     return ok;
 }
 
-/* Scans to the wanted batch, then reads all that will be sent, so that sending does not wait for
+/* Loads the batch that the scan has found into the page cache, with some of those after it. */
+static int load_batch(struct read_work *x, struct fs *fs, const struct scan *s)
+{
+    if (s->at <= x->loaded_end) return 0;
+
+    uint64_t at = x->loaded_end > s->batch_at ? x->loaded_end : s->batch_at;
+    uint64_t end = s->at > at + READ_WORK_BYTES ? s->at : at + READ_WORK_BYTES;
+    x->loaded_end = end < x->end ? end : x->end;
+    size_t got = 0;
+    int rc = fs->ops->load(fs, x->file, (size_t)(x->loaded_end - at), at, &got);
+    /* A shorter file was truncated meanwhile. */
+    return rc < 0 ? rc : at + got < x->loaded_end ? -ERR_CORRUPT : 0;
+}
+
+/* Scans to the wanted batch, then loads all that will be sent, so that sending does not wait for
  * the disk. */
 static int walk(struct read_work *x, struct fs *fs)
 {
@@ -156,11 +171,11 @@ static int walk(struct read_work *x, struct fs *fs)
             f->at = s.at;
             continue;
         }
-        if (!s.reads_records) {
-            /* From here on, batches are read whole. That loads them into the page cache. */
-            scan_reread(&s);
+        rc = load_batch(x, fs, &s);
+        if (rc < 0) {
             x->corruption = before;
-            continue;
+            s.at = s.batch_at;
+            break;
         }
         if (!admit(&x->want, f->size, s.batch_bytes, end) && f->first_size > 0) break;
         if (f->first_size == 0) {

@@ -186,6 +186,15 @@ static int op_pread(struct fs *base, struct file *file, void *to, size_t size, u
     return 0;
 }
 
+static int op_load(struct fs *base, struct file *file, size_t size, uint64_t at, size_t *got)
+{
+    void *unused = malloc(size + 1);
+    CHECK(unused != NULL);
+    int rc = op_pread(base, file, unused, size, at, got);
+    free(unused);
+    return rc;
+}
+
 static int op_size(struct fs *base, struct file *file, uint64_t *size_bytes)
 {
     struct sim_fs *fs = fs_of(base);
@@ -422,6 +431,7 @@ static const struct fs_ops ops = {
     .pwritev = op_pwritev,
     .pwritev_direct = op_pwritev_direct,
     .pread = op_pread,
+    .load = op_load,
     .size = op_size,
     .changed = op_changed,
     .truncate = op_truncate,

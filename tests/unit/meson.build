@@ -65,6 +65,10 @@ foreach name : ['buf_cache', 'frame_in', 'fs', 'fs_cache', 'loop', 'mailbox', 's
     link_args: kernel.get(name, [])))
 endforeach
 
+test('yield', executable('test_yield', 'test_yield.c', include_directories: root, c_args: unit_args,
+  dependencies: criterion, link_with: [world, proto, common],
+  link_args: ['-Wl,--wrap=loop_clock_us', '-Wl,--wrap=sched_yield']))
+
 # An image that grows decision by decision.
 decide_fixture = static_library('decide_fixture', files('decide_fixture.c'),
   include_directories: root)

@@ -1,0 +1,15 @@
+#include "common/yield.h"
+
+#include <stddef.h>
+
+static _Thread_local void (*selected)(void);
+
+void yield_select(void (*fn)(void))
+{
+    selected = fn;
+}
+
+void yield_point(void)
+{
+    if (selected != NULL) selected();
+}
