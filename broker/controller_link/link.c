@@ -237,7 +237,9 @@ static void disconnect(struct link *l, bool at_once)
     l->is_registering = false;
     l->phase = LINK_DIALING;
     link_requeue_requests(l);
-    uint64_t wait_ms = (uint64_t)RETRY_MIN_MS << (l->refusals < 5 ? l->refusals : 5);
+    /* The pause grows with each round of all controllers: an election outlasts the first one. */
+    uint32_t rounds = l->refusals / l->voter_count;
+    uint64_t wait_ms = (uint64_t)RETRY_MIN_MS << (rounds < 5 ? rounds : 5);
     if (wait_ms > RETRY_MAX_MS) wait_ms = RETRY_MAX_MS;
     l->retry_at_ms = env_now_ms(l->env) + (at_once ? 0 : wait_ms);
 }
@@ -335,10 +337,12 @@ static void on_not_leader(struct link *l, uint64_t conn, const struct rpc_msg *m
     l->is_voter_silent[l->voter] = false;
     uint32_t leader_id = msg->not_leader.leader_id;
     uint32_t at = take_hint(l, msg);
+    bool was_likely = l->is_voter_likely;
     l->is_voter_likely = at < l->voter_count && at != l->voter;
     if (l->is_voter_likely) {
         l->voter = at;
-        disconnect(l, l->refusals <= l->voter_count);
+        /* Pause only if controllers keep naming each other. */
+        disconnect(l, !was_likely || l->refusals <= l->voter_count);
         return;
     }
     /* If the configuration has no controller IDs, the named leader cannot be found by its ID. There
