@@ -17,7 +17,7 @@
     X(truncate_to_watermark, DEFAULT, \
       5, "a new follower truncates to its high watermark (KIP-101)") \
     X(committed_isr, DEFAULT, \
-      49, "the high watermark counts the committed ISR, not the maximal one (KIP-497)") \
+      2, "the high watermark counts the committed ISR, not the maximal one (KIP-497)") \
     X(ack_unwritten, DEFAULT, \
       2, "a produce is acknowledged before its write is done") \
     X(send_before_durable, DEFAULT, \
@@ -49,17 +49,17 @@
     X(hand_over_early, DEFAULT, \
       3, "a leader hands over to a successor that is missing the last records") \
     X(reopen_early, DEFAULT, \
-      131, "a leader resumes appending without a response to its handover") \
+      27, "a leader resumes appending without a response to its handover") \
     X(no_epoch_fence, DEFAULT, \
       1, "fetches of another leader epoch are served (KIP-320)") \
     X(idle_unnoticed, DEFAULT, \
       1, "a fetch session gets no notice when an idle partition changes") \
     X(overtake_validation, DEFAULT, \
-      8, "a produce request overtakes an earlier one that is validated in a job") \
+      68, "a produce request overtakes an earlier one that is validated in a job") \
     X(no_dedupe, DEFAULT, \
       1, "producer sequences are not checked") \
     X(forget_epochs, DEFAULT, \
-      55, "leader epochs without records are not reported to clients (KIP-320)") \
+      12, "leader epochs without records are not reported to clients (KIP-320)") \
     X(fetch_uncommitted, DEFAULT, \
       2, "consumers read past the high watermark") \
     X(ring_forgets, DEFAULT, \
@@ -67,7 +67,7 @@
     X(join_below_epoch, DEFAULT, \
       34, "a follower joins the ISR below the start offset of the leader epoch") \
     X(always_complete, DEFAULT, \
-      20, "a broker reports its log as complete even after data loss") \
+      3, "a broker reports its log as complete even after data loss") \
     X(no_divergence, DEFAULT, \
       3, "the leader does not report where a follower's log diverges (KIP-279)") \
     X(forget_producers, DEFAULT, \
@@ -87,7 +87,7 @@
     X(take_any_log, DISK_FAULTS, \
       4, "a controller truncates its log at a corrupt entry and still votes") \
     X(leave_at_once, SHUTDOWNS, \
-      16, "controllers do not wait for the brokers in a cluster shutdown") \
+      49, "controllers do not wait for the brokers in a cluster shutdown") \
     X(push_uncommitted, DEFAULT, \
       2, "brokers receive uncommitted decisions") \
     X(push_skips, DEFAULT, \
@@ -105,7 +105,7 @@
     X(any_partition, DEFAULT, \
       3, "batches are appended to another partition of their topic") \
     X(any_directory, DEFAULT, \
-      180, "a same-name directory is used without checking its topic id") \
+      146, "a same-name directory is used without checking its topic id") \
     X(no_gap_grace, DEFAULT, \
       5, "a gap after a rejected batch is immediately reported as a sequence error") \
     X(remove_beyond, DEFAULT, \
@@ -133,7 +133,7 @@
     X(groups_no_wait, CONSUMER_GROUPS, \
       4, "a member is assigned a partition that another member still owns (KIP-848)") \
     X(groups_no_session, CONSUMER_GROUPS, \
-      3, "sessions of consumer protocol members never expire") \
+      1, "sessions of consumer protocol members never expire") \
     X(txn_skip_marker, TRANSACTIONS, \
       1, "a partition of a transaction gets no marker") \
     X(txn_no_timeout, TRANSACTIONS, \
@@ -159,7 +159,7 @@
     X(txn_aborted_before, TRANSACTIONS, \
       1, "Fetch lists aborted transactions that ended before its offset") \
     X(txn_late_marker, TRANSACTIONS, \
-      4, "a late copy of a marker of version 1 is appended") \
+      6, "a late copy of a marker of version 1 is appended") \
     X(coordinator_unconfirmed, REPLACED_COORDINATORS, \
       7, "a coordinator responds from memory without confirming that it still leads") \
     X(txn_no_fence, TRANSACTIONS, \
