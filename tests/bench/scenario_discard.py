@@ -1,8 +1,10 @@
 """A consumer that reads only the headers of batches. Like one on another host, it takes little of this host's CPU."""
 
 import contextlib
+import math
 import socket
 import struct
+import time
 
 from kafka_wire import Connection
 from scenario_subject import Subject
@@ -48,9 +50,9 @@ def fetch(c: Connection, topic: str, partition: int, offset: int) -> tuple[int, 
     return offset, size
 
 
-def read_all(s: Subject, topic: str) -> int:
+def read_all(s: Subject, topic: str, bytes_per_s: float = math.inf) -> int:
     """Fetches from the partitions in turn, until all are at their end. Returns the bytes."""
-    total = 0
+    total, began = 0, time.monotonic()
     with contextlib.ExitStack() as stack:
         brokers = {n: stack.enter_context(Connection(s.port(f"broker-{n}"))) for n in (1, 2, 3)}
         pending = [(brokers[leader], number, 0) for number, _, leader, *_ in brokers[1].metadata(topic)[1]]
@@ -58,6 +60,7 @@ def read_all(s: Subject, topic: str) -> int:
             c, number, offset = pending.pop(0)
             offset, size = fetch(c, topic, number, offset)
             total += size
+            time.sleep(max(0, began + total / bytes_per_s - time.monotonic()))
             if size > 0:
                 pending.append((c, number, offset))
     return total

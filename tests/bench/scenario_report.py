@@ -21,6 +21,7 @@ PLOTTED = ("throughput, MB/s", "CPU, s/GB", "p99 beside it, ms")
 OTHERS = ("CPU, floors", "CPU of the floor, s/GB", "p50, ms", "p50 of the echo, ms", "p99, ms", "p99 of the echo, ms")
 WITH_MEMORY = ("idle", "acks-all", "producers-50", "partitions-1000")  # The JSON file has all.
 # One table per cluster has these, with a row per disturbance.
+STOLEN = "stolen CPU time, %"  # Only in the progress lines and the JSON.
 FAIRNESS = ("p99 beside it, ms", "p99 of the wait for a turn, ms", "longest turn, ms")
 TITLES = {"p99 beside it, ms": "p99 of 1,000 records/s beside a disturbance, ms"}
 CAUTION = """Clients and nodes share the host, so a faster cluster leaves less CPU to its clients, and there is no network. Data that fits in
@@ -64,7 +65,7 @@ class Report:
         return {scenario: rows[scenario] for scenario in SCENARIOS if scenario in rows}
 
     def other_rows(self) -> Rows:
-        measures = [m for m in dict.fromkeys([*OTHERS, *self.measures]) if m in self.measures and m not in PLOTTED + FAIRNESS]
+        measures = [m for m in dict.fromkeys([*OTHERS, *self.measures]) if m in self.measures and m not in (*PLOTTED, *FAIRNESS, STOLEN)]
         return {f"{scenario}: {m}": self.measures[m][scenario] for scenario in SCENARIOS for m in measures
                 if scenario in self.measures[m] and (m != "memory, MB" or scenario in WITH_MEMORY)}
 

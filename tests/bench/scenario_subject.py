@@ -17,6 +17,7 @@ from lib.cluster import Cluster, free_port, wait_for
 
 BYTES = 600000 * 1024
 PARTITIONS = 6
+CPUS = sorted(os.sched_getaffinity(0))
 
 
 @dataclasses.dataclass
@@ -30,6 +31,8 @@ class Subject:
     seconds: int
     burst_gb: float
     is_yielding: bool = False  # The clients of disturbances have the policy SCHED_IDLE.
+    is_pinning: bool = False  # They have a CPU of their own.
+    tries: int = 1  # For a run from which a hypervisor steals CPU time.
     round: int = 0
     runs: list[subprocess.Popen[str]] = dataclasses.field(default_factory=list)
     kept: dict[str, str] = dataclasses.field(default_factory=dict)
@@ -50,6 +53,27 @@ class Subject:
 
     def resident_bytes(self) -> int:
         return sum(int(pathlib.Path(f"/proc/{pid}/statm").read_text().split()[1]) for pid in self.pids()) * os.sysconf("SC_PAGESIZE")
+
+    @contextlib.contextmanager
+    def pinned(self) -> Iterator[None]:
+        """With is_pinning, the cluster, this thread and its children leave the last CPU to the clients of disturbances."""
+        def pin(cpus: list[int]) -> None:
+            for thread in [0, *(int(name) for pid in self.pids() for name in os.listdir(f"/proc/{pid}/task"))] if self.is_pinning else ():
+                with contextlib.suppress(ProcessLookupError):
+                    os.sched_setaffinity(thread, cpus)
+
+        pin(CPUS[:-1])
+        try:
+            yield
+        finally:
+            pin(CPUS)
+
+    def become_disturbance(self, thread: int = 0) -> None:
+        """Applies to the thread, by default this one, and to its future children."""
+        if self.is_yielding:
+            os.sched_setscheduler(thread, os.SCHED_IDLE, os.sched_param(0))
+        if self.is_pinning:
+            os.sched_setaffinity(thread, CPUS[-1:])
 
     def address(self, node: str) -> str:
         return self.cluster.bootstrap.split(",")[int(node.split("-")[1]) - 1]
@@ -74,7 +98,7 @@ class Subject:
         """A second cluster on this host, always of Jackdaw."""
         command = shlex.quote(str(self.build / "cli/jackdaw"))
         cluster = Cluster(command, self.cluster.directory.with_name("neighbour"), free_port(self.cluster.port + 1000), self.SETTINGS)
-        with contextlib.closing(Subject(cluster, self.build, self.scale, self.seconds, self.burst_gb, self.is_yielding)) as other:
+        with contextlib.closing(Subject(cluster, self.build, self.scale, self.seconds, self.burst_gb, self.is_yielding, self.is_pinning)) as other:
             cluster.up()
             yield other
 

@@ -2,6 +2,7 @@
 
 import contextlib
 import functools
+import math
 import mmap
 import os
 import random
@@ -82,6 +83,26 @@ def steady(s: Subject, rate: int, warm_up_s: int) -> Figures:
     return {f"{name}, ms": result["consume"]["latency_ms"][name] for name in ("p50", "p99", "p99.9")}
 
 
+def stolen_share(run: Callable[[], Figures]) -> tuple[float, Figures]:
+    """The share of the CPUs' time that a hypervisor has given to others meanwhile: `steal` in proc(5)."""
+    def ticks() -> list[int]:
+        with open("/proc/stat") as f:
+            return [int(word) for word in f.readline().split()[1:9]]
+
+    before, figures = ticks(), run()
+    passed = [b - a for a, b in zip(before, ticks(), strict=True)]
+    return passed[-1] / max(1, sum(passed)), figures
+
+
+def least_stolen(s: Subject, run: Callable[[], Figures]) -> Figures:
+    """Repeats a run that has lost more than 1 % of the CPUs' time, which alone decides a p99. The figures do not affect the choice."""
+    runs = [stolen_share(run)]
+    while len(runs) < s.tries and runs[-1][0] > 0.01:
+        runs.append(stolen_share(run))
+    share, figures = min(runs, key=lambda pair: pair[0])
+    return {**figures, "stolen CPU time, %": 100 * share}
+
+
 def beside_echo(s: Subject, rate: int, warm_up_s: int) -> Figures:
     figures = steady(s, rate, warm_up_s)
     ms = s.floor(f"--rate {rate} --seconds {s.seconds} --hand-offs")["latency_ms"]
@@ -142,8 +163,7 @@ def repeating(s: Subject, action: Callable[[], object], pause_s: float) -> Itera
 
     def loop() -> None:
         try:
-            if s.is_yielding:
-                os.sched_setscheduler(0, os.SCHED_IDLE, os.sched_param(0))  # For this thread and its children.
+            s.become_disturbance()
             while not stop.wait(pause_s):
                 action()
         except Exception as error:
@@ -190,6 +210,7 @@ def idle_groups(s: Subject) -> Iterator[Figures]:
              "--seconds", 3600, "--prefix", f"idle-{s.round}"]
     with subprocess.Popen(list(map(str, words)), stdout=subprocess.PIPE, text=True) as members:
         try:
+            s.become_disturbance(members.pid)
             assert members.stdout and members.stdout.readline().strip() == "steady", "the groups did not become stable"
             yield {}
         finally:
@@ -210,9 +231,9 @@ def read_with_librdkafka(s: Subject, topic: str) -> float:
     return float(s.bench(f"--topic {topic} --producers 0")["consume"]["mb_per_s"])
 
 
-def read_and_discard(s: Subject, topic: str) -> float:
+def read_and_discard(s: Subject, topic: str, bytes_per_s: float = math.inf) -> float:
     began = time.monotonic()
-    return scenario_discard.read_all(s, topic) / 1e6 / (time.monotonic() - began)
+    return scenario_discard.read_all(s, topic, bytes_per_s) / 1e6 / (time.monotonic() - began)
 
 
 def cold_reader(s: Subject) -> contextlib.AbstractContextManager[Figures]:
@@ -225,6 +246,10 @@ def cached_reader(s: Subject) -> contextlib.AbstractContextManager[Figures]:
 
 def cold_reader_discarding(s: Subject) -> contextlib.AbstractContextManager[Figures]:
     return reading(s, functools.partial(read_and_discard, s), is_cold=True)
+
+
+def cold_reader_gigabit(s: Subject) -> contextlib.AbstractContextManager[Figures]:
+    return reading(s, functools.partial(read_and_discard, s, bytes_per_s=125e6), is_cold=True)
 
 
 @contextlib.contextmanager
@@ -284,8 +309,8 @@ def connection_bursts(s: Subject) -> contextlib.AbstractContextManager[Figures]:
 
 
 @contextlib.contextmanager
-def compaction(s: Subject) -> Iterator[Figures]:
-    """A topic of 100 MB is compacted again and again, because 2,000 of its keys get new values each second."""
+def updating(s: Subject, is_compacted: bool) -> Iterator[Figures]:
+    """2,000 keys of a topic of 100 MB get new values each second."""
     with s.topic(("segment.bytes", str(1 << 20)), ("min.cleanable.dirty.ratio", "0.01")) as topic, Connection(s.port("broker-1")) as c:
         s.bench(f"--topic {topic} --records 100000 --keys 100000")
 
@@ -293,10 +318,20 @@ def compaction(s: Subject) -> Iterator[Figures]:
             return s.files(f"{topic}-*/*.log*")
 
         before = segments()
-        assert c.alter_configs(2, topic, [("cleanup.policy", "compact")]) == 0
-        wait_for("the cleaner begins", lambda: segments() != before, 120)
+        if is_compacted:
+            assert c.alter_configs(2, topic, [("cleanup.policy", "compact")]) == 0
+            wait_for("the cleaner begins", lambda: segments() != before, 120)
         with repeating(s, lambda: s.bench(f"--topic {topic} --rate 2000 --seconds {s.seconds + 2} --warm-up 0 --keys 100000"), 0.01) as figures:
             yield figures
+
+
+def compaction(s: Subject) -> contextlib.AbstractContextManager[Figures]:
+    """The topic is compacted again and again."""
+    return updating(s, is_compacted=True)
+
+
+def updates_without_compaction(s: Subject) -> contextlib.AbstractContextManager[Figures]:
+    return updating(s, is_compacted=False)
 
 
 @contextlib.contextmanager
@@ -333,9 +368,9 @@ def beside(disturbance: Disturbance) -> Scenario:
         s.kept_topic("steady")
         with disturbance(s) as more:
             touch_free_memory()
-            with scenario_turns.measured(s.pids()) as turns:
-                disturbed = steady(s, 1000, 1)
-        return {"p99 beside it, ms": disturbed["p99, ms"], **turns, **more}
+            with s.pinned(), scenario_turns.measured(s.pids()) as turns:
+                disturbed = least_stolen(s, lambda: steady(s, 1000, 1))
+        return {"p99 beside it, ms": disturbed["p99, ms"], "stolen CPU time, %": disturbed["stolen CPU time, %"], **turns, **more}
 
     return run
 
@@ -373,8 +408,8 @@ GROUPS: list[dict[str, Scenario]] = [
     {
         BASELINE: beside(lambda _: contextlib.nullcontext({})),
         **{f.__name__.replace("_", "-"): beside(f)
-           for f in (idle_connections, idle_groups, cold_reader, cached_reader, cold_reader_discarding, slow_reader, huge_requests,
-                     gzip_requests, connection_bursts, compaction, snapshots)},
+           for f in (idle_connections, idle_groups, cold_reader, cached_reader, cold_reader_discarding, cold_reader_gigabit,
+                     slow_reader, huge_requests, gzip_requests, connection_bursts, updates_without_compaction, compaction, snapshots)},
         **{f.__name__.replace("_", "-") + "-of-neighbour": beside(of_neighbour(f))
            for f in (cold_reader, huge_requests, connection_bursts, compaction)},
     },
