@@ -87,7 +87,7 @@ static uint64_t run_job(struct io_thread *t, uint32_t actor, struct message *m)
     t->unwoken |= 1ull << actor;
     if (!is_short || ++t->unwoken_count == SHORT_JOBS_PER_WAKE) wake_actors(t);
     uint64_t took_ns = now_ns() - began_ns;
-    yield_point();
+    if (t->unwoken == 0) yield_point();
     return took_ns;
 }
 

@@ -21,7 +21,7 @@
 #include "common/yield.h"
 
 #define IOV_STEP 64
-#define COPY_STEP_BYTES (256u * 1024) /* Between two yield points. */
+#define COPY_STEP_BYTES (256u * 1024) /* Between two yield points; twice that for writes. */
 #define UNUSED_BYTES 16384
 #define SHORT_WAIT_MS 2
 #define WRITE_OUT_STEP (1024u * 1024) /* Bytes per request to the disk. */
@@ -135,8 +135,9 @@ static int real_pwritev(struct fs *fs, struct file *file, const struct iovec *io
         struct iovec step[IOV_STEP];
         int count = 0;
         size_t wanted = 0;
-        /* A write that ends at a multiple of the step leaves room for large folios. */
-        size_t most = 2 * COPY_STEP_BYTES - at % COPY_STEP_BYTES;
+        /* A write that ends at a multiple of the step leaves room for large folios. The audit log's
+         * thread does not yield, so its appends stay whole. */
+        size_t most = yield_is_selected() ? 2 * COPY_STEP_BYTES - at % COPY_STEP_BYTES : SIZE_MAX;
         for (; index + count < iov_count && count < IOV_STEP && wanted < most; count++) {
             size_t skipped = count == 0 ? done : 0, size = iov[index + count].iov_len - skipped;
             step[count].iov_base = (uint8_t *)iov[index + count].iov_base + skipped;

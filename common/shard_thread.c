@@ -84,7 +84,7 @@ static void on_loop_ready(void *arg)
     s->runner->ready |= bit_of(s);
 }
 
-/* Their first turn polls, and finds what the last thread has left. */
+/* Each gets a turn at once, for the messages that the last thread has left. */
 static void add_actors(struct shard_thread *t, uint64_t actors)
 {
     CHECK((t->actors & actors) == 0);

@@ -5,8 +5,8 @@
  * holds a lock. Sets of threads and of actors are bit masks; thread i always runs actor i.
  *
  *   (1) There are at least count_min threads, until actors stop.
- *   (2) There are more threads than CPUs only if one was fully loaded while the CPUs were not.
- *   (3) A thread only merges into one with a lower number.
+ *   (2) There are more threads than CPUs only if one was above THREAD_LOAD_HIGH and the CPUs were
+ * not. (3) A thread only merges into one with a lower number.
  */
 #ifndef COMMON_THREAD_LOAD_H
 #define COMMON_THREAD_LOAD_H

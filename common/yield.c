@@ -9,6 +9,11 @@ void yield_select(void (*fn)(void))
     selected = fn;
 }
 
+bool yield_is_selected(void)
+{
+    return selected != NULL;
+}
+
 void yield_point(void)
 {
     if (selected != NULL) selected();

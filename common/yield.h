@@ -9,7 +9,12 @@
 #ifndef COMMON_YIELD_H
 #define COMMON_YIELD_H
 
+#include <stdbool.h>
+
 void yield_point(void);
+
+/* Returns whether the calling thread may yield. If not, it need not divide its work. */
+bool yield_is_selected(void);
 
 /* For the calling thread. NULL: none. */
 void yield_select(void (*fn)(void));

@@ -1,8 +1,8 @@
 /* yield_real.h -- decides when a thread that keeps working yields its CPU (yield.h).
  *
  *   (1) A thread yields at most once per YIELD_STEP_US.
- *   (2) After a yield, it works for as long as the others have run before it yields again. So a
- *       thread that never sleeps cannot take more than half of its time in this way.
+ *   (2) After a yield, it works for as long as the others have run before it yields again. So
+ *       yielding costs a thread at most half of its time.
  *
  * Private to the real implementation of env.h (world.h).
  */

@@ -18,6 +18,7 @@
 #include "broker/partition/produce.h"
 #include "broker/partition/proposal.h"
 #include "broker/partition/recorder.h"
+#include "broker/partition/space.h"
 #include "broker/partition/stable.h"
 #include "broker/partition/steps.h"
 #include "broker/partition/waiters.h"
@@ -541,6 +542,8 @@ static void on_journal_job(struct partition *p, struct job *job)
     if (p->state != PARTITION_READY && p->state != PARTITION_TRUNCATING) return;
     if ((events & JOURNAL_EVENT_FULL) != 0) on_full(p);
     if ((events & (JOURNAL_EVENT_WRITTEN | JOURNAL_EVENT_FULL)) != 0) {
+        p->has_failed_write =
+            (events & JOURNAL_EVENT_FULL) != 0 || (p->has_failed_write && space_is_lacking(p));
         partition_offsets_changed(p);
         partition_mark_dirty(p); /* Writes the batches that arrived meanwhile. */
         write_out(p);

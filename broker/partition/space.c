@@ -44,8 +44,8 @@ bool space_is_lacking(const struct partition *p)
 {
     const struct host_dir *d = &p->host->dirs[p->dir];
     if (!p->is_internal || !d->is_full) return d->is_full;
-    /* A file system may refuse writes with some space left. Without inodes, a file still grows. */
-    return !d->space.is_out_of_inodes && d->space.free_bytes < reserve_of(p->host, d) / 8;
+    /* A file system may refuse writes with some space left. */
+    return p->has_failed_write && d->space.free_bytes < reserve_of(p->host, d) / 8;
 }
 
 void space_update(struct partition_host *host, uint32_t dir)

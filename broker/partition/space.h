@@ -26,7 +26,7 @@ uint64_t space_compaction_floor(const struct partition_host *host, uint32_t dir)
 uint64_t space_for_compaction(const struct partition_host *host, uint32_t dir);
 
 /* Returns whether the disk is too full for further records of the partition. The broker's own
- * topics may use most of the reserve. */
+ * topics use the reserve until a write fails, and again when an eighth of it is free. */
 bool space_is_lacking(const struct partition *p);
 
 /* The free space was probed or changed. Updates is_full, and logs a change of it. */

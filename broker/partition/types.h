@@ -129,6 +129,7 @@ struct partition {
     /* Owned by partition.c. */
     bool waits_for_directory; /* PREPARING: an older partition of this name still uses it. */
     bool assign_is_due;       /* The metadata changed while they could not be applied. */
+    bool has_failed_write;    /* On a full disk, which has had no space since. */
     uint64_t full_logged_ms;  /* When the full disk was last logged. */
     uint64_t unsynced_ms;     /* Since when there are unsynced records; 0: none. */
     struct partition_failure failure;

@@ -1,5 +1,6 @@
 /* A group coordinator whose disk is full beyond the reserve (docs/operations.md, "Full disks"). */
 #include <criterion/criterion.h>
+#include <stdio.h>
 
 #include "proto/msg/find_coordinator.h"
 #include "proto/msg/offset_commit.h"
@@ -51,9 +52,11 @@ static uint32_t keep_committing(struct cluster_rig *r, int16_t *last_error)
     return changes;
 }
 
-static void open_group(struct cluster_rig *r)
+static void open_group(struct cluster_rig *r, int min_isr)
 {
     struct cluster_options o = cluster_rig_options(BROKERS, 2);
+    (void)snprintf(o.broker.node.seeds[0], sizeof o.broker.node.seeds[0], "min.insync.replicas=%d",
+                   min_isr);
     o.broker.reserve_bytes = RESERVE_BYTES;
     cluster_rig_open(r, &o);
     for (uint32_t i = 0; i < BROKERS; i++) sim_disk_limit(r->cluster.brokers[i].node, DISK_BYTES);
@@ -74,7 +77,7 @@ Test(cluster_full_disk, the_coordinator_moves_to_the_broker_that_has_space)
 {
     for (uint32_t healthy = 1; healthy < BROKERS; healthy++) {
         struct cluster_rig r;
-        open_group(&r);
+        open_group(&r, 1);
         uint32_t first = r.leader;
         fill_disk(&r, first);
         fill_disk(&r, first + BROKERS - healthy);
@@ -89,15 +92,35 @@ Test(cluster_full_disk, the_coordinator_moves_to_the_broker_that_has_space)
 Test(cluster_full_disk, the_coordinator_stays_if_all_disks_are_full_and_resumes_with_space)
 {
     struct cluster_rig r;
-    open_group(&r);
+    open_group(&r, 1);
     for (uint32_t i = 0; i < BROKERS; i++) fill_disk(&r, i);
     int16_t error;
-    (void)keep_committing(&r, &error);
+    cr_expect_lt(keep_committing(&r, &error), BROKERS);
     cr_expect_eq(keep_committing(&r, &error), 0);
     cr_expect_neq(error, KAFKA_NONE);
 
     for (uint32_t i = 0; i < BROKERS; i++) sim_disk_limit(r.cluster.brokers[i].node, DISK_BYTES);
     (void)keep_committing(&r, &error);
     cr_expect_eq(error, KAFKA_NONE);
+    cluster_rig_close(&r);
+}
+
+Test(cluster_full_disk, commits_may_use_the_last_bytes_of_the_reserve)
+{
+    static uint8_t value[RESERVE_BYTES / 2];
+    struct cluster_rig r;
+    open_group(&r, 2);
+    int32_t coordinator = r.coordinator;
+    r.leader = 0;
+    r.value = slice_of(value, sizeof value);
+    for (int i = 0; i < 42; i++) cluster_rig_write(&r, 0); /* The reserve is at most a twentieth. */
+    for (uint32_t i = 0; i < BROKERS; i++) {
+        struct sim_node *node = r.cluster.brokers[i].node;
+        sim_disk_limit(node, sim_disk_used(node) + RESERVE_BYTES / 10);
+    }
+    int16_t error;
+    (void)keep_committing(&r, &error);
+    cr_expect_eq(error, KAFKA_NONE);
+    cr_expect_eq(r.coordinator, coordinator);
     cluster_rig_close(&r);
 }
