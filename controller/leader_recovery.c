@@ -3,10 +3,24 @@
 #include "controller/decide/leader_recovery.h"
 #include "controller/quorum.h"
 
+static bool waits_for_fenced(const struct controller *c, const struct meta_topic *topic,
+                             int32_t number)
+{
+    const struct id_set *replicas = &topic->partitions[number].replicas;
+    struct id_set connected = {0};
+    for (uint32_t i = 0; i < replicas->count; i++) {
+        const struct liveness_broker *b = liveness_find(&c->liveness, replicas->ids[i]);
+        if (b != NULL && b->has_session) (void)id_set_add(&connected, b->id);
+    }
+    return recovery_waits_for_fenced(&c->tentative, &c->ends, topic, number, &connected,
+                                     env_now_ms(c->env), c->options.return_wait_ms);
+}
+
 static void maybe_recover(struct controller *c, const struct rpc_log_end *report)
 {
     const struct meta_topic *topic = meta_topic_by_id(&c->tentative, report->topic_id);
     if (topic == NULL || (uint32_t)report->partition >= topic->partition_count) return;
+    if (waits_for_fenced(c, topic, report->partition)) return;
 
     struct decision d = decision_begin(c, 0);
     uint64_t index;

@@ -210,6 +210,22 @@ static bool are_log_ends_equal(const struct partition_change *c, const struct lo
     return true;
 }
 
+bool recovery_waits_for_fenced(const struct meta_image *image, const struct log_ends *ends,
+                               const struct meta_topic *topic, int32_t number,
+                               const struct id_set *connected, uint64_t now_ms, uint64_t timeout_ms)
+{
+    const struct id_set *replicas = &topic->partitions[number].replicas;
+    bool is_starting = false;
+    for (uint32_t i = 0; i < replicas->count; i++) {
+        int32_t id = replicas->ids[i];
+        const struct log_end *e = log_ends_find(ends, image, topic->id, number, id);
+        if (e != NULL && now_ms - e->since_ms >= timeout_ms) return false;
+        const struct meta_broker *b = meta_broker_find(image, id);
+        is_starting |= b != NULL && b->fenced && !b->stopping && id_set_has(connected, id);
+    }
+    return is_starting;
+}
+
 void decide_unclean_recovery(const struct meta_image *image, const struct log_ends *ends,
                              const struct meta_topic *topic, int32_t number, struct decision *d)
 {

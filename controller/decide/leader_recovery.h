@@ -70,6 +70,14 @@ void decide_elr_election(const struct meta_image *image, const struct log_ends *
 void decide_elr_elections(const struct meta_image *image, const struct log_ends *ends,
                           uint64_t now_ms, uint64_t timeout_ms, struct decision *d);
 
+/* Returns whether decide_unclean_recovery() should wait for a replica whose broker is connected but
+ * still fenced. It may have the longest log although it is not in last_known_elr, if it was the
+ * first to return. The wait ends timeout_ms after the first report. */
+bool recovery_waits_for_fenced(const struct meta_image *image, const struct log_ends *ends,
+                               const struct meta_topic *topic, int32_t number,
+                               const struct id_set *connected, uint64_t now_ms,
+                               uint64_t timeout_ms);
+
 /* Elects a leader for a partition where no replica is known to have all committed records. When all
  * replicas that last had them (last_known_elr) have reported, the one with the most up-to-date log
  * becomes leader. Nothing is decided before that. */

@@ -81,7 +81,7 @@
     X(register_keeps, DEFAULT, \
       5, "a new incarnation keeps its leaderships and ISR memberships") \
     X(any_last_known_elr, DEFAULT, \
-      285, "the first member of the last known ELR to return is elected") \
+      588, "the first member of the last known ELR to return is elected") \
     X(shortest, DEFAULT, \
       24, "leader recovery elects the least up-to-date log") \
     X(take_any_log, DISK_FAULTS, \

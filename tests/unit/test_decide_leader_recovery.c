@@ -261,6 +261,38 @@ Test(recover, another_replica_that_is_alive_may_have_more_on_its_disk)
     fixture_close(f);
 }
 
+static bool waits(struct fixture *f, const struct log_ends *ends, struct id_set connected,
+                  uint64_t now_ms)
+{
+    const struct meta_topic *t = meta_topic_by_name(&f->image, slice_of_text("t"));
+    return recovery_waits_for_fenced(&f->image, ends, t, 0, &connected, now_ms, WAIT_WARNING_MS);
+}
+
+Test(recover, the_first_replica_to_return_is_awaited_while_its_broker_starts)
+{
+    const struct id_set all = {3, {1, 2, 3}}, without_it = {2, {1, 2}};
+    struct log_ends ends = {0};
+    struct fixture *f = fixture_with(3, "1,2,3");
+    cr_assert_eq(fixture_register(f, 3, 13, NULL, false), 0);
+    fixture_commit(f);
+    for (int32_t id = 1; id <= 2; id++) power_returns(f, id);
+    for (int32_t id = 1; id <= 2; id++) report(&ends, f, id, 0, 100 * id);
+    const struct meta_topic *t = meta_topic_by_name(&f->image, slice_of_text("t"));
+    cr_assert_eq(log_ends_best_replica(&ends, &f->image, t, 0, &t->partitions[0].last_known_elr),
+                 2);
+    cr_expect(waits(f, &ends, all, WAIT_WARNING_MS - 1));
+    cr_expect_not(waits(f, &ends, all, WAIT_WARNING_MS));
+    cr_expect_not(waits(f, &ends, without_it, 0));
+
+    fixture_unfence(f, 3);
+    report(&ends, f, 3, 0, 300);
+    cr_expect_not(waits(f, &ends, all, 0));
+    cr_assert(recover(f, &ends));
+    cr_expect_eq(meta_topic_by_name(&f->image, slice_of_text("t"))->partitions[0].leader, 3);
+    log_ends_close(&ends);
+    fixture_close(f);
+}
+
 Test(recover, what_an_earlier_incarnation_reported_does_not_count)
 {
     struct fixture *f = after_power_failure();
