@@ -76,6 +76,7 @@ enum canary {
     CANARY_own_pace,
     CANARY_push_skips,
     CANARY_push_uncommitted,
+    CANARY_recover_early,
     CANARY_register_keeps,
     CANARY_remove_beyond,
     CANARY_reopen_early,

@@ -20,7 +20,7 @@ static void maybe_recover(struct controller *c, const struct rpc_log_end *report
 {
     const struct meta_topic *topic = meta_topic_by_id(&c->tentative, report->topic_id);
     if (topic == NULL || (uint32_t)report->partition >= topic->partition_count) return;
-    if (waits_for_fenced(c, topic, report->partition)) return;
+    if (waits_for_fenced(c, topic, report->partition) && !CANARY(recover_early)) return;
 
     struct decision d = decision_begin(c, 0);
     uint64_t index;

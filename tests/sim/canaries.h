@@ -1,5 +1,5 @@
 /* canaries.h -- the canaries (common/canary.h) that the simulator enables, one at a time. An
- * oracle must detect each. The journal's tests and test_cluster_direct.c enable the others.
+ * oracle must detect each. The journal's tests and test_cluster_*.c enable the others.
  *
  *   X(name, scenario, seed, the bug)
  *
