@@ -223,6 +223,7 @@ struct env_ops {
     uint64_t (*queued_bytes)(struct env *env, uint64_t conn);
     void (*pause)(struct env *env, uint64_t conn, bool pause);
     void (*low_priority)(struct env *env, uint64_t conn, bool on); /* May be NULL: ignored. */
+    void (*pace_frames)(struct env *env, uint64_t conn, uint32_t above_bytes); /* May be NULL. */
     void (*frame_max)(struct env *env, uint64_t conn, uint32_t frame_max_bytes);
     void (*local_address)(struct env *env, uint64_t conn, char *host, size_t size);
     void (*close)(struct env *env, uint64_t conn, bool flush_first);
@@ -325,6 +326,13 @@ static inline void env_pause(struct env *env, uint64_t conn, bool pause)
 static inline void env_set_low_priority(struct env *env, uint64_t conn, bool low_priority)
 {
     if (env->ops->low_priority != NULL) env->ops->low_priority(env, conn, low_priority);
+}
+
+/* Frames larger than above_bytes may be read slowly, in favour of other connections (read_pace.h).
+ * 0, the default: none. */
+static inline void env_pace_frames(struct env *env, uint64_t conn, uint32_t above_bytes)
+{
+    if (env->ops->pace_frames != NULL) env->ops->pace_frames(env, conn, above_bytes);
 }
 
 static inline void env_frame_max(struct env *env, uint64_t conn, uint32_t frame_max_bytes)

@@ -30,6 +30,7 @@
 #include "common/frame_in.h"
 #include "common/inbox.h"
 #include "common/loop.h"
+#include "common/read_pace.h"
 #include "common/tls_session.h"
 
 #define SOCK_SCRATCH_BYTES (128u * 1024)
@@ -118,11 +119,13 @@ struct conn {
     bool is_new;       /* TLS: reading waits until the shell has its first event. */
     bool is_lingering; /* In socks->lingering. */
     uint8_t ip[16];    /* The peer's address, if is_admitted. */
-    /* Of an outgoing connection attempt, or of state CLOSING; else ENV_NEVER. */
+    /* Of a connection attempt, a paced frame's wait, or state CLOSING; else ENV_NEVER. */
     uint64_t deadline_ms;
     struct frame_in in;
     size_t in_held;      /* The part of socks->in_held that is counted for this connection. */
     int low_water_bytes; /* SO_RCVLOWAT; 0: the default. */
+    uint32_t paced_above_bytes; /* 0: no frame is paced. */
+    struct paced_frame paced;
     struct env_piece *out;
     uint32_t out_first;
     uint32_t out_count;
@@ -170,6 +173,7 @@ struct socks {
     uint64_t warned_ms;   /* When a limit was last logged. */
     uint64_t in_held;     /* Memory of all incomplete frames, ... */
     uint64_t in_held_max; /* ... and its limit; 0: none. */
+    struct read_pace pace;
     uint8_t *scratch;
     uint32_t throttled_count; /* Connections in state THROTTLED. */
     /* Accepted connections that only wait for the peer to close its side; the oldest first. */

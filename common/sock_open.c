@@ -502,7 +502,9 @@ uint64_t sock_dial(struct socks *s, const struct env_endpoint *to)
 
 static void on_deadline(struct conn *c)
 {
-    if (c->state == CONN_CLOSING) {
+    if (c->state == CONN_OPEN) {
+        sock_in_on_deadline(c);
+    } else if (c->state == CONN_CLOSING) {
         conn_drop(c); /* The peer has not read the queued data in time. */
     } else if (c->state == CONN_THROTTLED) {
         conn_drop(c);

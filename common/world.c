@@ -104,6 +104,12 @@ static void real_set_low_priority(struct env *env, uint64_t conn, bool low_prior
     if (c != NULL && c->readable != NULL) watch_set_low_priority(c->readable, low_priority);
 }
 
+static void real_pace_frames(struct env *env, uint64_t conn, uint32_t above_bytes)
+{
+    struct conn *c = sock_find(&shard_of(env)->socks, conn);
+    if (c != NULL) c->paced_above_bytes = above_bytes;
+}
+
 static void real_frame_max(struct env *env, uint64_t conn, uint32_t frame_max_bytes)
 {
     struct conn *c = sock_find(&shard_of(env)->socks, conn);
@@ -297,6 +303,7 @@ static const struct env_ops real_ops = {
     .queued_bytes = real_queued_bytes,
     .pause = real_pause,
     .low_priority = real_set_low_priority,
+    .pace_frames = real_pace_frames,
     .frame_max = real_frame_max,
     .local_address = real_local_address,
     .close = real_close,
