@@ -74,7 +74,8 @@ static void count_parts(struct shell *s)
 
 Test(world_pacing, a_large_frame_is_read_once_per_millisecond_and_arrives_in_order)
 {
-    struct shell s = {.on = on_frames, .each_turn = count_parts};
+    /* A part is no event, so only a deadline in the past gives the shell a turn after each. */
+    struct shell s = {.on = on_frames, .each_turn = count_parts, .wake_ms = 1};
     struct world *w = open_pair(&s);
     run(w, &s, 1);
     cr_expect_eq(s.count, 3);
