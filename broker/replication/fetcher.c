@@ -27,7 +27,6 @@ enum fetcher_state { FETCHER_IDLE, FETCHER_HELLO, FETCHER_READY };
 struct fetcher {
     int64_t key; /* key_of() its partitions. */
     int32_t leader;
-    bool is_bulk;
     int64_t leader_epoch; /* The broker epoch of the leader when we connected. */
     enum fetcher_state state;
     uint64_t conn;
@@ -144,6 +143,11 @@ static int64_t key_of(const struct partition *p)
     return (int64_t)p->fetcher.leader * 2 + p->fetcher.is_bulk;
 }
 
+static bool is_bulk(const struct fetcher *f)
+{
+    return f->key % 2 != 0;
+}
+
 static struct fetcher *find(struct shard *s, const struct partition *p)
 {
     int64_t key = key_of(p);
@@ -187,7 +191,6 @@ static void add_partition(struct shard *s, struct partition *p, int32_t leader)
         CHECK(f != NULL);
         f->key = key_of(p);
         f->leader = leader;
-        f->is_bulk = p->fetcher.is_bulk;
         TAILQ_INIT(&f->partitions);
         TAILQ_INIT(&f->changed);
         HASH_ADD(hh, s->fetchers, key, sizeof f->key, f);
@@ -623,7 +626,7 @@ static bool on_hello_response(struct shard *s, struct fetcher *f, struct slice b
      * low-volume partitions would wait behind it. */
     uint32_t above_bytes =
         s->options->replica_fetch_response_max_bytes + s->options->validate_inline_bytes;
-    if (f->is_bulk) env_pace_frames(s->env, f->conn, above_bytes);
+    if (is_bulk(f)) env_pace_frames(s->env, f->conn, above_bytes);
     f->state = FETCHER_READY;
     f->failures = 0;
     clear_suspect(s, f);
