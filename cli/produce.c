@@ -73,8 +73,12 @@ static void report_failure(struct producer *p, rd_kafka_resp_err_t err)
     p->failed++;
     p->timed_out |= err == RD_KAFKA_RESP_ERR__MSG_TIMED_OUT;
     if (p->failed > ERRORS_LOGGED_MAX) return;
-    fail("a record was not acknowledged: %s: %s%s", rd_kafka_err2name(err), rd_kafka_err2str(err),
-         p->failed == ERRORS_LOGGED_MAX ? " (further errors are only counted)" : "");
+    /* librdkafka reports its own limit with the broker's error. */
+    const char *hint = err == RD_KAFKA_RESP_ERR_MSG_SIZE_TOO_LARGE
+                           ? "; raise both -X message.max.bytes and the topic's max.message.bytes"
+                           : "";
+    fail("a record was not acknowledged: %s: %s%s%s", rd_kafka_err2name(err), rd_kafka_err2str(err),
+         hint, p->failed == ERRORS_LOGGED_MAX ? " (further errors are only counted)" : "");
 }
 
 static void on_delivery(rd_kafka_t *rk, const rd_kafka_message_t *m, void *opaque)
