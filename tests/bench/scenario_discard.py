@@ -10,6 +10,7 @@ from kafka_wire import Connection
 from scenario_subject import Subject
 
 FETCH_BYTES = 1 << 20  # The default of max.partition.fetch.bytes.
+WAIT_MS = 500  # The default of fetch.max.wait.ms.
 BATCH_HEAD = struct.Struct(">qi11xi")  # The base offset, the length and the last offset delta.
 BEFORE_LENGTH_END = 12
 UNUSED = bytearray(FETCH_BYTES)
@@ -34,7 +35,7 @@ def discard(c: Connection, size: int) -> None:
 
 def fetch(c: Connection, topic: str, partition: int, offset: int) -> tuple[int, int]:
     """Returns the next offset, and the bytes of the complete batches."""
-    c.send_fetch(topic, [partition], offset, max_bytes=FETCH_BYTES)
+    c.send_fetch(topic, [partition], offset, max_bytes=FETCH_BYTES, wait_ms=WAIT_MS)
     c.waiting.clear()
     error, aborted, left = take(c, struct.Struct(f">{24 + len(topic) + 8}xh24xi4xi"))
     assert error == 0 and aborted <= 0, f"the fetch has failed with error {error}"
@@ -56,11 +57,12 @@ def read_all(s: Subject, topic: str, bytes_per_s: float = math.inf) -> int:
     with contextlib.ExitStack() as stack:
         brokers = {n: stack.enter_context(Connection(s.port(f"broker-{n}"))) for n in (1, 2, 3)}
         pending = [(brokers[leader], number, 0) for number, _, leader, *_ in brokers[1].metadata(topic)[1]]
+        ends = {number: c.end_offset(topic, number)[1] for c, number, _ in pending}
         while pending:
             c, number, offset = pending.pop(0)
             offset, size = fetch(c, topic, number, offset)
             total += size
             time.sleep(max(0, began + total / bytes_per_s - time.monotonic()))
-            if size > 0:
+            if offset < ends[number]:
                 pending.append((c, number, offset))
     return total

@@ -15,6 +15,7 @@ import time
 from collections.abc import Callable, Iterator
 
 import scenario_discard
+import scenario_timer
 import scenario_turns
 from kafka_wire import API_VERSIONS, PRODUCE, Connection, array, batch, octets, string
 from lib.cluster import wait_for
@@ -79,8 +80,10 @@ def same_rate(partitions: int, options: str) -> Scenario:
 
 
 def steady(s: Subject, rate: int, warm_up_s: int) -> Figures:
-    result = s.bench(f"--topic {s.kept_topic('steady')} --rate {rate} --seconds {s.seconds} --warm-up {warm_up_s} {ONE_BY_ONE}")
-    return {f"{name}, ms": result["consume"]["latency_ms"][name] for name in ("p50", "p99", "p99.9")}
+    topic = s.kept_topic("steady")
+    with scenario_timer.measured() as timer:
+        result = s.bench(f"--topic {topic} --rate {rate} --seconds {s.seconds} --warm-up {warm_up_s} {ONE_BY_ONE}")
+    return {f"{name}, ms": result["consume"]["latency_ms"][name] for name in ("p50", "p99", "p99.9")} | timer
 
 
 def stolen_share(run: Callable[[], Figures]) -> tuple[float, Figures]:
@@ -321,13 +324,25 @@ def updating(s: Subject, is_compacted: bool) -> Iterator[Figures]:
         if is_compacted:
             assert c.alter_configs(2, topic, [("cleanup.policy", "compact")]) == 0
             wait_for("the cleaner begins", lambda: segments() != before, 120)
-        with repeating(s, lambda: s.bench(f"--topic {topic} --rate 2000 --seconds {s.seconds + 2} --warm-up 0 --keys 100000"), 0.01) as figures:
+        options = f"--topic {topic} --rate 2000 --seconds {s.seconds + 2} --warm-up 0 --keys 100000 --linger-ms 50"
+        with repeating(s, lambda: s.bench(options), 0.01) as figures:
             yield figures
 
 
 def compaction(s: Subject) -> contextlib.AbstractContextManager[Figures]:
     """The topic is compacted again and again."""
     return updating(s, is_compacted=True)
+
+
+@contextlib.contextmanager
+def compaction_of_backlog(s: Subject) -> Iterator[Figures]:
+    """One pass over a topic that is not written meanwhile. Half of its records remain."""
+    records = s.records(1024)
+    with s.topic(("segment.bytes", str(max(1 << 20, records * 50)))) as topic, Connection(s.port("broker-1")) as c:
+        s.bench(f"--topic {topic} --records {records} --keys {records * 5 // 8 + 1} --batch-bytes 100000")
+        os.sync()
+        assert c.alter_configs(2, topic, [("cleanup.policy", "compact")]) == 0
+        yield {}
 
 
 def updates_without_compaction(s: Subject) -> contextlib.AbstractContextManager[Figures]:
@@ -370,7 +385,8 @@ def beside(disturbance: Disturbance) -> Scenario:
             touch_free_memory()
             with s.pinned(), scenario_turns.measured(s.pids()) as turns:
                 disturbed = least_stolen(s, lambda: steady(s, 1000, 1))
-        return {"p99 beside it, ms": disturbed["p99, ms"], "stolen CPU time, %": disturbed["stolen CPU time, %"], **turns, **more}
+        host = {name: disturbed[name] for name in ("stolen CPU time, %", scenario_timer.MEASURE) if name in disturbed}
+        return {"p99 beside it, ms": disturbed["p99, ms"], **host, **turns, **more}
 
     return run
 
@@ -409,7 +425,8 @@ GROUPS: list[dict[str, Scenario]] = [
         BASELINE: beside(lambda _: contextlib.nullcontext({})),
         **{f.__name__.replace("_", "-"): beside(f)
            for f in (idle_connections, idle_groups, cold_reader, cached_reader, cold_reader_discarding, cold_reader_gigabit,
-                     slow_reader, huge_requests, gzip_requests, connection_bursts, updates_without_compaction, compaction, snapshots)},
+                     slow_reader, huge_requests, gzip_requests, connection_bursts, updates_without_compaction, compaction,
+                     compaction_of_backlog, snapshots)},
         **{f.__name__.replace("_", "-") + "-of-neighbour": beside(of_neighbour(f))
            for f in (cold_reader, huge_requests, connection_bursts, compaction)},
     },
