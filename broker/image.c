@@ -6,6 +6,7 @@
 #include "broker/groups/coordinator.h"
 #include "broker/maintenance/checkpoint.h"
 #include "broker/maintenance/deleted_replicas.h"
+#include "broker/partition/config.h"
 #include "broker/partition/partition.h"
 #include "broker/state/preferences.h"
 #include "broker/transactions/coordinator.h"
@@ -161,7 +162,8 @@ static void delete_replica(struct shard *s, struct partition *p)
 }
 
 /* Opens, updates or deletes the local replica to match the metadata. */
-static void sync_partition(struct shard *s, const struct meta_topic *topic, int32_t number)
+static void sync_partition(struct shard *s, const struct meta_topic *topic, int32_t number,
+                           bool has_new_config)
 {
     if (shard_of_partition(s->options, topic->name, number) != s->number) return;
 
@@ -171,6 +173,7 @@ static void sync_partition(struct shard *s, const struct meta_topic *topic, int3
     if (is_here && p == NULL) {
         (void)open_partition(s, topic, number);
     } else if (is_here) {
+        if (has_new_config) partition_config_invalidate(p);
         partition_assign(p);
     } else if (p != NULL) {
         delete_replica(s, p);
@@ -180,12 +183,13 @@ static void sync_partition(struct shard *s, const struct meta_topic *topic, int3
 void image_on_replica_closed(struct shard *s, struct uuid topic_id, int32_t number)
 {
     const struct meta_topic *topic = meta_topic_by_id(&s->image, topic_id);
-    if (topic != NULL && s->is_current) sync_partition(s, topic, number);
+    if (topic != NULL && s->is_current) sync_partition(s, topic, number, true);
 }
 
 static void sync_topic(struct shard *s, const struct meta_topic *topic)
 {
-    for (uint32_t i = 0; i < topic->partition_count; i++) sync_partition(s, topic, (int32_t)i);
+    for (uint32_t i = 0; i < topic->partition_count; i++)
+        sync_partition(s, topic, (int32_t)i, true);
 }
 
 static void sync_all(struct shard *s)
@@ -297,13 +301,13 @@ static void before_records(struct shard *s, const struct meta_batch *batch)
 }
 
 /* Updates the local partitions after the record's batch has been applied. */
-static void on_record(struct shard *s, const struct meta_record *record)
+static void on_record(struct shard *s, const struct meta_record *record, bool has_new_config)
 {
     const struct meta_topic *topic = NULL;
     switch (record->kind) {
     case META_PARTITION:
         topic = meta_topic_by_id(&s->image, record->partition.topic_id);
-        if (topic != NULL) sync_partition(s, topic, record->partition.partition);
+        if (topic != NULL) sync_partition(s, topic, record->partition.partition, has_new_config);
         return;
     case META_CONFIG:
         if (record->config.type == 4) {
@@ -365,7 +369,10 @@ static bool apply_one(struct shard *s, struct slice bytes, const struct record_b
         meta_apply(&s->image, (uint64_t)h->base_offset, term, &batch, &why) != 0)
         return halt_diverged(s, h, why);
     if (become_current(s) || !s->is_current) return true;
-    for (uint32_t i = 0; i < batch.count; i++) on_record(s, &batch.records[i]);
+    /* The batch is atomic: no partition gets its new state with the old configuration. */
+    bool has_config = false;
+    for (uint32_t i = 0; i < batch.count; i++) has_config |= batch.records[i].kind == META_CONFIG;
+    for (uint32_t i = 0; i < batch.count; i++) on_record(s, &batch.records[i], has_config);
     return true;
 }
 

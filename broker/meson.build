@@ -8,7 +8,7 @@ replica = static_library('replica', files(
   'groups/consumer/target.c', 'groups/consumer/topic_table.c',
   'groups/group_step.c', 'groups/group_value.c', 'groups/members.c', 'groups/offsets.c', 'groups/protocols.c',
   'groups/subscription.c',
-  'partition/cleaned.c',
+  'partition/cleaned.c', 'partition/pacing.c',
   'partition/keys.c', 'partition/producers.c', 'partition/recompress.c',
   'partition/producers_load.c', 'partition/producers_snapshot.c', 'partition/producers_table.c',
   'partition/replica.c', 'partition/replica_record.c', 'partition/replica_replay.c',

@@ -28,6 +28,7 @@
 #include "broker/net/request.h"
 #include "broker/net/router.h"
 #include "broker/net/validator.h"
+#include "broker/partition/config.h"
 #include "broker/partition/loans.h"
 #include "broker/partition/partition.h"
 #include "broker/partition/produce.h"
@@ -38,6 +39,7 @@
 #include "broker/state/preferences.h"
 #include "broker/transactions/coordinator.h"
 #include "common/check.h"
+#include "proto/topic_configs.h"
 
 #define SCRATCH_BYTES (16u * 1024 * 1024) /* Touched only as far as it is used. */
 #define RESPONSE_MAX_BYTES (128u * 1024 * 1024)
@@ -623,6 +625,14 @@ static uint64_t run_requests(struct shard *s)
     return next_ms;
 }
 
+static void configure_pacing(struct shard *s)
+{
+    int64_t rate = broker_config_or(&s->image, s->options->id, "pacing.min.bytes.per.second",
+                                    s->options->pacing_bytes_per_s);
+    s->host.pacing.bytes_per_s_min = rate > 0 ? (uint64_t)rate : 0;
+    env_enable_pacing(s->env, rate > 0);
+}
+
 uint64_t shard_turn(void *shard, const struct env_event *events, uint32_t count)
 {
     struct shard *s = shard;
@@ -634,6 +644,7 @@ uint64_t shard_turn(void *shard, const struct env_event *events, uint32_t count)
     if (image_changed) {
         note_change(s);
         throttles_on_image(s);
+        configure_pacing(s);
         cleaner_on_image(s);
         fetchers_on_image(s);
         calls_on_image(&s->transactions.calls);
@@ -681,6 +692,7 @@ void shard_close(struct shard *s, bool world_is_gone)
     struct partition *p, *next;
     HASH_ITER(hh, s->partitions, p, next) free_partition(s, p, world_is_gone);
     loans_close(&s->host);
+    partition_config_close(&s->host.config);
     fetch_sessions_close_all(s);
     checkpoint_close(s);
     preferences_close(s);

@@ -22,7 +22,7 @@ world = static_library('world', files(
   'admission.c', 'disk.c', 'fs_direct.c', 'fs_real.c', 'inbox.c', 'loop.c', 'crash_dump.c', 'sock.c',
   'admission_rate.c', 'sock_handshake.c', 'sock_in.c', 'sock_open.c', 'sock_out.c', 'sock_tls.c', 'textlog.c',
   'resident.c', 'shard.c', 'shard_shared.c', 'shard_thread.c', 'shard_workers.c', 'standby.c', 'thread_load.c', 'world.c',
-  'yield_real.c',
+  'cpu_wait.c', 'yield_real.c',
 ), include_directories: root, link_with: tls, dependencies: threads)
 
 # Regular expressions. The library is C++, and so is its wrapper.

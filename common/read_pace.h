@@ -18,6 +18,7 @@
 
 /* Of an actor. All zero at first. */
 struct read_pace {
+    bool is_off;
     uint64_t others_until_ms;
     uint64_t series_until_ms;
 };
@@ -41,7 +42,7 @@ static inline bool read_pace_on_part(struct read_pace *p, struct paced_frame *f,
     if (!f->has_begun) f->until_ms = now_ms < p->series_until_ms ? 0 : now_ms + READ_PACE_MAX_MS;
     f->has_begun = true;
     p->series_until_ms = now_ms + READ_PACE_SERIES_MS;
-    return now_ms < f->until_ms && now_ms < p->others_until_ms;
+    return !p->is_off && now_ms < f->until_ms && now_ms < p->others_until_ms;
 }
 
 #endif

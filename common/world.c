@@ -44,6 +44,11 @@ static uint64_t real_clock_us(struct env *env)
     return loop_clock_us();
 }
 
+static uint64_t real_cpu_wait_us(struct env *env)
+{
+    return cpu_wait_total_us(&shard_of(env)->cpu_wait);
+}
+
 static int64_t real_wall_ms(struct env *env)
 {
     (void)env;
@@ -108,6 +113,11 @@ static void real_pace_frames(struct env *env, uint64_t conn, uint32_t above_byte
 {
     struct conn *c = sock_find(&shard_of(env)->socks, conn);
     if (c != NULL) c->paced_above_bytes = above_bytes;
+}
+
+static void real_enable_pacing(struct env *env, bool on)
+{
+    shard_of(env)->socks.pace.is_off = !on;
 }
 
 static void real_frame_max(struct env *env, uint64_t conn, uint32_t frame_max_bytes)
@@ -295,6 +305,7 @@ static void real_connection_rates(struct env *env, const struct env_connection_r
 static const struct env_ops real_ops = {
     .clock_ms = real_clock_ms,
     .clock_us = real_clock_us,
+    .cpu_wait_us = real_cpu_wait_us,
     .wall_ms = real_wall_ms,
     .random = real_random,
     .listen = real_listen,
@@ -304,6 +315,7 @@ static const struct env_ops real_ops = {
     .pause = real_pause,
     .low_priority = real_set_low_priority,
     .pace_frames = real_pace_frames,
+    .enable_pacing = real_enable_pacing,
     .frame_max = real_frame_max,
     .local_address = real_local_address,
     .close = real_close,

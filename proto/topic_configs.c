@@ -6,6 +6,7 @@
 
 #include "common/check.h"
 #include "common/text.h"
+#include "common/zeroed.h"
 
 #define DAY_MS "86400000"
 #define WEEK_MS "604800000"
@@ -161,6 +162,8 @@ static const struct config_key broker_keys[] = {
      "it has no effect; partitions always recover in parallel"},
     {"num.replica.fetchers", CONFIG_INT, "1", 1, INT32_MAX, NULL, NULL, 1, false,
      "it has no effect; fetchers are created automatically"},
+    {"pacing.min.bytes.per.second", CONFIG_LONG, "33554432", -1, INT64_MAX, NULL, NULL, 1, true,
+     "lowest rate of a consumer's backlog and of compaction if CPU time is short; -1: no pacing"},
     {"producer.id.expiration.ms", CONFIG_INT, "86400000", 1, INT32_MAX, NULL, NULL, 1, true,
      "a producer ID is kept while its records are in the log, and for this time afterwards"},
     {"replica.alter.log.dirs.io.max.bytes.per.second", CONFIG_LONG, MAX_I64, 0, INT64_MAX, NULL,
@@ -297,17 +300,21 @@ static bool replicas_are_valid(struct slice list)
     return false;
 }
 
-bool throttled_replicas_have(const char *list, int32_t partition, int32_t broker)
+bool *throttled_replicas_of(const char *list, int32_t broker, uint32_t partition_count)
 {
-    struct slice rest = slice_of_text(list);
-    if (slice_equal(rest, slice_of_text("*"))) return true;
+    if (list == NULL || list[0] == '\0' || partition_count == 0) return NULL;
 
+    bool *is_listed = zeroed(partition_count * sizeof *is_listed);
+    if (strcmp(list, "*") == 0) {
+        for (uint32_t i = 0; i < partition_count; i++) is_listed[i] = true;
+    }
+    struct slice rest = slice_of_text(list);
     int64_t p, b;
     while (take_replica(&rest, &p, &b)) {
-        if (p == partition && b == broker) return true;
-        if (!take_char(&rest, ',')) return false;
+        if (p < partition_count && b == broker) is_listed[p] = true;
+        if (!take_char(&rest, ',')) break;
     }
-    return false;
+    return is_listed;
 }
 
 static bool list_is_valid(const char *words, struct slice list)

@@ -139,9 +139,9 @@ int64_t broker_config_number(const struct meta_image *image, int32_t broker, con
 int64_t broker_config_or(const struct meta_image *image, int32_t broker, const char *name,
                          int64_t static_value);
 
-/* Returns whether a list of throttled replicas ("*", or comma-separated PARTITION:BROKER) contains
- * the replica. */
-bool throttled_replicas_have(const char *list, int32_t partition, int32_t broker);
+/* Returns for each partition whether a list of throttled replicas ("*", or comma-separated
+ * PARTITION:BROKER) contains that of the broker. The caller frees it. NULL: there is no list. */
+bool *throttled_replicas_of(const char *list, int32_t broker, uint32_t partition_count);
 
 /* Returns the number in a value that config_check() has accepted. A double must not be a ratio; it
  * is rounded up, to at most INT64_MAX. */

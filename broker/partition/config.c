@@ -1,5 +1,6 @@
 #include "broker/partition/config.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "common/check.h"
@@ -55,15 +56,8 @@ static void read_codec(const struct meta_image *image, const char *topic,
     }
 }
 
-static bool is_throttled(const struct meta_image *image, const char *topic, const char *key,
-                         int32_t number, int32_t broker)
-{
-    struct config_value value;
-    return throttled_replicas_have(text_of(image, topic, key, &value), number, broker);
-}
-
-void partition_config_read(const struct meta_image *image, const char *topic, int32_t partition,
-                           int32_t broker, struct partition_config *out)
+static void read_topic(const struct meta_image *image, const char *topic,
+                       struct partition_config *out)
 {
     struct config_value type, policy, ratio;
     *out = (struct partition_config){
@@ -88,10 +82,6 @@ void partition_config_read(const struct meta_image *image, const char *topic, in
             parts_per_10000(text_of(image, topic, "min.cleanable.dirty.ratio", &ratio)),
         .index_interval_bytes = (uint32_t)number(image, topic, "index.interval.bytes"),
         .segment_index_bytes = (uint32_t)number(image, topic, "segment.index.bytes"),
-        .throttles_leading =
-            is_throttled(image, topic, "leader.replication.throttled.replicas", partition, broker),
-        .throttles_following = is_throttled(image, topic, "follower.replication.throttled.replicas",
-                                            partition, broker),
     };
     read_codec(image, topic, out);
     /* The index of a segment must have space for at least one entry. */
@@ -104,6 +94,54 @@ void partition_config_read(const struct meta_image *image, const char *topic, in
     if (out->is_compacted && out->compaction_lag_max_ms < out->segment_ms) {
         out->segment_ms = out->compaction_lag_max_ms;
     }
+}
+
+static bool *read_throttled(const struct partition *p, const char *key, uint32_t partition_count)
+{
+    struct config_value value;
+    return throttled_replicas_of(text_of(p->host->image, p->topic, key, &value),
+                                 p->host->options->id, partition_count);
+}
+
+void partition_config_close(struct host_config *c)
+{
+    free(c->throttles_leading);
+    free(c->throttles_following);
+    *c = (struct host_config){0};
+}
+
+static void fill_cache(const struct partition *p, struct host_config *c)
+{
+    const struct meta_image *image = p->host->image;
+    const struct meta_topic *topic = meta_topic_by_id(image, p->key.topic_id);
+    uint32_t count = topic != NULL ? topic->partition_count : 0;
+    CHECK(IMPLIES(topic != NULL, (uint32_t)p->key.partition < count));
+
+    partition_config_close(c);
+    c->topic_id = p->key.topic_id;
+    c->image_index = image->index;
+    read_topic(image, p->topic, &c->values);
+    c->throttles_leading = read_throttled(p, "leader.replication.throttled.replicas", count);
+    c->throttles_following = read_throttled(p, "follower.replication.throttled.replicas", count);
+}
+
+void partition_config_update(struct partition *p)
+{
+    if (p->config.is_current) return;
+
+    struct host_config *c = &p->host->config;
+    if (!uuid_equal(c->topic_id, p->key.topic_id) || c->image_index != p->host->image->index)
+        fill_cache(p, c);
+    int32_t i = p->key.partition;
+    p->config = c->values;
+    p->config.throttles_leading = c->throttles_leading != NULL && c->throttles_leading[i];
+    p->config.throttles_following = c->throttles_following != NULL && c->throttles_following[i];
+    p->config.is_current = true;
+}
+
+void partition_config_invalidate(struct partition *p)
+{
+    p->config.is_current = false;
 }
 
 void partition_journal_options(const struct partition_config *c, struct journal_options *out)

@@ -6,10 +6,13 @@
 #include "broker/partition/types.h"
 #include "broker/partition/validate.h"
 
-/* Returns the current configuration of the topic: its own values, else those of the cluster, else
- * the default values. Options that list single replicas are evaluated for this broker. */
-void partition_config_read(const struct meta_image *image, const char *topic, int32_t partition,
-                           int32_t broker, struct partition_config *out);
+/* Sets p->config to the topic's own values, else those of the cluster, else the default values.
+ * Reading them takes longer than a change of the leader. So a partition does it only at first and
+ * after partition_config_invalidate(), and consecutive partitions of a topic share the work. */
+void partition_config_update(struct partition *p);
+void partition_config_invalidate(struct partition *p);
+
+void partition_config_close(struct host_config *c);
 
 /* Sets the journal options that depend on the topic's configuration. */
 void partition_journal_options(const struct partition_config *c, struct journal_options *out);

@@ -119,8 +119,7 @@ void partition_assign(struct partition *p)
     if (!loss_allows_role(p)) return;
     /* The loss is handled. Only now may the checkpoint show the shorter log. */
     if (had_loss && !p->loss.is_detected && reconcile_checkpoint(p)) return;
-    partition_config_read(p->host->image, p->topic, p->key.partition, p->host->options->id,
-                          &p->config);
+    partition_config_update(p);
     struct journal_options options = {0};
     partition_journal_options(&p->config, &options);
     journal_set_options(p->journal, &options);
@@ -263,8 +262,7 @@ static void on_prepared(struct partition *p)
     log_directory(p, prepare);
     /* The checkpoint of a new directory belongs to an earlier replica. */
     if (prepare->created) checkpoint_state_set(&p->checkpoint, PARTITION_CHECKPOINT_NONE);
-    partition_config_read(p->host->image, p->topic, p->key.partition, p->host->options->id,
-                          &p->config);
+    partition_config_update(p);
     bool is_complete = is_log_complete(p, prepare);
     bool truncates_corrupt = p->failure.truncates_corruption || CANARY(truncate_corruption);
     loss_set_expected_end(p, is_complete, truncates_corrupt);

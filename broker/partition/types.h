@@ -62,6 +62,7 @@ enum partition_state {
 
 /* The configuration of the topic, with defaults applied. */
 struct partition_config {
+    bool is_current; /* config.h */
     uint32_t max_message_bytes;
     uint32_t max_record_bytes; /* max.decompressed.message.bytes */
     uint32_t min_isr;
@@ -157,6 +158,15 @@ struct partition {
     struct checkpoint_state checkpoint;
 };
 
+/* The configuration of the topic that was read last (config.h). */
+struct host_config {
+    struct uuid topic_id;
+    uint64_t image_index;
+    struct partition_config values;
+    bool *throttles_leading; /* By partition; NULL: none. */
+    bool *throttles_following;
+};
+
 /* The state of one log directory, as a shard knows it. */
 struct host_dir {
     bool is_offline;
@@ -194,6 +204,7 @@ struct partition_host {
     struct throttle leading;        /* For followers that catch up from this shard (KIP-73). */
     struct throttle following;      /* For replicas here that catch up. This shard's part. */
     struct throttle moving;         /* For moves between disks. This shard's part. */
+    struct pacing pacing;           /* Of backlogs and compaction. */
     struct ring ring;               /* The recent events of the replicas (recorder.h). */
     uint64_t isr_shrinks, isr_expands;
     struct traffic_table traffic;
@@ -206,6 +217,7 @@ struct partition_host {
     bool health_changed;  /* disks.h: the disk state of a replica has changed. */
 
     /* Each is owned by the module of that name. */
+    struct host_config config;
     struct host_waiters waiters;
     struct host_produce produce;
     struct host_verification verification;
@@ -219,6 +231,14 @@ static inline uint64_t host_clock_us(const struct partition_host *host)
 {
     struct env *env = host->env;
     return env->ops->clock_us != NULL ? env->ops->clock_us(env) : env_now_ms(env) * 1000 + 1;
+}
+
+static inline struct pace host_pace(struct partition_host *host)
+{
+    uint64_t now_ms = env_now_ms(host->env);
+    if (pacing_needs_sample(&host->pacing, now_ms))
+        pacing_on_sample(&host->pacing, env_cpu_wait_us(host->env), now_ms);
+    return pacing_now(&host->pacing, now_ms);
 }
 
 static inline bool partition_leads(const struct partition *p)

@@ -1,5 +1,7 @@
 #include "broker/replication/throttles.h"
 
+#include <stdlib.h>
+
 #include "proto/topic_configs.h"
 
 struct side {
@@ -20,14 +22,16 @@ static void count_topic(const struct shard *s, const struct side *side,
 {
     const char *list =
         meta_config_find(&s->image, CONFIG_RESOURCE_TOPIC, topic->name, side->replicas_key);
-    if (list == NULL) return;
+    bool *is_listed = throttled_replicas_of(list, s->options->id, topic->partition_count);
+    if (is_listed == NULL) return;
     for (uint32_t i = 0; i < topic->partition_count; i++) {
         int32_t number = (int32_t)i;
         if (!is_catching_up(&topic->partitions[i], s->options->id, side->leads)) continue;
-        if (!throttled_replicas_have(list, number, s->options->id)) continue;
+        if (!is_listed[i]) continue;
         (*all)++;
         *mine += shard_of_partition(s->options, topic->name, number) == s->number;
     }
+    free(is_listed);
 }
 
 static void set_one(struct shard *s, const struct side *side)

@@ -182,6 +182,32 @@ void rig_decide_batch(struct rig *r, uint64_t index, uint64_t term, const struct
     writer_close(&out);
 }
 
+void rig_apply(struct rig *r, struct meta_record *records, uint32_t count)
+{
+    struct meta_batch batch = {.level = 1, .count = count, .records = records};
+    uint64_t index = r->shards[0]->image.index + 1;
+    rig_decide_batch(r, index, 1, &batch);
+    rig_run_ms(r, 5);
+    cr_assert_eq(r->shards[0]->image.index, index);
+}
+
+struct meta_record rig_config_record(int8_t type, const char *name, const char *key,
+                                     const char *value)
+{
+    struct meta_record record = {.kind = META_CONFIG};
+    record.config.type = type;
+    record.config.name = slice_of_text(name);
+    record.config.key = slice_of_text(key);
+    if (value != NULL) record.config.value = slice_of_text(value);
+    return record;
+}
+
+void rig_configure(struct rig *r, int8_t type, const char *name, const char *key, const char *value)
+{
+    struct meta_record record = rig_config_record(type, name, key, value);
+    rig_apply(r, &record, 1);
+}
+
 void rig_decide(struct rig *r, uint64_t index, uint64_t term, const char *name)
 {
     struct meta_record topic = {.kind = META_TOPIC};

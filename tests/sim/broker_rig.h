@@ -95,6 +95,14 @@ void rig_move_away_and_back(struct rig *r, int32_t partition);
 void rig_decide(struct rig *r, uint64_t index, uint64_t term, const char *name);
 void rig_decide_batch(struct rig *r, uint64_t index, uint64_t term, const struct meta_batch *batch);
 
+/* Decides these records as the next batch, and runs until the broker has applied it. */
+void rig_apply(struct rig *r, struct meta_record *records, uint32_t count);
+/* A NULL value deletes the key. */
+struct meta_record rig_config_record(int8_t type, const char *name, const char *key,
+                                     const char *value);
+void rig_configure(struct rig *r, int8_t type, const char *name, const char *key,
+                   const char *value);
+
 /* Extends the topic to `count` partitions. This must be the first decision. */
 void rig_add_partitions(struct rig *r, uint32_t count);
 

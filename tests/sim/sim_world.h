@@ -191,6 +191,11 @@ void *sim_node_process(const struct sim_node *node); /* sim_process.process, NUL
 
 void sim_node_wall_jump(struct sim_node *node, int64_t ms);
 
+/* From now on, env_cpu_wait_us() counts this share of the time. No turn is delayed. */
+void sim_node_cpu_wait(struct sim_node *node, uint32_t ppm);
+/* Counts the node's connections on which frames are paced above exactly this size. */
+uint32_t sim_count_paced(const struct sim_node *node, uint32_t above_bytes);
+
 /* ---- The network. Links lead from a host to a host; each direction is set by itself. ---- */
 
 void sim_block(struct sim_node *from, struct sim_node *to, bool is_link_blocked);

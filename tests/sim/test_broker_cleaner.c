@@ -42,42 +42,15 @@ static int count_write(struct fs *fs, struct file *file, const struct iovec *iov
 
 /* ---- The broker. ---- */
 
-static void decide(struct rig *r, struct meta_record *record)
-{
-    struct meta_batch batch = {.level = 1, .count = 1, .records = record};
-    uint64_t index = r->shards[0]->image.index + 1;
-    rig_decide_batch(r, index, 1, &batch);
-    rig_run_ms(r, 5);
-    cr_assert_eq(r->shards[0]->image.index, index);
-}
-
-static struct meta_record config_record(int8_t type, const char *name, const char *key,
-                                        const char *value)
-{
-    struct meta_record record = {.kind = META_CONFIG};
-    record.config.type = type;
-    record.config.name = slice_of_text(name);
-    record.config.key = slice_of_text(key);
-    if (value != NULL) record.config.value = slice_of_text(value);
-    return record;
-}
-
-static void configure(struct rig *r, int8_t type, const char *name, const char *key,
-                      const char *value)
-{
-    struct meta_record record = config_record(type, name, key, value);
-    decide(r, &record);
-}
-
 /* `broker` is an ID, or empty for all. A NULL rate is deleted. */
 static void set_rate(struct rig *r, const char *broker, const char *rate)
 {
-    configure(r, CONFIG_RESOURCE_BROKER, broker, "log.cleaner.io.max.bytes.per.second", rate);
+    rig_configure(r, CONFIG_RESOURCE_BROKER, broker, "log.cleaner.io.max.bytes.per.second", rate);
 }
 
 static void set_policy(struct rig *r, const char *policy)
 {
-    configure(r, CONFIG_RESOURCE_TOPIC, "t", "cleanup.policy", policy);
+    rig_configure(r, CONFIG_RESOURCE_TOPIC, "t", "cleanup.policy", policy);
 }
 
 static void compact_at(struct rig *r, const char *rate)
@@ -97,7 +70,7 @@ static void open_broker(struct rig *r, uint32_t shard_count, const char *segment
     counting.pread = count_read;
     counting.pwritev = count_write;
     r->broker->fs.fs.ops = &counting;
-    configure(r, CONFIG_RESOURCE_TOPIC, "t", "segment.bytes", segment_bytes);
+    rig_configure(r, CONFIG_RESOURCE_TOPIC, "t", "segment.bytes", segment_bytes);
 }
 
 static void produce(struct rig *r, int32_t partition, uint32_t key)
@@ -300,7 +273,7 @@ Test(broker_cleaner, a_limit_applies_to_a_pass_that_began_without_one)
     struct partition *p = fill(&r, 0, 24);
     r.options.cleaner_backoff_ms = 15000;
     struct meta_record record =
-        config_record(CONFIG_RESOURCE_TOPIC, "t", "cleanup.policy", "compact");
+        rig_config_record(CONFIG_RESOURCE_TOPIC, "t", "cleanup.policy", "compact");
     struct meta_batch batch = {.level = 1, .count = 1, .records = &record};
     rig_decide_batch(&r, r.shards[0]->image.index + 1, 1, &batch);
     cr_assert(sim_run_while_not(r.sim, has_read, NULL, sim_now_us(r.sim) + 20000000));
@@ -427,7 +400,7 @@ Test(broker_cleaner, a_deletion_does_not_wait_for_a_held_pass)
     (void)open_held(&r);
     struct meta_record record = {.kind = META_TOPIC_DELETED};
     record.topic_deleted.id = r.topic_id;
-    decide(&r, &record);
+    rig_apply(&r, &record, 1);
     rig_run_ms(&r, SOON_MS);
     cr_expect_eq(r.shards[0]->partition_count, 0);
     cr_expect_lt(sim_disk_used(r.broker), 6 * MIB);
@@ -469,10 +442,10 @@ Test(broker_cleaner, a_move_does_not_wait_for_a_pass_that_began_after_it)
     struct rig r;
     open_broker(&r, 1, ONE_SEGMENT);
     struct partition *p = fill(&r, 0, 6);
-    configure(&r, CONFIG_RESOURCE_BROKER, "1", key, "0");
+    rig_configure(&r, CONFIG_RESOURCE_BROKER, "1", key, "0");
     uint32_t to = begin_move(p);
     hold(&r, p);
-    configure(&r, CONFIG_RESOURCE_BROKER, "1", key, NULL);
+    rig_configure(&r, CONFIG_RESOURCE_BROKER, "1", key, NULL);
     rig_run_ms(&r, 2 * SOON_MS);
     cr_expect_eq(p->dir, to);
     rig_close(&r);
@@ -513,4 +486,34 @@ Test(broker_cleaner, a_disk_that_fails_during_a_job_does_not_end_compaction_on_o
     expect_compacted_without_limit(&r, other);
     cr_expect_eq(p->state, PARTITION_FAILED);
     rig_close(&r);
+}
+
+/* Returns the bytes of compaction in two seconds, beside 500 small batches per second. */
+static uint64_t compact_beside_small_batches(uint32_t cpu_wait_ppm)
+{
+    struct rig r;
+    open_broker(&r, 1, ONE_SEGMENT);
+    struct partition *p = fill(&r, 0, 12);
+    rig_configure(&r, CONFIG_RESOURCE_BROKER, "", "pacing.min.bytes.per.second", "4000000");
+    sim_node_cpu_wait(r.broker, cpu_wait_ppm);
+    rig_run_ms(&r, 10000); /* Recent appends would raise the rate. */
+    for (uint32_t ms = 0; ms < 3000; ms += 2) {
+        p->config.is_compacted = ms >= 1000; /* The small batches have no keys. */
+        r.shards[0]->host.clean_is_due |= ms == 1000;
+        (void)rig_produce(&r, 0, &rig_partitions[1], 1, 10);
+        rig_run_ms(&r, 2);
+    }
+    uint64_t bytes = io_bytes;
+    cr_expect_eq(r.shards[0]->numbers.paced_compaction_jobs > 0, cpu_wait_ppm > 0);
+    rig_run_ms(&r, 1500 + SOON_MS);
+    cr_expect(is_compacted(p), "pacing ends with the small batches");
+    rig_close(&r);
+    return bytes;
+}
+
+Test(broker_cleaner, it_is_paced_while_small_batches_wait_for_a_cpu)
+{
+    cr_expect_gt(compact_beside_small_batches(0), 25 * MIB);
+    uint64_t bytes = compact_beside_small_batches(PACING_WAIT_MAX_PPM);
+    cr_expect(bytes > 7 * MIB && bytes < 12 * MIB, "%llu bytes", (unsigned long long)bytes);
 }

@@ -274,6 +274,14 @@ Test(topic_configs, a_broker_has_its_own_before_that_of_all)
     fixture_close(f);
 }
 
+static bool throttled_replicas_have(const char *list, uint32_t partition, int32_t broker)
+{
+    bool *is_listed = throttled_replicas_of(list, broker, partition + 1);
+    bool has = is_listed != NULL && is_listed[partition];
+    free(is_listed);
+    return has;
+}
+
 Test(topic_configs, throttled_replicas_are_named_one_by_one_or_all)
 {
     cr_expect(throttled_replicas_have("*", 5, 6));

@@ -34,6 +34,11 @@ Test(read_pace, the_delay_of_a_frame_is_limited)
     cr_expect_eq(count_waits(&(struct read_pace){0}, START_MS, 5000, true), READ_PACE_MAX_MS);
 }
 
+Test(read_pace, no_frame_waits_while_it_is_off)
+{
+    cr_expect_eq(count_waits(&(struct read_pace){.is_off = true}, START_MS, 60, true), 0);
+}
+
 Test(read_pace, only_the_first_frame_of_a_series_waits)
 {
     struct read_pace p = {0};
