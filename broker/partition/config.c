@@ -115,11 +115,11 @@ static void fill_cache(const struct partition *p, struct host_config *c)
     const struct meta_image *image = p->host->image;
     const struct meta_topic *topic = meta_topic_by_id(image, p->key.topic_id);
     uint32_t count = topic != NULL ? topic->partition_count : 0;
-    CHECK(IMPLIES(topic != NULL, (uint32_t)p->key.partition < count));
 
     partition_config_close(c);
     c->topic_id = p->key.topic_id;
     c->image_index = image->index;
+    c->partition_count = count;
     read_topic(image, p->topic, &c->values);
     c->throttles_leading = read_throttled(p, "leader.replication.throttled.replicas", count);
     c->throttles_following = read_throttled(p, "follower.replication.throttled.replicas", count);
@@ -133,6 +133,7 @@ void partition_config_update(struct partition *p)
     if (!uuid_equal(c->topic_id, p->key.topic_id) || c->image_index != p->host->image->index)
         fill_cache(p, c);
     int32_t i = p->key.partition;
+    CHECK(IMPLIES(c->partition_count > 0, (uint32_t)i < c->partition_count));
     p->config = c->values;
     p->config.throttles_leading = c->throttles_leading != NULL && c->throttles_leading[i];
     p->config.throttles_following = c->throttles_following != NULL && c->throttles_following[i];

@@ -162,6 +162,7 @@ struct partition {
 struct host_config {
     struct uuid topic_id;
     uint64_t image_index;
+    uint32_t partition_count; /* 0: the topic is deleted. */
     struct partition_config values;
     bool *throttles_leading; /* By partition; NULL: none. */
     bool *throttles_following;
