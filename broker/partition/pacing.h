@@ -3,8 +3,8 @@
  *
  *   (1) Work is paced only while the shard appends many small batches, and its thread waits for a
  *       CPU. The pauses grow with that wait, so they are no longer than the host needs.
- *   (2) Paced work gets at least the minimum rate, plus a multiple of the rate of all appends. So
- *       it catches up with any load that it would catch up with otherwise.
+ *   (2) The pauses allow at least the minimum rate, plus a multiple of the rate of all appends. So
+ *       they alone never keep the work from catching up.
  */
 #ifndef BROKER_PARTITION_PACING_H
 #define BROKER_PARTITION_PACING_H
@@ -50,8 +50,7 @@ struct pace pacing_now(struct pacing *p, uint64_t now_ms);
 
 struct pace pace_join(struct pace a, struct pace b);
 
-/* Returns how long work on `size_bytes` should take, including the pause after it. `factor` is the
- * multiple of (2). */
+/* Returns the time of `size_bytes` at the paced rate. `factor` is the multiple of (2). */
 uint64_t pacing_duration_us(const struct pacing *p, struct pace pace, uint32_t factor,
                             uint64_t size_bytes);
 
