@@ -21,9 +21,11 @@
 #define RETRY_MS 1
 #define NICE_STEP 5 /* A third of the CPU share of the other threads. */
 #define HELD_LANES 1024u
+#define HELD_CLASSES 2u /* JOB_OPENING and JOB_CLOSING. */
+#define NO_QUEUE UINT32_MAX
 #define SHORT_JOBS_PER_WAKE 32
 
-/* The held jobs of one actor, in the order of submission. */
+/* A queue of held jobs, in the order of submission. */
 struct held {
     struct message *first;
     struct message *last;
@@ -37,13 +39,14 @@ struct io_thread {
     bool has_low_priority;
     bool is_private;        /* The thread has its own table of file descriptors. */
     struct mailbox *boxes;  /* One per actor. */
-    struct held *held;      /* The same. */
+    struct held *held;      /* One per actor and class. */
     uint64_t unwoken;       /* Bit i: a short job of actor i is done, and it was not woken. */
     uint32_t unwoken_count; /* Such jobs. */
-    uint32_t next_held;     /* The actor whose held job runs next. */
+    uint32_t next_held;     /* The queue whose first job runs next. */
     uint64_t held_ns;       /* The duration of the last held job, ... */
     uint64_t others_ns;     /* ... and of the jobs that ran since then. */
-    uint32_t held_lanes[HELD_LANES]; /* The number of held jobs by lane: most lanes have none. */
+    /* The number of held jobs by lane: most lanes have none. */
+    uint32_t held_lanes[HELD_CLASSES][HELD_LANES];
 };
 
 struct disk {
@@ -91,25 +94,35 @@ static uint64_t run_job(struct io_thread *t, uint32_t actor, struct message *m)
     return took_ns;
 }
 
-static uint32_t *held_lane(struct io_thread *t, uint32_t lane)
+static uint32_t *held_lane(struct io_thread *t, uint32_t queue, uint32_t lane)
 {
-    return &t->held_lanes[lane * 2654435761u % HELD_LANES];
+    return &t->held_lanes[queue % HELD_CLASSES][lane * 2654435761u % HELD_LANES];
 }
 
-/* Returns whether the job must be held. Jobs of one lane run in the order of submission. */
-static bool must_wait(struct io_thread *t, uint32_t actor, const struct job *job)
+static bool holds_lane(struct io_thread *t, uint32_t queue, uint32_t lane)
 {
-    if (job->is_low_priority) return true;
-    if (*held_lane(t, job->lane) == 0) return false;
-    for (struct message *m = t->held[actor].first; m != NULL; m = m->next) {
-        if (job_of(m)->lane == job->lane) return true;
+    if (*held_lane(t, queue, lane) == 0) return false;
+    for (struct message *m = t->held[queue].first; m != NULL; m = m->next) {
+        if (job_of(m)->lane == lane) return true;
     }
     return false;
 }
 
-static void hold(struct io_thread *t, uint32_t actor, struct message *m)
+/* Returns the queue that must hold the job, or NO_QUEUE. All held jobs of a lane are in one queue,
+ * whatever their classes, so that they run in the order of submission. */
+static uint32_t queue_of(struct io_thread *t, uint32_t actor, const struct job *job)
 {
-    struct held *held = &t->held[actor];
+    uint32_t first = actor * HELD_CLASSES;
+    uint32_t own = job->priority == JOB_NORMAL ? NO_QUEUE : first + job->priority - JOB_OPENING;
+    for (uint32_t queue = first; queue < first + HELD_CLASSES; queue++) {
+        if (queue != own && holds_lane(t, queue, job->lane)) return queue;
+    }
+    return own;
+}
+
+static void hold(struct io_thread *t, uint32_t queue, struct message *m)
+{
+    struct held *held = &t->held[queue];
     m->next = NULL;
     if (held->first == NULL) {
         held->first = m;
@@ -117,7 +130,7 @@ static void hold(struct io_thread *t, uint32_t actor, struct message *m)
         held->last->next = m;
     }
     held->last = m;
-    (*held_lane(t, job_of(m)->lane))++;
+    (*held_lane(t, queue, job_of(m)->lane))++;
 }
 
 /* Runs one job of each actor, so that no actor starves. True if there was a job. */
@@ -127,8 +140,9 @@ static bool run_round(struct io_thread *t)
     for (uint32_t actor = 0; actor < t->disk->actor_count; actor++) {
         struct message *m = lane_get(&t->boxes[actor].there);
         if (m == NULL) continue;
-        if (must_wait(t, actor, job_of(m))) {
-            hold(t, actor, m);
+        uint32_t queue = queue_of(t, actor, job_of(m));
+        if (queue != NO_QUEUE) {
+            hold(t, queue, m);
         } else {
             t->others_ns += run_job(t, actor, m);
         }
@@ -137,17 +151,18 @@ static bool run_round(struct io_thread *t)
     return did;
 }
 
-/* Runs one held job, of each actor in turn. False: there is none. */
+/* Runs one held job, of each queue in turn. False: there is none. */
 static bool run_held(struct io_thread *t)
 {
-    for (uint32_t i = 0; i < t->disk->actor_count; i++) {
-        uint32_t actor = t->next_held;
-        t->next_held = (actor + 1) % t->disk->actor_count;
-        struct message *m = t->held[actor].first;
+    uint32_t queue_count = t->disk->actor_count * HELD_CLASSES;
+    for (uint32_t i = 0; i < queue_count; i++) {
+        uint32_t queue = t->next_held;
+        t->next_held = (queue + 1) % queue_count;
+        struct message *m = t->held[queue].first;
         if (m == NULL) continue;
-        t->held[actor].first = m->next;
-        (*held_lane(t, job_of(m)->lane))--;
-        t->held_ns = run_job(t, actor, m);
+        t->held[queue].first = m->next;
+        (*held_lane(t, queue, job_of(m)->lane))--;
+        t->held_ns = run_job(t, queue / HELD_CLASSES, m);
         t->others_ns = 0;
         return true;
     }
@@ -253,7 +268,7 @@ static struct disk *new_disk(const char *name, uint32_t thread_count, uint32_t a
         t->boxes = aligned_alloc(64, actor_count * sizeof *t->boxes);
         CHECK(t->boxes != NULL);
         memset(t->boxes, 0, actor_count * sizeof *t->boxes);
-        t->held = calloc(actor_count, sizeof *t->held);
+        t->held = calloc((size_t)actor_count * HELD_CLASSES, sizeof *t->held);
         CHECK(t->held != NULL);
     }
     return d;

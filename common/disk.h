@@ -6,9 +6,9 @@
  * Each thread runs the jobs of one actor in FIFO order. A lane (job.lane) always maps to the same
  * thread, so its jobs run in order.
  *
- * Low-priority jobs (job.is_low_priority) are delayed while there are other jobs, together with all
- * later jobs of their lanes. So when hundreds of partitions open or close, a write waits for at
- * most one of them.
+ * Low-priority jobs (job.priority) are delayed while there are other jobs, together with all later
+ * jobs of their lanes. So when hundreds of partitions open or close, a write waits for at most one
+ * of them. The classes take turns, so a new topic does not wait until a deleted one is closed.
  *
  * ENV_LANE_BACKGROUND and the lanes just below it have threads of their own. The last
  * `private_count` of these threads also have private file descriptors. The reason: a thread that

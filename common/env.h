@@ -57,13 +57,16 @@
  * Its jobs must not use `fs`. */
 #define ENV_LANE_BATCHES (ENV_LANE_COMPUTE - 3)
 
+/* Partitions open and close in large numbers. Both classes have a low priority: normal jobs of
+ * other lanes run first. Neither class waits until the other is done. */
+enum job_priority { JOB_NORMAL, JOB_OPENING, JOB_CLOSING };
+
 struct job {
     struct message link; /* link.kind is set by the submitter and identifies the type of the job. */
     /* Runs beside the turns. May access only the job and the data that the job refers to. */
     void (*run)(struct fs *fs, struct job *job);
-    uint32_t lane;        /* Jobs of the same lane run in FIFO order. */
-    bool is_low_priority; /* Jobs of other lanes run first. For callers that submit many jobs at
-                             once. */
+    uint32_t lane; /* Jobs of the same lane run in FIFO order. */
+    enum job_priority priority;
     /* It usually takes microseconds. The actor's thread may run it between two turns; if it blocks,
      * the actor continues on another thread (standby.h). */
     bool is_short;

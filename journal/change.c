@@ -654,7 +654,7 @@ void stop_begin(struct journal *j)
 {
     static const struct work_kind kind = {.finish = stop_finish, .dispose = stop_dispose};
     struct stop_work *x = work_new(j, &kind, sizeof *x, stop_run);
-    x->w.job.is_low_priority = true;
+    x->w.job.priority = JOB_CLOSING;
     x->digest = digest_build(j, true);
     contents_seal(&journal_active(j)->c);
     x->active = journal_active(j)->c;
@@ -742,7 +742,7 @@ void delete_begin(struct journal *j)
 {
     static const struct work_kind kind = {.finish = delete_finish, .outlives_failure = true};
     struct delete_work *x = work_new(j, &kind, sizeof *x, delete_run);
-    x->w.job.is_low_priority = true;
+    x->w.job.priority = JOB_CLOSING;
     x->retains_kept = j->retains_kept;
     name_deleted(j, x);
     close_files(j);

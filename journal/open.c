@@ -834,7 +834,7 @@ void open_begin(struct journal *j, const struct journal_options *options)
 {
     static const struct work_kind kind = {.finish = open_finish, .dispose = open_dispose};
     struct open_work *o = work_new(j, &kind, sizeof *o, open_run);
-    o->w.job.is_low_priority = true;
+    o->w.job.priority = JOB_OPENING;
     o->options = *options;
     o->view.digest_ms = -1;
     o->last.segment_base = -1;

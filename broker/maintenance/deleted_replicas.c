@@ -175,7 +175,7 @@ static void mark_deleted(struct shard *s, uint32_t dir, struct uuid topic_id, co
 {
     struct deleted_job *x = new_job(s, dir, run_mark_deleted);
     x->job.lane = dir_lane(s->options, dir, directory_hash(topic, number));
-    x->job.is_low_priority = true;
+    x->job.priority = JOB_CLOSING;
     x->topic_id = topic_id;
     (void)snprintf(x->topic, sizeof x->topic, "%s", topic);
     x->numbers = calloc(1, sizeof *x->numbers);

@@ -243,7 +243,7 @@ struct prepare_job *directory_prepare(struct partition *p)
     prepare->job.link.kind = PARTITION_JOB_PREPARE;
     prepare->job.run = run;
     prepare->job.lane = dir_lane(o, p->dir, directory_hash(p->topic, p->key.partition));
-    prepare->job.is_low_priority = true;
+    prepare->job.priority = JOB_OPENING;
     prepare->owner = p;
     prepare->topic_id = p->key.topic_id;
     /* The checkpoint files also list partitions that were never opened. Their log start offset is
@@ -259,6 +259,7 @@ struct prepare_job *directory_rename_deleted(struct partition *p)
 {
     struct prepare_job *prepare = directory_prepare(p);
     prepare->job.run = run_rename_deleted;
+    prepare->job.priority = JOB_CLOSING;
     return prepare;
 }
 
@@ -266,6 +267,7 @@ struct prepare_job *directory_mark_deleted(struct partition *p)
 {
     struct prepare_job *prepare = directory_prepare(p);
     prepare->job.run = run_mark_deleted;
+    prepare->job.priority = JOB_CLOSING;
     return prepare;
 }
 

@@ -414,7 +414,7 @@ Test(world, jobs_of_a_lane_run_in_order)
         struct numbered *n = calloc(1, sizeof *n);
         n->job.run = run_numbered;
         n->job.lane = i % LANES;
-        n->job.is_low_priority = i % 7 == 0;
+        n->job.priority = i % 7 == 0 ? JOB_OPENING : i % 11 == 0 ? JOB_CLOSING : JOB_NORMAL;
         n->number = i / LANES;
         env_submit(s.env, &n->job);
     }
@@ -429,7 +429,7 @@ Test(world, jobs_of_a_lane_run_in_order)
 static void on_low_priority(struct shell *s, const struct env_event *e)
 {
     if (e->kind != ENV_JOB_DONE) return;
-    if (!e->job->is_low_priority) s->count2 = s->count;
+    if (e->job->lane == LOW_PRIORITY_JOBS * ALL_THREADS) s->count2 = s->count;
     free(e->job);
     if (++s->count == LOW_PRIORITY_JOBS + 1) env_stop(s->env);
 }
@@ -440,7 +440,7 @@ static void run_nothing(struct fs *fs, struct job *job)
     job->rc = 0;
 }
 
-Test(world, low_priority_jobs_let_others_go_first)
+static void expect_overtaken(enum job_priority many, enum job_priority last)
 {
     struct shell s = {.on = on_low_priority, .count2 = UINT32_MAX};
     struct world *w = open_world(&s, 1);
@@ -448,12 +448,24 @@ Test(world, low_priority_jobs_let_others_go_first)
         struct job *job = calloc(1, sizeof *job);
         job->run = run_nothing;
         job->lane = i * ALL_THREADS;
-        job->is_low_priority = i < LOW_PRIORITY_JOBS;
+        job->priority = i < LOW_PRIORITY_JOBS ? many : last;
         env_submit(s.env, job);
     }
     run(w, &s, 1);
     cr_assert_leq(s.count2, LOW_PRIORITY_JOBS / 10, "%u went first", s.count2);
     world_close(w);
+}
+
+Test(world, low_priority_jobs_let_others_go_first)
+{
+    expect_overtaken(JOB_OPENING, JOB_NORMAL);
+    expect_overtaken(JOB_CLOSING, JOB_NORMAL);
+}
+
+Test(world, opening_and_closing_jobs_take_turns)
+{
+    expect_overtaken(JOB_CLOSING, JOB_OPENING);
+    expect_overtaken(JOB_OPENING, JOB_CLOSING);
 }
 
 struct opening {
