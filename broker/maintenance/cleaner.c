@@ -79,7 +79,8 @@ static struct partition *choose(const struct shard *s)
     return has_any_failed ? oldest : dirtiest;
 }
 
-static void maybe_pace(struct shard *s, uint64_t now_ms)
+/* The time of the job counts, so a pass that is slow anyway never waits. */
+static void maybe_pace(struct shard *s)
 {
     struct pace pace = host_pace(&s->host);
     s->clean_budget.is_limited = s->clean_throttle.rate != THROTTLE_NONE || pace.level > 0;
@@ -89,7 +90,7 @@ static void maybe_pace(struct shard *s, uint64_t now_ms)
     uint64_t pause_ms =
         pacing_duration_us(&s->host.pacing, pace, PACING_FACTOR, s->clean_budget.spent_bytes) /
         1000;
-    s->clean_paced_ms = now_ms + (pause_ms < PAUSE_MAX_MS ? pause_ms : PAUSE_MAX_MS);
+    s->clean_paced_ms = s->clean_job_ms + (pause_ms < PAUSE_MAX_MS ? pause_ms : PAUSE_MAX_MS);
     s->numbers.paced_compaction_jobs++;
 }
 
@@ -100,7 +101,8 @@ static bool begin(struct shard *s)
     struct journal_cleaning how = cleaning_of(s, best);
     how.map_bytes = setting(s, "log.cleaner.dedupe.buffer.size", s->options->cleaner_map_bytes) /
                     s->options->shard_count;
-    maybe_pace(s, env_now_ms(s->env));
+    maybe_pace(s);
+    s->clean_job_ms = env_now_ms(s->env);
     how.budget = &s->clean_budget;
     if (!journal_clean(best->journal, &how)) return false;
     best->cleaner.last_pass = ++s->clean_pass_count;
@@ -142,7 +144,7 @@ static bool end(struct shard *s)
 /* Counts the bytes of finished jobs. Returns the time from which the next job may start. */
 static uint64_t spend(struct shard *s, uint64_t now_ms)
 {
-    if (s->cleaning != NULL) maybe_pace(s, now_ms);
+    if (s->cleaning != NULL) maybe_pace(s);
     throttle_spend(&s->clean_throttle, s->clean_budget.spent_bytes, now_ms);
     s->clean_budget.spent_bytes = 0;
     uint64_t opens_ms = throttle_opens_ms(&s->clean_throttle, now_ms);
@@ -166,7 +168,10 @@ uint64_t cleaner_turn(struct shard *s)
         struct journal *j = s->cleaning->journal;
         /* A paused pass would keep its temporary file and its memory for any length of time. */
         if (!s->cleaning->config.is_compacted || is_paused(s)) journal_clean_interrupt(j);
-        if (opens_ms <= now_ms) journal_clean_resume(j);
+        if (opens_ms <= now_ms) {
+            if (journal_clean_is_held(j)) s->clean_job_ms = now_ms;
+            journal_clean_resume(j);
+        }
         if (journal_clean_is_held(j)) return opens_ms;
         if (journal_is_cleaning(j)) return ENV_NEVER; /* A job is running. */
         /* After a pass without progress, wait before the next one. */

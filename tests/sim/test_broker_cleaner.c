@@ -489,7 +489,7 @@ Test(broker_cleaner, a_disk_that_fails_during_a_job_does_not_end_compaction_on_o
 }
 
 /* Returns the bytes of compaction in two seconds, beside 500 small batches per second. */
-static uint64_t compact_beside_small_batches(uint32_t cpu_wait_ppm)
+static uint64_t compact_beside_small_batches(uint32_t cpu_wait_ppm, uint64_t job_us)
 {
     struct rig r;
     open_broker(&r, 1, ONE_SEGMENT);
@@ -497,6 +497,8 @@ static uint64_t compact_beside_small_batches(uint32_t cpu_wait_ppm)
     rig_configure(&r, CONFIG_RESOURCE_BROKER, "", "pacing.min.bytes.per.second", "4000000");
     sim_node_cpu_wait(r.broker, cpu_wait_ppm);
     rig_run_ms(&r, 10000); /* Recent appends would raise the rate. */
+    struct sim_range *delay = &r.broker->sim->options.job_done_delay, usual = *delay;
+    if (job_us > 0) *delay = (struct sim_range){job_us, job_us};
     for (uint32_t ms = 0; ms < 3000; ms += 2) {
         p->config.is_compacted = ms >= 1000; /* The small batches have no keys. */
         r.shards[0]->host.clean_is_due |= ms == 1000;
@@ -504,6 +506,7 @@ static uint64_t compact_beside_small_batches(uint32_t cpu_wait_ppm)
         rig_run_ms(&r, 2);
     }
     uint64_t bytes = io_bytes;
+    *delay = usual;
     cr_expect_eq(r.shards[0]->numbers.paced_compaction_jobs > 0, cpu_wait_ppm > 0);
     rig_run_ms(&r, 1500 + SOON_MS);
     cr_expect(is_compacted(p), "pacing ends with the small batches");
@@ -513,7 +516,16 @@ static uint64_t compact_beside_small_batches(uint32_t cpu_wait_ppm)
 
 Test(broker_cleaner, it_is_paced_while_small_batches_wait_for_a_cpu)
 {
-    cr_expect_gt(compact_beside_small_batches(0), 25 * MIB);
-    uint64_t bytes = compact_beside_small_batches(PACING_WAIT_MAX_PPM);
+    cr_expect_gt(compact_beside_small_batches(0, 0), 25 * MIB);
+    uint64_t bytes = compact_beside_small_batches(PACING_WAIT_MAX_PPM, 0);
     cr_expect(bytes > 7 * MIB && bytes < 12 * MIB, "%llu bytes", (unsigned long long)bytes);
+}
+
+Test(broker_cleaner, the_time_of_a_job_counts_towards_its_pause)
+{
+    uint64_t fast = compact_beside_small_batches(PACING_WAIT_MAX_PPM, 0);
+    uint64_t slow = compact_beside_small_batches(PACING_WAIT_MAX_PPM, 150000);
+    /* One job may fall outside the two seconds. */
+    cr_expect_geq(slow + MIB, fast, "%llu of %llu bytes", (unsigned long long)slow,
+                  (unsigned long long)fast);
 }
