@@ -630,6 +630,7 @@ static void configure_pacing(struct shard *s)
     int64_t rate = broker_config_or(&s->image, s->options->id, "pacing.min.bytes.per.second",
                                     s->options->pacing_bytes_per_s);
     s->host.pacing.bytes_per_s_min = rate > 0 ? (uint64_t)rate : 0;
+    s->host.pacing.small_per_s_min = s->options->pacing_small_per_s;
     env_enable_pacing(s->env, rate > 0);
 }
 

@@ -24,12 +24,12 @@ void pacing_on_append(struct pacing *p, uint64_t size_bytes, bool is_internal, u
     p->appended_bytes += size_bytes;
     /* The sum has a limit, so that pacing ends soon after any rate. */
     bool is_small = size_bytes < PACING_SMALL_BATCH_BYTES && !is_internal;
-    if (is_small && p->small_count < PACING_SMALL_BATCHES_PER_S) p->small_count++;
+    if (is_small && p->small_count < p->small_per_s_min) p->small_count++;
 }
 
 static bool applies(const struct pacing *p)
 {
-    return p->bytes_per_s_min > 0 && 2 * p->small_count >= PACING_SMALL_BATCHES_PER_S;
+    return p->bytes_per_s_min > 0 && 2 * p->small_count >= p->small_per_s_min;
 }
 
 bool pacing_needs_sample(struct pacing *p, uint64_t now_ms)

@@ -13,7 +13,6 @@
 #include <stdint.h>
 
 #define PACING_SMALL_BATCH_BYTES 8192u
-#define PACING_SMALL_BATCHES_PER_S 100u
 #define PACING_SAMPLE_MS 25u
 /* The share of the time that the thread waits for a CPU: pauses begin, and reach their maximum. */
 #define PACING_WAIT_MIN_PPM 10000u
@@ -23,6 +22,7 @@
 /* Of a shard. Zeroed: nothing is paced. */
 struct pacing {
     uint64_t bytes_per_s_min; /* pacing.min.bytes.per.second; 0: no pacing. */
+    uint32_t small_per_s_min; /* The "many" of (1). */
     uint64_t appended_bytes;  /* These two sums are halved twice a second, ... */
     uint64_t small_count;
     uint64_t halved_ms; /* ... last at this time. */

@@ -123,6 +123,7 @@ struct cluster_options {
     uint32_t txn_producer_count; /* More than IDs: some have a second instance. */
     uint32_t access_pause_ms;    /* Between changes of access; 0: the run has no security. */
     uint32_t staleness_max_ms;   /* authorizer.max.staleness.ms */
+    uint32_t cpu_wait_ppm;       /* Of each broker; see sim_node_cpu_wait(). */
 
     enum power power;
     uint32_t fault_pause_ms;            /* Between two faults, on average; 0: there are none. */

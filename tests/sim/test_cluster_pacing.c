@@ -52,3 +52,17 @@ Test(cluster_pacing, the_backlog_of_a_follower_is_not_paced)
     cr_expect_eq(s->numbers.paced_fetches, 0);
     cluster_rig_close(&r);
 }
+
+Test(cluster_pacing, the_small_batches_of_a_follower_count)
+{
+    struct cluster_rig r;
+    open_cluster(&r);
+    struct cluster_node *follower = &r.cluster.brokers[(r.leader + 1) % 3];
+    struct partition_host *host = &follower->broker.shards[0]->host;
+    sim_node_cpu_wait(follower->node, 10 * PACING_WAIT_MAX_PPM);
+    cluster_rig_run_ms(&r, 1000);
+    cr_expect_eq(host_pace(host).level, 0);
+    write_batches(&r, 1, 500);
+    cr_expect_eq(host_pace(host).level, PACE_LEVEL_MAX);
+    cluster_rig_close(&r);
+}
