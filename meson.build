@@ -1,5 +1,5 @@
 project('jackdaw', 'c', 'cpp', version: '0.1.0',
-  default_options: ['c_std=gnu17', 'cpp_std=c++17', 'warning_level=3', 'buildtype=debugoptimized',
+  default_options: ['c_std=gnu17', 'cpp_std=c++17', 'warning_level=3', 'optimization=3', 'debug=true',
                     'b_ndebug=false'])
 
 # The metadata has space for 31 characters.
