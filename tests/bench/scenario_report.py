@@ -10,6 +10,7 @@ import platform
 import re
 import statistics
 
+import scenario_timer
 from scenario_table import SCENARIOS
 
 # scenario -> cluster -> the values of the rounds
@@ -19,7 +20,9 @@ COLOURS = ("#8a8f98", "#1f6feb", "#d97706", "#15803d")
 # Each has a table and a plot. The other measures share one table, in the order of OTHERS.
 PLOTTED = ("throughput, MB/s", "CPU, s/GB", "p99 beside it, ms")
 OTHERS = ("CPU, floors", "CPU of the floor, s/GB", "p50, ms", "p50 of the echo, ms", "p99, ms", "p99 of the echo, ms")
-WITH_MEMORY = ("idle", "acks-all", "producers-50", "partitions-1000")  # The JSON file has all.
+# The table has these measures only for some scenarios. The JSON file has all.
+ONLY_FOR = {"memory, MB": ("idle", "acks-all", "producers-50", "partitions-1000"),
+            scenario_timer.MEASURE: ("one-by-one-1000", "one-by-one-10000", "after-burst", "cold-reader", "cold-reader-of-neighbour")}
 # One table per cluster has these, with a row per disturbance.
 STOLEN = "stolen CPU time, %"  # Only in the progress lines and the JSON.
 FAIRNESS = ("p99 beside it, ms", "p99 of the wait for a turn, ms", "longest turn, ms")
@@ -67,7 +70,7 @@ class Report:
     def other_rows(self) -> Rows:
         measures = [m for m in dict.fromkeys([*OTHERS, *self.measures]) if m in self.measures and m not in (*PLOTTED, *FAIRNESS, STOLEN)]
         return {f"{scenario}: {m}": self.measures[m][scenario] for scenario in SCENARIOS for m in measures
-                if scenario in self.measures[m] and (m != "memory, MB" or scenario in WITH_MEMORY)}
+                if scenario in self.measures[m] and scenario in ONLY_FOR.get(m, SCENARIOS)}
 
 
 def number(value: float) -> str:
