@@ -8,7 +8,8 @@
  *
  * Low-priority jobs (job.priority) are delayed while there are other jobs, together with all later
  * jobs of their lanes. So when hundreds of partitions open or close, a write waits for at most one
- * of them. The classes take turns, so a new topic does not wait until a deleted one is closed.
+ * of them. Opening and closing jobs take turns, so a new topic does not wait until a deleted one is
+ * closed, unless it has the same name and therefore the same lanes.
  *
  * ENV_LANE_BACKGROUND and the lanes just below it have threads of their own. The last
  * `private_count` of these threads also have private file descriptors. The reason: a thread that

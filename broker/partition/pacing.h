@@ -22,7 +22,7 @@
 /* Of a shard. Zeroed: nothing is paced. */
 struct pacing {
     uint64_t bytes_per_s_min; /* pacing.min.bytes.per.second; 0: no pacing. */
-    uint32_t small_per_s_min; /* The "many" of (1). */
+    uint32_t small_per_s_min; /* The rate of small batches that starts pacing. */
     uint64_t appended_bytes;  /* These two sums are halved twice a second, ... */
     uint64_t small_count;
     uint64_t halved_ms; /* ... last at this time. */

@@ -205,7 +205,7 @@ struct shard {
     uint64_t next_clean_ms;
     struct throttle clean_throttle; /* This shard's part of log.cleaner.io.max.bytes.per.second. */
     struct clean_budget clean_budget;
-    uint64_t clean_job_ms;       /* When it began, or was last resumed. */
+    uint64_t clean_job_ms;       /* When the pass began, or was last resumed. */
     uint64_t clean_paced_ms;     /* Its next job waits until then (partition/pacing.h). */
     struct partition *scrubbing; /* The partition that is read next (scrubber.h); NULL: none. */
     uint64_t next_scrub_ms;
