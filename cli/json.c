@@ -5,13 +5,18 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cli/display.h"
 #include "cli/text.h"
 #include "common/crypto/crypto.h"
 
 void json_print(const json_t *value)
 {
-    json_dumpf(value, stdout, JSON_COMPACT | JSON_PRESERVE_ORDER);
-    putchar('\n');
+    char *text = json_dumps(value, JSON_COMPACT | JSON_PRESERVE_ORDER);
+    /* jansson escapes only C0 controls. */
+    char *line = display_copy(slice_of_text(text == NULL ? "" : text), ESCAPE_JSON);
+    puts(line);
+    free(line);
+    free(text);
 }
 
 void json_set_bytes(json_t *object, const char *name, const void *at, size_t size)

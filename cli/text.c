@@ -7,6 +7,7 @@
 #include <string.h>
 #include <sys/random.h>
 
+#include "cli/display.h"
 #include "common/check.h"
 #include "common/text.h"
 
@@ -268,7 +269,7 @@ static void print_error(const char *format, va_list args)
     char *text = NULL;
     int size = vasprintf(&text, format, args);
     CHECK(size >= 0);
-    fprintf(stderr, "jackdaw: %s\n", text);
+    display_line(stderr, "jackdaw: %s", text);
     for (size_t i = 0; i < sizeof denials / sizeof denials[0] && !is_denied; i++) {
         if (strcasestr(text, denials[i]) != NULL) explain_denial();
     }

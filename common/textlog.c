@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "common/check.h"
+#include "common/escape.h"
 
 #define LINE_MAX_BYTES 2048
 #define LOST_MAX_BYTES 96
@@ -60,10 +61,7 @@ static void put_line(const char *line, size_t size, int wait_ms)
         CHECK(printed > 0 && printed < LOST_MAX_BYTES);
         at = (size_t)printed;
     }
-    for (size_t i = 0; i < size; i++) {
-        unsigned char c = (unsigned char)line[i];
-        out[at++] = c < 0x20 || c == 0x7f ? '?' : line[i];
-    }
+    at += escape_text(slice_of(line, size), ESCAPE_LINE, out + at, LINE_MAX_BYTES);
     out[at++] = '\n';
     if (!write_atomic(out, at, wait_ms)) atomic_fetch_add(&lost_count, lost + 1);
 }

@@ -13,7 +13,7 @@
 
 #include "common/env.h"
 
-/* Replaces control characters in `text` by '?', since it may contain data from clients. */
+/* Escapes `text` (escape.h), since it may contain data from clients. */
 void textlog_write(enum log_level level, const char *prefix, int64_t wall_ms, const char *text);
 
 /* Writes "FATAL: why", the last line before the process ends itself. Waits briefly if the pipe is

@@ -234,9 +234,10 @@ static int execute_plan(struct import *x, struct plan *p)
     if (rc == 0) rc = copy_controllers(p, writer_slice(&image), why);
     writer_close(&image);
     if (rc == 0) return create_cluster(x, p);
-    return fail("%s\n"
-                "Kafka's data is unchanged. %s is incomplete; remove it before you retry",
-                why, x->to);
+    fail("%s", why);
+    fprintf(stderr, "Kafka's data is unchanged. %s is incomplete; remove it before you retry\n",
+            x->to);
+    return EXIT_FAILED;
 }
 
 static int run(struct import *x)

@@ -57,12 +57,12 @@ Test(textlog, unread_lines_are_dropped_and_counted)
     cr_assert_gt(kept, 0);
     cr_assert_lt(kept, LINES);
 
-    textlog_write(LOG_INFO, "node", 0, "a reader\ncame");
+    textlog_write(LOG_INFO, "node", 0, "a reader\ncame\xc2\x9b\xff caf\u00e9");
     textlog_write(LOG_INFO, "node", 0, "and stays");
     char wanted[256];
     snprintf(wanted, sizeof wanted,
              "LOST: %u lines that could not be written\n"
-             "1970-01-01T00:00:00.000Z INFO  [node] a reader?came\n"
+             "1970-01-01T00:00:00.000Z INFO  [node] a reader\\ncame\\u009b\\xff caf\u00e9\n"
              "1970-01-01T00:00:00.000Z INFO  [node] and stays\n",
              LINES - kept);
     cr_assert_str_eq(read_all(), wanted);
