@@ -115,12 +115,13 @@ def meson_tests(name: str, build: str, *words: str, after: tuple[str, ...], envi
 
 
 BUILD = "build-gcc"
+VERSION = "0.1.0+9999.g0123abcd~test"  # In the form of a package's version.
 GCC = "gcc builds a release without a warning"
 INSTALLED = "real clients are installed"
 # A build links 170 programs. mold is faster still, but version 1.10 can hang.
 LINKER = (("LDFLAGS", "-fuse-ld=lld"),) if shutil.which("ld.lld") else ()
 ALONE = ("planned", "together")  # Of tests/e2e: they check time limits.
-WITH_PROMETHEUS = ("alerts", "metrics")
+WITH_PROMETHEUS = ("alerts", "metrics", "quotas")
 WITH_JAVA = ("faults", "import")  # These use Apache's client.
 
 
@@ -139,7 +140,7 @@ def sanitized(name: str, directory: str, sanitizers: str, level: int, targets: t
 
 def shared_jobs() -> Iterator[Job]:
     """What tests of several sections need."""
-    yield build(GCC, BUILD, "--buildtype=release")
+    yield build(GCC, BUILD, "--buildtype=release", f"-Dbuild_version={VERSION}")
     yield Job(INSTALLED, ("tests/clients/run", BUILD, "--install"), cores=1, needs_network=True, counts=False)
 
 

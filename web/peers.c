@@ -98,12 +98,20 @@ static bool load_trust(struct web *w)
     return false;
 }
 
+/* KIP-511 allows letters, digits, dots and dashes, and a package's version has others. This is the
+ * release without the build: "0.1.0" of "0.1.0+883.g67dc4e0a~deb13". */
+static struct slice software_version(void)
+{
+    struct slice release = slice_of(JACKDAW_VERSION, strspn(JACKDAW_VERSION, "0123456789."));
+    while (release.size > 0 && release.data[release.size - 1] == '.') release.size--;
+    return release.size > 0 && release.data[0] != '.' ? release : slice_of_text("unknown");
+}
+
 static void ask_versions(struct web *w, struct peer *p)
 {
     const struct kafka_api *api = kafka_api_find(KAFKA_API_API_VERSIONS);
     struct api_versions_request request = {.client_software_name = slice_of_text(CLIENT_ID),
-                                           .client_software_version =
-                                               slice_of_text(JACKDAW_VERSION),
+                                           .client_software_version = software_version(),
                                            .cluster_id = slice_of_text(w->cluster_id),
                                            .node_id = p->node};
     p->phase = PEER_VERSIONS;
@@ -178,6 +186,13 @@ static void try_next_address(struct web *w, struct peer *p, const char *why)
     }
 }
 
+static void try_next_after_error(struct web *w, struct peer *p, int16_t error)
+{
+    char why[140];
+    (void)snprintf(why, sizeof why, "it answers %s with %s", p->api->name, kafka_error_name(error));
+    try_next_address(w, p, why);
+}
+
 static void become_idle(struct web *w, struct peer *p)
 {
     p->phase = PEER_IDLE;
@@ -221,8 +236,12 @@ static void on_refused(struct web *w, struct peer *p, const char *why)
 
 static void on_versions(struct web *w, struct peer *p, const struct api_versions_response *r)
 {
-    if (r->error_code != KAFKA_NONE) {
+    if (r->error_code == KAFKA_REBOOTSTRAP_REQUIRED) {
         try_next_address(w, p, "another broker answers there");
+        return;
+    }
+    if (r->error_code != KAFKA_NONE) {
+        try_next_after_error(w, p, r->error_code);
         return;
     }
     size_t size = (size_t)r->api_keys.count * sizeof(struct api_versions_response_api_key);
@@ -322,7 +341,7 @@ static void on_authenticate(struct web *w, struct peer *p,
         return;
     }
     if (r->error_code != KAFKA_NONE) {
-        try_next_address(w, p, "it cannot check a login now");
+        try_next_after_error(w, p, r->error_code);
         return;
     }
     /* The broker closes a connection that is used after its lifetime (KIP-368). */

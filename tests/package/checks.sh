@@ -48,6 +48,38 @@ main_job() (
     && jackdaw start broker-2
 )
 
+# shows_topic URL TOPIC [USER PASSWORD]: the page there opens and gets the topic from a broker, after a login if there is a user.
+shows_topic() (
+  jar=$(mktemp)
+  trap 'rm -f "$jar"' EXIT
+  http() { curl --silent --show-error --fail-with-body --noproxy '*' --max-time 30 --cookie "$jar" --cookie-jar "$jar" "$@"; }
+  post() { http --header 'Content-Type: application/json' --data "$2" "$1"; }
+  says '<title>' http "$1/" \
+    && { [ $# = 2 ] || says "\"user\":\"$3\"" post "$1/api/login" "{\"user\":\"$3\",\"password\":\"$4\"}"; } \
+    && says "\"name\":\"$2\"" post "$1/api/kafka" '{"api":"Metadata","request":{"topics":null}}'
+)
+
+# scrapes_topic URL TOPIC [USER PASSWORD]: /metrics of that broker gets a series of the topic.
+scrapes_topic() {
+  local deadline=$((SECONDS + 60))
+  until says "topic=\"$2\"" curl --silent --noproxy '*' --max-time 30 ${3:+--user "$3:$4"} "$1/metrics" >/dev/null; do
+    [ $SECONDS -lt $deadline ] || { echo "$1/metrics has no series of $2"; return 1; }
+    sleep 0.1
+  done
+}
+
+# page_job [--secure]: the pages of a broker and of a controller, and the broker's metrics, with the `jackdaw` in PATH.
+page_job() (
+  directory=$(mktemp -d) login=()
+  trap 'jackdaw down --wipe; cd /; rm -rf "$directory"' EXIT
+  url_of() { sed -n 's/^http.listeners=//p' "jackdaw-data/$1/server.properties"; }
+  cd "$directory" && jackdaw up --port 21092 --brokers 1 --controllers 1 "$@" && echo 1 | jackdaw produce orders || exit 1
+  [ $# = 0 ] || login=(admin "$(sed -n 's/.*password="\([^"]*\)".*/\1/p' jackdaw-data/client.properties)")
+  shows_topic "$(url_of broker-1)" orders "${login[@]}" \
+    && shows_topic "$(url_of controller-1)" orders "${login[@]}" \
+    && scrapes_topic "$(url_of broker-1)" orders "${login[@]}"
+)
+
 finish() {
   echo "$passed passed, $failed failed${1:+, $1 skipped}"
   exit $((failed > 0))
