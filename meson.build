@@ -35,6 +35,7 @@ subdir('controller')
 subdir('broker')
 subdir('cli')
 subdir('deploy')
+alias_target('programs', jackdaw_cli, jackdaw_broker, jackdaw_controller)
 if not get_option('tests')
   subdir_done()
 endif
