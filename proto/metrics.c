@@ -58,6 +58,14 @@ static size_t character_size(const uint8_t *at, size_t left)
     return size;
 }
 
+/* Whether the text begins like the escape of an invalid byte. */
+static bool resembles_escape(const uint8_t *at, size_t left)
+{
+    static const char digits[] = "0123456789ABCDEF";
+    return left >= 5 && memcmp(at, "\uFFFD", 3) == 0 && memchr(digits, at[3], 16) != NULL &&
+           memchr(digits, at[4], 16) != NULL;
+}
+
 /* The format has escapes for three characters only. Prometheus refuses a whole scrape for one
  * invalid byte, so that becomes U+FFFD with its number, which keeps different values apart. */
 static void write_escaped(struct writer *to, struct slice value)
@@ -66,6 +74,7 @@ static void write_escaped(struct writer *to, struct slice value)
     for (size_t i = 0; i < value.size;) {
         uint8_t c = value.data[i];
         size_t size = c == 0 ? 0 : character_size(&value.data[i], value.size - i);
+        if (resembles_escape(&value.data[i], value.size - i)) size = 0;
         if (size > 0 && c != '\\' && c != '"' && c != '\n') {
             i += size;
             continue;

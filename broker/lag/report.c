@@ -4,36 +4,6 @@
 #include "broker/coordinator/owned_slice.h"
 #include "common/zeroed.h"
 
-/* Returns the size of the UTF-8 sequence at the start; 0 if it is invalid (RFC 3629) or NUL. */
-static size_t character_size(const uint8_t *at, size_t left)
-{
-    static const uint32_t smallest[] = {0, 0, 0x80, 0x800, 0x10000};
-    if (at[0] < 0x80) return at[0] != 0;
-    if (at[0] < 0xc0 || at[0] >= 0xf8) return 0;
-
-    size_t size = at[0] < 0xe0 ? 2 : at[0] < 0xf0 ? 3 : 4;
-    if (size > left) return 0;
-    uint32_t code = at[0] & (0x7fu >> size);
-    for (size_t i = 1; i < size; i++) {
-        if ((at[i] & 0xc0) != 0x80) return 0;
-        code = code << 6 | (at[i] & 0x3fu);
-    }
-    bool is_surrogate = code >= 0xd800 && code <= 0xdfff;
-    return code >= smallest[size] && code <= 0x10ffff && !is_surrogate ? size : 0;
-}
-
-/* Prometheus discards a whole scrape that has one invalid label value. */
-static bool is_label_value(struct slice text)
-{
-    if (text.size > LAG_GROUP_MAX_BYTES) return false;
-
-    for (size_t at = 0, size; at < text.size; at += size) {
-        size = character_size(text.data + at, text.size - at);
-        if (size == 0) return false;
-    }
-    return true;
-}
-
 static int compare_names(const void *left, const void *right)
 {
     const struct lag_row *a = left, *b = right;
@@ -121,7 +91,7 @@ void lag_selection_add(struct lag_selection *s, const struct lag_row *row)
 {
     bool is_full = s->count == s->rows_max;
     bool is_too_small = is_full && (s->count == 0 || compare_ranks(row, &s->heap[0]) >= 0);
-    if (is_too_small || !is_label_value(row->group)) {
+    if (is_too_small || row->group.size > LAG_GROUP_MAX_BYTES) {
         s->omitted++;
         return;
     }

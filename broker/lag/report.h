@@ -16,9 +16,9 @@
 
 /* A group and a topic for which it has committed offsets. */
 struct lag_row {
-    struct slice group;   /* Valid UTF-8 without NUL. As a label value, it still needs escaping. */
-    struct slice topic;   /* Empty: the group has no offsets, and this is its only row. */
-    uint64_t lag_records; /* The sum over the partitions whose end offset is known. */
+    struct slice group;          /* Any bytes. */
+    struct slice topic;          /* Empty: the group has no offsets, and this is its only row. */
+    uint64_t lag_records;        /* The sum over the partitions whose end offset is known. */
     uint64_t max_lag_records;    /* The largest among them. */
     uint32_t unknown_partitions; /* Above 0: the two figures are too low and must not be shown. */
     uint32_t members;            /* Of the group. */

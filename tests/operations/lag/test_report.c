@@ -58,18 +58,9 @@ static bool is_kept(struct slice group)
     return has_row;
 }
 
-Test(lag_report, a_group_id_that_prometheus_would_refuse_is_omitted)
+Test(lag_report, only_the_length_of_a_group_id_omits_it)
 {
-    static const char *const valid[] = {
-        "", "a\"\\\n", "\xc2\x80", "\xe2\x82\xac", "\xef\xbf\xbf", "\xf4\x8f\xbf\xbf"};
-    static const char *const invalid[] = {"\x80",         "\xc0\xaf",     "a\xe2\x82",
-                                          "\xe2\x28\xa1", "\xed\xa0\x80", "\xf4\x90\x80\x80",
-                                          "\xff"};
-    for (size_t i = 0; i < sizeof valid / sizeof *valid; i++)
-        cr_assert(is_kept(slice_of_text(valid[i])), "%zu", i);
-    for (size_t i = 0; i < sizeof invalid / sizeof *invalid; i++)
-        cr_assert_not(is_kept(slice_of_text(invalid[i])), "%zu", i);
-    cr_assert_not(is_kept(slice_of("a\0b", 3)));
+    cr_assert(is_kept(slice_of_text("")) && is_kept(slice_of("a\0\xff\n", 4)));
 
     char name[LAG_GROUP_MAX_BYTES + 1];
     memset(name, 'a', sizeof name);

@@ -61,6 +61,8 @@ Test(metrics, label_values_are_escaped_and_valid_utf8)
         {"\xc3", "{x=\"\uFFFDC3\"} 1\n"},
         {"\xc0\x80", "{x=\"\uFFFDC0\uFFFD80\"} 1\n"},
         {"\xed\xa0\x80", "{x=\"\uFFFDED\uFFFDA0\uFFFD80\"} 1\n"},
+        {"\uFFFDFF-", "{x=\"\uFFFDEF\uFFFDBF\uFFFDBDFF-\"} 1\n"},
+        {"\uFFFDF-", "{x=\"\uFFFDF-\"} 1\n"},
         {"", "{x=\"\"} 1\n"},
     };
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
