@@ -324,10 +324,8 @@ void api_on_request(struct web *w, struct exchange *x)
     x->is_api = r->path.size >= 5 && memcmp(r->path.data, "/api/", 5) == 0;
     if (route == NULL && !slice_equal(r->path, slice_of_text("/"))) {
         exchange_fail(w, x, 404, "not found; the routes are /, /health, /metrics and /status");
-    } else if (!http_host_is_allowed(r->host, w->options->host_names)) {
-        exchange_fail(w, x, 403,
-                      "this node does not know the host name %s; add it to http.allowed.hosts",
-                      SASL_QUOTE(r->host));
+    } else if (!exchange_check_host(w, x)) {
+        return;
     } else if (wants_get ? !is_get : r->method != HTTP_POST) {
         (void)snprintf(x->header, sizeof x->header, "Allow: %s\r\n",
                        wants_get ? "GET, HEAD" : "POST");

@@ -1,12 +1,15 @@
 #include "web/http.h"
 
 #include <strings.h>
+#include <time.h>
 
+#include "common/check.h"
 #include "common/crypto/crypto.h"
 #include "common/text.h"
 #include "proto/config.h"
 
 #define METHOD_MAX 16
+#define LETTERS_AND_DIGITS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
 
 /* ---- Text. ---- */
 
@@ -61,8 +64,7 @@ static bool has_only(struct slice s, const char *characters)
 
 static bool is_token(struct slice s)
 {
-    return s.size > 0 && has_only(s, "abcdefghijklmnopqrstuvwxyz-ABCDEFGHIJKLMNOPQRSTUVWXYZ"
-                                     "0123456789!#$%&'*+.^_`|~");
+    return s.size > 0 && has_only(s, LETTERS_AND_DIGITS "-!#$%&'*+.^_`|~");
 }
 
 static bool has_control(struct slice s)
@@ -125,6 +127,17 @@ static int set_once(struct slice *header, struct slice value)
     return HTTP_PARSED;
 }
 
+static bool has_part(struct slice s, const char *part)
+{
+    return s.size > 0 && memmem(s.data, s.size, part, strlen(part)) != NULL;
+}
+
+static bool names_metrics_format(struct slice accept)
+{
+    return has_part(accept, "version=0.0.4") || has_part(accept, "application/openmetrics-text") ||
+           has_part(accept, "io.prometheus.client");
+}
+
 static int parse_header(struct slice line, struct http_request *out, struct other_headers *other)
 {
     if (has_control(line)) return 400;
@@ -140,6 +153,7 @@ static int parse_header(struct slice line, struct http_request *out, struct othe
     if (is_word(name, "Transfer-Encoding")) return 411;
     if (is_word(name, "Cookie") && out->cookie.data == NULL) out->cookie = value;
     if (is_word(name, "Expect")) out->expects_continue = is_word(value, "100-continue");
+    if (is_word(name, "Accept")) out->is_scraper |= names_metrics_format(value);
     while (is_word(name, "Connection") && value.data != NULL) {
         if (is_word(trim(take_until(&value, ',')), "close")) out->keeps_alive = false;
     }
@@ -171,12 +185,17 @@ int http_parse(struct slice input, struct http_request *out)
 
     struct other_headers other = {0};
     int status = parse_request_line(line, out);
+    bool needs_host = out->keeps_alive; /* So far it means HTTP/1.1. */
     while (status == HTTP_PARSED) {
         if (!take_line(&rest, &line)) return unfinished;
         if (line.size == 0) break;
         status = parse_header(line, out, &other);
     }
     if (status != HTTP_PARSED) return status;
+
+    /* RFC 9112, 3.2, with the characters of RFC 3986, 3.2.2. */
+    if (needs_host && other.host.data == NULL) return 400;
+    if (!has_only(other.host, LETTERS_AND_DIGITS "-._~%!$&'()*+,;=:[]")) return 400;
 
     if (out->host.data == NULL) out->host = other.host;
     out->head_size = input.size - rest.size;
@@ -279,4 +298,13 @@ const char *http_status_text(int status)
     case 504: return "Gateway Timeout";
     default: return "Error";
     }
+}
+
+void http_date(int64_t wall_ms, char out[HTTP_DATE_SIZE])
+{
+    struct tm at;
+    time_t seconds = (time_t)(wall_ms / 1000);
+    CHECK(gmtime_r(&seconds, &at) != NULL);
+    /* The daemons keep the C locale, so the names are English. */
+    if (strftime(out, HTTP_DATE_SIZE, "%a, %d %b %Y %H:%M:%S GMT", &at) == 0) out[0] = '\0';
 }

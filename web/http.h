@@ -13,6 +13,8 @@
 #define HTTP_INCOMPLETE 0
 #define HTTP_PARSED 200
 
+#define HTTP_DATE_SIZE 30
+
 enum http_method { HTTP_GET, HTTP_HEAD, HTTP_POST, HTTP_OTHER };
 
 struct http_request {
@@ -23,6 +25,7 @@ struct http_request {
     struct slice cookie;
     struct slice authorization;
     struct slice content_type;
+    bool is_scraper; /* Accept names a format of Prometheus. */
     bool keeps_alive;
     bool expects_continue;
     size_t head_size;
@@ -53,5 +56,8 @@ bool http_basic(struct slice header, uint8_t *buffer, size_t capacity, struct sl
                 struct slice *password);
 
 const char *http_status_text(int status);
+
+/* Writes "Sun, 06 Nov 1994 08:49:37 GMT" (RFC 9110, 5.6.7). */
+void http_date(int64_t wall_ms, char out[HTTP_DATE_SIZE]);
 
 #endif

@@ -17,6 +17,20 @@ static bool has_path(const struct exchange *x, const char *path)
     return slice_equal(x->request.path, slice_of_text(path));
 }
 
+/* promtool rejects the unit in the old name jackdaw_broker_throttled_ms, whatever its type. The
+ * dashboards that use it get it through a scraper, so only scrapers get its lines. */
+static struct slice scraper_lines(struct slice text)
+{
+    static const char first[] = "\n# HELP jackdaw_broker_throttled_ms ", next[] = "\n# HELP ";
+    const uint8_t *from = memmem(text.data, text.size, first, strlen(first));
+    if (from == NULL) return slice_of(text.data, 0);
+
+    from++;
+    size_t left = text.size - (size_t)(from - text.data);
+    const uint8_t *to = memmem(from, left, next, strlen(next));
+    return slice_of(from, to != NULL ? (size_t)(to + 1 - from) : left);
+}
+
 static void on_text(struct web *w, struct exchange *x)
 {
     const struct web_question *q = &w->asked[x->question].question;
@@ -25,8 +39,11 @@ static void on_text(struct web *w, struct exchange *x)
         exchange_respond(w, x, q->is_healthy ? 200 : 503, "text/plain", text);
         return;
     }
-    if (x->out.size > 0) {
-        write_slice(&x->out, text);
+    if (q->kind != WEB_STATUS && text.size > 0) {
+        struct slice gap = x->request.is_scraper ? slice_of(text.data, 0) : scraper_lines(text);
+        size_t before = (size_t)(gap.data - text.data);
+        write_slice(&x->out, slice_of(text.data, before));
+        write_slice(&x->out, slice_of(gap.data + gap.size, text.size - before - gap.size));
         if (writer_ok(&x->out)) text = writer_slice(&x->out);
     }
     exchange_respond(
@@ -148,6 +165,8 @@ bool monitoring_on_request(struct web *w, struct exchange *x)
         exchange_fail(w, x, 405, "the method must be GET");
     } else if (is_health) {
         questions_ask(w, x, WEB_HEALTH, on_text);
+    } else if (node_host_is_loopback(x->listener->host) && !exchange_check_host(w, x)) {
+        return true; /* Only a browser on this host brings a foreign site to a loopback address. */
     } else if (o->metrics_need_login || has_private_names) {
         questions_renew_brokers(w, x, METADATA_AGE_MS, check);
     } else {

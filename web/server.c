@@ -158,6 +158,9 @@ static void send_response(struct web *w, struct http_conn *c, const struct excha
     struct writer head = writer_with(HTTP_HEAD_MAX_BYTES);
     put_format(&head, "HTTP/1.1 %d %s\r\nContent-Type: %s\r\nContent-Length: %zu\r\n", status,
                http_status_text(status), type, body.size);
+    char date[HTTP_DATE_SIZE];
+    http_date(env_wall_ms(w->env), date);
+    put_format(&head, "Date: %s\r\n", date);
     put_text(&head, GUARD_HEADERS "Content-Security-Policy: ");
     put_text(&head, x->policy != NULL ? x->policy : CLOSED_POLICY);
     put_text(&head, x->request.keeps_alive ? "\r\n" : "\r\nConnection: close\r\n");
@@ -229,6 +232,16 @@ bool exchange_is_private(const struct web *w, const struct exchange *x)
     return x->listener->has_tls || x->is_local || w->options->allows_plaintext_login;
 }
 
+bool exchange_check_host(struct web *w, struct exchange *x)
+{
+    if (http_host_is_allowed(x->request.host, w->options->host_names)) return true;
+
+    exchange_fail(w, x, 403,
+                  "this node does not know the host name %s; add it to http.allowed.hosts",
+                  SASL_QUOTE(x->request.host));
+    return false;
+}
+
 /* ---- Requests. ---- */
 
 static struct exchange *new_exchange(struct web *w, struct http_conn *c)
@@ -257,7 +270,8 @@ static void refuse(struct web *w, struct http_conn *c, int status, struct slice 
         exchange_fail(w, x, status, "the headers exceed %u bytes", HTTP_HEAD_MAX_BYTES);
     } else {
         exchange_fail(w, x, status, "%s",
-                      status == 411 ? "a body needs Content-Length" : "not a valid HTTP request");
+                      status == 411 ? "a body needs Content-Length"
+                                    : "not a valid HTTP request; HTTP/1.1 needs one Host header");
     }
 }
 

@@ -227,6 +227,9 @@ void exchange_respond_json(struct web *w, struct exchange *x); /* With x->out. *
 void exchange_fail(struct web *w, struct exchange *x, int status, const char *format, ...)
     __attribute__((format(printf, 4, 5)));
 
+/* False: the name in Host is not one of this node, and the exchange has failed. */
+bool exchange_check_host(struct web *w, struct exchange *x);
+
 /* Whether a password may arrive on its connection. */
 bool exchange_is_private(const struct web *w, const struct exchange *x);
 #define WEB_NOT_PRIVATE                                                              \

@@ -49,7 +49,7 @@ static void build_http(struct reader in, struct writer *out)
         "Content-Length:", " folded:", ""};
     static const char *const words[] = {"a", ":", "[",       "]",      "9",    "=",  ";",   " ",
                                         ".", ",", "http://", "Basic ", "YTpi", "\r", "\xff"};
-    put_text(out, "POST http://a/b?c HTTP/1.1\r\n");
+    put_text(out, "POST http://a/b?c HTTP/1.0\r\n");
     for (uint32_t lines = read_u8(&in) % 5; lines > 0; lines--) {
         put_text(out, names[read_u16(&in) % COUNT(names)]);
         for (uint32_t n = read_u8(&in) % 6; n > 0; n--)

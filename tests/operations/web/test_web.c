@@ -48,11 +48,18 @@ Test(web, ambiguous_and_foreign_requests_are_refused)
         {"GET / HTTP/1.1\r\nA: b\r\n c\r\n", 400},
         {"GET / HTTP/1.1\r\nA: b\rc\r\n", 400},
         {"POST / HTTP/1.1\r\nContent-Length: 1\r\nContent-Length: 1\r\n", 400},
-        {"POST / HTTP/1.1\r\nContent-Length: -1\r\n\r\n", 400},
+        {"GET / HTTP/1.1\r\n\r\n", 400},
+        {"GET / HTTP/1.1\r\nConnection: close\r\n\r\n", 400},
+        {"GET http://a/ HTTP/1.1\r\n\r\n", 400},
+        {"GET / HTTP/1.1\r\nHost: a b\r\n\r\n", 400},
+        {"GET / HTTP/1.1\r\nHost: a/b\r\n\r\n", 400},
+        {"GET / HTTP/1.1\r\nHost:\r\n\r\n", HTTP_PARSED},
+        {"GET / HTTP/1.0\r\n\r\n", HTTP_PARSED},
+        {"POST / HTTP/1.0\r\nContent-Length: -1\r\n\r\n", 400},
         {"POST / HTTP/1.1\r\nTransfer-Encoding: chunked\r\n", 411},
-        {"POST / HTTP/1.1\r\nContent-Length: 1048576\r\n\r\n", HTTP_PARSED},
-        {"POST / HTTP/1.1\r\nContent-Length: 1048577\r\n\r\n", 413},
-        {"POST / HTTP/1.1\r\nContent-Length: 99999999999999999999\r\n\r\n", 413},
+        {"POST / HTTP/1.0\r\nContent-Length: 1048576\r\n\r\n", HTTP_PARSED},
+        {"POST / HTTP/1.0\r\nContent-Length: 1048577\r\n\r\n", 413},
+        {"POST / HTTP/1.0\r\nContent-Length: 99999999999999999999\r\n\r\n", 413},
     };
     struct http_request r;
     for (size_t i = 0; i < COUNT(cases); i++)
@@ -60,6 +67,13 @@ Test(web, ambiguous_and_foreign_requests_are_refused)
     memset(memory, 'a', HTTP_HEAD_MAX_BYTES);
     memcpy(memory, "GET /", 5);
     cr_assert_eq(http_parse(slice_of(memory, HTTP_HEAD_MAX_BYTES), &r), 431);
+}
+
+Test(web, a_date_has_the_fixed_format)
+{
+    char date[HTTP_DATE_SIZE];
+    http_date(784111777999, date);
+    cr_assert_str_eq(date, "Sun, 06 Nov 1994 08:49:37 GMT");
 }
 
 Test(web, only_addresses_and_known_names_are_allowed_hosts)
