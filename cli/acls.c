@@ -195,20 +195,11 @@ static bool has_resource(const struct acls_options *o)
 static const char *find_conflict(const struct acls_options *o)
 {
     bool is_shortcut = o->producer || o->consumer, removes = strcmp(o->what, "remove") == 0;
-    if (is_shortcut && (o->operations.count > 0 || o->cluster))
-        return "--producer and --consumer cannot be used with --operation or --cluster";
     if (is_shortcut && o->names[ACL_RESOURCE_TOPIC].count == 0)
         return "--producer and --consumer require --topic";
-    if (o->consumer && o->names[ACL_RESOURCE_GROUP].count == 0)
-        return "--consumer requires --group";
-    if (o->idempotent && !o->producer) return "--idempotent requires --producer";
-    if (o->match && (o->prefixed || o->adds))
-        return "--match requires list or remove, and cannot be used with --prefixed";
-    if (o->dry_run && !o->adds && !removes) return "--dry-run does not apply";
     if (removes && !has_resource(o) && o->principals.count == 0)
         return "expected --principal or a resource, such as --topic";
     if (!o->adds) return o->permission == 0 ? "--permission must be allow or deny" : NULL;
-    if (o->permission_name != NULL) return "--permission requires list or remove";
     if (o->principals.count == 0) return "expected --principal";
     if (strings_have(&o->principals, "User:")) return "--principal has no name";
     if (!has_resource(o)) return "expected a resource, such as --topic";
@@ -362,19 +353,20 @@ static int remove_acls(struct acls_options *o, json_t *rows)
     return fail("acls remove: no ACL matches; see `jackdaw acls list`");
 }
 
-static int run(struct acls_options *o, const struct strings *operands)
+static const struct subcommand {
+    struct subcommand_row row;
+    int (*run)(struct acls_options *o, json_t *rows);
+    const char *done;
+} subcommands[] = {
+    {{"list", 0, 0, NULL}, list, NULL},
+    {{"allow", 0, 0, NULL}, create, "added"},
+    {{"deny", 0, 0, NULL}, create, "added"},
+    {{"remove", 0, 0, NULL}, remove_acls, "removed"},
+};
+
+static int run(struct acls_options *o, const struct subcommand *s)
 {
-    static const struct subcommand {
-        const char *name;
-        int (*run)(struct acls_options *o, json_t *rows);
-        const char *done;
-    } subcommands[] = {{"list", list, NULL},
-                       {"allow", create, "added"},
-                       {"deny", create, "added"},
-                       {"remove", remove_acls, "removed"}};
-    o->what = operands->count > 0 ? operands->items[0] : "list";
-    const struct subcommand *s = SUBCOMMAND_OF("acls", o->what, subcommands);
-    if (s == NULL) return EXIT_USAGE;
+    o->what = s->row.name;
     o->adds = s->run == create;
 
     json_t *rows = json_array();
@@ -409,43 +401,51 @@ int verb_acls(int argc, char **argv)
 {
     struct acls_options o = {.a = ADMIN_CLIENT("acls")};
     const struct option_row rows[] = {
-        OPT_LIST("principal", 0, &o.principals, "NAME", "User:NAME, or only NAME"),
-        OPT_LIST("host", 0, &o.hosts, "ADDRESS", "IP address of the client (default: any)"),
-        OPT_LIST("topic", 0, &o.names[ACL_RESOURCE_TOPIC], "NAME", "a topic"),
-        OPT_LIST("group", 0, &o.names[ACL_RESOURCE_GROUP], "NAME", "a consumer group"),
+        OPT_LIST("principal", 0, &o.principals, "NAME", "User:NAME, or only NAME", .of = EVERY),
+        OPT_LIST("host", 0, &o.hosts, "ADDRESS", "IP address of the client (default: any)",
+                 .of = EVERY),
+        OPT_LIST("topic", 0, &o.names[ACL_RESOURCE_TOPIC], "NAME", "a topic", .of = EVERY),
+        OPT_LIST("group", 0, &o.names[ACL_RESOURCE_GROUP], "NAME", "a consumer group", .of = EVERY),
         OPT_LIST("transactional-id", 0, &o.names[ACL_RESOURCE_TRANSACTIONAL_ID], "NAME",
-                 "a transactional ID"),
+                 "a transactional ID", .of = EVERY),
         OPT_LIST("delegation-token", 0, &o.names[ACL_RESOURCE_DELEGATION_TOKEN], "ID",
-                 "a delegation token"),
+                 "a delegation token", .of = EVERY),
         OPT_LIST("user-principal", 0, &o.names[ACL_RESOURCE_USER], "NAME",
-                 "the delegation tokens of a user"),
-        OPT_FLAG("cluster", 0, &o.cluster, "the cluster"),
-        OPT_FLAG("prefixed", 0, &o.prefixed, "the names of the resources are prefixes"),
-        OPT_FLAG("match", 0, &o.match, "list, remove: also prefixes and * that match the name"),
-        OPT_LIST("operation", 0, &o.operations, "NAME,...", "operations"),
+                 "the delegation tokens of a user", .of = EVERY),
+        OPT_FLAG("cluster", 0, &o.cluster, "the cluster", .of = EVERY),
+        OPT_FLAG("prefixed", 0, &o.prefixed, "the names of the resources are prefixes",
+                 .of = EVERY),
+        OPT_FLAG("match", 0, &o.match, "list, remove: also prefixes and * that match the name",
+                 .of = "list remove", .excludes = "prefixed"),
+        OPT_LIST("operation", 0, &o.operations, "NAME,...", "operations", .of = EVERY),
         OPT_FLAG("producer", 0, &o.producer,
-                 "Write, Describe, Create on topics; Write, Describe on transactional IDs"),
-        OPT_FLAG("idempotent", 0, &o.idempotent, "with --producer: IdempotentWrite on the cluster"),
-        OPT_FLAG("consumer", 0, &o.consumer, "Read, Describe on topics; Read on groups"),
+                 "Write, Describe, Create on topics; Write, Describe on transactional IDs",
+                 .of = EVERY, .excludes = "operation cluster"),
+        OPT_FLAG("idempotent", 0, &o.idempotent, "with --producer: IdempotentWrite on the cluster",
+                 .of = EVERY, .needs = "producer"),
+        OPT_FLAG("consumer", 0, &o.consumer, "Read, Describe on topics; Read on groups",
+                 .of = EVERY, .needs = "group", .excludes = "operation cluster"),
         OPT_TEXT("permission", 0, &o.permission_name, "allow|deny",
-                 "list, remove: only these ACLs (default: both)"),
-        OPT_FLAG("dry-run", 0, &o.dry_run, "show the ACLs without changing them"),
+                 "list, remove: only these ACLs (default: both)", .of = "list remove"),
+        OPT_FLAG("dry-run", 0, &o.dry_run,
+                 "allow, deny, remove: show the ACLs without changing them",
+                 .of = "allow deny remove"),
         ROWS_ADMIN(&o.a),
     };
+    size_t chosen = 0;
     const struct usage usage = {
         .verb = "acls",
         .operands = "[list|allow|deny|remove]",
-        .operand_max = 1,
+        SUBCOMMANDS(subcommands, &chosen),
+        .defaults = "list",
         .summary = summary,
         ROWS(rows),
         .example = example,
         .statuses = "0 success, 1 rejected, no response or nothing to remove, 2 usage error",
     };
-    struct strings operands = {0};
-    enum args_result result = args_parse(&usage, argc, argv, &operands);
-    int status = result == ARGS_RUN ? run(&o, &operands) : args_status(result);
+    enum args_result result = args_parse_alone(&usage, argc, argv);
+    int status = result == ARGS_RUN ? run(&o, &subcommands[chosen]) : args_status(result);
     admin_client_close(&o.a);
-    strings_close(&operands);
     for (size_t type = 0; type < TYPE_COUNT; type++) strings_close(&o.names[type]);
     strings_close(&o.principals);
     strings_close(&o.hosts);

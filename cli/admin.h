@@ -22,8 +22,8 @@ struct admin_client {
 #define ROWS_ADMIN(a)                                                                        \
     ROW_BOOTSTRAP(&(a)->where), ROW_WHERE_DIR(&(a)->where), ROW_COMMAND_CONFIG(&(a)->where), \
         OPT_NUMBER("timeout", 0, &(a)->timeout_s, "SECONDS", 1, 3600,                        \
-                   "timeout of requests (default: 30)"),                                     \
-        OPT_FLAG("json", 0, &(a)->json, "print JSON")
+                   "timeout of requests (default: 30)", .of = EVERY),                        \
+        OPT_FLAG("json", 0, &(a)->json, "print JSON", .of = EVERY)
 
 /* Like wire_call(), but prints an error and returns an exit status. */
 MUST_USE int admin_call(struct admin_client *a, int16_t api_key, int16_t version,

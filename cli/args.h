@@ -2,7 +2,10 @@
  * one table; the parser and the text of --help both use it.
  *
  * Options may be given before, between and after operands, as --name VALUE, --name=VALUE or -n
- * VALUE. Everything after "--" is an operand. Every verb accepts --help (-h). */
+ * VALUE. Everything after "--" is an operand. Every verb accepts --help (-h).
+ *
+ * No option is ignored silently. An option without effect is a usage error, unless its row says
+ * that ignoring it is harmless; then the parser prints a warning. */
 #ifndef CLI_ARGS_H
 #define CLI_ARGS_H
 
@@ -29,13 +32,36 @@ struct option_row {
     int64_t min;
     int64_t max;
     bool *given; /* NULL, or set to true if the option is given. */
+
+    /* Names, separated by blanks. Those of subcommands may also be EVERY. */
+    const char *of;       /* The subcommands that take it. Required if the verb has any. */
+    const char *needs;    /* One option without which it has no effect. A number must be above 0. */
+    const char *excludes; /* The options beside which it has no effect. */
+    const char *harmless; /* The subcommands that do what was asked even if it has no effect. */
+};
+
+#define EVERY "*" /* Also for a verb without subcommands. */
+
+/* The first member of each row in a verb's table of subcommands. */
+struct subcommand_row {
+    const char *name;
+    size_t operand_min;
+    size_t operand_max;
+    const char *expects; /* For errors: "a topic name". NULL: no operands. */
 };
 
 struct usage {
     const char *verb;
     const char *operands; /* As shown in the help: "NAME". NULL: none. */
-    size_t operand_min;
+    size_t operand_min;   /* A subcommand has its own limits instead. */
     size_t operand_max;
+    const void *subcommands; /* See SUBCOMMANDS(). */
+    size_t subcommand_size;
+    size_t subcommand_count;
+    size_t *chosen; /* Receives the index of the subcommand. */
+    /* Without operands, the first of these subcommands that takes all given options runs, or else
+     * the first one. NULL: a subcommand is required. */
+    const char *defaults;
     const char *summary;
     const struct option_row *rows;
     size_t row_count;
@@ -49,20 +75,12 @@ enum args_result {
     ARGS_INVALID, /* The arguments are wrong; an error has been printed. */
 };
 
-/* argv[0] is the verb itself. */
+/* argv[0] is the verb itself. `operands` receives the operands, without the subcommand. */
 enum args_result args_parse(const struct usage *usage, int argc, char **argv,
                             struct strings *operands);
 
 /* The same for a verb that takes no operands. */
 enum args_result args_parse_alone(const struct usage *usage, int argc, char **argv);
-
-/* Finds a subcommand of a verb by name. Each row of the table begins with its name. NULL: there is
- * no such subcommand. An error that names the most similar one has been printed; the exit status is
- * EXIT_USAGE. */
-const void *subcommand_find(const char *verb, const char *name, const void *subcommands,
-                            size_t size, size_t count);
-#define SUBCOMMAND_OF(verb, name, table) \
-    subcommand_find((verb), (name), (table), sizeof(table)[0], sizeof(table) / sizeof(table)[0])
 
 /* Runs a verb with --help, and passes its usage to `visit` instead of printing it. The usage is
  * valid only during that call. */
@@ -74,27 +92,26 @@ const char *usage_statuses(const struct usage *usage);
 /* The exit status after ARGS_HELP or ARGS_INVALID. */
 int args_status(enum args_result result);
 
-#define OPT_FLAG(name, letter, to, help)                      \
-    {                                                         \
-        name, letter, OPTION_FLAG, to, NULL, help, 0, 0, NULL \
-    }
-#define OPT_TEXT(name, letter, to, value, help)                \
-    {                                                          \
-        name, letter, OPTION_TEXT, to, value, help, 0, 0, NULL \
-    }
-#define OPT_LIST(name, letter, to, value, help)                \
-    {                                                          \
-        name, letter, OPTION_LIST, to, value, help, 0, 0, NULL \
-    }
-#define OPT_NUMBER(name, letter, to, value, min, max, help)          \
-    {                                                                \
-        name, letter, OPTION_NUMBER, to, value, help, min, max, NULL \
-    }
-#define OPT_GIVEN(name, to, value, min, max, given, help)        \
-    {                                                            \
-        name, 0, OPTION_NUMBER, to, value, help, min, max, given \
-    }
+/* The last arguments are the help text and, by name, the members from `of` on. */
+/* clang-format off */
+#define OPT_ROW(name_, letter_, kind_, to_, value, min_, max_, given_, ...)                  \
+    {.name = name_, .letter = letter_, .kind = kind_, .to = to_, .value_name = value,        \
+     .min = min_, .max = max_, .given = given_, .help = __VA_ARGS__}
+/* clang-format on */
+#define OPT_FLAG(name, letter, to, ...) \
+    OPT_ROW(name, letter, OPTION_FLAG, to, NULL, 0, 0, NULL, __VA_ARGS__)
+#define OPT_TEXT(name, letter, to, value, ...) \
+    OPT_ROW(name, letter, OPTION_TEXT, to, value, 0, 0, NULL, __VA_ARGS__)
+#define OPT_LIST(name, letter, to, value, ...) \
+    OPT_ROW(name, letter, OPTION_LIST, to, value, 0, 0, NULL, __VA_ARGS__)
+#define OPT_NUMBER(name, letter, to, value, min, max, ...) \
+    OPT_ROW(name, letter, OPTION_NUMBER, to, value, min, max, NULL, __VA_ARGS__)
+#define OPT_GIVEN(name, to, value, min, max, given, ...) \
+    OPT_ROW(name, 0, OPTION_NUMBER, to, value, min, max, given, __VA_ARGS__)
 
 #define ROWS(table) .rows = (table), .row_count = sizeof(table) / sizeof((table)[0])
+#define SUBCOMMANDS(table, index)                                  \
+    .subcommands = (table), .subcommand_size = sizeof((table)[0]), \
+    .subcommand_count = sizeof(table) / sizeof((table)[0]), .chosen = (index)
 
 #endif

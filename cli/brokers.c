@@ -277,17 +277,14 @@ static int remove_broker(struct call *c)
 
 /* ---- The verb. ---- */
 
-struct subcommand {
-    const char *name;
+static const struct subcommand {
+    struct subcommand_row row;
     int (*run)(struct call *c);
-    bool takes_id;
-};
-
-static const struct subcommand subcommands[] = {
-    {"list", list, false},
-    {"drain", drain, true},
-    {"undrain", undrain, true},
-    {"remove", remove_broker, true},
+} subcommands[] = {
+    {{"list", 0, 0, NULL}, list},
+    {{"drain", 1, 1, "one broker ID"}, drain},
+    {{"undrain", 1, 1, "one broker ID"}, undrain},
+    {{"remove", 1, 1, "one broker ID"}, remove_broker},
 };
 
 static int run(struct call *c, const struct subcommand *subcommand)
@@ -304,7 +301,7 @@ static int run(struct call *c, const struct subcommand *subcommand)
         status = fail("the broker at %s has no cluster metadata: it has not reached a controller "
                       "since it started; check that the controllers are running",
                       bootstrap);
-    } else if (subcommand->takes_id && node_row(c->brokers, c->id) == NULL) {
+    } else if (c->id >= 0 && node_row(c->brokers, c->id) == NULL) {
         status = fail("no broker %lld is registered (jackdaw brokers list)", (long long)c->id);
     } else {
         status = subcommand->run(c);
@@ -316,24 +313,13 @@ static int run(struct call *c, const struct subcommand *subcommand)
     return status;
 }
 
-static int dispatch(const struct brokers_options *o, const struct strings *operands)
+static int dispatch(struct brokers_options *o, const struct subcommand *s,
+                    const struct strings *operands)
 {
-    const char *name = operands->count > 0 ? operands->items[0] : "list";
-    const struct subcommand *subcommand = SUBCOMMAND_OF("brokers", name, subcommands);
-    if (subcommand == NULL) return EXIT_USAGE;
-    struct call c = {.o = o, .id = -1};
     int64_t id = -1;
-    if (subcommand->takes_id &&
-        (operands->count < 2 || !number_of(operands->items[1], 0, INT32_MAX, &id))) {
-        return usage_error("brokers %s: expected a broker ID", name);
-    }
-    if (operands->count > (subcommand->takes_id ? 2u : 1u)) {
-        return usage_error("brokers %s: too many arguments", name);
-    }
-    if (o->plan && subcommand->run != remove_broker && subcommand->run != list)
-        return usage_error("brokers %s: --plan requires remove", name);
-    c.id = id;
-    return run(&c, subcommand);
+    if (operands->count > 0 && !number_of(operands->items[0], 0, INT32_MAX, &id))
+        return usage_error("brokers %s: expected a broker ID", s->row.name);
+    return run(&(struct call){.o = o, .id = id}, s);
 }
 
 int verb_brokers(int argc, char **argv)
@@ -343,16 +329,20 @@ int verb_brokers(int argc, char **argv)
         ROW_BOOTSTRAP(&o.where),
         ROW_WHERE_DIR(&o.where),
         ROW_COMMAND_CONFIG(&o.where),
-        OPT_FLAG("plan", 0, &o.plan, "remove: only print the reassignment plan"),
-        OPT_FLAG("wait", 0, &o.wait, "remove: wait until the broker has been stopped"),
+        OPT_FLAG("plan", 0, &o.plan, "remove: only print the reassignment plan", .of = "remove",
+                 .harmless = "list"),
+        OPT_FLAG("wait", 0, &o.wait, "remove: wait until the broker has been stopped",
+                 .of = "remove", .harmless = EVERY, .excludes = "plan"),
         OPT_NUMBER("timeout", 0, &o.timeout_s, "SECONDS", 1, 1000000,
-                   "timeout of each step (default: 600)"),
-        OPT_FLAG("json", 0, &o.json, "list: print JSON"),
+                   "timeout of each step (default: 600)", .of = EVERY),
+        OPT_FLAG("json", 0, &o.json, "list: print JSON", .of = "list", .harmless = EVERY),
     };
+    size_t chosen = 0;
     const struct usage usage = {
         .verb = "brokers",
         .operands = "[list | drain ID | undrain ID | remove ID]",
-        .operand_max = 2,
+        SUBCOMMANDS(subcommands, &chosen),
+        .defaults = "list",
         .summary =
             "Lists, drains and removes brokers without losing records.\n\n"
             "  list        show ID, epoch, address, rack, state and partition counts (default)\n"
@@ -369,7 +359,8 @@ int verb_brokers(int argc, char **argv)
     };
     struct strings operands = {0};
     enum args_result result = args_parse(&usage, argc, argv, &operands);
-    int status = result == ARGS_RUN ? dispatch(&o, &operands) : args_status(result);
+    int status =
+        result == ARGS_RUN ? dispatch(&o, &subcommands[chosen], &operands) : args_status(result);
     strings_close(&operands);
     return status;
 }

@@ -50,18 +50,13 @@ static int check_nodes(const struct strings *nodes)
     return EXIT_OK;
 }
 
-static int check_options(const struct certificates_options *o, bool renews)
+static int check_options(const struct certificates_options *o)
 {
     static const char letters[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
                                   "0123456789._@-";
     if (o->dir == NULL || *o->dir == 0) return usage_error("certificates: --dir is required");
     if (o->nodes.count + o->clients.count == 0 && !o->admin)
         return usage_error("certificates: expected --node, --client or --admin");
-    if (renews && o->admin)
-        return usage_error("certificates renew: --admin does not apply; `jackdaw users set` "
-                           "changes a password");
-    if (o->bootstrap != NULL && !o->admin)
-        return usage_error("certificates: --bootstrap-server requires --admin");
     if (o->bootstrap != NULL && strpbrk(o->bootstrap, "\r\n\\") != NULL)
         return usage_error("certificates: --bootstrap-server expects HOST:PORT,...");
     for (size_t i = 0; i < o->clients.count; i++) {
@@ -107,12 +102,16 @@ static void print_result(const struct certificates_options *o, const struct secr
     free(principals);
 }
 
-static int run(const struct certificates_options *o, const char *what)
+enum action { CREATE, RENEW };
+
+static const struct subcommand_row subcommands[] = {
+    [CREATE] = {"create", 0, 0, NULL},
+    [RENEW] = {"renew", 0, 0, NULL},
+};
+
+static int run(const struct certificates_options *o, bool renews)
 {
-    static const char *const subcommands[] = {"create", "renew"};
-    if (SUBCOMMAND_OF("certificates", what, subcommands) == NULL) return EXIT_USAGE;
-    bool renews = strcmp(what, "renew") == 0;
-    int status = check_options(o, renews);
+    int status = check_options(o);
     if (status != EXIT_OK) return status;
 
     struct secrets s;
@@ -134,24 +133,27 @@ int verb_certificates(int argc, char **argv)
 {
     struct certificates_options o = {.days = SECRETS_DAYS_DEFAULT};
     const struct option_row rows[] = {
-        OPT_TEXT("dir", 0, &o.dir, "DIR", "directory of the CA and of the new files"),
+        OPT_TEXT("dir", 0, &o.dir, "DIR", "directory of the CA and of the new files", .of = EVERY),
         OPT_LIST("node", 0, &o.nodes, "ID=HOST,...",
-                 "node-ID.pem, valid for these names and addresses; may be repeated"),
+                 "node-ID.pem, valid for these names and addresses; may be repeated", .of = EVERY),
         OPT_LIST("client", 0, &o.clients, "NAME",
-                 "client-NAME.pem, for the principal User:CN=NAME; may be repeated"),
-        OPT_FLAG("admin", 0, &o.admin,
-                 "a password for the user admin: users.txt, client.properties, kcat.conf"),
+                 "client-NAME.pem, for the principal User:CN=NAME; may be repeated", .of = EVERY),
+        OPT_FLAG(
+            "admin", 0, &o.admin,
+            "create: a password for the user admin, in users.txt, client.properties, kcat.conf",
+            .of = "create"),
         OPT_TEXT("bootstrap-server", 'b', &o.bootstrap, "HOST:PORT,...",
-                 "with --admin: the broker addresses for those files"),
+                 "create: with --admin, the broker addresses for those files", .of = "create",
+                 .needs = "admin"),
         OPT_NUMBER("days", 0, &o.days, "N", 1, SECRETS_CA_DAYS,
-                   "validity of the certificates (default: 730; of a new CA: 3650)"),
-        OPT_FLAG("json", 0, &o.json, "print JSON"),
+                   "validity of the certificates (default: 730; of a new CA: 3650)", .of = EVERY),
+        OPT_FLAG("json", 0, &o.json, "print JSON", .of = EVERY),
     };
+    size_t chosen = 0;
     const struct usage usage = {
         .verb = "certificates",
         .operands = "create|renew",
-        .operand_min = 1,
-        .operand_max = 1,
+        SUBCOMMANDS(subcommands, &chosen),
         .summary =
             "Issues certificates from a private CA (ca.pem and ca.key). Each PEM file has a\n"
             "key and its certificate, for ssl.keystore.location.\n\n"
@@ -162,10 +164,8 @@ int verb_certificates(int argc, char **argv)
                    "--node 1=host-1 --node 101=host-1\n"
                    "  jackdaw certificates renew --dir secrets --node 1=host-1,10.0.0.1",
     };
-    struct strings operands = {0};
-    enum args_result result = args_parse(&usage, argc, argv, &operands);
-    int status = result == ARGS_RUN ? run(&o, operands.items[0]) : args_status(result);
-    strings_close(&operands);
+    enum args_result result = args_parse_alone(&usage, argc, argv);
+    int status = result == ARGS_RUN ? run(&o, chosen == RENEW) : args_status(result);
     strings_close(&o.nodes);
     strings_close(&o.clients);
     return status;

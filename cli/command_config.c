@@ -361,6 +361,11 @@ bool command_config_has_key(const char *key)
     return is_active && k < K_COUNT && k != K_BOOTSTRAP && k != K_CLIENT_ID;
 }
 
+bool command_config_knows_key(const char *key)
+{
+    return key_of(key) < K_COUNT;
+}
+
 const struct command_config *command_config(void)
 {
     return &config;

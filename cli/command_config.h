@@ -39,6 +39,9 @@ const struct command_config *command_config(void);
 /* Whether command_config_load() has handled this key, so that librdkafka must not get it. */
 bool command_config_has_key(const char *key);
 
+/* Whether command_config_load() reads this key. */
+bool command_config_knows_key(const char *key);
+
 /* Reads the token of OAUTHBEARER, on any thread. The caller frees it. NULL: see `error`. */
 char *command_config_token(char error[TLS_ERROR_MAX]);
 

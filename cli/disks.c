@@ -254,7 +254,7 @@ static int move(const struct disks_options *o, const json_t *brokers, const stru
     int status = EXIT_OK;
     bool responded = true;
     struct strings requested = {0};
-    for (size_t i = 1; i < what->count && status != EXIT_USAGE && responded; i++) {
+    for (size_t i = 0; i < what->count && status != EXIT_USAGE && responded; i++) {
         char *name = copy_text(what->items[i]), *colon = strrchr(name, ':');
         int64_t number = -1;
         if (colon == NULL || !number_of(colon + 1, 0, INT32_MAX, &number)) {
@@ -275,14 +275,17 @@ static int move(const struct disks_options *o, const json_t *brokers, const stru
 
 /* ---- The verb. ---- */
 
-static int run(const struct disks_options *o, const struct strings *operands)
+enum action { LIST, MOVE };
+
+static const struct subcommand_row subcommands[] = {
+    [LIST] = {"list", 0, 0, "no argument; --broker ID selects a broker"},
+    [MOVE] = {"move", 1, 999, "1 to 999 partitions as TOPIC:NUMBER"},
+};
+
+static int run(struct disks_options *o, bool moves, const struct strings *operands)
 {
-    static const char *const subcommands[] = {"list", "move"};
-    const char *what = operands->count > 0 ? operands->items[0] : "list";
-    if (SUBCOMMAND_OF("disks", what, subcommands) == NULL) return EXIT_USAGE;
-    bool moves = strcmp(what, "move") == 0;
-    if (moves && (operands->count < 2 || o->to == NULL || o->broker < 0))
-        return usage_error("disks move: TOPIC:NUMBER, --broker ID and --to DIR are required");
+    if (moves && (o->to == NULL || o->broker < 0))
+        return usage_error("disks move: --broker ID and --to DIR are required");
     char *bootstrap = reach_bootstrap(&o->where, o->timeout_s, REACH_RUNNING);
     if (bootstrap == NULL) return EXIT_FAILED;
 
@@ -313,17 +316,21 @@ int verb_disks(int argc, char **argv)
         ROW_WHERE_DIR(&o.where),
         ROW_COMMAND_CONFIG(&o.where),
         OPT_NUMBER("broker", 0, &o.broker, "ID", 0, INT32_MAX,
-                   "list: show only this broker; move: the replica's broker"),
-        OPT_TEXT("to", 0, &o.to, "DIR", "move: destination, one of the broker's log.dirs"),
-        OPT_FLAG("wait", 0, &o.wait, "move: wait until all moves on the broker are complete"),
+                   "list: show only this broker; move: the replica's broker", .of = EVERY),
+        OPT_TEXT("to", 0, &o.to, "DIR", "move: destination, one of the broker's log.dirs",
+                 .of = "move", .harmless = "list"),
+        OPT_FLAG("wait", 0, &o.wait, "move: wait until all moves on the broker are complete",
+                 .of = "move", .harmless = "list"),
         OPT_NUMBER("timeout", 0, &o.timeout_s, "SECONDS", 1, 1000000,
-                   "timeout of --wait (default: 600)"),
-        OPT_FLAG("json", 0, &o.json, "list: print JSON"),
+                   "timeout of --wait (default: 600)", .of = EVERY),
+        OPT_FLAG("json", 0, &o.json, "list: print JSON", .of = "list", .harmless = EVERY),
     };
+    size_t chosen = 0;
     const struct usage usage = {
         .verb = "disks",
         .operands = "[list | move TOPIC:NUMBER...]",
-        .operand_max = 1000,
+        SUBCOMMANDS(subcommands, &chosen),
+        .defaults = "list",
         .summary =
             "Shows the log directories of every broker, and moves replicas between them.\n\n"
             "  list                  show the state (healthy, full or offline), replicas, free\n"
@@ -339,7 +346,7 @@ int verb_disks(int argc, char **argv)
     };
     struct strings operands = {0};
     enum args_result result = args_parse(&usage, argc, argv, &operands);
-    int status = result == ARGS_RUN ? run(&o, &operands) : args_status(result);
+    int status = result == ARGS_RUN ? run(&o, chosen == MOVE, &operands) : args_status(result);
     strings_close(&operands);
     return status;
 }

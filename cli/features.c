@@ -120,16 +120,15 @@ static int upgrade(const struct features_options *o, const char *bootstrap, stru
     return status;
 }
 
-static int run(const struct features_options *o, const struct strings *operands)
-{
-    static const char *const subcommands[] = {"list", "upgrade"};
-    const char *what = operands->count > 0 ? operands->items[0] : "list";
-    if (SUBCOMMAND_OF("features", what, subcommands) == NULL) return EXIT_USAGE;
-    bool is_list = strcmp(what, "list") == 0;
-    if (is_list ? o->dry_run : o->json)
-        return usage_error("features %s: %s does not apply", what,
-                           is_list ? "--dry-run" : "--json");
+enum action { LIST, UPGRADE };
 
+static const struct subcommand_row subcommands[] = {
+    [LIST] = {"list", 0, 0, NULL},
+    [UPGRADE] = {"upgrade", 0, 0, NULL},
+};
+
+static int run(struct features_options *o, bool is_list)
+{
     char *bootstrap = reach_controller(&o->where, o->controllers, o->timeout_s);
     if (bootstrap == NULL) return EXIT_FAILED;
 
@@ -157,18 +156,21 @@ int verb_features(int argc, char **argv)
     struct features_options o = {.timeout_s = 30};
     const struct option_row rows[] = {
         ROW_BOOTSTRAP(&o.where),
-        ROW_BOOTSTRAP_CONTROLLER(&o.controllers),
+        ROW_BOOTSTRAP_CONTROLLER(&o.controllers, EVERY),
         ROW_WHERE_DIR(&o.where),
         ROW_COMMAND_CONFIG(&o.where),
         OPT_NUMBER("timeout", 0, &o.timeout_s, "SECONDS", 1, 3600,
-                   "timeout of requests (default: 30)"),
-        OPT_FLAG("json", 0, &o.json, "list: print JSON"),
-        OPT_FLAG("dry-run", 0, &o.dry_run, "upgrade: only check that it is possible"),
+                   "timeout of requests (default: 30)", .of = EVERY),
+        OPT_FLAG("json", 0, &o.json, "list: print JSON", .of = "list"),
+        OPT_FLAG("dry-run", 0, &o.dry_run, "upgrade: only check that it is possible",
+                 .of = "upgrade"),
     };
+    size_t chosen = 0;
     const struct usage usage = {
         .verb = "features",
         .operands = "[list|upgrade]",
-        .operand_max = 1,
+        SUBCOMMANDS(subcommands, &chosen),
+        .defaults = "list",
         .summary = "Shows and raises the cluster's feature levels.\n\n"
                    "  list     show the levels, and the metadata.version that each node supports "
                    "(default)\n"
@@ -178,9 +180,6 @@ int verb_features(int argc, char **argv)
         ROWS(rows),
         .example = "jackdaw features upgrade --dry-run",
     };
-    struct strings operands = {0};
-    enum args_result result = args_parse(&usage, argc, argv, &operands);
-    int status = result == ARGS_RUN ? run(&o, &operands) : args_status(result);
-    strings_close(&operands);
-    return status;
+    enum args_result result = args_parse_alone(&usage, argc, argv);
+    return result == ARGS_RUN ? run(&o, chosen == LIST) : args_status(result);
 }

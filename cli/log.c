@@ -1,18 +1,22 @@
 /* `jackdaw log`: shows the files of partitions, and removes corrupt batches. */
-#include <string.h>
-
 #include "cli/args.h"
 #include "cli/log_dump.h"
 #include "cli/log_repair.h"
 #include "cli/verbs.h"
-#include "common/check.h"
+
+enum action { DUMP, REPAIR };
+
+static const struct subcommand_row subcommands[] = {
+    [DUMP] = {"dump", 1, SIZE_MAX, "files or directories of partitions"},
+    [REPAIR] = {"repair", 1, 1, "exactly one directory"},
+};
 
 static int dump(const struct strings *paths, bool summary_only, bool prints_records)
 {
     struct log_dump d = {.prints_batches = !summary_only || prints_records,
                          .prints_records = prints_records};
     int status = EXIT_OK;
-    for (size_t i = 1; i < paths->count; i++) {
+    for (size_t i = 0; i < paths->count; i++) {
         if (log_dump_path(&d, paths->items[i])) continue;
         status = fail("%s: not a partition file or directory", paths->items[i]);
     }
@@ -24,15 +28,17 @@ int verb_log(int argc, char **argv)
     bool summary_only = false, prints_records = false, yes = false;
     const struct option_row rows[] = {
         OPT_FLAG("records", 'r', &prints_records,
-                 "dump: also print the records of uncompressed batches"),
-        OPT_FLAG("summary", 's', &summary_only, "dump: print only errors and one line per file"),
-        OPT_FLAG("yes", 0, &yes, "repair: apply the changes"),
+                 "dump: also print the records of uncompressed batches", .of = "dump",
+                 .harmless = EVERY),
+        OPT_FLAG("summary", 's', &summary_only, "dump: print only errors and one line per file",
+                 .of = "dump", .harmless = EVERY, .excludes = "records"),
+        OPT_FLAG("yes", 0, &yes, "repair: apply the changes", .of = "repair", .harmless = EVERY),
     };
+    size_t chosen = 0;
     const struct usage usage = {
         .verb = "log",
         .operands = "dump FILE|DIR... | repair DIR",
-        .operand_min = 2,
-        .operand_max = SIZE_MAX,
+        SUBCOMMANDS(subcommands, &chosen),
         .summary =
             "Inspects and repairs the files of a partition.\n\n"
             "  dump FILE|DIR...  Print and verify segments (.log), truncated data (.kept),\n"
@@ -50,17 +56,9 @@ int verb_log(int argc, char **argv)
     };
     struct strings operands = {0};
     enum args_result result = args_parse(&usage, argc, argv, &operands);
-    int status = result == ARGS_RUN ? EXIT_USAGE : args_status(result);
-    static const char *const subcommands[] = {"dump", "repair"};
-    if (result != ARGS_RUN || SUBCOMMAND_OF("log", operands.items[0], subcommands) == NULL) {
-        MAYBE(result == ARGS_RUN);
-    } else if (strcmp(operands.items[0], "dump") == 0) {
-        status = dump(&operands, summary_only, prints_records);
-    } else if (operands.count > 2) {
-        status = usage_error("log repair: expected exactly one directory");
-    } else {
-        status = log_repair(operands.items[1], yes);
-    }
+    int status = result != ARGS_RUN ? args_status(result)
+                 : chosen == DUMP   ? dump(&operands, summary_only, prints_records)
+                                    : log_repair(operands.items[0], yes);
     strings_close(&operands);
     return status;
 }

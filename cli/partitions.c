@@ -94,8 +94,7 @@ static int move(const struct partitions_options *o, struct wire *w, const struct
 {
     json_t *to = o->to == NULL ? NULL : parse_ids(o->to), *plan = json_array();
     int status = EXIT_OK;
-    if (count == 0) status = usage_error("partitions move: expected TOPIC:NUMBER");
-    if (status == EXIT_OK && to == NULL) {
+    if (to == NULL) {
         status = usage_error("partitions move: expected --to with broker IDs such as 1,2,3, the "
                              "preferred leader first");
     }
@@ -184,7 +183,6 @@ static int moves(const struct partitions_options *o, struct wire *w, const struc
 static int show_or_recover(const struct partitions_options *o, struct wire *w, const struct view *v,
                            char **names, size_t count)
 {
-    if (count == 0) return usage_error("partitions recover: expected TOPIC or TOPIC:NUMBER");
     struct recover_options recover_options = {.yes = o->yes,
                                               .plan = o->plan,
                                               .json = o->json,
@@ -192,10 +190,17 @@ static int show_or_recover(const struct partitions_options *o, struct wire *w, c
     return recover(&recover_options, w, v, names, count);
 }
 
-static int run(const struct partitions_options *o, const char *verb, char **names, size_t count)
+enum action { MOVE, MOVES, CANCEL, RECOVER };
+
+static const struct subcommand_row subcommands[] = {
+    [MOVE] = {"move", 1, SIZE_MAX, "TOPIC:NUMBER"},
+    [MOVES] = {"moves", 0, 0, "no partition; `jackdaw partitions move` starts a reassignment"},
+    [CANCEL] = {"cancel", 0, SIZE_MAX, "TOPIC:NUMBER"},
+    [RECOVER] = {"recover", 1, SIZE_MAX, "TOPIC or TOPIC:NUMBER"},
+};
+
+static int run(struct partitions_options *o, size_t action, char **names, size_t count)
 {
-    if (o->plan != NULL && (strcmp(verb, "move") == 0 || strcmp(verb, "cancel") == 0))
-        return usage_error("partitions %s: --plan requires recover", verb);
     char *bootstrap = reach_bootstrap(&o->where, o->timeout_s, REACH_RUNNING);
     if (bootstrap == NULL) return EXIT_FAILED;
 
@@ -206,11 +211,11 @@ static int run(const struct partitions_options *o, const char *verb, char **name
     int rc = view_open(&v, &w, NULL, 0);
     if (rc != 0) {
         status = fail("no broker at %s answers: %s", bootstrap, wire_error_text(rc));
-    } else if (strcmp(verb, "move") == 0) {
+    } else if (action == MOVE) {
         status = move(o, &w, &v, names, count);
-    } else if (strcmp(verb, "cancel") == 0) {
+    } else if (action == CANCEL) {
         status = cancel(o, &w, &v, names, count);
-    } else if (strcmp(verb, "recover") == 0) {
+    } else if (action == RECOVER) {
         status = show_or_recover(o, &w, &v, names, count);
     } else {
         status = moves(o, &w, &v);
@@ -228,21 +233,30 @@ int verb_partitions(int argc, char **argv)
         ROW_BOOTSTRAP(&o.where),
         ROW_WHERE_DIR(&o.where),
         ROW_COMMAND_CONFIG(&o.where),
-        OPT_TEXT("to", 0, &o.to, "1,2,3", "move: the new replicas, the preferred leader first"),
-        OPT_FLAG("fewer", 0, &o.fewer, "move: allow a lower replication factor"),
-        OPT_FLAG("wait", 0, &o.wait, "move: wait for completion and show progress"),
-        OPT_FLAG("all", 0, &o.all, "cancel: all reassignments in progress"),
+        OPT_TEXT("to", 0, &o.to, "1,2,3", "move: the new replicas, the preferred leader first",
+                 .of = "move", .harmless = "moves"),
+        OPT_FLAG("fewer", 0, &o.fewer, "move: allow a lower replication factor", .of = "move",
+                 .harmless = EVERY),
+        OPT_FLAG("wait", 0, &o.wait, "move: wait for completion and show progress", .of = "move",
+                 .harmless = "cancel recover"),
+        OPT_FLAG("all", 0, &o.all, "cancel: all reassignments in progress", .of = "cancel",
+                 .harmless = "moves"),
         OPT_NUMBER("timeout", 0, &o.timeout_s, "SECONDS", 1, 1000000,
-                   "timeout of requests and of --wait (default: 600)"),
-        OPT_FLAG("yes", 0, &o.yes, "recover: run the election (default: dry run)"),
+                   "timeout of requests and of --wait (default: 600)", .of = EVERY),
+        OPT_FLAG("yes", 0, &o.yes, "recover: run the election (default: dry run)", .of = "recover",
+                 .harmless = EVERY),
         OPT_TEXT("plan", 0, &o.plan, "PLAN",
-                 "recover: fail if the state has changed since this plan was shown"),
-        OPT_FLAG("json", 0, &o.json, "moves, recover: print JSON"),
+                 "recover: fail if the state has changed since this plan was shown",
+                 .of = "recover", .harmless = "moves"),
+        OPT_FLAG("json", 0, &o.json, "moves, recover: print JSON", .of = "moves recover",
+                 .harmless = EVERY),
     };
+    size_t chosen = 0;
     const struct usage usage = {
         .verb = "partitions",
         .operands = "[move|moves|cancel|recover] [TOPIC:NUMBER...]",
-        .operand_max = SIZE_MAX,
+        SUBCOMMANDS(subcommands, &chosen),
+        .defaults = "moves",
         .summary =
             "Reassigns partitions to other brokers. The old replicas are removed when all new\n"
             "ones are in sync. Leadership moves without losing records.\n\n"
@@ -259,15 +273,8 @@ int verb_partitions(int argc, char **argv)
     };
     struct strings operands = {0};
     enum args_result result = args_parse(&usage, argc, argv, &operands);
-    int status = result == ARGS_RUN ? EXIT_OK : args_status(result);
-    if (result == ARGS_RUN) {
-        const char *verb = operands.count > 0 ? operands.items[0] : "moves";
-        static const char *const subcommands[] = {"move", "moves", "cancel", "recover"};
-        size_t count = operands.count > 0 ? operands.count - 1 : 0;
-        status = SUBCOMMAND_OF("partitions", verb, subcommands) != NULL
-                     ? run(&o, verb, count > 0 ? operands.items + 1 : NULL, count)
-                     : EXIT_USAGE;
-    }
+    int status =
+        result == ARGS_RUN ? run(&o, chosen, operands.items, operands.count) : args_status(result);
     strings_close(&operands);
     return status;
 }

@@ -358,43 +358,52 @@ static int transfer(const struct quorum_options *o)
     return status;
 }
 
-static int dispatch(const struct quorum_options *o, const struct strings *operands)
+enum action { SHOW, ADD, REMOVE, TRANSFER, RECOVER };
+
+#define ONLINE "show add remove transfer"
+
+static const struct subcommand_row subcommands[] = {
+    [SHOW] = {"show", 0, 0, NULL},
+    [ADD] = {"add", 1, 1, "one controller as ID@HOST:PORT"},
+    [REMOVE] = {"remove", 1, 1, "the node ID of one controller"},
+    [TRANSFER] = {"transfer", 0, 0, "no ID; the most up-to-date voter is chosen"},
+    [RECOVER] = {"recover", 1, 1, "the properties file of one controller"},
+};
+
+static int dispatch(struct quorum_options *o, size_t action, const struct strings *operands)
 {
-    const char *what = operands->count > 0 ? operands->items[0] : "show";
-    if (strcmp(what, "show") == 0) return describe(o, show_response);
-    if (strcmp(what, "transfer") == 0 && operands->count == 1) return transfer(o);
-    static const char *const subcommands[] = {"show", "add", "remove", "transfer", "recover"};
-    if (SUBCOMMAND_OF("quorum", what, subcommands) == NULL) return EXIT_USAGE;
-    bool is_recovery = strcmp(what, "recover") == 0;
-    if (is_recovery && operands->count != 2)
-        return usage_error("quorum recover: expected the properties file of a controller");
-    if (is_recovery) return quorum_recover(operands->items[1], o->yes);
-    if (what[0] == 't')
-        return usage_error("quorum transfer: takes no ID; the most up-to-date voter is chosen");
-    if (operands->count != 2) return usage_error("quorum %s: expected a controller", what);
-    return what[0] == 'a' ? add_voter(o, operands->items[1]) : remove_voter(o, operands->items[1]);
+    if (action == SHOW) return describe(o, show_response);
+    if (action == RECOVER) return quorum_recover(operands->items[0], o->yes);
+    if (action == TRANSFER) return transfer(o);
+    return action == ADD ? add_voter(o, operands->items[0]) : remove_voter(o, operands->items[0]);
 }
 
 int verb_quorum(int argc, char **argv)
 {
     struct quorum_options o = {.timeout_s = 30};
     const struct option_row rows[] = {
-        ROW_BOOTSTRAP(&o.where),
-        ROW_BOOTSTRAP_CONTROLLER(&o.controllers),
-        ROW_WHERE_DIR(&o.where),
-        ROW_COMMAND_CONFIG(&o.where),
+        ROW_BOOTSTRAP_OF(&o.where, ONLINE),
+        ROW_BOOTSTRAP_CONTROLLER(&o.controllers, ONLINE),
+        ROW_WHERE_DIR_OF(&o.where, ONLINE),
+        ROW_COMMAND_CONFIG_OF(&o.where, ONLINE),
         OPT_TEXT("directory-id", 0, &o.directory, "ID",
-                 "add, remove: directory.id from meta.properties in its log.dirs"),
-        OPT_TEXT("from", 0, &o.from, "DIR", "add: read the directory ID from this log directory"),
+                 "add, remove: directory.id from meta.properties in its log.dirs",
+                 .of = "add remove", .harmless = "show"),
+        OPT_TEXT("from", 0, &o.from, "DIR", "add: read the directory ID from this log directory",
+                 .of = "add", .harmless = "show"),
         OPT_NUMBER("timeout", 0, &o.timeout_s, "SECONDS", 1, 3600,
-                   "timeout of requests; add: time to catch up (default: 30)"),
-        OPT_FLAG("json", 0, &o.json, "show: print JSON"),
-        OPT_FLAG("yes", 0, &o.yes, "recover: apply the change (default: dry run)"),
+                   "timeout of requests; add: time to catch up (default: 30)", .of = ONLINE,
+                   .harmless = EVERY),
+        OPT_FLAG("json", 0, &o.json, "show: print JSON", .of = "show", .harmless = EVERY),
+        OPT_FLAG("yes", 0, &o.yes, "recover: apply the change (default: dry run)", .of = "recover",
+                 .harmless = EVERY),
     };
+    size_t chosen = 0;
     const struct usage usage = {
         .verb = "quorum",
         .operands = "[show|add ID@HOST:PORT|remove ID|transfer|recover FILE]",
-        .operand_max = 2,
+        SUBCOMMANDS(subcommands, &chosen),
+        .defaults = "show",
         .summary =
             "Shows and changes the controller quorum while the cluster runs.\n\n"
             "  show              list the leader, voters and learners (default)\n"
@@ -412,7 +421,7 @@ int verb_quorum(int argc, char **argv)
     };
     struct strings operands = {0};
     enum args_result result = args_parse(&usage, argc, argv, &operands);
-    int status = result == ARGS_RUN ? dispatch(&o, &operands) : args_status(result);
+    int status = result == ARGS_RUN ? dispatch(&o, chosen, &operands) : args_status(result);
     strings_close(&operands);
     return status;
 }

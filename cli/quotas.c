@@ -172,7 +172,7 @@ static int delete_quotas(struct quotas_options *o, const struct strings *operand
 {
     struct strings selected = {0};
     int status = EXIT_OK;
-    for (size_t i = 1; i < operands->count && status == EXIT_OK; i++) {
+    for (size_t i = 0; i < operands->count && status == EXIT_OK; i++) {
         const char *word = operands->items[i];
         size_t k = 0;
         while (k < KEY_COUNT && strcasecmp(word, keys[k].option) != 0 &&
@@ -195,13 +195,16 @@ static int delete_quotas(struct quotas_options *o, const struct strings *operand
 }
 
 static const struct subcommand {
-    const char *name;
+    struct subcommand_row row;
     int (*run)(struct quotas_options *o, const struct strings *operands, json_t *rows);
     const char *done;
-} subcommands[] = {{"list", list, NULL}, {"set", set, "set"}, {"delete", delete_quotas, "deleted"}};
+} subcommands[] = {
+    {{"list", 0, 0, NULL}, list, NULL},
+    {{"set", 0, 0, NULL}, set, "set"},
+    {{"delete", 0, KEY_COUNT, "each quota at most once"}, delete_quotas, "deleted"},
+};
 
-static int check(const struct quotas_options *o, const struct subcommand *s,
-                 const struct strings *operands)
+static int check(const struct quotas_options *o, const struct subcommand *s)
 {
     bool is_client = has_entity(o, ENTITY_USER) || has_entity(o, ENTITY_CLIENT_ID);
     for (size_t type = 0; type < ENTITY_COUNT; type++) {
@@ -216,25 +219,15 @@ static int check(const struct quotas_options *o, const struct subcommand *s,
     if (is_client && has_entity(o, ENTITY_IP))
         return usage_error("quotas: an IP address cannot be combined with a user or a client ID");
     if (s->run != list && !is_client && !has_entity(o, ENTITY_IP))
-        return usage_error("quotas %s: expected --user, --client-id, --ip or a default", s->name);
-    if (s->run != delete_quotas && operands->count > 1)
-        return usage_error("quotas %s: unexpected argument: %s", s->name, operands->items[1]);
-    if (s->run == list && o->dry_run) return usage_error("quotas list: --dry-run does not apply");
-    for (size_t k = 0; k < KEY_COUNT; k++) {
-        if (s->run != set && o->values[k] != NULL)
-            return usage_error("quotas %s: --%s requires set", s->name, keys[k].option);
-    }
+        return usage_error("quotas %s: expected --user, --client-id, --ip or a default",
+                           s->row.name);
     return EXIT_OK;
 }
 
-static int run(struct quotas_options *o, const struct strings *operands)
+static int run(struct quotas_options *o, const struct subcommand *s, const struct strings *operands)
 {
-    const struct subcommand *s =
-        SUBCOMMAND_OF("quotas", operands->count > 0 ? operands->items[0] : "list", subcommands);
-    if (s == NULL) return EXIT_USAGE;
-
     json_t *rows = json_array();
-    int status = check(o, s, operands);
+    int status = check(o, s);
     if (status == EXIT_OK) status = s->run(o, operands, rows);
     if (status == EXIT_OK) {
         if (s->done != NULL && !o->a.json)
@@ -257,28 +250,35 @@ int verb_quotas(int argc, char **argv)
 {
     struct quotas_options o = {.a = ADMIN_CLIENT("quotas")};
     const struct option_row rows[] = {
-        OPT_TEXT("user", 0, &o.names[ENTITY_USER], "NAME", "a user"),
-        OPT_TEXT("client-id", 0, &o.names[ENTITY_CLIENT_ID], "NAME", "a client ID"),
-        OPT_TEXT("ip", 0, &o.names[ENTITY_IP], "ADDRESS", "an IP address"),
-        OPT_FLAG("default-user", 0, &o.is_default[ENTITY_USER], "each user without a quota"),
+        OPT_TEXT("user", 0, &o.names[ENTITY_USER], "NAME", "a user", .of = EVERY),
+        OPT_TEXT("client-id", 0, &o.names[ENTITY_CLIENT_ID], "NAME", "a client ID", .of = EVERY),
+        OPT_TEXT("ip", 0, &o.names[ENTITY_IP], "ADDRESS", "an IP address", .of = EVERY),
+        OPT_FLAG("default-user", 0, &o.is_default[ENTITY_USER], "each user without a quota",
+                 .of = EVERY),
         OPT_FLAG("default-client-id", 0, &o.is_default[ENTITY_CLIENT_ID],
-                 "each client ID without a quota"),
-        OPT_FLAG("default-ip", 0, &o.is_default[ENTITY_IP], "each address without a quota"),
-        OPT_TEXT("produce", 0, &o.values[PRODUCE], "SIZE", "set: bytes produced per second"),
-        OPT_TEXT("consume", 0, &o.values[CONSUME], "SIZE", "set: bytes fetched per second"),
+                 "each client ID without a quota", .of = EVERY),
+        OPT_FLAG("default-ip", 0, &o.is_default[ENTITY_IP], "each address without a quota",
+                 .of = EVERY),
+        OPT_TEXT("produce", 0, &o.values[PRODUCE], "SIZE", "set: bytes produced per second",
+                 .of = "set"),
+        OPT_TEXT("consume", 0, &o.values[CONSUME], "SIZE", "set: bytes fetched per second",
+                 .of = "set"),
         OPT_TEXT("request-percentage", 0, &o.values[REQUESTS], "N",
-                 "set: time for requests; 100 is one thread"),
+                 "set: time for requests; 100 is one thread", .of = "set"),
         OPT_TEXT("mutations", 0, &o.values[MUTATIONS], "N",
-                 "set: partitions created or deleted per second"),
+                 "set: partitions created or deleted per second", .of = "set"),
         OPT_TEXT("connections", 0, &o.values[CONNECTIONS], "N",
-                 "set: new connections per second, of an IP address"),
-        OPT_FLAG("dry-run", 0, &o.dry_run, "set, delete: validate the change without applying it"),
+                 "set: new connections per second, of an IP address", .of = "set"),
+        OPT_FLAG("dry-run", 0, &o.dry_run, "set, delete: validate the change without applying it",
+                 .of = "set delete"),
         ROWS_ADMIN(&o.a),
     };
+    size_t chosen = 0;
     const struct usage usage = {
         .verb = "quotas",
         .operands = "[list|set|delete] [QUOTA...]",
-        .operand_max = 1 + KEY_COUNT,
+        SUBCOMMANDS(subcommands, &chosen),
+        .defaults = "list",
         .summary = summary,
         ROWS(rows),
         .example = "jackdaw quotas set --user alice --produce 10MB --consume 20MB\n"
@@ -288,7 +288,8 @@ int verb_quotas(int argc, char **argv)
     };
     struct strings operands = {0};
     enum args_result result = args_parse(&usage, argc, argv, &operands);
-    int status = result == ARGS_RUN ? run(&o, &operands) : args_status(result);
+    int status =
+        result == ARGS_RUN ? run(&o, &subcommands[chosen], &operands) : args_status(result);
     admin_client_close(&o.a);
     strings_close(&operands);
     return status;

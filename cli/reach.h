@@ -20,9 +20,9 @@ enum reach_mode {
  * has another security protocol. */
 char *reach_bootstrap(const struct where *where, int64_t timeout_s, enum reach_mode mode);
 
-#define ROW_BOOTSTRAP_CONTROLLER(text)                         \
+#define ROW_BOOTSTRAP_CONTROLLER(text, names)                  \
     OPT_TEXT("bootstrap-controller", 0, text, "HOST:PORT,...", \
-             "controller addresses, instead of a broker")
+             "controller addresses, instead of a broker", .of = names, .harmless = EVERY)
 
 /* With `controllers`, returns the address of the active one among them, and waits a few seconds for
  * an election. With NULL, it is reach_bootstrap() for a running cluster. */

@@ -165,7 +165,8 @@ int verb_replay(int argc, char **argv)
     struct option_row rows[] = {
         OPT_TEXT("dir", 'd', &dir, "DIR", "local cluster directory, used to find NODE"),
         OPT_FLAG("quiet", 'q', &is_quiet, "print only whether the replay matches the recording"),
-        OPT_NUMBER("last", 'n', &last, "N", 1, INT32_MAX, "print the last N steps only"),
+        OPT_NUMBER("last", 'n', &last, "N", 1, INT32_MAX, "print the last N steps only",
+                   .excludes = "quiet", .harmless = EVERY),
     };
     struct usage usage = {
         .verb = "replay",

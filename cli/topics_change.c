@@ -152,11 +152,6 @@ static rd_kafka_NewTopic_t *new_topic(const struct topics_options *o, const char
     if (o->assignment != NULL) strings_list(&assigned, o->assignment);
     int partitions = o->assignment != NULL ? (int)assigned.count : (int)o->partitions;
     strings_close(&assigned);
-    if (o->assignment != NULL && (o->partitions >= 0 || o->replication_factor >= 0)) {
-        usage_error(
-            "topics create: --assignment cannot be used with --partitions or --replication-factor");
-        return NULL;
-    }
     rd_kafka_NewTopic_t *topic =
         rd_kafka_NewTopic_new(name, partitions, (int)o->replication_factor, why, sizeof why);
     if (topic == NULL) {
@@ -237,8 +232,7 @@ int topics_grow(const struct topics_options *o, const char *bootstrap, char **na
 int topics_list(const struct topics_options *o, const char *bootstrap, char **names, size_t count)
 {
     (void)names;
-    if (count > 0) return usage_error("topics list takes no names; `topics describe` does");
-
+    (void)count;
     if (o->deleted) return topics_list_deleted(o, bootstrap);
     static const char *const settings[] = {NULL};
     rd_kafka_conf_t *conf = client_conf(bootstrap, settings, &o->extra);

@@ -23,7 +23,6 @@ struct users_options {
     const char *mechanism;
     const char *password_file;
     int64_t iterations;
-    bool iterations_given;
 };
 
 static const char *mechanism_name(int8_t number)
@@ -153,36 +152,33 @@ static int delete_users(struct users_options *o, const struct strings *names, js
 }
 
 static const struct subcommand {
-    const char *name;
+    struct subcommand_row row;
     int (*run)(struct users_options *o, const struct strings *names, json_t *rows);
     const char *done; /* The heading of the rows. */
 } subcommands[] = {
-    {"list", list, NULL}, {"set", set, "set:"}, {"delete", delete_users, "deleted:"}};
+    {{"list", 0, SIZE_MAX, "names of users"}, list, NULL},
+    /* check() refuses a second operand without printing it: it may be a password. */
+    {{"set", 1, SIZE_MAX, "the name of a user"}, set, "set:"},
+    {{"delete", 1, SIZE_MAX, "the name of a user"}, delete_users, "deleted:"},
+};
 
 static int check(const struct users_options *o, const struct subcommand *s, size_t name_count)
 {
     if (!is_selected(o, 1) && !is_selected(o, 2))
         return usage_error("users: --mechanism must be SCRAM-SHA-256 or SCRAM-SHA-512");
-    if (s->run != set && (o->password_file != NULL || o->iterations_given))
-        return usage_error("users %s: --password-file and --iterations require set", s->name);
-    if (s->run != list && name_count == 0)
-        return usage_error("users %s: expected the name of a user", s->name);
     if (s->run == set && name_count > 1)
         return usage_error("users set: expected one name; the password comes from the prompt, "
                            "standard input or --password-file");
     return EXIT_OK;
 }
 
-static int run(struct users_options *o, const struct strings *operands)
+static int run(struct users_options *o, const struct subcommand *s, const struct strings *operands)
 {
-    const struct subcommand *s =
-        SUBCOMMAND_OF("users", operands->count > 0 ? operands->items[0] : "list", subcommands);
-    if (s == NULL) return EXIT_USAGE;
-    int status = check(o, s, operands->count > 0 ? operands->count - 1 : 0);
+    int status = check(o, s, operands->count);
     if (status != EXIT_OK) return status;
 
     struct strings names = {0};
-    for (size_t i = 1; i < operands->count; i++) {
+    for (size_t i = 0; i < operands->count; i++) {
         /* The same user is User:NAME in ACLs. */
         const char *name = operands->items[i];
         if (strncmp(name, "User:", 5) == 0 && s->run == set)
@@ -205,17 +201,20 @@ int verb_users(int argc, char **argv)
     struct users_options o = {.a = ADMIN_CLIENT("users"), .iterations = SCRAM_ITERATIONS_MIN};
     const struct option_row rows[] = {
         OPT_TEXT("mechanism", 0, &o.mechanism, "NAME",
-                 "SCRAM-SHA-256 or SCRAM-SHA-512 (default: both)"),
+                 "SCRAM-SHA-256 or SCRAM-SHA-512 (default: both)", .of = EVERY),
         OPT_TEXT("password-file", 0, &o.password_file, "FILE",
-                 "set: file with the password (default: the prompt or standard input)"),
-        OPT_GIVEN("iterations", &o.iterations, "N", SCRAM_ITERATIONS_MIN, SCRAM_ITERATIONS_MAX,
-                  &o.iterations_given, "set: iterations of the password hash (default: 4096)"),
+                 "set: file with the password (default: the prompt or standard input)",
+                 .of = "set"),
+        OPT_NUMBER("iterations", 0, &o.iterations, "N", SCRAM_ITERATIONS_MIN, SCRAM_ITERATIONS_MAX,
+                   "set: iterations of the password hash (default: 4096)", .of = "set"),
         ROWS_ADMIN(&o.a),
     };
+    size_t chosen = 0;
     const struct usage usage = {
         .verb = "users",
         .operands = "[list|set|delete] [NAME...]",
-        .operand_max = SIZE_MAX,
+        SUBCOMMANDS(subcommands, &chosen),
+        .defaults = "list",
         .summary = "Manages the users that log in with SCRAM. `jackdaw acls` gives them rights.\n\n"
                    "  list [NAME...]  show users and their mechanisms (default)\n"
                    "  set NAME        create a user, or change its password\n"
@@ -226,7 +225,8 @@ int verb_users(int argc, char **argv)
     };
     struct strings operands = {0};
     enum args_result result = args_parse(&usage, argc, argv, &operands);
-    int status = result == ARGS_RUN ? run(&o, &operands) : args_status(result);
+    int status =
+        result == ARGS_RUN ? run(&o, &subcommands[chosen], &operands) : args_status(result);
     admin_client_close(&o.a);
     strings_close(&operands);
     return status;

@@ -12,15 +12,23 @@ struct where {
     const struct strings *properties; /* -X; NULL if the verb has no such option. */
 };
 
-#define ROW_BOOTSTRAP(w)                                                \
-    OPT_TEXT("bootstrap-server", 'b', &(w)->bootstrap, "HOST:PORT,...", \
-             "broker addresses (default: --dir, $JACKDAW_BOOTSTRAP, 127.0.0.1:9092)")
-#define ROW_WHERE_DIR(w)                 \
-    OPT_TEXT("dir", 0, &(w)->dir, "DIR", \
-             "directory of a local cluster (default: jackdaw-data, if it exists)")
-#define ROW_COMMAND_CONFIG(w)                                   \
-    OPT_TEXT("command-config", 0, &(w)->command_config, "FILE", \
-             "client.properties for TLS and SASL (default: $JACKDAW_COMMAND_CONFIG)")
+/* The rows for some subcommands; the others ignore them with a warning. */
+#define ROW_BOOTSTRAP_OF(w, names)                                                                 \
+    OPT_TEXT("bootstrap-server", 'b', &(w)->bootstrap, "HOST:PORT,...",                            \
+             "broker addresses (default: --dir, $JACKDAW_BOOTSTRAP, 127.0.0.1:9092)", .of = names, \
+             .harmless = EVERY)
+#define ROW_WHERE_DIR_OF(w, names)                                                              \
+    OPT_TEXT("dir", 0, &(w)->dir, "DIR",                                                        \
+             "directory of a local cluster (default: jackdaw-data, if it exists)", .of = names, \
+             .harmless = EVERY)
+#define ROW_COMMAND_CONFIG_OF(w, names)                                                            \
+    OPT_TEXT("command-config", 0, &(w)->command_config, "FILE",                                    \
+             "client.properties for TLS and SASL (default: $JACKDAW_COMMAND_CONFIG)", .of = names, \
+             .harmless = EVERY)
+
+#define ROW_BOOTSTRAP(w) ROW_BOOTSTRAP_OF(w, EVERY)
+#define ROW_WHERE_DIR(w) ROW_WHERE_DIR_OF(w, EVERY)
+#define ROW_COMMAND_CONFIG(w) ROW_COMMAND_CONFIG_OF(w, EVERY)
 
 /* Returns the brokers' addresses, which the caller frees. NULL: an error has been printed. They are
  * the first of: --bootstrap-server, the cluster in --dir, bootstrap.servers of --command-config,

@@ -59,6 +59,8 @@ static int start(struct bench_options *o)
     return status;
 }
 
+#define OF_PRODUCERS .needs = "producers", .harmless = EVERY
+
 /* clang-format off */
 #define BENCH_ROWS(o)                                                                              \
     ROW_BOOTSTRAP(&(o).where), ROW_WHERE_DIR(&(o).where), ROW_COMMAND_CONFIG(&(o).where),          \
@@ -75,17 +77,20 @@ static int start(struct bench_options *o)
     OPT_NUMBER("rate", 'r', &(o).rate, "N", 1, 100000000,                                          \
                "records per second of all producers (default: no limit)"),                         \
     OPT_NUMBER("size", 's', &(o).size_bytes, "BYTES", (int64_t)sizeof(struct stamp), 100000000,    \
-               "size of a value (default: 1024)"),                                                 \
-    OPT_NUMBER("keys", 0, &(o).keys, "N", 0, 1000000000000, "distinct keys (default: none)"),      \
-    OPT_TEXT("acks", 'a', &(o).acks, "0|1|all", "required acknowledgements (default: all)"),       \
-    OPT_FLAG("idempotent", 0, &(o).idempotent, "prevent duplicates and reordering"),               \
+               "size of a value (default: 1024)", OF_PRODUCERS),                                   \
+    OPT_NUMBER("keys", 0, &(o).keys, "N", 0, 1000000000000, "distinct keys (default: none)",       \
+             OF_PRODUCERS),                                                                        \
+    OPT_TEXT("acks", 'a', &(o).acks, "0|1|all", "required acknowledgements (default: all)",        \
+             OF_PRODUCERS),                                                                        \
+    OPT_FLAG("idempotent", 0, &(o).idempotent, "prevent duplicates and reordering", OF_PRODUCERS), \
     OPT_NUMBER("transaction-records", 0, &(o).transaction_records, "N", 1, 100000000,              \
-               "commit a transaction after every N records"),                                      \
+               "commit a transaction after every N records", OF_PRODUCERS),                        \
     OPT_TEXT("compression", 'z', &(o).compression, "CODEC",                                        \
-             "none, gzip, snappy, lz4, zstd (default: none)"),                                     \
-    OPT_NUMBER("linger-ms", 0, &(o).linger_ms, "MS", 0, 900, "wait for a batch (default: 5)"),     \
+             "none, gzip, snappy, lz4, zstd (default: none)", OF_PRODUCERS),                       \
+    OPT_NUMBER("linger-ms", 0, &(o).linger_ms, "MS", 0, 900, "wait for a batch (default: 5)",      \
+             OF_PRODUCERS),                                                                        \
     OPT_NUMBER("batch-bytes", 0, &(o).batch_bytes, "BYTES", 1, 100000000,                          \
-               "largest batch (default: 1000000)"),                                                \
+               "largest batch (default: 1000000)", OF_PRODUCERS),                                  \
     OPT_NUMBER("producers", 0, &(o).producers, "N", 0, CLIENTS_MAX, "producers (default: 1)"),     \
     OPT_NUMBER("consumers", 0, &(o).consumers, "N", 0, CLIENTS_MAX,                                \
                "consumers that share the partitions (default: 0, or 1 if needed)"),                \

@@ -232,31 +232,29 @@ static void print_fish(void)
 }
 
 static const struct shell {
-    const char *name;
+    struct subcommand_row row;
     void (*print)(void);
-} shells[] = {{"bash", print_bash}, {"zsh", print_zsh}, {"fish", print_fish}};
+} shells[] = {
+    {{"bash", 0, 0, NULL}, print_bash},
+    {{"zsh", 0, 0, NULL}, print_zsh},
+    {{"fish", 0, 0, NULL}, print_fish},
+};
 
 int verb_completion(int argc, char **argv)
 {
+    size_t chosen = 0;
     const struct usage usage = {
         .verb = "completion",
         .operands = "bash|zsh|fish",
-        .operand_min = 1,
-        .operand_max = 1,
+        SUBCOMMANDS(shells, &chosen),
         .summary = "Prints a script with which the shell completes verbs, actions and options.\n"
                    "The package and `meson install` install these scripts.",
         .example = "source <(jackdaw completion bash)\n"
                    "  jackdaw completion fish | source",
     };
-    struct strings operands = {0};
-    enum args_result result = args_parse(&usage, argc, argv, &operands);
-    int status = result == ARGS_RUN ? EXIT_USAGE : args_status(result);
-    const struct shell *shell =
-        result == ARGS_RUN ? SUBCOMMAND_OF("completion", operands.items[0], shells) : NULL;
-    if (shell != NULL) {
-        shell->print();
-        status = EXIT_OK;
-    }
-    strings_close(&operands);
-    return status;
+    enum args_result result = args_parse_alone(&usage, argc, argv);
+    if (result != ARGS_RUN) return args_status(result);
+
+    shells[chosen].print();
+    return EXIT_OK;
 }

@@ -16,48 +16,45 @@ struct txn_options {
 
 enum operand_kind { TAKES_NOTHING, TAKES_ID, TAKES_TOPICS, TAKES_PARTITION };
 
-struct subcommand {
-    const char *name;
+static const struct subcommand {
+    struct subcommand_row row;
     void (*run)(struct session *s, const struct txn_command *c);
     enum operand_kind takes;
-};
-
-static const struct subcommand subcommands[] = {
-    {"list", txn_show_list, TAKES_NOTHING},      {"describe", txn_show_id, TAKES_ID},
-    {"hanging", txn_show_hanging, TAKES_TOPICS}, {"find-hanging", txn_show_hanging, TAKES_TOPICS},
-    {"abort", txn_abort_id, TAKES_ID},
+} subcommands[] = {
+    {{"list", 0, 0, NULL}, txn_show_list, TAKES_NOTHING},
+    {{"describe", 1, 1, "one transactional ID"}, txn_show_id, TAKES_ID},
+    {{"hanging", 0, SIZE_MAX, "topic names"}, txn_show_hanging, TAKES_TOPICS},
+    {{"find-hanging", 0, SIZE_MAX, "topic names"}, txn_show_hanging, TAKES_TOPICS},
+    {{"abort", 1, 1, "one transactional ID, or TOPIC/PARTITION with --start-offset"},
+     txn_abort_id,
+     TAKES_ID},
 };
 
 /* Selected by --start-offset, because an ID may look like a partition. */
-static const struct subcommand abort_hanging = {"abort", txn_abort_hanging, TAKES_PARTITION};
+static const struct subcommand abort_hanging = {
+    {.name = "abort"}, txn_abort_hanging, TAKES_PARTITION};
 
 /* Returns what was expected; NULL: the operands are valid. */
 static const char *take_operands(enum operand_kind takes, char **names, size_t count,
                                  struct txn_command *c)
 {
     c->scope = (struct open_scope){.topics = names, .topic_count = count, .partition = -1};
-    if (takes == TAKES_NOTHING) return count == 0 ? NULL : "no argument";
+    if (takes == TAKES_NOTHING) return NULL;
     if (takes == TAKES_ID) {
-        c->id = count == 1 ? names[0] : "";
+        c->id = names[0];
         return c->id[0] != '\0' && strlen(c->id) <= INT16_MAX ? NULL : "one transactional ID";
     }
     bool is_partition = count == 1 && split_partition(names[0], &c->scope.partition);
     return is_partition || takes == TAKES_TOPICS ? NULL : "TOPIC/PARTITION with --start-offset";
 }
 
-static int dispatch(struct txn_options *o, const struct strings *operands)
+static int dispatch(struct txn_options *o, const struct subcommand *verb,
+                    const struct strings *operands)
 {
-    const char *name = operands->count > 0 ? operands->items[0] : "list";
-    const struct subcommand *verb = SUBCOMMAND_OF("txn", name, subcommands);
-    if (verb == NULL) return EXIT_USAGE;
-    if (o->has_start_offset) {
-        if (verb->run != txn_abort_id) return usage_error("txn: only abort takes --start-offset");
-        verb = &abort_hanging;
-    }
-    size_t count = operands->count > 0 ? operands->count - 1 : 0;
+    if (o->has_start_offset) verb = &abort_hanging;
     const char *expected =
-        take_operands(verb->takes, count > 0 ? operands->items + 1 : NULL, count, &o->command);
-    if (expected != NULL) return usage_error("txn %s: expected %s", name, expected);
+        take_operands(verb->takes, operands->items, operands->count, &o->command);
+    if (expected != NULL) return usage_error("txn %s: expected %s", verb->row.name, expected);
 
     char *bootstrap = reach_bootstrap(&o->where, o->timeout_s, REACH_RUNNING);
     if (bootstrap == NULL) return EXIT_FAILED;
@@ -77,14 +74,17 @@ int verb_txn(int argc, char **argv)
         ROW_WHERE_DIR(&o.where),
         ROW_COMMAND_CONFIG(&o.where),
         OPT_GIVEN("start-offset", &o.command.start_offset, "N", 0, INT64_MAX, &o.has_start_offset,
-                  "abort: the first offset of the hanging transaction"),
-        OPT_NUMBER("timeout", 0, &o.timeout_s, "SECONDS", 1, 3600, "request timeout (default: 10)"),
-        OPT_FLAG("json", 0, &o.command.json, "print JSON"),
+                  "abort: the first offset of the hanging transaction", .of = "abort"),
+        OPT_NUMBER("timeout", 0, &o.timeout_s, "SECONDS", 1, 3600, "request timeout (default: 10)",
+                   .of = EVERY),
+        OPT_FLAG("json", 0, &o.command.json, "print JSON", .of = EVERY),
     };
+    size_t chosen = 0;
     const struct usage usage = {
         .verb = "txn",
         .operands = "[list|describe|hanging|abort] [ARGUMENT...]",
-        .operand_max = SIZE_MAX,
+        SUBCOMMANDS(subcommands, &chosen),
+        .defaults = "list",
         .summary =
             "Shows and aborts transactions.\n\n"
             "  list                   list transactional IDs and their states (default)\n"
@@ -101,7 +101,8 @@ int verb_txn(int argc, char **argv)
     };
     struct strings operands = {0};
     enum args_result result = args_parse(&usage, argc, argv, &operands);
-    int status = result == ARGS_RUN ? dispatch(&o, &operands) : args_status(result);
+    int status =
+        result == ARGS_RUN ? dispatch(&o, &subcommands[chosen], &operands) : args_status(result);
     strings_close(&operands);
     return status;
 }

@@ -1,4 +1,7 @@
 #include <criterion/criterion.h>
+#include <criterion/redirect.h>
+#include <signal.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "cli/args.h"
@@ -118,12 +121,83 @@ Test(cli_text, a_number_must_be_in_range_without_trailing_text)
     cr_assert(!number_of("5 ", -5, 5, &n));
 }
 
-Test(args, a_subcommand_is_found_by_its_name)
+static size_t chosen;
+
+/* `of` belongs to the option --new. */
+static enum args_result parse_subcommand(const char *line, const char *of)
+{
+    static const struct subcommand_row subcommands[] = {
+        {"list", 0, 0, NULL}, {"show", 0, 1, "a name"}, {"drop", 1, 1, "a name"}};
+    bool flag;
+    int64_t number = 0;
+    const struct option_row rows[] = {
+        OPT_FLAG("new", 0, &flag, "", .of = of),
+        OPT_FLAG("json", 0, &flag, "", .of = "list show", .harmless = EVERY),
+        OPT_FLAG("watch", 'w', &flag, "", .of = "show", .excludes = "json"),
+        OPT_FLAG("force", 0, &flag, "", .of = "drop", .harmless = "list"),
+        OPT_NUMBER("for", 0, &number, "N", 0, 9, "", .of = EVERY, .needs = "watch"),
+        OPT_FLAG("beep", 0, &flag, "", .of = EVERY, .needs = "for", .harmless = EVERY),
+    };
+    const struct usage usage = {
+        .verb = "test", SUBCOMMANDS(subcommands, &chosen), .defaults = "list show", ROWS(rows)};
+    struct strings argv = {0}, operands = {0};
+    strings_split(&argv, line, ' ');
+    enum args_result result = args_parse(&usage, (int)argv.count, argv.items, &operands);
+    strings_close(&operands);
+    strings_close(&argv);
+    return result;
+}
+
+Test(cli_args, a_subcommand_takes_only_its_own_options_and_operands)
 {
     static const struct {
-        const char *name;
-        int number;
-    } subcommands[] = {{"list", 1}, {"describe", 2}};
-    cr_expect_eq(SUBCOMMAND_OF("topics", "describe", subcommands), &subcommands[1]);
-    cr_expect_null(SUBCOMMAND_OF("topics", "describ", subcommands));
+        const char *line;
+        int chosen; /* -1: refused. */
+    } rows[] = {
+        {"test", 0},
+        {"test show", 1},
+        {"test drop a --force", 2},
+        {"test -w", 1},
+        {"test --force", 0},
+        {"test drop a --json", 2},
+        {"test -w --for 1", 1},
+        {"test shw", -1},
+        {"test list a", -1},
+        {"test drop", -1},
+        {"test drop a b", -1},
+        {"test show --force", -1},
+        {"test list -w", -1},
+        {"test show -w --json", -1},
+        {"test show --for 1", -1},
+        {"test --new", -1},
+    };
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        enum args_result result = parse_subcommand(rows[i].line, "drop");
+        cr_expect_eq(result == ARGS_RUN ? (int)chosen : -1, rows[i].chosen, "%s", rows[i].line);
+    }
+}
+
+Test(cli_args, an_option_without_effect_is_named_with_the_reason, .init = cr_redirect_stderr)
+{
+    cr_expect_eq(parse_subcommand("test drop a --json", EVERY), ARGS_RUN);
+    cr_expect_eq(parse_subcommand("test -w --for 0 --beep", EVERY), ARGS_RUN);
+    cr_expect_eq(parse_subcommand("test -w --for 1 --beep", EVERY), ARGS_RUN);
+    cr_expect_eq(parse_subcommand("test drop a --json -w", EVERY), ARGS_INVALID);
+    fflush(stderr);
+    cr_expect_stderr_eq_str(
+        "jackdaw: warning: test drop: --json has no effect: it is an option of `jackdaw test list` "
+        "and `show`\n"
+        "jackdaw: warning: test show: --beep has no effect: it requires --for above 0\n"
+        "jackdaw: test drop: --watch (-w) is an option of `jackdaw test show`; nothing was done "
+        "(jackdaw test --help)\n");
+}
+
+Test(cli_args, an_option_without_its_subcommands_is_a_bug, .signal = SIGABRT)
+{
+    (void)parse_subcommand("test list", NULL);
+}
+
+Test(cli_args, a_misspelled_subcommand_of_an_option_is_a_bug, .signal = SIGABRT)
+{
+    (void)parse_subcommand("test list", "list drp");
 }
