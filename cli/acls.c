@@ -1,9 +1,10 @@
 /* `jackdaw acls`. The options expand to a list of rules: ACLs to add, or filters. */
+#include "cli/acls.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "cli/admin.h"
 #include "cli/verbs.h"
 #include "proto/acl_operations.h"
 #include "proto/kafka_apis.h"
@@ -235,6 +236,39 @@ static int expand(struct acls_options *o)
 
 /* ---- Requests. ---- */
 
+static void add_described(json_t *rows, const struct describe_acls_response *response)
+{
+    const struct describe_acls_response_resource *r = response->resources.items;
+    for (int32_t i = 0; i < response->resources.count; i++, r++) {
+        const struct describe_acls_response_acl *acl = r->acls.items;
+        for (int32_t k = 0; k < r->acls.count; k++, acl++)
+            add_row(rows, &(struct create_acls_request_creation){
+                              .resource_type = r->resource_type,
+                              .resource_name = r->resource_name,
+                              .resource_pattern_type = r->pattern_type,
+                              .principal = acl->principal,
+                              .host = acl->host,
+                              .operation = acl->operation,
+                              .permission_type = acl->permission_type});
+    }
+}
+
+int acls_of_principal(struct admin_client *a, const char *principal, json_t *rows, int16_t *error)
+{
+    struct describe_acls_request request = {.resource_type_filter = ACL_RESOURCE_ANY,
+                                            .pattern_type_filter = ACL_PATTERN_ANY,
+                                            .principal_filter = slice_of_text(principal),
+                                            .operation = META_ACL_OPERATION_ANY,
+                                            .permission_type = ACL_PERMISSION_ANY};
+    struct describe_acls_response response;
+    int status = admin_call(a, KAFKA_API_DESCRIBE_ACLS, VERSION, &request, &response);
+    if (status != EXIT_OK) return status;
+
+    *error = response.error_code;
+    add_described(rows, &response);
+    return EXIT_OK;
+}
+
 static int describe(struct acls_options *o, const struct create_acls_request_creation *f,
                     json_t *rows)
 {
@@ -250,19 +284,7 @@ static int describe(struct acls_options *o, const struct create_acls_request_cre
     if (status == EXIT_OK) status = admin_check(&o->a, response.error_code, response.error_message);
     if (status != EXIT_OK) return status;
 
-    const struct describe_acls_response_resource *r = response.resources.items;
-    for (int32_t i = 0; i < response.resources.count; i++, r++) {
-        const struct describe_acls_response_acl *acl = r->acls.items;
-        for (int32_t k = 0; k < r->acls.count; k++, acl++)
-            add_row(rows, &(struct create_acls_request_creation){
-                              .resource_type = r->resource_type,
-                              .resource_name = r->resource_name,
-                              .resource_pattern_type = r->pattern_type,
-                              .principal = acl->principal,
-                              .host = acl->host,
-                              .operation = acl->operation,
-                              .permission_type = acl->permission_type});
-    }
+    add_described(rows, &response);
     return EXIT_OK;
 }
 

@@ -3,9 +3,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cli/admin.h"
+#include "cli/acls.h"
 #include "cli/password.h"
 #include "cli/verbs.h"
+#include "cli/view.h"
 #include "proto/kafka_apis.h"
 #include "proto/kafka_errors.h"
 #include "proto/msg/alter_scram.h"
@@ -132,23 +133,71 @@ static int set(struct users_options *o, const struct strings *names, json_t *row
     return status;
 }
 
+static int delete_credentials(struct users_options *o, struct slice name, json_t *rows)
+{
+    for (int8_t number = 1; number <= MECHANISM_LAST; number++) {
+        struct alter_scram_request_deletion deletion = {.name = name, .mechanism = number};
+        struct alter_scram_request request = {.deletions = {&deletion, 1}};
+        bool is_absent = false;
+        if (!is_selected(o, number)) continue;
+        if (alter(o, &request, &is_absent) != EXIT_OK) return EXIT_FAILED;
+        if (!is_absent) json_array_append_new(rows, row_of(name, number, 0));
+    }
+    return EXIT_OK;
+}
+
+static char *word_in(const json_t *row, const char *key)
+{
+    const json_t *text = json_object_get(row, key);
+    return shell_word(slice_of(json_string_value(text), json_string_length(text)));
+}
+
+/* On standard error, because scripts read the credentials from standard output. */
+static void print_remaining(const char *principal, const json_t *acls, int16_t error)
+{
+    char *word = shell_word(slice_of_text(principal));
+    if (error != KAFKA_NONE && error != KAFKA_SECURITY_DISABLED)
+        fprintf(stderr,
+                "jackdaw: warning: ACLs of %s may remain, but they cannot be listed (%s); check "
+                "with `jackdaw acls list --principal %s`\n",
+                word, kafka_error_name(error), word);
+    if (json_array_size(acls) > 0)
+        fprintf(stderr,
+                "jackdaw: warning: these ACLs of %s remain, and apply to any later user of that "
+                "name; remove them with `jackdaw acls remove --principal %s`\n",
+                word, word);
+    for (size_t i = 0; i < json_array_size(acls); i++) {
+        const json_t *acl = json_array_get(acls, i);
+        char *name = word_in(acl, "resource_name"), *host = word_in(acl, "host");
+        fprintf(stderr, "  %s %s on %s %s (%s) from host %s\n", text_in(acl, "permission"),
+                text_in(acl, "operation"), text_in(acl, "resource_type"), name,
+                text_in(acl, "pattern_type"), host);
+        free(name);
+        free(host);
+    }
+    free(word);
+}
+
 static int delete_users(struct users_options *o, const struct strings *names, json_t *rows)
 {
-    int status = EXIT_OK;
-    for (size_t i = 0; i < names->count; i++) {
+    int status = EXIT_OK, sent = EXIT_OK;
+    for (size_t i = 0; i < names->count && sent == EXIT_OK; i++) {
         struct slice name = slice_of_text(names->items[i]);
+        char *principal = format_text("User:%s", names->items[i]);
         size_t count_before = json_array_size(rows);
-        for (int8_t number = 1; number <= MECHANISM_LAST; number++) {
-            struct alter_scram_request_deletion deletion = {.name = name, .mechanism = number};
-            struct alter_scram_request request = {.deletions = {&deletion, 1}};
-            bool is_absent = false;
-            if (!is_selected(o, number)) continue;
-            if (alter(o, &request, &is_absent) != EXIT_OK) return EXIT_FAILED;
-            if (!is_absent) json_array_append_new(rows, row_of(name, number, 0));
-        }
-        if (json_array_size(rows) == count_before) status = no_such_user(o, name);
+        json_t *acls = json_array();
+        int16_t error = KAFKA_NONE;
+        /* The ACLs come first: a user who deletes itself loses its session. */
+        sent = acls_of_principal(&o->a, principal, acls, &error);
+        if (sent == EXIT_OK) sent = delete_credentials(o, name, rows);
+        if (json_array_size(rows) > count_before)
+            print_remaining(principal, acls, error);
+        else if (sent == EXIT_OK)
+            status = no_such_user(o, name);
+        json_decref(acls);
+        free(principal);
     }
-    return status;
+    return sent == EXIT_OK ? status : sent;
 }
 
 static const struct subcommand {
@@ -218,7 +267,8 @@ int verb_users(int argc, char **argv)
         .summary = "Manages the users that log in with SCRAM. `jackdaw acls` gives them rights.\n\n"
                    "  list [NAME...]  show users and their mechanisms (default)\n"
                    "  set NAME        create a user, or change its password\n"
-                   "  delete NAME...  delete the credentials; ACLs and quotas remain",
+                   "  delete NAME...  delete the credentials, and name the ACLs that remain; "
+                   "quotas remain, too",
         ROWS(rows),
         .example = "jackdaw users set alice\n"
                    "  jackdaw users set billing --password-file /run/secrets/billing",
