@@ -9,6 +9,7 @@
 #include "cli/json.h"
 #include "cli/plan.h"
 #include "cli/reach.h"
+#include "cli/table.h"
 #include "cli/verbs.h"
 #include "cli/where.h"
 #include "proto/kafka_apis.h"
@@ -71,10 +72,10 @@ static int list(struct call *c)
                              : flag_in(b, "fenced")          ? "\033[31m"
                              : strcmp(state, "serving") != 0 ? "\033[33m"
                                                              : "";
-        printf("%s%-6lld %-7lld %-22s %-11s %-9s %-8lld %-9lld %lld%s\n", colour,
-               number_in(b, "id"), number_in(b, "epoch"), address, *rack != 0 ? rack : "-", state,
-               number_in(b, "leaders"), number_in(b, "replicas"), number_in(b, "under_replicated"),
-               *colour != 0 ? "\033[0m" : "");
+        table_row(colour, "%-6lld %-7lld %-22s %-11s %-9s %-8lld %-9lld %lld", number_in(b, "id"),
+                  number_in(b, "epoch"), address, *rack != 0 ? rack : "-", state,
+                  number_in(b, "leaders"), number_in(b, "replicas"),
+                  number_in(b, "under_replicated"));
     }
     return EXIT_OK;
 }

@@ -8,6 +8,7 @@
 #include "cli/clock.h"
 #include "cli/http_get.h"
 #include "cli/json.h"
+#include "cli/table.h"
 #include "cli/verbs.h"
 #include "cli/view.h"
 #include "cli/where.h"
@@ -54,6 +55,7 @@ static struct response fetch_status(const struct http_node *n)
     if (rc == 200) a.status = json_loads(body, 0, &error);
     if (a.status == NULL) {
         a.why = rc == -ERR_AGAIN ? "silent" : (rc < 0 ? "unreachable" : "not a Jackdaw node");
+        if (rc == -ERR_LIMIT) a.why = HTTP_TOO_LONG;
     }
     free(body);
     return a;
@@ -87,7 +89,7 @@ static void print_controllers(const struct response *responses, size_t count, co
     for (size_t i = 0; i < count; i++) {
         const json_t *s = responses[i].status;
         if (s == NULL && strncmp(responses[i].node->name, "broker-", 7) != 0) {
-            printf("%-15s -      %s\n", responses[i].node->name, error_of(&responses[i]));
+            table_printf("%-15s -      %s\n", responses[i].node->name, error_of(&responses[i]));
         }
         if (s == NULL || !is_controller(s)) continue;
         char lag[24] = "-", leader_id[24] = "-";
@@ -99,10 +101,10 @@ static void print_controllers(const struct response *responses, size_t count, co
                      (long long)(status_number(leader, "last_index") -
                                  status_number(voter, "match_index")));
         }
-        printf("%-15s %-6lld %-12s %-7s %-6lld %-9lld %-9lld %s\n", responses[i].node->name,
-               status_number(s, "node_id"), status_text(s, "role"), leader_id,
-               status_number(s, "term"), status_number(s, "commit_index"),
-               status_number(s, "applied_index"), lag);
+        table_printf("%-15s %-6lld %-12s %-7s %-6lld %-9lld %-9lld %s\n", responses[i].node->name,
+                     status_number(s, "node_id"), status_text(s, "role"), leader_id,
+                     status_number(s, "term"), status_number(s, "commit_index"),
+                     status_number(s, "applied_index"), lag);
     }
 }
 
@@ -123,9 +125,9 @@ static void print_broker(const json_t *b, bool is_terminal)
         snprintf(address, sizeof address, "%.200s:%lld", *host != 0 ? host : "localhost", port);
     else
         snprintf(address, sizeof address, "%.200s", host); /* Only the broker itself reports it. */
-    printf("%s%-6lld %-22s %-7lld %-8s %-8lld %-17lld %s%s\n", colour, status_number(b, "id"),
-           address, status_number(b, "epoch"), broker_state_name(b), status_number(b, "leaders"),
-           status_number(b, "isr_short"), applied, *colour ? "\033[0m" : "");
+    table_row(colour, "%-6lld %-22s %-7lld %-8s %-8lld %-17lld %s", status_number(b, "id"), address,
+              status_number(b, "epoch"), broker_state_name(b), status_number(b, "leaders"),
+              status_number(b, "isr_short"), applied);
 }
 
 /* Sorts the list by id. The caller owns it. */
@@ -187,8 +189,8 @@ static void print_warnings(const struct response *responses, size_t count, const
     for (i = 0; i < count; i++) {
         const struct http_node *n = responses[i].node;
         if (responses[i].status == NULL)
-            printf("no status from %s (HTTP %s): %s\n", n->name, n->address,
-                   error_of(&responses[i]));
+            table_printf("no status from %s (HTTP %s): %s\n", n->name, n->address,
+                         error_of(&responses[i]));
     }
     json_array_foreach(brokers, i, b)
     {
@@ -316,8 +318,9 @@ static bool check_health(const struct http_node *n, bool quiet)
     if (body != NULL) body[strcspn(body, "\r\n")] = 0;
     if (!quiet) {
         const char *why = rc == -ERR_AGAIN ? "timed out" : (rc < 0 ? "unreachable" : body);
-        printf("%-15s %s%s%s\n", n->name, rc == 200 ? "serves" : "does not serve",
-               rc == 200 ? "" : ": ", rc == 200 ? "" : why);
+        if (rc == -ERR_LIMIT) why = HTTP_TOO_LONG;
+        table_printf("%-15s %s%s%s\n", n->name, rc == 200 ? "serves" : "does not serve",
+                     rc == 200 ? "" : ": ", rc == 200 ? "" : why);
     }
     free(body);
     return rc == 200;

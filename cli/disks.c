@@ -8,6 +8,7 @@
 #include "cli/args.h"
 #include "cli/clock.h"
 #include "cli/reach.h"
+#include "cli/table.h"
 #include "cli/verbs.h"
 #include "cli/view.h"
 #include "cli/where.h"
@@ -52,11 +53,11 @@ static bool add_broker(const json_t *broker, json_t *rows)
 }
 
 /* The size of a failed disk is unknown. */
-static void print_mib(long long bytes)
+static const char *mib_text(long long bytes, char out[32])
 {
-    char text[32] = "-";
-    if (bytes >= 0) (void)snprintf(text, sizeof text, "%.1f", (double)bytes / MEBI);
-    printf("%-11s ", text);
+    if (bytes < 0) return "-";
+    (void)snprintf(out, 32, "%.1f", (double)bytes / MEBI);
+    return out;
 }
 
 static void print_hint(const char *health)
@@ -77,19 +78,19 @@ static void print_rows(const json_t *rows)
     json_array_foreach(rows, i, d)
     {
         bool is_healthy = strcmp(text_in(d, "health"), "healthy") == 0;
-        printf("%s%-7lld %-8s %-9lld ", is_terminal && !is_healthy ? "\033[31m" : "",
-               number_in(d, "broker"), text_in(d, "health"), number_in(d, "replicas"));
-        print_mib(number_in(d, "bytes"));
-        print_mib(number_in(d, "usable_bytes"));
-        print_mib(number_in(d, "total_bytes"));
-        printf("%s%s\n", text_in(d, "directory"), is_terminal && !is_healthy ? "\033[0m" : "");
+        char used[32], usable[32], total[32];
+        table_row(
+            is_terminal && !is_healthy ? "\033[31m" : "", "%-7lld %-8s %-9lld %-11s %-11s %-11s %s",
+            number_in(d, "broker"), text_in(d, "health"), number_in(d, "replicas"),
+            mib_text(number_in(d, "bytes"), used), mib_text(number_in(d, "usable_bytes"), usable),
+            mib_text(number_in(d, "total_bytes"), total), text_in(d, "directory"));
         print_hint(text_in(d, "health"));
         json_array_foreach(json_object_get(d, "moving_here"), j, m)
         {
-            printf("        %s-%lld is moving here: %.1f MiB copied, %lld records behind%s\n",
-                   text_in(m, "topic"), number_in(m, "partition"),
-                   (double)number_in(m, "bytes") / MEBI, number_in(m, "lag"),
-                   flag_in(m, "waits_for_space") ? "; waiting for free space" : "");
+            table_printf("        %s-%lld is moving here: %.1f MiB copied, %lld records behind%s\n",
+                         text_in(m, "topic"), number_in(m, "partition"),
+                         (double)number_in(m, "bytes") / MEBI, number_in(m, "lag"),
+                         flag_in(m, "waits_for_space") ? "; waiting for free space" : "");
         }
     }
 }

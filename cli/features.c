@@ -6,6 +6,7 @@
 #include "cli/args.h"
 #include "cli/json.h"
 #include "cli/reach.h"
+#include "cli/table.h"
 #include "cli/verbs.h"
 #include "cli/where.h"
 #include "cli/wire.h"
@@ -50,9 +51,11 @@ static void print_json(const struct describe_features_response *state)
     json_t *features = json_array(), *nodes = json_array();
     const struct feature_state *f = state->features.items;
     for (int32_t i = 0; i < state->features.count; i++, f++) {
-        json_array_append_new(features, json_pack("{s:s%, s:i, s:i}", "feature",
-                                                  (const char *)f->name.data, (size_t)f->name.size,
-                                                  "level", f->level, "max_level", f->level_max));
+        json_array_append_new(
+            features,
+            json_pack("{s:o, s:i, s:i}", "feature",
+                      json_readable((const char *)slice_or_empty(f->name).data, f->name.size),
+                      "level", f->level, "max_level", f->level_max));
     }
     const struct feature_node *n = state->nodes.items;
     for (int32_t i = 0; i < state->nodes.count; i++, n++) {
@@ -71,7 +74,7 @@ static void print_tables(const struct describe_features_response *state)
     printf("%-20s  %-5s  MAX-LEVEL\n", "FEATURE", "LEVEL");
     const struct feature_state *f = state->features.items;
     for (int32_t i = 0; i < state->features.count; i++, f++)
-        printf("%-20.*s  %-5d  %d\n", SLICE_TEXT(f->name), f->level, f->level_max);
+        table_printf("%-20.*s  %-5d  %d\n", SLICE_TEXT(f->name), f->level, f->level_max);
 
     printf("\n%-10s  %-5s  MAX-METADATA-VERSION\n", "ROLE", "ID");
     const struct feature_node *n = state->nodes.items;
@@ -113,8 +116,8 @@ static int upgrade(const struct features_options *o, const char *bootstrap, stru
     if (count == 0) puts("all features have their highest level");
     int status = count == 0 ? EXIT_OK : send_updates(o, bootstrap, (struct array){updates, count});
     for (int32_t i = 0; status == EXIT_OK && i < count; i++) {
-        printf("%.*s %s to %d\n", SLICE_TEXT(updates[i].feature),
-               o->dry_run ? "can be raised" : "raised", updates[i].max_version_level);
+        table_printf("%.*s %s to %d\n", SLICE_TEXT(updates[i].feature),
+                     o->dry_run ? "can be raised" : "raised", updates[i].max_version_level);
     }
     free(updates);
     return status;

@@ -1,15 +1,17 @@
 /* `jackdaw groups reset` and `jackdaw groups delete`. */
+#include <errno.h>
+#include <fcntl.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "cli/clock.h"
 #include "cli/groups_client.h"
 #include "cli/reset_plan.h"
+#include "cli/table.h"
 #include "cli/times.h"
-
-#define PARTITIONS_MAX 100000
 
 /* ---- reset: partitions and new offsets ---- */
 
@@ -49,9 +51,11 @@ static bool add_operand(struct groups_client *c, const char *operand, struct res
 
 static bool add_file(const char *path, const char *group, struct reset_plan *plan)
 {
-    struct lines text = {0};
-    bool good = lines_read_file(&text, path) && reset_plan_parse(plan, &text, path, group);
-    lines_close(&text);
+    bool is_input = strcmp(path, "-") == 0;
+    int fd = is_input ? STDIN_FILENO : open(path, O_RDONLY | O_CLOEXEC);
+    if (fd < 0) fail("%s: %s", path, strerror(errno));
+    bool good = fd >= 0 && reset_plan_read(plan, fd, path, group);
+    if (fd >= 0 && !is_input) close(fd);
     return good;
 }
 
@@ -65,8 +69,7 @@ static void add_committed(struct groups_client *c, const rd_kafka_topic_partitio
         if (count < 0 || p->partition < count)
             reset_plan_set(plan, p->topic, p->partition, -1);
         else
-            fprintf(stderr, "jackdaw: skipping %s-%d: the partition no longer exists\n", p->topic,
-                    p->partition);
+            fail("skipping %s-%d: the partition no longer exists", p->topic, p->partition);
     }
 }
 
@@ -156,7 +159,7 @@ static void print_plan(const struct groups_options *o,
                        const rd_kafka_topic_partition_list_t *committed,
                        const rd_kafka_topic_partition_list_t *plan)
 {
-    printf("%-30s %9s %14s %12s\n", "TOPIC", "PARTITION", "CURRENT-OFFSET", "NEW-OFFSET");
+    table_printf("%-30s %9s %14s %12s\n", "TOPIC", "PARTITION", "CURRENT-OFFSET", "NEW-OFFSET");
     for (int i = 0; i < plan->cnt; i++) {
         const rd_kafka_topic_partition_t *p = &plan->elems[i];
         const rd_kafka_topic_partition_t *current =
@@ -165,7 +168,7 @@ static void print_plan(const struct groups_options *o,
         if (current != NULL && current->offset >= 0) {
             (void)snprintf(from, sizeof from, "%" PRId64, current->offset);
         }
-        printf("%-30s %9d %14s %12" PRId64 "\n", p->topic, p->partition, from, p->offset);
+        table_printf("%-30s %9d %14s %12" PRId64 "\n", p->topic, p->partition, from, p->offset);
     }
     if (!o->execute) puts("Dry run: add --execute to apply the new offsets.");
 }
@@ -267,8 +270,8 @@ static bool make_plan(struct groups_client *c, const struct groups_options *o, c
     for (size_t i = 1; good && i < count; i++) good = add_operand(c, names[i], plan);
     if (good && o->from_file == NULL && count == 1) add_committed(c, committed, plan);
     size_t rows = HASH_COUNT(plan->rows);
-    if (good && rows > PARTITIONS_MAX) {
-        fail("%zu partitions exceed the maximum of %d per reset", rows, PARTITIONS_MAX);
+    if (good && rows > RESET_PARTITIONS_MAX) {
+        fail("%zu partitions exceed the maximum of %d per reset", rows, RESET_PARTITIONS_MAX);
         good = false;
     } else if (good && rows == 0) {
         good = false;
@@ -368,7 +371,7 @@ static int delete_one(struct groups_client *c, const char *name)
         err = request_deletion(c, name);
     } while (groups_may_retry(c, err));
     if (err != RD_KAFKA_RESP_ERR_NO_ERROR) return groups_fail(c, name, err);
-    printf("%s deleted\n", name);
+    table_printf("%s deleted\n", name);
     return EXIT_OK;
 }
 

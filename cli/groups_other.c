@@ -4,6 +4,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "cli/table.h"
+
 const struct rd_kafka_group_list *groups_others_fetch(struct groups_client *c, const char *name)
 {
     const struct rd_kafka_group_list *list = NULL;
@@ -38,7 +40,7 @@ int groups_others_list(struct groups_client *c, const struct groups_options *o, 
             json_set_text(one, "type", g->protocol_type);
             (void)json_array_append_new(all, one);
         } else {
-            printf("%-40s %s (%s)\n", g->group, g->state, g->protocol_type);
+            table_printf("%-40s %s (%s)\n", g->group, g->state, g->protocol_type);
         }
     }
     rd_kafka_group_list_destroy(list);
@@ -50,19 +52,20 @@ int groups_others_list(struct groups_client *c, const struct groups_options *o, 
 static void print_one(const struct rd_kafka_group_info *g,
                       const rd_kafka_topic_partition_list_t *committed)
 {
-    printf("%s: %s, of type %s", g->group, g->state, g->protocol_type);
-    if (g->protocol[0] != '\0') printf(", %s", g->protocol);
+    table_printf("%s: %s, of type %s", g->group, g->state, g->protocol_type);
+    if (g->protocol[0] != '\0') table_printf(", %s", g->protocol);
     printf(", coordinator %d, %d members\n", g->broker.id, g->member_cnt);
     for (int i = 0; i < g->member_cnt; i++) {
         const struct rd_kafka_group_member_info *m = &g->members[i];
-        printf("  %s  client %s at %s, metadata of %d bytes, assignment of %d bytes\n",
-               m->member_id, m->client_id, m->client_host, m->member_metadata_size,
-               m->member_assignment_size);
+        table_printf("  %s  client %s at %s, metadata of %d bytes, assignment of %d bytes\n",
+                     m->member_id, m->client_id, m->client_host, m->member_metadata_size,
+                     m->member_assignment_size);
     }
-    if (committed->cnt > 0) printf("%-30s %9s %14s\n", "TOPIC", "PARTITION", "CURRENT-OFFSET");
+    if (committed->cnt > 0)
+        table_printf("%-30s %9s %14s\n", "TOPIC", "PARTITION", "CURRENT-OFFSET");
     for (int i = 0; i < committed->cnt; i++) {
         const rd_kafka_topic_partition_t *p = &committed->elems[i];
-        printf("%-30s %9d %14" PRId64 "\n", p->topic, p->partition, p->offset);
+        table_printf("%-30s %9d %14" PRId64 "\n", p->topic, p->partition, p->offset);
     }
 }
 

@@ -9,6 +9,7 @@
 #include "cli/groups_client.h"
 #include "cli/groups_other.h"
 #include "cli/json.h"
+#include "cli/table.h"
 
 /* Enough for an election. During an outage, the other partitions are shown without much delay. */
 #define LEADER_WAIT_MS 3000
@@ -34,7 +35,7 @@ int groups_list(const struct groups_options *o, const char *bootstrap, char **na
             (void)json_object_set_new(one, "state", json_string(groups_state_of(groups[i])));
             (void)json_array_append_new(all, one);
         } else {
-            printf("%-40s %s\n", id, groups_state_of(groups[i]));
+            table_printf("%-40s %s\n", id, groups_state_of(groups[i]));
         }
     }
     int status = event != NULL ? groups_others_list(&c, o, all) : EXIT_FAILED;
@@ -138,13 +139,15 @@ static void print_row(const struct row *s)
         (void)snprintf(seconds, sizeof seconds, "%s", s->offset >= s->end ? "0" : "?");
     }
     if (s->lag_s >= 0) (void)snprintf(seconds, sizeof seconds, "%.1f", s->lag_s);
-    printf("%-30s %9d %14s %14s %10s %11s  %s\n", s->topic, s->partition, offset, end, lag, seconds,
-           s->owner != NULL ? s->owner : "-");
+    table_printf("%-30s %9d %14s %14s %10s %11s  %s\n", s->topic, s->partition, offset, end, lag,
+                 seconds, s->owner != NULL ? s->owner : "-");
 }
 
 static json_t *json_of_row(const struct row *s)
 {
-    json_t *one = json_pack("{s:s, s:i}", "topic", s->topic, "partition", s->partition);
+    json_t *one = json_object();
+    json_set_text(one, "topic", s->topic); /* A member chooses the names in an assignment. */
+    (void)json_object_set_new(one, "partition", json_integer(s->partition));
     json_t *offset = s->offset >= 0 ? json_integer(s->offset) : json_null();
     json_t *end = s->end >= 0 ? json_integer(s->end) : json_null();
     bool is_known = s->offset >= 0 && s->end >= 0;
@@ -168,18 +171,19 @@ static void print_members(const rd_kafka_ConsumerGroupDescription_t *group)
         const rd_kafka_MemberAssignment_t *assignment = rd_kafka_MemberDescription_assignment(m);
         const rd_kafka_topic_partition_list_t *parts =
             assignment != NULL ? rd_kafka_MemberAssignment_partitions(assignment) : NULL;
-        printf("  %s  client %s at %s%s%s, %d partitions\n",
-               rd_kafka_MemberDescription_consumer_id(m), rd_kafka_MemberDescription_client_id(m),
-               rd_kafka_MemberDescription_host(m), instance != NULL ? ", instance " : "",
-               instance != NULL ? instance : "", parts != NULL ? parts->cnt : 0);
+        table_printf("  %s  client %s at %s%s%s, %d partitions\n",
+                     rd_kafka_MemberDescription_consumer_id(m),
+                     rd_kafka_MemberDescription_client_id(m), rd_kafka_MemberDescription_host(m),
+                     instance != NULL ? ", instance " : "", instance != NULL ? instance : "",
+                     parts != NULL ? parts->cnt : 0);
     }
 }
 
 static void print_rows(const struct rows *s)
 {
     if (s->count == 0) return;
-    printf("%-30s %9s %14s %14s %10s %11s  %s\n", "TOPIC", "PARTITION", "CURRENT-OFFSET",
-           "LOG-END-OFFSET", "LAG", "LAG-SECONDS", "MEMBER-ID");
+    table_printf("%-30s %9s %14s %14s %10s %11s  %s\n", "TOPIC", "PARTITION", "CURRENT-OFFSET",
+                 "LOG-END-OFFSET", "LAG", "LAG-SECONDS", "MEMBER-ID");
     for (size_t i = 0; i < s->count; i++) print_row(&s->items[i]);
 }
 
@@ -187,9 +191,10 @@ static void print_group(const rd_kafka_ConsumerGroupDescription_t *group, const 
 {
     const rd_kafka_Node_t *node = rd_kafka_ConsumerGroupDescription_coordinator(group);
     const char *assignor = rd_kafka_ConsumerGroupDescription_partition_assignor(group);
-    printf("%s: %s", rd_kafka_ConsumerGroupDescription_group_id(group),
-           rd_kafka_consumer_group_state_name(rd_kafka_ConsumerGroupDescription_state(group)));
-    if (assignor != NULL && assignor[0] != '\0') printf(", %s", assignor);
+    table_printf(
+        "%s: %s", rd_kafka_ConsumerGroupDescription_group_id(group),
+        rd_kafka_consumer_group_state_name(rd_kafka_ConsumerGroupDescription_state(group)));
+    if (assignor != NULL && assignor[0] != '\0') table_printf(", %s", assignor);
     if (node != NULL) printf(", coordinator %d", rd_kafka_Node_id(node));
     printf(", %zu members\n", rd_kafka_ConsumerGroupDescription_member_count(group));
     print_members(group);
@@ -229,9 +234,9 @@ static json_t *json_of_group(const rd_kafka_ConsumerGroupDescription_t *group, c
 static void print_consumers(const struct consumer_group_describe_group *g, const char *id,
                             const char *coordinator, const struct rows *s)
 {
-    printf("%s: %.*s, %.*s, epoch %d, consumer protocol, coordinator %s, %d members\n", id,
-           SLICE_TEXT(g->group_state), SLICE_TEXT(g->assignor_name), g->group_epoch, coordinator,
-           g->members.count);
+    table_printf("%s: %.*s, %.*s, epoch %d, consumer protocol, coordinator %s, %d members\n", id,
+                 SLICE_TEXT(g->group_state), SLICE_TEXT(g->assignor_name), g->group_epoch,
+                 coordinator, g->members.count);
     const struct consumer_group_describe_member *m = g->members.items;
     for (int32_t i = 0; i < g->members.count; i++) {
         const struct consumer_group_describe_partitions *topics =
@@ -240,10 +245,11 @@ static void print_consumers(const struct consumer_group_describe_group *g, const
         for (int32_t t = 0; t < m[i].assignment.topic_partitions.count; t++) {
             parts += topics[t].partitions.count;
         }
-        printf("  %.*s  client %.*s at %.*s%s%.*s, epoch %d%s, %d partitions\n",
-               SLICE_TEXT(m[i].member_id), SLICE_TEXT(m[i].client_id), SLICE_TEXT(m[i].client_host),
-               m[i].instance_id.data != NULL ? ", instance " : "", SLICE_TEXT(m[i].instance_id),
-               m[i].member_epoch, m[i].member_type == 0 ? ", classic protocol" : "", parts);
+        table_printf(
+            "  %.*s  client %.*s at %.*s%s%.*s, epoch %d%s, %d partitions\n",
+            SLICE_TEXT(m[i].member_id), SLICE_TEXT(m[i].client_id), SLICE_TEXT(m[i].client_host),
+            m[i].instance_id.data != NULL ? ", instance " : "", SLICE_TEXT(m[i].instance_id),
+            m[i].member_epoch, m[i].member_type == 0 ? ", classic protocol" : "", parts);
     }
     print_rows(s);
 }

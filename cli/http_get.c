@@ -16,7 +16,9 @@
 
 #include "cli/text.h"
 
-#define BODY_SIZE_MAX (64u << 20)
+#define RESPONSE_MAX_BYTES (64u << 20)
+#define HEADER_MAX_BYTES (64u << 10)
+#define READ_SIZE (64u << 10)
 
 bool tcp_split_address(const char *address, char *host, size_t host_size, const char **port)
 {
@@ -91,42 +93,47 @@ int tcp_dial(const char *address, uint32_t timeout_ms)
     return fd;
 }
 
-/* Returns whether the response is complete, by its Content-Length. Without one, it ends with the
- * connection. */
-static bool is_complete(const char *text, size_t size)
+/* Sets *total to the size of the response according to its Content-Length, once the header is
+ * complete. Without one, the response ends with the connection. */
+static int read_header(const char *text, size_t size, size_t *total)
 {
-    const char *end = strstr(text, "\r\n\r\n");
-    const char *length = strcasestr(text, "\r\nContent-Length:");
-    if (end == NULL || length == NULL || length > end) return false;
+    const char *end = memmem(text, size, "\r\n\r\n", 4);
+    if (end == NULL) return size > HEADER_MAX_BYTES ? -ERR_LIMIT : 0;
 
-    return size - (size_t)(end + 4 - text) >= strtoul(length + 17, NULL, 10);
+    const char *length = strcasestr(text, "\r\nContent-Length:");
+    *total = SIZE_MAX;
+    if (length == NULL || length > end) return 0;
+    size_t body_size = strtoul(length + 17, NULL, 10);
+    *total = (size_t)(end + 4 - text) + body_size;
+    return body_size > RESPONSE_MAX_BYTES ? -ERR_LIMIT : 0;
 }
 
 /* Reads until the response is complete or the peer closes the connection. */
 static int read_all(int fd, char **out)
 {
-    size_t size = 0, capacity = 0;
+    size_t size = 0, capacity = 0, total = 0; /* 0: the header is incomplete. */
     char *text = NULL;
-    for (;;) {
-        if (size + 1 >= capacity) {
-            capacity = capacity == 0 ? 16384 : capacity * 2;
+    int rc = 0;
+    while (rc == 0 && (total == 0 || size < total)) {
+        if (capacity - size <= READ_SIZE) {
+            capacity = capacity * 2 + READ_SIZE + 1;
             text = grow_memory(text, capacity);
         }
-        ssize_t got = recv(fd, text + size, capacity - size - 1, 0);
+        ssize_t got = recv(fd, text + size, READ_SIZE, 0);
         if (got < 0 && errno == EINTR) continue;
-        if (got == 0) break;
-        if (got < 0 || size > BODY_SIZE_MAX) {
-            bool timed_out = got < 0 && (errno == EAGAIN || errno == EWOULDBLOCK);
-            free(text);
-            return timed_out ? -ERR_AGAIN : -ERR_ABSENT;
-        }
+        if (got < 0) rc = errno == EAGAIN || errno == EWOULDBLOCK ? -ERR_AGAIN : -ERR_ABSENT;
+        if (got <= 0) break;
         size += (size_t)got;
         text[size] = 0;
-        if (is_complete(text, size)) break;
+        if (total == 0) rc = read_header(text, size, &total);
+        if (size > RESPONSE_MAX_BYTES) rc = -ERR_LIMIT;
     }
     text[size] = 0;
-    *out = text;
-    return 0;
+    if (rc == 0)
+        *out = text;
+    else
+        free(text);
+    return rc;
 }
 
 static int read_response(int fd, char **body)

@@ -11,9 +11,11 @@
 
 /* Sends a GET request for `path` to `address` ("host:port", with or without "http://"). Returns the
  * HTTP status, or -ERR_ABSENT (connection refused or unknown host), -ERR_AGAIN (timeout),
- * -ERR_MALFORMED. *body, if requested, is zero-terminated; the caller frees it. It is NULL on
- * error. */
+ * -ERR_MALFORMED, -ERR_LIMIT (HTTP_TOO_LONG). *body, if requested, is zero-terminated; the caller
+ * frees it. It is NULL on error. */
 MUST_USE int http_get(const char *address, const char *path, uint32_t timeout_ms, char **body);
+
+#define HTTP_TOO_LONG "the response is longer than 64 MiB, or its header than 64 KiB"
 
 /* Copies the host of "host:port" or "[host]:port", and points *port to the port. */
 bool tcp_split_address(const char *address, char *host, size_t host_size, const char **port);

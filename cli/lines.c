@@ -1,7 +1,6 @@
 #include "cli/lines.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -97,12 +96,14 @@ static size_t find_end(struct lines *l)
 bool lines_next(struct lines *l, bool is_eof, char **line, size_t *size)
 {
     if (!l->has_begun && !begin(l, is_eof)) return false;
-    if (l->is_utf16) return false;
+    if (l->is_utf16 || l->is_too_long) return false;
     if (l->is_after_cr && l->from < l->size) {
         l->is_after_cr = false;
         if (l->data[l->from] == '\n') l->seen = ++l->from;
     }
     size_t end = find_end(l);
+    l->is_too_long = l->line_max_bytes > 0 && l->seen - l->from > l->line_max_bytes;
+    if (l->is_too_long) return false;
     if (end == SIZE_MAX && (!is_eof || l->from == l->size)) return false;
 
     bool is_last = end == SIZE_MAX;
@@ -112,22 +113,19 @@ bool lines_next(struct lines *l, bool is_eof, char **line, size_t *size)
     l->is_after_cr = !is_last && l->data[end] == '\r';
     l->data[end] = '\0'; /* The buffer always has one spare byte. */
     l->from = l->seen = is_last ? end : end + 1;
+    l->count++;
     return true;
 }
 
-bool lines_read_file(struct lines *l, const char *path)
+ssize_t lines_read(struct lines *l, int fd)
 {
-    int fd = strcmp(path, "-") == 0 ? STDIN_FILENO : open(path, O_RDONLY | O_CLOEXEC);
-    ssize_t got = fd < 0 ? -1 : 1;
-    while (got > 0) {
-        char *to = lines_reserve(l, READ_SIZE);
+    char *to = lines_reserve(l, READ_SIZE);
+    ssize_t got;
+    do {
         got = read(fd, to, READ_SIZE);
-        if (got > 0) lines_add(l, (size_t)got);
-        if (got < 0 && errno == EINTR) got = 1;
-    }
-    if (got < 0) fail("%s: %s", path, strerror(errno));
-    if (fd > STDIN_FILENO) close(fd);
-    return got == 0;
+    } while (got < 0 && errno == EINTR);
+    if (got > 0) lines_add(l, (size_t)got);
+    return got;
 }
 
 void lines_close(struct lines *l)

@@ -8,12 +8,17 @@
 
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
+#include <sys/types.h>
 
 struct lines {
     char *data;
     size_t size, capacity;
     size_t from;    /* The start of the next line. */
     size_t seen;    /* No line ends before this position. */
+    uint64_t count; /* The lines returned so far. */
+    size_t line_max_bytes; /* The caller sets it; 0: no limit. */
+    bool is_too_long;      /* The next line exceeds that limit: no more lines are returned. */
     bool has_begun; /* The byte-order mark has been checked. */
     bool is_after_cr;
     bool is_utf16; /* The text is UTF-16, which is not supported: no lines are returned. */
@@ -30,8 +35,8 @@ void lines_add(struct lines *l, size_t size);
  * and the last line may have no line end. False: there is no complete line. */
 bool lines_next(struct lines *l, bool is_eof, char **line, size_t *size);
 
-/* Reads a whole file; "-" is standard input. False: it failed, and an error has been printed. */
-bool lines_read_file(struct lines *l, const char *path);
+/* Adds the next piece of a file. Returns what read() does. */
+ssize_t lines_read(struct lines *l, int fd);
 
 /* The error message for a text with `is_utf16`. */
 #define LINES_UTF16 "UTF-16 is not supported; convert it to UTF-8 (iconv -f UTF-16 -t UTF-8)"

@@ -12,6 +12,7 @@
 
 #include "cli/clock.h"
 #include "cli/command_config.h"
+#include "cli/display.h"
 #include "cli/http_get.h"
 #include "cli/local_process.h"
 #include "cli/wire.h"
@@ -102,7 +103,7 @@ static void print_log_tail(const struct starting_node *w)
     fprintf(stderr, "The last lines of %s:\n", path);
     struct strings lines = {0};
     strings_split(&lines, at, '\n');
-    for (size_t i = 0; i < lines.count; i++) fprintf(stderr, "  %s\n", lines.items[i]);
+    for (size_t i = 0; i < lines.count; i++) display_line(stderr, "  %s", lines.items[i]);
     strings_close(&lines);
 }
 

@@ -11,6 +11,7 @@
 #include "cli/text.h"
 #include "common/crc32c.h"
 #include "common/fs_real.h"
+#include "common/read_error.h"
 #include "journal/aborted.h"
 #include "journal/index.h"
 #include "journal/kept.h"
@@ -461,7 +462,7 @@ static bool dump_file(struct log_dump *d, const char *directory, const char *nam
         known = i < count;
         int rc = known ? fs_read_file(fs_real(), path, FILE_BYTES_MAX, &bytes, &size) : 0;
         if (rc != 0) {
-            print_error(d, path, "%s", err_text(rc));
+            print_error(d, path, "%s", READ_ERROR(rc, FILE_BYTES_MAX));
         } else if (known) {
             struct slice content = slice_of(bytes, size);
             if (i == 0) dump_index(d, path, base, content);

@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "cli/clock.h"
+#include "cli/table.h"
 #include "proto/kafka_apis.h"
 #include "proto/kafka_errors.h"
 #include "proto/msg/alter_partition_reassignments.h"
@@ -36,8 +37,8 @@ void print_plan(const json_t *plan)
     const json_t *row = NULL;
     json_array_foreach(plan, i, row)
     {
-        printf("%s-%lld  %s -> %s\n", text_in(row, "topic"), number_in(row, "partition"),
-               ids_text(row, "from", from), ids_text(row, "to", to));
+        table_printf("%s-%lld  %s -> %s\n", text_in(row, "topic"), number_in(row, "partition"),
+                     ids_text(row, "from", from), ids_text(row, "to", to));
     }
 }
 

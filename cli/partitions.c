@@ -8,6 +8,7 @@
 #include "cli/moves.h"
 #include "cli/reach.h"
 #include "cli/recover.h"
+#include "cli/table.h"
 #include "cli/verbs.h"
 #include "cli/where.h"
 
@@ -132,8 +133,8 @@ static int cancel(const struct partitions_options *o, struct wire *w, const stru
     json_array_foreach(plan, i, row)
     {
         if (status != EXIT_OK) break;
-        printf("%s-%lld: reassignment cancelled\n", text_in(row, "topic"),
-               number_in(row, "partition"));
+        table_printf("%s-%lld: reassignment cancelled\n", text_in(row, "topic"),
+                     number_in(row, "partition"));
     }
     if (status == EXIT_OK && i == 0) puts("no reassignments in progress");
     json_decref(plan);
@@ -145,11 +146,11 @@ static void print_move(const json_t *row, int percent)
     char replicas[IDS_SIZE], isr[IDS_SIZE], adding[IDS_SIZE], removing[IDS_SIZE], next[IDS_SIZE];
     char progress[16] = "-";
     if (percent >= 0) snprintf(progress, sizeof progress, "%d %%", percent);
-    printf("%-24s %-9lld %-6lld %-14s %-12s %-8s %-8s %-9s %s\n", text_in(row, "topic"),
-           number_in(row, "partition"), number_in(row, "leader"),
-           ids_text(row, "replicas", replicas), ids_text(row, "isr", isr),
-           ids_text(row, "adding", adding), ids_text(row, "removing", removing),
-           ids_text(row, "successor", next), progress);
+    table_printf("%-24s %-9lld %-6lld %-14s %-12s %-8s %-8s %-9s %s\n", text_in(row, "topic"),
+                 number_in(row, "partition"), number_in(row, "leader"),
+                 ids_text(row, "replicas", replicas), ids_text(row, "isr", isr),
+                 ids_text(row, "adding", adding), ids_text(row, "removing", removing),
+                 ids_text(row, "successor", next), progress);
 }
 
 /* Lists the running reassignments. */

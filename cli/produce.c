@@ -16,7 +16,9 @@
 #include "cli/where.h"
 #include "common/check.h"
 
-#define READ_SIZE (64u << 10)
+/* A shorter line that is too large for a record fails alone, and the input continues. */
+#define LINE_LIMIT_MIN_BYTES (16u << 20)
+#define LAST_WAIT_MS 1000
 #define IDLE_POLL_MS 20
 #define PROGRESS_MS 200
 #define ERRORS_LOGGED_MAX 5
@@ -48,7 +50,9 @@ struct producer {
     struct partition_count *partitions;
     size_t partition_count;
     uint64_t sent, acknowledged, failed;
-    bool timed_out; /* At least one record timed out. */
+    bool timed_out;            /* At least one record timed out. */
+    bool has_given_up;         /* No more input is sent. */
+    uint64_t failing_since_ms; /* The first failure after the last acknowledgement; 0: none. */
     uint64_t began_ms, shown_ms;
     bool is_terminal;
     struct lines lines; /* Input that is not sent yet. */
@@ -68,11 +72,36 @@ static struct partition_count *count_of(struct producer *p, int32_t partition)
     return &p->partitions[index];
 }
 
+/* Whether the next records would fail in the same way, perhaps after another timeout. */
+static bool is_lasting(rd_kafka_resp_err_t err)
+{
+    static const rd_kafka_resp_err_t lasting[] = {
+        RD_KAFKA_RESP_ERR__MSG_TIMED_OUT,
+        RD_KAFKA_RESP_ERR__FATAL,
+        RD_KAFKA_RESP_ERR__UNKNOWN_TOPIC,
+        RD_KAFKA_RESP_ERR__UNKNOWN_PARTITION,
+        RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART,
+        RD_KAFKA_RESP_ERR_TOPIC_EXCEPTION,
+        RD_KAFKA_RESP_ERR_TOPIC_AUTHORIZATION_FAILED,
+        RD_KAFKA_RESP_ERR_CLUSTER_AUTHORIZATION_FAILED,
+    };
+    for (size_t i = 0; i < sizeof lasting / sizeof lasting[0]; i++) {
+        if (err == lasting[i]) return true;
+    }
+    return false;
+}
+
 static void report_failure(struct producer *p, rd_kafka_resp_err_t err)
 {
     p->failed++;
+    if (p->has_given_up) return; /* The cause has been printed. */
+
+    uint64_t now_ms = clock_ms();
+    if (p->failing_since_ms == 0) p->failing_since_ms = now_ms;
+    p->has_given_up =
+        is_lasting(err) || now_ms - p->failing_since_ms >= (uint64_t)p->o->timeout_s * 1000;
     p->timed_out |= err == RD_KAFKA_RESP_ERR__MSG_TIMED_OUT;
-    if (p->failed > ERRORS_LOGGED_MAX) return;
+    if (p->failed > ERRORS_LOGGED_MAX && !p->has_given_up) return;
     /* librdkafka reports its own limit with the broker's error. */
     const char *hint = err == RD_KAFKA_RESP_ERR_MSG_SIZE_TOO_LARGE
                            ? "; raise both -X message.max.bytes and the topic's max.message.bytes"
@@ -91,6 +120,7 @@ static void on_delivery(rd_kafka_t *rk, const rd_kafka_message_t *m, void *opaqu
     }
     struct partition_count *count = count_of(p, m->partition);
     p->acknowledged++;
+    p->failing_since_ms = 0;
     count->acknowledged++;
     if (m->offset > count->last_offset) count->last_offset = m->offset;
 }
@@ -145,7 +175,7 @@ static void send_record(struct producer *p, char *line, size_t size)
         value = NULL;
         value_size = 0;
     }
-    for (;;) {
+    while (!p->has_given_up) {
         rd_kafka_headers_t *headers = new_headers(o);
         rd_kafka_vu_t parts[] = {
             {.vtype = RD_KAFKA_VTYPE_TOPIC, .u.cstr = o->topic},
@@ -176,31 +206,62 @@ static void send_lines(struct producer *p, bool is_eof)
 {
     char *line = NULL;
     size_t size = 0;
-    while (lines_next(&p->lines, is_eof, &line, &size)) send_record(p, line, size);
+    while (!p->has_given_up && lines_next(&p->lines, is_eof, &line, &size))
+        send_record(p, line, size);
 }
 
-/* Reads the input to its end. Input may be typed, so acknowledgements are handled meanwhile. */
+/* A line that can be sent is a record, without the key separator and the text for null. */
+static size_t line_limit(const struct producer *p)
+{
+    char text[32] = "";
+    size_t size = sizeof text;
+    int64_t record_max_bytes = 0;
+    (void)rd_kafka_conf_get(rd_kafka_conf(p->rk), "message.max.bytes", text, &size);
+    CHECK(number_of(text, 1, INT32_MAX, &record_max_bytes));
+    size_t limit = (size_t)record_max_bytes;
+    if (p->o->key_separator != NULL) limit += strlen(p->o->key_separator);
+    if (p->o->null_text != NULL) limit += strlen(p->o->null_text);
+    return limit > LINE_LIMIT_MIN_BYTES ? limit : LINE_LIMIT_MIN_BYTES;
+}
+
+/* Succeeds if it has read the input to its end. Input may be typed, so acknowledgements are handled
+ * meanwhile. */
 static int send_input(struct producer *p, int fd)
 {
-    for (;;) {
+    p->lines.line_max_bytes = line_limit(p);
+    while (!p->has_given_up) {
         struct pollfd in = {.fd = fd, .events = POLLIN};
         int ready = poll(&in, 1, IDLE_POLL_MS);
         poll_client(p, 0);
-        if (ready == 0 || (ready < 0 && errno == EINTR)) continue;
+        if (p->has_given_up || ready == 0 || (ready < 0 && errno == EINTR)) continue;
 
-        char *to = lines_reserve(&p->lines, READ_SIZE);
-        ssize_t got = read(fd, to, READ_SIZE);
-        if (got < 0 && errno == EINTR) continue;
+        ssize_t got = lines_read(&p->lines, fd);
         if (got < 0) return fail("the input cannot be read: %s", strerror(errno));
-        lines_add(&p->lines, (size_t)got);
         bool is_first = !p->lines.has_begun;
         send_lines(p, got == 0);
         if (p->lines.is_utf16) return fail("the input cannot be read: " LINES_UTF16);
+        if (p->lines.is_too_long)
+            return fail("line %llu of the input is longer than %zu bytes; each line is one record: "
+                        "split it, or raise both -X message.max.bytes and the topic's "
+                        "max.message.bytes",
+                        (unsigned long long)p->lines.count + 1, p->lines.line_max_bytes);
         if (is_first && p->lines.resembles_utf16)
             fail("warning: the input looks like UTF-16, but is sent as bytes; if it is text, "
                  "convert it to UTF-8 (iconv -f UTF-16LE -t UTF-8, or -f UTF-16BE)");
-        if (got == 0) return EXIT_OK;
+        if (got == 0 && p->sent == p->lines.count) return EXIT_OK;
     }
+    return EXIT_FAILED;
+}
+
+/* Waits until every record is acknowledged or has failed. After giving up, it waits only briefly:
+ * each newer record would wait for its own timeout. */
+static void finish(struct producer *p)
+{
+    while (!p->has_given_up && rd_kafka_outq_len(p->rk) > 0) poll_client(p, IDLE_POLL_MS);
+    if (rd_kafka_flush(p->rk, LAST_WAIT_MS) == RD_KAFKA_RESP_ERR_NO_ERROR) return;
+    (void)rd_kafka_purge(p->rk, RD_KAFKA_PURGE_F_QUEUE | RD_KAFKA_PURGE_F_INFLIGHT);
+    (void)rd_kafka_flush(p->rk, LAST_WAIT_MS);
+    p->failed = p->sent - p->acknowledged;
 }
 
 static json_t *summary(const struct producer *p)
@@ -213,9 +274,10 @@ static json_t *summary(const struct producer *p)
                                               "acknowledged", (json_int_t)c->acknowledged,
                                               "last_offset", (json_int_t)c->last_offset));
     }
-    return json_pack("{s:s, s:s, s:I, s:I, s:I, s:o}", "topic", p->o->topic, "acks", p->o->acks,
-                     "sent", (json_int_t)p->sent, "acknowledged", (json_int_t)p->acknowledged,
-                     "failed", (json_int_t)p->failed, "partitions", list);
+    return json_pack("{s:o, s:s, s:I, s:I, s:I, s:o}", "topic",
+                     json_readable(p->o->topic, strlen(p->o->topic)), "acks", p->o->acks, "sent",
+                     (json_int_t)p->sent, "acknowledged", (json_int_t)p->acknowledged, "failed",
+                     (json_int_t)p->failed, "partitions", list);
 }
 
 static void print_summary(const struct producer *p)
@@ -238,11 +300,19 @@ static void print_summary(const struct producer *p)
     }
 }
 
-static rd_kafka_t *new_producer(const struct produce_options *o, struct producer *p)
+static void report_counts(const struct producer *p, bool is_input_complete)
 {
-    char *bootstrap = reach_bootstrap(&o->where, o->timeout_s, REACH_LATER);
-    if (bootstrap == NULL) return NULL;
+    char rest[64] = "";
+    if (!is_input_complete)
+        snprintf(rest, sizeof rest, "; the input was not sent from line %llu on",
+                 (unsigned long long)p->sent + 1);
+    fail("%llu records were sent, %llu failed%s", (unsigned long long)p->acknowledged,
+         (unsigned long long)p->failed, rest);
+}
 
+static rd_kafka_t *new_producer(struct producer *p, const char *bootstrap)
+{
+    const struct produce_options *o = p->o;
     char timeout_ms[24];
     snprintf(timeout_ms, sizeof timeout_ms, "%lld", (long long)o->timeout_s * 1000);
     /* The partitioner of the Java client, so that a key maps to the same partition. */
@@ -260,7 +330,6 @@ static rd_kafka_t *new_producer(const struct produce_options *o, struct producer
                               "20",
                               NULL};
     rd_kafka_conf_t *conf = client_conf(bootstrap, settings, &o->extra);
-    free(bootstrap);
     if (conf == NULL) return NULL;
     rd_kafka_conf_set_dr_msg_cb(conf, on_delivery);
     rd_kafka_conf_set_opaque(conf, p);
@@ -274,15 +343,18 @@ static int produce(const struct produce_options *o)
     if (fd < 0) return fail("%s: %s", o->file, strerror(errno));
 
     struct producer p = {.o = o, .began_ms = clock_ms(), .is_terminal = isatty(STDERR_FILENO) == 1};
-    p.rk = new_producer(o, &p);
+    char *bootstrap = reach_bootstrap(&o->where, o->timeout_s, REACH_LATER);
+    if (bootstrap != NULL) p.rk = new_producer(&p, bootstrap);
     int status = p.rk == NULL ? EXIT_FAILED : send_input(&p, fd);
     if (p.rk != NULL) {
-        while (rd_kafka_outq_len(p.rk) > 0) poll_client(&p, IDLE_POLL_MS);
+        finish(&p);
         show_progress(&p, true);
-        print_summary(&p);
-        if (p.timed_out) client_report_leaderless(p.rk, o->topic);
-        rd_kafka_destroy(p.rk);
     }
+    print_summary(&p);
+    if (p.timed_out && reach_still_answers(bootstrap)) client_report_leaderless(p.rk, o->topic);
+    if (status != EXIT_OK || p.failed > 0) report_counts(&p, status == EXIT_OK);
+    if (p.rk != NULL) rd_kafka_destroy(p.rk);
+    free(bootstrap);
     if (is_file) close(fd);
     free(p.partitions);
     lines_close(&p.lines);
@@ -354,9 +426,14 @@ int verb_produce(int argc, char **argv)
         .operands = "TOPIC",
         .operand_min = 1,
         .operand_max = 1,
-        .summary = "Sends each input line as a record, and prints the last offset per partition.\n"
-                   "The line ending (LF, CR LF or CR) is not part of the record.\n"
-                   "Progress is shown when standard error is a terminal.",
+        .summary =
+            "Sends each input line as a record, and prints the last offset per partition.\n"
+            "The line ending (LF, CR LF or CR) is not part of the record.\n"
+            "A line has at most 16 MiB, or -X message.max.bytes if that is larger.\n"
+            "Progress is shown when standard error is a terminal.\n\n"
+            "Waits up to 30 seconds for the first broker. Stops reading when a record times\n"
+            "out, the topic is missing or forbidden, or all records fail for --timeout.\n"
+            "It then prints how many records were sent. A failed one may have been written.",
         ROWS(rows),
         .example = "seq 1000 | jackdaw produce numbers --acks all\n"
                    "  echo 'user-7:signed up' | jackdaw produce events --key-separator : --headers "

@@ -8,6 +8,7 @@
 #include "cli/json.h"
 #include "cli/quorum_recover.h"
 #include "cli/reach.h"
+#include "cli/table.h"
 #include "cli/verbs.h"
 #include "cli/where.h"
 #include "cli/wire.h"
@@ -17,6 +18,7 @@
 #include "proto/msg/describe_quorum.h"
 #include "proto/msg/elect_leaders.h"
 #include "proto/msg/raft_voters.h"
+#include "proto/properties.h"
 #include "proto/voter_ids.h"
 
 #define METADATA_TOPIC "__cluster_metadata"
@@ -117,13 +119,14 @@ static void show_one(const struct describe_quorum_response *r,
     if (list == NULL) {
         char age[32] = "-";
         if (age_ms >= 0) (void)snprintf(age, sizeof age, "%.1f", (double)age_ms / 1000);
-        printf("%-6d %-8s %-22s %-24s %6lld %18s\n", c->replica_id, role, address, disk, lag, age);
+        table_printf("%-6d %-8s %-22s %-24s %6lld %18s\n", c->replica_id, role, address, disk, lag,
+                     age);
         return;
     }
-    (void)json_array_append_new(list,
-                                json_pack("{s:i s:s s:s s:s s:I s:I}", "id", c->replica_id, "role",
-                                          role, "address", address, "directory_id", disk, "lag",
-                                          (json_int_t)lag, "silent_ms", (json_int_t)age_ms));
+    (void)json_array_append_new(
+        list, json_pack("{s:i s:s s:o s:s s:I s:I}", "id", c->replica_id, "role", role, "address",
+                        json_readable(address, strlen(address)), "directory_id", disk, "lag",
+                        (json_int_t)lag, "silent_ms", (json_int_t)age_ms));
 }
 
 static bool is_controller(const struct describe_quorum_response *r, int32_t id)
@@ -209,32 +212,46 @@ static bool parse_voter(const char *text, int32_t *id, char *host, size_t size, 
     return true;
 }
 
+/* The contents of a meta.properties. */
+struct directory {
+    bool has_id;
+    struct uuid id;
+    int64_t owner;
+};
+
+static int on_property(void *arg, const char *key, const char *value)
+{
+    struct directory *d = arg;
+    if (strcmp(key, "directory.id") == 0) d->has_id = uuid_from_text(value, &d->id);
+    if (strcmp(key, "node.id") == 0) (void)text_to_i64(slice_of_text(value), &d->owner);
+    return 0;
+}
+
 /* Reads the directory id from the option, or from the given directory of controller `id`. */
 static bool read_directory_id(const struct quorum_options *o, int32_t id, struct uuid *out)
 {
-    char path[4096], line[512];
-    int64_t owner = id;
+    char path[4096], why[PROPERTIES_WHY_SIZE];
     if (o->directory != NULL) {
         if (uuid_from_text(o->directory, out) && !uuid_is_zero(*out)) return true;
         (void)usage_error("quorum: %s is not a valid directory ID", o->directory);
         return false;
     }
     (void)snprintf(path, sizeof path, "%s/meta.properties", o->from);
-    FILE *f = fopen(path, "r");
-    bool found = false;
-    while (f != NULL && fgets(line, sizeof line, f) != NULL) {
-        line[strcspn(line, "\r\n")] = '\0';
-        if (strncmp(line, "directory.id=", 13) == 0) found = uuid_from_text(line + 13, out);
-        if (strncmp(line, "node.id=", 8) == 0) (void)text_to_i64(slice_of_text(line + 8), &owner);
-    }
-    if (f != NULL) (void)fclose(f);
-    if (found && owner != id) {
-        (void)fail("quorum: directory %s belongs to node %lld, not to node %d", o->from,
-                   (long long)owner, id);
+    struct directory d = {.owner = id};
+    uint32_t line = 0;
+    int rc = properties_read(path, on_property, &d, &line, why);
+    if (rc != 0 && rc != -ERR_ABSENT) {
+        (void)fail("quorum: %s: %s", path, why);
         return false;
     }
-    if (!found) (void)fail("quorum: no directory.id in %s; start that controller first", path);
-    return found;
+    *out = d.id;
+    if (d.has_id && d.owner != id) {
+        (void)fail("quorum: directory %s belongs to node %lld, not to node %d", o->from,
+                   (long long)d.owner, id);
+        return false;
+    }
+    if (!d.has_id) (void)fail("quorum: no directory.id in %s; start that controller first", path);
+    return d.has_id;
 }
 
 static int added(const void *response, const struct quorum_options *o)

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "cli/diagnose.h"
+#include "cli/display.h"
 #include "cli/http_get.h"
 #include "cli/local_process.h"
 #include "cli/wire.h"
@@ -208,15 +209,25 @@ static int refuse_if_any_alive(const char *plan, bool is_secure)
                 "remains, stop the running controllers first");
 }
 
+/* The text has the addresses that brokers have registered. */
+static void print_lines(const char *text)
+{
+    while (*text != 0) {
+        const char *end = strchrnul(text, '\n');
+        display_line(stdout, "%.*s", (int)(end - text), text);
+        text = *end == 0 ? end : end + 1;
+    }
+}
+
 int quorum_recover(const char *file, bool yes)
 {
     char *plan = NULL, *done = NULL;
     int status = run_daemon(file, false, &plan);
-    if (!yes && plan != NULL) (void)fputs(plan, stdout);
+    if (!yes && plan != NULL) print_lines(plan);
     (void)fflush(stdout);
     if (status == EXIT_OK) status = refuse_if_any_alive(plan, are_controllers_secure(file));
     if (status == EXIT_OK && yes) status = run_daemon(file, true, &done);
-    if (done != NULL) (void)fputs(done, stdout);
+    if (done != NULL) print_lines(done);
     if (status == EXIT_OK && !yes)
         puts("Dry run: nothing was changed. Run again with --yes to recover the quorum.");
     free(done);

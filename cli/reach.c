@@ -20,6 +20,7 @@
 #define PAUSE_US 100000u
 #define NOTICE_AFTER_MS 3000u
 #define WAIT_MAX_S 30
+#define RECHECK_S 2
 #define METADATA_VERSION 7
 #define ENDPOINTS_OF_CONTROLLERS 2
 #define MISMATCH 1 /* A result of probe(): the cause has been printed. */
@@ -63,7 +64,7 @@ static int probe(struct wire *w, const char *bootstrap, bool *is_diagnosed)
 
 static bool is_final(int rc, enum reach_mode mode)
 {
-    return rc == 0 || rc == MISMATCH || rc == -ERR_INVALID || mode == REACH_LATER ||
+    return rc == 0 || rc == MISMATCH || rc == -ERR_INVALID ||
            (rc == -ERR_ABSENT && mode == REACH_RUNNING);
 }
 
@@ -89,7 +90,7 @@ static int wait_for(const char *bootstrap, int64_t timeout_s, enum reach_mode mo
     wire_close(&w);
     if (rc == MISMATCH) return EXIT_FAILED;
     if (rc == -ERR_INVALID) return fail("cannot connect to %s: %s", bootstrap, wire_error_text(rc));
-    if (rc == 0 || mode == REACH_LATER) return EXIT_OK;
+    if (rc == 0) return EXIT_OK;
     return fail("no broker at %s answers: %s (check the cluster with `jackdaw ps`, or specify "
                 "--bootstrap-server)",
                 bootstrap, wire_error_text(rc));
@@ -102,6 +103,12 @@ char *reach_bootstrap(const struct where *where, int64_t timeout_s, enum reach_m
     if (bootstrap == NULL || wait_for(bootstrap, timeout_s, mode) == EXIT_OK) return bootstrap;
     free(bootstrap);
     return NULL;
+}
+
+bool reach_still_answers(const char *bootstrap)
+{
+    return command_config()->unsupported != NULL ||
+           wait_for(bootstrap, RECHECK_S, REACH_RUNNING) == EXIT_OK;
 }
 
 /* ---- Controllers. ---- */

@@ -10,7 +10,7 @@
 /* What to do while no broker answers. */
 enum reach_mode {
     REACH_STARTING, /* The cluster may be starting: wait for it. */
-    REACH_LATER,    /* Succeed: the verb waits for brokers itself. */
+    REACH_LATER,    /* The same, but succeed if only librdkafka supports the settings. */
     REACH_RUNNING,  /* Fail at once if every broker refuses the connection. */
 };
 
@@ -19,6 +19,9 @@ enum reach_mode {
  * an error and returns NULL. It does so at once if TLS or the login is refused, or if the listener
  * has another security protocol. */
 char *reach_bootstrap(const struct where *where, int64_t timeout_s, enum reach_mode mode);
+
+/* After a timeout: returns whether a broker still answers. Otherwise it prints the same error. */
+bool reach_still_answers(const char *bootstrap);
 
 #define ROW_BOOTSTRAP_CONTROLLER(text, names)                  \
     OPT_TEXT("bootstrap-controller", 0, text, "HOST:PORT,...", \

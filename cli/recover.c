@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cli/table.h"
 #include "common/crc32c.h"
 #include "proto/kafka_apis.h"
 #include "proto/kafka_errors.h"
@@ -41,8 +42,8 @@ static json_t *find_leaderless(const struct view *v, char **names, size_t count)
             if (number_in(row, "leader") < 0)
                 json_array_append_new(found, json_deep_copy(row));
             else if (strchr(names[n], ':') != NULL)
-                printf("%s is led by broker %lld: there is nothing to recover\n", names[n],
-                       number_in(row, "leader"));
+                table_printf("%s is led by broker %lld: there is nothing to recover\n", names[n],
+                             number_in(row, "leader"));
         }
         if (known > 0) continue;
         fail("there is no topic or partition %s (expected TOPIC or TOPIC:NUMBER)", names[n]);
@@ -209,9 +210,9 @@ static void print_plan_of(const json_t *row)
     char elr[IDS_SIZE], known[IDS_SIZE], out[IDS_SIZE];
     const json_t *best = best_of(row), *id = NULL;
     size_t i = 0;
-    printf("%s-%lld: no leader since leader epoch %lld; eligible: %s, last known: %s\n",
-           text_in(row, "topic"), number_in(row, "partition"), number_in(row, "leader_epoch"),
-           ids_text(row, "elr", elr), ids_text(row, "last_known_elr", known));
+    table_printf("%s-%lld: no leader since leader epoch %lld; eligible: %s, last known: %s\n",
+                 text_in(row, "topic"), number_in(row, "partition"), number_in(row, "leader_epoch"),
+                 ids_text(row, "elr", elr), ids_text(row, "last_known_elr", known));
     puts("  BROKER  STATE      EPOCH  LOG-START  LOG-END    OFFSETS-AT-RISK");
     json_array_foreach(json_object_get(row, "replicas"), i, id)
         print_replica(row, json_integer_value(id), best);
@@ -222,11 +223,11 @@ static void print_plan_of(const json_t *row)
     }
     const char *topic = text_in(row, "topic");
     long long number = number_in(row, "partition");
-    printf("  offline on broker %s: search its log for \"%s-%lld: \" to find the cause.\n"
-           "  Stop that broker, fix the cause, and start it again:\n"
-           "    corrupt batch or missing segment: run `jackdaw log repair DIR` on %s-%lld\n"
-           "    duplicate replicas: move the unwanted directory out of log.dirs\n",
-           ids_text(row, "out_of_service", out), topic, number, topic, number);
+    table_printf("  offline on broker %s: search its log for \"%s-%lld: \" to find the cause.\n"
+                 "  Stop that broker, fix the cause, and start it again:\n"
+                 "    corrupt batch or missing segment: run `jackdaw log repair DIR` on %s-%lld\n"
+                 "    duplicate replicas: move the unwanted directory out of log.dirs\n",
+                 ids_text(row, "out_of_service", out), topic, number, topic, number);
 }
 
 /* ---- Election. ---- */
@@ -242,9 +243,10 @@ static int print_results(const struct elect_leaders_response *r)
             const char *name = (const char *)topics[i].topic.data;
             int size = (int)topics[i].topic.size;
             if (p[j].error_code == 0) {
-                printf("%.*s-%d has a leader again; followers save the records that they truncate "
-                       "beside their logs\n",
-                       size, name, p[j].partition_id);
+                table_printf(
+                    "%.*s-%d has a leader again; followers save the records that they truncate "
+                    "beside their logs\n",
+                    size, name, p[j].partition_id);
                 continue;
             }
             if (why.data == NULL) why = slice_of_text(kafka_error_name(p[j].error_code));

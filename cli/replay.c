@@ -10,9 +10,11 @@
 #include "broker/partition/replica_replay.h"
 #include "cli/args.h"
 #include "cli/local_layout.h"
+#include "cli/table.h"
 #include "cli/text.h"
 #include "cli/verbs.h"
 #include "common/fs_real.h"
+#include "common/read_error.h"
 #include "controller/replay.h"
 
 #define FILES_MAX 64
@@ -29,7 +31,7 @@ static struct ring_replay replay;
 static void on_abort(int number)
 {
     (void)number;
-    (void)printf("the CHECK above failed in this step: %s\n"
+    table_printf("the CHECK above failed in this step: %s\n"
                  "If the node crashed, this is the cause.\n",
                  replay.step_text);
     (void)fflush(stdout);
@@ -114,9 +116,9 @@ static void print_result(const struct ring_label *label, const struct ring_repla
     if (r->differences == 0)
         (void)printf(": replay matches the recording\n");
     else
-        (void)printf(": replay DIFFERS from the recording: %s\n", r->first_difference);
+        table_printf(": replay DIFFERS from the recording: %s\n", r->first_difference);
     if (r->differences > 0 && strcmp(label->program, JACKDAW_VERSION) != 0)
-        (void)printf("(the node ran version %s, this is %s)\n", label->program, JACKDAW_VERSION);
+        table_printf("(the node ran version %s, this is %s)\n", label->program, JACKDAW_VERSION);
 }
 
 static int replay_bytes(const char *path, struct slice bytes, bool is_quiet, int64_t last)
@@ -150,7 +152,7 @@ static int replay_file(const char *path, bool is_quiet, int64_t last)
     if (stat(path, &st) == 0 && S_ISDIR(st.st_mode))
         return fail("%s is a directory; specify a node or an events-*.ring file", path);
     int rc = fs_read_file(fs_real(), path, RING_MAX_BYTES, &bytes, &size);
-    if (rc != 0) return fail("%s: %s", path, err_text(rc));
+    if (rc != 0) return fail("%s: %s", path, READ_ERROR(rc, (size_t)RING_MAX_BYTES));
     int status = replay_bytes(path, slice_of(bytes, size), is_quiet, last);
     free(bytes);
     return status;

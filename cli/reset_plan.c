@@ -1,10 +1,13 @@
 #include "cli/reset_plan.h"
 
 #include <ctype.h>
+#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
+#include <sys/stat.h>
 
+#include "cli/lines.h"
 #include "cli/text.h"
 
 #define FIELDS_MAX 32
@@ -17,6 +20,8 @@ struct csv_parser {
     const char *group;
     int places[COLUMN_COUNT]; /* The column positions from the header; -1: not in the header. */
     bool has_header;
+    char *guessed_topic; /* The topic's field in a header that may be a mistyped row; else NULL. */
+    uint32_t header_number;
     bool has_rows;
     bool has_groups; /* A line with four columns has been read. */
 };
@@ -86,8 +91,8 @@ static bool is_name(const char *text, const char *name)
     return *name == '\0';
 }
 
-/* Returns whether the line is a header, and stores its column positions. */
-static bool parse_header(struct csv_parser *r, char *const *fields, int count)
+/* Returns the number of columns that have a known name. */
+static int place_names(char *const *fields, int count, int places[COLUMN_COUNT])
 {
     static const struct {
         const char *name;
@@ -98,17 +103,58 @@ static bool parse_header(struct csv_parser *r, char *const *fields, int count)
         {"partition", COLUMN_PARTITION}, {"partitionid", COLUMN_PARTITION},
         {"offset", COLUMN_OFFSET},       {"newoffset", COLUMN_OFFSET},
     };
-    int places[COLUMN_COUNT] = {-1, -1, -1, -1};
+    int known_count = 0;
     for (int i = 0; i < count; i++) {
         for (size_t n = 0; n < sizeof names / sizeof names[0]; n++) {
-            if (is_name(fields[i], names[n].name)) places[names[n].column] = i;
+            if (!is_name(fields[i], names[n].name)) continue;
+            known_count += places[names[n].column] < 0;
+            places[names[n].column] = i;
         }
     }
-    bool is_header = places[COLUMN_TOPIC] >= 0 && places[COLUMN_PARTITION] >= 0 &&
-                     places[COLUMN_OFFSET] >= 0;
-    if (is_header) memcpy(r->places, places, sizeof places);
-    r->has_header = is_header;
-    return is_header;
+    return known_count;
+}
+
+static bool is_placed(const int places[COLUMN_COUNT], int index)
+{
+    for (int column = 0; column < COLUMN_COUNT; column++) {
+        if (places[column] == index) return true;
+    }
+    return false;
+}
+
+/* Gives the fields with unknown names to the remaining columns, in order. False: a field may be a
+ * mistyped number, or the columns are ambiguous. */
+static bool place_others(char *const *fields, int count, int places[COLUMN_COUNT])
+{
+    bool has_group = count == COLUMN_COUNT;
+    if (!has_group && (count != COLUMN_COUNT - 1 || places[COLUMN_GROUP] >= 0)) return false;
+    for (int i = 0; i < count; i++) {
+        if (fields[i][0] == '\0' || strchr("0123456789+-", fields[i][0]) != NULL) return false;
+    }
+    int index = 0;
+    for (int column = has_group ? COLUMN_GROUP : COLUMN_TOPIC; column < COLUMN_COUNT; column++) {
+        while (places[column] < 0 && is_placed(places, index)) index++;
+        if (places[column] < 0) places[column] = index;
+        /* In another order, the fourth column may be a comment or the old offset. */
+        if (has_group && places[column] != column) return false;
+    }
+    return true;
+}
+
+/* Returns whether the line is a header, and stores its column positions. */
+static bool parse_header(struct csv_parser *r, char *const *fields, int count)
+{
+    int places[COLUMN_COUNT] = {-1, -1, -1, -1};
+    int known_count = place_names(fields, count, places);
+    bool is_known =
+        places[COLUMN_TOPIC] >= 0 && places[COLUMN_PARTITION] >= 0 && places[COLUMN_OFFSET] >= 0;
+    if (!is_known && !place_others(fields, count, places)) return false;
+
+    memcpy(r->places, places, sizeof places);
+    r->has_header = true;
+    r->header_number = r->number;
+    if (known_count < 2) r->guessed_topic = copy_text(fields[places[COLUMN_TOPIC]]);
+    return true;
 }
 
 /* ---- A row ---- */
@@ -154,11 +200,19 @@ static bool parse_row(struct reset_plan *p, struct csv_parser *r, char **fields,
         usage_error("%s:%u: \"%s\" is not a valid offset", r->name, r->number, at[COLUMN_OFFSET]);
         return false;
     }
+    if (r->guessed_topic != NULL && strcmp(r->guessed_topic, at[COLUMN_TOPIC]) == 0) {
+        usage_error("%s:%u: the partition and the offset of %s must be numbers", r->name,
+                    r->header_number, r->guessed_topic);
+        return false;
+    }
     r->has_rows = true;
     /* Lines of other groups are skipped. */
     if (at[COLUMN_GROUP] != NULL && strcmp(at[COLUMN_GROUP], r->group) != 0) return true;
     reset_plan_set(p, at[COLUMN_TOPIC], (int32_t)partition, offset);
-    return true;
+    if (HASH_COUNT(p->rows) <= RESET_PARTITIONS_MAX) return true;
+    fail("%s:%u: the plan exceeds the maximum of %d partitions per reset; split it", r->name,
+         r->number, RESET_PARTITIONS_MAX);
+    return false;
 }
 
 static bool parse_line(struct reset_plan *p, struct csv_parser *r, char *line)
@@ -173,18 +227,49 @@ static bool parse_line(struct reset_plan *p, struct csv_parser *r, char *line)
     return parse_row(p, r, fields, count);
 }
 
-bool reset_plan_parse(struct reset_plan *p, struct lines *text, const char *name, const char *group)
+/* ---- The file ---- */
+
+static bool parse_lines(struct reset_plan *p, struct csv_parser *r, struct lines *text, bool is_eof)
 {
-    struct csv_parser r = {.name = name, .group = group};
     char *line = NULL;
     size_t size = 0;
-    while (lines_next(text, true, &line, &size)) {
-        r.number++;
-        if (strlen(line) != size) return syntax_error(&r);
-        if (!parse_line(p, &r, line)) return false;
+    while (lines_next(text, is_eof, &line, &size)) {
+        r->number++;
+        if (strlen(line) != size) return syntax_error(r);
+        if (size > 0 && !parse_line(p, r, line)) return false;
     }
-    if (text->is_utf16) usage_error("%s: " LINES_UTF16, name);
-    return !text->is_utf16;
+    if (text->is_utf16) usage_error("%s: " LINES_UTF16, r->name);
+    if (text->is_too_long)
+        fail("%s:%u: the line is longer than %u bytes; a plan has one partition per line", r->name,
+             r->number + 1, RESET_LINE_MAX_BYTES);
+    return !text->is_utf16 && !text->is_too_long;
+}
+
+static bool has_valid_size(const char *name, uint64_t size)
+{
+    if (size <= RESET_FILE_MAX_BYTES) return true;
+    fail("%s: the file is longer than %u bytes, the limit of a plan", name, RESET_FILE_MAX_BYTES);
+    return false;
+}
+
+bool reset_plan_read(struct reset_plan *p, int fd, const char *name, const char *group)
+{
+    struct csv_parser r = {.name = name, .group = group};
+    struct lines text = {.line_max_bytes = RESET_LINE_MAX_BYTES};
+    struct stat st;
+    bool good = fstat(fd, &st) != 0 || has_valid_size(name, (uint64_t)st.st_size);
+    uint64_t size = 0;
+    for (ssize_t got = 1; good && got > 0;) {
+        got = lines_read(&text, fd);
+        if (got < 0) fail("%s: %s", name, strerror(errno));
+        if (got > 0) size += (uint64_t)got;
+        good = got >= 0 && has_valid_size(name, size) && parse_lines(p, &r, &text, got == 0);
+    }
+    if (good && r.guessed_topic != NULL)
+        fail("%s:%u: the line has no numbers and is read as a header", name, r.header_number);
+    free(r.guessed_topic);
+    lines_close(&text);
+    return good;
 }
 
 /* ---- The plan ---- */

@@ -55,7 +55,9 @@ char *shell_word(struct slice bytes)
 {
     if (bytes.size == 0) return copy_text("''");
 
-    bool is_plain = true, needs_escapes = false;
+    char *escaped = display_copy(bytes, ESCAPE_LINE);
+    bool is_plain = true, needs_escapes = strlen(escaped) != bytes.size;
+    free(escaped);
     for (const uint8_t *at = bytes.data, *end = at + bytes.size; at < end;) {
         uint32_t c = text_next_character(&at, end);
         if (!is_printable(c) || c == '\'') needs_escapes = true;

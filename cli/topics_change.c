@@ -4,6 +4,7 @@
 
 #include "cli/client.h"
 #include "cli/json.h"
+#include "cli/table.h"
 #include "cli/topics.h"
 #include "common/check.h"
 
@@ -61,9 +62,9 @@ static int print_results(const struct topics_options *o, const rd_kafka_topic_re
         const char *text = rd_kafka_topic_result_error_string(results[i]);
         rd_kafka_resp_err_t err = rd_kafka_topic_result_error(results[i]);
         if (err == RD_KAFKA_RESP_ERR_NO_ERROR) {
-            printf("%s %s\n", name, done);
+            table_printf("%s %s\n", name, done);
         } else if (err == RD_KAFKA_RESP_ERR_TOPIC_ALREADY_EXISTS && o->if_not_exists) {
-            printf("%s already exists\n", name);
+            table_printf("%s already exists\n", name);
         } else {
             status = fail("%s: %s: %s", name, rd_kafka_err2name(err),
                           text != NULL ? text : rd_kafka_err2str(err));
@@ -243,7 +244,7 @@ int topics_list(const struct topics_options *o, const char *bootstrap, char **na
     json_t *list = json_array();
     for (int i = 0; md != NULL && i < md->topic_cnt; i++) {
         const struct rd_kafka_metadata_topic *t = &md->topics[i];
-        if (!o->json) puts(t->topic);
+        if (!o->json) table_printf("%s\n", t->topic);
         json_array_append_new(
             list, json_pack("{s:s, s:i}", "topic", t->topic, "partitions", t->partition_cnt));
     }

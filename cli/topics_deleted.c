@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "cli/json.h"
+#include "cli/table.h"
 #include "cli/topics.h"
 #include "cli/wire.h"
 #include "common/text.h"
@@ -54,7 +55,7 @@ static bool resolve(const struct topics_options *o, const char *bootstrap, char 
         }
         requested[i].topic_id = found[i].topic_id;
         if (found[i].error_message.size > 0)
-            fprintf(stderr, "jackdaw: %s: %.*s\n", names[i], SLICE_TEXT(found[i].error_message));
+            fail("%s: %.*s", names[i], SLICE_TEXT(found[i].error_message));
     }
     wire_close(&wire);
     return good;
@@ -93,8 +94,8 @@ static int execute(const struct topics_options *o, const char *bootstrap,
                              results[i].error_code == KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
             if (is_purged) note = slice_of_text("");
             if (results[i].error_code == KAFKA_NONE || is_purged)
-                printf("%.*s %s%s%.*s\n", SLICE_TEXT(results[i].name), done,
-                       note.size > 0 ? "; " : "", SLICE_TEXT(note));
+                table_printf("%.*s %s%s%.*s\n", SLICE_TEXT(results[i].name), done,
+                             note.size > 0 ? "; " : "", SLICE_TEXT(note));
             else
                 status = refused(&results[i], names[i]);
         }
@@ -141,13 +142,14 @@ static void print_rows(const struct restore_topics_response *a)
     for (int32_t i = 0; i < a->topics.count; i++) {
         if ((int)topics[i].name.size > width) width = (int)topics[i].name.size;
     }
-    if (a->topics.count > 0) printf("%-*s  %-22s  PARTITIONS  PURGED-IN\n", width, "TOPIC", "ID");
+    if (a->topics.count > 0)
+        table_printf("%-*s  %-22s  PARTITIONS  PURGED-IN\n", width, "TOPIC", "ID");
     for (int32_t i = 0; i < a->topics.count; i++) {
         char id[UUID_TEXT_SIZE];
         uuid_to_text(topics[i].topic_id, id);
-        printf("%-*.*s  %-22s  %-10d  %" PRId64 " s\n", width, (int)topics[i].name.size,
-               (const char *)topics[i].name.data, id, topics[i].partition_count,
-               (topics[i].left_ms + 999) / 1000);
+        table_printf("%-*.*s  %-22s  %-10d  %" PRId64 " s\n", width, (int)topics[i].name.size,
+                     (const char *)topics[i].name.data, id, topics[i].partition_count,
+                     (topics[i].left_ms + 999) / 1000);
     }
 }
 

@@ -6,6 +6,7 @@
 
 #include "cli/clock.h"
 #include "cli/json.h"
+#include "cli/table.h"
 #include "cli/topics.h"
 #include "cli/view.h"
 #include "proto/kafka_apis.h"
@@ -65,11 +66,11 @@ static void print_rows(const struct view *v, bool is_terminal)
     json_array_foreach(v->partitions, i, row)
     {
         const char *colour = colour_of(row, is_terminal);
-        printf("%s%-*s  %-9lld  %-6lld  %-5lld  %-12s  %-12s  %-*s%s%s\n", colour, width,
-               text_in(row, "topic"), number_in(row, "partition"), number_in(row, "leader"),
-               number_in(row, "leader_epoch"), ids_text(row, "replicas", replicas),
-               ids_text(row, "isr", isr), is_changing(row) ? 8 : 0, ids_text(row, "elr", elr),
-               move_text(row, moves), *colour ? "\033[0m" : "");
+        table_row(colour, "%-*s  %-9lld  %-6lld  %-5lld  %-12s  %-12s  %-*s%s", width,
+                  text_in(row, "topic"), number_in(row, "partition"), number_in(row, "leader"),
+                  number_in(row, "leader_epoch"), ids_text(row, "replicas", replicas),
+                  ids_text(row, "isr", isr), is_changing(row) ? 8 : 0, ids_text(row, "elr", elr),
+                  move_text(row, moves));
     }
 }
 
@@ -109,18 +110,18 @@ static void print_changes(const struct view *before, const struct view *after, u
         if (old != NULL && number_in(old, "leader") != number_in(row, "leader")) {
             snprintf(from, sizeof from, "%lld -> ", number_in(old, "leader"));
         }
-        printf("+%.3f s  %s-%lld  leader %s%lld  epoch %lld  replicas %s  isr %s  elr %s%s%s\n",
-               (double)elapsed_ms / 1e3, text_in(row, "topic"), number_in(row, "partition"), from,
-               number_in(row, "leader"), number_in(row, "leader_epoch"),
-               ids_text(row, "replicas", replicas), ids_text(row, "isr", isr),
-               ids_text(row, "elr", elr), is_changing(row) ? "  moves " : "",
-               move_text(row, moves));
+        table_printf(
+            "+%.3f s  %s-%lld  leader %s%lld  epoch %lld  replicas %s  isr %s  elr %s%s%s\n",
+            (double)elapsed_ms / 1e3, text_in(row, "topic"), number_in(row, "partition"), from,
+            number_in(row, "leader"), number_in(row, "leader_epoch"),
+            ids_text(row, "replicas", replicas), ids_text(row, "isr", isr),
+            ids_text(row, "elr", elr), is_changing(row) ? "  moves " : "", move_text(row, moves));
     }
     json_array_foreach(before->partitions, i, row)
     {
         if (find_row(after, row) != NULL) continue;
-        printf("+%.3f s  %s-%lld  deleted\n", (double)elapsed_ms / 1e3, text_in(row, "topic"),
-               number_in(row, "partition"));
+        table_printf("+%.3f s  %s-%lld  deleted\n", (double)elapsed_ms / 1e3, text_in(row, "topic"),
+                     number_in(row, "partition"));
     }
     fflush(stdout);
 }
@@ -193,9 +194,9 @@ static int print_elections(const struct elect_leaders_response *r)
             const char *name = (const char *)topics[i].topic.data;
             int size = (int)topics[i].topic.size;
             if (p[j].error_code == 0) {
-                printf("%.*s-%d elected\n", size, name, p[j].partition_id);
+                table_printf("%.*s-%d elected\n", size, name, p[j].partition_id);
             } else if (p[j].error_code == KAFKA_ELECTION_NOT_NEEDED) {
-                printf("%.*s-%d: election not needed\n", size, name, p[j].partition_id);
+                table_printf("%.*s-%d: election not needed\n", size, name, p[j].partition_id);
             } else {
                 struct slice why = p[j].error_message;
                 if (why.size == 0) why = slice_of_text(kafka_error_text(p[j].error_code));

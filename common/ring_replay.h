@@ -7,6 +7,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "common/escape.h"
 #include "common/ring.h"
 
 struct ring_replay {
@@ -42,11 +43,14 @@ static inline void ring_replay_line(struct ring_replay *r, const char *mark, con
     unsigned long long of_day = (unsigned long long)(wall_ms < 0 ? 0 : wall_ms) % 86400000;
     (void)fprintf(r->to, "%s%02llu:%02llu:%02llu.%03llu ", mark, of_day / 3600000,
                   of_day / 60000 % 60, of_day / 1000 % 60, of_day % 1000);
+    /* The cause of a decision may quote a client. */
+    char text[4096], escaped[ESCAPE_GROWTH_MAX * sizeof text];
     va_list args;
     va_start(args, format);
-    (void)vfprintf(r->to, format, args);
+    (void)vsnprintf(text, sizeof text, format, args);
     va_end(args);
-    (void)fputc('\n', r->to);
+    (void)escape_text(slice_of_text(text), ESCAPE_LINE, escaped, sizeof escaped);
+    (void)fprintf(r->to, "%s\n", escaped);
 }
 
 static inline void ring_replay_time(struct ring_replay *r, uint64_t now_ms)

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "common/check.h"
+#include "common/read_error.h"
 #include "common/text.h"
 #include "controller/history/file.h"
 #include "proto/voter_ids.h"
@@ -65,6 +66,14 @@ static int fail(struct boot *b, int rc, const char *what)
     return rc;
 }
 
+static int fail_reading(struct boot *b, int rc, const char *name, size_t size_max)
+{
+    if (b->why[0] == 0)
+        (void)snprintf(b->why, sizeof b->why, "log.dirs %.300s: cannot read %.80s: %s", b->dir,
+                       name, READ_ERROR(rc, size_max));
+    return rc;
+}
+
 static int read_properties(struct fs *fs, struct boot *b)
 {
     char path[FS_PATH_MAX];
@@ -79,7 +88,7 @@ static int read_properties(struct fs *fs, struct boot *b)
         rc = fs_replace_file(fs, path, text, strlen(text));
         return rc == 0 ? 0 : fail(b, rc, "cannot write meta.properties");
     }
-    if (rc != 0) return fail(b, rc, "cannot read meta.properties");
+    if (rc != 0) return fail_reading(b, rc, "meta.properties", SMALL_FILE_MAX_BYTES);
 
     uint64_t node_id, version = 0;
     const char *file = (const char *)bytes;
@@ -120,7 +129,7 @@ static int read_vote(struct fs *fs, struct boot *b)
 
     int rc = fs_read_file(fs, path, SMALL_FILE_MAX_BYTES, &bytes, &size);
     if (rc == -ERR_ABSENT) return 0;
-    if (rc != 0) return fail(b, rc, "cannot read quorum-state");
+    if (rc != 0) return fail_reading(b, rc, "quorum-state", SMALL_FILE_MAX_BYTES);
 
     uint64_t voted = 0;
     if (!line_number((const char *)bytes, "term", &b->vote.term) ||
@@ -142,7 +151,7 @@ static int read_reached(struct fs *fs, struct boot *b)
     if (rc != 0) return fail(b, rc, "cannot determine the boot id of the host");
     rc = fs_read_file(fs, path, SMALL_FILE_MAX_BYTES, &bytes, &size);
     if (rc == -ERR_ABSENT) return 0;
-    if (rc != 0) return fail(b, rc, "cannot read log-reached");
+    if (rc != 0) return fail_reading(b, rc, "log-reached", SMALL_FILE_MAX_BYTES);
 
     const char *boot = find_line((const char *)bytes, "boot");
     size_t known = strlen(b->reached.boot);
@@ -187,6 +196,7 @@ static int read_snapshot(struct fs *fs, struct boot *b)
     const char *name = found.names[found.count - 1];
     (void)snprintf(path, sizeof path, "%s/%s", b->dir, name);
     rc = fs_read_file(fs, path, SNAPSHOT_MAX_BYTES, &bytes, &size);
+    if (rc == -ERR_LIMIT) return fail_reading(b, rc, name, SNAPSHOT_MAX_BYTES);
     if (rc == 0) rc = meta_snapshot_read(slice_of(bytes, size), &b->image);
     free(bytes);
     return rc == 0 ? 0 : fail(b, rc, name);

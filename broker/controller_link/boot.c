@@ -9,6 +9,7 @@
 #include "broker/log_dirs/boot_mark.h"
 #include "broker/maintenance/checkpoint.h"
 #include "common/check.h"
+#include "common/read_error.h"
 #include "common/text.h"
 
 #define SMALL_FILE_MAX 4096
@@ -152,7 +153,11 @@ static int read_meta(struct fs *fs, struct boot_job *b, struct log_dir *d)
         set_offline(d, rc, "meta.properties cannot be read");
         return 0;
     }
-    if (rc != 0) return refuse(b, d, rc, "meta.properties cannot be read");
+    if (rc != 0) {
+        (void)snprintf(b->why, sizeof b->why, "log.dirs %.200s: meta.properties cannot be read: %s",
+                       d->path, READ_ERROR(rc, SMALL_FILE_MAX));
+        return rc;
+    }
     rc = check_node(b, d, (const char *)text);
     if (rc == 0) rc = check_cluster(b, d, (const char *)text);
     if (rc == 0) rc = check_id(b, d, (const char *)text);

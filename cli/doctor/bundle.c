@@ -115,6 +115,8 @@ static void add_properties(struct bundle *b, const char *name, const char *path)
     struct writer text = writer_with(ARCHIVE_MAX_BYTES);
     if (redact_properties(path, &text, b->secrets, why) == 0)
         add_file(b, name, writer_slice(&text));
+    else if (size > PROPERTIES_MAX_BYTES)
+        add_missing(b, name, say(&b->texts, "%s: %s", path, why));
     else
         add_missing(b, name, say(&b->texts, "%s: not a valid properties file", path));
     writer_close(&text);
@@ -276,6 +278,7 @@ static int run_get(const void *arg)
     int status = http_get(s->words[0], s->words[1], s->timeout_ms, &body);
     if (status == 200) (void)fputs(body, stdout);
     free(body);
+    if (status == -ERR_LIMIT) return fail("%s: " HTTP_TOO_LONG, s->words[0]);
     if (status < 0) return fail("%s: %s", s->words[0], wire_error_text(status));
     return status == 200 ? EXIT_OK : fail("%s: HTTP status %d", s->words[0], status);
 }

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/read_error.h"
 #include "common/text.h"
 #include "journal/files.h"
 #include "journal/scan.h"
@@ -113,7 +114,9 @@ static int read_snapshot(struct metadata_reader *r)
     uint8_t *bytes = NULL;
     size_t size = 0;
     int rc = fs_read_file(r->fs, path.text, SNAPSHOT_MAX_BYTES, &bytes, &size);
-    if (rc != 0) return fail_at(r, rc, "%s cannot be read: %s", r->snapshot, err_text(rc));
+    if (rc != 0)
+        return fail_at(r, rc, "%s cannot be read: %s", r->snapshot,
+                       READ_ERROR(rc, SNAPSHOT_MAX_BYTES));
 
     struct slice rest = slice_of(bytes, size), batch;
     struct record_batch_header h = {0};

@@ -4,7 +4,9 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "cli/display.h"
 #include "cli/json.h"
+#include "cli/table.h"
 #include "common/text.h"
 
 void report_bytes(uint64_t bytes, char out[32])
@@ -58,19 +60,20 @@ static void print_replica(const struct partition_plan *x, const struct replica_p
                r->broker, size, r->log.count, r->log.start, r->log.end, r->log.epoch, role);
     else
         printf("      broker %d: not imported; %s\n", r->broker, role);
-    if (r->why[0] != 0) printf("        %s%s\n", r->is_imported ? "truncated: " : "", r->why);
+    if (r->why[0] != 0)
+        display_line(stdout, "        %s%s", r->is_imported ? "truncated: " : "", r->why);
 }
 
 static void print_topic(const struct plan *p, const struct topic_plan *t)
 {
     char id[UUID_TEXT_SIZE];
     uuid_to_text(t->kafka->id, id);
-    printf("  %s  id %s, %u partitions, %u configs\n", t->kafka->name, id, t->partition_count,
-           settings_of(p, t));
+    table_printf("  %s  id %s, %u partitions, %u configs\n", t->kafka->name, id, t->partition_count,
+                 settings_of(p, t));
     for (uint32_t i = 0; i < t->partition_count; i++) {
         const struct partition_plan *x = &t->partitions[i];
         const struct replica *w = longest_log(x);
-        printf("    %s-%u: leader epoch %d", t->kafka->name, i, x->kafka->leader_epoch);
+        table_printf("    %s-%u: leader epoch %d", t->kafka->name, i, x->kafka->leader_epoch);
         if (w != NULL)
             printf(", offsets %" PRId64 " to %" PRId64 ", %" PRId64 " records", w->start, w->end,
                    w->records);
@@ -84,7 +87,7 @@ static void print_list(const char *title, const struct strings *list)
 {
     if (list->count == 0) return;
     printf("%s\n", title);
-    for (size_t i = 0; i < list->count; i++) printf("  %s\n", list->items[i]);
+    for (size_t i = 0; i < list->count; i++) display_line(stdout, "  %s", list->items[i]);
 }
 
 static void print_nodes(const struct plan *p)
@@ -92,9 +95,9 @@ static void print_nodes(const struct plan *p)
     for (uint32_t i = 0; i < p->source_count; i++) {
         const struct source *s = &p->sources[i];
         if (s->is_broker)
-            printf("  broker %d: %s -> %s\n", s->node_id, s->path, s->to);
+            table_printf("  broker %d: %s -> %s\n", s->node_id, s->path, s->to);
         else
-            printf("  node %d: %s (metadata only)\n", s->node_id, s->path);
+            table_printf("  node %d: %s (metadata only)\n", s->node_id, s->path);
     }
     printf("  controllers: %" PRId64 " new in %s, each with a copy of the metadata\n",
            p->options->controllers, p->options->to);
@@ -103,10 +106,11 @@ static void print_nodes(const struct plan *p)
 void report_text(const struct plan *p)
 {
     if (p->metadata_source != NULL) {
-        printf("Apache Kafka cluster %s, metadata.version %d, metadata log end offset %" PRId64
-               ", epoch %d (%s)\n",
-               p->metadata_source->cluster_id, p->metadata.metadata_version, p->extent.end,
-               p->extent.epoch, p->metadata_source->path);
+        table_printf(
+            "Apache Kafka cluster %s, metadata.version %d, metadata log end offset %" PRId64
+            ", epoch %d (%s)\n",
+            p->metadata_source->cluster_id, p->metadata.metadata_version, p->extent.end,
+            p->extent.epoch, p->metadata_source->path);
         print_nodes(p);
     }
     if (p->topic_count > 0) puts("TOPICS");
@@ -160,7 +164,7 @@ static json_t *topic_json(const struct topic_plan *t)
     char id[UUID_TEXT_SIZE];
     uuid_to_text(t->kafka->id, id);
     json_t *out = json_object(), *partitions = json_array();
-    json_object_set_new(out, "topic", json_string(t->kafka->name));
+    json_object_set_new(out, "topic", readable(t->kafka->name));
     json_object_set_new(out, "topic_id", json_string(id));
     if (t->left_out != NULL) json_object_set_new(out, "left_out", readable(t->left_out));
     for (uint32_t i = 0; i < t->partition_count; i++) {
@@ -183,7 +187,7 @@ void report_json(const struct plan *p, bool is_done)
     json_t *out = json_object(), *topics = json_array(), *brokers = json_array();
     json_object_set_new(out, "done", json_boolean(is_done));
     if (p->metadata_source != NULL) {
-        json_object_set_new(out, "cluster", json_string(p->metadata_source->cluster_id));
+        json_object_set_new(out, "cluster", readable(p->metadata_source->cluster_id));
         json_object_set_new(out, "metadata_version", json_integer(p->metadata.metadata_version));
         json_object_set_new(out, "metadata_end", json_integer(p->extent.end));
     }

@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "cli/import/metadata.h"
+#include "common/read_error.h"
 #include "common/text.h"
 
 #define SMALL_MAX_BYTES 4096
@@ -87,7 +88,8 @@ static int read_properties(struct source *s, struct fs *fs, char why[SOURCE_WHY_
                       "%s has no meta.properties; specify an entry of Kafka's log.dirs, not its "
                       "parent or a subdirectory",
                       s->path);
-    if (rc != 0) return refuse(why, rc, "%s cannot be read: %s", path, err_text(rc));
+    if (rc != 0)
+        return refuse(why, rc, "%s cannot be read: %s", path, READ_ERROR(rc, SMALL_MAX_BYTES));
     rc = parse_properties(s, (const char *)text, why);
     free(text);
     return rc;
@@ -152,7 +154,8 @@ static int identify(struct source *s, struct fs *fs, struct source_directory *f,
     (void)snprintf(path, sizeof path, "%s/%s/partition.metadata", s->path, f->name);
     int rc = fs_read_file(fs, path, SMALL_MAX_BYTES, &text, &size);
     if (rc == -ERR_ABSENT) return 0;
-    if (rc != 0) return refuse(why, rc, "%s cannot be read: %s", path, err_text(rc));
+    if (rc != 0)
+        return refuse(why, rc, "%s cannot be read: %s", path, READ_ERROR(rc, SMALL_MAX_BYTES));
     int version = -1;
     char id[64] = "";
     int got = sscanf((const char *)text, "version: %d topic_id: %63s", &version, id);
@@ -187,7 +190,8 @@ static int read_checkpoint(struct source *s, struct fs *fs, const char *name, si
     (void)snprintf(path, sizeof path, "%s/%s", s->path, name);
     int rc = fs_read_file(fs, path, CHECKPOINT_MAX_BYTES, &text, &size);
     if (rc == -ERR_ABSENT) return 0;
-    if (rc != 0) return refuse(why, rc, "%s cannot be read: %s", path, err_text(rc));
+    if (rc != 0)
+        return refuse(why, rc, "%s cannot be read: %s", path, READ_ERROR(rc, CHECKPOINT_MAX_BYTES));
     if (size == 0) { /* Kafka creates the file at startup and writes it later. */
         free(text);
         return 0;

@@ -11,10 +11,12 @@
 
 #include "cli/args.h"
 #include "cli/clock.h"
+#include "cli/display.h"
 #include "cli/import/copy.h"
 #include "cli/import/image.h"
 #include "cli/import/report.h"
 #include "cli/local_layout.h"
+#include "cli/table.h"
 #include "cli/verbs.h"
 #include "proto/config.h"
 
@@ -46,8 +48,8 @@ static void progress(void *arg, const char *what, uint64_t bytes)
     x->reported_ms = clock_ms();
     report_bytes(x->done, done);
     report_bytes(x->total, total);
-    fprintf(stderr, "%s: %s%s%s, at %s\n", x->phase, done, x->total > 0 ? " of " : "",
-            x->total > 0 ? total : "", what);
+    display_line(stderr, "%s: %s%s%s, at %s", x->phase, done, x->total > 0 ? " of " : "",
+                 x->total > 0 ? total : "", what);
 }
 
 /* Makes the path absolute, for comparison with others. */
@@ -158,7 +160,8 @@ static int create_cluster(struct import *x, const struct plan *p)
             print_set(x->layout.sets.items[i]);
         for (const struct kafka_broker *b = p->metadata.brokers; b != NULL; b = b->hh.next) {
             if (b->rack == NULL || x->json) continue;
-            printf("Add to the server.properties of broker %d: broker.rack=%s\n", b->id, b->rack);
+            table_printf("Add to the server.properties of broker %d: broker.rack=%s\n", b->id,
+                         b->rack);
         }
         return EXIT_OK;
     }
@@ -261,7 +264,7 @@ static int run(struct import *x)
     if (executes) status = execute_plan(x, &p);
     /* After a long copy, the plan is no longer in view. */
     for (size_t i = 0; executes && status == EXIT_OK && i < p.warnings.count; i++)
-        fprintf(stderr, "jackdaw: warning: %s\n", p.warnings.items[i]);
+        display_line(stderr, "jackdaw: warning: %s", p.warnings.items[i]);
     if (x->json) report_json(&p, executes && status == EXIT_OK);
     if (!is_possible) {
         fail("%s%s", p.errors.items[0],

@@ -4,6 +4,7 @@
 #   ninja -C build-fuzz && build-fuzz/tests/fuzz/fuzz_kafka_codec
 # Without one, each target is run over bytes drawn from a seed, as a test.
 fuzzed = {
+  'escape': [common],
   'frame_in': [common],
   'group_records': [replica, meta, proto, common],
   'journal_aborted': [journal, common],

@@ -58,7 +58,7 @@ kernel = {'fs': ['-Wl,--wrap=uname', '-Wl,--wrap=fsync'],
           'world': ['-Wl,--wrap=preadv64v2'],
           'loop': ['-Wl,--wrap=epoll_wait'],
           'world_shared_threads': ['-Wl,--wrap=loop_thread_cpu_us', '-Wl,--wrap=thread_load_maybe_merge']}
-foreach name : ['buf_cache', 'cpu_wait', 'frame_in', 'fs', 'fs_cache', 'loop', 'mailbox', 'spread', 'textlog', 'strbuf', 'thread_load',
+foreach name : ['buf_cache', 'cpu_wait', 'escape', 'frame_in', 'fs', 'fs_cache', 'loop', 'mailbox', 'spread', 'textlog', 'strbuf', 'thread_load',
                 'world', 'world_closing', 'world_pacing', 'world_sending',
                 'world_shared_threads', 'world_short_jobs']
   test(name, executable('test_' + name, 'test_@0@.c'.format(name), include_directories: root,
