@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "common/check.h"
+#include "common/fs.h"
 #include "proto/properties.h"
 
 #define HOST "127.0.0.1"
@@ -123,7 +124,7 @@ static int pairs_write(const struct pairs *p, const char *path, bool is_private,
     char temp[LOCAL_PATH_SIZE];
     path_of(temp, "%s.new", path);
     mode_t mask = umask(077);
-    if (!is_private) umask(mask);
+    if (!is_private) umask(mask | (ACCESSPERMS & ~FS_FILE_MODE));
     FILE *f = fopen(temp, "we");
     umask(mask);
     if (f == NULL) return -ERR_IO;
@@ -251,7 +252,7 @@ int cluster_open(struct cluster *c, const char *dir)
     *c = (struct cluster){0};
     char path[LOCAL_PATH_SIZE];
     path_of(path, "%s/cluster.properties", dir);
-    if (access(path, F_OK) != 0) return -ERR_ABSENT;
+    if (access(path, F_OK) != 0) return errno == EACCES ? -ERR_DENIED : -ERR_ABSENT;
 
     struct layout layout = {0};
     bool good = read_layout(&layout, path);
@@ -416,7 +417,7 @@ int cluster_repair(struct cluster *c)
 {
     int rc = 0;
     for (size_t i = 0; i < c->node_count && rc == 0; i++) {
-        if (mkdir(c->nodes[i].home, 0755) != 0 && errno != EEXIST) rc = -ERR_IO;
+        if (mkdir(c->nodes[i].home, FS_DIRECTORY_MODE) != 0 && errno != EEXIST) rc = -ERR_IO;
         if (rc == 0) rc = write_node(c, &c->nodes[i]);
         read_addresses(&c->nodes[i]);
     }
@@ -425,7 +426,7 @@ int cluster_repair(struct cluster *c)
 
 int cluster_create(struct cluster *c, const char *dir, const struct layout *layout)
 {
-    int rc = make_dirs(dir, 0755);
+    int rc = make_dirs(dir, FS_DIRECTORY_MODE);
     if (rc != 0) return rc;
 
     cluster_plan(c, dir, layout);
@@ -455,6 +456,8 @@ int cluster_require(struct cluster *c, const char *dir)
     int rc = cluster_open(c, dir);
     if (rc == -ERR_ABSENT)
         return fail("no cluster in %s; create one with `jackdaw up --dir %s`", dir, dir);
+    if (rc == -ERR_DENIED)
+        return fail("%s: permission denied; run this as the user who created the cluster", dir);
     if (rc != 0) return fail("%s/cluster.properties cannot be read", dir);
     return EXIT_OK;
 }

@@ -63,7 +63,8 @@ struct cluster {
 };
 
 /* Reads the cluster in `dir`. -ERR_ABSENT: there is none (the directory is missing, empty, or was
- * not created by jackdaw). -ERR_CORRUPT: cluster.properties is invalid. */
+ * not created by jackdaw). -ERR_CORRUPT: cluster.properties is invalid. -ERR_DENIED: this user
+ * may not enter the directory. */
 MUST_USE int cluster_open(struct cluster *c, const char *dir);
 
 /* Creates the directories and files of a cluster. Existing files of nodes are not changed. */

@@ -14,7 +14,7 @@
 
 #include "cli/clock.h"
 #include "common/check.h"
-
+#include "common/fs.h"
 
 /* The identity of a process, from /proc or from a pid file. */
 struct identity {
@@ -154,7 +154,7 @@ static bool write_pid_file(const struct node *n, const char *program)
 
     path_of(path, "%s/pid", n->home);
     path_of(temp, "%s/pid.new", n->home);
-    int fd = open(temp, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0644);
+    int fd = open(temp, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, FS_FILE_MODE);
     if (fd < 0) return false;
     bool written = dprintf(fd, "%d %llu %s %s\n", (int)getpid(), start_time, boot_id, program) > 0;
     close(fd);
@@ -169,7 +169,7 @@ static void become_daemon(const struct node *n, const char *program)
     path_of(log_path, "%s/log", n->home);
     path_of(config, "%s/server.properties", n->home);
     int null = open("/dev/null", O_RDONLY | O_CLOEXEC);
-    int log = open(log_path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0644);
+    int log = open(log_path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, FS_FILE_MODE);
     if (null < 0 || log < 0 || setsid() < 0) return;
     if (dup2(null, 0) < 0 || dup2(log, 1) < 0 || dup2(log, 2) < 0) return;
     if (chdir(n->home) != 0 || !write_pid_file(n, program)) return;

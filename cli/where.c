@@ -1,8 +1,10 @@
 #include "cli/where.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "cli/command_config.h"
 #include "cli/local_layout.h"
@@ -71,7 +73,9 @@ static char *choose_bootstrap(const struct where *w, const struct cluster *c)
     if (w->dir == NULL && w->command_config != NULL && of_file != NULL) return copy_text(of_file);
     if (c->node_count > 0) return cluster_bootstrap(c);
     if (w->dir != NULL) {
-        fail("no cluster in %s", w->dir);
+        bool is_denied = access(w->dir, X_OK) != 0 && errno == EACCES;
+        fail(is_denied ? "%s: permission denied; use --bootstrap-server" : "no cluster in %s",
+             w->dir);
         return NULL;
     }
     return copy_text(named != NULL ? named : of_file != NULL ? of_file : "127.0.0.1:9092");

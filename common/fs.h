@@ -36,6 +36,11 @@ struct file {
     struct post *loan;
 };
 
+/* Of new files and directories. The group may read, for backups; other users may not. The umask
+ * can only remove permissions. */
+#define FS_FILE_MODE 0640
+#define FS_DIRECTORY_MODE 0750
+
 enum fs_mode {
     FS_READ = 1,
     FS_WRITE = 2,
@@ -57,6 +62,7 @@ struct fs_volume {
     int64_t mount_id; /* As in /proc/self/mountinfo; -1: the kernel does not tell. */
     uint32_t device_major;
     uint32_t device_minor;
+    uint32_t mode;        /* The permissions of the path itself. */
     uint64_t inode_count; /* 0: there is no such limit. */
     uint64_t free_inode_count;
 };
@@ -65,6 +71,7 @@ struct fs_volume {
 struct fs_entry {
     const char *name;
     bool is_dir;
+    bool is_public; /* Every user may read the file, or enter the directory. */
     uint64_t size_bytes;
     int64_t changed_ms; /* Modification time (wall clock). */
 };

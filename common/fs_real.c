@@ -74,7 +74,7 @@ static int open_with_mode(const char *path, int flags, mode_t mode)
 
 static int open_retrying(const char *path, int flags)
 {
-    return open_with_mode(path, flags, 0644);
+    return open_with_mode(path, flags, FS_FILE_MODE);
 }
 
 /* The file may have existed with another mode. If it belongs to another user, or the file system
@@ -98,7 +98,7 @@ static int real_open(struct fs *fs, const char *path, unsigned mode, struct file
     if (mode & FS_EXCL) flags |= O_EXCL;
     if (mode & FS_TRUNC) flags |= O_TRUNC;
     if (mode & FS_APPEND) flags |= O_APPEND; /* On Linux, pwritev() then ignores its position. */
-    int fd = open_with_mode(path, flags, mode & FS_PRIVATE ? 0600 : 0644);
+    int fd = open_with_mode(path, flags, mode & FS_PRIVATE ? 0600 : FS_FILE_MODE);
     if (fd < 0) return err_now();
     /* Even with relatime, each read after a write would update the inode. Only the file's owner
      * may prevent that. */
@@ -301,7 +301,7 @@ static int real_unlink(struct fs *fs, const char *path)
 static int real_mkdir(struct fs *fs, const char *path)
 {
     (void)fs;
-    if (mkdir(path, 0755) == 0) return 0;
+    if (mkdir(path, FS_DIRECTORY_MODE) == 0) return 0;
     if (errno != EEXIST) return err_now();
     struct stat st;
     if (stat(path, &st) != 0) return err_now();
@@ -359,6 +359,11 @@ static int read_names(DIR *dir, struct listing *l)
     }
 }
 
+static bool is_public(mode_t mode)
+{
+    return S_ISDIR(mode) ? (mode & S_IXOTH) != 0 : S_ISREG(mode) && (mode & S_IROTH) != 0;
+}
+
 static int real_list(struct fs *fs, const char *path,
                      void (*visit)(void *arg, const struct fs_entry *), void *arg)
 {
@@ -380,6 +385,7 @@ static int real_list(struct fs *fs, const char *path,
         }
         struct fs_entry entry = {.name = l.names[i],
                                  .is_dir = S_ISDIR(st.st_mode),
+                                 .is_public = is_public(st.st_mode),
                                  .size_bytes = S_ISDIR(st.st_mode) ? 0 : (uint64_t)st.st_size,
                                  .changed_ms = changed_ms(&st)};
         visit(arg, &entry);
@@ -531,13 +537,14 @@ static int real_volume(struct fs *fs, const char *path, struct fs_volume *out)
     (void)fs;
     struct statx st;
     struct statvfs vfs;
-    if (statx(AT_FDCWD, path, 0, STATX_MNT_ID, &st) != 0) return err_now();
+    if (statx(AT_FDCWD, path, 0, STATX_MNT_ID | STATX_MODE, &st) != 0) return err_now();
     if (statvfs(path, &vfs) != 0) return err_now();
 
     *out = (struct fs_volume){
         .mount_id = (st.stx_mask & STATX_MNT_ID) != 0 ? (int64_t)st.stx_mnt_id : -1,
         .device_major = st.stx_dev_major,
         .device_minor = st.stx_dev_minor,
+        .mode = st.stx_mode & ALLPERMS,
         .inode_count = vfs.f_files,
         .free_inode_count = vfs.f_favail,
     };

@@ -25,12 +25,13 @@ FROM ${BASE}
 COPY --from=build /out /
 # The build fails here if a library or a symbol is missing.
 RUN useradd --system --no-log-init --uid 9092 --home-dir /var/lib/jackdaw jackdaw \
- && install -d -o jackdaw -g jackdaw /var/lib/jackdaw /var/lib/jackdaw/data \
+ && install -d -o jackdaw -g jackdaw /var/lib/jackdaw \
+ && install -d -o jackdaw -g jackdaw -m 0750 /var/lib/jackdaw/data \
  && for program in /usr/local/bin/jackdaw*; do LD_BIND_NOW=1 $program --version || exit 1; done
 ENV PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
 USER jackdaw
 WORKDIR /var/lib/jackdaw
-# A named volume that is mounted here gets the owner of this directory.
+# A named volume that is mounted here gets the owner and mode of this directory.
 VOLUME /var/lib/jackdaw/data
 EXPOSE 9092 9640
 STOPSIGNAL SIGTERM

@@ -8,6 +8,7 @@
 #include "common/strbuf.h"
 #include "proto/kafka_codec.h"
 
+#define OTHERS_ENTER 01 /* Of a directory's mode. */
 #define TEXT_STEP_BYTES 16384u
 #define TEXT_MAX_BYTES (16u << 20)
 #define NO_LIMIT_FROM (INT64_C(1) << 62) /* Version 1 of cgroups has no word for "no limit". */
@@ -259,6 +260,11 @@ void directory_facts_init(struct directory_facts *f, const char *path,
     out->path = slice_of_text(f->path);
 }
 
+static void count_public(void *count, const struct fs_entry *entry)
+{
+    *(int32_t *)count += entry->is_public;
+}
+
 void directory_facts_read(struct directory_facts *f, struct fs *fs,
                           struct describe_node_directory *out)
 {
@@ -274,5 +280,8 @@ void directory_facts_read(struct directory_facts *f, struct fs *fs,
         out->inode_count = (int64_t)volume.inode_count;
         out->free_inode_count = (int64_t)volume.free_inode_count;
     }
+    out->mode = (int32_t)volume.mode;
+    if ((volume.mode & OTHERS_ENTER) != 0)
+        (void)fs->ops->list(fs, f->path, count_public, &out->public_count);
     find_mount(f, fs, &volume, out);
 }

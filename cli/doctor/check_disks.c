@@ -1,4 +1,6 @@
-/* Checks of log directories: their state, space and file systems. */
+/* Checks of log directories: their state, space, file systems and permissions. */
+#include <sys/stat.h>
+
 #include "cli/doctor/checks.h"
 
 #define INODES_FREE_PERCENT 5
@@ -170,6 +172,40 @@ static void check_device(struct report *r, const char *object, const json_t *all
     }
 }
 
+/* ---- Permissions. ---- */
+
+static const char *say_for_shell(struct report *r, const char *path)
+{
+    static const char plain[] =
+        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789/._-";
+    if (path[strspn(path, plain)] == '\0') return path;
+
+    const char *text = "";
+    for (const char *quote; (quote = strchr(path, '\'')) != NULL; path = quote + 1)
+        text = say(r, "%s%.*s'\\''", text, (int)(quote - path), path);
+    return say(r, "'%s%s'", text, path);
+}
+
+/* A node creates nothing that other users can read. So an open directory without older content
+ * shows them only its names. */
+static void check_mode(struct report *r, const char *object, const json_t *d)
+{
+    long long mode = amount_in(d, "mode");
+    if (mode < 0 || (mode & S_IRWXO) == 0) return;
+
+    const char *command = say(r, "chmod -R o-rwx %s", say_for_shell(r, text_in(d, "path")));
+    if (number_in(d, "public_count") > 0)
+        report_finding(
+            r, DOCTOR_OPEN_DIRECTORY, object,
+            say(r, "it has mode %llo, and other users of the host can read files in it", mode),
+            say(r, "Run `%s` on its host. The node can keep running.", command));
+    else
+        report_note(r, say(r,
+                           "%s has mode %llo; other users cannot read its files, but `%s` also "
+                           "closes the directory",
+                           object, mode, command));
+}
+
 /* ---- Nodes. ---- */
 
 static bool is_reported_full(const json_t *node, const char *path)
@@ -201,6 +237,7 @@ static void check_directory(struct report *r, const json_t *facts, const json_t 
             report_not_checked(r, "the file system", object, "the node cannot find its mount");
         check_file_system(r, facts, object, d);
         check_device(r, object, member(description_of(node), "directories"), d);
+        check_mode(r, object, d);
     }
 }
 

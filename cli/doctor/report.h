@@ -36,6 +36,7 @@
     X(DISK_INODES,          "disk-inodes",          "warning")     \
     X(FILE_SYSTEM,          "file-system",          "warning")     \
     X(MOUNT_OPTIONS,        "mount-options",        "warning")     \
+    X(OPEN_DIRECTORY,       "open-directory",       "warning")     \
     X(SHARED_DEVICE,        "shared-device",        "warning")     \
     X(OPEN_FILES,           "open-files",           "warning")     \
     X(CONNECTIONS,          "connections",          "warning")     \

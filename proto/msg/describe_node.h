@@ -5,7 +5,9 @@
  * controller_protocol is the security protocol by which a broker reaches the controllers.
  * inter_broker is a broker's inter-broker listener: the advertised address, and the bound port.
  * lost_leaders are the live brokers to which a fetcher has lost its connection, and for how long.
- * An entry can remain after the node has stopped following that broker. */
+ * An entry can remain after the node has stopped following that broker.
+ * mode is a directory's permissions. public_count is the number of its entries that every user can
+ * read or enter, if the directory lets them in. */
 #ifndef PROTO_MSG_DESCRIBE_NODE_H
 #define PROTO_MSG_DESCRIBE_NODE_H
 
@@ -53,7 +55,9 @@
     F(T, I64,  total_bytes,      0, ANY, -1)      \
     F(T, I64,  free_bytes,       0, ANY, -1)      \
     F(T, I64,  inode_count,      0, ANY, -1)      \
-    F(T, I64,  free_inode_count, 0, ANY, -1)
+    F(T, I64,  free_inode_count, 0, ANY, -1)      \
+    F(T, I32,  mode,             0, ANY, -1, TAG(0)) \
+    F(T, I32,  public_count,     0, ANY, 0, TAG(1))
 
 #define DESCRIBE_NODE_CERTIFICATE(T, F, A, P, S, N) \
     F(T, STR, listener,  0, ANY, 0)                 \

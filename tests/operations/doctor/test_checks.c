@@ -180,6 +180,10 @@ static const struct {
     {DISK "path='/tmp/kafka-logs';" DISK "mount_point='/'", "volatile-storage", "/tmp"},
     {DISK "mount_options='rw,nobarrier'", "mount-options", ""},
     {DISK "mount_options='rw,dirsync'", "", ""},
+    {DISK "mode=493;" DISK "public_count=1", "open-directory", "`chmod -R o-rwx /d`"},
+    {DISK "mode=493;" DISK "public_count=1;" DISK "path='/a b'", "open-directory", "rwx '/a b'`"},
+    {DISK "mode=493", "", "has mode 755"},
+    {DISK "mode=488;" DISK "public_count=1", "", ""},
     {PROBE "node=;" PROBE "log_dirs=[{'log_dir': '/d', 'error_code': 56}]", "disk-offline ?", ""},
 
     {HOST "open_file_limit=1024", "open-files", "LimitNOFILE"},
