@@ -10,6 +10,7 @@
 #include "broker/partition/partition.h"
 #include "broker/state/preferences.h"
 #include "broker/transactions/coordinator.h"
+#include "broker/unused_configs.h"
 #include "common/check.h"
 #include "common/hash_table.h"
 #include "proto/kafka_batch.h"
@@ -265,6 +266,7 @@ static bool become_current(struct shard *s)
     sync_all(s);
     s->is_becoming_current = false;
     log_unknown_directories(s);
+    unused_configs_log_all(s);
     return true;
 }
 
@@ -312,6 +314,8 @@ static void on_record(struct shard *s, const struct meta_record *record, bool ha
     case META_CONFIG:
         if (record->config.type == 4) {
             sync_all(s); /* A cluster default may affect every topic. */
+            if (record->config.value.data != NULL)
+                unused_configs_log(s, record->config.name, record->config.key);
             return;
         }
         topic = meta_topic_by_name(&s->image, record->config.name);
@@ -439,6 +443,7 @@ void image_on_snapshot(struct shard *s, struct post_snapshot *post)
     if (!become_current(s) && s->is_current) {
         deleted_replicas_sweep(s);
         sync_all(s);
+        unused_configs_log_all(s);
     }
     note_term(s, term);
     note_self(s);

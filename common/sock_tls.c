@@ -175,6 +175,7 @@ static void on_polled(struct socks *s, struct poll_job *poll)
         if (reload->result == TLS_RELOAD_DONE) {
             s->counters->tls_reloads++;
             log_info(s->env, "%s: the changed %s is loaded", name, parts[part]);
+            if (reload->error[0] != '\0') log_warn(s->env, "%s: %s", name, reload->error);
         } else if (reload->result == TLS_RELOAD_FAILED) {
             s->counters->tls_reload_failures++;
             log_warn(s->env,

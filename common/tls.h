@@ -20,8 +20,16 @@
 #include "common/err.h"
 
 #define TLS_ERROR_MAX 512
+#define TLS_EXTRA_TRUST_MAX 8
 
 enum tls_client_auth { TLS_CLIENT_AUTH_NONE, TLS_CLIENT_AUTH_REQUESTED, TLS_CLIENT_AUTH_REQUIRED };
+
+/* A further trust store: a file or PEM text. It is left out while it cannot be loaded. */
+struct tls_extra_trust {
+    const char *location;
+    const char *password;
+    const char *certificates;
+};
 
 /* The values of Kafka's `ssl.*` keys. NULL: not set. */
 struct tls_settings {
@@ -38,6 +46,8 @@ struct tls_settings {
     const char *denied_certificates; /* SHA-256 fingerprints, separated by commas. */
     const char *enabled_protocols;
     const char *cipher_suites; /* IANA names, as in Java. */
+    const char *host;          /* By which others reach the listener, if that is known. */
+    struct tls_extra_trust extra_trust[TLS_EXTRA_TRUST_MAX];
     enum tls_client_auth client_auth;
     bool verifies_host_name;  /* ssl.endpoint.identification.algorithm is https. */
     bool is_client_only;      /* It accepts no connections, so it needs no certificate. */
@@ -57,6 +67,13 @@ MUST_USE int tls_update(struct tls_context *context, const struct tls_settings *
 /* Returns what tls_update() would return, and changes nothing. */
 MUST_USE int tls_validate_update(struct tls_context *context, const struct tls_settings *settings,
                                  char error[TLS_ERROR_MAX]);
+
+/* Returns true once after a new certificate was loaded that clients may refuse for its names. It
+ * blocks. */
+bool tls_take_warning(struct tls_context *context, char warning[TLS_ERROR_MAX]);
+
+/* Returns 0 if the text is a valid value of ssl.denied.certificates. It reads no file. */
+MUST_USE int tls_check_denied(const char *list, char error[TLS_ERROR_MAX]);
 
 /* Returns when the context's own certificate expires, in milliseconds since 1970; 0 if it has none.
  * It reads no file, so an actor may call it. */

@@ -25,7 +25,10 @@
 #define SETTINGS_TEXTS(X)                                                                  \
     IDENTITY_TEXTS(X) X(name) X(truststore_location) X(truststore_password)                \
     X(truststore_certificates) X(crl_location) X(denied_certificates) X(enabled_protocols) \
-    X(cipher_suites)
+    X(cipher_suites) X(host)                                                               \
+    for (size_t i = 0; i < TLS_EXTRA_TRUST_MAX; i++) {                                     \
+        X(extra_trust[i].location) X(extra_trust[i].password) X(extra_trust[i].certificates) \
+    }
 /* clang-format on */
 
 struct digest {
@@ -57,6 +60,7 @@ struct tls_context {
     struct tls_identity identity;
     struct files files[TLS_PART_COUNT];
     uint64_t polled_ms;
+    char warning[TLS_ERROR_MAX]; /* About the certificate, until it is taken. */
 
     /* Held only briefly, for the following members. Changing them needs both locks. */
     CRYPTO_RWLOCK *use_lock;
@@ -129,6 +133,10 @@ static struct digest digest_files(const struct tls_settings *settings, enum tls_
     CHECK(digest != NULL && EVP_DigestInit_ex(digest, EVP_sha256(), NULL) == 1);
     for (size_t i = 0; i < 2; i++) {
         if (paths[part][i] != NULL) add(paths[part][i], digest);
+    }
+    for (size_t i = 0; part == TLS_PART_TRUST && i < TLS_EXTRA_TRUST_MAX; i++) {
+        const char *path = settings->extra_trust[i].location;
+        if (path != NULL) add(path, digest);
     }
     CHECK(EVP_DigestFinal_ex(digest, result.bytes, NULL) == 1);
     EVP_MD_CTX_free(digest);
@@ -221,6 +229,37 @@ static int install(struct tls_context *c, const struct tls_settings *settings,
     return 0;
 }
 
+/* Without a known host, the names of the previous certificate are the only evidence. */
+static void check_names(struct tls_context *c, const struct tls_settings *settings, X509 *renewed)
+{
+    X509 *previous = c->identity.certificate;
+    struct strbuf w = {.to = c->warning, .size = sizeof c->warning};
+    c->warning[0] = '\0';
+    if (settings->is_client_only || previous == NULL || renewed == NULL) return;
+
+    if (settings->host != NULL) {
+        if (tls_name_is_host(renewed, settings->host)) return;
+        strbuf_printf(&w, "the new certificate is not valid for the advertised host %s",
+                      settings->host);
+    } else {
+        if (tls_name_keeps_a_host(previous, renewed)) return;
+        strbuf_printf(&w, "the new certificate is not valid for any host of the previous one (");
+        tls_name_print_hosts(&w, previous);
+        strbuf_printf(&w, ")");
+    }
+    strbuf_printf(&w, ", so clients that check the host name refuse it; add that subject "
+                      "alternative name. Its names: ");
+    tls_name_print_hosts(&w, renewed);
+}
+
+/* The caller holds load_lock. */
+static bool take_warning(struct tls_context *c, char *warning)
+{
+    memcpy(warning, c->warning, sizeof c->warning);
+    c->warning[0] = '\0';
+    return warning[0] != '\0';
+}
+
 /* Loads the identity, the trust or both. After an error nothing has changed. */
 static int load(struct tls_context *c, const struct tls_settings *settings, bool loads_identity,
                 bool loads_trust, char *error)
@@ -234,6 +273,7 @@ static int load(struct tls_context *c, const struct tls_settings *settings, bool
                      loads_trust ? trust : c->trust, error);
     }
     if (rc == 0 && loads_identity) {
+        check_names(c, settings, identity.certificate);
         tls_identity_close(&c->identity);
         c->identity = identity;
     } else {
@@ -267,6 +307,8 @@ static void poll_part(struct tls_context *c, enum tls_part part, struct tls_relo
         return;
     }
     if (is_changed) reload->result = TLS_RELOAD_DONE;
+    reload->error[0] = '\0';
+    if (is_changed && part == TLS_PART_IDENTITY) MAYBE(take_warning(c, reload->error));
     f->content = content;
     f->is_current = true;
     f->error[0] = '\0';
@@ -352,6 +394,14 @@ SSL *tls_context_new_ssl(struct tls_context *c, struct tls_settings *settings)
 int64_t tls_expiry_ms(struct tls_context *c)
 {
     return (int64_t)count_get(&c->expiry_ms);
+}
+
+bool tls_take_warning(struct tls_context *c, char warning[TLS_ERROR_MAX])
+{
+    CHECK(CRYPTO_THREAD_write_lock(c->load_lock) == 1);
+    bool has_warning = take_warning(c, warning);
+    CHECK(CRYPTO_THREAD_unlock(c->load_lock) == 1);
+    return has_warning;
 }
 
 void tls_close(struct tls_context *c)

@@ -14,7 +14,7 @@ enum tls_part { TLS_PART_IDENTITY, TLS_PART_TRUST, TLS_PART_COUNT };
 
 struct tls_reload {
     enum tls_reload_result result; /* A failure that repeats is reported once. */
-    char error[TLS_ERROR_MAX];
+    char error[TLS_ERROR_MAX];     /* With TLS_RELOAD_DONE: a warning, or empty. */
 };
 
 /* Loads the files that have changed. It blocks. It does nothing if the last check was clearly less

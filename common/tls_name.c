@@ -142,6 +142,24 @@ bool tls_name_is_host(X509 *certificate, const char *host)
     return X509_check_host(certificate, name, 0, 0, NULL) == 1;
 }
 
+bool tls_name_keeps_a_host(const X509 *previous, X509 *renewed)
+{
+    GENERAL_NAMES *names = X509_get_ext_d2i(previous, NID_subject_alt_name, NULL, NULL);
+    bool has_host = false, is_kept = false;
+    for (int i = 0; !is_kept && i < sk_GENERAL_NAME_num(names); i++) {
+        int type = 0;
+        const ASN1_STRING *value = GENERAL_NAME_get0_value(sk_GENERAL_NAME_value(names, i), &type);
+        if ((type != GEN_DNS && type != GEN_IPADD) || ASN1_STRING_length(value) == 0) continue;
+        const uint8_t *bytes = ASN1_STRING_get0_data(value);
+        size_t size = (size_t)ASN1_STRING_length(value);
+        has_host = true;
+        is_kept = (type == GEN_DNS ? X509_check_host(renewed, (const char *)bytes, size, 0, NULL)
+                                   : X509_check_ip(renewed, bytes, size, 0)) == 1;
+    }
+    GENERAL_NAMES_free(names);
+    return is_kept || !has_host;
+}
+
 void tls_name_print_hosts(struct strbuf *w, const X509 *certificate)
 {
     GENERAL_NAMES *names = X509_get_ext_d2i(certificate, NID_subject_alt_name, NULL, NULL);

@@ -21,6 +21,10 @@ void tls_name_print(struct strbuf *w, const X509_NAME *name);
 /* Whether the certificate is valid for a host name or IP address (RFC 2818). */
 bool tls_name_is_host(X509 *certificate, const char *host);
 
+/* Whether `renewed` is valid for one of the subject alternative names of `previous`, or that has
+ * none. */
+bool tls_name_keeps_a_host(const X509 *previous, X509 *renewed);
+
 /* Appends the host names and addresses of the certificate to a message. */
 void tls_name_print_hosts(struct strbuf *w, const X509 *certificate);
 

@@ -399,6 +399,38 @@ static int read_anchors(struct tls_trust *trust, const struct tls_settings *sett
     return 0;
 }
 
+static void add_extra_anchors(struct tls_trust *trust, const struct tls_extra_trust *extra)
+{
+    const struct tls_settings settings = {.truststore_location = extra->location,
+                                          .truststore_password = extra->password,
+                                          .truststore_certificates = extra->certificates};
+    struct tls_trust other = {0};
+    char error[TLS_ERROR_MAX];
+    if (read_anchors(&other, &settings, error) == 0 && other.store != NULL) {
+        if (trust->store == NULL) {
+            trust->store = X509_STORE_new();
+            trust->anchors.certificates = sk_X509_new_null();
+            CHECK(trust->store != NULL && trust->anchors.certificates != NULL);
+            MAYBE(X509_STORE_set_default_paths(trust->store) == 1);
+        }
+        for (X509 *anchor; (anchor = sk_X509_shift(other.anchors.certificates)) != NULL;) {
+            CHECK(sk_X509_push(trust->anchors.certificates, anchor) > 0);
+            CHECK(X509_STORE_add_cert(trust->store, anchor) == 1);
+        }
+    }
+    X509_STORE_free(other.store);
+    tls_store_close(&other.anchors);
+    ERR_clear_error();
+}
+
+int tls_check_denied(const char *list, char error[TLS_ERROR_MAX])
+{
+    struct tls_trust trust = {0};
+    int rc = read_denied(&trust, list, error);
+    free(trust.denied);
+    return rc;
+}
+
 struct tls_trust *tls_trust_ref(struct tls_trust *trust)
 {
     count_up(&trust->refs);
@@ -421,6 +453,8 @@ int tls_trust_open(const struct tls_settings *settings, struct tls_trust **out,
     struct tls_trust *trust = zeroed(sizeof *trust);
     count_init(&trust->refs, 1);
     int rc = read_anchors(trust, settings, error);
+    for (size_t i = 0; rc == 0 && i < TLS_EXTRA_TRUST_MAX; i++)
+        add_extra_anchors(trust, &settings->extra_trust[i]);
     if (rc == 0) rc = read_crls(trust, settings->crl_location, error);
     if (rc == 0) rc = read_denied(trust, settings->denied_certificates, error);
     if (rc != 0) tls_trust_unref(trust);

@@ -633,7 +633,30 @@ static bool names_mechanism(const char *key)
            strcasestr(key, ".oauthbearer.") != NULL;
 }
 
-static void log_value(const struct node_program *program, const struct server_value *v)
+/* Returns false if `v` is for a listener that the configuration has, or for none. Otherwise `names`
+ * gets those that it has. */
+static bool lacks_listener(const struct server_config *c, const struct server_value *v,
+                           struct strbuf *names)
+{
+    if (strncmp(v->name, CONFIG_LISTENER_PREFIX, strlen(CONFIG_LISTENER_PREFIX)) != 0) return false;
+
+    static const char *const keys[] = {"listeners", "controller.listener.names"};
+    for (size_t i = 0; i < sizeof keys / sizeof keys[0]; i++) {
+        struct slice word;
+        for (const char *rest = config_text(c, keys[i]); config_next_word(&rest, &word);) {
+            char name[NODE_NAME_SIZE + 2];
+            (void)snprintf(name, sizeof name, " %.*s", SLICE_TEXT(word));
+            name[strcspn(name, ":")] = '\0';
+            if (config_after_prefix(v, name + 1, NULL) != NULL) return false;
+            bool is_listed = i > 0 && strstr(names->to, name) != NULL;
+            if (!is_listed && !config_is_secret(c, keys[i])) strbuf_printf(names, "%s", name);
+        }
+    }
+    return config_after_prefix(v, "HTTP", NULL) == NULL;
+}
+
+static void log_value(const struct node_program *program, const struct server_config *c,
+                      const struct server_value *v)
 {
     if (v->is_clamped && v->is_from_provider)
         (void)fprintf(stderr, "%s: %s is outside the supported range; using the nearest value\n",
@@ -648,7 +671,12 @@ static void log_value(const struct node_program *program, const struct server_va
 
     const struct server_key *last = config_key_of_listener(v->name);
     const char *why = "the listeners and the authorizer of this process do not use it";
-    if (last != NULL && last->verdict == CONFIG_NO_EFFECT)
+    char names[CONFIG_ERROR_MAX];
+    struct strbuf to = {.to = names, .size = sizeof names};
+    strbuf_printf(&to, "this node has no listener of that name; its listeners:");
+    if (lacks_listener(c, v, &to))
+        why = names;
+    else if (last != NULL && last->verdict == CONFIG_NO_EFFECT)
         why = last->text;
     else if (last != NULL && last->verdict != CONFIG_SECURITY)
         why = "it cannot be set for one listener";
@@ -671,8 +699,8 @@ void node_log_ignored_keys(const struct node_program *program, const struct serv
 {
     for (uint32_t i = 0; i < c->notes.count; i++)
         (void)fprintf(stderr, "%s: %s\n", program->name, c->notes.items[i]);
-    for (uint32_t i = 0; i < c->count; i++) log_value(program, &c->values[i]);
-    for (uint32_t i = 0; i < c->prefixed_count; i++) log_value(program, &c->prefixed[i]);
+    for (uint32_t i = 0; i < c->count; i++) log_value(program, c, &c->values[i]);
+    for (uint32_t i = 0; i < c->prefixed_count; i++) log_value(program, c, &c->prefixed[i]);
     uint32_t pem_count = c->hidden_count;
     for (uint32_t i = 0; i < c->unknown_count; i++) {
         if (may_be_pem(c, c->unknown_keys[i])) {

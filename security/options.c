@@ -13,6 +13,23 @@ const struct listener_security *security_of_listener(const struct security_optio
     return NULL;
 }
 
+const struct listener_security *security_tls_listener_at(const struct security_options *o,
+                                                         uint32_t index)
+{
+    for (uint32_t i = 0; o != NULL && i <= o->listener_count; i++) {
+        const struct listener_security *l = i < o->listener_count ? &o->listeners[i] : o->https;
+        if (l != NULL && l->tls_context != NULL && index-- == 0) return l;
+    }
+    return NULL;
+}
+
+int64_t security_expiry_ms(const struct security_options *o, const struct listener_security *l)
+{
+    /* A Kafka listener with the name HTTP has the same keys. */
+    const struct listener_security *named = security_of_listener(o, l->name);
+    return named != NULL && named != l && named->has_tls ? 0 : tls_expiry_ms(l->tls_context);
+}
+
 enum security_protocol security_protocol_of(const struct listener_security *l)
 {
     if (l == NULL) return SECURITY_PLAINTEXT;

@@ -14,6 +14,7 @@
 
 #define PRINCIPAL_MAX 1024 /* Bytes of "User:name". */
 #define PRINCIPAL_ANONYMOUS "User:ANONYMOUS"
+#define HTTP_LISTENER_NAME "HTTP" /* For keys such as listener.name.http.ssl.keystore.location. */
 
 enum sasl_mechanism {
     SASL_PLAIN,
@@ -103,6 +104,9 @@ struct security_options {
     /* Those of `listeners` that this process serves, and the one that it only connects to. */
     uint32_t listener_count;
     struct listener_security *listeners;
+    /* The https:// entries of http.listeners; web/configure.h fills it in. Without one, it has no
+     * TLS. NULL in the simulator. */
+    struct listener_security *https;
     struct authorizer_options authorizer;
     uint32_t node_principal_count;
     struct node_principal *node_principals;
@@ -128,6 +132,13 @@ struct security_options {
 /* Returns NULL if `o` is NULL or has no such listener. */
 const struct listener_security *security_of_listener(const struct security_options *o,
                                                      const char *name);
+
+/* Returns the listeners that have a TLS context, HTTPS last; NULL after them. `o` may be NULL. */
+const struct listener_security *security_tls_listener_at(const struct security_options *o,
+                                                         uint32_t index);
+
+/* Returns when the listener's certificate expires; 0 if it has none to report. */
+int64_t security_expiry_ms(const struct security_options *o, const struct listener_security *l);
 
 /* Returns PLAINTEXT for NULL. */
 enum security_protocol security_protocol_of(const struct listener_security *l);

@@ -8,7 +8,6 @@
 #include "common/check.h"
 #include "security/config/listener_tls.h"
 
-#define LISTENER_NAME "HTTP" /* For keys such as listener.name.http.ssl.keystore.location. */
 #define CHOICE_KEY "http.broker.listener.name"
 
 /* Appends the hosts of a list of addresses. With `name`, only those of that entry. */
@@ -37,15 +36,14 @@ static const char *read_host_names(struct settings *s, int32_t id)
     return add_hosts(s, names, "controller.quorum.voters", "@", settings_format(s, "%d", id));
 }
 
-static void read_server_tls(struct settings *s, struct web_options *o)
+static void read_server_tls(struct settings *s, struct listener_security *l)
 {
-    struct listener_security l = {.name = LISTENER_NAME, .has_tls = true, .is_served = true};
-    listener_tls_read(s, &l);
-    o->server_tls = l.tls;
-    o->server_tls.name = "http.listeners";
+    *l = (struct listener_security){.name = HTTP_LISTENER_NAME, .has_tls = true, .is_served = true};
+    listener_tls_read(s, l);
+    l->tls.name = "http.listeners";
     /* The general key is meant for Kafka's clients; a browser seldom has a certificate. */
-    if (config_use(s->c, LISTENER_NAME, NULL, "ssl.client.auth") == NULL)
-        o->server_tls.client_auth = TLS_CLIENT_AUTH_NONE;
+    if (config_use(s->c, HTTP_LISTENER_NAME, NULL, "ssl.client.auth") == NULL)
+        l->tls.client_auth = TLS_CLIENT_AUTH_NONE;
 }
 
 static bool has_trust(const struct tls_settings *t)
@@ -57,7 +55,7 @@ static bool has_trust(const struct tls_settings *t)
  * counts as absent: a node without TLS has never needed these keys. */
 static void read_client_tls(struct server_config *c, struct web_options *o)
 {
-    struct settings s = {.c = c, .listener = LISTENER_NAME};
+    struct settings s = {.c = c, .listener = HTTP_LISTENER_NAME};
     const char *check = settings_text(&s, "ssl.endpoint.identification.algorithm");
     struct tls_settings *t = &o->client_tls;
     *t = (struct tls_settings){.name = "the page",
@@ -102,7 +100,8 @@ static bool allows_open_listener(struct server_config *c)
     const char *list = settings_text(&(struct settings){.c = c}, "allow.unauthenticated.listeners");
     struct slice word;
     while (list != NULL && config_next_word(&list, &word)) {
-        if (settings_is_word(word, "true") || settings_is_word(word, LISTENER_NAME)) return true;
+        if (settings_is_word(word, "true") || settings_is_word(word, HTTP_LISTENER_NAME))
+            return true;
     }
     return false;
 }
@@ -113,11 +112,12 @@ int web_configure(struct server_config *c, const struct node_options *node, int3
     CHECK(node->security != NULL);
 
     *o = (struct web_options){.node = node, .node_id = id, .is_broker = is_broker};
+    o->https = node->security->https;
     o->rules.security = node->security;
     o->rules.self.id = id;
     if (node->http_count == 0) return 0;
 
-    struct settings s = {.c = c, .listener = LISTENER_NAME};
+    struct settings s = {.c = c, .listener = HTTP_LISTENER_NAME};
     o->allows_plaintext_login = config_flag(c, "http.allow.plaintext.login");
     o->metrics_need_login = config_flag(c, "http.metrics.login.required");
     o->names_need_login = config_flag(c, "http.metrics.names.login.required");
@@ -126,7 +126,7 @@ int web_configure(struct server_config *c, const struct node_options *node, int3
     read_client_tls(c, o);
     read_choice(&s, o);
     for (uint32_t i = 0; i < node->http_count; i++) {
-        if (node->http[i].has_tls && o->server_tls.name == NULL) read_server_tls(&s, o);
+        if (node->http[i].has_tls && !o->https->has_tls) read_server_tls(&s, o->https);
     }
     return s.rc;
 }
@@ -168,11 +168,11 @@ void web_warn_open(const struct node_program *program, const struct web_options 
 
 int web_open_context(struct web_options *o, char error[TLS_ERROR_MAX])
 {
-    return o->server_tls.name == NULL ? 0 : tls_open(&o->server_tls, &o->server_context, error);
+    return o->https->has_tls ? tls_open(&o->https->tls, &o->https->tls_context, error) : 0;
 }
 
 void web_close_context(struct web_options *o)
 {
-    tls_close(o->server_context);
-    o->server_context = NULL;
+    tls_close(o->https->tls_context);
+    o->https->tls_context = NULL;
 }

@@ -17,8 +17,7 @@ struct web_options {
     const char *host_names; /* Those of this node and http.allowed.hosts, separated by commas. */
     struct web_rules rules;
     struct tls_settings client_tls; /* For connections to brokers. It has no certificate. */
-    struct tls_settings server_tls; /* Without an https:// listener, it has no name. */
-    struct tls_context *server_context;
+    struct listener_security *https; /* That of node->security. */
 };
 
 /* Returns 0, or -ERR_INVALID with c->error. `node` must outlive `o`. */

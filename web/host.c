@@ -2,6 +2,33 @@
 
 #include "common/check.h"
 #include "common/zeroed.h"
+#include "security/config/renewable_keys.h"
+
+/* The trust stores that the metadata have for the inter-broker listener and for those that the page
+ * uses count beside its own. A broker has them for itself. A controller gets those of all brokers,
+ * and can load PEM texts and the files that its host has, too. */
+static void answer_trust(struct web_question *q, const struct meta_image *image)
+{
+    const struct web_options *o = q->options;
+    struct renewable_source source = renewable_source_of(image, o->node_id);
+    struct tls_settings trust = o->client_tls;
+    if (o->is_broker) trust = renewable_page_settings(&source, o->node->security, &trust);
+
+    enum web_access access = listeners_access(&o->rules, q->brokers, q->broker_count);
+    for (uint32_t i = 0; i < q->broker_count; i++) {
+        const struct web_broker *b = &q->brokers[i];
+        if (o->is_broker && b->id != o->node_id) continue;
+
+        struct web_address all[WEB_ADDRESSES_MAX];
+        uint32_t count = listeners_addresses(&o->rules, access, b, all);
+        source.broker = b->id;
+        renewable_add_trust(&source, b->internal, &trust);
+        for (uint32_t j = 0; j < count; j++) {
+            if (all[j].has_tls) renewable_add_trust(&source, all[j].listener, &trust);
+        }
+    }
+    renewable_texts_copy(&q->trust, &trust);
+}
 
 void web_answer_brokers(struct web_question *q, const struct meta_image *image)
 {
@@ -22,6 +49,7 @@ void web_answer_brokers(struct web_question *q, const struct meta_image *image)
         memcpy(to->listeners, from->listeners, from->listener_count * sizeof to->listeners[0]);
         memcpy(to->internal, from->replication_listener, sizeof to->internal);
     }
+    answer_trust(q, image);
 }
 
 static bool is_question(const struct env_event *e)

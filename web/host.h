@@ -7,7 +7,7 @@
 #define WEB_HOST_H
 
 #include "common/env.h"
-#include "web/listeners.h"
+#include "web/configure.h"
 
 #define WEB_POST_KIND 0x57450001u
 
@@ -26,11 +26,13 @@ enum web_question_kind {
 struct web_question {
     struct post post;
     enum web_question_kind kind;
+    const struct web_options *options;
     struct writer text;
     bool is_healthy;
     uint64_t index;             /* Of the metadata that are known; back: of the current ones. */
     struct web_broker *brokers; /* NULL: no change. */
     uint32_t broker_count;
+    struct tls_settings trust; /* With `brokers`: to verify them. It owns its renewable texts. */
     char cluster_id[META_CLUSTER_ID_SIZE + 1];
 };
 

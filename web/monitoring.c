@@ -7,6 +7,7 @@
 #define CHECK_MS 30000         /* A broker's decision about a user counts for this time, ... */
 #define CHECK_STALE_MS 600000  /* ... and for this time while no broker answers. */
 #define CHECK_PATIENCE_MS 4000 /* Less than the timeout of a scrape. */
+#define WARN_EACH_MS 60000
 #define METADATA_AGE_MS 1000
 #define CREDENTIALS_MAX_BYTES 4096
 
@@ -100,10 +101,21 @@ static void on_checked(struct web *w, struct exchange *x, void *response)
     decide(w, x);
 }
 
+/* The cause names addresses, so the client, which is not authenticated, does not get it. */
+static void maybe_warn(struct web *w, const char *cause)
+{
+    if (env_now_ms(w->env) < w->omission_warn_ms) return;
+
+    w->omission_warn_ms = env_now_ms(w->env) + WARN_EACH_MS;
+    log_warn(w->env, "this node cannot check the user of /metrics, so %s: %s",
+             w->options->metrics_need_login ? "it refuses the scrape"
+                                            : "the series of topics and groups are omitted",
+             cause);
+}
+
 /* Metrics matter most when brokers fail, so an earlier decision lasts for a while. */
 static void on_check_failed(struct web *w, struct exchange *x, int status, const char *text)
 {
-    (void)text; /* It names addresses, and the client is not authenticated. */
     const struct session *s = x->session;
     x->deadline_ms = env_now_ms(w->env) + CHECK_PATIENCE_MS;
     if (status == 401) {
@@ -111,7 +123,8 @@ static void on_check_failed(struct web *w, struct exchange *x, int status, const
     } else if (s->checked_ms != 0 && env_now_ms(w->env) < s->checked_ms + CHECK_STALE_MS) {
         decide(w, x);
     } else {
-        deny(w, x, 503, "no broker can check the user now");
+        maybe_warn(w, text);
+        deny(w, x, 503, "no broker can check the user now; see this node's log");
     }
 }
 

@@ -25,7 +25,6 @@
 #define LIFETIME_MS (5u * 60 * 1000) /* A broker checks the credentials again after this time. */
 #define CERTIFICATE_MS 10000
 #define ARENA_MAX_BYTES (128u * 1024 * 1024)
-#define WARN_EACH_MS 60000
 #define NO_MECHANISM "the brokers do not offer a SASL mechanism for this login"
 #define CLIENT_ID "jackdaw-page"
 
@@ -77,26 +76,6 @@ static void send_own(struct web *w, struct peer *p, int16_t key, int16_t version
 }
 
 /* ---- Connecting. ---- */
-
-static void run_trust(struct fs *fs, struct job *job)
-{
-    (void)fs;
-    struct trust_job *t = (struct trust_job *)(void *)job;
-    job->rc = tls_open(t->settings, &t->context, t->error);
-}
-
-/* Returns whether the trust store is loaded. Otherwise web_peers_on_job() follows. */
-static bool load_trust(struct web *w)
-{
-    if (w->is_loading_trust) return false;
-    if (w->trust.context != NULL) return true;
-
-    w->is_loading_trust = true;
-    w->trust = (struct trust_job){.job = {.run = run_trust, .lane = ENV_LANE_COMPUTE},
-                                  .settings = &w->options->client_tls};
-    env_submit(w->env, &w->trust.job);
-    return false;
-}
 
 /* KIP-511 allows letters, digits, dots and dashes, and a package's version has others. This is the
  * release without the build: "0.1.0" of "0.1.0+883.g67dc4e0a~deb13". */
@@ -163,7 +142,7 @@ static void dial(struct web *w, struct peer *p)
     p->phase = PEER_TRUSTING;
     p->deadline_ms = env_now_ms(w->env) + OPEN_MS;
     (void)snprintf(p->name, sizeof p->name, "listener %s at %s:%u", a->listener, a->host, a->port);
-    if (a->has_tls && !load_trust(w)) return;
+    if (a->has_tls && !web_trust_load(w)) return;
 
     struct env_endpoint to = {.port = a->port,
                               .frame_max_bytes = WEB_FRAME_MAX_BYTES,
@@ -360,19 +339,15 @@ void web_peers_on_job(struct web *w, struct job *job)
         return;
     }
     CHECK(job == &w->trust.job);
-    w->is_loading_trust = false;
-    if (job->rc != 0) w->trust.context = NULL;
+    bool is_loaded = web_trust_on_job(w);
     for (struct peer *p = TAILQ_FIRST(&w->peers); p != NULL; p = TAILQ_NEXT(p, link)) {
         if (p->phase != PEER_TRUSTING) continue;
-        if (job->rc == 0) {
+        if (is_loaded) {
             dial(w, p);
         } else {
             give_up(w, p, "this node cannot load its trust store; see its log");
         }
     }
-    if (job->rc == 0 || env_now_ms(w->env) < w->trust_warn_ms) return;
-    w->trust_warn_ms = env_now_ms(w->env) + WARN_EACH_MS;
-    log_warn(w->env, "%s", w->trust.error);
 }
 
 /* ---- Requests and responses. ---- */
@@ -579,5 +554,4 @@ void web_peers_close(struct web *w)
         next = TAILQ_NEXT(p, link);
         free_peer(w, p);
     }
-    tls_close(w->trust.context);
 }

@@ -2,6 +2,7 @@
 #include <stdlib.h>
 
 #include "common/check.h"
+#include "security/config/renewable_keys.h"
 #include "web/state.h"
 
 #define TEXT_MAX_BYTES (256u * 1024 * 1024)
@@ -48,6 +49,7 @@ void questions_send(struct web *w)
 
         a->question = (struct web_question){.post.link.kind = WEB_POST_KIND,
                                             .kind = kind,
+                                            .options = w->options,
                                             .text = writer_with(TEXT_MAX_BYTES),
                                             .index = w->index};
         a->is_wanted = false;
@@ -73,6 +75,7 @@ static void on_brokers(struct web *w, struct web_question *q)
     q->brokers = NULL;
     w->index = q->index;
     memcpy(w->cluster_id, q->cluster_id, sizeof w->cluster_id);
+    web_trust_on_settings(w, &q->trust);
 
     enum web_access access = listeners_access(&w->options->rules, w->brokers, w->broker_count);
     if (access == w->access) return;
@@ -103,6 +106,7 @@ void questions_close(struct web *w)
     for (uint32_t i = 0; i < WEB_QUESTION_KINDS; i++) {
         writer_close(&w->asked[i].question.text);
         free(w->asked[i].question.brokers);
+        renewable_texts_free(&w->asked[i].question.trust);
     }
     free(w->brokers);
 }

@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "common/check.h"
+#include "common/tls_context.h"
 #include "common/zeroed.h"
 #include "web/json_text.h"
 #include "web/state.h"
@@ -29,7 +30,7 @@ void server_listen(struct web *w)
         struct env_endpoint at = {.port = l->port,
                                   .tag = i,
                                   .is_http = true,
-                                  .tls = l->has_tls ? w->options->server_context : NULL};
+                                  .tls = l->has_tls ? w->options->https->tls_context : NULL};
         memcpy(at.host, l->host, sizeof at.host);
         int rc = env_listen(w->env, &at);
         if (rc == 0) continue;
@@ -275,6 +276,25 @@ static void refuse(struct web *w, struct http_conn *c, int status, struct slice 
     }
 }
 
+/* After a start, a broker's metadata may deny a certificate that its file accepts. Returns false
+ * if the exchange has ended. */
+static bool check_certificate(struct web *w, struct exchange *x)
+{
+    const struct listener_security *https = w->options->https;
+    if (!x->listener->has_tls || https->tls.client_auth == TLS_CLIENT_AUTH_NONE) return true;
+
+    bool is_early = w->options->is_broker && !tls_context_is_current(https->tls_context);
+    struct env_certificate certificate;
+    enum env_peer peer = env_peer_certificate(w->env, x->conn, &certificate);
+    if (peer == ENV_PEER_ANONYMOUS || (peer == ENV_PEER_CERTIFIED && !is_early)) return true;
+    if (peer == ENV_PEER_CERTIFIED && slice_equal(x->request.path, slice_of_text("/health")))
+        return true;
+
+    exchange_fail(w, x, 503,
+                  "this broker accepts certificates when it has the TLS settings of the metadata");
+    return false;
+}
+
 static void begin_exchange(struct web *w, struct http_conn *c)
 {
     struct exchange *x = new_exchange(w, c);
@@ -294,7 +314,7 @@ static void begin_exchange(struct web *w, struct http_conn *c)
     if (input->size > HTTP_HEAD_MAX_BYTES) x->request.keeps_alive = false;
     x->body = slice_of(x->bytes->data + x->request.head_size, x->request.body_size);
     env_count_http_request(w->env);
-    if (!monitoring_on_request(w, x)) api_on_request(w, x);
+    if (check_certificate(w, x) && !monitoring_on_request(w, x)) api_on_request(w, x);
 }
 
 static void read_request(struct web *w, struct http_conn *c)

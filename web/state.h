@@ -162,10 +162,15 @@ struct peer {
     uint64_t expiry_ms; /* It takes no request after this time. */
 };
 
-struct trust_job {
+/* A running job owns `context`, `loading` and `error`. The settings own their renewable texts. */
+struct web_trust {
     struct job job;
-    const struct tls_settings *settings;
     struct tls_context *context;
+    struct tls_settings wanted;
+    struct tls_settings loading;
+    bool is_loading;
+    uint64_t due_ms;  /* ENV_NEVER: `wanted` is loaded. */
+    uint64_t warn_ms; /* No warning before this time. */
     char error[TLS_ERROR_MAX];
 };
 
@@ -200,9 +205,8 @@ struct web {
 
     uint32_t mechanisms;           /* Those that the brokers offer; 0: unknown. */
     uint64_t certificate_until_ms; /* A listener with ACCESS_TLS has asked for a certificate. */
-    bool is_loading_trust;
-    uint64_t trust_warn_ms; /* No warning before this time. */
-    struct trust_job trust;
+    uint64_t omission_warn_ms;     /* No warning about /metrics before this time. */
+    struct web_trust trust;
 };
 
 static inline uint64_t earlier_of(uint64_t a_ms, uint64_t b_ms)
@@ -284,6 +288,15 @@ void web_call_fail(struct web *w, struct exchange *x, int status, const char *te
 void web_calls_on_unreachable(struct web *w, int32_t node, const char *why);
 void web_call_on_lost(struct web *w, struct exchange *x, const struct peer *p, const char *why);
 uint64_t web_calls_run(struct web *w);
+
+/* ---- trust.c: the TLS context of connections to brokers ---- */
+
+/* Returns whether w->trust.context can be used. Otherwise web_peers_on_job() follows. */
+bool web_trust_load(struct web *w);
+bool web_trust_on_job(struct web *w); /* False: there is no context. */
+void web_trust_on_settings(struct web *w, struct tls_settings *settings); /* Takes their texts. */
+void web_trust_init(struct web *w);
+void web_trust_close(struct web *w);
 
 /* ---- peers.c: connections to brokers ---- */
 

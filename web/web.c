@@ -18,6 +18,7 @@ struct web *web_open(struct env *env, const struct web_options *options, uint32_
     TAILQ_INIT(&w->exchanges);
     TAILQ_INIT(&w->sessions);
     TAILQ_INIT(&w->peers);
+    web_trust_init(w);
     w->anonymous.is_verified = true;
     w->access = listeners_access(&options->rules, NULL, 0);
     const struct security_options *security = options->node->security;
@@ -80,6 +81,7 @@ void web_close(struct web *w)
 
     server_close(w);
     web_peers_close(w);
+    web_trust_close(w);
     web_sessions_close(w);
     questions_close(w);
     crypto_wipe(w->key, sizeof w->key);

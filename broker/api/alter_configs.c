@@ -1,6 +1,6 @@
-/* AlterConfigs and IncrementalAlterConfigs. Only this broker can tell whether its new TLS settings
- * load, so a job tries them before the request is forwarded. Log levels change here. */
-#include <ctype.h>
+/* AlterConfigs and IncrementalAlterConfigs. Only this broker knows all its listeners, and can tell
+ * whether its new TLS settings load. A job tries them before the request is forwarded. Log levels
+ * change here. */
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -15,19 +15,23 @@
 #include "proto/msg/incremental_alter_configs.h"
 #include "proto/topic_configs.h"
 #include "security/acl/error_response.h"
-#include "security/config/renewable_keys.h"
+#include "security/config/listener_keys.h"
 #include "security/describe/loggers.h"
 #include "security/nodes/identity.h"
+
+#define CONTEXTS_MAX (META_LISTENERS_MAX + 2) /* With the link to the controllers, and HTTPS. */
+#define REFUSAL_SIZE (LISTENER_KEYS_WHY_SIZE + 256)
 
 struct tls_check {
     struct job job;
     struct request *request;
     struct buf *body;
     uint32_t count;
-    struct tls_context *contexts[META_LISTENERS_MAX];
-    struct tls_settings settings[META_LISTENERS_MAX]; /* They own their renewable texts. */
+    struct tls_context *contexts[CONTEXTS_MAX];
+    struct tls_settings settings[CONTEXTS_MAX]; /* They own their renewable texts. */
+    struct tls_settings previous[CONTEXTS_MAX]; /* So do these. */
+    bool only_deletes;
     const struct listener_security *inter_broker;     /* NULL unless its settings change. */
-    struct tls_settings link_before;                  /* It owns its renewable texts. */
     struct tls_link_change link;
     char error[TLS_ERROR_MAX];
 };
@@ -112,68 +116,88 @@ static bool decode(struct shard *s, struct request *r, struct slice body, struct
     return true;
 }
 
-/* Whether the request gives a broker's key a value that is neither empty nor stored already. */
-static bool is_new_value(const struct preview *p, struct slice broker, const char *key,
-                         struct slice value)
-{
-    const char *name = text_of(p->s, broker), *text = text_of(p->s, value);
-    if (name == NULL || text == NULL || text[0] == '\0') return false;
+/* A value that the request gives to a listener's key. */
+struct setting {
+    struct slice broker;
+    struct slice name;
+    struct slice value;
+    struct listener_key key;
+};
 
-    const char *stored = meta_config_find(&p->s->image, CONFIG_RESOURCE_BROKER, name, key);
-    return stored == NULL || strcmp(stored, text) != 0;
+typedef bool setting_test(const struct preview *p, const struct setting *x, char *message);
+
+static bool passes(const struct preview *p, struct setting x, setting_test *test, char *message)
+{
+    return x.value.data != NULL && listener_key_parse(x.name, &x.key) && test(p, &x, message);
 }
 
-static bool sets_incremental(const struct preview *p, const char *key)
+/* Returns whether one of the request's settings passes the test. */
+static bool find_setting(const struct preview *p, setting_test *test, char *message)
 {
-    const struct incremental_alter_configs_request_resource *all = p->resources.items;
-    for (int32_t i = 0; i < p->resources.count; i++) {
-        if (all[i].resource_type != CONFIG_RESOURCE_BROKER) continue;
-        const struct incremental_alter_configs_request_config *configs = all[i].configs.items;
-        for (int32_t j = 0; j < all[i].configs.count; j++) {
-            if (configs[j].config_operation == CONFIG_OP_SET &&
-                slice_equal(configs[j].name, slice_of_text(key)) &&
-                is_new_value(p, all[i].resource_name, key, configs[j].value))
-                return true;
+    const struct incremental_alter_configs_request_resource *changes = p->resources.items;
+    for (int32_t i = 0; p->is_incremental && i < p->resources.count; i++) {
+        if (changes[i].resource_type != CONFIG_RESOURCE_BROKER) continue;
+        const struct incremental_alter_configs_request_config *c = changes[i].configs.items;
+        for (int32_t j = 0; j < changes[i].configs.count; j++) {
+            struct setting x = {
+                .broker = changes[i].resource_name, .name = c[j].name, .value = c[j].value};
+            if (c[j].config_operation == CONFIG_OP_SET && passes(p, x, test, message)) return true;
         }
     }
-    return false;
-}
-
-static bool sets_complete(const struct preview *p, const char *key)
-{
     const struct alter_configs_request_resource *all = p->resources.items;
-    for (int32_t i = 0; i < p->resources.count; i++) {
+    for (int32_t i = 0; !p->is_incremental && i < p->resources.count; i++) {
         if (all[i].resource_type != CONFIG_RESOURCE_BROKER) continue;
-        const struct alter_configs_request_config *configs = all[i].configs.items;
+        const struct alter_configs_request_config *c = all[i].configs.items;
         for (int32_t j = 0; j < all[i].configs.count; j++) {
-            if (slice_equal(configs[j].name, slice_of_text(key)) &&
-                is_new_value(p, all[i].resource_name, key, configs[j].value))
-                return true;
+            struct setting x = {
+                .broker = all[i].resource_name, .name = c[j].name, .value = c[j].value};
+            if (passes(p, x, test, message)) return true;
         }
     }
     return false;
 }
 
-/* Controllers take no TLS settings from the metadata. Returns true if it has refused. */
-static bool refuse_controller_rule(struct shard *s, struct request *r, struct slice body,
-                                   const struct preview *p)
+/* Whether the value is not stored already. */
+static bool is_new(const struct preview *p, const struct setting *x, char *message)
 {
-    const struct security_options *o = s->options->node.security;
+    (void)message;
+    const char *broker = text_of(p->s, x->broker), *name = text_of(p->s, x->name);
+    if (broker == NULL || name == NULL) return true;
+
+    const char *stored = meta_config_find(&p->s->image, CONFIG_RESOURCE_BROKER, broker, name);
+    return stored == NULL || !slice_equal(slice_of_text(stored), config_trim(x->value));
+}
+
+/* Controllers take no TLS settings from the metadata. */
+static bool is_controller_rule(const struct preview *p, const struct setting *x)
+{
+    const struct security_options *o = p->s->options->node.security;
     if (o == NULL || o->controller_listener == NULL || o->controller_listener->is_served)
         return false;
 
-    char key[128], message[384];
-    (void)snprintf(key, sizeof key, "listener.name.%s.ssl.denied.certificates",
-                   o->controller_listener->name);
-    for (char *at = key; *at != '\0'; at++) *at = (char)tolower((uint8_t)*at);
-    if (!(p->is_incremental ? sets_incremental(p, key) : sets_complete(p, key))) return false;
+    return x->key.tls != NULL && x->key.tls->group == RENEWABLE_DENIED &&
+           listener_key_is_for(&x->key, o->controller_listener->name) &&
+           config_trim(x->value).size > 0 && is_new(p, x, NULL);
+}
 
-    (void)snprintf(message, sizeof message,
-                   "nothing was changed: %s would not protect the controllers, which read TLS "
-                   "settings only from files; revoke the certificate in a CRL, and name that with "
-                   "ssl.crl.location in the controllers' properties files",
-                   key);
-    forward_refuse(s, r, body, KAFKA_INVALID_REQUEST, message);
+/* The controller checks the registered listeners of other brokers. It relies on this broker for
+ * its own keys, and for a cluster default of HTTPS. */
+static bool is_refused(const struct preview *p, const struct setting *x, char *message)
+{
+    if (is_controller_rule(p, x)) {
+        (void)snprintf(message, REFUSAL_SIZE,
+                       "nothing was changed: %.*s " LISTENER_KEYS_NOT_FOR_CONTROLLERS,
+                       SLICE_TEXT(x->name));
+        return true;
+    }
+    char id[16], why[LISTENER_KEYS_WHY_SIZE];
+    (void)snprintf(id, sizeof id, "%d", p->s->options->id);
+    bool is_own = x->broker.size == 0 ? listener_key_is_for(&x->key, HTTP_LISTENER_NAME)
+                                      : slice_equal(x->broker, slice_of_text(id));
+    if (!is_own || listener_key_fits_node(&x->key, p->s->options->node.security, why)) return false;
+
+    (void)snprintf(message, REFUSAL_SIZE, "nothing was changed: %.*s would have no effect: %s",
+                   SLICE_TEXT(x->name), why);
     return true;
 }
 
@@ -193,24 +217,23 @@ static struct tls_check *check_of(struct shard *s, const struct preview *preview
 {
     const struct security_options *o = s->options->node.security;
     struct tls_check *check = NULL;
-    for (uint32_t i = 0; o != NULL && i < o->listener_count; i++) {
-        const struct listener_security *l = &o->listeners[i];
-        if (l->tls_context == NULL) continue;
-
-        struct tls_settings before = l->tls, after = l->tls;
-        renewable_keys_apply(&s->image, s->options->id, l->name, &before);
-        renewable_keys_apply_from(find_new_value, preview, s->options->id, l->name, &after);
+    struct renewable_source stored = renewable_source_of(&s->image, s->options->id);
+    struct renewable_source requested = {find_new_value, preview, s->options->id};
+    const struct listener_security *l;
+    for (uint32_t i = 0; (l = security_tls_listener_at(o, i)) != NULL; i++) {
+        struct tls_settings before = renewable_settings(&stored, o, l);
+        struct tls_settings after = renewable_settings(&requested, o, l);
         if (renewable_texts_equal(&before, &after)) continue;
 
         if (check == NULL) check = zeroed(sizeof *check);
-        CHECK(check->count < META_LISTENERS_MAX);
+        CHECK(check->count < CONTEXTS_MAX);
         check->contexts[check->count] = l->tls_context;
+        renewable_texts_copy(&check->previous[check->count], &before);
         renewable_texts_copy(&check->settings[check->count++], &after);
         if (l != o->inter_broker_listener) continue;
 
         check->inter_broker = l;
-        renewable_texts_copy(&check->link_before, &before);
-        check->link = (struct tls_link_change){.before = &check->link_before,
+        check->link = (struct tls_link_change){.before = &check->previous[check->count - 1],
                                                .after = &check->settings[check->count - 1],
                                                .host = advertised_host(s, l->name)};
     }
@@ -221,8 +244,14 @@ static void run_check(struct fs *fs, struct job *job)
 {
     (void)fs;
     struct tls_check *check = (struct tls_check *)(void *)job;
-    for (uint32_t i = 0; job->rc == 0 && i < check->count; i++)
+    for (uint32_t i = 0; job->rc == 0 && i < check->count; i++) {
         job->rc = tls_validate_update(check->contexts[i], &check->settings[i], check->error);
+        /* Stored settings that do not load can be deleted one by one. */
+        char error[TLS_ERROR_MAX];
+        if (job->rc != 0 && check->only_deletes &&
+            tls_validate_update(check->contexts[i], &check->previous[i], error) != 0)
+            job->rc = 0;
+    }
     if (job->rc == 0 && check->inter_broker != NULL)
         job->rc =
             tls_context_validate_link(check->inter_broker->tls_context, &check->link, check->error);
@@ -272,13 +301,19 @@ bool handle_alter_configs(struct shard *s, struct request *r, struct slice body)
 {
     struct preview preview;
     if (!decode(s, r, body, &preview)) return handle_forward(s, r, body);
-    if (refuse_controller_rule(s, r, body, &preview)) return true;
+
+    char message[REFUSAL_SIZE];
+    if (find_setting(&preview, is_refused, message)) {
+        forward_refuse(s, r, body, KAFKA_INVALID_REQUEST, message);
+        return true;
+    }
 
     struct tls_check *check = check_of(s, &preview);
     if (check == NULL) return alter_loggers_or_forward(s, r, body, &preview);
 
     check->job =
         (struct job){.link.kind = TLS_CHECK_JOB_KIND, .run = run_check, .lane = ENV_LANE_COMPUTE};
+    check->only_deletes = !find_setting(&preview, is_new, NULL);
     check->request = r;
     check->body = buf_of(body);
     conn_pause(s, r->conn, CONN_PAUSE_CHECK);
@@ -307,8 +342,10 @@ void alter_configs_on_job(struct shard *s, struct job *job)
         forward_refuse(s, r, body, KAFKA_INVALID_REQUEST, message);
     else if (!decode(s, r, body, &preview) || !alter_loggers_or_forward(s, r, body, &preview))
         request_answer_nothing(s, r, true);
-    for (uint32_t i = 0; i < check->count; i++) renewable_texts_free(&check->settings[i]);
-    renewable_texts_free(&check->link_before);
+    for (uint32_t i = 0; i < check->count; i++) {
+        renewable_texts_free(&check->settings[i]);
+        renewable_texts_free(&check->previous[i]);
+    }
     free(check->link.new_subject);
     buf_unref(check->body);
     free(check);

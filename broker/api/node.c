@@ -27,9 +27,10 @@ static int32_t list_certificates(const struct security_options *o,
                                  struct describe_node_certificate out[NODE_LISTENERS_MAX])
 {
     int32_t count = 0;
-    for (uint32_t i = 0; o != NULL && i < o->listener_count && count < NODE_LISTENERS_MAX; i++) {
-        const struct listener_security *l = &o->listeners[i];
-        int64_t expiry_ms = l->tls_context != NULL ? tls_expiry_ms(l->tls_context) : 0;
+    const struct listener_security *l;
+    for (uint32_t i = 0; i < NODE_LISTENERS_MAX && (l = security_tls_listener_at(o, i)) != NULL;
+         i++) {
+        int64_t expiry_ms = security_expiry_ms(o, l);
         if (expiry_ms == 0) continue;
         out[count++] = (struct describe_node_certificate){slice_of_text(l->name), expiry_ms};
     }

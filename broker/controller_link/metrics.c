@@ -354,6 +354,7 @@ static void write_all(struct link *l, bool with_names, struct writer *out)
     write_apis(out, t, BROKER_METRIC_PHASES);
     node_metrics_write(out, &NODE_METRICS_OF_BROKER, &all.nodes, l->options->node.security);
     metrics_write_process(out, "broker", t->opened_wall_ms);
+    WRITE(out, NAMES_OMITTED, !with_names);
     if (!with_names) return;
 
     write_topics(out, &t->topics);

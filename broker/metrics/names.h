@@ -110,6 +110,8 @@
     X(HTTP_CONNECTIONS, COUNTER, "http_connections_total", "", "http_connections",                 \
       "Connections to http.listeners.")                                                            \
     X(HTTP_REQUESTS, COUNTER, "http_requests_total", "", "http_requests", "Valid HTTP requests.")  \
+    X(NAMES_OMITTED, GAUGE, "metrics_names_omitted", "", "",                                       \
+      "1 if this scrape has no series that name topics or groups.")                                \
     X(LOGINS, COUNTER, "logins_total", "", "logins", "Logins with SASL or a certificate.")         \
     X(LOGIN_FAILURES, COUNTER, "login_failures_total", "cause", "",                                \
       "Failed or unfinished logins.")                                                              \

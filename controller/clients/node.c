@@ -63,13 +63,14 @@ static bool list_certificates(const struct security_options *o, struct arena *ar
                               struct array *out)
 {
     if (o == NULL || o->listener_count == 0) return true;
-    struct describe_node_certificate *items = arena_take(arena, o->listener_count, sizeof *items);
+    struct describe_node_certificate *items =
+        arena_take(arena, o->listener_count + 1, sizeof *items);
     if (items == NULL) return false;
 
     *out = (struct array){.items = items};
-    for (uint32_t i = 0; i < o->listener_count; i++) {
-        const struct listener_security *l = &o->listeners[i];
-        int64_t expiry_ms = l->tls_context != NULL ? tls_expiry_ms(l->tls_context) : 0;
+    const struct listener_security *l;
+    for (uint32_t i = 0; (l = security_tls_listener_at(o, i)) != NULL; i++) {
+        int64_t expiry_ms = security_expiry_ms(o, l);
         if (expiry_ms == 0) continue;
         items[out->count++] = (struct describe_node_certificate){slice_of_text(l->name), expiry_ms};
     }

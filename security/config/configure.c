@@ -309,6 +309,7 @@ static struct security_options *new_options(struct settings *s)
 {
     struct security_options *o = settings_allocate(s, 1, sizeof *o);
     o->listeners = settings_allocate(s, NODE_LISTENERS_MAX + 1, sizeof *o->listeners);
+    o->https = settings_allocate(s, 1, sizeof *o->https);
     return o;
 }
 

@@ -4,6 +4,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "proto/node_config.h"
 #include "proto/properties.h"
 #include "security/config/principal_rules.h"
 
@@ -121,6 +122,35 @@ static void check_classes(struct settings *s)
     settings_check_class(s, "ssl.trustmanager.algorithm", algorithms, solution);
 }
 
+/* Returns the host of the entry `name` in a list of addresses, or NULL. */
+static const char *host_in(struct settings *s, const char *key, const char *separator,
+                           const char *name)
+{
+    const char *rest = config_text(s->c, key);
+    struct node_listener l;
+    while (rest != NULL && name != NULL &&
+           config_next_address(&rest, separator, l.name, sizeof l.name, l.host, sizeof l.host,
+                               &l.port) == 1) {
+        if (strcasecmp(name, l.name) == 0 && !node_host_is_any(l.host))
+            return settings_format(s, "%s", l.host);
+    }
+    return NULL;
+}
+
+/* Returns the host by which others reach a listener of `listeners`; NULL if it is not certain. */
+static const char *read_host(struct settings *s, const struct listener_security *l)
+{
+    const char *names = config_text(s->c, "controller.listener.names");
+    struct slice word;
+    for (bool is_first = true; config_next_word(&names, &word); is_first = false) {
+        if (!settings_is_word(word, l->name)) continue;
+        const char *id = is_first ? config_text(s->c, "node.id") : NULL;
+        return host_in(s, "controller.quorum.voters", "@", id);
+    }
+    const char *advertised = host_in(s, "advertised.listeners", "://", l->name);
+    return advertised != NULL || node_host_is_any(l->host) ? advertised : l->host;
+}
+
 void listener_tls_read(struct settings *s, struct listener_security *l)
 {
     struct tls_settings *t = &l->tls;
@@ -137,6 +167,7 @@ void listener_tls_read(struct settings *s, struct listener_security *l)
     if (l->is_served || !l->has_sasl) t->client_auth = read_client_auth(s, l);
     if (!l->is_served) return;
 
+    if (l->host != NULL) t->host = read_host(s, l);
     bool has_trust = t->truststore_location != NULL || t->truststore_certificates != NULL;
     if (t->client_auth != TLS_CLIENT_AUTH_NONE && !has_trust)
         config_note(s->c,

@@ -79,9 +79,9 @@ static void write_expiries(struct writer *to, const struct metric_table *table,
                            const struct security_options *options)
 {
     struct metric_out o = metric_begin(to, table, ROW_EXPIRY);
-    for (uint32_t i = 0; options != NULL && i < options->listener_count; i++) {
-        const struct listener_security *l = &options->listeners[i];
-        int64_t expiry_ms = l->tls_context != NULL ? tls_expiry_ms(l->tls_context) : 0;
+    const struct listener_security *l;
+    for (uint32_t i = 0; (l = security_tls_listener_at(options, i)) != NULL; i++) {
+        int64_t expiry_ms = security_expiry_ms(options, l);
         if (expiry_ms > 0) metric_put_named(&o, l->name, (uint64_t)expiry_ms * 1000);
     }
     metric_end(&o);

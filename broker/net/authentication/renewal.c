@@ -23,16 +23,17 @@ struct renewal {
     uint64_t due_ms; /* ENV_NEVER: `wanted` is in force. */
     uint32_t retry_ms;
     char error[TLS_ERROR_MAX];
+    char warning[TLS_ERROR_MAX]; /* After a success. */
     char logged_error[TLS_ERROR_MAX];
 };
 
 void renewal_open(struct shard *s)
 {
     const struct security_options *o = s->options->node.security;
-    for (uint32_t i = 0; s->number == 1 && i < o->listener_count; i++) {
-        if (o->listeners[i].tls_context == NULL) continue;
+    const struct listener_security *l;
+    for (uint32_t i = 0; s->number == 1 && (l = security_tls_listener_at(o, i)) != NULL; i++) {
         struct renewal *r = zeroed(sizeof *r);
-        r->listener = &o->listeners[i];
+        r->listener = l;
         r->due_ms = ENV_NEVER;
         r->may_differ = true;
         renewable_texts_copy(&r->wanted, &r->listener->tls);
@@ -69,7 +70,10 @@ static void run_update(struct fs *fs, struct job *job)
     (void)fs;
     struct renewal *r = (struct renewal *)(void *)job;
     job->rc = try_settings(r, &r->wanted, r->error) ? 0 : -ERR_INVALID;
-    if (job->rc == 0) return;
+    if (job->rc == 0) {
+        MAYBE(tls_take_warning(r->listener->tls_context, r->warning));
+        return;
+    }
 
     /* A new store that cannot be loaded must not keep a revocation from applying. */
     char error[TLS_ERROR_MAX];
@@ -95,6 +99,7 @@ void renewal_on_job(struct shard *s, struct job *job)
         r->due_ms = ENV_NEVER;
         s->authentication->counters.renewals++;
         log_info(s->env, "listener %s uses its changed TLS settings", r->listener->name);
+        if (r->warning[0] != '\0') log_warn(s->env, "%s: %s", r->listener->tls.name, r->warning);
         return;
     }
     r->due_ms = env_now_ms(s->env) + r->retry_ms;
@@ -113,8 +118,9 @@ void renewal_on_job(struct shard *s, struct job *job)
 
 static void compare_with_image(struct shard *s, struct renewal *r)
 {
-    struct tls_settings settings = r->listener->tls;
-    renewable_keys_apply(&s->image, s->options->id, r->listener->name, &settings);
+    struct renewable_source source = renewable_source_of(&s->image, s->options->id);
+    struct tls_settings settings =
+        renewable_settings(&source, s->options->node.security, r->listener);
     r->may_differ = false;
     if (renewable_texts_equal(&settings, &r->wanted)) {
         tls_context_set_current(r->listener->tls_context);
