@@ -122,6 +122,7 @@ void groups_init(struct groups *gs, struct env *env, const struct broker_options
         .size_max = options->groups.size_max,
     };
     coordinators_init(&gs->base, &OPS, env, options);
+    TAILQ_INIT(&gs->delayed);
     gs->responses = (struct arena){.base = malloc(ARENA_BYTES), .size = ARENA_BYTES};
     CHECK(gs->responses.base != NULL);
     gs->cleanup_ms = ENV_NEVER;
@@ -209,6 +210,7 @@ uint64_t groups_turn(struct groups *gs)
     run_timers(gs);
     run_expiry(gs);
     uint64_t next_ms = coordinators_turn(&gs->base);
+    earlier(&next_ms, responses_send_delayed(gs));
     earlier(&next_ms, gs->cleanup_ms);
     earlier(&next_ms, timers_deadline(&gs->timers));
     return next_ms;

@@ -14,6 +14,7 @@
 
 #define JOIN_WITH_NULL_PROTOCOL 7
 #define LEAVE_BATCHED 3
+#define DELAY_MS 100
 
 struct group_coordinator *request_coordinator(const struct groups *gs,
                                               const struct group_request *req,
@@ -88,7 +89,22 @@ void response_finish(struct groups *gs, struct group_request *req)
     CHECK(req->pending == 0);
 
     if (req->number != 0) (void)request_unpark(gs, req->number);
-    coordinator_request_finish(&gs->base, &req->base);
+    if (req->is_delayed) {
+        req->due_ms = env_now_ms(gs->env) + DELAY_MS;
+        TAILQ_INSERT_TAIL(&gs->delayed, req, link);
+    } else {
+        coordinator_request_finish(&gs->base, &req->base);
+    }
+}
+
+uint64_t responses_send_delayed(struct groups *gs)
+{
+    struct group_request *req;
+    while ((req = TAILQ_FIRST(&gs->delayed)) != NULL && req->due_ms <= env_now_ms(gs->env)) {
+        TAILQ_REMOVE(&gs->delayed, req, link);
+        coordinator_request_finish(&gs->base, &req->base);
+    }
+    return req != NULL ? req->due_ms : ENV_NEVER;
 }
 
 void respond_nothing(struct groups *gs, struct group_request *req)

@@ -31,6 +31,13 @@ void respond(struct groups *gs, struct group_request *req, const void *message);
 void response_prepare(struct groups *gs, struct group_request *req, const void *message);
 void response_finish(struct groups *gs, struct group_request *req);
 
+/* Sends the delayed responses that are due. Returns the time of the next one, or ENV_NEVER.
+ *
+ * A response is delayed if it revokes partitions because its request changed the subscription.
+ * librdkafka never joins again if unsubscribe() and subscribe() meet a revocation in progress, and
+ * without the delay, the revocation would arrive in the middle of a series of such calls. */
+uint64_t responses_send_delayed(struct groups *gs);
+
 /* Sends a response of the classic protocol's core. */
 void respond_from_core(struct groups *gs, const struct group *g, const struct group_response *a);
 

@@ -180,7 +180,10 @@ void entry_consumer_step(struct group_entry *e, struct group_request *req,
     event->is_visible = is_visible;
     consumer_step(c, event, &fx);
     free(is_visible);
-    if (req != NULL) consumer_prepare_response(gs, req, e, event, &fx);
+    if (req != NULL) {
+        consumer_prepare_response(gs, req, e, event, &fx);
+        req->is_delayed = fx.response.is_own_revocation;
+    }
     if (fx.has_rebalanced) {
         log_info(gs->env, "group %.*s: rebalances, epoch %d: %s", (int)c->id.size,
                  (const char *)c->id.data, c->epoch, c->why);

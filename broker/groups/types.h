@@ -29,7 +29,9 @@ struct group_request {
     uint32_t pending; /* Writes that must be done before it is answered. */
     int16_t *errors;  /* Per partition or group of the request, in its order; NULL: none kept. */
     uint32_t error_count;
-    TAILQ_ENTRY(group_request) link; /* Held by a write. */
+    bool is_delayed; /* Its response is sent after a delay; see responses_send_delayed(). */
+    uint64_t due_ms; /* The end of that delay. */
+    TAILQ_ENTRY(group_request) link; /* Held by a write, or in groups->delayed. */
 };
 
 /* Maps a number to a waiting request. It is separate because the home shard may close first. */
@@ -104,6 +106,7 @@ struct groups {
     struct waiting_request *waiting; /* uthash, by number; excludes `newest`. */
     struct group_request *newest;    /* Most are answered before the next one. Or NULL. */
     uint64_t last_number;
+    struct group_request_list delayed; /* Prepared responses, by due_ms. */
     struct group_entry *cursor; /* The next group of a walk that takes several turns; or NULL. */
     struct timers timers;
     struct group_effects effects;

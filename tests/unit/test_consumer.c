@@ -129,6 +129,7 @@ static int16_t beat(struct client *k)
     if (fx.response.error != KAFKA_NONE) return fx.response.error;
     const struct consumer_member *m = fx.response.member;
     cr_assert_not_null(m);
+    cr_assert_not(fx.response.is_own_revocation, "only a new subscription is delayed");
     k->epoch = m->epoch;
     if (fx.response.has_assignment) part_set_copy(&k->owned, &m->assigned);
     return KAFKA_NONE;

@@ -263,6 +263,7 @@ struct consumer_response {
     const struct consumer_member *member; /* NULL with errors, and for one that has left. */
     char member_id[64]; /* With MEMBER_ID_REQUIRED: the new ID. With is_settled: the joiner's ID. */
     bool has_assignment;
+    bool is_own_revocation; /* It revokes partitions for the request's new subscription. */
 };
 
 struct consumer_effects {

@@ -271,12 +271,13 @@ static bool take_assignor(struct consumer_group *c, struct consumer_member *m,
 
 /* Returns true if a new target assignment is needed. */
 static bool update_member(struct consumer_group *c, struct consumer_member *m,
-                          const struct consumer_event *e)
+                          const struct consumer_event *e, bool *has_new_subscription)
 {
     bool others = e->heartbeat.has_topics &&
                   consumer_set_topics(m, e->heartbeat.topics, e->heartbeat.topic_count);
     bool any = others;
     any |= take_pattern(c, m, e, &others);
+    *has_new_subscription = any;
     any |= take_assignor(c, m, e, &others);
     if (e->heartbeat.instance_id.data != NULL) {
         any |= consumer_set_text(&m->instance_id, e->heartbeat.instance_id);
@@ -351,10 +352,10 @@ static void beat(struct consumer_group *c, const struct consumer_event *e,
         uuid_to_text(e->heartbeat.new_uuid, text);
         id = slice_of_text(text);
     }
-    bool is_new = false;
+    bool is_new = false, has_new_subscription = false;
     struct consumer_member *m = find_or_add(c, e, fx, id, &is_new);
     if (m == NULL) return;
-    bool others = update_member(c, m, e);
+    bool others = update_member(c, m, e, &has_new_subscription);
     others |= c->epoch == 0; /* Epoch 0 is reserved for joining. */
     if (others) {
         consumer_set_reason(c, e, "member %.*s (client %.*s at %.*s) %s", ID_TEXT(m->id),
@@ -371,6 +372,8 @@ static void beat(struct consumer_group *c, const struct consumer_event *e,
                            (e->heartbeat.has_topics || e->heartbeat.pattern.data != NULL);
     fx->response.member = m;
     fx->response.has_assignment = is_moved || is_full_request || is_behind;
+    fx->response.is_own_revocation =
+        has_new_subscription && is_moved && m->state == CONSUMER_MEMBER_UNREVOKED;
     if (fx->response.has_assignment) m->is_unreported = false;
 }
 
