@@ -390,6 +390,7 @@ static int run(struct acls_options *o, const struct subcommand *s)
 {
     o->what = s->row.name;
     o->adds = s->run == create;
+    if (s->run != list && !o->dry_run) where_set_destructive(&o->a.where, "acls", o->what);
 
     json_t *rows = json_array();
     int status = expand(o);

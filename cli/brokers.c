@@ -320,6 +320,8 @@ static int dispatch(struct brokers_options *o, const struct subcommand *s,
     int64_t id = -1;
     if (operands->count > 0 && !number_of(operands->items[0], 0, INT32_MAX, &id))
         return usage_error("brokers %s: expected a broker ID", s->row.name);
+    if (s->run == drain || (s->run == remove_broker && !o->plan))
+        where_set_destructive(&o->where, "brokers", s->row.name);
     return run(&(struct call){.o = o, .id = id}, s);
 }
 

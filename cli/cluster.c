@@ -274,9 +274,12 @@ static int show(const struct http_node *nodes, size_t count, bool json)
 
 #define ROW_HTTP(to)                         \
     OPT_TEXT("http", 0, to, "HOST:PORT,...", \
-             "the nodes' http.listeners (default: the local cluster, then $JACKDAW_HTTP)")
-#define ROW_DIR(to) \
-    OPT_TEXT("dir", 0, to, "DIR", "directory of a local cluster (default: jackdaw-data)")
+             "the nodes' http.listeners (default: --dir, $JACKDAW_HTTP, ./jackdaw-data)")
+#define ROW_DIR(to)                                                                          \
+    OPT_TEXT("dir", 0, to, "DIR",                                                            \
+             "directory of a local cluster (default: jackdaw-data, unless a variable names " \
+             "another cluster)",                                                             \
+             .excludes = "http", .harmless = EVERY)
 
 int verb_cluster(int argc, char **argv)
 {

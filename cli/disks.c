@@ -287,6 +287,7 @@ static int run(struct disks_options *o, bool moves, const struct strings *operan
 {
     if (moves && (o->to == NULL || o->broker < 0))
         return usage_error("disks move: --broker ID and --to DIR are required");
+    if (moves) where_set_destructive(&o->where, "disks", "move");
     char *bootstrap = reach_bootstrap(&o->where, o->timeout_s, REACH_RUNNING);
     if (bootstrap == NULL) return EXIT_FAILED;
 

@@ -19,7 +19,6 @@
 
 struct features_options {
     struct where where;
-    const char *controllers;
     int64_t timeout_s;
     bool json;
     bool dry_run;
@@ -132,7 +131,8 @@ static const struct subcommand_row subcommands[] = {
 
 static int run(struct features_options *o, bool is_list)
 {
-    char *bootstrap = reach_controller(&o->where, o->controllers, o->timeout_s);
+    if (!is_list && !o->dry_run) where_set_destructive(&o->where, "features", "upgrade");
+    char *bootstrap = reach_controller(&o->where, o->where.controllers, o->timeout_s);
     if (bootstrap == NULL) return EXIT_FAILED;
 
     struct describe_features_request q = {.include_nodes = is_list};
@@ -140,8 +140,8 @@ static int run(struct features_options *o, bool is_list)
     struct wire wire;
     wire_init(&wire, bootstrap, (uint32_t)o->timeout_s * 1000);
     int rc = wire_call(&wire, KAFKA_API_DESCRIBE_FEATURES, 0, &q, &state);
-    int status = rc != 0 && o->controllers != NULL
-                     ? reach_fail("features", o->controllers, bootstrap, rc)
+    int status = rc != 0 && o->where.controllers != NULL
+                     ? reach_fail("features", o->where.controllers, bootstrap, rc)
                      : status_of(bootstrap, rc, state.error_code, state.error_message);
     if (status == EXIT_OK && !is_list)
         status = upgrade(o, bootstrap, state.features);
@@ -159,7 +159,7 @@ int verb_features(int argc, char **argv)
     struct features_options o = {.timeout_s = 30};
     const struct option_row rows[] = {
         ROW_BOOTSTRAP(&o.where),
-        ROW_BOOTSTRAP_CONTROLLER(&o.controllers, EVERY),
+        ROW_BOOTSTRAP_CONTROLLER(&o.where.controllers, EVERY),
         ROW_WHERE_DIR(&o.where),
         ROW_COMMAND_CONFIG(&o.where),
         OPT_NUMBER("timeout", 0, &o.timeout_s, "SECONDS", 1, 3600,

@@ -22,6 +22,8 @@ static const struct subcommand {
 static int dispatch(struct groups_options *o, const struct subcommand *s,
                     const struct strings *names)
 {
+    if (s->run == groups_delete || (s->run == groups_reset && o->execute))
+        where_set_destructive(&o->where, "groups", s->row.name);
     char *bootstrap = reach_bootstrap(&o->where, o->timeout_s, REACH_STARTING);
     if (bootstrap == NULL) return EXIT_FAILED;
     int status = s->run(o, bootstrap, names->items, names->count);

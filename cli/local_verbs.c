@@ -15,6 +15,7 @@
 #include "cli/local_stop.h"
 #include "cli/secrets.h"
 #include "cli/verbs.h"
+#include "cli/where.h"
 #include "proto/config.h"
 #include "proto/rpc.h"
 
@@ -269,6 +270,7 @@ static int up(struct up_options *o)
         printf("bootstrap %s (start took %.3f s)\n", bootstrap, (double)(clock_ms() - began) / 1e3);
         print_page(&c, o->dir);
         if (c.layout.is_secure) print_clients(&c, o->dir);
+        where_note_local("up", o->dir, &c, false);
         free(bootstrap);
     } else if (is_new) {
         roll_back(&c, o->dir);
@@ -425,6 +427,7 @@ static int with_node(const struct usage *usage, int argc, char **argv, const cha
     int status = result == ARGS_RUN ? cluster_require(&c, *dir) : args_status(result);
     if (result == ARGS_RUN && status == EXIT_OK)
         status = cluster_require_node(&c, operands.items[0], &n);
+    if (n != NULL) where_note_local(usage->verb, *dir, &c, strcmp(usage->verb, "start") != 0);
     if (n != NULL) status = fn(&c, n, value);
     cluster_close(&c);
     strings_close(&operands);
@@ -564,6 +567,7 @@ int verb_down(int argc, char **argv)
     if (rc == -ERR_ABSENT) return EXIT_OK;
     if (rc != 0) return fail("%s/cluster.properties cannot be read", dir);
 
+    where_note_local(wipe ? "down --wipe" : "down", dir, &c, wipe);
     int status = EXIT_OK, lock_fd = cluster_lock(c.dir);
     if (lock_fd < 0) status = -lock_fd;
     if (status == EXIT_OK) status = stop_all(&c, (uint32_t)timeout_s * 1000);

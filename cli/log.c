@@ -3,6 +3,7 @@
 #include "cli/log_dump.h"
 #include "cli/log_repair.h"
 #include "cli/verbs.h"
+#include "cli/where.h"
 
 enum action { DUMP, REPAIR };
 
@@ -21,6 +22,12 @@ static int dump(const struct strings *paths, bool summary_only, bool prints_reco
         status = fail("%s: not a partition file or directory", paths->items[i]);
     }
     return d.error_count > 0 ? EXIT_FAILED : status;
+}
+
+static int repair(const char *directory, bool yes)
+{
+    if (yes) where_announce("log repair", "argument", "the replica in %s", directory);
+    return log_repair(directory, yes);
 }
 
 int verb_log(int argc, char **argv)
@@ -58,7 +65,7 @@ int verb_log(int argc, char **argv)
     enum args_result result = args_parse(&usage, argc, argv, &operands);
     int status = result != ARGS_RUN ? args_status(result)
                  : chosen == DUMP   ? dump(&operands, summary_only, prints_records)
-                                    : log_repair(operands.items[0], yes);
+                                    : repair(operands.items[0], yes);
     strings_close(&operands);
     return status;
 }

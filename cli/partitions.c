@@ -202,6 +202,8 @@ static const struct subcommand_row subcommands[] = {
 
 static int run(struct partitions_options *o, size_t action, char **names, size_t count)
 {
+    if (action == MOVE || action == CANCEL || (action == RECOVER && o->yes))
+        where_set_destructive(&o->where, "partitions", subcommands[action].name);
     char *bootstrap = reach_bootstrap(&o->where, o->timeout_s, REACH_RUNNING);
     if (bootstrap == NULL) return EXIT_FAILED;
 

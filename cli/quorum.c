@@ -27,7 +27,6 @@
 
 struct quorum_options {
     struct where where;
-    const char *controllers;
     const char *directory;
     const char *from;
     int64_t timeout_s;
@@ -43,7 +42,7 @@ struct quorum_options {
 static int call(const struct quorum_options *o, int16_t key, int16_t version, const void *request,
                 void *response, int (*then)(const void *response, const struct quorum_options *o))
 {
-    char *bootstrap = reach_controller(&o->where, o->controllers, o->timeout_s);
+    char *bootstrap = reach_controller(&o->where, o->where.controllers, o->timeout_s);
     if (bootstrap == NULL) return EXIT_FAILED;
     struct wire wire;
     wire_init(&wire, bootstrap, (uint32_t)o->timeout_s * 1000);
@@ -52,8 +51,8 @@ static int call(const struct quorum_options *o, int16_t key, int16_t version, co
     int status;
     do {
         int rc = wire_call(&wire, key, version, request, response);
-        status =
-            rc == 0 ? then(response, &copy) : reach_fail("quorum", o->controllers, bootstrap, rc);
+        status = rc == 0 ? then(response, &copy)
+                         : reach_fail("quorum", o->where.controllers, bootstrap, rc);
         if (status == AGAIN) pause_us(POLL_US);
     } while (status == AGAIN);
     wire_close(&wire);
@@ -389,7 +388,11 @@ static const struct subcommand_row subcommands[] = {
 
 static int dispatch(struct quorum_options *o, size_t action, const struct strings *operands)
 {
+    if (action != SHOW) where_set_destructive(&o->where, "quorum", subcommands[action].name);
     if (action == SHOW) return describe(o, show_response);
+    if (action == RECOVER && o->yes)
+        where_announce("quorum recover", "argument", "the cluster of the controller in %s",
+                       operands->items[0]);
     if (action == RECOVER) return quorum_recover(operands->items[0], o->yes);
     if (action == TRANSFER) return transfer(o);
     return action == ADD ? add_voter(o, operands->items[0]) : remove_voter(o, operands->items[0]);
@@ -400,7 +403,7 @@ int verb_quorum(int argc, char **argv)
     struct quorum_options o = {.timeout_s = 30};
     const struct option_row rows[] = {
         ROW_BOOTSTRAP_OF(&o.where, ONLINE),
-        ROW_BOOTSTRAP_CONTROLLER(&o.controllers, ONLINE),
+        ROW_BOOTSTRAP_CONTROLLER(&o.where.controllers, ONLINE),
         ROW_WHERE_DIR_OF(&o.where, ONLINE),
         ROW_COMMAND_CONFIG_OF(&o.where, ONLINE),
         OPT_TEXT("directory-id", 0, &o.directory, "ID",

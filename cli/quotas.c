@@ -226,6 +226,7 @@ static int check(const struct quotas_options *o, const struct subcommand *s)
 
 static int run(struct quotas_options *o, const struct subcommand *s, const struct strings *operands)
 {
+    if (s->run != list && !o->dry_run) where_set_destructive(&o->a.where, "quotas", s->row.name);
     json_t *rows = json_array();
     int status = check(o, s);
     if (status == EXIT_OK) status = s->run(o, operands, rows);

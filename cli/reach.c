@@ -91,6 +91,10 @@ static int wait_for(const char *bootstrap, int64_t timeout_s, enum reach_mode mo
     if (rc == MISMATCH) return EXIT_FAILED;
     if (rc == -ERR_INVALID) return fail("cannot connect to %s: %s", bootstrap, wire_error_text(rc));
     if (rc == 0) return EXIT_OK;
+    if (where_variable() != NULL)
+        return fail("no broker at %s answers: %s (%s selects this cluster; check it, or specify "
+                    "--bootstrap-server or --dir)",
+                    bootstrap, wire_error_text(rc), where_variable());
     return fail("no broker at %s answers: %s (check the cluster with `jackdaw ps`, or specify "
                 "--bootstrap-server)",
                 bootstrap, wire_error_text(rc));

@@ -42,10 +42,18 @@ static void warn_about_properties(const struct topics_options *o, const struct s
     }
 }
 
+static bool is_destructive(const struct topics_options *o, const struct subcommand *s)
+{
+    return s->run == topics_delete || s->run == topics_purge ||
+           (s->run == topics_grow && !o->validate_only) ||
+           (s->run == topics_undelete && o->replaces) || (s->run == topics_elect && o->unclean);
+}
+
 static int dispatch(struct topics_options *o, const struct subcommand *s,
                     const struct strings *names)
 {
     warn_about_properties(o, s);
+    if (is_destructive(o, s)) where_set_destructive(&o->where, "topics", s->row.name);
     char *bootstrap = reach_bootstrap(&o->where, o->timeout_s, REACH_STARTING);
     if (bootstrap == NULL) return EXIT_FAILED;
     int status = s->run(o, bootstrap, names->items, names->count);

@@ -226,6 +226,7 @@ static int run(struct users_options *o, const struct subcommand *s, const struct
     int status = check(o, s, operands->count);
     if (status != EXIT_OK) return status;
 
+    if (s->run != list) where_set_destructive(&o->a.where, "users", s->row.name);
     struct strings names = {0};
     for (size_t i = 0; i < operands->count; i++) {
         /* The same user is User:NAME in ACLs. */

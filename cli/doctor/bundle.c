@@ -29,7 +29,6 @@
 
 struct bundle_options {
     struct where where;
-    const char *http;
     const char *output;
     struct strings configs;
     struct strings logs;
@@ -332,7 +331,7 @@ static void plan_http(struct bundle *b, struct sources *all, const struct http_n
     for (size_t i = 0; i < count; i++) {
         const char *address = nodes[i].address;
         const char *name = safe_name(b, i + 1, nodes[i].name);
-        if (b->o->http == NULL && b->local.node_count > 0) name = nodes[i].name;
+        if (b->o->where.http == NULL && b->local.node_count > 0) name = nodes[i].name;
         add_source(b, all, run_get,
                    (struct source){.name = say(t, "http/%s-status.json", name),
                                    .words = {address, "/status"}});
@@ -364,11 +363,11 @@ static void add_output(struct bundle *b, const char *name, const struct task *t)
     free(text);
 }
 
-static void add_sources(struct bundle *b, const json_t *facts)
+static void add_sources(struct bundle *b, const char *bootstrap, const json_t *facts)
 {
-    const char *list = b->o->http;
+    const char *list = b->o->where.http;
     size_t node_count = 0;
-    if (list == NULL && b->local.node_count == 0) list = getenv("JACKDAW_HTTP");
+    if (list == NULL && b->local.node_count == 0) list = where_http_variable(bootstrap);
     struct http_node *nodes = list != NULL || b->local.node_count > 0
                                   ? where_http(list, b->local.dir, &node_count)
                                   : NULL;
@@ -389,31 +388,19 @@ static void add_sources(struct bundle *b, const json_t *facts)
 
 /* ---- The verb. ---- */
 
-/* ./jackdaw-data is left out if the options name another cluster. */
-static void open_local(struct bundle *b, const char *bootstrap)
-{
-    const struct where *w = &b->o->where;
-    if (cluster_open(&b->local, w->dir != NULL ? w->dir : LOCAL_DIR_DEFAULT) != 0) return;
-
-    char *own = cluster_bootstrap(&b->local);
-    bool is_other = bootstrap != NULL ? strcmp(own, bootstrap) != 0 : w->bootstrap != NULL;
-    if (w->dir == NULL && is_other) cluster_close(&b->local);
-    free(own);
-}
-
 static void collect(struct bundle *b)
 {
-    char *bootstrap = where_bootstrap(&b->o->where);
+    char *bootstrap = where_open(&b->o->where, &b->local);
     json_t *facts = NULL;
-    open_local(b, bootstrap);
     add_local_files(b);
     if (bootstrap != NULL) {
         facts = facts_collect(bootstrap, (uint32_t)b->o->timeout_s * 1000);
         add_facts(b, facts);
     } else {
-        add_missing(b, "doctor.json", "the client's settings cannot be loaded");
+        add_missing(b, "doctor.json",
+                    "the brokers are not named, or the client's settings cannot be loaded");
     }
-    add_sources(b, facts);
+    add_sources(b, bootstrap, facts);
     json_decref(facts);
     free(bootstrap);
 }
@@ -488,8 +475,9 @@ int verb_bundle(int argc, char **argv)
         ROW_BOOTSTRAP(&o.where),
         ROW_WHERE_DIR(&o.where),
         ROW_COMMAND_CONFIG(&o.where),
-        OPT_TEXT("http", 0, &o.http, "HOST:PORT,...",
-                 "the nodes' http.listeners (default: --dir, $JACKDAW_HTTP)"),
+        OPT_TEXT(
+            "http", 0, &o.where.http, "HOST:PORT,...",
+            "the nodes' http.listeners (default: those of a local cluster, else $JACKDAW_HTTP)"),
         OPT_LIST("config", 0, &o.configs, "FILE", "a node's properties file; may be repeated"),
         OPT_LIST("log", 0, &o.logs, "FILE", "a node's text log; may be repeated"),
         OPT_TEXT("output", 'o', &o.output, "FILE",

@@ -56,6 +56,8 @@ static int dispatch(struct txn_options *o, const struct subcommand *verb,
         take_operands(verb->takes, operands->items, operands->count, &o->command);
     if (expected != NULL) return usage_error("txn %s: expected %s", verb->row.name, expected);
 
+    if (verb->run == txn_abort_id || verb->run == txn_abort_hanging)
+        where_set_destructive(&o->where, "txn", "abort");
     char *bootstrap = reach_bootstrap(&o->where, o->timeout_s, REACH_RUNNING);
     if (bootstrap == NULL) return EXIT_FAILED;
     struct session s;
