@@ -104,7 +104,10 @@ static int pairs_read(struct pairs *p, const char *path, bool all)
     struct pairs_reading r = {p, all};
     char why[PROPERTIES_WHY_SIZE];
     uint32_t line;
-    return properties_read(path, on_pair, &r, &line, why);
+    int rc = properties_read(path, on_pair, &r, &line, why);
+    /* A node reports the errors in its own file. */
+    if (rc == -ERR_INVALID && all) fail("%s: %s", path, why);
+    return rc;
 }
 
 /* Escapes a value for properties files. The keys need no escaping. */

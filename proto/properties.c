@@ -11,6 +11,7 @@
 #include "common/text.h"
 
 #define INITIAL_CAPACITY 4096
+#define PAIRS_MAX 20000 /* Callers compare each key with the earlier ones. */
 #define CHARACTER_MAX_BYTES 4
 #define REPLACEMENT 0xfffdu
 
@@ -371,6 +372,16 @@ int properties_read_text(const char *path, char **out, char why[PROPERTIES_WHY_S
     return rc;
 }
 
+static bool has_too_many_pairs(const char *at, const char *end, struct text *logical_line)
+{
+    uint32_t next = 1, line = 0, count = 0;
+    while (at < end && count <= PAIRS_MAX) {
+        take_line(&at, end, &next, &line, logical_line);
+        count += logical_line->size > 0;
+    }
+    return count > PAIRS_MAX;
+}
+
 int properties_read(const char *path, properties_pair_fn *take, void *arg, uint32_t *line,
                     char why[PROPERTIES_WHY_SIZE])
 {
@@ -382,6 +393,8 @@ int properties_read(const char *path, properties_pair_fn *take, void *arg, uint3
 
     const char *at = text, *end = text + strlen(text);
     uint32_t next = 1;
+    if (has_too_many_pairs(at, end, &logical_line))
+        rc = refuse(why, "the file has more than %d settings", PAIRS_MAX);
     while (rc == 0 && at < end) {
         take_line(&at, end, &next, line, &logical_line);
         if (logical_line.size > 0) rc = take_pair(logical_line.data, &scratch, take, arg, why);

@@ -18,6 +18,7 @@
 #define QUEUE_KIB (64 * 1024)     /* Of all producers. */
 #define WAIT_MAX_NS 100000000ull
 #define POLL_EVERY 64
+#define FLUSH_STEP_MS 1000
 
 struct sender {
     struct worker *worker;
@@ -262,8 +263,11 @@ void *producer_run(void *worker)
     sender_open(&s, w);
     send_all(&s);
     if (s.in_transaction > 0 && w->error[0] == '\0') (void)commit(&s);
-    /* Each record is acknowledged or fails within message.timeout.ms. */
-    (void)rd_kafka_flush(w->rk, -1);
+    /* After the first failure, newer records do not wait for their own timeouts. */
+    while (rd_kafka_flush(w->rk, FLUSH_STEP_MS) == RD_KAFKA_RESP_ERR__TIMED_OUT) {
+        if (count_get(&w->failed) > 0)
+            (void)rd_kafka_purge(w->rk, RD_KAFKA_PURGE_F_QUEUE | RD_KAFKA_PURGE_F_INFLIGHT);
+    }
     sender_close(&s);
     count_set(&w->is_done, 1);
     return NULL;
