@@ -20,6 +20,7 @@
 #include "broker/metrics/collect.h"
 #include "broker/metrics/record.h"
 #include "broker/net/authentication/authentication.h"
+#include "broker/net/authentication/sessions.h"
 #include "broker/net/authorization/audit.h"
 #include "broker/net/authorization/authorization.h"
 #include "broker/net/gate.h"
@@ -642,6 +643,7 @@ uint64_t shard_turn(void *shard, const struct env_event *events, uint32_t count)
     metrics_begin_turn(s);
     for (uint32_t i = 0; i < count && !s->is_halted; i++) on_event(s, &events[i]);
     bool image_changed = apply_incoming(s);
+    sessions_check(s);
     if (image_changed) {
         note_change(s);
         throttles_on_image(s);

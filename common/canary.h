@@ -85,6 +85,7 @@ enum canary {
     CANARY_ring_forgets,
     CANARY_scram_keeps_old,
     CANARY_send_before_durable,
+    CANARY_session_outlives_user,
     CANARY_shortest,
     CANARY_skip_prevote,
     CANARY_snapshot_forgets_elr,

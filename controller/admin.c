@@ -314,12 +314,23 @@ static int delete_acls(struct call *call)
                               call->response);
 }
 
+static void audit_token_result(const struct call *call, struct slice id, int16_t error)
+{
+    if (call->access.audit != NULL) audit_token(&call->access, id, error);
+}
+
 static int alter_credentials(struct call *call)
 {
     struct security_context context = security_of(call);
     call->is_strict = meta_has_security(decision_image(call->c));
-    return decide_alter_credentials(decision_image(call->c), &context, call->request, &call->d,
-                                    call->response);
+    int rc = decide_alter_credentials(decision_image(call->c), &context, call->request, &call->d,
+                                      call->response);
+    for (uint32_t i = 0; rc == 0 && i < call->d.count; i++) {
+        const struct meta_record *r = &call->d.records[i];
+        if (r->kind == META_TOKEN_REMOVED)
+            audit_token_result(call, r->token_removed.id, KAFKA_NONE);
+    }
+    return rc;
 }
 
 static int alter_quotas(struct call *call)
@@ -335,11 +346,6 @@ static bool acls_allow_owner(const struct call *call, struct slice owner)
 {
     struct acl_action action = {ACL_CREATE_TOKENS, ACL_RESOURCE_USER, owner};
     return acl_decide(&decision_image(call->c)->security, &call->client, action).is_allowed;
-}
-
-static void audit_token_result(const struct call *call, struct slice id, int16_t error)
-{
-    if (call->access.audit != NULL) audit_token(&call->access, id, error);
 }
 
 /* The response has no message, so the log has it. */
@@ -658,6 +664,25 @@ static void set_throttle_time(const struct call *call)
     if (f != NULL) *(int32_t *)entry_value(top, f) = (int32_t)call->mutations.throttle_ms;
 }
 
+/* The broker may have forwarded the request before it learned that the session must end. */
+static bool refuse_revoked(struct controller *c, const struct rpc_msg *msg, const char *api)
+{
+    struct meta_login login = {.mechanism = msg->admin.scram_mechanism};
+    copy_text(msg->admin.token_id, login.token_id, sizeof login.token_id);
+    if (!meta_login_is_revoked(&client_image(c)->security, &login, msg->admin.principal,
+                               msg->admin.login_index))
+        return false;
+
+    const char *why = "the SCRAM credential or delegation token of the session was removed";
+    audit_log_add(&c->audit, &(struct audit_event){.kind = AUDIT_DENIAL,
+                                                   .principal = msg->admin.principal,
+                                                   .address = msg->admin.address,
+                                                   .listener = msg->admin.listener,
+                                                   .api = slice_of_text(api),
+                                                   .detail = slice_of_text(why)});
+    return true;
+}
+
 /* Decodes the request, makes the decision, and encodes the reply, which is sent when the decision
  * is complete. Returns a Kafka error code. */
 static int16_t decide(struct call *call, const struct rpc_msg *msg, struct writer *body)
@@ -669,6 +694,7 @@ static int16_t decide(struct call *call, const struct rpc_msg *msg, struct write
     if (api == NULL || handler == NULL || !kafka_api_offers(api, msg->admin.api_version))
         return KAFKA_UNSUPPORTED_VERSION;
     if (msg->admin.body.size > ADMIN_BODY_MAX_BYTES) return KAFKA_INVALID_REQUEST;
+    if (refuse_revoked(call->c, msg, api->name)) return KAFKA_SASL_AUTHENTICATION_FAILED;
 
     struct kafka_version version = kafka_api_version(api, msg->admin.api_version);
     void *request = decision_alloc(&call->d, 1, api->request->size);

@@ -6,6 +6,7 @@
 
 #include "common/check.h"
 #include "controller/clients/clients.h"
+#include "controller/clients/login.h"
 #include "controller/conns.h"
 #include "controller/files.h"
 #include "controller/handovers.h"
@@ -662,6 +663,7 @@ static void work(struct controller *c)
     apply_committed(c);
     if (is_halted(c)) return;
     update_leadership(c);
+    logins_check_sessions(c);
     if (c->is_leading) waiters_complete(c);
     snapshot_pull(c);
     snapshot_take(c);

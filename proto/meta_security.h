@@ -24,6 +24,7 @@
 #define META_IP_SIZE 46 /* The text of an IP address, with its NUL. */
 
 #define META_TOKEN_RENEWERS_MAX 16
+#define META_USER_PREFIX "User:"
 
 /* ---- ACLs. ---- */
 
@@ -101,6 +102,9 @@ struct meta_scram {
 struct meta_user {
     char *name;
     struct meta_scram *credentials[META_SCRAM_MECHANISM_COUNT]; /* By mechanism - 1; or NULL. */
+    /* The decision that created each; a new password keeps it. It is too high after a snapshot of
+     * an earlier release, so it is not part of the image's hash. */
+    uint64_t created_indexes[META_SCRAM_MECHANISM_COUNT];
     UT_hash_handle hh;
 };
 
@@ -129,6 +133,12 @@ static inline bool meta_token_is_expired(const struct meta_token *token, int64_t
 {
     return token->expiry_ms < wall_ms || token->max_ms < wall_ms;
 }
+
+/* What a session has logged in with. Zeroed: nothing that the metadata store. */
+struct meta_login {
+    int8_t mechanism;                     /* Of the SCRAM credential of its user; or 0. */
+    char token_id[META_TOKEN_ID_MAX + 1]; /* Or "". */
+};
 
 /* ---- Client quotas. ---- */
 
@@ -181,11 +191,13 @@ struct meta_prefix_counts;
 
 /* Zeroed is empty. The tables are uthash; iterate with hh.next. */
 struct meta_security {
-    /* The last decision that changed any of this. A snapshot without any such object restores 0, so
-     * compare it for equality only. */
+    /* The last decision that changed any of this. A snapshot may restore a lower value, so compare
+     * it for equality only. */
     uint64_t changed_index;
     uint64_t acls_index; /* The same for ACLs only. */
     uint64_t quotas_index;
+    /* No later decision has removed a credential, or has removed or changed a token. */
+    uint64_t revoked_index;
     struct meta_acl_resource *resources;
     uint32_t acl_count;
     struct meta_acl *acls;                    /* Those of all resources, by binding. */
@@ -211,12 +223,21 @@ const struct meta_acl *meta_acl_find(const struct meta_security *security,
 struct meta_acl_binding meta_acl_binding_of(const struct meta_acl_resource *resource,
                                             const struct meta_acl *acl);
 
+/* Returns "alice" for "User:alice". Absent: the principal has another type. */
+struct slice meta_user_name_of(struct slice principal);
+
 const struct meta_user *meta_user_find(const struct meta_security *security, struct slice name);
 const struct meta_scram *meta_scram_find(const struct meta_security *security, struct slice user,
                                          int8_t mechanism);
 
 /* The token may be expired. */
 const struct meta_token *meta_token_find(const struct meta_security *security, struct slice id);
+
+/* Whether the credential or token of a login has been removed after decision `index`, at which the
+ * login was valid. A credential that was created again counts as removed. `principal` is that of
+ * the session. */
+bool meta_login_is_revoked(const struct meta_security *security, const struct meta_login *login,
+                           struct slice principal, uint64_t index);
 
 /* Finds exactly this entity. */
 const struct meta_quota *meta_quota_find(const struct meta_security *security,

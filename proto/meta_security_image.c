@@ -168,6 +168,14 @@ static struct meta_user *find_user(const struct meta_security *security, struct 
     return user;
 }
 
+struct slice meta_user_name_of(struct slice principal)
+{
+    size_t size = strlen(META_USER_PREFIX);
+    if (principal.size < size || memcmp(principal.data, META_USER_PREFIX, size) != 0)
+        return (struct slice){0};
+    return slice_of(principal.data + size, principal.size - size);
+}
+
 const struct meta_user *meta_user_find(const struct meta_security *security, struct slice name)
 {
     return find_user(security, name);
@@ -195,6 +203,20 @@ const struct meta_token *meta_token_find(const struct meta_security *security, s
 {
     const struct meta_token_entry *entry = find_token(security, id);
     return entry == NULL ? NULL : &entry->token;
+}
+
+bool meta_login_is_revoked(const struct meta_security *security, const struct meta_login *login,
+                           struct slice principal, uint64_t index)
+{
+    CHECK(login->mechanism >= 0);
+    CHECK(login->mechanism <= META_SCRAM_MECHANISM_COUNT);
+    if (login->token_id[0] != '\0')
+        return find_token(security, slice_of_text(login->token_id)) == NULL;
+    if (login->mechanism == 0) return false;
+
+    const struct meta_user *user = find_user(security, meta_user_name_of(principal));
+    if (user == NULL || user->credentials[login->mechanism - 1] == NULL) return true;
+    return user->created_indexes[login->mechanism - 1] > index;
 }
 
 static struct meta_quota *find_quota(const struct meta_security *security,
@@ -383,7 +405,8 @@ static void free_scram(struct meta_scram *c)
     free(c);
 }
 
-static void apply_scram(struct meta_security *security, const struct meta_scram *from)
+static void apply_scram(struct meta_security *security, uint64_t index,
+                        const struct meta_scram *from)
 {
     struct meta_user *user = find_user(security, from->user);
     if (user == NULL) {
@@ -391,6 +414,8 @@ static void apply_scram(struct meta_security *security, const struct meta_scram 
         user->name = memcpy(user + 1, from->user.data, from->user.size);
         HASH_ADD_KEYPTR(hh, security->users, user->name, from->user.size, user);
     }
+    if (user->credentials[from->mechanism - 1] == NULL)
+        user->created_indexes[from->mechanism - 1] = index;
     if (CANARY(scram_keeps_old) && user->credentials[from->mechanism - 1] != NULL) return;
 
     struct meta_scram *c = allocate(scram_size(from));
@@ -483,11 +508,14 @@ void meta_security_apply(struct meta_security *security, uint64_t index,
     if (index > security->changed_index) security->changed_index = index;
     if (r->kind == META_ACL || r->kind == META_ACL_REMOVED) security->acls_index = index;
     if (r->kind == META_QUOTA || r->kind == META_QUOTA_REMOVED) security->quotas_index = index;
+    if (r->kind == META_SCRAM_REMOVED || r->kind == META_TOKEN_REMOVED ||
+        (r->kind == META_TOKEN && find_token(security, r->token.id) != NULL))
+        security->revoked_index = index;
 
     switch ((int)r->kind) {
     case META_ACL: apply_acl(security, &r->acl); return;
     case META_ACL_REMOVED: apply_acl_removed(security, &r->acl_removed); return;
-    case META_SCRAM: apply_scram(security, &r->scram); return;
+    case META_SCRAM: apply_scram(security, index, &r->scram); return;
     case META_SCRAM_REMOVED:
         apply_scram_removed(security, r->scram_removed.user, r->scram_removed.mechanism);
         return;
@@ -519,7 +547,7 @@ void meta_security_visit(const struct meta_security *security,
         for (size_t i = 0; i < META_SCRAM_MECHANISM_COUNT; i++) {
             if (user->credentials[i] == NULL) continue;
             r.scram = *user->credentials[i];
-            visit(context, index, &r);
+            visit(context, user->created_indexes[i], &r);
         }
     }
     r.kind = META_TOKEN;

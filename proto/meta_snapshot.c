@@ -216,6 +216,7 @@ void meta_image_copy(struct meta_image *to, const struct meta_image *from)
     meta_visit(from, visit_copy, to);
     to->index = from->index;
     to->term = from->term;
+    to->security.revoked_index = from->security.revoked_index;
 }
 
 /* ---- Hash. ---- */
@@ -229,7 +230,7 @@ static void visit_hash(void *context, uint64_t index, const struct meta_record *
 {
     struct hashing *h = context;
     writer_reset(&h->row);
-    meta_item_encode(index, record, &h->row);
+    meta_item_encode(record->kind == META_SCRAM ? 0 : index, record, &h->row);
     CHECK(writer_ok(&h->row));
 
     /* A sum makes the hash independent of the order of the records. */
@@ -339,6 +340,7 @@ int meta_snapshot_read(struct slice in, struct meta_image *image)
     free(arena.base);
     image->index = index;
     image->term = term;
+    image->security.revoked_index = index; /* A snapshot does not show what was removed. */
     if (rc == 0 && meta_image_fault(image) != NULL) rc = -ERR_CORRUPT;
     if (rc < 0) meta_image_close(image);
     return rc;

@@ -187,6 +187,9 @@ MESSAGE(admin,
     PB_RANGE(origin, RPC_ORIGIN_ANONYMOUS, RPC_ORIGIN_BROKER),
     PB_TEXT(principal, META_PRINCIPAL_MAX),
     PB_BYTES(client_id, RPC_CLIENT_ID_MAX),
+    PB_RANGE(scram_mechanism, 0, META_SCRAM_MECHANISM_COUNT),
+    PB_TEXT(token_id, META_TOKEN_ID_MAX),
+    PB_NUMBER(login_index),
     PB_TEXT(address, RPC_ADDRESS_MAX))
 
 MESSAGE(admin_reply,

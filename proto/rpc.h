@@ -40,7 +40,9 @@
 #define RPC_TEXT_MAX 1024 /* Of a refusal; longer texts are truncated. */
 #define RPC_ADDRESS_MAX 63
 #define RPC_SASL_MAX_BYTES (32u * 1024)
-#define RPC_CLIENT_ID_MAX (META_QUOTA_NAME_MAX + 1) /* No quota names an ID that is cut to this. */
+#define RPC_CLIENT_ID_MAX                                                  \
+    (META_QUOTA_NAME_MAX + 1) /* No quota names an ID that is cut to this. \
+                               */
 
 enum rpc_kind {
     RPC_HELLO = 1,
@@ -142,7 +144,7 @@ struct rpc_msg {
             struct uuid incarnation; /* Brokers. */
             struct slice version;
             uint16_t level_max; /* See meta_level_supported(). */
-            uint64_t term; /* Voters: the latest term that they know. */
+            uint64_t term;      /* Voters: the latest term that they know. */
             /* Voters: the index of the newest voter set that they know, if they are in it, and
              * their address there. A voter that was offline for long may not know its own. */
             uint64_t set_index;
@@ -187,7 +189,7 @@ struct rpc_msg {
             struct meta_listener listeners[META_LISTENERS_MAX];
             struct slice replication_listener;
             bool is_log_intact; /* Same boot and device as when it was written (DESIGN 6.10). */
-            bool is_log_empty; /* All of its log directories are empty. */
+            bool is_log_empty;  /* All of its log directories are empty. */
             bool refuses_new_cluster; /* It has an open listener, and belongs to no cluster yet. */
             uint64_t applied_index;
             struct slice cluster_id;
@@ -245,7 +247,11 @@ struct rpc_msg {
             struct slice principal; /* "User:alice"; empty: anonymous. */
             struct slice address;   /* "10.0.0.1", "[::1]" */
             struct slice client_id; /* For its quota. */
-            struct slice body;      /* The request without its header. */
+            /* Its struct meta_login, and a decision at which that was valid. */
+            int8_t scram_mechanism;
+            struct slice token_id;
+            uint64_t login_index;
+            struct slice body; /* The request without its header. */
         } admin;
         struct {
             uint64_t correlation;

@@ -4,6 +4,7 @@
 
 #include "broker/api/common.h"
 #include "broker/api/handlers.h"
+#include "broker/net/authentication/sessions.h"
 #include "common/check.h"
 #include "proto/kafka_errors.h"
 #include "security/acl/error_response.h"
@@ -40,6 +41,8 @@ static struct post_admin *forward(struct shard *s, struct request *r, const stru
     post->origin = client.origin;
     (void)snprintf(post->principal, sizeof post->principal, "%s", client.principal);
     (void)snprintf(post->address, sizeof post->address, "%s", client.address);
+    if (client.origin != RPC_ORIGIN_BROKER) post->login = sessions_login_of(cause->conn);
+    post->login_index = s->image.index;
     post->body = body;
     post->timeout_ms = FORWARD_TIMEOUT_MS;
     shard_post(s, BROKER_LINK_ACTOR, &post->post);

@@ -193,8 +193,10 @@ struct post_admin {
     char address[RPC_ADDRESS_MAX + 1];
     uint8_t client_id[RPC_CLIENT_ID_MAX];
     uint32_t client_id_size;
-    struct buf *body;    /* Owned by the shard. */
-    uint64_t timeout_ms; /* From now. */
+    struct meta_login login;
+    uint64_t login_index; /* The login was valid at this decision. */
+    struct buf *body;     /* Owned by the shard. */
+    uint64_t timeout_ms;  /* From now. */
     /* Filled in by the link. */
     int16_t error;        /* Not 0: there is no reply (COORDINATOR/NOT_CONTROLLER/TIMED_OUT). */
     struct buf *response; /* Freed by the shard. */

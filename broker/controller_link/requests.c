@@ -41,6 +41,9 @@ static void send_request(struct link *l, struct pending *a)
         msg.admin.principal = slice_of_text(post->principal);
         msg.admin.address = slice_of_text(post->address);
         msg.admin.client_id = slice_of(post->client_id, post->client_id_size);
+        msg.admin.scram_mechanism = post->login.mechanism;
+        msg.admin.token_id = slice_of_text(post->login.token_id);
+        msg.admin.login_index = post->login_index;
         msg.admin.body = buf_slice(post->body);
         msg.admin.seed_count = l->options->node.seed_count;
         for (uint32_t i = 0; i < l->options->node.seed_count; i++)

@@ -13,6 +13,7 @@
 
 #include "controller/internal.h"
 #include "proto/kafka_frame.h"
+#include "security/sasl/jwks_schedule.h"
 
 #define CLIENT_LOGIN_JOBS_MAX 2
 
@@ -28,7 +29,7 @@ struct login {
     enum sasl_mechanism mechanism;
     enum login_wait wait;
     bool is_raw; /* After SaslHandshake version 0, the frames are tokens without a header. */
-    bool has_waited_for_keys;
+    struct jwks_wait keys_wait;
     bool is_reported; /* Its failure is in the log. */
 };
 
@@ -61,6 +62,8 @@ struct client {
     enum sasl_mechanism mechanism;
     uint64_t expiry_ms; /* Of the session; ENV_NEVER: it does not end. */
     uint64_t reauthentication_allowed_ms;
+    struct meta_login stored;
+    bool has_ended; /* Its login is no longer valid. It stays open only for one response. */
 };
 
 struct clients {
@@ -68,6 +71,9 @@ struct clients {
     bool has_grown;           /* A frame or a response was queued since the memory was checked. */
     bool was_current;         /* The image has been current since the start, ... */
     uint64_t current_ms;      /* ... and last at this time. */
+    uint64_t sessions_index;  /* The sessions were valid at this committed decision, ... */
+    bool was_leading;         /* ... in this role. */
+    uint64_t sessions_due_ms; /* Of their next check, if the image does not change. */
     struct login *jobs[CLIENT_LOGIN_JOBS_MAX];
     struct signing_keys *signing_keys;
     struct node_job *node_job;   /* Of node.h: the one that runs, ... */

@@ -295,6 +295,10 @@ static void step(struct controller *c, struct client *client)
         step_closing(c, client);
         return;
     }
+    if (client->has_ended) {
+        kafka_client_close(c, client, NULL, CLOSE_DELAY_MS);
+        return;
+    }
     if (!client->is_admitted && login_is_done(client)) admit(c, client);
 
     struct queued_frame *queued = STAILQ_FIRST(&client->queue);
@@ -339,6 +343,7 @@ void clients_run(struct controller *c)
     }
     uint64_t end_us = 0;
     for (uint32_t i = 0; i < STEPS_PER_TURN && !is_halted(c); i++) {
+        logins_check_sessions(c); /* The last request may have deleted a credential. */
         struct client *client = TAILQ_FIRST(&all->all);
         while (client != NULL && due_ms_of(c, client) > now_ms) client = TAILQ_NEXT(client, link);
         if (client == NULL) break;
@@ -356,6 +361,7 @@ void clients_run(struct controller *c)
 uint64_t clients_deadline_ms(const struct controller *c)
 {
     uint64_t deadline = signing_keys_deadline_ms(c);
+    if (c->clients->sessions_due_ms < deadline) deadline = c->clients->sessions_due_ms;
     const struct client *client;
     TAILQ_FOREACH(client, &c->clients->all, link)
     {

@@ -110,6 +110,50 @@ static void send_output(struct controller *c, struct client *client, int64_t lif
     writer_close(&out);
 }
 
+/* ---- The end of sessions. ---- */
+
+/* Returns why a login that was valid at decision `index` is not valid now, or NULL. */
+static const char *check_stored(struct controller *c, const struct meta_login *stored,
+                                const char *principal, uint64_t index)
+{
+    int64_t wall_ms = env_wall_ms(c->env), expiry_ms = 0;
+    const char *why =
+        stored_login_problem(client_image(c), stored, principal, index, wall_ms, &expiry_ms);
+    uint64_t due_ms = stored_due_ms(expiry_ms, wall_ms, env_now_ms(c->env));
+    if (due_ms < c->clients->sessions_due_ms) c->clients->sessions_due_ms = due_ms;
+    return why;
+}
+
+static void check_session(struct controller *c, struct client *client)
+{
+    struct conn *conn = client->conn;
+    const char *why = check_stored(c, &client->stored, conn->principal, c->clients->sessions_index);
+    if (why == NULL) return;
+
+    audit(c, conn, AUDIT_SESSION_END, sasl_name_of(client->mechanism), why);
+    client->has_ended = true;
+    /* A user that deletes its own credential gets the response. */
+    if (client->state != CLIENT_WAITING ||
+        client->header.api_key != KAFKA_API_ALTER_USER_SCRAM_CREDENTIALS)
+        conn_end(c, conn, true);
+}
+
+void logins_check_sessions(struct controller *c)
+{
+    struct clients *all = c->clients;
+    /* A controller that stops leading drops the credentials that are not committed. */
+    if (client_image(c)->security.revoked_index > all->sessions_index ||
+        all->was_leading != c->is_leading || env_now_ms(c->env) >= all->sessions_due_ms) {
+        all->sessions_due_ms = ENV_NEVER;
+        for (struct client *client = TAILQ_FIRST(&all->all), *next; client != NULL; client = next) {
+            next = TAILQ_NEXT(client, link);
+            if (client->conn->principal != NULL && !client->has_ended) check_session(c, client);
+        }
+    }
+    all->sessions_index = c->committed.index;
+    all->was_leading = c->is_leading;
+}
+
 /* ---- The result of a step. ---- */
 
 /* Returns 0 if the session does not end. */
@@ -135,6 +179,16 @@ static void succeed(struct controller *c, struct client *client)
         refuse(c, client, encode_error(client, KAFKA_SASL_AUTHENTICATION_FAILED, why));
         return;
     }
+    /* A token can be removed while the job of its last step runs. */
+    struct meta_login stored = stored_login_of(&login->session);
+    const char *problem = check_stored(c, &stored, login->session.principal, UINT64_MAX);
+    if (problem != NULL) {
+        report(c, client, "%s", problem);
+        refuse(c, client,
+               encode_error(client, KAFKA_SASL_AUTHENTICATION_FAILED, STORED_LOGIN_REFUSAL));
+        return;
+    }
+    client->stored = stored;
     if (conn->principal == NULL) conn->principal = strdup(login->session.principal);
     CHECK(conn->principal != NULL);
     int64_t lifetime_ms = lifetime_of(c, client);
@@ -157,17 +211,17 @@ static void on_refused_token(struct controller *c, struct client *client)
 {
     struct login *login = client->login;
     const struct listener_security *l = client->conn->listener;
-    if (login->session.is_key_unknown && !login->has_waited_for_keys &&
-        signing_keys_request(c, l)) {
-        login->has_waited_for_keys = true;
+    enum jwks_advice advice =
+        login->session.is_key_unknown ? signing_keys_request(c, l, &login->keys_wait) : JWKS_REFUSE;
+    if (advice == JWKS_WAIT) {
         login->wait = LOGIN_WAITS_FOR_KEYS;
-        return;
-    }
-    report(c, client, "%s", login->session.cause);
-    if (login->session.is_key_unknown && signing_keys_find(c, l) == NULL)
+    } else if (advice == JWKS_UNAVAILABLE) {
+        report(c, client, JWKS_UNAVAILABLE_TEXT ": %s", login->session.cause);
         refuse(c, client, NULL);
-    else
+    } else {
+        report(c, client, "%s", login->session.cause);
         send_output(c, client, 0);
+    }
 }
 
 static void advance(struct controller *c, struct client *client)
@@ -219,14 +273,14 @@ void logins_run(struct controller *c)
 
 static void on_keys(struct controller *c, const struct listener_security *l)
 {
-    struct sasl_server_context context = {.wall_ms = env_wall_ms(c->env),
-                                          .keys = signing_keys_find(c, l)};
+    struct sasl_server_context context = {.wall_ms = env_wall_ms(c->env)};
     struct client *client;
     TAILQ_FOREACH(client, &c->clients->all, link)
     {
         struct login *login = client->login;
         if (login == NULL || login->wait != LOGIN_WAITS_FOR_KEYS || client->conn->listener != l)
             continue;
+        context.keys = signing_keys_after_wait(c, l, &login->keys_wait);
         (void)sasl_server_retry(&login->session, &context);
         advance(c, client);
     }

@@ -6,7 +6,8 @@
  * entry, and SCRAM those of the metadata. A login here never makes a connection a node's.
  *
  *   (1) On a listener with SASL, no other request is served before a login or after its expiry.
- *   (2) Hashes of passwords and signatures are computed in jobs, two at a time.
+ *   (2) Nor is one served after the image has lost the credential or token of the login.
+ *   (3) Hashes of passwords and signatures are computed in jobs, two at a time.
  */
 #ifndef CONTROLLER_CLIENTS_LOGIN_H
 #define CONTROLLER_CLIENTS_LOGIN_H
@@ -24,6 +25,10 @@ bool login_takes_request(struct controller *c, struct client *client);
 
 /* Returns true if the client has logged in, or need not. */
 bool login_is_done(const struct client *client);
+
+/* Ends the sessions whose SCRAM credential or delegation token is no longer valid. It frees their
+ * connections. Call it before each request, and when the image may have changed. */
+void logins_check_sessions(struct controller *c);
 
 /* Submits the jobs that wait. */
 void logins_run(struct controller *c);

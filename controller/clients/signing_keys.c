@@ -34,16 +34,26 @@ struct jwks *signing_keys_find(struct controller *c, const struct listener_secur
     return k != NULL ? k->set : NULL;
 }
 
-bool signing_keys_request(struct controller *c, const struct listener_security *l)
+enum jwks_advice signing_keys_request(struct controller *c, const struct listener_security *l,
+                                      struct jwks_wait *wait)
 {
     struct signing_keys *k = keys_of(c, l);
-    if (k != NULL) return jwks_schedule_on_unknown_key(&k->schedule, env_now_ms(c->env));
+    if (k == NULL) {
+        k = zeroed(sizeof *k);
+        k->listener = l;
+        k->next = c->clients->signing_keys;
+        c->clients->signing_keys = k;
+    }
+    return jwks_schedule_on_unknown_key(
+        &k->schedule, wait, c->options.node.security->handshake_timeout_ms, env_now_ms(c->env));
+}
 
-    k = zeroed(sizeof *k);
-    k->listener = l;
-    k->next = c->clients->signing_keys;
-    c->clients->signing_keys = k;
-    return true;
+struct jwks *signing_keys_after_wait(struct controller *c, const struct listener_security *l,
+                                     struct jwks_wait *wait)
+{
+    const struct signing_keys *k = keys_of(c, l);
+    jwks_schedule_on_retry(&k->schedule, wait);
+    return k->set;
 }
 
 static void run_load(struct fs *fs, struct job *job)

@@ -6,12 +6,18 @@
 #define CONTROLLER_CLIENTS_SIGNING_KEYS_H
 
 #include "controller/internal.h"
+#include "security/sasl/jwks_schedule.h"
 
 /* NULL: none are loaded. */
 struct jwks *signing_keys_find(struct controller *c, const struct listener_security *l);
 
-/* For a token whose key is unknown. Returns true if a load is running or due. */
-bool signing_keys_request(struct controller *c, const struct listener_security *l);
+/* For a token whose key is unknown. */
+enum jwks_advice signing_keys_request(struct controller *c, const struct listener_security *l,
+                                      struct jwks_wait *wait);
+
+/* Returns the keys with which a login that has waited checks its token again. */
+struct jwks *signing_keys_after_wait(struct controller *c, const struct listener_security *l,
+                                     struct jwks_wait *wait);
 
 /* Starts the loads that are due. */
 void signing_keys_run(struct controller *c);

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "common/check.h"
+#include "controller/decide/tokens.h"
 #include "proto/kafka_errors.h"
 #include "security/sasl/scram_keys.h"
 
@@ -112,6 +113,25 @@ static int add_record(const struct change *c, struct decision *d)
     return 0;
 }
 
+/* The records are sorted by user, and a user has at most one. */
+static int remove_tokens(const struct meta_image *image, struct decision *d)
+{
+    if (image->security.tokens == NULL || d->count == 0) return 0;
+
+    struct slice *users = decision_alloc(d, d->count, sizeof *users);
+    if (users == NULL) return -ERR_LIMIT;
+
+    uint32_t count = 0;
+    for (const struct meta_record *r = d->records; r < d->records + d->count; r++) {
+        if (r->kind != META_SCRAM_REMOVED) continue;
+        struct slice user = r->scram_removed.user;
+        int8_t other = r->scram_removed.mechanism == META_SCRAM_SHA_256 ? META_SCRAM_SHA_512
+                                                                        : META_SCRAM_SHA_256;
+        if (meta_scram_find(&image->security, user, other) == NULL) users[count++] = user;
+    }
+    return tokens_remove_of_users(image, users, count, d);
+}
+
 static void write_cause(const struct security_context *context, struct decision *d)
 {
     if (d->count != 1) {
@@ -160,5 +180,5 @@ int decide_alter_credentials(const struct meta_image *image, const struct securi
             (struct alter_scram_response_result){c->user, r.error, r.text};
     }
     write_cause(context, d);
-    return 0;
+    return remove_tokens(image, d);
 }

@@ -1,5 +1,7 @@
 #include "controller/decide/tokens.h"
 
+#include <stdlib.h>
+
 #include "common/check.h"
 #include "common/crypto/crypto.h"
 #include "common/text.h"
@@ -176,6 +178,15 @@ static bool may_renew(const struct meta_token *token, struct slice principal)
     return slice_equal(token->owner, principal);
 }
 
+static bool is_super_user(const struct security_context *context)
+{
+    const struct authorizer_options *o = &context->options->authorizer;
+    for (uint32_t i = 0; i < o->super_user_count; i++) {
+        if (slice_equal(slice_of_text(o->super_users[i]), context->principal)) return true;
+    }
+    return false;
+}
+
 static bool copy_text(struct decision *d, struct slice *text)
 {
     *text = security_copy(d, *text);
@@ -243,7 +254,7 @@ int decide_expire_token(const struct meta_image *image, const struct security_co
 
     int64_t period_ms = request->expiry_time_period_ms;
     int16_t error = check_found(image, context, token);
-    if (error == KAFKA_NONE && !may_renew(token, context->principal))
+    if (error == KAFKA_NONE && !may_renew(token, context->principal) && !is_super_user(context))
         error = KAFKA_DELEGATION_TOKEN_OWNER_MISMATCH;
     if (error == KAFKA_NONE && period_ms >= 0 && meta_token_is_expired(token, context->wall_ms))
         error = KAFKA_DELEGATION_TOKEN_EXPIRED;
@@ -256,6 +267,33 @@ int decide_expire_token(const struct meta_image *image, const struct security_co
     decision_cause(d, "delegation token %.*s removed by %.*s", SLICE_TEXT(token->id),
                    SLICE_TEXT(context->principal));
     return remove_token(token, d) ? 0 : -ERR_LIMIT;
+}
+
+static int compare_names(const void *left, const void *right)
+{
+    return slice_compare(*(const struct slice *)left, *(const struct slice *)right);
+}
+
+static bool is_among(struct slice principal, const struct slice *users, uint32_t count)
+{
+    struct slice name = meta_user_name_of(principal);
+    return name.size > 0 && bsearch(&name, users, count, sizeof name, compare_names) != NULL;
+}
+
+int tokens_remove_of_users(const struct meta_image *image, const struct slice *users,
+                           uint32_t user_count, struct decision *d)
+{
+    if (user_count == 0) return 0;
+
+    uint32_t count = 0;
+    for (const struct meta_token_entry *e = image->security.tokens; e != NULL; e = e->hh.next) {
+        if (!is_among(e->token.owner, users, user_count) &&
+            !is_among(e->token.requester, users, user_count))
+            continue;
+        /* Only an import can have stored more. They would not fit into one batch. */
+        if (++count > TOKENS_MAX || !remove_token(&e->token, d)) return -ERR_LIMIT;
+    }
+    return 0;
 }
 
 void decide_purge_tokens(const struct meta_image *image, int64_t wall_ms, struct decision *d)

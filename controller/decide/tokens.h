@@ -3,6 +3,7 @@
  * The responses have no field for a message. Invariants:
  *   (1) A client that has authenticated with a token gets or extends no token.
  *   (2) No token is valid after its maximum lifetime, and an expired one stays expired.
+ *   (3) The owner and the renewers can renew and expire a token. A super user can expire any.
  *
  * The functions return 0, or -ERR_LIMIT if the arena is too small.
  */
@@ -43,6 +44,11 @@ MUST_USE int decide_expire_token(const struct meta_image *image,
                                  const struct expire_token_request *request,
                                  const struct meta_token *token, struct decision *d,
                                  struct expire_token_response *reply);
+
+/* Adds the removal of each token whose owner or requester is in `users`, which is sorted and has
+ * names without "User:". */
+MUST_USE int tokens_remove_of_users(const struct meta_image *image, const struct slice *users,
+                                    uint32_t user_count, struct decision *d);
 
 /* Removes expired tokens, at most TOKENS_PURGED_MAX. */
 void decide_purge_tokens(const struct meta_image *image, int64_t wall_ms, struct decision *d);

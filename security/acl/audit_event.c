@@ -16,6 +16,7 @@ static const struct {
 } KINDS[AUDIT_KIND_COUNT] = {
     [AUDIT_LOGIN]        = {"login",   "succeeded"},
     [AUDIT_FAILED_LOGIN] = {"login",   "failed"},
+    [AUDIT_SESSION_END]  = {"session", "ended"},
     [AUDIT_CHANGE]       = {"request", "allowed"},
     [AUDIT_DENIAL]       = {"request", "denied"},
     [AUDIT_DROPPED]      = {"dropped", NULL},

@@ -8,7 +8,8 @@
 enum audit_kind {
     AUDIT_LOGIN,
     AUDIT_FAILED_LOGIN,
-    AUDIT_CHANGE, /* An administrative request was allowed. It may still fail. */
+    AUDIT_SESSION_END, /* Its credential or token is no longer valid. */
+    AUDIT_CHANGE,      /* An administrative request was allowed. It may still fail. */
     AUDIT_DENIAL,
     AUDIT_DROPPED, /* Earlier events are missing. */
     AUDIT_KIND_COUNT

@@ -95,12 +95,15 @@ static bool list_tokens(const struct described_node *node, const struct acl_clie
     if (tokens == NULL) return false;
 
     struct describe_tokens_request_owner own = split_principal(slice_of_text(principal));
+    struct acl_client who;
+    acl_client_init(&who, &node->security->authorizer, principal, "");
     if (owners.count > 0) qsort(owners.items, (size_t)owners.count, sizeof own, compare_owners);
     *out = (struct array){.items = tokens};
     for (const struct meta_token_entry *e = entries; e != NULL; e = e->hh.next) {
         const struct meta_token *token = &e->token;
         if (owners.count > 0 && !involves(token, owners)) continue;
-        if (!involves(token, (struct array){&own, 1}) && !acls_allow_token(node, client, token))
+        if (!who.is_super && !involves(token, (struct array){&own, 1}) &&
+            !acls_allow_token(node, client, token))
             continue;
         if (!fill_token(node, token, &tokens[out->count++])) return false;
     }

@@ -184,8 +184,8 @@ static enum jwt_verdict verify(const struct token *t, const struct jwks *keys,
         (void)refuse(out, "key %s of the JWKS is not for the token's algorithm %s",
                      QUOTE(t->key_id), t->algorithm);
     }
-    /* After a wrong signature, too: an issuer may replace a key and keep its ID. */
-    return t->key_id == NULL || named == NULL || tried_count > 0 ? JWT_UNKNOWN_KEY : JWT_REFUSED;
+    /* In each case: an issuer may replace a key, also by one of another type, and keep its ID. */
+    return JWT_UNKNOWN_KEY;
 }
 
 /* A time may have a fraction, which is ignored. All decisions use integers. */

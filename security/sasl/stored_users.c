@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#define USER_PREFIX "User:"
+#include "common/check.h"
 
 bool stored_user_find(const struct meta_image *image, enum sasl_mechanism m, struct slice name,
                       struct sasl_credential *out)
@@ -36,10 +36,46 @@ bool stored_token_find(const struct meta_image *image, const char *secret, struc
     if (out->expiry_ms == 0) out->expiry_ms = -1; /* 0 would mean never. */
 
     /* An owner of another type must not become the user of that name. */
-    size_t prefix = strlen(USER_PREFIX);
-    if (token->owner.size > prefix && memcmp(token->owner.data, USER_PREFIX, prefix) == 0)
-        out->owner = slice_of(token->owner.data + prefix, token->owner.size - prefix);
+    out->owner = meta_user_name_of(token->owner);
     return true;
+}
+
+struct meta_login stored_login_of(const struct sasl_server *session)
+{
+    CHECK(session->state == SASL_DONE);
+
+    struct meta_login login = {0};
+    if (session->is_token) {
+        CHECK(strlen(session->name) <= META_TOKEN_ID_MAX);
+        memcpy(login.token_id, session->name, strlen(session->name));
+    } else if (session->mechanism == SASL_SCRAM_SHA_256) {
+        login.mechanism = META_SCRAM_SHA_256;
+    } else if (session->mechanism == SASL_SCRAM_SHA_512) {
+        login.mechanism = META_SCRAM_SHA_512;
+    }
+    return login;
+}
+
+const char *stored_login_problem(const struct meta_image *image, const struct meta_login *login,
+                                 const char *principal, uint64_t index, int64_t wall_ms,
+                                 int64_t *expiry_ms)
+{
+    bool is_token = login->token_id[0] != '\0';
+    if (meta_login_is_revoked(&image->security, login, slice_of_text(principal), index))
+        return is_token ? "its delegation token was removed" : "its SCRAM credential was deleted";
+    if (!is_token) return NULL;
+
+    /* No token expires after its maximum lifetime. */
+    int64_t end_ms = meta_token_find(&image->security, slice_of_text(login->token_id))->expiry_ms;
+    if (end_ms <= wall_ms) return "its delegation token has expired";
+    if (*expiry_ms == 0 || end_ms < *expiry_ms) *expiry_ms = end_ms;
+    return NULL;
+}
+
+uint64_t stored_due_ms(int64_t expiry_ms, int64_t wall_ms, uint64_t now_ms)
+{
+    if (expiry_ms == 0) return UINT64_MAX;
+    return now_ms + (expiry_ms > wall_ms ? (uint64_t)(expiry_ms - wall_ms) : 0);
 }
 
 /* Its inputs are the same on all nodes, outlast restarts, and are not sent before authentication.

@@ -85,17 +85,18 @@ def base64url(data):
 
 
 class Issuer:
-    """Signs tokens with ES256. `jwk` is its public key."""
+    """Signs tokens with ES256. `jwk` is its public key. A token has no key ID if `kid` is None."""
 
     def __init__(self, directory, kid):
-        self.kid, self.key = kid, Path(directory) / f"{kid}.key"
+        self.kid, self.key = kid, Path(directory) / f"{os.urandom(8).hex()}.key"
         openssl("ecparam", "-name", "prime256v1", "-genkey", "-noout", "-out", self.key)
         point = openssl("ec", "-in", self.key, "-pubout", "-outform", "DER")[-64:]
-        self.jwk = {"kty": "EC", "crv": "P-256", "kid": kid, "x": base64url(point[:32]), "y": base64url(point[32:])}
+        self.named = {} if kid is None else {"kid": kid}
+        self.jwk = {"kty": "EC", "crv": "P-256", **self.named, "x": base64url(point[:32]), "y": base64url(point[32:])}
 
     def token(self, subject, lifetime_s=600, **claims):
         claims = {"sub": subject, "iss": "issuer", "aud": "kafka", "iat": int(time.time()), "exp": int(time.time()) + lifetime_s, **claims}
-        text = ".".join(base64url(json.dumps(part).encode()) for part in ({"alg": "ES256", "kid": self.kid}, claims))
+        text = ".".join(base64url(json.dumps(part).encode()) for part in ({"alg": "ES256", **self.named}, claims))
         der = openssl("dgst", "-sha256", "-sign", self.key, data=text.encode())
         r, s = der[4 : 4 + der[3]], der[6 + der[3] :]
         return f"{text}.{base64url(b''.join(n[-32:].rjust(32, bytes(1)) for n in (r, s)))}"

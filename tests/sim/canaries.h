@@ -186,6 +186,8 @@
       1, "a DENY ACL applies to every user") \
     X(scram_keeps_old, SECURITY, \
       3, "a replaced SCRAM credential still works") \
+    X(session_outlives_user, SECURITY, \
+      1, "the session of a deleted user is still served") \
     X(count_undurable, RAFT, \
       1, "Raft: a leader counts its own entries before they are durable") \
     X(skip_prevote, RAFT, \

@@ -82,6 +82,8 @@ static const struct { struct rpc_msg msg; const char *hex; } messages[] = {
     {{RPC_ADMIN, .admin = {.origin = RPC_ORIGIN_TOKEN, .principal = TEXT("U:p"),
       .address = TEXT("a")}},
      "000000140110ec220000000c620a30023a03553a70420161"},
+    {{RPC_ADMIN, .admin = {.scram_mechanism = 2, .token_id = TEXT("t"), .login_index = 9}},
+     "00000011a9d3172900000009620750045a01746009"},
     {{RPC_ADMIN_REPLY, .admin_reply = {.throttle_ms = 5}},
      "0000000c81827319000000046a021805"},
     {{RPC_ADMIN_REPLY, .admin_reply = {.correlation = 1, .error = INT16_MIN, .body = TEXT("bulk")}},

@@ -235,6 +235,7 @@ uint64_t authentication_turn(struct shard *s, bool image_changed)
     if (s->authentication == NULL) return ENV_NEVER;
 
     uint64_t next_ms = exchanges_turn(s);
+    next_ms = earlier(next_ms, s->authentication->sessions_due_ms);
     next_ms = earlier(next_ms, signing_keys_turn(s));
     next_ms = earlier(next_ms, renewal_turn(s, image_changed));
     for (uint32_t i = 0; i < s->options->listener_count; i++) MAYBE(has_initial_trust(s, i));

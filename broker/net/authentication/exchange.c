@@ -6,6 +6,7 @@
 #include "broker/net/authentication/credentials.h"
 #include "broker/net/authentication/failures.h"
 #include "broker/net/authentication/pending.h"
+#include "broker/net/authentication/sessions.h"
 #include "broker/net/authentication/signing_keys.h"
 #include "broker/net/authorization/audit.h"
 #include "common/check.h"
@@ -13,6 +14,7 @@
 #include "proto/kafka_errors.h"
 #include "proto/msg/sasl_authenticate.h"
 #include "proto/msg/sasl_handshake.h"
+#include "security/sasl/stored_users.h"
 
 /* A client repeats ApiVersions with a lower version. The limit bounds the unsent responses. */
 #define API_VERSIONS_MAX 4
@@ -126,6 +128,15 @@ static void succeed(struct shard *s, struct exchange *x)
         refuse_other_principal(s, x);
         return;
     }
+    /* A token can be removed while the job of its last step runs. */
+    struct meta_login stored = x->is_local ? (struct meta_login){0} : stored_login_of(&x->session);
+    const char *why = sessions_admit(s, &stored, x->session.principal);
+    if (why != NULL) {
+        failure_report(s, c, LOGIN_CREDENTIALS, "%s", why);
+        refuse(s, x, encode_failure(s, x, STORED_LOGIN_REFUSAL));
+        return;
+    }
+    login->stored = stored;
     if (x->is_reauthentication) {
         s->authentication->counters.reauthentications++;
     } else {
@@ -158,13 +169,12 @@ static void start_job(struct shard *s, struct exchange *x)
 
 static void on_refused_token(struct shard *s, struct exchange *x)
 {
-    if (x->session.is_key_unknown && !x->has_waited && signing_keys_wait(s, x)) {
-        x->has_waited = true;
-        return;
-    }
-    if (signing_keys_of(x->listener) == NULL) {
+    enum jwks_advice advice = x->session.is_key_unknown ? signing_keys_wait(s, x) : JWKS_REFUSE;
+    if (advice == JWKS_WAIT) return;
+    if (advice == JWKS_UNAVAILABLE) {
         /* Clients do not retry after an error of authentication, but they do after a disconnect. */
-        failure_report(s, x->conn, LOGIN_UNAVAILABLE, "no signing keys are loaded");
+        failure_report(s, x->conn, LOGIN_UNAVAILABLE, JWKS_UNAVAILABLE_TEXT ": %s",
+                       x->session.cause);
         refuse(s, x, NULL);
         return;
     }
@@ -204,7 +214,7 @@ void exchanges_on_keys(struct shard *s, struct exchange_list *waiting)
     struct exchange *x;
     while ((x = TAILQ_FIRST(waiting)) != NULL) {
         struct sasl_server_context context = {.wall_ms = env_wall_ms(s->env),
-                                              .keys = signing_keys_of(x->listener)};
+                                              .keys = signing_keys_for_retry(x)};
         (void)sasl_server_retry(&x->session, &context);
         start_job(s, x);
     }
@@ -382,8 +392,11 @@ static void on_timer(struct shard *s, struct exchange *x)
 {
     struct conn *c = x->conn;
     if (x->phase != EXCHANGE_REFUSED) {
-        failure_report(s, c, LOGIN_TIMEOUT,
-                       "SASL did not end within connection.handshake.timeout.ms");
+        if (signing_keys_is_waiting(x))
+            failure_report(s, c, LOGIN_UNAVAILABLE, JWKS_TIMEOUT_TEXT);
+        else
+            failure_report(s, c, LOGIN_TIMEOUT,
+                           "SASL did not end within connection.handshake.timeout.ms");
         pending_drop(s, c);
         return;
     }

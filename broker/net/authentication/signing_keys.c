@@ -52,13 +52,26 @@ struct jwks *signing_keys_of(const struct login_listener *l)
     return l->signing_keys != NULL ? l->signing_keys->set : NULL;
 }
 
-bool signing_keys_wait(struct shard *s, struct exchange *x)
+enum jwks_advice signing_keys_wait(struct shard *s, struct exchange *x)
 {
     struct signing_keys *k = x->listener->signing_keys;
-    if (!jwks_schedule_on_unknown_key(&k->schedule, env_now_ms(s->env))) return false;
+    enum jwks_advice advice = jwks_schedule_on_unknown_key(
+        &k->schedule, &x->keys_wait, s->options->node.security->handshake_timeout_ms,
+        env_now_ms(s->env));
+    if (advice == JWKS_WAIT) pending_move(x, &k->waiting);
+    return advice;
+}
 
-    pending_move(x, &k->waiting);
-    return true;
+bool signing_keys_is_waiting(const struct exchange *x)
+{
+    const struct signing_keys *k = x->listener->signing_keys;
+    return k != NULL && x->queue == &k->waiting;
+}
+
+struct jwks *signing_keys_for_retry(struct exchange *x)
+{
+    jwks_schedule_on_retry(&x->listener->signing_keys->schedule, &x->keys_wait);
+    return signing_keys_of(x->listener);
 }
 
 static void run_load(struct fs *fs, struct job *job)

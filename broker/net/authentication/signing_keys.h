@@ -8,9 +8,12 @@
 /* Returns NULL if no set is loaded. */
 struct jwks *signing_keys_of(const struct login_listener *l);
 
-/* A token of the exchange has an unknown key. Returns true if a load is near, and the exchange now
- * waits for it. */
-bool signing_keys_wait(struct shard *s, struct exchange *x);
+/* A token of the exchange has an unknown key. After JWKS_WAIT, the exchange waits for a load. */
+enum jwks_advice signing_keys_wait(struct shard *s, struct exchange *x);
+bool signing_keys_is_waiting(const struct exchange *x);
+
+/* Returns the keys with which an exchange that has waited checks its token again. */
+struct jwks *signing_keys_for_retry(struct exchange *x);
 
 /* Returns the exchanges that have waited for this load. The caller must empty the list. */
 struct exchange_list *signing_keys_on_job(struct shard *s, struct job *job);

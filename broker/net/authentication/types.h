@@ -5,6 +5,7 @@
 #include "broker/net/authentication/counters.h"
 #include "broker/net/request.h"
 #include "common/timers.h"
+#include "security/sasl/jwks_schedule.h"
 #include "security/sasl/sasl_server.h"
 
 #define LOGIN_JOB_KIND 0x4c470000u
@@ -55,11 +56,11 @@ struct exchange {
     bool has_begun;   /* The client has named a mechanism of the listener. */
     bool is_local;    /* The credential is one of the configuration. */
     bool needs_image; /* The last step did not find current metadata. */
-    bool has_waited;  /* For new signing keys. */
     bool is_reported; /* Its failure is logged and counted. */
     bool is_queued;   /* Its job waits to be submitted. */
     enum sasl_mechanism mechanism;
     struct sasl_server session;
+    struct jwks_wait keys_wait;
     struct kafka_request_header header; /* Of the request that is answered next; no client ID. */
     struct buf *held;                   /* A frame that cannot be handled yet. */
     struct buf *refusal;                /* The response after the failure delay; or NULL. */
@@ -79,6 +80,8 @@ struct conn_login {
     uint64_t expiry_ms; /* Of the session; ENV_NEVER: it cannot be renewed and need not be. */
     uint64_t reauthentication_allowed_ms;
     bool needs_recheck; /* Its certificate was verified with the initial trust. */
+    bool has_ended;     /* It stays open only for one response. */
+    struct meta_login stored;
 };
 
 struct authentication {
@@ -95,6 +98,9 @@ struct authentication {
     struct exchange_list running;
     uint32_t running_count;
     uint64_t address_seed;
+
+    uint64_t sessions_index;  /* The sessions were valid at this decision. */
+    uint64_t sessions_due_ms; /* Of their next check, if the image does not change. */
 
     struct renewal *renewal; /* NULL except on the first shard. */
     struct log_limit log_limits[LOGIN_FAILURE_COUNT];

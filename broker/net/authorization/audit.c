@@ -8,18 +8,30 @@ static struct slice optional(const char *text)
     return text != NULL ? slice_of_text(text) : (struct slice){0};
 }
 
-void audit_login(struct shard *s, const struct conn *c, bool succeeded, const char *mechanism,
-                 const char *text)
+static void add_session_event(struct shard *s, const struct conn *c, enum audit_kind kind,
+                              const char *mechanism, const char *text)
 {
     if (s->authorization == NULL) return;
 
-    struct audit_event e = {.kind = succeeded ? AUDIT_LOGIN : AUDIT_FAILED_LOGIN,
+    struct audit_event e = {.kind = kind,
                             .principal = optional(c->principal),
                             .address = slice_of_text(c->address),
                             .listener = slice_of_text(s->options->listeners[c->listener].name),
                             .mechanism = optional(mechanism),
                             .detail = optional(text)};
     audit_log_add(&s->authorization->audit, &e);
+}
+
+void audit_login(struct shard *s, const struct conn *c, bool succeeded, const char *mechanism,
+                 const char *text)
+{
+    add_session_event(s, c, succeeded ? AUDIT_LOGIN : AUDIT_FAILED_LOGIN, mechanism, text);
+}
+
+void audit_session_end(struct shard *s, const struct conn *c, const char *mechanism,
+                       const char *why)
+{
+    add_session_event(s, c, AUDIT_SESSION_END, mechanism, why);
 }
 
 void audit_untrusted(struct shard *s, const struct env_event *e)

@@ -14,6 +14,10 @@
 void audit_login(struct shard *s, const struct conn *c, bool succeeded, const char *mechanism,
                  const char *text);
 
+/* Records that the broker ends a session whose credential or token is no longer valid. */
+void audit_session_end(struct shard *s, const struct conn *c, const char *mechanism,
+                       const char *why);
+
 /* Handles the event ENV_UNTRUSTED. */
 void audit_untrusted(struct shard *s, const struct env_event *e);
 

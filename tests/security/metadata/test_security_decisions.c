@@ -411,6 +411,31 @@ Test(security_decisions, one_owner_cannot_take_all_tokens)
     cr_expect_eq(f->d.count, TOKENS_PURGED_MAX);
 }
 
+Test(security_decisions, the_last_credential_of_a_user_takes_its_tokens_along)
+{
+    for (int8_t mechanism = 1; mechanism <= 2; mechanism++) {
+        struct alter_scram_request_upsertion u = upsertion("a", mechanism);
+        cr_assert_eq(alter_user(NULL, &u), 0);
+    }
+    create_token((struct create_token_request){0}, false);
+    create_token((struct create_token_request){text("User"), text("o")}, true);
+    context.principal = text("User:ab");
+    create_token((struct create_token_request){text("User"), text("a")}, true);
+    create_token((struct create_token_request){0}, false);
+    cr_assert_eq(alter_user(&(struct alter_scram_request_deletion){text("a"), 2}, NULL), 0);
+    cr_expect_eq(HASH_COUNT(stored->tokens), 4);
+    cr_assert_eq(alter_user(&(struct alter_scram_request_deletion){text("a"), 1}, NULL), 0);
+    cr_expect_eq(HASH_COUNT(stored->tokens), 1);
+
+    context.principal = text("User:root");
+    cr_expect_eq(expire(-1), -KAFKA_DELEGATION_TOKEN_OWNER_MISMATCH);
+    options.authorizer.super_users = (const char *[]){"User:root"};
+    options.authorizer.super_user_count = 1;
+    cr_expect_eq(renew(1), -KAFKA_DELEGATION_TOKEN_OWNER_MISMATCH);
+    cr_expect_eq(expire(-1), 1000);
+    cr_expect_null(stored->tokens);
+}
+
 /* ---- All of them ---- */
 
 Test(security_decisions, nothing_is_stored_without_the_level_or_the_settings)

@@ -218,6 +218,43 @@ Test(security_image, snapshots_and_copies_have_every_object)
     writer_close(&w);
 }
 
+/* Whether a node that was at `index` ends the login. A snapshot must tell the same. */
+static bool is_revoked(struct meta_login login, uint64_t index)
+{
+    struct meta_image read = {0};
+    struct writer w = writer_with(4096);
+    meta_snapshot_write(&image, &w);
+    cr_assert_eq(meta_snapshot_read(writer_slice(&w), &read), 0);
+    bool is = meta_login_is_revoked(&image.security, &login, text("User:u"), index);
+    cr_expect_eq(meta_login_is_revoked(&read.security, &login, text("User:u"), index), is);
+    if (is) cr_expect(image.security.revoked_index > index && read.security.revoked_index > index);
+    cr_expect_eq(meta_image_hash(&read), meta_image_hash(&image));
+    meta_image_close(&read);
+    writer_close(&w);
+    return is;
+}
+
+Test(security_image, a_login_outlasts_a_new_password_but_not_a_deletion)
+{
+    static const uint8_t bytes[64] = {1};
+    struct slice key = slice_of(bytes, sizeof bytes);
+    struct meta_record set = {META_SCRAM, .scram = {text("u"), 2, 4096, text("salt"), key, key}};
+    struct meta_login login = {.mechanism = 2};
+    cr_assert_eq(apply(set), 0);
+    uint64_t index = image.index;
+    cr_assert_eq(apply(set), 0);
+    cr_expect_not(is_revoked(login, index));
+    cr_expect_eq(image.security.revoked_index, 0);
+
+    cr_assert_eq(apply((struct meta_record){META_SCRAM_REMOVED, .scram_removed = {text("u"), 2}}),
+                 0);
+    cr_expect(is_revoked(login, index));
+    cr_expect_not(is_revoked((struct meta_login){0}, index));
+    cr_assert_eq(apply(set), 0);
+    cr_expect(is_revoked(login, index));
+    cr_expect_not(is_revoked(login, image.index));
+}
+
 static size_t decoded_size(struct meta_record r)
 {
     enum { RECORDS = 10000 };

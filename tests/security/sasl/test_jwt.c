@@ -210,31 +210,64 @@ Test(jwks, the_delay_doubles_after_each_failure_and_a_success_resets_it)
                                         : i == 98 ? 3600000
                                         : i < 7   ? 100u << i
                                                   : 10000);
-        if (i != 98) cr_assert_not(jwks_schedule_on_unknown_key(&s, now_ms));
+        uint64_t due_ms = s.due_ms;
+        if (i != 98) {
+            cr_assert_eq(jwks_schedule_on_unknown_key(&s, &(struct jwks_wait){0}, 10000, now_ms),
+                         due_ms - now_ms > JWKS_INTERVAL_MAX_MS ? JWKS_UNAVAILABLE : JWKS_WAIT);
+        }
+        cr_assert_eq(s.due_ms, due_ms);
         now_ms = s.due_ms;
         cr_assert_not(jwks_schedule_maybe_start(&s, now_ms - 1));
     }
 }
 
-Test(jwks, unknown_keys_start_a_load_soon_but_only_once_per_interval)
+Test(jwks, an_unknown_key_waits_for_a_later_load_and_loads_keep_their_interval)
 {
     struct prng p = prng_from_seed(1);
     struct jwks_schedule s = {0};
-    uint64_t started_ms = 0, waits_since_ms = 0, count = 0;
+    struct jwks_wait wait = {0};
+    uint64_t started_ms = 0, arrived_ms = 0, count = 0;
     for (uint64_t now_ms = 100; now_ms < 3000000; now_ms += 100) {
-        if (prng_chance(&p, 1, now_ms < 1000000 ? 1 : 200)) {
-            (void)jwks_schedule_on_unknown_key(&s, now_ms);
-            if (waits_since_ms == 0) waits_since_ms = now_ms;
-        }
-        if (s.is_loading && (now_ms - started_ms >= 1000 || prng_chance(&p, 1, 3)))
+        if (s.is_loading && (now_ms - started_ms >= 1000 || prng_chance(&p, 1, 3))) {
             jwks_schedule_on_result(&s, &TIMES, true, now_ms);
-        if (jwks_schedule_maybe_start(&s, now_ms)) {
-            if (++count > 2) cr_assert_geq(now_ms - started_ms, JWKS_UNKNOWN_KEY_INTERVAL_MS);
-            started_ms = now_ms;
-            waits_since_ms = 0;
+            if (arrived_ms != 0) {
+                jwks_schedule_on_retry(&s, &wait);
+                enum jwks_advice advice = jwks_schedule_on_unknown_key(&s, &wait, 60000, now_ms);
+                cr_assert_eq(advice, started_ms >= arrived_ms ? JWKS_REFUSE : JWKS_WAIT);
+                if (advice == JWKS_REFUSE) arrived_ms = 0;
+            }
         }
-        if (waits_since_ms != 0)
-            cr_assert_leq(now_ms - waits_since_ms, JWKS_UNKNOWN_KEY_INTERVAL_MS);
+        if (prng_chance(&p, 1, now_ms < 1000000 ? 1 : 200))
+            (void)jwks_schedule_on_unknown_key(&s, &(struct jwks_wait){0}, 60000, now_ms);
+        if (arrived_ms == 0 && prng_chance(&p, 1, 60)) {
+            arrived_ms = now_ms;
+            wait = (struct jwks_wait){0};
+            cr_assert_eq(jwks_schedule_on_unknown_key(&s, &wait, 60000, now_ms), JWKS_WAIT);
+        }
+        if (jwks_schedule_maybe_start(&s, now_ms)) {
+            if (++count > 2) cr_assert_geq(now_ms - started_ms, JWKS_INTERVAL_MAX_MS);
+            started_ms = now_ms;
+        }
+        if (arrived_ms != 0) cr_assert_leq(now_ms - arrived_ms, JWKS_INTERVAL_MAX_MS + 1000);
     }
     cr_expect_gt(count, 100);
+}
+
+Test(jwks, a_token_is_not_refused_if_its_load_fails)
+{
+    struct jwks_schedule s = {0};
+    struct jwks_wait wait = {0};
+    cr_assert_eq(jwks_schedule_on_unknown_key(&s, &wait, 10000, 5), JWKS_WAIT);
+    cr_assert(jwks_schedule_maybe_start(&s, 5));
+    jwks_schedule_on_result(&s, &TIMES, false, 6);
+    jwks_schedule_on_retry(&s, &wait);
+    cr_expect_eq(jwks_schedule_on_unknown_key(&s, &wait, 10000, 7), JWKS_UNAVAILABLE);
+}
+
+Test(jwks, a_key_may_be_replaced_by_one_of_another_type)
+{
+    struct jwks *keys = signer_set(signer_jwk("P-384", ",'kid':'a'"));
+    const char *token = signer_token("P-256", "ES256", "{'alg':'ES256','kid':'a'}", TEXT(CLAIMS));
+    cr_expect_eq(expect(token, keys, ANY, "not for the token's algorithm"), JWT_UNKNOWN_KEY);
+    jwks_unref(keys);
 }

@@ -210,6 +210,26 @@ static bool may_decide(const struct access_history *a, struct access_attempt at,
     return false;
 }
 
+static bool was_deleted(const struct access_history *a, struct access_attempt at, uint64_t until)
+{
+    for (uint64_t i = at.login_state; i <= until; i++) {
+        if (a->states[i].fields[at.user][FIELD_PASSWORD] == ACCESS_NO_PASSWORD) return true;
+    }
+    return false;
+}
+
+static void check_session(const struct access_history *a, struct access_attempt at,
+                          const char *what)
+{
+    if (was_deleted(a, at, oldest_allowed(a, at).state))
+        report(a, at, "deleted", "serves an ended session with", what);
+}
+
+void access_session_closed(struct access_history *a, struct access_attempt at)
+{
+    a->counts.sessions_deleted += was_deleted(a, at, a->state_count - 1);
+}
+
 void access_served(struct access_history *a, struct access_attempt at, enum access_action action)
 {
     struct access_counts *n = &a->counts;
@@ -217,6 +237,7 @@ void access_served(struct access_history *a, struct access_attempt at, enum acce
     (*counts[action])++;
     n->served_while_fenced += is_fenced(a, at.broker);
     a->served_us[at.user][action] = at.since_us;
+    check_session(a, at, ACTIONS[action].name);
     if (!may_decide(a, at, action, true))
         report(a, at, "revoked", "serves the", ACTIONS[action].name);
 }
@@ -241,6 +262,7 @@ void access_delivered(struct access_history *a, struct access_attempt at, uint32
 
     a->counts.deliveries++;
     at.since_us = a->history->records[batch->first_id].sent_us;
+    check_session(a, at, "a record");
     if (!may_decide(a, at, ACCESS_FETCH, true)) report(a, at, "revoked", "delivers", "a record");
 }
 

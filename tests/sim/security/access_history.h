@@ -8,6 +8,8 @@
  *   [revoked]    A broker serves a request, or delivers a record, only if one of these states
  *                allows it.
  *   [password]   A login succeeds only if one of these states has its password.
+ *   [deleted]    A session is not served after a confirmed deletion of its credential, even if the
+ *                user exists again.
  *   [denied]     A request or a login is denied only if one of these states denies it.
  *   [confirmed]  A change that succeeds is committed.
  */
@@ -41,7 +43,7 @@ enum access_action { ACCESS_PRODUCE, ACCESS_FETCH, ACCESS_COMMIT, ACCESS_CREATE,
     X(acls_changed) X(passwords_changed) X(changed_while_fenced) X(logins) X(logins_denied) \
     X(produces) X(produces_denied) X(fetches) X(fetches_denied) X(commits) X(commits_denied) \
     X(creates) X(creates_denied) X(deliveries) X(denied_in_session) X(denied_while_waiting) \
-    X(served_while_fenced)
+    X(served_while_fenced) X(sessions_deleted)
 /* clang-format on */
 
 struct access_counts {
@@ -73,6 +75,7 @@ struct access_attempt {
     uint32_t user;
     uint32_t broker; /* By index. */
     uint64_t since_us;
+    uint64_t login_state; /* The current state when the login of its connection had succeeded. */
 };
 
 struct access_history {
@@ -101,6 +104,8 @@ void access_delivered(struct access_history *a, struct access_attempt at, uint32
                       int64_t offset);
 void access_login(struct access_history *a, struct access_attempt at, uint8_t password,
                   bool is_accepted);
+/* The connection of a session is closed. */
+void access_session_closed(struct access_history *a, struct access_attempt at);
 
 /* ---- The admin client. ---- */
 
