@@ -12,8 +12,8 @@
 #include "common/world.h"
 #include "proto/node_config.h"
 #include "security/config/configure.h"
+#include "security/config/image_variables.h"
 #include "security/config/private_files.h"
-#include "security/config/providers.h"
 #include "security/contexts.h"
 #include "web/host.h"
 #include "web/web.h"
@@ -158,7 +158,7 @@ static int configure_web(struct server_config *c, struct broker_options *o, stru
 
 int main(int argc, char **argv)
 {
-    static struct server_config config = {.resolve = providers_resolve};
+    static struct server_config config = {.resolve = image_variables_resolve};
     static struct broker_options options;
     static struct web_options web;
     int status;

@@ -17,8 +17,8 @@
 #include "proto/node_config.h"
 #include "proto/voter_ids.h"
 #include "security/config/configure.h"
+#include "security/config/image_variables.h"
 #include "security/config/private_files.h"
-#include "security/config/providers.h"
 #include "security/contexts.h"
 #include "web/host.h"
 #include "web/web.h"
@@ -146,7 +146,7 @@ static void prepare_directory(const struct controller_options *o)
 
 int main(int argc, char **argv)
 {
-    static struct server_config config = {.resolve = providers_resolve};
+    static struct server_config config = {.resolve = image_variables_resolve};
     static struct controller_options options;
     static struct web_options web;
     int status;

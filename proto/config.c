@@ -295,13 +295,26 @@ static char *normalize(const struct server_key *key, const char *value)
     return copy;
 }
 
+/* `shown` is the name as it was written. */
+static int check_near_security(struct server_config *c, const char *what, struct slice shown,
+                               const char *name, const char *value)
+{
+    bool is_of_listener;
+    const struct server_key *key = config_key_suggest_security(name, value, &is_of_listener);
+    if (key == NULL) return 0;
+    return config_refuse(c, "%s %.*s: did you mean %s%s?", what, SLICE_TEXT(shown),
+                         is_of_listener ? CONFIG_LISTENER_PREFIX "NAME." : "", key->name);
+}
+
 /* Kafka ignores unknown keys, because plugins and log4j share its file. A probable misspelling is
  * refused: otherwise the setting would silently have no effect. */
-static int take_unknown(struct server_config *c, const char *name)
+static int take_unknown(struct server_config *c, const char *name, const char *value)
 {
     const struct server_key *suggestion = config_key_suggest(name);
     if (suggestion != NULL)
         return config_refuse(c, "unknown key %.100s: did you mean %s?", name, suggestion->name);
+    if (check_near_security(c, "unknown key", slice_of_text(name), name, value) != 0)
+        return -ERR_INVALID;
     for (uint32_t i = 0; i < c->unknown_count; i++) {
         if (strcmp(c->unknown_keys[i], name) == 0) return 0;
     }
@@ -402,7 +415,7 @@ static int set_value(struct server_config *c, const char *origin, const char *na
         c->hidden_count++;
         return 0;
     }
-    if (key == NULL) return take_unknown(c, name);
+    if (key == NULL) return take_unknown(c, name, value);
 
     const struct server_key *last = config_key_of_listener(name);
     struct server_value v = {.key = last != NULL && last->verdict == CONFIG_SECURITY ? last : key,
@@ -461,6 +474,13 @@ void config_expand(struct server_config *c, config_expand_fn *expand, void *arg)
 int config_set(struct server_config *c, const char *name, const char *value)
 {
     return set_value(c, NULL, name, value);
+}
+
+int config_set_from(struct server_config *c, const char *origin, const char *name,
+                    const char *value)
+{
+    CHECK(origin != NULL);
+    return set_value(c, origin, name, value);
 }
 
 /* ---- A properties file. ---- */
@@ -538,15 +558,45 @@ static bool key_of_variable(const char *variable, size_t size, char *key, size_t
  * kafka. */
 static bool is_ignored_variable(const char *name)
 {
-    static const char *const names[] = {"HOME=",       "VERSION=", "CONFIG=", "BOOTSTRAP=",
-                                        "CLUSTER_ID=", "PORT=",    "PORT_",   "SERVICE_",
-                                        "JMX_",        "LOG4J_",   "E2E_",    "NETWORK=",
-                                        "HTTP="};
+    static const char *const names[] = {
+        "HOME=",    "VERSION=", "CONFIG=", "BOOTSTRAP=", "CLUSTER_ID=", "PORT=", "PORT_",
+        "SERVICE_", "JMX_",     "LOG4J_",  "E2E_",       "NETWORK=",    "HTTP="};
     for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
         if (strncmp(name, names[i], strlen(names[i])) == 0) return true;
     }
     const char *opts = strstr(name, "OPTS=");
     return opts != NULL && strchr(name, '=') > opts;
+}
+
+/* Kubernetes sets these for every service, such as one that is named kafka-tls. */
+static bool is_service_link(const char *variable, const char *value)
+{
+    const char *service = strstr(variable, "_SERVICE_"), *port = strstr(variable, "_PORT");
+    if (service != NULL && service < value) return true;
+    if (port == NULL || port >= value) return false;
+    port += strlen("_PORT");
+    return port[0] == '_' ? isdigit((unsigned char)port[1]) : strstr(value, "p://") != NULL;
+}
+
+/* Other programs share the environment, so only a misspelt security key is refused. */
+static int take_unknown_variable(struct server_config *c, const char *variable, const char *key,
+                                 FILE *notes)
+{
+    struct slice name = slice_of(variable, strcspn(variable, "="));
+    const char *value = variable + name.size + 1;
+    if (is_service_link(variable, value)) return 0;
+    /* librdkafka's key resembles ssl.crl.location. */
+    bool is_of_client = strcmp(key, "ssl.ca.location") == 0;
+    if (!is_of_client &&
+        check_near_security(c, ENVIRONMENT "unknown variable", name, key, value) != 0)
+        return -ERR_INVALID;
+    if (notes == NULL) return 0;
+
+    const struct server_key *suggestion = is_of_client ? NULL : config_key_suggest(key);
+    (void)fprintf(notes, "%.*s in the environment has no effect: there is no key %s%s%s%s\n",
+                  SLICE_TEXT(name), key, suggestion == NULL ? "" : "; did you mean ",
+                  suggestion == NULL ? "" : suggestion->name, suggestion == NULL ? "" : "?");
+    return 0;
 }
 
 static int set_variable(struct server_config *c, const char *key, const char *value,
@@ -592,17 +642,12 @@ static int set_from_environment(struct server_config *c, char *const *environmen
             if (is_ignored_variable(*v + skip)) continue;
             if (p == 0 && strncmp(*v, prefixes[1], strlen(prefixes[1])) == 0) continue;
             char key[KEY_MAX_BYTES];
-            bool fits = key_of_variable(*v + skip, (size_t)(equals - *v) - skip, key, sizeof key);
-            if (fits && config_key_find(key) != NULL) {
-                if (set_variable(c, key, equals + 1, **v == 'K') != 0) return -ERR_INVALID;
-                continue;
-            }
-            if (!fits || notes == NULL) continue;
-            const struct server_key *suggestion = config_key_suggest(key);
-            (void)fprintf(
-                notes, "%.*s in the environment has no effect: there is no key %s%s%s%s\n",
-                (int)(equals - *v), *v, key, suggestion == NULL ? "" : "; did you mean ",
-                suggestion == NULL ? "" : suggestion->name, suggestion == NULL ? "" : "?");
+            size_t size = (size_t)(equals - *v);
+            if (config_is_image_variable(slice_of(*v, size))) continue;
+            if (!key_of_variable(*v + skip, size - skip, key, sizeof key)) continue;
+            int rc = config_key_find(key) != NULL ? set_variable(c, key, equals + 1, **v == 'K')
+                                                  : take_unknown_variable(c, *v, key, notes);
+            if (rc != 0) return rc;
         }
     }
     return 0;
@@ -614,21 +659,14 @@ int config_load_environment(struct server_config *c, char *const *environment, F
     return rc == 0 ? check_refusals(c) : rc;
 }
 
-static bool take(const char *from, size_t size, char *to, size_t to_size)
-{
-    if (size >= to_size) return false;
-    memcpy(to, from, size);
-    to[size] = '\0';
-    return true;
-}
-
 static int set_pair(struct server_config *c, const char *pair)
 {
     char key[KEY_MAX_BYTES];
     const char *equals = strchr(pair, '=');
-    if (equals == NULL || !take(pair, (size_t)(equals - pair), key, sizeof key))
+    if (equals == NULL || equals - pair >= KEY_MAX_BYTES)
         return config_refuse(c, "--set requires KEY=VALUE, not %.*s", (int)strcspn(pair, "=: "),
                              pair);
+    (void)snprintf(key, sizeof key, "%.*s", (int)(equals - pair), pair);
     return set_value(c, "", key, equals + 1);
 }
 
@@ -650,7 +688,7 @@ int config_load_command_line(struct server_config *c, int argc, char **argv,
         if (strcmp(argv[i], "--set") == 0) rc = set_pair(c, argv[i + 1]);
         if (strcmp(argv[i], "--shards") == 0) rc = set_value(c, "", "num.shards", argv[i + 1]);
     }
-    if (rc == 0 && c->resolve != NULL) c->resolve(c, environment);
+    if (rc == 0 && c->resolve != NULL) rc = c->resolve(c, environment);
     return rc == 0 ? check_refusals(c) : rc;
 }
 
@@ -742,6 +780,23 @@ const char *config_after_prefix(const struct server_value *v, const char *listen
     return at != NULL && mechanism != NULL ? after_word(at, mechanism, is_variable) : at;
 }
 
+static bool has_name(const struct server_value *v, const char *listener, const char *mechanism,
+                     const char *key)
+{
+    const char *rest = listener != NULL ? config_after_prefix(v, listener, mechanism) : v->name;
+    return rest != NULL && strcmp(rest, key) == 0;
+}
+
+const struct server_value *config_find(const struct server_config *c, const char *listener,
+                                       const char *mechanism, const char *key)
+{
+    if (listener == NULL) return find_value(c, key);
+    for (uint32_t i = c->prefixed_count; i-- > 0;) {
+        if (has_name(&c->prefixed[i], listener, mechanism, key)) return &c->prefixed[i];
+    }
+    return NULL;
+}
+
 const struct server_value *config_use(struct server_config *c, const char *listener,
                                       const char *mechanism, const char *key)
 {
@@ -752,9 +807,7 @@ const struct server_value *config_use(struct server_config *c, const char *liste
     struct server_value *all = listener != NULL ? c->prefixed : c->values, *last = NULL;
     uint32_t count = listener != NULL ? c->prefixed_count : c->count;
     for (uint32_t i = 0; i < count; i++) {
-        const char *rest =
-            listener != NULL ? config_after_prefix(&all[i], listener, mechanism) : all[i].name;
-        if (all[i].key != known || rest == NULL || strcmp(rest, key) != 0) continue;
+        if (all[i].key != known || !has_name(&all[i], listener, mechanism, key)) continue;
         last = &all[i];
         last->is_used = true;
     }
@@ -794,67 +847,6 @@ void *config_own(struct server_config *c, void *object, void (*release)(void *))
     return object;
 }
 
-struct slice config_trim(struct slice text)
-{
-    while (text.size > 0 && text.data[0] <= ' ') text = slice_of(text.data + 1, text.size - 1);
-    while (text.size > 0 && text.data[text.size - 1] <= ' ') text.size--;
-    return text;
-}
-
-bool config_next_word(const char **rest, struct slice *word)
-{
-    const char *at = *rest;
-    while (*at == ',' || (*at != '\0' && (unsigned char)*at <= ' ')) at++;
-    size_t size = strcspn(at, ",");
-    *rest = at + size;
-    *word = config_trim(slice_of(at, size));
-    return word->size > 0;
-}
-
-/* "host:port", "[address]:port" or ":port", of `size` bytes. */
-static bool take_address(const char *at, size_t size, char *host, size_t host_size, uint16_t *port)
-{
-    const char *end = at + size;
-    const char *colon = memrchr(at, ':', size);
-    if (colon == NULL) return false;
-    size_t length = (size_t)(colon - at);
-    if (length > 0 && at[0] == '[') {
-        if (at[length - 1] != ']' || length < 3) return false;
-        at++;
-        length -= 2;
-    } else if (memchr(at, ':', length) != NULL) {
-        return false; /* An IPv6 address without brackets is ambiguous. */
-    }
-    int64_t number = 0;
-    if (!text_to_i64(slice_of(colon + 1, (size_t)(end - colon - 1)), &number)) return false;
-    if (number < 1 || number > UINT16_MAX) return false;
-    *port = (uint16_t)number;
-    return take(at, length, host, host_size);
-}
-
-int config_next_address(const char **rest, const char *separator, char *name, size_t name_size,
-                        char *host, size_t host_size, uint16_t *port)
-{
-    const char *next = *rest;
-    struct slice word;
-    bool has_word = config_next_word(&next, &word);
-    const char *at = (const char *)word.data;
-    *rest = has_word ? at : next;
-    if (!has_word) return 0;
-
-    size_t size = word.size;
-    if (separator[0] != '\0') {
-        const char *split = memmem(at, size, separator, strlen(separator));
-        if (split == NULL || split == at) return -ERR_INVALID;
-        if (!take(at, (size_t)(split - at), name, name_size)) return -ERR_INVALID;
-        size -= (size_t)(split - at) + strlen(separator);
-        at = split + strlen(separator);
-    }
-    if (!take_address(at, size, host, host_size, port)) return -ERR_INVALID;
-    *rest = next;
-    return 1;
-}
-
 void config_close(struct server_config *c)
 {
     for (uint32_t i = 0; i < c->count; i++) value_close(&c->values[i]);
@@ -871,6 +863,7 @@ void config_close(struct server_config *c)
     c->prefixed = NULL;
     c->prefixed_count = 0;
     c->java_options = NULL;
+    c->first_users = NULL;
     texts_close(&c->security_pairs);
     texts_close(&c->notes);
     c->count = 0;

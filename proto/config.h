@@ -54,8 +54,9 @@ struct config_texts {
 struct server_config;
 struct config_owned;
 
-/* Replaces the references to config providers with config_expand(). */
-typedef void config_resolve_fn(struct server_config *c, char *const *environment);
+/* Completes a configuration whose sources have been read: replaces the references to config
+ * providers with config_expand(), and sets keys. Returns 0, or -ERR_INVALID with c->error. */
+typedef int config_resolve_fn(struct server_config *c, char *const *environment);
 
 /* Zeroed is empty. */
 struct server_config {
@@ -67,6 +68,7 @@ struct server_config {
     struct server_value *prefixed;
     config_resolve_fn *resolve; /* For config_load_command_line(); NULL: there are no providers. */
     char *java_options;         /* KAFKA_OPTS, or NULL. */
+    const char *first_users;    /* KAFKA_CLIENT_USERS as lines name=password, or NULL. */
     struct config_owned *owned; /* See config_own(). */
     uint32_t unknown_count;
     char *unknown_keys[CONFIG_UNKNOWN_KEYS_MAX]; /* Unknown keys, each once. */
@@ -75,13 +77,18 @@ struct server_config {
     /* "name=value" of the keys and variables that mention TLS or SASL. They show that a listener is
      * meant to be secure. A value may be a secret. */
     struct config_texts security_pairs;
-    struct config_texts notes; /* Lines for the log at startup. */
-    char error[CONFIG_ERROR_MAX];          /* The first error, as one line. */
+    struct config_texts notes;    /* Lines for the log at startup. */
+    char error[CONFIG_ERROR_MAX]; /* The first error, as one line. */
 };
 
 /* Sets a key. White space around the value is ignored. An unknown key is kept in c->unknown_keys,
  * unless it is probably a misspelling. Returns 0, or -ERR_INVALID with c->error. */
 MUST_USE int config_set(struct server_config *c, const char *key, const char *value);
+
+/* Like config_set(), but an invalid value is reported when loading ends or when it is used, in a
+ * message that begins with `origin`. */
+MUST_USE int config_set_from(struct server_config *c, const char *origin, const char *key,
+                             const char *value);
 
 /* Reads a properties file. Returns 0, or -ERR_INVALID, -ERR_ABSENT or -ERR_DENIED with c->error,
  * which names the line. */
@@ -96,7 +103,7 @@ MUST_USE int config_read_file(struct server_config *c, const char *path, config_
 /* Reads the environment variables that begin with KAFKA_, KAFKA_CFG_ or JACKDAW_ and name a key. If
  * several name the same key, the last of these prefixes wins. Variables that name no key are
  * ignored, because containers set others, too (KAFKA_HEAP_OPTS). They are listed in `notes`, one
- * per line, unless it is NULL.
+ * per line, unless it is NULL. A probable misspelling of a security key is refused.
  *
  * Kafka's images copy KAFKA_ variables into a properties file, so the value of a security key has
  * the escapes of that format. A JACKDAW_ variable has none. */
@@ -136,6 +143,10 @@ bool config_flag(const struct server_config *c, const char *key);
  * and perhaps `mechanism`, only the value with exactly that prefix is found. */
 const struct server_value *config_use(struct server_config *c, const char *listener,
                                       const char *mechanism, const char *key);
+
+/* Like config_use(), for any key, and marks nothing. */
+const struct server_value *config_find(const struct server_config *c, const char *listener,
+                                       const char *mechanism, const char *key);
 
 /* If the name of `v` begins with the prefix of the listener, and of `mechanism` unless that is
  * NULL, returns the rest; otherwise NULL. Letter case does not matter. In a name from the

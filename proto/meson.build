@@ -29,5 +29,6 @@ meta = static_library('meta',
 
 # Node configuration: keys, properties files, and the settings common to both daemons.
 config = static_library('config',
-  files('config.c', 'config_page.c', 'node_config.c', 'properties.c', 'server_keys.c'),
+  files('config.c', 'config_lists.c', 'config_page.c', 'node_config.c', 'properties.c',
+        'server_keys.c'),
   include_directories: root, link_with: [meta, common])

@@ -3,6 +3,7 @@
 #include <ctype.h>
 #include <stdbool.h>
 #include <string.h>
+#include <strings.h>
 
 static const struct server_key KEYS[] = {
 #define X(name_, kind_, verdict_, who_, default_value_, min_, max_, text_) \
@@ -156,4 +157,101 @@ const struct server_key *config_key_suggest(const char *name)
         best = score;
     }
     return nearest;
+}
+
+/* ---- Near misses of security keys. ---- */
+
+static bool starts_with(const char *text, const char *prefix)
+{
+    return strncmp(text, prefix, strlen(prefix)) == 0;
+}
+
+static bool is_security(const struct server_key *key)
+{
+    static const char *const others[] = {"listener.security.protocol.map",
+                                         "inter.broker.listener.name", "controller.listener.names"};
+    for (size_t i = 0; key != NULL && i < sizeof others / sizeof others[0]; i++) {
+        if (strcmp(key->name, others[i]) == 0) return true;
+    }
+    return key != NULL && key->verdict == CONFIG_SECURITY && strchr(key->name, '*') == NULL;
+}
+
+static bool first_word_is_near(const char *name, const char *word, size_t distance_max)
+{
+    char first[16] = "";
+    size_t size = strcspn(name, ".");
+    if (size >= sizeof first || name[size] != '.') return false;
+    memcpy(first, name, size);
+    return distance(first, word) <= distance_max;
+}
+
+/* listeners.name.clients.ssl.client.auth, listener.clients.ssl.client.auth */
+static const struct server_key *suggest_of_listener(const char *name)
+{
+    if (!first_word_is_near(name, "listener", 2)) return NULL;
+    for (const char *at = name; (at = strchr(at, '.')) != NULL;) {
+        const struct server_key *key = config_key_find(++at);
+        if (is_security(key)) return key;
+    }
+    return NULL;
+}
+
+const struct server_key *config_key_suggest_security(const char *name, const char *value,
+                                                     bool *is_of_listener)
+{
+    const struct server_key *key = config_key_suggest(name);
+    *is_of_listener = false;
+    if (key != NULL) return is_security(key) ? key : NULL;
+
+    /* KAFKA_CONFIG_SSL_CLIENT_AUTH, JACKDAW_CFG_SSL_CLIENT_AUTH */
+    if (first_word_is_near(name, "cfg", 1) || first_word_is_near(name, "config", 2)) {
+        key = config_key_find(strchr(name, '.') + 1);
+        if (is_security(key)) return key;
+    }
+    /* The names of Bitnami's image. */
+    bool is_tls = starts_with(name, "tls.") || starts_with(name, "ssl.");
+    bool asks = strncasecmp(value, "require", strlen("require")) == 0 ||
+                strncasecmp(value, "request", strlen("request")) == 0;
+    if ((is_tls && asks) || distance(name, "tls.client.auth") <= 2)
+        return config_key_find("ssl.client.auth");
+    if (distance(name, "tls.truststore.file") <= 2)
+        return config_key_find("ssl.truststore.location");
+
+    key = suggest_of_listener(name);
+    *is_of_listener = key != NULL;
+    return key;
+}
+
+/* ---- Variables of Bitnami's image. ---- */
+
+static bool has_ends(struct slice name, const char *start, const char *end)
+{
+    size_t first = strlen(start), last = strlen(end);
+    return name.size >= first + last && memcmp(name.data, start, first) == 0 &&
+           memcmp(name.data + name.size - last, end, last) == 0;
+}
+
+bool config_is_listener_variable(struct slice name)
+{
+    return has_ends(name, "KAFKA_TLS_", "_CLIENT_AUTH") &&
+           memmem(name.data, name.size, "_SERVICE_PORT_", strlen("_SERVICE_PORT_")) == NULL;
+}
+
+bool config_is_image_variable(struct slice name)
+{
+    static const char *const names[] = {
+        "KAFKA_TLS_CLIENT_AUTH",       "KAFKA_TLS_TYPE",
+        "KAFKA_TLS_TRUSTSTORE_FILE",   "KAFKA_CERTIFICATE_PASSWORD",
+        "KAFKA_MOUNTED_CONF_DIR",      "KAFKA_CLIENT_USERS",
+        "KAFKA_CLIENT_PASSWORDS",      "KAFKA_INTER_BROKER_USER",
+        "KAFKA_INTER_BROKER_PASSWORD", "KAFKA_CONTROLLER_USER",
+        "KAFKA_CONTROLLER_PASSWORD",
+    };
+    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
+        size_t size = strlen(names[i]);
+        if (name.size == size && has_ends(name, names[i], "")) return true;
+        if (name.size == size + strlen("_FILE") && has_ends(name, names[i], "_FILE")) return true;
+    }
+    return config_is_listener_variable(name) ||
+           slice_equal(name, slice_of_text("KAFKA_CFG_SASL_ENABLED_MECHANISMS_FILE"));
 }

@@ -7,7 +7,10 @@
 #ifndef PROTO_SERVER_KEYS_H
 #define PROTO_SERVER_KEYS_H
 
+#include <stdbool.h>
 #include <stdint.h>
+
+#include "common/bytes.h"
 
 enum config_verdict {
     CONFIG_SUPPORTED,
@@ -53,5 +56,14 @@ const struct server_key *config_key_of_listener(const char *name);
 /* Returns the key that the unknown key `name` is probably a misspelling of. NULL: it belongs to
  * another program. */
 const struct server_key *config_key_suggest(const char *name);
+
+/* Like config_key_suggest(), but only for keys without which a node would be less secure. It also
+ * finds them behind a misspelt prefix. *is_of_listener: that prefix is listener.name.NAME. */
+const struct server_key *config_key_suggest_security(const char *name, const char *value,
+                                                     bool *is_of_listener);
+
+/* Whether this is a variable of Bitnami's image that security/config/image_variables.c reads. */
+bool config_is_image_variable(struct slice name);
+bool config_is_listener_variable(struct slice name); /* KAFKA_TLS_NAME_CLIENT_AUTH */
 
 #endif

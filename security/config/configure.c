@@ -133,6 +133,15 @@ static void check_spelling(struct settings *s)
     }
 }
 
+static void check_https_spelling(struct settings *s)
+{
+    const char *listeners = config_text(s->c, "http.listeners");
+    if (listeners == NULL || strcasestr(listeners, "https:") == NULL) return;
+    s->listener = "HTTP";
+    check_spelling(s);
+    s->listener = NULL;
+}
+
 /* In Kafka, a rate of 0 delays every connection by a second. */
 static uint32_t read_rate(struct settings *s)
 {
@@ -323,6 +332,7 @@ static int read_all(struct settings *s, struct security_options *o,
     if (is_secure) check_mapped(s, o);
     for (uint32_t i = 0; s->rc == 0 && i < o->listener_count; i++)
         read_listener(s, o, &o->listeners[i]);
+    check_https_spelling(s);
     principals_read_nodes(s, o);
     /* Without node.principals, super users are nodes, with or without an authorizer. */
     if (is_secure && !o->authorizer.is_enabled && o->node_principal_count == 0)

@@ -117,10 +117,26 @@ static const char *add_user(struct security_options *o, char *line)
     return NULL;
 }
 
+static void add_users(struct settings *s, const char *source, char *text,
+                      struct security_options *o)
+{
+    o->bootstrap_users = settings_allocate(s, BOOTSTRAP_USERS_MAX, sizeof *o->bootstrap_users);
+    for (uint32_t number = 1; *text != '\0' && s->rc == 0; number++) {
+        char *line = text, *end = text + strcspn(text, "\r\n");
+        text = end + (end[0] == '\r' && end[1] == '\n' ? 2 : end[0] != '\0');
+        *end = '\0';
+        line = properties_trim(line);
+        const char *cause = line[0] == '\0' || line[0] == '#' ? NULL : add_user(o, line);
+        if (cause != NULL) settings_refuse(s, "%s:%u: %s", source, number, cause);
+    }
+}
+
 void principals_read_bootstrap(struct settings *s, const char *directory,
                                struct security_options *o)
 {
     const char *path = settings_text(s, USERS_FILE);
+    if (path == NULL && s->c->first_users != NULL)
+        add_users(s, "KAFKA_CLIENT_USERS", settings_format(s, "%s", s->c->first_users), o);
     if (path == NULL) return;
 
     char *text, why[PROPERTIES_WHY_SIZE];
@@ -130,16 +146,7 @@ void principals_read_bootstrap(struct settings *s, const char *directory,
         settings_refuse(s, USERS_FILE ": %.200s: %.200s", path, why);
     if (rc != 0) return;
 
-    o->bootstrap_users = settings_allocate(s, BOOTSTRAP_USERS_MAX, sizeof *o->bootstrap_users);
-    char *at = config_own(s->c, text, free);
-    for (uint32_t number = 1; *at != '\0' && s->rc == 0; number++) {
-        char *line = at, *end = at + strcspn(at, "\r\n");
-        at = end + (end[0] == '\r' && end[1] == '\n' ? 2 : end[0] != '\0');
-        *end = '\0';
-        line = properties_trim(line);
-        const char *cause = line[0] == '\0' || line[0] == '#' ? NULL : add_user(o, line);
-        if (cause != NULL) settings_refuse(s, USERS_FILE ": %.200s:%u: %s", path, number, cause);
-    }
+    add_users(s, settings_format(s, USERS_FILE ": %.200s", path), config_own(s->c, text, free), o);
     if (o->bootstrap_user_count == 0 && is_needed)
         settings_refuse(s, USERS_FILE ": %.200s has no line name=password", path);
 }

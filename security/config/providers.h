@@ -16,7 +16,7 @@
 
 struct providers;
 
-/* For server_config.resolve. */
+/* Replaces the references in the values of `c`. A failure becomes the refusal of its value. */
 void providers_resolve(struct server_config *c, char *const *environment);
 
 /* `environment` must outlive the providers. */

@@ -164,7 +164,7 @@ Test(config, an_unmapped_listener_that_may_be_meant_as_secure_is_refused)
         expect_refusal(load_broker(wrong[i][0]), wrong[i][0], wrong[i][1]);
         cr_expect_null(strstr(c.error, "secret"));
     }
-    char *variables[] = {"KAFKA_LISTENER_SECURITY_PROTOCOL_MAPS=EXTERNAL:SSL",
+    char *variables[] = {"KAFKA_SECURITY_PROTOCOL_MAP=EXTERNAL:SSL",
                          "KAKFA_LISTENER_SECURITY_PROTOCOL_MAP=INTERNAL:PLAINTEXT,EXTERNAL:SSL",
                          "KAFKA_LISTENER_NAME_EXTERNAL_SSL_KEYSTORE_LOCATION=/k"};
     for (size_t i = 0; i < COUNT(variables); i++) {

@@ -3,9 +3,9 @@
 
 #include "broker/configure.h"
 #include "controller/configure.h"
+#include "security/config/image_variables.h"
 #include "security/config/jaas.h"
 #include "security/config/principal_rules.h"
-#include "security/config/providers.h"
 #include "security/options.h"
 #include "tests/security/config/scratch.h"
 
@@ -39,7 +39,7 @@ static int load_as(const char *text, char **environment, enum saving how)
     char *argv[] = {"jackdaw", "--config", "server.properties"};
     save_as(argv[2], text, how);
     config_close(&c);
-    c.resolve = providers_resolve;
+    c.resolve = image_variables_resolve;
     int rc = config_load_command_line(&c, 3, argv, environment, NULL);
     if (rc == 0) rc = broker_configure(&c, &broker);
     if (rc == 0 && node_is_combined(&c)) rc = controller_configure(&c, &controller);
@@ -165,6 +165,110 @@ CASE(variables_in_the_style_of_bitnami_match_names_with_any_separator)
         cr_expect_str_eq(b->controller_listener->login.name, "c");
         cr_expect_eq(k->controller_listener->plain_user_count, 1);
     }
+}
+
+CASE(a_near_miss_of_a_security_key_is_refused_in_the_environment)
+{
+    static char *const rows[][2] = {
+        {"KAFKA_SSL_CLIENT_AUT=required", "KAFKA_SSL_CLIENT_AUT: did you mean ssl.client.auth?"},
+        {"KAFKA_CFG_TLS_CLIENT_AUTH=required", "ssl.client.auth?"},
+        {"JACKDAW_SSL_CLIENTAUTH=required", "ssl.client.auth?"},
+        {"JACKDAW_CFG_SSL_CLIENT_AUTH=required", "ssl.client.auth?"},
+        {"KAFKA_TLS_CLIENT_AUHT=true", "ssl.client.auth?"},
+        {"KAFKA_TLS_INTER_BROKER_AUTH=required", "ssl.client.auth?"},
+        {"KAFKA_SSL_TRUSTSTORE_FILE=/t", "ssl.truststore.location?"},
+        {"KAFKA_AUTHORISER_CLASS_NAME=x", "authorizer.class.name?"},
+        {"KAFKA_CFG_SUPER_USER=User:a", "super.users?"},
+        {"KAFKA_SSL_KEYSTORE_PASWORD=hunter2", "ssl.keystore.password?"},
+        {"KAFKA_LISTENER_SECURITY_PROTOCOL_MAPS=X:SSL", "listener.security.protocol.map?"},
+        {"KAFKA_LISTENER_NAME_X_TLS_CLIENT_AUTH=required", "listener.name.x.ssl.client.auth?"},
+        {"KAFKA_LISTENERS_NAME_X_SSL_CLIENT_AUTH=required", "listener.name.NAME.ssl.client.auth?"},
+        {"KAFKA_TLS_Y_CLIENT_AUTH=required", "names no listener"},
+        {"KAFKA_TLS_CLIENT_AUTH=yes", "required, requested or none"},
+        {"KAFKA_TLS_CLIENT_AUTH_FILE=missing", "KAFKA_TLS_CLIENT_AUTH_FILE: missing: "},
+    };
+    for (size_t i = 0; i < COUNT(rows); i++)
+        expect_refusal(TLS, (char *[]){rows[i][0], NULL}, rows[i][1]);
+    expect_refusal(TLS "listener.x.ssl.client.auth=required", no_variables, "listener.name.NAME.");
+    expect_refusal(TLS "http.listeners=https://localhost:4",
+                   (char *[]){"KAFKA_LISTENER_NAME_HTTP_SSL_CLIENT_AUT=required", NULL},
+                   "listener.name.http.ssl.client.auth?");
+
+    char *others[] = {"KAFKA_PORT=tcp://10.0.0.1:9092",
+                      "KAFKA_TLS_SERVICE_HOST=10.0.0.1",
+                      "KAFKA_TLS_SERVICE_PORT=9093",
+                      "KAFKA_TLS_SERVICE_PORT_CLIENT_AUTH=9093",
+                      "KAFKA_TLS_PORT=tcp://10.0.0.1:9093",
+                      "KAFKA_SSL_PORT_9092_TCP=tcp://10.0.0.1:9092",
+                      "KAFKA_SSL_CA_LOCATION=/ca.pem",
+                      "KAFKA_SASL_MECHANISM=PLAIN",
+                      "KAFKA_NUM_PARTITION=3",
+                      "KAFKA_TLS_Y_CLIENT_AUTH=none",
+                      "KAFKA_CLIENT_USERS=unused",
+                      NULL};
+    cr_expect_eq(load_as(TLS, others, AS_IS), 0, "%s", c.error);
+}
+
+CASE(bitnamis_variables_require_client_certificates_unless_a_key_is_set)
+{
+    static const struct {
+        const char *text;
+        char *variable;
+        enum tls_client_auth wanted;
+    } rows[] = {
+        {TLS, "KAFKA_TLS_CLIENT_AUTH=required\r", TLS_CLIENT_AUTH_REQUIRED},
+        {TLS, "KAFKA_TLS_CLIENT_AUTH_FILE=auth", TLS_CLIENT_AUTH_REQUESTED},
+        {TLS, "KAFKA_TLS_X_CLIENT_AUTH=required", TLS_CLIENT_AUTH_REQUIRED},
+        {TLS, "KAFKA_TLS_TYPE=PEM", TLS_CLIENT_AUTH_NONE},
+        {WITH("SASL_SSL") "ssl.keystore.location=k\nsasl.enabled.mechanisms=SCRAM-SHA-256",
+         "KAFKA_TLS_X_CLIENT_AUTH=required", TLS_CLIENT_AUTH_REQUIRED},
+        {TLS "ssl.client.auth=none", "KAFKA_TLS_CLIENT_AUTH=required", TLS_CLIENT_AUTH_NONE},
+    };
+    save("auth", "requested\n");
+    for (size_t i = 0; i < COUNT(rows); i++) {
+        int rc = load_as(rows[i].text, (char *[]){rows[i].variable, NULL}, AS_IS);
+        cr_assert_eq(rc, 0, "%s", c.error);
+        cr_expect_eq(security_of_listener(b, "X")->tls.client_auth, rows[i].wanted, "row %zu", i);
+    }
+    cr_expect(has_note("KAFKA_TLS_CLIENT_AUTH is overridden by ssl.client.auth"));
+}
+
+CASE(bitnamis_variables_name_stores_and_users)
+{
+    static const char text[] =
+        NODE "listeners=INTERNAL://:1,X://:2,CONTROLLER://:3\n" MAP
+             "INTERNAL:SASL_PLAINTEXT,X:SASL_SSL,CONTROLLER:SASL_PLAINTEXT\n"
+             "inter.broker.listener.name=INTERNAL\nsasl.mechanism.controller.protocol=PLAIN\n"
+             "sasl.mechanism.inter.broker.protocol=SCRAM-SHA-512\n";
+    char *environment[] = {"KAFKA_CLIENT_PASSWORDS=a\"\\,b",
+                           "KAFKA_CLIENT_USERS=ann;bob@x",
+                           "KAFKA_INTER_BROKER_PASSWORD=i",
+                           "KAFKA_CONTROLLER_USER=c",
+                           "KAFKA_CONTROLLER_PASSWORD=d",
+                           "KAFKA_MOUNTED_CONF_DIR=.",
+                           "KAFKA_TLS_TYPE=PEM",
+                           "KAFKA_CERTIFICATE_PASSWORD=p",
+                           NULL};
+    cr_assert_eq(mkdir("certs", 0700), 0);
+    save("certs/kafka.keystore.key", "key");
+    save("certs/kafka.keystore.pem", "chain");
+    save("certs/kafka.truststore.pem", "ca");
+    cr_assert_eq(load_as(text, environment, AS_IS), 0, "%s", c.error);
+    const struct listener_security *l = security_of_listener(b, "X");
+    cr_expect_str_eq(l->tls.keystore_key, "key");
+    cr_expect_str_eq(l->tls.key_password, "p");
+    cr_expect_str_eq(l->tls.truststore_location, "./certs/kafka.truststore.pem");
+    cr_expect_str_eq(config_text(&c, "ssl.client.auth"), "required");
+    cr_assert_eq(l->plain_user_count, 2);
+    cr_expect_str_eq(l->plain_users[0].password, "a\"\\");
+    cr_expect_str_eq(l->plain_users[1].name, "bob@x");
+    cr_expect_str_eq(b->inter_broker_listener->login.name, "user");
+    cr_expect_str_eq(b->controller_listener->login.password, "d");
+    cr_expect_eq(k->controller_listener->mechanisms, 1u << SASL_PLAIN);
+    cr_expect_eq(k->bootstrap_user_count, 2);
+
+    environment[0] = "KAFKA_CLIENT_PASSWORDS=hunter2";
+    expect_refusal(text, environment, "the same number");
 }
 
 CASE(the_passwords_of_other_nodes_are_read_without_the_mechanism_plain)
