@@ -119,9 +119,9 @@ int main(int argc, char **argv)
 {
     int64_t count = 10000, rate = 3333, seconds = 10;
     const struct option_row rows[] = {
-        {"connections", 'c', OPTION_NUMBER, &count, "N", "so many (10000)", 1, 100000, NULL},
-        {"rate", 'r', OPTION_NUMBER, &rate, "N", "requests a second (3333)", 1, 1000000, NULL},
-        {"seconds", 's', OPTION_NUMBER, &seconds, "S", "how long (10)", 1, 3600, NULL},
+        OPT_NUMBER("connections", 'c', &count, "N", 1, 100000, "so many (10000)"),
+        OPT_NUMBER("rate", 'r', &rate, "N", 1, 1000000, "requests a second (3333)"),
+        OPT_NUMBER("seconds", 's', &seconds, "S", 1, 3600, "how long (10)"),
     };
     const struct usage usage = {
         .verb = "echo",

@@ -44,7 +44,7 @@ struct member {
     enum state state;
     int32_t generation;
     char id[ID_MAX];
-    uint64_t due_ns; /* STEADY: next heartbeat. JOINING: earliest retry; 0: in flight. */
+    uint64_t due_ns;     /* STEADY: next heartbeat. JOINING: earliest retry; 0: in flight. */
     struct member *next; /* In the same slot of the wheel. */
     uint64_t sent_ns;
     uint8_t in[FRAME_MAX / 16];
@@ -438,13 +438,12 @@ int main(int argc, char **argv)
     static struct driver d = {.groups = 100, .members = 10, .interval_ms = 3000, .seconds = 10};
     d.prefix = "members";
     const struct option_row rows[] = {
-        {"bootstrap", 'b', OPTION_TEXT, &d.bootstrap, "HOST:PORT", "a broker", 0, 0, NULL},
-        {"prefix", 'p', OPTION_TEXT, &d.prefix, "TEXT", "of the groups' names", 0, 0, NULL},
-        {"groups", 'g', OPTION_NUMBER, &d.groups, "N", "groups (100)", 1, 100000, NULL},
-        {"members", 'm', OPTION_NUMBER, &d.members, "N", "of each (10)", 1, IN_GROUP_MAX, NULL},
-        {"interval", 'i', OPTION_NUMBER, &d.interval_ms, "MS", "heartbeats (3000)", 10, 60000,
-         NULL},
-        {"seconds", 's', OPTION_NUMBER, &d.seconds, "S", "how long (10)", 1, 3600, NULL},
+        OPT_TEXT("bootstrap", 'b', &d.bootstrap, "HOST:PORT", "a broker"),
+        OPT_TEXT("prefix", 'p', &d.prefix, "TEXT", "of the groups' names"),
+        OPT_NUMBER("groups", 'g', &d.groups, "N", 1, 100000, "groups (100)"),
+        OPT_NUMBER("members", 'm', &d.members, "N", 1, IN_GROUP_MAX, "of each (10)"),
+        OPT_NUMBER("interval", 'i', &d.interval_ms, "MS", 10, 60000, "heartbeats (3000)"),
+        OPT_NUMBER("seconds", 's', &d.seconds, "S", 1, 3600, "how long (10)"),
     };
     const struct usage usage = {
         .verb = "members",
