@@ -46,12 +46,18 @@ static bool is_controller(const json_t *status)
     return json_object_get(status, "role") != NULL;
 }
 
-static struct response fetch_status(const struct http_node *n)
+/* Returns whether the result of a request below /controller/ is that of a combined node. */
+static bool has_controller(int rc)
+{
+    return rc == 200 || rc == 503 || rc == -ERR_AGAIN;
+}
+
+static struct response fetch_status(const struct http_node *n, const char *path, int *result)
 {
     char *body = NULL;
     json_error_t error;
     struct response a = {.node = n};
-    int rc = http_get(n->address, "/status", HTTP_TIMEOUT_MS, &body);
+    int rc = *result = http_get(n->address, path, HTTP_TIMEOUT_MS, &body);
     if (rc == 200) a.status = json_loads(body, 0, &error);
     if (a.status == NULL) {
         a.why = rc == -ERR_AGAIN ? "silent" : (rc < 0 ? "unreachable" : "not a Jackdaw node");
@@ -248,11 +254,24 @@ static void print_all_json(const struct response *responses, size_t count, const
     json_decref(all);
 }
 
-static int show(const struct http_node *nodes, size_t count, bool json)
+/* Returns the number of responses: two for a combined node. */
+static size_t fetch_node(const struct http_node *n, struct response out[2])
 {
-    struct response *responses = get_memory(count * sizeof *responses);
+    int rc;
+    out[0] = fetch_status(n, "/status", &rc);
+    if (out[0].status == NULL || is_controller(out[0].status)) return 1;
+
+    out[1] = fetch_status(n, "/controller/status", &rc);
+    if (rc == 503) out[1].why = "unreachable";
+    return has_controller(rc) ? 2 : 1;
+}
+
+static int show(const struct http_node *nodes, size_t node_count, bool json)
+{
+    struct response *responses = get_memory(2 * node_count * sizeof *responses);
+    size_t count = 0;
     bool leads = false;
-    for (size_t i = 0; i < count; i++) responses[i] = fetch_status(&nodes[i]);
+    for (size_t i = 0; i < node_count; i++) count += fetch_node(&nodes[i], &responses[count]);
 
     const json_t *leader = find_leader(responses, count, &leads);
     json_t *brokers = broker_list(responses, count, leader);
@@ -318,6 +337,12 @@ static bool check_health(const struct http_node *n, bool quiet)
 {
     char *body = NULL;
     int rc = http_get(n->address, "/health", HTTP_TIMEOUT_MS, &body);
+    if (rc == 200) {
+        free(body);
+        body = NULL;
+        rc = http_get(n->address, "/controller/health", HTTP_TIMEOUT_MS, &body);
+        if (!has_controller(rc)) rc = 200;
+    }
     if (body != NULL) body[strcspn(body, "\r\n")] = 0;
     if (!quiet) {
         const char *why = rc == -ERR_AGAIN ? "timed out" : (rc < 0 ? "unreachable" : body);
@@ -354,7 +379,8 @@ int verb_health(int argc, char **argv)
         .verb = "health",
         .summary =
             "Checks the health of nodes, for scripts and container health checks. A healthy\n"
-            "broker is registered and not fenced. A healthy controller knows the quorum leader.",
+            "broker is registered and not fenced. A healthy controller knows the quorum leader.\n"
+            "A combined node is healthy if both of its programs are.",
         ROWS(rows),
         .example = "jackdaw health --http 127.0.0.1:9641 --wait 10",
         .statuses = "0 all nodes are healthy, 1 a node is unhealthy, 2 usage error",

@@ -222,10 +222,14 @@ static const char *find_security_key(const struct server_config *c)
 {
     /* Each key, and Kafka's default value. */
     static const char *const keys[][2] = {
-        {"sasl.enabled.mechanisms", "GSSAPI"}, {"sasl.jaas.config", ""},
-        {"sasl.kerberos.service.name", ""},    {"ssl.client.auth", "none"},
-        {"ssl.keystore.key", ""},              {"ssl.keystore.certificate.chain", ""},
-        {"ssl.keystore.location", ""},         {"ssl.keystore.password", ""},
+        {"sasl.enabled.mechanisms", "GSSAPI"},
+        {"sasl.jaas.config", ""},
+        {"sasl.kerberos.service.name", ""},
+        {"ssl.client.auth", "none"},
+        {"ssl.keystore.key", ""},
+        {"ssl.keystore.certificate.chain", ""},
+        {"ssl.keystore.location", ""},
+        {"ssl.keystore.password", ""},
     };
     for (size_t i = 0; i < sizeof keys / sizeof keys[0]; i++) {
         const char *key = keys[i][0];
@@ -565,6 +569,33 @@ static int read_seeds(struct server_config *c, struct node_options *o)
     return rc == 0 ? check_seeds(c) : rc;
 }
 
+/* The two programs of a combined node cannot both use http.listeners. */
+static int read_controller_port(struct server_config *c, const char *role, struct node_options *o)
+{
+    static const char key[] = "http.controller.port";
+    if (o->http_count == 0 || !node_is_combined(c)) return 0;
+    if (!config_is_set(c, key)) {
+        config_note(c,
+                    "the broker and the controller cannot share a port of http.listeners; if both "
+                    "read this value, set %s to a free port",
+                    key);
+        return 0;
+    }
+    uint16_t port = (uint16_t)config_u32_of(c, key);
+    for (uint32_t i = 0; i < o->http_count; i++) {
+        if (o->http[i].port == port)
+            return config_refuse(c, "%s=%u is a port of http.listeners; use another one", key,
+                                 port);
+    }
+    if (strcmp(role, "broker") == 0) {
+        o->controller_port = port;
+    } else {
+        o->http[0] = (struct node_http_listener){.host = "127.0.0.1", .port = port};
+        o->http_count = 1;
+    }
+    return 0;
+}
+
 int node_configure(struct server_config *c, const char *role, int32_t *id, struct node_options *o)
 {
     if (check_role(c, role) != 0 || read_id(c, id) != 0) return -ERR_INVALID;
@@ -582,6 +613,7 @@ int node_configure(struct server_config *c, const char *role, int32_t *id, struc
     int rc = config_check_above(c, "broker.session.timeout.ms", "broker.heartbeat.interval.ms");
     if (rc == 0) rc = read_connection_limits(c, o);
     if (rc == 0) rc = read_http(c, o);
+    if (rc == 0) rc = read_controller_port(c, role, o);
     return rc == 0 ? read_seeds(c, o) : rc;
 }
 
@@ -728,9 +760,8 @@ void node_warn_open(const struct node_program *program, const char *what, const 
                     const char *danger)
 {
     if (node_host_is_loopback(host)) return;
-    (void)fprintf(
-        stderr,
-        "%s: %s is open to %s: it has no authentication, so anyone who can connect %s\n",
-        program->name, what, node_host_is_any(host) ? "every network of this machine" : host,
-        danger);
+    (void)fprintf(stderr,
+                  "%s: %s is open to %s: it has no authentication, so anyone who can connect %s\n",
+                  program->name, what,
+                  node_host_is_any(host) ? "every network of this machine" : host, danger);
 }

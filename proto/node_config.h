@@ -46,6 +46,7 @@ struct security_options;
 struct node_options {
     uint32_t http_count;
     struct node_http_listener http[NODE_HTTP_MAX]; /* http.listeners */
+    uint16_t controller_port;            /* http.controller.port, in a broker that uses it. */
     uint32_t connection_max;             /* max.connections; not in the simulator. */
     uint32_t connection_max_per_address; /* max.connections.per.ip */
     /* max.connections.per.ip.overrides, and limits of 0. It points into the configuration. */

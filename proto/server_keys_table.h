@@ -247,6 +247,9 @@ X("http.allowed.hosts", TEXT, SUPPORTED, BOTH, NULL, 0, 0,
   "further host names by which browsers and Prometheus reach http.listeners; *: any")
 X("http.broker.listener.name", TEXT, SUPPORTED, BOTH, NULL, 0, 0,
   "listener of the brokers that the page connects to; default: a client listener that answers")
+X("http.controller.port", NUMBER, SUPPORTED, BOTH, NULL, 1, 65535,
+  "with both process.roles: the controller serves HTTP at this port of 127.0.0.1, and the broker "
+  "passes its metrics, /status and /health on to http.listeners; the container chooses a port")
 X("http.listeners", TEXT, SUPPORTED, BOTH, NULL, 0, 0,
   "list of http://host:port and https://host:port for the page, /health, /metrics and /status; "
   "default: disabled")

@@ -51,24 +51,45 @@ static void on_text(struct web *w, struct exchange *x)
         w, x, 200, q->kind == WEB_STATUS ? "application/json" : "text/plain; version=0.0.4", text);
 }
 
+static void ask_without_names(struct web *w, struct exchange *x)
+{
+    questions_ask(w, x, WEB_METRICS, on_text);
+}
+
+static void ask_with_names(struct web *w, struct exchange *x)
+{
+    questions_ask(w, x, WEB_METRICS_WITH_NAMES, on_text);
+}
+
+static void collect_metrics(struct web *w, struct exchange *x, exchange_fn *ask)
+{
+    if (w->options->node->controller_port != 0) {
+        web_controller_add_metrics(w, x, ask);
+    } else {
+        ask(w, x);
+    }
+}
+
 static void omit_names(struct web *w, struct exchange *x, const char *why)
 {
     put_text(&x->out, "# Series that name topics or groups are omitted: ");
     put_text(&x->out, why);
     put_text(&x->out, "\n");
-    questions_ask(w, x, WEB_METRICS, on_text);
+    collect_metrics(w, x, ask_without_names);
 }
 
 static void allow(struct web *w, struct exchange *x)
 {
     if (has_path(x, "/status")) {
         questions_ask(w, x, WEB_STATUS, on_text);
+    } else if (has_path(x, "/controller/status")) {
+        web_controller_forward(w, x, CONTROLLER_STATUS);
     } else if (!w->options->is_broker) {
-        questions_ask(w, x, WEB_METRICS, on_text);
+        ask_without_names(w, x);
     } else if (!http_host_is_allowed(x->request.host, w->options->host_names)) {
         omit_names(w, x, "the name in the Host header is not in http.allowed.hosts");
     } else {
-        questions_ask(w, x, WEB_METRICS_WITH_NAMES, on_text);
+        collect_metrics(w, x, ask_with_names);
     }
 }
 
@@ -169,7 +190,9 @@ bool monitoring_on_request(struct web *w, struct exchange *x)
 {
     const struct web_options *o = w->options;
     bool is_health = has_path(x, "/health"), is_metrics = has_path(x, "/metrics");
-    if (!is_health && !is_metrics && !has_path(x, "/status")) return false;
+    bool is_forwarded = o->node->controller_port != 0 &&
+                        (has_path(x, "/controller/health") || has_path(x, "/controller/status"));
+    if (!is_health && !is_metrics && !is_forwarded && !has_path(x, "/status")) return false;
 
     bool is_open = w->access == ACCESS_OPEN && !o->node->security->authorizer.is_enabled;
     bool has_private_names = is_metrics && o->is_broker && o->names_need_login && !is_open;
@@ -178,6 +201,8 @@ bool monitoring_on_request(struct web *w, struct exchange *x)
         exchange_fail(w, x, 405, "the method must be GET");
     } else if (is_health) {
         questions_ask(w, x, WEB_HEALTH, on_text);
+    } else if (has_path(x, "/controller/health")) {
+        web_controller_forward(w, x, CONTROLLER_HEALTH);
     } else if (node_host_is_loopback(x->listener->host) && !exchange_check_host(w, x)) {
         return true; /* Only a browser on this host brings a foreign site to a loopback address. */
     } else if (o->metrics_need_login || has_private_names) {

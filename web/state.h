@@ -13,6 +13,7 @@
 #include <jansson.h>
 #include <sys/queue.h>
 
+#include "common/crypto/download.h"
 #include "proto/kafka_apis.h"
 #include "security/sasl/sasl_client.h"
 #include "web/configure.h"
@@ -93,6 +94,23 @@ struct call {
 
 typedef void exchange_fn(struct web *w, struct exchange *x);
 
+#define WEB_CONTROLLER_JOB_KIND 0x57450002u
+
+enum web_controller_route { CONTROLLER_HEALTH, CONTROLLER_STATUS, CONTROLLER_METRICS };
+
+#define WEB_CONTROLLER_ROUTES (CONTROLLER_METRICS + 1)
+
+/* A request to the controller of a combined node. */
+struct web_download {
+    struct job job;
+    bool is_running;
+    bool has_failed; /* The previous download. */
+    char url[48];
+    char authorization[DOWNLOAD_AUTHORIZATION_SIZE]; /* For http.metrics.login.required. */
+    struct writer body;
+    char cause[200];
+};
+
 struct exchange {
     TAILQ_ENTRY(exchange) link;
     uint64_t conn;
@@ -112,6 +130,8 @@ struct exchange {
     enum web_question_kind question;
     uint64_t round;
     uint64_t patience_ms; /* After this time, on_answer() is called without an answer. */
+    const struct web_download *download; /* Not NULL: on_answer() waits for it instead. */
+    exchange_fn *after_download;
 
     struct call call;
     bool is_parsed; /* The body; perhaps without success. */
@@ -194,6 +214,7 @@ struct web {
     TAILQ_HEAD(, peer) peers;
     struct session anonymous;
     struct asked asked[WEB_QUESTION_KINDS];
+    struct web_download downloads[WEB_CONTROLLER_ROUTES];
 
     /* A copy of the metadata. It is renewed only while there are requests. */
     uint64_t index;
@@ -310,5 +331,16 @@ void web_peers_on_job(struct web *w, struct job *job);
 void web_peers_run(struct web *w);
 uint64_t web_peers_sweep(struct web *w);
 void web_peers_close(struct web *w);
+
+/* ---- controller.c ---- */
+
+/* Responds with the controller's /health or /status, or with status 503. */
+void web_controller_forward(struct web *w, struct exchange *x, enum web_controller_route route);
+
+/* Appends the controller's own metrics to x->out, and then calls `then`. */
+void web_controller_add_metrics(struct web *w, struct exchange *x, exchange_fn *then);
+
+void web_controller_on_job(struct web *w, struct job *job);
+void web_controller_close(struct web *w);
 
 #endif

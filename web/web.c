@@ -46,6 +46,8 @@ static void on_event(struct web *w, const struct env_event *e)
         server_on_accepted(w, e);
     } else if (e->kind == ENV_POSTED) {
         questions_on_answer(w, (struct web_question *)(void *)e->post);
+    } else if (e->kind == ENV_JOB_DONE && e->job->link.kind == WEB_CONTROLLER_JOB_KIND) {
+        web_controller_on_job(w, e->job);
     } else if (e->kind == ENV_JOB_DONE) {
         web_peers_on_job(w, e->job);
     } else if (e->kind != ENV_UNTRUSTED && !server_on_event(w, e)) {
@@ -84,6 +86,7 @@ void web_close(struct web *w)
     web_trust_close(w);
     web_sessions_close(w);
     questions_close(w);
+    web_controller_close(w);
     crypto_wipe(w->key, sizeof w->key);
     free(w);
 }

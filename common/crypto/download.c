@@ -302,16 +302,20 @@ static int move_bytes(struct transfer *t, bool is_sending, void *bytes, size_t s
 static int send_request(struct transfer *t)
 {
     const struct url *u = &t->url;
-    char text[DOWNLOAD_URL_MAX + 256];
+    const char *authorization = t->options->authorization;
+    char text[DOWNLOAD_URL_MAX + DOWNLOAD_AUTHORIZATION_SIZE + 256];
     struct strbuf request = {.to = text, .size = sizeof text};
     strbuf_printf(&request,
                   "GET %s%.*s HTTP/1.1\r\nHost: %.*s\r\nUser-Agent: jackdaw\r\n"
                   "Accept: application/json, application/jwk-set+json\r\n"
                   "Accept-Encoding: identity\r\n"
-                  "Connection: close\r\n\r\n",
+                  "Connection: close\r\n",
                   u->target.data[0] == '/' ? "" : "/", (int)u->target.size,
                   (const char *)u->target.data, (int)u->authority.size,
                   (const char *)u->authority.data);
+    if (authorization != NULL && authorization[0] != '\0')
+        strbuf_printf(&request, "Authorization: %s\r\n", authorization);
+    strbuf_printf(&request, "\r\n");
     CHECK(request.used < sizeof text - 1);
 
     for (size_t sent = 0; sent < request.used;) {

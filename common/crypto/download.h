@@ -18,10 +18,12 @@
 #include "common/tls.h"
 
 #define DOWNLOAD_URL_MAX 2048
+#define DOWNLOAD_AUTHORIZATION_SIZE 6144
 
 struct download_options {
     const char *url;
     const struct tls_settings *tls; /* Optional: a trust store, and a client certificate. */
+    const char *authorization;      /* Optional: that header's value, without control characters. */
     uint32_t timeout_ms;            /* For everything; but it cannot interrupt the resolver. */
     size_t size_max;
     const struct count *cancel; /* Optional. Another thread sets it to end the download. */

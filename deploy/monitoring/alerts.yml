@@ -4,7 +4,9 @@ groups:
   - name: jackdaw-nodes
     rules:
       - alert: JackdawNodeDown
-        expr: up{job=~"jackdaw-(broker|controller)"} == 0
+        expr: >-
+          up{job=~"jackdaw-(broker|controller)"} == 0
+          or label_replace(jackdaw_controller_up == 0, "job", "jackdaw-controller", "job", ".*")
         for: 2m
         labels: {severity: warning}
         annotations:
@@ -16,7 +18,7 @@ groups:
 
       - alert: JackdawNoActiveController
         expr: >-
-          count by (cluster) (up{job="jackdaw-controller"})
+          count by (cluster) (up{job="jackdaw-controller"} or jackdaw_controller_up)
           unless max by (cluster) (jackdaw_controller_leader) == 1
         for: 1m
         labels: {severity: critical}

@@ -26,6 +26,8 @@ static const char *const INTRODUCTION[] = {
     "  sum of the rest. A series ends when its topic is deleted, or when it has had no traffic",
     "  for ten minutes and another topic needs its place.",
     "- Group lag is measured while `/metrics` is scraped, so the first scrape has none.",
+    "- A combined node serves the tables of brokers and of controllers. Its gauge",
+    "  `jackdaw_controller_up` is 0 while its controller does not respond.",
     "- Names after \"Also served as\" are those of earlier versions. They are `untyped` and have",
     "  the same values. `promtool check metrics` rejects the unit in",
     "  `jackdaw_broker_throttled_ms`. So that name appears only if `Accept` names a format of",
