@@ -289,6 +289,12 @@ static int remove_index(const struct repair *r, int64_t base, const char *extens
     return rc == -ERR_ABSENT ? 0 : rc;
 }
 
+/* The broker reports the time of this file, so that `jackdaw why` shows the loss. */
+static int note_loss(const struct repair *r)
+{
+    return fs_replace_file(r->fs, files_named(r->dir, REPAIRED_NAME).text, "", 0);
+}
+
 /* The broker rebuilds the indexes when it opens the log. Old ones would point into the middle of
  * batches, so they are deleted first, durably. The transaction index is deleted last: a repair that
  * is repeated after a crash needs it. */
@@ -298,6 +304,7 @@ static int replace_segment(struct repair *r, const struct damage *d)
     struct path temp = files_segment(r->dir, d->base, TEMP_EXTENSION), kept;
     int rc = write_repaired(r, d, &temp);
     if (rc == 0) rc = save_original(&log, &kept);
+    if (rc == 0) rc = note_loss(r);
     if (rc == 0) rc = repair_txns_invalidate(&r->txns, r->fs, r->dir, d->base);
     if (rc == 0) rc = remove_index(r, d->base, ".index");
     if (rc == 0) rc = remove_index(r, d->base, ".timeindex");
@@ -321,6 +328,7 @@ static int create_first_segment(struct repair *r, const struct damage *d)
     struct path log = files_segment(r->dir, d->base, ".log");
     struct path temp = files_segment(r->dir, d->base, TEMP_EXTENSION);
     int rc = write_repaired(r, d, &temp);
+    if (rc == 0) rc = note_loss(r);
     if (rc == 0) rc = repair_txns_invalidate(&r->txns, r->fs, r->dir, d->base);
     if (rc == 0) rc = r->fs->ops->rename(r->fs, temp.text, log.text);
     if (rc == 0) rc = r->fs->ops->sync_dir(r->fs, r->dir);

@@ -444,6 +444,9 @@ bool journal_repair(struct journal *j, struct buf *buf, struct slice batch,
  * or not only, a torn write after a power failure. */
 bool journal_dropped_valid(const struct journal *j);
 
+/* Returns when `jackdaw log repair` last gave up records of this log (wall clock); 0: never. */
+int64_t journal_repaired_ms(const struct journal *j);
+
 /* Rolls the active segment, unless it is empty. */
 void journal_roll(struct journal *j);
 

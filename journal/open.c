@@ -747,6 +747,11 @@ bool journal_dropped_valid(const struct journal *j)
     return j->dropped_valid;
 }
 
+int64_t journal_repaired_ms(const struct journal *j)
+{
+    return j->repaired_ms;
+}
+
 static void report(struct journal *j, const struct open_work *o)
 {
     if (o->report[0] != 0) log_warn(j->env, "journal: %s", o->report);
@@ -766,6 +771,7 @@ static unsigned open_finish(struct journal *j, struct work *w)
     }
     report(j, o);
     j->dropped_valid = o->dropped_valid;
+    j->repaired_ms = o->repaired_ms;
     for (uint32_t i = 0; i < o->segment_count; i++) {
         struct segment *s = journal_push_segment(j, o->segments[i].c);
         s->is_indexed = o->segments[i].is_indexed;

@@ -62,6 +62,8 @@ struct open_work {
     int64_t durable;
     char report[WORK_WHY_MAX]; /* What was truncated, if anything. */
     bool dropped_valid;        /* Valid batches followed the truncated ones. */
+    bool is_repaired;          /* The directory has REPAIRED_NAME, ... */
+    int64_t repaired_ms;       /* ... which was written then. */
 };
 
 /* Lists the directory, and completes or removes what a crash left unfinished. Fills in o->logs,

@@ -25,6 +25,7 @@ static void visit(void *arg, const struct fs_entry *entry)
     o->entry_count++;
     digest_view_add(&o->view, entry);
     o->has_checkpoint = o->has_checkpoint || strcmp(entry->name, CHECKPOINT_NAME) == 0;
+    o->is_repaired = o->is_repaired || strcmp(entry->name, REPAIRED_NAME) == 0;
 
     int64_t base = 0;
     const char *extension = NULL;
@@ -150,6 +151,16 @@ static int check_first_segment(struct open_work *o, struct fs *fs)
     return remove_all_segments(o, fs);
 }
 
+/* The time only informs operators, so an error does not prevent opening the log. */
+static void read_repair_time(struct open_work *o, struct fs *fs)
+{
+    struct path path = files_named(o->w.dir, REPAIRED_NAME);
+    struct file *file = NULL;
+    if (fs->ops->open(fs, path.text, FS_READ, &file) < 0) return;
+    if (fs->ops->changed(fs, file, &o->repaired_ms) < 0) o->repaired_ms = 0;
+    fs->ops->close(fs, file);
+}
+
 int open_list(struct open_work *o, struct fs *fs)
 {
     const char *dir = o->w.dir;
@@ -166,6 +177,7 @@ int open_list(struct open_work *o, struct fs *fs)
                          "%s/%s is not a valid segment file; nothing was changed", dir,
                          o->invalid_name);
     }
+    if (o->is_repaired) read_repair_time(o, fs);
     bases_sort(&o->logs);
     bases_sort(&o->swaps);
     rc = remove_leftovers(o, fs);

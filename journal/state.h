@@ -235,6 +235,7 @@ struct journal {
     bool is_clean_held;                /* journal_clean_is_held(). */
     bool is_swapping;
     int fail_rc;         /* journal_fail_rc(). */
+    int64_t repaired_ms; /* journal_repaired_ms(). */
     bool dropped_valid;  /* journal_dropped_valid(). */
     bool is_uncleanable; /* A batch is corrupt; the log is not compacted until it is gone. */
     char *clean_report;
