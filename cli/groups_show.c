@@ -8,6 +8,7 @@
 #include "cli/group_wire.h"
 #include "cli/groups_client.h"
 #include "cli/groups_other.h"
+#include "cli/health/lag.h"
 #include "cli/json.h"
 #include "cli/table.h"
 
@@ -61,6 +62,9 @@ struct row {
 struct rows {
     struct row *items;
     size_t count;
+    /* In the partitions without a committed offset, of the topics that the group reads. */
+    int64_t uncommitted_lag;
+    size_t uncommitted_count;
 };
 
 static struct row *find_row(struct rows *s, const char *topic, int32_t partition)
@@ -104,6 +108,34 @@ static void add_committed(struct rows *s, const rd_kafka_topic_partition_list_t 
     }
 }
 
+static void add_uncommitted(struct rows *s, int64_t start, int64_t end)
+{
+    if (start < 0 || end <= start) return;
+    s->uncommitted_lag = lag_add(s->uncommitted_lag, end - start);
+    s->uncommitted_count++;
+}
+
+/* Measures the other partitions of the assigned topics; without an assignment, those of all topics
+ * of the rows. The rows are sorted. */
+static void measure_unlisted(struct groups_client *c, struct rows *s)
+{
+    bool has_assignment = false;
+    const char *last = "";
+    for (size_t i = 0; i < s->count; i++) has_assignment |= s->items[i].owner != NULL;
+    for (size_t i = 0; i < s->count; i++) {
+        struct row key = {.topic = s->items[i].topic};
+        if (strcmp(last, key.topic) == 0 || (has_assignment && s->items[i].owner == NULL)) continue;
+        last = key.topic;
+        for (int32_t count = groups_partitions_of(c, key.topic); key.partition < count;
+             key.partition++) {
+            int64_t start = 0, end = -1;
+            if (bsearch(&key, s->items, s->count, sizeof key, compare_rows) != NULL) continue;
+            if (groups_log_offsets(c, key.topic, key.partition, &start, &end))
+                add_uncommitted(s, start, end);
+        }
+    }
+}
+
 /* The lag in seconds is the age of the oldest unread record. */
 static void measure_lag(struct groups_client *c, struct rows *s)
 {
@@ -115,6 +147,7 @@ static void measure_lag(struct groups_client *c, struct rows *s)
         int64_t start = 0, end = -1;
         if (!groups_log_offsets(c, row->topic, row->partition, &start, &end)) continue;
         row->end = end;
+        if (row->offset < 0) add_uncommitted(s, start, end);
         if (row->offset < 0 || row->offset >= end) continue;
         rd_kafka_topic_partition_list_add(waiting, row->topic, row->partition)->offset =
             row->offset > start ? row->offset : start;
@@ -127,6 +160,8 @@ static void measure_lag(struct groups_client *c, struct rows *s)
         find_row(s, p->topic, p->partition)->lag_s = age_ms > 0 ? (double)age_ms / 1000 : 0;
     }
     rd_kafka_topic_partition_list_destroy(waiting);
+    if (s->count > 1) qsort(s->items, s->count, sizeof *s->items, compare_rows);
+    measure_unlisted(c, s);
 }
 
 static void print_row(const struct row *s)
@@ -185,6 +220,11 @@ static void print_rows(const struct rows *s)
     table_printf("%-30s %9s %14s %14s %10s %11s  %s\n", "TOPIC", "PARTITION", "CURRENT-OFFSET",
                  "LOG-END-OFFSET", "LAG", "LAG-SECONDS", "MEMBER-ID");
     for (size_t i = 0; i < s->count; i++) print_row(&s->items[i]);
+    if (s->uncommitted_count > 0)
+        printf("Not in LAG: %" PRId64 " unread record%s in %zu partition%s without a committed "
+               "offset.\n",
+               s->uncommitted_lag, s->uncommitted_lag == 1 ? "" : "s", s->uncommitted_count,
+               s->uncommitted_count == 1 ? "" : "s");
 }
 
 static void print_group(const rd_kafka_ConsumerGroupDescription_t *group, const struct rows *s)
@@ -226,6 +266,7 @@ static json_t *json_of_group(const rd_kafka_ConsumerGroupDescription_t *group, c
                               json_integer(node != NULL ? rd_kafka_Node_id(node) : -1));
     (void)json_object_set_new(all, "members", members);
     (void)json_object_set_new(all, "partitions", partitions);
+    (void)json_object_set_new(all, "uncommitted_lag", json_integer(s->uncommitted_lag));
     return all;
 }
 
@@ -287,6 +328,7 @@ static json_t *json_of_consumers(const struct consumer_group_describe_group *g, 
     json_set_text(all, "coordinator", coordinator);
     (void)json_object_set_new(all, "members", members);
     (void)json_object_set_new(all, "partitions", partitions);
+    (void)json_object_set_new(all, "uncommitted_lag", json_integer(s->uncommitted_lag));
     set_text(all, "state", g->group_state);
     set_text(all, "assignor", g->assignor_name);
     return all;
@@ -323,7 +365,6 @@ static void report_consumers(struct groups_client *c, const struct groups_option
                              json_t *all)
 {
     measure_lag(c, rows);
-    if (rows->count > 1) qsort(rows->items, rows->count, sizeof *rows->items, compare_rows);
     if (o->json) {
         (void)json_array_append_new(all, json_of_consumers(g, id, coordinator, rows));
     } else {
@@ -375,7 +416,6 @@ static int describe_one(struct groups_client *c, const struct groups_options *o,
     add_committed(&rows, committed);
     add_members(&rows, group);
     measure_lag(c, &rows);
-    if (rows.count > 1) qsort(rows.items, rows.count, sizeof *rows.items, compare_rows);
     if (o->json) {
         (void)json_array_append_new(all, json_of_group(group, &rows));
     } else {

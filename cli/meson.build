@@ -15,10 +15,11 @@ kafka_import = static_library('kafka_import', files('import/kafka_state.c', 'imp
 
 subdir('bench')
 subdir('doctor')
+subdir('health')
 subdir('manual')
 subdir('why')
 
-jackdaw_cli = executable('jackdaw', bench_sources, doctor_sources, manual_sources, why_sources, files(
+jackdaw_cli = executable('jackdaw', bench_sources, doctor_sources, health_sources, manual_sources, why_sources, files(
   'acls.c', 'admin.c', 'certificates.c', 'features.c', 'password.c', 'quotas.c', 'users.c',
   'brokers.c', 'cluster.c', 'consume.c', 'group_wire.c', 'groups.c', 'groups_client.c', 'groups_change.c',
   'groups_other.c',

@@ -113,7 +113,7 @@ static void attempt(struct call *call)
         partitions[partition_count++] = (struct list_offsets_request_partition){
             .partition_index = w->partition,
             .current_leader_epoch = -1,
-            .timestamp = LIST_OFFSETS_LATEST,
+            .timestamp = c->ends->wants_starts ? LIST_OFFSETS_EARLIEST : LIST_OFFSETS_LATEST,
         };
     }
     struct list_offsets_request request = {.replica_id = -1, .topics = {topics, topic_count}};
@@ -223,7 +223,8 @@ void end_offsets_clear(struct end_offsets *ends)
         free(t);
     }
     CHECK(ends->pending_count == 0);
-    *ends = (struct end_offsets){.calls = ends->calls, .denials = ends->denials};
+    *ends = (struct end_offsets){
+        .calls = ends->calls, .wants_starts = ends->wants_starts, .denials = ends->denials};
 }
 
 void end_offsets_close(struct end_offsets *ends)

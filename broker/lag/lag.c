@@ -22,6 +22,7 @@ struct lag {
     uint64_t item_count;                  /* Visited by this measurement. */
     struct coordinator *next_coordinator; /* Valid in `generation`. */
     struct end_offsets ends;
+    struct end_offsets starts; /* Of the topics in which a group has not committed everywhere. */
     struct lag_selection selection;
     struct lag_report *report;
 };
@@ -53,7 +54,19 @@ static void list_topics(struct lag *l, const struct group_entry *e)
     for (const struct offset_topic *t = e->offsets.topics; t != NULL; t = t->hh.next) {
         const struct meta_topic *topic = meta_topic_by_name(&l->shard->image, t->name);
         l->item_count += 1 + (topic != NULL ? end_offsets_want(&l->ends, topic) : 0);
+        if (topic != NULL && HASH_COUNT(t->partitions) < topic->partition_count)
+            l->item_count += end_offsets_want(&l->starts, topic);
     }
+}
+
+/* Returns the number of offsets in the partition's log; 0: unknown. */
+static uint64_t log_length(const struct topic_ends *starts, const struct topic_ends *ends,
+                           uint32_t partition)
+{
+    if (starts == NULL || ends == NULL || partition >= starts->count || partition >= ends->count)
+        return 0;
+    int64_t start = starts->offsets[partition], end = ends->offsets[partition];
+    return start >= 0 && end > start ? (uint64_t)(end - start) : 0;
 }
 
 /* Returns false if the group has no offset in this topic that OffsetFetch would return. */
@@ -63,6 +76,11 @@ static bool sum_topic(struct lag *l, const struct offset_topic *t, struct lag_ro
     if (topic == NULL) return false;
 
     const struct topic_ends *ends = end_offsets_find(&l->ends, topic->id);
+    const struct topic_ends *starts = end_offsets_find(&l->starts, topic->id);
+    if (HASH_COUNT(t->partitions) >= topic->partition_count) starts = NULL;
+    for (uint32_t i = 0; starts != NULL && i < topic->partition_count; i++, l->item_count++)
+        row->uncommitted_records += log_length(starts, ends, i);
+
     bool has_offset = false;
     for (const struct offset_entry *o = t->partitions; o != NULL; o = o->hh.next) {
         l->item_count++;
@@ -71,6 +89,7 @@ static bool sum_topic(struct lag *l, const struct offset_topic *t, struct lag_ro
         if (partition >= topic->partition_count) continue;
 
         has_offset = true;
+        row->uncommitted_records -= log_length(starts, ends, partition);
         int64_t end = ends != NULL && partition < ends->count ? ends->offsets[partition] : -1;
         row->unknown_partitions += end < 0;
         /* A commit may be newer than the end offset. */
@@ -122,6 +141,7 @@ static void set_report(struct lag *l, struct lag_report *report)
 static void become_idle(struct lag *l)
 {
     end_offsets_clear(&l->ends);
+    end_offsets_clear(&l->starts);
     lag_selection_clear(&l->selection);
     l->phase = IDLE;
 }
@@ -149,6 +169,7 @@ static bool step(struct lag *l, uint64_t now_ms)
     if (l->phase == IDLE) begin(l);
     if (l->phase == ASKING) {
         enum end_offsets_state state = end_offsets_step(&l->ends, STEP_ITEMS);
+        if (state == END_OFFSETS_DONE) state = end_offsets_step(&l->starts, STEP_ITEMS);
         if (state == END_OFFSETS_WAITING) return false;
         if (state == END_OFFSETS_DONE) {
             l->phase = SUMMING;
@@ -165,6 +186,7 @@ struct lag *lag_open(struct shard *s, uint32_t rows_max)
 {
     struct lag *l = zeroed(sizeof *l);
     l->shard = s;
+    l->starts = (struct end_offsets){.calls = &s->transactions.calls, .wants_starts = true};
     l->ends.calls = &s->transactions.calls;
     l->selection.rows_max = rows_max;
     return l;
@@ -176,6 +198,7 @@ void lag_close(struct lag *l)
 
     become_idle(l);
     end_offsets_close(&l->ends);
+    end_offsets_close(&l->starts);
     set_report(l, NULL);
     free(l);
 }

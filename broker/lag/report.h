@@ -20,7 +20,8 @@ struct lag_row {
     struct slice topic;          /* Empty: the group has no offsets, and this is its only row. */
     uint64_t lag_records;        /* The sum over the partitions whose end offset is known. */
     uint64_t max_lag_records;    /* The largest among them. */
-    uint32_t unknown_partitions; /* Above 0: the two figures are too low and must not be shown. */
+    uint64_t uncommitted_records; /* In the partitions without an offset, as far as known. */
+    uint32_t unknown_partitions;  /* Above 0: the two lags are too low and must not be shown. */
     uint32_t members;            /* Of the group. */
     const char *state; /* Of the group, as in ListGroups: "Stable", "Empty". A constant. */
 };

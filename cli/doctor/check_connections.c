@@ -185,6 +185,50 @@ static void check_advertised(struct report *r, const json_t *facts, const json_t
     }
 }
 
+/* Can the partition's replica be copied to another broker? `brokers remove` needs a serving broker
+ * without a replica (plan.h), and then enough in-sync replicas to end the reassignment. */
+static bool can_move(const json_t *facts, const json_t *p, long long leaving)
+{
+    const json_t *configs = member(member(member(facts, "topics"), "configs"), text_in(p, "topic"));
+    long long in_sync = count_in(p, "isr") - ids_have(member(p, "isr"), leaving) + 1;
+    if (in_sync < amount_in(configs, "min_isr") && in_sync < count_in(p, "replicas")) return false;
+
+    FOR_EACH(broker, member(facts, "brokers")) {
+        if (strcmp(broker_state_name(broker), "serving") == 0 &&
+            !ids_have(member(p, "replicas"), number_in(broker, "id")))
+            return true;
+    }
+    return false;
+}
+
+static const char *say_if_gone(struct report *r, const json_t *facts, long long id)
+{
+    const json_t *partitions = member(member(facts, "topics"), "partitions");
+    long long leaderless = 0, unmovable = 0;
+    FOR_EACH(p, partitions) {
+        if (!ids_have(member(p, "replicas"), id)) continue;
+        leaderless += number_in(p, "leader") < 0;
+        unmovable += !can_move(facts, p, id);
+    }
+    const char *replace =
+        say(r, "start a new broker with node.id=%lld and an empty log directory", id);
+    if (leaderless > 0)
+        return say(r,
+                   "%s. That loses the records that only the old one has; %s with a replica on it "
+                   "%s no leader.",
+                   replace, say_count(r, leaderless, "partition"),
+                   leaderless == 1 ? "has" : "have");
+    if (unmovable > 0)
+        return say(r,
+                   "%s, which copies its replicas. It cannot be removed, because too few brokers "
+                   "are left for %s.",
+                   replace, say_count(r, unmovable, "partition"));
+    if (partitions == NULL || may_hide_topics(facts) ||
+        flag_in(member(facts, "cluster"), "has_no_controller"))
+        return say(r, "%s.", replace);
+    return say(r, "jackdaw brokers remove %lld", id);
+}
+
 static void report_fenced(struct report *r, const json_t *facts, const json_t *broker)
 {
     long long id = number_in(broker, "id");
@@ -206,7 +250,7 @@ static void report_fenced(struct report *r, const json_t *facts, const json_t *b
             ? say(r, "it is fenced and hangs: %s does not respond", address)
             : say(r, "it is fenced and down: it cannot be reached%s%s", probe != NULL ? " at " : "",
                   address),
-        say(r, "Start or restart it. If it is gone for good: jackdaw brokers remove %lld", id));
+        say(r, "Start or restart it. If it is gone for good: %s", say_if_gone(r, facts, id)));
 }
 
 static void check_broker(struct report *r, const json_t *facts, const json_t *broker)

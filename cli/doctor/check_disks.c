@@ -2,6 +2,7 @@
 #include <sys/stat.h>
 
 #include "cli/doctor/checks.h"
+#include "cli/health/health.h"
 
 #define INODES_FREE_PERCENT 5
 
@@ -70,8 +71,12 @@ static void check_space(struct report *r, const char *object, long long free_byt
 {
     if (free_bytes < 0 || total_bytes <= 0) return;
     is_full = is_full || free_bytes == 0;
-    if (!is_full && !is_nearly_full(free_bytes, total_bytes)) return;
-
+    if (!is_full && !is_nearly_full(free_bytes, total_bytes)) {
+        if (free_bytes * 100 < total_bytes * DISK_FREE_PERCENT)
+            report_note(r, say(r, "%s: under %d %% of the disk is free (%s)", object,
+                               DISK_FREE_PERCENT, say_bytes(r, free_bytes)));
+        return;
+    }
     report_finding(r, is_full ? DOCTOR_DISK_FULL : DOCTOR_DISK_SPACE, object,
                    say(r, "the disk is %s: %s of %s are free", is_full ? "full" : "nearly full",
                        say_bytes(r, free_bytes), say_bytes(r, total_bytes)),

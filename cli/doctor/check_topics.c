@@ -1,12 +1,25 @@
-/* Checks of replication: the state of partitions, settings, throttles and transactions. */
+/* Checks of replication: the state of partitions, settings, throttles and damage. */
 #include <stdio.h>
 
 #include "cli/doctor/checks.h"
+#include "cli/health/health.h"
 
 #define SAFE_FACTOR 3
 #define TOPICS_NAMED_MAX 10
-#define ALTER_TOPIC "kafka-configs --alter --entity-type topics --entity-name"
-#define ALTER_DEFAULT "kafka-configs --alter --entity-type brokers --entity-default"
+#define TOPIC_ENTITY "--entity-type topics --entity-name"
+#define DEFAULT_ENTITY "--entity-type brokers --entity-default"
+
+/* Returns the beginning of Apache's command that changes a setting in this cluster. */
+static const char *say_alter(struct report *r, const json_t *facts)
+{
+    const char *path = text_in(member(facts, "client"), "command_config");
+    char *word = shell_word(slice_of_text(path));
+    const char *text = say(r, "kafka-configs --bootstrap-server %s%s%s --alter",
+                           text_in(member(facts, "cluster"), "address"),
+                           *path != '\0' ? " --command-config " : "", *path != '\0' ? word : "");
+    free(word);
+    return text;
+}
 
 /* Without the replicas that a reassignment adds. */
 static long long factor_of(const json_t *partition)
@@ -112,9 +125,10 @@ static void report_groups(struct report *r, json_t *groups)
         report_finding(r, is_below_min ? DOCTOR_UNDER_MIN_ISR : DOCTOR_UNDER_REPLICATED,
                        say_topics(r, member(g, "topics")),
                        say(r, "%s: %s", state, say_partitions(r, rows)),
-                       say(r, "%s See: jackdaw why %s/%lld",
+                       say(r, "%s See: jackdaw why %s%s/%lld",
                            say_remedy(r, number_in(g, "cause"), number_in(g, "broker")),
-                           text_in(first, "topic"), number_in(first, "partition")));
+                           operand_prefix(text_in(first, "topic")), text_in(first, "topic"),
+                           number_in(first, "partition")));
     }
 }
 
@@ -135,8 +149,8 @@ static void check_partitions(struct report *r, const json_t *facts, const struct
                        say(r, "partitions without a leader: %s", say_partitions(r, offline)),
                        say(r,
                            "Start the brokers of their replicas. If those are lost, this shows "
-                           "what can be saved: jackdaw partitions recover %s",
-                           t->name));
+                           "what can be saved: jackdaw partitions recover %s%s",
+                           operand_prefix(t->name), t->name));
     json_decref(offline);
 }
 
@@ -172,18 +186,27 @@ static long long wanted_factor(const json_t *facts, bool is_internal)
     return brokers < wanted ? brokers : wanted;
 }
 
-static const char *say_brokers(struct report *r, const json_t *facts, const json_t *partition)
+/* A reassignment needs a leader, and is refused for a broker that is down. */
+static const char *say_add_replicas(struct report *r, const json_t *facts, const json_t *partition)
 {
     char ids[IDS_SIZE];
+    const char *topic = text_in(partition, "topic");
     const char *text = say(r, "%s", ids_text(partition, "replicas", ids));
     long long count = count_in(partition, "replicas");
     FOR_EACH(broker, member(facts, "brokers")) {
         long long id = number_in(broker, "id");
         if (count >= SAFE_FACTOR || ids_have(member(partition, "replicas"), id)) continue;
+        if (flag_in(broker, "fenced") || flag_in(broker, "stopping")) continue;
         text = say(r, "%s,%lld", text, id);
         count++;
     }
-    return text;
+    if (count == count_in(partition, "replicas") || number_in(partition, "leader") < 0)
+        return "Start the brokers that are down, and then add replicas to each partition with "
+               "`jackdaw partitions move`.";
+    return say(r, "Add replicas to each partition, for example: jackdaw partitions move %s",
+               *topic == '-'
+                   ? say(r, "--to %s -- %s:%lld", text, topic, number_in(partition, "partition"))
+                   : say(r, "%s:%lld --to %s", topic, number_in(partition, "partition"), text));
 }
 
 static void check_settings(struct report *r, const json_t *facts, const struct topic_rows *t,
@@ -205,12 +228,10 @@ static void check_settings(struct report *r, const json_t *facts, const struct t
                            factor == 1 ? "a failed broker takes it offline, and a failed disk "
                                          "loses records"
                                        : "one failed broker can stop groups or transactions"),
-                       say(r,
-                           "Add replicas to each partition, for example: jackdaw partitions "
-                           "move %s:%lld --to %s",
-                           t->name, number_in(least, "partition"), say_brokers(r, facts, least)));
+                       say_add_replicas(r, facts, least));
     else if (min_isr > 0 && (factor > 1 || is_own))
-        check_min_isr(r, facts, object, factor, min_isr, say(r, ALTER_TOPIC " %s", t->name));
+        check_min_isr(r, facts, object, factor, min_isr,
+                      say(r, "%s " TOPIC_ENTITY " %s", say_alter(r, facts), t->name));
 }
 
 /* ---- Defaults. ---- */
@@ -227,7 +248,8 @@ static void check_default_factor(struct report *r, const json_t *facts, const ch
     const char *what = topic != NULL ? topic : "a topic with the default settings";
     const char *solution =
         topic != NULL ? say(r, "Set %s=%lld in the broker's file, and restart it.", key, safe)
-                      : say(r, "Run: " ALTER_DEFAULT " --add-config %s=%lld", key, safe);
+                      : say(r, "Run: %s " DEFAULT_ENTITY " --add-config %s=%lld",
+                            say_alter(r, facts), key, safe);
     if (factor > brokers)
         report_finding(r, DOCTOR_TOO_FEW_BROKERS, object,
                        say(r, "%s is %lld, but the cluster has %s, so %s cannot be created", key,
@@ -245,7 +267,9 @@ static void check_cluster_defaults(struct report *r, const json_t *facts, const 
     long long factor = setting_in(configs, key),
               min_isr = setting_in(configs, "min.insync.replicas");
     check_default_factor(r, facts, object, configs, key, NULL);
-    if (factor > 1 && min_isr > 0) check_min_isr(r, facts, object, factor, min_isr, ALTER_DEFAULT);
+    if (factor > 1 && min_isr > 0)
+        check_min_isr(r, facts, object, factor, min_isr,
+                      say(r, "%s " DEFAULT_ENTITY, say_alter(r, facts)));
 }
 
 /* ---- Throttles. ---- */
@@ -262,7 +286,8 @@ static bool has_reassignment(const json_t *partitions, size_t first, size_t end)
     "replication is throttled (%s), but no reassignment is in progress; a replica " \
     "that falls behind catches up slowly"
 
-static void check_topic_throttle(struct report *r, const struct topic_rows *t, const json_t *own)
+static void check_topic_throttle(struct report *r, const json_t *facts, const struct topic_rows *t,
+                                 const json_t *own)
 {
     static const char leader[] = "leader.replication.throttled.replicas";
     static const char follower[] = "follower.replication.throttled.replicas";
@@ -272,10 +297,12 @@ static void check_topic_throttle(struct report *r, const struct topic_rows *t, c
     const char *keys = say(r, "%s%s%s", has_leader ? leader : "",
                            has_leader && has_follower ? "," : "", has_follower ? follower : "");
     report_finding(r, DOCTOR_THROTTLE, say(r, "topic %s", t->name), say(r, THROTTLED, keys),
-                   say(r, "Run: " ALTER_TOPIC " %s --delete-config %s", t->name, keys));
+                   say(r, "Run: %s " TOPIC_ENTITY " %s --delete-config %s", say_alter(r, facts),
+                       t->name, keys));
 }
 
-static void check_broker_throttle(struct report *r, const json_t *node, const json_t *configs)
+static void check_broker_throttle(struct report *r, const json_t *facts, const json_t *node,
+                                  const json_t *configs)
 {
     static const char *const rates[] = {"leader.replication.throttled.rate",
                                         "follower.replication.throttled.rate"};
@@ -288,10 +315,8 @@ static void check_broker_throttle(struct report *r, const json_t *node, const js
     if (*keys == '\0') return;
 
     report_finding(r, DOCTOR_THROTTLE, text_in(node, "name"), say(r, THROTTLED, keys),
-                   say(r,
-                       "Run: kafka-configs --alter --entity-type brokers --entity-name %lld "
-                       "--delete-config %s",
-                       number_in(node, "id"), keys));
+                   say(r, "Run: %s --entity-type brokers --entity-name %lld --delete-config %s",
+                       say_alter(r, facts), number_in(node, "id"), keys));
 }
 
 /* ---- The cluster. ---- */
@@ -314,41 +339,44 @@ static void check_broker_settings(struct report *r, const json_t *facts, const j
                              "__consumer_offsets");
         check_default_factor(r, facts, name, configs, "transaction.state.log.replication.factor",
                              "__transaction_state");
-        if (is_idle) check_broker_throttle(r, node, configs);
+        if (is_idle) check_broker_throttle(r, facts, node, configs);
     }
 }
 
-static void check_transactions(struct report *r, const json_t *transactions)
+/* A loss is only a note: nothing can undo it, and it would be a finding for a day. */
+static void check_damage(struct report *r, const json_t *replicas)
 {
-    if (!has_text(transactions, "error", ""))
-        report_not_checked(r, "hanging transactions", "the cluster",
-                           text_in(transactions, "error"));
-    FOR_EACH(t, member(transactions, "hanging")) {
-        const char *topic = text_in(t, "topic");
-        const char *name = say(r, "%s/%lld", topic, number_in(t, "partition"));
-        long long offset = number_in(t, "start_offset");
-        report_finding(r, DOCTOR_HANGING_TRANSACTION, say(r, "partition %s", name),
-                       say(r,
-                           "no coordinator will end the transaction of producer %lld at offset "
-                           "%lld, so consumers with read_committed stop there",
-                           number_in(t, "producer_id"), offset),
-                       say(r, "Abort it: jackdaw txn abort --start-offset %lld %s%s", offset,
-                           *topic == '-' ? "-- " : "", name));
+    const json_t *losses = member(replicas, "losses"), *first = json_array_get(losses, 0);
+    if (!has_text(replicas, "error", ""))
+        report_not_checked(r, "lost records and corruption", "the replicas",
+                           text_in(replicas, "error"));
+    if (first != NULL)
+        report_note(r, say(r,
+                           "partitions that may have lost records in the last 24 hours: %s (see "
+                           "`jackdaw why %s%s`)",
+                           say_partitions(r, losses), operand_prefix(text_in(first, "topic")),
+                           text_in(first, "topic")));
+    FOR_EACH(c, member(replicas, "corrupt")) {
+        report_finding(
+            r, DOCTOR_CORRUPT_REPLICA,
+            say(r, "partition %s/%lld", text_in(c, "topic"), number_in(c, "partition")),
+            say(r, "its replica on broker %lld has a corrupt batch", number_in(c, "broker")),
+            "The broker's log names the file. The repair begins when enough other "
+            "replicas are in sync. Without another copy: jackdaw log repair --help");
     }
 }
 
 void check_topics(struct report *r, const json_t *facts)
 {
-    const json_t *topics = member(facts, "topics"), *cluster = member(facts, "cluster");
-    check_transactions(r, member(facts, "transactions"));
+    const json_t *topics = member(facts, "topics");
+    check_damage(r, member(facts, "replicas"));
     if (!has_text(topics, "error", ""))
         report_not_checked(r, "replication and balance", "the topics", text_in(topics, "error"));
     if (member(topics, "partitions") == NULL) return;
 
     if (!has_text(topics, "configs_error", ""))
         report_not_checked(r, "the settings", "some topics", text_in(topics, "configs_error"));
-    /* Such topics are missing from the list without an error. */
-    if (member(cluster, "configs") == NULL && member(cluster, "node") == NULL)
+    if (may_hide_topics(facts))
         report_not_checked(r, "replication and balance", "topics that this user may not describe",
                            "brokers do not list them");
     json_t *groups = json_object();
@@ -356,7 +384,7 @@ void check_topics(struct report *r, const json_t *facts)
         const json_t *configs = member(member(topics, "configs"), t.name);
         check_partitions(r, facts, &t, amount_in(configs, "min_isr"), groups);
         check_settings(r, facts, &t, configs);
-        check_topic_throttle(r, &t, member(configs, "own"));
+        check_topic_throttle(r, facts, &t, member(configs, "own"));
     }
     report_groups(r, groups);
     json_decref(groups);

@@ -80,6 +80,13 @@ bool is_internal_topic(const char *name)
     return strcmp(name, "__consumer_offsets") == 0 || strcmp(name, "__transaction_state") == 0;
 }
 
+bool may_hide_topics(const json_t *facts)
+{
+    const json_t *cluster = member(facts, "cluster");
+    return flag_in(member(facts, "replicas"), "hides_topics") ||
+           (member(cluster, "configs") == NULL && member(cluster, "node") == NULL);
+}
+
 const char *say_partitions(struct report *r, const json_t *rows)
 {
     const char *text = "";
@@ -108,5 +115,6 @@ void checks_run(struct report *r, const json_t *facts)
     check_quorum(r, facts);
     check_versions(r, facts);
     check_topics(r, facts);
+    check_consumers(r, facts);
     check_balance(r, facts);
 }

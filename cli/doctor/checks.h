@@ -18,6 +18,7 @@ void check_hosts(struct report *r, const json_t *facts);
 void check_quorum(struct report *r, const json_t *facts);
 void check_versions(struct report *r, const json_t *facts);
 void check_topics(struct report *r, const json_t *facts);
+void check_consumers(struct report *r, const json_t *facts);
 void check_balance(struct report *r, const json_t *facts);
 
 /* ---- Reading the facts. ---- */
@@ -66,6 +67,9 @@ struct topic_rows {
 bool next_topic(const json_t *facts, struct topic_rows *t);
 bool has_topic(const json_t *facts, const char *name);
 bool is_internal_topic(const char *name);
+
+/* Topics that the user may not describe are missing from the list without an error. */
+bool may_hide_topics(const json_t *facts);
 
 /* Returns "orders:0 orders:3", with at most ten partitions. */
 const char *say_partitions(struct report *r, const json_t *rows);

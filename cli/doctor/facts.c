@@ -204,9 +204,9 @@ static void probe_inter_broker(struct probes *all, const json_t *facts)
     run_probes(all);
 }
 
-/* ---- Topics and transactions. ---- */
+/* ---- Surveys. ---- */
 
-/* The search for transactions would wait for such a broker, or ask the wrong one. */
+/* All surveys but that of the topics would wait for such a broker, or ask the wrong one. */
 static bool has_unusable_broker(const json_t *facts)
 {
     FOR_EACH(broker, member(facts, "brokers")) {
@@ -220,20 +220,32 @@ static bool has_unusable_broker(const json_t *facts)
 
 static void add_surveys(json_t *facts, uint32_t timeout_ms)
 {
-    static const char *const keys[] = {"topics", "transactions"};
-    struct survey_target target = {text_in(member(facts, "cluster"), "address"), timeout_ms};
-    struct task tasks[] = {
-        {.run = survey_topics, .arg = &target, .timeout_ms = SURVEY_TIMEOUTS * timeout_ms},
-        {.run = survey_transactions, .arg = &target, .timeout_ms = SURVEY_TIMEOUTS * timeout_ms},
-    };
-    size_t count = has_unusable_broker(facts) ? 1 : 2;
-    json_object_set_new(facts, "transactions",
-                        json_pack("{s:s}", "error", "a broker cannot be reached"));
+    static const struct {
+        const char *key;
+        int (*run)(const void *target);
+    } surveys[] = {{"topics", survey_topics},
+                   {"transactions", survey_transactions},
+                   {"groups", survey_groups},
+                   {"replicas", survey_replicas}};
+    const json_t *cluster = member(facts, "cluster");
+    struct survey_target target = {text_in(cluster, "address"), timeout_ms};
+    struct task tasks[sizeof surveys / sizeof surveys[0]];
+    size_t count = sizeof tasks / sizeof tasks[0];
+    for (size_t i = 0; i < count; i++) {
+        tasks[i] = (struct task){
+            .run = surveys[i].run, .arg = &target, .timeout_ms = SURVEY_TIMEOUTS * timeout_ms};
+        json_object_set_new(facts, surveys[i].key,
+                            json_pack("{s:s}", "error", "a broker cannot be reached"));
+    }
+    if (flag_in(cluster, "has_no_controller")) /* The last one would wait for its events. */
+        json_object_set_new(facts, surveys[--count].key,
+                            json_pack("{s:s}", "error", "no active controller answers"));
+    if (has_unusable_broker(facts)) count = 1;
     tasks_run(tasks, count);
     for (size_t i = 0; i < count; i++) {
         json_t *result = task_result(&tasks[i]);
         if (tasks[i].status != EXIT_OK) json_object_set_new(result, "error", failure_of(&tasks[i]));
-        json_object_set_new(facts, keys[i], result);
+        json_object_set_new(facts, surveys[i].key, result);
         task_close(&tasks[i]);
     }
 }

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "cli/display.h"
 #include "cli/doctor/members.h"
 #include "common/check.h"
 
@@ -26,14 +27,10 @@ static void append(json_t **list, json_t *value)
 
 /* ---- Texts. ---- */
 
-/* Names and messages come from the network. A terminal also obeys U+0080 to U+009F. */
+/* Names and messages come from the network. */
 static json_t *printable(const char *text)
 {
-    char *copy = without_controls(copy_text(text));
-    for (char *at = copy; *at != '\0'; at++) {
-        if ((uint8_t)at[0] == 0xC2 && (uint8_t)at[1] >= 0x80 && (uint8_t)at[1] <= 0x9F)
-            at[0] = at[1] = ' ';
-    }
+    char *copy = display_copy(slice_of_text(text), ESCAPE_LINE);
     json_t *result = json_readable(copy, strlen(copy));
     free(copy);
     return result;

@@ -29,6 +29,7 @@
     X(UNDER_MIN_ISR,        "under-min-isr",        "error")       \
     X(TOO_FEW_BROKERS,      "too-few-brokers",      "error")       \
     X(HANGING_TRANSACTION,  "hanging-transaction",  "error")       \
+    X(CORRUPT_REPLICA,      "corrupt-replica",      "error")       \
     X(CERTIFICATE_EXPIRED,  "certificate-expired",  "error")       \
     X(CERTIFICATE_EXPIRY,   "certificate-expiry",   "warning")     \
     X(CLOCK,                "clock",                "warning")     \
@@ -51,6 +52,8 @@
     X(MIXED_VERSIONS,       "mixed-versions",       "warning")     \
     X(FEATURE_LEVEL,        "feature-level",        "warning")     \
     X(UNDER_REPLICATED,     "under-replicated",     "warning")     \
+    X(LONG_TRANSACTION,     "long-transaction",     "warning")     \
+    X(GROUP_LAG,            "group-lag",            "warning")     \
     X(REPLICATION_FACTOR,   "replication-factor",   "warning")     \
     X(MIN_ISR,              "min-insync-replicas",  "warning")     \
     X(THROTTLE,             "throttle",             "warning")     \
@@ -83,7 +86,7 @@ void report_finding(struct report *r, enum doctor_check check, const char *objec
 void report_not_checked(struct report *r, const char *subject, const char *object,
                         const char *cause);
 
-/* Something that would be a finding in production, but is normal on a single host. */
+/* Something that an operator should know, but that may need no action. */
 void report_note(struct report *r, const char *text);
 
 size_t report_count(const struct report *r);

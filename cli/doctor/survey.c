@@ -2,9 +2,10 @@
 
 #include <stdlib.h>
 
+#include "cli/clock.h"
 #include "cli/doctor/message_json.h"
 #include "cli/doctor/tasks.h"
-#include "cli/txn/open.h"
+#include "cli/health/health.h"
 #include "common/text.h"
 #include "proto/kafka_apis.h"
 #include "proto/kafka_errors.h"
@@ -80,25 +81,40 @@ int survey_topics(const void *target)
     return EXIT_OK;
 }
 
+static void begin(struct session *s, const struct survey_target *t)
+{
+    session_init(s, t->address, t->timeout_ms);
+    (void)session_attempt(s);
+}
+
+static int end(struct session *s, json_t *result)
+{
+    task_emit(result);
+    session_close(s);
+    return EXIT_OK;
+}
+
 int survey_transactions(const void *target)
 {
-    const struct survey_target *t = target;
-    struct open_txns list = {0};
     struct session s;
-    json_t *hanging = json_array();
-    session_init(&s, t->address, t->timeout_ms);
-    if (session_attempt(&s)) open_txns_find(&s, &(struct open_scope){.partition = -1}, &list);
-    for (size_t i = 0; i < list.count; i++) {
-        const struct open_txn *x = &list.items[i];
-        if (x->status != OPEN_HANGING) continue;
-        json_array_append_new(hanging,
-                              json_pack("{s:s, s:i, s:I, s:I}", "topic", x->topic, "partition",
-                                        x->partition, "start_offset", (json_int_t)x->start_offset,
-                                        "producer_id", (json_int_t)x->producer_id));
-    }
-    task_emit(json_pack("{s:o, s:o}", "hanging", hanging, "error",
-                        s.error != NULL ? text_json(s.error) : json_null()));
-    open_txns_close(&list);
-    (void)session_finish(&s);
-    return EXIT_OK;
+    begin(&s, target);
+    return end(&s, health_transactions(&s));
+}
+
+int survey_groups(const void *target)
+{
+    struct session s;
+    begin(&s, target);
+    return end(&s, health_groups(&s, 2 * s.timeout_ms));
+}
+
+int survey_replicas(const void *target)
+{
+    struct session s;
+    struct view view;
+    begin(&s, target);
+    session_view(&s, &view, NULL, 0);
+    json_t *result = health_replicas(&s, &view, NULL, clock_wall_ms() - LOSS_RECENT_MS);
+    view_close(&view);
+    return end(&s, result);
 }

@@ -1,4 +1,5 @@
-/* survey.h -- tasks (tasks.h) that read the topics and transactions of the whole cluster. */
+/* survey.h -- tasks (tasks.h) that read the topics, transactions and groups of the whole cluster.
+ */
 #ifndef CLI_DOCTOR_SURVEY_H
 #define CLI_DOCTOR_SURVEY_H
 
@@ -13,7 +14,9 @@ struct survey_target {
  * {topic: {own: {key: value}, min_isr}}; `own` has the settings of the topic itself. */
 int survey_topics(const void *target);
 
-/* Emits {hanging: [{topic, partition, start_offset, producer_id}], error}. */
+/* Emit the results of the functions of cli/health/health.h. */
 int survey_transactions(const void *target);
+int survey_groups(const void *target);
+int survey_replicas(const void *target);
 
 #endif

@@ -2,6 +2,7 @@
 #include <stdlib.h>
 
 #include "cli/clock.h"
+#include "cli/display.h"
 #include "cli/group_wire.h"
 #include "cli/why/lag.h"
 #include "cli/why/subjects.h"
@@ -12,7 +13,6 @@
 #define DESCRIBE_VERSION 5
 #define RETRY (-1)
 #define SAME_STATE(s, text) slice_equal((s), slice_of_text(text))
-#define TEXT(s) (int)(s).size, (const char *)slice_or_empty(s).data
 
 struct rebalance {
     struct slice why;
@@ -37,7 +37,8 @@ static void explain_rebalance(struct why_report *r, struct rebalance last)
     }
     bool has_duration = !last.is_in_progress && last.took_ms >= 0;
     json_int_t wall_ms = r->now_ms - last.age_ms;
-    why_say(r, "Last rebalance %.1f s ago: %.*s", (double)last.age_ms / 1000, TEXT(last.why));
+    why_say(r, "Last rebalance %.1f s ago: %s", (double)last.age_ms / 1000,
+            display_slice(last.why));
     if (last.is_in_progress) why_say(r, "The rebalance is still in progress.");
     if (has_duration) why_say(r, "The rebalance took %.1f s.", (double)last.took_ms / 1000);
     why_say(r, "It began at %s.", why_when(r, wall_ms, when));
@@ -62,8 +63,9 @@ static void explain_classic(struct why_report *r, const char *group, const char 
 {
     bool is_rebalancing = SAME_STATE(g->group_state, "PreparingRebalance") ||
                           SAME_STATE(g->group_state, "CompletingRebalance");
-    why_say(r, "%s: %.*s, generation %d, %d members, coordinator %s", group, TEXT(g->group_state),
-            g->generation, g->members.count, coordinator);
+    why_say(r, "%s: %s, generation %d, %d members, coordinator %s", display_name(group),
+            display_slice(g->group_state), g->generation, g->members.count,
+            display_name(coordinator));
     set_facts(r, "classic", g->group_state, g->generation, g->members.count);
     explain_rebalance(r, (struct rebalance){g->why, g->why_age_ms,
                                             g->members.count > 0 ? g->rebalance_took_ms : -1,
@@ -76,8 +78,9 @@ static void explain_consumers(struct why_report *r, const char *group, const cha
 {
     bool is_rebalancing =
         SAME_STATE(g->group_state, "Assigning") || SAME_STATE(g->group_state, "Reconciling");
-    why_say(r, "%s: %.*s, epoch %d, %d members, consumer protocol, coordinator %s", group,
-            TEXT(g->group_state), g->group_epoch, g->members.count, coordinator);
+    why_say(r, "%s: %s, epoch %d, %d members, consumer protocol, coordinator %s",
+            display_name(group), display_slice(g->group_state), g->group_epoch, g->members.count,
+            display_name(coordinator));
     set_facts(r, "consumer", g->group_state, g->group_epoch, g->members.count);
     explain_rebalance(r, (struct rebalance){g->why, g->why_age_ms,
                                             g->members.count > 0 ? g->rebalance_took_ms : -1,
@@ -85,9 +88,9 @@ static void explain_consumers(struct why_report *r, const char *group, const cha
     const struct consumer_group_describe_member *m = g->members.items;
     for (int32_t i = 0; is_rebalancing && i < g->members.count; i++) {
         if (m[i].member_epoch == g->group_epoch) continue;
-        why_say(r, "  waiting for member %.*s (client %.*s at %.*s), which is at epoch %d",
-                TEXT(m[i].member_id), TEXT(m[i].client_id), TEXT(m[i].client_host),
-                m[i].member_epoch);
+        why_say(r, "  waiting for member %s (client %s at %s), which is at epoch %d",
+                display_slice(m[i].member_id), display_slice(m[i].client_id),
+                display_slice(m[i].client_host), m[i].member_epoch);
         json_array_append_new(json_object_get(r->facts, "waiting_for"),
                               json_pack("{s:o, s:o, s:o, s:i}", "member_id",
                                         json_slice(m[i].member_id), "client_id",

@@ -2,150 +2,64 @@
 
 #include <stdlib.h>
 
-#include "cli/txn/session.h"
+#include "cli/clock.h"
+#include "cli/health/lag.h"
+#include "cli/why/health.h"
 #include "cli/why/replicas.h"
-#include "proto/kafka_apis.h"
-#include "proto/kafka_errors.h"
-#include "proto/msg/list_offsets.h"
-#include "proto/msg/offset_fetch.h"
-
-#define OFFSET_FETCH_VERSION 7
-#define LIST_OFFSETS_VERSION 5
-
-/* The report's view has the partitions with a committed offset. Their rows get the key "committed"
- * and, if the leader answers, the keys of this table. The last stable offset is read after the end,
- * so that it is lower only if a transaction is open. */
-static const struct position {
-    const char *key;
-    int64_t timestamp;
-    int8_t isolation_level;
-} POSITIONS[] = {{"end", LIST_OFFSETS_LATEST, 0},
-                 {"stable", LIST_OFFSETS_LATEST, 1},
-                 {"start", LIST_OFFSETS_EARLIEST, 0}};
 
 /* ---- Requests. ---- */
 
-static char *name_of(struct slice topic, long long partition)
+/* Returns the broker at that address; -1: none. */
+static int32_t broker_at(const json_t *brokers, const char *address)
 {
-    return format_text("%.*s/%lld", SLICE_TEXT(topic), partition);
-}
-
-/* Adds {committed} to `offsets` for each partition, by name_of(). False: the request failed. */
-static bool request_committed(const char *coordinator, uint32_t timeout_ms, const char *group,
-                              struct strings *topics, json_t *offsets)
-{
-    struct offset_fetch_request q = {.group_id = slice_of_text(group), .topics.count = -1};
-    struct offset_fetch_response a;
-    struct wire wire;
-    wire_init(&wire, coordinator, timeout_ms);
-    bool ok = wire_call(&wire, KAFKA_API_OFFSET_FETCH, OFFSET_FETCH_VERSION, &q, &a) == 0 &&
-              a.error_code == KAFKA_NONE;
-    for (int32_t i = 0; ok && i < a.topics.count; i++) {
-        const struct offset_fetch_response_topic *all = a.topics.items, *t = &all[i];
-        const struct offset_fetch_response_partition *p = t->partitions.items;
-        strings_add_sized(topics, (const char *)slice_or_empty(t->name).data, t->name.size);
-        for (int32_t j = 0; j < t->partitions.count; j++) {
-            if (p[j].error_code != KAFKA_NONE || p[j].committed_offset < 0) continue;
-            char *name = name_of(t->name, p[j].partition_index);
-            json_object_set_new(offsets, name,
-                                json_pack("{s:I}", "committed", (json_int_t)p[j].committed_offset));
-            free(name);
-        }
+    int32_t id = -1;
+    for (size_t i = 0; i < json_array_size(brokers); i++) {
+        const json_t *b = json_array_get(brokers, i);
+        char *own = format_text("%s:%lld", text_in(b, "host"), number_in(b, "port"));
+        if (strcmp(own, address) == 0 && !flag_in(b, "fenced")) id = (int32_t)number_in(b, "id");
+        free(own);
     }
-    wire_close(&wire);
-    return ok;
+    return id;
 }
 
-static json_t *find(const json_t *offsets, struct slice topic, long long partition)
+static void set_known(json_t *row, const char *key, int64_t value)
 {
-    char *name = name_of(topic, partition);
-    json_t *row = json_object_get(offsets, name);
-    free(name);
-    return row;
+    if (value >= 0) json_object_set_new(row, key, json_integer(value));
 }
 
-/* Afterwards the view and `offsets` share their rows. */
-static void keep_committed(struct view *v, const json_t *offsets)
-{
-    json_t *kept = json_array();
-    for (size_t i = 0; i < json_array_size(v->partitions); i++) {
-        json_t *row = json_array_get(v->partitions, i);
-        json_t *own =
-            find(offsets, slice_of_text(text_in(row, "topic")), number_in(row, "partition"));
-        if (own == NULL) continue;
-        json_object_update(own, row);
-        json_array_append(kept, own);
-    }
-    json_decref(v->partitions);
-    v->partitions = kept;
-}
-
-static void note_positions(const struct list_offsets_response *a, const char *key,
-                           const json_t *offsets)
-{
-    const struct list_offsets_response_topic *t = a->topics.items;
-    for (int32_t i = 0; i < a->topics.count; i++) {
-        const struct list_offsets_response_partition *p = t[i].partitions.items;
-        for (int32_t j = 0; j < t[i].partitions.count; j++) {
-            json_t *row = find(offsets, t[i].name, p[j].partition_index);
-            if (row != NULL && p[j].error_code == KAFKA_NONE && p[j].offset >= 0)
-                json_object_set_new(row, key, json_integer(p[j].offset));
-        }
-    }
-}
-
-static void request_positions(struct session *s, int32_t leader, const json_t *rows,
-                              const json_t *offsets)
-{
-    size_t count = json_array_size(rows), used = 0;
-    struct list_offsets_request_topic *topics = get_memory(count * sizeof *topics), *last = NULL;
-    struct list_offsets_request_partition *parts = get_memory(count * sizeof *parts);
-    struct list_offsets_request q = {.replica_id = -1, .topics.items = topics};
-    for (size_t i = 0; i < count; i++) {
-        const json_t *row = json_array_get(rows, i);
-        struct slice name = slice_of_text(text_in(row, "topic"));
-        if (number_in(row, "leader") != leader) continue;
-        if (last == NULL || !slice_equal(last->name, name)) {
-            last = &topics[q.topics.count++];
-            *last =
-                (struct list_offsets_request_topic){.name = name, .partitions.items = &parts[used]};
-        }
-        last->partitions.count++;
-        parts[used].partition_index = (int32_t)number_in(row, "partition");
-        parts[used++].current_leader_epoch = -1;
-    }
-    for (size_t k = 0; used > 0 && k < sizeof POSITIONS / sizeof POSITIONS[0]; k++) {
-        struct list_offsets_response a;
-        q.isolation_level = POSITIONS[k].isolation_level;
-        for (size_t i = 0; i < used; i++) parts[i].timestamp = POSITIONS[k].timestamp;
-        if (!session_call(s, leader, KAFKA_API_LIST_OFFSETS, LIST_OFFSETS_VERSION, &q, &a)) break;
-        note_positions(&a, POSITIONS[k].key, offsets);
-    }
-    free(parts);
-    free(topics);
-}
-
-/* Fills the report's view. False: the offsets or the topics are unknown. */
+/* Fills the report's view with the partitions of the group. Their rows get the keys "committed",
+ * "start", "stable", "end", "lag" and "oldest_ms", where these are known. False: the offsets or the
+ * topics are unknown. */
 static bool read_offsets(struct why_report *r, const char *coordinator, const char *group)
 {
-    struct strings topics = {0};
     struct session s;
-    json_t *offsets = json_object();
+    struct lag l = {0};
     session_init(&s, r->o->bootstrap, r->o->timeout_ms / OPTIONAL_SHARE);
-    bool ok = request_committed(coordinator, s.timeout_ms, group, &topics, offsets);
-    if (ok && topics.count > 0) {
-        (void)session_attempt(&s);
-        session_view(&s, &r->view, topics.items, topics.count);
-        ok = s.error == NULL;
-        keep_committed(&r->view, offsets);
+    (void)session_attempt(&s);
+    lag_add_group(&l, slice_of_text(group), broker_at(s.brokers, coordinator),
+                  strcmp(text_in(r->facts, "type"), "classic") == 0);
+    lag_read_groups(&s, &l);
+    bool ok = s.error == NULL;
+    if (ok) {
+        lag_read_logs(&s, &l);
+        lag_read_times(&s, &l);
+    } else {
+        why_not_checked(r, "its lag", s.error);
     }
-    for (size_t i = 0; ok && i < json_array_size(s.brokers); i++) {
-        int32_t id = (int32_t)number_in(json_array_get(s.brokers, i), "id");
-        if (!is_down(s.brokers, id)) request_positions(&s, id, r->view.partitions, offsets);
+    r->view.partitions = json_array();
+    for (size_t i = 0; i < l.row_count; i++) {
+        const struct lag_row *own = &l.rows[i];
+        json_t *row = json_array_get(l.view.partitions, (size_t)(own->log - l.logs));
+        set_known(row, "committed", own->committed);
+        set_known(row, "start", own->log->start);
+        set_known(row, "stable", own->log->stable);
+        set_known(row, "end", own->log->end);
+        set_known(row, "lag", own->log->end >= 0 ? lag_of(own) : -1);
+        set_known(row, "oldest_ms", own->oldest_ms);
+        json_array_append(r->view.partitions, row);
     }
+    lag_close(&l);
     session_close(&s);
-    strings_close(&topics);
-    json_decref(offsets);
     return ok;
 }
 
@@ -166,7 +80,8 @@ static bool is_unanswered(const json_t *row, const void *unused)
 static bool is_held_back(const json_t *row, const void *unused)
 {
     (void)unused;
-    long long stable = number_in(row, "stable"), committed = number_in(row, "committed");
+    long long stable = number_in(row, "stable");
+    long long committed = number_in(row, has(row, "committed") ? "committed" : "start");
     return has(row, "stable") && stable < number_in(row, "end") && committed <= stable &&
            committed >= stable - 1;
 }
@@ -180,7 +95,13 @@ static bool is_past_end(const json_t *row, const void *unused)
 static bool is_before_start(const json_t *row, const void *unused)
 {
     (void)unused;
-    return number_in(row, "committed") < number_in(row, "start");
+    return has(row, "committed") && number_in(row, "committed") < number_in(row, "start");
+}
+
+static bool is_uncommitted(const json_t *row, const void *unused)
+{
+    (void)unused;
+    return !has(row, "committed") && number_in(row, "lag") > 0;
 }
 
 /* Returns the number of causes. */
@@ -201,29 +122,59 @@ static size_t explain_partitions(struct why_report *r)
                                   is_before_start, NULL);
 }
 
+static void explain_uncommitted(struct why_report *r, long long records)
+{
+    json_object_set_new(r->facts, "uncommitted_lag", json_integer(records));
+    if (why_partitions(r, "uncommitted", "has no committed offset", "have no committed offset",
+                       is_uncommitted, NULL) > 0)
+        why_say(r,
+                "  The lag includes %lld unread record%s there, from the start of the log. A "
+                "consumer with auto.offset.reset=latest skips them.",
+                records, plural((size_t)records));
+}
+
+static void explain_age(struct why_report *r)
+{
+    char age[AGE_SIZE];
+    const json_t *oldest = NULL;
+    for (size_t i = 0; i < json_array_size(r->view.partitions); i++) {
+        const json_t *row = json_array_get(r->view.partitions, i);
+        if (!has(row, "oldest_ms")) continue;
+        if (oldest == NULL || number_in(row, "oldest_ms") < number_in(oldest, "oldest_ms"))
+            oldest = row;
+    }
+    long long age_ms = clock_wall_ms() - number_in(oldest, "oldest_ms");
+    if (age_ms < 0) age_ms = 0;
+    json_object_set_new(r->facts, "lag_ms", oldest != NULL ? json_integer(age_ms) : json_null());
+    if (oldest != NULL)
+        why_say(r, "Its oldest unread record is %s old, in %s/%lld.", why_duration(age_ms, age),
+                text_in(oldest, "topic"), number_in(oldest, "partition"));
+}
+
 void lag_explain(struct why_report *r, const char *coordinator, const char *group)
 {
     json_object_set_new(r->facts, "lag", json_null());
     if (!read_offsets(r, coordinator, group)) return;
 
     size_t count = json_array_size(r->view.partitions), known_count = 0;
-    long long lag = 0;
+    long long lag = 0, uncommitted = 0;
     for (size_t i = 0; i < count; i++) {
         const json_t *row = json_array_get(r->view.partitions, i);
-        long long behind = number_in(row, "end") - number_in(row, "committed");
         known_count += has(row, "end");
-        if (behind > 0 && __builtin_add_overflow(lag, behind, &lag)) lag = INT64_MAX;
+        lag = lag_add(lag, number_in(row, "lag"));
+        if (!has(row, "committed")) uncommitted = lag_add(uncommitted, number_in(row, "lag"));
     }
     if (known_count > 0) json_object_set_new(r->facts, "lag", json_integer(lag));
     if (count == 0)
         why_say(r, "Its lag is unknown: it has no committed offset in a topic that this user may "
-                   "describe.");
+                   "describe, and subscribes to none.");
     else if (known_count == 0)
         why_say(r, "Its lag is unknown.");
     else if (known_count < count)
         why_say(r, "Its lag is %lld in %zu of %zu partitions.", lag, known_count, count);
     else
         why_say(r, "Its lag is %lld in %zu partition%s.", lag, count, plural(count));
+    explain_uncommitted(r, uncommitted);
 
     bool is_empty = number_in(r->facts, "member_count") == 0;
     bool is_rebalancing = !is_empty && flag_in(r->facts, "rebalancing");
@@ -232,4 +183,5 @@ void lag_explain(struct why_report *r, const char *coordinator, const char *grou
     if (explain_partitions(r) == 0 && lag > 0 && !is_empty && !is_rebalancing)
         why_say(r, "The cluster shows no cause; the consumers may be slow or may not commit. "
                    "`jackdaw groups describe` shows the lag and the member of each partition.");
+    explain_age(r);
 }

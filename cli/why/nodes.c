@@ -1,7 +1,9 @@
 /* `jackdaw why`, `jackdaw why controller` and `jackdaw why broker N`. */
 #include <stdio.h>
 
+#include "cli/clock.h"
 #include "cli/why/events.h"
+#include "cli/why/health.h"
 #include "cli/why/replicas.h"
 #include "cli/why/subjects.h"
 #include "proto/kafka_apis.h"
@@ -249,6 +251,27 @@ int explain_controller(struct why_report *r)
 
 /* ---- The cluster. ---- */
 
+static bool is_under_own_min_isr(const json_t *row, const void *minima)
+{
+    int64_t min_isr = number_in(minima, text_in(row, "topic"));
+    return is_under_min_isr(row, &min_isr);
+}
+
+static void explain_min_isr(struct why_report *r)
+{
+    json_t *minima = json_object();
+    uint64_t end_ms = clock_ms() + r->o->timeout_ms / OPTIONAL_SHARE;
+    for (size_t i = 0; i < json_array_size(r->view.partitions) && clock_ms() < end_ms; i++) {
+        const json_t *row = json_array_get(r->view.partitions, i);
+        const char *topic = text_in(row, "topic");
+        if (is_under_replicated(row, NULL) && json_object_get(minima, topic) == NULL)
+            json_object_set_new(minima, topic, json_integer(replicas_min_isr(r, topic)));
+    }
+    (void)why_partitions(r, "under_min_isr", "is below min.insync.replicas",
+                         "are below min.insync.replicas", is_under_own_min_isr, minima);
+    json_decref(minima);
+}
+
 int explain_cluster(struct why_report *r)
 {
     if (!why_view(r, NULL)) return EXIT_FAILED;
@@ -260,8 +283,10 @@ int explain_cluster(struct why_report *r)
     explain_brokers(r);
     size_t count =
         why_partitions(r, "leaderless", "has no leader", "have no leader", is_leaderless, NULL);
+    explain_min_isr(r);
     count += why_partitions(r, "under_replicated", "has a replica that is not in sync",
                             "have replicas that are not in sync", is_under_replicated, NULL);
-    if (count == 0 && has_controller) why_say(r, "All replicas are in sync.");
+    bool is_damaged = explain_health(r);
+    if (count == 0 && has_controller && !is_damaged) why_say(r, "All replicas are in sync.");
     return finish(r, has_controller);
 }

@@ -6,13 +6,12 @@
 #include <time.h>
 
 #include "cli/clock.h"
+#include "cli/display.h"
 #include "common/check.h"
 #include "common/strbuf.h"
-#include "common/text.h"
 #include "proto/kafka_apis.h"
 #include "proto/msg/api_versions.h"
 
-#define AGE_SIZE 24
 #define TIME_SIZE 48
 
 void why_init(struct why_report *r, const struct why_options *o)
@@ -103,34 +102,6 @@ static char *format_list(const char *format, va_list args)
     return text;
 }
 
-/* Controls, and the characters that are invisible or change the direction of text. */
-static bool needs_escape(uint32_t c)
-{
-    return c < ' ' || (c >= 0x7F && c <= 0x9F) || c == 0x61C || (c >= 0x200B && c <= 0x200F) ||
-           (c >= 0x2028 && c <= 0x202E) || (c >= 0x2060 && c <= 0x206F) || c == 0xFEFF ||
-           c == 0xFFFD;
-}
-
-void why_print_line(const char *format, ...)
-{
-    va_list args;
-    va_start(args, format);
-    char *text = format_list(format, args);
-    va_end(args);
-
-    const uint8_t *at = (const uint8_t *)text, *end = at + strlen(text);
-    while (at < end) {
-        const uint8_t *first = at;
-        uint32_t c = text_next_character(&at, end);
-        if (needs_escape(c))
-            printf("\\u%04x", c);
-        else
-            (void)fwrite(first, 1, (size_t)(at - first), stdout);
-    }
-    putchar('\n');
-    free(text);
-}
-
 void why_say(struct why_report *r, const char *format, ...)
 {
     va_list args;
@@ -160,9 +131,9 @@ static const char *time_text(int64_t wall_ms, char out[TIME_SIZE])
     return out;
 }
 
-static const char *age_text(const struct why_report *r, int64_t wall_ms, char out[AGE_SIZE])
+const char *why_duration(long long ms, char out[AGE_SIZE])
 {
-    long long ms = wall_ms >= 0 && r->now_ms > wall_ms ? r->now_ms - wall_ms : 0, s = ms / 1000;
+    long long s = ms / 1000;
     if (s < 10)
         (void)snprintf(out, AGE_SIZE, "%lld.%lld s", s, ms % 1000 / 100);
     else if (s < 120)
@@ -174,6 +145,11 @@ static const char *age_text(const struct why_report *r, int64_t wall_ms, char ou
     else
         (void)snprintf(out, AGE_SIZE, "%lld days", s / 86400);
     return out;
+}
+
+static const char *age_text(const struct why_report *r, int64_t wall_ms, char out[AGE_SIZE])
+{
+    return why_duration(wall_ms >= 0 && r->now_ms > wall_ms ? r->now_ms - wall_ms : 0, out);
 }
 
 static const char *when_after(const struct why_report *r, const char *words, int64_t wall_ms,
@@ -228,7 +204,7 @@ size_t why_partitions(struct why_report *r, const char *key, const char *of_one,
 void why_print_answer(const struct why_report *r)
 {
     for (size_t i = 0; i < json_array_size(r->answer) && !r->o->json; i++)
-        why_print_line("%s", json_string_value(json_array_get(r->answer, i)));
+        display_line(stdout, "%s", json_string_value(json_array_get(r->answer, i)));
 }
 
 static void print_leader(struct strbuf *out, const char *words, long long id)
@@ -254,22 +230,23 @@ static void print_change(const json_t *change)
     strbuf_printf(&out, ", ISR %s", isr_text(change, "isr_before", before));
     if (!json_equal(json_object_get(change, "isr_before"), json_object_get(change, "isr")))
         strbuf_printf(&out, " -> %s", isr_text(change, "isr", after));
-    why_print_line("      %s/%lld: %s", text_in(change, "topic"), number_in(change, "partition"),
-                   line);
+    display_line(stdout, "      %s/%lld: %s", text_in(change, "topic"),
+                 number_in(change, "partition"), line);
 }
 
 static void print_event(const struct why_report *r, const json_t *event, bool with_changes)
 {
     char time[TIME_SIZE], age[AGE_SIZE];
     int64_t wall_ms = number_in(event, "wall_ms");
-    why_print_line("  %s  %7s ago  %s", time_text(wall_ms, time), age_text(r, wall_ms, age),
-                   text_in(event, "summary"));
+    display_line(stdout, "  %s  %7s ago  %s", time_text(wall_ms, time), age_text(r, wall_ms, age),
+                 text_in(event, "summary"));
     size_t count = with_changes ? count_in(event, "changes") : 0;
     if (count > LIST_SHOWN_MAX) count = LIST_SHOWN_MAX;
     for (size_t i = 0; i < count; i++)
         print_change(json_array_get(json_object_get(event, "changes"), i));
     if (count > 0 && number_in(event, "change_count") > (long long)count)
-        why_print_line("      and %lld more", number_in(event, "change_count") - (long long)count);
+        display_line(stdout, "      and %lld more",
+                     number_in(event, "change_count") - (long long)count);
 }
 
 static void print_json(const struct why_report *r, size_t event_count)
@@ -298,9 +275,9 @@ void why_print_events(const struct why_report *r, bool with_changes)
 
     putchar('\n');
     if (r->events_error != NULL)
-        why_print_line("Causes and times are unknown: %s.", r->events_error);
+        display_line(stdout, "Causes and times are unknown: %s.", r->events_error);
     else if (count == 0)
-        why_print_line("No events since %s.", why_when(r, r->oldest_ms, when));
+        display_line(stdout, "No events since %s.", why_when(r, r->oldest_ms, when));
     else
         puts("Events, newest first:");
     for (size_t i = 0; i < count; i++) print_event(r, json_array_get(r->events, i), with_changes);

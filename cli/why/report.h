@@ -6,6 +6,7 @@
 #include "cli/view.h"
 
 #define WHEN_SIZE 96
+#define AGE_SIZE 24
 #define LIST_SHOWN_MAX 8 /* Partitions that one sentence names. */
 #define OPTIONAL_SHARE 4 /* Of the timeout. A wire tries a request twice. */
 
@@ -51,6 +52,9 @@ void why_check_brokers(struct why_report *r, const json_t *ids);
 void why_say(struct why_report *r, const char *format, ...) __attribute__((format(printf, 2, 3)));
 void why_cause(struct why_report *r, const json_t *event);
 
+/* "12 s", "5 min" */
+const char *why_duration(long long ms, char out[AGE_SIZE]);
+
 /* "2026-12-24 09:00:00.000 CET (12 s ago)" */
 const char *why_when(const struct why_report *r, int64_t wall_ms, char out[WHEN_SIZE]);
 
@@ -66,9 +70,6 @@ size_t why_partitions(struct why_report *r, const char *key, const char *of_one,
 /* Without --json, these print the answer and the events. With it, the second one prints all. */
 void why_print_answer(const struct why_report *r);
 void why_print_events(const struct why_report *r, bool with_changes);
-
-/* Prints a line. Characters that control a terminal are escaped. */
-void why_print_line(const char *format, ...) __attribute__((format(printf, 1, 2)));
 
 static inline const char *plural(size_t count)
 {

@@ -5,6 +5,7 @@
 #include "cli/clock.h"
 #include "cli/txn/commands.h"
 #include "cli/why/events.h"
+#include "cli/why/health.h"
 #include "cli/why/replicas.h"
 #include "cli/why/subjects.h"
 #include "common/strbuf.h"
@@ -40,7 +41,11 @@ int explain_partition(struct why_report *r, char *topic, int32_t partition)
     if (row != NULL) {
         r->events = request_events(r, topic, partition, EVENTS_ALL);
         why_check_brokers(r, json_object_get(row, "replicas"));
+        /* A loss comes first; that it is unknown comes last. */
+        bool has_events = r->events_state == EVENTS_AVAILABLE;
+        if (has_events) (void)explain_damage(r, topic, partition);
         replicas_explain(r, row, r->events, replicas_min_isr(r, topic), r->facts);
+        if (!has_events) (void)explain_damage(r, topic, partition);
         txn_partition_json(&txns, r->facts);
         why_print_answer(r);
         if (!r->o->json) txn_partition_print(topic, partition, &txns);
@@ -82,6 +87,7 @@ static void explain_transactions(struct why_report *r, char *topic)
                        "have open transactions, which hold back consumers with read_committed",
                        has_transaction, &list);
     if (count == 0 && s.error == NULL) why_say(r, "No transaction holds back consumers.");
+    if (s.error != NULL) why_not_checked(r, "open transactions", s.error);
     open_txns_close(&list);
     session_close(&s);
 }
@@ -138,6 +144,7 @@ static void explain_partitions(struct why_report *r, char *topic)
     const json_t *worst = find_worst(r, min_isr);
     check_brokers(r);
     explain_leaders(r, topic);
+    bool is_damaged = explain_damage(r, topic, ANY_NUMBER);
     (void)why_partitions(r, "leaderless", "has no leader", "have no leader", is_leaderless, NULL);
     (void)why_partitions(r, "under_min_isr", "is below min.insync.replicas",
                          "are below min.insync.replicas", is_under_min_isr, &min_isr);
@@ -147,7 +154,7 @@ static void explain_partitions(struct why_report *r, char *topic)
                          is_reassigned, NULL);
     (void)why_partitions(r, "not_preferred", "is not led by its preferred leader",
                          "are not led by their preferred leader", has_other_than_preferred, NULL);
-    if (worst == NULL)
+    if (worst == NULL && !is_damaged)
         why_say(r,
                 r->is_last_known
                     ? "When last known, all replicas were in sync, and the preferred leaders led."

@@ -71,11 +71,11 @@ def record(value, delta=0, key=None):
     return varint(len(body)) + body
 
 
-def batch(values, producer_id=-1, producer_epoch=-1, sequence=-1, count=None, records=None, magic=2, attributes=0, latest=None):
+def batch(values, producer_id=-1, producer_epoch=-1, sequence=-1, count=None, records=None, magic=2, attributes=0, latest=None, age_s=0):
     """A record batch. `count`, `records` (bytes) and `latest` (ms) override the correct values."""
     body = b"".join(record(v, i) for i, v in enumerate(values)) if records is None else records
     count = len(values) if count is None else count
-    now = int(time.time() * 1000)  # Retention would delete older records.
+    now = int((time.time() - age_s) * 1000)  # Retention would delete older records.
     checked = struct.pack(">hiqqqhii", attributes, count - 1, now, now if latest is None else latest, producer_id, producer_epoch, sequence, count) + body
     head = struct.pack(">ibI", -1, magic, crc32c(checked))
     return struct.pack(">qi", 0, len(head) + len(checked)) + head + checked

@@ -21,9 +21,9 @@ def order(n):
     return json.dumps({"order": 7000 + n, "customer": f"c-{n * 37 % 101}", "cents": n * 1299 % 20000}).encode()
 
 
-def write(client, topic, partition, values, key=None):
+def write(client, topic, partition, values, key=None, age_s=0):
     records = b"".join(wire.record(value, i, key) for i, value in enumerate(values))
-    row = dict(partition=partition, records=wire.batch(values, records=records))
+    row = dict(partition=partition, records=wire.batch(values, records=records, age_s=age_s))
     return checked(client.ask_leader(topic, row, "Produce", 9, transactional_id=None, acks=-1, timeout_ms=15000))
 
 

@@ -12,7 +12,8 @@ function lagTime(group) {
   return (group.isTimePartial && group.lagMs != null ? "\u2265\u00a0" : "") + duration(group.lagMs);
 }
 
-const LAG_HELP = "Records between the committed offset and the high watermark", BEHIND_HELP = "The age of the oldest unread record";
+const LAG_HELP = "Records after the committed offset; without one, all records of the partition";
+const BEHIND_HELP = "The age of the oldest unread record";
 
 function lagColumns() {
   return [
@@ -51,11 +52,12 @@ function groupsView() {
 function groupPartitionsCard(group) {
   const note = row => (!row.live ? state("info", session.login === "none" ? "Does not exist" : "Not visible")
     : row.live.leader < 0 ? state("bad", "No leader")
-    : row.start > row.offset ? state("bad", "Unread records deleted")
+    : hasDeletedRecords(row) ? state("bad", "Unread records deleted")
     : isBeyondEnd(row) ? state("warn", "Committed beyond the end")
     : isHeldBack(row) ? state("warn", `Transaction open at ${number(row.stable)}`)
+    : row.offset == null ? muted("No committed offset")
     : row.lag > 0 && !row.hasOnlyMarkers && row.stillMs >= COMMIT_PAUSE_MS ? state("warn", `No commit for ${duration(row.stillMs)}`)
-    : row.offset == null ? muted("No committed offset") : null);
+    : null);
   const rows = group.rows ?? [];
   return card("Partitions", h("div.tools", searchBox("Filter by topic/partition")), table({
     label: "Partitions of the group", rows: rows.filter(row => matchesSearch(row.key)), keyOf: row => row.key,
@@ -65,7 +67,7 @@ function groupPartitionsCard(group) {
       { title: "Partition", class: "name", cell: row => partitionLink(row.topic, row.partition), sortBy: row => row.key },
       numberColumn("Lag", row => row.lag, number, LAG_HELP),
       numberColumn("Behind by", row => row.lagMs, duration, BEHIND_HELP),
-      { title: "Committed", isNumber: true, cell: row => (row.lag > 0
+      { title: "Committed", isNumber: true, cell: row => (row.lag > 0 && row.offset != null
         ? h("a", { href: href(["topics", row.topic, "records"], { partition: row.partition, offset: row.offset }),
           title: "Show the first unread records" }, number(row.offset))
         : number(row.offset)) },

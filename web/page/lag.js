@@ -1,13 +1,14 @@
 // lag.js -- loads groups with their members and lag, as `jackdaw groups describe` defines them: the lag in records is
 // the high watermark minus the committed offset, and the lag in time is the age of the oldest unread record.
+// As in `jackdaw why group`, all records of a partition without a committed offset are unread.
 
 const GROUPS_PER_REQUEST = 100;
 // Each timestamp costs a broker a read. The largest lags come first, and the others follow in later loads.
 const TIMESTAMPS_PER_LOAD = 600, TIMESTAMPS_PER_REQUEST = 25, TIMESTAMPS_KEPT = 50000;
 const timestampCache = new Map();
 
-// The assignment of a member of the classic consumer protocol: [{topic, partitions}].
-function decodeAssignment(base64) {
+// The assignment of a member of the classic consumer protocol: [{topic, partitions}]. Its subscription has no partitions.
+function decodeTopics(base64, hasPartitions) {
   const data = fromBase64(base64 ?? ""), view = new DataView(data.buffer), topics = [];
   let at = 2; // After the version.
   const take = size => (at += size) - size;
@@ -15,7 +16,7 @@ function decodeAssignment(base64) {
     for (let count = view.getInt32(take(4)); count > 0; count--) {
       const size = view.getUint16(take(2)), partitions = [];
       const topic = new TextDecoder().decode(data.subarray(take(size), at));
-      for (let left = view.getInt32(take(4)); left > 0; left--) partitions.push(view.getInt32(take(4)));
+      for (let left = hasPartitions ? view.getInt32(take(4)) : 0; left > 0; left--) partitions.push(view.getInt32(take(4)));
       topics.push({ topic, partitions });
     }
   } catch {
@@ -27,14 +28,16 @@ function decodeAssignment(base64) {
 function readDescription(group, d) {
   const isClassic = "protocol_type" in d;
   const assignmentOf = m => (!isClassic ? m.assignment.topic_partitions.map(t => ({ topic: t.topic_name, partitions: t.partitions }))
-    : d.protocol_type === "consumer" ? decodeAssignment(m.member_assignment) : []);
+    : d.protocol_type === "consumer" ? decodeTopics(m.member_assignment, true) : []);
+  const subscriptionOf = m => (!isClassic ? m.subscribed_topic_names
+    : d.protocol_type === "consumer" ? decodeTopics(m.member_metadata, false).map(t => t.topic) : []);
   Object.assign(group, {
     type: isClassic ? "classic" : "consumer", protocolType: d.protocol_type ?? "consumer", state: d.group_state,
     assignor: d.protocol_data ?? d.assignor_name,
     rebalance: d.why ? { cause: d.why, at: now() - d.why_age_ms, tookMs: d.rebalance_took_ms } : null,
     members: d.members.map(m => ({
       id: m.member_id, instance: m.group_instance_id ?? m.instance_id, client: m.client_id, host: m.client_host,
-      assignment: assignmentOf(m),
+      assignment: assignmentOf(m), subscription: subscriptionOf(m),
     })),
   });
 }
@@ -55,7 +58,7 @@ function askCoordinators(groups, problems, job) {
   return gather(batches, problems, batch => job(batch[0], new Map(batch.map(group => [group.id, group]))));
 }
 
-// Sets `rows`: the partitions with a committed offset or an assigned member.
+// Sets `rows`: the partitions with a committed offset, and the others of the topics that the group reads.
 function readOffsets(group, topics) {
   const rows = new Map();
   const rowOf = (topic, partition) => {
@@ -68,6 +71,10 @@ function readOffsets(group, topics) {
   }
   for (const member of group.members ?? []) {
     for (const { topic, partitions } of member.assignment) partitions.forEach(partition => (rowOf(topic, partition).member = member));
+  }
+  const subscribed = new Set(group.members?.flatMap(m => [...m.subscription, ...m.assignment.map(t => t.topic)]));
+  for (const topic of subscribed.size > 0 ? subscribed : distinct([...rows.values()].map(row => row.topic))) {
+    for (const p of currentCluster()?.topicsByName.get(topic)?.partitions ?? []) rowOf(topic, p.partition).hasReader = group.members?.length > 0;
   }
   group.rows = [...rows.values()].sort((a, b) => compareNames(a.topic, b.topic) || a.partition - b.partition);
 }
@@ -113,20 +120,24 @@ async function measureLag(groups, problems) {
   const ends = await listOffsets(partitionsOf(rows), LATEST, problems);
   for (const row of rows) {
     row.end = ends.get(row.key) ?? null;
-    row.lag = row.offset == null || row.end == null ? null : Math.max(0, row.end - row.offset);
+    row.lag = row.end == null ? null : Math.max(0, row.end - (row.offset ?? 0));
     row.lagMs = row.lag === 0 ? 0 : null;
   }
   const behind = rows.filter(row => row.lag > 0);
   const [starts, stables] = await Promise.all([
     listOffsets(partitionsOf(behind), EARLIEST, problems), listOffsets(partitionsOf(behind), LATEST, problems, true),
   ]);
-  for (const row of behind) Object.assign(row, { start: starts.get(row.key), stable: stables.get(row.key) });
-  await loadTimestamps(behind, problems);
+  for (const row of behind) {
+    Object.assign(row, { start: starts.get(row.key), stable: stables.get(row.key) });
+    if (row.offset == null) row.lag = row.start == null ? null : Math.max(0, row.end - row.start);
+    if (row.lag === 0) row.lagMs = 0;
+  }
+  await loadTimestamps(behind.filter(row => row.lag > 0), problems);
   for (const group of groups) {
     const known = group.rows?.filter(row => row.lag != null) ?? [];
     group.lag = known.length > 0 ? sum(known, row => row.lag) : null;
     group.lagMs = greatest(known.filter(row => row.lag > 0 || group.lag === 0), row => row.lagMs);
-    group.isLagPartial = group.rows?.some(row => row.offset != null && row.live && row.end == null);
+    group.isLagPartial = group.rows?.some(row => row.live && row.lag == null);
     group.isTimePartial = group.isLagPartial || known.some(row => row.lagMs == null);
     group.causes = explainLag(group);
   }
@@ -138,7 +149,7 @@ function coordinatorProblems(topic, what) {
   return leaderless ? [new Failure(`${plural(leaderless, "partition")} of ${topic} without a leader; their ${what} are missing`)] : [];
 }
 
-async function loadGroups() {
+async function loadGroups(before) {
   const problems = coordinatorProblems("__consumer_offsets", "groups");
   const lists = await gather(servingBrokers(), problems, async coordinator =>
     checked(await askBroker(coordinator, "ListGroups", {})).groups.map(g => ({
@@ -152,6 +163,8 @@ async function loadGroups() {
     }
   });
   await measureLag(groups, problems);
+  const groupsBefore = new Map(before?.groups.map(group => [group.id, group]));
+  for (const group of groups) watchLateRows(group, groupsBefore.get(group.id));
   return { groups, problems };
 }
 

@@ -19,10 +19,10 @@ function trackProgress(group) {
   const sample = { committed: 0, produced: 0, ...before?.samples.at(-1), time };
   for (const row of rows) {
     const old = before?.offsets.get(row.key);
-    const since = old?.offset === row.offset && old.end > old.offset ? old.since : time;
-    sample.committed += old ? Math.max(0, row.offset - old.offset) : 0;
+    const since = old?.offset === row.offset && old.lag > 0 ? old.since : time;
+    sample.committed += old?.offset != null ? Math.max(0, row.offset - old.offset) : 0;
     sample.produced += old ? Math.max(0, row.end - old.end) : 0;
-    offsets.set(row.key, { offset: row.offset, end: row.end, since });
+    offsets.set(row.key, { offset: row.offset, end: row.end, lag: row.lag, since });
     row.stillMs = time - since;
   }
   const samples = [...(before?.samples ?? []), sample].filter(each => time - each.time <= RATE_WINDOW_MS);
@@ -36,7 +36,11 @@ function trackProgress(group) {
 
 // The marker of the previous transaction may be between the committed and the last stable offset.
 function isHeldBack(row) {
-  return row.lag > 0 && row.stable < row.end && row.offset >= row.stable - 1;
+  return row.lag > 0 && row.stable < row.end && (row.offset ?? row.start) >= row.stable - 1;
+}
+
+function hasDeletedRecords(row) {
+  return row.offset != null && row.start > row.offset;
 }
 
 function isBeyondEnd(row) {
@@ -54,7 +58,7 @@ function keysOf(rows) {
 // Causes in the partitions, which no consumer can remove.
 function partitionCauses(rows) {
   const leaderless = rows.filter(row => row.live?.leader < 0);
-  const deleted = rows.filter(row => row.lag > 0 && row.start > row.offset);
+  const deleted = rows.filter(row => row.lag > 0 && hasDeletedRecords(row));
   const beyond = rows.filter(isBeyondEnd);
   const held = rows.filter(row => isHeldBack(row) && (row.lagMs ?? row.stillMs) >= 1000);
   return [
@@ -92,12 +96,15 @@ function memberCauses(group, rates) {
   }
   const free = behind.filter(row => !isHeldBack(row));
   const unassigned = group.members?.some(member => member.assignment.length > 0) ? free.filter(row => !row.member) : [];
-  const still = free.filter(row => row.stillMs >= COMMIT_PAUSE_MS && (row.member || unassigned.length === 0));
+  const uncommitted = free.filter(row => row.offset == null && (row.lagMs ?? Infinity) >= COMMIT_PAUSE_MS);
+  const still = free.filter(row => row.offset != null && row.stillMs >= COMMIT_PAUSE_MS && (row.member || unassigned.length === 0));
   const clients = distinct(still.filter(row => row.member).map(row => `${row.member.client} at ${row.member.host}`));
   const causes = [
     unassigned.length > 0 && lagCause("warn", "Partitions without a member", `No member is assigned to ${keysOf(unassigned)}.`),
     still.length > 0 && lagCause("warn", "Not committing", `The committed offset of ${keysOf(still)} has not changed for at least `
       + `${duration(-greatest(still, row => -row.stillMs))}.${clients.length > 0 ? ` Check the client ${some(clients)}.` : ""}`),
+    uncommitted.length > 0 && lagCause("warn", "No committed offset", `The lag includes ${plural(sum(uncommitted, row => row.lag), "record")} `
+      + `of ${keysOf(uncommitted)}, from the start of the log. A consumer with auto.offset.reset=latest skips them.`),
   ].filter(Boolean);
   return causes.length > 0 ? causes : [speedCause(group, rates)];
 }

@@ -23,13 +23,14 @@ function brokerFindings(cluster) {
 }
 
 // What needs attention: [[level, text, path, query], ...], the most serious first.
-function findings(cluster, quorum, directories) {
+function findings(cluster, quorum, directories, others) {
   const minimum = useMinimumIsr().data, silent = quorum.failure ? [] : quorum.data?.controllers.filter(c => c.isSilent) ?? [];
   const partitions = (level, count, ofOne, ofMany, show) => count > 0 && [level, plural(count, "partition", ofOne, ofMany), ["partitions"], { show }];
   const disks = health => {
     const count = sum(directories ?? [], directory => diskHealth(directory) === health);
     return count > 0 && ["bad", plural(count, "disk", `is ${health}`, `are ${health}`), ["disks"]];
   };
+  const nearlyFull = sum(directories ?? [], d => diskHealth(d) === "healthy" && 100 * d.usable_bytes < DISK_FREE_PERCENT * d.total_bytes && d.total_bytes > 0);
   return [
     hasLostQuorum(quorum) && ["bad", "No active controller responds: partitions cannot fail over, and the states below may be out of date"],
     partitions("bad", sum(cluster.topics, t => t.leaderless), "has no leader", "have no leader", "leaderless"),
@@ -39,6 +40,8 @@ function findings(cluster, quorum, directories) {
     silent.length > 0 && ["warn", `${silent.length === 1 ? "Controller" : "Controllers"} ${some(silent.map(c => c.id))} `
       + `${silent.length === 1 ? "does" : "do"} not respond`],
     partitions("warn", sum(cluster.topics, t => t.underReplicated), "is under-replicated", "are under-replicated", "under-replicated"),
+    nearlyFull > 0 && ["warn", plural(nearlyFull, "disk", "is nearly full", "are nearly full"), ["disks"]],
+    ...others,
   ].filter(Boolean).sort((a, b) => SEVERITY[b[0]] - SEVERITY[a[0]]);
 }
 
@@ -48,17 +51,21 @@ function verdictBox(level, title, ...text) {
 
 function verdict(cluster, quorum) {
   const disks = use("disk states", async () => describeLogDirs([], []), { everyMs: 5000, followsMetadata: true });
-  const found = findings(cluster, quorum, disks.data);
+  const health = useHealth(quorum.data != null), found = findings(cluster, quorum, disks.data, health.found);
   if (link.failure || useCluster().failure) return verdictBox("info", "Unknown.", "The state below is the last one that the page has loaded.");
-  if (found.length > 0) {
-    return verdictBox(found[0][0], found[0][0] === "bad" ? "Needs attention." : "Degraded.",
-      found.map(([, text, path, query]) => [path ? anchor(path, query, text) : text, ". "]));
-  }
+  const unchecked = health.unchecked.length > 0 && ` Not checked: ${health.unchecked.join("; ")}.`;
+  const sentences = found.map(([, text, path, query]) => [path ? anchor(path, query, text) : text, ". "]), level = found[0]?.[0];
+  if (level === "bad" || level === "warn") return verdictBox(level, level === "bad" ? "Needs attention." : "Degraded.", sentences);
   if (!quorum.failure && (!quorum.data || isControllerLate())) return verdictBox("info", "Checking.", "Waiting for the active controller.");
+  if (health.isWaiting) return verdictBox("info", "Checking.", "Waiting for the groups, transactions and replicas.");
   const text = `${plural(servingBrokers().length, "broker", "is", "are")} up`
     + (cluster.partitions.length > 0 ? `, and all replicas of ${plural(cluster.partitions.length, "partition")} are in sync.` : ".");
-  if (quorum.failure) return verdictBox("info", "No problem in what you may see.", text, " You need Describe on the cluster for the rest.");
-  return verdictBox("good", "Healthy.", text);
+  if (quorum.failure) {
+    return verdictBox("info", "No problem in what you may see.", sentences, text, unchecked,
+      " You need Describe on the cluster for the rest; other groups and transactions are not checked.");
+  }
+  if (unchecked) return verdictBox("info", "No problem in what could be checked.", sentences, text, unchecked);
+  return level ? verdictBox("info", "Worth a check.", sentences, text) : verdictBox("good", "Healthy.", text);
 }
 
 function brokersCard(cluster) {

@@ -72,7 +72,7 @@ function abortCommand(options, operand) {
 
 function transactionAdvice(t) {
   if (t.status === "unknown") return state("info", "Its state is unknown.");
-  if (t.status === "hanging" && !t.owner && session.login !== "none") {
+  if (mayBeHidden(t)) {
     return [state("warn", "It is hanging, or you need Describe on its transactional ID. To check:"), h("code.command", "jackdaw txn hanging")];
   }
   if (t.status === "hanging") {

@@ -122,6 +122,9 @@ static char *examine(const char *changes, char **dump)
 #define INTERS INTER(0, "i1:1") INTER(1, "i2:1") INTER(2, "i3:1")
 #define REFUSED(node) "nodes/" #node "/inter_broker_probe/problem='refused';"
 #define LOST(ms) PROBE "node/lost_leaders=[{'id': 1, 'lost_ms': " #ms "}];"
+#define GONE "brokers/1/fenced=true;nodes/1=;"
+#define SPARE "brokers/3={'id': 7, 'probe': {'address': 'x', 'cluster_id': 'c'}};"
+#define GROUP(state) "groups={'groups': [{'group': '-g', 'state': '" state "', 'age_ms': 330000}]}"
 #define ONE_HOST                                                              \
     "nodes/5=;nodes/4=;nodes/3=;nodes/0/probe/node/host/name='h2';"           \
     "nodes/2/probe/node/host/name='h2';nodes/0/probe/node/host/boot_id='b2';" \
@@ -136,7 +139,7 @@ static const struct {
     {"bootstrap/0/problem='refused';cluster=;brokers=;nodes=", "bootstrap-address ?", "lb:1"},
     {"bootstrap/0/cluster_id='d'", "wrong-cluster", "cluster d"},
     {"bootstrap/0/problem='controller'", "wrong-port", "controller's listener"},
-    {"bootstrap/0/problem='tls';bootstrap/0/detail='it expired\\u001b'", "tls", "expired \""},
+    {"bootstrap/0/problem='tls';bootstrap/0/detail='it expired\\u001b'", "tls", "expired\\\\x1b\""},
     {PROBE "problem='timeout'", "advertised-address", "broker 2, advertised as h2:9092"},
     {PROBE "is_wildcard=true", "advertised-address", "wildcard"},
     {PROBE "is_loopback=true", "advertised-loopback", ""},
@@ -146,6 +149,11 @@ static const struct {
     {PROBE "node=;" PROBE "address='h1:9092'", "wrong-broker ? ?", "leads to broker 1"},
     {"brokers/1/probe=", "advertised-address", "no listener"},
     {"brokers/1/fenced=true", "broker-fenced", "runs but is fenced"},
+    {GONE, "broker-fenced", "node.id=2 and an empty log directory, which copies"},
+    {GONE SPARE, "broker-fenced", "good: jackdaw brokers remove 2"},
+    {GONE SPARE "brokers/3/drained=true", "broker-fenced broker-drained", "cannot be removed"},
+    {GONE SPARE P0 "leader=-1", "broker-fenced partition-offline", "That loses the records"},
+    {GONE P0 "replicas=[1]", "broker-fenced replication-factor", "move t:0 --to 1,3\""},
     {"brokers/1/drained=true", "broker-drained", "undrain 2"},
 
     {INTERS LOST(5000) P0 "leader=1", "advertised-address", "broker 2 cannot fetch"},
@@ -231,6 +239,11 @@ static const struct {
     {PROBE "configs/leader.replication.throttled.rate='9'", "throttle", ""},
     {PROBE "configs/leader.replication.throttled.rate='9';" P0 "removing=[3]", "", ""},
     {"transactions/error='no leader'", "?", "no leader"},
+    {"transactions/long=[{'transactional_id': 'p', 'age_ms': 288000}]", "long-transaction", "ID p"},
+    {GROUP("behind"), "group-lag", "why group -- -g"},
+    {GROUP("unused"), "", "nobody seems to read"},
+    {"replicas={'corrupt': [{'topic': 't', 'broker': 2}]}", "corrupt-replica", "broker 2"},
+    {"replicas={'hides_topics': true}", "? ?", "may not describe"},
 
     {P0 "leader=2", "preferred-leaders", "topics elect`, or wait"},
     {"brokers/0/rack='a'", "racks racks", "no rack"},

@@ -148,6 +148,7 @@ Claim(the_lag_is_summed_over_the_partitions_with_an_offset)
     cr_assert(slice_equal(g->topic, slice_of_text("t")));
     cr_assert_eq(g->lag_records, 6);
     cr_assert_eq(g->max_lag_records, 4);
+    cr_assert_eq(g->uncommitted_records, 5 * (RIG_PARTITIONS - 3));
     cr_assert_eq(g->unknown_partitions, 0);
     cr_assert_str_eq(g->state, "Empty");
     cr_assert_eq(report->rows[1].topic.size, 0);
@@ -221,7 +222,7 @@ Claim(a_leader_with_many_partitions_gets_several_requests)
     await_commit(send_commit("g", "wide", PARTITIONS - 1, 0));
     measure();
     cr_assert_eq(report->rows[0].unknown_partitions, 0);
-    cr_assert_eq(shard->transactions.calls.last_correlation, 2);
+    cr_assert_eq(shard->transactions.calls.last_correlation, 4); /* End and start offsets. */
 }
 
 static bool is_between_steps(void *arg)

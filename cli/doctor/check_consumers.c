@@ -1,0 +1,69 @@
+/* Checks of what delays consumers: open transactions, and the lag of groups. */
+#include "cli/doctor/checks.h"
+#include "cli/health/health.h"
+
+static void check_transactions(struct report *r, const json_t *transactions)
+{
+    if (!has_text(transactions, "error", ""))
+        report_not_checked(r, "hanging and long transactions", "the cluster",
+                           text_in(transactions, "error"));
+    FOR_EACH(t, member(transactions, "hanging")) {
+        const char *topic = text_in(t, "topic");
+        const char *name = say(r, "%s/%lld", topic, number_in(t, "partition"));
+        long long offset = number_in(t, "start_offset");
+        report_finding(r, DOCTOR_HANGING_TRANSACTION, say(r, "partition %s", name),
+                       say(r,
+                           "no coordinator will end the transaction of producer %lld at offset "
+                           "%lld, so consumers with read_committed stop there",
+                           number_in(t, "producer_id"), offset),
+                       say(r, "Abort it: jackdaw txn abort --start-offset %lld %s%s", offset,
+                           operand_prefix(topic), name));
+    }
+    FOR_EACH(t, member(transactions, "long")) {
+        report_finding(r, DOCTOR_LONG_TRANSACTION,
+                       say(r, "transactional ID %s", text_in(t, "transactional_id")),
+                       say(r,
+                           "its transaction has been open for %s, so consumers with "
+                           "read_committed stop at offset %lld of %s/%lld",
+                           say_duration(r, amount_in(t, "age_ms")), number_in(t, "start_offset"),
+                           text_in(t, "topic"), number_in(t, "partition")),
+                       say(r, "Check its producer. %s", text_in(t, "advice")));
+    }
+}
+
+static void check_group(struct report *r, const json_t *g)
+{
+    const char *name = text_in(g, "group"), *operand = say(r, "%s%s", operand_prefix(name), name);
+    const char *behind = say(r, "is %s behind in %s/%lld, and its lag is %lld",
+                             say_duration(r, amount_in(g, "age_ms")), text_in(g, "topic"),
+                             number_in(g, "partition"), number_in(g, "lag"));
+    bool is_empty = number_in(g, "member_count") == 0;
+    if (has_text(g, "state", "behind"))
+        report_finding(r, DOCTOR_GROUP_LAG, say(r, "group %s", name),
+                       say(r, "it %s%s", behind, is_empty ? "; it has no members" : ""),
+                       say(r, "%s See: jackdaw why group %s",
+                           is_empty ? "Start its consumers, or delete it if it is no longer used."
+                                    : "Check that its consumers keep up and commit.",
+                           operand));
+    else
+        report_note(r, say(r, "group %s %s; %s (see `jackdaw why group %s`)", name, behind,
+                           has_text(g, "state", "unused") ? "nobody seems to read that partition"
+                                                          : "it has no committed offset there",
+                           operand));
+}
+
+void check_consumers(struct report *r, const json_t *facts)
+{
+    const json_t *groups = member(facts, "groups"), *cluster = member(facts, "cluster");
+    check_transactions(r, member(facts, "transactions"));
+    if (!has_text(groups, "error", ""))
+        report_not_checked(r, "the lag", "some groups", text_in(groups, "error"));
+    FOR_EACH(g, member(groups, "groups")) check_group(r, g);
+
+    if (may_hide_topics(facts))
+        report_not_checked(r, "the transactions and groups",
+                           "topics that this user may not describe", "brokers do not list them");
+    if (member(cluster, "configs") == NULL && member(cluster, "node") == NULL)
+        report_not_checked(r, "the lag", "groups that this user may not describe",
+                           "brokers do not list them");
+}

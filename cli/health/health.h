@@ -1,0 +1,66 @@
+/* health.h -- checks that `why` and `doctor` share. They change nothing in the cluster.
+ *
+ * Each takes a session whose attempt has started, and returns an object that the caller owns. Its
+ * `error` is null, or says why the result may be incomplete; the session has no error afterwards.
+ * Ages are by the clock of this host. web/page/health.js has the same definitions. */
+#ifndef CLI_HEALTH_HEALTH_H
+#define CLI_HEALTH_HEALTH_H
+
+#include <stdlib.h>
+
+#include "cli/txn/session.h"
+
+#define LONG_TRANSACTION_MS 60000LL /* The default of transaction.timeout.ms. */
+#define GROUP_BEHIND_MS 300000LL    /* The default of max.poll.interval.ms. */
+#define GROUP_UNUSED_MS 86400000LL
+#define GROUP_WATCH_MS 6000u      /* Consumers commit every 5 s by default. */
+#define GROUP_ALERT_RECORDS 10000 /* As in the alert JackdawGroupLag. */
+#define LOSS_RECENT_MS 86400000LL
+#define DISK_FREE_PERCENT 15 /* As in the alert JackdawDiskNearlyFull. */
+
+/* Returns {hanging, long}. Both are [{topic, partition, start_offset, producer_id,
+ * transactional_id, age_ms, advice}]. `long` has one row for each transaction that its coordinator
+ * has had for LONG_TRANSACTION_MS. The ID is a shell word. */
+json_t *health_transactions(struct session *s);
+
+/* Returns {groups: [{group, state, age_ms, lag, member_count, topic, partition}]}: the groups with
+ * an unread record that is older than GROUP_BEHIND_MS, and the partition of the oldest one. The
+ * name is a shell word. The state is the first that applies:
+ *
+ *   behind        The record follows a committed offset. If a member reads the partition, the group
+ *                 is watched for up to `watch_ms`, and does not count if it commits a tenth of the
+ *                 lag: the records may have old timestamps, or the group has just started.
+ *   uncommitted   A member has had the partition for GROUP_BEHIND_MS without a commit. It may be
+ *                 stuck, or have started at the end of the log.
+ *   unused        Nobody has read the partition for GROUP_UNUSED_MS, and the lag is over
+ *                 GROUP_ALERT_RECORDS. With a smaller lag, the group is not listed. */
+json_t *health_groups(struct session *s, uint32_t watch_ms);
+
+/* Examines the partitions of the view; `topic` is its only topic, or NULL if it has all. Returns
+ *
+ *   losses          [{topic, partition, wall_ms, cause}]: the last election or repair of each
+ *                   partition that may have lost records, if it was at or after `since_ms`
+ *   corrupt         [{topic, partition, broker}]
+ *   disks           the rows of log_dir_row(), without a topic
+ *   hides_topics    without a topic: there are topics that this user may not describe */
+json_t *health_replicas(struct session *s, const struct view *v, const char *topic,
+                        int64_t since_ms);
+
+/* Returns what must precede a name or a shell word in a command, so that it is no option. */
+static inline const char *operand_prefix(const char *word)
+{
+    return word[strspn(word, "$'")] == '-' ? "-- " : "";
+}
+
+/* Moves the error of the session into the result, and returns the result. */
+static inline json_t *health_finish(struct session *s, json_t *result)
+{
+    json_object_set_new(result, "error",
+                        s->error != NULL ? json_readable(s->error, strlen(s->error)) : json_null());
+    free(s->error);
+    s->error = NULL;
+    s->error_count = 0;
+    return result;
+}
+
+#endif

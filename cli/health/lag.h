@@ -1,0 +1,82 @@
+/* lag.h -- what groups have not read. Errors are recorded in the session, and leave values unknown.
+ *
+ *   lag_list_groups() or lag_add_group() -> lag_read_groups() -> lag_read_logs() ->
+ * lag_read_times()
+ *
+ * A group has a row for each partition with a committed offset, and for the other partitions of the
+ * topics that it reads. These are the topics of its members' subscriptions and assignments, or,
+ * if there are none, the topics of its committed offsets. */
+#ifndef CLI_HEALTH_LAG_H
+#define CLI_HEALTH_LAG_H
+
+#include "cli/txn/session.h"
+
+struct lag_group {
+    char *id; /* Any bytes. */
+    size_t id_size;
+    int32_t coordinator;
+    bool is_classic;
+    int32_t member_count;
+    int64_t rebalance_age_ms; /* -1: none at this coordinator. */
+    json_t *topics;           /* {topic: true}, of its members. */
+    json_t *committed;        /* {topic: {partition: offset}} */
+};
+
+/* The offsets are -1 if they are unknown. */
+struct lag_log {
+    const char *topic;
+    int32_t partition;
+    int32_t leader;
+    bool is_wanted;
+    int64_t start, stable, end;
+};
+
+struct lag_row {
+    struct lag_group *group;
+    struct lag_log *log;
+    int64_t committed; /* -1: none. */
+    bool has_reader;   /* A member may read it. */
+    int64_t oldest_ms; /* The timestamp of the first unread record; -1: none, or unknown. */
+};
+
+/* Zeroed is empty. */
+struct lag {
+    struct lag_group *groups;
+    size_t group_count;
+    struct view view;
+    struct lag_log *logs; /* By index in view.partitions. */
+    json_t *first_logs;   /* {topic: the index of its first partition} */
+    struct lag_row *rows; /* By group. */
+    size_t row_count;
+};
+
+void lag_list_groups(struct session *s, struct lag *l);
+void lag_add_group(struct lag *l, struct slice id, int32_t coordinator, bool is_classic);
+
+/* Reads the members and committed offsets, and creates the rows. */
+void lag_read_groups(struct session *s, struct lag *l);
+
+/* Reads the group's committed offsets again, and leaves its rows unchanged. */
+void lag_read_commits(struct session *s, struct lag_group *g);
+int64_t lag_committed(const struct lag_group *g, const struct lag_log *log); /* -1: none. */
+
+void lag_read_logs(struct session *s, struct lag *l);
+
+/* Sets oldest_ms. It needs Read on the topics. */
+void lag_read_times(struct session *s, struct lag *l);
+
+void lag_close(struct lag *l);
+
+/* Returns the number of offsets after the committed one, or without that, in the log. */
+static inline int64_t lag_of(const struct lag_row *row)
+{
+    int64_t from = row->committed >= 0 ? row->committed : row->log->start;
+    return from >= 0 && row->log->end > from ? row->log->end - from : 0;
+}
+
+static inline int64_t lag_add(int64_t a, int64_t b)
+{
+    return a > INT64_MAX - b ? INT64_MAX : a + b;
+}
+
+#endif

@@ -1,0 +1,310 @@
+/* Reads groups from their coordinators, and creates the rows of lag.h. */
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "cli/display.h"
+#include "cli/health/lag.h"
+#include "proto/kafka_apis.h"
+#include "proto/kafka_errors.h"
+#include "proto/msg/consumer_group_describe.h"
+#include "proto/msg/describe_groups.h"
+#include "proto/msg/list_groups.h"
+#include "proto/msg/offset_fetch.h"
+
+#define LIST_VERSION 5
+#define DESCRIBE_VERSION 5
+#define CONSUMER_DESCRIBE_VERSION 1
+#define OFFSET_FETCH_VERSION 8
+#define GROUPS_PER_REQUEST 100
+#define NUMBER_SIZE 16
+
+/* Groups of one coordinator and type, for one request. */
+struct batch {
+    struct lag_group *groups[GROUPS_PER_REQUEST];
+    struct slice ids[GROUPS_PER_REQUEST];
+    int32_t count;
+};
+
+void lag_close(struct lag *l)
+{
+    for (size_t i = 0; i < l->group_count; i++) {
+        free(l->groups[i].id);
+        json_decref(l->groups[i].topics);
+        json_decref(l->groups[i].committed);
+    }
+    free(l->groups);
+    free(l->logs);
+    free(l->rows);
+    json_decref(l->first_logs);
+    view_close(&l->view);
+    *l = (struct lag){0};
+}
+
+/* Makes room for one more item. The capacity is the next power of two. */
+static void *with_room(void *items, size_t count, size_t size)
+{
+    return (count & (count - 1)) == 0 ? grow_memory(items, (2 * count + 1) * size) : items;
+}
+
+/* ---- The list. ---- */
+
+void lag_add_group(struct lag *l, struct slice id, int32_t coordinator, bool is_classic)
+{
+    l->groups = with_room(l->groups, l->group_count, sizeof *l->groups);
+    l->groups[l->group_count++] = (struct lag_group){.id = copy_slice(id),
+                                                     .id_size = id.size,
+                                                     .coordinator = coordinator,
+                                                     .is_classic = is_classic,
+                                                     .rebalance_age_ms = -1,
+                                                     .topics = json_object(),
+                                                     .committed = json_object()};
+}
+
+void lag_list_groups(struct session *s, struct lag *l)
+{
+    for (size_t i = 0; i < json_array_size(s->brokers); i++) {
+        const json_t *broker = json_array_get(s->brokers, i);
+        int32_t id = (int32_t)number_in(broker, "id");
+        struct list_groups_request q = {0};
+        struct list_groups_response a;
+        if (flag_in(broker, "fenced")) continue;
+        if (!session_call(s, id, KAFKA_API_LIST_GROUPS, LIST_VERSION, &q, &a)) continue;
+
+        (void)session_check(s, a.error_code, "broker %d", id);
+        const struct list_groups_response_group *g = a.groups.items;
+        for (int32_t k = 0; k < a.groups.count; k++) {
+            const char *type = (const char *)slice_or_empty(g[k].group_type).data;
+            bool is_consumer = g[k].group_type.size == 8 && strncasecmp(type, "consumer", 8) == 0;
+            lag_add_group(l, g[k].group_id, id, !is_consumer);
+        }
+    }
+}
+
+/* ---- Members and offsets. ---- */
+
+/* NULL: the group was not requested, or the response has an error. */
+static struct lag_group *group_in(struct session *s, const struct batch *b, struct slice id,
+                                  int16_t error)
+{
+    if (error == KAFKA_GROUP_ID_NOT_FOUND) return NULL; /* It was deleted meanwhile. */
+    if (error != KAFKA_NONE) {
+        (void)session_check(s, error, "group %s", display_slice(id));
+        return NULL;
+    }
+    for (int32_t i = 0; i < b->count; i++) {
+        if (slice_equal(b->ids[i], id)) return b->groups[i];
+    }
+    return NULL;
+}
+
+static void add_topic(struct lag_group *g, struct slice topic)
+{
+    char *name = copy_slice(topic);
+    json_object_set_new_nocheck(g->topics, name, json_true());
+    free(name);
+}
+
+/* A classic member's subscription and its assignment both begin with a version and the topics. A
+ * client may send any bytes. */
+static void add_embedded_topics(struct lag_group *g, struct slice bytes, bool has_partitions)
+{
+    struct reader in = reader_of(slice_or_empty(bytes));
+    (void)read_i16(&in);
+    for (int32_t left = read_i32(&in); left > 0 && reader_ok(&in); left--) {
+        struct slice topic = read_slice(&in, (uint16_t)read_i16(&in));
+        if (has_partitions) (void)read_slice(&in, (size_t)(uint32_t)read_i32(&in) * 4);
+        if (reader_ok(&in)) add_topic(g, topic);
+    }
+}
+
+static void describe_classic(struct session *s, struct batch *b)
+{
+    struct describe_groups_request q = {.groups = {b->ids, b->count}, .include_why = true};
+    struct describe_groups_response a;
+    int32_t broker = b->groups[0]->coordinator;
+    if (!session_call(s, broker, KAFKA_API_DESCRIBE_GROUPS, DESCRIBE_VERSION, &q, &a)) return;
+
+    const struct describe_groups_response_group *d = a.groups.items;
+    for (int32_t i = 0; i < a.groups.count; i++, d++) {
+        struct lag_group *g = group_in(s, b, d->group_id, d->error_code);
+        if (g == NULL) continue;
+        g->member_count = d->members.count;
+        g->rebalance_age_ms = d->why_age_ms;
+        if (!slice_equal(d->protocol_type, slice_of_text("consumer"))) continue;
+
+        const struct describe_groups_response_member *m = d->members.items;
+        for (int32_t k = 0; k < d->members.count; k++) {
+            add_embedded_topics(g, m[k].member_metadata, false);
+            add_embedded_topics(g, m[k].member_assignment, true);
+        }
+    }
+}
+
+static void add_member_topics(struct lag_group *g, const struct consumer_group_describe_member *m)
+{
+    const struct slice *names = m->subscribed_topic_names.items;
+    for (int32_t i = 0; i < m->subscribed_topic_names.count; i++) add_topic(g, names[i]);
+
+    /* The topics of a regular expression. */
+    const struct array *target = &m->target_assignment.topic_partitions;
+    const struct consumer_group_describe_partitions *t = target->items;
+    for (int32_t i = 0; i < target->count; i++) add_topic(g, t[i].topic_name);
+}
+
+static void describe_consumers(struct session *s, struct batch *b)
+{
+    struct consumer_group_describe_request q = {.group_ids = {b->ids, b->count},
+                                                .include_why = true};
+    struct consumer_group_describe_response a;
+    if (!session_call(s, b->groups[0]->coordinator, KAFKA_API_CONSUMER_GROUP_DESCRIBE,
+                      CONSUMER_DESCRIBE_VERSION, &q, &a))
+        return;
+
+    const struct consumer_group_describe_group *d = a.groups.items;
+    for (int32_t i = 0; i < a.groups.count; i++, d++) {
+        struct lag_group *g = group_in(s, b, d->group_id, d->error_code);
+        if (g == NULL) continue;
+        g->member_count = d->members.count;
+        g->rebalance_age_ms = d->why_age_ms;
+        const struct consumer_group_describe_member *m = d->members.items;
+        for (int32_t k = 0; k < d->members.count; k++) add_member_topics(g, &m[k]);
+    }
+}
+
+static void note_commits(struct lag_group *g, const struct offset_fetch_response_group_topic *t)
+{
+    const struct offset_fetch_response_group_partition *p = t->partitions.items;
+    json_t *offsets = json_object();
+    for (int32_t i = 0; i < t->partitions.count; i++) {
+        char number[NUMBER_SIZE];
+        if (p[i].error_code != KAFKA_NONE || p[i].committed_offset < 0) continue;
+        (void)snprintf(number, sizeof number, "%d", p[i].partition_index);
+        json_object_set_new(offsets, number, json_integer(p[i].committed_offset));
+    }
+    char *name = copy_slice(t->name);
+    if (json_object_size(offsets) > 0) json_object_set_nocheck(g->committed, name, offsets);
+    json_decref(offsets);
+    free(name);
+}
+
+static void fetch_commits(struct session *s, const struct batch *b)
+{
+    struct offset_fetch_request_group groups[GROUPS_PER_REQUEST];
+    for (int32_t i = 0; i < b->count; i++)
+        groups[i] = (struct offset_fetch_request_group){
+            .group_id = b->ids[i], .member_epoch = -1, .topics.count = -1};
+    struct offset_fetch_request q = {.groups = {groups, b->count}};
+    struct offset_fetch_response a;
+    int32_t broker = b->groups[0]->coordinator;
+    if (!session_call(s, broker, KAFKA_API_OFFSET_FETCH, OFFSET_FETCH_VERSION, &q, &a)) return;
+
+    const struct offset_fetch_response_group *d = a.groups.items;
+    for (int32_t i = 0; i < a.groups.count; i++, d++) {
+        struct lag_group *g = group_in(s, b, d->group_id, d->error_code);
+        const struct offset_fetch_response_group_topic *t = d->topics.items;
+        for (int32_t k = 0; g != NULL && k < d->topics.count; k++) note_commits(g, &t[k]);
+    }
+}
+
+static void batch_add(struct batch *b, struct lag_group *g)
+{
+    b->ids[b->count] = slice_of(g->id, g->id_size);
+    b->groups[b->count++] = g;
+}
+
+void lag_read_commits(struct session *s, struct lag_group *g)
+{
+    struct batch b = {0};
+    batch_add(&b, g);
+    fetch_commits(s, &b);
+}
+
+/* Sends the requests and empties *b. */
+static void read_batch(struct session *s, struct batch *b)
+{
+    if (b->count == 0) return;
+
+    (b->groups[0]->is_classic ? describe_classic : describe_consumers)(s, b);
+    fetch_commits(s, b);
+    b->count = 0;
+}
+
+static void read_groups_of_type(struct session *s, struct lag *l, bool is_classic)
+{
+    struct batch b = {0};
+    for (size_t i = 0; i < l->group_count; i++) {
+        struct lag_group *g = &l->groups[i];
+        if (g->is_classic != is_classic) continue;
+        if (b.count == GROUPS_PER_REQUEST ||
+            (b.count > 0 && b.groups[0]->coordinator != g->coordinator))
+            read_batch(s, &b);
+        batch_add(&b, g);
+    }
+    read_batch(s, &b);
+}
+
+/* ---- Rows. ---- */
+
+int64_t lag_committed(const struct lag_group *g, const struct lag_log *log)
+{
+    char number[NUMBER_SIZE];
+    (void)snprintf(number, sizeof number, "%d", log->partition);
+    const json_t *offset = json_object_get(json_object_get(g->committed, log->topic), number);
+    return offset != NULL ? json_integer_value(offset) : -1;
+}
+
+static void add_logs(struct lag *l)
+{
+    size_t count = json_array_size(l->view.partitions);
+    l->logs = get_memory((count + 1) * sizeof *l->logs);
+    l->first_logs = json_object();
+    for (size_t i = 0; i < count; i++) {
+        const json_t *row = json_array_get(l->view.partitions, i);
+        l->logs[i] = (struct lag_log){.topic = text_in(row, "topic"),
+                                      .partition = (int32_t)number_in(row, "partition"),
+                                      .leader = (int32_t)number_in(row, "leader"),
+                                      .start = -1,
+                                      .stable = -1,
+                                      .end = -1};
+        if (json_object_get(l->first_logs, l->logs[i].topic) == NULL)
+            json_object_set_new(l->first_logs, l->logs[i].topic, json_integer((json_int_t)i));
+    }
+}
+
+static void add_rows(struct lag *l, struct lag_group *g, const char *topic)
+{
+    if (json_object_get(l->first_logs, topic) == NULL) return; /* It is deleted or hidden. */
+
+    bool is_read = json_object_size(g->topics) == 0 || json_object_get(g->topics, topic) != NULL;
+    size_t count = json_array_size(l->view.partitions);
+    for (size_t i = (size_t)number_in(l->first_logs, topic);
+         i < count && strcmp(l->logs[i].topic, topic) == 0; i++) {
+        int64_t committed = lag_committed(g, &l->logs[i]);
+        if (committed < 0 && !is_read) continue;
+        l->logs[i].is_wanted = true;
+        l->rows = with_room(l->rows, l->row_count, sizeof *l->rows);
+        l->rows[l->row_count++] = (struct lag_row){.group = g,
+                                                   .log = &l->logs[i],
+                                                   .committed = committed,
+                                                   .has_reader = is_read && g->member_count > 0,
+                                                   .oldest_ms = -1};
+    }
+}
+
+void lag_read_groups(struct session *s, struct lag *l)
+{
+    read_groups_of_type(s, l, true);
+    read_groups_of_type(s, l, false);
+    session_view(s, &l->view, NULL, 0);
+    add_logs(l);
+    for (size_t i = 0; i < l->group_count; i++) {
+        struct lag_group *g = &l->groups[i];
+        const char *topic;
+        json_t *value;
+        json_object_foreach(g->committed, topic, value) add_rows(l, g, topic);
+        json_object_foreach(g->topics, topic, value)
+        {
+            if (json_object_get(g->committed, topic) == NULL) add_rows(l, g, topic);
+        }
+    }
+}

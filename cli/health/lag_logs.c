@@ -1,0 +1,240 @@
+/* Reads the offsets of logs, and the timestamps of unread records, from the leaders. */
+#include <stdlib.h>
+
+#include "cli/clock.h"
+#include "cli/health/lag.h"
+#include "proto/kafka_apis.h"
+#include "proto/kafka_batch.h"
+#include "proto/kafka_errors.h"
+#include "proto/msg/fetch.h"
+#include "proto/msg/list_offsets.h"
+
+#define LIST_OFFSETS_VERSION 5
+#define FETCH_VERSION 12
+#define PARTITIONS_PER_REQUEST 500
+#define FETCH_PARTITION_BYTES (32 * 1024) /* A larger batch needs a request of its own. */
+#define FETCH_BYTES (4 * 1024 * 1024)
+#define FETCH_TIMEOUTS 3 /* All fetches together take at most this many times the timeout. */
+#define ORDER(a, b) (((a) > (b)) - ((a) < (b)))
+
+static bool is_log(const struct lag_log *log, struct slice topic, int32_t partition)
+{
+    return log->partition == partition && slice_equal(topic, slice_of_text(log->topic));
+}
+
+/* ---- Offsets. ---- */
+
+/* The last stable offset is read after the end, so that it is lower only if a transaction is open.
+ */
+static const struct position {
+    size_t field;
+    int64_t timestamp;
+    int8_t isolation_level;
+} POSITIONS[] = {{offsetof(struct lag_log, end), LIST_OFFSETS_LATEST, FETCH_READ_UNCOMMITTED},
+                 {offsetof(struct lag_log, stable), LIST_OFFSETS_LATEST, FETCH_READ_COMMITTED},
+                 {offsetof(struct lag_log, start), LIST_OFFSETS_EARLIEST, FETCH_READ_UNCOMMITTED}};
+
+static void note_position(struct session *s, struct lag_log **logs, int32_t count, size_t field,
+                          struct slice topic, const struct list_offsets_response_partition *p)
+{
+    for (int32_t i = 0; i < count; i++) {
+        if (!is_log(logs[i], topic, p->partition_index)) continue;
+        if (session_check(s, p->error_code, "%s/%d", logs[i]->topic, logs[i]->partition))
+            memcpy((char *)logs[i] + field, &p->offset, sizeof p->offset);
+        return;
+    }
+}
+
+/* The logs have one leader. */
+static void list_offsets(struct session *s, struct lag_log **logs, int32_t count,
+                         const struct position *position)
+{
+    struct list_offsets_request_topic topics[PARTITIONS_PER_REQUEST];
+    struct list_offsets_request_partition parts[PARTITIONS_PER_REQUEST];
+    struct list_offsets_request q = {
+        .replica_id = -1, .isolation_level = position->isolation_level, .topics.items = topics};
+    for (int32_t i = 0; i < count; i++) {
+        if (i == 0 || strcmp(logs[i]->topic, logs[i - 1]->topic) != 0)
+            topics[q.topics.count++] = (struct list_offsets_request_topic){
+                .name = slice_of_text(logs[i]->topic), .partitions.items = &parts[i]};
+        topics[q.topics.count - 1].partitions.count++;
+        parts[i] = (struct list_offsets_request_partition){.partition_index = logs[i]->partition,
+                                                           .current_leader_epoch = -1,
+                                                           .timestamp = position->timestamp};
+    }
+    struct list_offsets_response a;
+    if (!session_call(s, logs[0]->leader, KAFKA_API_LIST_OFFSETS, LIST_OFFSETS_VERSION, &q, &a))
+        return;
+
+    const struct list_offsets_response_topic *t = a.topics.items;
+    for (int32_t i = 0; i < a.topics.count; i++) {
+        const struct list_offsets_response_partition *p = t[i].partitions.items;
+        for (int32_t k = 0; k < t[i].partitions.count; k++)
+            note_position(s, logs, count, position->field, t[i].name, &p[k]);
+    }
+}
+
+static void read_logs_of(struct session *s, struct lag *l, int32_t leader)
+{
+    struct lag_log *logs[PARTITIONS_PER_REQUEST];
+    size_t total = json_array_size(l->view.partitions);
+    for (size_t next = 0; next < total;) {
+        int32_t count = 0;
+        for (; next < total && count < PARTITIONS_PER_REQUEST; next++) {
+            if (l->logs[next].is_wanted && l->logs[next].leader == leader)
+                logs[count++] = &l->logs[next];
+        }
+        for (size_t i = 0; count > 0 && i < sizeof POSITIONS / sizeof POSITIONS[0]; i++)
+            list_offsets(s, logs, count, &POSITIONS[i]);
+    }
+}
+
+void lag_read_logs(struct session *s, struct lag *l)
+{
+    for (size_t i = 0; i < json_array_size(s->brokers); i++) {
+        const json_t *broker = json_array_get(s->brokers, i);
+        if (!flag_in(broker, "fenced")) read_logs_of(s, l, (int32_t)number_in(broker, "id"));
+    }
+}
+
+/* ---- Timestamps. ---- */
+
+/* The rows of one log that have no timestamp yet, by offset. */
+struct search {
+    struct lag_row **rows;
+    size_t count;
+    int64_t offset; /* Of the next fetch. */
+};
+
+static int64_t first_unread(const struct lag_row *row)
+{
+    return row->committed > row->log->start ? row->committed : row->log->start;
+}
+
+static int by_log_and_offset(const void *a, const void *b)
+{
+    const struct lag_row *x = *(struct lag_row *const *)a, *y = *(struct lag_row *const *)b;
+    int order = ORDER(x->log, y->log);
+    return order != 0 ? order : ORDER(first_unread(x), first_unread(y));
+}
+
+/* The header has the timestamp of the first record, and the largest one. The latter stands for any
+ * other record, so an age may be too low by the time that the batch spans. */
+static int64_t time_in(const struct record_batch_header *h, int64_t offset)
+{
+    bool is_first = offset <= h->base_offset && (h->attributes & BATCH_DELETE_HORIZON) == 0;
+    return is_first && !batch_is_log_append_time(h) ? h->base_timestamp : h->max_timestamp;
+}
+
+static void note_batches(struct search *x, struct slice batches)
+{
+    struct record_batch_header h;
+    struct slice batch;
+    const struct lag_log *log = x->rows[0]->log;
+    bool has_more = true;
+    while (has_more && batches.size >= BATCH_HEADER_SIZE &&
+           kafka_batch_peek(batches, &h) == BATCH_OK) {
+        int64_t last = lag_add(h.base_offset > 0 ? h.base_offset : 0,
+                               h.last_offset_delta > 0 ? h.last_offset_delta : 0);
+        bool has_records = h.record_count > 0 && !batch_is_control(&h);
+        for (; has_records && x->count > 0 && first_unread(*x->rows) <= last; x->rows++, x->count--)
+            (*x->rows)->oldest_ms = time_in(&h, first_unread(*x->rows));
+        if (last >= x->offset) x->offset = lag_add(last, 1);
+        has_more = kafka_batch_next(&batches, &batch, &h);
+    }
+    if (x->offset >= log->end) x->count = 0; /* Only markers follow. */
+}
+
+static void note_fetched(struct session *s, struct search **asked, int32_t count,
+                         struct slice topic, const struct fetch_response_partition *p)
+{
+    for (int32_t i = 0; i < count; i++) {
+        struct search *x = asked[i];
+        if (x->count == 0 || !is_log(x->rows[0]->log, topic, p->partition_index)) continue;
+        if (session_check(s, p->error_code, "cannot read %s", x->rows[0]->log->topic))
+            note_batches(x, slice_of(p->records.data, p->records.size_bytes));
+        else
+            x->count = 0;
+        return;
+    }
+}
+
+/* The logs have one leader. At least the first one gets a batch (KIP-74). */
+static void fetch(struct session *s, struct search **asked, int32_t count)
+{
+    struct fetch_request_topic topics[PARTITIONS_PER_REQUEST];
+    struct fetch_request_partition parts[PARTITIONS_PER_REQUEST];
+    struct fetch_request q;
+    struct fetch_response a;
+    kafka_defaults(&schema_fetch_request, &q);
+    q.max_bytes = FETCH_BYTES;
+    q.topics = (struct array){topics, count};
+    for (int32_t i = 0; i < count; i++) {
+        const struct lag_row *row = asked[i]->rows[0];
+        if (asked[i]->offset < first_unread(row)) asked[i]->offset = first_unread(row);
+        kafka_defaults(&schema_fetch_request_partition, &parts[i]);
+        parts[i].partition = row->log->partition;
+        parts[i].fetch_offset = asked[i]->offset;
+        parts[i].partition_max_bytes = FETCH_PARTITION_BYTES;
+        topics[i] = (struct fetch_request_topic){.topic = slice_of_text(row->log->topic),
+                                                 .partitions = {&parts[i], 1}};
+    }
+    int64_t first_offset = asked[0]->offset;
+    if (!session_call(s, asked[0]->rows[0]->log->leader, KAFKA_API_FETCH, FETCH_VERSION, &q, &a)) {
+        for (int32_t i = 0; i < count; i++) asked[i]->count = 0;
+        return;
+    }
+    const struct fetch_response_topic *t = a.responses.items;
+    for (int32_t i = 0; i < a.responses.count; i++) {
+        const struct fetch_response_partition *p = t[i].partitions.items;
+        for (int32_t k = 0; k < t[i].partitions.count; k++)
+            note_fetched(s, asked, count, t[i].topic, &p[k]);
+    }
+    if (asked[0]->count == 0 || asked[0]->offset > first_offset) return;
+
+    const struct lag_log *log = asked[0]->rows[0]->log;
+    session_fail(s, "%s/%d returns no batch at offset %lld", log->topic, log->partition,
+                 (long long)first_offset);
+    asked[0]->count = 0;
+}
+
+/* Sends one request to the leader of the first search that has not ended. False: there is none. */
+static bool fetch_next(struct session *s, struct search *searches, size_t count)
+{
+    struct search *asked[PARTITIONS_PER_REQUEST];
+    int32_t used = 0;
+    for (size_t i = 0; i < count && used < PARTITIONS_PER_REQUEST; i++) {
+        struct search *x = &searches[i];
+        if (x->count > 0 &&
+            (used == 0 || x->rows[0]->log->leader == asked[0]->rows[0]->log->leader))
+            asked[used++] = x;
+    }
+    if (used > 0) fetch(s, asked, used);
+    return used > 0;
+}
+
+void lag_read_times(struct session *s, struct lag *l)
+{
+    struct lag_row **rows = get_memory((l->row_count + 1) * sizeof(struct lag_row *));
+    size_t row_count = 0, count = 0;
+    for (size_t i = 0; i < l->row_count; i++) {
+        struct lag_row *row = &l->rows[i];
+        if (row->log->start >= 0 && first_unread(row) < row->log->end) rows[row_count++] = row;
+    }
+    qsort(rows, row_count, sizeof(struct lag_row *), by_log_and_offset);
+
+    struct search *searches = get_memory((row_count + 1) * sizeof *searches);
+    for (size_t i = 0; i < row_count; i++) {
+        if (i == 0 || rows[i]->log != rows[i - 1]->log)
+            searches[count++] = (struct search){.rows = &rows[i]};
+        searches[count - 1].count++;
+    }
+    uint64_t end_ms = clock_ms() + (uint64_t)FETCH_TIMEOUTS * s->timeout_ms;
+    while (fetch_next(s, searches, count)) {
+        if (clock_ms() < end_ms) continue;
+        session_fail(s, "reading the oldest unread records timed out; raise --timeout");
+        break;
+    }
+    free(searches);
+    free(rows);
+}

@@ -1,0 +1,106 @@
+/* Finds the groups that are far behind in time. */
+#include "cli/clock.h"
+#include "cli/health/health.h"
+#include "cli/health/lag.h"
+
+#define WATCH_PAUSE_US 250000
+#define PROGRESS_SHARE 10
+
+enum lateness { ON_TIME, UNUSED, UNCOMMITTED, BEHIND };
+
+static const char *const LATENESS_NAMES[] = {
+    [UNUSED] = "unused", [UNCOMMITTED] = "uncommitted", [BEHIND] = "behind"};
+
+static bool has_rebalanced(const struct lag_group *g, int64_t within_ms)
+{
+    return g->rebalance_age_ms >= 0 && g->rebalance_age_ms < within_ms;
+}
+
+static bool has_progressed(const struct lag_row *row)
+{
+    int64_t committed = lag_committed(row->group, row->log);
+    return committed > row->committed && committed - row->committed >= lag_of(row) / PROGRESS_SHARE;
+}
+
+static enum lateness lateness_of(const struct lag_row *row, int64_t now_ms)
+{
+    const struct lag_group *g = row->group;
+    if (row->oldest_ms < 0 || now_ms - row->oldest_ms < GROUP_BEHIND_MS) return ON_TIME;
+    if (row->committed < 0)
+        return row->has_reader && !has_rebalanced(g, GROUP_BEHIND_MS) ? UNCOMMITTED : ON_TIME;
+    if (row->has_reader) return has_progressed(row) ? ON_TIME : BEHIND;
+
+    bool has_just_left = g->member_count == 0 && has_rebalanced(g, GROUP_UNUSED_MS);
+    return now_ms - row->oldest_ms < GROUP_UNUSED_MS || has_just_left ? BEHIND : UNUSED;
+}
+
+/* Reads the offsets of the groups that may still catch up. False: there is none. */
+static bool read_late_commits(struct session *s, struct lag *l, int64_t now_ms, uint64_t end_ms)
+{
+    const struct lag_group *last = NULL;
+    for (size_t i = 0; i < l->row_count && clock_ms() < end_ms; i++) {
+        const struct lag_row *row = &l->rows[i];
+        if (row->group == last || !row->has_reader || lateness_of(row, now_ms) != BEHIND) continue;
+        lag_read_commits(s, row->group);
+        last = row->group;
+    }
+    return last != NULL;
+}
+
+/* Adds the group of the rows from `first` on, if it is late. Returns the first row of the next. */
+static size_t add_group(json_t *groups, const struct lag *l, size_t first, int64_t now_ms)
+{
+    const struct lag_row *worst = &l->rows[first];
+    const struct lag_group *g = worst->group;
+    int64_t lag = 0, unused_lag = 0;
+    size_t end = first;
+    for (; end < l->row_count && l->rows[end].group == g; end++) {
+        const struct lag_row *row = &l->rows[end];
+        enum lateness own = lateness_of(row, now_ms), other = lateness_of(worst, now_ms);
+        if (own > other || (own == other && row->oldest_ms < worst->oldest_ms)) worst = row;
+        if (own == UNUSED) unused_lag = lag_add(unused_lag, lag_of(row));
+        lag = lag_add(lag, lag_of(row));
+    }
+    enum lateness lateness = lateness_of(worst, now_ms);
+    if (lateness == ON_TIME || (lateness == UNUSED && unused_lag <= GROUP_ALERT_RECORDS))
+        return end;
+
+    char *word = shell_word(slice_of(g->id, g->id_size));
+    json_array_append_new(
+        groups,
+        json_pack("{s:o, s:s, s:I, s:I, s:i, s:s, s:i}", "group", json_readable(word, strlen(word)),
+                  "state", LATENESS_NAMES[lateness], "age_ms",
+                  (json_int_t)(now_ms - worst->oldest_ms), "lag", (json_int_t)lag, "member_count",
+                  g->member_count, "topic", worst->log->topic, "partition", worst->log->partition));
+    free(word);
+    return end;
+}
+
+/* The groups of a partition of the offsets topic without a leader are on no broker's list. */
+static void check_leaders(struct session *s, const struct lag *l)
+{
+    for (size_t i = 0; i < json_array_size(l->view.partitions); i++) {
+        const struct lag_log *log = &l->logs[i];
+        if (log->leader < 0 && (log->is_wanted || strcmp(log->topic, "__consumer_offsets") == 0))
+            session_fail(s, "%s/%d has no leader", log->topic, log->partition);
+    }
+}
+
+json_t *health_groups(struct session *s, uint32_t watch_ms)
+{
+    struct lag l = {0};
+    lag_list_groups(s, &l);
+    lag_read_groups(s, &l);
+    check_leaders(s, &l);
+    lag_read_logs(s, &l);
+    lag_read_times(s, &l);
+
+    int64_t now_ms = clock_wall_ms();
+    uint64_t end_ms = clock_ms() + (watch_ms < GROUP_WATCH_MS ? watch_ms : GROUP_WATCH_MS);
+    while (read_late_commits(s, &l, now_ms, end_ms)) pause_us(WATCH_PAUSE_US);
+
+    json_t *groups = json_array();
+    for (size_t i = 0; i < l.row_count;) i = add_group(groups, &l, i, now_ms);
+    lag_close(&l);
+    return health_finish(s, json_pack("{s:o}", "groups", groups));
+}

@@ -1,0 +1,194 @@
+/* Finds lost records, corrupt replicas and the states of disks. */
+#include "cli/health/health.h"
+#include "proto/kafka_apis.h"
+#include "proto/kafka_errors.h"
+#include "proto/msg/describe_events.h"
+#include "proto/msg/describe_log_dirs.h"
+
+#define DESCRIBE_LOG_DIRS_VERSION 4
+#define EVENTS_MAX 1000
+#define CHANGES_MAX 10000
+
+struct scan {
+    struct session *s;
+    const char *topic; /* NULL: all. */
+    int64_t since_ms;
+    json_t *rows;   /* Of the view, by name_of(). */
+    json_t *losses; /* By name_of(). */
+    json_t *corrupt;
+    json_t *disks;
+    char *missing; /* A topic that a broker has, but the view does not. */
+};
+
+static char *name_of(struct slice topic, long long partition)
+{
+    return format_text("%.*s/%lld", SLICE_TEXT(topic), partition);
+}
+
+static const json_t *find_row(const struct scan *x, struct slice topic, int32_t partition)
+{
+    char *name = name_of(topic, partition);
+    const json_t *row = json_object_get(x->rows, name);
+    free(name);
+    return row;
+}
+
+static json_t *place_of(const json_t *row)
+{
+    return json_pack("{s:s, s:I}", "topic", text_in(row, "topic"), "partition",
+                     (json_int_t)number_in(row, "partition"));
+}
+
+static void note_loss(struct scan *x, const json_t *row, int64_t wall_ms, const char *cause)
+{
+    char *name = name_of(slice_of_text(text_in(row, "topic")), number_in(row, "partition"));
+    if (wall_ms >= x->since_ms &&
+        wall_ms > number_in(json_object_get(x->losses, name), "wall_ms")) {
+        json_t *loss = place_of(row);
+        json_object_set_new(loss, "wall_ms", json_integer(wall_ms));
+        json_object_set_new(loss, "cause", json_readable(cause, strlen(cause)));
+        json_object_set_new(x->losses, name, loss);
+    }
+    free(name);
+}
+
+/* ---- Elections. ---- */
+
+/* The metadata log has only the text of a cause (controller/decide/leader_recovery.c and
+ * elect_leaders_api.c). */
+static bool is_lossy(const char *cause)
+{
+    return strstr(cause, " are lost") != NULL || strstr(cause, "unclean leader election") == cause;
+}
+
+static void read_elections(struct scan *x)
+{
+    struct describe_events_request q = {.limit = EVENTS_MAX,
+                                        .change_limit = CHANGES_MAX,
+                                        .partition = -1,
+                                        .node_id = -1,
+                                        .kind = slice_of_text("leader")};
+    struct describe_events_response a;
+    if (x->topic != NULL) q.topic = slice_of_text(x->topic);
+    if (!session_call(x->s, ANY_BROKER, KAFKA_API_DESCRIBE_EVENTS, 0, &q, &a)) return;
+    if (!session_check(x->s, a.error_code, "cannot read events")) return;
+
+    const struct cluster_event *e = a.events.items;
+    for (int32_t i = 0; i < a.events.count; i++, e++) {
+        const struct event_change *c = e->changes.items;
+        char *cause = copy_slice(e->cause);
+        for (int32_t k = 0; is_lossy(cause) && k < e->changes.count; k++) {
+            const json_t *row = find_row(x, c[k].topic, c[k].partition);
+            if (row != NULL) note_loss(x, row, e->wall_ms, cause);
+        }
+        free(cause);
+    }
+}
+
+/* ---- Log directories. ---- */
+
+static void note_replicas(struct scan *x, int32_t broker,
+                          const struct describe_log_dirs_response_topic *t)
+{
+    const struct describe_log_dirs_response_partition *p = t->partitions.items;
+    for (int32_t i = 0; i < t->partitions.count; i++, p++) {
+        const json_t *row = find_row(x, t->name, p->partition_index);
+        if (row == NULL && x->missing == NULL) x->missing = copy_slice(t->name);
+        if (row == NULL) continue;
+
+        if (p->is_corrupt) {
+            json_t *place = place_of(row);
+            json_object_set_new(place, "broker", json_integer(broker));
+            json_array_append_new(x->corrupt, place);
+        }
+        if (p->repaired_ms <= 0) continue;
+        char *cause = format_text("`jackdaw log repair` removed corrupt or missing records from "
+                                  "the replica on broker %d",
+                                  broker);
+        note_loss(x, row, p->repaired_ms, cause);
+        free(cause);
+    }
+}
+
+static void read_log_dirs(struct scan *x, int32_t broker, struct array topics)
+{
+    struct describe_log_dirs_request q = {.topics = topics};
+    struct describe_log_dirs_response a;
+    if (!session_call(x->s, broker, KAFKA_API_DESCRIBE_LOG_DIRS, DESCRIBE_LOG_DIRS_VERSION, &q, &a))
+        return;
+    if (!session_check(x->s, a.error_code, "broker %d", broker)) return;
+
+    const struct describe_log_dirs_response_result *d = a.results.items;
+    for (int32_t i = 0; i < a.results.count; i++, d++) {
+        const struct describe_log_dirs_response_topic *t = d->topics.items;
+        for (int32_t k = 0; k < d->topics.count; k++) note_replicas(x, broker, &t[k]);
+        if (x->topic != NULL) continue;
+
+        json_t *disk = log_dir_row(broker, d);
+        json_object_del(disk, "moving_here"); /* It may name hidden topics. */
+        json_array_append_new(x->disks, disk);
+    }
+}
+
+static void read_brokers(struct scan *x, const struct view *v)
+{
+    size_t count = json_array_size(v->partitions);
+    int32_t *numbers = get_memory((count + 1) * sizeof *numbers);
+    struct describe_log_dirs_request_topic topic = {.partitions.items = numbers};
+    if (x->topic != NULL) topic.topic = slice_of_text(x->topic);
+    for (size_t b = 0; b < json_array_size(x->s->brokers); b++) {
+        const json_t *broker = json_array_get(x->s->brokers, b);
+        int32_t id = (int32_t)number_in(broker, "id");
+        topic.partitions.count = 0;
+        for (size_t i = 0; x->topic != NULL && i < count; i++) {
+            const json_t *row = json_array_get(v->partitions, i);
+            if (ids_have(json_object_get(row, "replicas"), id))
+                numbers[topic.partitions.count++] = (int32_t)number_in(row, "partition");
+        }
+        if (flag_in(broker, "fenced") || (x->topic != NULL && topic.partitions.count == 0))
+            continue;
+        read_log_dirs(x, id, (struct array){&topic, x->topic != NULL ? 1 : -1});
+    }
+    free(numbers);
+}
+
+/* The topic may also be new. */
+static bool is_hidden(struct session *s, char *topic)
+{
+    struct view v;
+    session_view(s, &v, &topic, 1);
+    const char *error = text_in(json_array_get(v.topics, 0), "error");
+    bool is_denied = strcmp(error, "TOPIC_AUTHORIZATION_FAILED") == 0;
+    view_close(&v);
+    return is_denied;
+}
+
+json_t *health_replicas(struct session *s, const struct view *v, const char *topic,
+                        int64_t since_ms)
+{
+    struct scan x = {.s = s,
+                     .topic = topic,
+                     .since_ms = since_ms,
+                     .rows = json_object(),
+                     .losses = json_object(),
+                     .corrupt = json_array(),
+                     .disks = json_array()};
+    for (size_t i = 0; i < json_array_size(v->partitions); i++) {
+        json_t *row = json_array_get(v->partitions, i);
+        char *name = name_of(slice_of_text(text_in(row, "topic")), number_in(row, "partition"));
+        json_object_set(x.rows, name, row);
+        free(name);
+    }
+    read_brokers(&x, v);
+    bool hides_topics = topic == NULL && x.missing != NULL && is_hidden(s, x.missing);
+    read_elections(&x);
+
+    const char *name;
+    json_t *losses = json_array(), *loss;
+    json_object_foreach(x.losses, name, loss) json_array_append(losses, loss);
+    json_decref(x.losses);
+    json_decref(x.rows);
+    free(x.missing);
+    return health_finish(s, json_pack("{s:o, s:o, s:o, s:b}", "losses", losses, "corrupt",
+                                      x.corrupt, "disks", x.disks, "hides_topics", hides_topics));
+}

@@ -1,0 +1,83 @@
+/* Finds the transactions that hang or stay open for long. */
+#include "cli/clock.h"
+#include "cli/health/health.h"
+#include "cli/txn/commands.h"
+#include "proto/kafka_apis.h"
+#include "proto/kafka_errors.h"
+#include "proto/msg/describe_transactions.h"
+
+/* Coordinators omit the IDs that the user may not describe, so their transactions seem to hang. The
+ * rights for an arbitrary ID show whether that is possible. */
+static bool may_describe_all(struct session *s)
+{
+    struct slice id = slice_of_text("any-transactional-id");
+    struct describe_transactions_request q = {.transactional_ids = {&id, 1}};
+    struct describe_transactions_response a;
+    if (!session_call(s, ANY_BROKER, KAFKA_API_DESCRIBE_TRANSACTIONS, 0, &q, &a)) return false;
+
+    const struct describe_transactions_response_state *d = a.transaction_states.items;
+    if (a.transaction_states.count == 1 &&
+        d->error_code != KAFKA_TRANSACTIONAL_ID_AUTHORIZATION_FAILED)
+        return true;
+
+    session_fail(s, "a transaction is open, but this user may not describe all transactional IDs");
+    return false;
+}
+
+static json_t *row_of(const struct open_txn *t, int64_t age_ms)
+{
+    char *advice = txn_advice(t);
+    const char *word = t->owner != NULL ? t->owner->word : NULL;
+    json_t *row = json_pack("{s:s, s:i, s:I, s:I, s:o, s:o, s:o}", "topic", t->topic, "partition",
+                            t->partition, "start_offset", (json_int_t)t->start_offset,
+                            "producer_id", (json_int_t)t->producer_id, "transactional_id",
+                            word != NULL ? json_readable(word, strlen(word)) : json_null(),
+                            "age_ms", age_ms >= 0 ? json_integer(age_ms) : json_null(), "advice",
+                            json_readable(advice, strlen(advice)));
+    free(advice);
+    return row;
+}
+
+/* A transaction is named after its first partition outside the offsets topic, if it has one. */
+static json_t *find_long(const struct open_txns *list)
+{
+    json_t *rows = json_array();
+    int64_t now_ms = clock_wall_ms();
+    const struct open_txn **first =
+        get_memory((list->owners.count + 1) * sizeof(const struct open_txn *));
+    for (size_t i = 0; i < list->owners.count; i++) first[i] = NULL;
+    for (size_t i = 0; i < list->count; i++) {
+        const struct open_txn *t = &list->items[i];
+        if (t->status != OPEN_COORDINATED) continue;
+        const struct open_txn **at = &first[t->owner - list->owners.items];
+        if (*at == NULL || strcmp((*at)->topic, "__consumer_offsets") == 0) *at = t;
+    }
+    for (size_t i = 0; i < list->owners.count; i++) {
+        int64_t start_ms = list->owners.items[i].start_ms;
+        if (first[i] != NULL && start_ms >= 0 && now_ms - start_ms >= LONG_TRANSACTION_MS)
+            json_array_append_new(rows, row_of(first[i], now_ms - start_ms));
+    }
+    free(first);
+    return rows;
+}
+
+json_t *health_transactions(struct session *s)
+{
+    struct open_txns list = {0};
+    open_txns_find(s, &(struct open_scope){.partition = -1}, &list);
+
+    bool has_unowned = false;
+    for (size_t i = 0; i < list.count; i++)
+        has_unowned |= list.items[i].status == OPEN_HANGING && list.items[i].owner == NULL;
+    bool may_be_hidden = has_unowned && !may_describe_all(s);
+
+    json_t *hanging = json_array();
+    for (size_t i = 0; i < list.count; i++) {
+        const struct open_txn *t = &list.items[i];
+        if (t->status == OPEN_HANGING && (t->owner != NULL || !may_be_hidden))
+            json_array_append_new(hanging, row_of(t, -1));
+    }
+    json_t *result = json_pack("{s:o, s:o}", "hanging", hanging, "long", find_long(&list));
+    open_txns_close(&list);
+    return health_finish(s, result);
+}

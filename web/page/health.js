@@ -1,0 +1,136 @@
+// health.js -- the findings of the overview about consumers, replicas and certificates. The definitions and thresholds are
+// those of `jackdaw why` and `jackdaw doctor` (cli/health/health.h).
+
+const LONG_TRANSACTION_MS = 60000, GROUP_BEHIND_MS = 300000, GROUP_UNUSED_MS = 86400000, GROUP_WATCH_MS = 6000;
+const GROUP_ALERT_RECORDS = 10000, LOSS_RECENT_MS = 86400000, DISK_FREE_PERCENT = 15, CERTIFICATE_LEFT_MS = 14 * 86400000;
+
+// ---- Groups.
+
+// Sets `watch` of the late rows that a member reads: the last offset at which it had committed a tenth of its lag.
+function watchLateRows(group, before) {
+  const time = performance.now(), watches = new Map(before?.rows?.map(row => [row.key, row.watch]));
+  for (const row of group.rows ?? []) {
+    if (!row.hasReader || row.offset == null || !(row.lagMs >= GROUP_BEHIND_MS)) continue;
+    const old = watches.get(row.key), hasProgressed = row.offset > old?.offset && row.offset - old.offset >= Math.floor(old.lag / 10);
+    row.watch = old && !hasProgressed ? old : { offset: row.offset, lag: row.lag, since: time, hasProgressed };
+    row.isStuck = time - row.watch.since >= GROUP_WATCH_MS;
+  }
+}
+
+// "behind", "watched" (not known yet), "uncommitted", "unused", or null.
+function rowLateness(group, row) {
+  const hasRebalanced = ms => group.rebalance != null && now() - group.rebalance.at < ms;
+  if (!(row.lagMs >= GROUP_BEHIND_MS)) return null;
+  if (row.offset == null) return row.hasReader && !hasRebalanced(GROUP_BEHIND_MS) ? "uncommitted" : null;
+  if (row.hasReader) return row.isStuck ? "behind" : row.watch?.hasProgressed ? null : "watched";
+  return row.lagMs < GROUP_UNUSED_MS || (!group.members?.length && hasRebalanced(GROUP_UNUSED_MS)) ? "behind" : "unused";
+}
+
+// {state, ageMs} of the most serious state of its rows, or null.
+function groupLateness(group) {
+  const rows = groupBy(group.rows ?? [], row => rowLateness(group, row));
+  if (sum(rows.get("unused") ?? [], row => row.lag) <= GROUP_ALERT_RECORDS) rows.delete("unused");
+  const found = ["behind", "watched", "uncommitted", "unused"].find(each => rows.has(each));
+  return found ? { state: found, ageMs: greatest(rows.get(found), row => row.lagMs) } : null;
+}
+
+function groupFindings(lateGroups) {
+  const finding = (level, lateness, ofOne, ofMany) => {
+    const list = lateGroups.filter(g => g.state === lateness);
+    return list.length === 1 ? [level, ["Group ", named(list[0].id), ` ${ofOne(duration(list[0].ageMs))}`], ["groups", list[0].id]]
+      : list.length > 1 && [level, `${number(list.length)} groups ${ofMany(duration(greatest(list, g => g.ageMs)))}`, ["groups"], { show: "lagging" }];
+  };
+  return [
+    finding("warn", "behind", age => `is ${age} behind`, age => `are up to ${age} behind`),
+    finding("info", "uncommitted", age => `has no committed offset for records that are ${age} old`, () => "have no committed offset for old records"),
+    finding("info", "unused", age => `is ${age} behind, and seems unused`, () => "are far behind, and seem unused"),
+  ];
+}
+
+// ---- Transactions.
+
+// Coordinators omit the transactional IDs that the user may not describe.
+function mayBeHidden(transaction) {
+  return transaction.status === "hanging" && !transaction.owner && session.login !== "none";
+}
+
+function transactionFindings(open) {
+  const count = list => distinct(list.map(t => t.producer)).length;
+  const hanging = open.filter(t => t.status === "hanging" && !mayBeHidden(t));
+  const long = open.filter(t => t.status === "coordinated" && t.since >= 0 && now() - t.since >= LONG_TRANSACTION_MS);
+  const effect = list => `back read_committed consumers in ${some(distinct(list.map(t => t.key)))}`;
+  const age = () => duration(greatest(long, t => now() - t.since));
+  return [
+    hanging.length > 0 && ["bad", `${plural(count(hanging), "hanging transaction", "holds", "hold")} ${effect(hanging)}`, ["transactions"]],
+    long.length > 0 && ["warn", `${plural(count(long), "transaction", `has been open for ${age()} and holds`,
+      `have been open for up to ${age()} and hold`)} ${effect(long)}`, ["transactions"]],
+    open.some(mayBeHidden) && ["info", "A transaction is hanging, or you need Describe on its transactional ID", ["transactions"]],
+  ];
+}
+
+// ---- Replicas and certificates.
+
+async function loadDamage() {
+  const problems = [], { partitionsByKey } = currentCluster();
+  const replicas = (await describeLogDirs(null, problems)).flatMap(directory => directory.topics.flatMap(topic =>
+    topic.partitions.map(p => ({ ...p, topic: topic.name, key: partitionKey(topic.name, p.partition_index) }))));
+  if (session.login !== "none" && replicas.some(p => !partitionsByKey.has(p.key))) {
+    problems.push(new Failure("you need Describe on all topics", { isDenied: true }));
+  }
+  return { replicas: replicas.filter(p => partitionsByKey.has(p.key) && (p.is_corrupt || p.repaired_ms > 0)), problems };
+}
+
+// The elections that may have lost records. The metadata log has only the text of a cause.
+async function loadLossyElections() {
+  const ask = async request => checked(await askController("DescribeEvents", { kind: "leader", limit: 1000, ...request })).events
+    .filter(event => / are lost|^unclean leader election/.test(event.cause) && now() - event.wall_ms < LOSS_RECENT_MS);
+  const events = await ask({ after_index: 0, change_limit: 0 });
+  return events.length === 0 ? [] : ask({ after_index: events.at(-1).index - 1, change_limit: CHANGES_SHOWN });
+}
+
+function damageFindings(replicas, elections) {
+  const losses = [
+    ...elections.flatMap(event => event.changes.map(c => ({ topic: c.topic, key: partitionKey(c.topic, c.partition), at: event.wall_ms }))),
+    ...replicas.map(p => ({ ...p, at: p.repaired_ms })),
+  ].filter(loss => now() - loss.at < LOSS_RECENT_MS);
+  const corrupt = replicas.filter(p => p.is_corrupt), keys = list => some(distinct(list.map(p => p.key)));
+  return [
+    corrupt.length > 0 && ["bad", `${plural(corrupt.length, "replica", "has", "have")} a corrupt batch: ${keys(corrupt)}`, ["topics", corrupt[0].topic]],
+    losses.length > 0 && ["warn", `${keys(losses)} may have lost records ${duration(now() - greatest(losses, loss => loss.at))} ago`,
+      ["topics", losses[0].topic]],
+  ];
+}
+
+async function loadCertificates() {
+  const problems = [];
+  const lists = await gather(servingBrokers(), problems, async broker =>
+    checked(await askBroker(broker, "DescribeNode", {})).certificates.map(certificate => ({ broker, ...certificate })));
+  return { certificates: lists.flat(), problems };
+}
+
+function certificateFinding(certificates) {
+  const [first] = certificates.filter(c => c.expiry_ms > 0).sort((a, b) => a.expiry_ms - b.expiry_ms), leftMs = first?.expiry_ms - now();
+  return leftMs < CERTIFICATE_LEFT_MS && [leftMs > 0 ? "warn" : "bad",
+    `A certificate of broker ${first.broker} ${leftMs > 0 ? `expires in ${duration(leftMs)}` : "has expired"}`, ["brokers", first.broker]];
+}
+
+// ---- All of them.
+
+// Returns {found, unchecked, isWaiting}: findings as of findings(), and what could not be checked, with the cause.
+// `mayDescribeCluster` is false if the requests that need this right would be denied, and audited.
+function useHealth(mayDescribeCluster) {
+  const slow = { everyMs: 30000, followsMetadata: true };
+  const groups = useGroups(5000), transactions = use("transactions", loadTransactions, { everyMs: 10000 });
+  const [damage, elections, certificates] = !mayDescribeCluster ? [] : [use("damage", loadDamage, slow),
+    use("lossy elections", loadLossyElections, { ...slow, needsController: true }), use("certificates", loadCertificates, { everyMs: 60000 })];
+  const parts = [["groups", groups], ["transactions", transactions], ["replicas", damage], ["lost records", elections],
+    ["certificates", certificates]].filter(([, resource]) => resource);
+  const lateGroups = (groups.data?.groups ?? []).map(g => ({ id: g.id, ...groupLateness(g) }));
+  return {
+    found: [...damageFindings(damage?.data?.replicas ?? [], elections?.data ?? []), ...transactionFindings(transactions.data?.open ?? []),
+      ...groupFindings(lateGroups), certificateFinding(certificates?.data?.certificates ?? [])].filter(Boolean),
+    unchecked: parts.map(([what, { failure, data }]) => [what, failure ?? data?.problems?.[0]]).filter(([, cause]) => cause)
+      .map(([what, cause]) => `${what} (${cause.message})`),
+    isWaiting: parts.some(([, { failure, data }]) => !failure && !data) || lateGroups.some(g => g.state === "watched"),
+  };
+}
