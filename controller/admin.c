@@ -125,7 +125,12 @@ static int find_context(struct call *call, struct config_context *out)
     for (uint32_t i = 0; i < call->seed_count; i++) seeds[i] = call->seeds[i];
     for (uint32_t i = 0; i < o->node.seed_count; i++)
         seeds[call->seed_count + i] = slice_of_text(o->node.seeds[i]);
-    *out = (struct config_context){.limits = &o->groups, .seeds = seeds, .seed_count = count};
+    *out = (struct config_context){.limits = &o->groups,
+                                   .seeds = seeds,
+                                   .seed_count = count,
+                                   .security = o->node.security,
+                                   .is_forwarded = call->conn->client == NULL,
+                                   .broker = (int32_t)call->conn->node_id};
     return 0;
 }
 

@@ -1,5 +1,6 @@
 #include "controller/decide/configs.h"
 
+#include <ctype.h>
 #include <stdio.h>
 
 #include "common/check.h"
@@ -12,7 +13,7 @@
 #include "proto/config.h"
 #include "proto/kafka_errors.h"
 #include "proto/topic_names.h"
-#include "security/config/renewable_keys.h"
+#include "security/config/listener_keys.h"
 
 #define MIN_ISR "min.insync.replicas"
 
@@ -73,6 +74,31 @@ static struct refusal check_broker_name(const struct resource *r, int8_t operati
     return GRANTED;
 }
 
+/* The key is not one that brokers can change. */
+static struct refusal refuse_broker_key(const struct resource *r, struct slice name)
+{
+    char text[META_KEY_MAX + 1], lower[META_KEY_MAX + 1];
+    (void)snprintf(text, sizeof text, "%.*s", SLICE_TEXT(name));
+    for (size_t i = 0; i <= strlen(text); i++) lower[i] = (char)tolower((uint8_t)text[i]);
+    struct listener_key key;
+    if (listener_key_parse(slice_of_text(lower), &key))
+        return REFUSE(r->d, KAFKA_INVALID_REQUEST, "%s must be in lower case: %s", text, lower);
+    if (renewable_key_find(decision_text(r->d, "listener.name.x.%s", text)) != NULL)
+        return REFUSE(r->d, KAFKA_INVALID_REQUEST,
+                      "%s needs the prefix listener.name.NAME., with the name in lower case", text);
+
+    const struct server_key *known = config_key_find(text);
+    if (known != NULL && strcmp(known->name, CONFIG_LISTENER_PREFIX "*") == 0)
+        known = config_key_of_listener(text);
+    if (known == NULL)
+        return REFUSE(r->d, KAFKA_INVALID_REQUEST, "%s is not a key of brokers", text);
+    if (known->verdict == CONFIG_NO_EFFECT || known->verdict == CONFIG_REFUSED)
+        return REFUSE(r->d, KAFKA_INVALID_REQUEST, "%s cannot be changed while brokers run: %s",
+                      text, known->text);
+    return REFUSE(r->d, KAFKA_INVALID_REQUEST,
+                  "%s cannot be changed while brokers run; use the properties file", text);
+}
+
 static struct refusal find_key(const struct resource *r, int8_t operation, struct slice name,
                                const struct config_key **out)
 {
@@ -90,21 +116,12 @@ static struct refusal find_key(const struct resource *r, int8_t operation, struc
                           SLICE_TEXT(name));
         return GRANTED;
     }
-    *out = broker_config_find(name);
-    bool is_ignored = *out != NULL && !(*out)->has_effect && operation != CONFIG_OP_DELETE;
-    if (is_ignored)
-        return REFUSE(r->d, config_error_code(r), "%.*s cannot be changed: %s", SLICE_TEXT(name),
-                      (*out)->doc);
+    struct listener_key of_listener;
+    bool has_listener = listener_key_parse(name, &of_listener);
+    *out = broker_config_find(has_listener ? slice_of_text(LISTENER_KEYS_THREADS) : name);
     if (*out != NULL) return check_broker_name(r, operation);
     *out = cluster_config_find(name);
-    if (*out == NULL &&
-        renewable_key_find(decision_text(r->d, "listener.name.x.%.*s", SLICE_TEXT(name))) != NULL)
-        return REFUSE(r->d, config_error_code(r),
-                      "%.*s needs the prefix listener.name.NAME., with the name in lower case",
-                      SLICE_TEXT(name));
-    if (*out == NULL)
-        return REFUSE(r->d, config_error_code(r), "%.*s cannot be changed while brokers run",
-                      SLICE_TEXT(name));
+    if (*out == NULL) return refuse_broker_key(r, name);
     if (r->name.size > 0)
         return REFUSE(r->d, config_error_code(r),
                       "%.*s is the same on all brokers: set it with an empty broker name",
@@ -139,7 +156,7 @@ static void add_config(const struct resource *r, struct slice key, struct slice 
 static struct slice list_now(const struct resource *r, const struct config_key *key)
 {
     struct config_value value;
-    if (r->type == CONFIG_RESOURCE_GROUP) {
+    if (r->type == CONFIG_RESOURCE_GROUP || broker_config_find(slice_of_text(key->name)) == key) {
         const char *set = meta_config_find(r->image, r->type, r->text, key->name);
         return slice_of_text(set != NULL ? set : key->default_value);
     }
@@ -238,8 +255,96 @@ static bool has_provider_variable(struct slice value)
     return end != NULL && memchr(begin, ':', (size_t)(end - begin)) != NULL;
 }
 
+/* ---- The keys of listeners. ---- */
+
+/* check_broker_name() has accepted the name. */
+static int32_t broker_of(const struct resource *r)
+{
+    int64_t id = LISTENER_KEYS_ALL_BROKERS;
+    CHECK(r->name.size == 0 || text_to_i64(r->name, &id));
+    return (int32_t)id;
+}
+
+static bool is_from_its_broker(const struct resource *r)
+{
+    return r->context->is_forwarded && r->context->broker == broker_of(r);
+}
+
+static bool is_for_controllers(const struct resource *r, const struct listener_key *key)
+{
+    const struct security_options *o = r->context->security;
+    for (uint32_t i = 0; o != NULL && i < o->listener_count; i++) {
+        if (o->listeners[i].has_tls && listener_key_is_for(key, o->listeners[i].name)) return true;
+    }
+    return false;
+}
+
+static struct refusal refuse_receiver(const struct resource *r, struct slice name)
+{
+    if (r->name.size == 0)
+        return REFUSE(r->d, KAFKA_INVALID_REQUEST,
+                      "only a broker with that listener can check %.*s; send the request to one",
+                      SLICE_TEXT(name));
+    return REFUSE(r->d, KAFKA_INVALID_REQUEST,
+                  "only broker %s can check %.*s; send the request to that broker", r->text,
+                  SLICE_TEXT(name));
+}
+
+/* Brokers register neither HTTPS nor their link to the controllers. */
+static struct refusal check_unregistered(const struct resource *r, const struct listener_key *key,
+                                         struct slice name)
+{
+    const struct security_options *o = r->context->security;
+    bool is_deny_list = key->tls->group == RENEWABLE_DENIED;
+    if (is_deny_list && is_for_controllers(r, key) && !r->context->is_forwarded)
+        return REFUSE(r->d, KAFKA_INVALID_REQUEST, "%.*s " LISTENER_KEYS_NOT_FOR_CONTROLLERS,
+                      SLICE_TEXT(name));
+    if (r->name.size > 0 || !r->context->is_forwarded) return refuse_receiver(r, name);
+
+    bool asks_browsers =
+        o != NULL && o->https != NULL && o->https->tls.client_auth != TLS_CLIENT_AUTH_NONE;
+    if (asks_browsers && listener_key_is_for(key, HTTP_LISTENER_NAME))
+        return REFUSE(r->d, KAFKA_INVALID_REQUEST,
+                      "%.*s for all brokers would not protect the HTTPS listeners of the "
+                      "controllers; set it for each broker, and in the controllers' properties "
+                      "files",
+                      SLICE_TEXT(name));
+    return GRANTED;
+}
+
+/* A value is stored only if a listener uses it, and a node that can validate it has done so. */
+static struct refusal check_listener(const struct resource *r, const struct listener_key *key,
+                                     struct slice name, struct slice value)
+{
+    char why[LISTENER_KEYS_WHY_SIZE];
+    if (is_from_its_broker(r)) return GRANTED;
+    if (!listener_key_fits_broker(key, r->image, broker_of(r), why)) {
+        bool may_exist = is_for_controllers(r, key) || listener_key_is_for(key, HTTP_LISTENER_NAME);
+        if (key->tls != NULL && may_exist) return check_unregistered(r, key, name);
+        return REFUSE(r->d, KAFKA_INVALID_REQUEST, "%.*s would have no effect: %s",
+                      SLICE_TEXT(name), why);
+    }
+    if (key->tls == NULL || key->tls->member == 0) return GRANTED;
+
+    if (key->tls->group == RENEWABLE_DENIED) {
+        char *list = decision_alloc(r->d, (uint32_t)value.size + 1, 1), error[TLS_ERROR_MAX];
+        if (list == NULL) return REFUSE(r->d, KAFKA_INVALID_REQUEST, "the request is too large");
+        (void)snprintf(list, value.size + 1, "%.*s", (int)value.size, (const char *)value.data);
+        if (tls_check_denied(list, error) == 0) return GRANTED;
+        return REFUSE(r->d, KAFKA_INVALID_REQUEST, "%s", error);
+    }
+    /* AlterConfigs repeats the values that stay. */
+    char text[META_KEY_MAX + 1];
+    (void)snprintf(text, sizeof text, "%.*s", (int)name.size, (const char *)name.data);
+    const char *stored = meta_config_find(r->image, r->type, r->text, text);
+    if (stored != NULL && slice_equal(slice_of_text(stored), value)) return GRANTED;
+    bool is_checked = r->name.size == 0 && r->context->is_forwarded &&
+                      listener_key_fits_broker(key, r->image, r->context->broker, why);
+    return is_checked ? GRANTED : refuse_receiver(r, name);
+}
+
 /* Only the broker can tell whether the value loads. No message has it: it may be a secret. */
-static struct refusal change_tls(const struct resource *r, const struct renewable_key *key,
+static struct refusal change_tls(const struct resource *r, const struct listener_key *key,
                                  int8_t operation, struct slice name, struct slice value)
 {
     struct refusal refusal = check_broker_name(r, operation);
@@ -251,7 +356,7 @@ static struct refusal change_tls(const struct resource *r, const struct renewabl
     if (operation != CONFIG_OP_SET)
         return REFUSE(r->d, KAFKA_INVALID_REQUEST, "%.*s can only be set or deleted",
                       SLICE_TEXT(name));
-    if (r->name.size == 0 && !key->may_be_shared)
+    if (r->name.size == 0 && !key->tls->may_be_shared)
         return REFUSE(r->d, KAFKA_INVALID_REQUEST,
                       "%.*s cannot be set for all brokers: specify a broker id", SLICE_TEXT(name));
     if (value.data == NULL)
@@ -268,6 +373,7 @@ static struct refusal change_tls(const struct resource *r, const struct renewabl
                       "set the value itself",
                       SLICE_TEXT(name));
     refusal = security_check_level(r->image, "TLS settings in the metadata", r->d);
+    if (refusal.error == 0) refusal = check_listener(r, key, name, value);
     if (refusal.error == 0) add_config(r, name, value);
     return refusal;
 }
@@ -275,9 +381,10 @@ static struct refusal change_tls(const struct resource *r, const struct renewabl
 static struct refusal change(struct resource *r, int8_t operation, struct slice name,
                              struct slice value)
 {
-    const struct renewable_key *tls_key = renewable_key_find(name);
-    if (r->type == CONFIG_RESOURCE_BROKER && tls_key != NULL)
-        return change_tls(r, tls_key, operation, name, value);
+    struct listener_key of_listener;
+    bool has_listener = r->type == CONFIG_RESOURCE_BROKER && listener_key_parse(name, &of_listener);
+    if (has_listener && of_listener.tls != NULL)
+        return change_tls(r, &of_listener, operation, name, value);
 
     const struct config_key *key;
     struct refusal refusal = find_key(r, operation, name, &key);
@@ -307,6 +414,8 @@ static struct refusal change(struct resource *r, int8_t operation, struct slice 
     if (rc == 0 && r->type == CONFIG_RESOURCE_GROUP)
         rc = group_config_check(r->context->limits, key, value, why);
     if (rc != 0) return REFUSE(r->d, config_error_code(r), "%s", why);
+    if (has_listener) refusal = check_listener(r, &of_listener, name, value);
+    if (refusal.error != 0) return refusal;
     add_config(r, name, value);
     return maybe_drain(r, key, value);
 }

@@ -7,6 +7,7 @@
 #include "proto/msg/alter_configs.h"
 #include "proto/msg/incremental_alter_configs.h"
 #include "proto/topic_configs.h"
+#include "security/options.h"
 
 /* What a change depends on besides the image. */
 struct config_context {
@@ -15,6 +16,9 @@ struct config_context {
      * first entry with its name, as it returns to the broker's static value in Kafka. */
     const struct slice *seeds;
     uint32_t seed_count;
+    const struct security_options *security; /* This controller's; may be NULL. */
+    bool is_forwarded;                       /* By `broker`, which has checked its own settings. */
+    int32_t broker;
 };
 
 /* Changes each resource completely or not at all. A refused resource does not affect the others of

@@ -176,6 +176,15 @@ groups:
             the last rebalance. Delete a group that is no longer used.
           manual: docs/operations.md#monitoring
 
+      - alert: JackdawGroupMetricsOmitted
+        expr: jackdaw_broker_metrics_names_omitted == 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} omits the series of topics and groups, so JackdawGroupLag cannot fire"
+          action: "The first line of /metrics and the broker's log give the cause. Check the credentials of Prometheus and the trust store."
+          manual: docs/monitoring.md#metrics
+
       # The age falls whenever the oldest transaction ends. No transaction outlasts transaction.max.timeout.ms (15 minutes)
       # unless it hangs.
       - alert: JackdawTransactionOpenTooLong

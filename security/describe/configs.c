@@ -10,7 +10,7 @@
 #include "proto/kafka_errors.h"
 #include "proto/msg/describe_configs.h"
 #include "proto/topic_names.h"
-#include "security/config/renewable_keys.h"
+#include "security/config/listener_keys.h"
 #include "security/describe/loggers.h"
 
 /* describe_configs.h and topic_configs.h both declare these enums, with the same values. Those of
@@ -220,7 +220,6 @@ static void add_broker_row(struct config_rows *rows, const struct config_key *ke
     struct describe_configs_response_config *row = add_row(
         rows, key->name, is_set ? value->text : below, is_set ? (int8_t)value->source : source);
     if (row == NULL) return;
-    row->read_only = !key->has_effect;
     describe_key(rows, key, row);
     if (!begin_synonyms(rows, row)) return;
     if (value->source == CONFIG_FROM_BROKER) {
@@ -382,29 +381,30 @@ static void add_static_rows(struct config_rows *rows)
     add_server_keys(rows, config);
 }
 
-/* ---- TLS settings in the metadata ---- */
+/* ---- Settings of listeners in the metadata ---- */
 
-static bool is_tls_setting(const struct meta_config *c, const char *broker)
+static bool is_listener_setting(const struct meta_config *c, const char *broker)
 {
+    struct listener_key key;
     return c->type == CONFIG_RESOURCE_BROKER && strcmp(c->name, broker) == 0 &&
-           renewable_key_find(slice_of_text(c->key)) != NULL;
+           listener_key_parse(slice_of_text(c->key), &key);
 }
 
-static uint32_t tls_setting_count(const struct meta_image *image, const char *broker)
+static uint32_t listener_setting_count(const struct meta_image *image, const char *broker)
 {
     uint32_t count = 0;
     for (const struct meta_config *c = image->configs; c != NULL; c = c->hh.next)
-        count += is_tls_setting(c, broker) || is_tls_setting(c, "");
+        count += is_listener_setting(c, broker) || is_listener_setting(c, "");
     return count;
 }
 
 /* `broker` is an ID, or empty for all brokers. */
-static void add_tls_rows(struct config_rows *rows, const char *broker)
+static void add_listener_rows(struct config_rows *rows, const char *broker)
 {
     int8_t source =
         broker[0] != '\0' ? CONFIG_SOURCE_DYNAMIC_BROKER : CONFIG_SOURCE_DYNAMIC_DEFAULT_BROKER;
     for (const struct meta_config *c = rows->node->image->configs; c != NULL; c = c->hh.next) {
-        if (!is_tls_setting(c, broker) || !is_wanted(rows, c->key) || has_row(rows, c->key))
+        if (!is_listener_setting(c, broker) || !is_wanted(rows, c->key) || has_row(rows, c->key))
             continue;
         /* A string of the response has at most 32,767 bytes. */
         const char *value = strlen(c->value) <= INT16_MAX ? c->value : "(too long to show)";
@@ -464,11 +464,11 @@ static void fill_broker(struct config_rows *rows, struct describe_configs_respon
     uint32_t prefixed_count = config != NULL ? config->prefixed_count : 0;
     if (!rows_begin(rows, topic_config_count() + cluster_config_count() + broker_config_count() +
                               server_key_count() + prefixed_count + DERIVED_MAX +
-                              tls_setting_count(rows->node->image, own)))
+                              listener_setting_count(rows->node->image, own)))
         return;
     add_cluster_rows(rows, is_cluster);
-    if (!is_cluster && !rows->node->is_controller) add_tls_rows(rows, own);
-    if (is_cluster || !rows->node->is_controller) add_tls_rows(rows, "");
+    if (!is_cluster && !rows->node->is_controller) add_listener_rows(rows, own);
+    if (is_cluster || !rows->node->is_controller) add_listener_rows(rows, "");
     if (!is_cluster) add_static_rows(rows);
     hide_secrets(rows);
 }

@@ -5,6 +5,7 @@
 #include "controller/decide/configs.h"
 #include "controller/decide/seeds.h"
 #include "proto/kafka_errors.h"
+#include "proto/server_keys.h"
 #include "proto/topic_configs.h"
 #include "tests/unit/decide_fixture.h"
 
@@ -45,8 +46,13 @@ static const struct config_case CASES[] = {
     {4, "",     CONFIG_OP_SET,    "num.partitions",      "0",    KAFKA_INVALID_REQUEST},
     {4, "",     CONFIG_OP_SET,    "node.id",             "5",    KAFKA_INVALID_REQUEST},
     {4, "",     CONFIG_OP_SET,    "auto.create.topics.enable", "false", KAFKA_INVALID_REQUEST},
-    {4, "",     CONFIG_OP_SET,    "num.io.threads",      "9",    KAFKA_INVALID_REQUEST},
-    {4, "1",    CONFIG_OP_SET,    "background.threads",  "9",    KAFKA_INVALID_REQUEST},
+    {4, "",     CONFIG_OP_SET,    "num.io.threads",      "9",    KAFKA_NONE},
+    {4, "",     CONFIG_OP_SET,    "num.io.threads",      "0",    KAFKA_INVALID_REQUEST},
+    {4, "1",    CONFIG_OP_APPEND, "metric.reporters",    "a.B",  KAFKA_NONE},
+    {4, "1",    CONFIG_OP_SET,    "ssl.client.auth",     "none", KAFKA_INVALID_REQUEST},
+    {4, "1",    CONFIG_OP_SET,    "sasl.kerberos.service.name", "x", KAFKA_INVALID_REQUEST},
+    {4, "9",    CONFIG_OP_DELETE, "listener.name.x.ssl.crl.location", NULL, KAFKA_NONE},
+    {4, "1",    CONFIG_OP_SET,    "background.threads",  "9",    KAFKA_NONE},
     {4, "",     CONFIG_OP_DELETE, "num.io.threads",      NULL,   KAFKA_NONE},
     {4, "1",    CONFIG_OP_SET,    "log.retention.ms",    "5",    KAFKA_INVALID_REQUEST},
     {8, "1",    CONFIG_OP_SET,    "x",                   "INFO", KAFKA_INVALID_REQUEST},
@@ -54,8 +60,7 @@ static const struct config_case CASES[] = {
     {4, "",     CONFIG_OP_SET,    LEADER_RATE, "5",  KAFKA_NONE},
     {4, "9",    CONFIG_OP_DELETE, LEADER_RATE, NULL, KAFKA_NONE},
     {4, "9",    CONFIG_OP_SET,    LEADER_RATE, "5",  KAFKA_BROKER_ID_NOT_REGISTERED},
-    {4, "1",    CONFIG_OP_SET,    "sasl.kerberos.min.time.before.relogin", "5",
-     KAFKA_INVALID_REQUEST},
+    {4, "1",    CONFIG_OP_SET,    "sasl.kerberos.min.time.before.relogin", "5", KAFKA_NONE},
     {4, "01",   CONFIG_OP_SET,    LEADER_RATE, "5",  KAFKA_INVALID_REQUEST},
     {4, "one",  CONFIG_OP_SET,    LEADER_RATE, "5",  KAFKA_INVALID_REQUEST},
     {4, "1",    CONFIG_OP_SET,    LEADER_RATE, "-1", KAFKA_INVALID_REQUEST},
@@ -72,6 +77,17 @@ static const struct config_case CASES[] = {
     {2, "t",    CONFIG_OP_SET,    FOLLOWERS, "*,0:1", KAFKA_INVALID_CONFIG},
 };
 /* clang-format on */
+
+/* A broker logs the reason from the table of the properties file. */
+Test(alter_configs, a_key_without_effect_has_a_reason)
+{
+    for (uint32_t i = 0; i < broker_config_count(); i++) {
+        const struct config_key *key = broker_config_at(i);
+        if (key->has_effect) continue;
+        const struct server_key *known = config_key_find(key->name);
+        cr_assert(known != NULL && known->verdict == CONFIG_NO_EFFECT, "%s", key->name);
+    }
+}
 
 Test(alter_configs, is_checked)
 {

@@ -48,9 +48,8 @@ void authentication_open(struct shard *s)
                                l->security->tls.client_auth != TLS_CLIENT_AUTH_NONE;
     }
     const struct security_options *o = s->options->node.security;
-    bool has_tls_link =
-        o != NULL && o->controller_listener != NULL && o->controller_listener->has_tls;
-    if (s->authentication == NULL && has_tls_link)
+    /* The link to the controllers and HTTPS are renewed here, too. */
+    if (s->authentication == NULL && security_tls_listener_at(o, 0) != NULL)
         s->authentication = zeroed(sizeof *s->authentication);
     if (s->authentication == NULL) return;
 

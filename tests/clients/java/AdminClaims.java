@@ -364,8 +364,9 @@ final class AdminClaims {
             () -> alter(broker("2"), AlterConfigOp.OpType.SET, "log.segment.bytes", "3145728"));
         claims.refused("a value of another type", InvalidRequestException.class,
             () -> alter(all, AlterConfigOp.OpType.SET, "log.retention.ms", "soon"));
-        claims.refused("a change that would have no effect", InvalidRequestException.class,
-            () -> alter(broker("2"), AlterConfigOp.OpType.SET, "num.io.threads", "9"));
+        alter(broker("2"), AlterConfigOp.OpType.SET, "num.io.threads", "9");
+        claims.equal("a key without effect is stored", "9", configs(broker("2")).get("num.io.threads").value());
+        alter(broker("2"), AlterConfigOp.OpType.DELETE, "num.io.threads", "");
         claims.refused("a static key that the broker uses", InvalidRequestException.class,
             () -> alter(all, AlterConfigOp.OpType.SET, "auto.create.topics.enable", "false"));
         claims.refused("a key that is fixed at start", InvalidRequestException.class,
