@@ -36,6 +36,11 @@ def until(what, condition, timeout=TIMEOUT_S):
         time.sleep(POLL_S)
 
 
+def complaints(done):
+    """The lines of a command's standard error, without the one that names the cluster."""
+    return [line for line in done.stderr.splitlines() if " acts on the cluster " not in line]
+
+
 def is_stopped(pid):
     def state(thread):
         with open(f"/proc/{pid}/task/{thread}/stat") as f:
