@@ -162,6 +162,32 @@ rd_kafka_t *client_new(rd_kafka_type_t type, rd_kafka_conf_t *conf)
     return NULL;
 }
 
+rd_kafka_resp_err_t client_fetch_start(rd_kafka_t *rk, const rd_kafka_topic_partition_list_t *from)
+{
+    rd_kafka_resp_err_t err = RD_KAFKA_RESP_ERR_NO_ERROR;
+    rd_kafka_queue_t *queue = rd_kafka_queue_get_main(rk); /* It also serves on_error(). */
+    for (int i = 0; i < from->cnt && err == RD_KAFKA_RESP_ERR_NO_ERROR; i++) {
+        const rd_kafka_topic_partition_t *p = &from->elems[i];
+        rd_kafka_topic_t *topic = rd_kafka_topic_new(rk, p->topic, NULL);
+        if (topic == NULL ||
+            rd_kafka_consume_start_queue(topic, p->partition, p->offset, queue) != 0)
+            err = rd_kafka_last_error();
+        if (topic != NULL) rd_kafka_topic_destroy(topic);
+    }
+    rd_kafka_queue_destroy(queue);
+    return err;
+}
+
+void client_fetch_stop(rd_kafka_t *rk, const rd_kafka_topic_partition_list_t *partitions)
+{
+    for (int i = 0; i < partitions->cnt; i++) {
+        rd_kafka_topic_t *topic = rd_kafka_topic_new(rk, partitions->elems[i].topic, NULL);
+        if (topic == NULL) continue;
+        (void)rd_kafka_consume_stop(topic, partitions->elems[i].partition);
+        rd_kafka_topic_destroy(topic);
+    }
+}
+
 const struct rd_kafka_metadata *client_metadata(rd_kafka_t *rk, const char *topic,
                                                 uint32_t timeout_ms)
 {

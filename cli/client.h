@@ -24,6 +24,14 @@ int client_admin_ms(int64_t timeout_ms);
 /* Creates a client, which owns the configuration. NULL: the configuration is invalid. */
 rd_kafka_t *client_new(rd_kafka_type_t type, rd_kafka_conf_t *conf);
 
+/* Begins to fetch the partitions from their offsets into the client's main queue, which the caller
+ * reads with rd_kafka_consume_queue(). The consumer has no group.id: with one, librdkafka would
+ * look for its coordinator, which creates __consumer_offsets. */
+rd_kafka_resp_err_t client_fetch_start(rd_kafka_t *rk, const rd_kafka_topic_partition_list_t *from);
+
+/* Stops the fetches. It must precede rd_kafka_destroy(). */
+void client_fetch_stop(rd_kafka_t *rk, const rd_kafka_topic_partition_list_t *partitions);
+
 /* Returns the metadata of one topic, or of all topics if `topic` is NULL. NULL: no broker answers.
  * The caller destroys the metadata. */
 const struct rd_kafka_metadata *client_metadata(rd_kafka_t *rk, const char *topic,

@@ -56,6 +56,7 @@ struct consume_options {
 struct consumer {
     const struct consume_options *o;
     rd_kafka_t *rk;
+    rd_kafka_queue_t *records;
     rd_kafka_t *offsets_client; /* A second client: its requests do not wait behind fetches. */
     rd_kafka_topic_partition_list_t *assigned;
     bool *at_end;  /* By index in `assigned`. */
@@ -238,7 +239,7 @@ static int assign(struct consumer *c, int64_t offset)
                       t->partition_cnt);
     }
     if (status == EXIT_OK) {
-        rd_kafka_resp_err_t err = rd_kafka_assign(c->rk, c->assigned);
+        rd_kafka_resp_err_t err = client_fetch_start(c->rk, c->assigned);
         if (err != RD_KAFKA_RESP_ERR_NO_ERROR) status = fail("%s", rd_kafka_err2str(err));
     }
     c->at_end = get_memory((size_t)c->assigned->cnt * sizeof *c->at_end);
@@ -285,14 +286,11 @@ static void on_end(struct consumer *c, int32_t partition)
     }
 }
 
-/* librdkafka retries temporary errors. It also looks for the coordinator of a group that the verb
- * does not use, and for which the user needs no ACL. */
+/* librdkafka retries temporary errors. */
 static bool is_transient(rd_kafka_resp_err_t err)
 {
     return err == RD_KAFKA_RESP_ERR__TRANSPORT || err == RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN ||
-           err == RD_KAFKA_RESP_ERR__RESOLVE || err == RD_KAFKA_RESP_ERR__TIMED_OUT ||
-           err == RD_KAFKA_RESP_ERR__MAX_POLL_EXCEEDED ||
-           err == RD_KAFKA_RESP_ERR_GROUP_AUTHORIZATION_FAILED;
+           err == RD_KAFKA_RESP_ERR__RESOLVE || err == RD_KAFKA_RESP_ERR__TIMED_OUT;
 }
 
 static rd_kafka_t *new_handle(const struct consume_options *o, rd_kafka_type_t type)
@@ -301,10 +299,7 @@ static rd_kafka_t *new_handle(const struct consume_options *o, rd_kafka_type_t t
     char *bootstrap = reach_bootstrap(&o->where, wait_s, REACH_STARTING);
     if (bootstrap == NULL) return NULL;
 
-    /* Partitions are assigned manually. librdkafka requires a group id anyway. */
-    const char *settings[] = {"group.id",
-                              "jackdaw-consume",
-                              "enable.auto.commit",
+    const char *settings[] = {"enable.auto.commit",
                               "false",
                               "enable.auto.offset.store",
                               "false",
@@ -343,8 +338,9 @@ static bool read_again(struct consumer *c)
     }
     (void)rd_kafka_pause_partitions(c->rk, c->assigned);
     c->rk = rk;
-    rd_kafka_poll_set_consumer(rk);
-    rd_kafka_resp_err_t err = rd_kafka_assign(rk, at);
+    rd_kafka_queue_destroy(c->records);
+    c->records = rd_kafka_queue_get_main(rk);
+    rd_kafka_resp_err_t err = client_fetch_start(rk, at);
     rd_kafka_topic_partition_list_destroy(at);
     return err == RD_KAFKA_RESP_ERR_NO_ERROR;
 }
@@ -430,7 +426,7 @@ static int poll_loop(struct consumer *c)
              last_event_ms = last_record_ms;
     bool more = true, has_reported = false;
     while (more && !interrupted) {
-        rd_kafka_message_t *m = rd_kafka_consumer_poll(c->rk, POLL_MS);
+        rd_kafka_message_t *m = rd_kafka_consume_queue(c->records, POLL_MS);
         uint64_t now = clock_ms();
         if (m != NULL) {
             last_record_ms = m->err == RD_KAFKA_RESP_ERR_NO_ERROR ? now : last_record_ms;
@@ -467,12 +463,11 @@ static int consume(const struct consume_options *o, int64_t offset)
 
     signal(SIGINT, on_signal);
     signal(SIGTERM, on_signal);
-    rd_kafka_poll_set_consumer(c.rk);
+    c.records = rd_kafka_queue_get_main(c.rk);
     int status = assign(&c, offset);
     if (status == EXIT_OK && o->exit_at_end && o->committed && offset > 0)
         status = end_unstable_partitions(&c);
     if (status == EXIT_OK && c.end_count < c.assigned->cnt) status = poll_loop(&c);
-    rd_kafka_consumer_close(c.rk);
     _exit(after_output(status));
 }
 

@@ -1,12 +1,17 @@
 #include "cli/group_wire.h"
 
 #include "cli/clock.h"
+#include "proto/group_records.h"
 #include "proto/kafka_apis.h"
 #include "proto/kafka_errors.h"
+#include "proto/msg/describe_groups.h"
 #include "proto/msg/find_coordinator.h"
+#include "proto/msg/metadata.h"
 
 #define FIND_VERSION 2
 #define DESCRIBE_VERSION 1
+#define DESCRIBE_CLASSIC_VERSION 5
+#define METADATA_VERSION 4
 #define RETRY_BACKOFF_US 50000
 
 bool group_may_retry(int16_t error, uint64_t end_ms)
@@ -19,6 +24,35 @@ bool group_may_retry(int16_t error, uint64_t end_ms)
     return true;
 }
 
+/* A broker that is not the coordinator sets `why` only if the topic is missing. */
+static bool is_reported_missing(struct wire *w, const char *group)
+{
+    struct describe_groups_request q;
+    struct describe_groups_response a;
+    struct slice name = slice_of_text(group);
+    kafka_defaults(&schema_describe_groups_request, &q);
+    q.groups = (struct array){.items = &name, .count = 1};
+    q.include_why = true;
+    int rc = wire_call(w, KAFKA_API_DESCRIBE_GROUPS, DESCRIBE_CLASSIC_VERSION, &q, &a);
+    if (rc != 0 || a.groups.count != 1) return false;
+
+    const struct describe_groups_response_group *g = a.groups.items;
+    return g->error_code == KAFKA_NOT_COORDINATOR && g->why.size > 0;
+}
+
+bool group_topic_is_missing(struct wire *w, const char *group)
+{
+    struct metadata_request_topic topic = {.name = slice_of_text(OFFSETS_TOPIC)};
+    struct metadata_request q = {.topics = {&topic, 1}, .allow_auto_topic_creation = false};
+    struct metadata_response a;
+    if (wire_call(w, KAFKA_API_METADATA, METADATA_VERSION, &q, &a) != 0 || a.topics.count != 1)
+        return false;
+
+    int16_t error = ((const struct metadata_response_topic *)a.topics.items)->error_code;
+    if (error == KAFKA_TOPIC_AUTHORIZATION_FAILED) return is_reported_missing(w, group);
+    return error == KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
+}
+
 char *group_coordinator(const char *bootstrap, uint32_t timeout_ms, const char *group)
 {
     uint64_t end_ms = clock_ms() + timeout_ms;
@@ -28,6 +62,11 @@ char *group_coordinator(const char *bootstrap, uint32_t timeout_ms, const char *
     q.key = slice_of_text(group);
     struct wire wire;
     wire_init(&wire, bootstrap, timeout_ms);
+    if (group_topic_is_missing(&wire, group)) {
+        fail("%s: no such group", group);
+        wire_close(&wire);
+        return NULL;
+    }
     int rc;
     do {
         rc = wire_call(&wire, KAFKA_API_FIND_COORDINATOR, FIND_VERSION, &q, &a);

@@ -14,7 +14,12 @@
  * short time before it returns true. Returns false after end_ms. */
 bool group_may_retry(int16_t error, uint64_t end_ms);
 
-/* Returns "host:port" of the group's coordinator; the caller frees it. NULL: it was not found. */
+/* Returns whether __consumer_offsets does not exist, so that there are no groups. The search for
+ * the coordinator of `group` would then create that topic. Prints nothing; false if unknown. */
+bool group_topic_is_missing(struct wire *w, const char *group);
+
+/* Returns "host:port" of the group's coordinator; the caller frees it. NULL: it was not found,
+ * or there are no groups. */
 char *group_coordinator(const char *bootstrap, uint32_t timeout_ms, const char *group);
 
 /* Describes a group of the consumer protocol, including the reason of its last rebalance. *out

@@ -284,9 +284,10 @@ static bool make_plan(struct groups_client *c, const struct groups_options *o, c
 }
 
 static int reset(struct groups_client *c, const struct groups_options *o, char **names,
-                 size_t count)
+                 size_t count, bool may_exist)
 {
-    rd_kafka_topic_partition_list_t *committed = groups_committed(c, names[0]);
+    rd_kafka_topic_partition_list_t *committed =
+        may_exist ? groups_committed(c, names[0]) : rd_kafka_topic_partition_list_new(0);
     if (committed == NULL) return EXIT_FAILED;
     struct reset_plan wanted = {0};
     rd_kafka_topic_partition_list_t *plan = rd_kafka_topic_partition_list_new(16);
@@ -336,8 +337,9 @@ int groups_reset(const struct groups_options *o, const char *bootstrap, char **n
         return usage_error("groups reset: --from-file cannot be used with topic arguments");
     }
     struct groups_client c;
-    if (!groups_open(&c, o, bootstrap)) return EXIT_FAILED;
-    status = reset(&c, o, names, count);
+    bool may_exist = !groups_none_exist(o, bootstrap, names[0]);
+    if (!groups_open(&c, o, bootstrap, may_exist || o->execute)) return EXIT_FAILED;
+    status = reset(&c, o, names, count, may_exist);
     groups_close(&c);
     return status;
 }
@@ -378,10 +380,13 @@ static int delete_one(struct groups_client *c, const char *name)
 int groups_delete(const struct groups_options *o, const char *bootstrap, char **names, size_t count)
 {
     struct groups_client c;
-    if (!groups_open(&c, o, bootstrap)) return EXIT_FAILED;
+    bool may_exist = !groups_none_exist(o, bootstrap, names[0]);
+    if (!groups_open(&c, o, bootstrap, may_exist)) return EXIT_FAILED;
     int status = EXIT_OK;
     for (size_t i = 0; i < count; i++) {
-        if (delete_one(&c, names[i]) != EXIT_OK) status = EXIT_FAILED;
+        int result = may_exist ? delete_one(&c, names[i])
+                               : groups_fail(&c, names[i], RD_KAFKA_RESP_ERR_GROUP_ID_NOT_FOUND);
+        if (result != EXIT_OK) status = EXIT_FAILED;
     }
     groups_close(&c);
     return status;

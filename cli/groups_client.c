@@ -4,11 +4,22 @@
 #include <string.h>
 
 #include "cli/clock.h"
+#include "cli/group_wire.h"
 
 #define RECORDS_WAIT_MS 3000
 #define RETRY_BACKOFF_US 50000
 
-bool groups_open(struct groups_client *c, const struct groups_options *o, const char *bootstrap)
+bool groups_none_exist(const struct groups_options *o, const char *bootstrap, const char *group)
+{
+    struct wire wire;
+    wire_init(&wire, bootstrap, (uint32_t)o->timeout_s * 1000);
+    bool is_missing = group_topic_is_missing(&wire, group);
+    wire_close(&wire);
+    return is_missing;
+}
+
+bool groups_open(struct groups_client *c, const struct groups_options *o, const char *bootstrap,
+                 bool uses_coordinators)
 {
     /* As in Kafka's tool, a partition ends at its high watermark: an open transaction must not hide
      * the lag that it causes. */
@@ -23,10 +34,12 @@ bool groups_open(struct groups_client *c, const struct groups_options *o, const 
     *c = (struct groups_client){.timeout_ms = (int)o->timeout_s * 1000, .bootstrap = bootstrap};
     c->end_ms = clock_ms() + (uint64_t)c->timeout_ms;
     c->leader_wait_ms = (uint32_t)c->timeout_ms;
-    rd_kafka_conf_t *conf = client_conf(bootstrap, settings, &o->extra);
+    /* Without a group.id, librdkafka 2.0.2 crashes on a coordinator that is not ready. */
+    rd_kafka_conf_t *conf =
+        client_conf(bootstrap, settings + (uses_coordinators ? 0 : 2), &o->extra);
     if (conf != NULL) c->rk = client_new(RD_KAFKA_CONSUMER, conf);
     if (c->rk == NULL) return false;
-    rd_kafka_poll_set_consumer(c->rk);
+    if (uses_coordinators) rd_kafka_poll_set_consumer(c->rk);
     c->queue = rd_kafka_queue_new(c->rk);
     return true;
 }

@@ -17,8 +17,13 @@ struct groups_client {
     bool has_requested;                       /* The metadata has been requested. */
 };
 
-/* False: the client cannot be created. */
-bool groups_open(struct groups_client *c, const struct groups_options *o, const char *bootstrap);
+/* Returns whether no group has been used in the cluster yet; see group_topic_is_missing(). */
+bool groups_none_exist(const struct groups_options *o, const char *bootstrap, const char *group);
+
+/* A client that uses coordinators creates __consumer_offsets if that is missing. Any other can only
+ * list groups and query partitions. False: the client cannot be created. */
+bool groups_open(struct groups_client *c, const struct groups_options *o, const char *bootstrap,
+                 bool uses_coordinators);
 void groups_close(struct groups_client *c);
 
 /* Returns the options for one request; the caller destroys them. */

@@ -25,7 +25,7 @@ int groups_list(const struct groups_options *o, const char *bootstrap, char **na
     struct groups_client c;
     const rd_kafka_ConsumerGroupListing_t **groups = NULL;
     size_t group_count = 0;
-    if (!groups_open(&c, o, bootstrap)) return EXIT_FAILED;
+    if (!groups_open(&c, o, bootstrap, false)) return EXIT_FAILED;
     rd_kafka_event_t *event = groups_fetch_list(&c, &groups, &group_count);
     json_t *all = json_array();
     for (size_t i = 0; i < group_count; i++) {
@@ -460,8 +460,8 @@ static rd_kafka_event_t *fetch_descriptions(struct groups_client *c, const char 
     }
 }
 
-static int describe(struct groups_client *c, const struct groups_options *o, const char **names,
-                    size_t count)
+static int describe_with(struct groups_client *c, const struct groups_options *o,
+                         const char **names, size_t count)
 {
     rd_kafka_event_t *event = fetch_descriptions(c, names, count);
     if (event == NULL) return EXIT_FAILED;
@@ -475,6 +475,21 @@ static int describe(struct groups_client *c, const struct groups_options *o, con
     if (o->json) json_print(all);
     json_decref(all);
     rd_kafka_event_destroy(event);
+    return status;
+}
+
+static int describe(const struct groups_options *o, const char *bootstrap, const char **names,
+                    size_t count)
+{
+    if (groups_none_exist(o, bootstrap, names[0])) {
+        for (size_t i = 0; i < count; i++) fail("%s: no such group", names[i]);
+        if (o->json) puts("[]");
+        return EXIT_FAILED;
+    }
+    struct groups_client c;
+    if (!groups_open(&c, o, bootstrap, true)) return EXIT_FAILED;
+    int status = describe_with(&c, o, names, count);
+    groups_close(&c);
     return status;
 }
 
@@ -503,7 +518,7 @@ static int describe_all(struct groups_client *c, const struct groups_options *o)
     int status = EXIT_FAILED;
     if (others != NULL) {
         const char **names = all_names(groups, count, others, &count);
-        status = count > 0 ? describe(c, o, names, count) : EXIT_OK;
+        status = count > 0 ? describe(o, c->bootstrap, names, count) : EXIT_OK;
         if (count == 0 && o->json) puts("[]");
         if (count == 0 && !o->json) fputs("there are no groups\n", stderr);
         free(names);
@@ -516,12 +531,15 @@ static int describe_all(struct groups_client *c, const struct groups_options *o)
 int groups_describe(const struct groups_options *o, const char *bootstrap, char **names,
                     size_t count)
 {
-    struct groups_client c;
-    if (!groups_open(&c, o, bootstrap)) return EXIT_FAILED;
-    const char **wanted = get_memory((count + 1) * sizeof *wanted);
+    if (count == 0) {
+        struct groups_client c;
+        int status = groups_open(&c, o, bootstrap, false) ? describe_all(&c, o) : EXIT_FAILED;
+        groups_close(&c);
+        return status;
+    }
+    const char **wanted = get_memory(count * sizeof *wanted);
     for (size_t i = 0; i < count; i++) wanted[i] = names[i];
-    int status = count > 0 ? describe(&c, o, wanted, count) : describe_all(&c, o);
+    int status = describe(o, bootstrap, wanted, count);
     free(wanted);
-    groups_close(&c);
     return status;
 }

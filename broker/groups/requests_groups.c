@@ -6,6 +6,7 @@
 #include "broker/groups/results.h"
 #include "broker/groups/writes.h"
 #include "proto/acl_operations.h"
+#include "proto/group_records.h"
 #include "proto/kafka_errors.h"
 #include "proto/msg/delete_groups.h"
 #include "proto/msg/describe_groups.h"
@@ -122,6 +123,9 @@ static bool describe(struct groups *gs, const struct group_request *req, struct 
     out->group_id = group_id;
     if (q->include_authorized_operations) out->authorized_operations = ACL_OF_GROUP;
     const struct group_coordinator *c = request_coordinator(gs, req, group_id, &out->error_code);
+    /* For a user who may not describe the topic, and whose FindCoordinator would create it. */
+    if (q->include_why && req->base.partition_count == 0)
+        out->why = slice_of_text(OFFSETS_TOPIC " does not exist");
     if (c == NULL) return true;
     const struct group_entry *e = entry_find(c, group_id);
     if (e == NULL || entry_is_consumer(e)) {

@@ -1,6 +1,5 @@
 /* A consumer of `jackdaw bench`. The consumers of a group divide the partitions without a
  * rebalance and commit no offsets. Without producers, they end at the end of their partitions. */
-#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -12,13 +11,10 @@
 bool consumer_open(struct worker *w)
 {
     const struct run *run = w->run;
-    uint32_t per_group = (uint32_t)run->options->consumers;
-    char group[64];
-    snprintf(group, sizeof group, "jackdaw-bench-%016" PRIx64 "-%u", run->id, w->index / per_group);
     /* A full queue stops a fetch for one second, so the queue is large. */
     /* clang-format off */
     const char *const settings[] = {
-        "client.id", "jackdaw-bench", "group.id", group, "socket.nagle.disable", "true",
+        "client.id", "jackdaw-bench", "socket.nagle.disable", "true",
         "enable.partition.eof", run->producer_count == 0 ? "true" : "false",
         "enable.auto.commit", "false", "auto.offset.reset", "earliest",
         "queued.min.messages", "10000000", "queued.max.messages.kbytes", "1048576",
@@ -26,13 +22,11 @@ bool consumer_open(struct worker *w)
     /* clang-format on */
     rd_kafka_conf_t *conf = client_conf(run->bootstrap, settings, &run->options->extra);
     w->rk = conf == NULL ? NULL : client_new(RD_KAFKA_CONSUMER, conf);
-    if (w->rk == NULL) return false;
-    (void)rd_kafka_poll_set_consumer(w->rk);
-    return true;
+    return w->rk != NULL;
 }
 
-/* Returns the number of partitions. */
-static uint32_t assign(struct worker *w)
+/* Returns the worker's partitions; the caller stops and destroys them. */
+static rd_kafka_topic_partition_list_t *assign(struct worker *w)
 {
     const struct run *run = w->run;
     int per_group = (int)run->options->consumers;
@@ -42,12 +36,10 @@ static uint32_t assign(struct worker *w)
         rd_kafka_topic_partition_list_add(own, run->topic, start->partition)->offset =
             start->offset;
     }
-    uint32_t count = (uint32_t)own->cnt;
-    rd_kafka_resp_err_t err = rd_kafka_assign(w->rk, own);
+    rd_kafka_resp_err_t err = client_fetch_start(w->rk, own);
     if (err != RD_KAFKA_RESP_ERR_NO_ERROR)
         snprintf(w->error, sizeof w->error, "%s", rd_kafka_err2str(err));
-    rd_kafka_topic_partition_list_destroy(own);
-    return count;
+    return own;
 }
 
 static void on_record(struct worker *w, const rd_kafka_message_t *m)
@@ -78,9 +70,11 @@ void *consumer_run(void *worker)
 {
     struct worker *w = worker;
     struct numbers ended = {0};
-    uint32_t open_count = assign(w);
+    rd_kafka_queue_t *records = rd_kafka_queue_get_main(w->rk);
+    rd_kafka_topic_partition_list_t *own = assign(w);
+    int open_count = own->cnt;
     while (open_count > 0 && w->error[0] == '\0' && count_get(&w->run->stop_consumers) == 0) {
-        rd_kafka_message_t *m = rd_kafka_consumer_poll(w->rk, POLL_MS);
+        rd_kafka_message_t *m = rd_kafka_consume_queue(records, POLL_MS);
         if (m == NULL) continue;
         if (m->err == RD_KAFKA_RESP_ERR_NO_ERROR) {
             on_record(w, m);
@@ -93,5 +87,8 @@ void *consumer_run(void *worker)
     }
     numbers_close(&ended);
     count_set(&w->is_done, 1);
+    client_fetch_stop(w->rk, own);
+    rd_kafka_topic_partition_list_destroy(own);
+    rd_kafka_queue_destroy(records);
     return NULL;
 }
