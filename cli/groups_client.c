@@ -5,6 +5,7 @@
 
 #include "cli/clock.h"
 #include "cli/group_wire.h"
+#include "cli/reach.h"
 
 #define RECORDS_WAIT_MS 3000
 #define RETRY_BACKOFF_US 50000
@@ -61,17 +62,26 @@ rd_kafka_AdminOptions_t *groups_admin(struct groups_client *c, rd_kafka_admin_op
     return options;
 }
 
+/* Without a cluster, each group and each partition would wait for its own timeout. */
+static void note_error(struct groups_client *c, rd_kafka_resp_err_t err)
+{
+    if (err == RD_KAFKA_RESP_ERR__TIMED_OUT && !c->is_lost)
+        c->is_lost = !reach_still_answers(c->bootstrap);
+}
+
 rd_kafka_event_t *groups_try(struct groups_client *c, rd_kafka_resp_err_t *err)
 {
-    rd_kafka_event_t *event = rd_kafka_queue_poll(c->queue, 2 * c->timeout_ms);
+    rd_kafka_event_t *event = c->is_lost ? NULL : rd_kafka_queue_poll(c->queue, 2 * c->timeout_ms);
     *err = event != NULL ? rd_kafka_event_error(event) : RD_KAFKA_RESP_ERR__TIMED_OUT;
     if (event != NULL && *err == RD_KAFKA_RESP_ERR_NO_ERROR) return event;
     if (event != NULL) rd_kafka_event_destroy(event);
     return NULL;
 }
 
-int groups_fail(const struct groups_client *c, const char *group, rd_kafka_resp_err_t err)
+int groups_fail(struct groups_client *c, const char *group, rd_kafka_resp_err_t err)
 {
+    note_error(c, err);
+    if (c->is_lost) return EXIT_FAILED; /* The cause has been printed. */
     if (err == RD_KAFKA_RESP_ERR__TIMED_OUT) return fail("no broker at %s answers", c->bootstrap);
     if (group == NULL) return fail("%s", rd_kafka_err2str(err));
     return fail("%s: %s", group, rd_kafka_err2str(err));
@@ -166,6 +176,8 @@ int32_t groups_partitions_of(struct groups_client *c, const char *topic)
 bool groups_log_offsets(struct groups_client *c, const char *topic, int32_t partition,
                         int64_t *start, int64_t *end)
 {
+    if (c->is_lost) return false;
+
     /* Otherwise librdkafka would wait for the partition until the timeout. */
     int32_t count = groups_partitions_of(c, topic);
     if (count >= 0 && partition >= count) {
@@ -178,6 +190,7 @@ bool groups_log_offsets(struct groups_client *c, const char *topic, int32_t part
     } while (groups_may_retry_offsets(c, topic, err));
     if (err == RD_KAFKA_RESP_ERR_NO_ERROR) return true;
     fail("%s-%d: %s", topic, partition, client_offsets_error(err));
+    note_error(c, err);
     return false;
 }
 

@@ -12,6 +12,7 @@ struct groups_client {
     uint64_t end_ms; /* Requests are retried until then if a coordinator is not ready. */
     uint32_t leader_wait_ms; /* The time to wait for leaders, for all partitions together. */
     uint64_t leader_end_ms;  /* The end of that time; 0: it has not begun. */
+    bool is_lost;            /* No broker answers any more: requests fail without a wait. */
     const char *bootstrap;
     const struct rd_kafka_metadata *metadata; /* Of all topics; NULL: not available. */
     bool has_requested;                       /* The metadata has been requested. */
@@ -37,7 +38,7 @@ rd_kafka_event_t *groups_try(struct groups_client *c, rd_kafka_resp_err_t *err);
 
 /* Prints why a request for a group (NULL: for all groups) has failed. Always returns
  * EXIT_FAILED. */
-int groups_fail(const struct groups_client *c, const char *group, rd_kafka_resp_err_t err);
+int groups_fail(struct groups_client *c, const char *group, rd_kafka_resp_err_t err);
 
 /* Returns whether the request may be retried, after a short wait: the coordinator is being found or
  * is loading. */
