@@ -6,14 +6,21 @@
 #include "cli/table.h"
 #include "proto/kafka_errors.h"
 
+int admin_connect(struct admin_client *a)
+{
+    if (a->bootstrap != NULL) return EXIT_OK;
+
+    a->bootstrap = reach_bootstrap(&a->where, a->timeout_s, REACH_RUNNING);
+    if (a->bootstrap == NULL) return EXIT_FAILED;
+    wire_init(&a->wire, a->bootstrap, (uint32_t)a->timeout_s * 1000);
+    return EXIT_OK;
+}
+
 int admin_call(struct admin_client *a, int16_t api_key, int16_t version, const void *request,
                void *response)
 {
-    if (a->bootstrap == NULL) {
-        a->bootstrap = reach_bootstrap(&a->where, a->timeout_s, REACH_RUNNING);
-        if (a->bootstrap == NULL) return EXIT_FAILED;
-        wire_init(&a->wire, a->bootstrap, (uint32_t)a->timeout_s * 1000);
-    }
+    if (admin_connect(a) != EXIT_OK) return EXIT_FAILED;
+
     int rc = wire_call(&a->wire, api_key, version, request, response);
     if (rc == 0) return EXIT_OK;
     if (rc == -ERR_LIMIT)

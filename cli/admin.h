@@ -25,6 +25,10 @@ struct admin_client {
                    "timeout of requests (default: 30)", .of = EVERY),                        \
         OPT_FLAG("json", 0, &(a)->json, "print JSON", .of = EVERY)
 
+/* Finds the cluster and loads command_config(), unless a call has done that. Returns an exit
+ * status. */
+MUST_USE int admin_connect(struct admin_client *a);
+
 /* Like wire_call(), but prints an error and returns an exit status. */
 MUST_USE int admin_call(struct admin_client *a, int16_t api_key, int16_t version,
                         const void *request, void *response);

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "cli/acls.h"
+#include "cli/command_config.h"
 #include "cli/password.h"
 #include "cli/verbs.h"
 #include "cli/view.h"
@@ -135,7 +136,10 @@ static int set(struct users_options *o, const struct strings *names, json_t *row
 
 static int delete_credentials(struct users_options *o, struct slice name, json_t *rows)
 {
-    for (int8_t number = 1; number <= MECHANISM_LAST; number++) {
+    /* The credential of this session is the last one, because the session ends with it. */
+    bool is_reversed = command_config()->mechanism == mechanisms[1];
+    for (int8_t i = 1; i <= MECHANISM_LAST; i++) {
+        int8_t number = is_reversed ? (int8_t)(MECHANISM_LAST + 1 - i) : i;
         struct alter_scram_request_deletion deletion = {.name = name, .mechanism = number};
         struct alter_scram_request request = {.deletions = {&deletion, 1}};
         bool is_absent = false;
@@ -180,10 +184,15 @@ static void print_remaining(const char *principal, const json_t *acls, int16_t e
 
 static int delete_users(struct users_options *o, const struct strings *names, json_t *rows)
 {
-    int status = EXIT_OK, sent = EXIT_OK;
-    for (size_t i = 0; i < names->count && sent == EXIT_OK; i++) {
-        struct slice name = slice_of_text(names->items[i]);
-        char *principal = format_text("User:%s", names->items[i]);
+    int status = EXIT_OK, sent = admin_connect(&o->a);
+    const char *own = command_config()->username;
+    /* The user of this session is the last one, too. */
+    for (size_t i = 0; i < 2 * names->count && sent == EXIT_OK; i++) {
+        const char *text = names->items[i % names->count];
+        if ((own != NULL && strcmp(text, own) == 0) != (i >= names->count)) continue;
+
+        struct slice name = slice_of_text(text);
+        char *principal = format_text("User:%s", text);
         size_t count_before = json_array_size(rows);
         json_t *acls = json_array();
         int16_t error = KAFKA_NONE;
@@ -268,8 +277,9 @@ int verb_users(int argc, char **argv)
         .summary = "Manages the users that log in with SCRAM. `jackdaw acls` gives them rights.\n\n"
                    "  list [NAME...]  show users and their mechanisms (default)\n"
                    "  set NAME        create a user, or change its password\n"
-                   "  delete NAME...  delete the credentials, and name the ACLs that remain; "
-                   "quotas remain, too",
+                   "  delete NAME...  delete the credentials, sessions and delegation tokens; "
+                   "name the ACLs\n"
+                   "                  that remain; quotas remain, too",
         ROWS(rows),
         .example = "jackdaw users set alice\n"
                    "  jackdaw users set billing --password-file /run/secrets/billing",
