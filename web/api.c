@@ -338,6 +338,7 @@ void api_on_request(struct web *w, struct exchange *x)
         x->policy = web_page_policy;
         exchange_respond(w, x, 200, "text/html; charset=utf-8", slice_of(web_page, web_page_size));
     } else {
-        questions_renew_brokers(w, x, wants_get ? 0 : METADATA_AGE_MS, on_brokers_known);
+        questions_renew_brokers(w, x, route->kind == ROUTE_DATA ? METADATA_AGE_MS : 0,
+                                on_brokers_known);
     }
 }

@@ -157,6 +157,20 @@ static void send_or_wait(struct web *w, struct exchange *x, const struct web_bro
     }
 }
 
+/* A login with a token can wait for signing keys at each broker, and the first one is done first.
+ */
+static bool send_to_earlier(struct web *w, struct exchange *x)
+{
+    struct call *c = &x->call;
+    if (x->session->mechanisms != 1u << SASL_OAUTHBEARER || x->session->checked_ms != 0)
+        return false;
+
+    for (uint32_t i = 0; i + 1 < c->try_count; i++) {
+        if (web_peers_send_idle(w, x, c->tried[i])) return true;
+    }
+    return false;
+}
+
 static void run_call(struct web *w, struct exchange *x)
 {
     struct call *c = &x->call;
@@ -177,7 +191,7 @@ static void run_call(struct web *w, struct exchange *x)
     } else if (waited_ms >= (is_login ? NEXT_BROKER_LOGIN_MS : NEXT_BROKER_MS) &&
                aim_at_next(w, c, false)) {
         avoid(w, node);
-    } else if (!c->is_sent) {
+    } else if (!c->is_sent && !send_to_earlier(w, x)) {
         send_or_wait(w, x, b);
     }
 }

@@ -30,10 +30,23 @@ static void answer_trust(struct web_question *q, const struct meta_image *image)
     renewable_texts_copy(&q->trust, &trust);
 }
 
+static void answer_logins(struct web_question *q, const struct meta_security *security)
+{
+    for (uint32_t i = 0; i < q->login_count; i++) {
+        struct web_login *l = &q->logins[i];
+        l->is_revoked =
+            security->revoked_index > l->index &&
+            meta_login_is_revoked(security, &(struct meta_login){.mechanism = l->mechanism},
+                                  slice_of_text(l->principal), l->index);
+    }
+}
+
 void web_answer_brokers(struct web_question *q, const struct meta_image *image)
 {
     CHECK(q->kind == WEB_BROKERS);
     CHECK(q->brokers == NULL);
+
+    answer_logins(q, &image->security);
     if (q->index == image->index) return;
 
     q->index = image->index;

@@ -10,6 +10,7 @@
 #include "web/configure.h"
 
 #define WEB_POST_KIND 0x57450001u
+#define WEB_TOKEN_SIZE 32
 
 enum web_question_kind {
     WEB_STARTED, /* Back: when the node owns its directories. */
@@ -21,6 +22,15 @@ enum web_question_kind {
 };
 
 #define WEB_QUESTION_KINDS (WEB_BROKERS + 1)
+
+/* The SCRAM login of a session. */
+struct web_login {
+    uint8_t token[WEB_TOKEN_SIZE]; /* Of the session. */
+    char *principal;
+    int8_t mechanism;
+    uint64_t index;  /* It was valid at this decision. */
+    bool is_revoked; /* The answer. */
+};
 
 /* web -> actor. The web actor frees what the answer has allocated. */
 struct web_question {
@@ -34,6 +44,8 @@ struct web_question {
     uint32_t broker_count;
     struct tls_settings trust; /* With `brokers`: to verify them. It owns its renewable texts. */
     char cluster_id[META_CLUSTER_ID_SIZE + 1];
+    struct web_login *logins; /* WEB_BROKERS checks them against the metadata. */
+    uint32_t login_count;
 };
 
 /* Fills in the answer. False: not yet; the function is called again after the next turn. */

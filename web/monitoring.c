@@ -206,7 +206,8 @@ bool monitoring_on_request(struct web *w, struct exchange *x)
     } else if (node_host_is_loopback(x->listener->host) && !exchange_check_host(w, x)) {
         return true; /* Only a browser on this host brings a foreign site to a loopback address. */
     } else if (o->metrics_need_login || has_private_names) {
-        questions_renew_brokers(w, x, METADATA_AGE_MS, check);
+        /* An earlier decision must not outlast its user. */
+        questions_renew_brokers(w, x, w->access == ACCESS_SASL ? 0 : METADATA_AGE_MS, check);
     } else {
         allow(w, x);
     }

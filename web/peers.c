@@ -503,6 +503,8 @@ static void on_closed(struct web *w, struct peer *p, enum env_reason reason)
         p->failure_count + 1 >= p->address_count)
         w->certificate_until_ms = env_now_ms(w->env) + CERTIFICATE_MS;
     if (reason == ENV_REASON_TOO_LARGE) p->is_reused = false; /* A repetition does not help. */
+    /* Its user may have been deleted, which the next request must see in the metadata. */
+    if (p->has_sasl && !is_opening(p)) w->viewed_ms = 0;
     p->conn = 0;
     on_failure(w, p, texts[reason] != NULL ? texts[reason] : "it closed the connection");
 }

@@ -52,6 +52,7 @@ void questions_send(struct web *w)
                                             .options = w->options,
                                             .text = writer_with(TEXT_MAX_BYTES),
                                             .index = w->index};
+        if (kind == WEB_BROKERS) web_sessions_list_logins(w, &a->question);
         a->is_wanted = false;
         a->is_out = true;
         a->round++;
@@ -59,9 +60,19 @@ void questions_send(struct web *w)
     }
 }
 
+static void free_logins(struct web_question *q)
+{
+    for (uint32_t i = 0; i < q->login_count; i++) free(q->logins[i].principal);
+    free(q->logins);
+    q->logins = NULL;
+    q->login_count = 0;
+}
+
 static void on_brokers(struct web *w, struct web_question *q)
 {
     w->viewed_ms = env_now_ms(w->env);
+    web_sessions_on_logins(w, q);
+    free_logins(q);
     if (q->brokers == NULL) return;
 
     for (uint32_t i = 0; i < q->broker_count; i++) {
@@ -106,6 +117,7 @@ void questions_close(struct web *w)
     for (uint32_t i = 0; i < WEB_QUESTION_KINDS; i++) {
         writer_close(&w->asked[i].question.text);
         free(w->asked[i].question.brokers);
+        free_logins(&w->asked[i].question);
         renewable_texts_free(&w->asked[i].question.trust);
     }
     free(w->brokers);

@@ -57,6 +57,7 @@ struct session *web_session_open(struct web *w, enum session_kind kind, struct s
     write_slice(&s->user, user);
     write_slice(&s->secret, secret);
     s->mechanisms = mechanisms;
+    s->valid_index = w->index;
     s->created_ms = s->used_ms = env_now_ms(w->env);
     TAILQ_INSERT_TAIL(&w->sessions, s, link);
     return s;
@@ -161,6 +162,52 @@ void web_session_end(struct web *w, struct session *s, const char *why)
         if (x->session != s) continue;
         if (x->call.api != NULL) web_call_fail(w, x, 401, why);
         x->session = NULL;
+    }
+}
+
+/* Returns 0 unless the session has logged in with SCRAM. */
+static int8_t scram_mechanism_of(const struct session *s)
+{
+    if (s->is_ended || !s->is_verified) return 0;
+    if (s->mechanisms == 1u << SASL_SCRAM_SHA_256) return META_SCRAM_SHA_256;
+    return s->mechanisms == 1u << SASL_SCRAM_SHA_512 ? META_SCRAM_SHA_512 : 0;
+}
+
+void web_sessions_list_logins(const struct web *w, struct web_question *q)
+{
+    CHECK(q->logins == NULL);
+
+    uint32_t count = 0;
+    const struct session *s;
+    TAILQ_FOREACH(s, &w->sessions, link) count += scram_mechanism_of(s) != 0;
+    if (count == 0) return;
+
+    q->logins = zeroed(count * sizeof *q->logins);
+    for (s = TAILQ_FIRST(&w->sessions); s != NULL; s = TAILQ_NEXT(s, link)) {
+        if (scram_mechanism_of(s) == 0) continue;
+        struct web_login *l = &q->logins[q->login_count++];
+        size_t size = sizeof META_USER_PREFIX + s->user.size;
+        *l = (struct web_login){
+            .principal = zeroed(size), .mechanism = scram_mechanism_of(s), .index = s->valid_index};
+        memcpy(l->token, s->token, sizeof l->token);
+        (void)snprintf(l->principal, size, META_USER_PREFIX "%.*s", (int)s->user.size,
+                       (const char *)s->user.base);
+    }
+}
+
+void web_sessions_on_logins(struct web *w, const struct web_question *q)
+{
+    for (uint32_t i = 0; i < q->login_count; i++) {
+        const struct web_login *l = &q->logins[i];
+        struct session *s = TAILQ_FIRST(&w->sessions);
+        while (s != NULL && (s->is_ended || memcmp(s->token, l->token, sizeof l->token) != 0))
+            s = TAILQ_NEXT(s, link);
+        if (s == NULL) continue;
+
+        if (l->is_revoked)
+            web_session_end(w, s, "the user was deleted");
+        else
+            s->valid_index = q->index;
     }
 }
 

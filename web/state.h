@@ -25,7 +25,6 @@
 #define WEB_ANY_NODE (-1)
 #define WEB_TRIES_MAX 4 /* Brokers that are asked if any may answer. */
 #define WEB_CALLS_MAX 96
-#define WEB_TOKEN_SIZE 32
 #define WEB_TEXT_SIZE 512
 
 #define WEB_PASSWORD_MECHANISMS \
@@ -67,8 +66,9 @@ struct session {
     bool is_verified;    /* A broker has accepted the credentials. */
     bool is_ended;
     struct scram_cache cache;
-    bool may_describe;   /* The cluster, ... */
-    uint64_t checked_ms; /* ... as a broker said at this time; 0: never. */
+    bool may_describe;    /* The cluster, ... */
+    uint64_t checked_ms;  /* ... as a broker said at this time; 0: never. */
+    uint64_t valid_index; /* Its user had not been deleted at this decision. */
     uint64_t used_ms;
     uint64_t created_ms;
 };
@@ -296,6 +296,9 @@ void web_session_check(struct web *w, struct exchange *x, call_response_fn *on_r
                        call_failure_fn *on_failure);
 void web_session_on_checked(struct web *w, struct session *s, const void *response);
 void web_session_end(struct web *w, struct session *s, const char *why);
+/* The logins for a question WEB_BROKERS; its answer ends the sessions of deleted users. */
+void web_sessions_list_logins(const struct web *w, struct web_question *q);
+void web_sessions_on_logins(struct web *w, const struct web_question *q);
 void web_sessions_run(struct web *w);
 uint64_t web_sessions_sweep(struct web *w);
 void web_sessions_close(struct web *w);
