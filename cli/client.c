@@ -5,6 +5,7 @@
 
 #include "cli/clock.h"
 #include "cli/command_config.h"
+#include "cli/display.h"
 #include "cli/store_pem.h"
 
 #define METADATA_TIMEOUT_MS 1000
@@ -37,6 +38,14 @@ static void on_error(rd_kafka_t *rk, int error, const char *reason, void *opaque
         has_logged_refusal = true;
         fail("%s; retrying", reason);
     }
+}
+
+/* In librdkafka's own format, but escaped. Runs on any of its threads. */
+static void on_log(const rd_kafka_t *rk, int level, const char *facility, const char *text)
+{
+    long long now_ms = clock_wall_ms();
+    display_line(stderr, "%%%d|%lld.%03lld|%s|%s| %s", level, now_ms / 1000, now_ms % 1000,
+                 facility, rk != NULL ? rd_kafka_name(rk) : "", text);
 }
 
 static bool uses_token(void)
@@ -127,6 +136,7 @@ rd_kafka_conf_t *client_conf(const char *bootstrap, const char *const *settings,
         free(text);
     }
     rd_kafka_conf_set_error_cb(conf, on_error);
+    rd_kafka_conf_set_log_cb(conf, on_log);
     if (good) return conf;
     rd_kafka_conf_destroy(conf);
     return NULL;

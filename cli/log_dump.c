@@ -422,7 +422,7 @@ static void dump_epochs(struct log_dump *d, const char *path, const char *direct
 {
     struct epochs e = {0};
     int rc = files_load_epochs(fs_real(), directory, &e);
-    if (rc != 0) print_error(d, path, "%s", err_text(rc));
+    if (rc != 0) print_error(d, path, "%s", READ_ERROR(rc, CHECKPOINT_MAX));
     for (uint32_t i = 0; d->prints_batches && i < e.count; i++) {
         printf("epoch: %d startOffset: %" PRId64 "\n", e.items[i].epoch, e.items[i].start_offset);
     }

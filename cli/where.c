@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "cli/command_config.h"
+#include "cli/display.h"
 #include "common/check.h"
 
 #define BOOTSTRAP_DEFAULT "127.0.0.1:9092"
@@ -145,7 +146,7 @@ void where_announce(const char *command, const char *origin, const char *format,
     int size = vasprintf(&object, format, args);
     va_end(args);
     CHECK(size >= 0);
-    fprintf(stderr, "jackdaw: %s acts on %s (%s)\n", command, without_controls(object), origin);
+    display_line(stderr, "jackdaw: %s acts on %s (%s)", command, object, origin);
     free(object);
 }
 

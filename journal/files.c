@@ -9,7 +9,6 @@
 #include "common/check.h"
 
 #define BASE_DIGITS 20
-#define CHECKPOINT_MAX ((size_t)16 * 1024 * 1024)
 #define COPY_BYTES (256u * 1024)
 
 struct path files_segment(const char *dir, int64_t base, const char *extension)
