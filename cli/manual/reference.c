@@ -83,6 +83,11 @@ void reference_print(void)
          "Options may stand before, between and after the other arguments, as `--name VALUE`,\n"
          "`--name=VALUE` or `-n VALUE`. Nothing after `--` is an option. `jackdaw --version`\n"
          "prints the version. The description of each verb ends with an example.\n\n"
+         "An option whose description begins with subcommands belongs to those. Another\n"
+         "subcommand warns about it on standard error. If the result would differ from what the\n"
+         "option asks for, it does nothing and exits with status 2.\n"
+         "[Deployment](deployment.md#connecting-the-command-line) describes how a command\n"
+         "selects its cluster.\n\n"
          "| verb | works on | purpose |\n|---|---|---|");
     for (size_t i = 0; i < VERB_COUNT; i++) {
         printf("| [`%s`](#jackdaw-%s) | %s | ", verbs[i].name, verbs[i].name, verbs[i].group);
