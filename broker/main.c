@@ -9,6 +9,7 @@
 #include "broker/log_dirs/dirs.h"
 #include "broker/shard.h"
 #include "common/resident.h"
+#include "common/textlog.h"
 #include "common/world.h"
 #include "proto/node_config.h"
 #include "security/config/configure.h"
@@ -164,6 +165,7 @@ int main(int argc, char **argv)
     int status;
     resident_release_libraries();
     if (!node_begin(&PROGRAM, argc, argv, environ, &config, &status)) return status;
+    textlog_set_masks(&config.masks);
     if (broker_configure(&config, &options) != 0 || configure_web(&config, &options, &web) != 0)
         return node_refused(&PROGRAM, &config);
 

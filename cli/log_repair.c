@@ -236,7 +236,7 @@ static int copy_owner(const struct file *from, const struct file *to)
     struct stat is;
     if (fstat(from->fd, &is) != 0) return -ERR_IO;
     if (fchown(to->fd, is.st_uid, is.st_gid) != 0) return -ERR_DENIED;
-    return fchmod(to->fd, is.st_mode & 07777) == 0 ? 0 : -ERR_DENIED;
+    return fchmod(to->fd, is.st_mode & (S_IRWXU | S_IRWXG)) == 0 ? 0 : -ERR_DENIED;
 }
 
 static int write_repaired(const struct repair *r, const struct damage *d, const struct path *path)
@@ -387,8 +387,7 @@ static int put_epoch(struct repair *r, struct file *file, uint64_t at, int32_t e
 static int repair_epochs(struct repair *r, int64_t base, struct file *file, uint64_t size)
 {
     struct epoch_watch watch = {.known = &r->epochs, .last_matched = true};
-    struct scan s =
-        scan_of((struct scan_source){.fs = r->fs, .file = file}, base, 0, size, base);
+    struct scan s = scan_of((struct scan_source){.fs = r->fs, .file = file}, base, 0, size, base);
     struct record_batch_header before = {0};
     uint64_t before_at = 0;
     int rc;

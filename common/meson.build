@@ -2,7 +2,7 @@
 isal = dependency('libisal')
 
 common = static_library('common', files(
-  'arena.c', 'buf.c', 'buf_cache.c', 'bytes.c', 'canary.c', 'check.c', 'crc32c.c', 'env.c', 'err.c', 'escape.c', 'mailbox.c', 'prng.c', 'text.c',
+  'arena.c', 'buf.c', 'buf_cache.c', 'bytes.c', 'canary.c', 'check.c', 'crc32c.c', 'env.c', 'err.c', 'escape.c', 'mailbox.c', 'masks.c', 'prng.c', 'text.c',
   'frame_in.c', 'fs.c', 'handshake_pool.c', 'ring.c', 'ring_file.c', 'spans.c', 'strbuf.c', 'timers.c', 'yield.c',
 ), include_directories: root, dependencies: isal)
 

@@ -22,6 +22,7 @@ _Static_assert(LINE_MAX_BYTES + LOST_MAX_BYTES <= PIPE_BUF, "a line is written a
 static pthread_once_t once = PTHREAD_ONCE_INIT;
 static int log_fd;
 static atomic_uint lost_count;
+static const struct masks *log_masks;
 
 /* A pipe is opened again in non-blocking mode: another writer may fill it between the poll and the
  * write. The original descriptor stays blocking, as other users of standard error expect. */
@@ -80,7 +81,8 @@ void textlog_write(enum log_level level, const char *prefix, int64_t wall_ms, co
     time_t seconds = (time_t)(wall_ms / 1000);
     struct tm at;
     CHECK(gmtime_r(&seconds, &at) != NULL);
-    char line[LINE_MAX_BYTES];
+    char line[LINE_MAX_BYTES], masked[LINE_MAX_BYTES];
+    text = masks_text(log_masks, text, masked, sizeof masked);
     int printed = snprintf(line, sizeof line - 1, "%04d-%02d-%02dT%02d:%02d:%02d.%03dZ %s [%s] %s",
                            at.tm_year + 1900, at.tm_mon + 1, at.tm_mday, at.tm_hour, at.tm_min,
                            at.tm_sec, (int)(wall_ms % 1000), names[level], prefix, text);
@@ -89,7 +91,32 @@ void textlog_write(enum log_level level, const char *prefix, int64_t wall_ms, co
 
 void textlog_fatal(const char *why)
 {
-    char line[LINE_MAX_BYTES];
+    char line[LINE_MAX_BYTES], masked[LINE_MAX_BYTES];
+    why = masks_text(log_masks, why, masked, sizeof masked);
     int printed = snprintf(line, sizeof line - 1, "FATAL: %s", why);
     put_line(line, bounded(printed), FATAL_WAIT_MS);
+}
+
+static ssize_t write_masked(void *stream, const char *text, size_t size)
+{
+    struct writer masked = writer_with(INT32_MAX);
+    (void)masks_write(log_masks, slice_of(text, size), &masked);
+    struct slice out = slice_or_empty(writer_slice(&masked));
+    (void)fwrite(out.data, 1, out.size, stream);
+    writer_close(&masked);
+    return (ssize_t)size;
+}
+
+void textlog_set_masks(const struct masks *masks)
+{
+    static char buffer[BUFSIZ];
+    CHECK(log_masks == NULL);
+    if (masks->count == 0) return;
+
+    /* A new stream, so that no message at startup can forget the masks. It passes whole lines. */
+    FILE *masked = fopencookie(stderr, "w", (cookie_io_functions_t){.write = write_masked});
+    CHECK(masked != NULL);
+    CHECK(setvbuf(masked, buffer, _IOLBF, sizeof buffer) == 0);
+    log_masks = masks;
+    stderr = masked;
 }

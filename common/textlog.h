@@ -12,6 +12,7 @@
 #include <stdint.h>
 
 #include "common/env.h"
+#include "common/masks.h"
 
 /* Escapes `text` (escape.h), since it may contain data from clients. */
 void textlog_write(enum log_level level, const char *prefix, int64_t wall_ms, const char *text);
@@ -19,5 +20,9 @@ void textlog_write(enum log_level level, const char *prefix, int64_t wall_ms, co
 /* Writes "FATAL: why", the last line before the process ends itself. Waits briefly if the pipe is
  * full. */
 void textlog_fatal(const char *why);
+
+/* From now on, the masks apply to the log and to all that is printed on `stderr`. Call it before
+ * other threads start. `masks` must stay valid. */
+void textlog_set_masks(const struct masks *masks);
 
 #endif

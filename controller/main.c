@@ -9,6 +9,7 @@
 #include "common/check.h"
 #include "common/fs_real.h"
 #include "common/resident.h"
+#include "common/textlog.h"
 #include "common/world.h"
 #include "controller/configure.h"
 #include "controller/controller.h"
@@ -154,6 +155,7 @@ int main(int argc, char **argv)
     bool is_recovery = take_flag(&argc, argv, "--recover-quorum");
     bool is_confirmed = is_recovery && take_flag(&argc, argv, "--yes");
     if (!node_begin(&PROGRAM, argc, argv, environ, &config, &status)) return status;
+    textlog_set_masks(&config.masks);
     if (controller_configure(&config, &options) != 0) return node_refused(&PROGRAM, &config);
 
     if (is_recovery) {

@@ -8,6 +8,7 @@
 #include "controller/decide/isr.h"
 #include "controller/decide/seeds.h"
 #include "controller/leader_recovery.h"
+#include "controller/listeners.h"
 #include "controller/quorum.h"
 #include "controller/recorder.h"
 #include "controller/waiters.h"
@@ -171,6 +172,7 @@ static bool try_register(struct controller *c, struct conn *conn, const struct r
         decision_close(&d);
         return true;
     }
+    listeners_maybe_add_first_principal(c, conn, &d);
     warn_of_seeds(c, msg);
     recorder_set_message(c, RECORD_REGISTER, msg);
     int rc = quorum_propose(c, &d, &index);

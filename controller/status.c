@@ -5,6 +5,7 @@
 
 #include "common/check.h"
 #include "controller/metrics.h"
+#include "proto/config.h"
 #include "proto/topic_configs.h"
 #include "proto/voter_ids.h"
 
@@ -83,6 +84,13 @@ static const struct meta_image_listener *client_listener(const struct meta_broke
     return &b->listeners[0];
 }
 
+/* The broker may share this node's configuration. */
+static json_t *masked_json(const struct controller *c, const char *text)
+{
+    char masked[FS_PATH_MAX];
+    return json_string(masks_text(config_masks(c->options.config), text, masked, sizeof masked));
+}
+
 static json_t *brokers_json(const struct controller *c)
 {
     json_t *brokers = json_array();
@@ -96,9 +104,9 @@ static json_t *brokers_json(const struct controller *c)
         (void)json_object_set_new(o, "stopping", json_boolean(b->stopping));
         (void)json_object_set_new(o, "drained",
                                   json_boolean(broker_is_drained(&c->committed, b->id)));
-        (void)json_object_set_new(o, "host", json_string(at->host));
+        (void)json_object_set_new(o, "host", masked_json(c, at->host));
         (void)json_object_set_new(o, "port", json_integer(at->port));
-        (void)json_object_set_new(o, "rack", json_string(b->rack));
+        (void)json_object_set_new(o, "rack", masked_json(c, b->rack));
         (void)json_object_set_new(o, "applied_index",
                                   number(seen == NULL ? 0 : seen->applied_index));
         (void)json_object_set_new(o, "leaders", number(b->leader_count));

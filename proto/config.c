@@ -42,7 +42,7 @@ static size_t quoted_size(const char *at, const char *secret)
     size_t longest = 0;
     while (config_next_word(&secret, &word)) {
         size_t size = 0;
-        while (size < word.size && (uint8_t)at[size] == word.data[size]) size++;
+        while (size < word.size && tolower((uint8_t)at[size]) == tolower(word.data[size])) size++;
         bool is_complete = size == word.size && !isalnum((unsigned char)at[size]);
         if ((is_complete || size >= TRUNCATED_MIN) && size > longest) longest = size;
     }
@@ -341,6 +341,7 @@ static void value_close(struct server_value *v)
     free(v->origin);
     free(v->text);
     free(v->written);
+    free(v->unresolved);
     free(v->refusal);
     *v = (struct server_value){0};
 }
@@ -458,6 +459,7 @@ static void expand_value(struct server_config *c, struct server_value *v, config
 
     if (expand(arg, v->written, &text, why) == 0) {
         v->is_from_provider = true;
+        v->unresolved = copy_of(v->written);
         set_text(c, v, text);
         return;
     }
@@ -837,6 +839,11 @@ bool config_is_secret(const struct server_config *c, const char *name)
     return value != NULL && is_secret_value(value);
 }
 
+const struct masks *config_masks(const struct server_config *c)
+{
+    return c != NULL ? &c->masks : NULL;
+}
+
 void *config_own(struct server_config *c, void *object, void (*release)(void *))
 {
     struct config_owned *owned = malloc(sizeof *owned);
@@ -866,6 +873,7 @@ void config_close(struct server_config *c)
     c->first_users = NULL;
     texts_close(&c->security_pairs);
     texts_close(&c->notes);
+    masks_close(&c->masks);
     c->count = 0;
     c->unknown_count = 0;
 }

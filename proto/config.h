@@ -22,6 +22,7 @@
 
 #include "common/bytes.h"
 #include "common/err.h"
+#include "common/masks.h"
 #include "proto/server_keys.h"
 
 #define SERVER_CONFIG_MAX 512 /* More than there are keys. */
@@ -32,7 +33,8 @@ struct server_value {
     char *name;   /* As it was set. Only a prefixed value has another name than its key. */
     char *origin; /* Where it was set, as the beginning of a message. */
     char *text;
-    char *written; /* Before it was normalized. */
+    char *written;    /* Before it was normalized. */
+    char *unresolved; /* With its references to config providers, if it is from one. */
     /* Why the value is invalid. After a successful load, only prefixed values and the texts of
      * security keys can have one: it counts when they are used. */
     char *refusal;
@@ -77,6 +79,7 @@ struct server_config {
     /* "name=value" of the keys and variables that mention TLS or SASL. They show that a listener is
      * meant to be secure. A value may be a secret. */
     struct config_texts security_pairs;
+    struct masks masks;           /* The values of config providers that the node might print. */
     struct config_texts notes;    /* Lines for the log at startup. */
     char error[CONFIG_ERROR_MAX]; /* The first error, as one line. */
 };
@@ -156,6 +159,9 @@ const char *config_after_prefix(const struct server_value *v, const char *listen
 
 /* Returns whether the value of this name must not be shown. `c` may be NULL. */
 bool config_is_secret(const struct server_config *c, const char *name);
+
+/* Returns NULL if `c` is NULL, as in the simulator. */
+const struct masks *config_masks(const struct server_config *c);
 
 /* Finds the first ${provider:key} or ${provider:path:key}, with its braces. */
 bool config_find_reference(const char *text, struct slice *reference);

@@ -260,6 +260,13 @@ void directory_facts_init(struct directory_facts *f, const char *path,
     out->path = slice_of_text(f->path);
 }
 
+void directory_facts_mask(struct directory_facts *f, const struct masks *masks,
+                          struct describe_node_directory *out)
+{
+    if (masks_text(masks, f->path, f->reference, sizeof f->reference) != f->path)
+        out->reference = slice_of_text(f->reference);
+}
+
 static void count_public(void *count, const struct fs_entry *entry)
 {
     *(int32_t *)count += entry->is_public;

@@ -7,6 +7,7 @@
 #define PROTO_NODE_FACTS_H
 
 #include "common/fs.h"
+#include "common/masks.h"
 #include "proto/msg/describe_node.h"
 
 struct host_facts {
@@ -18,6 +19,7 @@ struct host_facts {
 
 struct directory_facts {
     char path[FS_PATH_MAX];
+    char reference[FS_PATH_MAX];
     char file_system[32];
     char mount_point[256];
     char mount_options[256];
@@ -29,6 +31,10 @@ void host_facts_read(struct host_facts *f, struct fs *fs);
 
 /* Sets the path; all else is unknown. `out` points into `f`. */
 void directory_facts_init(struct directory_facts *f, const char *path,
+                          struct describe_node_directory *out);
+
+/* Sets the reference if a mask applies to the path. */
+void directory_facts_mask(struct directory_facts *f, const struct masks *masks,
                           struct describe_node_directory *out);
 
 /* Blocks while the disk of the directory does. */

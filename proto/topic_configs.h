@@ -48,8 +48,8 @@ struct config_key {
     int64_t max;
     const char *valid;   /* The allowed values, separated by commas; NULL: any. */
     const char *synonym; /* Topic keys: the name of the cluster default value; NULL: none. */
-    int64_t scale;   /* Cluster keys with another unit: the factor to the topic's unit. */
-    bool has_effect; /* False: accepted and shown, but without effect yet. */
+    int64_t scale;       /* Cluster keys with another unit: the factor to the topic's unit. */
+    bool has_effect;     /* False: accepted and shown, but without effect yet. */
     const char *doc;
 };
 
@@ -68,6 +68,9 @@ const struct config_key *cluster_config_find(struct slice name);
 
 /* Jackdaw's own key: the broker only leads partitions without another possible leader. */
 #define BROKER_DRAINED "broker.drained"
+
+/* Stored with the cluster defaults, but no client can change it (security/nodes/identity.h). */
+#define CLUSTER_FIRST_PRINCIPAL "node.principals.first"
 
 /* Keys that can be set for each broker, under its id as the name. The empty name is for all brokers
  * without their own value. NULL: no such key. */

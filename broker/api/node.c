@@ -10,8 +10,10 @@
 #include "common/check.h"
 #include "common/tls.h"
 #include "common/zeroed.h"
+#include "proto/config.h"
 #include "proto/kafka_errors.h"
 #include "proto/node_facts.h"
+#include "security/nodes/identity.h"
 #include "security/options.h"
 
 struct node_job {
@@ -93,6 +95,7 @@ static void answer(struct shard *s, struct request *r, struct node_job *x)
         .certificates = {certificates, list_certificates(security, certificates)},
         .inter_broker = describe_inter_broker(s, &inter_broker),
         .lost_leaders = {leaders, list_lost_leaders(s, leaders)},
+        .trusts_super_users = node_identity_trusts_super_users(&s->node_auth, &s->image),
     };
     if (x != NULL) {
         response.host = &x->host.host;
@@ -128,6 +131,7 @@ static bool submit_next_directory(struct shard *s, struct node_job *x)
         const struct host_dir *d = &s->host.dirs[i];
         struct describe_node_directory *out = &x->directories[i];
         directory_facts_init(&x->facts[i], s->options->log_dirs[i], out);
+        directory_facts_mask(&x->facts[i], config_masks(s->options->config), out);
         out->is_offline = d->is_offline;
         out->is_stalled = d->is_slow && !d->is_offline;
         if (d->is_offline) out->offline_cause = slice_of_text(d->why);

@@ -20,6 +20,7 @@
 #include "cli/local_layout.h"
 #include "cli/verbs.h"
 #include "cli/where.h"
+#include "common/masks.h"
 
 #define ROOT "jackdaw-bundle/"
 #define ARCHIVE_MAX_BYTES (1u << 30)
@@ -42,6 +43,7 @@ struct bundle {
     struct writer tar;
     int64_t wall_ms;
     json_t *secrets; /* For redact_text(). */
+    struct masks masks;
     json_t *files;   /* [{name, bytes}] */
     json_t *missing; /* [{name, cause}] */
     struct report texts;
@@ -57,8 +59,11 @@ static void add_missing(struct bundle *b, const char *name, const char *cause)
 
 static void add_file(struct bundle *b, const char *name, struct slice content)
 {
-    struct writer clean = writer_with(ARCHIVE_MAX_BYTES);
+    struct writer masked = writer_with(ARCHIVE_MAX_BYTES), clean = writer_with(ARCHIVE_MAX_BYTES);
+    if (b->masks.count > 0 && masks_write(&b->masks, content, &masked))
+        content = writer_slice(&masked);
     redact_text(content, b->secrets, &clean);
+    writer_close(&masked);
     archive_add(&b->tar, say(&b->texts, ROOT "%s", name), writer_slice(&clean), b->wall_ms);
     json_array_append_new(b->files,
                           json_pack("{s:s, s:I}", "name", name, "bytes", (json_int_t)clean.size));
@@ -215,8 +220,21 @@ static void add_node(struct bundle *b, const json_t *node)
         add_missing(b, name, probe != NULL ? text_in(probe, "configs_error") : why_unknown(node));
 }
 
+/* The API shows the real path of a log directory that is from a config provider. A node's own
+ * messages already have the reference. */
+static void add_masks(struct bundle *b, const json_t *facts)
+{
+    FOR_EACH(node, member(facts, "nodes")) {
+        FOR_EACH(d, member(description_of(node), "directories")) {
+            if (has_text(d, "reference", "")) continue;
+            masks_add(&b->masks, slice_of_text(text_in(d, "path")), text_in(d, "reference"));
+        }
+    }
+}
+
 static void add_facts(struct bundle *b, const json_t *facts)
 {
+    add_masks(b, facts);
     const json_t *topics = member(facts, "topics");
     struct report report = {0};
     checks_run(&report, facts);
@@ -460,6 +478,7 @@ static int run(const struct bundle_options *o)
 
     json_decref(contents);
     json_decref(b.secrets);
+    masks_close(&b.masks);
     json_decref(b.files);
     json_decref(b.missing);
     report_close(&b.texts);

@@ -1,4 +1,4 @@
-/* Checks of the limits of the kernel, of memory and of CPUs. */
+/* Checks of the limits of the kernel, of memory and of CPUs, and of who can be a node. */
 #include "cli/doctor/checks.h"
 
 #define BROKER_FILES_MIN 4096
@@ -165,11 +165,20 @@ static void check_cpus(struct report *r, const json_t *node)
             say(r, "Set num.shards=%lld, or give it more CPUs.", cpus));
 }
 
+static void check_principals(struct report *r, const json_t *node)
+{
+    if (!flag_in(description_of(node), "trusts_super_users")) return;
+    report_finding(r, DOCTOR_NODE_PRINCIPALS, text_in(node, "name"),
+                   "node.principals is not set, so every super user can act as a node",
+                   "Set node.principals=ID=User:name;... on all nodes, and restart one at a time.");
+}
+
 void check_hosts(struct report *r, const json_t *facts)
 {
     FOR_EACH(node, member(facts, "nodes")) {
         const char *name = text_in(node, "name");
         const json_t *host = host_of(node);
+        check_principals(r, node);
         if (host == NULL) {
             report_not_checked(r, "the host (clock, disks, limits, memory, certificates)", name,
                                why_unknown(node));

@@ -38,6 +38,7 @@
     X(FILE_SYSTEM,          "file-system",          "warning")     \
     X(MOUNT_OPTIONS,        "mount-options",        "warning")     \
     X(OPEN_DIRECTORY,       "open-directory",       "warning")     \
+    X(NODE_PRINCIPALS,      "node-principals",      "warning")     \
     X(SHARED_DEVICE,        "shared-device",        "warning")     \
     X(OPEN_FILES,           "open-files",           "warning")     \
     X(CONNECTIONS,          "connections",          "warning")     \

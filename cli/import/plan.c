@@ -258,9 +258,12 @@ static void warn_of_open_listeners(struct plan *p)
     if (open[0] != '\0')
         plan_add(&p->warnings,
                  "Kafka uses %s%s, but these listeners of the new cluster have no authentication "
-                 "or encryption: %s. They are on loopback. Configure TLS or SASL before you move "
-                 "them to a network",
+                 "or encryption: %s. They are on loopback. Configure TLS or SASL, and "
+                 "node.principals, before you move them to a network",
                  secure->count > 0 ? "the listeners " : "credentials or ACLs", former, open);
+    if (plan_secure_protocol(map, "CONTROLLER") != NULL && !has_option(p, "node.principals"))
+        plan_add(&p->warnings, "every super user can act as a node; add --set "
+                               "node.principals=ID=User:name;...");
     free(map);
     free(open);
     free(former);

@@ -5,8 +5,10 @@
 #include "common/check.h"
 #include "common/tls.h"
 #include "common/zeroed.h"
+#include "proto/config.h"
 #include "proto/node_facts.h"
 #include "proto/voter_ids.h"
+#include "security/nodes/identity.h"
 #include "security/options.h"
 
 #define FRESH_MS 200
@@ -43,6 +45,7 @@ bool node_holds_request(struct controller *c, struct client *client)
 
     struct node_job *x = all->node_job = zeroed(sizeof *x);
     directory_facts_init(&x->facts, c->options.log_dir, &x->directory);
+    directory_facts_mask(&x->facts, config_masks(c->options.config), &x->directory);
     x->job = (struct job){.link.kind = JOB_DESCRIBE_NODE, .run = run, .lane = ENV_LANE_NETWORK};
     env_submit(c->env, &x->job);
     return true;
@@ -91,6 +94,7 @@ bool node_describe(struct controller *c, const struct describe_node_request *q, 
         .is_controller = true,
         .shard_count = -1,
         .connection_limit = connection_max > 0 ? (int64_t)connection_max : -1,
+        .trusts_super_users = node_identity_trusts_super_users(&c->auth, &c->committed),
     };
     if (q->include_disks && x != NULL) {
         response->host = &x->host.host;

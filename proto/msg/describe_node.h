@@ -7,7 +7,8 @@
  * lost_leaders are the live brokers to which a fetcher has lost its connection, and for how long.
  * An entry can remain after the node has stopped following that broker.
  * mode is a directory's permissions. public_count is the number of its entries that every user can
- * read or enter, if the directory lets them in. */
+ * read or enter, if the directory lets them in. reference is what logs show for a path from a
+ * config provider. trusts_super_users: they can act as nodes (security/nodes/identity.h). */
 #ifndef PROTO_MSG_DESCRIBE_NODE_H
 #define PROTO_MSG_DESCRIBE_NODE_H
 
@@ -57,7 +58,8 @@
     F(T, I64,  inode_count,      0, ANY, -1)      \
     F(T, I64,  free_inode_count, 0, ANY, -1)      \
     F(T, I32,  mode,             0, ANY, -1, TAG(0)) \
-    F(T, I32,  public_count,     0, ANY, 0, TAG(1))
+    F(T, I32,  public_count,     0, ANY, 0, TAG(1)) \
+    F(T, STR,  reference,        0, ANY, 0, TAG(2))
 
 #define DESCRIBE_NODE_CERTIFICATE(T, F, A, P, S, N) \
     F(T, STR, listener,  0, ANY, 0)                 \
@@ -89,7 +91,8 @@
     N(T, describe_node_host,        host,                0, ANY)      \
     A(T, describe_node_directory,   directories,         0, ANY)      \
     N(T, describe_node_listener,    inter_broker,        0, ANY)      \
-    A(T, describe_node_leader,      lost_leaders,        0, ANY)
+    A(T, describe_node_leader,      lost_leaders,        0, ANY)      \
+    F(T, BOOL,                      trusts_super_users,  0, ANY, 0, TAG(0))
 /* clang-format on */
 
 DECLARE(DESCRIBE_NODE_REQUEST, describe_node_request);

@@ -11,6 +11,7 @@
 #include "common/check.h"
 #include "common/pattern.h"
 #include "proto/properties.h"
+#include "security/config/provider_masks.h"
 
 #define PROVIDERS "config.providers"
 #define PACKAGE "org.apache.kafka.common.config.provider."
@@ -371,5 +372,6 @@ void providers_resolve(struct server_config *c, char *const *environment)
         v->is_used |= strncmp(v->name, PROVIDERS, strlen(PROVIDERS)) == 0;
     }
     config_expand(c, expand, p);
+    provider_masks_add(c);
     providers_free(p);
 }

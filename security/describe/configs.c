@@ -421,12 +421,18 @@ static void add_listener_rows(struct config_rows *rows, const char *broker)
 /* A key that is not set may show the value of another one. */
 static bool is_secret(const struct server_config *config, struct slice name)
 {
-    static const char *const defaults[][2] = {{"advertised.listeners", "listeners"},
-                                              {"log.dirs", "log.dir"}};
+    static const char *const defaults[][2] = {
+        {"advertised.listeners", "listeners"},
+        {"log.dirs", "log.dir"},
+        {"metadata.log.dir", "log.dirs"},
+        {"metadata.log.dir", "log.dir"},
+        {"ssl.keystore.location", "ssl.keystore.filename"},
+        {"ssl.truststore.location", "ssl.truststore.filename"}};
     const char *text = (const char *)name.data; /* Names of rows end with a zero. */
     for (size_t i = 0; config != NULL && i < sizeof defaults / sizeof defaults[0]; i++) {
-        if (strcmp(text, defaults[i][0]) == 0 && !config_is_set(config, text))
-            return config_is_secret(config, defaults[i][1]);
+        if (strcmp(text, defaults[i][0]) == 0 && !config_is_set(config, text) &&
+            config_is_secret(config, defaults[i][1]))
+            return true;
     }
     return config_is_secret(config, text);
 }

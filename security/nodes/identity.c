@@ -2,9 +2,13 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "common/check.h"
+#include "proto/topic_configs.h"
+
+#define DIGITS "0123456789"
 
 static bool is_listed(const struct security_options *o, const char *principal, enum node_role role,
                       int64_t id)
@@ -61,6 +65,74 @@ bool node_identity_allows(const struct node_auth *a, const struct listener_secur
         (void)snprintf(why, NODE_WHY_SIZE,
                        "%.500s is not listed for %s %" PRId64 " in node.principals", principal,
                        role == NODE_BROKER ? "broker" : "controller", id);
+    return false;
+}
+
+/* ---- A cluster without node.principals. ---- */
+
+static bool is_alike(const char *a, const char *b)
+{
+    for (;; a++, b++) {
+        size_t in_a = strspn(a, DIGITS), in_b = strspn(b, DIGITS);
+        a += in_a;
+        b += in_b;
+        if ((in_a > 0) != (in_b > 0) || *a != *b) return false;
+        if (*a == '\0') return true;
+    }
+}
+
+static bool has_number(const char *text, int32_t number)
+{
+    for (; *(text += strcspn(text, DIGITS)) != '\0'; text += strspn(text, DIGITS)) {
+        if (strtoll(text, NULL, 10) == number) return true;
+    }
+    return false;
+}
+
+const char *node_identity_first(const struct meta_image *image)
+{
+    return meta_config_find(image, CONFIG_RESOURCE_BROKER, "", CLUSTER_FIRST_PRINCIPAL);
+}
+
+bool node_identity_fits(const struct node_auth *a, const struct listener_security *l,
+                        const char *first, const char *principal, char why[NODE_WHY_SIZE])
+{
+    if (first == NULL || a->options->node_principal_count > 0) return true;
+    if (is_alike(principal, first) || is_alike(principal, node_auth_credentials(a, l)->principal))
+        return true;
+
+    (void)snprintf(why, NODE_WHY_SIZE,
+                   "%.500s is not a node: it is not named like the nodes that created the cluster; "
+                   "to add it, set node.principals on all nodes",
+                   principal);
+    return false;
+}
+
+bool node_identity_is_typical(const struct node_auth *a, const struct listener_security *l,
+                              const char *principal, int32_t id)
+{
+    const struct authorizer_options *o = &a->options->authorizer;
+    for (uint32_t i = 0; i < o->super_user_count; i++) {
+        const char *other = o->super_users[i];
+        if (strcmp(other, principal) != 0 && is_alike(other, principal)) return true;
+    }
+    return is_alike(principal, node_auth_credentials(a, l)->principal) || has_number(principal, id);
+}
+
+bool node_identity_trusts_super_users(const struct node_auth *a, const struct meta_image *image)
+{
+    const struct security_options *o = a->options;
+    if (o == NULL || o->node_principal_count > 0 || node_identity_first(image) != NULL)
+        return false;
+
+    const struct listener_security *links[] = {o->controller_listener, o->inter_broker_listener};
+    for (size_t k = 0; k < sizeof links / sizeof links[0]; k++) {
+        if (!security_authenticates(links[k])) continue;
+        const char *own = node_auth_credentials(a, links[k])->principal;
+        for (uint32_t i = 0; i < o->authorizer.super_user_count; i++) {
+            if (strcmp(o->authorizer.super_users[i], own) != 0) return true;
+        }
+    }
     return false;
 }
 

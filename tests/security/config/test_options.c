@@ -271,6 +271,40 @@ CASE(bitnamis_variables_name_stores_and_users)
     expect_refusal(text, environment, "the same number");
 }
 
+CASE(paths_and_hosts_from_providers_are_masked_with_their_references)
+{
+    static const char text[] =
+        TLS ENV "log.dirs=${env:DIRS}\nmetadata.log.dir=/meta/${env:ID}\nbroker.rack=${env:RACK}\n"
+                "advertised.listeners=IN://${env:HOST}:1,X://public:${env:ID}\n"
+                "ssl.keystore.password=${env:PASSWORD}\nssl.client.auth=${env:AUTH}\n"
+                "sasl.oauthbearer.jwks.endpoint.url=${env:URL}\n";
+    char *environment[] = {"DIRS=/disk/a/, /disk/A,/disk/a2",
+                           "ID=7",
+                           "RACK=a",
+                           "HOST=inner.example",
+                           "PASSWORD=admin",
+                           "AUTH=required",
+                           "URL=https://idp.example/keys",
+                           NULL};
+    static const char *const rows[][2] = {
+        {"/disk/a /disk/A /disk/a2/t-0: /disk/b",
+         "${env:DIRS}[0] ${env:DIRS}[1] ${env:DIRS}[2]/t-0: /disk/b"},
+        {"7 files in /meta/7.", "7 files in /meta/${env:ID}."},
+        {"to inner.example:1, inner.example", "to IN://${env:HOST}:1, IN://${env:HOST}:1"},
+        {"idp.example: unknown", "${env:URL}: unknown"},
+        {"a", "${env:RACK}"},
+        {"a login of admin at public is required", "a login of admin at public is required"},
+    };
+    cr_assert_eq(load_as(text, environment, AS_IS), 0, "%s", c.error);
+    for (size_t i = 0; i < COUNT(rows); i++) {
+        char masked[256];
+        cr_expect_str_eq(masks_text(&c.masks, rows[i][0], masked, sizeof masked), rows[i][1]);
+    }
+    cr_expect(has_note("do not hide broker.rack from clients"));
+    expect_refusal(TLS ENV "inter.broker.listener.name=${env:A}", (char *[]){"A=hunter2", NULL},
+                   "is not defined");
+}
+
 CASE(the_passwords_of_other_nodes_are_read_without_the_mechanism_plain)
 {
     static const char text[] =
