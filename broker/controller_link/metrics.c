@@ -209,6 +209,8 @@ static void write_lag_rows(struct writer *out, const struct lag_report *lag, enu
         if (id == BROKER_METRIC_GROUP_LAG && is_known) metric_put(&o, pair, row->lag_records);
         if (id == BROKER_METRIC_GROUP_MAX_LAG && is_known)
             metric_put(&o, pair, row->max_lag_records);
+        if (id == BROKER_METRIC_GROUP_UNCOMMITTED && row->uncommitted_records > 0)
+            metric_put(&o, pair, row->uncommitted_records);
         if (id == BROKER_METRIC_GROUP_UNKNOWN && row->unknown_partitions > 0)
             metric_put(&o, pair, row->unknown_partitions);
         if (id == BROKER_METRIC_GROUP_MEMBERS && is_first) metric_put(&o, pair, row->members);
@@ -228,6 +230,7 @@ static void write_groups(struct writer *out, struct metrics_totals *t, uint32_t 
     struct lag_report *lag = lag_report_merge(reports, t->shard_count, rows_max);
     write_lag_rows(out, lag, BROKER_METRIC_GROUP_LAG);
     write_lag_rows(out, lag, BROKER_METRIC_GROUP_MAX_LAG);
+    write_lag_rows(out, lag, BROKER_METRIC_GROUP_UNCOMMITTED);
     write_lag_rows(out, lag, BROKER_METRIC_GROUP_UNKNOWN);
     write_lag_rows(out, lag, BROKER_METRIC_GROUP_MEMBERS);
     write_lag_rows(out, lag, BROKER_METRIC_GROUP_STATE);

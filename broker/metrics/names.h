@@ -48,6 +48,8 @@
       "Records after the committed offsets of a group, in all partitions of a topic.")             \
     X(GROUP_MAX_LAG, GAUGE, "group_max_lag_records", "group,topic", "",                            \
       "The same in the partition with the largest lag.")                                           \
+    X(GROUP_UNCOMMITTED, GAUGE, "group_uncommitted_records", "group,topic", "",                    \
+      "Records in the topic's partitions without a committed offset; absent while 0.")             \
     X(GROUP_UNKNOWN, GAUGE, "group_lag_unknown_partitions", "group,topic", "",                     \
       "Partitions whose end offset is unknown. It is served instead of the lag.")                  \
     X(GROUP_MEMBERS, GAUGE, "group_members", "group", "", "Members of a group.")                   \
