@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "cli/display.h"
+#include "cli/health/embedded.h"
 #include "cli/health/lag.h"
 #include "proto/kafka_apis.h"
 #include "proto/kafka_errors.h"
@@ -104,17 +105,13 @@ static void add_topic(struct lag_group *g, struct slice topic)
     free(name);
 }
 
-/* A classic member's subscription and its assignment both begin with a version and the topics. A
- * client may send any bytes. */
-static void add_embedded_topics(struct lag_group *g, struct slice bytes, bool has_partitions)
+static void add_classic_topics(struct lag_group *g, const struct describe_groups_response_member *m)
 {
-    struct reader in = reader_of(slice_or_empty(bytes));
-    (void)read_i16(&in);
-    for (int32_t left = read_i32(&in); left > 0 && reader_ok(&in); left--) {
-        struct slice topic = read_slice(&in, (uint16_t)read_i16(&in));
-        if (has_partitions) (void)read_slice(&in, (size_t)(uint32_t)read_i32(&in) * 4);
-        if (reader_ok(&in)) add_topic(g, topic);
-    }
+    struct strings topics = {0};
+    embedded_topics(m->member_metadata, false, &topics);
+    embedded_topics(m->member_assignment, true, &topics);
+    for (size_t i = 0; i < topics.count; i++) add_topic(g, slice_of_text(topics.items[i]));
+    strings_close(&topics);
 }
 
 static void describe_classic(struct session *s, struct batch *b)
@@ -133,10 +130,7 @@ static void describe_classic(struct session *s, struct batch *b)
         if (!slice_equal(d->protocol_type, slice_of_text("consumer"))) continue;
 
         const struct describe_groups_response_member *m = d->members.items;
-        for (int32_t k = 0; k < d->members.count; k++) {
-            add_embedded_topics(g, m[k].member_metadata, false);
-            add_embedded_topics(g, m[k].member_assignment, true);
-        }
+        for (int32_t k = 0; k < d->members.count; k++) add_classic_topics(g, &m[k]);
     }
 }
 

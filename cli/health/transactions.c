@@ -2,27 +2,6 @@
 #include "cli/clock.h"
 #include "cli/health/health.h"
 #include "cli/txn/commands.h"
-#include "proto/kafka_apis.h"
-#include "proto/kafka_errors.h"
-#include "proto/msg/describe_transactions.h"
-
-/* Coordinators omit the IDs that the user may not describe, so their transactions seem to hang. The
- * rights for an arbitrary ID show whether that is possible. */
-static bool may_describe_all(struct session *s)
-{
-    struct slice id = slice_of_text("any-transactional-id");
-    struct describe_transactions_request q = {.transactional_ids = {&id, 1}};
-    struct describe_transactions_response a;
-    if (!session_call(s, ANY_BROKER, KAFKA_API_DESCRIBE_TRANSACTIONS, 0, &q, &a)) return false;
-
-    const struct describe_transactions_response_state *d = a.transaction_states.items;
-    if (a.transaction_states.count == 1 &&
-        d->error_code != KAFKA_TRANSACTIONAL_ID_AUTHORIZATION_FAILED)
-        return true;
-
-    session_fail(s, "a transaction is open, but this user may not describe all transactional IDs");
-    return false;
-}
 
 static json_t *row_of(const struct open_txn *t, int64_t age_ms)
 {
@@ -66,15 +45,13 @@ json_t *health_transactions(struct session *s)
     struct open_txns list = {0};
     open_txns_find(s, &(struct open_scope){.partition = -1}, &list);
 
-    bool has_unowned = false;
-    for (size_t i = 0; i < list.count; i++)
-        has_unowned |= list.items[i].status == OPEN_HANGING && list.items[i].owner == NULL;
-    bool may_be_hidden = has_unowned && !may_describe_all(s);
-
     json_t *hanging = json_array();
     for (size_t i = 0; i < list.count; i++) {
         const struct open_txn *t = &list.items[i];
-        if (t->status == OPEN_HANGING && (t->owner != NULL || !may_be_hidden))
+        if (t->may_be_hidden)
+            session_fail(s, "%s/%d has one, but this user may not describe all transactional IDs",
+                         t->topic, t->partition);
+        else if (t->status == OPEN_HANGING)
             json_array_append_new(hanging, row_of(t, -1));
     }
     json_t *result = json_pack("{s:o, s:o}", "hanging", hanging, "long", find_long(&list));

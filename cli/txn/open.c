@@ -5,7 +5,9 @@
 
 #include "common/check.h"
 #include "proto/kafka_apis.h"
+#include "proto/kafka_errors.h"
 #include "proto/msg/describe_producers.h"
+#include "proto/msg/describe_transactions.h"
 
 #define PARTITIONS_PER_REQUEST 100
 #define ORDER(a, b) (((a) > (b)) - ((a) < (b)))
@@ -147,6 +149,32 @@ static void remove_ended(struct session *s, struct open_txns *list)
     open_txns_close(&now);
 }
 
+/* Coordinators omit the IDs that the user may not describe, so their transactions seem to hang. The
+ * rights for an arbitrary ID show whether that is possible. */
+static bool may_hide_ids(struct session *s)
+{
+    struct slice id = slice_of_text("any-transactional-id");
+    struct describe_transactions_request q = {.transactional_ids = {&id, 1}};
+    struct describe_transactions_response a;
+    if (!session_call(s, ANY_BROKER, KAFKA_API_DESCRIBE_TRANSACTIONS, 0, &q, &a)) return false;
+
+    const struct describe_transactions_response_state *d = a.transaction_states.items;
+    return a.transaction_states.count == 1 &&
+           d->error_code == KAFKA_TRANSACTIONAL_ID_AUTHORIZATION_FAILED;
+}
+
+static void mark_hidden(struct session *s, struct open_txns *list)
+{
+    bool has_asked = false, may_hide = false;
+    for (size_t i = 0; i < list->count; i++) {
+        struct open_txn *t = &list->items[i];
+        if (t->status != OPEN_HANGING || t->owner != NULL) continue;
+        if (!has_asked) may_hide = may_hide_ids(s);
+        has_asked = true;
+        t->may_be_hidden = may_hide;
+    }
+}
+
 /* Leaves the partitions of the scope that have a leader in the view. */
 static void view_scope(struct session *s, const struct open_scope *scope, struct view *v)
 {
@@ -178,4 +206,5 @@ void open_txns_find(struct session *s, const struct open_scope *scope, struct op
     view_scope(s, scope, &out->view);
     ask_leaders(s, out->view.partitions, out);
     if (out->count > 0 && ask_coordinators(s, out)) remove_ended(s, out);
+    mark_hidden(s, out);
 }

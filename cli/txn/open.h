@@ -24,6 +24,7 @@ struct open_txn {
     int32_t coordinator_epoch; /* Of the producer's last marker; -1: none. */
     int64_t last_timestamp_ms; /* Of its last record; -1: none. */
     enum open_status status;
+    bool may_be_hidden; /* It seems to hang, but the user may not describe all IDs. */
     const struct described_txn *owner; /* The producer's transactional ID; NULL: unknown. */
 };
 

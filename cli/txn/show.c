@@ -134,6 +134,9 @@ char *txn_advice(const struct open_txn *t)
 {
     if (t->status == OPEN_UNKNOWN)
         return copy_text("Its state is unknown, because not all coordinators are available.");
+    if (t->may_be_hidden)
+        return copy_text("It is hanging, or this user may not describe its transactional ID. "
+                         "Check with Describe on all transactional IDs before you abort it.");
     if (t->status == OPEN_HANGING)
         return format_text("It is hanging: no coordinator will end it. To abort it: "
                            "jackdaw txn abort --start-offset %" PRId64 " %s%s/%d",

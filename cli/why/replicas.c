@@ -188,9 +188,12 @@ static void explain_leaderless(struct subject *s, const json_t *event)
         why_say(r, "Its leader is a broker without the listener that this command uses.");
         return;
     }
+    bool has_down = false;
+    for (size_t i = 0; i < count_in(s->row, "elr"); i++)
+        has_down |= is_down(r->brokers, id_at(s->row, "elr", i));
     if (count_in(s->row, "elr") > 0)
-        why_say(r, "It waits for a replica that has all committed records: start broker %s.",
-                ids_text(s->row, "elr", ids));
+        why_say(r, "It waits for a replica that has all committed records: %s broker %s.",
+                has_down ? "start" : "see the log of", ids_text(s->row, "elr", ids));
     else
         why_say(r,
                 "No replica is known to have all committed records. The controller compares the "

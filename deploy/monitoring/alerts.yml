@@ -50,8 +50,8 @@ groups:
         annotations:
           summary: "Broker {{ $labels.broker }} is fenced and serves no partition"
           action: >-
-            `jackdaw why broker {{ $labels.broker }}` shows the cause. Start the broker. If it is gone for good, run
-            `jackdaw brokers remove {{ $labels.broker }}`.
+            `jackdaw why broker {{ $labels.broker }}` shows the cause. Start the broker. If it is gone for good,
+            `jackdaw doctor` says whether to remove or to replace it.
           manual: docs/operations.md#maintenance
 
   - name: jackdaw-partitions

@@ -1,6 +1,8 @@
-/* Any JSON may be the facts of the checks, and any text may be redacted. */
+/* Any JSON may be the facts of the checks, any text may be redacted, and any bytes may be a
+ * member's subscription or assignment. */
 #include "cli/doctor/checks.h"
 #include "cli/doctor/redact.h"
+#include "cli/health/embedded.h"
 #include "common/check.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -11,6 +13,12 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     redact_text(slice_of(data, size), NULL, &out);
     CHECK(writer_ok(&out));
     writer_close(&out);
+
+    struct strings topics = {0};
+    embedded_topics(slice_of(data, size), false, &topics);
+    embedded_topics(slice_of(data, size), true, &topics);
+    CHECK(topics.count <= size);
+    strings_close(&topics);
 
     struct report r = {0};
     json_t *facts = json_loadb((const char *)data, size, 0, NULL);
