@@ -270,13 +270,12 @@ static bool is_from_its_broker(const struct resource *r)
     return r->context->is_forwarded && r->context->broker == broker_of(r);
 }
 
+/* Whether the key names the listener by which brokers reach the controllers, with TLS. */
 static bool is_for_controllers(const struct resource *r, const struct listener_key *key)
 {
     const struct security_options *o = r->context->security;
-    for (uint32_t i = 0; o != NULL && i < o->listener_count; i++) {
-        if (o->listeners[i].has_tls && listener_key_is_for(key, o->listeners[i].name)) return true;
-    }
-    return false;
+    const struct listener_security *link = o != NULL ? o->controller_listener : NULL;
+    return link != NULL && link->has_tls && listener_key_is_for(key, link->name);
 }
 
 static struct refusal refuse_receiver(const struct resource *r, struct slice name)
