@@ -322,12 +322,6 @@ static void plan_commands(struct bundle *b, struct sources *all, const json_t *f
             add_missing(b, commands[i].name, "no broker can be reached");
             continue;
         }
-        /* The command would create that topic. */
-        if (strcmp(commands[i].verb, "groups") == 0 && !has_topic(facts, "__consumer_offsets")) {
-            add_missing(b, commands[i].name,
-                        "there are no groups, or this user may not describe __consumer_offsets");
-            continue;
-        }
         struct source s = {.name = commands[i].name,
                            .words = {"jackdaw", commands[i].verb, "--json", "--bootstrap-server",
                                      text_in(cluster, "address"), "--timeout",
