@@ -47,7 +47,8 @@ int verb_doctor(int argc, char **argv)
             "Checks a cluster from this host, and prints the cause and the solution of each\n"
             "problem. It changes nothing. It checks addresses, TLS and logins; clocks; disks and\n"
             "file systems; kernel limits and memory; the quorum and versions; replication,\n"
-            "balance and hanging transactions. A check that cannot run is listed as not checked.",
+            "balance and corruption; open transactions and the lag of groups. A check that cannot\n"
+            "run is listed as not checked.",
         ROWS(rows),
         .example =
             "jackdaw doctor --bootstrap-server host-1:9092 --command-config admin.properties",

@@ -100,7 +100,8 @@ int verb_why(int argc, char **argv)
         .operand_max = 2,
         .summary =
             "Explains a state with its causes and times, and lists the events that led to it.\n\n"
-            "  (nothing)          what is wrong in the cluster, and its last events\n"
+            "  (nothing)          what is wrong in the cluster, which transactions and groups are\n"
+            "                     late, and the last events\n"
             "  [topic] NAME       the partitions that need attention\n"
             "  TOPIC/PARTITION    why this broker leads, why replicas are not in sync, and what\n"
             "                     holds back consumers\n"
