@@ -15,6 +15,8 @@
 #include "cli/repair_txns.h"
 #include "common/check.h"
 #include "common/fs_real.h"
+#include "common/read_error.h"
+#include "journal/contents.h"
 #include "journal/files.h"
 #include "journal/salvage.h"
 #include "journal/scan.h"
@@ -153,7 +155,9 @@ static int load_directory(struct repair *r)
     bases_sort(&r->logs);
     bases_sort(&r->txn_indexes);
     rc = repair_txns_load(&r->txns, r->fs, r->dir, &r->txn_indexes);
-    if (rc != 0) return fail("%s: a transaction index cannot be read: %s", r->dir, err_text(rc));
+    if (rc != 0)
+        return fail("%s: a transaction index cannot be read: %s", r->dir,
+                    READ_ERROR(rc, SEGMENT_BYTES_MAX));
     rc = files_load_epochs(r->fs, r->dir, &r->epochs);
     if (rc == -ERR_IO) return fail("%s/%s: %s", r->dir, CHECKPOINT_NAME, err_text(rc));
     MAYBE(r->epochs.count == 0); /* Then the epochs come from the surrounding batches. */
