@@ -143,6 +143,7 @@ struct env_piece {
 #define ENV_LOW_WATER_BYTES (256u * 1024)
 
 struct tls_context;
+struct tls_peer;
 
 /* Options of a listener or an outgoing connection. */
 struct env_endpoint {
@@ -183,8 +184,9 @@ struct env_certificate {
     /* As Java's X500Principal.getName() (RFC 2253), in UTF-8. It can be empty, be thousands of
      * bytes long, and contain control characters. */
     const char *subject;
-    const char *fingerprint; /* SHA-256, as keytool prints it: "AB:CD:...". */
-    int64_t expiry_ms;       /* Wall clock. */
+    const char *fingerprint;     /* SHA-256, as keytool prints it: "AB:CD:...". */
+    int64_t expiry_ms;           /* Wall clock. */
+    const struct tls_peer *peer; /* For tls_peer_write(). */
 };
 
 struct env_address_rate {

@@ -48,11 +48,11 @@ static void describe_wrong_host(const X509 *certificate, const char *host,
     tls_name_print_hosts(&w, certificate);
 }
 
-struct tls_peer *tls_peer_verify(struct tls_context *context, X509_STORE_CTX *run, bool is_server,
-                                 const char *host, struct tls_failure *failure)
+/* Returns X509_V_OK and the peer, or X509_V_ERR_X and the failure. */
+static int verify(struct tls_context *context, X509 *certificate, STACK_OF(X509) * sent,
+                  bool is_server, const char *host, struct tls_peer **out,
+                  struct tls_failure *failure)
 {
-    X509 *certificate = X509_STORE_CTX_get0_cert(run);
-    STACK_OF(X509) *sent = X509_STORE_CTX_get0_untrusted(run);
     CHECK(certificate != NULL);
 
     struct tls_peer *peer = zeroed(sizeof *peer);
@@ -64,15 +64,59 @@ struct tls_peer *tls_peer_verify(struct tls_context *context, X509_STORE_CTX *ru
         result = X509_V_ERR_HOSTNAME_MISMATCH;
         describe_wrong_host(certificate, host, failure);
     }
-    X509_STORE_CTX_set_error(run, result);
     if (result != X509_V_OK) {
         tls_peer_unref(peer);
-        return NULL;
+        return result;
     }
     peer->is_server = is_server;
     peer->sent = sent == NULL ? NULL : X509_chain_up_ref(sent);
     peer->subject = tls_name_text(X509_get_subject_name(certificate));
     peer->expiry_ms = tls_name_time_ms(X509_get0_notAfter(certificate));
     tls_name_fingerprint(certificate, peer->fingerprint);
+    *out = peer;
+    return X509_V_OK;
+}
+
+void tls_peer_write(const struct tls_peer *peer, struct writer *out)
+{
+    CHECK(!peer->is_server);
+
+    for (int i = 0; i < sk_X509_num(peer->sent); i++) {
+        uint8_t *der = NULL;
+        int size = i2d_X509(sk_X509_value(peer->sent, i), &der);
+        CHECK(size > 0);
+        write_bytes(out, der, (size_t)size);
+        OPENSSL_free(der);
+    }
+}
+
+struct tls_peer *tls_peer_read(struct tls_context *context, struct slice certificates,
+                               struct tls_failure *failure)
+{
+    *failure = (struct tls_failure){TLS_CAUSE_PROTOCOL, "the certificates cannot be decoded"};
+    if (certificates.size == 0 || certificates.size > TLS_PEER_MAX_BYTES) return NULL;
+
+    STACK_OF(X509) *sent = sk_X509_new_null();
+    CHECK(sent != NULL);
+    const uint8_t *at = certificates.data, *end = at + certificates.size;
+    X509 *one = NULL;
+    while (at < end && (one = d2i_X509(NULL, &at, end - at)) != NULL)
+        CHECK(sk_X509_push(sent, one) > 0);
+
+    struct tls_peer *peer = NULL;
+    if (one != NULL)
+        (void)verify(context, sk_X509_value(sent, 0), sent, false, NULL, &peer, failure);
+    sk_X509_pop_free(sent, X509_free);
+    ERR_clear_error();
+    return peer;
+}
+
+struct tls_peer *tls_peer_verify(struct tls_context *context, X509_STORE_CTX *run, bool is_server,
+                                 const char *host, struct tls_failure *failure)
+{
+    struct tls_peer *peer = NULL;
+    int result = verify(context, X509_STORE_CTX_get0_cert(run), X509_STORE_CTX_get0_untrusted(run),
+                        is_server, host, &peer, failure);
+    X509_STORE_CTX_set_error(run, result);
     return peer;
 }

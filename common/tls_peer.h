@@ -5,9 +5,12 @@
 #ifndef COMMON_TLS_PEER_H
 #define COMMON_TLS_PEER_H
 
+#include "common/bytes.h"
 #include "common/count.h"
 #include "common/tls_cause.h"
 #include "common/tls_context.h"
+
+#define TLS_PEER_MAX_BYTES (64u * 1024) /* Of its certificates, as of a whole handshake. */
 
 struct stack_st_X509;
 struct x509_store_ctx_st;
@@ -27,6 +30,14 @@ struct tls_peer {
  * a failure, and sets the error of `run`, from which OpenSSL chooses the alert. */
 struct tls_peer *tls_peer_verify(struct tls_context *context, struct x509_store_ctx_st *run,
                                  bool is_server, const char *host, struct tls_failure *failure);
+
+/* Writes the certificates that a client has sent, in DER. */
+void tls_peer_write(const struct tls_peer *peer, struct writer *out);
+
+/* Verifies such certificates as a handshake of that listener would. NULL: they are refused. It does
+ * not show that anyone has the key. */
+struct tls_peer *tls_peer_read(struct tls_context *context, struct slice certificates,
+                               struct tls_failure *failure);
 
 /* Whether the context's current trust still accepts the peer. */
 bool tls_peer_is_trusted(const struct tls_peer *peer, struct tls_context *context,

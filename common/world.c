@@ -292,8 +292,10 @@ static enum env_peer real_peer_certificate(struct env *env, uint64_t conn,
     const struct tls_peer *peer = peer_of(c);
     if (peer == NULL) return ENV_PEER_ANONYMOUS;
     if (!sock_tls_recheck(c)) return ENV_PEER_CLOSED;
-    *out = (struct env_certificate){
-        .subject = peer->subject, .fingerprint = peer->fingerprint, .expiry_ms = peer->expiry_ms};
+    *out = (struct env_certificate){.subject = peer->subject,
+                                    .fingerprint = peer->fingerprint,
+                                    .expiry_ms = peer->expiry_ms,
+                                    .peer = peer};
     return ENV_PEER_CERTIFIED;
 }
 

@@ -8,6 +8,7 @@
 #include "proto/msg/describe_topic_partitions.h"
 #include "proto/msg/elect_leaders.h"
 #include "proto/msg/find_coordinator.h"
+#include "proto/msg/forward_certificate.h"
 #include "proto/msg/list_config_resources.h"
 #include "proto/msg/list_partition_reassignments.h"
 #include "proto/msg/metadata.h"
@@ -59,6 +60,9 @@ DEFINE(ELECT_LEADERS_REQUEST, elect_leaders_request);
 DEFINE(ELECT_LEADERS_RESPONSE_PARTITION, elect_leaders_response_partition);
 DEFINE(ELECT_LEADERS_RESPONSE_TOPIC, elect_leaders_response_topic);
 DEFINE(ELECT_LEADERS_RESPONSE, elect_leaders_response);
+
+DEFINE(FORWARD_CERTIFICATE_REQUEST, forward_certificate_request);
+DEFINE(FORWARD_CERTIFICATE_RESPONSE, forward_certificate_response);
 
 DEFINE(REPLICA_HELLO_REQUEST, replica_hello_request);
 DEFINE(REPLICA_HELLO_RESPONSE, replica_hello_response);

@@ -21,13 +21,22 @@
 
 /* ---- Sessions. ---- */
 
+static bool has_certificate(const struct exchange *x)
+{
+    return x->session != NULL && x->session->kind == SESSION_CERTIFICATE;
+}
+
+static bool has_user(const struct session *s)
+{
+    return s != NULL && s->user.size > 0;
+}
+
 /* Returns why nobody can use the page through this connection, or NULL. */
 static const char *login_problem(const struct web *w, const struct exchange *x)
 {
     bool is_refused = w->access == ACCESS_TLS && env_now_ms(w->env) < w->certificate_until_ms;
-    if (w->access == ACCESS_CERTIFICATE || is_refused)
-        return "the brokers accept clients only with a certificate (mutual TLS), which the page "
-               "cannot use; add a listener with SASL";
+    if (has_certificate(x)) return NULL;
+    if (w->access == ACCESS_CERTIFICATE || is_refused) return WEB_NO_CERTIFICATE;
     if (w->access == ACCESS_SASL) return exchange_is_private(w, x) ? NULL : WEB_NOT_PRIVATE;
     if (w->broker_count == 0 && !w->options->is_broker &&
         security_authenticates(w->options->node->security->controller_listener))
@@ -35,9 +44,9 @@ static const char *login_problem(const struct web *w, const struct exchange *x)
     return NULL;
 }
 
-static void write_session(struct web *w, struct exchange *x, const struct session *s)
+static void write_state(struct web *w, struct exchange *x, const struct session *s,
+                        const char *problem)
 {
-    const char *problem = login_problem(w, x);
     bool needs_login = w->access == ACCESS_SASL;
     struct writer *out = &x->out;
     put_format(out,
@@ -47,6 +56,7 @@ static void write_session(struct web *w, struct exchange *x, const struct sessio
                JACKDAW_VERSION, w->index, env_wall_ms(w->env),
                problem != NULL ? "unavailable"
                : needs_login   ? "required"
+               : has_user(s)   ? "certificate"
                                : "none");
     put_string(out, problem != NULL ? slice_of_text(problem) : (struct slice){0});
     put_text(out, ",\"mechanisms\":[");
@@ -57,9 +67,14 @@ static void write_session(struct web *w, struct exchange *x, const struct sessio
         comma = ",";
     }
     put_text(out, "],\"user\":");
-    put_string(out, s == NULL ? (struct slice){0} : writer_slice(&s->user));
+    put_string(out, has_user(s) ? writer_slice(&s->user) : (struct slice){0});
     put_text(out, "}");
     exchange_respond_json(w, x);
+}
+
+static void write_session(struct web *w, struct exchange *x, const struct session *s)
+{
+    write_state(w, x, has_certificate(x) ? x->session : s, login_problem(w, x));
 }
 
 static void on_session(struct web *w, struct exchange *x)
@@ -286,14 +301,14 @@ static bool read_body(struct web *w, struct exchange *x)
 /* A firewall may admit more hosts to this port, for monitoring, than to the brokers' listeners. */
 static bool may_see_records(const struct web *w, const struct exchange *x)
 {
-    return x->session->kind != SESSION_ANONYMOUS || x->is_local || w->options->allows_open_records;
+    return has_user(x->session) || x->is_local || w->options->allows_open_records;
 }
 
-static void on_brokers_known(struct web *w, struct exchange *x)
+static void dispatch(struct web *w, struct exchange *x)
 {
     const struct route *route = route_of(x);
     const char *problem = login_problem(w, x);
-    if (route->kind == ROUTE_DATA)
+    if (route->kind == ROUTE_DATA && !has_certificate(x))
         x->session = w->access == ACCESS_SASL ? web_session_of_cookie(w, x) : &w->anonymous;
 
     if (route->kind == ROUTE_STATE || route->kind == ROUTE_LOGOUT) {
@@ -312,6 +327,33 @@ static void on_brokers_known(struct web *w, struct exchange *x)
         exchange_fail(w, x, 503, "too many large requests are in progress");
     } else if (read_body(w, x)) {
         route->handle(w, x);
+    }
+}
+
+static void on_certificate_checked(struct web *w, struct exchange *x, void *response)
+{
+    web_session_on_checked(w, x->session, response);
+    dispatch(w, x);
+}
+
+static void on_certificate_failed(struct web *w, struct exchange *x, int status, const char *text)
+{
+    if (route_of(x)->kind == ROUTE_STATE) {
+        write_state(w, x, NULL, text);
+    } else {
+        exchange_fail(w, x, status, "%s", text);
+    }
+}
+
+/* A certificate needs no login: its first request waits for a broker to accept it. */
+static void on_brokers_known(struct web *w, struct exchange *x)
+{
+    if (!web_session_of_certificate(w, x)) {
+        exchange_fail(w, x, 503, "too many logins are in progress");
+    } else if (x->session != NULL && x->session->checked_ms == 0) {
+        web_session_check(w, x, on_certificate_checked, on_certificate_failed);
+    } else {
+        dispatch(w, x);
     }
 }
 

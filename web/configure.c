@@ -128,6 +128,9 @@ int web_configure(struct server_config *c, const struct node_options *node, int3
     for (uint32_t i = 0; i < node->http_count; i++) {
         if (node->http[i].has_tls && !o->https->has_tls) read_server_tls(&s, o->https);
     }
+    o->may_request_certificates =
+        o->https->has_tls && has_trust(&o->https->tls) &&
+        config_use(c, HTTP_LISTENER_NAME, NULL, "ssl.client.auth") == NULL;
     return s.rc;
 }
 
@@ -168,6 +171,9 @@ void web_warn_open(const struct node_program *program, const struct web_options 
 
 int web_open_context(struct web_options *o, char error[TLS_ERROR_MAX])
 {
+    /* A broker knows by now that its clients have certificates. A controller does not. */
+    if (o->may_request_certificates && listeners_access(&o->rules, NULL, 0) == ACCESS_CERTIFICATE)
+        o->https->tls.client_auth = TLS_CLIENT_AUTH_REQUESTED;
     return o->https->has_tls ? tls_open(&o->https->tls, &o->https->tls_context, error) : 0;
 }
 

@@ -11,12 +11,13 @@ struct web_options {
     int32_t node_id;
     bool is_broker;
     bool allows_plaintext_login;
-    bool allows_open_records; /* Without a login, to other hosts. */
+    bool allows_open_records;      /* Without a login, to other hosts. */
+    bool may_request_certificates; /* listener.name.http.ssl.client.auth is not set. */
     bool metrics_need_login;
     bool names_need_login;  /* Those of topics and groups, in /metrics. */
     const char *host_names; /* Those of this node and http.allowed.hosts, separated by commas. */
     struct web_rules rules;
-    struct tls_settings client_tls; /* For connections to brokers. It has no certificate. */
+    struct tls_settings client_tls;  /* For connections to brokers. It has no certificate. */
     struct listener_security *https; /* That of node->security. */
 };
 

@@ -95,10 +95,13 @@ static const char *host_of(const struct web_broker *b, const struct meta_image_l
     return host[0] != '\0' ? host : LOOPBACK;
 }
 
-/* Lower is better. Another broker's loopback address is usually meant for a container's host. */
-static uint32_t rank_of(const struct web_broker *b, const struct meta_image_listener *l)
+/* Lower is better. Another broker's loopback address is usually meant for a container's host. With
+ * mutual TLS the node shows its own certificate, which the inter-broker listener surely accepts. */
+static uint32_t rank_of(const struct web_broker *b, const struct meta_image_listener *l,
+                        enum web_access access)
 {
-    return 2u * node_host_is_loopback(host_of(b, l)) + is_internal(b, l);
+    if (access == ACCESS_CERTIFICATE && is_internal(b, l)) return 0;
+    return 1u + 2u * node_host_is_loopback(host_of(b, l)) + is_internal(b, l);
 }
 
 static struct web_address address_of(const struct web_broker *b,
@@ -140,10 +143,10 @@ uint32_t listeners_addresses(const struct web_rules *r, enum web_access access,
 
     const struct meta_image_listener *only = chosen(r, b);
     uint32_t count = 0;
-    for (uint32_t rank = 0; rank < 4; rank++) {
+    for (uint32_t rank = 0; rank < 5; rank++) {
         for (uint32_t i = 0; i < b->listener_count; i++) {
             const struct meta_image_listener *l = &b->listeners[i];
-            if (rank_of(b, l) != rank || access_of(r, l) != access) continue;
+            if (rank_of(b, l, access) != rank || access_of(r, l) != access) continue;
             if (only != NULL && only != l) continue;
             struct web_address a = out[count++] = address_of(b, l);
             if (!a.has_tls || a.host != LOOPBACK) continue;

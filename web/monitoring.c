@@ -11,6 +11,7 @@
 #define METADATA_AGE_MS 1000
 #define CREDENTIALS_MAX_BYTES 4096
 
+#define NO_LOGINS "no broker has a listener with SASL or mutual TLS"
 #define NO_PASSWORD "send the name and password of a user who may describe the cluster"
 
 static bool has_path(const struct exchange *x, const char *path)
@@ -107,9 +108,12 @@ static void deny(struct web *w, struct exchange *x, int status, const char *why)
 
 static void decide(struct web *w, struct exchange *x)
 {
-    if (x->session->may_describe) {
+    bool is_anonymous = x->session->user.size == 0;
+    if (is_anonymous && w->options->metrics_need_login) {
+        deny(w, x, 403, NO_LOGINS);
+    } else if (x->session->may_describe) {
         allow(w, x);
-    } else if (x->session->kind == SESSION_ANONYMOUS) {
+    } else if (is_anonymous) {
         deny(w, x, 403, "User:ANONYMOUS may not describe the cluster");
     } else {
         deny(w, x, 403, "this user may not describe the cluster");
@@ -139,7 +143,9 @@ static void on_check_failed(struct web *w, struct exchange *x, int status, const
 {
     const struct session *s = x->session;
     x->deadline_ms = env_now_ms(w->env) + CHECK_PATIENCE_MS;
-    if (status == 401) {
+    if (status == 401 && w->access != ACCESS_SASL) {
+        deny(w, x, 403, "the brokers have refused the certificate");
+    } else if (status == 401) {
         deny(w, x, 401, "the brokers have refused the user name or the password");
     } else if (s->checked_ms != 0 && env_now_ms(w->env) < s->checked_ms + CHECK_STALE_MS) {
         decide(w, x);
@@ -171,10 +177,15 @@ static void check(struct web *w, struct exchange *x)
 {
     if (w->access == ACCESS_SASL) {
         if (!find_user(w, x)) return;
-    } else if (w->access == ACCESS_CERTIFICATE || w->options->metrics_need_login) {
-        deny(w, x, w->broker_count == 0 ? 503 : 403, "no broker has a listener with SASL");
+    } else if (!web_session_of_certificate(w, x)) {
+        deny(w, x, 503, "too many logins are in progress");
         return;
-    } else {
+    } else if (x->session == NULL) {
+        if (w->access == ACCESS_CERTIFICATE || w->options->metrics_need_login) {
+            deny(w, x, w->broker_count == 0 ? 503 : 403,
+                 w->access == ACCESS_OPEN ? NO_LOGINS : WEB_NO_CERTIFICATE);
+            return;
+        }
         x->session = &w->anonymous;
     }
     uint64_t now_ms = env_now_ms(w->env);

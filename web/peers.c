@@ -1,10 +1,13 @@
 /* Peers: connections to brokers. Each belongs to one session and has one request at a time.
  *
- *   [TRUSTING] -> VERSIONS -> [HANDSHAKE -> LOGIN] -> IDLE <-> BUSY
+ *   [TRUSTING] -> VERSIONS -> [HANDSHAKE -> LOGIN, or FORWARD] -> IDLE <-> BUSY
  *                    ^-- the next address, or the next mechanism
  *
  * ApiVersions names the cluster and the broker (KIP-1242), so credentials are not sent to another
- * broker that has the advertised address here. */
+ * broker that has the advertised address here.
+ *
+ * For a browser with a certificate, the node connects with its own and forwards the browser's. Such
+ * a peer never becomes IDLE while it has the node's principal. */
 #include <stdio.h>
 
 #include "common/check.h"
@@ -12,6 +15,7 @@
 #include "proto/kafka_errors.h"
 #include "proto/kafka_frame.h"
 #include "proto/msg/api_versions.h"
+#include "proto/msg/forward_certificate.h"
 #include "proto/msg/sasl_authenticate.h"
 #include "proto/msg/sasl_handshake.h"
 #include "web/state.h"
@@ -116,6 +120,16 @@ static bool is_downgrade(const struct web *w, const struct peer *p, const struct
     return i < p->address_count;
 }
 
+/* Returns a context with this node's certificate: the one that it shows to brokers, if it has one.
+ */
+static struct tls_context *own_context(const struct web *w, const struct web_address *a)
+{
+    const struct security_options *o = w->options->node->security;
+    const struct listener_security *l =
+        w->options->is_broker ? security_of_listener(o, a->listener) : o->controller_listener;
+    return (l != NULL && l->tls_context != NULL ? l : w->options->https)->tls_context;
+}
+
 static void dial(struct web *w, struct peer *p)
 {
     CHECK(!p->has_job);
@@ -142,12 +156,12 @@ static void dial(struct web *w, struct peer *p)
     p->phase = PEER_TRUSTING;
     p->deadline_ms = env_now_ms(w->env) + OPEN_MS;
     (void)snprintf(p->name, sizeof p->name, "listener %s at %s:%u", a->listener, a->host, a->port);
-    if (a->has_tls && !web_trust_load(w)) return;
+    bool forwards = p->session->kind == SESSION_CERTIFICATE;
+    if (a->has_tls && !forwards && !web_trust_load(w)) return;
 
-    struct env_endpoint to = {.port = a->port,
-                              .frame_max_bytes = WEB_FRAME_MAX_BYTES,
-                              .dial_timeout_ms = DIAL_MS,
-                              .tls = a->has_tls ? w->trust.context : NULL};
+    struct env_endpoint to = {
+        .port = a->port, .frame_max_bytes = WEB_FRAME_MAX_BYTES, .dial_timeout_ms = DIAL_MS};
+    if (a->has_tls) to.tls = forwards ? own_context(w, a) : w->trust.context;
     (void)snprintf(to.host, sizeof to.host, "%s", a->host);
     p->conn = env_dial(w->env, &to);
     ask_versions(w, p);
@@ -228,8 +242,13 @@ static void on_versions(struct web *w, struct peer *p, const struct api_versions
     p->versions = (struct array){.items = zeroed(size + 1), .count = r->api_keys.count};
     if (size > 0) memcpy(p->versions.items, r->api_keys.items, size);
     p->expiry_ms = env_now_ms(w->env) + LIFETIME_MS;
-    if (p->has_sasl != (p->session->kind != SESSION_ANONYMOUS)) {
+    if (p->has_sasl != (p->session->mechanisms != 0)) {
         web_session_end(w, p->session, "the listeners of the brokers have changed");
+    } else if (p->session->kind == SESSION_CERTIFICATE) {
+        p->phase = PEER_FORWARD;
+        p->deadline_ms = env_now_ms(w->env) + RESPONSE_MS;
+        send_own(w, p, KAFKA_API_FORWARD_CERTIFICATE, 0,
+                 &(struct forward_certificate_request){writer_slice(&p->session->secret)});
     } else if (p->has_sasl) {
         p->mechanism = best_mechanism(w, p->session);
         p->phase = PEER_HANDSHAKE;
@@ -238,6 +257,28 @@ static void on_versions(struct web *w, struct peer *p, const struct api_versions
                  &(struct sasl_handshake_request){slice_of_text(sasl_name_of(p->mechanism))});
     } else {
         on_opened(w, p);
+    }
+}
+
+static void on_forwarded(struct web *w, struct peer *p,
+                         const struct forward_certificate_response *r)
+{
+    struct session *s = p->session;
+    char why[WEB_TEXT_SIZE];
+    if (r->error_code == KAFKA_NONE || r->error_code == KAFKA_SECURITY_DISABLED) {
+        writer_close(&s->user);
+        s->user = writer_with(r->principal.size + 1);
+        write_slice(&s->user, r->principal);
+        s->is_verified = true;
+        on_opened(w, p);
+    } else if (r->error_code == KAFKA_SASL_AUTHENTICATION_FAILED) {
+        (void)snprintf(why, sizeof why, "broker %d does not accept your certificate: %.*s", p->node,
+                       SLICE_TEXT(slice_or_empty(r->error_message)));
+        web_session_end(w, s, why);
+    } else if (r->error_code == KAFKA_CLUSTER_AUTHORIZATION_FAILED) {
+        try_next_address(w, p, "the certificate of this node is not in its node.principals");
+    } else {
+        try_next_after_error(w, p, r->error_code);
     }
 }
 
@@ -482,6 +523,8 @@ static void on_frame(struct web *w, struct peer *p, struct slice frame)
         on_handshake(w, p, response);
     } else if (p->phase == PEER_LOGIN) {
         on_authenticate(w, p, response);
+    } else if (p->phase == PEER_FORWARD) {
+        on_forwarded(w, p, response);
     } else {
         on_call_response(w, p, response);
     }
@@ -500,7 +543,7 @@ static void on_closed(struct web *w, struct peer *p, enum env_reason reason)
         [ENV_REASON_UNTRUSTED] = "its certificate is no longer trusted"};
     /* With TLS 1.3, a server refuses a client without a certificate after the handshake. */
     if (reason == ENV_REASON_HANDSHAKE && p->is_connected &&
-        p->failure_count + 1 >= p->address_count)
+        p->session->kind == SESSION_ANONYMOUS && p->failure_count + 1 >= p->address_count)
         w->certificate_until_ms = env_now_ms(w->env) + CERTIFICATE_MS;
     if (reason == ENV_REASON_TOO_LARGE) p->is_reused = false; /* A repetition does not help. */
     /* Its user may have been deleted, which the next request must see in the metadata. */

@@ -2,6 +2,7 @@
 #include <stdio.h>
 
 #include "common/check.h"
+#include "common/tls_peer.h"
 #include "common/zeroed.h"
 #include "proto/acl_operations.h"
 #include "proto/msg/describe_cluster.h"
@@ -42,7 +43,7 @@ struct session *web_session_open(struct web *w, enum session_kind kind, struct s
                                  struct slice secret, uint32_t mechanisms)
 {
     CHECK(kind != SESSION_ANONYMOUS);
-    CHECK(mechanisms != 0);
+    CHECK((mechanisms == 0) == (kind == SESSION_CERTIFICATE));
 
     uint32_t login_count = 0;
     struct session *s;
@@ -124,6 +125,28 @@ struct session *web_session_of_basic(struct web *w, struct slice user, struct sl
     s = web_session_open(w, SESSION_BASIC, user, password, WEB_PASSWORD_MECHANISMS);
     if (s != NULL) memcpy(s->token, token, sizeof token);
     return s;
+}
+
+bool web_session_of_certificate(struct web *w, struct exchange *x)
+{
+    struct env_certificate certificate;
+    x->session = NULL;
+    if (w->access != ACCESS_TLS && w->access != ACCESS_CERTIFICATE) return true;
+    if (env_peer_certificate(w->env, x->conn, &certificate) != ENV_PEER_CERTIFIED) return true;
+
+    uint8_t token[WEB_TOKEN_SIZE];
+    crypto_hmac(CRYPTO_SHA_256, slice_of(w->key, sizeof w->key),
+                slice_of_text(certificate.fingerprint), token);
+    x->session = find(w, SESSION_CERTIFICATE, token);
+    if (x->session != NULL) return true;
+
+    struct writer chain = writer_with(TLS_PEER_MAX_BYTES);
+    tls_peer_write(certificate.peer, &chain);
+    x->session =
+        web_session_open(w, SESSION_CERTIFICATE, (struct slice){0}, writer_slice(&chain), 0);
+    writer_close(&chain);
+    if (x->session != NULL) memcpy(x->session->token, token, sizeof token);
+    return x->session != NULL;
 }
 
 void web_session_check(struct web *w, struct exchange *x, call_response_fn *on_response,

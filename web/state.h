@@ -54,6 +54,9 @@ enum session_kind {
     SESSION_ANONYMOUS,
     SESSION_COOKIE, /* `token` is random. */
     SESSION_BASIC,  /* `token` is a keyed hash of the credentials. */
+    /* `secret` is the browser's certificate, and `token` its keyed hash. A broker names the `user`;
+     * there is none if the broker's listener takes no certificates. */
+    SESSION_CERTIFICATE,
 };
 
 struct session {
@@ -148,6 +151,7 @@ enum peer_phase {
     PEER_VERSIONS,
     PEER_HANDSHAKE,
     PEER_LOGIN,
+    PEER_FORWARD,
     PEER_IDLE,
     PEER_BUSY,
     PEER_ENDED,
@@ -290,6 +294,12 @@ struct session *web_session_open(struct web *w, enum session_kind kind, struct s
                                  struct slice secret, uint32_t mechanisms);
 struct session *web_session_of_cookie(struct web *w, const struct exchange *x);
 struct session *web_session_of_basic(struct web *w, struct slice user, struct slice password);
+/* Sets x->session if the brokers may ask for a certificate and the browser has one. False: it has,
+ * but too many logins are in progress. */
+bool web_session_of_certificate(struct web *w, struct exchange *x);
+#define WEB_NO_CERTIFICATE                                                                \
+    "the brokers accept clients only with a certificate (mutual TLS); present one to an " \
+    "https:// listener of http.listeners, with listener.name.http.ssl.client.auth=requested"
 void web_session_set_cookie(struct exchange *x, const struct session *s); /* NULL removes it. */
 /* Asks a broker whether x->session may describe the cluster. That also verifies the login. */
 void web_session_check(struct web *w, struct exchange *x, call_response_fn *on_response,

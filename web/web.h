@@ -1,7 +1,7 @@
 /* web.h -- the web actor: serves http.listeners on a thread of its own. Main programs use it.
  *
- *   (1) It is a Kafka client of the brokers, with the credentials of the browser's user. It never
- *       uses the node's certificate or password there, and it decides no access to Kafka's data.
+ *   (1) It is a Kafka client of the brokers, with the credentials of the browser's user. No request
+ *       of a browser gets the node's rights there, and it decides no access to Kafka's data.
  *   (2) It connects only to listeners that brokers have registered.
  *   (3) It sends only requests that change nothing.
  */

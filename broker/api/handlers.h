@@ -77,6 +77,7 @@
     X(WRITE_TXN_MARKERS, write_txn_markers)       /* markers.c */    \
     X(DESCRIBE_NODE, describe_node)               /* node.c */       \
     X(DESCRIBE_ACTIVITY, describe_activity)       /* activity.c */   \
+    X(FORWARD_CERTIFICATE, forward_certificate)   /* handshake.c */  \
     X(REPLICA_HELLO, replica_hello)               /* handshake.c */
 /* clang-format on */
 

@@ -1,11 +1,14 @@
-/* The first requests on a connection: ApiVersions, and ReplicaHello from a follower. */
+/* The first requests on a connection: ApiVersions, ReplicaHello from a follower, and
+ * ForwardCertificate from the page of a node. */
 #include <stdio.h>
 
 #include "broker/api/described.h"
 #include "broker/api/handlers.h"
+#include "broker/net/authentication/forwarded.h"
 #include "broker/net/authorization/audit.h"
 #include "proto/kafka_errors.h"
 #include "proto/msg/api_versions.h"
+#include "proto/msg/forward_certificate.h"
 #include "proto/msg/replica_hello.h"
 #include "security/nodes/identity.h"
 
@@ -85,6 +88,23 @@ bool handle_replica_hello(struct shard *s, struct request *r, struct slice body)
     if (response.error_code == KAFKA_NONE) {
         r->conn->replica_id = q.broker_id;
         r->conn->replica_epoch = q.broker_epoch;
+    }
+    request_answer(s, r, &response);
+    return true;
+}
+
+bool handle_forward_certificate(struct shard *s, struct request *r, struct slice body)
+{
+    struct forward_certificate_request q;
+    if (request_decode(s, r, body, &q) != 0) return false;
+
+    char why[NODE_WHY_SIZE];
+    struct forward_certificate_response response = {
+        .error_code = forwarded_accept(s, r, q.certificates, why)};
+    if (response.error_code == KAFKA_NONE) {
+        response.principal = slice_of_text(r->conn->principal);
+    } else if (why[0] != '\0') {
+        response.error_message = slice_of_text(why);
     }
     request_answer(s, r, &response);
     return true;

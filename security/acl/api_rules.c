@@ -362,6 +362,7 @@ static const struct acl_api APIS[] = {
     API(API_VERSIONS) = {OPEN},
     API(SASL_HANDSHAKE) = {OPEN},
     API(SASL_AUTHENTICATE) = {OPEN},
+    API(FORWARD_CERTIFICATE) = {OPEN},
     API(REPLICA_HELLO) = {OPEN},
 };
 /* clang-format on */

@@ -16,8 +16,8 @@ from transcript import ranges
 
 TRANSCRIPT = os.path.join(os.path.dirname(os.path.abspath(__file__)), "acl_answers.txt")
 OWN_KEYS = 10000  # Apache Kafka has no API from this key on.
-# Each login sends the first two. Only brokers send the third, on another listener.
-WITHOUT_CASE = {"SaslHandshake", "SaslAuthenticate", "ReplicaHello"}
+# Each login sends the first two. Only nodes send the others.
+WITHOUT_CASE = {"SaslHandshake", "SaslAuthenticate", "ReplicaHello", "ForwardCertificate"}
 EXPRESSION = "ConsumerGroupHeartbeat: the assignment of [ab], by some"
 CLUSTER_AUTHORIZATION_FAILED = 31
 REFUSALS = (29, 30, CLUSTER_AUTHORIZATION_FAILED, 53, 55, 65)

@@ -47,7 +47,8 @@ function header() {
         state(level, text), h("span.muted.wide", ` \u00b7 ${nodeName()}`)),
       isIn && button(link.isPaused ? "Resume" : "Pause", togglePause, { key: "pause" }),
       button(`Theme: ${theme}`, () => setTheme(THEMES[(THEMES.indexOf(theme) + 1) % THEMES.length]), { key: "theme" }),
-      isIn && session.login !== "none" && button(["Log out ", named(session.user)], logOut, { key: "logout" })),
+      isIn && session.login === "certificate" && h("span.muted", { title: "The principal of your certificate" }, named(session.user)),
+      isIn && session.login === "required" && button(["Log out ", named(session.user)], logOut, { key: "logout" })),
   ];
 }
 

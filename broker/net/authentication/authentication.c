@@ -6,6 +6,7 @@
 #include "broker/net/authentication/credentials.h"
 #include "broker/net/authentication/exchange.h"
 #include "broker/net/authentication/failures.h"
+#include "broker/net/authentication/forwarded.h"
 #include "broker/net/authentication/pending.h"
 #include "broker/net/authentication/renewal.h"
 #include "broker/net/authentication/signing_keys.h"
@@ -197,6 +198,11 @@ bool authentication_on_frame(struct shard *s, struct conn *c, struct buf *frame)
             conn_close(s, c, NULL);
             return true;
         }
+    }
+    if (login->forwarded_generation != 0 && forwarded_is_outdated(s, c)) {
+        buf_unref(frame);
+        conn_close(s, c, NULL);
+        return true;
     }
     if (login->exchange != NULL) return exchange_on_frame(s, login->exchange, frame);
     if (login->expiry_ms == ENV_NEVER) return false;

@@ -5,6 +5,7 @@
  *
  *   (1) While a connection has no principal, only ApiVersions reaches a handler.
  *   (2) A connection keeps its principal, at the same address in memory, until it is closed.
+ *       Only a node can replace its own, before its first request (forwarded.h).
  */
 #ifndef BROKER_NET_AUTHENTICATION_AUTHENTICATION_H
 #define BROKER_NET_AUTHENTICATION_AUTHENTICATION_H

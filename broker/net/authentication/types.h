@@ -79,8 +79,9 @@ struct conn_login {
     enum sasl_mechanism mechanism;
     uint64_t expiry_ms; /* Of the session; ENV_NEVER: it cannot be renewed and need not be. */
     uint64_t reauthentication_allowed_ms;
-    bool needs_recheck; /* Its certificate was verified with the initial trust. */
-    bool has_ended;     /* It stays open only for one response. */
+    uint64_t forwarded_generation; /* Not 0: a node has passed the certificate on. */
+    bool needs_recheck;            /* Its certificate was verified with the initial trust. */
+    bool has_ended;                /* It stays open only for one response. */
     struct meta_login stored;
 };
 

@@ -15,7 +15,8 @@
 static bool is_of_login(int16_t key)
 {
     return key == KAFKA_API_API_VERSIONS || key == KAFKA_API_SASL_HANDSHAKE ||
-           key == KAFKA_API_SASL_AUTHENTICATE || key == KAFKA_API_REPLICA_HELLO;
+           key == KAFKA_API_SASL_AUTHENTICATE || key == KAFKA_API_REPLICA_HELLO ||
+           key == KAFKA_API_FORWARD_CERTIFICATE;
 }
 
 /* For any other request, a broker's connection has the rights of its principal. */
