@@ -8,6 +8,7 @@
 #include "broker/net/authentication/counters.h"
 #include "broker/net/quotas/quotas.h"
 #include "common/strbuf.h"
+#include "proto/config.h"
 #include "proto/kafka_errors.h"
 #include "proto/metrics_process.h"
 #include "proto/voter_ids.h"
@@ -303,7 +304,9 @@ static void write_dirs(struct writer *out, const struct link *l, enum broker_met
     struct metric_out o = metric_begin(out, &BROKER_METRIC_TABLE, id);
     for (uint32_t i = 0; i < l->options->log_dir_count; i++) {
         struct dir_metrics d = sum_dir(l->totals, i);
-        struct slice dir = slice_of_text(l->options->log_dirs[i]);
+        char masked[FS_PATH_MAX];
+        struct slice dir = slice_of_text(masks_text(
+            config_masks(l->options->config), l->options->log_dirs[i], masked, sizeof masked));
         bool is_offline = l->is_dir_offline[i] || (l->dirs != NULL && l->dirs->dirs[i].is_offline);
         if (id == BROKER_METRIC_DIR_OFFLINE) metric_put(&o, &dir, is_offline);
         if (is_offline || d.space.total_bytes == 0) continue;
