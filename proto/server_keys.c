@@ -170,6 +170,10 @@ static bool is_security(const struct server_key *key)
 {
     static const char *const others[] = {"listener.security.protocol.map",
                                          "inter.broker.listener.name", "controller.listener.names"};
+    if (key != NULL &&
+        (starts_with(key->name, "http.allow") || starts_with(key->name, "http.metrics.") ||
+         starts_with(key->name, "max.connections")))
+        return true;
     for (size_t i = 0; key != NULL && i < sizeof others / sizeof others[0]; i++) {
         if (strcmp(key->name, others[i]) == 0) return true;
     }
@@ -216,6 +220,8 @@ const struct server_key *config_key_suggest_security(const char *name, const cha
         return config_key_find("ssl.client.auth");
     if (distance(name, "tls.truststore.file") <= 2)
         return config_key_find("ssl.truststore.location");
+    if (first_word_is_near(name, "authorizer", 2) && strstr(value, "Authorizer") != NULL)
+        return config_key_find("authorizer.class.name");
 
     key = suggest_of_listener(name);
     *is_of_listener = key != NULL;
