@@ -295,10 +295,7 @@ void listeners_maybe_add_first_principal(struct controller *c, const struct conn
         return;
     if (!security_authenticates(conn->listener) || c->auth.options->node_principal_count > 0)
         return;
-    if (!node_identity_is_typical(&c->auth, conn->listener, conn->principal,
-                                  (int32_t)conn->node_id) ||
-        !controllers_fit(c, conn->principal))
-        return;
+    if (!controllers_fit(c, conn->principal)) return;
 
     struct meta_record *r = decision_add(d, META_CONFIG);
     r->config.type = CONFIG_RESOURCE_BROKER;

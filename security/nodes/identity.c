@@ -1,8 +1,8 @@
 #include "security/nodes/identity.h"
 
+#include <ctype.h>
 #include <inttypes.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "common/check.h"
@@ -70,23 +70,23 @@ bool node_identity_allows(const struct node_auth *a, const struct listener_secur
 
 /* ---- A cluster without node.principals. ---- */
 
-static bool is_alike(const char *a, const char *b)
+/* Returns the length of the number or single letter at `at`, which tells nodes apart. */
+static size_t ordinal_size(const char *start, const char *at)
 {
-    for (;; a++, b++) {
-        size_t in_a = strspn(a, DIGITS), in_b = strspn(b, DIGITS);
+    if (!isalpha((unsigned char)*at)) return strspn(at, DIGITS);
+    bool is_first = at == start || !isalnum((unsigned char)at[-1]);
+    return is_first && !isalnum((unsigned char)at[1]) && at[1] != '=';
+}
+
+static bool is_alike(const char *first, const char *second)
+{
+    for (const char *a = first, *b = second;; a++, b++) {
+        size_t in_a = ordinal_size(first, a), in_b = ordinal_size(second, b);
         a += in_a;
         b += in_b;
         if ((in_a > 0) != (in_b > 0) || *a != *b) return false;
         if (*a == '\0') return true;
     }
-}
-
-static bool has_number(const char *text, int32_t number)
-{
-    for (; *(text += strcspn(text, DIGITS)) != '\0'; text += strspn(text, DIGITS)) {
-        if (strtoll(text, NULL, 10) == number) return true;
-    }
-    return false;
 }
 
 const char *node_identity_first(const struct meta_image *image)
@@ -106,17 +106,6 @@ bool node_identity_fits(const struct node_auth *a, const struct listener_securit
                    "to add it, set node.principals on all nodes",
                    principal);
     return false;
-}
-
-bool node_identity_is_typical(const struct node_auth *a, const struct listener_security *l,
-                              const char *principal, int32_t id)
-{
-    const struct authorizer_options *o = &a->options->authorizer;
-    for (uint32_t i = 0; i < o->super_user_count; i++) {
-        const char *other = o->super_users[i];
-        if (strcmp(other, principal) != 0 && is_alike(other, principal)) return true;
-    }
-    return is_alike(principal, node_auth_credentials(a, l)->principal) || has_number(principal, id);
 }
 
 bool node_identity_trusts_super_users(const struct node_auth *a, const struct meta_image *image)

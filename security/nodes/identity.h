@@ -4,10 +4,10 @@
  * cover a controller that has an entry of its own. Without that key, super users and this node's
  * own principal may act as any node, unless the cluster has a first principal.
  *
- * A cluster that is created without the key stores the principal of its first broker, if that shows
- * how nodes are named. A super user is then a node only if it is *like* that principal or the
- * controller's own: the same except for numbers. Only controllers check this. That is enough,
- * because a follower needs a secret from the metadata.
+ * A cluster that is created without the key stores the principal of its first broker. A super user
+ * is then a node only if it is *like* that principal or the controller's own: the same except for
+ * numbers and single letters. Only controllers check this. That is enough, because a follower needs
+ * a secret from the metadata.
  *
  * Callers use it only for listeners that authenticate. It changes nothing.
  */
@@ -29,10 +29,6 @@ bool node_identity_fits(const struct node_auth *a, const struct listener_securit
                         const char *first, const char *principal, char why[NODE_WHY_SIZE]);
 
 const char *node_identity_first(const struct meta_image *image); /* NULL: there is none. */
-
-/* Whether the other brokers will have principals like that of the first one, broker `id`. */
-bool node_identity_is_typical(const struct node_auth *a, const struct listener_security *l,
-                              const char *principal, int32_t id);
 
 /* Whether this node takes other super users than itself for nodes. `a->options` may be NULL. */
 bool node_identity_trusts_super_users(const struct node_auth *a, const struct meta_image *image);

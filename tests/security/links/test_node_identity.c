@@ -102,21 +102,15 @@ Test(node_identity, the_largest_metrics_are_written_in_full)
 
 Test(node_identity, a_new_cluster_takes_only_super_users_like_its_first_broker_for_nodes)
 {
-    const char *supers[] = {"User:admin", "User:a-7", "User:a-8", "User:alpha", "User:b3"};
     struct security_options options = {
         .listener_count = 1, .listeners = &listener, .controller_listener = &listener};
-    options.authorizer.super_user_count = 5;
-    options.authorizer.super_users = supers;
     struct node_auth auth;
     char why[NODE_WHY_SIZE];
     node_auth_open(&auth, NULL, &options, NODE_CONTROLLER);
 
-    cr_expect(node_identity_is_typical(&auth, &listener, "User:own", 1));
-    cr_expect(node_identity_is_typical(&auth, &listener, "User:a-7", 1));
-    cr_expect(node_identity_is_typical(&auth, &listener, "User:b3", 3));
-    cr_expect_not(node_identity_is_typical(&auth, &listener, "User:b3", 1));
-    cr_expect_not(node_identity_is_typical(&auth, &listener, "User:alpha", 1));
-
+    cr_expect(node_identity_fits(&auth, &listener, "User:CN=k-a.io", "User:CN=k-b.io", why));
+    cr_expect_not(node_identity_fits(&auth, &listener, "User:CN=k-a", "User:CN=k-admin", why));
+    cr_expect_not(node_identity_fits(&auth, &listener, "User:CN=k,O=io", "User:CN=k,L=io", why));
     cr_expect(node_identity_fits(&auth, &listener, "User:a-7", "User:a-10", why));
     cr_expect(node_identity_fits(&auth, &listener, "User:a-7", "User:own", why));
     cr_expect(node_identity_fits(&auth, &listener, NULL, "User:admin", why));
