@@ -501,7 +501,9 @@ static const char **all_names(const rd_kafka_ConsumerGroupListing_t **groups, si
     const char **names = get_memory((group_count + other_count + 1) * sizeof *names);
     *count = 0;
     for (size_t i = 0; i < group_count; i++) {
-        names[(*count)++] = rd_kafka_ConsumerGroupListing_group_id(groups[i]);
+        /* librdkafka ends a name at a zero byte, and refuses a request with a name twice. */
+        const char *name = rd_kafka_ConsumerGroupListing_group_id(groups[i]);
+        if (*count == 0 || strcmp(names[*count - 1], name) != 0) names[(*count)++] = name;
     }
     for (size_t i = 0; i < other_count; i++) {
         if (groups_is_other(&others->groups[i])) names[(*count)++] = others->groups[i].group;
