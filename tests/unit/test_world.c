@@ -662,7 +662,7 @@ Test(world, a_halt_ends_the_process_and_reports_why)
     waitpid(child, &status, 0);
     cr_assert(WIFEXITED(status));
     cr_assert_eq(WEXITSTATUS(status), WORLD_HALT_STATUS);
-    const char *line = strstr(text, "ERROR [test] the line before, of a client?with lines\n");
+    const char *line = strstr(text, "ERROR [test] the line before, of a client\\nwith lines\n");
     cr_assert_not_null(line, "%s", text);
     cr_assert_eq(text[10], 'T');
     cr_assert_eq(text[23], 'Z');
