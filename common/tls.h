@@ -22,7 +22,12 @@
 #define TLS_ERROR_MAX 512
 #define TLS_EXTRA_TRUST_MAX 8
 
-enum tls_client_auth { TLS_CLIENT_AUTH_NONE, TLS_CLIENT_AUTH_REQUESTED, TLS_CLIENT_AUTH_REQUIRED };
+enum tls_client_auth {
+    TLS_CLIENT_AUTH_NONE,
+    TLS_CLIENT_AUTH_REQUESTED,
+    TLS_CLIENT_AUTH_REQUIRED,
+    TLS_CLIENT_AUTH_OPTIONAL, /* Requested, and a client with a refused certificate is anonymous. */
+};
 
 /* A further trust store: a file or PEM text. It is left out while it cannot be loaded. */
 struct tls_extra_trust {

@@ -39,6 +39,7 @@ struct tls_session {
     uint64_t key_update_count; /* From the peer. */
     uint64_t plain_bytes;
     bool is_server;
+    bool ignores_refused_peer;
     bool uses_kernel;
     bool is_ended; /* After close_notify or a failure, nothing more is written. */
     /* These are set only during a call. */
@@ -333,7 +334,12 @@ static int on_certificates(int is_verified, X509_STORE_CTX *run)
     if (s->failure == NULL || s->peer != NULL) return 0; /* An identity never changes. */
 
     s->peer = tls_peer_verify(s->context, run, !s->is_server, s->host, s->failure);
-    return s->peer != NULL;
+    if (s->peer != NULL || !s->ignores_refused_peer) return s->peer != NULL;
+
+    X509_STORE_CTX_set_error(run, X509_V_OK);
+    *s->failure = (struct tls_failure){0};
+    ERR_clear_error();
+    return 1;
 }
 
 static enum tls_step fail_closed(struct tls_session *s, struct tls_failure *failure)
@@ -476,6 +482,7 @@ struct tls_session *tls_session_open(struct tls_context *context, int fd, const 
 {
     static const int modes[] = {[TLS_CLIENT_AUTH_NONE] = SSL_VERIFY_NONE,
                                 [TLS_CLIENT_AUTH_REQUESTED] = SSL_VERIFY_PEER,
+                                [TLS_CLIENT_AUTH_OPTIONAL] = SSL_VERIFY_PEER,
                                 [TLS_CLIENT_AUTH_REQUIRED] =
                                     SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT};
     CHECK(fd >= 0);
@@ -508,6 +515,7 @@ struct tls_session *tls_session_open(struct tls_context *context, int fd, const 
     } else {
         SSL_set_accept_state(s->ssl);
         SSL_set_verify(s->ssl, modes[settings.client_auth], on_certificates);
+        s->ignores_refused_peer = settings.client_auth == TLS_CLIENT_AUTH_OPTIONAL;
     }
     return s;
 }

@@ -116,12 +116,14 @@ static void give_up_target(struct web *w, struct exchange *x, int status, const 
     if (!has_other_chance(w, x)) web_call_fail(w, x, status, why);
 }
 
-void web_calls_on_unreachable(struct web *w, int32_t node, const char *why)
+void web_calls_on_unreachable(struct web *w, const struct peer *p, const char *why)
 {
+    int32_t node = p->node;
     struct web_broker *b = web_broker_of(w, node);
     if (b == NULL) return;
 
     avoid(w, node);
+    b->is_failure_of_certificates = p->session->kind == SESSION_CERTIFICATE;
     b->failed_until_ms = env_now_ms(w->env) + FAILED_MS;
     (void)snprintf(b->failure, sizeof b->failure, "broker %d cannot be reached: %.300s", node, why);
     w->is_dirty = true;
@@ -150,7 +152,10 @@ static void send_or_wait(struct web *w, struct exchange *x, const struct web_bro
 {
     if (web_peers_send_idle(w, x, b->id)) return;
 
-    if (b->failed_until_ms > env_now_ms(w->env)) {
+    /* The node connects with other TLS settings for a browser with a certificate. */
+    bool has_certificate = x->session->kind == SESSION_CERTIFICATE;
+    if (b->failed_until_ms > env_now_ms(w->env) &&
+        b->is_failure_of_certificates == has_certificate) {
         give_up_target(w, x, 502, b->failure);
     } else {
         web_peers_add(w, x, b->id);

@@ -173,7 +173,7 @@ int web_open_context(struct web_options *o, char error[TLS_ERROR_MAX])
 {
     /* A broker knows by now that its clients have certificates. A controller does not. */
     if (o->may_request_certificates && listeners_access(&o->rules, NULL, 0) == ACCESS_CERTIFICATE)
-        o->https->tls.client_auth = TLS_CLIENT_AUTH_REQUESTED;
+        o->https->tls.client_auth = TLS_CLIENT_AUTH_OPTIONAL;
     return o->https->has_tls ? tls_open(&o->https->tls, &o->https->tls_context, error) : 0;
 }
 

@@ -103,7 +103,7 @@ static void ask_versions(struct web *w, struct peer *p)
 
 static void give_up(struct web *w, struct peer *p, const char *why)
 {
-    web_calls_on_unreachable(w, p->node, why);
+    web_calls_on_unreachable(w, p, why);
     web_peer_end(w, p);
 }
 
@@ -543,8 +543,12 @@ static void on_closed(struct web *w, struct peer *p, enum env_reason reason)
         [ENV_REASON_UNTRUSTED] = "its certificate is no longer trusted"};
     /* With TLS 1.3, a server refuses a client without a certificate after the handshake. */
     if (reason == ENV_REASON_HANDSHAKE && p->is_connected &&
-        p->session->kind == SESSION_ANONYMOUS && p->failure_count + 1 >= p->address_count)
+        p->session->kind == SESSION_ANONYMOUS && p->failure_count + 1 >= p->address_count) {
         w->certificate_until_ms = env_now_ms(w->env) + CERTIFICATE_MS;
+        p->conn = 0;
+        web_session_end(w, p->session, WEB_NO_CERTIFICATE); /* The broker itself is healthy. */
+        return;
+    }
     if (reason == ENV_REASON_TOO_LARGE) p->is_reused = false; /* A repetition does not help. */
     /* Its user may have been deleted, which the next request must see in the metadata. */
     if (p->has_sasl && !is_opening(p)) w->viewed_ms = 0;

@@ -319,7 +319,7 @@ void web_call_start(struct web *w, struct exchange *x, struct call call);
 void web_call_end(struct web *w, struct exchange *x);
 void web_call_fail(struct web *w, struct exchange *x, int status, const char *text);
 /* The broker could not be reached, or the connection with the request has closed. */
-void web_calls_on_unreachable(struct web *w, int32_t node, const char *why);
+void web_calls_on_unreachable(struct web *w, const struct peer *p, const char *why);
 void web_call_on_lost(struct web *w, struct exchange *x, const struct peer *p, const char *why);
 uint64_t web_calls_run(struct web *w);
 
