@@ -14,7 +14,7 @@
 
 #define JOIN_WITH_NULL_PROTOCOL 7
 #define LEAVE_BATCHED 3
-#define DELAY_MS 100
+#define DELAY_MS 170 /* Not a usual timeout of poll(), after which the next call comes. */
 
 struct group_coordinator *request_coordinator(const struct groups *gs,
                                               const struct group_request *req,

@@ -97,10 +97,23 @@ static bool is_valid_pattern(const struct consumer_event *e, struct consumer_eff
     return p != NULL;
 }
 
+/* librdkafka sends this after unsubscribe() has met a rebalance: it has left the group, but sends
+ * only its new subscription. Kafka's INVALID_REQUEST is fatal; a fenced member joins properly. */
+static bool is_change_after_leave(const struct consumer_event *e)
+{
+    bool has_subscription = e->heartbeat.topic_count > 0 || e->heartbeat.pattern.size > 0;
+    return e->heartbeat.member_epoch == CONSUMER_JOIN_EPOCH &&
+           e->heartbeat.rebalance_timeout_ms == -1 && has_subscription && !e->heartbeat.has_owned;
+}
+
 bool consumer_is_valid(struct slice group_id, const struct consumer_event *e,
                        struct consumer_effects *fx)
 {
     fx->response = (struct consumer_response){0};
+    if (is_change_after_leave(e)) {
+        consumer_error(fx, KAFKA_FENCED_MEMBER_EPOCH, "The member must join with a full request.");
+        return false;
+    }
     const char *wrong = validate(group_id, e);
     if (wrong != NULL) {
         consumer_error(fx, KAFKA_INVALID_REQUEST, "%s", wrong);
