@@ -447,6 +447,9 @@ bool journal_dropped_valid(const struct journal *j);
 /* Returns when `jackdaw log repair` last gave up records of this log (wall clock); 0: never. */
 int64_t journal_repaired_ms(const struct journal *j);
 
+/* Returns when opening it removed an incomplete or corrupt batch and all after it; or 0. */
+int64_t journal_truncated_ms(const struct journal *j);
+
 /* Rolls the active segment, unless it is empty. */
 void journal_roll(struct journal *j);
 

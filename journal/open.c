@@ -21,11 +21,11 @@ struct inspection {
     int64_t next_base; /* INT64_MAX for the last segment. */
     uint64_t size;
     bool is_last;
-    bool is_loaded;     /* The indexes were loaded from their files. */
-    bool is_truncated;  /* The segment is truncated. */
+    bool is_loaded;         /* The indexes were loaded from their files. */
+    bool is_truncated;      /* The segment is truncated. */
     bool has_invalid_index; /* The index files exist but are wrong. */
-    bool is_digested;   /* The digest covers everything before the scan. */
-    int64_t index_last; /* Expected last offset of the scan's first batch; -1: any. */
+    bool is_digested;       /* The digest covers everything before the scan. */
+    int64_t index_last;     /* Expected last offset of the scan's first batch; -1: any. */
     /* The index or the checkpoint contradicts the log: scan from the beginning. */
     bool must_restart;
 };
@@ -202,7 +202,7 @@ static int on_corrupt(struct inspection *x, const struct scan *s, uint64_t at, b
                    "%.380s: truncated at byte %" PRIu64 " of %" PRIu64 ", offset %" PRId64
                    ": %.60s",
                    path.text, at, x->size, x->c->end_offset, what);
-    x->is_truncated = true;
+    x->is_truncated = o->has_truncated = true;
     return o->dropped_valid ? 0 : find_valid_after(x, at, &o->dropped_valid);
 }
 
@@ -736,8 +736,8 @@ static void open_run(struct fs *fs, struct job *job)
             return;
         }
     }
-    bool is_stored = o->is_digested ? o->digest.are_epochs_stored && o->has_checkpoint
-                                    : rc != -ERR_CORRUPT;
+    bool is_stored =
+        o->is_digested ? o->digest.are_epochs_stored && o->has_checkpoint : rc != -ERR_CORRUPT;
     o->epochs_dirty = !is_stored || !same_epochs(&o->epochs, &o->checkpoint);
     set_durable(o, fs);
 }
@@ -750,6 +750,11 @@ bool journal_dropped_valid(const struct journal *j)
 int64_t journal_repaired_ms(const struct journal *j)
 {
     return j->repaired_ms;
+}
+
+int64_t journal_truncated_ms(const struct journal *j)
+{
+    return j->truncated_ms;
 }
 
 static void report(struct journal *j, const struct open_work *o)
@@ -772,6 +777,7 @@ static unsigned open_finish(struct journal *j, struct work *w)
     report(j, o);
     j->dropped_valid = o->dropped_valid;
     j->repaired_ms = o->repaired_ms;
+    if (o->has_truncated) j->truncated_ms = env_wall_ms(j->env);
     for (uint32_t i = 0; i < o->segment_count; i++) {
         struct segment *s = journal_push_segment(j, o->segments[i].c);
         s->is_indexed = o->segments[i].is_indexed;

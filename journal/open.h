@@ -31,9 +31,9 @@ struct open_work {
     /* Content of the directory. */
     struct bases logs;
     struct bases below_start; /* Segments below the log start offset; not read. */
-    struct bases indexes;   /* Index files, possibly without a log. */
+    struct bases indexes;     /* Index files, possibly without a log. */
     struct bases txn_indexes; /* The .txnindex files among them. */
-    struct bases swaps;     /* Compacted .swap logs that are not yet renamed. */
+    struct bases swaps;       /* Compacted .swap logs that are not yet renamed. */
     struct names leftovers;
     uint32_t entry_count;
     char invalid_name[NAME_MAX_BYTES]; /* The first unexpected file name. */
@@ -46,7 +46,7 @@ struct open_work {
     /* Bytes of the last segment that the digest covers, which were not read. */
     uint64_t digested_size;
     struct last_batch last;
-    bool has_checkpoint; /* The leader epoch checkpoint exists. */
+    bool has_checkpoint;    /* The leader epoch checkpoint exists. */
     bool is_index_complete; /* The last segment's index files hold exactly what the digest says. */
 
     /* Results, for the journal's shard. */
@@ -62,6 +62,7 @@ struct open_work {
     int64_t durable;
     char report[WORK_WHY_MAX]; /* What was truncated, if anything. */
     bool dropped_valid;        /* Valid batches followed the truncated ones. */
+    bool has_truncated;        /* Recovery has removed an incomplete or corrupt batch. */
     bool is_repaired;          /* The directory has REPAIRED_NAME, ... */
     int64_t repaired_ms;       /* ... which was written then. */
 };

@@ -234,10 +234,11 @@ struct journal {
     struct clean_budget *clean_budget; /* Of the running compaction; NULL: no limit. */
     bool is_clean_held;                /* journal_clean_is_held(). */
     bool is_swapping;
-    int fail_rc;         /* journal_fail_rc(). */
-    int64_t repaired_ms; /* journal_repaired_ms(). */
-    bool dropped_valid;  /* journal_dropped_valid(). */
-    bool is_uncleanable; /* A batch is corrupt; the log is not compacted until it is gone. */
+    int fail_rc;          /* journal_fail_rc(). */
+    int64_t repaired_ms;  /* journal_repaired_ms(). */
+    int64_t truncated_ms; /* journal_truncated_ms(). */
+    bool dropped_valid;   /* journal_dropped_valid(). */
+    bool is_uncleanable;  /* A batch is corrupt; the log is not compacted until it is gone. */
     char *clean_report;
     bool clean_was_full; /* journal_clean_was_full(). */
     uint64_t clean_free_bytes;

@@ -26,6 +26,7 @@ static void fill_partition(const struct request *r, const struct op *op, bool is
     out->waits_for_space = is_future && op->log_size.future_waits;
     out->is_corrupt = !is_future && op->log_size.is_corrupt;
     out->repaired_ms = is_future ? 0 : op->log_size.repaired_ms;
+    out->truncated_ms = is_future ? 0 : op->log_size.truncated_ms;
     out->last_epoch = op->log_size.epoch;
     out->log_start = op->log_size.start;
     out->log_end = op->log_size.end;

@@ -124,6 +124,7 @@ void partition_log_size(struct partition *p, struct op *op)
     op->log_size.future_waits = mover_waits_for_space(p);
     op->log_size.is_corrupt = p->corruption.is_detected;
     op->log_size.repaired_ms = journal_repaired_ms(p->journal);
+    op->log_size.truncated_ms = journal_truncated_ms(p->journal);
     op->log_size.size_bytes = (int64_t)journal_size_bytes(p->journal);
     op->log_size.lag = lag > 0 ? lag : 0;
     op->log_size.epoch = epochs_last(journal_epochs(p->journal));

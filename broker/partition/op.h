@@ -134,7 +134,8 @@ struct op {
             int64_t future_lag;
             bool future_waits; /* For free space. */
             bool is_corrupt;
-            int64_t repaired_ms; /* journal_repaired_ms() */
+            int64_t repaired_ms;  /* journal_repaired_ms() */
+            int64_t truncated_ms; /* journal_truncated_ms() */
         } log_size;
         struct {
             /* The result, which the home shard frees. */

@@ -132,25 +132,37 @@ static void report_groups(struct report *r, json_t *groups)
     }
 }
 
+static bool has_broker_down(const json_t *facts, const json_t *partition)
+{
+    FOR_EACH(id, member(partition, "replicas")) {
+        if (is_down(member(facts, "brokers"), json_integer_value(id))) return true;
+    }
+    return false;
+}
+
 static void check_partitions(struct report *r, const json_t *facts, const struct topic_rows *t,
                              long long min_isr, json_t *groups)
 {
     json_t *offline = json_array();
+    bool is_any_down = false;
     const char *object = say(r, "topic %s", t->name);
     for (size_t i = t->first; i < t->end; i++) {
         json_t *p = json_array_get(t->partitions, i);
+        is_any_down |= number_in(p, "leader") < 0 && has_broker_down(facts, p);
         if (number_in(p, "leader") < 0)
             json_array_append(offline, p);
         else
             add_to_group(groups, facts, p, min_isr);
     }
     if (json_array_size(offline) > 0)
-        report_finding(r, DOCTOR_PARTITION_OFFLINE, object,
-                       say(r, "partitions without a leader: %s", say_partitions(r, offline)),
-                       say(r,
-                           "Start the brokers of their replicas. If those are lost, this shows "
-                           "what can be saved: jackdaw partitions recover %s%s",
-                           operand_prefix(t->name), t->name));
+        report_finding(
+            r, DOCTOR_PARTITION_OFFLINE, object,
+            say(r, "partitions without a leader: %s", say_partitions(r, offline)),
+            say(r, "%s what can be saved: jackdaw partitions recover %s%s",
+                is_any_down ? "Start the brokers of their replicas. If those are lost, this shows"
+                            : "Their brokers run, so a disk has failed or a log needs `jackdaw log "
+                              "repair`. This shows",
+                operand_prefix(t->name), t->name));
     json_decref(offline);
 }
 
@@ -200,6 +212,8 @@ static const char *say_add_replicas(struct report *r, const json_t *facts, const
         text = say(r, "%s,%lld", text, id);
         count++;
     }
+    if (number_in(partition, "leader") < 0 && !has_broker_down(facts, partition))
+        return "When the partitions have leaders, add replicas with `jackdaw partitions move`.";
     if (count == count_in(partition, "replicas") || number_in(partition, "leader") < 0)
         return "Start the brokers that are down, and then add replicas to each partition with "
                "`jackdaw partitions move`.";

@@ -38,11 +38,10 @@ json_t *health_groups(struct session *s, uint32_t watch_ms);
 
 /* Examines the partitions of the view; `topic` is its only topic, or NULL if it has all. Returns
  *
- *   losses          [{topic, partition, wall_ms, cause}]: the last election or repair of each
- *                   partition that may have lost records, if it was at or after `since_ms`
- *   corrupt         [{topic, partition, broker}]
- *   disks           the rows of log_dir_row(), without a topic
- *   hides_topics    without a topic: there are topics that this user may not describe */
+ *   losses          [{topic, partition, wall_ms, cause}]: the last election, repair or truncation
+ * of each partition that may have lost records, if it was at or after `since_ms` corrupt [{topic,
+ * partition, broker}] disks           the rows of log_dir_row(), without a topic hides_topics
+ * without a topic: there are topics that this user may not describe */
 json_t *health_replicas(struct session *s, const struct view *v, const char *topic,
                         int64_t since_ms);
 

@@ -87,6 +87,17 @@ static void read_elections(struct scan *x)
 
 /* ---- Log directories. ---- */
 
+/* A crash during a write also leaves an incomplete batch, which was not acknowledged. */
+static void note_truncation(struct scan *x, const json_t *row, int32_t broker,
+                            const struct describe_log_dirs_response_partition *p)
+{
+    char *cause = format_text("broker %d found an incomplete or corrupt batch at its start, and "
+                              "truncated the only replica there; see its log",
+                              broker);
+    note_loss(x, row, p->truncated_ms, cause);
+    free(cause);
+}
+
 static void note_replicas(struct scan *x, int32_t broker,
                           const struct describe_log_dirs_response_topic *t)
 {
@@ -101,6 +112,8 @@ static void note_replicas(struct scan *x, int32_t broker,
             json_object_set_new(place, "broker", json_integer(broker));
             json_array_append_new(x->corrupt, place);
         }
+        if (p->truncated_ms > 0 && json_array_size(json_object_get(row, "replicas")) == 1)
+            note_truncation(x, row, broker, p);
         if (p->repaired_ms <= 0) continue;
         char *cause = format_text("`jackdaw log repair` removed corrupt or missing records from "
                                   "the replica on broker %d",

@@ -178,6 +178,22 @@ static const char *obstacle_of(const struct subject *s, json_int_t id)
     return NULL;
 }
 
+/* Returns whether a running broker cannot open its replica. Waiting for it does not help. */
+static bool explain_offline(struct subject *s)
+{
+    bool is_any = false;
+    for (size_t i = 0; i < count_in(s->row, "offline"); i++) {
+        long long id = id_at(s->row, "offline", i);
+        if (is_down(s->r->brokers, id)) continue;
+        is_any = true;
+        why_say(s->r,
+                "Broker %lld runs, but its replica is offline: search its log for \"%s-%lld: \". "
+                "After a corrupt batch or a missing segment, stop it and run `jackdaw log repair`.",
+                id, s->topic, s->number);
+    }
+    return is_any;
+}
+
 static void explain_leaderless(struct subject *s, const json_t *event)
 {
     char since[WHEN_SIZE], ids[IDS_SIZE];
@@ -191,7 +207,10 @@ static void explain_leaderless(struct subject *s, const json_t *event)
     bool has_down = false;
     for (size_t i = 0; i < count_in(s->row, "elr"); i++)
         has_down |= is_down(r->brokers, id_at(s->row, "elr", i));
-    if (count_in(s->row, "elr") > 0)
+    bool is_only_offline = explain_offline(s) && count_in(s->row, "replicas") == 1;
+    if (is_only_offline)
+        why_say(r, "There is no other replica.");
+    else if (count_in(s->row, "elr") > 0)
         why_say(r, "It waits for a replica that has all committed records: %s broker %s.",
                 has_down ? "start" : "see the log of", ids_text(s->row, "elr", ids));
     else

@@ -1,7 +1,8 @@
 /* describe_log_dirs.h -- API 35, DescribeLogDirs: versions 1 to 5, flexible from 2.
  *
  * Tags from 10000 on are Jackdaw's; other clients skip them. `is_corrupt`: the replica has a
- * corrupt batch. `repaired_ms`: when `jackdaw log repair` last gave up records of it; 0: never. */
+ * corrupt batch. `repaired_ms`: when `jackdaw log repair` last gave up records of it; 0: never.
+ * `truncated_ms`: when the recovery of this start removed an invalid end of its log, or 0. */
 #ifndef PROTO_MSG_DESCRIBE_LOG_DIRS_H
 #define PROTO_MSG_DESCRIBE_LOG_DIRS_H
 
@@ -26,7 +27,8 @@
     F(T, I64,  high_watermark,  4, ANY, 0, TAG(10003))        \
     F(T, BOOL, waits_for_space,  4, ANY, 0, TAG(10004))       \
     F(T, BOOL, is_corrupt,      4, ANY, 0, TAG(10005))        \
-    F(T, I64,  repaired_ms,     4, ANY, 0, TAG(10006))
+    F(T, I64,  repaired_ms,     4, ANY, 0, TAG(10006))        \
+    F(T, I64,  truncated_ms,    4, ANY, 0, TAG(10007))
 
 #define DESCRIBE_LOG_DIRS_RESPONSE_TOPIC(T, F, A, P, S, N)            \
     F(T, STR,                                  name,       0, ANY, 0) \

@@ -77,7 +77,9 @@ async function loadDamage() {
   if (session.login !== "none" && replicas.some(p => !partitionsByKey.has(p.key))) {
     problems.push(new Failure("you need Describe on all topics", { isDenied: true }));
   }
-  return { replicas: replicas.filter(p => partitionsByKey.has(p.key) && (p.is_corrupt || p.repaired_ms > 0)), problems };
+  const isOnly = p => partitionsByKey.get(p.key).replicas.length === 1;
+  const known = replicas.filter(p => partitionsByKey.has(p.key)).map(p => ({ ...p, lostAt: Math.max(p.repaired_ms, isOnly(p) ? p.truncated_ms : 0) }));
+  return { replicas: known.filter(p => p.is_corrupt || p.lostAt > 0), problems };
 }
 
 // The elections that may have lost records. The metadata log has only the text of a cause.
@@ -91,7 +93,7 @@ async function loadLossyElections() {
 function damageFindings(replicas, elections) {
   const losses = [
     ...elections.flatMap(event => event.changes.map(c => ({ topic: c.topic, key: partitionKey(c.topic, c.partition), at: event.wall_ms }))),
-    ...replicas.map(p => ({ ...p, at: p.repaired_ms })),
+    ...replicas.map(p => ({ ...p, at: p.lostAt })),
   ].filter(loss => now() - loss.at < LOSS_RECENT_MS);
   const corrupt = replicas.filter(p => p.is_corrupt), keys = list => some(distinct(list.map(p => p.key)));
   return [
