@@ -86,6 +86,7 @@ static bool is_file_of_node(const char *name)
                                         "moved-here",
                                         ".jackdaw-boot-mark",
                                         ".jackdaw-digest",
+                                        ".jackdaw-repaired",
                                         ".jackdaw-directories",
                                         "jackdaw-new-disk"};
     for (size_t i = 0; i < sizeof words / sizeof words[0]; i++) {
