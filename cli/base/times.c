@@ -1,7 +1,9 @@
 #include "cli/base/times.h"
 
+#include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 #include <time.h>
 
 #include "cli/base/text.h"
@@ -164,4 +166,79 @@ bool duration_of(const char *text, int64_t *ms)
     free(copy);
     if (is_minus) *ms = -*ms;
     return good;
+}
+
+/* Returns the milliseconds of the unit, or 0. */
+static int64_t parse_unit(const char **at)
+{
+    static const struct {
+        const char *names[4];
+        int64_t ms;
+    } units[] = {
+        {{"ms"}, 1},
+        {{"s", "sec", "second", "seconds"}, SECOND_MS},
+        {{"m", "min", "minute", "minutes"}, MINUTE_MS},
+        {{"h", "hour", "hours"}, HOUR_MS},
+        {{"d", "day", "days"}, DAY_MS},
+        {{"w", "week", "weeks"}, 7 * DAY_MS},
+    };
+    const char *word = *at;
+    while (isalpha((uint8_t) * *at)) (*at)++;
+    size_t size = (size_t)(*at - word);
+    if (size == 1 && *word == 'M') return 0; /* It may mean months. */
+
+    for (size_t i = 0; i < sizeof units / sizeof units[0]; i++) {
+        for (size_t k = 0; k < 4 && units[i].names[k] != NULL; k++) {
+            const char *name = units[i].names[k];
+            if (strlen(name) == size && strncasecmp(word, name, size) == 0) return units[i].ms;
+        }
+    }
+    return 0;
+}
+
+/* Adds a number with its unit to `ms`. */
+static bool parse_span_part(const char **at, int64_t *ms)
+{
+    int64_t number = 0, thousandths = 0, part;
+    if (**at < '0' || **at > '9') return false;
+    for (; **at >= '0' && **at <= '9'; (*at)++) {
+        if (__builtin_mul_overflow(number, 10, &number) ||
+            __builtin_add_overflow(number, **at - '0', &number))
+            return false;
+    }
+    /* A comma may separate thousands, and a fourth decimal would be lost. */
+    const char *point = *at;
+    if (**at == ',' || !parse_fraction(at, &thousandths) || *at - point > 4) return false;
+    *at += strspn(*at, " \t");
+    int64_t unit = parse_unit(at);
+    *at += strspn(*at, " \t");
+    return unit != 0 && thousandths * unit % 1000 == 0 &&
+           !__builtin_mul_overflow(number, unit, &part) &&
+           !__builtin_add_overflow(part, thousandths * unit / 1000, &part) &&
+           !__builtin_add_overflow(*ms, part, ms);
+}
+
+bool span_of(const char *text, int64_t *ms)
+{
+    if (duration_of(text, ms)) return *ms >= 0;
+    char *copy = copy_text(text);
+    const char *at = trim(copy);
+    bool good;
+    *ms = 0;
+    do good = parse_span_part(&at, ms);
+    while (good && *at != '\0');
+    free(copy);
+    return good;
+}
+
+bool moment_of(const char *text, int64_t now_ms, int64_t *ms)
+{
+    char *copy = copy_text(text);
+    const char *at = trim(copy);
+    int64_t span = 0;
+    bool is_relative = strcasecmp(at, "now") == 0 || (*at == '-' && span_of(at + 1, &span));
+    free(copy);
+    if (!is_relative) return time_of(text, ms);
+    *ms = span < now_ms ? now_ms - span : 0;
+    return true;
 }

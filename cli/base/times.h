@@ -1,5 +1,5 @@
-/* times.h -- parses timestamps and durations in the formats of Apache Kafka's tools. `groups reset`
- * uses it. It has no state. */
+/* times.h -- parses timestamps and durations, also in the formats of Apache Kafka's tools. It has
+ * no state. */
 #ifndef CLI_BASE_TIMES_H
 #define CLI_BASE_TIMES_H
 
@@ -16,5 +16,13 @@ bool time_looks_like_seconds(const char *text);
 
 /* Parses an ISO 8601 duration as Java does: "P1DT2H30M", "PT0.5S". False: it is invalid. */
 bool duration_of(const char *text, int64_t *ms);
+
+/* Parses a length of time with units: "7d", "1h30m", "1.5 hours". The units are ms, s, m, h, d and
+ * w, or their names, in any letter case but for "M". An ISO 8601 duration is accepted, too. False:
+ * the text is invalid, negative or without a unit. */
+bool span_of(const char *text, int64_t *ms);
+
+/* Parses a time as time_of() does, "now", or a span before `now_ms`, such as "-15m". */
+bool moment_of(const char *text, int64_t now_ms, int64_t *ms);
 
 #endif

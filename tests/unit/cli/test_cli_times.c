@@ -93,3 +93,39 @@ Test(cli_times, a_duration_is_read_as_java_reads_it)
         if (good) cr_assert_eq(ms, rows[i].ms, "%s: %lld", rows[i].text, (long long)ms);
     }
 }
+
+Test(cli_times, a_span_has_units)
+{
+    static const struct {
+        const char *text;
+        int64_t ms; /* -1: refused. */
+    } rows[] = {
+        {"7d", 7 * DAY_MS}, {" 7 Days\r", 7 * DAY_MS},
+        {"1h30m", 5400000}, {"1.5 h", 5400000},
+        {"250MS", 250},     {"2w", 14 * DAY_MS},
+        {"PT10M", 600000},  {"0s", 0},
+        {"1M", -1},         {"1mo", -1},
+        {"7", -1},          {"-7d", -1},
+        {"-P1D", -1},       {"1,500s", -1},
+        {"0.5ms", -1},      {"0.0001d", -1},
+        {"1h30", -1},       {"999999999999999w", -1},
+        {"", -1},
+    };
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        int64_t ms = -1;
+        bool good = span_of(rows[i].text, &ms);
+        cr_assert_eq(good, rows[i].ms >= 0, "%s", rows[i].text);
+        if (good) cr_assert_eq(ms, rows[i].ms, "%s: %lld", rows[i].text, (long long)ms);
+    }
+}
+
+Test(cli_times, a_moment_may_be_relative)
+{
+    int64_t ms = -1;
+    cr_assert(moment_of("-15m", DAY_MS, &ms) && ms == DAY_MS - 900000);
+    cr_assert(moment_of("Now", DAY_MS, &ms) && ms == DAY_MS);
+    cr_assert(moment_of("-2d", DAY_MS, &ms) && ms == 0);
+    cr_assert(moment_of("1970-01-03", DAY_MS, &ms) && ms == 2 * DAY_MS);
+    cr_assert_not(moment_of("15m", DAY_MS, &ms));
+    cr_assert_not(moment_of("-15", DAY_MS, &ms));
+}
