@@ -25,6 +25,7 @@ jackdaw_cli = executable('jackdaw', bench_sources, doctor_sources, health_source
   'groups/groups_other.c',
   'groups/groups_show.c', 'import/copy.c', 'import/image.c', 'import/plan.c', 'import/plan_defaults.c', 'import/plan_settings.c',
   'import/plan_topics.c', 'import/replica.c', 'import/report.c', 'import/source.c', 'local/local_verbs.c', 'log/log.c', 'log/log_dump.c', 'log/log_repair.c', 'log/log_range.c', 'main.c', 'topics/partitions.c', 'records/produce.c',
+  'records/record_json.c',
   'cluster/quorum.c', 'cluster/quorum_recover.c', 'topics/recover.c', 'log/replay.c', 'topics/topics.c', 'topics/topics_change.c', 'topics/topics_deleted.c',
   'topics/topics_show.c',
   'import/keys.c', 'import/planner.c', 'import/verb.c', 'import/plan_overrides.c', 'import/plan_properties.c',

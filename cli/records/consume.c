@@ -7,10 +7,10 @@
 
 #include "cli/base/args.h"
 #include "cli/base/clock.h"
-#include "cli/base/json.h"
 #include "cli/client/client.h"
 #include "cli/client/reach.h"
 #include "cli/client/where.h"
+#include "cli/records/record_json.h"
 #include "cli/verbs.h"
 #include "common/base/check.h"
 
@@ -150,43 +150,10 @@ static void print_column(const struct consume_options *o, enum column column,
     UNREACHABLE();
 }
 
-/* Headers may repeat a name, so they are a list and not an object. */
-static json_t *headers_json(const rd_kafka_message_t *m)
-{
-    json_t *list = json_array();
-    rd_kafka_headers_t *headers = NULL;
-    const char *name = NULL;
-    const void *value = NULL;
-    size_t size = 0;
-    if (rd_kafka_message_headers(m, &headers) != RD_KAFKA_RESP_ERR_NO_ERROR) return list;
-    for (size_t i = 0; rd_kafka_header_get_all(headers, i, &name, &value, &size) == 0; i++) {
-        json_t *one = json_object();
-        json_set_text(one, "name", name);
-        json_set_bytes(one, "value", value, size);
-        json_array_append_new(list, one);
-    }
-    return list;
-}
-
-static void print_json(const struct consume_options *o, const rd_kafka_message_t *m)
-{
-    rd_kafka_timestamp_type_t kind = RD_KAFKA_TIMESTAMP_NOT_AVAILABLE;
-    int64_t timestamp = rd_kafka_message_timestamp(m, &kind);
-    json_t *record = json_pack("{s:s, s:i, s:I, s:I, s:s, s:o}", "topic", o->topic, "partition",
-                               (int)m->partition, "offset", (json_int_t)m->offset, "timestamp",
-                               (json_int_t)timestamp, "timestamp_type",
-                               kind == RD_KAFKA_TIMESTAMP_LOG_APPEND_TIME ? "append" : "create",
-                               "headers", headers_json(m));
-    json_set_bytes(record, "key", m->key, m->key_len);
-    json_set_bytes(record, "value", m->payload, m->len);
-    json_print(record);
-    json_decref(record);
-}
-
 static void print_record(const struct consume_options *o, const rd_kafka_message_t *m)
 {
     if (o->json) {
-        print_json(o, m);
+        record_json_print(m);
         return;
     }
     for (size_t i = 0; i < o->column_count; i++) {

@@ -1,0 +1,11 @@
+/* record_json.h -- prints a record as JSON, with everything that an exact copy needs. */
+#ifndef CLI_RECORDS_RECORD_JSON_H
+#define CLI_RECORDS_RECORD_JSON_H
+
+#include <librdkafka/rdkafka.h>
+
+/* Prints one line on standard output. A key, value, header name or header value that is not UTF-8
+ * is in a member whose name ends in _base64. */
+void record_json_print(const rd_kafka_message_t *m);
+
+#endif
