@@ -5,7 +5,7 @@ jansson = dependency('jansson')
 cli = static_library('cli', files(
   'base/args.c', 'client/client.c', 'base/clock.c', 'client/http_get.c', 'base/json.c', 'base/lines.c', 'local/local_process.c', 'base/local_layout.c',
   'local/local_start.c', 'local/local_stop.c', 'topics/moves.c', 'cluster/plan.c', 'client/reach.c', 'groups/reset_plan.c', 'base/text.c', 'base/times.c', 'client/view.c', 'client/where.c', 'client/wire.c',
-  'base/amounts.c', 'client/command_config.c', 'client/diagnose.c', 'base/display.c', 'local/secrets.c', 'client/store_pem.c', 'base/table.c', 'client/tcp.c',
+  'base/amounts.c', 'base/partition_name.c', 'client/command_config.c', 'client/diagnose.c', 'base/display.c', 'local/secrets.c', 'client/store_pem.c', 'base/table.c', 'client/tcp.c',
 ), include_directories: root, link_with: [http_curl, security, config, meta, proto, common],
   dependencies: [rdkafka, jansson, openssl])
 
@@ -27,7 +27,7 @@ jackdaw_cli = executable('jackdaw', bench_sources, doctor_sources, health_source
   'import/plan_topics.c', 'import/replica.c', 'import/report.c', 'import/source.c', 'local/local_verbs.c', 'log/log.c', 'log/log_dump.c', 'log/log_repair.c', 'log/log_range.c', 'main.c', 'topics/partitions.c', 'records/produce.c',
   'records/record_json.c',
   'cluster/quorum.c', 'cluster/quorum_recover.c', 'topics/recover.c', 'log/replay.c', 'topics/topics.c', 'topics/topics_change.c', 'topics/topics_deleted.c',
-  'topics/topics_show.c',
+  'topics/topics_elect.c', 'topics/topics_show.c',
   'import/keys.c', 'import/planner.c', 'import/verb.c', 'import/plan_overrides.c', 'import/plan_properties.c',
   'import/plan_transactions.c', 'import/txn_log.c', 'log/log_txns.c', 'log/repair_txns.c',
   'cluster/disks.c', 'txn/abort.c', 'txn/coordinators.c', 'txn/open.c', 'txn/session.c', 'txn/show.c', 'txn/verb.c',

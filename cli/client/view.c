@@ -106,6 +106,38 @@ int view_open(struct view *v, struct wire *w, char **names, size_t count)
     return rc;
 }
 
+static int32_t count_in_view(void *view, const char *topic)
+{
+    int32_t count = 0;
+    size_t i = 0;
+    const json_t *row = NULL;
+    json_array_foreach(((const struct view *)view)->partitions, i, row)
+    {
+        count += strcmp(text_in(row, "topic"), topic) == 0;
+    }
+    return count;
+}
+
+static int32_t count_on_wire(void *wire, const char *topic)
+{
+    struct view v;
+    char *name = copy_text(topic);
+    int32_t count = view_open(&v, wire, &name, 1) == 0 ? count_in_view(&v, topic) : -1;
+    view_close(&v);
+    free(name);
+    return count;
+}
+
+struct topic_lookup view_topics(const struct view *v)
+{
+    return (struct topic_lookup){count_in_view, (void *)(uintptr_t)v};
+}
+
+struct topic_lookup wire_topics(struct wire *w)
+{
+    return (struct topic_lookup){count_on_wire, w};
+}
+
 const char *ids_text(const json_t *row, const char *key, char out[IDS_SIZE])
 {
     size_t used = 0, i = 0;

@@ -4,6 +4,7 @@
 #define CLI_CLIENT_VIEW_H
 
 #include "cli/base/json.h"
+#include "cli/base/partition_name.h"
 #include "cli/client/wire.h"
 #include "common/base/err.h"
 #include "proto/kafka/kafka_schema.h"
@@ -22,6 +23,10 @@ struct view {
  * wire_call(). */
 MUST_USE int view_open(struct view *v, struct wire *w, char **names, size_t count);
 void view_close(struct view *v);
+
+/* Look up topics in a view of all topics, or with one request each. */
+struct topic_lookup view_topics(const struct view *v);
+struct topic_lookup wire_topics(struct wire *w);
 
 /* Returns every registered broker, by id: [{id, epoch, host, port, rack, fenced, stopping,
  * drained}] and the counts of view_count_partitions(). The caller owns the result. */

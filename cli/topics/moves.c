@@ -186,7 +186,7 @@ static char *blocker_of(const json_t *partition, const json_t *brokers)
     {
         if (!is_down(brokers, json_integer_value(id))) continue;
         return format_text("%s-%lld is moving to broker %lld, which is down: start it, or choose "
-                           "another broker (jackdaw partitions move %s:%lld --to ...)",
+                           "another broker (jackdaw partitions move %s-%lld --to ...)",
                            topic, number, (long long)json_integer_value(id), topic, number);
     }
     return NULL;

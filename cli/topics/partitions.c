@@ -5,6 +5,7 @@
 
 #include "cli/base/args.h"
 #include "cli/base/json.h"
+#include "cli/base/partition_name.h"
 #include "cli/base/table.h"
 #include "cli/client/reach.h"
 #include "cli/client/where.h"
@@ -26,17 +27,19 @@ struct partitions_options {
     int64_t timeout_s;
 };
 
-/* Finds the row of "orders:3". NULL: an error has been printed. */
+/* Finds the row of "orders-3". NULL: an error has been printed. */
 static const json_t *find_partition(const struct view *v, const char *text)
 {
-    char *name = copy_text(text), *topic = NULL, *number = NULL;
+    char *name = copy_text(text);
     const json_t *row = NULL;
-    int64_t partition = 0;
-    if (!split_pair(name, ':', &topic, &number) || !number_of(number, 0, INT32_MAX, &partition)) {
-        fail("%s is not a partition: expected TOPIC:NUMBER", text);
-    } else {
-        row = view_partition(v, topic, partition);
-        if (row == NULL) fail("there is no partition %s-%lld", topic, (long long)partition);
+    int32_t partition = 0;
+    if (!partition_name_cut(name, &partition)) {
+        fail("%s is not a partition: expected a topic and a number, as in orders-0", text);
+    } else if ((row = view_partition(v, name, partition)) == NULL) {
+        if (view_partition(v, text, 0) != NULL)
+            fail("%s is a topic: expected one of its partitions, such as %s-0", text, text);
+        else
+            fail("there is no partition %s-%d; see `jackdaw topics describe`", name, partition);
     }
     free(name);
     return row;
@@ -118,7 +121,7 @@ static int cancel(const struct partitions_options *o, struct wire *w, const stru
     size_t i = 0;
     int status = EXIT_OK;
     if (count == 0 && !o->all) {
-        status = usage_error("partitions cancel: expected TOPIC:NUMBER, or --all");
+        status = usage_error("partitions cancel: expected " PARTITION_EXPECTED ", or --all");
     }
     json_array_foreach(v->partitions, i, row)
     {
@@ -194,10 +197,10 @@ static int show_or_recover(const struct partitions_options *o, struct wire *w, c
 enum action { MOVE, MOVES, CANCEL, RECOVER };
 
 static const struct subcommand_row subcommands[] = {
-    [MOVE] = {"move", 1, SIZE_MAX, "TOPIC:NUMBER"},
+    [MOVE] = {"move", 1, SIZE_MAX, PARTITION_EXPECTED},
     [MOVES] = {"moves", 0, 0, "no partition; `jackdaw partitions move` starts a reassignment"},
-    [CANCEL] = {"cancel", 0, SIZE_MAX, "TOPIC:NUMBER"},
-    [RECOVER] = {"recover", 1, SIZE_MAX, "TOPIC or TOPIC:NUMBER"},
+    [CANCEL] = {"cancel", 0, SIZE_MAX, PARTITION_EXPECTED},
+    [RECOVER] = {"recover", 1, SIZE_MAX, "a topic or " PARTITION_EXPECTED},
 };
 
 static int run(struct partitions_options *o, size_t action, char **names, size_t count)
@@ -257,21 +260,23 @@ int verb_partitions(int argc, char **argv)
     size_t chosen = 0;
     const struct usage usage = {
         .verb = "partitions",
-        .operands = "[move|moves|cancel|recover] [TOPIC:NUMBER...]",
+        .operands = "[move|moves|cancel|recover] [PARTITION...]",
         SUBCOMMANDS(subcommands, &chosen),
         .defaults = "moves",
         .summary =
             "Reassigns partitions to other brokers. The old replicas are removed when all new\n"
             "ones are in sync. Leadership moves without losing records.\n\n"
             "  moves                      list reassignments and their progress (default)\n"
-            "  move TOPIC:NUMBER... --to 1,2,3\n"
+            "  move PARTITION... --to 1,2,3\n"
             "                             start a reassignment\n"
-            "  cancel TOPIC:NUMBER...     cancel it and keep the original replicas\n"
-            "  recover TOPIC[:NUMBER]...  show the replicas of leaderless partitions and the\n"
+            "  cancel PARTITION...        cancel it and keep the original replicas\n"
+            "  recover TOPIC|PARTITION...\n"
+            "                             show the replicas of leaderless partitions and the\n"
             "                             offsets at risk; with --yes, elect the replica with\n"
-            "                             the most up-to-date log (an unclean election)",
+            "                             the most up-to-date log (an unclean election)\n\n"
+            "A PARTITION is a topic and a number, such as orders-3.",
         ROWS(rows),
-        .example = "jackdaw partitions move orders:3 --to 4,2,3 --wait",
+        .example = "jackdaw partitions move orders-3 --to 4,2,3 --wait",
         .statuses = "0 success, 1 rejected, cancelled or timed out, 2 usage error",
     };
     struct strings operands = {0};

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cli/base/partition_name.h"
 #include "cli/base/table.h"
 #include "common/base/crc32c.h"
 #include "proto/kafka/kafka_apis.h"
@@ -17,11 +18,32 @@
 
 /* ---- Selected partitions. ---- */
 
-static bool is_named(const json_t *row, const char *name)
+/* Adds the leaderless partitions of one operand. False: an error has been printed. */
+static bool add_leaderless(json_t *found, const struct view *v, const char *operand)
 {
-    char both[320];
-    snprintf(both, sizeof both, "%s:%lld", text_in(row, "topic"), number_in(row, "partition"));
-    return strcmp(name, text_in(row, "topic")) == 0 || strcmp(name, both) == 0;
+    char *topic = copy_text(operand);
+    int32_t number = -1;
+    bool is_partition = partition_name_resolve(topic, view_topics(v), &number), is_known = false;
+    size_t i = 0;
+    json_t *row = NULL;
+    json_array_foreach(v->partitions, i, row)
+    {
+        if (strcmp(text_in(row, "topic"), topic) != 0) continue;
+        if (is_partition && number_in(row, "partition") != number) continue;
+        is_known = true;
+        const struct view noted = {.partitions = found};
+        if (view_partition(&noted, topic, number_in(row, "partition")) != NULL)
+            continue; /* A duplicate. */
+        if (number_in(row, "leader") < 0)
+            json_array_append_new(found, json_deep_copy(row));
+        else if (is_partition)
+            table_printf("%s-%d is led by broker %lld: there is nothing to recover\n", topic,
+                         number, number_in(row, "leader"));
+    }
+    if (!is_known)
+        fail("there is no topic or partition %s; see `jackdaw topics describe`", operand);
+    free(topic);
+    return is_known;
 }
 
 /* Returns copies of the named partitions that have no leader. The caller owns them. NULL: an error
@@ -30,23 +52,7 @@ static json_t *find_leaderless(const struct view *v, char **names, size_t count)
 {
     json_t *found = json_array();
     for (size_t n = 0; n < count; n++) {
-        size_t i = 0, known = 0;
-        json_t *row = NULL;
-        json_array_foreach(v->partitions, i, row)
-        {
-            if (!is_named(row, names[n])) continue;
-            known++;
-            const struct view noted = {.partitions = found};
-            if (view_partition(&noted, text_in(row, "topic"), number_in(row, "partition")) != NULL)
-                continue; /* A duplicate. */
-            if (number_in(row, "leader") < 0)
-                json_array_append_new(found, json_deep_copy(row));
-            else if (strchr(names[n], ':') != NULL)
-                table_printf("%s is led by broker %lld: there is nothing to recover\n", names[n],
-                             number_in(row, "leader"));
-        }
-        if (known > 0) continue;
-        fail("there is no topic or partition %s (expected TOPIC or TOPIC:NUMBER)", names[n]);
+        if (add_leaderless(found, v, names[n])) continue;
         json_decref(found);
         return NULL;
     }

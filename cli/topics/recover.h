@@ -12,7 +12,7 @@ struct recover_options {
     uint32_t timeout_ms;
 };
 
-/* Each name is a topic or TOPIC:NUMBER. Returns an exit status. */
+/* Each name is a topic or a partition. Returns an exit status. */
 int recover(const struct recover_options *o, struct wire *w, const struct view *v, char **names,
             size_t count);
 

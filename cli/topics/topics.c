@@ -22,7 +22,7 @@ static const struct subcommand {
     {{"undelete", TOPIC_NAMES}, topics_undelete},
     {{"purge", TOPIC_NAMES}, topics_purge},
     {{"partitions", TOPIC_NAMES}, topics_grow},
-    {{"elect", 0, SIZE_MAX, "topic names"}, topics_elect},
+    {{"elect", 0, SIZE_MAX, "topics or partitions"}, topics_elect},
 };
 
 /* Without librdkafka, only the keys of command_config.h count. */
@@ -70,7 +70,8 @@ static const char summary[] =
     "  undelete TOPIC...    restore deleted topics with their IDs, configuration and records\n"
     "  purge TOPIC...       remove deleted topics permanently and free their space now\n"
     "  partitions TOPIC...  increase the partition count to --partitions N\n"
-    "  elect [TOPIC...]     elect the preferred leaders, if they are in sync";
+    "  elect [TOPIC...]     elect the preferred leaders, if they are in sync; an operand may\n"
+    "                       also be a partition, such as orders-0";
 
 static int run(struct topics_options *o, const struct option_row *rows, size_t row_count, int argc,
                char **argv)

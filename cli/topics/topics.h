@@ -43,4 +43,8 @@ int topics_describe(const struct topics_options *o, const char *bootstrap, char 
                     size_t count);
 int topics_elect(const struct topics_options *o, const char *bootstrap, char **names, size_t count);
 
+/* Prints the error of each topic that has one. Returns an exit status. */
+struct view;
+int topics_print_errors(const struct view *v);
+
 #endif

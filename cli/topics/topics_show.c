@@ -1,4 +1,4 @@
-/* `jackdaw topics describe` and `jackdaw topics elect`. */
+/* `jackdaw topics describe`. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -9,9 +9,7 @@
 #include "cli/base/table.h"
 #include "cli/client/view.h"
 #include "cli/topics/topics.h"
-#include "proto/kafka/kafka_apis.h"
 #include "proto/kafka/kafka_errors.h"
-#include "proto/msg/cluster/elect_leaders.h"
 
 #define WATCH_POLL_US 10000
 #define WATCH_TIMEOUT_MS 1000
@@ -74,7 +72,7 @@ static void print_rows(const struct view *v, bool is_terminal)
     }
 }
 
-static int print_topic_errors(const struct view *v)
+int topics_print_errors(const struct view *v)
 {
     int status = EXIT_OK;
     size_t i = 0;
@@ -153,7 +151,7 @@ static int watch(const struct topics_options *o, struct wire *w, char **names, s
         pause_us(WATCH_POLL_US);
     }
     int status =
-        count > 0 && json_array_size(seen.partitions) == 0 ? print_topic_errors(&seen) : EXIT_OK;
+        count > 0 && json_array_size(seen.partitions) == 0 ? topics_print_errors(&seen) : EXIT_OK;
     view_close(&seen);
     return status;
 }
@@ -172,100 +170,13 @@ int topics_describe(const struct topics_options *o, const char *bootstrap, char 
         if (rc != 0) {
             status = fail("no broker at %s answers: %s", bootstrap, wire_error_text(rc));
         } else {
-            status = print_topic_errors(&v);
+            status = topics_print_errors(&v);
             if (o->json) json_print(v.partitions);
             if (!o->json && json_array_size(v.partitions) > 0) {
                 print_rows(&v, isatty(STDOUT_FILENO));
             }
         }
     }
-    view_close(&v);
-    wire_close(&w);
-    return status;
-}
-
-static int print_elections(const struct elect_leaders_response *r)
-{
-    int status = EXIT_OK;
-    const struct elect_leaders_response_topic *topics = r->replica_election_results.items;
-    for (int32_t i = 0; i < r->replica_election_results.count; i++) {
-        const struct elect_leaders_response_partition *p = topics[i].partition_result.items;
-        for (int32_t j = 0; j < topics[i].partition_result.count; j++) {
-            const char *name = (const char *)topics[i].topic.data;
-            int size = (int)topics[i].topic.size;
-            if (p[j].error_code == 0) {
-                table_printf("%.*s-%d elected\n", size, name, p[j].partition_id);
-            } else if (p[j].error_code == KAFKA_ELECTION_NOT_NEEDED) {
-                table_printf("%.*s-%d: election not needed\n", size, name, p[j].partition_id);
-            } else {
-                struct slice why = p[j].error_message;
-                if (why.size == 0) why = slice_of_text(kafka_error_text(p[j].error_code));
-                status = fail("%.*s-%d: %.*s (%s)", size, name, p[j].partition_id, SLICE_TEXT(why),
-                              kafka_error_name(p[j].error_code));
-            }
-        }
-    }
-    return status;
-}
-
-/* Adds the partitions of the view to the request, topic by topic. */
-static void fill_elections(struct elect_leaders_request *request, const struct view *v,
-                           const struct topics_options *o)
-{
-    size_t topic_count = json_array_size(v->topics), i = 0, j = 0;
-    struct elect_leaders_request_topic *topics = get_memory(topic_count * sizeof *topics);
-    const json_t *topic = NULL, *row = NULL;
-    json_array_foreach(v->topics, i, topic)
-    {
-        int32_t *ids = get_memory((json_array_size(v->partitions) + 1) * sizeof *ids);
-        int32_t count = 0;
-        json_array_foreach(v->partitions, j, row)
-        {
-            bool wanted = o->partition < 0 || o->partition == number_in(row, "partition");
-            bool same = strcmp(text_in(row, "topic"), text_in(topic, "topic")) == 0;
-            if (wanted && same) ids[count++] = (int32_t)number_in(row, "partition");
-        }
-        /* A missing partition is requested, too: the response has the error. */
-        if (count == 0 && o->partition >= 0) ids[count++] = (int32_t)o->partition;
-        topics[i].topic = slice_of_text(text_in(topic, "topic"));
-        topics[i].partitions = (struct array){.items = ids, .count = count};
-    }
-    request->topic_partitions = (struct array){.items = topics, .count = (int32_t)topic_count};
-}
-
-static void free_elections(struct elect_leaders_request *request)
-{
-    struct elect_leaders_request_topic *topics = request->topic_partitions.items;
-    for (int32_t i = 0; i < request->topic_partitions.count; i++) free(topics[i].partitions.items);
-    free(topics);
-}
-
-int topics_elect(const struct topics_options *o, const char *bootstrap, char **names, size_t count)
-{
-    if (o->partition >= 0 && count == 0)
-        return usage_error("topics elect: --partition requires a topic");
-    struct wire w;
-    struct view v = {0};
-    wire_init(&w, bootstrap, (uint32_t)o->timeout_s * 1000);
-    int rc = view_open(&v, &w, names, count);
-    int status = rc == 0 ? print_topic_errors(&v) : EXIT_FAILED;
-    if (status == EXIT_OK) {
-        struct elect_leaders_request request;
-        struct elect_leaders_response response;
-        kafka_defaults(&schema_elect_leaders_request, &request);
-        request.election_type = o->unclean ? ELECTION_UNCLEAN : ELECTION_PREFERRED;
-        request.timeout_ms = (int32_t)o->timeout_s * 1000;
-        fill_elections(&request, &v, o);
-        rc = wire_call(&w, KAFKA_API_ELECT_LEADERS, 2, &request, &response);
-        free_elections(&request);
-        if (rc == 0 && response.error_code != 0) {
-            status = fail("leader election failed: %s (%s)", kafka_error_text(response.error_code),
-                          kafka_error_name(response.error_code));
-        } else if (rc == 0) {
-            status = print_elections(&response);
-        }
-    }
-    if (rc != 0) status = fail("no broker at %s answers: %s", bootstrap, wire_error_text(rc));
     view_close(&v);
     wire_close(&w);
     return status;

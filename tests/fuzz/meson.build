@@ -22,6 +22,7 @@ fuzzed = {
   'kafka_compress': [proto, common],
   'kafka_session': [sasl_signer, security, proto, crypto, common],
   'meta': [meta, common],
+  'partition_name': [cli, common],
   'principal_rules': [security],
   'producers': [replica, proto, common],
   'providers': [security],
