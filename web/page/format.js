@@ -74,11 +74,6 @@ function ranges(numbers) {
   return runs.map(([first, last]) => (first === last ? first : `${first}\u2013${last}`)).join(", ");
 }
 
-// One word of a shell command.
-function quoted(word) {
-  return /^[\w.:/@+-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
-}
-
 function fromBase64(text) {
   return Uint8Array.from(atob(text), character => character.charCodeAt(0));
 }

@@ -65,22 +65,17 @@ async function loadTransactions() {
   return { open, problems: [...problems, ...ownerProblems] };
 }
 
-function abortCommand(options, operand) {
-  // A command with an escaped character would name another transaction.
-  return visible(operand) === operand && h("code.command", `jackdaw txn abort ${options}${operand.startsWith("-") ? "-- " : ""}${quoted(operand)}`);
-}
-
 function transactionAdvice(t) {
   if (t.status === "unknown") return state("info", "Its state is unknown.");
   if (mayBeHidden(t)) {
-    return [state("warn", "It is hanging, or you need Describe on its transactional ID. To check:"), h("code.command", "jackdaw txn hanging")];
+    return [state("warn", "It is hanging, or you need Describe on its transactional ID. To check:"), command("txn hanging", [t.topic])];
   }
   if (t.status === "hanging") {
-    return [state("bad", "Hanging: no coordinator will end it. To abort it:"), abortCommand(`--start-offset ${t.start} `, t.key)];
+    return [state("bad", "Hanging: no coordinator will end it. To abort it:"), command("txn abort", [t.key], { "--start-offset": t.start })];
   }
   if (t.owner.transaction_state !== "Ongoing") return state("info", `${t.owner.transaction_state}: it ends when the partition accepts the marker.`);
-  const left = duration(t.since + t.owner.transaction_timeout_ms - now()), command = abortCommand("", t.owner.transactional_id);
-  return [state("info", `Times out in ${left}.`, command && " To abort it now and fence its producer:"), command];
+  const left = duration(t.since + t.owner.transaction_timeout_ms - now());
+  return [state("info", `Times out in ${left}. To abort it now and fence its producer:`), command("txn abort", [t.owner.transactional_id])];
 }
 
 function transactionsView() {
