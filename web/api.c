@@ -234,6 +234,7 @@ static const struct route {
     {"/api/logout", ROUTE_LOGOUT, on_logout},
     {"/api/kafka", ROUTE_DATA, on_kafka},
     {"/api/records", ROUTE_DATA, fetches_on_records},
+    {"/api/scan", ROUTE_DATA, fetches_on_scan},
     {"/api/timestamps", ROUTE_DATA, fetches_on_timestamps},
 };
 
@@ -279,6 +280,11 @@ static bool read_body(struct web *w, struct exchange *x)
     return true;
 }
 
+static bool shows_records(const struct route *route)
+{
+    return route->handle == fetches_on_records || route->handle == fetches_on_scan;
+}
+
 /* A firewall may admit more hosts to this port, for monitoring, than to the brokers' listeners. */
 static bool may_see_records(const struct web *w, const struct exchange *x)
 {
@@ -300,7 +306,7 @@ static void dispatch(struct web *w, struct exchange *x)
         exchange_fail(w, x, 401, "a login is required");
     } else if (route->kind == ROUTE_LOGIN && x->body.size > LOGIN_MAX_BYTES) {
         exchange_fail(w, x, 413, "the body exceeds %u bytes", LOGIN_MAX_BYTES);
-    } else if (route->handle == fetches_on_records && !may_see_records(w, x)) {
+    } else if (shows_records(route) && !may_see_records(w, x)) {
         exchange_fail(w, x, 403,
                       "without a login, this node shows records only on a loopback address; on a "
                       "trusted network, add HTTP to allow.unauthenticated.listeners");

@@ -1,15 +1,15 @@
-/* /api/records and /api/timestamps: each is a series of Fetch requests that do not wait. */
+/* /api/records, /api/scan and /api/timestamps: each sends Fetch requests that do not wait. */
 #include <inttypes.h>
 
 #include "common/base/check.h"
 #include "proto/kafka/kafka_errors.h"
 #include "web/json_text.h"
 #include "web/records.h"
+#include "web/scan.h"
 #include "web/state.h"
 
 #define LAST_VERSION_WITH_NAMES 12
 #define RECORDS_LIMIT_MAX 200
-#define VALUE_MAX_BYTES (1024 * 1024)
 #define RECORDS_FETCH_BYTES (256 * 1024)
 #define FETCHES_MAX 32 /* Per HTTP request. */
 #define PARTITIONS_MAX 2000
@@ -135,9 +135,9 @@ void fetches_on_records(struct web *w, struct exchange *x)
     const struct records_query *q = exchange_read(w, x, &schema_records_query, x->json);
     if (q == NULL) return;
     if (q->limit < 1 || q->limit > RECORDS_LIMIT_MAX || q->max_value_bytes < 0 ||
-        q->max_value_bytes > VALUE_MAX_BYTES) {
+        q->max_value_bytes > RECORDS_VALUE_MAX_BYTES) {
         exchange_fail(w, x, 400, "limit must be from 1 to %d, and max_value_bytes from 0 to %d",
-                      RECORDS_LIMIT_MAX, VALUE_MAX_BYTES);
+                      RECORDS_LIMIT_MAX, RECORDS_VALUE_MAX_BYTES);
         return;
     }
     struct records_state *s = x->state = arena_take(&x->arena, 1, sizeof *s);
@@ -153,6 +153,29 @@ void fetches_on_records(struct web *w, struct exchange *x)
     s->request.topics = (struct array){.items = &s->topic, .count = 1};
     put_text(&x->out, "{\"records\":[");
     fetch_records(w, x);
+}
+
+/* ---- Scans. ---- */
+
+static void on_scan_fetched(struct web *w, struct exchange *x, void *response)
+{
+    scan_write(x->state, response, &x->out);
+    exchange_respond_json(w, x);
+}
+
+void fetches_on_scan(struct web *w, struct exchange *x)
+{
+    const struct scan_query *q = x->state = exchange_read(w, x, &schema_scan_query, x->json);
+    if (q == NULL) return;
+
+    struct fetch_request *request = arena_take(&x->arena, 1, sizeof *request);
+    const char *fault =
+        request != NULL ? scan_request(q, &x->arena, request) : "the request has too many entries";
+    if (fault != NULL) {
+        exchange_fail(w, x, 400, "%s", fault);
+        return;
+    }
+    start_fetch(w, x, request, !uuid_is_zero(q->topic_id), on_scan_fetched);
 }
 
 /* ---- Timestamps. ---- */

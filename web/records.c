@@ -105,6 +105,21 @@ bool records_is_full(const struct records_reader *r, const struct writer *out)
     return r->count >= r->count_max || out->size >= RECORDS_TEXT_BYTES;
 }
 
+static bool is_past_end(const struct records_reader *r, int64_t offset)
+{
+    return r->filter != NULL && offset >= r->end_offset;
+}
+
+static bool is_selected(struct records_reader *r, const struct record *record,
+                        const struct record_batch_header *h)
+{
+    if (r->filter == NULL) return true;
+    if (batch_is_control(h)) return false;
+
+    if (r->scanned_count++ == 0) r->first_time_ms = time_of(record, h);
+    return filter_matches(r->filter, record, time_of(record, h));
+}
+
 static int write_batch(struct records_reader *r, struct record_cursor *cursor,
                        struct fetch_response_partition *p, bool is_committed, struct writer *out)
 {
@@ -114,11 +129,14 @@ static int write_batch(struct records_reader *r, struct record_cursor *cursor,
     const char *verdict = aborted != NULL ? "true" : is_committed ? "false" : "null";
     if (batch_is_control(&h) || !batch_is_transactional(&h)) verdict = "false";
 
+    if (batch_is_transactional(&h) && p->aborted_transactions.count > 0)
+        r->work += (uint64_t)p->aborted_transactions.count;
+
     struct record record;
-    while (kafka_record_next(cursor, &record)) {
+    while (kafka_record_next(cursor, &record) && !is_past_end(r, record.offset)) {
         if (record.offset < r->next_offset) continue;
         if (records_is_full(r, out)) return 0;
-        write_record(r, &record, &h, verdict, out);
+        if (is_selected(r, &record, &h)) write_record(r, &record, &h, verdict, out);
         pass(r, record.offset);
     }
     if (!record_cursor_ok(cursor)) return -ERR_MALFORMED;
@@ -130,6 +148,23 @@ static int write_batch(struct records_reader *r, struct record_cursor *cursor,
     return 0;
 }
 
+/* The share of the batch's size that belongs to the offsets before `offset`. */
+static uint64_t bytes_before(const struct record_batch_header *h, int64_t offset)
+{
+    if (offset <= h->base_offset) return 0;
+    if (offset > batch_last_offset(h)) return batch_size(h);
+    return batch_size(h) * (uint64_t)(offset - h->base_offset) /
+           ((uint64_t)h->last_offset_delta + 1);
+}
+
+/* The actor that scans also answers /health, so a scan gets less time than a page of records. */
+static bool may_begin_batch(const struct records_reader *r, const struct writer *out)
+{
+    if (records_is_full(r, out) || is_past_end(r, r->next_offset)) return false;
+    return r->filter != NULL ? r->plain_bytes + r->work < RECORDS_WORK_MAX
+                             : r->plain_bytes < RECORDS_PLAIN_MAX_BYTES;
+}
+
 int records_write(struct records_reader *r, struct fetch_response_partition *p, bool is_committed,
                   struct writer *out)
 {
@@ -137,13 +172,19 @@ int records_write(struct records_reader *r, struct fetch_response_partition *p, 
     struct writer plain = writer_with(RECORDS_BATCH_MAX_BYTES);
     struct record_batch_header h;
     int rc = 0;
-    while (rc == 0 && !records_is_full(r, out) && r->plain_bytes < RECORDS_PLAIN_MAX_BYTES &&
-           kafka_batch_next(&rest, &batch, &h)) {
+    while (rc == 0 && may_begin_batch(r, out) && kafka_batch_next(&rest, &batch, &h)) {
         struct record_cursor cursor;
         if (batch_last_offset(&h) < r->next_offset) continue;
+        if (is_past_end(r, h.base_offset)) {
+            r->next_offset = r->end_offset;
+            break;
+        }
+        uint64_t skipped_bytes = bytes_before(&h, r->next_offset);
         rc = open_batch(r, batch, &h, &plain, &cursor)
                  ? write_batch(r, &cursor, p, is_committed, out)
                  : -ERR_MALFORMED;
+        if (is_past_end(r, r->next_offset)) r->next_offset = r->end_offset;
+        r->scanned_bytes += bytes_before(&h, r->next_offset) - skipped_bytes;
     }
     writer_close(&plain);
     return rc;

@@ -1,15 +1,18 @@
-/* records.h -- reads the batches of a Fetch response, for /api/records and /api/timestamps.
- * Pure: any thread. */
+/* records.h -- reads the batches of a Fetch response, for /api/records, /api/scan and
+ * /api/timestamps. Pure: any thread. */
 #ifndef WEB_RECORDS_H
 #define WEB_RECORDS_H
 
 #include "common/base/err.h"
 #include "proto/msg/data/fetch.h"
+#include "web/filter.h"
 
 #define RECORDS_BATCH_MAX_BYTES (32u * 1024 * 1024) /* Of a batch, after decompression. */
 #define RECORDS_PLAIN_MAX_BYTES (64u * 1024 * 1024) /* Decompressed for one HTTP request. */
 #define RECORDS_TEXT_BYTES (4u * 1024 * 1024)       /* No record begins after this much JSON. */
-#define RECORDS_HEADERS_MAX 64                      /* Further headers of a record are omitted. */
+#define RECORDS_WORK_MAX (8u * 1024 * 1024)         /* Of a scan: `plain_bytes` and `work`. */
+#define RECORDS_VALUE_MAX_BYTES (1024 * 1024)
+#define RECORDS_HEADERS_MAX 64 /* Further headers of a record are omitted. */
 
 struct records_reader {
     int64_t next_offset;
@@ -17,6 +20,14 @@ struct records_reader {
     uint32_t count_max;
     uint32_t value_max_bytes;
     size_t plain_bytes; /* Decompressed so far. */
+
+    /* Not NULL: a scan. It writes only the matches before `end_offset`, and no markers. */
+    const struct record_filter *filter;
+    int64_t end_offset;
+    uint64_t work; /* Entries of the list of aborted transactions that were compared. */
+    uint64_t scanned_count;
+    uint64_t scanned_bytes; /* As stored. A part of a batch counts by its share of the offsets. */
+    int64_t first_time_ms;  /* Of the first scanned record. */
 };
 
 /* Appends the records from r->next_offset on to a JSON array, without its brackets. Whether a

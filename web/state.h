@@ -278,6 +278,7 @@ bool exchange_is_private(const struct web *w, const struct exchange *x);
 void api_on_request(struct web *w, struct exchange *x);
 bool monitoring_on_request(struct web *w, struct exchange *x); /* False: another path. */
 void fetches_on_records(struct web *w, struct exchange *x);
+void fetches_on_scan(struct web *w, struct exchange *x);
 void fetches_on_timestamps(struct web *w, struct exchange *x);
 
 /* ---- questions.c ---- */

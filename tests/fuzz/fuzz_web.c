@@ -1,5 +1,6 @@
-/* Fuzzes what the web actor parses: HTTP requests, JSON for Kafka's requests, and fetched batches.
- * Each input is used as it is, and as a list of choices that build a plausible one. */
+/* Fuzzes what the web actor parses: HTTP requests, JSON for Kafka's requests and for scans, and
+ * fetched batches. Each input is used as it is, and as a list of choices that build a plausible
+ * one. */
 #include <stdlib.h>
 
 #include "common/base/check.h"
@@ -9,7 +10,7 @@
 #include "web/json_request.h"
 #include "web/json_response.h"
 #include "web/json_text.h"
-#include "web/records.h"
+#include "web/scan.h"
 
 #define TEXT_MAX_BYTES (16u * 1024 * 1024)
 #define COUNT(items) (sizeof(items) / sizeof((items)[0]))
@@ -118,6 +119,38 @@ static void fuzz_records(struct slice input)
     MAYBE(rc != 0);
 }
 
+static void fuzz_scan(struct slice text, struct slice batches)
+{
+    static _Alignas(max_align_t) uint8_t memory[4096];
+    struct arena arena = {.base = memory, .size = sizeof memory};
+    json_t *json = json_loadb((const char *)text.data, text.size, JSON_ALLOW_NUL, NULL);
+    struct fetch_response_partition p = {
+        .records = {.data = batches.data, .size_bytes = (uint32_t)batches.size}};
+    struct fetch_response_topic topic = {.partitions = {.items = &p, .count = 1}};
+    struct fetch_response response = {.responses = {.items = &topic, .count = 1}};
+    struct scan_query query;
+    struct fetch_request request;
+    char why[JSON_WHY_SIZE];
+    struct writer out = writer_with(TEXT_MAX_BYTES);
+    if (json_read_message(&schema_scan_query, json, &arena, &query, why) == 0 &&
+        scan_request(&query, &arena, &request) == NULL) {
+        scan_write(&query, &response, &out);
+        check_json(&out);
+    }
+    writer_close(&out);
+    json_decref(json);
+}
+
+/* A query that is mostly valid, so that the batches are read. */
+static void build_scan(struct reader *in, struct writer *out)
+{
+    put_format(out, "{\"limit\":%d,", read_u8(in) % 4);
+    put_format(out, "\"partitions\":[{\"offset\":%d,", read_u8(in) % 3);
+    put_format(out, "\"end_offset\":%d},{\"partition\":1}],\"filter\":", read_u8(in) % 5 - 1);
+    build_request(&schema_record_filter, in, out);
+    put_text(out, "}");
+}
+
 static void build_batch(struct slice input, struct writer *out)
 {
     struct reader in = reader_of(input);
@@ -150,6 +183,14 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     writer_reset(&built);
     build_batch(input, &built);
     fuzz_records(writer_slice(&built));
+    struct writer query = writer_with(TEXT_MAX_BYTES);
+    fuzz_scan(input, writer_slice(&built));
+    build_request(&schema_scan_query, &in, &query);
+    fuzz_scan(writer_slice(&query), writer_slice(&built));
+    writer_reset(&query);
+    build_scan(&in, &query);
+    fuzz_scan(writer_slice(&query), writer_slice(&built));
+    writer_close(&query);
     writer_reset(&built);
     put_string(&built, input);
     check_json(&built);

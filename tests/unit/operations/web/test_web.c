@@ -11,7 +11,7 @@
 #include "web/json_response.h"
 #include "web/json_text.h"
 #include "web/listeners.h"
-#include "web/records.h"
+#include "web/scan.h"
 
 #define COUNT(items) (sizeof(items) / sizeof((items)[0]))
 #define TEXT(text) slice_of_text(text)
@@ -239,6 +239,153 @@ Test(web, decompression_is_bounded)
     cr_assert_eq(records_write(&r, &p, true, &out), -ERR_MALFORMED);
     free(zeros);
     writer_close(&batch);
+}
+
+/* ---- Scans. ---- */
+
+/* Returns the response, or NULL and `why`. Partitions 0 and 1 both have `batches`. */
+static json_t *scan(const char *text, const struct writer *batches, char why[JSON_WHY_SIZE])
+{
+    struct arena arena = {.base = memory, .size = sizeof memory};
+    struct fetch_response_partition partitions[] = {
+        {.partition_index = 1, .records = {batches->base, batches->size, NULL}},
+        {.partition_index = 0, .records = {batches->base, batches->size, NULL}}};
+    struct fetch_response_topic topic = {.partitions = {.items = partitions, .count = 2}};
+    struct fetch_response response = {.responses = {.items = &topic, .count = 1}};
+    struct scan_query query;
+    struct fetch_request request;
+    json_t *json = json_loads(text, JSON_ALLOW_NUL, NULL), *result = NULL;
+    cr_assert_not_null(json, "%s", text);
+    if (json_read_message(&schema_scan_query, json, &arena, &query, why) == 0) {
+        const char *fault = scan_request(&query, &arena, &request);
+        (void)snprintf(why, JSON_WHY_SIZE, "%s", fault != NULL ? fault : "");
+        struct writer out = writer_with(16 * MIB);
+        if (fault == NULL) scan_write(&query, &response, &out);
+        if (fault == NULL) result = parse(&out);
+    }
+    json_decref(json);
+    return result;
+}
+
+static json_t *scanned(json_t *response, size_t index, const char *name)
+{
+    return json_object_get(json_array_get(json_object_get(response, "partitions"), index), name);
+}
+
+Test(web, a_filter_needs_all_of_its_conditions)
+{
+    static const char *const cases[][2] = {
+        {"", "0123"},
+        {"\"key\":\"k\"", "0"},
+        {"\"key\":\"\"", "2"},
+        {"\"key\":\"K\"", ""},
+        {"\"text\":\"k\"", "01"},
+        {"\"text\":\"\\u00e4\\u0000z\"", "1"},
+        {"\"text\":\"trac\"", "23"},
+        {"\"text\":\"42\"", "3"},
+        {"\"header\":\"trace\"", "23"},
+        {"\"header\":\"trac\"", ""},
+        {"\"header\":\"trace\",\"header_value\":\"\"", ""},
+        {"\"header\":\"trace\",\"header_value\":\"42\"", ""},
+        {"\"header\":\"id\",\"header_value\":\"42\"", "3"},
+        {"\"header\":\"trace\",\"text\":\"42\"", "3"},
+        {"\"key\":\"k\",\"header\":\"trace\"", ""},
+        {"\"from_ms\":20,\"until_ms\":40", "12"},
+    };
+    struct record_header headers[] = {{.key = TEXT("trace")}, {TEXT("id"), TEXT("42")}};
+    struct record_spec records[] = {
+        {.key = TEXT("k"), .timestamp_ms = 10},
+        {.key = TEXT("kk"), .value = slice_of("a\xc3\xa4\0z", 5), .timestamp_ms = 20},
+        {.key = TEXT(""), .headers = headers, .header_count = 1, .timestamp_ms = 30},
+        {.headers = headers, .header_count = 2, .timestamp_ms = 40}};
+    struct batch_spec spec = batch_spec_of(records, COUNT(records));
+    struct writer batch = writer_with(MIB);
+    kafka_batch_build(&spec, &batch);
+    for (size_t i = 0; i < COUNT(cases); i++) {
+        char text[200], why[JSON_WHY_SIZE], offsets[8] = "";
+        (void)snprintf(text, sizeof text,
+                       "{\"partitions\":[{}],\"max_value_bytes\":1,\"filter\":{%s}}", cases[i][0]);
+        json_t *response = scan(text, &batch, why), *found = scanned(response, 0, "records");
+        cr_assert_not_null(response, "%s", why);
+        for (size_t n = 0; n < json_array_size(found); n++)
+            offsets[n] =
+                '0' + json_integer_value(json_object_get(json_array_get(found, n), "offset"));
+        cr_expect_str_eq(offsets, cases[i][1], "%s: %s", cases[i][0], offsets);
+        json_decref(response);
+    }
+    writer_close(&batch);
+}
+
+Test(web, scans_of_adjacent_ranges_read_each_record_and_byte_once)
+{
+    struct prng prng = prng_from_seed(1);
+    for (int round = 0; round < 200; round++) {
+        struct writer log = writer_with(MIB);
+        int64_t end = 0, count = 0, size = 0;
+        for (int n = 0; n < 6; n++) {
+            struct writer batch = writer_with(MIB);
+            add_batch(&batch, prng_range(&prng, 0, BATCH_CODEC_ZSTD), TEXT("abcdef"));
+            end += prng_range(&prng, 0, 4); /* Compaction has left a gap. */
+            kafka_batch_set_base_offset(batch.base, end);
+            end += 2;
+            write_slice(&log, writer_slice(&batch));
+            writer_close(&batch);
+        }
+        for (int64_t at = 0, next; at < end; at = next) {
+            char text[200], why[JSON_WHY_SIZE];
+            int to = at + 1 + prng_range(&prng, 0, 5);
+            (void)snprintf(text, sizeof text,
+                           "{\"partitions\":[{\"offset\":%d,\"end_offset\":%d}],\"limit\":%d}",
+                           (int)at, to, 1 + (int)prng_range(&prng, 0, 3));
+            json_t *response = scan(text, &log, why);
+            next = json_integer_value(scanned(response, 0, "next_offset"));
+            cr_assert(next > at && next <= to, "%s", text);
+            count += json_array_size(scanned(response, 0, "records"));
+            size += json_integer_value(scanned(response, 0, "scanned_bytes"));
+            json_decref(response);
+        }
+        cr_assert_eq(count, 12);
+        cr_assert_eq(size, (int64_t)log.size);
+        writer_close(&log);
+    }
+}
+
+Test(web, the_partitions_of_a_scan_share_its_limits)
+{
+    static const char *const queries[] = {
+        "{\"partitions\":[{},{\"partition\":1}],\"limit\":2}",
+        "{\"partitions\":[{},{\"partition\":1}],\"filter\":{\"text\":\"x\"}}"};
+    uint8_t *zeros = calloc(RECORDS_WORK_MAX, 1);
+    for (size_t i = 0; i < COUNT(queries); i++) {
+        struct writer batch = writer_with(64 * MIB);
+        char why[JSON_WHY_SIZE];
+        add_batch(&batch, BATCH_CODEC_ZSTD, slice_of(zeros, i == 0 ? 1 : RECORDS_WORK_MAX));
+        json_t *response = scan(queries[i], &batch, why);
+        cr_expect_eq(json_integer_value(scanned(response, 0, "next_offset")), 2);
+        cr_expect_eq(json_integer_value(scanned(response, 1, "next_offset")), 0);
+        json_decref(response);
+        writer_close(&batch);
+    }
+    free(zeros);
+}
+
+Test(web, a_wrong_scan_is_refused_with_its_field)
+{
+    static const char *const cases[][2] = {
+        {"{}", "partitions must have from"},
+        {"{\"partitions\":[{},{}]}", "partitions must have each"},
+        {"{\"partitions\":[{\"offset\":-1}]}", "offset"},
+        {"{\"partitions\":[{\"offset\":2,\"end_offset\":1}]}", "end_offset"},
+        {"{\"partitions\":[{\"max_bytes\":0}]}", "max_bytes"},
+        {"{\"limit\":1001}", "limit"},
+        {"{\"max_value_bytes\":-1}", "max_value_bytes"},
+        {"{\"filter\":{\"text\":1}}", "text: a string"},
+    };
+    for (size_t i = 0; i < COUNT(cases); i++) {
+        char why[JSON_WHY_SIZE];
+        cr_assert_null(scan(cases[i][0], &(struct writer){0}, why));
+        cr_expect_eq(strstr(why, cases[i][1]), why, "%s", why);
+    }
 }
 
 /* ---- Listeners. ---- */
