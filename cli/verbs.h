@@ -42,6 +42,7 @@ struct verb {
     X(health,    "any cluster",       "check the health of nodes")                               \
     X(doctor,    "any cluster",       "find mistakes in a cluster and name their solutions")     \
     X(bundle,    "any cluster",       "collect the state and logs for a bug report")             \
+    X(profiles,  "files",             "name clusters, with their addresses and credentials")     \
     X(log,       "files",             "inspect and repair a partition's files")                  \
     X(certificates, "files",          "create and renew a CA's certificates for a cluster")      \
     X(import,    "files",             "import the data of an Apache Kafka cluster")              \

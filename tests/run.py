@@ -24,6 +24,8 @@ import time
 from collections.abc import Iterator
 
 TOP = pathlib.Path(__file__).resolve().parent.parent
+# No test uses the profiles of the developer.
+NO_PROFILE = {"XDG_CONFIG_HOME": str(TOP / "build-gcc" / "config"), "JACKDAW_PROFILE": ""}
 SECTIONS = ("tidy", "gcc", "release", "clang", "tsan", "asan", "sim", "clients", "history", "e2e")  # What takes long begins early.
 CORES = os.cpu_count() or 1
 SIDE_BY_SIDE = 2 * CORES  # Tests of real processes at once.
@@ -233,7 +235,7 @@ class Running:
             command = ["nice", "-n", "15", *command]
         # A process group, and not a session: the kernel may weigh priorities within a session only.
         self.process = subprocess.Popen(command, cwd=TOP, stdin=subprocess.DEVNULL, stdout=self.output, stderr=subprocess.STDOUT,
-                                        env={**os.environ, **dict(job.environment)}, process_group=0)
+                                        env={**os.environ, **NO_PROFILE, **dict(job.environment)}, process_group=0)
 
     @property
     def seconds(self) -> float:

@@ -18,7 +18,7 @@ static char *refuse(const char *source, const char *why)
     return NULL;
 }
 
-static char *prompt(void)
+static char *prompt_new(void)
 {
     /* getpass() disables signals from the keyboard, so Ctrl-C arrives as a character. */
     char *typed = getpass("New password: ");
@@ -32,6 +32,17 @@ static char *prompt(void)
     if (is_same) return password;
     free(password);
     return refuse("users set", "the passwords differ");
+}
+
+static char *prompt_known(void)
+{
+    char *typed = getpass("Password: ");
+    if (typed == NULL || *typed == 0 || strchr(typed, '\003') != NULL)
+        return refuse("profiles set", "no password was entered");
+
+    char *password = copy_text(typed);
+    crypto_wipe(typed, strlen(typed));
+    return password;
 }
 
 static char *only_line(struct lines *l, const char *source)
@@ -52,7 +63,7 @@ static char *only_line(struct lines *l, const char *source)
     return copy_text(line);
 }
 
-char *password_read(const char *path)
+static char *read_password(const char *path, char *(*prompt)(void))
 {
     bool is_input = path == NULL || strcmp(path, "-") == 0;
     if (is_input && isatty(STDIN_FILENO)) return prompt();
@@ -68,4 +79,14 @@ char *password_read(const char *path)
     lines_close(&l);
     if (!is_input) fclose(f);
     return password;
+}
+
+char *password_read(const char *path)
+{
+    return read_password(path, prompt_new);
+}
+
+char *password_read_known(const char *path)
+{
+    return read_password(path, prompt_known);
 }

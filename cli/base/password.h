@@ -1,4 +1,4 @@
-/* password.h -- reads a new password, which never comes from the command line. */
+/* password.h -- reads a password, which never comes from the command line. */
 #ifndef CLI_BASE_PASSWORD_H
 #define CLI_BASE_PASSWORD_H
 
@@ -6,5 +6,8 @@
  * it prompts twice, without echo. The caller frees the password. NULL: an error has been printed.
  */
 char *password_read(const char *path);
+
+/* The same for a password that exists already: it prompts once. */
+char *password_read_known(const char *path);
 
 #endif

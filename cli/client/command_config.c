@@ -111,13 +111,16 @@ static int on_pair(void *arg, const char *name, const char *value)
     return 0;
 }
 
-static int read_file(struct reading *r)
+/* `pairs`, unless it is NULL, stands for the file. */
+static int read_file(struct reading *r, const struct pairs *pairs)
 {
     char why[PROPERTIES_WHY_SIZE] = "", cause[CONFIG_ERROR_MAX];
     uint32_t line = 0;
     int status = EXIT_OK;
     r->providers = providers_new(environ);
-    if (properties_read(config.path, on_pair, r, &line, why) != 0)
+    for (size_t i = 0; pairs != NULL && i < pairs->keys.count; i++)
+        (void)on_pair(r, pairs->keys.items[i], pairs->values.items[i]);
+    if (pairs == NULL && properties_read(config.path, on_pair, r, &line, why) != 0)
         status =
             line > 0 ? fail("%s:%u: %s", config.path, line, why) : fail("%s: %s", config.path, why);
     for (enum key k = 0; k < K_COUNT && status == EXIT_OK; k++) {
@@ -366,6 +369,13 @@ bool command_config_knows_key(const char *key)
     return key_of(key) < K_COUNT;
 }
 
+bool command_config_is_path(const char *key)
+{
+    enum key k = key_of(key);
+    return k == K_TRUST_FILE || k == K_STORE_FILE || k == K_KEY_FILE || k == K_CHAIN_FILE ||
+           k == K_CRL_FILE;
+}
+
 const struct command_config *command_config(void)
 {
     return &config;
@@ -380,16 +390,22 @@ void command_config_close(void)
     strings_close(&texts);
 }
 
-int command_config_load(const char *path, const struct strings *overrides)
+int command_config_load_pairs(const char *path, const struct pairs *pairs,
+                              const struct strings *overrides)
 {
     struct reading r = {0};
     command_config_close();
     config.path = keep(path);
-    int status = path != NULL ? read_file(&r) : EXIT_OK;
+    int status = path != NULL ? read_file(&r, pairs) : EXIT_OK;
     for (size_t i = 0; overrides != NULL && i < overrides->count; i++)
         override(&r, overrides->items[i]);
     if (status == EXIT_OK) status = interpret(&r);
     if (!config.is_delegation_token) set_denied_user(config.username);
     if (status != EXIT_OK) command_config_close();
     return status;
+}
+
+int command_config_load(const char *path, const struct strings *overrides)
+{
+    return command_config_load_pairs(path, NULL, overrides);
 }

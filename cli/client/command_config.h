@@ -6,7 +6,7 @@
 #ifndef CLI_CLIENT_COMMAND_CONFIG_H
 #define CLI_CLIENT_COMMAND_CONFIG_H
 
-#include "cli/base/text.h"
+#include "cli/base/pairs.h"
 #include "common/tls/tls.h"
 #include "security/options.h"
 
@@ -34,6 +34,10 @@ struct command_config {
  * status; after an error, the settings are empty. */
 MUST_USE int command_config_load(const char *path, const struct strings *overrides);
 
+/* The same for the keys of a file that is in memory. */
+MUST_USE int command_config_load_pairs(const char *path, const struct pairs *pairs,
+                                       const struct strings *overrides);
+
 const struct command_config *command_config(void);
 
 /* Whether command_config_load() has handled this key, so that librdkafka must not get it. */
@@ -41,6 +45,9 @@ bool command_config_has_key(const char *key);
 
 /* Whether command_config_load() reads this key. */
 bool command_config_knows_key(const char *key);
+
+/* Whether the value of this key is the path of a file. */
+bool command_config_is_path(const char *key);
 
 /* Reads the token of OAUTHBEARER, on any thread. The caller frees it. NULL: see `error`. */
 char *command_config_token(char error[TLS_ERROR_MAX]);

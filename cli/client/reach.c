@@ -109,6 +109,8 @@ bool reach_still_answers(const char *bootstrap)
 
 /* ---- Controllers. ---- */
 
+static bool is_direct; /* reach_controller() has asked controllers. */
+
 /* Returns NULL if the server does not know the active controller. */
 static char *active_of(const struct describe_cluster_response *response)
 {
@@ -156,6 +158,9 @@ static int find_active(const struct strings *servers, const char *list, char **a
 
 char *reach_controller(const struct where *where, const char *controllers, int64_t timeout_s)
 {
+    const char *of_profile = where_controllers(where);
+    if (controllers == NULL) controllers = of_profile;
+    is_direct = controllers != NULL;
     if (controllers == NULL) return reach_bootstrap(where, timeout_s, REACH_RUNNING);
     if (where->bootstrap != NULL) {
         (void)fail("specify either --bootstrap-server or --bootstrap-controller");
@@ -184,7 +189,7 @@ char *reach_controller(const struct where *where, const char *controllers, int64
 
 int reach_fail(const char *verb, const char *controllers, const char *address, int rc)
 {
-    if (controllers == NULL)
+    if (controllers == NULL && !is_direct)
         return fail("%s: no broker at %s answers: %s", verb, address, wire_error_text(rc));
     return fail("%s: the active controller at %s does not answer: %s. Check that this host reaches "
                 "that address. A controller of an earlier release does not serve "

@@ -9,6 +9,7 @@
 
 #include "cli/base/display.h"
 #include "cli/client/command_config.h"
+#include "cli/client/profile.h"
 #include "common/base/check.h"
 
 #define BOOTSTRAP_DEFAULT "127.0.0.1:9092"
@@ -18,6 +19,15 @@ struct setting {
     const char *addresses;
     const char *origin;
 };
+
+/* A process talks to one cluster, so it selects its profile once. */
+static struct {
+    bool is_done;
+    int status;
+    struct profile profile;
+    char origin[PROFILE_NAME_MAX + sizeof "profile "];
+    char *options; /* See where_options(). */
+} selected;
 
 static const char *variable(const char *name)
 {
@@ -38,7 +48,7 @@ static void list_addresses(struct strings *out, const char *list)
     }
 }
 
-static bool overlap(const char *list, const char *other_list)
+bool where_overlap(const char *list, const char *other_list)
 {
     struct strings some = {0}, others = {0};
     bool is_shared = false;
@@ -48,6 +58,18 @@ static bool overlap(const char *list, const char *other_list)
     strings_close(&some);
     strings_close(&others);
     return is_shared;
+}
+
+static bool are_among(const char *list, const char *other_list)
+{
+    struct strings some = {0}, others = {0};
+    list_addresses(&some, list);
+    list_addresses(&others, other_list != NULL ? other_list : "");
+    bool are_all = some.count > 0;
+    for (size_t i = 0; i < some.count; i++) are_all &= strings_have(&others, some.items[i]);
+    strings_close(&some);
+    strings_close(&others);
+    return are_all;
 }
 
 /* Whether all addresses are those of the cluster's brokers, or of its HTTP listeners. */
@@ -78,10 +100,11 @@ static const char *config_path(const struct where *w)
 static int load_config(const char *path, const struct strings *properties)
 {
     static bool is_loaded; /* librdkafka's threads may be using it. */
-    if (is_loaded) return EXIT_OK;
-
-    int status = command_config_load(path, properties);
-    is_loaded = status == EXIT_OK;
+    static int status;
+    /* The addresses and the credentials come from one version of a profile. */
+    const struct pairs *pairs = path == selected.profile.path ? &selected.profile.pairs : NULL;
+    if (!is_loaded) status = command_config_load_pairs(path, pairs, properties);
+    is_loaded = true;
     return status;
 }
 
@@ -126,6 +149,206 @@ static struct setting other_http(const struct where *w, const struct cluster *c)
     return s.addresses != NULL && !are_local(c, s.addresses, true) ? s : (struct setting){0};
 }
 
+/* ---- Profiles. ---- */
+
+#define IN_USE_ORIGIN "it is in use; `jackdaw profiles use --none` ends that"
+
+static const char *const cluster_variables[] = {"JACKDAW_BOOTSTRAP", "JACKDAW_COMMAND_CONFIG",
+                                                "JACKDAW_HTTP"};
+
+static const char *first_variable(void)
+{
+    for (size_t i = 0; i < sizeof cluster_variables / sizeof cluster_variables[0]; i++) {
+        if (variable(cluster_variables[i]) != NULL) return cluster_variables[i];
+    }
+    return NULL;
+}
+
+static bool names_local(const struct profile *p, const struct cluster *c)
+{
+    const char *dir = profile_get(p, PROFILE_DIR);
+    return dir != NULL ? strcmp(dir, c->dir) == 0 : are_local(c, profile_cluster(p), false);
+}
+
+/* Whether ./jackdaw-data has another cluster than the profile. */
+static bool differs_from_default(const struct profile *p)
+{
+    struct cluster c = {0};
+    bool differs = cluster_open(&c, LOCAL_DIR_DEFAULT) == 0 && !names_local(p, &c);
+    cluster_close(&c);
+    return differs;
+}
+
+static void warn_of_default(const char *name)
+{
+    display_line(stderr,
+                 "jackdaw: warning: in this directory, ./" LOCAL_DIR_DEFAULT
+                 " precedes the profile in use; give --profile %s for that cluster",
+                 name);
+}
+
+static int open_of_variable(struct profile *p, const char *name)
+{
+    if (first_variable() != NULL)
+        return fail("JACKDAW_PROFILE and %s are both set; unset one of them, or give --profile",
+                    first_variable());
+    if (profile_open(p, name, "JACKDAW_PROFILE names it") != EXIT_OK) return EXIT_FAILED;
+    if (differs_from_default(p))
+        display_line(stderr,
+                     "jackdaw: warning: JACKDAW_PROFILE selects %s (%s), not ./" LOCAL_DIR_DEFAULT,
+                     name, profile_cluster(p));
+    return EXIT_OK;
+}
+
+/* ./jackdaw-data comes first, so that the commands after `jackdaw up` reach the new cluster. */
+static int open_in_use(struct profile *p)
+{
+    char *name = first_variable() == NULL ? profile_in_use() : NULL;
+    int status = name != NULL ? profile_open(p, name, IN_USE_ORIGIN) : EXIT_OK;
+    if (p->name[0] != 0 && differs_from_default(p)) {
+        warn_of_default(name);
+        profile_close(p);
+    }
+    free(name);
+    return status;
+}
+
+static void add_option(const char *name, const char *value)
+{
+    if (value == NULL) return;
+
+    char *word = shell_word(slice_of_text(value));
+    char *more = format_text("%s --%s %s", where_options(), name, word);
+    free(selected.options);
+    free(word);
+    selected.options = more;
+}
+
+/* Without the options, a command would reach the cluster of a profile. */
+static void keep_options(const struct where *w)
+{
+    char *in_use = w->profile == NULL ? profile_in_use() : NULL;
+    if (w->profile != NULL || in_use != NULL || variable("JACKDAW_PROFILE") != NULL) {
+        add_option("profile", w->profile);
+        add_option("bootstrap-server", w->profile == NULL ? w->bootstrap : NULL);
+        add_option("dir", w->dir);
+        add_option("command-config", w->command_config);
+    }
+    free(in_use);
+}
+
+static int open_profile(const struct where *w, struct profile *p)
+{
+    if (w->command_config != NULL && load_config(w->command_config, w->properties) != EXIT_OK)
+        return w->profile != NULL ? EXIT_FAILED : EXIT_OK; /* where_open() fails later. */
+    if (w->profile != NULL) return profile_open(p, w->profile, "--profile names it");
+    if (w->dir != NULL || brokers_of_options(w).addresses != NULL) return EXIT_OK;
+
+    const char *name = variable("JACKDAW_PROFILE");
+    return name != NULL ? open_of_variable(p, name) : open_in_use(p);
+}
+
+/* Fails if an option names other nodes than those of the profile. */
+static int require_own_nodes(const struct where *w, const struct profile *p)
+{
+    struct cluster c = {0};
+    struct setting s = brokers_of_options(w);
+    const char *dir = profile_get(p, PROFILE_DIR);
+    if (w->dir != NULL) return fail("--dir contradicts --profile %s; omit one of them", p->name);
+    if (dir != NULL && cluster_open(&c, dir) != 0)
+        return fail("profile %s: no cluster in %s; start one with `jackdaw up --dir`, or delete "
+                    "the profile",
+                    p->name, dir);
+
+    char *brokers = dir != NULL ? cluster_bootstrap(&c) : copy_text(profile_cluster(p));
+    const char *own = w->controllers != NULL ? profile_get(p, PROFILE_CONTROLLERS) : brokers;
+    bool is_of_file = s.addresses == command_config()->bootstrap;
+    int status = EXIT_OK;
+    if (s.addresses != NULL &&
+        !(is_of_file ? where_overlap(s.addresses, own) : are_among(s.addresses, own)))
+        status = fail("%s names other addresses (%s) than profile %s (%s); omit one of them, or "
+                      "add the addresses with `jackdaw profiles set`",
+                      s.origin, s.addresses, p->name, own != NULL ? own : "none");
+    free(brokers);
+    cluster_close(&c);
+    return status;
+}
+
+static int select_profile(const struct where *w)
+{
+    struct profile *p = &selected.profile;
+    if (selected.is_done) return selected.status;
+
+    selected.is_done = true;
+    selected.status = open_profile(w, p);
+    keep_options(w);
+    if (p->name[0] == 0) return selected.status;
+
+    /* The variables belong to another cluster, also in the commands that `bundle` runs. */
+    for (size_t i = 0; i < sizeof cluster_variables / sizeof cluster_variables[0]; i++)
+        unsetenv(cluster_variables[i]);
+    snprintf(selected.origin, sizeof selected.origin, "profile %s", p->name);
+    return selected.status = require_own_nodes(w, p);
+}
+
+/* Returns the options that the selected profile stands for, together with the given ones. */
+static struct where with_profile(const struct where *given)
+{
+    const struct profile *p = &selected.profile;
+    struct where w = *given;
+    if (p->name[0] == 0) return w;
+
+    w.dir = profile_get(p, PROFILE_DIR);
+    if (w.bootstrap == NULL && brokers_of_properties(&w) == NULL)
+        w.bootstrap = profile_get(p, PROFILE_BROKERS);
+    if (w.command_config == NULL && (w.dir == NULL || profile_get(p, PROFILE_PROTOCOL) != NULL))
+        w.command_config = p->path;
+    return w;
+}
+
+const char *where_controllers(const struct where *w)
+{
+    if (select_profile(w) != EXIT_OK || w->bootstrap != NULL) return NULL;
+    return profile_get(&selected.profile, PROFILE_CONTROLLERS);
+}
+
+const char *where_options(void)
+{
+    return selected.options != NULL ? selected.options : "";
+}
+
+void where_note_in_use(const char *name)
+{
+    struct profile p = {0};
+    const char *first = variable("JACKDAW_PROFILE") != NULL ? "JACKDAW_PROFILE" : first_variable();
+    if (first != NULL)
+        display_line(stderr, "jackdaw: warning: %s precedes the profile in use; unset it", first);
+    else if (profile_open(&p, name, NULL) == EXIT_OK && differs_from_default(&p))
+        warn_of_default(name);
+    profile_close(&p);
+}
+
+/* Tells where the other commands go, if a profile names another cluster than the local one. */
+static void note_profile(const char *command, const struct cluster *c, bool is_default)
+{
+    const char *name = variable("JACKDAW_PROFILE");
+    char *in_use = name == NULL && first_variable() == NULL ? profile_in_use() : NULL;
+    struct profile p = {0};
+    if ((name != NULL || in_use != NULL) &&
+        profile_open(&p, name != NULL ? name : in_use,
+                     name != NULL ? "JACKDAW_PROFILE names it" : IN_USE_ORIGIN) == EXIT_OK &&
+        !names_local(&p, c))
+        display_line(stderr,
+                     "jackdaw: warning: `jackdaw %s` manages the local cluster, but %s names "
+                     "another one (%s: %s); other commands use that one %s",
+                     command, name != NULL ? "JACKDAW_PROFILE" : "the profile in use", p.name,
+                     profile_cluster(&p),
+                     name == NULL && is_default ? "wherever there is no ./" LOCAL_DIR_DEFAULT
+                                                : "unless you give --dir");
+    profile_close(&p);
+    free(in_use);
+}
+
 /* ---- Naming the cluster. ---- */
 
 void where_set_destructive(struct where *w, const char *verb, const char *subcommand)
@@ -162,6 +385,7 @@ void where_note_local(const char *command, const char *dir, const struct cluster
                 "jackdaw: warning: `jackdaw %s` manages the local cluster, but JACKDAW_BOOTSTRAP "
                 "names another one (%s); other commands use that one unless you give --dir\n",
                 command, named);
+    if (is_default || strcmp(command, "up") == 0) note_profile(command, c, is_default);
 }
 
 /* ---- Brokers. ---- */
@@ -172,7 +396,7 @@ static const char *chosen_variable;
 static char *use_option(const struct where *w, struct setting s, const struct cluster *c)
 {
     if (w->bootstrap != NULL && s.addresses != w->bootstrap &&
-        !overlap(s.addresses, w->bootstrap)) {
+        !where_overlap(s.addresses, w->bootstrap)) {
         fail("--bootstrap-server %s contradicts %s=%s; omit one of them", w->bootstrap, s.origin,
              s.addresses);
         return NULL;
@@ -217,8 +441,12 @@ static char *choose(const struct where *w, const struct cluster *c, const char *
     return NULL;
 }
 
-char *where_open(const struct where *w, struct cluster *local)
+char *where_open(const struct where *given, struct cluster *local)
 {
+    *local = (struct cluster){0};
+    if (select_profile(given) != EXIT_OK) return NULL;
+
+    const struct where all = with_profile(given), *w = &all;
     char own_path[LOCAL_PATH_SIZE];
     const char *path = config_path(w), *origin = NULL;
     bool is_local = false;
@@ -235,6 +463,7 @@ char *where_open(const struct where *w, struct cluster *local)
         free(bootstrap);
         bootstrap = NULL;
     }
+    if (selected.origin[0] != 0) origin = chosen_variable = selected.origin;
     if (bootstrap != NULL && w->command[0] != 0)
         where_announce(w->command, origin, "the cluster at %s%s%s", bootstrap,
                        is_local ? " in " : "", is_local ? local->dir : "");
@@ -278,7 +507,7 @@ static struct http_node *nodes_of_cluster(const struct cluster *c, const char *l
     *count = 0;
     for (size_t i = 0; i < c->node_count; i++) {
         const char *address = c->nodes[i].http_address;
-        if (address[0] == 0 || (list != NULL && !overlap(list, address))) continue;
+        if (address[0] == 0 || (list != NULL && !where_overlap(list, address))) continue;
         struct http_node *n = &nodes[(*count)++];
         snprintf(n->name, sizeof n->name, "%s", c->nodes[i].name);
         snprintf(n->address, sizeof n->address, "%s", address);
@@ -296,8 +525,9 @@ static int require_local_brokers(const struct cluster *c)
     struct setting s = brokers_of_environment(&none);
     if (s.addresses == NULL || are_local(c, s.addresses, false)) return EXIT_OK;
     return fail("%s names another cluster (%s) than ./" LOCAL_DIR_DEFAULT
-                ", but not its http.listeners; specify them with --http or JACKDAW_HTTP, or select "
-                "the local cluster with --dir " LOCAL_DIR_DEFAULT,
+                ", but not its http.listeners; specify them with --http or JACKDAW_HTTP, ask its "
+                "brokers with --bootstrap-server, or select the local cluster with "
+                "--dir " LOCAL_DIR_DEFAULT,
                 s.origin, s.addresses);
 }
 
@@ -312,19 +542,45 @@ struct http_node *where_http(const char *list, const char *dir, size_t *count)
     if (named != NULL && !are_local(&c, named, true))
         nodes = nodes_of_list(named, count);
     else if (rc != 0)
-        fail("no cluster in %s; specify the nodes with --http host:port,... (their http.listeners)",
-             dir != NULL ? dir : LOCAL_DIR_DEFAULT);
+        fail(
+            "no cluster in %s; specify the nodes with --http host:port,... (their http.listeners), "
+            "a broker with --bootstrap-server, or a --profile",
+            dir != NULL ? dir : LOCAL_DIR_DEFAULT);
     else if (dir != NULL || named != NULL || require_local_brokers(&c) == EXIT_OK)
         nodes = nodes_of_cluster(&c, named, count);
     cluster_close(&c);
     return nodes;
 }
 
+int where_nodes(const struct where *w, struct http_node **nodes, size_t *count)
+{
+    const struct profile *p = &selected.profile;
+    const char *list = w->http, *dir = w->dir;
+    *nodes = NULL;
+    *count = 0;
+    if (list == NULL && select_profile(w) != EXIT_OK) return EXIT_FAILED;
+    if (w->bootstrap != NULL || w->command_config != NULL) return EXIT_OK;
+    if (p->name[0] != 0) {
+        list = profile_get(p, PROFILE_HTTP);
+        dir = profile_get(p, PROFILE_DIR);
+        if (list == NULL && dir == NULL) return EXIT_OK;
+    }
+    *nodes = where_http(list, dir, count);
+    if (*nodes == NULL) return EXIT_FAILED;
+    if (*count > 0 || list != NULL) return EXIT_OK;
+
+    free(*nodes); /* A local cluster without http.listeners. */
+    *nodes = NULL;
+    return EXIT_OK;
+}
+
 const char *where_http_variable(const char *bootstrap)
 {
+    if (selected.profile.name[0] != 0) return profile_get(&selected.profile, PROFILE_HTTP);
+
     const char *named = variable("JACKDAW_HTTP"), *brokers = variable("JACKDAW_BOOTSTRAP");
     if (named == NULL || bootstrap == NULL) return named;
-    if (brokers != NULL && !overlap(brokers, bootstrap)) return NULL;
+    if (brokers != NULL && !where_overlap(brokers, bootstrap)) return NULL;
 
     struct cluster c = {0};
     (void)!cluster_open(&c, LOCAL_DIR_DEFAULT);

@@ -1,4 +1,5 @@
-/* `jackdaw cluster` and `jackdaw health`: show what the nodes report over HTTP. */
+/* `jackdaw cluster` and `jackdaw health`: show what the nodes report over HTTP, or else what the
+ * brokers report (from_brokers.h). */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -11,6 +12,7 @@
 #include "cli/client/http_get.h"
 #include "cli/client/view.h"
 #include "cli/client/where.h"
+#include "cli/cluster/from_brokers.h"
 #include "cli/verbs.h"
 
 #define HTTP_TIMEOUT_MS 1000
@@ -33,6 +35,13 @@ static long long status_number(const json_t *o, const char *key)
 {
     const json_t *value = json_object_get(o, key);
     return json_is_integer(value) ? json_integer_value(value) : -1;
+}
+
+static const char *number_text(const json_t *o, const char *key, char out[24])
+{
+    if (json_is_null(json_object_get(o, key))) return "-";
+    snprintf(out, 24, "%lld", status_number(o, key));
+    return out;
 }
 
 static const char *status_text(const json_t *o, const char *key)
@@ -98,7 +107,7 @@ static void print_controllers(const struct response *responses, size_t count, co
             table_printf("%-15s -      %s\n", responses[i].node->name, error_of(&responses[i]));
         }
         if (s == NULL || !is_controller(s)) continue;
-        char lag[24] = "-", leader_id[24] = "-";
+        char lag[24] = "-", leader_id[24] = "-", commit[24], applied[24];
         if (!json_is_false(json_object_get(s, "has_leader"))) /* Older releases omit the key. */
             snprintf(leader_id, sizeof leader_id, "%lld", status_number(s, "leader_id"));
         const json_t *voter = node_row(voters, status_number(s, "node_id"));
@@ -107,16 +116,16 @@ static void print_controllers(const struct response *responses, size_t count, co
                      (long long)(status_number(leader, "last_index") -
                                  status_number(voter, "match_index")));
         }
-        table_printf("%-15s %-6lld %-12s %-7s %-6lld %-9lld %-9lld %s\n", responses[i].node->name,
+        table_printf("%-15s %-6lld %-12s %-7s %-6lld %-9s %-9s %s\n", responses[i].node->name,
                      status_number(s, "node_id"), status_text(s, "role"), leader_id,
-                     status_number(s, "term"), status_number(s, "commit_index"),
-                     status_number(s, "applied_index"), lag);
+                     status_number(s, "term"), number_text(s, "commit_index", commit),
+                     number_text(s, "applied_index", applied), lag);
     }
 }
 
 static void print_broker(const json_t *b, bool is_terminal)
 {
-    char address[288], applied[24] = "-";
+    char address[288], applied[24] = "-", epoch[24];
     /* Brokers report it only to the active controller. 0: no report. */
     if (status_number(b, "applied_index") > 0)
         snprintf(applied, sizeof applied, "%lld", status_number(b, "applied_index"));
@@ -131,8 +140,8 @@ static void print_broker(const json_t *b, bool is_terminal)
         snprintf(address, sizeof address, "%.200s:%lld", *host != 0 ? host : "localhost", port);
     else
         snprintf(address, sizeof address, "%.200s", host); /* Only the broker itself reports it. */
-    table_row(colour, "%-6lld %-22s %-7lld %-8s %-8lld %-17lld %s", status_number(b, "id"), address,
-              status_number(b, "epoch"), broker_state_name(b), status_number(b, "leaders"),
+    table_row(colour, "%-6lld %-22s %-7s %-8s %-8lld %-17lld %s", status_number(b, "id"), address,
+              number_text(b, "epoch", epoch), broker_state_name(b), status_number(b, "leaders"),
               status_number(b, "isr_short"), applied);
 }
 
@@ -194,7 +203,9 @@ static void print_warnings(const struct response *responses, size_t count, const
     const json_t *b = NULL;
     for (i = 0; i < count; i++) {
         const struct http_node *n = responses[i].node;
-        if (responses[i].status == NULL)
+        if (responses[i].status == NULL && n->address[0] == 0)
+            table_printf("the active controller does not hear %s\n", n->name);
+        else if (responses[i].status == NULL)
             table_printf("no status from %s (HTTP %s): %s\n", n->name, n->address,
                          error_of(&responses[i]));
     }
@@ -266,14 +277,10 @@ static size_t fetch_node(const struct http_node *n, struct response out[2])
     return has_controller(rc) ? 2 : 1;
 }
 
-static int show(const struct http_node *nodes, size_t node_count, bool json)
+/* `leader` is the status with the metadata, or NULL. */
+static void print_all(const struct response *responses, size_t count, const json_t *leader,
+                      bool leads, bool json)
 {
-    struct response *responses = get_memory(2 * node_count * sizeof *responses);
-    size_t count = 0;
-    bool leads = false;
-    for (size_t i = 0; i < node_count; i++) count += fetch_node(&nodes[i], &responses[count]);
-
-    const json_t *leader = find_leader(responses, count, &leads);
     json_t *brokers = broker_list(responses, count, leader);
     if (json) {
         print_all_json(responses, count, leader, leads, brokers);
@@ -283,30 +290,79 @@ static int show(const struct http_node *nodes, size_t node_count, bool json)
         print_warnings(responses, count, brokers);
     }
     json_decref(brokers);
-    for (size_t i = 0; i < count; i++) json_decref(responses[i].status);
-    free(responses);
-    if (leads) return EXIT_OK;
+}
+
+static int fail_leaderless(void)
+{
     return fail("no active controller found: metadata cannot change, partitions cannot fail over, "
                 "and broker states may be stale; check that a majority of the controllers is "
                 "running and reachable");
 }
 
-#define ROW_HTTP(to)                         \
-    OPT_TEXT("http", 0, to, "HOST:PORT,...", \
-             "the nodes' http.listeners (default: --dir, $JACKDAW_HTTP, ./jackdaw-data)")
-#define ROW_DIR(to)                                                                          \
-    OPT_TEXT("dir", 0, to, "DIR",                                                            \
-             "directory of a local cluster (default: jackdaw-data, unless a variable names " \
-             "another cluster)",                                                             \
-             .excludes = "http", .harmless = EVERY)
+static int show(const struct http_node *nodes, size_t node_count, bool json)
+{
+    struct response *responses = get_memory(2 * node_count * sizeof *responses);
+    size_t count = 0;
+    bool leads = false;
+    for (size_t i = 0; i < node_count; i++) count += fetch_node(&nodes[i], &responses[count]);
+
+    const json_t *leader = find_leader(responses, count, &leads);
+    print_all(responses, count, leader, leads, json);
+    for (size_t i = 0; i < count; i++) json_decref(responses[i].status);
+    free(responses);
+    return leads ? EXIT_OK : fail_leaderless();
+}
+
+static int show_reported(const char *bootstrap, bool json)
+{
+    struct reported r;
+    reported_open(&r, bootstrap);
+    size_t heard = json_array_size(r.controllers), count = heard + json_array_size(r.silent);
+    struct http_node *nodes = get_memory((count + 1) * sizeof *nodes);
+    struct response *responses = get_memory((count + 1) * sizeof *responses);
+    for (size_t i = 0; i < count; i++) {
+        json_t *status = json_array_get(r.controllers, i);
+        snprintf(nodes[i].name, sizeof nodes[i].name, "controller-%lld",
+                 i < heard ? status_number(status, "node_id")
+                           : json_integer_value(json_array_get(r.silent, i - heard)));
+        responses[i] = (struct response){&nodes[i], status, "unreachable"};
+    }
+    bool leads = is_controller(r.metadata);
+    if (r.metadata != NULL || json) print_all(responses, count, r.metadata, leads, json);
+
+    int status = EXIT_OK;
+    if (r.metadata == NULL)
+        status = reported_fail(&r, bootstrap);
+    else if (r.is_denied)
+        status = fail("the state of the controllers is unknown: this user lacks Describe on the "
+                      "cluster");
+    else if (!leads)
+        status = fail_leaderless();
+    free(responses);
+    free(nodes);
+    reported_close(&r);
+    return status;
+}
+
+/* clang-format off */
+#define ROWS_OF_NODES(w)                                                                         \
+    OPT_TEXT("http", 0, &(w)->http, "HOST:PORT,...",                                             \
+             "the nodes' http.listeners (default: --dir, $JACKDAW_HTTP, ./jackdaw-data)",        \
+             .excludes = "bootstrap-server command-config profile"),                             \
+    OPT_TEXT("bootstrap-server", 'b', &(w)->bootstrap, "HOST:PORT,...",                          \
+             "ask these brokers about all nodes, without HTTP"),                                 \
+    OPT_TEXT("dir", 0, &(w)->dir, "DIR",                                                         \
+             "directory of a local cluster (default: jackdaw-data, unless a variable names "     \
+             "another cluster)", .excludes = "http", .harmless = EVERY),                         \
+    ROW_COMMAND_CONFIG(w)
+/* clang-format on */
 
 int verb_cluster(int argc, char **argv)
 {
-    const char *http = NULL, *dir = NULL;
+    struct where where = {0};
     bool json = false;
     const struct option_row rows[] = {
-        ROW_HTTP(&http),
-        ROW_DIR(&dir),
+        ROWS_OF_NODES(&where),
         OPT_FLAG("json", 0, &json, "print JSON"),
     };
     const struct usage usage = {
@@ -317,17 +373,24 @@ int verb_cluster(int argc, char **argv)
                    "  STATE             serving, drained, stopping, or fenced (down, starting, or\n"
                    "                    unable to reach the controllers)\n"
                    "  LEADERS           partitions that the broker leads\n"
-                   "  UNDER-REPLICATED  those of them with replicas that are not in sync",
+                   "  UNDER-REPLICATED  those of them with replicas that are not in sync\n\n"
+                   "Brokers do not know all of these values. An unknown one is shown as -.",
         ROWS(rows),
-        .example = "jackdaw cluster --http host-1:9641,host-2:9641,host-3:9641",
+        .example = "jackdaw cluster --http host-1:9641,host-2:9641,host-3:9641\n"
+                   "  jackdaw cluster -b host-1:9092",
         .statuses = "0 a controller is active, 1 no active controller found, 2 usage error",
     };
     enum args_result result = args_parse_alone(&usage, argc, argv);
     if (result != ARGS_RUN) return args_status(result);
 
     size_t count = 0;
-    struct http_node *nodes = where_http(http, dir, &count);
+    struct http_node *nodes = NULL;
+    if (where_nodes(&where, &nodes, &count) != EXIT_OK) return EXIT_FAILED;
+
+    char *bootstrap = nodes == NULL ? where_bootstrap(&where) : NULL;
     int status = nodes != NULL ? show(nodes, count, json) : EXIT_FAILED;
+    if (bootstrap != NULL) status = show_reported(bootstrap, json);
+    free(bootstrap);
     free(nodes);
     return status;
 }
@@ -367,11 +430,10 @@ static int health(const struct http_node *nodes, size_t count, uint64_t wait_ms)
 
 int verb_health(int argc, char **argv)
 {
-    const char *http = NULL, *dir = NULL;
+    struct where where = {0};
     int64_t wait_s = 0;
     const struct option_row rows[] = {
-        ROW_HTTP(&http),
-        ROW_DIR(&dir),
+        ROWS_OF_NODES(&where),
         OPT_NUMBER("wait", 0, &wait_s, "SECONDS", 0, 86400,
                    "wait this long for all nodes to become healthy (default: 0)"),
     };
@@ -380,7 +442,9 @@ int verb_health(int argc, char **argv)
         .summary =
             "Checks the health of nodes, for scripts and container health checks. A healthy\n"
             "broker is registered and not fenced. A healthy controller knows the quorum leader.\n"
-            "A combined node is healthy if both of its programs are.",
+            "A combined node is healthy if both of its programs are. If brokers are asked, a "
+            "healthy\n"
+            "broker also answers this host, and the active controller hears a healthy controller.",
         ROWS(rows),
         .example = "jackdaw health --http 127.0.0.1:9641 --wait 10",
         .statuses = "0 all nodes are healthy, 1 a node is unhealthy, 2 usage error",
@@ -389,8 +453,13 @@ int verb_health(int argc, char **argv)
     if (result != ARGS_RUN) return args_status(result);
 
     size_t count = 0;
-    struct http_node *nodes = where_http(http, dir, &count);
+    struct http_node *nodes = NULL;
+    if (where_nodes(&where, &nodes, &count) != EXIT_OK) return EXIT_FAILED;
+
+    char *bootstrap = nodes == NULL ? where_bootstrap(&where) : NULL;
     int status = nodes != NULL ? health(nodes, count, (uint64_t)wait_s * 1000) : EXIT_FAILED;
+    if (bootstrap != NULL) status = reported_health(bootstrap, (uint64_t)wait_s * 1000);
+    free(bootstrap);
     free(nodes);
     return status;
 }

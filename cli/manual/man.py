@@ -28,6 +28,8 @@ COMMAND = """
 | `JACKDAW_BOOTSTRAP` | the default of `--bootstrap-server` |
 | `JACKDAW_COMMAND_CONFIG` | the default of `--command-config` |
 | `JACKDAW_HTTP` | the default of `--http` |
+| `JACKDAW_PROFILE` | the default of `--profile` |
+| `XDG_CONFIG_HOME` | profiles are in its `jackdaw/profiles` (default: `~/.config`) |
 """
 DAEMONS = {
     "broker": "A broker stores replicas of partitions and serves Kafka clients. On SIGTERM it transfers the leadership of its "

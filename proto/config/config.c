@@ -562,7 +562,7 @@ static bool is_ignored_variable(const char *name)
 {
     static const char *const names[] = {
         "HOME=",    "VERSION=", "CONFIG=", "BOOTSTRAP=", "CLUSTER_ID=", "PORT=", "PORT_",
-        "SERVICE_", "JMX_",     "LOG4J_",  "E2E_",       "NETWORK=",    "HTTP="};
+        "SERVICE_", "JMX_",     "LOG4J_",  "E2E_",       "NETWORK=",    "HTTP=", "PROFILE="};
     for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
         if (strncmp(name, names[i], strlen(names[i])) == 0) return true;
     }

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # checks.sh -- what the tests of installations share. They source this file.
 passed=0 failed=0
+unset JACKDAW_PROFILE XDG_CONFIG_HOME # With a HOME of its own, a test has no profiles.
 
 # ok CLAIM COMMAND...
 ok() {

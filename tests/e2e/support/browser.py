@@ -37,7 +37,7 @@ class Browser:
         options = [*OPTIONS, f"--user-data-dir={self.home}", *(["--no-sandbox"] if os.geteuid() == 0 else [])]
         with open(os.path.join(self.home, "log"), "w") as log:
             self.process = subprocess.Popen([PROGRAM, *options, "about:blank"], preexec_fn=connect_pipes, pass_fds=(3, 4), stdout=log, stderr=log,
-                                            env={**os.environ, "HOME": self.home, "TMPDIR": self.home})
+                                            env={**os.environ, "HOME": self.home, "XDG_CONFIG_HOME": self.home, "TMPDIR": self.home})
         os.close(commands)
         os.close(responses)
 

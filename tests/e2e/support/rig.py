@@ -17,6 +17,8 @@ from kafka_wire import Closed, Connection, Silence
 
 # A broker without num.shards has one shard on every host.
 os.environ.setdefault("JACKDAW_NUM_BROKERS_PER_HOST", "1024")
+# No test uses the profiles of the developer.
+os.environ.update(XDG_CONFIG_HOME=os.devnull, JACKDAW_PROFILE="")
 
 TIMEOUT_S = 60
 POLL_S = 0.005

@@ -1,0 +1,298 @@
+#include "cli/profiles/set.h"
+
+#include <ctype.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "cli/base/password.h"
+#include "cli/base/table.h"
+#include "cli/client/command_config.h"
+#include "cli/client/profile.h"
+#include "cli/client/tcp.h"
+#include "cli/client/where.h"
+#include "cli/local/local_process.h"
+#include "common/base/check.h"
+#include "common/crypto/crypto.h"
+#include "proto/config/config.h"
+#include "proto/config/properties.h"
+
+#define PROVIDERS "config.providers"
+#define JAAS_PACKAGE "org.apache.kafka.common.security."
+#define IMPORTED_MAX 200
+
+/* ---- A client.properties. ---- */
+
+struct import {
+    struct pairs *pairs;
+    const char *cwd;
+};
+
+static bool is_relative(const char *path)
+{
+    return path[0] != 0 && path[0] != '/' && strncmp(path, "${", 2) != 0;
+}
+
+/* Copies a value. The paths in its ${provider:path:key} become absolute. */
+static void print_value(FILE *out, const char *value, const char *cwd)
+{
+    struct slice reference;
+    while (config_find_reference(value, &reference)) {
+        const char *start = (const char *)reference.data, *end = start + reference.size;
+        const char *path = strchr(start, ':') + 1;
+        bool has_path = *path != ':' && memchr(path, ':', (size_t)(end - path)) != NULL;
+        fprintf(out, "%.*s", (int)(path - value), value);
+        if (has_path && is_relative(path)) fprintf(out, "%s/", cwd);
+        fprintf(out, "%.*s", (int)(end - path), path);
+        value = end;
+    }
+    fputs(value, out);
+}
+
+static bool is_credential(const char *key)
+{
+    if (strcmp(key, PROFILE_BROKERS) == 0 || strcmp(key, "metadata.broker.list") == 0) return false;
+    return command_config_knows_key(key) || strncasecmp(key, PROVIDERS, strlen(PROVIDERS)) == 0;
+}
+
+static int on_pair(void *arg, const char *key, const char *value)
+{
+    struct import *import = arg;
+    if (!is_credential(key)) return 0;
+
+    char *text = NULL;
+    size_t size = 0;
+    FILE *out = open_memstream(&text, &size);
+    CHECK(out != NULL);
+    bool is_path = command_config_is_path(key) && strcmp(value, "probe") != 0;
+    if (strcmp(key, "sasl.oauthbearer.token.endpoint.url") == 0 &&
+        strncasecmp(value, "file:", 5) == 0) {
+        fputs("file:", out);
+        value += 5;
+        is_path = true;
+    }
+    if (is_path && is_relative(value)) fprintf(out, "%s/", import->cwd);
+    print_value(out, value, import->cwd);
+    CHECK(fclose(out) == 0);
+    pairs_remove(import->pairs, key); /* The last of two spellings counts. */
+    pairs_set(import->pairs, key, text);
+    free(text);
+    return import->pairs->keys.count > IMPORTED_MAX ? -ERR_LIMIT : 0;
+}
+
+/* The file may be a pipe, so it is read once. */
+static int on_file_pair(void *arg, const char *key, const char *value)
+{
+    struct import *import = arg;
+    if (!command_config_knows_key(key) || is_credential(key)) return on_pair(arg, key, value);
+    pairs_set(import->pairs, PROFILE_BROKERS, value);
+    return 0;
+}
+
+static int import_file(struct import *import, const char *path)
+{
+    char why[PROPERTIES_WHY_SIZE] = "it defines too many config providers";
+    uint32_t line = 0;
+    if (properties_read(path, on_file_pair, import, &line, why) == 0) return EXIT_OK;
+    return line > 0 ? fail("%s:%u: %s", path, line, why) : fail("%s: %s", path, why);
+}
+
+/* ---- A user and a CA. ---- */
+
+/* Without the escape, "${" would begin a reference to a config provider. */
+static void print_jaas_value(FILE *out, const char *name, const char *value)
+{
+    fprintf(out, " %s=\"", name);
+    for (const unsigned char *at = (const unsigned char *)value; *at != 0; at++)
+        fprintf(out, *at < ' ' || strchr("\"\\$", *at) != NULL ? "\\%03o" : "%c", *at);
+    fputc('"', out);
+}
+
+static void set_upper(struct pairs *pairs, const char *key, const char *value)
+{
+    char *upper = copy_text(value);
+    for (char *at = upper; *at != 0; at++) *at = (char)toupper((unsigned char)*at);
+    pairs_set(pairs, key, upper);
+    free(upper);
+}
+
+static int add_login(struct pairs *pairs, const struct profile_changes *c)
+{
+    const char *mechanism = c->mechanism != NULL ? c->mechanism : "SCRAM-SHA-512";
+    bool is_plain = strcasecmp(mechanism, "PLAIN") == 0;
+    if (!is_plain && strcasecmp(mechanism, "SCRAM-SHA-256") != 0 &&
+        strcasecmp(mechanism, "SCRAM-SHA-512") != 0)
+        return usage_error("profiles set: --mechanism must be PLAIN, SCRAM-SHA-256 or "
+                           "SCRAM-SHA-512; for others, give --command-config");
+
+    char *password = password_read_known(c->password_file), *text = NULL;
+    if (password == NULL) return EXIT_FAILED;
+
+    size_t size = 0;
+    FILE *out = open_memstream(&text, &size);
+    CHECK(out != NULL);
+    fprintf(out, JAAS_PACKAGE "%s required",
+            is_plain ? "plain.PlainLoginModule" : "scram.ScramLoginModule");
+    print_jaas_value(out, "username", c->user);
+    print_jaas_value(out, "password", password);
+    fputc(';', out);
+    CHECK(fclose(out) == 0);
+    set_upper(pairs, "sasl.mechanism", mechanism);
+    pairs_set(pairs, "sasl.jaas.config", text);
+    crypto_wipe(password, strlen(password));
+    crypto_wipe(text, size);
+    free(password);
+    free(text);
+    return EXIT_OK;
+}
+
+static int add_options(struct import *import, const struct profile_changes *c)
+{
+    const char *protocol = c->protocol != NULL ? c->protocol : c->user != NULL ? "SASL_SSL" : "SSL";
+    bool has_sasl = strncasecmp(protocol, "SASL_", 5) == 0;
+    const char *transport = protocol + (has_sasl ? 5 : 0);
+    bool has_tls = strcasecmp(transport, "SSL") == 0;
+    if (!has_tls && strcasecmp(transport, "PLAINTEXT") != 0)
+        return usage_error("profiles set: --security-protocol must be PLAINTEXT, SSL, "
+                           "SASL_PLAINTEXT or SASL_SSL");
+    if (has_sasl != (c->user != NULL))
+        return usage_error("profiles set: --security-protocol %s %s --user", protocol,
+                           has_sasl ? "requires" : "cannot be used with");
+    if (c->ca != NULL && !has_tls)
+        return usage_error("profiles set: --security-protocol %s cannot be used with --ca",
+                           protocol);
+
+    set_upper(import->pairs, PROFILE_PROTOCOL, protocol);
+    if (c->ca != NULL) {
+        pairs_set(import->pairs, "ssl.truststore.type", "PEM");
+        (void)on_pair(import, "ssl.truststore.location", c->ca);
+    }
+    return has_sasl ? add_login(import->pairs, c) : EXIT_OK;
+}
+
+static bool has_credentials(const struct profile_changes *c)
+{
+    return c->command_config != NULL || c->user != NULL || c->ca != NULL || c->protocol != NULL;
+}
+
+/* Also loads them, to find mistakes now. */
+static int add_credentials(struct pairs *pairs, const struct profile_changes *c)
+{
+    char cwd[LOCAL_PATH_SIZE];
+    if (getcwd(cwd, sizeof cwd) == NULL) return fail("the current directory cannot be found");
+
+    struct import import = {pairs, cwd};
+    const char *path = c->command_config;
+    int status = path != NULL ? import_file(&import, path) : add_options(&import, c);
+    if (status == EXIT_OK)
+        status = command_config_load_pairs(path != NULL ? path : "profiles set", pairs, NULL);
+    pairs_remove(pairs, PROFILE_BROKERS);
+    return status;
+}
+
+/* ---- Addresses. ---- */
+
+/* `list` is NULL if the option is not given. */
+static int add_addresses(struct pairs *pairs, const char *key, const char *origin, const char *list)
+{
+    struct strings parts = {0};
+    int status = EXIT_OK;
+    if (list == NULL) return EXIT_OK;
+
+    strings_list(&parts, list);
+    if (parts.count == 0 && strcmp(key, PROFILE_BROKERS) == 0)
+        status = usage_error("profiles set: %s has no address", origin);
+    for (size_t i = 0; i < parts.count && status == EXIT_OK; i++) {
+        char host[256];
+        const char *port = NULL;
+        int64_t number = 0;
+        if (!tcp_split_address(parts.items[i], host, sizeof host, &port) ||
+            !number_of(port, 1, UINT16_MAX, &number) || strpbrk(host, " \t;") != NULL)
+            status = usage_error("profiles set: %s: %s is not HOST:PORT", origin, parts.items[i]);
+    }
+    pairs_set(pairs, key, list);
+    strings_close(&parts);
+    return status;
+}
+
+static int add_cluster(struct pairs *pairs, const struct profile_changes *c)
+{
+    const char *of_file = command_config()->bootstrap;
+    int status = EXIT_OK;
+    if (c->dir != NULL) {
+        struct cluster local = {0};
+        status = cluster_require(&local, c->dir);
+        if (status == EXIT_OK) pairs_set(pairs, PROFILE_DIR, local.dir);
+        cluster_close(&local);
+    } else if (c->bootstrap != NULL) {
+        status = add_addresses(pairs, PROFILE_BROKERS, "--bootstrap-server", c->bootstrap);
+    } else {
+        status = add_addresses(pairs, PROFILE_BROKERS, c->command_config, of_file);
+    }
+    if (status == EXIT_OK) status = add_addresses(pairs, PROFILE_HTTP, "--http", c->http);
+    if (status != EXIT_OK) return status;
+    return add_addresses(pairs, PROFILE_CONTROLLERS, "--bootstrap-controller", c->controllers);
+}
+
+/* ---- The profile. ---- */
+
+/* Removes what the changes replace. Nothing of one cluster is kept for another one. */
+static int remove_replaced(struct profile *p, const struct profile *changes, bool has_login)
+{
+    const char *before = profile_cluster(p), *after = profile_cluster(changes);
+    bool is_other = before != NULL && after != NULL && !where_overlap(before, after);
+    if (is_other && !has_login && profile_get(p, PROFILE_PROTOCOL) != NULL)
+        return fail("profile %s has the credentials of another cluster (%s); give credentials for "
+                    "%s, too, or delete the profile first",
+                    p->name, before, after);
+    if (is_other) pairs_close(&p->pairs);
+    if (after != NULL) pairs_remove(&p->pairs, PROFILE_BROKERS);
+    if (after != NULL) pairs_remove(&p->pairs, PROFILE_DIR);
+    for (size_t i = p->pairs.keys.count; has_login && i > 0; i--) {
+        const char *key = p->pairs.keys.items[i - 1];
+        if (is_credential(key)) pairs_remove(&p->pairs, key);
+    }
+    return EXIT_OK;
+}
+
+static int merge(struct profile *p, const struct profile *changes, bool has_login)
+{
+    bool exists = access(p->path, F_OK) == 0;
+    if (exists && profile_read(p) != EXIT_OK) return EXIT_FAILED;
+    if (remove_replaced(p, changes, has_login) != EXIT_OK) return EXIT_FAILED;
+
+    for (size_t i = 0; i < changes->pairs.keys.count; i++)
+        pairs_set(&p->pairs, changes->pairs.keys.items[i], changes->pairs.values.items[i]);
+    if (profile_cluster(p) == NULL)
+        return usage_error("profiles set: profile %s needs a cluster; give --bootstrap-server, "
+                           "--dir, or a --command-config with bootstrap.servers",
+                           p->name);
+    if (profile_write(p) != EXIT_OK) return EXIT_FAILED;
+
+    if (exists)
+        table_printf("%s changed\n", p->name);
+    else
+        table_printf("%s created; select it with --profile %s, or `jackdaw profiles use %s`\n",
+                     p->name, p->name, p->name);
+    return EXIT_OK;
+}
+
+int profiles_set(const struct profile_changes *c, const char *name)
+{
+    char dir[LOCAL_PATH_SIZE];
+    struct profile p = {0}, changes = {0};
+    int status = profile_locate(&p, name);
+    /* The prompt comes before the lock. */
+    if (status == EXIT_OK && has_credentials(c)) status = add_credentials(&changes.pairs, c);
+    if (status == EXIT_OK) status = add_cluster(&changes.pairs, c);
+    if (status == EXIT_OK) status = profile_make_directory(dir);
+
+    int lock_fd = status == EXIT_OK ? cluster_lock(dir) : -1;
+    if (status == EXIT_OK)
+        status = lock_fd >= 0 ? merge(&p, &changes, has_credentials(c)) : EXIT_FAILED;
+    if (lock_fd >= 0) close(lock_fd);
+    profile_close(&changes);
+    profile_close(&p);
+    return status;
+}
