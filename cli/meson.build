@@ -6,7 +6,7 @@ cli = static_library('cli', files(
   'base/args.c', 'client/client.c', 'base/clock.c', 'client/http_get.c', 'base/json.c', 'base/lines.c', 'local/local_process.c', 'base/local_layout.c',
   'local/local_start.c', 'local/local_stop.c', 'topics/moves.c', 'cluster/plan.c', 'client/reach.c', 'groups/reset_plan.c', 'base/text.c', 'base/times.c', 'client/view.c', 'client/where.c', 'client/wire.c',
   'base/pairs.c', 'client/profile.c',
-  'base/amounts.c', 'base/partition_name.c', 'client/command_config.c', 'client/diagnose.c', 'base/display.c', 'local/secrets.c', 'client/store_pem.c', 'base/table.c', 'client/tcp.c',
+  'topics/move_file.c', 'base/amounts.c', 'base/partition_name.c', 'client/command_config.c', 'client/diagnose.c', 'base/display.c', 'local/secrets.c', 'client/store_pem.c', 'base/table.c', 'client/tcp.c',
 ), include_directories: root, link_with: [http_curl, security, config, meta, proto, common],
   dependencies: [rdkafka, jansson, openssl])
 
@@ -21,12 +21,12 @@ subdir('manual')
 subdir('why')
 
 jackdaw_cli = executable('jackdaw', bench_sources, doctor_sources, health_sources, manual_sources, why_sources, files(
-  'security/acls.c', 'security/admin.c', 'security/certificates.c', 'cluster/features.c', 'base/password.c', 'security/quotas.c', 'security/users.c',
+  'security/acls.c', 'security/admin.c', 'security/certificates.c', 'cluster/features.c', 'base/password.c', 'security/quotas.c', 'security/tokens.c', 'security/users.c',
   'cluster/brokers.c', 'cluster/cluster.c', 'records/consume.c', 'client/group_wire.c', 'groups/groups.c', 'groups/groups_client.c', 'groups/groups_change.c',
   'groups/groups_other.c',
   'cluster/from_brokers.c', 'profiles/set.c', 'profiles/verb.c',
   'groups/groups_show.c', 'import/copy.c', 'import/image.c', 'import/plan.c', 'import/plan_defaults.c', 'import/plan_settings.c',
-  'import/plan_topics.c', 'import/replica.c', 'import/report.c', 'import/source.c', 'local/local_verbs.c', 'log/log.c', 'log/log_dump.c', 'log/log_repair.c', 'log/log_range.c', 'main.c', 'topics/partitions.c', 'records/produce.c',
+  'import/plan_topics.c', 'import/replica.c', 'import/report.c', 'import/source.c', 'local/local_verbs.c', 'log/log.c', 'log/log_dump.c', 'log/log_repair.c', 'log/log_range.c', 'main.c', 'topics/partitions.c', 'topics/throttle.c', 'records/produce.c',
   'records/record_json.c',
   'cluster/quorum.c', 'cluster/quorum_recover.c', 'topics/recover.c', 'log/replay.c', 'topics/topics.c', 'topics/topics_change.c', 'topics/topics_deleted.c',
   'topics/topics_elect.c', 'topics/topics_show.c',

@@ -35,10 +35,11 @@ struct verb {
     X(users,     "any cluster",       "list, set and delete SCRAM users")                        \
     X(acls,      "any cluster",       "list, add and remove access rules")                       \
     X(quotas,    "any cluster",       "list, set and delete client quotas")                      \
+    X(tokens,    "any cluster",       "list, create, renew and expire delegation tokens")        \
     X(why,       "any cluster",       "explain a topic, partition, broker, controller or group") \
     X(cluster,   "any cluster",       "show the state of controllers and brokers")               \
     X(quorum,    "any cluster",       "show and change the controller quorum")                   \
-    X(features,  "any cluster",       "show and raise feature levels after an upgrade")          \
+    X(features,  "any cluster",       "show and change feature levels")                          \
     X(health,    "any cluster",       "check the health of nodes")                               \
     X(doctor,    "any cluster",       "find mistakes in a cluster and name their solutions")     \
     X(bundle,    "any cluster",       "collect the state and logs for a bug report")             \

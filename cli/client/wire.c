@@ -12,6 +12,8 @@
 #include "common/base/check.h"
 #include "common/tls/tls_client.h"
 #include "proto/kafka/kafka_errors.h"
+#include "proto/msg/cluster/api_versions.h"
+#include "proto/msg/cluster/describe_cluster.h"
 
 #define ARENA_SIZE (32u << 20)
 #define FRAME_SIZE_MAX (64u << 20)
@@ -262,7 +264,8 @@ static int try_all(struct wire *w, struct slice request, uint32_t connect_ms, bo
     return was_closed ? -ERR_DENIED : rc;
 }
 
-int wire_call(struct wire *w, int16_t api_key, int16_t version, const void *request, void *response)
+static int call(struct wire *w, int16_t api_key, int16_t version, const void *request,
+                void *response)
 {
     if (w->config == NULL) return -ERR_ABSENT; /* It is closed. */
     if (w->config->unsupported != NULL) return wire_refuse(w->config->unsupported);
@@ -284,4 +287,35 @@ int wire_call(struct wire *w, int16_t api_key, int16_t version, const void *requ
     if (rc == 0) rc = kafka_session_decode(&pending, frame, &w->arena, response);
     if (rc != 0) disconnect(w);
     return rc;
+}
+
+bool wire_is_foreign(struct wire *w)
+{
+    if (w->peer != PEER_UNKNOWN) return w->peer == PEER_FOREIGN;
+
+    /* Only Jackdaw adds the epochs of the brokers. */
+    struct describe_cluster_request request;
+    struct describe_cluster_response response;
+    kafka_defaults(&schema_describe_cluster_request, &request);
+    int rc = call(w, KAFKA_API_DESCRIBE_CLUSTER, 2, &request, &response);
+    if (rc == 0 && response.brokers.count > 0) {
+        const struct describe_cluster_response_broker *first = response.brokers.items;
+        w->peer = first->epoch < 0 ? PEER_FOREIGN : PEER_JACKDAW;
+    }
+    return w->peer == PEER_FOREIGN;
+}
+
+int wire_call(struct wire *w, int16_t api_key, int16_t version, const void *request, void *response)
+{
+    int rc = call(w, api_key, version, request, response);
+    if (rc != -ERR_DENIED) return rc;
+    if (api_key >= KAFKA_API_OURS && wire_is_foreign(w)) return wire_refuse(WIRE_FOREIGN);
+
+    /* Before a login, Apache Kafka answers ApiVersions only once, and dial() has asked. */
+    if (api_key != KAFKA_API_API_VERSIONS || version != 0 || w->config->has_sasl ||
+        w->client.state != SASL_DONE || w->client.versions.count == 0)
+        return rc;
+    *(struct api_versions_response *)response =
+        (struct api_versions_response){.api_keys = w->client.versions};
+    return 0;
 }

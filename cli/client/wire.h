@@ -27,7 +27,10 @@ struct wire {
     uint32_t timeout_ms; /* For each step: connecting, sending, receiving. */
     struct arena arena;
     uint8_t *response;
+    enum { PEER_UNKNOWN, PEER_JACKDAW, PEER_FOREIGN } peer; /* See wire_is_foreign(). */
 };
+
+#define WIRE_FOREIGN "the cluster is not Jackdaw"
 
 void wire_init(struct wire *w, const char *bootstrap, uint32_t timeout_ms);
 
@@ -38,6 +41,11 @@ void wire_init(struct wire *w, const char *bootstrap, uint32_t timeout_ms);
  */
 MUST_USE int wire_call(struct wire *w, int16_t api_key, int16_t version, const void *request,
                        void *response);
+
+/* Returns whether the brokers are those of another product, such as Apache Kafka; false if that is
+ * unknown. It sends a request until it knows. After one of Jackdaw's own APIs, wire_call() has done
+ * that if necessary: it returns -ERR_INVALID with the cause WIRE_FOREIGN. */
+bool wire_is_foreign(struct wire *w);
 
 /* Returns the description of an error, to follow "no broker at X answers: ". That of
  * -ERR_INVALID is the cause of the last refusal. */

@@ -45,7 +45,7 @@ static int refresh(struct call *c)
     view_close(&c->v);
     json_decref(c->brokers);
     c->brokers = NULL;
-    int rc = view_open(&c->v, &c->w, NULL, 0);
+    int rc = moves_view(&c->v, &c->w);
     if (rc == 0) rc = view_brokers(&c->v, &c->w, &c->brokers);
     return rc;
 }
@@ -114,6 +114,10 @@ static int set_drained(struct call *c, const char *value, char **why)
 
 static int must_set_drained(struct call *c, const char *value)
 {
+    if (wire_is_foreign(&c->w))
+        return fail("brokers: " WIRE_FOREIGN ", and cannot drain a broker; its brokers hand "
+                    "leadership over when they shut down");
+
     char *why = NULL;
     int status = set_drained(c, value, &why) == 0 ? EXIT_OK : fail("%s", why);
     free(why);
@@ -248,6 +252,8 @@ static int unregister(struct call *c)
  * its data: the replicas are copied first, and then the broker is drained again. */
 static int evacuate(struct call *c)
 {
+    if (wire_is_foreign(&c->w)) return move_everything(c);
+
     char *why = NULL;
     if (!is_down(c->brokers, c->id)) (void)set_drained(c, "true", &why);
     free(why);

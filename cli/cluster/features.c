@@ -1,4 +1,4 @@
-/* `jackdaw features`: shows the feature levels, and raises them after an upgrade. */
+/* `jackdaw features`: shows the feature levels, raises them after an upgrade, and lowers them. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -13,9 +13,12 @@
 #include "proto/kafka/kafka_apis.h"
 #include "proto/kafka/kafka_errors.h"
 #include "proto/msg/admin/describe_features.h"
+#include "proto/msg/cluster/api_versions.h"
 #include "proto/msg/cluster/update_features.h"
 
 #define UPDATE_VERSION 2
+
+enum action { LIST, UPGRADE, DOWNGRADE };
 
 struct features_options {
     struct where where;
@@ -75,7 +78,7 @@ static void print_tables(const struct describe_features_response *state)
     for (int32_t i = 0; i < state->features.count; i++, f++)
         table_printf("%-20.*s  %-5d  %d\n", SLICE_TEXT(f->name), f->level, f->level_max);
 
-    printf("\n%-10s  %-5s  MAX-METADATA-VERSION\n", "ROLE", "ID");
+    if (state->nodes.count > 0) printf("\n%-10s  %-5s  MAX-METADATA-VERSION\n", "ROLE", "ID");
     const struct feature_node *n = state->nodes.items;
     for (int32_t i = 0; i < state->nodes.count; i++, n++) {
         printf("%-10s  %-5d  ", role_of(n), n->node_id);
@@ -101,37 +104,110 @@ static int send_updates(const struct features_options *o, const char *bootstrap,
     return status;
 }
 
-static int upgrade(const struct features_options *o, const char *bootstrap, struct array features)
+/* Cuts an operand after the name. False: it is not NAME=LEVEL. */
+static bool split_level(char *text, char **name, int64_t *level)
 {
+    char *value = NULL;
+    return split_pair(text, '=', name, &value) && number_of(value, 0, INT16_MAX, level);
+}
+
+/* Sets the level that an operand asks for. Returns an exit status. */
+static int take_operand(char *text, enum action action, struct array features, int16_t *levels)
+{
+    char *name = NULL;
+    int64_t level = 0;
+    if (!split_level(text, &name, &level))
+        return usage_error("features: expected NAME=LEVEL, such as group.version=1");
+
+    const struct feature_state *f = features.items;
+    for (int32_t i = 0; i < features.count; i++, f++) {
+        if (!slice_equal(f->name, slice_of_text(name))) continue;
+        if (action == UPGRADE ? level < f->level : level > f->level)
+            return fail("features: %s has level %d; use `jackdaw features %s` for level %lld", name,
+                        f->level, action == UPGRADE ? "downgrade" : "upgrade", (long long)level);
+        if (level == f->level) table_printf("%s has level %d already\n", name, f->level);
+        levels[i] = (int16_t)level;
+        return EXIT_OK;
+    }
+    return fail("features: there is no feature %s; see `jackdaw features list`", name);
+}
+
+static int update(const struct features_options *o, const char *bootstrap, enum action action,
+                  const struct strings *operands, struct array features)
+{
+    const struct feature_state *f = features.items;
+    int16_t *levels = get_memory(((size_t)features.count + 1) * sizeof *levels);
+    for (int32_t i = 0; i < features.count; i++)
+        levels[i] =
+            operands->count > 0 || f[i].level > f[i].level_max ? f[i].level : f[i].level_max;
+    int status = EXIT_OK;
+    for (size_t i = 0; i < operands->count && status == EXIT_OK; i++)
+        status = take_operand(operands->items[i], action, features, levels);
+
     struct update_features_request_feature *updates =
         get_memory(((size_t)features.count + 1) * sizeof *updates);
     int32_t count = 0;
-    const struct feature_state *f = features.items;
-    for (int32_t i = 0; i < features.count; i++, f++) {
-        if (f->level >= f->level_max) continue;
+    for (int32_t i = 0; i < features.count; i++) {
+        if (levels[i] == f[i].level) continue;
         updates[count++] = (struct update_features_request_feature){
-            .feature = f->name, .max_version_level = f->level_max, .upgrade_type = FEATURE_UPGRADE};
+            .feature = f[i].name,
+            .max_version_level = levels[i],
+            .upgrade_type = action == UPGRADE ? FEATURE_UPGRADE : FEATURE_SAFE_DOWNGRADE};
     }
-    if (count == 0) puts("all features have their highest level");
-    int status = count == 0 ? EXIT_OK : send_updates(o, bootstrap, (struct array){updates, count});
+    if (count == 0 && operands->count == 0) puts("all features have their highest level");
+    if (count > 0 && status == EXIT_OK)
+        status = send_updates(o, bootstrap, (struct array){updates, count});
     for (int32_t i = 0; status == EXIT_OK && i < count; i++) {
-        table_printf("%.*s %s to %d\n", SLICE_TEXT(updates[i].feature),
-                     o->dry_run ? "can be raised" : "raised", updates[i].max_version_level);
+        table_printf("%.*s %s%s to %d\n", SLICE_TEXT(updates[i].feature),
+                     o->dry_run ? "can be " : "", action == UPGRADE ? "raised" : "lowered",
+                     updates[i].max_version_level);
     }
     free(updates);
+    free(levels);
     return status;
 }
 
-enum action { LIST, UPGRADE };
+/* Apache Kafka has its levels in ApiVersions. There, only it names metadata.version. False: this is
+ * not Apache Kafka. The result is in the wire's memory. */
+static bool describe_kafka(struct wire *w, struct describe_features_response *state)
+{
+    struct api_versions_request q = {slice_of_text("jackdaw"), slice_of_text("unknown"), {0}, -1};
+    struct api_versions_response a;
+    int16_t version = kafka_session_version(&w->client, KAFKA_API_API_VERSIONS, 3, 4);
+    if (version < 0 || wire_call(w, KAFKA_API_API_VERSIONS, version, &q, &a) != 0) return false;
+
+    const struct api_versions_response_supported_feature *known = a.supported_features.items;
+    const struct api_versions_response_finalized_feature *set = a.finalized_features.items;
+    int32_t count = a.supported_features.count;
+    struct feature_state *f = count > 0 ? arena_take(&w->arena, (size_t)count, sizeof *f) : NULL;
+    bool is_kafka = false;
+    for (int32_t i = 0; f != NULL && i < count; i++) {
+        f[i] = (struct feature_state){.name = known[i].name, .level_max = known[i].max_version};
+        is_kafka |= slice_equal(f[i].name, slice_of_text("metadata.version"));
+        for (int32_t k = 0; k < a.finalized_features.count; k++) {
+            if (slice_equal(set[k].name, f[i].name)) f[i].level = set[k].max_version_level;
+        }
+    }
+    *state = (struct describe_features_response){.features = {f, count}};
+    return is_kafka;
+}
 
 static const struct subcommand_row subcommands[] = {
     [LIST] = {"list", 0, 0, NULL},
-    [UPGRADE] = {"upgrade", 0, 0, NULL},
+    [UPGRADE] = {"upgrade", 0, SIZE_MAX, "NAME=LEVEL"},
+    [DOWNGRADE] = {"downgrade", 1, SIZE_MAX, "NAME=LEVEL, such as group.version=0"},
 };
 
-static int run(struct features_options *o, bool is_list)
+static int run(struct features_options *o, enum action action, const struct strings *operands)
 {
-    if (!is_list && !o->dry_run) where_set_destructive(&o->where, "features", "upgrade");
+    bool is_list = action == LIST;
+    for (size_t i = 0; i < operands->count; i++) {
+        if (strchr(operands->items[i], '=') == NULL)
+            return usage_error("features %s: expected NAME=LEVEL, not %s", subcommands[action].name,
+                               operands->items[i]);
+    }
+    if (!is_list && !o->dry_run)
+        where_set_destructive(&o->where, "features", subcommands[action].name);
     char *bootstrap = reach_controller(&o->where, o->where.controllers, o->timeout_s);
     if (bootstrap == NULL) return EXIT_FAILED;
 
@@ -140,11 +216,12 @@ static int run(struct features_options *o, bool is_list)
     struct wire wire;
     wire_init(&wire, bootstrap, (uint32_t)o->timeout_s * 1000);
     int rc = wire_call(&wire, KAFKA_API_DESCRIBE_FEATURES, 0, &q, &state);
+    if ((rc == -ERR_DENIED || wire.peer == PEER_FOREIGN) && describe_kafka(&wire, &state)) rc = 0;
     int status = rc != 0 && o->where.controllers != NULL
                      ? reach_fail("features", o->where.controllers, bootstrap, rc)
                      : status_of(bootstrap, rc, state.error_code, state.error_message);
     if (status == EXIT_OK && !is_list)
-        status = upgrade(o, bootstrap, state.features);
+        status = update(o, bootstrap, action, operands, state.features);
     else if (status == EXIT_OK && o->json)
         print_json(&state);
     else if (status == EXIT_OK)
@@ -165,24 +242,32 @@ int verb_features(int argc, char **argv)
         OPT_NUMBER("timeout", 0, &o.timeout_s, "SECONDS", 1, 3600,
                    "timeout of requests (default: 30)", .of = EVERY),
         OPT_FLAG("json", 0, &o.json, "list: print JSON", .of = "list"),
-        OPT_FLAG("dry-run", 0, &o.dry_run, "upgrade: only check that it is possible",
-                 .of = "upgrade"),
+        OPT_FLAG("dry-run", 0, &o.dry_run, "upgrade, downgrade: only check that it is possible",
+                 .of = "upgrade downgrade"),
     };
     size_t chosen = 0;
     const struct usage usage = {
         .verb = "features",
-        .operands = "[list|upgrade]",
+        .operands = "[list|upgrade|downgrade] [NAME=LEVEL...]",
         SUBCOMMANDS(subcommands, &chosen),
         .defaults = "list",
-        .summary = "Shows and raises the cluster's feature levels.\n\n"
-                   "  list     show the levels, and the metadata.version that each node supports "
-                   "(default)\n"
-                   "  upgrade  raise every feature to its highest level. Fails while a node runs "
-                   "an older\n"
-                   "           release. Afterwards, nodes cannot return to an older release",
+        .summary =
+            "Shows and changes the cluster's feature levels.\n\n"
+            "  list                     show the levels, and the metadata.version that each node\n"
+            "                           supports (default)\n"
+            "  upgrade [NAME=LEVEL...]  raise these features, or all to their highest levels. "
+            "Fails\n"
+            "                           while a node runs an older release. After "
+            "metadata.version\n"
+            "                           rises, nodes cannot return to an older release\n"
+            "  downgrade NAME=LEVEL...  lower group.version or transaction.version",
         ROWS(rows),
-        .example = "jackdaw features upgrade --dry-run",
+        .example = "jackdaw features upgrade --dry-run\n"
+                   "  jackdaw features downgrade group.version=0",
     };
-    enum args_result result = args_parse_alone(&usage, argc, argv);
-    return result == ARGS_RUN ? run(&o, chosen == LIST) : args_status(result);
+    struct strings operands = {0};
+    enum args_result result = args_parse(&usage, argc, argv, &operands);
+    int status = result == ARGS_RUN ? run(&o, (enum action)chosen, &operands) : args_status(result);
+    strings_close(&operands);
+    return status;
 }

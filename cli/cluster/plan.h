@@ -1,5 +1,6 @@
-/* plan.h -- plans the reassignments that empty a broker before it is removed. Called by `jackdaw
- * brokers`. It does no I/O. */
+/* plan.h -- plans the reassignments that empty a broker before it is removed, and those that
+ * balance the brokers. Called by `jackdaw brokers` and `jackdaw partitions`. It sends no request.
+ */
 #ifndef CLI_CLUSTER_PLAN_H
 #define CLI_CLUSTER_PLAN_H
 
@@ -14,5 +15,11 @@
  * NULL: some partitions would have fewer replicas than now; their rows are in `unplaced`. */
 json_t *plan_removal(const struct view *v, const json_t *brokers, const json_t *sizes,
                      json_int_t broker, json_t *unplaced);
+
+/* Returns a plan that spreads the replicas and preferred leaders of these topics (none: of all)
+ * evenly over the brokers `ids` (NULL: those that serve), with few moves. No partition gets fewer
+ * racks, unless it must leave a broker. NULL: an error has been printed. */
+json_t *plan_balance(const struct view *v, const json_t *brokers, const struct strings *topics,
+                     const json_t *ids);
 
 #endif

@@ -342,6 +342,8 @@ static int transferred(const void *response, const struct quorum_options *o)
     if (r->replica_election_results.count != 1 || topic->partition_result.count != 1)
         return fail("quorum: the response has no election result");
     const struct elect_leaders_response_partition *p = topic->partition_result.items;
+    if (p->error_code == KAFKA_UNKNOWN_TOPIC_OR_PARTITION)
+        return fail("quorum transfer: " WIRE_FOREIGN "; restart its active controller instead");
     return p->error_code == 0 ? EXIT_OK : refused(p->error_code, p->error_message);
 }
 

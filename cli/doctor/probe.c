@@ -55,7 +55,9 @@ static bool ask(struct probe *p, const char *error_key, int16_t api_key, int16_t
 {
     emit(error_key, json_string(TIMED_OUT));
     int rc = wire_call(&p->wire, api_key, version, request, response);
-    if (rc == -ERR_DENIED && api_key >= KAFKA_API_OURS) {
+    if (api_key >= KAFKA_API_OURS && p->wire.peer == PEER_FOREIGN) {
+        emit(error_key, json_string(WIRE_FOREIGN));
+    } else if (rc == -ERR_DENIED && api_key >= KAFKA_API_OURS) {
         emit(error_key, json_sprintf("it does not know %s; it is an older release, or Apache Kafka",
                                      kafka_api_find(api_key)->name));
         if (api_key == KAFKA_API_DESCRIBE_NODE) emit("lacks_describe_node", json_true());

@@ -12,14 +12,13 @@ static const struct subcommand_row subcommands[] = {
     [REPAIR] = {"repair", 1, 1, "exactly one directory"},
 };
 
-static int dump(const struct strings *paths, bool summary_only, bool prints_records)
+static int dump(const struct strings *paths, struct log_dump d)
 {
-    struct log_dump d = {.prints_batches = !summary_only || prints_records,
-                         .prints_records = prints_records};
     int status = EXIT_OK;
     for (size_t i = 0; i < paths->count; i++) {
         if (log_dump_path(&d, paths->items[i])) continue;
-        status = fail("%s: not a partition file or directory", paths->items[i]);
+        status = fail("%s: not a %s or directory", paths->items[i],
+                      d.prints_json ? "partition's segment" : "partition file");
     }
     return d.error_count > 0 ? EXIT_FAILED : status;
 }
@@ -32,13 +31,15 @@ static int repair(const char *directory, bool yes)
 
 int verb_log(int argc, char **argv)
 {
-    bool summary_only = false, prints_records = false, yes = false;
+    bool summary_only = false, prints_records = false, json = false, yes = false;
     const struct option_row rows[] = {
         OPT_FLAG("records", 'r', &prints_records,
-                 "dump: also print the records of uncompressed batches", .of = "dump",
+                 "dump: also print the records, with up to 200 bytes of each value", .of = "dump",
                  .harmless = EVERY),
         OPT_FLAG("summary", 's', &summary_only, "dump: print only errors and one line per file",
                  .of = "dump", .harmless = EVERY, .excludes = "records"),
+        OPT_FLAG("json", 0, &json, "dump: print only the records, complete, as consume --json does",
+                 .of = "dump", .excludes = "summary"),
         OPT_FLAG("yes", 0, &yes, "repair: apply the changes", .of = "repair", .harmless = EVERY),
     };
     size_t chosen = 0;
@@ -63,8 +64,11 @@ int verb_log(int argc, char **argv)
     };
     struct strings operands = {0};
     enum args_result result = args_parse(&usage, argc, argv, &operands);
+    const struct log_dump d = {.prints_batches = !json && (!summary_only || prints_records),
+                               .prints_records = prints_records || json,
+                               .prints_json = json};
     int status = result != ARGS_RUN ? args_status(result)
-                 : chosen == DUMP   ? dump(&operands, summary_only, prints_records)
+                 : chosen == DUMP   ? dump(&operands, d)
                                     : repair(operands.items[0], yes);
     strings_close(&operands);
     return status;

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "cli/base/clock.h"
+#include "cli/base/json.h"
 #include "cli/base/text.h"
 #include "cli/log/log_range.h"
 #include "common/base/crc32c.h"
@@ -16,12 +17,14 @@
 #include "journal/format/index.h"
 #include "journal/format/kept.h"
 #include "journal/format/scan.h"
+#include "proto/kafka/kafka_compress.h"
 #include "proto/meta/meta.h"
 #include "proto/records/txn_marker.h"
 
 #define GROWTH_CHECKS 20
 #define GROWTH_US 5000
 #define FILE_BYTES_MAX ((size_t)2 * 1024 * 1024 * 1024)
+#define DECOMPRESSED_MAX ((size_t)256 * 1024 * 1024)
 #define SNAPSHOT_ENTRY 46
 #define SHOWN_BYTES_MAX 200
 
@@ -38,9 +41,10 @@ static void print_error(struct log_dump *d, const char *path, const char *format
     d->error_count++;
     va_list args;
     va_start(args, format);
-    printf("WRONG %s: ", path);
-    vprintf(format, args);
-    putchar('\n');
+    FILE *to = d->prints_json ? stderr : stdout;
+    fprintf(to, "WRONG %s: ", path);
+    vfprintf(to, format, args);
+    fputc('\n', to);
     va_end(args);
 }
 
@@ -64,9 +68,27 @@ static void print_bytes(const char *name, struct slice s)
     if (s.size > SHOWN_BYTES_MAX) printf("... (%zu bytes)", s.size);
 }
 
+static void print_json(const struct scan *s, struct record record)
+{
+    json_t *headers = json_array();
+    for (struct record_header h; kafka_record_header_next(&record, &h);) {
+        json_t *one = json_object();
+        json_set_bytes(one, "name", slice_or_empty(h.key).data, h.key.size);
+        json_set_bytes(one, "value", h.value.data, h.value.size);
+        json_array_append_new(headers, one);
+    }
+    json_t *all = json_pack("{s:I, s:I, s:o}", "offset", (json_int_t)record.offset, "timestamp",
+                            (json_int_t)record.timestamp_ms, "headers", headers);
+    json_set_bytes(all, "key", record.key.data, record.key.size);
+    json_set_bytes(all, "value", record.value.data, record.value.size);
+    if (!batch_is_control(&s->header)) json_print(all);
+    json_decref(all);
+}
+
 /* A decision of the metadata log may contain SCRAM keys or a broker's secret. It is recognized by
  * its content, because the file may be a copy. */
-static void print_payload(const struct scan *s, const struct record *record)
+static void print_record(const struct log_dump *d, const struct scan *s,
+                         const struct record *record)
 {
     struct arena arena = {0};
     struct meta_batch batch = {0};
@@ -80,12 +102,23 @@ static void print_payload(const struct scan *s, const struct record *record)
             has_secret |=
                 batch.records[i].kind == META_SCRAM || batch.records[i].kind == META_BROKER;
     }
+    if (d->prints_json) {
+        if (has_secret)
+            fail("the record at offset %" PRId64 " has secrets, and is left out", record->offset);
+        if (!has_secret) print_json(s, *record);
+        free(arena.base);
+        return;
+    }
+    printf("| offset: %" PRId64 " timestamp: %" PRId64 " headers: %d", record->offset,
+           record->timestamp_ms, record->header_count);
+    print_bytes("key", record->key);
     if (has_secret) {
         printf(" payload: (%zu bytes with secrets)", record->value.size);
         print_bytes("cause", batch.cause);
     } else {
         print_bytes("payload", record->value);
     }
+    putchar('\n');
     free(arena.base);
 }
 
@@ -110,18 +143,21 @@ static void dump_batch(const struct scan *s)
 
 static void dump_records(struct log_dump *d, const char *path, const struct scan *s)
 {
-    if (batch_codec(&s->header) != BATCH_CODEC_NONE) return;
-    struct record_cursor cursor = kafka_batch_records(s->batch);
+    enum batch_codec codec = batch_codec(&s->header);
+    if (codec != BATCH_CODEC_NONE && !d->prints_records) return;
+
+    struct writer plain = writer_with(DECOMPRESSED_MAX);
+    struct slice records =
+        slice_of(s->batch.data + BATCH_HEADER_SIZE, s->batch.size - BATCH_HEADER_SIZE);
+    bool is_read = codec == BATCH_CODEC_NONE || kafka_decompress(codec, records, &plain);
+    struct record_cursor cursor =
+        kafka_records_of(codec == BATCH_CODEC_NONE ? records : writer_slice(&plain), &s->header);
     struct record record;
-    while (kafka_record_next(&cursor, &record)) {
-        if (!d->prints_records) continue;
-        printf("| offset: %" PRId64 " timestamp: %" PRId64 " headers: %d", record.offset,
-               record.timestamp_ms, record.header_count);
-        print_bytes("key", record.key);
-        print_payload(s, &record);
-        putchar('\n');
+    while (is_read && kafka_record_next(&cursor, &record)) {
+        if (d->prints_records) print_record(d, s, &record);
     }
-    if (!record_cursor_ok(&cursor)) {
+    writer_close(&plain);
+    if (!is_read || !record_cursor_ok(&cursor)) {
         print_error(d, path, "byte %" PRIu64 ", offset %" PRId64 ": a record does not parse",
                     s->batch_at, s->header.base_offset);
     }
@@ -216,9 +252,10 @@ static int64_t dump_log(struct log_dump *d, const char *path, int64_t base)
     } else if (rc < 0) {
         print_error(d, path, "byte %" PRIu64 ": %s", s.at, err_text(rc));
     }
-    printf("%s: %" PRIu64 " batches, %" PRIu64 " records, offsets %" PRId64 " to %" PRId64
-           ", %" PRIu64 " bytes\n",
-           path, batches, records, base, s.offset_min, s.end);
+    if (!d->prints_json)
+        printf("%s: %" PRIu64 " batches, %" PRIu64 " records, offsets %" PRId64 " to %" PRId64
+               ", %" PRIu64 " bytes\n",
+               path, batches, records, base, s.offset_min, s.end);
     if (s.offset_min > d->log_end) d->log_end = s.offset_min;
     end_scan(&s);
     return rc < 0 ? -1 : end;
@@ -239,9 +276,10 @@ static void check_boundaries(struct log_dump *d, const char *directory)
         if (s->end < 0 || s->end == next->base || next->base - s->base > INT32_MAX) continue;
         struct path path = files_segment(directory, s->base, ".log");
         if (d->is_compacted && s->end < next->base) {
-            printf("%s: ends at offset %" PRId64 ", and the next segment begins at %" PRId64
-                   ": either Apache Kafka's compaction left this gap or a segment is missing\n",
-                   path.text, s->end, next->base);
+            fprintf(d->prints_json ? stderr : stdout,
+                    "%s: ends at offset %" PRId64 ", and the next segment begins at %" PRId64
+                    ": either Apache Kafka's compaction left this gap or a segment is missing\n",
+                    path.text, s->end, next->base);
         } else {
             print_error(d, path.text,
                         "ends at offset %" PRId64 " but the next segment begins at %" PRId64,
@@ -448,7 +486,9 @@ static bool dump_file(struct log_dump *d, const char *directory, const char *nam
     char *path = format_text("%s/%s", directory, name);
     int64_t base = 0;
     bool known = true;
-    if (strcmp(name, CHECKPOINT_NAME) == 0) {
+    if (d->prints_json && !files_parse_as(name, ".log", &base) && !is_kept(name, &base)) {
+        known = false;
+    } else if (strcmp(name, CHECKPOINT_NAME) == 0) {
         dump_epochs(d, path, directory);
     } else if (files_parse_as(name, ".log", &base)) {
         note_log(d, base, dump_log(d, path, base));

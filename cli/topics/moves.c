@@ -9,9 +9,12 @@
 #include "proto/kafka/kafka_apis.h"
 #include "proto/kafka/kafka_errors.h"
 #include "proto/msg/cluster/alter_partition_reassignments.h"
+#include "proto/msg/cluster/list_partition_reassignments.h"
 
 #define BATCH_MAX 500 /* The partitions per request. */
 #define POLL_US 100000
+#define FOREIGN_LAG_MS 10000 /* The longest wait for a broker of Apache Kafka to learn a change. \
+                              */
 #define SIZES_EACH_MS 1000
 #define SIZES_TIMEOUT_MS 2000
 
@@ -43,6 +46,61 @@ void print_plan(const json_t *plan)
 }
 
 /* ---- Requests. ---- */
+
+/* Returns the rows of a view by the names of their partitions, for row_in(). */
+static json_t *index_of(const struct view *v)
+{
+    json_t *index = json_object();
+    for (size_t i = 0; i < json_array_size(v->partitions); i++) {
+        json_t *row = json_array_get(v->partitions, i);
+        char *name = format_text("%s-%lld", text_in(row, "topic"), number_in(row, "partition"));
+        json_object_set(index, name, row);
+        free(name);
+    }
+    return index;
+}
+
+static json_t *row_in(const json_t *index, struct slice topic, long long partition)
+{
+    char *name = format_text("%.*s-%lld", SLICE_TEXT(topic), partition);
+    json_t *row = json_object_get(index, name);
+    free(name);
+    return row;
+}
+
+static int add_reassignments(struct view *v, struct wire *w)
+{
+    struct list_reassignments_request request;
+    struct list_reassignments_response response;
+    kafka_defaults(&schema_list_reassignments_request, &request);
+    int rc = wire_call(w, KAFKA_API_LIST_PARTITION_REASSIGNMENTS, 0, &request, &response);
+    if (rc != 0) return rc;
+    if (response.error_code != KAFKA_NONE)
+        return wire_refuse(kafka_error_text(response.error_code));
+
+    json_t *index = index_of(v);
+    const struct list_reassignments_response_topic *t = response.topics.items;
+    for (int32_t i = 0; i < response.topics.count; i++, t++) {
+        const struct list_reassignments_response_partition *p = t->partitions.items;
+        for (int32_t k = 0; k < t->partitions.count; k++, p++) {
+            json_t *row = row_in(index, t->name, p->partition_index);
+            if (row == NULL) continue;
+            json_object_set_new(row, "replicas", json_ids(p->replicas));
+            json_object_set_new(row, "adding", json_ids(p->adding_replicas));
+            json_object_set_new(row, "removing", json_ids(p->removing_replicas));
+        }
+    }
+    json_decref(index);
+    return 0;
+}
+
+int moves_view(struct view *v, struct wire *w)
+{
+    int rc = view_open(v, w, NULL, 0);
+    if (rc == 0 && wire_is_foreign(w)) rc = add_reassignments(v, w);
+    if (rc != 0) view_close(v);
+    return rc;
+}
 
 struct request_batch {
     struct alter_reassignments_request request;
@@ -145,15 +203,18 @@ static struct progress progress_of(const struct view *v, const json_t *plan, con
     size_t i = 0;
     int sum = 0;
     const json_t *row = NULL;
+    json_t *index = index_of(v);
     json_array_foreach(plan, i, row)
     {
-        const json_t *p = view_partition(v, text_in(row, "topic"), number_in(row, "partition"));
+        const json_t *p =
+            row_in(index, slice_of_text(text_in(row, "topic")), number_in(row, "partition"));
         bool in_progress = p != NULL && is_moving(p);
         now.moving += in_progress;
         now.complete += p != NULL && is_complete(p, row);
         int part = in_progress ? move_percent(p, sizes) : 100;
         sum += part > 0 ? part : 0;
     }
+    json_decref(index);
     now.percent = i > 0 ? sum / (int)i : 100;
     return now;
 }
@@ -211,7 +272,7 @@ static int report_timeout(const struct view *v, const json_t *brokers, const jso
 
 int moves_wait(struct wire *w, const json_t *plan, int64_t timeout_s)
 {
-    uint64_t end_ms = clock_ms() + (uint64_t)timeout_s * 1000, sizes_ms = 0;
+    uint64_t end_ms = clock_ms() + (uint64_t)timeout_s * 1000, sizes_ms = 0, moved_ms = clock_ms();
     size_t all = json_array_size(plan), moving = all, shown = SIZE_MAX;
     bool is_terminal = isatty(STDOUT_FILENO) == 1;
     json_t *sizes = NULL;
@@ -219,7 +280,7 @@ int moves_wait(struct wire *w, const json_t *plan, int64_t timeout_s)
     while (moving > 0) {
         struct view v = {0};
         json_t *brokers = NULL;
-        int rc = view_open(&v, w, NULL, 0);
+        int rc = moves_view(&v, w);
         if (rc == 0) rc = view_brokers(&v, w, &brokers);
         if (rc == 0 && is_terminal && clock_ms() >= sizes_ms) {
             json_decref(sizes);
@@ -228,6 +289,11 @@ int moves_wait(struct wire *w, const json_t *plan, int64_t timeout_s)
         }
         if (rc == 0) {
             struct progress now = progress_of(&v, plan, sizes);
+            /* Kafka's controller ends a reassignment before the brokers know its result. */
+            if (now.moving > 0) moved_ms = clock_ms();
+            if (now.moving == 0 && w->peer == PEER_FOREIGN &&
+                clock_ms() < moved_ms + FOREIGN_LAG_MS)
+                now.moving = all - now.complete;
             moving = now.moving;
             show_progress(now, all, is_terminal, &shown);
         }
@@ -245,7 +311,7 @@ int moves_wait(struct wire *w, const json_t *plan, int64_t timeout_s)
 int moves_check(struct wire *w, const json_t *plan)
 {
     struct view v = {0};
-    int rc = view_open(&v, w, NULL, 0), status = EXIT_OK;
+    int rc = moves_view(&v, w), status = EXIT_OK;
     if (rc != 0) return fail("no broker answers: %s", wire_error_text(rc));
     size_t i = 0;
     const json_t *row = NULL;

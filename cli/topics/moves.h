@@ -7,6 +7,9 @@
 
 #include "cli/client/view.h"
 
+/* Like view_open() of all topics, but has the reassignments of Apache Kafka, too. */
+MUST_USE int moves_view(struct view *v, struct wire *w);
+
 /* Returns a plan row for a partition of a view. Takes ownership of `to`. */
 json_t *move_row(const json_t *partition, json_t *to);
 

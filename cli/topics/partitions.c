@@ -3,21 +3,30 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cli/base/amounts.h"
 #include "cli/base/args.h"
 #include "cli/base/json.h"
 #include "cli/base/partition_name.h"
 #include "cli/base/table.h"
 #include "cli/client/reach.h"
 #include "cli/client/where.h"
+#include "cli/cluster/plan.h"
+#include "cli/topics/move_file.h"
 #include "cli/topics/moves.h"
 #include "cli/topics/recover.h"
+#include "cli/topics/throttle.h"
 #include "cli/verbs.h"
+#include "proto/config/properties.h"
 
 #define SIZES_TIMEOUT_MS 2000
+#define THROTTLE_MAX 1e15
 
 struct partitions_options {
     struct where where;
     const char *to;
+    const char *from_file;
+    const char *throttle;
+    double bytes_per_s; /* Of `throttle`. */
     bool wait;
     bool all;
     bool fewer;
@@ -69,14 +78,34 @@ static json_t *parse_ids(const char *text)
     return ids;
 }
 
-/* Submits the plan, waits if requested, and prints the result. Takes ownership of the plan. */
-static int execute(const struct partitions_options *o, struct wire *w, json_t *plan)
+static int remove_throttle(struct wire *w, const json_t *plan)
 {
-    int status = moves_submit(w, plan, (uint32_t)o->timeout_s * 1000);
+    struct view v = {0};
+    int rc = moves_view(&v, w);
+    int status = rc == 0 ? throttle_remove(w, &v, plan)
+                         : fail("the throttle stays: no broker answers: %s", wire_error_text(rc));
+    view_close(&v);
+    return status;
+}
+
+/* Submits the plan, waits if requested, and prints the result. */
+static int execute(const struct partitions_options *o, struct wire *w, const struct view *v,
+                   const json_t *plan)
+{
+    if (json_array_size(plan) == 0) {
+        puts("there is nothing to move");
+        return EXIT_OK;
+    }
+    int status = o->throttle != NULL ? throttle_set(w, v, plan, (int64_t)o->bytes_per_s) : EXIT_OK;
+    if (status == EXIT_OK) status = moves_submit(w, plan, (uint32_t)o->timeout_s * 1000);
     if (status == EXIT_OK) print_plan(plan);
+    if (status == EXIT_OK && o->throttle != NULL)
+        printf("throttled to %.0f bytes/s per broker; after an interruption, run this command "
+               "again, which removes the throttle at the end\n",
+               o->bytes_per_s);
     if (status == EXIT_OK && o->wait) status = moves_wait(w, plan, o->timeout_s);
     if (status == EXIT_OK && o->wait) status = moves_check(w, plan);
-    json_decref(plan);
+    if (o->throttle != NULL && remove_throttle(w, plan) != EXIT_OK) status = EXIT_FAILED;
     return status;
 }
 
@@ -87,10 +116,41 @@ static bool keeps_enough(const struct partitions_options *o, const json_t *row, 
                  json_array_size(json_object_get(row, "removing"));
     size_t then = json_array_size(to);
     if (o->fewer || then >= now) return true;
-    fail("%s-%lld has %zu replicas and would have %zu: list all replicas in --to, or add --fewer "
+    fail("%s-%lld has %zu replicas and would have %zu: list all replicas in %s, or add --fewer "
          "to reduce the replication factor",
-         text_in(row, "topic"), number_in(row, "partition"), now, then);
+         text_in(row, "topic"), number_in(row, "partition"), now, then,
+         o->from_file != NULL ? o->from_file : "--to");
     return false;
+}
+
+/* Adds a partition to the plan. Returns an exit status. */
+static int add_move(const struct partitions_options *o, const struct view *v, const char *name,
+                    const json_t *to, json_t *plan)
+{
+    const json_t *row = find_partition(v, name);
+    if (row == NULL || !keeps_enough(o, row, to)) return EXIT_FAILED;
+    json_array_append_new(plan, move_row(row, json_deep_copy(to)));
+    return EXIT_OK;
+}
+
+static int add_file(const struct partitions_options *o, const struct view *v, json_t *plan)
+{
+    const char *path = strcmp(o->from_file, "-") == 0 ? "/dev/stdin" : o->from_file;
+    char *text = NULL, *fault = NULL, why[PROPERTIES_WHY_SIZE];
+    if (properties_read_text(path, &text, why) != 0) return fail("%s: %s", o->from_file, why);
+
+    json_t *entries = move_file_parse(slice_of_text(text), &fault);
+    int status = entries != NULL ? EXIT_OK : fail("%s: %s", o->from_file, fault);
+    for (size_t i = 0; i < json_array_size(entries) && status == EXIT_OK; i++) {
+        const json_t *entry = json_array_get(entries, i);
+        char *name = format_text("%s-%lld", text_in(entry, "topic"), number_in(entry, "partition"));
+        status = add_move(o, v, name, json_object_get(entry, "replicas"), plan);
+        free(name);
+    }
+    json_decref(entries);
+    free(fault);
+    free(text);
+    return status;
 }
 
 static int move(const struct partitions_options *o, struct wire *w, const struct view *v,
@@ -98,18 +158,52 @@ static int move(const struct partitions_options *o, struct wire *w, const struct
 {
     json_t *to = o->to == NULL ? NULL : parse_ids(o->to), *plan = json_array();
     int status = EXIT_OK;
-    if (to == NULL) {
+    if (o->from_file != NULL) {
+        status = add_file(o, v, plan);
+    } else if (to == NULL) {
         status = usage_error("partitions move: expected --to with broker IDs such as 1,2,3, the "
                              "preferred leader first");
     }
-    for (size_t i = 0; i < count && status == EXIT_OK; i++) {
-        const json_t *row = find_partition(v, names[i]);
-        if (row == NULL || !keeps_enough(o, row, to)) status = EXIT_FAILED;
-        if (row != NULL) json_array_append_new(plan, move_row(row, json_deep_copy(to)));
-    }
+    for (size_t i = 0; i < count && status == EXIT_OK; i++)
+        status = add_move(o, v, names[i], to, plan);
+    if (status == EXIT_OK) status = execute(o, w, v, plan);
     json_decref(to);
-    if (status == EXIT_OK) return execute(o, w, plan);
     json_decref(plan);
+    return status;
+}
+
+static int propose(const struct partitions_options *o, struct wire *w, const struct view *v,
+                   char **names, size_t count)
+{
+    json_t *ids = o->to == NULL ? NULL : parse_ids(o->to), *brokers = NULL, *plan = NULL;
+    int rc = view_brokers(v, w, &brokers);
+    int status = rc == 0 ? EXIT_OK : fail("no broker answers: %s", wire_error_text(rc));
+    if (o->to != NULL && ids == NULL)
+        status = usage_error("partitions plan: expected --to with broker IDs such as 1,2,3");
+    for (size_t i = 0; i < json_array_size(ids) && status == EXIT_OK; i++) {
+        long long id = json_integer_value(json_array_get(ids, i));
+        if (node_row(brokers, id) == NULL)
+            status = fail("no broker %lld is registered (jackdaw brokers list)", id);
+    }
+    for (size_t i = 0; i < count && status == EXIT_OK; i++) {
+        if (view_partition(v, names[i], 0) == NULL)
+            status = fail("%s: no such topic; see `jackdaw topics list`", names[i]);
+    }
+    if (status == EXIT_OK) plan = plan_balance(v, brokers, &(struct strings){names, count}, ids);
+    if (status == EXIT_OK && plan == NULL) status = EXIT_FAILED;
+    if (status == EXIT_OK && o->json) {
+        json_t *file = move_file_of(plan);
+        json_print(file);
+        json_decref(file);
+    } else if (status == EXIT_OK) {
+        print_plan(plan);
+        puts(json_array_size(plan) == 0 ? "there is nothing to move"
+                                        : "Nothing has changed. Add --json, and pass the output to "
+                                          "`jackdaw partitions move --from-file`.");
+    }
+    json_decref(plan);
+    json_decref(brokers);
+    json_decref(ids);
     return status;
 }
 
@@ -194,17 +288,25 @@ static int show_or_recover(const struct partitions_options *o, struct wire *w, c
     return recover(&recover_options, w, v, names, count);
 }
 
-enum action { MOVE, MOVES, CANCEL, RECOVER };
+enum action { MOVE, MOVES, CANCEL, RECOVER, PLAN };
 
 static const struct subcommand_row subcommands[] = {
-    [MOVE] = {"move", 1, SIZE_MAX, PARTITION_EXPECTED},
+    [MOVE] = {"move", 0, SIZE_MAX, PARTITION_EXPECTED},
     [MOVES] = {"moves", 0, 0, "no partition; `jackdaw partitions move` starts a reassignment"},
     [CANCEL] = {"cancel", 0, SIZE_MAX, PARTITION_EXPECTED},
     [RECOVER] = {"recover", 1, SIZE_MAX, "a topic or " PARTITION_EXPECTED},
+    [PLAN] = {"plan", 0, SIZE_MAX, "topic names"},
 };
 
 static int run(struct partitions_options *o, size_t action, char **names, size_t count)
 {
+    if (action == MOVE && (count > 0) == (o->from_file != NULL))
+        return usage_error("partitions move: expected " PARTITION_EXPECTED ", or else --from-file");
+    if (o->throttle != NULL &&
+        (!amount_of_bytes(o->throttle, &o->bytes_per_s) || o->bytes_per_s > THROTTLE_MAX))
+        return usage_error("partitions move: --throttle expects bytes per second, such as 50MB, "
+                           "not %s",
+                           o->throttle);
     if (action == MOVE || action == CANCEL || (action == RECOVER && o->yes))
         where_set_destructive(&o->where, "partitions", subcommands[action].name);
     char *bootstrap = reach_bootstrap(&o->where, o->timeout_s, REACH_RUNNING);
@@ -214,11 +316,13 @@ static int run(struct partitions_options *o, size_t action, char **names, size_t
     struct view v = {0};
     int status = EXIT_FAILED;
     wire_init(&w, bootstrap, (uint32_t)o->timeout_s * 1000);
-    int rc = view_open(&v, &w, NULL, 0);
+    int rc = moves_view(&v, &w);
     if (rc != 0) {
         status = fail("no broker at %s answers: %s", bootstrap, wire_error_text(rc));
     } else if (action == MOVE) {
         status = move(o, &w, &v, names, count);
+    } else if (action == PLAN) {
+        status = propose(o, &w, &v, names, count);
     } else if (action == CANCEL) {
         status = cancel(o, &w, &v, names, count);
     } else if (action == RECOVER) {
@@ -232,6 +336,21 @@ static int run(struct partitions_options *o, size_t action, char **names, size_t
     return status;
 }
 
+static const char summary[] =
+    "Reassigns partitions to other brokers. The old replicas are removed when all new\n"
+    "ones are in sync. Leadership moves without losing records.\n\n"
+    "  moves                      list reassignments and their progress (default)\n"
+    "  move PARTITION... --to 1,2,3\n"
+    "                             start a reassignment\n"
+    "  plan [TOPIC...]            propose moves that spread the replicas and leaders\n"
+    "                             evenly over the brokers; changes nothing\n"
+    "  cancel PARTITION...        cancel it and keep the original replicas\n"
+    "  recover TOPIC|PARTITION...\n"
+    "                             show the replicas of leaderless partitions and the\n"
+    "                             offsets at risk; with --yes, elect the replica with\n"
+    "                             the most up-to-date log (an unclean election)\n\n"
+    "A PARTITION is a topic and a number, such as orders-3.";
+
 int verb_partitions(int argc, char **argv)
 {
     struct partitions_options o = {.timeout_s = 600};
@@ -239,8 +358,16 @@ int verb_partitions(int argc, char **argv)
         ROW_BOOTSTRAP(&o.where),
         ROW_WHERE_DIR(&o.where),
         ROW_COMMAND_CONFIG(&o.where),
-        OPT_TEXT("to", 0, &o.to, "1,2,3", "move: the new replicas, the preferred leader first",
-                 .of = "move", .harmless = "moves"),
+        OPT_TEXT("to", 0, &o.to, "1,2,3",
+                 "move, plan: the new replicas, the preferred leader first; for plan, the brokers "
+                 "to use",
+                 .of = "move plan", .harmless = "moves"),
+        OPT_TEXT("from-file", 0, &o.from_file, "FILE",
+                 "move: the JSON of plan, or of Kafka's reassignment tool (-: standard input)",
+                 .of = "move", .excludes = "to"),
+        OPT_TEXT("throttle", 0, &o.throttle, "SIZE",
+                 "move: with --wait, the bytes per second that a broker may copy", .of = "move",
+                 .needs = "wait"),
         OPT_FLAG("fewer", 0, &o.fewer, "move: allow a lower replication factor", .of = "move",
                  .harmless = EVERY),
         OPT_FLAG("wait", 0, &o.wait, "move: wait for completion and show progress", .of = "move",
@@ -254,29 +381,20 @@ int verb_partitions(int argc, char **argv)
         OPT_TEXT("plan", 0, &o.plan, "PLAN",
                  "recover: fail if the state has changed since this plan was shown",
                  .of = "recover", .harmless = "moves"),
-        OPT_FLAG("json", 0, &o.json, "moves, recover: print JSON", .of = "moves recover",
+        OPT_FLAG("json", 0, &o.json, "moves, plan, recover: print JSON", .of = "moves plan recover",
                  .harmless = EVERY),
     };
     size_t chosen = 0;
     const struct usage usage = {
         .verb = "partitions",
-        .operands = "[move|moves|cancel|recover] [PARTITION...]",
+        .operands = "[move|moves|plan|cancel|recover] [PARTITION...]",
         SUBCOMMANDS(subcommands, &chosen),
         .defaults = "moves",
-        .summary =
-            "Reassigns partitions to other brokers. The old replicas are removed when all new\n"
-            "ones are in sync. Leadership moves without losing records.\n\n"
-            "  moves                      list reassignments and their progress (default)\n"
-            "  move PARTITION... --to 1,2,3\n"
-            "                             start a reassignment\n"
-            "  cancel PARTITION...        cancel it and keep the original replicas\n"
-            "  recover TOPIC|PARTITION...\n"
-            "                             show the replicas of leaderless partitions and the\n"
-            "                             offsets at risk; with --yes, elect the replica with\n"
-            "                             the most up-to-date log (an unclean election)\n\n"
-            "A PARTITION is a topic and a number, such as orders-3.",
+        .summary = summary,
         ROWS(rows),
-        .example = "jackdaw partitions move orders-3 --to 4,2,3 --wait",
+        .example = "jackdaw partitions move orders-3 --to 4,2,3 --wait\n"
+                   "  jackdaw partitions plan --json >plan.json\n"
+                   "  jackdaw partitions move --from-file plan.json --throttle 50MB --wait",
         .statuses = "0 success, 1 rejected, cancelled or timed out, 2 usage error",
     };
     struct strings operands = {0};

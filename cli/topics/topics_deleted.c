@@ -24,7 +24,9 @@ static bool send_request(struct wire *wire, const struct topics_options *o, cons
     q.timeout_ms = (int32_t)o->timeout_s * 1000;
     wire_init(wire, bootstrap, (uint32_t)o->timeout_s * 1000);
     int rc = wire_call(wire, KAFKA_API_RESTORE_TOPICS, 0, &q, out);
-    if (rc != 0) {
+    if (wire->peer == PEER_FOREIGN) {
+        fail("topics: " WIRE_FOREIGN ", and keeps no deleted topics");
+    } else if (rc != 0) {
         fail("no broker at %s answers: %s", bootstrap, wire_error_text(rc));
     } else if (out->error_code != KAFKA_NONE) {
         fail("%s", kafka_error_text(out->error_code));

@@ -93,6 +93,8 @@ json_t *events_request(struct why_report *r, struct events_filter filter)
         events = json_array();
         for (int32_t i = 0; i < a.events.count; i++)
             json_array_append_new(events, event_json(&items[i], a.wall_ms));
+    } else if (wire.peer == PEER_FOREIGN) {
+        set_unknown(r, EVENTS_UNSUPPORTED, WIRE_FOREIGN);
     } else {
         note_failure(r, rc, a.error_code);
     }

@@ -23,6 +23,7 @@ fuzzed = {
   'kafka_session': [sasl_signer, security, proto, crypto, common],
   'meta': [meta, common],
   'partition_name': [cli, common],
+  'move_file': [cli, common],
   'principal_rules': [security],
   'producers': [replica, proto, common],
   'providers': [security],

@@ -1,4 +1,4 @@
-/* The reassignment plan for a broker that is being removed. */
+/* The reassignment plans that empty a broker, and that balance the brokers. */
 #include <criterion/criterion.h>
 #include <stdlib.h>
 
@@ -142,4 +142,100 @@ Test(plan, a_leaderless_partition_keeps_its_target)
     struct fixture s =
         fixture_with_target_down("-1", "[" RUNNING "," DOWN "," BROKER("4", "", "0", "0") "]");
     expect_plan(&s, 1, "t-0 3,2");
+}
+
+/* ---- Balancing. ---- */
+
+#define BROKERS_MAX 6
+
+/* Broker i is in rack i % 2. Each partition begins on brokers 1 and 2, or only on 1. */
+static struct fixture crowded(int brokers, int partitions, bool has_follower, bool has_racks)
+{
+    struct fixture s = fixture_of("[]", "[]", "{}");
+    for (int id = 1; id <= brokers; id++) {
+        const char *rack = !has_racks ? "" : id % 2 == 0 ? "even" : "odd";
+        json_array_append_new(s.brokers, json_pack("{s:i, s:s}", "id", id, "rack", rack));
+    }
+    for (int i = 0; i < partitions; i++) {
+        json_array_append_new(
+            s.v.partitions,
+            json_pack("{s:s, s:i, s:o}", "topic", "t", "partition", i, "replicas",
+                      has_follower ? json_pack("[i, i]", 1, 2) : json_pack("[i]", 1)));
+    }
+    return s;
+}
+
+/* Returns the number of partitions that have changed. */
+static size_t balance(struct fixture *s, const json_t *ids)
+{
+    json_t *plan = plan_balance(&s->v, s->brokers, &(struct strings){0}, ids);
+    cr_assert_not_null(plan);
+    size_t count = json_array_size(plan);
+    for (size_t i = 0; i < count; i++) {
+        json_t *row = json_array_get(plan, i);
+        json_object_set(json_array_get(s->v.partitions, (size_t)number_in(row, "partition")),
+                        "replicas", json_object_get(row, "to"));
+    }
+    json_decref(plan);
+    return count;
+}
+
+static json_int_t replica(const struct fixture *s, int partition, size_t position)
+{
+    const json_t *row = json_array_get(s->v.partitions, (size_t)partition);
+    return json_integer_value(json_array_get(json_object_get(row, "replicas"), position));
+}
+
+Test(plan, balancing_spreads_replicas_evenly_and_then_rests)
+{
+    for (int brokers = 2; brokers <= BROKERS_MAX; brokers++) {
+        for (int partitions = 1; partitions < 30; partitions++) {
+            struct fixture s = crowded(brokers, partitions, true, false);
+            int holds[BROKERS_MAX + 1] = {0};
+            (void)balance(&s, NULL);
+            for (int i = 0; i < partitions; i++) {
+                cr_assert_neq(replica(&s, i, 0), replica(&s, i, 1));
+                holds[replica(&s, i, 0)]++;
+                holds[replica(&s, i, 1)]++;
+            }
+            for (int id = 1; id <= brokers; id++) {
+                cr_assert_geq(holds[id], 2 * partitions / brokers);
+                cr_assert_leq(holds[id], 2 * partitions / brokers + 1);
+            }
+            cr_assert_eq(balance(&s, NULL), 0);
+            fixture_close(&s);
+        }
+    }
+}
+
+Test(plan, balancing_moves_only_what_is_needed)
+{
+    struct fixture s = crowded(3, 9, false, false);
+    cr_expect_eq(balance(&s, NULL), 6);
+    fixture_close(&s);
+}
+
+Test(plan, balancing_keeps_the_racks_apart_and_spreads_the_leaders)
+{
+    struct fixture s = crowded(4, 12, true, true);
+    int leads[BROKERS_MAX + 1] = {0};
+    cr_assert_gt(balance(&s, NULL), 0);
+    for (int i = 0; i < 12; i++) {
+        cr_expect_neq(replica(&s, i, 0) % 2, replica(&s, i, 1) % 2);
+        leads[replica(&s, i, 0)]++;
+    }
+    for (int id = 1; id <= 4; id++) cr_expect_eq(leads[id], 3);
+    fixture_close(&s);
+}
+
+Test(plan, balancing_uses_only_the_named_brokers)
+{
+    struct fixture s = crowded(4, 4, true, false);
+    json_t *two = json_pack("[i, i]", 3, 4), *one = json_pack("[i]", 3);
+    cr_expect_eq(balance(&s, two), 4);
+    for (int i = 0; i < 4; i++) cr_expect_eq(replica(&s, i, 0) + replica(&s, i, 1), 7);
+    cr_expect_null(plan_balance(&s.v, s.brokers, &(struct strings){0}, one));
+    json_decref(two);
+    json_decref(one);
+    fixture_close(&s);
 }

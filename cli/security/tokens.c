@@ -1,0 +1,367 @@
+/* `jackdaw tokens`: delegation tokens (KIP-48). The HMAC of a token is its password: it is printed
+ * only with --show-hmac, and never taken from the command line. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+#include "cli/base/times.h"
+#include "cli/security/admin.h"
+#include "cli/verbs.h"
+#include "common/crypto/crypto.h"
+#include "proto/config/properties.h"
+#include "proto/kafka/kafka_apis.h"
+#include "proto/kafka/kafka_errors.h"
+#include "proto/msg/security/create_token.h"
+#include "proto/msg/security/describe_tokens.h"
+#include "proto/msg/security/expire_token.h"
+#include "proto/msg/security/renew_token.h"
+
+#define HMAC_MAX_BYTES 256
+#define ID_MAX_BYTES 36 /* A longer operand may be an HMAC, and is not printed. */
+
+struct tokens_options {
+    struct admin_client a;
+    const char *owner;
+    struct strings renewers;
+    const char *max_lifetime;
+    const char *period;
+    int64_t span_ms; /* Of either; -1: the cluster's default, or for `expire`, now. */
+    const char *hmac_file;
+    bool shows_hmac;
+};
+
+struct token_hmac {
+    uint8_t bytes[HMAC_MAX_BYTES];
+    size_t size;
+};
+
+static int check_error(const struct tokens_options *o, int16_t error)
+{
+    static const struct {
+        int16_t error;
+        const char *text;
+    } texts[] = {
+        {KAFKA_DELEGATION_TOKEN_AUTH_DISABLED,
+         "the cluster has no delegation tokens; set delegation.token.secret.key on all nodes"},
+        {KAFKA_DELEGATION_TOKEN_REQUEST_NOT_ALLOWED,
+         "this connection has no login, or uses a token; log in with a password or a certificate"},
+        {KAFKA_DELEGATION_TOKEN_NOT_FOUND, "no token has this HMAC; see `jackdaw tokens list`"},
+        {KAFKA_DELEGATION_TOKEN_OWNER_MISMATCH,
+         "this user is neither the owner nor a renewer of the token; log in as one of them"},
+        {KAFKA_DELEGATION_TOKEN_EXPIRED, "the token has expired; create a new one"},
+    };
+    for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++) {
+        if (texts[i].error == error) return fail("tokens: %s", texts[i].text);
+    }
+    return admin_check(&o->a, error, (struct slice){0});
+}
+
+/* ---- Output. ---- */
+
+static struct slice user_of(const char *principal)
+{
+    return slice_of_text(principal + (strncmp(principal, "User:", 5) == 0 ? 5 : 0));
+}
+
+static json_t *principal_of(struct slice type, struct slice name)
+{
+    char *text = format_text("%.*s:%.*s", SLICE_TEXT(type), SLICE_TEXT(name));
+    json_t *principal = json_readable(text, strlen(text));
+    free(text);
+    return principal;
+}
+
+/* Sets row[key] to the time as text, and row[key_ms] to the number. */
+static void set_time(json_t *row, const char *key, int64_t ms)
+{
+    char text[32] = "-", *key_ms = format_text("%s_ms", key);
+    time_t seconds = (time_t)(ms / 1000);
+    struct tm parts;
+    if (gmtime_r(&seconds, &parts) != NULL) (void)strftime(text, sizeof text, "%FT%TZ", &parts);
+    json_object_set_new(row, key, json_string(text));
+    json_object_set_new(row, key_ms, json_integer(ms));
+    free(key_ms);
+}
+
+/* A list for JSON, and one cell for a table. */
+static json_t *renewers_of(const struct tokens_options *o, struct array renewers)
+{
+    const struct describe_tokens_response_renewer *r = renewers.items;
+    json_t *list = json_array(), *cell = json_null();
+    for (int32_t i = 0; i < renewers.count; i++) {
+        json_t *principal = principal_of(r[i].principal_type, r[i].principal_name);
+        json_array_append_new(list, principal);
+        if (o->a.json) continue;
+        json_t *longer = json_sprintf("%s%s%s", i > 0 ? json_string_value(cell) : "",
+                                      i > 0 ? "," : "", json_string_value(principal));
+        json_decref(cell);
+        cell = longer;
+    }
+    json_decref(o->a.json ? cell : list);
+    return o->a.json ? list : cell;
+}
+
+static json_t *row_of(const struct tokens_options *o,
+                      const struct describe_tokens_response_token *t)
+{
+    json_t *row = json_pack(
+        "{s:o, s:o, s:o, s:o}", "id", admin_text(t->token_id), "owner",
+        principal_of(t->principal_type, t->principal_name), "requester",
+        principal_of(t->token_requester_principal_type, t->token_requester_principal_name),
+        "renewers", renewers_of(o, t->renewers));
+    set_time(row, "issued", t->issue_timestamp);
+    set_time(row, "expires", t->expiry_timestamp);
+    set_time(row, "renewable_until", t->max_timestamp);
+    if (!o->shows_hmac) return row;
+
+    char *text = get_memory(BASE64_TEXT_SIZE(t->hmac.size));
+    (void)base64_encode(BASE64_STANDARD, t->hmac, text);
+    json_object_set_new(row, "hmac", json_string(text));
+    free(text);
+    return row;
+}
+
+static void print_tokens(const struct tokens_options *o, json_t *rows)
+{
+    const char *const columns[] = {"id",      "owner",           "renewers",
+                                   "expires", "renewable_until", o->shows_hmac ? "hmac" : NULL,
+                                   NULL};
+    admin_print(&o->a, rows, columns);
+}
+
+/* ---- list and create. ---- */
+
+static int describe(struct tokens_options *o, struct describe_tokens_response *response)
+{
+    struct describe_tokens_request_owner owner = {slice_of_text("User"),
+                                                  user_of(o->owner != NULL ? o->owner : "")};
+    struct describe_tokens_request request = {{&owner, o->owner != NULL ? 1 : -1}};
+    int status = admin_call(&o->a, KAFKA_API_DESCRIBE_DELEGATION_TOKEN, 3, &request, response);
+    return status == EXIT_OK ? check_error(o, response->error_code) : status;
+}
+
+static int list(struct tokens_options *o, const struct strings *ids)
+{
+    (void)ids;
+    struct describe_tokens_response response;
+    if (describe(o, &response) != EXIT_OK) return EXIT_FAILED;
+
+    json_t *rows = json_array();
+    const struct describe_tokens_response_token *t = response.tokens.items;
+    for (int32_t i = 0; i < response.tokens.count; i++)
+        json_array_append_new(rows, row_of(o, &t[i]));
+    print_tokens(o, rows);
+    return EXIT_OK;
+}
+
+static void print_created(const struct tokens_options *o, const struct create_token_response *r)
+{
+    size_t count = o->renewers.count;
+    struct describe_tokens_response_renewer *renewers = get_memory((count + 1) * sizeof *renewers);
+    for (size_t i = 0; i < count; i++) {
+        renewers[i].principal_type = slice_of_text("User");
+        renewers[i].principal_name = user_of(o->renewers.items[i]);
+    }
+    const struct describe_tokens_response_token token = {
+        .principal_type = r->principal_type,
+        .principal_name = r->principal_name,
+        .token_requester_principal_type = r->token_requester_principal_type,
+        .token_requester_principal_name = r->token_requester_principal_name,
+        .issue_timestamp = r->issue_timestamp_ms,
+        .expiry_timestamp = r->expiry_timestamp_ms,
+        .max_timestamp = r->max_timestamp_ms,
+        .token_id = r->token_id,
+        .hmac = r->hmac,
+        .renewers = {renewers, (int32_t)count},
+    };
+    print_tokens(o, json_pack("[o]", row_of(o, &token)));
+    if (!o->shows_hmac)
+        fputs("jackdaw: the token's password is its HMAC; `jackdaw tokens list --show-hmac` prints "
+              "it\n",
+              stderr);
+    free(renewers);
+}
+
+static int create(struct tokens_options *o, const struct strings *ids)
+{
+    (void)ids;
+    size_t count = o->renewers.count;
+    struct create_token_request_renewer *renewers = get_memory((count + 1) * sizeof *renewers);
+    for (size_t i = 0; i < count; i++) {
+        renewers[i].principal_type = slice_of_text("User");
+        renewers[i].principal_name = user_of(o->renewers.items[i]);
+    }
+    struct create_token_request request = {.renewers = {renewers, (int32_t)count},
+                                           .max_lifetime_ms = o->span_ms};
+    if (o->owner != NULL) {
+        request.owner_principal_type = slice_of_text("User");
+        request.owner_principal_name = user_of(o->owner);
+    }
+    struct create_token_response response;
+    int status = admin_call(&o->a, KAFKA_API_CREATE_DELEGATION_TOKEN, 3, &request, &response);
+    if (status == EXIT_OK) status = check_error(o, response.error_code);
+    if (status == EXIT_OK) print_created(o, &response);
+    free(renewers);
+    return status;
+}
+
+/* ---- renew and expire. ---- */
+
+static int read_hmac(const char *path, struct token_hmac *hmac)
+{
+    char *text = NULL, why[PROPERTIES_WHY_SIZE];
+    if (properties_read_text(strcmp(path, "-") == 0 ? "/dev/stdin" : path, &text, why) != 0)
+        return fail("%s: %s", path, why);
+
+    size_t size = strlen(text);
+    bool is_valid = base64_decode(BASE64_STANDARD, slice_of_text(trim(text)), hmac->bytes,
+                                  sizeof hmac->bytes, &hmac->size);
+    crypto_wipe(text, size);
+    free(text);
+    if (is_valid && hmac->size > 0) return EXIT_OK;
+    return fail("%s: expected one line with the HMAC in base64, as `jackdaw tokens list "
+                "--show-hmac` prints it",
+                path);
+}
+
+static int look_up_hmac(struct tokens_options *o, const char *id, struct token_hmac *hmac)
+{
+    struct describe_tokens_response response;
+    if (describe(o, &response) != EXIT_OK) return EXIT_FAILED;
+
+    const struct describe_tokens_response_token *t = response.tokens.items;
+    for (int32_t i = 0; i < response.tokens.count; i++, t++) {
+        if (!slice_equal(t->token_id, slice_of_text(id))) continue;
+        if (t->hmac.size == 0 || t->hmac.size > sizeof hmac->bytes) break;
+        hmac->size = t->hmac.size;
+        memcpy(hmac->bytes, t->hmac.data, hmac->size);
+        return EXIT_OK;
+    }
+    return fail("tokens: there is no token %s, or this user may not describe it; see `jackdaw "
+                "tokens list`",
+                id);
+}
+
+static int send_change(struct tokens_options *o, bool is_renewal, struct slice hmac,
+                       int64_t *expiry_ms)
+{
+    struct renew_token_request renewal = {hmac, o->span_ms};
+    struct expire_token_request expiry = {hmac, o->span_ms};
+    struct renew_token_response renewed = {0};
+    struct expire_token_response expired = {0};
+    int status = is_renewal
+                     ? admin_call(&o->a, KAFKA_API_RENEW_DELEGATION_TOKEN, 2, &renewal, &renewed)
+                     : admin_call(&o->a, KAFKA_API_EXPIRE_DELEGATION_TOKEN, 2, &expiry, &expired);
+    *expiry_ms = is_renewal ? renewed.expiry_timestamp_ms : expired.expiry_timestamp_ms;
+    if (status != EXIT_OK) return status;
+    return check_error(o, is_renewal ? renewed.error_code : expired.error_code);
+}
+
+static int change(struct tokens_options *o, const struct strings *ids, bool is_renewal)
+{
+    const char *id = ids->count > 0 ? ids->items[0] : NULL;
+    if ((id != NULL) == (o->hmac_file != NULL) || (id != NULL && strlen(id) > ID_MAX_BYTES))
+        return usage_error("tokens %s: expected either the ID of a token, or its HMAC in "
+                           "--hmac-file",
+                           is_renewal ? "renew" : "expire");
+
+    struct token_hmac hmac = {0};
+    int64_t expiry_ms = 0;
+    int status = id != NULL ? look_up_hmac(o, id, &hmac) : read_hmac(o->hmac_file, &hmac);
+    if (status == EXIT_OK)
+        status = send_change(o, is_renewal, slice_of(hmac.bytes, hmac.size), &expiry_ms);
+    crypto_wipe(&hmac, sizeof hmac);
+    if (status != EXIT_OK) return status;
+
+    json_t *row =
+        json_pack("{s:o}", "id", id != NULL ? admin_text(slice_of_text(id)) : json_null());
+    set_time(row, "expires", expiry_ms);
+    admin_print(&o->a, json_pack("[o]", row), (const char *const[]){"id", "expires", NULL});
+    return EXIT_OK;
+}
+
+static int renew(struct tokens_options *o, const struct strings *ids)
+{
+    return change(o, ids, true);
+}
+
+static int expire(struct tokens_options *o, const struct strings *ids)
+{
+    where_set_destructive(&o->a.where, "tokens", "expire");
+    return change(o, ids, false);
+}
+
+/* ---- The verb. ---- */
+
+static const struct subcommand {
+    struct subcommand_row row;
+    int (*run)(struct tokens_options *o, const struct strings *ids);
+} subcommands[] = {
+    {{"list", 0, 0, NULL}, list},
+    {{"create", 0, 0, NULL}, create},
+    {{"renew", 0, 1, "the ID of one token"}, renew},
+    {{"expire", 0, 1, "the ID of one token"}, expire},
+};
+
+static int run(struct tokens_options *o, const struct subcommand *s, const struct strings *ids)
+{
+    const char *span = o->period != NULL ? o->period : o->max_lifetime;
+    if (span != NULL && (!span_of(span, &o->span_ms) || o->span_ms == 0))
+        return usage_error("tokens %s: --%s expects a length of time such as 12h or 7d, not %s",
+                           s->row.name, o->period != NULL ? "period" : "max-lifetime", span);
+
+    bool has_empty = o->owner != NULL && user_of(o->owner).size == 0;
+    for (size_t i = 0; i < o->renewers.count; i++)
+        has_empty |= user_of(o->renewers.items[i]).size == 0;
+    if (has_empty) return usage_error("tokens %s: the name of a user is empty", s->row.name);
+    return s->run(o, ids);
+}
+
+int verb_tokens(int argc, char **argv)
+{
+    struct tokens_options o = {.a = ADMIN_CLIENT("tokens"), .span_ms = -1};
+    const struct option_row rows[] = {
+        OPT_TEXT("owner", 0, &o.owner, "NAME",
+                 "list, create: the user whose rights the token has (create: by default, you)",
+                 .of = "list create"),
+        OPT_LIST("renewer", 0, &o.renewers, "NAME",
+                 "create: another user who may renew and expire it; may be repeated",
+                 .of = "create"),
+        OPT_TEXT("max-lifetime", 0, &o.max_lifetime, "7d",
+                 "create: the limit of renewals (default: delegation.token.max.lifetime.ms)",
+                 .of = "create"),
+        OPT_FLAG("show-hmac", 0, &o.shows_hmac, "list, create: also print the HMAC, a secret",
+                 .of = "list create"),
+        OPT_TEXT("period", 0, &o.period, "12h",
+                 "renew, expire: the token expires after this time from now", .of = "renew expire"),
+        OPT_TEXT("hmac-file", 0, &o.hmac_file, "FILE",
+                 "renew, expire: file with the HMAC, instead of an ID (-: standard input)",
+                 .of = "renew expire"),
+        ROWS_ADMIN(&o.a),
+    };
+    size_t chosen = 0;
+    const struct usage usage = {
+        .verb = "tokens",
+        .operands = "[list|create|renew|expire] [ID]",
+        SUBCOMMANDS(subcommands, &chosen),
+        .defaults = "list",
+        .summary = "Manages delegation tokens. A client logs in with SCRAM and tokenauth=true: the "
+                   "ID\nis its user name, and the HMAC its password.\n\n"
+                   "  list       show the tokens that you may describe (default)\n"
+                   "  create     create a token\n"
+                   "  renew ID   extend its life, by default by delegation.token.expiry.time.ms\n"
+                   "  expire ID  end its life, by default now",
+        ROWS(rows),
+        .example = "jackdaw tokens create --renewer scheduler --max-lifetime 2d --show-hmac\n"
+                   "  jackdaw tokens expire --hmac-file leaked.txt",
+    };
+    struct strings operands = {0};
+    enum args_result result = args_parse(&usage, argc, argv, &operands);
+    int status =
+        result == ARGS_RUN ? run(&o, &subcommands[chosen], &operands) : args_status(result);
+    admin_client_close(&o.a);
+    strings_close(&o.renewers);
+    strings_close(&operands);
+    return status;
+}
