@@ -190,17 +190,6 @@ bool split_pair(char *text, char separator, char **key, char **value)
     return true;
 }
 
-bool split_partition(char *text, int32_t *partition)
-{
-    int64_t number = 0;
-    char *at = strpbrk(text, "/:");
-    if (at == NULL || at == text || !number_of(at + 1, 0, INT32_MAX, &number)) return false;
-
-    *at = 0;
-    *partition = (int32_t)number;
-    return true;
-}
-
 char *trim(char *text)
 {
     while (*text == ' ' || *text == '\t') text++;

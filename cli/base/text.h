@@ -60,10 +60,6 @@ char *trim(char *text);
 /* Splits "key=value" in place. False: there is no key. Both results point into `text`. */
 bool split_pair(char *text, char separator, char **key, char **value);
 
-/* Cuts the number off "TOPIC/PARTITION" or "TOPIC:PARTITION". False: the text has another form and
- * is unchanged. */
-bool split_partition(char *text, int32_t *partition);
-
 /* Returns the name that is most similar to `text`. NULL: none is similar. */
 const char *nearest_name(const char *text, const char *const *names, size_t count);
 

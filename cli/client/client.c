@@ -260,15 +260,12 @@ void client_report_leaderless(rd_kafka_t *rk, const char *topic)
 {
     const struct rd_kafka_metadata *md = client_metadata(rk, topic, METADATA_TIMEOUT_MS);
     if (md == NULL) return;
-    int count = 0, first = 0;
+    int count = 0;
     const struct rd_kafka_metadata_topic *t = md->topic_cnt == 1 ? &md->topics[0] : NULL;
-    for (int i = 0; t != NULL && i < t->partition_cnt; i++) {
-        if (t->partitions[i].leader >= 0) continue;
-        if (count++ == 0) first = t->partitions[i].id;
-    }
+    for (int i = 0; t != NULL && i < t->partition_cnt; i++) count += t->partitions[i].leader < 0;
     if (count > 0)
-        fail("%d of the %d partitions of %s have no leader: `jackdaw partitions recover %s:%d` "
-             "shows what %s-%d waits for",
-             count, t->partition_cnt, topic, topic, first, topic, first);
+        fail("%d of the %d partitions of %s have no leader: `jackdaw partitions recover %s%s` "
+             "shows what they wait for",
+             count, t->partition_cnt, topic, topic[0] == '-' ? "-- " : "", topic);
     rd_kafka_metadata_destroy(md);
 }

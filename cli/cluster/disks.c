@@ -7,6 +7,7 @@
 
 #include "cli/base/args.h"
 #include "cli/base/clock.h"
+#include "cli/base/partition_name.h"
 #include "cli/base/table.h"
 #include "cli/client/reach.h"
 #include "cli/client/view.h"
@@ -152,7 +153,7 @@ static int list(const struct disks_options *o, const json_t *brokers)
 
 static void add_replica(struct strings *list, struct slice topic, int32_t number)
 {
-    char *name = format_text("%.*s:%d", SLICE_TEXT(topic), number);
+    char *name = format_text("%.*s-%d", SLICE_TEXT(topic), number);
     strings_add(list, name);
     free(name);
 }
@@ -165,7 +166,7 @@ static bool is_destination(struct slice directory, const char *to)
 }
 
 /* Returns whether any move is in progress. Otherwise `arrived` has the replicas in the directory
- * `to`, as TOPIC:NUMBER. */
+ * `to`, as in orders-0. */
 static bool has_moves(const struct describe_log_dirs_response *response, const char *to,
                       struct strings *arrived)
 {
@@ -234,7 +235,7 @@ static int request_move(struct wire *w, const struct disks_options *o, char *top
     if (p == NULL || topics[0].partitions.count != 1) return fail("malformed response");
     if (p->error_code == KAFKA_NONE) return EXIT_OK;
     if (p->needs_bytes > 0)
-        return fail("%s:%d: not enough space: the replica needs %.1f MiB, and %s has %.1f MiB free "
+        return fail("%s-%d: not enough space: the replica needs %.1f MiB, and %s has %.1f MiB free "
                     "after log.reserve.bytes and moves in progress",
                     topic, number, (double)p->needs_bytes / MEBI, o->to,
                     (double)p->has_bytes / MEBI);
@@ -243,7 +244,7 @@ static int request_move(struct wire *w, const struct disks_options *o, char *top
         help = ": the directory is not in the broker's log.dirs; see `jackdaw disks`";
     if (p->error_code == KAFKA_REPLICA_NOT_AVAILABLE)
         help = ": the broker has no replica of this partition; see `jackdaw topics describe`";
-    return fail("%s:%d: %s%s", topic, number, kafka_error_name(p->error_code), help);
+    return fail("%s-%d: %s%s", topic, number, kafka_error_name(p->error_code), help);
 }
 
 static int move(const struct disks_options *o, const json_t *brokers, const struct strings *what)
@@ -256,15 +257,14 @@ static int move(const struct disks_options *o, const json_t *brokers, const stru
     bool responded = true;
     struct strings requested = {0};
     for (size_t i = 0; i < what->count && status != EXIT_USAGE && responded; i++) {
-        char *name = copy_text(what->items[i]), *colon = strrchr(name, ':');
-        int64_t number = -1;
-        if (colon == NULL || !number_of(colon + 1, 0, INT32_MAX, &number)) {
-            status = usage_error("disks move: expected TOPIC:NUMBER, not %s", what->items[i]);
+        char *name = copy_text(what->items[i]);
+        int32_t number = -1;
+        if (!partition_name_cut(name, &number)) {
+            status =
+                usage_error("disks move: expected " PARTITION_EXPECTED ", not %s", what->items[i]);
         } else {
-            *colon = '\0';
-            add_replica(&requested, slice_of_text(name), (int32_t)number);
-            if (request_move(&w, o, name, (int32_t)number, &responded) != EXIT_OK)
-                status = EXIT_FAILED;
+            add_replica(&requested, slice_of_text(name), number);
+            if (request_move(&w, o, name, number, &responded) != EXIT_OK) status = EXIT_FAILED;
         }
         free(name);
     }
@@ -280,7 +280,7 @@ enum action { LIST, MOVE };
 
 static const struct subcommand_row subcommands[] = {
     [LIST] = {"list", 0, 0, "no argument; --broker ID selects a broker"},
-    [MOVE] = {"move", 1, 999, "1 to 999 partitions as TOPIC:NUMBER"},
+    [MOVE] = {"move", 1, 999, "1 to 999 partitions, such as orders-0"},
 };
 
 static int run(struct disks_options *o, bool moves, const struct strings *operands)
@@ -330,18 +330,18 @@ int verb_disks(int argc, char **argv)
     size_t chosen = 0;
     const struct usage usage = {
         .verb = "disks",
-        .operands = "[list | move TOPIC:NUMBER...]",
+        .operands = "[list | move PARTITION...]",
         SUBCOMMANDS(subcommands, &chosen),
         .defaults = "list",
         .summary =
             "Shows the log directories of every broker, and moves replicas between them.\n\n"
             "  list                  show the state (healthy, full or offline), replicas, free\n"
             "                        space and moves in progress (default)\n"
-            "  move TOPIC:NUMBER... --broker ID --to DIR\n"
+            "  move PARTITION... --broker ID --to DIR\n"
             "                        move replicas within a broker; they stay online. To cancel\n"
             "                        a move, specify the replica's current directory",
         ROWS(rows),
-        .example = "jackdaw disks move orders:3 --broker 1 --to /disk2/jackdaw --wait",
+        .example = "jackdaw disks move orders-3 --broker 1 --to /disk2/jackdaw --wait",
         .statuses =
             "0 success (list: all directories are healthy); 1 rejected, timed out, a\n"
             "  directory is full, offline or unknown, or a move waits for space; 2 usage error",

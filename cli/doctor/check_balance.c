@@ -90,9 +90,9 @@ static void check_places(struct report *r, const struct loads *all, const struct
                        say(r, "partitions with all replicas %s: %s",
                            is_rack ? "in one rack" : "on one host", say_partitions(r, rows)),
                        is_rack ? "Move a replica of each to another rack: jackdaw partitions move "
-                                 "TOPIC:NUMBER --to ID,ID,ID"
+                                 "PARTITION --to ID,ID,ID"
                                : "Give the brokers of each host the same broker.rack, and move a "
-                                 "replica to another host: jackdaw partitions move TOPIC:NUMBER "
+                                 "replica to another host: jackdaw partitions move PARTITION "
                                  "--to ID,ID,ID");
     json_decref(rows);
 }
@@ -114,7 +114,7 @@ static void check_missing_racks(struct report *r, const struct loads *all)
 
 #define REORDER                                                                         \
     "Make other brokers the first replica of some partitions (jackdaw partitions move " \
-    "TOPIC:NUMBER --to ID,ID,ID), and run: jackdaw topics elect"
+    "PARTITION --to ID,ID,ID), and run: jackdaw topics elect"
 
 static void count_partition(struct loads *all, const json_t *p, bool is_internal)
 {
@@ -182,7 +182,7 @@ static void check_spread(struct report *r, const struct loads *all, bool of_lead
                    of_leaders ? REORDER
                               : say(r,
                                     "Move replicas to broker %lld: jackdaw partitions move "
-                                    "TOPIC:NUMBER --to ID,ID,ID",
+                                    "PARTITION --to ID,ID,ID",
                                     (long long)least->id));
 }
 

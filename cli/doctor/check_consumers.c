@@ -9,22 +9,21 @@ static void check_transactions(struct report *r, const json_t *transactions)
                            text_in(transactions, "error"));
     FOR_EACH(t, member(transactions, "hanging")) {
         const char *topic = text_in(t, "topic");
-        const char *name = say(r, "%s/%lld", topic, number_in(t, "partition"));
         long long offset = number_in(t, "start_offset");
-        report_finding(r, DOCTOR_HANGING_TRANSACTION, say(r, "partition %s", name),
+        report_finding(r, DOCTOR_HANGING_TRANSACTION, say_partition_object(r, t),
                        say(r,
                            "no coordinator will end the transaction of producer %lld at offset "
                            "%lld, so consumers with read_committed stop there",
                            number_in(t, "producer_id"), offset),
-                       say(r, "Abort it: jackdaw txn abort --start-offset %lld %s%s", offset,
-                           operand_prefix(topic), name));
+                       say(r, "Abort it: jackdaw txn abort --start-offset %lld %s%s-%lld", offset,
+                           operand_prefix(topic), topic, number_in(t, "partition")));
     }
     FOR_EACH(t, member(transactions, "long")) {
         report_finding(r, DOCTOR_LONG_TRANSACTION,
                        say(r, "transactional ID %s", text_in(t, "transactional_id")),
                        say(r,
                            "its transaction has been open for %s, so consumers with "
-                           "read_committed stop at offset %lld of %s/%lld",
+                           "read_committed stop at offset %lld of %s-%lld",
                            say_duration(r, amount_in(t, "age_ms")), number_in(t, "start_offset"),
                            text_in(t, "topic"), number_in(t, "partition")),
                        say(r, "Check its producer. %s", text_in(t, "advice")));
@@ -34,7 +33,7 @@ static void check_transactions(struct report *r, const json_t *transactions)
 static void check_group(struct report *r, const json_t *g)
 {
     const char *name = text_in(g, "group"), *operand = say(r, "%s%s", operand_prefix(name), name);
-    const char *behind = say(r, "is %s behind in %s/%lld, and its lag is %lld",
+    const char *behind = say(r, "is %s behind in %s-%lld, and its lag is %lld",
                              say_duration(r, amount_in(g, "age_ms")), text_in(g, "topic"),
                              number_in(g, "partition"), number_in(g, "lag"));
     bool is_empty = number_in(g, "member_count") == 0;

@@ -1,6 +1,8 @@
 /* Checks of replication: the state of partitions, settings, throttles and damage. */
 #include <stdio.h>
 
+#include <stdlib.h>
+
 #include "cli/doctor/checks.h"
 #include "cli/health/health.h"
 
@@ -109,8 +111,9 @@ static const char *say_remedy(struct report *r, long long cause, long long broke
                broker);
 }
 
-static void report_groups(struct report *r, json_t *groups)
+static void report_groups(struct report *r, const json_t *facts, json_t *groups)
 {
+    const struct view all = {.partitions = member(member(facts, "topics"), "partitions")};
     const char *key;
     json_t *g;
     json_object_foreach(groups, key, g) {
@@ -122,13 +125,15 @@ static void report_groups(struct report *r, json_t *groups)
                                                "min.insync.replicas, where acks=all fails",
                                                say_count(r, count, "partition"))
                                          : say_count(r, count, "under-replicated partition");
+        char *operand = partition_name_operand(text_in(first, "topic"),
+                                               number_in(first, "partition"), view_topics(&all));
         report_finding(r, is_below_min ? DOCTOR_UNDER_MIN_ISR : DOCTOR_UNDER_REPLICATED,
                        say_topics(r, member(g, "topics")),
                        say(r, "%s: %s", state, say_partitions(r, rows)),
-                       say(r, "%s See: jackdaw why %s%s/%lld",
+                       say(r, "%s See: jackdaw why %s%s",
                            say_remedy(r, number_in(g, "cause"), number_in(g, "broker")),
-                           operand_prefix(text_in(first, "topic")), text_in(first, "topic"),
-                           number_in(first, "partition")));
+                           operand_prefix(text_in(first, "topic")), operand));
+        free(operand);
     }
 }
 
@@ -219,8 +224,8 @@ static const char *say_add_replicas(struct report *r, const json_t *facts, const
                "`jackdaw partitions move`.";
     return say(r, "Add replicas to each partition, for example: jackdaw partitions move %s",
                *topic == '-'
-                   ? say(r, "--to %s -- %s:%lld", text, topic, number_in(partition, "partition"))
-                   : say(r, "%s:%lld --to %s", topic, number_in(partition, "partition"), text));
+                   ? say(r, "--to %s -- %s-%lld", text, topic, number_in(partition, "partition"))
+                   : say(r, "%s-%lld --to %s", topic, number_in(partition, "partition"), text));
 }
 
 static void check_settings(struct report *r, const json_t *facts, const struct topic_rows *t,
@@ -372,8 +377,7 @@ static void check_damage(struct report *r, const json_t *replicas)
                            text_in(first, "topic")));
     FOR_EACH(c, member(replicas, "corrupt")) {
         report_finding(
-            r, DOCTOR_CORRUPT_REPLICA,
-            say(r, "partition %s/%lld", text_in(c, "topic"), number_in(c, "partition")),
+            r, DOCTOR_CORRUPT_REPLICA, say_partition_object(r, c),
             say(r, "its replica on broker %lld has a corrupt batch", number_in(c, "broker")),
             "The broker's log names the file. The repair begins when enough other "
             "replicas are in sync. Without another copy: jackdaw log repair --help");
@@ -400,7 +404,7 @@ void check_topics(struct report *r, const json_t *facts)
         check_settings(r, facts, &t, configs);
         check_topic_throttle(r, facts, &t, member(configs, "own"));
     }
-    report_groups(r, groups);
+    report_groups(r, facts, groups);
     json_decref(groups);
     check_broker_settings(r, facts, member(topics, "partitions"));
 }

@@ -87,13 +87,18 @@ bool may_hide_topics(const json_t *facts)
            (member(cluster, "configs") == NULL && member(cluster, "node") == NULL);
 }
 
+const char *say_partition_object(struct report *r, const json_t *row)
+{
+    return say(r, "partition %s/%lld", text_in(row, "topic"), number_in(row, "partition"));
+}
+
 const char *say_partitions(struct report *r, const json_t *rows)
 {
     const char *text = "";
     size_t count = json_array_size(rows);
     for (size_t i = 0; i < count && i < NAMED_MAX; i++) {
         const json_t *row = json_array_get(rows, i);
-        text = say(r, "%s%s%s:%lld", text, i > 0 ? " " : "", text_in(row, "topic"),
+        text = say(r, "%s%s%s-%lld", text, i > 0 ? " " : "", text_in(row, "topic"),
                    number_in(row, "partition"));
     }
     return count > NAMED_MAX ? say(r, "%s and %zu more", text, count - NAMED_MAX) : text;

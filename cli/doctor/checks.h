@@ -69,7 +69,11 @@ bool is_internal_topic(const char *name);
 /* Topics that the user may not describe are missing from the list without an error. */
 bool may_hide_topics(const json_t *facts);
 
-/* Returns "orders:0 orders:3", with at most ten partitions. */
+/* Returns "partition orders/0", by which scripts know a finding in --json. report_print() spells it
+ * orders-0. */
+const char *say_partition_object(struct report *r, const json_t *row);
+
+/* Returns "orders-0 orders-3", with at most ten partitions. */
 const char *say_partitions(struct report *r, const json_t *rows);
 
 #endif

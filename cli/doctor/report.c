@@ -142,9 +142,11 @@ static void print_findings(const json_t *list)
     size_t count = json_array_size(list);
     for (size_t i = 0; i < count && i < PRINTED_MAX; i++) {
         const json_t *f = json_array_get(list, i);
+        char *object = copy_text(text_in(f, "object")), *slash = strrchr(object, '/');
+        if (slash != NULL && strstr(object, "partition ") == object) *slash = '-';
         printf("%s [%s] %s\n  Cause: %s.\n  Solution: %s\n\n", text_in(f, "severity"),
-               text_in(f, "check"), text_in(f, "object"), text_in(f, "cause"),
-               text_in(f, "solution"));
+               text_in(f, "check"), object, text_in(f, "cause"), text_in(f, "solution"));
+        free(object);
     }
     if (count > PRINTED_MAX)
         printf("... and %zu more of [%s]; --json lists all.\n\n", count - PRINTED_MAX,

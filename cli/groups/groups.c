@@ -35,8 +35,10 @@ static const char summary[] =
     "  list                        list groups and their states (default)\n"
     "  describe [GROUP...]         show members, assignments and lag; LAG-SECONDS is\n"
     "                              the age of the oldest unread record\n"
-    "  reset GROUP [TOPIC[:P]...]  reset the offsets of a group without members;\n"
-    "                              a dry run unless --execute is given\n"
+    "  reset GROUP [TOPIC|PARTITION...]\n"
+    "                              reset the offsets of a group without members;\n"
+    "                              a dry run unless --execute is given. A PARTITION\n"
+    "                              is written orders-0, and several orders-0,1,2\n"
     "  delete GROUP...             delete groups without members, and their offsets";
 
 int verb_groups(int argc, char **argv)

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "cli/base/clock.h"
+#include "cli/base/partition_name.h"
 #include "cli/base/table.h"
 #include "cli/base/times.h"
 #include "cli/groups/groups_client.h"
@@ -23,29 +24,48 @@ static bool add_all(struct groups_client *c, const char *topic, struct reset_pla
     return count > 0;
 }
 
-/* "orders" or "orders:0,3". */
+static int32_t count_partitions(void *client, const char *topic)
+{
+    return groups_partitions_of(client, topic);
+}
+
+/* "orders-0,3" or "orders-0,payments-1". */
+static bool add_list(const char *operand, struct reset_plan *plan)
+{
+    struct strings parts = {0};
+    const char *topic = NULL;
+    strings_list(&parts, operand);
+    bool good = parts.count > 0;
+    for (size_t i = 0; good && i < parts.count; i++) {
+        int32_t partition = 0;
+        int64_t number = 0;
+        if (topic != NULL && number_of(parts.items[i], 0, INT32_MAX, &number)) {
+            partition = (int32_t)number;
+        } else {
+            good = partition_name_cut(parts.items[i], &partition);
+            topic = parts.items[i];
+        }
+        if (good) reset_plan_set(plan, topic, partition, -1);
+    }
+    if (!good)
+        usage_error("groups reset: expected a topic, or partitions such as orders-0,1,2, not %s",
+                    operand);
+    strings_close(&parts);
+    return good;
+}
+
 static bool add_operand(struct groups_client *c, const char *operand, struct reset_plan *plan)
 {
-    char *text = copy_text(operand);
-    char *colon = strrchr(text, ':');
+    if (strpbrk(operand, ",/:") != NULL) return add_list(operand, plan);
+
+    char *topic = copy_text(operand);
+    int32_t partition = 0;
     bool good = true;
-    if (colon == NULL) {
-        good = add_all(c, text, plan);
-        free(text);
-        return good;
-    }
-    *colon = '\0';
-    struct strings numbers = {0};
-    strings_list(&numbers, colon + 1);
-    good = numbers.count > 0;
-    for (size_t i = 0; good && i < numbers.count; i++) {
-        int64_t number = 0;
-        good = number_of(numbers.items[i], 0, INT32_MAX, &number);
-        if (good) reset_plan_set(plan, text, (int32_t)number, -1);
-    }
-    if (!good) usage_error("groups reset: expected TOPIC or TOPIC:0,1,2, not %s", operand);
-    strings_close(&numbers);
-    free(text);
+    if (partition_name_resolve(topic, (struct topic_lookup){count_partitions, c}, &partition))
+        reset_plan_set(plan, topic, partition, -1);
+    else
+        good = add_all(c, topic, plan);
+    free(topic);
     return good;
 }
 

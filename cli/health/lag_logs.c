@@ -39,7 +39,7 @@ static void note_position(struct cli_session *s, struct lag_log **logs, int32_t 
 {
     for (int32_t i = 0; i < count; i++) {
         if (!is_log(logs[i], topic, p->partition_index)) continue;
-        if (session_check(s, p->error_code, "%s/%d", logs[i]->topic, logs[i]->partition))
+        if (session_check(s, p->error_code, "%s-%d", logs[i]->topic, logs[i]->partition))
             memcpy((char *)logs[i] + field, &p->offset, sizeof p->offset);
         return;
     }
@@ -193,7 +193,7 @@ static void fetch(struct cli_session *s, struct search **asked, int32_t count)
     if (asked[0]->count == 0 || asked[0]->offset > first_offset) return;
 
     const struct lag_log *log = asked[0]->rows[0]->log;
-    session_fail(s, "%s/%d returns no batch at offset %lld", log->topic, log->partition,
+    session_fail(s, "%s-%d returns no batch at offset %lld", log->topic, log->partition,
                  (long long)first_offset);
     asked[0]->count = 0;
 }

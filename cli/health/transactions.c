@@ -49,7 +49,7 @@ json_t *health_transactions(struct cli_session *s)
     for (size_t i = 0; i < list.count; i++) {
         const struct open_txn *t = &list.items[i];
         if (t->may_be_hidden)
-            session_fail(s, "%s/%d has one, but this user may not describe all transactional IDs",
+            session_fail(s, "%s-%d has one, but this user may not describe all transactional IDs",
                          t->topic, t->partition);
         else if (t->status == OPEN_HANGING)
             json_array_append_new(hanging, row_of(t, -1));

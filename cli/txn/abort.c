@@ -94,13 +94,13 @@ static bool write_marker(struct cli_session *s, const struct open_txn *t)
     struct write_txn_markers_request q = {.markers = {&marker, 1}};
     struct write_txn_markers_response a;
     return session_call(s, t->leader, KAFKA_API_WRITE_TXN_MARKERS, MARKERS_VERSION, &q, &a) &&
-           session_check(s, marker_error(&a), "%s/%d", t->topic, partition);
+           session_check(s, marker_error(&a), "%s-%d", t->topic, partition);
 }
 
 static void print_aborted(const struct txn_command *c, const struct open_txn *t)
 {
     if (!c->json) {
-        printf("%s/%d, offset %" PRId64 ": the transaction of producer %" PRId64 " is aborted\n",
+        printf("%s-%d, offset %" PRId64 ": the transaction of producer %" PRId64 " is aborted\n",
                t->topic, t->partition, t->start_offset, t->producer_id);
         return;
     }
@@ -120,12 +120,12 @@ static void abort_if_hanging(struct cli_session *s, const struct txn_command *c,
     }
     if (t == NULL) {
         SESSION_REFUSE(
-            s, "%s/%d: no open transaction begins at offset %" PRId64 "; see `jackdaw txn hanging`",
+            s, "%s-%d: no open transaction begins at offset %" PRId64 "; see `jackdaw txn hanging`",
             c->scope.topics[0], c->scope.partition, c->start_offset);
     } else if (t->status != OPEN_HANGING) {
         char *advice = txn_advice(t);
         SESSION_REFUSE(s,
-                       "%s/%d: the transaction is not hanging, and an abort in one partition "
+                       "%s-%d: the transaction is not hanging, and an abort in one partition "
                        "would break its atomicity; nothing was changed. %s",
                        t->topic, t->partition, advice);
         free(advice);

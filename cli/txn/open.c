@@ -82,7 +82,7 @@ static void describe_producers(struct cli_session *s, struct led_partitions *led
     for (int32_t i = 0; i < a.topics.count; i++) {
         const struct describe_producers_response_partition *p = topics[i].partitions.items;
         for (int32_t k = 0; k < topics[i].partitions.count; k++) {
-            if (session_check(s, p[k].error_code, "%s/%d", led->topic, p[k].partition_index))
+            if (session_check(s, p[k].error_code, "%s-%d", led->topic, p[k].partition_index))
                 add_open(led, &p[k], out);
         }
     }

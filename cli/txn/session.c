@@ -104,7 +104,7 @@ int32_t session_leader(struct cli_session *s, const json_t *partition)
     int32_t leader = (int32_t)number_in(partition, "leader");
     if (leader >= 0 && !is_down(s->brokers, leader)) return leader;
 
-    session_fail(s, "%s/%lld has no leader, so its transactions are unknown",
+    session_fail(s, "%s-%lld has no leader, so its transactions are unknown",
                  text_in(partition, "topic"), number_in(partition, "partition"));
     return -1;
 }
@@ -129,7 +129,7 @@ int64_t session_end_offset(struct cli_session *s, const json_t *partition, bool 
     struct list_offsets_response_partition p = {.error_code = KAFKA_UNKNOWN_SERVER_ERROR};
     if (a.topics.count == 1 && t->partitions.count == 1)
         p = *(const struct list_offsets_response_partition *)t->partitions.items;
-    return session_check(s, p.error_code, "%s/%d", name, one.partition_index) ? p.offset : -1;
+    return session_check(s, p.error_code, "%s-%d", name, one.partition_index) ? p.offset : -1;
 }
 
 bool session_attempt(struct cli_session *s)

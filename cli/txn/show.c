@@ -109,7 +109,7 @@ static void print_id(const struct described_txn *t)
     json_object_foreach(t->partitions, topic, numbers)
     {
         for (size_t i = 0; i < json_array_size(numbers); i++)
-            printf("  %s/%lld\n", topic, (long long)json_integer_value(json_array_get(numbers, i)));
+            printf("  %s-%lld\n", topic, (long long)json_integer_value(json_array_get(numbers, i)));
     }
 }
 
@@ -139,7 +139,7 @@ char *txn_advice(const struct open_txn *t)
                          "Check with Describe on all transactional IDs before you abort it.");
     if (t->status == OPEN_HANGING)
         return format_text("It is hanging: no coordinator will end it. To abort it: "
-                           "jackdaw txn abort --start-offset %" PRId64 " %s%s/%d",
+                           "jackdaw txn abort --start-offset %" PRId64 " %s%s-%d",
                            t->start_offset, end_of_options(t->topic), t->topic, t->partition);
 
     const struct described_txn *o = t->owner;
@@ -184,7 +184,7 @@ static json_t *open_list_json(const struct open_txns *list)
 static void print_open(const struct open_txn *t)
 {
     char age[AGE_SIZE], *advice = txn_advice(t);
-    printf("%s/%d, offset %" PRId64 ": transaction of producer %" PRId64 ", epoch %d", t->topic,
+    printf("%s-%d, offset %" PRId64 ": transaction of producer %" PRId64 ", epoch %d", t->topic,
            t->partition, t->start_offset, t->producer_id, t->producer_epoch);
     if (t->owner != NULL) printf(", transactional ID %s", t->owner->word);
     if (t->status == OPEN_COORDINATED) {
@@ -250,7 +250,7 @@ void partition_txns_print(const char *topic, int32_t partition, const struct par
 {
     if (!p->is_known) return;
 
-    printf("%s/%d: last stable offset %" PRId64 ", high watermark %" PRId64 "\n", topic, partition,
+    printf("%s-%d: last stable offset %" PRId64 ", high watermark %" PRId64 "\n", topic, partition,
            p->stable, p->watermark);
     if (p->open.count > 0) {
         puts("Consumers with read_committed cannot read past the first open transaction:");

@@ -1,8 +1,9 @@
-/* The entry points: `jackdaw txn` with its options, and `jackdaw why TOPIC/PARTITION`. */
+/* The entry points: `jackdaw txn` with its options, and `jackdaw why PARTITION`. */
 #include <stdlib.h>
 #include <string.h>
 
 #include "cli/base/args.h"
+#include "cli/base/partition_name.h"
 #include "cli/client/reach.h"
 #include "cli/txn/commands.h"
 #include "cli/verbs.h"
@@ -23,9 +24,9 @@ static const struct subcommand {
 } subcommands[] = {
     {{"list", 0, 0, NULL}, txn_show_list, TAKES_NOTHING},
     {{"describe", 1, 1, "one transactional ID"}, txn_show_id, TAKES_ID},
-    {{"hanging", 0, SIZE_MAX, "topic names"}, txn_show_hanging, TAKES_TOPICS},
-    {{"find-hanging", 0, SIZE_MAX, "topic names"}, txn_show_hanging, TAKES_TOPICS},
-    {{"abort", 1, 1, "one transactional ID, or TOPIC/PARTITION with --start-offset"},
+    {{"hanging", 0, SIZE_MAX, "topics, or one partition"}, txn_show_hanging, TAKES_TOPICS},
+    {{"find-hanging", 0, SIZE_MAX, "topics, or one partition"}, txn_show_hanging, TAKES_TOPICS},
+    {{"abort", 1, 1, "one transactional ID, or a partition with --start-offset"},
      txn_abort_id,
      TAKES_ID},
 };
@@ -39,13 +40,23 @@ static const char *take_operands(enum operand_kind takes, char **names, size_t c
                                  struct txn_command *c)
 {
     c->scope = (struct open_scope){.topics = names, .topic_count = count, .partition = -1};
-    if (takes == TAKES_NOTHING) return NULL;
+    if (takes == TAKES_NOTHING || takes == TAKES_TOPICS) return NULL;
     if (takes == TAKES_ID) {
         c->id = names[0];
         return c->id[0] != '\0' && strlen(c->id) <= INT16_MAX ? NULL : "one transactional ID";
     }
-    bool is_partition = count == 1 && split_partition(names[0], &c->scope.partition);
-    return is_partition || takes == TAKES_TOPICS ? NULL : "TOPIC/PARTITION with --start-offset";
+    if (partition_name_cut(names[0], &c->scope.partition)) return NULL;
+    return PARTITION_EXPECTED " with --start-offset";
+}
+
+/* False: a partition is among several operands. */
+static bool resolve_scope(struct cli_session *s, struct open_scope *scope)
+{
+    for (size_t i = 0; i < scope->topic_count; i++) {
+        if (partition_name_resolve(scope->topics[i], wire_topics(&s->any), &scope->partition))
+            return scope->topic_count == 1;
+    }
+    return true;
 }
 
 static int dispatch(struct txn_options *o, const struct subcommand *verb,
@@ -62,8 +73,10 @@ static int dispatch(struct txn_options *o, const struct subcommand *verb,
     if (bootstrap == NULL) return EXIT_FAILED;
     struct cli_session s;
     session_init(&s, bootstrap, (uint32_t)o->timeout_s * 1000);
-    verb->run(&s, &o->command);
+    bool is_valid = verb->takes != TAKES_TOPICS || resolve_scope(&s, &o->command.scope);
+    if (is_valid) verb->run(&s, &o->command);
     int status = session_finish(&s);
+    if (!is_valid) status = usage_error("txn %s: expected %s", verb->row.name, verb->row.expects);
     free(bootstrap);
     return status;
 }
@@ -91,14 +104,15 @@ int verb_txn(int argc, char **argv)
             "Shows and aborts transactions.\n\n"
             "  list                   list transactional IDs and their states (default)\n"
             "  describe ID            show the producer, age and partitions of a transaction\n"
-            "  hanging [TOPIC...]     find open transactions that no coordinator will end\n"
-            "                         (alias: find-hanging)\n"
+            "  hanging|find-hanging [TOPIC...|PARTITION]\n"
+            "                         find open transactions that no coordinator will end\n"
             "  abort ID               abort the open transaction and fence its producer\n"
-            "  abort TOPIC/PARTITION  with --start-offset: abort a hanging transaction;\n"
+            "  abort PARTITION --start-offset N\n"
+            "                         abort a hanging transaction;\n"
             "                         refused unless the coordinators confirm that it hangs",
         ROWS(rows),
         .example = "jackdaw txn describe billing-1\n"
-                   "  jackdaw txn abort orders/0 --start-offset 4711",
+                   "  jackdaw txn abort orders-0 --start-offset 4711",
         .statuses = "0 success, 1 refused, not found or incomplete result, 2 usage error",
     };
     struct strings operands = {0};

@@ -38,7 +38,7 @@ static void explain_each(struct why_report *r, const char *key, json_t *list,
 static void explain_loss(struct why_report *r, const json_t *loss)
 {
     char when[WHEN_SIZE];
-    why_say(r, "%s/%lld may have lost records at %s.", text_in(loss, "topic"),
+    why_say(r, "%s-%lld may have lost records at %s.", text_in(loss, "topic"),
             number_in(loss, "partition"), why_when(r, number_in(loss, "wall_ms"), when));
     why_say(r, "  Cause: %s", text_in(loss, "cause"));
 }
@@ -46,7 +46,7 @@ static void explain_loss(struct why_report *r, const json_t *loss)
 static void explain_corrupt(struct why_report *r, const json_t *replica)
 {
     why_say(r,
-            "%s/%lld has a corrupt batch on broker %lld; its log names the file. Another in-sync "
+            "%s-%lld has a corrupt batch on broker %lld; its log names the file. Another in-sync "
             "replica repairs it. Without one: jackdaw log repair --help",
             text_in(replica, "topic"), number_in(replica, "partition"),
             number_in(replica, "broker"));
@@ -147,7 +147,7 @@ static void explain_certificates(struct why_report *r, struct cli_session *s)
 static void explain_hanging(struct why_report *r, const json_t *t)
 {
     why_say(r,
-            "A transaction of producer %lld holds back consumers with read_committed in %s/%lld.",
+            "A transaction of producer %lld holds back consumers with read_committed in %s-%lld.",
             number_in(t, "producer_id"), text_in(t, "topic"), number_in(t, "partition"));
     why_say(r, "  %s", text_in(t, "advice"));
 }
@@ -157,7 +157,7 @@ static void explain_long(struct why_report *r, const json_t *t)
     char age[AGE_SIZE];
     why_say(r,
             "The transaction of %s has been open for %s, and holds back consumers with "
-            "read_committed in %s/%lld.",
+            "read_committed in %s-%lld.",
             text_in(t, "transactional_id"), why_duration(number_in(t, "age_ms"), age),
             text_in(t, "topic"), number_in(t, "partition"));
     why_say(r, "  %s", text_in(t, "advice"));
@@ -171,7 +171,7 @@ static void explain_late_group(struct why_report *r, const json_t *g)
                          : strcmp(state, "uncommitted") == 0 ? " It has no committed offset there."
                          : number_in(g, "member_count") == 0 ? " It has no members."
                                                              : "";
-    why_say(r, "Group %s is %s behind in %s/%lld; its lag is %lld.%s See: jackdaw why group %s%s",
+    why_say(r, "Group %s is %s behind in %s-%lld; its lag is %lld.%s See: jackdaw why group %s%s",
             name, why_duration(number_in(g, "age_ms"), age), text_in(g, "topic"),
             number_in(g, "partition"), number_in(g, "lag"), remark, operand_prefix(name), name);
 }

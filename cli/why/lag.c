@@ -147,7 +147,7 @@ static void explain_age(struct why_report *r)
     if (age_ms < 0) age_ms = 0;
     json_object_set_new(r->facts, "lag_ms", oldest != NULL ? json_integer(age_ms) : json_null());
     if (oldest != NULL)
-        why_say(r, "Its oldest unread record is %s old, in %s/%lld.", why_duration(age_ms, age),
+        why_say(r, "Its oldest unread record is %s old, in %s-%lld.", why_duration(age_ms, age),
                 text_in(oldest, "topic"), number_in(oldest, "partition"));
 }
 

@@ -198,7 +198,7 @@ static void explain_leaderless(struct subject *s, const json_t *event)
 {
     char since[WHEN_SIZE], ids[IDS_SIZE];
     struct why_report *r = s->r;
-    why_say(r, "%s/%lld has no leader%s.", s->topic, s->number, leader_since(s, event, since));
+    why_say(r, "%s-%lld has no leader%s.", s->topic, s->number, leader_since(s, event, since));
     why_cause(r, event);
     if (count_in(s->row, "isr") > 0) {
         why_say(r, "Its leader is a broker without the listener that this command uses.");
@@ -220,9 +220,10 @@ static void explain_leaderless(struct subject *s, const json_t *event)
                 ids_text(s->row,
                          count_in(s->row, "last_known_elr") > 0 ? "last_known_elr" : "replicas",
                          ids));
-    why_say(r,
-            "To see what continuing without them would lose: jackdaw partitions recover %s%s:%lld",
-            s->topic[0] == '-' ? "-- " : "", s->topic, s->number);
+    char *operand = partition_name_operand(s->topic, s->number, wire_topics(&r->wire));
+    why_say(r, "To see what continuing without them would lose: jackdaw partitions recover %s%s",
+            s->topic[0] == '-' ? "-- " : "", operand);
+    free(operand);
 }
 
 static void explain_election(struct subject *s, const json_t *event)
@@ -230,8 +231,8 @@ static void explain_election(struct subject *s, const json_t *event)
     char since[WHEN_SIZE];
     const json_t *c = change_of(event);
     why_say(s->r,
-            s->r->is_last_known ? "When last known, broker %lld led %s/%lld%s."
-                                : "Broker %lld leads %s/%lld%s.",
+            s->r->is_last_known ? "When last known, broker %lld led %s-%lld%s."
+                                : "Broker %lld leads %s-%lld%s.",
             s->leader, s->topic, s->number, leader_since(s, event, since));
     why_cause(s->r, event);
     if (c == NULL || number_in(c, "leader_before") < 0) return;

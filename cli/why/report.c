@@ -189,7 +189,7 @@ size_t why_partitions(struct why_report *r, const char *key, const char *of_one,
         json_int_t number = number_in(row, "partition");
         json_array_append_new(found, json_pack("{s:s, s:I}", "topic", topic, "partition", number));
         if (count++ < LIST_SHOWN_MAX)
-            strbuf_printf(&text, "%s%s/%lld", count == 1 ? "" : ", ", topic, (long long)number);
+            strbuf_printf(&text, "%s%s-%lld", count == 1 ? "" : ", ", topic, (long long)number);
     }
     json_object_set_new(r->facts, key, found);
     if (count > LIST_SHOWN_MAX) strbuf_printf(&text, " and %zu more", count - LIST_SHOWN_MAX);
@@ -230,7 +230,7 @@ static void print_change(const json_t *change)
     strbuf_printf(&out, ", ISR %s", isr_text(change, "isr_before", before));
     if (!json_equal(json_object_get(change, "isr_before"), json_object_get(change, "isr")))
         strbuf_printf(&out, " -> %s", isr_text(change, "isr", after));
-    display_line(stdout, "      %s/%lld: %s", text_in(change, "topic"),
+    display_line(stdout, "      %s-%lld: %s", text_in(change, "topic"),
                  number_in(change, "partition"), line);
 }
 

@@ -61,7 +61,7 @@ const char *why_when(const struct why_report *r, int64_t wall_ms, char out[WHEN_
 /* " since " and the time of the event. Without an event: how long at least; or "". */
 const char *why_since(const struct why_report *r, const json_t *event, char out[WHEN_SIZE]);
 
-/* Adds "3 partitions TEXT: a/0, a/1, b/0." for the rows of the view that pass the test, if any do,
+/* Adds "3 partitions TEXT: a-0, a-1, b-0." for the rows of the view that pass the test, if any do,
  * and lists them all under `key` of the facts. Returns their number. */
 size_t why_partitions(struct why_report *r, const char *key, const char *of_one,
                       const char *of_many, bool (*test)(const json_t *row, const void *argument),

@@ -1,4 +1,4 @@
-/* `jackdaw why topic NAME` and `jackdaw why TOPIC/PARTITION`. */
+/* `jackdaw why topic NAME` and `jackdaw why PARTITION`. */
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -54,7 +54,7 @@ int explain_partition(struct why_report *r, char *topic, int32_t partition)
     bool is_missing = row == NULL && s.error == NULL;
     open_txns_close(&txns.open);
     int status = session_finish(&s);
-    return is_missing ? fail("%s/%d has just been created or deleted", topic, partition) : status;
+    return is_missing ? fail("%s-%d has just been created or deleted", topic, partition) : status;
 }
 
 /* ---- A topic. ---- */
@@ -168,40 +168,21 @@ static void explain_partitions(struct why_report *r, char *topic)
         why_say(r, "%s", "");
         replicas_explain(r, worst, events, min_isr, facts);
         if (json_array_size(r->view.partitions) > 1)
-            why_say(r, "For another partition: jackdaw why %s%s/NUMBER",
+            why_say(r, "For another partition: jackdaw why %s%s-NUMBER",
                     topic[0] == '-' ? "-- " : "", topic);
         json_decref(events);
     }
     json_object_set_new(r->facts, "worst_partition", facts);
 }
 
-/* Logs and directories name a partition "TOPIC-7". If `name` has this form and that topic exists,
- * cuts `name` after the topic. */
-static bool split_at_hyphen(struct why_report *r, char *name, int32_t *partition)
-{
-    char *hyphen = strrchr(name, '-');
-    int64_t number;
-    if (hyphen == NULL || hyphen == name || hyphen[1 + strspn(hyphen + 1, "0123456789")] != 0 ||
-        !number_of(hyphen + 1, 0, INT32_MAX, &number))
-        return false;
-
-    struct view view;
-    *hyphen = 0;
-    *partition = (int32_t)number;
-    bool exists = view_open(&view, &r->wire, &name, 1) == 0 && json_array_size(view.partitions) > 0;
-    view_close(&view);
-    if (!exists) *hyphen = '-';
-    return exists;
-}
-
 int explain_topic(struct why_report *r, char *topic)
 {
+    int32_t partition;
+    if (partition_name_resolve(topic, wire_topics(&r->wire), &partition))
+        return explain_partition(r, topic, partition);
     if (!why_view(r, topic)) return EXIT_FAILED;
 
     const char *error = text_in(json_array_get(r->view.topics, 0), "error");
-    int32_t partition;
-    if (error[0] != 0 && split_at_hyphen(r, topic, &partition))
-        return explain_partition(r, topic, partition);
     if (strcmp(error, "TOPIC_AUTHORIZATION_FAILED") == 0)
         return fail("%s: %s", topic, kafka_error_text(KAFKA_TOPIC_AUTHORIZATION_FAILED));
 

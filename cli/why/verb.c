@@ -2,12 +2,13 @@
 #include <stdlib.h>
 
 #include "cli/base/args.h"
+#include "cli/base/partition_name.h"
 #include "cli/client/reach.h"
 #include "cli/verbs.h"
 #include "cli/why/events.h"
 #include "cli/why/subjects.h"
 
-#define OPERANDS "[topic NAME | TOPIC/PARTITION | broker ID | controller | group NAME]"
+#define OPERANDS "[topic NAME | PARTITION | broker ID | controller | group NAME]"
 #define NAME_MAX_BYTES 32767 /* Of a string in Kafka's protocol. */
 
 enum subject { OF_CLUSTER, OF_CONTROLLER, OF_BROKER, OF_TOPIC, OF_PARTITION, OF_GROUP, OF_NOTHING };
@@ -21,10 +22,9 @@ struct question {
 static struct question question_of_topic(char *text)
 {
     struct question q = {.subject = OF_TOPIC, .name = text};
-    if (split_partition(text, &q.number))
-        q.subject = OF_PARTITION;
-    else if (text[0] == 0 || strpbrk(text, "/:") != NULL)
-        q.subject = OF_NOTHING;
+    /* Only the cluster knows whether orders-0 is a topic. */
+    if (text[0] == 0 || strpbrk(text, "/:") != NULL)
+        q.subject = partition_name_cut(text, &q.number) ? OF_PARTITION : OF_NOTHING;
     if (strlen(text) > NAME_MAX_BYTES) q.subject = OF_NOTHING;
     return q;
 }
@@ -37,9 +37,13 @@ static struct question question_of(const struct strings *operands)
     bool is_group = strcmp(word, "group") == 0, is_broker = strcmp(word, "broker") == 0;
     bool is_topic = strcmp(word, "topic") == 0;
     int64_t id;
+    int32_t number;
     if (name == NULL && strcmp(word, "controller") == 0)
         return (struct question){.subject = OF_CONTROLLER};
     if (name == NULL && !is_group && !is_broker && !is_topic) return question_of_topic(word);
+    if (name != NULL && strcmp(word, "partition") == 0 && strlen(name) <= NAME_MAX_BYTES &&
+        partition_name_cut(name, &number))
+        return (struct question){.subject = OF_PARTITION, .name = name, .number = number};
     if (name != NULL && (is_topic || strcmp(word, "partition") == 0))
         return question_of_topic(name);
     if (name != NULL && is_group) return (struct question){.subject = OF_GROUP, .name = name};
@@ -103,14 +107,15 @@ int verb_why(int argc, char **argv)
             "  (nothing)          what is wrong in the cluster, which transactions and groups are\n"
             "                     late, and the last events\n"
             "  [topic] NAME       the partitions that need attention\n"
-            "  TOPIC/PARTITION    why this broker leads, why replicas are not in sync, and what\n"
-            "                     holds back consumers\n"
+            "  PARTITION          such as orders-0: why this broker leads, why replicas are not "
+            "in\n"
+            "                     sync, and what holds back consumers\n"
             "  broker ID          why it is fenced, drained or stopping, and what that affects\n"
             "  controller         why the active controller changed\n"
             "  group NAME         its lag and the causes, and its last rebalance\n\n"
             "Causes and times need an active controller, and Describe on the cluster.",
         ROWS(rows),
-        .example = "jackdaw why orders/0\n  jackdaw why broker 2\n  jackdaw why group billing",
+        .example = "jackdaw why orders-0\n  jackdaw why broker 2\n  jackdaw why group billing",
         .statuses = "0 success, 1 not found or no response, 2 usage error",
     };
     struct strings operands = {0};

@@ -63,7 +63,7 @@ groups:
         annotations:
           summary: "Partitions without a leader: {{ $value }}"
           action: >-
-            `jackdaw topics describe` lists them, and `jackdaw why TOPIC/PARTITION` names the replicas that they wait for.
+            `jackdaw topics describe` lists them, and `jackdaw why PARTITION` names the replicas that they wait for.
             Start those brokers. `jackdaw partitions recover` elects another replica and may lose records.
           manual: docs/operations.md#partition-without-a-leader
 
@@ -74,7 +74,7 @@ groups:
         annotations:
           summary: "Partitions below min.insync.replicas, which refuse acks=all: {{ $value }}"
           action: >-
-            `jackdaw topics describe` lists them, and `jackdaw why TOPIC/PARTITION` shows why a replica is not in sync.
+            `jackdaw topics describe` lists them, and `jackdaw why PARTITION` shows why a replica is not in sync.
             Bring its broker or disk back.
           manual: docs/operations.md#monitoring
 
@@ -85,7 +85,7 @@ groups:
         annotations:
           summary: "Partitions with a replica that is not in sync: {{ $value }}"
           action: >-
-            `jackdaw why TOPIC/PARTITION` shows the cause. It is expected while `jackdaw partitions moves` lists the
+            `jackdaw why PARTITION` shows the cause. It is expected while `jackdaw partitions moves` lists the
             partition. Restart no other broker until the replicas have caught up.
           manual: docs/operations.md#maintenance
 

@@ -8,7 +8,7 @@ const CONTROLLER_SILENT_MS = 1000, CONTROLLER_UNHEARD_MS = 200;
 const LATEST = -1, EARLIEST = -2;
 
 function partitionKey(topic, partition) {
-  return `${topic}/${partition}`;
+  return `${topic}-${partition}`;
 }
 
 function brokerState(broker) {

@@ -37,7 +37,7 @@ function topicLink(topic) {
 }
 
 function partitionLink(topic, partition) {
-  return anchor(["topics", topic], { partition }, named(`${topic}/${partition}`));
+  return anchor(["topics", topic], { partition }, named(`${topic}-${partition}`));
 }
 
 function groupLink(id) {
