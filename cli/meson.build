@@ -10,6 +10,12 @@ cli = static_library('cli', files(
 ), include_directories: root, link_with: [http_curl, security, config, meta, proto, common],
   dependencies: [rdkafka, jansson, openssl])
 
+# The parsers and printers of `consume`, for it and its tests.
+consume_text = static_library('consume_text', files('records/consume_format.c', 'records/consume_range.c', 'records/record_json.c'),
+  include_directories: root, link_with: cli, dependencies: [rdkafka, jansson])
+consume_sources = files('records/consume_fetch.c', 'records/consume_group.c', 'records/consume_loop.c', 'records/consume_output.c',
+  'records/consume_partitions.c')
+
 # Reads Apache Kafka's metadata log, for the import and its tests.
 kafka_import = static_library('kafka_import', files('import/kafka_state.c', 'import/metadata.c'), include_directories: root,
   link_with: [journal, meta, proto, common])
@@ -20,18 +26,17 @@ subdir('health')
 subdir('manual')
 subdir('why')
 
-jackdaw_cli = executable('jackdaw', bench_sources, doctor_sources, health_sources, manual_sources, why_sources, files(
+jackdaw_cli = executable('jackdaw', bench_sources, consume_sources, doctor_sources, health_sources, manual_sources, why_sources, files(
   'security/acls.c', 'security/admin.c', 'security/certificates.c', 'cluster/features.c', 'base/password.c', 'security/quotas.c', 'security/tokens.c', 'security/users.c',
   'cluster/brokers.c', 'cluster/cluster.c', 'records/consume.c', 'client/group_wire.c', 'groups/groups.c', 'groups/groups_client.c', 'groups/groups_change.c',
   'groups/groups_other.c',
   'cluster/from_brokers.c', 'profiles/set.c', 'profiles/verb.c',
   'groups/groups_show.c', 'import/copy.c', 'import/image.c', 'import/plan.c', 'import/plan_defaults.c', 'import/plan_settings.c',
   'import/plan_topics.c', 'import/replica.c', 'import/report.c', 'import/source.c', 'local/local_verbs.c', 'log/log.c', 'log/log_dump.c', 'log/log_repair.c', 'log/log_range.c', 'main.c', 'topics/partitions.c', 'topics/throttle.c', 'records/produce.c',
-  'records/record_json.c',
   'cluster/quorum.c', 'cluster/quorum_recover.c', 'topics/recover.c', 'log/replay.c', 'topics/topics.c', 'topics/topics_change.c', 'topics/topics_deleted.c',
   'topics/topics_elect.c', 'topics/topics_show.c',
   'import/keys.c', 'import/planner.c', 'import/verb.c', 'import/plan_overrides.c', 'import/plan_properties.c',
   'import/plan_transactions.c', 'import/txn_log.c', 'log/log_txns.c', 'log/repair_txns.c',
   'cluster/disks.c', 'txn/abort.c', 'txn/coordinators.c', 'txn/open.c', 'txn/session.c', 'txn/show.c', 'txn/verb.c',
-), include_directories: root, link_with: [cli, kafka_import, controller_replay, decide, raft, replica, journal, config, meta, proto, world, common], dependencies: [rdkafka, jansson],
+), include_directories: root, link_with: [cli, consume_text, pattern, kafka_import, controller_replay, decide, raft, replica, journal, config, meta, proto, world, common], dependencies: [rdkafka, jansson],
   install: true)

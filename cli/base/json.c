@@ -9,14 +9,20 @@
 #include "cli/base/text.h"
 #include "common/crypto/crypto.h"
 
-void json_print(const json_t *value)
+void json_print_to(const json_t *value, FILE *to)
 {
     char *text = json_dumps(value, JSON_COMPACT | JSON_PRESERVE_ORDER);
     /* jansson escapes only C0 controls. */
     char *line = display_copy(slice_of_text(text == NULL ? "" : text), ESCAPE_JSON);
-    puts(line);
+    fputs(line, to);
+    putc('\n', to);
     free(line);
     free(text);
+}
+
+void json_print(const json_t *value)
+{
+    json_print_to(value, stdout);
 }
 
 void json_set_bytes(json_t *object, const char *name, const void *at, size_t size)

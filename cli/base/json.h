@@ -4,9 +4,11 @@
 
 #include <jansson.h>
 #include <stddef.h>
+#include <stdio.h>
 
 /* Prints the value on one line of standard output. */
 void json_print(const json_t *value);
+void json_print_to(const json_t *value, FILE *to);
 
 /* Sets object[name] to a string, or to null if `at` is NULL. Bytes that are not valid UTF-8 are
  * stored in object[name_base64] instead. */

@@ -3,9 +3,13 @@
 #define CLI_RECORDS_RECORD_JSON_H
 
 #include <librdkafka/rdkafka.h>
+#include <stdio.h>
 
-/* Prints one line on standard output. A key, value, header name or header value that is not UTF-8
+/* Prints one line. A key, value, header name or header value that is not UTF-8
  * is in a member whose name ends in _base64. */
-void record_json_print(const rd_kafka_message_t *m);
+void record_json_print(const rd_kafka_message_t *m, FILE *to);
+
+/* Returns the size of a header's name. The arguments are results of rd_kafka_header_get_all(). */
+size_t record_header_name_size(const char *name, const void *value, size_t value_size);
 
 #endif

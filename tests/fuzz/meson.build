@@ -5,6 +5,7 @@
 # Without one, each target is run over bytes drawn from a seed, as a test.
 fuzzed = {
   'acl': acl_libraries,
+  'consume': [consume_text, cli, common],
   'controller_client': [controller, security, config, meta, proto, common],
   'doctor': doctor_libraries,
   'escape': [common],

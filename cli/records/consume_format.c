@@ -1,0 +1,151 @@
+#include "cli/records/consume_format.h"
+
+#include <ctype.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+#include "cli/base/text.h"
+#include "cli/records/record_json.h"
+#include "common/base/check.h"
+
+#define FIELD_LETTERS "svSRkKThtpo"
+
+static void add(struct consume_format *f, bool is_field, char byte)
+{
+    f->steps[f->count++] = (struct format_step){.is_field = is_field, .byte = byte};
+}
+
+/* `at` follows a backslash. Returns the number of bytes that it has read; 0: invalid. */
+static size_t parse_escape(struct consume_format *f, const char *at)
+{
+    static const char letters[] = "nrt\\", bytes[] = "\n\r\t\\";
+    const char *letter = at[0] == '\0' ? NULL : strchr(letters, at[0]);
+    if (letter != NULL) {
+        add(f, false, bytes[letter - letters]);
+        return 1;
+    }
+    if (at[0] != 'x' || !isxdigit((uint8_t)at[1])) return 0;
+
+    char digits[] = {at[1], isxdigit((uint8_t)at[2]) ? at[2] : '\0', '\0'};
+    add(f, false, (char)strtol(digits, NULL, 16));
+    return 1 + strlen(digits);
+}
+
+char *consume_format_parse(struct consume_format *f, const char *text)
+{
+    *f = (struct consume_format){.steps = get_memory((strlen(text) + 1) * sizeof *f->steps)};
+    for (const char *at = text; *at != '\0'; at++) {
+        if (*at == '\\') {
+            size_t size = parse_escape(f, at + 1);
+            if (size == 0)
+                return format_text("has no escape %.2s; use \\n, \\r, \\t, \\xNN or two "
+                                   "backslashes",
+                                   at);
+            at += size;
+        } else if (*at != '%') {
+            add(f, false, *at);
+        } else if (at[1] == 'v' && at[2] == '{') {
+            return copy_text("has no modifiers as in %v{...}; use --json for binary values, or "
+                             "\\x7b for a brace");
+        } else if (at[1] != '\0' && strchr(FIELD_LETTERS "%", at[1]) != NULL) {
+            at++;
+            add(f, *at != '%', *at);
+        } else {
+            return format_text("has no token %.2s; use %%s (value), %%k (key), %%t (topic), %%p "
+                               "(partition), %%o (offset), %%T (timestamp), %%h (headers), %%S, "
+                               "%%K, %%R (sizes) or %%%%",
+                               at);
+        }
+    }
+    return NULL;
+}
+
+char *consume_format_columns(struct consume_format *f, const char *names)
+{
+    static const char *const columns[] = {"topic",   "partition", "offset", "timestamp",
+                                          "headers", "key",       "value"};
+    static const char letters[] = "tpoThks";
+    struct strings list = {0};
+    char *why = NULL;
+    strings_list(&list, names);
+    *f = (struct consume_format){.steps = get_memory((2 * list.count + 1) * sizeof *f->steps),
+                                 .has_columns = true};
+    for (size_t i = 0; i < list.count && why == NULL; i++) {
+        size_t k = 0;
+        while (letters[k] != '\0' && strcasecmp(columns[k], list.items[i]) != 0) k++;
+        if (letters[k] == '\0')
+            why = format_text("takes topic, partition, offset, timestamp, headers, key, value, "
+                              "not %s",
+                              list.items[i]);
+        if (i > 0) add(f, false, '\t');
+        add(f, true, letters[k]);
+    }
+    add(f, false, '\n');
+    strings_close(&list);
+    return why;
+}
+
+void consume_format_close(struct consume_format *f)
+{
+    free(f->steps);
+    *f = (struct consume_format){0};
+}
+
+static void print_bytes(const void *at, size_t size, const char *if_null, FILE *to)
+{
+    if (at == NULL) {
+        fputs(if_null, to);
+    } else {
+        fwrite(at, 1, size, to);
+    }
+}
+
+static void print_headers(const rd_kafka_message_t *m, const char *if_null, FILE *to)
+{
+    rd_kafka_headers_t *headers = NULL;
+    const char *name = NULL;
+    const void *value = NULL;
+    size_t size = 0;
+    if (rd_kafka_message_headers(m, &headers) != RD_KAFKA_RESP_ERR_NO_ERROR) return;
+    for (size_t i = 0; rd_kafka_header_get_all(headers, i, &name, &value, &size) == 0; i++) {
+        if (i > 0) putc(',', to);
+        fwrite(name, 1, record_header_name_size(name, value, size), to);
+        putc('=', to);
+        print_bytes(value, size, if_null, to);
+    }
+}
+
+static void print_field(const struct consume_format *f, char letter, const rd_kafka_message_t *m,
+                        FILE *to)
+{
+    const char *if_null = f->has_columns ? "null" : "";
+    long long size = m->payload == NULL ? -1 : (long long)m->len;
+    switch (letter) {
+    case 's':
+    case 'v': print_bytes(m->payload, m->len, if_null, to); return;
+    case 'S': fprintf(to, "%lld", size); return;
+    case 'R':
+        for (int shift = 24; shift >= 0; shift -= 8) putc((uint8_t)((uint32_t)size >> shift), to);
+        return;
+    case 'k': print_bytes(m->key, m->key_len, if_null, to); return;
+    case 'K': fprintf(to, "%lld", m->key == NULL ? -1 : (long long)m->key_len); return;
+    case 'T': fprintf(to, "%lld", (long long)rd_kafka_message_timestamp(m, NULL)); return;
+    case 'h': print_headers(m, f->has_columns ? "null" : "NULL", to); return;
+    case 't': fputs(rd_kafka_topic_name(m->rkt), to); return;
+    case 'p': fprintf(to, "%d", m->partition); return;
+    case 'o': fprintf(to, "%lld", (long long)m->offset); return;
+    default: UNREACHABLE();
+    }
+}
+
+void consume_format_print(const struct consume_format *f, const rd_kafka_message_t *m, FILE *to)
+{
+    for (size_t i = 0; i < f->count; i++) {
+        if (f->steps[i].is_field) {
+            print_field(f, f->steps[i].byte, m, to);
+        } else {
+            putc(f->steps[i].byte, to);
+        }
+    }
+}

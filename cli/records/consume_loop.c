@@ -1,0 +1,422 @@
+#include "cli/records/consume_loop.h"
+
+#include <fcntl.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "cli/base/clock.h"
+#include "cli/client/reach.h"
+#include "cli/records/consume_fetch.h"
+#include "cli/records/consume_group.h"
+#include "cli/records/consume_output.h"
+#include "cli/records/record_json.h"
+
+#define TICK_MS 100
+#define REACH_TIMEOUT_S 10
+#define COMMIT_INTERVAL_MS 1000
+#define DISCOVER_INTERVAL_MS 2000
+#define SILENCE_MS 3000 /* After this time without a response, print the reason. */
+#define BACKOFF_MS 200
+#define BACKOFF_MAX_MS 2000 /* Retry often until then, and later at this interval. */
+#define RETRY_TIMEOUT_MS 15000
+
+struct consumer {
+    const struct consume_options *o;
+    struct fetcher fetcher;
+    struct read_partitions all;
+    struct consume_output output;
+    int status;
+    bool has_assignment; /* False before the group has assigned partitions, and in a rebalance. */
+    bool has_new_end;    /* A partition has caught up since the last query for ends. */
+    bool has_reported;   /* The reason of a silence. */
+    bool is_leaving;
+    size_t open_count; /* Partitions that are assigned and not done. */
+    size_t subscribed_count;
+    uint64_t got;
+    uint64_t record_ms, event_ms, tick_ms, commit_ms, discover_ms; /* When each last happened. */
+    uint64_t corrupt_since_ms; /* When a corrupt batch arrived; 0 after a valid record. */
+    uint32_t backoff_ms;       /* The wait before the next retry. */
+};
+
+static void keep_failure(struct consumer *c, int status)
+{
+    if (status != EXIT_OK) c->status = status;
+}
+
+static bool has_end(const struct consume_options *o)
+{
+    return o->exit_at_end || o->range.end.kind != BOUND_NONE;
+}
+
+/* Returns whether a partition ends where its log ends now. */
+static bool stops_at_log_end(const struct consume_options *o)
+{
+    return o->exit_at_end ||
+           (o->range.end.kind == BOUND_TIME && o->range.end.value <= clock_wall_ms());
+}
+
+/* Returns whether to wait for topics that match the patterns later. */
+static bool follows_patterns(const struct consume_options *o)
+{
+    return o->patterns != NULL && !stops_at_log_end(o) && o->range.end.kind != BOUND_OFFSET;
+}
+
+static bool is_over(const struct consumer *c)
+{
+    const struct consume_options *o = c->o;
+    if (c->status != EXIT_OK || c->output.is_over || consume_is_interrupted()) return true;
+    if (o->count > 0 && c->got == (uint64_t)o->count) return true;
+    return c->open_count == 0 && c->has_assignment && has_end(o) && !follows_patterns(o);
+}
+
+/* ---- Output. ---- */
+
+static void maybe_commit(struct consumer *c)
+{
+    if (c->o->group == NULL || clock_ms() - c->commit_ms < COMMIT_INTERVAL_MS) return;
+    keep_failure(c, consume_group_commit(c->fetcher.rk, &c->all));
+    c->commit_ms = clock_ms();
+}
+
+/* The time that the reader of the output takes is not a silence of the brokers. */
+static void flush(struct consumer *c)
+{
+    if (c->output.count == 0) return;
+    while (!consume_output_write(&c->output)) maybe_commit(c);
+    c->record_ms = c->event_ms = clock_ms();
+}
+
+static void flush_and_commit(struct consumer *c)
+{
+    flush(c);
+    if (c->o->group != NULL) keep_failure(c, consume_group_commit(c->fetcher.rk, &c->all));
+}
+
+/* ---- Partitions. ---- */
+
+static rd_kafka_topic_partition_list_t *list_of(const struct read_partition *p)
+{
+    rd_kafka_topic_partition_list_t *list = rd_kafka_topic_partition_list_new(1);
+    rd_kafka_topic_partition_list_add(list, p->topic, p->index);
+    return list;
+}
+
+static void finish(struct consumer *c, struct read_partition *p)
+{
+    p->is_done = true;
+    c->open_count--;
+    rd_kafka_topic_partition_list_t *list = list_of(p);
+    fetcher_pause(&c->fetcher, list);
+    rd_kafka_topic_partition_list_destroy(list);
+}
+
+static bool is_past_end(const struct consumer *c, const struct read_partition *p, int64_t offset)
+{
+    const struct bound *end = &c->o->range.end;
+    return (p->end >= 0 && offset >= p->end) || (end->kind == BOUND_OFFSET && offset >= end->value);
+}
+
+static void maybe_finish(struct consumer *c, struct read_partition *p)
+{
+    if (p->is_assigned && !p->is_done && is_past_end(c, p, p->next)) finish(c, p);
+}
+
+static void on_assigned(struct consumer *c, const rd_kafka_topic_partition_list_t *list)
+{
+    for (int i = 0; i < list->cnt; i++) {
+        struct read_partition *p =
+            read_partitions_find(&c->all, list->elems[i].topic, list->elems[i].partition);
+        c->open_count += !p->is_assigned;
+        p->is_assigned = true;
+        maybe_finish(c, p);
+    }
+    c->has_assignment = c->has_new_end = true;
+}
+
+static void unassign(struct consumer *c, struct read_partition *p)
+{
+    c->open_count -= p->is_assigned && !p->is_done;
+    p->is_assigned = p->is_done = false;
+    p->end = p->printed = p->committed = -1;
+}
+
+static void on_rebalance(rd_kafka_t *rk, rd_kafka_resp_err_t event,
+                         rd_kafka_topic_partition_list_t *list, void *context)
+{
+    struct consumer *c = context;
+    bool is_added = event == RD_KAFKA_RESP_ERR__ASSIGN_PARTITIONS;
+    if (is_added && !c->is_leaving) {
+        keep_failure(c, consume_group_committed(rk, c->o->group, list));
+        if (c->status == EXIT_OK) c->status = read_partitions_start(&c->all, list);
+    } else if (!c->is_leaving) {
+        flush_and_commit(c);
+        (void)rd_kafka_resume_partitions(rk, list); /* A pause would outlast the assignment. */
+        for (int i = 0; i < list->cnt; i++)
+            unassign(c,
+                     read_partitions_add(&c->all, list->elems[i].topic, list->elems[i].partition));
+        c->has_assignment = false;
+    }
+    keep_failure(c, consume_group_assign(rk, is_added ? list : NULL));
+    if (is_added && !c->is_leaving && c->status == EXIT_OK) on_assigned(c, list);
+}
+
+/* Begins to read the partitions that were discovered since the last call. */
+static int start_new_partitions(struct consumer *c)
+{
+    if (c->o->group != NULL) {
+        if (c->subscribed_count == c->all.topics.count) return EXIT_OK;
+        c->subscribed_count = c->all.topics.count;
+        c->has_assignment = false;
+        return consume_group_subscribe(c->fetcher.rk, &c->all);
+    }
+    rd_kafka_topic_partition_list_t *list = rd_kafka_topic_partition_list_new(0);
+    EACH_PARTITION (p, &c->all) {
+        if (!p->is_assigned) rd_kafka_topic_partition_list_add(list, p->topic, p->index);
+    }
+    int status = read_partitions_start(&c->all, list);
+    rd_kafka_resp_err_t err = status == EXIT_OK ? client_fetch_start(c->fetcher.rk, list) : 0;
+    if (err != RD_KAFKA_RESP_ERR_NO_ERROR) status = fail("%s", rd_kafka_err2str(err));
+    if (status == EXIT_OK) on_assigned(c, list);
+    rd_kafka_topic_partition_list_destroy(list);
+    return status;
+}
+
+/* A topic that matches a pattern was deleted. If it is created again, it is a new one. */
+static void on_deleted(struct consumer *c, struct read_partition *p)
+{
+    flush(c);
+    rd_kafka_topic_partition_list_t *list = list_of(p);
+    client_fetch_stop(c->fetcher.rk, list);
+    rd_kafka_topic_partition_list_destroy(list);
+    unassign(c, p);
+    read_partitions_remove(&c->all, p);
+}
+
+/* ---- Errors. ---- */
+
+/* Continues every partition at its position with a new client: librdkafka 2.0.2 may abort if
+ * partitions are assigned while it still stops them. */
+static bool read_again(struct consumer *c)
+{
+    rd_kafka_t *old = c->fetcher.rk;
+    if (!fetcher_open(&c->fetcher, c->o, c->all.bootstrap, NULL, NULL)) return false;
+
+    rd_kafka_topic_partition_list_t *at = rd_kafka_topic_partition_list_new(0);
+    EACH_PARTITION (p, &c->all) {
+        if (!p->is_done)
+            rd_kafka_topic_partition_list_add(at, p->topic, p->index)->offset = p->next;
+    }
+    rd_kafka_resp_err_t err = client_fetch_start(c->fetcher.rk, at);
+    (void)rd_kafka_pause_partitions(old, at);
+    rd_kafka_topic_partition_list_destroy(at);
+    return err == RD_KAFKA_RESP_ERR_NO_ERROR;
+}
+
+/* Fetches a corrupt batch again: the leader then verifies it, and a replica with a valid copy
+ * becomes leader. librdkafka continues behind the damage and interprets the bytes there as offsets,
+ * so its positions are unusable. */
+static int retry_corrupt_batch(struct consumer *c, const char *name, const rd_kafka_message_t *m)
+{
+    uint64_t now_ms = clock_ms();
+    if (c->o->group != NULL)
+        return fail("%s: %s; run the command again to fetch the batch again, and see `jackdaw log "
+                    "repair --help` if that fails",
+                    name, rd_kafka_message_errstr(m));
+    if (c->corrupt_since_ms == 0) {
+        c->corrupt_since_ms = now_ms;
+        c->backoff_ms = BACKOFF_MS;
+        fail("%s: %s; retrying", name, rd_kafka_message_errstr(m));
+    }
+    if (now_ms - c->corrupt_since_ms <= RETRY_TIMEOUT_MS) {
+        pause_us(c->backoff_ms * 1000);
+        if (now_ms - c->corrupt_since_ms > BACKOFF_MAX_MS) c->backoff_ms = BACKOFF_MAX_MS;
+        if (read_again(c)) return EXIT_OK;
+    }
+    return fail("%s: no replica returned a valid copy of the corrupt batch within %d s; see "
+                "`jackdaw log repair --help`",
+                name, RETRY_TIMEOUT_MS / 1000);
+}
+
+/* librdkafka retries temporary errors, and joins the group again. */
+static bool is_transient(rd_kafka_resp_err_t err)
+{
+    return err == RD_KAFKA_RESP_ERR__TRANSPORT || err == RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN ||
+           err == RD_KAFKA_RESP_ERR__RESOLVE || err == RD_KAFKA_RESP_ERR__TIMED_OUT ||
+           err == RD_KAFKA_RESP_ERR__MAX_POLL_EXCEEDED;
+}
+
+static bool is_missing(rd_kafka_resp_err_t err)
+{
+    return err == RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART ||
+           err == RD_KAFKA_RESP_ERR__UNKNOWN_TOPIC || err == RD_KAFKA_RESP_ERR__UNKNOWN_PARTITION;
+}
+
+/* `p` is NULL if the error concerns no partition. */
+static void on_error(struct consumer *c, struct read_partition *p, const rd_kafka_message_t *m)
+{
+    const struct consume_options *o = c->o;
+    if (is_transient(m->err)) return;
+    if (o->patterns != NULL && is_missing(m->err)) {
+        if (p != NULL && o->group == NULL) on_deleted(c, p);
+        return;
+    }
+    char *name = p != NULL          ? format_text("%s-%d", p->topic, p->index)
+                 : o->group != NULL ? format_text("group %s", o->group)
+                                    : copy_text("consume");
+    bool needs_reset = o->group != NULL && m->err == RD_KAFKA_RESP_ERR__AUTO_OFFSET_RESET;
+    flush(c);
+    if (c->corrupt_since_ms != 0 || m->err == RD_KAFKA_RESP_ERR__BAD_MSG) {
+        keep_failure(c, retry_corrupt_batch(c, name, m));
+    } else {
+        c->status =
+            fail("%s: %s: %s%s", name, rd_kafka_err2name(m->err), rd_kafka_message_errstr(m),
+                 needs_reset ? "; `jackdaw groups reset` sets the group's offset" : "");
+    }
+    free(name);
+}
+
+/* ---- The loop. ---- */
+
+static void on_record(struct consumer *c, struct read_partition *p, const rd_kafka_message_t *m)
+{
+    const struct consume_options *o = c->o;
+    int64_t time_ms = rd_kafka_message_timestamp(m, NULL);
+    c->corrupt_since_ms = 0;
+    if (is_past_end(c, p, m->offset) ||
+        (o->range.end.kind == BOUND_TIME && time_ms >= o->range.end.value)) {
+        finish(c, p);
+        return;
+    }
+    p->next = m->offset + 1;
+    p->is_early = p->is_early && time_ms < o->range.start.value;
+    if (!p->is_early) {
+        if (o->json) {
+            record_json_print(m, c->output.stream);
+        } else {
+            consume_format_print(&o->format, m, c->output.stream);
+        }
+        c->got++;
+        if (consume_output_add(&c->output, &p->printed, p->next)) flush(c);
+    }
+    maybe_finish(c, p);
+}
+
+static void on_message(struct consumer *c, const rd_kafka_message_t *m)
+{
+    struct read_partition *p =
+        m->rkt == NULL ? NULL
+                       : read_partitions_find(&c->all, rd_kafka_topic_name(m->rkt), m->partition);
+    if (p != NULL && (!p->is_assigned || p->is_done)) return;
+
+    if (m->err != RD_KAFKA_RESP_ERR_NO_ERROR && m->err != RD_KAFKA_RESP_ERR__PARTITION_EOF) {
+        on_error(c, p, m);
+    } else if (p != NULL && m->err == RD_KAFKA_RESP_ERR_NO_ERROR) {
+        on_record(c, p, m);
+    } else if (p != NULL) {
+        p->next = m->offset; /* It may be past transaction markers. */
+        p->has_caught_up = c->has_new_end = true;
+        maybe_finish(c, p);
+    }
+}
+
+static void maybe_query_ends(struct consumer *c)
+{
+    if (!c->has_new_end || !stops_at_log_end(c->o)) return;
+
+    c->has_new_end = false;
+    keep_failure(c, read_partitions_query_ends(&c->all));
+    EACH_PARTITION (p, &c->all) maybe_finish(c, p);
+}
+
+static void maybe_discover(struct consumer *c)
+{
+    if (!follows_patterns(c->o) || clock_ms() - c->discover_ms < DISCOVER_INTERVAL_MS) return;
+
+    rd_kafka_t *rk = read_partitions_client(&c->all);
+    keep_failure(c, rk != NULL ? read_partitions_discover(&c->all, rk) : EXIT_FAILED);
+    if (c->status == EXIT_OK) c->status = start_new_partitions(c);
+    c->discover_ms = clock_ms();
+}
+
+static void check_silence(struct consumer *c)
+{
+    const struct consume_options *o = c->o;
+    uint64_t now_ms = clock_ms();
+    if (!c->has_reported && now_ms - c->event_ms > SILENCE_MS) {
+        const char *topic = NULL;
+        c->has_reported = true;
+        EACH_PARTITION (p, &c->all) {
+            if (topic == NULL && p->is_assigned && !p->is_done && !p->has_caught_up)
+                topic = p->topic;
+        }
+        if (topic == NULL && c->all.table != NULL) topic = c->all.table->topic;
+        if (topic != NULL) client_report_leaderless(c->fetcher.rk, topic);
+    }
+    if (o->timeout_s > 0 && now_ms - c->record_ms > (uint64_t)o->timeout_s * 1000)
+        c->status = fail("no record for %lld s; %llu read", (long long)o->timeout_s,
+                         (unsigned long long)c->got);
+}
+
+/* Runs when the queue is empty, and every TICK_MS. */
+static void tick(struct consumer *c)
+{
+    flush(c);
+    if (!is_over(c)) maybe_query_ends(c);
+    if (!is_over(c)) maybe_commit(c);
+    if (!is_over(c)) maybe_discover(c);
+    if (!is_over(c)) check_silence(c);
+    if (!is_over(c) && !has_end(c->o)) consume_output_probe(&c->output);
+    c->tick_ms = clock_ms();
+}
+
+static void read_records(struct consumer *c)
+{
+    int wait_ms = 0;
+    c->record_ms = c->event_ms = c->tick_ms = c->commit_ms = c->discover_ms = clock_ms();
+    while (!is_over(c)) {
+        rd_kafka_message_t *m = fetcher_next(&c->fetcher, wait_ms);
+        uint64_t now_ms = clock_ms();
+        wait_ms = m == NULL ? TICK_MS : 0;
+        if (m != NULL) {
+            c->event_ms = now_ms;
+            if (m->err == RD_KAFKA_RESP_ERR_NO_ERROR) c->record_ms = now_ms;
+            if (c->status == EXIT_OK) on_message(c, m); /* A rebalance may have failed. */
+            rd_kafka_message_destroy(m);
+        }
+        if (m == NULL || now_ms >= c->tick_ms + TICK_MS) tick(c);
+    }
+}
+
+static int report_no_match(const struct consume_options *o)
+{
+    bool waits = follows_patterns(o) && !has_end(o);
+    fail("no topic%s matches %s%s (a pattern must match the whole name); %s",
+         o->partition_count > 0 ? " with such a partition" : "", o->topics.items[0],
+         o->topics.count > 1 ? " or the other patterns" : "",
+         waits ? "waiting for one" : "see `jackdaw topics list`");
+    return waits ? EXIT_OK : EXIT_FAILED;
+}
+
+int consume_loop(const struct consume_options *o)
+{
+    static struct consumer consumer; /* Its clients outlive this function. */
+    struct consumer *c = &consumer;
+    int64_t wait_s = o->timeout_s > 0 ? o->timeout_s : REACH_TIMEOUT_S;
+    /* A connection would get the descriptor, and the records. */
+    if (fcntl(STDOUT_FILENO, F_GETFD) < 0) return fail("standard output is closed");
+
+    c->o = c->all.o = o;
+    c->all.bootstrap = reach_bootstrap(&o->where, wait_s, REACH_STARTING);
+    if (c->all.bootstrap == NULL) return EXIT_FAILED;
+    if (!fetcher_open(&c->fetcher, o, c->all.bootstrap, on_rebalance, c)) return EXIT_FAILED;
+
+    consume_output_init(&c->output, o->group != NULL);
+    c->status = read_partitions_discover(&c->all, c->fetcher.rk);
+    if (c->status == EXIT_OK && c->all.table == NULL) c->status = report_no_match(o);
+    if (c->status == EXIT_OK) c->status = start_new_partitions(c);
+    read_records(c);
+    flush_and_commit(c);
+    c->is_leaving = true;
+    if (c->subscribed_count > 0) consume_group_leave(c->fetcher.rk);
+    consume_output_exit(&c->output, c->status);
+}

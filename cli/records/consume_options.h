@@ -1,0 +1,26 @@
+/* consume_options.h -- the checked options of `consume`. */
+#ifndef CLI_RECORDS_CONSUME_OPTIONS_H
+#define CLI_RECORDS_CONSUME_OPTIONS_H
+
+#include "cli/client/where.h"
+#include "cli/records/consume_format.h"
+#include "cli/records/consume_range.h"
+
+struct consume_options {
+    struct where where;
+    struct strings topics;     /* Names, or the texts of the patterns. */
+    struct pattern **patterns; /* One for each of `topics`. NULL: they are names. */
+    int32_t *partitions;       /* Sorted. */
+    size_t partition_count;    /* 0: all. */
+    const char *group;         /* NULL: none. */
+    struct consume_range range;
+    struct consume_format format;
+    struct strings extra;
+    int64_t count;     /* 0: no end. */
+    int64_t timeout_s; /* The longest time without a record; 0: no limit. */
+    bool exit_at_end;  /* Also set if the range ends at the end of the log. */
+    bool committed;
+    bool json;
+};
+
+#endif

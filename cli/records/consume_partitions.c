@@ -1,0 +1,284 @@
+#include "cli/records/consume_partitions.h"
+
+#include <stddef.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "cli/base/clock.h"
+#include "cli/records/consume_output.h"
+#include "common/text/pattern.h"
+
+#define TIMEOUT_MS 10000
+#define REFRESH_TIMEOUT_MS 2000
+#define TOPIC_SIZE_MAX 249
+#define QUERY_COUNT_MAX 1000 /* librdkafka needs quadratic time for a list. */
+#define LATEST (-1)          /* As a time in a query. */
+
+_Static_assert(offsetof(struct read_partition, topic) ==
+                   offsetof(struct read_partition, index) + sizeof(int32_t),
+               "the key has no padding");
+
+struct read_partition *read_partitions_find(const struct read_partitions *all, const char *topic,
+                                            int32_t index)
+{
+    char key[sizeof index + TOPIC_SIZE_MAX];
+    size_t size = strnlen(topic, TOPIC_SIZE_MAX);
+    struct read_partition *p = NULL;
+    memcpy(key, &index, sizeof index);
+    memcpy(key + sizeof index, topic, size);
+    HASH_FIND(hh, all->table, key, sizeof index + size, p);
+    return p;
+}
+
+struct read_partition *read_partitions_add(struct read_partitions *all, const char *topic,
+                                           int32_t index)
+{
+    struct read_partition *p = read_partitions_find(all, topic, index);
+    if (p != NULL) return p;
+
+    p = get_memory(sizeof *p + strlen(topic) + 1);
+    p->next = RD_KAFKA_OFFSET_INVALID;
+    p->end = p->printed = p->committed = -1;
+    p->is_late = all->has_listed;
+    p->index = index;
+    memcpy(p->topic, topic, strlen(topic) + 1);
+    HASH_ADD(hh, all->table, index, sizeof index + strnlen(topic, TOPIC_SIZE_MAX), p);
+    if (index == 0 && all->o->group != NULL) strings_add(&all->topics, topic);
+    return p;
+}
+
+void read_partitions_remove(struct read_partitions *all, struct read_partition *p)
+{
+    HASH_DEL(all->table, p);
+    free(p);
+}
+
+/* ---- Topics. ---- */
+
+static void add_topic(struct read_partitions *all, const struct rd_kafka_metadata_topic *t)
+{
+    const struct consume_options *o = all->o;
+    for (int32_t i = 0; o->partition_count == 0 && i < t->partition_cnt; i++)
+        read_partitions_add(all, t->topic, i);
+    for (size_t i = 0; i < o->partition_count && o->partitions[i] < t->partition_cnt; i++)
+        read_partitions_add(all, t->topic, o->partitions[i]);
+}
+
+static int add_named(struct read_partitions *all, rd_kafka_t *rk, const char *topic)
+{
+    const struct consume_options *o = all->o;
+    const struct rd_kafka_metadata *md = client_metadata(rk, topic, TIMEOUT_MS);
+    if (md == NULL) return EXIT_FAILED;
+
+    int status = EXIT_OK;
+    int32_t last = o->partition_count > 0 ? o->partitions[o->partition_count - 1] : 0;
+    const struct rd_kafka_metadata_topic *t = md->topic_cnt == 1 ? &md->topics[0] : NULL;
+    if (strpbrk(topic, "*^$|[(?+") != NULL) {
+        status = fail("%s is not a topic name; add --regex for a pattern", topic);
+    } else if (t == NULL || t->err == RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART) {
+        status = fail("topic %s does not exist; see `jackdaw topics list`", topic);
+    } else if (t->err != RD_KAFKA_RESP_ERR_NO_ERROR) {
+        status = fail("%s: %s", topic, rd_kafka_err2str(t->err));
+    } else if (last >= t->partition_cnt) {
+        status = fail("no such partition: %s has %d partitions, numbered from 0", topic,
+                      t->partition_cnt);
+    } else {
+        add_topic(all, t);
+    }
+    rd_kafka_metadata_destroy(md);
+    return status;
+}
+
+/* librdkafka does not tell which topics are internal. Their names begin with two underscores. */
+static bool is_match(const struct consume_options *o, const char *topic)
+{
+    if (strncmp(topic, "__", 2) == 0) return strings_have(&o->topics, topic);
+    for (size_t i = 0; i < o->topics.count; i++) {
+        if (pattern_matches(o->patterns[i], topic, strlen(topic))) return true;
+    }
+    return false;
+}
+
+static int add_matches(struct read_partitions *all, rd_kafka_t *rk)
+{
+    const struct rd_kafka_metadata *md = NULL;
+    if (all->has_listed) {
+        if (rd_kafka_metadata(rk, true, NULL, &md, REFRESH_TIMEOUT_MS) != 0) return EXIT_OK;
+    } else if ((md = client_metadata(rk, NULL, TIMEOUT_MS)) == NULL) {
+        return EXIT_FAILED;
+    }
+    for (int i = 0; i < md->topic_cnt; i++) {
+        if (is_match(all->o, md->topics[i].topic)) add_topic(all, &md->topics[i]);
+    }
+    rd_kafka_metadata_destroy(md);
+    return EXIT_OK;
+}
+
+int read_partitions_discover(struct read_partitions *all, rd_kafka_t *rk)
+{
+    const struct consume_options *o = all->o;
+    int status = o->patterns != NULL ? add_matches(all, rk) : EXIT_OK;
+    for (size_t i = 0; o->patterns == NULL && i < o->topics.count && status == EXIT_OK; i++)
+        status = add_named(all, rk, o->topics.items[i]);
+    all->has_listed = true;
+    return status;
+}
+
+/* ---- Offsets. ---- */
+
+static rd_kafka_t *client_for(struct read_partitions *all, bool committed)
+{
+    if (all->clients[committed] != NULL) return all->clients[committed];
+
+    const char *settings[] = {"allow.auto.create.topics", "false", "isolation.level",
+                              committed ? "read_committed" : "read_uncommitted", NULL};
+    rd_kafka_conf_t *conf = client_conf(all->bootstrap, settings, &all->o->extra);
+    return all->clients[committed] = conf != NULL ? client_new(RD_KAFKA_PRODUCER, conf) : NULL;
+}
+
+rd_kafka_t *read_partitions_client(struct read_partitions *all)
+{
+    return client_for(all, all->o->committed);
+}
+
+/* Partitions, and the response for each. */
+struct query {
+    struct read_partition *partitions[QUERY_COUNT_MAX];
+    int64_t offsets[QUERY_COUNT_MAX];
+    int count;
+    int failed; /* The index of the partition that an error refers to. */
+};
+
+static rd_kafka_resp_err_t query_once(rd_kafka_t *rk, struct query *q, int64_t time_ms)
+{
+    rd_kafka_topic_partition_list_t *list = rd_kafka_topic_partition_list_new(q->count);
+    for (int i = 0; i < q->count; i++) {
+        const struct read_partition *p = q->partitions[i];
+        rd_kafka_topic_partition_list_add(list, p->topic, p->index)->offset = time_ms;
+    }
+    rd_kafka_resp_err_t err = rd_kafka_offsets_for_times(rk, list, TIMEOUT_MS);
+    q->failed = 0;
+    for (int i = q->count - 1; i >= 0; i--) {
+        q->offsets[i] = list->elems[i].offset;
+        if (list->elems[i].err == RD_KAFKA_RESP_ERR_NO_ERROR) continue;
+        err = list->elems[i].err;
+        q->failed = i;
+    }
+    rd_kafka_topic_partition_list_destroy(list);
+    return err;
+}
+
+/* Waits for leaders. The offset is -1 if no record is as late as the time. */
+static rd_kafka_resp_err_t query_patiently(rd_kafka_t *rk, struct query *q, int64_t time_ms)
+{
+    if (q->count == 0) return RD_KAFKA_RESP_ERR_NO_ERROR;
+    if (rk == NULL) return RD_KAFKA_RESP_ERR__INVALID_ARG;
+
+    uint64_t until_ms = clock_ms() + TIMEOUT_MS;
+    rd_kafka_resp_err_t err;
+    do {
+        err = query_once(rk, q, time_ms);
+    } while (!consume_is_interrupted() && client_may_retry_offsets(rk, NULL, err, until_ms));
+    return err;
+}
+
+static int query(struct read_partitions *all, struct query *q, int64_t time_ms)
+{
+    if (q->count == 0) return EXIT_OK;
+
+    rd_kafka_resp_err_t err = query_patiently(read_partitions_client(all), q, time_ms);
+    if (err == RD_KAFKA_RESP_ERR_NO_ERROR) return EXIT_OK;
+    const struct read_partition *p = q->partitions[q->failed];
+    return fail("%s-%d: cannot get the %s: %s", p->topic, p->index,
+                time_ms == LATEST ? "end offset" : "offset of the start time",
+                client_offsets_error(err));
+}
+
+/* After an election the leader may not know its high watermark yet. A fetch then sees an end that
+ * is too early; ListOffsets reports this state (KIP-207). */
+int read_partitions_query_ends(struct read_partitions *all)
+{
+    struct query q = {0};
+    EACH_PARTITION (p, all) {
+        if (p->is_assigned && p->has_caught_up && !p->is_done && p->end < 0)
+            q.partitions[q.count++] = p;
+        if (q.count < QUERY_COUNT_MAX && p->hh.next != NULL) continue;
+
+        if (query(all, &q, LATEST) != EXIT_OK) return EXIT_FAILED;
+        for (int i = 0; i < q.count; i++) q.partitions[i]->end = q.offsets[i];
+        q.count = 0;
+    }
+    return EXIT_OK;
+}
+
+/* Returns the position at the start of the range; RD_KAFKA_OFFSET_INVALID: it needs a query. */
+static int64_t start_offset(const struct consume_options *o, const struct read_partition *p)
+{
+    const struct bound *start = &o->range.start;
+    if (start->kind == BOUND_NONE || p->is_late) return RD_KAFKA_OFFSET_BEGINNING;
+    if (start->kind == BOUND_OFFSET) return start->value;
+    if (start->kind == BOUND_TAIL) return RD_KAFKA_OFFSET_TAIL(start->value);
+    /* A group needs the number: after a rebalance, the end of the log may be a later one. */
+    if (start->kind == BOUND_LOG_END && o->group == NULL) return RD_KAFKA_OFFSET_END;
+    return RD_KAFKA_OFFSET_INVALID;
+}
+
+/* The ends are requested first, so that no record can arrive unseen between the two queries. */
+static int query_starts(struct read_partitions *all, struct query *q)
+{
+    const struct bound *start = &all->o->range.start;
+    if (query(all, q, LATEST) != EXIT_OK) return EXIT_FAILED;
+    for (int i = 0; i < q->count; i++) q->partitions[i]->next = q->offsets[i];
+    if (start->kind != BOUND_TIME) return EXIT_OK;
+
+    if (query(all, q, start->value) != EXIT_OK) return EXIT_FAILED;
+    for (int i = 0; i < q->count; i++) {
+        if (q->offsets[i] >= 0) q->partitions[i]->next = q->offsets[i];
+    }
+    return EXIT_OK;
+}
+
+/* librdkafka reports no end for a position between the last stable offset and the high watermark.
+ * So the end is requested at once, unless the position is out of range. */
+static void expect_no_end(struct read_partitions *all, struct query *q)
+{
+    if (q->count == 0 || query_patiently(client_for(all, false), q, LATEST) != 0) return;
+    for (int i = 0; i < q->count; i++)
+        q->partitions[i]->has_caught_up = q->partitions[i]->next <= q->offsets[i];
+}
+
+static int start_some(struct read_partitions *all, rd_kafka_topic_partition_t *list, int count)
+{
+    const struct consume_options *o = all->o;
+    struct query unknown = {0}, unstable = {0};
+    bool needs_end = o->exit_at_end || o->range.end.kind == BOUND_TIME;
+    for (int i = 0; i < count; i++) {
+        struct read_partition *p = read_partitions_add(all, list[i].topic, list[i].partition);
+        if (list[i].offset >= 0) {
+            p->next = list[i].offset;
+            p->is_early = false;
+        } else if (p->next == RD_KAFKA_OFFSET_INVALID) {
+            p->next = start_offset(o, p);
+            p->is_early = o->range.start.kind == BOUND_TIME;
+        }
+        p->has_caught_up = false;
+        if (p->next == RD_KAFKA_OFFSET_INVALID) unknown.partitions[unknown.count++] = p;
+        if (p->next > 0 && o->committed && needs_end) unstable.partitions[unstable.count++] = p;
+    }
+    if (query_starts(all, &unknown) != EXIT_OK) return EXIT_FAILED;
+
+    expect_no_end(all, &unstable);
+    for (int i = 0; i < count; i++)
+        list[i].offset = read_partitions_find(all, list[i].topic, list[i].partition)->next;
+    return EXIT_OK;
+}
+
+int read_partitions_start(struct read_partitions *all, rd_kafka_topic_partition_list_t *list)
+{
+    int status = EXIT_OK;
+    for (int i = 0; i < list->cnt && status == EXIT_OK; i += QUERY_COUNT_MAX) {
+        int left = list->cnt - i;
+        status = start_some(all, &list->elems[i], left < QUERY_COUNT_MAX ? left : QUERY_COUNT_MAX);
+    }
+    return status;
+}

@@ -1,0 +1,65 @@
+/* consume_partitions.h -- the partitions that `consume` reads: finds them, and asks the brokers
+ * where each one starts and ends. A partition never changes its address.
+ * Functions that return an exit status have printed the error. */
+#ifndef CLI_RECORDS_CONSUME_PARTITIONS_H
+#define CLI_RECORDS_CONSUME_PARTITIONS_H
+
+#include <uthash.h>
+
+#include "cli/client/client.h"
+#include "cli/records/consume_options.h"
+
+struct read_partition {
+    int64_t next;      /* The offset to read, which may be a logical one of librdkafka. */
+    int64_t end;       /* The end of the log at which reading stops; -1: not known. */
+    int64_t printed;   /* The offset after the last record that is written; -1: none. */
+    int64_t committed; /* The value of `printed` at the last commit. */
+    bool is_late;      /* It was created after the command started. */
+    bool is_assigned;
+    bool is_early;      /* No record has reached the start time yet. */
+    bool has_caught_up; /* A fetch has reached the end of the log. */
+    bool is_done;
+    UT_hash_handle hh;
+    int32_t index; /* With `topic`, the key. */
+    char topic[];
+};
+
+struct read_partitions {
+    const struct consume_options *o;
+    const char *bootstrap;
+    struct read_partition *table; /* In the order of their discovery. */
+    struct strings topics;        /* Only with a group. */
+    bool has_listed;
+    /* For queries, by isolation level: their requests do not wait behind fetches. */
+    rd_kafka_t *clients[2];
+};
+
+#define EACH_PARTITION(p, all) \
+    for (struct read_partition *p = (all)->table; p != NULL; p = p->hh.next)
+
+/* Adds the partitions that the options select. Later calls add the new matches of the patterns, and
+ * ignore errors. `rk` is any client. */
+int read_partitions_discover(struct read_partitions *all, rd_kafka_t *rk);
+
+/* NULL: it is not known. */
+struct read_partition *read_partitions_find(const struct read_partitions *all, const char *topic,
+                                            int32_t index);
+
+/* Returns the partition, which is added if it is not known. */
+struct read_partition *read_partitions_add(struct read_partitions *all, const char *topic,
+                                           int32_t index);
+
+/* Frees the partition. No record of it may wait in the output. */
+void read_partitions_remove(struct read_partitions *all, struct read_partition *p);
+
+/* Sets the position of each listed partition: its offset in the list, or else the position that it
+ * had before, or else the start of the range. Stores that position in the list. */
+int read_partitions_start(struct read_partitions *all, rd_kafka_topic_partition_list_t *list);
+
+/* Sets `end` of each assigned partition that has caught up and does not have one. */
+int read_partitions_query_ends(struct read_partitions *all);
+
+/* Returns a client that does not fetch, with the isolation level of the options. NULL: failed. */
+rd_kafka_t *read_partitions_client(struct read_partitions *all);
+
+#endif

@@ -1,0 +1,123 @@
+#include "cli/records/consume_range.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+#include "cli/base/text.h"
+#include "cli/base/times.h"
+
+#define RANGE_SIZE_MAX 200                   /* Each colon is tried as the separator. */
+#define TIME_MS_MAX INT64_C(253402300799999) /* The year 9999; more is probably microseconds. */
+
+static bool parse_word(const char *text, struct bound *b)
+{
+    static const struct {
+        const char *word;
+        enum bound_kind kind;
+    } words[] = {{"start", BOUND_NONE},    {"beginning", BOUND_NONE}, {"earliest", BOUND_NONE},
+                 {"oldest", BOUND_NONE},   {"end", BOUND_LOG_END},    {"latest", BOUND_LOG_END},
+                 {"newest", BOUND_LOG_END}};
+    for (size_t i = 0; i < sizeof words / sizeof words[0]; i++) {
+        if (strcasecmp(text, words[i].word) != 0) continue;
+        *b = (struct bound){.kind = words[i].kind};
+        return true;
+    }
+    return false;
+}
+
+static bool parse_time(char *text, int64_t now_ms, struct bound *b)
+{
+    text = trim(text);
+    b->kind = BOUND_TIME;
+    if (!moment_of(text, now_ms, &b->value)) return false;
+    if (time_looks_like_seconds(text)) b->value *= 1000;
+    return b->value <= TIME_MS_MAX;
+}
+
+static bool parse_start(char *text, int64_t now_ms, struct bound *b)
+{
+    if (text[0] == '@') return parse_time(text + 1, now_ms, b);
+    if (parse_word(text, b)) return true;
+
+    b->kind = text[0] == '-' ? BOUND_TAIL : BOUND_OFFSET;
+    if (b->kind == BOUND_TAIL) return number_of(text + 1, 1, INT32_MAX, &b->value);
+    return number_of(text, 0, INT64_MAX, &b->value);
+}
+
+static bool parse_end(char *text, int64_t now_ms, struct bound *b)
+{
+    return parse_start(text, now_ms, b) && b->kind != BOUND_NONE && b->kind != BOUND_TAIL;
+}
+
+/* The two sides of "@FROM:TO". TO may be a length of time after FROM. */
+static bool parse_times(char *from, char *to, int64_t now_ms, struct consume_range *r)
+{
+    int64_t span = 0;
+    if (from[0] != '\0' && !parse_time(from, now_ms, &r->start)) return false;
+    if (parse_word(to, &r->end)) return r->end.kind == BOUND_LOG_END;
+    if (!span_of(to, &span)) return parse_time(to + (to[0] == '@'), now_ms, &r->end);
+    if (r->start.kind != BOUND_TIME || span > TIME_MS_MAX - r->start.value) return false;
+
+    r->end = (struct bound){.kind = BOUND_TIME, .value = r->start.value + span};
+    return true;
+}
+
+static bool parse_split(const char *text, size_t colon, int64_t now_ms, struct consume_range *r)
+{
+    char from[RANGE_SIZE_MAX + 1];
+    memcpy(from, text, strlen(text) + 1);
+    from[colon] = '\0';
+    char *to = from + colon + 1;
+    if (from[0] == '@') return parse_times(from + 1, to, now_ms, r);
+    return (colon == 0 || parse_start(from, now_ms, &r->start)) && parse_end(to, now_ms, &r->end);
+}
+
+/* A time has colons, too. Exactly one colon must separate a valid start from a valid end. */
+static bool parse_pair(const char *text, int64_t now_ms, struct consume_range *r)
+{
+    size_t count = 0;
+    if (strlen(text) > RANGE_SIZE_MAX) return false;
+
+    for (const char *at = strchr(text, ':'); at != NULL; at = strchr(at + 1, ':')) {
+        struct consume_range one = {0};
+        if (!parse_split(text, (size_t)(at - text), now_ms, &one)) continue;
+        if (at > text + (text[0] == '@')) r->start = one.start;
+        r->end = one.end;
+        count++;
+    }
+    return count == 1;
+}
+
+bool consume_range_offset(struct consume_range *r, const char *text, int64_t now_ms)
+{
+    char *copy = copy_text(text), *at = trim(copy);
+    struct consume_range parsed = *r;
+    bool good;
+    if (strncasecmp(at, "s@", 2) == 0) {
+        good = parse_time(at + 2, now_ms, &parsed.start);
+    } else if (strncasecmp(at, "e@", 2) == 0) {
+        good = parse_time(at + 2, now_ms, &parsed.end);
+    } else if (!(good = parse_start(at, now_ms, &parsed.start))) {
+        parsed = *r;
+        good = parse_pair(at, now_ms, &parsed);
+    }
+    if (good) *r = parsed;
+    free(copy);
+    return good;
+}
+
+bool consume_range_until(struct consume_range *r, const char *text, int64_t now_ms)
+{
+    char *copy = copy_text(text);
+    struct bound end = {0};
+    bool good = parse_end(trim(copy), now_ms, &end);
+    if (good) r->end = end;
+    free(copy);
+    return good;
+}
+
+bool consume_range_is_reversed(const struct consume_range *r)
+{
+    return r->start.kind == r->end.kind && r->end.value < r->start.value;
+}

@@ -1,0 +1,152 @@
+#include <criterion/criterion.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+#include "cli/records/consume_format.h"
+#include "cli/records/consume_range.h"
+#include "common/base/prng.h"
+
+#define HOUR_MS INT64_C(3600000)
+#define TEN_MS INT64_C(1769853600000) /* 2026-01-31T10:00 */
+#define NOW_MS (TEN_MS + 48 * HOUR_MS)
+
+static bool is_same(struct bound a, struct bound b)
+{
+    return a.kind == b.kind && a.value == b.value;
+}
+
+Test(cli_consume, an_offset_gives_a_start_an_end_or_both)
+{
+    const struct bound none = {0}, end = {BOUND_LOG_END, 0}, ten = {BOUND_TIME, TEN_MS},
+                       eleven = {BOUND_TIME, TEN_MS + HOUR_MS};
+    const struct {
+        const char *text;
+        struct bound start, end;
+    } rows[] = {
+        {"beginning", none, none},
+        {"Earliest", none, none},
+        {" start\r", none, none},
+        {"end", end, none},
+        {"LATEST", end, none},
+        {"+5", {BOUND_OFFSET, 5}, none},
+        {"1769853600", {BOUND_OFFSET, 1769853600}, none},
+        {"-5", {BOUND_TAIL, 5}, none},
+        {"2:7", {BOUND_OFFSET, 2}, {BOUND_OFFSET, 7}},
+        {":end", none, end},
+        {"-5:end", {BOUND_TAIL, 5}, end},
+        {"@2026-01-31T10:00", ten, none},
+        {"@2026-01-31T10:00:30", {BOUND_TIME, TEN_MS + 30000}, none},
+        {"@2026-01-31 11:00+01:00", ten, none},
+        {"@-2d", ten, none},
+        {"@1769853600", ten, none},
+        {"s@1769853600000", ten, none},
+        {"e@1769853600000", none, ten},
+        {"@-48h:-47h", ten, eleven},
+        {"@2026-01-31T10:00:1h", ten, eleven},
+        {"@2026-01-31T10:00:2026-01-31T11:00", ten, eleven},
+        {"@1769853600:@1769857200000", ten, eleven},
+        {"@:-47h", none, eleven},
+        {"@-2d:end", ten, end},
+    };
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        struct consume_range r = {0};
+        cr_assert(consume_range_offset(&r, rows[i].text, NOW_MS), "%s", rows[i].text);
+        cr_assert(is_same(r.start, rows[i].start) && is_same(r.end, rows[i].end), "%s",
+                  rows[i].text);
+    }
+}
+
+Test(cli_consume, an_invalid_or_ambiguous_offset_is_refused)
+{
+    static const char *const texts[] = {
+        "",     "@",       "-0",    "-15m", "@15m",        "2026-01-31",
+        "5:-1", "5:start", "@:1h",  ":",    "@2026-02-30", "@1769853600000000",
+        "s@",   "1:2:3",   "@-1h:",
+    };
+    for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++) {
+        struct consume_range r = {0};
+        cr_assert_not(consume_range_offset(&r, texts[i], NOW_MS), "%s", texts[i]);
+    }
+}
+
+Test(cli_consume, any_two_times_are_split_at_the_right_colon)
+{
+    static const char *const forms[] = {"%Y-%m-%dT%H:%M", "%Y-%m-%d %H:%M:%S", "%Y-%m-%dT%H:%MZ",
+                                        "%Y-%m-%dT%H:%M:%S.000+00:00"};
+    struct prng prng = prng_from_seed(1);
+    for (int i = 0; i < 2000; i++) {
+        char parts[2][40], text[90];
+        time_t seconds[2];
+        for (int k = 0; k < 2; k++) {
+            seconds[k] = (time_t)prng_range(&prng, 0, 35000000) * 60;
+            strftime(parts[k], sizeof parts[k], forms[prng_range(&prng, 0, 3)],
+                     gmtime(&seconds[k]));
+        }
+        snprintf(text, sizeof text, "@%s:%s", parts[0], parts[1]);
+        struct consume_range r = {0};
+        cr_assert(consume_range_offset(&r, text, NOW_MS), "%s", text);
+        cr_assert(r.start.value == seconds[0] * 1000 && r.end.value == seconds[1] * 1000, "%s",
+                  text);
+        cr_assert_eq(consume_range_is_reversed(&r), seconds[1] < seconds[0]);
+    }
+}
+
+static void assert_prints(const char *format, const rd_kafka_message_t *m, const char *wanted,
+                          size_t wanted_size)
+{
+    struct consume_format f;
+    char *bytes = NULL;
+    size_t size = 0;
+    FILE *to = open_memstream(&bytes, &size);
+    cr_assert_null(consume_format_parse(&f, format), "%s", format);
+    consume_format_print(&f, m, to);
+    fclose(to);
+    cr_assert(size == wanted_size && memcmp(bytes, wanted, size) == 0, "%s: %s", format, bytes);
+    free(bytes);
+    consume_format_close(&f);
+}
+
+#define ASSERT_PRINTS(format, m, wanted) assert_prints(format, m, wanted, sizeof wanted - 1)
+
+Test(cli_consume, a_format_prints_fields_unchanged)
+{
+    char value[] = "a\0%s", key[] = "";
+    rd_kafka_message_t m = {.partition = 3, .offset = 7, .payload = value, .len = 4, .key = key};
+    ASSERT_PRINTS("%p/%o %K[%k] %S[%s]%v 100%%\\n", &m, "3/7 0[] 4[a\0%s]a\0%s 100%\n");
+    ASSERT_PRINTS("%R\\x00\\x9z\\x414\\t\\r\\\\n", &m, "\0\0\0\4\0\tzA4\t\r\\n");
+    ASSERT_PRINTS("%K%k%S%s%R", &(rd_kafka_message_t){0}, "-1-1\xff\xff\xff\xff");
+}
+
+Test(cli_consume, any_bytes_can_be_spelled_in_a_format)
+{
+    struct prng prng = prng_from_seed(2);
+    for (int i = 0; i < 500; i++) {
+        char bytes[32], text[4 * sizeof bytes + 1], *at = text;
+        for (size_t k = 0; k < sizeof bytes; k++) {
+            char byte = bytes[k] = (char)prng_next(&prng);
+            if (byte == '\0' || prng_chance(&prng, 1, 2)) {
+                at += snprintf(at, 5, "\\x%02x", (uint8_t)byte);
+                continue;
+            }
+            *at++ = byte;
+            if (byte == '%' || byte == '\\') *at++ = byte;
+        }
+        *at = '\0';
+        assert_prints(text, NULL, bytes, sizeof bytes);
+    }
+}
+
+Test(cli_consume, an_unknown_token_or_escape_is_named)
+{
+    static const char *const rows[][2] = {{"%s %d", "token %d"},  {"100%", "token %;"},
+                                          {"\\q", "escape \\q"},  {"a\\", "escape \\;"},
+                                          {"\\xg", "escape \\x"}, {"%v{hex}", "modifiers"}};
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        struct consume_format f;
+        char *why = consume_format_parse(&f, rows[i][0]);
+        cr_assert(why != NULL && strstr(why, rows[i][1]) != NULL, "%s", rows[i][0]);
+        free(why);
+        consume_format_close(&f);
+    }
+}
