@@ -7,6 +7,7 @@ cli = static_library('cli', files(
   'local/local_start.c', 'local/local_stop.c', 'topics/moves.c', 'cluster/plan.c', 'client/reach.c', 'groups/reset_plan.c', 'base/text.c', 'base/times.c', 'client/view.c', 'client/where.c', 'client/wire.c',
   'base/pairs.c', 'client/profile.c',
   'topics/move_file.c', 'base/amounts.c', 'base/partition_name.c', 'client/command_config.c', 'client/diagnose.c', 'base/display.c', 'local/secrets.c', 'client/store_pem.c', 'base/table.c', 'client/tcp.c',
+  'configs/values.c', 'topics/trim_file.c',
 ), include_directories: root, link_with: [http_curl, security, config, meta, proto, common],
   dependencies: [rdkafka, jansson, openssl])
 
@@ -21,12 +22,13 @@ kafka_import = static_library('kafka_import', files('import/kafka_state.c', 'imp
   link_with: [journal, meta, proto, common])
 
 subdir('bench')
+subdir('configs')
 subdir('doctor')
 subdir('health')
 subdir('manual')
 subdir('why')
 
-jackdaw_cli = executable('jackdaw', bench_sources, consume_sources, doctor_sources, health_sources, manual_sources, why_sources, files(
+jackdaw_cli = executable('jackdaw', bench_sources, configs_sources, consume_sources, doctor_sources, health_sources, manual_sources, why_sources, files(
   'security/acls.c', 'security/admin.c', 'security/certificates.c', 'cluster/features.c', 'base/password.c', 'security/quotas.c', 'security/tokens.c', 'security/users.c',
   'cluster/brokers.c', 'cluster/cluster.c', 'records/consume.c', 'client/group_wire.c', 'groups/groups.c', 'groups/groups_client.c', 'groups/groups_change.c',
   'groups/groups_other.c',
@@ -35,6 +37,7 @@ jackdaw_cli = executable('jackdaw', bench_sources, consume_sources, doctor_sourc
   'import/plan_topics.c', 'import/replica.c', 'import/report.c', 'import/source.c', 'local/local_verbs.c', 'log/log.c', 'log/log_dump.c', 'log/log_repair.c', 'log/log_range.c', 'main.c', 'topics/partitions.c', 'topics/throttle.c', 'records/produce.c',
   'cluster/quorum.c', 'cluster/quorum_recover.c', 'topics/recover.c', 'log/replay.c', 'topics/topics.c', 'topics/topics_change.c', 'topics/topics_deleted.c',
   'topics/topics_elect.c', 'topics/topics_show.c',
+  'topics/details.c', 'topics/topics_trim.c',
   'import/keys.c', 'import/planner.c', 'import/verb.c', 'import/plan_overrides.c', 'import/plan_properties.c',
   'import/plan_transactions.c', 'import/txn_log.c', 'log/log_txns.c', 'log/repair_txns.c',
   'cluster/disks.c', 'txn/abort.c', 'txn/coordinators.c', 'txn/open.c', 'txn/session.c', 'txn/show.c', 'txn/verb.c',

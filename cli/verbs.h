@@ -24,6 +24,7 @@ struct verb {
     X(start,     "the local cluster", "start a stopped node")                                    \
     X(down,      "the local cluster", "stop all nodes; with --wipe, delete their data")          \
     X(topics,    "any cluster",       "create, list, describe, watch, elect and delete topics")  \
+    X(configs,   "any cluster",       "show and change settings of topics, brokers and groups")  \
     X(partitions, "any cluster",      "reassign partitions, and recover leaderless ones")        \
     X(brokers,   "any cluster",       "list, drain and remove brokers")                          \
     X(disks,     "any cluster",       "show log directories, move replicas between them")        \

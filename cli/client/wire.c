@@ -280,7 +280,7 @@ static int call(struct wire *w, int16_t api_key, int16_t version, const void *re
     bool was_sent = false;
     uint32_t connect_ms = w->timeout_ms < HANDSHAKE_MS ? w->timeout_ms : HANDSHAKE_MS;
     if (rc == 0) rc = try_all(w, writer_slice(&out), connect_ms, &was_sent, &frame);
-    if (rc == -ERR_AGAIN && !was_sent && connect_ms < w->timeout_ms)
+    if (rc == -ERR_AGAIN && !was_sent && connect_ms < w->timeout_ms && !w->skips_hung)
         rc = try_all(w, writer_slice(&out), w->timeout_ms, &was_sent, &frame);
     sasl_wipe(&out);
     w->arena.used = 0;

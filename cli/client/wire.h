@@ -25,6 +25,7 @@ struct wire {
     int fd;      /* The descriptor plus one; 0: not connected. */
     struct kafka_session client;
     uint32_t timeout_ms; /* For each step: connecting, sending, receiving. */
+    bool skips_hung;     /* A broker that hangs is not waited for, even if no other answers. */
     struct arena arena;
     uint8_t *response;
     enum { PEER_UNKNOWN, PEER_JACKDAW, PEER_FOREIGN } peer; /* See wire_is_foreign(). */

@@ -23,6 +23,7 @@ static const struct subcommand {
     {{"purge", TOPIC_NAMES}, topics_purge},
     {{"partitions", TOPIC_NAMES}, topics_grow},
     {{"elect", 0, SIZE_MAX, "topics or partitions"}, topics_elect},
+    {{"trim", 0, SIZE_MAX, "topics or partitions"}, topics_trim},
 };
 
 /* Without librdkafka, only the keys of command_config.h count. */
@@ -45,13 +46,14 @@ static void warn_about_properties(const struct topics_options *o, const struct s
 static bool is_destructive(const struct topics_options *o, const struct subcommand *s)
 {
     return s->run == topics_delete || s->run == topics_purge ||
-           (s->run == topics_grow && !o->validate_only) ||
+           (s->run == topics_grow && !o->validate_only) || (s->run == topics_trim && !o->dry_run) ||
            (s->run == topics_undelete && o->replaces) || (s->run == topics_elect && o->unclean);
 }
 
 static int dispatch(struct topics_options *o, const struct subcommand *s,
                     const struct strings *names)
 {
+    if (s->run == topics_trim && topics_check_trim(o, names->count) != EXIT_OK) return EXIT_USAGE;
     warn_about_properties(o, s);
     if (is_destructive(o, s)) where_set_destructive(&o->where, "topics", s->row.name);
     char *bootstrap = reach_bootstrap(&o->where, o->timeout_s, REACH_STARTING);
@@ -64,14 +66,17 @@ static int dispatch(struct topics_options *o, const struct subcommand *s,
 static const char summary[] =
     "Creates, describes and deletes topics.\n\n"
     "  list [--deleted]     list topic names (default)\n"
-    "  describe [TOPIC...]  show leader, leader epoch, replicas, in-sync and eligible replicas\n"
+    "  describe [TOPIC...]  show leaders, replicas, offsets, sizes and the settings that differ\n"
+    "                       from the defaults\n"
     "  create TOPIC...      create topics and wait until every broker knows them\n"
     "  delete TOPIC...      delete topics; final after file.delete.delay.ms (default: 1 minute)\n"
     "  undelete TOPIC...    restore deleted topics with their IDs, configuration and records\n"
     "  purge TOPIC...       remove deleted topics permanently and free their space now\n"
     "  partitions TOPIC...  increase the partition count to --partitions N\n"
     "  elect [TOPIC...]     elect the preferred leaders, if they are in sync; an operand may\n"
-    "                       also be a partition, such as orders-0";
+    "                       also be a partition, such as orders-0\n"
+    "  trim TOPIC...        delete the oldest records of topics, or of partitions such as\n"
+    "                       orders-0; this cannot be undone";
 
 static int run(struct topics_options *o, const struct option_row *rows, size_t row_count, int argc,
                char **argv)
@@ -79,14 +84,15 @@ static int run(struct topics_options *o, const struct option_row *rows, size_t r
     size_t chosen = 0;
     const struct usage usage = {
         .verb = "topics",
-        .operands = "[list|describe|create|delete|undelete|purge|partitions|elect] [TOPIC...]",
+        .operands = "[list|describe|create|delete|undelete|purge|partitions|elect|trim] [TOPIC...]",
         SUBCOMMANDS(subcommands, &chosen),
         .defaults = READERS,
         .summary = summary,
         .rows = rows,
         .row_count = row_count,
         .example = "jackdaw topics create orders --partitions 6 --config min.insync.replicas=2\n"
-                   "  jackdaw topics describe orders --watch",
+                   "  jackdaw topics describe orders --watch\n"
+                   "  jackdaw topics trim orders --before-time -7d --dry-run",
         .statuses = "0 success, 1 rejected, no such topic or no response, 2 usage error",
     };
     struct strings operands = {0};
@@ -97,10 +103,26 @@ static int run(struct topics_options *o, const struct option_row *rows, size_t r
     return status;
 }
 
+#define ROWS_TRIM(o)                                                                        \
+    OPT_NUMBER("before-offset", 0, &(o)->before_offset, "N", 0, INT64_MAX,                  \
+               "trim: delete the records before this offset of the named partitions",       \
+               .of = "trim"),                                                               \
+        OPT_TEXT("before-time", 0, &(o)->before_time, "TIME",                               \
+                 "trim: delete the records before 2026-01-31T10:00 (UTC), or -7d from now", \
+                 .of = "trim"),                                                             \
+        OPT_FLAG("all", 0, &(o)->all, "trim: delete all records", .of = "trim"),            \
+        OPT_TEXT("from-file", 0, &(o)->file, "FILE",                                        \
+                 "trim: read the JSON file of kafka-delete-records (-: standard input)",    \
+                 .of = "trim"),                                                             \
+        OPT_FLAG("dry-run", 0, &(o)->dry_run, "trim: show what would be deleted", .of = "trim")
+
 int verb_topics(int argc, char **argv)
 {
-    struct topics_options o = {
-        .partitions = -1, .replication_factor = -1, .partition = -1, .timeout_s = 30};
+    struct topics_options o = {.partitions = -1,
+                               .replication_factor = -1,
+                               .partition = -1,
+                               .before_offset = -1,
+                               .timeout_s = 30};
     o.where.properties = &o.extra;
     const struct option_row rows[] = {
         ROW_BOOTSTRAP(&o.where),
@@ -113,7 +135,7 @@ int verb_topics(int argc, char **argv)
                    "create: replicas per partition (default: the cluster's)", .of = "create",
                    .harmless = READERS " delete purge elect"),
         OPT_LIST("config", 'c', &o.configs, "KEY=VALUE",
-                 "create: a setting of the topic; may be repeated", .of = "create",
+                 "create: a setting, such as retention.ms=7d; may be repeated", .of = "create",
                  .harmless = READERS),
         OPT_TEXT("assignment", 0, &o.assignment, "1:2:3,2:3:1",
                  "create: replicas of each partition, the preferred leader first", .of = "create",
@@ -140,9 +162,10 @@ int verb_topics(int argc, char **argv)
         OPT_NUMBER("for", 0, &o.for_s, "SECONDS", 1, 1000000,
                    "describe: duration of --watch (default: until interrupted)", .of = "describe",
                    .harmless = EVERY, .needs = "watch"),
+        ROWS_TRIM(&o),
         OPT_NUMBER("timeout", 0, &o.timeout_s, "SECONDS", 1, 3600, "request timeout (default: 30)",
                    .of = EVERY),
-        OPT_FLAG("json", 0, &o.json, "list, describe: print JSON", .of = READERS,
+        OPT_FLAG("json", 0, &o.json, "list, describe, trim: print JSON", .of = READERS " trim",
                  .harmless = EVERY),
         OPT_LIST("property", 'X', &o.extra, "KEY=VALUE",
                  "a property of librdkafka; may be repeated", .of = EVERY),

@@ -23,6 +23,11 @@ struct topics_options {
     int64_t replication_factor;
     int64_t partition; /* For elect; -1: all. */
     int64_t timeout_s;
+    int64_t before_offset; /* For trim, as the next four; -1: not given. */
+    const char *before_time;
+    const char *file;
+    bool all;
+    bool dry_run;
     const char *assignment;
     struct strings configs;
     struct strings extra;
@@ -42,6 +47,10 @@ int topics_list(const struct topics_options *o, const char *bootstrap, char **na
 int topics_describe(const struct topics_options *o, const char *bootstrap, char **names,
                     size_t count);
 int topics_elect(const struct topics_options *o, const char *bootstrap, char **names, size_t count);
+int topics_trim(const struct topics_options *o, const char *bootstrap, char **names, size_t count);
+
+/* Checks the options of trim and the number of its operands. Returns an exit status. */
+int topics_check_trim(const struct topics_options *o, size_t count);
 
 /* Prints the error of each topic that has one. Returns an exit status. */
 struct view;

@@ -5,6 +5,7 @@
 #include "cli/base/json.h"
 #include "cli/base/table.h"
 #include "cli/client/client.h"
+#include "cli/configs/values.h"
 #include "cli/topics/topics.h"
 #include "common/base/check.h"
 
@@ -135,9 +136,14 @@ static bool set_configs(rd_kafka_NewTopic_t *topic, const struct strings *config
     bool good = true;
     for (size_t i = 0; good && i < configs->count; i++) {
         char *text = copy_text(configs->items[i]), *key = NULL, *value = NULL;
-        good = split_pair(text, '=', &key, &value) &&
-               rd_kafka_NewTopic_set_config(topic, trim(key), trim(value)) ==
-                   RD_KAFKA_RESP_ERR_NO_ERROR;
+        const char *expected = NULL;
+        good = split_pair(text, '=', &key, &value);
+        /* The cluster refuses a value that is not converted, and names its key. */
+        char *number = good ? value_without_unit(trim(key), trim(value), &expected) : NULL;
+        good = good && rd_kafka_NewTopic_set_config(topic, trim(key),
+                                                    number != NULL ? number : trim(value)) ==
+                           RD_KAFKA_RESP_ERR_NO_ERROR;
+        free(number);
         if (!good)
             usage_error("topics create: --config expects key=value, not %s", configs->items[i]);
         free(text);

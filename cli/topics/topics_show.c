@@ -5,9 +5,11 @@
 #include <unistd.h>
 
 #include "cli/base/clock.h"
+#include "cli/base/display.h"
 #include "cli/base/json.h"
 #include "cli/base/table.h"
 #include "cli/client/view.h"
+#include "cli/topics/details.h"
 #include "cli/topics/topics.h"
 #include "proto/kafka/kafka_errors.h"
 
@@ -46,29 +48,72 @@ static bool is_changing(const json_t *row)
     return is_moving(row) || json_array_size(json_object_get(row, "successor")) > 0;
 }
 
-static void print_rows(const struct view *v, bool is_terminal)
+/* Without moves, their width is 0. */
+struct widths {
+    int topic, elr, moves, start, end;
+};
+
+static void widen(int *width, const char *text)
 {
-    char replicas[IDS_SIZE], isr[IDS_SIZE], elr[IDS_SIZE], moves[IDS_SIZE];
-    int width = 5;
-    bool any_moves = false;
+    if ((int)strlen(text) > *width) *width = (int)strlen(text);
+}
+
+static struct widths widths_of(const struct view *v)
+{
+    char text[IDS_SIZE];
+    struct widths w = {.topic = 5, .elr = 3, .start = 5, .end = 3};
     size_t i = 0;
     const json_t *row = NULL;
     json_array_foreach(v->partitions, i, row)
     {
-        int size = (int)strlen(text_in(row, "topic"));
-        if (size > width) width = size;
-        any_moves |= is_changing(row);
+        widen(&w.topic, text_in(row, "topic"));
+        widen(&w.elr, ids_text(row, "elr", text));
+        if (is_changing(row)) widen(&w.moves, "MOVES");
+        widen(&w.moves, move_text(row, text));
+        widen(&w.start, details_number(row, "start_offset", text));
+        widen(&w.end, details_number(row, "end_offset", text));
     }
-    printf("%-*s  PARTITION  LEADER  EPOCH  %-12s  %-12s  %s\n", width, "TOPIC", "REPLICAS", "ISR",
-           any_moves ? "ELR     MOVES" : "ELR");
+    return w;
+}
+
+/* Returns the cells from ELR on, which the caller frees. A topic's settings are on its first line.
+ */
+static char *last_cells(const json_t *row, struct widths w, bool has_details)
+{
+    char elr[IDS_SIZE], moves[IDS_SIZE];
+    char start[VALUE_TEXT_SIZE], end[VALUE_TEXT_SIZE], size[VALUE_TEXT_SIZE];
+    const char *move = is_changing(row) || w.moves == 0 ? move_text(row, moves) : "-";
+    if (!has_details) return format_text("%-*s  %s", w.elr, ids_text(row, "elr", elr), move);
+
+    char *configs = number_in(row, "partition") == 0 ? details_configs(row) : copy_text("");
+    char *text = format_text(
+        "%-*s  %-*s%-*s  %-*s  %-9s  %s", w.elr, ids_text(row, "elr", elr),
+        w.moves > 0 ? w.moves + 2 : 0, move, w.start, details_number(row, "start_offset", start),
+        w.end, details_number(row, "end_offset", end), details_size(row, size), configs);
+    free(configs);
+    return text;
+}
+
+/* Scripts read this table: it has one line for each partition, and new columns go at its end. */
+static void print_rows(const struct view *v, bool is_terminal, bool has_details)
+{
+    char replicas[IDS_SIZE], isr[IDS_SIZE];
+    struct widths w = widths_of(v);
+    printf("%-*s  PARTITION  LEADER  EPOCH  %-12s  %-12s  %-*s", w.topic, "TOPIC", "REPLICAS",
+           "ISR", w.elr, "ELR");
+    if (w.moves > 0) printf("  %-*s", w.moves, "MOVES");
+    if (has_details) printf("  %-*s  %-*s  SIZE       CONFIGS", w.start, "START", w.end, "END");
+    putchar('\n');
+    size_t i = 0;
+    const json_t *row = NULL;
     json_array_foreach(v->partitions, i, row)
     {
-        const char *colour = colour_of(row, is_terminal);
-        table_row(colour, "%-*s  %-9lld  %-6lld  %-5lld  %-12s  %-12s  %-*s%s", width,
-                  text_in(row, "topic"), number_in(row, "partition"), number_in(row, "leader"),
-                  number_in(row, "leader_epoch"), ids_text(row, "replicas", replicas),
-                  ids_text(row, "isr", isr), is_changing(row) ? 8 : 0, ids_text(row, "elr", elr),
-                  move_text(row, moves));
+        char *rest = last_cells(row, w, has_details);
+        table_row(colour_of(row, is_terminal), "%-*s  %-9lld  %-6lld  %-5lld  %-12s  %-12s  %s",
+                  w.topic, text_in(row, "topic"), number_in(row, "partition"),
+                  number_in(row, "leader"), number_in(row, "leader_epoch"),
+                  ids_text(row, "replicas", replicas), ids_text(row, "isr", isr), trim(rest));
+        free(rest);
     }
 }
 
@@ -139,7 +184,7 @@ static int watch(const struct topics_options *o, struct wire *w, char **names, s
             if (changed && is_terminal) {
                 printf("\033[H\033[J%s, %.1f s  (Ctrl-C to quit)\n\n",
                        count > 0 ? names[0] : "all topics", (double)(clock_ms() - began) / 1e3);
-                print_rows(&now, true);
+                print_rows(&now, true, false);
                 fflush(stdout);
             } else if (changed) {
                 print_changes(&seen, &now, clock_ms() - began);
@@ -154,6 +199,21 @@ static int watch(const struct topics_options *o, struct wire *w, char **names, s
         count > 0 && json_array_size(seen.partitions) == 0 ? topics_print_errors(&seen) : EXIT_OK;
     view_close(&seen);
     return status;
+}
+
+/* Missing details do not change the exit status. */
+static void print_view(const struct topics_options *o, const char *bootstrap, struct view *v)
+{
+    struct strings causes = {0};
+    details_add(v, bootstrap, (uint32_t)o->timeout_s * 1000, &causes);
+    if (o->json)
+        json_print(v->partitions);
+    else if (json_array_size(v->partitions) > 0)
+        print_rows(v, isatty(STDOUT_FILENO), true);
+    (void)fflush(stdout);
+    for (size_t i = 0; i < causes.count; i++)
+        display_line(stderr, "jackdaw: warning: %s", causes.items[i]);
+    strings_close(&causes);
 }
 
 int topics_describe(const struct topics_options *o, const char *bootstrap, char **names,
@@ -171,10 +231,7 @@ int topics_describe(const struct topics_options *o, const char *bootstrap, char 
             status = fail("no broker at %s answers: %s", bootstrap, wire_error_text(rc));
         } else {
             status = topics_print_errors(&v);
-            if (o->json) json_print(v.partitions);
-            if (!o->json && json_array_size(v.partitions) > 0) {
-                print_rows(&v, isatty(STDOUT_FILENO));
-            }
+            print_view(o, bootstrap, &v);
         }
     }
     view_close(&v);

@@ -30,6 +30,12 @@ void session_init(struct cli_session *s, const char *bootstrap, uint32_t timeout
 /* Starts an attempt. False: the last one succeeded or failed for good, or the time is up. */
 bool session_attempt(struct cli_session *s);
 
+/* In this attempt, a broker that hangs is given up after a second, not after the timeout. */
+static inline void session_skip_hung(struct cli_session *s)
+{
+    for (size_t i = 0; i < json_array_size(s->brokers); i++) s->wires[i].skips_hung = true;
+}
+
 /* Prints the error, if any, closes the session and returns the exit status. */
 int session_finish(struct cli_session *s);
 void session_close(struct cli_session *s); /* Prints nothing. */

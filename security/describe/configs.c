@@ -191,6 +191,11 @@ static void add_cluster_row(struct config_rows *rows, const struct config_key *k
     if (value->source == CONFIG_FROM_CLUSTER) {
         add_synonym(row, value->from_key, set_in_cluster(rows, value), source);
     }
+    /* A deletion returns to the value in the file. */
+    const struct server_config *config = rows->node->config;
+    if (set != NULL && source != CONFIG_SOURCE_STATIC_BROKER && config != NULL &&
+        config_is_set(config, name))
+        add_synonym(row, name, config_text(config, name), CONFIG_SOURCE_STATIC_BROKER);
     add_synonym(row, name, key->default_value, CONFIG_SOURCE_DEFAULT);
 }
 

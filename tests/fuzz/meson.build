@@ -6,6 +6,7 @@
 fuzzed = {
   'acl': acl_libraries,
   'consume': [consume_text, cli, common],
+  'cli_values': [cli, common],
   'controller_client': [controller, security, config, meta, proto, common],
   'doctor': doctor_libraries,
   'escape': [common],

@@ -1,0 +1,51 @@
+/* settings.h -- reads settings with DescribeConfigs, and tells which value applies.
+ *
+ * The settings of a resource are an object {key: {layers, type, sensitive, read_only}}. The layers
+ * are the values that the key has at each source, [{value, source}], and the first one applies.
+ * Their values are in the key's unit; those of secrets are null. */
+#ifndef CLI_CONFIGS_SETTINGS_H
+#define CLI_CONFIGS_SETTINGS_H
+
+#include "cli/client/view.h"
+#include "proto/msg/admin/describe_configs.h"
+
+/* Requests the settings of the named resources, in few requests. `keys` ends with NULL; NULL: all.
+ * Adds {name: {settings} or {error, message}} to `out`. Returns 0 or an error of wire_call(). */
+MUST_USE int settings_read(struct wire *w, int8_t type, const struct strings *names,
+                           const char *const *keys, json_t *out);
+
+/* The same for the topics of a view. */
+MUST_USE int settings_read_topics(struct wire *w, const struct view *v, const char *const *keys,
+                                  json_t *out);
+
+/* Looks up a resource in the result of settings_read(). NULL: it has an error, or is absent. */
+json_t *settings_in(const json_t *results, const char *name);
+
+/* NULL: the key has no value, is secret or is absent. */
+const char *setting_value(const json_t *setting);
+enum config_source setting_source(const json_t *setting);
+const char *setting_source_name(const json_t *setting); /* "topic", "cluster", "file" ... */
+
+/* Whether it is set at `own`, or inherits another value than the built-in one. */
+bool setting_differs(const json_t *setting, enum config_source own);
+
+/* Gives the key a value at `source`, or with NULL removes that value, as the cluster would. */
+void settings_apply(json_t *settings, const char *key, const char *value,
+                    enum config_source source);
+
+/* Removes the setting's value at that source. */
+void setting_remove_layer(json_t *setting, enum config_source source);
+
+/* Whether the value of the key must not be printed. `settings` may be NULL. */
+bool settings_is_secret(const json_t *settings, const char *key);
+
+/* Returns the key that is probably meant by one that `settings` lacks, or NULL. */
+const char *settings_suggest(json_t *settings, const char *key);
+
+/* Returns the value for people, which the caller frees: "604800000 (7d)", "(secret)", "-". */
+char *setting_text(const json_t *setting, const char *key);
+
+/* Whether the list, such as "compact, delete", has the word. `list` may be NULL. */
+bool setting_list_has(const char *list, const char *word);
+
+#endif

@@ -1,0 +1,283 @@
+#include "cli/configs/target.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "cli/base/clock.h"
+#include "cli/client/reach.h"
+#include "proto/kafka/kafka_apis.h"
+#include "proto/kafka/kafka_errors.h"
+#include "proto/msg/cluster/describe_cluster.h"
+
+#define KINDS_TEXT "topic NAME, broker ID, cluster, group NAME or logger ID"
+#define NEW_TOPIC_MS 1000 /* A broker may not know a topic that was just created. */
+#define RETRY_BACKOFF_US 50000
+#define GLANCE_MS 1000
+#define ENDPOINTS_OF_CONTROLLERS 2
+
+static const struct {
+    const char *name, *plural;
+    int8_t type;
+    enum config_source own;
+} KINDS[] = {
+    [TARGET_TOPIC] = {"topic", "topics", CONFIG_RESOURCE_TOPIC, CONFIG_SOURCE_TOPIC},
+    [TARGET_BROKER] = {"broker", "brokers", CONFIG_RESOURCE_BROKER, CONFIG_SOURCE_DYNAMIC_BROKER},
+    [TARGET_CLUSTER] = {"cluster", "cluster", CONFIG_RESOURCE_BROKER,
+                        CONFIG_SOURCE_DYNAMIC_DEFAULT_BROKER},
+    [TARGET_GROUP] = {"group", "groups", CONFIG_RESOURCE_GROUP, CONFIG_SOURCE_GROUP},
+    [TARGET_LOGGER] = {"logger", "loggers", CONFIG_RESOURCE_BROKER_LOGGER,
+                       CONFIG_SOURCE_DYNAMIC_BROKER_LOGGER},
+};
+#define KIND_COUNT (sizeof KINDS / sizeof KINDS[0])
+
+static bool is_node(const struct target *t)
+{
+    return t->kind == TARGET_BROKER || t->kind == TARGET_LOGGER;
+}
+
+/* ---- Operands. ---- */
+
+static int parse_name(struct target *t, const char *name)
+{
+    int64_t id = 0;
+    /* A forgotten name must not show the value that follows. */
+    bool is_pair = name != NULL && t->kind != TARGET_GROUP && strchr(name, '=') != NULL;
+    if (name == NULL || *name == 0 || is_pair)
+        return usage_error("configs: expected %s after `%s`", is_node(t) ? "a node ID" : "a name",
+                           t->kind_name);
+    if (is_node(t) && !number_of(name, 0, INT32_MAX, &id))
+        return usage_error("configs: %s is not a node ID; `jackdaw brokers` lists them, and "
+                           "`cluster` stands for all brokers",
+                           name);
+    t->name = is_node(t) ? format_text("%lld", (long long)id) : copy_text(name);
+    t->label = format_text("%s %s", t->kind_name, t->name);
+    return EXIT_OK;
+}
+
+int target_parse(struct target *t, const struct strings *operands, bool needs_name, size_t *used)
+{
+    if (operands->count == 0) return usage_error("configs: expected " KINDS_TEXT);
+
+    const char *word = operands->items[0];
+    size_t i = 0;
+    while (i < KIND_COUNT && strcasecmp(word, KINDS[i].name) != 0 &&
+           strcasecmp(word, KINDS[i].plural) != 0)
+        i++;
+    if (i == KIND_COUNT)
+        return usage_error("configs: expected " KINDS_TEXT ", not %.*s", (int)strcspn(word, "="),
+                           word);
+    t->kind = (enum target_kind)i;
+    t->kind_name = KINDS[i].name;
+    t->type = KINDS[i].type;
+    t->own = KINDS[i].own;
+
+    bool is_all = t->kind == TARGET_TOPIC && operands->count == 1 && !needs_name;
+    *used = is_all || t->kind == TARGET_CLUSTER ? 1 : 2;
+    if (*used == 2) return parse_name(t, operands->count > 1 ? operands->items[1] : NULL);
+    t->name = is_all ? NULL : copy_text("");
+    t->label = copy_text(is_all ? "topics" : "cluster");
+    return EXIT_OK;
+}
+
+/* ---- Errors. ---- */
+
+int target_fail_call(const struct target *t, int rc)
+{
+    if (rc == -ERR_LIMIT) return fail("%s: a name or a value is too long", t->label);
+    if (t->wire != &t->node) return reach_fail("configs", t->where.controllers, t->address, rc);
+    return fail("%s: the node at %s does not answer: %s", t->label, t->node.servers.items[0],
+                wire_error_text(rc));
+}
+
+int target_fail(const struct target *t, int16_t error, const char *message)
+{
+    if (error == KAFKA_UNKNOWN_TOPIC_OR_PARTITION)
+        return fail("%s does not exist; `jackdaw topics list` shows the existing topics", t->label);
+    return fail("%s: %s (%s)", t->label, message, kafka_error_name(error));
+}
+
+int target_fail_key(const struct target *t, json_t *settings, const char *key)
+{
+    const char *near = settings_suggest(settings, key);
+    if (near != NULL) return fail("%s has no key %s; did you mean %s?", t->label, key, near);
+
+    char *word = shell_word(slice_of_text(t->name));
+    fail("%s has no key %s; `jackdaw configs list %s%s%s --all` shows the keys", t->label, key,
+         t->kind_name, *t->name != 0 ? " " : "", *t->name != 0 ? word : "");
+    free(word);
+    return EXIT_FAILED;
+}
+
+/* ---- Nodes. ---- */
+
+/* The active controller comes first. */
+static int list_controllers(struct target *t)
+{
+    struct describe_cluster_request q;
+    struct describe_cluster_response a;
+    kafka_defaults(&schema_describe_cluster_request, &q);
+    q.endpoint_type = ENDPOINTS_OF_CONTROLLERS;
+    int rc = wire_call(&t->any, KAFKA_API_DESCRIBE_CLUSTER, 1, &q, &a);
+    if (rc != 0) return rc;
+
+    const struct describe_cluster_response_broker *all = a.brokers.items;
+    t->nodes = json_array();
+    for (int32_t i = 0; i < a.brokers.count; i++) {
+        json_t *host = json_readable((const char *)all[i].host.data, all[i].host.size);
+        json_array_insert_new(t->nodes, all[i].broker_id == a.controller_id ? 0 : (size_t)i,
+                              json_pack("{s:i, s:o, s:i}", "id", all[i].broker_id, "host", host,
+                                        "port", all[i].port));
+    }
+    return 0;
+}
+
+static void use_node(struct target *t, const json_t *node)
+{
+    wire_close(&t->node);
+    broker_wire_init(&t->node, node, (uint32_t)t->timeout_s * 1000);
+    t->wire = &t->node;
+}
+
+static int fail_node(const struct target *t)
+{
+    if (t->where.controllers != NULL)
+        return fail("%s: no controller has this ID, and a node describes only itself; for a "
+                    "broker, use --bootstrap-server",
+                    t->label);
+    if (node_row(t->nodes, atoll(t->name)) != NULL)
+        return fail("broker %s is down, and a node describes only itself; see `jackdaw why broker "
+                    "%s`",
+                    t->name, t->name);
+    return fail("there is no broker %s; `jackdaw brokers` lists them. For a controller, use "
+                "--bootstrap-controller",
+                t->name);
+}
+
+int target_connect(struct target *t)
+{
+    t->address = reach_controller(&t->where, t->where.controllers, t->timeout_s);
+    if (t->address == NULL) return EXIT_FAILED;
+
+    wire_init(&t->any, t->address, (uint32_t)t->timeout_s * 1000);
+    t->wire = &t->any;
+    bool is_direct = t->where.controllers != NULL;
+    int rc = is_direct ? list_controllers(t) : view_brokers(&(struct view){0}, &t->any, &t->nodes);
+    if (rc != 0) return target_fail_call(t, rc);
+    if (!is_node(t)) return EXIT_OK;
+
+    const json_t *node = node_row(t->nodes, atoll(t->name));
+    if (node != NULL && !flag_in(node, "fenced")) {
+        use_node(t, node);
+        return EXIT_OK;
+    }
+    t->is_unreadable = t->kind == TARGET_BROKER && (is_direct || node != NULL);
+    return t->is_unreadable ? EXIT_OK : fail_node(t);
+}
+
+/* ---- Settings. ---- */
+
+/* A cluster describes only the defaults that are stored. The other keys, and what lies below a
+ * stored value, come from one node. */
+static json_t *cluster_settings(json_t *stored, json_t *of_node)
+{
+    json_t *all = json_object(), *setting = NULL;
+    const char *key = NULL;
+    json_object_foreach(of_node, key, setting)
+    {
+        setting_remove_layer(setting, CONFIG_SOURCE_DYNAMIC_BROKER);
+        json_object_set(all, key, setting);
+    }
+    json_object_foreach(stored, key, setting)
+    {
+        if (setting_source(json_object_get(all, key)) == CONFIG_SOURCE_DEFAULT ||
+            json_object_get(all, key) == NULL)
+            json_object_set(all, key, setting);
+        json_object_set_new(json_object_get(all, key), "is_stored", json_true());
+    }
+    return all;
+}
+
+/* With 0, *settings is set, or else *error is. The caller frees them. */
+static int read_at(const struct target *t, struct wire *w, const json_t *node, json_t **settings,
+                   json_t **error)
+{
+    struct strings names = {0};
+    json_t *results = json_object();
+    char *id = format_text("%lld", number_in(node, "id"));
+    strings_add(&names, t->name);
+    if (t->kind == TARGET_CLUSTER) strings_add(&names, id);
+    int rc = settings_read(w, t->type, &names, NULL, results);
+    json_t *found = settings_in(results, t->name);
+    if (rc == 0 && json_object_get(results, t->name) == NULL) rc = -ERR_MALFORMED;
+    if (rc == 0 && found == NULL)
+        *error = json_incref(json_object_get(results, t->name));
+    else if (rc == 0 && t->kind == TARGET_CLUSTER)
+        *settings = cluster_settings(found, settings_in(results, id));
+    else if (rc == 0)
+        *settings = json_incref(found);
+    json_decref(results);
+    strings_close(&names);
+    free(id);
+    return rc;
+}
+
+json_t *target_read_from(const struct target *t, const json_t *node)
+{
+    json_t *settings = NULL, *error = NULL;
+    struct wire w;
+    broker_wire_init(&w, node, GLANCE_MS);
+    w.skips_hung = true;
+    (void)read_at(t, &w, node, &settings, &error);
+    wire_close(&w);
+    json_decref(error);
+    return settings;
+}
+
+/* The node that describes the defaults also gets the change: a deleted value returns to that of
+ * its file. A node that hangs is waited for only if no other answers. */
+static int read_cluster(struct target *t, json_t **settings, json_t **error)
+{
+    size_t count = json_array_size(t->nodes);
+    int rc = -ERR_ABSENT;
+    for (size_t i = 0; i < 2 * count && rc != 0; i++) {
+        const json_t *node = json_array_get(t->nodes, i % count);
+        if (flag_in(node, "fenced")) continue;
+        use_node(t, node);
+        t->node.skips_hung = i < count;
+        rc = read_at(t, t->wire, node, settings, error);
+    }
+    return rc;
+}
+
+int target_read(struct target *t, json_t **settings)
+{
+    if (t->is_unreadable) return fail_node(t);
+
+    json_t *error = NULL;
+    int rc = 0;
+    *settings = NULL;
+    for (uint64_t end_ms = clock_ms() + NEW_TOPIC_MS;; pause_us(RETRY_BACKOFF_US)) {
+        json_decref(error);
+        error = NULL;
+        rc = t->kind == TARGET_CLUSTER ? read_cluster(t, settings, &error)
+                                       : read_at(t, t->wire, NULL, settings, &error);
+        if (number_in(error, "error") != KAFKA_UNKNOWN_TOPIC_OR_PARTITION || clock_ms() >= end_ms)
+            break;
+    }
+    int status = rc == 0 ? EXIT_OK : target_fail_call(t, rc);
+    if (error != NULL)
+        status = target_fail(t, (int16_t)number_in(error, "error"), text_in(error, "message"));
+    json_decref(error);
+    return status;
+}
+
+void target_close(struct target *t)
+{
+    wire_close(&t->node);
+    wire_close(&t->any);
+    json_decref(t->nodes);
+    free(t->address);
+    free(t->label);
+    free(t->name);
+    *t = (struct target){0};
+}

@@ -1,0 +1,50 @@
+/* target.h -- what `configs` acts on: a topic, broker, group, logger or the cluster, and the node
+ * that answers for it. Functions that return an exit status have printed their error. */
+#ifndef CLI_CONFIGS_TARGET_H
+#define CLI_CONFIGS_TARGET_H
+
+#include "cli/client/where.h"
+#include "cli/configs/settings.h"
+
+enum target_kind { TARGET_TOPIC, TARGET_BROKER, TARGET_CLUSTER, TARGET_GROUP, TARGET_LOGGER };
+
+struct target {
+    struct where where;
+    int64_t timeout_s;
+
+    enum target_kind kind;
+    const char *kind_name;
+    int8_t type;            /* Of the resource. */
+    enum config_source own; /* The source of the values that are set on it. */
+    char *name;             /* "": the cluster. NULL: all topics. */
+    char *label;            /* "topic orders" */
+
+    char *address;      /* The bootstrap servers, or the active controller. */
+    json_t *nodes;      /* The brokers, or the controllers: [{id, host, port, fenced}] */
+    struct wire any;    /* To `address`. */
+    struct wire node;   /* To one of `nodes`. */
+    struct wire *wire;  /* The one of those that takes the requests. */
+    bool is_unreadable; /* A broker that cannot describe itself now. Others can still change it. */
+};
+
+/* Takes the kind and the name from the operands. *used: their number. */
+MUST_USE int target_parse(struct target *t, const struct strings *operands, bool needs_name,
+                          size_t *used);
+
+MUST_USE int target_connect(struct target *t);
+
+/* Reads the settings, which the caller frees. Those of the cluster include the keys without a
+ * value; the others have "is_stored". */
+MUST_USE int target_read(struct target *t, json_t **settings);
+
+/* The same from one of `nodes`, which gets little time. NULL: it failed, without a message. */
+json_t *target_read_from(const struct target *t, const json_t *node);
+
+/* Print the error of wire_call(), a Kafka error, or that there is no such key. */
+int target_fail_call(const struct target *t, int rc);
+int target_fail(const struct target *t, int16_t error, const char *message);
+int target_fail_key(const struct target *t, json_t *settings, const char *key);
+
+void target_close(struct target *t);
+
+#endif

@@ -1,0 +1,78 @@
+/* `jackdaw configs`: the options. */
+#include "cli/base/args.h"
+#include "cli/client/reach.h"
+#include "cli/configs/commands.h"
+#include "cli/verbs.h"
+
+#define OPERANDS 0, SIZE_MAX, "topic NAME, broker ID, cluster, group NAME or logger ID"
+
+static const struct subcommand {
+    struct subcommand_row row;
+    int (*run)(struct target *t, const struct configs_options *o, const struct strings *rest);
+} subcommands[] = {
+    {{"list", OPERANDS}, configs_list},
+    {{"set", OPERANDS}, configs_set},
+    {{"delete", OPERANDS}, configs_delete},
+};
+
+static const char summary[] =
+    "Shows and changes settings. TARGET is one of: topic NAME, broker ID, cluster (the defaults\n"
+    "of all brokers and topics), group NAME, logger ID (the log levels of a node).\n"
+    "Times and sizes may have units: 7d, 1h30m, 500MB, 1GiB. A change that deletes records\n"
+    "prints how many. Secrets are never printed.\n\n"
+    "  list TARGET [KEY...]     show the values that differ from the defaults, and their sources\n"
+    "  set TARGET KEY=VALUE...  change all of these settings, or none\n"
+    "  delete TARGET KEY...     remove values, so that the defaults apply";
+
+static int run(struct target *t, const struct configs_options *o, const struct subcommand *s,
+               const struct strings *operands)
+{
+    bool is_change = s->run != configs_list;
+    size_t used = 0;
+    int status = target_parse(t, operands, is_change, &used);
+    if (status != EXIT_OK) return status;
+
+    if (is_change && !o->dry_run) where_set_destructive(&t->where, "configs", s->row.name);
+    return s->run(t, o, &(struct strings){operands->items + used, operands->count - used});
+}
+
+int verb_configs(int argc, char **argv)
+{
+    struct target t = {.timeout_s = 30};
+    struct configs_options o = {0};
+    const struct option_row rows[] = {
+        OPT_FLAG("all", 'a', &o.all, "list: also show the keys that have their defaults",
+                 .of = "list"),
+        OPT_TEXT("from-file", 0, &o.file, "FILE",
+                 "set: read the settings from a properties file (-: standard input)", .of = "set"),
+        OPT_FLAG("dry-run", 0, &o.dry_run,
+                 "set, delete: validate and show the change without applying it",
+                 .of = "set delete"),
+        ROW_BOOTSTRAP(&t.where),
+        ROW_BOOTSTRAP_CONTROLLER(&t.where.controllers, EVERY),
+        ROW_WHERE_DIR(&t.where),
+        ROW_COMMAND_CONFIG(&t.where),
+        OPT_NUMBER("timeout", 0, &t.timeout_s, "SECONDS", 1, 3600,
+                   "timeout of requests (default: 30)", .of = EVERY),
+        OPT_FLAG("json", 0, &o.json, "print JSON", .of = EVERY),
+    };
+    size_t chosen = 0;
+    const struct usage usage = {
+        .verb = "configs",
+        .operands = "list|set|delete TARGET [KEY[=VALUE]...]",
+        SUBCOMMANDS(subcommands, &chosen),
+        .summary = summary,
+        ROWS(rows),
+        .example = "jackdaw configs list topic orders\n"
+                   "  jackdaw configs set topic orders retention.ms=1d --dry-run\n"
+                   "  jackdaw configs delete cluster log.retention.bytes",
+        .statuses = "0 success, 1 rejected, no such object or no response, 2 usage error",
+    };
+    struct strings operands = {0};
+    enum args_result result = args_parse(&usage, argc, argv, &operands);
+    int status =
+        result == ARGS_RUN ? run(&t, &o, &subcommands[chosen], &operands) : args_status(result);
+    target_close(&t);
+    strings_close(&operands);
+    return status;
+}

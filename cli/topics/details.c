@@ -1,0 +1,164 @@
+#include "cli/topics/details.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "cli/base/clock.h"
+#include "cli/configs/settings.h"
+#include "cli/health/logs.h"
+
+#define TIMEOUT_MS_MAX 3000 /* The leaders and replicas matter more than these details. */
+#define NEW_LEADER_MS 1500
+#define RETRY_BACKOFF_US 20000
+
+static void forget_error(struct cli_session *s)
+{
+    free(s->error);
+    s->error = NULL;
+    s->error_count = 0;
+}
+
+static void take_cause(struct cli_session *s, const char *what, struct strings *causes)
+{
+    if (s->error == NULL) return;
+
+    char *text = format_text("%s are missing: %s", what, s->error);
+    strings_add(causes, text);
+    free(text);
+    forget_error(s);
+}
+
+static json_t *known(int64_t number)
+{
+    return number >= 0 ? json_integer(number) : json_null();
+}
+
+/* A new leader needs a moment until it serves offsets. A broker that has failed is not asked again.
+ */
+static void read_offsets(struct cli_session *s, struct partition_log *logs, size_t count)
+{
+    for (uint64_t end_ms = clock_ms() + NEW_LEADER_MS;; pause_us(RETRY_BACKOFF_US)) {
+        for (size_t i = 0; i < count; i++) logs[i].is_wanted = logs[i].start < 0 || logs[i].end < 0;
+        logs_read(s, logs, count, LOG_END | LOG_START);
+        bool may_help =
+            s->error != NULL && s->brokers != NULL && !s->is_final && clock_ms() < end_ms;
+        for (size_t i = 0; i < json_array_size(s->brokers); i++)
+            may_help &= s->wires[i].config != NULL;
+        if (!may_help) break;
+        forget_error(s);
+    }
+    logs_require_leaders(s, logs, count);
+}
+
+static void add_logs(struct cli_session *s, struct view *v, struct strings *causes)
+{
+    size_t count = json_array_size(v->partitions);
+    struct partition_log *logs = logs_of_view(v);
+    read_offsets(s, logs, count);
+    take_cause(s, "offsets and sizes", causes);
+
+    for (size_t i = 0; i < count; i++) logs[i].is_wanted = logs[i].start >= 0;
+    logs_read(s, logs, count, LOG_SIZE);
+    take_cause(s, "sizes", causes);
+    for (size_t i = 0; i < count; i++) {
+        json_t *row = json_array_get(v->partitions, i);
+        json_object_set_new(row, "start_offset", known(logs[i].start));
+        json_object_set_new(row, "end_offset", known(logs[i].end));
+        json_object_set_new(row, "size_bytes", known(logs[i].size_bytes));
+    }
+    free(logs);
+}
+
+static json_t *configs_of(json_t *settings)
+{
+    if (settings == NULL) return json_null();
+
+    json_t *configs = json_object();
+    const char *key = NULL;
+    const json_t *setting = NULL;
+    json_object_foreach(settings, key, setting)
+    {
+        if (setting_differs(setting, CONFIG_SOURCE_TOPIC))
+            json_object_set_new(configs, key, json_pack("s?", setting_value(setting)));
+    }
+    return configs;
+}
+
+static void add_settings(struct cli_session *s, struct view *v, struct strings *causes)
+{
+    json_t *results = json_object(), *row = NULL, *configs = NULL;
+    const char *previous = "";
+    int rc = settings_read_topics(&s->any, v, NULL, results);
+    if (rc != 0) session_fail(s, "no broker answers: %s", wire_error_text(rc));
+    size_t i = 0;
+    json_array_foreach(v->partitions, i, row)
+    {
+        const char *topic = text_in(row, "topic");
+        if (configs == NULL || strcmp(topic, previous) != 0) {
+            json_decref(configs);
+            configs = configs_of(settings_in(results, topic));
+            (void)session_check(s, (int16_t)number_in(json_object_get(results, topic), "error"),
+                                "DescribeConfigs on %s", topic);
+        }
+        json_object_set(row, "configs", configs);
+        previous = topic;
+    }
+    take_cause(s, "settings", causes);
+    json_decref(configs);
+    json_decref(results);
+}
+
+void details_add(struct view *v, const char *bootstrap, uint32_t timeout_ms, struct strings *causes)
+{
+    if (json_array_size(v->partitions) == 0) return;
+
+    struct cli_session s;
+    session_init(&s, bootstrap, timeout_ms < TIMEOUT_MS_MAX ? timeout_ms : TIMEOUT_MS_MAX);
+    (void)session_attempt(&s);
+    session_skip_hung(&s);
+    add_logs(&s, v, causes);
+    add_settings(&s, v, causes);
+    session_close(&s);
+}
+
+/* Removes the blank of "1 GiB", so that each cell is one word. */
+static const char *as_word(char *text)
+{
+    char *blank = strchr(text, ' ');
+    if (blank != NULL) memmove(blank, blank + 1, strlen(blank));
+    return text;
+}
+
+const char *details_number(const json_t *row, const char *key, char out[VALUE_TEXT_SIZE])
+{
+    if (!json_is_integer(json_object_get(row, key))) return "-";
+    snprintf(out, VALUE_TEXT_SIZE, "%lld", number_in(row, key));
+    return out;
+}
+
+const char *details_size(const json_t *row, char out[VALUE_TEXT_SIZE])
+{
+    if (!json_is_integer(json_object_get(row, "size_bytes"))) return "-";
+    (void)value_of_size(number_in(row, "size_bytes"), out);
+    return as_word(out);
+}
+
+char *details_configs(const json_t *row)
+{
+    json_t *configs = json_object_get(row, "configs");
+    char *text = copy_text(json_is_object(configs) ? "" : "-"), readable[VALUE_TEXT_SIZE];
+    const char *key = NULL, *expected = NULL;
+    const json_t *value = NULL;
+    json_object_foreach(configs, key, value)
+    {
+        const char *shown = json_is_string(value) ? json_string_value(value) : "-";
+        char *exact = value_without_unit(key, value_with_unit(key, shown, readable), &expected);
+        if (exact != NULL && strcmp(exact, shown) == 0) shown = as_word(readable);
+        char *longer = format_text("%s%s%s=%s", text, *text != 0 ? " " : "", key, shown);
+        free(exact);
+        free(text);
+        text = longer;
+    }
+    return text;
+}

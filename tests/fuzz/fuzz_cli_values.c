@@ -1,0 +1,87 @@
+/* Times, values with units, and the file of `topics trim`: no overflow, and no negative result. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "cli/base/text.h"
+#include "cli/base/times.h"
+#include "cli/configs/values.h"
+#include "cli/topics/trim_file.h"
+#include "common/base/check.h"
+
+#define NOW_MS 1800000000000
+#define WORDS_MAX 6
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+static void check_values(const char *text)
+{
+    static const char *const keys[] = {"retention.ms", "log.retention.hours", "retention.bytes"};
+    int64_t number = 0;
+    if (span_of(text, &number)) CHECK(number >= 0);
+    if (moment_of(text, NOW_MS, &number)) CHECK(number >= 0);
+    for (size_t i = 0; i < sizeof keys / sizeof keys[0]; i++) {
+        char readable[VALUE_TEXT_SIZE];
+        const char *expected = NULL;
+        char *value = value_without_unit(keys[i], text, &expected);
+        CHECK(value != NULL || expected != NULL);
+        if (value != NULL && strcmp(value, text) != 0)
+            CHECK(number_of(value, 0, INT64_MAX, &number));
+        CHECK(strlen(value_with_unit(keys[i], value != NULL ? value : text, readable)) <
+              sizeof readable - 1);
+        free(value);
+    }
+}
+
+static void check_file(const char *text)
+{
+    char *why = NULL;
+    json_t *offsets = trim_file_parse(text, &why);
+    CHECK((why == NULL) == (json_object_size(offsets) > 0));
+    json_decref(offsets);
+    free(why);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    static const char *const words[] = {"1",
+                                        "d",
+                                        "-",
+                                        "9223372036854775807",
+                                        "s",
+                                        "PT",
+                                        "P",
+                                        ".",
+                                        "5",
+                                        "808",
+                                        " ",
+                                        "ms",
+                                        "w",
+                                        "h",
+                                        "GiB",
+                                        "now",
+                                        "2026-01-31",
+                                        "T10:00",
+                                        "+01",
+                                        "0",
+                                        "9223372036854775",
+                                        "-9223372036854775.808S"};
+    char *text = copy_slice(slice_of(data, size));
+    check_values(text);
+    check_file(text);
+    free(text);
+
+    /* Random bytes are rarely valid, so they also select words. */
+    text = copy_text("");
+    for (size_t i = 0; i < size && i < WORDS_MAX; i++) {
+        char *longer = format_text("%s%s", text, words[data[i] % (sizeof words / sizeof words[0])]);
+        free(text);
+        text = longer;
+        check_values(text);
+        char *file = format_text(
+            "{\"partitions\": [{\"topic\": \"t\", \"partition\": 0, \"offset\": %s}]}", text);
+        check_file(file);
+        free(file);
+    }
+    free(text);
+    return 0;
+}
