@@ -16,6 +16,7 @@
 #define COMMIT_INTERVAL_MS 1000
 #define DISCOVER_INTERVAL_MS 2000
 #define SILENCE_MS 3000 /* After this time without a response, print the reason. */
+#define JOIN_SILENCE_MS 10000
 #define BACKOFF_MS 200
 #define BACKOFF_MAX_MS 2000 /* Retry often until then, and later at this interval. */
 #define RETRY_TIMEOUT_MS 15000
@@ -29,11 +30,13 @@ struct consumer {
     bool has_assignment; /* False before the group has assigned partitions, and in a rebalance. */
     bool has_new_end;    /* A partition has caught up since the last query for ends. */
     bool has_reported;   /* The reason of a silence. */
+    bool has_reported_join;
     bool is_leaving;
     size_t open_count; /* Partitions that are assigned and not done. */
     size_t subscribed_count;
     uint64_t got;
     uint64_t record_ms, event_ms, tick_ms, commit_ms, discover_ms; /* When each last happened. */
+    uint64_t assigned_ms;      /* When it last did not wait for the group. */
     uint64_t corrupt_since_ms; /* When a corrupt batch arrived; 0 after a valid record. */
     uint32_t backoff_ms;       /* The wait before the next retry. */
 };
@@ -155,6 +158,7 @@ static void on_rebalance(rd_kafka_t *rk, rd_kafka_resp_err_t event,
             unassign(c,
                      read_partitions_add(&c->all, list->elems[i].topic, list->elems[i].partition));
         c->has_assignment = false;
+        c->assigned_ms = clock_ms();
     }
     keep_failure(c, consume_group_assign(rk, is_added ? list : NULL));
     if (is_added && !c->is_leaving && c->status == EXIT_OK) on_assigned(c, list);
@@ -342,6 +346,14 @@ static void check_silence(struct consumer *c)
 {
     const struct consume_options *o = c->o;
     uint64_t now_ms = clock_ms();
+    bool is_joining = c->subscribed_count > 0 && !c->has_assignment;
+    if (!is_joining) c->assigned_ms = now_ms;
+    if (now_ms - c->assigned_ms > JOIN_SILENCE_MS && !c->has_reported_join) {
+        c->has_reported_join = true;
+        fail("group %s has assigned no partitions for %d s: it has no coordinator, or waits for "
+             "another member; still waiting",
+             o->group, JOIN_SILENCE_MS / 1000);
+    }
     if (!c->has_reported && now_ms - c->event_ms > SILENCE_MS) {
         const char *topic = NULL;
         c->has_reported = true;
@@ -373,6 +385,7 @@ static void read_records(struct consumer *c)
 {
     int wait_ms = 0;
     c->record_ms = c->event_ms = c->tick_ms = c->commit_ms = c->discover_ms = clock_ms();
+    c->assigned_ms = c->tick_ms;
     while (!is_over(c)) {
         rd_kafka_message_t *m = fetcher_next(&c->fetcher, wait_ms);
         uint64_t now_ms = clock_ms();
