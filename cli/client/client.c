@@ -11,6 +11,7 @@
 #define METADATA_TIMEOUT_MS 1000
 #define RETRY_BACKOFF_US 50000
 #define TOKEN_LIFETIME_MS 60000 /* librdkafka asks for the token again before this time. */
+#define SCRAM_FIXED_VERSION 0x02060100
 
 static bool set(rd_kafka_conf_t *conf, const char *name, const char *value)
 {
@@ -46,6 +47,42 @@ static void on_log(const rd_kafka_t *rk, int level, const char *facility, const 
     long long now_ms = clock_wall_ms();
     display_line(stderr, "%%%d|%lld.%03lld|%s|%s| %s", level, now_ms / 1000, now_ms % 1000,
                  facility, rk != NULL ? rd_kafka_name(rk) : "", text);
+}
+
+/* The command's own login with the same password has succeeded before. Runs on any thread. */
+static void on_scram_log(const rd_kafka_t *rk, int level, const char *facility, const char *text)
+{
+    (void)rk, (void)level, (void)facility;
+    static bool has_logged;
+    if (strstr(text, "SASL authentication error") == NULL) return;
+
+    flockfile(stderr);
+    bool is_first = !has_logged;
+    has_logged = true;
+    funlockfile(stderr);
+    if (!is_first) return;
+    display_line(stderr,
+                 "jackdaw: the SCRAM login of librdkafka %s is refused; retrying. Apache Kafka 4 "
+                 "refuses those of all versions before 2.6.1: use PLAIN, a certificate or a newer "
+                 "librdkafka there",
+                 rd_kafka_version_str());
+}
+
+/* An admin request reports nothing but its timeout, so the cause comes from the log. */
+static bool maybe_watch_scram(rd_kafka_conf_t *conf)
+{
+    const struct command_config *c = command_config();
+    char level[8] = "", debug[8] = "";
+    size_t level_size = sizeof level, debug_size = sizeof debug;
+    (void)rd_kafka_conf_get(conf, "log_level", level, &level_size);
+    (void)rd_kafka_conf_get(conf, "debug", debug, &debug_size);
+    bool is_scram = c->mechanism == SASL_SCRAM_SHA_256 || c->mechanism == SASL_SCRAM_SHA_512;
+    if (!c->has_sasl || !is_scram || c->unsupported != NULL ||
+        rd_kafka_version() >= SCRAM_FIXED_VERSION || strcmp(level, "0") != 0 || debug[0] != 0)
+        return true;
+
+    rd_kafka_conf_set_log_cb(conf, on_scram_log);
+    return set(conf, "log_level", "3");
 }
 
 static bool uses_token(void)
@@ -137,7 +174,7 @@ rd_kafka_conf_t *client_conf(const char *bootstrap, const char *const *settings,
     }
     rd_kafka_conf_set_error_cb(conf, on_error);
     rd_kafka_conf_set_log_cb(conf, on_log);
-    if (good) return conf;
+    if (good && maybe_watch_scram(conf)) return conf;
     rd_kafka_conf_destroy(conf);
     return NULL;
 }

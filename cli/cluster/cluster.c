@@ -233,6 +233,8 @@ static void print_brokers(json_t *brokers, const json_t *leader)
     long long leaderless = (long long)count_leaderless(brokers, leader);
     printf("\n%lld topics, %lld partitions\n", status_number(leader, "topics"),
            status_number(leader, "partitions"));
+    if (*text_in(leader, "cluster_id") != 0)
+        table_printf("cluster ID %s\n", text_in(leader, "cluster_id"));
     if (leaderless > 0)
         printf("%lld partitions have no leader and cannot be read or written: `jackdaw topics "
                "describe`\n"
@@ -261,6 +263,7 @@ static void print_all_json(const struct response *responses, size_t count, const
         status_number(leader, "term"), "topics", status_number(leader, "topics"), "partitions",
         status_number(leader, "partitions"), "leaderless", count_leaderless(brokers, leader),
         "controllers", controllers, "brokers", brokers, "silent", failed);
+    json_object_set_new(all, "cluster_id", json_pack("O?", json_object_get(leader, "cluster_id")));
     json_print(all);
     json_decref(all);
 }

@@ -9,6 +9,7 @@
 #include "proto/kafka/kafka_apis.h"
 #include "proto/kafka/kafka_errors.h"
 #include "proto/msg/cluster/api_versions.h"
+#include "proto/msg/cluster/describe_cluster.h"
 #include "proto/msg/cluster/describe_quorum.h"
 
 #define METADATA_TOPIC "__cluster_metadata"
@@ -107,6 +108,15 @@ static void add_quorum(struct reported *r, const char *server)
 
 /* ---- The report. ---- */
 
+static void add_cluster_id(struct reported *r, struct wire *w)
+{
+    struct describe_cluster_request request;
+    struct describe_cluster_response response;
+    kafka_defaults(&schema_describe_cluster_request, &request);
+    if (wire_call(w, KAFKA_API_DESCRIBE_CLUSTER, 0, &request, &response) != 0) return;
+    json_set_bytes(r->metadata, "cluster_id", response.cluster_id.data, response.cluster_id.size);
+}
+
 static void open_report(struct reported *r, const char *bootstrap, bool with_topics)
 {
     struct wire w;
@@ -126,6 +136,7 @@ static void open_report(struct reported *r, const char *bootstrap, bool with_top
         r->metadata = json_pack("{s:o, s:I, s:I}", "brokers", brokers, "topics",
                                 (json_int_t)json_array_size(v.topics), "partitions",
                                 (json_int_t)json_array_size(v.partitions));
+        if (with_topics) add_cluster_id(r, &w);
         /* The server that has answered. */
         add_quorum(r, w.servers.items[(w.next + w.servers.count - 1) % w.servers.count]);
     }

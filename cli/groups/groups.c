@@ -17,11 +17,14 @@ static const struct subcommand {
     {{"describe", 0, SIZE_MAX, "group names"}, groups_describe},
     {{"reset", 1, SIZE_MAX, "a group name"}, groups_reset},
     {{"delete", 1, SIZE_MAX, "a group name"}, groups_delete},
+    {{"delete-offsets", 2, SIZE_MAX, "a group name, and topics or partitions"},
+     groups_delete_offsets},
 };
 
 static int dispatch(struct groups_args *o, const struct subcommand *s, const struct strings *names)
 {
-    if (s->run == groups_delete || (s->run == groups_reset && o->execute))
+    if (s->run == groups_delete || s->run == groups_delete_offsets ||
+        (s->run == groups_reset && o->execute))
         where_set_destructive(&o->where, "groups", s->row.name);
     char *bootstrap = reach_bootstrap(&o->where, o->timeout_s, REACH_STARTING);
     if (bootstrap == NULL) return EXIT_FAILED;
@@ -39,7 +42,9 @@ static const char summary[] =
     "                              reset the offsets of a group without members;\n"
     "                              a dry run unless --execute is given. A PARTITION\n"
     "                              is written orders-0, and several orders-0,1,2\n"
-    "  delete GROUP...             delete groups without members, and their offsets";
+    "  delete GROUP...             delete groups without members, and their offsets\n"
+    "  delete-offsets GROUP TOPIC|PARTITION...\n"
+    "                              delete the offsets of topics that the group no longer reads";
 
 int verb_groups(int argc, char **argv)
 {
@@ -57,7 +62,7 @@ int verb_groups(int argc, char **argv)
         OPT_GIVEN("shift-by", &o.shift, "N", INT64_MIN, INT64_MAX, &o.has_shift,
                   "reset: shift the current offset by N; --shift-by=-10 rewinds", OF_RESET),
         OPT_TEXT("to-time", 0, &o.to_time, "TIME",
-                 "reset: to the first record at or after 2026-11-25T21:00:00Z, or milliseconds",
+                 "reset: to the first record at or after 2026-11-25T21:00:00Z, -1h or milliseconds",
                  OF_RESET),
         OPT_TEXT("to-datetime", 0, &o.to_time, "TIME", "reset: alias of --to-time", OF_RESET),
         OPT_TEXT("by-duration", 0, &o.by_duration, "P1DT2H30M",
@@ -71,6 +76,8 @@ int verb_groups(int argc, char **argv)
                  OF_RESET),
         OPT_FLAG("execute", 0, &o.execute, "reset: apply the new offsets (default: dry run)",
                  .of = "reset", .harmless = EVERY),
+        OPT_FLAG("export", 0, &o.exports, "reset: print the new offsets as a file for --from-file",
+                 .of = "reset"),
         OPT_NUMBER("timeout", 0, &o.timeout_s, "SECONDS", 1, 3600, "request timeout (default: 30)",
                    .of = EVERY),
         OPT_FLAG("json", 0, &o.json, "list, describe: print JSON", .of = "list describe",
@@ -81,7 +88,7 @@ int verb_groups(int argc, char **argv)
     size_t chosen = 0;
     const struct usage usage = {
         .verb = "groups",
-        .operands = "[list|describe|reset|delete] [GROUP...]",
+        .operands = "[list|describe|reset|delete|delete-offsets] [GROUP...]",
         SUBCOMMANDS(subcommands, &chosen),
         .defaults = "list",
         .summary = summary,

@@ -9,6 +9,7 @@ struct groups_args {
     struct where where;
     bool json;
     bool execute; /* reset: apply the change. Otherwise it is only shown. */
+    bool exports; /* reset: print the offsets as a file for --from-file. */
     bool to_earliest;
     bool to_latest;
     bool to_current;
@@ -28,5 +29,7 @@ int groups_list(const struct groups_args *o, const char *bootstrap, char **names
 int groups_describe(const struct groups_args *o, const char *bootstrap, char **names, size_t count);
 int groups_reset(const struct groups_args *o, const char *bootstrap, char **names, size_t count);
 int groups_delete(const struct groups_args *o, const char *bootstrap, char **names, size_t count);
+int groups_delete_offsets(const struct groups_args *o, const char *bootstrap, char **names,
+                          size_t count);
 
 #endif

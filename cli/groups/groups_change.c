@@ -1,4 +1,4 @@
-/* `jackdaw groups reset` and `jackdaw groups delete`. */
+/* `jackdaw groups reset`, `delete` and `delete-offsets`. */
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
@@ -48,7 +48,7 @@ static bool add_list(const char *operand, struct reset_plan *plan)
         if (good) reset_plan_set(plan, topic, partition, -1);
     }
     if (!good)
-        usage_error("groups reset: expected a topic, or partitions such as orders-0,1,2, not %s",
+        usage_error("groups: expected a topic, or partitions such as orders-0,1,2, not %s",
                     operand);
     strings_close(&parts);
     return good;
@@ -134,7 +134,7 @@ static bool look_up(struct groups_client *c, int64_t ms, rd_kafka_topic_partitio
 /* Returns the time of --to-time or --by-duration. False: neither is given, or it is invalid. */
 static bool requested_time(const struct groups_args *o, int64_t *ms)
 {
-    if (o->to_time != NULL) return time_of(o->to_time, ms);
+    if (o->to_time != NULL) return moment_of(o->to_time, clock_wall_ms(), ms);
     if (o->by_duration == NULL || !duration_of(o->by_duration, ms)) return false;
     *ms = clock_wall_ms() - *ms;
     if (*ms < 0) *ms = 0;
@@ -179,6 +179,12 @@ static void print_plan(const struct groups_args *o,
                        const rd_kafka_topic_partition_list_t *committed,
                        const rd_kafka_topic_partition_list_t *plan)
 {
+    for (int i = 0; o->exports && i < plan->cnt; i++) {
+        const rd_kafka_topic_partition_t *p = &plan->elems[i];
+        table_printf("%s,%d,%" PRId64 "\n", p->topic, p->partition, p->offset);
+    }
+    if (o->exports) return;
+
     table_printf("%-30s %9s %14s %12s\n", "TOPIC", "PARTITION", "CURRENT-OFFSET", "NEW-OFFSET");
     for (int i = 0; i < plan->cnt; i++) {
         const rd_kafka_topic_partition_t *p = &plan->elems[i];
@@ -316,7 +322,8 @@ static int reset(struct groups_client *c, const struct groups_args *o, char **na
         rd_kafka_topic_partition_list_add(plan, r->topic, r->partition)->offset = r->offset;
     if (status == EXIT_OK && !set_offsets(c, o, committed, plan)) status = EXIT_FAILED;
     if (status == EXIT_OK) print_plan(o, committed, plan);
-    if (status == EXIT_OK && !is_inactive(c, names[0])) status = EXIT_FAILED;
+    bool only_exports = o->exports && !o->execute;
+    if (status == EXIT_OK && !only_exports && !is_inactive(c, names[0])) status = EXIT_FAILED;
     if (status == EXIT_OK && o->execute) status = execute(c, names[0], plan);
     reset_plan_close(&wanted);
     rd_kafka_topic_partition_list_destroy(plan);
@@ -327,7 +334,7 @@ static int reset(struct groups_client *c, const struct groups_args *o, char **na
 static int check_times(const struct groups_args *o)
 {
     int64_t ms;
-    if (o->to_time != NULL && !time_of(o->to_time, &ms))
+    if (o->to_time != NULL && !moment_of(o->to_time, clock_wall_ms(), &ms))
         return usage_error(
             "groups reset: --to-time expects 2026-11-25T21:00:00Z or milliseconds, not %s",
             o->to_time);
@@ -408,6 +415,94 @@ int groups_delete(const struct groups_args *o, const char *bootstrap, char **nam
                                : groups_fail(&c, names[i], RD_KAFKA_RESP_ERR_GROUP_ID_NOT_FOUND);
         if (result != EXIT_OK) status = EXIT_FAILED;
     }
+    groups_close(&c);
+    return status;
+}
+
+/* ---- delete-offsets ---- */
+
+static int print_deleted(const char *group, const rd_kafka_topic_partition_list_t *parts)
+{
+    int status = EXIT_OK;
+    for (int i = 0; parts != NULL && i < parts->cnt; i++) {
+        const rd_kafka_topic_partition_t *p = &parts->elems[i];
+        if (p->err == RD_KAFKA_RESP_ERR_NO_ERROR)
+            table_printf("%s-%d: offset deleted\n", p->topic, p->partition);
+        else
+            status = fail("%s: %s-%d: %s", group, p->topic, p->partition,
+                          p->err == RD_KAFKA_RESP_ERR_GROUP_SUBSCRIBED_TO_TOPIC
+                              ? "a member subscribes to this topic; stop it first"
+                              : rd_kafka_err2str(p->err));
+    }
+    return status;
+}
+
+/* Returns the error of the whole request. Without one, it sets *status. */
+static rd_kafka_resp_err_t delete_offsets_once(struct groups_client *c, const char *group,
+                                               const rd_kafka_topic_partition_list_t *parts,
+                                               int *status)
+{
+    rd_kafka_AdminOptions_t *options =
+        groups_admin(c, RD_KAFKA_ADMIN_OP_DELETECONSUMERGROUPOFFSETS);
+    rd_kafka_DeleteConsumerGroupOffsets_t *request =
+        rd_kafka_DeleteConsumerGroupOffsets_new(group, parts);
+    rd_kafka_DeleteConsumerGroupOffsets(c->rk, &request, 1, options, c->queue);
+    rd_kafka_DeleteConsumerGroupOffsets_destroy(request);
+    rd_kafka_AdminOptions_destroy(options);
+    rd_kafka_resp_err_t err;
+    rd_kafka_event_t *event = groups_try(c, &err);
+    if (event == NULL) return err;
+
+    size_t count = 0;
+    const rd_kafka_group_result_t **results = rd_kafka_DeleteConsumerGroupOffsets_result_groups(
+        rd_kafka_event_DeleteConsumerGroupOffsets_result(event), &count);
+    err = count != 1 ? RD_KAFKA_RESP_ERR__BAD_MSG
+                     : rd_kafka_error_code(rd_kafka_group_result_error(results[0]));
+    if (err == RD_KAFKA_RESP_ERR_NO_ERROR)
+        *status = print_deleted(group, rd_kafka_group_result_partitions(results[0]));
+    rd_kafka_event_destroy(event);
+    return err;
+}
+
+static int delete_offsets(struct groups_client *c, char **names, size_t count)
+{
+    rd_kafka_topic_partition_list_t *parts = groups_committed(c, names[0]);
+    if (parts == NULL) return EXIT_FAILED;
+
+    struct reset_plan wanted = {0};
+    int status = EXIT_OK;
+    for (size_t i = 1; status == EXIT_OK && i < count; i++)
+        status = add_operand(c, names[i], &wanted) ? EXIT_OK : EXIT_FAILED;
+    rd_kafka_topic_partition_list_t *chosen = rd_kafka_topic_partition_list_new(16);
+    for (const struct reset_row *r = wanted.rows; r != NULL; r = r->hh.next) {
+        const rd_kafka_topic_partition_t *p =
+            rd_kafka_topic_partition_list_find(parts, r->topic, r->partition);
+        if (p != NULL && p->offset >= 0)
+            rd_kafka_topic_partition_list_add(chosen, r->topic, r->partition);
+    }
+    if (status == EXIT_OK && chosen->cnt == 0)
+        status =
+            fail("%s has no offsets in these partitions; see `jackdaw groups describe`", names[0]);
+    if (status == EXIT_OK) {
+        rd_kafka_resp_err_t err;
+        do {
+            err = delete_offsets_once(c, names[0], chosen, &status);
+        } while (groups_may_retry(c, err));
+        if (err != RD_KAFKA_RESP_ERR_NO_ERROR) status = groups_fail(c, names[0], err);
+    }
+    reset_plan_close(&wanted);
+    rd_kafka_topic_partition_list_destroy(chosen);
+    rd_kafka_topic_partition_list_destroy(parts);
+    return status;
+}
+
+int groups_delete_offsets(const struct groups_args *o, const char *bootstrap, char **names,
+                          size_t count)
+{
+    struct groups_client c;
+    if (groups_none_exist(o, bootstrap, names[0])) return fail("%s: no such group", names[0]);
+    if (!groups_open(&c, o, bootstrap, true)) return EXIT_FAILED;
+    int status = delete_offsets(&c, names, count);
     groups_close(&c);
     return status;
 }

@@ -9,12 +9,14 @@ struct txn_command {
     const char *id;
     struct open_scope scope;
     int64_t start_offset;
+    bool has_start_offset;
     bool json;
 };
 
 void txn_show_list(struct cli_session *s, const struct txn_command *c);
 void txn_show_id(struct cli_session *s, const struct txn_command *c);
 void txn_show_hanging(struct cli_session *s, const struct txn_command *c);
+void txn_show_producers(struct cli_session *s, const struct txn_command *c);
 void txn_abort_id(struct cli_session *s, const struct txn_command *c);
 void txn_abort_hanging(struct cli_session *s, const struct txn_command *c);
 

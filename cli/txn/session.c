@@ -78,9 +78,19 @@ static bool check_bootstrap(struct cli_session *s, int rc)
     return rc == 0;
 }
 
+/* As wire_is_foreign(), without a request. */
+static bool is_foreign(const json_t *brokers)
+{
+    return number_in(json_array_get(brokers, 0), "epoch") < 0;
+}
+
 bool session_call(struct cli_session *s, int32_t broker, int16_t api_key, int16_t version,
                   const void *request, void *response)
 {
+    if (api_key >= KAFKA_API_OURS && s->brokers != NULL && is_foreign(s->brokers)) {
+        SESSION_REFUSE(s, WIRE_FOREIGN);
+        return false;
+    }
     if (broker == ANY_BROKER)
         return check_bootstrap(s, wire_call(&s->any, api_key, version, request, response));
 

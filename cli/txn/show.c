@@ -5,7 +5,10 @@
 #include <string.h>
 
 #include "cli/base/clock.h"
+#include "cli/base/table.h"
 #include "cli/txn/commands.h"
+#include "proto/kafka/kafka_apis.h"
+#include "proto/msg/data/describe_producers.h"
 
 #define AGE_SIZE 32
 #define ID_WIDTH_MAX 60
@@ -221,6 +224,61 @@ void txn_show_hanging(struct cli_session *s, const struct txn_command *c)
 }
 
 /* ---- One partition ---- */
+
+static json_t *producer_json(const struct describe_producers_response_producer *p)
+{
+    int64_t idle_ms = age_ms(p->last_timestamp);
+    return json_pack("{s:I, s:i, s:o, s:o, s:o, s:o}", "producer_id", (json_int_t)p->producer_id,
+                     "producer_epoch", p->producer_epoch, "last_sequence",
+                     json_known(p->last_sequence), "last_timestamp_ms",
+                     json_known(p->last_timestamp), "idle_seconds",
+                     json_known(idle_ms < 0 ? -1 : idle_ms / 1000), "open_from_offset",
+                     json_known(p->current_txn_start_offset));
+}
+
+/* NULL: an error is recorded. */
+static json_t *read_producers(struct cli_session *s, const struct view *v, const char *topic,
+                              int32_t partition)
+{
+    const json_t *row = view_partition(v, topic, partition);
+    if (row == NULL && s->error == NULL)
+        SESSION_REFUSE(s, "there is no partition %s-%d; see `jackdaw topics describe`", topic,
+                       partition);
+    int32_t leader = row != NULL ? session_leader(s, row) : -1;
+    struct describe_producers_request_topic asked = {slice_of_text(topic), {&partition, 1}};
+    struct describe_producers_request q = {.topics = {&asked, 1}};
+    struct describe_producers_response a;
+    if (leader < 0 || !session_call(s, leader, KAFKA_API_DESCRIBE_PRODUCERS, 0, &q, &a))
+        return NULL;
+
+    const struct describe_producers_response_topic *t = a.topics.items;
+    if (a.topics.count != 1 || t->partitions.count != 1) {
+        SESSION_REFUSE(s, "the response of broker %d has no result", leader);
+        return NULL;
+    }
+    const struct describe_producers_response_partition *p = t->partitions.items;
+    if (!session_check(s, p->error_code, "%s-%d", topic, partition)) return NULL;
+
+    json_t *rows = json_array();
+    const struct describe_producers_response_producer *producers = p->active_producers.items;
+    for (int32_t i = 0; i < p->active_producers.count; i++)
+        json_array_append_new(rows, producer_json(&producers[i]));
+    return rows;
+}
+
+void txn_show_producers(struct cli_session *s, const struct txn_command *c)
+{
+    static const char *const columns[] = {"producer_id",  "producer_epoch",   "last_sequence",
+                                          "idle_seconds", "open_from_offset", NULL};
+    json_t *rows = NULL;
+    while (rows == NULL && session_attempt(s)) {
+        struct view v = {0};
+        session_view(s, &v, c->scope.topics, 1);
+        rows = read_producers(s, &v, c->scope.topics[0], c->scope.partition);
+        view_close(&v);
+    }
+    if (rows != NULL) table_print_objects(rows, columns, c->json);
+}
 
 void partition_txns_find(struct cli_session *s, char *topic, int32_t partition,
                          struct partition_txns *out)

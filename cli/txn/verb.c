@@ -11,7 +11,6 @@
 struct txn_options {
     struct where where;
     int64_t timeout_s;
-    bool has_start_offset;
     struct txn_command command;
 };
 
@@ -26,6 +25,7 @@ static const struct subcommand {
     {{"describe", 1, 1, "one transactional ID"}, txn_show_id, TAKES_ID},
     {{"hanging", 0, SIZE_MAX, "topics, or one partition"}, txn_show_hanging, TAKES_TOPICS},
     {{"find-hanging", 0, SIZE_MAX, "topics, or one partition"}, txn_show_hanging, TAKES_TOPICS},
+    {{"producers", 1, 1, PARTITION_EXPECTED}, txn_show_producers, TAKES_PARTITION},
     {{"abort", 1, 1, "one transactional ID, or a partition with --start-offset"},
      txn_abort_id,
      TAKES_ID},
@@ -46,7 +46,7 @@ static const char *take_operands(enum operand_kind takes, char **names, size_t c
         return c->id[0] != '\0' && strlen(c->id) <= INT16_MAX ? NULL : "one transactional ID";
     }
     if (partition_name_cut(names[0], &c->scope.partition)) return NULL;
-    return PARTITION_EXPECTED " with --start-offset";
+    return c->has_start_offset ? PARTITION_EXPECTED " with --start-offset" : PARTITION_EXPECTED;
 }
 
 /* False: a partition is among several operands. */
@@ -62,7 +62,7 @@ static bool resolve_scope(struct cli_session *s, struct open_scope *scope)
 static int dispatch(struct txn_options *o, const struct subcommand *verb,
                     const struct strings *operands)
 {
-    if (o->has_start_offset) verb = &abort_hanging;
+    if (o->command.has_start_offset) verb = &abort_hanging;
     const char *expected =
         take_operands(verb->takes, operands->items, operands->count, &o->command);
     if (expected != NULL) return usage_error("txn %s: expected %s", verb->row.name, expected);
@@ -88,8 +88,9 @@ int verb_txn(int argc, char **argv)
         ROW_BOOTSTRAP(&o.where),
         ROW_WHERE_DIR(&o.where),
         ROW_COMMAND_CONFIG(&o.where),
-        OPT_GIVEN("start-offset", &o.command.start_offset, "N", 0, INT64_MAX, &o.has_start_offset,
-                  "abort: the first offset of the hanging transaction", .of = "abort"),
+        OPT_GIVEN("start-offset", &o.command.start_offset, "N", 0, INT64_MAX,
+                  &o.command.has_start_offset, "abort: the first offset of the hanging transaction",
+                  .of = "abort"),
         OPT_NUMBER("timeout", 0, &o.timeout_s, "SECONDS", 1, 3600, "request timeout (default: 10)",
                    .of = EVERY),
         OPT_FLAG("json", 0, &o.command.json, "print JSON", .of = EVERY),
@@ -97,7 +98,7 @@ int verb_txn(int argc, char **argv)
     size_t chosen = 0;
     const struct usage usage = {
         .verb = "txn",
-        .operands = "[list|describe|hanging|abort] [ARGUMENT...]",
+        .operands = "[list|describe|hanging|producers|abort] [ARGUMENT...]",
         SUBCOMMANDS(subcommands, &chosen),
         .defaults = "list",
         .summary =
@@ -106,6 +107,8 @@ int verb_txn(int argc, char **argv)
             "  describe ID            show the producer, age and partitions of a transaction\n"
             "  hanging|find-hanging [TOPIC...|PARTITION]\n"
             "                         find open transactions that no coordinator will end\n"
+            "  producers PARTITION    show the idempotent and transactional producers of a "
+            "partition\n"
             "  abort ID               abort the open transaction and fence its producer\n"
             "  abort PARTITION --start-offset N\n"
             "                         abort a hanging transaction;\n"

@@ -1,4 +1,5 @@
 /* `jackdaw why group NAME`: the reason of the group's last rebalance, and its lag. */
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "cli/base/clock.h"
@@ -31,7 +32,9 @@ static void explain_rebalance(struct why_report *r, struct rebalance last)
     char when[WHEN_SIZE];
     json_object_set_new(r->facts, "rebalancing", json_boolean(last.is_in_progress));
     if (last.age_ms < 0) {
-        why_say(r, "No rebalance since this broker became the coordinator.");
+        why_say(r, wire_is_foreign(&r->wire)
+                       ? "Its last rebalance is unknown: " WIRE_FOREIGN "."
+                       : "No rebalance since this broker became the coordinator.");
         json_object_set_new(r->facts, "last_rebalance", json_null());
         return;
     }
@@ -63,9 +66,11 @@ static void explain_classic(struct why_report *r, const char *group, const char 
 {
     bool is_rebalancing = SAME_STATE(g->group_state, "PreparingRebalance") ||
                           SAME_STATE(g->group_state, "CompletingRebalance");
-    why_say(r, "%s: %s, generation %d, %d members, coordinator %s", display_name(group),
-            display_slice(g->group_state), g->generation, g->members.count,
-            display_name(coordinator));
+    char generation[32] = "";
+    if (g->generation >= 0)
+        snprintf(generation, sizeof generation, ", generation %d", g->generation);
+    why_say(r, "%s: %s%s, %d members, coordinator %s", display_name(group),
+            display_slice(g->group_state), generation, g->members.count, display_name(coordinator));
     set_facts(r, "classic", g->group_state, g->generation, g->members.count);
     explain_rebalance(r, (struct rebalance){g->why, g->why_age_ms,
                                             g->members.count > 0 ? g->rebalance_took_ms : -1,
