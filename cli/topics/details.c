@@ -39,8 +39,10 @@ static json_t *known(int64_t number)
 static void read_offsets(struct cli_session *s, struct partition_log *logs, size_t count)
 {
     for (uint64_t end_ms = clock_ms() + NEW_LEADER_MS;; pause_us(RETRY_BACKOFF_US)) {
-        for (size_t i = 0; i < count; i++) logs[i].is_wanted = logs[i].start < 0 || logs[i].end < 0;
-        logs_read(s, logs, count, LOG_END | LOG_START);
+        for (size_t i = 0; i < count; i++)
+            logs[i].is_wanted = logs[i].start < 0 || logs[i].end < 0 ||
+                                (logs[i].time_ms >= 0 && logs[i].at_time < 0);
+        logs_read(s, logs, count, LOG_END | LOG_START | LOG_AT_TIME);
         bool may_help =
             s->error != NULL && s->brokers != NULL && !s->is_final && clock_ms() < end_ms;
         for (size_t i = 0; i < json_array_size(s->brokers); i++)
@@ -51,10 +53,11 @@ static void read_offsets(struct cli_session *s, struct partition_log *logs, size
     logs_require_leaders(s, logs, count);
 }
 
-static void add_logs(struct cli_session *s, struct view *v, struct strings *causes)
+static void add_logs(struct cli_session *s, struct view *v, int64_t at_ms, struct strings *causes)
 {
     size_t count = json_array_size(v->partitions);
     struct partition_log *logs = logs_of_view(v);
+    for (size_t i = 0; i < count; i++) logs[i].time_ms = at_ms;
     read_offsets(s, logs, count);
     take_cause(s, "offsets and sizes", causes);
 
@@ -66,6 +69,7 @@ static void add_logs(struct cli_session *s, struct view *v, struct strings *caus
         json_object_set_new(row, "start_offset", known(logs[i].start));
         json_object_set_new(row, "end_offset", known(logs[i].end));
         json_object_set_new(row, "size_bytes", known(logs[i].size_bytes));
+        if (at_ms >= 0) json_object_set_new(row, "offset_at_time", known(logs[i].at_time));
     }
     free(logs);
 }
@@ -109,7 +113,8 @@ static void add_settings(struct cli_session *s, struct view *v, struct strings *
     json_decref(results);
 }
 
-void details_add(struct view *v, const char *bootstrap, uint32_t timeout_ms, struct strings *causes)
+void details_add(struct view *v, const char *bootstrap, uint32_t timeout_ms, int64_t at_ms,
+                 struct strings *causes)
 {
     if (json_array_size(v->partitions) == 0) return;
 
@@ -117,7 +122,7 @@ void details_add(struct view *v, const char *bootstrap, uint32_t timeout_ms, str
     session_init(&s, bootstrap, timeout_ms < TIMEOUT_MS_MAX ? timeout_ms : TIMEOUT_MS_MAX);
     (void)session_attempt(&s);
     session_skip_hung(&s);
-    add_logs(&s, v, causes);
+    add_logs(&s, v, at_ms, causes);
     add_settings(&s, v, causes);
     session_close(&s);
 }

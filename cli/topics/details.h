@@ -6,8 +6,9 @@
 #include "cli/configs/values.h"
 
 /* Adds {start_offset, end_offset, size_bytes, configs} to each partition of the view. What is
- * unknown is null, and `causes` receives why. It waits only briefly for a broker. */
-void details_add(struct view *v, const char *bootstrap, uint32_t timeout_ms,
+ * unknown is null, and `causes` receives why. It waits only briefly for a broker. Unless `at_ms` is
+ * -1, it also adds offset_at_time: that of the first record from then on, or else the end. */
+void details_add(struct view *v, const char *bootstrap, uint32_t timeout_ms, int64_t at_ms,
                  struct strings *causes);
 
 /* Returns a number of a row as text, or "-" if it is null. */

@@ -54,6 +54,8 @@ static int dispatch(struct topics_options *o, const struct subcommand *s,
                     const struct strings *names)
 {
     if (s->run == topics_trim && topics_check_trim(o, names->count) != EXIT_OK) return EXIT_USAGE;
+    if (o->at != NULL && topics_parse_time("describe: --at", o->at, &o->at_ms) != EXIT_OK)
+        return EXIT_USAGE;
     warn_about_properties(o, s);
     if (is_destructive(o, s)) where_set_destructive(&o->where, "topics", s->row.name);
     char *bootstrap = reach_bootstrap(&o->where, o->timeout_s, REACH_STARTING);
@@ -116,12 +118,26 @@ static int run(struct topics_options *o, const struct option_row *rows, size_t r
                  .of = "trim"),                                                             \
         OPT_FLAG("dry-run", 0, &(o)->dry_run, "trim: show what would be deleted", .of = "trim")
 
+#define OF_DESCRIBE .of = "describe", .excludes = "watch"
+#define ROWS_DESCRIBE(o)                                                                          \
+    OPT_FLAG("under-replicated", 0, &(o)->under_replicated,                                       \
+             "describe: only partitions with a replica that is not in sync", OF_DESCRIBE),        \
+        OPT_FLAG("under-min-isr", 0, &(o)->under_min_isr,                                         \
+                 "describe: only partitions with too few in-sync replicas for acks=all",          \
+                 OF_DESCRIBE),                                                                    \
+        OPT_FLAG("leaderless", 0, &(o)->leaderless, "describe: only partitions without a leader", \
+                 OF_DESCRIBE),                                                                    \
+        OPT_TEXT("at", 0, &(o)->at, "TIME",                                                       \
+                 "describe: also the first offset from 2026-01-31T10:00 (UTC) on, or from -1h",   \
+                 OF_DESCRIBE)
+
 int verb_topics(int argc, char **argv)
 {
     struct topics_options o = {.partitions = -1,
                                .replication_factor = -1,
                                .partition = -1,
                                .before_offset = -1,
+                               .at_ms = -1,
                                .timeout_s = 30};
     o.where.properties = &o.extra;
     const struct option_row rows[] = {
@@ -156,6 +172,7 @@ int verb_topics(int argc, char **argv)
                  .of = "undelete purge", .harmless = "list"),
         OPT_FLAG("replace", 0, &o.replaces, "undelete: delete a newer topic with the same name",
                  .of = "undelete", .harmless = READERS " delete purge"),
+        ROWS_DESCRIBE(&o),
         OPT_FLAG("watch", 'w', &o.watch,
                  "describe: refresh on every change; in a pipe, print one line per change",
                  .of = "describe", .excludes = "json"),

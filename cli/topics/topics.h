@@ -12,6 +12,11 @@ struct topics_options {
     struct where where;
     bool json;
     bool watch;
+    bool under_replicated; /* describe: with any of these three, only such partitions. */
+    bool under_min_isr;
+    bool leaderless;
+    const char *at; /* describe: also show the offsets of this time. */
+    int64_t at_ms;  /* -1: not given. */
     bool if_not_exists;
     bool validate_only;
     bool unclean;
@@ -51,6 +56,9 @@ int topics_trim(const struct topics_options *o, const char *bootstrap, char **na
 
 /* Checks the options of trim and the number of its operands. Returns an exit status. */
 int topics_check_trim(const struct topics_options *o, size_t count);
+
+/* Parses the time of an option, such as "describe: --at". Returns an exit status. */
+int topics_parse_time(const char *option, const char *text, int64_t *ms);
 
 /* Prints the error of each topic that has one. Returns an exit status. */
 struct view;

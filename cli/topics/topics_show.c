@@ -9,6 +9,7 @@
 #include "cli/base/json.h"
 #include "cli/base/table.h"
 #include "cli/client/view.h"
+#include "cli/configs/settings.h"
 #include "cli/topics/details.h"
 #include "cli/topics/topics.h"
 #include "proto/kafka/kafka_errors.h"
@@ -16,14 +17,18 @@
 #define WATCH_POLL_US 10000
 #define WATCH_TIMEOUT_MS 1000
 
+static bool is_under_replicated(const json_t *row)
+{
+    return json_array_size(json_object_get(row, "isr")) <
+           json_array_size(json_object_get(row, "replicas"));
+}
+
 /* On a terminal: red without a leader, yellow with a reduced ISR. */
 static const char *colour_of(const json_t *row, bool is_terminal)
 {
     if (!is_terminal) return "";
     if (number_in(row, "leader") < 0) return "\033[31m";
-    bool is_under_replicated = json_array_size(json_object_get(row, "isr")) <
-                               json_array_size(json_object_get(row, "replicas"));
-    return is_under_replicated ? "\033[33m" : "";
+    return is_under_replicated(row) ? "\033[33m" : "";
 }
 
 /* Returns the running changes of a partition: "+4 -1 >4", or "". */
@@ -48,9 +53,9 @@ static bool is_changing(const json_t *row)
     return is_moving(row) || json_array_size(json_object_get(row, "successor")) > 0;
 }
 
-/* Without moves, their width is 0. */
+/* A column that is not shown has the width 0. */
 struct widths {
-    int topic, elr, moves, start, end;
+    int topic, elr, moves, start, end, at;
 };
 
 static void widen(int *width, const char *text)
@@ -72,6 +77,9 @@ static struct widths widths_of(const struct view *v)
         widen(&w.moves, move_text(row, text));
         widen(&w.start, details_number(row, "start_offset", text));
         widen(&w.end, details_number(row, "end_offset", text));
+        if (json_object_get(row, "offset_at_time") == NULL) continue;
+        widen(&w.at, "AT-TIME");
+        widen(&w.at, details_number(row, "offset_at_time", text));
     }
     return w;
 }
@@ -81,15 +89,17 @@ static struct widths widths_of(const struct view *v)
 static char *last_cells(const json_t *row, struct widths w, bool has_details)
 {
     char elr[IDS_SIZE], moves[IDS_SIZE];
-    char start[VALUE_TEXT_SIZE], end[VALUE_TEXT_SIZE], size[VALUE_TEXT_SIZE];
+    char start[VALUE_TEXT_SIZE], end[VALUE_TEXT_SIZE], size[VALUE_TEXT_SIZE], at[VALUE_TEXT_SIZE];
     const char *move = is_changing(row) || w.moves == 0 ? move_text(row, moves) : "-";
     if (!has_details) return format_text("%-*s  %s", w.elr, ids_text(row, "elr", elr), move);
 
     char *configs = number_in(row, "partition") == 0 ? details_configs(row) : copy_text("");
-    char *text = format_text(
-        "%-*s  %-*s%-*s  %-*s  %-9s  %s", w.elr, ids_text(row, "elr", elr),
-        w.moves > 0 ? w.moves + 2 : 0, move, w.start, details_number(row, "start_offset", start),
-        w.end, details_number(row, "end_offset", end), details_size(row, size), configs);
+    char *text = format_text("%-*s  %-*s%-*s  %-*s  %-9s  %-*s%s", w.elr, ids_text(row, "elr", elr),
+                             w.moves > 0 ? w.moves + 2 : 0, move, w.start,
+                             details_number(row, "start_offset", start), w.end,
+                             details_number(row, "end_offset", end), details_size(row, size),
+                             w.at > 0 ? w.at + 2 : 0,
+                             w.at > 0 ? details_number(row, "offset_at_time", at) : "", configs);
     free(configs);
     return text;
 }
@@ -102,7 +112,9 @@ static void print_rows(const struct view *v, bool is_terminal, bool has_details)
     printf("%-*s  PARTITION  LEADER  EPOCH  %-12s  %-12s  %-*s", w.topic, "TOPIC", "REPLICAS",
            "ISR", w.elr, "ELR");
     if (w.moves > 0) printf("  %-*s", w.moves, "MOVES");
-    if (has_details) printf("  %-*s  %-*s  SIZE       CONFIGS", w.start, "START", w.end, "END");
+    if (has_details)
+        printf("  %-*s  %-*s  SIZE       %-*sCONFIGS", w.start, "START", w.end, "END",
+               w.at > 0 ? w.at + 2 : 0, w.at > 0 ? "AT-TIME" : "");
     putchar('\n');
     size_t i = 0;
     const json_t *row = NULL;
@@ -202,10 +214,41 @@ static int watch(const struct topics_options *o, struct wire *w, char **names, s
 }
 
 /* Missing details do not change the exit status. */
+/* Keeps the partitions that one of the filters selects. Returns an exit status. */
+static int filter(const struct topics_options *o, struct wire *w, struct view *v)
+{
+    static const char *const keys[] = {"min.insync.replicas", NULL};
+    if (!o->under_replicated && !o->under_min_isr && !o->leaderless) return EXIT_OK;
+
+    json_t *results = json_object(), *kept = json_array();
+    int rc = o->under_min_isr ? settings_read_topics(w, v, keys, results) : 0;
+    int status = rc == 0 ? EXIT_OK : fail("no broker answers: %s", wire_error_text(rc));
+    for (size_t i = 0; i < json_array_size(v->partitions); i++) {
+        json_t *row = json_array_get(v->partitions, i);
+        const char *topic = text_in(row, "topic");
+        const json_t *setting = json_object_get(settings_in(results, topic), keys[0]);
+        int64_t min_isr = 0, isr = (int64_t)json_array_size(json_object_get(row, "isr"));
+        bool is_known = setting != NULL && setting_value(setting) != NULL &&
+                        number_of(setting_value(setting), 0, INT32_MAX, &min_isr);
+        if (o->under_min_isr && !is_known && status == EXIT_OK)
+            status = fail("%s: its %s is unknown; that needs DescribeConfigs on the topic", topic,
+                          keys[0]);
+        /* A minimum above the number of replicas counts as that number. */
+        bool is_short = isr < min_isr && is_under_replicated(row);
+        if ((o->under_replicated && is_under_replicated(row)) || is_short ||
+            ((o->leaderless || o->under_min_isr) && number_in(row, "leader") < 0))
+            json_array_append(kept, row);
+    }
+    json_decref(results);
+    json_decref(v->partitions);
+    v->partitions = kept;
+    return status;
+}
+
 static void print_view(const struct topics_options *o, const char *bootstrap, struct view *v)
 {
     struct strings causes = {0};
-    details_add(v, bootstrap, (uint32_t)o->timeout_s * 1000, &causes);
+    details_add(v, bootstrap, (uint32_t)o->timeout_s * 1000, o->at_ms, &causes);
     if (o->json)
         json_print(v->partitions);
     else if (json_array_size(v->partitions) > 0)
@@ -231,6 +274,7 @@ int topics_describe(const struct topics_options *o, const char *bootstrap, char 
             status = fail("no broker at %s answers: %s", bootstrap, wire_error_text(rc));
         } else {
             status = topics_print_errors(&v);
+            if (filter(o, &w, &v) != EXIT_OK) status = EXIT_FAILED;
             print_view(o, bootstrap, &v);
         }
     }

@@ -40,18 +40,16 @@ struct trim {
 
 /* ---- Options and operands. ---- */
 
-static int parse_time(const char *text, int64_t *ms)
+int topics_parse_time(const char *option, const char *text, int64_t *ms)
 {
     int64_t now_ms = clock_wall_ms();
     if (time_looks_like_seconds(text))
-        return usage_error(
-            "topics trim: --before-time %s looks like seconds; in milliseconds it is "
-            "%s000",
-            text, text);
+        return usage_error("topics %s %s looks like seconds; in milliseconds it is %s000", option,
+                           text, text);
     if (!moment_of(text, now_ms, ms))
-        return usage_error("topics trim: --before-time expects a time such as 2026-01-31T10:00 "
+        return usage_error("topics %s expects a time such as 2026-01-31T10:00 "
                            "(UTC), -7d for seven days ago, or milliseconds since 1970, not %s",
-                           text);
+                           option, text);
     return EXIT_OK;
 }
 
@@ -65,7 +63,8 @@ int topics_check_trim(const struct topics_options *o, size_t count)
         return usage_error("topics trim: specify either partitions or --from-file");
     if (o->file == NULL && count == 0)
         return usage_error("topics trim: expected a topic or " PARTITION_EXPECTED);
-    return o->before_time != NULL ? parse_time(o->before_time, &ms) : EXIT_OK;
+    return o->before_time != NULL ? topics_parse_time("trim: --before-time", o->before_time, &ms)
+                                  : EXIT_OK;
 }
 
 static int read_file(struct trim *t, const char *path)
@@ -381,7 +380,9 @@ int topics_trim(const struct topics_options *o, const char *bootstrap, char **na
     struct trim t = {.options = o, .time_ms = -1};
     struct cli_session s;
     session_init(&s, bootstrap, (uint32_t)o->timeout_s * 1000);
-    int status = o->before_time != NULL ? parse_time(o->before_time, &t.time_ms) : EXIT_OK;
+    int status = o->before_time != NULL
+                     ? topics_parse_time("trim: --before-time", o->before_time, &t.time_ms)
+                     : EXIT_OK;
     if (o->file != NULL) status = read_file(&t, o->file);
     if (o->file == NULL) t.offsets = json_object();
     for (size_t i = 0; i < count && status == EXIT_OK; i++)
