@@ -1,7 +1,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "cli/base/text.h"
+#include "cli/base/args.h"
 #include "cli/manual/manual.h"
 
 static void print_help(void)
@@ -18,7 +18,7 @@ static void print_help(void)
          "  jackdaw up && jackdaw topics create greetings && echo hello | jackdaw produce "
          "greetings\n"
          "  jackdaw consume greetings --exit-at-end\n\n"
-         "Run `jackdaw VERB --help` for details; `jackdaw --help-reference` prints all of them.\n"
+         "`jackdaw help VERB [SUBCOMMAND]` shows details, and `jackdaw --help-reference` all.\n"
          "Exit status: 0 success, 1 failure, 2 usage error.");
 }
 
@@ -31,14 +31,35 @@ static int unknown(const char *name)
     return usage_error("no such verb: %s; did you mean `jackdaw %s`?", name, near);
 }
 
+static const struct verb *find_verb(const char *name)
+{
+    for (size_t i = 0; i < VERB_COUNT; i++) {
+        if (strcmp(name, verbs[i].name) == 0) return &verbs[i];
+    }
+    return NULL;
+}
+
+/* `words` follow "help", and end with NULL. */
+static int help(char **words)
+{
+    const char *name = words[0];
+    if (name == NULL || name[0] == '-' || usage_lists("help version", name)) {
+        print_help();
+        return EXIT_OK;
+    }
+    const struct verb *verb = find_verb(name);
+    if (verb == NULL) return unknown(name);
+    return args_help(verb->run, words[1] != NULL && words[1][0] != '-' ? words[1] : NULL);
+}
+
 int main(int argc, char **argv)
 {
-    const char *name = argc > 1 ? argv[1] : "--help";
-    bool wants_help = strcmp(name, "--help") == 0 || strcmp(name, "-h") == 0;
-    if (wants_help || strcmp(name, "help") == 0) {
+    if (argc < 2) {
         print_help();
-        return argc > 1 ? EXIT_OK : EXIT_USAGE;
+        return EXIT_USAGE;
     }
+    const char *name = argv[1];
+    if (usage_lists("help --help -h", name)) return help(argv + 2);
     if (strcmp(name, "--version") == 0 || strcmp(name, "version") == 0) {
         puts("jackdaw " JACKDAW_VERSION);
         return EXIT_OK;
@@ -47,9 +68,6 @@ int main(int argc, char **argv)
         reference_print();
         return after_output(EXIT_OK);
     }
-    for (size_t i = 0; i < VERB_COUNT; i++) {
-        if (strcmp(name, verbs[i].name) != 0) continue;
-        return after_output(verbs[i].run(argc - 1, argv + 1));
-    }
-    return unknown(name);
+    const struct verb *verb = find_verb(name);
+    return verb != NULL ? after_output(verb->run(argc - 1, argv + 1)) : unknown(name);
 }

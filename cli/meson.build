@@ -3,7 +3,7 @@ jansson = dependency('jansson')
 
 # Shared by the command line and the tools in tests/.
 cli = static_library('cli', files(
-  'base/args.c', 'client/client.c', 'base/clock.c', 'client/http_get.c', 'base/json.c', 'base/lines.c', 'local/local_process.c', 'base/local_layout.c',
+  'base/args.c', 'base/usage.c', 'client/client.c', 'base/clock.c', 'client/http_get.c', 'base/json.c', 'base/lines.c', 'local/local_process.c', 'base/local_layout.c',
   'local/local_start.c', 'local/local_stop.c', 'topics/moves.c', 'cluster/plan.c', 'client/reach.c', 'groups/reset_plan.c', 'base/text.c', 'base/times.c', 'client/view.c', 'client/where.c', 'client/wire.c',
   'base/pairs.c', 'client/profile.c',
   'topics/move_file.c', 'base/amounts.c', 'base/partition_name.c', 'client/command_config.c', 'client/diagnose.c', 'base/display.c', 'local/secrets.c', 'client/store_pem.c', 'base/table.c', 'client/tcp.c',

@@ -6,7 +6,7 @@
 
 #include "common/base/check.h"
 
-#define NAMES_MAX 40
+#define NAMES_MAX 64
 
 struct parser {
     const struct usage *usage;
@@ -19,49 +19,69 @@ struct parser {
 /* Not NULL: args_inspect() waits for the usage of a verb. */
 static void (*inspector)(const struct usage *);
 
-const char *usage_statuses(const struct usage *u)
+static const struct option_row *find_row(const struct usage *u, const char *arg)
 {
-    return u->statuses ? u->statuses : "0 success, 1 failure (see standard error), 2 usage error";
-}
-
-static void print_help(const struct usage *u)
-{
-    printf("usage: jackdaw %s%s%s [options]\n\n%s\n\noptions:\n", u->verb, u->operands ? " " : "",
-           u->operands ? u->operands : "", u->summary);
+    size_t size = strcspn(arg, "=");
     for (size_t i = 0; i < u->row_count; i++) {
         const struct option_row *row = &u->rows[i];
-        char left[64], letter[8] = "    ";
-        if (row->letter != 0) snprintf(letter, sizeof letter, "-%c, ", row->letter);
-        snprintf(left, sizeof left, "%s--%s%s%s", letter, row->name, row->value_name ? " " : "",
-                 row->value_name ? row->value_name : "");
-        printf("  %-34s %s\n", left, row->help);
+        if (arg[1] == '-') {
+            bool same = strlen(row->name) == size - 2 && memcmp(row->name, arg + 2, size - 2) == 0;
+            if (same) return row;
+        } else if (row->letter != 0 && row->letter == arg[1]) {
+            return row;
+        }
     }
-    printf("  %-34s %s\n\nexample:\n  %s\n\nexit status: %s\n", "-h, --help", "show this help",
-           u->example, usage_statuses(u));
+    return NULL;
 }
 
-static enum args_result reject(const struct usage *u, const char *what, const char *name,
+static const struct subcommand_row *find_subcommand(const struct usage *u, const char *name)
+{
+    for (size_t i = 0; i < u->subcommand_count; i++) {
+        if (strcmp(name, usage_subcommand(u, i)->name) == 0) return usage_subcommand(u, i);
+    }
+    return NULL;
+}
+
+/* Returns the subcommand that the first operand names, even among invalid options. NULL: none. */
+static const struct subcommand_row *named_subcommand(const struct parser *p)
+{
+    for (int i = 1; i < p->argc; i++) {
+        const char *arg = p->argv[i];
+        if (arg[0] != '-' || arg[1] == 0) return find_subcommand(p->usage, arg);
+
+        const struct option_row *row = find_row(p->usage, arg);
+        bool has_value = arg[1] == '-' ? strchr(arg, '=') != NULL : arg[2] != 0;
+        if (row != NULL && row->kind != OPTION_FLAG && !has_value) i++;
+    }
+    return NULL;
+}
+
+static enum args_result reject(const struct parser *p, const char *what, const char *name,
                                const char *hint)
 {
-    usage_error("%s: %s %s%s (jackdaw %s --help)", u->verb, what, name, hint, u->verb);
+    const struct subcommand_row *s = named_subcommand(p);
+    const char *verb = p->usage->verb;
+    usage_error("%s: %s %s%s (jackdaw %s%s%s --help)", verb, what, name, hint, verb,
+                s != NULL ? " " : "", s != NULL ? s->name : "");
     return ARGS_INVALID;
 }
 
-static enum args_result unknown(const struct usage *u, const char *name)
+static enum args_result unknown(const struct parser *p, const char *name)
 {
+    const struct usage *u = p->usage;
     const char *names[NAMES_MAX];
     for (size_t i = 0; i < u->row_count; i++) names[i] = u->rows[i].name;
     names[u->row_count] = "help";
 
     const char *near = nearest_name(name, names, u->row_count + 1);
-    if (near == NULL) return reject(u, "no such option:", name, "");
+    if (near == NULL) return reject(p, "no such option:", name, "");
 
     char hint[96];
     snprintf(hint, sizeof hint, "; did you mean --%s?", near);
-    return reject(u, "no such option:", name, hint);
+    return reject(p, "no such option:", name, hint);
 }
 
-static enum args_result store(const struct usage *u, const struct option_row *row,
+static enum args_result store(const struct parser *p, const struct option_row *row,
                               const char *value)
 {
     if (row->given != NULL) *row->given = true;
@@ -76,21 +96,7 @@ static enum args_result store(const struct usage *u, const struct option_row *ro
     char hint[96];
     snprintf(hint, sizeof hint, " must be a number from %lld to %lld", (long long)row->min,
              (long long)row->max);
-    return reject(u, "option", row->name, hint);
-}
-
-static const struct option_row *find_row(const struct usage *u, const char *arg, size_t size)
-{
-    for (size_t i = 0; i < u->row_count; i++) {
-        const struct option_row *row = &u->rows[i];
-        if (arg[1] == '-') {
-            bool same = strlen(row->name) == size - 2 && memcmp(row->name, arg + 2, size - 2) == 0;
-            if (same) return row;
-        } else if (row->letter != 0 && row->letter == arg[1]) {
-            return row;
-        }
-    }
-    return NULL;
+    return reject(p, "option", row->name, hint);
 }
 
 /* Parses the option at argv[next - 1]. May also consume the next argument. */
@@ -98,47 +104,32 @@ static enum args_result parse_option(struct parser *p, char *arg)
 {
     bool is_long = arg[1] == '-';
     char *equals = is_long ? strchr(arg, '=') : NULL;
-    size_t size = equals ? (size_t)(equals - arg) : strlen(arg);
     if (strcmp(arg, "--help") == 0 || strcmp(arg, "-h") == 0) {
-        (inspector != NULL ? inspector : print_help)(p->usage);
+        if (inspector != NULL)
+            inspector(p->usage);
+        else
+            usage_print(p->usage, named_subcommand(p));
         inspector = NULL;
         return ARGS_HELP;
     }
-    const struct option_row *row = find_row(p->usage, arg, size);
-    if (row == NULL) return unknown(p->usage, is_long ? arg + 2 : arg);
+    const struct option_row *row = find_row(p->usage, arg);
+    if (row == NULL) return unknown(p, is_long ? arg + 2 : arg);
     p->given[row - p->usage->rows] = true;
 
     char *value = equals ? equals + 1 : NULL;
     if (!is_long && arg[2] != 0) value = arg + 2; /* -sKILL */
     if (row->kind == OPTION_FLAG) {
-        if (value != NULL) return reject(p->usage, "option takes no value:", arg, "");
-        return store(p->usage, row, "");
+        if (value != NULL) return reject(p, "option takes no value:", arg, "");
+        return store(p, row, "");
     }
     if (value == NULL) {
-        if (p->next >= p->argc) return reject(p->usage, "a value is missing after", arg, "");
+        if (p->next >= p->argc) return reject(p, "a value is missing after", arg, "");
         value = p->argv[p->next++];
     }
-    return store(p->usage, row, value);
+    return store(p, row, value);
 }
 
 /* ---- Subcommands, and the options that they take. ---- */
-
-static const struct subcommand_row *subcommand_at(const struct usage *u, size_t index)
-{
-    CHECK(index < u->subcommand_count);
-    return (const void *)((const char *)u->subcommands + index * u->subcommand_size);
-}
-
-static bool has_name(const char *list, const char *name)
-{
-    if (list == NULL) return false;
-    for (const char *at = list; *at != 0; at += strspn(at, " ")) {
-        size_t size = strcspn(at, " ");
-        if (size == strlen(name) && memcmp(at, name, size) == 0) return true;
-        at += size;
-    }
-    return strcmp(list, EVERY) == 0;
-}
 
 static size_t count_names(const char *list)
 {
@@ -151,14 +142,14 @@ static bool are_subcommands(const struct usage *u, const char *list)
 {
     size_t count = 0;
     for (size_t i = 0; i < u->subcommand_count; i++)
-        count += has_name(list, subcommand_at(u, i)->name);
+        count += usage_lists(list, usage_subcommand(u, i)->name);
     return count == count_names(list) || strcmp(list, EVERY) == 0;
 }
 
 static bool are_options(const struct usage *u, const char *list)
 {
     size_t count = 0;
-    for (size_t i = 0; i < u->row_count; i++) count += has_name(list, u->rows[i].name);
+    for (size_t i = 0; i < u->row_count; i++) count += usage_lists(list, u->rows[i].name);
     return count == count_names(list);
 }
 
@@ -183,7 +174,7 @@ static bool takes_given(const struct parser *p, const char *name)
 {
     bool takes = true;
     for (size_t i = 0; i < p->usage->row_count; i++)
-        takes &= !p->given[i] || has_name(p->usage->rows[i].of, name);
+        takes &= !p->given[i] || usage_lists(p->usage->rows[i].of, name);
     return takes;
 }
 
@@ -192,8 +183,8 @@ static void choose_default(const struct parser *p)
     const struct usage *u = p->usage;
     bool is_first = true;
     for (size_t i = 0; i < u->subcommand_count; i++) {
-        const char *name = subcommand_at(u, i)->name;
-        if (!has_name(u->defaults, name)) continue;
+        const char *name = usage_subcommand(u, i)->name;
+        if (!usage_lists(u->defaults, name)) continue;
         bool takes = takes_given(p, name);
         if (is_first || takes) *u->chosen = i;
         if (takes) return;
@@ -201,28 +192,34 @@ static void choose_default(const struct parser *p)
     }
 }
 
+static enum args_result unknown_subcommand(const struct usage *u, const char *name)
+{
+    const char *names[NAMES_MAX] = {0};
+    for (size_t i = 0; i < u->subcommand_count; i++) names[i] = usage_subcommand(u, i)->name;
+
+    char hint[96] = "";
+    const char *near = nearest_name(name, names, u->subcommand_count);
+    if (near != NULL) snprintf(hint, sizeof hint, "; did you mean %s?", near);
+    return reject(&(struct parser){.usage = u}, "no such subcommand:", name, hint);
+}
+
 /* Removes the subcommand from the operands. */
 static enum args_result choose_subcommand(const struct parser *p, struct strings *operands)
 {
     const struct usage *u = p->usage;
     if (operands->count == 0) {
-        if (u->defaults == NULL) return reject(u, "missing argument:", u->operands, "");
+        if (u->defaults == NULL) return reject(p, "missing argument:", u->operands, "");
         choose_default(p);
         return ARGS_RUN;
     }
-    const char *names[NAMES_MAX];
     for (size_t i = 0; i < u->subcommand_count; i++) {
-        names[i] = subcommand_at(u, i)->name;
-        if (strcmp(operands->items[0], names[i]) != 0) continue;
+        if (strcmp(operands->items[0], usage_subcommand(u, i)->name) != 0) continue;
         *u->chosen = i;
         free(operands->items[0]);
         memmove(operands->items, operands->items + 1, --operands->count * sizeof(char *));
         return ARGS_RUN;
     }
-    char hint[96] = "";
-    const char *near = nearest_name(operands->items[0], names, u->subcommand_count);
-    if (near != NULL) snprintf(hint, sizeof hint, "; did you mean %s?", near);
-    return reject(u, "no such subcommand:", operands->items[0], hint);
+    return unknown_subcommand(u, operands->items[0]);
 }
 
 /* Returns "is an option of `jackdaw topics create` and `partitions`". The caller frees it. */
@@ -231,8 +228,8 @@ static char *name_owners(const struct usage *u, const struct option_row *row)
     char *text = format_text("is an option of `jackdaw %s ", u->verb);
     size_t left = count_names(row->of);
     for (size_t i = 0; i < u->subcommand_count; i++) {
-        const char *name = subcommand_at(u, i)->name;
-        if (!has_name(row->of, name)) continue;
+        const char *name = usage_subcommand(u, i)->name;
+        if (!usage_lists(row->of, name)) continue;
         left--;
         char *more = format_text("%s%s`%s", text, name, left > 1 ? ", `" : left ? " and `" : "");
         free(text);
@@ -245,12 +242,12 @@ static char *name_owners(const struct usage *u, const struct option_row *row)
 static char *find_obstacle(const struct parser *p, const struct option_row *row, const char *name)
 {
     const struct usage *u = p->usage;
-    if (u->subcommand_count > 0 && !has_name(row->of, name)) return name_owners(u, row);
+    if (u->subcommand_count > 0 && !usage_lists(row->of, name)) return name_owners(u, row);
     for (size_t i = 0; i < u->row_count; i++) {
         const struct option_row *other = &u->rows[i];
-        if (p->given[i] && has_name(row->excludes, other->name))
+        if (p->given[i] && usage_lists(row->excludes, other->name))
             return format_text("cannot be used with --%s", other->name);
-        if (!has_name(row->needs, other->name)) continue;
+        if (!usage_lists(row->needs, other->name)) continue;
         bool is_number = other->kind == OPTION_NUMBER;
         if (is_number ? *(const int64_t *)other->to <= 0 : !p->given[i])
             return format_text("requires --%s%s", other->name, is_number ? " above 0" : "");
@@ -267,7 +264,7 @@ static size_t report_ignored(const struct parser *p, const char *name, bool are_
     size_t count = 0;
     for (size_t i = 0; i < u->row_count; i++) {
         const struct option_row *row = &u->rows[i];
-        if (!p->given[i] || has_name(row->harmless, name) != are_harmless) continue;
+        if (!p->given[i] || usage_lists(row->harmless, name) != are_harmless) continue;
         char *obstacle = find_obstacle(p, row, name);
         if (obstacle == NULL) continue;
 
@@ -277,8 +274,8 @@ static size_t report_ignored(const struct parser *p, const char *name, bool are_
             fprintf(stderr, "jackdaw: warning: %s%s%s: --%s%s has no effect: it %s\n", u->verb,
                     blank, name, row->name, letter, obstacle);
         else
-            usage_error("%s%s%s: --%s%s %s; nothing was done (jackdaw %s --help)", u->verb, blank,
-                        name, row->name, letter, obstacle, u->verb);
+            usage_error("%s%s%s: --%s%s %s; nothing was done (jackdaw %s%s%s --help)", u->verb,
+                        blank, name, row->name, letter, obstacle, u->verb, blank, name);
         free(obstacle);
         count++;
     }
@@ -290,15 +287,16 @@ static enum args_result check_subcommand(const struct parser *p, struct strings 
     const struct usage *u = p->usage;
     if (choose_subcommand(p, operands) != ARGS_RUN) return ARGS_INVALID;
 
-    const struct subcommand_row *s = subcommand_at(u, *u->chosen);
+    const struct subcommand_row *s = usage_subcommand(u, *u->chosen);
     const char *expects = s->expects != NULL ? s->expects : "no argument";
     if (report_ignored(p, s->name, false) > 0) return ARGS_INVALID;
     (void)report_ignored(p, s->name, true);
     if (operands->count < s->operand_min)
-        usage_error("%s %s: expected %s (jackdaw %s --help)", u->verb, s->name, expects, u->verb);
+        usage_error("%s %s: expected %s (jackdaw %s %s --help)", u->verb, s->name, expects, u->verb,
+                    s->name);
     else if (operands->count > s->operand_max)
-        usage_error("%s %s: unexpected argument: %s; expected %s (jackdaw %s --help)", u->verb,
-                    s->name, operands->items[s->operand_max], expects, u->verb);
+        usage_error("%s %s: unexpected argument: %s; expected %s (jackdaw %s %s --help)", u->verb,
+                    s->name, operands->items[s->operand_max], expects, u->verb, s->name);
     else
         return ARGS_RUN;
     return ARGS_INVALID;
@@ -324,9 +322,9 @@ enum args_result args_parse(const struct usage *u, int argc, char **argv, struct
         }
     }
     if (u->subcommand_count > 0) return check_subcommand(&p, operands);
-    if (operands->count < u->operand_min) return reject(u, "missing argument:", u->operands, "");
+    if (operands->count < u->operand_min) return reject(&p, "missing argument:", u->operands, "");
     if (operands->count > u->operand_max) {
-        return reject(u, "unexpected argument:", operands->items[u->operand_max], "");
+        return reject(&p, "unexpected argument:", operands->items[u->operand_max], "");
     }
     if (report_ignored(&p, "", false) > 0) return ARGS_INVALID;
     (void)report_ignored(&p, "", true);
@@ -351,6 +349,31 @@ void args_inspect(int (*verb)(int argc, char **argv), void (*visit)(const struct
     inspector = visit;
     CHECK(verb(2, argv) == EXIT_OK);
     CHECK(inspector == NULL);
+}
+
+/* The argument and the result of print_requested(). */
+static const char *requested_word;
+static int requested_status;
+
+static void print_requested(const struct usage *u)
+{
+    const char *word = requested_word;
+    const struct subcommand_row *s = word != NULL ? find_subcommand(u, word) : NULL;
+    /* The help of `why` also explains `why broker`. */
+    bool is_operand = word != NULL && u->subcommand_count == 0 && u->operands != NULL &&
+                      strstr(u->operands, word) != NULL;
+    requested_status = EXIT_OK;
+    if (word == NULL || s != NULL || is_operand)
+        usage_print(u, s);
+    else
+        requested_status = args_status(unknown_subcommand(u, word));
+}
+
+int args_help(int (*verb)(int argc, char **argv), const char *subcommand)
+{
+    requested_word = subcommand;
+    args_inspect(verb, print_requested);
+    return requested_status;
 }
 
 int args_status(enum args_result result)

@@ -34,14 +34,14 @@ static void print_summary(const char *text)
     if (last != BLANK) putchar('\n');
 }
 
-static void print_option(const struct option_row *row)
+static void print_option(const struct usage *u, const struct option_row *row)
 {
     char letter[8] = "";
     if (row->letter != 0) snprintf(letter, sizeof letter, "-%c, ", row->letter);
     char *cells[] = {
         format_text("`%s--%s%s%s`", letter, row->name, row->value_name ? " " : "",
                     row->value_name ? row->value_name : ""),
-        copy_text(row->help),
+        usage_option_help(u, row, NULL),
     };
     for (size_t i = 0; i < 2; i++) {
         fputs("| ", stdout);
@@ -70,7 +70,7 @@ static void print_verb(const struct usage *u)
            u->operands ? " " : "", u->operands ? u->operands : "");
     print_summary(u->summary);
     if (u->row_count > 0) puts("| option | description |\n|---|---|");
-    for (size_t i = 0; i < u->row_count; i++) print_option(&u->rows[i]);
+    for (size_t i = 0; i < u->row_count; i++) print_option(u, &u->rows[i]);
     if (u->row_count > 0) putchar('\n');
     print_lines(usage_statuses(u), "Exit status: ", " ");
     print_lines(u->example, "\n    ", "\n    ");
@@ -82,7 +82,10 @@ void reference_print(void)
          "`jackdaw --help-reference` generates this page from the texts of `jackdaw VERB --help`.\n"
          "Options may stand before, between and after the other arguments, as `--name VALUE`,\n"
          "`--name=VALUE` or `-n VALUE`. Nothing after `--` is an option. `jackdaw --version`\n"
-         "prints the version. The description of each verb ends with an example.\n\n"
+         "prints the version. The description of each verb ends with an example.\n"
+         "`jackdaw help VERB SUBCOMMAND` shows the operands and options of one subcommand.\n\n"
+         "A partition is printed as `orders-0`. Operands may also be `orders/0` or `orders:0`.\n"
+         "Where an operand may be a topic or a partition, a topic named `orders-0` wins.\n\n"
          "An option whose description begins with subcommands belongs to those. Another\n"
          "subcommand warns about it on standard error. If the result would differ from what the\n"
          "option asks for, it does nothing and exits with status 2.\n"

@@ -189,7 +189,7 @@ Test(cli_args, an_option_without_effect_is_named_with_the_reason, .init = cr_red
         "and `show`\n"
         "jackdaw: warning: test show: --beep has no effect: it requires --for above 0\n"
         "jackdaw: test drop: --watch (-w) is an option of `jackdaw test show`; nothing was done "
-        "(jackdaw test --help)\n");
+        "(jackdaw test drop --help)\n");
 }
 
 Test(cli_args, an_option_without_its_subcommands_is_a_bug, .signal = SIGABRT)

@@ -1,0 +1,236 @@
+#include "cli/base/usage.h"
+
+#include <ctype.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/base/check.h"
+
+#define PROSE_WIDTH 88
+
+const char *usage_statuses(const struct usage *u)
+{
+    return u->statuses ? u->statuses : "0 success, 1 failure (see standard error), 2 usage error";
+}
+
+const struct subcommand_row *usage_subcommand(const struct usage *u, size_t index)
+{
+    CHECK(index < u->subcommand_count);
+    return (const void *)((const char *)u->subcommands + index * u->subcommand_size);
+}
+
+/* Whether `name` is among the words in the first `size` bytes of a text. */
+static bool has_word(const char *text, size_t size, const char *separators, const char *name)
+{
+    for (const char *at = text; at < text + size; at += strspn(at, separators)) {
+        size_t word_size = strcspn(at, separators);
+        if (word_size == strlen(name) && memcmp(at, name, word_size) == 0) return true;
+        at += word_size;
+    }
+    return false;
+}
+
+bool usage_lists(const char *list, const char *name)
+{
+    return list != NULL && (has_word(list, strlen(list), " ", name) || strcmp(list, EVERY) == 0);
+}
+
+static void append(char **text, const char *separator, const char *more, size_t size)
+{
+    char *longer = format_text("%s%s%.*s", *text, **text != 0 ? separator : "", (int)size, more);
+    free(*text);
+    *text = longer;
+}
+
+static const char *next_line(const char *text)
+{
+    const char *end = strchrnul(text, '\n');
+    return end + (*end != 0);
+}
+
+/* ---- Options. ---- */
+
+/* Returns the size of a label such as "list, show: " at the start of the text. 0: there is none. */
+static size_t label_size(const struct usage *u, const char *text)
+{
+    size_t size = strspn(text, "abcdefghijklmnopqrstuvwxyz-, ");
+    if (strncmp(text + size, ": ", 2) != 0) return 0;
+    for (size_t i = 0; i < u->subcommand_count; i++) {
+        if (has_word(text, strcspn(text, ",:"), ",:", usage_subcommand(u, i)->name))
+            return size + 2;
+    }
+    return 0;
+}
+
+static char *help_for_verb(const struct usage *u, const struct option_row *row)
+{
+    char *text = copy_text("");
+    bool is_of_all = true;
+    for (size_t i = 0; i < u->subcommand_count; i++) {
+        const char *name = usage_subcommand(u, i)->name;
+        if (usage_lists(row->of, name))
+            append(&text, ", ", name, strlen(name));
+        else
+            is_of_all = false;
+    }
+    if (is_of_all || label_size(u, row->help) > 0) text[0] = 0;
+    append(&text, ": ", row->help, strlen(row->help));
+    return text;
+}
+
+char *usage_option_help(const struct usage *u, const struct option_row *row,
+                        const struct subcommand_row *s)
+{
+    if (s == NULL) return help_for_verb(u, row);
+
+    char *text = copy_text("");
+    bool applies = true;
+    for (const char *at = row->help; *at != 0;) {
+        size_t label = label_size(u, at);
+        if (label > 0) applies = has_word(at, label, ",: ", s->name);
+        at += label;
+        const char *end = strstr(at, "; ");
+        size_t size = end != NULL ? (size_t)(end - at) : strlen(at);
+        if (applies) append(&text, "; ", at, size);
+        at += size + (end != NULL ? 2 : 0);
+    }
+    return text;
+}
+
+static void print_options(const struct usage *u, const struct subcommand_row *s)
+{
+    puts("options:");
+    for (size_t i = 0; i < u->row_count; i++) {
+        const struct option_row *row = &u->rows[i];
+        if (s != NULL && !usage_lists(row->of, s->name)) continue;
+
+        char left[64], letter[8] = "    ", *help = usage_option_help(u, row, s);
+        if (row->letter != 0) snprintf(letter, sizeof letter, "-%c, ", row->letter);
+        snprintf(left, sizeof left, "%s--%s%s%s", letter, row->name, row->value_name ? " " : "",
+                 row->value_name ? row->value_name : "");
+        printf("  %-34s %s\n", left, help);
+        free(help);
+    }
+    printf("  %-34s %s\n\n", "-h, --help", "show this help");
+}
+
+/* ---- The summary. ---- */
+
+static bool starts_entry(const char *line, const char *name)
+{
+    return strspn(line, " ") == 2 && has_word(line + 2, strcspn(line + 2, " \n"), "| \n", name);
+}
+
+static bool starts_any_entry(const struct usage *u, const char *line)
+{
+    for (size_t i = 0; i < u->subcommand_count; i++) {
+        if (starts_entry(line, usage_subcommand(u, i)->name)) return true;
+    }
+    return false;
+}
+
+static const char *entry_end(const char *line)
+{
+    do line = next_line(line);
+    while (strspn(line, " ") > 2);
+    return line;
+}
+
+/* Prints the words from `at` to `end` as a paragraph that starts in upper case and has a full stop.
+ */
+static void print_paragraph(const char *at, const char *end)
+{
+    size_t column = 0;
+    char last = 0;
+    for (at += strspn(at, " \n"); at < end; at += strspn(at, " \n")) {
+        size_t size = strcspn(at, " \n");
+        if (column > 0 && column + 1 + size > PROSE_WIDTH) column = 0;
+        if (last != 0) putchar(column > 0 ? ' ' : '\n');
+        printf("%c%.*s", last == 0 ? toupper((unsigned char)*at) : *at, (int)size - 1, at + 1);
+        column += size + 1;
+        at += size;
+        last = at[-1];
+    }
+    if (last != 0) puts(last == '.' ? "\n" : ".\n");
+}
+
+/* Returns the end of the entry's name and operands. */
+static const char *synopsis_end(const char *line)
+{
+    const char *gap = strstr(line + 2, "  "), *end = strchrnul(line, '\n');
+    return gap != NULL && gap < end ? gap : end;
+}
+
+static void print_entries(const struct usage *u, const struct subcommand_row *s)
+{
+    size_t count = 0;
+    for (const char *line = u->summary; *line != 0; line = next_line(line)) {
+        if (!starts_entry(line, s->name)) continue;
+        const char *operands = line + 2 + strcspn(line + 2, " \n");
+        printf("%s jackdaw %s %s%.*s [options]\n", count++ == 0 ? "usage:" : "      ", u->verb,
+               s->name, (int)(synopsis_end(line) - operands), operands);
+    }
+    if (count == 0)
+        printf("usage: jackdaw %s %s%s [options]\n", u->verb, s->name,
+               s->operand_max > 0 ? " ARGUMENT..." : "");
+    putchar('\n');
+    for (const char *line = u->summary; *line != 0; line = next_line(line)) {
+        if (starts_entry(line, s->name)) print_paragraph(synopsis_end(line), entry_end(line));
+    }
+}
+
+/* Prints what the summary says before and after the entries. */
+static void print_common_text(const struct usage *u)
+{
+    const char *first = u->summary, *start = u->summary;
+    while (*first != 0 && !starts_any_entry(u, first)) first = next_line(first);
+    if (*first != 0) {
+        while (start < first && !(start[0] == '.' && isspace((unsigned char)start[1]))) start++;
+        start++;
+    }
+    print_paragraph(start, first);
+
+    const char *rest = first;
+    for (const char *line = first; *line != 0; line = next_line(line)) {
+        if (starts_any_entry(u, line)) rest = entry_end(line);
+    }
+    rest += strspn(rest, "\n");
+    if (*rest != 0) printf("%s\n\n", rest);
+}
+
+/* ---- The help. ---- */
+
+static void print_examples(const struct usage *u, const struct subcommand_row *s)
+{
+    char *command = format_text("jackdaw %s %s", u->verb, s->name);
+    size_t count = 0;
+    for (const char *line = u->example; *line != 0; line = entry_end(line)) {
+        const char *end = entry_end(line), *found = strstr(line, command);
+        if (found == NULL || found >= end || strchr(" )\n", found[strlen(command)]) == NULL)
+            continue;
+        const char *start = line + strspn(line, " ");
+        printf("%s  %.*s\n", count++ == 0 ? "example:\n" : "",
+               (int)(end - start) - (end[-1] == '\n'), start);
+    }
+    if (count > 0) putchar('\n');
+    free(command);
+}
+
+void usage_print(const struct usage *u, const struct subcommand_row *s)
+{
+    if (s != NULL) {
+        print_entries(u, s);
+        print_common_text(u);
+        print_options(u, s);
+        print_examples(u, s);
+    } else {
+        printf("usage: jackdaw %s%s%s [options]\n\n%s\n\n", u->verb, u->operands ? " " : "",
+               u->operands ? u->operands : "", u->summary);
+        print_options(u, NULL);
+        printf("example:\n  %s\n\n", u->example);
+    }
+    printf("exit status: %s\n", usage_statuses(u));
+    if (s == NULL && u->subcommand_count > 0)
+        printf("\n`jackdaw %s SUBCOMMAND --help` shows the options of one subcommand.\n", u->verb);
+}

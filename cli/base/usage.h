@@ -1,0 +1,110 @@
+/* usage.h -- the tables of options and subcommands, and the help of a verb or of one subcommand.
+ *
+ * The help of a subcommand is derived from the verb's usage:
+ *  - In the summary, a line with two blanks and the name, or "name|alias", starts its entry. The
+ *    operands follow. The description starts after two blanks or in the next, deeper line.
+ *  - The rest of the summary applies to all subcommands. Its first sentence is left out.
+ *  - In the help of an option, "list, show: " limits the text up to the next such label.
+ *  - An example belongs to the subcommand that it runs. */
+#ifndef CLI_BASE_USAGE_H
+#define CLI_BASE_USAGE_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "cli/base/text.h"
+
+enum option_kind {
+    OPTION_FLAG,   /* bool */
+    OPTION_TEXT,   /* const char *, into argv */
+    OPTION_NUMBER, /* int64_t, within min..max */
+    OPTION_LIST,   /* struct strings; may be given more than once */
+};
+
+struct option_row {
+    const char *name;
+    char letter; /* 0: none */
+    enum option_kind kind;
+    void *to;
+    const char *value_name; /* NULL for a flag. */
+    const char *help;
+    int64_t min;
+    int64_t max;
+    bool *given; /* NULL, or set to true if the option is given. */
+
+    /* Names, separated by blanks. Those of subcommands may also be EVERY. */
+    const char *of;       /* The subcommands that take it. Required if the verb has any. */
+    const char *needs;    /* One option without which it has no effect. A number must be above 0. */
+    const char *excludes; /* The options beside which it has no effect. */
+    const char *harmless; /* The subcommands that do what was asked even if it has no effect. */
+};
+
+#define EVERY "*" /* Also for a verb without subcommands. */
+
+/* The first member of each row in a verb's table of subcommands. */
+struct subcommand_row {
+    const char *name;
+    size_t operand_min;
+    size_t operand_max;
+    const char *expects; /* For errors: "a topic name". NULL: no operands. */
+};
+
+struct usage {
+    const char *verb;
+    const char *operands; /* As shown in the help: "NAME". NULL: none. */
+    size_t operand_min;   /* A subcommand has its own limits instead. */
+    size_t operand_max;
+    const void *subcommands; /* See SUBCOMMANDS(). */
+    size_t subcommand_size;
+    size_t subcommand_count;
+    size_t *chosen; /* Receives the index of the subcommand. */
+    /* Without operands, the first of these subcommands that takes all given options runs, or else
+     * the first one. NULL: a subcommand is required. */
+    const char *defaults;
+    const char *summary;
+    const struct option_row *rows;
+    size_t row_count;
+    const char *example;
+    const char *statuses; /* NULL: the usual three exit statuses. */
+};
+
+/* `subcommand` NULL: the help of the whole verb. */
+void usage_print(const struct usage *usage, const struct subcommand_row *subcommand);
+
+/* Returns the description of an option, which the caller frees. For the whole verb, it starts with
+ * the subcommands that take the option, unless all do. */
+char *usage_option_help(const struct usage *usage, const struct option_row *row,
+                        const struct subcommand_row *subcommand);
+
+/* The text of `statuses`, or of the usual ones. */
+const char *usage_statuses(const struct usage *usage);
+
+const struct subcommand_row *usage_subcommand(const struct usage *usage, size_t index);
+
+/* Whether a list such as `of` has the name. The list may be NULL or EVERY. */
+bool usage_lists(const char *list, const char *name);
+
+/* The last arguments are the help text and, by name, the members from `of` on. */
+/* clang-format off */
+#define OPT_ROW(name_, letter_, kind_, to_, value, min_, max_, given_, ...)                  \
+    {.name = name_, .letter = letter_, .kind = kind_, .to = to_, .value_name = value,        \
+     .min = min_, .max = max_, .given = given_, .help = __VA_ARGS__}
+/* clang-format on */
+#define OPT_FLAG(name, letter, to, ...) \
+    OPT_ROW(name, letter, OPTION_FLAG, to, NULL, 0, 0, NULL, __VA_ARGS__)
+#define OPT_TEXT(name, letter, to, value, ...) \
+    OPT_ROW(name, letter, OPTION_TEXT, to, value, 0, 0, NULL, __VA_ARGS__)
+#define OPT_LIST(name, letter, to, value, ...) \
+    OPT_ROW(name, letter, OPTION_LIST, to, value, 0, 0, NULL, __VA_ARGS__)
+#define OPT_NUMBER(name, letter, to, value, min, max, ...) \
+    OPT_ROW(name, letter, OPTION_NUMBER, to, value, min, max, NULL, __VA_ARGS__)
+#define OPT_GIVEN(name, to, value, min, max, given, ...) \
+    OPT_ROW(name, 0, OPTION_NUMBER, to, value, min, max, given, __VA_ARGS__)
+
+#define ROWS(table) .rows = (table), .row_count = sizeof(table) / sizeof((table)[0])
+#define SUBCOMMANDS(table, index)                                  \
+    .subcommands = (table), .subcommand_size = sizeof((table)[0]), \
+    .subcommand_count = sizeof(table) / sizeof((table)[0]), .chosen = (index)
+
+#endif
