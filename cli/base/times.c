@@ -129,7 +129,7 @@ static bool parse_part(const char **at, const char *units, const int64_t *sizes,
             return false;
     }
     bool has_fraction = **at == '.' || **at == ',';
-    if (!parse_fraction(at, &fraction) || **at == '\0') return false;
+    if (!parse_fraction(at, &fraction) || !isalpha((uint8_t) * *at)) return false;
     const char upper = (char)(**at & ~0x20);
     const char *unit = strchr(units + *next, upper);
     if (unit == NULL || (has_fraction && upper != 'S')) return false;

@@ -83,6 +83,9 @@ Test(cli_times, a_duration_is_read_as_java_reads_it)
         {"P1M", -1},
         {"1D", -1},
         {"PT1", -1},
+        {"PT1 S", -1},
+        {"P1 T1S", -1},
+        {"PT1 1 1S", -1},
         {"PT99999999999999999999S", -1},
         {"", -1},
     };
