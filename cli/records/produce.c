@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 #include <unistd.h>
 
 #include "cli/base/args.h"
@@ -13,11 +14,22 @@
 #include "cli/client/client.h"
 #include "cli/client/reach.h"
 #include "cli/client/where.h"
+#include "cli/records/produce_topic.h"
+#include "cli/records/produce_transaction.h"
+#include "cli/records/record_parse.h"
 #include "cli/verbs.h"
 #include "common/base/check.h"
 
-/* A shorter line that is too large for a record fails alone, and the input continues. */
-#define LINE_LIMIT_MIN_BYTES (16u << 20)
+/* Up to this size, the broker decides: the topic's limit applies after compression. A record that
+ * is too large fails alone, and the input continues. */
+#define RECORD_LIMIT_MIN_BYTES (16 << 20)
+#define RECORD_LIMIT_MAX_BYTES 1000000000 /* Of librdkafka, like the next two. */
+#define BATCH_DEFAULT_BYTES 1000000
+#define QUEUE_DEFAULT_KIB (1 << 20)
+#define RECORD_SLACK_BYTES 1024 /* librdkafka overestimates the size of a record. */
+#define JSON_GROWTH_MAX 6       /* A byte may be written as \u0000. */
+#define QUEUE_BYTES (16 << 20)
+#define QUEUED_PART_BYTES 128 /* The approximate overhead of a record or header in the queue. */
 #define LAST_WAIT_MS 1000
 #define IDLE_POLL_MS 20
 #define PROGRESS_MS 200
@@ -27,15 +39,22 @@ struct produce_options {
     struct where where;
     const char *topic;
     const char *file;
+    const char *input;
+    const char *key;
     const char *key_separator;
     const char *null_text;
     const char *acks;
     const char *compression;
+    const char *transactional_id;
+    struct strings header_lists;
     struct strings headers;
     struct strings extra;
     int64_t partition;
     int64_t timeout_s;
     bool idempotent;
+    bool transaction;
+    bool partition_by_key;
+    bool is_json_input;
     bool json;
 };
 
@@ -47,9 +66,15 @@ struct partition_count {
 struct producer {
     const struct produce_options *o;
     rd_kafka_t *rk;
+    struct produce_topic topic;
+    struct produce_transaction transaction;
+    enum transaction_outcome outcome;
     struct partition_count *partitions;
     size_t partition_count;
     uint64_t sent, acknowledged, failed;
+    uint64_t done_line_count; /* The lines before the first one that was not sent. */
+    size_t queued_bytes, queue_max_bytes;
+    bool has_sent_timestamp, has_warned_of_zero, has_warned_of_append_time;
     bool timed_out;            /* At least one record timed out. */
     bool has_given_up;         /* No more input is sent. */
     uint64_t failing_since_ms; /* The first failure after the last acknowledgement; 0: none. */
@@ -91,31 +116,66 @@ static bool is_lasting(rd_kafka_resp_err_t err)
     return false;
 }
 
-static void report_failure(struct producer *p, rd_kafka_resp_err_t err)
+static void report_failure(struct producer *p, rd_kafka_resp_err_t err, uint64_t line)
 {
     p->failed++;
     if (p->has_given_up) return; /* The cause has been printed. */
 
     uint64_t now_ms = clock_ms();
     if (p->failing_since_ms == 0) p->failing_since_ms = now_ms;
-    p->has_given_up =
-        is_lasting(err) || now_ms - p->failing_since_ms >= (uint64_t)p->o->timeout_s * 1000;
+    p->has_given_up = p->o->transaction || is_lasting(err) ||
+                      now_ms - p->failing_since_ms >= (uint64_t)p->o->timeout_s * 1000;
     p->timed_out |= err == RD_KAFKA_RESP_ERR__MSG_TIMED_OUT;
     if (p->failed > ERRORS_LOGGED_MAX && !p->has_given_up) return;
     /* librdkafka reports its own limit with the broker's error. */
     const char *hint = err == RD_KAFKA_RESP_ERR_MSG_SIZE_TOO_LARGE
-                           ? "; raise both -X message.max.bytes and the topic's max.message.bytes"
+                           ? "; raise the topic's max.message.bytes (and -X message.max.bytes, if "
+                             "it is given), or use --compression"
                            : "";
-    fail("a record was not acknowledged: %s: %s%s%s", rd_kafka_err2name(err), rd_kafka_err2str(err),
-         hint, p->failed == ERRORS_LOGGED_MAX ? " (further errors are only counted)" : "");
+    fail("line %llu: a record was not acknowledged: %s: %s%s%s", (unsigned long long)line,
+         rd_kafka_err2name(err), rd_kafka_err2str(err), hint,
+         p->failed == ERRORS_LOGGED_MAX ? " (further errors are only counted)" : "");
+    bool is_unknown =
+        err == RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART || err == RD_KAFKA_RESP_ERR__UNKNOWN_TOPIC;
+    if (is_unknown && p->topic.is_absent) produce_topic_report_absent(&p->topic);
+}
+
+/* The memory of a record in the queue. librdkafka's own limit counts only values. */
+static size_t queued_size(size_t key_size, size_t value_size, const rd_kafka_headers_t *headers)
+{
+    size_t total = QUEUED_PART_BYTES + key_size + value_size, size = 0;
+    const char *name = NULL;
+    const void *value = NULL;
+    for (size_t i = 0;
+         headers != NULL && rd_kafka_header_get_all(headers, i, &name, &value, &size) == 0; i++)
+        total += QUEUED_PART_BYTES + strlen(name) + size;
+    return total;
+}
+
+static void maybe_warn_of_append_time(struct producer *p, const rd_kafka_message_t *m)
+{
+    rd_kafka_timestamp_type_t kind = RD_KAFKA_TIMESTAMP_NOT_AVAILABLE;
+    if (!p->has_sent_timestamp || p->has_warned_of_append_time) return;
+    (void)rd_kafka_message_timestamp(m, &kind);
+    if (kind != RD_KAFKA_TIMESTAMP_LOG_APPEND_TIME) return;
+
+    p->has_warned_of_append_time = true;
+    fail("warning: %s replaces the timestamps of the input; to keep them, set its "
+         "message.timestamp.type to CreateTime",
+         p->o->topic);
 }
 
 static void on_delivery(rd_kafka_t *rk, const rd_kafka_message_t *m, void *opaque)
 {
     (void)rk;
     struct producer *p = opaque;
+    rd_kafka_headers_t *headers = NULL;
+    (void)rd_kafka_message_headers(m, &headers);
+    size_t size = queued_size(m->key_len, m->len, headers);
+    CHECK(p->queued_bytes >= size);
+    p->queued_bytes -= size;
     if (m->err != RD_KAFKA_RESP_ERR_NO_ERROR) {
-        report_failure(p, m->err);
+        report_failure(p, m->err, (uintptr_t)m->_private);
         return;
     }
     struct partition_count *count = count_of(p, m->partition);
@@ -123,6 +183,7 @@ static void on_delivery(rd_kafka_t *rk, const rd_kafka_message_t *m, void *opaqu
     p->failing_since_ms = 0;
     count->acknowledged++;
     if (m->offset > count->last_offset) count->last_offset = m->offset;
+    maybe_warn_of_append_time(p, m);
 }
 
 static void show_progress(struct producer *p, bool last)
@@ -140,88 +201,177 @@ static void show_progress(struct producer *p, bool last)
 
 static void poll_client(struct producer *p, int timeout_ms)
 {
+    if (p->o->transaction && !p->has_given_up)
+        p->has_given_up = produce_transaction_must_end(&p->transaction);
     rd_kafka_poll(p->rk, timeout_ms);
     show_progress(p, false);
 }
 
-/* Creates headers for each record: librdkafka takes ownership of them. */
-static rd_kafka_headers_t *new_headers(const struct produce_options *o)
+static void wait_for_acknowledgements(struct producer *p)
 {
-    rd_kafka_headers_t *headers = rd_kafka_headers_new(o->headers.count);
-    for (size_t i = 0; i < o->headers.count; i++) {
-        const char *text = o->headers.items[i], *equals = strchr(text, '=');
-        rd_kafka_header_add(headers, text, equals - text, equals + 1, -1);
-    }
-    return headers;
+    while (!p->has_given_up && rd_kafka_outq_len(p->rk) > 0) poll_client(p, IDLE_POLL_MS);
 }
 
-static void send_record(struct producer *p, char *line, size_t size)
+static int64_t setting_of(const struct producer *p, const char *name)
+{
+    char text[32] = "";
+    size_t size = sizeof text;
+    int64_t value = 0;
+    (void)rd_kafka_conf_get(rd_kafka_conf(p->rk), name, text, &size);
+    CHECK(number_of(text, 0, INT32_MAX, &value));
+    return value;
+}
+
+/* ---- Records. ---- */
+
+/* After success, librdkafka owns the headers. It copies the rest. */
+static rd_kafka_resp_err_t enqueue(struct producer *p, const struct parsed_record *r)
+{
+    void *key = (void *)(uintptr_t)r->key.data, *value = (void *)(uintptr_t)r->value.data;
+    rd_kafka_vu_t parts[] = {
+        {.vtype = RD_KAFKA_VTYPE_TOPIC, .u.cstr = p->o->topic},
+        {.vtype = RD_KAFKA_VTYPE_PARTITION, .u.i32 = r->partition},
+        {.vtype = RD_KAFKA_VTYPE_MSGFLAGS, .u.i = RD_KAFKA_MSG_F_COPY},
+        {.vtype = RD_KAFKA_VTYPE_KEY, .u.mem = {.ptr = key, .size = r->key.size}},
+        {.vtype = RD_KAFKA_VTYPE_VALUE, .u.mem = {.ptr = value, .size = r->value.size}},
+        {.vtype = RD_KAFKA_VTYPE_TIMESTAMP, .u.i64 = r->timestamp},
+        {.vtype = RD_KAFKA_VTYPE_OPAQUE, .u.ptr = (void *)(uintptr_t)p->lines.count},
+        {.vtype = RD_KAFKA_VTYPE_HEADERS, .u.headers = r->headers},
+    };
+    rd_kafka_error_t *error = rd_kafka_produceva(p->rk, parts, sizeof parts / sizeof parts[0]);
+    rd_kafka_resp_err_t err = rd_kafka_error_code(error);
+    if (error != NULL) rd_kafka_error_destroy(error);
+    return err;
+}
+
+/* Adds the headers of the options, waits for room in the queue, and takes the headers from `r`.
+ * False: the record was not sent, and the cause has been printed. */
+static bool send_record(struct producer *p, struct parsed_record *r)
+{
+    if (p->o->transaction && !produce_transaction_begin(&p->transaction)) return false;
+    for (size_t i = 0; i < p->o->headers.count; i++) {
+        const char *text = p->o->headers.items[i], *equals = strchr(text, '=');
+        rd_kafka_header_add(r->headers, text, equals - text, equals + 1, -1);
+    }
+    size_t size = queued_size(r->key.size, r->value.size, r->headers);
+    rd_kafka_resp_err_t err = RD_KAFKA_RESP_ERR__QUEUE_FULL;
+    for (;;) {
+        bool is_empty = p->queued_bytes == 0;
+        if (is_empty || p->queued_bytes + size <= p->queue_max_bytes) err = enqueue(p, r);
+        if (is_empty || err != RD_KAFKA_RESP_ERR__QUEUE_FULL) break;
+        poll_client(p, IDLE_POLL_MS);
+        if (p->has_given_up) return false;
+    }
+    p->sent++;
+    if (err == RD_KAFKA_RESP_ERR_NO_ERROR) {
+        r->headers = NULL;
+        p->queued_bytes += size;
+    } else {
+        report_failure(p, err, p->lines.count);
+    }
+    /* The first record creates the topic. The next ones need its number of partitions. */
+    if (p->topic.is_absent && p->acknowledged == 0 && err == RD_KAFKA_RESP_ERR_NO_ERROR) {
+        wait_for_acknowledgements(p);
+        produce_topic_report_created(&p->topic, p->acknowledged > 0);
+    }
+    return true;
+}
+
+static bool send_text(struct producer *p, struct slice line)
 {
     const struct produce_options *o = p->o;
-    char *key = NULL, *value = line;
-    size_t key_size = 0, value_size = size;
+    struct parsed_record r = {.value = line, .partition = (int32_t)o->partition};
+    if (o->headers.count > 0) r.headers = rd_kafka_headers_new(o->headers.count);
+    if (o->key != NULL) r.key = slice_of_text(o->key);
     if (o->key_separator != NULL) {
         size_t separator_size = strlen(o->key_separator);
-        char *at = memmem(line, size, o->key_separator, separator_size);
+        const uint8_t *at = memmem(line.data, line.size, o->key_separator, separator_size);
         if (at != NULL) {
-            key = line;
-            key_size = (size_t)(at - line);
-            value = at + separator_size;
-            value_size = size - key_size - separator_size;
+            r.key = slice_of(line.data, (size_t)(at - line.data));
+            r.value = slice_of(at + separator_size, line.size - r.key.size - separator_size);
         }
     }
-    if (o->null_text != NULL && value_size == strlen(o->null_text) &&
-        memcmp(value, o->null_text, value_size) == 0) {
-        value = NULL;
-        value_size = 0;
-    }
-    while (!p->has_given_up) {
-        rd_kafka_headers_t *headers = new_headers(o);
-        rd_kafka_vu_t parts[] = {
-            {.vtype = RD_KAFKA_VTYPE_TOPIC, .u.cstr = o->topic},
-            {.vtype = RD_KAFKA_VTYPE_PARTITION, .u.i32 = (int32_t)o->partition},
-            {.vtype = RD_KAFKA_VTYPE_MSGFLAGS, .u.i = RD_KAFKA_MSG_F_COPY},
-            {.vtype = RD_KAFKA_VTYPE_KEY, .u.mem = {.ptr = key, .size = key_size}},
-            {.vtype = RD_KAFKA_VTYPE_VALUE, .u.mem = {.ptr = value, .size = value_size}},
-            {.vtype = RD_KAFKA_VTYPE_HEADERS, .u.headers = headers},
-        };
-        rd_kafka_error_t *error = rd_kafka_produceva(p->rk, parts, sizeof parts / sizeof parts[0]);
-        rd_kafka_resp_err_t err = rd_kafka_error_code(error);
-        if (error != NULL) {
-            rd_kafka_error_destroy(error);
-            rd_kafka_headers_destroy(headers);
-        }
-        if (err == RD_KAFKA_RESP_ERR__QUEUE_FULL) {
-            poll_client(p, IDLE_POLL_MS);
-            continue;
-        }
-        p->sent++;
-        if (err != RD_KAFKA_RESP_ERR_NO_ERROR) report_failure(p, err);
-        return;
-    }
+    if (o->null_text != NULL && slice_equal(r.value, slice_of_text(o->null_text)))
+        r.value = (struct slice){0};
+    bool is_sent = send_record(p, &r);
+    if (r.headers != NULL) rd_kafka_headers_destroy(r.headers);
+    return is_sent;
 }
 
-/* Sends the complete lines of the input. `is_eof`: the last one may have no line end. */
-static void send_lines(struct producer *p, bool is_eof)
+/* Prints an error if the topic does not have the partition that the current line names. */
+static bool lacks_partition(struct producer *p, int32_t partition)
+{
+    if (p->o->partition >= 0 || !produce_topic_lacks(&p->topic, partition)) return false;
+    fail("line %llu: the record is for partition %d, but %s has only %d; add partitions with "
+         "`jackdaw topics partitions`, or use --partition-by-key or --partition N",
+         (unsigned long long)p->lines.count, partition, p->o->topic, p->topic.partition_count);
+    return true;
+}
+
+static bool send_parsed(struct producer *p, struct parsed_record *r)
+{
+    if (p->o->partition >= 0 || p->o->partition_by_key) r->partition = (int32_t)p->o->partition;
+    if (lacks_partition(p, r->partition)) return false;
+
+    p->has_sent_timestamp |= r->has_timestamp;
+    if (r->has_timestamp && r->timestamp == 0) {
+        r->timestamp = 1;
+        if (!p->has_warned_of_zero)
+            fail("warning: line %llu: each timestamp 0 is sent as 1, because librdkafka replaces 0 "
+                 "with the current time",
+                 (unsigned long long)p->lines.count);
+        p->has_warned_of_zero = true;
+    }
+    bool was_absent = p->topic.is_absent;
+    /* Only now are the partitions of a new topic known. */
+    return send_record(p, r) && !(was_absent && lacks_partition(p, r->partition));
+}
+
+static bool send_json(struct producer *p, struct slice line)
+{
+    struct parsed_record r;
+    int rc = record_parse(&r, line);
+    if (rc == -ERR_MALFORMED) fail("line %llu: %s", (unsigned long long)p->lines.count, r.why);
+    bool is_done = rc == -ERR_ABSENT || (rc == 0 && send_parsed(p, &r));
+    parsed_record_close(&r);
+    return is_done;
+}
+
+/* ---- The input. ---- */
+
+/* Sends the complete lines of the input. `is_eof`: the last one may have no line end. False: a line
+ * was not sent. */
+static bool send_lines(struct producer *p, bool is_eof)
 {
     char *line = NULL;
     size_t size = 0;
-    while (!p->has_given_up && lines_next(&p->lines, is_eof, &line, &size))
-        send_record(p, line, size);
+    while (!p->has_given_up && lines_next(&p->lines, is_eof, &line, &size)) {
+        if (!(p->o->is_json_input ? send_json : send_text)(p, slice_of(line, size))) return false;
+        p->done_line_count++;
+    }
+    return true;
 }
 
 /* A line that can be sent is a record, without the key separator and the text for null. */
 static size_t line_limit(const struct producer *p)
 {
-    char text[32] = "";
-    size_t size = sizeof text;
-    int64_t record_max_bytes = 0;
-    (void)rd_kafka_conf_get(rd_kafka_conf(p->rk), "message.max.bytes", text, &size);
-    CHECK(number_of(text, 1, INT32_MAX, &record_max_bytes));
-    size_t limit = (size_t)record_max_bytes;
-    if (p->o->key_separator != NULL) limit += strlen(p->o->key_separator);
-    if (p->o->null_text != NULL) limit += strlen(p->o->null_text);
-    return limit > LINE_LIMIT_MIN_BYTES ? limit : LINE_LIMIT_MIN_BYTES;
+    size_t limit = (size_t)setting_of(p, "message.max.bytes");
+    if (limit <= RECORD_LIMIT_MIN_BYTES) {
+        limit = RECORD_LIMIT_MIN_BYTES;
+    } else {
+        if (p->o->key_separator != NULL) limit += strlen(p->o->key_separator);
+        if (p->o->null_text != NULL) limit += strlen(p->o->null_text);
+    }
+    if (!p->o->is_json_input) return limit;
+    return limit < INT32_MAX / JSON_GROWTH_MAX ? limit * JSON_GROWTH_MAX : INT32_MAX;
+}
+
+static int report_long_line(const struct producer *p)
+{
+    return fail("line %llu of the input is longer than %zu bytes; each line is one record: split "
+                "it%s, or raise both -X message.max.bytes and the topic's max.message.bytes",
+                (unsigned long long)p->lines.count + 1, p->lines.line_max_bytes,
+                p->o->is_json_input ? " (a JSON array with `jq -c '.[]'`)" : "");
 }
 
 /* Succeeds if it has read the input to its end. Input may be typed, so acknowledgements are handled
@@ -232,32 +382,44 @@ static int send_input(struct producer *p, int fd)
     while (!p->has_given_up) {
         struct pollfd in = {.fd = fd, .events = POLLIN};
         int ready = poll(&in, 1, IDLE_POLL_MS);
+        bool is_idle = ready == 0 || (ready < 0 && errno == EINTR);
         poll_client(p, 0);
-        if (p->has_given_up || ready == 0 || (ready < 0 && errno == EINTR)) continue;
+        if (p->has_given_up || is_idle) continue;
 
         ssize_t got = lines_read(&p->lines, fd);
         if (got < 0) return fail("the input cannot be read: %s", strerror(errno));
-        bool is_first = !p->lines.has_begun;
-        send_lines(p, got == 0);
+        bool is_first = !p->lines.has_begun, is_sent = send_lines(p, got == 0);
         if (p->lines.is_utf16) return fail("the input cannot be read: " LINES_UTF16);
-        if (p->lines.is_too_long)
-            return fail("line %llu of the input is longer than %zu bytes; each line is one record: "
-                        "split it, or raise both -X message.max.bytes and the topic's "
-                        "max.message.bytes",
-                        (unsigned long long)p->lines.count + 1, p->lines.line_max_bytes);
+        if (p->lines.is_too_long) return report_long_line(p);
         if (is_first && p->lines.resembles_utf16)
-            fail("warning: the input looks like UTF-16, but is sent as bytes; if it is text, "
-                 "convert it to UTF-8 (iconv -f UTF-16LE -t UTF-8, or -f UTF-16BE)");
-        if (got == 0 && p->sent == p->lines.count) return EXIT_OK;
+            fail("%sthe input looks like UTF-16%s convert it to UTF-8 (iconv -f UTF-16LE -t UTF-8, "
+                 "or -f UTF-16BE)",
+                 is_sent ? "warning: " : "",
+                 is_sent ? ", but is sent as bytes; if it is text," : ";");
+        if (!is_sent) return EXIT_FAILED;
+        if (got == 0 && p->done_line_count == p->lines.count) return EXIT_OK;
     }
     return EXIT_FAILED;
+}
+
+/* ---- The result. ---- */
+
+/* `is_complete`: all of the input was sent. */
+static void finish_transaction(struct producer *p, bool is_complete)
+{
+    if (is_complete) wait_for_acknowledgements(p);
+    /* Ctrl-C also ends the program that writes the input, which then looks complete. */
+    bool commits =
+        is_complete && !p->has_given_up && !produce_transaction_must_end(&p->transaction);
+    p->has_given_up = true; /* The records that an abort discards are only counted. */
+    p->outcome = produce_transaction_end(&p->transaction, commits);
 }
 
 /* Waits until every record is acknowledged or has failed. After giving up, it waits only briefly:
  * each newer record would wait for its own timeout. */
 static void finish(struct producer *p)
 {
-    while (!p->has_given_up && rd_kafka_outq_len(p->rk) > 0) poll_client(p, IDLE_POLL_MS);
+    wait_for_acknowledgements(p);
     if (rd_kafka_flush(p->rk, LAST_WAIT_MS) == RD_KAFKA_RESP_ERR_NO_ERROR) return;
     (void)rd_kafka_purge(p->rk, RD_KAFKA_PURGE_F_QUEUE | RD_KAFKA_PURGE_F_INFLIGHT);
     (void)rd_kafka_flush(p->rk, LAST_WAIT_MS);
@@ -284,10 +446,16 @@ static void print_summary(const struct producer *p)
 {
     if (p->o->json) {
         json_t *all = summary(p);
+        if (p->o->transaction)
+            json_object_set_new(all, "committed",
+                                p->outcome == TRANSACTION_UNKNOWN
+                                    ? json_null()
+                                    : json_boolean(p->outcome == TRANSACTION_COMMITTED));
         json_print(all);
         json_decref(all);
         return;
     }
+    if (p->o->transaction && p->outcome != TRANSACTION_COMMITTED) return;
     for (size_t i = 0; i < p->partition_count; i++) {
         const struct partition_count *c = &p->partitions[i];
         if (c->acknowledged == 0) continue;
@@ -298,6 +466,7 @@ static void print_summary(const struct producer *p)
             puts(" sent, not acknowledged (acks=0)");
         }
     }
+    if (p->o->transaction) printf("committed %llu records\n", (unsigned long long)p->acknowledged);
 }
 
 static void report_counts(const struct producer *p, bool is_input_complete)
@@ -305,35 +474,107 @@ static void report_counts(const struct producer *p, bool is_input_complete)
     char rest[64] = "";
     if (!is_input_complete)
         snprintf(rest, sizeof rest, "; the input was not sent from line %llu on",
-                 (unsigned long long)p->sent + 1);
+                 (unsigned long long)p->done_line_count + 1);
     fail("%llu records were sent, %llu failed%s", (unsigned long long)p->acknowledged,
          (unsigned long long)p->failed, rest);
 }
 
-static rd_kafka_t *new_producer(struct producer *p, const char *bootstrap)
+static int report_outcome(const struct producer *p)
 {
-    const struct produce_options *o = p->o;
-    char timeout_ms[24];
-    snprintf(timeout_ms, sizeof timeout_ms, "%lld", (long long)o->timeout_s * 1000);
+    if (p->outcome == TRANSACTION_COMMITTED) return EXIT_OK;
+    if (p->outcome == TRANSACTION_UNKNOWN)
+        return fail("it is not known whether the transaction was committed; check with `jackdaw "
+                    "txn list` before you send the input again");
+    if (p->acknowledged == 0) return fail("nothing was committed");
+    return fail("nothing was committed; %llu records were sent and aborted, and consumers with "
+                "read_committed skip them",
+                (unsigned long long)p->acknowledged);
+}
+
+/* ---- The client. ---- */
+
+static void add_setting(struct strings *settings, const char *name, const char *value)
+{
+    strings_add(settings, name);
+    strings_add(settings, value);
+}
+
+static void add_number(struct strings *settings, const char *name, int64_t value)
+{
+    char text[24];
+    snprintf(text, sizeof text, "%lld", (long long)value);
+    add_setting(settings, name, text);
+}
+
+static bool waits_for_all(const struct produce_options *o)
+{
+    return o->acks[0] == 'a' || o->acks[0] == '-';
+}
+
+static void add_delivery_settings(struct strings *settings, const struct produce_options *o)
+{
+    if (o->transaction) {
+        char *id = o->transactional_id ? copy_text(o->transactional_id) : produce_transaction_id();
+        add_setting(settings, "transactional.id", id);
+        add_number(settings, "transaction.timeout.ms", o->timeout_s * 1000);
+        free(id);
+        return;
+    }
+    add_number(settings, "message.timeout.ms", o->timeout_s * 1000);
+    /* A retry must not reorder the records of a copy. */
+    if (o->idempotent || (o->is_json_input && waits_for_all(o)))
+        add_setting(settings, "enable.idempotence", "true");
+    else if (o->is_json_input)
+        add_setting(settings, "max.in.flight", "1");
+}
+
+static void add_size_settings(struct strings *settings, int64_t topic_max_bytes)
+{
+    int64_t record_bytes = topic_max_bytes + RECORD_SLACK_BYTES;
+    if (record_bytes < RECORD_LIMIT_MIN_BYTES) record_bytes = RECORD_LIMIT_MIN_BYTES;
+    if (record_bytes > RECORD_LIMIT_MAX_BYTES) record_bytes = RECORD_LIMIT_MAX_BYTES;
+    add_number(settings, "message.max.bytes", record_bytes);
+    if (topic_max_bytes > 0 && topic_max_bytes < BATCH_DEFAULT_BYTES)
+        add_number(settings, "batch.size", topic_max_bytes);
+}
+
+static rd_kafka_t *new_client(struct producer *p, const char *bootstrap)
+{
+    struct strings settings = {0};
+    add_setting(&settings, "acks", p->o->acks);
+    add_setting(&settings, "compression.codec", p->o->compression);
     /* The partitioner of the Java client, so that a key maps to the same partition. */
-    const char *settings[] = {"acks",
-                              o->acks,
-                              "compression.codec",
-                              o->compression,
-                              "partitioner",
-                              "murmur2_random",
-                              "message.timeout.ms",
-                              timeout_ms,
-                              "enable.idempotence",
-                              o->idempotent ? "true" : "false",
-                              "retry.backoff.ms",
-                              "20",
-                              NULL};
-    rd_kafka_conf_t *conf = client_conf(bootstrap, settings, &o->extra);
+    add_setting(&settings, "partitioner", "murmur2_random");
+    add_setting(&settings, "retry.backoff.ms", "20");
+    add_delivery_settings(&settings, p->o);
+    add_size_settings(&settings, p->topic.batch_max_bytes);
+    const char **list = get_memory((settings.count + 1) * sizeof *list);
+    memcpy(list, settings.items, settings.count * sizeof *list);
+    list[settings.count] = NULL;
+    rd_kafka_conf_t *conf = client_conf(bootstrap, list, &p->o->extra);
+    free(list);
+    strings_close(&settings);
     if (conf == NULL) return NULL;
     rd_kafka_conf_set_dr_msg_cb(conf, on_delivery);
     rd_kafka_conf_set_opaque(conf, p);
     return client_new(RD_KAFKA_PRODUCER, conf);
+}
+
+static int send_all(struct producer *p, const char *bootstrap, int fd)
+{
+    produce_topic_init(&p->topic, bootstrap, p->o->topic);
+    if ((p->rk = new_client(p, bootstrap)) == NULL) return EXIT_FAILED;
+    int64_t queue_kib = setting_of(p, "queue.buffering.max.kbytes");
+    p->queue_max_bytes = queue_kib == QUEUE_DEFAULT_KIB ? QUEUE_BYTES : (size_t)queue_kib << 10;
+    if (p->o->transaction)
+        produce_transaction_init(&p->transaction, p->rk, setting_of(p, "transaction.timeout.ms"));
+
+    int status = send_input(p, fd);
+    if (p->o->transaction) finish_transaction(p, status == EXIT_OK);
+    finish(p);
+    show_progress(p, true);
+    if (p->sent > 0) produce_topic_report_created(&p->topic, false);
+    return status;
 }
 
 static int produce(const struct produce_options *o)
@@ -344,21 +585,66 @@ static int produce(const struct produce_options *o)
 
     struct producer p = {.o = o, .began_ms = clock_ms(), .is_terminal = isatty(STDERR_FILENO) == 1};
     char *bootstrap = reach_bootstrap(&o->where, o->timeout_s, REACH_LATER);
-    if (bootstrap != NULL) p.rk = new_producer(&p, bootstrap);
-    int status = p.rk == NULL ? EXIT_FAILED : send_input(&p, fd);
-    if (p.rk != NULL) {
-        finish(&p);
-        show_progress(&p, true);
-    }
+    int status = bootstrap == NULL ? EXIT_FAILED : send_all(&p, bootstrap, fd);
     print_summary(&p);
     if (p.timed_out && reach_still_answers(bootstrap)) client_report_leaderless(p.rk, o->topic);
-    if (status != EXIT_OK || p.failed > 0) report_counts(&p, status == EXIT_OK);
+    if (o->transaction)
+        status = report_outcome(&p);
+    else if (status != EXIT_OK || p.failed > 0)
+        report_counts(&p, status == EXIT_OK);
     if (p.rk != NULL) rd_kafka_destroy(p.rk);
+    produce_topic_close(&p.topic);
     free(bootstrap);
     if (is_file) close(fd);
     free(p.partitions);
     lines_close(&p.lines);
     return p.failed > 0 ? EXIT_FAILED : status;
+}
+
+/* ---- Options. ---- */
+
+static bool is_header(const char *text)
+{
+    return text[0] != '=' && strchr(text, '=') != NULL;
+}
+
+/* -H a=1,b=2 is two headers, but -H a=1,2 is one. The values of --header follow. */
+static void split_headers(struct produce_options *o)
+{
+    struct strings all = {0};
+    for (size_t i = 0; i < o->header_lists.count; i++) {
+        struct strings parts = {0};
+        bool is_list = true;
+        strings_split(&parts, o->header_lists.items[i], ',');
+        for (size_t k = 0; k < parts.count; k++) is_list &= is_header(parts.items[k]);
+        strings_close(&parts);
+        if (is_list)
+            strings_split(&all, o->header_lists.items[i], ',');
+        else
+            strings_add(&all, o->header_lists.items[i]);
+    }
+    for (size_t i = 0; i < o->headers.count; i++) strings_add(&all, o->headers.items[i]);
+    strings_close(&o->headers);
+    o->headers = all;
+}
+
+static int check_input(const struct produce_options *o)
+{
+    if (!o->is_json_input && strcasecmp(o->input, "text") != 0)
+        return usage_error("produce: --input must be text or json, not %s", o->input);
+    if (o->is_json_input && (o->key != NULL || o->key_separator != NULL || o->null_text != NULL))
+        return usage_error("produce: --key, --key-separator and --null cannot be used with --input "
+                           "json; each line has its own key and value");
+    if (!o->is_json_input && o->partition_by_key)
+        return usage_error("produce: --partition-by-key requires --input json; text is always "
+                           "partitioned by key");
+    if (o->key_separator != NULL && *o->key_separator == 0)
+        return usage_error("produce: --key-separator is empty");
+    for (size_t i = 0; i < o->headers.count; i++) {
+        if (!is_header(o->headers.items[i]))
+            return usage_error("produce: a header must be NAME=VALUE, not %s", o->headers.items[i]);
+    }
+    return EXIT_OK;
 }
 
 static int check_options(const struct produce_options *o)
@@ -370,53 +656,74 @@ static int check_options(const struct produce_options *o)
     if (!client_is_codec(o->compression))
         return usage_error("produce: --compression must be none, gzip, snappy, lz4 or zstd, not %s",
                            o->compression);
-    if (o->idempotent && o->acks[0] != 'a' && o->acks[0] != '-') {
-        return usage_error("produce: --idempotent needs --acks all");
-    }
-    if (o->key_separator != NULL && *o->key_separator == 0) {
-        return usage_error("produce: --key-separator is empty");
-    }
-    for (size_t i = 0; i < o->headers.count; i++) {
-        const char *equals = strchr(o->headers.items[i], '=');
-        if (equals == NULL || equals == o->headers.items[i]) {
-            return usage_error("produce: --headers expects name=value,..., not %s",
-                               o->headers.items[i]);
-        }
-    }
-    return EXIT_OK;
+    if ((o->idempotent || o->transaction) && !waits_for_all(o))
+        return usage_error("produce: --%s needs --acks all",
+                           o->transaction ? "transaction" : "idempotent");
+    if (o->transactional_id != NULL && *o->transactional_id == 0)
+        return usage_error("produce: --transactional-id is empty");
+    return check_input(o);
 }
 
-/* Splits the --headers options ("a=1,b=2"), which may be repeated. */
-static void split_headers(struct produce_options *o)
+static int run(struct produce_options *o, const char *topic)
 {
-    struct strings all = {0};
-    for (size_t i = 0; i < o->headers.count; i++) strings_split(&all, o->headers.items[i], ',');
-    strings_close(&o->headers);
-    o->headers = all;
+    o->topic = topic;
+    o->is_json_input = strcasecmp(o->input, "json") == 0;
+    o->transaction |= o->transactional_id != NULL;
+    split_headers(o);
+    int status = check_options(o);
+    return status == EXIT_OK ? produce(o) : status;
 }
+
+static const char SUMMARY[] =
+    "Sends each input line as a record, and prints the last offset per partition.\n"
+    "The line ending (LF, CR LF or CR) is not part of the record.\n"
+    "A line has at most 16 MiB, or the topic's max.message.bytes if that is larger;\n"
+    "a line of JSON has at most six times as much.\n"
+    "Progress is shown when standard error is a terminal.\n\n"
+    "With --input json, each line is an object as `consume --json` prints it, with a\n"
+    "value and optionally key, headers, partition and timestamp. An invalid line\n"
+    "ends the input.\n\n"
+    "Waits up to 30 seconds for the first broker. Stops reading when a record times\n"
+    "out, the topic is missing or forbidden, or all records fail for --timeout.\n"
+    "It then prints how many records were sent. A failed one may have been written.";
+
+static const char EXAMPLE[] =
+    "seq 1000 | jackdaw produce numbers --acks all\n"
+    "  echo 'user-7:signed up' | jackdaw produce events --key-separator : --header source=web\n"
+    "  jackdaw consume events -e --json | jackdaw produce copy --input json --transaction";
 
 int verb_produce(int argc, char **argv)
 {
     struct produce_options o = {
-        .acks = "all", .compression = "none", .partition = -1, .timeout_s = 300};
+        .input = "text", .acks = "all", .compression = "none", .partition = -1, .timeout_s = 300};
     o.where.properties = &o.extra;
     const struct option_row rows[] = {
         ROW_BOOTSTRAP(&o.where),
         ROW_WHERE_DIR(&o.where),
         ROW_COMMAND_CONFIG(&o.where),
         OPT_TEXT("file", 'f', &o.file, "FILE", "read this file instead of standard input"),
+        OPT_TEXT("input", 0, &o.input, "text|json", "format of the lines (default: text)"),
+        OPT_TEXT("key", 'k', &o.key, "TEXT", "key of every record", .excludes = "key-separator"),
         OPT_TEXT("key-separator", 'K', &o.key_separator, "TEXT",
                  "separator between key and value; without it, the key is null"),
         OPT_TEXT("null", 0, &o.null_text, "TEXT", "send this value as null (a tombstone)"),
-        OPT_LIST("headers", 'H', &o.headers, "NAME=VALUE,...", "record headers; may be repeated"),
+        OPT_LIST("header", 0, &o.headers, "NAME=VALUE", "add a header; may be repeated"),
+        OPT_LIST("headers", 'H', &o.header_lists, "NAME=VALUE,...",
+                 "the same, but split at commas if each part is NAME=VALUE"),
         OPT_TEXT("acks", 'a', &o.acks, "0|1|all", "required acknowledgements (default: all)"),
         OPT_FLAG("idempotent", 0, &o.idempotent, "prevent duplicates and reordering"),
+        OPT_FLAG("transaction", 0, &o.transaction,
+                 "commit at the end of the input; abort after an error or a signal"),
+        OPT_TEXT("transactional-id", 0, &o.transactional_id, "ID",
+                 "implies --transaction (default: an ID that begins with jackdaw-produce-)"),
         OPT_NUMBER("partition", 'p', &o.partition, "N", 0, INT32_MAX,
                    "target partition (default: key hash as in Java; random for null keys)"),
+        OPT_FLAG("partition-by-key", 0, &o.partition_by_key,
+                 "ignore the partitions that JSON lines name", .excludes = "partition"),
         OPT_TEXT("compression", 'z', &o.compression, "CODEC",
                  "none, gzip, snappy, lz4, zstd (default: none)"),
         OPT_NUMBER("timeout", 0, &o.timeout_s, "SECONDS", 1, 86400,
-                   "delivery timeout of a record (default: 300)"),
+                   "timeout of a record, and of the whole transaction (default: 300)"),
         OPT_FLAG("json", 0, &o.json, "print the summary as JSON"),
         OPT_LIST("property", 'X', &o.extra, "KEY=VALUE",
                  "set a librdkafka property; may be repeated"),
@@ -426,30 +733,16 @@ int verb_produce(int argc, char **argv)
         .operands = "TOPIC",
         .operand_min = 1,
         .operand_max = 1,
-        .summary =
-            "Sends each input line as a record, and prints the last offset per partition.\n"
-            "The line ending (LF, CR LF or CR) is not part of the record.\n"
-            "A line has at most 16 MiB, or -X message.max.bytes if that is larger.\n"
-            "Progress is shown when standard error is a terminal.\n\n"
-            "Waits up to 30 seconds for the first broker. Stops reading when a record times\n"
-            "out, the topic is missing or forbidden, or all records fail for --timeout.\n"
-            "It then prints how many records were sent. A failed one may have been written.",
+        .summary = SUMMARY,
         ROWS(rows),
-        .example = "seq 1000 | jackdaw produce numbers --acks all\n"
-                   "  echo 'user-7:signed up' | jackdaw produce events --key-separator : --headers "
-                   "source=web",
+        .example = EXAMPLE,
         .statuses =
             "0 every record was acknowledged (acks=0: sent), 1 some were not, 2 usage error",
     };
     struct strings operands = {0};
     enum args_result result = args_parse(&usage, argc, argv, &operands);
-    int status = result == ARGS_RUN ? EXIT_OK : args_status(result);
-    if (result == ARGS_RUN) {
-        o.topic = operands.items[0];
-        split_headers(&o);
-        status = check_options(&o);
-        if (status == EXIT_OK) status = produce(&o);
-    }
+    int status = result == ARGS_RUN ? run(&o, operands.items[0]) : args_status(result);
+    strings_close(&o.header_lists);
     strings_close(&operands);
     strings_close(&o.headers);
     strings_close(&o.extra);

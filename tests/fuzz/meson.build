@@ -29,6 +29,7 @@ fuzzed = {
   'principal_rules': [security],
   'producers': [replica, proto, common],
   'providers': [security],
+  'record_parse': [cli, common],
   'ring': [controller_replay, decide, raft, replica, meta, proto, common],
   'rpc': [meta, common],
   'sasl': [sasl_signer, security, proto, crypto, common],

@@ -31,8 +31,10 @@ foreach name : ['args', 'lines', 'local', 'partition_name', 'plan', 'reset_plan'
     include_directories: root, c_args: unit_args, dependencies: [criterion, jansson, rdkafka],
     link_with: [cli, proto, common]))
 endforeach
-test('cli_consume', executable('test_cli_consume', 'cli/test_cli_consume.c', include_directories: root, c_args: unit_args,
-  dependencies: [criterion, jansson, rdkafka], link_with: [consume_text, cli, proto, common]))
+foreach name : ['consume', 'produce']
+  test('cli_' + name, executable('test_cli_' + name, 'cli/test_cli_@0@.c'.format(name), include_directories: root, c_args: unit_args,
+    dependencies: [criterion, jansson, rdkafka], link_with: [consume_text, cli, proto, common]))
+endforeach
 
 foreach name : ['assignor', 'consumer', 'consumer_runs', 'group', 'txn_offsets', 'replica', 'producers', 'recompress', 'throttle', 'timestamps', 'transaction']
   test(name, executable('test_' + name, 'broker/test_@0@.c'.format(name), include_directories: root,

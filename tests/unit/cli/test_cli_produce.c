@@ -1,0 +1,176 @@
+#include <criterion/criterion.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "cli/base/json.h"
+#include "cli/records/record_json.h"
+#include "cli/records/record_parse.h"
+#include "common/base/prng.h"
+
+#define HEADERS_MAX 4
+#define FIELD_MAX_BYTES 48
+
+/* Tells null from empty. */
+static bool is_same(struct slice a, struct slice b)
+{
+    return (a.data == NULL) == (b.data == NULL) && a.size == b.size &&
+           (a.size == 0 || memcmp(a.data, b.data, a.size) == 0);
+}
+
+static struct slice text_or_null(const char *text)
+{
+    return text != NULL ? slice_of_text(text) : (struct slice){0};
+}
+
+static bool has_header(const struct parsed_record *r, size_t i, struct slice name,
+                       struct slice value)
+{
+    const char *n = NULL;
+    const void *v = NULL;
+    size_t size = 0;
+    return rd_kafka_header_get_all(r->headers, i, &n, &v, &size) == 0 &&
+           is_same(slice_of(n, record_header_name_size(n, v, size)), name) &&
+           is_same((struct slice){.data = v, .size = size}, value);
+}
+
+Test(cli_produce, a_key_or_value_is_a_string_base64_null_or_its_own_text)
+{
+    static const char *const rows[][3] = {
+        {"{\"value\":\"a\"}", NULL, "a"},
+        {"{\"key\":\"\",\"value\":null}", "", NULL},
+        {"{\"key_base64\":\"/w==\",\"value_base64\":\"\"}", "\xFF", ""},
+        {"\xEF\xBB\xBF\t{ \"key\" : null , \"value\" : \"\\u00e4\\n\" } ", NULL, "\xC3\xA4\n"},
+        {"{\"key\":12345678901234567890123,\"value\":1.10}", "12345678901234567890123", "1.10"},
+        {"{\"key\":true ,\"value\": {\"b\": 1, \"b\":[ ]} }", "true", "{\"b\": 1, \"b\":[ ]}"},
+        {"{\"tstype\":\"create\",\"ts\":1,\"broker\":1,\"key\":\"k\",\"payload\":\"v\"}", "k", "v"},
+    };
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        struct parsed_record r;
+        cr_assert_eq(record_parse(&r, slice_of_text(rows[i][0])), 0, "%s: %s", rows[i][0], r.why);
+        cr_expect(is_same(r.key, text_or_null(rows[i][1])), "%s", rows[i][0]);
+        cr_expect(is_same(r.value, text_or_null(rows[i][2])), "%s", rows[i][0]);
+        cr_expect_eq(r.partition, -1);
+        parsed_record_close(&r);
+    }
+}
+
+Test(cli_produce, headers_may_be_written_as_by_rpk_or_kcat_or_as_an_object)
+{
+    static const char *const lines[] = {
+        "{\"value\":1,\"headers\":[{\"key\":\"b\",\"value\":\"1\"},{\"key\":\"a\",\"value\":null}]"
+        "}",
+        "{\"value\":1,\"headers\":[\"b\",\"1\",\"a\",null]}",
+        "{\"value\":1,\"headers\":{\"b\":\"1\",\"a\":null}}",
+    };
+    for (size_t i = 0; i < sizeof lines / sizeof lines[0]; i++) {
+        struct parsed_record r;
+        cr_assert_eq(record_parse(&r, slice_of_text(lines[i])), 0, "%s: %s", lines[i], r.why);
+        cr_expect_eq(rd_kafka_header_cnt(r.headers), 2);
+        cr_expect(has_header(&r, 0, slice_of_text("b"), slice_of_text("1")), "%s", lines[i]);
+        cr_expect(has_header(&r, 1, slice_of_text("a"), (struct slice){0}), "%s", lines[i]);
+        parsed_record_close(&r);
+    }
+}
+
+Test(cli_produce, a_refusal_names_the_cause)
+{
+    static const char *const rows[][2] = {
+        {"hello", "omit --input json"},
+        {"{\"id\":1}", "unknown member \"id\""},
+        {"{\"vaule\":1}", "did you mean \"value\""},
+        {"[{\"value\":1}]", "JSON array"},
+        {"{", "pretty-printed"},
+        {"{\"value\":\"a", "cut off"},
+        {"{\"key\":\"a\"}", "no value"},
+        {"{\"value\":1},", "text follows"},
+        {"{\"value\":1,}", "double quotes"},
+        {"{'value':1}", "double quotes"},
+        {"{\"value\":1,\"value_base64\":\"\"}", "only one"},
+        {"{\"value\":\"\xE4\"}", "not valid UTF-8"},
+        {"{\"value_base64\":\"a b\"}", "not valid base64"},
+        {"{\"value\":1,\"partition\":\"0\"}", "partition must be"},
+        {"{\"value\":1,\"partition\":2147483648}", "partition must be"},
+        {"{\"value\":1,\"timestamp\":1.5}", "milliseconds"},
+        {"{\"value\":1,\"headers\":\"a=b\"}", "must be a list"},
+        {"{\"value\":1,\"headers\":[\"a\"]}", "needs a value"},
+        {"{\"value\":1,\"headers\":[1]}", "needs a name"},
+        {"{\"value\":1,\"headers\":{\"a\":1}}", "string or null"},
+        {"{\"value\":1,\"headers\":{\"a\":\"1\",\"a\":\"2\"}}", "duplicate"},
+    };
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        struct parsed_record r;
+        cr_expect_eq(record_parse(&r, slice_of_text(rows[i][0])), -ERR_MALFORMED, "%s", rows[i][0]);
+        cr_expect(strstr(r.why, rows[i][1]) != NULL, "%s: %s", rows[i][0], r.why);
+        parsed_record_close(&r);
+    }
+}
+
+/* Null, empty, binary, or text with characters that JSON escapes. */
+static struct slice draw(struct prng *p, uint8_t to[FIELD_MAX_BYTES], bool may_be_null)
+{
+    static const char *const wide[] = {"\xC2\x85", "\xE2\x80\xA8", "\xEF\xBB\xBF",
+                                       "\xF0\x9F\x98\x80", "\xF3\xA0\x80\x81"};
+    if (may_be_null && prng_chance(p, 1, 6)) return (struct slice){0};
+    size_t size = 0;
+    bool is_text = prng_chance(p, 1, 2);
+    for (uint64_t count = prng_range(p, 0, FIELD_MAX_BYTES / 4); count > 0; count--) {
+        const char *one = wide[prng_next(p) % (sizeof wide / sizeof wide[0])];
+        if (prng_chance(p, 1, 4))
+            while (*one != '\0') to[size++] = (uint8_t)*one++;
+        else
+            to[size++] = (uint8_t)prng_range(p, 0, is_text ? 127 : 255);
+    }
+    return slice_of(to, size);
+}
+
+/* Returns a line as `consume --json` prints it. `fields`: key, value, and the headers' parts. */
+static char *line_of(const struct slice *fields, size_t header_count, int partition, int64_t time)
+{
+    json_t *headers = json_array();
+    for (const struct slice *f = fields + 2; f < fields + 2 + 2 * header_count; f += 2) {
+        json_t *one = json_object();
+        json_set_bytes(one, "name", f[0].data, f[0].size);
+        json_set_bytes(one, "value", f[1].data, f[1].size);
+        json_array_append_new(headers, one);
+    }
+    json_t *record = json_pack("{s:i, s:I, s:o}", "partition", partition, "timestamp",
+                               (json_int_t)time, "headers", headers);
+    json_set_bytes(record, "key", fields[0].data, fields[0].size);
+    json_set_bytes(record, "value", fields[1].data, fields[1].size);
+    char *line = NULL;
+    size_t size = 0;
+    FILE *to = open_memstream(&line, &size);
+    json_print_to(record, to);
+    fclose(to);
+    json_decref(record);
+    return line;
+}
+
+Test(cli_produce, a_printed_record_is_read_back_and_no_part_of_it_is_a_record)
+{
+    struct prng prng = prng_from_seed(3);
+    for (int round = 0; round < 3000; round++) {
+        uint8_t bytes[2 + 2 * HEADERS_MAX][FIELD_MAX_BYTES];
+        struct slice f[2 + 2 * HEADERS_MAX];
+        for (size_t i = 0; i < 2 + 2 * HEADERS_MAX; i++)
+            f[i] = draw(&prng, bytes[i], i == 0 || i % 2 == 1);
+        size_t header_count = (size_t)prng_range(&prng, 0, HEADERS_MAX);
+        int partition = (int)prng_range(&prng, 0, INT32_MAX);
+        int64_t time = (int64_t)prng_next(&prng);
+        char *line = line_of(f, header_count, partition, time);
+        size_t size = strcspn(line, "\r\n");
+
+        struct parsed_record r;
+        bool good = record_parse(&r, slice_of(line, size)) == 0 && is_same(r.key, f[0]) &&
+                    is_same(r.value, f[1]) && r.partition == partition && r.timestamp == time &&
+                    rd_kafka_header_cnt(r.headers) == header_count;
+        for (size_t i = 0; i < header_count; i++)
+            good = good && has_header(&r, i, f[2 + 2 * i], f[3 + 2 * i]);
+        parsed_record_close(&r);
+        size_t cut = (size_t)prng_range(&prng, 1, size - 1);
+        good = good && record_parse(&r, slice_of(line, cut)) == -ERR_MALFORMED;
+        cr_assert(good, "cut at %zu: %s", cut, line);
+        parsed_record_close(&r);
+        free(line);
+    }
+}
