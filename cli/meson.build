@@ -40,6 +40,7 @@ jackdaw_cli = executable('jackdaw', bench_sources, configs_sources, consume_sour
   'topics/topics_elect.c', 'topics/topics_show.c',
   'topics/details.c', 'topics/topics_trim.c',
   'records/produce_topic.c', 'records/produce_transaction.c',
+  'local/local_grow.c',
   'import/keys.c', 'import/planner.c', 'import/verb.c', 'import/plan_overrides.c', 'import/plan_properties.c',
   'import/plan_transactions.c', 'import/txn_log.c', 'log/log_txns.c', 'log/repair_txns.c',
   'cluster/disks.c', 'txn/abort.c', 'txn/coordinators.c', 'txn/open.c', 'txn/session.c', 'txn/show.c', 'txn/verb.c',

@@ -1,6 +1,7 @@
 #include "cli/base/local_layout.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <limits.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -203,8 +204,20 @@ static void plan_node(const struct cluster *c, struct node *n, size_t index)
 static void copy_layout(struct layout *to, const struct layout *from)
 {
     *to = *from;
-    to->sets = (struct strings){0};
+    to->sets = to->racks = (struct strings){0};
+    for (size_t i = 0; i < from->racks.count; i++) strings_add(&to->racks, from->racks.items[i]);
     for (size_t i = 0; i < from->sets.count; i++) strings_add(&to->sets, from->sets.items[i]);
+}
+
+void layout_close(struct layout *s)
+{
+    strings_close(&s->sets);
+    strings_close(&s->racks);
+}
+
+int64_t layout_brokers_max(const struct layout *s)
+{
+    return 100 - s->first_id < LOCAL_NODES_MAX ? 100 - s->first_id : LOCAL_NODES_MAX;
 }
 
 void cluster_plan(struct cluster *c, const char *dir, const struct layout *layout)
@@ -243,8 +256,13 @@ static bool read_layout(struct layout *s, const char *path)
                              .is_secure = pairs_get(&p, "secure") != NULL};
         for (size_t i = 0; i < p.keys.count; i++) {
             if (strcmp(p.keys.items[i], "set") == 0) strings_add(&s->sets, p.values.items[i]);
+            if (strcmp(p.keys.items[i], "rack") == 0) strings_add(&s->racks, p.values.items[i]);
         }
-        good = s->brokers <= LOCAL_NODES_MAX && s->controllers <= LOCAL_NODES_MAX;
+        const char *first = pairs_get(&p, "first.brokers");
+        struct stat st;
+        s->is_private = stat(path, &st) == 0 && (st.st_mode & (S_IRWXG | S_IRWXO)) == 0;
+        good = s->brokers <= LOCAL_NODES_MAX && s->controllers <= LOCAL_NODES_MAX &&
+               (first == NULL || number_of(first, 1, LOCAL_NODES_MAX, &s->first_brokers));
     }
     pairs_close(&p);
     return good;
@@ -263,11 +281,11 @@ int cluster_open(struct cluster *c, const char *dir)
         cluster_plan(c, dir, &layout);
         for (size_t i = 0; i < c->node_count; i++) read_addresses(&c->nodes[i]);
     }
-    strings_close(&layout.sets);
+    layout_close(&layout);
     return good ? 0 : -ERR_CORRUPT;
 }
 
-static int write_layout(const struct cluster *c)
+int cluster_write_layout(const struct cluster *c)
 {
     const struct layout *s = &c->layout;
     struct pairs p = {0};
@@ -278,12 +296,17 @@ static int write_layout(const struct cluster *c)
     pairs_setf(&p, "first.id", "%lld", (long long)s->first_id);
     pairs_setf(&p, "made.dir", "%d", s->made_dir);
     if (s->is_secure) pairs_set(&p, "secure", "1");
+    if (s->first_brokers > 0) pairs_setf(&p, "first.brokers", "%lld", (long long)s->first_brokers);
+    for (size_t i = 0; i < s->racks.count; i++) {
+        strings_add(&p.keys, "rack");
+        strings_add(&p.values, s->racks.items[i]);
+    }
     for (size_t i = 0; i < s->sets.count; i++) {
         strings_add(&p.keys, "set");
         strings_add(&p.values, s->sets.items[i]);
     }
     path_of(path, "%s/cluster.properties", c->dir);
-    int rc = pairs_write(&p, path, s->is_secure,
+    int rc = pairs_write(&p, path, s->is_secure || s->is_private,
                          "What `jackdaw up` was asked for. `jackdaw down --wipe` removes it.");
     pairs_close(&p);
     return rc;
@@ -303,16 +326,30 @@ static void set_voters(struct pairs *p, const struct cluster *c)
 }
 
 /* The default is three replicas. With fewer brokers, internal topics must not need more replicas
- * than there are brokers. */
+ * than there are brokers. An added broker gets the values that the others have. */
 static void set_replication(struct pairs *p, const struct layout *s)
 {
-    if (s->brokers >= 3) return;
+    long long count = s->first_brokers > 0 ? s->first_brokers : s->brokers;
+    if (count >= 3) return;
 
-    pairs_setf(p, "default.replication.factor", "%lld", (long long)s->brokers);
-    pairs_setf(p, "offsets.topic.replication.factor", "%lld", (long long)s->brokers);
-    if (s->brokers < 2) pairs_set(p, "min.insync.replicas", "1");
+    pairs_setf(p, "default.replication.factor", "%lld", count);
+    pairs_setf(p, "offsets.topic.replication.factor", "%lld", count);
+    if (count < 2) pairs_set(p, "min.insync.replicas", "1");
 }
 
+char *with_spare_principals(const char *principals, const struct layout *s)
+{
+    char *all = copy_text(principals);
+    for (int64_t i = s->brokers; i < layout_brokers_max(s); i++) {
+        int id = (int)(s->first_id + i);
+        char *more = format_text("%s;" SECRETS_NODE_PRINCIPAL, all, id, id);
+        free(all);
+        all = more;
+    }
+    return all;
+}
+
+/* A running node does not read the key again, so it must already admit brokers that are added. */
 static void set_principals(struct pairs *p, const struct cluster *c)
 {
     char *all = copy_text("");
@@ -322,7 +359,9 @@ static void set_principals(struct pairs *p, const struct cluster *c)
         free(all);
         all = more;
     }
-    pairs_set(p, "node.principals", all);
+    char *with_spares = with_spare_principals(all, &c->layout);
+    pairs_set(p, "node.principals", with_spares);
+    free(with_spares);
     free(all);
 }
 
@@ -359,6 +398,9 @@ static int write_node(const struct cluster *c, const struct node *n)
                   "INTERNAL:PLAINTEXT,PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT");
         pairs_set(&p, "inter.broker.listener.name", "INTERNAL");
         pairs_setf(&p, "num.brokers.per.host", "%lld", (long long)c->layout.brokers);
+        const struct strings *racks = &c->layout.racks;
+        if (racks->count > 0)
+            pairs_set(&p, "broker.rack", racks->items[(size_t)(n - c->nodes) % racks->count]);
     } else {
         pairs_setf(&p, "listeners", "CONTROLLER://%s", n->address);
         pairs_set(&p, "listener.security.protocol.map", "CONTROLLER:PLAINTEXT");
@@ -375,9 +417,9 @@ static int write_node(const struct cluster *c, const struct node *n)
         free(text);
     }
     path_of(path, "%s/server.properties", n->home);
-    int rc = access(path, F_OK) == 0
-                 ? 0
-                 : pairs_write(&p, path, c->layout.is_secure, "Written by `jackdaw up`.");
+    bool is_private = c->layout.is_secure || c->layout.is_private;
+    int rc =
+        access(path, F_OK) == 0 ? 0 : pairs_write(&p, path, is_private, "Written by `jackdaw up`.");
     pairs_close(&p);
     return rc;
 }
@@ -394,14 +436,57 @@ int node_set(const struct node *n, const char *key, const char *value)
     return rc;
 }
 
-void node_dirs(const struct node *n, struct strings *out)
+char *node_get(const struct node *n, const char *key)
 {
     struct pairs p = {0};
     char path[LOCAL_PATH_SIZE];
     path_of(path, "%s/server.properties", n->home);
-    const char *dirs = pairs_read(&p, path, false) == 0 ? pairs_get(&p, "log.dirs") : NULL;
-    strings_split(out, dirs != NULL ? dirs : "data", ',');
+    const char *found = pairs_read(&p, path, false) == 0 ? pairs_get(&p, key) : NULL;
+    char *value = found != NULL ? copy_text(found) : NULL;
     pairs_close(&p);
+    return value;
+}
+
+/* Writes the file atomically, with the mode that it has. */
+static int rewrite(const char *path, const char *text)
+{
+    char temp[LOCAL_PATH_SIZE];
+    struct stat st;
+    path_of(temp, "%s.new", path);
+    int fd = open(temp, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+    bool good = fd >= 0 && stat(path, &st) == 0 && fchmod(fd, st.st_mode & ACCESSPERMS) == 0 &&
+                dprintf(fd, "%s", text) == (int)strlen(text) && fsync(fd) == 0 &&
+                rename(temp, path) == 0;
+    if (fd >= 0) close(fd);
+    return good ? 0 : -ERR_IO;
+}
+
+int node_replace(const struct node *n, const char *key, const char *old, const char *value)
+{
+    char path[LOCAL_PATH_SIZE], why[PROPERTIES_WHY_SIZE], *text = NULL;
+    path_of(path, "%s/server.properties", n->home);
+    if (properties_read_text(path, &text, why) != 0) return -ERR_IO;
+
+    char *line = format_text("\n%s=%s", key, old);
+    const char *at = strstr(text, line);
+    while (at != NULL && strchr("\r\n", at[strlen(line)]) == NULL) at = strstr(at + 1, line);
+    int rc = -ERR_ABSENT;
+    if (at != NULL) {
+        char *changed =
+            format_text("%.*s\n%s=%s%s", (int)(at - text), text, key, value, at + strlen(line));
+        rc = rewrite(path, changed);
+        free(changed);
+    }
+    free(line);
+    free(text);
+    return rc;
+}
+
+void node_dirs(const struct node *n, struct strings *out)
+{
+    char *dirs = node_get(n, "log.dirs");
+    strings_split(out, dirs != NULL ? dirs : "data", ',');
+    free(dirs);
 }
 
 int make_dirs(const char *dir, unsigned mode)
@@ -436,13 +521,13 @@ int cluster_create(struct cluster *c, const char *dir, const struct layout *layo
     cluster_plan(c, dir, layout);
     /* cluster.properties is written first: after an interruption the directory is known to be
      * jackdaw's. */
-    rc = write_layout(c);
+    rc = cluster_write_layout(c);
     return rc == 0 ? cluster_repair(c) : rc;
 }
 
 void cluster_close(struct cluster *c)
 {
-    strings_close(&c->layout.sets);
+    layout_close(&c->layout);
     free(c->nodes);
     *c = (struct cluster){0};
 }

@@ -38,12 +38,15 @@
 
 struct layout {
     int64_t brokers;
+    int64_t first_brokers; /* Their number at creation, if brokers were added; otherwise 0. */
     int64_t controllers;
     int64_t port;
     int64_t first_id;
     bool made_dir; /* `up` created the directory, so --wipe may remove it. */
     bool is_secure;
+    bool is_private; /* Only the owner may read the files: `sets` may contain secrets. */
     struct strings sets;
+    struct strings racks; /* The brokers get them in turn. */
 };
 
 struct node {
@@ -72,6 +75,26 @@ MUST_USE int cluster_create(struct cluster *c, const char *dir, const struct lay
 
 /* Creates missing directories and files of nodes, after an interrupted cluster_create(). */
 MUST_USE int cluster_repair(struct cluster *c);
+
+/* Writes cluster.properties, atomically. */
+MUST_USE int cluster_write_layout(const struct cluster *c);
+
+/* Returns a value of the node's server.properties, which the caller frees. NULL: there is none. */
+char *node_get(const struct node *n, const char *key);
+
+/* Replaces the line KEY=OLD in the node's server.properties, and keeps the other lines as they are.
+ * -ERR_ABSENT: there is no such line. */
+MUST_USE int node_replace(const struct node *n, const char *key, const char *old,
+                          const char *value);
+
+/* Returns `principals` with entries for the ids of brokers that `up` may add later. The caller
+ * frees it. */
+char *with_spare_principals(const char *principals, const struct layout *s);
+
+/* The number of brokers that the ports and ids of a layout allow. */
+int64_t layout_brokers_max(const struct layout *s);
+
+void layout_close(struct layout *s);
 
 /* Adds the node's log.dirs from its server.properties to `out`. Relative paths start at the node's
  * directory. */

@@ -59,7 +59,9 @@ int ports_require_free(const struct cluster *c, const struct node *const *nodes,
         size_t port_count = node_ports(c, nodes[i], ports);
         for (size_t j = 0; j < port_count; j++) {
             if (is_free(ports[j])) continue;
-            bool is_made = access(nodes[i]->home, F_OK) == 0;
+            char path[LOCAL_PATH_SIZE];
+            path_of(path, "%s/cluster.properties", c->dir);
+            bool is_made = access(path, F_OK) == 0;
             return fail("port %u, which %s needs, is in use by another program (another cluster?); "
                         "%s",
                         ports[j], nodes[i]->name,

@@ -228,6 +228,8 @@ int cluster_wipe(const struct cluster *c)
 
     /* cluster.properties is removed last: an interrupted wipe can be repeated. */
     char path[LOCAL_PATH_SIZE];
+    path_of(path, "%s/cluster.properties.new", c->dir);
+    (void)unlink(path);
     path_of(path, "%s/cluster.properties", c->dir);
     if (unlink(path) != 0 && errno != ENOENT) return fail("%s: %s", path, strerror(errno));
     if (c->layout.made_dir && rmdir(c->dir) != 0 && errno != ENOENT) {

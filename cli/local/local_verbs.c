@@ -11,6 +11,7 @@
 #include "cli/base/json.h"
 #include "cli/base/local_layout.h"
 #include "cli/client/where.h"
+#include "cli/local/local_grow.h"
 #include "cli/local/local_process.h"
 #include "cli/local/local_start.h"
 #include "cli/local/local_stop.h"
@@ -23,6 +24,7 @@
 #define STOP_TIMEOUT_S 60
 #define EXIT_TIMEOUT_MS 10000
 #define ROLLBACK_TIMEOUT_MS 20000
+#define RACK_MAX_BYTES 63
 #define HTTP_PORT_SPAN 500 /* The distance from --port to the last port of a cluster. */
 #define ROW_DIR(to) \
     OPT_TEXT("dir", 0, to, "DIR", "cluster directory (default: " LOCAL_DIR_DEFAULT ")")
@@ -32,7 +34,9 @@
 struct up_options {
     const char *dir;
     struct layout layout;
+    const char *racks;
     int64_t timeout_s;
+    int64_t added_count; /* The brokers that this command has added. */
     bool brokers_given, controllers_given, port_given, first_id_given;
 };
 
@@ -79,7 +83,6 @@ static int check_same_layout(const struct up_options *o, const struct cluster *c
         bool given;
         int64_t is, requested;
     } rows[] = {
-        {"--brokers", o->brokers_given, is->brokers, requested->brokers},
         {"--controllers", o->controllers_given, is->controllers, requested->controllers},
         {"--port", o->port_given, is->port, requested->port},
         {"--first-id", o->first_id_given, is->first_id, requested->first_id},
@@ -91,6 +94,11 @@ static int check_same_layout(const struct up_options *o, const struct cluster *c
             "--dir, or delete the cluster and all its records with `jackdaw down --wipe`",
             o->dir, rows[i].name, (long long)rows[i].is, (long long)rows[i].requested);
     }
+    if (o->brokers_given && requested->brokers < is->brokers)
+        return fail("the cluster in %s has %lld brokers, and `up` removes none; omit --brokers, "
+                    "move the partitions off a broker with `jackdaw brokers remove ID`, or delete "
+                    "the cluster and all its records with `jackdaw down --wipe`",
+                    o->dir, (long long)is->brokers);
     if (requested->is_secure && !is->is_secure)
         return fail("the cluster in %s was created without --secure; use another --dir, or delete "
                     "the cluster and all its records with `jackdaw down --wipe`",
@@ -129,9 +137,27 @@ static int check_layout(const struct layout *s)
     if (s->first_id + s->brokers > 100) {
         return usage_error("up: broker ids must stay below 100 (controllers have 101 and up)");
     }
+    if (s->racks.count > 0 && layout_sets(s, "broker.rack"))
+        return usage_error("up: --racks cannot be used with --set broker.rack");
     for (size_t i = 0; i < s->sets.count; i++) {
         int status = check_set(s->sets.items[i]);
         if (status != EXIT_OK) return status;
+    }
+    return EXIT_OK;
+}
+
+static int parse_racks(struct up_options *o)
+{
+    struct strings *racks = &o->layout.racks;
+    if (o->racks == NULL) return EXIT_OK;
+
+    strings_list(racks, o->racks);
+    if (racks->count == 0) return usage_error("up: --racks expects names, such as a,b,c");
+    for (size_t i = 0; i < racks->count; i++) {
+        const char *rack = racks->items[i];
+        if (strlen(rack) > RACK_MAX_BYTES || strpbrk(rack, "\r\n") != NULL)
+            return usage_error("up: --racks: a name is one line of at most %d bytes, not %s",
+                               RACK_MAX_BYTES, rack);
     }
     return EXIT_OK;
 }
@@ -143,17 +169,31 @@ static const struct node **all_nodes(const struct cluster *c)
     return nodes;
 }
 
+/* Adds brokers if more are requested. Leaves the directory locked, unless it fails. */
+static int open_existing(struct up_options *o, struct cluster *c, int *lock_fd)
+{
+    if ((*lock_fd = cluster_lock(c->dir)) < 0) return -*lock_fd;
+
+    /* Another command may have added brokers while this one waited for the lock. */
+    cluster_close(c);
+    int status = cluster_require(c, o->dir);
+    if (status == EXIT_OK) status = check_same_layout(o, c);
+    if (!o->brokers_given) o->layout.brokers = c->layout.brokers;
+    o->added_count = o->layout.brokers - c->layout.brokers;
+    if (status == EXIT_OK) status = cluster_check_racks(c, &o->layout);
+    if (status == EXIT_OK && o->added_count > 0) status = cluster_grow(c, &o->layout);
+    if (status != EXIT_OK) close(*lock_fd);
+    return status;
+}
+
 /* Opens the cluster, or creates it if there is none. Its ports must be free first, so that a
  * refusal leaves no files. Leaves the directory locked. */
 static int open_or_create(struct up_options *o, struct cluster *c, int *lock_fd, bool *is_new)
 {
     int kind = inspect_dir(o->dir, c);
     if (kind == 2) return EXIT_FAILED;
-    if (kind == 1) {
-        int status = check_same_layout(o, c);
-        if (status == EXIT_OK && (*lock_fd = cluster_lock(c->dir)) < 0) status = -*lock_fd;
-        return status;
-    }
+    if (kind == 1) return open_existing(o, c, lock_fd);
+
     o->layout.made_dir = access(o->dir, F_OK) != 0;
     cluster_plan(c, o->dir, &o->layout);
     const struct node **nodes = all_nodes(c);
@@ -270,6 +310,7 @@ static int up(struct up_options *o)
         printf("bootstrap %s (start took %.3f s)\n", bootstrap, (double)(clock_ms() - began) / 1e3);
         print_page(&c, o->dir);
         if (c.layout.is_secure) print_clients(&c, o->dir);
+        if (o->added_count > 0) cluster_print_added(&c, o->added_count, o->dir);
         where_note_local("up", o->dir, &c, false);
         free(bootstrap);
     } else if (is_new) {
@@ -292,7 +333,9 @@ int verb_up(int argc, char **argv)
     const struct option_row rows[] = {
         ROW_DIR(&o.dir),
         OPT_GIVEN("brokers", &s->brokers, "N", 1, LOCAL_NODES_MAX, &o.brokers_given,
-                  "number of brokers (default: 3)"),
+                  "number of brokers (default: 3); a higher number adds brokers"),
+        OPT_TEXT("racks", 0, &o.racks, "NAME,...",
+                 "racks that the brokers get in turn, also those that are added later"),
         OPT_GIVEN("controllers", &s->controllers, "N", 1, LOCAL_NODES_MAX, &o.controllers_given,
                   "number of controllers (default: 3)"),
         OPT_GIVEN("port", &s->port, "PORT", 1, 65535, &o.port_given,
@@ -311,10 +354,13 @@ int verb_up(int argc, char **argv)
         .summary =
             "Creates a local cluster if DIR is missing or empty, starts the nodes that are down,\n"
             "and waits until all brokers are ready. It then waits for the leaders of partitions,\n"
-            "up to 3 s after the last election. An existing cluster keeps its layout.",
+            "up to 3 s after the last election.\n\n"
+            "A higher --brokers adds empty brokers to an existing cluster, without restarting\n"
+            "the other nodes. The rest of its layout cannot be changed.",
         ROWS(rows),
         .example = "jackdaw up --brokers 3 --set log.retention.hours=1\n"
-                   "  jackdaw up --secure",
+                   "  jackdaw up --secure --racks a,b,c\n"
+                   "  jackdaw up --brokers 4",
     };
     struct strings operands = {0};
     enum args_result result = args_parse(&usage, argc, argv, &operands);
@@ -323,10 +369,11 @@ int verb_up(int argc, char **argv)
         strings_add(&s->sets, set);
         free(set);
     }
-    int status = result == ARGS_RUN ? check_layout(s) : args_status(result);
+    int status = result == ARGS_RUN ? parse_racks(&o) : args_status(result);
+    if (result == ARGS_RUN && status == EXIT_OK) status = check_layout(s);
     if (result == ARGS_RUN && status == EXIT_OK) status = up(&o);
     strings_close(&operands);
-    strings_close(&s->sets);
+    layout_close(s);
     return status;
 }
 

@@ -263,6 +263,21 @@ int secrets_prepare_cluster(const struct cluster *c)
     return status;
 }
 
+int secrets_add_brokers(const struct cluster *c, size_t first)
+{
+    struct secrets s;
+    char path[LOCAL_PATH_SIZE];
+    path_of(path, "%s/" LOCAL_SECRETS, c->dir);
+    int status = secrets_open(&s, path, SECRETS_DAYS_DEFAULT, false);
+    for (size_t i = first; i < (size_t)c->layout.brokers && status == EXIT_OK; i++)
+        status = secrets_add_node(&s, c->nodes[i].id, LOCAL_HOSTS);
+    secrets_close(&s);
+    if (status == EXIT_OK) return EXIT_OK;
+    return fail("no broker was added; a new broker needs a certificate, which is signed with "
+                "%s/" CA_KEY,
+                path);
+}
+
 static bool is_ours(const char *name)
 {
     static const char *const patterns[] = {

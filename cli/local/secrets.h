@@ -44,6 +44,9 @@ void secrets_close(struct secrets *s);
  * user may then have removed the CA's key or the first password. */
 MUST_USE int secrets_prepare_cluster(const struct cluster *c);
 
+/* Creates the missing certificates of the brokers from the index `first` on. */
+MUST_USE int secrets_add_brokers(const struct cluster *c, size_t first);
+
 /* Deletes the files that this module creates, and the directory if it is then empty. */
 MUST_USE int secrets_remove(const char *dir);
 
