@@ -237,11 +237,22 @@ static int dial(struct wire *w, uint32_t connect_ms, bool *has_responded)
     return rc;
 }
 
+/* Apache Kafka logs two stack traces for a request that it does not know. It lists APIs that
+ * Jackdaw lacks, but so may a later release of Jackdaw. */
+static bool withholds(const struct wire *w, int16_t api_key)
+{
+    const struct api_versions_response_api_key *listed = w->client.versions.items;
+    if (api_key < KAFKA_API_OURS || w->peer == PEER_JACKDAW) return false;
+    for (int32_t i = 0; i < w->client.versions.count; i++)
+        if (kafka_api_find(listed[i].api_key) == NULL) return true;
+    return false;
+}
+
 /* Tries the brokers in turn until one answers. *was_sent: a broker may have executed the request.
  * -ERR_AGAIN: a broker did not answer. -ERR_DENIED: a broker accepted the connection and closed
- * it. Another broker may have a better certificate, but all know the same users. */
-static int try_all(struct wire *w, struct slice request, uint32_t connect_ms, bool *was_sent,
-                   struct slice *frame)
+ * it, or would do so. Another broker may have a better certificate, but all know the same users. */
+static int try_all(struct wire *w, int16_t api_key, struct slice request, uint32_t connect_ms,
+                   bool *was_sent, struct slice *frame)
 {
     bool timed_out = false, was_closed = false, was_refused = false;
     int rc = -ERR_ABSENT;
@@ -249,6 +260,7 @@ static int try_all(struct wire *w, struct slice request, uint32_t connect_ms, bo
         bool is_new = w->fd == 0; /* An existing connection may end with its broker. */
         bool has_responded = false;
         rc = w->fd != 0 ? 0 : dial(w, connect_ms, &has_responded);
+        if (rc == 0 && withholds(w, api_key)) return -ERR_DENIED;
         bool is_sent = rc == 0;
         *was_sent = *was_sent || is_sent;
         if (is_sent) rc = exchange(w, request, frame);
@@ -279,9 +291,9 @@ static int call(struct wire *w, int16_t api_key, int16_t version, const void *re
 
     bool was_sent = false;
     uint32_t connect_ms = w->timeout_ms < HANDSHAKE_MS ? w->timeout_ms : HANDSHAKE_MS;
-    if (rc == 0) rc = try_all(w, writer_slice(&out), connect_ms, &was_sent, &frame);
+    if (rc == 0) rc = try_all(w, api_key, writer_slice(&out), connect_ms, &was_sent, &frame);
     if (rc == -ERR_AGAIN && !was_sent && connect_ms < w->timeout_ms && !w->skips_hung)
-        rc = try_all(w, writer_slice(&out), w->timeout_ms, &was_sent, &frame);
+        rc = try_all(w, api_key, writer_slice(&out), w->timeout_ms, &was_sent, &frame);
     sasl_wipe(&out);
     w->arena.used = 0;
     if (rc == 0) rc = kafka_session_decode(&pending, frame, &w->arena, response);
@@ -309,7 +321,9 @@ int wire_call(struct wire *w, int16_t api_key, int16_t version, const void *requ
 {
     int rc = call(w, api_key, version, request, response);
     if (rc != -ERR_DENIED) return rc;
+    bool was_withheld = withholds(w, api_key);
     if (api_key >= KAFKA_API_OURS && wire_is_foreign(w)) return wire_refuse(WIRE_FOREIGN);
+    if (was_withheld) return call(w, api_key, version, request, response);
 
     /* Before a login, Apache Kafka answers ApiVersions only once, and dial() has asked. */
     if (api_key != KAFKA_API_API_VERSIONS || version != 0 || w->config->has_sasl ||
