@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include "cli/base/clock.h"
 #include "cli/base/json.h"
@@ -459,7 +460,11 @@ static void dump_snapshot(struct log_dump *d, const char *path, struct slice byt
 static void dump_epochs(struct log_dump *d, const char *path, const char *directory)
 {
     struct epochs e = {0};
-    int rc = files_load_epochs(fs_real(), directory, &e);
+    struct stat file;
+    /* Apache Kafka leaves the file empty until a new replica gets its first epoch. */
+    bool is_new = d->log_count == 1 && d->logs[0].end == d->logs[0].base &&
+                  stat(path, &file) == 0 && file.st_size == 0;
+    int rc = is_new ? 0 : files_load_epochs(fs_real(), directory, &e);
     if (rc != 0) print_error(d, path, "%s", READ_ERROR(rc, CHECKPOINT_MAX));
     for (uint32_t i = 0; d->prints_batches && i < e.count; i++) {
         printf("epoch: %d startOffset: %" PRId64 "\n", e.items[i].epoch, e.items[i].start_offset);
@@ -476,6 +481,27 @@ static bool is_kept(const char *name, int64_t *base)
     char *end = NULL;
     *base = strtoll(name, &end, 10);
     return end != name && *end == '-';
+}
+
+static void note_base(void *arg, const struct fs_entry *entry)
+{
+    int64_t base = 0;
+    if (files_parse_as(entry->name, ".log", &base)) *(int64_t *)arg = base;
+}
+
+/* Apache Kafka fills the indexes of the active segment with zeros in advance. */
+static struct slice used_entries(const char *directory, int64_t base, struct slice index,
+                                 size_t entry_size)
+{
+    size_t used = index.size;
+    while (used > 0 && index.data[used - 1] == 0) used--;
+    used = (used + entry_size - 1) / entry_size * entry_size;
+    if (used >= index.size || index.size % entry_size != 0) return index;
+
+    struct fs *fs = fs_real();
+    int64_t active = -1;
+    bool is_active = fs->ops->list(fs, directory, note_base, &active) == 0 && active == base;
+    return is_active ? slice_of(index.data, used) : index;
 }
 
 /* Prints a file according to its name. False: the name is unknown. */
@@ -505,8 +531,11 @@ static bool dump_file(struct log_dump *d, const char *directory, const char *nam
             print_error(d, path, "%s", READ_ERROR(rc, FILE_BYTES_MAX));
         } else if (known) {
             struct slice content = slice_of(bytes, size);
-            if (i == 0) dump_index(d, path, base, content);
-            if (i == 1) dump_times(d, path, base, content);
+            if (i == 0)
+                dump_index(d, path, base,
+                           used_entries(directory, base, content, INDEX_OFFSET_SIZE));
+            if (i == 1)
+                dump_times(d, path, base, used_entries(directory, base, content, INDEX_TIME_SIZE));
             if (i == 2) dump_snapshot(d, path, content);
             if (i == 3) dump_aborted(d, path, base, content);
         }
