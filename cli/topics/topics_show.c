@@ -213,7 +213,6 @@ static int watch(const struct topics_options *o, struct wire *w, char **names, s
     return status;
 }
 
-/* Missing details do not change the exit status. */
 /* Keeps the partitions that one of the filters selects. Returns an exit status. */
 static int filter(const struct topics_options *o, struct wire *w, struct view *v)
 {
@@ -245,6 +244,7 @@ static int filter(const struct topics_options *o, struct wire *w, struct view *v
     return status;
 }
 
+/* Missing details do not change the exit status. */
 static void print_view(const struct topics_options *o, const char *bootstrap, struct view *v)
 {
     struct strings causes = {0};
