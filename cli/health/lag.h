@@ -9,7 +9,7 @@
 #ifndef CLI_HEALTH_LAG_H
 #define CLI_HEALTH_LAG_H
 
-#include "cli/txn/session.h"
+#include "cli/health/logs.h"
 
 struct lag_group {
     char *id; /* Any bytes. */
@@ -22,18 +22,9 @@ struct lag_group {
     json_t *committed;        /* {topic: {partition: offset}} */
 };
 
-/* The offsets are -1 if they are unknown. */
-struct lag_log {
-    const char *topic;
-    int32_t partition;
-    int32_t leader;
-    bool is_wanted;
-    int64_t start, stable, end;
-};
-
 struct lag_entry {
     struct lag_group *group;
-    struct lag_log *log;
+    struct partition_log *log;
     int64_t committed; /* -1: none. */
     bool has_reader;   /* A member may read it. */
     int64_t oldest_ms; /* The timestamp of the first unread record; -1: none, or unknown. */
@@ -44,9 +35,9 @@ struct lag {
     struct lag_group *groups;
     size_t group_count;
     struct view view;
-    struct lag_log *logs;   /* By index in view.partitions. */
-    json_t *first_logs;     /* {topic: the index of its first partition} */
-    struct lag_entry *rows; /* By group. */
+    struct partition_log *logs; /* By index in view.partitions. */
+    json_t *first_logs;         /* {topic: the index of its first partition} */
+    struct lag_entry *rows;     /* By group. */
     size_t row_count;
 };
 
@@ -58,7 +49,7 @@ void lag_read_groups(struct cli_session *s, struct lag *l);
 
 /* Reads the group's committed offsets again, and leaves its rows unchanged. */
 void lag_read_commits(struct cli_session *s, struct lag_group *g);
-int64_t lag_committed(const struct lag_group *g, const struct lag_log *log); /* -1: none. */
+int64_t lag_committed(const struct lag_group *g, const struct partition_log *log); /* -1: none. */
 
 void lag_read_logs(struct cli_session *s, struct lag *l);
 

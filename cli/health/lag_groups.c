@@ -224,7 +224,7 @@ static void read_groups_of_type(struct cli_session *s, struct lag *l, bool is_cl
 
 /* ---- Rows. ---- */
 
-int64_t lag_committed(const struct lag_group *g, const struct lag_log *log)
+int64_t lag_committed(const struct lag_group *g, const struct partition_log *log)
 {
     char number[NUMBER_SIZE];
     (void)snprintf(number, sizeof number, "%d", log->partition);
@@ -235,16 +235,9 @@ int64_t lag_committed(const struct lag_group *g, const struct lag_log *log)
 static void add_logs(struct lag *l)
 {
     size_t count = json_array_size(l->view.partitions);
-    l->logs = get_memory((count + 1) * sizeof *l->logs);
+    l->logs = logs_of_view(&l->view);
     l->first_logs = json_object();
     for (size_t i = 0; i < count; i++) {
-        const json_t *row = json_array_get(l->view.partitions, i);
-        l->logs[i] = (struct lag_log){.topic = text_in(row, "topic"),
-                                      .partition = (int32_t)number_in(row, "partition"),
-                                      .leader = (int32_t)number_in(row, "leader"),
-                                      .start = -1,
-                                      .stable = -1,
-                                      .end = -1};
         if (json_object_get(l->first_logs, l->logs[i].topic) == NULL)
             json_object_set_new(l->first_logs, l->logs[i].topic, json_integer((json_int_t)i));
     }

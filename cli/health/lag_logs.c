@@ -7,9 +7,7 @@
 #include "proto/kafka/kafka_batch.h"
 #include "proto/kafka/kafka_errors.h"
 #include "proto/msg/data/fetch.h"
-#include "proto/msg/data/list_offsets.h"
 
-#define LIST_OFFSETS_VERSION 5
 #define FETCH_VERSION 12
 #define PARTITIONS_PER_REQUEST 500
 #define FETCH_PARTITION_BYTES (32 * 1024) /* A larger batch needs a request of its own. */
@@ -17,84 +15,14 @@
 #define FETCH_TIMEOUTS 3 /* All fetches together take at most this many times the timeout. */
 #define ORDER(a, b) (((a) > (b)) - ((a) < (b)))
 
-static bool is_log(const struct lag_log *log, struct slice topic, int32_t partition)
+static bool is_log(const struct partition_log *log, struct slice topic, int32_t partition)
 {
     return log->partition == partition && slice_equal(topic, slice_of_text(log->topic));
 }
 
-/* ---- Offsets. ---- */
-
-/* The last stable offset is read after the end, so that it is lower only if a transaction is open.
- */
-static const struct position {
-    size_t field;
-    int64_t timestamp;
-    int8_t isolation_level;
-} POSITIONS[] = {{offsetof(struct lag_log, end), LIST_OFFSETS_LATEST, FETCH_READ_UNCOMMITTED},
-                 {offsetof(struct lag_log, stable), LIST_OFFSETS_LATEST, FETCH_READ_COMMITTED},
-                 {offsetof(struct lag_log, start), LIST_OFFSETS_EARLIEST, FETCH_READ_UNCOMMITTED}};
-
-static void note_position(struct cli_session *s, struct lag_log **logs, int32_t count, size_t field,
-                          struct slice topic, const struct list_offsets_response_partition *p)
-{
-    for (int32_t i = 0; i < count; i++) {
-        if (!is_log(logs[i], topic, p->partition_index)) continue;
-        if (session_check(s, p->error_code, "%s-%d", logs[i]->topic, logs[i]->partition))
-            memcpy((char *)logs[i] + field, &p->offset, sizeof p->offset);
-        return;
-    }
-}
-
-/* The logs have one leader. */
-static void list_offsets(struct cli_session *s, struct lag_log **logs, int32_t count,
-                         const struct position *position)
-{
-    struct list_offsets_request_topic topics[PARTITIONS_PER_REQUEST];
-    struct list_offsets_request_partition parts[PARTITIONS_PER_REQUEST];
-    struct list_offsets_request q = {
-        .replica_id = -1, .isolation_level = position->isolation_level, .topics.items = topics};
-    for (int32_t i = 0; i < count; i++) {
-        if (i == 0 || strcmp(logs[i]->topic, logs[i - 1]->topic) != 0)
-            topics[q.topics.count++] = (struct list_offsets_request_topic){
-                .name = slice_of_text(logs[i]->topic), .partitions.items = &parts[i]};
-        topics[q.topics.count - 1].partitions.count++;
-        parts[i] = (struct list_offsets_request_partition){.partition_index = logs[i]->partition,
-                                                           .current_leader_epoch = -1,
-                                                           .timestamp = position->timestamp};
-    }
-    struct list_offsets_response a;
-    if (!session_call(s, logs[0]->leader, KAFKA_API_LIST_OFFSETS, LIST_OFFSETS_VERSION, &q, &a))
-        return;
-
-    const struct list_offsets_response_topic *t = a.topics.items;
-    for (int32_t i = 0; i < a.topics.count; i++) {
-        const struct list_offsets_response_partition *p = t[i].partitions.items;
-        for (int32_t k = 0; k < t[i].partitions.count; k++)
-            note_position(s, logs, count, position->field, t[i].name, &p[k]);
-    }
-}
-
-static void read_logs_of(struct cli_session *s, struct lag *l, int32_t leader)
-{
-    struct lag_log *logs[PARTITIONS_PER_REQUEST];
-    size_t total = json_array_size(l->view.partitions);
-    for (size_t next = 0; next < total;) {
-        int32_t count = 0;
-        for (; next < total && count < PARTITIONS_PER_REQUEST; next++) {
-            if (l->logs[next].is_wanted && l->logs[next].leader == leader)
-                logs[count++] = &l->logs[next];
-        }
-        for (size_t i = 0; count > 0 && i < sizeof POSITIONS / sizeof POSITIONS[0]; i++)
-            list_offsets(s, logs, count, &POSITIONS[i]);
-    }
-}
-
 void lag_read_logs(struct cli_session *s, struct lag *l)
 {
-    for (size_t i = 0; i < json_array_size(s->brokers); i++) {
-        const json_t *broker = json_array_get(s->brokers, i);
-        if (!flag_in(broker, "fenced")) read_logs_of(s, l, (int32_t)number_in(broker, "id"));
-    }
+    logs_read(s, l->logs, json_array_size(l->view.partitions), LOG_END | LOG_STABLE | LOG_START);
 }
 
 /* ---- Timestamps. ---- */
@@ -130,7 +58,7 @@ static void note_batches(struct search *x, struct slice batches)
 {
     struct record_batch_header h;
     struct slice batch;
-    const struct lag_log *log = x->rows[0]->log;
+    const struct partition_log *log = x->rows[0]->log;
     bool has_more = true;
     while (has_more && batches.size >= BATCH_HEADER_SIZE &&
            kafka_batch_peek(batches, &h) == BATCH_OK) {
@@ -192,7 +120,7 @@ static void fetch(struct cli_session *s, struct search **asked, int32_t count)
     }
     if (asked[0]->count == 0 || asked[0]->offset > first_offset) return;
 
-    const struct lag_log *log = asked[0]->rows[0]->log;
+    const struct partition_log *log = asked[0]->rows[0]->log;
     session_fail(s, "%s-%d returns no batch at offset %lld", log->topic, log->partition,
                  (long long)first_offset);
     asked[0]->count = 0;

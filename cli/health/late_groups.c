@@ -80,7 +80,7 @@ static size_t add_group(json_t *groups, const struct lag *l, size_t first, int64
 static void check_leaders(struct cli_session *s, const struct lag *l)
 {
     for (size_t i = 0; i < json_array_size(l->view.partitions); i++) {
-        const struct lag_log *log = &l->logs[i];
+        const struct partition_log *log = &l->logs[i];
         if (log->leader < 0 && (log->is_wanted || strcmp(log->topic, "__consumer_offsets") == 0))
             session_fail(s, "%s-%d has no leader", log->topic, log->partition);
     }
