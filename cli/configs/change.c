@@ -64,6 +64,10 @@ static int prepare(struct change *c)
 {
     const char *key = NULL;
     json_t *pair = NULL;
+    json_object_foreach(c->pairs, key, pair)
+    {
+        if (json_is_null(pair)) target_add_default(c->target, c->before, key);
+    }
     c->after = json_deep_copy(c->before);
     json_object_foreach(c->pairs, key, pair)
     {

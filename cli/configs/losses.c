@@ -170,6 +170,10 @@ static json_t *count_topics(struct cli_session *s, const struct target *t, const
 
 json_t *losses_estimate(const struct target *t, const json_t *before, const json_t *after)
 {
+    /* The user may lack the right to read the default that applies. */
+    if (t->kind == TARGET_TOPIC &&
+        setting_value(json_object_get(after, TOPIC_KEYS[BY_TIME])) == NULL)
+        return json_pack("[o]", new_row(t->name, false, false));
     if (t->kind == TARGET_GROUP || t->kind == TARGET_LOGGER || !may_delete(t, before, after))
         return json_array();
 

@@ -92,16 +92,15 @@ static void inherit_from_larger_units(json_t *settings, const char *changed)
     int stem = (int)(strrchr(changed, '.') - changed);
     char *key = format_text("%.*s.ms", stem, changed);
     json_t *setting = json_object_get(settings, key), *layers = layers_of(setting);
-    for (size_t i = 0; setting != NULL && i < 2; i++) {
+    for (size_t i = value_unit_ms(changed) > 1 ? json_array_size(layers) : 0; i-- > 0;) {
+        bool is_copy = value_unit_ms(text_in(json_array_get(layers, i), "key")) > 1;
+        if (is_copy && source_at(setting, i) != CONFIG_SOURCE_DEFAULT) json_array_remove(layers, i);
+    }
+    for (size_t i = 0; i < 2 && setting_source(setting) == CONFIG_SOURCE_DEFAULT; i++) {
         char *from = format_text("%.*s.%s", stem, changed, units[i]);
         const json_t *other = json_object_get(settings, from);
-        for (size_t k = json_array_size(layers); other != NULL && k-- > 0;) {
-            bool is_copy = strcmp(text_in(json_array_get(layers, k), "key"), from) == 0;
-            if (is_copy && source_at(setting, k) != CONFIG_SOURCE_DEFAULT)
-                json_array_remove(layers, k);
-        }
-        if (other != NULL && setting_source(other) != CONFIG_SOURCE_DEFAULT &&
-            setting_source(setting) == CONFIG_SOURCE_DEFAULT)
+        if (setting_value(other) != NULL &&
+            (setting_source(other) != CONFIG_SOURCE_DEFAULT || setting_value(setting) == NULL))
             json_array_insert_new(
                 layers, 0, new_layer(key, from, setting_value(other), (int)setting_source(other)));
         free(from);
@@ -163,6 +162,10 @@ char *setting_text(const json_t *setting, const char *key)
     const char *value = setting_value(setting);
     if (flag_in(setting, "sensitive") && setting_source(setting) != CONFIG_SOURCE_DEFAULT)
         return copy_text("(secret)");
+    /* Its default of -1 does not mean unlimited: the key in hours applies. */
+    if (strcmp(key, "log.retention.minutes") == 0 &&
+        setting_source(setting) == CONFIG_SOURCE_DEFAULT)
+        value = NULL;
     if (value == NULL || *value == 0) return copy_text(value == NULL ? "-" : "''");
     if (*value_with_unit(key, value, readable) == 0) return copy_text(value);
     return format_text("%s (%s)", value, readable);
@@ -219,6 +222,13 @@ static json_t *result_of(const struct describe_configs_response_result *r)
     json_t *settings = json_object();
     const struct describe_configs_response_config *configs = r->configs.items;
     for (int32_t i = 0; i < r->configs.count; i++) add_setting(settings, &configs[i]);
+    const char *key = NULL;
+    const json_t *setting = NULL;
+    json_object_foreach(settings, key, setting)
+    {
+        if (value_unit_ms(key) == 1 && setting_value(setting) == NULL)
+            inherit_from_larger_units(settings, key);
+    }
     return json_pack("{s:o}", "settings", settings);
 }
 

@@ -233,6 +233,30 @@ json_t *target_read_from(const struct target *t, const json_t *node)
     return settings;
 }
 
+/* Apache Kafka names no synonym of these keys while the broker has them only in hours. */
+void target_add_default(const struct target *t, json_t *settings, const char *key)
+{
+    static const char *const synonyms[][2] = {{"retention.ms", "log.retention.ms"},
+                                              {"segment.jitter.ms", "log.roll.jitter.ms"},
+                                              {"segment.ms", "log.roll.ms"}};
+    json_t *setting = json_object_get(settings, key), *layers = json_object_get(setting, "layers");
+    const char *synonym = NULL;
+    for (size_t i = 0; i < sizeof synonyms / sizeof synonyms[0]; i++) {
+        if (strcmp(key, synonyms[i][0]) == 0) synonym = synonyms[i][1];
+    }
+    if (synonym == NULL || setting_source(setting) != CONFIG_SOURCE_TOPIC) return;
+
+    char name[] = "";
+    const struct target cluster = {
+        .kind = TARGET_CLUSTER, .type = CONFIG_RESOURCE_BROKER, .name = name};
+    for (size_t i = 0; i < json_array_size(t->nodes) && json_array_size(layers) == 1; i++) {
+        const json_t *node = json_array_get(t->nodes, i);
+        json_t *defaults = flag_in(node, "fenced") ? NULL : target_read_from(&cluster, node);
+        json_array_extend(layers, json_object_get(json_object_get(defaults, synonym), "layers"));
+        json_decref(defaults);
+    }
+}
+
 /* The node that describes the defaults also gets the change: a deleted value returns to that of
  * its file. A node that hangs is waited for only if no other answers. */
 static int read_cluster(struct target *t, json_t **settings, json_t **error)

@@ -40,6 +40,9 @@ MUST_USE int target_read(struct target *t, json_t **settings);
 /* The same from one of `nodes`, which gets little time. NULL: it failed, without a message. */
 json_t *target_read_from(const struct target *t, const json_t *node);
 
+/* Adds the brokers' default below a topic's value, if the topic's description lacks it. */
+void target_add_default(const struct target *t, json_t *settings, const char *key);
+
 /* Print the error of wire_call(), a Kafka error, or that there is no such key. */
 int target_fail_call(const struct target *t, int rc);
 int target_fail(const struct target *t, int16_t error, const char *message);
