@@ -8,15 +8,13 @@
 
 #define SAFE_FACTOR 3
 #define TOPICS_NAMED_MAX 10
-#define TOPIC_ENTITY "--entity-type topics --entity-name"
-#define DEFAULT_ENTITY "--entity-type brokers --entity-default"
 
-/* Returns the beginning of Apache's command that changes a setting in this cluster. */
-static const char *say_alter(struct report *r, const json_t *facts)
+/* Returns the beginning of the command that changes a setting in this cluster. */
+static const char *say_alter(struct report *r, const json_t *facts, const char *subcommand)
 {
     const char *path = text_in(member(facts, "client"), "command_config");
     char *word = shell_word(slice_of_text(path));
-    const char *text = say(r, "kafka-configs --bootstrap-server %s%s%s --alter",
+    const char *text = say(r, "jackdaw configs %s -b %s%s%s", subcommand,
                            text_in(member(facts, "cluster"), "address"),
                            *path != '\0' ? " --command-config " : "", *path != '\0' ? word : "");
     free(word);
@@ -186,7 +184,7 @@ static void check_min_isr(struct report *r, const json_t *facts, const char *obj
                            min_isr, factor,
                            min_isr > factor ? ", and gets fewer copies than requested" : ""),
                        factor >= SAFE_FACTOR || !is_large
-                           ? say(r, "Lower it: %s --add-config min.insync.replicas=%lld", command,
+                           ? say(r, "Lower it: %s min.insync.replicas=%lld", command,
                                  factor > 1 ? factor - 1 : 1)
                            : "Use three replicas (`jackdaw partitions move`, "
                              "default.replication.factor) with min.insync.replicas=2.");
@@ -194,7 +192,7 @@ static void check_min_isr(struct report *r, const json_t *facts, const char *obj
         report_finding(r, DOCTOR_MIN_ISR, object,
                        "min.insync.replicas is 1, so acks=all can acknowledge a record that only "
                        "one broker has",
-                       say(r, "Raise it: %s --add-config min.insync.replicas=2", command));
+                       say(r, "Raise it: %s min.insync.replicas=2", command));
 }
 
 static long long wanted_factor(const json_t *facts, bool is_internal)
@@ -249,8 +247,9 @@ static void check_settings(struct report *r, const json_t *facts, const struct t
                                        : "one failed broker can stop groups or transactions"),
                        say_add_replicas(r, facts, least));
     else if (min_isr > 0 && (factor > 1 || is_own))
-        check_min_isr(r, facts, object, factor, min_isr,
-                      say(r, "%s " TOPIC_ENTITY " %s", say_alter(r, facts), t->name));
+        check_min_isr(
+            r, facts, object, factor, min_isr,
+            say(r, "%s topic %s%s", say_alter(r, facts, "set"), operand_prefix(t->name), t->name));
 }
 
 /* ---- Defaults. ---- */
@@ -267,8 +266,7 @@ static void check_default_factor(struct report *r, const json_t *facts, const ch
     const char *what = topic != NULL ? topic : "a topic with the default settings";
     const char *solution =
         topic != NULL ? say(r, "Set %s=%lld in the broker's file, and restart it.", key, safe)
-                      : say(r, "Run: %s " DEFAULT_ENTITY " --add-config %s=%lld",
-                            say_alter(r, facts), key, safe);
+                      : say(r, "Run: %s cluster %s=%lld", say_alter(r, facts, "set"), key, safe);
     if (factor > brokers)
         report_finding(r, DOCTOR_TOO_FEW_BROKERS, object,
                        say(r, "%s is %lld, but the cluster has %s, so %s cannot be created", key,
@@ -288,7 +286,7 @@ static void check_cluster_defaults(struct report *r, const json_t *facts, const 
     check_default_factor(r, facts, object, configs, key, NULL);
     if (factor > 1 && min_isr > 0)
         check_min_isr(r, facts, object, factor, min_isr,
-                      say(r, "%s " DEFAULT_ENTITY, say_alter(r, facts)));
+                      say(r, "%s cluster", say_alter(r, facts, "set")));
 }
 
 /* ---- Throttles. ---- */
@@ -301,9 +299,21 @@ static bool has_reassignment(const json_t *partitions, size_t first, size_t end)
     return false;
 }
 
-#define THROTTLED                                                                   \
-    "replication is throttled (%s), but no reassignment is in progress; a replica " \
-    "that falls behind catches up slowly"
+/* `target` is that of `jackdaw configs`. A key that sets no throttle is empty. */
+static void report_throttle(struct report *r, const json_t *facts, const char *object,
+                            const char *target, const char *leader, const char *follower)
+{
+    if (*leader == '\0' && *follower == '\0') return;
+
+    bool has_both = *leader != '\0' && *follower != '\0';
+    report_finding(r, DOCTOR_THROTTLE, object,
+                   say(r,
+                       "replication is throttled (%s%s%s), but no reassignment is in progress; a "
+                       "replica that falls behind catches up slowly",
+                       leader, has_both ? "," : "", follower),
+                   say(r, "Run: %s %s %s%s%s", say_alter(r, facts, "delete"), target, leader,
+                       has_both ? " " : "", follower));
+}
 
 static void check_topic_throttle(struct report *r, const json_t *facts, const struct topic_rows *t,
                                  const json_t *own)
@@ -313,11 +323,9 @@ static void check_topic_throttle(struct report *r, const json_t *facts, const st
     bool has_leader = !has_text(own, leader, ""), has_follower = !has_text(own, follower, "");
     if ((!has_leader && !has_follower) || has_reassignment(t->partitions, t->first, t->end)) return;
 
-    const char *keys = say(r, "%s%s%s", has_leader ? leader : "",
-                           has_leader && has_follower ? "," : "", has_follower ? follower : "");
-    report_finding(r, DOCTOR_THROTTLE, say(r, "topic %s", t->name), say(r, THROTTLED, keys),
-                   say(r, "Run: %s " TOPIC_ENTITY " %s --delete-config %s", say_alter(r, facts),
-                       t->name, keys));
+    report_throttle(r, facts, say(r, "topic %s", t->name),
+                    say(r, "topic %s%s", operand_prefix(t->name), t->name),
+                    has_leader ? leader : "", has_follower ? follower : "");
 }
 
 static void check_broker_throttle(struct report *r, const json_t *facts, const json_t *node,
@@ -325,17 +333,13 @@ static void check_broker_throttle(struct report *r, const json_t *facts, const j
 {
     static const char *const rates[] = {"leader.replication.throttled.rate",
                                         "follower.replication.throttled.rate"};
-    const char *keys = "";
+    const char *keys[2];
     for (size_t i = 0; i < 2; i++) {
         long long rate = setting_in(configs, rates[i]);
-        if (rate >= 0 && rate < INT64_MAX)
-            keys = say(r, "%s%s%s", keys, *keys != '\0' ? "," : "", rates[i]);
+        keys[i] = rate >= 0 && rate < INT64_MAX ? rates[i] : "";
     }
-    if (*keys == '\0') return;
-
-    report_finding(r, DOCTOR_THROTTLE, text_in(node, "name"), say(r, THROTTLED, keys),
-                   say(r, "Run: %s --entity-type brokers --entity-name %lld --delete-config %s",
-                       say_alter(r, facts), number_in(node, "id"), keys));
+    report_throttle(r, facts, text_in(node, "name"), say(r, "broker %lld", number_in(node, "id")),
+                    keys[0], keys[1]);
 }
 
 /* ---- The cluster. ---- */

@@ -61,9 +61,6 @@ static bool is_known(const struct plan *p, const char *key)
     return plan_has_default(p, key) || plan_is_set_by_option(p, key);
 }
 
-#define DELETE_CONFIG \
-    "kafka-configs --alter --entity-type brokers --entity-default --delete-config "
-
 /* The cleanup policy is empty. If Kafka's default was compact, a topic's retention.ms had no
  * effect, and the policy delete would activate it. */
 static void disable_retention(struct plan *p)
@@ -72,23 +69,30 @@ static void disable_retention(struct plan *p)
         const char *key;
         const char *value;
         const char *unknown;
-        const char *revert_hint;
+        const char *usual;
+        const char *usual_value; /* NULL: the key cannot be changed at run time. */
     } rows[] = {
-        {"log.retention.ms", "-1", "retention time",
-         "to restore 7 days: " DELETE_CONFIG "log.retention.ms"},
-        {"log.cleanup.policy", "", "cleanup policy",
-         "to restore delete: " DELETE_CONFIG "log.cleanup.policy"},
-        {"offsets.retention.minutes", "2147483647", "offset retention for empty groups",
-         "to restore 7 days: remove the key from each server.properties"},
+        {"log.retention.ms", "-1", "retention time", "7 days", "7d"},
+        {"log.cleanup.policy", "", "cleanup policy", "delete", "delete"},
+        {"offsets.retention.minutes", "2147483647", "offset retention for empty groups", "7 days",
+         NULL},
     };
+    /* The command deletes records, so it must not reach the cluster of a variable or a profile. */
+    char *dir = shell_word(slice_of_text(p->options->to));
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         if (is_known(p, rows[i].key)) continue;
         plan_set_default(p, rows[i].key, rows[i].value);
+        char *way = rows[i].usual_value == NULL
+                        ? copy_text("remove the key from each server.properties")
+                        : format_text("jackdaw configs set cluster --dir %s %s=%s", dir,
+                                      rows[i].key, rows[i].usual_value);
         plan_add(&p->notes,
                  "Kafka's default %s is unknown without --properties FILE; using %s=%s to keep all "
-                 "data (%s)",
-                 rows[i].unknown, rows[i].key, rows[i].value, rows[i].revert_hint);
+                 "data (to restore %s: %s)",
+                 rows[i].unknown, rows[i].key, rows[i].value, rows[i].usual, way);
+        free(way);
     }
+    free(dir);
 }
 
 /* ---- Keys that are not set anywhere ---- */

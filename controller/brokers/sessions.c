@@ -119,7 +119,7 @@ static void warn_of_seeds(struct controller *c, const struct rpc_msg *msg)
         if (seed_differs(&c->tentative, msg->register_broker.seeds[i], &key, &value, &ours))
             log_warn(c->env,
                      "broker %d has %.*s=%.*s in its properties file, but the cluster default is "
-                     "%s; to change the default, use kafka-configs",
+                     "%s; to change the default, use `jackdaw configs set cluster`",
                      msg->register_broker.id, SLICE_TEXT(key), SLICE_TEXT(value), ours.text);
     }
 }

@@ -294,7 +294,7 @@ bool peers_on_hello(struct controller *c, struct controller_conn *conn, const st
     if (is_member && peers_find(c, id) == NULL && !accept_new_member(c, msg)) {
         send_refused(c, conn, KAFKA_INCONSISTENT_VOTER_SET,
                      "controller %u at %s is not a member of the quorum according to controller "
-                     "%u; to add it: jackdaw quorum add, or kafka-metadata-quorum add-controller",
+                     "%u; to add it: jackdaw quorum add",
                      node_of_voter(id), conn->address, node_of_voter(c->options.node_id));
         return false;
     }

@@ -18,7 +18,7 @@ static const char *const heads[] = {
         "\n## Cluster defaults\n\n"
         "Brokers must agree on these keys, so they are stored in the replicated metadata. A file\n"
         "sets the initial value. If a file differs later, the controller logs it. Change them\n"
-        "with `kafka-configs` (`IncrementalAlterConfigs`).\n"
+        "with `jackdaw configs set cluster` (`IncrementalAlterConfigs`).\n"
         "\n| key | default | range | description |\n|---|---|---|---|\n",
     [CONFIG_NO_EFFECT] = "\n## Accepted without effect\n\n"
                          "These keys are logged once at startup. Their values must be valid.\n"

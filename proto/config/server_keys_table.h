@@ -770,9 +770,9 @@ X("password.encoder.*", TEXT, NO_EFFECT, BOTH, NULL, 0, 0,
   "ZooKeeper is not used")
 X("port", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, OLD_LISTENERS)
 X("quota.consumer.default", TEXT, NO_EFFECT, BOTH, NULL, 0, 0,
-  "quotas are stored in the metadata; set them with kafka-configs")
+  "quotas are stored in the metadata; set them with jackdaw quotas")
 X("quota.producer.default", TEXT, NO_EFFECT, BOTH, NULL, 0, 0,
-  "quotas are stored in the metadata; set them with kafka-configs")
+  "quotas are stored in the metadata; set them with jackdaw quotas")
 X("reserved.broker.max.id", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, "node.id must always be set")
 X("rlmm.config.*", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, NO_TIER)
 X("rsm.config.*", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, NO_TIER)

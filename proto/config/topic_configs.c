@@ -98,8 +98,7 @@ static const char REPLICAS[] = "PARTITION:BROKER or *";
       "age at which a new segment is rolled") \
     X("unclean.leader.election.enable", BOOLEAN, "false", 0, 1, "false", \
       "unclean.leader.election.enable", true, \
-      "unclean elections run only on request: use jackdaw partitions recover or " \
-      "kafka-leader-election")
+      "unclean elections run only on request: use jackdaw partitions recover")
 
 static const struct config_key topic_keys[] = {
 #define X(name_, type_, default_, min_, max_, valid_, synonym_, effect_, doc_) \
