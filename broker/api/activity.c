@@ -12,6 +12,7 @@ bool handle_describe_activity(struct shard *s, struct request *r, struct slice b
     struct describe_activity_response response;
     kafka_defaults(&schema_describe_activity_response, &response);
     response.wall_ms = env_wall_ms(s->env);
+    response.uptime_ms = (int64_t)(env_now_ms(s->env) - s->opened_ms);
     response.samples.items = samples;
     response.samples.count =
         activity_history_list(&s->metrics->history, env_now_ms(s->env), q.after_ms, samples);

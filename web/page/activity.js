@@ -1,42 +1,80 @@
 // activity.js -- charts of the throughput and latency of the last minutes.
 
 const CHART_MS = 300000, CHART_STEP_MS = 5000, CHART_WIDTH = 300, CHART_HEIGHT = 100;
+const SAMPLE_DELAY_MS = 2000; // A broker has the sample of a second only after all its shards have reported.
+const RATES = ["bytes_in", "bytes_out", "records_in", "errors"];
 
-// The samples by broker. Those of a broker that has died stay until they leave the chart.
-async function loadActivity(before) {
-  const problems = [], samples = new Map(before?.samples);
-  const answered = await gather(servingBrokers(), problems, async id => {
-    const known = samples.get(id) ?? [];
-    const response = checked(await askBroker(id, "DescribeActivity", { after_ms: known.at(-1)?.end_ms ?? 0 }));
-    const skew = Math.abs(now() - response.wall_ms) > 2000 ? now() - response.wall_ms : 0;
-    const all = [...known, ...response.samples.map(sample => ({ ...sample, end: sample.end_ms + skew }))];
-    samples.set(id, all.filter(sample => sample.end > now() - CHART_MS - 4 * CHART_STEP_MS));
-  });
-  if (answered.length === 0) throw problems[0] ?? new Failure("no broker serves");
-  return { samples, problems, at: now() };
+// A second without traffic has no sample, so a missing sample means zero only in the `spans` that a response covers.
+// A broker that restarts has lost its samples, so a span begins with the process.
+function addActivity({ samples = [], spans = [] } = {}, response, at) {
+  const skew = Math.abs(now() - response.wall_ms) > 2000 ? now() - response.wall_ms : 0, oldest = at - CHART_MS - 4 * CHART_STEP_MS;
+  const all = [...samples, ...response.samples.map(sample => ({ ...sample, end: sample.end_ms + skew }))].filter(sample => sample.end > oldest);
+  // A broker of an earlier release does not tell its uptime.
+  const from = response.uptime_ms >= 0 ? response.wall_ms + skew - response.uptime_ms : Math.min(all[0]?.end - 1000 || at, spans[0]?.from ?? at);
+  const earlier = spans.filter(span => span.from < from && span.to > oldest).map(span => ({ ...span, to: Math.min(span.to, from) }));
+  const last = earlier.at(-1)?.to === from ? earlier.pop() : { from };
+  return { samples: all, spans: [...earlier, { from: last.from, to: at - SAMPLE_DELAY_MS }] };
 }
 
-// Rates per second and percentiles for each step. Percentiles cannot be added, so a step has the highest.
-function activitySteps(activity, broker) {
-  const samples = [...activity.samples].filter(([id]) => broker == null || id === broker).flatMap(([, list]) => list);
-  // The newest sample of a broker may not be complete yet.
-  const delay = Math.min(greatest(samples, sample => sample.duration_ms) ?? 1000, 2 * CHART_STEP_MS);
-  const start = Math.floor((activity.at - delay) / CHART_STEP_MS) * CHART_STEP_MS - CHART_MS;
-  const steps = Array.from({ length: CHART_MS / CHART_STEP_MS }, (_, i) =>
-    ({ end: start + (i + 1) * CHART_STEP_MS, bytes_in: 0, bytes_out: 0, records_in: 0, errors: 0, p50: null, p99: null }));
+// {samples, spans} by broker. Those of a broker that has died stay until they leave the chart.
+async function loadActivity(before) {
+  const problems = [], brokers = new Map(before?.brokers), at = now();
+  const answered = await gather(servingBrokers(), problems, async id => {
+    const response = checked(await askBroker(id, "DescribeActivity", { after_ms: brokers.get(id)?.samples.at(-1)?.end_ms ?? 0 }));
+    brokers.set(id, addActivity(brokers.get(id), response, at));
+  });
+  if (answered.length === 0) throw problems[0] ?? new Failure("no broker serves");
+  return { brokers, problems, at };
+}
+
+function overlapOf(step, from, to) {
+  return Math.max(0, Math.min(to, step.end) - Math.max(from, step.end - CHART_STEP_MS));
+}
+
+// Adds the rates per second of one broker to the steps. Percentiles cannot be added, so a step has the highest.
+// Returns for each step whether the broker has data.
+function addRates(steps, { samples = [], spans = [] } = {}) {
+  const knownMs = steps.map(step => sum(spans, span => overlapOf(step, span.from, span.to))), isKnown = knownMs.map(ms => ms >= 1000);
+  for (const step of steps.filter((_, i) => isKnown[i])) {
+    for (const name of RATES) step[name] ??= 0;
+  }
   for (const sample of samples) {
     const begin = sample.end - sample.duration_ms;
-    for (let i = Math.max(0, Math.floor((begin - start) / CHART_STEP_MS)); i < steps.length; i++) {
-      const step = steps[i], overlap = Math.min(sample.end, step.end) - Math.max(begin, step.end - CHART_STEP_MS);
-      if (overlap <= 0) break;
-      for (const name of ["bytes_in", "bytes_out", "records_in", "errors"]) {
-        step[name] += sample[name] * (overlap / sample.duration_ms) * (1000 / CHART_STEP_MS);
-      }
+    for (let i = Math.max(0, Math.floor((begin - steps[0].end) / CHART_STEP_MS) + 1); i < steps.length; i++) {
+      const step = steps[i];
+      if (overlapOf(step, begin, sample.end) === 0) break;
+      if (!isKnown[i]) continue;
+      const overlap = sum(spans, span => overlapOf(step, Math.max(begin, span.from), Math.min(sample.end, span.to)));
+      for (const name of RATES) step[name] += sample[name] * (overlap / sample.duration_ms) * (1000 / knownMs[i]);
       if (sample.produce_p50_us >= 0) step.p50 = Math.max(step.p50, sample.produce_p50_us / 1000);
       if (sample.produce_p99_us >= 0) step.p99 = Math.max(step.p99, sample.produce_p99_us / 1000);
     }
   }
+  return isKnown;
+}
+
+// A value without data is null. `missing` has the brokers that a sum lacks; such a sum is a lower bound, and says
+// nothing if it is zero. `expected` has, by broker, the time until which it may have served clients.
+function activitySteps(activity, expected) {
+  const end = Math.floor((activity.at - SAMPLE_DELAY_MS) / CHART_STEP_MS) * CHART_STEP_MS;
+  const steps = Array.from({ length: CHART_MS / CHART_STEP_MS }, (_, i) =>
+    ({ end: end - CHART_MS + (i + 1) * CHART_STEP_MS, p50: null, p99: null, missing: [] }));
+  for (const [id, until] of expected) {
+    addRates(steps, activity.brokers.get(id)).forEach((isKnown, i) => {
+      if (!isKnown && steps[i].end - CHART_STEP_MS < until) steps[i].missing.push(id);
+    });
+  }
+  for (const step of steps.filter(each => each.missing.length > 0)) {
+    for (const name of RATES) step[name] ||= null;
+  }
   return steps;
+}
+
+// A fenced broker serves no clients, so the sums are complete without it.
+function expectedBrokers(activity) {
+  const { brokers } = currentCluster();
+  const until = id => (!brokers.has(id) ? -Infinity : brokers.get(id).state === "fenced" ? fencingOf(id)?.wall_ms ?? Infinity : Infinity);
+  return distinct([...brokers.keys(), ...activity.brokers.keys()]).map(id => [id, until(id)]);
 }
 
 // 1, 2 or 5 times a power of ten, in the unit that the axis shows.
@@ -70,32 +108,40 @@ function pointAt(index) {
 function chart(title, steps, series, format, base = 1000) {
   const peaks = series.map(([, name]) => greatest(steps, step => step[name]));
   const top = axisTop(greatest(peaks, peak => peak) ?? 0, base), step = steps[pointedStep] ?? steps.at(-1);
-  const description = series.map(([label, name], i) => `${label}: now ${format(steps.at(-1)[name])}, highest ${format(peaks[i])}`);
+  const valueOf = (each, name) => (each[name] == null ? UNKNOWN : (each.missing.length > 0 ? "\u2265\u00a0" : "") + format(each[name]));
+  const description = series.map(([label, name], i) =>
+    `${label}: now ${valueOf(steps.at(-1), name)}, highest ${peaks[i] == null ? UNKNOWN : format(peaks[i])}`);
   const onpointermove = event => {
     const box = event.currentTarget.getBoundingClientRect();
     pointAt(Math.round((event.clientX - box.left) / box.width * (steps.length - 1)));
   };
   return h("figure.chart", { key: title },
     h("figcaption", h("h3", title), h("div.legend", series.map(([label, name], i) =>
-      h("span", h("i", { class: `series${i}` }), muted(label), " ", h("b", format(step[name])))))),
+      h("span", h("i", { class: `series${i}` }), muted(label), " ", h("b", valueOf(step, name)))))),
     h("div.axis", { "aria-hidden": "true" }, format(top)),
     h("svg", { viewBox: `0 0 ${CHART_WIDTH} ${CHART_HEIGHT}`, preserveAspectRatio: "none", role: "img", onpointermove,
       onpointerleave: () => pointAt(null),
       "aria-label": `${title} in the last 5 minutes. ${description.join(". ").replaceAll(UNKNOWN, "none")}.` },
     h("path.grid", { d: [0, CHART_HEIGHT / 2, CHART_HEIGHT].map(y => `M0 ${y}H${CHART_WIDTH}`).join("") }),
     steps[pointedStep] && h("path.pointer", { d: `M${chartX(pointedStep, steps)} 0V${CHART_HEIGHT}` }),
-    series.map(([, name], i) => h("path", { class: `series${i}`, d: chartPath(steps, name, top) })).reverse()),
+    series.map(([, name], i) => [
+      h("path", { class: `series${i}`, d: chartPath(steps.map(each => (each.missing.length > 0 ? {} : each)), name, top) }),
+      steps.some(each => each.missing.length > 0) && h("path", { class: `series${i} partial`, d: chartPath(steps, name, top) }),
+    ]).reverse()),
     h("div.axis", { "aria-hidden": "true" }, h("span", clock(steps[0].end)), h("span", clock(step.end))));
 }
 
 // `broker` is null for the whole cluster.
 function activityCard(broker = null) {
   return card("Last 5 minutes", null, loaded(use("activity", loadActivity, { everyMs: 2500 }), activity => {
-    const steps = activitySteps(activity, broker);
-    return h("div.charts",
+    const steps = activitySteps(activity, broker == null ? expectedBrokers(activity) : [[broker, Infinity]]);
+    const missing = distinct(steps.filter(step => RATES.some(name => step[name] != null)).flatMap(step => step.missing));
+    return [h("div.charts",
       chart("Throughput", steps, [["In", "bytes_in"], ["Out", "bytes_out"]], value => `${bytes(value)}/s`, 1024),
       chart("Records", steps, [["In", "records_in"]], value => `${rounded(value)}/s`),
       chart("Errors", steps, [["All", "errors"]], value => `${rounded(value)}/s`),
-      chart(broker == null ? "Produce latency, slowest broker" : "Produce latency", steps, [["p99", "p99"], ["Median", "p50"]], latency));
+      chart(broker == null ? "Produce latency, slowest broker" : "Produce latency", steps, [["p99", "p99"], ["Median", "p50"]], latency)),
+    steps.some(step => step.missing.length > 0) && h("p.note", "A gap has no data: a broker forgets its activity when it stops.",
+      missing.length > 0 && ` A pale line lacks ${missing.length > 1 ? "brokers" : "broker"} ${ranges(missing)}.`)];
   }));
 }

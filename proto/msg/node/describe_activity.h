@@ -4,7 +4,7 @@
  * The response has the samples that end after `after_ms` on the broker's wall clock, oldest first.
  * A sample counts the `duration_ms` before `end_ms`. Bytes and records are those of clients,
  * without replication. A time without traffic may have no sample. A percentile of -1 has no
- * requests. */
+ * requests. The broker knows nothing of the time before the last `uptime_ms`. */
 #ifndef PROTO_MSG_NODE_DESCRIBE_ACTIVITY_H
 #define PROTO_MSG_NODE_DESCRIBE_ACTIVITY_H
 
@@ -29,7 +29,8 @@
     F(T, I16,             error_code,    0, ANY, 0)   \
     F(T, NSTR,            error_message, 0, ANY, NIL) \
     F(T, I64,             wall_ms,       0, ANY, 0)   \
-    A(T, activity_sample, samples,       0, ANY)
+    A(T, activity_sample, samples,       0, ANY)      \
+    F(T, I64,             uptime_ms,     0, ANY, -1, TAG(0))
 /* clang-format on */
 
 DECLARE(DESCRIBE_ACTIVITY_REQUEST, describe_activity_request);
