@@ -11,6 +11,7 @@
 #include "web/state.h"
 
 #define METADATA_AGE_MS 200
+#define BOOTSTRAP_MAX 3
 #define LOGIN_MAX_BYTES (64u * 1024)
 #define SMALL_BODY_BYTES 4096
 #define BODIES_MAX_BYTES (2 * HTTP_BODY_MAX_BYTES)
@@ -40,6 +41,24 @@ static const char *login_problem(const struct web *w, const struct exchange *x)
     return NULL;
 }
 
+static void write_bootstrap(const struct web *w, bool is_on_host, uint32_t count_max,
+                            struct writer *out)
+{
+    uint32_t count = 0;
+    put_text(out, "[");
+    for (uint32_t i = 0; i < 2 * w->broker_count && count < count_max; i++) {
+        const struct web_broker *b = &w->brokers[i % w->broker_count];
+        struct web_address a;
+        if (b->is_fenced != (i >= w->broker_count)) continue; /* Fenced brokers come last. */
+        if (!listeners_client_address(&w->options->rules, w->access, b, is_on_host, &a)) continue;
+
+        put_text(out, count++ > 0 ? ",{\"host\":" : "{\"host\":");
+        put_string(out, slice_of_text(a.host));
+        put_format(out, ",\"port\":%u,\"has_tls\":%s}", a.port, a.has_tls ? "true" : "false");
+    }
+    put_text(out, "]");
+}
+
 static void write_state(struct web *w, struct exchange *x, const struct session *s,
                         const char *problem)
 {
@@ -64,7 +83,13 @@ static void write_state(struct web *w, struct exchange *x, const struct session 
     }
     put_text(out, "],\"user\":");
     put_string(out, has_user(s) ? writer_slice(&s->user) : (struct slice){0});
-    put_text(out, "}");
+
+    uint32_t count_max = problem == NULL && (has_user(s) || !needs_login) ? BOOTSTRAP_MAX : 0;
+    put_text(out, ",\"bootstrap\":{\"local\":");
+    write_bootstrap(w, true, count_max, out);
+    put_text(out, ",\"remote\":");
+    write_bootstrap(w, false, count_max, out);
+    put_text(out, "}}");
     exchange_respond_json(w, x);
 }
 
@@ -172,6 +197,8 @@ static const struct kafka_api *find_api(struct slice name)
         KAFKA_API_LIST_TRANSACTIONS,  KAFKA_API_DESCRIBE_TRANSACTIONS,
         KAFKA_API_DESCRIBE_EVENTS,    KAFKA_API_LIST_PARTITION_REASSIGNMENTS,
         KAFKA_API_DESCRIBE_NODE,      KAFKA_API_DESCRIBE_ACTIVITY,
+        KAFKA_API_DESCRIBE_ACLS,      KAFKA_API_DESCRIBE_CLIENT_QUOTAS,
+        KAFKA_API_DESCRIBE_USER_SCRAM_CREDENTIALS,
     };
     /* clang-format on */
     for (size_t i = 0; i < sizeof read_only / sizeof read_only[0]; i++) {
@@ -179,6 +206,18 @@ static const struct kafka_api *find_api(struct slice name)
         if (slice_equal(name, slice_of_text(api->name))) return api;
     }
     return NULL;
+}
+
+/* A firewall may admit more hosts to this port, for monitoring, than to the brokers' listeners. */
+static bool may_see_records(const struct web *w, const struct exchange *x)
+{
+    return has_user(x->session) || x->is_local || w->options->allows_open_records;
+}
+
+static bool names_users(const struct kafka_api *api)
+{
+    return api->key == KAFKA_API_DESCRIBE_ACLS || api->key == KAFKA_API_DESCRIBE_CLIENT_QUOTAS ||
+           api->key == KAFKA_API_DESCRIBE_USER_SCRAM_CREDENTIALS;
 }
 
 static void on_kafka_response(struct web *w, struct exchange *x, void *response)
@@ -193,6 +232,12 @@ static void on_kafka(struct web *w, struct exchange *x)
     const struct kafka_api *api = find_api(name);
     if (api == NULL) {
         exchange_fail(w, x, 400, "api: %s is not one of the read-only APIs", SASL_QUOTE(name));
+        return;
+    }
+    if (names_users(api) && !may_see_records(w, x)) {
+        exchange_fail(w, x, 403,
+                      "without a login, this node shows users, ACLs and quotas only on a loopback "
+                      "address; on a trusted network, add HTTP to allow.unauthenticated.listeners");
         return;
     }
     json_t *version = json_object_get(x->json, "version");
@@ -283,12 +328,6 @@ static bool read_body(struct web *w, struct exchange *x)
 static bool shows_records(const struct route *route)
 {
     return route->handle == fetches_on_records || route->handle == fetches_on_scan;
-}
-
-/* A firewall may admit more hosts to this port, for monitoring, than to the brokers' listeners. */
-static bool may_see_records(const struct web *w, const struct exchange *x)
-{
-    return has_user(x->session) || x->is_local || w->options->allows_open_records;
 }
 
 static void dispatch(struct web *w, struct exchange *x)

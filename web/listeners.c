@@ -157,3 +157,20 @@ uint32_t listeners_addresses(const struct web_rules *r, enum web_access access,
     bool is_self = r->self.listener_count > 0 && b->id == r->self.id;
     return is_self && count > 0 ? add_own_address(r, out, count) : count;
 }
+
+bool listeners_client_address(const struct web_rules *r, enum web_access access,
+                              const struct web_broker *b, bool is_on_host, struct web_address *out)
+{
+    CHECK(b->listener_count <= META_LISTENERS_MAX);
+
+    uint32_t best = 0;
+    for (uint32_t i = 0; i < b->listener_count; i++) {
+        const struct meta_image_listener *l = &b->listeners[i];
+        bool fits = node_host_is_loopback(host_of(b, l)) == is_on_host;
+        uint32_t score = 1u + 2u * serves_clients(r, b, l) + fits;
+        if (access_of(r, l) != access || score <= best) continue;
+        best = score;
+        *out = address_of(b, l);
+    }
+    return best > 0;
+}

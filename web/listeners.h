@@ -58,4 +58,9 @@ enum web_access listeners_access(const struct web_rules *r, const struct web_bro
 uint32_t listeners_addresses(const struct web_rules *r, enum web_access access,
                              const struct web_broker *b, struct web_address out[WEB_ADDRESSES_MAX]);
 
+/* Returns false if the broker has no such listener. Otherwise `out` is the address for a command of
+ * the page's user, who may be on the broker's host. It points into `b`. */
+bool listeners_client_address(const struct web_rules *r, enum web_access access,
+                              const struct web_broker *b, bool is_on_host, struct web_address *out);
+
 #endif

@@ -6,9 +6,14 @@ const UNTYPED = /(?! )[\p{C}\p{Z}\p{Default_Ignorable_Code_Point}\p{Pi}\p{Pf}\u2
 // No argument can have a zero byte. U+FFFD stands for bytes that are not UTF-8, which the page does not know.
 const UNSPELLABLE = /[\0\ufffd]|\p{Cs}/u;
 
-// A word that the user must replace, such as placeholder("NAME"). It needs no quotes.
-function placeholder(text) {
-  return { placeholder: text };
+// A word that the user must replace, such as placeholder("NAME"). `prefix` is text that stays.
+function placeholder(text, prefix = "") {
+  return { placeholder: text, prefix };
+}
+
+// As partition_name_operand(): a topic with the name orders-0 would be taken for the operand.
+function partitionOperand({ topic, partition }) {
+  return `${topic}${currentCluster().topicsByName.has(`${topic}-${partition}`) ? "/" : "-"}${partition}`;
 }
 
 function octal(character) {
@@ -27,16 +32,16 @@ function quoted(word) {
   return `"$(printf '${format.join("")}')"${end < word.length ? `'${word.slice(end)}'` : ""}`;
 }
 
-// Up to three brokers, so that the command works while one is down.
-function bootstrapServers() {
-  const brokers = [...currentCluster()?.brokers.values() ?? []].filter(b => b.address !== UNKNOWN);
-  return brokers.sort((a, b) => (a.state === "fenced") - (b.state === "fenced")).slice(0, 3).map(b => b.address).join(",");
+// Up to three brokers, so that the command works while one is down. The page's own connections may use a listener that
+// only nodes reach. A browser that sees the page at a loopback address is on the brokers' host, as with Docker Compose.
+function bootstrapBrokers() {
+  return session.bootstrap[/^(localhost|127\.[\d.]+|\[::1\])$/.test(location.hostname) ? "local" : "remote"];
 }
 
 // The arguments after `jackdaw`. See command().
 function commandWords(verb, operands, options) {
   const hasDash = value => !value.placeholder && String(value).startsWith("-");
-  const flags = Object.entries({ ...options, "-b": bootstrapServers() || null }).flatMap(([name, values]) =>
+  const flags = Object.entries({ ...options, "-b": bootstrapBrokers().map(address).join(",") || null }).flatMap(([name, values]) =>
     [values].flat().filter(value => value != null && value !== false).flatMap(value =>
       (value === true ? [name] : hasDash(value) ? [`${name}=${value}`] : [name, value])));
   return [...verb.split(" "), ...(operands.some(hasDash) ? [...flags, "--", ...operands] : [...operands, ...flags])];
@@ -63,7 +68,8 @@ function copyCommand(element, text) {
 }
 
 function credentialsHint() {
-  return session.login !== "none" && "The cluster needs credentials: add --profile NAME or --command-config FILE.";
+  return (session.login !== "none" || bootstrapBrokers().some(broker => broker.has_tls))
+    && "The cluster needs credentials: add --profile NAME or --command-config FILE.";
 }
 
 // command("groups reset", [id], {"--to-earliest": true}) shows `jackdaw groups reset ID --to-earliest -b ...`, with a
@@ -74,17 +80,45 @@ function command(verb, operands = [], options = {}) {
   if (words.some(word => typeof word === "string" && UNSPELLABLE.test(word))) {
     return h("div.muted", "No command can be shown: a name has a zero byte or is not UTF-8.");
   }
-  const texts = words.map(word => word.placeholder ?? quoted(String(word))), text = texts.join(" ");
-  const copy = lastCopy?.text === text && lastCopy;
+  const exact = word => (word.placeholder ? word.prefix && quoted(word.prefix) : quoted(String(word)));
+  const text = words.map(word => exact(word) + (word.placeholder ?? "")).join(" "), copy = lastCopy?.text === text && lastCopy;
+  const shown = word => h("span", exact(word).split("\n").map((line, i) => [i > 0 && h("br"), line]), word.placeholder && h("var", word.placeholder));
   return h("div.command",
-    h("pre", texts.map((each, i) => [i > 0 && " ", h(words[i].placeholder ? "var" : "span", each.split("\n").map((line, n) => [n > 0 && h("br"), line]))])),
+    h("pre", words.map((word, i) => [i > 0 && " ", shown(word)])),
     button("Copy", event => copyCommand(event.currentTarget.previousSibling, text), { "aria-label": `Copy the command jackdaw ${verb}` }),
     h("span.muted", { role: "status" }, copy && (copy.isDone ? ["Copied. ", credentialsHint()] : "The browser refuses. Press Ctrl+C.")));
 }
 
-// A list of commands that is closed at first. `entries` is [[what it does, command()], ...].
+// `entries` is [[what it does, command()], ...].
+function commandList(entries) {
+  const used = entries.filter(Boolean), has = (node, test) => test(node) || node.children?.some(child => has(child, test));
+  const any = test => used.some(([, shown]) => has(shown, test));
+  return [
+    h("dl.command-list", used.map(([text, shown]) => h("div", { key: text }, h("dt", text), h("dd", shown)))),
+    any(node => node.tag === "pre") && h("p.note", any(node => node.tag === "var") && ["Replace the ", h("var", "MARKED"), " words. "],
+      any(node => node === "--dry-run") && "Omit --dry-run to apply the change. ", credentialsHint()),
+  ];
+}
+
+// The commands of a view. The list is closed at first.
 function commands(title, entries) {
-  return h("details.commands", { key: title }, h("summary", title),
-    h("dl", entries.filter(Boolean).map(([text, shown]) => h("div", { key: text }, h("dt", text), h("dd", shown)))),
-    h("p.note", "The page changes nothing. Run a command in a shell, after you replace its ", h("var", "MARKED"), " words. ", credentialsHint()));
+  return h("details.commands", { key: title }, h("summary", title), commandList(entries));
+}
+
+// ---- The commands of a row. table() calls these for `commandsOf(row)`, which returns entries of commandList().
+
+let openRow = null; // Of all tables, only one row shows its commands.
+
+function openerColumn(idOf) {
+  const toggle = id => () => {
+    openRow = openRow === id ? null : id;
+    redraw();
+  };
+  return { title: "Commands", isNumber: true, cell: row =>
+    button("\u203a_", toggle(idOf(row)), { class: "opener", "aria-label": "Commands for this row", "aria-expanded": String(openRow === idOf(row)) }) };
+}
+
+function openedRow(id, columnCount, entriesOf) {
+  return id === openRow && h("tr.opened", { key: "opened", role: "row" },
+    h("td.unlabelled", { role: "cell", colspan: columnCount }, h("div", commandList(entriesOf()))));
 }

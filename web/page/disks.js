@@ -2,7 +2,7 @@
 
 const DISK_STATES = {
   healthy: ["good"],
-  full: ["bad", "Writes are rejected. Add space, reduce retention, or use jackdaw disks move."],
+  full: ["bad", "Writes are rejected. Add space, reduce retention, or move replicas to another directory."],
   offline: ["bad", "The broker's log has the cause. Repair the disk, then restart the broker."],
   unknown: ["info", "The broker is fenced."],
 };
@@ -53,6 +53,8 @@ function disksView(cluster) {
     card("Log directories", null, loaded(resource, ({ disks }) => table({
       label: "Log directories", rows: [...disks.filter(d => !fenced.some(f => f.broker === d.broker)), ...fenced],
       keyOf: d => `${d.broker} ${d.path}`, order: "Broker", none: "No broker is registered.",
+      commandsOf: d => [["Move a replica to another directory of this broker",
+        command("disks move", [placeholder("PARTITION")], { "--broker": d.broker, "--to": placeholder("DIRECTORY") })]],
       columns: [
         { title: "Broker", cell: d => brokerLink(d.broker), sortBy: d => d.broker },
         { title: "Directory", class: "name", cell: d => h("code", named(d.path)) },

@@ -94,6 +94,15 @@ function membersCard(group) {
   }));
 }
 
+function groupCommands({ id, members }) {
+  const reset = (text, options) => [`${text} (a dry run; --execute applies it)`, command("groups reset", [id], options)];
+  return commands(`Commands for this group${members.length > 0 ? "; stop its members first" : ""}`, [
+    reset("Read everything again", { "--to-earliest": true }), reset("Skip the unread records", { "--to-latest": true }),
+    reset("Read again from a time", { "--to-time": placeholder("TIME") }),
+    ["Delete the group and its offsets; this has no dry run", command("groups delete", [id])],
+  ]);
+}
+
 function groupView(id) {
   const resource = use(`group ${id}`, before => loadGroup(id, before), { followsMetadata: true });
   const content = ({ group }) => (!group ? notice("warn", "This group does not exist.") : [
@@ -104,7 +113,7 @@ function groupView(id) {
       group.assignor && ["Assignor", named(group.assignor)]]),
     group.rebalance && h("p.note", "Last rebalance ", ago(group.rebalance.at), ": ", named(group.rebalance.cause), ".",
       group.rebalance.tookMs >= 0 && group.members.length > 0 && ` It took ${latency(group.rebalance.tookMs)}.`),
-    groupPartitionsCard(group), membersCard(group),
+    groupPartitionsCard(group), membersCard(group), groupCommands(group),
   ]);
   return [heading(named(id), ["groups", "Consumer groups"], resource.data?.group && groupState(resource.data.group)), loaded(resource, content)];
 }

@@ -2,7 +2,7 @@
 
 const SESSION_EVERY_MS = 250;
 const SECTIONS = [["", "Overview", "brokers"], ["topics", "Topics", "partitions"], ["groups", "Groups"],
-  ["transactions", "Transactions"], ["disks", "Disks"], ["events", "Events"]];
+  ["transactions", "Transactions"], ["disks", "Disks"], ["users", "Security", "acls", "quotas"], ["settings", "Settings"], ["events", "Events"]];
 const THEMES = ["auto", "light", "dark"];
 const LOGO = "M22.5 8.6l-4.3-1.5a4.7 4.7 0 00-8.9 1.3L1.5 19.5l6.8-2.3 2.9-.2-.7 4h1.5l.8-4.2a6.7 6.7 0 "
   + "005.5-6.6zM15.3 6.3a1 1 0 110 2 1 1 0 010-2z";
@@ -40,8 +40,8 @@ function header() {
   return [
     button("Skip to the content", () => document.getElementById("main").focus(), { class: "skip" }),
     h("a.brand", { href: "#/" }, h("svg", { viewBox: "0 0 24 24", "aria-hidden": "true" }, h("path", { d: LOGO })), "Jackdaw"),
-    isIn && h("nav.sections", { "aria-label": "Main" }, SECTIONS.map(([path, title, other]) =>
-      h("a", { href: href([path]), "aria-current": [path, other].includes(route.path[0]) && "page" }, title))),
+    isIn && h("nav.sections", { "aria-label": "Main" }, SECTIONS.map(([path, title, ...others]) =>
+      h("a", { href: href([path]), "aria-current": [path, ...others].includes(route.path[0]) && "page" }, title))),
     h("div.controls",
       isIn && h("span.link", { title: `This page is served by ${nodeName()}, version ${session.version}` },
         state(level, text), h("span.muted.wide", ` \u00b7 ${nodeName()}`)),
@@ -64,6 +64,10 @@ function currentView() {
     groups: () => (name == null ? groupsView() : groupView(name)),
     transactions: transactionsView,
     disks: disksView,
+    users: () => (name ? userView(name) : usersView()),
+    acls: aclsView,
+    quotas: quotasView,
+    settings: settingsView,
     events: eventsView,
   }));
   if (!views.has(section)) return [heading("No such view"), h("p", anchor([""], {}, "Go to the overview"))];
@@ -96,6 +100,7 @@ addEventListener("hashchange", () => {
   link.isPaused = false;
   if (route.path.slice(0, 2).join("/") !== before) {
     openEvents.clear();
+    openRow = null;
     document.getElementById("main").focus({ preventScroll: true });
     scrollTo(0, 0);
   }

@@ -124,13 +124,22 @@ function overviewView(cluster) {
   ];
 }
 
+function brokerCommands({ id, state: status }) {
+  return commands("Commands for this broker", [
+    status === "serving" && ["Move its leaders to other brokers, before maintenance", command("brokers drain", [id])],
+    status === "drained" && ["Let it lead partitions again", command("brokers undrain", [id])],
+    ["Change one of its settings (a dry run)", setSettingCommand(["broker", id])],
+    ["Remove it from the cluster (omit --plan to apply it)", command("brokers remove", [id], { "--plan": true })],
+  ]);
+}
+
 function brokerView(cluster, name) {
   const broker = cluster.brokers.get(naturalNumber(name));
   if (!broker) return [heading(`Broker ${name}`, ["", "Overview"]), notice("warn", "No broker with this ID is registered.")];
   const { id } = broker, isFenced = broker.state === "fenced", fencing = fencingOf(id);
   const node = isFenced ? null : use(`node ${id}`, async () => checked(await askBroker(id, "DescribeNode", {})), { everyMs: 5000 }).data;
   return [
-    heading(`Broker ${id}`, ["", "Overview"], brokerStatus(broker)),
+    heading(`Broker ${id}`, ["", "Overview"], brokerStatus(broker), !isFenced && anchor(["settings"], { broker: id }, "Settings")),
     isFenced && (fencing ? verdictBox("warn", `Fenced since ${clock(fencing.wall_ms)}.`, sentence(fencing.summary))
       : verdictBox("warn", "This broker is fenced.", "It is down, starting, or unable to reach the controllers.")),
     facts([["Address", named(broker.address)], broker.rack && ["Rack", named(broker.rack)], ["Leaders", number(broker.leaders)],
@@ -140,5 +149,6 @@ function brokerView(cluster, name) {
     eventsCard("Events of this broker", id),
     activityCard(id),
     partitionsCard("Partitions with a replica here", cluster.partitions.filter(p => p.replicas.includes(id))),
+    brokerCommands(broker),
   ];
 }

@@ -32,6 +32,10 @@ function leaderCounts(topic) {
   return h("span.list", counts.map(([id, led]) => h("span", brokerLink(id), muted(`\u00a0\u00d7${led.length}`), " ")));
 }
 
+function createTopicCommand() {
+  return command("topics create", [placeholder("NAME")], { "--partitions": placeholder("COUNT") });
+}
+
 function topicsView(cluster) {
   const sizes = use("topic sizes", async () => {
     const problems = [];
@@ -43,7 +47,7 @@ function topicsView(cluster) {
     heading("Topics"), topicTabs("topics"),
     card("Topics", h("div.tools", searchBox("Filter by name")), problemNotices(sizes?.problems, "Sizes are missing"), table({
       label: "Topics", rows, keyOf: topic => topic.name,
-      none: cluster.topics.length > 0 ? "No topic matches." : ["There are no topics. To create one: ", h("code", "jackdaw topics create NAME")],
+      none: cluster.topics.length > 0 ? "No topic matches." : ["There are no topics. To create one:", createTopicCommand()],
       columns: [
         { title: "Topic", class: "name", cell: t => [topicLink(t.name), t.isInternal && [" ", h("span.tag", "internal")]], sortBy: t => t.name },
         { title: "State", class: "text", cell: topicStatus, sortBy: t => -(t.leaderless * 1e6 + t.underReplicated) },
@@ -53,6 +57,10 @@ function topicsView(cluster) {
         numberColumn("Size", sizeOf, bytes, "The size of the leaders' replicas"),
       ],
     }), rightsNote("topics")),
+    commands("Commands for topics", [["Create a topic", createTopicCommand()],
+      ["List the deleted topics that can be restored", command("topics list", [], { "--deleted": true })],
+      ["Restore a deleted topic", command("topics undelete", [placeholder("NAME")])],
+      ["Elect the preferred leaders of all topics", command("topics elect")]]),
   ];
 }
 
@@ -103,6 +111,17 @@ function partitionStatus(p, minimum) {
   return isBelowMinimum(p, minimum) ? state("bad", `${missing}; rejects acks=all`) : state("warn", `Replica ${missing}`);
 }
 
+function partitionCommands(p, isMoving) {
+  return [
+    p.leader < 0 && ["Show what a recovery would lose (a dry run; --yes elects a replica)", command("partitions recover", [partitionOperand(p)])],
+    p.leader >= 0 && p.leader !== p.replicas[0]
+      && [`Elect the preferred leader, broker ${p.replicas[0]}`, command("topics elect", [p.topic], { "--partition": p.partition })],
+    [`Move it to other brokers; it is on ${p.replicas.join(",")}`, command("partitions move", [partitionOperand(p)], { "--to": placeholder("BROKERS") })],
+    isMoving && ["Cancel the move", command("partitions cancel", [partitionOperand(p)])],
+    ["Delete the records before an offset (a dry run)", command("topics trim", [partitionOperand(p)], { "--before-offset": placeholder("OFFSET"), "--dry-run": true })],
+  ];
+}
+
 // `topic` is set if all partitions are of one topic. `reassignments` and `moves` are by partition key.
 function partitionsCard(title, partitions, { topic, moves, reassignments } = {}) {
   const [, isShown] = PARTITION_FILTERS.get(route.query.show) ?? PARTITION_FILTERS.get("");
@@ -114,6 +133,7 @@ function partitionsCard(title, partitions, { topic, moves, reassignments } = {})
   const content = table({
     label: "Partitions", rows, keyOf: p => p.key, none: "No partition matches.",
     classOf: p => now() - moveOf(p)?.at < MOVE_MARKED_MS && "moved",
+    commandsOf: p => partitionCommands(p, reassignments?.has(p.key)),
     sortKeys: { Partition: p => (topic ? p.partition : p.key), Leader: p => p.leader,
       State: p => (p.leader < 0 ? -1e6 : p.isr.length - p.replicas.length) },
     columns: shown => {
@@ -163,8 +183,10 @@ function configCard(topic) {
   return card("Configuration", choice("Keys", "configs", [["", "Not at the default"], ["all", "All"]], {}), loaded(configs, all => table({
     label: "Configuration", rows: all.filter(c => showsAll || c.config_source !== DEFAULT_CONFIG_SOURCE), keyOf: c => c.name,
     prefix: "configs-", none: "All keys have their default values.",
+    commandsOf: c => [["Change it for this topic (a dry run)", setSettingCommand(["topic", topic.name], c.name)],
+      c.config_source === TOPIC_CONFIG_SOURCE && ["Use the cluster's value (a dry run)", deleteSettingCommand(["topic", topic.name], c.name)]],
     columns: [
-      { title: "Key", cell: c => h("code", c.name) },
+      { title: "Key", class: "name", cell: c => h("code", c.name) },
       { title: "Value", class: "name", cell: c => (c.is_sensitive ? muted("hidden") : h("code", c.value ?? UNKNOWN)) },
       { title: "Set by", cell: c => ({ [TOPIC_CONFIG_SOURCE]: "Topic", [DEFAULT_CONFIG_SOURCE]: "Default" })[c.config_source] ?? "Cluster" },
     ],
@@ -186,6 +208,18 @@ function topicGroupsCard(topic) {
   }));
 }
 
+function topicCommands({ name, isInternal }) {
+  return commands("Commands for this topic", [
+    ["Change a setting, such as retention.ms=7d (a dry run)", setSettingCommand(["topic", name])],
+    ["Elect the preferred leaders", command("topics elect", [name])],
+    ...isInternal ? [] : [
+      ["Add partitions (omit --validate-only to apply it)", command("topics partitions", [name], { "--partitions": placeholder("TOTAL"), "--validate-only": true })],
+      ["Delete the records before a time, such as -7d (a dry run)", command("topics trim", [name], { "--before-time": placeholder("TIME"), "--dry-run": true })],
+      ["Delete the topic; this has no dry run, and is final after file.delete.delay.ms", command("topics delete", [name])],
+    ],
+  ]);
+}
+
 function topicView(cluster, name, tab) {
   const topic = cluster.topicsByName.get(name), parent = ["topics", "Topics"];
   if (!topic) {
@@ -193,7 +227,7 @@ function topicView(cluster, name, tab) {
       notice("warn", session.login === "none" ? "This topic does not exist." : "This topic does not exist, or you need Describe on it.")];
   }
   const head = [
-    heading(named(name), parent, topicStatus(topic)),
+    heading(named(name), parent, topicStatus(topic), session.login !== "none" && anchor(["acls"], { type: TOPIC, name }, "ACLs")),
     tabs("Parts of the topic", [["Partitions", ["topics", name], tab !== "records"], ["Records", ["topics", name, "records"], tab === "records"]]),
   ];
   if (tab === "records") return [head, recordsCard(topic)];
@@ -208,5 +242,6 @@ function topicView(cluster, name, tab) {
     card(filter.partition < 0 ? "Events of this topic" : `Events of partition ${partition}`, anchor(["events"], { topic: name }, "All events"),
       loaded(events, data => eventList(data.events, filter))),
     h("div.pair", topicGroupsCard(topic), configCard(topic)),
+    topicCommands(topic),
   ];
 }

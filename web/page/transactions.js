@@ -71,7 +71,7 @@ function transactionAdvice(t) {
     return [state("warn", "It is hanging, or you need Describe on its transactional ID. To check:"), command("txn hanging", [t.topic])];
   }
   if (t.status === "hanging") {
-    return [state("bad", "Hanging: no coordinator will end it. To abort it:"), command("txn abort", [t.key], { "--start-offset": t.start })];
+    return [state("bad", "Hanging: no coordinator will end it. To abort it:"), command("txn abort", [partitionOperand(t)], { "--start-offset": t.start })];
   }
   if (t.owner.transaction_state !== "Ongoing") return state("info", `${t.owner.transaction_state}: it ends when the partition accepts the marker.`);
   const left = duration(t.since + t.owner.transaction_timeout_ms - now());

@@ -117,8 +117,8 @@ function tabs(label, entries) {
     h("a", { href: href(path), "aria-current": isCurrent && "page" }, text)));
 }
 
-function searchBox(label, parameter = "q") {
-  const oninput = event => setQuery({ [parameter]: event.target.value, page: null });
+function searchBox(label, parameter = "q", resets = { page: null }) {
+  const oninput = event => setQuery({ [parameter]: event.target.value, ...resets });
   return h("input", { type: "search", name: parameter, "aria-label": label, placeholder: label, autocomplete: "off",
     spellcheck: "false", value: route.query[parameter] ?? "", oninput });
 }
@@ -170,8 +170,8 @@ function pager(label, page, size, total, prefix) {
 
 // A column is {title, cell(row), sortBy(row), isNumber, help, class}. `order` is a title, with "-" for descending.
 // `prefix` tells the parameters of several tables apart. `columns` may be a function of the rows on the page, for
-// data that is loaded only for those; `sortKeys` then has sortBy by title.
-function table({ label, rows, columns, keyOf, classOf, none, order, sortKeys, prefix = "", size = PAGE_ROWS }) {
+// data that is loaded only for those; `sortKeys` then has sortBy by title. `commandsOf(row)`: see commands.js.
+function table({ label, rows, columns, keyOf, classOf, commandsOf, none, order, sortKeys, prefix = "", size = PAGE_ROWS }) {
   if (rows.length === 0) return empty(none);
   order = route.query[`${prefix}sort`] ?? order ?? "";
   const title = order.replace(/^-/, ""), sign = order.startsWith("-") ? -1 : 1;
@@ -181,9 +181,12 @@ function table({ label, rows, columns, keyOf, classOf, none, order, sortKeys, pr
   const page = Math.min(wanted, Math.ceil(rows.length / size) - 1);
   const shown = sorted.slice(page * size, (page + 1) * size);
   const used = (sortKeys ? columns(shown) : columns).filter(Boolean).map(c => ({ sortBy: sortKeys?.[c.title], ...c }));
+  const idOf = row => `${label} ${keyOf(row)}`;
+  if (commandsOf) used.push(openerColumn(idOf));
   return [
     h("div.scroll", h("table", { role: "table", "aria-label": label },
-      tableHead(used, order, prefix), h("tbody", shown.map(row => tableRow(used, row, keyOf(row), classOf))))),
+      tableHead(used, order, prefix), h("tbody", shown.map(row =>
+        [tableRow(used, row, keyOf(row), classOf), openedRow(idOf(row), used.length, () => commandsOf(row))])))),
     rows.length > size && pager(label, page, size, rows.length, prefix),
   ];
 }

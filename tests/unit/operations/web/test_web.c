@@ -404,6 +404,27 @@ static struct web_broker broker_of(const char *text)
     return b;
 }
 
+Test(web, commands_get_the_listener_of_clients)
+{
+    static const char *const cases[][3] = {
+        /* The listeners; the choice on the broker's host; the choice elsewhere. */
+        {"I PLAINTEXT b", "I", "I"},
+        {"I PLAINTEXT b E PLAINTEXT e", "E", "E"},
+        {"I PLAINTEXT 127.0.0.1 E PLAINTEXT 127.0.0.1", "E", "E"},
+        {"I PLAINTEXT b E PLAINTEXT 127.0.0.1", "E", "I"},
+        {"I SSL b N SASL_SSL b E SASL_SSL 127.0.0.1", "E", "N"},
+        {"I SSL b E SSL e P PLAINTEXT localhost", "E", "E"},
+    };
+    for (size_t i = 0; i < 2 * COUNT(cases); i++) {
+        struct web_rules rules = {0};
+        struct web_broker b = broker_of(cases[i / 2][0]);
+        struct web_address a;
+        enum web_access access = listeners_access(&rules, &b, 1);
+        cr_assert(listeners_client_address(&rules, access, &b, i % 2 == 0, &a));
+        cr_expect_str_eq(a.listener, cases[i / 2][1 + i % 2], "case %zu", i);
+    }
+}
+
 Test(web, only_the_strictest_listeners_are_used)
 {
     static const struct {
