@@ -195,7 +195,7 @@ function checkCard(rules, principal) {
   if (type === TOPIC) resource.name = resource.name.trim();
   const host = (route.query.host ?? "").trim(), range = rangeOf(host);
   const tools = h("div.tools", choice("Type", "type", typeOptions(), {}), type !== CLUSTER && searchBox("Name", "name", {}),
-    searchBox("Client address (optional)", "host", {}));
+    searchBox("Client address", "host", {}));
   const grant = ({ operation }) => command("acls allow", [], { "--principal": principal, ...resourceOptions(resource),
     "--operation": type === CLUSTER && operation === "Delete" ? "All" : operation, "--host": host || null });
   return card("Check one resource", tools, host && (!range || host.includes("/"))

@@ -67,9 +67,14 @@ function copyCommand(element, text) {
   redraw();
 }
 
+// A line does not break inside the name of an option.
+function withOptions(text) {
+  return text && text.split(/(?<= )(--?[a-z][a-z-]*)/).map((part, i) => (i % 2 === 1 ? h("code.option", part) : part));
+}
+
 function credentialsHint() {
   return (session.login !== "none" || bootstrapBrokers().some(broker => broker.has_tls))
-    && "The cluster needs credentials: add --profile NAME or --command-config FILE.";
+    && withOptions("The cluster needs credentials: add --command-config FILE, or replace -b and its addresses with --profile NAME.");
 }
 
 // command("groups reset", [id], {"--to-earliest": true}) shows `jackdaw groups reset ID --to-earliest -b ...`, with a
@@ -94,9 +99,10 @@ function commandList(entries) {
   const used = entries.filter(Boolean), has = (node, test) => test(node) || node.children?.some(child => has(child, test));
   const any = test => used.some(([, shown]) => has(shown, test));
   return [
-    h("dl.command-list", used.map(([text, shown]) => h("div", { key: text }, h("dt", text), h("dd", shown)))),
+    h("dl.command-list", used.map(([text, shown]) => h("div", { key: text }, h("dt", withOptions(text)), h("dd", shown)))),
     any(node => node.tag === "pre") && h("p.note", any(node => node.tag === "var") && ["Replace the ", h("var", "MARKED"), " words. "],
-      any(node => node === "--dry-run") && "Omit --dry-run to apply the change. ", credentialsHint()),
+      any(node => node === "--dry-run") && withOptions("Omit --dry-run to apply the change. "),
+      any(node => node === "--") && ["Put further options before ", h("code.option", "--"), ". "], credentialsHint()),
   ];
 }
 

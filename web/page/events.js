@@ -104,7 +104,7 @@ function eventsView() {
       scope.length > 0 && notice("info", "Only events of ", scope.map((part, i) => [i > 0 && " and ", part]), ". ",
         anchor(["events"], {}, "Show all")),
       loaded(resource, ({ events, oldest_ms: oldest }) => {
-        const matching = events.filter(event => matchesSearch(`${event.summary} ${event.cause}`));
+        const matching = events.filter(event => mentionsSearch(`${event.summary} ${event.cause}`));
         const end = events.length >= EVENTS_MAX ? `The page has the newest ${EVENTS_MAX} events. Choose a kind, a topic or a broker for older ones.`
           : oldest > 0 && `The history begins at ${clock(oldest)}.`;
         return [

@@ -59,8 +59,8 @@ function groupPartitionsCard(group) {
     : row.lag > 0 && !row.hasOnlyMarkers && row.stillMs >= COMMIT_PAUSE_MS ? state("warn", `No commit for ${duration(row.stillMs)}`)
     : null);
   const rows = group.rows ?? [];
-  return card("Partitions", h("div.tools", searchBox("Filter by topic/partition")), table({
-    label: "Partitions of the group", rows: rows.filter(row => matchesSearch(row.key)), keyOf: row => row.key,
+  return card("Partitions", h("div.tools", searchBox("Filter by partition")), table({
+    label: "Partitions of the group", rows: rows.filter(partitionMatchesSearch), keyOf: row => row.key,
     order: rows.length > PAGE_ROWS ? "-Lag" : "Partition",
     none: rows.length > 0 ? "No partition matches." : "The group has no committed offsets and no assigned partitions.",
     columns: [

@@ -56,7 +56,7 @@ function settingsTable({ byBroker, keys }, id) {
       { title: "Key", class: "name", cell: row => h("code", named(row.name)), sortBy: row => row.name },
       { title: "Value", class: "name", cell: row => settingValue(row.config) },
       { title: "Set by", cell: row => SETTING_SOURCES[row.config?.config_source] ?? UNKNOWN, sortBy: row => row.config?.config_source },
-      byBroker.size > 1 && { title: "Differs on", class: "name", cell: others },
+      byBroker.size > 1 && { title: "Differs on", class: "name differs", cell: others },
     ],
   });
 }

@@ -122,11 +122,17 @@ function partitionCommands(p, isMoving) {
   ];
 }
 
+// The number of a partition, alone or after the name of this topic.
+function chosenPartition({ name }) {
+  const [, topic = name, digits] = (route.query.partition ?? "").trim().match(/^(?:(.+)[-/:])?(\d+)$/) ?? [];
+  return topic.toLowerCase() === name.toLowerCase() ? naturalNumber(digits) : null;
+}
+
 // `topic` is set if all partitions are of one topic. `reassignments` and `moves` are by partition key.
 function partitionsCard(title, partitions, { topic, moves, reassignments } = {}) {
   const [, isShown] = PARTITION_FILTERS.get(route.query.show) ?? PARTITION_FILTERS.get("");
-  const only = topic ? naturalNumber(route.query.partition) : null;
-  const rows = partitions.filter(p => isShown(p) && (topic ? only == null || p.partition === only : matchesSearch(p.key)));
+  const only = topic ? chosenPartition(topic) : null;
+  const rows = partitions.filter(p => isShown(p) && (topic ? only == null || p.partition === only : partitionMatchesSearch(p)));
   const minimum = useMinimumIsr().data;
   const moveOf = p => (moves?.get(p.key)?.to === p.leader ? moves.get(p.key) : p.move);
   let details;
@@ -153,7 +159,7 @@ function partitionsCard(title, partitions, { topic, moves, reassignments } = {})
       ];
     },
   });
-  const tools = h("div.tools", topic ? searchBox("Partition number", "partition") : searchBox("Filter by topic/partition"),
+  const tools = h("div.tools", topic ? searchBox("Partition number", "partition") : searchBox("Filter by partition"),
     choice("Show", "show", [...PARTITION_FILTERS].map(([value, [text]]) => [value, text])));
   return card(title, tools, problemNotices([...details?.problems ?? [], ...details?.sizeProblems ?? []], "Offsets or sizes are missing"), content);
 }
@@ -232,7 +238,7 @@ function topicView(cluster, name, tab) {
   ];
   if (tab === "records") return [head, recordsCard(topic)];
 
-  const partition = naturalNumber(route.query.partition);
+  const partition = chosenPartition(topic);
   const filter = { topic: name, partition: partition != null && partition < topic.partitions.length ? partition : -1 };
   const events = useEvents({ ...filter, limit: 8, change_limit: 500 });
   return [

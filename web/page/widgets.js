@@ -123,8 +123,22 @@ function searchBox(label, parameter = "q", resets = { page: null }) {
     spellcheck: "false", value: route.query[parameter] ?? "", oninput });
 }
 
+function searchText() {
+  return (route.query.q ?? "").trim().toLowerCase();
+}
+
 function matchesSearch(text) {
-  return text.toLowerCase().includes((route.query.q ?? "").trim().toLowerCase());
+  return text.toLowerCase().includes(searchText());
+}
+
+// The spellings of cli/base/partition_name.h: orders-0, orders/0 and orders:0.
+function partitionMatchesSearch({ topic, partition }) {
+  return ["-", "/", ":"].some(separator => matchesSearch(topic + separator + partition));
+}
+
+// For text that may name partitions, which it spells orders-0.
+function mentionsSearch(text) {
+  return matchesSearch(text) || text.toLowerCase().includes(searchText().replace(/(?<=\S)[/:](?=\d|$)/g, "-"));
 }
 
 // `options` is [[value, text], ...]; the first is the default. `resets` are parameters that a change removes.

@@ -1,6 +1,12 @@
 """page_views.py -- what the tests of the page do with each view. `b` is a Browser."""
 
+import itertools
 import json
+import os
+import subprocess
+from pathlib import Path
+
+from rig import until
 
 NAMED_ROLES = {"button", "link", "textbox", "searchbox", "combobox", "spinbutton", "table", "image", "navigation", "DisclosureTriangle"}
 # The lowest contrast of a text with its background (WCAG 2, 1.4.3).
@@ -11,6 +17,29 @@ LOWEST_CONTRAST = """(() => {
     return Math.min(...[...document.querySelectorAll("header *, main *")].filter(e => [...e.childNodes].some(n => n.data?.trim()))
         .map(e => luminance(getComputedStyle(e).color) / luminance(background(e))).map(ratio => Math.max(ratio, 1 / ratio)));
 })()"""
+# bash expands "!" only with a history.
+SHELLS = itertools.cycle([("sh", ""), ("bash", "set -o history -H\n")])
+
+
+def spread(cluster):
+    """Returns when the running nodes have all changes of the metadata so far, because any broker may answer the page."""
+    nodes = [node for node in cluster.nodes if cluster.pid(node)]
+    applied = lambda: [cluster.status(node).get("applied_index", -1) for node in nodes]
+    newest = max(applied())
+    until("every node has the metadata", lambda: min(applied()) >= newest)
+
+
+def run_in_shell(cluster, text):
+    """Runs a command of the page, in sh and bash by turns."""
+    shell, start = next(SHELLS)
+    environment = {"PATH": f"{Path(cluster.jackdaw).parent}:{os.environ['PATH']}", "HOME": cluster.parent}
+    if cluster.is_secure:
+        environment["JACKDAW_COMMAND_CONFIG"] = f"{cluster.dir}/client.properties"
+    return subprocess.run([shell], input=f"{start}{text}\n", env=environment, cwd=cluster.parent, capture_output=True, text=True, check=False)
+
+
+def commands_shown(b):
+    return b.evaluate("[...document.querySelectorAll('.command pre')].map(e => e.textContent)")
 
 
 def log_in(b, user, password):
@@ -21,9 +50,14 @@ def log_in(b, user, password):
     b.press("Enter")
 
 
+def go_to(b, path):
+    """Returns when the view is drawn: timers with the same delay end in order."""
+    b.evaluate(f"history.pushState(null, '', {json.dumps('#/' + path)}); dispatchEvent(new Event('hashchange')); new Promise(done => setTimeout(done, 10))")
+
+
 def visit(b, path):
     """Returns when the view has loaded its data."""
-    b.evaluate(f"location.hash = {json.dumps('#/' + path)}; new Promise(done => setTimeout(() => (redraw(), setTimeout(done, 10)), 10))")
+    go_to(b, path)
     b.until(f"{path} is loaded", lambda: b.evaluate("!document.querySelector('.loading')"))
 
 
