@@ -19,37 +19,14 @@ struct parser {
 /* Not NULL: args_inspect() waits for the usage of a verb. */
 static void (*inspector)(const struct usage *);
 
-static const struct option_row *find_row(const struct usage *u, const char *arg)
-{
-    size_t size = strcspn(arg, "=");
-    for (size_t i = 0; i < u->row_count; i++) {
-        const struct option_row *row = &u->rows[i];
-        if (arg[1] == '-') {
-            bool same = strlen(row->name) == size - 2 && memcmp(row->name, arg + 2, size - 2) == 0;
-            if (same) return row;
-        } else if (row->letter != 0 && row->letter == arg[1]) {
-            return row;
-        }
-    }
-    return NULL;
-}
-
-static const struct subcommand_row *find_subcommand(const struct usage *u, const char *name)
-{
-    for (size_t i = 0; i < u->subcommand_count; i++) {
-        if (strcmp(name, usage_subcommand(u, i)->name) == 0) return usage_subcommand(u, i);
-    }
-    return NULL;
-}
-
 /* Returns the subcommand that the first operand names, even among invalid options. NULL: none. */
 static const struct subcommand_row *named_subcommand(const struct parser *p)
 {
     for (int i = 1; i < p->argc; i++) {
         const char *arg = p->argv[i];
-        if (arg[0] != '-' || arg[1] == 0) return find_subcommand(p->usage, arg);
+        if (arg[0] != '-' || arg[1] == 0) return usage_find_subcommand(p->usage, arg);
 
-        const struct option_row *row = find_row(p->usage, arg);
+        const struct option_row *row = usage_find_option(p->usage, arg);
         bool has_value = arg[1] == '-' ? strchr(arg, '=') != NULL : arg[2] != 0;
         if (row != NULL && row->kind != OPTION_FLAG && !has_value) i++;
     }
@@ -112,7 +89,7 @@ static enum args_result parse_option(struct parser *p, char *arg)
         inspector = NULL;
         return ARGS_HELP;
     }
-    const struct option_row *row = find_row(p->usage, arg);
+    const struct option_row *row = usage_find_option(p->usage, arg);
     if (row == NULL) return unknown(p, is_long ? arg + 2 : arg);
     p->given[row - p->usage->rows] = true;
 
@@ -192,13 +169,32 @@ static void choose_default(const struct parser *p)
     }
 }
 
+/* Returns the subcommand that does what other tools call `name`, or NULL. By its spelling alone,
+ * "get" is nearest to "set". */
+static const char *find_synonym(const char *name, const char *const *names, size_t count)
+{
+    static const char *const meanings[] = {
+        "list ls get show describe",
+        "set alter update edit",
+        "delete remove rm del unset",
+    };
+    for (size_t m = 0; m < sizeof meanings / sizeof meanings[0]; m++) {
+        for (size_t i = 0; i < count; i++) {
+            if (usage_lists(meanings[m], name) && usage_lists(meanings[m], names[i]))
+                return names[i];
+        }
+    }
+    return NULL;
+}
+
 static enum args_result unknown_subcommand(const struct usage *u, const char *name)
 {
     const char *names[NAMES_MAX] = {0};
     for (size_t i = 0; i < u->subcommand_count; i++) names[i] = usage_subcommand(u, i)->name;
 
     char hint[96] = "";
-    const char *near = nearest_name(name, names, u->subcommand_count);
+    const char *near = find_synonym(name, names, u->subcommand_count);
+    if (near == NULL) near = nearest_name(name, names, u->subcommand_count);
     if (near != NULL) snprintf(hint, sizeof hint, "; did you mean %s?", near);
     return reject(&(struct parser){.usage = u}, "no such subcommand:", name, hint);
 }
@@ -358,7 +354,7 @@ static int requested_status;
 static void print_requested(const struct usage *u)
 {
     const char *word = requested_word;
-    const struct subcommand_row *s = word != NULL ? find_subcommand(u, word) : NULL;
+    const struct subcommand_row *s = word != NULL ? usage_find_subcommand(u, word) : NULL;
     /* The help of `why` also explains `why broker`. */
     bool is_operand = word != NULL && u->subcommand_count == 0 && u->operands != NULL &&
                       strstr(u->operands, word) != NULL;

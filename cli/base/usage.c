@@ -20,6 +20,29 @@ const struct subcommand_row *usage_subcommand(const struct usage *u, size_t inde
     return (const void *)((const char *)u->subcommands + index * u->subcommand_size);
 }
 
+const struct option_row *usage_find_option(const struct usage *u, const char *arg)
+{
+    size_t size = strcspn(arg, "=");
+    for (size_t i = 0; i < u->row_count; i++) {
+        const struct option_row *row = &u->rows[i];
+        if (arg[1] == '-') {
+            bool same = strlen(row->name) == size - 2 && memcmp(row->name, arg + 2, size - 2) == 0;
+            if (same) return row;
+        } else if (row->letter != 0 && row->letter == arg[1]) {
+            return row;
+        }
+    }
+    return NULL;
+}
+
+const struct subcommand_row *usage_find_subcommand(const struct usage *u, const char *name)
+{
+    for (size_t i = 0; i < u->subcommand_count; i++) {
+        if (strcmp(name, usage_subcommand(u, i)->name) == 0) return usage_subcommand(u, i);
+    }
+    return NULL;
+}
+
 /* Whether `name` is among the words in the first `size` bytes of a text. */
 static bool has_word(const char *text, size_t size, const char *separators, const char *name)
 {
@@ -137,8 +160,7 @@ static const char *entry_end(const char *line)
     return line;
 }
 
-/* Prints the words from `at` to `end` as a paragraph that starts in upper case and has a full stop.
- */
+/* Prints the words from `at` to `end` as a paragraph, with a capital and a full stop. */
 static void print_paragraph(const char *at, const char *end)
 {
     size_t column = 0;
@@ -162,19 +184,29 @@ static const char *synopsis_end(const char *line)
     return gap != NULL && gap < end ? gap : end;
 }
 
-static void print_entries(const struct usage *u, const struct subcommand_row *s)
+void usage_forms(const struct usage *u, const struct subcommand_row *s, struct strings *forms)
 {
-    size_t count = 0;
     for (const char *line = u->summary; *line != 0; line = next_line(line)) {
         if (!starts_entry(line, s->name)) continue;
         const char *operands = line + 2 + strcspn(line + 2, " \n");
-        printf("%s jackdaw %s %s%.*s [options]\n", count++ == 0 ? "usage:" : "      ", u->verb,
-               s->name, (int)(synopsis_end(line) - operands), operands);
+        char *form = format_text("%s%.*s", s->name, (int)(synopsis_end(line) - operands), operands);
+        strings_add(forms, form);
+        free(form);
     }
-    if (count == 0)
+}
+
+static void print_entries(const struct usage *u, const struct subcommand_row *s)
+{
+    struct strings forms = {0};
+    usage_forms(u, s, &forms);
+    for (size_t i = 0; i < forms.count; i++)
+        printf("%s jackdaw %s %s [options]\n", i == 0 ? "usage:" : "      ", u->verb,
+               forms.items[i]);
+    if (forms.count == 0)
         printf("usage: jackdaw %s %s%s [options]\n", u->verb, s->name,
                s->operand_max > 0 ? " ARGUMENT..." : "");
     putchar('\n');
+    strings_close(&forms);
     for (const char *line = u->summary; *line != 0; line = next_line(line)) {
         if (starts_entry(line, s->name)) print_paragraph(synopsis_end(line), entry_end(line));
     }

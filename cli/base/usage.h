@@ -80,7 +80,15 @@ char *usage_option_help(const struct usage *usage, const struct option_row *row,
 /* The text of `statuses`, or of the usual ones. */
 const char *usage_statuses(const struct usage *usage);
 
+/* Adds the forms of a subcommand that the summary has, such as "reset GROUP [TOPIC...]". */
+void usage_forms(const struct usage *usage, const struct subcommand_row *subcommand,
+                 struct strings *forms);
+
 const struct subcommand_row *usage_subcommand(const struct usage *usage, size_t index);
+
+/* NULL: there is none. `arg` is --name, --name=VALUE, -n or -nVALUE. */
+const struct option_row *usage_find_option(const struct usage *usage, const char *arg);
+const struct subcommand_row *usage_find_subcommand(const struct usage *usage, const char *name);
 
 /* Whether a list such as `of` has the name. The list may be NULL or EVERY. */
 bool usage_lists(const char *list, const char *name);
