@@ -7,6 +7,7 @@
 #include "cli/base/display.h"
 #include "cli/client/command_config.h"
 #include "cli/client/store_pem.h"
+#include "cli/client/where.h"
 
 #define METADATA_TIMEOUT_MS 1000
 #define RETRY_BACKOFF_US 50000
@@ -301,8 +302,8 @@ void client_report_leaderless(rd_kafka_t *rk, const char *topic)
     const struct rd_kafka_metadata_topic *t = md->topic_cnt == 1 ? &md->topics[0] : NULL;
     for (int i = 0; t != NULL && i < t->partition_cnt; i++) count += t->partitions[i].leader < 0;
     if (count > 0)
-        fail("%d of the %d partitions of %s have no leader: `jackdaw partitions recover %s%s` "
+        fail("%d of the %d partitions of %s have no leader: `jackdaw partitions%s recover %s%s` "
              "shows what they wait for",
-             count, t->partition_cnt, topic, topic[0] == '-' ? "-- " : "", topic);
+             count, t->partition_cnt, topic, where_options(), topic[0] == '-' ? "-- " : "", topic);
     rd_kafka_metadata_destroy(md);
 }

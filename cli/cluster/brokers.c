@@ -146,17 +146,18 @@ static int drain(struct call *c)
     int status = must_set_drained(c, "true");
     if (status == EXIT_OK) status = wait_until_drained(c);
     if (status != EXIT_OK) return status;
-    printf("broker %lld is drained: it leads no partitions until `jackdaw brokers undrain %lld`\n",
-           (long long)c->id, (long long)c->id);
+    printf(
+        "broker %lld is drained: it leads no partitions until `jackdaw brokers%s undrain %lld`\n",
+        (long long)c->id, where_options(), (long long)c->id);
     return EXIT_OK;
 }
 
 static int undrain(struct call *c)
 {
     if (must_set_drained(c, NULL) != EXIT_OK) return EXIT_FAILED;
-    printf("broker %lld can lead again; run `jackdaw topics elect` to restore its preferred "
+    printf("broker %lld can lead again; run `jackdaw topics%s elect` to restore its preferred "
            "leaders now\n",
-           (long long)c->id);
+           (long long)c->id, where_options());
     return EXIT_OK;
 }
 

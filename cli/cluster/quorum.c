@@ -261,8 +261,8 @@ static int added(const void *response, const struct quorum_options *o)
     if (r->error_code == KAFKA_REQUEST_TIMED_OUT && slice_equal(r->error_message, timed_out)) {
         return fail("quorum: controller %d did not catch up in time; check that it is running at "
                     "that address. It remains a learner and becomes a voter when it catches up; to "
-                    "cancel, run `jackdaw quorum remove %d`",
-                    o->joining, o->joining);
+                    "cancel, run `jackdaw quorum%s remove %d`",
+                    o->joining, where_options(), o->joining);
     }
     if (r->error_code != 0) return refused(r->error_code, r->error_message);
     puts("voter added");

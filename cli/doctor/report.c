@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "cli/base/display.h"
+#include "cli/client/advice.h"
 #include "cli/doctor/members.h"
 #include "common/base/check.h"
 
@@ -32,6 +33,14 @@ static json_t *printable(const char *text)
 {
     char *copy = display_copy(slice_of_text(text), ESCAPE_LINE);
     json_t *result = json_readable(copy, strlen(copy));
+    free(copy);
+    return result;
+}
+
+static json_t *advice(const char *text)
+{
+    char *copy = advice_copy(text);
+    json_t *result = printable(copy);
     free(copy);
     return result;
 }
@@ -85,7 +94,7 @@ void report_finding(struct report *r, enum doctor_check check, const char *objec
     append(&r->findings[check],
            json_pack("{s:s, s:s, s:o, s:o, s:o}", "check", checks[check].name, "severity",
                      checks[check].severity, "object", printable(object), "cause", printable(cause),
-                     "solution", printable(solution)));
+                     "solution", advice(solution)));
 }
 
 void report_not_checked(struct report *r, const char *subject, const char *object,
@@ -103,10 +112,11 @@ void report_not_checked(struct report *r, const char *subject, const char *objec
 
 void report_note(struct report *r, const char *text)
 {
-    FOR_EACH(note, r->notes) {
-        if (strcmp(json_string_value(note), text) == 0) return;
-    }
-    append(&r->notes, printable(text));
+    json_t *added = advice(text);
+    bool is_known = false;
+    FOR_EACH(note, r->notes) is_known |= json_equal(note, added) != 0;
+    if (!is_known) append(&r->notes, json_incref(added));
+    json_decref(added);
 }
 
 size_t report_count(const struct report *r)

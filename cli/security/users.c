@@ -163,13 +163,13 @@ static void print_remaining(const char *principal, const json_t *acls, int16_t e
     if (error != KAFKA_NONE && error != KAFKA_SECURITY_DISABLED)
         fprintf(stderr,
                 "jackdaw: warning: ACLs of %s may remain, but they cannot be listed (%s); check "
-                "with `jackdaw acls list --principal %s`\n",
-                word, kafka_error_name(error), word);
+                "with `jackdaw acls%s list --principal %s`\n",
+                word, kafka_error_name(error), where_options(), word);
     if (json_array_size(acls) > 0)
         fprintf(stderr,
                 "jackdaw: warning: these ACLs of %s remain, and apply to any later user of that "
-                "name; remove them with `jackdaw acls remove --principal %s`\n",
-                word, word);
+                "name; remove them with `jackdaw acls%s remove --principal %s`\n",
+                word, where_options(), word);
     for (size_t i = 0; i < json_array_size(acls); i++) {
         const json_t *acl = json_array_get(acls, i);
         char *name = word_in(acl, "resource_name"), *host = word_in(acl, "host");

@@ -6,6 +6,7 @@
 
 #include "cli/base/clock.h"
 #include "cli/base/table.h"
+#include "cli/client/where.h"
 #include "proto/kafka/kafka_apis.h"
 #include "proto/kafka/kafka_errors.h"
 #include "proto/msg/cluster/alter_partition_reassignments.h"
@@ -13,8 +14,8 @@
 
 #define BATCH_MAX 500 /* The partitions per request. */
 #define POLL_US 100000
-#define FOREIGN_LAG_MS 10000 /* The longest wait for a broker of Apache Kafka to learn a change. \
-                              */
+/* The longest wait for a broker of Apache Kafka to learn a change. */
+#define FOREIGN_LAG_MS 10000
 #define SIZES_EACH_MS 1000
 #define SIZES_TIMEOUT_MS 2000
 
@@ -247,8 +248,9 @@ static char *blocker_of(const json_t *partition, const json_t *brokers)
     {
         if (!is_down(brokers, json_integer_value(id))) continue;
         return format_text("%s-%lld is moving to broker %lld, which is down: start it, or choose "
-                           "another broker (jackdaw partitions move %s-%lld --to ...)",
-                           topic, number, (long long)json_integer_value(id), topic, number);
+                           "another broker (jackdaw partitions%s move %s-%lld --to ...)",
+                           topic, number, (long long)json_integer_value(id), where_options(), topic,
+                           number);
     }
     return NULL;
 }

@@ -6,6 +6,7 @@
 
 #include "cli/base/clock.h"
 #include "cli/base/table.h"
+#include "cli/client/advice.h"
 #include "cli/txn/commands.h"
 #include "proto/kafka/kafka_apis.h"
 #include "proto/msg/data/describe_producers.h"
@@ -133,7 +134,7 @@ static const char *end_of_options(const char *operand)
     return operand[0] == '-' ? "-- " : "";
 }
 
-char *txn_advice(const struct open_txn *t)
+static char *plain_advice(const struct open_txn *t)
 {
     if (t->status == OPEN_UNKNOWN)
         return copy_text("Its state is unknown, because not all coordinators are available.");
@@ -157,6 +158,13 @@ char *txn_advice(const struct open_txn *t)
     return format_text("It times out in %.1f s. To abort it now and fence its producer: "
                        "jackdaw txn abort %s%s",
                        left_s, end_of_options(o->id), o->word);
+}
+
+char *txn_advice(const struct open_txn *t)
+{
+    char *plain = plain_advice(t), *advice = advice_copy(plain);
+    free(plain);
+    return advice;
 }
 
 static json_t *open_json(const struct open_txn *t)

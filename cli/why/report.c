@@ -7,6 +7,7 @@
 
 #include "cli/base/clock.h"
 #include "cli/base/display.h"
+#include "cli/client/advice.h"
 #include "common/base/check.h"
 #include "common/text/strbuf.h"
 #include "proto/kafka/kafka_apis.h"
@@ -108,7 +109,9 @@ void why_say(struct why_report *r, const char *format, ...)
     va_start(args, format);
     char *text = format_list(format, args);
     va_end(args);
-    json_array_append_new(r->answer, json_readable(text, strlen(text)));
+    char *line = advice_copy(text);
+    json_array_append_new(r->answer, json_readable(line, strlen(line)));
+    free(line);
     free(text);
 }
 
