@@ -1,13 +1,10 @@
-/* completion.h -- prints the completion script of a shell for a list of verbs. Main thread only. */
+/* completion.h -- the completion scripts of the shells. They only pass the command line to
+ * `jackdaw completion --candidates` (candidates.h), and never evaluate what it prints. */
 #ifndef CLI_MANUAL_COMPLETION_H
 #define CLI_MANUAL_COMPLETION_H
 
-#include <stddef.h>
-
-#include "cli/verbs.h"
-
-void completion_bash(const struct verb *verbs, size_t count);
-void completion_zsh(const struct verb *verbs, size_t count);
-void completion_fish(const struct verb *verbs, size_t count);
+extern const char completion_bash[];
+extern const char completion_zsh[];
+extern const char completion_fish[];
 
 #endif

@@ -1,1 +1,1 @@
-manual_sources = files('completion.c', 'manual.c', 'reference.c')
+manual_sources = files('candidates.c', 'completion.c', 'names.c', 'manual.c', 'reference.c')

@@ -344,7 +344,7 @@ static const char summary[] =
     "                             start a reassignment\n"
     "  plan [TOPIC...]            propose moves that spread the replicas and leaders\n"
     "                             evenly over the brokers; changes nothing\n"
-    "  cancel PARTITION...        cancel it and keep the original replicas\n"
+    "  cancel PARTITION...        cancel a move and keep the original replicas\n"
     "  recover TOPIC|PARTITION...\n"
     "                             show the replicas of leaderless partitions and the\n"
     "                             offsets at risk; with --yes, elect the replica with\n"
@@ -359,8 +359,7 @@ int verb_partitions(int argc, char **argv)
         ROW_WHERE_DIR(&o.where),
         ROW_COMMAND_CONFIG(&o.where),
         OPT_TEXT("to", 0, &o.to, "1,2,3",
-                 "move, plan: the new replicas, the preferred leader first; for plan, the brokers "
-                 "to use",
+                 "move: the new replicas, the preferred leader first; plan: the brokers to use",
                  .of = "move plan", .harmless = "moves"),
         OPT_TEXT("from-file", 0, &o.from_file, "FILE",
                  "move: the JSON of plan, or of Kafka's reassignment tool (-: standard input)",
@@ -375,7 +374,7 @@ int verb_partitions(int argc, char **argv)
         OPT_FLAG("all", 0, &o.all, "cancel: all reassignments in progress", .of = "cancel",
                  .harmless = "moves"),
         OPT_NUMBER("timeout", 0, &o.timeout_s, "SECONDS", 1, 1000000,
-                   "timeout of requests and of --wait (default: 600)", .of = EVERY),
+                   "timeout of requests (default: 600); move: also of --wait", .of = EVERY),
         OPT_FLAG("yes", 0, &o.yes, "recover: run the election (default: dry run)", .of = "recover",
                  .harmless = EVERY),
         OPT_TEXT("plan", 0, &o.plan, "PLAN",

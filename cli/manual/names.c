@@ -1,0 +1,114 @@
+#include "cli/manual/names.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "cli/client/profile.h"
+#include "cli/client/view.h"
+#include "cli/cluster/from_brokers.h"
+#include "proto/kafka/kafka_apis.h"
+#include "proto/msg/groups/list_groups.h"
+
+#define STEP_MS 900 /* There is time for another broker if one hangs. */
+
+static void take_and_free(names_fn *take, char *name)
+{
+    take(slice_of_text(name));
+    free(name);
+}
+
+static void list_topics(struct wire *w, bool are_partitions, bool with_internal, names_fn *take)
+{
+    struct view v = {0};
+    const json_t *row = NULL;
+    size_t i = 0;
+    if (view_open(&v, w, NULL, 0) != 0) return;
+
+    json_array_foreach(v.partitions, i, row)
+    {
+        const char *topic = text_in(row, "topic");
+        long long number = number_in(row, "partition");
+        if (!with_internal && strncmp(topic, "__", 2) == 0) continue;
+        if (are_partitions)
+            take_and_free(take, format_text("%s-%lld", topic, number));
+        else if (number == 0)
+            take(slice_of_text(topic));
+    }
+    view_close(&v);
+}
+
+/* Each broker knows only the groups that it coordinates. */
+static void list_groups(const json_t *broker, names_fn *take)
+{
+    struct list_groups_request request = {0};
+    struct list_groups_response response;
+    struct wire w;
+    broker_wire_init(&w, broker, STEP_MS);
+    if (wire_call(&w, KAFKA_API_LIST_GROUPS, 0, &request, &response) == 0) {
+        const struct list_groups_response_group *groups = response.groups.items;
+        for (int32_t i = 0; i < response.groups.count; i++) take(groups[i].group_id);
+    }
+    wire_close(&w);
+}
+
+static void list_of_brokers(struct wire *w, enum names_kind kind, names_fn *take)
+{
+    const struct view none = {0};
+    json_t *brokers = NULL, *b = NULL;
+    size_t i = 0;
+    if (view_brokers(&none, w, &brokers) != 0) return;
+
+    json_array_foreach(brokers, i, b)
+    {
+        if (kind == NAMES_BROKERS) take_and_free(take, format_text("%lld", number_in(b, "id")));
+        if (kind == NAMES_GROUPS && !flag_in(b, "fenced")) list_groups(b, take);
+    }
+    json_decref(brokers);
+}
+
+static void list_controllers(const char *bootstrap, names_fn *take)
+{
+    struct reported r;
+    const json_t *row = NULL;
+    size_t i = 0;
+    reported_open(&r, bootstrap);
+    json_array_foreach(r.controllers, i, row)
+        take_and_free(take, format_text("%lld", number_in(row, "node_id")));
+    json_array_foreach(r.silent, i, row)
+        take_and_free(take, format_text("%lld", json_integer_value(row)));
+    reported_close(&r);
+}
+
+static void list_of_files(enum names_kind kind, const char *dir, names_fn *take)
+{
+    struct strings names = {0};
+    struct cluster c = {0};
+    if (kind == NAMES_PROFILES) profile_names(&names);
+    if (kind == NAMES_LOCAL_NODES && cluster_open(&c, dir != NULL ? dir : LOCAL_DIR_DEFAULT) == 0) {
+        for (size_t i = 0; i < c.node_count; i++) strings_add(&names, c.nodes[i].name);
+    }
+    for (size_t i = 0; i < names.count; i++) take(slice_of_text(names.items[i]));
+    cluster_close(&c);
+    strings_close(&names);
+}
+
+void names_list(enum names_kind kind, const struct where *where, bool with_internal, names_fn *take)
+{
+    if (kind == NAMES_NONE || kind == NAMES_PROFILES || kind == NAMES_LOCAL_NODES) {
+        list_of_files(kind, where->dir, take);
+        return;
+    }
+    char *bootstrap = where_bootstrap(where);
+    if (bootstrap == NULL) return;
+
+    struct wire w;
+    wire_init(&w, bootstrap, STEP_MS);
+    if (kind == NAMES_TOPICS || kind == NAMES_PARTITIONS)
+        list_topics(&w, kind == NAMES_PARTITIONS, with_internal, take);
+    else if (kind == NAMES_CONTROLLERS)
+        list_controllers(bootstrap, take);
+    else
+        list_of_brokers(&w, kind, take);
+    wire_close(&w);
+    free(bootstrap);
+}
