@@ -23,7 +23,8 @@
 
 #define METADATA_TOPIC "__cluster_metadata"
 #define POLL_US 10000
-#define AGAIN (-1) /* In place of an exit status: the request is repeated. */
+#define AGAIN (-1)           /* In place of an exit status: the request is repeated. */
+#define NEEDS_DIRECTORY (-2) /* Likewise: it is repeated with the voter's directory ID. */
 
 struct quorum_options {
     struct where where;
@@ -35,6 +36,8 @@ struct quorum_options {
     uint64_t repeat_until_ms;
     int32_t joining; /* add: the id of the new controller. */
     int32_t *leader; /* transfer: receives the leader's id. */
+    /* remove: the request, as long as it lacks a directory ID. */
+    struct remove_raft_voter_request *incomplete;
 };
 
 /* ---- Requests. ---- */
@@ -295,11 +298,30 @@ static int removed(const void *response, const struct quorum_options *o)
 {
     const struct remove_raft_voter_response *r = response;
     if (must_repeat(o, r->error_message)) return AGAIN;
+    /* Only the text tells this refusal of Apache Kafka from others with the same code. */
+    struct slice no_directory = slice_of_text("Remove voter request didn't include a valid voter");
+    if (o->incomplete != NULL && slice_equal(r->error_message, no_directory))
+        return NEEDS_DIRECTORY;
     if (r->error_code != 0) return refused(r->error_code, r->error_message);
     puts("voter removed: stop it, and remove it from controller.quorum.voters on other nodes");
     return EXIT_OK;
 }
 
+static int note_directory(const void *response, const struct quorum_options *o)
+{
+    const struct describe_quorum_response_partition *p = metadata_partition(response);
+    if (p == NULL) return EXIT_FAILED;
+    const struct describe_quorum_response_replica *voters = p->current_voters.items;
+    for (int32_t i = 0; i < p->current_voters.count; i++) {
+        if (voters[i].replica_id != o->incomplete->voter_id) continue;
+        o->incomplete->voter_directory_id = voters[i].replica_directory_id;
+        return EXIT_OK;
+    }
+    return fail("quorum: node %d is not a voter; `jackdaw quorum show` lists them",
+                o->incomplete->voter_id);
+}
+
+/* Jackdaw finds a voter by its node ID. Apache Kafka also needs its directory ID. */
 static int remove_voter(const struct quorum_options *o, const char *name)
 {
     int64_t id;
@@ -311,6 +333,12 @@ static int remove_voter(const struct quorum_options *o, const char *name)
     request.voter_id = (int32_t)id;
     if (o->directory != NULL && !read_directory_id(o, (int32_t)id, &request.voter_directory_id))
         return EXIT_FAILED;
+    struct quorum_options copy = *o;
+    if (o->directory == NULL) copy.incomplete = &request;
+    int status = call(&copy, KAFKA_API_REMOVE_RAFT_VOTER, 0, &request, &response, removed);
+    if (status != NEEDS_DIRECTORY) return status;
+    status = describe(&copy, note_directory);
+    if (status != EXIT_OK) return status;
     return call(o, KAFKA_API_REMOVE_RAFT_VOTER, 0, &request, &response, removed);
 }
 
