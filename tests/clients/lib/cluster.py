@@ -9,10 +9,10 @@ import time
 from lib import wire
 
 
-def free_port(base):
-    """The first base, in steps of 10, whose ports for brokers and controllers are all free."""
+def free_port(base, blocks=1):
+    """The first base, in steps of 10, whose ports for brokers and controllers are all free. Each further block is 10 higher."""
     while base < 31690:
-        ports = [base + off + i for off in (0, 100, 200, 300) for i in range(5)]
+        ports = [base + 10 * block + off + i for block in range(blocks) for off in (0, 100, 200, 300) for i in range(5)]
         if not any(answers(port) for port in ports):
             return base
         base += 10
