@@ -228,13 +228,36 @@ static int compare_listings(const void *a, const void *b)
                   rd_kafka_ConsumerGroupListing_group_id(*y));
 }
 
+static bool is_loading(rd_kafka_event_t *listing)
+{
+    size_t count = 0;
+    const rd_kafka_error_t **errors = rd_kafka_ListConsumerGroups_result_errors(
+        rd_kafka_event_ListConsumerGroups_result(listing), &count);
+    for (size_t i = 0; i < count; i++) {
+        if (rd_kafka_error_code(errors[i]) == RD_KAFKA_RESP_ERR_COORDINATOR_LOAD_IN_PROGRESS)
+            return true;
+    }
+    return false;
+}
+
+/* A broker lists no groups while one of its coordinators is loading. */
+static rd_kafka_event_t *fetch_listing(struct groups_client *c)
+{
+    for (;;) {
+        rd_kafka_AdminOptions_t *options = groups_admin(c, RD_KAFKA_ADMIN_OP_LISTCONSUMERGROUPS);
+        rd_kafka_ListConsumerGroups(c->rk, options, c->queue);
+        rd_kafka_AdminOptions_destroy(options);
+        rd_kafka_event_t *event = groups_wait(c);
+        if (event == NULL || !is_loading(event)) return event;
+        if (!groups_may_retry(c, RD_KAFKA_RESP_ERR_COORDINATOR_LOAD_IN_PROGRESS)) return event;
+        rd_kafka_event_destroy(event);
+    }
+}
+
 rd_kafka_event_t *groups_fetch_list(struct groups_client *c,
                                     const rd_kafka_ConsumerGroupListing_t ***groups, size_t *count)
 {
-    rd_kafka_AdminOptions_t *options = groups_admin(c, RD_KAFKA_ADMIN_OP_LISTCONSUMERGROUPS);
-    rd_kafka_ListConsumerGroups(c->rk, options, c->queue);
-    rd_kafka_AdminOptions_destroy(options);
-    rd_kafka_event_t *event = groups_wait(c);
+    rd_kafka_event_t *event = fetch_listing(c);
     if (event == NULL) return NULL;
 
     const rd_kafka_ListConsumerGroups_result_t *result =
