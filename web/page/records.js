@@ -1,4 +1,5 @@
-// records.js -- the records of a partition. They are read once, not polled, and no offset is committed.
+// records.js -- how a record is shown, and the records of a partition by offset.
+// They are read once, not polled, and no offset is committed.
 
 const RECORDS_SHOWN = 25, VALUE_BYTES = 512, ONE_VALUE_BYTES = 1 << 20;
 const FORMATS = [["", "Text"], ["json", "JSON"], ["hex", "Hex"]];
@@ -41,7 +42,13 @@ function decodeField(base64, size, format) {
   } catch {
     // Not text.
   }
-  return { text: hexDump(data), isCut };
+  return { text: hexDump(data), isCut, isHex: true };
+}
+
+// Marks the text that is searched for.
+function withMarks(text) {
+  const wanted = route.query.text, parts = wanted ? text.split(wanted) : [text];
+  return parts.length > 20 ? text : parts.map((part, i) => [i > 0 && h("mark", wanted), part]);
 }
 
 const decodedFields = new WeakMap(); // By record or header, so that a drawing does not decode them again.
@@ -52,8 +59,8 @@ function recordField(owner, name, format) {
   if (!decodedFields.has(owner)) decodedFields.set(owner, new Map());
   const decoded = decodedFields.get(owner), key = `${name} ${format}`;
   if (!decoded.has(key)) decoded.set(key, decodeField(owner[name], owner[`${name}_size`], format));
-  const { text, isCut } = decoded.get(key);
-  return h("pre", text, isCut && muted(" \u2026"));
+  const { text, isCut, isHex } = decoded.get(key);
+  return h("pre", isHex ? text : withMarks(text), isCut && muted(" \u2026"));
 }
 
 function valueCell(record, format, isAlone) {
@@ -62,9 +69,9 @@ function valueCell(record, format, isAlone) {
   return [
     recordField(record, "value", format),
     shown < record.value_size && (isAlone ? muted(`The first ${bytes(shown)} are shown.`)
-      : anchor(route.path, { ...route.query, offset: record.offset, time: null, one: 1 }, "Show the whole value")),
+      : anchor(route.path, { partition: record.partition, format, offset: record.offset, one: 1 }, "Show the whole value")),
     record.headers.length > 0 && h("div.headers", muted("Headers"), h("dl", record.headers.map(header =>
-      h("div", h("dt", named(header.key)), h("dd", recordField(header, "value", format)))))),
+      h("div", h("dt", header.key ? h("bdi", withMarks(header.key)) : named("")), h("dd", recordField(header, "value", format)))))),
     record.header_count > record.headers.length && muted(`and ${plural(record.header_count - record.headers.length, "more header")}`),
   ];
 }
@@ -84,6 +91,19 @@ function recordTags(record, data) {
   ];
 }
 
+function contentColumns(format, isAlone) {
+  return [
+    { title: "Key", class: "key", cell: r => (r.control ? muted(UNKNOWN) : recordField(r, "key", format)) },
+    { title: "Value", class: "value", cell: r => valueCell(r, format, isAlone) },
+    unsorted(numberColumn("Size", r => (r.value == null ? null : r.value_size), bytes)),
+  ];
+}
+
+// `remark` says how the command's output differs from the page.
+function consumeCommand(topic, options, remark) {
+  return h("div.equivalent", muted("In a shell", remark && ` (${remark})`, ":"), command("consume", [topic], { ...options, "--json": true }));
+}
+
 // Without an offset or a time, the newest records.
 async function loadRecords(key, { offset, time, isAlone }) {
   const p = currentCluster().partitionsByKey.get(key), problems = [];
@@ -100,7 +120,14 @@ async function loadRecords(key, { offset, time, isAlone }) {
     topic_id: p.topicId, topic: p.topic, partition: p.partition, offset: from,
     limit: isAlone ? 1 : RECORDS_SHOWN, max_value_bytes: isAlone ? ONE_VALUE_BYTES : VALUE_BYTES,
   });
-  return { ...checked(response, { right: "Read", resource: `the topic ${p.topic}` }), from };
+  checked(response, { right: "Read", resource: `the topic ${p.topic}` });
+  return { ...response, records: response.records.map(record => ({ ...record, partition: p.partition })), from };
+}
+
+// A control for the time in a parameter of the URL, in the browser's time zone.
+function timeInput(name, attributes = {}) {
+  const time = naturalNumber(route.query[name]);
+  return h("input", { type: "datetime-local", name, step: 1, value: time == null ? "" : dateTime(time).slice(0, 19).replace(" ", "T"), ...attributes });
 }
 
 function seekForm(topic, partition) {
@@ -111,20 +138,18 @@ function seekForm(topic, partition) {
     location.hash = href(route.path, { partition: number, format: route.query.format, offset, time: offset === "" && ms >= 0 ? ms : null });
   };
   const clear = other => event => (event.target.form.elements[other].value = "");
-  const time = naturalNumber(route.query.time);
   return h("form.tools.seek", { onsubmit, "aria-label": "Position" },
     h("label.field", h("span", "Partition", topic.partitions.length > 1 && ` (0\u2013${topic.partitions.length - 1})`),
       h("input", { type: "number", name: "partition", min: 0, max: topic.partitions.length - 1, required: true, value: partition })),
     h("label.field", h("span", "From offset"),
       h("input", { type: "number", name: "offset", min: 0, value: route.query.offset ?? "", oninput: clear("time") })),
-    h("label.field", h("span", "or from time"), h("input", { type: "datetime-local", name: "time", step: 1, oninput: clear("offset"),
-      value: time == null ? "" : dateTime(time).slice(0, 19).replace(" ", "T") })),
+    h("label.field", h("span", "or from time"), timeInput("time", { oninput: clear("offset") })),
     h("button.primary", "Go"));
 }
 
 function recordsPager(data, resource) {
   const go = offset => () => {
-    const target = href(route.path, { partition: route.query.partition, format: route.query.format, offset });
+    const target = href(route.path, { partition: route.query.partition ?? 0, format: route.query.format, offset });
     if (target === location.hash || offset == null) reload(resource);
     location.hash = target;
   };
@@ -137,13 +162,12 @@ function recordsPager(data, resource) {
     button("Newest", go(null)));
 }
 
-function recordsCard(topic) {
+function partitionRecords(topic) {
   const partition = naturalNumber(route.query.partition) ?? 0, key = partitionKey(topic.name, partition), format = route.query.format ?? "";
-  const tools = choice("Format", "format", FORMATS, {});
-  if (partition >= topic.partitions.length) return card("Records", tools, seekForm(topic, 0), notice("warn", `There is no partition ${partition}.`));
+  if (partition >= topic.partitions.length) return [seekForm(topic, 0), notice("warn", `There is no partition ${partition}.`)];
   const position = { offset: naturalNumber(route.query.offset), time: naturalNumber(route.query.time), isAlone: "one" in route.query };
   const resource = use(`records ${topic.id} ${partition} ${JSON.stringify(position)}`, () => loadRecords(key, position), { everyMs: Infinity });
-  return card("Records", tools, seekForm(topic, partition), recordsPager(resource.data, resource), loaded(resource, data => table({
+  return [seekForm(topic, partition), recordsPager(resource.data, resource), loaded(resource, data => [table({
     label: `Records of ${key}`, rows: data.records, keyOf: record => record.offset, size: RECORDS_SHOWN,
     none: data.high_watermark > data.log_start_offset ? "There are no records from this position on." : "This partition has no records.",
     columns: [
@@ -151,9 +175,7 @@ function recordsCard(topic) {
       { title: "Time", cell: r => dateTime(r.timestamp) },
       data.records.some(r => r.transactional) && { title: "Producer", help: "The producer ID of a transaction",
         cell: r => r.transactional && r.producer_id },
-      { title: "Key", class: "key", cell: r => (r.control ? muted(UNKNOWN) : recordField(r, "key", format)) },
-      { title: "Value", class: "value", cell: r => valueCell(r, format, position.isAlone) },
-      unsorted(numberColumn("Size", r => (r.value == null ? null : r.value_size), bytes)),
+      ...contentColumns(format, position.isAlone),
     ],
-  })));
+  }), consumeCommand(topic.name, { "--partition": partition, "--offset": data.from, "--count": position.isAlone ? 1 : RECORDS_SHOWN, "--exit-at-end": true })])];
 }
