@@ -49,6 +49,15 @@ function groupsView() {
   ];
 }
 
+function offsetCommands({ id, members }, row) {
+  const operands = [id, partitionOperand(row)];
+  return [
+    [`Continue at another offset (a dry run; --execute applies it)${members.length > 0 ? "; stop the members first" : ""}`,
+      command("groups reset", operands, { "--to-offset": placeholder("OFFSET") })],
+    row.offset != null && !row.member && ["Delete the committed offset; this has no dry run", command("groups delete-offsets", operands)],
+  ];
+}
+
 function groupPartitionsCard(group) {
   const note = row => (!row.live ? state("info", session.login === "none" ? "Does not exist" : "Not visible")
     : row.live.leader < 0 ? state("bad", "No leader")
@@ -61,7 +70,7 @@ function groupPartitionsCard(group) {
   const rows = group.rows ?? [];
   return card("Partitions", h("div.tools", searchBox("Filter by partition")), table({
     label: "Partitions of the group", rows: rows.filter(partitionMatchesSearch), keyOf: row => row.key,
-    order: rows.length > PAGE_ROWS ? "-Lag" : "Partition",
+    order: rows.length > PAGE_ROWS ? "-Lag" : "Partition", commandsOf: row => offsetCommands(group, row),
     none: rows.length > 0 ? "No partition matches." : "The group has no committed offsets and no assigned partitions.",
     columns: [
       { title: "Partition", class: "name", cell: row => partitionLink(row.topic, row.partition), sortBy: row => row.key },

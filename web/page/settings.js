@@ -17,9 +17,14 @@ async function loadSettings() {
   return { byBroker, keys, problems };
 }
 
+// A long key or list breaks after a dot or a comma, and not inside a word or an address.
+function settingText(text) {
+  return h("code", named(text.split(/(?<=,|[a-z]\.)/).map((part, i) => [i > 0 && h("wbr"), part])));
+}
+
 function settingValue(config) {
   if (config?.is_sensitive) return muted("hidden");
-  return config?.value == null ? muted("not set") : config.value === "" ? muted("empty") : h("code", named(config.value));
+  return config?.value == null ? muted("not set") : config.value === "" ? muted("empty") : settingText(config.value);
 }
 
 // `target` is the operands that name the resource, such as ["topic", "orders"].
@@ -53,7 +58,7 @@ function settingsTable({ byBroker, keys }, id) {
   return table({
     label: "Settings", rows, keyOf: row => row.name, none: "No setting matches.", commandsOf: row => brokerSettingCommands(id, row),
     columns: [
-      { title: "Key", class: "name", cell: row => h("code", named(row.name)), sortBy: row => row.name },
+      { title: "Key", class: "name", cell: row => settingText(row.name), sortBy: row => row.name },
       { title: "Value", class: "name", cell: row => settingValue(row.config) },
       { title: "Set by", cell: row => SETTING_SOURCES[row.config?.config_source] ?? UNKNOWN, sortBy: row => row.config?.config_source },
       byBroker.size > 1 && { title: "Differs on", class: "name differs", cell: others },
