@@ -55,7 +55,9 @@ static void on_scram_log(const rd_kafka_t *rk, int level, const char *facility, 
 {
     (void)rk, (void)level, (void)facility;
     static bool has_logged;
-    if (strstr(text, "SASL authentication error") == NULL) return;
+    /* A local error is no refusal: the client exits, or loses the connection, during the login. */
+    if (strstr(text, "SASL authentication error") == NULL || strstr(text, "Local: ") != NULL)
+        return;
 
     flockfile(stderr);
     bool is_first = !has_logged;
