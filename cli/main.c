@@ -1,4 +1,5 @@
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "cli/base/args.h"
@@ -39,6 +40,41 @@ static const struct verb *find_verb(const char *name)
     return NULL;
 }
 
+/* Appends argv[from] up to argv[to - 1], without passwords. */
+static void append_words(char **line, char **argv, int from, int to)
+{
+    for (int i = from; i < to; i++) {
+        const char *secret = strstr(argv[i], "password=");
+        size_t size =
+            secret != NULL ? (size_t)(secret - argv[i]) + strlen("password=") : strlen(argv[i]);
+        char *word = shell_word((struct slice){.data = (const uint8_t *)argv[i], .size = size});
+        char *longer = format_text("%s %s%s", *line, word, secret != NULL ? "..." : "");
+        free(word);
+        free(*line);
+        *line = longer;
+    }
+}
+
+/* The first argument is an option. */
+static int misplaced_options(int argc, char **argv)
+{
+    static const char with_value[] = "-b --bootstrap-server --dir --profile --command-config";
+    int verb = 1;
+    while (verb < argc && find_verb(argv[verb]) == NULL)
+        verb += usage_lists(with_value, argv[verb]) ? 2 : 1;
+    if (verb >= argc) return unknown(argv[1]);
+
+    int end = verb;
+    while (end < argc && strcmp(argv[end], "--") != 0) end++;
+    char *line = copy_text("jackdaw");
+    append_words(&line, argv, verb, end);
+    append_words(&line, argv, 1, verb);
+    append_words(&line, argv, end, argc);
+    int status = usage_error("options follow the verb: %s", line);
+    free(line);
+    return status;
+}
+
 /* `words` follow "help", and end with NULL. */
 static int help(char **words)
 {
@@ -68,6 +104,7 @@ int main(int argc, char **argv)
         reference_print();
         return after_output(EXIT_OK);
     }
+    if (name[0] == '-') return misplaced_options(argc, argv);
     const struct verb *verb = find_verb(name);
     return verb != NULL ? after_output(verb->run(argc - 1, argv + 1)) : unknown(name);
 }

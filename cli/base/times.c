@@ -109,10 +109,30 @@ bool time_of(const char *text, int64_t *ms)
     return good && *ms >= 0;
 }
 
+static char *without_at_sign(char *text)
+{
+    text = trim(text);
+    return trim(text + (*text == '@'));
+}
+
+static bool is_number_within(const char *text, int64_t min, int64_t max)
+{
+    int64_t number;
+    char *copy = copy_text(text);
+    bool is_within = number_of(without_at_sign(copy), min, max, &number);
+    free(copy);
+    return is_within;
+}
+
 bool time_looks_like_seconds(const char *text)
 {
-    int64_t number; /* In seconds: 2001 to 2286; in milliseconds: January to April 1970. */
-    return number_of(text, 1000000000, 9999999999, &number);
+    /* In seconds: 2001 to 2286; in milliseconds: January to April 1970. */
+    return is_number_within(text, 1000000000, 9999999999);
+}
+
+bool time_looks_like_date(const char *text)
+{
+    return is_number_within(text, 10000000, 99999999);
 }
 
 /* Parses a number and its unit. The units must be in order. */
@@ -234,11 +254,11 @@ bool span_of(const char *text, int64_t *ms)
 bool moment_of(const char *text, int64_t now_ms, int64_t *ms)
 {
     char *copy = copy_text(text);
-    const char *at = trim(copy);
+    const char *at = without_at_sign(copy);
     int64_t span = 0;
     bool is_relative = strcasecmp(at, "now") == 0 || (*at == '-' && span_of(at + 1, &span));
+    bool good = is_relative || time_of(at, ms);
     free(copy);
-    if (!is_relative) return time_of(text, ms);
-    *ms = span < now_ms ? now_ms - span : 0;
-    return true;
+    if (is_relative) *ms = span < now_ms ? now_ms - span : 0;
+    return good;
 }

@@ -14,6 +14,9 @@ bool time_of(const char *text, int64_t *ms);
 /* Returns whether the number is probably in seconds, not in milliseconds. */
 bool time_looks_like_seconds(const char *text);
 
+/* Returns whether the number has eight digits: probably a date, not a time on 1 January 1970. */
+bool time_looks_like_date(const char *text);
+
 /* Parses an ISO 8601 duration as Java does: "P1DT2H30M", "PT0.5S". False: it is invalid. */
 bool duration_of(const char *text, int64_t *ms);
 
@@ -22,7 +25,8 @@ bool duration_of(const char *text, int64_t *ms);
  * the text is invalid, negative or without a unit. */
 bool span_of(const char *text, int64_t *ms);
 
-/* Parses a time as time_of() does, "now", or a span before `now_ms`, such as "-15m". */
+/* Parses a time as time_of() does, "now", or a span before `now_ms`, such as "-15m". An @ may
+ * precede it, as in the offsets of `consume`. */
 bool moment_of(const char *text, int64_t now_ms, int64_t *ms);
 
 #endif

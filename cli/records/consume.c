@@ -18,6 +18,7 @@ struct option_texts {
     const char *format;
     const char *isolation_level;
     bool regex;
+    bool from_beginning; /* The default. */
 };
 
 static int parse_topics(struct consume_options *o, const struct option_texts *t)
@@ -163,7 +164,8 @@ static const char summary[] =
     "until interrupted, unless --count, --exit-at-end or --until is given. With\n"
     "--group it commits the records that it has written to standard output, and\n"
     "--offset applies only to partitions without a committed offset. A TIME is\n"
-    "2026-01-31T10:00 (UTC unless it has a zone), -15m, now, or milliseconds.";
+    "2026-01-31T10:00 (UTC unless it has a zone), -15m, now, or milliseconds.\n"
+    "An operand may also be a partition, such as orders-0.";
 
 int verb_consume(int argc, char **argv)
 {
@@ -174,13 +176,17 @@ int verb_consume(int argc, char **argv)
         ROW_BOOTSTRAP(&o.where),
         ROW_WHERE_DIR(&o.where),
         ROW_COMMAND_CONFIG(&o.where),
+        OPT_LIST("topic", 't', &t.operands, "TOPIC", "the same as an operand"),
         OPT_FLAG("regex", 'r', &t.regex, "each TOPIC is a regular expression for whole names"),
         OPT_TEXT("group", 'g', &o.group, "GROUP", "join this consumer group and commit offsets"),
         OPT_LIST("partition", 'p', &t.partitions, "N,...", "partitions to read (default: all)"),
         OPT_LIST("offset", 'o', &t.offsets, "OFFSET",
                  "start (default), end, a number, -N for the last N, @TIME, or FROM:TO"),
+        OPT_FLAG("from-beginning", 0, &t.from_beginning, "the same as --offset start",
+                 .excludes = "offset"),
         OPT_TEXT("until", 0, &t.until, "OFFSET", "stop each partition before this offset or @TIME"),
         OPT_NUMBER("count", 'n', &o.count, "N", 1, INT64_MAX, "exit after N records"),
+        OPT_NUMBER("max-messages", 'c', &o.count, "N", 1, INT64_MAX, "alias of --count"),
         OPT_FLAG("exit-at-end", 'e', &o.exit_at_end, "exit at the current end of all partitions"),
         OPT_NUMBER("timeout", 0, &o.timeout_s, "SECONDS", 1, 86400,
                    "fail if no record arrives within this time"),

@@ -268,9 +268,13 @@ static void on_error(struct consumer *c, struct read_partition *p, const rd_kafk
                  : o->group != NULL ? format_text("group %s", o->group)
                                     : copy_text("consume");
     bool needs_reset = o->group != NULL && m->err == RD_KAFKA_RESP_ERR__AUTO_OFFSET_RESET;
+    bool is_out_of_range =
+        m->err == RD_KAFKA_RESP_ERR__AUTO_OFFSET_RESET && p != NULL && p->next >= 0;
     flush(c);
     if (c->corrupt_since_ms != 0 || m->err == RD_KAFKA_RESP_ERR__BAD_MSG) {
         keep_failure(c, retry_corrupt_batch(c, name, m));
+    } else if (is_out_of_range) {
+        c->status = read_partitions_report_range(&c->all, p);
     } else {
         c->status =
             fail("%s: %s: %s%s", name, rd_kafka_err2name(m->err), rd_kafka_message_errstr(m),

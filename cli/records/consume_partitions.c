@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "cli/base/clock.h"
+#include "cli/base/partition_name.h"
 #include "cli/records/consume_output.h"
 #include "common/text/pattern.h"
 
@@ -13,6 +14,8 @@
 #define TOPIC_SIZE_MAX 249
 #define QUERY_COUNT_MAX 1000 /* librdkafka needs quadratic time for a list. */
 #define LATEST (-1)          /* As a time in a query. */
+#define EARLIEST (-2)
+#define REPLICATION_WAIT_US 500000
 
 _Static_assert(offsetof(struct read_partition, topic) ==
                    offsetof(struct read_partition, index) + sizeof(int32_t),
@@ -55,16 +58,23 @@ void read_partitions_remove(struct read_partitions *all, struct read_partition *
 
 /* ---- Topics. ---- */
 
-static void add_topic(struct read_partitions *all, const struct rd_kafka_metadata_topic *t)
+/* `only` is the partition of the operand, or -1. */
+static void add_topic(struct read_partitions *all, const struct rd_kafka_metadata_topic *t,
+                      int32_t only)
 {
     const struct consume_options *o = all->o;
-    for (int32_t i = 0; o->partition_count == 0 && i < t->partition_cnt; i++)
+    if (only >= 0) read_partitions_add(all, t->topic, only);
+    for (int32_t i = 0; only < 0 && o->partition_count == 0 && i < t->partition_cnt; i++)
         read_partitions_add(all, t->topic, i);
     for (size_t i = 0; i < o->partition_count && o->partitions[i] < t->partition_cnt; i++)
         read_partitions_add(all, t->topic, o->partitions[i]);
+    for (int32_t i = 0; i < t->partition_cnt; i++) {
+        struct read_partition *p = read_partitions_find(all, t->topic, t->partitions[i].id);
+        if (p != NULL) p->was_leaderless = t->partitions[i].leader < 0;
+    }
 }
 
-static int add_named(struct read_partitions *all, rd_kafka_t *rk, const char *topic)
+static int add_named(struct read_partitions *all, rd_kafka_t *rk, const char *topic, int32_t only)
 {
     const struct consume_options *o = all->o;
     const struct rd_kafka_metadata *md = client_metadata(rk, topic, TIMEOUT_MS);
@@ -72,6 +82,7 @@ static int add_named(struct read_partitions *all, rd_kafka_t *rk, const char *to
 
     int status = EXIT_OK;
     int32_t last = o->partition_count > 0 ? o->partitions[o->partition_count - 1] : 0;
+    if (only >= 0) last = only;
     const struct rd_kafka_metadata_topic *t = md->topic_cnt == 1 ? &md->topics[0] : NULL;
     if (strpbrk(topic, "*^$|[(?+") != NULL) {
         status = fail("%s is not a topic name; add --regex for a pattern", topic);
@@ -83,9 +94,44 @@ static int add_named(struct read_partitions *all, rd_kafka_t *rk, const char *to
         status = fail("no such partition: %s has %d partitions, numbered from 0", topic,
                       t->partition_cnt);
     } else {
-        add_topic(all, t);
+        add_topic(all, t, only);
     }
     rd_kafka_metadata_destroy(md);
+    return status;
+}
+
+struct lookup {
+    rd_kafka_t *rk;
+    bool has_failed; /* The error has been printed. */
+};
+
+static int32_t count_partitions(void *context, const char *topic)
+{
+    struct lookup *lookup = context;
+    const struct rd_kafka_metadata *md = client_metadata(lookup->rk, topic, TIMEOUT_MS);
+    lookup->has_failed |= md == NULL;
+    if (md == NULL) return -1;
+
+    int32_t count = md->topic_cnt == 1 ? md->topics[0].partition_cnt : 0;
+    rd_kafka_metadata_destroy(md);
+    return count;
+}
+
+static int add_operand(struct read_partitions *all, rd_kafka_t *rk, const char *operand)
+{
+    const struct consume_options *o = all->o;
+    struct lookup lookup = {.rk = rk};
+    char *topic = copy_text(operand);
+    int32_t only = -1;
+    int status = EXIT_FAILED;
+    bool is_partition =
+        partition_name_resolve(topic, (struct topic_lookup){count_partitions, &lookup}, &only);
+    if (is_partition && (o->group != NULL || o->partition_count > 0))
+        status = usage_error("consume: --%s requires a topic, not the partition %s-%d",
+                             o->group != NULL ? "group" : "partition", topic, only);
+    else if (!lookup.has_failed)
+        status = add_named(all, rk, topic, only);
+    free(topic);
     return status;
 }
 
@@ -108,7 +154,7 @@ static int add_matches(struct read_partitions *all, rd_kafka_t *rk)
         return EXIT_FAILED;
     }
     for (int i = 0; i < md->topic_cnt; i++) {
-        if (is_match(all->o, md->topics[i].topic)) add_topic(all, &md->topics[i]);
+        if (is_match(all->o, md->topics[i].topic)) add_topic(all, &md->topics[i], -1);
     }
     rd_kafka_metadata_destroy(md);
     return EXIT_OK;
@@ -119,7 +165,7 @@ int read_partitions_discover(struct read_partitions *all, rd_kafka_t *rk)
     const struct consume_options *o = all->o;
     int status = o->patterns != NULL ? add_matches(all, rk) : EXIT_OK;
     for (size_t i = 0; o->patterns == NULL && i < o->topics.count && status == EXIT_OK; i++)
-        status = add_named(all, rk, o->topics.items[i]);
+        status = add_operand(all, rk, o->topics.items[i]);
     all->has_listed = true;
     return status;
 }
@@ -238,6 +284,69 @@ static int query_starts(struct read_partitions *all, struct query *q)
     return EXIT_OK;
 }
 
+/* Stores the first offsets in `starts`, and the ends in the query. False: they are unknown. */
+static bool query_bounds(rd_kafka_t *rk, struct query *q, int64_t *starts)
+{
+    if (query_patiently(rk, q, EARLIEST) != RD_KAFKA_RESP_ERR_NO_ERROR) return false;
+    memcpy(starts, q->offsets, (size_t)q->count * sizeof *starts);
+    return query_patiently(rk, q, LATEST) == RD_KAFKA_RESP_ERR_NO_ERROR;
+}
+
+static int fail_range(const struct read_partition *p, int64_t start, int64_t end,
+                      const char *advice)
+{
+    return fail(
+        "%s-%d: offset %lld is out of range: the partition starts at %lld and ends at %lld; %s",
+        p->topic, p->index, (long long)p->next, (long long)start, (long long)end, advice);
+}
+
+int read_partitions_report_range(struct read_partitions *all, struct read_partition *p)
+{
+    const char *advice = all->o->group != NULL ? "`jackdaw groups reset` sets the group's offset"
+                                               : "--offset start reads the records that exist";
+    struct query q = {.partitions = {p}, .count = 1};
+    int64_t start = 0;
+    if (query_bounds(client_for(all, false), &q, &start))
+        return fail_range(p, start, q.offsets[0], advice);
+    return fail("%s-%d: offset %lld is out of range; %s", p->topic, p->index, (long long)p->next,
+                advice);
+}
+
+/* librdkafka counts back from the end without regard to the start of the log. */
+static void limit_tails(struct read_partitions *all, struct query *q)
+{
+    int64_t starts[QUERY_COUNT_MAX];
+    if (q->count == 0 || !query_bounds(read_partitions_client(all), q, starts)) return;
+    for (int i = 0; i < q->count; i++) {
+        int64_t offset = q->offsets[i] - all->o->range.start.value;
+        q->partitions[i]->next = offset > starts[i] ? offset : RD_KAFKA_OFFSET_BEGINNING;
+    }
+}
+
+/* Finds an offset out of range before any record is printed. If the query fails, the fetch does. */
+static int check_offsets(struct read_partitions *all, struct query *q)
+{
+    int64_t starts[QUERY_COUNT_MAX], offset = all->o->range.start.value;
+    for (size_t i = 0; i < all->o->extra.count; i++) {
+        if (strstr(all->o->extra.items[i], "auto.offset.reset") != NULL) return EXIT_OK;
+    }
+    for (bool is_last = false; q->count > 0 && query_bounds(client_for(all, false), q, starts);
+         is_last = true) {
+        int i = 0;
+        while (i < q->count && offset >= starts[i] && offset <= q->offsets[i]) i++;
+        if (i == q->count) break;
+        if (is_last || offset < starts[i])
+            return fail_range(
+                q->partitions[i], starts[i], q->offsets[i],
+                q->count > 1 && all->o->group == NULL
+                    ? "--offset applies to each partition, and --partition selects some"
+                    : "choose an --offset in that range");
+        /* After a write with acks=1, the end reaches the offset only when the followers do. */
+        pause_us(REPLICATION_WAIT_US);
+    }
+    return EXIT_OK;
+}
+
 /* librdkafka reports no end for a position between the last stable offset and the high watermark.
  * So the end is requested at once, unless the position is out of range. */
 static void expect_no_end(struct read_partitions *all, struct query *q)
@@ -250,7 +359,7 @@ static void expect_no_end(struct read_partitions *all, struct query *q)
 static int start_some(struct read_partitions *all, rd_kafka_topic_partition_t *list, int count)
 {
     const struct consume_options *o = all->o;
-    struct query unknown = {0}, unstable = {0};
+    struct query unknown = {0}, unchecked = {0}, unstable = {0};
     bool needs_end = o->exit_at_end || o->range.end.kind == BOUND_TIME;
     for (int i = 0; i < count; i++) {
         struct read_partition *p = read_partitions_add(all, list[i].topic, list[i].partition);
@@ -260,12 +369,17 @@ static int start_some(struct read_partitions *all, rd_kafka_topic_partition_t *l
         } else if (p->next == RD_KAFKA_OFFSET_INVALID) {
             p->next = start_offset(o, p);
             p->is_early = o->range.start.kind == BOUND_TIME;
+            /* A partition without a leader does not delay the others. */
+            if (!p->is_late && !p->was_leaderless) unchecked.partitions[unchecked.count++] = p;
         }
         p->has_caught_up = false;
         if (p->next == RD_KAFKA_OFFSET_INVALID) unknown.partitions[unknown.count++] = p;
         if (p->next > 0 && o->committed && needs_end) unstable.partitions[unstable.count++] = p;
     }
     if (query_starts(all, &unknown) != EXIT_OK) return EXIT_FAILED;
+    if (o->range.start.kind == BOUND_TAIL) limit_tails(all, &unchecked);
+    if (o->range.start.kind == BOUND_OFFSET && check_offsets(all, &unchecked) != EXIT_OK)
+        return EXIT_FAILED;
 
     expect_no_end(all, &unstable);
     for (int i = 0; i < count; i++)

@@ -10,11 +10,12 @@
 #include "cli/records/consume_options.h"
 
 struct read_partition {
-    int64_t next;      /* The offset to read, which may be a logical one of librdkafka. */
-    int64_t end;       /* The end of the log at which reading stops; -1: not known. */
-    int64_t printed;   /* The offset after the last record that is written; -1: none. */
-    int64_t committed; /* The value of `printed` at the last commit. */
-    bool is_late;      /* It was created after the command started. */
+    int64_t next;        /* The offset to read, which may be a logical one of librdkafka. */
+    int64_t end;         /* The end of the log at which reading stops; -1: not known. */
+    int64_t printed;     /* The offset after the last record that is written; -1: none. */
+    int64_t committed;   /* The value of `printed` at the last commit. */
+    bool is_late;        /* It was created after the command started. */
+    bool was_leaderless; /* When it was discovered. */
     bool is_assigned;
     bool is_early;      /* No record has reached the start time yet. */
     bool has_caught_up; /* A fetch has reached the end of the log. */
@@ -53,8 +54,12 @@ struct read_partition *read_partitions_add(struct read_partitions *all, const ch
 void read_partitions_remove(struct read_partitions *all, struct read_partition *p);
 
 /* Sets the position of each listed partition: its offset in the list, or else the position that it
- * had before, or else the start of the range. Stores that position in the list. */
+ * had before, or else the start of the range. Stores that position in the list. Fails if the range
+ * starts at an offset that a partition does not have. */
 int read_partitions_start(struct read_partitions *all, rd_kafka_topic_partition_list_t *list);
+
+/* Reports that a fetch was out of range, with the valid offsets. Returns an exit status. */
+int read_partitions_report_range(struct read_partitions *all, struct read_partition *p);
 
 /* Sets `end` of each assigned partition that has caught up and does not have one. */
 int read_partitions_query_ends(struct read_partitions *all);

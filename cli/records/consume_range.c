@@ -30,7 +30,8 @@ static bool parse_time(char *text, int64_t now_ms, struct bound *b)
 {
     text = trim(text);
     b->kind = BOUND_TIME;
-    if (!moment_of(text, now_ms, &b->value)) return false;
+    if (text[0] == '@' || time_looks_like_date(text) || !moment_of(text, now_ms, &b->value))
+        return false;
     if (time_looks_like_seconds(text)) b->value *= 1000;
     return b->value <= TIME_MS_MAX;
 }

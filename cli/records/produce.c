@@ -11,6 +11,7 @@
 #include "cli/base/clock.h"
 #include "cli/base/json.h"
 #include "cli/base/lines.h"
+#include "cli/base/partition_name.h"
 #include "cli/client/client.h"
 #include "cli/client/reach.h"
 #include "cli/client/where.h"
@@ -664,8 +665,16 @@ static int check_options(const struct produce_options *o)
     return check_input(o);
 }
 
-static int run(struct produce_options *o, const char *topic)
+static int run(struct produce_options *o, char *topic)
 {
+    /* orders-0 is always a topic: it may be one to create. */
+    int32_t partition = -1;
+    if (strpbrk(topic, "/:") != NULL && partition_name_cut(topic, &partition)) {
+        if (o->partition >= 0 || o->partition_by_key)
+            return usage_error("produce: --partition%s requires a topic, not the partition %s-%d",
+                               o->partition_by_key ? "-by-key" : "", topic, partition);
+        o->partition = partition;
+    }
     o->topic = topic;
     o->is_json_input = strcasecmp(o->input, "json") == 0;
     o->transaction |= o->transactional_id != NULL;
@@ -679,6 +688,7 @@ static const char SUMMARY[] =
     "The line ending (LF, CR LF or CR) is not part of the record.\n"
     "A line has at most 16 MiB, or the topic's max.message.bytes if that is larger;\n"
     "a line of JSON has at most six times as much.\n"
+    "A slash and a number after TOPIC select a partition, as --partition does.\n"
     "Progress is shown when standard error is a terminal.\n\n"
     "With --input json, each line is an object as `consume --json` prints it, with a\n"
     "value and optionally key, headers, partition and timestamp. An invalid line\n"

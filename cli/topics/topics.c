@@ -16,7 +16,7 @@ static const struct subcommand {
     int (*run)(const struct topics_options *o, const char *bootstrap, char **names, size_t count);
 } subcommands[] = {
     {{"list", 0, 0, "no topic name; `jackdaw topics describe` takes names"}, topics_list},
-    {{"describe", 0, SIZE_MAX, "topic names"}, topics_describe},
+    {{"describe", 0, SIZE_MAX, "topics or partitions"}, topics_describe},
     {{"create", TOPIC_NAMES}, topics_create},
     {{"delete", TOPIC_NAMES}, topics_delete},
     {{"undelete", TOPIC_NAMES}, topics_undelete},
@@ -69,7 +69,8 @@ static const char summary[] =
     "Creates, describes and deletes topics.\n\n"
     "  list [--deleted]     list topic names (default)\n"
     "  describe [TOPIC...]  show leaders, replicas, offsets, sizes and the settings that differ\n"
-    "                       from the defaults\n"
+    "                       from the defaults; an operand may also be a partition, such as "
+    "orders-0\n"
     "  create TOPIC...      create topics and wait until every broker knows them\n"
     "  delete TOPIC...      delete topics; final after file.delete.delay.ms (default: 1 minute)\n"
     "  undelete TOPIC...    restore deleted topics with their IDs, configuration and records\n"
@@ -162,7 +163,8 @@ int verb_topics(int argc, char **argv)
                  "create, partitions: validate the request without applying it",
                  .of = "create partitions", .harmless = READERS),
         OPT_NUMBER("partition", 0, &o.partition, "N", 0, INT32_MAX,
-                   "elect: only this partition (default: all)", .of = "elect", .harmless = "list"),
+                   "describe, elect: only this partition (default: all)", .of = "describe elect",
+                   .harmless = "list"),
         OPT_FLAG("unclean", 0, &o.unclean,
                  "elect: allow an out-of-sync replica as a last resort; records may be lost",
                  .of = "elect", .harmless = READERS " delete purge"),

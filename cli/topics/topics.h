@@ -26,7 +26,7 @@ struct topics_options {
     int64_t for_s; /* For --watch; 0: until interrupted. */
     int64_t partitions;
     int64_t replication_factor;
-    int64_t partition; /* For elect; -1: all. */
+    int64_t partition; /* For describe and elect; -1: all. */
     int64_t timeout_s;
     int64_t before_offset; /* For trim, as the next four; -1: not given. */
     const char *before_time;

@@ -86,14 +86,14 @@ static struct widths widths_of(const struct view *v)
 
 /* Returns the cells from ELR on, which the caller frees. A topic's settings are on its first line.
  */
-static char *last_cells(const json_t *row, struct widths w, bool has_details)
+static char *last_cells(const json_t *row, struct widths w, bool has_details, bool is_first)
 {
     char elr[IDS_SIZE], moves[IDS_SIZE];
     char start[VALUE_TEXT_SIZE], end[VALUE_TEXT_SIZE], size[VALUE_TEXT_SIZE], at[VALUE_TEXT_SIZE];
     const char *move = is_changing(row) || w.moves == 0 ? move_text(row, moves) : "-";
     if (!has_details) return format_text("%-*s  %s", w.elr, ids_text(row, "elr", elr), move);
 
-    char *configs = number_in(row, "partition") == 0 ? details_configs(row) : copy_text("");
+    char *configs = is_first ? details_configs(row) : copy_text("");
     char *text = format_text("%-*s  %-*s%-*s  %-*s  %-9s  %-*s%s", w.elr, ids_text(row, "elr", elr),
                              w.moves > 0 ? w.moves + 2 : 0, move, w.start,
                              details_number(row, "start_offset", start), w.end,
@@ -120,7 +120,10 @@ static void print_rows(const struct view *v, bool is_terminal, bool has_details)
     const json_t *row = NULL;
     json_array_foreach(v->partitions, i, row)
     {
-        char *rest = last_cells(row, w, has_details);
+        bool is_first =
+            i == 0 || strcmp(text_in(row, "topic"),
+                             text_in(json_array_get(v->partitions, i - 1), "topic")) != 0;
+        char *rest = last_cells(row, w, has_details, is_first);
         table_row(colour_of(row, is_terminal), "%-*s  %-9lld  %-6lld  %-5lld  %-12s  %-12s  %s",
                   w.topic, text_in(row, "topic"), number_in(row, "partition"),
                   number_in(row, "leader"), number_in(row, "leader_epoch"),
@@ -141,6 +144,69 @@ int topics_print_errors(const struct view *v)
         bool is_unknown = strcmp(error, kafka_error_name(KAFKA_UNKNOWN_TOPIC_OR_PARTITION)) == 0;
         status = fail("%s: %s%s", text_in(row, "topic"), error,
                       is_unknown ? " (jackdaw topics list shows the existing topics)" : "");
+    }
+    return status;
+}
+
+/* The operands, and --partition. */
+struct selection {
+    struct strings topics; /* None: all. */
+    json_t *numbers;       /* {topic: [partition]}; -1 is every partition. */
+    int64_t partition;
+};
+
+static int select_operands(struct selection *s, struct wire *w, char **names, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        int32_t number = (int32_t)s->partition;
+        if (partition_name_resolve(names[i], wire_topics(w), &number) && s->partition >= 0)
+            return usage_error(
+                "topics describe: --partition requires a topic, not the partition %s-%d", names[i],
+                number);
+        if (json_object_get(s->numbers, names[i]) == NULL) {
+            json_object_set_new_nocheck(s->numbers, names[i], json_array());
+            strings_add(&s->topics, names[i]);
+        }
+        json_array_append_new(json_object_get(s->numbers, names[i]), json_integer(number));
+    }
+    return EXIT_OK;
+}
+
+/* As view_open(), for the selected partitions. */
+static int view_selected(struct view *v, struct wire *w, const struct selection *s)
+{
+    int rc = view_open(v, w, s->topics.items, s->topics.count);
+    if (rc != 0) return rc;
+
+    json_t *kept = json_array(), *row = NULL;
+    size_t i = 0;
+    json_array_foreach(v->partitions, i, row)
+    {
+        const json_t *numbers = json_object_get(s->numbers, text_in(row, "topic"));
+        long long number = number_in(row, "partition");
+        if (numbers == NULL ? s->partition < 0 || s->partition == number
+                            : ids_have(numbers, -1) || ids_have(numbers, number))
+            json_array_append(kept, row);
+    }
+    json_decref(v->partitions);
+    v->partitions = kept;
+    return 0;
+}
+
+/* Reports the named topics and partitions that are missing. Returns an exit status. */
+static int print_missing(const struct view *v, const struct selection *s)
+{
+    int status = topics_print_errors(v);
+    for (size_t i = 0; i < json_array_size(v->topics); i++) {
+        const json_t *row = json_array_get(v->topics, i);
+        const char *topic = text_in(row, "topic");
+        const json_t *numbers = json_object_get(s->numbers, topic);
+        for (size_t k = 0; *text_in(row, "error") == 0 && k < json_array_size(numbers); k++) {
+            long long number = json_integer_value(json_array_get(numbers, k));
+            if (number >= 0 && view_partition(v, topic, number) == NULL)
+                status = fail("%s-%lld does not exist; describe the topic to see its partitions",
+                              topic, number);
+        }
     }
     return status;
 }
@@ -181,21 +247,23 @@ static void print_changes(const struct view *before, const struct view *after, u
     fflush(stdout);
 }
 
-static int watch(const struct topics_options *o, struct wire *w, char **names, size_t count)
+static int watch(const struct topics_options *o, struct wire *w, const struct selection *s)
 {
+    size_t count = s->topics.count;
     struct view seen = {.topics = json_array(), .partitions = json_array()};
     bool is_terminal = isatty(STDOUT_FILENO), has_failed = false;
     uint64_t began = clock_ms();
     while (o->for_s == 0 || clock_ms() - began < (uint64_t)o->for_s * 1000) {
         struct view now = {0};
-        int rc = view_open(&now, w, names, count);
+        int rc = view_selected(&now, w, s);
         if (rc != 0 && !has_failed) fail("no broker answers: %s; retrying", wire_error_text(rc));
         has_failed = rc != 0;
         if (rc == 0) {
             bool changed = !json_equal(now.partitions, seen.partitions);
             if (changed && is_terminal) {
                 printf("\033[H\033[J%s, %.1f s  (Ctrl-C to quit)\n\n",
-                       count > 0 ? names[0] : "all topics", (double)(clock_ms() - began) / 1e3);
+                       count > 0 ? s->topics.items[0] : "all topics",
+                       (double)(clock_ms() - began) / 1e3);
                 print_rows(&now, true, false);
                 fflush(stdout);
             } else if (changed) {
@@ -208,7 +276,7 @@ static int watch(const struct topics_options *o, struct wire *w, char **names, s
         pause_us(WATCH_POLL_US);
     }
     int status =
-        count > 0 && json_array_size(seen.partitions) == 0 ? topics_print_errors(&seen) : EXIT_OK;
+        count > 0 && json_array_size(seen.partitions) == 0 ? print_missing(&seen, s) : EXIT_OK;
     view_close(&seen);
     return status;
 }
@@ -265,20 +333,23 @@ int topics_describe(const struct topics_options *o, const char *bootstrap, char 
     struct wire w;
     struct view v = {0};
     wire_init(&w, bootstrap, o->watch ? WATCH_TIMEOUT_MS : (uint32_t)o->timeout_s * 1000);
-    int status = EXIT_OK;
-    if (o->watch) {
-        status = watch(o, &w, names, count);
-    } else {
-        int rc = view_open(&v, &w, names, count);
+    struct selection s = {.numbers = json_object(), .partition = o->partition};
+    int status = select_operands(&s, &w, names, count);
+    if (status == EXIT_OK && o->watch) {
+        status = watch(o, &w, &s);
+    } else if (status == EXIT_OK) {
+        int rc = view_selected(&v, &w, &s);
         if (rc != 0) {
             status = fail("no broker at %s answers: %s", bootstrap, wire_error_text(rc));
         } else {
-            status = topics_print_errors(&v);
+            status = print_missing(&v, &s);
             if (filter(o, &w, &v) != EXIT_OK) status = EXIT_FAILED;
             print_view(o, bootstrap, &v);
         }
     }
     view_close(&v);
+    strings_close(&s.topics);
+    json_decref(s.numbers);
     wire_close(&w);
     return status;
 }

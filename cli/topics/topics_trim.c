@@ -18,6 +18,7 @@
 #include "proto/msg/data/delete_records.h"
 
 #define DELETE_RECORDS_VERSION 2
+#define SILENCE_MS 1000 /* After this time, print the reason of a wait. */
 #define EVERY_PARTITION "*"
 #define COMPACTED "%s is compacted, and only a topic whose cleanup.policy has delete can be trimmed"
 
@@ -40,9 +41,20 @@ struct trim {
 
 /* ---- Options and operands. ---- */
 
+static int refuse_date(const char *option, const char *text)
+{
+    const char *digits = text + strcspn(text, "123456789");
+    char date[16];
+    int64_t ms = 0;
+    snprintf(date, sizeof date, "%.4s-%.2s-%.2s", digits, digits + 4, digits + 6);
+    return usage_error("topics %s %s would be milliseconds in 1970; write a date as %s", option,
+                       text, time_of(date, &ms) ? date : "YYYY-MM-DD");
+}
+
 int topics_parse_time(const char *option, const char *text, int64_t *ms)
 {
     int64_t now_ms = clock_wall_ms();
+    if (time_looks_like_date(text)) return refuse_date(option, text);
     if (time_looks_like_seconds(text))
         return usage_error("topics %s %s looks like seconds; in milliseconds it is %s000", option,
                            text, text);
@@ -63,8 +75,14 @@ int topics_check_trim(const struct topics_options *o, size_t count)
         return usage_error("topics trim: specify either partitions or --from-file");
     if (o->file == NULL && count == 0)
         return usage_error("topics trim: expected a topic or " PARTITION_EXPECTED);
-    return o->before_time != NULL ? topics_parse_time("trim: --before-time", o->before_time, &ms)
-                                  : EXIT_OK;
+    if (o->before_time == NULL) return EXIT_OK;
+
+    int status = topics_parse_time("trim: --before-time", o->before_time, &ms);
+    if (status == EXIT_OK && ms > clock_wall_ms())
+        return usage_error("topics trim: --before-time %s is in the future (a time without a zone "
+                           "is UTC); --all deletes all records",
+                           o->before_time);
+    return status;
 }
 
 static int read_file(struct trim *t, const char *path)
@@ -176,22 +194,7 @@ static void check_policies(struct cli_session *s, const struct trim *t)
     json_decref(results);
 }
 
-/* A time that leaves nothing of a topic is probably a mistake. An idle partition is emptied. */
-static void check_time(struct cli_session *s, const struct trim *t)
-{
-    bool has_records = false, keeps_some = false;
-    for (size_t i = 0; i < t->count; i++) {
-        const struct partition_log *log = &t->logs[i];
-        has_records |= log->is_wanted && log->start < log->end;
-        keeps_some |= log->is_wanted && log->at_time < log->end;
-        if (i + 1 < t->count && strcmp(log->topic, t->logs[i + 1].topic) == 0) continue;
-        if (has_records && !keeps_some)
-            SESSION_REFUSE(s, "%s: the time %s is after the last record; --all deletes all records",
-                           log->topic, t->options->before_time);
-        has_records = keeps_some = false;
-    }
-}
-
+/* If all records are older than the time, `at_time` is the end that was read before the lookup. */
 static void choose_offsets(struct cli_session *s, struct trim *t)
 {
     for (size_t i = 0; i < t->count; i++) {
@@ -206,7 +209,6 @@ static void choose_offsets(struct cli_session *s, struct trim *t)
             SESSION_REFUSE(s, "%s-%d ends at offset %lld, so %lld is past its end", log->topic,
                            log->partition, (long long)log->end, (long long)cut->before);
     }
-    if (t->time_ms >= 0 && s->error == NULL) check_time(s, t);
 }
 
 static void forget_plan(struct trim *t)
@@ -349,8 +351,9 @@ static void print_report(const json_t *rows, bool is_dry_run)
         if (__builtin_add_overflow(total, number_in(row, "records"), &total)) total = INT64_MAX;
         unconfirmed += json_is_null(json_object_get(row, "records"));
     }
-    printf("%s %lld %s.\n", is_dry_run ? "Dry run: would delete" : "Deleted", total,
-           total == 1 ? "record" : "records");
+    printf("%s %s%lld %s%s.\n", is_dry_run ? "Dry run: would delete" : "Deleted",
+           total > 0 ? "up to " : "", total, total == 1 ? "record" : "records",
+           total > 0 ? " (transaction markers count, too)" : "");
     if (unconfirmed > 0) puts("The partitions with - have not confirmed a deletion.");
 }
 
@@ -359,7 +362,14 @@ static void run(struct cli_session *s, struct trim *t)
     const char *topic = NULL;
     const json_t *offsets = NULL;
     json_object_foreach(t->offsets, topic, offsets) strings_add(&t->topics, topic);
-    while (session_attempt(s)) plan(s, t);
+    uint64_t report_ms = clock_ms() + SILENCE_MS;
+    while (session_attempt(s)) {
+        plan(s, t);
+        if (s->error == NULL || s->is_final || clock_ms() < report_ms || clock_ms() >= s->end_ms)
+            continue;
+        fail("%s; waiting up to %lld s (--timeout)", s->error, (long long)t->options->timeout_s);
+        report_ms = UINT64_MAX;
+    }
     if (s->error != NULL) {
         char *cause = s->error;
         s->error = format_text("%s; nothing was deleted", cause);

@@ -129,6 +129,9 @@ Test(cli_times, a_moment_may_be_relative)
     cr_assert(moment_of("Now", DAY_MS, &ms) && ms == DAY_MS);
     cr_assert(moment_of("-2d", DAY_MS, &ms) && ms == 0);
     cr_assert(moment_of("1970-01-03", DAY_MS, &ms) && ms == 2 * DAY_MS);
+    cr_assert(moment_of("@-15m", DAY_MS, &ms) && ms == DAY_MS - 900000);
+    cr_assert(moment_of(" @1970-01-03", DAY_MS, &ms) && ms == 2 * DAY_MS);
+    cr_assert_not(moment_of("@", DAY_MS, &ms));
     cr_assert_not(moment_of("15m", DAY_MS, &ms));
     cr_assert_not(moment_of("-15", DAY_MS, &ms));
 }
