@@ -30,9 +30,9 @@ static char *set_value(const struct layout *s, const char *wanted)
 bool layout_sets(const struct layout *s, const char *key)
 {
     char *value = set_value(s, key);
-    bool is_set = value != NULL;
+    if (value == NULL) return false;
     free(value);
-    return is_set;
+    return true;
 }
 
 /* ---- Racks. ---- */

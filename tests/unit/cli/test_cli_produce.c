@@ -57,8 +57,8 @@ Test(cli_produce, a_key_or_value_is_a_string_base64_null_or_its_own_text)
 Test(cli_produce, headers_may_be_written_as_by_rpk_or_kcat_or_as_an_object)
 {
     static const char *const lines[] = {
-        "{\"value\":1,\"headers\":[{\"key\":\"b\",\"value\":\"1\"},{\"key\":\"a\",\"value\":null}]"
-        "}",
+        ("{\"value\":1,\"headers\":[{\"key\":\"b\",\"value\":\"1\"},"
+         "{\"key\":\"a\",\"value\":null}]}"),
         "{\"value\":1,\"headers\":[\"b\",\"1\",\"a\",null]}",
         "{\"value\":1,\"headers\":{\"b\":\"1\",\"a\":null}}",
     };
