@@ -8,6 +8,7 @@
 #include "broker/partition/partition.h"
 #include "broker/partition/storage/config.h"
 #include "broker/services.h"
+#include "broker/state/directory_users.h"
 #include "broker/state/preferences.h"
 #include "broker/unused_configs.h"
 #include "common/base/check.h"
@@ -63,20 +64,6 @@ static bool halt_diverged(struct shard *s, const struct record_batch_header *h, 
                    (long long)h->base_offset, h->partition_leader_epoch, what);
     s->is_halted = true;
     env_halt(s->env, why);
-    return false;
-}
-
-bool image_is_directory_taken(const struct shard *s, const char *topic, int32_t number,
-                              const struct partition *by)
-{
-    if (s->host.deleting_count == 0) return false;
-
-    /* In creation order: a partition that is also being deleted waits for the earlier ones. */
-    const struct partition *p;
-    for (p = s->partitions; p != NULL && p != by; p = p->hh.next) {
-        if (!p->deletion.is_requested || p->state == PARTITION_FAILED) continue;
-        if (p->key.partition == number && strcmp(p->topic, topic) == 0) return true;
-    }
     return false;
 }
 
@@ -142,7 +129,7 @@ static uint32_t choose_dir(struct shard *s, const struct meta_topic *t, int32_t 
 static struct partition *open_partition(struct shard *s, const struct meta_topic *topic,
                                         int32_t number)
 {
-    bool waits = image_is_directory_taken(s, topic->name, number, NULL);
+    bool waits = directory_users_is_taken(s, topic->name, number);
     const char *why;
     uint32_t dir = choose_dir(s, topic, number, &why);
     struct partition *p =
@@ -151,6 +138,7 @@ static struct partition *open_partition(struct shard *s, const struct meta_topic
     HASH_ADD(hh, s->partitions, key, sizeof p->key, p);
     HASH_KEEP_SPARSE(s->partitions);
     s->partition_count++;
+    if (waits) directory_users_add(s, p);
     if (dir == DIR_NONE) partition_fail(p, why);
     return p;
 }
@@ -159,6 +147,7 @@ static void delete_replica(struct shard *s, struct partition *p)
 {
     if (!p->deletion.is_requested && meta_deleted_find(&s->image, p->key.topic_id) != NULL)
         checkpoint_keep(s, p);
+    directory_users_add(s, p);
     partition_delete(p);
 }
 

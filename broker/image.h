@@ -15,10 +15,4 @@ void image_on_snapshot(struct shard *s, struct post_snapshot *post);
  * broker again. */
 void image_on_replica_closed(struct shard *s, struct uuid topic_id, int32_t number);
 
-/* Returns whether an older partition of that name still uses the directory. A topic that is deleted
- * and created again has another ID but the same directory. `by` is the partition that wants to use
- * it; NULL: any. */
-bool image_is_directory_taken(const struct shard *s, const char *topic, int32_t number,
-                              const struct partition *by);
-
 #endif

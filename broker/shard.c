@@ -27,13 +27,17 @@
 #include "broker/net/validator.h"
 #include "broker/partition/partition.h"
 #include "broker/partition/read/loans.h"
+#include "broker/partition/steps/followers.h"
+#include "broker/partition/steps/idle_sessions.h"
 #include "broker/partition/steps/proposal.h"
 #include "broker/partition/steps/steps.h"
+#include "broker/partition/steps/ticks.h"
 #include "broker/partition/storage/config.h"
 #include "broker/partition/write/produce.h"
 #include "broker/replication/fetcher.h"
 #include "broker/replication/throttles.h"
 #include "broker/services.h"
+#include "broker/state/directory_users.h"
 #include "broker/state/preferences.h"
 #include "common/base/check.h"
 
@@ -47,7 +51,7 @@
 #define QUIET_RING_MS 10000
 #define PROGRESS_MS 2000
 #define FILES_SHORT_LOGGED_MS (10u * 60 * 1000)
-/* Each tick visits only a share of the partitions, so that 10,000 idle ones cost little. */
+/* Each tick visits only a share of the partitions that need ticks, so that it stays short. */
 #define TICK_SHARE 10
 #define TICK_AT_LEAST 500
 
@@ -247,6 +251,7 @@ static void on_post_back(struct shard *s, struct post *post)
     case POST_REPLICA_DISKS:
     case POST_OFFLINE_DIR:
     case POST_FETCH_NOTICES:
+    case POST_FETCH_REPORT:
     case POST_SUSPECT: free(post); return;
     default:
         if (!services_on_post(s, post)) UNREACHABLE();
@@ -272,6 +277,9 @@ static void on_post(struct shard *s, struct post *post)
     case POST_QUOTAS: quotas_on_post(s, post); return;
     case POST_FETCH_NOTICES:
         fetch_notices_on_post(s, (struct post_fetch_notices *)(void *)post);
+        return;
+    case POST_FETCH_REPORT:
+        fetch_reports_on_post(s, (struct post_fetch_report *)(void *)post);
         return;
     case POST_END: on_end(s, post); return;
     case POST_OFFLINE_DIR: disks_on_offline(s, (struct post_offline_dir *)(void *)post); return;
@@ -367,7 +375,7 @@ static void free_partition(struct shard *s, struct partition *p, bool world_is_g
     fetcher_forget(s, p);
     cleaner_forget(s, p);
     scrubber_forget(s, p);
-    if (s->tick_at == p) s->tick_at = p->hh.next;
+    directory_users_remove(s, p);
     HASH_DEL(s->partitions, p);
     s->partition_count--;
     partition_close(p, world_is_gone);
@@ -386,12 +394,8 @@ static void remove_partition(struct shard *s, struct partition *p)
     /* The deletion may have become final meanwhile. */
     if (keeps_files && deleted_replicas_is_final(s, key.topic_id))
         deleted_replicas_remove(s, key.topic_id, topic, key.partition, 1);
-    struct partition *next;
-    for (next = s->partitions; was_deleted && next != NULL; next = next->hh.next) {
-        if (!next->waits_for_directory) continue;
-        if (image_is_directory_taken(s, next->topic, next->key.partition, next)) continue;
-        partition_prepare(next);
-    }
+    struct partition *next = was_deleted ? directory_users_next(s, topic, key.partition) : NULL;
+    if (next != NULL) partition_prepare(next);
     if (was_deleted && !s->host.is_stopping)
         image_on_replica_closed(s, key.topic_id, key.partition);
 }
@@ -453,13 +457,18 @@ static void give_back_applied(struct shard *s)
 /* Ticks the next share of the partitions, round-robin. */
 static void tick_partitions(struct shard *s)
 {
-    uint32_t count = s->partition_count / TICK_SHARE;
+    if (followers_expire(&s->host)) {
+        for (struct partition *p = s->partitions; p != NULL; p = p->hh.next)
+            idle_sessions_expire(p);
+    }
+    uint32_t count = s->host.tick_count / TICK_SHARE;
     if (count < TICK_AT_LEAST) count = TICK_AT_LEAST;
-    if (count > s->partition_count) count = s->partition_count;
+    if (count > s->host.tick_count) count = s->host.tick_count;
     for (uint32_t i = 0; i < count; i++) {
-        struct partition *p = s->tick_at == NULL ? s->partitions : s->tick_at;
-        s->tick_at = p->hh.next;
+        struct partition *p = TAILQ_FIRST(&s->host.ticks);
         partition_tick(p);
+        ticks_remove(p);
+        if (partition_needs_tick(p)) ticks_add(p);
         if (partition_awaits_tick(p)) s->changed_ms = env_now_ms(s->env);
     }
 }
@@ -560,7 +569,7 @@ static uint64_t next_deadline(struct shard *s, uint64_t fetchers_ms)
     if (s->host.notices.count > 0) return env_now_ms(s->env);
 
     uint64_t next_ms = earlier(fetchers_ms, timers_deadline(&s->deadlines));
-    bool may_delay_tick = is_quiet(s) && s->partition_count <= TICK_AT_LEAST;
+    bool may_delay_tick = is_quiet(s) && s->host.tick_count <= TICK_AT_LEAST;
     if (s->partition_count > 0)
         next_ms = earlier(next_ms, s->next_tick_ms + (may_delay_tick ? QUIET_TICK_DELAY_MS : 0));
     next_ms = earlier(next_ms, metadata_deadline(s));
@@ -608,12 +617,21 @@ static uint64_t run_requests(struct shard *s)
     return next_ms;
 }
 
+/* The fetches of followers get no response while the shard is late (followers.h). */
+static void note_pause(struct shard *s)
+{
+    uint64_t now_ms = env_now_ms(s->env);
+    if (now_ms > s->turn_due_ms && now_ms - s->turn_due_ms > s->options->replica_hang_ms / 4)
+        s->host.followers.paused_until_ms = now_ms;
+}
+
 uint64_t shard_turn(void *shard, const struct env_event *events, uint32_t count)
 {
     struct shard *s = shard;
     if (s->is_halted) return ENV_NEVER;
 
     metrics_begin_turn(s);
+    note_pause(s);
     for (uint32_t i = 0; i < count && !s->is_halted; i++) on_event(s, &events[i]);
     bool image_changed = apply_incoming(s);
     sessions_check(s);
@@ -642,8 +660,10 @@ uint64_t shard_turn(void *shard, const struct env_event *events, uint32_t count)
     maybe_store_ring(s);
     maybe_finish_stop(s);
     s->is_halted = s->is_halted || s->host.halted != 0;
-    return earlier(next_deadline(s, earlier(fetchers_ms, reports_ms)),
-                   earlier(services_ms, gate_ms));
+    uint64_t due_ms =
+        earlier(next_deadline(s, earlier(fetchers_ms, reports_ms)), earlier(services_ms, gate_ms));
+    s->turn_due_ms = due_ms > env_now_ms(s->env) ? due_ms : env_now_ms(s->env);
+    return due_ms;
 }
 
 static void close_queue(struct post_queue *queue)
@@ -665,6 +685,7 @@ void shard_close(struct shard *s, bool world_is_gone)
     struct partition *p, *next;
     HASH_ITER(hh, s->partitions, p, next) free_partition(s, p, world_is_gone);
     loans_close(&s->host);
+    followers_close(&s->host);
     partition_config_close(&s->host.config);
     fetch_sessions_close_all(s);
     checkpoint_close(s);

@@ -406,6 +406,10 @@ bool journal_is_bulk(const struct journal *j);
  * several times per second. */
 void journal_tick(struct journal *j);
 
+/* Returns whether journal_tick() or journal_purge_deleted() may have work before the next job
+ * completes. */
+bool journal_needs_tick(const struct journal *j);
+
 /* ---- Scrubbing: reads written data again and validates its checksums. ---- */
 
 /* Reads the next max_bytes or slightly more, in the background. JOURNAL_EVENT_SCRUBBED follows.

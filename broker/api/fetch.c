@@ -19,7 +19,9 @@
 #define CONSUMER_MAX_BYTES (50u * 1024 * 1024)
 #define SMALL_RANGE_BYTES (32u * 1024)
 #define WAIT_MAX_MS (5u * 60 * 1000)
-#define ALL_ACTIVE_PER_WAIT 2 /* How often fetches cover their whole session in max_wait_ms. */
+#define REPORTS_PER_WAIT 2 /* How often a follower's fetch is reported in max_wait_ms. */
+/* Replicas exchange how far they have compacted only in fetches that cover the partition. */
+#define ALL_ACTIVE_MS 60000
 
 /* What a parked fetch needs for its response. */
 struct fetch_state {
@@ -413,7 +415,9 @@ static bool add_active_of_session(struct shard *s, struct request *r, struct fet
         struct slice name = part->name != NULL ? slice_of_text(part->name) : (struct slice){0};
         struct op *op = add_op(s, r, route, part->key.topic_id, name, part->key.partition);
         op_of_part(op, part);
-        if (fetch_session_allows_idle(session, part)) op->fetch.idle_session = session->id;
+        /* A report names removed partitions by their topic ID. */
+        op->fetch.may_be_idle =
+            fetch_session_allows_idle(session, part) && (has_ids(r) || !session->is_replica);
         part->has_notice = false;
     }
     return true;
@@ -502,7 +506,7 @@ static void maybe_activate_all(struct shard *s, const struct request *r,
                                struct fetch_session *session, const struct fetch_request *q)
 {
     uint64_t now_ms = env_now_ms(s->env);
-    bool is_due = now_ms - session->all_active_ms >= max_wait_ms(q) / ALL_ACTIVE_PER_WAIT;
+    bool is_due = now_ms - session->all_active_ms >= ALL_ACTIVE_MS;
     if (is_due || session->conn != r->conn->id || q->min_bytes > 1 || session->active_count == 0)
         fetch_session_activate_all(session, now_ms);
 }
@@ -516,7 +520,7 @@ static uint64_t deadline_ms(const struct shard *s, struct fetch_session *session
     bool is_urgent = session->is_urgent;
     session->is_urgent = false;
     /* The idle partitions must hear of the follower as often as if the fetch had covered them. */
-    if (session->active_count < HASH_COUNT(session->parts)) from_ms = session->all_active_ms;
+    if (session->active_count < HASH_COUNT(session->parts)) from_ms = session->reported_ms;
     return is_urgent ? 0 : from_ms + max_wait_ms(q);
 }
 
@@ -527,6 +531,9 @@ static void start_route(struct shard *s, struct request *r, struct route *route)
     state->limits.wait_ms = state->deadline_ms > now_ms ? state->deadline_ms - now_ms : 0;
     r->join = join_fetch;
     route_start(s, route, &state->limits);
+    struct fetch_session *session = fetch_session_peek(s, state->session_id);
+    for (uint32_t i = 0; session != NULL && i < r->group_count; i++)
+        session->owners |= UINT64_C(1) << r->groups[i]->owner;
 }
 
 static bool has_result(const struct request *r)
@@ -568,8 +575,16 @@ static bool maybe_repeat(struct shard *s, struct request *r)
     return true;
 }
 
+static bool is_report_due(const struct shard *s, const struct fetch_session *session,
+                          const struct fetch_request *q)
+{
+    if (session == NULL || !session->is_replica) return false;
+    if (q->forgotten_topics_data.count > 0) return true;
+    return env_now_ms(s->env) - session->reported_ms >= max_wait_ms(q) / REPORTS_PER_WAIT;
+}
+
 static void start_fetch(struct shard *s, struct request *r, const struct fetch_request *q,
-                        struct fetch_session *session, struct route *route)
+                        struct fetch_session *session, struct route *route, bool is_denied)
 {
     const struct conn *c = r->conn;
     bool is_replica = c->replica_id >= 0;
@@ -582,15 +597,24 @@ static void start_fetch(struct shard *s, struct request *r, const struct fetch_r
         for (uint32_t i = 0; i < route->count; i++) route->ops[i].reads_committed = true;
     }
     struct fetch_state *state = r->state;
+    bool must_report = !is_denied && is_report_due(s, session, q);
+    if (must_report) session->reported_ms = env_now_ms(s->env);
     state->deadline_ms = deadline_ms(s, session, q);
     state->limits = (struct route_limits){
         .replica_id = fetcher_id(r, q),
         .replica_epoch = c->replica_epoch,
         .replica_alive_ms = conn_answered_ms(c, q->responses_seen),
+        .session_id = state->session_id,
+        .fetch_number = session != NULL ? ++session->fetch_number : 0,
         .min_bytes = min_bytes,
         .max_bytes = max_bytes,
     };
+    struct fetch_report report = {.session_id = state->session_id,
+                                  .replica_id = c->replica_id,
+                                  .fetch_number = state->limits.fetch_number,
+                                  .alive_ms = state->limits.replica_alive_ms};
     start_route(s, r, route);
+    if (must_report) fetch_reports_send(s, session, q, &report);
 }
 
 bool handle_fetch(struct shard *s, struct request *r, struct slice body)
@@ -634,6 +658,6 @@ bool handle_fetch(struct shard *s, struct request *r, struct slice body)
     }
     bool is_unchecked = CANARY(acl_session_unchecked) && q.session_epoch > FETCH_EPOCH_INITIAL;
     if (r->access != NULL && !is_unchecked) authorize_ops(s, r, &q, &route, denied);
-    start_fetch(s, r, &q, session, &route);
+    start_fetch(s, r, &q, session, &route, denied != KAFKA_NONE);
     return true;
 }

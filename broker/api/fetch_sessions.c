@@ -169,6 +169,8 @@ void fetch_session_resolve_names(const struct shard *s, struct fetch_session *se
 {
     if (session->image_index == s->image.index) return;
     session->image_index = s->image.index;
+    /* No ACL of a topic applies to a follower. */
+    if (session->is_replica && session->has_ids) return;
 
     /* An entry with a new ID moves to the end. The loop visits it again and skips it. */
     struct fetch_part *part, *next;

@@ -13,8 +13,8 @@
  *
  *   (1) It becomes active again when a request lists it, or by a notice of its owner
  *       (partition/steps/idle_sessions.h).
- *   (2) All partitions become active when the metadata or the connection change, as ACLs depend on
- *       both, and at intervals, so that each one hears of its followers.
+ *   (2) All partitions become active when the connection changes, and once a minute. Those of a
+ *       consumer also do when the metadata change, as ACLs depend on both.
  *   (3) A session with partitions has an active one, where its fetch can wait.
  */
 #ifndef BROKER_API_FETCH_SESSIONS_H
@@ -59,8 +59,11 @@ struct fetch_session {
     uint64_t image_index; /* The metadata index at which the topic IDs were resolved. */
     uint64_t conn;        /* Of the latest fetch. */
     uint64_t all_active_ms;
-    bool lacks_partition; /* One has become active since the latest fetch was started. */
-    bool is_urgent;       /* So has one whose notice was urgent. */
+    uint64_t fetch_number; /* Counts its requests. */
+    uint64_t reported_ms;  /* A follower's: when its fetch was last reported to the owners. */
+    uint64_t owners;       /* A bit for each shard that a fetch has reached. */
+    bool lacks_partition;  /* One has become active since the latest fetch was started. */
+    bool is_urgent;        /* So has one whose notice was urgent. */
     struct fetch_part *parts;
     TAILQ_HEAD(, fetch_part) active; /* In the order of the response. */
     uint32_t active_count;

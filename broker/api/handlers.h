@@ -144,4 +144,12 @@ void auto_create_transactions_topic(struct shard *s);
 bool fetch_notices_turn(struct shard *s);
 void fetch_notices_on_post(struct shard *s, struct post_fetch_notices *post);
 
+/* fetch_reports.c. fetch_reports_send() tells the owners of a follower's partitions of its fetch.
+ * Call it after the ops of that fetch have started. */
+struct fetch_request;
+struct fetch_session;
+void fetch_reports_send(struct shard *s, const struct fetch_session *session,
+                        const struct fetch_request *q, const struct fetch_report *report);
+void fetch_reports_on_post(struct shard *s, struct post_fetch_report *post);
+
 #endif

@@ -3,6 +3,7 @@
 
 #include "broker/api/common.h"
 #include "broker/api/handlers.h"
+#include "broker/partition/steps/followers.h"
 #include "broker/replication/fetcher.h"
 #include "proto/kafka/acl_operations.h"
 #include "proto/kafka/kafka_errors.h"
@@ -25,12 +26,10 @@ static bool may_be_stale_leader(const struct shard *s, const struct meta_topic *
     if (topic->partitions[number].leader != s->options->id) return false;
     if (s->is_fenced) return true;
 
-    uint64_t now_ms = env_clock_ms(s->env);
     const struct partition *p = shard_partition(s, topic->id, (int32_t)number);
-    if (p != NULL && partition_leads(p))
-        return !replica_may_ack_early(&p->replica, s->host.session_ms, now_ms);
+    if (p != NULL && partition_leads(p)) return !partition_holds_lease(p);
     /* Another shard owns the partition. Its followers may still renew the lease. */
-    return !is_late && now_ms - s->host.session_ms > s->options->lease_ms;
+    return !is_late && env_clock_ms(s->env) - s->host.session_ms > s->options->lease_ms;
 }
 
 static bool is_leader_suspect(const struct shard *s, const struct meta_topic *topic,

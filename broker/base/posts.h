@@ -45,6 +45,7 @@ enum post_kind {
     POST_QUOTAS,  /* Between shards (net/quotas/). */
     POST_SUSPECT, /* shard -> shard: lost a connection to a leader, or restored it. */
     POST_FETCH_NOTICES, /* owner -> shard: idle partitions of its fetch sessions have changed. */
+    POST_FETCH_REPORT,  /* shard -> owner: a follower has fetched in its session. */
 };
 
 /* The controllers that the metadata name. Filled in by shard 1 when it has applied the post. */
@@ -173,6 +174,25 @@ struct post_fetch_notices {
     struct post post;
     uint32_t count;
     struct fetch_notice notices[];
+};
+
+/* A follower's fetch counts for the idle partitions of its session (partition/steps/followers.h).
+ */
+struct fetch_report {
+    int32_t session_id;
+    int32_t replica_id;
+    uint64_t fetch_number;
+    uint64_t alive_ms; /* The follower sent the fetch at this time or later. 0: unknown. */
+};
+
+struct post_fetch_report {
+    struct post post;
+    struct fetch_report report;
+    uint32_t forgotten_count;
+    struct {
+        struct uuid topic_id;
+        int32_t partition;
+    } forgotten[]; /* The partitions that this fetch has removed from the session. */
 };
 
 struct post_end {

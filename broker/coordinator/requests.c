@@ -2,6 +2,7 @@
 
 #include "broker/coordinator/partitioner.h"
 #include "broker/partition/read/position.h"
+#include "broker/partition/steps/followers.h"
 #include "broker/partition/storage/directory.h"
 #include "proto/kafka/kafka_errors.h"
 

@@ -11,8 +11,9 @@
 #include "common/base/crc32c.h"
 #include "common/text/text.h"
 
-#define INTERVAL_MS 5000 /* replica.high.watermark.checkpoint.interval.ms */
-#define SEGMENT_MS 500   /* After a new segment. */
+#define INTERVAL_MS 5000   /* replica.high.watermark.checkpoint.interval.ms */
+#define INTERVAL_MS_EACH 2 /* For each partition, if that is longer. */
+#define SEGMENT_MS 500     /* After a new segment. */
 #define FILE_MAX_BYTES (64u * 1024 * 1024)
 #define SHARDS_MAX RPC_SHARDS_MAX
 #define KEY_SIZE (META_NAME_MAX + 16)
@@ -523,14 +524,21 @@ static void check_for_foreign_entries(struct shard *s)
     }
 }
 
+/* A checkpoint lists all partitions of the shard, so the interval grows with their number. */
+static uint64_t interval_ms(const struct shard *s)
+{
+    uint64_t ms = (uint64_t)s->partition_count * INTERVAL_MS_EACH;
+    if (ms < INTERVAL_MS) ms = INTERVAL_MS;
+    return s->host.has_new_segment ? ms * SEGMENT_MS / INTERVAL_MS : ms;
+}
+
 uint64_t checkpoint_turn(struct shard *s)
 {
     uint64_t now_ms = env_now_ms(s->env);
     check_for_foreign_entries(s);
     if (!needs_checkpoints(s)) return ENV_NEVER;
-    if (s->next_checkpoint_ms == 0) s->next_checkpoint_ms = now_ms + INTERVAL_MS;
-    uint64_t due_ms = s->next_checkpoint_ms;
-    if (s->host.has_new_segment) due_ms -= INTERVAL_MS - SEGMENT_MS;
+    if (s->checkpointed_ms == 0) s->checkpointed_ms = now_ms;
+    uint64_t due_ms = s->checkpointed_ms + interval_ms(s);
     bool is_time = due_ms <= now_ms;
     for (uint32_t i = 0; i < s->options->log_dir_count; i++) {
         const struct host_dir *d = &s->host.dirs[i];
@@ -538,9 +546,9 @@ uint64_t checkpoint_turn(struct shard *s)
         if (is_time || d->checkpoint_is_due) write_now(s, i);
     }
     if (!is_time) return due_ms;
-    s->next_checkpoint_ms = now_ms + INTERVAL_MS;
+    s->checkpointed_ms = now_ms;
     s->host.has_new_segment = false;
-    return s->next_checkpoint_ms;
+    return now_ms + interval_ms(s);
 }
 
 bool checkpoint_write_last(struct shard *s)

@@ -260,10 +260,12 @@ uint64_t disks_turn(struct shard *s, bool image_changed)
         s->disks_due_ms = 0;
     }
     if (!s->is_current || s->host.is_stopping) return ENV_NEVER;
-    if (s->host.health_changed) s->disks_due_ms = 0;
+    if (s->host.health_changed || image_changed) s->disks_due_ms = 0;
     s->host.health_changed = false;
-    if (!image_changed && env_now_ms(s->env) < s->disks_due_ms) return s->disks_due_ms;
+    if (s->disks_due_ms < s->disks_scan_ms) s->disks_due_ms = s->disks_scan_ms;
+    if (env_now_ms(s->env) < s->disks_due_ms) return s->disks_due_ms;
 
+    s->disks_scan_ms = shard_next_scan_ms(s);
     s->disks_due_ms = ENV_NEVER;
     send_reports(s);
     return s->disks_due_ms;

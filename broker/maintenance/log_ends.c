@@ -35,8 +35,11 @@ static void add_log_end(struct post_log_ends *post, struct partition *p)
 uint64_t log_ends_turn(struct shard *s, bool image_changed)
 {
     uint64_t now_ms = env_now_ms(s->env);
-    if (!image_changed && now_ms < s->log_ends_due_ms) return s->log_ends_due_ms;
+    if (image_changed || s->log_ends_due_ms < s->log_ends_scan_ms)
+        s->log_ends_due_ms = s->log_ends_scan_ms;
+    if (now_ms < s->log_ends_due_ms) return s->log_ends_due_ms;
 
+    s->log_ends_scan_ms = shard_next_scan_ms(s);
     bool is_all = now_ms >= s->log_ends_all_due_ms;
     if (is_all) s->log_ends_all_due_ms = now_ms + REPEAT_MS;
     s->log_ends_due_ms = ENV_NEVER;

@@ -51,10 +51,20 @@ static void count_partition(struct shard *s, struct partition *p, uint64_t now_m
     count_followers(p, now_ms, &g->followers);
 }
 
+static bool is_count_due(const struct shard *s, uint64_t now_ms)
+{
+    const struct metrics *m = s->metrics;
+    bool is_changing = s->changes != m->partitions_changes || s->numbers.under_replicated > 0 ||
+                       m->gauges.transaction_age_ms > 0;
+    uint32_t pause_ms = s->partition_count / (is_changing ? PARTITIONS_PER_MS : 1);
+    return now_ms >= m->partitions_counted_ms + pause_ms;
+}
+
 static void count_partitions(struct shard *s, uint64_t now_ms)
 {
     struct shard_metrics *n = &s->numbers;
-    s->count_due_ms = now_ms + HASH_COUNT(s->partitions) / PARTITIONS_PER_MS;
+    s->metrics->partitions_counted_ms = now_ms;
+    s->metrics->partitions_changes = s->changes;
     n->partitions = n->leaders = n->under_replicated = n->under_min_isr = n->offline = 0;
     n->corrupt = n->producers = n->scrubbed_bytes = 0;
     s->metrics->gauges.transaction_age_ms = 0;
@@ -141,7 +151,7 @@ static void count_memory(struct shard *s, uint64_t now_ms)
 void gauges_update(struct shard *s)
 {
     uint64_t now_ms = env_now_ms(s->env);
-    if (now_ms >= s->count_due_ms) count_partitions(s, now_ms);
+    if (is_count_due(s, now_ms)) count_partitions(s, now_ms);
     if (now_ms >= s->metrics->memory_due_ms) count_memory(s, now_ms);
 
     uint64_t *bytes = s->metrics->gauges.memory_bytes;

@@ -20,6 +20,8 @@ struct metrics {
     struct writer seconds; /* Earlier ones. */
     struct activity_history history;
     struct shard_gauges gauges;
+    uint64_t partitions_counted_ms;
+    uint64_t partitions_changes; /* At that time. */
     uint64_t memory_due_ms;
     uint64_t memory_counted_ms;
     uint64_t memory_changes;    /* At that time. */

@@ -7,6 +7,7 @@
 #include "broker/partition/partition.h"
 #include "broker/partition/read/fetch.h"
 #include "broker/partition/read/loans.h"
+#include "broker/partition/steps/followers.h"
 #include "broker/partition/steps/waiters.h"
 #include "broker/state/preferences.h"
 #include "common/base/check.h"
@@ -58,6 +59,8 @@ static struct op_group *new_group(struct shard *s, const struct route *route, ui
     g->replica_epoch = limits->replica_epoch;
     g->replica_alive_ms = limits->replica_alive_ms;
     g->is_repeated = limits->is_repeated;
+    g->session_id = limits->session_id;
+    g->fetch_number = limits->fetch_number;
     g->min_bytes = limits->min_bytes;
     g->max_bytes = limits->max_bytes;
     g->deadline_ms = env_now_ms(s->env) + limits->wait_ms;
@@ -246,6 +249,7 @@ static void start_ops(struct shard *s, struct op_group *g)
     g->pending = g->count;
     g->is_parked = g->kind == OP_FETCH;
     if (g->is_parked) g->began_us = s->host.turn_us;
+    if (g->is_parked && g->replica_id >= 0) followers_on_group(&s->host, g);
     for (uint32_t i = 0; i < g->count; i++) start_op(s, &g->ops[i]);
     if (g->kind == OP_FETCH) {
         bool is_ready = g->pending == 0 || g->must_respond || op_group_has_enough(g) ||

@@ -32,6 +32,8 @@ struct route_limits {
     int64_t replica_epoch;
     uint64_t replica_alive_ms;
     bool is_repeated;
+    int32_t session_id;
+    uint64_t fetch_number;
     uint64_t min_bytes;
     uint64_t max_bytes;
 };

@@ -8,11 +8,13 @@
 #include "broker/partition/read/loans.h"
 #include "broker/partition/read/lookups.h"
 #include "broker/partition/steps/corruption.h"
+#include "broker/partition/steps/followers.h"
 #include "broker/partition/steps/idle_sessions.h"
 #include "broker/partition/steps/proposal.h"
 #include "broker/partition/steps/recorder.h"
 #include "broker/partition/steps/stable.h"
 #include "broker/partition/steps/steps.h"
+#include "broker/partition/steps/ticks.h"
 #include "broker/partition/steps/waiters.h"
 #include "broker/partition/storage/config.h"
 #include "broker/partition/storage/directory.h"
@@ -51,6 +53,7 @@ void partition_host_init(struct partition_host *host, struct env *env,
     TAILQ_INIT(&host->verification.requested);
     TAILQ_INIT(&host->proposals);
     TAILQ_INIT(&host->changed);
+    TAILQ_INIT(&host->ticks);
     TAILQ_INIT(&host->finished);
     TAILQ_INIT(&host->woken);
     TAILQ_INIT(&host->loans);
@@ -157,6 +160,7 @@ void partition_fail(struct partition *p, const char *why)
         p->host->opening_count--;
     }
     p->state = PARTITION_FAILED;
+    ticks_add(p);
     p->waits_for_directory = false;
     waiters_fail_all(p, KAFKA_KAFKA_STORAGE_ERROR);
     if (p->journal != NULL) journal_set_failed(p->journal, why);
@@ -558,6 +562,7 @@ static void on_journal_job(struct partition *p, struct job *job)
 
 void partition_on_job(struct partition *p, struct job *job)
 {
+    ticks_add(p);
     if (job->link.kind == PARTITION_JOB_PREPARE && p->state == PARTITION_DELETING) {
         on_renamed(p);
     } else if (job->link.kind == PARTITION_JOB_PREPARE) {
@@ -572,6 +577,7 @@ void partition_on_job(struct partition *p, struct job *job)
 static void move_dir(struct partition *p, struct op *op)
 {
     struct move_space space;
+    ticks_add(p);
     int16_t error = mover_begin(p, op->move_dir.dir, &space);
     op->move_dir.needs_bytes = space.needs_bytes;
     op->move_dir.has_bytes = space.has_bytes;
@@ -597,6 +603,7 @@ void partition_flush(struct partition *p)
 {
     if (p->state != PARTITION_READY) return;
 
+    ticks_add(p); /* The write may be delayed. */
     journal_allow_direct(p->journal, p->host->options->has_direct_writes && !stays_cached(p));
     journal_flush(p->journal);
 }
@@ -688,6 +695,17 @@ bool partition_awaits_tick(const struct partition *p)
            p->mover.move != NULL;
 }
 
+bool partition_needs_tick(const struct partition *p)
+{
+    if (p->state == PARTITION_FAILED) return p->failure.is_disk_full || p->failure.is_corrupt;
+    if (partition_awaits_tick(p)) return true;
+    if (p->state == PARTITION_READY && journal_needs_tick(p->journal)) return true;
+    if (!partition_leads(p)) return false;
+
+    if (p->config.throttles_leading && !TAILQ_EMPTY(&p->waiters.fetches)) return true;
+    return replica_needs_tick(&p->replica) || !followers_are_idle(p);
+}
+
 void partition_tick(struct partition *p)
 {
     maybe_reopen(p);
@@ -697,10 +715,11 @@ void partition_tick(struct partition *p)
     mover_tick(p);
     if (!partition_leads(p)) return;
 
-    /* A single replica has no followers to check. Skipping it matters with 10,000 partitions. */
+    /* A single replica has no followers to check. */
     struct replica_event event = {.kind = REPLICA_TICK};
     if (p->replica.replicas.count > 1 || p->replica.is_proposing) partition_step(p, &event);
-    if (p->config.throttles_leading) waiters_recount(p); /* The throttle may have opened. */
+    /* The throttle may have opened. */
+    if (p->config.throttles_leading && !TAILQ_EMPTY(&p->waiters.fetches)) waiters_recount(p);
 }
 
 /* ---- Stopping and deleting. ---- */
@@ -716,7 +735,6 @@ static bool is_restorable(const struct partition *p)
 
 void partition_delete(struct partition *p)
 {
-    if (!p->deletion.is_requested) p->host->deleting_count++;
     p->deletion.is_requested = true;
     mover_cancel(p, "its replica is deleted");
     maybe_finish_failed(p);
@@ -754,11 +772,11 @@ void partition_stop(struct partition *p)
 void partition_close(struct partition *p, bool world_is_gone)
 {
     struct partition_host *host = p->host;
-    if (p->deletion.is_requested) host->deleting_count--;
     if (p->dir != DIR_NONE && host->log_dirs != NULL && !world_is_gone)
         (void)count_add(&host->log_dirs->dirs[p->dir].replicas, (uint64_t)-1);
     partition_unmark_dirty(p);
     partition_unmark_changed(p);
+    ticks_remove(p);
     proposal_dequeue(p);
     loans_orphan(p);
     mover_close(p, world_is_gone);

@@ -63,6 +63,8 @@ void partition_apply_retention(struct partition *p);
 void partition_tick(struct partition *p);
 /* Whether an operation is in progress that a late tick would delay. */
 bool partition_awaits_tick(const struct partition *p);
+/* Returns whether a later tick can change something, unless the partition has an event first. */
+bool partition_needs_tick(const struct partition *p);
 
 /* Starts an op of any kind. It finishes immediately, or is listed until it can. Fetches are watched
  * (fetch.h) until their group is due. */

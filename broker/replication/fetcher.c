@@ -16,9 +16,12 @@
 #define RETRY_MAX_MS 200
 #define IN_FLIGHT_MAX 2
 #define WRITE_WAIT_MS 5 /* How long the next fetch waits for writes of the previous response. */
-/* A check of all partitions finds the changes that no event reports, such as a full disk. */
+/* A check of all partitions finds the changes that no event reports: the end of a high volume or of
+ * a compaction, and the space of a full disk. */
 #define CHECK_ALL_MIN_MS 100u
-#define CHECK_ALL_MAX_MS 500u
+#define CHECK_ALL_MS_EACH 10u /* For each partition. */
+#define CHECK_ALL_FULL_MS 500u
+#define CHECK_ALL_MAX_MS 60000u
 #define TIMEOUT_MIN_MS 400
 #define TIMEOUT_FACTOR 4 /* Fetch waits without a response until the connection times out. */
 
@@ -47,6 +50,7 @@ struct fetcher {
      * checks only these. */
     struct partition_list changed;
     uint64_t checked_all_ms;
+    bool was_full; /* A disk was, at that time. */
     uint32_t changed_count;
     uint32_t session_count; /* Number of partitions in the leader's fetch session. */
     /* To be removed from the leader's fetch session by the next fetch. */
@@ -208,19 +212,6 @@ static void forget_in_session(struct fetcher *f, struct partition *p)
         CHECK(f->forgotten != NULL);
     }
     f->forgotten[f->forgotten_count++] = p->key;
-}
-
-/* Cancels the removal of a partition that is fetched again. A request must not list it both as
- * fetched and as forgotten: the leader would remove it from the session. */
-static void remember_in_session(struct fetcher *f, const struct partition *p)
-{
-    for (uint32_t i = 0; i < f->forgotten_count; i++) {
-        const struct partition_key *key = &f->forgotten[i];
-        if (key->partition != p->key.partition) continue;
-        if (!uuid_equal(key->topic_id, p->key.topic_id)) continue;
-        f->forgotten[i] = f->forgotten[--f->forgotten_count];
-        return;
-    }
 }
 
 void fetcher_forget(struct shard *s, struct partition *p)
@@ -420,7 +411,6 @@ static int32_t fill_topics(struct shard *s, struct fetcher *f, struct array *out
         unmark_changed(f, p);
         struct partition_position at = partition_position(p);
         if (!position_changed(s, p, &at)) continue;
-        remember_in_session(f, p);
         f->session_count += !p->fetcher.in_session;
         /* A response to an earlier request does not answer this one. */
         if (!p->fetcher.in_session || p->fetcher.sent.is_for_corruption != at.is_for_corruption)
@@ -438,13 +428,19 @@ static bool fill_forgotten(struct shard *s, struct fetcher *f, struct array *out
         arena_take(&s->scratch, f->forgotten_count, sizeof *items);
     if (items == NULL && f->forgotten_count > 0) return false;
 
+    int32_t count = 0;
     for (uint32_t i = 0; i < f->forgotten_count; i++) {
-        items[i] = (struct fetch_request_forgotten_topic){
+        /* A partition that is fetched again must not be listed as forgotten, too: the leader would
+         * remove it from the session. */
+        const struct partition_key *key = &f->forgotten[i];
+        const struct partition *p = shard_partition(s, key->topic_id, key->partition);
+        if (p != NULL && p->fetcher.in_session && key_of(p) == f->key) continue;
+        items[count++] = (struct fetch_request_forgotten_topic){
             .topic_id = f->forgotten[i].topic_id,
             .partitions = {.items = &f->forgotten[i].partition, .count = 1},
         };
     }
-    *out = (struct array){items, (int32_t)f->forgotten_count};
+    *out = (struct array){items, count};
     return true;
 }
 
@@ -587,21 +583,33 @@ static bool on_fetch_response(struct shard *s, struct fetcher *f, struct buf *fr
     return true;
 }
 
-/* One millisecond for each partition. */
-static uint32_t check_all_ms(const struct fetcher *f)
+static bool has_full_disk(const struct shard *s)
 {
-    if (f->partition_count < CHECK_ALL_MIN_MS) return CHECK_ALL_MIN_MS;
-    return f->partition_count < CHECK_ALL_MAX_MS ? f->partition_count : CHECK_ALL_MAX_MS;
+    for (uint32_t i = 0; i < s->options->log_dir_count; i++) {
+        if (s->host.dirs[i].is_full) return true;
+    }
+    return false;
+}
+
+static void maybe_check_all(const struct shard *s, struct fetcher *f)
+{
+    bool is_full = has_full_disk(s);
+    uint64_t interval_ms = (uint64_t)f->partition_count * CHECK_ALL_MS_EACH;
+    uint64_t max_ms = is_full ? CHECK_ALL_FULL_MS : CHECK_ALL_MAX_MS;
+    if (interval_ms < CHECK_ALL_MIN_MS) interval_ms = CHECK_ALL_MIN_MS;
+    if (interval_ms > max_ms) interval_ms = max_ms;
+    if (env_now_ms(s->env) - f->checked_all_ms < interval_ms && is_full == f->was_full) return;
+
+    f->checked_all_ms = env_now_ms(s->env);
+    f->was_full = is_full;
+    mark_all_changed(f);
 }
 
 static void on_frame(struct shard *s, struct fetcher *f, struct buf *frame)
 {
     f->responses_seen = f->responses_seen == INT32_MAX ? 0 : f->responses_seen + 1;
     bool ok = f->in_flight > 0 && on_fetch_response(s, f, frame);
-    if (env_now_ms(s->env) - f->checked_all_ms >= check_all_ms(f)) {
-        f->checked_all_ms = env_now_ms(s->env);
-        mark_all_changed(f);
-    }
+    maybe_check_all(s, f);
     if (ok && f->in_flight == 0) regroup(s, f);
     if (!ok) drop_conn(s, f);
 }

@@ -195,7 +195,8 @@ struct shard {
     struct partition_host host;
     struct partition *partitions; /* uthash, by key. */
     uint32_t partition_count;
-    struct partition *tick_at; /* Where the next tick continues; NULL: at the first. */
+    struct directory_users *directory_users; /* uthash, by name. */
+    uint64_t turn_due_ms;                    /* The deadline that the last turn has returned. */
     uint64_t next_tick_ms;
     uint64_t progress_due_ms; /* 0: nothing is being opened. */
     uint64_t next_retention_ms;
@@ -274,7 +275,9 @@ struct shard {
 
     struct dir_checkpoint checkpoints[BROKER_DIRS_MAX];
     bool checkpoints_loaded;
-    uint64_t next_checkpoint_ms;
+    uint64_t checkpointed_ms;       /* The last periodic checkpoint; 0: none. */
+    uint64_t disks_scan_ms;         /* shard_next_scan_ms() for disks.h, */
+    uint64_t log_ends_scan_ms;      /* and for log_ends.h. */
     uint64_t disks_due_ms;          /* For disks.h. */
     struct preference *preferences; /* uthash, by key (preferences.h). */
     uint64_t log_ends_due_ms;       /* For log_ends.h. */
@@ -288,7 +291,6 @@ struct shard {
     uint64_t changes;           /* Counts the events that may change the use of memory. */
     uint64_t changed_ms;        /* The last such event, or the last tick that a partition needed. */
     uint64_t arrived_us;        /* Of the frame that is being handled. */
-    uint64_t count_due_ms;      /* For metrics that need a loop over all partitions. */
     struct node_auth node_auth; /* For all connections with other brokers. */
     struct log_limit log_limit; /* For invalid client requests. */
     struct disk_probe disk_probes[BROKER_DIRS_MAX][DIR_THREADS_MAX];
@@ -316,5 +318,12 @@ bool shard_is_starting(const struct shard *s);
 bool shard_has_stale_metadata(const struct shard *s);
 
 struct partition *shard_partition(const struct shard *s, struct uuid topic_id, int32_t number);
+
+/* Returns when a loop over all partitions that runs now may run again. The pause keeps a series of
+ * changes from causing a loop each. */
+static inline uint64_t shard_next_scan_ms(const struct shard *s)
+{
+    return env_now_ms(s->env) + s->partition_count / 200;
+}
 
 #endif

@@ -271,6 +271,11 @@ void journal_tick(struct journal *j)
     if (j->delay_until_ms != 0) advance(j);
 }
 
+bool journal_needs_tick(const struct journal *j)
+{
+    return j->delay_until_ms != 0 || j->deleted_count > 0;
+}
+
 void journal_sync(struct journal *j)
 {
     j->sync_wanted = true;

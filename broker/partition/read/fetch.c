@@ -3,6 +3,7 @@
 #include "broker/partition/read/position.h"
 #include "broker/partition/read/reads.h"
 #include "broker/partition/steps/corruption.h"
+#include "broker/partition/steps/followers.h"
 #include "broker/partition/steps/idle_sessions.h"
 #include "broker/partition/steps/stable.h"
 #include "broker/partition/steps/steps.h"
@@ -113,6 +114,7 @@ void partition_watch(struct partition *p, struct op *op)
     op->fetch.read_from = op->fetch.offset;
     op->fetch.diverging_epoch = -1;
     op->fetch.diverging_end = -1;
+    if (is_follower(op)) idle_sessions_remove(p, op->group->session_id);
     int16_t error = reads_check(p, op);
     if (error != KAFKA_NONE) {
         fail_fetch(p, op, error);
@@ -168,14 +170,32 @@ static enum journal_read read_records(struct partition *p, struct op *op, int64_
     }
 }
 
+/* Returns the session of a follower whose next fetches would change nothing in the core; else NULL.
+ * A later fetch may have changed or removed the partition. */
+static struct follower_session *steady_session(const struct partition *p, const struct op *op)
+{
+    const struct op_group *g = op->group;
+    const struct replica_peer *peer = replica_peer_find(&p->replica, g->replica_id);
+    if (peer == NULL || !id_set_has(&p->replica.isr, peer->id)) return NULL;
+    if (!peer->has_fetched || !peer->is_eligible || peer->broker_epoch != g->replica_epoch)
+        return NULL;
+    if (peer->end != op->fetch.offset || peer->start != op->fetch.log_start) return NULL;
+
+    struct follower_session *session = followers_find(p->host, g->session_id);
+    return session != NULL && session->fetch_number == g->fetch_number ? session : NULL;
+}
+
 /* The reader is at the end of the log, and all of it is committed and stable. */
 static void maybe_become_idle(struct partition *p, struct op *op)
 {
-    if (op->fetch.idle_session == 0 || !partition_leads(p)) return;
+    if (!op->fetch.may_be_idle || !partition_leads(p)) return;
     if (op->fetch.offset != p->replica.written || op->fetch.offset != op->fetch.last_stable) return;
 
+    struct follower_session *follower = is_follower(op) ? steady_session(p, op) : NULL;
+    if (is_follower(op) && follower == NULL) return;
+
     CHECK(op->fetch.range.size == 0);
-    idle_sessions_add(p, op->fetch.idle_session);
+    idle_sessions_add(p, op->group->session_id, follower);
     op->fetch.is_idle = true;
 }
 

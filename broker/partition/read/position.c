@@ -2,11 +2,6 @@
 
 #include "common/base/check.h"
 
-bool partition_holds_lease(const struct partition *p)
-{
-    return replica_may_ack_early(&p->replica, p->host->session_ms, env_clock_ms(p->host->env));
-}
-
 /* Returns the start of the current leader epoch, even if it has no records yet. */
 static struct epoch_start current_epoch(const struct partition *p)
 {

@@ -12,8 +12,4 @@
 /* Returns the end offset of the epoch in this replica's log (epochs_reported()). */
 struct epoch_end partition_reported_end(const struct partition *p, int32_t epoch);
 
-/* Returns whether no other broker can have become the leader. Without the lease, this broker may be
- * an outdated leader and must not tell a client that its position is not in the log. */
-bool partition_holds_lease(const struct partition *p);
-
 #endif

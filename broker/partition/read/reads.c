@@ -1,6 +1,7 @@
 #include "broker/partition/read/reads.h"
 
 #include "broker/partition/read/position.h"
+#include "broker/partition/steps/followers.h"
 #include "common/base/canary.h"
 #include "common/base/check.h"
 #include "proto/kafka/kafka_errors.h"

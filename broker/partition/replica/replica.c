@@ -41,6 +41,15 @@ bool replica_has_min_isr(const struct replica *r)
     return r->isr.count >= r->min_isr;
 }
 
+bool replica_needs_tick(const struct replica *r)
+{
+    if (r->role != REPLICA_LEADER) return false;
+    if (r->is_proposing || r->must_confirm || r->handover != HANDOVER_NONE) return true;
+
+    /* The high watermark may wait for a follower that is about to join. */
+    return replica_has_min_isr(r) && r->high_watermark < replica_local_end(r);
+}
+
 static struct replica_peer *find_peer(struct replica *r, int32_t id)
 {
     for (uint32_t i = 0; i < r->peer_count; i++) {
@@ -135,7 +144,8 @@ static bool must_leave(const struct replica *r, const struct replica_peer *p, ui
     if (!id_set_has(&r->isr, p->id)) return false;
     if (now_ms - p->fetch_ms > r->options.hang_ms) return true;
 
-    return p->end < replica_local_end(r) && now_ms - p->caught_up_ms > r->options.lag_max_ms;
+    bool is_behind = !p->has_fetched || p->end < replica_local_end(r);
+    return is_behind && now_ms - p->caught_up_ms > r->options.lag_max_ms;
 }
 
 /* One proposal is in flight at a time; it may both shrink and expand the ISR. While the metadata
@@ -420,6 +430,18 @@ static void on_fetched(struct replica *r, const struct replica_event *e,
     maybe_advance_watermark(r, e->now_ms, effects);
 }
 
+static void on_alive(struct replica *r, const struct replica_event *e)
+{
+    struct replica_peer *p = find_peer(r, e->alive.id);
+    if (p == NULL) return;
+
+    if (e->alive.fetch_ms > p->fetch_ms) p->fetch_ms = e->alive.fetch_ms;
+    if (!p->has_fetched) return;
+    if (e->alive.alive_ms > p->alive_ms) p->alive_ms = e->alive.alive_ms;
+    if (p->end >= replica_local_end(r) && p->fetch_ms > p->caught_up_ms)
+        p->caught_up_ms = p->fetch_ms;
+}
+
 static void on_followed(struct replica *r, const struct replica_event *e,
                         struct replica_effects *effects)
 {
@@ -557,9 +579,10 @@ void replica_step(struct replica *r, const struct replica_event *event,
     case REPLICA_TICK: on_tick(r, event, effects); break;
     case REPLICA_ANSWERED: on_answered(r, event, effects); break;
     case REPLICA_TERM: on_term(r, event, effects); break;
+    case REPLICA_ALIVE: on_alive(r, event); break;
     default: UNREACHABLE();
     }
-    maybe_hand_over(r, event, effects);
+    if (event->kind != REPLICA_ALIVE) maybe_hand_over(r, event, effects);
 
     replica_check(r);
 }

@@ -114,6 +114,7 @@ enum replica_event_kind {
     REPLICA_TICK,
     REPLICA_ANSWERED, /* Leader: the reply to its proposal. */
     REPLICA_TERM,     /* The metadata stream shows a new controller term. */
+    REPLICA_ALIVE,    /* Leader: a follower was alive, at the same offset. It has no effects. */
 };
 
 struct replica_event {
@@ -150,6 +151,11 @@ struct replica_event {
             bool is_final; /* Refused, and no other copy of it can have been accepted. */
         } answered;
         uint64_t term;
+        struct {
+            int32_t id;
+            uint64_t fetch_ms; /* Counts as the time of a fetch. */
+            uint64_t alive_ms; /* As in `fetched`; 0 unless it is known to follow this epoch. */
+        } alive;
     };
 };
 
@@ -190,6 +196,9 @@ bool replica_led_after(const struct replica *r, uint64_t since_ms);
 bool replica_is_open(const struct replica *r);
 
 bool replica_has_min_isr(const struct replica *r);
+
+/* Returns whether a tick can change something while all followers in the ISR stay alive. */
+bool replica_needs_tick(const struct replica *r);
 
 /* Returns the ISR of the current proposal. */
 const struct id_set *replica_proposal(const struct replica *r);

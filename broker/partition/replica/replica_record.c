@@ -94,7 +94,7 @@ static void serialize_assigned(struct serializer *p, struct meta_partition *s)
 void replica_serialize_event(struct serializer *p, struct replica_event *e,
                              struct meta_partition *assigned)
 {
-    SERIALIZE_ENUM(p, e->kind, REPLICA_TERM);
+    SERIALIZE_ENUM(p, e->kind, REPLICA_ALIVE);
     serialize_u64(p, &e->now_ms);
     serialize_i64(p, &e->assigned);
     switch (e->kind) {
@@ -127,6 +127,11 @@ void replica_serialize_event(struct serializer *p, struct replica_event *e,
         serialize_bool(p, &e->answered.is_final);
         return;
     case REPLICA_TERM: serialize_u64(p, &e->term); return;
+    case REPLICA_ALIVE:
+        serialize_i32(p, &e->alive.id);
+        serialize_u64(p, &e->alive.fetch_ms);
+        serialize_u64(p, &e->alive.alive_ms);
+        return;
     case REPLICA_TICK: return;
     }
 }
@@ -205,6 +210,7 @@ void replica_format_event(const struct replica_event *e, char *to, size_t size)
     case REPLICA_FOLLOWED:
         strbuf_printf(&w, "the leader reports high watermark %" PRId64, e->followed.high_watermark);
         return;
+    case REPLICA_ALIVE: strbuf_printf(&w, "broker %d is alive", e->alive.id); return;
     case REPLICA_TICK: strbuf_printf(&w, "tick"); return;
     case REPLICA_ANSWERED:
         strbuf_printf(&w, "its proposal was %s%s",

@@ -1,11 +1,43 @@
-/* idle_sessions_state.h -- the state that idle_sessions.c keeps in a partition and its host. */
+/* idle_sessions_state.h -- the state that idle_sessions.c and followers.c keep in a partition and
+ * its host. */
 #ifndef BROKER_PARTITION_STATE_IDLE_SESSIONS_STATE_H
 #define BROKER_PARTITION_STATE_IDLE_SESSIONS_STATE_H
 
+#include <uthash.h>
+
 #include "broker/base/posts.h"
 
+/* The fetch session of a follower, as the owner of its partitions knows it. */
+struct follower_session {
+    int32_t id;
+    int32_t replica_id;
+    int64_t replica_epoch;
+    uint64_t fetch_number; /* Of its latest fetch. */
+    uint64_t fetch_ms;     /* When the latest report arrived. */
+    uint64_t alive_ms;     /* That fetch was sent at this time or later. */
+    uint32_t idle_count;   /* The partitions of this shard that are idle in it. */
+    UT_hash_handle hh;
+};
+
+struct follower_broker {
+    int32_t id;
+    uint64_t fetch_ms; /* When a fetch of any of its sessions last arrived. */
+    UT_hash_handle hh;
+};
+
+struct host_followers {
+    struct follower_session *sessions;
+    struct follower_broker *brokers;
+    uint64_t paused_until_ms; /* When the shard last resumed after a long turn or a pause. */
+};
+
+struct idle_session {
+    int32_t id;
+    struct follower_session *follower; /* NULL for a consumer. */
+};
+
 struct partition_idle_sessions {
-    int32_t *ids; /* The oldest first. */
+    struct idle_session *items; /* The oldest first. */
     uint32_t count;
     uint32_t capacity;
 };

@@ -83,7 +83,7 @@ struct op {
             int32_t last_epoch;   /* -1: not specified. */
             uint32_t max_bytes;   /* Of a follower: 0 if its disk has no free space. */
             uint64_t ready_bytes; /* Counted in group->all_ready. */
-            int32_t idle_session; /* The partition may become idle in this session; 0: none. */
+            bool may_be_idle;     /* The partition may become idle in the group's session. */
             bool is_idle;         /* Result: it has, and sends a notice (idle_sessions.h). */
             bool has_update;      /* An error, a divergence, or new offsets. */
             /* What the fetch session has already sent to its client; -1: nothing. */
@@ -184,6 +184,8 @@ struct op_group {
     int64_t replica_epoch;
     uint64_t replica_alive_ms; /* The follower sent the fetch at this time or later. 0: unknown. */
     bool is_repeated;          /* Started again: the follower has sent nothing new. */
+    int32_t session_id;        /* 0: none. */
+    uint64_t fetch_number;     /* Counts the requests of the session. */
     uint64_t min_bytes;
     uint64_t max_bytes;
     struct count ready; /* Bytes. The request's first group counts them for all its groups. */

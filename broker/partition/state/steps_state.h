@@ -12,6 +12,8 @@ struct partition_steps {
     uint32_t truncation_count;
     bool is_dirty;   /* In host->dirty: it has appended batches to write. */
     bool is_changed; /* In host->changed: its state, its leader or its log has changed. */
+    bool is_ticking; /* In host->ticks (ticks.h). */
+    TAILQ_ENTRY(partition) tick_link;
     TAILQ_ENTRY(partition) dirty_link;
     TAILQ_ENTRY(partition) changed_link;
 };

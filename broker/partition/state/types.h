@@ -111,6 +111,8 @@ struct partition_deletion {
     bool is_requested;
     bool keeps_files;       /* The directory is renamed, so that the topic can be restored. */
     bool awaits_checkpoint; /* The files are removed when no checkpoint lists them. */
+    struct directory_users *users; /* Owned by broker/state/directory_users.h; NULL: not listed. */
+    TAILQ_ENTRY(partition) users_link;
 };
 
 struct partition {
@@ -194,11 +196,12 @@ struct partition_host {
     bool is_stopping;
     struct log_dirs *log_dirs; /* NULL before the first POST_SESSION. */
     struct host_dir dirs[BROKER_DIRS_MAX];
-    uint32_t opening_count;  /* Partitions that are PREPARING or OPENING. */
-    uint32_t deleting_count; /* Partitions that are being deleted. */
+    uint32_t opening_count; /* Partitions that are PREPARING or OPENING. */
     struct partition_list dirty;
     struct partition_list proposals;
     struct partition_list changed;
+    struct partition_list ticks; /* ticks.h */
+    uint32_t tick_count;
     struct op_group_list finished;
     struct op_group_list woken;
     struct loan_list loans;
@@ -224,6 +227,7 @@ struct partition_host {
     struct host_verification verification;
     struct host_corruption corruption;
     struct host_recorder recorder;
+    struct host_followers followers;
     struct fetch_notices notices; /* idle_sessions.h */
 };
 

@@ -3,6 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "broker/partition/steps/followers.h"
+#include "broker/partition/steps/ticks.h"
 #include "common/base/check.h"
 
 static void add_notice(const struct partition *p, int32_t session_id, bool is_urgent)
@@ -19,24 +21,58 @@ static void add_notice(const struct partition *p, int32_t session_id, bool is_ur
                                                              .is_urgent = is_urgent};
 }
 
-void idle_sessions_add(struct partition *p, int32_t session_id)
+/* From now on, only the fetches that reach the partition count for this follower. */
+static void release(struct partition *p, const struct idle_session *session)
+{
+    if (session->follower == NULL) return;
+    followers_note_session(p, session->follower);
+    session->follower->idle_count--;
+    ticks_add(p);
+}
+
+static void remove_at(struct partition *p, uint32_t at)
+{
+    struct partition_idle_sessions *idle = &p->idle_sessions;
+    release(p, &idle->items[at]);
+    memmove(idle->items + at, idle->items + at + 1, (--idle->count - at) * sizeof *idle->items);
+}
+
+void idle_sessions_add(struct partition *p, int32_t session_id, struct follower_session *follower)
 {
     struct partition_idle_sessions *idle = &p->idle_sessions;
     CHECK(session_id != 0);
-    for (uint32_t i = 0; i < idle->count; i++) {
-        if (idle->ids[i] == session_id) return;
-    }
+    idle_sessions_remove(p, session_id);
 
     if (idle->count == IDLE_SESSIONS_MAX) {
-        add_notice(p, idle->ids[0], false);
-        memmove(idle->ids, idle->ids + 1, --idle->count * sizeof *idle->ids);
+        add_notice(p, idle->items[0].id, false);
+        remove_at(p, 0);
     }
     if (idle->count == idle->capacity) {
-        idle->capacity = idle->capacity == 0 ? 4 : idle->capacity * 2;
-        idle->ids = realloc(idle->ids, idle->capacity * sizeof *idle->ids);
-        CHECK(idle->ids != NULL);
+        idle->capacity = idle->capacity == 0 ? 2 : idle->capacity * 2;
+        idle->items = realloc(idle->items, idle->capacity * sizeof *idle->items);
+        CHECK(idle->items != NULL);
     }
-    idle->ids[idle->count++] = session_id;
+    idle->items[idle->count++] = (struct idle_session){session_id, follower};
+    if (follower != NULL) follower->idle_count++;
+}
+
+void idle_sessions_remove(struct partition *p, int32_t session_id)
+{
+    for (uint32_t i = 0; i < p->idle_sessions.count; i++) {
+        if (p->idle_sessions.items[i].id != session_id) continue;
+        remove_at(p, i);
+        return;
+    }
+}
+
+void idle_sessions_expire(struct partition *p)
+{
+    for (uint32_t i = p->idle_sessions.count; i-- > 0;) {
+        const struct idle_session *session = &p->idle_sessions.items[i];
+        if (session->follower == NULL || !followers_is_silent(p->host, session->follower)) continue;
+        add_notice(p, session->id, false);
+        remove_at(p, i);
+    }
 }
 
 bool idle_sessions_notify(struct partition *p, bool is_urgent)
@@ -44,13 +80,20 @@ bool idle_sessions_notify(struct partition *p, bool is_urgent)
     struct partition_idle_sessions *idle = &p->idle_sessions;
     if (idle->count == 0 || CANARY(idle_unnoticed)) return false;
 
-    for (uint32_t i = 0; i < idle->count; i++) add_notice(p, idle->ids[i], is_urgent);
+    for (uint32_t i = 0; i < idle->count; i++) {
+        add_notice(p, idle->items[i].id, is_urgent);
+        release(p, &idle->items[i]);
+    }
     idle->count = 0;
     return true;
 }
 
 void idle_sessions_close(struct partition *p)
 {
-    free(p->idle_sessions.ids);
-    p->idle_sessions = (struct partition_idle_sessions){0};
+    struct partition_idle_sessions *idle = &p->idle_sessions;
+    for (uint32_t i = 0; i < idle->count; i++) {
+        if (idle->items[i].follower != NULL) idle->items[i].follower->idle_count--;
+    }
+    free(idle->items);
+    *idle = (struct partition_idle_sessions){0};
 }

@@ -2,8 +2,12 @@
  *
  * The fetches of a session leave its idle partitions out (api/fetch_sessions.h). In their place,
  * the partition remembers the session's ID. Its next change creates a *notice* for each of these
- * sessions, and it forgets them. A needless notice is harmless, so a session that ends does not
- * unregister. Runs on the shard that owns the partition.
+ * sessions, and it forgets them. A needless notice is harmless, so a consumer's session that ends
+ * does not unregister.
+ *
+ * The fetches of a follower's session count for its idle partitions (followers.h). So a partition
+ * forgets such a session as soon as the follower lists or removes it, or falls silent. Runs on the
+ * shard that owns the partition.
  */
 #ifndef BROKER_PARTITION_STEPS_IDLE_SESSIONS_H
 #define BROKER_PARTITION_STEPS_IDLE_SESSIONS_H
@@ -13,7 +17,14 @@
 /* Beyond this, the oldest session gets a notice. */
 #define IDLE_SESSIONS_MAX 64u
 
-void idle_sessions_add(struct partition *p, int32_t session_id);
+/* `follower` is NULL for a consumer. */
+void idle_sessions_add(struct partition *p, int32_t session_id, struct follower_session *follower);
+
+/* Forgets the session without a notice. */
+void idle_sessions_remove(struct partition *p, int32_t session_id);
+
+/* Forgets the sessions of silent followers, with a notice. */
+void idle_sessions_expire(struct partition *p);
 
 /* Adds the notices to host->notices. With is_urgent, followers get a response at once. Returns
  * whether there was a session. */

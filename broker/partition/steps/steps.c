@@ -4,9 +4,12 @@
 
 #include "broker/log_dirs/boot_mark.h"
 #include "broker/partition/steps/corruption.h"
+#include "broker/partition/steps/followers.h"
+#include "broker/partition/steps/idle_sessions.h"
 #include "broker/partition/steps/proposal.h"
 #include "broker/partition/steps/recorder.h"
 #include "broker/partition/steps/stable.h"
+#include "broker/partition/steps/ticks.h"
 #include "broker/partition/steps/waiters.h"
 #include "common/base/check.h"
 #include "proto/config/topic_configs.h"
@@ -73,6 +76,8 @@ static void carry_out(struct partition *p, const struct replica_effects *effects
         waiters_fail_all(p, KAFKA_NOT_LEADER_OR_FOLLOWER);
         partition_mark_changed(p);
     }
+    /* A follower that has left the ISR joins again only by a fetch that reaches the core. */
+    if (effects->isr_changed) (void)idle_sessions_notify(p, false);
     if (effects->propose_isr) proposal_enqueue(p);
     if (effects->opened) partition_mark_changed(p); /* The shard resumes the held ops. */
     if (effects->watermark_moved) {
@@ -87,6 +92,8 @@ void partition_step(struct partition *p, struct replica_event *event)
     struct replica_effects effects = {0};
     event->now_ms = env_now_ms(p->host->env);
     event->assigned = journal_assigned(p->journal);
+    ticks_add(p);
+    followers_before_step(p);
     recorder_before_step(p, event);
     replica_step(&p->replica, event, &effects);
     recorder_after_step(p, event, &effects);

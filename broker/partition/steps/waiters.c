@@ -1,5 +1,6 @@
 #include "broker/partition/steps/waiters.h"
 
+#include "broker/partition/steps/followers.h"
 #include "broker/partition/steps/idle_sessions.h"
 #include "broker/partition/steps/stable.h"
 #include "common/base/check.h"
@@ -171,9 +172,7 @@ void waiters_on_written(struct partition *p)
     waiters_recount(p);
     if (TAILQ_EMPTY(&p->waiters.written)) return;
 
-    /* DESIGN 6.13: reads the clock now, because the process may have been suspended. */
-    bool may = p->replica.role == REPLICA_LEADER &&
-               replica_may_ack_early(&p->replica, p->host->session_ms, env_clock_ms(p->host->env));
+    bool may = p->replica.role == REPLICA_LEADER && partition_holds_lease(p);
     finish_produced(p, &p->waiters.written, journal_written(p->journal),
                     may ? KAFKA_NONE : KAFKA_NOT_LEADER_OR_FOLLOWER);
 }

@@ -1,6 +1,7 @@
 #include "broker/partition/write/produce.h"
 
 #include "broker/partition/batch/validate.h"
+#include "broker/partition/steps/followers.h"
 #include "broker/partition/steps/stable.h"
 #include "broker/partition/steps/steps.h"
 #include "broker/partition/steps/waiters.h"
@@ -41,8 +42,7 @@ static int16_t check_leader(struct partition *p, const struct op *op)
     /* acks=all is safe without a lease, but no follower would acknowledge the batch. An immediate
      * error makes the producer find the new leader. It also keeps a stale leader from reporting a
      * sequence gap, which is fatal for librdkafka. */
-    bool may = replica_may_ack_early(&p->replica, p->host->session_ms, env_clock_ms(p->host->env));
-    return may ? KAFKA_NONE : KAFKA_NOT_LEADER_OR_FOLLOWER;
+    return partition_holds_lease(p) ? KAFKA_NONE : KAFKA_NOT_LEADER_OR_FOLLOWER;
 }
 
 static int16_t refuse(struct op *op, int16_t error, const char *why)

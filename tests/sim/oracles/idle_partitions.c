@@ -1,6 +1,7 @@
 #include "tests/sim/oracles/idle_partitions.h"
 
 #include "broker/api/fetch_sessions.h"
+#include "broker/partition/partition.h"
 #include "broker/partition/steps/stable.h"
 #include "broker/partition/write/follow.h"
 
@@ -17,7 +18,7 @@ static bool is_current(const struct partition *p, const struct fetch_part *part)
 static void check_sessions(const struct cluster_node *n, const struct partition *p)
 {
     for (uint32_t i = 0; i < p->idle_sessions.count; i++) {
-        int32_t id = p->idle_sessions.ids[i];
+        int32_t id = p->idle_sessions.items[i].id;
         struct fetch_session *session =
             fetch_session_peek(n->broker.shards[fetch_session_shard(id) - 1], id);
         if (session == NULL) continue;
@@ -53,5 +54,8 @@ void idle_partitions_check(const struct cluster_node *n, uint32_t shard)
     for (const struct partition *p = s->partitions; p != NULL && !s->is_halted; p = p->hh.next) {
         check_sessions(n, p);
         check_fetcher(n, p);
+        if (!p->steps.is_ticking && partition_needs_tick(p))
+            sim_violation(n->cluster->sim, "[idle] %s-%d on %s needs a tick, but gets none",
+                          p->topic, p->key.partition, sim_node_name(n->node));
     }
 }

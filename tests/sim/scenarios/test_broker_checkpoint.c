@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "broker/maintenance/checkpoint.h"
+#include "broker/partition/steps/ticks.h"
 #include "common/text/text.h"
 #include "tests/sim/scenarios/broker_rig.h"
 
@@ -116,7 +117,9 @@ Test(broker_checkpoint, a_file_that_a_full_disk_has_removed_does_not_count_as_un
 
     sim_disk_limit(r.broker, sim_options_default(1).disk_bytes);
     /* Only the recovery point changes. */
-    shard_partition(r.shards[0], r.topic_id, 0)->config.flush_ms = 1;
+    struct partition *p = shard_partition(r.shards[0], r.topic_id, 0);
+    p->config.flush_ms = 1;
+    ticks_add(p);
     rig_run_ms(&r, INTERVAL_MS);
     cr_expect_eq(written_files(&r), 1u << NATIVE | 1u << WATERMARKS | 1u << RECOVERY_POINTS);
     rig_close(&r);

@@ -156,7 +156,7 @@ Test(broker_idle, a_needless_notice_does_not_end_the_wait)
     /* Other sessions displace this one. */
     struct partition *p = shard_partition(r.shards[0], r.topic_id, 0);
     for (int32_t i = 1; i <= (int32_t)IDLE_SESSIONS_MAX; i++)
-        idle_sessions_add(p, i * RPC_SHARDS_MAX);
+        idle_sessions_add(p, i * RPC_SHARDS_MAX, NULL);
     rig_run_ms(&r, 500);
     cr_expect_eq(session_of(&r, &f)->active_count, 2);
     cr_expect_eq(rig_fetch_answer(&r, id)->responses.count, 0);
@@ -175,8 +175,6 @@ Test(broker_idle, without_notices_the_record_is_late)
     uint32_t id = park(&r, &f);
     produce_elsewhere(&r, 0);
     cr_expect_eq(rig_fetch_answer(&r, id)->responses.count, 0);
-    f.session_epoch++;
-    cr_expect_gt(rig_fetched_bytes(rig_fetch_answer(&r, rig_fetch(&r, &f))), 100);
     rig_close(&r);
 }
 

@@ -36,7 +36,7 @@ static bool is_idle(struct cluster_rig *r, const struct partition *p)
 {
     uint32_t count = 0;
     for (uint32_t i = 0; i < p->idle_sessions.count; i++) {
-        struct fetch_session *session = session_of(r, p->idle_sessions.ids[i]);
+        struct fetch_session *session = session_of(r, p->idle_sessions.items[i].id);
         count += fetch_session_find_part(session, p->key.topic_id, p->key.partition)->is_idle;
     }
     return count == BROKERS - 1;
@@ -215,7 +215,7 @@ Test(cluster_idle, a_repeated_fetch_does_not_count_as_a_fetch_of_the_follower)
     const struct partition *both[] = {cluster_rig_partition(&r, idle),
                                       cluster_rig_partition(&r, BUSY)};
     make_idle(&r, both[0]);
-    const struct fetch_session *session = session_of(&r, both[0]->idle_sessions.ids[0]);
+    const struct fetch_session *session = session_of(&r, both[0]->idle_sessions.items[0].id);
     for (uint32_t i = 1; i < BROKERS; i++) sim_node_pause(r.cluster.brokers[i].node);
     uint64_t fetch_ms[] = {both[0]->replica.peers[0].fetch_ms, both[1]->replica.peers[0].fetch_ms};
     cluster_rig_run_ms(&r, 150);
@@ -238,11 +238,17 @@ static void measure_silence(struct cluster_rig *r, const struct shard *s)
     const struct replica *replica = &silence.partition->replica;
     for (uint32_t i = 0; i < replica->peer_count; i++) {
         uint64_t now_ms = env_now_ms(s->env), fetch_ms = replica->peers[i].fetch_ms;
+        const struct partition_idle_sessions *idle = &silence.partition->idle_sessions;
+        for (uint32_t k = 0; k < idle->count; k++) {
+            const struct follower_session *session = idle->items[k].follower;
+            if (session->replica_id == replica->peers[i].id && session->fetch_ms > fetch_ms)
+                fetch_ms = session->fetch_ms;
+        }
         if (now_ms > fetch_ms + silence.longest_ms) silence.longest_ms = now_ms - fetch_ms;
     }
 }
 
-/* The writes end at each phase between two fetches that cover all partitions. */
+/* The writes end at each phase between two fetches that are reported. */
 Test(cluster_idle, an_idle_partition_hears_of_its_followers_once_in_each_fetch_wait)
 {
     for (uint32_t shards = 1; shards <= 3; shards += 2) {

@@ -80,14 +80,13 @@ Test(cluster_quiet, new_metadata_end_the_quiet)
     cluster_rig_close(&r);
 }
 
-/* A tick visits only some of them, so a delay would add up. */
-Test(cluster_quiet, a_shard_with_many_partitions_delays_no_tick)
+Test(cluster_quiet, a_shard_with_many_idle_partitions_is_quiet)
 {
     struct cluster_rig r;
     open_quiet(&r, 1, 501);
     cluster_rig_run_ms(&r, 10000);
     count_for_ms(&r, 10000);
-    cr_expect_geq(counts.turns, 99, "%u turns", counts.turns);
+    cr_expect_leq(counts.turns, 85, "%u turns", counts.turns);
     cluster_rig_close(&r);
 }
 

@@ -1,0 +1,208 @@
+#include "broker/partition/steps/followers.h"
+
+#include <stdlib.h>
+
+#include "broker/partition/steps/recorder.h"
+#include "common/base/check.h"
+#include "common/base/zeroed.h"
+
+/* ---- The sessions that fetch from a shard. ---- */
+
+struct follower_session *followers_find(const struct partition_host *host, int32_t session_id)
+{
+    struct follower_session *found = NULL;
+    HASH_FIND_INT(host->followers.sessions, &session_id, found);
+    return found;
+}
+
+static struct follower_broker *find_broker(const struct partition_host *host, int32_t id)
+{
+    struct follower_broker *found = NULL;
+    HASH_FIND_INT(host->followers.brokers, &id, found);
+    return found;
+}
+
+static void note_broker(struct partition_host *host, int32_t id)
+{
+    struct follower_broker *broker = find_broker(host, id);
+    if (broker == NULL) {
+        broker = zeroed(sizeof *broker);
+        broker->id = id;
+        HASH_ADD_INT(host->followers.brokers, id, broker);
+    }
+    broker->fetch_ms = env_now_ms(host->env);
+}
+
+void followers_on_group(struct partition_host *host, const struct op_group *group)
+{
+    CHECK(group->kind == OP_FETCH && group->replica_id >= 0);
+    if (group->session_id == 0 || group->is_repeated) return;
+
+    struct follower_session *session = followers_find(host, group->session_id);
+    if (session == NULL) {
+        session = zeroed(sizeof *session);
+        session->id = group->session_id;
+        session->replica_id = group->replica_id;
+        session->replica_epoch = group->replica_epoch;
+        session->fetch_ms = env_now_ms(host->env);
+        HASH_ADD_INT(host->followers.sessions, id, session);
+    }
+    session->fetch_number = group->fetch_number;
+    note_broker(host, group->replica_id);
+}
+
+void followers_on_report(struct partition_host *host, const struct fetch_report *report)
+{
+    struct follower_session *session = followers_find(host, report->session_id);
+    if (session == NULL || session->replica_id != report->replica_id) return;
+
+    session->fetch_number = report->fetch_number;
+    session->fetch_ms = env_now_ms(host->env);
+    if (report->alive_ms > session->alive_ms) session->alive_ms = report->alive_ms;
+    note_broker(host, session->replica_id);
+}
+
+/* After a pause of the shard, each follower has half of the usual time for its next fetch. */
+static uint64_t excused_until_ms(const struct partition_host *host)
+{
+    uint64_t half_ms = host->options->replica_hang_ms / 2;
+    uint64_t paused_ms = CANARY(pause_blames_followers) ? 0 : host->followers.paused_until_ms;
+    return paused_ms > half_ms ? paused_ms - half_ms : 0;
+}
+
+static bool is_silent_since(const struct partition_host *host, uint64_t fetch_ms)
+{
+    if (fetch_ms < excused_until_ms(host)) fetch_ms = excused_until_ms(host);
+    return env_now_ms(host->env) - fetch_ms > host->options->replica_hang_ms;
+}
+
+bool followers_is_silent(const struct partition_host *host, const struct follower_session *session)
+{
+    return is_silent_since(host, session->fetch_ms) && !CANARY(idle_never_silent);
+}
+
+bool followers_expire(struct partition_host *host)
+{
+    bool any = false;
+    struct follower_session *session, *next;
+    HASH_ITER(hh, host->followers.sessions, session, next)
+    {
+        if (!followers_is_silent(host, session)) continue;
+        any |= session->idle_count > 0;
+        if (session->idle_count > 0) continue;
+        HASH_DEL(host->followers.sessions, session);
+        free(session);
+    }
+    return any;
+}
+
+void followers_close(struct partition_host *host)
+{
+    struct follower_session *session, *next_session;
+    HASH_ITER(hh, host->followers.sessions, session, next_session)
+    {
+        CHECK(session->idle_count == 0);
+        HASH_DEL(host->followers.sessions, session);
+        free(session);
+    }
+    struct follower_broker *broker, *next;
+    HASH_ITER(hh, host->followers.brokers, broker, next)
+    {
+        HASH_DEL(host->followers.brokers, broker);
+        free(broker);
+    }
+}
+
+/* ---- The core of a partition. ---- */
+
+static struct replica_event alive_event(const struct partition *p, int32_t id, uint64_t fetch_ms,
+                                        uint64_t alive_ms)
+{
+    return (struct replica_event){.kind = REPLICA_ALIVE,
+                                  .now_ms = env_now_ms(p->host->env),
+                                  .assigned = journal_assigned(p->journal),
+                                  .alive = {.id = id, .fetch_ms = fetch_ms, .alive_ms = alive_ms}};
+}
+
+/* This step has no effects. */
+static void step_alive(struct partition *p, int32_t id, uint64_t fetch_ms, uint64_t alive_ms)
+{
+    struct replica_event event = alive_event(p, id, fetch_ms, alive_ms);
+    struct replica_effects effects = {0};
+    recorder_before_step(p, &event);
+    replica_step(&p->replica, &event, &effects);
+    recorder_after_step(p, &event, &effects);
+}
+
+/* Returns the follower that owns the session, if it has fetched in this epoch and incarnation. */
+static const struct replica_peer *peer_of(const struct partition *p,
+                                          const struct follower_session *session)
+{
+    if (session == NULL || p->replica.role != REPLICA_LEADER) return NULL;
+    const struct replica_peer *peer = replica_peer_find(&p->replica, session->replica_id);
+    bool is_same =
+        peer != NULL && peer->has_fetched && peer->broker_epoch == session->replica_epoch;
+    return is_same ? peer : NULL;
+}
+
+void followers_note_session(struct partition *p, const struct follower_session *session)
+{
+    const struct replica_peer *peer = peer_of(p, session);
+    if (peer == NULL) return;
+    if (session->fetch_ms > peer->fetch_ms || session->alive_ms > peer->alive_ms)
+        step_alive(p, peer->id, session->fetch_ms, session->alive_ms);
+}
+
+static void update_peer(struct partition *p, const struct replica_peer *peer)
+{
+    for (uint32_t i = 0; i < p->idle_sessions.count; i++) {
+        const struct follower_session *session = p->idle_sessions.items[i].follower;
+        if (session != NULL && session->replica_id == peer->id) followers_note_session(p, session);
+    }
+    uint64_t fetch_ms = excused_until_ms(p->host);
+    const struct follower_broker *broker =
+        peer->has_fetched ? NULL : find_broker(p->host, peer->id);
+    if (broker != NULL && broker->fetch_ms > fetch_ms && !CANARY(opening_blames_followers))
+        fetch_ms = broker->fetch_ms;
+    if (fetch_ms > peer->fetch_ms) step_alive(p, peer->id, fetch_ms, 0);
+}
+
+void followers_before_step(struct partition *p)
+{
+    const struct replica *r = &p->replica;
+    uint64_t now_ms = env_now_ms(p->host->env);
+    for (uint32_t i = 0; i < r->peer_count; i++) {
+        const struct replica_peer *peer = &r->peers[i];
+        /* The shortest time that the core compares with is half of hang_ms. */
+        if (now_ms - peer->fetch_ms < r->options.hang_ms / 2) continue;
+        if (id_set_has(&r->isr, peer->id)) update_peer(p, peer);
+    }
+}
+
+bool followers_are_idle(const struct partition *p)
+{
+    struct id_set active = p->replica.isr;
+    (void)id_set_remove(&active, p->replica.options.self);
+    for (uint32_t i = 0; i < p->idle_sessions.count; i++) {
+        const struct replica_peer *peer = peer_of(p, p->idle_sessions.items[i].follower);
+        if (peer != NULL) (void)id_set_remove(&active, peer->id);
+    }
+    return active.count == 0;
+}
+
+bool partition_holds_lease(const struct partition *p)
+{
+    uint64_t now_ms = env_clock_ms(p->host->env);
+    if (replica_may_ack_early(&p->replica, p->host->session_ms, now_ms)) return true;
+    if (p->idle_sessions.count == 0) return false;
+
+    struct replica copy = p->replica;
+    for (uint32_t i = 0; i < p->idle_sessions.count; i++) {
+        const struct follower_session *session = p->idle_sessions.items[i].follower;
+        if (peer_of(p, session) == NULL) continue;
+        struct replica_event event =
+            alive_event(p, session->replica_id, session->fetch_ms, session->alive_ms);
+        replica_step(&copy, &event, &(struct replica_effects){0});
+    }
+    return replica_may_ack_early(&copy, p->host->session_ms, now_ms);
+}

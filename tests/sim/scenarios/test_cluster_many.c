@@ -1,0 +1,190 @@
+/* Idle partitions get no steps and no ticks. Their followers are alive as long as their fetch
+ * sessions are, and leave the ISR only for a fault of their own (DESIGN 6.9). */
+#include <criterion/criterion.h>
+
+#include "broker/partition/partition.h"
+#include "common/base/canary.h"
+#include "proto/msg/admin/create_topics.h"
+#include "tests/sim/scenarios/cluster_rig.h"
+
+#define BROKERS 3u
+#define PARTITIONS 120
+#define SETTLE_MS 4000
+#define LEAVES_MS 1600 /* replica_hang_ms, and a delayed tick. */
+
+/* The controller fences nobody, so that only leaders change an ISR. */
+static void open_idle(struct cluster_rig *r, uint32_t shard_count)
+{
+    struct cluster_options o = cluster_rig_options(BROKERS, shard_count);
+    o.controller.broker_session_timeout_ms = o.broker.session_ms = 60000;
+    o.controller.hang_ms = 60000;
+    cluster_rig_open(r, &o);
+    cluster_rig_create_topic(r, PARTITIONS);
+    for (int32_t i = 0; i < PARTITIONS; i += 2) cluster_rig_write(r, i);
+    cluster_rig_run_ms(r, SETTLE_MS);
+}
+
+static struct sim_node *leader_node(struct cluster_rig *r)
+{
+    return r->cluster.brokers[r->leader].node;
+}
+
+static uint32_t count_changed(struct cluster_rig *r)
+{
+    uint32_t count = 0;
+    for (int32_t i = 0; i < PARTITIONS; i++)
+        count += cluster_rig_partition(r, i)->replica.partition_epoch > 0;
+    return count;
+}
+
+static uint32_t count_with_isr(struct cluster_rig *r, uint32_t size)
+{
+    uint32_t count = 0;
+    for (int32_t i = 0; i < PARTITIONS; i++)
+        count += cluster_rig_partition(r, i)->replica.isr.count == size;
+    return count;
+}
+
+Test(cluster_many, a_session_keeps_one_partition_active_and_the_others_get_no_step)
+{
+    for (uint32_t shards = 1; shards <= 3; shards++) {
+        struct cluster_rig r;
+        open_idle(&r, shards);
+        uint64_t since_ms = cluster_rig_now_ms(&r);
+        cluster_rig_run_ms(&r, 20000);
+
+        uint32_t stepped = 0, ticking = 0;
+        for (int32_t i = 0; i < PARTITIONS; i++) {
+            const struct partition *p = cluster_rig_partition(&r, i);
+            stepped += p->replica.peers[0].fetch_ms > since_ms;
+            ticking += p->steps.is_ticking;
+        }
+        cr_expect_leq(stepped, (BROKERS - 1) * shards);
+        cr_expect_leq(ticking, (BROKERS - 1) * shards);
+        for (int32_t i = 0; i < PARTITIONS; i++) cluster_rig_write(&r, i);
+        cluster_rig_run_ms(&r, 70000);
+        cr_expect_eq(count_changed(&r), 0);
+        cluster_rig_close(&r);
+    }
+}
+
+/* Returns the number of ISRs that a hung follower has left in time. */
+static uint32_t hang_follower(uint32_t shard_count)
+{
+    struct cluster_rig r;
+    open_idle(&r, shard_count);
+    sim_node_pause(cluster_rig_follower(&r));
+    cluster_rig_run_ms(&r, LEAVES_MS);
+    uint32_t count = count_with_isr(&r, BROKERS - 1);
+    sim_node_resume(cluster_rig_follower(&r));
+    cluster_rig_run_ms(&r, 2000);
+    cr_expect_eq(count_with_isr(&r, BROKERS), PARTITIONS, "it has not joined again");
+    cluster_rig_close(&r);
+    return count;
+}
+
+Test(cluster_many, a_hung_follower_leaves_the_isr_of_each_idle_partition)
+{
+    for (uint32_t shards = 1; shards <= 3; shards++)
+        cr_expect_eq(hang_follower(shards), PARTITIONS);
+    canary_active = CANARY_idle_never_silent;
+    cr_expect_lt(hang_follower(1), PARTITIONS);
+}
+
+Test(cluster_many, without_a_controller_the_sessions_of_followers_renew_the_lease)
+{
+    for (uint32_t shards = 1; shards <= 3; shards++) {
+        struct cluster_rig r;
+        open_idle(&r, shards);
+        r.acks = 1;
+        sim_node_pause(r.cluster.controllers[0].node);
+        cluster_rig_run_ms(&r, 5000);
+        for (int32_t i = 0; i < PARTITIONS / 2; i++) cluster_rig_write(&r, i);
+
+        sim_node_pause(cluster_rig_follower(&r));
+        cluster_rig_run_ms(&r, 1010);
+        cluster_rig_produce(&r, PARTITIONS - 1);
+        cr_expect_eq(cluster_rig_await(&r), KAFKA_NOT_LEADER_OR_FOLLOWER);
+        cluster_rig_close(&r);
+    }
+}
+
+/* The follower stops fetching one partition. Returns whether its leader proposes a smaller ISR. */
+static bool leaves_after_removal(uint32_t shard_count)
+{
+    struct cluster_rig r;
+    open_idle(&r, shard_count);
+    const struct partition *led = cluster_rig_partition(&r, 0);
+    for (int32_t i = 1; led->steps.is_ticking; i++) led = cluster_rig_partition(&r, i);
+    struct broker_process *follower = &r.cluster.brokers[r.leader + 1].broker;
+    struct shard *s = follower->shards[led->host->env->actor - 1];
+    sim_node_pause(r.cluster.controllers[0].node); /* It would learn of the failure. */
+    partition_fail(shard_partition(s, r.topic_id, led->key.partition), "a test");
+    cluster_rig_run_ms(&r, 500 + LEAVES_MS);
+
+    bool leaves = led->replica.is_proposing && led->replica.proposed.count == BROKERS - 1;
+    cluster_rig_close(&r);
+    return leaves;
+}
+
+Test(cluster_many, a_session_does_not_count_for_a_partition_that_it_has_removed)
+{
+    for (uint32_t shards = 1; shards <= 3; shards++) cr_expect(leaves_after_removal(shards));
+    canary_active = CANARY_idle_after_removal;
+    cr_expect_not(leaves_after_removal(1));
+}
+
+/* The leader is paused at each phase of the followers' fetches. */
+static uint32_t changes_after_leader_pauses(void)
+{
+    struct cluster_rig r;
+    open_idle(&r, 2);
+    for (uint32_t i = 0; i < 10; i++) {
+        sim_node_pause(leader_node(&r));
+        cluster_rig_run_ms(&r, 1300);
+        sim_node_resume(leader_node(&r));
+        cluster_rig_run_ms(&r, 2050);
+    }
+    uint32_t count = count_changed(&r);
+    cluster_rig_close(&r);
+    return count;
+}
+
+Test(cluster_many, a_pause_of_the_leader_removes_no_follower)
+{
+    cr_expect_eq(changes_after_leader_pauses(), 0);
+    canary_active = CANARY_pause_blames_followers;
+    cr_expect_gt(changes_after_leader_pauses(), 0);
+}
+
+/* A follower needs `open_ms` for the log of a new topic. Returns whether the ISR changes. */
+static bool changes_while_opening(uint64_t open_ms)
+{
+    struct cluster_rig r;
+    open_idle(&r, 1);
+    int32_t ids[BROKERS] = {1, 2, 3};
+    struct create_topics_request_assignment one = {.broker_ids = {ids, BROKERS}};
+    struct create_topics_request_topic topic = {.name = slice_of_text("more"),
+                                                .num_partitions = -1,
+                                                .replication_factor = -1,
+                                                .assignments = {&one, 1}};
+    sim_disk_stall(cluster_rig_follower(&r), open_ms * 1000);
+    cluster_rig_send(&r, KAFKA_API_CREATE_TOPICS,
+                     &(struct create_topics_request){.topics = {&topic, 1}, .timeout_ms = 60000});
+    cr_assert_eq(cluster_rig_await(&r), KAFKA_NONE);
+    cluster_rig_run_ms(&r, open_ms + 2000);
+
+    const struct replica *replica = &cluster_rig_partition(&r, 0)->replica;
+    bool has_changed = replica->partition_epoch > 0;
+    cr_expect_eq(replica->isr.count, BROKERS);
+    cluster_rig_close(&r);
+    return has_changed;
+}
+
+Test(cluster_many, a_follower_that_is_opening_its_log_stays_until_the_lag_limit)
+{
+    cr_expect_not(changes_while_opening(5000));
+    cr_expect(changes_while_opening(40000));
+    canary_active = CANARY_opening_blames_followers;
+    cr_expect(changes_while_opening(5000));
+}
