@@ -159,6 +159,7 @@ static int fill_numbers(struct server_config *c, struct broker_options *o)
     o->session_ms = config_u32_of(c, "broker.session.timeout.ms");
     o->lease_ms = config_u32_of(c, "leader.lease.ms");
     o->replica_hang_ms = config_u32_of(c, "replica.hang.time.max.ms");
+    o->stop_max_ms = config_u32_of(c, "shutdown.grace.period.ms") / 3 * 2;
     o->replica_lag_max_ms = config_u32_of(c, "replica.lag.time.max.ms");
     o->retention_check_ms = (uint64_t)config_number_of(c, "log.retention.check.interval.ms");
     o->retention_first_ms = (uint64_t)config_number_of(c, "log.initial.task.delay.ms");

@@ -33,6 +33,7 @@
 #include "broker/partition/steps/steps.h"
 #include "broker/partition/steps/ticks.h"
 #include "broker/partition/storage/config.h"
+#include "broker/partition/storage/shared_sync.h"
 #include "broker/partition/write/produce.h"
 #include "broker/replication/fetcher.h"
 #include "broker/replication/throttles.h"
@@ -69,6 +70,9 @@ struct shard *shard_open(struct env *env, const struct broker_options *options)
     s->is_fenced = true;
     s->opened_ms = env_now_ms(env);
     s->waits_since_ms = s->opened_ms;
+    s->log_bursts.example_count = options->log_examples / options->shard_count;
+    if (s->log_bursts.example_count == 0) s->log_bursts.example_count = 1;
+    env->bursts = &s->log_bursts;
     partition_host_init(&s->host, env, options, &s->image);
     node_auth_open(&s->node_auth, env, options->node.security, NODE_BROKER);
     s->metrics = metrics_open();
@@ -317,6 +321,9 @@ static void on_job(struct shard *s, struct job *job)
         alter_configs_on_job(s, job);
     } else if (job->link.kind == DESCRIBE_NODE_JOB_KIND) {
         describe_node_on_job(s, job);
+    } else if (job->link.kind == PARTITION_JOB_SYNC) {
+        note_change(s);
+        partitions_on_sync(&s->host, job);
     } else if (!services_on_job(job) && !gate_on_job(s, job)) {
         note_change(s);
         partition_on_job(partition_of_job(job), job);
@@ -381,7 +388,16 @@ static void free_partition(struct shard *s, struct partition *p, bool world_is_g
     partition_close(p, world_is_gone);
 }
 
-/* Frees a partition that is GONE. A waiting partition of the same name gets its directory. */
+/* A waiting partition of the same name gets the directory of a deleted one. */
+static void release_directory(struct shard *s, struct partition *p)
+{
+    if (p->deletion.users == NULL) return;
+    directory_users_remove(s, p);
+    struct partition *next = directory_users_next(s, p->topic, p->key.partition);
+    if (next != NULL) partition_prepare(next);
+}
+
+/* Frees a partition that is GONE. */
 static void remove_partition(struct shard *s, struct partition *p)
 {
     bool was_deleted = p->deletion.is_requested;
@@ -390,12 +406,11 @@ static void remove_partition(struct shard *s, struct partition *p)
     char topic[META_NAME_MAX + 1];
     memcpy(topic, p->topic, sizeof topic);
     if (keeps_files) checkpoint_keep_stopped(s, p);
+    if (was_deleted) release_directory(s, p);
     free_partition(s, p, false);
     /* The deletion may have become final meanwhile. */
     if (keeps_files && deleted_replicas_is_final(s, key.topic_id))
         deleted_replicas_remove(s, key.topic_id, topic, key.partition, 1);
-    struct partition *next = was_deleted ? directory_users_next(s, topic, key.partition) : NULL;
-    if (next != NULL) partition_prepare(next);
     if (was_deleted && !s->host.is_stopping)
         image_on_replica_closed(s, key.topic_id, key.partition);
 }
@@ -408,6 +423,7 @@ static void handle_changed(struct shard *s)
         fetcher_on_changed(s, p);
         services_on_moved(s, p);
         partition_resume(p);
+        if (p->deletion.is_renamed) release_directory(s, p);
         /* In an orderly stop the last checkpoint still needs them, unless they were deleted. */
         bool is_done = p->state == PARTITION_GONE && partition_is_idle(p);
         if (is_done && (p->deletion.is_requested || !s->host.is_stopping)) remove_partition(s, p);
@@ -553,6 +569,7 @@ static void maybe_finish_stop(struct shard *s)
     HASH_ITER(hh, s->partitions, p, next) remove_partition(s, p);
     fetchers_close_all(s);
     services_stop(s);
+    (void)log_bursts_turn(s->env, ENV_NEVER);
     struct post *post = s->stop_post;
     s->stop_post = NULL;
     env_give_back(s->env, post);
@@ -576,6 +593,7 @@ static uint64_t next_deadline(struct shard *s, uint64_t fetchers_ms)
     next_ms = earlier(next_ms, conns_deadline(s));
     next_ms = earlier(next_ms, cleaner_turn(s));
     next_ms = earlier(next_ms, scrubber_turn(s));
+    next_ms = earlier(next_ms, log_bursts_turn(s->env, env_now_ms(s->env)));
     return earlier(next_ms, checkpoint_turn(s));
 }
 
@@ -632,6 +650,8 @@ uint64_t shard_turn(void *shard, const struct env_event *events, uint32_t count)
 
     metrics_begin_turn(s);
     note_pause(s);
+    (void)log_bursts_turn(s->env, env_now_ms(s->env));
+    s->host.stop_count = 0;
     for (uint32_t i = 0; i < count && !s->is_halted; i++) on_event(s, &events[i]);
     bool image_changed = apply_incoming(s);
     sessions_check(s);
@@ -653,6 +673,7 @@ uint64_t shard_turn(void *shard, const struct env_event *events, uint32_t count)
     if (!TAILQ_EMPTY(&s->host.changed)) handle_changed(s);
     uint64_t fetchers_ms = fetchers_turn(s);
     flush_dirty(s);
+    shared_sync_turn(&s->host);
     descriptors_turn(&s->host.descriptors);
     log_file_limit(s);
     send_proposals(s);
@@ -702,5 +723,6 @@ void shard_close(struct shard *s, bool world_is_gone)
     metrics_close(s->metrics);
     writer_close(&s->out);
     free(s->scratch.base);
+    if (!world_is_gone) s->env->bursts = NULL;
     free(s);
 }

@@ -215,6 +215,7 @@ struct env_connection_rates {
 enum log_level { LOG_DEBUG, LOG_INFO, LOG_WARN, LOG_ERROR };
 
 struct env;
+struct log_bursts;
 
 struct env_ops {
     uint64_t (*clock_ms)(struct env *env);
@@ -258,6 +259,7 @@ struct env {
     uint64_t now_ms;      /* Start time of the current turn. */
     uint64_t now_us;      /* The same, on the clock of clock_us; 0: unknown. */
     enum log_level log_min;
+    struct log_bursts *bursts; /* Set by the actor (log_bursts.h); may be NULL. */
 };
 
 /* Milliseconds of a monotonic clock that also counts while the host is suspended. env_now_ms()

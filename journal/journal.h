@@ -471,6 +471,10 @@ void journal_set_options(struct journal *j, const struct journal_options *option
 /* Syncs the log, writes the active segment's indexes and the epoch checkpoint, and closes the
  * files. JOURNAL_EVENT_STOPPED follows. */
 void journal_stop(struct journal *j);
+/* The same, but syncs nothing, and leaves out the files that recovery can derive quickly. The
+ * owner syncs the file system afterwards, and then calls journal_set_synced(). */
+void journal_stop_unsynced(struct journal *j);
+void journal_set_synced(struct journal *j);
 
 /* Renames the directory to Kafka's form, `dir`.UNIQUE-delete, and removes it in the background. The
  * journal is then STOPPED. retains_kept: batches that were kept after truncations (kept.h) may be

@@ -74,7 +74,9 @@ void broker_options_default(struct broker_options *o)
     o->fetch_sessions_max = 1000;
     o->fetch_session_parts_max = 1000 * 1000;
     o->auto_create_topics = true;
-    o->stop_max_ms = 30000;
+    o->stop_max_ms = 20000;
+    o->own_syncs_max = 128;
+    o->log_examples = 16;
     o->open_files_max = 16384;
     o->open_files_limit = INT32_MAX;
     o->reserve_bytes = 64ull * 1024 * 1024;

@@ -118,7 +118,9 @@ struct broker_options {
     uint32_t metrics_groups_max;       /* metrics.groups.max: 1000 */
     struct groups_options groups;
     struct transactions_options transactions;
-    uint32_t stop_max_ms; /* The longest time for an orderly stop. */
+    uint32_t stop_max_ms;   /* The longest time for the handovers of an orderly stop. */
+    uint32_t own_syncs_max; /* For all shards (shared_sync.h). */
+    uint32_t log_examples;  /* For all shards (log_bursts.h). */
 };
 
 /* Sets every option to its default value, as listed above. */

@@ -20,11 +20,13 @@
 #include "broker/partition/storage/directory.h"
 #include "broker/partition/storage/loss.h"
 #include "broker/partition/storage/mover.h"
+#include "broker/partition/storage/shared_sync.h"
 #include "broker/partition/storage/space.h"
 #include "broker/partition/write/follow.h"
 #include "broker/partition/write/markers.h"
 #include "broker/partition/write/produce.h"
 #include "common/base/check.h"
+#include "common/log_bursts.h"
 #include "proto/kafka/kafka_errors.h"
 
 #define ISR_RETRY_MS 50
@@ -57,6 +59,7 @@ void partition_host_init(struct partition_host *host, struct env *env,
     TAILQ_INIT(&host->finished);
     TAILQ_INIT(&host->woken);
     TAILQ_INIT(&host->loans);
+    shared_sync_init(host);
 }
 
 static struct meta_partition *image_state(const struct partition *p)
@@ -64,16 +67,28 @@ static struct meta_partition *image_state(const struct partition *p)
     return meta_partition_find(p->host->image, p->key.topic_id, p->key.partition);
 }
 
+/* Each role is a kind of line of its own (log_bursts.h). */
+#define LOG_ROLE(p, role)                                                                      \
+    log_burst((p)->host->env, LOG_INFO,                                                        \
+              "%s-%d: " role ", leader %d, leader epoch %d, partition epoch %d, log end %lld", \
+              (p)->topic, (p)->key.partition, (p)->replica.leader, (p)->replica.leader_epoch,  \
+              (p)->replica.partition_epoch, (long long)journal_assigned((p)->journal))
+
 static void log_role(const struct partition *p)
 {
-    const struct replica *r = &p->replica;
-    log_info(
-        p->host->env, "%s-%d: %s, leader %d, leader epoch %d, partition epoch %d, log end %lld",
-        p->topic, p->key.partition,
-        r->role == REPLICA_LEADER     ? "leads"
-        : r->role == REPLICA_FOLLOWER ? "follows"
-                                      : "waits for a leader",
-        r->leader, r->leader_epoch, r->partition_epoch, (long long)journal_assigned(p->journal));
+    if (p->replica.role == REPLICA_LEADER) {
+        LOG_ROLE(p, "leads");
+    } else if (p->replica.role == REPLICA_FOLLOWER) {
+        LOG_ROLE(p, "follows");
+    } else {
+        LOG_ROLE(p, "waits for a leader");
+    }
+}
+
+/* Returns whether the partition shares a sync, if `count` others of this shard come first. */
+static bool shares_sync(const struct partition *p, uint32_t count)
+{
+    return count >= p->host->options->own_syncs_max / p->host->options->shard_count;
 }
 
 static void count_isr(struct partition *p, uint32_t before)
@@ -155,7 +170,8 @@ void partition_fail(struct partition *p, const char *why)
 {
     if (p->state == PARTITION_FAILED || p->state == PARTITION_GONE) return;
 
-    log_error(p->host->env, "%s-%d: replica is offline: %s", p->topic, p->key.partition, why);
+    log_burst(p->host->env, LOG_ERROR, "%s-%d: replica is offline: %s", p->topic, p->key.partition,
+              why);
     if (p->state == PARTITION_PREPARING || p->state == PARTITION_OPENING) {
         p->host->opening_count--;
     }
@@ -185,6 +201,7 @@ static void fail_replica(struct partition *p, int rc, const char *why)
 
 bool partition_is_idle(const struct partition *p)
 {
+    if (p->shared_sync.is_waiting) return false;
     return (p->journal == NULL || journal_is_idle(p->journal)) && mover_is_idle(p);
 }
 
@@ -236,12 +253,14 @@ static void log_directory(const struct partition *p, const struct prepare_job *p
                  is_repaired ? "" : err_text(prepare->repair_rc));
     }
     if (prepare->stray) {
-        log_warn(env, "%s-%d: renamed a stray directory of another topic with the same name",
-                 p->topic, p->key.partition);
+        log_burst(env, LOG_WARN,
+                  "%s-%d: renamed a stray directory of another topic with the same name", p->topic,
+                  p->key.partition);
     }
     if (prepare->is_restored) {
-        log_info(env, "%s-%d: restored the directory because the topic's deletion was undone",
-                 p->topic, p->key.partition);
+        log_burst(env, LOG_INFO,
+                  "%s-%d: restored the directory because the topic's deletion was undone", p->topic,
+                  p->key.partition);
     }
 }
 
@@ -342,6 +361,7 @@ void partition_prepare(struct partition *p)
 
     p->waits_for_directory = false;
     p->prepare = directory_prepare(p);
+    p->prepare->shares_sync = shares_sync(p, p->host->opening_count - 1);
     env_submit(p->host->env, &p->prepare->job);
 }
 
@@ -447,7 +467,7 @@ static void on_full(struct partition *p)
     /* Clients and the fetcher retry, so the message is rate-limited. */
     if (p->full_logged_ms == 0 || now_ms - p->full_logged_ms >= FULL_LOGGED_MS) {
         p->full_logged_ms = now_ms;
-        log_error(p->host->env,
+        log_burst(p->host->env, LOG_ERROR,
                   "%s-%d: no space left on the device: appends fail until space is freed", p->topic,
                   p->key.partition);
     }
@@ -478,6 +498,16 @@ static void on_failed(struct partition *p)
     partition_fail(p, why); /* Also if the node halts: this turn continues. */
 }
 
+static void finish_stop(struct partition *p)
+{
+    if (p->stops_unsynced) {
+        shared_sync_add(p);
+    } else {
+        p->state = PARTITION_GONE;
+    }
+    partition_mark_changed(p);
+}
+
 static void on_stopped(struct partition *p)
 {
     if (p->deletion.keeps_files) {
@@ -486,8 +516,7 @@ static void on_stopped(struct partition *p)
         env_submit(p->host->env, &p->prepare->job);
         return;
     }
-    p->state = PARTITION_GONE;
-    partition_mark_changed(p);
+    finish_stop(p);
 }
 
 static void on_renamed(struct partition *p)
@@ -496,8 +525,25 @@ static void on_renamed(struct partition *p)
     warn_not_renamed(p, p->prepare);
     free(p->prepare);
     p->prepare = NULL;
-    p->state = PARTITION_GONE;
-    partition_mark_changed(p);
+    p->deletion.is_renamed = true;
+    finish_stop(p);
+}
+
+void partitions_on_sync(struct partition_host *host, struct job *job)
+{
+    struct partition *p;
+    while ((p = shared_sync_take(host, job)) != NULL) {
+        if (host->dirs[p->dir].is_offline) partition_fail(p, host->dirs[p->dir].why);
+        if (p->prepare != NULL) {
+            on_prepared(p);
+        } else if (p->state == PARTITION_FAILED) {
+            maybe_finish_failed(p);
+        } else {
+            journal_set_synced(p->journal);
+            p->stops_unsynced = false;
+            finish_stop(p);
+        }
+    }
 }
 
 struct partition *partition_of_job(const struct job *job)
@@ -565,6 +611,8 @@ void partition_on_job(struct partition *p, struct job *job)
     ticks_add(p);
     if (job->link.kind == PARTITION_JOB_PREPARE && p->state == PARTITION_DELETING) {
         on_renamed(p);
+    } else if (job->link.kind == PARTITION_JOB_PREPARE && p->prepare->is_unsynced) {
+        shared_sync_add(p);
     } else if (job->link.kind == PARTITION_JOB_PREPARE) {
         on_prepared(p);
     } else if (mover_on_job(p, job)) {
@@ -634,8 +682,9 @@ void partition_apply_retention(struct partition *p)
     int64_t before = journal_start(p->journal);
     int64_t start = journal_apply_retention(p->journal, &retention);
     if (start <= before) return;
-    log_info(p->host->env, "%s-%d: retention: log start offset advanced to %lld from %lld",
-             p->topic, p->key.partition, (long long)start, (long long)before);
+    log_burst(p->host->env, LOG_INFO,
+              "%s-%d: retention: log start offset advanced to %lld from %lld", p->topic,
+              p->key.partition, (long long)start, (long long)before);
     partition_set_start(p, start);
 }
 
@@ -733,6 +782,16 @@ static bool is_restorable(const struct partition *p)
     return state != NULL && id_set_has(&state->replicas, p->host->options->id);
 }
 
+static void stop_journal(struct partition *p)
+{
+    p->stops_unsynced = shares_sync(p, p->host->stop_count++);
+    if (p->stops_unsynced) {
+        journal_stop_unsynced(p->journal);
+    } else {
+        journal_stop(p->journal);
+    }
+}
+
 void partition_delete(struct partition *p)
 {
     p->deletion.is_requested = true;
@@ -748,7 +807,7 @@ void partition_delete(struct partition *p)
         /* If the checkpoint listed a removed log, the next start would report lost records. */
         p->host->dirs[p->dir].checkpoint_is_due = true;
         p->deletion.awaits_checkpoint = !p->deletion.keeps_files;
-        if (p->deletion.keeps_files) journal_stop(p->journal);
+        if (p->deletion.keeps_files) stop_journal(p);
         if (p->host->is_stopping) partition_remove_files(p);
     }
 }
@@ -762,7 +821,7 @@ void partition_stop(struct partition *p)
         replica_resign(&p->replica);
         recorder_on_new_core(p);
         partition_mark_changed(p);
-        journal_stop(p->journal);
+        stop_journal(p);
     } else {
         partition_remove_files(p); /* The last checkpoint comes later. */
         maybe_finish_failed(p);
@@ -808,8 +867,8 @@ void partition_on_proposal(struct partition *p, uint64_t proposal, bool is_lost,
         !is_lost && (error == KAFKA_INELIGIBLE_REPLICA || (is_handover && !is_stale_epoch));
     partition_step(p, &event);
     if (error != KAFKA_NONE && !is_lost) {
-        log_info(p->host->env, "%s-%d: the controller refused the %s: %s", p->topic,
-                 p->key.partition, is_handover ? "handover" : "ISR proposal",
-                 kafka_error_name(error));
+        log_burst(p->host->env, LOG_INFO, "%s-%d: the controller refused the %s: %s", p->topic,
+                  p->key.partition, is_handover ? "handover" : "ISR proposal",
+                  kafka_error_name(error));
     }
 }

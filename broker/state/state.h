@@ -18,6 +18,7 @@
 #include "common/base/arena.h"
 #include "common/base/log_limit.h"
 #include "common/base/prng.h"
+#include "common/log_bursts.h"
 #include "common/ring/ring_file.h"
 #include "proto/kafka/kafka_apis.h"
 #include "proto/kafka/kafka_frame.h"
@@ -193,6 +194,7 @@ struct shard {
     uint32_t number; /* From 1: its actor. */
     struct meta_image image;
     struct partition_host host;
+    struct log_bursts log_bursts;
     struct partition *partitions; /* uthash, by key. */
     uint32_t partition_count;
     struct directory_users *directory_users; /* uthash, by name. */

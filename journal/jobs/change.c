@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "common/base/check.h"
+#include "common/log_bursts.h"
 #include "journal/format/contents_files.h"
 #include "journal/format/kept.h"
 #include "journal/jobs/jobs.h"
@@ -274,10 +275,10 @@ static void report_kept(struct journal *j, const struct change_work *x)
         log_error(j->env, "%s: cannot save the batches truncated at offset %lld: %s", j->dir,
                   (long long)x->c.end_offset, err_text(x->kept_rc));
     } else if (x->kept_bytes > 0) {
-        log_info(j->env,
-                 "%s: truncated batches are kept in %020lld-%d" KEPT_EXTENSION " (%llu bytes)",
-                 j->dir, (long long)x->c.end_offset, x->change.last_epoch,
-                 (unsigned long long)x->kept_bytes);
+        log_burst(j->env, LOG_INFO,
+                  "%s: truncated batches are kept in %020lld-%d" KEPT_EXTENSION " (%llu bytes)",
+                  j->dir, (long long)x->c.end_offset, x->change.last_epoch,
+                  (unsigned long long)x->kept_bytes);
         sync_kept(j, x);
     }
     if (x->kept_log.files > 0) {
@@ -559,6 +560,9 @@ void remove_begin(struct journal *j)
 
 /* ---- Stopping ---- */
 
+/* A start reads less than this as fast as it reads a digest. */
+#define STOP_DIGEST_BYTES (32u * 1024)
+
 struct stop_work {
     struct work w;
     /* Shares memory with the segment, to which nothing is appended any more. */
@@ -642,7 +646,7 @@ static unsigned stop_finish(struct journal *j, struct work *w)
     if (w->job.rc < 0) return journal_fail_work(j, w);
 
     close_files(j);
-    j->durable = j->written;
+    if (!j->stops_unsynced) j->durable = j->written;
     j->state = JOURNAL_STOPPED;
     return JOURNAL_EVENT_STOPPED;
 }
@@ -657,11 +661,15 @@ static void stop_dispose(struct journal *j, struct work *w)
     free(x->dirty);
 }
 
-void stop_begin(struct journal *j)
+static void stop_unsynced_run(struct fs *fs, struct job *job)
 {
-    static const struct work_kind kind = {.finish = stop_finish, .dispose = stop_dispose};
-    struct stop_work *x = work_new(j, &kind, sizeof *x, stop_run);
-    x->w.job.priority = JOB_CLOSING;
+    struct stop_work *x = (struct stop_work *)job;
+    job->rc = x->digest != NULL ? digest_update_write(fs, x->w.dir, x->digest) : 0;
+    if (job->rc < 0) (void)work_fail(&x->w, job->rc, "cannot write %s/%s", x->w.dir, DIGEST_NAME);
+}
+
+static void collect_unsynced(struct journal *j, struct stop_work *x)
+{
     x->digest = digest_build(j, true);
     contents_seal(&journal_active(j)->c);
     x->active = journal_active(j)->c;
@@ -678,6 +686,19 @@ void stop_begin(struct journal *j)
     if (x->has_epochs) epochs_copy(&x->epochs, &j->epochs);
     x->sync_names = j->names_dirty;
     x->sync_parent = j->parent_dirty;
+}
+
+void stop_begin(struct journal *j)
+{
+    static const struct work_kind kind = {.finish = stop_finish, .dispose = stop_dispose};
+    struct stop_work *x =
+        work_new(j, &kind, sizeof *x, j->stops_unsynced ? stop_unsynced_run : stop_run);
+    x->w.job.priority = JOB_CLOSING;
+    if (!j->stops_unsynced) {
+        collect_unsynced(j, x);
+    } else if (j->undigested >= STOP_DIGEST_BYTES) {
+        x->digest = digest_build(j, false);
+    }
     j->is_ending = true;
     work_submit(j, &x->w);
 }

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "common/base/check.h"
+#include "common/log_bursts.h"
 #include "journal/format/contents_files.h"
 #include "journal/format/salvage.h"
 #include "journal/jobs/jobs.h"
@@ -723,7 +724,7 @@ int64_t journal_truncated_ms(const struct journal *j)
 
 static void report(struct journal *j, const struct open_work *o)
 {
-    if (o->report[0] != 0) log_warn(j->env, "journal: %s", o->report);
+    if (o->report[0] != 0) log_burst(j->env, LOG_WARN, "journal: %s", o->report);
     for (uint32_t i = 0; i < o->reindexed.count; i++) reindex_report(j, o->reindexed.items[i]);
     if (o->target.had_mismatch) {
         log_info(j->env, "journal: %s: rebuilt the .txnindex files from the log", j->dir);

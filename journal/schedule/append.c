@@ -437,6 +437,19 @@ void journal_stop(struct journal *j)
     advance(j);
 }
 
+void journal_stop_unsynced(struct journal *j)
+{
+    CHECK(j->allocate_bytes == 0);
+    j->stops_unsynced = true;
+    journal_stop(j);
+}
+
+void journal_set_synced(struct journal *j)
+{
+    CHECK(j->state == JOURNAL_STOPPED);
+    j->durable = j->written;
+}
+
 void journal_set_observer(struct journal *j, void *observer)
 {
     CHECK(j->state != JOURNAL_RECOVERING);

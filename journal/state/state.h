@@ -220,6 +220,7 @@ struct journal {
     bool sealed_sync_wanted;
     bool remove_wanted;
     bool stop_wanted;
+    bool stops_unsynced;
     bool delete_wanted;
     bool retains_kept;               /* For delete_wanted: see journal_delete(). */
     struct deleted_segment *deleted; /* In order of removal. */

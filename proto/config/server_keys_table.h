@@ -635,6 +635,8 @@ X("share.coordinator.threads", NUMBER, NO_EFFECT, BOTH, NULL, 1, INT32_MAX, NO_S
 X("share.coordinator.write.timeout.ms", NUMBER, NO_EFFECT, BOTH, NULL, 1, INT32_MAX, NO_SHARE)
 X("share.fetch.purgatory.purge.interval.requests", NUMBER, NO_EFFECT, BOTH, NULL, -1, INT32_MAX,
   NO_SHARE)
+X("shutdown.grace.period.ms", NUMBER, SUPPORTED, BROKER, "30000", 300, INT32_MAX,
+  "time between SIGTERM and SIGKILL; handovers take at most two thirds of it")
 X("socket.connection.setup.timeout.max.ms", NUMBER, NO_EFFECT, BOTH, NULL, -1, INT64_MAX,
   "broker.session.timeout.ms applies instead")
 X("socket.connection.setup.timeout.ms", NUMBER, NO_EFFECT, BOTH, NULL, -1, INT64_MAX,

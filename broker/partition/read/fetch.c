@@ -46,12 +46,11 @@ static bool diverges(const struct partition *p, struct op *op)
 
 static void note_follower(struct partition *p, const struct op *op)
 {
-    const struct meta_broker *broker = meta_broker_find(p->host->image, op->group->replica_id);
     struct replica_event event = {.kind = REPLICA_FETCHED};
     event.fetched.id = op->group->replica_id;
     event.fetched.broker_epoch = op->group->replica_epoch;
-    event.fetched.is_eligible = broker != NULL && !broker->fenced && !broker->stopping &&
-                                broker->epoch == op->group->replica_epoch;
+    event.fetched.is_eligible =
+        followers_is_eligible(p->host, op->group->replica_id, op->group->replica_epoch);
     event.fetched.alive_ms = op->group->replica_alive_ms;
     event.fetched.offset = op->fetch.offset;
     event.fetched.log_start = op->fetch.log_start;
@@ -171,18 +170,19 @@ static enum journal_read read_records(struct partition *p, struct op *op, int64_
 }
 
 /* Returns the session of a follower whose next fetches would change nothing in the core; else NULL.
- * A later fetch may have changed or removed the partition. */
+ * It is in the ISR, or may not join it. A later fetch may have changed or removed the partition. */
 static struct follower_session *steady_session(const struct partition *p, const struct op *op)
 {
     const struct op_group *g = op->group;
     const struct replica_peer *peer = replica_peer_find(&p->replica, g->replica_id);
-    if (peer == NULL || !id_set_has(&p->replica.isr, peer->id)) return NULL;
-    if (!peer->has_fetched || !peer->is_eligible || peer->broker_epoch != g->replica_epoch)
-        return NULL;
+    if (peer == NULL || !peer->has_fetched || peer->broker_epoch != g->replica_epoch) return NULL;
+    if (id_set_has(&p->replica.isr, peer->id) != peer->is_eligible) return NULL;
     if (peer->end != op->fetch.offset || peer->start != op->fetch.log_start) return NULL;
 
     struct follower_session *session = followers_find(p->host, g->session_id);
-    return session != NULL && session->fetch_number == g->fetch_number ? session : NULL;
+    if (session == NULL || session->fetch_number != g->fetch_number) return NULL;
+    session->awaits_eligibility |= !peer->is_eligible;
+    return session;
 }
 
 /* The reader is at the end of the log, and all of it is committed and stable. */

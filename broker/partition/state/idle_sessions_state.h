@@ -12,10 +12,12 @@ struct follower_session {
     int32_t id;
     int32_t replica_id;
     int64_t replica_epoch;
-    uint64_t fetch_number; /* Of its latest fetch. */
-    uint64_t fetch_ms;     /* When the latest report arrived. */
-    uint64_t alive_ms;     /* That fetch was sent at this time or later. */
-    uint32_t idle_count;   /* The partitions of this shard that are idle in it. */
+    uint64_t fetch_number;   /* Of its latest fetch. */
+    uint64_t fetch_ms;       /* When the latest report arrived. */
+    uint64_t alive_ms;       /* That fetch was sent at this time or later. */
+    uint32_t idle_count;     /* The partitions of this shard that are idle in it. */
+    bool awaits_eligibility; /* One of them is idle because the follower may not join its ISR. */
+    bool may_join;           /* That has changed in this tick. */
     UT_hash_handle hh;
 };
 

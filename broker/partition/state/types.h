@@ -39,6 +39,7 @@
 #include "broker/partition/state/produce_state.h"
 #include "broker/partition/state/proposal_state.h"
 #include "broker/partition/state/recorder_state.h"
+#include "broker/partition/state/shared_sync_state.h"
 #include "broker/partition/state/steps_state.h"
 #include "broker/partition/state/verification_state.h"
 #include "broker/partition/state/waiters_state.h"
@@ -48,6 +49,7 @@
 
 #define PARTITION_JOB_PREPARE 0x50010000u
 #define PARTITION_JOB_MOVE 0x50020000u
+#define PARTITION_JOB_SYNC 0x50030000u
 
 enum partition_state {
     PARTITION_PREPARING,
@@ -111,6 +113,7 @@ struct partition_deletion {
     bool is_requested;
     bool keeps_files;       /* The directory is renamed, so that the topic can be restored. */
     bool awaits_checkpoint; /* The files are removed when no checkpoint lists them. */
+    bool is_renamed;        /* Another partition may use the name of its directory. */
     struct directory_users *users; /* Owned by broker/state/directory_users.h; NULL: not listed. */
     TAILQ_ENTRY(partition) users_link;
 };
@@ -133,6 +136,7 @@ struct partition {
     bool waits_for_directory; /* PREPARING: an older partition of this name still uses it. */
     bool assign_is_due;       /* The metadata changed while they could not be applied. */
     bool has_failed_write;    /* On a full disk, which has had no space since. */
+    bool stops_unsynced;      /* Its journal stops without a sync; a shared one follows. */
     uint64_t full_logged_ms;  /* When the full disk was last logged. */
     uint64_t unsynced_ms;     /* Since when there are unsynced records; 0: none. */
     struct partition_failure failure;
@@ -154,6 +158,7 @@ struct partition {
     struct partition_mover mover;
     struct partition_corruption corruption;
     struct partition_loss loss;
+    struct partition_shared_sync shared_sync;
     struct partition_cleaner cleaner;
     struct cleaned cleaned;
     struct partition_log_ends log_ends;
@@ -185,6 +190,7 @@ struct host_dir {
     uint64_t known_bytes;      /* space_appended() at the last probe. */
     char why[DIR_WHY_SIZE];    /* Why it is offline. */
     struct latencies latencies;
+    struct shared_sync shared_sync;
 };
 
 /* The data that a shard shares with its partitions. */
@@ -197,6 +203,7 @@ struct partition_host {
     struct log_dirs *log_dirs; /* NULL before the first POST_SESSION. */
     struct host_dir dirs[BROKER_DIRS_MAX];
     uint32_t opening_count; /* Partitions that are PREPARING or OPENING. */
+    uint32_t stop_count;    /* Journals that have begun to stop in this turn. */
     struct partition_list dirty;
     struct partition_list proposals;
     struct partition_list changed;

@@ -81,12 +81,23 @@ bool followers_is_silent(const struct partition_host *host, const struct followe
     return is_silent_since(host, session->fetch_ms) && !CANARY(idle_never_silent);
 }
 
+bool followers_is_eligible(const struct partition_host *host, int32_t id, int64_t epoch)
+{
+    const struct meta_broker *broker = meta_broker_find(host->image, id);
+    return broker != NULL && !broker->fenced && !broker->stopping && broker->epoch == epoch;
+}
+
 bool followers_expire(struct partition_host *host)
 {
     bool any = false;
     struct follower_session *session, *next;
     HASH_ITER(hh, host->followers.sessions, session, next)
     {
+        session->may_join =
+            session->awaits_eligibility && !CANARY(idle_never_joins) &&
+            followers_is_eligible(host, session->replica_id, session->replica_epoch);
+        if (session->may_join) session->awaits_eligibility = false;
+        any |= session->may_join;
         if (!followers_is_silent(host, session)) continue;
         any |= session->idle_count > 0;
         if (session->idle_count > 0) continue;

@@ -27,7 +27,11 @@ void followers_on_report(struct partition_host *host, const struct fetch_report 
 
 bool followers_is_silent(const struct partition_host *host, const struct follower_session *session);
 
-/* Frees the silent sessions in which no partition is idle. Returns whether others are silent. */
+/* Returns whether the broker may join an ISR (DESIGN 6.8). */
+bool followers_is_eligible(const struct partition_host *host, int32_t id, int64_t epoch);
+
+/* Frees the silent sessions in which no partition is idle. Returns whether idle_sessions_expire()
+ * is due for the partitions. */
 bool followers_expire(struct partition_host *host);
 
 void followers_close(struct partition_host *host);

@@ -69,8 +69,10 @@ void idle_sessions_expire(struct partition *p)
 {
     for (uint32_t i = p->idle_sessions.count; i-- > 0;) {
         const struct idle_session *session = &p->idle_sessions.items[i];
-        if (session->follower == NULL || !followers_is_silent(p->host, session->follower)) continue;
-        add_notice(p, session->id, false);
+        const struct follower_session *follower = session->follower;
+        if (follower == NULL) continue;
+        if (!follower->may_join && !followers_is_silent(p->host, follower)) continue;
+        add_notice(p, session->id, follower->may_join);
         remove_at(p, i);
     }
 }

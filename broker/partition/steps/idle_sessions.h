@@ -23,7 +23,7 @@ void idle_sessions_add(struct partition *p, int32_t session_id, struct follower_
 /* Forgets the session without a notice. */
 void idle_sessions_remove(struct partition *p, int32_t session_id);
 
-/* Forgets the sessions of silent followers, with a notice. */
+/* Forgets the sessions of followers that are silent or may join the ISR now, with a notice. */
 void idle_sessions_expire(struct partition *p);
 
 /* Adds the notices to host->notices. With is_urgent, followers get a response at once. Returns

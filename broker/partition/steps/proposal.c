@@ -1,6 +1,7 @@
 #include "broker/partition/steps/proposal.h"
 
 #include "common/base/check.h"
+#include "common/log_bursts.h"
 
 /* Logs the followers that leave the ISR. A repeated proposal is logged only once. */
 static void log_isr_shrink(struct partition *p)
@@ -15,12 +16,12 @@ static void log_isr_shrink(struct partition *p)
     for (uint32_t i = 0; i < r->isr.count && r->handover != HANDOVER_PROPOSED; i++) {
         const struct replica_peer *peer = replica_peer_find(r, r->isr.ids[i]);
         if (peer == NULL || id_set_has(to, peer->id)) continue;
-        log_info(p->host->env,
-                 "%s-%d: broker %d leaves the ISR: it last fetched %llu ms ago, and was caught up "
-                 "%llu ms ago",
-                 p->topic, p->key.partition, peer->id,
-                 (unsigned long long)(now_ms - peer->fetch_ms),
-                 (unsigned long long)(now_ms - peer->caught_up_ms));
+        log_burst(p->host->env, LOG_INFO,
+                  "%s-%d: broker %d leaves the ISR: it last fetched %llu ms ago, and was caught up "
+                  "%llu ms ago",
+                  p->topic, p->key.partition, peer->id,
+                  (unsigned long long)(now_ms - peer->fetch_ms),
+                  (unsigned long long)(now_ms - peer->caught_up_ms));
     }
 }
 

@@ -12,6 +12,7 @@
 #include "broker/partition/steps/ticks.h"
 #include "broker/partition/steps/waiters.h"
 #include "common/base/check.h"
+#include "common/log_bursts.h"
 #include "proto/config/topic_configs.h"
 #include "proto/kafka/kafka_errors.h"
 
@@ -139,8 +140,8 @@ void partition_truncate(struct partition *p, int64_t offset)
                   p->topic, p->key.partition, (long long)offset,
                   (long long)p->replica.high_watermark, p->replica.leader_epoch);
     } else {
-        log_info(p->host->env, "%s-%d: truncating from %lld to %lld", p->topic, p->key.partition,
-                 (long long)journal_assigned(p->journal), (long long)offset);
+        log_burst(p->host->env, LOG_INFO, "%s-%d: truncating from %lld to %lld", p->topic,
+                  p->key.partition, (long long)journal_assigned(p->journal), (long long)offset);
     }
     waiters_fail_all(p, KAFKA_NOT_LEADER_OR_FOLLOWER);
     (void)journal_truncate(p->journal, offset);
@@ -160,9 +161,9 @@ void partition_truncate_corrupt(struct partition *p, int64_t offset)
 void partition_reset_keeping(struct partition *p, int64_t offset, int64_t keep_from)
 {
     CHECK(p->state == PARTITION_READY);
-    log_warn(p->host->env, "%s-%d: resetting the log to offset %lld (had %lld to %lld)", p->topic,
-             p->key.partition, (long long)offset, (long long)journal_start(p->journal),
-             (long long)journal_assigned(p->journal));
+    log_burst(p->host->env, LOG_WARN, "%s-%d: resetting the log to offset %lld (had %lld to %lld)",
+              p->topic, p->key.partition, (long long)offset, (long long)journal_start(p->journal),
+              (long long)journal_assigned(p->journal));
 
     p->steps.truncation_count++;
     follow_drop_first_batch(&p->follow);

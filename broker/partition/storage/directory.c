@@ -37,14 +37,14 @@ void directory_deleted_path(const char *log_dir, const char *topic, int32_t numb
 }
 
 /* Writes partition.metadata as Kafka does. */
-static int write_identity(struct fs *fs, const char *path, struct uuid topic_id)
+static int write_identity(struct fs *fs, const char *path, struct uuid topic_id, enum fs_sync sync)
 {
     char id[UUID_TEXT_SIZE];
     uuid_to_text(topic_id, id);
     char text[DIR_METADATA_MAX_BYTES];
     int size = snprintf(text, sizeof text, "version: 0\ntopic_id: %s\n", id);
     CHECK(size > 0 && (size_t)size < sizeof text);
-    return fs_replace_file(fs, path, text, (size_t)size);
+    return fs_replace_file_as(fs, path, text, (size_t)size, sync);
 }
 
 static void count_entry(void *arg, const struct fs_entry *entry)
@@ -153,16 +153,47 @@ static bool is_corrupt(struct fs *fs, const struct prepare_job *prepare, int rc,
     return rc == -ERR_CORRUPT && prepare->is_known && !has_renamed_copy(fs, prepare);
 }
 
+static void count_other(void *arg, const struct fs_entry *entry)
+{
+    static const char own[] = "partition.metadata";
+    *(uint32_t *)arg += strncmp(entry->name, own, sizeof own - 1) != 0;
+}
+
+/* Returns whether the directory may have been created without its shared sync. After a crash, its
+ * partition.metadata is then not durable. After a power failure, that file can be empty. */
+static bool is_unfinished(struct fs *fs, const struct prepare_job *prepare)
+{
+    uint32_t count = 0;
+    return !prepare->is_known && fs->ops->list(fs, prepare->dir, count_other, &count) == 0 &&
+           count == 0;
+}
+
+/* The file must be durable before the log has a record. */
+static int write_first_identity(struct fs *fs, struct prepare_job *prepare, const char *path,
+                                bool has_log)
+{
+    bool skips_sync = prepare->shares_sync && !has_log;
+    int rc =
+        write_identity(fs, path, prepare->topic_id, skips_sync ? FS_SYNC_NOTHING : FS_SYNC_ALL);
+    prepare->is_unsynced = rc == 0 && skips_sync;
+    return rc;
+}
+
 static int prepare_directory(struct fs *fs, struct prepare_job *prepare)
 {
     char path[FS_PATH_MAX + 32];
     (void)snprintf(path, sizeof path, "%s/partition.metadata", prepare->dir);
     struct uuid found = {0};
     int rc = identify(fs, prepare, prepare->dir, &found);
-    if (rc == 0 && (CANARY(any_directory) || uuid_equal(found, prepare->topic_id))) return 0;
+    if (rc == 0 && (CANARY(any_directory) || uuid_equal(found, prepare->topic_id)))
+        return is_unfinished(fs, prepare) ? write_first_identity(fs, prepare, path, false) : 0;
+    if (rc == -ERR_CORRUPT && is_unfinished(fs, prepare)) {
+        rc = fs->ops->unlink(fs, path);
+        if (rc == 0) rc = -ERR_ABSENT;
+    }
     if (is_corrupt(fs, prepare, rc, found)) {
         prepare->corrupt = true;
-        prepare->repair_rc = write_identity(fs, path, prepare->topic_id);
+        prepare->repair_rc = write_identity(fs, path, prepare->topic_id, FS_SYNC_ALL);
         return 0;
     }
     if (rc == 0) rc = rename_stray(fs, prepare, found);
@@ -175,7 +206,7 @@ static int prepare_directory(struct fs *fs, struct prepare_job *prepare)
     rc = fs->ops->list(fs, prepare->dir, count_entry, &entries);
     prepare->created = rc == -ERR_ABSENT || (rc == 0 && entries == 0);
     rc = fs->ops->mkdir(fs, prepare->dir);
-    return rc != 0 ? rc : write_identity(fs, path, prepare->topic_id);
+    return rc != 0 ? rc : write_first_identity(fs, prepare, path, !prepare->created);
 }
 
 int directory_ensure(struct fs *fs, const char *dir, struct uuid topic_id)
@@ -187,7 +218,7 @@ int directory_ensure(struct fs *fs, const char *dir, struct uuid topic_id)
     if (rc == 0) return uuid_equal(found, topic_id) ? 0 : -ERR_EXISTS;
     if (rc != -ERR_ABSENT) return rc;
     rc = fs->ops->mkdir(fs, dir);
-    return rc != 0 ? rc : write_identity(fs, path, topic_id);
+    return rc != 0 ? rc : write_identity(fs, path, topic_id, FS_SYNC_ALL);
 }
 
 static void run(struct fs *fs, struct job *job)

@@ -13,12 +13,14 @@ struct prepare_job {
     struct job job; /* rc != 0: the directory cannot be used. */
     struct partition *owner;
     struct uuid topic_id;
-    bool created;  /* The directory is new and empty. */
+    bool created;     /* The directory is new and empty. */
     bool is_restored; /* It was kept while its topic was deleted; the topic is restored. */
     bool stray;    /* A directory of another topic was in its place; it was renamed, not deleted. */
     bool is_known; /* The checkpoints show that the partition has been open in this directory. */
     bool corrupt;  /* partition.metadata was corrupt, but the directory is this topic's. */
-    int repair_rc; /* If so: the result of rewriting it. The directory is usable anyway. */
+    bool shares_sync; /* A new directory need not be synced (shared_sync.h). */
+    bool is_unsynced; /* It was created without a sync. */
+    int repair_rc;    /* If so: the result of rewriting it. The directory is usable anyway. */
     char dir[FS_PATH_MAX];
     char deleted[FS_PATH_MAX]; /* Its name while its topic is deleted and can be restored. */
     /* The last partition.metadata that was read. If rc is -ERR_CORRUPT, this file is the cause. */

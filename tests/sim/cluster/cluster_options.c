@@ -50,6 +50,8 @@ static void draw_broker(struct cluster_options *o, struct prng *p)
     b->requests_in_flight_max = (uint32_t)PICK(p, 5, 64);
     b->auto_create_topics = false;
     b->stop_max_ms = 5000;
+    if (o->seed % 3 == 0) b->own_syncs_max = 0;
+    b->log_examples = UINT32_MAX; /* The report of a failure needs each line. */
     b->node.ring_bytes = RING_MIN_BYTES;
 }
 

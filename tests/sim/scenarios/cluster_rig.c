@@ -5,6 +5,7 @@
 
 #include "proto/kafka/kafka_batch.h"
 #include "proto/msg/admin/create_topics.h"
+#include "proto/msg/admin/delete_topics.h"
 #include "proto/msg/cluster/find_coordinator.h"
 #include "proto/msg/data/delete_records.h"
 #include "proto/msg/data/produce.h"
@@ -23,6 +24,10 @@ static int16_t take_response(struct cluster_rig *r, int16_t api, const void *mes
         const struct create_topics_response_topic *topic = a->topics.items;
         r->topic_id = topic->topic_id;
         return topic->error_code;
+    }
+    if (api == KAFKA_API_DELETE_TOPICS) {
+        const struct delete_topics_response *a = message;
+        return ((const struct delete_topics_response_topic *)a->responses.items)->error_code;
     }
     if (api == KAFKA_API_PRODUCE) {
         const struct produce_response *a = message;
@@ -59,6 +64,7 @@ static void on_response(struct client *c, uint32_t broker, int16_t api, const vo
 {
     (void)context;
     struct cluster_rig *r = (struct cluster_rig *)c;
+    if (message == NULL && r->may_lose_responses) return;
     cr_assert_not_null(message, "broker-%u has not responded to API %d", broker + 1, api);
 
     int16_t error = take_response(r, api, message);
@@ -125,7 +131,7 @@ void cluster_rig_write(struct cluster_rig *r, int32_t partition)
     cr_assert_eq(error, KAFKA_NONE, "error %d at %d ms", error, (int)cluster_rig_now_ms(r));
 }
 
-void cluster_rig_create_topic(struct cluster_rig *r, uint32_t partition_count)
+void cluster_rig_send_create(struct cluster_rig *r, uint32_t partition_count)
 {
     uint32_t broker_count = r->cluster.options.broker_count;
     int32_t ids[CLUSTER_BROKERS_MAX];
@@ -143,6 +149,11 @@ void cluster_rig_create_topic(struct cluster_rig *r, uint32_t partition_count)
     struct create_topics_request q = {.topics = {&topic, 1}, .timeout_ms = LIMIT_MS};
     cluster_rig_send(r, KAFKA_API_CREATE_TOPICS, &q);
     free(all);
+}
+
+void cluster_rig_create_topic(struct cluster_rig *r, uint32_t partition_count)
+{
+    cluster_rig_send_create(r, partition_count);
     cr_assert_eq(cluster_rig_await(r), KAFKA_NONE);
     cluster_rig_run_ms(r, SETTLE_MS);
 }

@@ -15,9 +15,10 @@ struct cluster_rig {
     struct cluster cluster;
     uint32_t leader; /* Index of the broker that gets all requests. */
     struct uuid topic_id;
-    struct slice value;  /* Of each record that it produces. */
-    int16_t acks;        /* -1, unless the test sets 1. */
-    uint32_t pending;    /* Requests without a response. */
+    struct slice value; /* Of each record that it produces. */
+    int16_t acks;       /* -1, unless the test sets 1. */
+    uint32_t pending;   /* Requests without a response. */
+    bool may_lose_responses;
     int16_t error;       /* The first one since cluster_rig_await(). */
     int32_t coordinator; /* From the last FindCoordinator response. */
     /* Called after each turn of one of the leader's shards; may be NULL. */
@@ -32,13 +33,15 @@ void cluster_rig_close(struct cluster_rig *r);
 
 /* Creates the topic, and runs until its followers fetch. */
 void cluster_rig_create_topic(struct cluster_rig *r, uint32_t partition_count);
+/* Only sends the request. */
+void cluster_rig_send_create(struct cluster_rig *r, uint32_t partition_count);
 
 void cluster_rig_run_us(struct cluster_rig *r, uint64_t us);
 void cluster_rig_run_ms(struct cluster_rig *r, uint64_t ms);
 uint64_t cluster_rig_now_ms(const struct cluster_rig *r);
 
-/* Sends a request in its latest version: CreateTopics, Produce, DeleteRecords, FindCoordinator,
- * OffsetCommit or OffsetFetch, with one entry. */
+/* Sends a request in its latest version: CreateTopics, DeleteTopics, Produce, DeleteRecords,
+ * FindCoordinator, OffsetCommit or OffsetFetch, with one entry. */
 void cluster_rig_send(struct cluster_rig *r, int16_t api, const void *message);
 /* Sends one record with r->acks. */
 void cluster_rig_produce(struct cluster_rig *r, int32_t partition);

@@ -188,3 +188,35 @@ Test(cluster_many, a_follower_that_is_opening_its_log_stays_until_the_lag_limit)
     canary_active = CANARY_opening_blames_followers;
     cr_expect(changes_while_opening(5000));
 }
+
+/* A fenced follower keeps fetching. Returns the number of ISRs that it joins soon after it is
+ * unfenced. */
+static uint32_t unfence_follower(uint32_t shard_count)
+{
+    struct cluster_rig r;
+    struct cluster_options o = cluster_rig_options(BROKERS, shard_count);
+    cluster_rig_open(&r, &o);
+    cluster_rig_create_topic(&r, PARTITIONS);
+    struct sim_node *controller = r.cluster.controllers[0].node;
+    sim_block_both(cluster_rig_follower(&r), controller, true);
+    cluster_rig_run_ms(&r, 8000);
+    cr_assert_eq(count_with_isr(&r, BROKERS - 1), PARTITIONS);
+    uint32_t idle = 0;
+    for (int32_t i = 0; i < PARTITIONS; i++)
+        idle += cluster_rig_partition(&r, i)->idle_sessions.count == BROKERS - 1;
+    cr_expect_geq(idle, PARTITIONS - (BROKERS - 1) * shard_count);
+
+    sim_heal_all(r.cluster.sim);
+    cluster_rig_run_ms(&r, 3000);
+    uint32_t count = count_with_isr(&r, BROKERS);
+    cluster_rig_close(&r);
+    return count;
+}
+
+Test(cluster_many, the_partitions_of_a_fenced_follower_are_idle_until_it_may_join)
+{
+    for (uint32_t shards = 1; shards <= 3; shards++)
+        cr_expect_eq(unfence_follower(shards), PARTITIONS);
+    canary_active = CANARY_idle_never_joins;
+    cr_expect_lt(unfence_follower(1), PARTITIONS);
+}

@@ -229,6 +229,7 @@ static int op_truncate(struct fs *base, struct file *file, uint64_t size_bytes)
 static void add_sync_cost(struct sim_fs *fs)
 {
     struct sim *sim = fs->node->sim;
+    sim->counts.syncs++;
     if (!fs->is_outside) fs->cost_us += sim_draw(&sim->disk, sim->options.sync_cost);
 }
 

@@ -1,0 +1,26 @@
+/* shared_sync_state.h -- the data of storage/shared_sync.h. */
+#ifndef BROKER_PARTITION_STATE_SHARED_SYNC_STATE_H
+#define BROKER_PARTITION_STATE_SHARED_SYNC_STATE_H
+
+#include <sys/queue.h>
+
+#include "common/env.h"
+
+struct partition;
+
+struct partition_shared_sync {
+    bool is_waiting;
+    STAILQ_ENTRY(partition) link;
+};
+
+/* Of one log directory. */
+struct shared_sync {
+    struct job job; /* Must be first. */
+    const char *path;
+    uint32_t dir;
+    bool is_running;
+    STAILQ_HEAD(, partition) covered; /* By the job. */
+    STAILQ_HEAD(, partition) waiting; /* For the next job. */
+};
+
+#endif

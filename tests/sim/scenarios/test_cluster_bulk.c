@@ -1,0 +1,136 @@
+/* Many partitions are created, stopped and deleted with a few syncs (shared_sync.h). */
+#include <criterion/criterion.h>
+
+#include "common/base/canary.h"
+#include "proto/msg/admin/delete_topics.h"
+#include "tests/sim/scenarios/cluster_rig.h"
+
+#define PARTITIONS 600
+#define OWN_SYNCS 8
+
+static void open_alone(struct cluster_rig *r, uint32_t shard_count, uint64_t seed)
+{
+    struct cluster_options o = cluster_rig_options(1, shard_count);
+    o.world = sim_options_default(seed);
+    o.broker.own_syncs_max = OWN_SYNCS;
+    cluster_rig_open(r, &o);
+}
+
+/* Returns the number of syncs of all nodes since the last call. */
+static uint64_t take_syncs(struct cluster_rig *r, uint64_t *seen)
+{
+    uint64_t before = *seen;
+    *seen = sim_counts(r->cluster.sim)->syncs;
+    return *seen - before;
+}
+
+static void write_all(struct cluster_rig *r)
+{
+    r->acks = 1;
+    for (int32_t i = 0; i < PARTITIONS; i++) cluster_rig_write(r, i);
+}
+
+static void fail_power_and_start(struct cluster_rig *r)
+{
+    sim_node_power_fail(r->cluster.brokers[0].node);
+    cluster_start(&r->cluster.brokers[0]);
+    cluster_rig_run_ms(r, 20000);
+}
+
+static uint32_t count_ready(struct cluster_rig *r, int64_t end)
+{
+    uint32_t count = 0;
+    for (int32_t i = 0; i < PARTITIONS; i++) {
+        const struct partition *p = cluster_rig_partition(r, i);
+        count += p->state == PARTITION_READY && journal_written(p->journal) == end;
+    }
+    return count;
+}
+
+/* Returns the number of partitions that have their record after a stop and a power failure. */
+static uint32_t stop_and_fail_power(uint32_t shard_count, uint64_t seed)
+{
+    struct cluster_rig r;
+    uint64_t seen = 0;
+    open_alone(&r, shard_count, seed);
+    (void)take_syncs(&r, &seen);
+    cluster_rig_create_topic(&r, PARTITIONS);
+    cr_expect_lt(take_syncs(&r, &seen), PARTITIONS / 2, "syncs of the creation");
+    write_all(&r);
+
+    (void)take_syncs(&r, &seen);
+    sim_node_stop(r.cluster.brokers[0].node);
+    cluster_rig_run_ms(&r, 3000);
+    cr_assert_eq(sim_node_state(r.cluster.brokers[0].node), SIM_DOWN);
+    cr_expect_lt(take_syncs(&r, &seen), PARTITIONS / 2, "syncs of the stop");
+
+    fail_power_and_start(&r);
+    uint32_t count = count_ready(&r, 1);
+    cluster_rig_close(&r);
+    return count;
+}
+
+Test(cluster_bulk, a_stop_makes_all_records_durable_with_few_syncs)
+{
+    uint32_t with_canary = 0;
+    for (uint32_t n = 1; n <= 3; n++) cr_expect_eq(stop_and_fail_power(n, n), PARTITIONS);
+    canary_active = CANARY_shared_sync_skipped;
+    for (uint32_t n = 1; n <= 3; n++) with_canary += stop_and_fail_power(n, n);
+    cr_expect_lt(with_canary, 3 * PARTITIONS);
+}
+
+static bool awaits_sync(void *arg)
+{
+    const struct shard *s = ((struct cluster_rig *)arg)->cluster.brokers[0].broker.shards[0];
+    return !STAILQ_EMPTY(&s->host.dirs[0].shared_sync.waiting);
+}
+
+Test(cluster_bulk, a_power_failure_before_the_shared_sync_leaves_no_replica_offline)
+{
+    for (uint64_t seed = 1; seed <= 8; seed++) {
+        struct cluster_rig r;
+        open_alone(&r, 1, seed);
+        cluster_rig_send_create(&r, PARTITIONS);
+        cr_assert(sim_run_while_not(r.cluster.sim, awaits_sync, &r, UINT64_MAX));
+        const struct shard *s = r.cluster.brokers[0].broker.shards[0];
+        r.topic_id = s->partitions->key.topic_id;
+        r.may_lose_responses = true;
+
+        fail_power_and_start(&r);
+
+        cr_expect_eq(count_ready(&r, 0), PARTITIONS, "seed %d", (int)seed);
+        cluster_rig_close(&r);
+    }
+}
+
+static uint32_t released_early;
+
+static void count_released(struct cluster_rig *r, const struct shard *s)
+{
+    (void)r;
+    for (const struct partition *p = s->partitions; p != NULL; p = p->hh.next)
+        released_early += p->deletion.is_renamed && p->shared_sync.is_waiting && !p->deletion.users;
+}
+
+Test(cluster_bulk, a_deletion_frees_the_names_before_its_sync)
+{
+    struct cluster_rig r;
+    uint64_t seen = 0;
+    open_alone(&r, 2, 1);
+    cluster_rig_create_topic(&r, PARTITIONS);
+    write_all(&r);
+    (void)take_syncs(&r, &seen);
+    r.after_turn = count_released;
+
+    struct delete_topics_request_topic topic = {.topic_id = r.topic_id};
+    cluster_rig_send(&r, KAFKA_API_DELETE_TOPICS,
+                     &(struct delete_topics_request){.topics = {&topic, 1}, .timeout_ms = 60000});
+    cr_assert_eq(cluster_rig_await(&r), KAFKA_NONE);
+    cluster_rig_create_topic(&r, PARTITIONS);
+
+    cr_expect_gt(released_early, 0);
+    cr_expect_lt(take_syncs(&r, &seen), PARTITIONS, "syncs of the deletion and the creation");
+    cr_expect_eq(count_ready(&r, 0), PARTITIONS);
+    cr_expect_eq(cluster_rig_owner(&r, 0)->host.opening_count, 0);
+    cluster_rig_close(&r);
+}
