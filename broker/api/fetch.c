@@ -507,8 +507,9 @@ static void maybe_activate_all(struct shard *s, const struct request *r,
 {
     uint64_t now_ms = env_now_ms(s->env);
     bool is_due = now_ms - session->all_active_ms >= ALL_ACTIVE_MS;
-    if (is_due || session->conn != r->conn->id || q->min_bytes > 1 || session->active_count == 0)
+    if (is_due || session->conn != r->conn->id || q->min_bytes > 1)
         fetch_session_activate_all(session, now_ms);
+    fetch_session_keep_one_active(session);
 }
 
 static uint64_t deadline_ms(const struct shard *s, struct fetch_session *session,

@@ -238,6 +238,11 @@ void fetch_session_activate_all(struct fetch_session *session, uint64_t now_ms)
         activate(session, part);
 }
 
+void fetch_session_keep_one_active(struct fetch_session *session)
+{
+    if (session->active_count == 0 && session->parts != NULL) activate(session, session->parts);
+}
+
 bool fetch_session_on_notice(struct fetch_session *session, const struct fetch_notice *notice)
 {
     struct fetch_part *part = fetch_session_find_part(session, notice->topic_id, notice->partition);

@@ -93,6 +93,8 @@ void fetch_session_drop_part(struct shard *s, struct fetch_session *session, str
 void fetch_session_resolve_names(const struct shard *s, struct fetch_session *session);
 
 void fetch_session_activate_all(struct fetch_session *session, uint64_t now_ms);
+/* For rule (3), after a request has removed partitions. */
+void fetch_session_keep_one_active(struct fetch_session *session);
 
 /* Returns true if a waiting fetch of the session has to be started again. */
 bool fetch_session_on_notice(struct fetch_session *session, const struct fetch_notice *notice);

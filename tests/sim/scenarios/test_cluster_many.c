@@ -134,6 +134,28 @@ Test(cluster_many, a_session_does_not_count_for_a_partition_that_it_has_removed)
     cr_expect_not(leaves_after_removal(1));
 }
 
+Test(cluster_many, a_session_that_loses_its_active_partition_activates_only_one_other)
+{
+    struct cluster_rig r;
+    open_idle(&r, 1);
+    int32_t active = 0;
+    while (cluster_rig_partition(&r, active)->idle_sessions.count == BROKERS - 1 &&
+           cluster_rig_now_ms(&r) - cluster_rig_partition(&r, active)->replica.peers[0].fetch_ms >
+               1000)
+        active++;
+    uint64_t since_ms = cluster_rig_now_ms(&r);
+
+    sim_disk_stall(cluster_rig_follower(&r), 100 * 1000);
+    cluster_rig_write(&r, active);
+    cluster_rig_run_ms(&r, 2000);
+
+    uint32_t stepped = 0;
+    for (int32_t i = 0; i < PARTITIONS; i++)
+        stepped += cluster_rig_partition(&r, i)->replica.peers[0].fetch_ms > since_ms;
+    cr_expect_leq(stepped, 2 * (BROKERS - 1));
+    cluster_rig_close(&r);
+}
+
 /* The leader is paused at each phase of the followers' fetches. */
 static uint32_t changes_after_leader_pauses(void)
 {
