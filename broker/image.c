@@ -1,6 +1,7 @@
 #include "broker/image.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "broker/maintenance/checkpoint.h"
@@ -337,21 +338,9 @@ static void on_record(struct shard *s, const struct meta_record *record, bool ha
     UNREACHABLE();
 }
 
-static bool apply_one(struct shard *s, struct slice bytes, const struct record_batch_header *h)
+static bool apply_batch(struct shard *s, struct meta_batch batch,
+                        const struct record_batch_header *h)
 {
-    struct record_cursor cursor = kafka_batch_records(bytes);
-    struct record record;
-    struct meta_batch batch;
-    s->scratch.used = 0;
-    if (!kafka_record_next(&cursor, &record)) {
-        halt(s, "an entry", -ERR_CORRUPT);
-        return false;
-    }
-    int rc = meta_batch_decode(record.value, &s->scratch, &batch);
-    if (rc != 0) {
-        halt(s, "an entry", rc);
-        return false;
-    }
     if (CANARY(apply_differently) && batch.count > 1 &&
         batch.records[batch.count - 1].kind == META_PARTITION)
         batch.count--;
@@ -367,6 +356,28 @@ static bool apply_one(struct shard *s, struct slice bytes, const struct record_b
     for (uint32_t i = 0; i < batch.count; i++) has_config |= batch.records[i].kind == META_CONFIG;
     for (uint32_t i = 0; i < batch.count; i++) on_record(s, &batch.records[i], has_config);
     return true;
+}
+
+static bool apply_one(struct shard *s, struct slice bytes, const struct record_batch_header *h)
+{
+    struct record_cursor cursor = kafka_batch_records(bytes);
+    struct record record;
+    struct meta_batch batch;
+    struct arena large = {0};
+    s->scratch.used = 0;
+    int rc = kafka_record_next(&cursor, &record)
+                 ? meta_batch_decode(record.value, &s->scratch, &batch)
+                 : -ERR_CORRUPT;
+    if (rc == -ERR_LIMIT) {
+        large.size = META_DECODE_BYTES(record.value.size);
+        large.base = malloc(large.size);
+        CHECK(large.base != NULL);
+        rc = meta_batch_decode(record.value, &large, &batch);
+    }
+    if (rc != 0) halt(s, "an entry", rc);
+    bool is_applied = rc == 0 && apply_batch(s, batch, h);
+    free(large.base);
+    return is_applied;
 }
 
 static void note_term(struct shard *s, uint64_t before)

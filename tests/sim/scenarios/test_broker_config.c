@@ -65,3 +65,24 @@ Test(broker_config, a_new_state_of_the_partition_does_not_read_it_again)
     cr_expect_eq(p->config.retention_ms, 12345);
     rig_close(&r);
 }
+
+/* A new min.insync.replicas changes all partitions with an ELR in one decision. */
+Test(broker_config, a_decision_may_be_larger_than_the_scratch_memory_of_a_shard)
+{
+    const uint32_t count = 30000;
+    struct rig r;
+    rig_open(&r, 1, 1);
+    struct meta_record *records = calloc(count, sizeof *records);
+    for (uint32_t i = 0; i < count; i++) {
+        records[i].kind = META_PARTITION;
+        records[i].partition.topic_id = r.topic_id;
+        records[i].partition.partition = RIG_PARTITIONS + (int32_t)i;
+        records[i].partition.leader = META_NOBODY;
+        records[i].partition.replicas = (struct id_set){.count = 1, .ids = {2}};
+    }
+    cr_assert_gt(count * sizeof *records, r.shards[0]->scratch.size / 2);
+    rig_apply(&r, records, count);
+    cr_expect_eq(r.shards[0]->image.partition_count, RIG_PARTITIONS + count);
+    free(records);
+    rig_close(&r);
+}
