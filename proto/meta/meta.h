@@ -159,6 +159,7 @@ struct meta_record {
         struct {
             int32_t id;
             int64_t epoch; /* Must be the broker's current epoch. */
+            /* A record that changes nothing of an unfenced broker sets its is_being_fenced. */
             bool fenced;
             bool stopping; /* In a controlled shutdown: gets no new roles. */
             int64_t intact_since; /* 0: unchanged. */
@@ -295,8 +296,14 @@ struct meta_topic {
     uint32_t partition_count;
     uint32_t partition_capacity;
     struct meta_partition *partitions; /* By partition number. */
+    struct meta_config *configs;       /* Its own: a list in the image's table. */
+    /* Element n: the partitions whose ISR has n members, and is smaller than their replication
+     * factor. meta_apply() counts. */
+    uint32_t short_isr_counts[META_REPLICAS_MAX];
+    uint64_t folded_hash; /* topic_name_folded_hash() */
     UT_hash_handle by_id;
     UT_hash_handle by_name;
+    UT_hash_handle by_folded;
 };
 
 struct meta_image_listener {
@@ -314,9 +321,15 @@ struct meta_broker {
     struct uuid secret;
     bool fenced;
     bool stopping;
+    bool is_being_fenced; /* It is not fenced yet, because it leaves its ISRs in several slices. */
     uint16_t level_max;    /* 0 if the broker, or a controller that stored it, was too old. */
-    uint32_t isr_count;    /* Partitions with it in their ISR; meta_apply() counts. */
-    uint32_t leader_count; /* Partitions that it leads; counted, too. */
+    /* meta_apply() counts the partitions */
+    uint32_t replica_count;       /* with a replica on it, */
+    uint32_t isr_count;           /* with it in their ISR, */
+    uint32_t leader_count;        /* that it leads, */
+    uint32_t isr_short_count;     /* that it leads with a replica outside the ISR, */
+    uint32_t preferred_count;     /* that prefer it as their leader, */
+    uint32_t preferred_led_count; /* and that prefer it and have it as their leader. */
     uint32_t shard_count;
     uint32_t listener_count;
     char rack[META_TEXT_MAX + 1]; /* "" is none. */
@@ -332,6 +345,8 @@ struct meta_config {
     char *name;
     char *key;
     char *value;
+    struct meta_config *prev; /* Among those of its topic (utlist). */
+    struct meta_config *next;
     UT_hash_handle hh;
 };
 
@@ -362,6 +377,14 @@ struct meta_image_voter {
     bool is_learner;
 };
 
+/* Numbers of partitions. meta_apply() counts. */
+struct meta_totals {
+    uint32_t leaderless;
+    uint32_t not_preferred; /* The leader is not the first replica. */
+    uint32_t reassigning;
+    uint32_t isr_short; /* A replica is outside the ISR. */
+};
+
 /* A zeroed image is valid. It has index 0 and is empty. */
 struct meta_image {
     uint64_t index;                            /* The last decision applied. */
@@ -370,6 +393,7 @@ struct meta_image {
     struct meta_broker *brokers;               /* uthash, by id; iterates in insertion order. */
     struct meta_topic *topics_by_name;         /* uthash over by_name. */
     struct meta_topic *topics_by_id;           /* uthash over by_id. */
+    struct meta_topic *topics_by_folded;       /* uthash over by_folded; keys may repeat. */
     struct meta_config *configs;
     struct meta_deleted *deleted; /* uthash, by the topic's id. */
     struct meta_feature *features;
@@ -379,6 +403,7 @@ struct meta_image {
     struct meta_image_voter voters[META_VOTERS_MAX];
     uint32_t topic_count;
     uint32_t partition_count;
+    struct meta_totals totals;
 };
 
 struct meta_broker *meta_broker_find(const struct meta_image *image, int32_t id);
@@ -428,7 +453,7 @@ MUST_USE int meta_apply(struct meta_image *image, uint64_t index, uint64_t term,
 MUST_USE int meta_import(struct meta_image *image, uint64_t index, const struct meta_record *record,
                          const char **why);
 
-/* CHECKs all invariants. Slow: for tests, and after a snapshot is read. */
+/* CHECKs all invariants. Slow: for tests. */
 void meta_image_check(const struct meta_image *image);
 
 /* Equal images have equal hashes, independent of the order of their changes. */

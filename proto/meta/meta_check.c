@@ -472,26 +472,6 @@ int meta_check(const struct meta_image *image, const struct meta_record *record,
 
 /* ---- An image. ---- */
 
-static const char *counts_fault(const struct meta_image *image)
-{
-    const struct meta_broker *broker, *next;
-    for (broker = image->brokers; broker != NULL; broker = next) {
-        next = broker->hh.next;
-        uint32_t isr_count = 0;
-        uint32_t leader_count = 0;
-        for (const struct meta_topic *t = image->topics_by_id; t != NULL; t = t->by_id.next) {
-            for (uint32_t i = 0; i < t->partition_count; i++) {
-                if (id_set_has(&t->partitions[i].isr, broker->id)) isr_count++;
-                if (t->partitions[i].leader == broker->id) leader_count++;
-            }
-        }
-        if (isr_count != broker->isr_count || leader_count != broker->leader_count)
-            return fail("broker %d counts %u isrs and %u leaders, but has %u and %u", broker->id,
-                        broker->isr_count, broker->leader_count, isr_count, leader_count);
-    }
-    return NULL;
-}
-
 const char *meta_image_fault(const struct meta_image *image)
 {
     uint32_t partition_count = 0;
@@ -518,13 +498,58 @@ const char *meta_image_fault(const struct meta_image *image)
         return fail("%u topics are counted as %u", topic_count, image->topic_count);
     if (partition_count != image->partition_count)
         return fail("%u partitions are counted as %u", partition_count, image->partition_count);
+    return meta_security_fault(image);
+}
 
-    const char *fault = counts_fault(image);
-    return fault != NULL ? fault : meta_security_fault(image);
+static void check_counts_of(const struct meta_image *image, const struct meta_broker *b)
+{
+    struct meta_broker n = {0};
+    for (const struct meta_topic *t = image->topics_by_id; t != NULL; t = t->by_id.next) {
+        for (uint32_t i = 0; i < t->partition_count; i++) {
+            const struct meta_partition *p = &t->partitions[i];
+            n.replica_count += id_set_has(&p->replicas, b->id);
+            n.isr_count += id_set_has(&p->isr, b->id);
+            n.leader_count += p->leader == b->id;
+            n.isr_short_count += p->leader == b->id && p->isr.count < p->replicas.count;
+            n.preferred_count += p->replicas.ids[0] == b->id;
+            n.preferred_led_count += p->replicas.ids[0] == b->id && p->leader == b->id;
+        }
+    }
+    CHECK(n.replica_count == b->replica_count);
+    CHECK(n.isr_count == b->isr_count);
+    CHECK(n.leader_count == b->leader_count);
+    CHECK(n.isr_short_count == b->isr_short_count);
+    CHECK(n.preferred_count == b->preferred_count);
+    CHECK(n.preferred_led_count == b->preferred_led_count);
+}
+
+static void check_totals(const struct meta_image *image)
+{
+    struct meta_totals n = {0};
+    for (const struct meta_topic *t = image->topics_by_id; t != NULL; t = t->by_id.next) {
+        uint32_t short_isr_counts[META_REPLICAS_MAX] = {0};
+        for (uint32_t i = 0; i < t->partition_count; i++) {
+            const struct meta_partition *p = &t->partitions[i];
+            n.leaderless += p->leader == META_NOBODY;
+            n.not_preferred += p->leader != META_NOBODY && p->leader != p->replicas.ids[0];
+            n.reassigning += p->adding.count > 0 || p->removing.count > 0;
+            n.isr_short += p->isr.count < p->replicas.count;
+            if (p->isr.count < meta_replication_factor(p)) short_isr_counts[p->isr.count]++;
+        }
+        CHECK(memcmp(short_isr_counts, t->short_isr_counts, sizeof short_isr_counts) == 0);
+    }
+    CHECK(n.leaderless == image->totals.leaderless);
+    CHECK(n.not_preferred == image->totals.not_preferred);
+    CHECK(n.reassigning == image->totals.reassigning);
+    CHECK(n.isr_short == image->totals.isr_short);
 }
 
 void meta_image_check(const struct meta_image *image)
 {
     const char *fault = meta_image_fault(image);
     if (fault != NULL) check_failed(__FILE__, __LINE__, __func__, fault);
+
+    for (const struct meta_broker *b = image->brokers; b != NULL; b = b->hh.next)
+        check_counts_of(image, b);
+    check_totals(image);
 }

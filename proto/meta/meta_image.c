@@ -2,10 +2,12 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <utlist.h>
 
 #include "common/base/check.h"
 #include "proto/meta/meta.h"
 #include "proto/meta/meta_internal.h"
+#include "proto/meta/topic_names.h"
 
 /* ---- Applying records. One function per kind; each assumes a validated record. ---- */
 
@@ -46,6 +48,50 @@ static void apply_feature(struct meta_image *image, const struct meta_record *r)
     feature->level = r->feature.level;
 }
 
+/* Counts a partition for the broker of one of its replicas. `step` is 1 or -1. */
+static void count_replica(struct meta_broker *b, const struct meta_partition *p, int step)
+{
+    uint32_t one = (uint32_t)step;
+    bool is_preferred = p->replicas.ids[0] == b->id;
+    b->replica_count += one;
+    if (is_preferred) b->preferred_count += one;
+    if (id_set_has(&p->isr, b->id)) b->isr_count += one;
+    if (p->leader != b->id) return;
+
+    b->leader_count += one;
+    if (is_preferred) b->preferred_led_count += one;
+    if (p->isr.count < p->replicas.count) b->isr_short_count += one;
+}
+
+static void count_partition(struct meta_image *image, struct meta_topic *topic,
+                            const struct meta_partition *p, int step)
+{
+    uint32_t one = (uint32_t)step;
+    struct meta_totals *totals = &image->totals;
+    if (p->leader == META_NOBODY) totals->leaderless += one;
+    if (p->leader != META_NOBODY && p->leader != p->replicas.ids[0]) totals->not_preferred += one;
+    if (p->adding.count > 0 || p->removing.count > 0) totals->reassigning += one;
+    if (p->isr.count < p->replicas.count) totals->isr_short += one;
+    if (p->isr.count < meta_replication_factor(p)) topic->short_isr_counts[p->isr.count] += one;
+
+    for (uint32_t i = 0; i < p->replicas.count; i++) {
+        struct meta_broker *broker = meta_broker_find(image, p->replicas.ids[i]);
+        if (broker != NULL) count_replica(broker, p, step);
+    }
+}
+
+/* An imported cluster has replicas on brokers that have not registered yet. */
+static void count_replicas_of_new(const struct meta_image *image, struct meta_broker *broker)
+{
+    for (const struct meta_topic *t = image->topics_by_id; t != NULL; t = t->by_id.next) {
+        for (uint32_t i = 0; i < t->partition_count; i++) {
+            const struct meta_partition *p = &t->partitions[i];
+            if (id_set_has(&p->replicas, broker->id) && !id_set_has(&p->isr, broker->id))
+                count_replica(broker, p, 1);
+        }
+    }
+}
+
 static void apply_broker(struct meta_image *image, const struct meta_record *r)
 {
     struct meta_broker *broker = meta_broker_find(image, r->broker.id);
@@ -53,6 +99,7 @@ static void apply_broker(struct meta_image *image, const struct meta_record *r)
         broker = allocate(sizeof *broker);
         broker->id = r->broker.id;
         HASH_ADD(hh, image->brokers, id, sizeof broker->id, broker);
+        count_replicas_of_new(image, broker);
     }
     CHECK(broker->isr_count == 0);
     CHECK(broker->leader_count == 0);
@@ -63,6 +110,7 @@ static void apply_broker(struct meta_image *image, const struct meta_record *r)
     broker->secret = r->broker.secret;
     broker->fenced = true;
     broker->stopping = false;
+    broker->is_being_fenced = false;
     broker->shard_count = r->broker.shard_count;
     COPY_TEXT(broker->rack, r->broker.rack);
     broker->level_max = r->broker.level_max;
@@ -81,11 +129,35 @@ static void apply_broker(struct meta_image *image, const struct meta_record *r)
     }
 }
 
+static void apply_broker_state(struct meta_image *image, const struct meta_record *r)
+{
+    struct meta_broker *broker = meta_broker_find(image, r->broker_state.id);
+    if (!broker->fenced && broker->stopping == r->broker_state.stopping &&
+        r->broker_state.intact_since == 0)
+        broker->is_being_fenced = true;
+    if (r->broker_state.fenced) broker->is_being_fenced = false;
+
+    broker->fenced = r->broker_state.fenced;
+    broker->stopping = r->broker_state.stopping;
+    if (r->broker_state.intact_since != 0) broker->intact_since = r->broker_state.intact_since;
+}
+
 static void apply_broker_removed(struct meta_image *image, const struct meta_record *r)
 {
     struct meta_broker *broker = meta_broker_find(image, r->broker_removed.id);
     HASH_DELETE(hh, image->brokers, broker);
     free(broker);
+}
+
+static void attach_topic(struct meta_image *image, struct meta_topic *topic)
+{
+    HASH_ADD(by_id, image->topics_by_id, id, sizeof topic->id, topic);
+    HASH_ADD_KEYPTR(by_name, image->topics_by_name, topic->name, strlen(topic->name), topic);
+    HASH_ADD(by_folded, image->topics_by_folded, folded_hash, sizeof topic->folded_hash, topic);
+    image->topic_count++;
+    image->partition_count += topic->partition_count;
+    for (uint32_t i = 0; i < topic->partition_count; i++)
+        count_partition(image, topic, &topic->partitions[i], 1);
 }
 
 static void apply_topic(struct meta_image *image, uint64_t index, const struct meta_record *r)
@@ -94,21 +166,8 @@ static void apply_topic(struct meta_image *image, uint64_t index, const struct m
     topic->id = r->topic.id;
     COPY_TEXT(topic->name, r->topic.name);
     topic->created_index = index;
-    HASH_ADD(by_id, image->topics_by_id, id, sizeof topic->id, topic);
-    HASH_ADD_KEYPTR(by_name, image->topics_by_name, topic->name, r->topic.name.size, topic);
-    image->topic_count++;
-}
-
-/* Updates isr_count and leader_count of the ISR members. `step` is 1 or -1. */
-static void update_broker_counts(struct meta_image *image, const struct meta_partition *p, int step)
-{
-    for (uint32_t i = 0; i < p->isr.count; i++) {
-        struct meta_broker *broker = meta_broker_find(image, p->isr.ids[i]);
-        if (broker == NULL) continue; /* Only in a snapshot that is about to be refused. */
-
-        broker->isr_count += (uint32_t)step;
-        if (p->leader == broker->id) broker->leader_count += (uint32_t)step;
-    }
+    topic->folded_hash = topic_name_folded_hash(r->topic.name);
+    attach_topic(image, topic);
 }
 
 static void apply_partition(struct meta_image *image, uint64_t index, const struct meta_record *r)
@@ -130,12 +189,12 @@ static void apply_partition(struct meta_image *image, uint64_t index, const stru
         topic->partition_count++;
         image->partition_count++;
     } else {
-        update_broker_counts(image, &topic->partitions[number], -1);
+        count_partition(image, topic, &topic->partitions[number], -1);
         restored_epoch = topic->partitions[number].restored_epoch;
     }
     topic->partitions[number] = meta_partition_of(r, index);
     topic->partitions[number].restored_epoch = restored_epoch;
-    update_broker_counts(image, &topic->partitions[number], 1);
+    count_partition(image, topic, &topic->partitions[number], 1);
 }
 
 static void free_config(struct meta_config **configs, struct meta_config *config)
@@ -159,13 +218,9 @@ static void detach_topic(struct meta_image *image, struct meta_topic *topic,
                          struct meta_config **configs)
 {
     for (uint32_t i = 0; i < topic->partition_count; i++)
-        update_broker_counts(image, &topic->partitions[i], -1);
+        count_partition(image, topic, &topic->partitions[i], -1);
 
-    struct meta_config *config, *next;
-    HASH_ITER(hh, image->configs, config, next)
-    {
-        bool matches = config->type == META_CONFIG_TOPIC && strcmp(config->name, topic->name) == 0;
-        if (!matches) continue;
+    for (struct meta_config *config = topic->configs; config != NULL; config = config->next) {
         HASH_DELETE(hh, image->configs, config);
         HASH_ADD_KEYPTR(hh, *configs, config->id, strlen(config->id), config);
     }
@@ -173,6 +228,7 @@ static void detach_topic(struct meta_image *image, struct meta_topic *topic,
     image->partition_count -= topic->partition_count;
     HASH_DELETE(by_id, image->topics_by_id, topic);
     HASH_DELETE(by_name, image->topics_by_name, topic);
+    HASH_DELETE(by_folded, image->topics_by_folded, topic);
 }
 
 static void free_deleted_topic(struct meta_image *image, struct meta_deleted *deleted)
@@ -235,10 +291,7 @@ static void apply_topic_restored(struct meta_image *image, uint64_t index,
             p->restored_epoch = p->leader_epoch + 1;
         p->changed_index = index;
     }
-    image->topic_count++;
-    image->partition_count += topic->partition_count;
-    HASH_ADD(by_id, image->topics_by_id, id, sizeof topic->id, topic);
-    HASH_ADD_KEYPTR(by_name, image->topics_by_name, topic->name, strlen(topic->name), topic);
+    attach_topic(image, topic);
 
     struct meta_config *config, *next;
     HASH_ITER(hh, deleted->configs, config, next)
@@ -254,8 +307,11 @@ static void apply_config(struct meta_image *image, const struct meta_record *r)
 {
     struct meta_config *config =
         meta_config_entry(image, r->config.type, r->config.name, r->config.key);
+    struct meta_topic *topic =
+        r->config.type == META_CONFIG_TOPIC ? meta_topic_by_name(image, r->config.name) : NULL;
 
     if (r->config.value.data == NULL) {
+        if (config != NULL && topic != NULL) DL_DELETE(topic->configs, config);
         if (config != NULL) free_config(&image->configs, config);
         return;
     }
@@ -268,6 +324,7 @@ static void apply_config(struct meta_image *image, const struct meta_record *r)
         int size = snprintf(config->id, META_CONFIG_ID_MAX + 1, "%d/%s/%s", config->type,
                             config->name, config->key);
         HASH_ADD_KEYPTR(hh, image->configs, config->id, (size_t)size, config);
+        if (topic != NULL) DL_APPEND(topic->configs, config);
     }
     free(config->value);
     config->value = duplicate_text(r->config.value);
@@ -290,19 +347,12 @@ static void apply_voters(struct meta_image *image, const struct meta_record *r)
 
 void meta_apply_record(struct meta_image *image, uint64_t index, const struct meta_record *r)
 {
-    struct meta_broker *broker;
-
     switch (r->kind) {
     case META_NOOP: return;
     case META_CLUSTER: COPY_TEXT(image->cluster_id, r->cluster.cluster_id); return;
     case META_FEATURE: apply_feature(image, r); return;
     case META_BROKER: apply_broker(image, r); return;
-    case META_BROKER_STATE:
-        broker = meta_broker_find(image, r->broker_state.id);
-        broker->fenced = r->broker_state.fenced;
-        broker->stopping = r->broker_state.stopping;
-        if (r->broker_state.intact_since != 0) broker->intact_since = r->broker_state.intact_since;
-        return;
+    case META_BROKER_STATE: apply_broker_state(image, r); return;
     case META_BROKER_REMOVED: apply_broker_removed(image, r); return;
     case META_TOPIC: apply_topic(image, index, r); return;
     case META_TOPIC_DELETED: apply_topic_deleted(image, r); return;
@@ -348,6 +398,7 @@ void meta_image_close(struct meta_image *image)
     {
         HASH_DELETE(by_id, image->topics_by_id, topic);
         HASH_DELETE(by_name, image->topics_by_name, topic);
+        HASH_DELETE(by_folded, image->topics_by_folded, topic);
         free_topic(topic);
     }
     struct meta_deleted *deleted, *next_deleted;

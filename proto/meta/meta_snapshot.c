@@ -137,6 +137,7 @@ static void visit_brokers(const struct meta_image *image, const struct visitor *
         r.broker_state.fenced = b->fenced;
         r.broker_state.stopping = b->stopping;
         v->visit(v->context, 0, &r);
+        if (b->is_being_fenced) v->visit(v->context, 0, &r);
     }
 }
 
@@ -255,6 +256,8 @@ uint64_t meta_image_hash(const struct meta_image *image)
 static void visit_write(void *context, uint64_t index, const struct meta_record *record)
 {
     struct writer *out = context;
+    if (!writer_ok(out)) return;
+
     size_t at = out->size;
     write_i32(out, 0);
     meta_item_encode(index, record, out);

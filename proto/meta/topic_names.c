@@ -2,6 +2,8 @@
 
 #include <string.h>
 
+#include "common/base/check.h"
+
 static bool is_allowed(uint8_t c)
 {
     return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '.' ||
@@ -41,10 +43,28 @@ bool topic_names_collide(struct slice a, struct slice b)
     return true;
 }
 
+uint64_t topic_name_folded_hash(struct slice name)
+{
+    uint8_t folded[META_NAME_MAX] = {0};
+    CHECK(name.size <= sizeof folded);
+
+    for (size_t i = 0; i < name.size; i++) folded[i] = normalize(name.data[i]);
+    unsigned hash;
+    HASH_VALUE(folded, name.size, hash);
+    return hash;
+}
+
 const struct meta_topic *topic_name_collision(const struct meta_image *image, struct slice name)
 {
     if (memchr(name.data, '.', name.size) == NULL && memchr(name.data, '_', name.size) == NULL)
         return NULL;
+    if (name.size > META_NAME_MAX) return NULL;
+
+    uint64_t hash = topic_name_folded_hash(name);
+    const struct meta_topic *found = NULL;
+    HASH_FIND(by_folded, image->topics_by_folded, &hash, sizeof hash, found);
+    if (found == NULL || topic_names_collide(name, slice_of_text(found->name))) return found;
+    /* Another name has the same hash. */
     for (const struct meta_topic *t = image->topics_by_name; t != NULL; t = t->by_name.next) {
         if (topic_names_collide(name, slice_of_text(t->name))) return t;
     }

@@ -16,4 +16,7 @@ bool topic_names_collide(struct slice a, struct slice b);
 /* The topic that the name collides with, or NULL. */
 const struct meta_topic *topic_name_collision(const struct meta_image *image, struct slice name);
 
+/* Names that are equal or collide have the same hash. The name has at most META_NAME_MAX bytes. */
+uint64_t topic_name_folded_hash(struct slice name);
+
 #endif
