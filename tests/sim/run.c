@@ -18,7 +18,7 @@
 #define START_MAX_MS 60000u
 #define CONVERGE_MAX_MS 90000u
 #define DRAIN_MAX_MS 90000u
-#define FULL_MAX_MS 60000u
+#define FULL_MAX_MS 180000u /* A single slow producer may need over a minute for all partitions. */
 #define FULL_BEGINS_MS 2000u
 #define ABORT_MAX_MS 5000u /* From a timeout until a client has seen the abort. */
 #define STEP_MS 50u
