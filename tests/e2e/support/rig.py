@@ -26,7 +26,7 @@ POLL_S = 0.005
 # of a node that is down.
 PORT_FIRST, PORTS = 22092, 600
 CONTROLLERS = [f"controller-{n}" for n in (1, 2, 3)]
-BROKERS = [f"broker-{n}" for n in range(1, 10)]
+BROKERS = [f"broker-{n}" for n in range(1, 91)]
 
 
 def until(what, condition, timeout=TIMEOUT_S):
