@@ -55,6 +55,7 @@ struct controller_options {
     uint32_t balance_percentage;  /* leader.imbalance.per.broker.percentage: 10 */
     struct group_limits groups;   /* Limits of groups: group.consumer.min... and max... */
     uint32_t stop_max_ms;         /* Timeout of an orderly shutdown: 2000 */
+    uint32_t slice_records;    /* Of one slice (decide/decision.h): 4096 */
     uint64_t snapshot_bytes;   /* Size of the log that triggers the next snapshot: 8 MiB */
     uint64_t snapshot_entries; /* The same, as a number of entries: 20000 */
     uint32_t allocate_bytes;   /* Preallocated in the log: 1 MiB (journal/format/allocate.h) */

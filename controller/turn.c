@@ -31,6 +31,7 @@
 
 #define JOURNAL_SEGMENT_BYTES (16u * 1024 * 1024)
 #define JOURNAL_SEGMENT_MS ((int64_t)7 * 24 * 3600 * 1000)
+#define SLICES_APPLIED_MAX 2 /* In one turn. */
 
 void controller_options_default(struct controller_options *o)
 {
@@ -47,6 +48,7 @@ void controller_options_default(struct controller_options *o)
         .balance_percentage = 10,
         .groups = group_limits_default,
         .stop_max_ms = 2000,
+        .slice_records = 4096,
         .snapshot_bytes = 8u * 1024 * 1024,
         .snapshot_entries = 20000,
         .allocate_bytes = 1024 * 1024,
@@ -224,6 +226,9 @@ static void on_boot_read(struct controller *c)
     c->may_vote = b->may_vote;
     (void)snprintf(c->cluster_id, sizeof c->cluster_id, "%s", b->cluster_id);
     c->committed = b->image;
+    c->snapshot = b->snapshot;
+    c->snapshot_term = c->committed.term;
+    b->snapshot = NULL;
     history_on_boot(c);
     c->reached = b->reached;
     /* boot_observe() needs the index and the term of the snapshot. */
@@ -305,7 +310,7 @@ static void on_file_written(struct controller *c, struct file_job *f)
     } else if (is_up && kind == JOB_SNAPSHOT) {
         snapshot_on_written(c, f);
     } else if (is_up && kind == JOB_SNAPSHOT_PULLED) {
-        snapshot_on_pulled(c);
+        snapshot_on_pulled(c, f);
     } else if (is_up && kind == JOB_PROPERTIES) {
         voters_on_may_vote_stored(c);
     } else if (kind == JOB_REACHED) {
@@ -550,6 +555,7 @@ static void maybe_close(struct controller *c)
 
     waiters_fail(c);
     sessions_end(c);
+    decision_lines_close(&c->decision_lines, c->env);
     maybe_write_reached(c, true);
     close_journal(c);
 }
@@ -595,11 +601,13 @@ static void adopt_cluster(struct controller *c)
     peers_on_cluster(c);
 }
 
-static void apply_committed(struct controller *c)
+/* Stops when the turn has applied `records_max`. */
+static void apply_committed(struct controller *c, uint64_t records_max)
 {
     uint64_t before = c->committed.index;
-    while (quorum_apply_next(c)) {
+    while (c->turn.applied < records_max && quorum_apply_next(c)) {
     }
+    if (c->committed.index < c->commit_target) c->turn.is_cut = true;
     if (is_halted(c) || c->committed.index == before) return;
     adopt_cluster(c);
     if (!is_halted(c)) stream_push_all(c);
@@ -614,7 +622,7 @@ static void update_leadership(struct controller *c)
     if (c->shell_term != 0) {
         /* A leader that was removed steps down when that is committed, so it can still confirm the
          * removal. */
-        apply_committed(c);
+        apply_committed(c, UINT64_MAX);
         if (is_halted(c)) return;
         waiters_fail(c);
         sessions_end(c);
@@ -662,7 +670,7 @@ static void work(struct controller *c)
     maybe_begin_shutdown(c);
     quorum_flush(c);
     if (is_halted(c)) return;
-    apply_committed(c);
+    apply_committed(c, (uint64_t)c->options.slice_records * SLICES_APPLIED_MAX);
     if (is_halted(c)) return;
     update_leadership(c);
     logins_check_sessions(c);
@@ -683,6 +691,8 @@ static uint64_t sooner(uint64_t a, uint64_t b)
 static uint64_t next_deadline(const struct controller *c)
 {
     if (c->phase != PHASE_UP && c->phase != PHASE_STOPPING) return ENV_NEVER;
+    if (c->turn.is_cut) return env_now_ms(c->env);
+
     uint64_t deadline = sooner(raft_deadline_ms(&c->raft), peers_deadline_ms(c));
     if (c->phase == PHASE_STOPPING) deadline = sooner(deadline, c->stop_deadline_ms);
     if (c->phase == PHASE_UP && c->is_stop_requested)
@@ -717,6 +727,7 @@ uint64_t controller_turn(void *controller, const struct env_event *events, uint3
 {
     struct controller *c = controller;
     detect_pause(c);
+    c->turn = (struct turn_work){0};
     for (uint32_t i = 0; i < count; i++) {
         update_leadership(c);
         on_event(c, &events[i]);
@@ -725,12 +736,14 @@ uint64_t controller_turn(void *controller, const struct env_event *events, uint3
     if (c->phase == PHASE_UP || c->phase == PHASE_STOPPING) recorder_turn(c);
     bool is_over = c->phase == PHASE_STOPPED || is_halted(c) ||
                    (c->phase == PHASE_CLOSING && audit_log_is_idle(&c->audit));
-    return sooner(next_deadline(c), is_over ? ENV_NEVER : audit_log_turn(&c->audit));
+    uint64_t deadline = sooner(next_deadline(c), decision_lines_turn(&c->decision_lines, c->env));
+    return sooner(deadline, is_over ? ENV_NEVER : audit_log_turn(&c->audit));
 }
 
 void controller_close(struct controller *c, bool world_is_gone)
 {
     if (c == NULL) return;
+    decision_lines_close(&c->decision_lines, c->env);
     waiters_close(c);
     handovers_end(c);
     log_ends_close(&c->ends);

@@ -748,6 +748,12 @@ static uint64_t wait_ms(const struct call *call)
     return is_shorter ? (uint64_t)call->timeout_ms : most;
 }
 
+/* A short request can ask for all partitions, and each may get an error message. */
+static size_t elect_all_bytes(const struct meta_image *image)
+{
+    return ((size_t)image->partition_count + image->topic_count) * 128;
+}
+
 void admin_on_request(struct controller *c, struct controller_conn *conn, const struct rpc_msg *msg)
 {
     struct writer body = writer_with(REPLY_MAX_BYTES);
@@ -755,6 +761,7 @@ void admin_on_request(struct controller *c, struct controller_conn *conn, const 
     size_t size =
         msg->admin.body.size > ADMIN_BODY_MAX_BYTES ? 0 : WORK_BYTES(msg->admin.body.size);
     if (msg->admin.api_key == KAFKA_API_DELETE_ACLS) size += ACLS_DELETE_BYTES;
+    if (msg->admin.api_key == KAFKA_API_ELECT_LEADERS) size += elect_all_bytes(decision_image(c));
     if (describe_is_served(msg->admin.api_key)) size += DESCRIBE_ARENA_BYTES;
     CHECK(c->is_leading || admin_serves_on_standby(msg->admin.api_key));
     struct call call = {.c = c,

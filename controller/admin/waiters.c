@@ -92,21 +92,6 @@ static void respond(struct controller *c, struct waiter *w)
     drop(c, w);
 }
 
-/* The index that every unfenced broker has applied, and the broker with the highest lag. */
-static uint64_t applied_by_all(const struct controller *c, int32_t *laggard)
-{
-    uint64_t least = UINT64_MAX;
-    for (const struct meta_broker *b = c->committed.brokers; b != NULL; b = b->hh.next) {
-        if (b->fenced) continue;
-        const struct liveness_broker *seen = liveness_find(&c->liveness, b->id);
-        uint64_t applied = seen == NULL ? 0 : seen->applied_index;
-        if (applied >= least) continue;
-        least = applied;
-        *laggard = b->id;
-    }
-    return least;
-}
-
 static void respond_timed_out(struct controller *c, struct waiter *w)
 {
     struct rpc_msg msg = {.kind = RPC_ADMIN_REPLY};
@@ -131,8 +116,6 @@ static bool is_condition_met(struct controller *c, struct waiter *w)
 
 void waiters_complete(struct controller *c)
 {
-    int32_t laggard = META_NOBODY;
-    uint64_t everywhere = applied_by_all(c, &laggard);
     uint64_t now_ms = env_now_ms(c->env);
     struct waiter *w, *next;
 
@@ -143,7 +126,9 @@ void waiters_complete(struct controller *c)
             if (now_ms >= w->deadline_ms) respond_timed_out(c, w);
             continue;
         }
-        bool is_late = w->everywhere && w->index > everywhere;
+        int32_t laggard =
+            w->everywhere ? liveness_laggard(&c->liveness, &c->committed, w->index) : META_NOBODY;
+        bool is_late = laggard != META_NOBODY;
         if (CANARY(acl_no_wait) && w->is_strict) is_late = false;
         if (is_late && now_ms < w->deadline_ms) continue;
         if (is_late)

@@ -35,14 +35,14 @@ static void propose_elections(struct controller *c, struct decision *d)
 {
     uint64_t index;
     /* If it cannot be proposed now, the broker reports again in a second. */
-    bool is_done = d->count > 0 && quorum_propose(c, d, &index) == 0;
+    bool is_done = d->count > 0 && quorum_propose_bulk(c, d, &index) == 0;
     for (uint32_t i = 0; i < d->count && is_done; i++)
         log_ends_remove(&c->ends, &c->tentative, d->records[i].partition.topic_id,
                         d->records[i].partition.partition);
     decision_close(d);
 }
 
-void leader_recovery_on_unfenced(struct controller *c)
+void leader_recovery_elect(struct controller *c)
 {
     struct decision d = decision_begin(c, 0);
     decide_elr_elections(decision_image(c), &c->ends, env_now_ms(c->env), c->options.return_wait_ms,

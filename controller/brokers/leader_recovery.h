@@ -11,7 +11,8 @@
 /* Handles the RPC_LOG_ENDS of a broker with a valid session. */
 void leader_recovery_on_report(struct controller *c, const struct rpc_msg *msg);
 
-/* Checks all partitions without a leader, after a broker was unfenced. */
-void leader_recovery_on_unfenced(struct controller *c);
+/* Elects from the ELR with the reports so far: after a broker was unfenced, and for the next
+ * slice. */
+void leader_recovery_elect(struct controller *c);
 
 #endif

@@ -6,6 +6,7 @@
 #include "common/base/check.h"
 #include "common/text/text.h"
 #include "controller/brokers/leader_recovery.h"
+#include "controller/brokers/slices.h"
 #include "controller/decide/brokers.h"
 #include "controller/decide/handovers.h"
 #include "controller/decide/security/tokens.h"
@@ -25,6 +26,8 @@
 void periodic_begin(struct controller *c)
 {
     handovers_begin(c);
+    c->has_slices = true;
+    c->purge_due_ms = 0;
     c->tokens_due_ms = env_now_ms(c->env);
     c->balance_due_ms = env_now_ms(c->env) + c->options.balance_interval_ms;
     liveness_begin(&c->liveness, c->options.broker_session_timeout_ms, c->options.hang_ms,
@@ -103,6 +106,7 @@ static bool act(struct controller *c, const struct liveness_verdict *verdict)
     uint64_t index = 0;
     struct record_decision from = {.broker = verdict->id, .why = slice_of_text(verdict->why)};
     CHECK(b != NULL);
+    if (verdict->action != LIVENESS_DIAL && !slices_may_begin(c)) return true;
 
     switch (verdict->action) {
     case LIVENESS_DIAL: dial(c, verdict->id); return true;
@@ -116,15 +120,16 @@ static bool act(struct controller *c, const struct liveness_verdict *verdict)
         break;
     }
     recorder_set_request(c, &from);
-    int rc = quorum_propose(c, &d, &index);
+    int rc = quorum_propose_bulk(c, &d, &index);
+    bool is_partial = d.is_partial;
     decision_close(&d);
     if (rc != 0) return false;
-    if (verdict->action == LIVENESS_FENCE) {
+    if (verdict->action == LIVENESS_FENCE && !is_partial) {
         history_on_detected(c, index, verdict->detected_ms);
         liveness_on_fenced(&c->liveness, verdict->id, index);
         maybe_close_probe(c, verdict->id);
     }
-    if (verdict->action == LIVENESS_UNFENCE) leader_recovery_on_unfenced(c);
+    if (verdict->action == LIVENESS_UNFENCE) leader_recovery_elect(c);
     return true;
 }
 
@@ -134,13 +139,15 @@ static bool expire_handovers(struct controller *c)
     const struct meta_topic *topic;
     int32_t number;
     while (c->is_leading && !is_halted(c) && (topic = handovers_next_expired(c, &number)) != NULL) {
+        if (!turn_has_time(c)) break;
+
         struct decision d = decision_begin(c, 0);
         uint64_t index;
         decide_handover_timeout(decision_image(c), topic, number, &d);
         recorder_set_request(c, &(struct record_decision){.request = RECORD_HANDOVER_TIMEOUT,
                                                           .topic_id = topic->id,
                                                           .partition = number});
-        int rc = quorum_propose(c, &d, &index);
+        int rc = quorum_propose_bulk(c, &d, &index);
         decision_close(&d);
         if (rc != 0) return false;
         handovers_drop_first(c);
@@ -152,6 +159,7 @@ static bool maybe_balance(struct controller *c)
 {
     uint64_t now_ms = env_now_ms(c->env);
     if (c->options.balance_interval_ms == 0 || now_ms < c->balance_due_ms) return true;
+    if (!slices_may_begin(c)) return true;
 
     struct decision d = decision_begin(c, 0);
     uint64_t index;
@@ -161,22 +169,31 @@ static bool maybe_balance(struct controller *c)
             c, &(struct record_decision){.request = RECORD_BALANCE,
                                          .percentage = c->options.balance_percentage});
     }
-    int rc = d.count == 0 ? 0 : quorum_propose(c, &d, &index);
+    int rc = d.count == 0 ? 0 : quorum_propose_bulk(c, &d, &index);
+    if (rc == 0 && !d.is_partial) c->balance_due_ms = now_ms + c->options.balance_interval_ms;
     decision_close(&d);
-    if (rc == 0) c->balance_due_ms = now_ms + c->options.balance_interval_ms;
     return rc == 0;
 }
 
 /* Makes deletions final that can no longer be undone. */
 static bool maybe_purge(struct controller *c)
 {
-    if (c->tentative.deleted == NULL) return true;
+    uint64_t now_ms = env_now_ms(c->env);
+    uint32_t count = HASH_COUNT(c->tentative.deleted);
+    bool is_due = now_ms >= c->purge_due_ms || count != c->purge_deleted_count;
+    c->purge_deleted_count = count;
+    if (count == 0 || !is_due) return true;
 
     struct decision d = decision_begin(c, 0);
     uint64_t index;
     decide_purge_expired(decision_image(c), env_wall_ms(c->env), &d);
     int rc = d.count == 0 ? 0 : quorum_propose(c, &d, &index);
     decision_close(&d);
+
+    /* Depends on the wall clock, which may be changed, so it is checked periodically. */
+    int64_t left_ms = next_purge_ms(&c->tentative, env_wall_ms(c->env));
+    if (left_ms < RETRY_MS) left_ms = RETRY_MS;
+    c->purge_due_ms = now_ms + (uint64_t)(left_ms < PURGE_CHECK_MS ? left_ms : PURGE_CHECK_MS);
     return rc == 0;
 }
 
@@ -199,39 +216,37 @@ static bool maybe_purge_tokens(struct controller *c)
     return rc == 0;
 }
 
+static bool check_brokers(struct controller *c)
+{
+    uint32_t from = 0;
+    struct liveness_verdict verdict;
+    bool is_done = true;
+    while (
+        c->is_leading && !is_halted(c) &&
+        liveness_next_action(&c->liveness, decision_image(c), env_now_ms(c->env), &from, &verdict))
+        is_done &= act(c, &verdict);
+    return is_done;
+}
+
 void periodic_run(struct controller *c)
 {
     history_measure(c);
     if (c->tentative.cluster_id[0] == 0) create_cluster(c);
-    if (!expire_handovers(c) || !maybe_balance(c) || !maybe_purge(c) || !maybe_purge_tokens(c)) {
-        if (c->retry_ms == 0) c->retry_ms = env_now_ms(c->env) + RETRY_MS;
-        return;
-    }
-
-    uint32_t from = 0;
-    struct liveness_verdict verdict;
-    uint64_t now_ms = env_now_ms(c->env);
-    while (c->is_leading && !is_halted(c) &&
-           liveness_next_action(&c->liveness, decision_image(c), now_ms, &from, &verdict)) {
-        if (act(c, &verdict)) continue;
-        if (c->retry_ms == 0) c->retry_ms = now_ms + RETRY_MS;
-        return;
-    }
+    bool is_done = check_brokers(c) && slices_continue(c) && expire_handovers(c) &&
+                   maybe_balance(c) && maybe_purge(c) && maybe_purge_tokens(c);
+    if (!is_done && c->retry_ms == 0) c->retry_ms = env_now_ms(c->env) + RETRY_MS;
 }
 
 uint64_t periodic_deadline_ms(const struct controller *c)
 {
-    uint64_t deadline = liveness_deadline_ms(&c->liveness, &c->tentative);
+    if (c->retry_ms != 0 && !raft_can_propose(&c->raft)) return c->retry_ms;
+
+    uint64_t deadline = liveness_deadline_ms(&c->liveness);
     uint64_t handover = handovers_deadline_ms(c);
     if (handover < deadline) deadline = handover;
     if (c->tentative.security.tokens != NULL && c->tokens_due_ms < deadline)
         deadline = c->tokens_due_ms;
-    int64_t drop_ms = next_purge_ms(&c->tentative, env_wall_ms(c->env));
-    /* Depends on the wall clock, which may be changed, so it is checked periodically. */
-    if (drop_ms >= 0 && drop_ms < RETRY_MS) drop_ms = RETRY_MS;
-    if (drop_ms > PURGE_CHECK_MS) drop_ms = PURGE_CHECK_MS;
-    if (drop_ms >= 0 && env_now_ms(c->env) + (uint64_t)drop_ms < deadline)
-        deadline = env_now_ms(c->env) + (uint64_t)drop_ms;
+    if (c->tentative.deleted != NULL && c->purge_due_ms < deadline) deadline = c->purge_due_ms;
     bool is_balanced = c->options.balance_interval_ms != 0;
     return is_balanced && c->balance_due_ms < deadline ? c->balance_due_ms : deadline;
 }

@@ -4,6 +4,7 @@
 #include "controller/admin/admin.h"
 #include "controller/admin/waiters.h"
 #include "controller/brokers/leader_recovery.h"
+#include "controller/brokers/slices.h"
 #include "controller/decide/brokers.h"
 #include "controller/decide/disks.h"
 #include "controller/decide/isr.h"
@@ -166,6 +167,8 @@ static bool try_register(struct controller *c, struct controller_conn *conn,
     case ID_TAKEN: refuse_taken(c, conn, msg); return true;
     case ID_FREE: break;
     }
+    if (!slices_may_begin(c)) return false;
+
     struct decision d = decision_begin(c, 0);
     struct slice why;
     uint64_t index = c->tentative.index + 1;
@@ -176,11 +179,12 @@ static bool try_register(struct controller *c, struct controller_conn *conn,
         return true;
     }
     listeners_maybe_add_first_principal(c, conn, &d);
-    warn_of_seeds(c, msg);
+    bool is_partial = d.is_partial;
+    if (!is_partial) warn_of_seeds(c, msg);
     recorder_set_message(c, RECORD_REGISTER, msg);
-    int rc = quorum_propose(c, &d, &index);
+    int rc = quorum_propose_bulk(c, &d, &index);
     decision_close(&d);
-    if (rc == -ERR_AGAIN) return false;
+    if (rc == -ERR_AGAIN || (rc == 0 && is_partial)) return false;
     if (rc != 0) {
         send_refused(c, conn, KAFKA_INVALID_REGISTRATION, "invalid registration: %s", err_text(rc));
         return true;
@@ -189,6 +193,11 @@ static bool try_register(struct controller *c, struct controller_conn *conn,
     liveness_on_registered(&c->liveness, msg->register_broker.id, index, env_now_ms(c->env));
     send_registered(c, conn, index);
     return true;
+}
+
+static void retry_later(struct controller *c)
+{
+    c->retry_ms = env_now_ms(c->env) + (c->turn.is_cut ? 0 : RETRY_MS);
 }
 
 static void on_register(struct controller *c, struct controller_conn *conn,
@@ -207,7 +216,7 @@ static void on_register(struct controller *c, struct controller_conn *conn,
     CHECK(conn_by_id(c, id) == conn);
     buf_unref(conn->registration);
     conn->registration = buf_ref(frame);
-    c->retry_ms = env_now_ms(c->env) + RETRY_MS;
+    retry_later(c);
 }
 
 /* Handles the first registration that can be decided now. False: there is none. */
@@ -224,7 +233,7 @@ static bool retry_one(struct controller *c)
         buf_unref(frame);
         if (is_halted(c)) return false;
         if (!is_settled) {
-            c->retry_ms = env_now_ms(c->env) + RETRY_MS;
+            retry_later(c);
             continue;
         }
         s = conn_by_id(c, id);
@@ -264,7 +273,7 @@ static void begin_stop(struct controller *c, int32_t id)
     decide_stop(decision_image(c), id, &d);
     recorder_set_request(c, &(struct record_decision){.request = RECORD_STOP, .broker = id});
     /* If it cannot be proposed now, the next heartbeat requests it again. */
-    (void)!quorum_propose(c, &d, &index);
+    (void)!quorum_propose_bulk(c, &d, &index);
     decision_close(&d);
 }
 
@@ -293,14 +302,14 @@ static void on_heartbeat(struct controller *c, struct controller_conn *conn,
         if (conn->epoch != b->epoch) bind(c, conn, b->epoch);
         liveness_on_heartbeat(&c->liveness, id, msg->heartbeat.applied_index, longest_stall_ms(msg),
                               msg->heartbeat.wants_stop, env_now_ms(c->env));
-        if (msg->heartbeat.wants_stop && !b->stopping) begin_stop(c, id);
+        if (msg->heartbeat.wants_stop && !b->stopping && slices_may_begin(c)) begin_stop(c, id);
 
         reply.heartbeat_reply.epoch = msg->heartbeat.epoch;
         const struct meta_broker *known = meta_broker_find(&c->committed, id);
         if (known != NULL && known->epoch == msg->heartbeat.epoch) {
             /* Also if the fencing is only proposed: others may become leaders as soon as it is
              * committed. */
-            reply.heartbeat_reply.fenced = known->fenced || b->fenced;
+            reply.heartbeat_reply.fenced = known->fenced || b->fenced || b->is_being_fenced;
             reply.heartbeat_reply.may_stop =
                 known->stopping && known->isr_count == 0 && known->leader_count == 0;
         }

@@ -4,11 +4,11 @@
 #include "controller/net/conns.h"
 #include "controller/quorum/snapshot.h"
 
-static void begin_snapshot(struct controller *c, struct controller_conn *conn)
+static void begin_snapshot(struct controller *c, struct controller_conn *conn, bool is_current)
 {
     struct cursor *at = &conn->cursor;
     CHECK(at->snapshot == NULL);
-    at->snapshot = snapshot_share(c, &at->snapshot_index, &at->snapshot_term);
+    at->snapshot = snapshot_share(c, is_current, &at->snapshot_index, &at->snapshot_term);
     at->snapshot_at = 0;
     log_info(c->env, "sending broker %u a snapshot of the metadata at %llu", conn->node_id,
              (unsigned long long)at->snapshot_index);
@@ -65,7 +65,8 @@ void stream_push(struct controller *c, struct controller_conn *conn)
     struct cursor *at = &conn->cursor;
     if (at->next_index == 0) return; /* The broker has not sent its position yet. */
     while (env_queued_bytes(c->env, conn->id) < STREAM_QUEUE_MAX_BYTES) {
-        if (at->snapshot == NULL && at->next_index < c->log.first_index) begin_snapshot(c, conn);
+        if (at->snapshot == NULL && at->next_index < c->log.first_index)
+            begin_snapshot(c, conn, false);
         if (at->snapshot != NULL)
             push_chunk(c, conn);
         else if (at->next_index <= push_end(c))
@@ -95,10 +96,11 @@ void stream_on_follow(struct controller *c, struct controller_conn *conn, const 
     at->next_index = index + 1;
     /* The broker has applied committed entries only. If the term at its index differs, they belong
      * to another cluster, or our log no longer has them. In both cases the broker starts again from
-     * a snapshot. */
+     * a snapshot. In the first case it needs the current one, to see that the quorum was recovered.
+     */
     bool is_ours =
         index == 0 || (raft_term_map_has(terms, index) && raft_term_map_term(terms, index) == term);
-    if (!is_ours) begin_snapshot(c, conn);
+    if (!is_ours) begin_snapshot(c, conn, index >= terms->start_index);
     stream_push(c, conn);
 }
 

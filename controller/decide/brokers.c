@@ -42,6 +42,7 @@ static void remove_from_partitions(const struct meta_image *image, const struct 
     for (const struct meta_topic *t = image->topics_by_name; t != NULL; t = t->by_name.next) {
         for (uint32_t i = 0; i < t->partition_count; i++) {
             if (!is_affected(image, &t->partitions[i], from)) continue;
+            if (decision_is_full(d)) return;
 
             struct partition_change c = partition_change_of(image, t, (int32_t)i);
             c.fencing = from->id;
@@ -124,10 +125,10 @@ int16_t decide_register(const struct meta_image *image, const struct rpc_msg *re
                                .keep = request->register_broker.is_log_intact,
                                .is_new = true,
                                .is_empty = request->register_broker.is_log_empty};
-    decision_cause(d, "broker %d registered; its log %s", id,
-                   before.keep       ? "is complete"
-                   : before.is_empty ? "is empty"
-                                     : "may be incomplete");
+    const char *log = before.keep       ? "is complete"
+                      : before.is_empty ? "is empty"
+                                        : "may be incomplete";
+    decision_cause(d, "broker %d registered; its log %s", id, log);
 
     if (image->brokers == NULL)
         decide_seeds(image, request->register_broker.seeds, request->register_broker.seed_count, d);
@@ -143,6 +144,11 @@ int16_t decide_register(const struct meta_image *image, const struct rpc_msg *re
         decision_truncate(d, 0);
         return KAFKA_INVALID_REGISTRATION;
     }
+    if (d->is_partial) {
+        decision_truncate(d, d->count - 1);
+        decision_cause(d, "broker %d is being registered; its log %s", id, log);
+        decision_series(d, "%s", d->cause);
+    }
     return KAFKA_NONE;
 }
 
@@ -153,7 +159,10 @@ void decide_fence(const struct meta_image *image, int32_t id, const char *why, s
 
     decision_cause(d, "broker %d fenced: %s", id, why);
     remove_from_partitions(image, &(struct departure){.id = id, .keep = true}, d);
-    add_state(broker, true, broker->stopping, d);
+    if (d->is_partial || broker->is_being_fenced) decision_series(d, "%s", d->cause);
+    if (d->is_partial) decision_cause(d, "broker %d is being fenced: %s", id, why);
+    if (d->is_partial && CANARY(fencing_unmarked)) return;
+    add_state(broker, !d->is_partial, broker->stopping, d);
 }
 
 void decide_unfence(const struct meta_image *image, int32_t id, const char *why, struct decision *d)
@@ -163,7 +172,7 @@ void decide_unfence(const struct meta_image *image, int32_t id, const char *why,
 
     decision_cause(d, "broker %d unfenced: %s", id, why);
     add_state(broker, false, broker->stopping, d);
-    if (broker->stopping) return;
+    if (broker->stopping || image->totals.leaderless == 0) return;
 
     for (const struct meta_topic *t = image->topics_by_name; t != NULL; t = t->by_name.next) {
         for (uint32_t i = 0; i < t->partition_count; i++) {
@@ -172,6 +181,7 @@ void decide_unfence(const struct meta_image *image, int32_t id, const char *why,
             /* One of several eligible replicas may have more records than the others:
              * decide_elr_election() chooses. */
             if (p->isr.count == 0 && p->elr.count > 1) continue;
+            if (decision_is_full(d)) return;
 
             struct partition_change c = partition_change_of(image, t, (int32_t)i);
             c.unfencing = id;
@@ -184,11 +194,14 @@ void decide_unfence(const struct meta_image *image, int32_t id, const char *why,
 /* Removes a stopping broker from a partition. If it is the leader, it hands over to a replica that
  * is in sync, or waits for one that may be soon. Otherwise it leaves at once. */
 static void leave(const struct meta_image *image, const struct meta_topic *t, int32_t number,
-                  int32_t id, struct decision *d)
+                  const struct meta_broker *broker, struct decision *d)
 {
     const struct meta_partition *p = &t->partitions[number];
+    int32_t id = broker->id;
     bool is_out_already = !id_set_has(&p->isr, id) && p->leader != id;
     if (is_out_already && !is_waited_for(image, p, id)) return;
+    if (broker->stopping && p->leader == id && p->successor.count > 0) return;
+    if (decision_is_full(d)) return;
 
     struct partition_change c = partition_change_of(image, t, number);
     c.stopping = id;
@@ -197,18 +210,25 @@ static void leave(const struct meta_image *image, const struct meta_topic *t, in
         partition_remove_from_isr(&c, id, true);
         partition_elect(&c);
     }
-    /* The timeout starts here, even if the leader only waits: hence the new epoch. */
-    partition_change_end(d, &c, p->leader == id);
+    /* The timeout starts here, even if the leader only waits: hence the new epoch. Later slices
+     * leave such a partition alone, or they would never end. */
+    partition_change_end(d, &c, p->leader == id && !broker->stopping);
 }
 
 void decide_stop(const struct meta_image *image, int32_t id, struct decision *d)
 {
     const struct meta_broker *broker = meta_broker_find(image, id);
-    CHECK(broker != NULL && !broker->stopping);
+    CHECK(broker != NULL);
 
-    decision_cause(d, "broker %d requested a controlled shutdown", id);
-    add_state(broker, broker->fenced, true, d);
+    if (broker->stopping) {
+        decision_cause(d, "broker %d continues its controlled shutdown", id);
+        decision_series(d, "%s", d->cause);
+    } else {
+        decision_cause(d, "broker %d requested a controlled shutdown", id);
+        add_state(broker, broker->fenced, true, d);
+    }
     for (const struct meta_topic *t = image->topics_by_name; t != NULL; t = t->by_name.next) {
-        for (uint32_t i = 0; i < t->partition_count; i++) leave(image, t, (int32_t)i, id, d);
+        for (uint32_t i = 0; i < t->partition_count && !d->is_partial; i++)
+            leave(image, t, (int32_t)i, broker, d);
     }
 }

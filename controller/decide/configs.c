@@ -430,22 +430,28 @@ static bool touches_min_isr(const struct decision *d, uint32_t from)
     return false;
 }
 
+static void clear_elrs_of(const struct resource *r, const struct meta_topic *t)
+{
+    for (uint32_t i = 0; i < t->partition_count; i++) {
+        const struct meta_partition *p = &t->partitions[i];
+        if (p->isr.count == 0 || p->elr.count == 0) continue;
+        if (decision_has_partition(r->d, t->id, (int32_t)i)) continue;
+        struct partition_change c = partition_change_of(r->image, t, (int32_t)i);
+        partition_clear_elr(&c);
+        partition_change_end(r->d, &c, false);
+    }
+}
+
+/* Not in slices: the high watermark may advance as soon as the new value is in effect. */
 static void clear_elrs(const struct resource *r)
 {
+    if (r->type == CONFIG_RESOURCE_TOPIC) {
+        clear_elrs_of(r, meta_topic_by_name(r->image, r->name));
+        return;
+    }
     for (const struct meta_topic *t = r->image->topics_by_name; t != NULL; t = t->by_name.next) {
-        bool is_affected =
-            r->type == CONFIG_RESOURCE_TOPIC
-                ? slice_equal(r->name, slice_of_text(t->name))
-                : meta_config_find(r->image, CONFIG_RESOURCE_TOPIC, t->name, MIN_ISR) == NULL;
-        if (!is_affected) continue;
-        for (uint32_t i = 0; i < t->partition_count; i++) {
-            const struct meta_partition *p = &t->partitions[i];
-            if (p->isr.count == 0 || p->elr.count == 0) continue;
-            if (decision_has_partition(r->d, t->id, (int32_t)i)) continue;
-            struct partition_change c = partition_change_of(r->image, t, (int32_t)i);
-            partition_clear_elr(&c);
-            partition_change_end(r->d, &c, false);
-        }
+        if (meta_config_find(r->image, CONFIG_RESOURCE_TOPIC, t->name, MIN_ISR) == NULL)
+            clear_elrs_of(r, t);
     }
 }
 
@@ -504,7 +510,10 @@ static bool is_requested(const struct array *configs, struct slice name)
 
 static void delete_other_keys(const struct resource *r, const struct array *configs)
 {
-    for (const struct meta_config *old = r->image->configs; old != NULL; old = old->hh.next) {
+    const struct meta_topic *topic =
+        r->type == CONFIG_RESOURCE_TOPIC ? meta_topic_by_name(r->image, r->name) : NULL;
+    const struct meta_config *old = topic != NULL ? topic->configs : r->image->configs;
+    for (; old != NULL; old = topic != NULL ? old->next : old->hh.next) {
         if (old->type != r->type || strcmp(old->name, r->text) != 0) continue;
         if (is_requested(configs, slice_of_text(old->key))) continue;
         if (strcmp(old->key, CLUSTER_FIRST_PRINCIPAL) == 0) continue;

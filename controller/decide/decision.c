@@ -3,6 +3,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "common/base/check.h"
 
@@ -24,21 +25,55 @@ struct meta_record *decision_add(struct decision *d, enum meta_kind kind)
     return record;
 }
 
-bool decision_has_partition(const struct decision *d, struct uuid topic_id, int32_t partition)
+/* Returns the slot of the partition, or the free slot where it belongs. */
+static uint32_t *find_slot(const struct decision *d, struct uuid topic_id, int32_t partition)
 {
-    for (uint32_t i = 0; i < d->count; i++) {
-        const struct meta_record *r = &d->records[i];
-        if (r->kind == META_PARTITION && r->partition.partition == partition &&
+    uint8_t key[sizeof topic_id.bytes + sizeof partition];
+    memcpy(key, topic_id.bytes, sizeof topic_id.bytes);
+    memcpy(key + sizeof topic_id.bytes, &partition, sizeof partition);
+    unsigned at;
+    HASH_VALUE(key, sizeof key, at);
+    for (;; at++) {
+        uint32_t *slot = &d->slots[at % d->slot_count];
+        if (*slot == 0) return slot;
+        /* A slot remains after decision_truncate(), so its record may be gone or replaced. */
+        const struct meta_record *r = &d->records[*slot - 1];
+        if (*slot <= d->count && r->kind == META_PARTITION && r->partition.partition == partition &&
             uuid_equal(r->partition.topic_id, topic_id))
-            return true;
+            return slot;
     }
-    return false;
+}
+
+bool decision_has_partition(struct decision *d, struct uuid topic_id, int32_t partition)
+{
+    if (d->count == 0) return false;
+
+    if ((d->used_count + d->count - d->indexed_count) * 2 >= d->slot_count) {
+        free(d->slots);
+        d->slot_count = d->capacity * 4;
+        d->slots = calloc(d->slot_count, sizeof *d->slots);
+        CHECK(d->slots != NULL);
+        d->indexed_count = d->used_count = 0;
+    }
+    for (; d->indexed_count < d->count; d->indexed_count++, d->used_count++) {
+        const struct meta_record *r = &d->records[d->indexed_count];
+        if (r->kind == META_PARTITION)
+            *find_slot(d, r->partition.topic_id, r->partition.partition) = d->indexed_count + 1;
+    }
+    return *find_slot(d, topic_id, partition) != 0;
+}
+
+bool decision_is_full(struct decision *d)
+{
+    if (d->slice_records != 0 && d->count >= d->slice_records) d->is_partial = true;
+    return d->is_partial;
 }
 
 void decision_truncate(struct decision *d, uint32_t count)
 {
     CHECK(count <= d->count);
     d->count = count;
+    if (d->indexed_count > count) d->indexed_count = count;
 }
 
 void decision_cause(struct decision *d, const char *format, ...)
@@ -46,6 +81,14 @@ void decision_cause(struct decision *d, const char *format, ...)
     va_list args;
     va_start(args, format);
     (void)vsnprintf(d->cause, sizeof d->cause, format, args);
+    va_end(args);
+}
+
+void decision_series(struct decision *d, const char *format, ...)
+{
+    va_list args;
+    va_start(args, format);
+    (void)vsnprintf(d->series, sizeof d->series, format, args);
     va_end(args);
 }
 
@@ -108,5 +151,6 @@ bool decision_find_repeats(struct decision *d, struct decision_key *keys, uint32
 void decision_close(struct decision *d)
 {
     free(d->records);
+    free(d->slots);
     *d = (struct decision){0};
 }

@@ -4,6 +4,10 @@
  * an image, read a clock, draw a random number or send a message. The controller calls them on its
  * only thread, with the tentative image: the committed one plus what is in flight. One decision
  * becomes one batch, which is applied atomically.
+ *
+ * A change of many partitions is made in *slices*: decisions of at most slice_records partitions,
+ * in separate turns. A function that slices keeps no position. It decides for the partitions that
+ * still need it, so its next call continues, also on another controller.
  */
 #ifndef CONTROLLER_DECIDE_DECISION_H
 #define CONTROLLER_DECIDE_DECISION_H
@@ -22,6 +26,16 @@ struct decision {
     char cause[512];
     struct mutation_quota *mutations; /* Of the client; NULL: no limit. */
     bool may_lose_data;               /* Acknowledged records may be lost: operators must see it. */
+    uint32_t slice_records;           /* 0: no limit. */
+    bool is_partial; /* The slice is full, and more partitions may need a change. */
+    /* What the decisions of one event share in the log (state/decision_lines.h), or "". */
+    char series[256];
+
+    /* For decision_has_partition(): a hash table of the first indexed_count records. */
+    uint32_t *slots; /* Owned. The position of a record plus one; 0: free. */
+    uint32_t slot_count;
+    uint32_t used_count; /* No more slots than this are in use. */
+    uint32_t indexed_count;
 };
 
 /* Appends a zeroed record of that kind. The pointer is valid until the next record is added. */
@@ -29,12 +43,19 @@ struct meta_record *decision_add(struct decision *d, enum meta_kind kind);
 
 /* Does the decision already change that partition? Each change starts from the image, so a second
  * change of the same partition would overwrite the first. */
-bool decision_has_partition(const struct decision *d, struct uuid topic_id, int32_t partition);
+bool decision_has_partition(struct decision *d, struct uuid topic_id, int32_t partition);
+
+/* Call it before changing one more partition. True: that is left to the next slice, and the
+ * decision is now partial. */
+bool decision_is_full(struct decision *d);
 
 /* Removes the records from `count` on, after a part of the request was refused. */
 void decision_truncate(struct decision *d, uint32_t count);
 
 void decision_cause(struct decision *d, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
+
+void decision_series(struct decision *d, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 
 /* Formats a text in the arena. If the arena is full, the text is empty but not absent: a refusal

@@ -83,12 +83,15 @@ void decide_disks(const struct meta_image *image, const struct rpc_msg *request,
         if (d->count > before) counts[finding_of(report)]++;
     }
     struct strbuf cause = {.to = d->cause, .size = sizeof d->cause};
+    struct strbuf series = {.to = d->series, .size = sizeof d->series};
     const char *separator = ":";
     strbuf_printf(&cause, "broker %d reported disk states", id);
+    strbuf_printf(&series, "%s", d->cause);
     for (int i = 0; i < FOUND_COUNT; i++) {
         if (counts[i] == 0) continue;
         strbuf_printf(&cause, "%s %u replica%s %s", separator, counts[i], counts[i] == 1 ? "" : "s",
                       FINDING_TEXTS[i]);
+        strbuf_printf(&series, "%s replicas %s", separator, FINDING_TEXTS[i]);
         separator = ",";
     }
 }

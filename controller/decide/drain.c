@@ -94,21 +94,29 @@ static struct refusal check_others(const struct meta_image *image, int32_t id, s
     return GRANTED;
 }
 
-struct refusal decide_drain(const struct meta_image *image, int32_t id, struct decision *d)
+void decide_drain_handovers(const struct meta_image *image, int32_t id, struct decision *d)
 {
-    if (meta_broker_find(image, id) == NULL)
-        return REFUSE(d, KAFKA_BROKER_ID_NOT_REGISTERED, "no broker %d is registered", id);
-    struct refusal refusal = check_others(image, id, d);
-    if (refusal.error != KAFKA_NONE) return refusal;
-
+    bool is_drained = broker_is_drained(image, id);
     for (const struct meta_topic *t = image->topics_by_name; t != NULL; t = t->by_name.next) {
         for (uint32_t i = 0; i < t->partition_count; i++) {
             const struct meta_partition *p = &t->partitions[i];
             if (p->leader != id && !id_set_has(&p->successor, id)) continue;
+            /* If it still becomes a leader, it is asked to hand over again. */
+            if (is_drained && p->successor.count > 0) continue;
+            if (decision_is_full(d)) return;
+
             struct partition_change c = partition_change_of(image, t, (int32_t)i);
             c.draining = id;
             partition_change_end(d, &c, false);
         }
     }
-    return GRANTED;
+}
+
+struct refusal decide_drain(const struct meta_image *image, int32_t id, struct decision *d)
+{
+    if (meta_broker_find(image, id) == NULL)
+        return REFUSE(d, KAFKA_BROKER_ID_NOT_REGISTERED, "no broker %d is registered", id);
+    struct refusal refusal = check_others(image, id, d);
+    if (refusal.error == KAFKA_NONE) decide_drain_handovers(image, id, d);
+    return refusal;
 }

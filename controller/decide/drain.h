@@ -15,4 +15,7 @@
  * or if the remaining ones would be fewer than min.insync.replicas without this broker. */
 struct refusal decide_drain(const struct meta_image *image, int32_t id, struct decision *d);
 
+/* Decides the next slice of the handovers (decision.h), which may be empty. */
+void decide_drain_handovers(const struct meta_image *image, int32_t id, struct decision *d);
+
 #endif

@@ -24,6 +24,8 @@ void decide_handover_timeout(const struct meta_image *image, const struct meta_t
                        topic->name, number, leader, c.to.successor.ids[0],
                        is_leaving ? "and is replaced" : "and remains the leader");
     }
+    decision_series(d, "broker %d did not hand over in time, %s", leader,
+                    is_leaving ? "and is replaced" : "and remains the leader");
     c.to.successor = (struct id_set){0};
     if (is_leaving) {
         c.fencing = leader;
@@ -43,27 +45,24 @@ static bool can_move_to_preferred(const struct meta_image *image, const struct m
            !broker_is_drained(image, preferred);
 }
 
-static bool is_out_of_balance(const struct meta_image *image, int32_t id, int64_t percentage)
+static bool is_out_of_balance(const struct meta_broker *b, int64_t percentage)
 {
-    int64_t preferred = 0;
-    int64_t elsewhere = 0;
+    if (b == NULL) return false;
+    int64_t elsewhere = b->preferred_count - b->preferred_led_count;
+    return elsewhere * 100 > b->preferred_count * percentage;
+}
+
+static void move_to_preferred(const struct meta_image *image, int64_t percentage,
+                              struct decision *d)
+{
     for (const struct meta_topic *t = image->topics_by_name; t != NULL; t = t->by_name.next) {
         for (uint32_t i = 0; i < t->partition_count; i++) {
             const struct meta_partition *p = &t->partitions[i];
-            if (p->replicas.ids[0] != id) continue;
-            preferred++;
-            elsewhere += p->leader != id;
-        }
-    }
-    return elsewhere * 100 > preferred * percentage;
-}
-
-static void move_to_preferred(const struct meta_image *image, int32_t id, struct decision *d)
-{
-    for (const struct meta_topic *t = image->topics_by_name; t != NULL; t = t->by_name.next) {
-        for (uint32_t i = 0; i < t->partition_count && d->count < DECIDE_BALANCE_MAX; i++) {
-            const struct meta_partition *p = &t->partitions[i];
-            if (p->replicas.ids[0] != id || !can_move_to_preferred(image, p)) continue;
+            int32_t id = p->replicas.ids[0];
+            if (p->leader == id || !is_out_of_balance(meta_broker_find(image, id), percentage))
+                continue;
+            if (!can_move_to_preferred(image, p)) continue;
+            if (decision_is_full(d)) return;
 
             struct partition_change c = partition_change_of(image, t, (int32_t)i);
             (void)partition_hand_over(&c, id);
@@ -75,10 +74,7 @@ static void move_to_preferred(const struct meta_image *image, int32_t id, struct
 void decide_balance(const struct meta_image *image, int64_t percentage, struct decision *d)
 {
     CHECK(d->count == 0);
-    for (const struct meta_broker *b = image->brokers; b != NULL; b = b->hh.next) {
-        if (!broker_is_usable(image, b->id) || !is_out_of_balance(image, b->id, percentage))
-            continue;
-        move_to_preferred(image, b->id, d);
-    }
+    if (image->totals.not_preferred > 0) move_to_preferred(image, percentage, d);
     decision_cause(d, "leader rebalance: %u partitions move to their preferred leader", d->count);
+    decision_series(d, "leader rebalance: partitions move to their preferred leader");
 }

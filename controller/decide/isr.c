@@ -24,7 +24,8 @@ static int16_t check_members(const struct meta_image *image, const struct meta_p
         if (broker == NULL || (broker->fenced && !CANARY(isr_fenced)))
             return KAFKA_INELIGIBLE_REPLICA;
         if (id_set_has(&p->offline, member->id)) return KAFKA_INELIGIBLE_REPLICA;
-        if (is_joining && broker->stopping) return KAFKA_INELIGIBLE_REPLICA;
+        if (is_joining && (broker->stopping || broker->is_being_fenced))
+            return KAFKA_INELIGIBLE_REPLICA;
         if (!CANARY(isr_any_broker_epoch) && broker->epoch != member->broker_epoch)
             return KAFKA_INELIGIBLE_REPLICA;
     }
@@ -46,7 +47,7 @@ static int16_t check_successor(const struct meta_image *image, const struct meta
 }
 
 static int16_t check_change(const struct meta_image *image, int32_t sender,
-                            const struct rpc_isr_change *change, const struct decision *d)
+                            const struct rpc_isr_change *change, struct decision *d)
 {
     if (meta_topic_by_id(image, change->topic_id) == NULL) return KAFKA_UNKNOWN_TOPIC_ID;
     const struct meta_partition *p =
@@ -144,17 +145,16 @@ static void add_reasons(struct reasons *reasons, const struct id_set *old,
     }
 }
 
-static void print_reasons(const struct reasons *reasons, struct strbuf *out)
+static void print_reasons(const struct reasons *reasons, bool has_times, struct strbuf *out)
 {
     for (uint32_t i = 0; i < reasons->count; i++) {
         const struct reason *r = &reasons->items[i];
         strbuf_printf(out, "%s broker %d ", i == 0 ? ":" : ",", r->id);
-        if (r->kind == REASON_CAUGHT_UP)
-            strbuf_printf(out, "has caught up");
-        else if (r->kind == REASON_SILENT)
-            strbuf_printf(out, "has not fetched for %u ms", r->least_ms);
-        else
-            strbuf_printf(out, "fetches but has lagged for %u ms", r->least_ms);
+        strbuf_printf(out, "%s",
+                      r->kind == REASON_CAUGHT_UP ? "has caught up"
+                      : r->kind == REASON_SILENT  ? "has not fetched"
+                                                  : "fetches but has lagged");
+        if (has_times && r->kind != REASON_CAUGHT_UP) strbuf_printf(out, " for %u ms", r->least_ms);
     }
 }
 
@@ -194,7 +194,15 @@ static void set_cause(const struct meta_image *image, int32_t sender, const stru
         strbuf_printf(&out,
                       "broker %d has handed over %u partitions, and proposed ISR changes for %u",
                       sender, handed_over, d->count - handed_over);
-    print_reasons(reasons, &out);
+    print_reasons(reasons, true, &out);
+
+    /* One follower that fails or returns makes all its leaders propose changes. */
+    struct strbuf series = {.to = d->series, .size = sizeof d->series};
+    if (handed_over > 0)
+        strbuf_printf(&series, "broker %d has handed over leadership", sender);
+    else
+        strbuf_printf(&series, "leaders proposed ISR changes");
+    print_reasons(reasons, false, &series);
 }
 
 void decide_alter_isr(const struct meta_image *image, const struct rpc_msg *request,

@@ -158,22 +158,27 @@ void decide_elr_election(const struct meta_image *image, const struct log_ends *
     if (last != NULL) found.best = last;
     bool is_complete = last != NULL || found.report_count == p->elr.count;
     if (found.best == NULL || (!is_complete && !found.is_late)) return;
+    if (decision_is_full(d)) return;
+
     if (!is_complete) d->may_lose_data = true;
     partition_set_sole_leader(&c, found.best->key.broker);
     partition_change_end(d, &c, false);
-    decision_cause(
-        d, "%u leaderless partitions: elected the eligible replica with the most up-to-date log%s",
-        d->count,
-        d->may_lose_data ? "; timed out waiting for some replicas: records that only they "
-                           "acknowledged (acks=1) are lost"
-                         : "");
+    const char *loss = d->may_lose_data
+                           ? "; timed out waiting for some replicas: records that only "
+                             "they acknowledged (acks=1) are lost"
+                           : "";
+    decision_series(
+        d, "leaderless partitions: elected the eligible replica with the most up-to-date log%s",
+        loss);
+    decision_cause(d, "%u %s", d->count, d->series);
 }
 
 void decide_elr_elections(const struct meta_image *image, const struct log_ends *ends,
                           uint64_t now_ms, uint64_t timeout_ms, struct decision *d)
 {
+    if (image->totals.leaderless == 0 || ends->all == NULL) return;
     for (const struct meta_topic *t = image->topics_by_name; t != NULL; t = t->by_name.next) {
-        for (uint32_t i = 0; i < t->partition_count; i++)
+        for (uint32_t i = 0; i < t->partition_count && !d->is_partial; i++)
             decide_elr_election(image, ends, t, (int32_t)i, now_ms, timeout_ms, d);
     }
 }
@@ -236,10 +241,9 @@ void decide_unclean_recovery(const struct meta_image *image, const struct log_en
     if (p->last_known_elr.count == 0) return;
 
     if (extend_last_known_elr(&c, ends)) {
-        decision_cause(d,
-                       "%s-%d: a last known ELR member has lost records; all replicas must report "
-                       "their log end offsets",
-                       topic->name, number);
+        decision_series(d, "a last known ELR member has lost records; all replicas must report "
+                           "their log end offsets");
+        decision_cause(d, "%s-%d: %s", topic->name, number, d->series);
         partition_change_end(d, &c, false);
         return;
     }
@@ -248,14 +252,17 @@ void decide_unclean_recovery(const struct meta_image *image, const struct log_en
     if (id == META_NOBODY) return;
     const struct log_end *e = log_ends_find(ends, image, topic->id, number, id);
     d->may_lose_data = !are_log_ends_equal(&c, ends, e);
-    decision_cause(
-        d,
-        "%s-%d: no replica is known to be complete; elected broker %d, which has the most "
-        "up-to-date log (epoch %d, log end offset %lld)%s",
-        topic->name, number, id, e->epoch, (long long)e->end,
+    const char *loss =
         d->may_lose_data
-            ? "; records that were only on a failed disk, or unsynced at a power failure, are lost"
-            : "; all last known ELR members have the same log end offset");
+            ? "records that were only on a failed disk, or unsynced at a power failure, are lost"
+            : "all last known ELR members have the same log end offset";
+    decision_cause(d,
+                   "%s-%d: no replica is known to be complete; elected broker %d, which has the "
+                   "most up-to-date log (epoch %d, log end offset %lld); %s",
+                   topic->name, number, id, e->epoch, (long long)e->end, loss);
+    decision_series(
+        d, "no replica is known to be complete; elected the one with the most up-to-date log; %s",
+        loss);
     partition_set_sole_leader(&c, id);
     partition_change_end(d, &c, false);
 }

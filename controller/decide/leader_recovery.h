@@ -66,7 +66,7 @@ void decide_elr_election(const struct meta_image *image, const struct log_ends *
                          const struct meta_topic *topic, int32_t number, uint64_t now_ms,
                          uint64_t timeout_ms, struct decision *d);
 
-/* Does the same for all partitions. */
+/* Does the same for all partitions, in slices (decision.h). */
 void decide_elr_elections(const struct meta_image *image, const struct log_ends *ends,
                           uint64_t now_ms, uint64_t timeout_ms, struct decision *d);
 

@@ -27,7 +27,7 @@ static inline bool counts_as_alive(const struct partition_change *c, int32_t id)
     if (id == c->fencing) return false;
     if (id == c->unfencing) return true;
     const struct meta_broker *broker = meta_broker_find(c->image, id);
-    return broker != NULL && !broker->fenced;
+    return broker != NULL && !broker->fenced && !broker->is_being_fenced;
 }
 
 static inline bool counts_as_stopping(const struct partition_change *c, int32_t id)

@@ -23,7 +23,7 @@ struct partition_change partition_change_of(const struct meta_image *image,
 bool broker_is_usable(const struct meta_image *image, int32_t id)
 {
     const struct meta_broker *broker = meta_broker_find(image, id);
-    return broker != NULL && !broker->fenced && !broker->stopping;
+    return broker != NULL && !broker->fenced && !broker->is_being_fenced && !broker->stopping;
 }
 
 bool partition_is_handing_over(const struct meta_image *image, const struct meta_partition *p)

@@ -299,6 +299,21 @@ static void count_changes(struct history_event *e)
     }
 }
 
+/* The last slice of a fencing has the counts of all slices, because it stands for the whole event.
+ * The earlier ones are the events of the broker without a state. */
+static void add_earlier_slices(struct history_event *e)
+{
+    struct history_facts *f = &e->facts;
+    while ((e = TAILQ_PREV(e, history_events, link)) != NULL) {
+        if (e->facts.node_id != f->node_id || e->facts.kind != HISTORY_BROKER) continue;
+        if (e->facts.state == HISTORY_UNFENCED || e->facts.state == HISTORY_FENCED) return;
+        if (e->facts.state != HISTORY_STATE_NONE) continue;
+        f->moved_count += e->facts.moved_count;
+        f->lost_count += e->facts.lost_count;
+        f->shrunk_count += e->facts.shrunk_count;
+    }
+}
+
 static uint32_t depth_of(const struct meta_image *image)
 {
     uint32_t depth = HISTORY_CHANGES_SHARED / (image->partition_count + image->topic_count + 1);
@@ -328,5 +343,8 @@ void history_store_add(struct history_store *s, const struct meta_image *image, 
         e->facts.node_id = id_after(e->cause, "broker ");
     e->facts.is_of_topics = !r.has_others;
     count_changes(e);
+    if (e->facts.state == HISTORY_FENCED &&
+        meta_broker_find(image, e->facts.node_id)->is_being_fenced)
+        add_earlier_slices(e);
     history_event_end(s, e, r.kinds != 0);
 }

@@ -137,17 +137,11 @@ void history_on_detected(struct controller *c, uint64_t index, uint64_t detected
         h->timings[h->timing_count - 1].since_ms = detected_ms;
 }
 
-/* UINT64_MAX: no broker is unfenced. */
-static uint64_t applied_by_brokers(const struct controller *c)
+static bool has_unfenced(const struct meta_image *image)
 {
-    uint64_t least = UINT64_MAX;
-    for (const struct meta_broker *b = c->committed.brokers; b != NULL; b = b->hh.next) {
-        if (b->fenced) continue;
-        const struct liveness_broker *seen = liveness_find(&c->liveness, b->id);
-        uint64_t applied = seen == NULL ? 0 : seen->applied_index;
-        if (applied < least) least = applied;
-    }
-    return least;
+    const struct meta_broker *b = image->brokers;
+    while (b != NULL && b->fenced) b = b->hh.next;
+    return b != NULL;
 }
 
 void history_measure(struct controller *c)
@@ -155,13 +149,13 @@ void history_measure(struct controller *c)
     struct history *h = c->history;
     if (h->timing_count == 0) return;
 
-    uint64_t applied = applied_by_brokers(c);
-    uint64_t last = applied < c->committed.index ? applied : c->committed.index;
     uint32_t done = 0;
-    for (; done < h->timing_count && h->timings[done].index <= last; done++) {
+    for (; done < h->timing_count && h->timings[done].index <= c->committed.index; done++) {
+        if (liveness_laggard(&c->liveness, &c->committed, h->timings[done].index) != META_NOBODY)
+            break;
         struct history_event *e = history_store_event(&h->store, h->timings[done].index);
         uint64_t took_ms = env_now_ms(c->env) - h->timings[done].since_ms;
-        if (e != NULL && applied != UINT64_MAX && took_ms <= INT32_MAX)
+        if (e != NULL && has_unfenced(&c->committed) && took_ms <= INT32_MAX)
             e->facts.duration_ms = (int32_t)took_ms;
     }
     h->timing_count -= done;

@@ -183,33 +183,32 @@ static void write_brokers(struct writer *out, const struct meta_image *image)
     WRITE(out, FENCED, fenced);
 }
 
+static uint64_t count_under_min_isr(const struct meta_image *image, const struct meta_topic *t)
+{
+    uint64_t count = 0;
+    uint32_t min_isr = 0; /* The look-up is slow, and rarely needed. */
+    for (uint32_t size = 0; size < META_REPLICAS_MAX; size++) {
+        if (t->short_isr_counts[size] == 0) continue;
+        if (min_isr == 0) min_isr = topic_min_isr(image, t->name, META_REPLICAS_MAX);
+        if (size < min_isr) count += t->short_isr_counts[size];
+    }
+    return count;
+}
+
 static void write_partitions(struct writer *out, const struct meta_image *image)
 {
-    uint64_t offline = 0, isr_short = 0, under_min_isr = 0, reassigning = 0, not_preferred = 0;
-    for (const struct meta_topic *t = image->topics_by_name; t != NULL; t = t->by_name.next) {
-        uint32_t factor = 0, min_isr = 0; /* The look-up is slow, and rarely differs. */
-        for (uint32_t i = 0; i < t->partition_count; i++) {
-            const struct meta_partition *p = &t->partitions[i];
-            offline += p->leader == META_NOBODY;
-            not_preferred += p->leader != META_NOBODY && p->leader != p->replicas.ids[0];
-            reassigning += p->adding.count > 0 || p->removing.count > 0;
-            if (p->isr.count >= p->replicas.count) continue;
+    const struct meta_totals *totals = &image->totals;
+    uint64_t under_min_isr = 0;
+    const struct meta_topic *t = totals->isr_short > 0 ? image->topics_by_name : NULL;
+    for (; t != NULL; t = t->by_name.next) under_min_isr += count_under_min_isr(image, t);
 
-            isr_short++;
-            if (meta_replication_factor(p) != factor) {
-                factor = meta_replication_factor(p);
-                min_isr = topic_min_isr(image, t->name, factor);
-            }
-            under_min_isr += p->isr.count < min_isr;
-        }
-    }
     WRITE(out, TOPICS, image->topic_count);
     WRITE(out, PARTITIONS, image->partition_count);
-    WRITE(out, OFFLINE, offline);
-    WRITE(out, UNDER_REPLICATED, isr_short);
+    WRITE(out, OFFLINE, totals->leaderless);
+    WRITE(out, UNDER_REPLICATED, totals->isr_short);
     WRITE(out, UNDER_MIN_ISR, under_min_isr);
-    WRITE(out, REASSIGNING, reassigning);
-    WRITE(out, IMBALANCE, not_preferred);
+    WRITE(out, REASSIGNING, totals->reassigning);
+    WRITE(out, IMBALANCE, totals->not_preferred);
 }
 
 static uint64_t size_of(const struct buf *buf)
@@ -226,7 +225,7 @@ static void write_memory(struct writer *out, const struct controller *c)
     } bytes = {
         .metadata = metrics_image_bytes(&c->committed) + metrics_image_bytes(&c->tentative),
         .metadata_log = c->log.bytes,
-        .snapshots = size_of(c->shared_snapshot) + size_of(c->pull.bytes),
+        .snapshots = size_of(c->snapshot) + size_of(c->pull.bytes),
         .event_rings = c->ring.size,
     };
     for (uint32_t i = 0; i < SCRATCH_COUNT; i++) bytes.scratch += c->scratch[i].size;

@@ -9,7 +9,7 @@
 #define CONTROLLER_MEMORY_CLASSES(X)                                                             \
     X(metadata,     "the metadata, without texts; the active controller has two copies")         \
     X(metadata_log, "the entries of the metadata log")                                           \
-    X(snapshots,    "snapshots that are being sent or received")                                 \
+    X(snapshots,    "the last snapshot, and one that is being received")                         \
     X(scratch,      "buffers for decoding and deciding")                                         \
     X(event_rings,  "the event ring; unused parts are not resident")
 /* clang-format on */

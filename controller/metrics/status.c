@@ -42,18 +42,6 @@ static uint64_t match_index_of(const struct controller *c, uint32_t id)
     return peer == NULL || !c->is_leading ? 0 : peer->match_index;
 }
 
-static uint32_t isr_short_count(const struct meta_image *image, int32_t leader)
-{
-    uint32_t count = 0;
-    for (const struct meta_topic *t = image->topics_by_name; t != NULL; t = t->by_name.next) {
-        for (uint32_t i = 0; i < t->partition_count; i++) {
-            const struct meta_partition *p = &t->partitions[i];
-            if (p->leader == leader && p->isr.count < p->replicas.count) count++;
-        }
-    }
-    return count;
-}
-
 static json_t *number(uint64_t value)
 {
     return json_integer((json_int_t)value);
@@ -110,7 +98,7 @@ static json_t *brokers_json(const struct controller *c)
         (void)json_object_set_new(o, "applied_index",
                                   number(seen == NULL ? 0 : seen->applied_index));
         (void)json_object_set_new(o, "leaders", number(b->leader_count));
-        (void)json_object_set_new(o, "isr_short", number(isr_short_count(&c->committed, b->id)));
+        (void)json_object_set_new(o, "isr_short", number(b->isr_short_count));
         (void)json_object_set(o, "under_replicated", json_object_get(o, "isr_short"));
         (void)json_array_append_new(brokers, o);
     }

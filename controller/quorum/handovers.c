@@ -18,17 +18,30 @@ static void add(struct controller *c, struct uuid topic_id, int32_t number, int3
     TAILQ_INSERT_TAIL(&c->handovers, h, link);
 }
 
-void handovers_begin(struct controller *c)
+static void add_all(struct controller *c, bool only_waiting)
 {
-    CHECK(TAILQ_EMPTY(&c->handovers));
     const struct meta_image *image = &c->tentative;
     for (const struct meta_topic *t = image->topics_by_name; t != NULL; t = t->by_name.next) {
         for (uint32_t i = 0; i < t->partition_count; i++) {
             const struct meta_partition *p = &t->partitions[i];
+            if (only_waiting && p->successor.count > 0) continue;
             if (partition_is_handing_over(image, p))
                 add(c, t->id, (int32_t)i, p->partition_epoch, 0);
         }
     }
+}
+
+void handovers_begin(struct controller *c)
+{
+    CHECK(TAILQ_EMPTY(&c->handovers));
+    add_all(c, false);
+}
+
+void handovers_track_waiting(struct controller *c)
+{
+    const struct meta_broker *b = c->tentative.brokers;
+    while (b != NULL && !(b->stopping && b->leader_count > 0)) b = b->hh.next;
+    if (b != NULL) add_all(c, true);
 }
 
 void handovers_drop_first(struct controller *c)
@@ -64,12 +77,20 @@ static bool is_in_progress(const struct meta_image *image, const struct handover
            partition_is_handing_over(image, p);
 }
 
-bool handovers_are_pending(const struct controller *c, uint64_t index)
+bool handovers_are_pending(struct controller *c, uint64_t index)
 {
-    const struct handover *h;
-    TAILQ_FOREACH(h, &c->handovers, link)
-    {
-        if (h->index == index && is_in_progress(&c->committed, h)) return true;
+    CHECK(index <= c->committed.index);
+    for (struct handover *h = TAILQ_FIRST(&c->handovers), *next; h != NULL; h = next) {
+        next = TAILQ_NEXT(h, link);
+        if (h->index > index) break;
+        if (is_in_progress(&c->committed, h)) {
+            if (h->index == index) return true;
+            continue;
+        }
+        if (is_in_progress(&c->tentative, h)) continue;
+        /* Each turn asks again, and need not visit this one. */
+        TAILQ_REMOVE(&c->handovers, h, link);
+        free(h);
     }
     return false;
 }

@@ -17,8 +17,12 @@ void handovers_end(struct controller *c);
 /* Starts the timeouts of the handovers that the decision at `index` requests. */
 void handovers_track(struct controller *c, const struct decision *d, uint64_t index);
 
+/* Starts the timeouts of stopping leaders that wait for a successor. The later slices of a
+ * controlled shutdown have no records for those. */
+void handovers_track_waiting(struct controller *c);
+
 /* Is a handover that the decision at `index` requested still in progress? */
-bool handovers_are_pending(const struct controller *c, uint64_t index);
+bool handovers_are_pending(struct controller *c, uint64_t index);
 
 /* The next partition whose handover has timed out and is still in progress. NULL: there is none. */
 const struct meta_topic *handovers_next_expired(struct controller *c, int32_t *number);

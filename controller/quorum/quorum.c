@@ -14,6 +14,7 @@
 #include "proto/meta/voter_ids.h"
 
 #define ENTRY_MAX_BYTES (RPC_FRAME_MAX_BYTES - 256u * 1024)
+#define DECISION_COST_RECORDS 4 /* The time for a decision, apart from its records. */
 
 /* ---- Entries. ---- */
 
@@ -67,7 +68,10 @@ static bool apply_entry(struct controller *c, struct meta_image *image)
                         rc == -ERR_UNSUPPORTED ? " (written by a newer program: upgrade)" : "");
         return false;
     }
-    if (image == &c->committed) history_on_batch(c, e->term, &batch);
+    if (image == &c->committed) {
+        history_on_batch(c, e->term, &batch);
+        c->turn.applied += batch.count;
+    }
     rc = meta_apply(image, index, e->term, &batch, &why);
     if (rc == 0) return true;
     /* Entries were checked before they were proposed; only a canary can cause this. */
@@ -445,7 +449,8 @@ bool quorum_on_frame(struct controller *c, const struct rpc_msg *msg)
 
 struct decision decision_begin(struct controller *c, size_t arena_bytes)
 {
-    return (struct decision){.arena = scratch(c, SCRATCH_WORK, arena_bytes)};
+    return (struct decision){.arena = scratch(c, SCRATCH_WORK, arena_bytes),
+                             .slice_records = c->options.slice_records};
 }
 
 static int refuse(struct controller *c, const struct decision *d, const char *why)
@@ -511,8 +516,9 @@ static int propose(struct controller *c, const struct decision *d, uint64_t *ind
     c->decision_count++;
     history_on_proposed(c, next);
     handovers_track(c, d, next);
-    env_log(c->env, d->may_lose_data ? LOG_WARN : LOG_INFO, "decision %llu: %s (%u change%s)",
-            (unsigned long long)next, d->cause, d->count, d->count == 1 ? "" : "s");
+    c->has_slices |= d->is_partial;
+    c->turn.is_cut |= d->is_partial;
+    decision_lines_add(&c->decision_lines, c->env, &c->tentative, d);
     *index = next;
     return 0;
 }
@@ -524,6 +530,12 @@ int quorum_propose(struct controller *c, const struct decision *d, uint64_t *ind
     int rc = propose(c, d, index);
     recorder_set_request(c, &(struct record_decision){0}); /* It belongs to this decision only. */
     return rc;
+}
+
+int quorum_propose_bulk(struct controller *c, const struct decision *d, uint64_t *index)
+{
+    c->turn.records += d->count + DECISION_COST_RECORDS;
+    return quorum_propose(c, d, index);
 }
 
 void quorum_offer_snapshot(struct controller *c)

@@ -46,6 +46,9 @@ struct decision decision_begin(struct controller *c, size_t arena_bytes);
  * which has been logged); or -ERR_LIMIT (too large for one entry). */
 MUST_USE int quorum_propose(struct controller *c, const struct decision *d, uint64_t *index);
 
+/* The same for a decision that counts for turn_has_time(). */
+MUST_USE int quorum_propose_bulk(struct controller *c, const struct decision *d, uint64_t *index);
+
 /* Is a vote or a term not durable yet? */
 bool quorum_is_vote_pending(const struct controller *c);
 void quorum_on_vote_written(struct controller *c);

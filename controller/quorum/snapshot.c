@@ -12,27 +12,20 @@
 
 #define SNAPSHOT_MAX_BYTES ((size_t)1 << 30)
 #define PULL_TIMEOUT_MS 2000
-#define SHARED_IDLE_MS 10000
 
-static struct buf *image_bytes(struct controller *c)
+static void forget_elrs(struct meta_image *image)
 {
-    struct writer out = writer_with(SNAPSHOT_MAX_BYTES);
-    if (CANARY(snapshot_forgets_elr)) {
-        struct meta_image image = {0};
-        meta_image_copy(&image, &c->committed);
-        for (struct meta_topic *t = image.topics_by_name; t != NULL; t = t->by_name.next) {
-            for (uint32_t i = 0; i < t->partition_count; i++)
-                t->partitions[i].elr = (struct id_set){0};
-        }
-        meta_snapshot_write(&image, &out);
-        meta_image_close(&image);
-    } else {
-        meta_snapshot_write(&c->committed, &out);
+    for (struct meta_topic *t = image->topics_by_name; t != NULL; t = t->by_name.next) {
+        for (uint32_t i = 0; i < t->partition_count; i++) t->partitions[i].elr = (struct id_set){0};
     }
-    CHECK(writer_ok(&out));
-    struct buf *buf = buf_of(writer_slice(&out));
-    writer_close(&out);
-    return buf;
+}
+
+static void keep_bytes(struct controller *c, const struct file_job *job)
+{
+    CHECK(job->index == c->snapshot_index);
+    buf_unref(c->snapshot);
+    c->snapshot = buf_ref(job->bytes);
+    c->snapshot_term = job->term;
 }
 
 /* ---- To the disk. ---- */
@@ -77,11 +70,6 @@ static void compact(struct controller *c)
 void snapshot_take(struct controller *c)
 {
     if (c->compact_to > 0) compact(c);
-    if (c->shared_snapshot != NULL && count_get(&c->shared_snapshot->refs) == 1 &&
-        env_now_ms(c->env) > c->shared_used_ms + SHARED_IDLE_MS) {
-        buf_unref(c->shared_snapshot);
-        c->shared_snapshot = NULL;
-    }
     if (c->is_snapshotting || c->pull.is_stored) return;
 
     uint64_t entries = c->committed.index - c->snapshot_index;
@@ -92,8 +80,10 @@ void snapshot_take(struct controller *c)
     c->bytes_since_snapshot = 0;
     /* On a full disk, the remaining space is for decisions. */
     struct buf *history = c->reserve.is_disk_full ? NULL : history_encode(c);
-    files_write_snapshot(c, JOB_SNAPSHOT, image_bytes(c), history, c->committed.index,
-                         c->committed.term);
+    struct meta_image copy = {0};
+    meta_image_copy(&copy, &c->committed);
+    if (CANARY(snapshot_forgets_elr)) forget_elrs(&copy);
+    files_write_snapshot(c, &copy, history);
 }
 
 void snapshot_on_written(struct controller *c, const struct file_job *job)
@@ -102,32 +92,31 @@ void snapshot_on_written(struct controller *c, const struct file_job *job)
     if (job->index <= c->snapshot_index) return; /* One from the leader is newer. */
     c->snapshot_index = job->index;
     c->compact_to = job->index;
+    keep_bytes(c, job);
     log_info(c->env, "snapshot of the metadata at %llu, %u bytes", (unsigned long long)job->index,
              job->bytes->size);
 }
 
 /* ---- To voters and brokers. ---- */
 
-struct buf *snapshot_share(struct controller *c, uint64_t *index, uint64_t *term)
+struct buf *snapshot_share(struct controller *c, bool is_current, uint64_t *index, uint64_t *term)
 {
-    bool is_usable = c->shared_snapshot != NULL && c->shared_index + 1 >= c->log.first_index;
-    if (!is_usable) {
-        buf_unref(c->shared_snapshot);
-        c->shared_snapshot = image_bytes(c);
-        c->shared_index = c->committed.index;
-        c->shared_term = c->committed.term;
+    if (is_current || c->snapshot == NULL) {
+        *index = c->committed.index;
+        *term = c->committed.term;
+        return files_snapshot_bytes(&c->committed);
     }
-    c->shared_used_ms = env_now_ms(c->env);
-    *index = c->shared_index;
-    *term = c->shared_term;
-    return buf_ref(c->shared_snapshot);
+    CHECK(c->snapshot_index + 1 >= c->log.first_index);
+    *index = c->snapshot_index;
+    *term = c->snapshot_term;
+    return buf_ref(c->snapshot);
 }
 
 void snapshot_on_request(struct controller *c, struct controller_conn *conn,
                          const struct rpc_msg *msg)
 {
     uint64_t index, term;
-    struct buf *bytes = snapshot_share(c, &index, &term);
+    struct buf *bytes = snapshot_share(c, false, &index, &term);
     bool is_same = msg->snapshot_chunk.last_index == index && msg->snapshot_chunk.last_term == term;
     uint64_t at = is_same && msg->snapshot_chunk.at <= bytes->size ? msg->snapshot_chunk.at : 0;
     uint64_t size = bytes->size - at;
@@ -184,7 +173,7 @@ static void store_pulled(struct controller *c)
         return;
     }
     c->pull.is_stored = true;
-    files_write_snapshot(c, JOB_SNAPSHOT_PULLED, bytes, NULL, c->pull.index, c->pull.term);
+    files_write_pulled(c, bytes, c->pull.index, c->pull.term);
 }
 
 void snapshot_pull(struct controller *c)
@@ -233,18 +222,20 @@ void snapshot_on_chunk(struct controller *c, const struct controller_conn *conn,
         request_chunk(c);
 }
 
-void snapshot_on_pulled(struct controller *c)
+void snapshot_on_pulled(struct controller *c, const struct file_job *job)
 {
     uint64_t before = c->snapshot_index;
     quorum_offer_snapshot(c);
-    if (c->snapshot_index > before)
-        log_info(c->env, "installed the snapshot of the metadata at %llu",
-                 (unsigned long long)c->snapshot_index);
+    if (c->snapshot_index == before) return;
+
+    keep_bytes(c, job);
+    log_info(c->env, "installed the snapshot of the metadata at %llu",
+             (unsigned long long)c->snapshot_index);
 }
 
 void snapshot_close(struct controller *c)
 {
     drop_pull(c);
-    buf_unref(c->shared_snapshot);
-    c->shared_snapshot = NULL;
+    buf_unref(c->snapshot);
+    c->snapshot = NULL;
 }

@@ -198,6 +198,7 @@ static int read_snapshot(struct fs *fs, struct boot *b)
     rc = fs_read_file(fs, path, SNAPSHOT_MAX_BYTES, &bytes, &size);
     if (rc == -ERR_LIMIT) return fail_reading(b, rc, name, SNAPSHOT_MAX_BYTES);
     if (rc == 0) rc = meta_snapshot_read(slice_of(bytes, size), &b->image);
+    if (rc == 0) b->snapshot = buf_of(slice_of(bytes, size));
     free(bytes);
     return rc == 0 ? 0 : fail(b, rc, name);
 }
@@ -244,6 +245,7 @@ void boot_free(struct boot *boot)
     if (boot == NULL) return;
     meta_image_close(&boot->image);
     metalog_close(&boot->log);
+    buf_unref(boot->snapshot);
     free(boot->history);
     free(boot);
 }
@@ -286,10 +288,22 @@ static void write_history(struct fs *fs, const char *dir, const struct buf *byte
     (void)fs->ops->unlink(fs, path);
 }
 
+struct buf *files_snapshot_bytes(const struct meta_image *image)
+{
+    struct writer out = writer_with(SNAPSHOT_MAX_BYTES);
+    meta_snapshot_write(image, &out);
+    CHECK(writer_ok(&out));
+    struct buf *bytes = buf_of(writer_slice(&out));
+    writer_close(&out);
+    return bytes;
+}
+
 static void run_file(struct fs *fs, struct job *job)
 {
     struct file_job *f = (struct file_job *)job;
     const struct buf *history = ((struct write_job *)job)->history;
+    if (f->bytes == NULL) f->bytes = files_snapshot_bytes(&f->image);
+    meta_image_close(&f->image);
     job->rc = fs_replace_private_file(fs, f->path, f->bytes->data, f->bytes->size);
     bool has_space = job->rc == 0;
     if (job->rc == -ERR_FULL && f->reserve != NULL && fs->ops->unlink(fs, f->reserve) == 0)
@@ -341,24 +355,37 @@ void files_write_reached(struct controller *c)
     env_submit(c->env, &f->job);
 }
 
-void files_write_snapshot(struct controller *c, enum job_kind kind, struct buf *bytes,
-                          struct buf *history, uint64_t index, uint64_t term)
+static struct file_job *new_snapshot_job(struct controller *c, enum job_kind kind,
+                                         struct buf *bytes, uint64_t index, uint64_t term)
 {
     char name[SNAPSHOT_NAME_SIZE];
     (void)snprintf(name, sizeof name, "%020" PRIu64 "-%010" PRIu64 ".checkpoint", index, term);
     struct file_job *f = new_job(c, kind, SNAPSHOT_LANE, name, bytes);
     (void)snprintf(f->dir, sizeof f->dir, "%s", c->options.log_dir);
-    CHECK(IMPLIES(history != NULL, kind == JOB_SNAPSHOT));
-    ((struct write_job *)f)->history = history;
     f->index = index;
     f->term = term;
+    return f;
+}
+
+void files_write_snapshot(struct controller *c, struct meta_image *image, struct buf *history)
+{
+    struct file_job *f = new_snapshot_job(c, JOB_SNAPSHOT, NULL, image->index, image->term);
+    f->image = *image;
+    *image = (struct meta_image){0};
+    ((struct write_job *)f)->history = history;
     env_submit(c->env, &f->job);
+}
+
+void files_write_pulled(struct controller *c, struct buf *bytes, uint64_t index, uint64_t term)
+{
+    env_submit(c->env, &new_snapshot_job(c, JOB_SNAPSHOT_PULLED, bytes, index, term)->job);
 }
 
 void file_job_free(struct file_job *job)
 {
     LIST_REMOVE(job, link);
     buf_unref(job->bytes);
+    if (job->job.link.kind == JOB_SNAPSHOT) meta_image_close(&job->image);
     if (job->job.link.kind == JOB_SNAPSHOT) buf_unref(((struct write_job *)job)->history);
     free(job);
 }

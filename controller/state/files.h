@@ -20,7 +20,7 @@
 
 #define FILES_LANE 1 /* The journal has its own lane. */
 #define JOURNAL_LANE 2
-#define SNAPSHOT_LANE 3
+#define SNAPSHOT_LANE ENV_LANE_BACKGROUND /* Serializing delays no other write. */
 #define RING_LANE 4
 #define JOURNAL_DIRECTORY "__cluster_metadata-0"
 #define REACHED_MS 1000 /* Minimum interval of writing log-reached, when it has changed. */
@@ -37,6 +37,7 @@ struct boot {
     struct raft_vote vote;
     struct reached reached;
     struct meta_image image; /* The newest snapshot; zeroed: there is none. */
+    struct buf *snapshot;    /* Its bytes. */
     uint8_t *history;        /* The bytes of that file; NULL: there is none. */
     size_t history_size;
     char why[512];           /* The reason if job.rc is not 0. */
@@ -57,9 +58,13 @@ void boot_observe(void *observer, const struct record_batch_header *header, stru
 void files_write_vote(struct controller *c, const struct raft_vote *vote);
 void files_write_properties(struct controller *c);
 void files_write_reached(struct controller *c);
-/* Takes the references of `bytes` and of `history`, which may be NULL. */
-void files_write_snapshot(struct controller *c, enum job_kind kind, struct buf *bytes,
-                          struct buf *history, uint64_t index, uint64_t term);
+/* The job serializes the image. Takes the image, and the reference of `history` (may be NULL). */
+void files_write_snapshot(struct controller *c, struct meta_image *image, struct buf *history);
+/* Takes the reference of `bytes`. */
+void files_write_pulled(struct controller *c, struct buf *bytes, uint64_t index, uint64_t term);
+
+/* Serializes an image. Any thread may call it. */
+struct buf *files_snapshot_bytes(const struct meta_image *image);
 
 /* Frees a completed job. */
 void file_job_free(struct file_job *job);

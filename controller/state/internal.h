@@ -18,6 +18,7 @@
 #include "controller/controller.h"
 #include "controller/decide/leader_recovery.h"
 #include "controller/state/commit_reports.h"
+#include "controller/state/decision_lines.h"
 #include "controller/state/first_users.h"
 #include "controller/state/liveness.h"
 #include "controller/state/metalog.h"
@@ -116,7 +117,7 @@ struct controller_conn {
     bool has_sent;         /* A frame has arrived, so its protocol is decided. */
     struct client *client; /* CONN_CLIENT. */
 };
-TAILQ_HEAD(conn_list, controller_conn);
+TAILQ_HEAD(pending_conns, controller_conn);
 
 struct peer {
     uint32_t id;
@@ -207,6 +208,7 @@ struct file_job {
         dir[FS_PATH_MAX / 2]; /* Directory of the old snapshots to delete after the write; or "". */
     const char *reserve;      /* File to remove if the disk is full; NULL: the write just fails. */
     struct buf *bytes;
+    struct meta_image image; /* JOB_SNAPSHOT: a copy, which the job turns into `bytes`. */
     uint64_t index; /* Of the snapshot. */
     uint64_t term;
 };
@@ -241,6 +243,13 @@ struct reserve {
     bool is_disk_full; /* The disk is full: the file is the last free space, or has been removed. */
     bool is_being_checked;
     uint64_t due_ms;
+};
+
+/* The work on many partitions in the current turn (brokers/slices.h), counted in records. */
+struct turn_work {
+    uint64_t records; /* Proposed. */
+    uint64_t applied; /* To the committed image. */
+    bool is_cut;      /* Work is left for the next turn. */
 };
 
 enum scratch_use { SCRATCH_FRAME, SCRATCH_WORK, SCRATCH_BATCH, SCRATCH_COUNT };
@@ -304,7 +313,7 @@ struct controller {
 
     /* Security. */
     struct node_auth auth;
-    struct conn_list pending; /* The oldest first. */
+    struct pending_conns pending; /* The oldest first. */
     uint32_t pending_count;
     struct first_users first_users;
     struct token_hmacs token_hmacs;
@@ -317,10 +326,8 @@ struct controller {
     uint64_t bytes_since_snapshot;
     bool is_snapshotting;
     uint64_t compact_to;         /* Entries that a durable snapshot covers, and may be dropped. */
-    struct buf *shared_snapshot; /* For brokers and voters that need one; freed when unused. */
-    uint64_t shared_index;
-    uint64_t shared_term;
-    uint64_t shared_used_ms;
+    struct buf *snapshot; /* The bytes of the last one, for brokers and voters; NULL: none. */
+    uint64_t snapshot_term;
     struct pull pull;
 
     /* Brokers and other connections. */
@@ -329,7 +336,12 @@ struct controller {
     struct waiter_list waiters;
     struct handover_list handovers;
     struct log_ends ends;
+    struct turn_work turn;
+    bool has_slices; /* A decision may need more slices. */
+    struct decision_lines decision_lines;
     uint64_t balance_due_ms;
+    uint64_t purge_due_ms;        /* The next check for deletions that become final, */
+    uint32_t purge_deleted_count; /* unless the number of deleted topics is no longer this. */
     uint64_t retry_ms; /* When to retry a decision that could not be proposed. */
     bool is_stop_requested;
     uint64_t stop_requested_ms;
@@ -364,6 +376,14 @@ void controller_halt(struct controller *c, const char *format, ...)
 static inline bool is_halted(const struct controller *c)
 {
     return c->phase == PHASE_HALTED;
+}
+
+/* May this turn make another slice? If not, the next turn follows at once. */
+static inline bool turn_has_time(struct controller *c)
+{
+    if (c->turn.records < c->options.slice_records) return true;
+    c->turn.is_cut = true;
+    return false;
 }
 
 /* The image on which decisions are made. */

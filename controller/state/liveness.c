@@ -15,10 +15,23 @@
 #define PROBE_PAUSE_MIN_MS 5
 #define PROBE_PAUSE_MAX_MS 100
 
+/* Returns the position of the broker, or where it belongs. */
+static uint32_t position_of(const struct liveness *l, int32_t id)
+{
+    uint32_t low = 0, high = l->count;
+    while (low < high) {
+        uint32_t middle = low + (high - low) / 2;
+        if (l->brokers[middle].id < id)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low;
+}
+
 static struct liveness_broker *place(struct liveness *l, int32_t id, uint64_t now_ms)
 {
-    uint32_t at = 0;
-    while (at < l->count && l->brokers[at].id < id) at++;
+    uint32_t at = position_of(l, id);
     if (at < l->count && l->brokers[at].id == id) return &l->brokers[at];
 
     if (l->count == l->capacity) {
@@ -28,16 +41,26 @@ static struct liveness_broker *place(struct liveness *l, int32_t id, uint64_t no
     }
     memmove(&l->brokers[at + 1], &l->brokers[at], (l->count - at) * sizeof *l->brokers);
     l->count++;
+    l->has_news = true;
     l->brokers[at] = (struct liveness_broker){.id = id, .lost_ms = now_ms, .heard_ms = now_ms};
     return &l->brokers[at];
 }
 
 struct liveness_broker *liveness_find(const struct liveness *l, int32_t id)
 {
-    for (uint32_t i = 0; i < l->count; i++) {
-        if (l->brokers[i].id == id) return &l->brokers[i];
-    }
-    return NULL;
+    uint32_t at = position_of(l, id);
+    return at < l->count && l->brokers[at].id == id ? &l->brokers[at] : NULL;
+}
+
+static bool appears_hung(const struct liveness *l, const struct liveness_broker *b)
+{
+    return b->has_session && b->quiet_ms >= l->hang_ms;
+}
+
+static bool is_ready_to_serve(const struct liveness *l, const struct liveness_broker *b)
+{
+    return b->has_session && b->is_fresh && !b->wants_stop && b->applied_index >= b->ready_index &&
+           !appears_hung(l, b);
 }
 
 void liveness_begin(struct liveness *l, uint64_t session_timeout_ms, uint64_t hang_ms,
@@ -46,7 +69,7 @@ void liveness_begin(struct liveness *l, uint64_t session_timeout_ms, uint64_t ha
     CHECK(l->count == 0);
     l->session_timeout_ms = session_timeout_ms;
     l->hang_ms = hang_ms;
-    l->checked_ms = now_ms;
+    l->checked_ms = l->due_ms = now_ms;
     for (const struct meta_broker *b = image->brokers; b != NULL; b = b->hh.next) {
         struct liveness_broker *broker = place(l, b->id, now_ms);
         broker->ready_index = image->index;
@@ -75,6 +98,8 @@ void liveness_on_fenced(struct liveness *l, int32_t id, uint64_t index)
 {
     struct liveness_broker *b = liveness_find(l, id);
     CHECK(b != NULL);
+    l->has_news = true;
+    b->is_fenced = true;
     b->is_fresh = false;
     b->ready_index = index;
 }
@@ -82,6 +107,7 @@ void liveness_on_fenced(struct liveness *l, int32_t id, uint64_t index)
 void liveness_on_session(struct liveness *l, int32_t id, uint64_t now_ms)
 {
     struct liveness_broker *b = place(l, id, now_ms);
+    l->has_news = true;
     b->has_session = true;
     b->is_refused = false;
     b->probe = PROBE_NONE;
@@ -92,6 +118,7 @@ void liveness_on_session_end(struct liveness *l, int32_t id, uint64_t now_ms)
 {
     struct liveness_broker *b = liveness_find(l, id);
     if (b == NULL || !b->has_session) return;
+    l->has_news = true;
     b->has_session = false;
     b->lost_ms = now_ms;
     b->probe = PROBE_DUE;
@@ -102,17 +129,22 @@ void liveness_on_heartbeat(struct liveness *l, int32_t id, uint64_t applied_inde
                            uint64_t quiet_ms, bool wants_stop, uint64_t now_ms)
 {
     struct liveness_broker *b = place(l, id, now_ms);
+    bool was_hung = appears_hung(l, b);
     b->heard_ms = now_ms;
     b->quiet_ms = quiet_ms;
     b->wants_stop = wants_stop;
     b->is_fresh = true;
     if (applied_index > b->applied_index) b->applied_index = applied_index;
+    l->has_news |= was_hung != appears_hung(l, b) || (b->is_fenced && is_ready_to_serve(l, b));
 }
 
 void liveness_on_applied(struct liveness *l, int32_t id, uint64_t index)
 {
     struct liveness_broker *b = liveness_find(l, id);
-    if (b != NULL && index > b->applied_index) b->applied_index = index;
+    if (b == NULL || index <= b->applied_index) return;
+
+    b->applied_index = index;
+    l->has_news |= b->is_fenced && is_ready_to_serve(l, b);
 }
 
 static uint64_t probe_pause_ms(uint32_t count)
@@ -129,6 +161,7 @@ void liveness_on_dial(struct liveness *l, int32_t id, enum liveness_dial outcome
     struct liveness_broker *b = liveness_find(l, id);
     if (b == NULL || b->has_session) return;
 
+    l->has_news = true;
     switch (outcome) {
     case DIAL_CONNECTED: b->probe = PROBE_HELD; return;
     case DIAL_REFUSED:
@@ -145,15 +178,13 @@ void liveness_on_dial(struct liveness *l, int32_t id, enum liveness_dial outcome
 
 /* ---- Checks. ---- */
 
-static bool appears_hung(const struct liveness *l, const struct liveness_broker *b)
-{
-    return b->has_session && b->quiet_ms >= l->hang_ms;
-}
-
 /* May hung brokers be fenced? Not if there is no other broker, or if several, and more than a third
  * of all, hang at once. */
-static bool may_fence_hung(const struct liveness *l, const struct meta_image *image)
+static bool may_fence_hung(struct liveness *l, const struct meta_image *image)
 {
+    if (l->hung != HUNG_UNKNOWN) return l->hung == HUNG_FENCED;
+
+    l->visit_count += l->count;
     uint32_t serving = 0;
     uint32_t hung = 0;
     for (uint32_t i = 0; i < l->count; i++) {
@@ -163,11 +194,11 @@ static bool may_fence_hung(const struct liveness *l, const struct meta_image *im
         if (!b->fenced || is_hung) serving++;
         if (is_hung) hung++;
     }
-    if (serving < 2) return false;
-    return hung == 1 || hung * 3 <= serving;
+    l->hung = serving >= 2 && (hung == 1 || hung * 3 <= serving) ? HUNG_FENCED : HUNG_SPARED;
+    return l->hung == HUNG_FENCED;
 }
 
-static bool check_unfenced(const struct liveness *l, struct liveness_broker *b,
+static bool check_unfenced(struct liveness *l, struct liveness_broker *b,
                            const struct meta_image *image, uint64_t now_ms,
                            struct liveness_verdict *out)
 {
@@ -202,14 +233,46 @@ static bool check_unfenced(const struct liveness *l, struct liveness_broker *b,
 static bool check_fenced(const struct liveness *l, const struct liveness_broker *b, uint64_t now_ms,
                          struct liveness_verdict *out)
 {
-    if (!b->has_session || !b->is_fresh || b->wants_stop) return false;
-    if (now_ms >= b->heard_ms + l->session_timeout_ms) return false;
-    if (b->applied_index < b->ready_index || appears_hung(l, b)) return false;
+    if (!is_ready_to_serve(l, b) || now_ms >= b->heard_ms + l->session_timeout_ms) return false;
 
     out->action = LIVENESS_UNFENCE;
     (void)snprintf(out->why, sizeof out->why, "it is alive and has applied the metadata up to %llu",
                    (unsigned long long)b->applied_index);
     return true;
+}
+
+static void continue_fencing(const struct liveness_broker *b, struct liveness_verdict *out)
+{
+    if (b->fencing.action == LIVENESS_FENCE) {
+        *out = b->fencing;
+        return;
+    }
+    out->action = LIVENESS_FENCE;
+    (void)snprintf(out->why, sizeof out->why, "the previous active controller began to fence it");
+}
+
+static bool check(struct liveness *l, struct liveness_broker *b, const struct meta_image *image,
+                  uint64_t now_ms, struct liveness_verdict *out)
+{
+    const struct meta_broker *broker = meta_broker_find(image, b->id);
+    l->visit_count++;
+    if (broker == NULL) return false;
+
+    *out = (struct liveness_verdict){.id = b->id, .detected_ms = now_ms};
+    b->is_fenced = broker->fenced;
+    if (broker->fenced) return check_fenced(l, b, now_ms, out);
+    if (broker->is_being_fenced) {
+        continue_fencing(b, out);
+        return true;
+    }
+    if (check_unfenced(l, b, image, now_ms, out)) {
+        b->fencing = *out;
+        return true;
+    }
+    uint64_t silent_ms = b->heard_ms + l->session_timeout_ms;
+    if (silent_ms < l->due_ms) l->due_ms = silent_ms;
+    if (b->probe == PROBE_DUE && b->probe_at_ms < l->due_ms) l->due_ms = b->probe_at_ms;
+    return false;
 }
 
 bool liveness_next_action(struct liveness *l, const struct meta_image *image, uint64_t now_ms,
@@ -223,30 +286,39 @@ bool liveness_next_action(struct liveness *l, const struct meta_image *image, ui
     }
     l->checked_ms = now_ms;
 
+    if (*from == 0) {
+        if (!l->has_news && now_ms < l->due_ms) return false;
+        l->has_news = false;
+        l->due_ms = now_ms + l->session_timeout_ms;
+        l->hung = HUNG_UNKNOWN;
+    }
     while (*from < l->count) {
-        struct liveness_broker *b = &l->brokers[(*from)++];
-        const struct meta_broker *broker = meta_broker_find(image, b->id);
-        if (broker == NULL) continue;
-
-        *out = (struct liveness_verdict){.id = b->id, .detected_ms = now_ms};
-        bool has_action = broker->fenced ? check_fenced(l, b, now_ms, out)
-                                         : check_unfenced(l, b, image, now_ms, out);
-        if (has_action) return true;
+        if (!check(l, &l->brokers[(*from)++], image, now_ms, out)) continue;
+        /* The next check sees whether the action has taken effect. */
+        l->has_news = true;
+        if (out->action != LIVENESS_DIAL) l->hung = HUNG_UNKNOWN;
+        return true;
     }
     return false;
 }
 
-uint64_t liveness_deadline_ms(const struct liveness *l, const struct meta_image *image)
+uint64_t liveness_deadline_ms(const struct liveness *l)
 {
     /* Early enough that it does not look like a pause of this controller. */
     uint64_t deadline = l->checked_ms + OWN_PAUSE_MS / 2;
-    for (uint32_t i = 0; i < l->count; i++) {
-        const struct liveness_broker *b = &l->brokers[i];
-        const struct meta_broker *broker = meta_broker_find(image, b->id);
-        if (broker == NULL || broker->fenced) continue;
-        uint64_t silent = b->heard_ms + l->session_timeout_ms;
-        if (silent < deadline) deadline = silent;
-        if (b->probe == PROBE_DUE && b->probe_at_ms < deadline) deadline = b->probe_at_ms;
+    return l->count > 0 && l->due_ms < deadline ? l->due_ms : deadline;
+}
+
+int32_t liveness_laggard(struct liveness *l, const struct meta_image *image, uint64_t index)
+{
+    const struct meta_broker *b = meta_broker_find(image, l->laggard);
+    for (uint32_t left = HASH_COUNT(image->brokers); left > 0; left--, b = b->hh.next) {
+        if (b == NULL) b = image->brokers;
+        const struct liveness_broker *seen = liveness_find(l, b->id);
+        l->visit_count++;
+        if (b->fenced || (seen == NULL ? 0 : seen->applied_index) >= index) continue;
+        l->laggard = b->id;
+        return b->id;
     }
-    return deadline;
+    return META_NOBODY;
 }

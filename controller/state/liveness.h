@@ -11,6 +11,9 @@
  * hung, unless several brokers, and more than a third of all, appear to hang at once: the cause is
  * then one that they share.
  *
+ * An ordinary heartbeat touches only its own broker. All brokers are checked when the first timeout
+ * may have passed, and after an event that may require an action.
+ *
  *   probe:  NONE --session ends--> DUE --dialled--> DIALLING --connected--> HELD
  *            ^                      ^                  |                     |
  *            +--- refused, silent --|------------------+                     |
@@ -28,8 +31,18 @@
 
 enum liveness_probe { PROBE_NONE, PROBE_DUE, PROBE_DIALLING, PROBE_HELD };
 
+enum liveness_action { LIVENESS_DIAL, LIVENESS_FENCE, LIVENESS_UNFENCE };
+
+struct liveness_verdict {
+    enum liveness_action action;
+    int32_t id;
+    uint64_t detected_ms; /* When the controller first saw the cause. */
+    char why[LIVENESS_WHY_SIZE];
+};
+
 struct liveness_broker {
     int32_t id;
+    bool is_fenced; /* At the last check. */
     bool has_session;
     bool is_refused; /* Its listener refused a dial, and there was no session since. */
     bool is_fresh;   /* A heartbeat arrived since it was last fenced or registered. */
@@ -42,28 +55,25 @@ struct liveness_broker {
                         * leadership. */
     uint64_t quiet_ms; /* The longest pause that its last heartbeat reported. */
     uint64_t applied_index;
-    uint64_t ready_index; /* Fenced: it can be unfenced after applying this. */
+    uint64_t ready_index;            /* Fenced: it can be unfenced after applying this. */
+    struct liveness_verdict fencing; /* The last one; it holds for all slices. */
 };
 
 struct liveness {
     uint64_t session_timeout_ms;
     uint64_t hang_ms;
     uint64_t checked_ms;
+    uint64_t due_ms;                                      /* Of the next check of all brokers. */
+    bool has_news;                                        /* That check is needed earlier. */
+    enum { HUNG_UNKNOWN, HUNG_FENCED, HUNG_SPARED } hung; /* In the check that is in progress. */
+    int32_t laggard;                                      /* Where liveness_laggard() continues. */
+    uint64_t visit_count;                                 /* Of brokers, in all loops. For tests. */
     uint32_t count;
     uint32_t capacity;
     struct liveness_broker *brokers; /* By id. */
 };
 
 enum liveness_dial { DIAL_CONNECTED, DIAL_REFUSED, DIAL_SILENT, DIAL_BROKE };
-
-enum liveness_action { LIVENESS_DIAL, LIVENESS_FENCE, LIVENESS_UNFENCE };
-
-struct liveness_verdict {
-    enum liveness_action action;
-    int32_t id;
-    uint64_t detected_ms; /* When the controller first saw the cause. */
-    char why[LIVENESS_WHY_SIZE];
-};
 
 /* Starts the timeout of every registered broker, and dials those that are not fenced. */
 void liveness_begin(struct liveness *l, uint64_t session_timeout_ms, uint64_t hang_ms,
@@ -92,6 +102,10 @@ bool liveness_next_action(struct liveness *l, const struct meta_image *image, ui
                           uint32_t *from, struct liveness_verdict *out);
 
 /* When to call liveness_next_action() again if no event arrives. */
-uint64_t liveness_deadline_ms(const struct liveness *l, const struct meta_image *image);
+uint64_t liveness_deadline_ms(const struct liveness *l);
+
+/* Returns an unfenced broker of the image that has not applied `index`, or META_NOBODY. While that
+ * broker lags, further calls visit no other. */
+int32_t liveness_laggard(struct liveness *l, const struct meta_image *image, uint64_t index);
 
 #endif

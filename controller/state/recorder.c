@@ -5,7 +5,8 @@
 
 /* Space for an event with a clock entry; the size of images is determined separately. */
 #define STEP_BYTES (2u * RAFT_RECORD_MAX_BYTES)
-#define LENGTH_BYTES 4u /* In front of an encoded frame. */
+#define LENGTH_BYTES 4u          /* In front of an encoded frame. */
+#define PARTITION_MIN_BYTES 24u  /* In a snapshot. */
 #define HEARTBEATS_DELAY_MS 2000 /* How much longer heartbeats may wait to be saved. */
 
 /* ---- Checkpoints. ---- */
@@ -13,7 +14,8 @@
 static void put_image(struct controller *c)
 {
     struct serializer p = ring_begin(&c->ring, c->is_leading ? RECORD_IMAGE : RECORD_NO_IMAGE);
-    if (c->is_leading) meta_snapshot_write(&c->tentative, p.to);
+    bool may_fit = c->tentative.partition_count <= ring_entry_max(&c->ring) / PARTITION_MIN_BYTES;
+    if (c->is_leading && may_fit) meta_snapshot_write(&c->tentative, p.to);
     bool fits = writer_ok(p.to) && p.to->size <= ring_entry_max(&c->ring);
     if (!fits) (void)ring_begin(&c->ring, RECORD_IMAGE);
     CHECK(ring_put(&c->ring));

@@ -200,7 +200,11 @@ static void compare_decisions(struct replay *r, const struct record_decision *wa
 {
     struct arena *work =
         reset_arena(&r->work, RPC_DECODE_BYTES(was->frame.size) + 4u * 1024 * 1024);
-    struct decision d = {.arena = work};
+    /* A slice ends where it ended then. That of a fencing has one more record. */
+    const struct meta_record *last = batch->count > 0 ? &batch->records[batch->count - 1] : NULL;
+    bool is_marked = was->request == RECORD_FENCE && last != NULL &&
+                     last->kind == META_BROKER_STATE && !last->broker_state.fenced;
+    struct decision d = {.arena = work, .slice_records = batch->count - is_marked};
     struct writer bytes = writer_with(RPC_FRAME_MAX_BYTES);
     bool can = decide_again(r, was, &d);
     struct meta_batch now = {.level = batch->level,

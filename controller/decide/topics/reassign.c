@@ -183,16 +183,6 @@ int decide_alter_reassignments(const struct meta_image *image,
 
 /* ---- Unregistering a broker. ---- */
 
-static uint32_t count_replicas(const struct meta_image *image, int32_t id)
-{
-    uint32_t count = 0;
-    for (const struct meta_topic *t = image->topics_by_name; t != NULL; t = t->by_name.next) {
-        for (uint32_t i = 0; i < t->partition_count; i++)
-            count += id_set_has(&t->partitions[i].replicas, id);
-    }
-    return count;
-}
-
 static void delete_configs(const struct meta_image *image, int32_t id, struct decision *d)
 {
     char name[16];
@@ -213,7 +203,7 @@ static struct refusal unregister(const struct meta_image *image, int32_t id, str
     if (broker == NULL)
         return REFUSE(d, KAFKA_BROKER_ID_NOT_REGISTERED, "no broker %d is registered", id);
 
-    uint32_t count = count_replicas(image, id);
+    uint32_t count = broker->replica_count;
     if (count > 0)
         return REFUSE(d, KAFKA_INVALID_REQUEST,
                       "broker %d holds replicas of %u partitions: move them first with `jackdaw "

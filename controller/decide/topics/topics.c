@@ -24,13 +24,12 @@ static bool begin_placement(struct placement *p, const struct meta_image *image,
         enum placement_state state = !broker_is_usable(image, b->id)   ? PLACEMENT_UNAVAILABLE
                                      : broker_is_drained(image, b->id) ? PLACEMENT_DRAINED
                                                                        : PLACEMENT_ACTIVE;
-        placement_add(p, &(struct placement_broker){.id = b->id, .state = state, .rack = b->rack});
+        placement_add(p, &(struct placement_broker){.id = b->id,
+                                                    .state = state,
+                                                    .rack = b->rack,
+                                                    .leads = b->preferred_count,
+                                                    .holds = b->replica_count});
     }
-    for (const struct meta_topic *t = image->topics_by_name; t != NULL; t = t->by_name.next) {
-        for (uint32_t i = 0; i < t->partition_count; i++)
-            placement_count(p, &t->partitions[i].replicas);
-    }
-    placement_topic(p, NULL);
     return true;
 }
 

@@ -6,6 +6,7 @@
 #include "broker/partition/storage/directory.h"
 #include "broker/shard.h"
 #include "common/base/check.h"
+#include "common/base/zeroed.h"
 #include "controller/controller.h"
 
 const char *fault_name(enum fault_kind kind)
@@ -32,9 +33,9 @@ const char *fault_text(enum fault_kind kind)
 
 const char *cluster_broker_host(uint32_t index)
 {
-    static const char *const hosts[CLUSTER_BROKERS_MAX] = {"broker-1", "broker-2", "broker-3",
-                                                           "broker-4", "broker-5"};
-    CHECK(index < CLUSTER_BROKERS_MAX);
+    static char hosts[SIM_NODES_MAX][24];
+    CHECK(index < SIM_NODES_MAX);
+    if (hosts[index][0] == 0) (void)snprintf(hosts[index], sizeof hosts[0], "broker-%u", index + 1);
     return hosts[index];
 }
 
@@ -168,6 +169,7 @@ static void fill_voters(struct cluster_options *o)
 void cluster_open(struct cluster *c, const struct cluster_options *options)
 {
     *c = (struct cluster){.options = *options};
+    c->brokers = zeroed((options->broker_count + CLUSTER_BROKERS_MAX) * sizeof *c->brokers);
     fill_voters(&c->options);
     if (options->access_pause_ms > 0) {
         node_security_init(&c->security, CLUSTER_RAFT_PORT, options->staleness_max_ms);
@@ -191,6 +193,8 @@ void cluster_close(struct cluster *c)
 {
     sim_close(c->sim);
     c->sim = NULL;
+    free(c->brokers);
+    c->brokers = NULL;
 }
 
 struct cluster_node *cluster_node_of(struct cluster *c, const struct sim_node *node)

@@ -15,7 +15,7 @@
 #include "tests/sim/security/node_security.h"
 #include "tests/sim/world/sim_world.h"
 
-#define CLUSTER_BROKERS_MAX 5
+#define CLUSTER_BROKERS_MAX 5 /* Of a random run. Clients reach no further ones. */
 #define CLUSTER_CONTROLLERS_MAX 5
 #define CLUSTER_SHARDS_MAX 4
 #define CLUSTER_TOPICS_MAX 4 /* At the start. */
@@ -201,7 +201,7 @@ struct cluster {
     struct cluster_options options;
     struct sim *sim;
     struct cluster_node controllers[CLUSTER_CONTROLLERS_MAX];
-    struct cluster_node brokers[CLUSTER_BROKERS_MAX];
+    struct cluster_node *brokers; /* At least CLUSTER_BROKERS_MAX. */
     struct node_security security;
     bool is_quorum_changing;   /* A voter is being removed: no other disk may be wiped. */
     uint32_t corruption_count; /* Corruptions that may still exist. */

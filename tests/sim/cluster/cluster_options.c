@@ -30,6 +30,8 @@ static void draw_controller(struct cluster_options *o, struct prng *p)
     c->snapshot_bytes = PICK(p, 4096, 65536, 8u << 20);
     c->node.ring_bytes = RING_MIN_BYTES;
     c->return_wait_ms = 3000;
+    struct prng slices = prng_from_seed(o->seed ^ 0x736c696365u);
+    c->slice_records = (uint32_t)PICK(&slices, 1, 3, c->slice_records, c->slice_records);
     c->allocate_bytes = o->seed % 4 == 0 ? 0 : 8192;
     c->reserve_bytes = 0; /* A draw here would change every seed's run. */
 }
@@ -316,10 +318,10 @@ void cluster_options_print(const struct cluster_options *o, FILE *to)
     const struct controller_options *c = &o->controller;
     (void)fprintf(to,
                   "controllers: heartbeat %u ms, election %u-%u ms, broker session %u ms, hang %u "
-                  "ms, snapshot after %llu entries or %llu bytes\n",
+                  "ms, snapshot after %llu entries or %llu bytes, slices of %u\n",
                   c->raft_heartbeat_ms, c->election_timeout_min_ms, c->election_timeout_max_ms,
                   c->broker_session_timeout_ms, c->hang_ms, (unsigned long long)c->snapshot_entries,
-                  (unsigned long long)c->snapshot_bytes);
+                  (unsigned long long)c->snapshot_bytes, c->slice_records);
     const struct broker_options *b = &o->broker;
     (void)fprintf(
         to,

@@ -214,11 +214,25 @@ static void validate_record(struct validate *j, uint64_t id)
                   history_part_name(h, r->part), r->found, (long long)r->found_offset);
 }
 
+/* Each shard has at most two fetchers and one connection for calls to another broker. */
+static void check_connections(const struct cluster *c)
+{
+    uint32_t count = c->options.broker_count;
+    for (uint32_t i = 0; i < count * count; i++) {
+        uint32_t from = i / count, to = i % count;
+        uint32_t open = sim_count_dialled(c->brokers[from].node, c->brokers[to].node);
+        if (open <= 3 * c->options.shard_count) continue;
+        sim_violation(c->sim, "[connections] broker %u has %u connections to broker %u", from + 1,
+                      open, to + 1);
+    }
+}
+
 void final_check(struct cluster *cluster, struct history *history, struct oracles *oracles,
                  const struct nemesis *nemesis)
 {
     struct validate j = {
         .cluster = cluster, .history = history, .oracles = oracles, .nemesis = nemesis};
+    check_connections(cluster);
     for (uint32_t i = 0; i < history->part_count && sim_violated(cluster->sim) == NULL; i++) {
         read_part(&j, i);
     }

@@ -470,6 +470,14 @@ void sim_net_links_changed(struct sim *sim)
     }
 }
 
+uint32_t sim_count_dialled(const struct sim_node *from, const struct sim_node *to)
+{
+    uint32_t count = 0;
+    for (const struct sim_end *e = from->ends; e != NULL; e = e->next)
+        count += e->state == END_OPEN && e == &e->conn->ends[0] && e->conn->target == to->host;
+    return count;
+}
+
 void sim_reset_connections(struct sim_node *a, struct sim_node *b)
 {
     for (struct sim_end *end = a->ends; end != NULL; end = end->next) {

@@ -27,7 +27,7 @@
 #include "common/env.h"
 
 #define SIM_ACTORS_MAX 16
-#define SIM_NODES_MAX 64
+#define SIM_NODES_MAX 320
 
 struct sim;
 struct sim_node;
@@ -200,6 +200,8 @@ void sim_isolate(struct sim_node *node, bool is_link_blocked); /* From and to ev
 void sim_heal_all(struct sim *sim);
 void sim_link_delay(struct sim_node *from, struct sim_node *to, uint64_t extra_us);
 void sim_reset_connections(struct sim_node *a, struct sim_node *b); /* All between two nodes. */
+/* The open connections that a node has dialled to the host of another. */
+uint32_t sim_count_dialled(const struct sim_node *from, const struct sim_node *to);
 
 /* Rates of random faults can be turned off for a liveness phase. */
 void sim_set_net_faults(struct sim *sim, uint32_t loss_ppm, uint32_t reset_ppm, uint32_t tail_ppm);

@@ -45,6 +45,7 @@ void fixture_close(struct fixture *f)
 void fixture_drop(struct fixture *f)
 {
     decision_truncate(&f->d, 0);
+    f->d.is_partial = false;
     f->arena.used = 0;
 }
 
