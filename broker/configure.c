@@ -4,6 +4,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "broker/memory_budget.h"
 #include "common/base/check.h"
 #include "proto/config/node_config.h"
 #include "proto/config/topic_configs.h"
@@ -329,12 +330,23 @@ static int fill_directories(struct server_config *c, struct broker_options *o)
     return o->log_dir_count > 0 ? 0 : config_refuse(c, "%s names no directory", key);
 }
 
+static int check_memory(struct server_config *c)
+{
+    int64_t bytes = config_number_of(c, "memory.max.bytes");
+    if (bytes == 0 || bytes >= MEMORY_BUDGET_MIN_BYTES) return 0;
+    return config_refuse(c,
+                         "memory.max.bytes=%lld: a broker needs at least %u bytes (64 MiB); with "
+                         "0, it uses the limit of its container",
+                         (long long)bytes, MEMORY_BUDGET_MIN_BYTES);
+}
+
 int broker_configure(struct server_config *c, struct broker_options *o)
 {
     broker_options_default(o);
     o->config = c;
     int rc = node_configure(c, "broker", &o->id, &o->node);
     if (rc == 0) rc = fill_numbers(c, o);
+    if (rc == 0) rc = check_memory(c);
     if (rc == 0) rc = fill_listeners(c, o);
     if (rc == 0) rc = node_voters(c, o->voters, BROKER_VOTERS_MAX, &o->voter_count);
     if (rc == 0) rc = advertise(c, o);

@@ -7,6 +7,7 @@
 #include "broker/configure.h"
 #include "broker/controller_link/link.h"
 #include "broker/log_dirs/dirs.h"
+#include "broker/memory_budget.h"
 #include "broker/shard.h"
 #include "common/disk/fs_real.h"
 #include "common/loop/textlog.h"
@@ -81,7 +82,16 @@ static int run_actors(struct world *world, const struct broker_options *o,
     return rc;
 }
 
-static int run(const struct broker_options *o, struct web_options *web_options)
+static void log_budget(struct env *env, const struct memory_budget *budget,
+                       const struct broker_options *o)
+{
+    char text[768];
+    memory_budget_describe(budget, o, &(struct strbuf){.to = text, .size = sizeof text});
+    log_info(env, "%s", text);
+}
+
+static int run(const struct broker_options *o, const struct memory_budget *budget,
+               struct web_options *web_options)
 {
     char error[TLS_ERROR_MAX];
     if (security_open_contexts(o->node.security, error) != 0 ||
@@ -98,6 +108,7 @@ static int run(const struct broker_options *o, struct web_options *web_options)
     uint64_t small_write_threads = 0;
     for (uint32_t dir = 0; dir < o->log_dir_count; dir++)
         small_write_threads |= 1ull << dir_small_lane(o, dir, 0);
+    uint64_t incomplete_bytes = broker_shard_limit(o, MEMORY_INCOMPLETE);
     struct world *world = world_open(
         &(struct world_options){.actor_count = o->shard_count + 1 + has_web,
                                 .has_web_actor = has_web,
@@ -105,11 +116,17 @@ static int run(const struct broker_options *o, struct web_options *web_options)
                                 .background_count = o->log_dir_count * 2, /* dir_write_out() */
                                 .private_count = o->log_dir_count,
                                 .urgent_threads = small_write_threads,
+                                .inbound_wait_bytes = incomplete_bytes,
+                                .inbound_bytes_max = incomplete_bytes + o->request_max_bytes,
+                                .buffer_cache_bytes = broker_shard_limit(o, MEMORY_BUFFERS),
+                                .has_little_memory = budget->bytes < MEMORY_AMPLE_BYTES,
+                                .socket_bytes = memory_budget_socket_bytes(o),
                                 .log_prefix = prefix,
                                 .log_min = LOG_INFO,
                                 .connection_max = o->node.connection_max,
                                 .connection_rules = o->node.connection_rules,
                                 .connection_max_per_address = o->node.connection_max_per_address});
+    log_budget(world_env(world, 0), budget, o);
     struct web *web = NULL;
     int rc = run_actors(world, o, web_options, &web);
     world_close(world);
@@ -119,12 +136,11 @@ static int run(const struct broker_options *o, struct web_options *web_options)
     return rc == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
 }
 
-/* One shard per usable CPU, as far as the limits on file descriptors and connections allow. */
-static uint32_t default_shard_count(const struct server_config *c)
+/* One shard per usable CPU, as far as memory, file descriptors and connections allow. */
+static uint32_t default_shard_count(const struct server_config *c, const struct host_facts *facts,
+                                    const struct memory_budget *budget)
 {
-    struct host_facts facts;
-    host_facts_read(&facts, fs_real());
-    int64_t count = host_usable_cpus(facts.host.cpu_count, facts.host.cpu_quota_percent);
+    int64_t count = host_usable_cpus(facts->host.cpu_count, facts->host.cpu_quota_percent);
     /* The other brokers probably have the same limit. This host's shards get half of it. */
     int64_t admitted = config_number_of(c, "max.connections.per.ip") / 2 / SHARD_CONNECTIONS;
     if (count > admitted) count = admitted;
@@ -133,6 +149,8 @@ static uint32_t default_shard_count(const struct server_config *c)
     int64_t affordable =
         ((int64_t)world_descriptors_max() - MIN_DESCRIPTORS) / 8 / SHARD_DESCRIPTORS;
     if (count > affordable) count = affordable;
+    int64_t fitting = (int64_t)(budget->bytes / MEMORY_PER_SHARD_BYTES);
+    if (count > fitting) count = fitting;
     if (count > DEFAULT_SHARDS_MAX) count = DEFAULT_SHARDS_MAX;
     return count > 1 ? (uint32_t)count : 1;
 }
@@ -186,13 +204,19 @@ int main(int argc, char **argv)
     if (broker_configure(&config, &options) != 0 || configure_web(&config, &options, &web) != 0)
         return node_refused(&PROGRAM, &config);
 
-    if (!config_is_set(&config, "num.shards")) options.shard_count = default_shard_count(&config);
+    struct host_facts facts;
+    host_facts_read(&facts, fs_real());
+    struct memory_budget budget =
+        memory_budget_find(&config, facts.host.memory_limit_bytes, facts.host.memory_total_bytes);
+    if (!config_is_set(&config, "num.shards"))
+        options.shard_count = default_shard_count(&config, &facts, &budget);
     if (!share_descriptors(&options)) return EXIT_FAILURE;
     if (options.dirty_bytes_max == 0) options.dirty_bytes_max = world_dirty_bytes_max();
+    memory_budget_divide(&budget, &config, &options);
     warn(&config, &options, &web);
     for (uint32_t i = 0; i < options.log_dir_count; i++)
         private_files_protect_rings(PROGRAM.name, options.log_dirs[i]);
-    status = run(&options, &web);
+    status = run(&options, &budget, &web);
     config_close(&config);
     return status;
 }

@@ -21,6 +21,7 @@
 #include "broker/net/authorization/authorization.h"
 #include "broker/net/gate.h"
 #include "broker/net/gate_metrics.h"
+#include "broker/net/pressure.h"
 #include "broker/net/quotas/quotas.h"
 #include "broker/net/request.h"
 #include "broker/net/router.h"
@@ -40,6 +41,7 @@
 #include "broker/services.h"
 #include "broker/state/directory_users.h"
 #include "broker/state/preferences.h"
+#include "broker/trim.h"
 #include "common/base/check.h"
 
 #define SCRATCH_BYTES (16u * 1024 * 1024) /* Touched only as far as it is used. */
@@ -83,6 +85,7 @@ struct shard *shard_open(struct env *env, const struct broker_options *options)
     TAILQ_INIT(&s->incoming);
     TAILQ_INIT(&s->ready);
     TAILQ_INIT(&s->starved);
+    TAILQ_INIT(&s->deferred);
     TAILQ_INIT(&s->requests);
     TAILQ_INIT(&s->held);
     TAILQ_INIT(&s->wanting_producer_ids);
@@ -163,7 +166,10 @@ static void on_probe(struct shard *s, struct post_probe *post)
     gate_count_causes(s, &s->numbers);
     s->numbers.disk_oldest_job_ms = disks_probe(s);
     services_on_probe(s, post->report);
+    uint64_t counted_ms = s->metrics->memory_counted_ms;
     metrics_collect(s, post->report);
+    if (s->metrics->memory_counted_ms != counted_ms)
+        trim_on_count(s, s->metrics->gauges.memory_bytes);
     post->report->gauges.memory_bytes[MEMORY_FETCH_SESSIONS] =
         s->session_count * sizeof(struct fetch_session) +
         s->session_part_count * sizeof(struct fetch_part);
@@ -669,6 +675,7 @@ uint64_t shard_turn(void *shard, const struct env_event *events, uint32_t count)
     metadata_turn(s, image_changed);
     uint64_t gate_ms = gate_turn(s, image_changed);
     if (!TAILQ_EMPTY(&s->ready)) gate_ms = env_now_ms(s->env);
+    gate_ms = earlier(gate_ms, pressure_turn(s));
     uint64_t reports_ms = earlier(log_ends_turn(s, image_changed), disks_turn(s, image_changed));
     if (!TAILQ_EMPTY(&s->host.changed)) handle_changed(s);
     uint64_t fetchers_ms = fetchers_turn(s);

@@ -228,7 +228,11 @@ struct env_ops {
     uint64_t (*dial)(struct env *env, const struct env_endpoint *to);
     void (*send)(struct env *env, uint64_t conn, const struct env_piece *pieces, uint32_t count);
     uint64_t (*queued_bytes)(struct env *env, uint64_t conn);
+    uint64_t (*queued_memory)(struct env *env, uint64_t conn);
     void (*pause)(struct env *env, uint64_t conn, bool pause);
+    /* These two may be NULL, if incomplete frames need no memory. */
+    void (*hold_frames)(struct env *env, bool hold);
+    void (*exempt)(struct env *env, uint64_t conn);
     void (*frame_max)(struct env *env, uint64_t conn, uint32_t frame_max_bytes);
     void (*local_address)(struct env *env, uint64_t conn, char *host, size_t size);
     void (*close)(struct env *env, uint64_t conn, bool flush_first);
@@ -320,11 +324,32 @@ static inline uint64_t env_queued_bytes(struct env *env, uint64_t conn)
     return env->ops->queued_bytes(env, conn);
 }
 
+/* Returns the memory that the send queue holds, which a range of a file hardly does. ENV_ALL_CONNS:
+ * that of all connections of the actor. */
+#define ENV_ALL_CONNS 0
+static inline uint64_t env_queued_memory(struct env *env, uint64_t conn)
+{
+    return env->ops->queued_memory(env, conn);
+}
+
 /* Back-pressure: stops or continues reading from the connection. Frames of the current turn still
  * arrive. */
 static inline void env_pause(struct env *env, uint64_t conn, bool pause)
 {
     env->ops->pause(env, conn, pause);
+}
+
+/* Back-pressure on all accepted connections: while it holds, their large frames get no memory and
+ * wait. Small frames still arrive. */
+static inline void env_hold_frames(struct env *env, bool hold)
+{
+    if (env->ops->hold_frames != NULL) env->ops->hold_frames(env, hold);
+}
+
+/* An accepted connection belongs to another node: its frames never wait for memory. */
+static inline void env_exempt(struct env *env, uint64_t conn)
+{
+    if (env->ops->exempt != NULL) env->ops->exempt(env, conn);
 }
 
 static inline void env_frame_max(struct env *env, uint64_t conn, uint32_t frame_max_bytes)

@@ -19,8 +19,11 @@ struct env_counters {
     uint64_t frames_in;
     uint64_t bytes_in;
     uint64_t bytes_out;
-    uint64_t reads; /* System calls that read from connections. */
-    uint64_t sends; /* System calls that wrote to connections. */
+    uint64_t reads;            /* System calls that read from connections. */
+    uint64_t sends;            /* System calls that wrote to connections. */
+    uint64_t frame_waits;      /* Frames that had to wait for memory. */
+    uint64_t incomplete_bytes; /* Current memory of incomplete frames, ... */
+    uint64_t cached_bytes;     /* ... and of the buffers that are kept for reuse. */
     uint64_t jobs;
     uint64_t posts;
     uint64_t http_connections; /* All connections to HTTP listeners, whatever they sent. */

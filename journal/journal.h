@@ -48,6 +48,9 @@ struct journal_options {
     uint32_t background;     /* Index of the disk's background lane (env.h); 0: the first. */
     uint32_t write_out;      /* Index of the disk's lane for journal_write_out(). */
     uint32_t write_out_step; /* Minimum number of bytes per write-out; 0: one page. */
+    /* Compaction and look-ups by time treat a batch as unreadable if it is larger after
+     * decompression; 0: 256 MiB. */
+    uint32_t plain_max_bytes;
     struct dirty_budget *dirty;    /* Limit on bytes not yet written out; NULL: no limit. */
     uint64_t segment_bytes;        /* segment.bytes */
     int64_t segment_ms;            /* segment.ms: the maximum age of a segment's first record */
@@ -165,9 +168,14 @@ const struct epochs *journal_epochs(const struct journal *j);
 struct journal_memory {
     uint64_t fixed_bytes;
     uint64_t index_bytes; /* Segments, their loaded indexes, and cached positions of batches. */
+    uint64_t active_index_bytes; /* The part of that which a roll frees. */
+    uint64_t map_bytes;          /* Of a running compaction. */
     uint32_t segment_count;
 };
 struct journal_memory journal_memory(const struct journal *j); /* Visits every segment. */
+
+/* Returns about how many appended bytes are not written yet. */
+uint64_t journal_unwritten_bytes(const struct journal *j);
 
 /* Replaces journal_options.latencies, for later jobs. */
 void journal_set_latencies(struct journal *j, struct latencies *latencies);
@@ -452,6 +460,9 @@ int64_t journal_truncated_ms(const struct journal *j);
 
 /* Rolls the active segment, unless it is empty. */
 void journal_roll(struct journal *j);
+
+/* The same, unless the journal is not open or a change of it is pending. */
+void journal_maybe_roll(struct journal *j);
 
 /* Rolls the active segment if all of it is below the log start offset, so that it can be removed
  * like the segments before it. */

@@ -41,12 +41,16 @@ static void add_adjusted_keys(struct config_rows *rows, const struct broker_opti
         const char *name;
         int64_t value;
     } numbers[] = {
+        {"log.cleaner.dedupe.buffer.size", (int64_t)o->cleaner_map_bytes},
         {"log.dirty.bytes.max", o->dirty_bytes_max},
+        {"log.dirty.bytes.target", o->dirty_bytes_target},
         {"log.open.files.max", o->open_files_max},
         {"max.connections", o->node.connection_rules.refuses_clients ? 0 : o->node.connection_max},
+        {"memory.max.bytes", (int64_t)o->memory.budget_bytes},
         {"num.shards", o->shard_count},
         {"queued.max.request.bytes", (int64_t)o->queued_request_max_bytes},
         {"replica.fetch.wait.max.ms", broker_fetch_wait_ms(o)},
+        {"socket.request.max.bytes", o->request_max_bytes},
         {"transaction.state.log.min.isr", o->transactions.topic_min_isr},
         {"transaction.state.log.replication.factor", o->transactions.topic_replication},
     };

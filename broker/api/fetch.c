@@ -18,6 +18,7 @@
 #define FIRST_VERSION_WITH_LEADERS 16
 #define CONSUMER_MAX_BYTES (50u * 1024 * 1024)
 #define SMALL_RANGE_BYTES (32u * 1024)
+#define COPYING_RESPONSES 16 /* So many responses with copied records fill the limit. */
 #define WAIT_MAX_MS (5u * 60 * 1000)
 #define REPORTS_PER_WAIT 2 /* How often a follower's fetch is reported in max_wait_ms. */
 /* Replicas exchange how far they have compacted only in fetches that cover the partition. */
@@ -133,14 +134,27 @@ static bool must_include(const struct fetch_state *state, const struct op *op)
     return op->error != 0 || op->fetch.has_update || op->fetch.range.size > 0;
 }
 
+/* Returns how many bytes of records a response may copy. Copies take at most half of the memory for
+ * responses, so that they make no client wait. */
+static uint64_t copy_bytes_max(const struct shard *s)
+{
+    if (s->options->memory.limits[MEMORY_RESPONSES] == MEMORY_UNLIMITED) return MEMORY_UNLIMITED;
+
+    uint64_t limit = broker_shard_limit(s->options, MEMORY_RESPONSES);
+    uint64_t bytes = limit / COPYING_RESPONSES;
+    return shard_response_bytes(s) + bytes <= limit / 2 ? bytes : 0;
+}
+
 /* Small ranges are copied into the response; large ones are sent from their file. */
-static void set_records(struct shard *s, struct fetch_response_partition *out, struct op *op)
+static void set_records(struct shard *s, struct fetch_response_partition *out, struct op *op,
+                        uint64_t *copy_bytes)
 {
     struct journal_range *range = &op->fetch.range;
     out->records = (struct records){.data = (const uint8_t *)"", .size_bytes = 0};
     if (range->size == 0) return;
 
-    if (range->size <= SMALL_RANGE_BYTES) {
+    if (range->size <= SMALL_RANGE_BYTES && range->size <= *copy_bytes) {
+        *copy_bytes -= range->size;
         uint8_t *copy = arena_take(&s->scratch, range->size, 1);
         if (copy != NULL && env_read_now(s->env, range->file, copy, range->size, range->at) == 0) {
             out->records = (struct records){.data = copy, .size_bytes = range->size};
@@ -152,7 +166,7 @@ static void set_records(struct shard *s, struct fetch_response_partition *out, s
     out->records = (struct records){.size_bytes = range->size, .cookie = range};
 }
 
-static void fill_partition(struct shard *s, struct fetch_response_partition *out, struct op *op)
+static void fill_partition(struct fetch_response_partition *out, const struct op *op)
 {
     kafka_defaults(&schema_fetch_response_partition, out);
     out->partition_index = op->partition;
@@ -174,7 +188,6 @@ static void fill_partition(struct shard *s, struct fetch_response_partition *out
         out->diverging_epoch.epoch = op->fetch.diverging_epoch;
         out->diverging_epoch.end_offset = op->fetch.diverging_end;
     }
-    set_records(s, out, op);
 }
 
 static void remember_result(struct fetch_session *session, const struct fetch_state *state,
@@ -204,6 +217,7 @@ static bool fill_topics(struct shard *s, struct request *r, struct fetch_respons
     const struct op *last = NULL;
     int32_t topic_count = 0;
     uint32_t used = 0;
+    uint64_t copy_bytes = copy_bytes_max(s);
     for (uint32_t slot = 0; slot < total; slot++) {
         struct op *op = route_op(r, slot);
         if (session != NULL) remember_result(session, state, op);
@@ -219,7 +233,8 @@ static bool fill_topics(struct shard *s, struct request *r, struct fetch_respons
         topics[topic_count - 1].partitions.count++;
         if (op->error != 0) metrics_on_error(s, r, op->error);
         if (op->fetch.range.size > 0) metrics_on_fetched(s, op);
-        fill_partition(s, &parts[used++], op);
+        fill_partition(&parts[used], op);
+        set_records(s, &parts[used++], op, &copy_bytes);
         last = op;
     }
     response->responses = (struct array){topics, topic_count};
@@ -640,6 +655,12 @@ bool handle_fetch(struct shard *s, struct request *r, struct slice body)
     bool wants_session = q.session_id != 0 || q.session_epoch != FETCH_EPOCH_FINAL;
     int16_t error = KAFKA_NONE;
     struct fetch_session *session = wants_session ? find_session(s, r, &q, &error) : NULL;
+    if (error == KAFKA_NONE && session != NULL && !update_session(s, r, session, &q)) {
+        /* A full fetch goes on without a session. After the error, the client sends one. */
+        fetch_session_close(s, session);
+        session = NULL;
+        if (q.session_epoch != FETCH_EPOCH_INITIAL) error = KAFKA_FETCH_SESSION_ID_NOT_FOUND;
+    }
     if (error != KAFKA_NONE) {
         answer_error(s, r, error);
         return true;
@@ -648,10 +669,6 @@ bool handle_fetch(struct shard *s, struct request *r, struct slice body)
     if (session == NULL) {
         if (!add_all_of_request(s, r, &q, &route)) return false;
     } else {
-        if (!update_session(s, r, session, &q)) {
-            fetch_session_close(s, session);
-            return false;
-        }
         maybe_activate_all(s, r, session, &q);
         if (!add_active_of_session(s, r, session, &route)) return false;
         struct fetch_state *state = r->state;

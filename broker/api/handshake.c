@@ -69,6 +69,7 @@ bool handle_replica_hello(struct shard *s, struct request *r, struct slice body)
     if (response.error_code == KAFKA_NONE) {
         r->conn->replica_id = q.broker_id;
         r->conn->replica_epoch = q.broker_epoch;
+        env_exempt(s->env, r->conn->id);
     }
     request_answer(s, r, &response);
     return true;

@@ -1,3 +1,4 @@
+#include "proto/msg/data/produce.h"
 #include "broker/api/common.h"
 #include "broker/api/handlers.h"
 #include "broker/metrics/record.h"
@@ -5,7 +6,6 @@
 #include "broker/net/router.h"
 #include "broker/partition/batch/keys.h"
 #include "proto/kafka/kafka_errors.h"
-#include "proto/msg/data/produce.h"
 
 #define FIRST_VERSION_WITH_IDS 13
 #define FIRST_VERSION_ADDING_PARTITIONS 12 /* To the transaction (KIP-890). */
@@ -47,7 +47,8 @@ static void name_records(struct shard *s, const struct op *op,
         arena_take(&s->scratch, (size_t)most, sizeof *errors);
     if (indexes == NULL || errors == NULL) return;
 
-    int32_t count = batch_keyless(op->produce.records, indexes, most);
+    int32_t count =
+        batch_keyless(op->produce.records, s->options->memory.produced_max_bytes, indexes, most);
     for (int32_t i = 0; i < count; i++) {
         errors[i] = (struct produce_response_record_error){
             .batch_index = indexes[i],

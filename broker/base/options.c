@@ -67,7 +67,7 @@ void broker_options_default(struct broker_options *o)
     o->replica_fetch_wait_ms = 500;
     o->replica_fetch_max_bytes = 1024 * 1024;
     o->replica_fetch_response_max_bytes = 2 * 1024 * 1024;
-    o->request_max_bytes = 100 * 1024 * 1024;
+    o->request_max_bytes = BROKER_REQUEST_MAX_BYTES;
     o->requests_in_flight_max = 64;
     o->validate_inline_bytes = 2u << 20; /* A quarter of a millisecond. */
     o->queued_request_max_bytes = 256ull * 1024 * 1024;
@@ -80,6 +80,9 @@ void broker_options_default(struct broker_options *o)
     o->open_files_max = 16384;
     o->open_files_limit = INT32_MAX;
     o->reserve_bytes = 64ull * 1024 * 1024;
+    o->memory.budget_bytes = MEMORY_UNLIMITED;
+    for (uint32_t i = 0; i < MEMORY_CLASS_COUNT; i++) o->memory.limits[i] = MEMORY_UNLIMITED;
+    o->memory.produced_max_bytes = 64 * 1024 * 1024;
     o->transactions = TRANSACTIONS_DEFAULT;
     o->groups = GROUPS_DEFAULT;
 }

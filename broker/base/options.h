@@ -6,14 +6,16 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "broker/base/memory_classes.h"
 #include "common/env.h"
 #include "proto/config/node_config.h"
 #include "proto/meta/meta.h"
 
 #define BROKER_VOTERS_MAX META_VOTERS_MAX
-#define GROUP_ASSIGNORS_MAX 2            /* All that exist. */
-#define BROKER_DIRS_MAX 10               /* Each has I/O threads of its own. */
-#define DIR_WHY_SIZE (FS_PATH_MAX + 256) /* The reason why one is offline. */
+#define GROUP_ASSIGNORS_MAX 2                         /* All that exist. */
+#define BROKER_DIRS_MAX 10                            /* Each has I/O threads of its own. */
+#define BROKER_REQUEST_MAX_BYTES (100u * 1024 * 1024) /* The default, if the memory allows it. */
+#define DIR_WHY_SIZE (FS_PATH_MAX + 256)              /* The reason why one is offline. */
 
 struct broker_listener {
     char name[64];
@@ -59,6 +61,16 @@ struct transactions_options {
     uint32_t id_expiry_ms;        /* transactional.id.expiration.ms: 7 days */
     bool verifies_partitions;     /* transaction.partition.verification.enable: true */
     int16_t epoch_max;            /* The last epoch of a producer: 32766; the simulator has less. */
+};
+
+/* ../memory_budget.h sets them. Without it, nothing is limited. */
+struct memory_options {
+    uint64_t budget_bytes;               /* memory.max.bytes, or what the broker has found. */
+    uint64_t limits[MEMORY_CLASS_COUNT]; /* Of all shards. */
+    uint32_t produced_max_bytes;         /* Of a produced batch after decompression: 64 MiB */
+    uint32_t stored_max_bytes; /* The same for compaction and look-ups; 0: the journal's */
+    uint32_t replicas_max;     /* On this broker; 0: no limit. */
+    uint32_t partitions_max;   /* In the cluster; 0: no limit. */
 };
 
 struct server_config;
@@ -116,6 +128,7 @@ struct broker_options {
     bool auto_create_topics;           /* auto.create.topics.enable: true */
     uint32_t metrics_topics_max;       /* metrics.topics.max: 500 */
     uint32_t metrics_groups_max;       /* metrics.groups.max: 1000 */
+    struct memory_options memory;
     struct groups_options groups;
     struct transactions_options transactions;
     uint32_t stop_max_ms;   /* The longest time for the handovers of an orderly stop. */
@@ -125,6 +138,12 @@ struct broker_options {
 
 /* Sets every option to its default value, as listed above. */
 void broker_options_default(struct broker_options *o);
+
+/* Returns one shard's part of the limit of a class. */
+static inline uint64_t broker_shard_limit(const struct broker_options *o, enum memory_class class)
+{
+    return o->memory.limits[class] / o->shard_count;
+}
 
 /* Returns the maximum time that a follower's fetch waits for records. */
 uint32_t broker_fetch_wait_ms(const struct broker_options *o);

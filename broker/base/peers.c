@@ -122,7 +122,10 @@ uint64_t peer_dial(struct node_auth *a, struct peer_conn *p, const struct broker
     struct env_endpoint to = {
         .port = listener->port,
         .tag = tag,
-        .frame_max_bytes = options->request_max_bytes,
+        /* A leader with more memory accepts larger batches. */
+        .frame_max_bytes = options->request_max_bytes > BROKER_REQUEST_MAX_BYTES
+                               ? options->request_max_bytes
+                               : BROKER_REQUEST_MAX_BYTES,
         .dial_timeout_ms = options->session_ms,
         /* If both brokers have the same number of shards, this index owns the same partitions. */
         .listener_count = options->shard_count,

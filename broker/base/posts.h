@@ -123,6 +123,7 @@ struct shard_metrics {
     uint64_t scrubbed_bytes;
     uint64_t isr_expands;
     uint64_t memory_frames_bytes;
+    uint64_t memory_waits;
     uint64_t replication_bytes;
     uint64_t connections_rejected;
     uint64_t logins_pending;

@@ -64,6 +64,7 @@
     X(key_load_failures, KEY_LOAD_FAILURES)         \
     X(renewals, RENEWALS)                           \
     X(renewal_failures, RENEWAL_FAILURES)           \
+    X(memory_waits, MEMORY_WAITS)                   \
     X(audit_changes, CHANGES)                       \
     X(outdated_requests, OUTDATED)                  \
     X(quota_connections_closed, QUOTA_CLOSED)
@@ -270,11 +271,23 @@ static void write_gauges(struct writer *out, const struct metrics_totals *t)
     WRITE(out, TRANSACTION_AGE, all.transaction_age_ms * 1000);
     WRITE(out, SEND_QUEUE, all.send_queue_bytes);
     struct metric_out o = BEGIN(out, MEMORY);
-#define X(name, label, doc) metric_put_named(&o, label, all.memory_bytes[MEMORY_##name]);
+#define X(name, label, percent, doc)           \
+    if (MEMORY_##name != MEMORY_DECOMPRESSION) \
+        metric_put_named(&o, label, all.memory_bytes[MEMORY_##name]);
     MEMORY_CLASSES(X)
 #undef X
     metric_end(&o);
     shard_gauges_close(&all);
+}
+
+static void write_memory_limits(struct writer *out, const struct memory_options *memory)
+{
+    struct metric_out o = BEGIN(out, MEMORY_LIMIT);
+#define X(name, label, percent, doc) metric_put_named(&o, label, memory->limits[MEMORY_##name]);
+    MEMORY_CLASSES(X)
+#undef X
+    metric_end(&o);
+    WRITE(out, MEMORY_BUDGET, memory->budget_bytes);
 }
 
 static struct dir_metrics sum_dir(const struct metrics_totals *t, uint32_t dir)
@@ -353,6 +366,7 @@ static void write_all(struct link *l, bool with_names, struct writer *out)
     write_shards(out, l);
     write_link(out, l);
     write_gauges(out, t);
+    write_memory_limits(out, &l->options->memory);
     for (size_t i = 0; i < sizeof dir_ids / sizeof dir_ids[0]; i++) write_dirs(out, l, dir_ids[i]);
     write_apis(out, t, BROKER_METRIC_REQUESTS);
     write_errors(out, t);

@@ -6,6 +6,25 @@
 #include "broker/partition/storage/directory.h"
 #include "proto/kafka/kafka_errors.h"
 
+#define NEW_KEY_BYTES 1024u
+#define FULL_LOGGED_MS 60000
+
+bool coordinators_admit_key(struct coordinators *cs, enum memory_class class)
+{
+    if (cs->memory_bytes < broker_shard_limit(cs->options, class)) {
+        cs->memory_bytes += NEW_KEY_BYTES;
+        return true;
+    }
+    if (env_now_ms(cs->env) < cs->full_log_due_ms) return false;
+
+    cs->full_log_due_ms = env_now_ms(cs->env) + FULL_LOGGED_MS;
+    log_warn(cs->env,
+             "the memory for %s is full (memory.max.bytes): new ones are refused until old ones "
+             "are deleted or expire, or the broker gets more memory",
+             class == MEMORY_GROUPS ? "groups" : "transactional IDs");
+    return false;
+}
+
 struct coordinator *coordinators_find(const struct coordinators *cs,
                                       const struct partition_key *key)
 {

@@ -12,6 +12,10 @@ struct coordinator *coordinator_of_key(const struct coordinators *cs,
                                        const struct coordinator_request *req, struct slice key,
                                        int16_t *error);
 
+/* Takes the memory for a new group or transactional ID. False: the request must get
+ * COORDINATOR_NOT_AVAILABLE, after which the client retries. */
+MUST_USE bool coordinators_admit_key(struct coordinators *cs, enum memory_class class);
+
 /* Returns the partition's coordinator in either state, or NULL. */
 struct coordinator *coordinators_find(const struct coordinators *cs,
                                       const struct partition_key *key);

@@ -143,7 +143,9 @@ struct coordinators {
     struct coordinator_request_list finished;
     struct arena arena; /* Reset before each request is decoded, and each record is loaded. */
     struct writer out;
-    bool is_loading; /* Loading can continue immediately. */
+    bool is_loading;       /* Loading can continue immediately. */
+    uint64_t memory_bytes; /* At the last count, plus an estimate for the keys added since. */
+    uint64_t full_log_due_ms;
 };
 
 #endif

@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "broker/coordinator/requests.h"
 #include "common/base/check.h"
 
 bool entry_is_consumer(const struct group_entry *e)
@@ -41,6 +42,11 @@ struct group_entry *entry_find(const struct group_coordinator *c, struct slice g
     struct group_entry *found = NULL;
     HASH_FIND(hh, c->entries, group_id.data, group_id.size, found);
     return found;
+}
+
+bool entry_is_available(struct groups *gs, const struct group_entry *e)
+{
+    return e != NULL ? !e->is_deleting : coordinators_admit_key(&gs->base, MEMORY_GROUPS);
 }
 
 struct group_entry *entry_find_or_add(struct group_coordinator *c, struct slice group_id)

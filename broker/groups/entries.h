@@ -8,6 +8,8 @@
 /* NULL: no such group. */
 struct group_entry *entry_find(const struct group_coordinator *c, struct slice group_id);
 struct group_entry *entry_find_or_add(struct group_coordinator *c, struct slice group_id);
+/* False: the group is being deleted, or it is new (NULL) and there is no memory for it. */
+bool entry_is_available(struct groups *gs, const struct group_entry *e);
 void entry_remove(struct group_entry *e);
 
 /* Returns the operations of the kind that the group has now. A step may change it. */

@@ -95,7 +95,7 @@ static int16_t check_commit(struct groups *gs, const struct group_request *req,
     struct group_entry *e = entry_find(c, q->group_id);
     bool is_member = q->generation_id_or_member_epoch >= 0;
     if (e == NULL && is_member) return KAFKA_GROUP_ID_NOT_FOUND;
-    if (e != NULL && e->is_deleting) return KAFKA_COORDINATOR_NOT_AVAILABLE;
+    if (!entry_is_available(gs, e)) return KAFKA_COORDINATOR_NOT_AVAILABLE;
     if (e == NULL) e = entry_find_or_add(c, q->group_id);
     *out = e;
     return check_committer(gs, req, e, q);

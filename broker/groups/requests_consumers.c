@@ -113,7 +113,7 @@ static void heartbeat(struct groups *gs, struct group_request *req,
     }
     struct group_entry *entry = entry_find(c, q->group_id);
     bool joins = q->member_epoch == CONSUMER_JOIN_EPOCH;
-    if (entry != NULL && entry->is_deleting) {
+    if ((joins || entry != NULL) && !entry_is_available(gs, entry)) {
         consumer_refuse_heartbeat(gs, req, KAFKA_COORDINATOR_NOT_AVAILABLE, "");
         return;
     }

@@ -87,7 +87,7 @@ void request_join_as(struct groups *gs, struct group_request *req, struct slice 
         respond_join_error(gs, req, KAFKA_UNKNOWN_MEMBER_ID, q.member_id);
         return;
     }
-    if (entry != NULL && entry->is_deleting) {
+    if (!entry_is_available(gs, entry)) {
         respond_join_error(gs, req, KAFKA_COORDINATOR_NOT_AVAILABLE, q.member_id);
         return;
     }

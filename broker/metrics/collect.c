@@ -13,6 +13,7 @@ static void update_numbers(struct shard *s)
     n->connections = s->conn_count;
     n->connections_rejected = counters.rejected;
     n->memory_frames_bytes = s->frame_bytes + s->kept_bytes;
+    n->memory_waits = s->memory_waits + counters.frame_waits;
     n->records_in = s->host.produce.records;
     n->bytes_in = s->host.produce.bytes;
     n->duplicate_batches = s->host.produce.duplicates;

@@ -84,6 +84,9 @@ static uint64_t count_logs(const struct shard *s, uint64_t *bytes)
         struct journal_memory memory = journal_memory(p->journal);
         bytes[MEMORY_PARTITIONS] += memory.fixed_bytes;
         bytes[MEMORY_INDEXES] += memory.index_bytes;
+        bytes[MEMORY_COMPACTION] += memory.map_bytes;
+        if (p->replica.role == REPLICA_FOLLOWER)
+            bytes[MEMORY_REPLICATION] += journal_unwritten_bytes(p->journal);
         bytes[MEMORY_PRODUCERS] += HASH_COUNT(p->producers.by_id) * sizeof(struct producer) +
                                    p->producers.evicted.count * sizeof(struct span);
         visited += memory.segment_count;
@@ -121,15 +124,8 @@ static uint64_t count_connections(struct shard *s, struct shard_gauges *g)
     uint64_t visited = s->conn_count;
     g->send_queue_bytes = 0;
     g->memory_bytes[MEMORY_CONNECTIONS] = s->conn_count * sizeof(struct conn);
-    g->memory_bytes[MEMORY_RESPONSES] = s->out.capacity;
     for (const struct conn *c = s->conns; c != NULL; c = c->hh.next)
         g->send_queue_bytes += env_queued_bytes(s->env, c->id);
-    for (const struct request *r = TAILQ_FIRST(&s->requests); r != NULL;
-         r = TAILQ_NEXT(r, all_link), visited++) {
-        for (uint32_t i = 0; i < r->piece_count; i++) {
-            if (r->pieces[i].buf != NULL) g->memory_bytes[MEMORY_RESPONSES] += r->pieces[i].size;
-        }
-    }
     return visited;
 }
 
@@ -156,6 +152,14 @@ void gauges_update(struct shard *s)
 
     uint64_t *bytes = s->metrics->gauges.memory_bytes;
     bytes[MEMORY_REQUESTS] = s->frame_bytes + s->kept_bytes;
+    struct env_counters counters;
+    env_counters(s->env, &counters);
+    bytes[MEMORY_INCOMPLETE] = counters.incomplete_bytes;
+    bytes[MEMORY_BUFFERS] = counters.cached_bytes;
+    bytes[MEMORY_RESPONSES] = shard_response_bytes(s) + s->out.capacity;
+    bytes[MEMORY_DIRTY_PAGES] = 0;
+    for (uint32_t i = 0; i < s->options->log_dir_count; i++)
+        bytes[MEMORY_DIRTY_PAGES] += s->host.dirs[i].dirty.bytes;
     bytes[MEMORY_METADATA] = metrics_image_bytes(&s->image);
     bytes[MEMORY_EVENT_RINGS] = s->host.ring.size;
 }

@@ -91,6 +91,11 @@
     X(SCRUBBED, GAUGE, "scrubbed_bytes", "", "",                                                   \
       "Bytes that the scrub has read, of replicas here.")                                          \
     X(MEMORY, GAUGE, "memory_bytes", "class", "", "Memory by its use.")                            \
+    X(MEMORY_LIMIT, GAUGE, "memory_limit_bytes", "class", "", "The limit of each use.")            \
+    X(MEMORY_BUDGET, GAUGE, "memory_budget_bytes", "", "",                                         \
+      "The memory from which the limits are taken (memory.max.bytes).")                            \
+    X(MEMORY_WAITS, COUNTER, "memory_waits_total", "", "",                                         \
+      "Times that a client had to wait for memory.")                                               \
     X(FRAMES, GAUGE, "memory_frames_bytes", "", "",                                                \
       "Bytes of requests that are not answered yet.")                                              \
     X(SEND_QUEUE, GAUGE, "send_queue_bytes", "", "",                                               \

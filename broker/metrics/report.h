@@ -5,6 +5,7 @@
 #ifndef BROKER_METRICS_REPORT_H
 #define BROKER_METRICS_REPORT_H
 
+#include "broker/base/memory_classes.h"
 #include "broker/base/options.h"
 #include "broker/base/traffic.h"
 #include "broker/lag/report.h"
@@ -14,31 +15,11 @@
 #define REQUEST_PHASES(X) \
     X(QUEUE, "queue") X(DISK, "disk") X(REPLICATION, "replication") X(WAIT, "wait")
 
-#define MEMORY_CLASSES(X)                                                                          \
-    X(REQUESTS,       "requests",       "frames of requests that are not answered yet")            \
-    X(RESPONSES,      "responses",      "the encoder's buffer; responses behind an earlier one")   \
-    X(CONNECTIONS,    "connections",    "the state of connections, without sockets and TLS")       \
-    X(FETCH_SESSIONS, "fetch_sessions", "incremental fetch sessions")                              \
-    X(PARTITIONS,     "partitions",     "the state of replicas")                                   \
-    X(INDEXES,        "indexes",        "segments, their loaded indexes, positions of batches")    \
-    X(PRODUCERS,      "producers",      "the state of idempotent producers")                       \
-    X(GROUPS,         "groups",         "groups, members and offsets, without texts")              \
-    X(TRANSACTIONS,   "transactions",   "transactional IDs, without texts")                        \
-    X(METADATA,       "metadata",       "each shard's copy of the metadata, without texts")        \
-    X(EVENT_RINGS,    "event_rings",    "the event rings; unused parts are not resident")
-
 enum request_phase {
 #define X(name, label) PHASE_##name,
     REQUEST_PHASES(X)
 #undef X
     PHASE_COUNT
-};
-
-enum memory_class {
-#define X(name, label, doc) MEMORY_##name,
-    MEMORY_CLASSES(X)
-#undef X
-    MEMORY_CLASS_COUNT
 };
 /* clang-format on */
 

@@ -6,6 +6,7 @@
 
 #include "broker/metrics/record.h"
 #include "broker/net/router.h"
+#include "common/base/canary.h"
 #include "common/base/check.h"
 #include "common/base/zeroed.h"
 #include "proto/kafka/kafka_errors.h"
@@ -14,6 +15,7 @@
 
 #define WARNINGS_MAX 10
 #define TRUST_POLL_MS 10
+#define UNREAD_FEW_BYTES (16u * 1024)
 
 struct conn *conn_find(struct shard *s, uint64_t id)
 {
@@ -49,11 +51,6 @@ void conn_on_accepted(struct shard *s, const struct env_event *e)
 
 /* ---- Back-pressure. ---- */
 
-static uint64_t frame_bytes_max(const struct shard *s)
-{
-    return s->options->queued_request_max_bytes / s->options->shard_count;
-}
-
 /* The limit in bytes keeps each write short when the disk is slower than a producer. */
 static bool is_pipeline_full(const struct shard *s, const struct conn *c)
 {
@@ -67,6 +64,8 @@ void conn_pause(struct shard *s, struct conn *c, enum conn_pause why)
     if ((c->pauses & why) != 0) return;
     if (c->pauses == 0 && TAILQ_EMPTY(&c->backlog)) env_pause(s->env, c->id, true);
     if (why == CONN_PAUSE_MEMORY) TAILQ_INSERT_TAIL(&s->starved, c, starved_link);
+    if (why == CONN_PAUSE_RESPONSES) TAILQ_INSERT_TAIL(&s->deferred, c, deferred_link);
+    s->memory_waits += why == CONN_PAUSE_MEMORY || why == CONN_PAUSE_RESPONSES;
     c->pauses |= why;
 }
 
@@ -75,6 +74,7 @@ void conn_resume(struct shard *s, struct conn *c, enum conn_pause why)
 {
     if ((c->pauses & why) == 0) return;
     if (why == CONN_PAUSE_MEMORY) TAILQ_REMOVE(&s->starved, c, starved_link);
+    if (why == CONN_PAUSE_RESPONSES) TAILQ_REMOVE(&s->deferred, c, deferred_link);
     c->pauses &= ~(uint32_t)why;
     if (c->pauses != 0 || c->is_ready) return;
     c->is_ready = true;
@@ -87,7 +87,7 @@ static void release_bytes(struct shard *s, uint32_t size_bytes)
     CHECK(s->frame_bytes >= size_bytes);
 
     s->frame_bytes -= size_bytes;
-    if (s->frame_bytes > frame_bytes_max(s) / 2) return;
+    if (s->frame_bytes > shard_frame_bytes_max(s) / 2) return;
     struct conn *c;
     while ((c = TAILQ_FIRST(&s->starved)) != NULL) conn_resume(s, c, CONN_PAUSE_MEMORY);
 }
@@ -121,19 +121,19 @@ static void add_to_backlog(struct shard *s, struct conn *c, struct buf *frame)
     TAILQ_INSERT_TAIL(&c->backlog, w, link);
 }
 
-/* Puts the frame back until the metadata arrive or the wait times out. */
-static void wait_for_metadata(struct shard *s, struct conn *c, struct buf *frame)
+/* The frame is handled again after the pause. */
+static void put_back(struct shard *s, struct conn *c, struct buf *frame, enum conn_pause why)
 {
     struct waiting_frame *w = new_waiting(s, frame);
-    conn_pause(s, c, CONN_PAUSE_START);
+    conn_pause(s, c, why);
     TAILQ_INSERT_HEAD(&c->backlog, w, link);
-    s->clients_wait = true;
 }
 
 /* Removes the connection from the shard's lists and frees its backlog. */
 static void leave_lists(struct shard *s, struct conn *c)
 {
     if ((c->pauses & CONN_PAUSE_MEMORY) != 0) TAILQ_REMOVE(&s->starved, c, starved_link);
+    if ((c->pauses & CONN_PAUSE_RESPONSES) != 0) TAILQ_REMOVE(&s->deferred, c, deferred_link);
     if (c->is_ready) TAILQ_REMOVE(&s->ready, c, ready_link);
     struct buf *frame;
     while ((frame = take_waiting(s, c)) != NULL) buf_unref(frame);
@@ -150,6 +150,7 @@ void conn_on_drained(struct shard *s, uint64_t id)
 static void destroy_request(struct shard *s, struct request *r)
 {
     release_bytes(s, r->counted_bytes);
+    s->response_bytes -= r->op_bytes + r->piece_bytes;
     TAILQ_REMOVE(&s->requests, r, all_link);
     if (r->free_state != NULL) r->free_state(s, r->state);
     if (r->access != NULL) s->gate->on_freed(r);
@@ -279,6 +280,12 @@ void conn_close(struct shard *s, struct conn *c, const char *why)
     free_conn(s, c);
 }
 
+void conn_abort(struct shard *s, struct conn *c)
+{
+    env_close(s->env, c->id, false);
+    free_conn(s, c);
+}
+
 static void send_response(struct shard *s, struct conn *c, struct request *r)
 {
     c->response_count = c->response_count == INT32_MAX ? 0 : c->response_count + 1;
@@ -336,6 +343,9 @@ static void finish(struct shard *s, struct request *r)
         return;
     }
     s->gate->on_response(s, r);
+    if (r->piece_count > 0 && r->pieces[0].buf != NULL)
+        r->piece_bytes = r->pieces[0].buf->size + r->piece_count * sizeof *r->pieces;
+    s->response_bytes += r->piece_bytes;
     if (r->conn->is_unordered) {
         TAILQ_REMOVE(&r->conn->requests, r, link);
         TAILQ_INSERT_HEAD(&r->conn->requests, r, link);
@@ -561,12 +571,48 @@ static bool lacks_metadata(struct shard *s, struct conn *c, struct buf *frame,
     if (kafka_api_is_private(api) || may_be_follower_login(s, c, api->key)) return false;
 
     if (must_wait) {
-        wait_for_metadata(s, c, frame);
+        put_back(s, c, frame, CONN_PAUSE_START);
+        s->clients_wait = true;
         return true;
     }
     /* Refuse ApiVersions too: otherwise librdkafka keeps using this broker. */
     buf_unref(frame);
     conn_close(s, c, NULL);
+    return true;
+}
+
+/* Producers, and members of groups and transactions, go on while others wait. */
+static bool has_small_response(int16_t api_key)
+{
+    switch (api_key) {
+    case KAFKA_API_PRODUCE:
+    case KAFKA_API_API_VERSIONS:
+    case KAFKA_API_FIND_COORDINATOR:
+    case KAFKA_API_HEARTBEAT:
+    case KAFKA_API_CONSUMER_GROUP_HEARTBEAT:
+    case KAFKA_API_OFFSET_COMMIT:
+    case KAFKA_API_INIT_PRODUCER_ID:
+    case KAFKA_API_ADD_PARTITIONS_TO_TXN:
+    case KAFKA_API_ADD_OFFSETS_TO_TXN:
+    case KAFKA_API_TXN_OFFSET_COMMIT:
+    case KAFKA_API_END_TXN:
+    case KAFKA_API_REPLICA_HELLO: return true;
+    default: return false;
+    }
+}
+
+/* Returns true if it has taken the frame: the request waits for the memory of other responses. */
+static bool lacks_memory(struct shard *s, struct conn *c, struct buf *frame, int16_t api_key)
+{
+    bool is_behind = !TAILQ_EMPTY(&s->deferred) && !c->is_next;
+    c->is_next = false;
+    if (c->replica_id >= 0 && !CANARY(followers_wait_for_memory)) return false;
+    if (CANARY(responses_unlimited) || (!is_behind && !shard_responses_are_full(s))) return false;
+    if (has_small_response(api_key) && env_queued_memory(s->env, c->id) <= UNREAD_FEW_BYTES)
+        return false;
+
+    put_back(s, c, frame, CONN_PAUSE_RESPONSES);
+    conn_recall_fetches(s, c);
     return true;
 }
 
@@ -596,7 +642,7 @@ static void handle_frame(struct shard *s, struct conn *c, struct buf *frame, han
         return;
     }
 
-    if (lacks_metadata(s, c, frame, h.api)) return;
+    if (lacks_metadata(s, c, frame, h.api) || lacks_memory(s, c, frame, h.api_key)) return;
 
     struct request *r = admit(s, c, frame, &h);
     s->scratch.used = 0;
@@ -638,7 +684,7 @@ bool requests_start_local(struct shard *s, handler_finder *finder)
  * connections that log in, which may be followers. */
 static void maybe_pause_for_memory(struct shard *s, uint64_t conn)
 {
-    if (s->frame_bytes <= frame_bytes_max(s)) return;
+    if (s->frame_bytes <= shard_frame_bytes_max(s)) return;
     struct conn *c = conn_find(s, conn);
     bool is_client = c != NULL && c->replica_id < 0 && c->principal != NULL;
     if (is_client) conn_pause(s, c, CONN_PAUSE_MEMORY);
@@ -696,10 +742,21 @@ uint64_t conns_deadline(const struct shard *s)
     return env_now_ms(s->env) + TRUST_POLL_MS;
 }
 
+/* One at a time, because its response may take the memory again. Returns false if none can go. */
+static bool resume_deferred(struct shard *s)
+{
+    struct conn *c = TAILQ_FIRST(&s->deferred);
+    if (c == NULL || shard_responses_are_full(s)) return false;
+
+    c->is_next = true;
+    conn_resume(s, c, CONN_PAUSE_RESPONSES);
+    return true;
+}
+
 bool conns_turn(struct shard *s, handler_finder *finder)
 {
     end_waiting_for_metadata(s);
-    bool any = false;
+    bool any = resume_deferred(s);
     struct conn *c;
     while ((c = TAILQ_FIRST(&s->ready)) != NULL) {
         TAILQ_REMOVE(&s->ready, c, ready_link);
@@ -713,11 +770,7 @@ bool conns_turn(struct shard *s, handler_finder *finder)
 void conns_close_all(struct shard *s)
 {
     struct conn *c, *next;
-    HASH_ITER(hh, s->conns, c, next)
-    {
-        env_close(s->env, c->id, false);
-        free_conn(s, c);
-    }
+    HASH_ITER(hh, s->conns, c, next) conn_abort(s, c);
 }
 
 void requests_destroy_all(struct shard *s)

@@ -71,6 +71,9 @@ void conn_resume(struct shard *s, struct conn *c, enum conn_pause why);
 /* Sends what is queued, and frees the connection. `why` is logged, unless it is NULL. */
 void conn_close(struct shard *s, struct conn *c, const char *why);
 
+/* Discards what is queued, and frees the connection. */
+void conn_abort(struct shard *s, struct conn *c);
+
 /* Limits log lines about invalid client requests to ten in ten seconds, so that they cannot fill
  * the disk. The number of suppressed lines is logged afterwards. */
 bool conn_may_log(struct shard *s);

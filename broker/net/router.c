@@ -106,6 +106,21 @@ static void index_ops(struct request *r, uint32_t count)
     }
 }
 
+/* A consumer's fetch may wait for records, so it must not take the memory of producers. The
+ * replicas on this broker bound the fetches of followers. */
+static void count_memory(struct shard *s, const struct route *route, bool is_follower)
+{
+    struct request *r = route->request;
+    uint32_t bytes = route->count * (uint32_t)sizeof(struct op);
+    if (route->kind != OP_FETCH) {
+        s->frame_bytes += bytes;
+        r->counted_bytes += bytes;
+    } else if (!is_follower) {
+        s->response_bytes = s->response_bytes - r->op_bytes + bytes;
+        r->op_bytes = bytes;
+    }
+}
+
 void route_start(struct shard *s, struct route *route, const struct route_limits *limits)
 {
     struct request *r = route->request;
@@ -122,6 +137,7 @@ void route_start(struct shard *s, struct route *route, const struct route_limits
     }
     r->groups_pending = r->group_count;
     index_ops(r, route->count);
+    count_memory(s, route, limits->replica_id >= 0);
     for (uint32_t n = 1; n <= s->options->shard_count; n++) {
         if (groups[n] != NULL && n != s->number) shard_post(s, n, &groups[n]->post);
     }

@@ -47,7 +47,7 @@ static bool read_rules(const struct shard *s, const struct op *op, struct batch_
     if (op->error != 0 || op->produce.marker != NULL) return false;
     const struct partition *p = shard_partition(s, op->topic_id, op->partition);
     if (p == NULL || !partition_can_produce(p, op)) return false;
-    *out = partition_batch_rules(&p->config);
+    *out = partition_batch_rules(p);
     return true;
 }
 

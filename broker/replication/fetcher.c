@@ -22,6 +22,7 @@
 #define CHECK_ALL_MS_EACH 10u /* For each partition. */
 #define CHECK_ALL_FULL_MS 500u
 #define CHECK_ALL_MAX_MS 60000u
+#define RESPONSE_MIN_BYTES (64u * 1024) /* However little memory there is. */
 #define TIMEOUT_MIN_MS 400
 #define TIMEOUT_FACTOR 4 /* Fetch waits without a response until the connection times out. */
 
@@ -444,6 +445,14 @@ static bool fill_forgotten(struct shard *s, struct fetcher *f, struct array *out
     return true;
 }
 
+/* Returns a fetcher's memory for a response, and as much again for records that are not written. */
+static uint64_t memory_share(const struct shard *s)
+{
+    uint64_t bytes =
+        broker_shard_limit(s->options, MEMORY_REPLICATION) / 2 / HASH_COUNT(s->fetchers);
+    return bytes > RESPONSE_MIN_BYTES ? bytes : RESPONSE_MIN_BYTES;
+}
+
 static bool may_fetch(struct shard *s, const struct fetcher *f)
 {
     if (f->state != FETCHER_READY || f->partition_count == 0) return false;
@@ -453,6 +462,7 @@ static bool may_fetch(struct shard *s, const struct fetcher *f)
     if (f->in_flight >= in_flight_max) return false;
 
     bool any = f->changed_count < f->partition_count;
+    uint64_t unwritten_bytes = 0;
     const struct partition *p;
     /* One large write must not delay the fetches of the other partitions. */
     bool may_leave_some = env_now_ms(s->env) - f->answered_ms >= WRITE_WAIT_MS;
@@ -461,11 +471,12 @@ static bool may_fetch(struct shard *s, const struct fetcher *f)
         if (!is_due(s, p)) continue;
         if (is_written(p)) {
             any = true;
-        } else if (!may_leave_some) {
-            return false;
+            continue;
         }
+        if (!may_leave_some) return false;
+        unwritten_bytes += journal_unwritten_bytes(p->journal);
     }
-    return any;
+    return any && unwritten_bytes <= memory_share(s);
 }
 
 static void fetch(struct shard *s, struct fetcher *f)
@@ -485,6 +496,7 @@ static void fetch(struct shard *s, struct fetcher *f)
     q.max_wait_ms = f->session_epoch > 0 ? (int32_t)broker_fetch_wait_ms(s->options) : 0;
     q.min_bytes = 1;
     q.max_bytes = (int32_t)s->options->replica_fetch_response_max_bytes;
+    if ((uint64_t)q.max_bytes > memory_share(s)) q.max_bytes = (int32_t)memory_share(s);
     q.session_id = f->session_id;
     q.session_epoch = f->session_epoch;
     q.responses_seen = f->responses_seen;

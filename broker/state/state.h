@@ -42,13 +42,14 @@ struct waiting_frame {
 
 /* The reasons why reading from a connection is paused; a set of flags. */
 enum conn_pause {
-    CONN_PAUSE_IN_FLIGHT = 1, /* It has the maximum of requests in flight. */
-    CONN_PAUSE_QUEUED = 2,    /* The client does not read its responses. */
-    CONN_PAUSE_MEMORY = 4,    /* The requests in this shard use too much memory. */
-    CONN_PAUSE_START = 8,     /* The shard has just started: see shard_is_starting(). */
-    CONN_PAUSE_LOGIN = 16,    /* A step of its authentication is in progress. */
-    CONN_PAUSE_QUOTA = 32,    /* The client has exceeded a quota. */
-    CONN_PAUSE_CHECK = 64,    /* A job checks a request, which later ones must not overtake. */
+    CONN_PAUSE_IN_FLIGHT = 1,   /* It has the maximum of requests in flight. */
+    CONN_PAUSE_QUEUED = 2,      /* The client does not read its responses. */
+    CONN_PAUSE_MEMORY = 4,      /* The requests in this shard use too much memory. */
+    CONN_PAUSE_START = 8,       /* The shard has just started: see shard_is_starting(). */
+    CONN_PAUSE_LOGIN = 16,      /* A step of its authentication is in progress. */
+    CONN_PAUSE_QUOTA = 32,      /* The client has exceeded a quota. */
+    CONN_PAUSE_CHECK = 64,      /* A job checks a request, which later ones must not overtake. */
+    CONN_PAUSE_RESPONSES = 128, /* The responses in this shard use too much memory. */
 };
 
 #define CONN_RESPONSES_KEPT 4 /* More than the fetches that a follower has in flight. */
@@ -70,9 +71,11 @@ struct conn {
     uint32_t pauses;   /* enum conn_pause; 0: not paused. */
     bool is_unordered; /* It carries a broker's calls (calls/calls.h). */
     bool is_ready;     /* In shard->ready: its backlog can be processed. */
+    bool is_next; /* It has waited with CONN_PAUSE_RESPONSES, and precedes those that still do. */
     struct frame_list backlog;
     TAILQ_ENTRY(conn) ready_link;
-    TAILQ_ENTRY(conn) starved_link; /* In shard->starved, with CONN_PAUSE_MEMORY. */
+    TAILQ_ENTRY(conn) starved_link;  /* In shard->starved, with CONN_PAUSE_MEMORY. */
+    TAILQ_ENTRY(conn) deferred_link; /* In shard->deferred, with CONN_PAUSE_RESPONSES. */
     /* When response n was sent: at index n % CONN_RESPONSES_KEPT, counted from 1. */
     uint64_t responses_ms[CONN_RESPONSES_KEPT];
     int32_t response_count;
@@ -90,6 +93,8 @@ struct request {
     int32_t correlation;
     uint32_t size_bytes;    /* Of its frame. */
     uint32_t counted_bytes; /* Its share of shard->frame_bytes. */
+    uint64_t op_bytes;      /* Those of a consumer's fetch are in shard->response_bytes, ... */
+    uint64_t piece_bytes;   /* ... and so are these. */
     struct buf *frame;
     bool is_local; /* A call of this shard; it has no connection. */
     bool is_done;
@@ -243,9 +248,13 @@ struct shard {
     uint32_t conn_count;
     struct conn_list ready;
     struct conn_list starved;
-    uint64_t frame_bytes;         /* Of requests in progress. */
-    uint64_t kept_bytes;          /* Of frames in the backlogs of connections. */
-    bool clients_wait;            /* A connection has CONN_PAUSE_START. */
+    struct conn_list deferred;
+    uint64_t response_bytes; /* Of consumers' fetches, and of responses behind an earlier one. */
+    uint64_t relief_due_ms;  /* net/pressure.h; 0: no client waits for memory. */
+    uint64_t memory_waits;   /* Pauses of connections for memory. */
+    uint64_t frame_bytes;    /* Of requests in progress. */
+    uint64_t kept_bytes;     /* Of frames in the backlogs of connections. */
+    bool clients_wait;       /* A connection has CONN_PAUSE_START. */
     struct request_list requests; /* All requests. */
     struct request_list held;
     struct validating_conn *validating; /* uthash (net/validator.h). */
@@ -261,6 +270,7 @@ struct shard {
     struct fetch_session *sessions; /* uthash, by ID; least recently used first. */
     uint32_t session_count;
     uint32_t session_part_count; /* Partitions in all sessions. */
+    uint32_t producers_max;      /* Per partition, while memory is short (../trim.h); else 0. */
     struct fetcher *fetchers;    /* uthash, by leader. */
 
     struct calls calls;
@@ -320,6 +330,23 @@ bool shard_is_starting(const struct shard *s);
 bool shard_has_stale_metadata(const struct shard *s);
 
 struct partition *shard_partition(const struct shard *s, struct uuid topic_id, int32_t number);
+
+/* Returns the memory of responses, including that in send queues. */
+static inline uint64_t shard_response_bytes(const struct shard *s)
+{
+    return s->response_bytes + env_queued_memory(s->env, ENV_ALL_CONNS);
+}
+
+static inline bool shard_responses_are_full(const struct shard *s)
+{
+    if (s->options->memory.limits[MEMORY_RESPONSES] == MEMORY_UNLIMITED) return false;
+    return shard_response_bytes(s) > broker_shard_limit(s->options, MEMORY_RESPONSES);
+}
+
+static inline uint64_t shard_frame_bytes_max(const struct shard *s)
+{
+    return s->options->queued_request_max_bytes / s->options->shard_count;
+}
 
 /* Returns when a loop over all partitions that runs now may run again. The pause keeps a series of
  * changes from causing a loop each. */

@@ -63,6 +63,9 @@ static void start_op(struct transactions *ts, struct txn_op *op)
         txn_op_finish(ts, op, error);
     } else if (c->base.leader_epoch < op->coordinator_epoch) {
         txn_op_finish(ts, op, KAFKA_NOT_COORDINATOR);
+    } else if (op->event.kind == TXN_INIT && txn_entry_find(c, op->transactional_id) == NULL &&
+               !coordinators_admit_key(&ts->base, MEMORY_TRANSACTIONS)) {
+        txn_op_finish(ts, op, KAFKA_COORDINATOR_NOT_AVAILABLE);
     } else {
         coordinator_note_read(op->request->base, &c->base);
         txn_entry_start_op(txn_entry_find_or_add(c, op->transactional_id), op);

@@ -75,13 +75,14 @@ void buf_cache_close(struct buf_cache *c)
 void buf_cache_put(void *memory, size_t size)
 {
     struct buf_cache *c = selected;
-    if (c == NULL || size < BUF_CACHE_SMALLEST_BYTES || size > BUF_CACHE_BYTES / 2) {
+    size_t bytes_max = c != NULL && c->bytes_max > 0 ? c->bytes_max : BUF_CACHE_BYTES;
+    if (c == NULL || size < BUF_CACHE_SMALLEST_BYTES || size > bytes_max / 2) {
         free(memory);
         return;
     }
 
     size = malloc_usable_size(memory);
-    while (c->count == BUF_CACHE_COUNT || (c->count > 0 && c->bytes + size > BUF_CACHE_BYTES))
+    while (c->count == BUF_CACHE_COUNT || (c->count > 0 && c->bytes + size > bytes_max))
         free(remove_block(c, 0));
     ASAN_POISON_MEMORY_REGION(memory, size);
     c->blocks[c->count].memory = memory;

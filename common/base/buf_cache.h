@@ -3,7 +3,7 @@
  * malloc() returns large blocks to the kernel, so each large frame would cost a page fault and
  * zeroing for each page. buf_new() and buf_unref() use the cache that their thread has selected.
  *
- *   (1) A cache holds at most BUF_CACHE_BYTES, and a buffer for about 2 * BUF_CACHE_MS at most.
+ *   (1) A cache holds at most its limit, and a buffer for about 2 * BUF_CACHE_MS at most.
  *   (2) A reused buffer is at most twice as large as requested.
  */
 #ifndef COMMON_BASE_BUF_CACHE_H
@@ -25,6 +25,7 @@ struct buf_cache {
     uint32_t count;
     uint32_t old_count; /* These were not used since the last call of buf_cache_expire(). */
     size_t bytes;
+    size_t bytes_max; /* 0: BUF_CACHE_BYTES. */
     uint64_t expiry_ms;
 };
 

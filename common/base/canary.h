@@ -40,6 +40,7 @@ enum canary {
     CANARY_fenced_lease,
     CANARY_fencing_unmarked,
     CANARY_fetch_uncommitted,
+    CANARY_followers_wait_for_memory,
     CANARY_forget_epochs,
     CANARY_forget_evicted,
     CANARY_forget_producers,
@@ -87,6 +88,7 @@ enum canary {
     CANARY_register_keeps,
     CANARY_remove_beyond,
     CANARY_reopen_early,
+    CANARY_responses_unlimited,
     CANARY_ring_forgets,
     CANARY_scram_keeps_old,
     CANARY_send_before_durable,
@@ -115,6 +117,7 @@ enum canary {
     CANARY_txn_stable_ignores_open,
     CANARY_txn_stale_verification,
     CANARY_under_min_isr,
+    CANARY_unread_kept,
     CANARY_vote_blindly,
     CANARY_written_early,
 };

@@ -14,9 +14,10 @@ static uint32_t min_u32(uint64_t a, uint32_t b)
 /* Returns the buffer capacity, which follows the bytes that have arrived, up to the frame. */
 static uint32_t capacity_for(const struct frame_in *f, uint64_t arrived)
 {
-    uint64_t wanted = arrived * 2 + f->earlier_bytes;
+    bool spares = f->is_sparing && f->frame_size > FRAME_IN_SMALL_BYTES;
+    uint64_t wanted = spares ? arrived : arrived * 2 + f->earlier_bytes;
     if (wanted < FRAME_IN_FLOOR_BYTES) wanted = FRAME_IN_FLOOR_BYTES;
-    if (wanted < DOUBLING_FROM_BYTES) return min_u32(wanted, f->frame_size);
+    if (spares || wanted < DOUBLING_FROM_BYTES) return min_u32(wanted, f->frame_size);
 
     /* Growing may copy the buffer. So a large one only doubles, the last time from half of the
      * frame. */
@@ -124,6 +125,12 @@ void frame_in_filled(struct frame_in *f, size_t size)
     CHECK(size <= f->partial->capacity - f->partial->size);
 
     f->partial->size += (uint32_t)size;
+}
+
+bool frame_in_lacks_memory(const struct frame_in *f)
+{
+    return f->is_sparing && f->partial != NULL && f->frame_size > FRAME_IN_SMALL_BYTES &&
+           f->partial->size == f->partial->capacity;
 }
 
 size_t frame_in_held(const struct frame_in *f)

@@ -19,7 +19,8 @@
 
 #include "common/base/buf.h"
 
-#define FRAME_IN_FLOOR_BYTES 1024u /* An incomplete frame may always use this much memory. */
+#define FRAME_IN_FLOOR_BYTES 1024u        /* An incomplete frame may always use this much memory. */
+#define FRAME_IN_SMALL_BYTES (16u * 1024) /* A frame up to this size never lacks memory. */
 #define FRAME_IN_EARLIER_MAX_BYTES (16u * 1024 * 1024)
 /* As frame_max: the stream has no lengths, and the bytes of each read are one frame. */
 #define FRAME_IN_STREAM UINT32_MAX
@@ -35,13 +36,14 @@ enum frame_in_result {
 struct frame_in {
     /* The incomplete frame; NULL if none has begun, or if its length is incomplete. */
     struct buf *partial;
-    uint32_t frame_size; /* Length of the incomplete frame; valid while `partial` is set. */
+    uint32_t frame_size;    /* Length of the incomplete frame; valid while `partial` is set. */
     uint32_t earlier_bytes; /* Of the complete frames, up to FRAME_IN_EARLIER_MAX_BYTES. */
     /* Maximum length. A change applies to frames whose length is not read yet. */
     uint32_t frame_max;
     uint8_t head[4];   /* The bytes of an incomplete length. */
     uint8_t head_size; /* How many of them have arrived. */
     bool is_started;   /* A valid length was read, so the stream is neither HTTP nor TLS. */
+    bool is_sparing;   /* A larger frame gets memory only for the bytes that have arrived. */
     uint8_t bad;       /* The final result (>= FRAME_IN_TOO_LARGE), if there was one. */
 };
 
@@ -55,6 +57,10 @@ uint8_t *frame_in_buffer(struct frame_in *f, size_t *size, bool *is_rest);
 
 /* Reports that `size` bytes were read into the memory of frame_in_buffer(). */
 void frame_in_filled(struct frame_in *f, size_t size);
+
+/* Returns whether the incomplete frame cannot take another byte while is_sparing is set. Then
+ * frame_in_buffer() must not be called. */
+bool frame_in_lacks_memory(const struct frame_in *f);
 
 /* Memory used by the incomplete frame. */
 size_t frame_in_held(const struct frame_in *f);

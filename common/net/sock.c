@@ -86,6 +86,7 @@ void socks_init(struct socks *s, struct env *env, struct loop *loop, struct inbo
                         .hooks = *hooks,
                         .timed_next_ms = ENV_NEVER};
     TAILQ_INIT(&s->lingering);
+    TAILQ_INIT(&s->waiting);
     s->scratch = malloc(SOCK_SCRATCH_BYTES);
     CHECK(s->scratch != NULL);
 }
@@ -165,6 +166,21 @@ void conn_make_dirty(struct sock *c)
     id_list_add(&c->socks->dirty, c->id);
 }
 
+void conn_make_ready(struct sock *c)
+{
+    if (c->is_ready) return;
+    c->is_ready = true;
+    id_list_add(&c->socks->ready, c->id);
+}
+
+void conn_stop_waiting(struct sock *c)
+{
+    struct socks *s = c->socks;
+    if (c->is_waiting) TAILQ_REMOVE(&s->waiting, c, waiting_link);
+    c->is_waiting = false;
+    if (s->passing == c) s->passing = NULL;
+}
+
 void conn_clear_out(struct sock *c)
 {
     struct env *env = c->socks->env;
@@ -179,6 +195,8 @@ void conn_clear_out(struct sock *c)
     c->out_count = 0;
     c->out_capacity = 0;
     c->out_bytes = 0;
+    c->socks->out_held -= c->out_held;
+    c->out_held = 0;
 }
 
 void conn_drop(struct sock *c)
@@ -201,7 +219,9 @@ void conn_drop(struct sock *c)
     if (c->is_admitted) s->hooks.leave(s->hooks.arg, c->ip);
     conn_clear_out(c);
     frame_in_close(&c->in);
+    conn_stop_waiting(c);
     s->in_held -= c->in_held;
+    s->out_held -= c->tls_held;
     s->counters->open--;
     free(c->dial);
     free(c);

@@ -113,21 +113,27 @@ struct sock {
     bool is_ready;     /* In socks->ready. */
     bool is_new;       /* TLS: reading waits until the shell has its first event. */
     bool is_lingering; /* In socks->lingering. */
+    bool is_exempt;    /* env_exempt() */
+    bool is_waiting;   /* In socks->waiting. */
     uint8_t ip[16];    /* The peer's address, if is_admitted. */
     /* Of an outgoing connection attempt, or of state CLOSING; else ENV_NEVER. */
     uint64_t deadline_ms;
     struct frame_in in;
-    size_t in_held;      /* The part of socks->in_held that is counted for this connection. */
-    int low_water_bytes; /* SO_RCVLOWAT; 0: the default. */
+    size_t in_held;       /* The part of socks->in_held that is counted for this connection. */
+    uint64_t in_grown_ms; /* When the incomplete frame began, or last got more memory. */
+    int low_water_bytes;  /* SO_RCVLOWAT; 0: the default. */
     struct env_piece *out;
     uint32_t out_first;
     uint32_t out_count;
     uint32_t out_capacity;
     uint64_t out_bytes;
+    uint64_t out_held; /* Memory of the send queue, ... */
+    uint64_t tls_held; /* ... and of the encrypted bytes that the socket has not taken. */
     struct watch *readable;
     struct watch *writable; /* Created when the socket's send buffer is full for the first time. */
     struct dial_addresses *dial; /* Set while connecting. */
     TAILQ_ENTRY(sock) lingering_link;
+    TAILQ_ENTRY(sock) waiting_link;
     struct tls_session *tls;     /* Set after the TLS handshake. */
     struct handshake *handshake; /* Set before. */
     char *tls_address;           /* The peer of a TLS connection, for messages. */
@@ -163,9 +169,20 @@ struct socks {
     struct id_list timed;   /* Connections with a deadline. */
     uint64_t timed_next_ms; /* No deadline is earlier than this. */
     struct sock_listener *listeners;
-    uint64_t warned_ms;   /* When a limit was last logged. */
-    uint64_t in_held;     /* Memory of all incomplete frames, ... */
-    uint64_t in_held_max; /* ... and its limit; 0: none. */
+    uint64_t warned_ms;    /* When a limit was last logged. */
+    uint64_t in_held;      /* Memory of all incomplete frames, ... */
+    uint64_t in_held_max;  /* ... and its limit; 0: none. */
+    uint64_t out_held;     /* The sum of the connections' out_held and tls_held. */
+    uint32_t kernel_bytes; /* For each direction of a client's socket; 0: the kernel decides. */
+
+    /* sock_memory.h */
+    uint64_t in_wait_bytes; /* Above it, large frames wait; 0: none does. */
+    uint64_t in_arrived;    /* The frames that were completed since the last turn. */
+    bool holds_frames;      /* env_hold_frames() */
+    TAILQ_HEAD(waiting_list, sock) waiting;
+    struct sock *passing;      /* It may complete its frame above the limit, ... */
+    uint64_t passing_until_ms; /* ... until this time. */
+
     uint8_t *scratch;
     uint32_t throttled_count; /* Connections in state THROTTLED. */
     /* Accepted connections that only wait for the peer to close its side; the oldest first. */
@@ -199,6 +216,12 @@ void conn_set_deadline(struct sock *c, uint64_t deadline_ms);
 
 /* The connection's queue is sent at the end of the turn. */
 void conn_make_dirty(struct sock *c);
+
+/* The connection is read in the next turn, even if its socket has nothing new. */
+void conn_make_ready(struct sock *c);
+
+/* The connection neither waits for memory nor passes the limit any more. */
+void conn_stop_waiting(struct sock *c);
 
 /* Returns the bytes that wait to be sent, including those that are already encrypted. */
 static inline uint64_t conn_queued_bytes(const struct sock *c)

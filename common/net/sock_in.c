@@ -6,23 +6,11 @@
 #include <unistd.h>
 
 #include "common/base/check.h"
+#include "common/net/sock_memory.h"
 #include "common/net/sock_tls.h"
 
 #define LARGE_FRAME_BYTES (128u * 1024)
 #define FRAME_START_BYTES 4096u
-
-/* Counts the memory of the incomplete frame. False if the actor's limit is exceeded: the connection
- * that needs more is closed, so that clients cannot fill the memory with incomplete frames. */
-static bool account(struct sock *c)
-{
-    struct socks *s = c->socks;
-    size_t held = frame_in_held(&c->in);
-    CHECK(s->in_held >= c->in_held);
-    s->in_held = s->in_held - c->in_held + held;
-    bool grew = held > c->in_held;
-    c->in_held = held;
-    return !(grew && s->in_held_max > 0 && s->in_held > s->in_held_max);
-}
 
 /* Creates events from the bytes read. False if the connection is closed. */
 static bool split_frames(struct sock *c, struct slice bytes)
@@ -36,11 +24,12 @@ static bool split_frames(struct sock *c, struct slice bytes)
         event->tag = c->tag;
         event->buf = frame;
         s->counters->frames_in++;
+        sock_memory_on_frame(c, frame->size);
         if (c->pause_after_first) sock_in_pause(c, true);
         c->pause_after_first = c->pause_after_each;
     }
     if (result == FRAME_IN_MORE) {
-        if (account(c)) return true;
+        if (sock_memory_account(c)) return true;
         conn_fail(c, ENV_REASON_LOCAL);
         return false;
     }
@@ -93,6 +82,7 @@ static ssize_t read_once(struct sock *c, bool *is_all)
     size_t more = is_rest ? SOCK_SCRATCH_BYTES : 0;
     /* The next frame is probably large, too, so little of it is copied. */
     if (is_rest && c->in.frame_size >= LARGE_FRAME_BYTES) more = FRAME_START_BYTES;
+    if (is_rest && c->in.is_sparing) more = FRAME_START_BYTES;
     if (c->pause_after_first) more = at == NULL ? sizeof c->in.head - c->in.head_size : 0;
     if (more > 0) iov[count++] = (struct iovec){s->scratch, more};
     size_t wanted = space + more;
@@ -119,6 +109,15 @@ static ssize_t read_once(struct sock *c, bool *is_all)
     return split_frames(c, slice_of(s->scratch, got - direct)) ? n : -1;
 }
 
+/* While memory is short, the shell sees each frame before more is read: it may pause. */
+static bool may_read(struct sock *c, uint64_t frames_before)
+{
+    struct socks *s = c->socks;
+    if (c->is_paused || inbox_is_full(s->inbox)) return false;
+    return !(c->in.is_sparing && s->counters->frames_in > frames_before) &&
+           sock_memory_allows_read(c);
+}
+
 static void on_readable(void *arg)
 {
     struct sock *c = arg;
@@ -127,7 +126,8 @@ static void on_readable(void *arg)
 
     size_t got = 0;
     bool is_all = false;
-    while (got < SOCK_READ_BUDGET_BYTES && !is_all && !c->is_paused && !inbox_is_full(s->inbox)) {
+    uint64_t frames_before = s->counters->frames_in;
+    while (got < SOCK_READ_BUDGET_BYTES && !is_all && may_read(c, frames_before)) {
         ssize_t n = read_once(c, &is_all);
         if (n < 0) return; /* `c` may be freed. */
         got += (size_t)n;
@@ -136,13 +136,6 @@ static void on_readable(void *arg)
 }
 
 /* ---- TLS. ---- */
-
-static void make_ready(struct sock *c)
-{
-    if (c->is_ready) return;
-    c->is_ready = true;
-    id_list_add(&c->socks->ready, c->id);
-}
 
 static void on_tls_failure(struct sock *c, const struct tls_failure *failure)
 {
@@ -156,7 +149,7 @@ static void on_tls_failure(struct sock *c, const struct tls_failure *failure)
 static bool decrypt(struct sock *c)
 {
     struct socks *s = c->socks;
-    while (!c->is_paused && tls_session_has_input(c->tls)) {
+    while (!c->is_paused && tls_session_has_input(c->tls) && sock_memory_allows_read(c)) {
         size_t space = 0;
         bool is_rest = true;
         uint8_t *at = frame_in_buffer(&c->in, &space, &is_rest);
@@ -188,9 +181,11 @@ static void on_tls_readable(void *arg)
 
     size_t got = 0;
     bool is_all = false;
-    while (got < SOCK_READ_BUDGET_BYTES && !is_all && !c->is_paused && !inbox_is_full(s->inbox)) {
-        /* What follows the first frame is kept in memory during the pause, so little is read. */
-        size_t wanted = c->pause_after_first ? TLS_RECORD_BYTES : SOCK_SCRATCH_BYTES;
+    uint64_t frames_before = s->counters->frames_in;
+    while (got < SOCK_READ_BUDGET_BYTES && !is_all && may_read(c, frames_before)) {
+        /* What follows the frame is kept in memory during a pause or a wait, so little is read. */
+        bool may_stop = c->pause_after_first || c->in.is_sparing;
+        size_t wanted = may_stop ? TLS_RECORD_BYTES : SOCK_SCRATCH_BYTES;
         ssize_t n = recv(c->fd, s->encrypted, wanted, 0);
         s->counters->reads++;
         if (n < 0 && (errno == EAGAIN || errno == EINTR)) break;
@@ -250,7 +245,7 @@ void sock_in_start(struct sock *c)
     c->readable = watch_open(c->socks->loop, c->fd, WATCH_READ,
                              c->tls != NULL ? on_tls_readable : on_readable, c);
     if (c->is_new) {
-        make_ready(c);
+        conn_make_ready(c);
     } else {
         watch_set(c->readable, !c->is_paused);
     }
@@ -259,9 +254,10 @@ void sock_in_start(struct sock *c)
 void sock_in_pause(struct sock *c, bool pause)
 {
     c->is_paused = pause;
+    if (pause) conn_stop_waiting(c);
     if (c->readable == NULL || c->is_new) return;
     watch_set(c->readable, !pause);
-    if (!pause && c->tls != NULL && tls_session_has_input(c->tls)) make_ready(c);
+    if (!pause && c->tls != NULL && tls_session_has_input(c->tls)) conn_make_ready(c);
 }
 
 void sock_in_discard(struct sock *c)
@@ -273,6 +269,7 @@ void sock_in_discard(struct sock *c)
     c->readable = watch_open(s->loop, c->fd, WATCH_READ, on_discardable, c);
     watch_set(c->readable, true);
     frame_in_close(&c->in);
+    conn_stop_waiting(c);
     set_low_water(c, 0);
     s->in_held -= c->in_held;
     c->in_held = 0;

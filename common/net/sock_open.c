@@ -12,6 +12,7 @@
 #include "common/base/check.h"
 #include "common/net/sock_handshake.h"
 #include "common/net/sock_in.h"
+#include "common/net/sock_memory.h"
 #include "common/net/sock_tls.h"
 
 #define BACKLOG 1024
@@ -171,6 +172,7 @@ static void begin(struct sock_listener *l, int fd, const struct sockaddr_storage
     struct sock *c = conn_new(s, fd, l->at.tls != NULL ? CONN_HANDSHAKE : CONN_OPEN, l->at.tag);
     c->is_admitted = true;
     sock_ip_of(peer, c->ip);
+    sock_memory_on_accepted(c);
     s->counters->accepted++;
     c->pause_after_first = l->at.pause_after_first || l->at.pause_after_each;
     c->pause_after_each = l->at.pause_after_each;
@@ -226,7 +228,9 @@ static void admit(struct sock_listener *l, int fd, const struct sockaddr_storage
     if (actor < 0) {
         s->counters->rejected++;
         if (actor == -ERR_FULL)
-            warn_limit(s, "max.connections is reached, or its share of the open file limit");
+            warn_limit(
+                s,
+                "max.connections is reached, or its share of the open file limit or of the memory");
         else
             warn_address_limit(s, peer, "exceeds max.connections.per.ip, or max.connections is 0");
         (void)close(fd);

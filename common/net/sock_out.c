@@ -9,14 +9,23 @@
 
 #include "common/base/check.h"
 #include "common/net/sock_in.h"
+#include "common/net/sock_memory.h"
 
 #define IOV_MAX_PER_SEND 128
-#define OUT_KEPT 16 /* An idle connection keeps memory for this many pieces. */
+#define PIECE_BYTES 96u /* Its place in the queue, and its allocation or loan. */
+#define OUT_KEPT 16     /* An idle connection keeps memory for this many pieces. */
 
 static void release_piece(struct env *env, const struct env_piece *piece)
 {
     buf_unref(piece->buf);
     env_file_unref(env, piece->file);
+}
+
+/* A buffer is counted with its last piece, which keeps all of it. */
+static uint64_t memory_of(const struct env_piece *piece)
+{
+    bool is_last = piece->buf != NULL && piece->at + piece->size == piece->buf->size;
+    return PIECE_BYTES + (is_last ? piece->buf->capacity : 0);
 }
 
 static void append(struct sock *c, const struct env_piece *piece)
@@ -32,6 +41,8 @@ static void append(struct sock *c, const struct env_piece *piece)
     }
     c->out[c->out_first + c->out_count++] = *piece;
     c->out_bytes += piece->size;
+    c->out_held += memory_of(piece);
+    c->socks->out_held += memory_of(piece);
 }
 
 void sock_out_add(struct socks *s, uint64_t conn, const struct env_piece *pieces, uint32_t count)
@@ -69,6 +80,8 @@ static void consume(struct sock *c, uint64_t size)
             return;
         }
         size -= piece->size;
+        c->out_held -= memory_of(piece);
+        s->out_held -= memory_of(piece);
         release_piece(s->env, piece);
         c->out_first++;
         c->out_count--;
@@ -218,7 +231,7 @@ static enum env_reason gather(struct sock *c, size_t space, struct slice *plain,
 /* Encrypts the front of the queue into the actor's buffer. */
 static enum env_reason encrypt(struct sock *c, size_t *used)
 {
-    for (size_t space = SOCK_SCRATCH_BYTES; space > 0 && c->out_count > 0;) {
+    for (size_t space = sock_memory_encrypt_bytes(c->socks); space > 0 && c->out_count > 0;) {
         struct slice plain = {0};
         size_t in_place = 0;
         enum env_reason reason = gather(c, space, &plain, &in_place);
@@ -286,6 +299,9 @@ static void flush(void *arg)
         return;
     }
     uint64_t queued_bytes = conn_queued_bytes(c);
+    c->socks->out_held -= c->tls_held;
+    c->tls_held = queued_bytes - c->out_bytes;
+    c->socks->out_held += c->tls_held;
     if (c->is_above_low_water && queued_bytes < ENV_LOW_WATER_BYTES) {
         c->is_above_low_water = false;
         if (c->state == CONN_OPEN) inbox_add(c->socks->inbox, ENV_DRAINED)->conn = c->id;

@@ -7,6 +7,7 @@
 #include "common/base/check.h"
 #include "common/net/sock_handshake.h"
 #include "common/net/sock_in.h"
+#include "common/net/sock_memory.h"
 #include "common/net/sock_open.h"
 #include "common/net/sock_out.h"
 #include "common/net/sock_tls.h"
@@ -214,9 +215,10 @@ static uint64_t earlier(uint64_t a, uint64_t b)
 
 uint64_t actor_prepare_wait(struct actor *s)
 {
-    flush_mailboxes(s);
     uint64_t now_ms = s->env.now_ms;
-    uint64_t until_ms = earlier(s->deadline_ms, sock_on_time(&s->socks, now_ms));
+    uint64_t until_ms = earlier(s->deadline_ms, sock_memory_turn(&s->socks, now_ms));
+    flush_mailboxes(s);
+    until_ms = earlier(until_ms, sock_on_time(&s->socks, now_ms));
     until_ms = earlier(until_ms, buf_cache_expire(&s->buffers, now_ms));
     if (s->socks.tls != NULL) {
         until_ms = earlier(until_ms, sock_tls_on_time(&s->socks, now_ms));

@@ -2,6 +2,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <malloc.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -16,12 +17,14 @@
 #include "common/loop/loop.h"
 #include "common/loop/textlog.h"
 #include "common/net/sock_in.h"
+#include "common/net/sock_memory.h"
 #include "common/net/sock_open.h"
 #include "common/net/sock_out.h"
 #include "common/net/sock_tls.h"
 #include "common/ring/crash_dump.h"
 #include "common/world/actor.h"
 
+#define LARGE_BLOCK_BYTES (4 * 1024 * 1024)
 #define INBOUND_BYTES_MAX (1024ull * 1024 * 1024)
 #define WEB_INBOUND_BYTES_MAX (64ull * 1024 * 1024)
 #define HANDSHAKE_MAX 4096
@@ -89,6 +92,26 @@ static uint64_t real_queued_bytes(struct env *env, uint64_t conn)
 {
     const struct sock *c = sock_find(&actor_of(env)->socks, conn);
     return c == NULL ? 0 : conn_queued_bytes(c);
+}
+
+static uint64_t real_queued_memory(struct env *env, uint64_t conn)
+{
+    const struct socks *s = &actor_of(env)->socks;
+    if (conn == ENV_ALL_CONNS) return s->out_held;
+
+    const struct sock *c = sock_find(s, conn);
+    return c == NULL ? 0 : c->out_held + c->tls_held;
+}
+
+static void real_hold_frames(struct env *env, bool hold)
+{
+    actor_of(env)->socks.holds_frames = hold;
+}
+
+static void real_exempt(struct env *env, uint64_t conn)
+{
+    struct sock *c = sock_find(&actor_of(env)->socks, conn);
+    if (c != NULL) sock_memory_exempt(c);
 }
 
 static void real_pause(struct env *env, uint64_t conn, bool pause)
@@ -234,6 +257,8 @@ static void real_counters(struct env *env, struct env_counters *out)
 {
     const struct actor *s = actor_of(env);
     *out = s->counters;
+    out->incomplete_bytes = s->socks.in_held;
+    out->cached_bytes = s->buffers.bytes;
     out->http_connections = count_get(&s->world->http_connections);
     out->http_requests = count_get(&s->world->http_requests);
 }
@@ -289,7 +314,10 @@ static const struct env_ops real_ops = {
     .dial = real_dial,
     .send = real_send,
     .queued_bytes = real_queued_bytes,
+    .queued_memory = real_queued_memory,
     .pause = real_pause,
+    .hold_frames = real_hold_frames,
+    .exempt = real_exempt,
     .frame_max = real_frame_max,
     .local_address = real_local_address,
     .close = real_close,
@@ -498,8 +526,19 @@ static void open_actor(struct world *w, uint32_t actor, const struct world_optio
     s->socks.in_held_max =
         options->inbound_bytes_max > 0 ? options->inbound_bytes_max : INBOUND_BYTES_MAX;
     if (s->is_web) s->socks.in_held_max = WEB_INBOUND_BYTES_MAX;
+    if (!s->is_web) s->socks.in_wait_bytes = options->inbound_wait_bytes;
+    s->socks.kernel_bytes = options->socket_bytes;
+    s->buffers.bytes_max = options->buffer_cache_bytes;
     s->socks.handshake_max = options->handshake_max > 0 ? options->handshake_max : HANDSHAKE_MAX;
     s->socks.tls_poll_ms = options->tls_poll_ms > 0 ? options->tls_poll_ms : TLS_POLL_MS;
+}
+
+/* By default, glibc raises this threshold up to 32 MiB, and then keeps the free blocks. With
+ * records of 24 MB, that added 85 MiB to a broker's 140. */
+static void return_large_blocks(void)
+{
+    (void)mallopt(M_MMAP_THRESHOLD, LARGE_BLOCK_BYTES);
+    (void)mallopt(M_TRIM_THRESHOLD, 2 * LARGE_BLOCK_BYTES);
 }
 
 struct world *world_open(const struct world_options *options)
@@ -509,6 +548,7 @@ struct world *world_open(const struct world_options *options)
     struct sigaction ignore = {.sa_handler = SIG_IGN};
     CHECK(sigaction(SIGPIPE, &ignore, NULL) == 0);
     reserve_descriptors();
+    if (options->has_little_memory) return_large_blocks();
     struct world *w = calloc(1, sizeof *w);
     CHECK(w != NULL);
     (void)snprintf(w->log_prefix, sizeof w->log_prefix, "%s",

@@ -41,6 +41,11 @@ struct world_options {
     uint32_t connection_max_per_address; /* 0: no limit. */
     struct admission_rules connection_rules;
     uint64_t inbound_bytes_max; /* Limit on memory for incomplete frames, per actor; 0: 1 GiB. */
+    /* Above it, large frames of accepted connections wait (sock_memory.h); 0: none does. */
+    uint64_t inbound_wait_bytes;
+    uint64_t buffer_cache_bytes; /* Per actor; 0: BUF_CACHE_BYTES. */
+    bool has_little_memory;      /* Large blocks return to the kernel when they are freed. */
+    uint32_t socket_bytes; /* The kernel's buffer for each direction of a client; 0: any size. */
     /* Accepted TLS connections that wait for their handshake to begin, per actor; 0: 4,096. */
     uint32_t handshake_max;
     uint32_t tls_poll_ms; /* The interval at which the files of TLS are checked; 0: 1,000. */

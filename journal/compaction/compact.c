@@ -13,7 +13,7 @@
 #define CHUNK_BYTES (8u * 1024 * 1024) /* Bytes that one job reads. */
 #define LIMITED_BYTES (1024u * 1024)   /* The same if the rate is limited: one read of a scan. */
 #define WRITE_BYTES (1024u * 1024)
-#define DECOMPRESSED_MAX ((size_t)256 * 1024 * 1024)
+#define REBATCH_MAX ((size_t)256 * 1024 * 1024)
 
 /* ---- Batches ---- */
 
@@ -96,7 +96,7 @@ static bool open_records(struct compaction *x, const struct record_batch_header 
     *records = compressed;
     if (batch_codec(h) != BATCH_CODEC_NONE) {
         writer_close(&x->scratch);
-        x->scratch = writer_with(DECOMPRESSED_MAX);
+        x->scratch = writer_with(x->plain_max_bytes);
         if (!kafka_decompress(batch_codec(h), compressed, &x->scratch)) return false;
         *records = writer_slice(&x->scratch);
     }
@@ -271,7 +271,7 @@ static int put_unchanged(struct compaction *x, struct slice batch)
 static int put_retained(struct compaction *x, const struct record_batch_header *h,
                         struct slice records, int64_t horizon_ms)
 {
-    struct rebatch r = rebatch_begin(h, horizon_ms, DECOMPRESSED_MAX);
+    struct rebatch r = rebatch_begin(h, horizon_ms, REBATCH_MAX);
     struct record_cursor cursor = kafka_records_of(records, h);
     struct record record;
     while (records.size > 0 && kafka_record_next(&cursor, &record)) {

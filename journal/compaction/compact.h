@@ -56,6 +56,8 @@ struct compaction {
     uint64_t floor_bytes; /* Disk space that must stay free; 0: no check. */
     int64_t from;         /* Everything below this offset is already compacted. */
     uint32_t interval;
+    uint32_t plain_max_bytes; /* Of a batch after decompression. */
+    uint64_t map_bytes;       /* For the shard, which must not read `map` beside a job. */
     uint64_t group_bytes_max;
     struct bases ends;  /* Last offsets of the batches that must be retained, ascending. */
     struct spans spans; /* Where the last batches of evicted producers are. */

@@ -311,6 +311,7 @@ bool journal_clean(struct journal *j, const struct journal_cleaning *how)
     x->map_end = x->from;
     x->interval = j->limits.index_interval_bytes;
     x->group_bytes_max = j->limits.segment_bytes;
+    x->plain_max_bytes = j->plain_max_bytes;
     x->out = writer_with(OUT_MAX);
     x->sources = calloc(count, sizeof *x->sources);
     CHECK(x->sources != NULL);
@@ -330,6 +331,7 @@ bool journal_clean(struct journal *j, const struct journal_cleaning *how)
     uint8_t secret[KEYMAP_SECRET_SIZE];
     env_random(j->env, secret, sizeof secret);
     keymap_open(&x->map, how->map_bytes, keys, secret);
+    x->map_bytes = x->map.capacity * KEYMAP_SLOT_SIZE;
     j->cleaning = x;
     j->clean_budget = how->budget;
     j->clean_was_full = false;

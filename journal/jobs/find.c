@@ -6,7 +6,6 @@
 #include "journal/jobs/jobs.h"
 #include "proto/kafka/kafka_compress.h"
 
-#define DECOMPRESSED_MAX ((size_t)256 * 1024 * 1024)
 #define NEWEST (-3) /* KIP-734: the record with the largest timestamp. */
 
 /* A segment to search. */
@@ -19,9 +18,9 @@ struct find_item {
     uint64_t from;
     int64_t timestamp_ms; /* NEWEST: the largest known so far and the end of its batch; else -1. */
     int64_t last_offset;
-    bool is_complete; /* NEWEST: the values above are final for this segment. */
-    bool is_split;    /* NEWEST: search the records of the batch with the start offset. */
-    bool is_opened;   /* By the job, which closes it. */
+    bool is_complete;       /* NEWEST: the values above are final for this segment. */
+    bool is_split;          /* NEWEST: search the records of the batch with the start offset. */
+    bool is_opened;         /* By the job, which closes it. */
     bool has_invalid_index; /* Its index files are missing or wrong. */
 };
 
@@ -30,6 +29,7 @@ struct find_work {
     int64_t timestamp_ms;
     int64_t start;
     int64_t limit;
+    uint32_t plain_max_bytes;
     struct find_item *items;
     uint32_t item_count;
     struct journal_found found;
@@ -59,7 +59,7 @@ static bool find_compressed(struct find_work *x, const struct record_batch_heade
 {
     struct slice compressed =
         slice_of(batch.data + BATCH_HEADER_SIZE, batch.size - BATCH_HEADER_SIZE);
-    struct writer plain = writer_with(DECOMPRESSED_MAX);
+    struct writer plain = writer_with(x->plain_max_bytes);
     bool found;
     if (kafka_decompress(batch_codec(h), compressed, &plain)) {
         found = find_record(x, kafka_records_of(writer_slice(&plain), h), timestamp_ms);
@@ -166,7 +166,7 @@ static int64_t newest_of_rest(const struct find_work *x, const struct record_bat
 
     struct slice compressed =
         slice_of(batch.data + BATCH_HEADER_SIZE, batch.size - BATCH_HEADER_SIZE);
-    struct writer plain = writer_with(DECOMPRESSED_MAX);
+    struct writer plain = writer_with(x->plain_max_bytes);
     int64_t newest = h->max_timestamp; /* As in find_compressed(). */
     if (kafka_decompress(batch_codec(h), compressed, &plain))
         newest = newest_of(x, kafka_records_of(writer_slice(&plain), h));
@@ -385,6 +385,7 @@ void journal_find_time(struct journal *j, int64_t timestamp_ms, int64_t limit, u
     struct find_work *x = work_new(j, &kind, sizeof *x, find_run);
     x->timestamp_ms = timestamp_ms;
     x->start = journal_start(j);
+    x->plain_max_bytes = j->plain_max_bytes;
     x->limit = limit < journal_written(j) ? limit : journal_written(j);
     x->found = (struct journal_found){.cookie = cookie, .offset = -1};
     x->items = calloc(j->segment_count + 1, sizeof *x->items);

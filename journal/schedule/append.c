@@ -7,6 +7,8 @@
 #include "common/base/check.h"
 #include "journal/jobs/jobs.h"
 
+#define PLAIN_MAX_BYTES (256u * 1024 * 1024)
+
 /* ---- Opening and closing ---- */
 
 /* Jitter: partitions that were created together do not roll at the same time. */
@@ -52,6 +54,7 @@ struct journal *journal_open(struct env *env, const struct journal_options *opti
     j->background_lane = ENV_LANE_BACKGROUND - options->background;
     j->write_out_lane = ENV_LANE_BACKGROUND - options->write_out;
     j->write_out_step = options->write_out_step;
+    j->plain_max_bytes = options->plain_max_bytes > 0 ? options->plain_max_bytes : PLAIN_MAX_BYTES;
     j->dirty = options->dirty;
     take_limits(j, options);
     j->sync_writes = options->sync_writes;
@@ -212,11 +215,21 @@ void journal_roll(struct journal *j)
     advance(j);
 }
 
-void journal_roll_if_expired(struct journal *j)
+void journal_maybe_roll(struct journal *j)
 {
     bool is_open = j->state == JOURNAL_OPEN && j->changing.kind == CHANGE_NONE &&
                    j->change_wanted.kind == CHANGE_NONE;
-    if (is_open && j->start >= j->assigned) journal_roll(j);
+    if (is_open) journal_roll(j);
+}
+
+void journal_roll_if_expired(struct journal *j)
+{
+    if (j->start >= j->assigned) journal_maybe_roll(j);
+}
+
+uint64_t journal_unwritten_bytes(const struct journal *j)
+{
+    return journal_bytes_between(j, journal_written(j), journal_assigned(j));
 }
 
 void journal_append(struct journal *j, struct buf *buf, uint32_t at, uint32_t size,

@@ -19,7 +19,9 @@ struct journal_memory journal_memory(const struct journal *j)
     for (uint32_t i = 0; i < j->segment_count; i++) {
         const struct segment *s = j->segments[i];
         m.index_bytes += sizeof *s + s->c.offsets.capacity + s->c.times.capacity;
+        m.active_index_bytes = s->c.offsets.capacity + s->c.times.capacity;
     }
+    if (j->cleaning != NULL) m.map_bytes = j->cleaning->map_bytes;
     return m;
 }
 

@@ -157,7 +157,8 @@ struct journal {
         uint64_t small_from_ms; /* When it counts as low-volume; 0: no small write yet. */
         bool is_internal;       /* journal_options */
     } volume;
-    uint64_t delay_until_ms; /* The latest start of a delayed write; 0: none is delayed. */
+    uint64_t delay_until_ms;  /* The latest start of a delayed write; 0: none is delayed. */
+    uint32_t plain_max_bytes; /* journal_options */
     uint32_t background_lane;
     uint32_t write_out_lane;
     uint64_t write_out_step;

@@ -372,6 +372,9 @@ X("max.incremental.fetch.session.cache.slots", NUMBER, SUPPORTED, BROKER, "1000"
   "maximum number of incremental fetch sessions per shard")
 X("max.request.partition.size.limit", NUMBER, NO_EFFECT, BOTH, NULL, 1, INT32_MAX,
   "this limit is not supported yet")
+X("memory.max.bytes", NUMBER, SUPPORTED, BROKER, "0", 0, INT64_MAX,
+  "memory that the broker divides among its uses, at least 64 MiB; a small value lowers the "
+  "defaults of other limits; 0: the limit of the container, or else the memory of the host")
 X("message.max.bytes", TEXT, SEED, BOTH, NULL, 0, 0, NULL)
 X("metadata.log.dir", TEXT, SUPPORTED, CONTROLLER, NULL, 0, 0,
   "directory of a controller; overrides log.dirs")
@@ -412,7 +415,7 @@ X("num.replica.fetchers", NUMBER, NO_EFFECT, BOTH, NULL, 1, INT32_MAX,
 X("num.shard.threads.min", NUMBER, NO_EFFECT, BOTH, NULL, 1, 63, "each shard has its own thread")
 X("num.shards", NUMBER, SUPPORTED, BROKER, NULL, 1, 63,
   "number of threads that own partitions; default: the usable CPUs / num.brokers.per.host, from 1 "
-  "to 16")
+  "to 16, and at most one per 256 MiB of memory.max.bytes")
 X("offset.metadata.max.bytes", NUMBER, SUPPORTED, BROKER, "4096", 0, INT32_MAX,
   "maximum size of the metadata of a committed offset")
 X("offsets.commit.timeout.ms", NUMBER, SUPPORTED, BROKER, "5000", 1, INT32_MAX,
@@ -644,11 +647,11 @@ X("socket.connection.setup.timeout.ms", NUMBER, NO_EFFECT, BOTH, NULL, -1, INT64
 X("socket.listen.backlog.size", NUMBER, NO_EFFECT, BOTH, NULL, 1, INT32_MAX,
   "the kernel's limit applies")
 X("socket.receive.buffer.bytes", NUMBER, NO_EFFECT, BOTH, NULL, -1, INT32_MAX,
-  "the kernel sizes socket buffers automatically")
+  "the kernel sizes socket buffers automatically, unless memory.max.bytes is small")
 X("socket.request.max.bytes", NUMBER, SUPPORTED, BROKER, "104857600", 1024, INT32_MAX,
-  "maximum size of a request")
+  "maximum size of a request; the default is at most a tenth of memory.max.bytes / num.shards")
 X("socket.send.buffer.bytes", NUMBER, NO_EFFECT, BOTH, NULL, -1, INT32_MAX,
-  "the kernel sizes socket buffers automatically")
+  "the kernel sizes socket buffers automatically, unless memory.max.bytes is small")
 X("ssl.allow.dn.changes", FLAG, NO_EFFECT, BOTH, NULL, 0, 0, ANY_SUBJECT)
 X("ssl.allow.san.changes", FLAG, NO_EFFECT, BOTH, NULL, 0, 0, ANY_SUBJECT)
 X("ssl.cipher.suites", WORDS, SECURITY, BOTH, NULL, 0, 0,

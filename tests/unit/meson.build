@@ -96,6 +96,10 @@ foreach name : ['config', 'config_listeners']
     link_with: [broker, controller, config, meta, proto, world, common]))
 endforeach
 
+test('memory_budget', executable('test_memory_budget', 'broker/test_memory_budget.c',
+  include_directories: root, c_args: unit_args, dependencies: criterion,
+  link_with: [broker, controller, config, meta, proto, world, common]))
+
 test('fetch_sessions', executable('test_fetch_sessions', 'broker/test_fetch_sessions.c',
   include_directories: root, c_args: unit_args, dependencies: criterion,
   link_with: [broker, meta, proto, common]))

@@ -2,8 +2,6 @@
 
 #include "proto/kafka/kafka_compress.h"
 
-#define DECOMPRESSED_MAX ((size_t)64 * 1024 * 1024)
-
 static int32_t count(struct slice records, const struct record_batch_header *h, int32_t *indexes,
                      int32_t max)
 {
@@ -33,11 +31,11 @@ static bool decompress(struct slice batch, struct record_batch_header *header, s
     return true;
 }
 
-int32_t batch_keyless(struct slice batch, int32_t *indexes, int32_t max)
+int32_t batch_keyless(struct slice batch, size_t plain_max_bytes, int32_t *indexes, int32_t max)
 {
     struct record_batch_header header;
     struct slice records;
-    struct writer plain = writer_with(DECOMPRESSED_MAX);
+    struct writer plain = writer_with(plain_max_bytes);
     bool can_read = decompress(batch, &header, &plain, &records);
     int32_t keyless = can_read ? count(records, &header, indexes, max) : KEYS_UNREADABLE;
     writer_close(&plain);
@@ -58,11 +56,11 @@ static int32_t find_largest(struct slice records, const struct record_batch_head
     return (int32_t)largest;
 }
 
-int32_t batch_largest_record(struct slice batch)
+int32_t batch_largest_record(struct slice batch, size_t plain_max_bytes)
 {
     struct record_batch_header header;
     struct slice records;
-    struct writer plain = writer_with(DECOMPRESSED_MAX);
+    struct writer plain = writer_with(plain_max_bytes);
     int32_t largest = decompress(batch, &header, &plain, &records) ? find_largest(records, &header)
                                                                    : KEYS_UNREADABLE;
     writer_close(&plain);

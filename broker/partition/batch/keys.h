@@ -12,10 +12,10 @@
 
 /* Returns the number of records without a key in a valid batch. `places` receives the indexes of
  * the first `max` of them within the batch. Returns KEYS_UNREADABLE if the batch cannot be
- * decompressed. Allocates memory for the decompressed records during the call, at most 64 MiB. */
-int32_t batch_keyless(struct slice batch, int32_t *places, int32_t max);
+ * decompressed. Allocates memory for the decompressed records during the call, up to the limit. */
+int32_t batch_keyless(struct slice batch, size_t plain_max_bytes, int32_t *places, int32_t max);
 
 /* Returns the size of the largest record after decompression, or KEYS_UNREADABLE. */
-int32_t batch_largest_record(struct slice batch);
+int32_t batch_largest_record(struct slice batch, size_t plain_max_bytes);
 
 #endif

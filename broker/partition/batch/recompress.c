@@ -3,8 +3,6 @@
 #include "proto/kafka/kafka_compress.h"
 #include "proto/kafka/kafka_rebatch.h"
 
-#define DECOMPRESSED_MAX ((size_t)64 * 1024 * 1024)
-
 /* Returns false if the records do not match the header. */
 static bool add_all(struct rebatch *to, struct slice records, const struct record_batch_header *h)
 {
@@ -17,21 +15,21 @@ static bool add_all(struct rebatch *to, struct slice records, const struct recor
 }
 
 struct buf *batch_recompress(struct slice batch, const struct record_batch_header *header,
-                             enum batch_codec codec, int32_t level)
+                             enum batch_codec codec, int32_t level, size_t plain_max_bytes)
 {
     struct slice compressed =
         slice_of(batch.data + BATCH_HEADER_SIZE, batch.size - BATCH_HEADER_SIZE);
-    struct writer plain = writer_with(DECOMPRESSED_MAX), out = writer_with(DECOMPRESSED_MAX);
+    struct writer plain = writer_with(plain_max_bytes), out = writer_with(plain_max_bytes);
     struct record_batch_header h = *header;
     h.attributes = (int16_t)((h.attributes & ~BATCH_CODEC_MASK) | (int16_t)codec);
-    struct rebatch rebatch = rebatch_begin(&h, -1, DECOMPRESSED_MAX);
+    struct rebatch rebatch = rebatch_begin(&h, -1, plain_max_bytes);
     rebatch.level = level;
     struct buf *buf = NULL;
     bool is_read = kafka_decompress(batch_codec(header), compressed, &plain) &&
                    add_all(&rebatch, writer_slice(&plain), header);
+    writer_close(&plain);
     if (is_read && rebatch_write(&rebatch, &out)) buf = buf_of(writer_slice(&out));
     rebatch_close(&rebatch);
-    writer_close(&plain);
     writer_close(&out);
     return buf;
 }

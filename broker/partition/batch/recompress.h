@@ -8,8 +8,8 @@
 
 /* Returns the valid batch in the new codec, with the same offsets, timestamps and sequences. The
  * caller owns the result. `level` is that of kafka_compress(). Returns NULL if the batch cannot be
- * decompressed or exceeds 64 MiB after decompression. */
+ * decompressed or exceeds the limit after decompression. */
 struct buf *batch_recompress(struct slice batch, const struct record_batch_header *header,
-                             enum batch_codec codec, int32_t level);
+                             enum batch_codec codec, int32_t level, size_t plain_max_bytes);
 
 #endif

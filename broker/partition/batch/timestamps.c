@@ -3,15 +3,13 @@
 #include "common/base/check.h"
 #include "proto/kafka/kafka_compress.h"
 
-#define DECOMPRESSED_MAX ((size_t)64 * 1024 * 1024)
-
 bool batch_needs_timestamp_scan(const struct batch_facts *facts)
 {
     const struct record_batch_header *h = &facts->header;
     return !facts->walked && (h->max_timestamp <= 0 || h->max_timestamp < h->base_timestamp);
 }
 
-bool batch_scan_timestamps(struct slice batch, struct batch_facts *facts)
+bool batch_scan_timestamps(struct slice batch, size_t plain_max_bytes, struct batch_facts *facts)
 {
     CHECK(!facts->walked);
 
@@ -20,7 +18,7 @@ bool batch_scan_timestamps(struct slice batch, struct batch_facts *facts)
     struct batch_facts found = {.header = facts->header};
     /* Otherwise each record would get the missing timestamp of the header. */
     found.header.attributes &= ~BATCH_LOG_APPEND_TIME;
-    struct writer plain = writer_with(DECOMPRESSED_MAX);
+    struct writer plain = writer_with(plain_max_bytes);
     bool is_read = kafka_decompress(batch_codec(&facts->header), compressed, &plain) &&
                    kafka_records_walk(writer_slice(&plain), &found) == BATCH_OK;
     writer_close(&plain);

@@ -15,6 +15,6 @@ bool batch_needs_timestamp_scan(const struct batch_facts *facts);
 
 /* Reads the timestamps from the records, as for uncompressed batches. Returns false if they cannot
  * be decompressed or do not match the header. Allocates memory as batch_keyless() does. */
-bool batch_scan_timestamps(struct slice batch, struct batch_facts *facts);
+bool batch_scan_timestamps(struct slice batch, size_t plain_max_bytes, struct batch_facts *facts);
 
 #endif

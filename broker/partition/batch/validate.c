@@ -8,6 +8,9 @@
 
 #define RECORD_BYTES_UNLIMITED (INT32_MAX - 8) /* max.decompressed.message.bytes */
 
+#define OR_TOO_LARGE \
+    "; or the batch is too large after decompression (memory.max.bytes of the broker)"
+
 static const struct batch_error no_error = {KAFKA_NONE, NULL};
 
 static struct batch_error invalid(const char *why)
@@ -18,7 +21,7 @@ static struct batch_error invalid(const char *why)
 bool batch_rules_equal(const struct batch_rules *a, const struct batch_rules *b)
 {
     return a->max_message_bytes == b->max_message_bytes &&
-           a->max_record_bytes == b->max_record_bytes &&
+           a->max_record_bytes == b->max_record_bytes && a->plain_max_bytes == b->plain_max_bytes &&
            a->compression_level == b->compression_level && a->codec == b->codec &&
            a->is_compacted == b->is_compacted && a->is_log_append_time == b->is_log_append_time &&
            a->needs_oldest == b->needs_oldest;
@@ -29,7 +32,7 @@ static bool is_compressed(const struct record_batch_header *h)
     return batch_codec(h) != BATCH_CODEC_NONE;
 }
 
-/* The decompressed size of a batch has its own limit (keys.c), so the default needs no check. */
+/* The decompressed size of a batch has its own limit, so the default needs no check. */
 static bool must_check_sizes(const struct record_batch_header *h, const struct batch_rules *rules)
 {
     return is_compressed(h) && rules->max_record_bytes < RECORD_BYTES_UNLIMITED;
@@ -79,21 +82,22 @@ static struct batch_error check_frame(struct slice batch, struct validation *v)
 static struct batch_error check_records(struct slice batch, struct validation *v)
 {
     if (must_check_sizes(&v->facts.header, &v->rules)) {
-        int32_t largest = batch_largest_record(batch);
+        int32_t largest = batch_largest_record(batch, v->rules.plain_max_bytes);
         if (largest < 0 || (uint32_t)largest > v->rules.max_record_bytes) {
             return invalid("a record of the batch cannot be decompressed or exceeds "
-                           "max.decompressed.message.bytes of the topic");
+                           "max.decompressed.message.bytes of the topic" OR_TOO_LARGE);
         }
     }
-    if (v->rules.is_compacted) v->keyless = batch_keyless(batch, NULL, 0);
+    if (v->rules.is_compacted) v->keyless = batch_keyless(batch, v->rules.plain_max_bytes, NULL, 0);
     if (v->keyless == KEYS_UNREADABLE) {
         return invalid("the records of a batch for a compacted topic cannot be decompressed or do "
-                       "not match the header");
+                       "not match the header" OR_TOO_LARGE);
     }
     if (v->keyless > 0) return invalid("a compacted topic does not accept records without a key");
-    if (must_scan_timestamps(&v->facts, &v->rules) && !batch_scan_timestamps(batch, &v->facts)) {
+    if (must_scan_timestamps(&v->facts, &v->rules) &&
+        !batch_scan_timestamps(batch, v->rules.plain_max_bytes, &v->facts)) {
         return invalid("the batch header has no usable timestamps, and the records cannot be "
-                       "decompressed or do not match the header");
+                       "decompressed or do not match the header" OR_TOO_LARGE);
     }
     return no_error;
 }
@@ -113,10 +117,10 @@ static void correct_time(uint8_t *batch, size_t size, struct batch_facts *facts)
 static struct batch_error convert(struct slice batch, struct validation *v)
 {
     v->converted = batch_recompress(batch, &v->facts.header, (enum batch_codec)v->rules.codec,
-                                    v->rules.compression_level);
+                                    v->rules.compression_level, v->rules.plain_max_bytes);
     if (v->converted == NULL) {
         return invalid("the batch cannot be converted to compression.type: its records cannot be "
-                       "decompressed or do not match the header");
+                       "decompressed or do not match the header" OR_TOO_LARGE);
     }
     if (v->converted->size <= v->rules.max_message_bytes) return no_error;
 

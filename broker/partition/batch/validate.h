@@ -12,6 +12,7 @@
 struct batch_rules {
     uint32_t max_message_bytes;
     uint32_t max_record_bytes; /* max.decompressed.message.bytes */
+    uint32_t plain_max_bytes;  /* Of a batch that the broker decompresses; from its memory. */
     int32_t compression_level;
     int8_t codec; /* compression.type; -1: the producer's. */
     bool is_compacted;

@@ -119,6 +119,14 @@ void producers_set_written(struct producers *p, int64_t written)
     producers_evict(p);
 }
 
+void producers_set_limit(struct producers *p, uint32_t limit)
+{
+    CHECK(limit > 0);
+
+    p->limit = limit;
+    producers_evict(p);
+}
+
 void producers_pin(struct producers *p, int64_t id)
 {
     struct producer *known = producers_begin_change(p, id);

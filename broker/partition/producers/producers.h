@@ -157,6 +157,9 @@ bool producers_restore(void *producers, struct slice snapshot);
 /* The limit and the refusals stay. */
 void producers_clear(struct producers *p);
 
+/* Changes the number of producers in memory, and evicts those above it. */
+void producers_set_limit(struct producers *p, uint32_t limit);
+
 void producers_close(struct producers *p);
 
 #endif

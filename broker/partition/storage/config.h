@@ -17,10 +17,12 @@ void partition_config_close(struct host_config *c);
 /* Sets the journal options that depend on the topic's configuration. */
 void partition_journal_options(const struct partition_config *c, struct journal_options *out);
 
-static inline struct batch_rules partition_batch_rules(const struct partition_config *c)
+static inline struct batch_rules partition_batch_rules(const struct partition *p)
 {
+    const struct partition_config *c = &p->config;
     return (struct batch_rules){.max_message_bytes = c->max_message_bytes,
                                 .max_record_bytes = c->max_record_bytes,
+                                .plain_max_bytes = p->host->options->memory.produced_max_bytes,
                                 .compression_level = c->compression_level,
                                 .codec = c->codec,
                                 .is_compacted = c->is_compacted,

@@ -312,6 +312,7 @@ void directory_disk_options(const struct partition *p, uint32_t dir, struct jour
     out->write_out = dir_write_out(o, dir);
     out->is_internal = p->is_internal;
     out->bulk_bytes = o->bulk_bytes;
+    out->plain_max_bytes = o->memory.stored_max_bytes;
     out->write_out_step = o->write_out_step;
     out->dirty = o->dirty_bytes_max < 0 ? NULL : &p->host->dirs[dir].dirty;
 }

@@ -77,7 +77,7 @@ static int16_t check_time(const struct partition *p, struct op *op, const struct
 /* Takes the result of the op's job if it still applies. The caller owns out->converted. */
 static void validate(const struct partition *p, struct op *op, struct validation *out)
 {
-    *out = (struct validation){.rules = partition_batch_rules(&p->config)};
+    *out = (struct validation){.rules = partition_batch_rules(p)};
     struct validation *earlier = op->produce.validation;
     op->produce.validation = NULL;
     if (earlier != NULL && batch_rules_equal(&earlier->rules, &out->rules)) {

@@ -263,6 +263,13 @@ void cluster_options_bulk(struct cluster_options *o, bool is_on)
     if (is_on) o->broker.write_out_step = 0;
 }
 
+/* Clients often wait for the memory of requests and responses. */
+static void limit_memory(struct broker_options *b, uint64_t bytes)
+{
+    b->queued_request_max_bytes = b->memory.limits[MEMORY_RESPONSES] = bytes;
+    b->memory.limits[MEMORY_REPLICATION] = b->memory.limits[MEMORY_PRODUCERS] = bytes;
+}
+
 struct cluster_options cluster_options_draw(uint64_t seed)
 {
     struct cluster_options o = {.seed = seed};
@@ -293,6 +300,7 @@ struct cluster_options cluster_options_draw(uint64_t seed)
     if (seed % 5 == 3) o.broker.producers_max = 1 + (uint32_t)(seed / 5 % 2);
     /* Some requests of each connection are validated in jobs. */
     if (seed % 3 == 2) o.broker.validate_inline_bytes = 100u << (seed / 3 % 4);
+    if (seed % 7 == 4) limit_memory(&o.broker, 2000u << (seed / 7 % 4));
     o.duration_ms = 60 * 1000;
     o.duration_max_ms = 240 * 1000;
     o.acked_min = 1000;

@@ -2,8 +2,11 @@
  * missing when they resume reading. */
 #include <criterion/criterion.h>
 
+#include "broker/net/pressure.h"
 #include "broker/net/request.h"
 #include "broker/state/state.h"
+#include "broker/trim.h"
+#include "common/base/canary.h"
 #include "proto/msg/cluster/metadata.h"
 #include "proto/msg/data/fetch.h"
 #include "proto/msg/data/produce.h"
@@ -175,9 +178,132 @@ Test(broker_pressure, partitions_cached_by_sessions_are_bounded)
     r.options.fetch_session_parts_max = RIG_PARTITIONS - 1; /* One request exceeds the limit. */
     f.count = RIG_PARTITIONS;
     f.session_id = f.session_epoch = 0;
-    (void)rig_fetch(&r, &f);
-    rig_run_ms(&r, 1000);
-    cr_expect(r.client.is_closed);
+    a = rig_answer(&r, rig_fetch(&r, &f), KAFKA_API_FETCH, RIG_FETCH_VERSION);
+    cr_expect_eq(a->session_id, 0, "it is served without a session");
+    const struct fetch_response_topic *topic = a->responses.items;
+    cr_expect_eq(topic->partitions.count, RIG_PARTITIONS);
     cr_expect_leq(r.shards[0]->session_part_count, RIG_PARTITIONS - 1);
+    rig_close(&r);
+}
+
+#define RESPONSES_MAX_BYTES (1024u * 1024)
+#define STALLED_COUNT 12
+#define VALUE_BYTES 60000
+
+/* Returns the name of the first oracle that fails; "" if none does. */
+static const char *run_stalled_consumers(struct rig *r)
+{
+    r->options.memory.limits[MEMORY_RESPONSES] = RESPONSES_MAX_BYTES;
+    rig_produce_elsewhere(r, rig_partitions, RIG_PARTITIONS, VALUE_BYTES);
+    rig_run_ms(r, 1000);
+    struct rig_fetch f = {.max_bytes = 1000000,
+                          .partition_max_bytes = 1000000,
+                          .partitions = rig_partitions,
+                          .count = RIG_PARTITIONS};
+    for (int i = 0; i < STALLED_COUNT; i++) {
+        (void)rig_dial(r);
+        env_pause(r->client.env, r->client.conn, true);
+        (void)rig_fetch(r, &f);
+        rig_run_ms(r, 50);
+    }
+    const struct shard *s = r->shards[0];
+    cr_assert_gt(shard_response_bytes(s), RESPONSES_MAX_BYTES);
+    if (shard_response_bytes(s) > 2 * RESPONSES_MAX_BYTES) return "[bounded]";
+
+    (void)rig_dial(r);
+    uint32_t answered = r->client.frame_count;
+    (void)rig_produce(r, 1, rig_partitions, 1, 100);
+    (void)rig_fetch(r, &f);
+    rig_run_ms(r, 500);
+    cr_assert_eq(r->client.frame_count, answered + 1, "a producer goes on; a consumer waits");
+    rig_run_ms(r, STALLED_COUNT * PRESSURE_UNREAD_MS);
+    return r->client.frame_count == answered + 2 ? "" : "[served]";
+}
+
+static void expect_of_stalled_consumers(enum canary canary, const char *oracle)
+{
+    canary_active = canary;
+    struct rig r;
+    rig_open(&r, 1, 5);
+    cr_expect_str_eq(run_stalled_consumers(&r), oracle);
+    rig_close(&r);
+}
+
+Test(broker_pressure, the_responses_of_all_connections_are_bounded)
+{
+    expect_of_stalled_consumers(CANARY_NONE, "");
+    expect_of_stalled_consumers(CANARY_responses_unlimited, "[bounded]");
+    expect_of_stalled_consumers(CANARY_unread_kept, "[served]");
+}
+
+Test(broker_pressure, a_waiting_fetch_gives_its_memory_to_another_client)
+{
+    struct rig r;
+    rig_open(&r, 2, 6);
+    r.options.memory.limits[MEMORY_RESPONSES] = 2 * sizeof(struct op);
+    struct rig_fetch f = {.wait_ms = 300000,
+                          .min_bytes = 1,
+                          .max_bytes = 1000,
+                          .partition_max_bytes = 1000,
+                          .partitions = rig_partitions,
+                          .count = RIG_PARTITIONS};
+    for (int i = 0; i < 6; i++) {
+        (void)rig_dial(&r);
+        (void)rig_fetch(&r, &f);
+    }
+    rig_run_ms(&r, 500);
+    cr_expect_eq(r.client.frame_count, 0);
+    cr_expect_leq(r.shards[0]->response_bytes, RIG_PARTITIONS * sizeof(struct op));
+    rig_run_ms(&r, 10000);
+    cr_expect_geq(r.client.frame_count, 4, "only the last one of each shard may still wait");
+    rig_close(&r);
+}
+
+Test(broker_pressure, producers_are_evicted_above_their_limit)
+{
+    struct rig r;
+    rig_open(&r, 1, 7);
+    struct shard *s = r.shards[0];
+    uint64_t bytes[MEMORY_CLASS_COUNT] = {[MEMORY_PRODUCERS] = 100 * sizeof(struct producer)};
+    r.options.memory.limits[MEMORY_PRODUCERS] = bytes[MEMORY_PRODUCERS] / 2;
+    for (r.producer_id = 0; r.producer_id < 100; r.producer_id++) {
+        r.sequence = 0;
+        (void)rig_answer(&r, rig_produce(&r, 1, rig_partitions, 1, 10), KAFKA_API_PRODUCE,
+                         RIG_PRODUCE_VERSION);
+    }
+    const struct partition *p = shard_partition(s, r.topic_id, 0);
+    cr_assert_eq(HASH_COUNT(p->producers.by_id), 100);
+    trim_on_count(s, bytes);
+    cr_expect_leq(HASH_COUNT(p->producers.by_id), 25);
+
+    r.producer_id = r.sequence = 0;
+    (void)rig_answer(&r, rig_produce(&r, 1, rig_partitions, 1, 10), KAFKA_API_PRODUCE,
+                     RIG_PRODUCE_VERSION);
+    cr_expect_eq(journal_assigned(p->journal), 100, "a duplicate of an evicted producer");
+
+    bytes[MEMORY_PRODUCERS] = 0;
+    for (int i = 0; i < 20; i++) trim_on_count(s, bytes);
+    cr_expect_eq(p->producers.limit, r.options.producers_max);
+    rig_close(&r);
+}
+
+Test(broker_pressure, the_segment_with_the_largest_index_is_rolled_above_the_limit)
+{
+    struct rig r;
+    rig_open(&r, 1, 8);
+    struct shard *s = r.shards[0];
+    const struct journal *large = shard_partition(s, r.topic_id, 0)->journal;
+    const struct journal *small = shard_partition(s, r.topic_id, 1)->journal;
+    rig_produce_elsewhere(&r, rig_partitions, 2, 10);
+    while (journal_memory(large).active_index_bytes <= 32 * 1024)
+        (void)rig_answer(&r, rig_produce(&r, 1, rig_partitions, 1, 4200), KAFKA_API_PRODUCE,
+                         RIG_PRODUCE_VERSION);
+
+    r.options.memory.limits[MEMORY_INDEXES] = 1000;
+    trim_on_count(s, (uint64_t[MEMORY_CLASS_COUNT]){[MEMORY_INDEXES] = 1001});
+    rig_run_ms(&r, 1000);
+    cr_expect_eq(journal_memory(large).segment_count, 2);
+    cr_expect_lt(journal_memory(large).index_bytes, 32 * 1024);
+    cr_expect_eq(journal_memory(small).segment_count, 1);
     rig_close(&r);
 }

@@ -547,3 +547,26 @@ Claim(a_timeout_frees_the_group_of_an_abandoned_transaction)
     cr_assert_null(coordinator()->entries);
     cr_assert_eq(result_of(&c, send_offset(&c, 0, 6)), KAFKA_INVALID_PRODUCER_EPOCH);
 }
+
+Claim(without_memory_only_new_groups_and_transactional_ids_are_refused)
+{
+    struct client c = init("a", 5);
+    uint64_t *limits = rig.options.memory.limits;
+    limits[MEMORY_GROUPS] = limits[MEMORY_TRANSACTIONS] = 0;
+    struct init_producer_id_request q = {.transactional_id = slice_of_text("b"),
+                                         .transaction_timeout_ms = timeout_ms,
+                                         .producer_id = -1,
+                                         .producer_epoch = -1};
+    const struct init_producer_id_response *a = round_trip(KAFKA_API_INIT_PRODUCER_ID, 4, &q);
+    cr_assert_eq(a->error_code, KAFKA_COORDINATOR_NOT_AVAILABLE);
+    c = init("a", 5);
+    cr_assert_eq(result_of(&c, send_offset(&c, 0, 5)), KAFKA_COORDINATOR_NOT_AVAILABLE);
+    send_plain(0, 6);
+    cr_assert_null(coordinator()->entries);
+
+    limits[MEMORY_GROUPS] = MEMORY_UNLIMITED;
+    send_plain(0, 7);
+    limits[MEMORY_GROUPS] = 0;
+    send_plain(0, 8);
+    EXPECT(0, 8, 8);
+}

@@ -344,6 +344,7 @@ int sim_listen_op(struct env *env, const struct env_endpoint *at);
 uint64_t sim_dial_op(struct env *env, const struct env_endpoint *to);
 void sim_send_op(struct env *env, uint64_t conn, const struct env_piece *pieces, uint32_t count);
 uint64_t sim_queued_op(struct env *env, uint64_t conn);
+uint64_t sim_queued_memory_op(struct env *env, uint64_t conn);
 void sim_pause_op(struct env *env, uint64_t conn, bool pause);
 void sim_frame_max_op(struct env *env, uint64_t conn, uint32_t frame_max_bytes);
 void sim_local_address_op(struct env *env, uint64_t conn, char *host, size_t size);

@@ -329,6 +329,20 @@ uint64_t sim_queued_op(struct env *env, uint64_t conn)
     return sim_pipe_queued(&end->conn->pipes[conn & 1]);
 }
 
+/* All queued data is a copy. */
+uint64_t sim_queued_memory_op(struct env *env, uint64_t conn)
+{
+    if (conn != ENV_ALL_CONNS) return sim_queued_op(env, conn);
+
+    const struct sim_actor *actor = actor_of(env);
+    uint64_t bytes = 0;
+    for (const struct sim_end *end = actor->node->ends; end != NULL; end = end->next) {
+        if (end->actor == actor && end->state != END_GONE)
+            bytes += sim_pipe_queued(&end->conn->pipes[end - end->conn->ends]);
+    }
+    return bytes;
+}
+
 /* Reading resumes: delivers the queued frames. */
 static void end_reads_again(struct sim_end *end)
 {

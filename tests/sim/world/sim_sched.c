@@ -299,6 +299,7 @@ static const struct env_ops ops = {
     .dial = sim_dial_op,
     .send = sim_send_op,
     .queued_bytes = sim_queued_op,
+    .queued_memory = sim_queued_memory_op,
     .pause = sim_pause_op,
     .frame_max = sim_frame_max_op,
     .local_address = sim_local_address_op,

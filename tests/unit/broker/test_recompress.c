@@ -6,6 +6,8 @@
 #include "broker/partition/batch/recompress.h"
 #include "proto/kafka/kafka_compress.h"
 
+#define PLAIN_MAX_BYTES (64u * 1024 * 1024)
+
 static struct buf *make(void)
 {
     struct record_spec records[3] = {
@@ -28,7 +30,7 @@ static struct buf *recompress(struct buf *from, enum batch_codec codec, int32_t 
 {
     struct record_batch_header h;
     cr_assert_eq(kafka_batch_peek(buf_slice(from), &h), BATCH_OK);
-    struct buf *to = batch_recompress(buf_slice(from), &h, codec, level);
+    struct buf *to = batch_recompress(buf_slice(from), &h, codec, level, PLAIN_MAX_BYTES);
     cr_assert_not_null(to);
     struct batch_facts facts;
     cr_expect_eq(kafka_batch_check(buf_slice(to), &facts), BATCH_OK, "its checksum too");
@@ -90,17 +92,17 @@ Test(recompress, records_that_do_not_match_the_header_are_rejected)
     struct record_batch_header h;
     cr_assert_eq(kafka_batch_peek(buf_slice(compressed), &h), BATCH_OK);
     h.record_count = 2;
-    cr_expect_null(
-        batch_recompress(buf_slice(compressed), &h, BATCH_CODEC_ZSTD, COMPRESSION_LEVEL_DEFAULT));
+    cr_expect_null(batch_recompress(buf_slice(compressed), &h, BATCH_CODEC_ZSTD,
+                                    COMPRESSION_LEVEL_DEFAULT, PLAIN_MAX_BYTES));
     h.record_count = 4;
-    cr_expect_null(
-        batch_recompress(buf_slice(compressed), &h, BATCH_CODEC_ZSTD, COMPRESSION_LEVEL_DEFAULT));
+    cr_expect_null(batch_recompress(buf_slice(compressed), &h, BATCH_CODEC_ZSTD,
+                                    COMPRESSION_LEVEL_DEFAULT, PLAIN_MAX_BYTES));
 
     /* Of the first record, which begins with its length, its attributes and its time. */
     plain->data[BATCH_HEADER_SIZE + 3] = 2;
     cr_assert_eq(kafka_batch_peek(buf_slice(plain), &h), BATCH_OK);
-    cr_expect_null(
-        batch_recompress(buf_slice(plain), &h, BATCH_CODEC_ZSTD, COMPRESSION_LEVEL_DEFAULT));
+    cr_expect_null(batch_recompress(buf_slice(plain), &h, BATCH_CODEC_ZSTD,
+                                    COMPRESSION_LEVEL_DEFAULT, PLAIN_MAX_BYTES));
     buf_unref(plain);
     buf_unref(compressed);
 }
@@ -112,8 +114,8 @@ Test(recompress, a_batch_that_cannot_be_decompressed_is_rejected)
     compressed->data[BATCH_HEADER_SIZE + 12] ^= 0xff;
     struct record_batch_header h;
     cr_assert_eq(kafka_batch_peek(buf_slice(compressed), &h), BATCH_OK);
-    cr_expect_null(
-        batch_recompress(buf_slice(compressed), &h, BATCH_CODEC_ZSTD, COMPRESSION_LEVEL_DEFAULT));
+    cr_expect_null(batch_recompress(buf_slice(compressed), &h, BATCH_CODEC_ZSTD,
+                                    COMPRESSION_LEVEL_DEFAULT, PLAIN_MAX_BYTES));
     buf_unref(plain);
     buf_unref(compressed);
 }
@@ -129,15 +131,15 @@ Test(recompress, the_largest_record_is_measured_decompressed)
     kafka_batch_build(&spec, &out);
     struct record_batch_header h;
     cr_assert_eq(kafka_batch_peek(writer_slice(&out), &h), BATCH_OK);
-    struct buf *compressed =
-        batch_recompress(writer_slice(&out), &h, BATCH_CODEC_ZSTD, COMPRESSION_LEVEL_DEFAULT);
+    struct buf *compressed = batch_recompress(writer_slice(&out), &h, BATCH_CODEC_ZSTD,
+                                              COMPRESSION_LEVEL_DEFAULT, PLAIN_MAX_BYTES);
     cr_assert_not_null(compressed);
     cr_assert_lt(compressed->size, 200);
-    int32_t largest = batch_largest_record(buf_slice(compressed));
+    int32_t largest = batch_largest_record(buf_slice(compressed), PLAIN_MAX_BYTES);
     cr_expect_geq(largest, 5000);
     cr_expect_lt(largest, 5020);
     compressed->data[BATCH_HEADER_SIZE + 2] ^= 0xff;
-    cr_expect_eq(batch_largest_record(buf_slice(compressed)), KEYS_UNREADABLE);
+    cr_expect_eq(batch_largest_record(buf_slice(compressed), PLAIN_MAX_BYTES), KEYS_UNREADABLE);
     buf_unref(compressed);
     writer_close(&out);
 }

@@ -5,6 +5,8 @@
 #include "broker/partition/batch/timestamps.h"
 #include "proto/kafka/kafka_compress.h"
 
+#define PLAIN_MAX_BYTES (64u * 1024 * 1024)
+
 /* Of three records, at 2000, 3000 and 1000. */
 static struct buf *make(enum batch_codec codec, int64_t max_timestamp)
 {
@@ -18,7 +20,8 @@ static struct buf *make(enum batch_codec codec, int64_t max_timestamp)
     kafka_batch_build(&spec, &out);
     struct record_batch_header h;
     cr_assert_eq(kafka_batch_peek(writer_slice(&out), &h), BATCH_OK);
-    struct buf *buf = batch_recompress(writer_slice(&out), &h, codec, COMPRESSION_LEVEL_DEFAULT);
+    struct buf *buf =
+        batch_recompress(writer_slice(&out), &h, codec, COMPRESSION_LEVEL_DEFAULT, PLAIN_MAX_BYTES);
     cr_assert_not_null(buf);
     writer_close(&out);
     kafka_batch_set_max_timestamp(buf->data, buf->size, max_timestamp);
@@ -56,7 +59,7 @@ Test(timestamps, they_are_those_of_the_records)
     for (int codec = BATCH_CODEC_GZIP; codec <= BATCH_CODEC_ZSTD; codec++) {
         struct buf *buf = make((enum batch_codec)codec, -1);
         struct batch_facts facts = facts_of(buf);
-        cr_assert(batch_scan_timestamps(buf_slice(buf), &facts));
+        cr_assert(batch_scan_timestamps(buf_slice(buf), PLAIN_MAX_BYTES, &facts));
         cr_expect(facts.walked);
         cr_expect_eq(facts.timestamp_max, 3000);
         cr_expect_eq(facts.timestamp_min, 1000);
@@ -70,7 +73,7 @@ Test(timestamps, a_header_that_claims_the_brokers_time_without_one_does_not_hide
     struct buf *buf = make(BATCH_CODEC_ZSTD, 0);
     kafka_batch_set_log_append_time(buf->data, buf->size, -1);
     struct batch_facts facts = facts_of(buf);
-    cr_assert(batch_scan_timestamps(buf_slice(buf), &facts));
+    cr_assert(batch_scan_timestamps(buf_slice(buf), PLAIN_MAX_BYTES, &facts));
     cr_expect_eq(facts.timestamp_max, 3000);
     cr_expect(batch_is_log_append_time(&facts.header), "it is for the caller to correct");
     buf_unref(buf);
@@ -81,7 +84,7 @@ Test(timestamps, a_batch_that_cannot_be_decompressed_has_none)
     struct buf *buf = make(BATCH_CODEC_GZIP, -1);
     struct batch_facts facts = facts_of(buf);
     buf->data[BATCH_HEADER_SIZE + 12] ^= 0xff;
-    cr_expect_not(batch_scan_timestamps(buf_slice(buf), &facts));
+    cr_expect_not(batch_scan_timestamps(buf_slice(buf), PLAIN_MAX_BYTES, &facts));
     cr_expect_not(facts.walked);
     buf_unref(buf);
 }

@@ -79,9 +79,11 @@ int main(void)
 {
     for (size_t i = 0; i < sizeof INTRODUCTION / sizeof INTRODUCTION[0]; i++) puts(INTRODUCTION[i]);
     print_tables("Brokers", &BROKER_METRIC_TABLE, &NODE_METRICS_OF_BROKER);
-#define X(name, label, doc) print_value(label, doc);
+#define X(name, label, percent, doc) print_value(label, doc);
     begin_values("jackdaw_broker_memory_bytes", "class");
     MEMORY_CLASSES(X)
+#undef X
+#define X(name, label, doc) print_value(label, doc);
     begin_values("jackdaw_broker_login_failures_total", "cause");
     LOGIN_FAILURES(X)
 #undef X
