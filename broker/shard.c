@@ -45,6 +45,7 @@
 #include "common/base/check.h"
 
 #define SCRATCH_BYTES (16u * 1024 * 1024) /* Touched only as far as it is used. */
+#define SCRATCH_PARTITIONS 16384u         /* For each SCRATCH_BYTES. */
 #define RESPONSE_MAX_BYTES (128u * 1024 * 1024)
 #define TICK_MS 100
 /* Without writes or new metadata for this time, a tick waits for another event, and the event ring
@@ -57,6 +58,17 @@
 /* Each tick visits only a share of the partitions that need ticks, so that it stays short. */
 #define TICK_SHARE 10
 #define TICK_AT_LEAST 500
+
+/* One request may list all partitions of the cluster. */
+static void size_scratch(struct shard *s)
+{
+    size_t size = (size_t)SCRATCH_BYTES * (1 + s->image.partition_count / SCRATCH_PARTITIONS);
+    if (size == s->scratch.size) return;
+
+    free(s->scratch.base);
+    s->scratch = (struct arena){.base = malloc(size), .size = size};
+    CHECK(s->scratch.base != NULL);
+}
 
 struct shard *shard_open(struct env *env, const struct broker_options *options)
 {
@@ -94,8 +106,7 @@ struct shard *shard_open(struct env *env, const struct broker_options *options)
     uint64_t seed = 0;
     env_random(env, &seed, sizeof seed);
     s->prng = prng_from_seed(seed);
-    s->scratch = (struct arena){.base = malloc(SCRATCH_BYTES), .size = SCRATCH_BYTES};
-    CHECK(s->scratch.base != NULL);
+    size_scratch(s);
     s->out = writer_with(RESPONSE_MAX_BYTES);
     gate_open(s);
     struct ring_label label = {.owner = RING_SHARD,
@@ -662,6 +673,7 @@ uint64_t shard_turn(void *shard, const struct env_event *events, uint32_t count)
     bool image_changed = apply_incoming(s);
     sessions_check(s);
     if (image_changed) {
+        size_scratch(s);
         note_change(s);
         throttles_on_image(s);
         cleaner_on_image(s);

@@ -21,8 +21,6 @@
 #define COPYING_RESPONSES 16 /* So many responses with copied records fill the limit. */
 #define WAIT_MAX_MS (5u * 60 * 1000)
 #define REPORTS_PER_WAIT 2 /* How often a follower's fetch is reported in max_wait_ms. */
-/* Replicas exchange how far they have compacted only in fetches that cover the partition. */
-#define ALL_ACTIVE_MS 60000
 
 /* What a parked fetch needs for its response. */
 struct fetch_state {
@@ -425,7 +423,7 @@ static bool add_active_of_session(struct shard *s, struct request *r, struct fet
     session->conn = r->conn->id;
     session->lacks_partition = false;
     struct fetch_part *part;
-    TAILQ_FOREACH(part, &session->active, active_link)
+    TAILQ_FOREACH(part, &session->active, link)
     {
         struct slice name = part->name != NULL ? slice_of_text(part->name) : (struct slice){0};
         struct op *op = add_op(s, r, route, part->key.topic_id, name, part->key.partition);
@@ -514,17 +512,6 @@ static uint64_t max_wait_ms(const struct fetch_request *q)
 {
     uint64_t wait_ms = q->max_wait_ms > 0 ? (uint64_t)q->max_wait_ms : 0;
     return wait_ms < WAIT_MAX_MS ? wait_ms : WAIT_MAX_MS;
-}
-
-/* With min_bytes above 1, all partitions are active: a repeated fetch must have no records yet. */
-static void maybe_activate_all(struct shard *s, const struct request *r,
-                               struct fetch_session *session, const struct fetch_request *q)
-{
-    uint64_t now_ms = env_now_ms(s->env);
-    bool is_due = now_ms - session->all_active_ms >= ALL_ACTIVE_MS;
-    if (is_due || session->conn != r->conn->id || q->min_bytes > 1)
-        fetch_session_activate_all(session, now_ms);
-    fetch_session_keep_one_active(session);
 }
 
 static uint64_t deadline_ms(const struct shard *s, struct fetch_session *session,
@@ -669,7 +656,9 @@ bool handle_fetch(struct shard *s, struct request *r, struct slice body)
     if (session == NULL) {
         if (!add_all_of_request(s, r, &q, &route)) return false;
     } else {
-        maybe_activate_all(s, r, session, &q);
+        /* With min_bytes above 1, a repeated fetch must have no records yet. */
+        if (session->conn != r->conn->id || q.min_bytes > 1) fetch_session_activate_all(session);
+        fetch_session_activate_due(session);
         if (!add_active_of_session(s, r, session, &route)) return false;
         struct fetch_state *state = r->state;
         state->is_incremental = q.session_epoch != FETCH_EPOCH_INITIAL;

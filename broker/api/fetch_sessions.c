@@ -3,11 +3,14 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "broker/net/request.h"
 #include "common/base/check.h"
 #include "common/base/hash_table.h"
 
 /* min.incremental.fetch.session.eviction.ms */
 #define UNUSED_MS (2 * 60 * 1000)
+#define IDLE_MAX_MS 60000
+#define DUE_MAX 512 /* Partitions that one fetch activates after IDLE_MAX_MS. */
 
 uint32_t fetch_session_shard(int32_t id)
 {
@@ -38,23 +41,31 @@ static void activate(struct fetch_session *session, struct fetch_part *part)
 {
     if (!part->is_idle) return;
     part->is_idle = false;
-    TAILQ_INSERT_HEAD(&session->active, part, active_link);
+    TAILQ_REMOVE(&session->idle, part, link);
+    TAILQ_INSERT_HEAD(&session->active, part, link);
     session->active_count++;
 }
 
-static void add_last(struct fetch_session *session, struct fetch_part *part)
+static void add_last(struct fetch_session *session, struct fetch_part *part, bool is_idle)
 {
-    part->is_idle = false;
-    TAILQ_INSERT_TAIL(&session->active, part, active_link);
-    session->active_count++;
+    part->is_idle = is_idle;
+    if (is_idle) {
+        part->idle_since_ms = session->used_ms;
+        TAILQ_INSERT_TAIL(&session->idle, part, link);
+    } else {
+        TAILQ_INSERT_TAIL(&session->active, part, link);
+        session->active_count++;
+    }
 }
 
-static void deactivate(struct fetch_session *session, struct fetch_part *part)
+static void unlink_part(struct fetch_session *session, struct fetch_part *part)
 {
-    if (part->is_idle) return;
-    part->is_idle = true;
-    TAILQ_REMOVE(&session->active, part, active_link);
-    session->active_count--;
+    if (part->is_idle) {
+        TAILQ_REMOVE(&session->idle, part, link);
+    } else {
+        TAILQ_REMOVE(&session->active, part, link);
+        session->active_count--;
+    }
 }
 
 static void free_part(struct shard *s, struct fetch_session *session, struct fetch_part *part)
@@ -62,7 +73,7 @@ static void free_part(struct shard *s, struct fetch_session *session, struct fet
     CHECK(s->session_part_count > 0);
 
     s->session_part_count--;
-    deactivate(session, part);
+    unlink_part(session, part);
     HASH_DEL(session->parts, part);
     free(part->name);
     free(part);
@@ -103,10 +114,9 @@ struct fetch_session *fetch_session_new(struct shard *s, bool is_replica, uint64
 {
     /* A follower leaves its session behind whenever it closes a connection. */
     struct fetch_session *old, *next;
-    HASH_ITER(hh, s->sessions, old, next)
-    {
-        if (now_ms - old->used_ms < UNUSED_MS) break;
-        if (old->is_replica) fetch_session_close(s, old);
+    for (old = is_replica ? s->sessions : NULL; old != NULL; old = next) {
+        next = old->hh.next;
+        if (old->is_replica && conn_find(s, old->conn) == NULL) fetch_session_close(s, old);
     }
     bool is_full = s->session_count >= s->options->fetch_sessions_max;
     if (is_full && !evict(s, is_replica, now_ms) && !is_replica) return NULL;
@@ -122,6 +132,7 @@ struct fetch_session *fetch_session_new(struct shard *s, bool is_replica, uint64
         HASH_FIND_INT(s->sessions, &session->id, taken);
     } while (taken != NULL);
     TAILQ_INIT(&session->active);
+    TAILQ_INIT(&session->idle);
     session->epoch = 1;
     session->is_replica = is_replica;
     session->used_ms = now_ms;
@@ -226,21 +237,23 @@ struct fetch_part *fetch_session_part(struct shard *s, struct fetch_session *ses
     }
     HASH_ADD(hh, session->parts, key, sizeof part->key, part);
     HASH_KEEP_SPARSE(session->parts);
-    add_last(session, part);
+    add_last(session, part, false);
     return part;
 }
 
-void fetch_session_activate_all(struct fetch_session *session, uint64_t now_ms)
+void fetch_session_activate_all(struct fetch_session *session)
 {
-    session->all_active_ms = now_ms;
-    if (session->active_count == HASH_COUNT(session->parts)) return;
-    for (struct fetch_part *part = session->parts; part != NULL; part = part->hh.next)
-        activate(session, part);
+    while (!TAILQ_EMPTY(&session->idle)) activate(session, TAILQ_FIRST(&session->idle));
 }
 
-void fetch_session_keep_one_active(struct fetch_session *session)
+void fetch_session_activate_due(struct fetch_session *session)
 {
-    if (session->active_count == 0 && session->parts != NULL) activate(session, session->parts);
+    for (uint32_t i = 0; i < DUE_MAX && !TAILQ_EMPTY(&session->idle); i++) {
+        struct fetch_part *part = TAILQ_FIRST(&session->idle);
+        bool is_due = session->used_ms - part->idle_since_ms >= IDLE_MAX_MS;
+        if (!is_due && session->active_count > 0) return;
+        activate(session, part);
+    }
 }
 
 bool fetch_session_on_notice(struct fetch_session *session, const struct fetch_notice *notice)
@@ -269,13 +282,15 @@ void fetch_session_on_result(struct fetch_session *session, struct fetch_part *p
 {
     if (has_records) {
         part->empty_count = 0;
-        deactivate(session, part);
-        add_last(session, part);
+        unlink_part(session, part);
+        add_last(session, part, false);
         return;
     }
     if (part->empty_count < FETCH_IDLE_AFTER) part->empty_count++;
     /* A notice can overtake the result that it outdates. */
-    if (may_be_idle && !part->has_notice && session->active_count > 1) deactivate(session, part);
+    if (!may_be_idle || part->has_notice || part->is_idle || session->active_count == 1) return;
+    unlink_part(session, part);
+    add_last(session, part, true);
 }
 
 void fetch_session_drop_part(struct shard *s, struct fetch_session *session, struct uuid topic_id,

@@ -13,9 +13,11 @@
  *
  *   (1) It becomes active again when a request lists it, or by a notice of its owner
  *       (partition/steps/idle_sessions.h).
- *   (2) All partitions become active when the connection changes, and once a minute. Those of a
- *       consumer also do when the metadata change, as ACLs depend on both.
+ *   (2) All partitions become active when the connection changes. Those of a consumer also do when
+ *       the metadata change, as ACLs depend on both.
  *   (3) A session with partitions has an active one, where its fetch can wait.
+ *   (4) A partition becomes active after an idle minute, with a few others in each fetch. Replicas
+ *       exchange how far they have compacted only in fetches that cover the partition.
  */
 #ifndef BROKER_API_FETCH_SESSIONS_H
 #define BROKER_API_FETCH_SESSIONS_H
@@ -45,7 +47,8 @@ struct fetch_part {
     uint32_t empty_count; /* Results without records in a row, up to FETCH_IDLE_AFTER. */
     bool is_idle;
     bool has_notice; /* Since the latest fetch was started. */
-    TAILQ_ENTRY(fetch_part) active_link;
+    uint64_t idle_since_ms;
+    TAILQ_ENTRY(fetch_part) link; /* In `active` or `idle`. */
     UT_hash_handle hh;
 };
 
@@ -56,9 +59,8 @@ struct fetch_session {
     bool has_ids;    /* Its requests name topics by ID. */
     char *principal; /* Owned. Nobody else can use or close the session. */
     uint64_t used_ms;
-    uint64_t image_index; /* The metadata index at which the topic IDs were resolved. */
-    uint64_t conn;        /* Of the latest fetch. */
-    uint64_t all_active_ms;
+    uint64_t image_index;  /* The metadata index at which the topic IDs were resolved. */
+    uint64_t conn;         /* Of the latest fetch. */
     uint64_t fetch_number; /* Counts its requests. */
     uint64_t reported_ms;  /* A follower's: when its fetch was last reported to the owners. */
     uint64_t owners;       /* A bit for each shard that a fetch has reached. */
@@ -66,6 +68,7 @@ struct fetch_session {
     bool is_urgent;        /* So has one whose notice was urgent. */
     struct fetch_part *parts;
     TAILQ_HEAD(, fetch_part) active; /* In the order of the response. */
+    TAILQ_HEAD(, fetch_part) idle;   /* The longest idle first. */
     uint32_t active_count;
     UT_hash_handle hh;
 };
@@ -92,9 +95,9 @@ void fetch_session_drop_part(struct shard *s, struct fetch_session *session, str
  * each request. */
 void fetch_session_resolve_names(const struct shard *s, struct fetch_session *session);
 
-void fetch_session_activate_all(struct fetch_session *session, uint64_t now_ms);
-/* For rule (3), after a request has removed partitions. */
-void fetch_session_keep_one_active(struct fetch_session *session);
+void fetch_session_activate_all(struct fetch_session *session);
+/* For rules (3) and (4), after a request has changed the session. */
+void fetch_session_activate_due(struct fetch_session *session);
 
 /* Returns true if a waiting fetch of the session has to be started again. */
 bool fetch_session_on_notice(struct fetch_session *session, const struct fetch_notice *notice);

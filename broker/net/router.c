@@ -14,14 +14,11 @@
 #include "common/base/zeroed.h"
 #include "proto/kafka/kafka_errors.h"
 
-#define ROUTE_OPS_MAX 100000
 #define SMALL_FETCH_BYTES (16u * 1024)
 
 bool route_begin(struct shard *s, struct request *r, enum op_kind kind, uint32_t capacity,
                  struct route *out)
 {
-    if (capacity > ROUTE_OPS_MAX) return false;
-
     struct op *ops = arena_take(&s->scratch, capacity, sizeof *ops);
     if (ops == NULL && capacity > 0) return false;
     *out = (struct route){.request = r, .kind = kind, .ops = ops, .capacity = capacity};

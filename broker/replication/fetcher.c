@@ -15,6 +15,7 @@
 #define RETRY_MIN_MS 10
 #define RETRY_MAX_MS 200
 #define IN_FLIGHT_MAX 2
+#define ADDED_MAX 2048  /* Partitions that one fetch adds to the session. */
 #define WRITE_WAIT_MS 5 /* How long the next fetch waits for writes of the previous response. */
 /* A check of all partitions finds the changes that no event reports: the end of a high volume or of
  * a compaction, and the space of a full disk. */
@@ -25,6 +26,8 @@
 #define RESPONSE_MIN_BYTES (64u * 1024) /* However little memory there is. */
 #define TIMEOUT_MIN_MS 400
 #define TIMEOUT_FACTOR 4 /* Fetch waits without a response until the connection times out. */
+/* Filling a new session delays both brokers, so a large one is given up later. */
+#define TIMEOUT_PARTITIONS_PER_MS 32
 
 enum fetcher_state { FETCHER_IDLE, FETCHER_HELLO, FETCHER_READY };
 
@@ -392,17 +395,22 @@ static void fill_partition(struct shard *s, struct partition *p,
 }
 
 /* Lists the partitions whose position differs from that in the leader's fetch session. Returns -1
- * if memory is short. */
-static int32_t fill_topics(struct shard *s, struct fetcher *f, struct array *out)
+ * if memory is short. Sets *has_more if partitions are left for the next fetch. */
+static int32_t fill_topics(struct shard *s, struct fetcher *f, struct array *out, bool *has_more)
 {
-    struct fetch_request_topic *topics = arena_take(&s->scratch, f->changed_count, sizeof *topics);
-    struct fetch_request_partition *parts =
-        arena_take(&s->scratch, f->changed_count, sizeof *parts);
-    if ((topics == NULL || parts == NULL) && f->changed_count > 0) return -1;
+    uint32_t capacity = f->session_count + ADDED_MAX, added_count = 0;
+    if (capacity > f->changed_count) capacity = f->changed_count;
+    struct fetch_request_topic *topics = arena_take(&s->scratch, capacity, sizeof *topics);
+    struct fetch_request_partition *parts = arena_take(&s->scratch, capacity, sizeof *parts);
+    if ((topics == NULL || parts == NULL) && capacity > 0) return -1;
 
     int32_t count = 0;
     for (struct partition *p = TAILQ_FIRST(&f->changed), *next; p != NULL; p = next) {
         next = TAILQ_NEXT(p, fetcher.changed_link);
+        if (!p->fetcher.in_session && added_count == ADDED_MAX) {
+            *has_more = true;
+            continue;
+        }
         /* The fetch offset is what is written. While a write is in progress, the leader would send
          * the same records again. */
         if (!is_due(s, p) || !is_written(p)) {
@@ -412,6 +420,7 @@ static int32_t fill_topics(struct shard *s, struct fetcher *f, struct array *out
         unmark_changed(f, p);
         struct partition_position at = partition_position(p);
         if (!position_changed(s, p, &at)) continue;
+        added_count += !p->fetcher.in_session;
         f->session_count += !p->fetcher.in_session;
         /* A response to an earlier request does not answer this one. */
         if (!p->fetcher.in_session || p->fetcher.sent.is_for_corruption != at.is_for_corruption)
@@ -484,7 +493,9 @@ static void fetch(struct shard *s, struct fetcher *f)
     struct fetch_request q;
     s->scratch.used = 0;
     kafka_defaults(&schema_fetch_request, &q);
-    if (fill_topics(s, f, &q.topics) < 0 || !fill_forgotten(s, f, &q.forgotten_topics_data)) {
+    bool has_more = false;
+    if (fill_topics(s, f, &q.topics, &has_more) < 0 ||
+        !fill_forgotten(s, f, &q.forgotten_topics_data)) {
         log_error(s->env, "too many partitions of broker %d for one fetch", f->leader);
         pause_fetcher(s, f);
         return;
@@ -493,7 +504,8 @@ static void fetch(struct shard *s, struct fetcher *f)
     q.replica_state.replica_epoch = s->broker_epoch;
     /* The fetch that creates the session returns immediately: other partitions may be waiting for
      * it. */
-    q.max_wait_ms = f->session_epoch > 0 ? (int32_t)broker_fetch_wait_ms(s->options) : 0;
+    bool may_wait = f->session_epoch > 0 && !has_more;
+    q.max_wait_ms = may_wait ? (int32_t)broker_fetch_wait_ms(s->options) : 0;
     q.min_bytes = 1;
     q.max_bytes = (int32_t)s->options->replica_fetch_response_max_bytes;
     if ((uint64_t)q.max_bytes > memory_share(s)) q.max_bytes = (int32_t)memory_share(s);
@@ -678,17 +690,18 @@ void fetchers_on_image(struct shard *s)
     }
 }
 
-static uint64_t timeout_ms(const struct shard *s)
+static uint64_t timeout_ms(const struct shard *s, const struct fetcher *f)
 {
     uint64_t ms = (uint64_t)broker_fetch_wait_ms(s->options) * TIMEOUT_FACTOR;
-    return ms > TIMEOUT_MIN_MS ? ms : TIMEOUT_MIN_MS;
+    if (ms < TIMEOUT_MIN_MS) ms = TIMEOUT_MIN_MS;
+    return ms + f->partition_count / TIMEOUT_PARTITIONS_PER_MS;
 }
 
 static bool has_timed_out(const struct shard *s, const struct fetcher *f)
 {
     if (f->state == FETCHER_IDLE) return false;
     if (f->state == FETCHER_READY && f->in_flight == 0) return false;
-    return env_now_ms(s->env) - f->sent_ms > timeout_ms(s);
+    return env_now_ms(s->env) - f->sent_ms > timeout_ms(s, f);
 }
 
 /* Sends a second fetch when a partition may fetch again that was held back by a throttle, an error
@@ -699,7 +712,8 @@ static void mark_urgent(struct shard *s, struct fetcher *f)
     const struct partition *p;
     TAILQ_FOREACH(p, &f->changed, fetcher.changed_link)
     {
-        if (!p->fetcher.in_session && is_due(s, p) && is_written(p)) f->is_urgent = true;
+        if (f->is_urgent) return;
+        f->is_urgent = !p->fetcher.in_session && is_due(s, p) && is_written(p);
     }
 }
 
@@ -725,7 +739,7 @@ static uint64_t turn_one(struct shard *s, struct fetcher *f)
     if (may_fetch(s, f)) fetch(s, f);
     /* If no fetch is in flight, the end of a write triggers the next one, not a deadline. */
     bool is_waiting = f->state != FETCHER_READY || f->in_flight > 0;
-    uint64_t next_ms = is_waiting ? f->sent_ms + timeout_ms(s) + 1 : ENV_NEVER;
+    uint64_t next_ms = is_waiting ? f->sent_ms + timeout_ms(s, f) + 1 : ENV_NEVER;
     if (f->in_flight > 0 && f->session_count == f->partition_count) return next_ms;
     const struct partition *p;
     TAILQ_FOREACH(p, &f->changed, fetcher.changed_link)

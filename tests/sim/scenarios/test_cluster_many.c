@@ -2,6 +2,7 @@
  * sessions are, and leave the ISR only for a fault of their own (DESIGN 6.9). */
 #include <criterion/criterion.h>
 
+#include "broker/api/fetch_sessions.h"
 #include "broker/partition/partition.h"
 #include "common/base/canary.h"
 #include "proto/msg/admin/create_topics.h"
@@ -241,4 +242,43 @@ Test(cluster_many, the_partitions_of_a_fenced_follower_are_idle_until_it_may_joi
         cr_expect_eq(unfence_follower(shards), PARTITIONS);
     canary_active = CANARY_idle_never_joins;
     cr_expect_lt(unfence_follower(1), PARTITIONS);
+}
+
+static uint32_t most_active;
+
+static void note_active(struct cluster_rig *r, const struct shard *s)
+{
+    (void)r;
+    for (const struct fetch_session *each = s->sessions; each != NULL; each = each->hh.next)
+        if (each->active_count > most_active) most_active = each->active_count;
+}
+
+Test(cluster_many, no_fetch_covers_all_partitions_of_a_large_session)
+{
+    const uint32_t count = 4500;
+    struct cluster_rig r;
+    struct cluster_options o = cluster_rig_options(2, 1);
+    o.controller.broker_session_timeout_ms = o.broker.session_ms = 60000;
+    cluster_rig_open(&r, &o);
+    cluster_rig_create_topic(&r, count);
+    cluster_rig_run_ms(&r, SETTLE_MS);
+    const struct shard *s = cluster_rig_owner(&r, 0);
+    r.after_turn = note_active;
+
+    for (uint32_t i = 0; i < 2; i++) {
+        sim_reset_connections(cluster_rig_follower(&r), leader_node(&r));
+        cluster_rig_run_ms(&r, SETTLE_MS);
+    }
+    cr_expect_eq(s->session_count, 1, "the sessions of closed connections remain");
+    cr_expect_eq(s->session_part_count, count);
+    cr_expect_eq(count_changed(&r), 0);
+    cr_expect_lt(most_active, count, "a new session is filled at once");
+
+    uint64_t since_ms = cluster_rig_now_ms(&r);
+    most_active = 0;
+    cluster_rig_run_ms(&r, 70000);
+    cr_expect_lt(most_active, count / 4, "idle partitions become active at once");
+    for (int32_t i = 0; i < (int32_t)count; i++)
+        cr_assert_gt(cluster_rig_partition(&r, i)->replica.peers[0].fetch_ms, since_ms);
+    cluster_rig_close(&r);
 }
