@@ -12,6 +12,7 @@
 #include "proto/msg/cluster/describe_topic_partitions.h"
 
 #define PAGES_MAX 100000
+#define POLL_US_EACH 10 /* For each partition. */
 
 static json_t *json_text(struct slice s)
 {
@@ -54,7 +55,21 @@ void view_close(struct view *v)
 {
     json_decref(v->topics);
     json_decref(v->partitions);
+    json_decref(v->index);
+    json_decref(v->indexed);
     *v = (struct view){0};
+}
+
+uint32_t view_poll_us(const struct view *v, uint32_t min_us)
+{
+    return min_us + (uint32_t)json_array_size(v->partitions) * POLL_US_EACH;
+}
+
+/* Returns rows that include all of the topic; NULL if there are none. */
+static const json_t *rows_for(const struct view *v, const char *topic)
+{
+    bool has_index = v->index != NULL && v->indexed == v->partitions;
+    return has_index ? json_object_get(v->index, topic) : v->partitions;
 }
 
 static void view_add(struct view *v, const struct describe_topic_partitions_response *r)
@@ -69,8 +84,13 @@ static void view_add(struct view *v, const struct describe_topic_partitions_resp
         }
         json_array_append_new(v->topics, row);
         const struct describe_topic_partitions_response_partition *p = t->partitions.items;
+        /* A topic can continue on the next page. */
+        json_t *rows = json_object_get(v->index, text_in(row, "topic"));
+        if (rows == NULL) json_object_set_new(v->index, text_in(row, "topic"), rows = json_array());
         for (int32_t j = 0; j < t->partitions.count; j++) {
-            json_array_append_new(v->partitions, json_partition(t->name, &p[j]));
+            json_t *partition = json_partition(t->name, &p[j]);
+            json_array_append(rows, partition);
+            json_array_append_new(v->partitions, partition);
         }
     }
 }
@@ -86,7 +106,8 @@ int view_open(struct view *v, struct wire *w, char **names, size_t count)
     kafka_defaults(&schema_describe_topic_partitions_request, &request);
     for (size_t i = 0; i < count; i++) topics[i].name = slice_of_text(names[i]);
     request.topics = (struct array){.items = topics, .count = (int32_t)count};
-    *v = (struct view){.topics = json_array(), .partitions = json_array()};
+    *v = (struct view){.topics = json_array(), .partitions = json_array(), .index = json_object()};
+    v->indexed = json_incref(v->partitions);
     for (int page = 0; page < PAGES_MAX; page++) {
         rc = wire_call(w, KAFKA_API_DESCRIBE_TOPIC_PARTITIONS, 0, &request, &response);
         if (rc != 0) break;
@@ -111,7 +132,8 @@ static int32_t count_in_view(void *view, const char *topic)
     int32_t count = 0;
     size_t i = 0;
     const json_t *row = NULL;
-    json_array_foreach(((const struct view *)view)->partitions, i, row)
+    const json_t *rows = rows_for(view, topic);
+    json_array_foreach(rows, i, row)
     {
         count += strcmp(text_in(row, "topic"), topic) == 0;
     }
@@ -187,10 +209,11 @@ bool is_moving(const json_t *partition)
 
 const json_t *view_partition(const struct view *v, const char *topic, json_int_t partition)
 {
-    size_t i = 0;
-    const json_t *row = NULL;
-    json_array_foreach(v->partitions, i, row)
-    {
+    const json_t *rows = rows_for(v, topic);
+    size_t count = json_array_size(rows);
+    /* The index has the partitions in order, so the first attempt finds it. */
+    for (size_t i = 0; i < count && partition >= 0; i++) {
+        const json_t *row = json_array_get(rows, ((size_t)partition + i) % count);
         bool is_it = number_in(row, "partition") == partition;
         if (is_it && strcmp(text_in(row, "topic"), topic) == 0) return row;
     }

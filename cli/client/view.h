@@ -17,12 +17,16 @@ struct view {
     /* [{topic, partition, leader, leader_epoch, replicas, isr, elr, last_known_elr, offline,
      * adding, removing, successor, error?}] */
     json_t *partitions;
+    /* {topic: [row]} for `indexed`, which is `partitions` until a caller replaces them. */
+    json_t *index, *indexed;
 };
 
 /* Requests the named topics, or all if there are no names, page by page. Returns 0 or an error of
  * wire_call(). */
 MUST_USE int view_open(struct view *v, struct wire *w, char **names, size_t count);
 void view_close(struct view *v);
+/* The time until a view like this one is requested again: min_us, and more for a large one. */
+uint32_t view_poll_us(const struct view *v, uint32_t min_us);
 
 /* Look up topics in a view of all topics, or with one request each. */
 struct topic_lookup view_topics(const struct view *v);

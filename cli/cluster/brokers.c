@@ -136,7 +136,7 @@ static int wait_until_drained(struct call *c)
                         "can take over",
                         (long long)c->id, leaders);
         }
-        pause_us(POLL_US);
+        pause_us(view_poll_us(&c->v, POLL_US));
     }
     return EXIT_OK;
 }

@@ -302,9 +302,10 @@ int moves_wait(struct wire *w, const json_t *plan, int64_t timeout_s)
         bool timed_out = moving > 0 && clock_ms() >= end_ms;
         if (timed_out) status = report_timeout(&v, brokers, plan, moving);
         json_decref(brokers);
+        uint32_t poll_us = view_poll_us(&v, POLL_US);
         view_close(&v);
         if (timed_out) break;
-        if (moving > 0) pause_us(POLL_US);
+        if (moving > 0) pause_us(poll_us);
     }
     json_decref(sizes);
     return status;

@@ -65,13 +65,14 @@ static void add_log_offsets(json_t *found, json_int_t broker,
                             const struct describe_log_dirs_response_topic *t)
 {
     const struct describe_log_dirs_response_partition *p = t->partitions.items;
-    for (int32_t k = 0; k < t->partitions.count; k++) {
-        size_t i = 0;
-        json_t *row = NULL;
-        json_array_foreach(found, i, row)
-        {
-            if (number_in(row, "partition") != p[k].partition_index) continue;
-            if (!slice_equal(t->name, slice_of_text(text_in(row, "topic")))) continue;
+    size_t i = 0;
+    json_t *row = NULL;
+    json_array_foreach(found, i, row)
+    {
+        if (!slice_equal(t->name, slice_of_text(text_in(row, "topic")))) continue;
+        long long number = number_in(row, "partition");
+        for (int32_t k = 0; k < t->partitions.count; k++) {
+            if (p[k].partition_index != number) continue;
             json_t *online = json_object_get(row, "living");
             json_array_append_new(online, json_pack("{s:I, s:i, s:I, s:I, s:I}", "broker", broker,
                                                     "epoch", (int)p[k].last_epoch, "start",

@@ -130,7 +130,15 @@ static int run(struct topics_options *o, const struct option_row *rows, size_t r
                  OF_DESCRIBE),                                                                    \
         OPT_TEXT("at", 0, &(o)->at, "TIME",                                                       \
                  "describe: also the first offset from 2026-01-31T10:00 (UTC) on, or from -1h",   \
-                 OF_DESCRIBE)
+                 OF_DESCRIBE),                                                                    \
+        OPT_TEXT("match", 0, &(o)->match, "TEXT",                                                 \
+                 "list, describe: only topics whose name contains TEXT, in any letter case",      \
+                 .of = READERS, .excludes = "watch deleted"),                                     \
+        OPT_NUMBER("limit", 0, &(o)->limit, "N", 0, INT32_MAX,                                    \
+                   "describe: show N partitions; 0: all (default: 200 on a terminal, else all)",  \
+                   OF_DESCRIBE),                                                                  \
+        OPT_NUMBER("skip", 0, &(o)->skip, "N", 0, INT32_MAX,                                      \
+                   "describe: leave out the first N partitions", OF_DESCRIBE)
 
 int verb_topics(int argc, char **argv)
 {
@@ -139,6 +147,7 @@ int verb_topics(int argc, char **argv)
                                .partition = -1,
                                .before_offset = -1,
                                .at_ms = -1,
+                               .limit = -1,
                                .timeout_s = 30};
     o.where.properties = &o.extra;
     const struct option_row rows[] = {

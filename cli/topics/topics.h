@@ -15,8 +15,11 @@ struct topics_options {
     bool under_replicated; /* describe: with any of these three, only such partitions. */
     bool under_min_isr;
     bool leaderless;
-    const char *at; /* describe: also show the offsets of this time. */
-    int64_t at_ms;  /* -1: not given. */
+    const char *at;    /* describe: also show the offsets of this time. */
+    int64_t at_ms;     /* -1: not given. */
+    const char *match; /* list, describe: only topics whose name contains this. */
+    int64_t limit;     /* describe: the number of rows; 0: all; -1: not given. */
+    int64_t skip;
     bool if_not_exists;
     bool validate_only;
     bool unclean;
@@ -59,6 +62,9 @@ int topics_check_trim(const struct topics_options *o, size_t count);
 
 /* Parses the time of an option, such as "describe: --at". Returns an exit status. */
 int topics_parse_time(const char *option, const char *text, int64_t *ms);
+
+/* Returns whether --match selects the topic. */
+bool topics_match(const struct topics_options *o, const char *topic);
 
 /* Prints the error of each topic that has one. Returns an exit status. */
 struct view;

@@ -250,6 +250,7 @@ int topics_list(const struct topics_options *o, const char *bootstrap, char **na
     json_t *list = json_array();
     for (int i = 0; md != NULL && i < md->topic_cnt; i++) {
         const struct rd_kafka_metadata_topic *t = &md->topics[i];
+        if (!topics_match(o, t->topic)) continue;
         if (!o->json) table_printf("%s\n", t->topic);
         json_array_append_new(
             list, json_pack("{s:s, s:i}", "topic", t->topic, "partitions", t->partition_cnt));

@@ -11,6 +11,8 @@
 #include "proto/kafka/kafka_errors.h"
 #include "proto/msg/cluster/elect_leaders.h"
 
+#define ERRORS_PRINTED_MAX 20
+
 /* The operands of an election. */
 struct election {
     struct strings topics;
@@ -60,7 +62,7 @@ static void add_whole_topics(struct election *e, const struct view *v)
 static int print_elections(const struct elect_leaders_response *r, bool is_unclean)
 {
     int status = EXIT_OK;
-    size_t unneeded = 0;
+    size_t unneeded = 0, failed = 0;
     const struct elect_leaders_response_topic *topics = r->replica_election_results.items;
     for (int32_t i = 0; i < r->replica_election_results.count; i++) {
         const struct elect_leaders_response_partition *p = topics[i].partition_result.items;
@@ -69,7 +71,7 @@ static int print_elections(const struct elect_leaders_response *r, bool is_uncle
                 table_printf("%.*s-%d elected\n", SLICE_TEXT(topics[i].topic), p[j].partition_id);
             } else if (p[j].error_code == KAFKA_ELECTION_NOT_NEEDED) {
                 unneeded++;
-            } else {
+            } else if (failed++ < ERRORS_PRINTED_MAX) {
                 struct slice why = p[j].error_message;
                 if (why.size == 0) why = slice_of_text(kafka_error_text(p[j].error_code));
                 status = fail("%.*s-%d: %.*s (%s)", SLICE_TEXT(topics[i].topic), p[j].partition_id,
@@ -77,6 +79,7 @@ static int print_elections(const struct elect_leaders_response *r, bool is_uncle
             }
         }
     }
+    if (failed > ERRORS_PRINTED_MAX) fail("... and %zu more", failed - ERRORS_PRINTED_MAX);
     if (unneeded > 0)
         printf("election not needed for %zu %s %s leader\n", unneeded,
                unneeded == 1 ? "partition: it has" : "partitions: each has",

@@ -16,6 +16,7 @@
 
 #define WATCH_POLL_US 10000
 #define WATCH_TIMEOUT_MS 1000
+#define TERMINAL_ROWS 200
 
 static bool is_under_replicated(const json_t *row)
 {
@@ -247,6 +248,36 @@ static void print_changes(const struct view *before, const struct view *after, u
     fflush(stdout);
 }
 
+bool topics_match(const struct topics_options *o, const char *topic)
+{
+    return o->match == NULL || strcasestr(topic, o->match) != NULL;
+}
+
+/* Returns the rows that --match, --skip and --limit select. Sets *total to all that match. */
+static json_t *page_of(const struct topics_options *o, const struct view *v, size_t *total)
+{
+    size_t limit = o->limit > 0 ? (size_t)o->limit : SIZE_MAX, i = 0;
+    if (o->limit < 0 && !o->json && isatty(STDOUT_FILENO)) limit = TERMINAL_ROWS;
+    json_t *page = json_array(), *row = NULL;
+    *total = 0;
+    json_array_foreach(v->partitions, i, row)
+    {
+        if (!topics_match(o, text_in(row, "topic")) || (*total)++ < (size_t)o->skip) continue;
+        if (json_array_size(page) < limit) json_array_append(page, row);
+    }
+    return page;
+}
+
+static void print_screen(const struct topics_options *o, const struct view *v)
+{
+    size_t total = 0;
+    struct view page = {.partitions = page_of(o, v, &total)};
+    print_rows(&page, true, false);
+    if (total > TERMINAL_ROWS) printf("... and %zu more partitions\n", total - TERMINAL_ROWS);
+    fflush(stdout);
+    view_close(&page);
+}
+
 static int watch(const struct topics_options *o, struct wire *w, const struct selection *s)
 {
     size_t count = s->topics.count;
@@ -264,8 +295,7 @@ static int watch(const struct topics_options *o, struct wire *w, const struct se
                 printf("\033[H\033[J%s, %.1f s  (Ctrl-C to quit)\n\n",
                        count > 0 ? s->topics.items[0] : "all topics",
                        (double)(clock_ms() - began) / 1e3);
-                print_rows(&now, true, false);
-                fflush(stdout);
+                print_screen(o, &now);
             } else if (changed) {
                 print_changes(&seen, &now, clock_ms() - began);
             }
@@ -273,7 +303,7 @@ static int watch(const struct topics_options *o, struct wire *w, const struct se
             seen = now;
         }
         if (ferror(stdout)) break;
-        pause_us(WATCH_POLL_US);
+        pause_us(view_poll_us(&seen, WATCH_POLL_US));
     }
     int status =
         count > 0 && json_array_size(seen.partitions) == 0 ? print_missing(&seen, s) : EXIT_OK;
@@ -316,6 +346,10 @@ static int filter(const struct topics_options *o, struct wire *w, struct view *v
 static void print_view(const struct topics_options *o, const char *bootstrap, struct view *v)
 {
     struct strings causes = {0};
+    size_t total = 0;
+    json_t *page = page_of(o, v, &total);
+    json_decref(v->partitions);
+    v->partitions = page;
     details_add(v, bootstrap, (uint32_t)o->timeout_s * 1000, o->at_ms, &causes);
     if (o->json)
         json_print(v->partitions);
@@ -325,6 +359,13 @@ static void print_view(const struct topics_options *o, const char *bootstrap, st
     for (size_t i = 0; i < causes.count; i++)
         display_line(stderr, "jackdaw: warning: %s", causes.items[i]);
     strings_close(&causes);
+    size_t end = (size_t)o->skip + json_array_size(page);
+    if (end < total)
+        display_line(
+            stderr,
+            "jackdaw: partitions %zu to %zu of %zu; --skip %zu shows the next ones, --limit "
+            "0 all, and --match TEXT searches",
+            (size_t)o->skip + 1, end, total, end);
 }
 
 int topics_describe(const struct topics_options *o, const char *bootstrap, char **names,
