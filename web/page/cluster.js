@@ -5,6 +5,7 @@ const PARTITIONS_PER_REQUEST = 500;
 // The active controller sends a heartbeat every 50 ms. The first limit is that of `jackdaw why`; the second is for a
 // controller that has not responded since the election.
 const CONTROLLER_SILENT_MS = 1000, CONTROLLER_UNHEARD_MS = 200;
+const FIRST_LOAD_MS = 20000; // The size of the cluster is not known yet.
 const LATEST = -1, EARLIEST = -2;
 
 function partitionKey(topic, partition) {
@@ -34,7 +35,8 @@ function readTopic(topic, before) {
 
 async function loadCluster(before) {
   const description = checked(await askAnyBroker("DescribeCluster", { include_fenced_brokers: true, include_brokers_elsewhere: true }));
-  const metadata = checked(await askAnyBroker("Metadata", { topics: null, allow_auto_topic_creation: false }));
+  const timeoutMs = before ? undefined : FIRST_LOAD_MS;
+  const metadata = checked(await askAnyBroker("Metadata", { topics: null, allow_auto_topic_creation: false }, timeoutMs));
   const topics = metadata.topics.map(topic => readTopic(topic, before)).sort((a, b) => compareNames(a.name, b.name));
   const partitions = topics.flatMap(topic => topic.partitions);
   const brokers = new Map(description.brokers.sort((a, b) => a.broker_id - b.broker_id).map(b => [b.broker_id, {
@@ -64,7 +66,7 @@ function address({ host, port }) {
 }
 
 function useCluster() {
-  return use("cluster", loadCluster, { everyMs: 15000, followsMetadata: true });
+  return use("cluster", loadCluster, { everyMs: 15000, followsMetadata: true, coversAll: true });
 }
 
 // The last known state. Views that load other data are drawn only once there is one.

@@ -46,7 +46,7 @@ function diskMovesCard(disks) {
 }
 
 function disksView(cluster) {
-  const resource = use("disks", loadDisks, { everyMs: 5000, followsMetadata: true });
+  const resource = use("disks", loadDisks, { everyMs: 5000, followsMetadata: true, coversAll: true });
   const fenced = [...cluster.brokers.values()].filter(b => b.state === "fenced").map(b => ({ broker: b.id, path: UNKNOWN, health: "unknown" }));
   return [
     heading("Disks"),

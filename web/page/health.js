@@ -122,8 +122,8 @@ function certificateFinding(certificates) {
 // `mayDescribeCluster` is false if the requests that need this right would be denied, and audited.
 function useHealth(mayDescribeCluster) {
   const slow = { everyMs: 30000, followsMetadata: true };
-  const groups = useGroups(5000), transactions = use("transactions", loadTransactions, { everyMs: 10000 });
-  const [damage, elections, certificates] = !mayDescribeCluster ? [] : [use("damage", loadDamage, slow),
+  const groups = useGroups(5000), transactions = use("transactions", loadTransactions, { everyMs: 10000, coversAll: true });
+  const [damage, elections, certificates] = !mayDescribeCluster ? [] : [use("damage", loadDamage, { ...slow, coversAll: true }),
     use("lossy elections", loadLossyElections, { ...slow, needsController: true }), use("certificates", loadCertificates, { everyMs: 60000 })];
   const parts = [["groups", groups], ["transactions", transactions], ["replicas", damage], ["lost records", elections],
     ["certificates", certificates]].filter(([, resource]) => resource);

@@ -39,7 +39,7 @@ function checked(response, needs = {}) {
 }
 
 // A GET if there is no body.
-async function http(path, body, { timeoutMs = REQUEST_TIMEOUT_MS, abort = new AbortController() } = {}) {
+async function http(path, body, { timeoutMs = REQUEST_TIMEOUT_MS * sizeFactor(), abort = new AbortController() } = {}) {
   const timer = setTimeout(() => abort.abort(), timeoutMs);
   const post = body && { method: "POST", headers: { "Content-Type": "application/json" }, body: JSON.stringify(body) };
   let response, text;
@@ -133,8 +133,8 @@ function askBroker(id, api, request, version) {
 }
 
 // The node chooses the broker, and asks the next one if it is slow.
-function askAnyBroker(api, request) {
-  return enqueue(METADATA_QUEUE, "api/kafka", { node: null, api, request });
+function askAnyBroker(api, request, timeoutMs) {
+  return enqueue(METADATA_QUEUE, "api/kafka", { node: null, api, request }, timeoutMs);
 }
 
 let controllerSilentAt = -Infinity;

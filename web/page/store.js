@@ -6,6 +6,7 @@
 const UNUSED_KEPT_MS = 60000;
 // A broker may apply a change of the metadata a little later than the node that serves the page.
 const SETTLE_MS = 400;
+const LARGE_PARTITIONS = 20000;
 
 let session = null; // The last response of /api/session.
 // `heardAt` is on the browser's monotonic clock. `changedAt`: when the applied index last changed.
@@ -31,10 +32,15 @@ function redraw() {
 
 // Returns {data, failure, loadedAt}. `data` is undefined before the first success, and stays after a failure.
 // `load` gets the previous data. `followsMetadata`: also load when the metadata changes.
-// `needsController`: the active controller answers.
-function use(key, load, { everyMs = 2000, followsMetadata = false, needsController = false } = {}) {
+// `needsController`: the active controller answers. `coversAll`: the load has data of every partition.
+function use(key, load, { everyMs = 2000, followsMetadata = false, needsController = false, coversAll = false } = {}) {
   if (!resources.has(key)) resources.set(key, { startedAt: -Infinity, endedAt: -Infinity, tookMs: 0 });
-  return Object.assign(resources.get(key), { load, everyMs, followsMetadata, needsController, drawing, usedAt: performance.now() });
+  return Object.assign(resources.get(key), { load, everyMs, followsMetadata, needsController, coversAll, drawing, usedAt: performance.now() });
+}
+
+// Loads that cover all partitions take longer in a large cluster, and are repeated less often.
+function sizeFactor() {
+  return Math.max(1, (currentCluster()?.partitions.length ?? 0) / LARGE_PARTITIONS);
 }
 
 function isDue(resource, time) {
@@ -42,7 +48,7 @@ function isDue(resource, time) {
   if (link.isPaused) return false;
   // Otherwise the requests would go to the leaders that the change has just replaced.
   if (resource.followsMetadata && resources.get("cluster")?.isLoading) return false;
-  const idleMs = time - resource.endedAt;
+  const idleMs = (time - resource.endedAt) / (resource.coversAll ? sizeFactor() : 1);
   if (resource.followsMetadata && resource.startedAt < link.changedAt) return idleMs >= Math.min(resource.tookMs, 2000);
   const settledAt = link.changedAt + SETTLE_MS;
   if (resource.followsMetadata && resource.startedAt < settledAt && time >= settledAt) return true;
@@ -104,7 +110,7 @@ function forgetData() {
 async function loadSession() {
   const before = session, hadFailure = link.failure != null;
   try {
-    session = await http("api/session", null, { timeoutMs: 2500 });
+    session = await http("api/session", null, { timeoutMs: 2500 * sizeFactor() });
   } catch (failure) {
     link.failure = failure;
     if (!hadFailure) redraw();

@@ -40,7 +40,7 @@ function topicsView(cluster) {
   const sizes = use("topic sizes", async () => {
     const problems = [];
     return { byKey: leaderSizes(await describeLogDirs(null, problems)), problems };
-  }, { everyMs: 10000 }).data;
+  }, { everyMs: 10000, coversAll: true }).data;
   const sizeOf = topic => (topic.partitions.some(p => sizes?.byKey.has(p.key)) ? sum(topic.partitions, p => sizes.byKey.get(p.key)) : null);
   const rows = cluster.topics.filter(topic => matchesSearch(topic.name)).sort((a, b) => a.isInternal - b.isInternal);
   return [

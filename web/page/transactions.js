@@ -82,7 +82,7 @@ function transactionsView() {
   return [
     heading("Transactions"),
     h("p.note", "Consumers with read_committed cannot read past the first open transaction of a partition."),
-    card("Transactions that hold readers back", null, loaded(use("transactions", loadTransactions, { everyMs: 3000 }), ({ open, problems }) => table({
+    card("Transactions that hold readers back", null, loaded(use("transactions", loadTransactions, { everyMs: 3000, coversAll: true }), ({ open, problems }) => table({
       label: "Open transactions", rows: open, keyOf: t => t.id, order: "-Open for",
       none: problems.length > 0 ? "None was found in the partitions that respond." : "No transaction holds readers back.",
       columns: [
