@@ -13,9 +13,7 @@
 #define AVAILABLE_MIN (256 * MIB)
 #define SWAPPED_MIN (16 * MIB)
 
-#define RAISE_FILES                                                                 \
-    "Raise the hard limit to 100000 or more, and restart the node: LimitNOFILE in " \
-    "systemd, `ulimit -n` in a shell, --ulimit nofile in Docker."
+#define FILES_ADVISED 100000LL
 
 static bool is_near(long long used, long long limit, long long percent)
 {
@@ -47,8 +45,8 @@ static void check_open_files(struct report *r, const json_t *facts, const json_t
         cause = say(r, "it uses %lld of its limit of %lld open files", used, limit);
     } else if (is_below(limit, 2 * FILES_PER_REPLICA * replicas)) { /* Logs get half. */
         cause = say(r,
-                    "its limit of %lld open files is too low for %s, which need %lld; their I/O "
-                    "is delayed",
+                    "its limit of %lld open files is too low for %s, which need %lld if all are "
+                    "busy; their I/O is delayed",
                     limit, say_count(r, replicas, "replica"), 2 * FILES_PER_REPLICA * replicas);
     } else if (is_below(limit,
                         flag_in(node, "is_controller") ? CONTROLLER_FILES_MIN : BROKER_FILES_MIN)) {
@@ -57,7 +55,15 @@ static void check_open_files(struct report *r, const json_t *facts, const json_t
                     "connections",
                     limit);
     }
-    if (cause != NULL) report_finding(r, DOCTOR_OPEN_FILES, name, cause, RAISE_FILES);
+    if (cause == NULL) return;
+
+    long long needed = 2 * FILES_PER_REPLICA * replicas;
+    if (needed < 2 * used) needed = 2 * used;
+    report_finding(r, DOCTOR_OPEN_FILES, name, cause,
+                   say(r,
+                       "Raise the hard limit to %lld or more, and restart the node: LimitNOFILE in "
+                       "systemd, `ulimit -n` in a shell, --ulimit nofile in Docker.",
+                       needed > FILES_ADVISED ? needed : FILES_ADVISED));
 
     long long sockets = amount_in(host, "socket_count");
     long long connection_limit = amount_in(description_of(node), "connection_limit");
