@@ -48,6 +48,9 @@
 #define SCRATCH_PARTITIONS 16384u         /* For each SCRATCH_BYTES. */
 #define RESPONSE_MAX_BYTES (128u * 1024 * 1024)
 #define TICK_MS 100
+/* Unanswered requests for ISR changes, of all shards. More would delay the controller's heartbeats.
+ */
+#define ISR_POSTS_MAX 32u
 /* Without writes or new metadata for this time, a tick waits for another event, and the event ring
  * is stored less often. */
 #define QUIET_AFTER_MS 2000
@@ -229,6 +232,7 @@ static void on_end(struct shard *s, struct post *post)
 
 static void on_isr_back(struct shard *s, struct post_isr *post)
 {
+    s->isr_posts_out--;
     for (uint32_t i = 0; i < post->count; i++) {
         struct partition *p =
             shard_partition(s, post->changes[i].topic_id, post->changes[i].partition);
@@ -447,11 +451,18 @@ static void handle_changed(struct shard *s)
     }
 }
 
+static void post_proposals(struct shard *s, struct post_isr *post)
+{
+    s->isr_posts_out++;
+    shard_post(s, BROKER_LINK_ACTOR, &post->post);
+}
+
 static void send_proposals(struct shard *s)
 {
     struct post_isr *post = NULL;
     struct partition *p;
-    while ((p = TAILQ_FIRST(&s->host.proposals)) != NULL) {
+    uint32_t posts_max = ISR_POSTS_MAX / s->options->shard_count + 2;
+    while (s->isr_posts_out < posts_max && (p = TAILQ_FIRST(&s->host.proposals)) != NULL) {
         proposal_dequeue(p);
         if (!partition_leads(p) || !p->replica.is_proposing) continue;
         if (post == NULL) {
@@ -462,11 +473,11 @@ static void send_proposals(struct shard *s)
         post->proposals[post->count] = p->replica.proposal;
         proposal_fill(p, &post->changes[post->count++]);
         if (post->count == POST_ISR_MAX) {
-            shard_post(s, BROKER_LINK_ACTOR, &post->post);
+            post_proposals(s, post);
             post = NULL;
         }
     }
-    if (post != NULL) shard_post(s, BROKER_LINK_ACTOR, &post->post);
+    if (post != NULL) post_proposals(s, post);
 }
 
 static void flush_dirty(struct shard *s)

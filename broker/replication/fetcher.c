@@ -50,9 +50,12 @@ struct fetcher {
     uint32_t failures;
     struct partition_list partitions;
     uint32_t partition_count;
-    /* All partitions that are not in the session, or whose position may have changed. A fetch
+    /* The partitions that are not in the session, or whose position may have changed. A fetch
      * checks only these. */
     struct partition_list changed;
+    /* New partitions, and all after a reconnect. Each fetch admits ADDED_MAX to `changed`. */
+    struct partition_list queued;
+    uint32_t admitted_count; /* Since the last fetch. */
     uint64_t checked_all_ms;
     bool was_full; /* A disk was, at that time. */
     uint32_t changed_count;
@@ -161,7 +164,7 @@ static struct fetcher *find(struct shard *s, const struct partition *p)
 
 static void mark_changed(struct fetcher *f, struct partition *p)
 {
-    if (p->fetcher.is_changed) return;
+    if (p->fetcher.is_changed || p->fetcher.is_queued) return;
     p->fetcher.is_changed = true;
     TAILQ_INSERT_TAIL(&f->changed, p, fetcher.changed_link);
     f->changed_count++;
@@ -173,6 +176,30 @@ static void unmark_changed(struct fetcher *f, struct partition *p)
     p->fetcher.is_changed = false;
     TAILQ_REMOVE(&f->changed, p, fetcher.changed_link);
     f->changed_count--;
+}
+
+static void enqueue(struct fetcher *f, struct partition *p)
+{
+    if (p->fetcher.is_queued) return;
+    unmark_changed(f, p);
+    p->fetcher.is_queued = true;
+    TAILQ_INSERT_TAIL(&f->queued, p, fetcher.changed_link);
+}
+
+static void dequeue(struct fetcher *f, struct partition *p)
+{
+    if (!p->fetcher.is_queued) return;
+    p->fetcher.is_queued = false;
+    TAILQ_REMOVE(&f->queued, p, fetcher.changed_link);
+}
+
+static void admit(struct fetcher *f)
+{
+    for (; f->admitted_count < ADDED_MAX && !TAILQ_EMPTY(&f->queued); f->admitted_count++) {
+        struct partition *p = TAILQ_FIRST(&f->queued);
+        dequeue(f, p);
+        mark_changed(f, p);
+    }
 }
 
 static void mark_all_changed(struct fetcher *f)
@@ -196,10 +223,11 @@ static void add_partition(struct shard *s, struct partition *p, int32_t leader)
         f->leader = leader;
         TAILQ_INIT(&f->partitions);
         TAILQ_INIT(&f->changed);
+        TAILQ_INIT(&f->queued);
         HASH_ADD(hh, s->fetchers, key, sizeof f->key, f);
     }
     TAILQ_INSERT_TAIL(&f->partitions, p, fetcher.link);
-    mark_changed(f, p);
+    enqueue(f, p);
     f->partition_count++;
     f->is_urgent = true;
 }
@@ -227,6 +255,7 @@ void fetcher_forget(struct shard *s, struct partition *p)
     forget_in_session(f, p);
     TAILQ_REMOVE(&f->partitions, p, fetcher.link);
     unmark_changed(f, p);
+    dequeue(f, p);
     f->partition_count--;
     p->fetcher.leader = META_NOBODY;
 }
@@ -292,9 +321,13 @@ static void reset(struct fetcher *f)
     f->in_flight = 0;
     f->forgotten_count = 0;
     struct partition *p;
-    TAILQ_FOREACH(p, &f->partitions, fetcher.link) p->fetcher.in_session = false;
+    TAILQ_FOREACH(p, &f->partitions, fetcher.link)
+    {
+        p->fetcher.in_session = false;
+        enqueue(f, p);
+    }
     f->session_count = 0;
-    mark_all_changed(f);
+    f->admitted_count = 0;
 }
 
 static void drop_conn(struct shard *s, struct fetcher *f)
@@ -395,11 +428,10 @@ static void fill_partition(struct shard *s, struct partition *p,
 }
 
 /* Lists the partitions whose position differs from that in the leader's fetch session. Returns -1
- * if memory is short. Sets *has_more if partitions are left for the next fetch. */
-static int32_t fill_topics(struct shard *s, struct fetcher *f, struct array *out, bool *has_more)
+ * if memory is short. */
+static int32_t fill_topics(struct shard *s, struct fetcher *f, struct array *out)
 {
-    uint32_t capacity = f->session_count + ADDED_MAX, added_count = 0;
-    if (capacity > f->changed_count) capacity = f->changed_count;
+    uint32_t capacity = f->changed_count;
     struct fetch_request_topic *topics = arena_take(&s->scratch, capacity, sizeof *topics);
     struct fetch_request_partition *parts = arena_take(&s->scratch, capacity, sizeof *parts);
     if ((topics == NULL || parts == NULL) && capacity > 0) return -1;
@@ -407,10 +439,6 @@ static int32_t fill_topics(struct shard *s, struct fetcher *f, struct array *out
     int32_t count = 0;
     for (struct partition *p = TAILQ_FIRST(&f->changed), *next; p != NULL; p = next) {
         next = TAILQ_NEXT(p, fetcher.changed_link);
-        if (!p->fetcher.in_session && added_count == ADDED_MAX) {
-            *has_more = true;
-            continue;
-        }
         /* The fetch offset is what is written. While a write is in progress, the leader would send
          * the same records again. */
         if (!is_due(s, p) || !is_written(p)) {
@@ -420,7 +448,6 @@ static int32_t fill_topics(struct shard *s, struct fetcher *f, struct array *out
         unmark_changed(f, p);
         struct partition_position at = partition_position(p);
         if (!position_changed(s, p, &at)) continue;
-        added_count += !p->fetcher.in_session;
         f->session_count += !p->fetcher.in_session;
         /* A response to an earlier request does not answer this one. */
         if (!p->fetcher.in_session || p->fetcher.sent.is_for_corruption != at.is_for_corruption)
@@ -493,9 +520,7 @@ static void fetch(struct shard *s, struct fetcher *f)
     struct fetch_request q;
     s->scratch.used = 0;
     kafka_defaults(&schema_fetch_request, &q);
-    bool has_more = false;
-    if (fill_topics(s, f, &q.topics, &has_more) < 0 ||
-        !fill_forgotten(s, f, &q.forgotten_topics_data)) {
+    if (fill_topics(s, f, &q.topics) < 0 || !fill_forgotten(s, f, &q.forgotten_topics_data)) {
         log_error(s->env, "too many partitions of broker %d for one fetch", f->leader);
         pause_fetcher(s, f);
         return;
@@ -504,7 +529,7 @@ static void fetch(struct shard *s, struct fetcher *f)
     q.replica_state.replica_epoch = s->broker_epoch;
     /* The fetch that creates the session returns immediately: other partitions may be waiting for
      * it. */
-    bool may_wait = f->session_epoch > 0 && !has_more;
+    bool may_wait = f->session_epoch > 0 && TAILQ_EMPTY(&f->queued);
     q.max_wait_ms = may_wait ? (int32_t)broker_fetch_wait_ms(s->options) : 0;
     q.min_bytes = 1;
     q.max_bytes = (int32_t)s->options->replica_fetch_response_max_bytes;
@@ -519,6 +544,7 @@ static void fetch(struct shard *s, struct fetcher *f)
     peer_send(s->env, &f->login, &s->out);
     f->sent_ms = env_now_ms(s->env);
     f->forgotten_count = 0;
+    f->admitted_count = 0;
     f->is_urgent = false;
     if (f->session_epoch > 0) {
         f->session_epoch = f->session_epoch == INT32_MAX ? 1 : f->session_epoch + 1;
@@ -734,6 +760,7 @@ static uint64_t turn_one(struct shard *s, struct fetcher *f)
         return f->state == FETCHER_IDLE ? f->retry_at_ms : now_ms + s->options->session_ms;
     }
     CHECK(f->session_count <= f->partition_count);
+    admit(f);
     /* Usually no partition is held back. This check avoids a loop over thousands of partitions. */
     if (f->in_flight > 0 && f->session_count < f->partition_count) mark_urgent(s, f);
     if (may_fetch(s, f)) fetch(s, f);
@@ -778,6 +805,7 @@ void fetchers_close_all(struct shard *s)
         while ((p = TAILQ_FIRST(&f->partitions)) != NULL) {
             TAILQ_REMOVE(&f->partitions, p, fetcher.link);
             unmark_changed(f, p);
+            dequeue(f, p);
             p->fetcher.leader = META_NOBODY;
         }
         HASH_DEL(s->fetchers, f);

@@ -236,7 +236,8 @@ struct shard {
     struct post_queue applied;  /* In order; returned when no partition is being opened. */
     struct post *stop_post;     /* Set while the shard stops. */
     uint64_t posts_out;         /* Own posts that have not returned. */
-    uint32_t jobs_out;          /* Of requests, deleted_replicas.h and disk probes. */
+    uint32_t isr_posts_out;
+    uint32_t jobs_out; /* Of requests, deleted_replicas.h and disk probes. */
     LIST_HEAD(, deleted_job) deleted_replicas; /* Jobs of deleted_replicas.h. */
     LIST_HEAD(, missed) missed;                /* Deletions that this broker missed. */
 

@@ -25,6 +25,7 @@ struct partition_fetcher {
     uint64_t retry_at_ms;
     TAILQ_ENTRY(partition) link;
     bool is_changed; /* The next fetch has to check it. */
+    bool is_queued;  /* A later fetch adds it to the session. */
     TAILQ_ENTRY(partition) changed_link;
     struct partition_position sent; /* As the leader's fetch session knows it. */
     uint32_t sent_max_bytes;        /* 0: the disk has no space for records. */

@@ -282,3 +282,30 @@ Test(cluster_many, no_fetch_covers_all_partitions_of_a_large_session)
         cr_assert_gt(cluster_rig_partition(&r, i)->replica.peers[0].fetch_ms, since_ms);
     cluster_rig_close(&r);
 }
+
+static uint64_t most_posts;
+
+static void note_posts(struct cluster_rig *r, const struct shard *s)
+{
+    (void)r;
+    if (s->posts_out > most_posts) most_posts = s->posts_out;
+}
+
+Test(cluster_many, thousands_of_isr_changes_reach_the_controller_in_parts)
+{
+    const int32_t count = 4500;
+    struct cluster_rig r;
+    struct cluster_options o = cluster_rig_options(2, 1);
+    o.controller.broker_session_timeout_ms = o.broker.session_ms = o.controller.hang_ms = 60000;
+    cluster_rig_open(&r, &o);
+    cluster_rig_create_topic(&r, (uint32_t)count);
+    cluster_rig_run_ms(&r, SETTLE_MS);
+    r.after_turn = note_posts;
+    sim_node_pause(cluster_rig_follower(&r));
+    cluster_rig_run_ms(&r, LEAVES_MS + 400);
+
+    for (int32_t i = 0; i < count; i++)
+        cr_assert_eq(cluster_rig_partition(&r, i)->replica.isr.count, 1);
+    cr_expect_lt(most_posts, 40);
+    cluster_rig_close(&r);
+}
