@@ -138,7 +138,9 @@ MESSAGE(heartbeat,
     PB_NUMBER(applied_index),
     PB_BOOL(wants_stop),
     PB_U64S(shard_quiet_ms, shard_count),
-    PB_NUMBER(disk_quiet_ms))
+    PB_NUMBER(disk_quiet_ms),
+    PB_NUMBER(replicas_max),
+    PB_NUMBER(partitions_max))
 
 MESSAGE(heartbeat_reply,
     PB_NUMBER(epoch),

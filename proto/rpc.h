@@ -211,6 +211,9 @@ struct rpc_msg {
             uint32_t shard_count;
             uint64_t shard_quiet_ms[RPC_SHARDS_MAX]; /* Since its last turn or finished probe. */
             uint64_t disk_quiet_ms;                  /* Age of the oldest unfinished job. */
+            /* What its memory allows, on this broker and in the cluster; 0: no known limit. */
+            uint32_t replicas_max;
+            uint32_t partitions_max;
         } heartbeat;
         struct {
             int64_t epoch; /* 0: unknown, register again. */

@@ -113,6 +113,8 @@ void link_send_heartbeat(struct link *l)
     msg.heartbeat.epoch = l->epoch;
     msg.heartbeat.applied_index = link_applied(l);
     msg.heartbeat.wants_stop = l->is_stopping;
+    msg.heartbeat.replicas_max = l->options->memory.replicas_max;
+    msg.heartbeat.partitions_max = l->options->memory.partitions_max;
     msg.heartbeat.shard_count = l->options->shard_count;
     for (uint32_t n = 1; n <= l->options->shard_count; n++) {
         const struct link_shard *s = &l->shards[n];

@@ -14,6 +14,7 @@
 #include "controller/decide/security/credentials.h"
 #include "controller/decide/security/quotas.h"
 #include "controller/decide/security/tokens.h"
+#include "controller/decide/topics/capacity.h"
 #include "controller/decide/topics/deleted_topics.h"
 #include "controller/decide/topics/reassign.h"
 #include "controller/decide/topics/topics.h"
@@ -79,6 +80,24 @@ static struct uuid random_id(struct controller *c)
     return id;
 }
 
+/* Gives the decision the limits that the brokers have reported. False: the arena is full. */
+static bool add_capacities(struct call *call)
+{
+    const struct liveness *l = &call->c->liveness;
+    struct capacities *all = decision_alloc(&call->d, 1, sizeof *all);
+    struct capacity *brokers = decision_alloc(&call->d, l->count, sizeof *brokers);
+    if (all == NULL || brokers == NULL) return false;
+
+    for (uint32_t i = 0; i < l->count; i++) {
+        brokers[i] = (struct capacity){.id = l->brokers[i].id,
+                                       .replicas_max = l->brokers[i].replicas_max,
+                                       .partitions_max = l->brokers[i].partitions_max};
+    }
+    *all = (struct capacities){.count = l->count, .brokers = brokers};
+    call->d.capacities = all;
+    return true;
+}
+
 /* ---- One function per API: 0 or -ERR_X. ---- */
 
 static int create_topics(struct call *call)
@@ -86,7 +105,7 @@ static int create_topics(struct call *call)
     const struct create_topics_request *request = call->request;
     uint32_t count = request->topics.count < 0 ? 0 : (uint32_t)request->topics.count;
     struct uuid *ids = decision_alloc(&call->d, count, sizeof *ids);
-    if (ids == NULL) return -ERR_LIMIT;
+    if (ids == NULL || !add_capacities(call)) return -ERR_LIMIT;
     for (uint32_t i = 0; i < count; i++) ids[i] = random_id(call->c);
     call->timeout_ms = request->timeout_ms;
     return decide_create_topics(decision_image(call->c), request, ids, &call->d, call->response);
@@ -111,6 +130,7 @@ static int deleted_topics(struct call *call)
 static int create_partitions(struct call *call)
 {
     const struct create_partitions_request *request = call->request;
+    if (!add_capacities(call)) return -ERR_LIMIT;
     call->timeout_ms = request->timeout_ms;
     return decide_create_partitions(decision_image(call->c), request, &call->d, call->response);
 }

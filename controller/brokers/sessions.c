@@ -302,6 +302,9 @@ static void on_heartbeat(struct controller *c, struct controller_conn *conn,
         if (conn->epoch != b->epoch) bind(c, conn, b->epoch);
         liveness_on_heartbeat(&c->liveness, id, msg->heartbeat.applied_index, longest_stall_ms(msg),
                               msg->heartbeat.wants_stop, env_now_ms(c->env));
+        struct liveness_broker *live = liveness_find(&c->liveness, id);
+        live->replicas_max = msg->heartbeat.replicas_max;
+        live->partitions_max = msg->heartbeat.partitions_max;
         if (msg->heartbeat.wants_stop && !b->stopping && slices_may_begin(c)) begin_stop(c, id);
 
         reply.heartbeat_reply.epoch = msg->heartbeat.epoch;

@@ -25,6 +25,7 @@ struct decision {
     struct meta_record *records; /* Owned; grows. */
     char cause[512];
     struct mutation_quota *mutations; /* Of the client; NULL: no limit. */
+    struct capacities *capacities;    /* topics/capacity.h; NULL: no limit. */
     bool may_lose_data;               /* Acknowledged records may be lost: operators must see it. */
     uint32_t slice_records;           /* 0: no limit. */
     bool is_partial; /* The slice is full, and more partitions may need a change. */

@@ -55,7 +55,9 @@ struct liveness_broker {
                         * leadership. */
     uint64_t quiet_ms; /* The longest pause that its last heartbeat reported. */
     uint64_t applied_index;
-    uint64_t ready_index;            /* Fenced: it can be unfenced after applying this. */
+    uint64_t ready_index;  /* Fenced: it can be unfenced after applying this. */
+    uint32_t replicas_max; /* From its last heartbeat, for decide/topics/capacity.h. */
+    uint32_t partitions_max;
     struct liveness_verdict fencing; /* The last one; it holds for all slices. */
 };
 

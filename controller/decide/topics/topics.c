@@ -5,6 +5,7 @@
 #include "controller/decide/partitions.h"
 #include "controller/decide/refusal.h"
 #include "controller/decide/topics/assignment.h"
+#include "controller/decide/topics/capacity.h"
 #include "controller/decide/topics/deleted_topics.h"
 #include "proto/config/topic_configs.h"
 #include "proto/kafka/kafka_errors.h"
@@ -318,11 +319,13 @@ static struct refusal create_topic(struct creation *c, int32_t index, struct uui
     if (refusal.error == 0) refusal = check_configs(c, topic);
     if (refusal.error != 0) return refusal;
 
+    uint32_t first = c->d->count;
     struct meta_record *r = decision_add(c->d, META_TOPIC);
     r->topic.id = id;
     r->topic.name = topic->name;
     refusal = topic->assignments.count > 0 ? place_manually(c, topic, id, out)
                                            : place_by_load(c, topic, id, out);
+    if (refusal.error == 0) refusal = capacity_take(c->image, topic->name, first, c->d);
     if (refusal.error == 0 && !c->request->validate_only)
         refusal = charge(c->d, (uint32_t)out->num_partitions);
     if (refusal.error == 0) add_configs(c, topic);
@@ -593,6 +596,7 @@ int decide_create_partitions(const struct meta_image *image,
                                                               "topic %.*s is in the request twice",
                                                               SLICE_TEXT(topics[i].name))
                                                      : grow(&g, &topics[i]);
+        if (refusal.error == 0) refusal = capacity_take(image, topics[i].name, before, d);
         if (refusal.error == 0 && !request->validate_only) refusal = charge(d, d->count - before);
         if (refusal.error != 0) decision_truncate(d, before);
         results[i] = (struct create_partitions_response_topic){

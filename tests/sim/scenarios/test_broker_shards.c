@@ -4,6 +4,7 @@
 
 #include "broker/partition/partition.h"
 #include "broker/state/state.h"
+#include "proto/config/topic_configs.h"
 #include "proto/msg/data/fetch.h"
 #include "proto/msg/data/produce.h"
 #include "tests/sim/scenarios/broker_rig.h"
@@ -29,7 +30,7 @@ Test(broker_shards, writes_are_durable_after_flush_ms)
     (void)produce(&r, 100);
     rig_run_ms(&r, 2000);
     cr_assert_lt(journal_durable(p->journal), journal_written(p->journal));
-    p->config.flush_ms = 1000;
+    rig_configure(&r, CONFIG_RESOURCE_TOPIC, "t", "flush.ms", "1000");
     rig_run_ms(&r, 1500);
     cr_expect_eq(journal_durable(p->journal), journal_written(p->journal));
     rig_close(&r);

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "controller/decide/elect_leaders_api.h"
+#include "controller/decide/topics/capacity.h"
 #include "controller/decide/topics/topics.h"
 #include "proto/config/topic_configs.h"
 #include "proto/kafka/kafka_errors.h"
@@ -116,6 +117,37 @@ Test(create_topics, numbers_are_checked)
         cr_expect_eq(create_one(f, topic_request(name, NUMBERS[i].partitions, NUMBERS[i].replicas)),
                      NUMBERS[i].error, "case %zu", i);
     }
+    fixture_close(f);
+}
+
+static void expect_no_memory(const struct create_topics_response_topic *result, const char *text)
+{
+    char message[512];
+    snprintf(message, sizeof message, "%.*s", SLICE_TEXT(result->error_message));
+    cr_expect_eq(result->error_code, KAFKA_POLICY_VIOLATION);
+    cr_expect_not_null(strstr(message, text), "%s", message);
+}
+
+Test(create_topics, partitions_must_fit_into_the_memory_of_each_broker)
+{
+    struct fixture *f = fixture_with(2, "1,2");
+    struct capacity brokers[] = {{.id = 1, .partitions_max = 20}, {.id = 2, .replicas_max = 10}};
+    f->d.capacities = &(struct capacities){.count = 2, .brokers = brokers};
+    struct create_topics_request_topic topics[] = {
+        topic_request("a", 5, 2), topic_request("b", 5, 2), topic_request("c", 4, 2),
+        topic_request("__consumer_offsets", 50, 2)};
+    const struct create_topics_response_topic *results = create(f, topics, 4, true, NULL);
+    cr_expect_eq(results[0].error_code, KAFKA_NONE);
+    expect_no_memory(&results[1], "broker 2 would hold 11 replicas, but its memory allows 10");
+    cr_expect_eq(results[2].error_code, KAFKA_NONE, "a refused topic takes nothing");
+    cr_expect_eq(results[3].error_code, KAFKA_NONE);
+
+    f->d.capacities = &(struct capacities){.count = 1, .brokers = brokers};
+    topics[0] = topic_request("a", 19, 1);
+    topics[1] = topic_request("b", 1, 1);
+    results = create(f, topics, 2, true, NULL);
+    cr_expect_eq(results[0].error_code, KAFKA_NONE);
+    expect_no_memory(&results[1], "21 partitions, but the memory of broker 1 allows");
     fixture_close(f);
 }
 

@@ -85,6 +85,8 @@ static void session_kinds(struct rpc_msg m[KINDS + 1])
     m[RPC_HEARTBEAT].heartbeat.shard_count = RPC_SHARDS_MAX;
     for (uint64_t i = 0; i < RPC_SHARDS_MAX; i++) m[RPC_HEARTBEAT].heartbeat.shard_quiet_ms[i] = i;
     m[RPC_HEARTBEAT].heartbeat.disk_quiet_ms = 15;
+    m[RPC_HEARTBEAT].heartbeat.replicas_max = 16;
+    m[RPC_HEARTBEAT].heartbeat.partitions_max = 17;
     m[RPC_HEARTBEAT_REPLY].heartbeat_reply.epoch = 12;
     m[RPC_HEARTBEAT_REPLY].heartbeat_reply.fenced = true;
     m[RPC_HEARTBEAT_REPLY].heartbeat_reply.may_stop = true;
