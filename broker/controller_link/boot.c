@@ -291,46 +291,79 @@ static void read_known(struct fs *fs, struct boot_job *b, const struct log_dir *
 
 /* ---- Missing replicas ---- */
 
-struct deleted_search {
-    const char *name;
-    bool is_found;
+/* The names in a log directory that contain a dot, as those of deleted replicas do. */
+struct dotted_names {
+    bool is_listed;
+    int rc;
+    char **items; /* Sorted. */
+    size_t count, capacity;
 };
 
-static void visit_deleted(void *arg, const struct fs_entry *entry)
+static void visit_dotted(void *arg, const struct fs_entry *entry)
 {
-    struct deleted_search *g = arg;
-    size_t size = strlen(g->name);
-    g->is_found |= strncmp(entry->name, g->name, size) == 0 && entry->name[size] == '.';
+    struct dotted_names *names = arg;
+    if (strchr(entry->name, '.') == NULL) return;
+    if (names->count == names->capacity) {
+        names->capacity = names->capacity == 0 ? 16 : names->capacity * 2;
+        names->items = realloc(names->items, names->capacity * sizeof *names->items);
+        CHECK(names->items != NULL);
+    }
+    names->items[names->count] = strdup(entry->name);
+    CHECK(names->items[names->count] != NULL);
+    names->count++;
+}
+
+static int compare_names(const void *a, const void *b)
+{
+    return strcmp(*(char *const *)a, *(char *const *)b);
+}
+
+static int compare_prefix(const void *prefix, const void *name)
+{
+    return strncmp(prefix, *(char *const *)name, strlen(prefix));
+}
+
+static bool may_be_deleted(struct fs *fs, const struct log_dir *d, struct dotted_names *names,
+                           const char *topic, int partition)
+{
+    if (!names->is_listed) {
+        names->is_listed = true;
+        names->rc = fs->ops->list(fs, d->path, visit_dotted, names);
+        if (names->count > 1) qsort(names->items, names->count, sizeof(char *), compare_names);
+    }
+    char prefix[META_NAME_MAX + 16];
+    (void)snprintf(prefix, sizeof prefix, "%s-%d.", topic, partition);
+    if (names->rc != 0 || names->count == 0) return names->rc != 0;
+    return bsearch(prefix, names->items, names->count, sizeof(char *), compare_prefix) != NULL;
 }
 
 /* Returns whether the directory of a replica with records is missing. The line is from one of
  * Kafka's checkpoint files: "topic partition offset". The directory of a deleted replica is renamed
  * first, and usually removed only after this file was written again. If one is mistaken for
  * missing, that costs an election but no records. */
-static bool is_lost(struct fs *fs, struct boot_job *b, const struct log_dir *d, const char *line)
+static bool is_lost(struct fs *fs, struct boot_job *b, const struct log_dir *d,
+                    struct dotted_names *names, const char *line)
 {
     char topic[META_NAME_MAX + 1];
     int partition = 0;
     long long offset = 0;
     if (sscanf(line, "%249s %d %lld", topic, &partition, &offset) != 3 || offset <= 0) return false;
     if (log_dirs_find(b->dirs, topic, partition) != NULL) return false;
+    if (may_be_deleted(fs, d, names, topic, partition)) return false;
 
     (void)snprintf(b->lost, sizeof b->lost, "%s-%d", topic, partition);
-    struct deleted_search g = {.name = b->lost};
-    bool is_known = fs->ops->list(fs, d->path, visit_deleted, &g) != 0 || g.is_found;
-    if (is_known) b->lost[0] = '\0';
-    return !is_known;
+    return true;
 }
 
-static void scan_checkpoint(struct fs *fs, struct boot_job *b, struct log_dir *d, const char *path)
+static void scan_checkpoint(struct fs *fs, struct boot_job *b, struct log_dir *d,
+                            struct dotted_names *names, const char *path)
 {
     uint8_t *text = NULL;
     size_t size = 0;
     if (fs_read_file(fs, path, OFFSETS_MAX, &text, &size) != 0) return;
-    for (const char *line = (const char *)text; line != NULL && d->is_complete;) {
-        if (is_lost(fs, b, d, line)) d->is_complete = false;
-        line = strchr(line, '\n');
-        if (line != NULL) line++;
+    /* Each line is terminated, because sscanf() measures its whole input. */
+    for (char *rest = (char *)text; rest != NULL && d->is_complete;) {
+        if (is_lost(fs, b, d, names, strsep(&rest, "\n"))) d->is_complete = false;
     }
     free(text);
 }
@@ -341,14 +374,17 @@ static void scan_checkpoint(struct fs *fs, struct boot_job *b, struct log_dir *d
 static void find_lost_replicas(struct fs *fs, struct boot_job *b, struct log_dir *d)
 {
     static const char *const files[] = {WATERMARKS_FILE, RECOVERY_POINTS_FILE};
+    struct dotted_names names = {0};
     for (uint32_t shard = 1; shard <= RPC_SHARDS_MAX && !d->is_offline; shard++) {
         for (size_t i = 0; i < sizeof files / sizeof files[0] && d->is_complete; i++) {
             char path[FS_PATH_MAX + 64], suffix[16] = "";
             if (shard > 1) (void)snprintf(suffix, sizeof suffix, ".%u", shard);
             (void)snprintf(path, sizeof path, "%s/%s%s", d->path, files[i], suffix);
-            scan_checkpoint(fs, b, d, path);
+            scan_checkpoint(fs, b, d, &names, path);
         }
     }
+    for (size_t i = 0; i < names.count; i++) free(names.items[i]);
+    free(names.items);
 }
 
 /* ---- The boot job ---- */

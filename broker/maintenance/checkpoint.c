@@ -205,8 +205,7 @@ static bool parse_line(int file, const char *line, char key[KEY_SIZE],
     int partition = 0;
     int64_t n[4] = {0};
     int knows_start = 0;
-    /* The last field may be absent. The next line then begins with a digit. */
-    int got = sscanf(line, "%249s %d %" SCNd64 " %" SCNd64 " %" SCNd64 " %" SCNd64 "%*1[ ]%d", name,
+    int got = sscanf(line, "%249s %d %" SCNd64 " %" SCNd64 " %" SCNd64 " %" SCNd64 " %d", name,
                      &partition, &n[0], &n[1], &n[2], &n[3], &knows_start);
     *out = PARTITION_CHECKPOINT_NONE;
     if (got != 3 && got < 5) return false;
@@ -227,7 +226,9 @@ static void parse(struct dir_checkpoint *c, int file, const char *text, bool is_
     char key[KEY_SIZE];
     for (const char *line = text; line != NULL && *line != '\0';) {
         struct partition_checkpoint stored;
-        if (parse_line(file, line, key, &stored)) {
+        char copy[LINE_SIZE]; /* sscanf() measures its whole input. */
+        (void)snprintf(copy, sizeof copy, "%.*s", (int)strcspn(line, "\n"), line);
+        if (parse_line(file, copy, key, &stored)) {
             struct checkpoint_entry *entry = NULL;
             HASH_FIND_STR(c->entries, key, entry);
             if (entry == NULL) {

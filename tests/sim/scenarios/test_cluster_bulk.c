@@ -1,6 +1,7 @@
 /* Many partitions are created, stopped and deleted with a few syncs (shared_sync.h). */
 #include <criterion/criterion.h>
 
+#include "broker/partition/storage/directory.h"
 #include "common/base/canary.h"
 #include "proto/msg/admin/delete_topics.h"
 #include "tests/sim/scenarios/cluster_rig.h"
@@ -132,5 +133,33 @@ Test(cluster_bulk, a_deletion_frees_the_names_before_its_sync)
     cr_expect_lt(take_syncs(&r, &seen), PARTITIONS, "syncs of the deletion and the creation");
     cr_expect_eq(count_ready(&r, 0), PARTITIONS);
     cr_expect_eq(cluster_rig_owner(&r, 0)->host.opening_count, 0);
+    cluster_rig_close(&r);
+}
+
+/* As after a kill during a deletion: the checkpoint lists partitions with renamed directories. */
+Test(cluster_bulk, a_start_with_many_deleted_replicas_lists_the_log_directory_a_few_times)
+{
+    struct cluster_rig r;
+    open_alone(&r, 1, 1);
+    cluster_rig_create_topic(&r, PARTITIONS);
+    write_all(&r);
+    cluster_rig_run_ms(&r, 12000);
+    struct sim_node *node = r.cluster.brokers[0].node;
+    char dir[FS_PATH_MAX], from[FS_PATH_MAX], to[FS_PATH_MAX];
+    memcpy(dir, cluster_rig_owner(&r, 0)->options->log_dirs[0], sizeof dir);
+    r.may_lose_responses = true;
+    sim_node_kill(node);
+    struct fs *fs = sim_node_fs(node);
+    for (int32_t i = 0; i < PARTITIONS; i++) {
+        directory_path(dir, CLUSTER_RIG_TOPIC, i, from);
+        directory_deleted_path(dir, CLUSTER_RIG_TOPIC, i, r.topic_id, to);
+        cr_assert_eq(fs->ops->rename(fs, from, to), 0);
+    }
+
+    uint64_t before = sim_counts(r.cluster.sim)->names_listed;
+    cluster_start(&r.cluster.brokers[0]);
+    cluster_rig_run_ms(&r, 20000);
+    cr_expect_lt(sim_counts(r.cluster.sim)->names_listed - before, 20 * PARTITIONS);
+    cr_expect_eq(count_ready(&r, 1), PARTITIONS);
     cluster_rig_close(&r);
 }

@@ -347,6 +347,7 @@ static int op_list(struct fs *base, const char *path,
     }
     if (fs->is_outside) return 0;
 
+    fs->node->sim->counts.names_listed += count;
     /* Iterates over a copy, because the visitor may remove entries. */
     struct fs_entry *entries = calloc(count + 1u, sizeof entries[0]);
     char(*names)[SIM_NAME_MAX] = malloc((count + 1u) * sizeof names[0]);

@@ -99,7 +99,7 @@ void sim_options_print(const struct sim_options *options, FILE *to);
     X(net_resets) X(net_losses) X(heal_resets) X(tcp_timeouts) X(cuts) X(heals)              \
     X(starts) X(kills) X(power_failures) X(halts) X(stops) X(pauses) X(freezes)              \
     X(jobs) X(jobs_dropped) X(jobs_torn) X(stalls) X(cold_reads) X(io_errors) X(full_errors) \
-    X(files_torn) X(names_dropped) X(bits_flipped) X(wall_jumps) X(syncs)
+    X(files_torn) X(names_dropped) X(bits_flipped) X(wall_jumps) X(syncs) X(names_listed)
 /* clang-format on */
 
 struct sim_counts {
