@@ -120,25 +120,31 @@ static int run(struct topics_options *o, const struct option_row *rows, size_t r
         OPT_FLAG("dry-run", 0, &(o)->dry_run, "trim: show what would be deleted", .of = "trim")
 
 #define OF_DESCRIBE .of = "describe", .excludes = "watch"
-#define ROWS_DESCRIBE(o)                                                                          \
-    OPT_FLAG("under-replicated", 0, &(o)->under_replicated,                                       \
-             "describe: only partitions with a replica that is not in sync", OF_DESCRIBE),        \
-        OPT_FLAG("under-min-isr", 0, &(o)->under_min_isr,                                         \
-                 "describe: only partitions with too few in-sync replicas for acks=all",          \
-                 OF_DESCRIBE),                                                                    \
-        OPT_FLAG("leaderless", 0, &(o)->leaderless, "describe: only partitions without a leader", \
-                 OF_DESCRIBE),                                                                    \
-        OPT_TEXT("at", 0, &(o)->at, "TIME",                                                       \
-                 "describe: also the first offset from 2026-01-31T10:00 (UTC) on, or from -1h",   \
-                 OF_DESCRIBE),                                                                    \
-        OPT_TEXT("match", 0, &(o)->match, "TEXT",                                                 \
-                 "list, describe: only topics whose name contains TEXT, in any letter case",      \
-                 .of = READERS, .excludes = "watch deleted"),                                     \
-        OPT_NUMBER("limit", 0, &(o)->limit, "N", 0, INT32_MAX,                                    \
-                   "describe: show N partitions; 0: all (default: 200 on a terminal, else all)",  \
-                   OF_DESCRIBE),                                                                  \
-        OPT_NUMBER("skip", 0, &(o)->skip, "N", 0, INT32_MAX,                                      \
-                   "describe: leave out the first N partitions", OF_DESCRIBE)
+#define ROWS_DESCRIBE(o)                                                                           \
+    OPT_FLAG("under-replicated", 0, &(o)->under_replicated,                                        \
+             "describe: only partitions with a replica that is not in sync", OF_DESCRIBE),         \
+        OPT_FLAG("under-min-isr", 0, &(o)->under_min_isr,                                          \
+                 "describe: only partitions with too few in-sync replicas for acks=all",           \
+                 OF_DESCRIBE),                                                                     \
+        OPT_FLAG("leaderless", 0, &(o)->leaderless, "describe: only partitions without a leader",  \
+                 OF_DESCRIBE),                                                                     \
+        OPT_TEXT("at", 0, &(o)->at, "TIME",                                                        \
+                 "describe: also the first offset from 2026-01-31T10:00 (UTC) on, or from -1h",    \
+                 OF_DESCRIBE),                                                                     \
+        OPT_TEXT("match", 0, &(o)->match, "TEXT",                                                  \
+                 "list, describe: only topics whose name contains TEXT, in any letter case",       \
+                 .of = READERS, .excludes = "watch deleted"),                                      \
+        OPT_NUMBER("limit", 0, &(o)->limit, "N", 0, INT32_MAX,                                     \
+                   "describe: show N partitions; 0: all (default: 200 on a terminal, else all)",   \
+                   OF_DESCRIBE),                                                                   \
+        OPT_NUMBER("skip", 0, &(o)->skip, "N", 0, INT32_MAX,                                       \
+                   "describe: leave out the first N partitions", OF_DESCRIBE),                     \
+        OPT_FLAG("watch", 'w', &(o)->watch,                                                        \
+                 "describe: refresh on every change; in a pipe, print one line per change",        \
+                 .of = "describe", .excludes = "json"),                                            \
+        OPT_NUMBER("for", 0, &(o)->for_s, "SECONDS", 1, 1000000,                                   \
+                   "describe: duration of --watch (default: until interrupted)", .of = "describe", \
+                   .harmless = EVERY, .needs = "watch")
 
 int verb_topics(int argc, char **argv)
 {
@@ -184,12 +190,6 @@ int verb_topics(int argc, char **argv)
         OPT_FLAG("replace", 0, &o.replaces, "undelete: delete a newer topic with the same name",
                  .of = "undelete", .harmless = READERS " delete purge"),
         ROWS_DESCRIBE(&o),
-        OPT_FLAG("watch", 'w', &o.watch,
-                 "describe: refresh on every change; in a pipe, print one line per change",
-                 .of = "describe", .excludes = "json"),
-        OPT_NUMBER("for", 0, &o.for_s, "SECONDS", 1, 1000000,
-                   "describe: duration of --watch (default: until interrupted)", .of = "describe",
-                   .harmless = EVERY, .needs = "watch"),
         ROWS_TRIM(&o),
         OPT_NUMBER("timeout", 0, &o.timeout_s, "SECONDS", 1, 3600, "request timeout (default: 30)",
                    .of = EVERY),
