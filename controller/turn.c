@@ -65,7 +65,7 @@ struct controller *controller_open(struct env *env, const struct controller_opti
     CHECK(c != NULL);
     c->env = env;
     c->options = *options;
-    STAILQ_INIT(&c->writes);
+    TAILQ_INIT(&c->writes);
     STAILQ_INIT(&c->held);
     TAILQ_INIT(&c->waiters);
     TAILQ_INIT(&c->handovers);
@@ -498,7 +498,7 @@ static void on_connected(struct controller *c, struct controller_conn *conn)
 static bool is_being_truncated(const struct controller *c)
 {
     const struct write *w;
-    STAILQ_FOREACH(w, &c->writes, link)
+    TAILQ_FOREACH(w, &c->writes, link)
     {
         if (w->kind == WRITE_TRUNCATE || w->kind == WRITE_INSTALL) return true;
     }

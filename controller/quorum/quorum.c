@@ -131,7 +131,7 @@ static struct write *add_write(struct controller *c, enum write_kind kind, uint6
     CHECK(w != NULL);
     w->kind = kind;
     w->seq = seq;
-    STAILQ_INSERT_TAIL(&c->writes, w, link);
+    TAILQ_INSERT_TAIL(&c->writes, w, link);
     return w;
 }
 
@@ -179,7 +179,7 @@ static void start_writes(struct controller *c)
     bool is_first = true;
     bool only_appends = true;
     struct write *w;
-    STAILQ_FOREACH(w, &c->writes, link)
+    TAILQ_FOREACH(w, &c->writes, link)
     {
         bool can_start = is_first || (only_appends && w->kind == WRITE_APPEND);
         if (!can_start) return;
@@ -194,13 +194,13 @@ static void finish_writes(struct controller *c)
 {
     uint64_t seq = 0;
     struct write *w;
-    while ((w = STAILQ_FIRST(&c->writes)) != NULL) {
+    while ((w = TAILQ_FIRST(&c->writes)) != NULL) {
         if (w->kind == WRITE_APPEND && w->is_started &&
             journal_durable(c->journal) > (int64_t)w->last)
             w->is_done = true;
         if (!w->is_done) break;
         seq = w->seq;
-        STAILQ_REMOVE_HEAD(&c->writes, link);
+        TAILQ_REMOVE(&c->writes, w, link);
         free_write(w);
         start_writes(c);
     }
@@ -212,7 +212,7 @@ static void finish_writes(struct controller *c)
 
 static void finish_head(struct controller *c, enum write_kind a, enum write_kind b)
 {
-    struct write *w = STAILQ_FIRST(&c->writes);
+    struct write *w = TAILQ_FIRST(&c->writes);
     if (w == NULL || !w->is_started || (w->kind != a && w->kind != b)) return;
     w->is_done = true;
     finish_writes(c);
@@ -221,7 +221,7 @@ static void finish_head(struct controller *c, enum write_kind a, enum write_kind
 bool quorum_is_vote_pending(const struct controller *c)
 {
     const struct write *w;
-    STAILQ_FOREACH(w, &c->writes, link)
+    TAILQ_FOREACH(w, &c->writes, link)
     {
         if (w->kind == WRITE_VOTE) return true;
     }
@@ -251,22 +251,38 @@ void quorum_flush(struct controller *c)
 {
     start_writes(c);
     /* A write may be complete as soon as it is started. */
-    while (!STAILQ_EMPTY(&c->writes) && STAILQ_FIRST(&c->writes)->is_done) finish_writes(c);
+    while (!TAILQ_EMPTY(&c->writes) && TAILQ_FIRST(&c->writes)->is_done) finish_writes(c);
     if (c->flush_journal) journal_flush(c->journal);
     c->flush_journal = false;
 }
 
 /* ---- Effects. ---- */
 
+/* The appends of a turn share one write, because every turn visits all writes. */
+static struct write *extend_append(struct controller *c, const struct raft_effect *e)
+{
+    struct write *w = TAILQ_LAST(&c->writes, write_list);
+    if (w == NULL || w->kind != WRITE_APPEND || w->is_started) {
+        w = add_write(c, WRITE_APPEND, e->seq);
+        w->first = e->first;
+    } else {
+        CHECK(e->first == w->last + 1);
+    }
+    w->seq = e->seq;
+    w->last = e->last;
+    if (w->last - w->first >= w->capacity) {
+        w->capacity = 2 * (w->last - w->first + 1);
+        w->bufs = realloc(w->bufs, w->capacity * sizeof(struct buf *));
+        CHECK(w->bufs != NULL);
+    }
+    return w;
+}
+
 static void on_append(struct controller *c, const struct raft_effect *e)
 {
     CHECK(e->first == metalog_next(&c->log));
     uint64_t count = e->last - e->first + 1;
-    struct write *w = add_write(c, WRITE_APPEND, e->seq);
-    w->first = e->first;
-    w->last = e->last;
-    w->bufs = calloc(count, sizeof(struct buf *));
-    CHECK(w->bufs != NULL);
+    struct write *w = extend_append(c, e);
 
     for (uint64_t i = 0; i < count; i++) {
         uint64_t index = e->first + i;
@@ -278,7 +294,7 @@ static void on_append(struct controller *c, const struct raft_effect *e)
             CHECK(index - c->arriving_first < c->arriving_count);
             buf = buf_ref(c->arriving[index - c->arriving_first].buf);
         }
-        w->bufs[i] = buf_ref(buf);
+        w->bufs[index - w->first] = buf_ref(buf);
         metalog_push(&c->log, buf, e->term);
     }
 }
@@ -647,8 +663,8 @@ void quorum_close(struct controller *c)
 {
     struct write *w;
     struct held *h;
-    while ((w = STAILQ_FIRST(&c->writes)) != NULL) {
-        STAILQ_REMOVE_HEAD(&c->writes, link);
+    while ((w = TAILQ_FIRST(&c->writes)) != NULL) {
+        TAILQ_REMOVE(&c->writes, w, link);
         free_write(w);
     }
     while ((h = STAILQ_FIRST(&c->held)) != NULL) {

@@ -52,7 +52,7 @@ static void compact(struct controller *c)
         return;
     }
     /* The journal must have written the entries that are dropped, and must not be truncating. */
-    const struct write *w = STAILQ_FIRST(&c->writes);
+    const struct write *w = TAILQ_FIRST(&c->writes);
     if (w != NULL && w->kind != WRITE_APPEND) return;
     if (journal_written(c->journal) <= (int64_t)c->compact_to) return;
 

@@ -151,7 +151,7 @@ struct logged_refusal {
 enum write_kind { WRITE_VOTE, WRITE_TRUNCATE, WRITE_APPEND, WRITE_INSTALL };
 
 struct write {
-    STAILQ_ENTRY(write) link;
+    TAILQ_ENTRY(write) link;
     uint64_t seq;
     enum write_kind kind;
     uint64_t first;
@@ -161,8 +161,9 @@ struct write {
     bool is_started;
     bool is_done;
     struct buf **bufs; /* APPEND: last - first + 1 of them, a reference each. */
+    uint64_t capacity; /* Of `bufs`. */
 };
-STAILQ_HEAD(write_list, write);
+TAILQ_HEAD(write_list, write);
 
 /* A Raft message that waits until the write `after` is durable. */
 struct held {

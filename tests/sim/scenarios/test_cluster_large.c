@@ -241,3 +241,35 @@ Test(cluster_large, a_fencing_in_slices_is_one_log_line_and_its_event_has_all_co
     cr_expect_eq(e->facts.moved_count, PARTITIONS);
     cluster_rig_close(&r);
 }
+
+/* ---- Many decisions at once. ---- */
+
+static uint32_t writes_max;
+
+static bool has_recovered(void *rig)
+{
+    const struct controller *c = active(rig);
+    uint32_t count = 0;
+    const struct write *w;
+    TAILQ_FOREACH(w, &c->writes, link) count++;
+    if (count > writes_max) writes_max = count;
+    return c->committed.topics_by_id->partitions[0].leader_epoch > 1 && is_healthy(rig);
+}
+
+/* After a power failure, each partition has its own decision. Each turn visits all writes. */
+Test(cluster_large, the_decisions_of_a_turn_share_one_write)
+{
+    struct cluster_rig r;
+    open_rig(&r, 3, 1);
+    cluster_rig_create_topic(&r, PARTITIONS);
+    uint64_t index = active(&r)->committed.index;
+    for (uint32_t i = 0; i < 3; i++) {
+        sim_node_power_fail(r.cluster.brokers[i].node);
+        sim_node_boot(r.cluster.brokers[i].node);
+    }
+    cluster_start_all(&r.cluster);
+    cr_assert(runs_until(&r, has_recovered));
+    cr_expect_gt(active(&r)->committed.index - index, PARTITIONS);
+    cr_expect(writes_max > 0 && writes_max < PARTITIONS / 4, "%u writes", writes_max);
+    cluster_rig_close(&r);
+}
