@@ -36,7 +36,7 @@ static void check_sessions(const struct cluster_node *n, const struct partition 
 static void check_fetcher(const struct cluster_node *n, const struct partition *p)
 {
     const struct partition_fetcher *f = &p->fetcher;
-    if (f->leader == META_NOBODY || f->is_changed || p->steps.is_changed) return;
+    if (f->leader == META_NOBODY || f->is_changed || f->is_queued || p->steps.is_changed) return;
     if (f->in_session && p->state == PARTITION_READY) {
         struct partition_position at = partition_position(p);
         bool is_repairing = at.is_for_corruption || f->sent.is_for_corruption;
