@@ -64,7 +64,12 @@ static void check_open_files(struct report *r, const json_t *facts, const json_t
                        "Raise the hard limit to %lld or more, and restart the node: LimitNOFILE in "
                        "systemd, `ulimit -n` in a shell, --ulimit nofile in Docker.",
                        needed > FILES_ADVISED ? needed : FILES_ADVISED));
+}
 
+static void check_sockets(struct report *r, const json_t *node)
+{
+    const json_t *host = host_of(node);
+    const char *name = text_in(node, "name");
     long long sockets = amount_in(host, "socket_count");
     long long connection_limit = amount_in(description_of(node), "connection_limit");
     if (is_near(sockets, connection_limit, 90))
@@ -193,6 +198,7 @@ void check_hosts(struct report *r, const json_t *facts)
         if (amount_in(host, "memory_total_bytes") < 0 || amount_in(host, "somaxconn") < 0)
             report_not_checked(r, "memory and kernel limits", name, "the node cannot read /proc");
         check_open_files(r, facts, node);
+        check_sockets(r, node);
         check_kernel(r, name, host);
         check_memory_limits(r, node);
         check_memory_use(r, name, host);
