@@ -114,9 +114,13 @@ struct fetch_session *fetch_session_new(struct shard *s, bool is_replica, uint64
 {
     /* A follower leaves its session behind whenever it closes a connection. */
     struct fetch_session *old, *next;
-    for (old = is_replica ? s->sessions : NULL; old != NULL; old = next) {
-        next = old->hh.next;
-        if (old->is_replica && conn_find(s, old->conn) == NULL) fetch_session_close(s, old);
+    HASH_ITER(hh, s->sessions, old, next)
+    {
+        bool is_unused = now_ms - old->used_ms >= UNUSED_MS;
+        if (!is_unused && !is_replica) break;
+        if (!old->is_replica) continue;
+        if (is_unused || (old->conn != 0 && conn_find(s, old->conn) == NULL))
+            fetch_session_close(s, old);
     }
     bool is_full = s->session_count >= s->options->fetch_sessions_max;
     if (is_full && !evict(s, is_replica, now_ms) && !is_replica) return NULL;
