@@ -177,6 +177,9 @@ static struct follower_session *steady_session(const struct partition *p, const 
     const struct replica_peer *peer = replica_peer_find(&p->replica, g->replica_id);
     if (peer == NULL || !peer->has_fetched || peer->broker_epoch != g->replica_epoch) return NULL;
     if (id_set_has(&p->replica.isr, peer->id) != peer->is_eligible) return NULL;
+    /* The core does not see a repeated fetch, so it may not know yet that the follower may join. */
+    if (!peer->is_eligible && followers_is_eligible(p->host, peer->id, g->replica_epoch))
+        return NULL;
     if (peer->end != op->fetch.offset || peer->start != op->fetch.log_start) return NULL;
 
     struct follower_session *session = followers_find(p->host, g->session_id);

@@ -218,6 +218,7 @@ static uint32_t unfence_follower(uint32_t shard_count)
 {
     struct cluster_rig r;
     struct cluster_options o = cluster_rig_options(BROKERS, shard_count);
+    o.broker.replica_fetch_wait_ms = 23; /* A fetch arrives between the unfencing and a tick. */
     cluster_rig_open(&r, &o);
     cluster_rig_create_topic(&r, PARTITIONS);
     struct sim_node *controller = r.cluster.controllers[0].node;
@@ -229,8 +230,13 @@ static uint32_t unfence_follower(uint32_t shard_count)
         idle += cluster_rig_partition(&r, i)->idle_sessions.count == BROKERS - 1;
     cr_expect_geq(idle, PARTITIONS - (BROKERS - 1) * shard_count);
 
+    /* These requests make the leader tick while the follower's fetch waits. */
     sim_heal_all(r.cluster.sim);
-    cluster_rig_run_ms(&r, 3000);
+    for (uint32_t i = 0; i < 60; i++) {
+        cluster_rig_produce(&r, PARTITIONS);
+        cr_assert_eq(cluster_rig_await(&r), KAFKA_UNKNOWN_TOPIC_OR_PARTITION);
+        cluster_rig_run_ms(&r, 29);
+    }
     uint32_t count = count_with_isr(&r, BROKERS);
     cluster_rig_close(&r);
     return count;
