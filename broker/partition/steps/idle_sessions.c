@@ -71,9 +71,19 @@ void idle_sessions_expire(struct partition *p)
         const struct idle_session *session = &p->idle_sessions.items[i];
         const struct follower_session *follower = session->follower;
         if (follower == NULL) continue;
-        if (!follower->may_join && !followers_is_silent(p->host, follower)) continue;
-        add_notice(p, session->id, follower->may_join);
+        bool may_join = follower->may_join && !id_set_has(&p->replica.isr, follower->replica_id);
+        if (!may_join && !followers_is_silent(p->host, follower)) continue;
+        add_notice(p, session->id, may_join);
         remove_at(p, i);
+    }
+}
+
+void idle_sessions_on_isr(struct partition *p)
+{
+    for (uint32_t i = 0; i < p->idle_sessions.count; i++) {
+        struct follower_session *follower = p->idle_sessions.items[i].follower;
+        if (follower != NULL && !id_set_has(&p->replica.isr, follower->replica_id))
+            follower->awaits_eligibility = true;
     }
 }
 

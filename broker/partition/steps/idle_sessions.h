@@ -26,6 +26,10 @@ void idle_sessions_remove(struct partition *p, int32_t session_id);
 /* Forgets the sessions of followers that are silent or may join the ISR now, with a notice. */
 void idle_sessions_expire(struct partition *p);
 
+/* A follower that has left the ISR joins again only by a fetch that reaches the core. Its session
+ * gets a notice when it is eligible. */
+void idle_sessions_on_isr(struct partition *p);
+
 /* Adds the notices to host->notices. With is_urgent, followers get a response at once. Returns
  * whether there was a session. */
 bool idle_sessions_notify(struct partition *p, bool is_urgent);

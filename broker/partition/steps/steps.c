@@ -77,8 +77,7 @@ static void carry_out(struct partition *p, const struct replica_effects *effects
         waiters_fail_all(p, KAFKA_NOT_LEADER_OR_FOLLOWER);
         partition_mark_changed(p);
     }
-    /* A follower that has left the ISR joins again only by a fetch that reaches the core. */
-    if (effects->isr_changed) (void)idle_sessions_notify(p, false);
+    if (effects->isr_changed) idle_sessions_on_isr(p);
     if (effects->propose_isr) proposal_enqueue(p);
     if (effects->opened) partition_mark_changed(p); /* The shard resumes the held ops. */
     if (effects->watermark_moved) {
