@@ -111,6 +111,8 @@ static void limit_logs(const struct server_config *c, struct broker_options *o)
     m->produced_max_bytes =
         (uint32_t)at_most(m->produced_max_bytes, broker_shard_limit(o, MEMORY_DECOMPRESSION) / 2);
     m->replicas_max = (uint32_t)at_most(INT32_MAX, m->limits[MEMORY_PARTITIONS] / REPLICA_BYTES);
+    o->open_files_max =
+        (uint32_t)follow(c, "log.open.files.max", o->open_files_max, m->replicas_max);
     m->partitions_max = (uint32_t)at_most(INT32_MAX, broker_shard_limit(o, MEMORY_METADATA) /
                                                          sizeof(struct meta_partition));
     m->limits[MEMORY_EVENT_RINGS] = o->node.ring_bytes * o->shard_count;

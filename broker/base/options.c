@@ -77,7 +77,7 @@ void broker_options_default(struct broker_options *o)
     o->stop_max_ms = 20000;
     o->own_syncs_max = 128;
     o->log_examples = 16;
-    o->open_files_max = 16384;
+    o->open_files_max = 262144;
     o->open_files_limit = INT32_MAX;
     o->reserve_bytes = 64ull * 1024 * 1024;
     o->memory.budget_bytes = MEMORY_UNLIMITED;

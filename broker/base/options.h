@@ -89,7 +89,7 @@ struct broker_options {
     struct node_options node;
     uint32_t log_dir_count;
     char log_dirs[BROKER_DIRS_MAX][FS_PATH_MAX / 2];
-    uint32_t open_files_max;   /* log.open.files.max: of segments, of all shards; 16384 */
+    uint32_t open_files_max;   /* log.open.files.max: of segments, of all shards; 262144 */
     uint32_t open_files_limit; /* The limit above it, from the file limit of the process. */
     uint32_t connection_limit; /* The descriptors that remain for connections; 0: unknown. */
     uint64_t reserve_bytes;    /* log.reserve.bytes: 64 MiB, or a twentieth of a small disk */

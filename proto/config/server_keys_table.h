@@ -332,7 +332,7 @@ X("log.local.retention.ms", NUMBER, NO_EFFECT, BOTH, NULL, -2, INT64_MAX, NO_TIE
 X("log.message.timestamp.after.max.ms", TEXT, SEED, BOTH, NULL, 0, 0, NULL)
 X("log.message.timestamp.before.max.ms", TEXT, SEED, BOTH, NULL, 0, 0, NULL)
 X("log.message.timestamp.type", TEXT, SEED, BOTH, NULL, 0, 0, NULL)
-X("log.open.files.max", NUMBER, SUPPORTED, BROKER, "16384", 16, 1000000,
+X("log.open.files.max", NUMBER, SUPPORTED, BROKER, "262144", 16, 1000000,
   "maximum number of segment files kept open, for all shards; at most three eighths of the file "
   "descriptor limit. Other files are opened on demand")
 X("log.preallocate", FLAG, NO_EFFECT, BOTH, NULL, 0, 0, "segment files grow as they are written")

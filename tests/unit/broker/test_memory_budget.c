@@ -41,6 +41,7 @@ Test(memory_budget, a_large_host_keeps_the_defaults)
     cr_expect_eq(broker_shard_limit(o, MEMORY_BUFFERS), 32 * MIB);
     cr_expect_eq(memory_budget_socket_bytes(o), 0);
     cr_expect_geq(o->memory.replicas_max, 100000);
+    cr_expect_geq(o->open_files_max, 100000);
     cr_expect_geq(o->memory.partitions_max, 100000);
 }
 
@@ -51,6 +52,7 @@ Test(memory_budget, the_limits_fit_into_a_container)
         uint64_t sum = 0;
         for (uint32_t i = 0; i < MEMORY_CLASS_COUNT; i++) sum += broker.memory.limits[i];
         cr_expect_lt(sum, (uint64_t)bytes);
+        cr_expect_leq(broker.open_files_max, broker.memory.replicas_max);
         cr_expect_geq(broker.memory.stored_max_bytes, 64 * MIB, "what any leader accepts");
         cr_expect_lt(broker.dirty_bytes_target, broker.dirty_bytes_max);
     }
