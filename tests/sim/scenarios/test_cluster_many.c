@@ -315,3 +315,25 @@ Test(cluster_many, thousands_of_isr_changes_reach_the_controller_in_parts)
     cr_expect_lt(most_posts, 40);
     cluster_rig_close(&r);
 }
+
+Test(cluster_many, an_unfenced_follower_joins_thousands_of_partitions_in_parts)
+{
+    const int32_t count = 7000;
+    struct cluster_rig r;
+    struct cluster_options o = cluster_rig_options(2, 1);
+    cluster_rig_open(&r, &o);
+    cluster_rig_create_topic(&r, (uint32_t)count);
+    cluster_rig_run_ms(&r, SETTLE_MS);
+    r.after_turn = note_active;
+    sim_block_both(cluster_rig_follower(&r), r.cluster.controllers[0].node, true);
+    cluster_rig_run_ms(&r, 8000);
+    cr_assert_eq(count_with_isr(&r, 1), PARTITIONS);
+
+    most_active = 0;
+    sim_heal_all(r.cluster.sim);
+    cluster_rig_run_ms(&r, 4000);
+    for (int32_t i = 0; i < count; i++)
+        cr_assert_eq(cluster_rig_partition(&r, i)->replica.isr.count, 2);
+    cr_expect_lt(most_active, (uint32_t)count);
+    cluster_rig_close(&r);
+}
