@@ -6,6 +6,8 @@
 #include "common/base/check.h"
 #include "common/base/zeroed.h"
 
+#define OPENED_PER_S 100u /* New logs that a slow follower opens. */
+
 /* ---- The sessions that fetch from a shard. ---- */
 
 struct follower_session *followers_find(const struct partition_host *host, int32_t session_id)
@@ -165,6 +167,18 @@ void followers_note_session(struct partition *p, const struct follower_session *
         step_alive(p, peer->id, session->fetch_ms, session->alive_ms);
 }
 
+/* A follower may have no other partition of this shard to fetch. It gets time for its new logs,
+ * whose number is about that of the partitions that tick. */
+static uint64_t opening_until_ms(const struct partition *p, const struct replica_peer *peer)
+{
+    if (peer->has_fetched || p->replica.partition_epoch > 0) return 0;
+
+    uint64_t count = (uint64_t)p->host->tick_count * p->host->options->shard_count;
+    uint64_t until_ms = p->steps.role_ms + count / OPENED_PER_S * 1000;
+    uint64_t now_ms = env_now_ms(p->host->env);
+    return count < OPENED_PER_S ? 0 : until_ms < now_ms ? until_ms : now_ms;
+}
+
 static void update_peer(struct partition *p, const struct replica_peer *peer)
 {
     for (uint32_t i = 0; i < p->idle_sessions.count; i++) {
@@ -176,6 +190,7 @@ static void update_peer(struct partition *p, const struct replica_peer *peer)
         peer->has_fetched ? NULL : find_broker(p->host, peer->id);
     if (broker != NULL && broker->fetch_ms > fetch_ms && !CANARY(opening_blames_followers))
         fetch_ms = broker->fetch_ms;
+    if (opening_until_ms(p, peer) > fetch_ms) fetch_ms = opening_until_ms(p, peer);
     if (fetch_ms > peer->fetch_ms) step_alive(p, peer->id, fetch_ms, 0);
 }
 

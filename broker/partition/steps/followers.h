@@ -7,6 +7,7 @@
  *       event.
  *   (2) The follower has not fetched in this leader epoch, for example because it is opening
  *       thousands of logs. Its fetches for other partitions of this shard show that it is alive.
+ *       Without any, it has a second for every hundred new partitions.
  *   (3) The shard itself was paused, and has not responded to the follower's last fetch.
  *
  * Only (1) counts for the lease. Runs on the shard that owns the partitions.

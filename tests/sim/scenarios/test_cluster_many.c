@@ -337,3 +337,17 @@ Test(cluster_many, an_unfenced_follower_joins_thousands_of_partitions_in_parts)
     cr_expect_lt(most_active, (uint32_t)count);
     cluster_rig_close(&r);
 }
+
+/* The follower fetches nothing else from this leader, as from a broker that has just restarted. */
+Test(cluster_many, a_follower_without_a_session_has_time_to_open_many_new_logs)
+{
+    struct cluster_rig r;
+    struct cluster_options o = cluster_rig_options(2, 1);
+    o.controller.broker_session_timeout_ms = o.broker.session_ms = o.controller.hang_ms = 60000;
+    cluster_rig_open(&r, &o);
+    sim_disk_stall(cluster_rig_follower(&r), 3000 * 1000);
+    cluster_rig_create_topic(&r, 600);
+    cluster_rig_run_ms(&r, 8000);
+    cr_expect_eq(count_changed(&r), 0);
+    cluster_rig_close(&r);
+}
