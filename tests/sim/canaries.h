@@ -17,11 +17,11 @@
     X(truncate_to_watermark, DEFAULT, \
       5, "a new follower truncates to its high watermark (KIP-101)") \
     X(committed_isr, DEFAULT, \
-      14, "the high watermark counts the committed ISR, not the maximal one (KIP-497)") \
+      2, "the high watermark counts the committed ISR, not the maximal one (KIP-497)") \
     X(ack_unwritten, DEFAULT, \
       2, "a produce is acknowledged before its write is done") \
     X(send_before_durable, DEFAULT, \
-      24, "Raft messages are sent before the writes they depend on are durable") \
+      95, "Raft messages are sent before the writes they depend on are durable") \
     X(decide_on_committed, DEFAULT, \
       1, "decisions are made on the committed image, not on the tentative one") \
     X(isr_any_broker_epoch, DEFAULT, \
@@ -59,7 +59,7 @@
     X(no_dedupe, DEFAULT, \
       1, "producer sequences are not checked") \
     X(forget_epochs, DEFAULT, \
-      10, "leader epochs without records are not reported to clients (KIP-320)") \
+      12, "leader epochs without records are not reported to clients (KIP-320)") \
     X(fetch_uncommitted, DEFAULT, \
       2, "consumers read past the high watermark") \
     X(ring_forgets, DEFAULT, \
@@ -67,7 +67,7 @@
     X(join_below_epoch, DEFAULT, \
       34, "a follower joins the ISR below the start offset of the leader epoch") \
     X(always_complete, DEFAULT, \
-      3, "a broker reports its log as complete even after data loss") \
+      34, "a broker reports its log as complete even after data loss") \
     X(no_divergence, DEFAULT, \
       3, "the leader does not report where a follower's log diverges (KIP-279)") \
     X(forget_producers, DEFAULT, \
@@ -77,17 +77,17 @@
     X(apply_differently, DEFAULT, \
       1, "a broker does not apply one record of a decision to its image") \
     X(isr_fenced, DEFAULT, \
-      14, "a fenced broker may join an ISR (KIP-841)") \
+      12, "a fenced broker may join an ISR (KIP-841)") \
     X(register_keeps, DEFAULT, \
       5, "a new incarnation keeps its leaderships and ISR memberships") \
     X(any_last_known_elr, DEFAULT, \
-      686, "the first member of the last known ELR to return is elected") \
+      89, "the first member of the last known ELR to return is elected") \
     X(shortest, DEFAULT, \
       24, "leader recovery elects the least up-to-date log") \
     X(take_any_log, DISK_FAULTS, \
       4, "a controller truncates its log at a corrupt entry and still votes") \
     X(leave_at_once, SHUTDOWNS, \
-      49, "controllers do not wait for the brokers in a cluster shutdown") \
+      9, "controllers do not wait for the brokers in a cluster shutdown") \
     X(push_uncommitted, DEFAULT, \
       2, "brokers receive uncommitted decisions") \
     X(push_skips, DEFAULT, \
@@ -105,15 +105,15 @@
     X(any_partition, DEFAULT, \
       3, "batches are appended to another partition of their topic") \
     X(any_directory, DEFAULT, \
-      309, "a same-name directory is used without checking its topic id") \
+      1540, "a same-name directory is used without checking its topic id") \
     X(no_gap_grace, DEFAULT, \
-      5, "a gap after a rejected batch is immediately reported as a sequence error") \
+      3, "a gap after a rejected batch is immediately reported as a sequence error") \
     X(remove_beyond, DEFAULT, \
       6, "one segment beyond the log start offset is deleted") \
     X(early_clock, DEFAULT, \
       2, "a new leader measures follower lag from before its epoch") \
     X(delay_forever, BULK, \
-      1, "a write that the dirty target delays never starts") \
+      17, "a write that the dirty target delays never starts") \
     X(full_halts, DISK_FAULTS, \
       3, "a full disk halts the broker") \
     X(full_leads_on, DISK_FAULTS, \
@@ -159,7 +159,7 @@
     X(txn_aborted_before, TRANSACTIONS, \
       1, "Fetch lists aborted transactions that ended before its offset") \
     X(txn_late_marker, TRANSACTIONS, \
-      6, "a late copy of a marker of version 1 is appended") \
+      2, "a late copy of a marker of version 1 is appended") \
     X(coordinator_unconfirmed, REPLACED_COORDINATORS, \
       7, "a coordinator responds from memory without confirming that it still leads") \
     X(txn_no_fence, TRANSACTIONS, \
