@@ -289,6 +289,14 @@ static inline uint32_t meta_replication_factor(const struct meta_partition *p)
     return before < after ? before : after;
 }
 
+/* Returns whether the replica should be in the ISR and is not. One that a reassignment adds is not
+ * expected yet, and none can join without a leader. */
+static inline bool meta_isr_misses(const struct meta_partition *p, int32_t id)
+{
+    return p->leader != META_NOBODY && id_set_has(&p->replicas, id) && !id_set_has(&p->isr, id) &&
+           !id_set_has(&p->adding, id);
+}
+
 struct meta_topic {
     struct uuid id;
     char name[META_NAME_MAX + 1];
@@ -326,6 +334,7 @@ struct meta_broker {
     /* meta_apply() counts the partitions */
     uint32_t replica_count;       /* with a replica on it, */
     uint32_t isr_count;           /* with it in their ISR, */
+    uint32_t isr_missing_count;   /* whose ISR misses it (meta_isr_misses()), */
     uint32_t leader_count;        /* that it leads, */
     uint32_t isr_short_count;     /* that it leads with a replica outside the ISR, */
     uint32_t preferred_count;     /* that prefer it as their leader, */

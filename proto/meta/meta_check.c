@@ -509,6 +509,7 @@ static void check_counts_of(const struct meta_image *image, const struct meta_br
             const struct meta_partition *p = &t->partitions[i];
             n.replica_count += id_set_has(&p->replicas, b->id);
             n.isr_count += id_set_has(&p->isr, b->id);
+            n.isr_missing_count += meta_isr_misses(p, b->id);
             n.leader_count += p->leader == b->id;
             n.isr_short_count += p->leader == b->id && p->isr.count < p->replicas.count;
             n.preferred_count += p->replicas.ids[0] == b->id;
@@ -517,6 +518,7 @@ static void check_counts_of(const struct meta_image *image, const struct meta_br
     }
     CHECK(n.replica_count == b->replica_count);
     CHECK(n.isr_count == b->isr_count);
+    CHECK(n.isr_missing_count == b->isr_missing_count);
     CHECK(n.leader_count == b->leader_count);
     CHECK(n.isr_short_count == b->isr_short_count);
     CHECK(n.preferred_count == b->preferred_count);

@@ -56,6 +56,7 @@ static void count_replica(struct meta_broker *b, const struct meta_partition *p,
     b->replica_count += one;
     if (is_preferred) b->preferred_count += one;
     if (id_set_has(&p->isr, b->id)) b->isr_count += one;
+    if (meta_isr_misses(p, b->id)) b->isr_missing_count += one;
     if (p->leader != b->id) return;
 
     b->leader_count += one;
