@@ -140,7 +140,8 @@ MESSAGE(heartbeat,
     PB_U64S(shard_quiet_ms, shard_count),
     PB_NUMBER(disk_quiet_ms),
     PB_NUMBER(replicas_max),
-    PB_NUMBER(partitions_max))
+    PB_NUMBER(partitions_max),
+    PB_BOOL(is_cordoned))
 
 MESSAGE(heartbeat_reply,
     PB_NUMBER(epoch),
@@ -148,7 +149,8 @@ MESSAGE(heartbeat_reply,
     PB_BOOL(may_stop),
     PB_NUMBER(term),
     PB_NUMBER(commit_index),
-    PB_NUMBER(session_ms))
+    PB_NUMBER(session_ms),
+    PB_NUMBER(wants_loads))
 
 PB_TABLE(isr_change, struct rpc_isr_change, Pb__IsrChange,
     PB_UUID(topic_id),
@@ -254,6 +256,39 @@ MESSAGE(disks,
 MESSAGE(authenticate,
     PB_BYTES(bytes, RPC_SASL_MAX_BYTES))
 
+PB_TABLE(dir_load, struct rpc_dir_load, Pb__DirLoad,
+    PB_TRUNCATED_TEXT(path, RPC_TEXT_MAX),
+    PB_NUMBER(used_bytes),
+    PB_NUMBER(free_bytes),
+    PB_BOOL(is_offline),
+    PB_BOOL(is_cordoned))
+
+PB_TABLE(replica_load, struct rpc_replica_load, Pb__ReplicaLoad,
+    PB_UUID(topic_id),
+    PB_RANGE(partition, 0, INT32_MAX),
+    PB_NUMBER(dir),
+    PB_NUMBER(size_bytes),
+    PB_NUMBER(in_rate),
+    PB_NUMBER(out_rate),
+    PB_BOOL(is_moving))
+
+MESSAGE(loads,
+    PB_NUMBER(id),
+    PB_NUMBER(epoch),
+    PB_NUMBER(number),
+    PB_BOOL(is_last),
+    PB_LIST(dirs, dir_count, dir_load),
+    PB_LIST(replicas, count, replica_load))
+
+PB_TABLE(dir_move, struct rpc_dir_move, Pb__DirMove,
+    PB_UUID(topic_id),
+    PB_RANGE(partition, 0, INT32_MAX),
+    PB_RANGE(dir, 0, INT32_MAX))
+
+MESSAGE(dir_moves,
+    PB_BOOL(cancels),
+    PB_LIST(moves, count, dir_move))
+
 /* ---- The kinds of messages ---- */
 
 #define BULK(m, max_bytes) PB_AT(struct rpc_msg, m, struct slice), max_bytes
@@ -280,7 +315,9 @@ MESSAGE(authenticate,
     X(APPLIED,            applied,            NO_BULK)                                         \
     X(LOG_ENDS,           log_ends,           NO_BULK)                                         \
     X(DISKS,              disks,              NO_BULK)                                         \
-    X(AUTHENTICATE,       authenticate,       NO_BULK)
+    X(AUTHENTICATE,       authenticate,       NO_BULK)                                         \
+    X(LOADS,              loads,              NO_BULK)                                         \
+    X(DIR_MOVES,          dir_moves,          NO_BULK)
 
 static const struct kind {
     const char *name;

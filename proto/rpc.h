@@ -14,7 +14,8 @@
  * Connections, each opened by the first named:
  *   voter  -> voter        RPC_HELLO, then RPC_RAFT and RPC_SNAPSHOT_CHUNK in both directions.
  *   broker -> controller   session: RPC_HELLO, RPC_REGISTER, RPC_HEARTBEAT, RPC_ALTER_ISR,
- *                          RPC_ADMIN, RPC_PRODUCER_IDS and responses, RPC_LOG_ENDS, RPC_DISKS.
+ *                          RPC_ADMIN, RPC_PRODUCER_IDS and responses, RPC_LOG_ENDS, RPC_DISKS,
+ *                          RPC_LOADS, and RPC_DIR_MOVES to the broker.
  *                          Any controller accepts it; a follower responds with RPC_NOT_LEADER.
  *   broker -> controller   stream: RPC_HELLO, RPC_FOLLOW, then RPC_SNAPSHOT_CHUNK and RPC_RECORDS
  *                          to the broker, and RPC_APPLIED to the controller.
@@ -35,7 +36,8 @@
 #define RPC_FRAME_MAX_BYTES (16u * 1024 * 1024)
 #define RPC_CHUNK_MAX_BYTES (1024u * 1024)
 #define RPC_SHARDS_MAX 63 /* With the controller link, the actors fit into a 64-bit mask. */
-#define RPC_SEEDS_MAX 40
+#define RPC_SEEDS_MAX 48
+#define RPC_LOADS_MAX 4096 /* Replicas in one RPC_LOADS. */
 #define RPC_RAFT_NUMBERS 8
 #define RPC_TEXT_MAX 1024 /* Of a refusal; longer texts are truncated. */
 #define RPC_ADDRESS_MAX 63
@@ -66,6 +68,8 @@ enum rpc_kind {
     RPC_LOG_ENDS,     /* Log end offsets of partitions without a leader. No response. */
     RPC_DISKS,        /* Replicas whose disk has failed, hangs or is healthy again. No response. */
     RPC_AUTHENTICATE, /* A message of SCRAM, in both directions (security/nodes/rpc_login.h). */
+    RPC_LOADS,        /* A part of a load report, which a heartbeat's reply has requested. */
+    RPC_DIR_MOVES,    /* Only to a broker that has sent RPC_LOADS in this session. No response. */
 };
 
 enum rpc_role { RPC_ROLE_VOTER = 1, RPC_ROLE_SESSION = 2, RPC_ROLE_STREAM = 3 };
@@ -131,6 +135,30 @@ struct rpc_replica_disk {
     enum rpc_disk disk;
     int32_t successor; /* The new leader, if this leader's disk is full. META_NOBODY: none. */
     bool is_corrupt;   /* RPC_DISK_LOST is due to a corrupt batch. Only for the cause. */
+};
+
+struct rpc_dir_load {
+    struct slice path;
+    int64_t used_bytes; /* Of its file system. */
+    int64_t free_bytes; /* Without the reserve. Used and free are 0 if they are not known. */
+    bool is_offline;
+    bool is_cordoned;
+};
+
+struct rpc_replica_load {
+    struct uuid topic_id;
+    int32_t partition;
+    uint32_t dir; /* An index of the report's directories. */
+    int64_t size_bytes;
+    int64_t in_rate;  /* Leaders: recent bytes per second from producers, */
+    int64_t out_rate; /* and to consumers. */
+    bool is_moving;   /* It is being copied to another directory, which is `dir`. */
+};
+
+struct rpc_dir_move {
+    struct uuid topic_id;
+    int32_t partition;
+    int32_t dir; /* An index of the directories of its report. */
 };
 
 struct rpc_msg {
@@ -214,6 +242,7 @@ struct rpc_msg {
             /* What its memory allows, on this broker and in the cluster; 0: no known limit. */
             uint32_t replicas_max;
             uint32_t partitions_max;
+            bool is_cordoned; /* All of its online directories are (KIP-1066). */
         } heartbeat;
         struct {
             int64_t epoch; /* 0: unknown, register again. */
@@ -222,6 +251,7 @@ struct rpc_msg {
             uint64_t term;
             uint64_t commit_index;
             uint32_t session_ms; /* From the controller's configuration; 0: not set. */
+            uint64_t wants_loads; /* Not 0: the broker sends one load report with this number. */
         } heartbeat_reply;
         struct {
             int32_t id;
@@ -306,6 +336,21 @@ struct rpc_msg {
         struct {
             struct slice bytes;
         } authenticate;
+        struct {
+            int32_t id;
+            int64_t epoch;
+            uint64_t number; /* As in wants_loads. */
+            bool is_last;
+            uint32_t dir_count;
+            struct rpc_dir_load *dirs; /* Only in the last part. In the arena. */
+            uint32_t count; /* Empty replicas are left out if there is only one directory. */
+            struct rpc_replica_load *replicas; /* In the arena. */
+        } loads;
+        struct {
+            bool cancels; /* First cancel the moves that earlier messages have begun. */
+            uint32_t count;
+            struct rpc_dir_move *moves; /* In the arena. */
+        } dir_moves;
     };
 };
 

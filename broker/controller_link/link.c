@@ -69,6 +69,8 @@ static void on_message(struct link *l, uint64_t conn, const struct rpc_msg *msg)
     case RPC_APPLIED:
     case RPC_LOG_ENDS:
     case RPC_DISKS:
+    case RPC_LOADS:
+    case RPC_DIR_MOVES:
     case RPC_AUTHENTICATE: break;
     }
     log_warn(l->env, "unexpected %s message from a controller", rpc_kind_name(msg->kind));

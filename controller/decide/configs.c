@@ -517,6 +517,7 @@ static void delete_other_keys(const struct resource *r, const struct array *conf
         if (old->type != r->type || strcmp(old->name, r->text) != 0) continue;
         if (is_requested(configs, slice_of_text(old->key))) continue;
         if (strcmp(old->key, CLUSTER_FIRST_PRINCIPAL) == 0) continue;
+        if (strcmp(old->key, CLUSTER_BALANCER_DEFAULT) == 0) continue;
         /* A copy, because the image frees its own text when the decision is applied to it. */
         add_config(r, decision_text(r->d, "%s", old->key), (struct slice){0});
     }

@@ -190,6 +190,8 @@ void partition_write(struct decision *d, struct uuid topic_id, int32_t number,
     r->partition.removing = p->removing;
     r->partition.successor = p->successor;
     r->partition.offline = p->offline;
+    r->partition.move_reason = p->move_reason;
+    r->partition.assigned_ms = p->assigned_ms;
 }
 
 /* Removes brokers that are no longer replicas from the offline set. */

@@ -322,6 +322,8 @@ static int64_t sender_of(const struct rpc_msg *msg, int64_t otherwise)
     case RPC_APPLIED: return msg->applied.id;
     case RPC_LOG_ENDS: return msg->log_ends.id;
     case RPC_DISKS: return msg->disks.id;
+    case RPC_LOADS: return msg->loads.id;
+    case RPC_DIR_MOVES:
     case RPC_REFUSED:
     case RPC_NOT_LEADER:
     case RPC_SNAPSHOT_CHUNK:

@@ -15,6 +15,7 @@
 
 #include "common/base/canary.h"
 #include "common/ring/ring_file.h"
+#include "controller/balancer/view.h"
 #include "controller/controller.h"
 #include "controller/decide/leader_recovery.h"
 #include "controller/state/commit_reports.h"
@@ -354,6 +355,8 @@ struct controller {
     struct arena scratch[SCRATCH_COUNT];
 
     struct controller_metrics *metrics;
+    struct balancer *balancer; /* balancer/balancer.h */
+    struct balancer_view balancer_view;
     struct history *history; /* history/history.h */
     struct clients *clients; /* clients/clients.h */
 

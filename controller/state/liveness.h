@@ -58,6 +58,7 @@ struct liveness_broker {
     uint64_t ready_index;  /* Fenced: it can be unfenced after applying this. */
     uint32_t replicas_max; /* From its last heartbeat, for decide/topics/capacity.h. */
     uint32_t partitions_max;
+    bool is_cordoned; /* From its last heartbeat. */
     struct liveness_verdict fencing; /* The last one; it holds for all slices. */
 };
 

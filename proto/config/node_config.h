@@ -17,7 +17,7 @@
 #define NODE_NAME_SIZE 64 /* META_TEXT_MAX and the zero. */
 #define NODE_LISTENERS_MAX 16
 #define NODE_HTTP_MAX 4
-#define NODE_SEEDS_MAX 40
+#define NODE_SEEDS_MAX 48
 #define NODE_SEED_SIZE 160
 
 /* An entry of controller.quorum.voters. */

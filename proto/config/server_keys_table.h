@@ -60,6 +60,17 @@ X("auto.create.topics.enable", FLAG, SUPPORTED, BROKER, "true", 0, 0,
 X("auto.leader.rebalance.enable", FLAG, SUPPORTED, CONTROLLER, "true", 0, 0,
   "move leadership back to the preferred leaders periodically")
 X("background.threads", NUMBER, NO_EFFECT, BOTH, NULL, 1, INT32_MAX, SEE_SHARDS)
+X("balancer.apply.bytes.per.second", TEXT, REFUSED, BOTH, "", 0, 0,
+  "jackdaw balance apply sets it at run time; remove the key")
+X("balancer.bytes.per.second", TEXT, SEED, BOTH, NULL, 0, 0, NULL)
+X("balancer.disk.percentage.max", TEXT, SEED, BOTH, NULL, 0, 0, NULL)
+X("balancer.heal.delay.ms", TEXT, SEED, BOTH, NULL, 0, 0, NULL)
+X("balancer.interval.ms", TEXT, SEED, BOTH, NULL, 0, 0, NULL)
+X("balancer.mode", TEXT, SEED, BOTH, NULL, 0, 0, NULL)
+X("balancer.moves.max", TEXT, SEED, BOTH, NULL, 0, 0, NULL)
+X("balancer.paused", TEXT, SEED, BOTH, NULL, 0, 0, NULL)
+X("balancer.tolerance.percentage", TEXT, SEED, BOTH, NULL, 0, 0, NULL)
+X("balancer.user.hold.ms", TEXT, SEED, BOTH, NULL, 0, 0, NULL)
 X("broker.hang.timeout.ms", NUMBER, SUPPORTED, CONTROLLER, "1500", 100, 3600000,
   "a broker is fenced if a shard or disk makes no progress for this time, even if it sends "
   "heartbeats; at most a third of the brokers at once")
@@ -122,6 +133,7 @@ X("controller.socket.timeout.ms", NUMBER, NO_EFFECT, BOTH, NULL, -1, INT32_MAX,
 X("cordoned.log.dirs", TEXT, REFUSED, BOTH, "", 0, 0,
   "use `jackdaw disks` to move replicas out of a directory")
 X("create.topic.policy.class.name", TEXT, REFUSED, BOTH, "", 0, 0, NO_PLUGIN)
+X("default.leader.racks", TEXT, SEED, BOTH, NULL, 0, 0, NULL)
 X("default.replication.factor", TEXT, SEED, BOTH, NULL, 0, 0, NULL)
 X("delegation.token.expiry.check.interval.ms", NUMBER, SECURITY, BOTH, "3600000", 1, INT64_MAX,
   "interval between checks for expired delegation tokens")

@@ -44,6 +44,8 @@ static const char REPLICAS[] = "PARTITION:BROKER or *";
       "sync: PARTITION:BROKER,... or *") \
     X("index.interval.bytes", INT, "4096", 0, INT32_MAX, NULL, "log.index.interval.bytes", true, \
       "bytes of log between two entries of the offset index") \
+    X(TOPIC_LEADER_RACKS, LIST, "", 0, 0, NULL, "default.leader.racks", true, \
+      "racks for the preferred leaders, the first choice first; empty: any rack") \
     X("leader.replication.throttled.replicas", LIST, "", 0, 0, REPLICAS, NULL, true, \
       "replicas that are read no faster than leader.replication.throttled.rate by followers that " \
       "are not in sync: PARTITION:BROKER,... or *") \
@@ -110,6 +112,26 @@ static const struct config_key topic_keys[] = {
 
 /* For the same quantity, the finer unit comes first and takes precedence. */
 static const struct config_key cluster_keys[] = {
+    {BALANCER_APPLY, CONFIG_LONG, "0", 0, INT64_MAX, NULL, NULL, 1, true,
+     "above 0: the balancer carries out its plan at this rate, and then deletes this key"},
+    {BALANCER_RATE, CONFIG_LONG, "52428800", 1024, INT64_MAX, NULL, NULL, 1, true,
+     "maximum bytes per second that each broker sends, and receives, for automatic moves"},
+    {BALANCER_DISK_MAX, CONFIG_INT, "80", 1, 100, NULL, NULL, 1, true,
+     "the balancer moves replicas off a disk that is fuller than this"},
+    {BALANCER_HEAL_DELAY, CONFIG_LONG, "900000", -1, INT64_MAX / 2, NULL, NULL, 1, true,
+     "replicas of a broker or log directory that is away for this time are rebuilt; -1: never"},
+    {BALANCER_INTERVAL, CONFIG_INT, "30000", 100, INT32_MAX, NULL, NULL, 1, true,
+     "time between the balancer's plans, and its wait after a broker joins or leaves"},
+    {BALANCER_MODE, CONFIG_STRING, "propose", 0, 0, "off,propose,on", NULL, 1, true,
+     "off, propose: only show the plan, or on: carry it out; on in a new cluster"},
+    {BALANCER_MOVES_MAX, CONFIG_INT, "50", 1, 4096, NULL, NULL, 1, true,
+     "maximum number of automatic moves in progress"},
+    {BALANCER_PAUSED, CONFIG_BOOLEAN, "false", 0, 1, NULL, NULL, 1, true,
+     "the balancer begins no move"},
+    {BALANCER_TOLERANCE, CONFIG_INT, "10", 0, 100, NULL, NULL, 1, true,
+     "a broker is in balance within this distance from the mean"},
+    {BALANCER_USER_HOLD, CONFIG_LONG, DAY_MS, 0, INT64_MAX, NULL, NULL, 1, true,
+     "for this time, replicas that a user has assigned move only to heal or to relieve a disk"},
     {"default.replication.factor", CONFIG_INT, "3", 1, META_REPLICAS_MAX, NULL, NULL, 1, true,
      "default replication factor of new topics"},
     {"delete.topic.enable", CONFIG_BOOLEAN, "true", 0, 1, NULL, NULL, 1, true,
@@ -593,7 +615,11 @@ void cluster_config_value(const struct meta_image *image, const struct config_ke
                           struct config_value *out)
 {
     const char *text = meta_config_find(image, CONFIG_RESOURCE_BROKER, "", key->name);
-    *out = (struct config_value){.text = text != NULL ? text : key->default_value,
+    const char *fallback = key->default_value;
+    if (strcmp(key->name, BALANCER_MODE) == 0 &&
+        meta_config_find(image, CONFIG_RESOURCE_BROKER, "", CLUSTER_BALANCER_DEFAULT) != NULL)
+        fallback = "on";
+    *out = (struct config_value){.text = text != NULL ? text : fallback,
                                  .source = text != NULL ? CONFIG_FROM_CLUSTER : CONFIG_FROM_DEFAULT,
                                  .from_key = key->name};
 }
@@ -665,4 +691,18 @@ uint32_t topic_min_isr(const struct meta_image *image, const char *topic, uint32
     int64_t wanted = topic_config_number(image, topic, "min.insync.replicas");
     CHECK(wanted >= 1);
     return wanted < (int64_t)replica_count ? (uint32_t)wanted : replica_count;
+}
+
+bool broker_is_cordoned(const struct meta_image *image, int32_t id)
+{
+    char name[16];
+    (void)snprintf(name, sizeof name, "%d", id);
+    const char *dirs = meta_config_find(image, CONFIG_RESOURCE_BROKER, name, BROKER_CORDONED);
+    return dirs != NULL && strcmp(dirs, "*") == 0;
+}
+
+int64_t balancer_rate(const struct meta_image *image)
+{
+    int64_t applied = cluster_config_number(image, BALANCER_APPLY);
+    return applied > 0 ? applied : cluster_config_number(image, BALANCER_RATE);
 }

@@ -69,6 +69,24 @@ const struct config_key *cluster_config_find(struct slice name);
 /* Jackdaw's own key: the broker only leads partitions without another possible leader. */
 #define BROKER_DRAINED "broker.drained"
 
+#define BROKER_CORDONED "cordoned.log.dirs"
+#define TOPIC_LEADER_RACKS "leader.racks"
+
+/* Cluster keys of the balancer (controller/balancer/README.md). */
+#define BALANCER_APPLY "balancer.apply.bytes.per.second"
+#define BALANCER_RATE "balancer.bytes.per.second"
+#define BALANCER_DISK_MAX "balancer.disk.percentage.max"
+#define BALANCER_HEAL_DELAY "balancer.heal.delay.ms"
+#define BALANCER_INTERVAL "balancer.interval.ms"
+#define BALANCER_MODE "balancer.mode"
+#define BALANCER_MOVES_MAX "balancer.moves.max"
+#define BALANCER_PAUSED "balancer.paused"
+#define BALANCER_TOLERANCE "balancer.tolerance.percentage"
+#define BALANCER_USER_HOLD "balancer.user.hold.ms"
+
+/* Stored when a cluster is created, and no client can change it: balancer.mode is on by default. */
+#define CLUSTER_BALANCER_DEFAULT "balancer.mode.default"
+
 /* Stored with the cluster defaults, but no client can change it (security/nodes/identity.h). */
 #define CLUSTER_FIRST_PRINCIPAL "node.principals.first"
 
@@ -132,6 +150,12 @@ void broker_config_value(const struct meta_image *image, int32_t broker,
 
 /* Returns whether the broker is drained (BROKER_DRAINED). */
 bool broker_is_drained(const struct meta_image *image, int32_t id);
+
+/* Returns whether its dynamic setting cordons all of its directories (KIP-1066). */
+bool broker_is_cordoned(const struct meta_image *image, int32_t id);
+
+/* Returns the bytes per second that a broker may send, and receive, for automatic moves. */
+int64_t balancer_rate(const struct meta_image *image);
 
 /* The same as a number, for existing keys. Booleans are 0 and 1. */
 int64_t topic_config_number(const struct meta_image *image, const char *topic, const char *name);

@@ -115,6 +115,25 @@ enum meta_kind {
     META_QUOTA_REMOVED = 22,
 };
 
+/* Why replicas move. The values are stored. */
+enum meta_move_reason {
+    META_MOVE_NONE = 0,
+    META_MOVE_HEAL = 1, /* A broker or a log directory stays away. */
+    META_MOVE_RACK = 2,
+    META_MOVE_DISK = 3, /* A log directory is above its limit. */
+    META_MOVE_REPLICAS = 4,
+    META_MOVE_LEADER_RACK = 5,
+    META_MOVE_LEADERS = 6,
+    META_MOVE_BYTES = 7,
+    META_MOVE_TRAFFIC = 8,
+    META_MOVE_REQUESTED = 9, /* Only in plans: a user removes a broker, or changes the factor. */
+    META_MOVE_REASON_COUNT,
+};
+
+/* Return "heal" and "a replica is lost"; also for a value of a later release. */
+const char *meta_move_reason_name(int32_t reason);
+const char *meta_move_reason_text(int32_t reason);
+
 struct meta_listener {
     struct slice name; /* "INTERNAL" */
     struct slice host; /* As advertised. Empty: the address that the client used. */
@@ -197,6 +216,8 @@ struct meta_record {
             struct id_set successor; /* The target of a handover, or empty. */
             struct id_set offline; /* Their disks have failed or do not respond. */
             int32_t restored_epoch; /* Only in snapshots; 0: unchanged. */
+            int32_t move_reason;    /* As in struct meta_partition. */
+            int64_t assigned_ms;
         } partition;
         struct {
             int8_t type; /* Kafka's: 2 topic, 4 broker ("" is the cluster's default), 32 group. */
@@ -277,6 +298,9 @@ struct meta_partition {
     struct id_set offline;
     /* The first leader epoch after the topic was last restored; 0: never. Level 3. */
     int32_t restored_epoch;
+    /* Earlier releases drop the next two. A move then counts as a user's, without a hold. */
+    int32_t move_reason; /* Of the balancer's reassignment in progress; 0: none, or a user's. */
+    int64_t assigned_ms; /* When a user last chose its replicas, by the wall clock; 0: never. */
     uint64_t changed_index; /* The decision that last changed it. */
 };
 
@@ -391,6 +415,7 @@ struct meta_totals {
     uint32_t leaderless;
     uint32_t not_preferred; /* The leader is not the first replica. */
     uint32_t reassigning;
+    uint32_t balancing; /* Reassigned by the balancer. */
     uint32_t isr_short; /* A replica is outside the ISR. */
 };
 

@@ -535,6 +535,7 @@ static void check_totals(const struct meta_image *image)
             n.leaderless += p->leader == META_NOBODY;
             n.not_preferred += p->leader != META_NOBODY && p->leader != p->replicas.ids[0];
             n.reassigning += p->adding.count > 0 || p->removing.count > 0;
+            n.balancing += p->move_reason != META_MOVE_NONE;
             n.isr_short += p->isr.count < p->replicas.count;
             if (p->isr.count < meta_replication_factor(p)) short_isr_counts[p->isr.count]++;
         }
@@ -543,6 +544,7 @@ static void check_totals(const struct meta_image *image)
     CHECK(n.leaderless == image->totals.leaderless);
     CHECK(n.not_preferred == image->totals.not_preferred);
     CHECK(n.reassigning == image->totals.reassigning);
+    CHECK(n.balancing == image->totals.balancing);
     CHECK(n.isr_short == image->totals.isr_short);
 }
 

@@ -72,6 +72,7 @@ static void count_partition(struct meta_image *image, struct meta_topic *topic,
     if (p->leader == META_NOBODY) totals->leaderless += one;
     if (p->leader != META_NOBODY && p->leader != p->replicas.ids[0]) totals->not_preferred += one;
     if (p->adding.count > 0 || p->removing.count > 0) totals->reassigning += one;
+    if (p->move_reason != META_MOVE_NONE) totals->balancing += one;
     if (p->isr.count < p->replicas.count) totals->isr_short += one;
     if (p->isr.count < meta_replication_factor(p)) topic->short_isr_counts[p->isr.count] += one;
 

@@ -164,6 +164,34 @@ struct meta_partition meta_partition_of(const struct meta_record *r, uint64_t in
         .removing = r->partition.removing,
         .successor = r->partition.successor,
         .offline = r->partition.offline,
+        .move_reason = r->partition.move_reason,
+        .assigned_ms = r->partition.assigned_ms,
         .changed_index = index,
     };
+}
+
+static const struct {
+    const char *name;
+    const char *text;
+} MOVE_REASONS[META_MOVE_REASON_COUNT] = {
+    [META_MOVE_NONE] = {"unknown", "the reason is not known"},
+    [META_MOVE_HEAL] = {"heal", "a broker or log directory stays away"},
+    [META_MOVE_RACK] = {"racks", "replicas share a rack"},
+    [META_MOVE_DISK] = {"disk", "a disk is above its limit"},
+    [META_MOVE_REPLICAS] = {"replicas", "the numbers of replicas are uneven"},
+    [META_MOVE_LEADER_RACK] = {"leader-rack", "the preferred leader is not in leader.racks"},
+    [META_MOVE_LEADERS] = {"leaders", "the numbers of leaders are uneven"},
+    [META_MOVE_BYTES] = {"bytes", "the bytes on disk are uneven"},
+    [META_MOVE_TRAFFIC] = {"traffic", "the traffic is uneven"},
+    [META_MOVE_REQUESTED] = {"requested", "a user requests it"},
+};
+
+const char *meta_move_reason_name(int32_t reason)
+{
+    return MOVE_REASONS[reason > 0 && reason < META_MOVE_REASON_COUNT ? reason : 0].name;
+}
+
+const char *meta_move_reason_text(int32_t reason)
+{
+    return MOVE_REASONS[reason > 0 && reason < META_MOVE_REASON_COUNT ? reason : 0].text;
 }

@@ -91,6 +91,8 @@ static struct meta_record record_of_partition(const struct meta_topic *t, uint32
     r.partition.successor = p->successor;
     r.partition.offline = p->offline;
     r.partition.restored_epoch = p->restored_epoch;
+    r.partition.move_reason = p->move_reason;
+    r.partition.assigned_ms = p->assigned_ms;
     return r;
 }
 

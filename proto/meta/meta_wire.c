@@ -67,7 +67,9 @@ RECORD(partition,
     PB_ID_SET(removing),
     PB_ID_SET(successor),
     PB_ID_SET(offline),
-    PB_NUMBER(restored_epoch))
+    PB_NUMBER(restored_epoch),
+    PB_NUMBER(move_reason),
+    PB_NUMBER(assigned_ms))
 
 RECORD(config,
     PB_RANGE(type, 0, INT8_MAX),

@@ -17,7 +17,7 @@ static struct slice text(const char *s)
     return slice_of_text(s);
 }
 
-#define KINDS RPC_AUTHENTICATE
+#define KINDS RPC_DIR_MOVES
 
 static struct rpc_isr_change changes[2];
 static struct rpc_isr_result results[2];
@@ -160,6 +160,26 @@ static void request_kinds(struct rpc_msg m[KINDS + 1])
     m[RPC_APPLIED].applied.index = 20;
 }
 
+static void balancer_kinds(struct rpc_msg m[KINDS + 1])
+{
+    static struct rpc_dir_load dir;
+    static struct rpc_replica_load replica;
+    static struct rpc_dir_move move;
+    dir = (struct rpc_dir_load){text("/data"), 10, 90, true, true};
+    replica = (struct rpc_replica_load){id_of(1), 2, 1, INT64_MAX, 5, 6, true};
+    move = (struct rpc_dir_move){id_of(1), 2, 1};
+    m[RPC_LOADS].loads.id = 3;
+    m[RPC_LOADS].loads.epoch = 12;
+    m[RPC_LOADS].loads.number = 4;
+    m[RPC_LOADS].loads.is_last = true;
+    m[RPC_LOADS].loads.dir_count = m[RPC_LOADS].loads.count = 1;
+    m[RPC_LOADS].loads.dirs = &dir;
+    m[RPC_LOADS].loads.replicas = &replica;
+    m[RPC_DIR_MOVES].dir_moves.cancels = true;
+    m[RPC_DIR_MOVES].dir_moves.count = 1;
+    m[RPC_DIR_MOVES].dir_moves.moves = &move;
+}
+
 /* One message of each kind, every field with a value; by kind. */
 static void each_kind(struct rpc_msg m[KINDS + 1])
 {
@@ -168,6 +188,7 @@ static void each_kind(struct rpc_msg m[KINDS + 1])
     voter_kinds(m);
     session_kinds(m);
     request_kinds(m);
+    balancer_kinds(m);
 }
 
 static struct slice after_length(const struct buf *b)
@@ -333,7 +354,7 @@ Test(rpc, invalid_frames_are_refused_by_name)
     cr_assert_eq(decode_head("", 0, 1), -ERR_MALFORMED, "the head ends past the frame");
     cr_assert_eq(decode_head("", 0, UINT32_MAX), -ERR_MALFORMED);
     cr_assert_eq(decode_head("", 0, 0), -ERR_UNSUPPORTED, "no kind");
-    cr_assert_eq(decode_head("\xba\x01\x00", 3, 3), -ERR_UNSUPPORTED, "kind 23");
+    cr_assert_eq(decode_head("\xfa\x01\x00", 3, 3), -ERR_UNSUPPORTED, "kind 31");
     cr_assert_eq(decode_head("\x92\x01\x00", 3, 3), 0, "an applied of zeroes");
     cr_assert_eq(decode_head("\x92\x01\x00!", 4, 3), -ERR_MALFORMED, "an unexpected bulk");
     cr_assert_eq(decode_head("\x92\x01\x7f", 3, 3), -ERR_MALFORMED, "a length past the end");

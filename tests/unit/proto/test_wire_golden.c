@@ -18,6 +18,9 @@ static struct rpc_log_end log_ends[] = {{ID(1), 2, -1, BIG, true}};
 static struct rpc_replica_disk disks[] = {
     {ID(1), 3, RPC_DISK_LOST, META_NOBODY, false},
     {ID(2), INT32_MAX, RPC_DISK_SLOW, INT32_MAX - 1, false}};
+static struct rpc_dir_load dir_loads[] = {{TEXT("/"), 1, 2, true, true}};
+static struct rpc_replica_load replica_loads[] = {{ID(1), 2, 1, 3, 4, 5, true}};
+static struct rpc_dir_move dir_moves[] = {{ID(1), 2, 1}};
 
 static const struct { struct rpc_msg msg; const char *hex; } messages[] = {
     {{RPC_HELLO, .hello = {.role = RPC_ROLE_STREAM, .node_id = 7, .disk = ID(1),
@@ -108,6 +111,11 @@ static const struct { struct rpc_msg msg; const char *hex; } messages[] = {
      "200a10020000000000000000000000000000ff10feffffff0f180120feffffff0f"},
     {{RPC_AUTHENTICATE, .authenticate = {.bytes = TEXT("n,,")}},
      "0000001096dad48200000008aa01050a036e2c2c"},
+    {{RPC_LOADS, .loads = {1, 2, 3, true, 1, dir_loads, 1, replica_loads}},
+     "00000040f64e836200000038b2013508021004180320012a0b0a012f1002180420012801321e0a1001000000"
+     "0000000000000000000000ff1004180120062808300a3801"},
+    {{RPC_DIR_MOVES, .dir_moves = {true, 1, dir_moves}},
+     "0000002510d4fc280000001dba011a080112160a10010000000000000000000000000000ff10041802"},
 };
 
 static struct { struct meta_record record; const char *hex; } records[] = {
