@@ -4,7 +4,7 @@
 
 #include "cli/base/text.h"
 #include "common/base/check.h"
-#include "proto/meta/placement.h"
+#include "proto/balance/placement.h"
 
 static json_int_t bytes_of(const json_t *sizes, json_int_t id, const struct view *v)
 {

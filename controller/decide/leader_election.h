@@ -5,7 +5,7 @@
  * other files of this directory call these functions on a change that they own (partitions.h).
  *
  * If the replicas' logs have to be compared, leader_recovery.h chooses instead. The first leader
- * of a new partition follows from proto/meta/placement.h. */
+ * of a new partition follows from proto/balance/placement.h. */
 #ifndef CONTROLLER_DECIDE_LEADER_ELECTION_H
 #define CONTROLLER_DECIDE_LEADER_ELECTION_H
 

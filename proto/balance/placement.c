@@ -1,4 +1,4 @@
-#include "proto/meta/placement.h"
+#include "proto/balance/placement.h"
 
 #include <string.h>
 

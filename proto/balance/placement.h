@@ -10,8 +10,8 @@
  *   4. fewer bytes;
  *   5. fewer replicas in all topics.
  */
-#ifndef PROTO_META_PLACEMENT_H
-#define PROTO_META_PLACEMENT_H
+#ifndef PROTO_BALANCE_PLACEMENT_H
+#define PROTO_BALANCE_PLACEMENT_H
 
 #include "proto/meta/meta.h"
 
