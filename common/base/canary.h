@@ -27,6 +27,7 @@ enum canary {
     CANARY_commit_old_term,
     CANARY_committed_isr,
     CANARY_coordinator_unconfirmed,
+    CANARY_cordon_unreported,
     CANARY_count_undurable,
     CANARY_decide_on_committed,
     CANARY_delay_forever,
