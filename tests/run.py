@@ -124,6 +124,7 @@ INSTALLED = "real clients are installed"
 LINKER = (("LDFLAGS", "-fuse-ld=lld"),) if shutil.which("ld.lld") else ()
 ALONE = ("planned", "together")  # Of tests/e2e: they check time limits.
 WITH_PROMETHEUS = ("alerts", "metrics", "quotas")
+WITH_KUBERNETES = ("chart",)
 WITH_JAVA = ("faults", "import")  # These use Apache's client.
 
 
@@ -198,10 +199,13 @@ def section_e2e() -> Iterator[Job]:
     """Every executable in the directories of tests/e2e. Each is given the build's directory, and cleans up after itself."""
     fetched = "Prometheus is fetched"
     yield Job(fetched, ("scripts/fetch-prometheus",), needs_network=True, counts=False)
+    kubernetes = "Kubernetes is fetched"
+    yield Job(kubernetes, ("scripts/fetch-kubernetes",), needs_network=True, counts=False)
+    needs = {**dict.fromkeys(WITH_PROMETHEUS, fetched), **dict.fromkeys(WITH_KUBERNETES, kubernetes), **dict.fromkeys(WITH_JAVA, INSTALLED)}
     for script in sorted((TOP / "tests/e2e").glob("*/*"), key=lambda script: (script.name not in WITH_JAVA, script.name)):
         if script.parent.name == "fixtures" or not script.is_file() or not os.access(script, os.X_OK):
             continue
-        after = (GCC, INSTALLED) if script.name in WITH_JAVA else (GCC, fetched) if script.name in WITH_PROMETHEUS else (GCC,)
+        after = (GCC, needs[script.name]) if script.name in needs else (GCC,)
         # The ports of containers are the machine's.
         yield Script(f"e2e/{script.parent.name}/{script.name}", (str(script), str(TOP / BUILD)), after,
                      needs_network=script.name == "compose", is_alone=script.name in ALONE)

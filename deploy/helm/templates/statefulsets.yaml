@@ -1,0 +1,146 @@
+{{- $name := include "jackdaw.name" . }}
+{{- $rackSource := include "jackdaw.rackSource" . }}
+{{- $config := include "jackdaw.config" . | fromJson }}
+{{- range $role := list "controller" "broker" }}
+{{- $this := list $ $role }}
+{{- $values := get $.Values (print $role "s") }}
+{{- $isBroker := eq $role "broker" }}
+{{- $hasExternal := and $isBroker (ne $.Values.external.type "None") }}
+{{- $readsNode := and $isBroker (eq $rackSource "node") }}
+{{- $secrets := dict }}
+{{- if $.Values.security.enabled }}
+  {{- $_ := set $secrets "tls" (include "jackdaw.tlsSecret" $) }}
+  {{- if not $isBroker }}{{ $_ := set $secrets "users" (include "jackdaw.usersSecret" $) }}{{ end }}
+  {{- if $hasExternal }}{{ $_ := set $secrets "external-tls" (include "jackdaw.externalSecret" $) }}{{ end }}
+{{- end }}
+{{- /* A selector is immutable. So the API server refuses another number of controllers where `lookup` does not work. */}}
+{{- $voters := ternary "" (printf "\njackdaw/voters: %q" (toString $values.replicas)) $isBroker }}
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata: {{- include "jackdaw.metadata" (list $ $role (print "-" $role)) | nindent 2 }}
+  annotations:
+    jackdaw/fixed: {{ include "jackdaw.fixed" $this | quote }}
+spec:
+  serviceName: {{ $name }}-{{ $role }}s
+  replicas: {{ $values.replicas }}
+  # After a stop of all pods, the first is not ready without the others. Updates still go one pod at a time.
+  podManagementPolicy: Parallel
+  minReadySeconds: {{ $.Values.minReadySeconds }}
+  selector:
+    matchLabels: {{- print (include "jackdaw.selector" $this) $voters | nindent 6 }}
+  template:
+    metadata:
+      labels: {{- print (include "jackdaw.selector" $this) $voters | nindent 8 }}
+      annotations:
+        jackdaw/configuration: {{ print (include "jackdaw.properties" $this) ($.Files.Get "files/start") | sha256sum | quote }}
+        {{- with $values.podAnnotations }}{{ toYaml . | nindent 8 }}{{ end }}
+    spec:
+      {{- include "jackdaw.pod" $ | nindent 6 }}
+      serviceAccountName: {{ $name }}
+      terminationGracePeriodSeconds: {{ $values.terminationGracePeriodSeconds | default 30 }}
+      {{- range $key := list "nodeSelector" "tolerations" "affinity" "priorityClassName" }}
+      {{- with get $values $key }}
+      {{ $key }}: {{ toJson . }}
+      {{- end }}
+      {{- end }}
+      topologySpreadConstraints:
+        {{- $spread := dict "kubernetes.io/hostname" $.Values.spread.hosts }}
+        {{- if $.Values.racks.enabled }}{{ $_ := set $spread $.Values.racks.label $.Values.spread.racks }}{{ end }}
+        {{- range $label, $otherwise := $spread }}
+        - topologyKey: {{ quote $label }}
+          maxSkew: 1
+          whenUnsatisfiable: {{ $otherwise }}
+          nodeTaintsPolicy: Honor
+          labelSelector:
+            matchLabels: {{- include "jackdaw.selector" $this | nindent 14 }}
+        {{- end }}
+      {{- if $readsNode }}
+      initContainers:
+        - name: rack
+          {{- include "jackdaw.container" $ | nindent 10 }}
+          {{- include "jackdaw.toolResources" $ | nindent 10 }}
+          # Status 3: the node lacks the label.
+          command: [bash, -c, 'jackdaw kubernetes get "/api/v1/nodes/$NODE_NAME" "$RACK_FIELD" >/tmp/rack || [ $? = 3 ]']
+          env:
+            - {name: NODE_NAME, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}
+            - {name: RACK_FIELD, value: /metadata/labels/{{ replace "/" "~1" $.Values.racks.label }}}
+          volumeMounts:
+            - {name: tmp, mountPath: /tmp}
+            - {name: token, mountPath: /var/run/secrets/kubernetes.io/serviceaccount, readOnly: true}
+      {{- end }}
+      containers:
+        - name: {{ $role }}
+          {{- include "jackdaw.container" $ | nindent 10 }}
+          command: [bash, /etc/jackdaw/chart/start, {{ $role }}]
+          env:
+            - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
+            {{- if $isBroker }}
+            - {name: POD_HOST, value: "$(POD_NAME).{{ include "jackdaw.podDomain" $this }}"}
+            {{- if eq $rackSource "pod" }}
+            - {name: RACK, valueFrom: {fieldRef: {fieldPath: "metadata.labels['{{ $.Values.racks.label }}']"}}}
+            {{- end }}
+            {{- if $hasExternal }}
+            - {name: EXTERNAL_HOST, value: {{ quote $.Values.external.host }}}
+            {{- if eq $.Values.external.type "NodePort" }}
+            - {name: EXTERNAL_NODE_PORT, value: {{ quote $.Values.external.nodePort }}}
+            {{- end }}
+            {{- end }}
+            # For `kubectl exec POD -- jackdaw ...`.
+            - {name: JACKDAW_BOOTSTRAP, value: "$(POD_HOST):9091"}
+            - {name: JACKDAW_COMMAND_CONFIG, value: /etc/jackdaw/chart/node-client.properties}
+            {{- end }}
+          ports:
+            - {name: http, containerPort: 9640}
+            {{- if $isBroker }}
+            - {name: internal, containerPort: 9091}
+            - {name: clients, containerPort: 9092}
+            {{- if $hasExternal }}
+            - {name: external, containerPort: 9094}
+            {{- end }}
+            {{- else }}
+            - {name: controller, containerPort: 9093}
+            {{- end }}
+          {{- /* Not /health: it fails on all nodes while there is no quorum, and a restart would not help. */}}
+          {{- $isAlive := "httpGet: {path: /status, port: http}" }}
+          {{- if eq (get $config "http.metrics.login.required" | trim | lower) "true" }}
+            {{- $isAlive = "tcpSocket: {port: http}" }}
+          {{- end }}
+          # The recovery of the logs may take an hour.
+          startupProbe: { {{- $isAlive }}, periodSeconds: 2, timeoutSeconds: 5, failureThreshold: 1800}
+          livenessProbe: { {{- $isAlive }}, periodSeconds: 10, timeoutSeconds: 5, failureThreshold: 6}
+          readinessProbe: {httpGet: {path: /ready, port: http}, periodSeconds: 2, timeoutSeconds: 5, failureThreshold: 3}
+          resources: {{ $values.resources | default dict | toJson }}
+          volumeMounts:
+            - {name: data, mountPath: /var/lib/jackdaw/data}
+            {{- include "jackdaw.mounts" $secrets | nindent 12 }}
+      volumes:
+        {{- include "jackdaw.volumes" (list $ $secrets false) | nindent 8 }}
+        {{- if $readsNode }}
+        - name: token
+          projected:
+            sources:
+              - serviceAccountToken: {path: token, expirationSeconds: 600}
+              - configMap: {name: kube-root-ca.crt, items: [{key: ca.crt, path: ca.crt}]}
+        {{- end }}
+  volumeClaimTemplates:
+    - apiVersion: v1
+      kind: PersistentVolumeClaim
+      metadata:
+        name: data
+      spec:
+        accessModes: [ReadWriteOnce]
+        {{- with $values.storage.class }}
+        storageClassName: {{ quote . }}
+        {{- end }}
+        resources:
+          requests: {storage: {{ $values.storage.size }}}
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata: {{- include "jackdaw.metadata" (list $ $role (print "-" $role)) | nindent 2 }}
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: {{- include "jackdaw.selector" $this | nindent 6 }}
+{{- end }}

@@ -1,0 +1,92 @@
+# docs/kubernetes.md explains these values. "Fixed" ones cannot change after the installation.
+
+# No image is published. Build one: docker build -f deploy/Dockerfile -t REGISTRY/jackdaw:TAG .
+image:
+  repository: jackdaw
+  tag: local
+  pullPolicy: IfNotPresent
+  pullSecrets: [] # Names of Secrets.
+
+brokers:
+  replicas: 3
+  storage: # Fixed.
+    size: 20Gi
+    class: "" # Empty: the default class.
+  resources:
+    requests: {cpu: 500m, memory: 2Gi}
+    limits: {memory: 2Gi} # A broker divides this limit among its uses of memory.
+  terminationGracePeriodSeconds: 60
+  nodeSelector: {}
+  tolerations: []
+  affinity: {}
+  priorityClassName: ""
+  podAnnotations: {}
+
+controllers:
+  replicas: 3 # Fixed: 1, 3 or 5.
+  storage: # Fixed.
+    size: 2Gi
+    class: ""
+  resources:
+    requests: {cpu: 100m, memory: 256Mi}
+    limits: {memory: 1Gi}
+  nodeSelector: {}
+  tolerations: []
+  affinity: {}
+  priorityClassName: ""
+  podAnnotations: {}
+
+# The default of new topics, and that of the internal topics. It is also the least number of brokers.
+replicationFactor: 3
+
+# Further keys of docs/configuration-reference.md, for all nodes. A change restarts the pods in turn.
+config: {}
+
+security:
+  enabled: true # Fixed. TLS, SCRAM and ACLs. false: whoever reaches a pod may do everything.
+  # A Secret with one key per user, whose value is the password. It must have "admin". Empty: the chart generates it.
+  usersSecret: ""
+  # The certificate of the nodes. Without secret and issuerRef, the chart generates a CA and the certificate.
+  tls:
+    secret: "" # A Secret with tls.crt, tls.key and ca.crt.
+    subject: "" # That of the certificate in `secret`, such as CN=kafka,O=Example.
+    issuerRef: {} # An issuer of cert-manager, such as {name: my-ca, kind: ClusterIssuer}.
+
+# A listener for clients outside of Kubernetes.
+external:
+  type: None # None, NodePort or LoadBalancer.
+  # The name or address that a broker advertises. {id} stands for its ID: kafka-{id}.example.com.
+  host: ""
+  nodePort: 30092 # NodePort: the port for bootstrapping. Broker N has this port + 1 + N.
+  annotations: {} # Of the Services. {id} is replaced here, too.
+  sourceRanges: [] # LoadBalancer: the networks that may connect.
+  tlsSecret: "" # A Secret with tls.crt and tls.key for `host`. Empty: from the CA or issuer of the nodes.
+
+# A broker's rack is this label of its Kubernetes node. Consumers with client.rack read in their own rack.
+racks:
+  enabled: true
+  label: topology.kubernetes.io/zone
+
+# What the scheduler does if it cannot spread the pods evenly: ScheduleAnyway or DoNotSchedule.
+spread:
+  racks: ScheduleAnyway
+  hosts: ScheduleAnyway
+
+# For the Prometheus Operator.
+serviceMonitor:
+  enabled: false
+  labels: {}
+
+# The wait after a pod is ready, before the next one restarts. Caches of DNS must forget its old address meanwhile.
+minReadySeconds: 30
+
+clusterDomain: cluster.local # Fixed.
+
+# On OpenShift, set runAsUser, runAsGroup and fsGroup to null.
+podSecurityContext:
+  runAsNonRoot: true
+  runAsUser: 9092
+  runAsGroup: 9092
+  fsGroup: 9092
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile: {type: RuntimeDefault}
