@@ -37,6 +37,7 @@
     X(REMOVE_RAFT_VOTER, forward)                                    \
     X(DESCRIBE_FEATURES, forward)                                    \
     X(DESCRIBE_EVENTS, forward)                                      \
+    X(DESCRIBE_BALANCE, forward)                                     \
     X(RESTORE_TOPICS, forward)                                       \
     X(UPDATE_FEATURES, forward)                                      \
     X(CREATE_ACLS, forward)                                          \

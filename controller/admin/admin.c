@@ -5,6 +5,7 @@
 #include "common/base/check.h"
 #include "controller/admin/mutations.h"
 #include "controller/admin/waiters.h"
+#include "controller/balancer/describe.h"
 #include "controller/clients/client.h"
 #include "controller/clients/describe.h"
 #include "controller/decide/configs.h"
@@ -571,11 +572,23 @@ static int describe_quorum(struct call *call)
     return describe_nodes(call, response);
 }
 
+/* Returns NULL if the client may describe every topic. */
+static const struct acl_request *checked_access(const struct call *call)
+{
+    return call->origin != RPC_ORIGIN_BROKER && has_authorizer(call->c) ? &call->access : NULL;
+}
+
 static int describe_events(struct call *call)
 {
-    bool is_checked = call->origin != RPC_ORIGIN_BROKER && has_authorizer(call->c);
-    return history_describe(call->c, is_checked ? &call->access : NULL, call->request,
-                            call->d.arena, call->response);
+    return history_describe(call->c, checked_access(call), call->request, call->d.arena,
+                            call->response);
+}
+
+static int describe_balance(struct call *call)
+{
+    struct controller *c = call->c;
+    return balancer_describe(&c->balancer_view, decision_image(c), checked_access(call),
+                             call->request, env_wall_ms(c->env), call->d.arena, call->response);
 }
 
 static int describe_own_state(struct call *call)
@@ -601,6 +614,7 @@ static const struct {
     {KAFKA_API_UPDATE_FEATURES, update_features},
     {KAFKA_API_DESCRIBE_FEATURES, describe_features},
     {KAFKA_API_DESCRIBE_EVENTS, describe_events},
+    {KAFKA_API_DESCRIBE_BALANCE, describe_balance},
     {KAFKA_API_ADD_RAFT_VOTER, add_raft_voter},
     {KAFKA_API_REMOVE_RAFT_VOTER, remove_raft_voter},
     {KAFKA_API_DESCRIBE_QUORUM, describe_quorum},
@@ -782,6 +796,7 @@ void admin_on_request(struct controller *c, struct controller_conn *conn, const 
         msg->admin.body.size > ADMIN_BODY_MAX_BYTES ? 0 : WORK_BYTES(msg->admin.body.size);
     if (msg->admin.api_key == KAFKA_API_DELETE_ACLS) size += ACLS_DELETE_BYTES;
     if (msg->admin.api_key == KAFKA_API_ELECT_LEADERS) size += elect_all_bytes(decision_image(c));
+    if (msg->admin.api_key == KAFKA_API_DESCRIBE_BALANCE) size += BALANCER_DESCRIBE_BYTES;
     if (describe_is_served(msg->admin.api_key)) size += DESCRIBE_ARENA_BYTES;
     CHECK(c->is_leading || admin_serves_on_standby(msg->admin.api_key));
     struct call call = {.c = c,

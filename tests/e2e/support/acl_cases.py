@@ -279,6 +279,6 @@ case("RestoreTopics", "list all", [], dict(action=0))
 for title, action, needs in (("restore", 1, ["Create topic x"]), ("purge", 2, ["Delete topic x"]), ("replace", 3, ["Create topic x", "Delete topic x"])):
     case("RestoreTopics", title, needs, dict(action=action, topics=topics("x")), only_others=True,
          others={"none": [], "exact": needs, "Describe": ["Describe topic x", *needs[:-1]]})
-for api in ("DescribeEvents", "DescribeNode", "DescribeActivity"):
+for api in ("DescribeEvents", "DescribeBalance", "DescribeNode", "DescribeActivity"):
     case(api, "", ["Describe cluster"], {})
 mixed("DescribeEvents", "of a topic", ["Describe cluster"], dict(topic="b"), others={"exact": ["Describe cluster", "Describe topic b"]})

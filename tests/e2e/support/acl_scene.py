@@ -234,7 +234,7 @@ RestoreTopics: list all
 """ for title in ("restore", "purge", "replace")) + "".join(f"""{api}
   none,deny-1  0  =31[error_message=<text>]
   exact  0  =0
-""" for api in ("DescribeEvents", "DescribeNode", "DescribeActivity")) + """DescribeEvents: of a topic
+""" for api in ("DescribeEvents", "DescribeBalance", "DescribeNode", "DescribeActivity")) + """DescribeEvents: of a topic
   some  0  =29
   exact  0  =0
 """
