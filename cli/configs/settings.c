@@ -9,10 +9,12 @@
 #include "proto/config/config.h"
 #include "proto/kafka/kafka_apis.h"
 #include "proto/kafka/kafka_errors.h"
+#include "proto/msg/admin/incremental_alter_configs.h"
 
 #define DESCRIBE_CONFIGS_VERSION 4
 #define RESOURCES_PER_REQUEST 100
 #define KEYS_MAX 8
+#define BROKER_TIMEOUT_MS 5000
 
 /* ---- Layers. ---- */
 
@@ -34,6 +36,14 @@ static enum config_source source_at(const json_t *setting, size_t index)
 const char *setting_value(const json_t *setting)
 {
     return value_at(setting, 0);
+}
+
+const char *setting_value_at(const json_t *setting, enum config_source source)
+{
+    for (size_t i = 0; i < json_array_size(layers_of(setting)); i++) {
+        if (source_at(setting, i) == source) return value_at(setting, i);
+    }
+    return NULL;
 }
 
 enum config_source setting_source(const json_t *setting)
@@ -282,4 +292,70 @@ int settings_read_topics(struct wire *w, const struct view *v, const char *const
 json_t *settings_in(const json_t *results, const char *name)
 {
     return json_object_get(json_object_get(results, name), "settings");
+}
+
+json_t *settings_of_broker(const json_t *broker, const char *const *keys)
+{
+    if (flag_in(broker, "fenced")) return NULL;
+
+    struct wire w;
+    char *id = format_text("%lld", number_in(broker, "id"));
+    json_t *results = json_object(), *settings = NULL;
+    broker_wire_init(&w, broker, BROKER_TIMEOUT_MS);
+    if (settings_read(&w, CONFIG_RESOURCE_BROKER, &(struct strings){&id, 1}, keys, results) == 0)
+        settings = json_incref(settings_in(results, id));
+    wire_close(&w);
+    json_decref(results);
+    free(id);
+    return settings;
+}
+
+/* ---- IncrementalAlterConfigs. ---- */
+
+int settings_write(struct wire *w, int8_t type, const char *name,
+                   const struct setting_change *changes, int32_t count, int16_t *error)
+{
+    CHECK(count <= KEYS_MAX);
+
+    struct incremental_alter_configs_request_config configs[KEYS_MAX];
+    for (int32_t i = 0; i < count; i++) {
+        const struct setting_change *c = &changes[i];
+        enum config_operation operation = c->appends ? CONFIG_OP_APPEND : CONFIG_OP_SET;
+        configs[i] = (struct incremental_alter_configs_request_config){
+            slice_of_text(c->key), (int8_t)(c->value != NULL ? operation : CONFIG_OP_DELETE),
+            c->value != NULL ? slice_of_text(c->value) : (struct slice){0}};
+    }
+    struct incremental_alter_configs_request_resource resource = {
+        type, slice_of_text(name), {configs, count}};
+    struct incremental_alter_configs_request request = {.resources = {&resource, 1}};
+    struct incremental_alter_configs_response response;
+    int rc = wire_call(w, KAFKA_API_INCREMENTAL_ALTER_CONFIGS, 1, &request, &response);
+    if (error != NULL) *error = KAFKA_NONE;
+    if (rc != 0) return rc;
+    if (response.responses.count != 1) return -ERR_MALFORMED;
+
+    const struct altered_resource *r = response.responses.items;
+    if (r->error_code == KAFKA_NONE) return 0;
+    if (error != NULL) *error = r->error_code;
+    struct slice why = r->error_message;
+    if (why.size == 0) why = slice_of_text(kafka_error_text(r->error_code));
+    char *cause = format_text("%.*s (%s)", SLICE_TEXT(why), kafka_error_name(r->error_code));
+    rc = wire_refuse(cause);
+    free(cause);
+    return rc;
+}
+
+int settings_write_broker(struct wire *w, const json_t *broker,
+                          const struct setting_change *changes, int32_t count, int16_t *error)
+{
+    struct wire own = {0};
+    if (wire_is_foreign(w)) {
+        broker_wire_init(&own, broker, w->timeout_ms);
+        w = &own;
+    }
+    char *id = format_text("%lld", number_in(broker, "id"));
+    int rc = settings_write(w, CONFIG_RESOURCE_BROKER, id, changes, count, error);
+    free(id);
+    wire_close(&own);
+    return rc;
 }

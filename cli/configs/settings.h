@@ -1,4 +1,4 @@
-/* settings.h -- reads settings with DescribeConfigs, and tells which value applies.
+/* settings.h -- reads and changes settings, and tells which value applies.
  *
  * The settings of a resource are an object {key: {layers, type, sensitive, read_only}}. The layers
  * are the values that the key has at each source, [{value, source}], and the first one applies.
@@ -18,11 +18,32 @@ MUST_USE int settings_read(struct wire *w, int8_t type, const struct strings *na
 MUST_USE int settings_read_topics(struct wire *w, const struct view *v, const char *const *keys,
                                   json_t *out);
 
+/* Requests the settings of a row of view_brokers() from that broker. The caller owns them. NULL:
+ * it is down, does not answer or refuses. */
+json_t *settings_of_broker(const json_t *broker, const char *const *keys);
+
+struct setting_change {
+    const char *key;
+    const char *value; /* NULL deletes the key. */
+    bool appends;      /* To a list. */
+};
+
+/* Changes at most eight settings of a resource. Returns 0 or an error of wire_call(). A refusal is
+ * -ERR_INVALID, with its cause in wire_error_text() and its code in *error, unless that is NULL. */
+MUST_USE int settings_write(struct wire *w, int8_t type, const char *name,
+                            const struct setting_change *changes, int32_t count, int16_t *error);
+
+/* The same for a row of view_brokers(). With Apache Kafka, that broker must be running. */
+MUST_USE int settings_write_broker(struct wire *w, const json_t *broker,
+                                   const struct setting_change *changes, int32_t count,
+                                   int16_t *error);
+
 /* Looks up a resource in the result of settings_read(). NULL: it has an error, or is absent. */
 json_t *settings_in(const json_t *results, const char *name);
 
 /* NULL: the key has no value, is secret or is absent. */
 const char *setting_value(const json_t *setting);
+const char *setting_value_at(const json_t *setting, enum config_source source);
 enum config_source setting_source(const json_t *setting);
 const char *setting_source_name(const json_t *setting); /* "topic", "cluster", "file" ... */
 
