@@ -15,7 +15,7 @@ brokers:
   resources:
     requests: {cpu: 500m, memory: 2Gi}
     limits: {memory: 2Gi} # A broker divides this limit among its uses of memory.
-  terminationGracePeriodSeconds: 60
+  terminationGracePeriodSeconds: 180 # Half for a wait until other brokers are ready, half for the shutdown.
   nodeSelector: {}
   tolerations: []
   affinity: {}

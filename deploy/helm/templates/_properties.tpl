@@ -60,7 +60,8 @@ listener.security.protocol.map: CONTROLLER:{{ $nodes }},INTERNAL:{{ $nodes }},CL
 inter.broker.listener.name: INTERNAL
 offsets.topic.replication.factor: {{ $.Values.replicationFactor }}
 transaction.state.log.replication.factor: {{ $.Values.replicationFactor }}
-shutdown.grace.period.ms: {{ mul $.Values.brokers.terminationGracePeriodSeconds 1000 | quote }}
+{{- /* files/stop may take the other half. */}}
+shutdown.grace.period.ms: {{ mul $.Values.brokers.terminationGracePeriodSeconds 500 | quote }}
 {{- else }}
 listeners: CONTROLLER://:9093
 listener.security.protocol.map: CONTROLLER:{{ $nodes }}

@@ -30,6 +30,6 @@ data:
     {{- end }}
   # The hook that runs before an upgrade still sees the old number.
   brokers: {{ .Values.brokers.replicas | quote }}
-  {{- range list "start" "scale" "test" }}
+  {{- range list "start" "stop" "scale" "test" }}
   {{ . }}: | {{- $.Files.Get (print "files/" .) | replace "\r" "" | trim | nindent 4 }}
   {{- end }}

@@ -7,6 +7,7 @@
 {{- $isBroker := eq $role "broker" }}
 {{- $hasExternal := and $isBroker (ne $.Values.external.type "None") }}
 {{- $readsNode := and $isBroker (eq $rackSource "node") }}
+{{- $grace := $values.terminationGracePeriodSeconds | default 120 }}
 {{- $secrets := dict }}
 {{- if $.Values.security.enabled }}
   {{- $_ := set $secrets "tls" (include "jackdaw.tlsSecret" $) }}
@@ -38,7 +39,7 @@ spec:
     spec:
       {{- include "jackdaw.pod" $ | nindent 6 }}
       serviceAccountName: {{ $name }}
-      terminationGracePeriodSeconds: {{ $values.terminationGracePeriodSeconds | default 30 }}
+      terminationGracePeriodSeconds: {{ $grace }}
       {{- range $key := list "nodeSelector" "tolerations" "affinity" "priorityClassName" }}
       {{- with get $values $key }}
       {{ $key }}: {{ toJson . }}
@@ -60,11 +61,10 @@ spec:
         - name: rack
           {{- include "jackdaw.container" $ | nindent 10 }}
           {{- include "jackdaw.toolResources" $ | nindent 10 }}
-          # Status 3: the node lacks the label.
-          command: [bash, -c, 'jackdaw kubernetes get "/api/v1/nodes/$NODE_NAME" "$RACK_FIELD" >/tmp/rack || [ $? = 3 ]']
+          command: [bash, -c, 'jackdaw kubernetes label "$NODE_NAME" "$RACK_LABEL" >/tmp/rack']
           env:
             - {name: NODE_NAME, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}
-            - {name: RACK_FIELD, value: /metadata/labels/{{ replace "/" "~1" $.Values.racks.label }}}
+            - {name: RACK_LABEL, value: {{ quote $.Values.racks.label }}}
           volumeMounts:
             - {name: tmp, mountPath: /tmp}
             - {name: token, mountPath: /var/run/secrets/kubernetes.io/serviceaccount, readOnly: true}
@@ -75,8 +75,8 @@ spec:
           command: [bash, /etc/jackdaw/chart/start, {{ $role }}]
           env:
             - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
-            {{- if $isBroker }}
             - {name: POD_HOST, value: "$(POD_NAME).{{ include "jackdaw.podDomain" $this }}"}
+            {{- if $isBroker }}
             {{- if eq $rackSource "pod" }}
             - {name: RACK, valueFrom: {fieldRef: {fieldPath: "metadata.labels['{{ $.Values.racks.label }}']"}}}
             {{- end }}
@@ -110,6 +110,8 @@ spec:
           startupProbe: { {{- $isAlive }}, periodSeconds: 2, timeoutSeconds: 5, failureThreshold: 1800}
           livenessProbe: { {{- $isAlive }}, periodSeconds: 10, timeoutSeconds: 5, failureThreshold: 6}
           readinessProbe: {httpGet: {path: /ready, port: http}, periodSeconds: 2, timeoutSeconds: 5, failureThreshold: 3}
+          lifecycle:
+            preStop: {exec: {command: [bash, /etc/jackdaw/chart/stop, {{ div $grace 2 | quote }}]}}
           resources: {{ $values.resources | default dict | toJson }}
           volumeMounts:
             - {name: data, mountPath: /var/lib/jackdaw/data}

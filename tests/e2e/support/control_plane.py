@@ -39,7 +39,7 @@ class ControlPlane:
         self.kubeconfig = self.dir / "kubeconfig"
         self.ca = self.dir / "certificates" / "apiserver.crt"
         # Nothing of the developer's: no other cluster, cache, plugin or proxy.
-        self.environment = {"PATH": os.environ["PATH"], "HOME": str(self.dir), "KUBECONFIG": str(self.kubeconfig)}
+        self.environment = {"PATH": os.environ["PATH"], "HOME": str(self.dir), "KUBECONFIG": str(self.kubeconfig), "GOGC": "400"}
         self.processes = {}
         self.opener = None
 
