@@ -20,6 +20,7 @@ static void fill_state(const struct shard *s, const struct meta_broker *broker,
     out->epoch = broker->epoch;
     out->stopping = broker->stopping;
     out->drained = broker_is_drained(&s->image, broker->id);
+    out->cordoned = broker_is_cordoned(&s->image, broker->id);
 }
 
 static bool fill_brokers(struct shard *s, struct request *r,

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cli/base/clock.h"
 #include "common/text/text.h"
 #include "proto/kafka/kafka_apis.h"
 #include "proto/kafka/kafka_errors.h"
@@ -11,6 +12,9 @@
 #include "proto/msg/cluster/describe_log_dirs.h"
 #include "proto/msg/cluster/describe_topic_partitions.h"
 
+#define CORDONED ",cordoned"
+#define CORDON_MS 1000  /* For one broker, */
+#define CORDONS_MS 5000 /* and for all. */
 #define PAGES_MAX 100000
 #define POLL_US_EACH 10 /* For each partition. */
 
@@ -286,6 +290,7 @@ int view_brokers(const struct view *v, struct wire *w, json_t **out)
                                 "epoch", (json_int_t)b->epoch, "host", json_text(b->host), "port",
                                 (int)b->port, "rack", json_text(b->rack), "fenced", b->is_fenced,
                                 "stopping", b->stopping, "drained", b->drained);
+        json_object_set_new(row, "cordoned", json_boolean(b->cordoned));
         view_count_partitions(v, row);
         json_array_append_new(*out, row);
     }
@@ -299,6 +304,20 @@ const char *broker_state_name(const json_t *b)
     return flag_in(b, "drained") ? "drained" : "serving";
 }
 
+const char *state_cell(const json_t *row, const char *state, char out[STATE_SIZE])
+{
+    (void)snprintf(out, STATE_SIZE, "%s%s", state, flag_in(row, "cordoned") ? CORDONED : "");
+    return out;
+}
+
+int state_width(const json_t *rows, int width)
+{
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        if (flag_in(json_array_get(rows, i), "cordoned")) return width + (int)strlen(CORDONED);
+    }
+    return width;
+}
+
 void broker_wire_init(struct wire *w, const json_t *broker, uint32_t timeout_ms)
 {
     char *address = format_text("%s:%lld", text_in(broker, "host"), number_in(broker, "port"));
@@ -308,14 +327,23 @@ void broker_wire_init(struct wire *w, const json_t *broker, uint32_t timeout_ms)
 
 /* ---- Log directories and replica sizes. ---- */
 
-int view_log_dirs(struct wire *w, struct describe_log_dirs_response *out)
+static int describe_log_dirs(struct wire *w, int32_t topic_count,
+                             struct describe_log_dirs_response *out)
 {
     struct describe_log_dirs_request request;
     kafka_defaults(&schema_describe_log_dirs_request, &request);
-    request.topics.count = -1;
-    int rc = wire_call(w, KAFKA_API_DESCRIBE_LOG_DIRS, 4, &request, out);
+    request.topics.count = topic_count;
+    int rc = wire_call(w, KAFKA_API_DESCRIBE_LOG_DIRS, 5, &request, out);
+    /* Apache Kafka has had version 5 only since 4.3. */
+    if (rc == -ERR_DENIED || rc == -ERR_UNSUPPORTED)
+        rc = wire_call(w, KAFKA_API_DESCRIBE_LOG_DIRS, 4, &request, out);
     bool is_denied = rc == 0 && out->error_code == KAFKA_CLUSTER_AUTHORIZATION_FAILED;
     return is_denied ? wire_refuse(kafka_error_text(out->error_code)) : rc;
+}
+
+int view_log_dirs(struct wire *w, struct describe_log_dirs_response *out)
+{
+    return describe_log_dirs(w, -1, out);
 }
 
 json_t *log_dir_row(json_int_t broker, const struct describe_log_dirs_response_result *d)
@@ -344,11 +372,52 @@ json_t *log_dir_row(json_int_t broker, const struct describe_log_dirs_response_r
         health = "offline";
     }
     json_t *directory = json_readable((const char *)d->log_dir.data, d->log_dir.size);
-    return json_pack("{s:I, s:O, s:s, s:I, s:I, s:I, s:I, s:o, s:o, s:s}", "broker", broker,
+    return json_pack("{s:I, s:O, s:s, s:I, s:I, s:I, s:I, s:o, s:o, s:s, s:b}", "broker", broker,
                      "folder", directory, "state", state, "replicas", replicas, "bytes", bytes,
                      "total_bytes", (json_int_t)d->total_bytes, "usable_bytes",
                      (json_int_t)d->usable_bytes, "moving_here", moving, "directory", directory,
-                     "health", health);
+                     "health", health, "cordoned", (int)d->is_cordoned);
+}
+
+int view_directories(struct wire *w, json_int_t broker, json_t **rows)
+{
+    struct describe_log_dirs_response response;
+    int rc = describe_log_dirs(w, 0, &response);
+    if (rc != 0) return rc;
+
+    const struct describe_log_dirs_response_result *dirs = response.results.items;
+    *rows = json_array();
+    for (int32_t i = 0; i < response.results.count; i++)
+        json_array_append_new(*rows, log_dir_row(broker, &dirs[i]));
+    return 0;
+}
+
+static bool are_all_cordoned(const json_t *directories)
+{
+    bool any = false;
+    for (size_t i = 0; i < json_array_size(directories); i++) {
+        const json_t *d = json_array_get(directories, i);
+        if (strcmp(text_in(d, "health"), "offline") == 0) continue;
+        if (!flag_in(d, "cordoned")) return false;
+        any = true;
+    }
+    return any;
+}
+
+void view_add_cordons(json_t *brokers)
+{
+    uint64_t end_ms = clock_ms() + CORDONS_MS;
+    for (size_t i = 0; i < json_array_size(brokers) && clock_ms() < end_ms; i++) {
+        json_t *b = json_array_get(brokers, i), *rows = NULL;
+        if (flag_in(b, "fenced") || flag_in(b, "cordoned") || *text_in(b, "host") == 0) continue;
+        struct wire w;
+        broker_wire_init(&w, b, CORDON_MS);
+        w.skips_hung = true;
+        if (view_directories(&w, number_in(b, "id"), &rows) == 0)
+            json_object_set_new(b, "cordoned", json_boolean(are_all_cordoned(rows)));
+        json_decref(rows);
+        wire_close(&w);
+    }
 }
 
 static char *partition_name(struct slice topic, long long partition)

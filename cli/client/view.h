@@ -33,8 +33,12 @@ struct topic_lookup view_topics(const struct view *v);
 struct topic_lookup wire_topics(struct wire *w);
 
 /* Returns every registered broker, by id: [{id, epoch, host, port, rack, fenced, stopping,
- * drained}] and the counts of view_count_partitions(). The caller owns the result. */
+ * drained, cordoned}] and the counts of view_count_partitions(). The caller owns the result. */
 MUST_USE int view_brokers(const struct view *v, struct wire *w, json_t **out);
+
+/* view_brokers() knows only the cordons of `jackdaw brokers cordon`. This asks each other running
+ * broker whether all its directories are cordoned, and waits little for one that hangs. */
+void view_add_cordons(json_t *brokers);
 
 /* Adds {leaders, replicas, under_replicated} to a broker's row; isr_short equals the last one. */
 void view_count_partitions(const struct view *v, json_t *broker);
@@ -48,6 +52,9 @@ MUST_USE int view_log_dirs(struct wire *w, struct describe_log_dirs_response *ou
 /* Returns the row that `jackdaw disks --json` prints; the caller owns it. The keys "folder",
  * "state" and "waits_for_room" remain for existing scripts. */
 json_t *log_dir_row(json_int_t broker, const struct describe_log_dirs_response_result *d);
+
+/* Requests these rows without the replicas. Returns 0 or an error of wire_call(). */
+MUST_USE int view_directories(struct wire *w, json_int_t broker, json_t **rows);
 
 /* Returns the size of each replica in bytes, by broker and partition: {"1": {"orders-0": 4711}}.
  * Brokers that do not answer are omitted. The caller owns the result. */
@@ -77,5 +84,11 @@ bool is_down(const json_t *brokers, json_int_t id); /* Or no longer registered. 
 
 /* "serving", "drained", "stopping" or "fenced". */
 const char *broker_state_name(const json_t *broker);
+
+/* Returns the state of a broker or directory for a table: "serving", or "serving,cordoned". */
+#define STATE_SIZE 32
+const char *state_cell(const json_t *row, const char *state, char out[STATE_SIZE]);
+/* Returns the width of that column, which is `width` if no row is cordoned. */
+int state_width(const json_t *rows, int width);
 
 #endif

@@ -1,4 +1,4 @@
-/* `jackdaw brokers`: lists, drains and removes brokers. */
+/* `jackdaw brokers`: lists, drains, cordons and removes brokers. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -10,17 +10,16 @@
 #include "cli/base/table.h"
 #include "cli/client/reach.h"
 #include "cli/client/where.h"
+#include "cli/cluster/cordon.h"
 #include "cli/cluster/plan.h"
 #include "cli/verbs.h"
 #include "proto/kafka/kafka_apis.h"
-#include "proto/msg/admin/incremental_alter_configs.h"
 #include "proto/msg/cluster/unregister_broker.h"
 
 #define POLL_US 50000
 #define UNPLACED_PRINTED_MAX 20u
 #define SIZES_TIMEOUT_MS 2000
 #define EXIT_STILL_UP 3
-#define RESOURCE_BROKER 4
 #define DRAINED "broker.drained"
 
 struct brokers_options {
@@ -52,6 +51,7 @@ static int refresh(struct call *c)
 
 static int list(struct call *c)
 {
+    view_add_cordons(c->brokers);
     if (c->o->json) {
         json_print(c->brokers);
         return EXIT_OK;
@@ -59,12 +59,15 @@ static int list(struct call *c)
     bool is_terminal = isatty(STDOUT_FILENO) == 1;
     size_t i = 0;
     const json_t *b = NULL;
-    puts("ID     EPOCH   ADDRESS                RACK        STATE     LEADERS  REPLICAS  "
-         "UNDER-REPLICATED");
+    int width = state_width(c->brokers, 9);
+    printf("ID     EPOCH   ADDRESS                RACK        %-*s LEADERS  REPLICAS  "
+           "UNDER-REPLICATED\n",
+           width, "STATE");
     json_array_foreach(c->brokers, i, b)
     {
-        char address[288];
-        const char *rack = text_in(b, "rack"), *state = broker_state_name(b);
+        char address[288], state[STATE_SIZE];
+        const char *rack = text_in(b, "rack");
+        state_cell(b, broker_state_name(b), state);
         bool has_address = *text_in(b, "host") != 0; /* Otherwise it has no such listener. */
         snprintf(address, sizeof address, "%.200s:%lld", text_in(b, "host"), number_in(b, "port"));
         if (!has_address) snprintf(address, sizeof address, "-");
@@ -72,8 +75,8 @@ static int list(struct call *c)
                              : flag_in(b, "fenced")          ? "\033[31m"
                              : strcmp(state, "serving") != 0 ? "\033[33m"
                                                              : "";
-        table_row(colour, "%-6lld %-7lld %-22s %-11s %-9s %-8lld %-9lld %lld", number_in(b, "id"),
-                  number_in(b, "epoch"), address, *rack != 0 ? rack : "-", state,
+        table_row(colour, "%-6lld %-7lld %-22s %-11s %-*s %-8lld %-9lld %lld", number_in(b, "id"),
+                  number_in(b, "epoch"), address, *rack != 0 ? rack : "-", width, state,
                   number_in(b, "leaders"), number_in(b, "replicas"),
                   number_in(b, "under_replicated"));
     }
@@ -86,30 +89,7 @@ static int list(struct call *c)
  * -ERR_X. */
 static int set_drained(struct call *c, const char *value, char **why)
 {
-    struct incremental_alter_configs_request request;
-    struct incremental_alter_configs_response response;
-    struct incremental_alter_configs_request_config config = {
-        .name = slice_of_text(DRAINED),
-        .config_operation = value == NULL ? CONFIG_OP_DELETE : CONFIG_OP_SET,
-        .value = value == NULL ? (struct slice){0} : slice_of_text(value)};
-    char *name = format_text("%lld", (long long)c->id);
-    struct incremental_alter_configs_request_resource resource = {
-        .resource_type = RESOURCE_BROKER,
-        .resource_name = slice_of_text(name),
-        .configs = {.items = &config, .count = 1}};
-    kafka_defaults(&schema_incremental_alter_configs_request, &request);
-    request.resources = (struct array){.items = &resource, .count = 1};
-    int rc = wire_call(&c->w, KAFKA_API_INCREMENTAL_ALTER_CONFIGS, 1, &request, &response);
-    free(name);
-    if (rc == 0 && response.responses.count < 1) rc = -ERR_MALFORMED;
-    if (rc != 0) {
-        *why = format_text("no broker answers: %s", wire_error_text(rc));
-        return rc;
-    }
-    const struct altered_resource *r = response.responses.items;
-    if (r->error_code == 0) return 0;
-    *why = format_text("%.*s", (int)r->error_message.size, (const char *)r->error_message.data);
-    return -ERR_DENIED;
+    return broker_set_key(&c->w, c->id, DRAINED, value, why);
 }
 
 static int must_set_drained(struct call *c, const char *value)
@@ -159,6 +139,16 @@ static int undrain(struct call *c)
            "leaders now\n",
            (long long)c->id, where_options());
     return EXIT_OK;
+}
+
+static int cordon(struct call *c)
+{
+    return cordon_broker(&c->w, node_row(c->brokers, c->id), true);
+}
+
+static int uncordon(struct call *c)
+{
+    return cordon_broker(&c->w, node_row(c->brokers, c->id), false);
 }
 
 /* ---- Removing. ---- */
@@ -292,6 +282,8 @@ static const struct subcommand {
     {{"list", 0, 0, NULL}, list},
     {{"drain", 1, 1, "one broker ID"}, drain},
     {{"undrain", 1, 1, "one broker ID"}, undrain},
+    {{"cordon", 1, 1, "one broker ID"}, cordon},
+    {{"uncordon", 1, 1, "one broker ID"}, uncordon},
     {{"remove", 1, 1, "one broker ID"}, remove_broker},
 };
 
@@ -327,7 +319,7 @@ static int dispatch(struct brokers_options *o, const struct subcommand *s,
     int64_t id = -1;
     if (operands->count > 0 && !number_of(operands->items[0], 0, INT32_MAX, &id))
         return usage_error("brokers %s: expected a broker ID", s->row.name);
-    if (s->run == drain || (s->run == remove_broker && !o->plan))
+    if (s->run == drain || s->run == cordon || (s->run == remove_broker && !o->plan))
         where_set_destructive(&o->where, "brokers", s->row.name);
     return run(&(struct call){.o = o, .id = id}, s);
 }
@@ -350,16 +342,19 @@ int verb_brokers(int argc, char **argv)
     size_t chosen = 0;
     const struct usage usage = {
         .verb = "brokers",
-        .operands = "[list | drain ID | undrain ID | remove ID]",
+        .operands = "[list | drain ID | undrain ID | cordon ID | uncordon ID | remove ID]",
         SUBCOMMANDS(subcommands, &chosen),
         .defaults = "list",
         .summary =
-            "Lists, drains and removes brokers without losing records.\n\n"
+            "Lists, drains, cordons and removes brokers without losing records.\n\n"
             "  list        show ID, epoch, address, rack, state and partition counts (default)\n"
             "  drain ID    move leadership to other brokers; the replicas stay in sync.\n"
             "              Fails if a partition has no other in-sync replica, or would\n"
             "              violate min.insync.replicas\n"
             "  undrain ID  let the broker lead partitions again\n"
+            "  cordon ID   place no new replicas on the broker, which may be down; it keeps\n"
+            "              its replicas and its leadership\n"
+            "  uncordon ID let all its log directories take new replicas again\n"
             "  remove ID   reassign its replicas to other brokers, balanced by rack and load,\n"
             "              and unregister the broker once it is stopped",
         ROWS(rows),

@@ -1,5 +1,5 @@
-/* `jackdaw disks`: shows the log.dirs of every broker and their state, and moves replicas between
- * those of one broker. */
+/* `jackdaw disks`: shows the log.dirs of every broker and their state, cordons them, and moves
+ * replicas between those of one broker. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -12,6 +12,7 @@
 #include "cli/client/reach.h"
 #include "cli/client/view.h"
 #include "cli/client/where.h"
+#include "cli/cluster/cordon.h"
 #include "cli/verbs.h"
 #include "proto/kafka/kafka_apis.h"
 #include "proto/kafka/kafka_errors.h"
@@ -73,18 +74,21 @@ static void print_hint(const char *health)
 static void print_rows(const json_t *rows)
 {
     bool is_terminal = isatty(STDOUT_FILENO) == 1;
-    puts("BROKER  STATE    REPLICAS  SIZE-MIB    FREE-MIB    TOTAL-MIB   DIRECTORY");
+    int width = state_width(rows, 8);
+    printf("BROKER  %-*s REPLICAS  SIZE-MIB    FREE-MIB    TOTAL-MIB   DIRECTORY\n", width,
+           "STATE");
     size_t i = 0, j = 0;
     const json_t *d = NULL, *m = NULL;
     json_array_foreach(rows, i, d)
     {
         bool is_healthy = strcmp(text_in(d, "health"), "healthy") == 0;
-        char used[32], usable[32], total[32];
-        table_row(
-            is_terminal && !is_healthy ? "\033[31m" : "", "%-7lld %-8s %-9lld %-11s %-11s %-11s %s",
-            number_in(d, "broker"), text_in(d, "health"), number_in(d, "replicas"),
-            mib_text(number_in(d, "bytes"), used), mib_text(number_in(d, "usable_bytes"), usable),
-            mib_text(number_in(d, "total_bytes"), total), text_in(d, "directory"));
+        char used[32], usable[32], total[32], state[STATE_SIZE];
+        table_row(is_terminal && !is_healthy ? "\033[31m" : "",
+                  "%-7lld %-*s %-9lld %-11s %-11s %-11s %s", number_in(d, "broker"), width,
+                  state_cell(d, text_in(d, "health"), state), number_in(d, "replicas"),
+                  mib_text(number_in(d, "bytes"), used),
+                  mib_text(number_in(d, "usable_bytes"), usable),
+                  mib_text(number_in(d, "total_bytes"), total), text_in(d, "directory"));
         print_hint(text_in(d, "health"));
         json_array_foreach(json_object_get(d, "moving_here"), j, m)
         {
@@ -242,15 +246,15 @@ static int request_move(struct wire *w, const struct disks_options *o, char *top
     const char *help = "";
     if (p->error_code == KAFKA_LOG_DIR_NOT_FOUND)
         help = ": the directory is not in the broker's log.dirs; see `jackdaw disks`";
+    if (p->error_code == KAFKA_INVALID_REPLICA_ASSIGNMENT)
+        help = ": the directory is cordoned; choose another, or use `jackdaw disks uncordon`";
     if (p->error_code == KAFKA_REPLICA_NOT_AVAILABLE)
         help = ": the broker has no replica of this partition; see `jackdaw topics describe`";
     return fail("%s-%d: %s%s", topic, number, kafka_error_name(p->error_code), help);
 }
 
-static int move(const struct disks_options *o, const json_t *brokers, const struct strings *what)
+static int move(const struct disks_options *o, const json_t *broker, const struct strings *what)
 {
-    const json_t *broker = node_row(brokers, o->broker);
-    if (broker == NULL) return fail("no broker %lld is registered", (long long)o->broker);
     struct wire w;
     broker_wire_init(&w, broker, BROKER_TIMEOUT_MS);
     int status = EXIT_OK;
@@ -276,18 +280,34 @@ static int move(const struct disks_options *o, const json_t *brokers, const stru
 
 /* ---- The verb. ---- */
 
-enum action { LIST, MOVE };
+enum action { LIST, MOVE, CORDON, UNCORDON };
 
 static const struct subcommand_row subcommands[] = {
     [LIST] = {"list", 0, 0, "no argument; --broker ID selects a broker"},
     [MOVE] = {"move", 1, 999, "1 to 999 partitions, such as orders-0"},
+    [CORDON] = {"cordon", 1, 99, "one or more of the broker's log.dirs"},
+    [UNCORDON] = {"uncordon", 1, 99, "one or more of the broker's log.dirs"},
 };
 
-static int run(struct disks_options *o, bool moves, const struct strings *operands)
+static int act(const struct disks_options *o, size_t action, const json_t *brokers,
+               const struct strings *operands)
 {
-    if (moves && (o->to == NULL || o->broker < 0))
+    if (action == LIST) return list(o, brokers);
+
+    const json_t *broker = node_row(brokers, o->broker);
+    if (broker == NULL) return fail("no broker %lld is registered", (long long)o->broker);
+    if (action == MOVE) return move(o, broker, operands);
+    return cordon_directories(broker, operands, action == CORDON);
+}
+
+static int run(struct disks_options *o, size_t action, const struct strings *operands)
+{
+    const char *name = subcommands[action].name;
+    if (action == MOVE && (o->to == NULL || o->broker < 0))
         return usage_error("disks move: --broker ID and --to DIR are required");
-    if (moves) where_set_destructive(&o->where, "disks", "move");
+    if (action != LIST && o->broker < 0)
+        return usage_error("disks %s: --broker ID is required", name);
+    if (action == MOVE || action == CORDON) where_set_destructive(&o->where, "disks", name);
     char *bootstrap = reach_bootstrap(&o->where, o->timeout_s, REACH_RUNNING);
     if (bootstrap == NULL) return EXIT_FAILED;
 
@@ -301,7 +321,7 @@ static int run(struct disks_options *o, bool moves, const struct strings *operan
     if (rc != 0) {
         status = fail("no broker at %s answers: %s", bootstrap, wire_error_text(rc));
     } else {
-        status = moves ? move(o, brokers, operands) : list(o, brokers);
+        status = act(o, action, brokers, operands);
     }
     view_close(&v);
     json_decref(brokers);
@@ -318,7 +338,7 @@ int verb_disks(int argc, char **argv)
         ROW_WHERE_DIR(&o.where),
         ROW_COMMAND_CONFIG(&o.where),
         OPT_NUMBER("broker", 0, &o.broker, "ID", 0, INT32_MAX,
-                   "list: show only this broker; move: the replica's broker", .of = EVERY),
+                   "list: show only this broker; otherwise: the broker to change", .of = EVERY),
         OPT_TEXT("to", 0, &o.to, "DIR", "move: destination, one of the broker's log.dirs",
                  .of = "move", .harmless = "list"),
         OPT_FLAG("wait", 0, &o.wait, "move: wait until all moves on the broker are complete",
@@ -330,7 +350,7 @@ int verb_disks(int argc, char **argv)
     size_t chosen = 0;
     const struct usage usage = {
         .verb = "disks",
-        .operands = "[list | move PARTITION...]",
+        .operands = "[list | move PARTITION... | cordon DIR... | uncordon DIR...]",
         SUBCOMMANDS(subcommands, &chosen),
         .defaults = "list",
         .summary =
@@ -339,7 +359,12 @@ int verb_disks(int argc, char **argv)
             "                        space and moves in progress (default)\n"
             "  move PARTITION... --broker ID --to DIR\n"
             "                        move replicas within a broker; they stay online. To cancel\n"
-            "                        a move, specify the replica's current directory",
+            "                        a move, specify the replica's current directory\n"
+            "  cordon DIR... --broker ID\n"
+            "                        place no new replicas in these directories; the existing\n"
+            "                        ones stay\n"
+            "  uncordon DIR... --broker ID\n"
+            "                        let them take new replicas again",
         ROWS(rows),
         .example = "jackdaw disks move orders-3 --broker 1 --to /disk2/jackdaw --wait",
         .statuses =
@@ -348,7 +373,7 @@ int verb_disks(int argc, char **argv)
     };
     struct strings operands = {0};
     enum args_result result = args_parse(&usage, argc, argv, &operands);
-    int status = result == ARGS_RUN ? run(&o, chosen == MOVE, &operands) : args_status(result);
+    int status = result == ARGS_RUN ? run(&o, chosen, &operands) : args_status(result);
     strings_close(&operands);
     return status;
 }

@@ -127,6 +127,7 @@ static void open_report(struct reported *r, const char *bootstrap, bool with_top
     wire_init(&w, bootstrap, TIMEOUT_MS);
     if (with_topics) r->error = view_open(&v, &w, NULL, 0);
     if (r->error == 0) r->error = view_brokers(&v, &w, &brokers);
+    if (with_topics) view_add_cordons(brokers);
     json_array_foreach(brokers, i, b)
     {
         json_object_set_new(b, "applied_index", json_null());

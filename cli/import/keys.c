@@ -20,6 +20,7 @@ static const struct {
     {"controller.listener.names",                       IDENTITY},
     {"controller.quorum.bootstrap.servers",             IDENTITY},
     {"controller.quorum.voters",                        IDENTITY},
+    {"cordoned.log.dirs",                               IDENTITY},
     {"http.listeners",                                  IDENTITY},
     {"inter.broker.listener.name",                      IDENTITY},
     {"listener.security.protocol.map",                  IDENTITY},

@@ -95,6 +95,10 @@ static void plan_setting(struct plan *p, const struct kafka_config *c)
         skip_setting(p, c, false, KEY_LOOPBACK);
         return;
     }
+    if (strcmp(c->key, BROKER_CORDONED) == 0) {
+        skip_setting(p, c, false, "the new brokers have their own directories");
+        return;
+    }
     char why[CONFIG_WHY_SIZE] = "the name or value is too long";
     char *value = plan_normalize(key, c->value);
     bool fits = strlen(value) <= META_VALUE_MAX && strlen(c->key) <= META_KEY_MAX &&

@@ -377,6 +377,29 @@ static struct refusal change_tls(const struct resource *r, const struct listener
     return refusal;
 }
 
+/* Only a broker knows its directories. Any node may cordon all of them, or fewer than before. */
+static struct refusal check_cordoned(const struct resource *r, const struct config_key *key,
+                                     struct slice value)
+{
+    if (strcmp(key->name, BROKER_CORDONED) != 0) return GRANTED;
+    if (r->name.size == 0)
+        return REFUSE(r->d, KAFKA_INVALID_REQUEST,
+                      BROKER_CORDONED " cannot be set for all brokers: specify a broker id");
+    if (slice_equal(value, slice_of_text("*"))) return GRANTED;
+    if (list_has(value, slice_of_text("*")))
+        return REFUSE(r->d, KAFKA_INVALID_REQUEST,
+                      BROKER_CORDONED " must be either * or a list of directories");
+
+    for (struct slice path; !is_from_its_broker(r) && next_word(&value, &path);) {
+        if (list_has(list_now(r, key), path)) continue;
+        return REFUSE(r->d, KAFKA_INVALID_CONFIG,
+                      "only broker %s can check a new path in " BROKER_CORDONED
+                      "; send the request to that broker, or use *",
+                      r->text);
+    }
+    return GRANTED;
+}
+
 static struct refusal change(struct resource *r, int8_t operation, struct slice name,
                              struct slice value)
 {
@@ -413,7 +436,8 @@ static struct refusal change(struct resource *r, int8_t operation, struct slice 
     if (rc == 0 && r->type == CONFIG_RESOURCE_GROUP)
         rc = group_config_check(r->context->limits, key, value, why);
     if (rc != 0) return REFUSE(r->d, config_error_code(r), "%s", why);
-    if (has_listener) refusal = check_listener(r, &of_listener, name, value);
+    refusal =
+        has_listener ? check_listener(r, &of_listener, name, value) : check_cordoned(r, key, value);
     if (refusal.error != 0) return refusal;
     add_config(r, name, value);
     return maybe_drain(r, key, value);

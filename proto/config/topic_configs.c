@@ -161,6 +161,8 @@ static const struct config_key broker_keys[] = {
     {"background.threads", CONFIG_INT, "10", 1, INT32_MAX, NULL, NULL, 1, false, SHARDS},
     {BROKER_DRAINED, CONFIG_BOOLEAN, "false", 0, 1, NULL, NULL, 1, true,
      "the broker remains a follower and leads only partitions without another candidate"},
+    {BROKER_CORDONED, CONFIG_LIST, "", 0, 0, NULL, NULL, 1, true,
+     "entries of log.dirs that get no new replicas, or * for all"},
     {"follower.fetch.last.tiered.offset.enable", CONFIG_BOOLEAN, "false", 0, 1,
      NULL, NULL, 1, false, NO_TIER},
     {"follower.replication.throttled.rate", CONFIG_LONG, MAX_I64, 0, INT64_MAX, NULL, NULL, 1, true,
@@ -498,9 +500,25 @@ static bool is_space(uint8_t c)
     return c == ' ' || (c >= '\t' && c <= '\r');
 }
 
+/* Paths and names may have white space within them. Empty entries are dropped. */
+static struct slice normalize_names(struct slice list, char *buffer)
+{
+    size_t size = 0, end = 0; /* `end` is after the last byte of an entry. */
+    for (size_t i = 0; i < list.size; i++) {
+        char c = (char)list.data[i];
+        bool is_between = c == ',' || is_space((uint8_t)c);
+        if (is_between && (size == 0 || buffer[size - 1] == ',')) continue;
+        if (c == ',') size = end;
+        buffer[size++] = c;
+        if (!is_between) end = size;
+    }
+    return slice_of(buffer, end);
+}
+
 struct slice config_normalize(const struct config_key *key, struct slice value, char *buffer)
 {
     if (value.data == NULL || buffer == NULL) return value;
+    if (key->type == CONFIG_LIST && key->valid == NULL) return normalize_names(value, buffer);
 
     while (value.size > 0 && is_space(value.data[0]))
         value = slice_of(value.data + 1, value.size - 1);

@@ -40,7 +40,7 @@ async function loadCluster(before) {
   const topics = metadata.topics.map(topic => readTopic(topic, before)).sort((a, b) => compareNames(a.name, b.name));
   const partitions = topics.flatMap(topic => topic.partitions);
   const brokers = new Map(description.brokers.sort((a, b) => a.broker_id - b.broker_id).map(b => [b.broker_id, {
-    id: b.broker_id, address: b.host ? address(b) : UNKNOWN, rack: b.rack, state: brokerState(b),
+    id: b.broker_id, address: b.host ? address(b) : UNKNOWN, rack: b.rack, state: brokerState(b), isCordoned: Boolean(b.cordoned),
     leaders: 0, replicas: 0, underReplicated: 0,
   }]));
   for (const p of partitions) {

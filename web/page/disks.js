@@ -17,7 +17,7 @@ async function loadDisks() {
     const replicas = directory.topics.flatMap(topic => topic.partitions.map(p => ({ ...p, topic: topic.name })));
     const moves = replicas.filter(p => p.is_future_key), { total_bytes: total, usable_bytes: free } = directory;
     return {
-      broker: directory.broker, path: directory.log_dir, health: diskHealth(directory), total, free, moves,
+      broker: directory.broker, path: directory.log_dir, health: diskHealth(directory), isCordoned: directory.is_cordoned, total, free, moves,
       used: total > 0 ? 1 - free / total : null, replicas: replicas.length - moves.length, size: sum(replicas, p => p.partition_size),
     };
   });
@@ -54,12 +54,15 @@ function disksView(cluster) {
       label: "Log directories", rows: [...disks.filter(d => !fenced.some(f => f.broker === d.broker)), ...fenced],
       keyOf: d => `${d.broker} ${d.path}`, order: "Broker", none: "No broker is registered.",
       commandsOf: d => [["Move a replica to another directory of this broker",
-        command("disks move", [placeholder("PARTITION")], { "--broker": d.broker, "--to": placeholder("DIRECTORY") })]],
+        command("disks move", [placeholder("PARTITION")], { "--broker": d.broker, "--to": placeholder("DIRECTORY") })],
+      d.health !== "unknown" && [d.isCordoned ? "Let this directory take new replicas again" : "Place no new replicas in this directory",
+        command(d.isCordoned ? "disks uncordon" : "disks cordon", [d.path], { "--broker": d.broker })]],
       columns: [
         { title: "Broker", cell: d => brokerLink(d.broker), sortBy: d => d.broker },
         { title: "Directory", class: "name", cell: d => h("code", named(d.path)) },
         { title: "State", class: "text", sortBy: d => -SEVERITY[DISK_STATES[d.health][0]],
-          cell: d => [state(DISK_STATES[d.health][0], capitalized(d.health)), h("div.muted", DISK_STATES[d.health][1])] },
+          cell: d => [state(DISK_STATES[d.health][0], capitalized(d.health) + (d.isCordoned ? ", cordoned" : "")),
+            h("div.muted", DISK_STATES[d.health][1])] },
         { title: "Used", isNumber: true, cell: usageBar, sortBy: d => d.used, help: "Of the file system" },
         numberColumn("Free", d => d.free, bytes), numberColumn("Total", d => d.total, bytes),
         numberColumn("Replicas", d => d.replicas), numberColumn("Size of replicas", d => d.size, bytes),

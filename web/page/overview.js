@@ -2,9 +2,19 @@
 
 const BROKER_LEVELS = { serving: "good", drained: "info", stopping: "warn", fenced: "bad" };
 
+function useDiskStates() {
+  return use("disk states", async () => describeLogDirs([], []), { everyMs: 5000, followsMetadata: true });
+}
+
+// The metadata has only the cordon of a whole broker. Its directories also show those of its file.
+function isCordoned(broker) {
+  const online = (useDiskStates().data ?? []).filter(d => d.broker === broker.id && !d.error_code);
+  return broker.isCordoned || (online.length > 0 && online.every(d => d.is_cordoned));
+}
+
 function brokerStatus(broker) {
   if (silentBrokers.has(broker.id)) return state("warn", "No response");
-  return state(BROKER_LEVELS[broker.state], capitalized(broker.state));
+  return state(BROKER_LEVELS[broker.state], capitalized(broker.state) + (isCordoned(broker) ? ", cordoned" : ""));
 }
 
 function hasLostQuorum(quorum) {
@@ -50,7 +60,7 @@ function verdictBox(level, title, ...text) {
 }
 
 function verdict(cluster, quorum) {
-  const disks = use("disk states", async () => describeLogDirs([], []), { everyMs: 5000, followsMetadata: true });
+  const disks = useDiskStates();
   const health = useHealth(quorum.data != null), found = findings(cluster, quorum, disks.data, health.found);
   if (link.failure || useCluster().failure) return verdictBox("info", "Unknown.", "The state below is the last one that the page has loaded.");
   const unchecked = health.unchecked.length > 0 && ` Not checked: ${health.unchecked.join("; ")}.`;
@@ -124,10 +134,13 @@ function overviewView(cluster) {
   ];
 }
 
-function brokerCommands({ id, state: status }) {
+function brokerCommands(broker) {
+  const { id, state: status } = broker;
   return commands("Commands for this broker", [
     status === "serving" && ["Move its leaders to other brokers, before maintenance", command("brokers drain", [id])],
     status === "drained" && ["Let it lead partitions again", command("brokers undrain", [id])],
+    isCordoned(broker) ? ["Let it take new replicas again", command("brokers uncordon", [id])]
+      : ["Place no new replicas on it", command("brokers cordon", [id])],
     ["Change one of its settings (a dry run)", setSettingCommand(["broker", id])],
     ["Remove it from the cluster (omit --plan to apply it)", command("brokers remove", [id], { "--plan": true })],
   ]);

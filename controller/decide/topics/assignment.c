@@ -1,10 +1,12 @@
 #include "controller/decide/topics/assignment.h"
 
 #include "controller/decide/partitions.h"
+#include "controller/decide/topics/capacity.h"
 #include "proto/kafka/kafka_errors.h"
 
 struct refusal assignment_parse(const struct meta_image *image, const struct array *broker_ids,
-                                uint32_t replica_count, struct id_set *out, struct decision *d)
+                                uint32_t replica_count, const struct id_set *current,
+                                struct id_set *out, struct decision *d)
 {
     const int32_t *ids = broker_ids->items;
     bool is_anyone_alive = false;
@@ -23,6 +25,12 @@ struct refusal assignment_parse(const struct meta_image *image, const struct arr
         if (!id_set_add(out, ids[i]))
             return REFUSE(d, KAFKA_INVALID_REPLICA_ASSIGNMENT,
                           "the assignment names broker %d twice for one partition", ids[i]);
+        bool is_new = current == NULL || !id_set_has(current, ids[i]);
+        if (is_new && capacity_is_cordoned(image, d, ids[i]))
+            return REFUSE(d, KAFKA_INVALID_REPLICA_ASSIGNMENT,
+                          "the assignment names broker %d, but all its log directories are "
+                          "cordoned: choose another, or run `jackdaw brokers uncordon %d`",
+                          ids[i], ids[i]);
         is_anyone_alive = is_anyone_alive || broker_is_usable(image, ids[i]);
     }
     if (replica_count != 0 && out->count != replica_count)

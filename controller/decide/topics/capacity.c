@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "proto/config/topic_configs.h"
 #include "proto/kafka/kafka_errors.h"
 #include "proto/records/group_records.h"
 #include "proto/records/txn_records.h"
@@ -10,6 +11,20 @@ static int compare_id(const void *id, const void *broker)
 {
     int32_t a = *(const int32_t *)id, b = ((const struct capacity *)broker)->id;
     return (a > b) - (a < b);
+}
+
+bool capacity_is_cordoned(const struct meta_image *image, const struct decision *d, int32_t id)
+{
+    const struct capacities *all = d->capacities;
+    const struct capacity *c =
+        all == NULL ? NULL : bsearch(&id, all->brokers, all->count, sizeof *c, compare_id);
+    return (c != NULL && c->is_cordoned) || broker_is_cordoned(image, id);
+}
+
+bool capacity_is_exempt(struct slice topic)
+{
+    return slice_equal(topic, slice_of_text(OFFSETS_TOPIC)) ||
+           slice_equal(topic, slice_of_text(TRANSACTIONS_TOPIC));
 }
 
 static void add_wanted(const struct capacities *all, const struct id_set *replicas)
@@ -57,8 +72,7 @@ struct refusal capacity_take(const struct meta_image *image, struct slice topic,
         new_count++;
     }
     uint32_t partition_count = image->partition_count + all->granted_count + new_count;
-    bool is_internal = slice_equal(topic, slice_of_text(OFFSETS_TOPIC)) ||
-                       slice_equal(topic, slice_of_text(TRANSACTIONS_TOPIC));
+    bool is_internal = capacity_is_exempt(topic);
     struct refusal refusal = GRANTED;
     for (uint32_t i = 0; i < all->count && !is_internal && refusal.error == KAFKA_NONE; i++)
         refusal = check(image, &all->brokers[i], partition_count, d);

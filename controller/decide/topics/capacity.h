@@ -1,4 +1,5 @@
-/* capacity.h -- refuses new partitions for which a broker has no memory. Pure.
+/* capacity.h -- refuses new partitions for which a broker has no memory, and knows which
+ * brokers are cordoned (KIP-1066). Pure.
  *
  * Brokers report their limits in heartbeats. They are not in the metadata, so a new active
  * controller knows none of a broker that is down. */
@@ -12,6 +13,7 @@ struct capacity {
     int32_t id;
     uint32_t replicas_max;   /* On this broker. */
     uint32_t partitions_max; /* In the cluster: each of its shards has all metadata. */
+    bool is_cordoned;        /* By its file, or by the paths in its dynamic setting. */
     uint32_t granted_count;  /* Replicas of the earlier topics of the request. */
     uint32_t wanted_count;   /* Those of the current topic. */
 };
@@ -26,5 +28,11 @@ struct capacities {
  * topics always get it, because groups and transactions need them. */
 struct refusal capacity_take(const struct meta_image *image, struct slice topic, uint32_t first,
                              struct decision *d);
+
+/* Returns whether none of the broker's log directories takes new replicas. */
+bool capacity_is_cordoned(const struct meta_image *image, const struct decision *d, int32_t id);
+
+/* Groups and transactions need their topics, so no limit prevents them. */
+bool capacity_is_exempt(struct slice topic);
 
 #endif

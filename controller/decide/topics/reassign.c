@@ -137,7 +137,7 @@ static struct refusal alter(const struct meta_image *image, const struct meta_to
         refusal = cancel(&c, d);
     } else {
         struct id_set target;
-        refusal = assignment_parse(image, &requested->replicas, 0, &target, d);
+        refusal = assignment_parse(image, &requested->replicas, 0, &c.to.replicas, &target, d);
         if (refusal.error == KAFKA_NONE) refusal = check_alive(image, &c.to, &target, d);
         if (refusal.error == KAFKA_NONE) refusal = move_to(&c, &target, may_change_count, d);
     }

@@ -14,7 +14,19 @@
 #include "proto/records/txn_records.h"
 #include "security/quota/mutations.h"
 
-/* Adds the registered brokers with their replicas. False: the arena is full. */
+static void offer(struct placement *p, const struct meta_image *image, const struct meta_broker *b)
+{
+    enum placement_state state = !broker_is_usable(image, b->id)   ? PLACEMENT_UNAVAILABLE
+                                 : broker_is_drained(image, b->id) ? PLACEMENT_DRAINED
+                                                                   : PLACEMENT_ACTIVE;
+    placement_add(p, &(struct placement_broker){.id = b->id,
+                                                .state = state,
+                                                .rack = b->rack,
+                                                .leads = b->preferred_count,
+                                                .holds = b->replica_count});
+}
+
+/* Adds the brokers that are not cordoned, with their replicas. False: the arena is full. */
 static bool begin_placement(struct placement *p, const struct meta_image *image, struct decision *d)
 {
     uint32_t count = HASH_COUNT(image->brokers);
@@ -22,16 +34,27 @@ static bool begin_placement(struct placement *p, const struct meta_image *image,
     if (p->brokers == NULL) return false;
 
     for (const struct meta_broker *b = image->brokers; b != NULL; b = b->hh.next) {
-        enum placement_state state = !broker_is_usable(image, b->id)   ? PLACEMENT_UNAVAILABLE
-                                     : broker_is_drained(image, b->id) ? PLACEMENT_DRAINED
-                                                                       : PLACEMENT_ACTIVE;
-        placement_add(p, &(struct placement_broker){.id = b->id,
-                                                    .state = state,
-                                                    .rack = b->rack,
-                                                    .leads = b->preferred_count,
-                                                    .holds = b->replica_count});
+        if (!capacity_is_cordoned(image, d, b->id)) offer(p, image, b);
     }
     return true;
+}
+
+static bool lacks_brokers(const struct placement *p, int64_t wanted)
+{
+    return wanted > p->count || p->usable_count == 0;
+}
+
+/* Adds as few cordoned brokers as necessary, first those that are alive. */
+static void offer_cordoned(struct placement *p, const struct meta_image *image,
+                           const struct decision *d, int64_t wanted)
+{
+    for (int pass = 0; pass < 2; pass++) {
+        for (const struct meta_broker *b = image->brokers; b != NULL; b = b->hh.next) {
+            if (!lacks_brokers(p, wanted) || broker_is_usable(image, b->id) != (pass == 0))
+                continue;
+            if (capacity_is_cordoned(image, d, b->id)) offer(p, image, b);
+        }
+    }
 }
 
 /* The last check of a topic: one that is refused costs nothing. */
@@ -72,8 +95,16 @@ static struct refusal too_many(struct decision *d)
 }
 
 /* As in Kafka, brokers that are down count: they create their replicas when they return. */
-static struct refusal check_brokers(struct decision *d, const struct placement *p, int64_t wanted)
+static struct refusal check_brokers(const struct meta_image *image, struct decision *d,
+                                    const struct placement *p, int64_t wanted)
 {
+    uint32_t count = HASH_COUNT(image->brokers), cordoned = count - p->count;
+    if (cordoned > 0 && lacks_brokers(p, wanted))
+        return REFUSE(d, KAFKA_INVALID_REPLICATION_FACTOR,
+                      "the replication factor is %lld, but %u of %u brokers %s cordoned%s: see "
+                      "`jackdaw brokers`, and uncordon or add one",
+                      (long long)wanted, cordoned, count, cordoned == 1 ? "is" : "are",
+                      wanted > p->count ? "" : " and no other is alive");
     if (wanted > p->count)
         return REFUSE(d, KAFKA_INVALID_REPLICATION_FACTOR,
                       "the replication factor is %lld, but only %u broker%s registered: use "
@@ -219,7 +250,7 @@ static struct refusal place_manually(struct creation *c,
                           number);
         struct id_set replicas;
         struct refusal refusal =
-            assignment_parse(c->image, &found->broker_ids, replica_count, &replicas, c->d);
+            assignment_parse(c->image, &found->broker_ids, replica_count, NULL, &replicas, c->d);
         if (refusal.error != 0) return refusal;
         replica_count = replicas.count;
         placement_count(&c->placement, &replicas);
@@ -247,7 +278,13 @@ static struct refusal place_by_load(struct creation *c,
         return REFUSE(c->d, KAFKA_INVALID_REPLICATION_FACTOR,
                       "the replication factor is %lld; it must be at least 1, or -1",
                       (long long)replicas);
-    struct refusal refusal = check_brokers(c->d, &c->placement, replicas);
+    struct placement wider, *p = &c->placement;
+    if (lacks_brokers(p, replicas) && capacity_is_exempt(topic->name) &&
+        begin_placement(&wider, c->image, c->d)) {
+        offer_cordoned(&wider, c->image, c->d, replicas);
+        p = &wider;
+    }
+    struct refusal refusal = check_brokers(c->image, c->d, p, replicas);
     if (refusal.error != 0) return refusal;
     if (replicas > META_REPLICAS_MAX)
         return REFUSE(c->d, KAFKA_INVALID_REPLICATION_FACTOR,
@@ -255,9 +292,9 @@ static struct refusal place_by_load(struct creation *c,
                       META_REPLICAS_MAX);
     if (partitions > DECIDE_PARTITIONS_MAX - (int64_t)c->partition_count) return too_many(c->d);
 
-    placement_topic(&c->placement, NULL);
+    placement_topic(p, NULL);
     for (int32_t number = 0; number < (int32_t)partitions; number++) {
-        struct id_set set = placement_next(&c->placement, (uint32_t)replicas, (uint32_t)number);
+        struct id_set set = placement_next(p, (uint32_t)replicas, (uint32_t)number);
         add_partition(c->image, id, number, &set, c->d);
     }
     out->num_partitions = (int32_t)partitions;
@@ -531,7 +568,7 @@ static struct refusal grow_manually(struct growth *g, const struct meta_topic *t
     for (int32_t i = 0; i < requested->assignments.count; i++) {
         struct id_set replicas;
         struct refusal refusal = assignment_parse(g->image, &given[i].broker_ids,
-                                                  replication_factor(topic), &replicas, g->d);
+                                                  replication_factor(topic), NULL, &replicas, g->d);
         if (refusal.error != 0) return refusal;
         placement_count(&g->placement, &replicas);
         add_partition(g->image, topic->id, first + i, &replicas, g->d);
@@ -564,7 +601,7 @@ static struct refusal grow(struct growth *g,
     if (requested->assignments.count >= 0) return grow_manually(g, topic, requested);
 
     uint32_t replica_count = replication_factor(topic);
-    struct refusal refusal = check_brokers(g->d, &g->placement, replica_count);
+    struct refusal refusal = check_brokers(g->image, g->d, &g->placement, replica_count);
     if (refusal.error != 0) return refusal;
     placement_topic(&g->placement, topic);
     for (int32_t number = first; number < requested->count; number++) {

@@ -1,7 +1,8 @@
 /* describe_cluster.h -- API 60, DescribeCluster: versions 0 to 2, all flexible.
  *
  * Tags from 10000 on are Jackdaw's; other clients skip them. include_brokers_elsewhere adds the
- * brokers that do not have the request's listener. Their host is empty. */
+ * brokers that do not have the request's listener. Their host is empty. `cordoned`: the broker's
+ * dynamic cordoned.log.dirs is "*". DescribeLogDirs also shows its paths, and those of its file. */
 #ifndef PROTO_MSG_CLUSTER_DESCRIBE_CLUSTER_H
 #define PROTO_MSG_CLUSTER_DESCRIBE_CLUSTER_H
 
@@ -22,7 +23,8 @@
     F(T, BOOL, is_fenced, 2, ANY, 0)                       \
     F(T, I64,  epoch,     2, ANY, -1, TAG(10000))          \
     F(T, BOOL, stopping,  2, ANY, 0, TAG(10001))           \
-    F(T, BOOL, drained,   2, ANY, 0, TAG(10002))
+    F(T, BOOL, drained,   2, ANY, 0, TAG(10002))           \
+    F(T, BOOL, cordoned,  2, ANY, 0, TAG(10003))
 
 #define DESCRIBE_CLUSTER_RESPONSE(T, F, A, P, S, N)                          \
     F(T, I32,  throttle_time_ms,              0, ANY, 0)                     \

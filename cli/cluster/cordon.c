@@ -1,0 +1,174 @@
+#include "cli/cluster/cordon.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "cli/base/args.h"
+#include "cli/base/table.h"
+#include "cli/client/where.h"
+#include "proto/config/topic_configs.h"
+#include "proto/kafka/kafka_apis.h"
+#include "proto/kafka/kafka_errors.h"
+#include "proto/msg/admin/incremental_alter_configs.h"
+
+#define BROKER_TIMEOUT_MS 30000
+
+int broker_set_key(struct wire *w, json_int_t id, const char *key, const char *value, char **why)
+{
+    struct incremental_alter_configs_request request;
+    struct incremental_alter_configs_response response;
+    struct incremental_alter_configs_request_config config = {
+        .name = slice_of_text(key),
+        .config_operation = value == NULL ? CONFIG_OP_DELETE : CONFIG_OP_SET,
+        .value = value == NULL ? (struct slice){0} : slice_of_text(value)};
+    char *name = format_text("%lld", (long long)id);
+    struct incremental_alter_configs_request_resource resource = {
+        .resource_type = CONFIG_RESOURCE_BROKER,
+        .resource_name = slice_of_text(name),
+        .configs = {.items = &config, .count = 1}};
+    kafka_defaults(&schema_incremental_alter_configs_request, &request);
+    request.resources = (struct array){.items = &resource, .count = 1};
+    int rc = wire_call(w, KAFKA_API_INCREMENTAL_ALTER_CONFIGS, 1, &request, &response);
+    free(name);
+    if (rc == 0 && response.responses.count < 1) rc = -ERR_MALFORMED;
+    if (rc != 0) {
+        *why = format_text("no broker answers: %s", wire_error_text(rc));
+        return rc;
+    }
+    const struct altered_resource *r = response.responses.items;
+    if (r->error_code == 0) return 0;
+    *why = r->error_message.size == 0 ? copy_text(kafka_error_text(r->error_code))
+                                      : format_text("%.*s", (int)r->error_message.size,
+                                                    (const char *)r->error_message.data);
+    return -ERR_DENIED;
+}
+
+static int set_value(struct wire *w, const json_t *broker, const char *value)
+{
+    char *why = NULL;
+    long long id = number_in(broker, "id");
+    int rc = broker_set_key(w, id, BROKER_CORDONED, value, &why);
+    int status = rc == 0 ? EXIT_OK : fail("broker %lld: %s", id, why);
+    free(why);
+    return status;
+}
+
+/* Returns the rows of log_dir_row(), which the caller owns. NULL: an error has been printed. */
+static json_t *directories_of(struct wire *own, const json_t *broker)
+{
+    json_t *rows = NULL;
+    int rc = view_directories(own, number_in(broker, "id"), &rows);
+    if (rc != 0)
+        fail("broker %lld does not describe its log directories: %s", number_in(broker, "id"),
+             wire_error_text(rc));
+    return rows;
+}
+
+/* Returns the value of the setting for these rows. The caller frees it. */
+static char *value_of(const json_t *rows)
+{
+    char *value = copy_text("");
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        const json_t *row = json_array_get(rows, i);
+        if (!flag_in(row, "cordoned")) continue;
+        char *more =
+            format_text("%s%s%s", value, *value != 0 ? "," : "", text_in(row, "directory"));
+        free(value);
+        value = more;
+    }
+    return value;
+}
+
+/* An empty value is stored only where it is needed, because it would hide later changes of the
+ * broker's file. */
+static int uncordon_all(struct wire *own, const json_t *broker)
+{
+    if (set_value(own, broker, NULL) != EXIT_OK) return EXIT_FAILED;
+    json_t *rows = directories_of(own, broker);
+    if (rows == NULL) return EXIT_FAILED;
+
+    char *in_file = value_of(rows);
+    int status = *in_file == 0 ? EXIT_OK : set_value(own, broker, "");
+    if (status == EXIT_OK && *in_file != 0)
+        printf("an empty dynamic " BROKER_CORDONED " overrides the file of broker %lld\n",
+               number_in(broker, "id"));
+    free(in_file);
+    json_decref(rows);
+    return status;
+}
+
+int cordon_broker(struct wire *w, const json_t *broker, bool cordons)
+{
+    long long id = number_in(broker, "id");
+    bool is_up = !flag_in(broker, "fenced");
+    struct wire own;
+    broker_wire_init(&own, broker, BROKER_TIMEOUT_MS);
+    /* A broker of Apache Kafka takes only its own settings. */
+    int status = is_up && !cordons ? uncordon_all(&own, broker)
+                                   : set_value(is_up && wire_is_foreign(w) ? &own : w, broker,
+                                               cordons ? "*" : NULL);
+    wire_close(&own);
+    if (status != EXIT_OK) return status;
+
+    if (cordons)
+        printf("broker %lld is cordoned: it gets no new replicas until `jackdaw brokers%s uncordon "
+               "%lld`\n",
+               id, where_options(), id);
+    else
+        printf("broker %lld takes new replicas again%s\n", id,
+               is_up ? "" : " when it is up, unless its file has " BROKER_CORDONED);
+    return EXIT_OK;
+}
+
+static json_t *find_directory(const json_t *rows, const char *path)
+{
+    size_t size = strlen(path);
+    while (size > 1 && path[size - 1] == '/') size--;
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        json_t *row = json_array_get(rows, i);
+        if (slice_equal(slice_of_text(text_in(row, "directory")), slice_of(path, size))) return row;
+    }
+    return NULL;
+}
+
+static int change_directories(struct wire *own, const json_t *broker, const json_t *rows,
+                              const struct strings *paths, bool cordons)
+{
+    bool is_changed = false;
+    for (size_t i = 0; i < paths->count; i++) {
+        json_t *row = find_directory(rows, paths->items[i]);
+        if (row == NULL)
+            return fail("%s is not in the log.dirs of broker %lld; `jackdaw disks%s` lists them",
+                        paths->items[i], number_in(broker, "id"), where_options());
+        is_changed |= flag_in(row, "cordoned") != cordons;
+        json_object_set_new(row, "cordoned", json_boolean(cordons));
+    }
+    if (!is_changed) return EXIT_OK;
+
+    char *value = value_of(rows);
+    int status = *value == 0 ? uncordon_all(own, broker) : set_value(own, broker, value);
+    free(value);
+    return status;
+}
+
+int cordon_directories(const json_t *broker, const struct strings *paths, bool cordons)
+{
+    long long id = number_in(broker, "id");
+    if (flag_in(broker, "fenced"))
+        return fail("broker %lld is down, and only it knows its log directories; `jackdaw "
+                    "brokers%s %s %lld` changes all of them",
+                    id, where_options(), cordons ? "cordon" : "uncordon", id);
+
+    struct wire own;
+    broker_wire_init(&own, broker, BROKER_TIMEOUT_MS);
+    json_t *rows = directories_of(&own, broker);
+    int status =
+        rows != NULL ? change_directories(&own, broker, rows, paths, cordons) : EXIT_FAILED;
+    for (size_t i = 0; i < paths->count && status == EXIT_OK; i++)
+        table_printf("%s of broker %lld %s\n", paths->items[i], id,
+                     cordons ? "is cordoned: it gets no new replicas" : "takes new replicas again");
+    json_decref(rows);
+    wire_close(&own);
+    return status;
+}

@@ -1,0 +1,18 @@
+/* cordon.h -- cordons brokers and log directories (KIP-1066), for `brokers` and `disks`. `broker`
+ * is a row of view_brokers(). Functions that return an exit status have printed their result. */
+#ifndef CLI_CLUSTER_CORDON_H
+#define CLI_CLUSTER_CORDON_H
+
+#include "cli/client/view.h"
+
+/* Cordons or uncordons all directories of a broker, which may be down. `w` reaches any broker. */
+int cordon_broker(struct wire *w, const json_t *broker, bool cordons);
+
+/* The same for some directories of a broker that is running. */
+int cordon_directories(const json_t *broker, const struct strings *paths, bool cordons);
+
+/* Changes one dynamic setting of a broker; a NULL value deletes it. Returns 0, or -ERR_X with a
+ * message in *why, which the caller frees. */
+int broker_set_key(struct wire *w, json_int_t id, const char *key, const char *value, char **why);
+
+#endif
