@@ -34,6 +34,7 @@
 #include "broker/partition/steps/steps.h"
 #include "broker/partition/steps/ticks.h"
 #include "broker/partition/storage/config.h"
+#include "broker/partition/storage/mover.h"
 #include "broker/partition/storage/shared_sync.h"
 #include "broker/partition/write/produce.h"
 #include "broker/replication/fetcher.h"
@@ -91,6 +92,7 @@ struct shard *shard_open(struct env *env, const struct broker_options *options)
     if (s->log_bursts.example_count == 0) s->log_bursts.example_count = 1;
     env->bursts = &s->log_bursts;
     partition_host_init(&s->host, env, options, &s->image);
+    movers_init(&s->host);
     node_auth_open(&s->node_auth, env, options->node.security, NODE_BROKER);
     s->metrics = metrics_open();
     services_open(s);
@@ -428,6 +430,7 @@ static void remove_partition(struct shard *s, struct partition *p)
     memcpy(topic, p->topic, sizeof topic);
     if (keeps_files) checkpoint_keep_stopped(s, p);
     if (was_deleted) release_directory(s, p);
+    if (was_deleted) deleted_replicas_on_closed(s, p);
     free_partition(s, p, false);
     /* The deletion may have become final meanwhile. */
     if (keeps_files && deleted_replicas_is_final(s, key.topic_id))
@@ -700,6 +703,7 @@ uint64_t shard_turn(void *shard, const struct env_event *events, uint32_t count)
     if (!TAILQ_EMPTY(&s->ready)) gate_ms = env_now_ms(s->env);
     gate_ms = earlier(gate_ms, pressure_turn(s));
     uint64_t reports_ms = earlier(log_ends_turn(s, image_changed), disks_turn(s, image_changed));
+    reports_ms = earlier(reports_ms, movers_turn(&s->host));
     if (!TAILQ_EMPTY(&s->host.changed)) handle_changed(s);
     uint64_t fetchers_ms = fetchers_turn(s);
     flush_dirty(s);

@@ -56,8 +56,16 @@ enum fs_mode {
 struct fs_space {
     uint64_t total_bytes;
     uint64_t free_bytes; /* Also 0 if no more files can be created. */
+    uint64_t used_bytes; /* As df shows it: the blocks for root are neither used nor free. */
+    uint64_t id;         /* Of the file system; 0: unknown. */
     bool is_out_of_inodes;
 };
+
+/* Returns whether both are known to be of one file system. A quota makes a directory its own. */
+static inline bool fs_space_is_same(const struct fs_space *a, const struct fs_space *b)
+{
+    return a->id != 0 && a->id == b->id && a->total_bytes == b->total_bytes;
+}
 
 /* The file system that holds a path. */
 struct fs_volume {

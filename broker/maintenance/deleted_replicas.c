@@ -6,7 +6,9 @@
 
 #include "broker/maintenance/checkpoint.h"
 #include "broker/partition/storage/directory.h"
+#include "broker/partition/storage/space.h"
 #include "common/base/check.h"
+#include "common/base/zeroed.h"
 
 #define FOUND_MAX 100000 /* Per listing of a directory; the next start finds the rest. */
 
@@ -35,10 +37,85 @@ struct missed {
     char topic[META_NAME_MAX + 1];
 };
 
+/* The replicas of a deleted topic that this shard has closed. */
+struct kept_topic {
+    struct uuid id;
+    uint64_t deleted_index; /* A topic may be restored and deleted again. */
+    uint64_t size_bytes[BROKER_DIRS_MAX];
+    UT_hash_handle hh;
+};
+
 bool deleted_replicas_is_final(const struct shard *s, struct uuid topic_id)
 {
     return meta_topic_by_id(&s->image, topic_id) == NULL &&
            meta_deleted_find(&s->image, topic_id) == NULL;
+}
+
+/* ---- Sizes ---- */
+
+static struct kept_topic *find_kept(const struct shard *s, struct uuid topic_id)
+{
+    struct kept_topic *kept = NULL;
+    HASH_FIND(hh, s->kept_topics, &topic_id, sizeof topic_id, kept);
+    return kept;
+}
+
+static void free_kept(struct shard *s, struct kept_topic *kept)
+{
+    HASH_DEL(s->kept_topics, kept);
+    free(kept);
+}
+
+void deleted_replicas_on_closed(struct shard *s, const struct partition *p)
+{
+    if (p->journal == NULL || p->dir == DIR_NONE) return;
+
+    uint64_t size_bytes = journal_size_bytes(p->journal);
+    const struct meta_deleted *deleted = meta_deleted_find(&s->image, p->key.topic_id);
+    if (deleted == NULL) {
+        /* A topic that is restored already gets the files back. */
+        if (!p->deletion.keeps_files || deleted_replicas_is_final(s, p->key.topic_id))
+            space_release(&s->host, p->dir, size_bytes);
+        return;
+    }
+    struct kept_topic *kept = find_kept(s, deleted->id);
+    if (kept == NULL) {
+        kept = zeroed(sizeof *kept);
+        kept->id = deleted->id;
+        HASH_ADD(hh, s->kept_topics, id, sizeof kept->id, kept);
+    }
+    if (kept->deleted_index != deleted->index) memset(kept->size_bytes, 0, sizeof kept->size_bytes);
+    kept->deleted_index = deleted->index;
+    kept->size_bytes[p->dir] += size_bytes;
+}
+
+static void release_kept(struct shard *s, struct uuid topic_id, uint32_t dir)
+{
+    struct kept_topic *kept = find_kept(s, topic_id);
+    if (kept == NULL) return;
+
+    space_release(&s->host, dir, kept->size_bytes[dir]);
+    kept->size_bytes[dir] = 0;
+    for (uint32_t i = 0; i < s->options->log_dir_count; i++)
+        if (kept->size_bytes[i] > 0) return;
+    free_kept(s, kept);
+}
+
+uint64_t deleted_replicas_bytes(struct shard *s, uint32_t dir)
+{
+    uint64_t sum = 0;
+    struct kept_topic *kept, *next;
+    HASH_ITER(hh, s->kept_topics, kept, next)
+    {
+        bool is_removed =
+            deleted_replicas_is_final(s, kept->id) && LIST_EMPTY(&s->deleted_replicas);
+        if (is_removed || meta_topic_by_id(&s->image, kept->id) != NULL) {
+            free_kept(s, kept);
+        } else {
+            sum += kept->size_bytes[dir];
+        }
+    }
+    return sum;
 }
 
 /* ---- Jobs ---- */
@@ -317,6 +394,7 @@ void deleted_replicas_on_job(struct shard *s, struct job *job)
     } else if (x->removed > 0) {
         log_info(s->env, "deleted topics: %u leftover directories removed", x->removed);
     }
+    if (job->run == run_remove) release_kept(s, x->topic_id, x->dir_index);
     if (job->run == run_list && job->rc == 0) on_listed(s, x);
     if (job->run == run_mark_deleted && job->rc == 0 && !s->host.is_stopping &&
         deleted_replicas_is_final(s, x->topic_id))
@@ -327,6 +405,7 @@ void deleted_replicas_on_job(struct shard *s, struct job *job)
 void deleted_replicas_close(struct shard *s)
 {
     while (!LIST_EMPTY(&s->deleted_replicas)) free_job(LIST_FIRST(&s->deleted_replicas));
+    while (s->kept_topics != NULL) free_kept(s, s->kept_topics);
     while (!LIST_EMPTY(&s->missed)) {
         struct missed *x = LIST_FIRST(&s->missed);
         LIST_REMOVE(x, link);

@@ -22,6 +22,12 @@
 /* Returns whether the topic neither exists nor can be restored. */
 bool deleted_replicas_is_final(const struct shard *s, struct uuid topic_id);
 
+/* A deleted partition has closed. Its files are removed, or stay until the deletion is final. */
+void deleted_replicas_on_closed(struct shard *s, const struct partition *p);
+
+/* Returns the size of the replicas that this run has closed and not yet removed. */
+uint64_t deleted_replicas_bytes(struct shard *s, uint32_t dir);
+
 /* Removes the directories that this shard owned. A partition that has not closed yet keeps its
  * directory; the shard calls this function again when the partition has closed. */
 void deleted_replicas_remove(struct shard *s, struct uuid topic_id, const char *topic,

@@ -34,7 +34,8 @@ static void send_probe(struct shard *s, uint32_t dir, uint32_t lane)
     *probe = (struct disk_probe){.dir = dir,
                                  .is_out = true,
                                  .since_ms = env_now_ms(s->env),
-                                 .appended_bytes = space_appended(&s->host, dir)};
+                                 .appended_bytes = space_appended(&s->host, dir),
+                                 .released_bytes = s->host.dirs[dir].released_bytes};
     memcpy(probe->path, s->options->log_dirs[dir], sizeof probe->path);
     probe->job.link.kind = DISK_PROBE_JOB_KIND;
     probe->job.run = run_probe;
@@ -116,6 +117,7 @@ void disks_on_probe(struct shard *s, struct job *job)
     if (job->rc != 0 || d->is_offline) return;
     d->space = probe->space;
     if (probe->appended_bytes > d->known_bytes) d->known_bytes = probe->appended_bytes;
+    if (probe->released_bytes > d->probed_release) d->probed_release = probe->released_bytes;
     space_update(&s->host, probe->dir);
 }
 

@@ -58,5 +58,5 @@ void throttles_on_image(struct shard *s)
                                           "replica.alter.log.dirs.io.max.bytes.per.second");
     uint64_t rate = moving == INT64_MAX ? THROTTLE_NONE : (uint64_t)moving;
     if (rate != THROTTLE_NONE && rate > 0) rate = rate / s->options->shard_count + 1;
-    throttle_set(&s->host.moving, rate, env_now_ms(s->env));
+    throttle_set(&s->host.throttles[THROTTLE_MOVING], rate, env_now_ms(s->env));
 }

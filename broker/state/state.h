@@ -149,6 +149,7 @@ struct disk_probe {
     bool is_out;
     uint64_t since_ms;
     uint64_t appended_bytes; /* space_appended() at that time. */
+    uint64_t released_bytes; /* That of struct host_dir. */
     struct fs_space space;
     char path[FS_PATH_MAX / 2];
 };
@@ -240,6 +241,7 @@ struct shard {
     uint32_t jobs_out; /* Of requests, deleted_replicas.h and disk probes. */
     LIST_HEAD(, deleted_job) deleted_replicas; /* Jobs of deleted_replicas.h. */
     LIST_HEAD(, missed) missed;                /* Deletions that this broker missed. */
+    struct kept_topic *kept_topics;            /* uthash: the sizes of restorable topics. */
 
     const struct gate_ops *gate; /* net/gate.h, and the data of its steps. */
     struct authentication *authentication;
@@ -295,6 +297,8 @@ struct shard {
     struct preference *preferences; /* uthash, by key (preferences.h). */
     uint64_t log_ends_due_ms;       /* For log_ends.h. */
     uint64_t log_ends_all_due_ms;   /* When all log end offsets are reported again. */
+    uint64_t loads_since_ms;        /* For loads.h: the start of the current period, */
+    uint64_t loads_before_ms;       /* and of the one before it. */
 
     struct arena scratch; /* Reset before each request. */
     struct writer out;    /* Responses are encoded here. */

@@ -449,6 +449,8 @@ static int real_space(struct fs *fs, const char *path, struct fs_space *out)
     if (statvfs(path, &st) != 0) return err_now();
     out->total_bytes = (uint64_t)st.f_blocks * st.f_frsize;
     out->free_bytes = (uint64_t)st.f_bavail * st.f_frsize;
+    out->used_bytes = (uint64_t)(st.f_blocks - st.f_bfree) * st.f_frsize;
+    out->id = st.f_fsid;
     /* Without free inodes no new segment can be created. (0 files: there is no such limit.) */
     out->is_out_of_inodes = st.f_files > 0 && st.f_favail < FILES_MIN;
     if (out->is_out_of_inodes) out->free_bytes = 0;

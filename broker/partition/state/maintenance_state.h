@@ -1,4 +1,4 @@
-/* maintenance_state.h -- the state that cleaner.c and log_ends.c keep in a partition. */
+/* maintenance_state.h -- the state that cleaner.c, log_ends.c and loads.c keep in a partition. */
 #ifndef BROKER_PARTITION_STATE_MAINTENANCE_STATE_H
 #define BROKER_PARTITION_STATE_MAINTENANCE_STATE_H
 
@@ -15,6 +15,17 @@ struct partition_cleaner {
 
 struct partition_log_ends {
     int32_t reported_epoch; /* The last leaderless epoch for which the log end was reported. */
+};
+
+struct load_counter {
+    uint64_t bytes;          /* In the current period, and in the replica's current role. */
+    uint64_t previous_bytes; /* In the period before it. */
+};
+
+/* Produce requests and consumers' fetches add to the counters. */
+struct partition_load {
+    struct load_counter in;
+    struct load_counter out;
 };
 
 #define PARTITION_LOG_ENDS_INIT ((struct partition_log_ends){.reported_epoch = -1})

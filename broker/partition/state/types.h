@@ -162,6 +162,8 @@ struct partition {
     struct partition_cleaner cleaner;
     struct cleaned cleaned;
     struct partition_log_ends log_ends;
+    struct partition_load load;
+    struct id_set caught_up; /* throttling.h */
     struct checkpoint_state checkpoint;
 };
 
@@ -188,6 +190,8 @@ struct host_dir {
     uint64_t appended_bytes;   /* Total bytes that this shard has appended here. */
     uint64_t reported_bytes;   /* The part of them that the other shards know of. */
     uint64_t known_bytes;      /* space_appended() at the last probe. */
+    uint64_t released_bytes;   /* Total bytes of the replicas that this shard has removed here. */
+    uint64_t probed_release;   /* The part of them that the last probe shows. */
     char why[DIR_WHY_SIZE];    /* Why it is offline. */
     struct latencies latencies;
     struct shared_sync shared_sync;
@@ -216,7 +220,8 @@ struct partition_host {
     struct throttle leading;        /* For followers that catch up from this shard (KIP-73). */
     struct throttle following;      /* For replicas here that catch up. This shard's part. */
     struct throttle moving;         /* For moves between disks. This shard's part. */
-    struct ring ring;               /* The recent events of the replicas (recorder.h). */
+    struct throttle throttles[THROTTLE_KINDS];
+    struct ring ring; /* The recent events of the replicas (recorder.h). */
     uint64_t isr_shrinks, isr_expands;
     struct traffic_table traffic;
     uint64_t turn_us; /* The start of the turn, on the clock of host_clock_us(). */
@@ -235,6 +240,7 @@ struct partition_host {
     struct host_corruption corruption;
     struct host_recorder recorder;
     struct host_followers followers;
+    struct host_mover mover;
     struct fetch_notices notices; /* idle_sessions.h */
 };
 

@@ -74,6 +74,7 @@ static void carry_out(struct partition *p, const struct replica_effects *effects
 {
     if (effects->role_changed) {
         p->steps.role_ms = env_now_ms(p->host->env);
+        p->load = (struct partition_load){0};
         waiters_fail_all(p, KAFKA_NOT_LEADER_OR_FOLLOWER);
         partition_mark_changed(p);
     }

@@ -15,7 +15,9 @@
 
 #define COPY_BYTES (1024u * 1024)
 #define UNIQUE_SIZE 16
+#define AUTOMATIC_MARK "ba1a9ce0ba1a9ce0" /* The first digits of UNIQUE. */
 #define HELD_MAX_MS 2000
+#define HELD_MAX_BYTES (8 * COPY_BYTES)
 #define NAME_KEPT 200 /* Of the partition's name, in that of the copy: file names are limited. */
 
 enum move_phase {
@@ -29,7 +31,13 @@ enum move_phase {
 
 struct dir_move {
     enum move_phase phase;
+    struct partition *owner;
     uint32_t dir;
+    bool is_automatic;
+    struct move_queue *queue; /* Where it waits for its throttle; NULL: it does not. */
+    TAILQ_ENTRY(dir_move) queue_link;
+    /* The last read has reached the end of the replica. It need not be the end any more. */
+    bool has_reached_end;
     bool is_cancelled; /* Cancelled: the results of its jobs are only freed. */
     bool is_checked;   /* The copy is a prefix of the replica. */
     bool is_ending;    /* The replica stops or has failed: the next run continues with the copy. */
@@ -65,6 +73,7 @@ struct move_job {
 struct unused_journal {
     struct journal *journal;
     struct producers producers;
+    uint32_t dir;
     struct unused_journal *next;
 };
 
@@ -192,13 +201,35 @@ bool mover_waits_for_space(const struct partition *p)
     return p->mover.move != NULL && p->mover.move->waits_for_space;
 }
 
+/* ---- Throttles ---- */
+
+static struct throttle *throttle_of(struct partition_host *host, bool is_automatic)
+{
+    return &host->throttles[is_automatic ? THROTTLE_AUTO_MOVING : THROTTLE_MOVING];
+}
+
+static void enqueue(struct dir_move *m)
+{
+    if (m->queue != NULL) return;
+    m->queue = &m->owner->host->mover.queues[m->is_automatic];
+    TAILQ_INSERT_TAIL(&m->queue->moves, m, queue_link);
+}
+
+static void dequeue(struct dir_move *m)
+{
+    if (m->queue != NULL) TAILQ_REMOVE(&m->queue->moves, m, queue_link);
+    m->queue = NULL;
+}
+
 /* ---- Ending a move ---- */
 
-static void add_unused(struct partition *p, struct journal *journal, struct producers *producers)
+static void add_unused(struct partition *p, struct journal *journal, uint32_t dir,
+                       struct producers *producers)
 {
     struct unused_journal *l = calloc(1, sizeof *l);
     CHECK(l != NULL);
     l->journal = journal;
+    l->dir = dir;
     if (producers != NULL) l->producers = *producers;
     journal_set_observer(journal, &l->producers);
     l->next = p->mover.unused;
@@ -216,10 +247,19 @@ static void close_unused(struct partition *p)
             continue;
         }
         *at = l->next;
+        space_release(p->host, l->dir, journal_size_bytes(l->journal));
         journal_close(l->journal, false);
         producers_close(&l->producers);
         free(l);
     }
+}
+
+uint64_t mover_unused_bytes(const struct partition *p, uint32_t dir)
+{
+    uint64_t sum = 0;
+    for (const struct unused_journal *l = p->mover.unused; l != NULL; l = l->next)
+        if (l->dir == dir) sum += journal_size_bytes(l->journal);
+    return sum;
 }
 
 static void resume_appends(struct partition *p)
@@ -235,6 +275,7 @@ static void end(struct partition *p)
     struct dir_move *m = p->mover.move;
     CHECK(m->job == NULL);
     reserve(p, 0);
+    dequeue(m);
     p->mover.move = NULL;
     if (m->journal == NULL) producers_close(&m->producers);
     free(m);
@@ -259,7 +300,7 @@ static void abort_move(struct partition *p, bool deletes)
     if (m->journal != NULL) {
         if (is_observed(m)) return; /* So does the completion of these jobs. */
         struct journal *journal = m->journal;
-        add_unused(p, journal, &m->producers);
+        add_unused(p, journal, m->dir, &m->producers);
         if (p->host->dirs[m->dir].is_offline)
             journal_set_failed(journal, "its log directory is offline");
         if (deletes && journal_state_of(journal) != JOURNAL_FAILED) journal_delete(journal, false);
@@ -294,6 +335,7 @@ void mover_close(struct partition *p, bool world_is_gone)
 {
     CHECK(IMPLIES(!world_is_gone, mover_is_idle(p)));
     if (p->mover.move != NULL) {
+        dequeue(p->mover.move);
         job_free(p, p->mover.move->job);
         if (p->mover.move->journal != NULL) journal_close(p->mover.move->journal, true);
         producers_close(&p->mover.move->producers);
@@ -315,7 +357,9 @@ static void prepare(struct partition *p, uint32_t dir, const char *name)
 {
     struct dir_move *m = calloc(1, sizeof *m);
     CHECK(m != NULL);
+    m->owner = p;
     m->dir = dir;
+    m->is_automatic = strncmp(strrchr(name, '.') + 1, AUTOMATIC_MARK, strlen(AUTOMATIC_MARK)) == 0;
     m->began_ms = env_now_ms(p->host->env);
     m->awaits_cleaning = journal_is_cleaning(p->journal);
     (void)snprintf(m->directory, sizeof m->directory, "%s/%s", p->host->options->log_dirs[dir],
@@ -326,15 +370,18 @@ static void prepare(struct partition *p, uint32_t dir, const char *name)
     env_submit(p->host->env, &x->job);
 }
 
-int16_t mover_begin(struct partition *p, uint32_t dir, struct move_space *space)
+static int16_t begin(struct partition *p, uint32_t dir, bool is_automatic, struct move_space *space)
 {
     *space = (struct move_space){0};
     if (p->host->dirs[dir].is_offline || p->state == PARTITION_FAILED)
         return KAFKA_KAFKA_STORAGE_ERROR;
     if (p->state != PARTITION_READY && p->state != PARTITION_TRUNCATING)
         return KAFKA_REPLICA_NOT_AVAILABLE;
-    if (p->mover.move != NULL && p->mover.move->dir == dir && !p->mover.move->is_cancelled)
+    if (p->mover.move != NULL && p->mover.move->dir == dir && !p->mover.move->is_cancelled) {
+        dequeue(p->mover.move);
+        p->mover.move->is_automatic = is_automatic; /* A user takes it over. */
         return KAFKA_NONE;
+    }
     if (p->dir != dir) {
         struct move_space found = check_space(p, dir, false);
         found.needs_bytes = journal_size_bytes(p->journal);
@@ -351,13 +398,32 @@ int16_t mover_begin(struct partition *p, uint32_t dir, struct move_space *space)
     char name[NAME_KEPT + 2 * UNIQUE_SIZE + 32], hex[2 * UNIQUE_SIZE + 1] = "";
     env_random(p->host->env, unique, sizeof unique);
     for (size_t i = 0; i < sizeof unique; i++) (void)snprintf(hex + 2 * i, 3, "%02x", unique[i]);
+    if (is_automatic) memcpy(hex, AUTOMATIC_MARK, sizeof AUTOMATIC_MARK - 1);
     (void)snprintf(name, sizeof name, "%.*s-%d.%s-future", NAME_KEPT, p->topic, p->key.partition,
                    hex);
-    log_info(p->host->env, "%s-%d: moving from log directory %s to %s", p->topic, p->key.partition,
-             p->host->options->log_dirs[p->dir], p->host->options->log_dirs[dir]);
+    log_info(p->host->env, "%s-%d: moving from log directory %s to %s%s", p->topic,
+             p->key.partition, p->host->options->log_dirs[p->dir], p->host->options->log_dirs[dir],
+             is_automatic ? ", for the balancer" : "");
     prepare(p, dir, name);
     reserve(p, remaining_bytes(p));
     return KAFKA_NONE;
+}
+
+int16_t mover_begin(struct partition *p, uint32_t dir, struct move_space *space)
+{
+    return begin(p, dir, false, space);
+}
+
+bool mover_is_automatic(const struct partition *p)
+{
+    return p->mover.move != NULL && p->mover.move->is_automatic;
+}
+
+void mover_begin_automatic(struct partition *p, uint32_t dir)
+{
+    struct move_space space;
+    if (p->deletion.is_requested || p->dir == dir) return;
+    if (p->mover.move == NULL || mover_is_automatic(p)) (void)begin(p, dir, true, &space);
 }
 
 void mover_resume(struct partition *p)
@@ -402,6 +468,7 @@ static void reset(struct partition *p, int64_t offset)
 {
     p->mover.move->phase = MOVE_RESETTING;
     p->mover.move->is_checked = true; /* It will be empty. */
+    p->mover.move->has_reached_end = false;
     p->mover.move->truncations = p->steps.truncation_count;
     journal_reset(p->mover.move->journal, offset);
 }
@@ -428,27 +495,41 @@ static void read_range(struct partition *p, struct journal_range *range)
     x->at = range->at;
     x->size = range->size;
     x->bytes = buf_new(range->size);
-    throttle_spend(&p->host->moving, range->size, env_now_ms(p->host->env));
+    throttle_spend(throttle_of(p->host, x->move->is_automatic), range->size,
+                   env_now_ms(p->host->env));
     env_submit(p->host->env, &x->job);
 }
 
 static void copy_more(struct partition *p, int64_t from, int64_t to)
 {
     uint64_t now_ms = env_now_ms(p->host->env);
-    const struct dir_move *m = p->mover.move;
-    /* The last bytes are copied without this check, because producers are waiting. */
+    struct dir_move *m = p->mover.move;
+    /* The last bytes are copied without these checks, because producers are waiting. */
+    if (!p->mover.is_swapping && m->queue != NULL) return;
     if (!p->mover.is_swapping && !may_continue(p)) {
+        if (m->is_automatic) {
+            mover_cancel(p, "the destination has too little free space");
+            return;
+        }
         /* The replicas there need the space that the copy uses. The copy starts again when all of
          * it fits. */
         bool has_some = journal_size_bytes(m->journal) > 0;
         if (p->host->dirs[m->dir].is_full && has_some) reset(p, journal_start(p->journal));
         return;
     }
-    if (!p->mover.is_swapping && !throttle_is_open(&p->host->moving, now_ms)) return;
+    uint64_t bytes = COPY_BYTES;
+    if (!p->mover.is_swapping)
+        bytes = throttle_allowance(throttle_of(p->host, m->is_automatic), now_ms);
+    if (bytes == 0) {
+        enqueue(m);
+        return;
+    }
+    if (bytes > COPY_BYTES) bytes = COPY_BYTES;
 
     struct journal_range range = {0};
-    switch (journal_read(p->journal, from, to, COPY_BYTES, true, &range)) {
+    switch (journal_read(p->journal, from, to, (uint32_t)bytes, true, &range)) {
     case JOURNAL_READ_OK:
+        m->has_reached_end = range.end_offset >= to;
         if (range.size > 0) read_range(p, &range);
         return;
     case JOURNAL_READ_WAIT: return;
@@ -535,6 +616,27 @@ bool mover_waits_for_disk(const struct partition *p, uint32_t dir)
            p->mover.move->dir == dir;
 }
 
+/* The copy has reached the end of the replica once. Steady writes keep it from staying there, so
+ * it is synced, and appends are paused if little has arrived meanwhile. Returns false while the
+ * sync runs. */
+static bool maybe_hold(struct partition *p, int64_t from, int64_t to)
+{
+    struct dir_move *m = p->mover.move;
+    if (journal_durable(m->journal) < from) {
+        journal_sync(m->journal);
+        return false;
+    }
+    m->has_reached_end = false;
+    if (journal_bytes_between(p->journal, from, to) > HELD_MAX_BYTES) return true;
+    journal_clean_interrupt(p->journal);
+    if (!may_hold(p)) return true;
+
+    p->mover.is_swapping = true;
+    m->phase = MOVE_HOLDING;
+    m->held_ms = env_now_ms(p->host->env);
+    return true;
+}
+
 void mover_turn(struct partition *p)
 {
     struct dir_move *m = p->mover.move;
@@ -554,6 +656,8 @@ void mover_turn(struct partition *p)
     }
     m->is_checked = true;
     m->truncations = p->steps.truncation_count;
+    bool is_at_end = from == to || m->has_reached_end;
+    if (!p->mover.is_swapping && is_at_end && !maybe_hold(p, from, to)) return;
     if (from < to) {
         /* The log start offset may lie within the first batch of an empty copy. */
         bool is_empty = journal_start(copy) == from;
@@ -565,15 +669,36 @@ void mover_turn(struct partition *p)
         journal_sync(copy);
         return;
     }
-    if (!p->mover.is_swapping) {
-        journal_clean_interrupt(p->journal);
-        if (!may_hold(p)) return;
-        p->mover.is_swapping = true;
-        m->phase = MOVE_HOLDING;
-        m->held_ms = env_now_ms(p->host->env);
-    }
+    if (!p->mover.is_swapping) return;
     bool is_quiet = journal_assigned(p->journal) == from && journal_is_idle(p->journal);
     if (is_quiet && journal_is_idle(copy)) begin_swap(p);
+}
+
+void movers_init(struct partition_host *host)
+{
+    for (uint32_t i = 0; i < 2; i++) TAILQ_INIT(&host->mover.queues[i].moves);
+}
+
+uint64_t movers_turn(struct partition_host *host)
+{
+    uint64_t next_ms = ENV_NEVER;
+    for (uint32_t i = 0; i < 2; i++) {
+        struct move_queue *queue = &host->mover.queues[i];
+        if (TAILQ_EMPTY(&queue->moves)) continue;
+
+        struct throttle *throttle = throttle_of(host, i == 1);
+        uint64_t now_ms = env_now_ms(host->env);
+        if (queue->retry_at_ms <= now_ms) {
+            struct dir_move *m;
+            while ((m = TAILQ_FIRST(&queue->moves)) != NULL && throttle_is_open(throttle, now_ms)) {
+                dequeue(m);
+                mover_turn(m->owner);
+            }
+            queue->retry_at_ms = throttle_retry_ms(throttle, host->env->actor, now_ms);
+        }
+        if (queue->retry_at_ms < next_ms) next_ms = queue->retry_at_ms;
+    }
+    return next_ms;
 }
 
 void mover_tick(struct partition *p)
@@ -614,6 +739,7 @@ static void on_swapped(struct partition *p, const struct move_job *x)
         return;
     }
     struct journal *old = p->journal;
+    uint32_t old_dir = p->dir;
     p->journal = m->journal;
     m->journal = NULL;
     journal_set_directory(p->journal, x->to, &p->producers);
@@ -621,7 +747,7 @@ static void on_swapped(struct partition *p, const struct move_job *x)
     checkpoint_state_on_moved(&p->checkpoint);
     p->host->dirs[p->dir].checkpoint_is_due = true;
     journal_set_start(p->journal, journal_start(old));
-    add_unused(p, old, NULL);
+    add_unused(p, old, old_dir, NULL);
     journal_delete(old, true);
     log_info(p->host->env, "%s-%d: moved to log directory %s in %llu ms", p->topic,
              p->key.partition, p->host->options->log_dirs[p->dir],

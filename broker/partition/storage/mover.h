@@ -13,6 +13,9 @@
  * the old directory is deleted. A crash therefore leaves either a replica and an incomplete copy,
  * which is continued, or the new replica and possibly the old one, which is deleted (duplicates.h).
  *
+ * An *automatic* move is one of the balancer. It has its own throttle, and the UNIQUE of its copy
+ * has a fixed beginning, by which the next run knows it.
+ *
  * The partition calls this module on the thread of its shard. A journal that is no longer used,
  * after a swap or a cancelled move, is kept in p->mover.unused until its jobs have completed.
  */
@@ -32,6 +35,14 @@ struct move_space {
  * Kafka's error code. If the replica does not fit, that is KAFKA_STORAGE_ERROR, and *space holds
  * the numbers. */
 int16_t mover_begin(struct partition *p, uint32_t dir, struct move_space *space);
+
+/* The same for the balancer. It does nothing if that is impossible or a user moves the replica. */
+void mover_begin_automatic(struct partition *p, uint32_t dir);
+bool mover_is_automatic(const struct partition *p);
+
+void movers_init(struct partition_host *host);
+/* Continues the moves that wait for a throttle. Returns the time of its next call. */
+uint64_t movers_turn(struct partition_host *host);
 
 /* Continues a move that the last run began. */
 void mover_resume(struct partition *p);
@@ -58,6 +69,8 @@ bool mover_waits_for_disk(const struct partition *p, uint32_t dir);
 
 /* Returns true if no move is in progress and no unused journal is left. */
 bool mover_is_idle(const struct partition *p);
+/* Returns the size of the unused journals that are being removed from that directory. */
+uint64_t mover_unused_bytes(const struct partition *p, uint32_t dir);
 void mover_close(struct partition *p, bool world_is_gone);
 
 /* Returns whether the move waits for free space. */

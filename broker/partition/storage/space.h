@@ -13,6 +13,18 @@
 /* Subtracts appended bytes: producers may fill the disk before the next probe. */
 void space_consume(struct partition_host *host, uint32_t dir, uint64_t size_bytes);
 
+/* The files of a replica were removed. */
+static inline void space_release(struct partition_host *host, uint32_t dir, uint64_t size_bytes)
+{
+    host->dirs[dir].released_bytes += size_bytes;
+}
+
+/* Returns the removed bytes that the last probe may still show as used. */
+static inline uint64_t space_unprobed_release(const struct partition_host *host, uint32_t dir)
+{
+    return host->dirs[dir].released_bytes - host->dirs[dir].probed_release;
+}
+
 /* Returns the total bytes that all shards have appended, as far as this one knows. */
 uint64_t space_appended(const struct partition_host *host, uint32_t dir);
 

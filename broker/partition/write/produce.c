@@ -181,6 +181,7 @@ static int64_t append_batch(struct partition *p, struct buf *buf, size_t at, siz
     partition_note_batch(p, header, slice_of(batch, size));
     p->host->produce.records += (uint64_t)header->record_count;
     p->host->produce.bytes += size;
+    p->load.in.bytes += size;
     uint64_t *traffic = traffic_of(&p->host->traffic, &p->key.topic_id);
     traffic[TRAFFIC_RECORDS_IN] += (uint64_t)header->record_count;
     traffic[TRAFFIC_BYTES_IN] += size;

@@ -6,6 +6,9 @@
 #include "proto/kafka/kafka_batch.h"
 #include "proto/msg/admin/create_topics.h"
 #include "proto/msg/admin/delete_topics.h"
+#include "proto/msg/admin/incremental_alter_configs.h"
+#include "proto/msg/cluster/alter_log_dirs.h"
+#include "proto/msg/cluster/alter_partition_reassignments.h"
 #include "proto/msg/cluster/find_coordinator.h"
 #include "proto/msg/data/delete_records.h"
 #include "proto/msg/data/produce.h"
@@ -16,6 +19,26 @@
 #define SETTLE_MS 1000
 
 /* ---- The client. ---- */
+
+static int16_t take_admin_response(int16_t api, const void *message)
+{
+    if (api == KAFKA_API_INCREMENTAL_ALTER_CONFIGS) {
+        const struct incremental_alter_configs_response *a = message;
+        return ((const struct altered_resource *)a->responses.items)->error_code;
+    }
+    if (api == KAFKA_API_ALTER_PARTITION_REASSIGNMENTS) {
+        const struct alter_reassignments_response *a = message;
+        const struct alter_reassignments_response_topic *topic = a->responses.items;
+        if (a->error_code != KAFKA_NONE) return a->error_code;
+        const struct alter_reassignments_response_partition *part = topic->partitions.items;
+        return part->error_code;
+    }
+    cr_assert_eq(api, KAFKA_API_ALTER_REPLICA_LOG_DIRS);
+    const struct alter_log_dirs_response *a = message;
+    const struct alter_log_dirs_response_topic *topic = a->results.items;
+    const struct alter_log_dirs_response_partition *part = topic->partitions.items;
+    return part->error_code;
+}
 
 static int16_t take_response(struct cluster_rig *r, int16_t api, const void *message)
 {
@@ -53,7 +76,7 @@ static int16_t take_response(struct cluster_rig *r, int16_t api, const void *mes
         const struct offset_commit_response_partition *part = topic->partitions.items;
         return part->error_code;
     }
-    cr_assert_eq(api, KAFKA_API_OFFSET_FETCH);
+    if (api != KAFKA_API_OFFSET_FETCH) return take_admin_response(api, message);
     const struct offset_fetch_response *a = message;
     const struct offset_fetch_response_group *group = a->groups.items;
     return group->error_code;

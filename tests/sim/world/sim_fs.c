@@ -379,6 +379,8 @@ static int op_space(struct fs *base, const char *path, struct fs_space *out)
 
     uint64_t used = disk->used_bytes, limit = disk->limit_bytes;
     *out = (struct fs_space){.total_bytes = limit, .free_bytes = used < limit ? limit - used : 0};
+    out->used_bytes = limit - out->free_bytes;
+    out->id = 1; /* A host has one disk. */
     return 0;
 }
 

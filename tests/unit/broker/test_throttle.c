@@ -90,11 +90,60 @@ Test(throttle, a_deficit_is_repaid_at_the_new_rate)
     cr_expect(throttle_is_open(&t, 2001));
 }
 
-Test(throttle, calls_at_the_same_time_get_the_same_result)
+#define SHARDS 3
+
+static void open_pool(struct throttle t[SHARDS], struct throttle_pool *pool, uint64_t rate)
 {
-    struct throttle t = of_rate(1000);
-    cr_expect(throttle_is_open(&t, 1001));
-    throttle_spend(&t, 5000, 1001);
-    cr_expect(throttle_is_open(&t, 1001), "the next partition of the same fetch");
-    cr_expect_not(throttle_is_open(&t, 1002));
+    for (int i = 0; i < SHARDS; i++) {
+        t[i] = (struct throttle){.rate = THROTTLE_NONE, .pool = pool};
+        throttle_set(&t[i], rate, 1000);
+    }
+}
+
+Test(throttle, the_shards_of_a_pool_share_its_rate_and_none_starves)
+{
+    for (uint64_t busy_count = 1; busy_count <= SHARDS; busy_count++) {
+        struct throttle_pool pool = {0};
+        struct throttle t[SHARDS];
+        open_pool(t, &pool, 100000);
+        uint64_t sent[SHARDS] = {0}, retry_ms[SHARDS] = {0};
+        for (uint64_t now_ms = 1000; now_ms < 61000; now_ms++) {
+            for (uint64_t i = 0; i < busy_count; i++) {
+                if (retry_ms[i] > now_ms) continue;
+                uint64_t bytes = throttle_allowance(&t[i], now_ms);
+                throttle_spend(&t[i], bytes, now_ms);
+                sent[i] += bytes;
+                retry_ms[i] = throttle_retry_ms(&t[i], i, now_ms);
+            }
+        }
+        uint64_t sum = sent[0] + sent[1] + sent[2];
+        cr_expect(sum > 5980000 && sum <= 6000001, "%llu", (unsigned long long)sum);
+        for (uint64_t i = 0; i < busy_count; i++) cr_expect_gt(sent[i], sum / busy_count * 2 / 3);
+    }
+}
+
+Test(throttle, a_pool_saves_a_quarter_of_a_second_and_takes_back_unsent_bytes)
+{
+    struct throttle_pool pool = {0};
+    struct throttle t[SHARDS];
+    open_pool(t, &pool, 1000);
+    cr_expect_eq(throttle_allowance(&t[0], 9000), 250);
+    throttle_spend(&t[0], 250, 9000);
+    cr_expect_eq(throttle_opens_ms(&t[1], 8999), 9000 + THROTTLE_STEP_MS, "its clock is behind");
+    throttle_refund(&t[2], 100, 9000);
+    cr_expect_eq(throttle_allowance(&t[1], 9000), 100);
+}
+
+Test(throttle, bytes_that_are_sent_while_the_pool_is_in_use_count_later)
+{
+    struct throttle_pool pool = {0};
+    struct throttle t[SHARDS];
+    open_pool(t, &pool, 1000);
+    count_set(&pool.users, 1);
+    cr_expect_eq(throttle_allowance(&t[0], 1200), 200);
+    throttle_spend(&t[0], 200, 1200);
+    cr_expect_not(throttle_is_open(&t[0], 1200));
+    count_set(&pool.users, 0);
+    cr_expect_not(throttle_is_open(&t[0], 1200));
+    cr_expect_not(throttle_is_open(&t[1], 1200));
 }
