@@ -12,6 +12,8 @@
 #include "security/config/configure.h"
 
 #define QUEUED_MIN_BYTES (1024 * 1024)
+#define SELECTOR_KEY "replica.selector.class"
+#define SELECTOR_OF_LEADER "org.apache.kafka.common.replica.LeaderSelector"
 
 _Static_assert(NODE_SEEDS_MAX <= RPC_SEEDS_MAX, "all of them are sent");
 _Static_assert(sizeof(((struct broker_listener *)0)->name) == NODE_NAME_SIZE, "names");
@@ -340,6 +342,24 @@ static int check_memory(struct server_config *c)
                          (long long)bytes, MEMORY_BUDGET_MIN_BYTES);
 }
 
+/* Another class is not refused, because earlier releases started with it. */
+static void take_selector(struct server_config *c, struct broker_options *o)
+{
+    if (!config_is_set(c, SELECTOR_KEY)) return;
+
+    const char *name = config_text(c, SELECTOR_KEY);
+    o->selects_by_rack = strcasecmp(name, CONFIG_RACK_AWARE_SELECTOR) == 0;
+    if (o->selects_by_rack && !config_is_set(c, "broker.rack")) {
+        config_note(
+            c, SELECTOR_KEY
+            " is set, but broker.rack is not: no leader redirects consumers to this broker");
+    } else if (!o->selects_by_rack && strcasecmp(name, SELECTOR_OF_LEADER) != 0) {
+        config_note(c, SELECTOR_KEY
+                    " has no effect: it names an unknown class, so consumers read from leaders; "
+                    "to read from their own rack, set it to " CONFIG_RACK_AWARE_SELECTOR);
+    }
+}
+
 int broker_configure(struct server_config *c, struct broker_options *o)
 {
     broker_options_default(o);
@@ -354,6 +374,7 @@ int broker_configure(struct server_config *c, struct broker_options *o)
     if (rc == 0) rc = take_replication_listener(c, o);
     if (rc == 0) maybe_refuse_clients(c, o);
     if (rc == 0) rc = fill_directories(c, o);
+    if (rc == 0) take_selector(c, o);
     const char *rack = config_text(c, "broker.rack");
     if (rc != 0 || rack == NULL) return rc;
     int size = snprintf(o->rack, sizeof o->rack, "%s", rack);

@@ -14,6 +14,7 @@
 #include "proto/kafka/kafka_errors.h"
 #include "proto/msg/data/fetch.h"
 
+#define FIRST_VERSION_WITH_RACK 11
 #define FIRST_VERSION_WITH_IDS 13
 #define FIRST_VERSION_WITH_LEADERS 16
 #define CONSUMER_MAX_BYTES (50u * 1024 * 1024)
@@ -29,6 +30,7 @@ struct fetch_state {
     bool is_incremental; /* The response has only changed partitions. */
     uint64_t deadline_ms;
     struct route_limits limits;
+    char *rack; /* Owned; limits.rack points to it. */
     uint32_t name_count;
     char *names[]; /* By slot; NULL where the image knows the topic by its id. */
 };
@@ -38,6 +40,7 @@ static void free_fetch_state(struct shard *s, void *state)
     (void)s;
     struct fetch_state *fetch = state;
     for (uint32_t i = 0; i < fetch->name_count; i++) free(fetch->names[i]);
+    free(fetch->rack);
     free(fetch);
 }
 
@@ -85,6 +88,7 @@ static void withhold(struct shard *s, struct op *op, int16_t error)
 {
     op->error = error;
     op->leader_id = META_NOBODY;
+    op->fetch.read_replica = META_NOBODY;
     env_file_unref(s->env, op->fetch.range.file);
     op->fetch.range = (struct journal_range){0};
     op->fetch.high_watermark = -1;
@@ -164,7 +168,19 @@ static void set_records(struct shard *s, struct fetch_response_partition *out, s
     out->records = (struct records){.size_bytes = range->size, .cookie = range};
 }
 
-static void fill_partition(struct fetch_response_partition *out, const struct op *op)
+/* A broker that refuses a consumer with a rack also redirects it to the leader that both know. Some
+ * clients return to the leader after an error only if the leader epoch has changed. */
+static int32_t read_replica_of(const struct shard *s, const struct op *op)
+{
+    const char *rack = op->group->rack;
+    if (op->error == KAFKA_NONE || rack == NULL || rack[0] == '\0') return op->fetch.read_replica;
+
+    bool is_known = op->leader_epoch == op->current_leader_epoch;
+    return is_known && op->leader_id != s->options->id ? op->leader_id : META_NOBODY;
+}
+
+static void fill_partition(const struct shard *s, struct fetch_response_partition *out,
+                           const struct op *op)
 {
     kafka_defaults(&schema_fetch_response_partition, out);
     out->partition_index = op->partition;
@@ -173,6 +189,7 @@ static void fill_partition(struct fetch_response_partition *out, const struct op
     out->last_stable_offset = op->fetch.last_stable;
     out->log_start_offset = op->fetch.start;
     out->cleaned_by_all = op->fetch.cleaned_by_all;
+    out->preferred_read_replica = read_replica_of(s, op);
     out->aborted_transactions = (struct array){.count = -1};
     if (op->reads_committed && op->error == KAFKA_NONE) {
         uint32_t count = op->fetch.range.size > 0 ? op->fetch.aborted_count : 0;
@@ -231,7 +248,7 @@ static bool fill_topics(struct shard *s, struct request *r, struct fetch_respons
         topics[topic_count - 1].partitions.count++;
         if (op->error != 0) metrics_on_error(s, r, op->error);
         if (op->fetch.range.size > 0) metrics_on_fetched(s, op);
-        fill_partition(&parts[used], op);
+        fill_partition(s, &parts[used], op);
         set_records(s, &parts[used++], op, &copy_bytes);
         last = op;
     }
@@ -327,6 +344,7 @@ static struct op *add_op(struct shard *s, struct request *r, struct route *route
     op->fetch.high_watermark = -1;
     op->fetch.last_stable = -1;
     op->fetch.start = -1;
+    op->fetch.read_replica = META_NOBODY;
     op->fetch.diverging_epoch = -1;
     op->fetch.diverging_end = -1;
     state->names[op->slot] = NULL;
@@ -336,13 +354,20 @@ static struct op *add_op(struct shard *s, struct request *r, struct route *route
     return op;
 }
 
-static void op_of_request(struct op *op, const struct fetch_request_partition *p)
+static int64_t watermark_of(const struct request *r, const struct fetch_request_partition *p)
+{
+    return r->conn->replica_id >= 0 ? p->high_watermark : FETCH_NO_WATERMARK;
+}
+
+static void op_of_request(const struct request *r, struct op *op,
+                          const struct fetch_request_partition *p)
 {
     op->current_leader_epoch = p->current_leader_epoch;
     op->fetch.offset = p->fetch_offset;
     op->fetch.last_epoch = p->last_fetched_epoch;
     op->fetch.log_start = p->log_start_offset;
     op->fetch.cleaned = p->cleaned;
+    op->fetch.watermark = watermark_of(r, p);
     op->fetch.max_bytes = p->partition_max_bytes > 0 ? (uint32_t)p->partition_max_bytes : 0;
 }
 
@@ -353,6 +378,7 @@ static void op_of_part(struct op *op, const struct fetch_part *part)
     op->fetch.last_epoch = part->last_epoch;
     op->fetch.log_start = part->log_start;
     op->fetch.cleaned = part->cleaned;
+    op->fetch.watermark = part->watermark;
     op->fetch.max_bytes = part->max_bytes;
     op->fetch.reported_watermark = part->reported_watermark;
     op->fetch.reported_stable = part->reported_stable;
@@ -387,6 +413,7 @@ static bool update_session(struct shard *s, const struct request *r, struct fetc
             part->offset = parts[j].fetch_offset;
             part->log_start = parts[j].log_start_offset;
             part->cleaned = parts[j].cleaned;
+            part->watermark = watermark_of(r, &parts[j]);
             part->max_bytes =
                 parts[j].partition_max_bytes > 0 ? (uint32_t)parts[j].partition_max_bytes : 0;
         }
@@ -448,7 +475,8 @@ static bool add_all_of_request(struct shard *s, struct request *r, const struct 
         struct uuid id = resolve(s, r, topics[i].topic_id, topics[i].topic);
         const struct fetch_request_partition *parts = topics[i].partitions.items;
         for (int32_t j = 0; j < topics[i].partitions.count; j++) {
-            op_of_request(add_op(s, r, route, id, topics[i].topic, parts[j].partition), &parts[j]);
+            op_of_request(r, add_op(s, r, route, id, topics[i].topic, parts[j].partition),
+                          &parts[j]);
         }
     }
     return true;
@@ -506,6 +534,20 @@ static int32_t fetcher_id(const struct request *r, const struct fetch_request *q
     bool is_debugger =
         q->replica_id == OP_OF_DEBUGGER || q->replica_state.replica_id == OP_OF_DEBUGGER;
     return is_debugger ? OP_OF_DEBUGGER : OP_OF_CONSUMER;
+}
+
+/* Returns a copy of the rack of a consumer that may read from followers; else NULL. */
+static char *copy_rack(const struct shard *s, const struct request *r,
+                       const struct fetch_request *q)
+{
+    if (!s->options->selects_by_rack || r->version.number < FIRST_VERSION_WITH_RACK) return NULL;
+    if (fetcher_id(r, q) != OP_OF_CONSUMER) return NULL;
+
+    /* No broker's rack is longer. */
+    size_t size = q->rack_id.size <= META_TEXT_MAX ? q->rack_id.size : 0;
+    char *rack = zeroed(size + 1);
+    if (size > 0) memcpy(rack, q->rack_id.data, size);
+    return rack;
 }
 
 static uint64_t max_wait_ms(const struct fetch_request *q)
@@ -568,6 +610,8 @@ static bool maybe_repeat(struct shard *s, struct request *r)
     state->is_incremental = old->is_incremental;
     state->deadline_ms = session->is_urgent ? 0 : old->deadline_ms;
     state->limits = old->limits;
+    state->rack = old->rack;
+    old->rack = NULL;
     state->limits.is_repeated = true;
     session->is_urgent = false;
     for (uint32_t i = 0; i < route.count; i++)
@@ -603,12 +647,15 @@ static void start_fetch(struct shard *s, struct request *r, const struct fetch_r
     bool must_report = !is_denied && is_report_due(s, session, q);
     if (must_report) session->reported_ms = env_now_ms(s->env);
     state->deadline_ms = deadline_ms(s, session, q);
+    state->rack = copy_rack(s, r, q);
     state->limits = (struct route_limits){
         .replica_id = fetcher_id(r, q),
         .replica_epoch = c->replica_epoch,
         .replica_alive_ms = conn_answered_ms(c, q->responses_seen),
         .session_id = state->session_id,
         .fetch_number = session != NULL ? ++session->fetch_number : 0,
+        .rack = state->rack,
+        .listener = c->listener,
         .min_bytes = min_bytes,
         .max_bytes = max_bytes,
     };

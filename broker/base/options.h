@@ -80,6 +80,7 @@ struct broker_options {
     const struct server_config *config; /* Their source, for DescribeConfigs; NULL: none. */
     uint32_t shard_count;
     char rack[64];
+    bool selects_by_rack; /* replica.selector.class: consumers may read from followers. */
     char cluster_id[23]; /* Of the log directory; "" if it is new. Checked by the controllers. */
     uint32_t listener_count;
     struct broker_listener listeners[META_LISTENERS_MAX];

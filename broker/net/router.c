@@ -58,6 +58,8 @@ static struct op_group *new_group(struct shard *s, const struct route *route, ui
     g->is_repeated = limits->is_repeated;
     g->session_id = limits->session_id;
     g->fetch_number = limits->fetch_number;
+    g->rack = limits->rack;
+    g->listener = limits->listener;
     g->min_bytes = limits->min_bytes;
     g->max_bytes = limits->max_bytes;
     g->deadline_ms = env_now_ms(s->env) + limits->wait_ms;

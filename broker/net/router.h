@@ -34,6 +34,8 @@ struct route_limits {
     bool is_repeated;
     int32_t session_id;
     uint64_t fetch_number;
+    const char *rack; /* As in struct op_group. */
+    uint32_t listener;
     uint64_t min_bytes;
     uint64_t max_bytes;
 };

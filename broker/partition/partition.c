@@ -7,6 +7,7 @@
 #include "broker/partition/read/fetch.h"
 #include "broker/partition/read/loans.h"
 #include "broker/partition/read/lookups.h"
+#include "broker/partition/read/nearest.h"
 #include "broker/partition/steps/corruption.h"
 #include "broker/partition/steps/followers.h"
 #include "broker/partition/steps/idle_sessions.h"
@@ -156,6 +157,7 @@ void partition_assign(struct partition *p)
     if (p->replica.role == REPLICA_LEADER) count_isr(p, isr_before);
     /* The fetch offset depends on flush.messages. */
     if (p->replica.role == REPLICA_FOLLOWER) partition_mark_changed(p);
+    if (p->replica.role == REPLICA_FOLLOWER) nearest_maybe_release(p);
     if (p->replica.leader_epoch != epoch_before || p->replica.leader != leader_before) {
         log_role(p);
         if (p->replica.role == REPLICA_FOLLOWER && CANARY(truncate_to_watermark)) {
@@ -555,11 +557,11 @@ struct partition *partition_of_job(const struct job *job)
     return journal_owner(journal_of_job(job));
 }
 
-/* Only the cleaner reads a follower's log, so the page cache is left to the leaders. */
+/* The page cache is left to the leaders, unless the cleaner or consumers read a follower's log. */
 static bool stays_cached(const struct partition *p)
 {
     return p->fetcher.leader == META_NOBODY || p->config.is_compacted ||
-           p->host->options->replica_cache_bytes < 0;
+           p->host->options->replica_cache_bytes < 0 || nearest_has_readers(p);
 }
 
 static void write_out(struct partition *p)
@@ -597,7 +599,10 @@ static void on_journal_job(struct partition *p, struct job *job)
         write_out(p);
         follow_on_written(p);
     }
-    if ((events & JOURNAL_EVENT_CORRUPT) != 0) corruption_check(p);
+    if ((events & JOURNAL_EVENT_CORRUPT) != 0) {
+        corruption_check(p);
+        partition_mark_changed(p); /* A follower withdraws or renews its offer (nearest.h). */
+    }
     if ((events & JOURNAL_EVENT_READ) != 0) waiters_wake(p);
     if ((events & JOURNAL_EVENT_FOUND) != 0) waiters_on_found(p);
     if ((events & JOURNAL_EVENT_SEARCHED) != 0) partition_on_searched(p);

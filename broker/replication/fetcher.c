@@ -5,13 +5,14 @@
 #include <string.h>
 
 #include "broker/base/peers.h"
+#include "broker/partition/steps/idle_sessions.h"
 #include "broker/partition/storage/space.h"
 #include "broker/partition/write/follow.h"
 #include "common/base/check.h"
 #include "proto/kafka/kafka_errors.h"
 #include "proto/msg/data/fetch.h"
 
-#define FETCH_VERSION 17
+#define FETCH_VERSION 18
 #define RETRY_MIN_MS 10
 #define RETRY_MAX_MS 200
 #define IN_FLIGHT_MAX 2
@@ -325,6 +326,8 @@ static void reset(struct fetcher *f)
     {
         p->fetcher.in_session = false;
         enqueue(f, p);
+        /* The fetches of its consumers must find out whether the follower is cut off. */
+        (void)idle_sessions_notify(p, false);
     }
     f->session_count = 0;
     f->admitted_count = 0;
@@ -404,7 +407,8 @@ static bool position_changed(const struct shard *s, const struct partition *p,
     return !p->fetcher.in_session || sent->offset != at->offset ||
            sent->log_start != at->log_start || sent->leader_epoch != at->leader_epoch ||
            sent->last_epoch != at->last_epoch || sent->is_for_corruption != at->is_for_corruption ||
-           sent->cleaned != at->cleaned || p->fetcher.sent_max_bytes != wanted_bytes(s, p);
+           sent->cleaned != at->cleaned || sent->watermark != at->watermark ||
+           p->fetcher.sent_max_bytes != wanted_bytes(s, p);
 }
 
 static void fill_partition(struct shard *s, struct partition *p,
@@ -418,6 +422,7 @@ static void fill_partition(struct shard *s, struct partition *p,
     out->last_fetched_epoch = at->last_epoch;
     out->log_start_offset = at->log_start;
     out->cleaned = at->cleaned;
+    out->high_watermark = at->watermark;
     out->partition_max_bytes = (int32_t)wanted_bytes(s, p);
     *topic = (struct fetch_request_topic){.topic_id = p->key.topic_id,
                                           .partitions = {.items = out, .count = 1}};

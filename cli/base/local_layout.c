@@ -13,6 +13,7 @@
 #include "common/base/check.h"
 #include "common/fs.h"
 #include "proto/config/properties.h"
+#include "proto/config/server_keys.h"
 
 #define HOST "127.0.0.1"
 
@@ -399,8 +400,10 @@ static int write_node(const struct cluster *c, const struct node *n)
         pairs_set(&p, "inter.broker.listener.name", "INTERNAL");
         pairs_setf(&p, "num.brokers.per.host", "%lld", (long long)c->layout.brokers);
         const struct strings *racks = &c->layout.racks;
-        if (racks->count > 0)
+        if (racks->count > 0) {
             pairs_set(&p, "broker.rack", racks->items[(size_t)(n - c->nodes) % racks->count]);
+            pairs_set(&p, "replica.selector.class", CONFIG_RACK_AWARE_SELECTOR);
+        }
     } else {
         pairs_setf(&p, "listeners", "CONTROLLER://%s", n->address);
         pairs_set(&p, "listener.security.protocol.map", "CONTROLLER:PLAINTEXT");

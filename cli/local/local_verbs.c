@@ -335,7 +335,8 @@ int verb_up(int argc, char **argv)
         OPT_GIVEN("brokers", &s->brokers, "N", 1, LOCAL_NODES_MAX, &o.brokers_given,
                   "number of brokers (default: 3); a higher number adds brokers"),
         OPT_TEXT("racks", 0, &o.racks, "NAME,...",
-                 "racks that the brokers get in turn, also those that are added later"),
+                 "racks that the brokers get in turn, also those that are added later; consumers "
+                 "with client.rack read from their own"),
         OPT_GIVEN("controllers", &s->controllers, "N", 1, LOCAL_NODES_MAX, &o.controllers_given,
                   "number of controllers (default: 3)"),
         OPT_GIVEN("port", &s->port, "PORT", 1, 65535, &o.port_given,

@@ -41,6 +41,7 @@ enum canary {
     CANARY_fenced_lease,
     CANARY_fencing_unmarked,
     CANARY_fetch_uncommitted,
+    CANARY_follower_uncommitted,
     CANARY_followers_wait_for_memory,
     CANARY_forget_epochs,
     CANARY_forget_evicted,
@@ -85,6 +86,7 @@ enum canary {
     CANARY_pause_blames_followers,
     CANARY_push_skips,
     CANARY_push_uncommitted,
+    CANARY_reads_outside_isr,
     CANARY_recover_early,
     CANARY_register_keeps,
     CANARY_remove_beyond,
@@ -120,6 +122,7 @@ enum canary {
     CANARY_under_min_isr,
     CANARY_unread_kept,
     CANARY_vote_blindly,
+    CANARY_watermark_waits,
     CANARY_written_early,
 };
 

@@ -47,6 +47,9 @@ struct server_key {
 const struct server_key *config_key_at(uint32_t index);
 const struct server_key *config_key_find(const char *name); /* NULL: no such key. */
 
+/* The value of replica.selector.class with which consumers read from followers. */
+#define CONFIG_RACK_AWARE_SELECTOR "org.apache.kafka.common.replica.RackAwareReplicaSelector"
+
 #define CONFIG_LISTENER_PREFIX "listener.name."
 
 /* Returns KEY of listener.name.NAME.KEY or listener.name.NAME.MECHANISM.KEY. NULL: the name has

@@ -529,11 +529,14 @@ X("replica.high.watermark.checkpoint.interval.ms", NUMBER, NO_EFFECT, BOTH, NULL
 X("replica.lag.time.max.ms", NUMBER, SUPPORTED, BROKER, "30000", 10, INT32_MAX,
   "a follower leaves the ISR if it fetches but does not catch up for this time")
 X("replica.page.cache.bytes", NUMBER, SUPPORTED, BROKER, "8388608", -1, INT64_MAX,
-  "bytes at the end of a follower's log that stay in the page cache (up to twice this value); "
+  "bytes at the end of a follower's log that stay in the page cache (up to twice this value) "
+  "while no consumer reads from it; "
   "older data is written back and evicted, and direct writes are never cached; "
   "-1: the kernel decides, and no write is direct")
-X("replica.selector.class", TEXT, NO_EFFECT, BOTH, NULL, 0, 0,
-  "consumers read from leaders")
+X("replica.selector.class", TEXT, SUPPORTED, BROKER, NULL, 0, 0,
+  "org.apache.kafka.common.replica.RackAwareReplicaSelector: a consumer reads from an in-sync "
+  "replica whose broker.rack equals its client.rack; default, or "
+  "org.apache.kafka.common.replica.LeaderSelector: consumers read from leaders")
 X("replica.socket.receive.buffer.bytes", NUMBER, NO_EFFECT, BOTH, NULL, -1, INT32_MAX,
   "the kernel sizes socket buffers automatically")
 X("replica.socket.timeout.ms", NUMBER, NO_EFFECT, BOTH, NULL, -1, INT32_MAX,

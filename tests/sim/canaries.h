@@ -62,6 +62,8 @@
       12, "leader epochs without records are not reported to clients (KIP-320)") \
     X(fetch_uncommitted, DEFAULT, \
       2, "consumers read past the high watermark") \
+    X(follower_uncommitted, RACKS, \
+      2, "a follower serves consumers past its high watermark (KIP-392)") \
     X(ring_forgets, DEFAULT, \
       2, "follower fetches are omitted from the event ring") \
     X(join_below_epoch, DEFAULT, \
@@ -203,6 +205,7 @@ enum canary_scenario {
     SCENARIO_CONSUMER_GROUPS,
     SCENARIO_DISK_FAULTS,
     SCENARIO_BULK,
+    SCENARIO_RACKS,
     SCENARIO_TRANSACTIONS,
     SCENARIO_REPLACED_COORDINATORS, /* Brokers lose the controllers, but not their followers. */
     SCENARIO_SECURITY,

@@ -155,6 +155,7 @@ static void print_result(const struct run_result *r, FILE *to)
     (void)fprintf(to, "%llu abandoned; %llu read; %llu acks=1 lost to faults\n",
                   (unsigned long long)r->abandoned, (unsigned long long)r->read,
                   (unsigned long long)r->lost_explained);
+    (void)fprintf(to, "%llu reads from followers, ", (unsigned long long)r->follower_reads);
     (void)fprintf(to, "%llu leader changes, %llu terms, %llu decisions\nfaults:",
                   (unsigned long long)r->leader_changes, (unsigned long long)r->terms,
                   (unsigned long long)r->decisions);
@@ -353,6 +354,7 @@ static void add_up(struct run_result *sum, const struct run_result *r)
     sum->acked += r->acked;
     sum->abandoned += r->abandoned;
     sum->read += r->read;
+    sum->follower_reads += r->follower_reads;
     sum->lost_explained += r->lost_explained;
     sum->leader_changes += r->leader_changes;
     sum->terms += r->terms;
@@ -480,15 +482,15 @@ static int check_faults(const struct many *m)
     const struct {
         const char *name;
         uint64_t count;
-    } events[] = {
+    } events[] = {{"follower_reads", m->sum.follower_reads},
 #define X(name) {#name, m->sum.world.name},
-        WORLD_FAULTS(X)
+                  WORLD_FAULTS(X)
 #undef X
 #define X(name) {#name, m->sum.txns.name},
-            TXN_COUNTS(X)
+                      TXN_COUNTS(X)
 #undef X
 #define X(name) {#name, m->sum.access.name},
-                ACCESS_COUNTS(X)
+                          ACCESS_COUNTS(X)
 #undef X
     };
     for (size_t i = 0; i < sizeof events / sizeof events[0]; i++) {

@@ -475,6 +475,7 @@ static struct run_result result_of(struct run *r)
         .acked = r->history.acked,
         .abandoned = r->history.abandoned,
         .read = r->history.read,
+        .follower_reads = r->history.follower_reads,
         .lost_explained = r->history.lost_explained,
         .leader_changes = r->history.leader_changes,
         .terms = r->oracles.term_count,

@@ -20,6 +20,7 @@ struct run_result {
     uint64_t acked;  /* with acks=1 or all. */
     uint64_t abandoned;
     uint64_t read;
+    uint64_t follower_reads;
     uint64_t lost_explained;
     uint64_t leader_changes;
     uint64_t terms;

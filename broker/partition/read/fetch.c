@@ -1,5 +1,6 @@
 #include "broker/partition/read/fetch.h"
 
+#include "broker/partition/read/nearest.h"
 #include "broker/partition/read/position.h"
 #include "broker/partition/read/reads.h"
 #include "broker/partition/steps/corruption.h"
@@ -58,16 +59,20 @@ static void note_follower(struct partition *p, const struct op *op)
     waiters_on_follower(p);
 }
 
-/* If the leader's disk is full, only a follower with free space can take over (disks.h). */
-static void note_follower_space(struct partition *p, const struct op *op)
+static void set_member(struct id_set *set, int32_t id, bool is_member)
 {
-    if (p->fetch.leader_epoch != p->replica.leader_epoch) p->fetch.with_space = (struct id_set){0};
-    p->fetch.leader_epoch = p->replica.leader_epoch;
-    if (op_follower_is_full(op)) {
-        (void)id_set_remove(&p->fetch.with_space, op->group->replica_id);
-    } else {
-        (void)id_set_add(&p->fetch.with_space, op->group->replica_id);
-    }
+    (void)(is_member ? id_set_add(set, id) : id_set_remove(set, id));
+}
+
+/* If the leader's disk is full, only a follower with free space can take over (disks.h). */
+static void note_follower_abilities(struct partition *p, const struct op *op)
+{
+    struct partition_fetch *f = &p->fetch;
+    if (f->leader_epoch != p->replica.leader_epoch)
+        f->with_space = f->offering = (struct id_set){0};
+    f->leader_epoch = p->replica.leader_epoch;
+    set_member(&f->with_space, op->group->replica_id, !op_follower_is_full(op));
+    set_member(&f->offering, op->group->replica_id, op->fetch.watermark != FETCH_NO_WATERMARK);
 }
 
 static void exchange_cleaned(struct partition *p, struct op *op)
@@ -87,6 +92,7 @@ static void fill_state(const struct partition *p, struct op *op)
     if (op->fetch.reported_watermark != op->fetch.high_watermark) op->fetch.has_update = true;
     if (op->fetch.reported_stable != op->fetch.last_stable) op->fetch.has_update = true;
     if (op->fetch.reported_start != op->fetch.start) op->fetch.has_update = true;
+    if (op_lacks_watermark(op, op->fetch.high_watermark)) op->fetch.has_update = true;
 }
 
 static void fail_fetch(struct partition *p, struct op *op, int16_t error)
@@ -108,6 +114,34 @@ static bool delays_deletion(const struct partition *p, const struct op *op)
            op->fetch.reported_start != op->fetch.start;
 }
 
+/* Finishes the op without records. The response does not wait for the request's other partitions
+ * (KAFKA-13767). */
+static void finish_at_once(struct partition *p, struct op *op)
+{
+    op->group->must_respond = true;
+    fill_state(p, op);
+    op->fetch.has_update = true;
+    op_finish(p->host, op, KAFKA_NONE);
+}
+
+/* A consumer reads only committed records. If they diverge, this replica is stale, unless there was
+ * an unclean election. In that case the leader holds the lease. */
+static bool may_report_divergence(const struct partition *p, const struct op *op)
+{
+    return is_follower(op) || (!reads_is_from_follower(p, op) && partition_holds_lease(p));
+}
+
+/* Returns true if the consumer is sent to a follower. */
+static bool maybe_redirect(struct partition *p, struct op *op)
+{
+    if (op->group->rack == NULL || !partition_leads(p)) return false;
+    op->fetch.read_replica = nearest_select(p, op);
+    if (op->fetch.read_replica == META_NOBODY) return false;
+
+    finish_at_once(p, op);
+    return true;
+}
+
 void partition_watch(struct partition *p, struct op *op)
 {
     op->fetch.read_from = op->fetch.offset;
@@ -120,27 +154,25 @@ void partition_watch(struct partition *p, struct op *op)
         return;
     }
     if (diverges(p, op)) {
-        /* A consumer reads only committed records. If they diverge, this leader is stale, unless
-         * there was an unclean election. In that case it holds the lease. */
-        if (!is_follower(op) && !partition_holds_lease(p)) {
+        if (may_report_divergence(p, op)) {
+            finish_at_once(p, op);
+        } else {
             fail_fetch(p, op, KAFKA_NOT_LEADER_OR_FOLLOWER);
-            return;
         }
-        op->group->must_respond = true;
-        fill_state(p, op);
-        op->fetch.has_update = true;
-        op_finish(p->host, op, KAFKA_NONE);
         return;
     }
     int64_t end = is_follower(op) ? journal_assigned(p->journal) : journal_written(p->journal);
     if (op->fetch.offset < journal_start(p->journal) || op->fetch.offset > end) {
         bool is_ahead = !is_follower(op) && op->fetch.offset > end;
-        fail_fetch(p, op, is_ahead ? reads_error_past_end(p) : KAFKA_OFFSET_OUT_OF_RANGE);
+        fail_fetch(p, op, is_ahead ? reads_error_past_end(p, op) : KAFKA_OFFSET_OUT_OF_RANGE);
         return;
     }
+    if (maybe_redirect(p, op)) return;
+    op->fetch.is_from_follower = reads_is_from_follower(p, op);
+    if (op->fetch.is_from_follower) p->fetch.follower_read_ms = env_now_ms(p->host->env);
     /* A follower with a full disk stays in sync only while there are no new records. */
     bool falls_behind = op_follower_is_full(op) && op->fetch.offset < p->replica.written;
-    if (is_follower(op)) note_follower_space(p, op);
+    if (is_follower(op)) note_follower_abilities(p, op);
     if (is_follower(op) && p->config.is_compacted) exchange_cleaned(p, op);
     if (is_follower(op) && !falls_behind && !op->group->is_repeated) note_follower(p, op);
     if (!reads_has_role(p, op)) {
@@ -148,7 +180,8 @@ void partition_watch(struct partition *p, struct op *op)
         return;
     }
     fill_state(p, op);
-    if (delays_deletion(p, op)) op->group->must_respond = true;
+    if (delays_deletion(p, op) || op_lacks_watermark(op, op->fetch.high_watermark))
+        op->group->must_respond = true;
     waiters_watch(p, op);
 }
 
@@ -191,7 +224,9 @@ static struct follower_session *steady_session(const struct partition *p, const 
 /* The reader is at the end of the log, and all of it is committed and stable. */
 static void maybe_become_idle(struct partition *p, struct op *op)
 {
-    if (!op->fetch.may_be_idle || !partition_leads(p)) return;
+    if (!op->fetch.may_be_idle || !(partition_leads(p) || op->fetch.is_from_follower)) return;
+    /* A follower may discard a response. Without its leader, it may soon have to stop serving. */
+    if (op_lacks_watermark(op, op->fetch.high_watermark) || p->fetcher.is_queued) return;
     if (op->fetch.offset != p->replica.written || op->fetch.offset != op->fetch.last_stable) return;
 
     struct follower_session *follower = is_follower(op) ? steady_session(p, op) : NULL;

@@ -1,6 +1,5 @@
-/* fetch.h -- serves fetches from the leader's log: to consumers up to the high watermark or the
- * last stable offset, to followers up to the log end offset. Runs on the thread of the shard that
- * owns the partition. */
+/* fetch.h -- serves fetches: to consumers up to the high watermark or the last stable offset, to
+ * followers up to the log end offset. Runs on the thread of the shard that owns the partition. */
 #ifndef BROKER_PARTITION_READ_FETCH_H
 #define BROKER_PARTITION_READ_FETCH_H
 

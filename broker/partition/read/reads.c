@@ -1,5 +1,6 @@
 #include "broker/partition/read/reads.h"
 
+#include "broker/partition/read/nearest.h"
 #include "broker/partition/read/position.h"
 #include "broker/partition/steps/followers.h"
 #include "common/base/canary.h"
@@ -8,13 +9,22 @@
 
 bool reads_has_role(const struct partition *p, const struct op *op)
 {
+    if (reads_is_from_follower(p, op)) return nearest_serves(p);
     return partition_leads(p) || op_is_of_debugger(op) || op->group->kind == OP_PRODUCERS;
 }
 
-/* The consumer has read committed records, so either this leader is stale or there was an unclean
- * election. */
-int16_t reads_error_past_end(const struct partition *p)
+int16_t reads_error_past_end(const struct partition *p, const struct op *op)
 {
+    if (reads_is_from_follower(p, op)) {
+        /* KIP-392. Without the controllers, it may have left the ISR, and miss committed records.
+         */
+        const struct partition_host *host = p->host;
+        bool may_exist = op->fetch.offset <= p->replica.leader_watermark ||
+                         env_clock_ms(host->env) > host->session_ms + host->options->lease_ms;
+        return may_exist ? KAFKA_OFFSET_NOT_AVAILABLE : KAFKA_OFFSET_OUT_OF_RANGE;
+    }
+    /* The consumer has read committed records, so either this leader is stale or there was an
+     * unclean election. */
     return partition_holds_lease(p) ? KAFKA_OFFSET_OUT_OF_RANGE : KAFKA_NOT_LEADER_OR_FOLLOWER;
 }
 
@@ -35,7 +45,8 @@ static int16_t check_fetch_epochs(const struct partition *p, const struct op *op
     if (error != KAFKA_NONE || op->fetch.last_epoch <= p->replica.leader_epoch) return error;
 
     /* A reader that has seen a later leader epoch must not get a divergence from this leader. */
-    return is_follower ? KAFKA_UNKNOWN_LEADER_EPOCH : reads_error_past_end(p);
+    if (reads_is_from_follower(p, op)) return KAFKA_NOT_LEADER_OR_FOLLOWER;
+    return is_follower ? KAFKA_UNKNOWN_LEADER_EPOCH : reads_error_past_end(p, op);
 }
 
 static int16_t check_fetch(const struct partition *p, const struct op *op)

@@ -3,6 +3,7 @@
  *
  *   op                                   served by     checks
  *   Fetch                                the leader    the leader epoch; the last fetched epoch
+ *   Fetch of a consumer (nearest.h)      followers     the same
  *   ListOffsets                          the leader    the leader epoch
  *   OffsetForLeaderEpoch                 the leader    the leader epoch; the requested epoch
  *   any of these with OP_OF_DEBUGGER     any replica   the same
@@ -22,6 +23,12 @@ int16_t reads_check(const struct partition *p, const struct op *op);
 bool reads_has_role(const struct partition *p, const struct op *op);
 
 /* Returns the error for a consumer whose position is past the log end. */
-int16_t reads_error_past_end(const struct partition *p);
+int16_t reads_error_past_end(const struct partition *p, const struct op *op);
+
+/* Returns whether the op is a consumer's fetch from a follower. */
+static inline bool reads_is_from_follower(const struct partition *p, const struct op *op)
+{
+    return op->group->rack != NULL && !partition_leads(p);
+}
 
 #endif

@@ -8,7 +8,9 @@
 
 struct partition_fetch {
     struct id_set with_space; /* Followers that have free space, so they request records. */
-    int32_t leader_epoch;     /* The epoch in which `with_space` is valid. */
+    struct id_set offering;   /* Followers that serve consumers (read/nearest.h). */
+    int32_t leader_epoch;     /* The epoch in which both are valid. */
+    uint64_t follower_read_ms; /* When a consumer last fetched from it as a follower; 0: never. */
 };
 
 #endif

@@ -13,6 +13,7 @@ struct partition_position {
     int64_t offset;
     int64_t log_start;
     int64_t cleaned; /* cleaned.h */
+    int64_t watermark; /* nearest_offer() */
     int32_t last_epoch;
     int32_t leader_epoch;
     bool is_for_corruption;

@@ -16,6 +16,7 @@
 #include <stdint.h>
 #include <sys/queue.h>
 
+#include "common/base/canary.h"
 #include "common/base/count.h"
 #include "common/base/timers.h"
 #include "common/env.h"
@@ -31,6 +32,9 @@ enum op_kind {
     OP_PRODUCERS, /* On leaders and followers. */
     OP_MOVE_DIR,  /* On leaders and followers: to another log directory. */
 };
+
+/* In place of a follower's high watermark: it needs no response for a new one (KIP-1166). */
+#define FETCH_NO_WATERMARK INT64_MAX
 
 struct marker_request; /* markers_state.h */
 struct fetch_response_aborted_transaction;
@@ -80,6 +84,7 @@ struct op {
             int64_t read_from;    /* There are no records between `offset` and this. */
             int64_t log_start;    /* A follower's; -1 for consumers. */
             int64_t cleaned;      /* A follower's (cleaned.h). */
+            int64_t watermark;    /* A follower's, or FETCH_NO_WATERMARK. */
             int32_t last_epoch;   /* -1: not specified. */
             uint32_t max_bytes;   /* Of a follower: 0 if its disk has no free space. */
             uint64_t ready_bytes; /* Counted in group->all_ready. */
@@ -95,6 +100,8 @@ struct op {
             int64_t last_stable;
             int64_t cleaned_by_all;
             int64_t start;
+            int32_t read_replica;    /* The consumer is redirected to it; or META_NOBODY. */
+            bool is_from_follower;   /* A follower has served the consumer. */
             int32_t diverging_epoch; /* -1: the logs do not diverge. */
             int64_t diverging_end;
             struct journal_range range;
@@ -186,6 +193,10 @@ struct op_group {
     bool is_repeated;          /* Started again: the follower has sent nothing new. */
     int32_t session_id;        /* 0: none. */
     uint64_t fetch_number;     /* Counts the requests of the session. */
+    /* Of a consumer that may read from followers (read/nearest.h); else NULL. The request owns it.
+     */
+    const char *rack;
+    uint32_t listener; /* Of that consumer's connection. */
     uint64_t min_bytes;
     uint64_t max_bytes;
     struct count ready; /* Bytes. The request's first group counts them for all its groups. */
@@ -221,6 +232,13 @@ static inline bool op_is_of_debugger(const struct op *op)
 static inline bool op_follower_is_full(const struct op *op)
 {
     return op->group->replica_id >= 0 && op->fetch.max_bytes == 0;
+}
+
+/* Returns whether a follower waits to learn that records which it has are committed. */
+static inline bool op_lacks_watermark(const struct op *op, int64_t high_watermark)
+{
+    return op->fetch.watermark < high_watermark && op->fetch.watermark < op->fetch.offset &&
+           !CANARY(watermark_waits);
 }
 
 /* Returns whether all groups of the request together have min_bytes. */

@@ -83,5 +83,6 @@ int64_t partition_visible_end(const struct partition *p, const struct op *op)
 {
     bool is_consumer = op->group->replica_id == OP_OF_CONSUMER;
     if (!is_consumer || CANARY(fetch_uncommitted)) return p->replica.written;
+    if (CANARY(follower_uncommitted) && !partition_leads(p)) return p->replica.written;
     return op->reads_committed ? partition_last_stable(p) : p->replica.high_watermark;
 }

@@ -240,6 +240,11 @@ void waiters_fail_all(struct partition *p, int16_t error)
     fail_list(p, &p->waiters.committed, error);
     fail_list(p, &p->waiters.time_lookups, error);
     fail_list(p, &p->waiters.deletes, error);
+    waiters_fail_fetches(p, error);
+}
+
+void waiters_fail_fetches(struct partition *p, int16_t error)
+{
     (void)idle_sessions_notify(p, false);
     /* A fetch completes when its group is checked again. */
     struct op *op;
@@ -320,7 +325,10 @@ void waiters_recount(struct partition *p)
     TAILQ_FOREACH(op, &p->waiters.fetches, wait)
     {
         recount(p, op);
-        if (op->fetch.ready_bytes > 0 && op_group_has_enough(op->group)) {
+        if (op_lacks_watermark(op, p->replica.high_watermark)) {
+            op->group->must_respond = true;
+            waiters_wake_group(p->host, op->group);
+        } else if (op->fetch.ready_bytes > 0 && op_group_has_enough(op->group)) {
             waiters_wake_group(p->host, op->group);
         }
     }

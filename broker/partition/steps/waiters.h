@@ -36,6 +36,7 @@ void waiters_on_watermark(struct partition *p); /* acks=all */
 void waiters_on_follower(struct partition *p);  /* DeleteRecords */
 void waiters_on_found(struct partition *p);     /* ListOffsets by time */
 void waiters_fail_all(struct partition *p, int16_t error);
+void waiters_fail_fetches(struct partition *p, int16_t error);
 /* Fails the produce ops whose batches end above `end`, because they were not written. */
 void waiters_on_disk_full(struct partition *p, int64_t end);
 

@@ -1,6 +1,7 @@
 #include "broker/partition/write/follow.h"
 
 #include "broker/partition/read/loans.h"
+#include "broker/partition/read/nearest.h"
 #include "broker/partition/steps/corruption.h"
 #include "broker/partition/steps/stable.h"
 #include "broker/partition/steps/steps.h"
@@ -20,6 +21,7 @@ struct partition_position partition_position(const struct partition *p)
         .offset = offset,
         .log_start = journal_start(p->journal),
         .cleaned = partition_cleaned(p),
+        .watermark = nearest_offer(p),
         .last_epoch = offset > 0 ? epochs_of(epochs, offset - 1) : -1,
         .leader_epoch = p->replica.leader_epoch,
         .is_for_corruption = corruption >= 0 && corruption == offset,

@@ -8,6 +8,9 @@
  *
  * In runs with transactions, most consumers use read_committed. These also restart from the
  * beginning, and so read old segments after compaction, recovery and leader changes.
+ *
+ * In runs with racks, it follows redirects (KIP-392). It returns to the leader only after an error
+ * or a lost connection, so a follower that holds it without records fails the liveness phase.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -24,6 +27,7 @@
 #define RETRY_MS 50
 #define SESSION_VERSION 7
 #define EPOCH_VERSION 9 /* This Fetch version has the leader epoch. */
+#define RACK_VERSION 11
 #define CHECK_VERSION 2 /* This OffsetForLeaderEpoch version has the leader epoch. */
 #define COMMIT_TURNS 50
 #define START_TURNS 2000          /* On average. */
@@ -57,6 +61,7 @@ struct read {
     int64_t seeks;         /* LIST_OFFSETS_EARLIEST or _LATEST to reset; 0: no reset. */
     bool is_offset_pending; /* ListOffsets or OffsetForLeaderEpoch is in flight. */
     uint64_t retry_ms;
+    int32_t follower_id; /* The broker to which it was redirected; 0: none. */
     struct reported reported[CLUSTER_BROKERS_MAX];
 };
 
@@ -87,6 +92,7 @@ struct consumer_client {
     bool has_rewound;  /* After the faults. */
     uint32_t pause_ms; /* At most, between two fetches from a broker. */
     bool sends_epoch;
+    const char *rack; /* "": none. */
     uint32_t wait_ms;
     uint32_t max_bytes;
     uint32_t partition_max_bytes;
@@ -156,6 +162,13 @@ static int32_t leader_of(struct consumer_client *s, struct read *r, int32_t *epo
     return t->partitions[r->number].leader - 1;
 }
 
+/* Returns the index of the broker from which it fetches, or -1. */
+static int32_t source_of(struct consumer_client *s, struct read *r, int32_t *epoch)
+{
+    int32_t leader = leader_of(s, r, epoch);
+    return leader >= 0 && r->follower_id > 0 ? r->follower_id - 1 : leader;
+}
+
 static void session_forget(struct consumer_client *s, uint32_t broker)
 {
     s->sessions[broker].id = 0;
@@ -221,7 +234,7 @@ static void fill_fetch(struct consumer_client *s, uint32_t broker, struct fetch_
         struct read *r = &s->reads[i];
         const struct reported *reported = &r->reported[broker];
         int32_t epoch = -1;
-        bool is_here = leader_of(s, r, &epoch) == (int32_t)broker && is_settled(s, r, epoch) &&
+        bool is_here = source_of(s, r, &epoch) == (int32_t)broker && is_settled(s, r, epoch) &&
                        now >= r->retry_ms;
         if (!is_here && reported->is_known) forget(a, r, broker);
         if (!is_here) continue;
@@ -250,6 +263,7 @@ static void fetch(struct consumer_client *s, uint32_t broker)
 
     a->q.max_wait_ms = (int32_t)s->wait_ms;
     a->q.min_bytes = 1;
+    a->q.rack_id = slice_of_text(s->rack);
     a->q.isolation_level = s->reads_committed ? FETCH_READ_COMMITTED : FETCH_READ_UNCOMMITTED;
     a->q.max_bytes = (int32_t)(s->c.is_slow ? CATCH_UP_BYTES : s->max_bytes);
     a->q.topics = (struct array){a->topics, a->topic_count};
@@ -327,6 +341,33 @@ static bool is_of_epoch(struct consumer_client *s, const struct read *r, uint32_
     return false;
 }
 
+static bool is_visible(struct consumer_client *s, const struct read *r, uint32_t broker,
+                       const struct fetch_response_partition *p, int64_t offset)
+{
+    int64_t end = s->reads_committed ? p->last_stable_offset : p->high_watermark;
+    if (offset < end) return true;
+    sim_violation(s->c.cluster->sim,
+                  "[read] broker-%u sent %s offset %lld of %s, but its %s is %lld", broker + 1,
+                  s->c.name, (long long)offset, history_part_name(s->c.history, r->part),
+                  s->reads_committed ? "last stable offset" : "high watermark", (long long)end);
+    return false;
+}
+
+static void follow_redirect(struct consumer_client *s, struct read *r, uint32_t broker,
+                            const struct fetch_response_partition *p)
+{
+    const struct cluster_options *o = &s->c.cluster->options;
+    int32_t id = r->follower_id = p->preferred_read_replica;
+    bool is_near = strcmp(cluster_rack(o, (uint32_t)id - 1), s->rack) == 0 &&
+                   strcmp(cluster_rack(o, broker), s->rack) != 0;
+    if (is_near && id != o->without_selector && p->records.size_bytes == 0) return;
+    sim_violation(
+        s->c.cluster->sim,
+        "[redirect] broker-%u sends %s of rack \"%s\" to broker-%d for %s, with %llu bytes",
+        broker + 1, s->c.name, s->rack, id, history_part_name(s->c.history, r->part),
+        (unsigned long long)p->records.size_bytes);
+}
+
 static void take_batches(struct consumer_client *s, struct read *r, uint32_t broker,
                          const struct fetch_response_partition *p)
 {
@@ -354,6 +395,7 @@ static void take_batches(struct consumer_client *s, struct read *r, uint32_t bro
                           history_part_name(s->c.history, r->part), (long long)header.base_offset);
             return;
         }
+        if (!is_visible(s, r, broker, p, header.base_offset)) return;
         history_read(s->c.history, r->part, batch, &header, s->c.name);
         if (is_compacted) compaction_check(s->txns, r->part, r->position.offset, batch, s->c.name);
         if (s->reads_committed && header.record_count > 0)
@@ -379,6 +421,8 @@ static void take_partition(struct consumer_client *s, struct read *r, uint32_t b
         return;
     }
     if (p->error_code == KAFKA_NONE) {
+        if (p->preferred_read_replica >= 0) follow_redirect(s, r, broker, p);
+        c->history->follower_reads += r->follower_id > 0 && p->records.size_bytes > 0;
         if (p->records.data != NULL) take_batches(s, r, broker, p);
         struct txn_offsets offsets = {p->log_start_offset, p->last_stable_offset,
                                       p->high_watermark};
@@ -388,7 +432,10 @@ static void take_partition(struct consumer_client *s, struct read *r, uint32_t b
     }
     r->retry_ms = env_now_ms(c->env) + RETRY_MS;
     client_refresh_metadata(c);
-    if (p->error_code != KAFKA_OFFSET_OUT_OF_RANGE || is_temporary_topic(r)) return;
+    bool is_of_follower = r->follower_id > 0;
+    r->follower_id = 0;
+    if (p->error_code != KAFKA_OFFSET_OUT_OF_RANGE || is_temporary_topic(r) || is_of_follower)
+        return;
     /* After DeleteRecords, slower consumers resume at the log start offset. */
     bool is_deleted = r->position.offset < c->history->parts[r->part].delete_before;
     r->seeks = is_deleted ? LIST_OFFSETS_EARLIEST : LIST_OFFSETS_LATEST;
@@ -417,6 +464,9 @@ static void on_fetched(struct consumer_client *s, uint32_t broker, const struct 
     session->is_over = false;
     if (s->pause_ms > 0)
         session->next_ms = env_now_ms(s->c.env) + prng_range(&s->c.prng, 0, s->pause_ms);
+    for (uint32_t i = 0; m == NULL && i < s->read_count; i++) {
+        if (s->reads[i].follower_id == (int32_t)broker + 1) s->reads[i].follower_id = 0;
+    }
     if (m == NULL || m->error_code != KAFKA_NONE || is_over) {
         session_forget(s, broker);
         return;
@@ -433,8 +483,8 @@ static void on_fetched(struct consumer_client *s, uint32_t broker, const struct 
         for (int32_t j = 0; j < topics[i].partitions.count; j++) {
             struct read *r = read_of(s, &topics[i], parts[j].partition_index);
             int32_t epoch = -1;
-            /* Ignores a response from a previous leader. */
-            if (r == NULL || leader_of(s, r, &epoch) != (int32_t)broker) continue;
+            /* Ignores a response from a previous leader or follower. */
+            if (r == NULL || source_of(s, r, &epoch) != (int32_t)broker) continue;
             if (!is_settled(s, r, epoch)) continue;
             take_partition(s, r, broker, &parts[j]);
         }
@@ -581,10 +631,11 @@ int64_t consumer_position(const struct client *c, uint32_t part)
 void consumer_print(const struct client *c, FILE *to)
 {
     const struct consumer_client *s = (const struct consumer_client *)(const void *)c;
-    (void)fprintf(to, "%s: wait %u ms, <= %u bytes, <= %u of a partition%s%s, Fetch %d\n", c->name,
-                  s->wait_ms, s->max_bytes, s->partition_max_bytes,
-                  s->sends_epoch ? ", sends the epoch" : "",
-                  s->reads_committed ? ", read_committed" : "", client_version(c, KAFKA_API_FETCH));
+    (void)fprintf(
+        to, "%s: wait %u ms, <= %u bytes, <= %u of a partition%s%s, Fetch %d, rack \"%s\"\n",
+        c->name, s->wait_ms, s->max_bytes, s->partition_max_bytes,
+        s->sends_epoch ? ", sends the epoch" : "", s->reads_committed ? ", read_committed" : "",
+        client_version(c, KAFKA_API_FETCH), s->rack);
 }
 
 struct client *consumer_open(struct cluster *cluster, struct txn_history *txns, uint32_t number)
@@ -603,6 +654,11 @@ struct client *consumer_open(struct cluster *cluster, struct txn_history *txns, 
     s->max_bytes = sizes[prng_range(prng, 1, 3)];
     s->partition_max_bytes = sizes[prng_range(prng, 0, 3)];
     s->txns = txns;
+    s->rack = "";
+    if (cluster->options.rack_count > 0 && (number == 0 || prng_chance(prng, 1, 2))) {
+        s->rack = cluster_rack(&cluster->options, client_any_broker(&s->c));
+        client_require_version(&s->c, KAFKA_API_FETCH, RACK_VERSION);
+    }
     if (cluster->options.txn_id_count > 0) {
         s->reads_committed = number == 0 || prng_chance(prng, 1, 2);
         s->pause_ms = prng_chance(prng, 1, 2) ? 0 : (uint32_t)prng_range(prng, 100, 2000);

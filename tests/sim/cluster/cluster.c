@@ -39,6 +39,13 @@ const char *cluster_broker_host(uint32_t index)
     return hosts[index];
 }
 
+const char *cluster_rack(const struct cluster_options *o, uint32_t index)
+{
+    static const char *const racks[] = {"a", "b", "c"};
+    CHECK(o->rack_count <= sizeof racks / sizeof racks[0]);
+    return o->rack_count == 0 ? "" : racks[index % o->rack_count];
+}
+
 static const char *controller_host(uint32_t index)
 {
     static const char *const hosts[CLUSTER_CONTROLLERS_MAX] = {
@@ -105,6 +112,8 @@ static void open_broker(void *arg, struct sim_node *node, struct env *const *env
     *options = o->broker;
     options->id = (int32_t)n->index + 1;
     options->shard_count = o->shard_count;
+    (void)snprintf(options->rack, sizeof options->rack, "%s", cluster_rack(o, n->index));
+    options->selects_by_rack = o->rack_count > 0 && options->id != o->without_selector;
     options->listener_count = 1;
     struct broker_listener *l = &options->listeners[0];
     (void)snprintf(l->name, sizeof l->name, "PLAINTEXT");

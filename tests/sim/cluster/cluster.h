@@ -103,6 +103,8 @@ struct cluster_options {
     struct broker_options broker;
     uint32_t min_isr; /* The cluster's default. */
     uint32_t segment_bytes;
+    uint32_t rack_count; /* The brokers get them in turn, with the rack-aware selector; 0: none. */
+    int32_t without_selector; /* The ID of a broker that has only its rack; 0: none. */
 
     uint32_t topic_count; /* Permanent topics; the admin client adds temporary ones. */
     uint32_t partition_count[CLUSTER_TOPICS_MAX];
@@ -156,6 +158,8 @@ void cluster_options_slow_brokers(struct cluster_options *o);
 /* Lowers the thresholds so that partitions change between low and high volume: they move between
  * fetchers, and their writes are delayed. A quarter of the runs have this. */
 void cluster_options_bulk(struct cluster_options *o, bool is_on);
+/* Consumers read from followers. A quarter of the runs have this. */
+void cluster_options_racks(struct cluster_options *o, bool is_on);
 /* Scrubs begin this often, and end soon. */
 void cluster_options_scrub(struct cluster_options *o, uint64_t interval_ms);
 void cluster_options_print(const struct cluster_options *o, FILE *to);
@@ -220,6 +224,7 @@ void cluster_start_all(struct cluster *c);
 /* Broker ids are 1, 2, ...; controller ids 101, 102, ... NULL: it is a client's. */
 struct cluster_node *cluster_node_of(struct cluster *c, const struct sim_node *node);
 const char *cluster_broker_host(uint32_t index);
+const char *cluster_rack(const struct cluster_options *o, uint32_t index); /* "": none. */
 
 bool cluster_compacts(const struct cluster *c, const char *topic);
 

@@ -263,6 +263,13 @@ void cluster_options_bulk(struct cluster_options *o, bool is_on)
     if (is_on) o->broker.write_out_step = 0;
 }
 
+void cluster_options_racks(struct cluster_options *o, bool is_on)
+{
+    struct prng p = prng_from_seed(o->seed ^ 0x7261636bu);
+    o->rack_count = is_on ? (uint32_t)PICK(&p, 2, 3, 3) : 0;
+    o->without_selector = prng_chance(&p, 1, 4) ? (int32_t)pick32(&p, 1, o->broker_count) : 0;
+}
+
 /* Clients often wait for the memory of requests and responses. */
 static void limit_memory(struct broker_options *b, uint64_t bytes)
 {
@@ -295,6 +302,7 @@ struct cluster_options cluster_options_draw(uint64_t seed)
     draw_shutdowns(&o);
     draw_slow_brokers(&o);
     cluster_options_bulk(&o, seed % 4 == 1);
+    cluster_options_racks(&o, seed / 4 % 4 == 2);
     /* A long replica.fetch.wait.max.ms must not make idle followers look hung. */
     if (seed % 16 == 14) o.broker.replica_fetch_wait_ms = o.broker.replica_hang_ms * 5;
     if (seed % 5 == 3) o.broker.producers_max = 1 + (uint32_t)(seed / 5 % 2);
@@ -315,6 +323,12 @@ static void print_transactions(const struct cluster_options *o, FILE *to)
                   "segments of %u bytes\n",
                   o->txn_id_count, t->id_expiry_ms, t->epoch_max, t->topic_partitions,
                   t->topic_segment_bytes);
+}
+
+static void print_racks(const struct cluster_options *o, FILE *to)
+{
+    (void)fprintf(to, "racks: %u; broker without the selector (0: none): %d\n", o->rack_count,
+                  o->without_selector);
 }
 
 void cluster_options_print(const struct cluster_options *o, FILE *to)
@@ -358,6 +372,7 @@ void cluster_options_print(const struct cluster_options *o, FILE *to)
                       o->member_count, b->groups.initial_delay_ms, b->groups.topic_partitions,
                       b->groups.topic_segment_bytes, b->groups.commit_timeout_ms);
     }
+    if (o->rack_count > 0) print_racks(o, to);
     if (o->txn_id_count > 0) print_transactions(o, to);
     if (o->access_pause_ms > 0) {
         (void)fprintf(to, "security: a change each %u ms, staleness <= %u ms\n", o->access_pause_ms,

@@ -120,6 +120,7 @@ struct history {
     uint64_t acked_by[3]; /* acks 0 (sent), 1, all. */
     uint64_t abandoned;
     uint64_t read;
+    uint64_t follower_reads; /* Responses with records, after a redirect. */
     uint64_t leader_changes;
     uint64_t lost_explained; /* acks=1 records that a fault explains. */
     uint64_t acked_us;       /* Time of the last acknowledgement. */

@@ -8,7 +8,9 @@
 static bool is_current(const struct partition *p, const struct fetch_part *part)
 {
     bool is_same_epoch = part->leader_epoch == -1 || part->leader_epoch == p->replica.leader_epoch;
-    return partition_leads(p) && is_same_epoch && part->offset == p->replica.written &&
+    bool serves = partition_leads(p) || p->host->options->selects_by_rack;
+    bool knows_watermark = part->watermark >= p->replica.high_watermark;
+    return serves && is_same_epoch && knows_watermark && part->offset == p->replica.written &&
            part->reported_watermark == p->replica.high_watermark &&
            part->reported_stable == partition_last_stable(p) &&
            part->reported_start == journal_start(p->journal);
