@@ -16,9 +16,7 @@
  * waits for the disk cannot be killed, and would keep the connections of a killed process open.
  * Jobs on these threads open and close the files that they need.
  *
- * One more thread, for miscellaneous jobs, runs what may take seconds and needs no disk (DNS
- * lookups), and what nobody waits for (closing files). So a slow name server does not delay a
- * write.
+ * One more thread, for miscellaneous jobs, runs what nobody waits for (closing files).
  */
 #ifndef COMMON_DISK_DISK_H
 #define COMMON_DISK_DISK_H

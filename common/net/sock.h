@@ -84,12 +84,19 @@ enum conn_state {
     CONN_CLOSING
 };
 
-struct dial_addresses {
+struct host_addresses {
+    uint32_t count;
+    struct sockaddr_storage items[SOCK_DIAL_ADDRESSES]; /* Without a port. */
+};
+
+struct sock_dial {
     uint32_t listener_count; /* As in struct env_endpoint. */
     uint32_t listener_index;
-    struct sockaddr_storage addresses[SOCK_DIAL_ADDRESSES];
-    uint32_t count;
-    uint32_t next; /* Index of the address to try after a failure. */
+    uint16_t port;
+    struct host_addresses to;
+    bool may_be_stale; /* They are from an earlier lookup. */
+    uint32_t next;     /* Index of the address to try after a failure. */
+    uint64_t end_ms;
 };
 
 struct handshake;
@@ -131,7 +138,7 @@ struct sock {
     uint64_t tls_held; /* ... and of the encrypted bytes that the socket has not taken. */
     struct watch *readable;
     struct watch *writable; /* Created when the socket's send buffer is full for the first time. */
-    struct dial_addresses *dial; /* Set while connecting. */
+    struct sock_dial *dial; /* Set while connecting. */
     TAILQ_ENTRY(sock) lingering_link;
     TAILQ_ENTRY(sock) waiting_link;
     struct tls_session *tls;     /* Set after the TLS handshake. */
@@ -153,6 +160,7 @@ struct id_list {
 
 struct sock_listener;
 struct sock_handshakes;
+struct sock_names;
 struct sock_tls;
 
 struct socks {
@@ -169,6 +177,7 @@ struct socks {
     struct id_list timed;   /* Connections with a deadline. */
     uint64_t timed_next_ms; /* No deadline is earlier than this. */
     struct sock_listener *listeners;
+    struct sock_names *names;
     uint64_t warned_ms;    /* When a limit was last logged. */
     uint64_t in_held;      /* Memory of all incomplete frames, ... */
     uint64_t in_held_max;  /* ... and its limit; 0: none. */

@@ -6,13 +6,13 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <strings.h>
 #include <unistd.h>
 
 #include "common/base/check.h"
 #include "common/net/sock_handshake.h"
 #include "common/net/sock_in.h"
 #include "common/net/sock_memory.h"
+#include "common/net/sock_names.h"
 #include "common/net/sock_tls.h"
 
 #define BACKLOG 1024
@@ -21,6 +21,7 @@
 #define THROTTLED_MAX 256 /* Further connections above their rate are closed without a delay. */
 #define WARN_EACH_MS 10000
 #define DIAL_TIMEOUT_MS 1000
+#define LOOKUP_PATIENCE_MS 100 /* Then the last addresses of a name are tried. */
 #define PORT_TRIES_PER_ACTOR 20
 #define FRAME_MAX_BYTES (100u * 1024 * 1024)
 /* An unreachable host is detected after about 60 + 3 * 10 seconds. */
@@ -38,15 +39,6 @@ struct sock_listener {
     uint64_t resume_ms;     /* When accepting resumes after a pause; else ENV_NEVER. */
 };
 
-/* A host name lookup, on an I/O thread. */
-struct lookup {
-    struct job job;
-    uint64_t conn;
-    uint16_t port;
-    char host[ENV_HOST_MAX];
-    struct dial_addresses found;
-};
-
 static void set_option(int fd, int level, int name, int value)
 {
     /* The options are optional: the socket works without them. */
@@ -62,37 +54,15 @@ static void set_options(int fd)
     set_option(fd, IPPROTO_TCP, TCP_KEEPCNT, KEEPALIVE_COUNT);
 }
 
-/* "localhost" and names ending with ".localhost" are this host (RFC 6761), even if /etc/hosts does
- * not contain them. */
-static bool is_localhost(const char *host)
+static struct sockaddr_storage with_port(const struct sockaddr_storage *a, uint16_t port)
 {
-    static const char word[] = "localhost";
-    size_t size = strlen(host), tail = sizeof word - 1;
-    if (size < tail || strcasecmp(host + size - tail, word) != 0) return false;
-    return size == tail || host[size - tail - 1] == '.';
-}
-
-/* Adds the addresses of a host. getaddrinfo() blocks unless `flags` exclude names. */
-static bool look_up(const char *host, uint16_t port, int flags, int family,
-                    struct dial_addresses *found)
-{
-    char service[8];
-    (void)snprintf(service, sizeof service, "%u", (unsigned)port);
-    struct addrinfo hints = {
-        .ai_family = family, .ai_socktype = SOCK_STREAM, .ai_flags = flags | AI_NUMERICSERV};
-    struct addrinfo *list = NULL;
-    int rc = getaddrinfo(host, service, &hints, &list);
-    if (rc != 0 && (flags & AI_NUMERICHOST) == 0 && is_localhost(host)) {
-        rc = getaddrinfo(family == AF_INET6 ? "::1" : "127.0.0.1", service, &hints, &list);
-    }
-    if (rc != 0) return false;
-    for (const struct addrinfo *a = list; a != NULL; a = a->ai_next) {
-        if (found->count == SOCK_DIAL_ADDRESSES) break;
-        if (a->ai_addrlen > sizeof found->addresses[0]) continue;
-        memcpy(&found->addresses[found->count++], a->ai_addr, a->ai_addrlen);
-    }
-    freeaddrinfo(list);
-    return found->count > 0;
+    union {
+        struct sockaddr_storage any;
+        struct sockaddr_in v4;
+        struct sockaddr_in6 v6;
+    } out = {.any = *a};
+    *(a->ss_family == AF_INET6 ? &out.v6.sin6_port : &out.v4.sin_port) = htons(port);
+    return out.any;
 }
 
 static socklen_t address_size(const struct sockaddr_storage *a)
@@ -133,17 +103,18 @@ static int bind_one(const struct sockaddr_storage *at, int *out)
 
 int sock_bind(const struct env_endpoint *at, int *fd)
 {
-    struct dial_addresses places = {0};
+    struct host_addresses places = {0};
     if (at->host[0] == '\0') { /* All addresses of the host; without IPv6, all IPv4 ones. */
-        (void)look_up("::", at->port, AI_NUMERICHOST, AF_INET6, &places);
-        (void)look_up("0.0.0.0", at->port, AI_NUMERICHOST, AF_INET, &places);
-    } else if (!look_up(at->host, at->port, AI_PASSIVE, AF_INET, &places)) {
+        (void)sock_look_up("::", AI_NUMERICHOST, AF_INET6, &places);
+        (void)sock_look_up("0.0.0.0", AI_NUMERICHOST, AF_INET, &places);
+    } else if (sock_look_up(at->host, AI_PASSIVE, AF_INET, &places) != 0) {
         /* IPv4 first: clients connect to 127.0.0.1 for "localhost". */
-        (void)look_up(at->host, at->port, AI_PASSIVE, AF_INET6, &places);
+        (void)sock_look_up(at->host, AI_PASSIVE, AF_INET6, &places);
     }
     int rc = -ERR_ABSENT;
     for (uint32_t i = 0; i < places.count; i++) {
-        rc = bind_one(&places.addresses[i], fd);
+        struct sockaddr_storage place = with_port(&places.items[i], at->port);
+        rc = bind_one(&place, fd);
         if (rc != -ERR_ABSENT) return rc;
     }
     return rc;
@@ -383,7 +354,7 @@ static void on_connect(void *arg)
 }
 
 /* Takes ports from the kernel until one selects the wanted actor of the listener. */
-static int open_socket(const struct dial_addresses *d, sa_family_t family)
+static int open_socket(const struct sock_dial *d, sa_family_t family)
 {
     uint32_t tries = d->listener_count > 1 ? d->listener_count * PORT_TRIES_PER_ACTOR : 0;
     for (;; tries--) {
@@ -424,40 +395,34 @@ static void try_next(struct sock *c, int last_error)
     if (c->fd >= 0) (void)close(c->fd);
     c->fd = -1;
     c->state = CONN_DIALING;
-    while (c->dial->next < c->dial->count) {
-        last_error = begin_connect(c, &c->dial->addresses[c->dial->next++]);
+    struct sock_dial *d = c->dial;
+    conn_set_deadline(c, d->end_ms);
+    while (d->next < d->to.count) {
+        struct sockaddr_storage to = with_port(&d->to.items[d->next++], d->port);
+        last_error = begin_connect(c, &to);
         if (last_error == 0) return;
     }
+    /* A refusal means that the process is gone. At a stale address, it may be of another host. */
+    if (d->may_be_stale && last_error == ECONNREFUSED) last_error = ETIMEDOUT;
     conn_fail(c, sock_reason_of(last_error));
 }
 
-static void run_lookup(struct fs *fs, struct job *job)
+static void try_last_addresses(struct sock *c)
 {
-    (void)fs;
-    struct lookup *lookup = (struct lookup *)(void *)job;
-    bool found = look_up(lookup->host, lookup->port, AI_ADDRCONFIG, AF_UNSPEC, &lookup->found);
-    /* If there is only the loopback interface, AI_ADDRCONFIG finds nothing, not even
-     * "localhost". */
-    if (!found) found = look_up(lookup->host, lookup->port, 0, AF_UNSPEC, &lookup->found);
-    job->rc = found ? 0 : -ERR_ABSENT;
+    c->dial->may_be_stale = true;
+    try_next(c, 0);
 }
 
-bool sock_on_job(struct socks *s, struct job *job)
+static void on_resolved(struct sock *c, int rc, const struct host_addresses *found)
 {
-    if (job->run != run_lookup) return false;
-    struct lookup *lookup = (struct lookup *)(void *)job;
-    struct sock *c = sock_find(s, lookup->conn);
-    if (c != NULL) {
-        CHECK(c->state == CONN_RESOLVING);
-        *c->dial = lookup->found;
-        if (job->rc == 0) {
-            try_next(c, 0);
-        } else {
-            conn_fail(c, ENV_REASON_NAME);
-        }
+    if (rc == 0) {
+        c->dial->to = *found;
+        try_next(c, 0);
+    } else if (rc != -ERR_ABSENT && c->dial->to.count > 0) {
+        try_last_addresses(c);
+    } else {
+        conn_fail(c, rc == -ERR_LIMIT ? ENV_REASON_LOCAL : ENV_REASON_NAME);
     }
-    free(lookup);
-    return true;
 }
 
 uint64_t sock_dial(struct socks *s, const struct env_endpoint *to)
@@ -465,25 +430,22 @@ uint64_t sock_dial(struct socks *s, const struct env_endpoint *to)
     struct sock *c = conn_new(s, -1, CONN_RESOLVING, to->tag);
     uint64_t id = c->id;
     uint32_t timeout_ms = to->dial_timeout_ms > 0 ? to->dial_timeout_ms : DIAL_TIMEOUT_MS;
-    conn_set_deadline(c, loop_clock_ms() + timeout_ms);
+    uint64_t now_ms = loop_clock_ms();
     c->in.frame_max = to->frame_max_bytes > 0 ? to->frame_max_bytes : FRAME_MAX_BYTES;
     c->dial = calloc(1, sizeof *c->dial);
     CHECK(c->dial != NULL);
     c->dial->listener_count = to->listener_count;
     c->dial->listener_index = to->listener_index;
+    c->dial->port = to->port;
+    c->dial->end_ms = now_ms + timeout_ms;
     if (to->tls != NULL) sock_handshake_prepare_dial(c, to);
-    if (look_up(to->host, to->port, AI_NUMERICHOST, AF_UNSPEC, c->dial)) {
+    if (sock_look_up(to->host, AI_NUMERICHOST, AF_UNSPEC, &c->dial->to) == 0) {
         try_next(c, 0);
         return id;
     }
-    struct lookup *lookup = calloc(1, sizeof *lookup);
-    CHECK(lookup != NULL);
-    lookup->job.run = run_lookup;
-    lookup->conn = id;
-    lookup->found = *c->dial;
-    lookup->port = to->port;
-    (void)snprintf(lookup->host, sizeof lookup->host, "%s", to->host);
-    s->hooks.submit_misc(s->hooks.arg, &lookup->job);
+    conn_set_deadline(c,
+                      now_ms + (timeout_ms < LOOKUP_PATIENCE_MS ? timeout_ms : LOOKUP_PATIENCE_MS));
+    sock_resolve(c, to->host, on_resolved);
     return id;
 }
 
@@ -497,6 +459,9 @@ static void on_deadline(struct sock *c)
         conn_drop(c);
     } else if (c->state == CONN_HANDSHAKE) {
         sock_handshake_on_timeout(c);
+    } else if (c->state == CONN_RESOLVING && c->deadline_ms < c->dial->end_ms) {
+        conn_set_deadline(c, c->dial->end_ms);
+        if (c->dial->to.count > 0) try_last_addresses(c);
     } else {
         CHECK(c->state == CONN_RESOLVING || c->state == CONN_DIALING);
         conn_fail(c, ENV_REASON_TIMEOUT);
@@ -514,8 +479,9 @@ uint64_t sock_on_time(struct socks *s, uint64_t now_ms)
         struct sock *c = conn_any(s, id);
         if (c == NULL || c->deadline_ms == ENV_NEVER) continue;
         if (c->deadline_ms <= now_ms) {
+            bool may_continue = c->state == CONN_RESOLVING;
             on_deadline(c);
-            continue;
+            if (!may_continue || conn_any(s, id) == NULL) continue;
         }
         if (c->deadline_ms < s->timed_next_ms) s->timed_next_ms = c->deadline_ms;
         s->timed.ids[kept++] = id;

@@ -17,10 +17,6 @@ void sock_listeners_close(struct socks *s);
 
 uint64_t sock_dial(struct socks *s, const struct env_endpoint *to);
 
-/* Processes the result of a DNS lookup and frees the job. Returns false if the job is another
- * one. */
-bool sock_on_job(struct socks *s, struct job *job);
-
 /* Handles expired timeouts. Returns the time of the next call, or ENV_NEVER. */
 uint64_t sock_on_time(struct socks *s, uint64_t now_ms);
 

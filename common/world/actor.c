@@ -85,7 +85,7 @@ static void take_jobs(struct actor *s)
         job = standby_on_job(job);
         if (job->run == run_close) {
             free(job);
-        } else if (!sock_on_job(&s->socks, job)) {
+        } else {
             s->counters.jobs++;
             inbox_add(&s->inbox, ENV_JOB_DONE)->job = job;
         }
@@ -166,11 +166,7 @@ void actor_finish_jobs(struct world *w)
         for (uint32_t i = 0; i < w->actor_count; i++) {
             struct job *job;
             while ((job = disk_get_stopped(w->disk, i)) != NULL) {
-                if (job->run == run_close) {
-                    free(job);
-                } else {
-                    MAYBE(sock_on_job(&w->actors[i].socks, job));
-                }
+                if (job->run == run_close) free(job);
             }
             moved |= disk_flush(w->disk, i);
         }

@@ -1,7 +1,6 @@
 /* The threads that run jobs without a disk. Each starts with its first job. */
 #include "common/base/check.h"
 #include "common/net/sock_handshake.h"
-#include "common/net/sock_open.h"
 #include "common/net/sock_tls.h"
 #include "common/world/actor.h"
 
@@ -72,7 +71,7 @@ static void on_web_job(struct actor *s, struct job *job)
 {
     if (job->lane == ENV_LANE_COMPUTE) {
         inbox_add(&s->inbox, ENV_JOB_DONE)->job = job;
-    } else if (!sock_on_job(&s->socks, job)) {
+    } else {
         on_tls_job(s, job);
     }
 }

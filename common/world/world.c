@@ -18,6 +18,7 @@
 #include "common/loop/textlog.h"
 #include "common/net/sock_in.h"
 #include "common/net/sock_memory.h"
+#include "common/net/sock_names.h"
 #include "common/net/sock_open.h"
 #include "common/net/sock_out.h"
 #include "common/net/sock_tls.h"
@@ -596,6 +597,7 @@ void world_close(struct world *world)
         struct actor *s = &world->actors[i];
         actor_drop_handed(s);
         sock_listeners_close(&s->socks);
+        sock_names_close(&s->socks);
         inbox_close(&s->inbox);
         socks_close(&s->socks);
     }
