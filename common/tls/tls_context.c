@@ -133,6 +133,11 @@ static struct digest digest_files(const struct tls_settings *settings, enum tls_
     for (size_t i = 0; i < 2; i++) {
         if (paths[part][i] != NULL) add(paths[part][i], digest);
     }
+    if (part == TLS_PART_IDENTITY && settings->keystore_location != NULL) {
+        struct tls_pair pair;
+        tls_store_pair(settings->keystore_location, &pair);
+        for (size_t i = 0; i < 2; i++) add(pair.paths[i], digest);
+    }
     for (size_t i = 0; part == TLS_PART_TRUST && i < TLS_EXTRA_TRUST_MAX; i++) {
         const char *path = settings->extra_trust[i].location;
         if (path != NULL) add(path, digest);

@@ -376,6 +376,23 @@ void tls_store_close(struct tls_store *store)
     *store = (struct tls_store){0};
 }
 
+void tls_store_pair(const char *dir, struct tls_pair *out)
+{
+    (void)snprintf(out->paths[0], sizeof out->paths[0], "%s/tls.key", dir);
+    (void)snprintf(out->paths[1], sizeof out->paths[1], "%s/tls.crt", dir);
+}
+
+static int add_file(struct tls_store *store, const struct tls_source *source, char *error)
+{
+    uint8_t *data = NULL;
+    size_t size = 0;
+    const char *why = read_file(source->path, &data, &size);
+    int rc = why != NULL ? tls_store_error(source, error, "the file cannot be read: %s", why)
+                         : tls_store_parse(store, source, slice_of(data, size), error);
+    OPENSSL_clear_free(data, size);
+    return rc;
+}
+
 int tls_store_read(struct tls_store *store, const struct tls_source *source,
                    char error[TLS_ERROR_MAX])
 {
@@ -385,11 +402,17 @@ int tls_store_read(struct tls_store *store, const struct tls_source *source,
     }
     if (source->path == NULL) return 0;
 
-    uint8_t *data = NULL;
-    size_t size = 0;
-    const char *why = read_file(source->path, &data, &size);
-    int rc = why != NULL ? tls_store_error(source, error, "the file cannot be read: %s", why)
-                         : tls_store_parse(store, source, slice_of(data, size), error);
-    OPENSSL_clear_free(data, size);
+    struct stat st;
+    if (source->is_for_trust || stat(source->path, &st) != 0 || !S_ISDIR(st.st_mode))
+        return add_file(store, source, error);
+
+    struct tls_pair pair;
+    struct tls_source file = *source;
+    tls_store_pair(source->path, &pair);
+    int rc = 0;
+    for (size_t i = 0; i < 2 && rc == 0; i++) {
+        file.path = pair.paths[i];
+        rc = add_file(store, &file, error);
+    }
     return rc;
 }

@@ -4,6 +4,7 @@
 #ifndef COMMON_TLS_TLS_STORE_H
 #define COMMON_TLS_TLS_STORE_H
 
+#include <limits.h>
 #include <openssl/x509.h>
 
 #include "common/base/bytes.h"
@@ -28,6 +29,13 @@ struct tls_store {
     STACK_OF(X509) * certificates; /* NULL if there is none. */
     STACK_OF(X509_CRL) * crls;     /* The same. */
 };
+
+/* A key store may be a directory with these files, as Kubernetes mounts a TLS Secret. */
+struct tls_pair {
+    char paths[2][PATH_MAX];
+};
+
+void tls_store_pair(const char *dir, struct tls_pair *out);
 
 /* Adds the content of the source to the store. Returns 0, or -ERR_X and a message. */
 MUST_USE int tls_store_read(struct tls_store *store, const struct tls_source *source,
