@@ -348,6 +348,14 @@ static void on_job(struct controller *c, struct job *job)
 
 /* ---- Connections. ---- */
 
+static void on_closed(struct controller *c, struct controller_conn *conn, enum env_reason reason);
+
+static void drop(struct controller *c, struct controller_conn *conn)
+{
+    env_close(c->env, conn->id, false);
+    on_closed(c, conn, ENV_REASON_RESET);
+}
+
 static void on_hello(struct controller *c, struct controller_conn *conn, const struct rpc_msg *msg)
 {
     uint64_t id = conn->id;
@@ -367,6 +375,9 @@ static void on_hello(struct controller *c, struct controller_conn *conn, const s
     /* Data after the hello has waited: it may be large frames, up to a whole metadata log. */
     env_frame_max(c->env, id, RPC_FRAME_MAX_BYTES);
     env_pause(c->env, id, false);
+
+    struct controller_conn *stale = conn->kind == CONN_VOTER_IN ? peers_on_source(c, conn) : NULL;
+    if (stale != NULL) drop(c, stale);
 }
 
 static void on_stream_frame(struct controller *c, struct controller_conn *conn,
@@ -391,14 +402,6 @@ static void on_voter_frame(struct controller *c, struct controller_conn *conn,
     if (is_valid || is_halted(c)) return;
     log_warn(c->env, "controller %u sent a malformed message", node_of_voter(conn->node_id));
     conn_end(c, conn, false);
-}
-
-static void on_closed(struct controller *c, struct controller_conn *conn, enum env_reason reason);
-
-static void drop(struct controller *c, struct controller_conn *conn)
-{
-    env_close(c->env, conn->id, false);
-    on_closed(c, conn, ENV_REASON_RESET);
 }
 
 /* Continues after a step of the authentication of a connection that we dialled. */

@@ -65,7 +65,8 @@ bool handle_replica_hello(struct shard *s, struct request *r, struct slice body)
     struct replica_hello_request q;
     if (request_decode(s, r, body, &q) != 0) return false;
 
-    struct replica_hello_response response = {.error_code = check_hello(s, r, &q)};
+    struct replica_hello_response response = {.error_code = check_hello(s, r, &q),
+                                              .broker_id = s->options->id};
     if (response.error_code == KAFKA_NONE) {
         r->conn->replica_id = q.broker_id;
         r->conn->replica_epoch = q.broker_epoch;

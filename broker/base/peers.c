@@ -42,6 +42,14 @@ static enum node_step on_hello(struct node_auth *a, struct peer_conn *p, struct 
 {
     struct replica_hello_response r;
     int rc = kafka_session_decode(&p->hello, frame, &(struct arena){0}, &r);
+    /* A name server may still have the old address of a host, which another one has now. */
+    if (rc == 0 && r.broker_id >= 0 && r.broker_id != p->dial.id) {
+        node_auth_refuse(a, NODE_REFUSAL_SERVER,
+                         "cannot connect to %s: broker %d answers at that address; if this "
+                         "continues, check the name server and advertised.listeners",
+                         p->dial.name, r.broker_id);
+        return NODE_FAILED;
+    }
     p->is_ready = rc == 0 && r.error_code == KAFKA_NONE;
     if (p->is_ready) return NODE_DONE;
 

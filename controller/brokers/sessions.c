@@ -17,6 +17,7 @@
 #include "proto/meta/voter_ids.h"
 
 #define RETRY_MS 20
+#define SETTLING_SHARE 10 /* Of the interval between checks for leader imbalance: 30 s. */
 #define PRODUCER_IDS_BLOCK 1000
 
 /* The valid session of the broker; NULL: there is none. */
@@ -192,6 +193,10 @@ static bool try_register(struct controller *c, struct controller_conn *conn,
     bind(c, conn, (int64_t)index);
     liveness_on_registered(&c->liveness, msg->register_broker.id, index, env_now_ms(c->env));
     send_registered(c, conn, index);
+    /* Name servers may have the broker's old address for a while. If it became a leader now, its
+     * followers would not reach it. */
+    uint64_t settled_ms = env_now_ms(c->env) + c->options.balance_interval_ms / SETTLING_SHARE;
+    if (c->balance_due_ms < settled_ms) c->balance_due_ms = settled_ms;
     return true;
 }
 

@@ -190,6 +190,7 @@ uint32_t peers_on_connected(struct controller *c, struct controller_conn *conn)
     CHECK(p->conn == conn->id);
 
     p->is_connected = true;
+    p->connected_ms = env_now_ms(c->env);
     p->pause_ms = PAUSE_MIN_MS;
     if (!members_may_change_listener(c))
         members_set_address(c, p->id, slice_of_text(p->address.host), p->address.port);
@@ -309,6 +310,25 @@ bool peers_on_hello(struct controller *c, struct controller_conn *conn, const st
     conn->incarnation = msg->hello.disk;
     conn->cluster_crc = cluster.size == 0 ? 0 : crc32c(cluster.data, cluster.size);
     return true;
+}
+
+struct controller_conn *peers_on_source(struct controller *c, const struct controller_conn *in)
+{
+    struct peer *p = peers_find(c, in->node_id);
+    const char *port = strrchr(in->address, ':');
+    if (p == NULL || port == NULL) return NULL;
+
+    char source[ENV_ADDRESS_MAX];
+    (void)snprintf(source, sizeof source, "%.*s", (int)(port - in->address), in->address);
+    bool has_moved = p->source[0] != '\0' && strcmp(p->source, source) != 0;
+    memcpy(p->source, source, sizeof source);
+    /* Behind a NAT with several addresses, two controllers would otherwise redial in turns. */
+    bool is_old = env_now_ms(c->env) >= p->connected_ms + c->options.election_timeout_max_ms;
+    if (!has_moved || !p->is_connected || !is_old) return NULL;
+
+    log_info(c->env, "controller %u now connects from %s: connecting to it again",
+             node_of_voter(p->id), source);
+    return conn_by_id(c, p->conn);
 }
 
 void peers_on_cluster(struct controller *c)

@@ -27,6 +27,9 @@ uint32_t peers_on_closed(struct controller *c, struct controller_conn *conn,
 
 /* Handles the hello of a voter. False: it was refused, and the connection is closed. */
 bool peers_on_hello(struct controller *c, struct controller_conn *conn, const struct rpc_msg *msg);
+/* Notes the address from which a voter has connected. If it has changed, returns our connection to
+ * the voter, which the caller closes: a host that has vanished leaves it open for many minutes. */
+struct controller_conn *peers_on_source(struct controller *c, const struct controller_conn *in);
 /* The cluster id is known now: closes connections that were accepted before and are of another
  * cluster. */
 void peers_on_cluster(struct controller *c);

@@ -125,9 +125,11 @@ struct peer {
     struct node_voter address;
     uint64_t conn; /* The connection that we dialled; 0: none. */
     bool is_connected;
-    bool may_vote;           /* As each of its messages states. */
-    bool has_reported_other; /* Logged: it may have another address. */
-    uint64_t dial_ms;        /* When to dial again. */
+    uint64_t connected_ms;
+    char source[ENV_ADDRESS_MAX]; /* Of its last connection to us, without the port. */
+    bool may_vote;                /* As each of its messages states. */
+    bool has_reported_other;      /* Logged: it may have another address. */
+    uint64_t dial_ms;             /* When to dial again. */
     uint32_t pause_ms;
     int16_t refused_error;      /* Error code of its last refusal; 0: none. */
     uint64_t refused_logged_ms; /* When that was logged. */

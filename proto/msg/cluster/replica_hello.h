@@ -2,7 +2,9 @@
  *
  * It is served on the inter-broker listener only and not listed in ApiVersions. The controller
  * publishes the secret of each incarnation to all brokers. Until a connection has presented it,
- * Fetch treats the client as a consumer, regardless of its replica id. */
+ * Fetch treats the client as a consumer, regardless of its replica id.
+ *
+ * The response names the broker that sends it; older releases send -1. */
 #ifndef PROTO_MSG_CLUSTER_REPLICA_HELLO_H
 #define PROTO_MSG_CLUSTER_REPLICA_HELLO_H
 
@@ -16,7 +18,8 @@
     F(T, BYTES, secret,       0, ANY, 0)
 
 #define REPLICA_HELLO_RESPONSE(T, F, A, P, S, N) \
-    F(T, I16, error_code, 0, ANY, 0)
+    F(T, I16, error_code, 0, ANY, 0)             \
+    F(T, I32, broker_id,  0, ANY, -1, TAG(0))
 /* clang-format on */
 
 DECLARE(REPLICA_HELLO_REQUEST, replica_hello_request);
