@@ -401,6 +401,12 @@ static void copy_voters(const struct shard *s, struct post_voters *out)
     }
 }
 
+static uint32_t isr_missing_count(const struct shard *s)
+{
+    const struct meta_broker *self = meta_broker_find(&s->image, s->options->id);
+    return self != NULL ? self->isr_missing_count : 0;
+}
+
 void image_on_records(struct shard *s, struct post_records *post)
 {
     uint64_t term = s->image.term;
@@ -420,6 +426,7 @@ void image_on_records(struct shard *s, struct post_records *post)
     note_term(s, term);
     note_self(s);
     copy_voters(s, &post->voters);
+    post->isr_missing_count = isr_missing_count(s);
 }
 
 void image_on_snapshot(struct shard *s, struct post_snapshot *post)
@@ -448,4 +455,5 @@ void image_on_snapshot(struct shard *s, struct post_snapshot *post)
     note_term(s, term);
     note_self(s);
     copy_voters(s, &post->voters);
+    post->isr_missing_count = isr_missing_count(s);
 }

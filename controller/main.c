@@ -56,6 +56,13 @@ static bool answer_web(void *controller, struct web_question *q)
         q->is_healthy = status_is_healthy(c);
         write_slice(&q->text, slice_of_text(q->is_healthy ? "ok\n" : "no leader is known\n"));
         return true;
+    case WEB_READY: {
+        const char *why = status_not_ready(c);
+        q->is_healthy = why == NULL;
+        write_slice(&q->text, slice_of_text(why == NULL ? "ready" : why));
+        write_slice(&q->text, slice_of_text("\n"));
+        return true;
+    }
     case WEB_STATUS: status_write_status(c, &q->text); return true;
     case WEB_METRICS:
     case WEB_METRICS_WITH_NAMES: status_write_metrics(c, &q->text); return true;

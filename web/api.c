@@ -391,7 +391,8 @@ void api_on_request(struct web *w, struct exchange *x)
     bool wants_get = route == NULL || route->kind == ROUTE_STATE;
     x->is_api = r->path.size >= 5 && memcmp(r->path.data, "/api/", 5) == 0;
     if (route == NULL && !slice_equal(r->path, slice_of_text("/"))) {
-        exchange_fail(w, x, 404, "not found; the routes are /, /health, /metrics and /status");
+        exchange_fail(w, x, 404,
+                      "not found; the routes are /, /health, /ready, /metrics and /status");
     } else if (!exchange_check_host(w, x)) {
         return;
     } else if (wants_get ? !is_get : r->method != HTTP_POST) {

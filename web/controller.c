@@ -17,7 +17,8 @@
 #define AUTHORIZATION "Authorization: "
 #define PREFIX "jackdaw_controller_"
 
-static const char *const PATHS[WEB_CONTROLLER_ROUTES] = {"/health", "/status", "/metrics"};
+static const char *const PATHS[WEB_CONTROLLER_ROUTES] = {"/health", "/ready", "/status",
+                                                         "/metrics"};
 
 static void run_download(struct fs *fs, struct job *job)
 {
@@ -85,10 +86,11 @@ static const char *take_body(struct exchange *x, struct slice *body)
 static void on_forwarded(struct web *w, struct exchange *x)
 {
     bool is_json = x->download == &w->downloads[CONTROLLER_STATUS];
+    const char *state = x->download == &w->downloads[CONTROLLER_READY] ? "ready" : "healthy";
     struct slice body;
     const char *cause = take_body(x, &body);
     if (cause != NULL) {
-        exchange_fail(w, x, 503, "the controller of this node is not healthy: %s", cause);
+        exchange_fail(w, x, 503, "the controller of this node is not %s: %s", state, cause);
     } else {
         exchange_respond(w, x, 200, is_json ? "application/json" : "text/plain", body);
     }

@@ -15,6 +15,7 @@
 enum web_question_kind {
     WEB_STARTED, /* Back: when the node owns its directories. */
     WEB_HEALTH,
+    WEB_READY,
     WEB_STATUS,
     WEB_METRICS,
     WEB_METRICS_WITH_NAMES,
@@ -38,7 +39,7 @@ struct web_question {
     enum web_question_kind kind;
     const struct web_options *options;
     struct writer text;
-    bool is_healthy;
+    bool is_healthy;            /* Or ready. */
     uint64_t index;             /* Of the metadata that are known; back: of the current ones. */
     struct web_broker *brokers; /* NULL: no change. */
     uint32_t broker_count;

@@ -1,4 +1,4 @@
-/* /health, /status and /metrics. Actor 0 writes their text; this file decides who gets it. */
+/* /health, /ready, /status and /metrics. Actor 0 writes them; this file decides who gets them. */
 #include <stdio.h>
 
 #include "web/json_text.h"
@@ -37,7 +37,7 @@ static void on_text(struct web *w, struct exchange *x)
 {
     const struct web_question *q = &w->asked[x->question].question;
     struct slice text = writer_slice(&q->text);
-    if (q->kind == WEB_HEALTH) {
+    if (q->kind == WEB_HEALTH || q->kind == WEB_READY) {
         exchange_respond(w, x, q->is_healthy ? 200 : 503, "text/plain", text);
         return;
     }
@@ -200,18 +200,22 @@ static void check(struct web *w, struct exchange *x)
 bool monitoring_on_request(struct web *w, struct exchange *x)
 {
     const struct web_options *o = w->options;
-    bool is_health = has_path(x, "/health"), is_metrics = has_path(x, "/metrics");
+    bool is_probe = has_path(x, "/health") || has_path(x, "/ready");
+    bool is_metrics = has_path(x, "/metrics");
     bool is_forwarded = o->node->controller_port != 0 &&
-                        (has_path(x, "/controller/health") || has_path(x, "/controller/status"));
-    if (!is_health && !is_metrics && !is_forwarded && !has_path(x, "/status")) return false;
+                        (has_path(x, "/controller/health") || has_path(x, "/controller/ready") ||
+                         has_path(x, "/controller/status"));
+    if (!is_probe && !is_metrics && !is_forwarded && !has_path(x, "/status")) return false;
 
     bool is_open = w->access == ACCESS_OPEN && !o->node->security->authorizer.is_enabled;
     bool has_private_names = is_metrics && o->is_broker && o->names_need_login && !is_open;
     if (x->request.method != HTTP_GET && x->request.method != HTTP_HEAD) {
         (void)snprintf(x->header, sizeof x->header, "Allow: GET, HEAD\r\n");
         exchange_fail(w, x, 405, "the method must be GET");
-    } else if (is_health) {
-        questions_ask(w, x, WEB_HEALTH, on_text);
+    } else if (is_probe) {
+        questions_ask(w, x, has_path(x, "/ready") ? WEB_READY : WEB_HEALTH, on_text);
+    } else if (has_path(x, "/controller/ready")) {
+        web_controller_forward(w, x, CONTROLLER_READY);
     } else if (has_path(x, "/controller/health")) {
         web_controller_forward(w, x, CONTROLLER_HEALTH);
     } else if (node_host_is_loopback(x->listener->host) && !exchange_check_host(w, x)) {

@@ -315,8 +315,9 @@ static bool check_certificate(struct web *w, struct exchange *x)
     struct env_certificate certificate;
     enum env_peer peer = env_peer_certificate(w->env, x->conn, &certificate);
     if (peer == ENV_PEER_ANONYMOUS || (peer == ENV_PEER_CERTIFIED && !is_early)) return true;
-    if (peer == ENV_PEER_CERTIFIED && slice_equal(x->request.path, slice_of_text("/health")))
-        return true;
+    bool is_probe = slice_equal(x->request.path, slice_of_text("/health")) ||
+                    slice_equal(x->request.path, slice_of_text("/ready"));
+    if (peer == ENV_PEER_CERTIFIED && is_probe) return true;
 
     exchange_fail(w, x, 503,
                   "this broker accepts certificates when it has the TLS settings of the metadata");

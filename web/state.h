@@ -97,7 +97,12 @@ typedef void exchange_fn(struct web *w, struct exchange *x);
 
 #define WEB_CONTROLLER_JOB_KIND 0x57450002u
 
-enum web_controller_route { CONTROLLER_HEALTH, CONTROLLER_STATUS, CONTROLLER_METRICS };
+enum web_controller_route {
+    CONTROLLER_HEALTH,
+    CONTROLLER_READY,
+    CONTROLLER_STATUS,
+    CONTROLLER_METRICS,
+};
 
 #define WEB_CONTROLLER_ROUTES (CONTROLLER_METRICS + 1)
 
@@ -363,7 +368,7 @@ uint64_t web_dispatch_run(struct web *w); /* Returns the time of its next run. *
 
 /* ---- controller.c ---- */
 
-/* Responds with the controller's /health or /status, or with status 503. */
+/* Responds with the controller's /health, /ready or /status, or with status 503. */
 void web_controller_forward(struct web *w, struct exchange *x, enum web_controller_route route);
 
 /* Appends the controller's own metrics to x->out, and then calls `then`. */

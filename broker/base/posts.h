@@ -48,7 +48,8 @@ enum post_kind {
     POST_FETCH_REPORT,  /* shard -> owner: a follower has fetched in its session. */
 };
 
-/* The controllers that the metadata name. Filled in by shard 1 when it has applied the post. */
+/* The controllers that the metadata name. Filled in by shard 1 when it has applied the post, as is
+ * `isr_missing_count`, that of this broker's meta_broker. */
 struct post_voters {
     uint32_t count;
     struct node_voter items[META_VOTERS_MAX];
@@ -62,6 +63,7 @@ struct post_records {
     uint64_t last_index;
     struct buf *batches; /* Record batches, one after the other; one metadata change each. */
     struct post_voters voters;
+    uint32_t isr_missing_count;
 };
 
 struct post_snapshot {
@@ -70,6 +72,7 @@ struct post_snapshot {
     uint64_t index;
     struct buf *image;
     struct post_voters voters;
+    uint32_t isr_missing_count;
 };
 
 struct post_session {

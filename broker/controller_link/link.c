@@ -351,6 +351,7 @@ uint64_t link_turn(void *link, const struct env_event *events, uint32_t count)
     }
     if (!l->is_halted) run_timers(l);
     if (!l->is_halted) maybe_stop(l);
+    readiness_update(&l->readiness, link_not_serving(l) == NULL, env_now_ms(l->env));
     return l->is_halted ? ENV_NEVER : next_deadline(l);
 }
 

@@ -176,6 +176,15 @@ uint64_t link_applied(const struct link *l)
     return applied == UINT64_MAX ? 0 : applied;
 }
 
+const char *link_not_serving(const struct link *l)
+{
+    if (l->is_stopping) return "stopping";
+    if (l->epoch < 0) return "not registered with the controllers";
+    if (link_applied(l) < l->registered_index) return "catching up with the metadata";
+    if (l->is_fenced) return "fenced by the controllers";
+    return NULL;
+}
+
 static void on_applied_by(struct link *l, uint32_t number, uint64_t index)
 {
     struct link_shard *s = &l->shards[number];
@@ -192,11 +201,13 @@ bool link_on_post_back(struct link *l, struct post *post)
         struct post_records *p = (struct post_records *)(void *)post;
         on_applied_by(l, p->shard, p->last_index);
         if (p->voters.count > 0) link_set_voters(l, &p->voters);
+        if (p->voters.count > 0) l->readiness.missing_count = p->isr_missing_count;
         is_applied = true;
     } else if (post->link.kind == POST_SNAPSHOT) {
         struct post_snapshot *p = (struct post_snapshot *)(void *)post;
         on_applied_by(l, p->shard, p->index);
         if (p->voters.count > 0) link_set_voters(l, &p->voters);
+        if (p->voters.count > 0) l->readiness.missing_count = p->isr_missing_count;
         is_applied = true;
     } else if (post->link.kind == POST_PROBE) {
         struct post_probe *p = (struct post_probe *)(void *)post;

@@ -10,6 +10,7 @@
 
 #include "broker/base/options.h"
 #include "broker/base/posts.h"
+#include "broker/controller_link/readiness.h"
 #include "broker/log_dirs/dirs.h"
 #include "broker/log_dirs/duplicates.h"
 #include "common/base/arena.h"
@@ -144,6 +145,7 @@ struct link {
     uint64_t answered_ms; /* When the last heartbeat with a reply was sent. */
     uint64_t answered_index; /* The committed metadata, according to that reply. */
     uint64_t probe_due_ms;
+    struct readiness readiness;
 
     uint64_t received_index; /* Index and term of the last record sent to the shards. */
     uint64_t received_term;
@@ -221,6 +223,7 @@ void link_report_offline_dir(struct link *l, uint32_t dir);
 bool link_can_post(const struct link *l); /* False: a shard has too much to apply. */
 bool link_on_post_back(struct link *l, struct post *post); /* True: metadata were applied. */
 uint64_t link_applied(const struct link *l); /* The index that every shard has applied. */
+const char *link_not_serving(const struct link *l); /* The reason; NULL: the broker serves. */
 void link_posts_close(struct link *l);
 /* Returns what the shards have reported with the probes (metrics/totals.h). */
 struct metrics_totals *link_totals(struct link *l);

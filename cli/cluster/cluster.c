@@ -398,36 +398,50 @@ int verb_cluster(int argc, char **argv)
     return status;
 }
 
-/* Prints one line per node. False: the node is unhealthy. */
-static bool check_health(const struct http_node *n, bool quiet)
+struct health_check {
+    const char *path;
+    const char *controller_path; /* On a combined node. */
+    const char *yes;
+    const char *no;
+};
+
+static const struct health_check HEALTHY = {"/health", "/controller/health", "serves",
+                                            "does not serve"};
+static const struct health_check READY = {"/ready", "/controller/ready", "is ready",
+                                          "is not ready"};
+
+/* Prints one line per node. False: the node fails the check. */
+static bool check_health(const struct http_node *n, const struct health_check *check, bool quiet)
 {
     char *body = NULL;
-    int rc = http_get(n->address, "/health", HTTP_TIMEOUT_MS, &body);
+    int rc = http_get(n->address, check->path, HTTP_TIMEOUT_MS, &body);
     if (rc == 200) {
         free(body);
         body = NULL;
-        rc = http_get(n->address, "/controller/health", HTTP_TIMEOUT_MS, &body);
+        rc = http_get(n->address, check->controller_path, HTTP_TIMEOUT_MS, &body);
         if (!has_controller(rc)) rc = 200;
     }
     if (body != NULL) body[strcspn(body, "\r\n")] = 0;
     if (!quiet) {
         const char *why = rc == -ERR_AGAIN ? "timed out" : (rc < 0 ? "unreachable" : body);
         if (rc == -ERR_LIMIT) why = HTTP_TOO_LONG;
-        table_printf("%-15s %s%s%s\n", n->name, rc == 200 ? "serves" : "does not serve",
+        if (rc == 404 && check == &READY) why = "it has no /ready; upgrade it, or omit --ready";
+        table_printf("%-15s %s%s%s\n", n->name, rc == 200 ? check->yes : check->no,
                      rc == 200 ? "" : ": ", rc == 200 ? "" : why);
     }
     free(body);
     return rc == 200;
 }
 
-static int health(const struct http_node *nodes, size_t count, uint64_t wait_ms)
+static int health(const struct http_node *nodes, size_t count, const struct health_check *check,
+                  uint64_t wait_ms)
 {
     uint64_t end = clock_ms() + wait_ms;
     for (size_t i = 0; i < count; i++) {
-        while (clock_ms() < end && !check_health(&nodes[i], true)) pause_us(HEALTH_POLL_US);
+        while (clock_ms() < end && !check_health(&nodes[i], check, true)) pause_us(HEALTH_POLL_US);
     }
     bool good = count > 0;
-    for (size_t i = 0; i < count; i++) good &= check_health(&nodes[i], false);
+    for (size_t i = 0; i < count; i++) good &= check_health(&nodes[i], check, false);
     return good ? EXIT_OK : EXIT_FAILED;
 }
 
@@ -435,8 +449,11 @@ int verb_health(int argc, char **argv)
 {
     struct where where = {0};
     int64_t wait_s = 0;
+    bool is_ready = false;
     const struct option_row rows[] = {
         ROWS_OF_NODES(&where),
+        OPT_FLAG("ready", 0, &is_ready,
+                 "also require that brokers are in sync, and controllers have the committed log"),
         OPT_NUMBER("wait", 0, &wait_s, "SECONDS", 0, 86400,
                    "wait this long for all nodes to become healthy (default: 0)"),
     };
@@ -459,8 +476,12 @@ int verb_health(int argc, char **argv)
     struct http_node *nodes = NULL;
     if (where_nodes(&where, &nodes, &count) != EXIT_OK) return EXIT_FAILED;
 
+    if (nodes == NULL && is_ready)
+        return usage_error("--ready asks each node over HTTP; give their addresses with --http");
+
+    const struct health_check *check = is_ready ? &READY : &HEALTHY;
     char *bootstrap = nodes == NULL ? where_bootstrap(&where) : NULL;
-    int status = nodes != NULL ? health(nodes, count, (uint64_t)wait_s * 1000) : EXIT_FAILED;
+    int status = nodes != NULL ? health(nodes, count, check, (uint64_t)wait_s * 1000) : EXIT_FAILED;
     if (bootstrap != NULL) status = reported_health(bootstrap, (uint64_t)wait_s * 1000);
     free(bootstrap);
     free(nodes);

@@ -14,6 +14,16 @@ bool status_is_healthy(const struct controller *c)
     return c->phase == PHASE_UP && known_leader(c) != RAFT_NOBODY;
 }
 
+const char *status_not_ready(const struct controller *c)
+{
+    if (c->is_stop_requested) return "stopping";
+    if (!status_is_healthy(c)) return "no leader is known";
+    if (!c->is_leading && !commit_reports_confirm(&c->commit_reports, c->committed.index))
+        return "catching up with the metadata";
+    const struct raft_member *self = raft_members_find(raft_members(&c->raft), c->options.node_id);
+    return self != NULL && self->voter && c->may_vote ? NULL : "not a voter of the quorum";
+}
+
 static const char *role_text(const struct controller *c)
 {
     if (c->phase < PHASE_UP) return "starting";

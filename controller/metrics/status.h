@@ -1,4 +1,4 @@
-/* status.h -- the controller's /health, /metrics and /status.
+/* status.h -- the controller's /health, /ready, /metrics and /status.
  *
  * main.c calls it on the controller's thread, when the web actor asks. */
 #ifndef CONTROLLER_METRICS_STATUS_H
@@ -14,5 +14,8 @@ void status_write_status(struct controller *c, struct writer *out);
 
 /* Returns true if the controller has started and knows a leader. */
 bool status_is_healthy(const struct controller *c);
+
+/* Returns NULL if the quorum can count on this controller, else the reason. */
+const char *status_not_ready(const struct controller *c);
 
 #endif
