@@ -44,6 +44,7 @@ struct verb {
     X(health,    "any cluster",       "check the health of nodes")                               \
     X(doctor,    "any cluster",       "find mistakes in a cluster and name their solutions")     \
     X(bundle,    "any cluster",       "collect the state and logs for a bug report")             \
+    X(kubernetes, "files",            "read a label of a node, in a pod of Kubernetes")          \
     X(profiles,  "files",             "name clusters, with their addresses and credentials")     \
     X(log,       "files",             "inspect and repair a partition's files")                  \
     X(certificates, "files",          "create and renew a CA's certificates for a cluster")      \

@@ -561,8 +561,9 @@ static bool key_of_variable(const char *variable, size_t size, char *key, size_t
 static bool is_ignored_variable(const char *name)
 {
     static const char *const names[] = {
-        "HOME=",    "VERSION=", "CONFIG=", "BOOTSTRAP=", "CLUSTER_ID=", "PORT=", "PORT_",
-        "SERVICE_", "JMX_",     "LOG4J_",  "E2E_",       "NETWORK=",    "HTTP=", "PROFILE="};
+        "HOME=",    "VERSION=", "CONFIG=",  "BOOTSTRAP=", "CLUSTER_ID=",
+        "PORT=",    "PORT_",    "SERVICE_", "JMX_",       "LOG4J_",
+        "E2E_",     "NETWORK=", "HTTP=",    "PROFILE=",   "COMMAND_CONFIG="};
     for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
         if (strncmp(name, names[i], strlen(names[i])) == 0) return true;
     }
