@@ -23,7 +23,10 @@ meta_pb = static_library('meta-pb', proto_generated, include_directories: root,
 meta = static_library('meta',
   files('meta/meta_check.c', 'meta/meta_image.c', 'meta/meta_snapshot.c', 'meta/meta_wire.c', 'meta/pb.c', 'rpc.c',
         'meta/meta_acl_filter.c', 'meta/meta_lookup.c', 'meta/meta_security_check.c', 'meta/meta_security_image.c',
-        'config/topic_configs.c', 'config/group_configs.c', 'meta/topic_names.c', 'balance/placement.c'),
+        'config/topic_configs.c', 'config/group_configs.c', 'meta/topic_names.c',
+        'balance/draft.c', 'balance/draft_open.c', 'balance/even_leaders.c', 'balance/even_replicas.c', 'balance/even_weights.c',
+        'balance/placement.c', 'balance/rank.c', 'balance/relief.c', 'balance/repair.c', 'balance/shares.c',
+        'balance/run.c', 'balance/space.c'),
   proto_generated[0][1], proto_generated[1][1], include_directories: root,
   dependencies: [protobuf_c, dependency('libxxhash')], link_with: [common, meta_pb])
 

@@ -10,9 +10,12 @@
  *   6. brokers have even bytes on disk;
  *   7. brokers have even traffic.
  *
- * It makes the fewest moves that bring each measure within the tolerance. When a plan or any part
- * of it is carried out, the next plan does not undo it; after all of it, the next plan is empty.
- * The moves of a plan are independent, so they may run in any order.
+ * One exception: a partition gets a replica in the rack for its leader even if goal 4 suffers.
+ *
+ * A broker beyond the tolerance is brought to within half of it, with few moves and bytes. When a
+ * plan or a part of it is carried out, the next plan does not undo it. After all of it, the next
+ * plan is empty, unless it uses space or memory that the moves have freed. The moves of a plan are
+ * independent, so they may run in any order. README.md has the rules.
  */
 #ifndef PROTO_BALANCE_PLANNER_H
 #define PROTO_BALANCE_PLANNER_H
@@ -32,7 +35,8 @@ enum planner_state {
 struct planner_dir {
     int64_t used_bytes; /* Of its file system. Used and free are 0 if they are not known. */
     int64_t free_bytes;
-    bool is_closed; /* Offline or cordoned: it gets no new replica. */
+    int64_t leaving_bytes; /* Of the used bytes: those that moves in progress take away. */
+    bool is_closed;        /* Offline or cordoned: it gets no new replica. */
 };
 
 struct planner_broker {
@@ -79,13 +83,14 @@ struct planner_input {
 
     uint32_t tolerance_percentage; /* Of a broker's distance from the mean. */
     uint32_t disk_percentage_max;
-    int64_t move_rate;     /* The throttle, which a copy needs to catch up; 0: none. */
-    bool is_repair_only;   /* Only goal 1. */
+    int64_t move_rate;   /* The throttle, which a copy needs to catch up; 0: none. */
+    bool is_repair_only; /* Only goal 1. */
+    bool keeps_topics;   /* No move for goals 4 and 5 makes its topic less even. */
 };
 
 /* The new replicas of a partition. A plan has at most one move for each partition. */
 struct planner_move {
-    uint32_t partition; /* An index of planner_input.partitions. */
+    uint32_t partition;           /* An index of planner_input.partitions. */
     enum meta_move_reason reason; /* The first goal that needs it. */
     struct id_set to;             /* The preferred leader first. */
     int64_t bytes;                /* To be copied; 0 if only the order changes. */
@@ -101,11 +106,11 @@ struct planner_dir_move {
 
 /* What no move can repair. */
 struct planner_unsolved {
-    uint32_t no_leader;  /* Partitions that need a new replica, but have no leader to copy from. */
-    uint32_t no_broker;  /* Partitions that need a new replica, but no broker can take it. */
-    uint32_t same_rack;  /* Partitions with replicas in one rack, although another has none. */
-    uint32_t full_dirs;  /* Directories that stay above their limit. */
-    uint32_t held;       /* Partitions that a user has assigned, while a later goal is not met. */
+    uint32_t no_leader; /* Partitions that need a new replica, but have no leader to copy from. */
+    uint32_t no_broker; /* Partitions that need a new replica, but no broker can take it. */
+    uint32_t same_rack; /* Partitions with replicas in one rack, although another has none. */
+    uint32_t full_dirs; /* Directories that stay above their limit. */
+    uint32_t held;      /* Partitions that a user has assigned, while a later goal is not met. */
 };
 
 struct planner_plan {
@@ -115,6 +120,7 @@ struct planner_plan {
     struct planner_dir_move *dir_moves;
     int64_t bytes; /* Of all moves. */
     struct planner_unsolved unsolved;
+    uint64_t step_count; /* The partitions and brokers that it has looked at. For tests. */
 };
 
 void planner_run(const struct planner_input *input, struct planner_plan *out);

@@ -1,0 +1,37 @@
+/* shares.h -- the load that each active broker should have, and the bands around it. Only for the
+ * files of the planner. */
+#ifndef PROTO_BALANCE_SHARES_H
+#define PROTO_BALANCE_SHARES_H
+
+#include "proto/balance/draft.h"
+
+/* Finds the giants, and sets the shares and bands. No move for balance changes them. */
+void shares_compute(struct draft *d);
+
+/* Sets the `sign` of each broker. False: all are within their outer bands. */
+bool shares_mark(struct draft *d, enum measure m);
+
+/* Returns the marked broker that is farthest from its share, or DRAFT_NONE. It removes the marks
+ * of those that have reached their inner bands. */
+uint32_t shares_worst(struct draft *d, enum measure m);
+
+/* Whether load that goes from one broker to the other stays in its rack, or evens out the racks. */
+bool shares_suit_racks(const struct draft *d, uint32_t from, uint32_t to, enum measure m);
+
+/* Differences below it cause no move. */
+int64_t shares_floor(enum measure m);
+
+static inline int64_t shares_surplus(const struct draft_broker *b, enum measure m)
+{
+    return b->load.of[m] - b->share.of[m];
+}
+
+/* Returns how much the broker can take (1) or shed (-1) until it leaves a band on that side.
+ * Negative: it is beyond. */
+static inline int64_t shares_slack(const struct draft_broker *b, enum measure m, enum band band,
+                                   int sign)
+{
+    return sign > 0 ? b->high[band].of[m] - b->load.of[m] : b->load.of[m] - b->low[band].of[m];
+}
+
+#endif
