@@ -50,6 +50,8 @@ test('sim_transactions', sim, suite: 'sim', env: no_fill, timeout: 1200,
   args: is_slow ? ['--transactions', '--seed', '1', '--count', '2'] :
   ['--transactions', '--protocols', '--seeds', files('tests/sim/seeds_transactions.txt'),
    '--seed', '1', '--count', '30', '--jobs', '2'])
+test('sim_balancer', sim, suite: 'sim', env: no_fill, timeout: 1200,
+  args: ['--balancer', '--seed', '1', '--count', is_slow ? '1' : '12', '--seconds', '30', '--jobs', '2'])
 test('sim_security', sim, suite: 'sim', env: no_fill, timeout: 600,
   args: ['--security', '--seed', '1', '--count', is_slow ? '2' : '8', '--seconds', '20', '--jobs', '2'])
 test('sim_security_isolated', sim, suite: 'sim', env: no_fill, timeout: 600,

@@ -29,6 +29,7 @@ controller = static_library('controller', clients_sources, history_sources, file
   'brokers/leader_recovery.c', 'net/levels.c', 'state/liveness.c', 'net/members.c', 'state/metalog.c', 'net/peers.c', 'brokers/periodic.c',
   'quorum/quorum.c', 'state/recorder.c', 'quorum/quorum_recovery.c', 'state/reserve.c', 'brokers/sessions.c', 'shutdown.c',
   'quorum/snapshot.c', 'metrics/status.c', 'brokers/stream.c', 'turn.c', 'quorum/voters.c', 'admin/waiters.c',
+  'balancer/balancer.c', 'balancer/input.c', 'balancer/loads.c', 'balancer/moves.c', 'balancer/settings.c', 'balancer/tracker.c',
   'balancer/describe.c', 'brokers/slices.c', 'state/decision_lines.c',
   'state/first_users.c', 'admin/mutations.c', 'net/listeners.c', 'state/token_hmacs.c', 'metrics/metric_names.c', 'metrics/metrics.c',
 ), include_directories: root, dependencies: jansson,

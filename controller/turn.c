@@ -1,4 +1,5 @@
 /* The turn of a controller: handles events, and runs what depends on them or on time. */
+#include "controller/balancer/balancer.h"
 #include "controller/controller.h"
 
 #include <stdio.h>
@@ -266,7 +267,7 @@ static void maybe_stop(struct controller *c)
 {
     enum journal_state state = journal_state_of(c->journal);
     if (c->phase != PHASE_CLOSING || !LIST_EMPTY(&c->jobs)) return;
-    if (!clients_finish(c)) return;
+    if (!clients_finish(c) || !balancer_is_idle(c)) return;
     if (!ring_file_finish(&c->ring_file, c->env, &c->ring)) return;
     if (state != JOURNAL_STOPPED && state != JOURNAL_FAILED) return;
     if (!journal_is_idle(c->journal) || !audit_log_is_idle(&c->audit)) return;
@@ -337,6 +338,9 @@ static void on_job(struct controller *c, struct job *job)
     } else if (job->link.kind == JOB_LOGIN || job->link.kind == JOB_SIGNING_KEYS ||
                job->link.kind == JOB_DESCRIBE_NODE) {
         clients_on_job(c, job);
+        maybe_stop(c);
+    } else if (job->link.kind == JOB_PLAN) {
+        balancer_on_job(c, job);
         maybe_stop(c);
     } else if (job->link.kind == JOB_BOOT) {
         CHECK(&c->boot->job == job);
@@ -752,6 +756,7 @@ void controller_close(struct controller *c, bool world_is_gone)
     log_ends_close(&c->ends);
     conns_close(c);
     clients_close(c);
+    balancer_close(c);
     snapshot_close(c);
     quorum_close(c);
     liveness_close(&c->liveness);

@@ -5,6 +5,7 @@
 
 #include "common/base/check.h"
 #include "common/text/text.h"
+#include "controller/balancer/balancer.h"
 #include "controller/brokers/leader_recovery.h"
 #include "controller/brokers/slices.h"
 #include "controller/decide/brokers.h"
@@ -26,6 +27,7 @@
 void periodic_begin(struct controller *c)
 {
     handovers_begin(c);
+    balancer_begin(c);
     c->has_slices = true;
     c->purge_due_ms = 0;
     c->tokens_due_ms = env_now_ms(c->env);
@@ -44,6 +46,7 @@ void periodic_end(struct controller *c)
     liveness_close(&c->liveness);
     history_on_resigned(c);
     handovers_end(c);
+    balancer_end(c);
     log_ends_close(&c->ends);
 }
 
@@ -233,7 +236,7 @@ void periodic_run(struct controller *c)
     history_measure(c);
     if (c->tentative.cluster_id[0] == 0) create_cluster(c);
     bool is_done = check_brokers(c) && slices_continue(c) && expire_handovers(c) &&
-                   maybe_balance(c) && maybe_purge(c) && maybe_purge_tokens(c);
+                   maybe_balance(c) && maybe_purge(c) && maybe_purge_tokens(c) && balancer_run(c);
     if (!is_done && c->retry_ms == 0) c->retry_ms = env_now_ms(c->env) + RETRY_MS;
 }
 
@@ -244,6 +247,8 @@ uint64_t periodic_deadline_ms(const struct controller *c)
     uint64_t deadline = liveness_deadline_ms(&c->liveness);
     uint64_t handover = handovers_deadline_ms(c);
     if (handover < deadline) deadline = handover;
+    uint64_t balancer = balancer_deadline_ms(c);
+    if (balancer < deadline) deadline = balancer;
     if (c->tentative.security.tokens != NULL && c->tokens_due_ms < deadline)
         deadline = c->tokens_due_ms;
     if (c->tentative.deleted != NULL && c->purge_due_ms < deadline) deadline = c->purge_due_ms;

@@ -3,6 +3,7 @@
 #include "common/base/check.h"
 #include "controller/admin/admin.h"
 #include "controller/admin/waiters.h"
+#include "controller/balancer/balancer.h"
 #include "controller/brokers/leader_recovery.h"
 #include "controller/brokers/slices.h"
 #include "controller/decide/brokers.h"
@@ -313,6 +314,7 @@ static void on_heartbeat(struct controller *c, struct controller_conn *conn,
         if (msg->heartbeat.wants_stop && !b->stopping && slices_may_begin(c)) begin_stop(c, id);
 
         reply.heartbeat_reply.epoch = msg->heartbeat.epoch;
+        if (!b->fenced) reply.heartbeat_reply.wants_loads = balancer_wanted_loads(c);
         const struct meta_broker *known = meta_broker_find(&c->committed, id);
         if (known != NULL && known->epoch == msg->heartbeat.epoch) {
             /* Also if the fencing is only proposed: others may become leaders as soon as it is
@@ -368,6 +370,12 @@ static void on_log_ends(struct controller *c, const struct controller_conn *conn
 {
     if (session_broker(c, conn, msg->log_ends.id, msg->log_ends.epoch) != NULL)
         leader_recovery_on_report(c, msg);
+}
+
+static void on_loads(struct controller *c, const struct controller_conn *conn,
+                     const struct rpc_msg *msg)
+{
+    if (session_broker(c, conn, msg->loads.id, msg->loads.epoch) != NULL) balancer_on_loads(c, msg);
 }
 
 static void on_disks(struct controller *c, const struct controller_conn *conn,
@@ -427,6 +435,7 @@ void sessions_on_frame(struct controller *c, struct controller_conn *conn,
     case RPC_PRODUCER_IDS: on_producer_ids(c, conn, msg); return;
     case RPC_LOG_ENDS: on_log_ends(c, conn, msg); return;
     case RPC_DISKS: on_disks(c, conn, msg); return;
+    case RPC_LOADS: on_loads(c, conn, msg); return;
     default:
         log_warn(c->env, "broker %u sent an unexpected %s message on its session", conn->node_id,
                  rpc_kind_name(msg->kind));
@@ -439,6 +448,7 @@ void sessions_on_closed(struct controller *c, struct controller_conn *conn)
 {
     if (conn->epoch == 0 || !c->is_leading) return;
     log_info(c->env, "the session of broker %u has ended", conn->node_id);
+    balancer_on_session_end(c, (int32_t)conn->node_id);
     liveness_on_session_end(&c->liveness, (int32_t)conn->node_id, env_now_ms(c->env));
 }
 

@@ -24,6 +24,7 @@ struct decision {
     uint32_t capacity;
     struct meta_record *records; /* Owned; grows. */
     char cause[512];
+    int64_t wall_ms;                  /* When it is made. */
     struct mutation_quota *mutations; /* Of the client; NULL: no limit. */
     struct capacities *capacities;    /* topics/capacity.h; NULL: no limit. */
     bool may_lose_data;               /* Acknowledged records may be lost: operators must see it. */

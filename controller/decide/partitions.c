@@ -91,7 +91,7 @@ static bool is_changed(const struct meta_partition *a, const struct meta_partiti
            !same_set(&a->last_known_elr, &b->last_known_elr) ||
            !same_set(&a->replicas, &b->replicas) || !same_set(&a->adding, &b->adding) ||
            !same_set(&a->removing, &b->removing) || !same_set(&a->successor, &b->successor) ||
-           !same_set(&a->offline, &b->offline);
+           !same_set(&a->offline, &b->offline) || a->move_reason != b->move_reason;
 }
 
 /* Ends a handover if the successor has failed, left the ISR, or become leader. */
@@ -152,6 +152,8 @@ static void maybe_complete_reassignment(struct partition_change *c)
     uint32_t min = topic_min_isr(c->image, c->topic->name, target.count);
     if (!id_set_within(&p->adding, &in_sync)) return;
     if (in_sync.count == 0 || in_sync.count < min) return;
+    bool lowers_isr = in_sync.count < p->isr.count && in_sync.count < target.count;
+    if (lowers_isr && p->move_reason != META_MOVE_NONE && !CANARY(balancer_lowers_isr)) return;
 
     if (p->leader != META_NOBODY && id_set_has(&p->removing, p->leader)) {
         int32_t next = partition_best_candidate(c, &in_sync);
@@ -163,6 +165,19 @@ static void maybe_complete_reassignment(struct partition_change *c)
     p->isr = in_sync;
     remove_all(&p->elr, &p->removing);
     p->adding = p->removing = (struct id_set){0};
+}
+
+/* After a move of the balancer, the preferred leader takes over. */
+static void maybe_end_balancer_move(struct partition_change *c)
+{
+    struct meta_partition *p = &c->to;
+    if (p->move_reason == META_MOVE_NONE || p->adding.count > 0 || p->removing.count > 0) return;
+
+    p->move_reason = META_MOVE_NONE;
+    int32_t id = p->replicas.ids[0];
+    if (p->leader == META_NOBODY || p->leader == id || p->successor.count > 0) return;
+    if (partition_best_candidate(c, &p->isr) == id && !counts_as_drained(c, id))
+        (void)partition_hand_over(c, id);
 }
 
 static void maybe_replace_drained_leader(struct partition_change *c)
@@ -207,6 +222,7 @@ void partition_change_end(struct decision *d, struct partition_change *c, bool e
 {
     const struct meta_partition *from = &c->topic->partitions[c->number];
     maybe_complete_reassignment(c);
+    maybe_end_balancer_move(c);
     maybe_end_handover(c);
     maybe_replace_stopping_leader(c);
     maybe_replace_drained_leader(c);

@@ -24,7 +24,8 @@
  *     replica can lead, the drained broker is asked to hand over.
  *   - A replica whose disk failed or hangs is in no ISR and leads nothing (disks.h).
  *   - A partition that is being reassigned has its old and its new replicas until the new ones are
- *     in sync.
+ *     in sync. A move of the balancer also keeps an old replica that is in sync until all others
+ *     are.
  *   - The leader epoch rises with every change of the leader, including a change to no leader. So
  *     it has risen even if the same broker becomes leader again.
  */

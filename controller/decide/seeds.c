@@ -82,5 +82,10 @@ void decide_new_cluster(const struct meta_image *image, const char *cluster_id,
         r->feature.name = slice_of_text(META_FEATURES[i].name);
         r->feature.level = META_FEATURES[i].level_max;
     }
+    struct meta_record *mode = decision_add(d, META_CONFIG);
+    mode->config.type = CONFIG_RESOURCE_BROKER;
+    mode->config.name = slice_of("", 0);
+    mode->config.key = slice_of_text(CLUSTER_BALANCER_DEFAULT);
+    mode->config.value = slice_of_text("on");
     decide_seeds(image, seeds, seed_count, d);
 }

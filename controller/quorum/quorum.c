@@ -466,6 +466,7 @@ bool quorum_on_frame(struct controller *c, const struct rpc_msg *msg)
 struct decision decision_begin(struct controller *c, size_t arena_bytes)
 {
     return (struct decision){.arena = scratch(c, SCRATCH_WORK, arena_bytes),
+                             .wall_ms = env_wall_ms(c->env),
                              .slice_records = c->options.slice_records};
 }
 

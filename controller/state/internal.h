@@ -65,7 +65,8 @@ enum job_kind {
     JOB_RING,
     JOB_LOGIN,
     JOB_SIGNING_KEYS,
-    JOB_DESCRIBE_NODE
+    JOB_DESCRIBE_NODE,
+    JOB_PLAN
 };
 
 /* ---- Connections. ---- */

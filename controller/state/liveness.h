@@ -59,6 +59,7 @@ struct liveness_broker {
     uint32_t replicas_max; /* From its last heartbeat, for decide/topics/capacity.h. */
     uint32_t partitions_max;
     bool is_cordoned; /* From its last heartbeat. */
+    bool is_disk_full; /* All of its directories are above balancer.disk.percentage.max. */
     struct liveness_verdict fencing; /* The last one; it holds for all slices. */
 };
 

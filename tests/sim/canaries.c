@@ -46,6 +46,7 @@ void canary_set_scenario(enum canary_scenario scenario, struct cluster_options *
         options->group_count = 0;
         options->member_count = 0;
     }
+    if (scenario == SCENARIO_BALANCER) cluster_options_balancer(options);
     if (scenario == SCENARIO_TRANSACTIONS) {
         cluster_options_transactions(options);
         options->delays_calls = true;

@@ -38,6 +38,22 @@
       2, "a follower joins the ISR below the high watermark") \
     X(under_min_isr, DEFAULT, \
       9, "the high watermark moves while fewer than min.insync.replicas are in sync") \
+    X(balancer_heals_at_once, BALANCER, \
+      1, "replicas are rebuilt as soon as their broker is fenced") \
+    X(balancer_heals_drained, BALANCER, \
+      1, "the replicas of a drained broker are rebuilt") \
+    X(balancer_ignores_outage, BALANCER, \
+      1, "moves begin while a third of the brokers are away") \
+    X(balancer_ignores_restart, BALANCER, \
+      1, "moves begin during a rolling restart") \
+    X(balancer_lowers_isr, BALANCER, \
+      1, "a move removes an in-sync replica while another is out of sync") \
+    X(balancer_unlimited, BALANCER, \
+      1, "moves begin beyond balancer.moves.max") \
+    X(balancer_ignores_empty, BALANCER, \
+      1, "a broker without replicas gets none") \
+    X(balancer_restless, BALANCER, \
+      1, "the brokers are emptied in turn") \
     X(no_lease, DEFAULT, \
       3, "a leader acknowledges acks=1 after its lease has expired") \
     X(own_pace, SLOW_HEARTBEATS, \
@@ -211,6 +227,7 @@ enum canary_scenario {
     SCENARIO_SECURITY,
     SCENARIO_ISOLATED_ACLS, /* Brokers lose the controllers, but not their users. */
     SCENARIO_SHUTDOWNS,
+    SCENARIO_BALANCER,
     SCENARIO_SLOW_HEARTBEATS,
     SCENARIO_RAFT, /* Raft alone (raft_sim.h), where terms change a thousand times faster. */
 };

@@ -41,6 +41,7 @@ static const char USAGE[] =
     "  --transactions    run transactions with every seed (default: with every third)\n"
     "  --security        run ACLs and logins with every seed (default: with one in five)\n"
     "  --no-security     do not draw them; the seeds of --seeds never do\n"
+    "  --balancer        brokers join, stay away and return; the cluster must reach a balance\n"
     "  --whole           with --canary: run its scenario without the bug\n"
     "  --canaries        run each canary, or that of --canary; fail if one is not detected\n"
     "  --table           with --count: show how many seeds detect each canary, by oracle\n"
@@ -66,6 +67,7 @@ struct flags {
     bool runs_canaries;
     bool has_protocols;
     bool has_transactions;
+    bool has_balancer;
     bool has_security;
     bool draws_no_security;
     bool makes_table;
@@ -100,6 +102,7 @@ static struct cluster_options options_of(const struct flags *f, uint64_t seed)
         canary_set_scenario(f->canary->scenario, &o);
         return o;
     }
+    if (f->has_balancer) cluster_options_balancer(&o);
     if (f->has_transactions || cluster_options_draws_transactions(seed))
         cluster_options_transactions(&o);
     if (f->has_security || draws_security(f, seed)) cluster_options_security(&o);
@@ -138,6 +141,7 @@ static void print_replay(const struct flags *f, uint64_t seed, FILE *to)
                   f->has_protocols ? " --protocols" : "", f->canary != NULL ? " --canary " : "",
                   f->canary != NULL ? f->canary->name : "");
     if (f->has_transactions) (void)fprintf(to, " --transactions");
+    if (f->has_balancer) (void)fprintf(to, " --balancer");
     if (f->has_security) (void)fprintf(to, " --security");
     if (draws_security(f, seed) != cluster_options_draws_security(seed))
         (void)fprintf(to, " --no-security");
@@ -621,6 +625,7 @@ static bool take_switch(const char *arg, struct flags *f)
         {"--canaries", &f->runs_canaries},
         {"--protocols", &f->has_protocols},
         {"--transactions", &f->has_transactions},
+        {"--balancer", &f->has_balancer},
         {"--security", &f->has_security},
         {"--no-security", &f->draws_no_security},
         {"--whole", &f->is_canary_disabled},

@@ -18,6 +18,7 @@ sim_sources = files('clients/admin.c', 'clients/admin_moves.c', 'clients/admin_q
   'oracles/idle_partitions.c', 'oracles/leases.c', 'main.c', 'faults/nemesis.c', 'oracles/oracles.c', 'oracles/oracles_meta.c', 'clients/producer.c', 'cluster/replica_scan.c',
   'oracles/rings.c', 'run.c', 'oracles/compaction_check.c', 'clients/txn_errors.c', 'clients/txn_filter.c', 'oracles/txn_history.c',
   'clients/txn_observer.c', 'clients/txn_producer.c', 'clients/txn_requests.c', 'clients/txn_writes.c',
+  'balance_phase.c', 'oracles/balancer.c',
   'security/access_admin.c', 'security/access_history.c', 'security/node_security.c',
   'security/token_user.c', 'security/user.c')
 

@@ -6,6 +6,7 @@
 
 #include "broker/state/state.h"
 #include "common/base/check.h"
+#include "tests/sim/balance_phase.h"
 #include "tests/sim/clients/clients.h"
 #include "tests/sim/failure_report.h"
 #include "tests/sim/faults/nemesis.h"
@@ -391,6 +392,7 @@ static bool safety(struct run *r)
     const struct cluster_options *o = &r->cluster.options;
     uint64_t begin = sim_now_us(r->cluster.sim);
     nemesis_open(&r->nemesis, &r->cluster, &r->oracles);
+    if (o->first_broker_count > 0) balance_phase_add_brokers(&r->nemesis);
     for (;;) {
         uint64_t passed_ms = (sim_now_us(r->cluster.sim) - begin) / 1000;
         bool is_enough = passed_ms >= o->duration_ms && r->history.acked >= o->acked_min;
@@ -443,15 +445,24 @@ static bool liveness(struct run *r)
     if (!run_until(r, has_converged, CONVERGE_MAX_MS, "[liveness] convergence")) return false;
     if (r->access_admin != NULL) r->access_admin->is_quiet = r->token_user->is_quiet = true;
     for (uint32_t i = 0; i < r->user_count; i++) r->users[i]->is_quiet = true;
+    if (r->cluster.options.first_broker_count > 0 && !balance_phase_run(&r->nemesis)) return false;
     if (!full_disk(r)) return false;
     for (uint32_t i = 0; i < r->producer_count; i++) r->producers[i]->is_quiet = true;
     if (!abandon_transactions(r)) return false;
     return run_until(r, is_drained, DRAIN_MAX_MS, "[liveness] draining");
 }
 
+static void start_nodes(struct cluster *c)
+{
+    uint32_t count = c->options.first_broker_count;
+    if (count == 0) count = c->options.broker_count;
+    for (uint32_t i = 0; i < c->options.controller_count; i++) cluster_start(&c->controllers[i]);
+    for (uint32_t i = 0; i < count; i++) cluster_start(&c->brokers[i]);
+}
+
 static void run_phases(struct run *r)
 {
-    cluster_start_all(&r->cluster);
+    start_nodes(&r->cluster);
     open_clients(r);
     if (!run_until(r, has_started, START_MAX_MS, "[liveness] startup")) return;
     open_members(r);

@@ -62,6 +62,10 @@ foreach name : ['brokers', 'configs', 'deleted_topics', 'disks', 'drain', 'featu
     link_with: [decide_fixture, controller_replay, raft, decide, meta, proto, common]))
 endforeach
 
+test('decide_balancer', executable('test_decide_balancer', 'controller/test_decide_balancer.c',
+  include_directories: root, c_args: unit_args, dependencies: criterion,
+  link_with: [decide_fixture, controller, decide, meta, proto, common]))
+
 foreach name : ['liveness', 'metalog']
   test('controller_' + name, executable('test_controller_' + name,
     'controller/test_controller_@0@.c'.format(name), include_directories: root, c_args: unit_args,

@@ -121,6 +121,23 @@ static struct refusal check_alive(const struct meta_image *image, const struct m
     return GRANTED;
 }
 
+/* Has the user chosen these brokers? Not so if the request only changes the number of replicas, or
+ * empties a cordoned broker, or cancels moves of a balancer that is paused. */
+static bool is_users_choice(const struct meta_image *image, const struct meta_partition *from,
+                            const struct id_set *target)
+{
+    if (target == NULL)
+        return from->move_reason != META_MOVE_NONE &&
+               !cluster_config_number(image, BALANCER_PAUSED);
+
+    struct id_set before = less(&from->replicas, &from->adding);
+    struct id_set leaving = less(&before, target);
+    for (uint32_t i = 0; i < leaving.count; i++) {
+        if (broker_is_cordoned(image, leaving.ids[i])) return false;
+    }
+    return before.count == target->count;
+}
+
 static struct refusal alter(const struct meta_image *image, const struct meta_topic *topic,
                             const struct alter_reassignments_request_partition *requested,
                             bool may_change_count, struct decision *d)
@@ -133,16 +150,35 @@ static struct refusal alter(const struct meta_image *image, const struct meta_to
 
     struct partition_change c = partition_change_of(image, topic, number);
     struct refusal refusal;
-    if (requested->replicas.count < 0) {
+    struct id_set target;
+    bool cancels = requested->replicas.count < 0;
+    if (cancels) {
         refusal = cancel(&c, d);
     } else {
-        struct id_set target;
         refusal = assignment_parse(image, &requested->replicas, 0, &c.to.replicas, &target, d);
         if (refusal.error == KAFKA_NONE) refusal = check_alive(image, &c.to, &target, d);
         if (refusal.error == KAFKA_NONE) refusal = move_to(&c, &target, may_change_count, d);
     }
-    if (refusal.error == KAFKA_NONE) partition_change_end(d, &c, false);
-    return refusal;
+    if (refusal.error != KAFKA_NONE) return refusal;
+
+    c.to.move_reason = META_MOVE_NONE;
+    if (is_users_choice(image, &topic->partitions[number], cancels ? NULL : &target))
+        c.to.assigned_ms = d->wall_ms;
+    partition_change_end(d, &c, false);
+    return GRANTED;
+}
+
+bool decide_balancer_move(const struct meta_image *image, const struct meta_topic *topic,
+                          int32_t number, const struct id_set *target, int32_t reason,
+                          struct decision *d)
+{
+    uint32_t count = d->count;
+    struct partition_change c = partition_change_of(image, topic, number);
+    if (move_to(&c, target, false, d).error != KAFKA_NONE) return false;
+
+    c.to.move_reason = reason;
+    partition_change_end(d, &c, false);
+    return d->count > count;
 }
 
 int decide_alter_reassignments(const struct meta_image *image,

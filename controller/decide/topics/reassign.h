@@ -20,6 +20,11 @@ MUST_USE int decide_alter_reassignments(const struct meta_image *image,
                                         struct decision *d,
                                         struct alter_reassignments_response *reply);
 
+/* Begins, changes or cancels a move of the balancer. False: that is not possible. */
+bool decide_balancer_move(const struct meta_image *image, const struct meta_topic *topic,
+                          int32_t number, const struct id_set *target, int32_t reason,
+                          struct decision *d);
+
 /* Unregisters a broker. It must be down and hold no replica: its partitions have to be reassigned
  * first. */
 void decide_unregister(const struct meta_image *image,

@@ -87,6 +87,14 @@ static void add_partition(const struct meta_image *image, struct uuid topic_id, 
     }
 }
 
+static void add_assigned_partition(const struct meta_image *image, struct uuid topic_id,
+                                   int32_t number, const struct id_set *replicas,
+                                   struct decision *d)
+{
+    add_partition(image, topic_id, number, replicas, d);
+    d->records[d->count - 1].partition.assigned_ms = d->wall_ms;
+}
+
 static struct refusal too_many(struct decision *d)
 {
     return REFUSE(d, KAFKA_POLICY_VIOLATION,
@@ -254,7 +262,7 @@ static struct refusal place_manually(struct creation *c,
         if (refusal.error != 0) return refusal;
         replica_count = replicas.count;
         placement_count(&c->placement, &replicas);
-        add_partition(c->image, id, number, &replicas, c->d);
+        add_assigned_partition(c->image, id, number, &replicas, c->d);
     }
     out->num_partitions = count;
     out->replication_factor = (int16_t)replica_count;
@@ -571,7 +579,7 @@ static struct refusal grow_manually(struct growth *g, const struct meta_topic *t
                                                   replication_factor(topic), NULL, &replicas, g->d);
         if (refusal.error != 0) return refusal;
         placement_count(&g->placement, &replicas);
-        add_partition(g->image, topic->id, first + i, &replicas, g->d);
+        add_assigned_partition(g->image, topic->id, first + i, &replicas, g->d);
     }
     return GRANTED;
 }

@@ -98,6 +98,7 @@ struct cluster_options {
 
     uint32_t controller_count;
     uint32_t broker_count;
+    uint32_t first_broker_count;          /* Not 0: a run of the balancer; the others join later. */
     uint32_t shard_count;                 /* Of each broker. */
     struct controller_options controller; /* Common to all controllers. */
     struct broker_options broker;
@@ -151,6 +152,8 @@ void cluster_options_transactions(struct cluster_options *o);
 bool cluster_options_draws_security(uint64_t seed);
 /* Adds an authorizer and users. Call it after cluster_options_transactions(). */
 void cluster_options_security(struct cluster_options *o);
+/* Five brokers, of which two join later, and a balancer with short waits. Call it first. */
+void cluster_options_balancer(struct cluster_options *o);
 /* No faults, and a network that loses nothing. */
 void cluster_options_no_faults(struct cluster_options *o);
 /* Brokers are configured for longer sessions than the controllers are. */

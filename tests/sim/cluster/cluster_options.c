@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "common/base/check.h"
+#include "proto/config/topic_configs.h"
 #include "tests/sim/cluster/cluster.h"
 
 static uint64_t pick(struct prng *prng, const uint64_t *of, uint32_t count)
@@ -202,6 +203,34 @@ static void flush_all_topics(struct broker_options *b)
 {
     (void)snprintf(b->node.seeds[b->node.seed_count++], sizeof b->node.seeds[0],
                    "log.flush.interval.messages=1");
+}
+
+static void add_seed(struct broker_options *b, const char *key, uint64_t value)
+{
+    (void)snprintf(b->node.seeds[b->node.seed_count++], sizeof b->node.seeds[0], "%s=%llu", key,
+                   (unsigned long long)value);
+}
+
+void cluster_options_balancer(struct cluster_options *o)
+{
+    struct prng p = prng_from_seed(o->seed ^ 0x62616c616e6365u);
+    o->broker_count = CLUSTER_BROKERS_MAX;
+    o->first_broker_count = o->broker.groups.topic_replication = 3;
+    for (uint32_t i = 0; i < o->topic_count; i++) {
+        o->partition_count[i] = pick32(&p, 2, 6);
+        o->replication_factor[i] = 3;
+    }
+    if (o->admin_pause_ms > 0) o->admin_pause_ms = (uint32_t)PICK(&p, 2000, 5000);
+    if (o->fault_pause_ms > 0) o->fault_pause_ms = (uint32_t)PICK(&p, 1500, 4000, 8000);
+    o->fault_length_ms = (uint32_t)PICK(&p, 5000, 15000);
+    o->weights[FAULT_kill_broker] += 10;
+    o->weights[FAULT_wall_jump] = 0; /* The oracles read the times of decisions. */
+
+    add_seed(&o->broker, BALANCER_INTERVAL, PICK(&p, 200, 500));
+    add_seed(&o->broker, BALANCER_HEAL_DELAY, PICK(&p, 1000, 2000, 4000));
+    add_seed(&o->broker, BALANCER_MOVES_MAX, PICK(&p, 1, 3, 50));
+    add_seed(&o->broker, BALANCER_RATE, PICK(&p, 50000, 200000, 50000000));
+    add_seed(&o->broker, BALANCER_USER_HOLD, 0);
 }
 
 bool cluster_options_draws_transactions(uint64_t seed)

@@ -8,6 +8,7 @@
 #include "common/base/crc32c.h"
 #include "controller/history/history.h"
 #include "controller/history/store.h"
+#include "tests/sim/oracles/balancer.h"
 #include "tests/sim/oracles/handovers.h"
 #include "tests/sim/oracles/leases.h"
 
@@ -251,6 +252,7 @@ static bool apply_records(struct oracles *o, uint64_t index, uint64_t term,
         check_leaving(o, &topic->partitions[r->partition.partition], r, batch->cause);
     }
     leases_note_decision(o, index, batch);
+    balancer_check_decision(o, term, batch);
     if (o->cluster->options.access_pause_ms > 0) access_note_decision(&o->access, batch);
     check_alarm(o, batch->cause);
     const char *why = "";

@@ -58,6 +58,14 @@ struct fencing {
     uint64_t at_ms;
 };
 
+/* For balancer.h. Times are by the active controller's wall clock. */
+struct balancer_facts {
+    int64_t away_ms[CLUSTER_BROKERS_MAX];
+    int64_t stop_ms; /* The last controlled shutdown that is a step of a rolling restart. */
+    int32_t restarted_id;
+    uint64_t decision_count;
+};
+
 struct oracles {
     struct cluster *cluster;
     struct history *history;
@@ -73,6 +81,7 @@ struct oracles {
     struct arena scratch;
     struct node_view controllers[CLUSTER_CONTROLLERS_MAX];
     struct node_view brokers[CLUSTER_BROKERS_MAX];
+    struct balancer_facts balancer;
     struct fencing fencings[CLUSTER_BROKERS_MAX];
     uint32_t incarnations[2][CLUSTER_BROKERS_MAX];
     struct decision_log decision_log;       /* For the failure report. */

@@ -1,0 +1,157 @@
+#include "controller/balancer/loads.h"
+
+#include "common/base/zeroed.h"
+
+/* Larger values of a report are cut, so that sums and percentages do not overflow. */
+#define REPLICA_BYTES_MAX ((int64_t)1 << 44)
+#define DISK_BYTES_MAX ((int64_t)1 << 52)
+
+static int64_t bounded(int64_t value, int64_t max)
+{
+    return value < 0 ? 0 : value > max ? max : value;
+}
+
+static struct load_report *find(const struct loads *l, int32_t id)
+{
+    struct load_report *r;
+    HASH_FIND(hh, l->reports, &id, sizeof id, r);
+    return r;
+}
+
+const struct load_report *loads_find(const struct loads *l, int32_t id)
+{
+    const struct load_report *r = find(l, id);
+    return r != NULL && r->is_complete ? r : NULL;
+}
+
+static void add_dirs(struct load_report *r, const struct rpc_msg *msg)
+{
+    r->dir_count = msg->loads.dir_count < PLANNER_NO_DIR ? msg->loads.dir_count : 0;
+    r->dirs = zeroed((r->dir_count + 1) * sizeof *r->dirs);
+    for (uint32_t i = 0; i < r->dir_count; i++) {
+        const struct rpc_dir_load *from = &msg->loads.dirs[i];
+        r->dirs[i] = (struct planner_dir){.used_bytes = bounded(from->used_bytes, DISK_BYTES_MAX),
+                                          .free_bytes = bounded(from->free_bytes, DISK_BYTES_MAX),
+                                          .is_closed = from->is_offline || from->is_cordoned};
+    }
+}
+
+void loads_add(struct loads *l, const struct rpc_msg *msg, uint32_t replicas_max)
+{
+    struct load_report *r = find(l, msg->loads.id);
+    if (r == NULL) {
+        r = zeroed(sizeof *r);
+        r->id = msg->loads.id;
+        HASH_ADD(hh, l->reports, id, sizeof r->id, r);
+    }
+    if (r->is_complete) return;
+
+    for (uint32_t i = 0; i < msg->loads.count && r->count < replicas_max; i++) {
+        if (r->count == r->capacity) {
+            r->capacity = r->capacity == 0 ? msg->loads.count : r->capacity * 2;
+            r->replicas = realloc(r->replicas, (size_t)r->capacity * sizeof *r->replicas);
+            CHECK(r->replicas != NULL);
+        }
+        r->replicas[r->count++] = msg->loads.replicas[i];
+        r->moving_count += msg->loads.replicas[i].is_moving;
+    }
+    if (!msg->loads.is_last) return;
+    add_dirs(r, msg);
+    r->is_complete = true;
+    l->complete_count++;
+}
+
+static void drop(struct loads *l, struct load_report *r)
+{
+    HASH_DELETE(hh, l->reports, r);
+    free(r->dirs);
+    free(r->replicas);
+    free(r);
+}
+
+void loads_drop_incomplete(struct loads *l, int32_t id)
+{
+    struct load_report *r = find(l, id);
+    if (r != NULL && !r->is_complete) drop(l, r);
+}
+
+void loads_close(struct loads *l)
+{
+    while (l->reports != NULL) drop(l, l->reports);
+    *l = (struct loads){0};
+}
+
+/* ---- The planner's input. ---- */
+
+/* The partitions of a topic in the input. */
+struct topic_range {
+    struct uuid id; /* First. */
+    uint32_t first;
+    uint32_t count;
+};
+
+static int compare_ranges(const void *a, const void *b)
+{
+    return memcmp(a, b, sizeof(struct uuid));
+}
+
+static struct topic_range *ranges_of(const struct planner_input *input)
+{
+    struct topic_range *ranges = zeroed((input->topic_count + 1) * sizeof *ranges);
+    for (uint32_t i = 0; i < input->topic_count; i++) ranges[i].id = input->topics[i].id;
+    for (uint32_t i = 0; i < input->partition_count; i++) {
+        struct topic_range *range = &ranges[input->partitions[i].topic];
+        if (range->count++ == 0) range->first = i;
+    }
+    qsort(ranges, input->topic_count, sizeof *ranges, compare_ranges);
+    return ranges;
+}
+
+static void raise_to(int64_t *value, int64_t reported)
+{
+    reported = bounded(reported, REPLICA_BYTES_MAX);
+    if (reported > *value) *value = reported;
+}
+
+static void fill_replica(struct planner_broker *b, struct planner_partition *p,
+                         const struct rpc_replica_load *load)
+{
+    raise_to(&p->size_bytes, load->size_bytes);
+    raise_to(&p->in_rate, load->in_rate);
+    raise_to(&p->out_rate, load->out_rate);
+    p->is_fixed |= load->is_moving;
+    if (load->dir >= b->dir_count) return;
+
+    uint32_t at = 0;
+    while (at < p->replicas.count && p->replicas.ids[at] != b->id) at++;
+    if (at < p->replicas.count) p->dirs[at] = (uint8_t)load->dir;
+    if (at < p->replicas.count && !(p->adding_mask & 1u << at)) return;
+
+    /* It leaves this disk, or the planner counts its full size. */
+    struct planner_dir *dir = &b->dirs[load->dir];
+    int64_t size = bounded(load->size_bytes, dir->used_bytes);
+    dir->used_bytes -= size;
+    dir->free_bytes += size;
+}
+
+void loads_fill(const struct loads *l, struct planner_input *input)
+{
+    struct topic_range *ranges = ranges_of(input);
+    for (uint32_t i = 0; i < input->broker_count; i++) {
+        struct planner_broker *b = &input->brokers[i];
+        const struct load_report *r = loads_find(l, b->id);
+        if (r == NULL) continue;
+
+        b->dir_count = r->dir_count;
+        b->dirs = zeroed((r->dir_count + 1) * sizeof *b->dirs);
+        memcpy(b->dirs, r->dirs, r->dir_count * sizeof *b->dirs);
+        for (uint32_t j = 0; j < r->count; j++) {
+            const struct rpc_replica_load *load = &r->replicas[j];
+            const struct topic_range *range = bsearch(&load->topic_id, ranges, input->topic_count,
+                                                      sizeof *ranges, compare_ranges);
+            if (range != NULL && (uint32_t)load->partition < range->count)
+                fill_replica(b, &input->partitions[range->first + (uint32_t)load->partition], load);
+        }
+    }
+    free(ranges);
+}
