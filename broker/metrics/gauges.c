@@ -28,6 +28,13 @@ static void count_followers(const struct partition *p, uint64_t now_ms, struct w
     }
 }
 
+static uint32_t adding_count(const struct shard *s, const struct partition *p)
+{
+    const struct meta_partition *known =
+        meta_partition_find(&s->image, p->key.topic_id, p->key.partition);
+    return known != NULL ? known->adding.count : 0;
+}
+
 static void count_partition(struct shard *s, struct partition *p, uint64_t now_ms)
 {
     struct shard_metrics *n = &s->numbers;
@@ -45,7 +52,11 @@ static void count_partition(struct shard *s, struct partition *p, uint64_t now_m
     if (!partition_leads(p)) return;
 
     n->leaders++;
-    n->under_replicated += p->replica.isr.count < p->replica.replicas.count;
+    if (p->replica.isr.count < p->replica.replicas.count) {
+        g->has_lagging = true;
+        n->under_replicated +=
+            p->replica.isr.count + adding_count(s, p) < p->replica.replicas.count;
+    }
     n->under_min_isr += !replica_has_min_isr(&p->replica);
     if (open_ms > g->transaction_age_ms) g->transaction_age_ms = open_ms;
     count_followers(p, now_ms, &g->followers);
@@ -54,7 +65,7 @@ static void count_partition(struct shard *s, struct partition *p, uint64_t now_m
 static bool is_count_due(const struct shard *s, uint64_t now_ms)
 {
     const struct metrics *m = s->metrics;
-    bool is_changing = s->changes != m->partitions_changes || s->numbers.under_replicated > 0 ||
+    bool is_changing = s->changes != m->partitions_changes || m->gauges.has_lagging ||
                        m->gauges.transaction_age_ms > 0;
     uint32_t pause_ms = s->partition_count / (is_changing ? PARTITIONS_PER_MS : 1);
     return now_ms >= m->partitions_counted_ms + pause_ms;
@@ -68,6 +79,7 @@ static void count_partitions(struct shard *s, uint64_t now_ms)
     n->partitions = n->leaders = n->under_replicated = n->under_min_isr = n->offline = 0;
     n->corrupt = n->producers = n->scrubbed_bytes = 0;
     s->metrics->gauges.transaction_age_ms = 0;
+    s->metrics->gauges.has_lagging = false;
     writer_reset(&s->metrics->gauges.followers);
     for (struct partition *p = s->partitions; p != NULL; p = p->hh.next)
         count_partition(s, p, now_ms);

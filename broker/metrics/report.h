@@ -71,6 +71,7 @@ struct shard_gauges {
     uint64_t memory_bytes[MEMORY_CLASS_COUNT];
     uint64_t send_queue_bytes;
     uint64_t transaction_age_ms;
+    bool has_lagging;        /* A follower is not in sync, possibly one that a move adds. */
     struct writer followers; /* struct follower_metrics */
     struct writer dirs;      /* struct dir_metrics */
     struct lag_report *lag;  /* One reference, or NULL. */

@@ -211,6 +211,13 @@ bool is_moving(const json_t *partition)
            json_array_size(json_object_get(partition, "removing")) > 0;
 }
 
+bool lacks_replicas(const json_t *partition)
+{
+    return json_array_size(json_object_get(partition, "isr")) +
+               json_array_size(json_object_get(partition, "adding")) <
+           json_array_size(json_object_get(partition, "replicas"));
+}
+
 const json_t *view_partition(const struct view *v, const char *topic, json_int_t partition)
 {
     const json_t *rows = rows_for(v, topic);
@@ -260,8 +267,7 @@ void view_count_partitions(const struct view *v, json_t *broker)
         const json_t *all = json_object_get(row, "replicas");
         leaders += leads;
         replicas += ids_have(all, id);
-        under_replicated +=
-            leads && json_array_size(json_object_get(row, "isr")) < json_array_size(all);
+        under_replicated += leads && lacks_replicas(row);
     }
     json_object_set_new(broker, "leaders", json_integer(leaders));
     json_object_set_new(broker, "replicas", json_integer(replicas));

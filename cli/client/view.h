@@ -66,6 +66,9 @@ json_int_t size_of(const json_t *sizes, json_int_t broker, const json_t *partiti
 /* Returns whether the partition is being reassigned. */
 bool is_moving(const json_t *partition);
 
+/* Returns whether it is under-replicated, as meta_is_under_replicated(). */
+bool lacks_replicas(const json_t *partition);
+
 /* ---- Fields of a row. ---- */
 
 long long number_in(const json_t *row, const char *key);

@@ -18,18 +18,12 @@
 #define WATCH_TIMEOUT_MS 1000
 #define TERMINAL_ROWS 200
 
-static bool is_under_replicated(const json_t *row)
-{
-    return json_array_size(json_object_get(row, "isr")) <
-           json_array_size(json_object_get(row, "replicas"));
-}
-
 /* On a terminal: red without a leader, yellow with a reduced ISR. */
 static const char *colour_of(const json_t *row, bool is_terminal)
 {
     if (!is_terminal) return "";
     if (number_in(row, "leader") < 0) return "\033[31m";
-    return is_under_replicated(row) ? "\033[33m" : "";
+    return lacks_replicas(row) ? "\033[33m" : "";
 }
 
 /* Returns the running changes of a partition: "+4 -1 >4", or "". */
@@ -331,8 +325,8 @@ static int filter(const struct topics_options *o, struct wire *w, struct view *v
             status = fail("%s: its %s is unknown; that needs DescribeConfigs on the topic", topic,
                           keys[0]);
         /* A minimum above the number of replicas counts as that number. */
-        bool is_short = isr < min_isr && is_under_replicated(row);
-        if ((o->under_replicated && is_under_replicated(row)) || is_short ||
+        bool is_short = isr < min_isr && lacks_replicas(row);
+        if ((o->under_replicated && lacks_replicas(row)) || is_short ||
             ((o->leaderless || o->under_min_isr) && number_in(row, "leader") < 0))
             json_array_append(kept, row);
     }

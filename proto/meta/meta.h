@@ -87,6 +87,7 @@ bool id_set_add(struct id_set *s, int32_t id);    /* False: already a member, or
 bool id_set_remove(struct id_set *s, int32_t id); /* Keeps the order. False: it is not a member. */
 bool id_set_equal(const struct id_set *a, const struct id_set *b); /* Same members, any order. */
 bool id_set_within(const struct id_set *part, const struct id_set *whole);
+struct id_set id_set_without(const struct id_set *s, const struct id_set *others);
 
 /* ---- Records. Strings are slices: of the request, of a decoded batch, or of an image. ---- */
 
@@ -313,6 +314,12 @@ static inline uint32_t meta_replication_factor(const struct meta_partition *p)
     return before < after ? before : after;
 }
 
+/* As in Kafka, replicas that a reassignment adds are not expected in the ISR. */
+static inline bool meta_is_under_replicated(const struct meta_partition *p)
+{
+    return p->isr.count + p->adding.count < p->replicas.count;
+}
+
 /* Returns whether the replica should be in the ISR and is not. One that a reassignment adds is not
  * expected yet, and none can join without a leader. */
 static inline bool meta_isr_misses(const struct meta_partition *p, int32_t id)
@@ -360,7 +367,7 @@ struct meta_broker {
     uint32_t isr_count;           /* with it in their ISR, */
     uint32_t isr_missing_count;   /* whose ISR misses it (meta_isr_misses()), */
     uint32_t leader_count;        /* that it leads, */
-    uint32_t isr_short_count;     /* that it leads with a replica outside the ISR, */
+    uint32_t isr_short_count;     /* that it leads while they are under-replicated, */
     uint32_t preferred_count;     /* that prefer it as their leader, */
     uint32_t preferred_led_count; /* and that prefer it and have it as their leader. */
     uint32_t shard_count;
@@ -416,7 +423,7 @@ struct meta_totals {
     uint32_t not_preferred; /* The leader is not the first replica. */
     uint32_t reassigning;
     uint32_t balancing; /* Reassigned by the balancer. */
-    uint32_t isr_short; /* A replica is outside the ISR. */
+    uint32_t isr_short; /* meta_is_under_replicated() */
 };
 
 /* A zeroed image is valid. It has index 0 and is empty. */

@@ -511,7 +511,7 @@ static void check_counts_of(const struct meta_image *image, const struct meta_br
             n.isr_count += id_set_has(&p->isr, b->id);
             n.isr_missing_count += meta_isr_misses(p, b->id);
             n.leader_count += p->leader == b->id;
-            n.isr_short_count += p->leader == b->id && p->isr.count < p->replicas.count;
+            n.isr_short_count += p->leader == b->id && meta_is_under_replicated(p);
             n.preferred_count += p->replicas.ids[0] == b->id;
             n.preferred_led_count += p->replicas.ids[0] == b->id && p->leader == b->id;
         }
@@ -536,7 +536,7 @@ static void check_totals(const struct meta_image *image)
             n.not_preferred += p->leader != META_NOBODY && p->leader != p->replicas.ids[0];
             n.reassigning += p->adding.count > 0 || p->removing.count > 0;
             n.balancing += p->move_reason != META_MOVE_NONE;
-            n.isr_short += p->isr.count < p->replicas.count;
+            n.isr_short += meta_is_under_replicated(p);
             if (p->isr.count < meta_replication_factor(p)) short_isr_counts[p->isr.count]++;
         }
         CHECK(memcmp(short_isr_counts, t->short_isr_counts, sizeof short_isr_counts) == 0);

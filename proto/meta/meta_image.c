@@ -61,7 +61,7 @@ static void count_replica(struct meta_broker *b, const struct meta_partition *p,
 
     b->leader_count += one;
     if (is_preferred) b->preferred_led_count += one;
-    if (p->isr.count < p->replicas.count) b->isr_short_count += one;
+    if (meta_is_under_replicated(p)) b->isr_short_count += one;
 }
 
 static void count_partition(struct meta_image *image, struct meta_topic *topic,
@@ -73,7 +73,7 @@ static void count_partition(struct meta_image *image, struct meta_topic *topic,
     if (p->leader != META_NOBODY && p->leader != p->replicas.ids[0]) totals->not_preferred += one;
     if (p->adding.count > 0 || p->removing.count > 0) totals->reassigning += one;
     if (p->move_reason != META_MOVE_NONE) totals->balancing += one;
-    if (p->isr.count < p->replicas.count) totals->isr_short += one;
+    if (meta_is_under_replicated(p)) totals->isr_short += one;
     if (p->isr.count < meta_replication_factor(p)) topic->short_isr_counts[p->isr.count] += one;
 
     for (uint32_t i = 0; i < p->replicas.count; i++) {

@@ -47,6 +47,15 @@ bool id_set_within(const struct id_set *part, const struct id_set *whole)
     return true;
 }
 
+struct id_set id_set_without(const struct id_set *s, const struct id_set *others)
+{
+    struct id_set rest = {0};
+    for (uint32_t i = 0; i < s->count; i++) {
+        if (!id_set_has(others, s->ids[i])) rest.ids[rest.count++] = s->ids[i];
+    }
+    return rest;
+}
+
 bool id_set_equal(const struct id_set *a, const struct id_set *b)
 {
     return a->count == b->count && id_set_within(a, b);

@@ -16,14 +16,28 @@ function brokerState(broker) {
   return broker.is_fenced ? "fenced" : broker.stopping ? "stopping" : broker.drained ? "drained" : "serving";
 }
 
-function readTopic(topic, before) {
+let addingDeniedAt = -Infinity;
+
+// By partition key, the replicas that a reassignment adds. Metadata does not tell them from replicas that have fallen behind.
+async function loadAdding(metadata) {
+  const isShort = metadata.topics.some(topic => topic.partitions.some(p => p.isr_nodes.length < p.replica_nodes.length));
+  // Each denied request is an entry of the audit log.
+  if (!isShort || performance.now() - addingDeniedAt < 60000) return new Map();
+  const response = await askAnyBroker("ListPartitionReassignments", { timeout_ms: 3000, topics: null });
+  if (response.error_code in DENIED_RESOURCES) addingDeniedAt = performance.now();
+  return new Map(response.topics.flatMap(t => t.partitions.map(p => [partitionKey(t.name, p.partition_index), p.adding_replicas])));
+}
+
+function readTopic(topic, before, addingByKey) {
   const partitions = topic.partitions.map(p => {
     const key = partitionKey(topic.name, p.partition_index), old = before?.partitionsByKey.get(key);
     const isSame = old?.topicId === topic.topic_id;
+    // A reassignment may have ended since the metadata were read.
+    const adding = (addingByKey.get(key) ?? (isSame && old.adding || [])).filter(id => p.replica_nodes.includes(id) && !p.isr_nodes.includes(id));
     return {
       key, topic: topic.name, topicId: topic.topic_id, partition: p.partition_index, leader: p.leader_id,
-      epoch: p.leader_epoch, replicas: p.replica_nodes, isr: p.isr_nodes,
-      isUnderReplicated: p.leader_id >= 0 && p.isr_nodes.length < p.replica_nodes.length,
+      epoch: p.leader_epoch, replicas: p.replica_nodes, isr: p.isr_nodes, adding,
+      isUnderReplicated: p.leader_id >= 0 && p.isr_nodes.length + adding.length < p.replica_nodes.length,
       move: !isSame ? null : old.leader === p.leader_id ? old.move : { from: old.leader, at: now() },
     };
   }).sort((a, b) => a.partition - b.partition);
@@ -37,7 +51,8 @@ async function loadCluster(before) {
   const description = checked(await askAnyBroker("DescribeCluster", { include_fenced_brokers: true, include_brokers_elsewhere: true }));
   const timeoutMs = before ? undefined : FIRST_LOAD_MS;
   const metadata = checked(await askAnyBroker("Metadata", { topics: null, allow_auto_topic_creation: false }, timeoutMs));
-  const topics = metadata.topics.map(topic => readTopic(topic, before)).sort((a, b) => compareNames(a.name, b.name));
+  const adding = await loadAdding(metadata);
+  const topics = metadata.topics.map(topic => readTopic(topic, before, adding)).sort((a, b) => compareNames(a.name, b.name));
   const partitions = topics.flatMap(topic => topic.partitions);
   const brokers = new Map(description.brokers.sort((a, b) => a.broker_id - b.broker_id).map(b => [b.broker_id, {
     id: b.broker_id, address: b.host ? address(b) : UNKNOWN, rack: b.rack, state: brokerState(b), isCordoned: Boolean(b.cordoned),

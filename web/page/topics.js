@@ -105,9 +105,9 @@ function leaderCell(p, move) {
 
 function partitionStatus(p, minimum) {
   if (p.leader < 0) return state("bad", "Offline");
-  const missing = `${some(p.replicas.filter(id => !p.isr.includes(id)))} out of sync`, silent = silentReplicas(p);
+  const missing = `${some(p.replicas.filter(id => !p.isr.includes(id) && !p.adding.includes(id)))} out of sync`, silent = silentReplicas(p);
   if (silent.length > 0 && !isBelowMinimum(p, minimum)) return lastKnown(silent, p.isUnderReplicated ? `replica ${missing}` : "in sync");
-  if (!p.isUnderReplicated) return state("good", "In sync");
+  if (!p.isUnderReplicated) return state("good", p.adding.length > 0 ? `In sync; copying to ${some(p.adding)}` : "In sync");
   return isBelowMinimum(p, minimum) ? state("bad", `${missing}; rejects acks=all`) : state("warn", `Replica ${missing}`);
 }
 

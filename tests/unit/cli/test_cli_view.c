@@ -35,8 +35,9 @@ Test(view, a_log_directory_has_the_old_and_the_new_keys)
 
 Test(view, a_broker_counts_under_replicated_partitions_under_both_keys)
 {
-    struct view v = {
-        .partitions = json_pack("[{s:i, s:[ii], s:[i]}]", "leader", 1, "replicas", 1, 2, "isr", 1)};
+    struct view v = {.partitions = json_pack("[{s:i, s:[ii], s:[i]}, {s:i, s:[ii], s:[i], s:[i]}]",
+                                             "leader", 1, "replicas", 1, 2, "isr", 1, "leader", 1,
+                                             "replicas", 1, 2, "isr", 1, "adding", 2)};
     json_t *broker = json_pack("{s:i}", "id", 1);
     view_count_partitions(&v, broker);
     cr_expect_eq(number_in(broker, "isr_short"), 1);
