@@ -17,18 +17,27 @@ static json_t *json_known(int64_t value)
     return value < 0 ? json_null() : json_integer(value);
 }
 
+static json_t *change_json(const struct event_change *c)
+{
+    json_t *row = json_pack("{s:o, s:i, s:i, s:i, s:o, s:o, s:o}", "topic", json_slice(c->topic),
+                            "partition", c->partition, "leader_before", c->leader_before, "leader",
+                            c->leader, "isr_before", json_ids(c->isr_before), "isr",
+                            json_ids(c->isr), "handover", json_slice(c->handover));
+    if (c->move.size == 0) return row;
+
+    json_object_set_new(row, "move", json_slice(c->move));
+    json_object_set_new(row, "move_reason", json_slice(c->move_reason));
+    json_object_set_new(row, "replicas_before", json_ids(c->replicas_before));
+    json_object_set_new(row, "replicas", json_ids(c->replicas));
+    return row;
+}
+
 static json_t *event_json(const struct cluster_event *e, int64_t now_ms)
 {
     json_t *changes = json_array();
     const struct event_change *c = e->changes.items;
-    for (int32_t i = 0; i < e->changes.count; i++) {
-        json_array_append_new(changes,
-                              json_pack("{s:o, s:i, s:i, s:i, s:o, s:o, s:o}", "topic",
-                                        json_slice(c[i].topic), "partition", c[i].partition,
-                                        "leader_before", c[i].leader_before, "leader", c[i].leader,
-                                        "isr_before", json_ids(c[i].isr_before), "isr",
-                                        json_ids(c[i].isr), "handover", json_slice(c[i].handover)));
-    }
+    for (int32_t i = 0; i < e->changes.count; i++)
+        json_array_append_new(changes, change_json(&c[i]));
     json_int_t age_ms = e->wall_ms >= 0 && now_ms > e->wall_ms ? now_ms - e->wall_ms : 0;
     return json_pack("{s:I, s:I, s:I, s:I, s:o, s:o, s:o, s:o, s:o, s:o, s:i, s:o}", "index",
                      (json_int_t)e->index, "term", (json_int_t)e->term, "wall_ms",

@@ -22,6 +22,12 @@ json_t *events_request(struct why_report *r, struct events_filter filter);
 /* Requests the events in which the node itself changed its state; as events_request(). */
 json_t *events_of_node(struct why_report *r, const char *kind, int32_t node_id);
 
+/* Returns NULL if the event, which may be NULL, lists no change. */
+static inline const json_t *events_first_change(const json_t *event)
+{
+    return json_array_get(json_object_get(event, "changes"), 0);
+}
+
 /* Returns the newest event with that node_state, or NULL. */
 const json_t *events_with_state(const json_t *events, const char *state);
 

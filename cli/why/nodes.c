@@ -2,6 +2,7 @@
 #include <stdio.h>
 
 #include "cli/base/clock.h"
+#include "cli/why/balance.h"
 #include "cli/why/events.h"
 #include "cli/why/health.h"
 #include "cli/why/replicas.h"
@@ -62,7 +63,8 @@ static json_t *explain_state(struct why_report *r, const json_t *broker)
 static bool lacks_in_isr(const json_t *row, const void *id)
 {
     json_int_t broker = *(const int32_t *)id;
-    return is_among(row, "replicas", broker) && !is_among(row, "isr", broker);
+    return is_among(row, "replicas", broker) && !is_among(row, "isr", broker) &&
+           !is_among(row, "adding", broker);
 }
 
 static bool prefers_in_vain(const json_t *row, const void *id)
@@ -97,6 +99,7 @@ static void explain_registered(struct why_report *r, json_t *broker, int32_t id)
                          "do not have it in the ISR", lacks_in_isr, &id);
     (void)why_partitions(r, "not_preferred", "prefers it, but has another leader",
                          "prefer it, but have another leader", prefers_in_vain, &id);
+    explain_balance(r, NULL, ANY_NUMBER, id);
     json_object_update(r->facts, broker);
     json_set_text(r->facts, "state", broker_state_name(broker));
     json_object_set_new(r->facts, "state_event",
@@ -288,5 +291,6 @@ int explain_cluster(struct why_report *r)
                             "have replicas that are not in sync", is_under_replicated, NULL);
     bool is_damaged = explain_health(r);
     if (count == 0 && has_controller && !is_damaged) why_say(r, "All replicas are in sync.");
+    explain_balance(r, NULL, ANY_NUMBER, ANY_NUMBER);
     return finish(r, has_controller);
 }

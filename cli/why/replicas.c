@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "cli/why/balance.h"
 #include "cli/why/events.h"
 #include "common/text/text.h"
 #include "proto/kafka/kafka_apis.h"
@@ -46,7 +47,7 @@ bool is_under_min_isr(const json_t *row, const void *min_isr)
 
 bool is_under_replicated(const json_t *row, const void *unused)
 {
-    return !is_leaderless(row, unused) && count_in(row, "isr") < count_in(row, "replicas");
+    return !is_leaderless(row, unused) && lacks_replicas(row);
 }
 
 bool has_other_than_preferred(const json_t *row, const void *unused)
@@ -115,15 +116,10 @@ static int64_t request_log_end(const struct subject *s, json_int_t id)
 
 /* ---- Events. ---- */
 
-static const json_t *change_of(const json_t *event)
-{
-    return json_array_get(json_object_get(event, "changes"), 0);
-}
-
 /* A new partition may begin without a leader, and with an empty ISR. */
 static bool is_first(const json_t *event)
 {
-    const json_t *c = change_of(event);
+    const json_t *c = events_first_change(event);
     return c != NULL && strcmp(text_in(event, "kind"), "topic") == 0 &&
            number_in(c, "leader_before") < 0 && count_in(c, "isr_before") == 0;
 }
@@ -132,7 +128,7 @@ static bool is_first(const json_t *event)
 static const json_t *find_election(const struct subject *s)
 {
     for (size_t i = 0; i < json_array_size(s->events); i++) {
-        const json_t *event = json_array_get(s->events, i), *c = change_of(event);
+        const json_t *event = json_array_get(s->events, i), *c = events_first_change(event);
         if (c == NULL || number_in(c, "leader") != s->leader) continue;
         if (number_in(c, "leader_before") != s->leader || is_first(event)) return event;
     }
@@ -143,7 +139,7 @@ static const json_t *find_election(const struct subject *s)
 static const char *leader_since(const struct subject *s, const json_t *event, char out[WHEN_SIZE])
 {
     for (size_t i = 0; i < json_array_size(s->events) && event == NULL; i++) {
-        const json_t *c = change_of(json_array_get(s->events, i));
+        const json_t *c = events_first_change(json_array_get(s->events, i));
         if (c != NULL && number_in(c, "leader") != s->leader) return "";
     }
     return why_since(s->r, event, out);
@@ -152,7 +148,7 @@ static const char *leader_since(const struct subject *s, const json_t *event, ch
 static const json_t *find_departure(const struct subject *s, json_int_t id)
 {
     for (size_t i = 0; i < json_array_size(s->events); i++) {
-        const json_t *event = json_array_get(s->events, i), *c = change_of(event);
+        const json_t *event = json_array_get(s->events, i), *c = events_first_change(event);
         if (c == NULL || is_among(c, "isr", id)) continue;
         if (is_among(c, "isr_before", id) || is_first(event)) return event;
     }
@@ -229,7 +225,7 @@ static void explain_leaderless(struct subject *s, const json_t *event)
 static void explain_election(struct subject *s, const json_t *event)
 {
     char since[WHEN_SIZE];
-    const json_t *c = change_of(event);
+    const json_t *c = events_first_change(event);
     why_say(s->r,
             s->r->is_last_known ? "When last known, broker %lld led %s-%lld%s."
                                 : "Broker %lld leads %s-%lld%s.",
@@ -318,7 +314,8 @@ static void explain_followers(struct subject *s)
 {
     char ids[IDS_SIZE], other[IDS_SIZE];
     json_t *missing = json_array();
-    if (is_under_replicated(s->row, NULL)) s->leader_end = request_log_end(s, s->leader);
+    if (s->leader >= 0 && count_in(s->row, "isr") < count_in(s->row, "replicas"))
+        s->leader_end = request_log_end(s, s->leader);
     for (size_t i = 0; i < count_in(s->row, "replicas"); i++) {
         json_int_t id = id_at(s->row, "replicas", i);
         if (!is_among(s->row, "isr", id)) json_array_append_new(missing, explain_missing(s, id));
@@ -363,6 +360,7 @@ void replicas_explain(struct why_report *r, const json_t *row, const json_t *eve
         explain_preference(&s);
     }
     explain_followers(&s);
+    explain_last_move(r, events);
     if (is_under_min_isr(row, &min_isr))
         why_say(r,
                 "Too few replicas are in sync: %zu of %zu (min.insync.replicas). Until another "

@@ -225,7 +225,7 @@ static const char *isr_text(const json_t *change, const char *key, char out[IDS_
 
 static void print_change(const json_t *change)
 {
-    char line[512], before[IDS_SIZE], after[IDS_SIZE];
+    char line[1024], before[IDS_SIZE], after[IDS_SIZE];
     struct strbuf out = {.to = line, .size = sizeof line};
     bool has_other_leader = number_in(change, "leader_before") != number_in(change, "leader");
     print_leader(&out, "leader ", number_in(change, "leader_before"));
@@ -233,6 +233,9 @@ static void print_change(const json_t *change)
     strbuf_printf(&out, ", ISR %s", isr_text(change, "isr_before", before));
     if (!json_equal(json_object_get(change, "isr_before"), json_object_get(change, "isr")))
         strbuf_printf(&out, " -> %s", isr_text(change, "isr", after));
+    if (text_in(change, "move")[0] != 0)
+        strbuf_printf(&out, ", move %s -> %s %s", ids_text(change, "replicas_before", before),
+                      ids_text(change, "replicas", after), text_in(change, "move"));
     display_line(stdout, "      %s-%lld: %s", text_in(change, "topic"),
                  number_in(change, "partition"), line);
 }

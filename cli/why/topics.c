@@ -4,6 +4,7 @@
 
 #include "cli/base/clock.h"
 #include "cli/txn/commands.h"
+#include "cli/why/balance.h"
 #include "cli/why/events.h"
 #include "cli/why/health.h"
 #include "cli/why/replicas.h"
@@ -45,6 +46,7 @@ int explain_partition(struct why_report *r, char *topic, int32_t partition)
         bool has_events = r->events_state == EVENTS_AVAILABLE;
         if (has_events) (void)explain_damage(r, topic, partition);
         replicas_explain(r, row, r->events, replicas_min_isr(r, topic), r->facts);
+        explain_balance(r, topic, partition, ANY_NUMBER);
         if (!has_events) (void)explain_damage(r, topic, partition);
         partition_txns_json(&txns, r->facts);
         why_print_answer(r);
@@ -159,6 +161,7 @@ static void explain_partitions(struct why_report *r, char *topic)
                 r->is_last_known
                     ? "When last known, all replicas were in sync, and the preferred leaders led."
                     : "All replicas are in sync, and the preferred leaders lead.");
+    explain_balance(r, topic, ANY_NUMBER, ANY_NUMBER);
     explain_transactions(r, topic);
 
     json_t *facts = worst != NULL ? json_object() : json_null();

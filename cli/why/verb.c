@@ -113,6 +113,7 @@ int verb_why(int argc, char **argv)
             "  broker ID          why it is fenced, drained or stopping, and what that affects\n"
             "  controller         why the active controller changed\n"
             "  group NAME         its lag and the causes, and its last rebalance\n\n"
+            "The first four also show the balancer's moves, and what holds them back.\n"
             "Causes and times need an active controller, and Describe on the cluster.",
         ROWS(rows),
         .example = "jackdaw why orders-0\n  jackdaw why broker 2\n  jackdaw why group billing",

@@ -47,15 +47,6 @@ const char *balancer_state_name(enum balancer_state state)
     return NAMES[state];
 }
 
-static struct id_set without(const struct id_set *set, const struct id_set *others)
-{
-    struct id_set rest = {0};
-    for (uint32_t i = 0; i < set->count; i++) {
-        if (!id_set_has(others, set->ids[i])) rest.ids[rest.count++] = set->ids[i];
-    }
-    return rest;
-}
-
 /* ---- Brokers. ---- */
 
 static int compare_brokers(const void *left, const void *right)
@@ -187,6 +178,7 @@ static void shift_replicas(struct describing *x, const struct id_set *ids, int s
         b->after.replicas += sign;
         b->after.bytes += sign * load->size_bytes;
         b->after.traffic += sign * load->in_rate;
+        if (sign > 0) b->receive_bytes += load->size_bytes;
         add_to_disk(x, b->broker_id, dir_of(load, b->broker_id), sign * load->size_bytes);
     }
 }
@@ -206,9 +198,11 @@ static void shift(struct describing *x, const struct meta_partition *p, const st
 {
     if (x->broker_count == 0) return;
 
-    struct id_set leaving = without(from, to), coming = without(to, from);
+    struct id_set leaving = id_set_without(from, to), coming = id_set_without(to, from);
     shift_replicas(x, &leaving, -1, load);
     shift_replicas(x, &coming, 1, load);
+    struct balance_broker *leader = find_broker(x, p->leader);
+    if (leader != NULL) leader->send_bytes += load->size_bytes * coming.count;
     for (uint32_t i = 0; i < to->count; i++) {
         const struct meta_broker *next = meta_broker_find(x->image, to->ids[i]);
         if (next == NULL || next->fenced) continue;
@@ -297,8 +291,8 @@ static void add_running(struct describing *x, const struct meta_topic *topic,
 
     struct move m = {.topic = topic->name,
                      .partition = load->number,
-                     .from = without(&p->replicas, &p->adding),
-                     .to = without(&p->replicas, &p->removing),
+                     .from = id_set_without(&p->replicas, &p->adding),
+                     .to = id_set_without(&p->replicas, &p->removing),
                      .from_dir = -1,
                      .to_dir = -1,
                      .reason = p->move_reason,

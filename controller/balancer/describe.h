@@ -12,6 +12,9 @@
 #define BALANCER_DESCRIBE_BYTES \
     (2 * DESCRIBE_BALANCE_MOVES_MAX * (sizeof(struct balance_move) + 3 * sizeof(struct id_set)))
 
+/* Of the arena, for a response without brokers and moves. */
+#define BALANCER_TOTALS_BYTES 4096
+
 struct acl_request;
 
 /* Fills the response in `arena`; it also points into the view and the image. `access` is the

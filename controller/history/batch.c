@@ -4,14 +4,17 @@
 #include "controller/history/store.h"
 #include "proto/config/topic_configs.h"
 
+#define BALANCER_CAUSE "balancer: "
+
 struct reading {
     struct history_store *store;
     const struct meta_image *image;
     const struct meta_batch *batch;
     struct history_event *event;
     uint32_t depth;
-    uint32_t kinds;  /* A bit for each kind that a record suggests. */
-    bool has_others; /* A record is of interest, and does not concern a topic. */
+    uint32_t kinds;    /* A bit for each kind that a record suggests. */
+    bool has_others;   /* A record is of interest, and does not concern a topic. */
+    bool is_balancers; /* The balancer has made the decision. */
     /* The topic of the last record. `known` is NULL if the image does not have it. */
     struct uuid topic_id;
     struct history_topic *topic;
@@ -20,8 +23,8 @@ struct reading {
 
 /* If records suggest several kinds, the first one counts. */
 static const enum history_kind KINDS_BY_RANK[] = {
-    HISTORY_OTHER,    HISTORY_BROKER, HISTORY_CONTROLLER, HISTORY_TOPIC,
-    HISTORY_SECURITY, HISTORY_CONFIG, HISTORY_LEADER,     HISTORY_ISR};
+    HISTORY_BALANCER, HISTORY_OTHER,  HISTORY_BROKER, HISTORY_CONTROLLER, HISTORY_TOPIC,
+    HISTORY_SECURITY, HISTORY_CONFIG, HISTORY_LEADER, HISTORY_ISR};
 
 static bool starts_with(const char *text, const char *prefix)
 {
@@ -167,6 +170,34 @@ static bool is_reassigned(const struct meta_partition *from, const struct meta_r
            from->replicas.ids[0] != to->partition.replicas.ids[0];
 }
 
+/* Adds to the step whether a move of the balancer begins or ends. */
+static void compare_moves(const struct reading *r, const struct meta_partition *from,
+                          const struct meta_record *to, struct history_step *step)
+{
+    bool was_moving = from->move_reason != META_MOVE_NONE;
+    bool is_moving = to->partition.move_reason != META_MOVE_NONE;
+    if (!was_moving && !is_moving && !r->is_balancers) return;
+
+    struct id_set old_target = id_set_without(&from->replicas, &from->removing);
+    struct id_set target = id_set_without(&to->partition.replicas, &to->partition.removing);
+    bool has_same_target = id_set_equal(&old_target, &target);
+    if (was_moving && is_moving && has_same_target) return;
+    /* A user's reassignment to the same brokers takes the move over. */
+    bool is_done = to->partition.adding.count == 0 && to->partition.removing.count == 0;
+
+    if (!was_moving)
+        step->flags |=
+            is_moving ? HISTORY_BEGINS_MOVE : HISTORY_BEGINS_MOVE | HISTORY_COMPLETES_MOVE;
+    else
+        step->flags |= has_same_target && is_done ? HISTORY_COMPLETES_MOVE : HISTORY_CANCELS_MOVE;
+    step->move_reason = (uint8_t)(was_moving ? from->move_reason : to->partition.move_reason);
+    step->from = id_set_without(&from->replicas, &from->adding);
+    step->to = was_moving ? old_target : target;
+    if ((step->flags & HISTORY_COMPLETES_MOVE) && (step->flags & HISTORY_REQUESTS_HANDOVER) &&
+        step->leader == step->leader_before)
+        step->handover = HISTORY_FOR_MOVE;
+}
+
 /* Fills the step of an existing partition. False: nothing of interest changes. */
 static bool compare(struct reading *r, const struct meta_partition *from,
                     const struct meta_record *to, struct history_step *step)
@@ -190,10 +221,11 @@ static bool compare(struct reading *r, const struct meta_partition *from,
         note_kind(r, HISTORY_LEADER);
     else if (step->flags != 0 || !id_set_equal(&from->offline, &to->partition.offline))
         note_kind(r, HISTORY_ISR);
-    else if (is_reassigned(from, to))
+    else if (is_reassigned(from, to) || from->move_reason != to->partition.move_reason)
         note_kind(r, HISTORY_TOPIC);
-    else
+    else if (!r->is_balancers)
         return false;
+    compare_moves(r, from, to, step);
     return true;
 }
 
@@ -251,6 +283,12 @@ static void on_config(struct reading *r, const struct meta_record *to)
 static void on_record(struct reading *r, uint32_t position)
 {
     const struct meta_record *to = &r->batch->records[position];
+    if (to->kind == META_NOOP && r->is_balancers) {
+        const char *broker = strstr(r->event->cause, "of broker ");
+        int32_t id = broker != NULL ? id_after(broker, "of broker ") : META_NOBODY;
+        note_node(r, HISTORY_BALANCER, id, HISTORY_STATE_NONE);
+        return;
+    }
     int32_t controller = META_NOBODY;
     if (to->kind == META_NOOP || to->kind == META_VOTERS)
         controller = id_after(r->event->cause, "controller ");
@@ -278,14 +316,25 @@ static void on_record(struct reading *r, uint32_t position)
 
 /* ---- The event. ---- */
 
+static void count_ended_move(struct history_facts *f, const struct history_change *c)
+{
+    if ((c->flags & HISTORY_MOVES) == 0 || (c->flags & HISTORY_BEGINS_MOVE) != 0) return;
+
+    bool is_same = f->completed_count + f->cancelled_count == 0 || f->move_reason == c->move_reason;
+    f->move_reason = is_same ? c->move_reason : META_MOVE_NONE;
+    f->completed_count += (c->flags & HISTORY_COMPLETES_MOVE) != 0;
+    f->cancelled_count += (c->flags & HISTORY_CANCELS_MOVE) != 0;
+}
+
 static void count_changes(struct history_event *e)
 {
     struct history_facts *f = &e->facts;
     const struct history_change *c;
     TAILQ_FOREACH(c, &e->changes, link)
     {
-        if ((c->flags & (HISTORY_SETS_LEADER | HISTORY_SETS_ISR)) == 0) continue;
+        if ((c->flags & HISTORY_LISTED) == 0) continue;
         f->change_count++;
+        count_ended_move(f, c);
         if (c->leader == c->leader_before) {
             f->shrunk_count += c->isr_count < c->before_count;
         } else if (c->leader == META_NOBODY) {
@@ -332,8 +381,13 @@ void history_store_add(struct history_store *s, const struct meta_image *image, 
                                   .node_id = META_NOBODY,
                                   .duration_ms = -1};
     struct history_event *e = history_event_begin(s, &facts, batch->cause);
-    struct reading r = {
-        .store = s, .image = image, .batch = batch, .event = e, .depth = depth_of(image)};
+    struct reading r = {.store = s,
+                        .image = image,
+                        .batch = batch,
+                        .event = e,
+                        .depth = depth_of(image),
+                        .is_balancers = starts_with(e->cause, BALANCER_CAUSE)};
+    if (r.is_balancers) note_kind(&r, HISTORY_BALANCER);
     for (uint32_t i = 0; i < batch->count; i++) on_record(&r, i);
 
     for (size_t i = sizeof KINDS_BY_RANK / sizeof KINDS_BY_RANK[0]; i-- > 0;) {

@@ -1,4 +1,5 @@
-/* The format: a header, the events with their changes, oldest first, and the CRC-32C of both. */
+/* The format: a header, the events with their changes, oldest first, and the CRC-32C of both.
+ * The fields of moves follow only a flag, which releases without a balancer take for damage. */
 #include "controller/history/file.h"
 
 #include "common/base/check.h"
@@ -7,7 +8,7 @@
 #define VERSION 1
 #define CRC_SIZE 4
 
-enum event_flag { OF_TOPICS = 1, WAS_STOPPING = 2, EVENT_FLAGS_ALL = 3 };
+enum event_flag { OF_TOPICS = 1, WAS_STOPPING = 2, ENDS_MOVES = 4, EVENT_FLAGS_ALL = 7 };
 
 static void write_text(struct writer *out, const char *text)
 {
@@ -42,7 +43,15 @@ static void write_change(const struct history_change *c, const struct history_to
     write_varint(out, c->leader);
     uint8_t bytes[] = {c->flags, c->handover, c->before_count, c->isr_count};
     write_bytes(out, bytes, sizeof bytes);
-    for (int i = 0; i < c->before_count + c->isr_count; i++) write_varint(out, c->ids[i]);
+    uint8_t move[] = {c->move_reason, c->from_count, c->to_count};
+    if (c->flags & HISTORY_MOVES) write_bytes(out, move, sizeof move);
+    for (int i = 0; i < c->before_count + c->isr_count + c->from_count + c->to_count; i++)
+        write_varint(out, c->ids[i]);
+}
+
+static void read_ids(struct reader *r, struct id_set *set)
+{
+    for (uint32_t i = 0; i < set->count; i++) set->ids[i] = read_varint(r);
 }
 
 static void read_change(struct reader *r, struct history_store *s, const struct meta_image *image,
@@ -58,8 +67,15 @@ static void read_change(struct reader *r, struct history_store *s, const struct 
     step.handover = read_below(r, HISTORY_HANDOVER_COUNT);
     step.isr_before.count = read_below(r, META_REPLICAS_MAX + 1);
     step.isr.count = read_below(r, META_REPLICAS_MAX + 1);
-    for (uint32_t i = 0; i < step.isr_before.count; i++) step.isr_before.ids[i] = read_varint(r);
-    for (uint32_t i = 0; i < step.isr.count; i++) step.isr.ids[i] = read_varint(r);
+    if (step.flags & HISTORY_MOVES) {
+        step.move_reason = read_u8(r);
+        step.from.count = read_below(r, META_REPLICAS_MAX + 1);
+        step.to.count = read_below(r, META_REPLICAS_MAX + 1);
+    }
+    read_ids(r, &step.isr_before);
+    read_ids(r, &step.isr);
+    read_ids(r, &step.from);
+    read_ids(r, &step.to);
     if (name->size == 0) reader_fail(r);
     if (!reader_ok(r)) return;
 
@@ -90,8 +106,14 @@ static void write_event(const struct history_event *e, struct writer *out)
     write_uvarint(out, f->elected_count);
     write_uvarint(out, f->shrunk_count);
     int flags = (f->is_of_topics ? OF_TOPICS : 0) | (f->was_stopping ? WAS_STOPPING : 0);
+    if (f->completed_count > 0 || f->cancelled_count > 0) flags |= ENDS_MOVES;
     uint8_t bytes[] = {f->kind, f->state, f->handover, (uint8_t)flags};
     write_bytes(out, bytes, sizeof bytes);
+    if (flags & ENDS_MOVES) {
+        write_uvarint(out, f->completed_count);
+        write_uvarint(out, f->cancelled_count);
+        write_u8(out, f->move_reason);
+    }
     write_text(out, e->cause);
 
     size_t count_at = out->size;
@@ -127,6 +149,11 @@ static void read_event(struct reader *r, struct history_store *s, const struct m
     uint8_t flags = read_below(r, EVENT_FLAGS_ALL + 1);
     f.is_of_topics = (flags & OF_TOPICS) != 0;
     f.was_stopping = (flags & WAS_STOPPING) != 0;
+    if (flags & ENDS_MOVES) {
+        f.completed_count = read_uvarint(r);
+        f.cancelled_count = read_uvarint(r);
+        f.move_reason = read_u8(r);
+    }
     struct slice cause = read_text(r, META_CAUSE_MAX);
     if (f.index <= s->index || f.index > image->index) reader_fail(r);
     if (!reader_ok(r)) return;

@@ -20,7 +20,8 @@ static const char *const KIND_NAMES[HISTORY_KIND_COUNT] = {[HISTORY_OTHER] = "ot
                                                            [HISTORY_ISR] = "isr",
                                                            [HISTORY_TOPIC] = "topic",
                                                            [HISTORY_CONFIG] = "config",
-                                                           [HISTORY_SECURITY] = "security"};
+                                                           [HISTORY_SECURITY] = "security",
+                                                           [HISTORY_BALANCER] = "balancer"};
 
 static const char *const STATE_NAMES[HISTORY_STATE_COUNT] = {
     [HISTORY_STATE_NONE] = "",         [HISTORY_REGISTERED] = "registered",
@@ -62,7 +63,7 @@ static bool is_visible(const struct query *q, struct history_topic *topic)
 
 static bool is_listed(const struct history_change *c)
 {
-    return (c->flags & (HISTORY_SETS_LEADER | HISTORY_SETS_ISR)) != 0;
+    return (c->flags & HISTORY_LISTED) != 0;
 }
 
 /* ---- The response. ---- */
@@ -88,6 +89,20 @@ static void print_cause(const struct query *q, const struct history_event *e, st
     strbuf_printf(out, "%.*s" HIDDEN_NAME "%s", (int)(at - e->cause), e->cause, at + name.size);
 }
 
+static void fill_move(const struct history_change *c, struct event_change *out)
+{
+    const int32_t *from = c->ids + c->before_count + c->isr_count;
+    const char *move = c->flags & HISTORY_BEGINS_MOVE ? "begun" : "cancelled";
+    if (c->flags & HISTORY_COMPLETES_MOVE)
+        move = c->flags & HISTORY_BEGINS_MOVE ? "reordered" : "completed";
+    out->move = slice_of_text(move);
+    if (c->move_reason != META_MOVE_NONE)
+        out->move_reason = slice_of_text(meta_move_reason_name(c->move_reason));
+    out->replicas_before = (struct array){.items = (void *)(uintptr_t)from, .count = c->from_count};
+    out->replicas =
+        (struct array){.items = (void *)(uintptr_t)(from + c->from_count), .count = c->to_count};
+}
+
 static void fill_change(struct query *q, const struct history_change *c, struct event_change *out)
 {
     char text[HISTORY_HANDOVER_TEXT_SIZE] = "";
@@ -101,6 +116,7 @@ static void fill_change(struct query *q, const struct history_change *c, struct 
         .isr_before = {.items = (void *)(uintptr_t)c->ids, .count = c->before_count},
         .isr = {.items = (void *)(uintptr_t)(c->ids + c->before_count), .count = c->isr_count},
         .handover = reason.used == 0 ? slice_of_text("") : slice_or_empty(keep_text(q, &reason))};
+    if (c->flags & HISTORY_MOVES) fill_move(c, out);
 }
 
 static struct array list_changes(struct query *q, const struct history_change **found, size_t count)
@@ -157,7 +173,9 @@ static void add_event(struct query *q, const struct history_event *e,
 static bool may_match(const struct query *q, const struct history_event *e)
 {
     int32_t node = q->request->node_id;
-    if (q->kind >= 0 && e->facts.kind != q->kind) return false;
+    bool ends_moves = e->facts.completed_count > 0 || e->facts.cancelled_count > 0;
+    if (q->kind >= 0 && e->facts.kind != q->kind && !(q->kind == HISTORY_BALANCER && ends_moves))
+        return false;
     return node < 0 || e->facts.node_id == node || (e->broker_mask >> ((uint32_t)node % 64) & 1);
 }
 
@@ -243,8 +261,8 @@ static const char *find_mistake(struct query *q)
         if (slice_equal(request->kind, slice_of_text(KIND_NAMES[i]))) q->kind = i;
     }
     if (request->kind.data != NULL && q->kind < 0)
-        return "The kind must be broker, controller, leader, isr, topic, config, security or "
-               "other.";
+        return "The kind must be broker, controller, leader, isr, topic, config, security, "
+               "balancer or other.";
     if (request->partition >= 0 && request->topic.data == NULL) return "A partition needs a topic.";
     return NULL;
 }

@@ -4,7 +4,7 @@
 
 #include "common/base/check.h"
 
-#define PINNING_FLAGS (HISTORY_SETS_LEADER | HISTORY_SETS_ISR | HISTORY_REQUESTS_HANDOVER)
+#define ENDS_MOVE (HISTORY_COMPLETES_MOVE | HISTORY_CANCELS_MOVE)
 
 static bool has_id(const int32_t *ids, uint32_t count, int32_t id)
 {
@@ -22,7 +22,13 @@ static bool is_in_isr(const struct history_change *c, int32_t id)
 bool history_change_affects(const struct history_change *c, int32_t broker)
 {
     if ((c->leader == broker) != (c->leader_before == broker)) return true;
-    return has_id(c->ids, c->before_count, broker) != is_in_isr(c, broker);
+    if (has_id(c->ids, c->before_count, broker) != is_in_isr(c, broker)) return true;
+    if (c->from_count == 0 || c->to_count == 0) return false;
+
+    const int32_t *from = c->ids + c->before_count + c->isr_count, *to = from + c->from_count;
+    bool is_reordered = (c->flags & HISTORY_BEGINS_MOVE) && (c->flags & HISTORY_COMPLETES_MOVE);
+    if (is_reordered && (from[0] == broker) != (to[0] == broker)) return true;
+    return has_id(from, c->from_count, broker) != has_id(to, c->to_count, broker);
 }
 
 void history_change_step(const struct history_change *c, struct history_step *out)
@@ -33,9 +39,13 @@ void history_change_step(const struct history_change *c, struct history_step *ou
                                  .flags = c->flags,
                                  .handover = c->handover,
                                  .isr_before.count = c->before_count,
-                                 .isr.count = c->isr_count};
-    memcpy(out->isr_before.ids, c->ids, c->before_count * sizeof c->ids[0]);
-    memcpy(out->isr.ids, c->ids + c->before_count, c->isr_count * sizeof c->ids[0]);
+                                 .isr.count = c->isr_count,
+                                 .move_reason = c->move_reason,
+                                 .from.count = c->from_count,
+                                 .to.count = c->to_count};
+    struct id_set *sets[] = {&out->isr_before, &out->isr, &out->from, &out->to};
+    for (size_t i = 0, at = 0; i < sizeof sets / sizeof sets[0]; at += sets[i++]->count)
+        memcpy(sets[i]->ids, c->ids + at, sets[i]->count * sizeof c->ids[0]);
 }
 
 struct history_event *history_store_event(const struct history_store *s, uint64_t index)
@@ -136,7 +146,7 @@ static void prune(struct history_store *s, struct history_change **at, uint32_t 
 {
     int32_t seen[2 * META_REPLICAS_MAX];
     uint32_t seen_count = (*at)->isr_count;
-    uint8_t wanted = PINNING_FLAGS;
+    uint8_t wanted = HISTORY_FLAGS_ALL;
     memcpy(seen, (*at)->ids + (*at)->before_count, seen_count * sizeof seen[0]);
 
     for (uint32_t position = 0; *at != NULL; position++) {
@@ -145,6 +155,7 @@ static void prune(struct history_store *s, struct history_change **at, uint32_t 
         bool is_kept = position < depth || is_departure || (c->flags & wanted) != 0;
         wanted &= (uint8_t)~c->flags;
         if (c->flags & HISTORY_SETS_LEADER) wanted &= (uint8_t)~HISTORY_REQUESTS_HANDOVER;
+        if (c->flags & ENDS_MOVE) wanted &= (uint8_t)~ENDS_MOVE;
         if (is_kept)
             at = &c->older;
         else
@@ -206,7 +217,7 @@ void history_change_add(struct history_store *s, struct history_event *event,
     /* One decision may have several records for a partition or topic. The last one counts. */
     if (*list != NULL && (*list)->event == event) remove_change(s, list);
 
-    uint32_t count = step->isr_before.count + step->isr.count;
+    uint32_t count = step->isr_before.count + step->isr.count + step->from.count + step->to.count;
     struct history_change *c = malloc(sizeof *c + count * sizeof c->ids[0]);
     CHECK(c != NULL);
     *c = (struct history_change){.older = *list,
@@ -218,9 +229,13 @@ void history_change_add(struct history_store *s, struct history_event *event,
                                  .flags = step->flags,
                                  .handover = step->handover,
                                  .before_count = (uint8_t)step->isr_before.count,
-                                 .isr_count = (uint8_t)step->isr.count};
-    memcpy(c->ids, step->isr_before.ids, c->before_count * sizeof c->ids[0]);
-    memcpy(c->ids + c->before_count, step->isr.ids, c->isr_count * sizeof c->ids[0]);
+                                 .isr_count = (uint8_t)step->isr.count,
+                                 .move_reason = step->move_reason,
+                                 .from_count = (uint8_t)step->from.count,
+                                 .to_count = (uint8_t)step->to.count};
+    const struct id_set *sets[] = {&step->isr_before, &step->isr, &step->from, &step->to};
+    for (size_t i = 0, at = 0; i < sizeof sets / sizeof sets[0]; at += sets[i++]->count)
+        memcpy(c->ids + at, sets[i]->ids, sets[i]->count * sizeof c->ids[0]);
     for (uint32_t i = 0; i < count; i++) {
         if (history_change_affects(c, c->ids[i]))
             event->broker_mask |= (uint64_t)1 << ((uint32_t)c->ids[i] % 64);

@@ -6,7 +6,8 @@
  *   (1) An event is kept while it is among the last HISTORY_RECENT_MAX, has a change, or is the
  *       last one of its node with its state.
  *   (2) A partition keeps its last leader change, its last ISR change, the change that removed each
- *       replica that is not in the ISR, and the request of a handover in progress.
+ *       replica that is not in the ISR, the request of a handover in progress, and the last begin
+ *       and the last end of a move of the balancer.
  *   (3) A partition or topic also keeps its newest changes, HISTORY_CHANGES_SHARED in all. */
 #ifndef CONTROLLER_HISTORY_STORE_H
 #define CONTROLLER_HISTORY_STORE_H
@@ -31,6 +32,7 @@ enum history_kind {
     HISTORY_TOPIC,
     HISTORY_CONFIG,
     HISTORY_SECURITY,
+    HISTORY_BALANCER,
     HISTORY_KIND_COUNT
 };
 
@@ -56,6 +58,7 @@ enum history_handover {
     HISTORY_FOR_ELECTION,
     HISTORY_FOR_BALANCE,
     HISTORY_FOR_FULL_DISK,
+    HISTORY_FOR_MOVE,
     HISTORY_HANDOVER_COUNT
 };
 
@@ -63,8 +66,15 @@ enum history_change_flag {
     HISTORY_SETS_LEADER = 1, /* It changes the leader, or the partition is new. */
     HISTORY_SETS_ISR = 2,
     HISTORY_REQUESTS_HANDOVER = 4,
-    HISTORY_FLAGS_ALL = 7
+    /* A move of the balancer. One that only changes the order of replicas begins and completes. */
+    HISTORY_BEGINS_MOVE = 8,
+    HISTORY_COMPLETES_MOVE = 16,
+    HISTORY_CANCELS_MOVE = 32,
+    HISTORY_FLAGS_ALL = 63
 };
+#define HISTORY_MOVES (HISTORY_BEGINS_MOVE | HISTORY_COMPLETES_MOVE | HISTORY_CANCELS_MOVE)
+/* A response lists the changes with one of these flags. */
+#define HISTORY_LISTED (HISTORY_SETS_LEADER | HISTORY_SETS_ISR | HISTORY_MOVES)
 
 /* The contents of a change. */
 struct history_step {
@@ -75,6 +85,10 @@ struct history_step {
     uint8_t handover; /* Of the handover that it completes, or else requests. */
     struct id_set isr_before;
     struct id_set isr;
+    /* Only with HISTORY_MOVES. */
+    uint8_t move_reason;
+    struct id_set from;
+    struct id_set to;
 };
 
 struct history_change {
@@ -89,7 +103,10 @@ struct history_change {
     uint8_t handover;
     uint8_t before_count;
     uint8_t isr_count;
-    int32_t ids[]; /* The ISR before, then the ISR. */
+    uint8_t move_reason;
+    uint8_t from_count;
+    uint8_t to_count;
+    int32_t ids[]; /* The ISR before, the ISR, and the replicas from and to which it moves. */
 };
 
 /* The contents of an event. The counts include changes that are no longer kept. */
@@ -97,13 +114,16 @@ struct history_facts {
     uint64_t index;
     uint64_t term;
     int64_t wall_ms;
-    int32_t node_id;        /* META_NOBODY: none. */
-    int32_t duration_ms;    /* -1: unknown. */
-    uint32_t change_count;  /* Of leaders or ISRs. */
-    uint32_t moved_count;   /* Partitions with another leader, */
-    uint32_t lost_count;    /* without a leader, */
-    uint32_t elected_count; /* with a leader again, */
-    uint32_t shrunk_count;  /* and with the same leader and a smaller ISR. */
+    int32_t node_id;          /* META_NOBODY: none. */
+    int32_t duration_ms;      /* -1: unknown. */
+    uint32_t change_count;    /* With HISTORY_LISTED. */
+    uint32_t moved_count;     /* Partitions with another leader, */
+    uint32_t lost_count;      /* without a leader, */
+    uint32_t elected_count;   /* with a leader again, */
+    uint32_t shrunk_count;    /* and with the same leader and a smaller ISR. */
+    uint32_t completed_count; /* Moves of the balancer that it completes, */
+    uint32_t cancelled_count; /* and cancels. */
+    uint8_t move_reason;      /* Of those, if all have the same. */
     uint8_t kind;
     uint8_t state;
     uint8_t handover;  /* If all moved partitions have the same. */
@@ -166,7 +186,8 @@ const struct history_change *history_last_change(const struct history_topic *top
 
 void history_change_step(const struct history_change *change, struct history_step *out);
 
-/* Does the broker gain or lose leadership, or join or leave the ISR? */
+/* Does the broker gain or lose leadership, or join or leave the ISR? Does a move add or remove it,
+ * or change whether it is the preferred leader? */
 bool history_change_affects(const struct history_change *change, int32_t broker);
 
 /* ---- For batch.c and file.c: an event begins, gets its changes, and ends. ---- */

@@ -9,7 +9,8 @@ static const char *const HANDOVER_TEXTS[HISTORY_HANDOVER_COUNT] = {
     [HISTORY_FOR_REASSIGNMENT] = "a reassignment removes the old leader",
     [HISTORY_FOR_ELECTION] = "a client requested the preferred leader",
     [HISTORY_FOR_BALANCE] = "the leader rebalance chose the preferred leader",
-    [HISTORY_FOR_FULL_DISK] = "the disk of the old leader is full"};
+    [HISTORY_FOR_FULL_DISK] = "the disk of the old leader is full",
+    [HISTORY_FOR_MOVE] = "the balancer changed the preferred leader"};
 
 void history_print_handover(uint8_t handover, struct strbuf *out)
 {
@@ -31,6 +32,13 @@ void history_print_effects(const struct history_facts *f, struct strbuf *out)
     print_count(f->lost_count, "partition lost its leader", "partitions lost their leader", out);
     print_count(f->elected_count, "partition got a leader", "partitions got a leader", out);
     if (f->kind == HISTORY_BROKER) print_count(f->shrunk_count, "ISR shrank", "ISRs shrank", out);
+    print_count(f->completed_count, "move of the balancer is complete",
+                "moves of the balancer are complete", out);
+    if (f->completed_count > 0 && f->move_reason != META_MOVE_NONE)
+        strbuf_printf(out, " (begun because %s)", meta_move_reason_text(f->move_reason));
+    if (f->kind != HISTORY_BALANCER)
+        print_count(f->cancelled_count, "move of the balancer is cancelled",
+                    "moves of the balancer are cancelled", out);
     if (f->state == HISTORY_ACTIVE && f->duration_ms >= 0)
         strbuf_printf(out, "; the change took %d ms", f->duration_ms);
 }

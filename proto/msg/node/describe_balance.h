@@ -18,9 +18,10 @@
  * write `in_rate` bytes per second to the partition, which is not less than `rate`.
  *
  * The `state` of a broker is active, cordoned, drained, down or lost. `after` is its load when all
- * running and planned moves are complete. `traffic` is in bytes per second: what is written to its
- * replicas and consumed from its leaders. `disk_percentage` is of its fullest disk, or -1. Sizes,
- * traffic and disks are as of `planned_ms`. */
+ * running and planned moves are complete; for them it receives and sends `*_bytes`. `traffic` is in
+ * bytes per second: what is written to its replicas and consumed from its leaders.
+ * `disk_percentage` is of its fullest disk, or -1. Sizes, traffic and disks are as of `planned_ms`.
+ */
 #ifndef PROTO_MSG_NODE_DESCRIBE_BALANCE_H
 #define PROTO_MSG_NODE_DESCRIBE_BALANCE_H
 
@@ -45,12 +46,14 @@
     F(T, I64, traffic,         0, ANY, 0) \
     F(T, I32, disk_percentage, 0, ANY, -1)
 
-#define BALANCE_BROKER(T, F, A, P, S, N)     \
-    F(T, I32,          broker_id, 0, ANY, 0) \
-    F(T, STR,          state,     0, ANY, 0) \
-    F(T, STR,          rack,      0, ANY, 0) \
-    S(T, balance_load, now,       0, ANY)    \
-    S(T, balance_load, after,     0, ANY)
+#define BALANCE_BROKER(T, F, A, P, S, N)         \
+    F(T, I32,          broker_id,     0, ANY, 0) \
+    F(T, STR,          state,         0, ANY, 0) \
+    F(T, STR,          rack,          0, ANY, 0) \
+    S(T, balance_load, now,           0, ANY)    \
+    S(T, balance_load, after,         0, ANY)    \
+    F(T, I64,          receive_bytes, 0, ANY, 0) \
+    F(T, I64,          send_bytes,    0, ANY, 0)
 
 #define BALANCE_REASON(T, F, A, P, S, N) \
     F(T, STR, reason,        0, ANY, 0)  \

@@ -1,8 +1,8 @@
 /* describe_events.h -- Jackdaw's API 10002: recent changes of the cluster, with their causes.
  *
  * The response has the newest `limit` events after `after_index` that match the filters, newest
- * first. `kind` is broker, controller, leader, isr, topic, config, security or other. `cause` is
- * the text in the metadata log; `summary` is a sentence with the cause and its effect. A
+ * first. `kind` is broker, controller, leader, isr, topic, config, security, balancer or other.
+ * `cause` is the text in the metadata log; `summary` is a sentence with the cause and its effect. A
  * `duration_ms` of -1 is unknown. `changes` has at most `change_limit` of the event's
  * `change_count` partitions. Nothing is known of the time before `oldest_ms`.
  *
@@ -11,7 +11,11 @@
  * only what the filters match and the client may describe. The duration of an event becomes known
  * some milliseconds after the event. `node_state` is empty, registered, fenced, unfenced, stopping,
  * drained, undrained, removed, or active (a controller). `handover` says why a leader was asked to
- * hand over, or is empty. */
+ * hand over, or is empty.
+ *
+ * `move` says what happens to a move of the balancer from `replicas_before` to `replicas`: it is
+ * begun, completed, cancelled, or the replicas are only reordered. The filter `balancer` also
+ * matches events of other kinds in which a move ends. */
 #ifndef PROTO_MSG_NODE_DESCRIBE_EVENTS_H
 #define PROTO_MSG_NODE_DESCRIBE_EVENTS_H
 
@@ -27,14 +31,18 @@
     F(T, I32,  node_id,      0, ANY, -1)          \
     F(T, NSTR, kind,         0, ANY, NIL)
 
-#define EVENT_CHANGE(T, F, A, P, S, N)   \
-    F(T, STR, topic,         0, ANY, 0)  \
-    F(T, I32, partition,     0, ANY, 0)  \
-    F(T, I32, leader_before, 0, ANY, -1) \
-    F(T, I32, leader,        0, ANY, -1) \
-    P(T, I32, isr_before,    0, ANY)     \
-    P(T, I32, isr,           0, ANY)     \
-    F(T, STR, handover,      0, ANY, 0)
+#define EVENT_CHANGE(T, F, A, P, S, N)               \
+    F(T, STR,  topic,           0, ANY, 0)           \
+    F(T, I32,  partition,       0, ANY, 0)           \
+    F(T, I32,  leader_before,   0, ANY, -1)          \
+    F(T, I32,  leader,          0, ANY, -1)          \
+    P(T, I32,  isr_before,      0, ANY)              \
+    P(T, I32,  isr,             0, ANY)              \
+    F(T, STR,  handover,        0, ANY, 0)           \
+    F(T, NSTR, move,            0, ANY, NIL, TAG(0)) \
+    F(T, NSTR, move_reason,     0, ANY, NIL, TAG(1)) \
+    P(T, I32,  replicas_before, 0, ANY, TAG(2))      \
+    P(T, I32,  replicas,        0, ANY, TAG(3))
 
 #define CLUSTER_EVENT(T, F, A, P, S, N)          \
     F(T, I64,          index,        0, ANY, 0)  \

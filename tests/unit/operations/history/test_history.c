@@ -3,10 +3,12 @@
 
 #include "common/base/crc32c.h"
 #include "common/base/prng.h"
+#include "controller/balancer/describe.h"
 #include "controller/decide/brokers.h"
 #include "controller/decide/disks.h"
 #include "controller/decide/handovers.h"
 #include "controller/decide/isr.h"
+#include "controller/decide/partitions.h"
 #include "controller/history/file.h"
 #include "controller/history/query.h"
 #include "proto/config/topic_configs.h"
@@ -492,4 +494,186 @@ Test(history, a_damaged_file_is_refused_or_harmless)
     }
     cr_expect(accepted_count > 0 && accepted_count < 5000);
     writer_close(&file);
+}
+
+/* ---- Moves of the balancer. ---- */
+
+/* Changes t-0, which broker 1 leads. */
+static void set_replicas(const char *cause, struct meta_partition to)
+{
+    const struct meta_partition *p = meta_partition_find(&image, id_of("t"), 0);
+    to.leader = 1;
+    to.leader_epoch = p->leader_epoch;
+    to.partition_epoch = p->partition_epoch + 1;
+    partition_write(&d, id_of("t"), 0, &to);
+    decision_cause(&d, "%s", cause);
+    commit();
+}
+
+static void settle_on(const char *cause, int32_t follower)
+{
+    struct id_set ids = {2, {1, follower}};
+    set_replicas(cause, (struct meta_partition){.replicas = ids, .isr = ids});
+}
+
+static void begin_move(void)
+{
+    settle_on("a user", 2);
+    set_replicas("balancer: 1 partition moves, because of this",
+                 (struct meta_partition){.replicas = {3, {1, 3, 2}},
+                                         .isr = {2, {1, 2}},
+                                         .adding = {1, {3}},
+                                         .removing = {1, {2}},
+                                         .move_reason = META_MOVE_BYTES});
+}
+
+static void expect_move(const struct cluster_event *e, const char *move)
+{
+    const struct event_change *c = e->changes.items;
+    cr_assert_eq(e->changes.count, 1);
+    cr_expect_str_eq(text_of(c->move), move);
+    cr_expect_str_eq(text_of(c->move_reason), "bytes");
+    cr_assert(c->replicas_before.count == 2 && c->replicas.count == 2);
+    cr_expect(((int32_t *)c->replicas_before.items)[1] == 2 &&
+              ((int32_t *)c->replicas.items)[1] == 3);
+}
+
+Test(history, a_move_has_its_begin_and_its_completion_also_after_a_restart)
+{
+    create("t", 1);
+    begin_move();
+    cr_expect_str_eq(text_of(ASK(.node_id = 3)->kind), "balancer");
+    settle_on("caught up", 3);
+    for (int i = 0; i < HISTORY_DEPTH_MAX; i++) {
+        set_isr("t", (struct id_set){1, {1}});
+        set_isr("t", (struct id_set){2, {1, 3}});
+    }
+    struct writer file = writer_with(1 << 16);
+    history_file_write(&store, &image, &file);
+    history_store_close(&store);
+    cr_assert(history_file_read(&store, &image, writer_slice(&file)));
+    writer_close(&file);
+
+    const struct cluster_event *e = ASK(.kind = TEXT("balancer"), .topic = TEXT("t"));
+    cr_assert_eq(response.events.count, 2);
+    expect_move(&e[0], "completed");
+    expect_move(&e[1], "begun");
+    cr_expect_str_eq(text_of(e[0].summary), "caught up; 1 move of the balancer is complete (begun "
+                                            "because the bytes on disk are uneven)");
+}
+
+Test(history, a_move_is_cancelled_by_the_balancer_or_by_a_user)
+{
+    create("t", 1);
+    begin_move();
+    settle_on("balancer: 1 move is cancelled, because of that", 2);
+    expect_move(ASK(), "cancelled");
+    cr_expect_str_eq(text_of(ASK()->summary), "balancer: 1 move is cancelled, because of that");
+
+    begin_move();
+    settle_on("requested", 2);
+    expect_move(ASK(.kind = TEXT("balancer")), "cancelled");
+    cr_expect_str_eq(text_of(ASK()->summary), "requested; 1 move of the balancer is cancelled");
+}
+
+Test(history, the_balancer_reorders_replicas_and_moves_them_between_directories)
+{
+    create("t", 1);
+    set_replicas("balancer: 1 partition moves, because of leaders",
+                 (struct meta_partition){
+                     .replicas = {3, {2, 1, 3}}, .isr = {3, {1, 2, 3}}, .successor = {1, {2}}});
+    cr_expect_str_eq(text_of(((struct event_change *)ASK(.node_id = 2)->changes.items)->move),
+                     "reordered");
+    cr_expect_str_neq(text_of(ASK(.node_id = 3)->kind), "balancer");
+
+    (void)decision_add(&d, META_NOOP);
+    decision_cause(&d, "balancer: 3 replicas move between the directories of broker 3, because");
+    commit();
+    cr_expect_str_eq(text_of(ASK(.node_id = 3)->kind), "balancer");
+    cr_expect_eq(ASK()->node_state.size, 0);
+}
+
+/* ---- DescribeBalance. ---- */
+
+static struct balancer_view view;
+static struct describe_balance_response balance;
+
+/* t-0 moves from broker 2 to 3. The plan takes each partition of `secret` from broker 2. */
+static void plan_moves(uint32_t count)
+{
+    static struct planner_dir dirs[] = {{.used_bytes = 5000, .free_bytes = 5000}};
+    static struct planner_broker brokers[] = {{.id = 2, .dir_count = 1, .dirs = dirs}};
+    static struct planner_topic topics[2];
+    static struct planner_partition partitions[1 + 2 * DESCRIBE_BALANCE_MOVES_MAX];
+    static struct planner_move moves[2 * DESCRIBE_BALANCE_MOVES_MAX];
+    create("t", 1);
+    begin_move();
+    create("secret", (int32_t)count);
+    topics[0].id = id_of("t");
+    topics[1].id = id_of("secret");
+    partitions[0] = (struct planner_partition){.size_bytes = 1000, .in_rate = INT32_MAX};
+    for (uint32_t i = 0; i < count; i++) {
+        partitions[1 + i] =
+            (struct planner_partition){.topic = 1, .number = (int32_t)i, .size_bytes = 100};
+        moves[i] = (struct planner_move){1 + i, META_MOVE_DISK, {2, {3, 1}}, 7};
+    }
+    view = (struct balancer_view){
+        .planned_ms = 1,
+        .input = {1, 2, 1 + count, brokers, topics, partitions},
+        .plan = {.move_count = count, .moves = moves, .unsolved.full_dirs = 1}};
+}
+
+static void describe(struct describe_balance_request request)
+{
+    static _Alignas(16) uint8_t bytes[BALANCER_DESCRIBE_BYTES + BALANCER_TOTALS_BYTES];
+    struct arena own = {.base = bytes, .size = sizeof bytes};
+    request.partition = -1;
+    if (request.broker_id == 0) request.broker_id = -1;
+    cr_assert_eq(balancer_describe(&view, &image, access, &request, 0, &own, &balance), 0);
+}
+
+Test(history, the_balance_has_the_loads_now_and_after_all_moves)
+{
+    plan_moves(3);
+    view.next_move = 1;
+    describe((struct describe_balance_request){.include_brokers = true, .running_limit = 9});
+    const struct balance_broker *b = balance.brokers.items;
+    cr_assert_eq(balance.brokers.count, 3);
+    cr_expect(b[0].now.leaders == 4 && b[0].after.leaders == 2 && b[0].send_bytes == 1000);
+    cr_expect(b[1].now.replicas == 4 && b[1].now.bytes == 1300 && b[1].now.disk_percentage == 50);
+    cr_expect(b[1].after.replicas == 1 && b[1].after.bytes == 100 &&
+              b[1].after.disk_percentage == 38);
+    cr_expect(b[2].now.replicas == 3 && b[2].after.replicas == 4 && b[2].receive_bytes == 1000);
+    cr_expect_eq(b[2].now.disk_percentage, -1);
+    cr_expect(balance.running.count == 1 && balance.running_bytes == 1000 &&
+              balance.too_slow_count == 1);
+    cr_expect(balance.planned.count == 0 && balance.planned_count == 2 &&
+              balance.planned_bytes == 14);
+    cr_expect(balance.reasons.count == 2 && balance.unsolved.count == 1 && !view.is_plan_requested);
+
+    delete_topic("secret");
+    describe((struct describe_balance_request){.refresh = true});
+    cr_expect(balance.planned_count == 0 && balance.is_planning && view.is_plan_requested);
+    view = (struct balancer_view){0};
+    describe((struct describe_balance_request){.broker_id = 3});
+    cr_expect_eq(balance.running_match_count, 1, "a new controller knows the moves without a plan");
+}
+
+Test(history, the_balance_lists_a_limited_number_of_moves_and_no_hidden_topic)
+{
+    struct describe_balance_request all = {.running_limit = INT32_MAX, .planned_limit = INT32_MAX};
+    plan_moves(2 * DESCRIBE_BALANCE_MOVES_MAX);
+    describe(all);
+    cr_expect_eq(balance.planned.count, DESCRIBE_BALANCE_MOVES_MAX);
+    cr_expect_eq(balance.planned_match_count, 2 * DESCRIBE_BALANCE_MOVES_MAX);
+
+    struct authorizer_options options = {.is_enabled = true};
+    struct acl_client client;
+    acl_client_init(&client, &options, "User:u", "127.0.0.1");
+    access = &(struct acl_request){.image = &image, .client = &client};
+    allow(ACL_RESOURCE_TOPIC, "t");
+    describe(all);
+    cr_expect(balance.running.count == 1 && balance.planned.count == 0);
+    describe((struct describe_balance_request){.topic = TEXT("secret")});
+    cr_expect_eq(balance.error_code, KAFKA_TOPIC_AUTHORIZATION_FAILED);
 }
