@@ -6,6 +6,9 @@
 #define DISPLACED_PERCENT 10 /* The default of leader.imbalance.per.broker.percentage. */
 #define DIFFERENCE_MIN 4     /* Between two brokers; below it, the ratio means little. */
 #define TOPIC_PARTITIONS_MIN 3
+#define BALANCE                                                                                    \
+    "`jackdaw balance` shows the plan, or what holds it back; `jackdaw balance apply` carries it " \
+    "out."
 
 struct load {
     json_int_t id;
@@ -89,11 +92,9 @@ static void check_places(struct report *r, const struct loads *all, const struct
         report_finding(r, is_rack ? DOCTOR_RACKS : DOCTOR_SHARED_HOST, say(r, "topic %s", t->name),
                        say(r, "partitions with all replicas %s: %s",
                            is_rack ? "in one rack" : "on one host", say_partitions(r, rows)),
-                       is_rack ? "Move a replica of each to another rack: jackdaw partitions move "
-                                 "PARTITION --to ID,ID,ID"
+                       is_rack ? "Move a replica of each to another rack. " BALANCE
                                : "Give the brokers of each host the same broker.rack, and move a "
-                                 "replica to another host: jackdaw partitions move PARTITION "
-                                 "--to ID,ID,ID");
+                                 "replica to another host. " BALANCE);
     json_decref(rows);
 }
 
@@ -179,11 +180,7 @@ static void check_spread(struct report *r, const struct loads *all, bool of_lead
                    say(r, "their %s are unbalanced: broker %lld has %lld, and broker %lld has %lld",
                        of_leaders ? "preferred leaders" : "replicas", (long long)most->id, high,
                        (long long)least->id, low),
-                   of_leaders ? REORDER
-                              : say(r,
-                                    "Move replicas to broker %lld: jackdaw partitions move "
-                                    "PARTITION --to ID,ID,ID",
-                                    (long long)least->id));
+                   BALANCE);
 }
 
 static void check_preferred(struct report *r, const struct load *l)

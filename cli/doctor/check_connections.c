@@ -226,7 +226,10 @@ static const char *say_if_gone(struct report *r, const json_t *facts, long long 
     if (partitions == NULL || may_hide_topics(facts) ||
         flag_in(member(facts, "cluster"), "has_no_controller"))
         return say(r, "%s.", replace);
-    return say(r, "jackdaw brokers remove %lld", id);
+    return say(r,
+               "let the balancer rebuild its replicas (`jackdaw balance` says when), or run: "
+               "jackdaw brokers remove %lld",
+               id);
 }
 
 static void report_fenced(struct report *r, const json_t *facts, const json_t *broker)

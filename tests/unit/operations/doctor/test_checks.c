@@ -151,7 +151,7 @@ static const struct {
     {"brokers/1/probe=", "advertised-address", "no listener"},
     {"brokers/1/fenced=true", "broker-fenced", "runs but is fenced"},
     {GONE, "broker-fenced", "node.id=2 and an empty log directory, which copies"},
-    {GONE SPARE, "broker-fenced", "good: jackdaw brokers remove 2"},
+    {GONE SPARE, "broker-fenced", "says when), or run: jackdaw brokers remove 2"},
     {GONE SPARE "brokers/3/drained=true", "broker-fenced broker-drained", "cannot be removed"},
     {GONE SPARE P0 "leader=-1", "broker-fenced partition-offline", "That loses the records"},
     {GONE P0 "replicas=[1]", "broker-fenced replication-factor", "move t-0 --to 1,3\""},
