@@ -198,7 +198,7 @@ static const struct kafka_api *find_api(struct slice name)
         KAFKA_API_DESCRIBE_EVENTS,    KAFKA_API_LIST_PARTITION_REASSIGNMENTS,
         KAFKA_API_DESCRIBE_NODE,      KAFKA_API_DESCRIBE_ACTIVITY,
         KAFKA_API_DESCRIBE_ACLS,      KAFKA_API_DESCRIBE_CLIENT_QUOTAS,
-        KAFKA_API_DESCRIBE_USER_SCRAM_CREDENTIALS,
+        KAFKA_API_DESCRIBE_BALANCE,   KAFKA_API_DESCRIBE_USER_SCRAM_CREDENTIALS,
     };
     /* clang-format on */
     for (size_t i = 0; i < sizeof read_only / sizeof read_only[0]; i++) {

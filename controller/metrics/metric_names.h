@@ -43,7 +43,7 @@
     X(PARTITIONS, GAUGE, "partitions", "", "", "Partitions.")                                      \
     X(OFFLINE, GAUGE, "partitions_offline", "", "", "Partitions without a leader.")                \
     X(UNDER_REPLICATED, GAUGE, "partitions_under_replicated", "", "partitions_isr_short",          \
-      "Partitions with replicas out of sync.")                                                     \
+      "Partitions with replicas out of sync. Replicas that a move adds do not count.")             \
     X(UNDER_MIN_ISR, GAUGE, "partitions_under_min_isr", "", "",                                    \
       "Partitions below min.insync.replicas.")                                                     \
     X(REASSIGNING, GAUGE, "partitions_reassigning", "", "",                                        \
@@ -54,6 +54,25 @@
       "Times that this controller gave an existing partition a new leader.")                       \
     X(UNCLEAN, COUNTER, "unclean_leader_elections_total", "", "",                                  \
       "Those of them that may have lost acknowledged records.")                                    \
+    X(BALANCER_STATE, GAUGE, "balancer_state", "state", "",                                        \
+      "1 for the state of the balancer: off, idle, proposing, paused, waiting or moving. "         \
+      "Only on the leader, as are the following.")                                                 \
+    X(BALANCER_PLANNED, GAUGE, "balancer_moves_planned", "", "",                                   \
+      "Moves of the plan that have not begun.")                                                    \
+    X(BALANCER_PLANNED_BYTES, GAUGE, "balancer_planned_bytes", "", "", "Bytes that they copy.")    \
+    X(BALANCER_RUNNING, GAUGE, "balancer_moves_running", "", "",                                   \
+      "Automatic moves in progress, also between log directories.")                                \
+    X(BALANCER_TOO_SLOW, GAUGE, "balancer_moves_too_slow", "", "",                                 \
+      "Those of them whose producers write more than the balancer may copy.")                      \
+    X(BALANCER_BEGUN, COUNTER, "balancer_moves_begun_total", "reason", "",                         \
+      "Moves that the balancer has begun since the election of this controller.")                  \
+    X(BALANCER_BEGUN_BYTES, COUNTER, "balancer_begun_bytes_total", "", "",                         \
+      "Bytes that they had to copy.")                                                              \
+    X(BALANCER_CANCELLED, COUNTER, "balancer_moves_cancelled_total", "", "",                       \
+      "Moves that the balancer has cancelled.")                                                    \
+    X(BALANCER_UNSOLVED, GAUGE, "balancer_unsolved", "kind", "",                                   \
+      "What no move can repair: partitions (no_leader, no_broker, same_rack, held) and log "       \
+      "directories (full_dirs).")                                                                  \
     X(MEMORY, GAUGE, "memory_bytes", "class", "", "Memory by its use.")                            \
     X(LOG_BYTES, GAUGE, "log_bytes", "", "", "Size of the metadata log in memory.")                \
     X(CONNECTIONS, GAUGE, "connections", "", "", "Open connections of nodes.")                     \

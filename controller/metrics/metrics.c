@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "common/base/check.h"
+#include "controller/balancer/describe.h"
 #include "controller/metrics/metric_names.h"
 #include "proto/config/topic_configs.h"
 #include "proto/meta/voter_ids.h"
@@ -211,6 +212,48 @@ static void write_partitions(struct writer *out, const struct meta_image *image)
     WRITE(out, IMBALANCE, totals->not_preferred);
 }
 
+static void write_unsolved(struct writer *out, const struct planner_unsolved *u)
+{
+    struct metric_out o = BEGIN(out, BALANCER_UNSOLVED);
+    metric_put_named(&o, "no_leader", u->no_leader);
+    metric_put_named(&o, "no_broker", u->no_broker);
+    metric_put_named(&o, "same_rack", u->same_rack);
+    metric_put_named(&o, "full_dirs", u->full_dirs);
+    metric_put_named(&o, "held", u->held);
+    metric_end(&o);
+}
+
+static void write_balancer(struct writer *out, struct controller *c)
+{
+    if (!c->is_leading) return;
+
+    _Alignas(max_align_t) uint8_t memory[BALANCER_TOTALS_BYTES];
+    struct arena arena = {.base = memory, .size = sizeof memory};
+    struct describe_balance_request totals = {.partition = -1, .broker_id = -1};
+    struct describe_balance_response a;
+    struct balancer_view *v = &c->balancer_view;
+    int rc = balancer_describe(v, &c->tentative, NULL, &totals, 0, &arena, &a);
+    CHECK(rc == 0);
+
+    struct metric_out o = BEGIN(out, BALANCER_STATE);
+    for (enum balancer_state s = BALANCER_STATE_OFF; s <= BALANCER_STATE_MOVING; s++)
+        metric_put_named(&o, balancer_state_name(s), s == v->state);
+    metric_end(&o);
+    /* With the mode off, a plan is only what a user once asked to see. */
+    bool is_off = v->state == BALANCER_STATE_OFF;
+    WRITE(out, BALANCER_PLANNED, is_off ? 0 : (uint64_t)a.planned_count);
+    WRITE(out, BALANCER_PLANNED_BYTES, is_off ? 0 : (uint64_t)a.planned_bytes);
+    WRITE(out, BALANCER_RUNNING, (uint64_t)a.running_count + v->dir_moves_running);
+    WRITE(out, BALANCER_TOO_SLOW, (uint64_t)a.too_slow_count);
+    o = BEGIN(out, BALANCER_BEGUN);
+    for (int32_t reason = META_MOVE_HEAL; reason < META_MOVE_REQUESTED; reason++)
+        metric_put_named(&o, meta_move_reason_name(reason), v->begun_counts[reason]);
+    metric_end(&o);
+    WRITE(out, BALANCER_BEGUN_BYTES, v->begun_bytes);
+    WRITE(out, BALANCER_CANCELLED, v->cancelled_count);
+    write_unsolved(out, is_off ? &(struct planner_unsolved){0} : &v->plan.unsolved);
+}
+
 static uint64_t size_of(const struct buf *buf)
 {
     return buf == NULL ? 0 : buf->size;
@@ -265,6 +308,7 @@ void controller_metrics_write(struct controller *c, struct writer *out)
     write_partitions(out, &c->committed);
     WRITE(out, ELECTIONS, m->elections);
     WRITE(out, UNCLEAN, m->unclean_elections);
+    write_balancer(out, c);
     write_memory(out, c);
     write_network(out, c);
     metrics_write_process(out, "controller", m->opened_wall_ms);

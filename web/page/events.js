@@ -1,7 +1,8 @@
 // events.js -- what has changed in the cluster and why, as in `jackdaw why`.
 
 const EVENT_KINDS = [["", "All"], ["broker", "Brokers"], ["controller", "Controllers"], ["leader", "Leaders"],
-  ["isr", "In-sync replicas"], ["topic", "Topics"], ["config", "Configuration"], ["security", "Security"], ["other", "Other"]];
+  ["isr", "In-sync replicas"], ["balancer", "Balancer"], ["topic", "Topics"], ["config", "Configuration"], ["security", "Security"],
+  ["other", "Other"]];
 const EVENTS_MAX = 500, EVENTS_IN_DIGEST = 7, CHANGES_SHOWN = 100;
 const openEvents = new Set();
 
@@ -35,6 +36,8 @@ function eventChanges(event, filter) {
         { title: "Partition", cell: c => partitionLink(c.topic, c.partition) },
         { title: "Leader", cell: c => transition(leaderName(c.leader_before), leaderName(c.leader)) },
         { title: "In-sync replicas", cell: c => transition(c.isr_before.join(", ") || "none", c.isr.join(", ") || "none") },
+        changes.some(c => c.move) && { title: "Move of the balancer",
+          cell: c => c.move && [transition(c.replicas_before.join(", "), c.replicas.join(", ")), " ", h("span.move", c.move)] },
       ],
     }),
     changes.length === CHANGES_SHOWN && h("p.note", `These are the first ${CHANGES_SHOWN}. The page of a topic has its own events.`),

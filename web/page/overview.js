@@ -51,7 +51,7 @@ function findings(cluster, quorum, directories, others) {
       + `${silent.length === 1 ? "does" : "do"} not respond`],
     partitions("warn", sum(cluster.topics, t => t.underReplicated), "is under-replicated", "are under-replicated", "under-replicated"),
     nearlyFull > 0 && ["warn", plural(nearlyFull, "disk", "is nearly full", "are nearly full"), ["disks"]],
-    ...others,
+    ...others, ...quorum.data ? balanceFindings() : [],
   ].filter(Boolean).sort((a, b) => SEVERITY[b[0]] - SEVERITY[a[0]]);
 }
 
