@@ -1,10 +1,11 @@
-/* `jackdaw quorum`: shows the voters, and adds or removes one while the cluster runs. */
+/* `jackdaw quorum`: shows the voters, and adds, removes or replaces one while the cluster runs. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "cli/base/args.h"
 #include "cli/base/clock.h"
+#include "cli/base/display.h"
 #include "cli/base/json.h"
 #include "cli/base/table.h"
 #include "cli/client/reach.h"
@@ -25,6 +26,27 @@
 #define POLL_US 10000
 #define AGAIN (-1)           /* In place of an exit status: the request is repeated. */
 #define NEEDS_DIRECTORY (-2) /* Likewise: it is repeated with the voter's directory ID. */
+#define WATCH_US 50000
+#define SILENCE_MS 3000 /* A controller that is not heard for this time is down. */
+#define ADDRESS_SIZE 320
+
+/* A controller, as the leader sees it. */
+struct member {
+    int32_t id;
+    enum { ABSENT, HELD, LEARNER, VOTER } role; /* controller/quorum/voters.h */
+    char address[ADDRESS_SIZE];
+    int64_t heard_ms; /* By the leader's clock; -1: never. */
+    int64_t end_offset;
+};
+
+struct replacement {
+    struct member old, new;
+    char host[256];
+    uint16_t port;
+    char address[ADDRESS_SIZE]; /* That the new one should have. */
+    int64_t now_ms;             /* By the leader's clock. */
+    int64_t high_watermark;
+};
 
 struct quorum_options {
     struct where where;
@@ -38,6 +60,7 @@ struct quorum_options {
     int32_t *leader; /* transfer: receives the leader's id. */
     /* remove: the request, as long as it lacks a directory ID. */
     struct remove_raft_voter_request *incomplete;
+    struct replacement *replacement; /* replace: receives the state of both. */
 };
 
 /* ---- Requests. ---- */
@@ -111,7 +134,7 @@ static void show_one(const struct describe_quorum_response *r,
                      const struct describe_quorum_response_partition *p,
                      const struct describe_quorum_response_replica *c, bool is_voter, json_t *list)
 {
-    char address[320], disk[UUID_TEXT_SIZE];
+    char address[ADDRESS_SIZE], disk[UUID_TEXT_SIZE];
     address_of(r, c->replica_id, address, sizeof address);
     uuid_to_text(c->replica_directory_id, disk);
     const char *role = c->replica_id == p->leader_id ? "leader" : is_voter ? "voter" : "learner";
@@ -303,7 +326,8 @@ static int removed(const void *response, const struct quorum_options *o)
     if (o->incomplete != NULL && slice_equal(r->error_message, no_directory))
         return NEEDS_DIRECTORY;
     if (r->error_code != 0) return refused(r->error_code, r->error_message);
-    puts("voter removed: stop it, and remove it from controller.quorum.voters on other nodes");
+    if (o->replacement == NULL)
+        puts("voter removed: stop it, and remove it from controller.quorum.voters on other nodes");
     return EXIT_OK;
 }
 
@@ -341,6 +365,218 @@ static int remove_voter(const struct quorum_options *o, const char *name)
     if (status != EXIT_OK) return status;
     return call(o, KAFKA_API_REMOVE_RAFT_VOTER, 0, &request, &response, removed);
 }
+
+/* ---- Replacing. ---- */
+
+static void note_member(const struct describe_quorum_response *r,
+                        const struct describe_quorum_response_partition *p, struct member *m)
+{
+    const struct describe_quorum_response_replica *voters = p->current_voters.items;
+    const struct describe_quorum_response_replica *others = p->observers.items;
+    int32_t voter_count = p->current_voters.count;
+    *m = (struct member){.id = m->id};
+    for (int32_t i = 0; i < voter_count + p->observers.count && m->role == ABSENT; i++) {
+        const struct describe_quorum_response_replica *c =
+            i < voter_count ? &voters[i] : &others[i - voter_count];
+        if (c->replica_id != m->id || !is_controller(r, m->id)) continue;
+        m->role = i < voter_count ? VOTER : uuid_is_zero(c->replica_directory_id) ? HELD : LEARNER;
+        m->heard_ms = c->last_fetch_timestamp;
+        m->end_offset = c->log_end_offset;
+        address_of(r, m->id, m->address, sizeof m->address);
+    }
+}
+
+static int note_members(const void *response, const struct quorum_options *o)
+{
+    const struct describe_quorum_response_partition *p = metadata_partition(response);
+    if (p == NULL) return EXIT_FAILED;
+
+    struct member leader = {.id = p->leader_id};
+    note_member(response, p, &leader);
+    note_member(response, p, &o->replacement->old);
+    note_member(response, p, &o->replacement->new);
+    o->replacement->now_ms = leader.heard_ms;
+    o->replacement->high_watermark = p->high_watermark;
+    return EXIT_OK;
+}
+
+static int look_again(const struct quorum_options *o)
+{
+    pause_us(WATCH_US);
+    return describe(o, note_members);
+}
+
+/* Watches the old controller until it is heard again, or has been silent for long enough. */
+static int watch_old(const struct quorum_options *o, bool *is_alive)
+{
+    const struct replacement *x = o->replacement;
+    int64_t began_ms = x->now_ms;
+    for (*is_alive = false; x->old.role != ABSENT;) {
+        *is_alive = x->old.heard_ms > began_ms;
+        int64_t since_ms = x->old.heard_ms >= 0 ? x->old.heard_ms : began_ms;
+        if (*is_alive || x->now_ms - since_ms >= SILENCE_MS) break;
+        if (look_again(o) != EXIT_OK) return EXIT_FAILED;
+    }
+    return EXIT_OK;
+}
+
+static int require_dead(const struct quorum_options *o)
+{
+    bool is_alive;
+    int32_t id = o->replacement->old.id;
+    int status = watch_old(o, &is_alive);
+    if (status != EXIT_OK || !is_alive) return status;
+    return fail("quorum replace: controller %d is alive; stop it first, or use `jackdaw quorum "
+                "add` and then `jackdaw quorum remove %d`",
+                id, id);
+}
+
+static int remove_member(const struct quorum_options *o, int32_t id)
+{
+    struct remove_raft_voter_request request;
+    struct remove_raft_voter_response response;
+    kafka_defaults(&schema_remove_raft_voter_request, &request);
+    request.voter_id = id;
+    int status = call(o, KAFKA_API_REMOVE_RAFT_VOTER, 0, &request, &response, removed);
+    return status == EXIT_OK ? describe(o, note_members) : status;
+}
+
+static int stepped(const void *response, const struct quorum_options *o)
+{
+    const struct add_raft_voter_response *r = response;
+    if (must_repeat(o, r->error_message)) return AGAIN;
+    if (r->error_code == 0) return EXIT_OK;
+
+    (void)refused(r->error_code, r->error_message);
+    if (r->error_code != KAFKA_INVALID_REQUEST) return EXIT_FAILED;
+    return fail("quorum replace: with Apache Kafka or controllers of an earlier release, use "
+                "`jackdaw quorum remove` and then `jackdaw quorum add`");
+}
+
+static int take_step(const struct quorum_options *o, enum add_voter_step step)
+{
+    const struct replacement *x = o->replacement;
+    struct add_raft_voter_request_listener listener = {
+        .name = slice_of_text("CONTROLLER"), .host = slice_of_text(x->host), .port = x->port};
+    struct add_raft_voter_request request = {.timeout_ms = (int32_t)o->timeout_s * 1000,
+                                             .voter_id = x->new.id,
+                                             .listeners = {&listener, 1},
+                                             .step = (int8_t)step};
+    struct add_raft_voter_response response;
+    int status = call(o, KAFKA_API_ADD_RAFT_VOTER, 1, &request, &response, stepped);
+    return status == EXIT_OK ? describe(o, note_members) : status;
+}
+
+/* A learner that was never heard is removed again: its address may be wrong. */
+static int give_up(const struct quorum_options *o)
+{
+    const struct replacement *x = o->replacement;
+    if (x->new.end_offset > 1)
+        return fail("quorum replace: controller %d has not caught up in %lld s, and remains a "
+                    "learner; run the command again to continue",
+                    x->new.id, (long long)o->timeout_s);
+    if (x->new.role == HELD && remove_member(o, x->new.id) != EXIT_OK) return EXIT_FAILED;
+    return fail("quorum replace: the active controller does not reach controller %d at %s%s. "
+                "Start it with that node.id and listener, and with the other controllers in its "
+                "controller.quorum.voters; then run the command again",
+                x->new.id, x->address, x->old.role != ABSENT ? "; the voters are unchanged" : "");
+}
+
+/* Waits until the new controller has the log, or until it votes. */
+static int wait_for_new(const struct quorum_options *o, bool must_vote)
+{
+    const struct replacement *x = o->replacement;
+    uint64_t end_ms = clock_ms() + (uint64_t)o->timeout_s * 1000;
+    int64_t began_ms = x->now_ms, offset = x->high_watermark;
+    while (x->new.role != VOTER) {
+        if (!must_vote && x->new.heard_ms > began_ms && x->new.end_offset >= offset) break;
+        if (clock_ms() >= end_ms) return give_up(o);
+        if (look_again(o) != EXIT_OK) return EXIT_FAILED;
+    }
+    return EXIT_OK;
+}
+
+static int add_held(const struct quorum_options *o)
+{
+    const struct replacement *x = o->replacement;
+    /* The old one with the same ID, or an earlier attempt with another address. */
+    if (x->new.role != ABSENT && strcmp(x->new.address, x->address) != 0) {
+        printf("removing controller %d at %s\n", x->new.id, display_name(x->new.address));
+        if (remove_member(o, x->new.id) != EXIT_OK) return EXIT_FAILED;
+    }
+    if (x->new.role == ABSENT && take_step(o, ADD_VOTER_HOLD) != EXIT_OK) return EXIT_FAILED;
+    printf("waiting for controller %d to copy the metadata\n", x->new.id);
+    fflush(stdout);
+    return wait_for_new(o, false);
+}
+
+/* The new controller copies the log as a learner, which counts for no majority. It votes only after
+ * the old one has left: of four voters with one dead, all three others would be needed. Each step
+ * follows from the state of the quorum, so another run continues. */
+static int replace_dead(const struct quorum_options *o)
+{
+    const struct replacement *x = o->replacement;
+    bool has_other_id = x->old.id != x->new.id;
+    int status =
+        has_other_id || strcmp(x->old.address, x->address) != 0 ? require_dead(o) : EXIT_OK;
+    if (status == EXIT_OK) status = add_held(o);
+    if (status == EXIT_OK && has_other_id && x->old.role != ABSENT) {
+        status = require_dead(o);
+        if (status == EXIT_OK) status = remove_member(o, x->old.id);
+        if (status == EXIT_OK) printf("controller %d has left the quorum\n", x->old.id);
+    }
+    if (status == EXIT_OK && x->new.role == HELD) status = take_step(o, ADD_VOTER_RELEASE);
+    return status == EXIT_OK ? wait_for_new(o, true) : status;
+}
+
+/* The new controller is a voter: an earlier run has finished, or the operands are wrong. */
+static int check_replaced(const struct quorum_options *o)
+{
+    const struct replacement *x = o->replacement;
+    if (x->old.id != x->new.id && x->old.role != ABSENT)
+        return fail("quorum replace: controller %d is already a voter; name a new controller, or "
+                    "use `jackdaw quorum remove %d`",
+                    x->new.id, x->old.id);
+    if (strcmp(x->new.address, x->address) != 0)
+        return fail("quorum replace: controller %d is already a voter, at %s", x->new.id,
+                    x->new.address);
+    bool is_alive;
+    if (watch_old(o, &is_alive) != EXIT_OK) return EXIT_FAILED;
+    if (is_alive || x->old.role == ABSENT) return EXIT_OK;
+    return fail("quorum replace: controller %d at %s is down. Start it, if necessary with an empty "
+                "directory: with the same ID and address, it rejoins by itself",
+                x->new.id, x->address);
+}
+
+static int replace_voter(struct quorum_options *o, const char *old, const char *new)
+{
+    struct replacement x = {0};
+    int64_t id;
+    if (!text_to_i64(slice_of_text(old), &id) || id < 1 || id > INT32_MAX)
+        return usage_error("quorum replace: expected the node id of a controller, not %s", old);
+    if (!parse_voter(new, &x.new.id, x.host, sizeof x.host, &x.port))
+        return usage_error("quorum replace: expected ID@HOST:PORT, not %s", new);
+    x.old.id = (int32_t)id;
+    (void)snprintf(x.address, sizeof x.address, "%s:%u", x.host, x.port);
+    struct quorum_options copy = *o;
+    copy.replacement = &x;
+    if (describe(&copy, note_members) != EXIT_OK) return EXIT_FAILED;
+
+    bool is_same = x.old.id == x.new.id;
+    if (x.old.role == ABSENT && x.new.role == ABSENT && !is_same)
+        return fail("quorum replace: controller %d is not in the quorum; `jackdaw quorum%s` lists "
+                    "the members",
+                    x.old.id, where_options());
+    bool moves = is_same && strcmp(x.old.address, x.address) != 0;
+    int status = x.new.role == VOTER && !moves ? check_replaced(&copy) : replace_dead(&copy);
+    if (status != EXIT_OK) return status;
+    printf("controller %d is a voter. Put %s into controller.quorum.voters of all nodes, in place "
+           "of the old entry; they need no restart\n",
+           x.new.id, display_name(new));
+    return EXIT_OK;
+}
+
+/* ---- The leader. ---- */
 
 static int note_leader(const void *response, const struct quorum_options *o)
 {
@@ -404,14 +640,16 @@ static int transfer(const struct quorum_options *o)
     return status;
 }
 
-enum action { SHOW, ADD, REMOVE, TRANSFER, RECOVER };
+enum action { SHOW, ADD, REMOVE, REPLACE, TRANSFER, RECOVER };
 
-#define ONLINE "show add remove transfer"
+#define ONLINE "show add remove replace transfer"
 
 static const struct subcommand_row subcommands[] = {
     [SHOW] = {"show", 0, 0, NULL},
     [ADD] = {"add", 1, 1, "one controller as ID@HOST:PORT"},
     [REMOVE] = {"remove", 1, 1, "the node ID of one controller"},
+    [REPLACE] = {"replace", 2, 2,
+                 "the node ID of a dead controller, and a new one as ID@HOST:PORT"},
     [TRANSFER] = {"transfer", 0, 0, "no ID; the most up-to-date voter is chosen"},
     [RECOVER] = {"recover", 1, 1, "the properties file of one controller"},
 };
@@ -424,6 +662,7 @@ static int dispatch(struct quorum_options *o, size_t action, const struct string
         where_announce("quorum recover", "argument", "the cluster of the controller in %s",
                        operands->items[0]);
     if (action == RECOVER) return quorum_recover(operands->items[0], o->yes);
+    if (action == REPLACE) return replace_voter(o, operands->items[0], operands->items[1]);
     if (action == TRANSFER) return transfer(o);
     return action == ADD ? add_voter(o, operands->items[0]) : remove_voter(o, operands->items[0]);
 }
@@ -442,8 +681,8 @@ int verb_quorum(int argc, char **argv)
         OPT_TEXT("from", 0, &o.from, "DIR", "add: read the directory ID from this log directory",
                  .of = "add", .harmless = "show"),
         OPT_NUMBER("timeout", 0, &o.timeout_s, "SECONDS", 1, 3600,
-                   "timeout of requests; add: time to catch up (default: 30)", .of = ONLINE,
-                   .harmless = EVERY),
+                   "timeout of requests; add, replace: time to catch up (default: 30)",
+                   .of = ONLINE, .harmless = EVERY),
         OPT_FLAG("json", 0, &o.json, "show: print JSON", .of = "show", .harmless = EVERY),
         OPT_FLAG("yes", 0, &o.yes, "recover: apply the change (default: dry run)", .of = "recover",
                  .harmless = EVERY),
@@ -451,7 +690,8 @@ int verb_quorum(int argc, char **argv)
     size_t chosen = 0;
     const struct usage usage = {
         .verb = "quorum",
-        .operands = "[show|add ID@HOST:PORT|remove ID|transfer|recover FILE]",
+        .operands =
+            "[show|add ID@HOST:PORT|remove ID|replace OLD NEW@HOST:PORT|transfer|recover FILE]",
         SUBCOMMANDS(subcommands, &chosen),
         .defaults = "show",
         .summary =
@@ -460,6 +700,9 @@ int verb_quorum(int argc, char **argv)
             "  add ID@HOST:PORT  add a running controller and wait until it is a voter; its\n"
             "                    controller.quorum.voters must list the other controllers\n"
             "  remove ID         remove a voter\n"
+            "  replace OLD NEW@HOST:PORT\n"
+            "                    replace a dead voter with a running controller, once that has\n"
+            "                    copied the metadata. After an interruption, run it again\n"
             "  transfer          move leadership to another voter; the leader remains a voter\n"
             "  recover FILE      after the permanent loss of the majority: show the metadata of\n"
             "                    the stopped controller with this properties file; with --yes,\n"
@@ -467,6 +710,7 @@ int verb_quorum(int argc, char **argv)
         ROWS(rows),
         .example = "jackdaw quorum add 104@127.0.0.1:9199 --from /var/lib/jackdaw/controller-104\n"
                    "  jackdaw quorum remove 101\n"
+                   "  jackdaw quorum replace 103 104@host-4:9093\n"
                    "  jackdaw quorum recover /etc/jackdaw/controller.properties",
     };
     struct strings operands = {0};

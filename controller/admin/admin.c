@@ -92,7 +92,8 @@ static bool add_capacities(struct call *call)
     for (uint32_t i = 0; i < l->count; i++) {
         brokers[i] = (struct capacity){.id = l->brokers[i].id,
                                        .replicas_max = l->brokers[i].replicas_max,
-                                       .partitions_max = l->brokers[i].partitions_max};
+                                       .partitions_max = l->brokers[i].partitions_max,
+                                       .is_cordoned = l->brokers[i].is_cordoned};
     }
     *all = (struct capacities){.count = l->count, .brokers = brokers};
     call->d.capacities = all;
@@ -229,6 +230,7 @@ static int elect_leaders(struct call *call)
 static int alter_reassignments(struct call *call)
 {
     const struct alter_reassignments_request *request = call->request;
+    if (!add_capacities(call)) return -ERR_LIMIT;
     call->timeout_ms = request->timeout_ms;
     return decide_alter_reassignments(decision_image(call->c), request, &call->d, call->response);
 }
@@ -288,9 +290,14 @@ static int add_raft_voter(struct call *call)
         at.port = listeners[0].port;
     }
     int16_t error = check_cluster(call, request->cluster_id, &why);
-    if (error == KAFKA_NONE)
+    bool holds = request->step == ADD_VOTER_HOLD;
+    if (error == KAFKA_NONE && holds)
+        error = voters_hold(call->c, &at, &call->d, &why);
+    else if (error == KAFKA_NONE && request->step == ADD_VOTER_RELEASE)
+        error = voters_release(call->c, at.id, &call->d, &why);
+    else if (error == KAFKA_NONE)
         error = voters_add(call->c, &at, request->voter_directory_id, &call->d, &why);
-    if (error == KAFKA_NONE && request->ack_when_committed) call->learner = at.id;
+    if (error == KAFKA_NONE && request->ack_when_committed && !holds) call->learner = at.id;
     call->timeout_ms = request->timeout_ms;
     *response = (struct add_raft_voter_response){.error_code = error, .error_message = why};
     return 0;

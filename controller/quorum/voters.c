@@ -120,6 +120,11 @@ static struct uuid disk_of(struct controller *c, uint32_t id)
     return conn == NULL ? (struct uuid){0} : conn->incarnation;
 }
 
+static bool is_held(const struct raft_member *m)
+{
+    return !m->voter && !raft_disk_is_known(m->disk);
+}
+
 /* Adds disk ids that were unknown. This does not change the voters. */
 static bool add_disk_ids(struct controller *c, struct raft_members *set, struct decision *d)
 {
@@ -127,7 +132,7 @@ static bool add_disk_ids(struct controller *c, struct raft_members *set, struct 
     for (uint32_t i = 0; i < set->count; i++) {
         struct raft_member *m = &set->items[i];
         struct uuid disk = disk_of(c, m->id);
-        if (raft_disk_is_known(m->disk) || uuid_is_zero(disk)) continue;
+        if (raft_disk_is_known(m->disk) || is_held(m) || uuid_is_zero(disk)) continue;
         memcpy(m->disk, disk.bytes, sizeof m->disk);
         any = true;
     }
@@ -149,7 +154,7 @@ static bool replace_wiped(struct controller *c, struct raft_members *set, struct
         struct raft_member *m = &set->items[i];
         struct uuid disk = disk_of(c, m->id);
         if (uuid_is_zero(disk) || memcmp(m->disk, disk.bytes, sizeof m->disk) == 0) continue;
-        if (!was_heard(c, m->id)) continue;
+        if (is_held(m) || !was_heard(c, m->id)) continue;
         if (m->voter && raft_members_voter_count(set) == 1) continue;
         memcpy(m->disk, disk.bytes, sizeof m->disk);
         m->voter = false;
@@ -298,11 +303,12 @@ static struct slice duplicate_member_text(const struct controller *c, uint32_t i
     return decision_text(d, "controller %u is already in the quorum", node_of_voter(id));
 }
 
-int16_t voters_add(struct controller *c, const struct node_voter *at, struct uuid disk,
-                   struct decision *d, struct slice *why)
+static int16_t add_learner(struct controller *c, const struct node_voter *at, struct uuid disk,
+                           bool holds, struct decision *d, struct slice *why)
 {
     struct raft_members set = *raft_members(&c->raft);
-    if (at->id == RAFT_NOBODY || at->host[0] == '\0' || at->port == 0 || uuid_is_zero(disk)) {
+    bool has_address = at->host[0] != '\0' && at->port != 0;
+    if (at->id == RAFT_NOBODY || !has_address || (uuid_is_zero(disk) && !holds)) {
         *why = slice_of_text("a controller needs an id, a directory id, a host and a port");
         return KAFKA_INVALID_REQUEST;
     }
@@ -310,7 +316,7 @@ int16_t voters_add(struct controller *c, const struct node_voter *at, struct uui
         *why = duplicate_member_text(c, at->id, d);
         return KAFKA_DUPLICATE_VOTER;
     }
-    for (uint32_t i = 0; i < set.count; i++) {
+    for (uint32_t i = 0; i < set.count && !holds; i++) {
         if (memcmp(set.items[i].disk, disk.bytes, sizeof disk.bytes) != 0) continue;
         *why = decision_text(d, "the directory id belongs to controller %u",
                              node_of_voter(set.items[i].id));
@@ -322,8 +328,8 @@ int16_t voters_add(struct controller *c, const struct node_voter *at, struct uui
     }
     struct raft_member member = {.id = at->id};
     memcpy(member.disk, disk.bytes, sizeof member.disk);
-    bool is_full =
-        raft_members_voter_count(&set) == RAFT_VOTERS_MAX || set.count == META_VOTERS_MAX;
+    bool is_full = (raft_members_voter_count(&set) == RAFT_VOTERS_MAX && !holds) ||
+                   set.count == META_VOTERS_MAX;
     if (is_full || !raft_members_put(&set, &member)) {
         *why = decision_text(d, "the quorum has reached its maximum size (%u members)", set.count);
         return KAFKA_INVALID_REQUEST;
@@ -337,6 +343,41 @@ int16_t voters_add(struct controller *c, const struct node_voter *at, struct uui
         r->voters.voters[i].host = decision_text(d, "%s", at->host);
         r->voters.voters[i].port = at->port;
     }
+    return KAFKA_NONE;
+}
+
+int16_t voters_add(struct controller *c, const struct node_voter *at, struct uuid disk,
+                   struct decision *d, struct slice *why)
+{
+    return add_learner(c, at, disk, false, d, why);
+}
+
+int16_t voters_hold(struct controller *c, const struct node_voter *at, struct decision *d,
+                    struct slice *why)
+{
+    return add_learner(c, at, (struct uuid){0}, true, d, why);
+}
+
+int16_t voters_release(struct controller *c, uint32_t id, struct decision *d, struct slice *why)
+{
+    struct raft_members set = *raft_members(&c->raft);
+    const struct raft_member *held = raft_members_find(&set, id);
+    if (held == NULL || !is_held(held)) {
+        *why = decision_text(d, "controller %u does not wait to become a voter", node_of_voter(id));
+        return KAFKA_VOTER_NOT_FOUND;
+    }
+    if (!raft_can_change_members(&c->raft)) {
+        *why = slice_of_text(VOTERS_BUSY_TEXT);
+        return KAFKA_REQUEST_TIMED_OUT;
+    }
+    struct uuid disk = disk_of(c, id);
+    if (uuid_is_zero(disk) || !was_heard(c, id)) {
+        *why = decision_text(d, "controller %u is not connected; start it", node_of_voter(id));
+        return KAFKA_REQUEST_TIMED_OUT;
+    }
+    memcpy(set.items[held - set.items].disk, disk.bytes, sizeof disk.bytes);
+    decision_cause(d, "controller %u may become a voter", node_of_voter(id));
+    write_set(c, &set, d);
     return KAFKA_NONE;
 }
 

@@ -12,6 +12,9 @@
  * hello, removes the old disk from the set, and adds the new one as a learner. When the learner has
  * the log, it becomes a voter again.
  *
+ * A learner without a disk id is *held*: it receives the log, but is not promoted. So `jackdaw
+ * quorum replace` sees that a new controller works before it changes the voters.
+ *
  * turn.c, admin.c and the quorum recovery call it on the controller's thread. */
 #ifndef CONTROLLER_QUORUM_VOTERS_H
 #define CONTROLLER_QUORUM_VOTERS_H
@@ -30,11 +33,15 @@ void voters_on_may_vote_stored(struct controller *c);
 void voters_reconcile(struct controller *c);
 uint64_t voters_deadline_ms(const struct controller *c);
 
-/* Make a decision that adds a learner, which becomes a voter automatically, or that removes a
- * member. They return a Kafka error code, with a message in the decision's arena. */
+/* Make a decision that adds a learner, which becomes a voter automatically; that adds a held
+ * learner; that releases one; or that removes a member. They return a Kafka error code, with a
+ * message in the decision's arena. */
 struct decision;
 int16_t voters_add(struct controller *c, const struct node_voter *at, struct uuid disk,
                    struct decision *d, struct slice *why);
+int16_t voters_hold(struct controller *c, const struct node_voter *at, struct decision *d,
+                    struct slice *why);
+int16_t voters_release(struct controller *c, uint32_t id, struct decision *d, struct slice *why);
 int16_t voters_remove(struct controller *c, uint32_t id, struct uuid disk, struct decision *d,
                       struct slice *why);
 
