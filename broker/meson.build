@@ -3,6 +3,7 @@ replica = static_library('replica', files(
   'coordinator/partitioner.c',
   'groups/consumer/assignor.c', 'groups/consumer/changes.c', 'groups/consumer/classic.c',
   'groups/consumer/convert.c', 'groups/consumer/embedded.c', 'groups/consumer/heartbeat.c',
+  'groups/consumer/flow.c', 'groups/consumer/locality.c', 'groups/consumer/racks.c',
   'groups/consumer/members.c', 'groups/consumer/part_set.c', 'groups/consumer/patterns.c',
   'groups/consumer/reconcile.c', 'groups/consumer/records.c', 'groups/consumer/results.c',
   'groups/consumer/step.c', 'groups/consumer/target.c', 'groups/consumer/topic_table.c',

@@ -51,6 +51,7 @@ void settings_of(const struct groups *gs, struct slice group_id, struct consumer
         .size_max = o->consumer.size_max,
         .classic_size_max = o->size_max,
         .policy = (enum consumer_policy)o->consumer.policy,
+        .reads_from_followers = gs->options->selects_by_rack,
         .assignor_count = o->consumer.assignor_count,
     };
     for (uint32_t i = 0; i < o->consumer.assignor_count; i++) {

@@ -94,6 +94,7 @@ void entry_fill_event(struct group_entry *e, struct consumer_event *event)
     settings_of(gs, e->group->id, &gs->settings);
     event->settings = &gs->settings;
     event->topics = topics_now(gs);
+    event->image = gs->image;
     event->classic = e->group;
     const struct security_options *security = gs->options->node.security;
     event->has_acls = security != NULL && security->authorizer.is_enabled;

@@ -2,7 +2,7 @@
 
 #include <stdlib.h>
 
-#include "broker/groups/consumer/topic_table.h"
+#include "broker/groups/consumer/locality.h"
 #include "common/base/check.h"
 
 #define NOBODY UINT32_MAX
@@ -233,9 +233,9 @@ void assign(enum assignor_kind kind, struct assign_spec *spec)
 {
     for (uint32_t m = 0; m < spec->member_count; m++) CHECK(spec->members[m].after.count == 0);
     switch (kind) {
-    case ASSIGNOR_UNIFORM: assign_uniform(spec); return;
-    case ASSIGNOR_RANGE: assign_range(spec); return;
-    case ASSIGNOR_COUNT: break;
+    case ASSIGNOR_UNIFORM: assign_uniform(spec); break;
+    case ASSIGNOR_RANGE: assign_range(spec); break;
+    case ASSIGNOR_COUNT: UNREACHABLE();
     }
-    UNREACHABLE();
+    locality_improve(spec, kind == ASSIGNOR_RANGE);
 }

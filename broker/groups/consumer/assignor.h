@@ -4,37 +4,16 @@
  *   uniform   balances the partition counts to within one, with as few moves as possible
  *   range     a contiguous range of each topic, the same for all topics of the same size
  *
+ * If members have racks, both then prefer partitions that are near (locality.h). The ranges need no
+ * longer be contiguous.
+ *
  * Every partition of a subscribed topic gets exactly one owner, which subscribes to that topic. The
  * same spec gives the same result.
  */
 #ifndef BROKER_GROUPS_CONSUMER_ASSIGNOR_H
 #define BROKER_GROUPS_CONSUMER_ASSIGNOR_H
 
-#include <stdint.h>
-
-#include "broker/groups/consumer/part_set.h"
-#include "common/base/bytes.h"
-
-struct assign_topic {
-    struct uuid id;
-    uint32_t partition_count;
-};
-
-struct assign_member {
-    struct slice id;
-    struct slice instance_id; /* Absent: a dynamic member. */
-    uint32_t topic_count;
-    const uint32_t *topics;        /* Indexes into the spec's topics, ascending. */
-    const struct part_set *before; /* Its target so far. */
-    struct part_set after;         /* The result. */
-};
-
-struct assign_spec {
-    uint32_t topic_count;
-    const struct assign_topic *topics; /* In order of their ids. */
-    uint32_t member_count;
-    struct assign_member *members; /* In order of their ids. */
-};
+#include "broker/groups/consumer/assignor_spec.h"
 
 enum assignor_kind { ASSIGNOR_UNIFORM, ASSIGNOR_RANGE, ASSIGNOR_COUNT };
 

@@ -36,6 +36,10 @@ void consumer_update_target(struct consumer_group *c, const struct consumer_even
         }
         if (has_changed || has_others) consumer_bump_epoch(c, e, fx);
     }
+    if (c->epoch == c->target_epoch && consumer_could_be_nearer(c, e)) {
+        consumer_set_reason(c, e, "more partitions can be read in the racks of their members");
+        consumer_bump_epoch(c, e, fx);
+    }
     if (c->epoch > c->target_epoch) consumer_compute_target(c, e);
 }
 

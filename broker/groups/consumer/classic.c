@@ -64,7 +64,7 @@ static bool update_member(struct consumer_group *c, struct consumer_member *m,
     bool any = others;
     if (e->join.instance_id.data != NULL)
         any |= consumer_set_text(&m->instance_id, e->join.instance_id);
-    if (embedded->rack_id.data != NULL) any |= consumer_set_text(&m->rack_id, embedded->rack_id);
+    any |= consumer_set_rack(c, m, embedded->rack_id);
     any |= consumer_set_text(&m->client_id, e->join.client_id);
     any |= consumer_set_text(&m->client_host, e->join.client_host);
     any |= m->rebalance_timeout_ms != e->join.rebalance_timeout_ms;

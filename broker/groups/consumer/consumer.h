@@ -40,6 +40,7 @@
 #include "broker/groups/consumer/topic_table.h"
 #include "common/base/arena.h"
 #include "common/base/bytes.h"
+#include "proto/meta/meta.h"
 #include "proto/records/group_records.h"
 
 #define CONSUMER_JOIN_EPOCH 0
@@ -81,6 +82,7 @@ struct consumer_settings {
     uint32_t size_max;
     uint32_t classic_size_max;
     enum consumer_policy policy;
+    bool reads_from_followers; /* replica.selector.class is the rack-aware one. */
     uint32_t assignor_count;
     enum assignor_kind assignors[ASSIGNOR_COUNT]; /* The first one is the default. */
 };
@@ -178,6 +180,12 @@ struct consumer_group {
     uint32_t marks;
     uint64_t last_store;
 
+    /* These are not stored: racks raise the epoch only if the target would become better. */
+    bool has_new_racks;    /* Since the target was computed. */
+    uint64_t racks_hash;   /* Of where its partitions were near at the last check, */
+    uint64_t racks_index;  /* and the index of the image then. */
+    uint64_t racks_due_ms; /* The earliest time for the next check. */
+
     uint64_t deadline_ms;     /* Earliest time for CONSUMER_TICK, or GROUP_NEVER. */
     char why[GROUP_WHY_SIZE]; /* Reason for the last epoch increase. */
     int64_t why_wall_ms;
@@ -203,6 +211,7 @@ struct consumer_event {
     int64_t wall_ms;
     const struct consumer_settings *settings;
     const struct topic_table *topics;
+    const struct meta_image *image; /* For the racks of partitions; NULL: there are none. */
     /* With ACLs, an expression is matched only in a heartbeat of one of its subscribers, and only
      * against the topics that this client may describe. */
     bool has_acls;

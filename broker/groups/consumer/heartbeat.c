@@ -295,8 +295,7 @@ static bool update_member(struct consumer_group *c, struct consumer_member *m,
     if (e->heartbeat.instance_id.data != NULL) {
         any |= consumer_set_text(&m->instance_id, e->heartbeat.instance_id);
     }
-    if (e->heartbeat.rack_id.data != NULL)
-        any |= consumer_set_text(&m->rack_id, e->heartbeat.rack_id);
+    any |= consumer_set_rack(c, m, e->heartbeat.rack_id);
     any |= consumer_set_text(&m->client_id, e->heartbeat.client_id);
     any |= consumer_set_text(&m->client_host, e->heartbeat.client_host);
     int32_t timeout_ms = e->heartbeat.rebalance_timeout_ms;

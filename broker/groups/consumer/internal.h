@@ -35,7 +35,8 @@ void consumer_hold(struct consumer_group *c, struct consumer_member *m, struct p
 const struct consumer_holder *consumer_holder_of(const struct consumer_group *c, struct part p);
 void consumer_hold_all(struct consumer_group *c); /* After loading; the first holder wins. */
 
-/* These two return whether the value has changed. */
+/* These three return whether the value has changed. An absent rack is no change. */
+bool consumer_set_rack(struct consumer_group *c, struct consumer_member *m, struct slice rack);
 bool consumer_set_topics(struct consumer_member *m, const struct slice *topics, uint32_t count);
 bool consumer_set_text(struct slice *to, struct slice from);
 void consumer_set_protocols(struct consumer_group *c, struct consumer_member *m,
@@ -60,6 +61,8 @@ bool consumer_patterns_refresh(struct consumer_group *c, const struct consumer_e
 
 /* Hashes the subscribed topics that exist. */
 uint64_t consumer_metadata_hash(const struct consumer_group *c, const struct topic_table *topics);
+/* Returns whether racks have changed so that a new target would have more near partitions. */
+bool consumer_could_be_nearer(struct consumer_group *c, const struct consumer_event *e);
 void consumer_compute_target(struct consumer_group *c, const struct consumer_event *e);
 
 /* ---- reconcile.c ---- */

@@ -244,6 +244,13 @@ void consumer_set_classic(struct consumer_group *c, struct consumer_member *m, b
     }
 }
 
+bool consumer_set_rack(struct consumer_group *c, struct consumer_member *m, struct slice rack)
+{
+    bool is_new = rack.data != NULL && consumer_set_text(&m->rack_id, rack);
+    c->has_new_racks |= is_new;
+    return is_new;
+}
+
 void consumer_set_protocols(struct consumer_group *c, struct consumer_member *m,
                             const struct group_protocol *protocols, uint32_t count)
 {

@@ -1,6 +1,7 @@
 #include <stdlib.h>
 
 #include "broker/groups/consumer/internal.h"
+#include "broker/groups/consumer/racks.h"
 
 /* ---- Which topics are subscribed to. ---- */
 
@@ -95,6 +96,8 @@ struct work {
     struct consumer_member **members; /* In the order of spec.members. */
     struct assign_topic *topics;
     struct indexes *subscriptions; /* By member. */
+    struct racks racks;
+    uint64_t *near; /* Of all topics. */
 };
 
 static void *take(size_t count, size_t size)
@@ -142,7 +145,8 @@ static void open_work(struct work *w, struct consumer_group *c, const struct top
     w->topics = take(all.count, sizeof *w->topics);
     for (uint32_t i = 0; i < all.count; i++) {
         const struct known_topic *topic = &t->topics[all.items[i]];
-        w->topics[i] = (struct assign_topic){topic->id, topic->partition_count};
+        w->topics[i] =
+            (struct assign_topic){.id = topic->id, .partition_count = topic->partition_count};
     }
     qsort(w->topics, all.count, sizeof *w->topics, by_id);
     w->spec.topics = w->topics;
@@ -163,8 +167,31 @@ static void open_work(struct work *w, struct consumer_group *c, const struct top
     }
 }
 
+static void add_racks(struct work *w, const struct consumer_group *c,
+                      const struct consumer_event *e)
+{
+    racks_init(&w->racks, c, e);
+    w->spec.racks = w->racks.all;
+    w->spec.may_trade = c->has_new_racks;
+    if (w->racks.all == 0) return;
+
+    for (uint32_t i = 0; i < w->spec.member_count; i++)
+        w->spec.members[i].rack = racks_of_member(&w->racks, w->members[i]);
+    size_t count = 0;
+    for (uint32_t t = 0; t < w->spec.topic_count; t++) count += w->topics[t].partition_count;
+    uint64_t *near = w->near = take(count, sizeof *w->near);
+    for (uint32_t t = 0; t < w->spec.topic_count; t++) {
+        const struct meta_topic *topic = meta_topic_by_id(e->image, w->topics[t].id);
+        w->topics[t].near = near;
+        for (uint32_t p = 0; p < w->topics[t].partition_count; p++)
+            *near++ = racks_near(&w->racks, topic, (int32_t)p);
+    }
+}
+
 static void close_work(struct work *w)
 {
+    racks_close(&w->racks);
+    free(w->near);
     for (uint32_t i = 0; i < w->spec.member_count; i++) free(w->subscriptions[i].items);
     free(w->subscriptions);
     free(w->topics);
@@ -191,11 +218,80 @@ enum assignor_kind consumer_assignor(const struct consumer_group *c,
     return best;
 }
 
+static void run_assignor(struct work *w, struct consumer_group *c, const struct consumer_event *e)
+{
+    open_work(w, c, e->topics);
+    add_racks(w, c, e);
+    assign(consumer_assignor(c, e->settings), &w->spec);
+}
+
+/* How near the partitions of an assignment are to their members. */
+struct survey {
+    uint32_t near_count;
+    uint32_t far_count; /* Those that are near only in other racks of the group. */
+    uint64_t hash;      /* Of where each is near. It does not depend on who has it. */
+};
+
+static void survey_add(struct survey *s, const struct racks *r, const struct consumer_member *m,
+                       const struct part_set *set)
+{
+    uint64_t rack = racks_of_member(r, m);
+    const struct meta_topic *topic = NULL;
+    for (uint32_t i = 0; i < set->count; i++) {
+        struct part p = set->items[i];
+        if (topic == NULL || !uuid_equal(topic->id, p.topic))
+            topic = meta_topic_by_id(r->image, p.topic);
+        uint64_t near = racks_near(r, topic, p.number);
+        s->near_count += (near & rack) != 0;
+        s->far_count += (near & rack) == 0 && near != 0;
+        uint64_t hash =
+            mix(mix(0, p.topic.bytes, sizeof p.topic.bytes), &p.number, sizeof p.number);
+        hash = mix(hash, &near, sizeof near);
+        s->hash += hash ^ hash >> 32;
+    }
+}
+
+static struct survey survey_target(const struct consumer_group *c, const struct consumer_event *e)
+{
+    struct survey s = {0};
+    struct racks r;
+    racks_init(&r, c, e);
+    for (const struct consumer_member *m = c->members; m != NULL && r.all != 0; m = m->hh.next)
+        survey_add(&s, &r, m, &m->target);
+    racks_close(&r);
+    return s;
+}
+
+/* A check visits every partition of the group, so there is at most one per heartbeat interval. */
+bool consumer_could_be_nearer(struct consumer_group *c, const struct consumer_event *e)
+{
+    if (e->image == NULL) return false;
+    bool is_due = c->racks_index != e->image->index && e->now_ms >= c->racks_due_ms;
+    if (!is_due && !c->has_new_racks) return false;
+
+    struct survey now = survey_target(c, e), then = {0};
+    c->has_new_racks = now.far_count > 0 && (c->has_new_racks || now.hash != c->racks_hash);
+    c->racks_hash = now.hash;
+    c->racks_index = e->image->index;
+    c->racks_due_ms = e->now_ms + e->settings->heartbeat_ms;
+    if (!c->has_new_racks) return false;
+
+    struct work w;
+    run_assignor(&w, c, e);
+    for (uint32_t i = 0; i < w.spec.member_count; i++) {
+        survey_add(&then, &w.racks, w.members[i], &w.spec.members[i].after);
+        part_set_close(&w.spec.members[i].after);
+    }
+    close_work(&w);
+    c->has_new_racks = then.near_count > now.near_count;
+    return c->has_new_racks;
+}
+
 void consumer_compute_target(struct consumer_group *c, const struct consumer_event *e)
 {
     struct work w;
-    open_work(&w, c, e->topics);
-    assign(consumer_assignor(c, e->settings), &w.spec);
+    run_assignor(&w, c, e);
+    c->has_new_racks = false;
     for (uint32_t i = 0; i < w.spec.member_count; i++) {
         struct consumer_member *m = w.members[i];
         if (part_set_equal(&m->target, &w.spec.members[i].after)) {
