@@ -11,6 +11,7 @@
 #include "broker/maintenance/cleaner.h"
 #include "broker/maintenance/deleted_replicas.h"
 #include "broker/maintenance/disks.h"
+#include "broker/maintenance/loads.h"
 #include "broker/maintenance/log_ends.h"
 #include "broker/maintenance/scrubber.h"
 #include "broker/metrics/collect.h"
@@ -92,7 +93,6 @@ struct shard *shard_open(struct env *env, const struct broker_options *options)
     if (s->log_bursts.example_count == 0) s->log_bursts.example_count = 1;
     env->bursts = &s->log_bursts;
     partition_host_init(&s->host, env, options, &s->image);
-    movers_init(&s->host);
     node_auth_open(&s->node_auth, env, options->node.security, NODE_BROKER);
     s->metrics = metrics_open();
     services_open(s);
@@ -160,6 +160,7 @@ static void on_session(struct shard *s, struct post_session *post)
     if (!s->has_session) {
         s->has_session = true;
         disks_begin(s, post->dirs);
+        throttles_begin(s, post->throttles);
         checkpoint_load(s);
         listen_all(s);
     }
@@ -294,6 +295,8 @@ static void on_post(struct shard *s, struct post *post)
     switch (post->link.kind) {
     case POST_SESSION: on_session(s, (struct post_session *)(void *)post); return;
     case POST_PROBE: on_probe(s, (struct post_probe *)(void *)post); return;
+    case POST_LOADS: loads_on_request(s, (struct post_loads *)(void *)post); return;
+    case POST_DIR_MOVES: loads_on_dir_moves(s, (struct post_dir_moves *)(void *)post); return;
     case POST_STOP: on_stop(s, post); return;
     case POST_RECORDS:
     case POST_SNAPSHOT: enqueue(&s->incoming, post); return;

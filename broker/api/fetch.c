@@ -265,10 +265,16 @@ static void apply_max_bytes(struct shard *s, const struct request *r, uint32_t t
     uint64_t left = r->groups[0]->max_bytes;
     bool is_first = true;
     for (uint32_t slot = 0; slot < total; slot++) {
-        struct journal_range *range = &route_op(r, slot)->fetch.range;
+        struct op *op = route_op(r, slot);
+        struct journal_range *range = &op->fetch.range;
         if (range->size == 0) continue;
         if (!is_first && range->size > left) {
             uint32_t size = left >= range->first_size ? (uint32_t)left : 0;
+            /* A follower discards a partial batch, which would count against its throttle. */
+            if (size > 0 && op->group->replica_id >= 0) size = range->first_size;
+            if (op->fetch.is_throttled)
+                throttle_refund(&s->host.throttles[op->fetch.throttle], range->size - size,
+                                env_now_ms(s->env));
             /* Only the metrics use the end offset, so an estimate is enough. */
             uint64_t offsets = (uint32_t)(range->end_offset - range->first_offset);
             range->end_offset = range->first_offset + (int64_t)(offsets * size / range->size);

@@ -17,21 +17,24 @@
 
 struct log_dirs;
 struct metrics_report;
+struct throttle_pool;
 
 #define BROKER_LINK_ACTOR 0
 
 enum post_kind {
-    POST_RECORDS = 1,   /* link -> every shard: metadata records, in order. Back: applied. */
-    POST_SNAPSHOT,      /* link -> every shard: a metadata snapshot. Back: applied. */
-    POST_SESSION,       /* link -> every shard: the state of the controller session. It is the first
-                         * post that a shard gets: before it, another process may be using the log
-                         * directories. */
-    POST_PROBE,         /* link -> every shard: a liveness check. Back: at once, with metrics. */
-    POST_STOP,          /* link -> every shard: sync and close everything. Back: done, and all posts
-                         * that the shard sent have returned. */
-    POST_END,           /* link -> every shard, when all have stopped: no more posts will come. */
-    POST_ADMIN,         /* shard -> link: a client's admin request. Back: the response. */
-    POST_ISR,           /* shard -> link: ISR proposals. Back: answered or lost. */
+    POST_RECORDS = 1, /* link -> every shard: metadata records, in order. Back: applied. */
+    POST_SNAPSHOT,    /* link -> every shard: a metadata snapshot. Back: applied. */
+    POST_SESSION,     /* link -> every shard: the state of the controller session. It is the first
+                       * post that a shard gets: before it, another process may be using the log
+                       * directories. */
+    POST_PROBE,       /* link -> every shard: a liveness check. Back: at once, with metrics. */
+    POST_LOADS,       /* link -> every shard: a load report is due. Back: at once, with its part. */
+    POST_DIR_MOVES,   /* link -> every shard: the balancer's moves between log directories. */
+    POST_STOP,        /* link -> every shard: sync and close everything. Back: done, and all posts
+                       * that the shard sent have returned. */
+    POST_END,         /* link -> every shard, when all have stopped: no more posts will come. */
+    POST_ADMIN,       /* shard -> link: a client's admin request. Back: the response. */
+    POST_ISR,         /* shard -> link: ISR proposals. Back: answered or lost. */
     POST_PRODUCER_IDS,  /* shard -> link: a block of producer IDs. Back: the block, or an error. */
     POST_LOG_ENDS,      /* shard -> link: log end offsets, if there is no leader. Back: at once. */
     POST_REPLICA_DISKS, /* shard -> link: the disk states of replicas. Back: at once. */
@@ -85,7 +88,8 @@ struct post_session {
      * topics that were deleted long ago and whose directories may belong to other topics now. */
     uint64_t registered_index;
     bool fenced;
-    struct log_dirs *dirs; /* The results of the boot job (dirs.h); owned by the link. */
+    struct log_dirs *dirs;           /* The results of the boot job (dirs.h); owned by the link. */
+    struct throttle_pool *throttles; /* By enum throttle_kind; owned by the link. */
 };
 
 #define METRICS_CAUSES_MAX 12
@@ -150,6 +154,31 @@ struct post_probe {
     uint64_t sent_ms;
     struct shard_metrics numbers;  /* Filled in by the shard. */
     struct metrics_report *report; /* The link owns it (metrics/report.h). */
+};
+
+struct shard_dir_load {
+    struct fs_space space;  /* At the shard's last probe. */
+    uint64_t removed_bytes; /* Of its replicas that are gone, but may count as used there. */
+};
+
+/* A shard's part of a load report (maintenance/loads.h). */
+struct shard_loads {
+    struct shard_dir_load dirs[BROKER_DIRS_MAX];
+    uint32_t count;
+    struct rpc_replica_load *replicas; /* The shard allocates it, and the link frees it. */
+};
+
+struct post_loads {
+    struct post post;
+    struct shard_loads *loads; /* The link owns it; the shard fills it in. */
+};
+
+/* Each shard gets all moves, and carries out those of its own partitions. */
+struct post_dir_moves {
+    struct post post;
+    bool cancels;
+    uint32_t count;
+    struct rpc_dir_move moves[];
 };
 
 struct post_stop {

@@ -52,6 +52,7 @@ static void on_message(struct link *l, uint64_t conn, const struct rpc_msg *msg)
     case RPC_ALTER_ISR_REPLY: link_on_isr_reply(l, msg); return;
     case RPC_ADMIN_REPLY: link_on_admin_reply(l, msg); return;
     case RPC_PRODUCER_IDS_REPLY: link_on_producer_ids_reply(l, msg); return;
+    case RPC_DIR_MOVES: link_post_dir_moves(l, msg); return;
     case RPC_RECORDS:
         if (!link_on_records(l, msg)) link_disconnect(l, false);
         return;
@@ -70,7 +71,6 @@ static void on_message(struct link *l, uint64_t conn, const struct rpc_msg *msg)
     case RPC_LOG_ENDS:
     case RPC_DISKS:
     case RPC_LOADS:
-    case RPC_DIR_MOVES:
     case RPC_AUTHENTICATE: break;
     }
     log_warn(l->env, "unexpected %s message from a controller", rpc_kind_name(msg->kind));
@@ -320,6 +320,7 @@ static void run_timers(struct link *l)
     }
     if (silence_deadline(l) <= now_ms) on_timeout(l);
     if (l->phase == LINK_SERVING && l->heartbeat_due_ms <= now_ms) link_send_heartbeat(l);
+    if (link_loads_are_due(l)) link_send_loads(l);
     if (l->stream != 0 && !l->stream_dial.is_pending && l->stream_is_paused == link_can_post(l)) {
         l->stream_is_paused = !l->stream_is_paused;
         env_pause(l->env, l->stream, l->stream_is_paused);
@@ -328,6 +329,8 @@ static void run_timers(struct link *l)
 
 static uint64_t next_deadline(const struct link *l)
 {
+    if (link_loads_are_due(l)) return env_now_ms(l->env);
+
     uint64_t next_ms = l->phase == LINK_BOOTING ? ENV_NEVER : l->probe_due_ms;
     uint64_t due_ms = ENV_NEVER;
     if (l->phase == LINK_DIALING) due_ms = l->retry_at_ms;
@@ -360,6 +363,7 @@ void link_close(struct link *l, bool world_is_gone)
     CHECK(IMPLIES(l->boot != NULL, world_is_gone));
     link_requests_close(l);
     link_posts_close(l);
+    link_loads_close(l);
     node_dial_close(&l->session_dial);
     node_dial_close(&l->stream_dial);
     node_auth_close(&l->auth);

@@ -75,6 +75,7 @@ void link_report_session(struct link *l)
         post->registered_index = l->registered_index;
         post->fenced = l->is_fenced;
         post->dirs = l->dirs;
+        post->throttles = l->throttles;
         env_post(l->env, n, &post->post);
     }
 }
@@ -129,6 +130,29 @@ void link_send_probes(struct link *l)
         post->shard = n;
         post->report = totals_begin_report(link_totals(l), n);
         l->shards[n].probe_is_out = true;
+        env_post(l->env, n, &post->post);
+    }
+}
+
+void link_post_loads(struct link *l)
+{
+    for (uint32_t n = 1; n <= l->options->shard_count; n++) {
+        struct post_loads *post = make_post(l, POST_LOADS, sizeof *post);
+        post->loads = &l->shards[n].loads;
+        l->loads.awaited_count++;
+        env_post(l->env, n, &post->post);
+    }
+}
+
+void link_post_dir_moves(struct link *l, const struct rpc_msg *msg)
+{
+    uint32_t count = msg->dir_moves.count;
+    for (uint32_t n = 1; n <= l->options->shard_count && !l->stop_was_sent; n++) {
+        struct post_dir_moves *post =
+            make_post(l, POST_DIR_MOVES, sizeof *post + count * sizeof post->moves[0]);
+        post->cancels = msg->dir_moves.cancels;
+        post->count = count;
+        for (uint32_t i = 0; i < count; i++) post->moves[i] = msg->dir_moves.moves[i];
         env_post(l->env, n, &post->post);
     }
 }
@@ -220,6 +244,8 @@ bool link_on_post_back(struct link *l, struct post *post)
         /* The regular heartbeat has left with the probe, so it would report this a round late. */
         if (s->numbers.disk_oldest_job_ms > 0) l->heartbeat_due_ms = env_now_ms(l->env);
         totals_end_report(l->totals, p->shard, env_now_ms(l->env), env_wall_ms(l->env));
+    } else if (post->link.kind == POST_LOADS) {
+        l->loads.awaited_count--;
     } else if (post->link.kind == POST_STOP) {
         l->shards[((struct post_stop *)(void *)post)->shard].is_stopped = true;
     } else if (post->link.kind == POST_END) {

@@ -74,6 +74,7 @@ static void become_serving(struct link *l)
     l->foreign_ms = 0;
     memset(l->is_voter_silent, 0, sizeof l->is_voter_silent);
     l->reported_index = 0;
+    l->loads.number = 0;
     /* After a new registration, the old stream still belongs to the old epoch. */
     link_close_stream(l);
     l->stream = link_dial(l, LINK_TAG_STREAM);
@@ -202,6 +203,7 @@ void link_on_heartbeat_reply(struct link *l, const struct rpc_msg *msg)
     if (l->is_fenced && !msg->heartbeat_reply.fenced) log_info(l->env, "serving");
     l->is_fenced = msg->heartbeat_reply.fenced;
     link_report_session(l);
+    link_on_wants_loads(l, msg->heartbeat_reply.wants_loads);
     if (!l->is_stopping) return;
 
     uint64_t longer_ms = env_now_ms(l->env) + LINK_STOP_WITHOUT_SESSION_MS;

@@ -13,6 +13,7 @@
 #include "broker/controller_link/readiness.h"
 #include "broker/log_dirs/dirs.h"
 #include "broker/log_dirs/duplicates.h"
+#include "broker/partition/replica/throttle.h"
 #include "common/base/arena.h"
 #include "common/base/prng.h"
 #include "common/env.h"
@@ -96,6 +97,16 @@ struct link_shard {
     bool probe_is_out;
     bool is_stopped;
     struct shard_metrics numbers;
+    struct shard_loads loads;
+};
+
+/* The load report that is being collected or sent. */
+struct link_loads {
+    uint64_t number; /* The last one that was begun in this session; 0: none. */
+    bool is_begun;
+    uint32_t awaited_count; /* Shards that have not returned their part. */
+    uint32_t shard;         /* The one whose part is sent next, */
+    uint32_t sent_count;    /* from this replica on. */
 };
 
 struct link {
@@ -111,7 +122,7 @@ struct link {
     bool is_marked; /* The boot mark is written or being written. */
     struct boot_job *boot;
     struct dir_file_job *files[DIR_FILE_KINDS][BROKER_DIRS_MAX]; /* NULL: not being written. */
-    struct log_dirs *dirs;                               /* Lent to the shards. */
+    struct log_dirs *dirs;                                       /* Lent to the shards. */
     bool is_dir_offline[BROKER_DIRS_MAX];
 
     uint32_t voter_count;
@@ -124,8 +135,8 @@ struct link {
     uint64_t retry_at_ms;
     uint64_t warn_due_ms;
     uint64_t refusal_logged_ms;
-    uint64_t foreign_ms;  /* Since when all active controllers are of another cluster; 0: no. */
-    uint64_t session;     /* Connections; 0: none. */
+    uint64_t foreign_ms; /* Since when all active controllers are of another cluster; 0: no. */
+    uint64_t session;    /* Connections; 0: none. */
     uint64_t stream;
     struct node_auth auth;
     struct node_dial session_dial; /* Their authentication. */
@@ -141,8 +152,8 @@ struct link {
     uint32_t heartbeat_count; /* Heartbeats without a reply, and their times, oldest first. */
     uint64_t heartbeats_ms[LINK_HEARTBEATS_MAX];
     uint64_t heartbeat_due_ms;
-    uint32_t session_ms;  /* Session timeout: the controllers', or ours until it is known. */
-    uint64_t answered_ms; /* When the last heartbeat with a reply was sent. */
+    uint32_t session_ms;     /* Session timeout: the controllers', or ours until it is known. */
+    uint64_t answered_ms;    /* When the last heartbeat with a reply was sent. */
     uint64_t answered_index; /* The committed metadata, according to that reply. */
     uint64_t probe_due_ms;
     struct readiness readiness;
@@ -157,9 +168,11 @@ struct link {
 
     uint64_t next_correlation;
     struct pending_list pending;
-    struct sent_list sent;     /* Our posts that have not returned. */
-    struct link_shard *shards; /* By actor number, from 1. */
+    struct sent_list sent;         /* Our posts that have not returned. */
+    struct link_shard *shards;     /* By actor number, from 1. */
     struct metrics_totals *totals; /* See link_totals(). */
+    struct link_loads loads;
+    struct throttle_pool throttles[THROTTLE_KINDS]; /* Lent to the shards. */
     bool is_stopping;
     bool stop_was_sent;
     bool end_was_sent;
@@ -217,12 +230,14 @@ void link_post_records(struct link *l, uint64_t first_index, struct slice batche
 void link_post_snapshot(struct link *l);
 uint64_t link_probe_pause_ms(const struct link *l);
 void link_send_probes(struct link *l);
+void link_post_loads(struct link *l);
+void link_post_dir_moves(struct link *l, const struct rpc_msg *msg);
 void link_send_stop(struct link *l);
 void link_send_end(struct link *l);
 void link_report_offline_dir(struct link *l, uint32_t dir);
 bool link_can_post(const struct link *l); /* False: a shard has too much to apply. */
 bool link_on_post_back(struct link *l, struct post *post); /* True: metadata were applied. */
-uint64_t link_applied(const struct link *l); /* The index that every shard has applied. */
+uint64_t link_applied(const struct link *l);        /* The index that every shard has applied. */
 const char *link_not_serving(const struct link *l); /* The reason; NULL: the broker serves. */
 void link_posts_close(struct link *l);
 /* Returns what the shards have reported with the probes (metrics/totals.h). */
@@ -262,6 +277,13 @@ void link_on_admin_reply(struct link *l, const struct rpc_msg *msg);
 void link_on_isr_reply(struct link *l, const struct rpc_msg *msg);
 void link_on_producer_ids_reply(struct link *l, const struct rpc_msg *msg);
 void link_requests_close(struct link *l);
+
+/* ---- loads.c: load reports ---- */
+
+void link_on_wants_loads(struct link *l, uint64_t number);
+bool link_loads_are_due(const struct link *l);
+void link_send_loads(struct link *l); /* One message; only if they are due. */
+void link_loads_close(struct link *l);
 
 /* ---- session.c: the session with the active controller ---- */
 

@@ -340,7 +340,10 @@ static bool read_ranges(struct shard *s, struct op_group *g, bool only_small, ui
 static void complete_fetch(struct shard *s, struct op_group *g)
 {
     bool is_due = g->is_due || g->must_respond || op_group_has_enough(g);
-    if (!is_due) return;
+    if (!is_due) {
+        timers_set(&s->deadlines, &g->timer, g->deadline_ms); /* A throttle may shorten the wait. */
+        return;
+    }
 
     g->is_due = true;
     if (g->ready_us == 0) g->ready_us = s->host.turn_us;

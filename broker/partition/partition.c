@@ -15,6 +15,7 @@
 #include "broker/partition/steps/recorder.h"
 #include "broker/partition/steps/stable.h"
 #include "broker/partition/steps/steps.h"
+#include "broker/partition/steps/throttling.h"
 #include "broker/partition/steps/ticks.h"
 #include "broker/partition/steps/waiters.h"
 #include "broker/partition/storage/config.h"
@@ -39,12 +40,7 @@
 void partition_host_init(struct partition_host *host, struct env *env,
                          const struct broker_options *options, const struct meta_image *image)
 {
-    *host = (struct partition_host){.env = env,
-                                    .options = options,
-                                    .image = image,
-                                    .leading = {.rate = THROTTLE_NONE},
-                                    .following = {.rate = THROTTLE_NONE},
-                                    .moving = {.rate = THROTTLE_NONE}};
+    *host = (struct partition_host){.env = env, .options = options, .image = image};
     uint32_t files_max = options->open_files_max / options->shard_count + 1;
     uint32_t files_limit = options->open_files_limit / options->shard_count + 2;
     descriptors_init(&host->descriptors, files_max, files_limit);
@@ -61,6 +57,7 @@ void partition_host_init(struct partition_host *host, struct env *env,
     TAILQ_INIT(&host->woken);
     TAILQ_INIT(&host->loans);
     shared_sync_init(host);
+    movers_init(host);
 }
 
 static struct meta_partition *image_state(const struct partition *p)
@@ -153,6 +150,7 @@ void partition_assign(struct partition *p)
     event.assign.min_isr = p->config.min_isr < factor ? p->config.min_isr : factor;
     event.assign.counts_durable = p->config.flush_each;
     event.assign.term = p->host->image->term;
+    throttling_on_assign(p);
     partition_step(p, &event);
     if (p->replica.role == REPLICA_LEADER) count_isr(p, isr_before);
     /* The fetch offset depends on flush.messages. */
@@ -756,7 +754,6 @@ bool partition_needs_tick(const struct partition *p)
     if (p->state == PARTITION_READY && journal_needs_tick(p->journal)) return true;
     if (!partition_leads(p)) return false;
 
-    if (p->config.throttles_leading && !TAILQ_EMPTY(&p->waiters.fetches)) return true;
     return replica_needs_tick(&p->replica) || !followers_are_idle(p);
 }
 
@@ -772,8 +769,6 @@ void partition_tick(struct partition *p)
     /* A single replica has no followers to check. */
     struct replica_event event = {.kind = REPLICA_TICK};
     if (p->replica.replicas.count > 1 || p->replica.is_proposing) partition_step(p, &event);
-    /* The throttle may have opened. */
-    if (p->config.throttles_leading && !TAILQ_EMPTY(&p->waiters.fetches)) waiters_recount(p);
 }
 
 /* ---- Stopping and deleting. ---- */

@@ -6,6 +6,7 @@
 
 #include "broker/base/peers.h"
 #include "broker/partition/steps/idle_sessions.h"
+#include "broker/partition/steps/throttling.h"
 #include "broker/partition/storage/space.h"
 #include "broker/partition/write/follow.h"
 #include "common/base/check.h"
@@ -33,7 +34,11 @@
 enum fetcher_state { FETCHER_IDLE, FETCHER_HELLO, FETCHER_READY };
 
 struct fetcher {
-    int64_t key; /* key_of() its partitions. */
+    int64_t key;               /* key_of() its partitions. */
+    struct throttle *throttle; /* Of all its partitions; NULL: none. */
+    uint64_t reserved_bytes;   /* Counted against it for the fetch in flight. */
+    uint64_t throttled_until_ms;
+    bool must_regroup; /* A partition has got or lost a throttle. */
     int32_t leader;
     int64_t leader_epoch; /* The broker epoch of the leader when we connected. */
     enum fetcher_state state;
@@ -152,7 +157,14 @@ void fetcher_on_suspect(struct shard *s, struct post_suspect *post)
 
 static int64_t key_of(const struct partition *p)
 {
-    return (int64_t)p->fetcher.leader * 2 + p->fetcher.is_bulk;
+    return (int64_t)p->fetcher.leader * FETCHER_KINDS + p->fetcher.kind;
+}
+
+static enum fetcher_kind wanted_kind(const struct partition *p)
+{
+    const struct throttle *t = throttling_of_self(p);
+    if (t == NULL) return journal_is_bulk(p->journal) ? FETCHER_BULK : FETCHER_PLAIN;
+    return t == &p->host->throttles[THROTTLE_FOLLOWING] ? FETCHER_THROTTLED : FETCHER_AUTOMATIC;
 }
 
 static struct fetcher *find(struct shard *s, const struct partition *p)
@@ -214,13 +226,14 @@ static void add_partition(struct shard *s, struct partition *p, int32_t leader)
     CHECK(p->fetcher.leader == META_NOBODY);
 
     p->fetcher.leader = leader;
-    p->fetcher.is_bulk = journal_is_bulk(p->journal);
+    p->fetcher.kind = wanted_kind(p);
     p->fetcher.in_session = false;
     struct fetcher *f = find(s, p);
     if (f == NULL) {
         f = calloc(1, sizeof *f);
         CHECK(f != NULL);
         f->key = key_of(p);
+        f->throttle = throttling_of_self(p);
         f->leader = leader;
         TAILQ_INIT(&f->partitions);
         TAILQ_INIT(&f->changed);
@@ -281,25 +294,33 @@ void fetcher_on_changed(struct shard *s, struct partition *p)
     } else if (wanted != META_NOBODY) {
         struct fetcher *f = find(s, p);
         mark_changed(f, p);
+        f->must_regroup |= throttling_of_self(p) != f->throttle;
         if (p->fetcher.sent.leader_epoch == p->replica.leader_epoch) return;
         f->is_urgent = true;
         p->fetcher.retry_at_ms = 0;
     }
 }
 
-/* Moves the partitions whose volume has changed to the leader's other fetcher. No fetch may be in
- * flight: it could reach the leader after one of the other connection, with an older offset. */
+static void regroup_list(struct shard *s, struct fetcher *f, struct partition_list *list)
+{
+    for (struct partition *p = TAILQ_FIRST(list), *next; p != NULL; p = next) {
+        next = TAILQ_NEXT(p, fetcher.changed_link);
+        if (p->state != PARTITION_READY || wanted_kind(p) == p->fetcher.kind) continue;
+        fetcher_forget(s, p);
+        add_partition(s, p, f->leader);
+    }
+}
+
+/* Moves the partitions whose volume or throttle has changed to another fetcher of the leader. No
+ * fetch may be in flight: it could reach the leader after one of the other connection, with an
+ * older offset. */
 static void regroup(struct shard *s, struct fetcher *f)
 {
     CHECK(f->in_flight == 0);
 
-    for (struct partition *p = TAILQ_FIRST(&f->changed), *next; p != NULL; p = next) {
-        next = TAILQ_NEXT(p, fetcher.changed_link);
-        if (p->state != PARTITION_READY || journal_is_bulk(p->journal) == p->fetcher.is_bulk)
-            continue;
-        fetcher_forget(s, p);
-        add_partition(s, p, f->leader);
-    }
+    regroup_list(s, f, &f->changed);
+    if (f->must_regroup) regroup_list(s, f, &f->queued);
+    f->must_regroup = false;
 }
 
 /* ---- Connection ---- */
@@ -370,19 +391,14 @@ static void on_login_step(struct shard *s, struct fetcher *f, enum node_step ste
 
 /* ---- Fetch requests ---- */
 
-/* KIP-73. An ISR member is never throttled: the high watermark would wait for it. */
-static bool is_throttled(const struct shard *s, const struct partition *p)
-{
-    return p->config.throttles_following && !id_set_has(&p->replica.isr, s->options->id);
-}
-
 static bool is_due(struct shard *s, const struct partition *p)
 {
     uint64_t now_ms = env_now_ms(s->env);
     if (p->state != PARTITION_READY || p->fetcher.retry_at_ms > now_ms) return false;
     if (p->mover.is_swapping) return false;
 
-    return !is_throttled(s, p) || throttle_is_open(&s->host.following, now_ms);
+    /* A partition that has got a throttle waits until it can change its fetcher. */
+    return p->fetcher.kind >= FETCHER_THROTTLED || throttling_of_self(p) == NULL;
 }
 
 /* Returns whether all fetched records are written (or synced, where acknowledgements require
@@ -499,7 +515,8 @@ static bool may_fetch(struct shard *s, const struct fetcher *f)
     if (f->state != FETCHER_READY || f->partition_count == 0) return false;
     /* Without a session, a second fetch would create another one, and the leader would drop the
      * first. */
-    uint32_t in_flight_max = f->is_urgent && f->session_epoch > 0 ? IN_FLIGHT_MAX : 1;
+    bool may_overlap = f->is_urgent && f->session_epoch > 0 && f->throttle == NULL;
+    uint32_t in_flight_max = may_overlap ? IN_FLIGHT_MAX : 1;
     if (f->in_flight >= in_flight_max) return false;
 
     bool any = f->changed_count < f->partition_count;
@@ -520,8 +537,42 @@ static bool may_fetch(struct shard *s, const struct fetcher *f)
     return any && unwritten_bytes <= memory_share(s);
 }
 
+/* Returns the limit of the next response; 0: the throttle is closed. The throttle counts it at
+ * once, or all fetchers would request the same bytes. */
+static uint64_t reserve_bytes(struct shard *s, struct fetcher *f)
+{
+    uint64_t now_ms = env_now_ms(s->env), bytes = s->options->replica_fetch_response_max_bytes;
+    if (bytes > memory_share(s)) bytes = memory_share(s);
+    if (f->throttle == NULL) return bytes;
+
+    uint64_t allowed = throttle_allowance(f->throttle, now_ms);
+    if (allowed == 0) {
+        uint64_t user = (uint64_t)f->leader * RPC_SHARDS_MAX + s->number;
+        f->throttled_until_ms = throttle_retry_ms(f->throttle, user, now_ms);
+    }
+    f->reserved_bytes = bytes < allowed ? bytes : allowed;
+    throttle_spend(f->throttle, f->reserved_bytes, now_ms);
+    return f->reserved_bytes;
+}
+
+/* Replaces the reserved bytes with those of the response. */
+static void settle_bytes(struct shard *s, struct fetcher *f, uint64_t bytes)
+{
+    if (f->throttle == NULL) return;
+
+    if (bytes > f->reserved_bytes) {
+        throttle_spend(f->throttle, bytes - f->reserved_bytes, env_now_ms(s->env));
+    } else {
+        throttle_refund(f->throttle, f->reserved_bytes - bytes, env_now_ms(s->env));
+    }
+    f->reserved_bytes = 0;
+}
+
 static void fetch(struct shard *s, struct fetcher *f)
 {
+    uint64_t max_bytes = reserve_bytes(s, f);
+    if (max_bytes == 0 && f->throttle != NULL) return;
+
     struct fetch_request q;
     s->scratch.used = 0;
     kafka_defaults(&schema_fetch_request, &q);
@@ -537,8 +588,7 @@ static void fetch(struct shard *s, struct fetcher *f)
     bool may_wait = f->session_epoch > 0 && TAILQ_EMPTY(&f->queued);
     q.max_wait_ms = may_wait ? (int32_t)broker_fetch_wait_ms(s->options) : 0;
     q.min_bytes = 1;
-    q.max_bytes = (int32_t)s->options->replica_fetch_response_max_bytes;
-    if ((uint64_t)q.max_bytes > memory_share(s)) q.max_bytes = (int32_t)memory_share(s);
+    q.max_bytes = (int32_t)max_bytes;
     q.session_id = f->session_id;
     q.session_epoch = f->session_epoch;
     q.responses_seen = f->responses_seen;
@@ -585,9 +635,6 @@ static void on_partition(struct shard *s, struct fetcher *f, struct uuid topic_i
     mark_changed(f, p);
     if (p->state != PARTITION_READY || !is_for(p, correlation)) return;
 
-    if (is_throttled(s, p)) {
-        throttle_spend(&s->host.following, a->records.size_bytes, env_now_ms(s->env));
-    }
     /* A leader of an older version sends a batch even if none was requested. Retrying immediately
      * would fetch it again and again. */
     bool is_unwanted = p->fetcher.sent_max_bytes == 0 && a->records.size_bytes > 0;
@@ -607,6 +654,7 @@ static void on_partition(struct shard *s, struct fetcher *f, struct uuid topic_i
     } else {
         back_off(s, f, p);
     }
+    throttling_on_fetched(p, s->options->id, journal_assigned(p->journal), a->high_watermark);
 }
 
 static bool on_fetch_response(struct shard *s, struct fetcher *f, struct buf *frame)
@@ -628,13 +676,16 @@ static bool on_fetch_response(struct shard *s, struct fetcher *f, struct buf *fr
     f->answered_ms = env_now_ms(s->env);
     f->session_id = a.session_id;
     f->failures = 0;
+    uint64_t bytes = 0;
     const struct fetch_response_topic *topics = a.responses.items;
     for (int32_t i = 0; i < a.responses.count; i++) {
         const struct fetch_response_partition *parts = topics[i].partitions.items;
         for (int32_t j = 0; j < topics[i].partitions.count; j++) {
             on_partition(s, f, topics[i].topic_id, &parts[j], frame, correlation);
+            bytes += parts[j].records.size_bytes;
         }
     }
+    settle_bytes(s, f, bytes);
     return true;
 }
 
@@ -735,7 +786,7 @@ static bool has_timed_out(const struct shard *s, const struct fetcher *f)
     return env_now_ms(s->env) - f->sent_ms > timeout_ms(s, f);
 }
 
-/* Sends a second fetch when a partition may fetch again that was held back by a throttle, an error
+/* Sends a second fetch when a partition may fetch again that was held back by an error
  * or a long write. Otherwise it would wait for the response to the fetch in flight, which takes up
  * to replica.fetch.wait.max.ms if the leader has no new records. */
 static void mark_urgent(struct shard *s, struct fetcher *f)
@@ -755,6 +806,7 @@ static uint64_t turn_one(struct shard *s, struct fetcher *f)
         add_suspect(s, f);
         drop_conn(s, f);
     }
+    if (f->must_regroup && f->in_flight == 0) regroup(s, f);
     if (f->partition_count == 0) {
         if (f->state != FETCHER_IDLE) drop_conn(s, f);
         return ENV_NEVER;
@@ -765,10 +817,12 @@ static uint64_t turn_one(struct shard *s, struct fetcher *f)
         return f->state == FETCHER_IDLE ? f->retry_at_ms : now_ms + s->options->session_ms;
     }
     CHECK(f->session_count <= f->partition_count);
+    if (f->throttled_until_ms > now_ms) return f->throttled_until_ms;
     admit(f);
     /* Usually no partition is held back. This check avoids a loop over thousands of partitions. */
     if (f->in_flight > 0 && f->session_count < f->partition_count) mark_urgent(s, f);
     if (may_fetch(s, f)) fetch(s, f);
+    if (f->throttled_until_ms > now_ms) return f->throttled_until_ms;
     /* If no fetch is in flight, the end of a write triggers the next one, not a deadline. */
     bool is_waiting = f->state != FETCHER_READY || f->in_flight > 0;
     uint64_t next_ms = is_waiting ? f->sent_ms + timeout_ms(s, f) + 1 : ENV_NEVER;
@@ -777,9 +831,7 @@ static uint64_t turn_one(struct shard *s, struct fetcher *f)
     TAILQ_FOREACH(p, &f->changed, fetcher.changed_link)
     {
         uint64_t due_ms = p->fetcher.retry_at_ms;
-        if (due_ms <= now_ms && p->state == PARTITION_READY && is_throttled(s, p)) {
-            due_ms = throttle_opens_ms(&s->host.following, now_ms);
-        } else if (due_ms <= now_ms && p->state == PARTITION_READY && !is_written(p)) {
+        if (due_ms <= now_ms && p->state == PARTITION_READY && !is_written(p)) {
             journal_tick(p->journal); /* With thousands of partitions, their own ticks are rare. */
             due_ms = f->answered_ms + WRITE_WAIT_MS;
         }
@@ -788,14 +840,26 @@ static uint64_t turn_one(struct shard *s, struct fetcher *f)
     return next_ms;
 }
 
+static void free_fetcher(struct shard *s, struct fetcher *f)
+{
+    HASH_DEL(s->fetchers, f);
+    peer_close(&f->login);
+    free(f->forgotten);
+    free(f);
+}
+
 uint64_t fetchers_turn(struct shard *s)
 {
     uint64_t next_ms = ENV_NEVER;
     struct fetcher *f, *next;
     HASH_ITER(hh, s->fetchers, f, next)
     {
+        uint32_t count = f->partition_count;
         uint64_t due_ms = turn_one(s, f);
+        /* The fetcher that has taken over a partition may have had its turn. */
+        if (f->partition_count < count) due_ms = env_now_ms(s->env);
         if (due_ms < next_ms) next_ms = due_ms;
+        if (f->partition_count == 0 && f->throttle != NULL) free_fetcher(s, f);
     }
     return next_ms;
 }
@@ -813,9 +877,6 @@ void fetchers_close_all(struct shard *s)
             dequeue(f, p);
             p->fetcher.leader = META_NOBODY;
         }
-        HASH_DEL(s->fetchers, f);
-        peer_close(&f->login);
-        free(f->forgotten);
-        free(f);
+        free_fetcher(s, f);
     }
 }

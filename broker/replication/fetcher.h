@@ -1,6 +1,6 @@
 /* fetcher.h -- fetches records from the leaders of the partitions that this shard follows.
  *
- * There are up to two fetchers per leader: one for bulk partitions and one for the others. Each
+ * A leader has one fetcher for bulk partitions, one for each throttle, and one for the others. Each
  * owns one connection to the leader's inter-broker listener and one fetch session. The shard that
  * owns the partitions calls this module on its own thread.
  *

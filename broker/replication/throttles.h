@@ -1,12 +1,15 @@
-/* throttles.h -- sets the rates of throttled replication from the metadata (KIP-73). Each
- * shard calls it on its own thread, and owns its throttles (partition/replica/throttle.h). */
+/* throttles.h -- sets the rates of throttled replication (KIP-73) and of automatic moves from the
+ * metadata. Each shard calls it on its own thread. A rate applies to the whole broker, because the
+ * throttles of all shards draw on the same pools (partition/replica/throttle.h). */
 #ifndef BROKER_REPLICATION_THROTTLES_H
 #define BROKER_REPLICATION_THROTTLES_H
 
 #include "broker/state/state.h"
 
-/* Call this after the metadata have changed. A configured rate applies to the whole broker. Each
- * shard takes a part of it in proportion to its throttled partitions that are catching up. */
+/* The link owns the pools, one for each enum throttle_kind. */
+void throttles_begin(struct shard *s, struct throttle_pool *pools);
+
+/* Call this after the metadata have changed. It visits no partition. */
 void throttles_on_image(struct shard *s);
 
 #endif

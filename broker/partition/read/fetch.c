@@ -8,6 +8,7 @@
 #include "broker/partition/steps/idle_sessions.h"
 #include "broker/partition/steps/stable.h"
 #include "broker/partition/steps/steps.h"
+#include "broker/partition/steps/throttling.h"
 #include "broker/partition/steps/waiters.h"
 #include "common/base/check.h"
 #include "proto/kafka/kafka_errors.h"
@@ -237,6 +238,22 @@ static void maybe_become_idle(struct partition *p, struct op *op)
     op->fetch.is_idle = true;
 }
 
+static void count_read(struct partition *p, struct op *op, struct throttle *throttle)
+{
+    const struct journal_range *range = &op->fetch.range;
+    if (!is_follower(op)) {
+        p->load.out.bytes += range->size;
+        return;
+    }
+    int64_t end = range->size > 0 ? range->end_offset : op->fetch.offset;
+    throttling_on_fetched(p, op->group->replica_id, end, p->replica.high_watermark);
+    if (throttle == NULL) return;
+
+    throttle_spend(throttle, range->size, env_now_ms(p->host->env));
+    op->fetch.is_throttled = true;
+    op->fetch.throttle = (uint8_t)(throttle - p->host->throttles);
+}
+
 enum journal_read partition_read(struct op *op, uint64_t max_bytes, bool at_least_one)
 {
     CHECK(op->is_waiting);
@@ -245,12 +262,13 @@ enum journal_read partition_read(struct op *op, uint64_t max_bytes, bool at_leas
     fill_state(p, op);
     op->fetch.range = (struct journal_range){0};
     int64_t end = partition_visible_end(p, op);
-    bool is_throttled = waiters_is_throttled(p, op);
+    struct throttle *throttle = throttling_of_follower(p, op->group->replica_id);
     uint64_t now_ms = env_now_ms(p->host->env);
-    bool is_blocked = is_throttled && !throttle_is_open(&p->host->leading, now_ms);
+    uint64_t allowed = throttle != NULL ? throttle_allowance(throttle, now_ms) : UINT64_MAX;
+    if (max_bytes > allowed) max_bytes = allowed;
     enum journal_read result = JOURNAL_READ_OK;
     bool wants_any = !op_follower_is_full(op) && (max_bytes > 0 || at_least_one);
-    if (op->fetch.offset < end && !is_blocked && wants_any) {
+    if (op->fetch.offset < end && allowed > 0 && wants_any) {
         uint64_t wanted = op->fetch.max_bytes < max_bytes ? op->fetch.max_bytes : max_bytes;
         result = read_records(p, op, end, (uint32_t)wanted, at_least_one);
     }
@@ -258,7 +276,7 @@ enum journal_read partition_read(struct op *op, uint64_t max_bytes, bool at_leas
 
     partition_list_aborted(p, op);
     corruption_note_read(p, op->fetch.offset, &op->fetch.range);
-    if (is_throttled) throttle_spend(&p->host->leading, op->fetch.range.size, now_ms);
+    count_read(p, op, throttle);
     waiters_remove(op);
     int16_t error = result == JOURNAL_READ_OK             ? KAFKA_NONE
                     : result == JOURNAL_READ_OUT_OF_RANGE ? KAFKA_OFFSET_OUT_OF_RANGE

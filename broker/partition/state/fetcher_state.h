@@ -12,16 +12,24 @@
 struct partition_position {
     int64_t offset;
     int64_t log_start;
-    int64_t cleaned; /* cleaned.h */
+    int64_t cleaned;   /* cleaned.h */
     int64_t watermark; /* nearest_offer() */
     int32_t last_epoch;
     int32_t leader_epoch;
     bool is_for_corruption;
 };
 
+enum fetcher_kind {
+    FETCHER_PLAIN,
+    FETCHER_BULK,
+    FETCHER_THROTTLED, /* By a user. */
+    FETCHER_AUTOMATIC, /* Throttled as a move of the balancer. */
+    FETCHER_KINDS,
+};
+
 struct partition_fetcher {
     int32_t leader; /* The broker whose fetcher includes the partition; META_NOBODY: none. */
-    bool is_bulk;   /* Which of the two fetchers for that broker. */
+    enum fetcher_kind kind; /* Which of the fetchers for that broker. */
     uint32_t failures;
     uint64_t retry_at_ms;
     TAILQ_ENTRY(partition) link;

@@ -90,6 +90,8 @@ struct op {
             uint64_t ready_bytes; /* Counted in group->all_ready. */
             bool may_be_idle;     /* The partition may become idle in the group's session. */
             bool is_idle;         /* Result: it has, and sends a notice (idle_sessions.h). */
+            bool is_throttled;    /* Result: the range counts against ... */
+            uint8_t throttle;     /* ... the throttle of this kind. */
             bool has_update;      /* An error, a divergence, or new offsets. */
             /* What the fetch session has already sent to its client; -1: nothing. */
             int64_t reported_watermark;

@@ -217,9 +217,6 @@ struct partition_host {
     struct op_group_list woken;
     struct loan_list loans;
     struct descriptors descriptors; /* Open files of all journals. */
-    struct throttle leading;        /* For followers that catch up from this shard (KIP-73). */
-    struct throttle following;      /* For replicas here that catch up. This shard's part. */
-    struct throttle moving;         /* For moves between disks. This shard's part. */
     struct throttle throttles[THROTTLE_KINDS];
     struct ring ring; /* The recent events of the replicas (recorder.h). */
     uint64_t isr_shrinks, isr_expands;

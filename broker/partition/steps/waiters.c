@@ -3,6 +3,7 @@
 #include "broker/partition/steps/followers.h"
 #include "broker/partition/steps/idle_sessions.h"
 #include "broker/partition/steps/stable.h"
+#include "broker/partition/steps/throttling.h"
 #include "common/base/check.h"
 #include "proto/kafka/kafka_errors.h"
 
@@ -282,17 +283,21 @@ void waiters_wake_group(struct partition_host *host, struct op_group *group)
     TAILQ_INSERT_TAIL(&host->woken, group, link);
 }
 
-/* An ISR member is never throttled: the high watermark would wait for it. */
-bool waiters_is_throttled(const struct partition *p, const struct op *op)
+/* If the throttle is closed, the fetch ends when it opens (net/router.c). */
+static bool must_wait(struct partition *p, struct op *op)
 {
-    int32_t id = op->group->replica_id;
-    return id >= 0 && p->config.throttles_leading && !id_set_has(&p->replica.isr, id);
-}
+    struct op_group *group = op->group;
+    struct throttle *t = throttling_of_follower(p, group->replica_id);
+    uint64_t now_ms = env_now_ms(p->host->env);
+    if (t == NULL || throttle_is_open(t, now_ms)) return false;
 
-static bool must_wait(struct partition *p, const struct op *op)
-{
-    return waiters_is_throttled(p, op) &&
-           !throttle_is_open(&p->host->leading, env_now_ms(p->host->env));
+    uint64_t user = (uint64_t)group->replica_id * RPC_SHARDS_MAX + group->owner;
+    uint64_t retry_ms = throttle_retry_ms(t, user, now_ms);
+    if (retry_ms < group->deadline_ms) {
+        group->deadline_ms = retry_ms;
+        waiters_wake_group(p->host, group);
+    }
+    return true;
 }
 
 /* Updates the number of bytes that are available to this fetch. */

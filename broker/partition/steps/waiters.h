@@ -51,10 +51,6 @@ bool waiters_release_followers(struct partition *p, uint64_t since_ms);
 /* DeleteRecords raises the log start offset: responds to the followers in this turn. */
 void waiters_on_log_start(struct partition *p);
 
-/* Returns whether this is a fetch of a follower that catches up, and this replica throttles those
- * (KIP-73). */
-bool waiters_is_throttled(const struct partition *p, const struct op *op);
-
 /* For the metrics: the batch of a produce op no longer waits for the disk. */
 void waiters_note_written(const struct partition *p, struct op *op);
 

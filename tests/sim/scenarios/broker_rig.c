@@ -136,7 +136,8 @@ static void report_session(struct rig *r)
         struct any_post p = {.session = {.broker_epoch = 2,
                                          .answered_ms = env_now_ms(r->link_env),
                                          .term = 1,
-                                         .dirs = r->dirs}};
+                                         .dirs = r->dirs,
+                                         .throttles = r->throttles}};
         p.post.link.kind = POST_SESSION;
         post(r, n, &p);
     }

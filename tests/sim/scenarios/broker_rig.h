@@ -43,6 +43,7 @@ struct rig {
     struct sim_node *broker;
     struct sim_node *client_node;
     struct log_dirs *dirs;
+    struct throttle_pool throttles[THROTTLE_KINDS];
     struct broker_options options;
     struct security_options *security; /* May be NULL. */
     struct env *link_env;

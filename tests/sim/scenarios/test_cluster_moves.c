@@ -1,0 +1,311 @@
+/* The broker's side of moves: throttles, load reports, and the balancer's moves between log
+ * directories. The time is simulated, so both bounds of a rate are tests. */
+#include <criterion/criterion.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "broker/partition/storage/mover.h"
+#include "controller/net/conns.h"
+#include "proto/config/topic_configs.h"
+#include "proto/msg/admin/create_topics.h"
+#include "proto/msg/admin/delete_topics.h"
+#include "proto/msg/admin/incremental_alter_configs.h"
+#include "proto/msg/cluster/alter_log_dirs.h"
+#include "proto/msg/cluster/alter_partition_reassignments.h"
+#include "tests/sim/scenarios/cluster_rig.h"
+
+#define SHARDS 4
+#define RATE 100000
+#define MEASURED_MS 6000
+#define PARTITIONS_MAX 400
+#define LEADER_RATE "leader.replication.throttled.rate"
+#define FOLLOWER_RATE "follower.replication.throttled.rate"
+#define DIR_RATE "replica.alter.log.dirs.io.max.bytes.per.second"
+
+struct shape {
+    uint32_t partition_count;
+    uint32_t batch_count; /* Of each. */
+    uint32_t batch_bytes;
+};
+
+/* Half of each is more than measure() copies. */
+static const struct shape shapes[] = {{2, 300, 10000}, {6, 25, 40000}, {PARTITIONS_MAX, 15, 1000}};
+#define EACH_SHAPE(x) \
+    for (const struct shape *x = shapes; x < shapes + sizeof shapes / sizeof shapes[0]; x++)
+
+static uint8_t value[40000];
+
+/* ---- Requests ---- */
+
+/* `topic` NULL: a default of the cluster. */
+static void set_text(struct cluster_rig *r, const char *topic, const char *key, const char *text)
+{
+    struct incremental_alter_configs_request_config config = {.name = slice_of_text(key),
+                                                              .value = slice_of_text(text)};
+    struct incremental_alter_configs_request_resource resource = {
+        .resource_type = topic != NULL ? CONFIG_RESOURCE_TOPIC : CONFIG_RESOURCE_BROKER,
+        .resource_name = slice_of_text(topic != NULL ? topic : ""),
+        .configs = {&config, 1}};
+    cluster_rig_send(r, KAFKA_API_INCREMENTAL_ALTER_CONFIGS,
+                     &(struct incremental_alter_configs_request){.resources = {&resource, 1}});
+    cr_assert_eq(cluster_rig_await(r), KAFKA_NONE, "%s", key);
+}
+
+static void set_number(struct cluster_rig *r, const char *key, uint64_t number)
+{
+    char text[24];
+    (void)snprintf(text, sizeof text, "%llu", (unsigned long long)number);
+    set_text(r, NULL, key, text);
+}
+
+static void list_all_replicas(struct cluster_rig *r)
+{
+    set_text(r, CLUSTER_RIG_TOPIC, "leader.replication.throttled.replicas", "*");
+    set_text(r, CLUSTER_RIG_TOPIC, "follower.replication.throttled.replicas", "*");
+}
+
+/* The partitions below `count` get these replicas. */
+static void reassign(struct cluster_rig *r, uint32_t count, struct array ids)
+{
+    struct alter_reassignments_request_partition parts[PARTITIONS_MAX];
+    for (uint32_t i = 0; i < count; i++)
+        parts[i] = (struct alter_reassignments_request_partition){(int32_t)i, ids};
+    struct alter_reassignments_request_topic topic = {.name = slice_of_text(CLUSTER_RIG_TOPIC),
+                                                      .partitions = {parts, (int32_t)count}};
+    struct alter_reassignments_request q;
+    kafka_defaults(&schema_alter_reassignments_request, &q);
+    q.topics = (struct array){&topic, 1};
+    cluster_rig_send(r, KAFKA_API_ALTER_PARTITION_REASSIGNMENTS, &q);
+    cr_assert_eq(cluster_rig_await(r), KAFKA_NONE);
+}
+
+static void move_as_user(struct cluster_rig *r, int32_t partition)
+{
+    const char *path =
+        cluster_rig_partition(r, partition)->dir == 0 ? CLUSTER_LOG_DIR_2 : CLUSTER_LOG_DIR;
+    struct alter_log_dirs_request_topic topic = {slice_of_text(CLUSTER_RIG_TOPIC), {&partition, 1}};
+    struct alter_log_dirs_request_dir dir = {slice_of_text(path), {&topic, 1}};
+    cluster_rig_send(r, KAFKA_API_ALTER_REPLICA_LOG_DIRS,
+                     &(struct alter_log_dirs_request){{&dir, 1}});
+    cr_assert_eq(cluster_rig_await(r), KAFKA_NONE);
+}
+
+/* The directories of a simulated host share one disk, so the balancer has no reason to send this.
+ */
+static void move_as_balancer(struct cluster_rig *r, bool cancels, int32_t partition, uint32_t dir)
+{
+    struct rpc_dir_move move = {r->topic_id, partition, (int32_t)dir};
+    struct rpc_msg msg = {.kind = RPC_DIR_MOVES,
+                          .dir_moves = {.cancels = cancels, .count = !cancels, .moves = &move}};
+    struct controller *c = r->cluster.controllers[0].controller;
+    send_msg(c, conn_of(c, CONN_SESSION, 1)->id, &msg);
+    cluster_rig_run_ms(r, 400);
+}
+
+/* ---- The scene ---- */
+
+/* Broker 1 has the only replica of each partition. */
+static void open_filled(struct cluster_rig *r, uint32_t broker_count, uint32_t dir_count,
+                        const struct shape *shape)
+{
+    struct cluster_options o = cluster_rig_options(broker_count, SHARDS);
+    o.log_dir_count = dir_count;
+    cluster_rig_open(r, &o);
+    set_text(r, NULL, BALANCER_MODE, "off");
+    set_number(r, BALANCER_INTERVAL, 1000);
+    set_number(r, BALANCER_USER_HOLD, 0);
+    int32_t id = 1;
+    struct create_topics_request_assignment all[PARTITIONS_MAX];
+    for (uint32_t i = 0; i < shape->partition_count; i++)
+        all[i] = (struct create_topics_request_assignment){(int32_t)i, {&id, 1}};
+    struct create_topics_request_topic topic = {
+        .name = slice_of_text(CLUSTER_RIG_TOPIC),
+        .num_partitions = -1,
+        .replication_factor = -1,
+        .assignments = {all, (int32_t)shape->partition_count}};
+    cluster_rig_send(r, KAFKA_API_CREATE_TOPICS,
+                     &(struct create_topics_request){.topics = {&topic, 1}, .timeout_ms = 60000});
+    cr_assert_eq(cluster_rig_await(r), KAFKA_NONE);
+    r->value = slice_of(value, shape->batch_bytes);
+    for (uint32_t i = 0; i < shape->partition_count * shape->batch_count; i++)
+        cluster_rig_write(r, (int32_t)(i % shape->partition_count));
+}
+
+static const struct meta_image *image_of(struct cluster_rig *r)
+{
+    return &cluster_active(&r->cluster)->tentative;
+}
+
+/* Returns the bytes that all brokers have copied, from other brokers and between directories. */
+static uint64_t copied_bytes(struct cluster_rig *r)
+{
+    uint64_t sum = 0;
+    for (uint32_t i = 0; i < r->cluster.options.broker_count * SHARDS; i++) {
+        const struct shard *s = r->cluster.brokers[i / SHARDS].broker.shards[i % SHARDS];
+        sum += s->host.dirs[0].appended_bytes + s->host.dirs[1].appended_bytes;
+        sum -= s->host.produce.bytes;
+    }
+    return sum;
+}
+
+static void expect_rate(struct cluster_rig *r, uint64_t rate, const char *what)
+{
+    uint64_t before = copied_bytes(r);
+    cluster_rig_run_ms(r, MEASURED_MS);
+    uint64_t percent = (copied_bytes(r) - before) * 1000 / MEASURED_MS * 100 / rate;
+    uint32_t count = meta_topic_by_id(image_of(r), r->topic_id)->partition_count;
+    cr_expect(percent >= 85 && percent <= 115, "%s, %u partitions: %d %% of %d bytes/s", what,
+              count, (int)percent, (int)rate);
+}
+
+/* The rate is RATE at first. It rises, falls, and at last no longer limits the moves. */
+static void measure(struct cluster_rig *r, const char *key, const char *other_key, const char *what)
+{
+    const uint64_t rates[] = {RATE, 2 * RATE, RATE * 3 / 4, 1000 * RATE};
+    for (uint32_t i = 1; i < sizeof rates / sizeof rates[0]; i++) {
+        expect_rate(r, rates[i - 1], what);
+        set_number(r, key, rates[i]);
+        if (other_key != NULL) set_number(r, other_key, rates[i]);
+    }
+    cluster_rig_run_ms(r, 5000);
+    cr_expect_eq(image_of(r)->totals.reassigning, 0, "%s", what);
+}
+
+/* ---- Throttles ---- */
+
+static void measure_user(const char *key, const char *other_key, uint32_t follower_count)
+{
+    EACH_SHAPE(shape)
+    {
+        struct cluster_rig r;
+        open_filled(&r, 3, 1, shape);
+        list_all_replicas(&r);
+        set_number(&r, key, RATE);
+        if (other_key != NULL) set_number(&r, other_key, RATE);
+        reassign(&r, shape->partition_count,
+                 (struct array){(int32_t[]){1, 2, 3}, 1 + (int32_t)follower_count});
+        measure(&r, key, other_key, other_key != NULL ? "both sides" : key);
+        cluster_rig_close(&r);
+    }
+}
+
+Test(cluster_moves, the_rate_of_a_leader_holds_for_all_its_followers)
+{
+    measure_user(LEADER_RATE, NULL, 2);
+}
+
+Test(cluster_moves, the_rate_of_a_follower_holds)
+{
+    measure_user(FOLLOWER_RATE, NULL, 1);
+}
+
+Test(cluster_moves, equal_rates_on_both_sides_hold)
+{
+    measure_user(LEADER_RATE, FOLLOWER_RATE, 1);
+}
+
+Test(cluster_moves, the_rate_between_directories_holds)
+{
+    EACH_SHAPE(shape)
+    {
+        struct cluster_rig r;
+        open_filled(&r, 1, 2, shape);
+        set_number(&r, DIR_RATE, RATE);
+        for (uint32_t i = 0; i < shape->partition_count / 2; i++) move_as_user(&r, (int32_t)i);
+        measure(&r, DIR_RATE, NULL, DIR_RATE);
+        cluster_rig_close(&r);
+    }
+}
+
+Test(cluster_moves, a_replica_that_has_caught_up_joins_while_another_uses_the_whole_rate)
+{
+    struct cluster_rig r;
+    open_filled(&r, 2, 1, &(struct shape){2, 1, 10000});
+    for (int i = 0; i < 300; i++) cluster_rig_write(&r, 0);
+    list_all_replicas(&r);
+    set_number(&r, LEADER_RATE, RATE);
+    set_number(&r, FOLLOWER_RATE, RATE);
+    reassign(&r, 2, (struct array){(int32_t[]){1, 2}, 2});
+    r.value = slice_of_text("x");
+    for (uint64_t end_ms = cluster_rig_now_ms(&r) + 3000; cluster_rig_now_ms(&r) < end_ms;) {
+        cluster_rig_write(&r, 1);
+        cluster_rig_run_ms(&r, 5);
+    }
+    cr_expect_eq(cluster_rig_partition(&r, 0)->replica.isr.count, 1);
+    cr_expect_eq(cluster_rig_partition(&r, 1)->replica.isr.count, 2);
+
+    /* In the ISR, a closed throttle does not delay it. */
+    set_number(&r, FOLLOWER_RATE, 1);
+    set_number(&r, LEADER_RATE, 1);
+    uint64_t began_ms = cluster_rig_now_ms(&r);
+    for (int i = 0; i < 20; i++) cluster_rig_write(&r, 1);
+    cr_expect_lt(cluster_rig_now_ms(&r) - began_ms, 500);
+    cr_expect_eq(cluster_rig_partition(&r, 1)->replica.isr.count, 2);
+    cluster_rig_close(&r);
+}
+
+/* ---- The balancer's moves between directories ---- */
+
+Test(cluster_moves, an_automatic_move_between_directories_keeps_its_rate_after_a_restart)
+{
+    struct cluster_rig r;
+    open_filled(&r, 1, 2, &shapes[0]);
+    set_number(&r, BALANCER_RATE, RATE);
+    set_number(&r, DIR_RATE, 1);
+    uint32_t to = 1 - cluster_rig_partition(&r, 0)->dir;
+    move_as_balancer(&r, false, 0, to);
+    expect_rate(&r, RATE, "before the restart");
+
+    sim_node_kill(r.cluster.brokers[0].node);
+    cluster_rig_run_ms(&r, 1000);
+    cluster_start_all(&r.cluster);
+    cluster_rig_run_ms(&r, 2000);
+    cr_assert(mover_is_automatic(cluster_rig_partition(&r, 0)));
+    expect_rate(&r, RATE, "after the restart");
+    cluster_rig_run_ms(&r, 20000);
+    cr_expect_eq(cluster_rig_partition(&r, 0)->dir, to);
+    cr_expect(mover_is_idle(cluster_rig_partition(&r, 0)));
+    cluster_rig_close(&r);
+}
+
+Test(cluster_moves, the_balancer_leaves_the_moves_of_users_alone)
+{
+    struct cluster_rig r;
+    open_filled(&r, 1, 2, &shapes[1]);
+    set_number(&r, BALANCER_RATE, RATE / 10);
+    set_number(&r, DIR_RATE, RATE / 10);
+    struct partition *p[4];
+    for (int32_t i = 0; i < 4; i++) p[i] = cluster_rig_partition(&r, i);
+    move_as_user(&r, 0);
+    move_as_balancer(&r, false, 0, 0);
+    move_as_balancer(&r, false, 0, 1);
+    move_as_balancer(&r, false, 1, 1 - p[1]->dir);
+    move_as_balancer(&r, false, 2, 1 - p[2]->dir);
+    move_as_user(&r, 2);
+    move_as_balancer(&r, false, 3, p[3]->dir);
+    move_as_balancer(&r, false, 3, BROKER_DIRS_MAX + 5);
+    move_as_balancer(&r, false, 99, 0);
+    for (uint32_t i = 0; i < 4; i++) {
+        cr_expect_eq(mover_is_idle(p[i]), i == 3, "%u", i);
+        cr_expect_eq(mover_is_automatic(p[i]), i == 1, "%u", i);
+    }
+    move_as_balancer(&r, true, 0, 0);
+    for (uint32_t i = 0; i < 4; i++) cr_expect_eq(mover_is_idle(p[i]), i % 2 == 1, "%u", i);
+    cluster_rig_close(&r);
+}
+
+Test(cluster_moves, a_move_between_directories_ends_under_steady_writes)
+{
+    struct cluster_rig r;
+    open_filled(&r, 1, 2, &(struct shape){1, 100, 100});
+    uint32_t to = 1 - cluster_rig_partition(&r, 0)->dir;
+    for (int i = 0; i < 5; i++) cluster_rig_produce(&r, 0);
+    move_as_user(&r, 0);
+    for (int i = 0; i < 3000 && cluster_rig_partition(&r, 0)->dir != to; i++) {
+        if (client_is_free(&r.client, 0)) cluster_rig_produce(&r, 0);
+        cluster_rig_run_us(&r, 100);
+    }
+    cr_expect_eq(cluster_rig_partition(&r, 0)->dir, to);
+    cr_expect_eq(cluster_rig_await(&r), KAFKA_NONE);
+    cluster_rig_close(&r);
+}
