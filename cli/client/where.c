@@ -552,6 +552,16 @@ struct http_node *where_http(const char *list, const char *dir, size_t *count)
     return nodes;
 }
 
+static bool names_only_brokers(void)
+{
+    if (variable("JACKDAW_BOOTSTRAP") == NULL || variable("JACKDAW_HTTP") != NULL) return false;
+
+    struct cluster c = {0};
+    bool has_local = cluster_open(&c, LOCAL_DIR_DEFAULT) == 0;
+    cluster_close(&c);
+    return !has_local;
+}
+
 int where_nodes(const struct where *w, struct http_node **nodes, size_t *count)
 {
     const struct profile *p = &selected.profile;
@@ -565,6 +575,8 @@ int where_nodes(const struct where *w, struct http_node **nodes, size_t *count)
         dir = profile_get(p, PROFILE_DIR);
         if (list == NULL && dir == NULL) return EXIT_OK;
     }
+    if (list == NULL && dir == NULL && names_only_brokers()) return EXIT_OK;
+
     *nodes = where_http(list, dir, count);
     if (*nodes == NULL) return EXIT_FAILED;
     if (*count > 0 || list != NULL) return EXIT_OK;

@@ -34,6 +34,11 @@ ZONE = "topology.kubernetes.io/zone"
 IMAGE_VARIABLES = {"PATH": "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "HOME": "/var/lib/jackdaw"}
 PROGRAMS = ("cli/jackdaw", "broker/jackdaw-broker", "controller/jackdaw-controller", "tests/bench/witness")
 UNSHARE = ["unshare", "--net", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc"]
+# A new mount namespace has copies of the disks and namespaces that other tests have mounted, and would keep them in use.
+DETACH = """for point in $(awk -v temporary="$0/" '($1 ~ "^/dev/loop" && index($2, temporary) == 1) || $3 == "nsfs" { print $2 }' /proc/mounts); do
+  umount -n -l "$point"
+done
+exec "$@\""""
 POLL_S = 0.1
 
 
@@ -42,12 +47,13 @@ def isolate():
     if os.getpid() == 1 and "JACKDAW_E2E_ISOLATED" in os.environ:
         signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
         return None
-    missing = [tool for tool in ("unshare", "nsenter", "setpriv", "chroot", "ip", "openssl") if shutil.which(tool) is None]
+    missing = [tool for tool in ("unshare", "nsenter", "setpriv", "chroot", "awk", "ip", "openssl") if shutil.which(tool) is None]
     if missing:
         return f"there is no {missing[0]} here"
-    if subprocess.run([*UNSHARE, "ip", "link", "add", "pods", "type", "bridge"], capture_output=True).returncode != 0:
+    if subprocess.run(["unshare", "--net", "--pid", "--fork", "ip", "link", "add", "pods", "type", "bridge"], capture_output=True).returncode != 0:
         return "it needs root, for namespaces"
-    os.execvpe("unshare", [*UNSHARE, sys.executable, *sys.argv], {**os.environ, "JACKDAW_E2E_ISOLATED": "1"})
+    os.execvpe("unshare", [*UNSHARE, "sh", "-c", DETACH, os.path.realpath(tempfile.gettempdir()), sys.executable, *sys.argv],
+               {**os.environ, "JACKDAW_E2E_ISOLATED": "1"})
 
 
 def fields(what, value, implemented, without_effect=""):
@@ -68,13 +74,12 @@ def in_background(function):
 
 
 class NameServer:
-    """Learns a change after `late_s`, and answers after `delay_s`. While `is_frozen`, it learns nothing; while `is_down`, it is silent."""
+    """Learns a change after `late_s`, and finds a name after `delay_s`. While `is_frozen`, it learns nothing; while `is_down`, it is silent."""
 
     def __init__(self, late_s):
         self.late_s, self.delay_s, self.is_frozen, self.is_down = late_s, 0.0, False, False
         self.records, self.changes = {}, []
         self.counts = collections.Counter()  # Queries, by name.
-        self.stale_count = 0  # Answers that a pending change outdates.
         self.socket = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
         self.socket.bind((GATEWAY, 53))
         in_background(self.serve)
@@ -91,7 +96,6 @@ class NameServer:
             at += 1 + query[at]
         name = ".".join(labels)
         self.counts[name] += 1
-        self.stale_count += bool(self.changes) and self.changes[-1][1].get(name) != self.records.get(name)
         addresses = self.records.get(name, []) if query[at + 1 : at + 3] == b"\0\1" else []
         head = query[:2] + struct.pack(">5H", 0x8580 if name in self.records else 0x8583, 1, len(addresses), 0, 0)
         return head + query[12 : at + 5] + b"".join(struct.pack(">3HIH", 0xC00C, 1, 1, 30, 4) + socket.inet_aton(a) for a in addresses)
@@ -101,10 +105,11 @@ class NameServer:
             query, peer = self.socket.recvfrom(512)
             if self.is_down:
                 continue
-            if self.delay_s:
-                threading.Timer(self.delay_s, self.send, (self.answer(query), peer)).start()
+            answer = self.answer(query)
+            if self.delay_s and answer[3] & 0xF == 0:
+                threading.Timer(self.delay_s, self.send, (answer, peer)).start()
             else:
-                self.send(self.answer(query), peer)
+                self.send(answer, peer)
 
     def send(self, answer, peer):
         with contextlib.suppress(OSError):
@@ -114,7 +119,7 @@ class NameServer:
 class ApiServer:
     """Stands in for the API server. `nodes` maps a name to its labels, or to the status and text of the response."""
 
-    def __init__(self, directory, address, port=0):
+    def __init__(self, directory, address, port):
         self.authority, self.token = Authority(directory, "api-server"), os.urandom(16).hex()
         self.nodes = {}
         api = self
@@ -135,7 +140,7 @@ class ApiServer:
         # HTTPServer would look up the name of its address.
         self.server = socketserver.ThreadingTCPServer((address, port), Handler)
         self.server.socket = context.wrap_socket(self.server.socket, server_side=True)
-        self.variables = {"KUBERNETES_SERVICE_HOST": address, "KUBERNETES_SERVICE_PORT": str(self.server.server_address[1])}
+        self.variables = {"KUBERNETES_SERVICE_HOST": address, "KUBERNETES_SERVICE_PORT": str(port)}
         in_background(self.server.serve_forever)
 
     def respond(self, path, authorization):
