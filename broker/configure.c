@@ -4,6 +4,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "broker/log_dirs/cordon.h"
 #include "broker/memory_budget.h"
 #include "common/base/check.h"
 #include "proto/config/node_config.h"
@@ -332,6 +333,22 @@ static int fill_directories(struct server_config *c, struct broker_options *o)
     return o->log_dir_count > 0 ? 0 : config_refuse(c, "%s names no directory", key);
 }
 
+static int fill_cordoned(struct server_config *c, struct broker_options *o)
+{
+    const char *rest = config_text(c, BROKER_CORDONED);
+    struct slice word;
+    o->cordoned_dirs = cordon_parse(o, rest, &word);
+    if (word.size > 0)
+        return config_refuse(c, BROKER_CORDONED ": %.*s is not an entry of %s", SLICE_TEXT(word),
+                             node_directories_key(c));
+    uint32_t count = 0;
+    bool has_all = false;
+    for (; config_next_word(&rest, &word); count++)
+        has_all |= slice_equal(word, slice_of_text("*"));
+    if (!has_all || count == 1) return 0;
+    return config_refuse(c, BROKER_CORDONED " must be either * or a list of directories");
+}
+
 static int check_memory(struct server_config *c)
 {
     int64_t bytes = config_number_of(c, "memory.max.bytes");
@@ -374,6 +391,7 @@ int broker_configure(struct server_config *c, struct broker_options *o)
     if (rc == 0) rc = take_replication_listener(c, o);
     if (rc == 0) maybe_refuse_clients(c, o);
     if (rc == 0) rc = fill_directories(c, o);
+    if (rc == 0) rc = fill_cordoned(c, o);
     if (rc == 0) take_selector(c, o);
     const char *rack = config_text(c, "broker.rack");
     if (rc != 0 || rack == NULL) return rc;

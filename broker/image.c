@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "broker/log_dirs/cordon.h"
 #include "broker/maintenance/checkpoint.h"
 #include "broker/maintenance/deleted_replicas.h"
 #include "broker/partition/partition.h"
@@ -68,7 +69,7 @@ static bool halt_diverged(struct shard *s, const struct record_batch_header *h, 
     return false;
 }
 
-/* Prefers the directories that are not full. */
+/* Prefers the directories that are not cordoned, and then those that are not full. */
 static uint32_t fewest_replicas(const struct shard *s)
 {
     uint32_t best = DIR_NONE;
@@ -77,6 +78,7 @@ static uint32_t fewest_replicas(const struct shard *s)
         const struct host_dir *d = &s->host.dirs[i];
         uint64_t replicas = count_get(&s->host.log_dirs->dirs[i].replicas);
         if (d->is_full) replicas += UINT32_MAX;
+        if (d->is_cordoned) replicas += 2ull * UINT32_MAX;
         if (d->is_offline || replicas >= fewest) continue;
         fewest = replicas;
         best = i;
@@ -121,7 +123,8 @@ static uint32_t choose_dir(struct shard *s, const struct meta_topic *t, int32_t 
         if (is_old && s->host.dirs[i].is_offline) return DIR_NONE;
     }
     uint32_t dir = preferences_take(s, t->id, number);
-    if (dir == DIR_NONE || s->host.dirs[dir].is_offline) dir = fewest_replicas(s);
+    if (dir == DIR_NONE || s->host.dirs[dir].is_offline || s->host.dirs[dir].is_cordoned)
+        dir = fewest_replicas(s);
     *why = "all log directories are offline";
     if (dir != DIR_NONE) (void)count_add(&dirs->dirs[dir].replicas, 1);
     return dir;
@@ -183,8 +186,27 @@ static void sync_topic(struct shard *s, const struct meta_topic *topic)
         sync_partition(s, topic, (int32_t)i, true);
 }
 
+/* Before the image is current, it may have a setting that was deleted long ago. */
+static uint32_t cordoned_dirs(const struct shard *s)
+{
+    return s->is_current ? cordon_in_force(s->options, &s->image) : s->options->cordoned_dirs;
+}
+
+static void sync_cordons(struct shard *s)
+{
+    uint32_t dirs = cordoned_dirs(s);
+    for (uint32_t i = 0; i < s->options->log_dir_count; i++) {
+        bool is_cordoned = (dirs >> i & 1) != 0;
+        if (s->number == 1 && is_cordoned != s->host.dirs[i].is_cordoned)
+            log_info(s->env, "log directory %s is %scordoned", s->options->log_dirs[i],
+                     is_cordoned ? "" : "no longer ");
+        s->host.dirs[i].is_cordoned = is_cordoned;
+    }
+}
+
 static void sync_all(struct shard *s)
 {
+    sync_cordons(s);
     /* Deletions come first: a new topic may have the same name. */
     struct partition *p, *after;
     HASH_ITER(hh, s->partitions, p, after)
@@ -427,6 +449,7 @@ void image_on_records(struct shard *s, struct post_records *post)
     note_self(s);
     copy_voters(s, &post->voters);
     post->isr_missing_count = isr_missing_count(s);
+    post->cordoned_dirs = cordoned_dirs(s);
 }
 
 void image_on_snapshot(struct shard *s, struct post_snapshot *post)
@@ -456,4 +479,5 @@ void image_on_snapshot(struct shard *s, struct post_snapshot *post)
     note_self(s);
     copy_voters(s, &post->voters);
     post->isr_missing_count = isr_missing_count(s);
+    post->cordoned_dirs = cordoned_dirs(s);
 }

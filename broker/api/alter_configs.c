@@ -6,6 +6,7 @@
 
 #include "broker/api/described.h"
 #include "broker/api/handlers.h"
+#include "broker/log_dirs/cordon.h"
 #include "common/base/check.h"
 #include "common/base/zeroed.h"
 #include "common/tls/tls_context.h"
@@ -116,7 +117,7 @@ static bool decode(struct shard *s, struct request *r, struct slice body, struct
     return true;
 }
 
-/* A value that the request gives to a listener's key. */
+/* A value that the request sets or appends. `key` is only for the key of a listener. */
 struct setting {
     struct slice broker;
     struct slice name;
@@ -126,9 +127,15 @@ struct setting {
 
 typedef bool setting_test(const struct preview *p, const struct setting *x, char *message);
 
+static bool is_cordon(const struct setting *x)
+{
+    return slice_equal(x->name, slice_of_text(BROKER_CORDONED));
+}
+
 static bool passes(const struct preview *p, struct setting x, setting_test *test, char *message)
 {
-    return x.value.data != NULL && listener_key_parse(x.name, &x.key) && test(p, &x, message);
+    if (x.value.data == NULL) return false;
+    return (is_cordon(&x) || listener_key_parse(x.name, &x.key)) && test(p, &x, message);
 }
 
 /* Returns whether one of the request's settings passes the test. */
@@ -141,7 +148,9 @@ static bool find_setting(const struct preview *p, setting_test *test, char *mess
         for (int32_t j = 0; j < changes[i].configs.count; j++) {
             struct setting x = {
                 .broker = changes[i].resource_name, .name = c[j].name, .value = c[j].value};
-            if (c[j].config_operation == CONFIG_OP_SET && passes(p, x, test, message)) return true;
+            bool adds = c[j].config_operation == CONFIG_OP_SET ||
+                        (c[j].config_operation == CONFIG_OP_APPEND && is_cordon(&x));
+            if (adds && passes(p, x, test, message)) return true;
         }
     }
     const struct alter_configs_request_resource *all = p->resources.items;
@@ -180,10 +189,28 @@ static bool is_controller_rule(const struct preview *p, const struct setting *x)
            config_trim(x->value).size > 0 && is_new(p, x, NULL);
 }
 
+static bool names_unknown_directory(const struct preview *p, const struct setting *x, char *message)
+{
+    char id[16];
+    (void)snprintf(id, sizeof id, "%d", p->s->options->id);
+    if (!slice_equal(x->broker, slice_of_text(id)) || !is_new(p, x, NULL)) return false;
+
+    struct slice unknown = x->value;
+    const char *value = text_of(p->s, x->value);
+    if (value != NULL && memchr(x->value.data, 0, x->value.size) == NULL)
+        (void)cordon_parse(p->s->options, value, &unknown);
+    (void)snprintf(message, REFUSAL_SIZE,
+                   "nothing was changed: " BROKER_CORDONED
+                   " names %.*s, which is not in the log.dirs of broker %s",
+                   SLICE_TEXT(unknown), id);
+    return unknown.size > 0;
+}
+
 /* The controller checks the registered listeners of other brokers. It relies on this broker for
  * its own keys, and for a cluster default of HTTPS. */
 static bool is_refused(const struct preview *p, const struct setting *x, char *message)
 {
+    if (is_cordon(x)) return names_unknown_directory(p, x, message);
     if (is_controller_rule(p, x)) {
         (void)snprintf(message, REFUSAL_SIZE,
                        "nothing was changed: %.*s " LISTENER_KEYS_NOT_FOR_CONTROLLERS,

@@ -45,6 +45,10 @@ static void add_topic(struct shard *s, struct route *route, uint32_t dir, int16_
         struct op *op = route_add(route, topic != NULL ? topic->id : (struct uuid){0}, numbers[i]);
         op->move_dir.dir = dir;
         op->error = !exists ? KAFKA_UNKNOWN_TOPIC_OR_PARTITION : error;
+        /* For an existing replica, the mover decides. */
+        if (op->error == KAFKA_NONE && s->host.dirs[dir].is_cordoned &&
+            !id_set_has(&topic->partitions[numbers[i]].replicas, s->options->id))
+            op->error = KAFKA_INVALID_REPLICA_ASSIGNMENT;
     }
 }
 

@@ -71,6 +71,7 @@ static bool fill_dir(struct shard *s, const struct request *r, uint32_t dir,
     const struct host_dir *d = &s->host.dirs[dir];
     kafka_defaults(&schema_describe_log_dirs_response_result, out);
     out->log_dir = slice_of_text(s->options->log_dirs[dir]);
+    out->is_cordoned = d->is_cordoned;
     if (d->is_offline) {
         out->error_code = KAFKA_KAFKA_STORAGE_ERROR;
         return true;

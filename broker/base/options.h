@@ -90,6 +90,7 @@ struct broker_options {
     struct node_options node;
     uint32_t log_dir_count;
     char log_dirs[BROKER_DIRS_MAX][FS_PATH_MAX / 2];
+    uint32_t cordoned_dirs;    /* cordoned.log.dirs of the file (log_dirs/cordon.h). */
     uint32_t open_files_max;   /* log.open.files.max: of segments, of all shards; 262144 */
     uint32_t open_files_limit; /* The limit above it, from the file limit of the process. */
     uint32_t connection_limit; /* The descriptors that remain for connections; 0: unknown. */

@@ -51,8 +51,9 @@ enum post_kind {
     POST_FETCH_REPORT,  /* shard -> owner: a follower has fetched in its session. */
 };
 
-/* The controllers that the metadata name. Filled in by shard 1 when it has applied the post, as is
- * `isr_missing_count`, that of this broker's meta_broker. */
+/* The controllers that the metadata name. Filled in by shard 1 when it has applied the post, as are
+ * `isr_missing_count`, that of this broker's meta_broker, and `cordoned_dirs` (log_dirs/cordon.h).
+ */
 struct post_voters {
     uint32_t count;
     struct node_voter items[META_VOTERS_MAX];
@@ -67,6 +68,7 @@ struct post_records {
     struct buf *batches; /* Record batches, one after the other; one metadata change each. */
     struct post_voters voters;
     uint32_t isr_missing_count;
+    uint32_t cordoned_dirs;
 };
 
 struct post_snapshot {
@@ -76,6 +78,7 @@ struct post_snapshot {
     struct buf *image;
     struct post_voters voters;
     uint32_t isr_missing_count;
+    uint32_t cordoned_dirs;
 };
 
 struct post_session {

@@ -27,6 +27,7 @@ struct link *link_open(struct env *env, const struct broker_options *options)
     env_random(env, &l->secret, sizeof l->secret);
     l->prng = prng_from_seed(seed);
     l->warn_due_ms = env_now_ms(env) + WARN_FIRST_MS;
+    l->cordoned_dirs = options->cordoned_dirs;
     l->voter_count = options->voter_count;
     memcpy(l->voters, options->voters, options->voter_count * sizeof l->voters[0]);
     l->voter = (uint32_t)prng_range(&l->prng, 0, options->voter_count - 1);
@@ -189,10 +190,20 @@ static void on_offline_dir(struct link *l, struct post_offline_dir *post)
     env_give_back(l->env, &post->post);
 }
 
+static void on_post_back(struct link *l, struct post *post)
+{
+    uint32_t cordoned_dirs = l->cordoned_dirs;
+    if (!link_on_post_back(l, post)) return;
+
+    /* The controller learns of a cordon before it answers the client that has set it. */
+    if (l->cordoned_dirs != cordoned_dirs && l->phase == LINK_SERVING) link_send_heartbeat(l);
+    link_send_applied(l);
+}
+
 static void on_post(struct link *l, struct post *post)
 {
     if (post->is_back) {
-        if (link_on_post_back(l, post)) link_send_applied(l);
+        on_post_back(l, post);
     } else if (post->link.kind == POST_LOG_ENDS) {
         link_send_log_ends(l, (struct post_log_ends *)(void *)post);
     } else if (post->link.kind == POST_REPLICA_DISKS) {

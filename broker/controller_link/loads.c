@@ -65,7 +65,8 @@ static void fill_dirs(const struct link *l, struct rpc_dir_load *out)
         out[i] = (struct rpc_dir_load){.path = slice_of_text(l->options->log_dirs[i]),
                                        .used_bytes = part_of(space->used_bytes - removed, count),
                                        .free_bytes = part_of(space->free_bytes + removed, count),
-                                       .is_offline = l->is_dir_offline[i]};
+                                       .is_offline = l->is_dir_offline[i],
+                                       .is_cordoned = (l->cordoned_dirs >> i & 1) != 0};
     }
 }
 

@@ -224,12 +224,14 @@ bool link_on_post_back(struct link *l, struct post *post)
     if (post->link.kind == POST_RECORDS) {
         struct post_records *p = (struct post_records *)(void *)post;
         on_applied_by(l, p->shard, p->last_index);
+        if (p->voters.count > 0) l->cordoned_dirs = p->cordoned_dirs;
         if (p->voters.count > 0) link_set_voters(l, &p->voters);
         if (p->voters.count > 0) l->readiness.missing_count = p->isr_missing_count;
         is_applied = true;
     } else if (post->link.kind == POST_SNAPSHOT) {
         struct post_snapshot *p = (struct post_snapshot *)(void *)post;
         on_applied_by(l, p->shard, p->index);
+        if (p->voters.count > 0) l->cordoned_dirs = p->cordoned_dirs;
         if (p->voters.count > 0) link_set_voters(l, &p->voters);
         if (p->voters.count > 0) l->readiness.missing_count = p->isr_missing_count;
         is_applied = true;

@@ -102,6 +102,14 @@ uint64_t link_heartbeat_pause_ms(const struct link *l)
     return l->options->heartbeat_ms < most_ms ? l->options->heartbeat_ms : most_ms;
 }
 
+static bool is_cordoned(const struct link *l)
+{
+    for (uint32_t i = 0; i < l->options->log_dir_count; i++) {
+        if (!l->is_dir_offline[i] && (l->cordoned_dirs >> i & 1) == 0) return false;
+    }
+    return !CANARY(cordon_unreported);
+}
+
 void link_send_heartbeat(struct link *l)
 {
     uint64_t now_ms = env_now_ms(l->env);
@@ -115,6 +123,7 @@ void link_send_heartbeat(struct link *l)
     msg.heartbeat.wants_stop = l->is_stopping;
     msg.heartbeat.replicas_max = l->options->memory.replicas_max;
     msg.heartbeat.partitions_max = l->options->memory.partitions_max;
+    msg.heartbeat.is_cordoned = is_cordoned(l);
     msg.heartbeat.shard_count = l->options->shard_count;
     for (uint32_t n = 1; n <= l->options->shard_count; n++) {
         const struct link_shard *s = &l->shards[n];

@@ -124,6 +124,7 @@ struct link {
     struct dir_file_job *files[DIR_FILE_KINDS][BROKER_DIRS_MAX]; /* NULL: not being written. */
     struct log_dirs *dirs;                                       /* Lent to the shards. */
     bool is_dir_offline[BROKER_DIRS_MAX];
+    uint32_t cordoned_dirs; /* As the first shard has reported them (log_dirs/cordon.h). */
 
     uint32_t voter_count;
     struct node_voter voters[BROKER_VOTERS_MAX + LINK_HINTS_MAX]; /* First the configured ones. */

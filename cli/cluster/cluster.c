@@ -123,9 +123,9 @@ static void print_controllers(const struct response *responses, size_t count, co
     }
 }
 
-static void print_broker(const json_t *b, bool is_terminal)
+static void print_broker(const json_t *b, int width, bool is_terminal)
 {
-    char address[288], applied[24] = "-", epoch[24];
+    char address[288], applied[24] = "-", epoch[24], state[STATE_SIZE];
     /* Brokers report it only to the active controller. 0: no report. */
     if (status_number(b, "applied_index") > 0)
         snprintf(applied, sizeof applied, "%lld", status_number(b, "applied_index"));
@@ -140,9 +140,9 @@ static void print_broker(const json_t *b, bool is_terminal)
         snprintf(address, sizeof address, "%.200s:%lld", *host != 0 ? host : "localhost", port);
     else
         snprintf(address, sizeof address, "%.200s", host); /* Only the broker itself reports it. */
-    table_row(colour, "%-6lld %-22s %-7s %-8s %-8lld %-17lld %s", status_number(b, "id"), address,
-              number_text(b, "epoch", epoch), broker_state_name(b), status_number(b, "leaders"),
-              status_number(b, "isr_short"), applied);
+    table_row(colour, "%-6lld %-22s %-7s %-*s %-8lld %-17lld %s", status_number(b, "id"), address,
+              number_text(b, "epoch", epoch), width, state_cell(b, broker_state_name(b), state),
+              status_number(b, "leaders"), status_number(b, "isr_short"), applied);
 }
 
 /* Sorts the list by id. The caller owns it. */
@@ -227,8 +227,10 @@ static void print_brokers(json_t *brokers, const json_t *leader)
     bool is_terminal = isatty(STDOUT_FILENO) == 1;
     size_t i = 0;
     const json_t *b = NULL;
-    puts("\nBROKER ADDRESS                EPOCH   STATE    LEADERS  UNDER-REPLICATED  APPLIED");
-    json_array_foreach(brokers, i, b) print_broker(b, is_terminal);
+    int width = state_width(brokers, 8);
+    printf("\nBROKER ADDRESS                EPOCH   %-*s LEADERS  UNDER-REPLICATED  APPLIED\n",
+           width, "STATE");
+    json_array_foreach(brokers, i, b) print_broker(b, width, is_terminal);
     if (leader == NULL) return;
     long long leaderless = (long long)count_leaderless(brokers, leader);
     printf("\n%lld topics, %lld partitions\n", status_number(leader, "topics"),
@@ -374,7 +376,8 @@ int verb_cluster(int argc, char **argv)
                    "  COMMIT, APPLIED   last committed and last applied index of the metadata log\n"
                    "  LAG               entries by which a controller is behind the leader\n"
                    "  STATE             serving, drained, stopping, or fenced (down, starting, or\n"
-                   "                    unable to reach the controllers)\n"
+                   "                    unable to reach the controllers); cordoned: it gets no\n"
+                   "                    new replicas\n"
                    "  LEADERS           partitions that the broker leads\n"
                    "  UNDER-REPLICATED  those of them with replicas that are not in sync\n\n"
                    "Brokers do not know all of these values. An unknown one is shown as -.",

@@ -311,6 +311,8 @@ static void on_heartbeat(struct controller *c, struct controller_conn *conn,
         struct liveness_broker *live = liveness_find(&c->liveness, id);
         live->replicas_max = msg->heartbeat.replicas_max;
         live->partitions_max = msg->heartbeat.partitions_max;
+        /* What the metadata says is not kept, because it can change while the broker is down. */
+        live->is_cordoned = msg->heartbeat.is_cordoned && !broker_is_cordoned(&c->committed, id);
         if (msg->heartbeat.wants_stop && !b->stopping && slices_may_begin(c)) begin_stop(c, id);
 
         reply.heartbeat_reply.epoch = msg->heartbeat.epoch;

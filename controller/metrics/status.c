@@ -102,6 +102,9 @@ static json_t *brokers_json(const struct controller *c)
         (void)json_object_set_new(o, "stopping", json_boolean(b->stopping));
         (void)json_object_set_new(o, "drained",
                                   json_boolean(broker_is_drained(&c->committed, b->id)));
+        bool is_cordoned =
+            broker_is_cordoned(&c->committed, b->id) || (seen != NULL && seen->is_cordoned);
+        (void)json_object_set_new(o, "cordoned", json_boolean(is_cordoned));
         (void)json_object_set_new(o, "host", masked_json(c, at->host));
         (void)json_object_set_new(o, "port", json_integer(at->port));
         (void)json_object_set_new(o, "rack", masked_json(c, b->rack));

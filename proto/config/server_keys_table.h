@@ -130,8 +130,8 @@ X("controller.quota.window.size.seconds", NUMBER, SECURITY, BOTH, "1", 1, 3600,
   "duration of a sample for the quota of controller mutations")
 X("controller.socket.timeout.ms", NUMBER, NO_EFFECT, BOTH, NULL, -1, INT32_MAX,
   "broker.session.timeout.ms applies instead")
-X("cordoned.log.dirs", TEXT, REFUSED, BOTH, "", 0, 0,
-  "use `jackdaw disks` to move replicas out of a directory")
+X("cordoned.log.dirs", WORDS, SUPPORTED, BROKER, "", 0, 0,
+  "entries of log.dirs that get no new replicas, or * for all; a dynamic value overrides it")
 X("create.topic.policy.class.name", TEXT, REFUSED, BOTH, "", 0, 0, NO_PLUGIN)
 X("default.leader.racks", TEXT, SEED, BOTH, NULL, 0, 0, NULL)
 X("default.replication.factor", TEXT, SEED, BOTH, NULL, 0, 0, NULL)

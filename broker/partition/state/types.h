@@ -183,6 +183,7 @@ struct host_dir {
     bool is_reported;          /* Its partitions have failed, and the controller link knows. */
     bool is_slow;              /* It does not respond (disks.h). */
     bool is_full;              /* Only the reserve is free. */
+    bool is_cordoned;          /* It takes no new replicas (log_dirs/cordon.h). */
     bool checkpoint_is_due;    /* A checkpoint must be written immediately. */
     uint64_t stalled_ms;       /* How long its slowest lane has not responded. */
     struct dirty_budget dirty; /* Dirty bytes of the journals of this shard. */

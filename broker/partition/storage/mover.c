@@ -375,6 +375,8 @@ static int16_t begin(struct partition *p, uint32_t dir, bool is_automatic, struc
     *space = (struct move_space){0};
     if (p->host->dirs[dir].is_offline || p->state == PARTITION_FAILED)
         return KAFKA_KAFKA_STORAGE_ERROR;
+    /* Naming the current directory cancels a move. */
+    if (p->host->dirs[dir].is_cordoned && p->dir != dir) return KAFKA_INVALID_REPLICA_ASSIGNMENT;
     if (p->state != PARTITION_READY && p->state != PARTITION_TRUNCATING)
         return KAFKA_REPLICA_NOT_AVAILABLE;
     if (p->mover.move != NULL && p->mover.move->dir == dir && !p->mover.move->is_cancelled) {
