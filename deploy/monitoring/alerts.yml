@@ -85,9 +85,23 @@ groups:
         annotations:
           summary: "Partitions with a replica that is not in sync: {{ $value }}"
           action: >-
-            `jackdaw why PARTITION` shows the cause. It is expected while `jackdaw partitions moves` lists the
-            partition. Restart no other broker until the replicas have caught up.
+            `jackdaw why PARTITION` shows the cause. `jackdaw balance` says when the replicas of a broker that is
+            down are rebuilt. Restart no other broker until the replicas have caught up.
           manual: docs/operations.md#maintenance
+
+      - alert: JackdawBalancerStuck
+        expr: >-
+          max by (cluster) (
+            jackdaw_controller_balancer_unsolved{kind=~"no_leader|no_broker|full_dirs"}
+            or jackdaw_controller_balancer_moves_too_slow) > 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "The balancer cannot rebuild a replica, relieve a disk or end a move"
+          action: >-
+            `jackdaw why` says which. Add a broker or disk space. If a move cannot catch up with its producers,
+            raise balancer.bytes.per.second.
+          manual: docs/monitoring.md#the-balancer
 
   - name: jackdaw-disks
     rules:
