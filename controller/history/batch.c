@@ -170,6 +170,18 @@ static bool is_reassigned(const struct meta_partition *from, const struct meta_r
            from->replicas.ids[0] != to->partition.replicas.ids[0];
 }
 
+/* The metadata lose the old order of the replicas when a move begins. */
+static void restore_order(const struct reading *r, struct history_step *step)
+{
+    const struct history_change *c =
+        history_last_change(r->topic, step->partition, HISTORY_BEGINS_MOVE);
+    struct history_step begin;
+    if (c == NULL) return;
+
+    history_change_step(c, &begin);
+    if (id_set_equal(&begin.from, &step->from)) step->from = begin.from;
+}
+
 /* Adds to the step whether a move of the balancer begins or ends. */
 static void compare_moves(const struct reading *r, const struct meta_partition *from,
                           const struct meta_record *to, struct history_step *step)
@@ -193,6 +205,7 @@ static void compare_moves(const struct reading *r, const struct meta_partition *
     step->move_reason = (uint8_t)(was_moving ? from->move_reason : to->partition.move_reason);
     step->from = id_set_without(&from->replicas, &from->adding);
     step->to = was_moving ? old_target : target;
+    if (was_moving) restore_order(r, step);
     if ((step->flags & HISTORY_COMPLETES_MOVE) && (step->flags & HISTORY_REQUESTS_HANDOVER) &&
         step->leader == step->leader_before)
         step->handover = HISTORY_FOR_MOVE;

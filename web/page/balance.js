@@ -25,7 +25,8 @@ function balanceFindings() {
 
 function balanceVerdict(balance) {
   const running = balance.running_count + balance.running_dir_count, why = balance.why && sentence(`moves wait: ${balance.why}`);
-  const moves = `${plural(running, "move", "is", "are")} in progress, and ${number(balance.planned_count)} more ${balance.planned_count === 1 ? "is" : "are"} planned. `;
+  const moves = [running > 0 && `${plural(running, "move", "is", "are")} in progress. `,
+    balance.planned_count > 0 && `${plural(balance.planned_count, "move", "has", "have")} not begun. `];
   const [level, title, ...text] = {
     off: ["info", "Off.", "The balancer neither plans nor moves anything by itself."],
     idle: balance.planned_ms === 0 ? ["info", "No plan yet."]
@@ -78,7 +79,7 @@ function balanceMovesCard(title, balance, which) {
 
 function balanceCommands(balance) {
   const isRunning = balance.running_count + balance.running_dir_count > 0;
-  return card("Commands", null, commandList([
+  return commands(isProposal(balance) ? "Commands to apply the plan" : "Commands for the balancer", [
     ["Make a new plan, and show it", command("balance")],
     balance.planned_count > 0 && balance.state !== "moving" && ["Carry out the plan, and show the progress", command("balance apply")],
     balance.is_paused ? ["Let the balancer go on", command("balance resume")]
@@ -87,7 +88,7 @@ function balanceCommands(balance) {
     balance.too_slow_count > 0 && ["Raise the limit",
       command("configs set", ["cluster", placeholder("BYTES", `balancer.${balance.is_applying ? "apply." : ""}bytes.per.second=`)])],
     balance.mode !== "on" && ["Heal and balance without asking", command("configs set", ["cluster", "balancer.mode=on"])],
-  ]));
+  ]);
 }
 
 function balanceView() {
@@ -101,11 +102,11 @@ function balanceView() {
       facts([["Mode", balance.mode], ["Limit for each broker", `${bytes(balance.rate)}/s`],
         ["Healing begins after", balance.heal_delay_ms < 0 ? "never" : duration(balance.heal_delay_ms)],
         ["Last plan", balance.planned_ms === 0 ? UNKNOWN : ago(balance.planned_ms)]]),
+      balanceCommands(balance),
       balanceBrokersCard(balance),
       balanceMovesCard("Moves in progress", balance, "running"),
       balanceMovesCard("Planned moves", balance, "planned"),
       rightsNote("moves of topics"),
-      balanceCommands(balance),
       card("Recent moves", anchor(["events"], filter, "All"),
         loaded(useEvents({ ...filter, limit: BALANCE_EVENTS_SHOWN }), ({ events }) => eventList(events, filter, "The balancer has moved nothing."))),
     ]),
