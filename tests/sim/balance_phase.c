@@ -3,7 +3,7 @@
 #include "proto/config/topic_configs.h"
 #include "tests/sim/oracles/balancer.h"
 
-#define BALANCE_MAX_MS 240000u
+#define BALANCE_MAX_MS 120000u
 #define STEP_MS 100u
 #define QUIET_INTERVALS 15 /* Longer than any wait of the balancer. */
 #define FOREVER_US (3600ull * 1000 * 1000)
