@@ -135,6 +135,7 @@ struct shard_metrics {
     uint64_t memory_frames_bytes;
     uint64_t memory_waits;
     uint64_t replication_bytes;
+    uint64_t follower_read_bytes;
     uint64_t connections_rejected;
     uint64_t logins_pending;
     uint64_t reauthentications;

@@ -57,6 +57,7 @@
 
 #define OTHER_NUMBERS(X)                            \
     X(replication_bytes, REPLICATION_BYTES)         \
+    X(follower_read_bytes, FOLLOWER_READ_BYTES)     \
     X(connections_rejected, REJECTED)               \
     X(logins_pending, LOGINS_PENDING)               \
     X(reauthentications, REAUTHENTICATIONS)         \

@@ -22,6 +22,8 @@
     X(BYTES_IN, COUNTER, "produced_bytes_total", "", "bytes_in", "Bytes of their batches.")        \
     X(REPLICATION_BYTES, COUNTER, "replication_sent_bytes_total", "", "",                          \
       "Bytes of batches sent to followers.")                                                       \
+    X(FOLLOWER_READ_BYTES, COUNTER, "follower_consumed_bytes_total", "", "",                       \
+      "Bytes of batches sent to consumers from partitions followed here.")                         \
     X(TOPIC_RECORDS_IN, COUNTER, "topic_produced_records_total", "topic", "",                      \
       "Records appended to partitions led here.")                                                  \
     X(TOPIC_BYTES_IN, COUNTER, "topic_produced_bytes_total", "topic", "",                          \

@@ -135,6 +135,7 @@ void metrics_on_fetched(struct shard *s, const struct op *op)
         s->numbers.replication_bytes += range->size;
         return;
     }
+    if (op->fetch.is_from_follower) s->numbers.follower_read_bytes += range->size;
     int64_t first = op->fetch.offset > range->first_offset ? op->fetch.offset : range->first_offset;
     uint64_t *counts = traffic_of(&s->host.traffic, &op->topic_id);
     if (range->end_offset > first)
