@@ -309,3 +309,123 @@ Test(cluster_moves, a_move_between_directories_ends_under_steady_writes)
     cr_expect_eq(cluster_rig_await(&r), KAFKA_NONE);
     cluster_rig_close(&r);
 }
+
+/* ---- The balancer's throttle ---- */
+
+static void start_balancer(struct cluster_rig *r, uint64_t rate)
+{
+    set_number(r, BALANCER_RATE, rate);
+    set_text(r, NULL, BALANCER_MODE, "on");
+    for (int i = 0; i < 1000 && image_of(r)->totals.balancing == 0; i++) cluster_rig_run_ms(r, 10);
+    cr_assert_gt(image_of(r)->totals.balancing, 0);
+}
+
+Test(cluster_moves, the_rate_of_the_balancer_holds_whatever_users_throttle)
+{
+    EACH_SHAPE(shape)
+    {
+        struct cluster_rig r;
+        open_filled(&r, 2, 1, shape);
+        list_all_replicas(&r);
+        set_number(&r, LEADER_RATE, 1);
+        set_number(&r, FOLLOWER_RATE, 1);
+        start_balancer(&r, RATE);
+        measure(&r, BALANCER_RATE, NULL, BALANCER_RATE);
+        cluster_rig_close(&r);
+    }
+}
+
+Test(cluster_moves, the_rates_of_a_user_and_of_the_balancer_add_up)
+{
+    struct cluster_rig r;
+    open_filled(&r, 2, 1, &(struct shape){6, 100, 10000});
+    list_all_replicas(&r);
+    set_number(&r, LEADER_RATE, RATE);
+    set_number(&r, FOLLOWER_RATE, RATE);
+    start_balancer(&r, RATE);
+    reassign(&r, 1, (struct array){(int32_t[]){1, 2}, 2});
+    cr_assert_gt(image_of(&r)->totals.balancing, 0);
+    expect_rate(&r, 2 * RATE, "both");
+    cluster_rig_close(&r);
+}
+
+Test(cluster_moves, the_balancer_does_not_throttle_a_restarted_broker)
+{
+    struct cluster_rig r;
+    open_filled(&r, 3, 1, &(struct shape){6, 10, 10000});
+    reassign(&r, 6, (struct array){(int32_t[]){1, 2}, 2});
+    cluster_rig_run_ms(&r, 1000);
+    start_balancer(&r, 1024);
+    sim_node_kill(r.cluster.brokers[1].node);
+    cluster_rig_run_ms(&r, 500);
+    const struct meta_topic *t = meta_topic_by_id(image_of(&r), r.topic_id);
+    for (int32_t i = 0; i < 300; i++) cluster_rig_write(&r, i % 6);
+    cluster_start_all(&r.cluster);
+    cluster_rig_run_ms(&r, 2000);
+    cr_assert_gt(image_of(&r)->totals.balancing, 0);
+    for (uint32_t i = 0; i < 6; i++) cr_expect(id_set_has(&t->partitions[i].isr, 2), "%u", i);
+    cluster_rig_close(&r);
+}
+
+/* ---- Load reports ---- */
+
+static const struct planner_input *next_report(struct cluster_rig *r)
+{
+    cluster_rig_run_ms(r, 2500);
+    const struct planner_input *input = &cluster_active(&r->cluster)->balancer_view.input;
+    cr_assert_eq(input->broker_count, 1);
+    return input;
+}
+
+Test(cluster_moves, a_report_has_sizes_directories_and_rates)
+{
+    struct cluster_rig r;
+    open_filled(&r, 1, 2, &shapes[1]);
+    set_text(&r, NULL, BALANCER_MODE, "propose");
+    const struct planner_input *input = next_report(&r);
+    cr_assert_eq(input->partition_count, shapes[1].partition_count);
+    for (int32_t i = 0; i < (int32_t)input->partition_count; i++) {
+        const struct partition *p = cluster_rig_partition(&r, i);
+        cr_expect_eq(input->partitions[i].size_bytes, (int64_t)journal_size_bytes(p->journal));
+        cr_expect_eq(input->partitions[i].dirs[0], p->dir);
+    }
+    r.value = slice_of(value, RATE / 50);
+    for (int i = 0; i < 200; i++) {
+        cluster_rig_produce(&r, 1);
+        cluster_rig_run_ms(&r, 20);
+    }
+    cr_expect_eq(input->partitions[0].in_rate, 0);
+    int64_t rate = input->partitions[1].in_rate;
+    cr_expect(rate >= RATE * 9 / 10 && rate <= RATE * 12 / 10, "%d", (int)rate);
+    cr_expect_eq(input->partitions[1].out_rate, 0);
+    cr_expect_eq(next_report(&r)->partitions[1].in_rate, 0);
+    cluster_rig_close(&r);
+}
+
+static int64_t reported_use(struct cluster_rig *r)
+{
+    const struct planner_broker *b = &next_report(r)->brokers[0];
+    cr_assert_eq(b->dir_count, 2);
+    return b->dirs[0].used_bytes + b->dirs[1].used_bytes;
+}
+
+Test(cluster_moves, a_deleted_topic_counts_as_free_space_once)
+{
+    struct cluster_rig r;
+    open_filled(&r, 1, 2, &shapes[1]);
+    set_text(&r, NULL, BALANCER_MODE, "propose");
+    const struct sim_node *node = r.cluster.brokers[0].node;
+    int64_t topic_bytes = 6 * 25 * 40000, margin = topic_bytes / 20;
+    cr_expect_lt(llabs(reported_use(&r) - (int64_t)sim_disk_used(node)), margin);
+
+    struct delete_topics_request_topic topic = {.topic_id = r.topic_id};
+    cluster_rig_send(&r, KAFKA_API_DELETE_TOPICS,
+                     &(struct delete_topics_request){.topics = {&topic, 1}, .timeout_ms = 10000});
+    cr_assert_eq(cluster_rig_await(&r), KAFKA_NONE);
+    int64_t used = reported_use(&r);
+    cr_expect_lt(llabs(used + topic_bytes - (int64_t)sim_disk_used(node)), margin);
+    cluster_rig_run_ms(&r, 65000);
+    cr_expect_lt(llabs(reported_use(&r) - (int64_t)sim_disk_used(node)), margin);
+    cr_expect_lt(llabs(reported_use(&r) - used), margin);
+    cluster_rig_close(&r);
+}
