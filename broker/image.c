@@ -9,12 +9,14 @@
 #include "broker/maintenance/deleted_replicas.h"
 #include "broker/partition/partition.h"
 #include "broker/partition/storage/config.h"
+#include "broker/partition/storage/space.h"
 #include "broker/services.h"
 #include "broker/state/directory_users.h"
 #include "broker/state/preferences.h"
 #include "broker/unused_configs.h"
 #include "common/base/check.h"
 #include "common/base/hash_table.h"
+#include "proto/config/topic_configs.h"
 #include "proto/kafka/kafka_batch.h"
 
 #define NAMES_SIZE 900 /* Per log line. */
@@ -69,21 +71,11 @@ static bool halt_diverged(struct shard *s, const struct record_batch_header *h, 
     return false;
 }
 
-/* Prefers the directories that are not cordoned, and then those that are not full. */
-static uint32_t fewest_replicas(const struct shard *s)
+static uint32_t best_dir(const struct shard *s)
 {
-    uint32_t best = DIR_NONE;
-    uint64_t fewest = UINT64_MAX;
-    for (uint32_t i = 0; i < s->options->log_dir_count; i++) {
-        const struct host_dir *d = &s->host.dirs[i];
-        uint64_t replicas = count_get(&s->host.log_dirs->dirs[i].replicas);
-        if (d->is_full) replicas += UINT32_MAX;
-        if (d->is_cordoned) replicas += 2ull * UINT32_MAX;
-        if (d->is_offline || replicas >= fewest) continue;
-        fewest = replicas;
-        best = i;
-    }
-    return best;
+    bool has_choice = s->options->log_dir_count > 1;
+    int64_t percentage_max = has_choice ? cluster_config_number(&s->image, BALANCER_DISK_MAX) : 100;
+    return space_choose_dir(&s->host, (uint64_t)percentage_max);
 }
 
 /* Returns which of two same-name directories belongs to the topic. DIR_NONE: an operator must
@@ -99,8 +91,8 @@ static uint32_t choose_duplicate(const struct dir_entry *entry, struct uuid topi
     return DIR_NONE;
 }
 
-/* Returns the log directory in which the replica was found at the start. For a new replica, as in
- * Kafka, returns the requested directory or the one with the fewest replicas. DIR_NONE: the replica
+/* Returns the log directory in which the replica was found at the start. For a new replica,
+ * returns the requested directory or the best one. DIR_NONE: the replica
  * may be in an offline directory. */
 static uint32_t choose_dir(struct shard *s, const struct meta_topic *t, int32_t number,
                            const char **why)
@@ -124,7 +116,7 @@ static uint32_t choose_dir(struct shard *s, const struct meta_topic *t, int32_t 
     }
     uint32_t dir = preferences_take(s, t->id, number);
     if (dir == DIR_NONE || s->host.dirs[dir].is_offline || s->host.dirs[dir].is_cordoned)
-        dir = fewest_replicas(s);
+        dir = best_dir(s);
     *why = "all log directories are offline";
     if (dir != DIR_NONE) (void)count_add(&dirs->dirs[dir].replicas, 1);
     return dir;

@@ -55,6 +55,35 @@ bool space_is_lacking(const struct partition *p)
     return p->has_failed_write && d->space.free_bytes < reserve_of(p->host, d) / 8;
 }
 
+/* Returns 0 for the best directories, and an odd number for those that are too full. */
+static uint32_t rank_of(const struct partition_host *host, uint32_t dir, uint64_t percentage_max)
+{
+    const struct host_dir *d = &host->dirs[dir];
+    uint64_t size = d->space.used_bytes + d->space.free_bytes;
+    bool is_above = size - estimated_free(host, dir) > size / 100 * percentage_max + size % 100;
+    return (d->is_cordoned ? 4u : 0u) + (d->is_full ? 3u : is_above ? 1u : 0u);
+}
+
+uint32_t space_choose_dir(const struct partition_host *host, uint64_t percentage_max)
+{
+    const struct log_dir *dirs = host->log_dirs->dirs;
+    uint32_t best = DIR_NONE, best_rank = UINT32_MAX;
+    for (uint32_t i = 0; i < host->options->log_dir_count; i++) {
+        uint32_t rank = rank_of(host, i, percentage_max);
+        if (host->dirs[i].is_offline || rank > best_rank) continue;
+        if (rank == best_rank) {
+            uint64_t room = estimated_free(host, i), best_room = estimated_free(host, best);
+            bool is_by_room = rank % 2 == 1 && room != best_room &&
+                              !fs_space_is_same(&host->dirs[i].space, &host->dirs[best].space);
+            bool has_fewer = count_get(&dirs[i].replicas) < count_get(&dirs[best].replicas);
+            if (is_by_room ? room < best_room : !has_fewer) continue;
+        }
+        best = i;
+        best_rank = rank;
+    }
+    return best;
+}
+
 void space_update(struct partition_host *host, uint32_t dir)
 {
     struct host_dir *d = &host->dirs[dir];

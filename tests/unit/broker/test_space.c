@@ -171,3 +171,37 @@ Test(space, compaction_may_use_half_of_the_reserve_of_a_full_disk)
     options.reserve_bytes = 0;
     cr_expect_eq(space_compaction_floor(&host, 0), 0, "there is none");
 }
+
+Test(space, a_new_replica_goes_below_the_limit_or_else_where_there_is_most_room)
+{
+    /* Directory 0 has fewer replicas. The sizes are in MiB. */
+    static const struct {
+        uint64_t used[2], free[2], id;
+        bool is_cordoned[2];
+        uint32_t chosen;
+    } cases[] = {
+        {.chosen = 0}, /* Before the first probe. */
+        {{800, 100}, {200, 900}, .chosen = 0},
+        {{801, 100}, {199, 900}, .chosen = 1},
+        {{8500, 700}, {1500, 300}, .chosen = 1},
+        {{850, 9000}, {150, 1000}, .chosen = 1},
+        {{9000, 850}, {1000, 150}, .chosen = 0},
+        {{901, 900}, {99, 100}, .id = 7, .chosen = 0}, /* Two probes of one file system. */
+        {{999, 900}, {1, 100}, .chosen = 1},
+        {{100, 999}, {900, 1}, .is_cordoned = {true, false}, .chosen = 1},
+    };
+    static struct log_dirs dirs;
+    host.log_dirs = &dirs;
+    count_set(&dirs.dirs[1].replicas, 1);
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        for (uint32_t dir = 0; dir < 2; dir++) {
+            probe(dir, (cases[i].used[dir] + cases[i].free[dir]) * MIB, cases[i].free[dir] * MIB);
+            host.dirs[dir].space.used_bytes = cases[i].used[dir] * MIB;
+            host.dirs[dir].space.id = cases[i].id;
+            host.dirs[dir].is_cordoned = cases[i].is_cordoned[dir];
+        }
+        cr_expect_eq(space_choose_dir(&host, 80), cases[i].chosen, "case %zu", i);
+    }
+    host.dirs[0].is_offline = host.dirs[1].is_offline = true;
+    cr_expect_eq(space_choose_dir(&host, 80), DIR_NONE);
+}
