@@ -8,7 +8,7 @@ cli = static_library('cli', files(
   'records/record_parse.c',
   'base/pairs.c', 'base/shell_line.c', 'client/advice.c', 'client/profile.c',
   'topics/move_file.c', 'base/amounts.c', 'base/partition_name.c', 'client/command_config.c', 'client/diagnose.c', 'base/display.c', 'local/secrets.c', 'client/store_pem.c', 'base/table.c', 'client/tcp.c',
-  'configs/values.c', 'topics/trim_file.c',
+  'configs/values.c', 'topics/progress.c', 'topics/trim_file.c',
 ), include_directories: root, link_with: [http_curl, security, config, meta, proto, common],
   dependencies: [rdkafka, jansson, openssl])
 
@@ -41,6 +41,8 @@ jackdaw_cli = executable('jackdaw', bench_sources, configs_sources, consume_sour
   'topics/details.c', 'topics/topics_trim.c',
   'records/produce_topic.c', 'records/produce_transaction.c',
   'local/local_grow.c',
+  'balance/show.c', 'balance/state.c', 'balance/verb.c', 'base/interrupt.c', 'cluster/plan_facts.c', 'cluster/remove.c', 'topics/mover.c',
+  'topics/topics_replicas.c',
   'import/keys.c', 'import/planner.c', 'import/verb.c', 'import/plan_overrides.c', 'import/plan_properties.c',
   'import/plan_transactions.c', 'import/txn_log.c', 'log/log_txns.c', 'log/repair_txns.c',
   'cluster/cordon.c', 'cluster/disks.c', 'txn/abort.c', 'txn/coordinators.c', 'txn/open.c', 'txn/session.c', 'txn/show.c', 'txn/verb.c',

@@ -26,6 +26,7 @@ struct verb {
     X(topics,    "any cluster",       "create, list, describe, watch, elect and delete topics")  \
     X(configs,   "any cluster",       "show and change settings of topics, brokers and groups")  \
     X(partitions, "any cluster",      "reassign partitions, and recover leaderless ones")        \
+    X(balance,   "any cluster",       "show, apply, pause and cancel the balancer's moves")      \
     X(brokers,   "any cluster",       "list, drain and remove brokers")                          \
     X(disks,     "any cluster",       "show log directories, move replicas between them")        \
     X(produce,   "any cluster",       "send lines as records")                                   \

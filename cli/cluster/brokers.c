@@ -11,22 +11,23 @@
 #include "cli/client/reach.h"
 #include "cli/client/where.h"
 #include "cli/cluster/cordon.h"
-#include "cli/cluster/plan.h"
+#include "cli/cluster/remove.h"
+#include "cli/configs/settings.h"
+#include "cli/topics/moves.h"
+#include "cli/topics/throttle.h"
 #include "cli/verbs.h"
-#include "proto/kafka/kafka_apis.h"
-#include "proto/msg/cluster/unregister_broker.h"
+#include "proto/config/key_names.h"
 
 #define POLL_US 50000
-#define UNPLACED_PRINTED_MAX 20u
-#define SIZES_TIMEOUT_MS 2000
-#define EXIT_STILL_UP 3
-#define DRAINED "broker.drained"
 
 struct brokers_options {
     struct where where;
     bool json;
     bool plan;
     bool wait;
+    bool if_exists;
+    const char *throttle;
+    int64_t bytes_per_s; /* Of `throttle`. */
     int64_t timeout_s;
 };
 
@@ -37,6 +38,7 @@ struct call {
     struct view v;
     json_t *brokers;
     json_int_t id; /* The broker that the command names; -1: none. */
+    json_t *ids;   /* Those that `remove` names instead. */
 };
 
 static int refresh(struct call *c)
@@ -85,23 +87,17 @@ static int list(struct call *c)
 
 /* ---- Draining. ---- */
 
-/* A NULL value restores the default. `why` (malloc'd) is set if the cluster refuses. Returns 0 or
- * -ERR_X. */
-static int set_drained(struct call *c, const char *value, char **why)
-{
-    return broker_set_key(&c->w, c->id, DRAINED, value, why);
-}
-
+/* A NULL value restores the default. */
 static int must_set_drained(struct call *c, const char *value)
 {
     if (wire_is_foreign(&c->w))
         return fail("brokers: " WIRE_FOREIGN ", and cannot drain a broker; its brokers hand "
                     "leadership over when they shut down");
 
-    char *why = NULL;
-    int status = set_drained(c, value, &why) == 0 ? EXIT_OK : fail("%s", why);
-    free(why);
-    return status;
+    const struct setting_change change = {BROKER_DRAINED, value, false};
+    int rc = settings_write_broker(&c->w, node_row(c->brokers, c->id), &change, 1, NULL);
+    if (rc == 0) return EXIT_OK;
+    return fail("%s%s", rc == -ERR_INVALID ? "" : "no broker answers: ", wire_error_text(rc));
 }
 
 static int wait_until_drained(struct call *c)
@@ -151,126 +147,13 @@ static int uncordon(struct call *c)
     return cordon_broker(&c->w, node_row(c->brokers, c->id), false);
 }
 
-/* ---- Removing. ---- */
-
-/* User topics first. */
-static void print_unplaced(const struct call *c, const json_t *unplaced)
+static int remove_all(struct call *c)
 {
-    size_t i = 0, count = 0;
-    const json_t *row = NULL;
-    for (int internal = 0; internal < 2; internal++) {
-        json_array_foreach(unplaced, i, row)
-        {
-            if ((strncmp(text_in(row, "topic"), "__", 2) == 0) != internal) continue;
-            if (count++ >= UNPLACED_PRINTED_MAX) continue;
-            fail(
-                "%s-%lld has %zu replicas, and no other broker is available to replace broker %lld",
-                text_in(row, "topic"), number_in(row, "partition"),
-                json_array_size(json_object_get(row, "replicas")), (long long)c->id);
-        }
-    }
-    if (count > UNPLACED_PRINTED_MAX) fail("... and %zu more", count - UNPLACED_PRINTED_MAX);
-}
-
-static int refuse_removal(const struct call *c, const json_t *unplaced)
-{
-    print_unplaced(c, unplaced);
-    return fail(
-        "broker %lld cannot be removed: first add a broker, start or undrain one that `jackdaw "
-        "brokers` shows as fenced or drained, or reduce the replication factor of these topics",
-        (long long)c->id);
-}
-
-static json_t *make_plan(struct call *c)
-{
-    json_t *unplaced = json_array(), *sizes = view_sizes(c->brokers, SIZES_TIMEOUT_MS);
-    json_t *plan = plan_removal(&c->v, c->brokers, sizes, c->id, unplaced);
-    if (plan == NULL) refuse_removal(c, unplaced);
-    json_decref(unplaced);
-    json_decref(sizes);
-    return plan;
-}
-
-/* Repeats until the broker has no replicas: topics may be created meanwhile. */
-static int move_everything(struct call *c)
-{
-    while (true) {
-        /* Other brokers may be leaving, too, and accept no replicas. */
-        if (refresh(c) != 0) return fail("no broker answers any more");
-        json_t *plan = make_plan(c);
-        if (plan == NULL) return EXIT_FAILED;
-        bool is_done = json_array_size(plan) == 0;
-        int status = EXIT_OK;
-        if (!is_done) {
-            print_plan(plan);
-            status = moves_submit(&c->w, plan, (uint32_t)c->o->timeout_s * 1000);
-            if (status == EXIT_OK) status = moves_wait(&c->w, plan, c->o->timeout_s);
-        }
-        json_decref(plan);
-        if (is_done || status != EXIT_OK) return status;
-    }
-}
-
-static int wait_until_down(struct call *c)
-{
-    uint64_t end_ms = clock_ms() + (uint64_t)c->o->timeout_s * 1000;
-    if (is_down(c->brokers, c->id)) return EXIT_OK;
-    printf("broker %lld has no replicas left: stop it now%s\n", (long long)c->id,
-           c->o->wait ? "" : ", then run this command again");
-    fflush(stdout);
-    while (c->o->wait && clock_ms() < end_ms) {
-        pause_us(POLL_US);
-        if (refresh(c) == 0 && is_down(c->brokers, c->id)) return EXIT_OK;
-    }
-    return EXIT_STILL_UP;
-}
-
-static int unregister(struct call *c)
-{
-    struct unregister_broker_request request = {.broker_id = (int32_t)c->id};
-    struct unregister_broker_response response;
-    int rc = wire_call(&c->w, KAFKA_API_UNREGISTER_BROKER, 0, &request, &response);
-    if (rc != 0) return fail("no broker answers: %s", wire_error_text(rc));
-    if (response.error_code != 0) {
-        return fail("%.*s", (int)response.error_message.size,
-                    (const char *)response.error_message.data);
-    }
-    printf("broker %lld is removed\n", (long long)c->id);
-    return EXIT_OK;
-}
-
-/* Drains the broker, so that it gets no new replicas. If the cluster refuses, no other broker has
- * its data: the replicas are copied first, and then the broker is drained again. */
-static int evacuate(struct call *c)
-{
-    if (wire_is_foreign(&c->w)) return move_everything(c);
-
-    char *why = NULL;
-    if (!is_down(c->brokers, c->id)) (void)set_drained(c, "true", &why);
-    free(why);
-    int status = move_everything(c);
-    bool is_excluded =
-        flag_in(node_row(c->brokers, c->id), "drained") || is_down(c->brokers, c->id);
-    if (status != EXIT_OK || is_excluded) return status;
-
-    status = must_set_drained(c, "true");
-    return status == EXIT_OK ? move_everything(c) : status;
-}
-
-static int remove_broker(struct call *c)
-{
-    json_t *plan = make_plan(c);
-    if (plan == NULL) return EXIT_FAILED;
-    if (c->o->plan) print_plan(plan);
-    json_decref(plan);
-    if (c->o->plan) return EXIT_OK;
-
-    int status = evacuate(c);
-    if (status == EXIT_OK) status = wait_until_down(c);
-    if (status == EXIT_OK) return unregister(c);
-    if (status == EXIT_FAILED && flag_in(node_row(c->brokers, c->id), "drained"))
-        fail("broker %lld stays drained (jackdaw brokers undrain)", (long long)c->id);
-    return status;
+    const struct brokers_options *o = c->o;
+    const struct remove_options how = {o->plan, o->wait, o->if_exists, o->bytes_per_s,
+                                       o->timeout_s};
+    view_close(&c->v);
+    return remove_brokers(&how, &c->w, c->ids);
 }
 
 /* ---- The verb. ---- */
@@ -284,7 +167,7 @@ static const struct subcommand {
     {{"undrain", 1, 1, "one broker ID"}, undrain},
     {{"cordon", 1, 1, "one broker ID"}, cordon},
     {{"uncordon", 1, 1, "one broker ID"}, uncordon},
-    {{"remove", 1, 1, "one broker ID"}, remove_broker},
+    {{"remove", 1, 999, "broker IDs"}, remove_all},
 };
 
 static int run(struct call *c, const struct subcommand *subcommand)
@@ -316,12 +199,24 @@ static int run(struct call *c, const struct subcommand *subcommand)
 static int dispatch(struct brokers_options *o, const struct subcommand *s,
                     const struct strings *operands)
 {
-    int64_t id = -1;
-    if (operands->count > 0 && !number_of(operands->items[0], 0, INT32_MAX, &id))
-        return usage_error("brokers %s: expected a broker ID", s->row.name);
-    if (s->run == drain || s->run == cordon || (s->run == remove_broker && !o->plan))
+    if (throttle_parse("brokers remove", o->throttle, &o->bytes_per_s) != EXIT_OK)
+        return EXIT_USAGE;
+
+    struct call c = {.o = o, .id = -1, .ids = json_array()};
+    int status = EXIT_OK;
+    for (size_t i = 0; i < operands->count && status == EXIT_OK; i++) {
+        int64_t id = -1;
+        if (!number_of(operands->items[i], 0, INT32_MAX, &id))
+            status = usage_error("brokers %s: expected a broker ID, not %s", s->row.name,
+                                 operands->items[i]);
+        if (!ids_have(c.ids, id)) json_array_append_new(c.ids, json_integer(id));
+        if (s->run != remove_all) c.id = id;
+    }
+    if (s->run == drain || s->run == cordon || (s->run == remove_all && !o->plan))
         where_set_destructive(&o->where, "brokers", s->row.name);
-    return run(&(struct call){.o = o, .id = id}, s);
+    if (status == EXIT_OK) status = run(&c, s);
+    json_decref(c.ids);
+    return status;
 }
 
 int verb_brokers(int argc, char **argv)
@@ -333,8 +228,13 @@ int verb_brokers(int argc, char **argv)
         ROW_COMMAND_CONFIG(&o.where),
         OPT_FLAG("plan", 0, &o.plan, "remove: only print the reassignment plan", .of = "remove",
                  .harmless = "list"),
-        OPT_FLAG("wait", 0, &o.wait, "remove: wait until the broker has been stopped",
+        OPT_FLAG("wait", 0, &o.wait, "remove: wait until the brokers have been stopped",
                  .of = "remove", .harmless = EVERY, .excludes = "plan"),
+        OPT_FLAG("if-exists", 0, &o.if_exists, "remove: succeed if a broker is not registered",
+                 .of = "remove"),
+        OPT_TEXT("throttle", 0, &o.throttle, "SIZE",
+                 "remove: the bytes per second that a broker may copy", .of = "remove",
+                 .harmless = "remove", .excludes = "plan"),
         OPT_NUMBER("timeout", 0, &o.timeout_s, "SECONDS", 1, 1000000,
                    "timeout of each step (default: 600)", .of = EVERY),
         OPT_FLAG("json", 0, &o.json, "list: print JSON", .of = "list", .harmless = EVERY),
@@ -342,7 +242,7 @@ int verb_brokers(int argc, char **argv)
     size_t chosen = 0;
     const struct usage usage = {
         .verb = "brokers",
-        .operands = "[list | drain ID | undrain ID | cordon ID | uncordon ID | remove ID]",
+        .operands = "[list | drain ID | undrain ID | cordon ID | uncordon ID | remove ID...]",
         SUBCOMMANDS(subcommands, &chosen),
         .defaults = "list",
         .summary =
@@ -354,13 +254,18 @@ int verb_brokers(int argc, char **argv)
             "  undrain ID  let the broker lead partitions again\n"
             "  cordon ID   place no new replicas on the broker, which may be down; it keeps\n"
             "              its replicas and its leadership\n"
-            "  uncordon ID let all its log directories take new replicas again\n"
-            "  remove ID   reassign its replicas to other brokers, balanced by rack and load,\n"
-            "              and unregister the broker once it is stopped",
+            "  uncordon ID\n"
+            "              let all its log directories take new replicas again\n"
+            "  remove ID...\n"
+            "              cordon the brokers, reassign their replicas to the others, balanced\n"
+            "              by rack and load, and unregister each once it is stopped. After an\n"
+            "              interruption, run it again",
         ROWS(rows),
-        .example = "jackdaw brokers remove 4 --plan && jackdaw brokers remove 4",
-        .statuses = "0 success, 1 rejected or timed out, 2 usage error,\n"
-                    "  3 (remove) the broker is empty: stop it and run the command again",
+        .example = "jackdaw brokers remove 4 --plan && jackdaw brokers remove 4\n"
+                   "  jackdaw brokers remove 4 5 --throttle 50MB --wait",
+        .statuses =
+            "0 success, 1 rejected or timed out, 2 usage error,\n"
+            "  3 (remove) all are empty, but one is running: stop it and run the command again",
     };
     struct strings operands = {0};
     enum args_result result = args_parse(&usage, argc, argv, &operands);

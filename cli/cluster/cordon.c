@@ -7,51 +7,17 @@
 #include "cli/base/args.h"
 #include "cli/base/table.h"
 #include "cli/client/where.h"
-#include "proto/config/topic_configs.h"
-#include "proto/kafka/kafka_apis.h"
-#include "proto/kafka/kafka_errors.h"
-#include "proto/msg/admin/incremental_alter_configs.h"
+#include "cli/configs/settings.h"
+#include "proto/config/key_names.h"
 
 #define BROKER_TIMEOUT_MS 30000
 
-int broker_set_key(struct wire *w, json_int_t id, const char *key, const char *value, char **why)
-{
-    struct incremental_alter_configs_request request;
-    struct incremental_alter_configs_response response;
-    struct incremental_alter_configs_request_config config = {
-        .name = slice_of_text(key),
-        .config_operation = value == NULL ? CONFIG_OP_DELETE : CONFIG_OP_SET,
-        .value = value == NULL ? (struct slice){0} : slice_of_text(value)};
-    char *name = format_text("%lld", (long long)id);
-    struct incremental_alter_configs_request_resource resource = {
-        .resource_type = CONFIG_RESOURCE_BROKER,
-        .resource_name = slice_of_text(name),
-        .configs = {.items = &config, .count = 1}};
-    kafka_defaults(&schema_incremental_alter_configs_request, &request);
-    request.resources = (struct array){.items = &resource, .count = 1};
-    int rc = wire_call(w, KAFKA_API_INCREMENTAL_ALTER_CONFIGS, 1, &request, &response);
-    free(name);
-    if (rc == 0 && response.responses.count < 1) rc = -ERR_MALFORMED;
-    if (rc != 0) {
-        *why = format_text("no broker answers: %s", wire_error_text(rc));
-        return rc;
-    }
-    const struct altered_resource *r = response.responses.items;
-    if (r->error_code == 0) return 0;
-    *why = r->error_message.size == 0 ? copy_text(kafka_error_text(r->error_code))
-                                      : format_text("%.*s", (int)r->error_message.size,
-                                                    (const char *)r->error_message.data);
-    return -ERR_DENIED;
-}
-
 static int set_value(struct wire *w, const json_t *broker, const char *value)
 {
-    char *why = NULL;
-    long long id = number_in(broker, "id");
-    int rc = broker_set_key(w, id, BROKER_CORDONED, value, &why);
-    int status = rc == 0 ? EXIT_OK : fail("broker %lld: %s", id, why);
-    free(why);
-    return status;
+    const struct setting_change change = {BROKER_CORDONED, value, false};
+    int rc = settings_write_broker(w, broker, &change, 1, NULL);
+    return rc == 0 ? EXIT_OK
+                   : fail("broker %lld: %s", number_in(broker, "id"), wire_error_text(rc));
 }
 
 /* Returns the rows of log_dir_row(), which the caller owns. NULL: an error has been printed. */
@@ -104,10 +70,8 @@ int cordon_broker(struct wire *w, const json_t *broker, bool cordons)
     bool is_up = !flag_in(broker, "fenced");
     struct wire own;
     broker_wire_init(&own, broker, BROKER_TIMEOUT_MS);
-    /* A broker of Apache Kafka takes only its own settings. */
-    int status = is_up && !cordons ? uncordon_all(&own, broker)
-                                   : set_value(is_up && wire_is_foreign(w) ? &own : w, broker,
-                                               cordons ? "*" : NULL);
+    int status =
+        is_up && !cordons ? uncordon_all(&own, broker) : set_value(w, broker, cordons ? "*" : NULL);
     wire_close(&own);
     if (status != EXIT_OK) return status;
 

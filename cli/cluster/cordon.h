@@ -11,8 +11,4 @@ int cordon_broker(struct wire *w, const json_t *broker, bool cordons);
 /* The same for some directories of a broker that is running. */
 int cordon_directories(const json_t *broker, const struct strings *paths, bool cordons);
 
-/* Changes one dynamic setting of a broker; a NULL value deletes it. Returns 0, or -ERR_X with a
- * message in *why, which the caller frees. */
-int broker_set_key(struct wire *w, json_int_t id, const char *key, const char *value, char **why);
-
 #endif

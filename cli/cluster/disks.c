@@ -13,6 +13,7 @@
 #include "cli/client/view.h"
 #include "cli/client/where.h"
 #include "cli/cluster/cordon.h"
+#include "cli/topics/throttle.h"
 #include "cli/verbs.h"
 #include "proto/kafka/kafka_apis.h"
 #include "proto/kafka/kafka_errors.h"
@@ -27,6 +28,8 @@ struct disks_options {
     struct where where;
     int64_t broker; /* -1: all. */
     const char *to;
+    const char *throttle;
+    int64_t bytes_per_s; /* Of `throttle`. */
     bool wait;
     bool json;
     int64_t timeout_s;
@@ -253,10 +256,18 @@ static int request_move(struct wire *w, const struct disks_options *o, char *top
     return fail("%s-%d: %s%s", topic, number, kafka_error_name(p->error_code), help);
 }
 
-static int move(const struct disks_options *o, const json_t *broker, const struct strings *what)
+/* Also if the broker does not tell. */
+static bool may_be_moving(struct wire *w)
 {
-    struct wire w;
-    broker_wire_init(&w, broker, BROKER_TIMEOUT_MS);
+    struct describe_log_dirs_response response;
+    struct strings none = {0};
+    bool may_be = view_log_dirs(w, &response) != 0 || has_moves(&response, "", &none);
+    strings_close(&none);
+    return may_be;
+}
+
+static int request_moves(struct wire *w, const struct disks_options *o, const struct strings *what)
+{
     int status = EXIT_OK;
     bool responded = true;
     struct strings requested = {0};
@@ -268,12 +279,24 @@ static int move(const struct disks_options *o, const json_t *broker, const struc
                 usage_error("disks move: expected " PARTITION_EXPECTED ", not %s", what->items[i]);
         } else {
             add_replica(&requested, slice_of_text(name), number);
-            if (request_move(&w, o, name, number, &responded) != EXIT_OK) status = EXIT_FAILED;
+            if (request_move(w, o, name, number, &responded) != EXIT_OK) status = EXIT_FAILED;
         }
         free(name);
     }
-    if (status == EXIT_OK && o->wait) status = wait_for_moves(&w, o, &requested);
+    if (status == EXIT_OK && o->wait) status = wait_for_moves(w, o, &requested);
     strings_close(&requested);
+    return status;
+}
+
+static int move(const struct disks_options *o, const json_t *broker, const struct strings *what)
+{
+    struct wire w;
+    struct move_throttle throttle = {.bytes_per_s = o->bytes_per_s};
+    broker_wire_init(&w, broker, BROKER_TIMEOUT_MS);
+    int status = throttle_dirs_begin(&throttle, &w, broker);
+    if (status == EXIT_OK) status = request_moves(&w, o, what);
+    bool is_needed = o->bytes_per_s > 0 && status != EXIT_OK && may_be_moving(&w);
+    if (throttle_dirs_end(&throttle, &w, is_needed) != EXIT_OK) status = EXIT_FAILED;
     wire_close(&w);
     return status;
 }
@@ -307,6 +330,7 @@ static int run(struct disks_options *o, size_t action, const struct strings *ope
         return usage_error("disks move: --broker ID and --to DIR are required");
     if (action != LIST && o->broker < 0)
         return usage_error("disks %s: --broker ID is required", name);
+    if (throttle_parse("disks move", o->throttle, &o->bytes_per_s) != EXIT_OK) return EXIT_USAGE;
     if (action == MOVE || action == CORDON) where_set_destructive(&o->where, "disks", name);
     char *bootstrap = reach_bootstrap(&o->where, o->timeout_s, REACH_RUNNING);
     if (bootstrap == NULL) return EXIT_FAILED;
@@ -338,9 +362,13 @@ int verb_disks(int argc, char **argv)
         ROW_WHERE_DIR(&o.where),
         ROW_COMMAND_CONFIG(&o.where),
         OPT_NUMBER("broker", 0, &o.broker, "ID", 0, INT32_MAX,
-                   "list: show only this broker; otherwise: the broker to change", .of = EVERY),
+                   "list: show only this broker; move, cordon, uncordon: the broker to change",
+                   .of = EVERY),
         OPT_TEXT("to", 0, &o.to, "DIR", "move: destination, one of the broker's log.dirs",
                  .of = "move", .harmless = "list"),
+        OPT_TEXT("throttle", 0, &o.throttle, "SIZE",
+                 "move: with --wait, the bytes per second that the broker may copy", .of = "move",
+                 .needs = "wait"),
         OPT_FLAG("wait", 0, &o.wait, "move: wait until all moves on the broker are complete",
                  .of = "move", .harmless = "list"),
         OPT_NUMBER("timeout", 0, &o.timeout_s, "SECONDS", 1, 1000000,

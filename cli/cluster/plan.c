@@ -1,45 +1,81 @@
 #include "cli/cluster/plan.h"
 
+#include <stdio.h>
 #include <string.h>
 
-#include "cli/base/text.h"
 #include "common/base/check.h"
-#include "proto/balance/placement.h"
+#include "proto/balance/planner.h"
 
-static json_int_t bytes_of(const json_t *sizes, json_int_t id, const struct view *v)
+/* The planner's input. Its partitions are those of the view, in the same order. */
+struct draft {
+    const struct plan_facts *facts;
+    struct planner_input input;
+};
+
+static const json_t *row_at(const struct draft *d, uint32_t index)
 {
-    json_int_t sum = 0;
+    return json_array_get(d->facts->view->partitions, index);
+}
+
+/* ---- Brokers. ---- */
+
+static void add_dirs(struct planner_broker *broker, const json_t *dirs)
+{
+    broker->dir_count =
+        json_array_size(dirs) < PLANNER_NO_DIR ? (uint32_t)json_array_size(dirs) : 0;
+    broker->dirs = get_memory((broker->dir_count + 1) * sizeof *broker->dirs);
+    for (uint32_t i = 0; i < broker->dir_count; i++) {
+        const json_t *row = json_array_get(dirs, i);
+        int64_t total = number_in(row, "total_bytes"), usable = number_in(row, "usable_bytes");
+        bool is_known = usable >= 0 && total >= usable;
+        broker->dirs[i] =
+            (struct planner_dir){.used_bytes = is_known ? total - usable : 0,
+                                 .free_bytes = is_known ? usable : 0,
+                                 .is_closed = flag_in(row, "cordoned") ||
+                                              strcmp(text_in(row, "health"), "offline") == 0};
+    }
+}
+
+static bool is_cordoned(const json_t *broker)
+{
+    const json_t *dirs = json_object_get(broker, "dirs");
+    size_t count = 0;
+    for (size_t i = 0; i < json_array_size(dirs); i++)
+        count += flag_in(json_array_get(dirs, i), "cordoned");
+    return flag_in(broker, "cordoned") || (count > 0 && count == json_array_size(dirs));
+}
+
+static struct planner_broker *add_broker(struct planner_input *in, int32_t id)
+{
+    in->brokers = grow_memory(in->brokers, (in->broker_count + 1) * sizeof *in->brokers);
+    in->brokers[in->broker_count] = (struct planner_broker){.id = id, .state = PLANNER_AWAY};
+    return &in->brokers[in->broker_count++];
+}
+
+/* Apache Kafka keeps the replicas of a broker that is no longer registered. */
+static struct planner_broker *broker_of(struct planner_input *in, int32_t id)
+{
+    for (uint32_t i = 0; i < in->broker_count; i++) {
+        if (in->brokers[i].id == id) return &in->brokers[i];
+    }
+    return add_broker(in, id);
+}
+
+static void add_brokers(struct draft *d, bool with_disks)
+{
     size_t i = 0;
     const json_t *row = NULL;
-    json_array_foreach(v->partitions, i, row) sum += size_of(sizes, id, row);
-    return sum;
+    json_array_foreach(d->facts->brokers, i, row)
+    {
+        struct planner_broker *b = add_broker(&d->input, (int32_t)number_in(row, "id"));
+        if (strcmp(broker_state_name(row), "serving") == 0)
+            b->state = is_cordoned(row) ? PLANNER_CORDONED : PLANNER_ACTIVE;
+        (void)snprintf(b->rack, sizeof b->rack, "%s", text_in(row, "rack"));
+        if (with_disks) add_dirs(b, json_object_get(row, "dirs"));
+    }
 }
 
-/* The caller frees the brokers of the result. */
-static struct placement placement_of(const struct view *v, const json_t *brokers,
-                                     const json_t *sizes, json_int_t leaving)
-{
-    struct placement p = {.brokers =
-                              get_memory((json_array_size(brokers) + 1) * sizeof *p.brokers)};
-    size_t i = 0;
-    const json_t *b = NULL;
-    json_array_foreach(brokers, i, b)
-    {
-        json_int_t id = number_in(b, "id");
-        bool is_usable = !flag_in(b, "fenced") && !flag_in(b, "stopping") && id != leaving;
-        enum placement_state state = !is_usable              ? PLACEMENT_UNAVAILABLE
-                                     : flag_in(b, "drained") ? PLACEMENT_DRAINED
-                                                             : PLACEMENT_ACTIVE;
-        struct placement_broker broker = {.id = (int32_t)id,
-                                          .state = state,
-                                          .rack = text_in(b, "rack"),
-                                          .size_bytes = sizes != NULL ? bytes_of(sizes, id, v) : 0,
-                                          .leads = (uint32_t)number_in(b, "leaders"),
-                                          .holds = (uint32_t)number_in(b, "replicas")};
-        placement_add(&p, &broker);
-    }
-    return p;
-}
+/* ---- Partitions. ---- */
 
 /* Returns the replicas after the running reassignment. */
 static struct id_set target_of(const json_t *partition)
@@ -55,29 +91,78 @@ static struct id_set target_of(const json_t *partition)
     return target;
 }
 
-/* False: `leaving` is in the target, and no broker can replace it. */
-static bool replace(struct placement *p, const json_t *sizes, const json_t *partition,
-                    json_int_t leaving, struct id_set *target)
+static uint16_t mask_of(const struct id_set *set, const json_t *ids)
 {
-    if (!id_set_has(target, (int32_t)leaving)) return true;
-
-    json_int_t size_bytes = size_of(sizes, number_in(partition, "leader"), partition);
-    return placement_replace(p, target, (int32_t)leaving, size_bytes);
+    uint16_t mask = 0;
+    for (uint32_t i = 0; i < set->count; i++) mask |= (uint16_t)(ids_have(ids, set->ids[i]) << i);
+    return mask;
 }
 
-/* Replicas that are moving to a broker that is now down go to another one, or wait for it. Without
- * a leader there is nothing to copy. */
-static void replace_down(struct placement *p, const json_t *brokers, const json_t *sizes,
-                         const json_t *partition, struct id_set *target)
+static void add_topic(struct draft *d, const char *name)
 {
-    size_t i = 0;
-    const json_t *id = NULL;
-    if (number_in(partition, "leader") < 0) return;
-    json_array_foreach(json_object_get(partition, "adding"), i, id)
-    {
-        if (!is_down(brokers, json_integer_value(id))) continue;
-        (void)replace(p, sizes, partition, json_integer_value(id), target);
+    const char *racks = text_in(d->facts->leader_racks, name);
+    d->input.topics[d->input.topic_count++] = (struct planner_topic){
+        .name = copy_text(name), .leader_racks = *racks != 0 ? copy_text(racks) : NULL};
+}
+
+/* Only the partitions of `topics` (none: of all) may move. */
+static void add_partitions(struct draft *d, const struct strings *topics, const json_t *sizes)
+{
+    struct planner_input *in = &d->input;
+    in->partition_count = (uint32_t)json_array_size(d->facts->view->partitions);
+    in->partitions = get_memory((in->partition_count + 1) * sizeof *in->partitions);
+    in->topics = get_memory((in->partition_count + 1) * sizeof *in->topics);
+    bool is_selected = false;
+    for (uint32_t i = 0; i < in->partition_count; i++) {
+        const json_t *row = row_at(d, i);
+        const char *name = text_in(row, "topic");
+        if (i == 0 || strcmp(name, in->topics[in->topic_count - 1].name) != 0) {
+            add_topic(d, name);
+            is_selected = topics->count == 0 || strings_have(topics, name);
+        }
+        struct planner_partition *p = &in->partitions[i];
+        *p = (struct planner_partition){.topic = in->topic_count - 1,
+                                        .number = (int32_t)number_in(row, "partition"),
+                                        .leader = (int32_t)number_in(row, "leader"),
+                                        .replicas = target_of(row)};
+        p->is_fixed = !is_selected || p->replicas.count == 0;
+        p->in_sync_mask = mask_of(&p->replicas, json_object_get(row, "isr"));
+        p->adding_mask = mask_of(&p->replicas, json_object_get(row, "adding"));
+        p->size_bytes = sizes != NULL ? size_of(sizes, p->leader, row) : 0;
+        memset(p->dirs, PLANNER_NO_DIR, sizeof p->dirs);
     }
+}
+
+/* The planner moves only what it can copy now. A user's reassignment may wait for a leader. */
+static void assume_healthy(struct planner_partition *p)
+{
+    p->leader = p->replicas.ids[0];
+    p->in_sync_mask = (uint16_t)((1u << p->replicas.count) - 1);
+    p->adding_mask = 0;
+}
+
+static struct draft draft_of(const struct plan_facts *facts, const struct strings *topics,
+                             bool is_repair)
+{
+    uint32_t disk_max = facts->disk_percentage_max;
+    struct draft d = {.facts = facts,
+                      .input = {.is_repair_only = is_repair,
+                                .disk_percentage_max = disk_max > 0 ? disk_max : 100}};
+    add_brokers(&d, is_repair);
+    add_partitions(&d, topics, is_repair ? facts->sizes : NULL);
+    return d;
+}
+
+/* Gives each partition of the input its planned replicas. */
+static void run_planner(const struct planner_input *in)
+{
+    struct planner_plan plan = {0};
+    planner_run(in, &plan);
+    for (uint32_t i = 0; i < plan.move_count; i++) {
+        CHECK(plan.moves[i].partition < in->partition_count);
+        in->partitions[plan.moves[i].partition].replicas = plan.moves[i].to;
+    }
+    planner_plan_close(&plan);
 }
 
 static json_t *array_of(const struct id_set *set)
@@ -87,170 +172,175 @@ static json_t *array_of(const struct id_set *set)
     return ids;
 }
 
-json_t *plan_removal(const struct view *v, const json_t *brokers, const json_t *sizes,
-                     json_int_t broker, json_t *unplaced)
+static json_t *planned_row(const struct draft *d, uint32_t index)
 {
-    CHECK(json_array_size(unplaced) == 0);
+    return move_row(row_at(d, index), array_of(&d->input.partitions[index].replicas));
+}
 
-    struct placement p = placement_of(v, brokers, sizes, broker);
-    json_t *plan = json_array(), *row = NULL;
-    size_t i = 0;
-    json_array_foreach(v->partitions, i, row)
-    {
-        if (!ids_have(json_object_get(row, "replicas"), broker)) continue;
-        struct id_set target = target_of(row);
-        replace_down(&p, brokers, sizes, row, &target);
-        if (replace(&p, sizes, row, broker, &target)) {
-            json_array_append_new(plan, move_row(row, array_of(&target)));
-        } else {
-            json_array_append(unplaced, row);
-        }
-    }
-    free(p.brokers);
-    if (json_array_size(unplaced) == 0) return plan;
+/* Returns the plan if it is complete, and frees the rest. */
+static json_t *finish(struct draft *d, json_t *plan, bool is_complete)
+{
+    planner_input_close(&d->input);
+    if (is_complete) return plan;
     json_decref(plan);
     return NULL;
 }
 
-/* ---- Balancing. Each step lowers a sum of squares, of the topic's counts or else of all. ---- */
+/* ---- The plans. ---- */
 
-/* The last entry, after `count`, stands for the brokers that are no longer registered. */
-static struct placement_broker *broker_of(const struct placement *p, int32_t id)
+static bool has_any(const json_t *row, const json_t *ids)
 {
-    uint32_t i = 0;
-    while (i < p->count && p->brokers[i].id != id) i++;
-    return &p->brokers[i];
-}
-
-static bool is_more_even(uint32_t topic_from, uint32_t topic_to, uint32_t from, uint32_t to)
-{
-    return topic_from > topic_to + 1 || (topic_from > topic_to && from > to + 1);
-}
-
-/* Returns the replicas in the rack of `b`, apart from that at `position`. */
-static uint32_t rack_use(const struct placement *p, const struct id_set *set, uint32_t position,
-                         const struct placement_broker *b)
-{
-    uint32_t count = 0;
-    for (uint32_t i = 0; i < set->count && b->rack[0] != 0; i++)
-        count += i != position && strcmp(broker_of(p, set->ids[i])->rack, b->rack) == 0;
-    return count;
-}
-
-static void move_lead(struct placement_broker *from, struct placement_broker *to)
-{
-    from->leads--, from->topic_leads--;
-    to->leads++, to->topic_leads++;
-}
-
-static bool maybe_move_replica(struct placement *p, struct id_set *set, uint32_t position)
-{
-    struct placement_broker *from = broker_of(p, set->ids[position]), *best = NULL;
-    uint64_t best_rank = UINT64_MAX;
-    for (struct placement_broker *b = p->brokers; b < p->brokers + p->count; b++) {
-        if (b->state != PLACEMENT_ACTIVE || id_set_has(set, b->id)) continue;
-        uint64_t racks = rack_use(p, set, position, b);
-        bool helps = is_more_even(from->topic_holds, b->topic_holds, from->holds, b->holds) &&
-                     racks <= rack_use(p, set, position, from);
-        uint64_t rank = racks << 56 | (uint64_t)b->topic_holds << 28 | b->holds;
-        if ((from->state == PLACEMENT_ACTIVE && !helps) || rank >= best_rank) continue;
-        best = b;
-        best_rank = rank;
+    for (size_t i = 0; i < json_array_size(ids); i++) {
+        if (ids_have(json_object_get(row, "replicas"), json_integer_value(json_array_get(ids, i))))
+            return true;
     }
-    if (best == NULL) return false;
-
-    from->holds--, from->topic_holds--;
-    best->holds++, best->topic_holds++;
-    if (position == 0) move_lead(from, best);
-    set->ids[position] = best->id;
-    return true;
+    return false;
 }
 
-static bool maybe_move_lead(struct placement *p, struct id_set *set, uint32_t position)
+/* Replicas that are moving to a broker that is now down go to another one, or wait for it. */
+static void replace_down(const struct draft *d, struct planner_partition *p)
 {
-    struct placement_broker *from = broker_of(p, set->ids[0]);
-    struct placement_broker *to = broker_of(p, set->ids[position]);
-    if (from->state != PLACEMENT_ACTIVE || to->state != PLACEMENT_ACTIVE ||
-        !is_more_even(from->topic_leads, to->topic_leads, from->leads, to->leads))
-        return false;
-
-    move_lead(from, to);
-    set->ids[0] = to->id;
-    set->ids[position] = from->id;
-    return true;
+    for (uint32_t k = 0; k < p->replicas.count; k++) {
+        if (is_down(d->facts->brokers, p->replicas.ids[k]))
+            p->lost_mask |= (uint16_t)(p->adding_mask & 1u << k);
+    }
 }
 
-static void balance_topic(struct placement *p, struct id_set *sets, size_t count)
+json_t *plan_removal(const struct plan_facts *facts, const json_t *ids, json_t *unplaced)
 {
-    for (uint32_t i = 0; i < p->count; i++)
-        p->brokers[i].topic_holds = p->brokers[i].topic_leads = 0;
-    for (size_t i = 0; i < count; i++) {
-        for (uint32_t k = 0; k < sets[i].count; k++) {
-            broker_of(p, sets[i].ids[k])->topic_holds++;
-            broker_of(p, sets[i].ids[k])->topic_leads += k == 0;
+    CHECK(json_array_size(unplaced) == 0);
+
+    struct draft d = draft_of(facts, &(struct strings){0}, true);
+    for (size_t i = 0; i < json_array_size(ids); i++) {
+        int32_t id = (int32_t)json_integer_value(json_array_get(ids, i));
+        broker_of(&d.input, id)->state = PLANNER_LEAVING;
+    }
+    for (uint32_t i = 0; i < d.input.partition_count; i++) {
+        struct planner_partition *p = &d.input.partitions[i];
+        p->is_fixed |= !has_any(row_at(&d, i), ids);
+        if (p->is_fixed) continue;
+        if (p->leader < 0)
+            assume_healthy(p);
+        else
+            replace_down(&d, p);
+    }
+    run_planner(&d.input);
+
+    json_t *plan = json_array();
+    for (uint32_t i = 0; i < d.input.partition_count; i++) {
+        const struct planner_partition *p = &d.input.partitions[i];
+        if (p->is_fixed) continue;
+        if (mask_of(&p->replicas, ids) == 0 && p->replicas.count == target_of(row_at(&d, i)).count)
+            json_array_append_new(plan, planned_row(&d, i));
+        else
+            json_array_append(unplaced, json_array_get(facts->view->partitions, i));
+    }
+    return finish(&d, plan, json_array_size(unplaced) == 0);
+}
+
+json_t *plan_factor(const struct plan_facts *facts, const struct strings *topics, uint32_t count,
+                    json_t *unplaced)
+{
+    CHECK(count >= 1);
+    CHECK(count <= META_REPLICAS_MAX);
+
+    struct draft d = draft_of(facts, topics, true);
+    for (uint32_t i = 0; i < d.input.partition_count; i++) {
+        struct planner_partition *p = &d.input.partitions[i];
+        const json_t *row = row_at(&d, i);
+        size_t present = json_array_size(json_object_get(row, "replicas")) -
+                         json_array_size(json_object_get(row, "adding"));
+        p->is_fixed |= present == count && p->replicas.count == count;
+        if (p->is_fixed) continue;
+        p->wanted_count = (uint8_t)count;
+        replace_down(&d, p);
+    }
+    run_planner(&d.input);
+
+    json_t *plan = json_array();
+    for (uint32_t i = 0; i < d.input.partition_count; i++) {
+        const struct planner_partition *p = &d.input.partitions[i];
+        if (p->is_fixed) continue;
+        if (p->replicas.count != count || p->leader < 0) {
+            json_array_append(unplaced, json_array_get(facts->view->partitions, i));
+            continue;
+        }
+        json_t *row = planned_row(&d, i);
+        json_object_set_new(row, "is_for_count", json_true());
+        json_array_append_new(plan, row);
+    }
+    return finish(&d, plan, json_array_size(unplaced) == 0);
+}
+
+/* Replicas leave the brokers that are not named, or that do not serve. */
+static void choose_brokers(struct draft *d, const json_t *ids)
+{
+    struct planner_input *in = &d->input;
+    for (uint32_t i = 0; i < in->partition_count; i++) {
+        struct planner_partition *p = &in->partitions[i];
+        for (uint32_t k = 0; k < p->replicas.count; k++) (void)broker_of(in, p->replicas.ids[k]);
+        assume_healthy(p);
+    }
+    for (struct planner_broker *b = in->brokers; b < in->brokers + in->broker_count; b++) {
+        if (ids != NULL ? !ids_have(ids, b->id) : b->state == PLANNER_AWAY)
+            b->state = PLANNER_LEAVING;
+        else if (b->state == PLANNER_AWAY)
+            b->state = PLANNER_ACTIVE;
+    }
+}
+
+/* The planner evens out the sums of the brokers, so it gets one topic at a time. */
+static void spread_topics(const struct planner_input *all)
+{
+    struct planner_input one = *all;
+    one.topic_count = 1;
+    for (uint32_t first = 0; first < all->partition_count; first += one.partition_count) {
+        uint32_t topic = all->partitions[first].topic;
+        one.topics = &all->topics[topic];
+        one.partitions = &all->partitions[first];
+        one.partition_count = 0;
+        while (first + one.partition_count < all->partition_count &&
+               one.partitions[one.partition_count].topic == topic)
+            one.partitions[one.partition_count++].topic = 0;
+        run_planner(&one);
+        for (struct planner_partition *p = one.partitions; p < one.partitions + one.partition_count;
+             p++) {
+            p->topic = topic;
+            assume_healthy(p);
         }
     }
-    for (int step = 0; step < 2; step++) {
-        for (bool has_changed = true; has_changed;) {
-            has_changed = false;
-            for (size_t i = 0; i < count; i++) {
-                for (uint32_t k = sets[i].count; k-- > 0;)
-                    has_changed |=
-                        (step == 0 ? maybe_move_replica : maybe_move_lead)(p, &sets[i], k);
-            }
-        }
-    }
 }
 
-/* Adds a row to the plan if the partition changes. False: an error has been printed. */
-static bool add_move(const struct placement *p, const json_t *row, const struct id_set *set,
-                     json_t *plan)
+static bool is_placed(struct draft *d, uint32_t index)
 {
-    for (uint32_t k = 0; k < set->count; k++) {
-        if (broker_of(p, set->ids[k])->state == PLACEMENT_ACTIVE) continue;
-        fail("%s-%lld has %u replicas, but there are fewer brokers; name more in --to",
-             text_in(row, "topic"), number_in(row, "partition"), set->count);
+    const struct planner_partition *p = &d->input.partitions[index];
+    for (uint32_t k = 0; k < p->replicas.count; k++) {
+        if (broker_of(&d->input, p->replicas.ids[k])->state != PLANNER_LEAVING) continue;
+        fail("%s-%d has %u replicas, but there are fewer brokers; name more in --to",
+             d->input.topics[p->topic].name, p->number, p->replicas.count);
         return false;
     }
-    json_t *to = array_of(set);
-    if (!json_equal(to, json_object_get(row, "replicas")))
-        json_array_append_new(plan, move_row(row, json_incref(to)));
-    json_decref(to);
     return true;
 }
 
-json_t *plan_balance(const struct view *v, const json_t *brokers, const struct strings *topics,
+json_t *plan_balance(const struct plan_facts *facts, const struct strings *topics,
                      const json_t *ids)
 {
-    size_t count = json_array_size(v->partitions);
-    struct placement p = placement_of(v, brokers, NULL, -1);
-    p.brokers[p.count] = (struct placement_broker){.state = PLACEMENT_UNAVAILABLE, .rack = ""};
-    for (struct placement_broker *b = p.brokers; b < p.brokers + p.count; b++) {
-        if (ids != NULL) b->state = ids_have(ids, b->id) ? PLACEMENT_ACTIVE : PLACEMENT_UNAVAILABLE;
-        b->leads = b->holds = 0;
-    }
-    struct id_set *sets = get_memory((count + 1) * sizeof *sets);
-    for (size_t i = 0; i < count; i++) {
-        sets[i] = target_of(json_array_get(v->partitions, i));
-        for (uint32_t k = 0; k < sets[i].count; k++) {
-            broker_of(&p, sets[i].ids[k])->holds++;
-            broker_of(&p, sets[i].ids[k])->leads += k == 0;
-        }
-    }
+    struct draft d = draft_of(facts, topics, false);
+    choose_brokers(&d, ids);
+    spread_topics(&d.input);
+    d.input.keeps_topics = true;
+    run_planner(&d.input);
+
     json_t *plan = json_array();
-    bool is_good = true;
-    for (size_t first = 0, end = 0; first < count && is_good; first = end) {
-        const char *topic = text_in(json_array_get(v->partitions, first), "topic");
-        while (strcmp(text_in(json_array_get(v->partitions, end), "topic"), topic) == 0 &&
-               end < count)
-            end++;
-        if (topics->count > 0 && !strings_have(topics, topic)) continue;
-        balance_topic(&p, sets + first, end - first);
-        for (size_t i = first; i < end && is_good; i++)
-            is_good = add_move(&p, json_array_get(v->partitions, i), &sets[i], plan);
+    bool is_complete = true;
+    for (uint32_t i = 0; i < d.input.partition_count && is_complete; i++) {
+        if (d.input.partitions[i].is_fixed) continue;
+        is_complete = is_placed(&d, i);
+        json_t *row = planned_row(&d, i);
+        if (!json_equal(json_object_get(row, "to"), json_object_get(row_at(&d, i), "replicas")))
+            json_array_append(plan, row);
+        json_decref(row);
     }
-    free(sets);
-    free(p.brokers);
-    if (!is_good) json_decref(plan);
-    return is_good ? plan : NULL;
+    return finish(&d, plan, is_complete);
 }

@@ -310,6 +310,14 @@ json_t *settings_of_broker(const json_t *broker, const char *const *keys)
     return settings;
 }
 
+json_t *settings_of_any_broker(const json_t *brokers, const char *const *keys)
+{
+    json_t *settings = NULL;
+    for (size_t i = 0; i < json_array_size(brokers) && settings == NULL; i++)
+        settings = settings_of_broker(json_array_get(brokers, i), keys);
+    return settings;
+}
+
 /* ---- IncrementalAlterConfigs. ---- */
 
 int settings_write(struct wire *w, int8_t type, const char *name,

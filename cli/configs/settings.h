@@ -22,6 +22,9 @@ MUST_USE int settings_read_topics(struct wire *w, const struct view *v, const ch
  * it is down, does not answer or refuses. */
 json_t *settings_of_broker(const json_t *broker, const char *const *keys);
 
+/* The same from the first of these brokers that answers, for settings of the whole cluster. */
+json_t *settings_of_any_broker(const json_t *brokers, const char *const *keys);
+
 struct setting_change {
     const char *key;
     const char *value; /* NULL deletes the key. */

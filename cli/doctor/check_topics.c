@@ -186,7 +186,7 @@ static void check_min_isr(struct report *r, const json_t *facts, const char *obj
                        factor >= SAFE_FACTOR || !is_large
                            ? say(r, "Lower it: %s min.insync.replicas=%lld", command,
                                  factor > 1 ? factor - 1 : 1)
-                           : "Use three replicas (`jackdaw partitions move`, "
+                           : "Use three replicas (`jackdaw topics replicas`, "
                              "default.replication.factor) with min.insync.replicas=2.");
     else if (min_isr == 1 && factor >= SAFE_FACTOR)
         report_finding(r, DOCTOR_MIN_ISR, object,
@@ -204,26 +204,21 @@ static long long wanted_factor(const json_t *facts, bool is_internal)
 /* A reassignment needs a leader, and is refused for a broker that is down. */
 static const char *say_add_replicas(struct report *r, const json_t *facts, const json_t *partition)
 {
-    char ids[IDS_SIZE];
     const char *topic = text_in(partition, "topic");
-    const char *text = say(r, "%s", ids_text(partition, "replicas", ids));
     long long count = count_in(partition, "replicas");
     FOR_EACH(broker, member(facts, "brokers")) {
         long long id = number_in(broker, "id");
         if (count >= SAFE_FACTOR || ids_have(member(partition, "replicas"), id)) continue;
         if (flag_in(broker, "fenced") || flag_in(broker, "stopping")) continue;
-        text = say(r, "%s,%lld", text, id);
         count++;
     }
     if (number_in(partition, "leader") < 0 && !has_broker_down(facts, partition))
-        return "When the partitions have leaders, add replicas with `jackdaw partitions move`.";
+        return "When the partitions have leaders, add replicas with `jackdaw topics replicas`.";
     if (count == count_in(partition, "replicas") || number_in(partition, "leader") < 0)
-        return "Start the brokers that are down, and then add replicas to each partition with "
-               "`jackdaw partitions move`.";
-    return say(r, "Add replicas to each partition, for example: jackdaw partitions move %s",
-               *topic == '-'
-                   ? say(r, "--to %s -- %s-%lld", text, topic, number_in(partition, "partition"))
-                   : say(r, "%s-%lld --to %s", topic, number_in(partition, "partition"), text));
+        return "Start the brokers that are down, and then add replicas with `jackdaw topics "
+               "replicas`.";
+    return say(r, "Add replicas: jackdaw topics replicas --replication-factor %lld %s%s", count,
+               operand_prefix(topic), topic);
 }
 
 static void check_settings(struct report *r, const json_t *facts, const struct topic_rows *t,

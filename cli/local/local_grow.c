@@ -245,9 +245,9 @@ void cluster_print_added(const struct cluster *c, int64_t count, const char *giv
         printf("added %s, which is empty.", first->name);
     else
         printf("added %s to %s, which are empty.", first->name, last->name);
-    printf(" New partitions use all brokers; move an existing one with\n"
-           "  jackdaw partitions move TOPIC-0 --to %d,... --wait%s%s\n",
-           first->id, is_default ? "" : " --dir ", is_default ? "" : word);
+    printf(" New partitions use all brokers. To move existing ones now, run\n"
+           "  jackdaw balance apply --wait%s%s\n",
+           is_default ? "" : " --dir ", is_default ? "" : word);
     free(word);
 
     char *factor = node_get(first, "default.replication.factor");

@@ -2,11 +2,11 @@
 
 #include <stdio.h>
 #include <stdlib.h>
-#include <unistd.h>
 
 #include "cli/base/clock.h"
 #include "cli/base/table.h"
 #include "cli/client/where.h"
+#include "cli/topics/progress.h"
 #include "proto/kafka/kafka_apis.h"
 #include "proto/kafka/kafka_errors.h"
 #include "proto/msg/cluster/alter_partition_reassignments.h"
@@ -126,7 +126,8 @@ static void add_row(struct request_batch *a, const json_t *row)
         .name = slice_of_text(text_in(row, "topic")), .partitions = {.items = p, .count = 1}};
 }
 
-static int print_errors(const struct alter_reassignments_response *r)
+static int print_errors(const struct alter_reassignments_response *r, bool may_have_ended,
+                        size_t *accepted)
 {
     if (r->error_code != 0 && r->error_message.data != NULL)
         return fail("%.*s", (int)r->error_message.size, (const char *)r->error_message.data);
@@ -137,7 +138,11 @@ static int print_errors(const struct alter_reassignments_response *r)
     for (int32_t i = 0; i < r->responses.count; i++) {
         const struct alter_reassignments_response_partition *p = topics[i].partitions.items;
         for (int32_t j = 0; j < topics[i].partitions.count; j++) {
-            if (p[j].error_code == 0) continue;
+            int16_t error = p[j].error_code;
+            bool has_ended = error == KAFKA_NO_REASSIGNMENT_IN_PROGRESS ||
+                             error == KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
+            if (accepted != NULL) *accepted += error == KAFKA_NONE;
+            if (error == KAFKA_NONE || (has_ended && may_have_ended)) continue;
             struct slice why = p[j].error_message;
             if (why.data == NULL) why = slice_of_text(kafka_error_name(p[j].error_code));
             status =
@@ -148,7 +153,8 @@ static int print_errors(const struct alter_reassignments_response *r)
     return status;
 }
 
-int moves_submit(struct wire *w, const json_t *plan, uint32_t timeout_ms)
+static int submit(struct wire *w, const json_t *plan, uint32_t timeout_ms, bool may_have_ended,
+                  size_t *accepted)
 {
     int status = EXIT_OK;
     struct request_batch *a = get_memory(sizeof *a);
@@ -161,15 +167,42 @@ int moves_submit(struct wire *w, const json_t *plan, uint32_t timeout_ms)
             add_row(a, json_array_get(plan, i));
         }
         int rc = wire_call(w, KAFKA_API_ALTER_PARTITION_REASSIGNMENTS, 1, &a->request, &response);
-        status =
-            rc == 0 ? print_errors(&response) : fail("no broker answers: %s", wire_error_text(rc));
+        status = rc == 0 ? print_errors(&response, may_have_ended, accepted)
+                         : fail("no broker answers: %s", wire_error_text(rc));
         for (int32_t i = 0; i < a->request.topics.count; i++) free(a->partitions[i].replicas.items);
     }
     free(a);
     return status;
 }
 
+int moves_submit(struct wire *w, const json_t *plan, uint32_t timeout_ms, size_t *accepted)
+{
+    return submit(w, plan, timeout_ms, false, accepted);
+}
+
+int moves_cancel(struct wire *w, const json_t *plan, uint32_t timeout_ms, size_t *accepted)
+{
+    return submit(w, plan, timeout_ms, true, accepted);
+}
+
 /* ---- Progress. ---- */
+
+struct move_bytes move_bytes(const struct view *v, const json_t *sizes, const json_t *row)
+{
+    struct move_bytes bytes = {0};
+    const json_t *p = view_partition(v, text_in(row, "topic"), number_in(row, "partition"));
+    json_int_t whole = p != NULL && sizes != NULL ? size_of(sizes, number_in(p, "leader"), p) : 0;
+    size_t i = 0;
+    const json_t *id = NULL;
+    json_array_foreach(json_object_get(row, "to"), i, id)
+    {
+        if (whole <= 0 || ids_have(json_object_get(row, "from"), json_integer_value(id))) continue;
+        json_int_t size = size_of(sizes, json_integer_value(id), p);
+        bytes.all += whole;
+        bytes.left += size < whole ? whole - size : 0;
+    }
+    return bytes;
+}
 
 int move_percent(const json_t *partition, const json_t *sizes)
 {
@@ -186,50 +219,68 @@ int move_percent(const json_t *partition, const json_t *sizes)
     return (int)(copied * 100 / (total * (json_int_t)json_array_size(adding)));
 }
 
-static bool is_complete(const json_t *partition, const json_t *row)
+static size_t count_without(const json_t *partition, const char *key)
 {
-    return !is_moving(partition) &&
-           json_equal(json_object_get(partition, "replicas"), json_object_get(row, "to"));
+    return json_array_size(json_object_get(partition, "replicas")) -
+           json_array_size(json_object_get(partition, key));
 }
 
-struct progress {
+/* The balancer or another user may have begun a further move of the partition. */
+static bool is_running(const json_t *partition, const json_t *row)
+{
+    const json_t *to = json_object_get(row, "to"), *id = NULL;
+    size_t i = 0;
+    if (!is_moving(partition) || count_without(partition, "removing") != json_array_size(to))
+        return false;
+    json_array_foreach(to, i, id)
+    {
+        if (!ids_have(json_object_get(partition, "replicas"), json_integer_value(id)) ||
+            ids_have(json_object_get(partition, "removing"), json_integer_value(id)))
+            return false;
+    }
+    return true;
+}
+
+static bool is_complete(const json_t *partition, const json_t *row)
+{
+    const json_t *to = json_object_get(row, "to");
+    if (flag_in(row, "is_for_count"))
+        return count_without(partition, "adding") == json_array_size(to) &&
+               count_without(partition, "removing") == json_array_size(to);
+    return !is_moving(partition) && json_equal(json_object_get(partition, "replicas"), to);
+}
+
+struct tally {
     size_t moving;
     size_t complete;
-    int percent; /* Of the whole plan. */
+    struct move_bytes bytes; /* Of the whole plan. */
 };
 
-static struct progress progress_of(const struct view *v, const json_t *plan, const json_t *sizes)
+static struct tally tally_of(const struct view *v, const json_t *plan, const json_t *sizes)
 {
-    struct progress now = {0};
+    struct tally now = {0};
     size_t i = 0;
-    int sum = 0;
     const json_t *row = NULL;
-    json_t *index = index_of(v);
     json_array_foreach(plan, i, row)
     {
-        const json_t *p =
-            row_in(index, slice_of_text(text_in(row, "topic")), number_in(row, "partition"));
-        bool in_progress = p != NULL && is_moving(p);
+        const json_t *p = view_partition(v, text_in(row, "topic"), number_in(row, "partition"));
+        bool in_progress = p != NULL && is_running(p, row);
+        struct move_bytes bytes = move_bytes(v, sizes, row);
         now.moving += in_progress;
         now.complete += p != NULL && is_complete(p, row);
-        int part = in_progress ? move_percent(p, sizes) : 100;
-        sum += part > 0 ? part : 0;
+        now.bytes.all += bytes.all;
+        now.bytes.left += in_progress ? bytes.left : 0;
     }
-    json_decref(index);
-    now.percent = i > 0 ? sum / (int)i : 100;
     return now;
 }
 
-static void show_progress(struct progress now, size_t all, bool is_terminal, size_t *shown)
+static void show_progress(struct progress_bar *bar, struct tally now, size_t all)
 {
-    if (is_terminal) {
-        printf("\r%zu of %zu partitions moved, %d %%   ", now.complete, all, now.percent);
-        if (now.moving == 0) putchar('\n');
-    } else if (now.complete != *shown) {
-        printf("%zu of %zu partitions moved\n", now.complete, all);
-    }
-    *shown = now.complete;
-    fflush(stdout);
+    double left = now.bytes.all > 0 ? (double)now.bytes.left / (double)now.bytes.all
+                                    : (double)now.moving / (double)all;
+    char *text = format_text("%zu of %zu partitions moved", now.complete, all);
+    progress_show(bar, (struct progress){text, (int)(100 - left * 100), now.bytes.left});
+    free(text);
 }
 
 /* Returns what blocks the reassignment. The caller owns it. NULL: nothing. */
@@ -275,8 +326,8 @@ static int report_timeout(const struct view *v, const json_t *brokers, const jso
 int moves_wait(struct wire *w, const json_t *plan, int64_t timeout_s)
 {
     uint64_t end_ms = clock_ms() + (uint64_t)timeout_s * 1000, sizes_ms = 0, moved_ms = clock_ms();
-    size_t all = json_array_size(plan), moving = all, shown = SIZE_MAX;
-    bool is_terminal = isatty(STDOUT_FILENO) == 1;
+    size_t all = json_array_size(plan), moving = all;
+    struct progress_bar bar = {0};
     json_t *sizes = NULL;
     int status = EXIT_OK;
     while (moving > 0) {
@@ -284,22 +335,23 @@ int moves_wait(struct wire *w, const json_t *plan, int64_t timeout_s)
         json_t *brokers = NULL;
         int rc = moves_view(&v, w);
         if (rc == 0) rc = view_brokers(&v, w, &brokers);
-        if (rc == 0 && is_terminal && clock_ms() >= sizes_ms) {
+        if (rc == 0 && progress_is_drawn() && clock_ms() >= sizes_ms) {
             json_decref(sizes);
             sizes = view_sizes(brokers, SIZES_TIMEOUT_MS);
             sizes_ms = clock_ms() + SIZES_EACH_MS;
         }
         if (rc == 0) {
-            struct progress now = progress_of(&v, plan, sizes);
+            struct tally now = tally_of(&v, plan, sizes);
             /* Kafka's controller ends a reassignment before the brokers know its result. */
             if (now.moving > 0) moved_ms = clock_ms();
             if (now.moving == 0 && w->peer == PEER_FOREIGN &&
                 clock_ms() < moved_ms + FOREIGN_LAG_MS)
                 now.moving = all - now.complete;
             moving = now.moving;
-            show_progress(now, all, is_terminal, &shown);
+            show_progress(&bar, now, all);
         }
         bool timed_out = moving > 0 && clock_ms() >= end_ms;
+        if (timed_out || moving == 0) progress_close(&bar);
         if (timed_out) status = report_timeout(&v, brokers, plan, moving);
         json_decref(brokers);
         uint32_t poll_us = view_poll_us(&v, POLL_US);

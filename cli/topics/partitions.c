@@ -3,15 +3,16 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cli/base/amounts.h"
+#include "cli/balance/state.h"
 #include "cli/base/args.h"
 #include "cli/base/json.h"
 #include "cli/base/partition_name.h"
 #include "cli/base/table.h"
 #include "cli/client/reach.h"
 #include "cli/client/where.h"
-#include "cli/cluster/plan.h"
+#include "cli/cluster/plan_facts.h"
 #include "cli/topics/move_file.h"
+#include "cli/topics/mover.h"
 #include "cli/topics/moves.h"
 #include "cli/topics/recover.h"
 #include "cli/topics/throttle.h"
@@ -19,14 +20,14 @@
 #include "proto/config/properties.h"
 
 #define SIZES_TIMEOUT_MS 2000
-#define THROTTLE_MAX 1e15
+#define REASONS_TIMEOUT_MS 2000
 
 struct partitions_options {
     struct where where;
     const char *to;
     const char *from_file;
     const char *throttle;
-    double bytes_per_s; /* Of `throttle`. */
+    int64_t bytes_per_s; /* Of `throttle`. */
     bool wait;
     bool all;
     bool fewer;
@@ -76,37 +77,6 @@ static json_t *parse_ids(const char *text)
     }
     strings_close(&parts);
     return ids;
-}
-
-static int remove_throttle(struct wire *w, const json_t *plan)
-{
-    struct view v = {0};
-    int rc = moves_view(&v, w);
-    int status = rc == 0 ? throttle_remove(w, &v, plan)
-                         : fail("the throttle stays: no broker answers: %s", wire_error_text(rc));
-    view_close(&v);
-    return status;
-}
-
-/* Submits the plan, waits if requested, and prints the result. */
-static int execute(const struct partitions_options *o, struct wire *w, const struct view *v,
-                   const json_t *plan)
-{
-    if (json_array_size(plan) == 0) {
-        puts("there is nothing to move");
-        return EXIT_OK;
-    }
-    int status = o->throttle != NULL ? throttle_set(w, v, plan, (int64_t)o->bytes_per_s) : EXIT_OK;
-    if (status == EXIT_OK) status = moves_submit(w, plan, (uint32_t)o->timeout_s * 1000);
-    if (status == EXIT_OK) print_plan(plan);
-    if (status == EXIT_OK && o->throttle != NULL)
-        printf("throttled to %.0f bytes/s per broker; after an interruption, run this command "
-               "again, which removes the throttle at the end\n",
-               o->bytes_per_s);
-    if (status == EXIT_OK && o->wait) status = moves_wait(w, plan, o->timeout_s);
-    if (status == EXIT_OK && o->wait) status = moves_check(w, plan);
-    if (o->throttle != NULL && remove_throttle(w, plan) != EXIT_OK) status = EXIT_FAILED;
-    return status;
 }
 
 /* "--to 4" may be meant to replace only one of three replicas. */
@@ -166,7 +136,8 @@ static int move(const struct partitions_options *o, struct wire *w, const struct
     }
     for (size_t i = 0; i < count && status == EXIT_OK; i++)
         status = add_move(o, v, names[i], to, plan);
-    if (status == EXIT_OK) status = execute(o, w, v, plan);
+    const struct mover_options how = {o->wait, o->bytes_per_s, o->timeout_s, NULL};
+    if (status == EXIT_OK) status = mover_run(&how, w, v, plan);
     json_decref(to);
     json_decref(plan);
     return status;
@@ -175,21 +146,21 @@ static int move(const struct partitions_options *o, struct wire *w, const struct
 static int propose(const struct partitions_options *o, struct wire *w, const struct view *v,
                    char **names, size_t count)
 {
-    json_t *ids = o->to == NULL ? NULL : parse_ids(o->to), *brokers = NULL, *plan = NULL;
-    int rc = view_brokers(v, w, &brokers);
-    int status = rc == 0 ? EXIT_OK : fail("no broker answers: %s", wire_error_text(rc));
+    json_t *ids = o->to == NULL ? NULL : parse_ids(o->to), *plan = NULL;
+    struct plan_facts facts;
+    int status = plan_facts_open(&facts, w, v, PLAN_BALANCE);
     if (o->to != NULL && ids == NULL)
         status = usage_error("partitions plan: expected --to with broker IDs such as 1,2,3");
     for (size_t i = 0; i < json_array_size(ids) && status == EXIT_OK; i++) {
         long long id = json_integer_value(json_array_get(ids, i));
-        if (node_row(brokers, id) == NULL)
+        if (node_row(facts.brokers, id) == NULL)
             status = fail("no broker %lld is registered (jackdaw brokers list)", id);
     }
     for (size_t i = 0; i < count && status == EXIT_OK; i++) {
         if (view_partition(v, names[i], 0) == NULL)
             status = fail("%s: no such topic; see `jackdaw topics list`", names[i]);
     }
-    if (status == EXIT_OK) plan = plan_balance(v, brokers, &(struct strings){names, count}, ids);
+    if (status == EXIT_OK) plan = plan_balance(&facts, &(struct strings){names, count}, ids);
     if (status == EXIT_OK && plan == NULL) status = EXIT_FAILED;
     if (status == EXIT_OK && o->json) {
         json_t *file = move_file_of(plan);
@@ -202,7 +173,7 @@ static int propose(const struct partitions_options *o, struct wire *w, const str
                                           "`jackdaw partitions move --from-file`.");
     }
     json_decref(plan);
-    json_decref(brokers);
+    plan_facts_close(&facts);
     json_decref(ids);
     return status;
 }
@@ -226,7 +197,7 @@ static int cancel(const struct partitions_options *o, struct wire *w, const stru
         if (row == NULL) status = EXIT_FAILED;
         if (row != NULL) json_array_append_new(plan, move_row(row, json_null()));
     }
-    if (status == EXIT_OK) status = moves_submit(w, plan, (uint32_t)o->timeout_s * 1000);
+    if (status == EXIT_OK) status = moves_submit(w, plan, (uint32_t)o->timeout_s * 1000, NULL);
     json_array_foreach(plan, i, row)
     {
         if (status != EXIT_OK) break;
@@ -243,17 +214,52 @@ static void print_move(const json_t *row, int percent)
     char replicas[IDS_SIZE], isr[IDS_SIZE], adding[IDS_SIZE], removing[IDS_SIZE], next[IDS_SIZE];
     char progress[16] = "-";
     if (percent >= 0) snprintf(progress, sizeof progress, "%d %%", percent);
-    table_printf("%-24s %-9lld %-6lld %-14s %-12s %-8s %-8s %-9s %s\n", text_in(row, "topic"),
+    table_printf("%-24s %-9lld %-6lld %-14s %-12s %-8s %-8s %-9s %-8s %s\n", text_in(row, "topic"),
                  number_in(row, "partition"), number_in(row, "leader"),
                  ids_text(row, "replicas", replicas), ids_text(row, "isr", isr),
                  ids_text(row, "adding", adding), ids_text(row, "removing", removing),
-                 ids_text(row, "successor", next), progress);
+                 ids_text(row, "successor", next), progress,
+                 json_is_null(json_object_get(row, "reason")) ? "-" : text_in(row, "reason"));
+}
+
+/* Returns the balancer's moves: {"orders-0": reason}. NULL: they are unknown. The controller knows
+ * them, but the list must not wait long for one. */
+static json_t *automatic_moves(struct wire *w, const char *bootstrap)
+{
+    if (wire_is_foreign(w)) return json_object();
+
+    struct wire quick;
+    json_t *state = NULL, *reasons = NULL, *move = NULL;
+    const struct balance_query query = {.running_limit = DESCRIBE_BALANCE_MOVES_MAX};
+    wire_init(&quick, bootstrap, REASONS_TIMEOUT_MS);
+    if (balance_read(&quick, query, &state) == 0) reasons = json_object();
+    size_t i = 0;
+    json_array_foreach(json_object_get(state, "running"), i, move)
+    {
+        char *name = format_text("%s-%lld", text_in(move, "topic"), number_in(move, "partition"));
+        json_object_set(reasons, name, json_object_get(move, "reason"));
+        free(name);
+    }
+    json_decref(state);
+    wire_close(&quick);
+    return reasons;
+}
+
+static void add_reason(json_t *row, const json_t *reasons)
+{
+    char *name = format_text("%s-%lld", text_in(row, "topic"), number_in(row, "partition"));
+    const char *reason = text_in(reasons, name);
+    json_object_set_new(row, "automatic", reasons != NULL ? json_boolean(*reason) : json_null());
+    json_object_set_new(
+        row, "reason", reasons != NULL ? json_string(*reason != 0 ? reason : "user") : json_null());
+    free(name);
 }
 
 /* Lists the running reassignments. */
-static int moves(const struct partitions_options *o, struct wire *w, const struct view *v)
+static int moves(const struct partitions_options *o, struct wire *w, const struct view *v,
+                 const char *bootstrap)
 {
-    json_t *brokers = NULL, *list = json_array();
+    json_t *brokers = NULL, *list = json_array(), *reasons = NULL;
     int rc = view_brokers(v, w, &brokers);
     json_t *sizes = view_sizes(brokers, SIZES_TIMEOUT_MS);
     size_t i = 0;
@@ -261,12 +267,14 @@ static int moves(const struct partitions_options *o, struct wire *w, const struc
     json_array_foreach(v->partitions, i, row)
     {
         if (!is_moving(row)) continue;
+        if (json_array_size(list) == 0) reasons = automatic_moves(w, bootstrap);
         if (!o->json && json_array_size(list) == 0) {
             puts("TOPIC                    PARTITION LEADER REPLICAS       ISR          ADDING   "
-                 "REMOVING SUCCESSOR PROGRESS");
+                 "REMOVING SUCCESSOR PROGRESS REASON");
         }
         int percent = move_percent(row, sizes);
         json_object_set_new(row, "percent", percent < 0 ? json_null() : json_integer(percent));
+        add_reason(row, reasons);
         json_array_append(list, row);
         if (!o->json) print_move(row, percent);
     }
@@ -274,6 +282,7 @@ static int moves(const struct partitions_options *o, struct wire *w, const struc
     if (!o->json && json_array_size(list) == 0) puts("no reassignments in progress");
     json_decref(sizes);
     json_decref(brokers);
+    json_decref(reasons);
     json_decref(list);
     return rc == 0 ? EXIT_OK : fail("no broker answers: %s", wire_error_text(rc));
 }
@@ -302,11 +311,8 @@ static int run(struct partitions_options *o, size_t action, char **names, size_t
 {
     if (action == MOVE && (count > 0) == (o->from_file != NULL))
         return usage_error("partitions move: expected " PARTITION_EXPECTED ", or else --from-file");
-    if (o->throttle != NULL &&
-        (!amount_of_bytes(o->throttle, &o->bytes_per_s) || o->bytes_per_s > THROTTLE_MAX))
-        return usage_error("partitions move: --throttle expects bytes per second, such as 50MB, "
-                           "not %s",
-                           o->throttle);
+    if (throttle_parse("partitions move", o->throttle, &o->bytes_per_s) != EXIT_OK)
+        return EXIT_USAGE;
     if (action == MOVE || action == CANCEL || (action == RECOVER && o->yes))
         where_set_destructive(&o->where, "partitions", subcommands[action].name);
     char *bootstrap = reach_bootstrap(&o->where, o->timeout_s, REACH_RUNNING);
@@ -328,7 +334,7 @@ static int run(struct partitions_options *o, size_t action, char **names, size_t
     } else if (action == RECOVER) {
         status = show_or_recover(o, &w, &v, names, count);
     } else {
-        status = moves(o, &w, &v);
+        status = moves(o, &w, &v, bootstrap);
     }
     view_close(&v);
     wire_close(&w);
@@ -339,7 +345,8 @@ static int run(struct partitions_options *o, size_t action, char **names, size_t
 static const char summary[] =
     "Reassigns partitions to other brokers. The old replicas are removed when all new\n"
     "ones are in sync. Leadership moves without losing records.\n\n"
-    "  moves                      list reassignments and their progress (default)\n"
+    "  moves                      list reassignments, their progress, and the reason:\n"
+    "                             user, or that of `jackdaw balance` (default)\n"
     "  move PARTITION... --to 1,2,3\n"
     "                             start a reassignment\n"
     "  plan [TOPIC...]            propose moves that spread the replicas and leaders\n"

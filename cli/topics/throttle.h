@@ -1,16 +1,47 @@
-/* throttle.h -- limits the replication traffic of a plan's reassignments (KIP-73). A throttle has
- * two parts: a rate on each running broker, and lists of replicas in the settings of each topic.
- * Both functions return an exit status, and print their errors. */
+/* throttle.h -- the option --throttle: limits the traffic of a command's moves (KIP-73), and puts
+ * back the earlier settings afterwards.
+ *
+ * A throttle of reassignments has two parts: a rate on each running broker, and lists of replicas
+ * in the settings of each topic. A list `*` is the user's, and stays. If the command's topics, or
+ * those that are moving, have other lists already, the rates are those of another throttled
+ * reassignment or of an interrupted run; they are deleted at the end, and not restored.
+ *
+ * The functions return an exit status, and print their errors. Without a rate they do nothing. */
 #ifndef CLI_TOPICS_THROTTLE_H
 #define CLI_TOPICS_THROTTLE_H
 
 #include "cli/client/view.h"
 
-/* Sets the rate, and adds the plan's replicas to the lists. `v` is a view of all topics. */
-int throttle_set(struct wire *w, const struct view *v, const json_t *plan, int64_t bytes_per_s);
+struct move_throttle {
+    int64_t bytes_per_s; /* 0: no throttle. */
 
-/* Deletes the lists of the plan's topics, and the rate. What a reassignment in `v` may still need
- * stays. */
-int throttle_remove(struct wire *w, const struct view *v, const json_t *plan);
+    /* A repeated command also removes the lists of moves that have ended meanwhile: of these
+     * topics, and those that name one of these brokers. Both may be NULL. */
+    const struct strings *earlier_topics;
+    const json_t *earlier_brokers;
+
+    /* The rest is zeroed by the caller. */
+    const char *const *rate_keys;
+    json_t *brokers;  /* Those with its rate. Their rows have "before": {key: value}. */
+    json_t *lists;    /* The settings of all topics, as they were. */
+    json_t *topics;   /* The keys are the topics whose lists it deletes. */
+    json_t *replicas; /* The keys are its new replicas: "orders/0:4". */
+};
+
+/* Parses the value of the option, which may be NULL. `command` is "disks move". */
+int throttle_parse(const char *command, const char *text, int64_t *bytes_per_s);
+
+/* Sets the rate, and adds the plan's replicas to the lists. `v` is a view of all topics. It may be
+ * called again for a further plan. */
+int throttle_begin(struct move_throttle *t, struct wire *w, const struct view *v,
+                   const json_t *plan);
+
+/* Removes the throttle and closes it, also if throttle_begin() has failed. What a throttled
+ * reassignment in progress still needs stays, and the output says how to remove it. */
+int throttle_end(struct move_throttle *t, struct wire *w);
+
+/* The same for the moves between the log directories of one broker, a row of view_brokers(). */
+int throttle_dirs_begin(struct move_throttle *t, struct wire *w, const json_t *broker);
+int throttle_dirs_end(struct move_throttle *t, struct wire *w, bool is_needed);
 
 #endif

@@ -22,6 +22,7 @@ static const struct subcommand {
     {{"undelete", TOPIC_NAMES}, topics_undelete},
     {{"purge", TOPIC_NAMES}, topics_purge},
     {{"partitions", TOPIC_NAMES}, topics_grow},
+    {{"replicas", 0, SIZE_MAX, "topic names"}, topics_replicas},
     {{"elect", 0, SIZE_MAX, "topics or partitions"}, topics_elect},
     {{"trim", 0, SIZE_MAX, "topics or partitions"}, topics_trim},
 };
@@ -46,7 +47,8 @@ static void warn_about_properties(const struct topics_options *o, const struct s
 static bool is_destructive(const struct topics_options *o, const struct subcommand *s)
 {
     return s->run == topics_delete || s->run == topics_purge ||
-           (s->run == topics_grow && !o->validate_only) || (s->run == topics_trim && !o->dry_run) ||
+           (s->run == topics_grow && !o->validate_only) ||
+           ((s->run == topics_trim || s->run == topics_replicas) && !o->dry_run) ||
            (s->run == topics_undelete && o->replaces) || (s->run == topics_elect && o->unclean);
 }
 
@@ -54,6 +56,9 @@ static int dispatch(struct topics_options *o, const struct subcommand *s,
                     const struct strings *names)
 {
     if (s->run == topics_trim && topics_check_trim(o, names->count) != EXIT_OK) return EXIT_USAGE;
+    if (s->run == topics_replicas && topics_check_replicas(o, names->count) != EXIT_OK)
+        return EXIT_USAGE;
+    if (o->timeout_s == 0) o->timeout_s = s->run == topics_replicas && o->wait ? 600 : 30;
     if (o->at != NULL && topics_parse_time("describe: --at", o->at, &o->at_ms) != EXIT_OK)
         return EXIT_USAGE;
     warn_about_properties(o, s);
@@ -76,6 +81,8 @@ static const char summary[] =
     "  undelete TOPIC...    restore deleted topics with their IDs, configuration and records\n"
     "  purge TOPIC...       remove deleted topics permanently and free their space now\n"
     "  partitions TOPIC...  increase the partition count to --partitions N\n"
+    "  replicas TOPIC...    raise or lower the replication factor to --replication-factor N; the\n"
+    "                       replicas of a partition are spread over the racks\n"
     "  elect [TOPIC...]     elect the preferred leaders, if they are in sync; an operand may\n"
     "                       also be a partition, such as orders-0\n"
     "  trim TOPIC...        delete the oldest records of topics, or of partitions such as\n"
@@ -87,7 +94,8 @@ static int run(struct topics_options *o, const struct option_row *rows, size_t r
     size_t chosen = 0;
     const struct usage usage = {
         .verb = "topics",
-        .operands = "[list|describe|create|delete|undelete|purge|partitions|elect|trim] [TOPIC...]",
+        .operands = "[list|describe|create|delete|undelete|purge|partitions|replicas|elect|trim] "
+                    "[TOPIC...]",
         SUBCOMMANDS(subcommands, &chosen),
         .defaults = READERS,
         .summary = summary,
@@ -95,6 +103,7 @@ static int run(struct topics_options *o, const struct option_row *rows, size_t r
         .row_count = row_count,
         .example = "jackdaw topics create orders --partitions 6 --config min.insync.replicas=2\n"
                    "  jackdaw topics describe orders --watch\n"
+                   "  jackdaw topics replicas orders -r 3 --throttle 50MB --wait\n"
                    "  jackdaw topics trim orders --before-time -7d --dry-run",
         .statuses = "0 success, 1 rejected, no such topic or no response, 2 usage error",
     };
@@ -113,11 +122,24 @@ static int run(struct topics_options *o, const struct option_row *rows, size_t r
         OPT_TEXT("before-time", 0, &(o)->before_time, "TIME",                               \
                  "trim: delete the records before 2026-01-31T10:00 (UTC), or -7d from now", \
                  .of = "trim"),                                                             \
-        OPT_FLAG("all", 0, &(o)->all, "trim: delete all records", .of = "trim"),            \
+        OPT_FLAG("all", 0, &(o)->all,                                                       \
+                 "trim: delete all records; replicas: all topics, also the internal ones",  \
+                 .of = "trim replicas"),                                                    \
         OPT_TEXT("from-file", 0, &(o)->file, "FILE",                                        \
                  "trim: read the JSON file of kafka-delete-records (-: standard input)",    \
                  .of = "trim"),                                                             \
-        OPT_FLAG("dry-run", 0, &(o)->dry_run, "trim: show what would be deleted", .of = "trim")
+        OPT_FLAG("dry-run", 0, &(o)->dry_run,                                               \
+                 "trim: show what would be deleted; replicas: only show the moves",         \
+                 .of = "trim replicas")
+
+#define ROWS_REPLICAS(o)                                                               \
+    OPT_FLAG("wait", 0, &(o)->wait, "replicas: wait for completion and show progress", \
+             .of = "replicas", .harmless = "replicas", .excludes = "dry-run"),         \
+        OPT_TEXT("throttle", 0, &(o)->throttle, "SIZE",                                \
+                 "replicas: with --wait, the bytes per second that a broker may copy", \
+                 .of = "replicas", .needs = "wait"),                                   \
+        OPT_FLAG("force", 0, &(o)->force,                                              \
+                 "replicas: allow fewer replicas than min.insync.replicas", .of = "replicas")
 
 #define OF_DESCRIBE .of = "describe", .excludes = "watch"
 #define ROWS_DESCRIBE(o)                                                                           \
@@ -153,8 +175,7 @@ int verb_topics(int argc, char **argv)
                                .partition = -1,
                                .before_offset = -1,
                                .at_ms = -1,
-                               .limit = -1,
-                               .timeout_s = 30};
+                               .limit = -1};
     o.where.properties = &o.extra;
     const struct option_row rows[] = {
         ROW_BOOTSTRAP(&o.where),
@@ -163,9 +184,10 @@ int verb_topics(int argc, char **argv)
         OPT_NUMBER("partitions", 'p', &o.partitions, "N", 1, 100000,
                    "create: partition count (default: the cluster's); partitions: the new total",
                    .of = "create partitions", .harmless = READERS),
-        OPT_NUMBER("replication-factor", 'r', &o.replication_factor, "N", 1, 1000,
-                   "create: replicas per partition (default: the cluster's)", .of = "create",
-                   .harmless = READERS " delete purge elect"),
+        OPT_NUMBER(
+            "replication-factor", 'r', &o.replication_factor, "N", 1, 1000,
+            "create: replicas per partition (default: the cluster's); replicas: the new number",
+            .of = "create replicas", .harmless = READERS " delete purge elect"),
         OPT_LIST("config", 'c', &o.configs, "KEY=VALUE",
                  "create: a setting, such as retention.ms=7d; may be repeated", .of = "create",
                  .harmless = READERS),
@@ -191,7 +213,9 @@ int verb_topics(int argc, char **argv)
                  .of = "undelete", .harmless = READERS " delete purge"),
         ROWS_DESCRIBE(&o),
         ROWS_TRIM(&o),
-        OPT_NUMBER("timeout", 0, &o.timeout_s, "SECONDS", 1, 3600, "request timeout (default: 30)",
+        ROWS_REPLICAS(&o),
+        OPT_NUMBER("timeout", 0, &o.timeout_s, "SECONDS", 1, 1000000,
+                   "request timeout (default: 30); replicas: also of --wait (default then: 600)",
                    .of = EVERY),
         OPT_FLAG("json", 0, &o.json, "list, describe, trim: print JSON", .of = READERS " trim",
                  .harmless = EVERY),

@@ -36,6 +36,10 @@ struct topics_options {
     const char *file;
     bool all;
     bool dry_run;
+    bool wait; /* For replicas, as the next three. */
+    bool force;
+    const char *throttle;
+    int64_t bytes_per_s; /* Of `throttle`. */
     const char *assignment;
     struct strings configs;
     struct strings extra;
@@ -56,6 +60,11 @@ int topics_describe(const struct topics_options *o, const char *bootstrap, char 
                     size_t count);
 int topics_elect(const struct topics_options *o, const char *bootstrap, char **names, size_t count);
 int topics_trim(const struct topics_options *o, const char *bootstrap, char **names, size_t count);
+int topics_replicas(const struct topics_options *o, const char *bootstrap, char **names,
+                    size_t count);
+
+/* Checks the options of replicas, and sets bytes_per_s. Returns an exit status. */
+int topics_check_replicas(struct topics_options *o, size_t count);
 
 /* Checks the options of trim and the number of its operands. Returns an exit status. */
 int topics_check_trim(const struct topics_options *o, size_t count);

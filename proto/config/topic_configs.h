@@ -17,6 +17,7 @@
 
 #include "common/base/bytes.h"
 #include "common/base/err.h"
+#include "proto/config/key_names.h"
 #include "proto/meta/meta.h"
 
 #define CONFIG_RESOURCE_TOPIC 2
@@ -65,24 +66,6 @@ const struct config_key *cluster_config_at(uint32_t index);
 /* Finds a key that has a cluster default value: the keys above, and every synonym (for which it
  * returns the topic's row). NULL: no such key. */
 const struct config_key *cluster_config_find(struct slice name);
-
-/* Jackdaw's own key: the broker only leads partitions without another possible leader. */
-#define BROKER_DRAINED "broker.drained"
-
-#define BROKER_CORDONED "cordoned.log.dirs"
-#define TOPIC_LEADER_RACKS "leader.racks"
-
-/* Cluster keys of the balancer (controller/balancer/README.md). */
-#define BALANCER_APPLY "balancer.apply.bytes.per.second"
-#define BALANCER_RATE "balancer.bytes.per.second"
-#define BALANCER_DISK_MAX "balancer.disk.percentage.max"
-#define BALANCER_HEAL_DELAY "balancer.heal.delay.ms"
-#define BALANCER_INTERVAL "balancer.interval.ms"
-#define BALANCER_MODE "balancer.mode"
-#define BALANCER_MOVES_MAX "balancer.moves.max"
-#define BALANCER_PAUSED "balancer.paused"
-#define BALANCER_TOLERANCE "balancer.tolerance.percentage"
-#define BALANCER_USER_HOLD "balancer.user.hold.ms"
 
 /* Stored when a cluster is created, and no client can change it: balancer.mode is on by default. */
 #define CLUSTER_BALANCER_DEFAULT "balancer.mode.default"

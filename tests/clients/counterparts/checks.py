@@ -479,7 +479,15 @@ def _(s):
     s.shows("^one$", command="jackdaw consume events -p 0 -n 1")
 
 
-@row("Change the replicas or their number")
+@row("Change the replication factor")
+def _(s):
+    s.run()
+    s.until([[2, 1], [1, 2]], lambda: column(s, "events", "replicas"))
+    s.run("jackdaw topics replicas events --replication-factor 1 --force --wait")
+    s.until([[2], [1]], lambda: column(s, "events", "replicas"))
+
+
+@row("Change the replicas of a partition")
 def _(s):
     s.run()
     s.until(([2, 1], [1, 2]), lambda: (column(s, "events", "replicas")[1], sorted(column(s, "events", "isr")[1])))

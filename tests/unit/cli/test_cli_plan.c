@@ -1,4 +1,5 @@
-/* The reassignment plans that empty a broker, and that balance the brokers. */
+/* The reassignment plans that empty brokers, change a replication factor, and balance the brokers.
+ */
 #include <criterion/criterion.h>
 #include <stdlib.h>
 
@@ -33,10 +34,15 @@ static void fixture_close(struct fixture *s)
     json_decref(s->unplaced);
 }
 
-/* "t-0 [4,2,3]; t-1 [...]": the new replicas, or the unplaced partitions. */
-static void expect_plan(struct fixture *s, json_int_t broker, const char *wanted)
+static struct plan_facts facts_of(const struct fixture *s)
 {
-    json_t *plan = plan_removal(&s->v, s->brokers, s->sizes, broker, s->unplaced), *row = NULL;
+    return (struct plan_facts){.view = &s->v, .brokers = s->brokers, .sizes = s->sizes};
+}
+
+/* "t-0 [4,2,3]; t-1 [...]": the new replicas, or the unplaced partitions. */
+static void expect_rows(struct fixture *s, json_t *plan, const char *wanted)
+{
+    json_t *row = NULL;
     char text[512] = "";
     size_t i = 0, used = 0;
     json_array_foreach(plan != NULL ? plan : s->unplaced, i, row)
@@ -49,6 +55,20 @@ static void expect_plan(struct fixture *s, json_int_t broker, const char *wanted
     cr_expect_str_eq(text, wanted);
     json_decref(plan);
     fixture_close(s);
+}
+
+static void expect_plan(struct fixture *s, json_int_t broker, const char *wanted)
+{
+    struct plan_facts facts = facts_of(s);
+    json_t *ids = json_pack("[I]", broker);
+    expect_rows(s, plan_removal(&facts, ids, s->unplaced), wanted);
+    json_decref(ids);
+}
+
+static void expect_factor(struct fixture *s, uint32_t count, const char *wanted)
+{
+    struct plan_facts facts = facts_of(s);
+    expect_rows(s, plan_factor(&facts, &(struct strings){0}, count, s->unplaced), wanted);
 }
 
 #define SERVES "\"fenced\": false, \"stopping\": false"
@@ -77,16 +97,6 @@ Test(plan, another_rack_is_better_than_an_empty_broker)
                        "3", "b", "0", "0") "," BROKER("4", "a", "9", "90") "]",
                    "{}");
     expect_plan(&s, 1, "t-0 2,4");
-}
-
-Test(plan, leaders_move_to_the_broker_with_the_fewest)
-{
-    struct fixture s =
-        fixture_of("[" PARTITION("0", "1", "1,2", "") "]",
-                   "[" BROKER("1", "", "1", "1") "," BROKER("2", "", "0", "1") "," BROKER(
-                       "3", "", "5", "5") "," BROKER("4", "", "1", "50") "]",
-                   "{}");
-    expect_plan(&s, 1, "t-0 4,2");
 }
 
 Test(plan, fenced_and_drained_brokers_are_skipped_and_unplaced_replicas_reported)
@@ -144,6 +154,69 @@ Test(plan, a_leaderless_partition_keeps_its_target)
     expect_plan(&s, 1, "t-0 3,2");
 }
 
+Test(plan, no_replica_goes_to_a_broker_that_also_leaves_or_is_cordoned)
+{
+    struct fixture s =
+        fixture_of("[" PARTITION("0", "1", "1", "") "," PARTITION("1", "5", "5", "") "]",
+                   "[{\"id\": 1}, {\"id\": 2}, {\"id\": 3, \"cordoned\": true},"
+                   " {\"id\": 4, \"dirs\": [{\"cordoned\": true}]}, {\"id\": 5}]",
+                   "{}");
+    struct plan_facts facts = facts_of(&s);
+    json_t *ids = json_pack("[i, i]", 1, 2);
+    expect_rows(&s, plan_removal(&facts, ids, s.unplaced), "t-0 5");
+    json_decref(ids);
+}
+
+Test(plan, a_move_to_the_leaving_broker_gets_another_target)
+{
+    struct fixture s = fixture_with_target_down("2", "[" RUNNING ", {\"id\": 3}]");
+    expect_plan(&s, 3, "t-0 1,2");
+}
+
+/* ---- The replication factor. ---- */
+
+static struct fixture in_racks(const char *leader, const char *replicas, const char *isr)
+{
+    char partitions[256];
+    (void)snprintf(
+        partitions, sizeof partitions,
+        "[{\"topic\": \"t\", \"partition\": 0, \"leader\": %s, \"replicas\": [%s], \"isr\": [%s]}]",
+        leader, replicas, isr);
+    return fixture_of(partitions,
+                      "[{\"id\": 1, \"rack\": \"a\"}, {\"id\": 2, \"rack\": \"a\"},"
+                      " {\"id\": 3, \"rack\": \"b\"}]",
+                      "{}");
+}
+
+Test(plan, a_factor_keeps_racks_and_replicas_in_sync_or_is_refused)
+{
+    static const struct {
+        const char *leader, *replicas, *isr;
+        uint32_t count;
+        const char *wanted;
+    } rows[] = {
+        {"1", "1", "1", 2, "t-0 1,3"},
+        {"1", "1,2,3", "1,2,3", 2, "t-0 1,3"},
+        {"1", "1,2,3", "1,2", 2, "t-0 1,2"},
+        {"3", "1,3", "3", 1, "t-0 3"},
+        {"1", "1,2", "1,2", 2, ""},
+        {"1", "1,2", "1,2", 4, "t-0 is unplaced"},
+        {"-1", "1,2", "", 1, "t-0 is unplaced"},
+    };
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        struct fixture s = in_racks(rows[i].leader, rows[i].replicas, rows[i].isr);
+        expect_factor(&s, rows[i].count, rows[i].wanted);
+    }
+}
+
+Test(plan, a_factor_that_is_on_its_way_is_planned_again)
+{
+    struct fixture s = fixture_of("[{\"topic\": \"t\", \"partition\": 0, \"leader\": 1, "
+                                  "\"replicas\": [1, 2], \"adding\": [2]}]",
+                                  "[" RUNNING "]", "{}");
+    expect_factor(&s, 2, "t-0 1,2");
+}
+
 /* ---- Balancing. ---- */
 
 #define BROKERS_MAX 6
@@ -168,7 +241,8 @@ static struct fixture crowded(int brokers, int partitions, bool has_follower, bo
 /* Returns the number of partitions that have changed. */
 static size_t balance(struct fixture *s, const json_t *ids)
 {
-    json_t *plan = plan_balance(&s->v, s->brokers, &(struct strings){0}, ids);
+    struct plan_facts facts = facts_of(s);
+    json_t *plan = plan_balance(&facts, &(struct strings){0}, ids);
     cr_assert_not_null(plan);
     size_t count = json_array_size(plan);
     for (size_t i = 0; i < count; i++) {
@@ -228,13 +302,28 @@ Test(plan, balancing_keeps_the_racks_apart_and_spreads_the_leaders)
     fixture_close(&s);
 }
 
+Test(plan, balancing_spreads_each_topic_also_if_the_sums_are_even)
+{
+    struct fixture s = crowded(2, 4, false, false);
+    for (size_t i = 2; i < 4; i++) {
+        json_t *row = json_array_get(s.v.partitions, i);
+        json_object_set_new(row, "topic", json_string("u"));
+        json_object_set_new(row, "replicas", json_pack("[i]", 2));
+    }
+    cr_expect_eq(balance(&s, NULL), 2);
+    cr_expect_neq(replica(&s, 0, 0), replica(&s, 1, 0));
+    cr_expect_neq(replica(&s, 2, 0), replica(&s, 3, 0));
+    fixture_close(&s);
+}
+
 Test(plan, balancing_uses_only_the_named_brokers)
 {
     struct fixture s = crowded(4, 4, true, false);
     json_t *two = json_pack("[i, i]", 3, 4), *one = json_pack("[i]", 3);
     cr_expect_eq(balance(&s, two), 4);
     for (int i = 0; i < 4; i++) cr_expect_eq(replica(&s, i, 0) + replica(&s, i, 1), 7);
-    cr_expect_null(plan_balance(&s.v, s.brokers, &(struct strings){0}, one));
+    struct plan_facts facts = facts_of(&s);
+    cr_expect_null(plan_balance(&facts, &(struct strings){0}, one));
     json_decref(two);
     json_decref(one);
     fixture_close(&s);

@@ -154,7 +154,7 @@ static const struct {
     {GONE SPARE, "broker-fenced", "says when), or run: jackdaw brokers remove 2"},
     {GONE SPARE "brokers/3/drained=true", "broker-fenced broker-drained", "cannot be removed"},
     {GONE SPARE P0 "leader=-1", "broker-fenced partition-offline", "That loses the records"},
-    {GONE P0 "replicas=[1]", "broker-fenced replication-factor", "move t-0 --to 1,3\""},
+    {GONE P0 "replicas=[1]", "broker-fenced replication-factor", "--replication-factor 2 t\""},
     {"brokers/1/drained=true", "broker-drained", "undrain 2"},
 
     {INTERS LOST(5000) P0 "leader=1", "advertised-address", "broker 2 cannot fetch"},
@@ -231,7 +231,7 @@ static const struct {
      "topics a, t\", \"cause\": \"2 under-replicated partitions: a-0 t-1"},
     {P0 "isr=[1,2];topics/partitions/1/isr=[2,3]", "under-replicated under-replicated", ""},
     {P0 "isr=[1,2];" P0 "adding=[3]", "", ""},
-    {P0 "replicas=[1]", "replication-factor", "move t-0 --to 1,2,3"},
+    {P0 "replicas=[1]", "replication-factor", "--replication-factor 3 t"},
     {P0 "replicas=[1,2]", "min-insync-replicas", "three replicas"},
     {P0 "replicas=[1,2];" P0 "topic='__consumer_offsets'", "replication-factor", ""},
     {"topics/configs/t/min_isr=4", "min-insync-replicas", "min.insync.replicas=2"},

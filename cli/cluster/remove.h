@@ -1,0 +1,21 @@
+/* remove.h -- `jackdaw brokers remove`: empties brokers, and unregisters them once they are down.
+ * Each step continues what an interrupted run has begun. */
+#ifndef CLI_CLUSTER_REMOVE_H
+#define CLI_CLUSTER_REMOVE_H
+
+#include "cli/client/view.h"
+
+#define EXIT_STILL_UP 3 /* All are empty, but one of them is running. */
+
+struct remove_options {
+    bool plan; /* Only print it. */
+    bool wait; /* Until the brokers are down. */
+    bool if_exists;
+    int64_t bytes_per_s; /* 0: no throttle. */
+    int64_t timeout_s;
+};
+
+/* `ids` has each broker once. Returns an exit status. */
+int remove_brokers(const struct remove_options *o, struct wire *w, const json_t *ids);
+
+#endif

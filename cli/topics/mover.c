@@ -1,0 +1,31 @@
+#include "cli/topics/mover.h"
+
+#include <stdio.h>
+
+#include "cli/topics/moves.h"
+#include "cli/topics/throttle.h"
+
+static int move(const struct mover_options *o, struct wire *w, const json_t *plan)
+{
+    int status = moves_submit(w, plan, (uint32_t)o->timeout_s * 1000, NULL);
+    if (status != EXIT_OK) return status;
+
+    print_plan(plan);
+    if (o->bytes_per_s > 0)
+        printf("throttled to %lld bytes/s per broker; after an interruption, run this command "
+               "again, which removes the throttle at the end\n",
+               (long long)o->bytes_per_s);
+    if (o->wait) status = moves_wait(w, plan, o->timeout_s);
+    if (o->wait && status == EXIT_OK) status = moves_check(w, plan);
+    return status;
+}
+
+int mover_run(const struct mover_options *o, struct wire *w, const struct view *v,
+              const json_t *plan)
+{
+    struct move_throttle throttle = {.bytes_per_s = o->bytes_per_s, .earlier_topics = o->topics};
+    if (json_array_size(plan) == 0) puts("there is nothing to move");
+    int status = throttle_begin(&throttle, w, v, plan);
+    if (status == EXIT_OK && json_array_size(plan) > 0) status = move(o, w, plan);
+    return throttle_end(&throttle, w) == EXIT_OK ? status : EXIT_FAILED;
+}

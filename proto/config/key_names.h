@@ -1,0 +1,24 @@
+/* key_names.h -- the names of dynamic settings that both nodes and commands use. topic_configs.c
+ * has their types and defaults. */
+#ifndef PROTO_CONFIG_KEY_NAMES_H
+#define PROTO_CONFIG_KEY_NAMES_H
+
+/* Jackdaw's own key: the broker only leads partitions without another possible leader. */
+#define BROKER_DRAINED "broker.drained"
+
+#define BROKER_CORDONED "cordoned.log.dirs"
+#define TOPIC_LEADER_RACKS "leader.racks"
+
+/* Cluster keys of the balancer (controller/balancer/README.md). */
+#define BALANCER_APPLY "balancer.apply.bytes.per.second"
+#define BALANCER_RATE "balancer.bytes.per.second"
+#define BALANCER_DISK_MAX "balancer.disk.percentage.max"
+#define BALANCER_HEAL_DELAY "balancer.heal.delay.ms"
+#define BALANCER_INTERVAL "balancer.interval.ms"
+#define BALANCER_MODE "balancer.mode"
+#define BALANCER_MOVES_MAX "balancer.moves.max"
+#define BALANCER_PAUSED "balancer.paused"
+#define BALANCER_TOLERANCE "balancer.tolerance.percentage"
+#define BALANCER_USER_HOLD "balancer.user.hold.ms"
+
+#endif
