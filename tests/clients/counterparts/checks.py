@@ -514,6 +514,34 @@ def _(s):
     s.until([other], lambda: [found.parent for found in other.parent.glob("data*/events-1")])
 
 
+def cordons(s):
+    return [d["cordoned"] for d in sorted(s.json("disks list --broker 1"), key=lambda d: d["directory"])]
+
+
+@row("Cordon a log directory")
+def _(s):
+    directory = min(d["directory"] for d in s.json("disks list --broker 1"))
+    s.run(DIRECTORY=directory)
+    s.until([True, False], lambda: cordons(s))
+    s.refuses("INVALID_REQUEST", "jackdaw configs set broker 1 cordoned.log.dirs=/nowhere")
+    s.refuses("INVALID_REQUEST", "jackdaw configs set cluster 'cordoned.log.dirs=*'")
+
+
+@row("Cordon a broker")
+def _(s):
+    s.run()
+    s.until([True, False], lambda: [broker["cordoned"] for broker in s.json("brokers list")])
+    s.refuses("cordoned", "jackdaw topics create refused --replication-factor 2 && jackdaw topics delete refused")
+
+
+@row("Uncordon a broker")
+def _(s):
+    s.run()
+    s.until([False, False], lambda: cordons(s))
+    s.until(0, lambda: s.attempt("jackdaw topics create allowed --replication-factor 2")[0])
+    s.until(0, lambda: s.attempt("jackdaw topics delete allowed")[0])
+
+
 @row("Show the use of disks")
 def _(s):
     s.shows(r"^1 +healthy .*data$", r"^1 +healthy .*data-2$", r"^2 +healthy +\d+ +[78]\.\d ")
