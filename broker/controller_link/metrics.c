@@ -323,6 +323,7 @@ static void write_dirs(struct writer *out, const struct link *l, enum broker_met
             config_masks(l->options->config), l->options->log_dirs[i], masked, sizeof masked));
         bool is_offline = l->is_dir_offline[i] || (l->dirs != NULL && l->dirs->dirs[i].is_offline);
         if (id == BROKER_METRIC_DIR_OFFLINE) metric_put(&o, &dir, is_offline);
+        if (id == BROKER_METRIC_DIR_CORDONED) metric_put(&o, &dir, l->cordoned_dirs >> i & 1);
         if (is_offline || d.space.total_bytes == 0) continue;
 
         if (id == BROKER_METRIC_DIR_FREE) metric_put(&o, &dir, d.space.free_bytes);
@@ -357,9 +358,9 @@ static void write_link(struct writer *out, const struct link *l)
 static void write_all(struct link *l, bool with_names, struct writer *out)
 {
     static const enum broker_metric dir_ids[] = {
-        BROKER_METRIC_DIR_OFFLINE, BROKER_METRIC_DIR_FREE,    BROKER_METRIC_DIR_SIZE,
-        BROKER_METRIC_DIR_FULL,    BROKER_METRIC_DIR_STALLED, BROKER_METRIC_FSYNC,
-        BROKER_METRIC_DISK,
+        BROKER_METRIC_DIR_CORDONED, BROKER_METRIC_DIR_OFFLINE, BROKER_METRIC_DIR_FREE,
+        BROKER_METRIC_DIR_SIZE,     BROKER_METRIC_DIR_FULL,    BROKER_METRIC_DIR_STALLED,
+        BROKER_METRIC_FSYNC,        BROKER_METRIC_DISK,
     };
     struct metrics_totals *t = link_totals(l);
     struct shard_metrics all = sum(l);

@@ -82,6 +82,8 @@
     X(DIR_SIZE, GAUGE, "log_dir_size_bytes", "dir", "", "Size of the file system.")                \
     X(DIR_FULL, GAUGE, "log_dir_full", "dir", "",                                                  \
       "1 if the directory refuses records for lack of space.")                                     \
+    X(DIR_CORDONED, GAUGE, "log_dir_cordoned", "dir", "",                                          \
+      "1 if the directory is cordoned: it gets no new replicas.")                                  \
     X(DIR_OFFLINE, GAUGE, "log_dir_offline", "dir", "", "1 if the directory is offline.")          \
     X(DIR_STALLED, GAUGE, "log_dir_stalled_seconds", "dir", "",                                    \
       "For how long an I/O thread of the directory has not responded.")                            \
