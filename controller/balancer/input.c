@@ -5,10 +5,7 @@
 
 struct id_set input_target(const struct meta_partition *p)
 {
-    struct id_set target = p->replicas;
-    for (uint32_t i = 0; i < p->removing.count; i++)
-        (void)id_set_remove(&target, p->removing.ids[i]);
-    return target;
+    return id_set_without(&p->replicas, &p->removing);
 }
 
 bool input_is_held(const struct meta_partition *p, const struct balancer_settings *settings,

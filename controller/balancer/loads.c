@@ -127,9 +127,13 @@ static void fill_replica(struct planner_broker *b, struct planner_partition *p,
     if (at < p->replicas.count) p->dirs[at] = (uint8_t)load->dir;
     if (at < p->replicas.count && !(p->adding_mask & 1u << at)) return;
 
-    /* It leaves this disk, or the planner counts its full size. */
     struct planner_dir *dir = &b->dirs[load->dir];
-    int64_t size = bounded(load->size_bytes, dir->used_bytes);
+    int64_t size = bounded(load->size_bytes, dir->used_bytes - dir->leaving_bytes);
+    if (at == p->replicas.count) {
+        dir->leaving_bytes += size;
+        return;
+    }
+    /* The planner counts the full size of a replica that is being copied. */
     dir->used_bytes -= size;
     dir->free_bytes += size;
 }

@@ -9,15 +9,6 @@
 #include "proto/config/topic_configs.h"
 #include "proto/kafka/kafka_errors.h"
 
-static struct id_set less(const struct id_set *set, const struct id_set *without)
-{
-    struct id_set rest = {0};
-    for (uint32_t i = 0; i < set->count; i++) {
-        if (!id_set_has(without, set->ids[i])) (void)id_set_add(&rest, set->ids[i]);
-    }
-    return rest;
-}
-
 static bool is_moving(const struct meta_partition *p)
 {
     return p->adding.count > 0 || p->removing.count > 0;
@@ -28,8 +19,8 @@ static bool is_moving(const struct meta_partition *p)
 static bool are_needed(const struct meta_partition *p, const struct id_set *away)
 {
     const struct id_set *last = p->isr.count > 0 ? &p->isr : &p->elr;
-    if (less(&p->last_known_elr, away).count < p->last_known_elr.count) return true;
-    return last->count > 0 && less(last, away).count == 0;
+    if (id_set_without(&p->last_known_elr, away).count < p->last_known_elr.count) return true;
+    return last->count > 0 && id_set_without(last, away).count == 0;
 }
 
 /* Removes replicas that an earlier reassignment had added. If one of them is the leader, they are
@@ -37,14 +28,14 @@ static bool are_needed(const struct meta_partition *p, const struct id_set *away
  * has acknowledged would be lost. */
 static void revert_adding(struct meta_partition *p, const struct id_set *unwanted)
 {
-    p->adding = less(&p->adding, unwanted);
+    p->adding = id_set_without(&p->adding, unwanted);
     if (p->leader != META_NOBODY && id_set_has(unwanted, p->leader)) {
         for (uint32_t i = 0; i < unwanted->count; i++)
             (void)id_set_add(&p->removing, unwanted->ids[i]);
         return;
     }
-    p->isr = less(&p->isr, unwanted);
-    p->elr = less(&p->elr, unwanted);
+    p->isr = id_set_without(&p->isr, unwanted);
+    p->elr = id_set_without(&p->elr, unwanted);
 }
 
 /* Orders the replicas: first those that stay, in order of preference, then those to be removed. */
@@ -62,7 +53,7 @@ static struct refusal cancel(struct partition_change *c, struct decision *d)
     if (!is_moving(p))
         return REFUSE(d, KAFKA_NO_REASSIGNMENT_IN_PROGRESS, "no reassignment is in progress");
 
-    struct id_set before = less(&p->replicas, &p->adding), unwanted = p->adding;
+    struct id_set before = id_set_without(&p->replicas, &p->adding), unwanted = p->adding;
     if (are_needed(p, &unwanted))
         return REFUSE(
             d, KAFKA_INVALID_REPLICA_ASSIGNMENT,
@@ -78,16 +69,16 @@ static struct refusal move_to(struct partition_change *c, const struct id_set *t
                               bool may_change_count, struct decision *d)
 {
     struct meta_partition *p = &c->to;
-    struct id_set before = less(&p->replicas, &p->adding);
+    struct id_set before = id_set_without(&p->replicas, &p->adding);
     if (!may_change_count && before.count != target->count)
         return REFUSE(d, KAFKA_INVALID_REPLICATION_FACTOR,
                       "the replication factor would change from %u to %u", before.count,
                       target->count);
 
-    struct id_set removing = less(&before, target);
+    struct id_set removing = id_set_without(&before, target);
     /* Replicas that an earlier reassignment added and this one does not name are removed at
      * once. */
-    struct id_set unwanted = less(&p->adding, target);
+    struct id_set unwanted = id_set_without(&p->adding, target);
     uint32_t most = target->count + removing.count + unwanted.count;
     if (most > META_REPLICAS_MAX)
         return REFUSE(d, KAFKA_INVALID_REPLICA_ASSIGNMENT,
@@ -98,7 +89,7 @@ static struct refusal move_to(struct partition_change *c, const struct id_set *t
                       "none of the remaining replicas would be in sync or known to have all "
                       "acknowledged records");
 
-    p->adding = less(target, &before);
+    p->adding = id_set_without(target, &before);
     p->removing = removing;
     revert_adding(p, &unwanted);
     order_replicas(p, target);
@@ -130,8 +121,8 @@ static bool is_users_choice(const struct meta_image *image, const struct meta_pa
         return from->move_reason != META_MOVE_NONE &&
                !cluster_config_number(image, BALANCER_PAUSED);
 
-    struct id_set before = less(&from->replicas, &from->adding);
-    struct id_set leaving = less(&before, target);
+    struct id_set before = id_set_without(&from->replicas, &from->adding);
+    struct id_set leaving = id_set_without(&before, target);
     for (uint32_t i = 0; i < leaving.count; i++) {
         if (broker_is_cordoned(image, leaving.ids[i])) return false;
     }

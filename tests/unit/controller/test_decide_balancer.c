@@ -234,7 +234,7 @@ Test(balancer, a_disk_counts_as_it_will_be_after_the_moves_in_progress)
     loads_fill(&loads, &input);
     cr_expect_eq(input.partitions[0].size_bytes, 300);
     cr_expect_eq(input.brokers[1].dirs[0].used_bytes, 900);
-    cr_expect_eq(input.brokers[2].dirs[0].used_bytes, 600);
+    cr_expect_eq(input.brokers[2].dirs[0].leaving_bytes, 300);
     cr_expect_eq(input.brokers[3].dirs[0].used_bytes, 800);
     planner_input_close(&input);
     loads_close(&loads);
