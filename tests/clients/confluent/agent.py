@@ -103,4 +103,20 @@ def member(group, topic, out, until, protocol="classic", strategy="range"):
         consumer.close()
 
 
-serve({"produce": produce, "consume": consume, "group": group, "member": member, **OPERATIONS}, Transactions(BOOTSTRAP))
+def tail(topic, rack, out, until):
+    consumer = Consumer({"bootstrap.servers": BOOTSTRAP, "group.id": "none", "enable.auto.commit": False, "auto.offset.reset": "error",
+                         "client.rack": rack, "reconnect.backoff.max.ms": 500})
+    try:
+        consumer.assign([TopicPartition(topic, 0, 0)])
+        with open(out, "a") as handled:
+            while not os.path.exists(until):
+                m = consumer.poll(0.05)
+                if m is not None and m.error():
+                    raise RuntimeError(m.error().str())
+                if m is not None:
+                    print(m.offset(), m.value().decode(), file=handled, flush=True)
+    finally:
+        consumer.close()
+
+
+serve({"produce": produce, "consume": consume, "group": group, "member": member, "tail": tail, **OPERATIONS}, Transactions(BOOTSTRAP))

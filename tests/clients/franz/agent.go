@@ -47,6 +47,7 @@ type request struct {
 	Count     int                `json:"count"`
 	Out       string             `json:"out"`
 	Until     string             `json:"until"`
+	Rack      string             `json:"rack"`
 	Strategy  string             `json:"strategy"`
 	ID        string             `json:"id"`
 	Value     string             `json:"value"`
@@ -259,6 +260,31 @@ func member(q request) (any, error) {
 	}
 }
 
+func tail(q request) (any, error) {
+	start := map[string]map[int32]kgo.Offset{q.Topic: {0: kgo.NewOffset().At(0)}}
+	client, err := kgo.NewClient(kgo.SeedBrokers(bootstrap...), kgo.ConsumePartitions(start), kgo.Rack(q.Rack),
+		kgo.ConsumeResetOffset(kgo.NoResetOffset()))
+	if err != nil {
+		return nil, err
+	}
+	defer client.Close()
+	handled, err := os.OpenFile(q.Out, os.O_APPEND|os.O_WRONLY, 0)
+	if err != nil {
+		return nil, err
+	}
+	defer handled.Close()
+	for {
+		if _, err := os.Stat(q.Until); err == nil {
+			return map[string]any{}, nil
+		}
+		ctx, cancel := context.WithTimeout(context.Background(), 50*time.Millisecond)
+		client.PollFetches(ctx).EachRecord(func(r *kgo.Record) {
+			fmt.Fprintln(handled, r.Offset, string(r.Value))
+		})
+		cancel()
+	}
+}
+
 func main() {
 	bootstrap = strings.Split(os.Args[1], ",")
 	lines := bufio.NewReader(os.Stdin)
@@ -279,6 +305,8 @@ func main() {
 				answer, err = group(q)
 			case "member":
 				answer, err = member(q)
+			case "tail":
+				answer, err = tail(q)
 			case "secure_send":
 				answer, err = secureSend(q)
 			case "secure_read":

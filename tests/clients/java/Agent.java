@@ -65,6 +65,7 @@ final class Agent {
                 case "consume": return consume(request);
                 case "group": return group(request);
                 case "member": return member(request);
+                case "tail": return tail(request);
                 case "partitions": return partitions(request);
                 default: return JSON.valueToTree(Map.of("values", transactions.handle(request)));
             }
@@ -220,6 +221,27 @@ final class Agent {
                 }
             }
         }
+    }
+
+    private ObjectNode tail(JsonNode request) throws IOException
+    {
+        Map<String, Object> settings =
+            Map.of("bootstrap.servers", bootstrap, "auto.offset.reset", "none", "isolation.level",
+                   "read_committed", "client.rack", request.get("rack").asText());
+        TopicPartition part = new TopicPartition(request.get("topic").asText(), 0);
+        Path until = Path.of(request.get("until").asText());
+        try (PrintWriter out = new PrintWriter(new FileWriter(request.get("out").asText(), true));
+             Consumer<String, String> consumer = new KafkaConsumer<>(
+                 settings, new StringDeserializer(), new StringDeserializer())) {
+            consumer.assign(List.of(part));
+            consumer.seek(part, 0);
+            while (!Files.exists(until)) {
+                consumer.poll(Duration.ofMillis(50))
+                    .forEach(r -> out.println(r.offset() + " " + r.value()));
+                out.flush();
+            }
+        }
+        return JSON.createObjectNode();
     }
 
     private static void add(ArrayNode records, ConsumerRecord<byte[], byte[]> r) {

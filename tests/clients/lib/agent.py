@@ -10,6 +10,8 @@ JSON request per line, and writes one JSON response per line.
   {"op": "member", "group": G, "topic": T, "out": FILE, "until": FILE}
       -> {}   (a member until the "until" file exists; appends "partition offset value" to "out" for each record, then commits)
       Both with "protocol": "consumer" where the client has it (KIP-848); without it, the classic protocol.
+  {"op": "tail", "topic": T, "rack": R, "out": FILE, "until": FILE}
+      -> {}   (reads partition 0 from offset 0 with that client.rack, and never resets; appends "offset value" to "out")
 
 Keys, values and the values of headers are null or base64.
 

@@ -803,3 +803,30 @@ Test(config, kafkas_controller_properties_starts_a_controller)
     cr_expect_eq(controller.voters[0].id, 1);
     cr_expect_str_eq(controller.log_dir, "/tmp/kraft-controller-logs");
 }
+
+Test(config, a_replica_selector_that_has_no_effect_is_noted_and_not_refused)
+{
+    static const struct {
+        const char *lines;
+        bool selects_by_rack;
+        const char *note;
+    } rows[] = {
+        {CONFIG_RACK_AWARE_SELECTOR " \r\nbroker.rack=a", true, NULL},
+        {"org.apache.kafka.common.replica.rackawarereplicaselector\nbroker.rack=a", true, NULL},
+        {CONFIG_RACK_AWARE_SELECTOR, true, "broker.rack is not"},
+        {"org.apache.kafka.common.replica.LeaderSelector", false, NULL},
+        {"", false, NULL},
+        {"com.example.Selector", false, "unknown class"},
+    };
+    cr_assert_eq(load_broker(""), 0, "%s", c.error);
+    cr_expect_not(broker.selects_by_rack);
+    uint32_t note_count = c.notes.count;
+    for (size_t i = 0; i < COUNT(rows); i++) {
+        char text[200];
+        snprintf(text, sizeof text, "replica.selector.class=%s", rows[i].lines);
+        cr_assert_eq(load_broker(text), 0, "%s", c.error);
+        cr_expect_eq(broker.selects_by_rack, rows[i].selects_by_rack, "%s", text);
+        cr_assert_eq(c.notes.count, note_count + (rows[i].note != NULL), "%s", text);
+        if (rows[i].note != NULL) cr_expect(strstr(c.notes.items[note_count], rows[i].note));
+    }
+}
