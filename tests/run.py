@@ -124,7 +124,7 @@ INSTALLED = "real clients are installed"
 LINKER = (("LDFLAGS", "-fuse-ld=lld"),) if shutil.which("ld.lld") else ()
 ALONE = ("planned", "together")  # Of tests/e2e: they check time limits.
 WITH_PROMETHEUS = ("alerts", "metrics", "quotas")
-WITH_KUBERNETES = ("chart",)
+WITH_KUBERNETES = ("chart", "pods")
 WITH_JAVA = ("faults", "import")  # These use Apache's client.
 
 
