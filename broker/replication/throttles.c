@@ -1,5 +1,6 @@
 #include "broker/replication/throttles.h"
 
+#include "common/base/canary.h"
 #include "proto/config/topic_configs.h"
 
 /* NULL: the rate is the balancer's. */
@@ -11,8 +12,10 @@ static const char *const rate_keys[THROTTLE_KINDS] = {
 
 void throttles_begin(struct shard *s, struct throttle_pool *pools)
 {
-    for (uint32_t i = 0; i < THROTTLE_KINDS; i++)
-        s->host.throttles[i] = (struct throttle){.rate = THROTTLE_NONE, .pool = &pools[i]};
+    for (uint32_t i = 0; i < THROTTLE_KINDS; i++) {
+        struct throttle_pool *pool = CANARY(throttle_per_shard) ? NULL : &pools[i];
+        s->host.throttles[i] = (struct throttle){.rate = THROTTLE_NONE, .pool = pool};
+    }
 }
 
 void throttles_on_image(struct shard *s)

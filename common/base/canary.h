@@ -112,6 +112,7 @@ enum canary {
     CANARY_snapshot_forgets_elr,
     CANARY_swap_unsynced,
     CANARY_take_any_log,
+    CANARY_throttle_per_shard,
     CANARY_truncate_corruption,
     CANARY_truncate_to_watermark,
     CANARY_txn_aborted_before,

@@ -148,11 +148,16 @@ static uint64_t copied_bytes(struct cluster_rig *r)
     return sum;
 }
 
-static void expect_rate(struct cluster_rig *r, uint64_t rate, const char *what)
+static uint64_t percent_of(struct cluster_rig *r, uint64_t rate)
 {
     uint64_t before = copied_bytes(r);
     cluster_rig_run_ms(r, MEASURED_MS);
-    uint64_t percent = (copied_bytes(r) - before) * 1000 / MEASURED_MS * 100 / rate;
+    return (copied_bytes(r) - before) * 1000 / MEASURED_MS * 100 / rate;
+}
+
+static void expect_rate(struct cluster_rig *r, uint64_t rate, const char *what)
+{
+    uint64_t percent = percent_of(r, rate);
     uint32_t count = meta_topic_by_id(image_of(r), r->topic_id)->partition_count;
     cr_expect(percent >= 85 && percent <= 115, "%s, %u partitions: %d %% of %d bytes/s", what,
               count, (int)percent, (int)rate);
@@ -333,6 +338,16 @@ Test(cluster_moves, the_rate_of_the_balancer_holds_whatever_users_throttle)
         measure(&r, BALANCER_RATE, NULL, BALANCER_RATE);
         cluster_rig_close(&r);
     }
+}
+
+Test(cluster_moves, a_throttle_for_each_shard_is_noticed)
+{
+    struct cluster_rig r;
+    canary_active = CANARY_throttle_per_shard;
+    open_filled(&r, 2, 1, &shapes[2]);
+    start_balancer(&r, RATE);
+    cr_expect_gt(percent_of(&r, RATE), 115);
+    cluster_rig_close(&r);
 }
 
 Test(cluster_moves, the_rates_of_a_user_and_of_the_balancer_add_up)
