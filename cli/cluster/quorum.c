@@ -478,7 +478,7 @@ static int give_up(const struct quorum_options *o)
     if (x->new.role == HELD && remove_member(o, x->new.id) != EXIT_OK) return EXIT_FAILED;
     return fail("quorum replace: the active controller does not reach controller %d at %s%s. "
                 "Start it with that node.id and listener, and with the other controllers in its "
-                "controller.quorum.voters; then run the command again",
+                "controller.quorum.voters. If it runs, its log has the cause",
                 x->new.id, x->address, x->old.role != ABSENT ? "; the voters are unchanged" : "");
 }
 

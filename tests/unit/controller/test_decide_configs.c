@@ -137,6 +137,23 @@ Test(alter_configs, sets_deletes_appends_and_subtracts)
     fixture_close(f);
 }
 
+Test(alter_configs, cordoned_paths_keep_their_blanks_and_only_their_broker_adds_one)
+{
+    struct fixture *f = fixture_with(1, "1");
+    cr_expect_eq(change(f, 4, "1", CONFIG_OP_SET, BROKER_CORDONED, "/a"), KAFKA_INVALID_CONFIG);
+    cr_expect_eq(change(f, 4, "1", CONFIG_OP_SET, BROKER_CORDONED, " * ,"), 0);
+    cr_expect(broker_is_cordoned(&f->image, 1));
+    f->context.is_forwarded = true;
+    f->context.broker = 1;
+    cr_expect_eq(change(f, 4, "1", CONFIG_OP_APPEND, BROKER_CORDONED, "/a"), KAFKA_INVALID_REQUEST);
+    cr_expect_eq(change(f, 4, "1", CONFIG_OP_SET, BROKER_CORDONED, ", /a b ,, /c\t"), 0);
+    cr_expect_str_eq(meta_config_find(&f->image, 4, "1", BROKER_CORDONED), "/a b,/c");
+    f->context.is_forwarded = false;
+    cr_expect_eq(change(f, 4, "1", CONFIG_OP_SUBTRACT, BROKER_CORDONED, "/c"), 0);
+    cr_expect_str_eq(meta_config_find(&f->image, 4, "1", BROKER_CORDONED), "/a b");
+    fixture_close(f);
+}
+
 Test(alter_configs, the_old_request_replaces_everything)
 {
     struct fixture *f = fixture_with(1, "1");
@@ -150,7 +167,8 @@ Test(alter_configs, the_old_request_replaces_everything)
     struct alter_configs_request request = {.resources = {.items = &resource, .count = 1}};
     struct alter_configs_response reply;
     cr_assert_eq(decide_alter_configs(&f->image, &f->context, &request, &f->d, &reply), 0);
-    const struct meta_config *gone = f->image.configs->hh.next;
+    const struct meta_config *gone =
+        meta_topic_by_name(&f->image, slice_of_text("t"))->configs->next;
     cr_assert_str_eq(gone->key, "segment.bytes");
     cr_expect_neq(f->d.records[1].config.key.data, (const uint8_t *)gone->key,
                   "the decision must not point to text that it frees");
