@@ -263,8 +263,8 @@ X("http.controller.port", NUMBER, SUPPORTED, BOTH, NULL, 1, 65535,
   "with both process.roles: the controller serves HTTP at this port of 127.0.0.1, and the broker "
   "passes its metrics, /status and /health on to http.listeners; the container chooses a port")
 X("http.listeners", TEXT, SUPPORTED, BOTH, NULL, 0, 0,
-  "list of http://host:port and https://host:port for the page, /health, /metrics and /status; "
-  "default: disabled")
+  "list of http://host:port and https://host:port for the page, /health, /ready, /metrics and "
+  "/status; default: disabled")
 X("http.metrics.login.required", FLAG, SUPPORTED, BOTH, "false", 0, 0,
   "/metrics and /status need the password of a user who may describe the cluster")
 X("http.metrics.names.login.required", FLAG, SUPPORTED, BOTH, "true", 0, 0,
@@ -698,7 +698,8 @@ X("ssl.keystore.filename", TEXT, SECURITY, BOTH, NULL, 0, 0,
   "as in Kafka's images: a file in /etc/kafka/secrets, the default of ssl.keystore.location")
 X("ssl.keystore.key", SECRET, SECURITY, BOTH, NULL, 0, 0, "this node's private key, as PEM text")
 X("ssl.keystore.location", TEXT, SECURITY, BOTH, NULL, 0, 0,
-  "PKCS12 or PEM file with this node's private key and certificates")
+  "PKCS12 or PEM file with this node's private key and certificates, or a directory with tls.key "
+  "and tls.crt")
 X("ssl.keystore.password", SECRET, SECURITY, BOTH, NULL, 0, 0, "password of the key store")
 X("ssl.keystore.type", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, BY_CONTENT)
 X("ssl.principal.mapping.rules", TEXT, SECURITY, BOTH, "DEFAULT", 0, 0,
