@@ -13,6 +13,7 @@
 #define REPLAN_MS 1000
 #define REVIEW_MS 1000
 #define REPORTS_TIMEOUT_MS 5000
+#define RATE_INTERVALS 10 /* Rates are averaged over about this many. */
 #define DIR_MOVES_MAX 4096
 
 struct plan_job {
@@ -33,6 +34,7 @@ struct balancer {
     uint64_t seen_index; /* The image of the two above. */
 
     uint64_t plan_due_ms;
+    uint64_t input_ms; /* When the last plan began. */
     uint64_t request_count;
     uint64_t reports_until_ms; /* 0: no load report is requested. */
     bool answers_request;      /* A reader asked for a plan before these reports were requested. */
@@ -180,6 +182,9 @@ static void maybe_plan(struct controller *c)
     struct input_sources from = sources_of(c);
     input_build(&from, &x->input);
     x->has_moves = c->tentative.totals.balancing > 0;
+    loads_keep_rates(&b->loads, &c->balancer_view.input, now_ms - b->input_ms,
+                     (uint64_t)b->settings.interval_ms * RATE_INTERVALS);
+    b->input_ms = now_ms;
     x->loads = b->loads;
     b->loads = (struct loads){0};
     b->reports_until_ms = 0;
@@ -450,7 +455,7 @@ void balancer_begin(struct controller *c)
 {
     if (c->balancer == NULL) c->balancer = zeroed(sizeof *c->balancer);
     struct balancer *b = c->balancer;
-    *b = (struct balancer){.job = b->job, .silent_id = META_NOBODY};
+    *b = (struct balancer){.job = b->job, .input_ms = env_now_ms(c->env), .silent_id = META_NOBODY};
     b->settings = balancer_settings_of(&c->tentative);
     b->plan_due_ms = soon_ms(c, REPLAN_MS);
     b->tracker.due_ms = env_now_ms(c->env);

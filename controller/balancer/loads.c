@@ -78,10 +78,29 @@ void loads_drop_incomplete(struct loads *l, int32_t id)
 void loads_close(struct loads *l)
 {
     while (l->reports != NULL) drop(l, l->reports);
+    free(l->earlier);
     *l = (struct loads){0};
 }
 
 /* ---- The planner's input. ---- */
+
+void loads_keep_rates(struct loads *l, const struct planner_input *last, uint64_t age_ms,
+                      uint64_t window_ms)
+{
+    CHECK(l->earlier == NULL && window_ms > 0);
+    l->earlier_share = (uint32_t)(window_ms * 1000 / (window_ms + age_ms));
+    l->earlier = malloc(((size_t)last->partition_count + 1) * sizeof *l->earlier);
+    CHECK(l->earlier != NULL);
+    for (uint32_t i = 0; i < last->partition_count; i++) {
+        const struct planner_partition *p = &last->partitions[i];
+        if (p->in_rate == 0 && p->out_rate == 0) continue;
+        l->earlier[l->earlier_count++] =
+            (struct rpc_replica_load){.topic_id = last->topics[p->topic].id,
+                                      .partition = p->number,
+                                      .in_rate = p->in_rate,
+                                      .out_rate = p->out_rate};
+    }
+}
 
 /* The partitions of a topic in the input. */
 struct topic_range {
@@ -105,6 +124,32 @@ static struct topic_range *ranges_of(const struct planner_input *input)
     }
     qsort(ranges, input->topic_count, sizeof *ranges, compare_ranges);
     return ranges;
+}
+
+static struct planner_partition *partition_of(struct planner_input *input,
+                                              const struct topic_range *ranges,
+                                              const struct rpc_replica_load *load)
+{
+    const struct topic_range *range =
+        bsearch(&load->topic_id, ranges, input->topic_count, sizeof *ranges, compare_ranges);
+    if (range == NULL || (uint32_t)load->partition >= range->count) return NULL;
+    return &input->partitions[range->first + (uint32_t)load->partition];
+}
+
+static void average_rates(const struct loads *l, struct planner_input *input,
+                          const struct topic_range *ranges)
+{
+    for (uint32_t i = 0; i < input->partition_count; i++) {
+        struct planner_partition *p = &input->partitions[i];
+        p->in_rate = p->in_rate * (1000 - l->earlier_share) / 1000;
+        p->out_rate = p->out_rate * (1000 - l->earlier_share) / 1000;
+    }
+    for (uint32_t i = 0; i < l->earlier_count; i++) {
+        struct planner_partition *p = partition_of(input, ranges, &l->earlier[i]);
+        if (p == NULL) continue;
+        p->in_rate += l->earlier[i].in_rate * l->earlier_share / 1000;
+        p->out_rate += l->earlier[i].out_rate * l->earlier_share / 1000;
+    }
 }
 
 static void raise_to(int64_t *value, int64_t reported)
@@ -150,12 +195,10 @@ void loads_fill(const struct loads *l, struct planner_input *input)
         b->dirs = zeroed((r->dir_count + 1) * sizeof *b->dirs);
         memcpy(b->dirs, r->dirs, r->dir_count * sizeof *b->dirs);
         for (uint32_t j = 0; j < r->count; j++) {
-            const struct rpc_replica_load *load = &r->replicas[j];
-            const struct topic_range *range = bsearch(&load->topic_id, ranges, input->topic_count,
-                                                      sizeof *ranges, compare_ranges);
-            if (range != NULL && (uint32_t)load->partition < range->count)
-                fill_replica(b, &input->partitions[range->first + (uint32_t)load->partition], load);
+            struct planner_partition *p = partition_of(input, ranges, &r->replicas[j]);
+            if (p != NULL) fill_replica(b, p, &r->replicas[j]);
         }
     }
+    average_rates(l, input, ranges);
     free(ranges);
 }

@@ -22,6 +22,11 @@ struct load_report {
 struct loads {
     struct load_report *reports; /* uthash, by id. */
     uint32_t complete_count;
+
+    /* The rates of the last plan, and their share of the next one in thousandths. */
+    uint32_t earlier_count;
+    uint32_t earlier_share;
+    struct rpc_replica_load *earlier;
 };
 
 /* Adds a part of a report. It keeps at most `replicas_max` replicas of a broker. */
@@ -32,6 +37,10 @@ void loads_drop_incomplete(struct loads *l, int32_t id);
 
 /* NULL: the broker's report is missing or incomplete. */
 const struct load_report *loads_find(const struct loads *l, int32_t id);
+
+/* Makes the rates a moving average over about `window_ms`, so that a burst moves nothing. */
+void loads_keep_rates(struct loads *l, const struct planner_input *last, uint64_t age_ms,
+                      uint64_t window_ms);
 
 /* Sets the directories, sizes and rates. A disk counts as it will be after the moves in
  * progress. */

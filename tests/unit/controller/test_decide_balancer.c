@@ -239,3 +239,30 @@ Test(balancer, a_disk_counts_as_it_will_be_after_the_moves_in_progress)
     planner_input_close(&input);
     loads_close(&loads);
 }
+
+/* Returns the rate of t-0 in the next input, which replaces `input`. */
+static int64_t report_rate(struct planner_input *input, int64_t rate)
+{
+    struct loads loads = {0};
+    struct rpc_replica_load replica = {
+        .topic_id = meta_topic_by_name(&f->image, slice_of_text("t"))->id, .in_rate = rate};
+    loads_add(&loads, &(struct rpc_msg){.loads = {1, 0, 1, true, 0, NULL, 1, &replica}}, 10);
+    loads_keep_rates(&loads, input, 100, 900);
+    planner_input_close(input);
+    input_build(
+        &(struct input_sources){&f->image, &tracker, &(struct liveness){0}, &settings, 0, 0},
+        input);
+    loads_fill(&loads, input);
+    loads_close(&loads);
+    return input->partitions[0].in_rate;
+}
+
+Test(balancer, a_burst_counts_in_part_and_a_steady_rate_in_full)
+{
+    struct planner_input input = {0};
+    cr_expect_eq(report_rate(&input, 100000), 10000);
+    cr_expect_eq(report_rate(&input, 0), 9000);
+    for (int i = 0; i < 50; i++) (void)report_rate(&input, 100000);
+    cr_expect_gt(report_rate(&input, 100000), 99000);
+    planner_input_close(&input);
+}
