@@ -80,8 +80,8 @@ function balanceMovesCard(title, balance, which) {
 function balanceCommands(balance) {
   const isRunning = balance.running_count + balance.running_dir_count > 0;
   return commands(isProposal(balance) ? "Commands to apply the plan" : "Commands for the balancer", [
-    ["Make a new plan, and show it", command("balance")],
-    balance.planned_count > 0 && balance.state !== "moving" && ["Carry out the plan, and show the progress", command("balance apply")],
+    ["Make a new plan, and show it", command("balance show")],
+    balance.planned_count > 0 && balance.state !== "moving" && ["Carry out the plan, and show the progress", command("balance apply", [], { "--wait": true })],
     balance.is_paused ? ["Let the balancer go on", command("balance resume")]
       : balance.state !== "off" && ["Begin no further move", command("balance pause")],
     isRunning && ["Cancel the moves in progress, and pause", command("balance cancel")],
