@@ -88,7 +88,7 @@ static char *commands_of(const struct move_throttle *t)
         for (const char *const *key = t->rate_keys; *key != NULL; key++) {
             if (rate_before(b, *key) != NULL) fprintf(out, " %s=%s", *key, rate_before(b, *key));
         }
-        fputs("  # as it was before", out);
+        fputs("  # the earlier rate; a repeated command does not know it", out);
     }
     (void)fclose(out);
     return text;
