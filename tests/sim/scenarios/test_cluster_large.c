@@ -58,6 +58,7 @@ static bool is_healthy(void *rig)
  * Meanwhile its images have no partitions, so that a visit of one ends the test. */
 static double visits_per_heartbeat(struct cluster_rig *r)
 {
+    cluster_rig_run_ms(r, 2000); /* The balancer plans once after a change of the brokers. */
     struct controller *c = active(r);
     struct meta_topic *topics[] = {c->committed.topics_by_id, c->tentative.topics_by_id};
     struct meta_partition *partitions[] = {topics[0]->partitions, topics[1]->partitions};
