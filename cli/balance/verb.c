@@ -265,9 +265,26 @@ static int wait_until_applied(struct balance_call *c)
     if (rc != 0 || flag_in(c->state, "is_applying"))
         return fail("timed out: the controller goes on with the plan (jackdaw balance)");
     if (flag_in(c->state, "is_paused")) return fail("the plan was cancelled (jackdaw balance)");
-    puts("the plan is carried out");
-    balance_print_unsolved(c->state);
     return EXIT_OK;
+}
+
+/* The planner leaves out a partition that is written faster than the throttle. So a plan at the
+ * cluster's own rate may still have moves. `begun_count` is that before the command. */
+static int report_result(struct balance_call *c, long long begun_count)
+{
+    bool has_moved = number_in(c->state, "begun_count") != begun_count;
+    bool was_slower = c->bytes_per_s > 0 && c->bytes_per_s < number_in(c->state, "rate");
+    if (was_slower && read_plan(c, 0) != EXIT_OK) return EXIT_FAILED;
+
+    bool is_short = was_slower &&
+                    number_in(c->state, "planned_bytes") + number_in(c->state, "running_bytes") > 0;
+    if (has_moved || !is_short) puts("the plan is carried out");
+    balance_print_unsolved(c->state);
+    if (!is_short) return EXIT_OK;
+    fail("%s: a partition does not move while producers write to it faster than --throttle; raise "
+         "that (jackdaw balance)",
+         has_moved ? "warning: moves are left" : "nothing has moved");
+    return has_moved ? EXIT_OK : EXIT_FAILED;
 }
 
 /* While an earlier `apply` is in force, the state has its rate. */
@@ -300,13 +317,16 @@ static int apply(struct balance_call *c)
         balance_set_rate(before, atoll(rate));
         balance_print_sums(before);
     }
+    long long begun_count = number_in(before, "begun_count");
     json_decref(before);
     free(rate);
-    if (status == EXIT_OK && c->wait) return wait_until_applied(c);
-    if (status == EXIT_OK)
-        printf("the controller carries out the plan; `jackdaw balance%s` shows the progress\n",
-               where_options());
-    return status;
+    if (status == EXIT_OK && c->wait) status = wait_until_applied(c);
+    if (status != EXIT_OK) return status;
+    if (c->wait) return report_result(c, begun_count);
+
+    printf("the controller carries out the plan; `jackdaw balance%s` shows the progress\n",
+           where_options());
+    return EXIT_OK;
 }
 
 /* ---- The verb. ---- */
