@@ -24,6 +24,12 @@
 #define PURGE_CHECK_MS 1000
 #define TOKEN_CHECK_MS 3600000 /* If the node has no such setting. */
 
+static void schedule_balance(struct controller *c)
+{
+    c->balance_due_ms = env_now_ms(c->env) + c->options.balance_interval_ms;
+    c->balance_latest_ms = c->balance_due_ms + c->options.balance_interval_ms;
+}
+
 void periodic_begin(struct controller *c)
 {
     handovers_begin(c);
@@ -31,7 +37,7 @@ void periodic_begin(struct controller *c)
     c->has_slices = true;
     c->purge_due_ms = 0;
     c->tokens_due_ms = env_now_ms(c->env);
-    c->balance_due_ms = env_now_ms(c->env) + c->options.balance_interval_ms;
+    schedule_balance(c);
     liveness_begin(&c->liveness, c->options.broker_session_timeout_ms, c->options.hang_ms,
                    &c->tentative, env_now_ms(c->env));
 }
@@ -173,7 +179,7 @@ static bool maybe_balance(struct controller *c)
                                          .percentage = c->options.balance_percentage});
     }
     int rc = d.count == 0 ? 0 : quorum_propose_bulk(c, &d, &index);
-    if (rc == 0 && !d.is_partial) c->balance_due_ms = now_ms + c->options.balance_interval_ms;
+    if (rc == 0 && !d.is_partial) schedule_balance(c);
     decision_close(&d);
     return rc == 0;
 }

@@ -195,9 +195,10 @@ static bool try_register(struct controller *c, struct controller_conn *conn,
     liveness_on_registered(&c->liveness, msg->register_broker.id, index, env_now_ms(c->env));
     send_registered(c, conn, index);
     /* Name servers may have the broker's old address for a while. If it became a leader now, its
-     * followers would not reach it. */
+     * followers would not reach it. A broker that keeps restarting must not prevent the check. */
     uint64_t settled_ms = env_now_ms(c->env) + c->options.balance_interval_ms / SETTLING_SHARE;
-    if (c->balance_due_ms < settled_ms) c->balance_due_ms = settled_ms;
+    if (settled_ms > c->balance_latest_ms) settled_ms = c->balance_latest_ms;
+    if (c->balance_due_ms < settled_ms && !CANARY(lead_unsettled)) c->balance_due_ms = settled_ms;
     return true;
 }
 

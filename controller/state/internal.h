@@ -345,6 +345,7 @@ struct controller {
     bool has_slices; /* A decision may need more slices. */
     struct decision_lines decision_lines;
     uint64_t balance_due_ms;
+    uint64_t balance_latest_ms;   /* Registrations postpone the check until then at most. */
     uint64_t purge_due_ms;        /* The next check for deletions that become final, */
     uint32_t purge_deleted_count; /* unless the number of deleted topics is no longer this. */
     uint64_t retry_ms; /* When to retry a decision that could not be proposed. */
