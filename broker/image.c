@@ -418,7 +418,7 @@ static void copy_voters(const struct shard *s, struct post_voters *out)
 static uint32_t isr_missing_count(const struct shard *s)
 {
     const struct meta_broker *self = meta_broker_find(&s->image, s->options->id);
-    return self != NULL ? self->isr_missing_count : 0;
+    return self != NULL && !CANARY(ready_outside_isr) ? self->isr_missing_count : 0;
 }
 
 void image_on_records(struct shard *s, struct post_records *post)

@@ -4,7 +4,9 @@
 
 #include "broker/partition/read/nearest.h"
 #include "common/base/canary.h"
+#include "proto/kafka/acl_operations.h"
 #include "proto/msg/data/fetch.h"
+#include "proto/msg/security/create_acls.h"
 #include "tests/sim/scenarios/cluster_rig.h"
 
 #define PARTITIONS 20
@@ -31,7 +33,9 @@ struct consumer {
 static void on_response(struct client *client, uint32_t broker, int16_t api, const void *message,
                         void *context)
 {
-    (void)broker, (void)api, (void)context;
+    (void)broker, (void)context;
+    if (api == KAFKA_API_CREATE_ACLS) return;
+
     struct consumer *c = (struct consumer *)client;
     const struct fetch_response *a = message;
     cr_assert(a != NULL && a->error_code == KAFKA_NONE);
@@ -323,4 +327,63 @@ Test(cluster_nearest, without_controllers_a_silent_follower_is_not_offered)
     cr_assert(id_set_has(&replica_on(&c, LEADER)->replica.isr, NEAR));
     expect_fetch(&c, LEADER, KAFKA_NONE, -1);
     close_all(&c);
+}
+
+static struct create_acls_request_creation acl_of(enum acl_operation operation, int8_t permission)
+{
+    return (struct create_acls_request_creation){.resource_type = ACL_RESOURCE_TOPIC,
+                                                 .resource_name = slice_of_text(CLUSTER_RIG_TOPIC),
+                                                 .resource_pattern_type = ACL_PATTERN_LITERAL,
+                                                 .principal = slice_of_text(PRINCIPAL_ANONYMOUS),
+                                                 .host = slice_of_text("*"),
+                                                 .operation = (int8_t)__builtin_ctz(operation),
+                                                 .permission_type = permission};
+}
+
+/* Returns whether a fetch that waits on the follower is refused after a new ACL denies it. */
+static bool is_denied_while_waiting(uint32_t shard_count, bool is_idle)
+{
+    struct consumer c;
+    struct cluster_options o = options_of(shard_count);
+    o.access_pause_ms = 1; /* For the authorizer. */
+    open_with(&c, o);
+    c.rig.cluster.security.broker.authorizer.super_user_count = 0;
+    c.rig.cluster.security.broker.authorizer.allows_everyone = true;
+    expect_fetch(&c, NEAR, KAFKA_NONE, -1);
+    c.offset = 1;
+    if (is_idle) {
+        wait_in_idle_session(&c);
+    } else {
+        send_fetch(&c, NEAR);
+        cr_assert_not(answers_within(&c, 1000));
+    }
+
+    struct create_acls_request_creation both[] = {acl_of(ACL_ALL, ACL_PERMISSION_ALLOW),
+                                                  acl_of(ACL_READ, ACL_PERMISSION_DENY)};
+    c.client.versions[KAFKA_API_CREATE_ACLS] = kafka_api_find(KAFKA_API_CREATE_ACLS)->version_max;
+    cr_assert(client_send(&c.client, LEADER - 1, KAFKA_API_CREATE_ACLS,
+                          &(struct create_acls_request){.creations = {both, 2}}, NULL, true));
+    cluster_rig_run_ms(&c.rig, 1000);
+    cluster_rig_write(&c.rig, 0);
+    cr_assert(answers_within(&c, AT_ONCE_MS));
+    bool is_denied = c.result.records.size_bytes == 0;
+
+    /* So are the next fetch and one without a session. The leader names no follower. */
+    expect_fetch(&c, NEAR, KAFKA_TOPIC_AUTHORIZATION_FAILED, -1);
+    c.has_session = false;
+    c.session_id = c.session_epoch = 0;
+    expect_fetch(&c, NEAR, KAFKA_TOPIC_AUTHORIZATION_FAILED, -1);
+    expect_fetch(&c, LEADER, KAFKA_TOPIC_AUTHORIZATION_FAILED, -1);
+    close_all(&c);
+    return is_denied;
+}
+
+Test(cluster_nearest, a_follower_enforces_acls)
+{
+    for (uint32_t shards = 1; shards <= 3; shards++) {
+        cr_expect(is_denied_while_waiting(shards, false));
+        cr_expect(is_denied_while_waiting(shards, true));
+    }
+    canary_active = CANARY_acl_waiting_unchecked;
+    cr_expect_not(is_denied_while_waiting(1, false));
 }

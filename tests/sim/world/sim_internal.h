@@ -67,6 +67,7 @@ struct sim_lock {
 struct sim_host {
     uint32_t index;
     char name[ENV_ADDRESS_MAX - 8];
+    struct sim_host *misdirected; /* Dials of its name reach this host; NULL: itself. */
     bool is_up;
     uint32_t boot;
     uint32_t device; /* Changes after a wipe. */

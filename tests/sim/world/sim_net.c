@@ -143,6 +143,8 @@ uint64_t sim_dial_op(struct env *env, const struct env_endpoint *to)
     conn->from_port = (uint16_t)(32768 + from->next_port++ % 28000);
     conn->target = host_of_name(sim, from, to->host);
     conn->is_loopback = is_loopback(to->host);
+    if (!conn->is_loopback && conn->target != NULL && conn->target->misdirected != NULL)
+        conn->target = conn->target->misdirected;
     conn->ends[1].host = conn->target;
     sim->counts.dials++;
 
@@ -482,6 +484,11 @@ void sim_net_links_changed(struct sim *sim)
             sim_pipe_unblock(pipe);
         }
     }
+}
+
+void sim_misdirect(struct sim_node *named, struct sim_node *reached)
+{
+    named->host->misdirected = reached == NULL ? NULL : reached->host;
 }
 
 uint32_t sim_count_dialled(const struct sim_node *from, const struct sim_node *to)

@@ -200,6 +200,8 @@ void sim_isolate(struct sim_node *node, bool is_link_blocked); /* From and to ev
 void sim_heal_all(struct sim *sim);
 void sim_link_delay(struct sim_node *from, struct sim_node *to, uint64_t extra_us);
 void sim_reset_connections(struct sim_node *a, struct sim_node *b); /* All between two nodes. */
+/* The host name of `named` resolves to the address of `reached`. NULL ends the fault. */
+void sim_misdirect(struct sim_node *named, struct sim_node *reached);
 /* The open connections that a node has dialled to the host of another. */
 uint32_t sim_count_dialled(const struct sim_node *from, const struct sim_node *to);
 

@@ -1,0 +1,315 @@
+/* Brokers restart as pods do: one at a time when /ready allows it, and under new addresses. */
+#include <criterion/criterion.h>
+#include <stdio.h>
+
+#include "broker/controller_link/link.h"
+#include "broker/controller_link/readiness.h"
+#include "controller/state/internal.h"
+#include "proto/msg/admin/create_topics.h"
+#include "tests/sim/scenarios/cluster_rig.h"
+#include "web/host.h"
+
+#define PARTITIONS 12
+#define FACTOR 3
+#define MIN_ISR 2
+#define LIMIT_MS 600000
+#define HEAL_DELAY_MS (2 * READINESS_GRACE_MS)
+
+struct scene {
+    struct cluster_rig rig;
+    struct cluster_node *watched; /* The broker that the conditions are about. */
+    uint32_t isr_min;             /* The smallest ISR that was committed during a wait. */
+    bool (*condition)(struct scene *s);
+};
+
+static const struct meta_image *image_of(struct scene *s)
+{
+    return &cluster_active(&s->rig.cluster)->committed;
+}
+
+static const struct meta_partition *partitions_of(struct scene *s)
+{
+    return meta_topic_by_id(image_of(s), s->rig.topic_id)->partitions;
+}
+
+static const struct meta_broker *watched_of(struct scene *s)
+{
+    return meta_broker_find(image_of(s), (int32_t)s->watched->index + 1);
+}
+
+/* ---- Conditions ---- */
+
+static bool is_ready(struct scene *s)
+{
+    struct web_question q = {.kind = WEB_READY, .text = writer_with(100)};
+    cr_assert(link_answer_web(s->watched->broker.link, &q));
+    writer_close(&q.text);
+    return q.is_healthy;
+}
+
+static bool is_down(struct scene *s)
+{
+    return sim_node_state(s->watched->node) == SIM_DOWN;
+}
+
+static bool is_in_all_isrs(struct scene *s)
+{
+    return watched_of(s)->isr_count == watched_of(s)->replica_count;
+}
+
+static bool leads(struct scene *s)
+{
+    return watched_of(s)->leader_count > 0;
+}
+
+static bool has_moves(struct scene *s)
+{
+    return image_of(s)->totals.balancing > 0;
+}
+
+static bool after_step(void *arg)
+{
+    struct scene *s = arg;
+    const struct meta_partition *p = partitions_of(s);
+    for (uint32_t i = 0; i < PARTITIONS; i++) {
+        if (p[i].isr.count < s->isr_min) s->isr_min = p[i].isr.count;
+    }
+    return s->condition != NULL && s->condition(s);
+}
+
+/* Without a condition, it runs for the whole time. */
+static bool within(struct scene *s, uint64_t ms, bool (*condition)(struct scene *s))
+{
+    struct sim *sim = s->rig.cluster.sim;
+    s->condition = condition;
+    return sim_run_while_not(sim, after_step, s, sim_now_us(sim) + ms * 1000);
+}
+
+/* ---- The scene ---- */
+
+static void add_seed(struct cluster_options *o, const char *key, uint32_t value)
+{
+    struct node_options *node = &o->broker.node;
+    (void)snprintf(node->seeds[node->seed_count++], sizeof node->seeds[0], "%s=%u", key, value);
+}
+
+static void write_all(struct scene *s)
+{
+    for (int32_t i = 0; i < PARTITIONS; i++) {
+        s->rig.leader = (uint32_t)partitions_of(s)[i].leader - 1;
+        cluster_rig_write(&s->rig, i);
+    }
+}
+
+/* The first three brokers have all replicas. Broker 1 is the preferred leader, and is watched. */
+static void open_scene(struct scene *s, const struct cluster_options *o)
+{
+    *s = (struct scene){.isr_min = FACTOR};
+    cluster_rig_open(&s->rig, o);
+    s->watched = &s->rig.cluster.brokers[0];
+    int32_t ids[FACTOR] = {1, 2, 3};
+    struct create_topics_request_assignment all[PARTITIONS];
+    for (int32_t i = 0; i < PARTITIONS; i++)
+        all[i] = (struct create_topics_request_assignment){i, {ids, FACTOR}};
+    struct create_topics_request_config config = {slice_of_text("min.insync.replicas"),
+                                                  slice_of_text("2")};
+    struct create_topics_request_topic topic = {.name = slice_of_text(CLUSTER_RIG_TOPIC),
+                                                .num_partitions = -1,
+                                                .replication_factor = -1,
+                                                .assignments = {all, PARTITIONS},
+                                                .configs = {&config, 1}};
+    cluster_rig_send(&s->rig, KAFKA_API_CREATE_TOPICS,
+                     &(struct create_topics_request){.topics = {&topic, 1}, .timeout_ms = 60000});
+    cr_assert_eq(cluster_rig_await(&s->rig), KAFKA_NONE);
+    cluster_rig_run_ms(&s->rig, 1000);
+    write_all(s);
+}
+
+static void stop_watched(struct scene *s)
+{
+    sim_node_stop(s->watched->node);
+    cr_assert(within(s, LIMIT_MS, is_down));
+}
+
+/* ---- Readiness ---- */
+
+static void heal_links(void *sim)
+{
+    sim_heal_all(sim);
+}
+
+/* The broker misses records. For `late_ms` after its start, it reaches no other broker. */
+static void restart_watched(struct scene *s, uint64_t late_ms)
+{
+    struct cluster *c = &s->rig.cluster;
+    stop_watched(s);
+    (void)within(s, 500, NULL);
+    if (s->isr_min < MIN_ISR) return;
+
+    write_all(s);
+    for (uint32_t i = 0; i < c->options.broker_count; i++) {
+        if (i != s->watched->index) sim_block_both(s->watched->node, c->brokers[i].node, true);
+    }
+    sim_at(c->sim, sim_now_us(c->sim) + late_ms * 1000, heal_links, c->sim);
+    cluster_start(s->watched);
+    cr_assert(within(s, LIMIT_MS, is_ready));
+}
+
+/* Restarts each broker twice, and returns the smallest ISR. With a `rate`, there are five brokers,
+ * and the balancer gives the last two their share meanwhile. */
+static uint32_t roll(uint64_t seed, uint32_t rate, uint32_t *completed_count)
+{
+    static uint8_t value[20000];
+    struct cluster_options o = cluster_rig_options(rate > 0 ? 5 : 3, 1 + seed % 3);
+    o.world = sim_options_default(seed);
+    add_seed(&o, BALANCER_INTERVAL, 2000);
+    add_seed(&o, BALANCER_USER_HOLD, 0);
+    if (rate > 0) add_seed(&o, BALANCER_RATE, rate);
+    struct scene s;
+    open_scene(&s, &o);
+    s.rig.value = slice_of(value, sizeof value);
+    for (uint32_t i = 0; i < 10; i++) write_all(&s);
+    s.rig.value = slice_of_text("x");
+    cr_assert(rate == 0 || within(&s, LIMIT_MS, has_moves));
+
+    uint32_t move_count = image_of(&s)->totals.balancing;
+    struct prng prng = prng_from_seed(seed);
+    for (uint32_t i = 0; i < 2 * o.broker_count && s.isr_min >= MIN_ISR; i++) {
+        s.watched = &s.rig.cluster.brokers[(seed + i) % o.broker_count];
+        restart_watched(&s, prng_range(&prng, 0, 2000));
+    }
+    *completed_count += move_count - image_of(&s)->totals.balancing;
+    cluster_rig_close(&s.rig);
+    return s.isr_min;
+}
+
+Test(cluster_restarts, a_rolling_restart_that_waits_for_readiness_keeps_the_minimum_isr)
+{
+    static const uint32_t rates[] = {0, 20000, 100000, 400000};
+    uint32_t completed_count = 0;
+    for (uint64_t seed = 1; seed <= 12; seed++)
+        cr_expect_eq(roll(seed, rates[seed % 4], &completed_count), MIN_ISR, "seed %d", (int)seed);
+    cr_expect_gt(completed_count, 0);
+
+    canary_active = CANARY_ready_outside_isr;
+    cr_expect_lt(roll(1, 0, &completed_count), MIN_ISR);
+    cr_expect_lt(roll(1, rates[1], &completed_count), MIN_ISR);
+}
+
+static void fail_directory(uint32_t broker_count, bool restarts)
+{
+    struct cluster_options o = cluster_rig_options(broker_count, 2);
+    o.log_dir_count = 2;
+    add_seed(&o, BALANCER_HEAL_DELAY, HEAL_DELAY_MS);
+    add_seed(&o, BALANCER_INTERVAL, 2000);
+    struct scene s;
+    open_scene(&s, &o);
+    s.watched = &s.rig.cluster.brokers[1];
+    sim_disk_break(s.watched->node, CLUSTER_LOG_DIR_2);
+    write_all(&s);
+    (void)within(&s, READINESS_GRACE_MS / 2, NULL);
+    cr_assert_not(is_in_all_isrs(&s));
+    cr_expect(is_ready(&s));
+    if (restarts) {
+        stop_watched(&s);
+        cluster_start(s.watched);
+    } else {
+        (void)within(&s, READINESS_GRACE_MS * 2 / 3, NULL);
+    }
+    cr_expect_not(within(&s, READINESS_GRACE_MS / 2, is_ready));
+
+    if (broker_count == FACTOR) { /* No other broker can take the replicas. */
+        cr_expect_not(within(&s, 2 * HEAL_DELAY_MS, is_ready));
+        stop_watched(&s);
+        sim_disk_break(s.watched->node, NULL);
+        cluster_start(s.watched);
+    }
+    cr_assert(within(&s, LIMIT_MS, is_ready), "%u brokers, restart: %d", broker_count, restarts);
+    for (uint32_t i = 0; i < PARTITIONS; i++) cr_expect_geq(partitions_of(&s)[i].isr.count, FACTOR);
+    cr_expect_gt(watched_of(&s)->isr_count, 0);
+    cluster_rig_close(&s.rig);
+}
+
+Test(cluster_restarts, a_broker_with_a_failed_directory_is_ready_when_its_replicas_are_rebuilt)
+{
+    fail_directory(4, false);
+    fail_directory(4, true);
+}
+
+Test(cluster_restarts, without_a_spare_broker_it_is_ready_when_the_directory_is_repaired)
+{
+    fail_directory(FACTOR, false);
+}
+
+/* ---- New addresses ---- */
+
+/* Returns the time until a broker leads again that starts just before a check for imbalance. */
+static uint64_t ms_until_it_leads(void)
+{
+    struct cluster_options o = cluster_rig_options(3, 1);
+    struct scene s;
+    open_scene(&s, &o);
+    stop_watched(&s);
+    uint64_t due_ms = cluster_active(&s.rig.cluster)->balance_due_ms;
+    uint64_t now_ms = env_now_ms(cluster_active(&s.rig.cluster)->env);
+    cluster_rig_run_ms(&s.rig, due_ms - now_ms - 5000);
+
+    uint64_t began_ms = cluster_rig_now_ms(&s.rig);
+    cluster_start(s.watched);
+    cr_assert(within(&s, LIMIT_MS, leads));
+    uint64_t ms = cluster_rig_now_ms(&s.rig) - began_ms;
+    cluster_rig_close(&s.rig);
+    return ms;
+}
+
+Test(cluster_restarts, leadership_returns_a_tenth_of_the_interval_after_a_registration)
+{
+    uint64_t ms = ms_until_it_leads();
+    cr_expect(ms >= 30000 && ms < 32000, "%d ms", (int)ms);
+    canary_active = CANARY_lead_unsettled;
+    cr_expect_lt(ms_until_it_leads(), 30000);
+}
+
+Test(cluster_restarts, a_broker_that_keeps_restarting_does_not_keep_leadership_from_another)
+{
+    struct cluster_options o = cluster_rig_options(4, 1);
+    struct scene s;
+    open_scene(&s, &o);
+    stop_watched(&s);
+    cluster_start(s.watched);
+    struct cluster_node *looping = &s.rig.cluster.brokers[3];
+    for (uint32_t ms = 0; ms < 2 * o.controller.balance_interval_ms + 20000; ms += 20000) {
+        sim_node_kill(looping->node);
+        cluster_rig_run_ms(&s.rig, 1000);
+        cluster_start(looping);
+        cluster_rig_run_ms(&s.rig, 19000);
+    }
+    cr_expect(leads(&s));
+    cluster_rig_close(&s.rig);
+}
+
+/* The leader's name has the address of broker 3 for a while. Returns whether broker 2 recovers. */
+static bool finds_its_leader(void)
+{
+    struct cluster_options o = cluster_rig_options(3, 1);
+    struct scene s;
+    open_scene(&s, &o);
+    struct cluster_node *brokers = s.rig.cluster.brokers;
+    s.watched = &brokers[1];
+    stop_watched(&s);
+    sim_misdirect(brokers[0].node, brokers[2].node);
+    cluster_start(s.watched);
+    cr_assert_not(within(&s, 10000, is_in_all_isrs));
+
+    sim_misdirect(brokers[0].node, NULL);
+    bool finds = within(&s, 10000, is_in_all_isrs);
+    cluster_rig_close(&s.rig);
+    return finds;
+}
+
+Test(cluster_restarts, a_follower_does_not_stay_with_the_wrong_broker_at_a_reused_address)
+{
+    cr_expect(finds_its_leader());
+    canary_active = CANARY_any_peer;
+    cr_expect_not(finds_its_leader());
+}
