@@ -1,7 +1,9 @@
 """nearest.py -- consumers in rack b read from the follower in that rack (KIP-392) while it is killed, lags and is reassigned. Each client
 reads a topic of its own, so that the brokers' counters show from where."""
 import concurrent.futures
+import contextlib
 import re
+import subprocess
 import threading
 import time
 import urllib.request
@@ -103,6 +105,42 @@ class Nearest:
         wait_for("jackdaw consume reads from its rack", lambda: self.metric(FAR, "follower_consumed_bytes_total") > 0)
         self.claims.equal("the leader counts no read as a follower's", 0, self.metric(LEADER, "follower_consumed_bytes_total"))
 
+    def transactions(self):
+        """With read_committed, librdkafka gets neither aborted nor open transactions from a follower."""
+        topic = "transactions"
+        self.cluster.do("topics", "create", topic, "--assignment", f"{LEADER}:{FAR}:{SUCCESSOR}")
+        words = ["produce", "--dir", str(self.cluster.directory), topic, "--transaction"]
+
+        def read(level):
+            return self.cluster.do("consume", topic, "--exit-at-end", "--isolation-level", level, "-X", "client.rack=c").split()
+
+        @contextlib.contextmanager
+        def transaction(value):
+            """The end of the input commits it."""
+            with subprocess.Popen([*self.cluster.command, *words], stdin=subprocess.PIPE, stdout=subprocess.DEVNULL,
+                                  stderr=subprocess.DEVNULL, text=True) as producer:
+                print(value, file=producer.stdin, flush=True)
+                wait_for(f"the record {value} is replicated", lambda: value in read("read_uncommitted"))
+                yield producer
+
+        def expect(claim, values):
+            def is_from_follower():
+                before = self.sent(LEADER, topic), self.sent(FAR, topic)
+                found = read("read_committed")
+                assert found == values[:len(found)], f"{claim}: it has read {found}"
+                return found == values and self.sent(LEADER, topic) == before[0] and self.sent(FAR, topic) > before[1]
+
+            self.claims.check(claim, wait_for(claim, is_from_follower))
+
+        with transaction("aborted") as producer:
+            producer.terminate()
+            producer.wait()
+        with transaction("committed"):
+            pass
+        with transaction("open"):
+            expect("a follower hides aborted and open transactions", ["committed"])
+        expect("it shows a transaction after its commit", ["committed", "open"])
+
     def everything(self):
         for topic in self.topics:
             self.cluster.do("topics", "create", topic, "--assignment", f"{LEADER}:{NEAR}:{FAR}",
@@ -126,3 +164,4 @@ class Nearest:
         for topic in self.topics:
             self.claims.check(f"{topic} skips and repeats nothing", self.lines(topic) == [f"{i} {i}" for i in range(self.written)])
         self.command_line()
+        self.transactions()
