@@ -57,6 +57,17 @@ uint32_t draft_topic_count(const struct draft *d, uint32_t topic, uint32_t broke
     return count;
 }
 
+int64_t draft_topic_gain(const struct draft *d, uint32_t topic, uint32_t from, uint32_t to,
+                         bool leads)
+{
+    int64_t here = draft_topic_count(d, topic, from, leads);
+    int64_t there = draft_topic_count(d, topic, to, leads);
+    CHECK(here > 0);
+
+    int64_t gain = DRAFT_ONE * (here - there - 1) / (here + there);
+    return here <= there ? gain - 1 : gain;
+}
+
 const uint32_t *draft_topic_holds(const struct draft *d, uint32_t topic)
 {
     const struct draft_topic *t = &d->topics[topic];

@@ -166,6 +166,11 @@ void draft_list(struct draft *d);
 
 uint32_t draft_topic_count(const struct draft *d, uint32_t topic, uint32_t broker, bool leads);
 
+/* Returns how much more even the topic becomes if one of its replicas or leaderships moves, from
+ * -DRAFT_ONE to DRAFT_ONE. It is relative, so that small topics spread as early as large ones. */
+int64_t draft_topic_gain(const struct draft *d, uint32_t topic, uint32_t from, uint32_t to,
+                         bool leads);
+
 /* Returns the topic's replicas by broker. Valid until the next call or change. */
 const uint32_t *draft_topic_holds(const struct draft *d, uint32_t topic);
 
@@ -264,6 +269,9 @@ enum space_need {
 /* Whether `to` has the space for the replica in `slot`. */
 bool space_allows(const struct draft *d, const struct draft_partition *p, uint32_t slot,
                   uint32_t to, enum space_need need);
+
+/* False: `to` has no space for any replica of `from` that moves for balance. */
+bool space_may_pass(const struct draft *d, uint32_t from, uint32_t to);
 
 /* Returns the open directory with the most space below its limit, or PLANNER_NO_DIR. */
 uint8_t space_best_dir(const struct draft_broker *b);

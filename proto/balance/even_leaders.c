@@ -33,15 +33,15 @@ static bool helps(const struct draft_broker *from, const struct draft_broker *to
     return help == HELP_NONE || sign * shares_surplus(other, MEASURE_LEADERS) < 0;
 }
 
-/* `lead`: by how many leaders of the topic the old broker must be ahead of the new one. */
-static void maybe_reorder(struct draft *d, struct draft_partition *p, enum help help, int64_t lead)
+/* `gain_min` is for the partition's topic, as in draft_topic_gain(). */
+static void maybe_reorder(struct draft *d, struct draft_partition *p, enum help help,
+                          int64_t gain_min)
 {
     uint32_t best = 0;
     for (uint32_t slot = 1; slot < p->count; slot++) {
         const struct draft_broker *to = &d->brokers[p->brokers[slot]];
         if (!helps(&d->brokers[p->brokers[0]], to, help) || !draft_may_lead(d, p, slot)) continue;
-        if (lead > 0 && draft_topic_count(d, p->topic, p->brokers[0], true) <
-                            draft_topic_count(d, p->topic, p->brokers[slot], true) + lead)
+        if (draft_topic_gain(d, p->topic, p->brokers[0], p->brokers[slot], true) < gain_min)
             continue;
         if (best == 0 || shares_surplus(to, MEASURE_LEADERS) <
                              shares_surplus(&d->brokers[p->brokers[best]], MEASURE_LEADERS))
@@ -51,7 +51,7 @@ static void maybe_reorder(struct draft *d, struct draft_partition *p, enum help 
 }
 
 /* Partitions that move anyway come first, since their new order needs no further move. */
-static void sweep(struct draft *d, enum help help, int64_t lead)
+static void sweep(struct draft *d, enum help help, int64_t gain_min)
 {
     uint32_t count = d->input->partition_count;
     for (int moves = d->change_count > 0; moves >= 0; moves--) {
@@ -59,7 +59,7 @@ static void sweep(struct draft *d, enum help help, int64_t lead)
 
         for (uint32_t i = 0, at = 0; i < count; i++, at = draft_scattered(d, at)) {
             struct draft_partition *p = &d->partitions[at];
-            if ((p->sequence != 0) == moves) maybe_reorder(d, p, help, lead);
+            if ((p->sequence != 0) == moves) maybe_reorder(d, p, help, gain_min);
         }
         d->plan->step_count += count;
     }
@@ -158,7 +158,11 @@ void even_leaders(struct draft *d)
     if (!shares_mark(d, MEASURE_LEADERS)) return;
 
     for (enum help help = 0; help < HELP_COUNT; help++) {
-        for (int64_t lead = 2; lead >= d->input->keeps_topics; lead--) sweep(d, help, lead);
+        /* The topics that are least even come first. */
+        for (int64_t gain = DRAFT_ONE / 2; gain >= DRAFT_ONE / 16; gain /= 2) sweep(d, help, gain);
+        sweep(d, help, 1);
+        sweep(d, help, 0);
+        if (!d->input->keeps_topics) sweep(d, help, INT64_MIN);
     }
     if (!d->input->keeps_topics && shares_mark(d, MEASURE_LEADERS)) use_chains(d);
 }

@@ -10,11 +10,14 @@
 #define SAMPLE_MIN 12
 #define SAMPLE_BUDGET 250000
 
+#define RACK_GAP_MIN 4
+
 /* Parts of the cost of a move. */
 #define COST_COPY 8000 /* Saved if the plan copies the replica anyway. */
 #define COST_SLOW_HEALING 4000
 #define COST_OVERSHOOT 3000
 #define COST_TOPIC 2000
+#define COST_TOPIC_LEADER 4000
 #define COST_BYTES 1500
 #define COST_TRAFFIC 500
 #define COST_LEADER 300
@@ -44,9 +47,9 @@ static struct pair pair_of(const struct draft *d, uint32_t from, uint32_t to)
 static int64_t weight_cost(const struct draft *d, const struct pair *pair,
                            const struct draft_partition *p, int64_t weight, enum measure m)
 {
-    if (weight == 0 && pair->ideal.of[m] == 0) return 0;
-
     const struct draft_broker *a = &d->brokers[pair->from], *b = &d->brokers[pair->to];
+    if (weight == 0 && pair->ideal.of[m] == 0) return 0;
+    if (m == MEASURE_TRAFFIC && a->total.of[m] < shares_floor(m)) return 0;
     int64_t scale = m == MEASURE_BYTES ? COST_BYTES : COST_TRAFFIC;
     int64_t overshoot = COST_OVERSHOOT * scale / COST_BYTES;
     if (draft_is_giant(p, m)) {
@@ -63,10 +66,12 @@ static int64_t weight_cost(const struct draft *d, const struct pair *pair,
 static int64_t cost_of(const struct draft *d, const struct pair *pair,
                        const struct draft_partition *p, uint32_t slot)
 {
-    int64_t here = draft_topic_count(d, p->topic, pair->from, false);
-    int64_t there = draft_topic_count(d, p->topic, pair->to, false);
-    if (d->input->keeps_topics && there >= here) return INT64_MAX;
-    int64_t cost = COST_TOPIC * (there + 1 - here) / (there + here);
+    int64_t gain = draft_topic_gain(d, p->topic, pair->from, pair->to, false);
+    if (d->input->keeps_topics && gain < 0) return INT64_MAX;
+
+    /* The leaders of the topic keep pace with its replicas. */
+    int64_t lag = slot == 0 ? draft_topic_gain(d, p->topic, pair->from, pair->to, true) - gain : 0;
+    int64_t cost = -(COST_TOPIC * gain + COST_TOPIC_LEADER * lag) / DRAFT_ONE;
 
     struct weight w = draft_weight(p, slot);
     cost += weight_cost(d, pair, p, w.of[MEASURE_BYTES], MEASURE_BYTES);
@@ -111,17 +116,34 @@ static bool move_one(struct draft *d, uint32_t from, uint32_t to)
     return best != NULL;
 }
 
-/* With racks of different sizes, new partitions cannot always keep the counts within 1. */
-static bool is_gain(const struct draft *d, const struct draft_broker *from,
-                    const struct draft_broker *to)
+static bool is_gain(const struct draft_broker *from, const struct draft_broker *to)
 {
-    int64_t gap = from->load.of[MEASURE_REPLICAS] - to->load.of[MEASURE_REPLICAS];
-    return gap >= (d->has_even_racks || from->rack == to->rack ? 2 : 3) * DRAFT_ONE &&
+    return from->load.of[MEASURE_REPLICAS] - to->load.of[MEASURE_REPLICAS] >= 2 * DRAFT_ONE &&
            (to->replicas_max == 0 || to->peak_count < to->replicas_max);
 }
 
+/* With racks of different sizes, the placement of new partitions misses the shares by a few
+ * replicas. That causes no move between racks, unless a broker has nothing. */
+static bool may_cross_racks(const struct draft *d)
+{
+    if (d->has_even_racks) return true;
+
+    const struct draft_broker *end = d->brokers + d->broker_count;
+    for (const struct draft_broker *a = d->brokers; a < end; a++) {
+        for (const struct draft_broker *b = d->brokers; b < end; b++) {
+            if (a->state != PLANNER_ACTIVE || b->state != PLANNER_ACTIVE) continue;
+            if ((a->sign <= 0 && b->sign >= 0) || !is_gain(a, b)) continue;
+
+            int64_t gap = shares_surplus(a, MEASURE_REPLICAS) - shares_surplus(b, MEASURE_REPLICAS);
+            if (gap >= RACK_GAP_MIN * DRAFT_ONE || b->load.of[MEASURE_REPLICAS] == 0) return true;
+        }
+    }
+    return false;
+}
+
 /* Returns the broker to take a replica from `worst`, or to give it one, or DRAFT_NONE. */
-static uint32_t partner_of(struct draft *d, uint32_t worst, const bool *has_failed)
+static uint32_t partner_of(struct draft *d, uint32_t worst, bool crosses_racks,
+                           const bool *has_failed)
 {
     const struct draft_broker *w = &d->brokers[worst];
     bool is_outside = shares_slack(w, MEASURE_REPLICAS, BAND_OUTER, w->sign) < 0;
@@ -129,17 +151,16 @@ static uint32_t partner_of(struct draft *d, uint32_t worst, const bool *has_fail
     int64_t best_key = INT64_MAX;
     for (uint32_t i = 0; i < d->broker_count; i++) {
         const struct draft_broker *b = &d->brokers[i];
-        int64_t key = w->sign * shares_surplus(b, MEASURE_REPLICAS);
-        if (key >= best_key || b->state != PLANNER_ACTIVE) continue;
+        if (b->state != PLANNER_ACTIVE || (!crosses_racks && b->rack != w->rack)) continue;
         if (shares_slack(b, MEASURE_REPLICAS, is_outside ? BAND_OUTER : BAND_INNER, w->sign) <
             DRAFT_ONE)
             continue;
 
         uint32_t from = w->sign > 0 ? worst : i, to = w->sign > 0 ? i : worst;
         if (has_failed[(size_t)from * d->broker_count + to]) continue;
-        if (!is_gain(d, &d->brokers[from], &d->brokers[to])) continue;
-        if (!shares_suit_racks(d, from, to, MEASURE_REPLICAS)) key += INT64_MAX / 2;
-        if (key >= best_key) continue;
+        if (!is_gain(&d->brokers[from], &d->brokers[to])) continue;
+        int64_t key = shares_partner_key(d, worst, i, MEASURE_REPLICAS);
+        if (key >= best_key || !space_may_pass(d, from, to)) continue;
         best = i;
         best_key = key;
     }
@@ -152,9 +173,10 @@ void even_replicas(struct draft *d)
     if (!shares_mark(d, MEASURE_REPLICAS)) return;
 
     draft_list(d);
+    bool crosses_racks = may_cross_racks(d);
     bool *has_failed = draft_alloc((size_t)d->broker_count * d->broker_count, sizeof *has_failed);
     for (uint32_t worst; (worst = shares_worst(d, MEASURE_REPLICAS)) != DRAFT_NONE;) {
-        uint32_t partner = partner_of(d, worst, has_failed);
+        uint32_t partner = partner_of(d, worst, crosses_racks, has_failed);
         if (partner == DRAFT_NONE) {
             d->brokers[worst].sign = 0;
             continue;

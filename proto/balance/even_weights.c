@@ -16,6 +16,7 @@ struct pass {
     struct draft *d;
     enum measure m;
     bool is_reorder; /* It moves leaderships, not replicas. */
+    bool is_free;    /* It only changes the plan's copies, and adds no bytes to them. */
     uint32_t from;
     uint32_t to;
     int64_t gain_min; /* Of a shift. */
@@ -62,6 +63,14 @@ static bool is_harmless(const struct draft_broker *a, const struct draft_broker 
            shares_slack(b, m, band, sign) >= llabs(load);
 }
 
+/* Returns the bytes by which the plan grows. */
+static int64_t cost_of(const struct draft_partition *p, uint32_t from, uint32_t to)
+{
+    if (p == NULL) return 0;
+    return p->size_bytes *
+           ((draft_origin_slot(p, to) == DRAFT_NONE) - (draft_origin_slot(p, from) == DRAFT_NONE));
+}
+
 static void carry_out(struct pass *s, struct draft_partition *p, uint32_t slot, uint32_t to)
 {
     enum meta_move_reason reason = s->m == MEASURE_BYTES ? META_MOVE_BYTES : META_MOVE_TRAFFIC;
@@ -75,6 +84,8 @@ static void carry_out(struct pass *s, struct draft_partition *p, uint32_t slot, 
 static bool maybe_shift(struct pass *s, struct draft_partition *p, struct draft_partition *back)
 {
     s->d->plan->step_count++;
+    if (s->is_free && cost_of(p, s->from, s->to) + cost_of(back, s->to, s->from) > 0) return false;
+
     uint32_t slot = slot_of(s, p, s->from, s->to);
     uint32_t back_slot = back == NULL ? 0 : slot_of(s, back, s->to, s->from);
     if (slot == DRAFT_NONE || back_slot == DRAFT_NONE) return false;
@@ -170,13 +181,9 @@ static bool even_pair(struct pass *s, const struct draft_broker *worst)
 {
     uint32_t before = s->d->change_count;
     struct offer offer = offer_of(s, s->from, s->to, s->gain_min), backs = {0};
-    /* First the replicas that the plan copies anyway. */
-    for (int is_added = !s->is_reorder; is_added >= 0; is_added--) {
-        for (uint32_t i = 0; i < offer.count && aim(s, worst); i++) {
-            struct draft_partition *p = &s->d->partitions[offer.items[i].partition];
-            if (is_added && draft_origin_slot(p, s->from) != DRAFT_NONE) continue;
-            if (offer.items[i].weight <= s->gain_max) (void)maybe_shift(s, p, NULL);
-        }
+    for (uint32_t i = 0; i < offer.count && aim(s, worst); i++) {
+        if (offer.items[i].weight <= s->gain_max)
+            (void)maybe_shift(s, &s->d->partitions[offer.items[i].partition], NULL);
     }
     for (uint32_t i = 0, failures = 0;
          i < offer.count && failures < SHIFT_FAILURES_MAX && aim(s, worst); i++) {
@@ -209,12 +216,12 @@ static uint32_t partner_of(struct pass *s, uint32_t worst, const bool *is_tried)
         set_pair(s, worst, i);
         if (!aim(s, w)) continue;
 
-        int64_t key = w->sign * shares_surplus(b, s->m);
-        if (!s->is_reorder && b->rack != w->rack) {
-            if (s->d->brokers[s->from].loose.count == 0) continue;
-            if (!shares_suit_racks(s->d, s->from, s->to, s->m)) key += INT64_MAX / 2;
-        }
-        if (key >= best_key) continue;
+        if (!s->is_reorder && b->rack != w->rack && s->d->brokers[s->from].loose.count == 0)
+            continue;
+
+        int64_t key = s->is_reorder ? w->sign * shares_surplus(b, s->m)
+                                    : shares_partner_key(s->d, worst, i, s->m);
+        if (key >= best_key || !(s->is_reorder || space_may_pass(s->d, s->from, s->to))) continue;
         best = i;
         best_key = key;
     }
@@ -234,7 +241,6 @@ static void even_broker(struct pass *s, uint32_t worst)
         set_pair(s, worst, partner);
         failures += !aim(s, w) || !even_pair(s, w);
     }
-    w->sign = 0;
     free(is_tried);
 }
 
@@ -305,7 +311,11 @@ static void even(struct draft *d, enum measure m, bool is_reorder)
     }
     for (uint32_t worst; (worst = shares_worst(d, m)) != DRAFT_NONE;) {
         draft_list(d);
+        s.is_free = !is_reorder && d->change_count > 0;
+        if (s.is_free) even_broker(&s, worst);
+        s.is_free = false;
         even_broker(&s, worst);
+        d->brokers[worst].sign = 0;
     }
 }
 

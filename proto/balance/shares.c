@@ -214,9 +214,17 @@ uint32_t shares_worst(struct draft *d, enum measure m)
     return worst;
 }
 
-bool shares_suit_racks(const struct draft *d, uint32_t from, uint32_t to, enum measure m)
+/* Within a rack, each replica can move. Between racks there is less choice, and a move that does
+ * not even out the racks needs another one back. */
+int64_t shares_partner_key(const struct draft *d, uint32_t worst, uint32_t partner, enum measure m)
 {
-    const struct draft_rack *a = &d->racks[d->brokers[from].rack];
-    const struct draft_rack *b = &d->racks[d->brokers[to].rack];
-    return a == b || (a->load.of[m] > a->share.of[m] && b->load.of[m] < b->share.of[m]);
+    const int64_t tier = INT64_MAX / 4;
+    const struct draft_broker *w = &d->brokers[worst], *b = &d->brokers[partner];
+    int64_t key = w->sign * shares_surplus(b, m);
+    if (w->rack == b->rack) return key < 0 ? key : key + tier;
+
+    const struct draft_rack *here = &d->racks[w->rack], *there = &d->racks[b->rack];
+    bool evens_racks = w->sign * (here->load.of[m] - here->share.of[m]) > 0 &&
+                       w->sign * (there->load.of[m] - there->share.of[m]) < 0;
+    return key + (evens_racks ? tier : 2 * tier);
 }

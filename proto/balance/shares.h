@@ -15,8 +15,9 @@ bool shares_mark(struct draft *d, enum measure m);
  * of those that have reached their inner bands. */
 uint32_t shares_worst(struct draft *d, enum measure m);
 
-/* Whether load that goes from one broker to the other stays in its rack, or evens out the racks. */
-bool shares_suit_racks(const struct draft *d, uint32_t from, uint32_t to, enum measure m);
+/* Ranks a broker as the one that takes replicas from the marked broker `worst`, or gives it some.
+ * Less is better. */
+int64_t shares_partner_key(const struct draft *d, uint32_t worst, uint32_t partner, enum measure m);
 
 /* Differences below it cause no move. */
 int64_t shares_floor(enum measure m);

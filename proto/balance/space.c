@@ -47,6 +47,20 @@ static bool is_no_fuller(const struct draft *d, const struct draft_dir *source,
            llabs(target->capacity_bytes - source->capacity_bytes) <= target->capacity_bytes / 1000;
 }
 
+bool space_may_pass(const struct draft *d, uint32_t from, uint32_t to)
+{
+    const struct draft_broker *a = &d->brokers[from], *b = &d->brokers[to];
+    uint8_t best = space_best_dir(b);
+    if (best == PLANNER_NO_DIR) return true;
+
+    const struct draft_dir *target = &b->dirs[best];
+    if (target->capacity_bytes == 0 || space_room(target) >= 2 * target->margin_bytes) return true;
+    for (const struct draft_dir *source = a->dirs; source < a->dirs + a->dir_count; source++) {
+        if (source->capacity_bytes > 0 && is_no_fuller(d, source, target, 0)) return true;
+    }
+    return false;
+}
+
 bool space_allows(const struct draft *d, const struct draft_partition *p, uint32_t slot,
                   uint32_t to, enum space_need need)
 {
