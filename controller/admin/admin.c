@@ -91,6 +91,7 @@ static bool add_capacities(struct call *call)
 
     for (uint32_t i = 0; i < l->count; i++) {
         brokers[i] = (struct capacity){.id = l->brokers[i].id,
+                                       .is_disk_full = l->brokers[i].is_disk_full,
                                        .replicas_max = l->brokers[i].replicas_max,
                                        .partitions_max = l->brokers[i].partitions_max,
                                        .is_cordoned = l->brokers[i].is_cordoned};

@@ -195,12 +195,14 @@ static void maybe_plan(struct controller *c)
 
 static bool are_disks_full(const struct load_report *r, int64_t percentage_max)
 {
+    bool has_open_dir = false;
     for (uint32_t i = 0; i < r->dir_count; i++) {
         const struct planner_dir *dir = &r->dirs[i];
         int64_t total = dir->used_bytes + dir->free_bytes;
         if (!dir->is_closed && dir->used_bytes * 100 <= total * percentage_max) return false;
+        has_open_dir |= !dir->is_closed;
     }
-    return r->dir_count > 0;
+    return has_open_dir;
 }
 
 static void take_plan(struct controller *c, struct plan_job *x)

@@ -1,14 +1,12 @@
-/* placement.h -- chooses the brokers for the replicas of new partitions, and for replicas that must
- * leave a broker. The controller and the command line call it. Pure: the caller supplies the memory
- * and the load.
+/* placement.h -- chooses the brokers for the replicas of new partitions. Pure: the caller supplies
+ * the memory and the load, and no other partition is visited.
  *
- * Every choice takes the broker that is best by the first of these that differs:
+ * The replicas go to the brokers that are best by their state, then by rank.h, as in the planner.
+ * So the planner has no reason to move them. The preferred leader is the one of them that is best
+ * by the first of these that differs:
  *   1. its state;
- *   2. fewer replicas of the partition in its rack;
- *   3. for a preferred leader, fewer leaderships in the topic, then in all topics; for a follower,
- *      fewer replicas in the topic;
- *   4. fewer bytes;
- *   5. fewer replicas in all topics.
+ *   2. the position of its rack in leader.racks;
+ *   3. fewer leaderships in the topic, then in all topics.
  */
 #ifndef PROTO_BALANCE_PLACEMENT_H
 #define PROTO_BALANCE_PLACEMENT_H
@@ -23,21 +21,33 @@ enum placement_state {
     PLACEMENT_UNAVAILABLE, /* Fenced or stopping: joins the ISR when it is back. */
 };
 
+struct placement_rack {
+    uint32_t size;  /* Its active brokers. */
+    uint32_t holds; /* Their replicas. */
+    uint32_t used;  /* Replicas of the current partition. */
+};
+
 /* The load includes what has been placed so far. */
 struct placement_broker {
     int32_t id;
     enum placement_state state;
-    const char *rack;     /* "": a rack of its own. */
-    int64_t size_bytes;   /* Of its replicas; 0: unknown. */
-    uint32_t leads;       /* Leaderships. */
-    uint32_t holds;       /* Replicas. */
+    const char *rack;  /* "": a rack of its own. */
+    bool is_disk_full; /* All of its log directories are above their limit. */
+    uint32_t leads;    /* Leaderships. */
+    uint32_t holds;    /* Replicas. */
+
+    /* The caller does not set the rest. */
     uint32_t topic_leads; /* Of the topic that is being created or extended. */
     uint32_t topic_holds;
-    uint32_t rack_used; /* Replicas of the current partition in its rack. */
+    uint32_t topic_ignored; /* Those of `topic_holds` that only decide between equal brokers. */
+    uint8_t choice;         /* The position of its rack in the topic's leader.racks. */
+    bool is_taken;          /* By the current partition. */
+    uint32_t rack_index;    /* Of the entry that has the counts of its rack. */
+    struct placement_rack rack_counts;
 };
 
-/* The brokers by id. One struct is used for a whole request or plan, so that its partitions are
- * balanced against each other. */
+/* The brokers by id. One struct is used for a whole request, so that its partitions are balanced
+ * against each other. */
 struct placement {
     uint32_t count;
     uint32_t usable_count;            /* Without one of them a partition has no leader. */
@@ -48,11 +58,6 @@ struct placement {
  * one broker must be usable. */
 struct id_set placement_next(struct placement *p, uint32_t replica_count, uint32_t number);
 
-/* Puts an active broker in the position of `leaving`, which is one of the replicas. False: each
- * active broker has a replica already. */
-bool placement_replace(struct placement *p, struct id_set *replicas, int32_t leaving,
-                       int64_t size_bytes);
-
 /* Adds a broker, in any order. */
 void placement_add(struct placement *p, const struct placement_broker *broker);
 
@@ -60,6 +65,7 @@ void placement_add(struct placement *p, const struct placement_broker *broker);
 void placement_count(struct placement *p, const struct id_set *replicas);
 
 /* Starts the placement of a new topic (NULL), or of more partitions of an existing one. */
-void placement_topic(struct placement *p, const struct meta_topic *topic);
+void placement_topic(struct placement *p, const struct meta_topic *topic,
+                     struct slice leader_racks);
 
 #endif

@@ -8,6 +8,7 @@ executable('echo', 'echo.c', include_directories: root, link_with: [cli, common]
 executable('floor', 'floor.c', include_directories: root, link_with: [cli, common],
   dependencies: [rdkafka, jansson])
 keys = executable('keys', 'keys.c', include_directories: root, link_with: [journal_rig, journal, world, proto, common])
+executable('plans', 'plans.c', include_directories: root, link_with: [balance_fixture, meta, common])
 # Sanitizers use additional memory, and replace the functions that `counting` wraps.
 if get_option('b_sanitize') == 'none'
   test('keys', keys, args: ['200000', '1'])

@@ -13,6 +13,13 @@ foreach name : ['meta', 'meta_snapshot', 'meta_wire', 'rpc', 'wire_golden']
     c_args: unit_args, dependencies: criterion, link_with: [meta, common]))
 endforeach
 
+# A cluster on which plans are carried out, shared with the planner's benchmark.
+balance_fixture = static_library('balance_fixture', files('proto/balance_fixture.c'), include_directories: root)
+foreach name : ['planner', 'planner_runs']
+  test(name, executable('test_' + name, 'proto/test_@0@.c'.format(name), include_directories: root,
+    c_args: unit_args, dependencies: criterion, link_with: [balance_fixture, meta, common]))
+endforeach
+
 test('kraft_records', executable('test_kraft_records', 'proto/test_kraft_records.c',
   include_directories: root, c_args: unit_args, dependencies: criterion,
   link_with: [kafka_import, meta, proto, common]))

@@ -13,11 +13,22 @@ static int compare_id(const void *id, const void *broker)
     return (a > b) - (a < b);
 }
 
-bool capacity_is_cordoned(const struct meta_image *image, const struct decision *d, int32_t id)
+static const struct capacity *find(const struct decision *d, int32_t id)
 {
     const struct capacities *all = d->capacities;
-    const struct capacity *c =
-        all == NULL ? NULL : bsearch(&id, all->brokers, all->count, sizeof *c, compare_id);
+    return all == NULL ? NULL
+                       : bsearch(&id, all->brokers, all->count, sizeof *all->brokers, compare_id);
+}
+
+bool capacity_is_disk_full(const struct decision *d, int32_t id)
+{
+    const struct capacity *c = find(d, id);
+    return c != NULL && c->is_disk_full;
+}
+
+bool capacity_is_cordoned(const struct meta_image *image, const struct decision *d, int32_t id)
+{
+    const struct capacity *c = find(d, id);
     return (c != NULL && c->is_cordoned) || broker_is_cordoned(image, id);
 }
 

@@ -14,6 +14,7 @@ struct capacity {
     uint32_t replicas_max;   /* On this broker. */
     uint32_t partitions_max; /* In the cluster: each of its shards has all metadata. */
     bool is_cordoned;        /* By its file, or by the paths in its dynamic setting. */
+    bool is_disk_full;       /* All of its log directories are above the balancer's limit. */
     uint32_t granted_count;  /* Replicas of the earlier topics of the request. */
     uint32_t wanted_count;   /* Those of the current topic. */
 };
@@ -31,6 +32,8 @@ struct refusal capacity_take(const struct meta_image *image, struct slice topic,
 
 /* Returns whether none of the broker's log directories takes new replicas. */
 bool capacity_is_cordoned(const struct meta_image *image, const struct decision *d, int32_t id);
+
+bool capacity_is_disk_full(const struct decision *d, int32_t id);
 
 /* Groups and transactions need their topics, so no limit prevents them. */
 bool capacity_is_exempt(struct slice topic);

@@ -14,7 +14,8 @@
 #include "proto/records/txn_records.h"
 #include "security/quota/mutations.h"
 
-static void offer(struct placement *p, const struct meta_image *image, const struct meta_broker *b)
+static void offer(struct placement *p, const struct meta_image *image, const struct decision *d,
+                  const struct meta_broker *b)
 {
     enum placement_state state = !broker_is_usable(image, b->id)   ? PLACEMENT_UNAVAILABLE
                                  : broker_is_drained(image, b->id) ? PLACEMENT_DRAINED
@@ -22,6 +23,7 @@ static void offer(struct placement *p, const struct meta_image *image, const str
     placement_add(p, &(struct placement_broker){.id = b->id,
                                                 .state = state,
                                                 .rack = b->rack,
+                                                .is_disk_full = capacity_is_disk_full(d, b->id),
                                                 .leads = b->preferred_count,
                                                 .holds = b->replica_count});
 }
@@ -34,7 +36,7 @@ static bool begin_placement(struct placement *p, const struct meta_image *image,
     if (p->brokers == NULL) return false;
 
     for (const struct meta_broker *b = image->brokers; b != NULL; b = b->hh.next) {
-        if (!capacity_is_cordoned(image, d, b->id)) offer(p, image, b);
+        if (!capacity_is_cordoned(image, d, b->id)) offer(p, image, d, b);
     }
     return true;
 }
@@ -52,7 +54,7 @@ static void offer_cordoned(struct placement *p, const struct meta_image *image,
         for (const struct meta_broker *b = image->brokers; b != NULL; b = b->hh.next) {
             if (!lacks_brokers(p, wanted) || broker_is_usable(image, b->id) != (pass == 0))
                 continue;
-            if (capacity_is_cordoned(image, d, b->id)) offer(p, image, b);
+            if (capacity_is_cordoned(image, d, b->id)) offer(p, image, d, b);
         }
     }
 }
@@ -93,6 +95,14 @@ static void add_assigned_partition(const struct meta_image *image, struct uuid t
 {
     add_partition(image, topic_id, number, replicas, d);
     d->records[d->count - 1].partition.assigned_ms = d->wall_ms;
+}
+
+/* `topic` is NULL for the cluster's default. */
+static struct slice leader_racks(const struct meta_image *image, const char *topic)
+{
+    struct config_value value;
+    topic_config_value(image, topic, topic_config_find(slice_of_text(TOPIC_LEADER_RACKS)), &value);
+    return slice_of_text(value.text);
 }
 
 static struct refusal too_many(struct decision *d)
@@ -269,6 +279,15 @@ static struct refusal place_manually(struct creation *c,
     return GRANTED;
 }
 
+static struct slice given_config(const struct create_topics_request_topic *topic, const char *name)
+{
+    const struct create_topics_request_config *configs = topic->configs.items;
+    for (int32_t i = 0; i < topic->configs.count; i++) {
+        if (slice_equal(configs[i].name, slice_of_text(name))) return configs[i].value;
+    }
+    return (struct slice){0};
+}
+
 static struct refusal place_by_load(struct creation *c,
                                     const struct create_topics_request_topic *topic, struct uuid id,
                                     struct create_topics_response_topic *out)
@@ -300,7 +319,8 @@ static struct refusal place_by_load(struct creation *c,
                       META_REPLICAS_MAX);
     if (partitions > DECIDE_PARTITIONS_MAX - (int64_t)c->partition_count) return too_many(c->d);
 
-    placement_topic(p, NULL);
+    struct slice racks = given_config(topic, TOPIC_LEADER_RACKS);
+    placement_topic(p, NULL, racks.data != NULL ? racks : leader_racks(c->image, NULL));
     for (int32_t number = 0; number < (int32_t)partitions; number++) {
         struct id_set set = placement_next(p, (uint32_t)replicas, (uint32_t)number);
         add_partition(c->image, id, number, &set, c->d);
@@ -308,15 +328,6 @@ static struct refusal place_by_load(struct creation *c,
     out->num_partitions = (int32_t)partitions;
     out->replication_factor = (int16_t)replicas;
     return GRANTED;
-}
-
-static struct slice given_config(const struct create_topics_request_topic *topic, const char *name)
-{
-    const struct create_topics_request_config *configs = topic->configs.items;
-    for (int32_t i = 0; i < topic->configs.count; i++) {
-        if (slice_equal(configs[i].name, slice_of_text(name))) return configs[i].value;
-    }
-    return (struct slice){0};
 }
 
 /* Lists every key with the value that will be in effect, for the reply from version 5 on. */
@@ -611,7 +622,7 @@ static struct refusal grow(struct growth *g,
     uint32_t replica_count = replication_factor(topic);
     struct refusal refusal = check_brokers(g->image, g->d, &g->placement, replica_count);
     if (refusal.error != 0) return refusal;
-    placement_topic(&g->placement, topic);
+    placement_topic(&g->placement, topic, leader_racks(g->image, topic->name));
     for (int32_t number = first; number < requested->count; number++) {
         struct id_set set = placement_next(&g->placement, replica_count, (uint32_t)number);
         add_partition(g->image, topic->id, number, &set, g->d);

@@ -356,6 +356,51 @@ Test(placement, replicas_are_spread_over_racks)
     fixture_close(f);
 }
 
+static void expect_led_from(struct fixture *f, const char *topic, int32_t low, int32_t high)
+{
+    const struct meta_topic *t = meta_topic_by_name(&f->image, slice_of_text(topic));
+    for (uint32_t i = 0; i < t->partition_count; i++) {
+        int32_t leader = t->partitions[i].leader;
+        cr_expect(leader >= low && leader <= high, "%s-%u is led by %d", topic, i, leader);
+    }
+    cr_expect_neq(t->partitions[0].leader, t->partitions[1].leader);
+}
+
+Test(placement, leaders_are_in_the_racks_of_the_request_or_the_default)
+{
+    struct fixture *f = fixture_open();
+    static const char *const racks[] = {"a", "a", "b", "b", "c", "c"};
+    for (int32_t id = 1; id <= 6; id++) fixture_broker(f, id, racks[id - 1]);
+    fixture_config(f, 4, "", "default.leader.racks", "c");
+    struct create_topics_request_config config = {slice_of_text("leader.racks"),
+                                                  slice_of_text("none, b ,a")};
+    struct create_topics_request_topic topic = topic_request("given", 6, 3);
+    topic.configs = (struct array){.items = &config, .count = 1};
+    cr_assert_eq(create_one(f, topic), 0);
+    cr_assert_eq(create_one(f, topic_request("default", 6, 1)), 0);
+
+    expect_led_from(f, "given", 3, 4);
+    expect_led_from(f, "default", 5, 6);
+    for (int32_t i = 0; i < 6; i++)
+        cr_expect_leq(fixture_partition(f, "given", i)->replicas.ids[1], 2);
+    fixture_close(f);
+}
+
+Test(placement, a_broker_with_full_disks_is_the_last_choice)
+{
+    struct fixture *f = fixture_open();
+    fixture_brokers(f, 4);
+    struct capacity full = {.id = 2, .is_disk_full = true};
+    struct capacities capacities = {.count = 1, .brokers = &full};
+    f->d.capacities = &capacities;
+    cr_assert_eq(create_one(f, topic_request("a", 8, 3)), 0);
+    cr_expect_eq(meta_broker_find(&f->image, 2)->replica_count, 0);
+    f->d.capacities = &capacities;
+    cr_assert_eq(create_one(f, topic_request("b", 8, 4)), 0);
+    cr_expect_eq(meta_broker_find(&f->image, 2)->replica_count, 8);
+    fixture_close(f);
+}
+
 /* ---- Manual assignments. ---- */
 
 static int16_t create_assigned(struct fixture *f, const char *name, const char *first,
