@@ -221,7 +221,7 @@ int64_t shares_partner_key(const struct draft *d, uint32_t worst, uint32_t partn
     const int64_t tier = INT64_MAX / 4;
     const struct draft_broker *w = &d->brokers[worst], *b = &d->brokers[partner];
     int64_t key = w->sign * shares_surplus(b, m);
-    if (w->rack == b->rack) return key < 0 ? key : key + tier;
+    if (w->rack == b->rack) return key <= -DRAFT_ONE ? key : key + tier;
 
     const struct draft_rack *here = &d->racks[w->rack], *there = &d->racks[b->rack];
     bool evens_racks = w->sign * (here->load.of[m] - here->share.of[m]) > 0 &&

@@ -195,6 +195,28 @@ Test(planner_runs, the_order_of_the_brokers_does_not_matter)
     }
 }
 
+/* With so few replicas, each broker has to end at the mean, rounded up or down. */
+Test(planner_runs, even_counts_take_the_fewest_possible_copies)
+{
+    for (uint32_t seed = 0; seed < SEED_COUNT; seed++) {
+        struct prng r = prng_from_seed(seed);
+        struct planner_input c = cluster_of("");
+        uint32_t n = pick(&r, 2, 9), count = pick(&r, 1, 8 * n), used = pick(&r, 1, n);
+        join_some(&c, &r, n, pick(&r, 0, 3));
+        for (uint32_t i = 0; i < count; i++)
+            cluster_assign(&c, (char[]){(char)('0' + pick(&r, 1, used)), 0}, 0);
+
+        int64_t excess = 0, lack = 0, low = count / n, high = (count + n - 1) / n;
+        for (int32_t id = 1; id <= (int32_t)n; id++) {
+            int64_t replicas = cluster_load(&c, id).replicas;
+            excess += replicas > high ? replicas - high : 0;
+            lack += replicas < low ? low - replicas : 0;
+        }
+        cr_expect_leq(run(&c, seed), excess > lack ? excess : lack, "seed %u", seed);
+        planner_input_close(&c);
+    }
+}
+
 /* ---- Brokers join a cluster that is in balance. ---- */
 
 static struct planner_input grown(struct prng *r, uint32_t seed, uint32_t *old_count)
