@@ -8,7 +8,7 @@
 #include "proto/kafka/kafka_errors.h"
 #include "security/acl/access.h"
 
-#define UNSOLVED_KIND_COUNT 5
+#define UNSOLVED_KIND_COUNT 6
 #define UNSOLVED_TEXT_SIZE 200
 
 /* What is needed to estimate the disks of a broker after the plan. */
@@ -438,7 +438,9 @@ static bool add_unsolved(struct describing *x)
         {"full_dirs", u->full_dirs, "log directory stays", "log directories stay",
          "above " BALANCER_DISK_MAX ", and no move can relieve the disk"},
         {"held", u->held, "partition stays", "partitions stay",
-         "as a user has assigned, until " BALANCER_USER_HOLD " has passed"}};
+         "as a user has assigned, until " BALANCER_USER_HOLD " has passed"},
+        {"too_busy", u->too_busy, "partition stays", "partitions stay",
+         "in place, because producers write faster than half of " BALANCER_RATE}};
     struct balance_unsolved *items = arena_take(x->arena, UNSOLVED_KIND_COUNT, sizeof *items);
     char *texts = arena_take(x->arena, UNSOLVED_KIND_COUNT, UNSOLVED_TEXT_SIZE);
     if (items == NULL || texts == NULL) return false;

@@ -71,8 +71,8 @@
     X(BALANCER_CANCELLED, COUNTER, "balancer_moves_cancelled_total", "", "",                       \
       "Moves that the balancer has cancelled.")                                                    \
     X(BALANCER_UNSOLVED, GAUGE, "balancer_unsolved", "kind", "",                                   \
-      "What no move can repair: partitions (no_leader, no_broker, same_rack, held) and log "       \
-      "directories (full_dirs).")                                                                  \
+      "What no move can repair: partitions (no_leader, no_broker, same_rack, held, too_busy) "     \
+      "and log directories (full_dirs).")                                                          \
     X(MEMORY, GAUGE, "memory_bytes", "class", "", "Memory by its use.")                            \
     X(LOG_BYTES, GAUGE, "log_bytes", "", "", "Size of the metadata log in memory.")                \
     X(CONNECTIONS, GAUGE, "connections", "", "", "Open connections of nodes.")                     \

@@ -220,6 +220,7 @@ static void write_unsolved(struct writer *out, const struct planner_unsolved *u)
     metric_put_named(&o, "same_rack", u->same_rack);
     metric_put_named(&o, "full_dirs", u->full_dirs);
     metric_put_named(&o, "held", u->held);
+    metric_put_named(&o, "too_busy", u->too_busy);
     metric_end(&o);
 }
 

@@ -111,6 +111,7 @@ struct planner_unsolved {
     uint32_t same_rack; /* Partitions with replicas in one rack, although another has none. */
     uint32_t full_dirs; /* Directories that stay above their limit. */
     uint32_t held;      /* Partitions that a user has assigned, while a later goal is not met. */
+    uint32_t too_busy;  /* The same for those that are written faster than half of move_rate. */
 };
 
 struct planner_plan {

@@ -74,7 +74,9 @@ static void count_unsolved(struct draft *d, struct planner_unsolved *unsolved)
     for (uint32_t i = 0; i < d->input->partition_count; i++) {
         const struct draft_partition *p = &d->partitions[i];
         bool lacks_rack = repair_lacks_rack(d, p);
-        if (!p->is_held)
+        if (!p->is_held && p->is_hot && (is_uneven || lacks_rack))
+            unsolved->too_busy++;
+        else if (!p->is_held)
             unsolved->same_rack += lacks_rack;
         else if (is_uneven || lacks_rack ||
                  draft_choice(d, p, p->brokers[0]) > d->topics[p->topic].best_choice)

@@ -392,6 +392,7 @@ Test(planner, a_copy_that_would_not_catch_up_is_not_planned)
     for (uint32_t i = 0; i < 10; i++) p[i].in_rate = c.move_rate / 2 + 1;
     cluster_join(&c, "-");
     cr_expect_eq(run(), 0);
+    cr_expect_eq(plan.unsolved.too_busy, 10);
     c.move_rate = 0;
     cr_expect_eq(run(), 5);
 }
