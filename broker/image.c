@@ -7,6 +7,7 @@
 #include "broker/log_dirs/cordon.h"
 #include "broker/maintenance/checkpoint.h"
 #include "broker/maintenance/deleted_replicas.h"
+#include "broker/maintenance/surplus_replicas.h"
 #include "broker/partition/partition.h"
 #include "broker/partition/storage/config.h"
 #include "broker/partition/storage/space.h"
@@ -157,13 +158,28 @@ static void sync_partition(struct shard *s, const struct meta_topic *topic, int3
     struct partition *p = shard_partition(s, topic->id, number);
     bool is_here = id_set_has(&state->replicas, s->options->id);
     if (is_here && p == NULL) {
-        (void)open_partition(s, topic, number);
+        if (surplus_replicas_release(s, topic->name, number))
+            (void)open_partition(s, topic, number);
     } else if (is_here) {
         if (has_new_config) partition_config_invalidate(p);
         partition_assign(p);
     } else if (p != NULL) {
         delete_replica(s, p);
+    } else {
+        surplus_replicas_on_partition(s, topic->name, number);
     }
+}
+
+void image_on_surplus_job(struct shard *s, struct job *job)
+{
+    const struct dir_entry *e = surplus_replicas_on_job(s, job);
+    char name[META_NAME_MAX + 1];
+    int32_t number;
+    if (e == NULL || s->host.is_stopping || !dir_name_parse(e->name, name, &number)) return;
+
+    const struct meta_topic *topic = meta_topic_by_name(&s->image, slice_of_text(name));
+    if (topic != NULL && (uint32_t)number < topic->partition_count)
+        sync_partition(s, topic, number, false);
 }
 
 void image_on_replica_closed(struct shard *s, struct uuid topic_id, int32_t number)
@@ -228,9 +244,9 @@ static void log_names(const struct shard *s, uint32_t dir, const char *names)
              s->host.log_dirs->dirs[dir].path, names);
 }
 
-/* DESIGN 6.15: unknown directories are logged, not removed. Their topic was deleted, or the replica
- * was reassigned, while this broker was down. There may be thousands, so one line lists many. */
-static void log_unknown_directories(const struct shard *s)
+/* DESIGN 6.15: directories of reassigned replicas are removed if that is safe. Unknown ones are
+ * only logged. There may be thousands, so one line lists many. */
+static void handle_unopened_directories(struct shard *s)
 {
     char names[NAMES_SIZE] = "";
     uint32_t named_dir = 0;
@@ -241,6 +257,7 @@ static void log_unknown_directories(const struct shard *s)
         if (!dir_name_parse(e->name, topic, &number)) continue;
         if (shard_of_partition(s->options, topic, number) != s->number) continue;
         if (e->is_taken) continue; /* Only the owning shard writes this flag. */
+        if (surplus_replicas_add(s, topic, number)) continue;
         if (is_restorable(s, topic) || deleted_replicas_have_missed(s, topic)) continue;
         uint32_t dir = e->dir == DIR_NONE ? e->future : e->dir;
         const char *name = e->dir == DIR_NONE ? e->future_name : e->name;
@@ -269,7 +286,7 @@ static bool become_current(struct shard *s)
     deleted_replicas_sweep(s);
     sync_all(s);
     s->is_becoming_current = false;
-    log_unknown_directories(s);
+    handle_unopened_directories(s);
     unused_configs_log_all(s);
     return true;
 }

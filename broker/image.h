@@ -15,4 +15,7 @@ void image_on_snapshot(struct shard *s, struct post_snapshot *post);
  * broker again. */
 void image_on_replica_closed(struct shard *s, struct uuid topic_id, int32_t number);
 
+/* A job of surplus_replicas.h has completed. Opens a replica that has waited for it. */
+void image_on_surplus_job(struct shard *s, struct job *job);
+
 #endif

@@ -14,6 +14,7 @@
 #include "broker/maintenance/loads.h"
 #include "broker/maintenance/log_ends.h"
 #include "broker/maintenance/scrubber.h"
+#include "broker/maintenance/surplus_replicas.h"
 #include "broker/metrics/collect.h"
 #include "broker/metrics/record.h"
 #include "broker/net/authentication/authentication.h"
@@ -335,6 +336,7 @@ static void on_job(struct shard *s, struct job *job)
 {
     if (job->link.kind == CHECKPOINT_JOB_KIND) {
         checkpoint_on_job(s, job);
+        surplus_replicas_on_checkpoint(s);
     } else if (job->link.kind == VALIDATOR_JOB_KIND) {
         router_on_validated(s, job);
     } else if (job->link.kind == DISK_PROBE_JOB_KIND) {
@@ -343,6 +345,9 @@ static void on_job(struct shard *s, struct job *job)
         ring_file_on_job(&s->ring_file, s->env, &s->host.ring);
     } else if (job->link.kind == DELETED_REPLICAS_JOB_KIND) {
         deleted_replicas_on_job(s, job);
+    } else if (job->link.kind == SURPLUS_REPLICAS_JOB_KIND) {
+        note_change(s);
+        image_on_surplus_job(s, job);
     } else if (job->link.kind == TLS_CHECK_JOB_KIND) {
         alter_configs_on_job(s, job);
     } else if (job->link.kind == DESCRIBE_NODE_JOB_KIND) {
@@ -749,6 +754,7 @@ void shard_close(struct shard *s, bool world_is_gone)
     checkpoint_close(s);
     preferences_close(s);
     deleted_replicas_close(s);
+    surplus_replicas_close(s);
     timers_close(&s->deadlines);
     close_queue(&s->applied);
     close_queue(&s->incoming);

@@ -9,6 +9,7 @@
 #include "common/text/strbuf.h"
 #include "journal/format/epochs.h"
 #include "journal/format/files.h"
+#include "journal/format/kept.h"
 #include "journal/format/scan.h"
 
 #define WHY_SIZE (2 * FS_PATH_MAX + 512)
@@ -18,6 +19,7 @@ struct copy {
     uint32_t dir;
     bool has_failed; /* Its disk failed in an earlier run. */
     bool is_moved;   /* It has the file DIR_MOVED_FILE: it replaces the other replica. */
+    bool has_kept;
     struct uuid topic_id;
     uint64_t size_bytes;
     int64_t start; /* -1: there is no segment. */
@@ -33,6 +35,8 @@ static void visit_file(void *arg, const struct fs_entry *entry)
 {
     struct copy *c = arg;
     int64_t base;
+    const char *extension = strrchr(entry->name, '.');
+    if (extension != NULL && strcmp(extension, KEPT_EXTENSION) == 0) c->has_kept = true;
     if (entry->is_dir || !files_parse_as(entry->name, ".log", &base)) return;
     if (c->start < 0 || base < c->start) c->start = base;
     if (base > c->end) c->end = base;
@@ -60,12 +64,10 @@ static int find_end(struct fs *fs, struct copy *c)
     return rc == -ERR_CORRUPT ? 0 : rc;
 }
 
-static int inspect(struct fs *fs, const struct log_dirs *dirs, uint32_t dir, const char *name,
-                   struct copy *c)
+static int read_copy(struct fs *fs, const char *path, struct copy *c)
 {
-    const struct log_dir *d = &dirs->dirs[dir];
-    *c = (struct copy){.dir = dir, .has_failed = d->has_failed, .start = -1, .last = -1};
-    (void)snprintf(c->path, sizeof c->path, "%s/%s", d->path, name);
+    *c = (struct copy){.start = -1, .last = -1};
+    (void)snprintf(c->path, sizeof c->path, "%s", path);
     struct path mark = files_named(c->path, DIR_MOVED_FILE);
     struct file *file = NULL;
     c->is_moved = fs->ops->open(fs, mark.text, FS_READ, &file) == 0;
@@ -77,6 +79,29 @@ static int inspect(struct fs *fs, const struct log_dirs *dirs, uint32_t dir, con
     rc = files_load_epochs(fs, c->path, &c->epochs);
     if (rc == -ERR_ABSENT || rc == -ERR_CORRUPT) rc = 0; /* The batches name the last epochs. */
     return rc == 0 && c->last >= 0 ? find_end(fs, c) : rc;
+}
+
+static int inspect(struct fs *fs, const struct log_dirs *dirs, uint32_t dir, const char *name,
+                   struct copy *c)
+{
+    char path[sizeof c->path];
+    (void)snprintf(path, sizeof path, "%s/%s", dirs->dirs[dir].path, name);
+    int rc = read_copy(fs, path, c);
+    c->dir = dir;
+    c->has_failed = dirs->dirs[dir].has_failed;
+    return rc;
+}
+
+int duplicates_summarize(struct fs *fs, const char *path, struct replica_summary *out)
+{
+    struct copy c;
+    int rc = read_copy(fs, path, &c);
+    *out = (struct replica_summary){.topic_id = c.topic_id,
+                                    .size_bytes = c.size_bytes,
+                                    .last_epoch = epochs_last(&c.epochs),
+                                    .has_kept = c.has_kept};
+    epochs_close(&c.epochs);
+    return rc;
 }
 
 /* ---- Choosing the replica to keep ---- */
@@ -122,6 +147,17 @@ static const struct copy *loser_of(const struct copy *a, const struct copy *b, c
     if (a->has_failed != b->has_failed) return a->has_failed ? a : b;
     *suffix = DUPLICATE_OLDER_SUFFIX;
     return is_same_log(ahead, behind) ? behind : NULL;
+}
+
+const char *duplicates_choose(struct fs *fs, const char *a, const char *b)
+{
+    struct copy first, second;
+    const char *suffix;
+    int rc = read_copy(fs, a, &first), rc_b = read_copy(fs, b, &second);
+    bool is_second = rc == 0 && rc_b == 0 && loser_of(&first, &second, &suffix) == &first;
+    epochs_close(&first.epochs);
+    epochs_close(&second.epochs);
+    return is_second ? b : a;
 }
 
 /* ---- Discarding the other replica ---- */

@@ -33,4 +33,18 @@ struct duplicates_report {
 void duplicates_resolve(struct fs *fs, struct log_dirs *dirs, struct dir_entry *e,
                         struct duplicates_report *report);
 
+/* Returns which of two directories with the same topic ID duplicates_resolve() would keep, if
+ * neither disk has failed. Returns `a` if an operator has to choose. Changes nothing. */
+const char *duplicates_choose(struct fs *fs, const char *a, const char *b);
+
+struct replica_summary {
+    struct uuid topic_id; /* Zeros: there is no partition.metadata. */
+    uint64_t size_bytes;
+    int32_t last_epoch; /* -1: none. */
+    bool has_kept;      /* journal/format/kept.h */
+};
+
+/* Reads the directory of a replica that is not open, including its last segment. */
+MUST_USE int duplicates_summarize(struct fs *fs, const char *path, struct replica_summary *out);
+
 #endif

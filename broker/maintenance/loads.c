@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "broker/maintenance/deleted_replicas.h"
+#include "broker/maintenance/surplus_replicas.h"
 #include "broker/partition/steps/ticks.h"
 #include "broker/partition/storage/mover.h"
 #include "broker/partition/storage/space.h"
@@ -91,6 +92,7 @@ void loads_on_request(struct shard *s, struct post_loads *post)
             .space = d->space,
             .removed_bytes = space_unprobed_release(&s->host, i) + deleted_replicas_bytes(s, i)};
     }
+    surplus_replicas_add_loads(s, out);
     struct period period = end_period(s);
     for (struct partition *p = s->partitions; p != NULL; p = p->hh.next)
         add_replica(s, p, &period, out);

@@ -38,6 +38,8 @@ enum canary {
     CANARY_committed_isr,
     CANARY_coordinator_unconfirmed,
     CANARY_cordon_unreported,
+    CANARY_surplus_removed_early,
+    CANARY_surplus_ignores_epoch,
     CANARY_count_undurable,
     CANARY_decide_on_committed,
     CANARY_delay_forever,

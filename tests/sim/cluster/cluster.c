@@ -3,8 +3,10 @@
 #include <string.h>
 
 #include "broker/controller_link/link.h"
+#include "broker/log_dirs/duplicates.h"
 #include "broker/partition/storage/directory.h"
 #include "broker/shard.h"
+#include "broker/state/state.h"
 #include "common/base/check.h"
 #include "common/base/zeroed.h"
 #include "controller/controller.h"
@@ -233,16 +235,36 @@ bool cluster_compacts(const struct cluster *c, const char *topic)
     return topic[0] == 't' && c->options.topic_compacts[topic[1] - '0'];
 }
 
+static uint32_t live_dir(const struct cluster_node *n, const char *topic, struct uuid topic_id,
+                         int32_t number)
+{
+    if (n->broker.shards[0] == NULL) return DIR_NONE;
+    const struct shard *s =
+        n->broker.shards[shard_of_partition(&n->broker.options, topic, number) - 1];
+    const struct partition *p = s == NULL ? NULL : shard_partition(s, topic_id, number);
+    return p == NULL ? DIR_NONE : p->dir;
+}
+
 void cluster_directory(const struct cluster_node *n, const char *topic, struct uuid topic_id,
                        int32_t number, char *out, size_t size)
 {
     struct fs *fs = sim_node_fs(n->node);
-    for (uint32_t i = n->cluster->options.log_dir_count; i-- > 0;) {
-        struct uuid stored_id = {0};
-        (void)snprintf(out, size, "%s/%s-%d", dir_of(i), topic, number);
-        if (i == 0) return;
-        if (dir_read_topic_id(fs, out, &stored_id) == 0 && uuid_equal(stored_id, topic_id)) return;
+    char paths[2][FS_PATH_MAX];
+    bool exists[2] = {false, false};
+    uint32_t count = n->cluster->options.log_dir_count;
+    CHECK(count <= 2);
+    for (uint32_t i = 0; i < 2; i++) {
+        struct uuid id = {0};
+        directory_path(dir_of(i), topic, number, paths[i]);
+        exists[i] =
+            count == 2 && dir_read_topic_id(fs, paths[i], &id) == 0 && uuid_equal(id, topic_id);
     }
+    const char *path = paths[exists[1]];
+    if (exists[0] && exists[1]) {
+        uint32_t live = live_dir(n, topic, topic_id, number);
+        path = live != DIR_NONE ? paths[live] : duplicates_choose(fs, paths[0], paths[1]);
+    }
+    CHECK(snprintf(out, size, "%s", path) < (int)size);
 }
 
 bool cluster_is_corrupt(const struct cluster *c, const struct cluster_node *n, const char *topic,

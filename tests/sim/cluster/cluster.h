@@ -232,7 +232,7 @@ const char *cluster_rack(const struct cluster_options *o, uint32_t index); /* ""
 bool cluster_compacts(const struct cluster *c, const char *topic);
 
 /* The path of a replica's directory, whether or not it exists. Another log directory may hold a
- * same-name topic. */
+ * same-name topic. Of two copies, it is the one that the broker uses, or else would keep. */
 void cluster_directory(const struct cluster_node *n, const char *topic, struct uuid topic_id,
                        int32_t number, char *out, size_t size);
 

@@ -4,8 +4,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "broker/partition/storage/directory.h"
 #include "broker/partition/storage/mover.h"
 #include "controller/net/conns.h"
+#include "journal/format/files.h"
 #include "proto/config/topic_configs.h"
 #include "proto/msg/admin/create_topics.h"
 #include "proto/msg/admin/delete_topics.h"
@@ -442,5 +444,169 @@ Test(cluster_moves, a_deleted_topic_counts_as_free_space_once)
     cluster_rig_run_ms(&r, 65000);
     cr_expect_lt(llabs(reported_use(&r) - (int64_t)sim_disk_used(node)), margin);
     cr_expect_lt(llabs(reported_use(&r) - used), margin);
+    cluster_rig_close(&r);
+}
+
+/* ---- Replicas that moved away while their broker was down ---- */
+
+#define LEFT_COUNT 6
+
+static struct path left_path(int32_t partition)
+{
+    struct path path;
+    directory_path(CLUSTER_LOG_DIR, CLUSTER_RIG_TOPIC, partition, path.text);
+    return path;
+}
+
+/* Returns a bit for each partition that has a directory on broker 2. */
+static uint32_t left_directories(struct cluster_rig *r)
+{
+    uint32_t bits = 0;
+    struct uuid id;
+    for (int32_t i = 0; i < LEFT_COUNT; i++) {
+        if (dir_read_topic_id(sim_node_fs(r->cluster.brokers[1].node), left_path(i).text, &id) == 0)
+            bits |= 1u << i;
+    }
+    return bits;
+}
+
+static void move_all(struct cluster_rig *r, int32_t follower)
+{
+    reassign(r, LEFT_COUNT, (struct array){(int32_t[]){1, follower}, 2});
+    cluster_rig_run_ms(r, 15000);
+    cr_assert_eq(image_of(r)->totals.reassigning, 0);
+}
+
+/* Broker 2 is down, and broker 3 has its replicas. */
+static void open_left(struct cluster_rig *r)
+{
+    open_filled(r, 3, 1, &(struct shape){LEFT_COUNT, 5, 40000});
+    set_text(r, CLUSTER_RIG_TOPIC, "retention.ms", "-1");
+    move_all(r, 2);
+    sim_node_kill(r->cluster.brokers[1].node);
+    move_all(r, 3);
+    cr_assert_eq(left_directories(r), 077);
+}
+
+static void start_and_wait(struct cluster_rig *r, uint32_t index)
+{
+    cluster_start(&r->cluster.brokers[index]);
+    cluster_rig_run_ms(r, 15000);
+}
+
+/* Returns the directories that stay while a replica is out of sync. */
+static uint32_t return_to_shrunk_isr(void)
+{
+    struct cluster_rig r;
+    open_left(&r);
+    sim_node_kill(r.cluster.brokers[2].node);
+    cluster_rig_run_ms(&r, 45000);
+    start_and_wait(&r, 1);
+    uint32_t bits = left_directories(&r);
+    start_and_wait(&r, 2);
+    cr_expect_eq(left_directories(&r), 0);
+    cr_expect_lt(sim_disk_used(r.cluster.brokers[1].node), 5 * 40000);
+
+    sim_node_kill(r.cluster.brokers[1].node);
+    start_and_wait(&r, 1);
+    cr_expect(r.cluster.brokers[1].broker.shards[0]->host.log_dirs->dirs[0].is_complete);
+    cluster_rig_close(&r);
+    return bits;
+}
+
+Test(cluster_moves, surplus_directories_are_removed_when_all_replicas_are_in_sync)
+{
+    cr_expect_eq(return_to_shrunk_isr(), 077);
+}
+
+Test(cluster_moves, surplus_directories_that_are_removed_early_are_noticed)
+{
+    canary_active = CANARY_surplus_removed_early;
+    cr_expect_eq(return_to_shrunk_isr(), 0);
+}
+
+/* Partition 0 has a later epoch, 1 a kept tail, and 2 another topic's ID. */
+static uint32_t return_with_unknown_records(void)
+{
+    struct cluster_rig r;
+    open_left(&r);
+    struct fs *fs = sim_node_fs(r.cluster.brokers[1].node);
+    const char id[] = "version: 0\ntopic_id: b3RoZXItdG9waWMtaWQtMA\n";
+    struct epochs later = {1, 1, &(struct epoch_start){9, 0}};
+    struct path tail = files_segment(left_path(1).text, 0, ".log.kept");
+    struct path metadata = files_named(left_path(2).text, "partition.metadata");
+    cr_assert_eq(files_store_epochs(fs, left_path(0).text, &later), 0);
+    cr_assert_eq(fs_replace_file_as(fs, tail.text, "x", 1, FS_SYNC_ALL), 0);
+    cr_assert_eq(fs_replace_file_as(fs, metadata.text, id, sizeof id - 1, FS_SYNC_ALL), 0);
+    start_and_wait(&r, 1);
+
+    /* The same, as if the partition's epoch had caught up. */
+    sim_node_kill(r.cluster.brokers[1].node);
+    if (left_directories(&r) & 1)
+        cr_assert_eq(files_store_epochs(fs, left_path(0).text, &(struct epochs){0}), 0);
+    start_and_wait(&r, 1);
+    uint32_t bits = left_directories(&r);
+    cluster_rig_close(&r);
+    return bits;
+}
+
+Test(cluster_moves, surplus_directories_with_unknown_records_stay)
+{
+    cr_expect_eq(return_with_unknown_records(), 07);
+}
+
+Test(cluster_moves, surplus_directories_whose_epoch_is_ignored_are_noticed)
+{
+    canary_active = CANARY_surplus_ignores_epoch;
+    cr_expect_eq(return_with_unknown_records(), 06);
+}
+
+/* The disk stalls at each of the first jobs of the removal, until the replicas have moved back. */
+Test(cluster_moves, surplus_directories_may_be_needed_again_during_their_removal)
+{
+    for (uint64_t delay_us = 0; delay_us <= 4000; delay_us = 2 * delay_us + 50) {
+        struct cluster_rig r;
+        open_left(&r);
+        cluster_start(&r.cluster.brokers[1]);
+        for (int i = 0; i < 1000000 && left_directories(&r) == 077; i++) cluster_rig_run_us(&r, 20);
+        cluster_rig_run_us(&r, delay_us);
+        sim_disk_stall(r.cluster.brokers[1].node, 1000000);
+        move_all(&r, 2);
+        cr_expect_eq(left_directories(&r), 077);
+        uint64_t used = sim_disk_used(r.cluster.brokers[1].node), replica_bytes = 5 * 40000;
+        cr_expect_eq(used / replica_bytes, LEFT_COUNT, "%d bytes", (int)used);
+        cluster_rig_close(&r);
+    }
+}
+
+/* Some replicas are in both directories then: they were moved back while the first one was dead. */
+Test(cluster_moves, surplus_copies_in_a_repaired_directory_are_not_used)
+{
+    struct cluster_rig r;
+    open_filled(&r, 3, 2, &(struct shape){LEFT_COUNT, 1, 1000});
+    struct cluster_node *n = &r.cluster.brokers[1];
+    set_text(&r, CLUSTER_RIG_TOPIC, "retention.ms", "-1");
+    move_all(&r, 2);
+    uint32_t stale = left_directories(&r);
+    cr_assert_neq(stale, 0);
+    sim_disk_break(n->node, CLUSTER_LOG_DIR);
+    for (int32_t i = 0; i < LEFT_COUNT; i++) cluster_rig_write(&r, i);
+    move_all(&r, 3);
+    move_all(&r, 2);
+    sim_node_kill(n->node);
+    sim_disk_break(n->node, NULL);
+    cr_assert_eq(left_directories(&r), stale);
+    for (int32_t i = 0; i < LEFT_COUNT; i++) {
+        char path[FS_PATH_MAX];
+        cluster_directory(n, CLUSTER_RIG_TOPIC, r.topic_id, i, path, sizeof path);
+        cr_expect_str_neq(path, left_path(i).text);
+    }
+    start_and_wait(&r, 1);
+    cr_expect_eq(left_directories(&r), 0);
+    r.leader = 1;
+    for (int32_t i = 0; i < LEFT_COUNT; i++) {
+        cr_expect_eq(cluster_rig_partition(&r, i)->dir, 1);
+        cr_expect_eq(journal_written(cluster_rig_partition(&r, i)->journal), 2);
+    }
     cluster_rig_close(&r);
 }

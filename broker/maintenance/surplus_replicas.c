@@ -1,0 +1,309 @@
+#include "broker/maintenance/surplus_replicas.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "broker/log_dirs/duplicates.h"
+#include "broker/partition/storage/directory.h"
+#include "broker/partition/storage/space.h"
+#include "common/base/check.h"
+#include "common/base/zeroed.h"
+#include "journal/format/kept.h"
+
+/* The epochs of restored metadata grow again, so a later start could not tell. */
+#define NEWER_FILE "newer-than-metadata" KEPT_EXTENSION
+
+enum step { STEP_INSPECT, STEP_RENAME, STEP_REMOVE };
+
+struct surplus {
+    struct dir_entry *entry; /* The key. */
+    struct partition_key key;
+    int32_t leader_epoch; /* Of the partition, when the metadata became current. */
+    enum step step;       /* The next one, or that of the job. */
+    bool is_queued;
+    uint64_t size_bytes;
+    TAILQ_ENTRY(surplus) link;
+    UT_hash_handle hh;
+};
+
+struct surplus_replicas {
+    struct job job; /* Must be first. */
+    bool is_busy;
+    struct surplus *current; /* Of the job; NULL: a new replica has taken the directory. */
+    struct surplus *all;     /* uthash */
+    TAILQ_HEAD(, surplus) queue;
+    uint32_t checkpointed_dirs; /* A bit for each whose checkpoint lists no surplus replica. */
+    uint32_t removed_count;     /* Since the last log line. */
+    uint64_t removed_bytes;
+
+    /* The job uses only these. */
+    struct uuid topic_id;
+    int32_t leader_epoch;
+    struct replica_summary found;
+    char path[FS_PATH_MAX];
+    char renamed[FS_PATH_MAX];
+};
+
+/* ---- Jobs ---- */
+
+static bool is_newer(const struct surplus_replicas *all)
+{
+    return all->found.last_epoch > all->leader_epoch && !CANARY(surplus_ignores_epoch);
+}
+
+static void run_inspect(struct fs *fs, struct job *job)
+{
+    struct surplus_replicas *all = (struct surplus_replicas *)(void *)job;
+    job->rc = duplicates_summarize(fs, all->path, &all->found);
+    if (job->rc == 0 && uuid_equal(all->found.topic_id, all->topic_id) && is_newer(all))
+        job->rc =
+            fs_replace_file_as(fs, files_named(all->path, NEWER_FILE).text, "", 0, FS_SYNC_ALL);
+}
+
+static void run_rename(struct fs *fs, struct job *job)
+{
+    const struct surplus_replicas *all = (struct surplus_replicas *)(void *)job;
+    job->rc = fs->ops->rename(fs, all->path, all->renamed);
+    /* Otherwise a power failure may leave a part of the log under the old name. */
+    if (job->rc == 0) job->rc = files_sync_parent(fs, all->renamed);
+}
+
+static void run_remove(struct fs *fs, struct job *job)
+{
+    job->rc = fs_remove_tree(fs, ((struct surplus_replicas *)(void *)job)->renamed);
+}
+
+/* ---- On the shard's thread ---- */
+
+static struct surplus *find(const struct shard *s, const char *topic, int32_t number)
+{
+    if (s->surplus == NULL || s->surplus->all == NULL) return NULL;
+
+    const struct dir_entry *entry = log_dirs_find(s->host.log_dirs, topic, number);
+    struct surplus *x = NULL;
+    HASH_FIND_PTR(s->surplus->all, &entry, x);
+    return x;
+}
+
+static void enqueue(struct surplus_replicas *all, struct surplus *x)
+{
+    if (x->is_queued || x == all->current) return;
+    x->is_queued = true;
+    TAILQ_INSERT_TAIL(&all->queue, x, link);
+}
+
+static void forget(struct surplus_replicas *all, struct surplus *x)
+{
+    if (x->is_queued) TAILQ_REMOVE(&all->queue, x, link);
+    if (x == all->current) all->current = NULL;
+    HASH_DEL(all->all, x);
+    free(x);
+}
+
+static bool may_remove(const struct shard *s, const struct surplus *x)
+{
+    const struct meta_partition *p =
+        meta_partition_find(&s->image, x->key.topic_id, x->key.partition);
+    if (p == NULL || id_set_has(&p->replicas, s->options->id)) return false;
+    if ((s->surplus->checkpointed_dirs >> x->entry->dir & 1) == 0) return false;
+    return CANARY(surplus_removed_early) ||
+           (p->leader != META_NOBODY && p->isr.count == p->replicas.count);
+}
+
+static void submit(struct shard *s, struct surplus *x)
+{
+    static void (*const runs[])(struct fs *, struct job *) = {
+        [STEP_INSPECT] = run_inspect, [STEP_RENAME] = run_rename, [STEP_REMOVE] = run_remove};
+    struct surplus_replicas *all = s->surplus;
+    uint32_t dir = x->entry->dir;
+    char topic[META_NAME_MAX + 1];
+    int32_t number;
+    CHECK(dir_name_parse(x->entry->name, topic, &number));
+
+    all->job = (struct job){.run = runs[x->step], .lane = dir_background_lane(dir)};
+    all->job.link.kind = SURPLUS_REPLICAS_JOB_KIND;
+    all->topic_id = x->key.topic_id;
+    all->leader_epoch = x->leader_epoch;
+    directory_path(s->options->log_dirs[dir], topic, number, all->path);
+    if (x->step == STEP_RENAME) {
+        /* With the topic's ID in its name, a new replica would restore the directory. */
+        struct uuid unique;
+        env_random(s->env, &unique, sizeof unique);
+        directory_deleted_path(s->options->log_dirs[dir], topic, number, unique, all->renamed);
+        all->job.lane = dir_lane(s->options, dir, directory_hash(topic, number));
+        all->job.priority = JOB_CLOSING;
+    }
+    all->current = x;
+    all->is_busy = true;
+    s->jobs_out++;
+    env_submit(s->env, &all->job);
+}
+
+static void submit_next(struct shard *s)
+{
+    struct surplus_replicas *all = s->surplus;
+    struct surplus *x;
+    while (!all->is_busy && !s->host.is_stopping && (x = TAILQ_FIRST(&all->queue)) != NULL) {
+        TAILQ_REMOVE(&all->queue, x, link);
+        x->is_queued = false;
+        if (s->host.dirs[x->entry->dir].is_offline) continue;
+        if (x->step == STEP_INSPECT || may_remove(s, x)) submit(s, x);
+    }
+    if (all->is_busy || all->removed_count == 0) return;
+
+    log_burst(s->env, LOG_INFO,
+              "removed the directories of replicas that have moved to other brokers: %u, with %llu "
+              "bytes",
+              all->removed_count, (unsigned long long)all->removed_bytes);
+    all->removed_count = 0;
+    all->removed_bytes = 0;
+}
+
+bool surplus_replicas_add(struct shard *s, const char *topic, int32_t number)
+{
+    struct dir_entry *e = log_dirs_find(s->host.log_dirs, topic, number);
+    const struct meta_topic *t = meta_topic_by_name(&s->image, slice_of_text(topic));
+    /* A recovery of the quorum may have lost the decision that moved a replica here. */
+    bool was_recovered = s->image.next_producer_id >= META_PRODUCER_IDS_GAP;
+    if (was_recovered || t == NULL || (uint32_t)number >= t->partition_count) return false;
+    if (e == NULL || e->dir == DIR_NONE || e->duplicate != DIR_NONE || e->future != DIR_NONE)
+        return false;
+    if (id_set_has(&t->partitions[number].replicas, s->options->id)) return false;
+    if (find(s, topic, number) != NULL) return false;
+
+    if (s->surplus == NULL) {
+        s->surplus = zeroed(sizeof *s->surplus);
+        TAILQ_INIT(&s->surplus->queue);
+    }
+    struct surplus *x = zeroed(sizeof *x);
+    x->entry = e;
+    x->key = (struct partition_key){.topic_id = t->id, .partition = number};
+    x->leader_epoch = t->partitions[number].leader_epoch;
+    HASH_ADD_PTR(s->surplus->all, entry, x);
+    s->host.dirs[e->dir].checkpoint_is_due = true;
+    enqueue(s->surplus, x);
+    surplus_replicas_on_checkpoint(s);
+    return true;
+}
+
+void surplus_replicas_on_partition(struct shard *s, const char *topic, int32_t number)
+{
+    struct surplus *x = find(s, topic, number);
+    if (x == NULL) return;
+    enqueue(s->surplus, x);
+    submit_next(s);
+}
+
+/* If the checkpoint listed a removed log, the next start would report lost records. */
+void surplus_replicas_on_checkpoint(struct shard *s)
+{
+    struct surplus_replicas *all = s->surplus;
+    if (all == NULL) return;
+
+    uint32_t before = all->checkpointed_dirs;
+    for (uint32_t i = 0; i < s->options->log_dir_count; i++) {
+        const struct dir_checkpoint *c = &s->checkpoints[i];
+        if (c->is_stale_removed || c->entries == NULL) all->checkpointed_dirs |= 1u << i;
+    }
+    if (all->checkpointed_dirs != before) {
+        for (struct surplus *x = all->all; x != NULL; x = x->hh.next) enqueue(all, x);
+    }
+    submit_next(s);
+}
+
+bool surplus_replicas_release(struct shard *s, const char *topic, int32_t number)
+{
+    struct surplus *x = find(s, topic, number);
+    if (x == NULL || x->step == STEP_REMOVE) return true;
+    if (x == s->surplus->current && x->step == STEP_RENAME) return false;
+    forget(s->surplus, x);
+    return true;
+}
+
+/* Returns why the inspected directory must stay, or NULL. */
+static const char *reason_to_keep(const struct surplus_replicas *all)
+{
+    if (all->job.rc != 0) return err_text(all->job.rc);
+    if (!uuid_equal(all->found.topic_id, all->topic_id)) return "it does not have this topic's ID";
+    if (is_newer(all)) return "its records are newer than the controllers' metadata";
+    return all->found.has_kept ? "it has *" KEPT_EXTENSION " files" : NULL;
+}
+
+static void on_inspected(struct shard *s, struct surplus *x)
+{
+    struct surplus_replicas *all = s->surplus;
+    const char *why = reason_to_keep(all);
+    if (why == NULL) {
+        x->step = STEP_RENAME;
+        x->size_bytes = all->found.size_bytes;
+        enqueue(all, x);
+        return;
+    }
+    if (all->job.rc != -ERR_ABSENT) {
+        log_burst(s->env, LOG_WARN,
+                  "%s is not a replica of this broker, but stays: %s. Remove it to free space if "
+                  "it is not needed",
+                  all->path, why);
+    }
+    forget(all, x);
+}
+
+static void on_renamed(struct shard *s, struct surplus *x)
+{
+    x->entry->is_taken = true;
+    (void)count_add(&s->host.log_dirs->dirs[x->entry->dir].replicas, (uint64_t)-1);
+    x->step = STEP_REMOVE;
+    if (!s->host.is_stopping) submit(s, x);
+}
+
+static void on_removed(struct shard *s, struct surplus *x)
+{
+    space_release(&s->host, x->entry->dir, x->size_bytes);
+    s->surplus->removed_count++;
+    s->surplus->removed_bytes += x->size_bytes;
+    forget(s->surplus, x);
+}
+
+const struct dir_entry *surplus_replicas_on_job(struct shard *s, struct job *job)
+{
+    struct surplus_replicas *all = s->surplus;
+    struct surplus *x = all->current;
+    const struct dir_entry *released = x != NULL && x->step == STEP_RENAME ? x->entry : NULL;
+    CHECK(s->jobs_out > 0);
+    s->jobs_out--;
+    all->is_busy = false;
+    all->current = NULL;
+    if (x == NULL) {
+        /* The result is of no use. */
+    } else if (x->step == STEP_INSPECT) {
+        on_inspected(s, x);
+    } else if (job->rc != 0) {
+        if (job->rc != -ERR_ABSENT)
+            log_burst(s->env, LOG_WARN, "cannot remove %s: %s; the next start tries again",
+                      x->step == STEP_RENAME ? all->path : all->renamed, err_text(job->rc));
+        forget(all, x);
+    } else if (x->step == STEP_RENAME) {
+        on_renamed(s, x);
+    } else {
+        on_removed(s, x);
+    }
+    submit_next(s);
+    return released;
+}
+
+void surplus_replicas_add_loads(const struct shard *s, struct shard_loads *out)
+{
+    if (s->surplus == NULL) return;
+    for (const struct surplus *x = s->surplus->all; x != NULL; x = x->hh.next) {
+        if (meta_topic_by_id(&s->image, x->key.topic_id) != NULL)
+            out->dirs[x->entry->dir].removed_bytes += x->size_bytes;
+    }
+}
+
+void surplus_replicas_close(struct shard *s)
+{
+    if (s->surplus == NULL) return;
+    while (s->surplus->all != NULL) forget(s->surplus, s->surplus->all);
+    free(s->surplus);
+    s->surplus = NULL;
+}
