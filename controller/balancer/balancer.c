@@ -258,23 +258,6 @@ void balancer_on_job(struct controller *c, struct job *job)
 
 /* ---- Moves. ---- */
 
-static bool maybe_review(struct controller *c)
-{
-    struct balancer *b = c->balancer;
-    if (c->tentative.totals.balancing == 0) b->waiting_count = 0;
-    if (c->tentative.totals.balancing == 0 || env_now_ms(c->env) < b->review_due_ms) return true;
-    if (!turn_has_time(c)) return true;
-
-    struct decision d = decision_begin(c, 0);
-    uint64_t index;
-    b->waiting_count = moves_review(&c->tentative, &b->tracker, &d);
-    int rc = d.count == 0 ? 0 : quorum_propose_bulk(c, &d, &index);
-    if (d.count == 0 || rc != 0) b->review_due_ms = soon_ms(c, REVIEW_MS);
-    if (rc == 0) c->balancer_view.cancelled_count += d.count;
-    decision_close(&d);
-    return rc == 0;
-}
-
 /* Writes why moves for balance may not begin. False: they may. */
 static bool why_waiting(const struct balancer *b, char out[BALANCER_WHY_SIZE])
 {
@@ -305,6 +288,27 @@ static bool may_begin(const struct balancer *b, bool heals)
     char why[BALANCER_WHY_SIZE];
     if (!may_move(b) || b->is_outdated) return false;
     return heals ? b->tracker.allows != TRACKER_NOTHING : !why_waiting(b, why);
+}
+
+static bool maybe_review(struct controller *c)
+{
+    struct balancer *b = c->balancer;
+    if (c->tentative.totals.balancing == 0) b->waiting_count = 0;
+    if (c->tentative.totals.balancing == 0 || env_now_ms(c->env) < b->review_due_ms) return true;
+    if (!turn_has_time(c)) return true;
+
+    const struct balancer_view *v = &c->balancer_view;
+    bool heals_wait = v->next_move < v->plan.move_count &&
+                      v->plan.moves[v->next_move].reason == META_MOVE_HEAL && may_begin(b, true) &&
+                      room_for(c, true) == 0;
+    struct decision d = decision_begin(c, 0);
+    uint64_t index;
+    b->waiting_count = moves_review(&c->tentative, &b->tracker, heals_wait, &d);
+    int rc = d.count == 0 ? 0 : quorum_propose_bulk(c, &d, &index);
+    if (d.count == 0 || rc != 0) b->review_due_ms = soon_ms(c, REVIEW_MS);
+    if (rc == 0) c->balancer_view.cancelled_count += d.count;
+    decision_close(&d);
+    return rc == 0;
 }
 
 static bool maybe_begin_moves(struct controller *c)

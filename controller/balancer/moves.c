@@ -112,7 +112,7 @@ static int32_t best_leaving(const struct meta_partition *p)
 }
 
 /* Lets a leaving replica stay, in the place of one that is not in sync. False: the move goes on. */
-static bool revise(const struct meta_partition *p, const struct tracker *tracker,
+static bool revise(const struct meta_partition *p, const struct tracker *tracker, bool heals_wait,
                    struct id_set *target, char cause[CAUSE_SIZE])
 {
     int32_t stays = best_leaving(p);
@@ -128,9 +128,13 @@ static bool revise(const struct meta_partition *p, const struct tracker *tracker
         const char *why = why_hopeless(p, tracker, id);
         bool is_back = p->move_reason == META_MOVE_HEAL && is_new && is_in_sync &&
                        !CANARY(balancer_never_cancels);
-        if (why == NULL && !is_back) continue;
-        (void)snprintf(cause, CAUSE_SIZE, "broker %d %s", is_back ? stays : id,
-                       is_back ? "is back" : why);
+        if (why != NULL || is_back)
+            (void)snprintf(cause, CAUSE_SIZE, "broker %d %s", is_back ? stays : id,
+                           is_back ? "is back" : why);
+        else if (heals_wait && is_new && p->move_reason != META_MOVE_HEAL)
+            (void)snprintf(cause, CAUSE_SIZE, "lost replicas are rebuilt first");
+        else
+            continue;
         target->ids[i] = stays;
         return true;
     }
@@ -148,7 +152,7 @@ static bool waits_for_broker(const struct meta_image *image, const struct meta_p
 }
 
 uint32_t moves_review(const struct meta_image *image, const struct tracker *tracker,
-                      struct decision *d)
+                      bool heals_wait, struct decision *d)
 {
     CHECK(d->count == 0);
     uint32_t waiting_count = 0;
@@ -160,7 +164,7 @@ uint32_t moves_review(const struct meta_image *image, const struct tracker *trac
             waiting_count += waits_for_broker(image, p);
 
             struct id_set target;
-            if (!revise(p, tracker, &target, cause) || decision_is_full(d)) continue;
+            if (!revise(p, tracker, heals_wait, &target, cause) || decision_is_full(d)) continue;
             if (d->count > 0 && strcmp(cause, first) != 0) continue;
             if (decide_balancer_move(image, t, (int32_t)i, &target, p->move_reason, d))
                 memcpy(first, cause, sizeof first);

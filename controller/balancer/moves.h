@@ -21,8 +21,9 @@ struct moves_begun moves_begin(const struct input_sources *from, const struct ba
                                uint32_t room, struct decision *d);
 
 /* Changes or cancels the moves in progress that have the same cause for it. It visits all
- * partitions. Returns the number of moves that wait for a broker that is away. */
+ * partitions. With `heals_wait`, moves for balance make room for healing.
+ * Returns the number of moves that wait for a broker that is away. */
 uint32_t moves_review(const struct meta_image *image, const struct tracker *tracker,
-                      struct decision *d);
+                      bool heals_wait, struct decision *d);
 
 #endif

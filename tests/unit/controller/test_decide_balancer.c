@@ -14,6 +14,7 @@ static struct fixture *f;
 static struct tracker tracker;
 static struct balancer_settings settings;
 static uint64_t now_ms;
+static bool heals_wait;
 
 static void pass(uint64_t ms)
 {
@@ -65,7 +66,7 @@ static void begin(const char *replicas, enum meta_move_reason reason)
 
 static bool review(void)
 {
-    (void)moves_review(&f->image, &tracker, &f->d);
+    (void)moves_review(&f->image, &tracker, heals_wait, &f->d);
     bool has_changed = f->d.count > 0;
     if (has_changed) fixture_commit(f);
     return has_changed;
@@ -170,6 +171,17 @@ Test(balancer, a_move_to_a_broker_that_stays_away_is_cancelled)
     pass(4 * MINUTE_MS);
     cr_expect(review());
     cr_expect(has_replicas("1,2,3"));
+}
+
+Test(balancer, a_move_for_balance_makes_room_for_healing)
+{
+    begin("1,2,4", META_MOVE_REPLICAS);
+    heals_wait = true;
+    cr_expect(review());
+    cr_expect(has_replicas("1,2,3"));
+    fixture_fence(f, 3);
+    begin("1,2,4", META_MOVE_HEAL);
+    cr_expect_not(review());
 }
 
 Test(balancer, a_move_keeps_an_in_sync_replica_while_another_is_away)
