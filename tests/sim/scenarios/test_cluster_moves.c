@@ -19,6 +19,7 @@
 #define SHARDS 4
 #define RATE 100000
 #define MEASURED_MS 6000
+#define FADED_MS 200000 /* The balancer's average has forgotten earlier writes by then. */
 #define PARTITIONS_MAX 400
 #define LEADER_RATE "leader.replication.throttled.rate"
 #define FOLLOWER_RATE "follower.replication.throttled.rate"
@@ -128,6 +129,7 @@ static void open_filled(struct cluster_rig *r, uint32_t broker_count, uint32_t d
     cluster_rig_send(r, KAFKA_API_CREATE_TOPICS,
                      &(struct create_topics_request){.topics = {&topic, 1}, .timeout_ms = 60000});
     cr_assert_eq(cluster_rig_await(r), KAFKA_NONE);
+    set_text(r, CLUSTER_RIG_TOPIC, "retention.ms", "-1");
     r->value = slice_of(value, shape->batch_bytes);
     for (uint32_t i = 0; i < shape->partition_count * shape->batch_count; i++)
         cluster_rig_write(r, (int32_t)(i % shape->partition_count));
@@ -323,7 +325,8 @@ static void start_balancer(struct cluster_rig *r, uint64_t rate)
 {
     set_number(r, BALANCER_RATE, rate);
     set_text(r, NULL, BALANCER_MODE, "on");
-    for (int i = 0; i < 1000 && image_of(r)->totals.balancing == 0; i++) cluster_rig_run_ms(r, 10);
+    for (int i = 0; i < FADED_MS / 10 && image_of(r)->totals.balancing == 0; i++)
+        cluster_rig_run_ms(r, 10);
     cr_assert_gt(image_of(r)->totals.balancing, 0);
 }
 
@@ -406,15 +409,17 @@ Test(cluster_moves, a_report_has_sizes_directories_and_rates)
         cr_expect_eq(input->partitions[i].size_bytes, (int64_t)journal_size_bytes(p->journal));
         cr_expect_eq(input->partitions[i].dirs[0], p->dir);
     }
-    r.value = slice_of(value, RATE / 50);
-    for (int i = 0; i < 200; i++) {
+    cluster_rig_run_ms(&r, FADED_MS);
+    r.value = slice_of(value, RATE / 10);
+    for (int i = 0; i < 500; i++) {
         cluster_rig_produce(&r, 1);
-        cluster_rig_run_ms(&r, 20);
+        cluster_rig_run_ms(&r, 100);
     }
     cr_expect_eq(input->partitions[0].in_rate, 0);
     int64_t rate = input->partitions[1].in_rate;
     cr_expect(rate >= RATE * 9 / 10 && rate <= RATE * 12 / 10, "%d", (int)rate);
     cr_expect_eq(input->partitions[1].out_rate, 0);
+    cluster_rig_run_ms(&r, FADED_MS);
     cr_expect_eq(next_report(&r)->partitions[1].in_rate, 0);
     cluster_rig_close(&r);
 }
@@ -481,7 +486,6 @@ static void move_all(struct cluster_rig *r, int32_t follower)
 static void open_left(struct cluster_rig *r)
 {
     open_filled(r, 3, 1, &(struct shape){LEFT_COUNT, 5, 40000});
-    set_text(r, CLUSTER_RIG_TOPIC, "retention.ms", "-1");
     move_all(r, 2);
     sim_node_kill(r->cluster.brokers[1].node);
     move_all(r, 3);
@@ -585,7 +589,6 @@ Test(cluster_moves, surplus_copies_in_a_repaired_directory_are_not_used)
     struct cluster_rig r;
     open_filled(&r, 3, 2, &(struct shape){LEFT_COUNT, 1, 1000});
     struct cluster_node *n = &r.cluster.brokers[1];
-    set_text(&r, CLUSTER_RIG_TOPIC, "retention.ms", "-1");
     move_all(&r, 2);
     uint32_t stale = left_directories(&r);
     cr_assert_neq(stale, 0);
