@@ -46,8 +46,14 @@
 {{- if hasKey $config "broker.rack" }}
   {{- fail "config: broker.rack would put all brokers into one rack; set the value racks.label instead" }}
 {{- end }}
-{{- if gt (get $config "min.insync.replicas" | int) (int .Values.replicationFactor) }}
-  {{- fail "config: min.insync.replicas is above replicationFactor, so no write with acks=all would succeed; lower it" }}
+{{- $factor := int .Values.replicationFactor }}
+{{- range $key, $what := dict "min.insync.replicas" "writes with acks=all" "transaction.state.log.min.isr" "transactions" }}
+  {{- $minimum := get $config $key | trim | int }}
+  {{- if gt $minimum $factor }}
+    {{- fail (printf "config: %s is above replicationFactor, so %s would always fail; lower it" $key $what) }}
+  {{- else if and (eq $minimum $factor) (gt $factor 1) }}
+    {{- fail (printf "config: %s equals replicationFactor, so %s would fail whenever a pod restarts; lower it, or raise replicationFactor" $key $what) }}
+  {{- end }}
 {{- end }}
 {{- end }}
 
@@ -64,9 +70,14 @@
 
 {{- define "jackdaw.checkExternal" -}}
 {{- $external := .Values.external }}
+{{- /* A first port above Kubernetes' default range shows that the cluster has another range. */}}
+{{- $portMax := ternary 32767 65535 (le (int $external.nodePort) 32767) }}
+{{- $lastPort := add $external.nodePort .Values.brokers.replicas }}
 {{- if eq $external.type "None" }}
 {{- else if not $external.host }}
   {{- fail "external.host is empty; set it to the name by which clients reach a broker, such as kafka-{id}.example.com, or for NodePort to the address of a node" }}
+{{- else if and (eq $external.type "NodePort") (gt $lastPort $portMax) }}
+  {{- fail (printf "external.nodePort gives the last broker the port %d, but node ports end at %d; lower it" $lastPort $portMax) }}
 {{- else if and (eq $external.type "LoadBalancer") (not (contains "{id}" $external.host)) }}
   {{- fail "external.host has no {id}, but each broker has its own load balancer; use a name such as kafka-{id}.example.com" }}
 {{- else if and .Values.security.enabled (not $external.tlsSecret) }}

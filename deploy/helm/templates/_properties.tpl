@@ -10,6 +10,23 @@
 {{- end }}
 {{- end }}
 
+{{/* (list KEY VALUE): a value of `config` as text. YAML reads on, off, yes and no as booleans, and rounds numbers from 2^53. */}}
+{{- define "jackdaw.configText" -}}
+{{- $key := first . }}
+{{- $value := last . }}
+{{- $size := 0.0 }}
+{{- if kindIs "float64" $value }}{{ $size = maxf $value (subf 0 $value) }}{{ end }}
+{{- if and (kindIs "bool" $value) (eq $key "balancer.mode") }}
+  {{- ternary "on" "off" $value }}
+{{- else if and (kindIs "bool" $value) (eq $key "default.leader.racks") }}
+  {{- fail (printf "config: YAML reads the value of %s as %v; put it in quotes" $key $value) }}
+{{- else if and (ge $size 9007199254740992.0) (ne $size 9223372036854775807.0) }}
+  {{- fail (printf "config: Helm rounds a number as large as that of %s; put it in quotes" $key) }}
+{{- else }}
+  {{- include "jackdaw.text" $value }}
+{{- end }}
+{{- end }}
+
 {{/* (list RESULT PREFIX MAP). `--set config.a.b=1` gives nested maps, and means the key a.b. */}}
 {{- define "jackdaw.flatten" -}}
 {{- $result := first . }}
@@ -20,7 +37,7 @@
   {{- else if not (kindIs "invalid" $value) }}
     {{- /* The longer key comes later in a range, and would override that of --set. */}}
     {{- if not (hasKey $result (print $prefix $key)) }}
-      {{- $_ := set $result (print $prefix $key) (include "jackdaw.text" $value) }}
+      {{- $_ := set $result (print $prefix $key) (include "jackdaw.configText" (list (print $prefix $key) $value)) }}
     {{- end }}
   {{- end }}
 {{- end }}

@@ -47,7 +47,10 @@ spec:
       {{- end }}
       topologySpreadConstraints:
         {{- $spread := dict "kubernetes.io/hostname" $.Values.spread.hosts }}
-        {{- if $.Values.racks.enabled }}{{ $_ := set $spread $.Values.racks.label $.Values.spread.racks }}{{ end }}
+        {{- /* If the racks are the hosts, the stricter rule applies. */}}
+        {{- if and $.Values.racks.enabled (ne (get $spread $.Values.racks.label) "DoNotSchedule") }}
+          {{- $_ := set $spread $.Values.racks.label $.Values.spread.racks }}
+        {{- end }}
         {{- range $label, $otherwise := $spread }}
         - topologyKey: {{ quote $label }}
           maxSkew: 1
