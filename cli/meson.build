@@ -8,7 +8,7 @@ cli = static_library('cli', files(
   'records/record_parse.c',
   'base/pairs.c', 'base/shell_line.c', 'client/advice.c', 'client/profile.c',
   'topics/move_file.c', 'base/amounts.c', 'base/partition_name.c', 'client/command_config.c', 'client/diagnose.c', 'base/display.c', 'local/secrets.c', 'client/store_pem.c', 'base/table.c', 'client/tcp.c',
-  'configs/values.c', 'topics/progress.c', 'topics/trim_file.c',
+  'configs/leader_racks.c', 'configs/values.c', 'topics/progress.c', 'topics/trim_file.c',
 ), include_directories: root, link_with: [http_curl, security, config, meta, proto, common],
   dependencies: [rdkafka, jansson, openssl])
 

@@ -200,6 +200,12 @@ struct watch {
     char *why;          /* The last one that was printed. */
 };
 
+static long long move_count(const json_t *state)
+{
+    return number_in(state, "running_count") + number_in(state, "running_dir_count") +
+           number_in(state, "planned_count");
+}
+
 static void print_why(const json_t *state, struct watch *watch)
 {
     const char *why = flag_in(state, "is_paused") ? "it is paused (jackdaw balance resume)"
@@ -231,8 +237,7 @@ static void show_progress(struct balance_call *c, struct watch *watch)
     {
         left -= copied_bytes(move, watch->sizes);
     }
-    long long count = number_in(state, "running_count") + number_in(state, "running_dir_count") +
-                      number_in(state, "planned_count");
+    long long count = move_count(state);
     int percent = count == 0 ? 100 : 0;
     if (watch->most_bytes > 0)
         percent = (int)(100 - (double)left * 100 / (double)watch->most_bytes);
@@ -310,15 +315,24 @@ static int apply(struct balance_call *c)
     if (status != EXIT_OK) return status;
 
     char *rate = rate_to_apply(c);
-    json_t *before = json_incref(c->state);
+    json_t *plan = json_incref(c->state);
+    long long begun_count = number_in(plan, "begun_count");
     status = set_key(c, BALANCER_APPLY, rate);
     if (status == EXIT_OK) status = unpause(c);
-    if (status == EXIT_OK) {
-        balance_set_rate(before, atoll(rate));
-        balance_print_sums(before);
+    if (status == EXIT_OK && atoll(rate) > number_in(plan, "rate")) {
+        /* The first plan lacks the partitions that are written faster than its rate. */
+        status = read_plan(c, 0);
+        if (move_count(c->state) > move_count(plan)) {
+            json_decref(plan);
+            plan = json_incref(c->state);
+        }
     }
-    long long begun_count = number_in(before, "begun_count");
-    json_decref(before);
+    bool is_over = move_count(plan) == 0 && number_in(c->state, "begun_count") != begun_count;
+    if (status == EXIT_OK && !is_over) {
+        balance_set_rate(plan, atoll(rate));
+        balance_print_sums(plan);
+    }
+    json_decref(plan);
     free(rate);
     if (status == EXIT_OK && c->wait) status = wait_until_applied(c);
     if (status != EXIT_OK) return status;

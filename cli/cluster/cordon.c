@@ -64,15 +64,36 @@ static int uncordon_all(struct wire *own, const json_t *broker)
     return status;
 }
 
+/* Returns the directories that are cordoned by name, which the caller frees. NULL: none is known.
+ */
+static char *named_directories(const json_t *broker)
+{
+    static const char *const keys[] = {BROKER_CORDONED, NULL};
+    json_t *settings = settings_of_broker(broker, keys);
+    const char *value = setting_value(json_object_get(settings, BROKER_CORDONED));
+    bool has_names = value != NULL && *value != 0 && !setting_list_has(value, "*");
+    char *names = has_names ? copy_text(value) : NULL;
+    json_decref(settings);
+    return names;
+}
+
 int cordon_broker(struct wire *w, const json_t *broker, bool cordons)
 {
     long long id = number_in(broker, "id");
     bool is_up = !flag_in(broker, "fenced");
+    char *named = named_directories(broker);
     struct wire own;
     broker_wire_init(&own, broker, BROKER_TIMEOUT_MS);
     int status =
         is_up && !cordons ? uncordon_all(&own, broker) : set_value(w, broker, cordons ? "*" : NULL);
     wire_close(&own);
+    if (status == EXIT_OK && named != NULL && cordons)
+        fail("warning: this replaces the cordon of %s, and `brokers uncordon` ends both; to keep "
+             "it, name the other directories in `jackdaw disks%s uncordon` instead",
+             named, where_options());
+    else if (status == EXIT_OK && named != NULL)
+        table_printf("the cordon of %s ends\n", named);
+    free(named);
     if (status != EXIT_OK) return status;
 
     if (cordons)
@@ -80,7 +101,7 @@ int cordon_broker(struct wire *w, const json_t *broker, bool cordons)
                "%lld`\n",
                id, where_options(), id);
     else
-        printf("broker %lld takes new replicas again%s\n", id,
+        printf("broker %lld takes new replicas again in all its log directories%s\n", id,
                is_up ? "" : " when it is up, unless its file has " BROKER_CORDONED);
     return EXIT_OK;
 }

@@ -194,7 +194,7 @@ static int evacuate(struct removal *r)
     if (status == EXIT_OK) status = drain_all(r, true);
     if (status == EXIT_OK) status = move_everything(r);
     if (status != EXIT_OK) undo_or_report(r);
-    if (throttle_end(&r->throttle, r->w) != EXIT_OK) status = EXIT_FAILED;
+    if (throttle_end(&r->throttle, r->w, status == EXIT_OK) != EXIT_OK) status = EXIT_FAILED;
     interrupt_note(NULL);
     return status;
 }

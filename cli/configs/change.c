@@ -8,9 +8,11 @@
 #include "cli/base/clock.h"
 #include "cli/base/table.h"
 #include "cli/configs/commands.h"
+#include "cli/configs/leader_racks.h"
 #include "cli/configs/losses.h"
 #include "cli/configs/operands.h"
 #include "cli/configs/values.h"
+#include "proto/config/key_names.h"
 #include "proto/config/server_keys.h"
 #include "proto/kafka/kafka_apis.h"
 #include "proto/kafka/kafka_errors.h"
@@ -284,6 +286,14 @@ static void print_json(const struct change *c, json_t *losses)
     json_decref(report);
 }
 
+/* With --bootstrap-controller, the brokers are not known. */
+static void warn_of_racks(const struct change *c)
+{
+    const struct target *t = c->target;
+    const char *key = t->kind == TARGET_TOPIC ? TOPIC_LEADER_RACKS : "default." TOPIC_LEADER_RACKS;
+    if (t->where.controllers == NULL) leader_racks_warn(key, text_in(c->pairs, key), t->nodes);
+}
+
 /* Takes ownership of the pairs. `status` is that of reading them. */
 static int run(struct target *t, const struct configs_options *o, json_t *pairs, int status)
 {
@@ -302,6 +312,7 @@ static int run(struct target *t, const struct configs_options *o, json_t *pairs,
         else
             print_text(&c, losses);
         (void)fflush(stdout);
+        warn_of_racks(&c);
         if (!o->dry_run) wait_until_visible(&c);
     }
     json_decref(losses);

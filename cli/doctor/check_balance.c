@@ -1,7 +1,9 @@
 /* Checks of how leaders and replicas are spread over brokers, racks and hosts. */
 #include <stdlib.h>
 
+#include "cli/configs/leader_racks.h"
 #include "cli/doctor/checks.h"
+#include "proto/config/key_names.h"
 
 #define DISPLACED_PERCENT 10 /* The default of leader.imbalance.per.broker.percentage. */
 #define DIFFERENCE_MIN 4     /* Between two brokers; below it, the ratio means little. */
@@ -111,6 +113,31 @@ static void check_missing_racks(struct report *r, const struct loads *all)
     }
 }
 
+static void check_leader_racks(struct report *r, const json_t *facts, const char *topic,
+                               const json_t *configs)
+{
+    const char *key = topic != NULL ? TOPIC_LEADER_RACKS : "default." TOPIC_LEADER_RACKS;
+    char *problem = leader_racks_problem(key, text_in(configs, key), member(facts, "brokers"));
+    if (problem != NULL)
+        report_finding(r, DOCTOR_RACKS,
+                       topic != NULL ? say(r, "topic %s", topic) : "the cluster's defaults",
+                       say(r, "%s", problem),
+                       "Correct it with `jackdaw configs set`, or add brokers with that "
+                       "broker.rack. Letter case matters.");
+    free(problem);
+}
+
+/* Every broker describes the cluster's default. */
+static void check_default_racks(struct report *r, const json_t *facts)
+{
+    FOR_EACH(node, member(facts, "nodes")) {
+        const json_t *configs = member(member(node, "probe"), "configs");
+        if (configs == NULL || flag_in(node, "is_controller")) continue;
+        check_leader_racks(r, facts, NULL, configs);
+        return;
+    }
+}
+
 /* ---- Leaders and replicas. ---- */
 
 #define REORDER                                                                         \
@@ -202,6 +229,8 @@ void check_balance(struct report *r, const json_t *facts)
     struct loads all;
     loads_init(&all, facts);
     for (struct topic_rows t = {0}; next_topic(facts, &t);) {
+        const json_t *configs = member(member(member(facts, "topics"), "configs"), t.name);
+        check_leader_racks(r, facts, t.name, member(configs, "own"));
         count_topic(r, &all, &t);
         if (all.has_racks) check_places(r, &all, &t, true);
         if (all.has_hosts) check_places(r, &all, &t, false);
@@ -210,5 +239,6 @@ void check_balance(struct report *r, const json_t *facts)
     if (!all.has_skewed_topic) check_spread(r, &all, true);
     check_spread(r, &all, false);
     check_missing_racks(r, &all);
+    check_default_racks(r, facts);
     free(all.items);
 }

@@ -27,5 +27,6 @@ int mover_run(const struct mover_options *o, struct wire *w, const struct view *
     if (json_array_size(plan) == 0) puts("there is nothing to move");
     int status = throttle_begin(&throttle, w, v, plan);
     if (status == EXIT_OK && json_array_size(plan) > 0) status = move(o, w, plan);
-    return throttle_end(&throttle, w) == EXIT_OK ? status : EXIT_FAILED;
+    bool is_done = status == EXIT_OK && (o->wait || json_array_size(plan) == 0);
+    return throttle_end(&throttle, w, is_done) == EXIT_OK ? status : EXIT_FAILED;
 }

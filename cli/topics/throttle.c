@@ -100,8 +100,9 @@ static char *advice_of(const struct move_throttle *t, const char *cause)
     char *commands = commands_of(t);
     char *text = format_text("the throttle stays, %s. %s:%s", cause,
                              t->rate_keys == dir_keys ? "To remove it"
-                                                      : "Run this command again, which removes it "
-                                                        "at the end, or remove it now",
+                                                      : "Run this command again with --throttle, "
+                                                        "which removes it at the end, or remove "
+                                                        "it now",
                              commands);
     free(commands);
     return text;
@@ -407,8 +408,40 @@ static int remove_throttle(struct move_throttle *t, struct wire *w)
     return status;
 }
 
-int throttle_end(struct move_throttle *t, struct wire *w)
+/* The rates may be the user's own, so they stay. */
+static void warn_of_rates(struct wire *w)
 {
+    struct move_throttle left = {.rate_keys = replication_keys,
+                                 .brokers = json_array(),
+                                 .lists = json_object(),
+                                 .replicas = json_object()};
+    json_t *brokers = NULL, *busy = json_object();
+    int rc = view_brokers(&(struct view){0}, w, &brokers);
+    for (size_t i = 0; rc == 0 && i < json_array_size(brokers); i++) {
+        add_broker(&left, json_array_get(brokers, i), true);
+        size_t last = json_array_size(left.brokers) - 1;
+        json_t *rates = json_object_get(json_array_get(left.brokers, last), "before");
+        if (json_object_size(rates) == 0)
+            json_array_remove(left.brokers, last);
+        else
+            json_object_clear(rates);
+    }
+    if (json_array_size(left.brokers) > 0 && find_busy(&left, w, busy) == 0 &&
+        json_object_size(busy) == 0) {
+        char *commands = commands_of(&left);
+        printf("brokers have a replication throttle that no reassignment uses. If an interrupted "
+               "command has left it, remove it:%s\n",
+               commands);
+        free(commands);
+    }
+    json_decref(busy);
+    json_decref(brokers);
+    close_throttle(&left);
+}
+
+int throttle_end(struct move_throttle *t, struct wire *w, bool is_done)
+{
+    if (t->brokers == NULL && is_done) warn_of_rates(w);
     int status = json_array_size(t->brokers) > 0 ? remove_throttle(t, w) : EXIT_OK;
     close_throttle(t);
     return status;

@@ -6,7 +6,8 @@
  * those that are moving, have other lists already, the rates are those of another throttled
  * reassignment or of an interrupted run; they are deleted at the end, and not restored.
  *
- * The functions return an exit status, and print their errors. Without a rate they do nothing. */
+ * The functions return an exit status, and print their errors. Without a rate they change nothing.
+ */
 #ifndef CLI_TOPICS_THROTTLE_H
 #define CLI_TOPICS_THROTTLE_H
 
@@ -37,8 +38,9 @@ int throttle_begin(struct move_throttle *t, struct wire *w, const struct view *v
                    const json_t *plan);
 
 /* Removes the throttle and closes it, also if throttle_begin() has failed. What a throttled
- * reassignment in progress still needs stays, and the output says how to remove it. */
-int throttle_end(struct move_throttle *t, struct wire *w);
+ * reassignment in progress still needs stays, and the output says how to remove it. `is_done`: the
+ * command's moves have ended. If it has set no rate, it then reports those that brokers have. */
+int throttle_end(struct move_throttle *t, struct wire *w, bool is_done);
 
 /* The same for the moves between the log directories of one broker, a row of view_brokers(). */
 int throttle_dirs_begin(struct move_throttle *t, struct wire *w, const json_t *broker);

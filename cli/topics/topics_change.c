@@ -1,13 +1,17 @@
 /* `jackdaw topics create`, `delete`, `partitions` and `list`, which use librdkafka. */
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "cli/base/json.h"
 #include "cli/base/table.h"
 #include "cli/client/client.h"
+#include "cli/client/view.h"
+#include "cli/configs/leader_racks.h"
 #include "cli/configs/values.h"
 #include "cli/topics/topics.h"
 #include "common/base/check.h"
+#include "proto/config/key_names.h"
 
 #define ASSIGNED_MAX 64
 #define RESPONSE_EXTRA_MS 5000
@@ -172,6 +176,24 @@ static rd_kafka_NewTopic_t *new_topic(const struct topics_options *o, const char
     return NULL;
 }
 
+static void warn_of_racks(const struct topics_options *o, const char *bootstrap)
+{
+    for (size_t i = 0; i < o->configs.count; i++) {
+        char *text = copy_text(o->configs.items[i]), *key = NULL, *value = NULL;
+        if (split_pair(text, '=', &key, &value) && strcmp(trim(key), TOPIC_LEADER_RACKS) == 0) {
+            struct wire w;
+            json_t *brokers = NULL;
+            wire_init(&w, bootstrap, (uint32_t)o->timeout_s * 1000);
+            (void)fflush(stdout);
+            if (view_brokers(&(struct view){0}, &w, &brokers) == 0)
+                leader_racks_warn(TOPIC_LEADER_RACKS, value, brokers);
+            json_decref(brokers);
+            wire_close(&w);
+        }
+        free(text);
+    }
+}
+
 int topics_create(const struct topics_options *o, const char *bootstrap, char **names, size_t count)
 {
     rd_kafka_NewTopic_t **topics = get_memory(count * sizeof *topics);
@@ -193,6 +215,7 @@ int topics_create(const struct topics_options *o, const char *bootstrap, char **
         }
         admin_close(&a);
     }
+    if (status == EXIT_OK) warn_of_racks(o, bootstrap);
     for (size_t i = 0; i < made; i++) rd_kafka_NewTopic_destroy(topics[i]);
     free(topics);
     return status;
