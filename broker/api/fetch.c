@@ -10,6 +10,7 @@
 #include "broker/net/quotas/quotas.h"
 #include "broker/net/router.h"
 #include "common/base/check.h"
+#include "common/base/crc32c.h"
 #include "common/base/zeroed.h"
 #include "proto/kafka/kafka_errors.h"
 #include "proto/msg/data/fetch.h"
@@ -21,6 +22,7 @@
 #define SMALL_RANGE_BYTES (32u * 1024)
 #define COPYING_RESPONSES 16 /* So many responses with copied records fill the limit. */
 #define WAIT_MAX_MS (5u * 60 * 1000)
+#define REFUSALS_KEPT_MS (60u * 1000)
 #define REPORTS_PER_WAIT 2 /* How often a follower's fetch is reported in max_wait_ms. */
 
 /* What a parked fetch needs for its response. */
@@ -168,19 +170,49 @@ static void set_records(struct shard *s, struct fetch_response_partition *out, s
     out->records = (struct records){.size_bytes = range->size, .cookie = range};
 }
 
-/* A broker that refuses a consumer with a rack also redirects it to the leader that both know. Some
- * clients return to the leader after an error only if the leader epoch has changed. */
-static int32_t read_replica_of(const struct shard *s, const struct op *op)
+/* Returns whether a consumer that sends no leader epoch reads here as from a follower. If it takes
+ * this broker for the leader, the first refusal makes it refresh its metadata and leave. A false
+ * positive only sends it to the right leader without that refresh. */
+static bool seems_redirected(const struct shard *s, struct conn *c, const struct op *op)
 {
-    const char *rack = op->group->rack;
-    if (op->error == KAFKA_NONE || rack == NULL || rack[0] == '\0') return op->fetch.read_replica;
+    uint64_t now_ms = env_now_ms(s->env);
+    if (now_ms - c->refused_ms > REFUSALS_KEPT_MS) c->refused_bits = 0;
+    c->refused_ms = now_ms;
+    uint32_t hash = crc32c(op->topic_id.bytes, sizeof op->topic_id.bytes);
+    uint64_t bit = UINT64_C(1) << (hash + (uint32_t)op->partition) % 64;
+    bool is_repeated = (c->refused_bits & bit) != 0;
+    c->refused_bits |= bit;
+    if (is_repeated || op->fetch.is_from_follower) return true;
 
-    bool is_known = op->leader_epoch == op->current_leader_epoch;
-    return is_known && op->leader_id != s->options->id ? op->leader_id : META_NOBODY;
+    /* A broker that stops may not live to refuse it again. */
+    const struct meta_broker *self = meta_broker_find(&s->image, s->options->id);
+    return self != NULL && self->stopping;
 }
 
-static void fill_partition(const struct shard *s, struct fetch_response_partition *out,
-                           const struct op *op)
+/* Redirects a refused consumer with a rack to the leader. After an error alone, librdkafka 2.0 and
+ * older Java clients stay with their follower for five minutes, unless the leader changes.
+ * librdkafka and franz-go follow a redirect despite an error; Java and sarama do not. */
+static void maybe_return_to_leader(const struct shard *s, struct conn *c, const struct op *op,
+                                   struct fetch_response_partition *out)
+{
+    const char *rack = op->group->rack;
+    if (op->error == KAFKA_NONE || rack == NULL || rack[0] == '\0') return;
+    if (op->leader_id == META_NOBODY || op->leader_id == s->options->id) return;
+
+    if (op->current_leader_epoch == op->leader_epoch) {
+        /* The consumer knows the leader. If it is of another rack, it was not redirected here, and
+         * may need new metadata for the leader's address. */
+        out->preferred_read_replica = op->leader_id;
+        if (op->error == KAFKA_NOT_LEADER_OR_FOLLOWER && strcmp(rack, s->options->rack) == 0)
+            out->error_code = KAFKA_NONE;
+    } else if (op->current_leader_epoch == -1 && op->error != KAFKA_OFFSET_OUT_OF_RANGE) {
+        /* A redirect would hide OFFSET_OUT_OF_RANGE, which librdkafka 2.0 handles itself. */
+        if (seems_redirected(s, c, op)) out->preferred_read_replica = op->leader_id;
+    }
+}
+
+static void fill_partition(const struct shard *s, struct conn *c,
+                           struct fetch_response_partition *out, const struct op *op)
 {
     kafka_defaults(&schema_fetch_response_partition, out);
     out->partition_index = op->partition;
@@ -189,13 +221,15 @@ static void fill_partition(const struct shard *s, struct fetch_response_partitio
     out->last_stable_offset = op->fetch.last_stable;
     out->log_start_offset = op->fetch.start;
     out->cleaned_by_all = op->fetch.cleaned_by_all;
-    out->preferred_read_replica = read_replica_of(s, op);
+    out->preferred_read_replica = op->fetch.read_replica;
+    maybe_return_to_leader(s, c, op, out);
     out->aborted_transactions = (struct array){.count = -1};
     if (op->reads_committed && op->error == KAFKA_NONE) {
         uint32_t count = op->fetch.range.size > 0 ? op->fetch.aborted_count : 0;
         out->aborted_transactions = (struct array){op->fetch.aborted, (int32_t)count};
     }
-    if (op->error == KAFKA_NOT_LEADER_OR_FOLLOWER || op->error == KAFKA_FENCED_LEADER_EPOCH) {
+    if (out->error_code == KAFKA_NOT_LEADER_OR_FOLLOWER ||
+        out->error_code == KAFKA_FENCED_LEADER_EPOCH) {
         out->current_leader.leader_id = op->leader_id;
         out->current_leader.leader_epoch = op->leader_epoch;
     }
@@ -246,9 +280,9 @@ static bool fill_topics(struct shard *s, struct request *r, struct fetch_respons
             };
         }
         topics[topic_count - 1].partitions.count++;
-        if (op->error != 0) metrics_on_error(s, r, op->error);
         if (op->fetch.range.size > 0) metrics_on_fetched(s, op);
-        fill_partition(s, &parts[used], op);
+        fill_partition(s, r->conn, &parts[used], op);
+        if (parts[used].error_code != 0) metrics_on_error(s, r, op->error);
         set_records(s, &parts[used++], op, &copy_bytes);
         last = op;
     }

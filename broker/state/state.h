@@ -79,6 +79,10 @@ struct conn {
     /* When response n was sent: at index n % CONN_RESPONSES_KEPT, counted from 1. */
     uint64_t responses_ms[CONN_RESPONSES_KEPT];
     int32_t response_count;
+    /* A Bloom filter of the partitions that fetches without a leader epoch were refused, and the
+     * time of the last refusal (api/fetch.c). */
+    uint64_t refused_bits;
+    uint64_t refused_ms;
     uint32_t in_flight;
     uint64_t in_flight_bytes;
     struct request_list requests; /* In the order of arrival. */

@@ -2,6 +2,7 @@
 reads a topic of its own, so that the brokers' counters show from where."""
 import concurrent.futures
 import contextlib
+import functools
 import re
 import subprocess
 import threading
@@ -105,6 +106,43 @@ class Nearest:
         wait_for("jackdaw consume reads from its rack", lambda: self.metric(FAR, "follower_consumed_bytes_total") > 0)
         self.claims.equal("the leader counts no read as a follower's", 0, self.metric(LEADER, "follower_consumed_bytes_total"))
 
+    def quick_move(self):
+        """The follower loses its replicas while the leader stays. jackdaw consume uses the system's librdkafka. Version 2.0 sends no
+        leader epoch, and stays with a follower after an error."""
+        topic, busy, idle = "moved", 0, 1
+        self.cluster.do("topics", "create", topic, "--assignment", f"{LEADER}:{FAR},{LEADER}:{FAR}")
+        address, out = self.cluster.bootstrap.split(",")[0], self.work / f"{topic}.read"
+        written = []
+
+        def write(partition):
+            error, offset = wire.produce(address, topic, partition, -1, wire.batch([b"x"], int(time.time() * 1000)))
+            if error == 0:
+                written.append(f"{partition} {offset}")
+            return error == 0
+
+        def is_from_follower(partition):
+            before = self.sent(FAR, topic)
+            wait_for("the leader takes a record", lambda: write(partition))
+            wait_for("the record is read", lambda: written[-1] in self.lines(topic))
+            return self.sent(FAR, topic) > before
+
+        words = ["consume", "--dir", str(self.cluster.directory), topic, "-X", "client.rack=c", "-f", "%p %o\\n"]
+        with out.open("w") as file, subprocess.Popen([*self.cluster.command, *words], stdout=file, stderr=subprocess.DEVNULL) as consumer:
+            try:
+                for partition in (busy, idle):
+                    wait_for("jackdaw consume reads from the follower", functools.partial(is_from_follower, partition))
+                with concurrent.futures.ThreadPoolExecutor(1) as pool:
+                    move = pool.submit(self.cluster.do, "partitions", "move", f"{topic}-{busy}", f"{topic}-{idle}",
+                                       "--to", f"{LEADER},{NEAR}", "--wait")
+                    wait_for("the move ends", lambda: write(busy) and move.done())
+                    move.result()
+                for partition in (busy, idle):
+                    wait_for("the leader takes a record", functools.partial(write, partition))
+                claim = "jackdaw consume returns to the leader when its follower is moved away"
+                self.claims.check(claim, wait_for(claim, lambda: set(written) <= set(self.lines(topic))))
+            finally:
+                consumer.terminate()
+
     def transactions(self):
         """With read_committed, librdkafka gets neither aborted nor open transactions from a follower."""
         topic = "transactions"
@@ -164,4 +202,5 @@ class Nearest:
         for topic in self.topics:
             self.claims.check(f"{topic} skips and repeats nothing", self.lines(topic) == [f"{i} {i}" for i in range(self.written)])
         self.command_line()
+        self.quick_move()
         self.transactions()

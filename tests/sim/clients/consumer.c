@@ -54,11 +54,11 @@ struct read {
     uint32_t part;
     struct place position;
     struct place committed;
-    int32_t last_epoch;    /* Of the last batch that was read; -1: none. */
-    int32_t leader_epoch;  /* The latest in the metadata; -1: none yet. */
-    int32_t checked_epoch; /* Leader epoch of the last position check; -1: none. */
-    int32_t asked_epoch;   /* Leader epoch when the check was sent. */
-    int64_t seeks;         /* LIST_OFFSETS_EARLIEST or _LATEST to reset; 0: no reset. */
+    int32_t last_epoch;     /* Of the last batch that was read; -1: none. */
+    int32_t leader_epoch;   /* The latest in the metadata; -1: none yet. */
+    int32_t checked_epoch;  /* Leader epoch of the last position check; -1: none. */
+    int32_t asked_epoch;    /* Leader epoch when the check was sent. */
+    int64_t seeks;          /* LIST_OFFSETS_EARLIEST or _LATEST to reset; 0: no reset. */
     bool is_offset_pending; /* ListOffsets or OffsetForLeaderEpoch is in flight. */
     uint64_t retry_ms;
     int32_t follower_id; /* The broker to which it was redirected; 0: none. */
@@ -357,9 +357,16 @@ static void follow_redirect(struct consumer_client *s, struct read *r, uint32_t 
                             const struct fetch_response_partition *p)
 {
     const struct cluster_options *o = &s->c.cluster->options;
-    int32_t id = r->follower_id = p->preferred_read_replica;
-    bool is_near = strcmp(cluster_rack(o, (uint32_t)id - 1), s->rack) == 0 &&
-                   strcmp(cluster_rack(o, broker), s->rack) != 0;
+    int32_t id = p->preferred_read_replica;
+    bool is_in_rack = strcmp(cluster_rack(o, broker), s->rack) == 0 && s->rack[0] != '\0';
+    if (is_in_rack && id != (int32_t)broker + 1 && p->records.size_bytes == 0) {
+        /* A follower returns it to the leader. */
+        r->follower_id = 0;
+        r->retry_ms = env_now_ms(s->c.env) + RETRY_MS;
+        return;
+    }
+    r->follower_id = id;
+    bool is_near = strcmp(cluster_rack(o, (uint32_t)id - 1), s->rack) == 0 && !is_in_rack;
     if (is_near && id != o->without_selector && p->records.size_bytes == 0) return;
     sim_violation(
         s->c.cluster->sim,

@@ -5,6 +5,7 @@
 #include "broker/partition/read/nearest.h"
 #include "common/base/canary.h"
 #include "proto/kafka/acl_operations.h"
+#include "proto/msg/cluster/alter_partition_reassignments.h"
 #include "proto/msg/data/fetch.h"
 #include "proto/msg/security/create_acls.h"
 #include "tests/sim/scenarios/cluster_rig.h"
@@ -23,6 +24,8 @@ struct consumer {
     int16_t version;
     int64_t offset;
     int32_t wait_ms;
+    bool omits_epoch;  /* As librdkafka 2.0 does. */
+    int32_t epoch_gap; /* Added to the leader epoch that it sends. */
     bool has_session;
     int32_t session_id;
     int32_t session_epoch;
@@ -111,10 +114,11 @@ static struct partition *replica_on(struct consumer *c, int32_t id)
 static void send_fetch(struct consumer *c, int32_t id)
 {
     struct fetch_request_partition parts[PARTITIONS];
+    int32_t epoch = replica_on(c, LEADER)->replica.leader_epoch + c->epoch_gap;
     for (int32_t i = 0; i < PARTITIONS; i++) {
         kafka_defaults(&schema_fetch_request_partition, &parts[i]);
         parts[i].partition = i;
-        parts[i].current_leader_epoch = replica_on(c, LEADER)->replica.leader_epoch;
+        parts[i].current_leader_epoch = c->omits_epoch ? -1 : epoch;
         parts[i].fetch_offset = i == 0 ? c->offset : 0;
         parts[i].partition_max_bytes = 1 << 20;
     }
@@ -229,6 +233,8 @@ Test(cluster_nearest, a_follower_without_the_selector_is_not_offered)
     open_with(&c, o);
     expect_fetch(&c, LEADER, KAFKA_NONE, -1);
     expect_fetch(&c, NEAR, KAFKA_NOT_LEADER_OR_FOLLOWER, -1);
+    c.omits_epoch = true;
+    for (uint32_t i = 0; i < 2; i++) expect_fetch(&c, NEAR, KAFKA_NOT_LEADER_OR_FOLLOWER, -1);
 
     /* Nor does it get a response for a new high watermark. */
     cluster_rig_write(&c.rig, 0);
@@ -266,12 +272,23 @@ Test(cluster_nearest, a_new_high_watermark_wakes_an_idle_partition_on_a_follower
     cr_expect_not(is_read_at_once(1, NEAR));
 }
 
+static bool is_refused(const struct consumer *c)
+{
+    return c->result.error_code != KAFKA_NONE || c->result.preferred_read_replica == LEADER;
+}
+
 /* The waiting fetch may end without the idle partition. The next one covers it. */
 static bool is_refused_within(struct consumer *c, uint64_t ms)
 {
     if (!answers_within(c, ms)) return false;
-    if (c->result.error_code == KAFKA_NONE) send_fetch(c, NEAR);
-    return answers_within(c, AT_ONCE_MS) && c->result.error_code == KAFKA_NOT_LEADER_OR_FOLLOWER;
+    if (!is_refused(c)) send_fetch(c, NEAR);
+    return answers_within(c, AT_ONCE_MS) && is_refused(c);
+}
+
+static void stall_disk(struct consumer *c)
+{
+    sim_disk_stall(node_of(c, NEAR), LONG_MS * 1000);
+    cluster_rig_write(&c->rig, 0);
 }
 
 /* Returns whether a follower that leaves the ISR ends a waiting fetch. */
@@ -280,12 +297,11 @@ static bool releases_when_behind(uint32_t shard_count)
     struct consumer c;
     open_with(&c, options_of(shard_count));
     wait_in_idle_session(&c);
-    sim_disk_stall(node_of(&c, NEAR), LONG_MS * 1000);
-    cluster_rig_write(&c.rig, 0);
+    stall_disk(&c);
     cr_assert_not(id_set_has(&replica_on(&c, LEADER)->replica.isr, NEAR));
     bool releases = is_refused_within(&c, AT_ONCE_MS);
     if (releases) {
-        cr_expect_eq(c.result.preferred_read_replica, LEADER);
+        cr_expect_eq(c.result.error_code, KAFKA_NONE);
         c.has_session = false;
         c.session_id = c.session_epoch = 0;
         expect_fetch(&c, LEADER, KAFKA_NONE, -1); /* KAFKA-14372 */
@@ -301,6 +317,100 @@ Test(cluster_nearest, a_follower_outside_the_isr_holds_no_consumer)
     for (uint32_t shards = 1; shards <= 3; shards++) cr_expect(releases_when_behind(shards));
     canary_active = CANARY_reads_outside_isr;
     cr_expect_not(releases_when_behind(1));
+}
+
+static void move_away(struct consumer *c)
+{
+    struct alter_reassignments_request_partition part = {0, {(int32_t[]){LEADER, 3}, 2}};
+    struct alter_reassignments_request_topic topic = {slice_of_text(CLUSTER_RIG_TOPIC), {&part, 1}};
+    struct alter_reassignments_request q;
+    kafka_defaults(&schema_alter_reassignments_request, &q);
+    q.topics = (struct array){&topic, 1};
+    cluster_rig_send(&c->rig, KAFKA_API_ALTER_PARTITION_REASSIGNMENTS, &q);
+    cr_assert_eq(cluster_rig_await(&c->rig), KAFKA_NONE);
+}
+
+static void fail_directory(struct consumer *c)
+{
+    struct partition *p = replica_on(c, NEAR);
+    sim_disk_break(node_of(c, NEAR), p->host->options->log_dirs[p->dir]);
+    cluster_rig_write(&c->rig, 0);
+}
+
+/* A partition that is idle in a session does not wait on the follower. Its consumer is returned by
+ * the second refusal. */
+static void expect_return_without_epoch(uint32_t shard_count, bool is_idle,
+                                        void (*fault)(struct consumer *))
+{
+    struct consumer c;
+    struct cluster_options o = options_of(shard_count);
+    o.log_dir_count = 2; /* The broker outlives the failure of one. */
+    open_with(&c, o);
+    c.omits_epoch = true;
+    c.version = 11;
+    c.offset = 1;
+    if (is_idle) {
+        wait_in_idle_session(&c);
+    } else {
+        send_fetch(&c, NEAR);
+        cr_assert_not(answers_within(&c, 1000));
+    }
+    fault(&c);
+    cr_assert(is_refused_within(&c, 1000));
+    cr_expect_neq(c.result.error_code, KAFKA_NONE);
+    if (!is_idle) cr_expect_eq(c.result.preferred_read_replica, LEADER);
+    expect_fetch(&c, NEAR, KAFKA_NOT_LEADER_OR_FOLLOWER, LEADER);
+    close_all(&c);
+}
+
+Test(cluster_nearest, a_consumer_without_epochs_is_returned_to_the_leader)
+{
+    void (*const faults[])(struct consumer *) = {move_away, fail_directory, stall_disk};
+    for (size_t i = 0; i < sizeof faults / sizeof faults[0]; i++) {
+        expect_return_without_epoch(1, false, faults[i]);
+        expect_return_without_epoch(2, true, faults[i]);
+    }
+}
+
+/* There may be no second refusal. */
+Test(cluster_nearest, a_stopping_follower_returns_a_consumer_without_epochs_at_once)
+{
+    struct consumer c;
+    open_with(&c, options_of(1));
+    c.omits_epoch = true;
+    wait_in_idle_session(&c);
+    sim_node_stop(node_of(&c, NEAR));
+    cr_assert(is_refused_within(&c, 1000));
+    cr_expect_eq(c.result.preferred_read_replica, LEADER);
+    close_all(&c);
+}
+
+Test(cluster_nearest, a_broker_without_the_replica_returns_only_those_who_know_the_leader)
+{
+    struct consumer c;
+    open_with(&c, options_of(2));
+    move_away(&c);
+    cluster_rig_run_ms(&c.rig, 1000);
+    sim_node_kill(node_of(&c, NEAR));
+    cluster_start(&c.rig.cluster.brokers[NEAR - 1]);
+    cluster_rig_run_ms(&c.rig, 5000);
+    cr_assert_null(replica_on(&c, NEAR));
+    expect_fetch(&c, NEAR, KAFKA_NONE, LEADER);
+    c.rack = "c";
+    expect_fetch(&c, NEAR, KAFKA_NOT_LEADER_OR_FOLLOWER, LEADER);
+    c.rack = "b";
+
+    c.epoch_gap = 1;
+    for (uint32_t i = 0; i < 2; i++) expect_fetch(&c, NEAR, KAFKA_NOT_LEADER_OR_FOLLOWER, -1);
+    c.omits_epoch = true;
+    for (uint32_t i = 0; i < 2; i++) {
+        expect_fetch(&c, NEAR, KAFKA_NOT_LEADER_OR_FOLLOWER, -1);
+        expect_fetch(&c, NEAR, KAFKA_NOT_LEADER_OR_FOLLOWER, LEADER);
+        cluster_rig_run_ms(&c.rig, 61000); /* The broker forgets the refusal. */
+    }
+    c.rack = "";
+    for (uint32_t i = 0; i < 2; i++) expect_fetch(&c, NEAR, KAFKA_NOT_LEADER_OR_FOLLOWER, -1);
+    close_all(&c);
 }
 
 Test(cluster_nearest, a_follower_that_reaches_only_clients_stops_serving)
