@@ -141,7 +141,10 @@ static const struct copy *loser_of(const struct copy *a, const struct copy *b, c
     if (!uuid_equal(a->topic_id, b->topic_id)) return NULL;
     /* If the source is more up to date, it was used again while the directory of the copy was
      * missing. */
-    if (a->is_moved != b->is_moved && !is_more_up_to_date(source, moved)) return source;
+    bool is_replaced = a->is_moved != b->is_moved && !is_more_up_to_date(source, moved);
+    /* The mark may be from before the failure, and the other replica be the rebuilt one. */
+    if (moved->has_failed && !source->has_failed) is_replaced &= is_more_up_to_date(moved, source);
+    if (is_replaced) return source;
     if (is_empty(behind)) return behind;
     *suffix = DUPLICATE_FAILED_SUFFIX;
     if (a->has_failed != b->has_failed) return a->has_failed ? a : b;

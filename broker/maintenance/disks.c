@@ -11,7 +11,9 @@
 #include "broker/partition/storage/mover.h"
 #include "broker/partition/storage/space.h"
 #include "broker/partition/write/follow.h"
+#include "broker/state/directory_users.h"
 #include "common/base/check.h"
+#include "common/log_bursts.h"
 #include "proto/config/topic_configs.h"
 
 #define REPEAT_MS 1000
@@ -168,6 +170,42 @@ static void take_offline(struct shard *s, uint32_t dir)
     post->dir = dir;
     (void)snprintf(post->why, sizeof post->why, "%s", d->why);
     shard_post(s, BROKER_LINK_ACTOR, &post->post);
+}
+
+uint32_t disks_offline_dir_of(const struct shard *s, const struct partition *p)
+{
+    if (p->state != PARTITION_FAILED) return DIR_NONE;
+    if (p->dir != DIR_NONE) return s->host.dirs[p->dir].is_offline ? p->dir : DIR_NONE;
+
+    /* An operator has to choose between its duplicates. */
+    const struct dir_entry *e = log_dirs_find(s->host.log_dirs, p->topic, p->key.partition);
+    if (e != NULL && e->why != NULL) return DIR_NONE;
+    for (uint32_t i = 0; i < s->options->log_dir_count; i++) {
+        if (s->host.dirs[i].is_offline) return i;
+    }
+    return DIR_NONE;
+}
+
+bool disks_may_rebuild(const struct shard *s, const struct partition *p)
+{
+    if (disks_offline_dir_of(s, p) == DIR_NONE || p->deletion.is_requested) return false;
+    if (p->prepare != NULL || !partition_is_idle(p)) return false;
+    if (directory_users_is_taken(s, p->topic, p->key.partition)) return false;
+
+    const struct meta_partition *state =
+        meta_partition_find(&s->image, p->key.topic_id, p->key.partition);
+    return state != NULL && meta_may_rebuild(state, s->options->id);
+}
+
+void disks_maybe_rebuild(struct shard *s, struct partition *p, uint32_t dir)
+{
+    const struct host_dir *d = &s->host.dirs[dir];
+    if (d->is_offline || d->is_cordoned || d->is_full || !disks_may_rebuild(s, p)) return;
+
+    log_burst(s->env, LOG_INFO,
+              "%s-%d: rebuilding the offline replica in log directory %s, for the balancer",
+              p->topic, p->key.partition, s->options->log_dirs[dir]);
+    partition_rebuild(p, dir);
 }
 
 /* ---- Reports to the controllers ---- */

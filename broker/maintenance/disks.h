@@ -25,6 +25,13 @@ void disks_begin(struct shard *s, struct log_dirs *dirs);
 /* Another shard has detected a failed disk. */
 void disks_on_offline(struct shard *s, struct post_offline_dir *post);
 
+/* Returns the offline directory that holds the replica, or the first one that may; or DIR_NONE. */
+uint32_t disks_offline_dir_of(const struct shard *s, const struct partition *p);
+/* Returns whether the replica is in an offline directory, and may begin again with an empty log. */
+bool disks_may_rebuild(const struct shard *s, const struct partition *p);
+/* Does so, if `dir` takes new replicas. */
+void disks_maybe_rebuild(struct shard *s, struct partition *p, uint32_t dir);
+
 /* Handles failed disks and sends due reports. Returns the time of the next report. */
 uint64_t disks_turn(struct shard *s, bool image_changed);
 

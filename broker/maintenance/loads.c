@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "broker/maintenance/deleted_replicas.h"
+#include "broker/maintenance/disks.h"
 #include "broker/maintenance/surplus_replicas.h"
 #include "broker/partition/steps/ticks.h"
 #include "broker/partition/storage/mover.h"
@@ -59,7 +60,10 @@ static void add_replica(struct shard *s, struct partition *p, const struct perio
         for (uint32_t i = 0; i < s->options->log_dir_count; i++)
             out->dirs[i].removed_bytes += mover_unused_bytes(p, i);
     }
-    if (p->dir == DIR_NONE) return;
+    /* The planner rebuilds a replica on its broker only if it knows its offline directory. */
+    uint32_t offline_dir = disks_offline_dir_of(s, p);
+    if (offline_dir != DIR_NONE && !disks_may_rebuild(s, p)) return;
+    if (offline_dir == DIR_NONE && p->dir == DIR_NONE) return;
 
     uint64_t size_bytes = p->journal != NULL ? journal_size_bytes(p->journal) : 0;
     if (p->deletion.is_requested) {
@@ -68,10 +72,10 @@ static void add_replica(struct shard *s, struct partition *p, const struct perio
     }
     struct rpc_replica_load load = {.topic_id = p->key.topic_id,
                                     .partition = p->key.partition,
-                                    .dir = p->dir,
+                                    .dir = p->dir != DIR_NONE ? p->dir : offline_dir,
                                     .size_bytes = (int64_t)size_bytes};
     int64_t copied_bytes, lag;
-    load.is_moving = mover_progress(p, &load.dir, &copied_bytes, &lag);
+    load.is_moving = mover_progress(p, &load.dir, &copied_bytes, &lag) || p->failure.is_rebuilding;
     if (partition_leads(p)) take_rates(p, period, &load);
     if (size_bytes == 0 && s->options->log_dir_count == 1) return;
 
@@ -109,7 +113,10 @@ void loads_on_dir_moves(struct shard *s, struct post_dir_moves *post)
         struct partition *p = shard_partition(s, move->topic_id, move->partition);
         if (p == NULL || (uint32_t)move->dir >= s->options->log_dir_count) continue;
 
-        mover_begin_automatic(p, (uint32_t)move->dir);
+        if (p->state == PARTITION_FAILED)
+            disks_maybe_rebuild(s, p, (uint32_t)move->dir);
+        else
+            mover_begin_automatic(p, (uint32_t)move->dir);
         if (mover_is_automatic(p)) ticks_add(p);
     }
     env_give_back(s->env, &post->post);

@@ -150,6 +150,7 @@ void partition_assign(struct partition *p)
     event.assign.min_isr = p->config.min_isr < factor ? p->config.min_isr : factor;
     event.assign.counts_durable = p->config.flush_each;
     event.assign.term = p->host->image->term;
+    if (id_set_has(&state->isr, p->host->options->id)) p->failure.is_rebuilding = false;
     throttling_on_assign(p);
     partition_step(p, &event);
     if (p->replica.role == REPLICA_LEADER) count_isr(p, isr_before);
@@ -176,6 +177,7 @@ void partition_fail(struct partition *p, const char *why)
         p->host->opening_count--;
     }
     p->state = PARTITION_FAILED;
+    p->failure.is_rebuilding = false;
     ticks_add(p);
     p->waits_for_directory = false;
     waiters_fail_all(p, KAFKA_KAFKA_STORAGE_ERROR);
@@ -716,6 +718,19 @@ static bool is_redundant(const struct partition *p)
     return id_set_has(&state->offline, id) && !id_set_has(&state->isr, id);
 }
 
+static void reopen(struct partition *p, bool truncates_corruption)
+{
+    if (p->journal != NULL) journal_close(p->journal, false);
+    p->journal = NULL;
+    producers_clear(&p->producers);
+    p->failure.is_disk_full = p->failure.is_corrupt = false;
+    p->failure.truncates_corruption = truncates_corruption;
+    follow_on_reopen(p);
+    p->state = PARTITION_PREPARING;
+    p->host->opening_count++;
+    partition_prepare(p);
+}
+
 /* Opens a failed partition again if there is free space now, or if it can be repaired. */
 static void maybe_reopen(struct partition *p)
 {
@@ -730,15 +745,23 @@ static void maybe_reopen(struct partition *p)
         !partition_is_idle(p))
         return;
 
-    if (p->journal != NULL) journal_close(p->journal, false);
-    p->journal = NULL;
-    producers_clear(&p->producers);
-    p->failure.is_disk_full = p->failure.is_corrupt = false;
-    p->failure.truncates_corruption = may_truncate;
-    follow_on_reopen(p);
-    p->state = PARTITION_PREPARING;
-    host->opening_count++;
-    partition_prepare(p);
+    reopen(p, may_truncate);
+}
+
+void partition_rebuild(struct partition *p, uint32_t dir)
+{
+    CHECK(p->state == PARTITION_FAILED);
+    CHECK(partition_is_idle(p));
+
+    struct log_dir *dirs = p->host->log_dirs->dirs;
+    if (p->dir != DIR_NONE) (void)count_add(&dirs[p->dir].replicas, (uint64_t)-1);
+    (void)count_add(&dirs[dir].replicas, 1);
+    p->dir = dir;
+    p->checkpoint = (struct checkpoint_state){0};
+    checkpoint_state_set(&p->checkpoint, PARTITION_CHECKPOINT_NONE);
+    p->host->dirs[dir].checkpoint_is_due = true;
+    p->failure.is_rebuilding = true;
+    reopen(p, false);
 }
 
 bool partition_awaits_tick(const struct partition *p)

@@ -22,6 +22,10 @@ struct partition *partition_open(struct partition_host *host, struct uuid topic_
                                  struct partition_checkpoint checkpoint, bool waits);
 void partition_prepare(struct partition *p);
 
+/* Opens a failed, idle partition again with an empty log in another directory. It counts as lost
+ * until it has the records that it has reported to its leader (DESIGN 6.7). */
+void partition_rebuild(struct partition *p, uint32_t dir);
+
 /* Returns whether none of its jobs is in flight. */
 bool partition_is_idle(const struct partition *p);
 

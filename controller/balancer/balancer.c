@@ -162,6 +162,7 @@ static void run_job(struct fs *fs, struct job *job)
     loads_fill(&x->loads, &x->input);
     planner_run(&x->input, &x->plan);
     bool heals = x->plan.move_count > 0 && x->plan.moves[0].reason == META_MOVE_HEAL;
+    heals |= x->plan.dir_move_count > 0 && x->plan.dir_moves[0].reason == META_MOVE_HEAL;
     if (!heals || x->input.is_repair_only) return;
 
     planner_plan_close(&x->plan);
@@ -335,42 +336,73 @@ static bool maybe_begin_moves(struct controller *c)
     return rc == 0;
 }
 
-/* Sends the next moves of one broker. The decision only records them. */
+static void explain_dir_moves(const struct balancer *b, const struct planner_dir_move *m,
+                              uint32_t count, struct decision *d)
+{
+    char span[TRACKER_SPAN_SIZE];
+    if (m->reason == META_MOVE_HEAL)
+        decision_cause(d,
+                       "balancer: %u %s rebuilt on another disk of broker %d, because a log "
+                       "directory has been offline for %s",
+                       count, count == 1 ? "replica is" : "replicas are", m->broker,
+                       tracker_span(b->settings.heal_delay_ms, span));
+    else
+        decision_cause(d,
+                       "balancer: %u %s between the directories of broker %d, because a disk is "
+                       "more than %lld %% full",
+                       count, count == 1 ? "replica moves" : "replicas move", m->broker,
+                       (long long)b->settings.disk_percentage_max);
+}
+
+/* The partition may have changed since the plan. */
+static bool is_dir_move_current(const struct controller *c, const struct planner_dir_move *m,
+                                const struct rpc_dir_move *move)
+{
+    if (m->reason != META_MOVE_HEAL) return true;
+    const struct meta_partition *p =
+        meta_partition_find(&c->tentative, move->topic_id, move->partition);
+    return p != NULL && meta_may_rebuild(p, m->broker);
+}
+
+/* Sends the next moves of one broker. The decision only records them. A plan that heals has no
+ * other moves. */
 static bool maybe_begin_dir_moves(struct controller *c)
 {
     struct balancer *b = c->balancer;
     struct balancer_view *v = &c->balancer_view;
-    uint32_t room = (uint32_t)sooner(room_for(c, false), DIR_MOVES_MAX);
-    if (v->next_dir_move == v->plan.dir_move_count || room == 0 || !may_begin(b, false))
-        return true;
-
+    if (v->next_dir_move == v->plan.dir_move_count) return true;
     const struct planner_dir_move *m = &v->plan.dir_moves[v->next_dir_move];
+    bool heals = m->reason == META_MOVE_HEAL;
+    uint32_t room = room_for(c, heals);
+    if (heals) room -= (uint32_t)sooner(room, v->dir_moves_running);
+    room = (uint32_t)sooner(room, DIR_MOVES_MAX);
+    if (room == 0 || !may_begin(b, heals)) return true;
+
     struct decision d = decision_begin(c, (room + 1) * sizeof(struct rpc_dir_move));
     struct rpc_dir_move *moves = decision_alloc(&d, room, sizeof *moves);
     CHECK(moves != NULL);
-    uint32_t count = 0;
+    uint32_t count = 0, seen = 0;
     uint64_t bytes = 0, index;
-    for (; count < room && v->next_dir_move + count < v->plan.dir_move_count; count++) {
-        if (m[count].broker != m->broker) break;
-        const struct planner_partition *p = &v->input.partitions[m[count].partition];
-        moves[count] = (struct rpc_dir_move){v->input.topics[p->topic].id, p->number, m[count].to};
+    for (; count < room && v->next_dir_move + seen < v->plan.dir_move_count; seen++) {
+        if (m[seen].broker != m->broker) break;
+        const struct planner_partition *p = &v->input.partitions[m[seen].partition];
+        moves[count] = (struct rpc_dir_move){v->input.topics[p->topic].id, p->number, m[seen].to};
+        if (!is_dir_move_current(c, &m[seen], &moves[count])) continue;
+        count++;
         bytes += (uint64_t)p->size_bytes;
     }
-    decision_cause(&d,
-                   "balancer: %u %s between the directories of broker %d, because a disk is more "
-                   "than %lld %% full",
-                   count, count == 1 ? "replica moves" : "replicas move", m->broker,
-                   (long long)b->settings.disk_percentage_max);
+    explain_dir_moves(b, m, count, &d);
     (void)decision_add(&d, META_NOOP);
 
-    struct controller_conn *session = conn_of(c, CONN_SESSION, (uint32_t)m->broker);
+    struct controller_conn *session =
+        count == 0 ? NULL : conn_of(c, CONN_SESSION, (uint32_t)m->broker);
     struct rpc_msg msg = {.kind = RPC_DIR_MOVES, .dir_moves = {.count = count, .moves = moves}};
     int rc = session == NULL ? 0 : quorum_propose(c, &d, &index);
-    if (rc == 0) v->next_dir_move += count;
+    if (rc == 0) v->next_dir_move += seen;
     if (rc == 0 && session != NULL) {
         send_msg(c, session->id, &msg);
         v->dir_moves_running += count;
-        v->begun_counts[META_MOVE_DISK] += count;
+        v->begun_counts[m->reason] += count;
         v->begun_bytes += bytes;
         c->turn.is_cut = true;
     }

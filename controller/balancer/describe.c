@@ -385,7 +385,7 @@ static void read_dir_move(struct describing *x, const struct planner_dir_move *p
                                   .to = broker,
                                   .from_dir = planned->from,
                                   .to_dir = planned->to,
-                                  .reason = META_MOVE_DISK,
+                                  .reason = (int32_t)planned->reason,
                                   .bytes = load->size_bytes,
                                   .in_rate = load->in_rate});
 }

@@ -32,7 +32,8 @@ static void add_dirs(struct load_report *r, const struct rpc_msg *msg)
         const struct rpc_dir_load *from = &msg->loads.dirs[i];
         r->dirs[i] = (struct planner_dir){.used_bytes = bounded(from->used_bytes, DISK_BYTES_MAX),
                                           .free_bytes = bounded(from->free_bytes, DISK_BYTES_MAX),
-                                          .is_closed = from->is_offline || from->is_cordoned};
+                                          .is_closed = from->is_offline || from->is_cordoned,
+                                          .is_offline = from->is_offline};
     }
 }
 
@@ -170,6 +171,8 @@ static void fill_replica(struct planner_broker *b, struct planner_partition *p,
     uint32_t at = 0;
     while (at < p->replicas.count && p->replicas.ids[at] != b->id) at++;
     if (at < p->replicas.count) p->dirs[at] = (uint8_t)load->dir;
+    bool is_rebuilding = load->is_moving && !(p->in_sync_mask & 1u << at);
+    if (at < p->replicas.count && is_rebuilding) p->adding_mask |= (uint16_t)(1u << at);
     if (at < p->replicas.count && !(p->adding_mask & 1u << at)) return;
 
     struct planner_dir *dir = &b->dirs[load->dir];

@@ -35,6 +35,7 @@ struct draft_dir {
     int64_t incoming_bytes;
     int64_t outgoing_bytes;
     bool is_closed;
+    bool is_offline;
 };
 
 /* Indexes of partitions. It may have some twice, and some that have left the broker. */

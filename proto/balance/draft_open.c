@@ -34,6 +34,7 @@ static void add_dirs(struct draft *d, struct draft_broker *b, const struct plann
         dir->used_bytes = known(given->dirs[i].used_bytes);
         dir->outgoing_bytes = known(given->dirs[i].leaving_bytes);
         dir->is_closed = given->dirs[i].is_closed;
+        dir->is_offline = given->dirs[i].is_offline;
         /* Some network file systems report exabytes. */
         int64_t free_bytes = known(given->dirs[i].free_bytes), free_max = INT64_C(1) << 52;
         dir->capacity_bytes = dir->used_bytes + (free_bytes < free_max ? free_bytes : free_max);

@@ -19,6 +19,10 @@ bool repair_lacks_rack(const struct draft *d, const struct draft_partition *p);
 uint32_t repair_target(struct draft *d, const struct draft_partition *p, uint32_t slot,
                        enum space_need need, uint32_t rack_used_max);
 
+/* Moves the replica in `slot`, which the broker had before the plan, to its directory `to`. */
+void repair_move_within(struct draft *d, struct draft_partition *p, uint32_t slot, uint8_t to,
+                        enum meta_move_reason reason);
+
 /* ---- relief.c ---- */
 
 void relieve_disks(struct draft *d);

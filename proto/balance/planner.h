@@ -37,6 +37,7 @@ struct planner_dir {
     int64_t free_bytes;
     int64_t leaving_bytes; /* Of the used bytes: those that moves in progress take away. */
     bool is_closed;        /* Offline or cordoned: it gets no new replica. */
+    bool is_offline;
 };
 
 struct planner_broker {
@@ -96,12 +97,14 @@ struct planner_move {
     int64_t bytes;                /* To be copied; 0 if only the order changes. */
 };
 
-/* A replica moves to another directory of its broker, to relieve a disk. */
+/* A replica moves to another directory of its broker, to relieve a disk. Or it is rebuilt there,
+ * because its directory is offline and no other broker can take it. */
 struct planner_dir_move {
     uint32_t partition;
     int32_t broker;
     uint8_t from;
     uint8_t to;
+    enum meta_move_reason reason; /* META_MOVE_HEAL, which comes first, or META_MOVE_DISK. */
 };
 
 /* What no move can repair. */

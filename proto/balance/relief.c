@@ -1,7 +1,6 @@
 /* relief.c -- moves replicas off the log directories that are above their limit. */
 #include <stdlib.h>
 
-#include "common/base/check.h"
 #include "proto/balance/goals.h"
 
 struct relief {
@@ -12,18 +11,6 @@ struct relief {
     struct draft_candidate *candidates; /* The largest first. */
 };
 
-static void add_dir_move(struct draft *d, struct planner_dir_move move)
-{
-    struct planner_plan *plan = d->plan;
-    if (plan->dir_move_count == d->dir_move_capacity) {
-        d->dir_move_capacity = 2 * d->dir_move_capacity + 16;
-        plan->dir_moves = realloc(plan->dir_moves, d->dir_move_capacity * sizeof move);
-        CHECK(plan->dir_moves != NULL);
-    }
-    plan->dir_moves[plan->dir_move_count++] = move;
-    d->change_count++;
-}
-
 static void maybe_move_within(struct relief *r, struct draft_partition *p, uint32_t slot)
 {
     struct draft_broker *b = &r->d->brokers[r->broker];
@@ -33,15 +20,7 @@ static void maybe_move_within(struct relief *r, struct draft_partition *p, uint3
     if (to == PLANNER_NO_DIR || b->dirs[to].capacity_bytes == 0) return;
     if (space_room(&b->dirs[to]) - p->size_bytes < b->dirs[to].margin_bytes) return;
 
-    CHECK(to != r->dir);
-    b->dirs[r->dir].outgoing_bytes += p->size_bytes;
-    b->dirs[to].incoming_bytes += p->size_bytes;
-    p->dirs[slot] = to;
-    p->dir_move_mask |= (uint16_t)(1U << origin);
-    add_dir_move(r->d, (struct planner_dir_move){.partition = (uint32_t)(p - r->d->partitions),
-                                                 .broker = b->id,
-                                                 .from = r->dir,
-                                                 .to = to});
+    repair_move_within(r->d, p, slot, to, META_MOVE_DISK);
 }
 
 static void maybe_move(struct relief *r, const struct draft_candidate *c, bool is_within)

@@ -1,4 +1,6 @@
 /* repair.c -- the goals of single partitions: their replicas, their racks, their leaders' racks. */
+#include <stdlib.h>
+
 #include "common/base/bit_set.h"
 #include "common/base/check.h"
 #include "proto/balance/goals.h"
@@ -58,6 +60,27 @@ static void sort_by_choice(struct draft *d, struct draft_partition *p)
     }
 }
 
+void repair_move_within(struct draft *d, struct draft_partition *p, uint32_t slot, uint8_t to,
+                        enum meta_move_reason reason)
+{
+    struct planner_plan *plan = d->plan;
+    struct draft_broker *b = &d->brokers[p->brokers[slot]];
+    uint8_t from = p->dirs[slot];
+    CHECK(to != from);
+    if (plan->dir_move_count == d->dir_move_capacity) {
+        d->dir_move_capacity = 2 * d->dir_move_capacity + 16;
+        plan->dir_moves = realloc(plan->dir_moves, d->dir_move_capacity * sizeof *plan->dir_moves);
+        CHECK(plan->dir_moves != NULL);
+    }
+    plan->dir_moves[plan->dir_move_count++] =
+        (struct planner_dir_move){(uint32_t)(p - d->partitions), b->id, from, to, reason};
+    b->dirs[from].outgoing_bytes += p->size_bytes;
+    b->dirs[to].incoming_bytes += p->size_bytes;
+    p->dirs[slot] = to;
+    p->dir_move_mask |= (uint16_t)(1U << draft_origin_slot(p, p->brokers[slot]));
+    d->change_count++;
+}
+
 /* ---- The replicas that a partition needs. ---- */
 
 static bool has_bit(const struct draft_partition *p, uint32_t slot, uint16_t mask)
@@ -104,6 +127,18 @@ static uint32_t most_dispensable(const struct draft *d, const struct draft_parti
     return best;
 }
 
+/* A replica that is offline for another cause, such as a stalled disk, keeps its directory. */
+static bool maybe_rebuild_within(struct draft *d, struct draft_partition *p, uint32_t slot)
+{
+    const struct draft_broker *b = &d->brokers[p->brokers[slot]];
+    if (b->state != PLANNER_ACTIVE || p->dirs[slot] == PLANNER_NO_DIR) return false;
+    if (!b->dirs[p->dirs[slot]].is_offline) return false;
+    if (!space_allows(d, p, slot, p->brokers[slot], SPACE_FITS)) return false;
+
+    repair_move_within(d, p, slot, space_best_dir(b), META_MOVE_HEAL);
+    return true;
+}
+
 static void repair(struct draft *d, struct draft_partition *p)
 {
     const struct planner_partition *given = draft_given(d, p);
@@ -121,6 +156,8 @@ static void repair(struct draft *d, struct draft_partition *p)
         if (reason == META_MOVE_NONE) continue;
 
         uint32_t to = repair_target(d, p, slot, SPACE_FITS, META_REPLICAS_MAX);
+        if (to == DRAFT_NONE && reason == META_MOVE_HEAL && maybe_rebuild_within(d, p, slot))
+            continue;
         is_short |= to == DRAFT_NONE;
         if (to == DRAFT_NONE) continue;
         draft_replace(d, p, slot, to, reason);

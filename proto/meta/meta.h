@@ -41,18 +41,19 @@
 #define META_GROUP_MAX META_NAME_MAX /* Of a group id with configurations. */
 #define META_VALUE_MAX 65536 /* Of a configuration value: lists of throttled replicas are long. */
 #define META_TEXT_MAX 63     /* Of a listener's or a feature's name, and of a rack. */
-#define META_WORD_MAX 31    /* Of a version and of a listener's protocol. */
-#define META_CAUSE_MAX 1024 /* Longer texts are truncated when encoded. */
+#define META_WORD_MAX 31     /* Of a version and of a listener's protocol. */
+#define META_CAUSE_MAX 1024  /* Longer texts are truncated when encoded. */
 #define META_FEATURE_GROUPS "group.version" /* 1: the consumer protocol (KIP-848). */
 #define META_GROUPS_LEVEL 1
-#define META_FEATURE_TRANSACTIONS "transaction.version" /* 2: an epoch per transaction, KIP-890. \
-                                                         */
+#define META_FEATURE_TRANSACTIONS                                  \
+    "transaction.version" /* 2: an epoch per transaction, KIP-890. \
+                           */
 #define META_TRANSACTIONS_LEVEL 2
 #define META_FEATURE_METADATA "metadata.version" /* Its levels are Jackdaw's, not Kafka's. */
 #define META_LEVEL 4              /* The highest metadata.version that this program supports. */
 #define META_LEVEL_SECURITY 4     /* From this level on: the records of meta_security.h. */
 #define META_LEVEL_TRANSACTIONS 3 /* From this level on logs may contain transactions. */
-#define META_LEVEL_RESTORE 2 /* From this level on deleted topics can be restored. */
+#define META_LEVEL_RESTORE 2      /* From this level on deleted topics can be restored. */
 #define META_NOBODY (-1)
 /* The number of producer ids that are skipped when an operator recovers the quorum, and only then.
  * The gap also shows that the metadata log has lost its end
@@ -181,7 +182,7 @@ struct meta_record {
             int64_t epoch; /* Must be the broker's current epoch. */
             /* A record that changes nothing of an unfenced broker sets its is_being_fenced. */
             bool fenced;
-            bool stopping; /* In a controlled shutdown: gets no new roles. */
+            bool stopping;        /* In a controlled shutdown: gets no new roles. */
             int64_t intact_since; /* 0: unchanged. */
         } broker_state;
         struct {
@@ -215,9 +216,9 @@ struct meta_record {
             struct id_set adding;
             struct id_set removing;
             struct id_set successor; /* The target of a handover, or empty. */
-            struct id_set offline; /* Their disks have failed or do not respond. */
-            int32_t restored_epoch; /* Only in snapshots; 0: unchanged. */
-            int32_t move_reason;    /* As in struct meta_partition. */
+            struct id_set offline;   /* Their disks have failed or do not respond. */
+            int32_t restored_epoch;  /* Only in snapshots; 0: unchanged. */
+            int32_t move_reason;     /* As in struct meta_partition. */
             int64_t assigned_ms;
         } partition;
         struct {
@@ -300,8 +301,8 @@ struct meta_partition {
     /* The first leader epoch after the topic was last restored; 0: never. Level 3. */
     int32_t restored_epoch;
     /* Earlier releases drop the next two. A move then counts as a user's, without a hold. */
-    int32_t move_reason; /* Of the balancer's reassignment in progress; 0: none, or a user's. */
-    int64_t assigned_ms; /* When a user last chose its replicas, by the wall clock; 0: never. */
+    int32_t move_reason;    /* Of the balancer's reassignment in progress; 0: none, or a user's. */
+    int64_t assigned_ms;    /* When a user last chose its replicas, by the wall clock; 0: never. */
     uint64_t changed_index; /* The decision that last changed it. */
 };
 
@@ -326,6 +327,14 @@ static inline bool meta_isr_misses(const struct meta_partition *p, int32_t id)
 {
     return p->leader != META_NOBODY && id_set_has(&p->replicas, id) && !id_set_has(&p->isr, id) &&
            !id_set_has(&p->adding, id);
+}
+
+/* Returns whether the replica is offline, and no election counts on its records (DESIGN 6.10). */
+static inline bool meta_may_rebuild(const struct meta_partition *p, int32_t id)
+{
+    if (p->leader == META_NOBODY || p->leader == id || !id_set_has(&p->offline, id)) return false;
+    return !id_set_has(&p->isr, id) && !id_set_has(&p->elr, id) &&
+           !id_set_has(&p->last_known_elr, id);
 }
 
 struct meta_topic {
@@ -361,7 +370,7 @@ struct meta_broker {
     bool fenced;
     bool stopping;
     bool is_being_fenced; /* It is not fenced yet, because it leaves its ISRs in several slices. */
-    uint16_t level_max;    /* 0 if the broker, or a controller that stored it, was too old. */
+    uint16_t level_max;   /* 0 if the broker, or a controller that stored it, was too old. */
     /* meta_apply() counts the partitions */
     uint32_t replica_count;       /* with a replica on it, */
     uint32_t isr_count;           /* with it in their ISR, */

@@ -106,6 +106,7 @@ struct partition_failure {
     bool is_disk_full;         /* It is opened again when there is free space. */
     bool is_corrupt;           /* It is opened again when another broker leads. */
     bool truncates_corruption; /* The next recovery truncates the log at the corrupt batch. */
+    bool is_rebuilding;        /* It began again in another directory, and is not in the ISR yet. */
     uint64_t retry_at_ms;
 };
 

@@ -13,10 +13,11 @@ static bool is_added_by_balancer(const struct partition *p, int32_t id)
 static struct throttle *choose(const struct partition *p, int32_t id, bool is_listed,
                                enum throttle_kind of_user, enum throttle_kind of_balancer)
 {
-    if (!is_listed && p->host->image->totals.balancing == 0) return NULL;
+    bool is_rebuilding = p->failure.is_rebuilding && id == p->host->options->id;
+    if (!is_listed && !is_rebuilding && p->host->image->totals.balancing == 0) return NULL;
     if (id_set_has(&p->replica.isr, id) || id_set_has(&p->caught_up, id)) return NULL;
 
-    bool is_automatic = is_added_by_balancer(p, id);
+    bool is_automatic = is_rebuilding || is_added_by_balancer(p, id);
     struct throttle *t = &p->host->throttles[is_automatic ? of_balancer : of_user];
     return (is_automatic || is_listed) && t->rate != THROTTLE_NONE ? t : NULL;
 }

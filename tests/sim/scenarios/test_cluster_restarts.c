@@ -4,6 +4,7 @@
 
 #include "broker/controller_link/link.h"
 #include "broker/controller_link/readiness.h"
+#include "broker/maintenance/disks.h"
 #include "controller/state/internal.h"
 #include "proto/msg/admin/create_topics.h"
 #include "tests/sim/scenarios/cluster_rig.h"
@@ -102,7 +103,7 @@ static void write_all(struct scene *s)
 }
 
 /* The first three brokers have all replicas. Broker 1 is the preferred leader, and is watched. */
-static void open_scene(struct scene *s, const struct cluster_options *o)
+static void open_scene_with(struct scene *s, const struct cluster_options *o, const char *min_isr)
 {
     *s = (struct scene){.isr_min = FACTOR};
     cluster_rig_open(&s->rig, o);
@@ -111,18 +112,24 @@ static void open_scene(struct scene *s, const struct cluster_options *o)
     struct create_topics_request_assignment all[PARTITIONS];
     for (int32_t i = 0; i < PARTITIONS; i++)
         all[i] = (struct create_topics_request_assignment){i, {ids, FACTOR}};
-    struct create_topics_request_config config = {slice_of_text("min.insync.replicas"),
-                                                  slice_of_text("2")};
+    struct create_topics_request_config configs[] = {
+        {slice_of_text("min.insync.replicas"), slice_of_text(min_isr)},
+        {slice_of_text("retention.ms"), slice_of_text("-1")}};
     struct create_topics_request_topic topic = {.name = slice_of_text(CLUSTER_RIG_TOPIC),
                                                 .num_partitions = -1,
                                                 .replication_factor = -1,
                                                 .assignments = {all, PARTITIONS},
-                                                .configs = {&config, 1}};
+                                                .configs = {configs, 2}};
     cluster_rig_send(&s->rig, KAFKA_API_CREATE_TOPICS,
                      &(struct create_topics_request){.topics = {&topic, 1}, .timeout_ms = 60000});
     cr_assert_eq(cluster_rig_await(&s->rig), KAFKA_NONE);
     cluster_rig_run_ms(&s->rig, 1000);
     write_all(s);
+}
+
+static void open_scene(struct scene *s, const struct cluster_options *o)
+{
+    open_scene_with(s, o, "2");
 }
 
 static void stop_watched(struct scene *s)
@@ -218,12 +225,6 @@ static void fail_directory(uint32_t broker_count, bool restarts)
     }
     cr_expect_not(within(&s, READINESS_GRACE_MS / 2, is_ready));
 
-    if (broker_count == FACTOR) { /* No other broker can take the replicas. */
-        cr_expect_not(within(&s, 2 * HEAL_DELAY_MS, is_ready));
-        stop_watched(&s);
-        sim_disk_break(s.watched->node, NULL);
-        cluster_start(s.watched);
-    }
     cr_assert(within(&s, LIMIT_MS, is_ready), "%u brokers, restart: %d", broker_count, restarts);
     for (uint32_t i = 0; i < PARTITIONS; i++) cr_expect_geq(partitions_of(&s)[i].isr.count, FACTOR);
     cr_expect_gt(watched_of(&s)->isr_count, 0);
@@ -236,9 +237,141 @@ Test(cluster_restarts, a_broker_with_a_failed_directory_is_ready_when_its_replic
     fail_directory(4, true);
 }
 
-Test(cluster_restarts, without_a_spare_broker_it_is_ready_when_the_directory_is_repaired)
+Test(cluster_restarts, without_a_spare_broker_they_are_rebuilt_in_another_directory)
 {
     fail_directory(FACTOR, false);
+    fail_directory(FACTOR, true);
+}
+
+/* ---- Rebuilding in another directory ---- */
+
+#define VALUE_BYTES 20000
+#define ROUNDS 5
+#define REBUILD_RATE 20000
+#define MOVES_MAX 2
+
+static struct partition *replica_of(struct scene *s, int32_t number)
+{
+    s->rig.leader = s->watched->index;
+    return cluster_rig_partition(&s->rig, number);
+}
+
+static uint32_t rebuilding_count(struct scene *s)
+{
+    uint32_t count = 0;
+    for (int32_t i = 0; i < PARTITIONS; i++) count += replica_of(s, i)->failure.is_rebuilding;
+    return count;
+}
+
+static bool is_rebuilding(struct scene *s)
+{
+    return rebuilding_count(s) > 0;
+}
+
+static bool is_rebuilt(struct scene *s)
+{
+    cr_assert_leq(rebuilding_count(s), MOVES_MAX);
+    for (int32_t i = 0; i < PARTITIONS; i++) {
+        const struct partition *p = replica_of(s, i);
+        if (!p->failure.is_rebuilding || p->state != PARTITION_READY) continue;
+        /* The leader still has the log end offset that the old replica has reported. */
+        bool is_offline = id_set_has(&partitions_of(s)[i].offline, 2);
+        cr_assert(is_offline || journal_written(p->journal) >= ROUNDS + 1);
+    }
+    return is_in_all_isrs(s);
+}
+
+/* The second directory of broker 2 fails. Returns the number of its replicas. */
+static uint32_t open_failed_scene(struct scene *s, bool needs_all_replicas)
+{
+    static const uint8_t VALUE[VALUE_BYTES];
+    struct cluster_options o = cluster_rig_options(FACTOR, 1);
+    o.log_dir_count = 2;
+    add_seed(&o, BALANCER_HEAL_DELAY, 10000);
+    add_seed(&o, BALANCER_INTERVAL, 1000);
+    add_seed(&o, BALANCER_RATE, REBUILD_RATE);
+    add_seed(&o, BALANCER_MOVES_MAX, MOVES_MAX);
+    open_scene_with(s, &o, needs_all_replicas ? "3" : "2");
+    s->watched = &s->rig.cluster.brokers[1];
+    s->rig.value = slice_of(VALUE, sizeof VALUE);
+    for (uint32_t i = 0; i < ROUNDS; i++) write_all(s);
+    sim_disk_break(s->watched->node, CLUSTER_LOG_DIR_2);
+    s->rig.acks = 1;
+    write_all(s);
+    (void)within(s, 5000, NULL);
+    cr_assert_not(is_in_all_isrs(s));
+    cr_assert_not(is_rebuilding(s));
+    return watched_of(s)->replica_count - watched_of(s)->isr_count;
+}
+
+static void expect_all_records(struct scene *s)
+{
+    for (int32_t i = 0; i < PARTITIONS; i++)
+        cr_expect_eq(journal_written(replica_of(s, i)->journal), ROUNDS + 2);
+}
+
+Test(cluster_restarts, a_rebuild_keeps_the_limits_of_the_balancer)
+{
+    struct scene s;
+    uint32_t count = open_failed_scene(&s, false);
+    cr_assert_gt(count, MOVES_MAX);
+    cr_assert(within(&s, LIMIT_MS, is_rebuilding));
+    uint64_t began_ms = cluster_rig_now_ms(&s.rig);
+    cr_assert(within(&s, LIMIT_MS, is_rebuilt));
+    uint64_t least_ms = (uint64_t)count * (ROUNDS + 1) * VALUE_BYTES * 1000 / REBUILD_RATE;
+    cr_expect_gt(cluster_rig_now_ms(&s.rig) - began_ms, least_ms / 2);
+    cr_expect_eq(cluster_active(&s.rig.cluster)->balancer_view.begun_counts[META_MOVE_HEAL], count);
+    expect_all_records(&s);
+    cluster_rig_close(&s.rig);
+}
+
+Test(cluster_restarts, the_failed_disk_may_return_at_any_time_of_a_rebuild)
+{
+    static const uint64_t DELAYS_US[] = {0, 300, 1000, 3000, 30000, 1500000, 15000000, 90000000};
+    for (size_t i = 0; i < 2 * (sizeof DELAYS_US / sizeof *DELAYS_US); i++) {
+        struct scene s;
+        (void)open_failed_scene(&s, false);
+        cr_assert(within(&s, LIMIT_MS, is_rebuilding));
+        cluster_rig_run_us(&s.rig, DELAYS_US[i / 2]);
+        bool was_complete = is_in_all_isrs(&s);
+        sim_node_kill(s.watched->node);
+        (void)within(&s, 3000, NULL);
+        if (i % 2 == 0) sim_disk_break(s.watched->node, NULL);
+        cluster_start(s.watched);
+        cr_assert(within(&s, LIMIT_MS, is_in_all_isrs), "case %zu", i);
+        expect_all_records(&s);
+        for (int32_t n = 0; was_complete && n < PARTITIONS; n++)
+            cr_expect_eq(replica_of(&s, n)->dir, 0, "case %zu", i);
+        cluster_rig_close(&s.rig);
+    }
+}
+
+Test(cluster_restarts, a_rebuild_restores_the_minimum_isr)
+{
+    struct scene s;
+    (void)open_failed_scene(&s, true);
+    cr_assert(within(&s, LIMIT_MS, is_rebuilt));
+    s.rig.acks = -1;
+    write_all(&s);
+    cluster_rig_close(&s.rig);
+}
+
+Test(cluster_restarts, a_replica_that_an_election_may_need_is_not_rebuilt)
+{
+    struct scene s;
+    (void)open_failed_scene(&s, false);
+    int32_t n = 0;
+    while (replica_of(&s, n)->state != PARTITION_FAILED) n++;
+    const struct shard *owner = cluster_rig_owner(&s.rig, n);
+    struct meta_partition *p = meta_partition_find(&owner->image, s.rig.topic_id, n), was = *p;
+    cr_expect(disks_may_rebuild(owner, replica_of(&s, n)));
+    struct id_set *sets[] = {&p->isr, &p->elr, &p->last_known_elr};
+    for (size_t i = 0; i < 4; i++, *p = was) {
+        if (i < 3) (void)id_set_add(sets[i], 2);
+        if (i == 3) p->leader = META_NOBODY;
+        cr_expect_not(disks_may_rebuild(owner, replica_of(&s, n)), "case %zu", i);
+    }
+    cluster_rig_close(&s.rig);
 }
 
 /* ---- New addresses ---- */

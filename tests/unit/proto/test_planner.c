@@ -122,6 +122,43 @@ Test(planner, a_replica_of_a_lost_directory_goes_to_another_broker)
     cr_expect_str_eq(ids(0), "124");
 }
 
+Test(planner, without_another_broker_a_lost_replica_is_rebuilt_in_another_directory)
+{
+    static const struct {
+        const char *racks;
+        int64_t capacity; /* Of the second directory. */
+        bool is_offline;  /* The first one; else it stalls. */
+        bool is_cordoned; /* The second one. */
+        uint32_t dir_moves, no_broker;
+    } CASES[] = {{"---", 10 * GIB, true, false, 2, 0},
+                 {"---", 2 * GIB, true, false, 1, 1},
+                 {"---", 10 * GIB, false, false, 0, 2},
+                 {"---", 10 * GIB, true, true, 0, 2},
+                 {"----", 10 * GIB, true, false, 0, 0}};
+    for (size_t i = 0; i < 2 * (sizeof CASES / sizeof *CASES); i++) {
+        begin(CASES[i / 2].racks);
+        c.is_repair_only = i % 2 == 1;
+        for (uint32_t n = 0; n < 2; n++) {
+            struct planner_partition *p = cluster_assign(&c, "123", GIB);
+            p->in_sync_mask = 3;
+            p->lost_mask = 4;
+            p->dirs[2] = 0;
+        }
+        cluster_disk(&c, 3, 10 * GIB, 0);
+        cluster_disk(&c, 3, CASES[i / 2].capacity, 0);
+        struct planner_dir *dirs = c.brokers[2].dirs;
+        dirs[0].is_offline = dirs[0].is_closed = CASES[i / 2].is_offline;
+        dirs[1].is_closed = CASES[i / 2].is_cordoned;
+        (void)run();
+        cr_expect_eq(plan.dir_move_count, CASES[i / 2].dir_moves, "case %zu", i);
+        cr_expect_eq(plan.unsolved.no_broker, CASES[i / 2].no_broker, "case %zu", i);
+        for (uint32_t n = 0; n < plan.dir_move_count; n++) {
+            const struct planner_dir_move *m = &plan.dir_moves[n];
+            cr_expect(m->broker == 3 && m->to == 1 && m->reason == META_MOVE_HEAL, "case %zu", i);
+        }
+    }
+}
+
 Test(planner, a_lower_factor_keeps_what_matters)
 {
     static const struct {
